@@ -58,8 +58,8 @@ func (b *builder) updateAffinityCookie(old, next *worker) {
 // name, and the total, which is stored under the empty name.
 func (b *builder) countCookie(w *worker, delta int) {
 	if w.cookie != "" {
-		b.cookies.add(b.edit, cookieKey(w.balancer, w.cookie), delta)
-		b.cookies.add(b.edit, cookieKey(w.balancer, ""), delta)
+		b.cookies.add(b.cow, cookieKey(w.balancer, w.cookie), delta)
+		b.cookies.add(b.cow, cookieKey(w.balancer, ""), delta)
 	}
 }
 
@@ -92,7 +92,7 @@ func (f *Facts) affinityEntries(name string, memory *[maxAffinityEntries]string)
 	n := 0
 	for _, line := range f.Cookies {
 		for _, start, end := findCookie(line, name, 0); end > start; _, start, end = findCookie(line, name, end) {
-			for value := unquoted(line[start:end]); value != ""; n++ {
+			for value := trimQuotes(line[start:end]); value != ""; n++ {
 				if n == len(memory) {
 					return memory[:]
 				}
@@ -109,9 +109,9 @@ func (f *Facts) affinityEntries(name string, memory *[maxAffinityEntries]string)
 
 // isForeignEntry reports whether the current entry of the affinity cookie belongs to another application: its worker
 // is registered, but does not have the request's context in this balancer. Such an entry is not a session here.
-func (e *election) isForeignEntry() bool {
+func (e *selection) isForeignEntry() bool {
 	if e.node != nil {
-		return e.mine == nil && !e.stops(e.node)
+		return e.nodeContext == nil && !e.hasNonEnabledContext(e.node)
 	}
 	w, ok := e.table.nodes.get(e.session.route)
 	return ok && w.balancer != nil
@@ -121,7 +121,7 @@ func (e *election) isForeignEntry() bool {
 // by the affinity cookie, whose value is the same for all clients of a worker. Hashing the client's
 // address and cookies distinguishes clients, yet sends concurrent requests from one browser to the
 // same worker.
-func (f *Facts) userHash() uint64 {
+func (f *Facts) clientHash() uint64 {
 	address := f.Client.As16()
 	hash := xxhash.Sum64(address[:])
 	for _, line := range f.Cookies {
@@ -173,11 +173,11 @@ func (d *Decision) AppendCookie(to []byte, f *Facts) []byte {
 // competesWith reports whether w is an alternative to d.Node for the request, regardless of w's
 // status.
 func (d *Decision) competesWith(w *worker, f *Facts) bool {
-	if only := f.matched.balancer(); only != "" && only != w.balancer.Name {
+	if only := f.matched.requiredBalancer(); only != "" && only != w.balancer.Name {
 		return false
 	}
 	for i := range w.entries {
-		if string(w.entries[i].place.path) == d.Path {
+		if string(w.entries[i].id.path) == d.Path {
 			return true
 		}
 	}
@@ -193,7 +193,7 @@ func (d *Decision) cookiePath() string {
 		return "/"
 	}
 	for i := range w.entries {
-		if string(w.entries[i].place.path) != d.Path {
+		if string(w.entries[i].id.path) != d.Path {
 			return "/"
 		}
 	}
@@ -203,7 +203,7 @@ func (d *Decision) cookiePath() string {
 // appendCookieAttributes appends the attributes of the affinity cookie that follow its path.
 func (p *Policy) appendCookieAttributes(to []byte, https bool) []byte {
 	secure := https
-	override(&secure, p.secure)
+	overrideIfSet(&secure, p.secure)
 	if secure = secure || rewrite.RequiresSecure(p.OwnCookie); secure {
 		to = append(to, "; Secure"...)
 	}
@@ -217,6 +217,6 @@ func (p *Policy) appendCookieAttributes(to []byte, https bool) []byte {
 // mayFailOver reports whether the session can leave its domain. StickySessionForce comes from
 // self-registered workers and applies only to their sessions. The sessions of a static worker are
 // pinned only by shared.affinity.force.
-func (e *election) mayMove() bool {
+func (e *selection) mayFailOver() bool {
 	return !e.policy.Force || !e.policy.forced && e.node != nil && e.node.Record().Config.Fixed
 }

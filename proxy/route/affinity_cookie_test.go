@@ -14,16 +14,16 @@ import (
 
 // staticFixture registers static workers with the affinity cookie ROUTEID. Each is given as "NAME
 // BALANCER PATH,PATH".
-func staticWorld(t *testing.T, configure func(*fsm.Settings), workers ...string) *world {
-	w := newWorld()
+func staticFixture(t *testing.T, configure func(*fsm.Settings), workers ...string) *fixture {
+	w := newFixture()
 	for i, text := range workers {
 		words := strings.Fields(text)
-		c := config(9000 + i)
+		c := nodeConfig(9000 + i)
 		c.Fixed, c.Cookie, c.Balancer = true, "ROUTEID", words[1]
 		for _, cmd := range []fsm.Command{
 			{Op: fsm.OpConfig, Route: fsm.JVMRoute(words[0]), Config: c},
-			app(fsm.OpEnable, words[0], "*", strings.Split(words[2], ",")...),
-			report(words[0], 100),
+			appCommand(fsm.OpEnable, words[0], "*", strings.Split(words[2], ",")...),
+			statusCommand(words[0], 100),
 		} {
 			cmd.Origin = fsm.FromOperator
 			w.apply(t, cmd)
@@ -41,14 +41,14 @@ func staticWorld(t *testing.T, configure func(*fsm.Settings), workers ...string)
 
 // visitWithJar routes a request with the cookies in jar, stores the affinity cookie and returns the
 // decision.
-func visit(t *testing.T, w *world, jar http.CookieJar, path string) Decision {
+func visitWithJar(t *testing.T, w *fixture, jar http.CookieJar, path string) Decision {
 	t.Helper()
 	u := &url.URL{Scheme: "http", Host: "shop.example", Path: path}
 	var pairs []string
 	for _, c := range jar.Cookies(u) {
 		pairs = append(pairs, c.String())
 	}
-	f := facts(path, strings.Join(pairs, "; "))
+	f := pathRequest(path, strings.Join(pairs, "; "))
 	w.table.Match(f, new(Matched))
 	d := Decide(w.table, f)
 	if d.Node == nil {
@@ -71,13 +71,13 @@ func visit(t *testing.T, w *world, jar http.CookieJar, path string) Decision {
 func TestAffinityCookieCoversAllContexts(t *testing.T) {
 	rules := func(list ...fsm.Rule) func(*fsm.Settings) { return func(s *fsm.Settings) { s.Rules = list } }
 	for name, c := range map[string]struct {
-		world *world
+		world *fixture
 		paths []string // for each application, its paths
 	}{
-		"two contexts":     {staticWorld(t, nil, "a1 x /ui,/api", "a2 x /ui,/api"), []string{"/ui/ /api/me"}},
-		"two applications": {staticWorld(t, nil, "a1 x /ui,/api", "a2 x /ui,/api", "b1 x /shop,/cart", "b2 x /shop,/cart", "c1 x /c", "c2 x /c"), []string{"/ui /api", "/shop /cart", "/c"}},
-		"two balancers":    {staticWorld(t, nil, "a1 x /ui,/api", "a2 x /ui,/api", "b1 y /", "b2 y /"), []string{"/ui /api", "/ /other"}},
-		"published by rules": {staticWorld(t, rules(
+		"two contexts":     {staticFixture(t, nil, "a1 x /ui,/api", "a2 x /ui,/api"), []string{"/ui/ /api/me"}},
+		"two applications": {staticFixture(t, nil, "a1 x /ui,/api", "a2 x /ui,/api", "b1 x /shop,/cart", "b2 x /shop,/cart", "c1 x /c", "c2 x /c"), []string{"/ui /api", "/shop /cart", "/c"}},
+		"two balancers":    {staticFixture(t, nil, "a1 x /ui,/api", "a2 x /ui,/api", "b1 y /", "b2 y /"), []string{"/ui /api", "/ /other"}},
+		"published by rules": {staticFixture(t, rules(
 			fsm.Rule{PathPrefix: "/ui", ReplacePrefix: "/", Action: "route", Balancer: "x"},
 			fsm.Rule{PathPrefix: "/api", ReplacePrefix: "/v2", Action: "route", Balancer: "x"},
 			fsm.Rule{PathPrefix: "/shop", ReplacePrefix: "/", Action: "route", Balancer: "y"},
@@ -90,7 +90,7 @@ func TestAffinityCookieCoversAllContexts(t *testing.T) {
 			for range 3 {
 				for i, paths := range c.paths {
 					for path := range strings.FieldsSeq(paths) {
-						d := visit(t, c.world, jar, path)
+						d := visitWithJar(t, c.world, jar, path)
 						if was, ok := workers[i]; ok && (was != d.Node.Route || !d.Sticky) || !ok && d.Session+d.Wanted != "" {
 							t.Errorf("%s: client %d was on %q, %s goes to %s with the route %q", name, client, was, path, d.Node.Route, d.Wanted)
 						}
@@ -107,21 +107,21 @@ func TestAffinityCookieCoversAllContexts(t *testing.T) {
 
 // After a failover, all contexts follow, the client does not move back, and other applications are not affected.
 func TestAffinityCookieFailover(t *testing.T) {
-	w := staticWorld(t, nil, "a1 x /ui,/api", "a2 x /ui,/api", "b1 x /shop,/cart", "b2 x /shop,/cart")
+	w := staticFixture(t, nil, "a1 x /ui,/api", "a2 x /ui,/api", "b1 x /shop,/cart", "b2 x /shop,/cart")
 	jar, _ := cookiejar.New(nil)
-	first, shop := visit(t, w, jar, "/ui").Node.Route, visit(t, w, jar, "/shop").Node.Route
+	first, shop := visitWithJar(t, w, jar, "/ui").Node.Route, visitWithJar(t, w, jar, "/shop").Node.Route
 	w.apply(t, fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, By: "ops", Route: fsm.JVMRoute(first)})
-	second := visit(t, w, jar, "/ui").Node.Route
+	second := visitWithJar(t, w, jar, "/ui").Node.Route
 	w.apply(t, fsm.Command{Op: fsm.OpRelease, Origin: fsm.FromOperator, By: "ops", Route: fsm.JVMRoute(first)})
 	for path, want := range map[string]string{"/ui": second, "/api": second, "/cart": shop} {
-		if got := visit(t, w, jar, path).Node.Route; got != want || got == first {
+		if got := visitWithJar(t, w, jar, path).Node.Route; got != want || got == first {
 			t.Errorf("%s goes to %s, want %s", path, got, want)
 		}
 	}
 }
 
 func TestAffinityCookieValue(t *testing.T) {
-	w := staticWorld(t, nil, "a1 x /ui,/api", "b1 x /shop,/cart", "c1 x /c")
+	w := staticFixture(t, nil, "a1 x /ui,/api", "b1 x /shop,/cart", "c1 x /c")
 	for _, c := range []struct{ path, cookie, want string }{
 		{"/ui", "", "ROUTEID=.a1; Path=/; HttpOnly"},
 		{"/c", "", "ROUTEID=.c1; Path=/c; HttpOnly"},
@@ -132,7 +132,7 @@ func TestAffinityCookieValue(t *testing.T) {
 		{"/ui", "ROUTEID=|.|.", "ROUTEID=.a1; Path=/; HttpOnly"},
 		{"/ui", "ROUTEID=" + strings.Repeat(".b1|", 100) + ".b1", "ROUTEID=" + strings.Repeat(".b1|", maxAffinityEntries-1) + ".a1; Path=/; HttpOnly"},
 	} {
-		f, got := facts(c.path, c.cookie), make([]byte, 0, 256)
+		f, got := pathRequest(c.path, c.cookie), make([]byte, 0, 256)
 		if n := testing.AllocsPerRun(1, func() {
 			d := Decide(w.table, f)
 			got = d.AppendCookie(got[:0], f)
@@ -159,13 +159,13 @@ func TestAffinityCookieAttributes(t *testing.T) {
 		{"__Secure-ROUTE", "", nil, false, "/ui; Secure; HttpOnly"},
 		{"__Host-ROUTE", "", &no, true, "/; Secure; HttpOnly"},
 	} {
-		w := staticWorld(t, func(s *fsm.Settings) { s.Affinity.SameSite, s.Affinity.Secure = c.sameSite, c.secure }, "a1 x /ui")
+		w := staticFixture(t, func(s *fsm.Settings) { s.Affinity.SameSite, s.Affinity.Secure = c.sameSite, c.secure }, "a1 x /ui")
 		renamed := w.state.Node("a1").Config
 		renamed.Cookie = c.name
 		w.apply(t, fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromOperator, Route: "a1", Config: &renamed, Aliases: []string{"*"}, Contexts: []fsm.Path{"/ui"}},
 			fsm.Command{Op: fsm.OpEnable, Origin: fsm.FromOperator, Route: "a1", Whole: true},
 			fsm.Command{Op: fsm.OpStatus, Origin: fsm.FromOperator, Route: "a1", Load: 100})
-		f := facts("/ui")
+		f := pathRequest("/ui")
 		f.HTTPS = c.https
 		d := Decide(w.table, f)
 		if got, want := string(d.AppendCookie(nil, f)), c.name+"=.a1; Path="+c.want; got != want {
@@ -176,14 +176,14 @@ func TestAffinityCookieAttributes(t *testing.T) {
 
 // With the default settings, a route that is no worker's name is followed as a ranked list of workers.
 func TestRankedSessionIDByDefault(t *testing.T) {
-	w := newWorld()
+	w := newFixture()
 	for i := range 4 {
 		w.start(t, i+1, "localhost", 100, "/app")
 	}
-	w.apply(t, report("w4", -1))
+	w.apply(t, statusCommand("w4", -1))
 	for routes, want := range map[string]string{"w2.w1": "w2", "w3.w2.w1": "w3", "w4.w1": "w1", "removed.w3": "w3"} {
 		for id := range 20 {
-			if d := Decide(w.table, facts("/app", "JSESSIONID="+strconv.Itoa(id)+"."+routes)); d.Node.Route != want {
+			if d := Decide(w.table, pathRequest("/app", "JSESSIONID="+strconv.Itoa(id)+"."+routes)); d.Node.Route != want {
 				t.Fatalf("session %d.%s goes to %s, want %s", id, routes, d.Node.Route, want)
 			}
 		}
@@ -193,15 +193,15 @@ func TestRankedSessionIDByDefault(t *testing.T) {
 // A session that has only the affinity cookie fails over to a single worker, even if the browser
 // sends several requests before it receives the new cookie. The clients of the failed worker are
 // spread over the other workers.
-func TestOwnCookieMoves(t *testing.T) {
-	w := newWorld()
+func TestAffinityCookieFailoverIsConsistent(t *testing.T) {
+	w := newFixture()
 	for _, name := range []string{"f1", "f2", "f3"} {
-		w.message(t, new(strings.Builder), []string{"UP", name, "/api", "fixed=yes", "cookie=ROUTEID"})
+		w.applyLine(t, new(strings.Builder), []string{"UP", name, "/api", "fixed=yes", "cookie=ROUTEID"})
 	}
-	w.message(t, new(strings.Builder), []string{"HOLD", "f1"})
+	w.applyLine(t, new(strings.Builder), []string{"HOLD", "f1"})
 	took := map[string]int{}
 	for user := range 300 {
-		f := facts("/api", "ROUTEID=.f1")
+		f := pathRequest("/api", "ROUTEID=.f1")
 		f.Client = netip.AddrFrom4([4]byte{10, 0, byte(user / 250), byte(user % 250)})
 		first := Decide(w.table, f)
 		first.Begin()
@@ -214,7 +214,7 @@ func TestOwnCookieMoves(t *testing.T) {
 	if took["f2"] < 100 || took["f3"] < 100 {
 		t.Errorf("the users of f1 are at %v", took)
 	}
-	one, other := facts("/api", "ROUTEID=.f1; SID=1"), facts("/api", "ROUTEID=.f1; SID=4")
+	one, other := pathRequest("/api", "ROUTEID=.f1; SID=1"), pathRequest("/api", "ROUTEID=.f1; SID=4")
 	if a, b := Decide(w.table, one), Decide(w.table, other); a.Node == b.Node {
 		t.Errorf("users behind one address all get to %s", a.Node.Route)
 	}

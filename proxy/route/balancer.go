@@ -53,11 +53,11 @@ func newPolicy(b *fsm.Balancer, s *fsm.Settings) *Policy {
 		secure:      a.Secure,
 	}
 	wait := b.WaitWorker
-	override(&p.Sticky, a.Sticky)
-	override(&p.Force, a.Force)
-	override(&p.Remove, a.Drop)
-	override(&p.MaxAttempts, s.MaxAttempts)
-	override(&wait, s.WaitWorker)
+	overrideIfSet(&p.Sticky, a.Sticky)
+	overrideIfSet(&p.Force, a.Force)
+	overrideIfSet(&p.Remove, a.Drop)
+	overrideIfSet(&p.MaxAttempts, s.MaxAttempts)
+	overrideIfSet(&wait, s.WaitWorker)
 	if a.Cookie != "" {
 		p.Cookie = a.Cookie
 	}
@@ -74,7 +74,7 @@ func newPolicy(b *fsm.Balancer, s *fsm.Settings) *Policy {
 	return p
 }
 
-func override[T any](v *T, by *T) {
+func overrideIfSet[T any](v *T, by *T) {
 	if by != nil {
 		*v = *by
 	}

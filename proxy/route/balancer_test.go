@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-func TestPolicy(t *testing.T) {
+func TestSharedSettingsOverrideConfig(t *testing.T) {
 	yes, no, two := true, false, 2
 	all := Policy{Cookie: "SID", PathParam: "sid", Sticky: true, Force: true, Remove: true, WaitWorker: 5 * time.Second, MaxAttempts: 1, Delimiter: "."}
 	for name, c := range map[string]struct {

@@ -18,7 +18,7 @@ const perWorker = 50
 
 // reportCPU returns a function that reports the CPU time used since the call, which is more stable
 // than wall time on a busy host.
-func cpu(b *testing.B) func() {
+func reportCPU(b *testing.B) func() {
 	used := func() int64 {
 		var u syscall.Rusage
 		if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
@@ -31,8 +31,8 @@ func cpu(b *testing.B) func() {
 }
 
 // fleetFixture registers n workers in one entry.
-func fleet(t testing.TB, n int) *world {
-	w := newWorld()
+func fleetFixture(t testing.TB, n int) *fixture {
+	w := newFixture()
 	var commands []fsm.Command
 	for i := range n {
 		route := "w" + strconv.Itoa(i)
@@ -42,9 +42,9 @@ func fleet(t testing.TB, n int) *world {
 			paths[j] = fmt.Sprintf("/app%d-%d", team, j)
 		}
 		commands = append(commands,
-			fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: fsm.JVMRoute(route), Config: config(8000 + i)},
-			app(fsm.OpEnable, route, "localhost,www.example.com", paths...),
-			report(route, 1+i%100))
+			fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: fsm.JVMRoute(route), Config: nodeConfig(8000 + i)},
+			appCommand(fsm.OpEnable, route, "localhost,www.example.com", paths...),
+			statusCommand(route, 1+i%100))
 	}
 	w.apply(t, commands...)
 	w.table = Compile(w.state, Options{})
@@ -52,7 +52,7 @@ func fleet(t testing.TB, n int) *world {
 }
 
 // fleetRequests returns requests that are spread over the workers of a fleet.
-func requests(n int, cookie func(i int) string) []*Facts {
+func fleetRequests(n int, cookie func(i int) string) []*Facts {
 	list := make([]*Facts, 64)
 	for i := range list {
 		worker := i * 7919 % n
@@ -67,29 +67,29 @@ func requests(n int, cookie func(i int) string) []*Facts {
 	return list
 }
 
-func fresh(int) string { return "lang=en; theme=dark" }
+func noSessionCookie(int) string { return "lang=en; theme=dark" }
 
-func sticky(i int) string {
+func stickyCookie(i int) string {
 	return "lang=en; JSESSIONID=0123456789ABCDEF0123456789ABCDEF.w" + strconv.Itoa(i)
 }
 
-func gone1(int) string { return "JSESSIONID=0123456789ABCDEF0123456789ABCDEF.w99999" }
+func failoverCookie(int) string { return "JSESSIONID=0123456789ABCDEF0123456789ABCDEF.w99999" }
 
 func BenchmarkDecide(b *testing.B) {
 	for _, n := range sizes {
-		w := fleet(b, n)
+		w := fleetFixture(b, n)
 		for _, kind := range []struct {
 			name   string
 			cookie func(int) string
-		}{{"new", fresh}, {"sticky", sticky}, {"failover", gone1}} {
+		}{{"new", noSessionCookie}, {"sticky", stickyCookie}, {"failover", failoverCookie}} {
 			b.Run(fmt.Sprintf("%s/%dx%d", kind.name, n, perWorker), func(b *testing.B) {
-				list := requests(n, kind.cookie)
+				list := fleetRequests(n, kind.cookie)
 				for i := range 16 * len(list) { // warm up the cursors
 					d := Decide(w.table, list[i%len(list)])
 					d.Begin()
 				}
 				b.ReportAllocs()
-				defer cpu(b)()
+				defer reportCPU(b)()
 				var d Decision
 				i := 0
 				for b.Loop() {
@@ -106,10 +106,10 @@ func BenchmarkDecide(b *testing.B) {
 
 // BenchmarkParseDecideCount measures the whole routing cost of one exchange.
 func BenchmarkParseDecideCount(b *testing.B) {
-	w := fleet(b, 1000)
+	w := fleetFixture(b, 1000)
 	cookies := []string{"lang=en"}
 	b.ReportAllocs()
-	defer cpu(b)()
+	defer reportCPU(b)()
 	var f Facts
 	var d Decision
 	var scratch []byte
@@ -125,16 +125,16 @@ func BenchmarkParseDecideCount(b *testing.B) {
 // BenchmarkUpdate measures a table update after one ENABLE or DISABLE of a context.
 func BenchmarkUpdate(b *testing.B) {
 	for _, n := range sizes {
-		w := fleet(b, n)
+		w := fleetFixture(b, n)
 		on := w.state
-		off, _, err := fsm.Apply(on, fsm.Entry{Schema: 1, Time: w.now, Commands: []fsm.Command{app(fsm.OpDisable, "w7", "localhost", "/app0-7")}})
+		off, _, err := fsm.Apply(on, fsm.Entry{Schema: 1, Time: w.now, Commands: []fsm.Command{appCommand(fsm.OpDisable, "w7", "localhost", "/app0-7")}})
 		if err != nil {
 			b.Fatal(err)
 		}
 		nodes := []fsm.JVMRoute{"w7"}
 		b.Run(fmt.Sprintf("context/%dx%d", n, perWorker), func(b *testing.B) {
 			b.ReportAllocs()
-			defer cpu(b)()
+			defer reportCPU(b)()
 			t := w.table
 			for i := 0; b.Loop(); i++ {
 				if i%2 == 0 {
@@ -144,13 +144,13 @@ func BenchmarkUpdate(b *testing.B) {
 				}
 			}
 		})
-		slow, _, err := fsm.Apply(on, fsm.Entry{Schema: 1, Time: w.now, Commands: []fsm.Command{report("w7", 99)}})
+		slow, _, err := fsm.Apply(on, fsm.Entry{Schema: 1, Time: w.now, Commands: []fsm.Command{statusCommand("w7", 99)}})
 		if err != nil {
 			b.Fatal(err)
 		}
 		b.Run(fmt.Sprintf("load/%dx%d", n, perWorker), func(b *testing.B) {
 			b.ReportAllocs()
-			defer cpu(b)()
+			defer reportCPU(b)()
 			t := w.table
 			for i := 0; b.Loop(); i++ {
 				if i%2 == 0 {
@@ -164,7 +164,7 @@ func BenchmarkUpdate(b *testing.B) {
 }
 
 func BenchmarkCompile(b *testing.B) {
-	w := fleet(b, 1000)
+	w := fleetFixture(b, 1000)
 	for b.Loop() {
 		Compile(w.state, Options{})
 	}
@@ -188,14 +188,14 @@ func BenchmarkParsePath(b *testing.B) {
 func BenchmarkMatch(b *testing.B) {
 	for _, hosts := range []int{0, 20, 1000} {
 		b.Run(fmt.Sprintf("%dx5", hosts), func(b *testing.B) {
-			table, f := ruled(b, rulesOf(hosts)...), request(b, "https://h7.example/app/a/b?c=d")
+			table, f := tableWithRules(b, typicalRules(hosts)...), requestFromText(b, "https://h7.example/app/a/b?c=d")
 			b.ReportAllocs()
-			defer cpu(b)()
+			defer reportCPU(b)()
 			var m Matched
 			for b.Loop() {
 				table.Match(f, &m)
 				if m.Any() != (hosts > 0) {
-					b.Fatal(m.acting)
+					b.Fatal(m.effective)
 				}
 				m.Reset()
 			}
@@ -205,7 +205,7 @@ func BenchmarkMatch(b *testing.B) {
 
 // typicalRules returns, for each host, five rules that are typical of a migrated httpd virtual
 // host.
-func rulesOf(hosts int) (all []fsm.Rule) {
+func typicalRules(hosts int) (all []fsm.Rule) {
 	yes, size := true, int64(10<<20)
 	for i := range hosts {
 		names := []string{fmt.Sprintf("h%d.example", i)}
@@ -219,10 +219,10 @@ func rulesOf(hosts int) (all []fsm.Rule) {
 	return all
 }
 
-func TestNoAllocation(t *testing.T) {
-	w := fleet(t, 100)
-	for name, cookie := range map[string]func(int) string{"new": fresh, "sticky": sticky, "failover": gone1} {
-		for _, f := range requests(100, cookie)[:8] {
+func TestDecideDoesNotAllocate(t *testing.T) {
+	w := fleetFixture(t, 100)
+	for name, cookie := range map[string]func(int) string{"new": noSessionCookie, "sticky": stickyCookie, "failover": failoverCookie} {
+		for _, f := range fleetRequests(100, cookie)[:8] {
 			if n := testing.AllocsPerRun(100, func() {
 				d := Decide(w.table, f)
 				d.Begin()
@@ -260,12 +260,12 @@ func TestNoAllocation(t *testing.T) {
 }
 
 // The table retains no reference to the request, so its memory can be overwritten after a decision.
-func TestNothingIsKept(t *testing.T) {
-	w := newWorld()
+func TestRequestMemoryIsNotRetained(t *testing.T) {
+	w := newFixture()
 	w.start(t, 1, "localhost", 100, "/app")
 	w.start(t, 2, "localhost", 100, "/app")
 	w.apply(t, fsm.Command{Op: fsm.OpRemove, Origin: fsm.FromWorker, Route: "w2", Whole: true})
-	before := dump(w.table)
+	before := dumpTable(w.table)
 	var f Facts
 	for _, route := range []string{"w1", "w2", "w3"} {
 		buffer := []byte("/app/a%20b;jsessionid=1?q LOCALHOST:80 JSESSIONID=8F." + route)
@@ -287,7 +287,7 @@ func TestNothingIsKept(t *testing.T) {
 			t.Errorf("%s: from %s to %s", route, said, is)
 		}
 	}
-	if after := dump(w.table); after != before {
+	if after := dumpTable(w.table); after != before {
 		t.Errorf("from\n%s\nto\n%s", before, after)
 	}
 }

@@ -22,16 +22,16 @@ func (x *Explanation) Candidates(now int64) []Candidate {
 		return nil
 	}
 	var list []Candidate
-	for i := range x.group.parts {
-		p := &x.group.parts[i]
-		if !x.where.admits(p) {
+	for i := range x.group.hostGroups {
+		p := &x.group.hostGroups[i]
+		if !x.filter.admits(p) {
 			continue
 		}
-		for _, cs := range p.lists() {
+		for _, cs := range p.candidateLists() {
 			for j := range cs {
-				c := cs[j].standing(now)
-				if h := x.Decision.OnHold; h != nil && takesUsers(c.Status) { // the hold applies only to this host
-					c.hold(&h.Hold, h.Path, now)
+				c := cs[j].describe(now)
+				if h := x.Decision.OnHold; h != nil && acceptsSessions(c.Status) { // the hold applies only to this host
+					c.applyHold(&h.Hold, h.Path, now)
 				}
 				list = append(list, c)
 			}
@@ -43,26 +43,26 @@ func (x *Explanation) Candidates(now int64) []Candidate {
 
 // describe returns the status of c. A condition that blocks the whole worker takes precedence over
 // the status of the context.
-func (c *candidate) standing(now int64) Candidate {
+func (c *candidate) describe(now int64) Candidate {
 	n := c.node
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	x := Candidate{Route: n.Route}
-	x.Status, x.Reason = n.why(now)
+	x.Status, x.Reason = n.statusAndReason(now)
 	x.Why = n.withRequestsLeft(x.Status, x.Reason)
-	if c.status == enabled || !takesUsers(x.Status) {
+	if c.status == enabled || !acceptsSessions(x.Status) {
 		return x
 	}
 	x.Why = string(c.context.Path) + " is " + c.status.String()
 	x.Reason = x.Why
-	if of := c.record(); of != nil {
-		x.hold(&of.Hold, of.Path, now)
+	if of := c.contextRecord(); of != nil {
+		x.applyHold(&of.Hold, of.Path, now)
 	}
 	return x
 }
 
 // contextRecord returns the context from the worker's record, or nil if the context is lingering.
-func (c *candidate) record() *fsm.Context {
+func (c *candidate) contextRecord() *fsm.Context {
 	vhosts := c.node.Record().VHosts
 	for i := range vhosts {
 		if vhosts[i].ID != int(c.key&(1<<keyShift-1)) {
@@ -77,17 +77,17 @@ func (c *candidate) record() *fsm.Context {
 	return nil
 }
 
-func takesUsers(status string) bool {
+func acceptsSessions(status string) bool {
 	return status == StatusUp || status == StatusStandby || status == StatusSlow
 }
 
 // applyHold sets the status and the reason of x from an operator's drain or hold of the context.
-func (x *Candidate) hold(h *fsm.Hold, p fsm.Path, now int64) {
+func (x *Candidate) applyHold(h *fsm.Hold, p fsm.Path, now int64) {
 	switch h.Mode {
 	case fsm.HoldAll:
-		x.Status, x.Why = StatusHeld, hold(h, now)+": no requests for "+string(p)
+		x.Status, x.Why = StatusHeld, describeHold(h, now)+": no requests for "+string(p)
 	case fsm.HoldDrain:
-		x.Status, x.Why = StatusDraining, hold(h, now)+": no new sessions for "+string(p)
+		x.Status, x.Why = StatusDraining, describeHold(h, now)+": no new sessions for "+string(p)
 	}
 	x.Reason = x.Why
 }

@@ -13,12 +13,12 @@ func (n *Node) Full(limit int) bool {
 // skipFull replaces a selected worker that is full with an equally eligible worker that is not. If there
 // is no such worker, the request queues at the selected one: a busy primary does not activate a standby.
 // Deterministic failover is never overridden, because all replicas must agree on its result.
-func (e *election) skipFull(selected *candidate, limit int) *candidate {
-	if selected == nil || !selected.node.Full(limit) || selected == e.last || e.hashed() {
+func (e *selection) skipFull(selected *candidate, limit int) *candidate {
+	if selected == nil || !selected.node.Full(limit) || selected == e.lastResort || e.hashed() {
 		return selected
 	}
 	e.connectionLimit = limit
-	if other, _ := e.electAny(e.pass(selected) + 1); other != nil {
+	if other, _ := e.scanCandidates(e.passOf(selected) + 1); other != nil {
 		return other
 	}
 	return selected

@@ -10,12 +10,12 @@ import (
 
 // Compile builds the routing table for a state.
 func Compile(s *fsm.State, o Options) *Table {
-	t := &Table{options: o, shared: new(shared)}
-	b := builder{Table: t, edit: new(edit)}
-	b.state, b.maintenance = s, t.maintenance.in(s)
-	b.configure()
+	t := &Table{options: o, roundRobin: new(roundRobinState)}
+	b := builder{Table: t, cow: new(cowToken)}
+	b.state, b.maintenance = s, t.maintenance.updatedFor(s)
+	b.applySettings()
 	for _, n := range s.Nodes() {
-		b.set(n.Route, n)
+		b.setNode(n.Route, n)
 	}
 	return t
 }
@@ -29,16 +29,16 @@ func Compile(s *fsm.State, o Options) *Table {
 // of removed workers from the state. After installing a snapshot, pass the nodes and balancers of
 // both the old and the new state.
 func (t *Table) Update(s *fsm.State, nodes []fsm.JVMRoute, balancers []string, settings bool) *Table {
-	b := t.builder()
-	b.state, b.maintenance = s, t.maintenance.in(s)
+	b := t.newBuilder()
+	b.state, b.maintenance = s, t.maintenance.updatedFor(s)
 	if settings || s.Settings() != t.settings {
-		b.configure()
+		b.applySettings()
 	}
 	for _, name := range balancers {
-		b.balancer(name)
+		b.updateBalancer(name)
 	}
 	for _, r := range nodes {
-		b.set(r, s.Node(r))
+		b.setNode(r, s.Node(r))
 	}
 	return b.Table
 }
@@ -47,32 +47,32 @@ func (t *Table) Update(s *fsm.State, nodes []fsm.JVMRoute, balancers []string, s
 // an Update lists its route. A replica without a leader uses it to honour a worker's request for
 // less traffic, or its new load factor.
 func (t *Table) WithNode(n *fsm.Node) *Table {
-	b := t.builder()
-	b.set(n.Route, n)
+	b := t.newBuilder()
+	b.setNode(n.Route, n)
 	return b.Table
 }
 
 // A builder creates a new version of a table.
 type builder struct {
 	*Table
-	edit *edit
+	cow *cowToken
 }
 
-func (t *Table) builder() builder {
+func (t *Table) newBuilder() builder {
 	next := *t
-	return builder{Table: &next, edit: new(edit)}
+	return builder{Table: &next, cow: new(cowToken)}
 }
 
 // applySettings compiles the shared settings and rules.
-func (b *builder) configure() {
+func (b *builder) applySettings() {
 	b.settings, b.rules = b.state.Settings(), nil
 	switch b.settings.UseAlias {
 	case "true":
-		b.useAlias = always
+		b.useAlias = aliasAlways
 	case "false":
-		b.useAlias = never
+		b.useAlias = aliasNever
 	default:
-		b.useAlias = auto
+		b.useAlias = aliasAuto
 	}
 	for i, r := range b.settings.Rules {
 		b.rules = append(b.rules, newRule(i, r))
@@ -80,12 +80,12 @@ func (b *builder) configure() {
 	b.ruleHosts = newRuleHosts(b.rules)
 	b.replacesPaths = slices.ContainsFunc(b.settings.Rules, func(r fsm.Rule) bool { return r.ReplacePrefix != "" })
 	for _, x := range b.state.Balancers() {
-		b.balancer(x.Name)
+		b.updateBalancer(x.Name)
 	}
 }
 
 // updateBalancer updates one balancer from the state and returns it, or nil if it was deleted.
-func (b *builder) balancer(name string) *Balancer {
+func (b *builder) updateBalancer(name string) *Balancer {
 	x := b.state.Balancer(name)
 	i := slices.IndexFunc(b.balancers, func(old *Balancer) bool { return old.Name == name })
 	if i >= 0 {
@@ -109,24 +109,24 @@ func (b *builder) balancer(name string) *Balancer {
 
 // balancerByName returns the named balancer, creating it if necessary. It does not update the
 // policy of an existing balancer.
-func (b *builder) known(name string) *Balancer {
+func (b *builder) balancerByName(name string) *Balancer {
 	if now := b.state.Balancer(name); now != nil {
 		byNumber := func(x *Balancer, number int64) int { return cmp.Compare(x.Number, number) }
 		if i, ok := slices.BinarySearchFunc(b.balancers, now.Number, byNumber); ok && b.balancers[i].Name == name {
 			return b.balancers[i]
 		}
 	}
-	return b.balancer(name)
+	return b.updateBalancer(name)
 }
 
 // setNode updates the node with route r, or removes it if n is nil.
-func (b *builder) set(r fsm.JVMRoute, n *fsm.Node) {
+func (b *builder) setNode(r fsm.JVMRoute, n *fsm.Node) {
 	old, had := b.nodes.get(string(r))
 	if n == nil {
 		if had {
-			b.replace(old, &worker{node: old.node})
-			b.nodes.remove(b.edit, string(r))
-			old.node.change(old.node.leave)
+			b.replaceEntries(old, &worker{node: old.node})
+			b.nodes.remove(b.cow, string(r))
+			old.node.update(old.node.markRemoved)
 			b.updateAffinityCookie(old, &worker{})
 		}
 		return
@@ -134,32 +134,32 @@ func (b *builder) set(r fsm.JVMRoute, n *fsm.Node) {
 	next := &worker{}
 	switch {
 	case !had:
-		next.node = newNode(n, b.shared, newTally())
+		next.node = newNode(n, b.roundRobin, newRouteCounters())
 		old = &worker{node: next.node}
 	case old.node.Number != n.Number:
-		next.node = newNode(n, b.shared, old.node.tally)
-		old.node.change(old.node.leave)
+		next.node = newNode(n, b.roundRobin, old.node.counters)
+		old.node.update(old.node.markRemoved)
 	default:
 		next.node = old.node
 	}
 	if n.Removed == 0 {
-		next.balancer, next.cookie = b.known(n.Config.Balancer), affinityCookieOf(n)
+		next.balancer, next.cookie = b.balancerByName(n.Config.Balancer), affinityCookieOf(n)
 	}
-	if had && old.node == next.node && old.balancer == next.balancer && old.cookie == next.cookie && old.fits(n) {
+	if had && old.node == next.node && old.balancer == next.balancer && old.cookie == next.cookie && old.matchesNode(n) {
 		next = old // the contexts are unchanged
 	} else {
 		if next.balancer != nil {
-			b.fill(next, n, old)
+			b.fillEntries(next, n, old)
 		}
-		b.replace(old, next)
-		b.nodes.put(b.edit, string(r), next)
+		b.replaceEntries(old, next)
+		b.nodes.put(b.cow, string(r), next)
 	}
 	node := next.node
 	node.record.Store(n)
 	node.balancer.Store(next.balancer)
-	node.change(func() {
+	node.update(func() {
 		node.removed = n.Removed != 0
-		node.carried = b.options.Carries == nil || b.options.Carries(n.Config.Type)
+		node.supported = b.options.Carries == nil || b.options.Carries(n.Config.Type)
 		node.enabled = next.enabled
 		node.load = n.Load
 	})
@@ -167,19 +167,19 @@ func (b *builder) set(r fsm.JVMRoute, n *fsm.Node) {
 }
 
 // matchesNode reports whether the entries of w still match the contexts of n.
-func (w *worker) fits(n *fsm.Node) bool {
+func (w *worker) matchesNode(n *fsm.Node) bool {
 	if n.Removed != 0 || len(n.Linger) > 0 || len(n.VHosts) != len(w.vhosts) {
 		return false
 	}
 	rest := w.entries
 	for i := range n.VHosts {
 		v := &n.VHosts[i]
-		if len(v.Contexts) > len(rest) || !slices.Equal(w.vhosts[i].as, v.Aliases) {
+		if len(v.Contexts) > len(rest) || !slices.Equal(w.vhosts[i].raw, v.Aliases) {
 			return false
 		}
 		for j := range v.Contexts {
 			c := &v.Contexts[j]
-			if e := &rest[j]; e.place != (place{v.ID, c.Path}) || e.status != status(n.Effective(c)) {
+			if e := &rest[j]; e.id != (contextID{v.ID, c.Path}) || e.status != contextStatus(n.Effective(c)) {
 				return false
 			}
 		}
@@ -190,33 +190,33 @@ func (w *worker) fits(n *fsm.Node) bool {
 
 // fillEntries creates the entries of w from the contexts of n. It reuses the alias sets of old that
 // are unchanged.
-func (b *builder) fill(w *worker, n *fsm.Node, old *worker) {
+func (b *builder) fillEntries(w *worker, n *fsm.Node, old *worker) {
 	size := len(n.Linger)
 	for i := range n.VHosts {
 		size += len(n.VHosts[i].Contexts)
 	}
 	w.entries = make([]entry, 0, size)
-	w.vhosts = make([]*aliases, 0, len(n.VHosts)+len(n.Linger))
+	w.vhosts = make([]*aliasSet, 0, len(n.VHosts)+len(n.Linger))
 	for i := range n.VHosts {
 		v := &n.VHosts[i]
-		names := w.vhost(v.Aliases, n.Config.Fixed, old, &b.recent)
+		names := w.addVHost(v.Aliases, n.Config.Fixed, old, &b.recent)
 		for j := range v.Contexts {
 			c := &v.Contexts[j]
-			w.add(names, place{v.ID, c.Path}, int64(v.ID), status(n.Effective(c)))
+			w.addEntry(names, contextID{v.ID, c.Path}, int64(v.ID), contextStatus(n.Effective(c)))
 		}
 	}
-	var names *aliases
+	var names *aliasSet
 	for i := range n.Linger {
 		l := &n.Linger[i]
 		if i == 0 || !l.SameAliases(&n.Linger[i-1]) {
-			names = w.vhost(l.Aliases, n.Config.Fixed, old, &b.recent)
+			names = w.addVHost(l.Aliases, n.Config.Fixed, old, &b.recent)
 		}
 		s := lingering
 		if n.EffectiveLinger() == fsm.EffStopped {
 			s = stopped
 		}
-		if !w.covers(n, names, l.Path) {
-			w.add(names, place{-1 - i, l.Path}, 1<<23|int64(i), s)
+		if !w.hasCurrentContext(n, names, l.Path) {
+			w.addEntry(names, contextID{-1 - i, l.Path}, 1<<23|int64(i), s)
 		}
 	}
 	if !slices.IsSortedFunc(w.entries, compareEntries) {
@@ -224,7 +224,7 @@ func (b *builder) fill(w *worker, n *fsm.Node, old *worker) {
 	}
 }
 
-func (w *worker) add(names *aliases, at place, key int64, s status) {
+func (w *worker) addEntry(names *aliasSet, at contextID, key int64, s contextStatus) {
 	if at.path[0] != '/' || len(at.path) > fsm.MaxContext {
 		return // no request can match it
 	}
@@ -234,13 +234,13 @@ func (w *worker) add(names *aliases, at place, key int64, s status) {
 	w.entries = append(w.entries, entry{
 		candidate: candidate{node: w.node, key: w.node.Number<<keyShift | key, status: s},
 		aliases:   names,
-		place:     at,
+		id:        at,
 	})
 }
 
 // hasCurrentContext reports whether a virtual host of n that shares an alias with a has a context
 // at p. Such a context takes precedence over a lingering one.
-func (w *worker) covers(n *fsm.Node, a *aliases, p fsm.Path) bool {
+func (w *worker) hasCurrentContext(n *fsm.Node, a *aliasSet, p fsm.Path) bool {
 	for i := range n.VHosts {
 		_, has := slices.BinarySearchFunc(n.VHosts[i].Contexts, p, func(c fsm.Context, p fsm.Path) int { return cmp.Compare(c.Path, p) })
 		if has && slices.ContainsFunc(w.vhosts[i].names, a.has) {
@@ -253,12 +253,12 @@ func (w *worker) covers(n *fsm.Node, a *aliases, p fsm.Path) bool {
 // addVHost appends and returns the alias set of the next virtual host. It reuses the set of the old
 // worker or the most recently created set if either is equal, because most workers have the same
 // aliases.
-func (w *worker) vhost(as []string, fixed bool, old *worker, recent **aliases) *aliases {
-	var a *aliases
+func (w *worker) addVHost(as []string, fixed bool, old *worker, recent **aliasSet) *aliasSet {
+	var a *aliasSet
 	switch i := len(w.vhosts); {
-	case i < len(old.vhosts) && old.vhosts[i].are(as, fixed):
+	case i < len(old.vhosts) && old.vhosts[i].isBuiltFrom(as, fixed):
 		a = old.vhosts[i]
-	case *recent != nil && (*recent).are(as, fixed):
+	case *recent != nil && (*recent).isBuiltFrom(as, fixed):
 		a = *recent
 	default:
 		a = newAliases(as, fixed)
@@ -274,11 +274,11 @@ func (x *entry) compare(y *entry) int {
 	if x.key != y.key {
 		return cmp.Compare(x.key, y.key)
 	}
-	return strings.Compare(string(x.place.path), string(y.place.path))
+	return strings.Compare(string(x.id.path), string(y.id.path))
 }
 
 // replaceEntries replaces the entries of old with those of next in the table.
-func (b *builder) replace(old, next *worker) {
+func (b *builder) replaceEntries(old, next *worker) {
 	if !slices.Equal(old.vhosts, next.vhosts) {
 		b.countAliases(next.vhosts, +1) // add first, so that sets used by both stay in the index
 		b.countAliases(old.vhosts, -1)
@@ -287,19 +287,19 @@ func (b *builder) replace(old, next *worker) {
 	for len(was) > 0 || len(is) > 0 {
 		switch order := compareFirst(was, is); {
 		case order < 0:
-			b.take(old.balancer, &was[0])
-			was[0].node.tally.forget(was[0].place)
+			b.removeEntry(old.balancer, &was[0])
+			was[0].node.counters.dropContext(was[0].id)
 			was = was[1:]
 		case order > 0:
-			is[0].context = is[0].node.tally.context(is[0].place)
-			b.give(next.balancer, &is[0])
+			is[0].context = is[0].node.counters.contextFor(is[0].id)
+			b.insertEntry(next.balancer, &is[0])
 			is = is[1:]
 		default:
 			x, y := &was[0], &is[0]
 			y.context = x.context
 			if x.status != y.status || old.balancer != next.balancer || !x.aliases.equal(y.aliases) {
-				b.take(old.balancer, x)
-				b.give(next.balancer, y)
+				b.removeEntry(old.balancer, x)
+				b.insertEntry(next.balancer, y)
 			}
 			was, is = was[1:], is[1:]
 		}
@@ -317,31 +317,31 @@ func compareFirst(a, b []entry) int {
 	return a[0].compare(&b[0])
 }
 
-func (b *builder) give(to *Balancer, x *entry) {
-	path := string(x.place.path)
+func (b *builder) insertEntry(to *Balancer, x *entry) {
+	path := string(x.id.path)
 	g, ok := b.paths.get(path)
 	if !ok {
-		g = newGroup(b.edit, path)
-		b.deeper(path, +1)
+		g = newGroup(b.cow, path)
+		b.countDepth(path, +1)
 	}
-	b.paths.put(b.edit, path, g.with(b.edit, to, x))
+	b.paths.put(b.cow, path, g.withEntry(b.cow, to, x))
 }
 
-func (b *builder) take(from *Balancer, x *entry) {
-	path := string(x.place.path)
+func (b *builder) removeEntry(from *Balancer, x *entry) {
+	path := string(x.id.path)
 	g, ok := b.paths.get(path)
 	if !ok {
 		return
 	}
-	if g = g.without(b.edit, from, x); g != nil {
-		b.paths.put(b.edit, path, g)
+	if g = g.withoutEntry(b.cow, from, x); g != nil {
+		b.paths.put(b.cow, path, g)
 		return
 	}
-	b.paths.remove(b.edit, path)
-	b.deeper(path, -1)
+	b.paths.remove(b.cow, path)
+	b.countDepth(path, -1)
 }
 
-func (b *builder) deeper(path string, d int32) {
+func (b *builder) countDepth(path string, d int32) {
 	if path == "/" {
 		return // the root context is always looked up
 	}

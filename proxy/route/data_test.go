@@ -22,12 +22,12 @@ import (
 //	path        print the matched and the forwarded form of request targets
 //
 // Run with -rewrite to regenerate the expected output.
-func TestData(t *testing.T) {
+func TestDataDrivenScenarios(t *testing.T) {
 	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
 		if strings.Contains(path, "fuzz") {
 			return
 		}
-		w := newWorld()
+		w := newFixture()
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 			var b strings.Builder
 			for line := range strings.Lines(d.Input) {
@@ -37,9 +37,9 @@ func TestData(t *testing.T) {
 				}
 				switch d.Cmd {
 				case "apply":
-					w.message(t, &b, words)
+					w.applyLine(t, &b, words)
 				case "route":
-					w.request(t, &b, words)
+					w.routeLine(t, &b, words)
 				case "why":
 					f, _ := parseRequest(t, w, words)
 					x := Explain(w.table, f)
@@ -54,7 +54,7 @@ func TestData(t *testing.T) {
 						fmt.Fprintf(&b, "%-4s %-8s %s\n", c.Route, c.Status, c.Why)
 					}
 				case "path":
-					target(&b, d, words[0])
+					printTarget(&b, d, words[0])
 				default:
 					t.Fatalf("%s: no such directive", d.Cmd)
 				}
@@ -71,7 +71,7 @@ func TestData(t *testing.T) {
 }
 
 // splitOptions separates NAME=VALUE words from the other words.
-func fields(words []string) (plain []string, named map[string]string) {
+func splitOptions(words []string) (plain []string, named map[string]string) {
 	named = map[string]string{}
 	for _, x := range words {
 		if k, v, ok := strings.Cut(x, "="); ok && !strings.HasPrefix(x, "/") {
@@ -95,12 +95,12 @@ func fields(words []string) (plain []string, named map[string]string) {
 //	TICK 10s
 //	LOCAL STOP w1 /*              an uncommitted command that changes only this table
 //	SUSPECT w1, REACH w1, SLOW w1, FAST w1
-func (w *world) message(t *testing.T, b *strings.Builder, words []string) {
+func (w *fixture) applyLine(t *testing.T, b *strings.Builder, words []string) {
 	local := words[0] == "LOCAL"
 	if local {
 		words = words[1:]
 	}
-	plain, named := fields(words)
+	plain, named := splitOptions(words)
 	op := plain[0]
 	route := ""
 	if len(plain) > 1 {
@@ -112,13 +112,13 @@ func (w *world) message(t *testing.T, b *strings.Builder, words []string) {
 	}
 	switch op {
 	case "UP":
-		w.message(t, b, append([]string{"CONFIG", route}, settingsOf(words)...))
+		w.applyLine(t, b, append([]string{"CONFIG", route}, settingsOf(words)...))
 		alias := "localhost"
 		if named["fixed"] != "" {
 			alias = "*"
 		}
-		w.message(t, b, append([]string{"ENABLE", route, alias}, plain[2:]...))
-		w.message(t, b, []string{"STATUS", route, "100"})
+		w.applyLine(t, b, append([]string{"ENABLE", route, alias}, plain[2:]...))
+		w.applyLine(t, b, []string{"STATUS", route, "100"})
 		return
 	case "SUSPECT", "REACH":
 		w.table.SetSuspect(w.table.Node(route), op == "SUSPECT")
@@ -138,11 +138,11 @@ func (w *world) message(t *testing.T, b *strings.Builder, words []string) {
 	case "ENABLE", "DISABLE", "STOP", "REMOVE":
 		c.Op = map[string]fsm.Op{"ENABLE": fsm.OpEnable, "DISABLE": fsm.OpDisable, "STOP": fsm.OpStop, "REMOVE": fsm.OpRemove}[op]
 		if c.Whole = plain[2] == "/*"; !c.Whole {
-			a := app(c.Op, route, plain[2], plain[3:]...)
+			a := appCommand(c.Op, route, plain[2], plain[3:]...)
 			c.Aliases, c.Contexts = a.Aliases, a.Contexts
 		}
 	case "STATUS":
-		c.Op, c.Load = fsm.OpStatus, number(t, plain[2])
+		c.Op, c.Load = fsm.OpStatus, mustAtoi(t, plain[2])
 	case "DRAIN", "HOLD", "RELEASE", "DROP":
 		c.Origin = fsm.FromOperator
 		c.Op = map[string]fsm.Op{"DRAIN": fsm.OpDrain, "HOLD": fsm.OpHold, "RELEASE": fsm.OpRelease, "DROP": fsm.OpDrop}[op]
@@ -154,7 +154,7 @@ func (w *world) message(t *testing.T, b *strings.Builder, words []string) {
 		}
 	case "SETTINGS":
 		s := *w.state.Settings()
-		change(t, &s, named)
+		changeSettings(t, &s, named)
 		c = fsm.Command{Op: fsm.OpSettings, Origin: fsm.FromOperator, By: "ops", Settings: &s}
 	default:
 		t.Fatalf("%s: no such message", op)
@@ -176,7 +176,7 @@ func (w *world) message(t *testing.T, b *strings.Builder, words []string) {
 	if w.local {
 		return // the table has uncommitted overrides, so it differs from the state
 	}
-	if got, want := structure(dump(w.table)), structure(dump(Compile(w.state, Options{Carries: carries}))); got != want {
+	if got, want := immutablePart(dumpTable(w.table)), immutablePart(dumpTable(Compile(w.state, Options{Carries: supportsProtocol}))); got != want {
 		t.Errorf("after %q the table has:\n%s\ncompiled from the state:\n%s", words, got, want)
 	}
 }
@@ -190,7 +190,7 @@ func settingsOf(words []string) (list []string) {
 	return list
 }
 
-func number(t *testing.T, s string) int {
+func mustAtoi(t *testing.T, s string) int {
 	n, err := strconv.Atoi(s)
 	if err != nil {
 		t.Fatal(err)
@@ -203,7 +203,7 @@ func configOf(t *testing.T, route string, named map[string]string) *fsm.NodeConf
 	for _, c := range route {
 		port = (port*31 + int(c)) % 60000
 	}
-	c := config(1 + port)
+	c := nodeConfig(1 + port)
 	for k, v := range named {
 		switch k {
 		case "domain":
@@ -213,7 +213,7 @@ func configOf(t *testing.T, route string, named map[string]string) *fsm.NodeConf
 		case "type":
 			c.Type = v
 		case "port":
-			c.Port = number(t, v)
+			c.Port = mustAtoi(t, v)
 		case "sticky":
 			c.Sticky = v == "yes"
 		case "force":
@@ -223,9 +223,9 @@ func configOf(t *testing.T, route string, named map[string]string) *fsm.NodeConf
 		case "cookie":
 			c.Cookie = v
 		case "wait":
-			c.WaitWorker = number(t, v)
+			c.WaitWorker = mustAtoi(t, v)
 		case "attempts":
-			c.MaxAttempts = number(t, v)
+			c.MaxAttempts = mustAtoi(t, v)
 		case "fixed":
 			c.Fixed = true
 		default:
@@ -238,7 +238,7 @@ func configOf(t *testing.T, route string, named map[string]string) *fsm.NodeConf
 	return c
 }
 
-func change(t *testing.T, s *fsm.Settings, named map[string]string) {
+func changeSettings(t *testing.T, s *fsm.Settings, named map[string]string) {
 	truth := func(v string) *bool {
 		if v == "auto" {
 			return nil
@@ -250,7 +250,7 @@ func change(t *testing.T, s *fsm.Settings, named map[string]string) {
 		if v == "auto" {
 			return nil
 		}
-		n := number(t, v)
+		n := mustAtoi(t, v)
 		return &n
 	}
 	for k, v := range named {
@@ -258,9 +258,9 @@ func change(t *testing.T, s *fsm.Settings, named map[string]string) {
 		case "use_alias":
 			s.UseAlias = v
 		case "no_context_status":
-			s.NoContextStatus = number(t, v)
+			s.NoContextStatus = mustAtoi(t, v)
 		case "unavailable_status":
-			s.UnavailableStatus = number(t, v)
+			s.UnavailableStatus = mustAtoi(t, v)
 		case "failover":
 			s.Deterministic = v == "deterministic"
 		case "mode":
@@ -293,9 +293,9 @@ func change(t *testing.T, s *fsm.Settings, named map[string]string) {
 			case "route":
 				r.Balancer = x[3]
 			case "reject":
-				r.Status = number(t, x[3])
+				r.Status = mustAtoi(t, x[3])
 			case "redirect":
-				r.Status, r.To = number(t, x[3]), x[4]
+				r.Status, r.To = mustAtoi(t, x[3]), x[4]
 			}
 			s.Rules = append(slices.Clone(s.Rules), r)
 		default:
@@ -306,8 +306,8 @@ func change(t *testing.T, s *fsm.Settings, named map[string]string) {
 
 // parseRequest parses PATH [host=H] [cookie=NAME=VALUE] [tried=w1,w2] [times=N]. A "|" separates
 // Cookie headers.
-func parseRequest(t *testing.T, w *world, words []string) (f *Facts, times int) {
-	plain, named := fields(words)
+func parseRequest(t *testing.T, w *fixture, words []string) (f *Facts, times int) {
+	plain, named := splitOptions(words)
 	p, why := ParsePath(plain[0], PathOptions{})
 	if why != None {
 		t.Fatalf("%s: %s", plain[0], why)
@@ -324,13 +324,13 @@ func parseRequest(t *testing.T, w *world, words []string) (f *Facts, times int) 
 	}
 	times = 1
 	if n, ok := named["times"]; ok {
-		times = number(t, n)
+		times = mustAtoi(t, n)
 	}
 	return &x, times
 }
 
 // routeLine decides and counts a request, as the proxy does.
-func (w *world) request(t *testing.T, b *strings.Builder, words []string) {
+func (w *fixture) routeLine(t *testing.T, b *strings.Builder, words []string) {
 	f, times := parseRequest(t, w, words)
 	sums := map[string]int{}
 	for range times {
@@ -343,7 +343,7 @@ func (w *world) request(t *testing.T, b *strings.Builder, words []string) {
 			d.End()
 		}
 		if times == 1 {
-			fmt.Fprintln(b, answer(&d, f))
+			fmt.Fprintln(b, formatDecision(&d, f))
 			return
 		}
 		if d.Node == nil {
@@ -363,7 +363,7 @@ func (w *world) request(t *testing.T, b *strings.Builder, words []string) {
 	fmt.Fprintln(b, strings.Join(keys, ", "))
 }
 
-func answer(d *Decision, f *Facts) string {
+func formatDecision(d *Decision, f *Facts) string {
 	var s []string
 	if d.Node == nil {
 		s = append(s, strconv.Itoa(d.Status), d.Why.String())
@@ -399,7 +399,7 @@ func answer(d *Decision, f *Facts) string {
 }
 
 // printTarget prints how a request target is parsed.
-func target(b *strings.Builder, d *datadriven.TestData, x string) {
+func printTarget(b *strings.Builder, d *datadriven.TestData, x string) {
 	var o PathOptions
 	for _, a := range d.CmdArgs {
 		switch a.Key + "=" + a.Vals[0] {

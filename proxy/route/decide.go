@@ -33,8 +33,8 @@ type Decision struct {
 	Changed bool   // the session fails over to Node
 	Strip   bool   // the session ID must not be forwarded; see StripSession
 
-	turn  turn   // set if round-robin selected Node
-	table *Table // set if Node is set
+	cursorUpdate cursorUpdate // set if round-robin selected Node
+	table        *Table       // set if Node is set
 }
 
 // Begin advances the round-robin cursor, and counts the request as in flight for the node and the
@@ -46,7 +46,7 @@ func (d *Decision) Begin() {
 	d.Node.inFlight.Add(1)
 	d.Context.inFlight.Add(1)
 	d.Node.elected.Add(1)
-	d.turn.take()
+	d.cursorUpdate.commit()
 }
 
 // End reverses the in-flight counts of Begin. Call it when the exchange is complete, or before
@@ -84,36 +84,36 @@ func (d *Decision) decide(t *Table, f *Facts, tr *trace) {
 	if len(t.rules) > 0 {
 		f, m = t.rulesFor(f)
 	}
-	e := election{table: t, tried: f.tried}
+	e := selection{table: t, tried: f.tried}
 	if len(t.balancers) == 1 {
-		e.enter(f, t.balancers[0]) // early, so that the memory loads for the session and the contexts overlap
+		e.setBalancer(f, t.balancers[0]) // early, so that the memory loads for the session and the contexts overlap
 	}
-	g := t.find(&e.where, f.host, f.Path.Match, m.balancer())
-	if f.Path.Collapsed != "" && !t.agrees(f, m, g) {
-		d.refuse(EmptySegment, http.StatusBadRequest)
+	g := t.findGroup(&e.filter, f.host, f.Path.Match, m.requiredBalancer())
+	if f.Path.Collapsed != "" && !t.isUnambiguous(f, m, g) {
+		d.respondLocally(EmptySegment, http.StatusBadRequest)
 		return
 	}
 	if m != nil {
 		if tr != nil {
-			tr.rules(m)
+			tr.addRules(m)
 		}
 		if d.byRules(f, m) {
 			return
 		}
 	}
 	if tr != nil {
-		tr.contexts(t, f, &e.where, g.flat())
+		tr.addContexts(t, f, &e.filter, g.flattened())
 	}
 	if g != nil && g.index != nil {
-		g = t.narrow(g, &e.where, f)
+		g = t.narrowToHost(g, &e.filter, f)
 	}
-	hold, closed := t.held(f, &e.where, g)
+	hold, closed := t.appHoldFor(f, &e.filter, g)
 	if closed {
-		d.onHold(hold, tr)
+		d.respondOnHold(hold, tr)
 		return
 	}
 	if g == nil {
-		d.refuse(NoContext, orElse(t.settings.NoContextStatus, http.StatusNotFound))
+		d.respondLocally(NoContext, orElse(t.settings.NoContextStatus, http.StatusNotFound))
 		return
 	}
 	d.Path = g.path
@@ -121,54 +121,54 @@ func (d *Decision) decide(t *Table, f *Facts, tr *trace) {
 	ok := t.chooseBalancer(&e, f, g)
 	d.Session, d.Wanted = e.session.base, e.session.route
 	if hold != nil && (!ok || e.session.id == "") { // a host-specific drain leaves the contexts enabled for other hosts
-		d.onHold(hold, tr)
+		d.respondOnHold(hold, tr)
 		return
 	}
 	if !ok {
 		if tr != nil {
-			tr.unavailable(g, &e)
+			tr.addUnavailable(g, &e)
 		}
-		d.refuse(Unavailable, orElse(t.settings.UnavailableStatus, http.StatusServiceUnavailable))
+		d.respondLocally(Unavailable, orElse(t.settings.UnavailableStatus, http.StatusServiceUnavailable))
 		d.RetryAfter = 1
 		return
 	}
 	d.Balancer, d.Policy = e.balancer, e.policy
 	best := e.own
-	d.Wanted = e.wants()
+	d.Wanted = e.wantedRoute()
 	if best == nil && e.node != nil {
 		e.domain = e.node.domain()
 	}
 	if tr != nil {
-		tr.session(&e)
-		tr.own(&e)
+		tr.addSession(&e)
+		tr.addSessionWorker(&e)
 	}
 	if best == nil && f.Prefer != nil {
-		best = e.preferred(f.Prefer)
+		best = e.preferredCandidate(f.Prefer)
 	}
 	if best == nil {
-		if e.session.own {
-			e.user = f.userHash()
+		if e.session.fromAffinity {
+			e.clientHash = f.clientHash()
 		}
 		best, d.Why = e.failOver()
 		best = e.skipFull(best, f.MaxConnections)
 		if tr != nil {
-			tr.chosen(&e, best, d.Why)
+			tr.addSelection(&e, best, d.Why)
 		}
 	}
 	if best == nil {
-		d.refuse(d.Why, http.StatusServiceUnavailable)
-		if e.elected {
+		d.respondLocally(d.Why, http.StatusServiceUnavailable)
+		if e.searched {
 			d.Wait = e.policy.WaitWorker
 		}
 		return
 	}
-	d.Node, d.Context, d.Sticky, d.turn = best.node, best.context, best.node == e.node, e.turn
+	d.Node, d.Context, d.Sticky, d.cursorUpdate = best.node, best.context, best.node == e.node, e.cursorUpdate
 	d.table = t
 	d.Changed = d.Wanted != "" && !d.Sticky && d.Node.Route != d.Wanted
 	d.Strip = e.policy.Remove && e.known && d.Changed && (e.domain == "" || d.Node.domain() != e.domain)
 }
 
-func (d *Decision) refuse(why Reason, status int) { d.Why, d.Status = why, status }
+func (d *Decision) respondLocally(why Reason, status int) { d.Why, d.Status = why, status }
 
 func orElse(status, fallback int) int {
 	if status == 0 {
@@ -179,11 +179,11 @@ func orElse(status, fallback int) int {
 
 // isUnambiguous reports whether the path matches the same rules and context with and without its
 // empty segments. Tomcat and Undertow interpret such paths differently.
-func (t *Table) agrees(f *Facts, m *Matched, g *group) bool {
-	if m != nil && m.unclear {
+func (t *Table) isUnambiguous(f *Facts, m *Matched, g *pathGroup) bool {
+	if m != nil && m.ambiguous {
 		return false
 	}
-	return t.find(&search{}, f.host, f.Path.Collapsed, m.balancer()) == g
+	return t.findGroup(&contextFilter{}, f.host, f.Path.Collapsed, m.requiredBalancer()) == g
 }
 
 // rulesFor returns the request with the path that the worker will receive, and the rules that match
@@ -201,40 +201,40 @@ func (t *Table) rulesFor(f *Facts) (*Facts, *Matched) {
 // of preference, it takes the first (by creation) in which the session's worker can accept the
 // request, the first that contains the session's worker, or the one with the earliest registered
 // worker. It fills in e and reports whether it found a balancer.
-func (t *Table) chooseBalancer(e *election, f *Facts, g *group) bool {
-	b := g.parts[0].balancer
-	if b != g.parts[len(g.parts)-1].balancer {
-		return t.chooseAmong(e, f, g)
+func (t *Table) chooseBalancer(e *selection, f *Facts, g *pathGroup) bool {
+	b := g.hostGroups[0].balancer
+	if b != g.hostGroups[len(g.hostGroups)-1].balancer {
+		return t.chooseAmongBalancers(e, f, g)
 	}
 	if e.balancer != b {
 		if e.balancer != nil { // the group still belongs to a balancer that was deleted
-			*e = election{table: t, tried: e.tried, where: e.where}
+			*e = selection{table: t, tried: e.tried, filter: e.filter}
 		}
-		e.enter(f, b)
+		e.setBalancer(f, b)
 	}
-	e.parts = g.parts
-	e.identify(f)
-	return e.mine != nil || e.anyEligible()
+	e.hostGroups = g.hostGroups
+	e.chooseSession(f)
+	return e.nodeContext != nil || e.anyEligible()
 }
 
 // chooseAmongBalancers implements chooseBalancer for a group with several balancers.
-func (t *Table) chooseAmong(e *election, f *Facts, g *group) (ok bool) {
+func (t *Table) chooseAmongBalancers(e *selection, f *Facts, g *pathGroup) (ok bool) {
 	first, named := int64(0), false
-	for rest := g.parts; len(rest) > 0; {
+	for rest := g.hostGroups; len(rest) > 0; {
 		n := 1
 		for n < len(rest) && rest[n].balancer == rest[0].balancer {
 			n++
 		}
-		x := election{table: t, tried: e.tried, where: e.where, parts: rest[:n]}
-		x.enter(f, rest[0].balancer)
-		x.identify(f)
+		x := selection{table: t, tried: e.tried, filter: e.filter, hostGroups: rest[:n]}
+		x.setBalancer(f, rest[0].balancer)
+		x.chooseSession(f)
 		rest = rest[n:]
 		switch key, eligible := x.firstEligible(); {
 		case eligible && x.own != nil:
 			*e = x
 			return true
-		case eligible && !named && (x.named || !ok || key < first):
-			*e, ok, first, named = x, true, key, x.named
+		case eligible && !named && (x.isMember || !ok || key < first):
+			*e, ok, first, named = x, true, key, x.isMember
 		case !ok && e.session.id == "":
 			e.session = x.session // reported in the Decision if no context can accept the request
 		}
@@ -244,48 +244,48 @@ func (t *Table) chooseAmong(e *election, f *Facts, g *group) (ok bool) {
 
 // setBalancer sets the balancer of e, which must have none yet, and reads the session ID using that
 // balancer's cookie and path parameter names.
-func (e *election) enter(f *Facts, b *Balancer) {
+func (e *selection) setBalancer(f *Facts, b *Balancer) {
 	e.balancer, e.policy = b, b.Policy()
 	e.readSession(f)
 }
 
 // readSession reads the request's next session ID and looks up its route.
-func (e *election) readSession(f *Facts) {
+func (e *selection) readSession(f *Facts) {
 	e.session.next(f, e.policy)
 	if !e.policy.Sticky {
 		e.session.route = ""
 	}
 	if e.session.route != "" {
-		e.lookUp()
+		e.lookUpSession()
 	}
 }
 
 // chooseSession chooses among the session IDs of a request. It takes the first ID with the best of
 // the match levels below.
-func (e *election) identify(f *Facts) {
+func (e *selection) chooseSession(f *Facts) {
 	if e.node != nil {
-		e.mine = e.of(e.node)
+		e.nodeContext = e.candidateOf(e.node)
 	}
-	for e.session.own && e.isForeignEntry() {
-		e.session, e.claim = session{ownSeen: e.session.ownSeen}, claim{}
+	for e.session.fromAffinity && e.isForeignEntry() {
+		e.session, e.sessionRoute = session{affinitySeen: e.session.affinitySeen}, sessionRoute{}
 		e.readSession(f)
-		e.mine = e.of(e.node)
+		e.nodeContext = e.candidateOf(e.node)
 	}
 	if e.findOwn(); e.own == nil && e.session.id != "" && e.policy.Sticky {
-		e.lookFurther(f)
+		e.tryLaterSessions(f)
 	}
 }
 
-func (e *election) lookFurther(f *Facts) {
-	best, x := e.standing(), *e
-	for best != ownReady && x.session.next(f, x.policy) {
-		x.claim = claim{}
+func (e *selection) tryLaterSessions(f *Facts) {
+	best, x := e.matchLevel(), *e
+	for best != matchAvailable && x.session.next(f, x.policy) {
+		x.sessionRoute = sessionRoute{}
 		if x.session.route != "" {
-			x.lookUp()
+			x.lookUpSession()
 		}
-		x.mine = x.of(x.node)
+		x.nodeContext = x.candidateOf(x.node)
 		x.findOwn()
-		if s := x.standing(); s > best && !(x.session.own && x.isForeignEntry()) {
+		if s := x.matchLevel(); s > best && !(x.session.fromAffinity && x.isForeignEntry()) {
 			*e, best = x, s
 		}
 	}
@@ -293,42 +293,42 @@ func (e *election) lookFurther(f *Facts) {
 
 // How well a session ID matches the request's context, from worst to best.
 const (
-	ownNobody  = iota // the worker is unknown
-	ownElse           // the worker lacks this context, so the ID belongs to another application
-	ownRemoved        // the worker was removed
-	ownContext        // the worker has this context, in any status
-	ownReady          // the worker can accept the request
+	matchUnknown    = iota // the worker is unknown
+	matchOtherApp          // the worker lacks this context, so the ID belongs to another application
+	matchRemoved           // the worker was removed
+	matchHasContext        // the worker has this context, in any status
+	matchAvailable         // the worker can accept the request
 )
 
-func (e *election) standing() int {
+func (e *selection) matchLevel() int {
 	switch {
 	case e.own != nil:
-		return ownReady
-	case e.mine != nil || e.node != nil && e.stops(e.node):
-		return ownContext
+		return matchAvailable
+	case e.nodeContext != nil || e.node != nil && e.hasNonEnabledContext(e.node):
+		return matchHasContext
 	case e.node != nil:
-		return ownElse
+		return matchOtherApp
 	case e.known:
-		return ownRemoved
+		return matchRemoved
 	}
-	return ownNobody
+	return matchUnknown
 }
 
 // hasNonEnabledContext reports whether n has the context in a status other than enabled.
-func (e *election) stops(n *Node) bool {
-	for i := range e.parts {
-		p := &e.parts[i]
-		if at, _ := find(p.off, n.Number<<keyShift); e.where.admits(p) && at < len(p.off) && p.off[at].node == n {
+func (e *selection) hasNonEnabledContext(n *Node) bool {
+	for i := range e.hostGroups {
+		p := &e.hostGroups[i]
+		if at, _ := searchKey(p.notEnabled, n.Number<<keyShift); e.filter.admits(p) && at < len(p.notEnabled) && p.notEnabled[at].node == n {
 			return true
 		}
 	}
 	return false
 }
 
-func (e *election) anyEligible() bool {
-	for i := range e.parts {
-		p := &e.parts[i]
-		if e.where.admits(p) && (len(p.on) > 0 || p.disabled > 0 && e.session.id != "") {
+func (e *selection) anyEligible() bool {
+	for i := range e.hostGroups {
+		p := &e.hostGroups[i]
+		if e.filter.admits(p) && (len(p.enabled) > 0 || p.disabledCount > 0 && e.session.id != "") {
 			return true
 		}
 	}
@@ -337,15 +337,15 @@ func (e *election) anyEligible() bool {
 }
 
 // firstEligible returns the lowest key among the contexts that can accept the request.
-func (e *election) firstEligible() (key int64, ok bool) {
-	for i := range e.parts {
-		p := &e.parts[i]
-		if !e.where.admits(p) {
+func (e *selection) firstEligible() (key int64, ok bool) {
+	for i := range e.hostGroups {
+		p := &e.hostGroups[i]
+		if !e.filter.admits(p) {
 			continue
 		}
-		for _, list := range p.lists() {
+		for _, list := range p.candidateLists() {
 			for j := range list {
-				if c := &list[j]; e.eligible(c) && (!ok || c.key < key) {
+				if c := &list[j]; e.isEligible(c) && (!ok || c.key < key) {
 					key, ok = c.key, true
 					break // the rest of the list has higher keys
 				}
@@ -358,7 +358,7 @@ func (e *election) firstEligible() (key int64, ok bool) {
 // isEligible reports whether the status of a context lets it accept the request. An enabled context
 // accepts every request, a disabled one accepts requests with a session, and a lingering one
 // accepts the sessions of its own worker. Domains are handled by passOf.
-func (e *election) eligible(c *candidate) bool {
+func (e *selection) isEligible(c *candidate) bool {
 	switch c.status {
 	case enabled:
 		return true
@@ -372,28 +372,28 @@ func (e *election) eligible(c *candidate) bool {
 
 // lookUpSession resolves the session's route to a node of this balancer or to the domain of a
 // removed node. If the route as a whole is unknown, it is treated as a ranked list of routes.
-func (e *election) lookUp() {
-	if e.meet(e.session.route) || e.policy.Delimiter == "" || e.session.own {
+func (e *selection) lookUpSession() {
+	if e.lookUpRoute(e.session.route) || e.policy.Delimiter == "" || e.session.fromAffinity {
 		return
 	}
 	e.ranked = e.session.route
 	for r, rest := e.nextRanked(e.ranked); r != "" || rest != ""; r, rest = e.nextRanked(rest) {
 		if !e.known {
-			e.meet(r)
-		} else if e.member(r) != nil {
-			e.named = true
+			e.lookUpRoute(r)
+		} else if e.balancerMember(r) != nil {
+			e.isMember = true
 		}
 	}
 }
 
 // nextRanked splits the first route off a ranked list.
-func (e *election) nextRanked(list string) (route, rest string) {
+func (e *selection) nextRanked(list string) (route, rest string) {
 	route, rest, _ = strings.Cut(list, e.policy.Delimiter)
 	return route, rest
 }
 
 // balancerMember returns the node with route r if it belongs to this balancer, or else nil.
-func (e *election) member(r string) *Node {
+func (e *selection) balancerMember(r string) *Node {
 	if w, ok := e.table.nodes.get(r); ok && w.balancer == e.balancer {
 		return w.node
 	}
@@ -401,13 +401,13 @@ func (e *election) member(r string) *Node {
 }
 
 // lookUpRoute resolves one route into e and reports whether the route is known.
-func (e *election) meet(r string) bool {
+func (e *selection) lookUpRoute(r string) bool {
 	w, ok := e.table.nodes.get(r)
 	if ok && w.balancer == e.balancer {
-		e.node, e.known, e.named, e.route = w.node, true, true, r
+		e.node, e.known, e.isMember, e.route = w.node, true, true, r
 		return true
 	}
-	if d, ok := e.table.remembered(r); ok {
+	if d, ok := e.table.tombstoneDomain(r); ok {
 		e.known, e.domain, e.route = true, d, r
 		return true
 	}
@@ -417,24 +417,24 @@ func (e *election) meet(r string) bool {
 // findOwn sets e.own if the session's worker can accept the request, or e.lastResort if it could
 // but is unreachable from this replica. For a ranked session ID, e.own is the first listed worker
 // that can accept the request.
-func (e *election) findOwn() {
+func (e *selection) findOwn() {
 	if e.session.route == "" {
 		return
 	}
 	if e.node != nil {
-		c := e.mine
+		c := e.nodeContext
 		switch class := e.node.class(); {
-		case c == nil || class >= out || e.avoids(c):
-		case class <= standby:
+		case c == nil || class >= classOut || e.isExcluded(c):
+		case class <= classStandby:
 			e.own = c
 			return
 		default:
-			e.last = c // used only if no reachable worker is available
+			e.lastResort = c // used only if no reachable worker is available
 		}
 	}
 	for r, rest := e.nextRanked(e.ranked); r != "" || rest != ""; r, rest = e.nextRanked(rest) {
-		if n := e.member(r); n != nil {
-			if c := e.of(n); c != nil && n.class() <= standby && !e.avoids(c) {
+		if n := e.balancerMember(r); n != nil {
+			if c := e.candidateOf(n); c != nil && n.class() <= classStandby && !e.isExcluded(c) {
 				e.node, e.route, e.own = n, r, c
 				return
 			}
@@ -443,21 +443,21 @@ func (e *election) findOwn() {
 }
 
 // candidateOf returns the least restricted context of n that is not stopped, or nil.
-func (e *election) of(n *Node) (best *candidate) {
+func (e *selection) candidateOf(n *Node) (best *candidate) {
 	if n == nil {
 		return nil
 	}
-	for i := range e.parts {
-		p := &e.parts[i]
-		if !e.where.admits(p) {
+	for i := range e.hostGroups {
+		p := &e.hostGroups[i]
+		if !e.filter.admits(p) {
 			continue
 		}
-		if at := p.of(n); at >= 0 {
-			return &p.on[at]
+		if at := p.enabledIndexOf(n); at >= 0 {
+			return &p.enabled[at]
 		}
-		at, _ := find(p.off, n.Number<<keyShift)
-		for ; at < len(p.off) && p.off[at].node == n; at++ {
-			c := &p.off[at]
+		at, _ := searchKey(p.notEnabled, n.Number<<keyShift)
+		for ; at < len(p.notEnabled) && p.notEnabled[at].node == n; at++ {
+			c := &p.notEnabled[at]
 			if c.status != stopped && (best == nil || c.status < best.status) {
 				best = c
 			}
@@ -466,7 +466,7 @@ func (e *election) of(n *Node) (best *candidate) {
 	return best
 }
 
-func (t *Table) remembered(r string) (domain string, ok bool) {
+func (t *Table) tombstoneDomain(r string) (domain string, ok bool) {
 	if w, there := t.nodes.get(r); there && w.balancer != nil {
 		return "", false // the node belongs to another balancer
 	}

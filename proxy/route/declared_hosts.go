@@ -10,7 +10,7 @@ import (
 // and without a port. The catch-all alias "*" does not count.
 func (n *Node) DeclaresHost(host string) bool {
 	for name := range n.declaredNames() {
-		if covers([]string{name}, host) {
+		if matchesHost([]string{name}, host) {
 			return true
 		}
 	}
@@ -41,7 +41,7 @@ func (n *Node) declaredNames() iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for _, vhost := range n.Record().VHosts {
 			for _, alias := range vhost.Aliases {
-				if name := nameOf(alias); name != "*" && name != "" && !yield(name) {
+				if name := normalizeAlias(alias); name != "*" && name != "" && !yield(name) {
 					return
 				}
 			}

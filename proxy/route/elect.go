@@ -8,39 +8,39 @@ import (
 )
 
 // A selection chooses a worker among the contexts that one balancer has at one path.
-type election struct {
-	table    *Table
-	tried    []*Node // workers on which this request has already failed
-	where    search
-	parts    []part
-	balancer *Balancer
-	policy   *Policy
+type selection struct {
+	table      *Table
+	tried      []*Node // workers on which this request has already failed
+	filter     contextFilter
+	hostGroups []hostGroup
+	balancer   *Balancer
+	policy     *Policy
 
-	session session
-	user    uint64 // hash key for a session identified by the affinity cookie; see Request.clientHash
-	claim
+	session    session
+	clientHash uint64 // hash key for a session identified by the affinity cookie; see Request.clientHash
+	sessionRoute
 
 	connectionLimit int // workers that have reached this limit are skipped; set by skipFull
 
-	elected bool // a worker was searched for, so waiting for one can help
-	turn    turn // the round-robin position after this selection
+	searched     bool         // a worker was searched for, so waiting for one can help
+	cursorUpdate cursorUpdate // the round-robin position after this selection
 }
 
 // sessionRoute holds what the table knows about a session's route.
-type claim struct {
-	node   *Node      // the session's worker, or nil if it is not registered
-	mine   *candidate // that worker's context; see candidateOf
-	own    *candidate // that worker's context, if it can accept the request
-	last   *candidate // that worker's context, if the only obstacle is that it is unreachable
-	named  bool       // the route belongs to a node of this balancer
-	known  bool       // isMember is true, or the route has a domain tombstone
-	route  string     // the route that was resolved
-	ranked string     // the ranked list of routes, if the route as a whole is unknown
-	domain string     // the route's domain, or ""
+type sessionRoute struct {
+	node        *Node      // the session's worker, or nil if it is not registered
+	nodeContext *candidate // that worker's context; see candidateOf
+	own         *candidate // that worker's context, if it can accept the request
+	lastResort  *candidate // that worker's context, if the only obstacle is that it is unreachable
+	isMember    bool       // the route belongs to a node of this balancer
+	known       bool       // isMember is true, or the route has a domain tombstone
+	route       string     // the route that was resolved
+	ranked      string     // the ranked list of routes, if the route as a whole is unknown
+	domain      string     // the route's domain, or ""
 }
 
 // wantedRoute returns the route of the worker that the session requests.
-func (e *election) wants() string {
+func (e *selection) wantedRoute() string {
 	if e.route != "" {
 		return e.route
 	}
@@ -63,19 +63,19 @@ const (
 	passDisabled        // disabled, load factor > 0
 	passLast            // disabled, load factor 0
 	passSuspects        // offset of the same passes for unreachable workers
-	passes       = 2 * passSuspects
+	passCount    = 2 * passSuspects
 )
 
 // failOver selects a worker for a request that has no session or whose session's worker cannot
 // accept it. If there is no such worker, it returns the reason.
-func (e *election) failOver() (*candidate, Reason) {
-	if e.known && !e.mayMove() {
-		return e.forced()
+func (e *selection) failOver() (*candidate, Reason) {
+	if e.known && !e.mayFailOver() {
+		return e.failOverWithinDomain()
 	}
-	e.elected = true
-	best, pass := e.elect(passes)
-	if e.last != nil && pass >= passSuspects {
-		return e.last, None
+	e.searched = true
+	best, pass := e.selectWorker(passCount)
+	if e.lastResort != nil && pass >= passSuspects {
+		return e.lastResort, None
 	}
 	if best == nil {
 		return nil, NoWorker
@@ -84,18 +84,18 @@ func (e *election) failOver() (*candidate, Reason) {
 }
 
 // failOverWithinDomain implements failOver for a session that must not leave its domain.
-func (e *election) forced() (*candidate, Reason) {
+func (e *selection) failOverWithinDomain() (*candidate, Reason) {
 	if e.domain != "" {
-		e.elected = true
-		if best, pass := e.elect(passDomain + 1); pass == passDomain {
+		e.searched = true
+		if best, pass := e.selectWorker(passDomain + 1); pass == passDomain {
 			return best, None
 		}
 	}
-	if _, pass := e.elect(passes); pass >= passSuspects { // no worker is reachable
-		if e.last != nil {
-			return e.last, None
+	if _, pass := e.selectWorker(passCount); pass >= passSuspects { // no worker is reachable
+		if e.lastResort != nil {
+			return e.lastResort, None
 		}
-		if best, pass := e.elect(passSuspects + 1); pass == passSuspects && e.domain != "" {
+		if best, pass := e.selectWorker(passSuspects + 1); pass == passSuspects && e.domain != "" {
 			return best, None
 		}
 	}
@@ -105,40 +105,40 @@ func (e *election) forced() (*candidate, Reason) {
 // selectWorker returns the best candidate of the first pass before end that has any, and that pass.
 // If there is no candidate, it returns nil and passCount. The balancing method orders the
 // candidates within a pass.
-func (e *election) elect(end int) (best *candidate, pass int) {
+func (e *selection) selectWorker(end int) (best *candidate, pass int) {
 	if e.session.id == "" && len(e.tried) == 0 {
-		if best := e.fresh(); best != nil {
+		if best := e.nextInRound(); best != nil {
 			return best, passEnabled
 		}
 	}
-	return e.electAny(end)
+	return e.scanCandidates(end)
 }
 
 // scanCandidates implements selectWorker for any request by examining every candidate.
-func (e *election) electAny(end int) (best *candidate, pass int) {
+func (e *selection) scanCandidates(end int) (best *candidate, pass int) {
 	hashed := e.hashed()
 	var session uint64
-	var h hand
+	var h cursor
 	if hashed {
-		session = e.user
-		if !e.session.own {
+		session = e.clientHash
+		if !e.session.fromAffinity {
 			session = xxhash.Sum64String(e.session.base)
 		}
 	} else {
-		h = e.read()
+		h = e.loadCursor()
 	}
-	pass = passes
+	pass = passCount
 	var bestOrder order
-	for i := range e.parts {
-		p := &e.parts[i]
-		if !e.where.admits(p) {
+	for i := range e.hostGroups {
+		p := &e.hostGroups[i]
+		if !e.filter.admits(p) {
 			continue
 		}
-		for _, list := range p.lists() {
+		for _, list := range p.candidateLists() {
 			for j := range list {
 				c := &list[j]
-				at := e.pass(c)
-				if at > pass || at >= end || e.avoids(c) {
+				at := e.passOf(c)
+				if at > pass || at >= end || e.isExcluded(c) {
 					continue
 				}
 				o := order{value: math.MaxUint64 - mix(session, c.node.routeHash)}
@@ -152,29 +152,29 @@ func (e *election) electAny(end int) (best *candidate, pass int) {
 		}
 	}
 	if best != nil && !hashed {
-		e.turn.next = after(h.round()+bestOrder.value, best)
+		e.cursorUpdate.next = cursorAfter(h.round()+bestOrder.value, best)
 	}
 	return best, pass
 }
 
 // read returns where the rounds are among the workers of this election.
-func (e *election) read() hand {
+func (e *selection) loadCursor() cursor {
 	var set uint64
-	for i := range e.parts {
-		if p := &e.parts[i]; e.where.admits(p) {
-			set ^= p.set
+	for i := range e.hostGroups {
+		if p := &e.hostGroups[i]; e.filter.admits(p) {
+			set ^= p.setHash
 		}
 	}
-	e.turn.hand = e.table.shared.hand(set)
-	return hand(e.turn.hand.Load())
+	e.cursorUpdate.target = e.table.roundRobin.cursorFor(set)
+	return cursor(e.cursorUpdate.target.Load())
 }
 
-func (e *election) avoids(c *candidate) bool {
+func (e *selection) isExcluded(c *candidate) bool {
 	return slices.Contains(e.tried, c.node) || c.node.Full(e.connectionLimit)
 }
 
 // hashed says whether a hash decides.
-func (e *election) hashed() bool {
+func (e *selection) hashed() bool {
 	return e.table.settings.Deterministic && e.session.route != ""
 }
 
@@ -192,14 +192,14 @@ func (r *order) before(o *order) bool {
 }
 
 // passOf returns the pass in which c is eligible, or passCount if there is none.
-func (e *election) pass(c *candidate) int {
+func (e *selection) passOf(c *candidate) int {
 	class := c.node.class()
-	if class >= out || c.status > disabled {
-		return passes
+	if class >= classOut || c.status > disabled {
+		return passCount
 	}
 	var pass int
 	inDomain := e.domain != "" && c.node.domain() == e.domain
-	switch ready := class&standby == 0; {
+	switch ready := class&classStandby == 0; {
 	case inDomain && ready:
 		pass = passDomain
 	case c.status == enabled && ready:
@@ -207,70 +207,70 @@ func (e *election) pass(c *candidate) int {
 	case c.status == enabled || inDomain:
 		pass = passStandby
 	case e.session.id == "":
-		return passes
+		return passCount
 	case ready:
 		pass = passDisabled
 	default:
 		pass = passLast
 	}
-	if class&suspect != 0 {
+	if class&classSuspect != 0 {
 		pass += passSuspects
 	}
 	return pass
 }
 
 // order says when the next turn of a candidate is.
-func (h hand) order(r *rank, key int64) order {
-	if key < h.first() {
-		return order{1 + r.wait(h.round()+1), key}
+func (h cursor) order(r *rank, key int64) order {
+	if key < h.firstKey() {
+		return order{1 + r.roundsUntilTurn(h.round()+1), key}
 	}
-	return order{r.wait(h.round()), key}
+	return order{r.roundsUntilTurn(h.round()), key}
 }
 
 // fresh is elect for a request without a session that did not fail anywhere yet. Most elections are
 // of this kind, and nearly always a worker has its turn before the round is at the same place again.
 // If not, it returns nil.
-func (e *election) fresh() (best *candidate) {
-	h := e.read()
-	if len(e.parts) == 1 {
-		return e.next(&e.parts[0], h)
+func (e *selection) nextInRound() (best *candidate) {
+	h := e.loadCursor()
+	if len(e.hostGroups) == 1 {
+		return e.nextInHostGroup(&e.hostGroups[0], h)
 	}
-	first, late := h.first(), uint64(1)
-	for i := range e.parts {
-		p := &e.parts[i]
-		if !e.where.admits(p) {
+	first, late := h.firstKey(), uint64(1)
+	for i := range e.hostGroups {
+		p := &e.hostGroups[i]
+		if !e.filter.admits(p) {
 			continue
 		}
-		for j, r := range p.at {
-			c, passed := &p.on[j], uint64(0)
+		for j, r := range p.ranks {
+			c, passed := &p.enabled[j], uint64(0)
 			if c.key < first {
 				passed = 1
 			}
 			if passed > late || passed == late && best != nil && c.key > best.key {
 				continue
 			}
-			if step, past := r.at(h.round() + passed); past < step && r.class() == up {
+			if step, past := r.position(h.round() + passed); past < step && r.class() == classUp {
 				best, late = c, passed
 			}
 		}
 	}
 	if best != nil {
-		e.turn.next = after(h.round()+late, best)
+		e.cursorUpdate.next = cursorAfter(h.round()+late, best)
 	}
 	return best
 }
 
 // next is fresh for workers that all have the same aliases: it looks at one after the other.
-func (e *election) next(p *part, h hand) *candidate {
-	round, at := h.round(), p.from(h)
-	for range p.at {
-		if at == len(p.at) {
+func (e *selection) nextInHostGroup(p *hostGroup, h cursor) *candidate {
+	round, at := h.round(), p.indexAtCursor(h)
+	for range p.ranks {
+		if at == len(p.ranks) {
 			round, at = round+1, 0
 		}
-		r := p.at[at]
-		if step, past := r.at(round); past < step && r.class() == up {
-			e.turn.next = after(round, &p.on[at])
-			return &p.on[at]
+		r := p.ranks[at]
+		if step, past := r.position(round); past < step && r.class() == classUp {
+			e.cursorUpdate.next = cursorAfter(round, &p.enabled[at])
+			return &p.enabled[at]
 		}
 		at++
 	}

@@ -11,15 +11,15 @@ import (
 // If a node fails, only its own sessions move, and all replicas select the same new node for each.
 func TestRendezvousIsStable(t *testing.T) {
 	const nodes, sessions = 10, 2000
-	a, b := newWorld(), newWorld()
+	a, b := newFixture(), newFixture()
 	for i := range nodes {
 		a.start(t, i, "localhost", 100, "/app")
 	}
 	for i := nodes - 1; i >= 0; i-- { // a different registration order and different load factors
 		b.start(t, i, "localhost", 1+i*7, "/app")
 	}
-	home := func(w *world, i int) string {
-		d := Decide(w.table, facts("/app", fmt.Sprintf("JSESSIONID=%x.lost", i*7919)))
+	home := func(w *fixture, i int) string {
+		d := Decide(w.table, pathRequest("/app", fmt.Sprintf("JSESSIONID=%x.lost", i*7919)))
 		d.Begin()
 		defer d.End()
 		return d.Node.Route
@@ -52,31 +52,31 @@ func TestRendezvousIsStable(t *testing.T) {
 }
 
 // All replicas must compute the same hash, so these values never change.
-func TestMixIsFixed(t *testing.T) {
+func TestRendezvousHashNeverChanges(t *testing.T) {
 	if got, want := mix(1, 2), uint64(0xe85028e6b31f8e7a); got != want {
 		t.Errorf("mix(1, 2) = %#x, want %#x", got, want)
 	}
-	w := newWorld()
+	w := newFixture()
 	for i := range 5 {
 		w.start(t, i, "localhost", 100, "/app")
 	}
 	for session, want := range map[string]string{"8F": "w4", "A1B2C3": "w4", "0": "w3"} {
-		if got := Decide(w.table, facts("/app", "JSESSIONID="+session+".lost")).Node.Route; got != want {
+		if got := Decide(w.table, pathRequest("/app", "JSESSIONID="+session+".lost")).Node.Route; got != want {
 			t.Errorf("session %s on %s, want %s", session, got, want)
 		}
 	}
 }
 
 // The fast path for requests without a session selects the same worker as the general scan.
-func TestShortcut(t *testing.T) {
+func TestRoundRobinFastPathMatchesScan(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
-		w := newWorld()
+		w := newFixture()
 		for i := range rapid.IntRange(1, 6).Draw(rt, "nodes") {
 			alias := rapid.SampledFrom([]string{"localhost", "localhost", "a", "b"}).Draw(rt, "alias")
 			w.start(rt, i, alias, rapid.SampledFrom([]int{-1, 0, 1, 30, 60, 100}).Draw(rt, "load"), "/app")
 		}
 		for range rapid.IntRange(1, 30).Draw(rt, "requests") {
-			f := facts("/app")
+			f := pathRequest("/app")
 			for _, n := range w.table.Nodes() {
 				switch rapid.IntRange(0, 9).Draw(rt, "what") {
 				case 0:
@@ -85,16 +85,16 @@ func TestShortcut(t *testing.T) {
 					f.Avoid(n)
 				case 2:
 					op := rapid.SampledFrom([]fsm.Op{fsm.OpDisable, fsm.OpEnable, fsm.OpStop}).Draw(rt, "op")
-					w.apply(rt, app(op, n.Route, "localhost", "/app"))
+					w.apply(rt, appCommand(op, n.Route, "localhost", "/app"))
 				}
 			}
 			g, _ := w.table.paths.get("/app")
-			e := election{table: w.table, tried: f.tried, parts: g.parts}
-			long, longPass := e.electAny(passes)
-			after := e.turn
-			short, shortPass := e.elect(passes)
-			if long != short || longPass != shortPass || after != e.turn {
-				rt.Fatalf("elect %v in pass %d, then %+v; electAny %v in pass %d, then %+v", short, shortPass, e.turn, long, longPass, after)
+			e := selection{table: w.table, tried: f.tried, hostGroups: g.hostGroups}
+			long, longPass := e.scanCandidates(passCount)
+			after := e.cursorUpdate
+			short, shortPass := e.selectWorker(passCount)
+			if long != short || longPass != shortPass || after != e.cursorUpdate {
+				rt.Fatalf("elect %v in pass %d, then %+v; electAny %v in pass %d, then %+v", short, shortPass, e.cursorUpdate, long, longPass, after)
 			}
 			if d := Decide(w.table, f); d.Node != nil {
 				d.Begin()
@@ -103,8 +103,8 @@ func TestShortcut(t *testing.T) {
 	})
 }
 
-func TestProportional(t *testing.T) {
-	w := newWorld()
+func TestSharesAreProportionalToLoadFactor(t *testing.T) {
+	w := newFixture()
 	loads := []int{20, 90, 1, 55}
 	total := 0
 	for i, load := range loads {
@@ -113,7 +113,7 @@ func TestProportional(t *testing.T) {
 	}
 	const requests = 20_000
 	for range requests {
-		d := Decide(w.table, facts("/app"))
+		d := Decide(w.table, pathRequest("/app"))
 		d.Begin()
 		d.End()
 	}

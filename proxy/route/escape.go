@@ -17,7 +17,7 @@ func Escape(target string) string {
 }
 
 func mustEscape(c byte, inPath bool) bool {
-	class := classes[c]
+	class := byteClasses[c]
 	return class&notASCII != 0 || inPath && class&notInPath != 0
 }
 

@@ -20,8 +20,8 @@ type Explanation struct {
 	Steps    []Step
 	Outcome  string // "app-2, session moved from app-4"
 
-	group *group // the group of the matching context, or nil
-	where search // selects the host groups that apply to the request
+	group  *pathGroup    // the group of the matching context, or nil
+	filter contextFilter // selects the host groups that apply to the request
 }
 
 // Explain makes the same decision as Decide and describes each step. It updates no counters.
@@ -29,10 +29,10 @@ func Explain(t *Table, f *Facts) Explanation {
 	tr := &trace{}
 	var d Decision
 	d.decide(t, f, tr)
-	return Explanation{Decision: d, Steps: tr.steps, Outcome: d.outcome(), group: tr.group, where: tr.where}
+	return Explanation{Decision: d, Steps: tr.steps, Outcome: d.describeOutcome(), group: tr.group, filter: tr.filter}
 }
 
-func (d *Decision) outcome() string {
+func (d *Decision) describeOutcome() string {
 	switch {
 	case d.Why == Redirected:
 		return fmt.Sprintf("%d to %s", d.Status, d.Location)
@@ -57,17 +57,17 @@ func (d *Decision) Failover() string {
 
 // A trace collects the steps of one decision.
 type trace struct {
-	steps []Step
-	group *group
-	where search
+	steps  []Step
+	group  *pathGroup
+	filter contextFilter
 }
 
 func (tr *trace) add(step, format string, args ...any) {
 	tr.steps = append(tr.steps, Step{step, fmt.Sprintf(format, args...)})
 }
 
-func (tr *trace) contexts(t *Table, f *Facts, s *search, g *group) {
-	tr.group, tr.where = g, *s
+func (tr *trace) addContexts(t *Table, f *Facts, s *contextFilter, g *pathGroup) {
+	tr.group, tr.filter = g, *s
 	if s.byHost {
 		switch _, known := t.aliases.get(s.alias); {
 		case !known && g != nil:
@@ -77,9 +77,9 @@ func (tr *trace) contexts(t *Table, f *Facts, s *search, g *group) {
 		case s.alias == f.host:
 			tr.add("host", "%s: only applications with this alias are considered", f.host)
 		default:
-			tr.add("host", "%s: only applications with the alias %s are considered", f.host, shown(s.alias))
+			tr.add("host", "%s: only applications with the alias %s are considered", f.host, displayAlias(s.alias))
 		}
-	} else if others := t.closedTo(s, f.Path.Match); len(others) > 0 {
+	} else if others := t.workersForOtherHosts(s, f.Path.Match); len(others) > 0 {
 		tr.add("host", "%q is not among the hosts served by %s", f.host, textfmt.Some(others, 3))
 	}
 	if g == nil {
@@ -87,8 +87,8 @@ func (tr *trace) contexts(t *Table, f *Facts, s *search, g *group) {
 		return
 	}
 	var all []string
-	for p := range prefixes(f.Path.Match) {
-		if g, ok := t.paths.get(p); ok && t.serves(g, s) {
+	for p := range contextPrefixes(f.Path.Match) {
+		if g, ok := t.paths.get(p); ok && t.admitsGroup(g, s) {
 			all = append(all, p)
 		}
 	}
@@ -101,16 +101,16 @@ func (tr *trace) contexts(t *Table, f *Facts, s *search, g *group) {
 
 // workersForOtherHosts lists the static workers that have a context for path but do not serve the
 // request's host.
-func (t *Table) closedTo(s *search, path string) (list []string) {
-	for at := range prefixes(path) {
+func (t *Table) workersForOtherHosts(s *contextFilter, path string) (list []string) {
+	for at := range contextPrefixes(path) {
 		g, ok := t.paths.get(at)
-		if !ok || !s.own {
+		if !ok || !s.checkExclusive {
 			continue
 		}
-		g = g.flat()
-		for i := range g.parts {
-			if p := &g.parts[i]; p.aliases.only && !p.aliases.has(s.alias) {
-				for _, c := range slices.Concat(p.on, p.off) {
+		g = g.flattened()
+		for i := range g.hostGroups {
+			if p := &g.hostGroups[i]; p.aliases.exclusive && !p.aliases.has(s.alias) {
+				for _, c := range slices.Concat(p.enabled, p.notEnabled) {
 					list = append(list, c.node.Route)
 				}
 			}
@@ -121,7 +121,7 @@ func (t *Table) closedTo(s *search, path string) (list []string) {
 }
 
 // contextPrefixes yields the prefixes of path that could be a context path, shortest first.
-func prefixes(path string) func(yield func(string) bool) {
+func contextPrefixes(path string) func(yield func(string) bool) {
 	return func(yield func(string) bool) {
 		if !yield("/") {
 			return
@@ -135,18 +135,18 @@ func prefixes(path string) func(yield func(string) bool) {
 }
 
 // addUnavailable records the status of the context on each worker when none can accept the request.
-func (tr *trace) unavailable(g *group, e *election) {
-	tr.add("choose", "%s is %s", g.path, e.where.off(g.parts))
+func (tr *trace) addUnavailable(g *pathGroup, e *selection) {
+	tr.add("choose", "%s is %s", g.path, e.filter.describeNotEnabled(g.hostGroups))
 }
 
 // describeNotEnabled lists the contexts that are not enabled, for example "held on w1, stopped on
 // w2".
-func (s *search) off(parts []part) string {
+func (s *contextFilter) describeNotEnabled(parts []hostGroup) string {
 	var list []string
 	for i := range parts {
 		if p := &parts[i]; s.admits(p) {
-			for _, c := range p.off {
-				list = append(list, fmt.Sprintf("%s on %s", c.word(), c.node.Route))
+			for _, c := range p.notEnabled {
+				list = append(list, fmt.Sprintf("%s on %s", c.statusWord(), c.node.Route))
 			}
 		}
 	}
@@ -156,14 +156,14 @@ func (s *search) off(parts []part) string {
 
 // statusWord returns the status of the candidate's context. A drain or hold is named as in `quorate
 // workers`.
-func (c *candidate) word() string {
-	if status := c.standing(0).Status; status == StatusHeld || status == StatusDraining {
+func (c *candidate) statusWord() string {
+	if status := c.describe(0).Status; status == StatusHeld || status == StatusDraining {
 		return status
 	}
 	return c.status.String()
 }
 
-func (s status) String() string {
+func (s contextStatus) String() string {
 	switch s {
 	case enabled:
 		return "enabled"
@@ -175,10 +175,10 @@ func (s status) String() string {
 	return "lingering"
 }
 
-func (tr *trace) session(e *election) {
+func (tr *trace) addSession(e *selection) {
 	name := e.policy.PathParam
 	switch {
-	case e.session.own:
+	case e.session.fromAffinity:
 		name = e.policy.OwnCookie
 	case e.session.cookie:
 		name = e.policy.Cookie
@@ -202,10 +202,10 @@ func (tr *trace) session(e *election) {
 	}
 }
 
-func (tr *trace) own(e *election) {
+func (tr *trace) addSessionWorker(e *selection) {
 	force := "StickySessionForce is off: sessions can fail over"
 	switch {
-	case e.mayMove():
+	case e.mayFailOver():
 	case e.domain != "":
 		force = "StickySessionForce is on: sessions can fail over only within the domain"
 	default:
@@ -215,14 +215,14 @@ func (tr *trace) own(e *election) {
 	case e.session.route == "":
 		return
 	case e.own != nil:
-		state := e.own.node.state()
-		if state == "is up" && e.own.word() == StatusDraining {
+		state := e.own.node.describeState()
+		if state == "is up" && e.own.statusWord() == StatusDraining {
 			state = "is draining and keeps its existing sessions"
 		}
 		tr.add("route", "%s %s", e.own.node.Route, state)
 		return
 	case e.node != nil:
-		tr.add("route", "%s; %s", e.whyNot(), force)
+		tr.add("route", "%s; %s", e.whyNotSticky(), force)
 	case e.known:
 		tr.add("route", "%s was removed, but its domain is still known; %s", e.route, force)
 	default:
@@ -230,23 +230,23 @@ func (tr *trace) own(e *election) {
 		return
 	}
 	if e.domain != "" {
-		tr.add("domain", "%s: %s", e.domain, e.neighbours())
+		tr.add("domain", "%s: %s", e.domain, e.describeDomainWorkers())
 	}
 }
 
 // whyNotSticky explains why the session's worker does not receive the request.
-func (e *election) whyNot() string {
-	c, r := e.of(e.node), e.node.Route
+func (e *selection) whyNotSticky() string {
+	c, r := e.candidateOf(e.node), e.node.Route
 	switch {
 	case slices.Contains(e.tried, e.node):
 		return r + " was already tried"
 	case c != nil:
-		return r + " " + e.node.state()
+		return r + " " + e.node.describeState()
 	}
-	for i := range e.parts {
-		for _, c := range e.parts[i].off {
+	for i := range e.hostGroups {
+		for _, c := range e.hostGroups[i].notEnabled {
 			if c.node == e.node {
-				return fmt.Sprintf("%s has %s %s", r, c.context.Path, c.word())
+				return fmt.Sprintf("%s has %s %s", r, c.context.Path, c.statusWord())
 			}
 		}
 	}
@@ -254,13 +254,13 @@ func (e *election) whyNot() string {
 }
 
 // describeDomainWorkers lists the workers in the session's domain that can take over the session.
-func (e *election) neighbours() string {
+func (e *selection) describeDomainWorkers() string {
 	var list []string
-	for i := range e.parts {
-		p := &e.parts[i]
-		for _, cs := range p.lists() {
+	for i := range e.hostGroups {
+		p := &e.hostGroups[i]
+		for _, cs := range p.candidateLists() {
 			for j := range cs {
-				if c := &cs[j]; e.where.admits(p) && e.pass(c) == passDomain && !e.avoids(c) {
+				if c := &cs[j]; e.filter.admits(p) && e.passOf(c) == passDomain && !e.isExcluded(c) {
 					list = append(list, c.node.Route)
 				}
 			}
@@ -272,37 +272,37 @@ func (e *election) neighbours() string {
 	return strings.Join(slices.Compact(list), ", ")
 }
 
-func (tr *trace) chosen(e *election, best *candidate, why Reason) {
+func (tr *trace) addSelection(e *selection, best *candidate, why Reason) {
 	if best == nil {
 		states := ""
 		if why == NoWorker {
-			states = e.states()
+			states = e.describeWorkerStates()
 		}
 		tr.add("choose", "%s%s", why, states)
 		return
 	}
 	only := ""
 	switch class := best.node.class(); {
-	case class&suspect != 0:
+	case class&classSuspect != 0:
 		only = "all workers are unreachable; "
-		if off := e.where.off(e.parts); off != "" && best.status == enabled {
+		if off := e.filter.describeNotEnabled(e.hostGroups); off != "" && best.status == enabled {
 			only = off + "; the other workers are unreachable; "
 		}
-	case best.status == disabled && e.pass(best) != passDomain:
+	case best.status == disabled && e.passOf(best) != passDomain:
 		only = "no available worker has the application enabled; "
 	case best.node.Slow():
 		only = "only slow and standby workers are left; "
-	case class&standby != 0:
+	case class&classStandby != 0:
 		only = "only standby workers are left; "
 	}
 	switch {
-	case best == e.last:
+	case best == e.lastResort:
 		tr.add("choose", "%ssticky session: %s", only, best.node.Route)
-	case e.hashed() && e.session.own:
+	case e.hashed() && e.session.fromAffinity:
 		tr.add("choose", "%srendezvous hash of the client address and cookies: %s", only, best.node.Route)
 	case e.hashed():
 		tr.add("choose", "%srendezvous hash of session %s: %s", only, e.session.base, best.node.Route)
-	case best.node.class()&standby != 0:
+	case best.node.class()&classStandby != 0:
 		tr.add("choose", "%sround-robin: %s", only, best.node.Route)
 	default:
 		tr.add("choose", "%sweighted round-robin: %s", only, best.node.Route)
@@ -311,15 +311,15 @@ func (tr *trace) chosen(e *election, best *candidate, why Reason) {
 
 // describeWorkerStates lists the states of the context's first few workers, for a request that none
 // can accept.
-func (e *election) states() string {
+func (e *selection) describeWorkerStates() string {
 	const most = 5
 	var list []string
-	for i := range e.parts {
-		p := &e.parts[i]
-		for _, cs := range p.lists() {
+	for i := range e.hostGroups {
+		p := &e.hostGroups[i]
+		for _, cs := range p.candidateLists() {
 			for j := range cs {
-				if n := cs[j].node; e.where.admits(p) && len(list) <= most {
-					list = append(list, n.Route+" "+n.state())
+				if n := cs[j].node; e.filter.admits(p) && len(list) <= most {
+					list = append(list, n.Route+" "+n.describeState())
 				}
 			}
 		}
@@ -335,19 +335,19 @@ func (e *election) states() string {
 
 // describeState describes the worker's state as a phrase that can follow its name, such as "is
 // down".
-func (n *Node) state() string {
+func (n *Node) describeState() string {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	r := n.record.Load()
 	switch {
-	case !n.carried:
+	case !n.supported:
 		return "has type " + r.Config.Type + ", which this version does not support"
 	case r.New:
 		return "is new (no STATUS yet)"
 	case n.load < 0:
 		return "is down"
-	case n.suspect && n.doubt != "":
-		return "is unreachable: " + n.doubt
+	case n.suspect && n.suspectReason != "":
+		return "is unreachable: " + n.suspectReason
 	case n.suspect:
 		return "is unreachable"
 	case n.slow:

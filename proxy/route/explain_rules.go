@@ -11,29 +11,29 @@ import (
 )
 
 // addRules records the rules that apply to a request, and the keys that each contributes.
-func (tr *trace) rules(m *Matched) {
-	for _, r := range m.acting {
-		if does := m.does(r); len(does) > 0 {
-			tr.add("rule", "%s for %s: %s", r.name(), r.where(), strings.Join(does, ", "))
+func (tr *trace) addRules(m *Matched) {
+	for _, r := range m.effective {
+		if does := m.appliedKeys(r); len(does) > 0 {
+			tr.add("rule", "%s for %s: %s", r.name(), r.describeMatchers(), strings.Join(does, ", "))
 		}
 	}
 }
 
 // appliedKeys describes the keys of r that take effect. If the request is rejected or redirected,
 // the keys that concern forwarding are omitted.
-func (m *Matched) does(r *rule) (list []string) {
-	answers := m.answers()
-	for k, by := range m.by {
-		if by == r && (key(k) == keyAction || !answers) {
-			list = append(list, r.says(key(k)))
+func (m *Matched) appliedKeys(r *rule) (list []string) {
+	answers := m.respondsLocally()
+	for k, by := range m.ruleForKey {
+		if by == r && (ruleKey(k) == keyAction || !answers) {
+			list = append(list, r.says(ruleKey(k)))
 		}
 	}
 	if !answers {
-		list = append(list, changes("request_headers", m.Request, r.request)...)
+		list = append(list, appliedHeaders("request_headers", m.Request, r.request)...)
 	}
-	list = append(list, changes("response_headers", m.Response, r.response)...)
+	list = append(list, appliedHeaders("response_headers", m.Response, r.response)...)
 	for i, p := range r.ErrorPages {
-		if first, at := m.page(p.Status); first == r && at == i {
+		if first, at := m.findErrorPage(p.Status); first == r && at == i {
 			list = append(list, "error_pages "+strconv.Itoa(p.Status))
 		}
 	}
@@ -41,7 +41,7 @@ func (m *Matched) does(r *rule) (list []string) {
 }
 
 // appliedHeaders describes those of a rule's own header changes that no earlier rule overrides.
-func changes(key string, all, own rewrite.Headers) (list []string) {
+func appliedHeaders(key string, all, own rewrite.Headers) (list []string) {
 	for _, h := range own {
 		if slices.Contains(all, h) {
 			list = append(list, key+" "+h.Name)
@@ -50,7 +50,7 @@ func changes(key string, all, own rewrite.Headers) (list []string) {
 	return list
 }
 
-func (r *rule) says(k key) string {
+func (r *rule) says(k ruleKey) string {
 	switch k {
 	case keyAction:
 		switch {
@@ -77,12 +77,12 @@ func (r *rule) says(k key) string {
 }
 
 // describeMatchers describes the requests that the rule matches.
-func (r *rule) where() string {
+func (r *rule) describeMatchers() string {
 	var hosts, ports []string
 	for _, h := range r.hosts {
-		hosts = append(hosts, shown(h))
+		hosts = append(hosts, displayAlias(h))
 	}
-	if r.others {
+	if r.otherHosts {
 		hosts = append(hosts, "other hosts")
 	}
 	for _, p := range r.Ports {

@@ -13,25 +13,25 @@ import (
 //
 // A pathGroup with many host groups has an index instead of a list; see hostIndex, flattened and
 // narrowToHost.
-type group struct {
-	path  string
-	parts []part
-	index *hostIndex // if nil, hostGroups is the complete list
-	owner *edit
-	only  [1]part // backing array of hostGroups in the common case that there is only one
+type pathGroup struct {
+	path       string
+	hostGroups []hostGroup
+	index      *hostIndex // if nil, hostGroups is the complete list
+	owner      *cowToken
+	inline     [1]hostGroup // backing array of hostGroups in the common case that there is only one
 }
 
 // A hostGroup holds one balancer's contexts at one path, on virtual hosts with the same aliases.
-type part struct {
-	balancer *Balancer
-	aliases  *aliases
-	at       []*rank     // ranks of the nodes in enabled; most selections read nothing else
-	on       []candidate // enabled contexts, sorted by key
-	base     int64       // node number of enabled[0]
-	set      uint64      // XOR of the route hashes of the nodes in enabled
-	disabled int         // number of disabled contexts in notEnabled
-	off      []candidate // all other contexts, sorted by key
-	owner    *edit
+type hostGroup struct {
+	balancer      *Balancer
+	aliases       *aliasSet
+	ranks         []*rank     // ranks of the nodes in enabled; most selections read nothing else
+	enabled       []candidate // enabled contexts, sorted by key
+	base          int64       // node number of enabled[0]
+	setHash       uint64      // XOR of the route hashes of the nodes in enabled
+	disabledCount int         // number of disabled contexts in notEnabled
+	notEnabled    []candidate // all other contexts, sorted by key
+	owner         *cowToken
 }
 
 // A candidate is one context on one virtual host of one node.
@@ -39,35 +39,35 @@ type candidate struct {
 	node    *Node
 	context *Context
 	key     int64 // sort key: the node number, then the virtual host's position in the node
-	status  status
+	status  contextStatus
 }
 
 const keyShift = 24 // position of the node number in a candidate's key
 
 // contextStatus determines which requests a context accepts. It extends fsm.Effective with
 // lingering.
-type status uint8
+type contextStatus uint8
 
 const (
-	enabled   = status(fsm.EffEnabled)
-	disabled  = status(fsm.EffDisabled)
-	stopped   = status(fsm.EffStopped)
+	enabled   = contextStatus(fsm.EffEnabled)
+	disabled  = contextStatus(fsm.EffDisabled)
+	stopped   = contextStatus(fsm.EffStopped)
 	lingering = stopped + 1
 )
 
-func newGroup(e *edit, path string) *group {
-	g := &group{path: path, owner: e}
-	g.parts = g.only[:0]
+func newGroup(e *cowToken, path string) *pathGroup {
+	g := &pathGroup{path: path, owner: e}
+	g.hostGroups = g.inline[:0]
 	return g
 }
 
 // mutable returns g if the update e created it, and otherwise a copy that e can modify.
-func (g *group) own(e *edit) *group {
+func (g *pathGroup) mutable(e *cowToken) *pathGroup {
 	if g.owner == e {
 		return g
 	}
 	c := newGroup(e, g.path)
-	c.parts = append(c.parts, g.parts...)
+	c.hostGroups = append(c.hostGroups, g.hostGroups...)
 	if g.index != nil {
 		c.index = &hostIndex{exclusive: g.index.exclusive, open: g.index.open}
 	}
@@ -75,11 +75,11 @@ func (g *group) own(e *edit) *group {
 }
 
 // withEntry returns the group with x added.
-func (g *group) with(e *edit, b *Balancer, x *entry) *group {
-	if g.index == nil && len(g.parts) < maxScannedParts {
+func (g *pathGroup) withEntry(e *cowToken, b *Balancer, x *entry) *pathGroup {
+	if g.index == nil && len(g.hostGroups) < maxScannedGroups {
 		return g.insert(e, b, x)
 	}
-	g = g.own(e)
+	g = g.mutable(e)
 	if g.index == nil {
 		g.buildIndex(e)
 	}
@@ -88,11 +88,11 @@ func (g *group) with(e *edit, b *Balancer, x *entry) *group {
 }
 
 // withoutEntry returns the group with x removed, or nil if x was its last candidate.
-func (g *group) without(e *edit, b *Balancer, x *entry) *group {
+func (g *pathGroup) withoutEntry(e *cowToken, b *Balancer, x *entry) *pathGroup {
 	if g.index == nil {
 		return g.remove(e, b, x)
 	}
-	g = g.own(e)
+	g = g.mutable(e)
 	if g.index.remove(e, b, x); g.index.exclusive.size+g.index.open.size == 0 {
 		return nil
 	}
@@ -100,110 +100,110 @@ func (g *group) without(e *edit, b *Balancer, x *entry) *group {
 }
 
 // insert implements withEntry for a group without an index.
-func (g *group) insert(e *edit, b *Balancer, x *entry) *group {
-	g = g.own(e)
-	i := g.find(b, x.aliases)
+func (g *pathGroup) insert(e *cowToken, b *Balancer, x *entry) *pathGroup {
+	g = g.mutable(e)
+	i := g.hostGroupIndex(b, x.aliases)
 	if i < 0 {
-		g.parts = append(g.parts, part{balancer: b, aliases: x.aliases, owner: e})
-		i = len(g.parts) - 1
+		g.hostGroups = append(g.hostGroups, hostGroup{balancer: b, aliases: x.aliases, owner: e})
+		i = len(g.hostGroups) - 1
 	}
-	p := &g.parts[i]
-	p.own(e)
+	p := &g.hostGroups[i]
+	p.makeMutable(e)
 	if x.status == enabled {
-		at, _ := find(p.on, x.key)
-		p.on = slices.Insert(p.on, at, x.candidate)
-		p.at = slices.Insert(p.at, at, x.node.rank)
-		p.base = p.on[0].node.Number
-		p.set ^= x.node.routeHash
+		at, _ := searchKey(p.enabled, x.key)
+		p.enabled = slices.Insert(p.enabled, at, x.candidate)
+		p.ranks = slices.Insert(p.ranks, at, x.node.rank)
+		p.base = p.enabled[0].node.Number
+		p.setHash ^= x.node.routeHash
 	} else {
-		at, _ := find(p.off, x.key)
-		p.off = slices.Insert(p.off, at, x.candidate)
+		at, _ := searchKey(p.notEnabled, x.key)
+		p.notEnabled = slices.Insert(p.notEnabled, at, x.candidate)
 	}
 	if x.status == disabled {
-		p.disabled++
+		p.disabledCount++
 	}
 	g.sort()
 	return g
 }
 
 // remove implements withoutEntry for a group without an index.
-func (g *group) remove(e *edit, b *Balancer, x *entry) *group {
-	g = g.own(e)
-	i := g.find(b, x.aliases)
-	p := &g.parts[i]
-	p.own(e)
+func (g *pathGroup) remove(e *cowToken, b *Balancer, x *entry) *pathGroup {
+	g = g.mutable(e)
+	i := g.hostGroupIndex(b, x.aliases)
+	p := &g.hostGroups[i]
+	p.makeMutable(e)
 	if x.status == enabled {
-		at, _ := find(p.on, x.key)
-		p.on = slices.Delete(p.on, at, at+1)
-		p.at = slices.Delete(p.at, at, at+1)
-		p.set ^= x.node.routeHash
-		if len(p.on) > 0 {
-			p.base = p.on[0].node.Number
+		at, _ := searchKey(p.enabled, x.key)
+		p.enabled = slices.Delete(p.enabled, at, at+1)
+		p.ranks = slices.Delete(p.ranks, at, at+1)
+		p.setHash ^= x.node.routeHash
+		if len(p.enabled) > 0 {
+			p.base = p.enabled[0].node.Number
 		}
 	} else {
-		at, _ := find(p.off, x.key)
-		p.off = slices.Delete(p.off, at, at+1)
+		at, _ := searchKey(p.notEnabled, x.key)
+		p.notEnabled = slices.Delete(p.notEnabled, at, at+1)
 	}
 	if x.status == disabled {
-		p.disabled--
+		p.disabledCount--
 	}
-	if len(p.on)+len(p.off) == 0 {
-		g.parts = slices.Delete(g.parts, i, i+1)
+	if len(p.enabled)+len(p.notEnabled) == 0 {
+		g.hostGroups = slices.Delete(g.hostGroups, i, i+1)
 	}
-	if len(g.parts) == 0 {
+	if len(g.hostGroups) == 0 {
 		return nil
 	}
 	g.sort()
 	return g
 }
 
-func (g *group) find(b *Balancer, a *aliases) int {
-	for i := range g.parts {
-		if p := &g.parts[i]; p.balancer == b && p.aliases.equal(a) {
+func (g *pathGroup) hostGroupIndex(b *Balancer, a *aliasSet) int {
+	for i := range g.hostGroups {
+		if p := &g.hostGroups[i]; p.balancer == b && p.aliases.equal(a) {
 			return i
 		}
 	}
 	return -1
 }
 
-func (g *group) sort() {
-	if len(g.parts) < 2 {
+func (g *pathGroup) sort() {
+	if len(g.hostGroups) < 2 {
 		return
 	}
-	slices.SortFunc(g.parts, func(a, b part) int {
-		return cmp.Or(cmp.Compare(a.balancer.Number, b.balancer.Number), cmp.Compare(a.first(), b.first()))
+	slices.SortFunc(g.hostGroups, func(a, b hostGroup) int {
+		return cmp.Or(cmp.Compare(a.balancer.Number, b.balancer.Number), cmp.Compare(a.firstKey(), b.firstKey()))
 	})
 }
 
-func (p *part) own(e *edit) {
+func (p *hostGroup) makeMutable(e *cowToken) {
 	if p.owner != e {
-		p.at, p.on, p.off, p.owner = roomy(p.at), roomy(p.on), roomy(p.off), e
+		p.ranks, p.enabled, p.notEnabled, p.owner = cloneWithSpare(p.ranks), cloneWithSpare(p.enabled), cloneWithSpare(p.notEnabled), e
 	}
 }
 
 // cloneWithSpare copies list, with capacity for one more element.
-func roomy[T any](list []T) []T { return append(make([]T, 0, len(list)+1), list...) }
+func cloneWithSpare[T any](list []T) []T { return append(make([]T, 0, len(list)+1), list...) }
 
 // firstKey returns the lowest key in the host group.
-func (p *part) first() int64 {
-	if len(p.on) == 0 || len(p.off) > 0 && p.off[0].key < p.on[0].key {
-		return p.off[0].key
+func (p *hostGroup) firstKey() int64 {
+	if len(p.enabled) == 0 || len(p.notEnabled) > 0 && p.notEnabled[0].key < p.enabled[0].key {
+		return p.notEnabled[0].key
 	}
-	return p.on[0].key
+	return p.enabled[0].key
 }
 
 // candidateLists returns all candidates of the host group, as two lists.
-func (p *part) lists() [2][]candidate { return [2][]candidate{p.on, p.off} }
+func (p *hostGroup) candidateLists() [2][]candidate { return [2][]candidate{p.enabled, p.notEnabled} }
 
 // enabledIndexOf returns the index of the first candidate of n in p.enabled, or -1.
-func (p *part) of(n *Node) int {
+func (p *hostGroup) enabledIndexOf(n *Node) int {
 	// Fast path: if consecutively registered nodes all have the context, the index follows from the
 	// node number.
-	if i := n.Number - p.base; i >= 0 && i < int64(len(p.on)) && p.on[i].node == n && (i == 0 || p.on[i-1].node != n) {
+	if i := n.Number - p.base; i >= 0 && i < int64(len(p.enabled)) && p.enabled[i].node == n && (i == 0 || p.enabled[i-1].node != n) {
 		return int(i)
 	}
-	at, _ := find(p.on, n.Number<<keyShift)
-	if at < len(p.on) && p.on[at].node == n {
+	at, _ := searchKey(p.enabled, n.Number<<keyShift)
+	if at < len(p.enabled) && p.enabled[at].node == n {
 		return at
 	}
 	return -1
@@ -211,17 +211,17 @@ func (p *part) of(n *Node) int {
 
 // indexAtCursor returns the index of the first candidate in p.enabled that the cursor has not
 // passed in its current round.
-func (p *part) from(h hand) int {
-	first := h.first()
-	if i := first>>keyShift - p.base; i > 0 && i < int64(len(p.on)) && p.on[i-1].key < first && p.on[i].key >= first {
+func (p *hostGroup) indexAtCursor(h cursor) int {
+	first := h.firstKey()
+	if i := first>>keyShift - p.base; i > 0 && i < int64(len(p.enabled)) && p.enabled[i-1].key < first && p.enabled[i].key >= first {
 		return int(i) // the same fast path as in enabledIndexOf
 	}
-	at, _ := find(p.on, first)
+	at, _ := searchKey(p.enabled, first)
 	return at
 }
 
 // searchKey returns the index of key in list, or its insertion point, and whether it exists.
-func find(list []candidate, key int64) (int, bool) {
+func searchKey(list []candidate, key int64) (int, bool) {
 	at := 0
 	for n := len(list); n > 0; {
 		half := (n + 1) / 2

@@ -16,7 +16,7 @@ import (
 
 // normalizeHost returns the normalized form of a request's host. If the host has to be rewritten,
 // the result is appended to scratch.
-func hostOf(h string, scratch []byte) (string, []byte) {
+func normalizeHost(h string, scratch []byte) (string, []byte) {
 	if strings.HasPrefix(h, "[") {
 		if end := strings.IndexByte(h, ']'); end > 0 {
 			if a, err := netip.ParseAddr(h[1:end]); err == nil {
@@ -31,7 +31,7 @@ func hostOf(h string, scratch []byte) (string, []byte) {
 		h = h[:end]
 	}
 	h = strings.TrimSuffix(h, ".")
-	if !capitals(h) {
+	if !hasUpper(h) {
 		return h, scratch
 	}
 	start := len(scratch)
@@ -44,7 +44,7 @@ func hostOf(h string, scratch []byte) (string, []byte) {
 	return view(scratch[start:]), scratch
 }
 
-func capitals(s string) bool {
+func hasUpper(s string) bool {
 	for i := range len(s) {
 		if 'A' <= s[i] && s[i] <= 'Z' {
 			return true
@@ -56,12 +56,12 @@ func capitals(s string) bool {
 // normalizeAlias returns the normalized form of a worker's alias or a rule's host. It accepts the
 // forms that operators write: with a port, IPv6 with or without brackets, and internationalized
 // domain names.
-func nameOf(name string) string {
+func normalizeAlias(name string) string {
 	if a, err := netip.ParseAddr(name); err == nil {
 		return a.String()
 	}
 	domain, all := strings.CutPrefix(name, "*.")
-	domain, _ = hostOf(domain, nil)
+	domain, _ = normalizeHost(domain, nil)
 	if strings.ContainsFunc(domain, func(r rune) bool { return r > unicode.MaxASCII }) {
 		if ascii, err := idna.Lookup.ToASCII(domain); err == nil { // browsers send Punycode
 			domain = ascii
@@ -74,7 +74,7 @@ func nameOf(name string) string {
 }
 
 // displayAlias converts a normalized wildcard back to the "*.example.org" form.
-func shown(name string) string {
+func displayAlias(name string) string {
 	if strings.HasPrefix(name, ".") {
 		return "*" + name
 	}
@@ -82,7 +82,7 @@ func shown(name string) string {
 }
 
 // matchesHost reports whether any of the normalized names matches host, exactly or as a wildcard.
-func covers(names []string, host string) bool {
+func matchesHost(names []string, host string) bool {
 	for _, n := range names {
 		if n == host || strings.HasPrefix(n, ".") && strings.HasSuffix(host, n) {
 			return true
@@ -92,23 +92,23 @@ func covers(names []string, host string) bool {
 }
 
 // An aliasSet holds the names of a virtual host.
-type aliases struct {
-	as    []string // as received
-	names []string // normalized, sorted and deduplicated
-	key   string   // identifies the combination of names and exclusive
-	every bool     // the names include "*", which matches every host
-	only  bool     // serves no other hosts, because an operator configured these for a static worker
+type aliasSet struct {
+	raw        []string // as received
+	names      []string // normalized, sorted and deduplicated
+	key        string   // identifies the combination of names and exclusive
+	matchesAll bool     // the names include "*", which matches every host
+	exclusive  bool     // serves no other hosts, because an operator configured these for a static worker
 }
 
-func newAliases(as []string, fixed bool) *aliases {
+func newAliases(as []string, fixed bool) *aliasSet {
 	names := make([]string, len(as))
 	for i, a := range as {
-		names[i] = nameOf(a)
+		names[i] = normalizeAlias(a)
 	}
 	slices.Sort(names)
 	names = slices.Compact(names)
-	a := &aliases{as: as, names: names, key: strings.Join(names, ","), every: slices.Contains(names, "*")} // no name can contain a comma
-	if a.only = fixed && !a.every; a.only {
+	a := &aliasSet{raw: as, names: names, key: strings.Join(names, ","), matchesAll: slices.Contains(names, "*")} // no name can contain a comma
+	if a.exclusive = fixed && !a.matchesAll; a.exclusive {
 		a.key += ","
 	}
 	if len(a.key) > 2*sha256.Size { // the key is hashed per request, so it must be short
@@ -120,13 +120,13 @@ func newAliases(as []string, fixed bool) *aliases {
 
 // isBuiltFrom reports whether newAliases(as, static) would return an equal set with the same
 // spelling.
-func (a *aliases) are(as []string, fixed bool) bool {
-	return a.only == (fixed && !a.every) && slices.Equal(a.as, as)
+func (a *aliasSet) isBuiltFrom(as []string, fixed bool) bool {
+	return a.exclusive == (fixed && !a.matchesAll) && slices.Equal(a.raw, as)
 }
 
 // has reports whether the set contains name or "*". It does not expand domain wildcards.
-func (a *aliases) has(name string) bool {
-	if a.every {
+func (a *aliasSet) has(name string) bool {
+	if a.matchesAll {
 		return true
 	}
 	if len(a.names) < 16 {
@@ -136,13 +136,13 @@ func (a *aliases) has(name string) bool {
 	return found
 }
 
-func (a *aliases) equal(b *aliases) bool { return a == b || a.key == b.key }
+func (a *aliasSet) equal(b *aliasSet) bool { return a == b || a.key == b.key }
 
 // aliasForHost returns the registered alias that matches host: the host itself or else, as in
 // Tomcat, the most specific wildcard.
-func (t *Table) alias(host string) (name string, known bool) {
+func (t *Table) aliasForHost(host string) (name string, known bool) {
 	const longest = 253 // maximum length of a domain name
-	if _, known = t.aliases.get(host); known || t.domains == 0 || len(host) > longest {
+	if _, known = t.aliases.get(host); known || t.wildcardCount == 0 || len(host) > longest {
 		return host, known
 	}
 	for dot := 0; dot < len(host); dot++ {

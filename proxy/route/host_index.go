@@ -13,40 +13,40 @@ import (
 
 // maxScannedGroups is the number of host groups up to which a pathGroup is a plain list. It also
 // limits the number of alias sets that a request looks up in an index.
-const maxScannedParts = 16
+const maxScannedGroups = 16
 
 // aliasSetKeys holds the keys of the alias sets that contain one host name. A value is never
 // modified once its table is published.
-type aliasSets = trie[struct{}]
+type aliasSetKeys = trie[struct{}]
 
 // countAliases adds delta, 1 or -1, to the reference counts of the given alias sets and updates the
 // host name index.
-func (b *builder) countAliases(vhosts []*aliases, delta int) {
+func (b *builder) countAliases(vhosts []*aliasSet, delta int) {
 	for _, v := range vhosts {
-		if v.only {
-			b.only += delta
+		if v.exclusive {
+			b.exclusiveCount += delta
 		}
 		before := b.sets.size
-		if b.sets.add(b.edit, v.key, delta); b.sets.size == before {
+		if b.sets.add(b.cow, v.key, delta); b.sets.size == before {
 			continue // another vhost has the same set
 		}
 		for _, name := range v.names {
-			var sets aliasSets
+			var sets aliasSetKeys
 			if old, ok := b.aliases.get(name); ok {
 				sets = *old
 			}
 			if delta > 0 {
-				sets.put(b.edit, v.key, struct{}{})
+				sets.put(b.cow, v.key, struct{}{})
 			} else {
-				sets.remove(b.edit, v.key)
+				sets.remove(b.cow, v.key)
 			}
 			if sets.size > 0 {
-				b.aliases.put(b.edit, name, &sets)
+				b.aliases.put(b.cow, name, &sets)
 			} else {
-				b.aliases.remove(b.edit, name)
+				b.aliases.remove(b.cow, name)
 			}
 			if strings.HasPrefix(name, ".") {
-				b.domains += delta
+				b.wildcardCount += delta
 			}
 		}
 	}
@@ -54,45 +54,45 @@ func (b *builder) countAliases(vhosts []*aliases, delta int) {
 
 // A hostIndex holds the host groups of a large pathGroup, as one subgroup per alias set key.
 type hostIndex struct {
-	exclusive trie[*group] // vhosts that serve only the hosts that they list
-	open      trie[*group] // all other vhosts
+	exclusive trie[*pathGroup] // vhosts that serve only the hosts that they list
+	open      trie[*pathGroup] // all other vhosts
 
 	flatten sync.Once
-	flat    *group
+	flat    *pathGroup
 }
 
-func (x *hostIndex) subgroups(a *aliases) *trie[*group] {
-	if a.only {
+func (x *hostIndex) subgroupsOfKind(a *aliasSet) *trie[*pathGroup] {
+	if a.exclusive {
 		return &x.exclusive
 	}
 	return &x.open
 }
 
 // subgroup returns the subgroup of an alias set, or a new one.
-func (x *hostIndex) subgroup(e *edit, path string, a *aliases) *group {
-	if sub, ok := x.subgroups(a).get(a.key); ok {
+func (x *hostIndex) subgroupOrNew(e *cowToken, path string, a *aliasSet) *pathGroup {
+	if sub, ok := x.subgroupsOfKind(a).get(a.key); ok {
 		return sub
 	}
 	return newGroup(e, path)
 }
 
 // buildIndex moves the host groups of g, which the update e must own, into an index.
-func (g *group) buildIndex(e *edit) {
+func (g *pathGroup) buildIndex(e *cowToken) {
 	g.index = new(hostIndex)
-	for _, p := range g.parts {
-		sub := g.index.subgroup(e, g.path, p.aliases)
-		sub.parts = append(sub.parts, p)
-		g.index.subgroups(p.aliases).put(e, p.aliases.key, sub)
+	for _, p := range g.hostGroups {
+		sub := g.index.subgroupOrNew(e, g.path, p.aliases)
+		sub.hostGroups = append(sub.hostGroups, p)
+		g.index.subgroupsOfKind(p.aliases).put(e, p.aliases.key, sub)
 	}
-	g.parts = nil
+	g.hostGroups = nil
 }
 
-func (x *hostIndex) insert(e *edit, path string, b *Balancer, c *entry) {
-	x.subgroups(c.aliases).put(e, c.aliases.key, x.subgroup(e, path, c.aliases).insert(e, b, c))
+func (x *hostIndex) insert(e *cowToken, path string, b *Balancer, c *entry) {
+	x.subgroupsOfKind(c.aliases).put(e, c.aliases.key, x.subgroupOrNew(e, path, c.aliases).insert(e, b, c))
 }
 
-func (x *hostIndex) remove(e *edit, b *Balancer, c *entry) {
-	all := x.subgroups(c.aliases)
+func (x *hostIndex) remove(e *cowToken, b *Balancer, c *entry) {
+	all := x.subgroupsOfKind(c.aliases)
 	sub, _ := all.get(c.aliases.key)
 	if sub = sub.remove(e, b, c); sub != nil {
 		all.put(e, c.aliases.key, sub)
@@ -104,14 +104,14 @@ func (x *hostIndex) remove(e *edit, b *Balancer, c *entry) {
 // flattened returns g with the complete list of its host groups, or nil if g is nil. For an indexed
 // group the list is built on first use. Only explanations and requests that match many alias sets
 // need it.
-func (g *group) flat() *group {
+func (g *pathGroup) flattened() *pathGroup {
 	if g == nil || g.index == nil {
 		return g
 	}
 	x := g.index
 	x.flatten.Do(func() {
-		x.flat = &group{path: g.path, parts: make([]part, 0, x.exclusive.size+x.open.size)}
-		add := func(_ string, sub *group) { x.flat.parts = append(x.flat.parts, sub.parts...) }
+		x.flat = &pathGroup{path: g.path, hostGroups: make([]hostGroup, 0, x.exclusive.size+x.open.size)}
+		add := func(_ string, sub *pathGroup) { x.flat.hostGroups = append(x.flat.hostGroups, sub.hostGroups...) }
 		x.exclusive.each(add)
 		x.open.each(add)
 		x.flat.sort()
@@ -120,13 +120,13 @@ func (g *group) flat() *group {
 }
 
 // lookupMemory is large enough for the subgroups of one host name plus those that serve all hosts.
-type lookupMemory [2 * maxScannedParts]*group
+type lookupMemory [2 * maxScannedGroups]*pathGroup
 
 // subgroupsFor returns unindexed groups that together contain every host group of the indexed group
 // g that s admits. They can also contain other host groups.
-func (t *Table) subgroupsFor(g *group, s *search, memory *lookupMemory) []*group {
+func (t *Table) subgroupsFor(g *pathGroup, s *contextFilter, memory *lookupMemory) []*pathGroup {
 	x, n := g.index, 0
-	add := func(_ string, sub *group) {
+	add := func(_ string, sub *pathGroup) {
 		if !slices.Contains(memory[:n], sub) {
 			memory[n] = sub
 			n++
@@ -134,7 +134,7 @@ func (t *Table) subgroupsFor(g *group, s *search, memory *lookupMemory) []*group
 	}
 	addNamed := func(name string) (few bool) {
 		sets, ok := t.aliases.get(name)
-		if !ok || sets.size > maxScannedParts {
+		if !ok || sets.size > maxScannedGroups {
 			return !ok
 		}
 		sets.each(func(key string, _ struct{}) {
@@ -148,39 +148,39 @@ func (t *Table) subgroupsFor(g *group, s *search, memory *lookupMemory) []*group
 	}
 	switch {
 	case s.byHost && addNamed(s.alias) && addNamed("*"):
-	case !s.byHost && s.own && x.open.size <= maxScannedParts && addNamed(s.alias):
+	case !s.byHost && s.checkExclusive && x.open.size <= maxScannedGroups && addNamed(s.alias):
 		x.open.each(add)
 	default:
-		memory[0], n = g.flat(), 1
+		memory[0], n = g.flattened(), 1
 	}
 	return memory[:n]
 }
 
 // admitsGroup reports whether s admits any host group of g.
-func (t *Table) serves(g *group, s *search) bool {
+func (t *Table) admitsGroup(g *pathGroup, s *contextFilter) bool {
 	if g.index == nil {
-		return s.any(g)
+		return s.admitsAny(g)
 	}
 	var memory lookupMemory
-	return slices.ContainsFunc(t.subgroupsFor(g, s, &memory), s.any)
+	return slices.ContainsFunc(t.subgroupsFor(g, s, &memory), s.admitsAny)
 }
 
 // narrowToHost returns an unindexed group that contains, in order, every host group of the indexed
 // group g that s admits. The result can use memory of f, and is valid until the next decision with
 // f.
-func (t *Table) narrow(g *group, s *search, f *Facts) *group {
+func (t *Table) narrowToHost(g *pathGroup, s *contextFilter, f *Facts) *pathGroup {
 	var memory lookupMemory
 	subgroups := t.subgroupsFor(g, s, &memory)
 	if len(subgroups) == 1 {
 		return subgroups[0]
 	}
 	if f.narrowed == nil {
-		f.narrowed = new(group)
+		f.narrowed = new(pathGroup)
 	}
 	merged := f.narrowed
-	merged.path, merged.parts = g.path, merged.parts[:0]
+	merged.path, merged.hostGroups = g.path, merged.hostGroups[:0]
 	for _, sub := range subgroups {
-		merged.parts = append(merged.parts, sub.parts...)
+		merged.hostGroups = append(merged.hostGroups, sub.hostGroups...)
 	}
 	merged.sort()
 	return merged

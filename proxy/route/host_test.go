@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestHostOf(t *testing.T) {
+func TestHostIsNormalized(t *testing.T) {
 	for host, want := range map[string]string{
 		"":                         "",
 		".":                        "",
@@ -17,13 +17,13 @@ func TestHostOf(t *testing.T) {
 		"[FE80:0:0:0:0:0:0:1]:443": "fe80::1",
 		"10.0.0.1:80":              "10.0.0.1",
 	} {
-		if got, _ := hostOf(host, nil); got != want {
+		if got, _ := normalizeHost(host, nil); got != want {
 			t.Errorf("hostOf(%q) = %q, want %q", host, got, want)
 		}
 	}
 }
 
-func TestNameOf(t *testing.T) {
+func TestAliasIsNormalized(t *testing.T) {
 	for name, want := range map[string]string{
 		"":                      "",
 		"*":                     "*",
@@ -42,21 +42,21 @@ func TestNameOf(t *testing.T) {
 		"xn--bcher-kva.example": "xn--bcher-kva.example",
 		"my_host":               "my_host",
 	} {
-		if got := nameOf(name); got != want {
+		if got := normalizeAlias(name); got != want {
 			t.Errorf("nameOf(%q) = %q, want %q", name, got, want)
 		}
 	}
 }
 
 // A host with thousands of dots does not cause one lookup per dot.
-func TestLongHost(t *testing.T) {
-	w := newWorld()
+func TestOverlongHostSkipsWildcardLookup(t *testing.T) {
+	w := newFixture()
 	w.start(t, 1, "*.example", 100, "/")
 	for host, want := range map[string]bool{
 		strings.Repeat("a.", 120) + "example":  true,
 		strings.Repeat("a.", 4000) + "example": false,
 	} {
-		if _, known := w.table.alias(host); known != want {
+		if _, known := w.table.aliasForHost(host); known != want {
 			t.Errorf("a host of %d bytes: %t", len(host), known)
 		}
 	}

@@ -17,31 +17,31 @@ import (
 
 // maintenance lists the drained and held applications, longest path first.
 type maintenance struct {
-	of   []fsm.AppHold // the state's list, from which list was built
-	list []closure
+	source []fsm.AppHold // the state's list, from which list was built
+	list   []heldApp
 }
 
 // A heldApp is an application that is drained or held on all workers.
-type closure struct {
+type heldApp struct {
 	*fsm.AppHold
 	hosts []string // the hold's normalized alias; empty means all hosts
 }
 
 // updatedFor returns the list for a newer state, or m itself if the holds have not changed.
-func (m maintenance) in(s *fsm.State) maintenance {
+func (m maintenance) updatedFor(s *fsm.State) maintenance {
 	now := s.AppHolds()
-	if len(now) == len(m.of) && unsafe.SliceData(now) == unsafe.SliceData(m.of) {
+	if len(now) == len(m.source) && unsafe.SliceData(now) == unsafe.SliceData(m.source) {
 		return m
 	}
-	next := maintenance{of: now}
+	next := maintenance{source: now}
 	for i := range now {
-		c := closure{AppHold: &now[i]}
+		c := heldApp{AppHold: &now[i]}
 		if c.Alias != "" {
-			c.hosts = []string{nameOf(c.Alias)}
+			c.hosts = []string{normalizeAlias(c.Alias)}
 		}
 		next.list = append(next.list, c)
 	}
-	slices.SortStableFunc(next.list, func(a, b closure) int {
+	slices.SortStableFunc(next.list, func(a, b heldApp) int {
 		return cmp.Or(cmp.Compare(len(b.Path), len(a.Path)), cmp.Compare(b.Hold.Mode, a.Hold.Mode))
 	})
 	return next
@@ -50,14 +50,14 @@ func (m maintenance) in(s *fsm.State) maintenance {
 // appHoldFor returns the application hold that applies to a request, or nil. g is the group that
 // matched the path. closed is true if no worker can receive the request, because the application is
 // held or no worker has it.
-func (t *Table) held(f *Facts, s *search, g *group) (h *fsm.AppHold, closed bool) {
+func (t *Table) appHoldFor(f *Facts, s *contextFilter, g *pathGroup) (h *fsm.AppHold, closed bool) {
 	for i := range t.maintenance.list {
 		c := &t.maintenance.list[i]
 		if g != nil && len(c.Path) < len(g.path) {
 			return nil, false // the request is for an application nested below the held one
 		}
 		here := g != nil && len(c.Path) == len(g.path)
-		if within(f.Path.Match, string(c.Path)) && (len(c.hosts) == 0 || covers(c.hosts, f.host) || here && s.only(g, c.hosts[0])) {
+		if isWithinContext(f.Path.Match, string(c.Path)) && (len(c.hosts) == 0 || matchesHost(c.hosts, f.host) || here && s.admitsOnlyAlias(g, c.hosts[0])) {
 			return c.AppHold, c.Hold.Mode == fsm.HoldAll || !here
 		}
 	}
@@ -66,15 +66,15 @@ func (t *Table) held(f *Facts, s *search, g *group) (h *fsm.AppHold, closed bool
 
 // isWithinContext reports whether path is in the context, comparing whole segments. Unlike in a
 // path_prefix, "*" has no special meaning in a context.
-func within(path, context string) bool {
+func isWithinContext(path, context string) bool {
 	return context == "/" || strings.HasPrefix(path, context) && (len(path) == len(context) || path[len(context)] == '/')
 }
 
 // admitsOnlyAlias reports whether every virtual host of g that s admits has name as its only alias.
 // A hold on that alias then covers the request, whatever its Host header.
-func (s *search) only(g *group, name string) bool {
-	for i := range g.parts {
-		if p := &g.parts[i]; s.admits(p) && (len(p.aliases.names) != 1 || p.aliases.names[0] != name) {
+func (s *contextFilter) admitsOnlyAlias(g *pathGroup, name string) bool {
+	for i := range g.hostGroups {
+		if p := &g.hostGroups[i]; s.admits(p) && (len(p.aliases.names) != 1 || p.aliases.names[0] != name) {
 			return false
 		}
 	}
@@ -82,18 +82,18 @@ func (s *search) only(g *group, name string) bool {
 }
 
 // respondOnHold sets d to the maintenance response for h.
-func (d *Decision) onHold(h *fsm.AppHold, tr *trace) {
+func (d *Decision) respondOnHold(h *fsm.AppHold, tr *trace) {
 	d.Path, d.OnHold, d.RetryAfter = string(h.Path), h, maintenanceRetry
-	d.refuse(OnHold, http.StatusServiceUnavailable)
+	d.respondLocally(OnHold, http.StatusServiceUnavailable)
 	if tr != nil {
-		tr.onHold(h)
+		tr.addAppHold(h)
 	}
 }
 
 // maintenanceRetry is the Retry-After of a maintenance response, in seconds.
 const maintenanceRetry = 60
 
-func (tr *trace) onHold(h *fsm.AppHold) {
+func (tr *trace) addAppHold(h *fsm.AppHold) {
 	where, status, reason := "", StatusDraining, ""
 	if h.Alias != "" {
 		where = " on " + h.Alias

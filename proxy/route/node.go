@@ -24,32 +24,32 @@ type Node struct {
 	inFlight  atomic.Int64
 	streams   atomic.Int64 // included in inFlight; see AddStreams
 	elected   atomic.Uint64
-	denied    atomic.Int64 // number of consecutive denied requests; see Denies
-	tally     *tally       // shared with earlier registrations of the route
+	denied    atomic.Int64   // number of consecutive denied requests; see Denies
+	counters  *routeCounters // shared with earlier registrations of the route
 
-	mu      sync.Mutex // guards the fields below and writes to rank
-	load    int        // load factor, committed or received while there was no leader; -1 while new
-	enabled int        // number of enabled contexts
-	carried bool       // this binary supports the worker's protocol
-	removed bool
-	suspect bool
-	doubt   string // human-readable reason for suspect
-	barred  bool   // receives no requests, even as a last resort
-	slow    bool
+	mu            sync.Mutex // guards the fields below and writes to rank
+	load          int        // load factor, committed or received while there was no leader; -1 while new
+	enabled       int        // number of enabled contexts
+	supported     bool       // this binary supports the worker's protocol
+	removed       bool
+	suspect       bool
+	suspectReason string // human-readable reason for suspect
+	barred        bool   // receives no requests, even as a last resort
+	slow          bool
 }
 
-func (n *Node) class() class { return n.rank.class() }
+func (n *Node) class() availability { return n.rank.class() }
 
-func newNode(n *fsm.Node, s *shared, t *tally) *Node {
+func newNode(n *fsm.Node, s *roundRobinState, t *routeCounters) *Node {
 	node := &Node{
 		Number:    n.Number,
 		Route:     string(n.Route),
-		rank:      s.rank(),
+		rank:      s.allocRank(),
 		routeHash: xxhash.Sum64String(string(n.Route)),
-		tally:     t,
+		counters:  t,
 		load:      -1,
 	}
-	t.register(node)
+	t.addRegistration(node)
 	return node
 }
 
@@ -60,7 +60,7 @@ func (n *Node) Record() *fsm.Node { return n.record.Load() }
 func (n *Node) SessionCookie() string { return n.balancer.Load().Policy().Cookie }
 
 // Suspect reports whether this replica cannot reach the worker.
-func (n *Node) Suspect() bool { return n.class()&suspect != 0 }
+func (n *Node) Suspect() bool { return n.class()&classSuspect != 0 }
 
 // Doubt marks the worker as unreachable and reports whether that is a change. why is a short
 // human-readable reason. If barred is true, the worker receives no requests even as a last resort.
@@ -70,9 +70,9 @@ func (n *Node) Doubt(why string, barred bool) (changed bool) { return n.setSuspe
 func (n *Node) Trust() (changed bool) { return n.setSuspect(false, "", false) }
 
 func (n *Node) setSuspect(on bool, why string, barred bool) (changed bool) {
-	n.change(func() {
+	n.update(func() {
 		changed = n.suspect != on
-		n.suspect, n.doubt, n.barred = on, why, barred
+		n.suspect, n.suspectReason, n.barred = on, why, barred
 	})
 	return changed
 }
@@ -80,7 +80,7 @@ func (n *Node) setSuspect(on bool, why string, barred bool) (changed bool) {
 // SetSlow records whether the worker responds slowly to health checks, and reports whether that is
 // a change. A slow worker is treated like a standby worker.
 func (n *Node) SetSlow(on bool) (changed bool) {
-	n.change(func() {
+	n.update(func() {
 		changed = n.slow != on
 		n.slow = on
 	})
@@ -112,34 +112,34 @@ func (n *Node) InFlight() int64 { return n.inFlight.Load() }
 func (n *Node) Usable() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return n.usable()
+	return n.usableLocked()
 }
 
-func (n *Node) usable() bool { return n.class() <= standby && n.enabled > 0 }
+func (n *Node) usableLocked() bool { return n.class() <= classStandby && n.enabled > 0 }
 
 // update calls f with n.mu held and then recomputes the rank.
-func (n *Node) change(f func()) {
+func (n *Node) update(f func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	f()
-	n.settle()
+	n.updateRank()
 }
 
 // markRemoved ends the registration. It must be called through update.
-func (n *Node) leave() { n.removed, n.enabled = true, 0 }
+func (n *Node) markRemoved() { n.removed, n.enabled = true, 0 }
 
-func (n *Node) settle() {
-	c := up
+func (n *Node) updateRank() {
+	c := classUp
 	switch {
 	case n.removed:
-		c = gone
-	case !n.carried || n.load < 0 || n.barred:
-		c = out
+		c = classRemoved
+	case !n.supported || n.load < 0 || n.barred:
+		c = classOut
 	case n.load == 0 || n.slow: // a slow worker keeps its sessions, but new sessions prefer other workers
-		c = standby
+		c = classStandby
 	}
 	if n.suspect {
-		c |= suspect
+		c |= classSuspect
 	}
 	n.rank.set(c, n.load, n.routeHash)
 }
@@ -162,21 +162,21 @@ func (c *Context) Ended(at time.Duration) { c.ended.Store(int64(at)) }
 // routeCounters holds the counters of a route's contexts that are registered or have in-flight
 // requests. It outlives a registration, so requests from an earlier registration are still counted
 // after the worker registers again.
-type tally struct {
+type routeCounters struct {
 	mu       sync.Mutex
-	contexts map[place]*Context
+	contexts map[contextID]*Context
 	nodes    []*Node // the current registration, and earlier ones that may have in-flight requests
 }
 
 // A contextID identifies a context within a worker. vhost is negative for a lingering context.
-type place struct {
+type contextID struct {
 	vhost int
 	path  fsm.Path
 }
 
-func newTally() *tally { return &tally{contexts: make(map[place]*Context)} }
+func newRouteCounters() *routeCounters { return &routeCounters{contexts: make(map[contextID]*Context)} }
 
-func (t *tally) context(p place) *Context {
+func (t *routeCounters) contextFor(p contextID) *Context {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	c := t.contexts[p]
@@ -188,16 +188,16 @@ func (t *tally) context(p place) *Context {
 }
 
 // addRegistration adds n and drops earlier registrations that have no in-flight requests.
-func (t *tally) register(n *Node) {
+func (t *routeCounters) addRegistration(n *Node) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.nodes = append(slices.DeleteFunc(t.nodes, (*Node).idle), n)
+	t.nodes = append(slices.DeleteFunc(t.nodes, (*Node).isIdle), n)
 }
 
-func (n *Node) idle() bool { return n.inFlight.Load() == 0 }
+func (n *Node) isIdle() bool { return n.inFlight.Load() == 0 }
 
 // dropContext deletes the counter of a removed context, unless it has in-flight requests.
-func (t *tally) forget(p place) {
+func (t *routeCounters) dropContext(p contextID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if c := t.contexts[p]; c != nil && c.InFlight() == 0 {
@@ -207,7 +207,7 @@ func (t *tally) forget(p place) {
 
 // activity returns the number of in-flight requests at path, or at all paths if path is empty. It
 // also returns when the last request ended, or 0 if none has.
-func (t *tally) use(path fsm.Path) (inFlight int64, ended time.Duration) {
+func (t *routeCounters) activity(path fsm.Path) (inFlight int64, ended time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for p, c := range t.contexts {
@@ -220,26 +220,26 @@ func (t *tally) use(path fsm.Path) (inFlight int64, ended time.Duration) {
 }
 
 // isIdle reports whether no registration has an in-flight request.
-func (t *tally) idle() bool {
+func (t *routeCounters) isIdle() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return !slices.ContainsFunc(t.nodes, func(n *Node) bool { return !n.idle() })
+	return !slices.ContainsFunc(t.nodes, func(n *Node) bool { return !n.isIdle() })
 }
 
 // inFlightByContext returns the non-zero in-flight counts. It checks the nodes first, because it is
 // polled several times per second for every worker, and many workers have thousands of contexts but
 // no requests.
-func (t *tally) busy() map[place]int64 {
-	if t.idle() {
+func (t *routeCounters) inFlightByContext() map[contextID]int64 {
+	if t.isIdle() {
 		return nil
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	var all map[place]int64
+	var all map[contextID]int64
 	for p, c := range t.contexts {
 		if k := c.InFlight(); k > 0 {
 			if all == nil {
-				all = map[place]int64{}
+				all = map[contextID]int64{}
 			}
 			all[p] = k
 		}
@@ -248,8 +248,8 @@ func (t *tally) busy() map[place]int64 {
 }
 
 // inFlightByPath is like inFlightByContext, but sums the counts per path.
-func (t *tally) inFlight() map[fsm.Path]int64 {
-	busy := t.busy()
+func (t *routeCounters) inFlightByPath() map[fsm.Path]int64 {
+	busy := t.inFlightByContext()
 	if busy == nil {
 		return nil
 	}
@@ -261,7 +261,7 @@ func (t *tally) inFlight() map[fsm.Path]int64 {
 }
 
 // inFlightAt returns the number of in-flight requests for one context.
-func (t *tally) inFlightAt(p place) int64 {
+func (t *routeCounters) inFlightAt(p contextID) int64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if c := t.contexts[p]; c != nil {

@@ -7,12 +7,12 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-func TestInFlight(t *testing.T) {
-	w := newWorld()
+func TestInFlightCountSurvivesReregistration(t *testing.T) {
+	w := newFixture()
 	w.start(t, 1, "localhost", 100, "/app", "/other")
-	first := Decide(w.table, facts("/app"))
+	first := Decide(w.table, pathRequest("/app"))
 	first.Begin()
-	other := Decide(w.table, facts("/other"))
+	other := Decide(w.table, pathRequest("/other"))
 	other.Begin()
 	check := func(path fsm.Path, want int64) {
 		t.Helper()
@@ -27,16 +27,16 @@ func TestInFlight(t *testing.T) {
 	}
 
 	// The request is still counted after the context is undeployed and then redeployed as stopped.
-	w.apply(t, app(fsm.OpRemove, "w1", "localhost", "/app"))
+	w.apply(t, appCommand(fsm.OpRemove, "w1", "localhost", "/app"))
 	check("/app", 1)
-	w.apply(t, app(fsm.OpStop, "w1", "localhost", "/app"))
+	w.apply(t, appCommand(fsm.OpStop, "w1", "localhost", "/app"))
 	check("/app", 1)
 
 	// Registering again creates a new node, which still counts the earlier requests.
 	w.apply(t,
 		fsm.Command{Op: fsm.OpRemove, Origin: fsm.FromWorker, Route: "w1", Whole: true},
-		fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: "w1", Config: config(8001)},
-		app(fsm.OpEnable, "w1", "localhost", "/app"))
+		fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: "w1", Config: nodeConfig(8001)},
+		appCommand(fsm.OpEnable, "w1", "localhost", "/app"))
 	if w.table.Node("w1") == first.Node {
 		t.Error("the node is the same")
 	}
@@ -57,14 +57,14 @@ func TestInFlight(t *testing.T) {
 }
 
 func TestNodeKeepsItsIdentity(t *testing.T) {
-	w := newWorld()
+	w := newFixture()
 	w.start(t, 1, "localhost", 100, "/app")
 	n := w.table.Node("w1")
-	d := Decide(w.table, facts("/app"))
+	d := Decide(w.table, pathRequest("/app"))
 	d.Begin()
-	c := config(8001)
+	c := nodeConfig(8001)
 	c.Balancer, c.Domain = "other", "blue"
-	w.apply(t, fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: "w1", Config: c}, report("w1", 7))
+	w.apply(t, fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: "w1", Config: c}, statusCommand("w1", 7))
 	if w.table.Node("w1") != n || n.Elected() != 1 || n.Load() != 7 || !n.Usable() {
 		t.Errorf("same %t, elected %d, load %d, usable %t", w.table.Node("w1") == n, n.Elected(), n.Load(), n.Usable())
 	}
@@ -77,7 +77,7 @@ func TestNodeKeepsItsIdentity(t *testing.T) {
 	if got := w.table.State(); got != w.state {
 		t.Error("the table names another state")
 	}
-	if d := Decide(w.table, facts("/app")); d.Balancer.Name != "other" {
+	if d := Decide(w.table, pathRequest("/app")); d.Balancer.Name != "other" {
 		t.Errorf("balancer %s", d.Balancer.Name)
 	}
 	if list := w.table.Nodes(); len(list) != 1 || list[0] != n {
@@ -86,10 +86,10 @@ func TestNodeKeepsItsIdentity(t *testing.T) {
 }
 
 // A new load factor changes only the node, not the table's tries.
-func TestLoadIsBesideTheTable(t *testing.T) {
-	w := fleet(t, 100)
+func TestLoadChangeDoesNotCopyTable(t *testing.T) {
+	w := fleetFixture(t, 100)
 	before := w.table
-	w.apply(t, report("w7", 55))
+	w.apply(t, statusCommand("w7", 55))
 	old, now := before, w.table
 	if &old.paths.root.slots[0] != &now.paths.root.slots[0] || &old.nodes.root.slots[0] != &now.nodes.root.slots[0] ||
 		&old.aliases.root.slots[0] != &now.aliases.root.slots[0] {
@@ -102,7 +102,7 @@ func TestLoadIsBesideTheTable(t *testing.T) {
 
 // Tables can be read while their successors are built. Run with -race.
 func TestConcurrentUse(t *testing.T) {
-	w := fleet(t, 10)
+	w := fleetFixture(t, 10)
 	var current struct {
 		sync.Mutex
 		table *Table
@@ -110,7 +110,7 @@ func TestConcurrentUse(t *testing.T) {
 	current.table = w.table
 	stop := make(chan struct{})
 	var readers sync.WaitGroup
-	list := requests(10, sticky)
+	list := fleetRequests(10, stickyCookie)
 	for i := range 3 {
 		readers.Go(func() {
 			for j := i; ; j++ {
@@ -135,15 +135,15 @@ func TestConcurrentUse(t *testing.T) {
 	for i := range 200 {
 		switch i % 5 {
 		case 0:
-			w.apply(t, app(fsm.OpDisable, "w3", "localhost", "/app0-7"))
+			w.apply(t, appCommand(fsm.OpDisable, "w3", "localhost", "/app0-7"))
 		case 1:
-			w.apply(t, app(fsm.OpEnable, "w3", "localhost", "/app0-7", "/new"))
+			w.apply(t, appCommand(fsm.OpEnable, "w3", "localhost", "/app0-7", "/new"))
 		case 2:
-			w.apply(t, report("w3", i%101))
+			w.apply(t, statusCommand("w3", i%101))
 		case 3:
 			w.table.SetSuspect(w.table.Node("w3"), i%2 == 0)
 		case 4:
-			w.apply(t, app(fsm.OpRemove, "w3", "localhost", "/new"))
+			w.apply(t, appCommand(fsm.OpRemove, "w3", "localhost", "/new"))
 		}
 		current.Lock()
 		current.table = w.table
@@ -158,18 +158,18 @@ func TestConcurrentUse(t *testing.T) {
 	}
 }
 
-func TestSince(t *testing.T) {
+func TestElapsedTimeFormat(t *testing.T) {
 	for ms, want := range map[int64]string{
 		-5: "0s", 0: "0s", 14_000: "14s", 60_000: "1m", 192_000: "3m12s", 3_600_000: "1h", 3_660_000: "1h1m", 525_600_000: "6d2h",
 	} {
-		if got := since(1000, 1000+ms); got != want {
+		if got := formatElapsed(1000, 1000+ms); got != want {
 			t.Errorf("since %d ms: %s, want %s", ms, got, want)
 		}
 	}
 }
 
 // The only worker receives a new session if and only if its Standing is Usable.
-func TestStandingIsWhatDecides(t *testing.T) {
+func TestStandingAgreesWithDecide(t *testing.T) {
 	hold := func(op fsm.Op) fsm.Command { return fsm.Command{Op: op, Origin: fsm.FromOperator, Route: "w1"} }
 	for name, c := range map[string]struct {
 		load   int
@@ -182,25 +182,25 @@ func TestStandingIsWhatDecides(t *testing.T) {
 		"down":                   {-1, nil, StatusDown, false},
 		"drained":                {100, []fsm.Command{hold(fsm.OpDrain)}, StatusDraining, false},
 		"held":                   {100, []fsm.Command{hold(fsm.OpHold)}, StatusHeld, false},
-		"no enabled application": {100, []fsm.Command{app(fsm.OpDisable, "w1", "localhost", "/app")}, StatusUp, false},
+		"no enabled application": {100, []fsm.Command{appCommand(fsm.OpDisable, "w1", "localhost", "/app")}, StatusUp, false},
 		"removed":                {100, []fsm.Command{{Op: fsm.OpRemove, Origin: fsm.FromWorker, Route: "w1", Whole: true}}, StatusRemoved, false},
 	} {
-		w := newWorld()
+		w := newFixture()
 		w.start(t, 1, "localhost", 100, "/app")
-		w.apply(t, report("w1", c.load))
+		w.apply(t, statusCommand("w1", c.load))
 		if c.then != nil {
 			w.apply(t, c.then...)
 		}
-		got, elected := w.table.Standing("w1", w.now), Decide(w.table, facts("/app")).Node != nil
+		got, elected := w.table.Standing("w1", w.now), Decide(w.table, pathRequest("/app")).Node != nil
 		if got.Status != c.status || got.Usable != c.usable || elected != c.usable {
 			t.Errorf("%s: %+v, elected %t", name, got, elected)
 		}
 	}
 
 	// A worker that denies every request is still selected, but is not reported as usable.
-	w := newWorld()
+	w := newFixture()
 	w.start(t, 1, "localhost", 100, "/app")
-	for range deniedLeast {
+	for range minConsecutiveDenials {
 		w.table.Node("w1").Denies(true)
 	}
 	if got := w.table.Standing("w1", w.now); got.Usable || got.Status != StatusUp {

@@ -64,16 +64,16 @@ func (p *Path) Parse(target string, o PathOptions, scratch []byte) ([]byte, Reas
 	}
 	var all, pairs, before uint8
 	for i := range end {
-		class := classes[target[i]]
+		class := byteClasses[target[i]]
 		all |= class
 		pairs |= class & (before << 1)
 		before = class
 	}
 	for i := end; i < len(target); i++ {
-		all |= classes[target[i]] & (badByte | notASCII)
+		all |= byteClasses[target[i]] & (badByte | notASCII)
 	}
 	if all&(badByte|backslash) != 0 {
-		return scratch, firstBad(target, end)
+		return scratch, invalidByteReason(target, end)
 	}
 	if all&(notInPath|notASCII) != 0 {
 		at := len(scratch)
@@ -106,9 +106,9 @@ const (
 	badByte
 )
 
-var classes = classify()
+var byteClasses = buildByteClasses()
 
-func classify() (t [256]uint8) {
+func buildByteClasses() (t [256]uint8) {
 	for c := range t {
 		switch {
 		case c < 0x21 || c == 0x7f:
@@ -126,9 +126,9 @@ func classify() (t [256]uint8) {
 
 // invalidByteReason returns the Reason for the first invalid byte of a target whose path ends at
 // end.
-func firstBad(target string, end int) Reason {
+func invalidByteReason(target string, end int) Reason {
 	for i := range len(target) {
-		switch class := classes[target[i]]; {
+		switch class := byteClasses[target[i]]; {
 		case class&badByte != 0:
 			return BadByte
 		case class&backslash != 0 && i < end:
@@ -210,7 +210,7 @@ func (p *Path) decode(o PathOptions, scratch []byte) ([]byte, Reason) {
 		return scratch, EmptySegment // Tomcat and Undertow would resolve this differently
 	case dots || merge || changed:
 		why := None
-		if b, why = p.rearrange(b, start, o); why != None {
+		if b, why = p.rebuildPath(b, start, o); why != None {
 			return scratch, why
 		}
 	case strings.HasPrefix(path, view(b[start:])):
@@ -221,7 +221,7 @@ func (p *Path) decode(o PathOptions, scratch []byte) ([]byte, Reason) {
 	}
 	if empty && !merge {
 		at := len(b)
-		b = collapse(b, p.Match)
+		b = appendCollapsed(b, p.Match)
 		p.Collapsed = view(b[at:])
 	}
 	return b, None
@@ -233,7 +233,7 @@ type segment struct{ name, raw string }
 
 // rebuildPath resolves dot segments, merges slashes and decodes encoded slashes as o specifies, and
 // appends the resulting Match and Target to b. The decoded path starts at b[start].
-func (p *Path) rearrange(b []byte, start int, o PathOptions) ([]byte, Reason) {
+func (p *Path) rebuildPath(b []byte, start int, o PathOptions) ([]byte, Reason) {
 	var (
 		few   [24]segment
 		kept  = few[:0]
@@ -297,7 +297,7 @@ func cutRaw(path string, decoded bool) (first, rest string) {
 }
 
 // appendCollapsed appends path to b without its empty segments. A trailing slash is preserved.
-func collapse(b []byte, path string) []byte {
+func appendCollapsed(b []byte, path string) []byte {
 	for i := range len(path) {
 		if i == 0 || path[i] != '/' || path[i-1] != '/' {
 			b = append(b, path[i])

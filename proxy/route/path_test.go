@@ -56,7 +56,7 @@ func FuzzParsePath(f *testing.F) {
 }
 
 // sessionIDs lists the session IDs in the given Cookie headers.
-func idsOf(lines []string, cookie string) (ids []string) {
+func sessionIDs(lines []string, cookie string) (ids []string) {
 	f, names := Facts{Cookies: lines}, Policy{Cookie: cookie}
 	for s := (session{}); s.next(&f, &names); {
 		ids = append(ids, s.id)
@@ -87,11 +87,11 @@ func TestSessionIDs(t *testing.T) {
 		{"", []string{`SID=""`}},
 		{"", nil},
 	} {
-		if got := strings.Join(idsOf(c.lines, "SID"), " "); got != c.want {
+		if got := strings.Join(sessionIDs(c.lines, "SID"), " "); got != c.want {
 			t.Errorf("ids of %q: %q, want %q", c.lines, got, c.want)
 		}
 	}
-	if got := idsOf([]string{"=1; SID=2"}, ""); got != nil {
+	if got := sessionIDs([]string{"=1; SID=2"}, ""); got != nil {
 		t.Errorf("a cookie without a name: %q", got)
 	}
 }
@@ -141,7 +141,7 @@ func FuzzStripSession(f *testing.F) {
 		if s.next(&x, names) {
 			t.Fatalf("%q %q stripped is %q %q: session %q", target, line, sent, left, s.id)
 		}
-		if idsOf([]string{line}, "SID") == nil && line != "" && !slices.Equal(left, []string{line}) {
+		if sessionIDs([]string{line}, "SID") == nil && line != "" && !slices.Equal(left, []string{line}) {
 			if _, start, end := findCookie(line, "SID", 0); start == end {
 				t.Fatalf("%q without a session became %q", line, left)
 			}

@@ -2,12 +2,12 @@ package route
 
 // preferredCandidate returns the context of the preferred worker n. It returns nil if the request
 // has a session route or n cannot accept the request.
-func (e *election) preferred(n *Node) *candidate {
-	if e.session.route != "" || n.class() > standby {
+func (e *selection) preferredCandidate(n *Node) *candidate {
+	if e.session.route != "" || n.class() > classStandby {
 		return nil
 	}
-	c := e.of(n)
-	if c == nil || c.status != enabled || e.avoids(c) {
+	c := e.candidateOf(n)
+	if c == nil || c.status != enabled || e.isExcluded(c) {
 		return nil
 	}
 	return c

@@ -5,7 +5,7 @@ import "strings"
 // afterPrefix returns the part of the forwarded path that follows prefix. The path must start with
 // the segments of prefix, although they can be percent-encoded or have parameters. The parameters
 // of the last such segment, such as ;jsessionid=…, are part of the result.
-func (p *Path) behind(prefix string) string {
+func (p *Path) afterPrefix(prefix string) string {
 	rest := p.Sent()
 	for range strings.Count(prefix, "/") {
 		next := strings.IndexByte(rest[1:], '/')
@@ -22,7 +22,7 @@ func (p *Path) behind(prefix string) string {
 
 // replacePrefix applies a rule's replace_prefix to p. It appends the new strings to b and returns
 // the extended slice.
-func (p *Path) replace(r *rule, b []byte) []byte {
+func (p *Path) replacePrefix(r *rule, b []byte) []byte {
 	add := func(begin, rest string) string {
 		at := len(b)
 		b = append(b, begin...)
@@ -32,7 +32,7 @@ func (p *Path) replace(r *rule, b []byte) []byte {
 		b = append(b, rest...)
 		return view(b[at:])
 	}
-	rest, query := p.behind(r.prefix), p.Query()
+	rest, query := p.afterPrefix(r.prefix), p.Query()
 	p.Match = add(r.replacement, p.Match[len(r.prefix):])
 	if p.Collapsed != "" {
 		p.Collapsed = add(r.replacement, p.Collapsed[len(r.prefix):])

@@ -19,8 +19,8 @@ type Facts struct {
 
 	host     string // see normalizeHost
 	tried    []*Node
-	narrowed *group   // scratch memory for Table.narrowToHost
-	matched  *Matched // nil until Match is called
+	narrowed *pathGroup // scratch memory for Table.narrowToHost
+	matched  *Matched   // nil until Match is called
 }
 
 // NewFacts returns a Request. host is the value of the Host header (or :authority), or "" if there
@@ -40,7 +40,7 @@ func NewFacts(host string, path Path, cookies []string) Facts {
 func (f *Facts) Reuse(host string, cookies []string, scratch []byte) []byte {
 	clear(f.tried)
 	f.Cookies, f.tried = cookies, f.tried[:0]
-	f.host, scratch = hostOf(host, scratch)
+	f.host, scratch = normalizeHost(host, scratch)
 	return scratch
 }
 

@@ -23,95 +23,95 @@ type rank struct{ n atomic.Uint64 }
 const (
 	stepShift  = 30
 	classShift = 60
-	full       = 1 << (stepShift - 1) // the step for load factor 100
+	fullStep   = 1 << (stepShift - 1) // the step for load factor 100
 )
 
 // An availability is the class field of a rank. It determines whether a node can be selected; lower
 // is better. An unreachable node also has the suspect bit, and is selected only as a last resort.
-type class uint64
+type availability uint64
 
 const (
-	up      class = 0
-	standby class = 1
-	suspect class = 2
-	out     class = 4 // down, new, or using an unsupported protocol
-	gone    class = 8 // removed
+	classUp      availability = 0
+	classStandby availability = 1
+	classSuspect availability = 2
+	classOut     availability = 4 // down, new, or using an unsupported protocol
+	classRemoved availability = 8 // removed
 )
 
-func (r *rank) class() class { return class(r.n.Load() >> classShift) }
+func (r *rank) class() availability { return availability(r.n.Load() >> classShift) }
 
 // set stores the class, load factor and phase. Standby workers all get the same weight.
-func (r *rank) set(c class, load int, phase uint64) {
-	if c&standby != 0 {
+func (r *rank) set(c availability, load int, phase uint64) {
+	if c&classStandby != 0 {
 		load = 100
 	}
-	step := uint64(min(max(load, 1), 100)) * full / 100
-	r.n.Store(uint64(c)<<classShift | step<<stepShift | phase%full)
+	step := uint64(min(max(load, 1), 100)) * fullStep / 100
+	r.n.Store(uint64(c)<<classShift | step<<stepShift | phase%fullStep)
 }
 
 // position returns the node's step, and how far phase + round*step is past the last multiple of
 // fullStep. The node has a turn in that round if past < step.
-func (r *rank) at(round uint64) (step, past uint64) {
+func (r *rank) position(round uint64) (step, past uint64) {
 	n := r.n.Load()
-	step = n >> stepShift & (2*full - 1)
-	return step, (round*step + n%full) % full
+	step = n >> stepShift & (2*fullStep - 1)
+	return step, (round*step + n%fullStep) % fullStep
 }
 
 // roundsUntilTurn returns the number of rounds from round until the node's next turn.
-func (r *rank) wait(round uint64) uint64 {
-	step, past := r.at(round)
+func (r *rank) roundsUntilTurn(round uint64) uint64 {
+	step, past := r.position(round)
 	if past < step {
 		return 0
 	}
-	return (full - past + step - 1) / step
+	return (fullStep - past + step - 1) / step
 }
 
 // A cursor is the round-robin position within a set of workers: the round, and the number of the
 // first node that the round has not passed. Each has 32 bits, so that both can be updated
 // atomically.
-type hand uint64
+type cursor uint64
 
 // cursorAfter returns the cursor after c has received a request in the given round.
-func after(round uint64, c *candidate) hand {
-	return hand(round<<32 | uint64(uint32(c.key>>keyShift+1)))
+func cursorAfter(round uint64, c *candidate) cursor {
+	return cursor(round<<32 | uint64(uint32(c.key>>keyShift+1)))
 }
 
-func (h hand) round() uint64 { return uint64(h >> 32) }
+func (h cursor) round() uint64 { return uint64(h >> 32) }
 
 // firstKey returns the lowest candidate key that the current round has not passed.
-func (h hand) first() int64 { return int64(uint32(h)) << keyShift }
+func (h cursor) firstKey() int64 { return int64(uint32(h)) << keyShift }
 
 // A cursorUpdate advances a cursor after a selection. Two concurrent selections can choose the same
 // worker, in which case the cursor advances only once.
-type turn struct {
-	hand *atomic.Uint64 // nil if round-robin was not used
-	next hand
+type cursorUpdate struct {
+	target *atomic.Uint64 // nil if round-robin was not used
+	next   cursor
 }
 
-func (t *turn) take() {
-	if t.hand != nil {
-		t.hand.Store(uint64(t.next))
+func (t *cursorUpdate) commit() {
+	if t.target != nil {
+		t.target.Store(uint64(t.next))
 	}
 }
 
 // roundRobinState is the round-robin state that all versions of a table share.
-type shared struct {
+type roundRobinState struct {
 	// Selections among the same set of nodes share a cursor, regardless of the context. Other sets
 	// use other cursors, apart from occasional hash collisions.
-	hands [1024]atomic.Uint64
+	cursors [1024]atomic.Uint64
 
 	mu   sync.Mutex
 	free []rank // preallocated for future nodes
 }
 
 // cursorFor returns the cursor of a set of nodes, given the XOR of their route hashes.
-func (s *shared) hand(set uint64) *atomic.Uint64 {
-	return &s.hands[set>>54] // the upper 10 bits
+func (s *roundRobinState) cursorFor(set uint64) *atomic.Uint64 {
+	return &s.cursors[set>>54] // the upper 10 bits
 }
 
 // allocRank allocates the rank of a new node. The ranks of consecutively registered nodes are
 // adjacent, eight per cache line.
-func (s *shared) rank() *rank {
+func (s *roundRobinState) allocRank() *rank {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.free) == 0 {

@@ -21,34 +21,34 @@ type Opening struct {
 // Limits on the work of Openings: the total number of paths checked, and the alternative host names
 // tried per path.
 const (
-	mostTried = 20_000
-	mostNames = 10
+	maxBypassPaths = 20_000
+	maxBypassHosts = 10
 )
 
 // Openings lists the rules that can be bypassed, with one example each. Operators tend to test a
 // rule only with the site's usual host name, but a client can send any Host header.
 func (t *Table) Openings() (list []Opening) {
 	var contexts []string
-	t.paths.each(func(path string, _ *group) { contexts = append(contexts, path) })
+	t.paths.each(func(path string, _ *pathGroup) { contexts = append(contexts, path) })
 	slices.Sort(contexts)
 	others := []string{""}
 	for i := range t.rules {
-		if h := t.rules[i].hosts; len(h) > 0 && len(others) < mostNames && !slices.Contains(others, h[0]) {
+		if h := t.rules[i].hosts; len(h) > 0 && len(others) < maxBypassHosts && !slices.Contains(others, h[0]) {
 			others = append(others, h[0])
 		}
 	}
 	tried := 0
 	for i := range t.rules {
 		r := &t.rules[i]
-		key, stranger := r.closes()
-		if key == "" || len(r.hosts) == 0 || r.others {
+		key, stranger := r.blockingKey()
+		if key == "" || len(r.hosts) == 0 || r.otherHosts {
 			continue
 		}
-		for path := range r.entries(contexts) {
-			if tried++; tried > mostTried {
+		for path := range r.coveredPaths(contexts) {
+			if tried++; tried > maxBypassPaths {
 				return list
 			}
-			if host, open := t.opening(r, stranger, path, others); open {
+			if host, open := t.findBypass(r, stranger, path, others); open {
 				list = append(list, Opening{i, key, path, host})
 				break
 			}
@@ -60,16 +60,16 @@ func (t *Table) Openings() (list []Opening) {
 // blockingKey returns the key with which the rule blocks clients, and the address of one blocked
 // client. The key is "" if the rule blocks no one. A rule that rejects a whole host is treated as
 // retiring the host name, not as access control.
-func (r *rule) closes() (key string, stranger netip.Addr) {
+func (r *rule) blockingKey() (key string, stranger netip.Addr) {
 	addresses := []netip.Addr{netip.AddrFrom4([4]byte{192, 0, 2, 1}), netip.AddrFrom4([4]byte{10, 0, 0, 1}), netip.MustParseAddr("2001:db8::1")}
 	if len(r.clients) > 0 {
 		addresses = []netip.Addr{r.clients[0].Addr()}
 	}
 	switch {
-	case r.Action == "reject" && (len(r.clients) > 0 || r.Path != "" || strings.Trim(r.begin, "/*") != ""):
+	case r.Action == "reject" && (len(r.clients) > 0 || r.Path != "" || strings.Trim(r.pathPrefix, "/*") != ""):
 		return "action", addresses[0]
 	case r.keys&(1<<keyAllowClients) != 0:
-		if i := slices.IndexFunc(addresses, func(a netip.Addr) bool { return !contains(r.allowed, a) }); i >= 0 {
+		if i := slices.IndexFunc(addresses, func(a netip.Addr) bool { return !containsAddr(r.allowed, a) }); i >= 0 {
 			return "allow_clients", addresses[i]
 		}
 	case r.ClientCertificate == "required":
@@ -79,15 +79,15 @@ func (r *rule) closes() (key string, stranger netip.Addr) {
 }
 
 // coveredPaths yields the rule's own path and the context paths below it.
-func (r *rule) entries(contexts []string) func(yield func(string) bool) {
+func (r *rule) coveredPaths(contexts []string) func(yield func(string) bool) {
 	return func(yield func(string) bool) {
-		begin := strings.TrimSuffix(r.begin, "*")
+		begin := strings.TrimSuffix(r.pathPrefix, "*")
 		if !yield(cmp.Or(r.Path, begin, "/")) || r.Path != "" {
 			return
 		}
 		at, _ := slices.BinarySearch(contexts, begin)
 		for ; at < len(contexts) && strings.HasPrefix(contexts[at], begin); at++ {
-			if ruletemplate.Within(contexts[at], r.begin) && !yield(contexts[at]) {
+			if ruletemplate.Within(contexts[at], r.pathPrefix) && !yield(contexts[at]) {
 				return
 			}
 		}
@@ -96,31 +96,31 @@ func (r *rule) entries(contexts []string) func(yield func(string) bool) {
 
 // findBypass returns another host name under which the client stranger reaches the application that
 // r blocks at path. It tries the names in others and the aliases of the application's workers.
-func (t *Table) opening(r *rule, stranger netip.Addr, path string, others []string) (host string, open bool) {
+func (t *Table) findBypass(r *rule, stranger netip.Addr, path string, others []string) (host string, open bool) {
 	own := r.hosts[0]
 	if strings.HasPrefix(own, ".") {
 		own = "a" + own
 	}
-	here := t.arrive(r, stranger, own, path)
+	here := t.probeRoute(r, stranger, own, path)
 	if here.refusedBy != r || here.group == nil {
 		return "", false
 	}
 	// If some workers list the host as an alias, the rule is meant for those workers, not for
 	// workers that serve all hosts.
-	_, known := t.alias(own)
-	concerns := func(p *part) bool { return here.where.admits(p) && !(known && p.aliases.every) }
+	_, known := t.aliasForHost(own)
+	concerns := func(p *hostGroup) bool { return here.filter.admits(p) && !(known && p.aliases.matchesAll) }
 	names := slices.Clone(others)
-	for i := range here.group.parts {
-		if p := &here.group.parts[i]; concerns(p) && len(names) < 2*mostNames {
-			names = append(names, p.aliases.names[:min(mostNames, len(p.aliases.names))]...)
+	for i := range here.group.hostGroups {
+		if p := &here.group.hostGroups[i]; concerns(p) && len(names) < 2*maxBypassHosts {
+			names = append(names, p.aliases.names[:min(maxBypassHosts, len(p.aliases.names))]...)
 		}
 	}
 	for _, name := range names {
-		if strings.HasPrefix(name, ".") || name == "*" || name != "" && covers(r.hosts, name) {
+		if strings.HasPrefix(name, ".") || name == "*" || name != "" && matchesHost(r.hosts, name) {
 			continue
 		}
-		if there := t.arrive(r, stranger, name, path); there.refusedBy == nil && there.group == here.group &&
-			slices.ContainsFunc(here.group.parts, func(p part) bool { return concerns(&p) && there.where.admits(&p) }) {
+		if there := t.probeRoute(r, stranger, name, path); there.refusedBy == nil && there.group == here.group &&
+			slices.ContainsFunc(here.group.hostGroups, func(p hostGroup) bool { return concerns(&p) && there.filter.admits(&p) }) {
 			return name, true
 		}
 	}
@@ -128,15 +128,15 @@ func (t *Table) opening(r *rule, stranger netip.Addr, path string, others []stri
 }
 
 // A probeResult is the routing result of a simulated request.
-type arrival struct {
+type probeResult struct {
 	refusedBy *rule // the rule that rejects or redirects the request, if any
-	group     *group
-	where     search
+	group     *pathGroup
+	filter    contextFilter
 }
 
 // probeRoute routes a simulated request that matches r in everything but, possibly, the host.
-func (t *Table) arrive(r *rule, client netip.Addr, host, path string) (a arrival) {
-	f := Facts{Method: "GET", Client: client, HTTPS: r.Scheme != "http", Port: t.port(r), host: host}
+func (t *Table) probeRoute(r *rule, client netip.Addr, host, path string) (a probeResult) {
+	f := Facts{Method: "GET", Client: client, HTTPS: r.Scheme != "http", Port: t.probePort(r), host: host}
 	if len(r.Methods) > 0 {
 		f.Method = r.Methods[0]
 	}
@@ -146,12 +146,12 @@ func (t *Table) arrive(r *rule, client netip.Addr, host, path string) (a arrival
 	t.Match(&f, &m)
 	d.byRules(&f, &m)
 	a.refusedBy = d.rule
-	a.group = t.find(&a.where, host, f.Path.Match, m.balancer()).flat()
+	a.group = t.findGroup(&a.filter, host, f.Path.Match, m.requiredBalancer()).flattened()
 	return a
 }
 
 // probePort returns a port that r matches, preferring a port that some rule lists.
-func (t *Table) port(r *rule) int {
+func (t *Table) probePort(r *rule) int {
 	if len(r.Ports) > 0 {
 		return r.Ports[0]
 	}

@@ -24,7 +24,7 @@ type ruleHost struct {
 func newRuleHosts(rules []rule) (x ruleHosts) {
 	for i := range rules {
 		r := &rules[i]
-		if len(r.hosts) == 0 || r.others {
+		if len(r.hosts) == 0 || r.otherHosts {
 			x.rest.add(r)
 		}
 		for _, name := range r.hosts {
@@ -45,23 +45,23 @@ func newRuleHosts(rules []rule) (x ruleHosts) {
 	}
 	for name, h := range x.names {
 		slices.Sort(h.ports)
-		h.outer, h.ports = x.around(name, 1), slices.Compact(h.ports)
+		h.outer, h.ports = x.lookupWildcard(name, 1), slices.Compact(h.ports)
 	}
 	return x
 }
 
 // lookup returns the most specific rules for host, or nil. The outer links lead to the other rules
 // that match the host.
-func (x *ruleHosts) of(host string) *ruleHost {
+func (x *ruleHosts) lookup(host string) *ruleHost {
 	if h := x.names[host]; h != nil {
 		return h
 	}
-	return x.around(host, 0)
+	return x.lookupWildcard(host, 0)
 }
 
 // lookupWildcard returns the rules for the most specific wildcard that matches a suffix of
 // host[from:], or nil.
-func (x *ruleHosts) around(host string, from int) *ruleHost {
+func (x *ruleHosts) lookupWildcard(host string, from int) *ruleHost {
 	for dot := max(from, len(host)-x.longest); dot < len(host); dot++ {
 		if host[dot] == '.' {
 			if h := x.names[host[dot:]]; h != nil {
@@ -74,9 +74,9 @@ func (x *ruleHosts) around(host string, from int) *ruleHost {
 
 // matchingRules appends to list, which must be empty, the rules that match the request with the
 // given path, in configuration order.
-func (t *Table) matching(f *Facts, path string, list []*rule) []*rule {
+func (t *Table) matchingRules(f *Facts, path string, list []*rule) []*rule {
 	named := false
-	for h := t.ruleHosts.of(f.host); h != nil; h = h.outer {
+	for h := t.ruleHosts.lookup(f.host); h != nil; h = h.outer {
 		if h.allPorts || slices.Contains(h.ports, f.Port) {
 			named = true
 			list = h.paths.appendMatching(list, f, path, false)
@@ -100,7 +100,7 @@ type rulePaths struct {
 }
 
 func (n *rulePaths) add(r *rule) {
-	for key := cmp.Or(r.Path, strings.TrimSuffix(r.begin, "*")); key != ""; key = key[len(n.label):] {
+	for key := cmp.Or(r.Path, strings.TrimSuffix(r.pathPrefix, "*")); key != ""; key = key[len(n.label):] {
 		i := strings.IndexByte(n.initials, key[0])
 		if i < 0 {
 			i = len(n.children)
@@ -125,7 +125,7 @@ func (n *rulePaths) add(r *rule) {
 func (n *rulePaths) appendMatching(list []*rule, f *Facts, path string, skipOthers bool) []*rule {
 	for rest := path; ; {
 		for _, r := range n.rules {
-			if !(r.others && skipOthers) && r.listens(f.Port) && r.matches(f, path) {
+			if !(r.otherHosts && skipOthers) && r.matchesPort(f.Port) && r.matches(f, path) {
 				list = append(list, r)
 			}
 		}

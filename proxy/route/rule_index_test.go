@@ -32,13 +32,13 @@ func TestRuleIndexMatchesLinearScan(t *testing.T) {
 			f := &Facts{host: rapid.SampledFrom(hosts).Draw(rt, "host"), Port: rapid.SampledFrom([]int{80, 81}).Draw(rt, "port")}
 			path := paths.Draw(rt, "request")
 			var want, got []int
-			named := slices.ContainsFunc(rules, func(r rule) bool { return r.listens(f.Port) && covers(r.hosts, f.host) })
+			named := slices.ContainsFunc(rules, func(r rule) bool { return r.matchesPort(f.Port) && matchesHost(r.hosts, f.host) })
 			for _, r := range rules {
-				if r.listens(f.Port) && r.matches(f, path) && (covers(r.hosts, f.host) || len(r.hosts) == 0 && !r.others || r.others && !named) {
+				if r.matchesPort(f.Port) && r.matches(f, path) && (matchesHost(r.hosts, f.host) || len(r.hosts) == 0 && !r.otherHosts || r.otherHosts && !named) {
 					want = append(want, r.number)
 				}
 			}
-			for _, r := range table.matching(f, path, nil) {
+			for _, r := range table.matchingRules(f, path, nil) {
 				got = append(got, r.number)
 			}
 			if !slices.Equal(got, want) {
@@ -50,7 +50,7 @@ func TestRuleIndexMatchesLinearScan(t *testing.T) {
 
 // redirectTable returns a table with redirects for n old pages. Every second rule matches by
 // prefix.
-func redirects(t testing.TB, n int) *Table {
+func redirectTable(t testing.TB, n int) *Table {
 	rules := make([]fsm.Rule, n)
 	for i := range rules {
 		rules[i] = fsm.Rule{PathPrefix: fmt.Sprintf("/old/page-%05d", i), Action: "redirect", To: "/new"}
@@ -58,7 +58,7 @@ func redirects(t testing.TB, n int) *Table {
 			rules[i].Path, rules[i].PathPrefix = rules[i].PathPrefix, "/"
 		}
 	}
-	return ruled(t, rules...)
+	return tableWithRules(t, rules...)
 }
 
 // A request examines only the rules on one root-to-leaf path of the index, which bounds its cost.
@@ -70,7 +70,7 @@ func TestRequestExaminesFewPathRules(t *testing.T) {
 		}
 		return most + len(n.rules)
 	}
-	if got := mostExamined(&redirects(t, 5000).ruleHosts.rest); got != 1 {
+	if got := mostExamined(&redirectTable(t, 5000).ruleHosts.rest); got != 1 {
 		t.Errorf("a request examines up to %d of 5000 rules for different paths, want 1", got)
 	}
 }
@@ -80,10 +80,10 @@ func BenchmarkPathRules(b *testing.B) {
 	for _, c := range []struct{ name, path string }{{"elsewhere", "/shop/index.html"}, {"similar", "/old/page-00042x"}} {
 		for _, n := range []int{100, 5000} {
 			b.Run(fmt.Sprintf("%s/%d", c.name, n), func(b *testing.B) {
-				table, f := redirects(b, n), request(b, c.path)
+				table, f := redirectTable(b, n), requestFromText(b, c.path)
 				var m Matched
 				var d Decision
-				defer cpu(b)()
+				defer reportCPU(b)()
 				for b.Loop() {
 					table.Match(f, &m)
 					if d.Decide(table, f); d.Node == nil {

@@ -15,19 +15,19 @@ import (
 // A rule is a compiled element of shared.rules. The fields that every request reads come first, so
 // that they share a cache line.
 type rule struct {
-	begin  string // copy of PathPrefix
-	number int    // index in shared.rules
-	keys   keySet // the keys that the rule sets
-	named  bool   // sets headers or error pages, where each name or status is a separate key
-	picky  bool   // matches on more than hosts and path_prefix
+	pathPrefix       string // copy of PathPrefix
+	number           int    // index in shared.rules
+	keys             keySet // the keys that the rule sets
+	hasNamedKeys     bool   // sets headers or error pages, where each name or status is a separate key
+	hasExtraMatchers bool   // matches on more than hosts and path_prefix
 
 	fsm.Rule
 
-	hosts    []string // normalized
-	others   bool     // hosts contains "*": also matches hosts that no rule lists
-	clients  []netip.Prefix
-	allowed  []netip.Prefix
-	balancer string
+	hosts      []string // normalized
+	otherHosts bool     // hosts contains "*": also matches hosts that no rule lists
+	clients    []netip.Prefix
+	allowed    []netip.Prefix
+	balancer   string
 
 	prefix      string // the part of the path that replace_prefix replaces and keep_path omits
 	public      string // prefix, percent-encoded
@@ -38,10 +38,10 @@ type rule struct {
 }
 
 // key is a key that a rule may have, but for headers and error pages.
-type key uint8
+type ruleKey uint8
 
 const (
-	keyAction key = iota
+	keyAction ruleKey = iota
 	keyAllowClients
 	keyClientCertificate
 	keyRedirectToHTTPS
@@ -49,37 +49,37 @@ const (
 	keyRewriteResponse
 	keyBodyBytes
 	keyResponseTimeout
-	keys
+	keyCount
 )
 
 // keySet has a bit for each key.
 type keySet uint32
 
-const _ = keySet(1) << (keys - 1) // does not compile if there are more keys than bits
+const _ = keySet(1) << (keyCount - 1) // does not compile if there are more keys than bits
 
 func newRule(number int, r fsm.Rule) rule {
 	c := rule{
-		Rule:        r,
-		begin:       r.PathPrefix,
-		number:      number,
-		picky:       r.Path != "" || r.Scheme != "" || len(r.Ports)+len(r.Methods)+len(r.Clients) > 0,
-		clients:     networks(r.Clients),
-		allowed:     networks(r.AllowClients),
-		balancer:    fsm.Lower(r.Balancer),
-		prefix:      cmp.Or(r.Path, strings.TrimSuffix(r.PathPrefix, "/")),
-		replacement: strings.TrimSuffix(r.ReplacePrefix, "/"),
-		request:     rewrite.ForRequests(&r.RequestHeaders),
-		response:    rewrite.ForAnswers(&r.ResponseHeaders),
+		Rule:             r,
+		pathPrefix:       r.PathPrefix,
+		number:           number,
+		hasExtraMatchers: r.Path != "" || r.Scheme != "" || len(r.Ports)+len(r.Methods)+len(r.Clients) > 0,
+		clients:          parseNetworks(r.Clients),
+		allowed:          parseNetworks(r.AllowClients),
+		balancer:         fsm.Lower(r.Balancer),
+		prefix:           cmp.Or(r.Path, strings.TrimSuffix(r.PathPrefix, "/")),
+		replacement:      strings.TrimSuffix(r.ReplacePrefix, "/"),
+		request:          rewrite.ForRequests(&r.RequestHeaders),
+		response:         rewrite.ForAnswers(&r.ResponseHeaders),
 	}
 	c.public, c.escaped = (&url.URL{Path: c.prefix}).EscapedPath(), (&url.URL{Path: c.replacement}).EscapedPath()
 	for _, h := range r.Hosts {
 		if h == "*" {
-			c.others = true
+			c.otherHosts = true
 		} else {
-			c.hosts = append(c.hosts, nameOf(h))
+			c.hosts = append(c.hosts, normalizeAlias(h))
 		}
 	}
-	for k, has := range [keys]bool{
+	for k, has := range [keyCount]bool{
 		keyAction:            r.Action != "",
 		keyAllowClients:      len(r.AllowClients) > 0,
 		keyClientCertificate: r.ClientCertificate != "",
@@ -93,13 +93,13 @@ func newRule(number int, r fsm.Rule) rule {
 			c.keys |= 1 << k
 		}
 	}
-	c.named = len(c.request)+len(c.response)+len(r.ErrorPages) > 0
+	c.hasNamedKeys = len(c.request)+len(c.response)+len(r.ErrorPages) > 0
 	return c
 }
 
 // parseNetworks parses networks and addresses. "all" stands for every address and "none" for no
 // address.
-func networks(list []string) (all []netip.Prefix) {
+func parseNetworks(list []string) (all []netip.Prefix) {
 	for _, s := range list {
 		if s == "all" {
 			return []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
@@ -113,24 +113,24 @@ func networks(list []string) (all []netip.Prefix) {
 	return all
 }
 
-func contains(list []netip.Prefix, a netip.Addr) bool {
+func containsAddr(list []netip.Prefix, a netip.Addr) bool {
 	return slices.ContainsFunc(list, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
 // matches reports whether the rule matches a request whose host and port are already known to
 // match.
 func (r *rule) matches(f *Facts, path string) bool {
-	return ruletemplate.Within(path, r.begin) && (!r.picky || r.picks(f, path))
+	return ruletemplate.Within(path, r.pathPrefix) && (!r.hasExtraMatchers || r.matchesExtra(f, path))
 }
 
-func (r *rule) picks(f *Facts, path string) bool {
+func (r *rule) matchesExtra(f *Facts, path string) bool {
 	return (r.Path == "" || r.Path == path) &&
 		(len(r.Methods) == 0 || slices.Contains(r.Methods, f.Method)) &&
 		(r.Scheme == "" || (r.Scheme == "https") == f.HTTPS) &&
-		(len(r.Clients) == 0 || contains(r.clients, f.Client))
+		(len(r.Clients) == 0 || containsAddr(r.clients, f.Client))
 }
 
 // matchesPort reports whether the rule applies to a listener port.
-func (r *rule) listens(port int) bool {
-	return !r.picky || len(r.Ports) == 0 || slices.Contains(r.Ports, port)
+func (r *rule) matchesPort(port int) bool {
+	return !r.hasExtraMatchers || len(r.Ports) == 0 || slices.Contains(r.Ports, port)
 }

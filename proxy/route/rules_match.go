@@ -16,9 +16,9 @@ type Matched struct {
 	Request  rewrite.Headers // changes to the request headers
 	Response rewrite.Headers // changes to the response headers
 
-	by      [keys]*rule // the rule that provides each key, or nil
-	acting  []*rule     // the rules that contribute something, in order
-	unclear bool        // the path would match different rules without its empty segments
+	ruleForKey [keyCount]*rule // the rule that provides each key, or nil
+	effective  []*rule         // the rules that contribute something, in order
+	ambiguous  bool            // the path would match different rules without its empty segments
 
 	other []*rule // scratch memory for computing ambiguous
 	path  []byte  // scratch memory for the rewritten path
@@ -35,30 +35,30 @@ func (t *Table) Match(f *Facts, m *Matched) {
 	if len(t.rules) == 0 {
 		return
 	}
-	m.acting = acting(t.matching(f, f.Path.Match, m.acting))
+	m.effective = dropShadowed(t.matchingRules(f, f.Path.Match, m.effective))
 	if f.Path.Collapsed != "" {
-		m.other = acting(t.matching(f, f.Path.Collapsed, m.other))
-		m.unclear = !slices.Equal(m.acting, m.other)
+		m.other = dropShadowed(t.matchingRules(f, f.Path.Collapsed, m.other))
+		m.ambiguous = !slices.Equal(m.effective, m.other)
 	}
 	var has keySet
-	for _, r := range m.acting {
+	for _, r := range m.effective {
 		for left := r.keys &^ has; left != 0; left &= left - 1 {
-			m.by[bits.TrailingZeros64(uint64(left))] = r
+			m.ruleForKey[bits.TrailingZeros64(uint64(left))] = r
 		}
 		has |= r.keys
 		m.Request, m.Response = m.Request.With(r.request), m.Response.With(r.response)
 	}
-	if r := m.by[keyReplacePrefix]; r != nil && !m.unclear && !m.answers() {
-		m.path = f.Path.replace(r, m.path[:0])
+	if r := m.ruleForKey[keyReplacePrefix]; r != nil && !m.ambiguous && !m.respondsLocally() {
+		m.path = f.Path.replacePrefix(r, m.path[:0])
 	}
 }
 
 // dropShadowed removes the rules whose keys are all set by earlier rules.
-func acting(list []*rule) []*rule {
+func dropShadowed(list []*rule) []*rule {
 	var has keySet
 	kept := list[:0]
 	for _, r := range list {
-		if r.keys&^has != 0 || r.named {
+		if r.keys&^has != 0 || r.hasNamedKeys {
 			kept = append(kept, r)
 		}
 		has |= r.keys
@@ -69,22 +69,22 @@ func acting(list []*rule) []*rule {
 
 // Reset prepares m for the next request.
 func (m *Matched) Reset() {
-	if len(m.acting)+len(m.other) > 0 {
-		clear(m.acting)
+	if len(m.effective)+len(m.other) > 0 {
+		clear(m.effective)
 		clear(m.other)
 		clear(m.Request)
 		clear(m.Response)
-		*m = Matched{Request: m.Request[:0], Response: m.Response[:0], acting: m.acting[:0], other: m.other[:0], path: m.path}
+		*m = Matched{Request: m.Request[:0], Response: m.Response[:0], effective: m.effective[:0], other: m.other[:0], path: m.path}
 	}
 }
 
 // Any reports whether any rule applies to the request.
-func (m *Matched) Any() bool { return len(m.acting) > 0 }
+func (m *Matched) Any() bool { return len(m.effective) > 0 }
 
 // BodyBytes returns the matching rule's limit on the size of the request body, or def if no rule
 // sets one. A limit of 0 means unlimited.
 func (m *Matched) BodyBytes(otherwise int64) int64 {
-	if r := m.by[keyBodyBytes]; r != nil {
+	if r := m.ruleForKey[keyBodyBytes]; r != nil {
 		return *r.BodyBytes
 	}
 	return otherwise
@@ -93,7 +93,7 @@ func (m *Matched) BodyBytes(otherwise int64) int64 {
 // ResponseTimeout returns the matching rule's read timeout for the worker's response, or def if no
 // rule sets one.
 func (m *Matched) ResponseTimeout(otherwise time.Duration) time.Duration {
-	if r := m.by[keyResponseTimeout]; r != nil {
+	if r := m.ruleForKey[keyResponseTimeout]; r != nil {
 		return time.Duration(r.ResponseTimeout) * time.Millisecond
 	}
 	return otherwise
@@ -101,14 +101,14 @@ func (m *Matched) ResponseTimeout(otherwise time.Duration) time.Duration {
 
 // SaysHTTPS reports whether a rule sets redirect_to_https, to either value. If so, the rule
 // overrides the listener's setting.
-func (m *Matched) SaysHTTPS() bool { return m.by[keyRedirectToHTTPS] != nil }
+func (m *Matched) SaysHTTPS() bool { return m.ruleForKey[keyRedirectToHTTPS] != nil }
 
 // Replaced returns the path prefix that the client sees and the prefix that replaces it for the
 // worker. Both are percent-encoded and have no trailing slash. They are empty if no prefix is
 // replaced, and also if the rule matches one exact path, because the worker's other URLs are then
 // unaffected.
 func (m *Matched) Replaced() (public, worker string) {
-	if r := m.by[keyReplacePrefix]; r != nil && r.Path == "" {
+	if r := m.ruleForKey[keyReplacePrefix]; r != nil && r.Path == "" {
 		return r.public, r.escaped
 	}
 	return "", ""
@@ -116,14 +116,14 @@ func (m *Matched) Replaced() (public, worker string) {
 
 // RewritesResponse reports whether URLs and cookie paths in the worker's response are rewritten for the client.
 func (m *Matched) RewritesResponse() bool {
-	r := m.by[keyRewriteResponse]
+	r := m.ruleForKey[keyRewriteResponse]
 	return r == nil || *r.RewriteResponse
 }
 
 // ErrorPage returns the body for an error response that quorate generates, with its variables
 // unexpanded.
 func (m *Matched) ErrorPage(status int) (text string, ok bool) {
-	r, i := m.page(status)
+	r, i := m.findErrorPage(status)
 	if r == nil {
 		return "", false
 	}
@@ -131,8 +131,8 @@ func (m *Matched) ErrorPage(status int) (text string, ok bool) {
 }
 
 // findErrorPage returns the first rule that has a page for status, and the index of that page.
-func (m *Matched) page(status int) (*rule, int) {
-	for _, r := range m.acting {
+func (m *Matched) findErrorPage(status int) (*rule, int) {
+	for _, r := range m.effective {
 		for i := range r.ErrorPages {
 			if r.ErrorPages[i].Status == status {
 				return r, i
@@ -143,16 +143,16 @@ func (m *Matched) page(status int) (*rule, int) {
 }
 
 // requiredBalancer returns the balancer to which a rule restricts the request, or "".
-func (m *Matched) balancer() string {
-	if m == nil || m.by[keyAction] == nil {
+func (m *Matched) requiredBalancer() string {
+	if m == nil || m.ruleForKey[keyAction] == nil {
 		return ""
 	}
-	return m.by[keyAction].balancer
+	return m.ruleForKey[keyAction].balancer
 }
 
 // respondsLocally reports whether the action is a rejection or a redirect.
-func (m *Matched) answers() bool {
-	r := m.by[keyAction]
+func (m *Matched) respondsLocally() bool {
+	r := m.ruleForKey[keyAction]
 	return r != nil && r.Action != "route"
 }
 
@@ -160,7 +160,7 @@ func (m *Matched) answers() bool {
 // the proxy respond before it reads the request body. Match must have been called. ByRules returns
 // false for a path with empty segments, which only Decide can judge.
 func (d *Decision) ByRules(f *Facts) bool {
-	if len(f.matched.acting) == 0 || f.Path.Collapsed != "" {
+	if len(f.matched.effective) == 0 || f.Path.Collapsed != "" {
 		return false
 	}
 	*d = Decision{}
@@ -168,19 +168,19 @@ func (d *Decision) ByRules(f *Facts) bool {
 }
 
 func (d *Decision) byRules(f *Facts, m *Matched) bool {
-	https, allow, certificate := m.by[keyRedirectToHTTPS], m.by[keyAllowClients], m.by[keyClientCertificate]
-	switch action := m.by[keyAction]; {
-	case m.answers() && action.Action == "reject":
+	https, allow, certificate := m.ruleForKey[keyRedirectToHTTPS], m.ruleForKey[keyAllowClients], m.ruleForKey[keyClientCertificate]
+	switch action := m.ruleForKey[keyAction]; {
+	case m.respondsLocally() && action.Action == "reject":
 		d.byRule(action, Rejected, orElse(action.Status, http.StatusNotFound))
-	case m.answers():
+	case m.respondsLocally():
 		d.byRule(action, Redirected, http.StatusFound)
 		if action.Status >= 300 && action.Status <= 399 {
 			d.Status = action.Status
 		}
-		d.Location = action.location(&f.Path)
+		d.Location = action.redirectLocation(&f.Path)
 	case https != nil && *https.RedirectToHTTPS && !f.HTTPS:
 		d.byRule(https, ToHTTPS, http.StatusPermanentRedirect)
-	case allow != nil && !contains(allow.allowed, f.Client):
+	case allow != nil && !containsAddr(allow.allowed, f.Client):
 		d.byRule(allow, NotAllowed, http.StatusForbidden)
 	case certificate != nil && certificate.ClientCertificate == "required" && !f.Certificate:
 		d.byRule(certificate, NoCertificate, http.StatusForbidden)
@@ -190,11 +190,11 @@ func (d *Decision) byRules(f *Facts, m *Matched) bool {
 
 func (d *Decision) byRule(r *rule, why Reason, status int) {
 	d.rule = r
-	d.refuse(why, status)
+	d.respondLocally(why, status)
 }
 
 // redirectLocation returns the target of the rule's redirect for p.
-func (r *rule) location(p *Path) string {
+func (r *rule) redirectLocation(p *Path) string {
 	if !r.KeepPath {
 		return r.To
 	}
@@ -202,7 +202,7 @@ func (r *rule) location(p *Path) string {
 	if i := strings.IndexAny(to, "?#"); i >= 0 {
 		to, end = to[:i], to[i:]
 	}
-	if rest := p.behind(r.prefix); strings.HasPrefix(rest, "/") { // a leading "//" could redirect to another host
+	if rest := p.afterPrefix(r.prefix); strings.HasPrefix(rest, "/") { // a leading "//" could redirect to another host
 		to = strings.TrimSuffix(to, "/") + "/" + strings.TrimLeft(rest, "/")
 	}
 	switch {

@@ -10,8 +10,8 @@ import (
 )
 
 // tableWithRules returns a table with the given rules and one worker each for /, /shop and /v2.
-func ruled(t testing.TB, rules ...fsm.Rule) *Table {
-	w := newWorld()
+func tableWithRules(t testing.TB, rules ...fsm.Rule) *Table {
+	w := newFixture()
 	for i, path := range []string{"/", "/shop", "/v2"} {
 		w.start(t, i+1, "localhost", 100, path)
 	}
@@ -27,7 +27,7 @@ func ruled(t testing.TB, rules ...fsm.Rule) *Table {
 
 // requestFromText parses a request such as "POST https://shop.example:8443/a?b 10.0.0.1", where the
 // port is the listener's. The defaults are GET, http, port 80 or 443, and client 192.0.2.7.
-func request(t testing.TB, text string) *Facts {
+func requestFromText(t testing.TB, text string) *Facts {
 	f := &Facts{Method: "GET", Client: netip.MustParseAddr("192.0.2.7"), Port: 80}
 	words := strings.Fields(text)
 	if !strings.Contains(words[0], "/") {
@@ -79,13 +79,13 @@ func TestRuleMatches(t *testing.T) {
 		{fsm.Rule{Hosts: []string{"a"}, Ports: []int{81}, PathPrefix: "/x", Methods: []string{"GET"}, Scheme: "http"}, "http://a:81/x", "http://a/x, http://b:81/x, http://a:81/, PUT http://a:81/x"},
 	} {
 		c.rule.Action, c.rule.Status = "reject", 410
-		table := ruled(t, c.rule)
+		table := tableWithRules(t, c.rule)
 		for want, list := range map[bool]string{true: c.yes, false: c.no} {
 			for _, text := range strings.Split(list, ", ") {
 				if text == "" {
 					continue
 				}
-				if d := Decide(table, request(t, text)); (d.Status == 410) != want {
+				if d := Decide(table, requestFromText(t, text)); (d.Status == 410) != want {
 					t.Errorf("%+v: %s: %d, want a match: %t", c.rule, text, d.Status, want)
 				}
 			}
@@ -94,8 +94,8 @@ func TestRuleMatches(t *testing.T) {
 }
 
 // The host "*" matches the names that no other rule for the same port lists.
-func TestOtherHosts(t *testing.T) {
-	table := ruled(t,
+func TestStarMatchesUnlistedHosts(t *testing.T) {
+	table := tableWithRules(t,
 		fsm.Rule{Hosts: []string{"*"}, Action: "reject", Status: 410},
 		fsm.Rule{Hosts: []string{"shop.example", "*.shop.example"}, PathPrefix: "/admin", Action: "reject", Status: 403},
 		fsm.Rule{Hosts: []string{"inner.example"}, Ports: []int{81}, Action: "reject", Status: 411},
@@ -106,7 +106,7 @@ func TestOtherHosts(t *testing.T) {
 		"http://inner.example/": 410, "http://inner.example:81/": 411, "/": 410, "http://192.0.2.1/": 410,
 		"http://both.example:82/": 412, "http://both.example/": 410, "http://x.example:82/": 410,
 	} {
-		if d := Decide(table, request(t, text)); d.Status != want {
+		if d := Decide(table, requestFromText(t, text)); d.Status != want {
 			t.Errorf("%s: %d, want %d", text, d.Status, want)
 		}
 	}
@@ -114,7 +114,7 @@ func TestOtherHosts(t *testing.T) {
 
 // Each key is taken from the first matching rule that sets it, independently of other keys. Each
 // header name and error page status is a separate key.
-func TestFirstRuleOfEachKey(t *testing.T) {
+func TestFirstMatchingRuleProvidesEachKey(t *testing.T) {
 	yes, no, small, large := true, false, int64(10), int64(0)
 	set := func(pairs ...string) (c fsm.HeaderChanges) {
 		for i := 0; i < len(pairs); i += 2 {
@@ -122,7 +122,7 @@ func TestFirstRuleOfEachKey(t *testing.T) {
 		}
 		return c
 	}
-	table := ruled(t,
+	table := tableWithRules(t,
 		fsm.Rule{PathPrefix: "/.well-known", RedirectToHTTPS: &no},
 		fsm.Rule{PathPrefix: "/upload", BodyBytes: &large, ResponseTimeout: 600_000, RequestHeaders: set("x-a", "upload")},
 		fsm.Rule{PathPrefix: "/upload", BodyBytes: &small, RequestHeaders: set("X-A", "hidden", "X-B", "b"), ErrorPages: []fsm.ErrorPage{{Status: 503, Text: "upload"}}},
@@ -138,7 +138,7 @@ func TestFirstRuleOfEachKey(t *testing.T) {
 	} {
 		var m Matched
 		var d Decision
-		f := request(t, text)
+		f := requestFromText(t, text)
 		table.Match(f, &m)
 		redirected := d.ByRules(f) && d.Why == ToHTTPS && d.Status == 308
 		names := []string{}
@@ -147,7 +147,7 @@ func TestFirstRuleOfEachKey(t *testing.T) {
 		}
 		bad, _ := m.ErrorPage(502)
 		busy, _ := m.ErrorPage(503)
-		got := fmt.Sprintf("%t body %d, timeout %s, headers %v, 502 %s, 503 %s, rules %d", redirected, m.BodyBytes(7), m.ResponseTimeout(1e9), names, bad, busy, len(m.acting))
+		got := fmt.Sprintf("%t body %d, timeout %s, headers %v, 502 %s, 503 %s, rules %d", redirected, m.BodyBytes(7), m.ResponseTimeout(1e9), names, bad, busy, len(m.effective))
 		if got != want {
 			t.Errorf("%s:\n%s, want\n%s", text, got, want)
 		}
@@ -161,9 +161,9 @@ func TestFirstRuleOfEachKey(t *testing.T) {
 }
 
 // Access rules deny the expected clients, and the checks run in a fixed order.
-func TestRulesRefuse(t *testing.T) {
+func TestAccessRulesDenyRequests(t *testing.T) {
 	yes := true
-	table := ruled(t,
+	table := tableWithRules(t,
 		fsm.Rule{PathPrefix: "/admin/health", AllowClients: []string{"all"}, ClientCertificate: "none"},
 		fsm.Rule{PathPrefix: "/admin", AllowClients: []string{"10.0.0.0/8"}},
 		fsm.Rule{PathPrefix: "/admin/secret", ClientCertificate: "required"},
@@ -176,7 +176,7 @@ func TestRulesRefuse(t *testing.T) {
 		"/closed 10.1.1.1": NotAllowed, "/closed/x 127.0.0.1": NotAllowed, "/": None,
 		"/old": Redirected, "http://a/both": ToHTTPS, "https://a/both": NotAllowed, "//admin 10.1.1.1": EmptySegment, "//closed": EmptySegment, "/closed//x": NotAllowed,
 	} {
-		f := request(t, text)
+		f := requestFromText(t, text)
 		d := Decide(table, f)
 		if status := map[Reason]int{None: 0, Redirected: 302, ToHTTPS: 308, EmptySegment: 400}[d.Why]; d.Why != want || d.Why < NotAllowed && d.Status != status || d.Why >= NotAllowed && d.Status != 403 {
 			t.Errorf("%s: %d %s, want %s", text, d.Status, d.Why, want)
@@ -198,7 +198,7 @@ func TestRulesRefuse(t *testing.T) {
 
 // keep_path appends the rest of the path to the redirect target, and never redirects to another
 // host.
-func TestKeepPath(t *testing.T) {
+func TestRedirectKeepsPath(t *testing.T) {
 	for _, c := range []struct{ path, prefix, to, target, want string }{
 		{"", "", "https://new.example", "/", "https://new.example/"},
 		{"", "/", "https://new.example/", "/a%2520b/c;x=1?d=e", "https://new.example/a%2520b/c;x=1?d=e"},
@@ -216,11 +216,11 @@ func TestKeepPath(t *testing.T) {
 		{"/old", "/", "/new", "/old?c=d", "/new?c=d"},
 	} {
 		r := fsm.Rule{Path: c.path, PathPrefix: c.prefix, Action: "redirect", Status: 301, To: c.to, KeepPath: true}
-		if d := Decide(ruled(t, r), request(t, c.target)); d.Location != c.want || d.Status != 301 {
+		if d := Decide(tableWithRules(t, r), requestFromText(t, c.target)); d.Location != c.want || d.Status != 301 {
 			t.Errorf("%+v: %d to %s", c, d.Status, d.Location)
 		}
 		r.KeepPath = false
-		if d := Decide(ruled(t, r), request(t, c.target)); d.Location != c.to {
+		if d := Decide(tableWithRules(t, r), requestFromText(t, c.target)); d.Location != c.to {
 			t.Errorf("%+v, not kept: %s", c, d.Location)
 		}
 	}
@@ -243,8 +243,8 @@ func TestReplacePrefix(t *testing.T) {
 		{"", "/api", "/v2", "/api//x", "/v2//x", "/v2//x", "/v2"},
 		{"/", "/", "/shop/start", "/", "/shop/start", "/shop/start", "/shop"},
 	} {
-		table := ruled(t, fsm.Rule{Path: c.path, PathPrefix: c.prefix, ReplacePrefix: c.with})
-		f := request(t, c.target)
+		table := tableWithRules(t, fsm.Rule{Path: c.path, PathPrefix: c.prefix, ReplacePrefix: c.with})
+		f := requestFromText(t, c.target)
 		if d := Decide(table, f); d.Path != c.context || f.Path.Target != c.target {
 			t.Errorf("%+v: context %s (%s), and the facts have %s", c, d.Path, d.Why, f.Path.Target)
 		}
@@ -261,15 +261,15 @@ func TestReplacePrefix(t *testing.T) {
 }
 
 // A request keeps its matched rules even if the rules change before a worker is selected.
-func TestRulesChangeMeanwhile(t *testing.T) {
-	before, after := ruled(t, fsm.Rule{PathPrefix: "/api", ReplacePrefix: "/shop"}), ruled(t, fsm.Rule{Action: "reject"})
-	f, m := request(t, "/api/x"), new(Matched)
+func TestRequestKeepsMatchedRules(t *testing.T) {
+	before, after := tableWithRules(t, fsm.Rule{PathPrefix: "/api", ReplacePrefix: "/shop"}), tableWithRules(t, fsm.Rule{Action: "reject"})
+	f, m := requestFromText(t, "/api/x"), new(Matched)
 	before.Match(f, m)
 	if d := Decide(after, f); d.Path != "/shop" {
 		t.Errorf("%+v", d)
 	}
-	f, m = request(t, "/api/x"), new(Matched)
-	ruled(t).Match(f, m)
+	f, m = requestFromText(t, "/api/x"), new(Matched)
+	tableWithRules(t).Match(f, m)
 	if d := Decide(after, f); d.Path != "/" {
 		t.Errorf("%+v", d)
 	}
@@ -277,7 +277,7 @@ func TestRulesChangeMeanwhile(t *testing.T) {
 
 func TestExplainRules(t *testing.T) {
 	yes, size := true, int64(1<<20)
-	table := ruled(t,
+	table := tableWithRules(t,
 		fsm.Rule{Hosts: []string{"shop.example", "*.shop.example"}, Ports: []int{80}, PathPrefix: "/api", Methods: []string{"GET"}, Clients: []string{"192.0.2.0/24"}, Scheme: "http",
 			ReplacePrefix: "/v2", Action: "route", Balancer: "MyCluster", RequestHeaders: fsm.HeaderChanges{Remove: []string{"X-A"}}},
 		fsm.Rule{BodyBytes: &size, ResponseTimeout: 90_000, RedirectToHTTPS: new(bool), AllowClients: []string{"all"}, ClientCertificate: "none",
@@ -295,7 +295,7 @@ shared.rules[3] for other hosts /gone (exact path): reject
 `,
 	} {
 		var got strings.Builder
-		for _, s := range Explain(table, request(t, text)).Steps {
+		for _, s := range Explain(table, requestFromText(t, text)).Steps {
 			if s.Step == "rule" {
 				fmt.Fprintln(&got, s.Detail)
 			}
@@ -309,12 +309,12 @@ shared.rules[3] for other hosts /gone (exact path): reject
 // Rule matching does not allocate once the request's buffers have grown.
 func TestRulesAllocateNothing(t *testing.T) {
 	size := int64(1)
-	table := ruled(t,
+	table := tableWithRules(t,
 		fsm.Rule{Hosts: []string{"shop.example"}, PathPrefix: "/api", ReplacePrefix: "/v2", AllowClients: []string{"192.0.2.0/24"},
 			RequestHeaders: fsm.HeaderChanges{Set: []fsm.Header{{Name: "X-A", Value: "$client_ip"}}}},
 		fsm.Rule{BodyBytes: &size, ResponseTimeout: 1, ResponseHeaders: fsm.HeaderChanges{Remove: []string{"Server", "Via"}}})
 	for _, text := range []string{"http://shop.example/api/x?y", "http://other.example/", "http://shop.example/api//x"} {
-		first, m := request(t, text), new(Matched)
+		first, m := requestFromText(t, text), new(Matched)
 		if n := testing.AllocsPerRun(100, func() {
 			f := *first
 			var d Decision
@@ -333,7 +333,7 @@ func TestRulesAllocateNothing(t *testing.T) {
 }
 
 // Openings finds applications that are blocked for some hosts but reachable under another name.
-func TestOpenings(t *testing.T) {
+func TestRuleBypassesAreFound(t *testing.T) {
 	closed := fsm.Rule{Hosts: []string{"admin.example"}, PathPrefix: "/manager", AllowClients: []string{"10.0.0.0/8"}}
 	certificate := fsm.Rule{Hosts: []string{"*.in.example"}, PathPrefix: "/", ClientCertificate: "required"}
 	for what, c := range map[string]struct {
@@ -358,14 +358,14 @@ func TestOpenings(t *testing.T) {
 		"a path that is gone":  {"localhost", "", "auto", []fsm.Rule{{Hosts: []string{"old.example"}, Path: "/manager/x", Action: "reject"}}, "0 action /manager/x by "},
 		"it closes nobody out": {"localhost", "", "auto", []fsm.Rule{{Hosts: []string{"a.example"}, AllowClients: []string{"all"}}}, ""},
 	} {
-		w := newWorld()
+		w := newFixture()
 		if c.alias != "" {
 			w.start(t, 1, c.alias, 100, "/manager")
 		}
 		if c.hosts != "" {
-			fixed := config(9000)
+			fixed := nodeConfig(9000)
 			fixed.Fixed, fixed.Cookie = true, ""
-			enable := app(fsm.OpEnable, "f1", c.hosts, "/manager")
+			enable := appCommand(fsm.OpEnable, "f1", c.hosts, "/manager")
 			enable.Origin = fsm.FromOperator
 			w.apply(t, fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromOperator, Route: "f1", Config: fixed}, enable)
 		}

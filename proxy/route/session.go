@@ -6,38 +6,38 @@ import "strings"
 // A request can have several, because browsers also send the cookies of other applications in the
 // same domain.
 type session struct {
-	id     string // "" if there is none
-	base   string // the ID without its route; unchanged by failover
-	route  string // the worker's name: the text after the first dot
-	cookie bool   // found in a cookie, not in the path
-	own    bool   // found in the affinity cookie
+	id           string // "" if there is none
+	base         string // the ID without its route; unchanged by failover
+	route        string // the worker's name: the text after the first dot
+	cookie       bool   // found in a cookie, not in the path
+	fromAffinity bool   // found in the affinity cookie
 
-	ownSeen int // number of affinity cookie entries read
-	seen    int // number of IDs found so far
-	line    int // the search resumes at offset from in Cookies[line]
-	from    int
-	cut     int // number of bytes at the end of the path that have been searched
+	affinitySeen int // number of affinity cookie entries read
+	seen         int // number of IDs found so far
+	line         int // the search resumes at offset from in Cookies[line]
+	from         int
+	cut          int // number of bytes at the end of the path that have been searched
 }
 
 // next advances to the next session ID. It searches the affinity cookie, then the session cookies
 // in order, and then the path parameters from last to first, because Tomcat uses the last one. The
 // query is never searched. If no ID is left, next returns false and keeps the current one.
 func (s *session) next(f *Facts, p *Policy) bool {
-	if p.OwnCookie != "" && s.ownSeen < maxAffinityEntries {
+	if p.OwnCookie != "" && s.affinitySeen < maxAffinityEntries {
 		var memory [maxAffinityEntries]string
-		if entries := f.affinityEntries(p.OwnCookie, &memory); s.ownSeen < len(entries) {
-			s.found(entries[s.ownSeen], true)
-			s.own, s.ownSeen = true, s.ownSeen+1
+		if entries := f.affinityEntries(p.OwnCookie, &memory); s.affinitySeen < len(entries) {
+			s.setID(entries[s.affinitySeen], true)
+			s.fromAffinity, s.affinitySeen = true, s.affinitySeen+1
 			return true
 		}
-		s.ownSeen = maxAffinityEntries
+		s.affinitySeen = maxAffinityEntries
 	}
 	for p.Cookie != "" && s.line < len(f.Cookies) {
 		line := f.Cookies[s.line]
 		if at := strings.IndexByte(line[s.from:], p.Cookie[0]); at >= 0 {
 			if _, start, end := findCookie(line, p.Cookie, s.from+at); end > start {
 				s.from = end
-				if s.found(unquoted(line[start:end]), true) {
+				if s.setID(trimQuotes(line[start:end]), true) {
 					return true
 				}
 				continue
@@ -54,17 +54,17 @@ func (s *session) next(f *Facts, p *Policy) bool {
 			return false
 		}
 		s.cut = len(path) - at
-		if s.found(path[start:end], false) {
+		if s.setID(path[start:end], false) {
 			return true
 		}
 	}
 }
 
-func (s *session) found(id string, cookie bool) bool {
+func (s *session) setID(id string, cookie bool) bool {
 	if id == "" {
 		return false
 	}
-	s.id, s.base, s.route, s.cookie, s.own = id, id, "", cookie, false
+	s.id, s.base, s.route, s.cookie, s.fromAffinity = id, id, "", cookie, false
 	s.seen++
 	if dot := strings.IndexByte(id, '.'); dot >= 0 {
 		s.base, s.route = id[:dot], id[dot+1:]
@@ -72,7 +72,7 @@ func (s *session) found(id string, cookie bool) bool {
 	return true
 }
 
-func unquoted(v string) string {
+func trimQuotes(v string) string {
 	if len(v) >= 2 && v[0] == '"' && v[len(v)-1] == '"' {
 		return v[1 : len(v)-1]
 	}
@@ -93,15 +93,15 @@ func findCookie(line, name string, from int) (at, start, end int) {
 			at = from + i
 		}
 		from = at + 1
-		if at > 0 && !separates(line[at-1]) || !strings.HasPrefix(line[at:], name) {
+		if at > 0 && !isCookieSeparator(line[at-1]) || !strings.HasPrefix(line[at:], name) {
 			continue
 		}
 		from = at + len(name)
-		start = skipBlanks(line, from)
+		start = skipSpace(line, from)
 		if start >= len(line) || line[start] != '=' {
 			continue
 		}
-		start = skipBlanks(line, start+1)
+		start = skipSpace(line, start+1)
 		end = len(line)
 		if i := strings.IndexByte(line[start:], ';'); i >= 0 {
 			end = start + i
@@ -119,9 +119,9 @@ func findCookie(line, name string, from int) (at, start, end int) {
 }
 
 // isCookieSeparator reports whether a cookie name can follow c.
-func separates(c byte) bool { return c == ' ' || c == ';' || c == ',' || c == '\t' }
+func isCookieSeparator(c byte) bool { return c == ' ' || c == ';' || c == ',' || c == '\t' }
 
-func skipBlanks(s string, i int) int {
+func skipSpace(s string, i int) int {
 	for i < len(s) && (s[i] == ' ' || s[i] == '\t') {
 		i++
 	}

@@ -24,33 +24,33 @@ type Table struct {
 	settings *fsm.Settings
 	options  Options
 
-	paths   trie[*group]     // by context path
-	depths  []int32          // depths[i] is the number of context paths with i+1 segments; no trailing zeros
-	nodes   trie[*worker]    // by route; includes removed nodes until the state deletes them
-	aliases trie[*aliasSets] // by host name
-	domains int              // number of wildcard names in all alias sets
-	only    int              // number of vhosts that serve only the hosts that they list
-	cookies counts           // number of workers per affinity cookie; see countCookie
-	sets    counts           // number of vhosts per alias set key
-	recent  *aliases         // the most recently created alias set
+	paths          trie[*pathGroup]    // by context path
+	depths         []int32             // depths[i] is the number of context paths with i+1 segments; no trailing zeros
+	nodes          trie[*worker]       // by route; includes removed nodes until the state deletes them
+	aliases        trie[*aliasSetKeys] // by host name
+	wildcardCount  int                 // number of wildcard names in all alias sets
+	exclusiveCount int                 // number of vhosts that serve only the hosts that they list
+	cookies        counterMap          // number of workers per affinity cookie; see countCookie
+	sets           counterMap          // number of vhosts per alias set key
+	recent         *aliasSet           // the most recently created alias set
 
 	balancers     []*Balancer // in order of creation
 	rules         []rule
 	ruleHosts     ruleHosts
 	replacesPaths bool // a rule has replace_prefix
-	useAlias      useAlias
-	shared        *shared
+	useAlias      aliasMode
+	roundRobin    *roundRobinState
 
 	maintenance maintenance
 }
 
 // aliasMode is the value of shared.use_alias.
-type useAlias uint8
+type aliasMode uint8
 
 const (
-	auto useAlias = iota
-	always
-	never
+	aliasAuto aliasMode = iota
+	aliasAlways
+	aliasNever
 )
 
 // A worker holds the compiled data of one node in one version of the table.
@@ -58,7 +58,7 @@ type worker struct {
 	node     *Node
 	balancer *Balancer // nil if the node is removed
 	entries  []entry   // sorted by key and path
-	vhosts   []*aliases
+	vhosts   []*aliasSet
 	enabled  int    // number of enabled entries
 	cookie   string // name of the affinity cookie, or ""
 }
@@ -66,8 +66,8 @@ type worker struct {
 // An entry is a candidate together with its alias set and context ID.
 type entry struct {
 	candidate
-	aliases *aliases
-	place   place
+	aliases *aliasSet
+	id      contextID
 }
 
 // State returns the state from which the table was last built. It does not include overrides from
@@ -76,7 +76,7 @@ func (t *Table) State() *fsm.State { return t.state }
 
 // Node returns the node with the given route, or nil if it is unknown or removed.
 func (t *Table) Node(route string) *Node {
-	if w, ok := t.nodes.get(route); ok && w.node.class()&gone == 0 {
+	if w, ok := t.nodes.get(route); ok && w.node.class()&classRemoved == 0 {
 		return w.node
 	}
 	return nil
@@ -84,16 +84,16 @@ func (t *Table) Node(route string) *Node {
 
 // Nodes returns all nodes that are not removed, in order of registration.
 func (t *Table) Nodes() []*Node {
-	return t.sorted(make([]*Node, 0, t.nodes.size), func(*Node) bool { return true })
+	return t.sortedNodes(make([]*Node, 0, t.nodes.size), func(*Node) bool { return true })
 }
 
 // NodesThat is like Nodes, but returns only the nodes that satisfy is. It is faster than filtering
 // the result of Nodes, because it sorts only the matches.
-func (t *Table) NodesThat(is func(*Node) bool) []*Node { return t.sorted(nil, is) }
+func (t *Table) NodesThat(is func(*Node) bool) []*Node { return t.sortedNodes(nil, is) }
 
-func (t *Table) sorted(list []*Node, is func(*Node) bool) []*Node {
+func (t *Table) sortedNodes(list []*Node, is func(*Node) bool) []*Node {
 	t.nodes.each(func(_ string, w *worker) {
-		if w.node.class()&gone == 0 && is(w.node) {
+		if w.node.class()&classRemoved == 0 && is(w.node) {
 			list = append(list, w.node)
 		}
 	})
@@ -108,7 +108,7 @@ func (t *Table) InFlight(r fsm.JVMRoute, p fsm.Path) int64 {
 	if !ok {
 		return 0
 	}
-	return w.node.tally.inFlight()[p]
+	return w.node.counters.inFlightByPath()[p]
 }
 
 // Use is like InFlight, but also returns when the last request ended (see Context.Ended), or 0 if
@@ -118,7 +118,7 @@ func (t *Table) Use(r fsm.JVMRoute, p fsm.Path) (inFlight int64, ended time.Dura
 	if !ok {
 		return 0, 0
 	}
-	return w.node.tally.use(p)
+	return w.node.counters.activity(p)
 }
 
 // InFlight is the number of requests in flight for one context of a worker.
@@ -131,8 +131,8 @@ type InFlight struct {
 // InFlightAll lists the contexts that have requests in flight on this replica.
 func (t *Table) InFlightAll() []InFlight {
 	var list []InFlight
-	for _, n := range t.NodesThat(func(n *Node) bool { return !n.tally.idle() }) {
-		left := n.tally.inFlight() // not n.InFlight: the worker may have registered again
+	for _, n := range t.NodesThat(func(n *Node) bool { return !n.counters.isIdle() }) {
+		left := n.counters.inFlightByPath() // not n.InFlight: the worker may have registered again
 		if left == nil {
 			continue
 		}
@@ -154,7 +154,7 @@ func (t *Table) InFlightAt(r fsm.JVMRoute, vhost int, p fsm.Path) int64 {
 	if !ok {
 		return 0
 	}
-	return w.node.tally.inFlightAt(place{vhost, p})
+	return w.node.counters.inFlightAt(contextID{vhost, p})
 }
 
 // InFlightOf returns a function that looks up the InFlightAt counts of one worker, or nil if the
@@ -165,11 +165,11 @@ func (t *Table) InFlightOf(r fsm.JVMRoute) func(vhost int, p fsm.Path) int64 {
 	if !ok {
 		return nil
 	}
-	busy := w.node.tally.busy()
+	busy := w.node.counters.inFlightByContext()
 	if busy == nil {
 		return nil
 	}
-	return func(vhost int, p fsm.Path) int64 { return busy[place{vhost, p}] }
+	return func(vhost int, p fsm.Path) int64 { return busy[contextID{vhost, p}] }
 }
 
 // SetSuspect marks a node as unreachable or reachable from this replica, and reports whether that
@@ -177,51 +177,51 @@ func (t *Table) InFlightOf(r fsm.JVMRoute) func(vhost int, p fsm.Path) int64 {
 func (t *Table) SetSuspect(n *Node, on bool) (changed bool) { return n.setSuspect(on, "", false) }
 
 // A contextFilter selects the host groups that can serve a request.
-type search struct {
-	alias    string // the registered alias that matches the request's host
-	byHost   bool   // admit only vhosts with this alias
-	own      bool   // require the alias of exclusive vhosts, even if byHost is false
-	balancer string // admit only this balancer; "" admits all
+type contextFilter struct {
+	alias          string // the registered alias that matches the request's host
+	byHost         bool   // admit only vhosts with this alias
+	checkExclusive bool   // require the alias of exclusive vhosts, even if byHost is false
+	balancer       string // admit only this balancer; "" admits all
 }
 
 // findGroup returns the group of the longest matching context, or nil. It sets s to the filter that
 // results from use_alias and from balancer, which is a rule's balancer or "".
-func (t *Table) find(s *search, host, path, balancer string) *group {
+func (t *Table) findGroup(s *contextFilter, host, path, balancer string) *pathGroup {
 	s.balancer = balancer
-	var g *group
-	if t.only == 0 {
-		g = t.longest(path, s)
-		if t.useAlias == never || t.useAlias == auto && t.sets.size <= 1 || g != nil && g.index == nil && g.named(host) {
+	var g *pathGroup
+	if t.exclusiveCount == 0 {
+		g = t.longestMatch(path, s)
+		if t.useAlias == aliasNever || t.useAlias == aliasAuto && t.sets.size <= 1 || g != nil && g.index == nil && g.allHaveAlias(host) {
 			return g // aliases make no difference here
 		}
 	}
-	name, known := t.alias(host)
-	s.alias, s.own, s.byHost = name, t.only > 0, t.useAlias == always || t.useAlias == auto && known
-	if s.own || s.byHost {
-		g = t.longest(path, s)
+	name, known := t.aliasForHost(host)
+	s.alias, s.checkExclusive, s.byHost = name, t.exclusiveCount > 0, t.useAlias == aliasAlways || t.useAlias == aliasAuto && known
+	if s.checkExclusive || s.byHost {
+		g = t.longestMatch(path, s)
 	}
 	return g
 }
 
 // allHaveAlias reports whether every virtual host of g has the alias host.
-func (g *group) named(host string) bool {
-	for i := range g.parts {
-		if !g.parts[i].aliases.has(host) {
+func (g *pathGroup) allHaveAlias(host string) bool {
+	for i := range g.hostGroups {
+		if !g.hostGroups[i].aliases.has(host) {
 			return false
 		}
 	}
 	return true
 }
 
-func (s *search) admits(p *part) bool {
-	return (!s.byHost && !(s.own && p.aliases.only) || p.aliases.has(s.alias)) && (s.balancer == "" || p.balancer.Name == s.balancer)
+func (s *contextFilter) admits(p *hostGroup) bool {
+	return (!s.byHost && !(s.checkExclusive && p.aliases.exclusive) || p.aliases.has(s.alias)) && (s.balancer == "" || p.balancer.Name == s.balancer)
 }
 
-func (s *search) all() bool { return !s.byHost && !s.own && s.balancer == "" }
+func (s *contextFilter) admitsAll() bool { return !s.byHost && !s.checkExclusive && s.balancer == "" }
 
-func (s *search) any(g *group) bool {
-	for i := range g.parts {
-		if s.admits(&g.parts[i]) {
+func (s *contextFilter) admitsAny(g *pathGroup) bool {
+	for i := range g.hostGroups {
+		if s.admits(&g.hostGroups[i]) {
 			return true
 		}
 	}
@@ -230,7 +230,7 @@ func (s *search) any(g *group) bool {
 
 // longestMatch returns the group of the longest context that matches path, or nil. It ignores the
 // context's status, so a request for a stopped /shop never falls back to the root context.
-func (t *Table) longest(path string, s *search) *group {
+func (t *Table) longestMatch(path string, s *contextFilter) *pathGroup {
 	// A context path ends before a slash or at the end of the path. The search runs backwards from
 	// the deepest possible end, so the first match is the longest.
 	end := 0
@@ -238,12 +238,12 @@ func (t *Table) longest(path string, s *search) *group {
 		end = t.deepestEnd(path)
 	}
 	for end > 0 {
-		if g, ok := t.paths.get(path[:end]); ok && (s.all() || t.serves(g, s)) {
+		if g, ok := t.paths.get(path[:end]); ok && (s.admitsAll() || t.admitsGroup(g, s)) {
 			return g
 		}
 		end = strings.LastIndexByte(path[:end], '/')
 	}
-	if g, ok := t.paths.get("/"); ok && (s.all() || t.serves(g, s)) {
+	if g, ok := t.paths.get("/"); ok && (s.admitsAll() || t.admitsGroup(g, s)) {
 		return g
 	}
 	return nil

@@ -13,11 +13,11 @@ import (
 // An incrementally updated table equals one that is compiled from the state.
 func TestUpdateEqualsCompile(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
-		w := newWorld()
+		w := newFixture()
 		older := map[*Table]string{}
 		early := w.table
 		for i := range rapid.IntRange(1, 25).Draw(rt, "entries") {
-			older[w.table] = dump(w.table)
+			older[w.table] = dumpTable(w.table)
 			if i == 12 {
 				early = w.table
 			}
@@ -30,7 +30,7 @@ func TestUpdateEqualsCompile(t *testing.T) {
 				c := anyCommand(rt)
 				commands = append(commands,
 					fsm.Command{Op: fsm.OpRemove, Origin: fsm.FromWorker, Route: c.Route, Whole: true},
-					fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: c.Route, Config: config(1)})
+					fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: c.Route, Config: nodeConfig(1)})
 			}
 			w.apply(rt, commands...)
 			if rapid.IntRange(0, 9).Draw(rt, "overlay") == 0 {
@@ -43,14 +43,14 @@ func TestUpdateEqualsCompile(t *testing.T) {
 				}
 				w.table = w.table.Update(w.state, []fsm.JVMRoute{c.Route}, nil, false)
 			}
-			want := dump(Compile(w.state, Options{Carries: carries}))
-			if got := dump(w.table); got != want {
+			want := dumpTable(Compile(w.state, Options{Carries: supportsProtocol}))
+			if got := dumpTable(w.table); got != want {
 				rt.Fatalf("updated:\n%s\ncompiled:\n%s", got, want)
 			}
 		}
 		// Older tables keep their paths and aliases.
 		for table, was := range older {
-			if is := dump(table); structure(is) != structure(was) {
+			if is := dumpTable(table); immutablePart(is) != immutablePart(was) {
 				rt.Fatalf("an old table changed, from:\n%s\nto:\n%s", was, is)
 			}
 		}
@@ -65,15 +65,15 @@ func TestUpdateEqualsCompile(t *testing.T) {
 				balancers = append(balancers, b.Name)
 			}
 		}
-		want := dump(Compile(w.state, Options{Carries: carries}))
-		if got := dump(early.Update(w.state, nodes, balancers, true)); got != want {
+		want := dumpTable(Compile(w.state, Options{Carries: supportsProtocol}))
+		if got := dumpTable(early.Update(w.state, nodes, balancers, true)); got != want {
 			rt.Fatalf("from a snapshot:\n%s\ncompiled:\n%s", got, want)
 		}
 	})
 }
 
 // immutablePart removes from a dump the data that all versions of a table share.
-func structure(dump string) string {
+func immutablePart(dump string) string {
 	for i := range dump {
 		if dump[i:i+6] == "\nnodes" {
 			return dump[:i]
@@ -89,7 +89,7 @@ func anyCommand(t *rapid.T) fsm.Command {
 	switch kind := rapid.IntRange(0, 11).Draw(t, "kind"); kind {
 	case 0, 1, 2:
 		c.Op = fsm.OpConfig
-		c.Config = config(rapid.IntRange(1, 5).Draw(t, "port"))
+		c.Config = nodeConfig(rapid.IntRange(1, 5).Draw(t, "port"))
 		c.Config.Balancer = pick("balancer", "x", "y", "")
 		c.Config.Domain = pick("domain", "", "blue", "green")
 		c.Config.Type = pick("type", "http", "ajp")
@@ -127,7 +127,7 @@ func anyCommand(t *rapid.T) fsm.Command {
 }
 
 // A trie behaves like a map, and modifying it does not affect older versions.
-func TestTrie(t *testing.T) {
+func TestTrieBehavesLikeMap(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		type version struct {
 			trie trie[int]
@@ -136,7 +136,7 @@ func TestTrie(t *testing.T) {
 		now := version{want: map[string]int{}}
 		var all []version
 		for range rapid.IntRange(1, 12).Draw(rt, "edits") {
-			e := new(edit)
+			e := new(cowToken)
 			want := map[string]int{}
 			for k, v := range now.want {
 				want[k] = v
@@ -180,11 +180,11 @@ func TestTrieCollisions(t *testing.T) {
 	if hashOf(key("a")) != hashOf(key("b")) {
 		t.Fatal("these were meant to collide")
 	}
-	before, e := trie[int]{}, new(edit)
+	before, e := trie[int]{}, new(cowToken)
 	before.put(e, "a", 1)
 	before.put(e, key("a"), 0)
 	before.put(e, key("b"), 1)
-	now, e := before, new(edit)
+	now, e := before, new(cowToken)
 	now.put(e, key("c"), 2)
 	now.put(e, key("b"), 9)
 	sum := func(x *trie[int]) (sum int) {
@@ -209,13 +209,13 @@ func TestTrieCollisions(t *testing.T) {
 }
 
 // longestMatch finds the same context as a scan of all contexts.
-func TestLongest(t *testing.T) {
+func TestLongestMatchEqualsLinearScan(t *testing.T) {
 	segment := rapid.SampledFrom([]string{"a", "b", "ab", strings.Repeat("x", 300), ""})
 	path := rapid.Custom(func(t *rapid.T) string {
 		return "/" + strings.Join(rapid.SliceOfN(segment, 0, 6).Draw(t, "segments"), "/")
 	})
 	rapid.Check(t, func(rt *rapid.T) {
-		w := newWorld()
+		w := newFixture()
 		var paths []string
 		for _, p := range rapid.SliceOfN(path, 1, 12).Draw(rt, "contexts") {
 			if len(p) <= fsm.MaxContext {
@@ -234,7 +234,7 @@ func TestLongest(t *testing.T) {
 				}
 			}
 			got := ""
-			if g := w.table.longest(p, &search{}); g != nil {
+			if g := w.table.longestMatch(p, &contextFilter{}); g != nil {
 				got = g.path
 			}
 			if got != want {
@@ -247,15 +247,15 @@ func TestLongest(t *testing.T) {
 // The aliases of lingering contexts are compiled once, not once per context, because a worker can
 // have thousands of both.
 func TestLingeringContextsShareAliases(t *testing.T) {
-	w := newWorld()
+	w := newFixture()
 	w.start(t, 1, "a.example,b.example", 100, "/1", "/2", "/3")
 	w.apply(t, fsm.Command{Op: fsm.OpRemove, Route: "w1", Whole: true})
-	w.apply(t, fsm.Command{Op: fsm.OpConfig, Route: "w1", Config: config(1)}, report("w1", 100))
+	w.apply(t, fsm.Command{Op: fsm.OpConfig, Route: "w1", Config: nodeConfig(1)}, statusCommand("w1", 100))
 	now, _ := w.table.nodes.get("w1")
 	if len(now.vhosts) != 1 || len(now.entries) != 3 {
 		t.Errorf("%d times for %d contexts", len(now.vhosts), len(now.entries))
 	}
-	if d := Decide(w.table, facts("/2", "JSESSIONID=1.w1")); d.Node == nil || d.Path != "/2" {
+	if d := Decide(w.table, pathRequest("/2", "JSESSIONID=1.w1")); d.Node == nil || d.Path != "/2" {
 		t.Errorf("%+v", d)
 	}
 }

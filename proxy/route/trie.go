@@ -20,14 +20,14 @@ type trie[V any] struct {
 
 // A cowToken identifies one update. Data that carries the token is not yet shared, so that update
 // can modify it in place.
-type edit struct{ _ byte }
+type cowToken struct{ _ byte }
 
 // A slot is either a branch or a leaf with a key and value. With a pointer value, a slot fills
 // exactly one cache line, so a lookup reads one line per level.
 type slot[V any] struct {
 	used  uint64    // bitmap of a branch's children; 0 for a leaf
 	slots []slot[V] // a branch's children, or a leaf's other keys with the same hash
-	owner *edit     // the update that can modify slots in place
+	owner *cowToken // the update that can modify slots in place
 	key   string
 	val   V
 }
@@ -59,13 +59,13 @@ func (t *trie[V]) get(key string) (val V, ok bool) {
 	return val, false
 }
 
-func (t *trie[V]) put(e *edit, key string, val V) {
+func (t *trie[V]) put(e *cowToken, key string, val V) {
 	if t.root.put(e, 0, hashOf(key), key, val) {
 		t.size++
 	}
 }
 
-func (t *trie[V]) remove(e *edit, key string) {
+func (t *trie[V]) remove(e *cowToken, key string) {
 	if _, ok := t.get(key); ok {
 		t.root.remove(e, 0, hashOf(key), key)
 		t.size--
@@ -75,22 +75,22 @@ func (t *trie[V]) remove(e *edit, key string) {
 func (t *trie[V]) each(f func(key string, val V)) { t.root.each(f) }
 
 // childIndex returns the bitmap bit and the slice index for hash in a branch.
-func (s *slot[V]) place(shift int, hash uint64) (bit uint64, i int) {
+func (s *slot[V]) childIndex(shift int, hash uint64) (bit uint64, i int) {
 	bit = 1 << (hash >> shift & fanMask)
 	return bit, bits.OnesCount64(s.used & (bit - 1))
 }
 
 // makeMutable copies s.slots, with capacity for one more, unless the update e owns them already.
-func (s *slot[V]) own(e *edit) {
+func (s *slot[V]) makeMutable(e *cowToken) {
 	if s.owner != e {
-		s.slots, s.owner = roomy(s.slots), e
+		s.slots, s.owner = cloneWithSpare(s.slots), e
 	}
 }
 
 // put stores a key below the branch s and reports whether the key is new.
-func (s *slot[V]) put(e *edit, shift int, hash uint64, key string, val V) (grew bool) {
-	s.own(e)
-	bit, i := s.place(shift, hash)
+func (s *slot[V]) put(e *cowToken, shift int, hash uint64, key string, val V) (grew bool) {
+	s.makeMutable(e)
+	bit, i := s.childIndex(shift, hash)
 	if s.used&bit == 0 {
 		s.used |= bit
 		s.slots = slices.Insert(s.slots, i, slot[V]{key: key, val: val})
@@ -104,18 +104,18 @@ func (s *slot[V]) put(e *edit, shift int, hash uint64, key string, val V) (grew 
 		at.val = val
 		return false
 	case hashOf(at.key) == hash:
-		return at.putTwin(e, key, val)
+		return at.putCollision(e, key, val)
 	}
 	// Two keys map to the same child, so both move down one level.
 	was := *at
 	*at = slot[V]{slots: []slot[V]{was}, owner: e}
-	at.used, _ = at.place(shift+fanBits, hashOf(was.key))
+	at.used, _ = at.childIndex(shift+fanBits, hashOf(was.key))
 	return at.put(e, shift+fanBits, hash, key, val)
 }
 
 // putCollision stores a key that has the same hash as the leaf s.
-func (s *slot[V]) putTwin(e *edit, key string, val V) (grew bool) {
-	s.own(e)
+func (s *slot[V]) putCollision(e *cowToken, key string, val V) (grew bool) {
+	s.makeMutable(e)
 	for i := range s.slots {
 		if s.slots[i].key == key {
 			s.slots[i].val = val
@@ -127,16 +127,16 @@ func (s *slot[V]) putTwin(e *edit, key string, val V) (grew bool) {
 }
 
 // remove deletes a key, which must exist, below the branch s.
-func (s *slot[V]) remove(e *edit, shift int, hash uint64, key string) {
-	s.own(e)
-	bit, i := s.place(shift, hash)
+func (s *slot[V]) remove(e *cowToken, shift int, hash uint64, key string) {
+	s.makeMutable(e)
+	bit, i := s.childIndex(shift, hash)
 	switch at := &s.slots[i]; {
 	case at.used != 0:
 		if at.remove(e, shift+fanBits, hash, key); at.used != 0 {
 			return
 		}
 	case len(at.slots) > 0:
-		at.removeTwin(e, key)
+		at.removeCollision(e, key)
 		return
 	}
 	s.used &^= bit
@@ -144,8 +144,8 @@ func (s *slot[V]) remove(e *edit, shift int, hash uint64, key string) {
 }
 
 // removeCollision deletes a key from a leaf that holds several keys with the same hash.
-func (s *slot[V]) removeTwin(e *edit, key string) {
-	s.own(e)
+func (s *slot[V]) removeCollision(e *cowToken, key string) {
+	s.makeMutable(e)
 	i := 0
 	if s.key == key {
 		s.key, s.val = s.slots[0].key, s.slots[0].val
@@ -172,33 +172,33 @@ var seeds = [2]uint64{rand.Uint64(), rand.Uint64()}
 func hashOf(key string) uint64 {
 	h := seeds[0] ^ uint64(len(key))
 	for ; len(key) > 16; key = key[16:] {
-		h = fold(h^eight(key), seeds[1]^eight(key[8:]))
+		h = mulFold(h^load64(key), seeds[1]^load64(key[8:]))
 	}
 	var a, b uint64 // the remaining bytes, possibly overlapping
 	switch n := len(key); {
 	case n >= 8:
-		a, b = eight(key), eight(key[n-8:])
+		a, b = load64(key), load64(key[n-8:])
 	case n >= 4:
-		a, b = four(key), four(key[n-4:])
+		a, b = load32(key), load32(key[n-4:])
 	case n > 0:
 		a = uint64(key[0]) | uint64(key[n/2])<<8 | uint64(key[n-1])<<16
 	}
-	return fold(h^a, seeds[1]^b)
+	return mulFold(h^a, seeds[1]^b)
 }
 
 // load64 and load32 read the first bytes of s as a little-endian number.
-func eight(s string) uint64 { return binary.LittleEndian.Uint64([]byte(s[:8])) }
-func four(s string) uint64  { return uint64(binary.LittleEndian.Uint32([]byte(s[:4]))) }
+func load64(s string) uint64 { return binary.LittleEndian.Uint64([]byte(s[:8])) }
+func load32(s string) uint64 { return uint64(binary.LittleEndian.Uint32([]byte(s[:4]))) }
 
-func fold(a, b uint64) uint64 {
+func mulFold(a, b uint64) uint64 {
 	hi, lo := bits.Mul64(a, b)
 	return hi ^ lo
 }
 
 // A counterMap holds a count per key. Keys whose count drops to zero are deleted.
-type counts struct{ trie[int] }
+type counterMap struct{ trie[int] }
 
-func (c *counts) add(e *edit, key string, d int) {
+func (c *counterMap) add(e *cowToken, key string, d int) {
 	n, _ := c.get(key)
 	if n += d; n > 0 {
 		c.put(e, key, n)

@@ -10,38 +10,38 @@ import (
 // A burst of 50 new sessions is distributed by load factor, regardless of earlier traffic and of
 // the number of replicas. For comparison, httpd's mod_proxy_cluster sends such a burst to the
 // workers that have had the fewest requests.
-func TestWave(t *testing.T) {
+func TestBurstIsDistributedByLoadFactor(t *testing.T) {
 	const waves, users, most = 5, 50, 1.25
 	for _, loads := range [][]int{{100, 100, 100, 100}, {50, 50, 50, 100}} {
 		for _, replicas := range []int{1, 3} {
 			var ours, theirs [waves]float64
-			var worlds []*world
-			var formulas []*formula
+			var worlds []*fixture
+			var formulas []*httpdBalancer
 			for range replicas {
-				w, f := newWorld(), &formula{}
+				w, f := newFixture(), &httpdBalancer{}
 				for i, load := range loads {
 					w.start(t, i, "localhost", load, "/app")
 					*f = append(*f, &share{load: load})
 				}
 				for i := range 2 { // half of the workers also have a second application
-					w.apply(t, app(fsm.OpEnable, fmt.Sprintf("w%d", i), "localhost", "/other"))
+					w.apply(t, appCommand(fsm.OpEnable, fmt.Sprintf("w%d", i), "localhost", "/other"))
 				}
 				worlds, formulas = append(worlds, w), append(formulas, f)
 			}
 			for wave := range waves {
 				for r := range replicas {
-					before(worlds[r], formulas[r], 100+37*(wave+r))
+					sendBackgroundTraffic(worlds[r], formulas[r], 100+37*(wave+r))
 				}
 				new, old := make([]int, len(loads)), make([]int, len(loads))
 				for i := range users {
 					w, f := worlds[i%replicas], formulas[i%replicas]
-					d := Decide(w.table, facts("/app"))
+					d := Decide(w.table, pathRequest("/app"))
 					d.Begin()
 					new[d.Node.Number]++
-					old[f.elect(len(loads))]++
-					before(w, f, 1) // background traffic continues during the burst
+					old[f.selectWorker(len(loads))]++
+					sendBackgroundTraffic(w, f, 1) // background traffic continues during the burst
 				}
-				ours[wave], theirs[wave] = largest(new, loads), largest(old, loads)
+				ours[wave], theirs[wave] = maxOverload(new, loads), maxOverload(old, loads)
 				if ours[wave] > most {
 					t.Errorf("loads %d, %d replicas, wave %d: %d", loads, replicas, wave, new)
 				}
@@ -53,11 +53,11 @@ func TestWave(t *testing.T) {
 
 // sendBackgroundTraffic sends requests that only the first two workers receive: existing sessions,
 // and new sessions of the second application.
-func before(w *world, f *formula, requests int) {
+func sendBackgroundTraffic(w *fixture, f *httpdBalancer, requests int) {
 	for i := range requests {
-		other := facts("/other")
+		other := pathRequest("/other")
 		if i%3 > 0 {
-			other = facts("/app", fmt.Sprintf("JSESSIONID=8F.w%d", i%2))
+			other = pathRequest("/app", fmt.Sprintf("JSESSIONID=8F.w%d", i%2))
 		}
 		d := Decide(w.table, other)
 		d.Begin()
@@ -66,7 +66,7 @@ func before(w *world, f *formula, requests int) {
 }
 
 // maxOverload returns the highest ratio of a worker's count to its fair share by load factor.
-func largest(counts, loads []int) (most float64) {
+func maxOverload(counts, loads []int) (most float64) {
 	users, load := 0, 0
 	for i := range counts {
 		users += counts[i]
@@ -79,11 +79,11 @@ func largest(counts, loads []int) (most float64) {
 }
 
 // httpdBalancer models how mod_proxy_cluster selects workers within one recalculation interval.
-type formula []*share
+type httpdBalancer []*share
 
 type share struct{ load, elected int }
 
-func (f formula) elect(among int) (best int) {
+func (f httpdBalancer) selectWorker(among int) (best int) {
 	for i, s := range f[:among] {
 		if s.elected*1000/s.load < f[best].elected*1000/f[best].load {
 			best = i
@@ -95,8 +95,8 @@ func (f formula) elect(among int) (best int) {
 
 // With constantly changing load factors, each worker still receives its share, both overall and in
 // each burst.
-func TestSharesOverMinutes(t *testing.T) {
-	w := newWorld()
+func TestSharesFollowChangingLoadFactors(t *testing.T) {
+	w := newFixture()
 	const nodes, waves, users = 4, 500, 50
 	for i := range nodes {
 		w.start(t, i, "localhost", 100, "/app")
@@ -107,10 +107,10 @@ func TestSharesOverMinutes(t *testing.T) {
 		for i := range loads {
 			loads[i] = 20*(i+1) + (wave*7+i*13)%20
 			sum += loads[i]
-			w.apply(t, report(fmt.Sprintf("w%d", i), loads[i]))
+			w.apply(t, statusCommand(fmt.Sprintf("w%d", i), loads[i]))
 		}
 		for range users {
-			d := Decide(w.table, facts("/app"))
+			d := Decide(w.table, pathRequest("/app"))
 			d.Begin()
 			total[d.Node.Number]++
 		}

@@ -41,8 +41,8 @@ func (t *Table) Standing(r fsm.JVMRoute, now int64) Standing {
 	n := w.node
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	status, reason := n.why(now)
-	return Standing{Status: status, Why: n.withRequestsLeft(status, reason), Reason: reason, Usable: n.usable() && !n.deniesAll()}
+	status, reason := n.statusAndReason(now)
+	return Standing{Status: status, Why: n.withRequestsLeft(status, reason), Reason: reason, Usable: n.usableLocked() && !n.deniesAll()}
 }
 
 // Why returns the Status and Why fields of the worker's Standing.
@@ -51,27 +51,27 @@ func (t *Table) Why(r fsm.JVMRoute, now int64) (status, why string) {
 	return s.Status, s.Why
 }
 
-func (n *Node) why(now int64) (status, why string) {
+func (n *Node) statusAndReason(now int64) (status, why string) {
 	rec := n.Record()
 	switch {
 	case n.removed:
-		return StatusRemoved, fmt.Sprintf("removed %s ago", since(rec.Removed, now))
+		return StatusRemoved, fmt.Sprintf("removed %s ago", formatElapsed(rec.Removed, now))
 	case rec.Hold.Mode == fsm.HoldAll:
-		return StatusHeld, hold(&rec.Hold, now) + ": no requests"
+		return StatusHeld, describeHold(&rec.Hold, now) + ": no requests"
 	case rec.Hold.Mode == fsm.HoldDrain:
-		return StatusDraining, hold(&rec.Hold, now) + ": no new sessions"
-	case !n.carried:
+		return StatusDraining, describeHold(&rec.Hold, now) + ": no new sessions"
+	case !n.supported:
 		return StatusDown, "type " + rec.Config.Type + ": not supported by this version"
 	case rec.New:
 		return StatusNew, "no STATUS yet"
 	case n.load < 0:
-		return StatusDown, fmt.Sprintf("load factor -1 for %s: its connector accepts no requests", since(rec.Modified, now))
+		return StatusDown, fmt.Sprintf("load factor -1 for %s: its connector accepts no requests", formatElapsed(rec.Modified, now))
 	case n.suspect:
-		return StatusSuspect, cmp.Or(n.doubt, "this replica cannot connect")
+		return StatusSuspect, cmp.Or(n.suspectReason, "this replica cannot connect")
 	case n.deniesAll():
-		return word(n.load), "responds to every request with 403: check the AJP secret"
+		return statusForLoad(n.load), "responds to every request with 403: check the AJP secret"
 	case n.enabled == 0:
-		return word(n.load), "no enabled application"
+		return statusForLoad(n.load), "no enabled application"
 	case n.slow:
 		return StatusSlow, "responds slowly to health checks; it keeps its sessions, and new sessions prefer other workers"
 	case n.load == 0:
@@ -82,9 +82,9 @@ func (n *Node) why(now int64) (status, why string) {
 
 // minConsecutiveDenials is the number of consecutive denied requests after which a worker is
 // reported as denying all requests.
-const deniedLeast = 3
+const minConsecutiveDenials = 3
 
-func (n *Node) deniesAll() bool { return n.denied.Load() >= deniedLeast }
+func (n *Node) deniesAll() bool { return n.denied.Load() >= minConsecutiveDenials }
 
 // Denies records whether an AJP worker denied a request at the connector: it responded with 403 and
 // closed the connection, as Tomcat does if the secret is wrong. CPING health checks still succeed
@@ -98,15 +98,15 @@ func (n *Node) Denies(yes bool) {
 	}
 }
 
-func word(load int) string {
+func statusForLoad(load int) string {
 	if load == 0 {
 		return StatusStandby
 	}
 	return StatusUp
 }
 
-func hold(h *fsm.Hold, now int64) string {
-	s := fmt.Sprintf("by %s %s ago", h.By, since(h.Since, now))
+func describeHold(h *fsm.Hold, now int64) string {
+	s := fmt.Sprintf("by %s %s ago", h.By, formatElapsed(h.Since, now))
 	if h.Reason != "" {
 		s += fmt.Sprintf(" (%q)", h.Reason)
 	}
@@ -123,6 +123,6 @@ func (n *Node) withRequestsLeft(status, reason string) string {
 }
 
 // formatElapsed formats the time between two Unix ms timestamps, in whole seconds.
-func since(from, now int64) string {
+func formatElapsed(from, now int64) string {
 	return textfmt.Duration((time.Duration(now-from) * time.Millisecond).Truncate(time.Second))
 }
