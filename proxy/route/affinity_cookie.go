@@ -88,7 +88,7 @@ func (b *builder) affinityCookie(of *Balancer, expected string) (name string) {
 
 // affinityEntries returns the entries of all cookies with the given name, in order. The result is a
 // slice of memory.
-func (f *Facts) affinityEntries(name string, memory *[maxAffinityEntries]string) []string {
+func (f *Request) affinityEntries(name string, memory *[maxAffinityEntries]string) []string {
 	n := 0
 	for _, line := range f.Cookies {
 		for _, start, end := findCookie(line, name, 0); end > start; _, start, end = findCookie(line, name, end) {
@@ -121,7 +121,7 @@ func (e *selection) isForeignEntry() bool {
 // by the affinity cookie, whose value is the same for all clients of a worker. Hashing the client's
 // address and cookies distinguishes clients, yet sends concurrent requests from one browser to the
 // same worker.
-func (f *Facts) clientHash() uint64 {
+func (f *Request) clientHash() uint64 {
 	address := f.Client.As16()
 	hash := xxhash.Sum64(address[:])
 	for _, line := range f.Cookies {
@@ -132,7 +132,7 @@ func (f *Facts) clientHash() uint64 {
 
 // AppendCookie appends the value of a Set-Cookie header if the response of d.Node must set the affinity cookie,
 // because the client's cookie does not select this worker. Entries of other applications are kept.
-func (d *Decision) AppendCookie(to []byte, f *Facts) []byte {
+func (d *Decision) AppendCookie(to []byte, f *Request) []byte {
 	name, route := d.Policy.OwnCookie, d.Node.Route
 	if name == "" || !d.Policy.Sticky {
 		return to
@@ -172,7 +172,7 @@ func (d *Decision) AppendCookie(to []byte, f *Facts) []byte {
 
 // competesWith reports whether w is an alternative to d.Node for the request, regardless of w's
 // status.
-func (d *Decision) competesWith(w *worker, f *Facts) bool {
+func (d *Decision) competesWith(w *worker, f *Request) bool {
 	if only := f.matched.requiredBalancer(); only != "" && only != w.balancer.Name {
 		return false
 	}

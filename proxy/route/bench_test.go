@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/bytesconv"
 )
 
 // sizes are realistic numbers of workers. Each worker has 50 contexts, and each context is on at
@@ -52,8 +53,8 @@ func fleetFixture(t testing.TB, n int) *fixture {
 }
 
 // fleetRequests returns requests that are spread over the workers of a fleet.
-func fleetRequests(n int, cookie func(i int) string) []*Facts {
-	list := make([]*Facts, 64)
+func fleetRequests(n int, cookie func(i int) string) []*Request {
+	list := make([]*Request, 64)
 	for i := range list {
 		worker := i * 7919 % n
 		path, _ := ParsePath(fmt.Sprintf("/app%d-%d/shop/index.html?a=1", worker/perWorker, i*31%perWorker), PathOptions{})
@@ -110,7 +111,7 @@ func BenchmarkParseDecideCount(b *testing.B) {
 	cookies := []string{"lang=en"}
 	b.ReportAllocs()
 	defer reportCPU(b)()
-	var f Facts
+	var f Request
 	var d Decision
 	var scratch []byte
 	for b.Loop() {
@@ -241,7 +242,7 @@ func TestDecideDoesNotAllocate(t *testing.T) {
 		t.Errorf("%v allocations to parse a target and decide", n)
 	}
 	// As in the data path, every string points into a buffer or into scratch.
-	var f Facts
+	var f Request
 	var d Decision
 	scratch := make([]byte, 0, 1024)
 	f.Avoid(w.table.Node("w99"))
@@ -266,10 +267,10 @@ func TestRequestMemoryIsNotRetained(t *testing.T) {
 	w.start(t, 2, "localhost", 100, "/app")
 	w.apply(t, fsm.Command{Op: fsm.OpRemove, Origin: fsm.FromWorker, Route: "w2", Whole: true})
 	before := dumpTable(w.table)
-	var f Facts
+	var f Request
 	for _, route := range []string{"w1", "w2", "w3"} {
 		buffer := []byte("/app/a%20b;jsessionid=1?q LOCALHOST:80 JSESSIONID=8F." + route)
-		target, rest, _ := strings.Cut(view(buffer), " ")
+		target, rest, _ := strings.Cut(bytesconv.UnsafeString(buffer), " ")
 		host, cookie, _ := strings.Cut(rest, " ")
 		scratch, why := f.Path.Parse(target, PathOptions{}, nil)
 		scratch = f.Reuse(host, []string{cookie}, scratch)

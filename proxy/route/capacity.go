@@ -14,7 +14,7 @@ func (n *Node) Full(limit int) bool {
 // is no such worker, the request queues at the selected one: a busy primary does not activate a standby.
 // Deterministic failover is never overridden, because all replicas must agree on its result.
 func (e *selection) skipFull(selected *candidate, limit int) *candidate {
-	if selected == nil || !selected.node.Full(limit) || selected == e.lastResort || e.hashed() {
+	if selected == nil || !selected.node.Full(limit) || selected == e.lastResort || e.method() == methodRendezvous {
 		return selected
 	}
 	e.connectionLimit = limit

@@ -1,6 +1,7 @@
 package route
 
 import (
+	"cmp"
 	"net/http"
 	"strings"
 	"time"
@@ -66,20 +67,20 @@ func (d *Decision) End() {
 //  6. Otherwise a balancing method selects among the eligible workers; see selection.go.
 //
 // Decide modifies only scratch memory in f, and does not allocate once that memory has grown.
-func Decide(t *Table, f *Facts) (d Decision) {
+func Decide(t *Table, f *Request) (d Decision) {
 	d.decide(t, f, nil)
 	return d
 }
 
 // Decide is like the function [Decide], but writes the result into d. This avoids a copy that takes
 // about 7% of the time of a decision.
-func (d *Decision) Decide(t *Table, f *Facts) {
+func (d *Decision) Decide(t *Table, f *Request) {
 	*d = Decision{}
 	d.decide(t, f, nil)
 }
 
 // decide implements Decide. It records each step in tr unless tr is nil.
-func (d *Decision) decide(t *Table, f *Facts, tr *trace) {
+func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 	var m *Matched // nil if there are no rules
 	if len(t.rules) > 0 {
 		f, m = t.rulesFor(f)
@@ -113,7 +114,7 @@ func (d *Decision) decide(t *Table, f *Facts, tr *trace) {
 		return
 	}
 	if g == nil {
-		d.respondLocally(NoContext, orElse(t.settings.NoContextStatus, http.StatusNotFound))
+		d.respondLocally(NoContext, cmp.Or(t.settings.NoContextStatus, http.StatusNotFound))
 		return
 	}
 	d.Path = g.path
@@ -128,7 +129,7 @@ func (d *Decision) decide(t *Table, f *Facts, tr *trace) {
 		if tr != nil {
 			tr.addUnavailable(g, &e)
 		}
-		d.respondLocally(Unavailable, orElse(t.settings.UnavailableStatus, http.StatusServiceUnavailable))
+		d.respondLocally(Unavailable, cmp.Or(t.settings.UnavailableStatus, http.StatusServiceUnavailable))
 		d.RetryAfter = 1
 		return
 	}
@@ -170,16 +171,9 @@ func (d *Decision) decide(t *Table, f *Facts, tr *trace) {
 
 func (d *Decision) respondLocally(why Reason, status int) { d.Why, d.Status = why, status }
 
-func orElse(status, fallback int) int {
-	if status == 0 {
-		return fallback
-	}
-	return status
-}
-
 // isUnambiguous reports whether the path matches the same rules and context with and without its
 // empty segments. Tomcat and Undertow interpret such paths differently.
-func (t *Table) isUnambiguous(f *Facts, m *Matched, g *pathGroup) bool {
+func (t *Table) isUnambiguous(f *Request, m *Matched, g *pathGroup) bool {
 	if m != nil && m.ambiguous {
 		return false
 	}
@@ -188,7 +182,7 @@ func (t *Table) isUnambiguous(f *Facts, m *Matched, g *pathGroup) bool {
 
 // rulesFor returns the request with the path that the worker will receive, and the rules that match
 // it. If Match has not been called, rulesFor calls it on a copy of f.
-func (t *Table) rulesFor(f *Facts) (*Facts, *Matched) {
+func (t *Table) rulesFor(f *Request) (*Request, *Matched) {
 	if f.matched != nil {
 		return f, f.matched
 	}
@@ -201,7 +195,7 @@ func (t *Table) rulesFor(f *Facts) (*Facts, *Matched) {
 // of preference, it takes the first (by creation) in which the session's worker can accept the
 // request, the first that contains the session's worker, or the one with the earliest registered
 // worker. It fills in e and reports whether it found a balancer.
-func (t *Table) chooseBalancer(e *selection, f *Facts, g *pathGroup) bool {
+func (t *Table) chooseBalancer(e *selection, f *Request, g *pathGroup) bool {
 	b := g.hostGroups[0].balancer
 	if b != g.hostGroups[len(g.hostGroups)-1].balancer {
 		return t.chooseAmongBalancers(e, f, g)
@@ -218,7 +212,7 @@ func (t *Table) chooseBalancer(e *selection, f *Facts, g *pathGroup) bool {
 }
 
 // chooseAmongBalancers implements chooseBalancer for a group with several balancers.
-func (t *Table) chooseAmongBalancers(e *selection, f *Facts, g *pathGroup) (ok bool) {
+func (t *Table) chooseAmongBalancers(e *selection, f *Request, g *pathGroup) (ok bool) {
 	first, named := int64(0), false
 	for rest := g.hostGroups; len(rest) > 0; {
 		n := 1
@@ -244,13 +238,13 @@ func (t *Table) chooseAmongBalancers(e *selection, f *Facts, g *pathGroup) (ok b
 
 // setBalancer sets the balancer of e, which must have none yet, and reads the session ID using that
 // balancer's cookie and path parameter names.
-func (e *selection) setBalancer(f *Facts, b *Balancer) {
+func (e *selection) setBalancer(f *Request, b *Balancer) {
 	e.balancer, e.policy = b, b.Policy()
 	e.readSession(f)
 }
 
 // readSession reads the request's next session ID and looks up its route.
-func (e *selection) readSession(f *Facts) {
+func (e *selection) readSession(f *Request) {
 	e.session.next(f, e.policy)
 	if !e.policy.Sticky {
 		e.session.route = ""
@@ -262,7 +256,7 @@ func (e *selection) readSession(f *Facts) {
 
 // chooseSession chooses among the session IDs of a request. It takes the first ID with the best of
 // the match levels below.
-func (e *selection) chooseSession(f *Facts) {
+func (e *selection) chooseSession(f *Request) {
 	if e.node != nil {
 		e.nodeContext = e.candidateOf(e.node)
 	}
@@ -276,7 +270,7 @@ func (e *selection) chooseSession(f *Facts) {
 	}
 }
 
-func (e *selection) tryLaterSessions(f *Facts) {
+func (e *selection) tryLaterSessions(f *Request) {
 	best, x := e.matchLevel(), *e
 	for best != matchAvailable && x.session.next(f, x.policy) {
 		x.sessionRoute = sessionRoute{}

@@ -1,5 +1,7 @@
 package route
 
+import "github.com/quorate/quorate/internal/base/bytesconv"
+
 // Escape percent-encodes the bytes of a request target that some servers reject. In the path, these
 // are the bytes that RFC 3986 does not allow there, such as "|" and "[". In the query, only
 // non-ASCII bytes are encoded, because applications may read the raw query. Encoding does not
@@ -10,7 +12,7 @@ func Escape(target string) string {
 	for i := range len(target) {
 		inPath = inPath && target[i] != '?'
 		if mustEscape(target[i], inPath) {
-			return view(appendEscaped(nil, target))
+			return bytesconv.UnsafeString(appendEscaped(nil, target))
 		}
 	}
 	return target

@@ -25,7 +25,7 @@ type Explanation struct {
 }
 
 // Explain makes the same decision as Decide and describes each step. It updates no counters.
-func Explain(t *Table, f *Facts) Explanation {
+func Explain(t *Table, f *Request) Explanation {
 	tr := &trace{}
 	var d Decision
 	d.decide(t, f, tr)
@@ -66,7 +66,7 @@ func (tr *trace) add(step, format string, args ...any) {
 	tr.steps = append(tr.steps, Step{step, fmt.Sprintf(format, args...)})
 }
 
-func (tr *trace) addContexts(t *Table, f *Facts, s *contextFilter, g *pathGroup) {
+func (tr *trace) addContexts(t *Table, f *Request, s *contextFilter, g *pathGroup) {
 	tr.group, tr.filter = g, *s
 	if s.byHost {
 		switch _, known := t.aliases.get(s.alias); {
@@ -298,9 +298,9 @@ func (tr *trace) addSelection(e *selection, best *candidate, why Reason) {
 	switch {
 	case best == e.lastResort:
 		tr.add("choose", "%ssticky session: %s", only, best.node.Route)
-	case e.hashed() && e.session.fromAffinity:
+	case e.method() == methodRendezvous && e.session.fromAffinity:
 		tr.add("choose", "%srendezvous hash of the client address and cookies: %s", only, best.node.Route)
-	case e.hashed():
+	case e.method() == methodRendezvous:
 		tr.add("choose", "%srendezvous hash of session %s: %s", only, e.session.base, best.node.Route)
 	case best.node.class()&classStandby != 0:
 		tr.add("choose", "%sround-robin: %s", only, best.node.Route)

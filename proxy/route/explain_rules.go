@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/proxy/rewrite"
@@ -25,7 +24,7 @@ func (m *Matched) appliedKeys(r *rule) (list []string) {
 	answers := m.respondsLocally()
 	for k, by := range m.ruleForKey {
 		if by == r && (ruleKey(k) == keyAction || !answers) {
-			list = append(list, r.says(ruleKey(k)))
+			list = append(list, ruleKeys[k].describe(r))
 		}
 	}
 	if !answers {
@@ -48,32 +47,6 @@ func appliedHeaders(key string, all, own rewrite.Headers) (list []string) {
 		}
 	}
 	return list
-}
-
-func (r *rule) says(k ruleKey) string {
-	switch k {
-	case keyAction:
-		switch {
-		case r.Action == "route" && r.balancer != "":
-			return "only balancer " + r.balancer
-		case r.Action == "redirect":
-			return "redirect to " + r.To
-		}
-		return r.Action
-	case keyAllowClients:
-		return "allow_clients " + strings.Join(r.AllowClients, " ")
-	case keyClientCertificate:
-		return "client_certificate " + r.ClientCertificate
-	case keyRedirectToHTTPS:
-		return "redirect_to_https " + strconv.FormatBool(*r.RedirectToHTTPS)
-	case keyReplacePrefix:
-		return "replace_prefix " + r.ReplacePrefix
-	case keyRewriteResponse:
-		return "rewrite_response " + strconv.FormatBool(*r.RewriteResponse)
-	case keyBodyBytes:
-		return "body_bytes " + strconv.FormatInt(*r.BodyBytes, 10)
-	}
-	return "response_timeout " + textfmt.Duration(time.Duration(r.ResponseTimeout)*time.Millisecond)
 }
 
 // describeMatchers describes the requests that the rule matches.

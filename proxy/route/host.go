@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/quorate/quorate/internal/base/bytesconv"
 	"golang.org/x/net/idna"
 )
 
@@ -22,7 +23,7 @@ func normalizeHost(h string, scratch []byte) (string, []byte) {
 			if a, err := netip.ParseAddr(h[1:end]); err == nil {
 				start := len(scratch)
 				scratch = a.AppendTo(scratch)
-				return view(scratch[start:]), scratch
+				return bytesconv.UnsafeString(scratch[start:]), scratch
 			}
 		}
 		return h, scratch // unreachable: http1.ValidHost rejects such a host
@@ -41,7 +42,7 @@ func normalizeHost(h string, scratch []byte) (string, []byte) {
 			scratch[start+i] = c + 'a' - 'A'
 		}
 	}
-	return view(scratch[start:]), scratch
+	return bytesconv.UnsafeString(scratch[start:]), scratch
 }
 
 func hasUpper(s string) bool {

@@ -168,7 +168,7 @@ func (t *Table) admitsGroup(g *pathGroup, s *contextFilter) bool {
 // narrowToHost returns an unindexed group that contains, in order, every host group of the indexed
 // group g that s admits. The result can use memory of f, and is valid until the next decision with
 // f.
-func (t *Table) narrowToHost(g *pathGroup, s *contextFilter, f *Facts) *pathGroup {
+func (t *Table) narrowToHost(g *pathGroup, s *contextFilter, f *Request) *pathGroup {
 	var memory lookupMemory
 	subgroups := t.subgroupsFor(g, s, &memory)
 	if len(subgroups) == 1 {

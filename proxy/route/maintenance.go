@@ -50,7 +50,7 @@ func (m maintenance) updatedFor(s *fsm.State) maintenance {
 // appHoldFor returns the application hold that applies to a request, or nil. g is the group that
 // matched the path. closed is true if no worker can receive the request, because the application is
 // held or no worker has it.
-func (t *Table) appHoldFor(f *Facts, s *contextFilter, g *pathGroup) (h *fsm.AppHold, closed bool) {
+func (t *Table) appHoldFor(f *Request, s *contextFilter, g *pathGroup) (h *fsm.AppHold, closed bool) {
 	for i := range t.maintenance.list {
 		c := &t.maintenance.list[i]
 		if g != nil && len(c.Path) < len(g.path) {

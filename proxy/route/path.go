@@ -3,7 +3,8 @@ package route
 import (
 	"slices"
 	"strings"
-	"unsafe"
+
+	"github.com/quorate/quorate/internal/base/bytesconv"
 )
 
 // EncodedSlash specifies how %2F in a path is handled (traffic.path.encoded_slash).
@@ -78,7 +79,7 @@ func (p *Path) Parse(target string, o PathOptions, scratch []byte) ([]byte, Reas
 	if all&(notInPath|notASCII) != 0 {
 		at := len(scratch)
 		scratch = appendEscaped(scratch, target)
-		return p.Parse(view(scratch[at:]), o, scratch)
+		return p.Parse(bytesconv.UnsafeString(scratch[at:]), o, scratch)
 	}
 	p.Target, p.sent, p.params = target, end, all&semicolon != 0
 	if all&(percent|semicolon) == 0 && pairs&dotOrSlash == 0 {
@@ -213,16 +214,16 @@ func (p *Path) decode(o PathOptions, scratch []byte) ([]byte, Reason) {
 		if b, why = p.rebuildPath(b, start, o); why != None {
 			return scratch, why
 		}
-	case strings.HasPrefix(path, view(b[start:])):
+	case strings.HasPrefix(path, bytesconv.UnsafeString(b[start:])):
 		p.Match = path[:len(b)-start]
 		b = b[:start]
 	default:
-		p.Match = view(b[start:])
+		p.Match = bytesconv.UnsafeString(b[start:])
 	}
 	if empty && !merge {
 		at := len(b)
 		b = appendCollapsed(b, p.Match)
-		p.Collapsed = view(b[at:])
+		p.Collapsed = bytesconv.UnsafeString(b[at:])
 	}
 	return b, None
 }
@@ -237,7 +238,7 @@ func (p *Path) rebuildPath(b []byte, start int, o PathOptions) ([]byte, Reason) 
 	var (
 		few   [24]segment
 		kept  = few[:0]
-		names = view(b[start:])[1:]
+		names = bytesconv.UnsafeString(b[start:])[1:]
 		raws  = p.Sent()[1:]
 	)
 	for more := true; more; {
@@ -267,14 +268,14 @@ func (p *Path) rebuildPath(b []byte, start int, o PathOptions) ([]byte, Reason) 
 	for _, s := range kept {
 		b = append(append(b, '/'), s.name...)
 	}
-	p.Match = view(b[at:])
+	p.Match = bytesconv.UnsafeString(b[at:])
 	at = len(b)
 	for _, s := range kept {
 		b = append(append(b, '/'), s.raw...)
 	}
 	p.sent = len(b) - at
 	b = append(b, query...)
-	p.Target = view(b[at:])
+	p.Target = bytesconv.UnsafeString(b[at:])
 	p.params = strings.Contains(p.Sent(), ";")
 	return b, None
 }
@@ -305,9 +306,6 @@ func appendCollapsed(b []byte, path string) []byte {
 	}
 	return b
 }
-
-// view returns bytes as a string. Nobody may change them afterwards.
-func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
 // unhex returns the value of a hex digit, or a value above 15 for any other byte.
 func unhex(c byte) byte {

@@ -57,7 +57,7 @@ func FuzzParsePath(f *testing.F) {
 
 // sessionIDs lists the session IDs in the given Cookie headers.
 func sessionIDs(lines []string, cookie string) (ids []string) {
-	f, names := Facts{Cookies: lines}, Policy{Cookie: cookie}
+	f, names := Request{Cookies: lines}, Policy{Cookie: cookie}
 	for s := (session{}); s.next(&f, &names); {
 		ids = append(ids, s.id)
 	}

@@ -13,7 +13,7 @@ func TestPreferredWorkerIsSelected(t *testing.T) {
 		w.start(t, i, "localhost", 100, "/app")
 	}
 	node := w.table.Node("w1")
-	decide := func(f *Facts) string {
+	decide := func(f *Request) string {
 		f.Prefer = node
 		d := Decide(w.table, f)
 		d.Begin()

@@ -1,6 +1,10 @@
 package route
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/quorate/quorate/internal/base/bytesconv"
+)
 
 // afterPrefix returns the part of the forwarded path that follows prefix. The path must start with
 // the segments of prefix, although they can be percent-encoded or have parameters. The parameters
@@ -30,7 +34,7 @@ func (p *Path) replacePrefix(r *rule, b []byte) []byte {
 			b = append(b, '/')
 		}
 		b = append(b, rest...)
-		return view(b[at:])
+		return bytesconv.UnsafeString(b[at:])
 	}
 	rest, query := p.afterPrefix(r.prefix), p.Query()
 	p.Match = add(r.replacement, p.Match[len(r.prefix):])
@@ -39,6 +43,6 @@ func (p *Path) replacePrefix(r *rule, b []byte) []byte {
 	}
 	p.sent = len(add(r.escaped, rest))
 	b = append(b, query...)
-	p.Target = view(b[len(b)-p.sent-len(query):])
+	p.Target = bytesconv.UnsafeString(b[len(b)-p.sent-len(query):])
 	return b
 }

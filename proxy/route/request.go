@@ -3,7 +3,7 @@ package route
 import "net/netip"
 
 // A Request holds the properties of an HTTP request that routing depends on.
-type Facts struct {
+type Request struct {
 	Path    Path
 	Cookies []string // values of the Cookie headers, in order
 	Prefer  *Node    // the worker on which the client's connection is authenticating, or nil
@@ -25,8 +25,8 @@ type Facts struct {
 
 // NewFacts returns a Request. host is the value of the Host header (or :authority), or "" if there
 // is none. It allocates only if the host has upper-case letters or is an IPv6 address.
-func NewFacts(host string, path Path, cookies []string) Facts {
-	f := Facts{Path: path}
+func NewFacts(host string, path Path, cookies []string) Request {
+	f := Request{Path: path}
 	f.Reuse(host, cookies, nil)
 	return f
 }
@@ -37,7 +37,7 @@ func NewFacts(host string, path Path, cookies []string) Facts {
 //
 // f and the decisions made with it are valid until scratch or the memory of the host, cookies or
 // path is overwritten. The package retains no reference to that memory after Decide returns.
-func (f *Facts) Reuse(host string, cookies []string, scratch []byte) []byte {
+func (f *Request) Reuse(host string, cookies []string, scratch []byte) []byte {
 	clear(f.tried)
 	f.Cookies, f.tried = cookies, f.tried[:0]
 	f.host, scratch = normalizeHost(host, scratch)
@@ -45,6 +45,6 @@ func (f *Facts) Reuse(host string, cookies []string, scratch []byte) []byte {
 }
 
 // Avoid excludes n from later decisions for this request, even if n is the session's worker.
-func (f *Facts) Avoid(n *Node) {
+func (f *Request) Avoid(n *Node) {
 	f.tried = append(f.tried, n)
 }

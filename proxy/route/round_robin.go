@@ -122,5 +122,73 @@ func (s *roundRobinState) allocRank() *rank {
 	return at
 }
 
-// Recalculate does nothing. Elections do not count by intervals any more.
-func (t *Table) Recalculate() {}
+// loadCursor returns the cursor for the workers of this selection, and remembers it in
+// e.cursorUpdate.
+func (e *selection) loadCursor() cursor {
+	var set uint64
+	for i := range e.hostGroups {
+		if p := &e.hostGroups[i]; e.filter.admits(p) {
+			set ^= p.setHash
+		}
+	}
+	e.cursorUpdate.target = e.table.roundRobin.cursorFor(set)
+	return cursor(e.cursorUpdate.target.Load())
+}
+
+// roundsUntilTurn returns the number of rounds from the cursor until the next turn of c.
+func (h cursor) roundsUntilTurn(c *candidate) uint64 {
+	if c.key < h.firstKey() {
+		return 1 + c.node.rank.roundsUntilTurn(h.round()+1)
+	}
+	return c.node.rank.roundsUntilTurn(h.round())
+}
+
+// nextInRound returns the next available worker that has a turn within one full round from the
+// cursor, or nil in the rare case that there is none. It considers only enabled contexts.
+func (e *selection) nextInRound() (best *candidate) {
+	h := e.loadCursor()
+	if len(e.hostGroups) == 1 {
+		return e.nextInHostGroup(&e.hostGroups[0], h)
+	}
+	first, late := h.firstKey(), uint64(1)
+	for i := range e.hostGroups {
+		p := &e.hostGroups[i]
+		if !e.filter.admits(p) {
+			continue
+		}
+		for j, r := range p.ranks {
+			c, passed := &p.enabled[j], uint64(0)
+			if c.key < first {
+				passed = 1
+			}
+			if passed > late || passed == late && best != nil && c.key > best.key {
+				continue
+			}
+			if step, past := r.position(h.round() + passed); past < step && r.class() == classUp {
+				best, late = c, passed
+			}
+		}
+	}
+	if best != nil {
+		e.cursorUpdate.next = cursorAfter(h.round()+late, best)
+	}
+	return best
+}
+
+// nextInHostGroup implements nextInRound for a single host group, whose candidates can be visited
+// in order.
+func (e *selection) nextInHostGroup(p *hostGroup, h cursor) *candidate {
+	round, at := h.round(), p.indexAtCursor(h)
+	for range p.ranks {
+		if at == len(p.ranks) {
+			round, at = round+1, 0
+		}
+		r := p.ranks[at]
+		if step, past := r.position(round); past < step && r.class() == classUp {
+			e.cursorUpdate.next = cursorAfter(round, &p.enabled[at])
+			return &p.enabled[at]
+		}
+		at++
+	}
+	return nil
+}

@@ -11,7 +11,7 @@ import (
 
 // A RuleBypass describes an application that a rule blocks for the hosts that the rule lists, but
 // that clients can still reach under another host name.
-type Opening struct {
+type RuleBypass struct {
 	Rule int    // index in shared.rules
 	Key  string // the rule key that blocks the application
 	Path string
@@ -27,7 +27,7 @@ const (
 
 // Openings lists the rules that can be bypassed, with one example each. Operators tend to test a
 // rule only with the site's usual host name, but a client can send any Host header.
-func (t *Table) Openings() (list []Opening) {
+func (t *Table) Openings() (list []RuleBypass) {
 	var contexts []string
 	t.paths.each(func(path string, _ *pathGroup) { contexts = append(contexts, path) })
 	slices.Sort(contexts)
@@ -49,7 +49,7 @@ func (t *Table) Openings() (list []Opening) {
 				return list
 			}
 			if host, open := t.findBypass(r, stranger, path, others); open {
-				list = append(list, Opening{i, key, path, host})
+				list = append(list, RuleBypass{i, key, path, host})
 				break
 			}
 		}
@@ -136,7 +136,7 @@ type probeResult struct {
 
 // probeRoute routes a simulated request that matches r in everything but, possibly, the host.
 func (t *Table) probeRoute(r *rule, client netip.Addr, host, path string) (a probeResult) {
-	f := Facts{Method: "GET", Client: client, HTTPS: r.Scheme != "http", Port: t.probePort(r), host: host}
+	f := Request{Method: "GET", Client: client, HTTPS: r.Scheme != "http", Port: t.probePort(r), host: host}
 	if len(r.Methods) > 0 {
 		f.Method = r.Methods[0]
 	}

@@ -74,7 +74,7 @@ func (x *ruleHosts) lookupWildcard(host string, from int) *ruleHost {
 
 // matchingRules appends to list, which must be empty, the rules that match the request with the
 // given path, in configuration order.
-func (t *Table) matchingRules(f *Facts, path string, list []*rule) []*rule {
+func (t *Table) matchingRules(f *Request, path string, list []*rule) []*rule {
 	named := false
 	for h := t.ruleHosts.lookup(f.host); h != nil; h = h.outer {
 		if h.allPorts || slices.Contains(h.ports, f.Port) {
@@ -122,7 +122,7 @@ func (n *rulePaths) add(r *rule) {
 
 // appendMatching appends the matching rules of the tree, those with shorter paths first. If
 // skipOthers is true, it omits the rules for hosts that no rule lists.
-func (n *rulePaths) appendMatching(list []*rule, f *Facts, path string, skipOthers bool) []*rule {
+func (n *rulePaths) appendMatching(list []*rule, f *Request, path string, skipOthers bool) []*rule {
 	for rest := path; ; {
 		for _, r := range n.rules {
 			if !(r.otherHosts && skipOthers) && r.matchesPort(f.Port) && r.matches(f, path) {

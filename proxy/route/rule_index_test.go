@@ -29,7 +29,7 @@ func TestRuleIndexMatchesLinearScan(t *testing.T) {
 		}
 		table := &Table{rules: rules, ruleHosts: newRuleHosts(rules)}
 		for range 20 {
-			f := &Facts{host: rapid.SampledFrom(hosts).Draw(rt, "host"), Port: rapid.SampledFrom([]int{80, 81}).Draw(rt, "port")}
+			f := &Request{host: rapid.SampledFrom(hosts).Draw(rt, "host"), Port: rapid.SampledFrom([]int{80, 81}).Draw(rt, "port")}
 			path := paths.Draw(rt, "request")
 			var want, got []int
 			named := slices.ContainsFunc(rules, func(r rule) bool { return r.matchesPort(f.Port) && matchesHost(r.hosts, f.host) })

@@ -37,26 +37,6 @@ type rule struct {
 	request, response rewrite.Headers
 }
 
-// key is a key that a rule may have, but for headers and error pages.
-type ruleKey uint8
-
-const (
-	keyAction ruleKey = iota
-	keyAllowClients
-	keyClientCertificate
-	keyRedirectToHTTPS
-	keyReplacePrefix
-	keyRewriteResponse
-	keyBodyBytes
-	keyResponseTimeout
-	keyCount
-)
-
-// keySet has a bit for each key.
-type keySet uint32
-
-const _ = keySet(1) << (keyCount - 1) // does not compile if there are more keys than bits
-
 func newRule(number int, r fsm.Rule) rule {
 	c := rule{
 		Rule:             r,
@@ -79,17 +59,8 @@ func newRule(number int, r fsm.Rule) rule {
 			c.hosts = append(c.hosts, normalizeAlias(h))
 		}
 	}
-	for k, has := range [keyCount]bool{
-		keyAction:            r.Action != "",
-		keyAllowClients:      len(r.AllowClients) > 0,
-		keyClientCertificate: r.ClientCertificate != "",
-		keyRedirectToHTTPS:   r.RedirectToHTTPS != nil,
-		keyReplacePrefix:     r.ReplacePrefix != "" && !strings.HasSuffix(r.PathPrefix, "*"), // the check of a configuration refuses it
-		keyRewriteResponse:   r.RewriteResponse != nil,
-		keyBodyBytes:         r.BodyBytes != nil,
-		keyResponseTimeout:   r.ResponseTimeout > 0,
-	} {
-		if has {
+	for k := range ruleKeys {
+		if ruleKeys[k].isSet(&r) {
 			c.keys |= 1 << k
 		}
 	}
@@ -119,11 +90,11 @@ func containsAddr(list []netip.Prefix, a netip.Addr) bool {
 
 // matches reports whether the rule matches a request whose host and port are already known to
 // match.
-func (r *rule) matches(f *Facts, path string) bool {
+func (r *rule) matches(f *Request, path string) bool {
 	return ruletemplate.Within(path, r.pathPrefix) && (!r.hasExtraMatchers || r.matchesExtra(f, path))
 }
 
-func (r *rule) matchesExtra(f *Facts, path string) bool {
+func (r *rule) matchesExtra(f *Request, path string) bool {
 	return (r.Path == "" || r.Path == path) &&
 		(len(r.Methods) == 0 || slices.Contains(r.Methods, f.Method)) &&
 		(r.Scheme == "" || (r.Scheme == "https") == f.HTTPS) &&

@@ -1,6 +1,7 @@
 package route
 
 import (
+	"cmp"
 	"math/bits"
 	"net/http"
 	"slices"
@@ -30,7 +31,7 @@ type Matched struct {
 //
 // m must be new or Reset, and remains in use as long as f does. Match does not allocate once the
 // buffers of m have grown.
-func (t *Table) Match(f *Facts, m *Matched) {
+func (t *Table) Match(f *Request, m *Matched) {
 	f.matched = m
 	if len(t.rules) == 0 {
 		return
@@ -159,7 +160,7 @@ func (m *Matched) respondsLocally() bool {
 // ByRules reports whether the rules alone determine the response, and if so fills in d. This lets
 // the proxy respond before it reads the request body. Match must have been called. ByRules returns
 // false for a path with empty segments, which only Decide can judge.
-func (d *Decision) ByRules(f *Facts) bool {
+func (d *Decision) ByRules(f *Request) bool {
 	if len(f.matched.effective) == 0 || f.Path.Collapsed != "" {
 		return false
 	}
@@ -167,11 +168,11 @@ func (d *Decision) ByRules(f *Facts) bool {
 	return d.byRules(f, f.matched)
 }
 
-func (d *Decision) byRules(f *Facts, m *Matched) bool {
+func (d *Decision) byRules(f *Request, m *Matched) bool {
 	https, allow, certificate := m.ruleForKey[keyRedirectToHTTPS], m.ruleForKey[keyAllowClients], m.ruleForKey[keyClientCertificate]
 	switch action := m.ruleForKey[keyAction]; {
 	case m.respondsLocally() && action.Action == "reject":
-		d.byRule(action, Rejected, orElse(action.Status, http.StatusNotFound))
+		d.byRule(action, Rejected, cmp.Or(action.Status, http.StatusNotFound))
 	case m.respondsLocally():
 		d.byRule(action, Redirected, http.StatusFound)
 		if action.Status >= 300 && action.Status <= 399 {

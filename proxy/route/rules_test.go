@@ -27,8 +27,8 @@ func tableWithRules(t testing.TB, rules ...fsm.Rule) *Table {
 
 // requestFromText parses a request such as "POST https://shop.example:8443/a?b 10.0.0.1", where the
 // port is the listener's. The defaults are GET, http, port 80 or 443, and client 192.0.2.7.
-func requestFromText(t testing.TB, text string) *Facts {
-	f := &Facts{Method: "GET", Client: netip.MustParseAddr("192.0.2.7"), Port: 80}
+func requestFromText(t testing.TB, text string) *Request {
+	f := &Request{Method: "GET", Client: netip.MustParseAddr("192.0.2.7"), Port: 80}
 	words := strings.Fields(text)
 	if !strings.Contains(words[0], "/") {
 		f.Method, words = words[0], words[1:]

@@ -22,7 +22,7 @@ type session struct {
 // next advances to the next session ID. It searches the affinity cookie, then the session cookies
 // in order, and then the path parameters from last to first, because Tomcat uses the last one. The
 // query is never searched. If no ID is left, next returns false and keeps the current one.
-func (s *session) next(f *Facts, p *Policy) bool {
+func (s *session) next(f *Request, p *Policy) bool {
 	if p.OwnCookie != "" && s.affinitySeen < maxAffinityEntries {
 		var memory [maxAffinityEntries]string
 		if entries := f.affinityEntries(p.OwnCookie, &memory); s.affinitySeen < len(entries) {

@@ -7,14 +7,14 @@ import "github.com/quorate/quorate/fsm"
 //
 // Each method takes the current table and returns the next table and the workers that may have
 // changed. The table is nil if nothing changed. An Updater is not safe for concurrent use.
-type Follower struct {
+type Updater struct {
 	overrides map[fsm.JVMRoute]*fsm.State // per worker, the state with its uncommitted commands applied
 }
 
 // Reset returns the table for s, which need not succeed the previous state. Nodes that remain keep
 // their counters.
-func (f *Follower) Reset(t *Table, s *fsm.State) (*Table, []fsm.JVMRoute) {
-	clear(f.overrides)
+func (u *Updater) Reset(t *Table, s *fsm.State) (*Table, []fsm.JVMRoute) {
+	clear(u.overrides)
 	var routes []fsm.JVMRoute
 	var balancers []string
 	for _, from := range []*fsm.State{t.State(), s} {
@@ -29,7 +29,7 @@ func (f *Follower) Reset(t *Table, s *fsm.State) (*Table, []fsm.JVMRoute) {
 }
 
 // Apply returns the table for s, the state after an entry that produced the given results.
-func (f *Follower) Apply(t *Table, s *fsm.State, results []fsm.Result) (*Table, []fsm.JVMRoute) {
+func (u *Updater) Apply(t *Table, s *fsm.State, results []fsm.Result) (*Table, []fsm.JVMRoute) {
 	var routes []fsm.JVMRoute
 	var balancers []string
 	settings := false
@@ -40,7 +40,7 @@ func (f *Follower) Apply(t *Table, s *fsm.State, results []fsm.Result) (*Table, 
 		settings = settings || r.Settings
 	}
 	for _, r := range routes {
-		delete(f.overrides, r)
+		delete(u.overrides, r)
 	}
 	return t.Update(s, routes, balancers, settings), routes
 }
@@ -48,8 +48,8 @@ func (f *Follower) Apply(t *Table, s *fsm.State, results []fsm.Result) (*Table, 
 // Override returns a table that reflects a command that could not be committed. The override lasts
 // until an entry changes the same worker or Agreed is called. Successive overrides of a worker
 // accumulate.
-func (f *Follower) Override(t *Table, c fsm.Command) (*Table, []fsm.JVMRoute) {
-	before, ok := f.overrides[c.Route]
+func (u *Updater) Override(t *Table, c fsm.Command) (*Table, []fsm.JVMRoute) {
+	before, ok := u.overrides[c.Route]
 	if !ok {
 		before = t.State()
 	}
@@ -61,21 +61,21 @@ func (f *Follower) Override(t *Table, c fsm.Command) (*Table, []fsm.JVMRoute) {
 	if n == nil {
 		return nil, nil
 	}
-	if f.overrides == nil {
-		f.overrides = map[fsm.JVMRoute]*fsm.State{}
+	if u.overrides == nil {
+		u.overrides = map[fsm.JVMRoute]*fsm.State{}
 	}
-	f.overrides[c.Route] = after
+	u.overrides[c.Route] = after
 	return t.WithNode(n), []fsm.JVMRoute{c.Route}
 }
 
 // Agreed returns a table without the overrides of a worker whose commands are being committed
 // again. An entry that changes the worker also ends its overrides, but a command that changes
 // nothing produces no entry.
-func (f *Follower) Agreed(t *Table, r fsm.JVMRoute) (*Table, []fsm.JVMRoute) {
-	if _, ok := f.overrides[r]; !ok {
+func (u *Updater) Agreed(t *Table, r fsm.JVMRoute) (*Table, []fsm.JVMRoute) {
+	if _, ok := u.overrides[r]; !ok {
 		return nil, nil
 	}
-	delete(f.overrides, r)
+	delete(u.overrides, r)
 	routes := []fsm.JVMRoute{r}
 	return t.Update(t.State(), routes, nil, false), routes
 }

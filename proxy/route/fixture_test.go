@@ -85,7 +85,7 @@ func (w *fixture) start(t fataler, number int, aliases string, load int, paths .
 }
 
 // pathRequest returns a request for path, without a host.
-func pathRequest(path string, cookies ...string) *Facts {
+func pathRequest(path string, cookies ...string) *Request {
 	p, why := ParsePath(path, PathOptions{})
 	if why != None {
 		panic(path + ": " + why.String())

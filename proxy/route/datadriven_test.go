@@ -306,7 +306,7 @@ func changeSettings(t *testing.T, s *fsm.Settings, named map[string]string) {
 
 // parseRequest parses PATH [host=H] [cookie=NAME=VALUE] [tried=w1,w2] [times=N]. A "|" separates
 // Cookie headers.
-func parseRequest(t *testing.T, w *fixture, words []string) (f *Facts, times int) {
+func parseRequest(t *testing.T, w *fixture, words []string) (f *Request, times int) {
 	plain, named := splitOptions(words)
 	p, why := ParsePath(plain[0], PathOptions{})
 	if why != None {
@@ -363,7 +363,7 @@ func (w *fixture) routeLine(t *testing.T, b *strings.Builder, words []string) {
 	fmt.Fprintln(b, strings.Join(keys, ", "))
 }
 
-func formatDecision(d *Decision, f *Facts) string {
+func formatDecision(d *Decision, f *Request) string {
 	var s []string
 	if d.Node == nil {
 		s = append(s, strconv.Itoa(d.Status), d.Why.String())

@@ -1,11 +1,6 @@
 package route
 
-import (
-	"math"
-	"slices"
-
-	"github.com/cespare/xxhash/v2"
-)
+import "slices"
 
 // A selection chooses a worker among the contexts that one balancer has at one path.
 type selection struct {
@@ -106,29 +101,17 @@ func (e *selection) failOverWithinDomain() (*candidate, Reason) {
 // If there is no candidate, it returns nil and passCount. The balancing method orders the
 // candidates within a pass.
 func (e *selection) selectWorker(end int) (best *candidate, pass int) {
-	if e.session.id == "" && len(e.tried) == 0 {
-		if best := e.nextInRound(); best != nil {
-			return best, passEnabled
-		}
+	if best := e.selectFast(); best != nil {
+		return best, passEnabled
 	}
 	return e.scanCandidates(end)
 }
 
 // scanCandidates implements selectWorker for any request by examining every candidate.
 func (e *selection) scanCandidates(end int) (best *candidate, pass int) {
-	hashed := e.hashed()
-	var session uint64
-	var h cursor
-	if hashed {
-		session = e.clientHash
-		if !e.session.fromAffinity {
-			session = xxhash.Sum64String(e.session.base)
-		}
-	} else {
-		h = e.loadCursor()
-	}
+	order := e.newOrdering()
 	pass = passCount
-	var bestOrder order
+	var bestScore uint64
 	for i := range e.hostGroups {
 		p := &e.hostGroups[i]
 		if !e.filter.admits(p) {
@@ -141,54 +124,21 @@ func (e *selection) scanCandidates(end int) (best *candidate, pass int) {
 				if at > pass || at >= end || e.isExcluded(c) {
 					continue
 				}
-				o := order{value: math.MaxUint64 - mix(session, c.node.routeHash)}
-				if !hashed {
-					o = h.order(c.node.rank, c.key)
-				}
-				if at < pass || o.before(&bestOrder) || hashed && o == bestOrder && c.node.Route < best.node.Route {
-					best, pass, bestOrder = c, at, o
+				score := order.score(c)
+				if at < pass || score < bestScore || score == bestScore && order.winsTie(c, best) {
+					best, pass, bestScore = c, at, score
 				}
 			}
 		}
 	}
-	if best != nil && !hashed {
-		e.cursorUpdate.next = cursorAfter(h.round()+bestOrder.value, best)
+	if best != nil {
+		e.recordWinner(&order, best, bestScore)
 	}
 	return best, pass
 }
 
-// read returns where the rounds are among the workers of this election.
-func (e *selection) loadCursor() cursor {
-	var set uint64
-	for i := range e.hostGroups {
-		if p := &e.hostGroups[i]; e.filter.admits(p) {
-			set ^= p.setHash
-		}
-	}
-	e.cursorUpdate.target = e.table.roundRobin.cursorFor(set)
-	return cursor(e.cursorUpdate.target.Load())
-}
-
 func (e *selection) isExcluded(c *candidate) bool {
 	return slices.Contains(e.tried, c.node) || c.node.Full(e.connectionLimit)
-}
-
-// hashed says whether a hash decides.
-func (e *selection) hashed() bool {
-	return e.table.settings.Deterministic && e.session.route != ""
-}
-
-// order decides between the candidates of one pass.
-type order struct {
-	value uint64 // rounds to wait, or a hash
-	key   int64
-}
-
-func (r *order) before(o *order) bool {
-	if r.value != o.value {
-		return r.value < o.value
-	}
-	return r.key < o.key
 }
 
 // passOf returns the pass in which c is eligible, or passCount if there is none.
@@ -217,74 +167,4 @@ func (e *selection) passOf(c *candidate) int {
 		pass += passSuspects
 	}
 	return pass
-}
-
-// order says when the next turn of a candidate is.
-func (h cursor) order(r *rank, key int64) order {
-	if key < h.firstKey() {
-		return order{1 + r.roundsUntilTurn(h.round()+1), key}
-	}
-	return order{r.roundsUntilTurn(h.round()), key}
-}
-
-// fresh is elect for a request without a session that did not fail anywhere yet. Most elections are
-// of this kind, and nearly always a worker has its turn before the round is at the same place again.
-// If not, it returns nil.
-func (e *selection) nextInRound() (best *candidate) {
-	h := e.loadCursor()
-	if len(e.hostGroups) == 1 {
-		return e.nextInHostGroup(&e.hostGroups[0], h)
-	}
-	first, late := h.firstKey(), uint64(1)
-	for i := range e.hostGroups {
-		p := &e.hostGroups[i]
-		if !e.filter.admits(p) {
-			continue
-		}
-		for j, r := range p.ranks {
-			c, passed := &p.enabled[j], uint64(0)
-			if c.key < first {
-				passed = 1
-			}
-			if passed > late || passed == late && best != nil && c.key > best.key {
-				continue
-			}
-			if step, past := r.position(h.round() + passed); past < step && r.class() == classUp {
-				best, late = c, passed
-			}
-		}
-	}
-	if best != nil {
-		e.cursorUpdate.next = cursorAfter(h.round()+late, best)
-	}
-	return best
-}
-
-// next is fresh for workers that all have the same aliases: it looks at one after the other.
-func (e *selection) nextInHostGroup(p *hostGroup, h cursor) *candidate {
-	round, at := h.round(), p.indexAtCursor(h)
-	for range p.ranks {
-		if at == len(p.ranks) {
-			round, at = round+1, 0
-		}
-		r := p.ranks[at]
-		if step, past := r.position(round); past < step && r.class() == classUp {
-			e.cursorUpdate.next = cursorAfter(round, &p.enabled[at])
-			return &p.enabled[at]
-		}
-		at++
-	}
-	return nil
-}
-
-// mix makes one evenly distributed number of the hashes of session and route, by the last step of
-// MurmurHash3. All replicas must get the same: never change it without a new schema version.
-func mix(session, route uint64) uint64 {
-	h := session ^ route*0x9e3779b97f4a7c15
-	h ^= h >> 33
-	h *= 0xff51afd7ed558ccd
-	h ^= h >> 33
-	h *= 0xc4ceb9fe1a85ec53
-	h ^= h >> 33
-	return h
 }

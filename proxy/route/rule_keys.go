@@ -1,0 +1,83 @@
+package route
+
+import (
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// A ruleKey identifies a setting that a request takes from the first matching rule that sets it.
+// Headers and error pages are not listed, because each name or status is a separate key.
+type ruleKey uint8
+
+const (
+	keyAction ruleKey = iota
+	keyAllowClients
+	keyClientCertificate
+	keyRedirectToHTTPS
+	keyReplacePrefix
+	keyRewriteResponse
+	keyBodyBytes
+	keyResponseTimeout
+	keyCount
+)
+
+// A keySet has one bit per ruleKey.
+type keySet uint32
+
+const _ = keySet(1) << (keyCount - 1) // does not compile if there are more keys than bits
+
+// ruleKeys describes every ruleKey. Packages config and fsm have corresponding tables.
+var ruleKeys = [keyCount]struct {
+	isSet    func(*fsm.Rule) bool
+	describe func(*rule) string // for Explain
+}{
+	keyAction: {
+		isSet:    func(r *fsm.Rule) bool { return r.Action != "" },
+		describe: (*rule).describeAction,
+	},
+	keyAllowClients: {
+		isSet:    func(r *fsm.Rule) bool { return len(r.AllowClients) > 0 },
+		describe: func(r *rule) string { return "allow_clients " + strings.Join(r.AllowClients, " ") },
+	},
+	keyClientCertificate: {
+		isSet:    func(r *fsm.Rule) bool { return r.ClientCertificate != "" },
+		describe: func(r *rule) string { return "client_certificate " + r.ClientCertificate },
+	},
+	keyRedirectToHTTPS: {
+		isSet:    func(r *fsm.Rule) bool { return r.RedirectToHTTPS != nil },
+		describe: func(r *rule) string { return "redirect_to_https " + strconv.FormatBool(*r.RedirectToHTTPS) },
+	},
+	keyReplacePrefix: {
+		// A prefix with "*" cannot be replaced; package config rejects that combination.
+		isSet:    func(r *fsm.Rule) bool { return r.ReplacePrefix != "" && !strings.HasSuffix(r.PathPrefix, "*") },
+		describe: func(r *rule) string { return "replace_prefix " + r.ReplacePrefix },
+	},
+	keyRewriteResponse: {
+		isSet:    func(r *fsm.Rule) bool { return r.RewriteResponse != nil },
+		describe: func(r *rule) string { return "rewrite_response " + strconv.FormatBool(*r.RewriteResponse) },
+	},
+	keyBodyBytes: {
+		isSet:    func(r *fsm.Rule) bool { return r.BodyBytes != nil },
+		describe: func(r *rule) string { return "body_bytes " + strconv.FormatInt(*r.BodyBytes, 10) },
+	},
+	keyResponseTimeout: {
+		isSet: func(r *fsm.Rule) bool { return r.ResponseTimeout > 0 },
+		describe: func(r *rule) string {
+			return "response_timeout " + textfmt.Duration(time.Duration(r.ResponseTimeout)*time.Millisecond)
+		},
+	},
+}
+
+func (r *rule) describeAction() string {
+	switch {
+	case r.Action == "route" && r.balancer != "":
+		return "only balancer " + r.balancer
+	case r.Action == "redirect":
+		return "redirect to " + r.To
+	}
+	return r.Action
+}
