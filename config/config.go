@@ -1,23 +1,23 @@
-// Package config reads the configuration from a YAML file, the environment and --set, and knows
-// where each value came from.
+// Package config loads the configuration from a YAML file, the environment and --set flags, and
+// records the source of each value.
 //
-// The structs below are the only list of keys. Their tags are used everywhere:
+// The structs in this package are the only list of keys. Their tags drive parsing, validation and
+// documentation:
 //
-//	key      name in the file; the path makes the names for the environment and --set
-//	default  value when nothing is given, written as for --set
-//	oneof    allowed values; min, max: limits, inclusive
-//	rule     check of a text, see checkText: address, host, path, token and so on
-//	names    check of the names in a map
-//	file     the value names a file: secret, plain (a certificate), ca, or page
-//	into     what is in the file becomes the value of this key, when the configuration is read
-//	also     names that other programs give the key, to suggest it
-//	short    an item of a list may be written as only this value
-//	brief    items of the list are printed with only those keys that were written
-//	reload   SIGHUP takes over a new value; all others need a restart
-//	doc      meaning, for the starter file and docs/configuration.md
+//	key      name in the file; the key path also gives the environment and --set names
+//	default  default value, in --set syntax
+//	oneof    allowed values; min and max are inclusive bounds
+//	rule     string format such as address, host, path or token; see checkText
+//	names    string format of the keys of a map
+//	file     the value is a file path; its kind is secret, plain (a certificate), ca or page
+//	into     the key that receives the file's contents when the configuration is loaded
+//	also     names that other software uses for the key, for suggestions
+//	short    a list item can be written as just this value
+//	brief    list items are printed with only the keys that were set
+//	reload   SIGHUP applies a new value; other keys require a restart
+//	doc      description, for the starter file and docs/configuration.md
 //
-// A Config that Load returns has passed all checks of this package, so nobody needs to check it
-// again.
+// A Config returned by Load has passed all validation in this package.
 package config
 
 import (
@@ -25,8 +25,8 @@ import (
 	"time"
 )
 
-// Config is the whole configuration of one replica. A duration of 0 is off. A size, rate or number
-// of 0 is no limit, unless the tag doc says something else.
+// Config is the complete configuration of one replica. Unless the doc tag states otherwise, a
+// duration of 0 disables the feature, and a size, rate or count of 0 means unlimited.
 type Config struct {
 	Replica   Replica   `key:"replica" doc:"Identity, storage and graceful shutdown of this replica"`
 	Cluster   Cluster   `key:"cluster" doc:"Communication between replicas. The cluster ports are opened only if secret_file or tls is set"`
@@ -40,15 +40,15 @@ type Config struct {
 	AccessLog AccessLog `key:"access_log" doc:"Access log, with one line per request"`
 	Metrics   Metrics   `key:"metrics" doc:"Prometheus metrics"`
 
-	// Warnings are one line each, FILE:LINE: key: value: what is wrong. The replica runs all the
-	// same.
+	// Warnings lists problems that do not prevent the replica from running, one line each, in the
+	// form "FILE:LINE: key: value: problem".
 	Warnings []string
 
-	file   string // "" = none was read
+	file   string // "" if no file was read
 	places *places
 }
 
-// Replica is this process.
+// Replica configures the identity, storage and shutdown of this replica.
 type Replica struct {
 	Name         string              `key:"name" rule:"name" doc:"Replica name, unique in the cluster. Defaults to the host name"`
 	DataDir      string              `key:"data_dir" default:"/var/lib/quorate" rule:"given" doc:"Directory for the Raft log, snapshots and history. Without a configuration file, the default is ./quorate-data"`
@@ -56,8 +56,8 @@ type Replica struct {
 	ReadyDelay   Auto[time.Duration] `key:"ready_delay" doc:"How long readiness checks fail during a graceful shutdown before the listeners close. auto: until the next readiness poll is due, and at least 5s; no delay if readiness is not polled and traffic.ready_path is not set"`
 }
 
-// Cluster says how replicas reach each other. The ports are open only with SecretFile or TLS, see
-// Config.Standalone.
+// Cluster configures communication between replicas. The ports are opened only if SecretFile or TLS
+// is set; see Config.Standalone.
 type Cluster struct {
 	Address           string     `key:"address" also:"port|listen|bind" default:"0.0.0.0:7300" rule:"address" doc:"Listen address for Raft and other requests between replicas (TCP, TLS 1.3)"`
 	GossipAddress     string     `key:"gossip_address" default:"0.0.0.0:7301" rule:"address" doc:"Listen address for gossip, which replicas use to discover each other (TCP and UDP)"`
@@ -71,14 +71,14 @@ type Cluster struct {
 	TrailingLogs      int        `key:"trailing_logs" default:"100000" doc:"Number of Raft log entries kept after a snapshot, so that lagging replicas can catch up. 0: the default"`
 }
 
-// ClusterTLS is on if its three files are given.
+// ClusterTLS configures mutual TLS between replicas. It is enabled if all three files are set.
 type ClusterTLS struct {
 	CertFile string `key:"cert_file" file:"plain" reload:"yes" doc:"Certificate of this replica"`
 	KeyFile  string `key:"key_file" file:"secret" reload:"yes" doc:"Private key of the certificate"`
 	CAFile   string `key:"ca_file" file:"ca" reload:"yes" doc:"CA certificates for verifying the other replicas"`
 }
 
-// MCMP says where workers register.
+// MCMP configures worker registration.
 type MCMP struct {
 	Listeners       []MCMPListener       `key:"listeners" also:"port|address|listen|bind" default:"127.0.0.1:6666" doc:"Addresses on which workers register. List them in the workers' proxyList"`
 	AllowedCIDRs    Auto[[]netip.Prefix] `key:"allowed_cidrs" doc:"Networks that can send MCMP messages. auto: only loopback on a loopback listener; otherwise any network, with a token or client certificate"`
@@ -90,19 +90,19 @@ type MCMP struct {
 	Advertise       Advertise            `key:"advertise" doc:"Multicast advertisements, from which workers discover the first MCMP listener"`
 }
 
-// MCMPListener is one MCMP address. TLS is on when it is not nil.
+// MCMPListener is one MCMP listener. It uses TLS if TLS is not nil.
 type MCMPListener struct {
 	Address string `key:"address" also:"port|listen|bind" rule:"address" short:"yes" doc:"Listen address"`
 	TLS     *TLS   `key:"tls" doc:"TLS for the listener"`
 }
 
-// MCMPRate limits the messages of one source. More than that have to wait.
+// MCMPRate limits the message rate per source address. Excess messages are delayed.
 type MCMPRate struct {
 	PerSource Rate `key:"per_source" default:"100/s" doc:"Sustained message rate. 0: no limit"`
 	Burst     int  `key:"burst" default:"400" min:"1" doc:"Maximum number of messages in a burst"`
 }
 
-// Advertise is about the UDP announcements to workers.
+// Advertise configures the UDP multicast advertisements to workers.
 type Advertise struct {
 	Enabled         bool          `key:"enabled" default:"false" doc:"Send advertisements"`
 	Group           string        `key:"group" default:"224.0.1.105" rule:"group" doc:"Multicast group"`
@@ -114,7 +114,7 @@ type Advertise struct {
 	SecurityKeyFile string        `key:"security_key_file" file:"secret" reload:"yes" doc:"The workers' security key, used to sign advertisements"`
 }
 
-// Traffic says where users come in. A replica without listeners is a witness.
+// Traffic configures client connections. A replica without listeners is a witness.
 type Traffic struct {
 	Listeners         []TrafficListener `key:"listeners" also:"port|address|listen|bind" default:"0.0.0.0:8080" doc:"Addresses on which clients connect. A replica with an empty list is a witness, which serves no traffic"`
 	ReadyPath         string            `key:"ready_path" rule:"ready_path" doc:"Readiness check path for a front-end load balancer, such as /.ready. Returns 200 or 503"`
@@ -129,12 +129,12 @@ type Traffic struct {
 	Underscores       bool              `key:"underscores_in_headers" default:"false" doc:"Forward headers with an underscore in their name. Some workers mistake Content_Length for Content-Length"`
 }
 
-// TrafficListener is one address for users. TLS is on if it is not nil. Protocols are ALPN names.
-// auto is http/1.1, and with TLS also h2, see ALPN. Clients of h2 without TLS must begin with
-// HTTP/2 at once (RFC 9113, section 3.3).
+// TrafficListener is one listener for client traffic. It uses TLS if TLS is not nil. Protocols
+// holds ALPN names; see ALPN for the default. Cleartext h2 requires prior knowledge (RFC 9113,
+// section 3.3).
 //
-// With ProxyProtocol every connection begins with a PROXY header and must come from
-// Traffic.TrustedProxies. With RedirectToHTTPS every request is answered with 308.
+// If ProxyProtocol is set, every connection must start with a PROXY header and come from
+// Traffic.TrustedProxies. If RedirectToHTTPS is set, requests are redirected with status 308.
 type TrafficListener struct {
 	Address         string         `key:"address" also:"port|listen|bind" rule:"address" short:"yes" doc:"Listen address"`
 	Protocols       Auto[[]string] `key:"protocols" oneof:"http/1.1|h2" doc:"Accepted protocols. auto: http/1.1, plus h2 with TLS"`
@@ -152,9 +152,9 @@ func (l TrafficListener) ALPN() []string {
 	return l.Protocols.Or([]string{"http/1.1"})
 }
 
-// TLS encrypts a listener. ClientNames are names (common name or DNS name), one of which a
-// client's certificate must have. If there are none, every certificate is accepted that an
-// authority in ClientCAFile has signed.
+// TLS configures TLS for a listener. A client certificate must have one of ClientNames as its
+// common name or DNS name. If ClientNames is empty, any certificate signed by a CA in ClientCAFile
+// is accepted.
 type TLS struct {
 	CertFile     string   `key:"cert_file" file:"plain" reload:"yes" doc:"Server certificate and its chain"`
 	KeyFile      string   `key:"key_file" file:"secret" reload:"yes" doc:"Private key of the certificate"`
@@ -164,15 +164,14 @@ type TLS struct {
 	MinVersion   string   `key:"min_version" default:"1.2" oneof:"1.2|1.3" doc:"Minimum TLS version"`
 }
 
-// TrafficTLS is TLS with further certificates. The host that a client asks for (SNI) decides which
-// one it gets.
+// TrafficTLS extends TLS with additional certificates, which are selected by SNI.
 type TrafficTLS struct {
 	TLS
 	Certificates []Certificate `key:"certificates" reload:"yes" doc:"Additional certificates, selected by SNI"`
 }
 
-// Pairs returns all certificates of the listener, cert_file first. A client that asks for no host,
-// or an unknown one, gets the first.
+// Pairs returns all certificates of the listener, cert_file first. A client that sends no server
+// name, or an unknown one, receives the first.
 func (t TrafficTLS) Pairs() []Certificate {
 	var pairs []Certificate
 	if t.CertFile != "" {
@@ -181,13 +180,13 @@ func (t TrafficTLS) Pairs() []Certificate {
 	return append(pairs, t.Certificates...)
 }
 
-// Certificate names the files of a certificate, with its chain, and of its key.
+// Certificate holds the paths of a certificate chain and its private key.
 type Certificate struct {
 	CertFile string `key:"cert_file" file:"plain" reload:"yes" doc:"Server certificate and its chain"`
 	KeyFile  string `key:"key_file" file:"secret" reload:"yes" doc:"Private key of the certificate"`
 }
 
-// Timeouts of a client connection.
+// Timeouts configures the timeouts of client connections.
 type Timeouts struct {
 	Header time.Duration `key:"header" default:"20s" reload:"yes" doc:"Maximum time to receive the request headers"`
 	Body   time.Duration `key:"body" default:"60s" reload:"yes" doc:"Maximum pause while receiving a request body"`
@@ -195,7 +194,7 @@ type Timeouts struct {
 	Idle   time.Duration `key:"idle" default:"75s" reload:"yes" doc:"Keep-alive timeout between requests. Set it above that of a front-end load balancer (often 60s)"`
 }
 
-// TrafficLimits of what clients may send.
+// TrafficLimits limits client connections and request sizes.
 type TrafficLimits struct {
 	Connections           int  `key:"connections" default:"20000" reload:"yes" doc:"Maximum number of client connections on all listeners. Additional clients get 503"`
 	HeaderBytes           Size `key:"header_bytes" default:"32KiB" reload:"yes" doc:"Maximum size of the request headers (431 if exceeded)"`
@@ -205,19 +204,19 @@ type TrafficLimits struct {
 	RequestsPerConnection int  `key:"requests_per_connection" default:"0" reload:"yes" doc:"Number of requests after which a connection is closed"`
 }
 
-// HTTP2 has the settings of HTTP/2 with clients.
+// HTTP2 configures HTTP/2 connections from clients.
 type HTTP2 struct {
 	MaxConcurrentStreams int `key:"max_concurrent_streams" default:"100" max:"2147483647" doc:"Maximum number of concurrent requests per connection. 0: no limit"`
 }
 
-// PathRules say what happens to paths that servers read in different ways.
+// PathRules configures the handling of paths that servers interpret differently.
 type PathRules struct {
 	EncodedSlash string `key:"encoded_slash" default:"reject" oneof:"reject|keep|decode" doc:"Handling of %2F. reject: return 400; keep: forward it unchanged; decode: forward a slash"`
 	DotSegments  string `key:"dot_segments" default:"reject" oneof:"reject|decode" doc:"Handling of . and .. segments. reject: return 400; decode: forward the resolved path"`
 	MergeSlashes bool   `key:"merge_slashes" default:"false" doc:"Merge consecutive slashes in the forwarded path"`
 }
 
-// Upstream says how workers are reached.
+// Upstream configures connections and requests to workers.
 type Upstream struct {
 	ConnectTimeout  time.Duration       `key:"connect_timeout" default:"3s" doc:"Timeout for connecting to a worker. The worker's ping setting applies if it is shorter. 0: the default"`
 	ResponseTimeout Auto[time.Duration] `key:"response_timeout" doc:"Maximum time to wait for a response, and between reads of it (504 if exceeded). auto or 0: the worker's Timeout setting"`
@@ -233,34 +232,34 @@ type Upstream struct {
 	Forwarded       Forwarded           `key:"forwarded" doc:"Headers that pass client information to workers"`
 }
 
-// Pool of connections to one worker.
+// Pool configures the connection pool of each worker.
 type Pool struct {
 	MaxConnections int                 `key:"max_connections" default:"1024" doc:"Maximum number of connections, excluding upgraded connections and event streams. Additional requests queue for up to connect_timeout; those without a session go to another worker if possible. 0: no limit"`
 	MaxIdle        Auto[int]           `key:"max_idle" doc:"Maximum number of idle connections; the excess is closed within 2s. auto: the worker's smax setting, or 8. 0: no limit"`
 	IdleTimeout    Auto[time.Duration] `key:"idle_timeout" doc:"How long an idle connection stays open. auto or 0: derived from the worker's ttl setting and Keep-Alive header"`
 }
 
-// Retry is about requests that are sent again because their worker failed.
+// Retry configures retries of failed requests on another worker.
 type Retry struct {
 	Max       Auto[int] `key:"max" doc:"Maximum number of retries per request on this replica. auto: shared.max_attempts. 0: none"`
 	Budget    Share     `key:"budget" default:"0.2" doc:"Maximum ratio of retries to requests in a balancer. 3 retries per second are always allowed"`
 	WithQuery bool      `key:"with_query" default:"true" doc:"Also retry requests that have a query string"`
 }
 
-// UpstreamHTTP is for http and https workers.
+// UpstreamHTTP configures requests to HTTP and HTTPS workers.
 type UpstreamHTTP struct {
 	PreserveHost           bool `key:"preserve_host" default:"true" doc:"Forward the client's Host header. false: send the worker's address"`
 	MaxResponseHeaderBytes Size `key:"max_response_header_bytes" default:"64KiB" doc:"Maximum size of the response headers (502 if exceeded). 0: the default"`
 }
 
-// AJP is for ajp workers.
+// AJP configures requests to AJP workers.
 type AJP struct {
 	MaxPacketBytes Size          `key:"max_packet_bytes" default:"8KiB" min:"8KiB" max:"64KiB" doc:"Maximum packet size. Must match the workers' packetSize"`
 	SecretFile     string        `key:"secret_file" file:"secret" doc:"Secret of the workers' AJP connectors"`
 	CPingAfterIdle time.Duration `key:"cping_after_idle" default:"1s" doc:"Idle time after which a connection is tested with CPING before reuse. 0: always test"`
 }
 
-// UpstreamTLS is for https workers.
+// UpstreamTLS configures TLS to HTTPS workers.
 type UpstreamTLS struct {
 	Verify     string       `key:"verify" default:"full" oneof:"full|ca|none" doc:"Certificate verification. full: chain and host name; ca: chain only; none: disabled (insecure)"`
 	CAFile     string       `key:"ca_file" file:"ca" doc:"CA certificates for verifying workers. Defaults to the system's CAs"`
@@ -270,14 +269,14 @@ type UpstreamTLS struct {
 	MinVersion string       `key:"min_version" default:"1.2" oneof:"1.2|1.3" doc:"Minimum TLS version"`
 }
 
-// Upgrade is about WebSockets and other protocols that replace HTTP on a connection.
+// Upgrade configures WebSockets and other protocol upgrades.
 type Upgrade struct {
 	Protocols   []string          `key:"protocols" default:"websocket" rule:"upgrade" doc:"Protocols that clients can upgrade to. *: any"`
 	IdleTimeout time.Duration     `key:"idle_timeout" default:"0s" doc:"Idle time after which an upgraded connection is closed. 0: never"`
 	Connectors  map[string]string `key:"connectors" rule:"connector" doc:"HTTP connectors that handle upgrades for AJP workers, by route, such as app-1: http://10.0.1.21:8080"`
 }
 
-// Health is about the probes of workers.
+// Health configures active health checks of workers.
 type Health struct {
 	Probe       string              `key:"probe" default:"auto" oneof:"auto|options|get|head|tcp|none" doc:"Type of health check. auto: options. AJP workers get CPING instead of an HTTP request"`
 	Path        string              `key:"path" default:"*" rule:"probe_path" doc:"Path requested by get and head checks"`
@@ -288,14 +287,14 @@ type Health struct {
 	RemoveAfter time.Duration       `key:"remove_after" default:"5m" doc:"Remove a registered worker that no replica could reach for this long. 0: never"`
 }
 
-// Forwarded says which headers name the client to workers.
+// Forwarded selects the headers that pass client information to workers.
 type Forwarded struct {
 	XForwarded bool `key:"x_forwarded" default:"true" doc:"Send X-Forwarded-For, -Host, -Proto, -Port and -Server"`
 	Forwarded  bool `key:"forwarded" default:"false" doc:"Send Forwarded (RFC 7239)"`
 }
 
-// Shared keys are the same on all replicas, because the log has them. The values of a file count
-// only when the cluster is formed. For Voters use Config.Voters.
+// Shared holds the settings that are replicated through the Raft log. The values in a file are used
+// only when the cluster is formed. Use Config.Voters for the effective number of voters.
 type Shared struct {
 	Voters                Auto[int]           `key:"voters" oneof:"1|3|5|7" doc:"Target number of voters. auto: cluster.bootstrap_expect"`
 	DefaultBalancer       string              `key:"default_balancer" default:"mycluster" rule:"balancer" doc:"Balancer of workers that do not specify one"`
@@ -313,14 +312,14 @@ type Shared struct {
 	Workers               []Worker            `key:"workers" doc:"Static workers: backends that do not register through MCMP"`
 }
 
-// SharedLimits of what workers may register.
+// SharedLimits limits what workers can register.
 type SharedLimits struct {
 	Workers           int `key:"workers" default:"1000" doc:"Maximum number of workers"`
 	AliasesPerWorker  int `key:"aliases_per_worker" default:"10000" doc:"Maximum number of aliases per worker"`
 	ContextsPerWorker int `key:"contexts_per_worker" default:"10000" doc:"Maximum number of context paths per worker"`
 }
 
-// Affinity is about sessions. auto: what CONFIG says.
+// Affinity configures sticky sessions. For most keys, auto uses the value from the workers' CONFIG.
 type Affinity struct {
 	Mode          string       `key:"mode" default:"single" oneof:"none|single|ranked" doc:"none: disable sticky sessions. The modes single and ranked are equivalent: in both, the session ID can contain one route or a ranked list of routes"`
 	Delimiter     string       `key:"delimiter" default:"." rule:"delimiter" doc:"Separator between the routes of a ranked list"`
@@ -333,11 +332,11 @@ type Affinity struct {
 	Secure        Auto[bool]   `key:"secure" doc:"Secure attribute of the affinity cookie. auto: set if the client uses HTTPS"`
 }
 
-// Rule has what it matches, and keys that say what happens to a request. All that it matches must be as
-// given. For each key the first rule counts that matches the request and has it.
+// A Rule consists of matchers, which must all match a request, and keys that specify how the
+// request is handled. Each key is taken from the first matching rule that sets it.
 //
-// Action is one key, with Balancer, Status, To and KeepPath. Status is 404 for reject and 302 for redirect
-// unless it is given; route does not use it.
+// Action, Balancer, Status, To and KeepPath together form one key. Status defaults to 404 for
+// reject and 302 for redirect, and is unused for route.
 type Rule struct {
 	Hosts      []string `key:"hosts" also:"host|server_name|domains" rule:"any_host" doc:"Match these hosts. *.example.org matches subdomains; * matches hosts that no other rule for the port lists. Omit to match all"`
 	PathPrefix string   `key:"path_prefix" also:"prefix|location" default:"/" rule:"path_prefix" doc:"Match paths with this prefix, in whole segments. With a trailing *, /old* also matches /older"`
@@ -366,14 +365,15 @@ type Rule struct {
 	ErrorPageFiles    map[string]string   `key:"error_page_files" names:"error_status" file:"page" into:"error_pages" doc:"Like error_pages, but from files. Their contents are read with the configuration and replicated"`
 }
 
-// HeaderChanges are what a rule does to headers. The key is each header's name.
+// HeaderChanges lists a rule's changes to headers. For rule precedence, each header name is a
+// separate key.
 type HeaderChanges struct {
 	Set    map[string]string `key:"set" rule:"header_value" doc:"Headers to set, replacing existing values. Values can contain variables"`
 	Add    map[string]string `key:"add" rule:"header_value" doc:"Headers to add, keeping existing values. Values can contain variables"`
 	Remove []string          `key:"remove" doc:"Headers to remove"`
 }
 
-// Admin is about the admin port.
+// Admin configures the admin port.
 type Admin struct {
 	Address      string               `key:"address" also:"port|listen|bind" default:"127.0.0.1:7302" rule:"address" doc:"Listen address"`
 	TLS          AdminTLS             `key:"tls" doc:"TLS for the admin port"`
@@ -383,7 +383,7 @@ type Admin struct {
 	Manager      Manager              `key:"manager" doc:"The httpd-compatible manager page, /mod_cluster-manager"`
 }
 
-// AdminTLS is on if CertFile is given.
+// AdminTLS configures TLS for the admin port. It is enabled if CertFile is set.
 type AdminTLS struct {
 	CertFile     string `key:"cert_file" file:"plain" reload:"yes" doc:"Server certificate and its chain"`
 	KeyFile      string `key:"key_file" file:"secret" reload:"yes" doc:"Private key of the certificate"`
@@ -391,28 +391,28 @@ type AdminTLS struct {
 	ClientCAFile string `key:"client_ca_file" file:"ca" reload:"yes" doc:"CA certificates for verifying clients"`
 }
 
-// Manager is httpd's manager page.
+// Manager configures the httpd-compatible manager page.
 type Manager struct {
 	Enabled    bool `key:"enabled" default:"true" doc:"Serve the page"`
 	CheckNonce bool `key:"check_nonce" default:"true" doc:"Ignore commands without the page's nonce (CSRF protection)"`
 	AllowCmd   bool `key:"allow_cmd" default:"true" doc:"Allow enabling, disabling and stopping applications from the page"`
 }
 
-// Archive is the history for quorate replay.
+// Archive configures the retention of the history.
 type Archive struct {
 	MaxAge   time.Duration `key:"max_age" default:"7d" doc:"Delete history older than this. 0: no limit"`
 	MaxBytes Size          `key:"max_bytes" default:"1GiB" doc:"Maximum size of the archive. The oldest history is deleted first. 0: no limit"`
 }
 
-// Log is the replica's own log. Output is stderr, stdout or a file.
+// Log configures the process log.
 type Log struct {
 	Level  string `key:"level" default:"info" oneof:"debug|info|warn|error" reload:"yes" doc:"Minimum level to log"`
 	Format string `key:"format" default:"auto" oneof:"auto|text|json" doc:"auto: text on a terminal, otherwise json"`
 	Output string `key:"output" also:"file|path" default:"stderr" rule:"given" doc:"stderr, stdout or a file path"`
 }
 
-// AccessLog has one line per request. Output is stdout, stderr or a file. Sample is
-// the share of requests that get a line; those that failed always do.
+// AccessLog configures the access log. Sample is the fraction of requests that are logged; failed
+// requests are always logged.
 type AccessLog struct {
 	Enabled bool     `key:"enabled" default:"true" doc:"Write the access log"`
 	Format  string   `key:"format" default:"auto" oneof:"auto|text|json|common|combined|vhost_combined" doc:"auto: text on a terminal, otherwise json. common, combined and vhost_combined are the httpd formats"`
@@ -421,20 +421,20 @@ type AccessLog struct {
 	Sample  Share    `key:"sample" default:"1.0" doc:"Fraction of requests to log. Failed requests are always logged"`
 }
 
-// Metrics for Prometheus.
+// Metrics configures the Prometheus endpoint.
 type Metrics struct {
 	Enabled   bool `key:"enabled" default:"true" doc:"Serve /metrics on the admin port"`
 	PerWorker bool `key:"per_worker" default:"true" doc:"Include per-worker metrics"`
 }
 
-// Standalone says that the replica is a cluster of one. It has no secret and no certificates, so
-// the cluster ports are closed.
+// Standalone reports whether the replica is a single-node cluster. Such a replica has no cluster
+// secret or certificate and does not open the cluster ports.
 func (c *Config) Standalone() bool {
 	return c.Cluster.SecretFile == "" && c.Cluster.TLS.CertFile == ""
 }
 
-// Voters is how many voters there should be: 1 if standalone, else shared.voters. auto is
-// cluster.bootstrap_expect.
+// Voters returns the target number of voters: 1 if standalone, and otherwise shared.voters, which
+// defaults to cluster.bootstrap_expect.
 func (c *Config) Voters() int {
 	if c.Standalone() {
 		return 1

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// rulesFile is a configuration with n rules. wrong ones lack their target.
+// rulesFile returns a configuration with n rules. If wrong is true, the rules lack their target.
 func rulesFile(n int, wrong bool) string {
 	if n == 0 {
 		return ""
@@ -28,12 +28,12 @@ func rulesFile(n int, wrong bool) string {
 	return b.String()
 }
 
-// oneHostFile has n redirects of one host, as a site has that moved its pages.
+// oneHostFile returns a configuration with n redirects for one host.
 func oneHostFile(n int) string {
 	return regexp.MustCompile(`h\d+\.example\], path_prefix`).ReplaceAllString(rulesFile(n, false), "shop.example], path")
 }
 
-// variables are n rules in the environment.
+// ruleVariables returns environment variables that define n rules.
 func variables(n int) (env []string) {
 	for i := range n {
 		env = append(env, fmt.Sprintf("QUORATE_SHARED__RULES__%d__ACTION=redirect", i), fmt.Sprintf("QUORATE_SHARED__RULES__%d__TO=/p%d", i, i))
@@ -41,9 +41,9 @@ func variables(n int) (env []string) {
 	return env
 }
 
-// The work for a configuration grows with its length and not with the square. It is counted in processor
-// time of this thread, which other programs hardly change: eight times as many rules cost about eight
-// times as much, and 64 times if each rule looked at all others.
+// Loading time is linear in the number of rules: eight times as many rules cost about eight times
+// as much, not 64 times. The test measures this thread's CPU time, which other processes barely
+// affect.
 func TestCostOfRules(t *testing.T) {
 	const few, times = 250, 8
 	runtime.LockOSThread()
@@ -86,7 +86,7 @@ func TestCostOfRules(t *testing.T) {
 	}
 }
 
-// processorTime is the least that a function takes of this thread in three runs.
+// threadCPUTime returns the lowest CPU time of this thread over three calls of run.
 func processorTime(t *testing.T, run func()) time.Duration {
 	t.Helper()
 	used := func() time.Duration {

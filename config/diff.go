@@ -2,8 +2,8 @@ package config
 
 import "reflect"
 
-// Changed names the keys that have different values in a and b, in the order of the file. If two
-// lists of sections have the same number of items, it names the keys that differ in them:
+// Changed lists the keys whose values differ between a and b, in declaration order. Lists of
+// sections with equal lengths are compared item by item, which gives keys such as
 // traffic.listeners[1].tls.cert_file.
 func Changed(a, b *Config) []string {
 	var keys []string
@@ -11,7 +11,7 @@ func Changed(a, b *Config) []string {
 	return keys
 }
 
-// changed calls visit for each key below path that differs.
+// visitChanged calls visit for each key below path that differs.
 func changed(a, b reflect.Value, path string, visit func(key string)) {
 	for _, f := range fieldsOf(a.Type()) {
 		x, y, at := a.FieldByIndex(f.index), b.FieldByIndex(f.index), join(path, f.name)

@@ -9,8 +9,8 @@ import (
 	"unicode"
 )
 
-// Error is one broken rule. Place is FILE:LINE, "env NAME", "--set" or "default". If the file is
-// not YAML, Key and Value are empty. Advice may be empty.
+// An Error is one validation failure. Place is FILE:LINE, "env NAME", "--set" or "default". Key and
+// Value are empty for a syntax error. Advice is optional.
 type Error struct {
 	Place, Key, Value, Rule, Advice string
 
@@ -20,7 +20,7 @@ type Error struct {
 // String returns PLACE: KEY: VALUE: RULE, and the advice on further, indented lines.
 func (e Error) String() string { return e.Place + ": " + e.Message() }
 
-// Message is String without the place.
+// Message is like String, but omits Place.
 func (e Error) Message() string {
 	var b strings.Builder
 	if e.Key != "" {
@@ -33,14 +33,14 @@ func (e Error) Message() string {
 	return b.String()
 }
 
-// Errors are all broken rules of one configuration, in the order of the file, then
-// of the environment, then of --set.
+// Errors holds all validation failures of a configuration, ordered by source: the file, then the
+// environment, then --set.
 type Errors struct {
-	File string // "" = none was read
+	File string // "" if no file was read
 	List []Error
 }
 
-// Error returns all errors, one a line, and their number on the last line.
+// Error returns one error per line, followed by the number of errors.
 func (e Errors) Error() string {
 	var b strings.Builder
 	for _, x := range e.List {
@@ -61,10 +61,10 @@ func (e *Errors) sort() {
 	slices.SortStableFunc(e.List, func(a, b Error) int { return cmp.Compare(a.order, b.order) })
 }
 
-// maxShown is how much of a value an error shows, in bytes.
+// maxShown is the maximum number of bytes of a value that an error shows.
 const maxShown = 120
 
-// oneLine makes a key or value readable in one line.
+// oneLine quotes and truncates a key or value as needed to display it on one line.
 func oneLine(s string) string {
 	if s != "" && len(s) <= maxShown && goodText(s) && !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }) {
 		return s

@@ -17,11 +17,10 @@ type field struct {
 	typ   reflect.Type
 }
 
-// fieldLists has what fieldsOf has found, by type.
+// fieldLists caches the results of fieldsOf by type.
 var fieldLists sync.Map
 
-// fieldsOf lists the keys of a section in the order of the struct; those of an
-// embedded struct count as its own.
+// fieldsOf lists the keys of a section in declaration order, including those of embedded structs.
 func fieldsOf(t reflect.Type) []field {
 	if known, found := fieldLists.Load(t); found {
 		return known.([]field)
@@ -36,7 +35,7 @@ func fieldsOf(t reflect.Type) []field {
 	return fields
 }
 
-// fieldNamed finds a key of a section.
+// fieldNamed returns the key of a section that has the given name.
 func fieldNamed(t reflect.Type, name string) (field, bool) {
 	for _, f := range fieldsOf(t) {
 		if f.name == name {
@@ -65,7 +64,7 @@ func isAuto(t reflect.Type) bool {
 	return t.Implements(reflect.TypeFor[interface{ automatic() }]())
 }
 
-// shortField is the key that may stand for the whole section.
+// shortField returns the key whose value can be written in place of the whole section.
 func shortField(t reflect.Type) (field, bool) {
 	for _, f := range fieldsOf(t) {
 		if f.tag.Get("short") != "" {
@@ -82,8 +81,8 @@ func setDefaults(v reflect.Value) {
 	}
 }
 
-// setDefault sets v to the default of its tag. A default that cannot be read is a mistake in this
-// program, so it panics.
+// setDefault sets v to the default in its tag. An invalid default is a programming error, so it
+// panics.
 func setDefault(v reflect.Value, tag reflect.StructTag) {
 	v.SetZero()
 	if isSection(v.Type()) {
@@ -113,14 +112,14 @@ func newSection(t reflect.Type) reflect.Value {
 	return v
 }
 
-// leaf is one key that has a value: a scalar, a list or a map of scalars.
+// A leaf is a key whose value is a scalar, or a list or map of scalars.
 type leaf struct {
 	path  string
 	value reflect.Value
 	tag   reflect.StructTag
 }
 
-// walk visits every leaf below the section v, in the order of the struct.
+// walkLeaves visits every leaf below the section v, in declaration order.
 func walk(v reflect.Value, path string, visit func(leaf)) {
 	for _, f := range fieldsOf(v.Type()) {
 		at, fv := join(path, f.name), v.FieldByIndex(f.index)
@@ -141,7 +140,7 @@ func walk(v reflect.Value, path string, visit func(leaf)) {
 	}
 }
 
-// scalars calls visit for each single value of a leaf. auto has none.
+// eachScalar calls visit for each scalar in the leaf. A leaf set to auto has none.
 func (l leaf) scalars(visit func(path string, v reflect.Value)) {
 	v := l.value
 	if isAuto(v.Type()) {
@@ -164,7 +163,7 @@ func (l leaf) scalars(visit func(path string, v reflect.Value)) {
 	}
 }
 
-// entries are the keys of a map, in order.
+// sortedKeys returns the keys of a map in sorted order.
 func entries(v reflect.Value) []string {
 	keys := make([]string, 0, v.Len())
 	for _, k := range v.MapKeys() {
@@ -174,7 +173,7 @@ func entries(v reflect.Value) []string {
 	return keys
 }
 
-// setEntry sets one value of a map, and makes the map if there is none.
+// setEntry sets one entry of a map, allocating the map if it is nil.
 func setEntry(v reflect.Value, key, text string) {
 	if v.IsNil() {
 		v.Set(reflect.MakeMap(v.Type()))
@@ -184,8 +183,8 @@ func setEntry(v reflect.Value, key, text string) {
 
 func indexed(path string, i int) string { return path + "[" + strconv.Itoa(i) + "]" }
 
-// setText sets a leaf or a list of sections to a text from --set, the environment or a default. A
-// list has commas; an empty text is a list without items.
+// setText parses a value from --set, the environment or a default tag into v. List items are
+// separated by commas, and an empty string is an empty list.
 func setText(v reflect.Value, text string) error {
 	if isAuto(v.Type()) {
 		v.SetZero()

@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testcert"
 )
 
-// inFolder makes a folder the working directory that has a secret, a certificate
-// and its key, and the given files of testdata.
+// chdirToFixtures changes to a temporary directory with a secret, a certificate, its key and the
+// given testdata files.
 func inFolder(t testing.TB, files ...string) {
 	t.Helper()
 	dir := t.TempDir()
@@ -52,8 +52,8 @@ var (
 	countLine  = regexp.MustCompile(`^[^:]+\.yaml: \d+ errors?$`)
 )
 
-// Every broken configuration shows file, line, key, value and rule, the nearest key
-// where there is one, all of a file at once, and how many they are.
+// Each invalid configuration reports all of its errors with file, line, key, value, requirement and
+// any suggestion, followed by their number.
 func TestBroken(t *testing.T) {
 	files, err := filepath.Glob("testdata/broken/*.yaml")
 	if err != nil || len(files) < 20 {
@@ -112,5 +112,5 @@ func TestEffectiveGolden(t *testing.T) {
 
 func TestStarterGolden(t *testing.T) { golden.File(t, "testdata/starter.want", Starter()) }
 
-// The page has every key: `go test ./config -rewrite` writes it anew.
+// Regenerate the page with `go test ./config -rewrite`.
 func TestReferencePage(t *testing.T) { golden.File(t, "../docs/configuration.md", Reference()) }

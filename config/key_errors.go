@@ -6,8 +6,9 @@ import (
 	"slices"
 )
 
-// Refused returns an Errors for keys whose values are wrong for a reason that only others than this
-// package can see, such as what is in a file. rules has the reasons, by key. It is nil without any.
+// Refused returns an Errors for values that another package has found invalid, for example because
+// of the contents of a file. rules maps each key to the reason. Refused returns nil if rules is
+// empty.
 func (c *Config) Refused(rules map[string]string) error {
 	if len(rules) == 0 {
 		return nil
@@ -21,8 +22,8 @@ func (c *Config) Refused(rules map[string]string) error {
 	return errs
 }
 
-// written returns where a key was written, and its value as text. For a key that was not written these
-// are the place of the section around it and the present value.
+// sourceOf returns the position at which a key was set, and its value as text. For a key that was
+// not set, it returns the position of the enclosing section and the current value.
 func (c *Config) written(path string) (origin, string) {
 	if at := c.places.get(path); at != nil {
 		return *at, at.text
@@ -30,7 +31,7 @@ func (c *Config) written(path string) (origin, string) {
 	return c.places.find(path), textOf(valueAt(reflect.ValueOf(c).Elem(), path))
 }
 
-// valueAt finds the value of a key below v. It is not valid if there is no such key.
+// valueAt returns the value of a key below v, or the zero Value if there is no such key.
 func valueAt(v reflect.Value, path string) reflect.Value {
 	steps, ok := flagSteps(path)
 	if !ok {
@@ -59,8 +60,8 @@ func valueAt(v reflect.Value, path string) reflect.Value {
 	return v
 }
 
-// textOf is a value as an error shows it: a text without quotes, a section by its short form, "" for
-// what has no text in one line.
+// textOf formats a value for an error message: a string without quotes, and a section in its short
+// form. It returns "" for a value that has no one-line form.
 func textOf(v reflect.Value) string {
 	switch {
 	case !v.IsValid() || isOptional(v.Type()) || isObjects(v.Type()):

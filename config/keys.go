@@ -6,18 +6,18 @@ import (
 	"strings"
 )
 
-// Key is a key of section `shared` with its value and what it means, for people.
+// A Key describes one key of the `shared` section for display.
 type Key struct {
-	Name    string   // shared.no_context_status
-	Value   string   // without quotes; a list of sections has one in each line
-	Default string   // "" if that is empty
-	Takes   string   // what it may be
-	Words   []string // the only values that it may have; nil if there are others
+	Name    string   // for example, shared.no_context_status
+	Value   string   // unquoted; a list of sections has one item per line
+	Default string   // "" if the default is empty
+	Takes   string   // description of the accepted values
+	Words   []string // the allowed values if they are an enumeration, or else nil
 	Doc     string
-	List    bool // its value is a list
+	List    bool // the value is a list of sections
 }
 
-// Keys lists the keys of the section in the order of the file.
+// Keys lists the keys of the section in declaration order.
 func (s Shared) Keys() []Key { return keys(reflect.ValueOf(s), "shared") }
 
 func keys(section reflect.Value, path string) (all []Key) {
@@ -39,7 +39,7 @@ func keys(section reflect.Value, path string) (all []Key) {
 	return all
 }
 
-// itemLines writes a list of sections as the file may have it, one in each line.
+// itemLines formats a list of sections as YAML, one item per line.
 func itemLines(list reflect.Value) string {
 	var b strings.Builder
 	for i := range list.Len() {
@@ -48,7 +48,7 @@ func itemLines(list reflect.Value) string {
 	return b.String()
 }
 
-// wordsOf lists the values of a key that takes only some words.
+// enumValues lists the allowed values of an enumerated key, or returns nil for any other key.
 func wordsOf(t reflect.Type, tag reflect.StructTag) (words []string) {
 	auto := isAuto(t)
 	if auto {

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// The value of each key can be sent back as it is shown: a list as it is, another value as a text in quotes.
+// Every displayed value can be loaded again: a list as it is, and any other value as a quoted
+// string.
 func TestKeys(t *testing.T) {
 	inFolder(t, "testdata/quorate.yaml")
 	c, err := LoadShared("a", []byte(`shared:

@@ -14,10 +14,10 @@ const (
 	maxKeys  = 1 << 19  // keys of all sections and maps
 	maxBytes = 16 << 20 // all keys, values and error page files
 
-	maxSections = 50_000 // list items that are sections, which cost far more than other items
+	maxSections = 50_000 // list items that are sections, which are far more expensive than other items
 )
 
-// maxErrors is how many errors are reported: two for each rule of the longest valid list.
+// maxErrors is the maximum number of errors reported: two per rule of the longest valid list.
 const maxErrors = 20_000
 
 // expansion is the size of a configuration with its aliases expanded.

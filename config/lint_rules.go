@@ -8,14 +8,15 @@ import (
 	"strings"
 )
 
-// These warnings are about rules that are valid, and do what hardly anybody means.
+// The warnings in this file concern rules that are valid but probably do not do what was intended.
 
 var (
 	pattern  = regexp.MustCompile(`\{[^/{}]*\}|\[[^/\[\]]*\]|\.\+|\$$`)
 	variable = regexp.MustCompile(`\$(\{?[a-z_]+\}?|[0-9])`)
 )
 
-// warnOfLetters names what other programs read as a pattern or a variable, and quorate as letters.
+// warnOfLiteralPatterns warns about text that other proxies treat as a pattern or a variable, but
+// that quorate takes literally.
 func (l *loader) warnOfLetters(path string, r *Rule) {
 	if found := pattern.FindString(r.PathPrefix); found != "" {
 		l.warn(path+".path_prefix", "patterns are not supported: "+found+" is matched literally")
@@ -28,12 +29,13 @@ func (l *loader) warnOfLetters(path string, r *Rule) {
 	}
 }
 
-// closes says whether a rule keeps users away.
+// restrictsAccess reports whether the rule denies access to some or all clients.
 func (r *Rule) closes() bool {
 	return r.Action == "reject" || r.ClientCertificate == "required" || len(r.AllowClients) > 0 && r.AllowClients[0] != "all"
 }
 
-// warnOfOpen names rules that close all below a path, but not the path itself.
+// warnOfUnprotectedParents warns about rules that restrict everything below a path, but not the
+// path itself.
 func (l *loader) warnOfOpen() {
 	rules, closing, found := l.config.Shared.Rules, areas{}, 0
 	for i := range rules {
@@ -55,9 +57,10 @@ func (l *loader) warnOfOpen() {
 	}
 }
 
-// warnOfCircles names redirects that lead back to themselves, perhaps by others.
+// warnOfRedirectLoops warns about redirects that lead back to themselves, directly or through other
+// redirects.
 func (l *loader) warnOfCircles() {
-	const longest = 5 // redirects one after the other
+	const longest = 5 // maximum length of a redirect chain
 	t := &l.config.Traffic
 	secure := len(t.TrustedProxies) > 0 || slices.ContainsFunc(t.Listeners, func(x TrafficListener) bool { return x.TLS != nil })
 	rules, acting, found := l.config.Shared.Rules, areas{}, 0
@@ -77,7 +80,7 @@ func (l *loader) warnOfCircles() {
 				break
 			}
 			if away && len(by[0].hosts) == 0 || at.Scheme == "https" && !secure {
-				break // another server may answer there
+				break // another server may handle that URL
 			}
 			if hop > 0 && by[0].index == i {
 				if found++; found <= mostWarnings {
@@ -90,7 +93,7 @@ func (l *loader) warnOfCircles() {
 	}
 }
 
-// firstRequest is a request that r matches, written as a rule.
+// sampleRequest returns a request that r matches, represented as a rule.
 func (r *Rule) firstRequest(secure bool) Rule {
 	path := cmp.Or(r.Path, strings.TrimSuffix(r.PathPrefix, "*"))
 	at := Rule{Path: path, PathPrefix: path, Hosts: r.Hosts[:min(1, len(r.Hosts))], Ports: r.Ports[:min(1, len(r.Ports))],
@@ -104,7 +107,8 @@ func (r *Rule) firstRequest(secure bool) Rule {
 	return at
 }
 
-// leadsTo is the request that follows if s redirects at. away: the target names a host.
+// followRedirect returns the request that results if s redirects the request at. away reports
+// whether the target is an absolute URL.
 func (s *scope) leadsTo(at Rule) (next Rule, away bool) {
 	next = at
 	path, _, _ := strings.Cut(s.To, "#")

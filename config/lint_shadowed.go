@@ -52,7 +52,8 @@ func (c *HeaderChanges) says(path string) (list []said) {
 	return list
 }
 
-// needsWorker says whether a key counts only for requests that no action has answered.
+// needsWorker reports whether a key applies only to requests that are not rejected or redirected by
+// an action.
 func (r *Rule) needsWorker(key string) bool {
 	switch key {
 	case "redirect_to_https":
@@ -63,14 +64,14 @@ func (r *Rule) needsWorker(key string) bool {
 	return strings.HasPrefix(key, "request_headers ")
 }
 
-// answers says whether a rule answers its requests itself.
+// respondsLocally reports whether the rule's action is reject or redirect.
 func (r *Rule) answers() bool { return r.Action == "reject" || r.Action == "redirect" }
 
-// warnOfHidden names keys that never count: an earlier rule matches the same requests and has them, too, or
-// an action has answered before.
+// warnOfShadowedKeys warns about keys that never take effect, because an earlier rule matches the
+// same requests and sets the same key, or because an action responds first.
 //
-// Each rule is compared only with earlier ones whose host and path are around its own. So thousands of
-// rules do not take long.
+// Each rule is compared only with earlier rules whose host and path contain its own, so that the
+// check stays fast with thousands of rules.
 func (l *loader) warnOfHidden() {
 	rules := l.config.Shared.Rules
 	earlier, found := areas{}, 0
@@ -98,7 +99,7 @@ func (l *loader) warnOfHidden() {
 		if s.Action == "route" {
 			routes.add(s)
 		}
-		if len(open) > 0 { // else what it would hide is hidden already
+		if len(open) > 0 { // a fully shadowed rule cannot shadow anything new
 			earlier.add(s)
 		}
 	}
@@ -109,14 +110,15 @@ func (l *loader) warnOfHidden() {
 }
 
 const (
-	mostWarnings = 10  // of one kind
-	nearby       = 100 // how many rules are kept for one host and path
+	mostWarnings = 10  // per kind of warning
+	nearby       = 100 // rules indexed per host and path
 )
 
-// toWorkers are rules that send requests to workers. What answers below them does not get these requests.
+// routeActions holds the rules with action route. The requests that they match never reach a later
+// reject or redirect action.
 type toWorkers struct {
 	first []*scope
-	more  int // index of the first one that is not kept; 0: none
+	more  int // index of the first rule that did not fit into first, or 0
 }
 
 func (x *toWorkers) add(s *scope) {
@@ -127,12 +129,13 @@ func (x *toWorkers) add(s *scope) {
 	}
 }
 
-// before says whether a rule above that with an index may have sent requests of s to workers.
+// anyBefore reports whether a route action before the rule at index might match a request that s
+// matches.
 func (x *toWorkers) before(index int, s *scope) bool {
 	return x.more > 0 && x.more < index || slices.ContainsFunc(x.first, func(r *scope) bool { return r.index < index && r.meets(s) })
 }
 
-// areas finds rules by where they are.
+// A scopeIndex finds rules by host and path.
 type areas map[area][]*scope
 
 func (x areas) add(s *scope) {
@@ -143,7 +146,7 @@ func (x areas) add(s *scope) {
 	}
 }
 
-// covering returns the rules that match each request which s matches, in their order.
+// covering returns, in order, the rules that match every request that s matches.
 func (x areas) covering(s *scope) (list []*scope) {
 	for _, at := range s.around() {
 		for _, e := range x[at] {
@@ -156,11 +159,12 @@ func (x areas) covering(s *scope) (list []*scope) {
 	return list
 }
 
-// area is a host, "" for all, and a path. That of a whole path begins with "=", and that of the begin of a
-// segment, /old/pa*, is /old/*.
+// A scopeKey is a host ("" for all hosts) and a path. An exact path starts with "=". A prefix that
+// ends within a segment, such as /old/pa*, is stored as /old/*.
 type area struct{ host, path string }
 
-// scope is which requests a rule matches, and what it says.
+// A scope is a rule prepared for comparison: the requests that it matches and the keys that it
+// sets.
 type scope struct {
 	*Rule
 	index int
@@ -180,7 +184,7 @@ func (s *scope) has(key string) bool {
 	return slices.ContainsFunc(s.says, func(k said) bool { return k.key == key })
 }
 
-// start is the whole path, else its begin.
+// pathOrPrefix returns the rule's exact path, or else its path prefix.
 func (s *scope) start() string {
 	if s.Path != "" {
 		return s.Path
@@ -188,7 +192,7 @@ func (s *scope) start() string {
 	return s.PathPrefix
 }
 
-// own are the areas under which later rules find this one.
+// indexKeys returns the keys under which the rule is indexed.
 func (s *scope) own() (list []area) {
 	path := s.PathPrefix
 	if s.Path != "" {
@@ -205,7 +209,7 @@ func (s *scope) own() (list []area) {
 	return list
 }
 
-// around are the areas that have all of what this rule matches on its first host.
+// enclosingKeys returns the index keys of rules that could cover this rule on its first host.
 func (s *scope) around() (list []area) {
 	hosts := []string{""}
 	if len(s.hosts) > 0 {
@@ -233,17 +237,17 @@ func (s *scope) around() (list []area) {
 	return list
 }
 
-// covers says that s matches each request that o matches.
+// covers reports whether s matches every request that o matches.
 func (s *scope) covers(o *scope) bool {
 	return (s.Path == "" || s.Path == o.Path) && ruletemplate.Within(o.start(), s.PathPrefix) &&
 		(s.Scheme == "" || s.Scheme == o.Scheme) &&
 		all(s.Ports, o.Ports, func(a, b int) bool { return a == b }) &&
 		all(s.Methods, o.Methods, func(a, b string) bool { return a == b }) &&
 		all(s.Clients, o.Clients, func(a, b netip.Prefix) bool { return a.Bits() <= b.Bits() && a.Contains(b.Addr()) }) &&
-		(slices.Equal(s.hosts, o.hosts) || all(s.hosts, o.hosts, coversHost)) // the rules of one site have the same long list
+		(slices.Equal(s.hosts, o.hosts) || all(s.hosts, o.hosts, coversHost)) // fast path: the rules of one site share a long host list
 }
 
-// meets says whether one request may match both. A yes may be wrong.
+// mayOverlap reports whether some request might match both rules. It can return false positives.
 func (s *scope) meets(o *scope) bool {
 	a, b := strings.TrimSuffix(s.start(), "*"), strings.TrimSuffix(o.start(), "*")
 	return (strings.HasPrefix(a, b) || strings.HasPrefix(b, a)) &&
@@ -252,7 +256,8 @@ func (s *scope) meets(o *scope) bool {
 		}))
 }
 
-// all says that each item of inner is in one of outer. A list without items has everything.
+// coversAll reports whether every item of inner is contained in an item of outer. An empty list
+// matches everything.
 func all[T any](outer, inner []T, in func(outer, inner T) bool) bool {
 	if len(outer) == 0 || len(inner) == 0 {
 		return len(outer) == 0
@@ -262,7 +267,7 @@ func all[T any](outer, inner []T, in func(outer, inner T) bool) bool {
 	})
 }
 
-// coversHost says that a rule's host a has all names of b.
+// coversHost reports whether the host pattern a matches every name that b matches.
 func coversHost(a, b string) bool {
 	domain, wild := strings.CutPrefix(a, "*")
 	return a == b || wild && domain != "" && strings.HasSuffix(b, domain) && len(b) > len(domain)

@@ -10,18 +10,19 @@ import (
 	"slices"
 )
 
-// Source says where a configuration comes from. The later one counts: defaults, File, Env, Set.
+// Source specifies the inputs of a configuration. In order of increasing precedence, they are the
+// defaults, File, Env and Set.
 type Source struct {
-	File string   // path of the YAML file; "" = none
-	Env  []string // KEY=VALUE as from os.Environ; variables that are no keys are ignored
+	File string   // path of the YAML file, or ""
+	Env  []string // KEY=VALUE as from os.Environ; unrelated variables are ignored
 	Set  []string // KEY=VALUE, as --set takes them
 }
 
 const dirWithout = "./quorate-data" // the data directory if there is no file
 
-// Load reads and checks a configuration. If the file cannot be read, the error wraps the cause.
-// Everything that is wrong with the contents is in one Errors. Relative names of files begin at
-// the working directory.
+// Load reads and validates a configuration. If the file cannot be read, the error wraps the cause.
+// All problems with the contents are returned together as an Errors. Relative paths are resolved
+// against the working directory.
 func Load(s Source) (*Config, error) {
 	l := newLoader(s.File)
 	root := reflect.ValueOf(l.config).Elem()
@@ -36,20 +37,22 @@ func Load(s Source) (*Config, error) {
 	return l.done(root)
 }
 
-// LoadShared reads only the section shared of a configuration. name stands for the text in errors.
+// LoadShared reads only the `shared` section of a configuration. name identifies the text in
+// errors.
 func LoadShared(name string, text []byte) (*Config, error) {
 	return newLoader(name).shared(text)
 }
 
-// LoadSent is LoadShared for a text from another machine. The files that it names are not here.
+// LoadSent is like LoadShared, but for text received from another host. It rejects references to
+// files.
 func LoadSent(name string, text []byte) (*Config, error) {
 	l := newLoader(name)
 	l.sent = true
 	return l.shared(text)
 }
 
-// WrongBeside lists the wrong values in a configuration that are not in section shared. Whether values agree with each
-// other, and with files, is not checked.
+// WrongBeside lists the invalid values outside the `shared` section. It checks each value in
+// isolation, and does not read referenced files.
 func WrongBeside(name string, text []byte) []Error {
 	l := newLoader(name)
 	l.sent = true
@@ -77,7 +80,7 @@ func newLoader(file string) *loader {
 	}
 }
 
-// done returns the configuration if it has no error.
+// finish validates the configuration and returns it, or its errors.
 func (l *loader) done(root reflect.Value) (*Config, error) {
 	l.settle()
 	l.readPages()
@@ -89,20 +92,20 @@ func (l *loader) done(root reflect.Value) (*Config, error) {
 	return l.config, nil
 }
 
-// loader collects what one Load finds.
+// A loader holds the state of one call to Load.
 type loader struct {
 	config *Config
 	errs   Errors
-	bad    *places // of errors
+	bad    *places // the keys that have errors
 	size   expansion
 
 	misspelled []string // keys that an unknown key probably stands for
 
-	sent bool // by another machine, whose files are not here
+	sent bool // the text came from another host, so files must not be read
 }
 
-// fail adds an error about the value at path. Of several for the same place only the first one is
-// added.
+// fail adds an error for the value at path, unless that value already has an error from the same
+// position.
 func (l *loader) fail(at origin, path, value, rule, advice string) {
 	if before := l.bad.get(path); before != nil && before.place == at.place {
 		return
@@ -125,11 +128,11 @@ func (l *loader) report(at origin, path, value, rule, advice string) {
 	l.errs.List = append(l.errs.List, Error{at.place, path, value, rule, advice, at.order})
 }
 
-// settle sets the defaults that depend on other values.
+// applyDerivedDefaults sets the defaults that depend on other values.
 func (l *loader) settle() {
 	c := l.config
 	for _, key := range l.misspelled {
-		if !c.places.under(key) { // it is missing, which the error about the unknown key already explains
+		if !c.places.under(key) { // the key is missing, which the error about the misspelled key already explains
 			l.bad.set(key, origin{})
 		}
 	}
@@ -154,7 +157,7 @@ func (l *loader) settle() {
 	}
 }
 
-// cause removes the operation and the name from an error of package os.
+// unwrapPathError strips the operation and the path from an error of package os.
 func cause(err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return fs.ErrNotExist

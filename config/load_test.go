@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// values is a configuration without where it came from.
+// valuesOnly returns c without its source information and warnings.
 func values(c *Config) Config {
 	v := *c
 	v.file, v.places, v.Warnings = "", nil, nil
@@ -30,8 +30,8 @@ func load(t *testing.T, s Source) *Config {
 	return c
 }
 
-// The file has every key with its default, as the first release had them. Such a file keeps
-// working, and means the same. A new key is added to it.
+// released.yaml sets every key to its released default, and must keep loading with the same
+// meaning. Add each new key to it.
 func TestReleasedKeys(t *testing.T) {
 	c := load(t, Source{File: "testdata/released.yaml"})
 	inFolder(t)
@@ -61,7 +61,7 @@ func TestStarter(t *testing.T) {
 	if !reflect.DeepEqual(values(c), values(want)) || c.KeysSet() != 0 {
 		t.Errorf("the starter sets %d keys", c.KeysSet())
 	}
-	// The starter file means the same with every # before a key removed.
+	// Uncommenting every key of the starter file does not change its meaning.
 	whole := regexp.MustCompile(`(?m)^( +)#([a-z0-9_]+:)`).ReplaceAllString(Starter(), "$1$2")
 	write(t, "whole.yaml", whole, 0o644)
 	c = load(t, Source{File: "whole.yaml"})
@@ -80,7 +80,7 @@ func TestStarter(t *testing.T) {
 	}
 }
 
-// Every tag is used with some value: one that cannot be read panics.
+// Every tag is exercised once, because an invalid tag panics.
 func TestTags(t *testing.T) {
 	var visit func(typ reflect.Type)
 	visit = func(typ reflect.Type) {
@@ -198,7 +198,7 @@ func TestOverrides(t *testing.T) {
 			got: func(c *Config) any { return c.Admin.Console }, want: true},
 		{set: []string{"upstream.upgrade.connectors.w1=http://x:1", "upstream.upgrade.connectors.w2=https://[::1]:2"},
 			got: func(c *Config) any { return c.Upstream.Upgrade.Connectors }, want: map[string]string{"w1": "http://x:1", "w2": "https://[::1]:2"}},
-		// Not keys: QUORATE_ variables of the program itself, those of Kubernetes, and other
+		// Ignored: quorate's own non-setting variables, those that Kubernetes sets, and unrelated
 		// names.
 		{env: []string{"QUORATE_ADDR=x", "QUORATE_TOKEN_FILE=x", "QUORATE_CONFIG=x", "QUORATE_PORT=tcp://10.0.0.1:80", "QUORATE_PORT_8080_TCP=x",
 			"QUORATE_TRAFFIC_SERVICE_HOST=10.0.0.1", "QUORATE__X=1", "QUORATE_=1", "TRAFFIC__READY_PATH=/x", "quorate_log__level=debug"},
@@ -292,7 +292,7 @@ func TestUnreadableFile(t *testing.T) {
 	}
 }
 
-// The line of a YAML error is the one to look at. The parser often names another one.
+// A YAML error reports the line of the mistake, although the parser often reports another.
 func TestYAMLErrorLines(t *testing.T) {
 	inFolder(t)
 	for _, x := range []struct {
@@ -332,7 +332,7 @@ func TestYAMLForms(t *testing.T) {
 	}
 }
 
-// A secret that others can read is a warning, one that they can write an error.
+// A world-readable secret causes a warning, and a world-writable one an error.
 func TestSecretModes(t *testing.T) {
 	inFolder(t)
 	set := []string{"cluster.secret_file=s"}
@@ -355,7 +355,7 @@ func TestSecretModes(t *testing.T) {
 	}
 }
 
-// What allows a listener that is not on loopback, and what a loopback one allows.
+// These combinations of listener addresses and access control are accepted.
 func TestOpenListeners(t *testing.T) {
 	inFolder(t)
 	for _, set := range [][]string{
@@ -368,7 +368,7 @@ func TestOpenListeners(t *testing.T) {
 		{"admin.address=:7302", "admin.tokens_file=secret.txt"},
 		{"admin.address=:7302", "admin.tls.cert_file=cert.pem", "admin.tls.key_file=key.pem", "admin.tls.client_auth=require", "admin.tls.client_ca_file=cert.pem"},
 		{"cluster.tls.cert_file=cert.pem", "cluster.tls.key_file=key.pem", "cluster.tls.ca_file=cert.pem", "cluster.join=lb1:7301"},
-		{"cluster.secret_file=secret.txt", "cluster.join=lb1:7301"}, // all that a joiner needs
+		{"cluster.secret_file=secret.txt", "cluster.join=lb1:7301"}, // the minimum for joining a cluster
 		{"cluster.secret_file=secret.txt", "cluster.join=127.0.0.1:7301", "cluster.address=127.0.0.1:0", "cluster.gossip_address=127.0.0.1:0"},
 		{"traffic.listeners=:0,:0", "admin.address=127.0.0.1:0"},
 		{"traffic.listeners[0].proxy_protocol=true", "traffic.trusted_proxies=10.0.0.0/8"},
@@ -393,7 +393,7 @@ func TestALPN(t *testing.T) {
 	}
 }
 
-// A redirect to https needs somebody who answers it: another listener, or a proxy in front.
+// redirect_to_https causes a warning unless there is a TLS listener or a trusted proxy.
 func TestRedirectWithoutTLS(t *testing.T) {
 	inFolder(t)
 	redirect := "traffic.listeners[0].redirect_to_https=true"
@@ -412,7 +412,7 @@ func TestRedirectWithoutTLS(t *testing.T) {
 	}
 }
 
-// An announcement that no other machine can hear is a warning.
+// Advertising a loopback address causes a warning.
 func TestAdvertiseLoopback(t *testing.T) {
 	for _, x := range []struct {
 		set  []string
@@ -480,8 +480,8 @@ func TestKeysSet(t *testing.T) {
 	}
 }
 
-// FuzzLoad: nothing panics. What can be loaded can be printed and loaded again, and is the same
-// then.
+// FuzzLoad checks that Load never panics, and that a valid configuration survives printing and
+// reloading.
 func FuzzLoad(f *testing.F) {
 	for _, name := range []string{"testdata/released.yaml", "testdata/quorate.yaml"} {
 		text, err := os.ReadFile(name)

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 )
 
-// Why a text cannot be the value of a key.
+// Errors for a string that cannot be assigned to a key.
 var (
 	errObjects = errors.New("is a list of sections: set its items by index, as in key[0].name")
 	errSection = errors.New("is a section: specify a setting in it")
@@ -20,9 +20,9 @@ var (
 
 const envPrefix = "QUORATE_"
 
-// environment applies the variables that are keys: QUORATE_SECTION__KEY__KEY=VALUE. A variable
-// without a double underscore is ignored, because others set such ones: Kubernetes has
-// QUORATE_PORT and the like.
+// applyEnv applies variables of the form QUORATE_SECTION__KEY__KEY=VALUE. Variables without a
+// double underscore are ignored, because other software sets them; Kubernetes, for example, sets
+// QUORATE_PORT.
 func (l *loader) environment(root reflect.Value, env []string) {
 	type variable struct {
 		name, value string
@@ -31,7 +31,7 @@ func (l *loader) environment(root reflect.Value, env []string) {
 	byName := map[string]variable{}
 	for _, e := range env {
 		name, value, _ := strings.Cut(e, "=")
-		// Files of variables that Windows has saved begin with a byte order mark, and leave blanks behind values.
+		// An environment file saved on Windows can have a byte order mark and trailing whitespace.
 		name, value = strings.TrimPrefix(name, "\ufeff"), strings.TrimSpace(value)
 		rest, ours := strings.CutPrefix(name, envPrefix)
 		words := strings.Split(rest, "__")
@@ -40,7 +40,7 @@ func (l *loader) environment(root reflect.Value, env []string) {
 		}
 		byName[name] = variable{name, value, envSteps(words)}
 	}
-	// They are applied in the order of the keys: lists before their items, items by number.
+	// Apply the variables in key order: lists before their items, and items by index.
 	vars := make([]variable, 0, len(byName))
 	for _, v := range byName {
 		vars = append(vars, v)
@@ -56,7 +56,7 @@ func (l *loader) environment(root reflect.Value, env []string) {
 	}
 }
 
-// flags applies --set KEY=VALUE in the given order, so the last one counts.
+// applyFlags applies --set KEY=VALUE flags in order, so the last one takes precedence.
 func (l *loader) flags(root reflect.Value, flags []string) {
 	for i, f := range flags {
 		at := origin{place: "--set", order: orderSet + int64(i)}
@@ -71,10 +71,10 @@ func (l *loader) flags(root reflect.Value, flags []string) {
 	}
 }
 
-// step is one part of a key's path: a name, or a place in a list.
+// A pathSegment is one element of a key path: a name or a list index.
 type step struct {
 	name  string
-	index int // -1 = a name
+	index int // -1 for a name
 }
 
 func (s step) compare(t step) int {
@@ -99,7 +99,7 @@ func envSteps(words []string) []step {
 	return steps
 }
 
-// flagSteps splits a key such as a.b[0].c.
+// parseKeyPath splits a key such as a.b[0].c.
 func flagSteps(key string) ([]step, bool) {
 	var steps []step
 	for part := range strings.SplitSeq(key, ".") {
@@ -127,13 +127,13 @@ func flagSteps(key string) ([]step, bool) {
 	return steps, true
 }
 
-// place reads a number of an item, without sign or leading zero.
+// parseIndex parses a list index, which must have no sign or leading zero.
 func place(s string) (int, bool) {
 	n, err := strconv.ParseUint(s, 10, 16)
 	return int(n), err == nil && strconv.FormatUint(n, 10) == s
 }
 
-// assign sets the key at steps below v, which is the root, to at.text.
+// assign sets the key at steps, relative to the root section v, to at.text.
 func (l *loader) assign(v reflect.Value, steps []step, at origin) {
 	path := ""
 	fail := func(rule string) { l.fail(at, path, at.text, rule, "") }
@@ -197,7 +197,7 @@ func (l *loader) assign(v reflect.Value, steps []step, at origin) {
 	l.config.places.replace(path, at)
 }
 
-// assignText sets v to a text. A section takes it if it has a short form.
+// assignText parses text into v. A section accepts a string only if it has a short form.
 func assignText(v reflect.Value, text string) error {
 	switch {
 	case inQuotes(text):
@@ -214,8 +214,8 @@ func assignText(v reflect.Value, text string) error {
 	return setText(v, text)
 }
 
-// inQuotes says whether a text has quotation marks around it. A shell or systemd takes them away, but
-// Docker's --env-file does not. Those of word processors nobody takes away.
+// inQuotes reports whether s is enclosed in quotation marks. A shell or systemd removes them, but
+// Docker's --env-file does not, and nothing removes typographic quotes.
 func inQuotes(s string) bool {
 	first, size := utf8.DecodeRuneInString(s)
 	last, _ := utf8.DecodeLastRuneInString(s[size:])

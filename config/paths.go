@@ -39,8 +39,8 @@ func canonicalOutput(name string) string {
 	return name
 }
 
-// looksLikeKeyword recognizes outputs that are hardly meant as file names: the keywords and pipes of other
-// servers, and misspelled names of the standard streams.
+// looksLikeKeyword reports whether an output is unlikely to be meant as a file name: a keyword or
+// pipe of another server, or a misspelled standard stream.
 func looksLikeKeyword(name string) bool {
 	word, _, _ := strings.Cut(strings.ToLower(strings.Map(meant, name)), ":")
 	word = strings.NewReplacer(".", "", ",", "", ";", "", "-", "", "_", "", " ", "").Replace(word)
@@ -48,7 +48,7 @@ func looksLikeKeyword(name string) bool {
 		slices.Contains([]string{"", "stdout", "stderr", "console", "syslog", "journal", "journald", "off", "none", "null", "false"}, word)
 }
 
-// checkOutputs checks where the replica writes.
+// checkOutputs validates the data directory and the log destinations.
 func (l *loader) checkOutputs() {
 	c := l.config
 	l.checkLiteralPath("replica.data_dir", c.Replica.DataDir)

@@ -2,29 +2,30 @@ package config
 
 import "strings"
 
-// origin says where a value was written, and how.
+// A position records where a value was set, and its source text.
 type origin struct {
 	place string
-	order int64 // order of places: lines of the file, then environment, then --set
+	order int64 // sort key: lines of the file, then the environment, then --set
 	text  string
 }
 
-// Orders of the places that are not lines of the file.
+// Base sort keys of the sources other than the file.
 const (
 	orderEnv int64 = 1 << 40
 	orderSet int64 = 1 << 41
 )
 
-// places has an entry for every key that was written, by its path. A list has one for itself and one
-// for each item. A key without an entry has its default.
+// A positionTree maps the path of every key that was set to its position. A list has an entry for
+// itself and one per item. A key without an entry has its default value.
 //
-// It is a tree, so that an answer costs the same however many keys there are. nil has no entries.
+// The tree structure makes the cost of a lookup independent of the number of keys. A nil tree is
+// empty.
 type places struct {
-	at    *origin // nil: only keys below it were written
+	at    *origin // nil if only keys below this one were set
 	below map[string]*places
 }
 
-// node returns what is known of a path; nil if neither it nor anything below it was written.
+// subtree returns the node for path, or nil if neither path nor any key below it was set.
 func (p *places) node(path string) *places {
 	if p == nil || path == "" {
 		return p
@@ -36,7 +37,7 @@ func (p *places) node(path string) *places {
 	return nil
 }
 
-// get returns the entry of a path; nil if there is none.
+// get returns the position of path, or nil.
 func (p *places) get(path string) *origin {
 	if n := p.node(path); n != nil {
 		return n.at
@@ -44,7 +45,7 @@ func (p *places) get(path string) *origin {
 	return nil
 }
 
-// around returns the entry of a path, else that of the section around it; nil if there is none.
+// nearest returns the position of path or of its closest enclosing section, or nil.
 func (p *places) around(path string) *origin {
 	for ; path != ""; path = parent(path) {
 		if at := p.get(path); at != nil {
@@ -54,7 +55,7 @@ func (p *places) around(path string) *origin {
 	return nil
 }
 
-// find returns where a key was written, else where the section around it was.
+// find is like nearest, but returns the position "default" instead of nil.
 func (p *places) find(path string) origin {
 	if at := p.around(path); at != nil {
 		return *at
@@ -62,16 +63,16 @@ func (p *places) find(path string) origin {
 	return origin{place: "default"}
 }
 
-// under says whether path or something below it was written.
+// contains reports whether path or a key below it was set.
 func (p *places) under(path string) bool { return p.node(path) != nil }
 
-// set notes that path was written at a place.
+// set records the position of path.
 func (p *places) set(path string, at origin) { p.made(path).at = &at }
 
-// replace is set for a value that replaces all that was written below path before.
+// replace is like set, but also discards the entries below path.
 func (p *places) replace(path string, at origin) { *p.made(path) = places{at: &at} }
 
-// made is node, and makes what is missing.
+// ensureSubtree returns the node for path, creating it if necessary.
 func (p *places) made(path string) *places {
 	if path == "" {
 		return p
@@ -102,7 +103,7 @@ func (p *places) each(visit func(origin)) {
 	}
 }
 
-// inside says whether path is key or below it.
+// isAtOrBelow reports whether path is key or a key below it.
 func inside(path, key string) bool {
 	rest, found := strings.CutPrefix(path, key)
 	return found && (rest == "" || rest[0] == '.' || rest[0] == '[')

@@ -14,8 +14,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// KeysSet counts the keys that were given, in the file, the environment or by --set.
-// A list is one key.
+// KeysSet returns the number of keys that were set in the file, the environment or by --set. A list
+// counts as one key.
 func (c *Config) KeysSet() int {
 	n := 0
 	count(reflect.ValueOf(c).Elem(), "", func(path string) {
@@ -26,7 +26,7 @@ func (c *Config) KeysSet() int {
 	return n
 }
 
-// count visits every key below a section once, lists of sections as one.
+// visitKeys visits every key below a section. It does not descend into lists.
 func count(v reflect.Value, path string, visit func(path string)) {
 	for _, f := range fieldsOf(v.Type()) {
 		if at := join(path, f.name); isSection(f.typ) {
@@ -37,22 +37,22 @@ func count(v reflect.Value, path string, visit func(path string)) {
 	}
 }
 
-// Given says whether a key, or one below it, was written anywhere. If not, all of it has its
-// default. Paths are as in errors: shared.affinity.mode.
+// Given reports whether a key, or any key below it, was set in any source. path has the form used
+// in errors, such as shared.affinity.mode.
 func (c *Config) Given(path string) bool { return c.places.under(path) }
 
 // Difference is one key with different values in two configurations.
 type Difference struct {
-	Key  string // shared.voters
-	A, B string // as they are written in the file
+	Key  string // for example, shared.voters
+	A, B string // the values in YAML syntax
 }
 
-// Differences compares two sets of shared keys, in the order of the file.
+// Differences compares two `shared` sections, in declaration order.
 func Differences(a, b Shared) []Difference {
 	var all []Difference
 	compare(reflect.ValueOf(a), reflect.ValueOf(b), "shared", func(key string, a, b reflect.Value) {
 		if reflect.DeepEqual(a.Interface(), b.Interface()) {
-			return // replicas ask once a second, and a text of thousands of rules takes long
+			return // fast path: replicas compare every second, and formatting thousands of rules is slow
 		}
 		if left, right := flow(a), flow(b); left != right {
 			all = append(all, Difference{key, left, right})
@@ -61,7 +61,7 @@ func Differences(a, b Shared) []Difference {
 	return all
 }
 
-// Over returns held with those shared keys replaced that c has.
+// Over returns held with the shared keys that are set in c replaced by their values from c.
 func (c *Config) Over(held Shared) Shared {
 	compare(reflect.ValueOf(c.Shared), reflect.ValueOf(&held).Elem(), "shared", func(key string, given, held reflect.Value) {
 		if c.Given(key) {
@@ -82,12 +82,13 @@ func compare(a, b reflect.Value, path string, visit func(key string, a, b reflec
 	}
 }
 
-// SharedText is section shared with only the keys that were given, for replicas on other machines.
+// SharedText returns the `shared` section as YAML with only the keys that were set, for sending to
+// a replica.
 func (c *Config) SharedText() []byte {
 	return []byte("shared: " + c.given(reflect.ValueOf(c.Shared), "shared") + "\n")
 }
 
-// given gives a section in one line of YAML, with the keys that were given.
+// formatGiven formats the keys of a section that were set, as one line of YAML.
 func (c *Config) given(v reflect.Value, path string) string {
 	var keys []string
 	for _, f := range fieldsOf(v.Type()) {
@@ -103,10 +104,10 @@ func (c *Config) given(v reflect.Value, path string) string {
 	return "{" + strings.Join(keys, ", ") + "}"
 }
 
-const commentColumn = 48 // where the source of a value stands, if the value leaves room
+const commentColumn = 48 // column of the comment that shows a value's source
 
-// Effective writes the whole configuration as YAML, each line that has a value
-// with its source. Read again it gives the same configuration.
+// Effective writes the complete configuration as YAML, with each value's source in a comment.
+// Loading the output yields the same configuration.
 func (c *Config) Effective(w io.Writer) error {
 	p := printer{places: c.places}
 	p.section(reflect.ValueOf(c).Elem(), "", "")
@@ -132,7 +133,7 @@ func (c *Config) EffectiveJSON(w io.Writer) error {
 type printer struct {
 	out    strings.Builder
 	places *places
-	brief  bool // leaves out what was not written
+	brief  bool // omit keys that were not set
 
 	sources map[string]string // if not nil, receives the origin of each value by key
 }
@@ -163,15 +164,16 @@ func (p *printer) section(v reflect.Value, path, indent string) {
 	}
 }
 
-// item writes a section of a list, its first key behind the dash.
+// writeItem writes a section as a list item, with its first key after the dash.
 func (p *printer) item(v reflect.Value, path, indent string, brief bool) {
 	inner := printer{places: p.places, brief: p.brief || brief, sources: p.sources}
 	inner.section(v, path, indent+"  ")
 	p.out.WriteString(indent + "- " + strings.TrimLeft(inner.out.String(), " "))
 }
 
-// line ends a line with the source of the value at path: all of them, if items of a
-// list came from different places. A short value may be written in its item's place.
+// writeLine writes text followed by the source of the value at path, or by all sources if list
+// items came from several. If short is true, the value may have been written in place of its list
+// item.
 func (p *printer) line(text, path string, short bool) {
 	at := origin{place: "default"}
 	if own := p.places.get(path); own != nil {
@@ -200,7 +202,7 @@ func (p *printer) line(text, path string, short bool) {
 	fmt.Fprintf(&p.out, "%-*s  # %s\n", commentColumn, text, comment)
 }
 
-// flow gives a value in one line of YAML.
+// formatFlow formats a value in YAML flow style, on one line.
 func flow(v reflect.Value) string {
 	if isAuto(v.Type()) {
 		if !v.FieldByName("Given").Bool() {
@@ -238,10 +240,10 @@ func flow(v reflect.Value) string {
 	return formatText(v)
 }
 
-// plain texts need no quotes in YAML, unless they read as something else.
+// plainScalar matches strings that need no quotes in YAML unless they resolve to another type.
 var plain = regexp.MustCompile(`^([A-Za-z0-9/]|\.[A-Za-z0-9/])([A-Za-z0-9/._:@%+-]*[A-Za-z0-9/._@%+-])?$`)
 
-// entryName writes the name of a map's entry. It is a text, whatever YAML takes it for.
+// entryName formats a map key. Keys are always read as strings, regardless of their YAML type.
 func entryName(s string) string {
 	if plain.MatchString(s) {
 		return s

@@ -74,7 +74,8 @@ the changes. The [admin API](api.md) equivalent is ` + "`POST /api/v1/settings`"
 replicated values, ` + "`quorate status`" + ` reports ` + "`config_differs`" + `. For examples of rules and their variables, see [Rules](rules.md).
 `
 
-// Reference is docs/configuration.md: every key with its default, its values and its meaning.
+// Reference generates docs/configuration.md, which lists every key with its default, type and
+// description.
 func Reference() string {
 	var b strings.Builder
 	b.WriteString(referenceHead)
@@ -129,7 +130,7 @@ func referenceSection(b *strings.Builder, v reflect.Value, path, heading, doc st
 // specialValue matches the value at the start of a clause such as "auto: the listening port".
 var specialValue = regexp.MustCompile(`(^|[.;] )([a-z0-9_]+):`)
 
-// description renders a doc tag as Markdown, with its special values as code.
+// markdownDescription renders a doc tag as Markdown, with its special values as code.
 func description(doc string) string {
 	text := specialValue.ReplaceAllString(escapeMarkdown(doc), "$1`$2`:")
 	return strings.ReplaceAll(text, "auto or 0:", "`auto` or `0`:") + "."
@@ -145,7 +146,7 @@ func code(s string) string {
 	return "`" + s + "`"
 }
 
-// defaultOf is the default as the file would have it, "" for an empty one.
+// defaultOf formats a default value as YAML, or returns "" if it is empty.
 func defaultOf(v reflect.Value) string {
 	if text := shortFlow(v); text != `""` && text != "[]" && text != "{}" {
 		return text
@@ -153,7 +154,7 @@ func defaultOf(v reflect.Value) string {
 	return ""
 }
 
-// valuesOf says in short what a key takes.
+// describeType summarises the values that a key accepts.
 func valuesOf(f field, path string) string {
 	t := f.typ
 	auto := ""
@@ -176,12 +177,12 @@ func valuesOf(f field, path string) string {
 	return auto + list + scalarOf(t, f.tag)
 }
 
-// items links to the table of an item's keys. A heading's anchor has no dots and brackets.
+// itemsLink links to the table of a list item's keys. Heading anchors omit dots and brackets.
 func items(path string) string {
 	return "[items](#" + strings.NewReplacer(".", "", "[]", "").Replace(path) + ")"
 }
 
-// scalarOf is valuesOf a single value of type t.
+// describeScalar summarises the accepted values for a scalar of type t.
 func scalarOf(t reflect.Type, tag reflect.StructTag) string {
 	low, high := tag.Get("min"), tag.Get("max")
 	switch {
@@ -222,7 +223,7 @@ func scalarOf(t reflect.Type, tag reflect.StructTag) string {
 	return text
 }
 
-// ruleText is what a text must be.
+// ruleText describes the string format that a rule tag requires.
 func ruleText(rule string) string {
 	if rule == "" || rule == "given" || rule == "header_value" {
 		return "string"

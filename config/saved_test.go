@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testcert"
 )
 
-// A name with something around it that nobody meant would be that of another folder: the replica would
-// start there, without its state.
+// Stray characters in a path are rejected, because the replica would otherwise start in a different
+// directory, without its state.
 func TestNamesAsTheyAreMeant(t *testing.T) {
 	inFolder(t)
 	const (
@@ -19,7 +19,7 @@ func TestNamesAsTheyAreMeant(t *testing.T) {
 	)
 	for value, want := range map[string]string{
 		"/srv/quorate":             "",
-		"/srv/quorate  ":           "", // YAML leaves the blanks out
+		"/srv/quorate  ":           "", // YAML strips the spaces
 		"/srv/my data":             "",
 		"/srv/größe":               "",
 		"'/srv/quorate '":          blank,
@@ -28,7 +28,7 @@ func TestNamesAsTheyAreMeant(t *testing.T) {
 		"“/srv/quorate”":           quotes + "\n  “ is not a quotation mark in YAML: use \" or '",
 		`"'/srv/quorate'"`:         quotes,
 		"\u202a/srv/quorate":       "must not contain invisible characters\n  contains the invisible character U+202A: remove it",
-		"/srv/\u0646\u200c\u0627/": "", // a joiner belongs to the word
+		"/srv/\u0646\u200c\u0627/": "", // a joiner is part of the word
 	} {
 		got := errorsOf(t, "replica:\n  data_dir: "+value+"\n")
 		if _, got, _ = strings.Cut(got, "data_dir: "); got != "" {
@@ -40,7 +40,7 @@ func TestNamesAsTheyAreMeant(t *testing.T) {
 	}
 }
 
-// A file of variables gives the same values however it was saved.
+// An environment file gives the same values with a byte order mark, CRLF or trailing whitespace.
 func TestVariablesFromWindows(t *testing.T) {
 	c := load(t, Source{Env: []string{"\ufeffQUORATE_REPLICA__DATA_DIR=/srv/quorate\r", "QUORATE_TRAFFIC__PATH__MERGE_SLASHES=True \r", "QUORATE_TRAFFIC__LISTENERS= :80, :81\t"}})
 	if c.Replica.DataDir != "/srv/quorate" || !c.Traffic.Path.MergeSlashes || !reflect.DeepEqual(c.Traffic.Listeners, []TrafficListener{{Address: ":80"}, {Address: ":81"}}) {
@@ -48,7 +48,7 @@ func TestVariablesFromWindows(t *testing.T) {
 	}
 }
 
-// The same file means the same with the ends of lines, the mark and the blanks of other editors.
+// A file's meaning does not depend on its line endings, byte order mark or trailing whitespace.
 func TestFileFromWindows(t *testing.T) {
 	inFolder(t, "testdata/quorate.yaml")
 	want := load(t, Source{File: "quorate.yaml"})
@@ -66,7 +66,8 @@ func TestFileFromWindows(t *testing.T) {
 	}
 }
 
-// Certificates and their keys are read as they were saved. One in the binary form of Windows is named.
+// PEM files with a byte order mark and CRLF are accepted, and the error for a binary certificate
+// identifies its format.
 func TestCertificatesFromWindows(t *testing.T) {
 	inFolder(t)
 	for _, name := range []string{"cert.pem", "key.pem"} {
@@ -81,7 +82,7 @@ func TestCertificatesFromWindows(t *testing.T) {
 	}
 }
 
-// Others can refuse a value. The error has its place, as all errors have.
+// An error reported by another package includes the position of the key.
 func TestRefused(t *testing.T) {
 	inFolder(t)
 	write(t, "q.yaml", "admin:\n  tokens_file: secret.txt\n", 0o644)
@@ -100,7 +101,8 @@ q.yaml: 4 errors`
 	}
 }
 
-// A place to write to that cannot be one is refused. A folder may still come.
+// An unusable output path is rejected. A missing directory causes only a warning, because it can
+// still be created.
 func TestOutputs(t *testing.T) {
 	inFolder(t)
 	c := load(t, Source{Set: []string{"log.output=logs/q.log", "access_log.output=secret.txt"}})

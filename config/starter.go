@@ -9,7 +9,7 @@ import (
 
 const (
 	starterWidth  = 80
-	starterColumn = 38 // where explanations stand, if the value leaves room
+	starterColumn = 38 // column of the descriptions
 
 	starterHead = `# quorate.yaml: all settings with their defaults. Uncomment a line to change it.
 # Environment variables and command-line flags override this file:
@@ -19,8 +19,8 @@ const (
 `
 )
 
-// Starter is a configuration file to begin with: all keys, their defaults and what
-// they mean, commented out.
+// Starter returns a starter configuration file with every key, its default and its description,
+// commented out.
 func Starter() string {
 	var b strings.Builder
 	b.WriteString(starterHead)
@@ -59,7 +59,7 @@ func allIn(words []string, text string) bool {
 	return !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(text, w) })
 }
 
-// explained writes a line with its explanation behind it, or above where it is long.
+// writeWithDoc writes a line with its description after it, or above it if that would be too long.
 func explained(b *strings.Builder, line, doc, indent string) {
 	if doc == "" {
 		b.WriteString(line + "\n")
@@ -73,7 +73,7 @@ func explained(b *strings.Builder, line, doc, indent string) {
 	b.WriteString(line + "\n")
 }
 
-// wrap writes text in lines of at most starterWidth, each behind prefix.
+// writeWrapped writes text wrapped at starterWidth, starting each line with prefix.
 func wrap(b *strings.Builder, prefix, text string) {
 	line := prefix
 	for word := range strings.FieldsSeq(text) {
@@ -86,7 +86,7 @@ func wrap(b *strings.Builder, prefix, text string) {
 	b.WriteString(strings.TrimRight(line, " ") + "\n")
 }
 
-// shortFlow is flow with the items of a list in their short form.
+// shortFlow is like formatFlow, but writes list items in their short form.
 func shortFlow(v reflect.Value) string {
 	if !isObjects(v.Type()) {
 		return flow(v)
@@ -99,7 +99,7 @@ func shortFlow(v reflect.Value) string {
 	return "[" + strings.Join(items, ", ") + "]"
 }
 
-// itemKeys lists the keys of an item, those of sections in it as a.b.
+// itemKeys lists the keys of a list item, with nested keys in the form a.b.
 func itemKeys(t reflect.Type, path string) []string {
 	var keys []string
 	for _, f := range fieldsOf(t) {

@@ -9,18 +9,18 @@ import (
 	"unicode"
 )
 
-// How much a key costs that nearest considers. The cheapest one is shown.
+// Costs of the candidates in suggestKeys. The cheapest candidate is suggested.
 const (
-	costAlso      = 1  // another name of a key in the same section
+	costAlso      = 1  // the name is in the "also" tag of a key in the same section
 	costWords     = 5  // the name has the words of a path: idle_timeout for timeouts.idle
-	costLetter    = 10 // one letter, or one word at an end, is wrong in a key of the same section
+	costLetter    = 10 // per edit needed to reach a key in the same section
 	costBelow     = 12 // a key of the same name in a section below
 	costElsewhere = 30 // a key of the same name in another section
 )
 
-// nearest returns the keys that were probably meant by name, which does not exist in the section at
-// path: the name of a key in the same section, or the path of another one. There are two if both
-// are as likely, and none if nothing is similar, or too much.
+// suggestKeys returns the keys that were probably meant by name, which is unknown in the section at
+// path. A key in the same section is returned by name, and any other by its path. It returns two
+// keys if they are equally likely, and none if there is no match or too many.
 func nearest(path string, section reflect.Type, name string) []string {
 	var found []string
 	best := 1000
@@ -53,7 +53,7 @@ func nearest(path string, section reflect.Type, name string) []string {
 			if k.name == lower && len(k.ends) == 2 {
 				consider(k.path, costElsewhere)
 			}
-		case below == 1: // is in the section itself
+		case below == 1: // keys of the section itself were considered above
 		case same && (path != "" || below == 2), path == "" && below == 2 && k.alsoCalled(lower):
 			consider(k.path, costBelow+below)
 		case slices.Contains(k.ends[depth:len(k.ends)-1], name):
@@ -71,16 +71,16 @@ var (
 	camelCase  = regexp.MustCompile(`([a-z])([A-Z])`)
 )
 
-// alsoCalled says whether other programs give the key this name.
+// alsoCalled reports whether other software uses name for this key.
 func (f field) alsoCalled(name string) bool {
 	return name != "" && slices.Contains(strings.Split(f.tag.Get("also"), "|"), name)
 }
 
-// anyItem replaces the numbers of items in a path: a[0].b is a[].b.
+// stripIndexes removes the list indexes from a path: a[0].b becomes a[].b.
 func anyItem(path string) string { return itemNumber.ReplaceAllString(path, "[]") }
 
-// words are the words of a name or path in the order of the alphabet, without a plural's s:
-// idleTimeout, idle-timeout and timeouts.idle have the same.
+// canonicalWords returns the words of a name or path, sorted and without plural endings, so that
+// idleTimeout, idle-timeout and timeouts.idle compare equal.
 func words(name string) string {
 	name = strings.ToLower(camelCase.ReplaceAllString(name, "${1}_$2"))
 	all := strings.FieldsFunc(name, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
@@ -95,7 +95,7 @@ func words(name string) string {
 type knownKey struct {
 	field
 	path string
-	ends []string // the words of the whole path, of the path without its first name, and so on
+	ends []string // canonicalWords of each suffix of the path, longest first
 }
 
 // allKeys are the keys of all sections.
@@ -123,9 +123,9 @@ func keysOf(section reflect.Type, path string) []knownKey {
 	return keys
 }
 
-// dotted finds the key that somebody meant who wrote its path as one name, such as
-// traffic.timeouts.idle. The path is that below the section where it was written, if it exists there,
-// else a whole one. It is "" if no key is similar.
+// resolveDottedKey returns the key that was probably meant by a dotted name such as
+// traffic.timeouts.idle, or "". The result is relative to the section at path if the key is in that
+// section, and absolute otherwise.
 func dotted(path, name string) string {
 	if !strings.Contains(name, ".") {
 		return ""
@@ -152,7 +152,7 @@ func dotted(path, name string) string {
 	return found
 }
 
-// nested writes a key as a file has it, each section in its line.
+// formatNested formats a key and its value as nested YAML, one level per line.
 func nested(key, value string) string {
 	var b strings.Builder
 	indent := ""
@@ -172,13 +172,14 @@ func nested(key, value string) string {
 	return b.String() + " " + value
 }
 
-// near says whether a may be a misspelt b.
+// isSimilar reports whether a could be a misspelling of b.
 func near(a, b string) bool {
 	return unlike(a, b) <= max(1, min(len(a), len(b))/3)
 }
 
-// unlike is the number of letters to insert, delete, change or swap to get from a to b. A whole
-// word more or less at an end (secret, secret_file, file) counts one.
+// editDistance returns the number of insertions, deletions, substitutions and transpositions that
+// turn a into b. Adding or removing a word at either end (secret, secret_file, file) counts as one
+// edit.
 func unlike(a, b string) int {
 	if len(a) > 64 {
 		return len(a)
@@ -210,7 +211,7 @@ func unlike(a, b string) int {
 	return row[len(b)]
 }
 
-// Nearest returns which of the known names was probably meant, "" if none is similar.
+// Nearest returns the known name that was probably meant by name, or "" if none is similar.
 func Nearest(name string, known []string) string {
 	name = strings.ToLower(name)
 	best, cost := "", 1000

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// check compares the whole configuration with all rules.
+// validate runs all checks on the configuration.
 func (l *loader) check(root reflect.Value) {
 	l.checkValues(root)
 	l.checkCluster()
@@ -24,7 +24,7 @@ func (l *loader) check(root reflect.Value) {
 	l.checkOutputs()
 }
 
-// checkValues compares each value with the tags of its key.
+// checkValues validates each value against the tags of its key.
 func (l *loader) checkValues(root reflect.Value) {
 	walk(root, "", func(x leaf) {
 		if names := x.tag.Get("names"); names != "" {
@@ -34,8 +34,8 @@ func (l *loader) checkValues(root reflect.Value) {
 	})
 }
 
-// refuse adds an error about the key at path, with the place where it was written. A value that
-// could not be read has its error already, and so has everything below it.
+// addError adds an error for the key at path, at the position where the key was set. It does
+// nothing if that key or an enclosing one already has an error.
 func (l *loader) refuse(path, rule, advice string) {
 	if l.bad.around(path) == nil {
 		at, value := l.config.written(path)
@@ -49,7 +49,7 @@ func (l *loader) warn(path, what string) {
 	l.config.Warnings = append(l.config.Warnings, Error{Place: at.place, Key: path, Value: value, Rule: what}.String())
 }
 
-// checkNames compares the names in a map with a rule.
+// checkNames validates the keys of a map against a string format.
 func (l *loader) checkNames(x leaf, rule string) {
 	for _, name := range entries(x.value) {
 		if broken := checkText(rule, name); broken != "" {
@@ -58,7 +58,7 @@ func (l *loader) checkNames(x leaf, rule string) {
 	}
 }
 
-// checkTags compares one value with the tags of its key.
+// checkTags validates one value against the tags of its key.
 func (l *loader) checkTags(path string, v reflect.Value, tag reflect.StructTag) {
 	if allowed, found := tag.Lookup("oneof"); found {
 		words, text := strings.Split(allowed, "|"), formatText(v)
@@ -94,7 +94,7 @@ func (l *loader) checkTags(path string, v reflect.Value, tag reflect.StructTag) 
 	}
 }
 
-// bound reads a min or max tag as a value of type t.
+// parseBound parses a min or max tag as a value of type t.
 func bound(t reflect.Type, text string) int64 {
 	v := reflect.New(t).Elem()
 	if err := parseText(v, text); err != nil {
@@ -143,7 +143,7 @@ func (l *loader) checkCluster() {
 	l.checkReach()
 }
 
-// checkReach refuses a loopback address for the other replicas if a seed is on another machine.
+// checkReach rejects a loopback cluster address if cluster.join lists a remote replica.
 func (l *loader) checkReach() {
 	c := &l.config.Cluster
 	away := slices.IndexFunc(c.Join, func(seed string) bool { return !isLoopback(hostOf(seed)) })
@@ -166,7 +166,7 @@ func (l *loader) checkReach() {
 	}
 }
 
-// checkAdvertise refuses to announce an address that no worker can reach.
+// checkAdvertise rejects an advertised address that workers cannot reach.
 func (l *loader) checkAdvertise(m *MCMP) {
 	const path = "mcmp.advertise.address"
 	a := &m.Advertise
@@ -234,18 +234,18 @@ func (l *loader) checkAdmin() {
 	}
 }
 
-// checkCIDRs refuses a list that allows nobody.
+// checkCIDRs rejects an empty allowlist.
 func (l *loader) checkCIDRs(path string, a Auto[[]netip.Prefix]) {
 	if a.Given && len(a.Value) == 0 && !l.broken(path) {
 		l.refuse(path, "must list at least one network, or be auto", "")
 	}
 }
 
-// broken reports whether path or something below it has an error.
+// hasError reports whether path or a key below it has an error.
 func (l *loader) broken(path string) bool { return l.bad.under(path) }
 
-// addressPath is the key under which the address of a listener was written: the item itself if
-// that was only an address.
+// addressPath returns the key under which a listener's address was set, which is the list item
+// itself if the short form was used.
 func (l *loader) addressPath(item string) string {
 	if full := item + ".address"; l.config.places.under(full) {
 		return full
@@ -265,7 +265,7 @@ func (l *loader) checkTraffic() {
 		case !x.RedirectToHTTPS:
 		case x.TLS != nil:
 			l.refuse(path+".redirect_to_https", "the listener already uses TLS: remove either redirect_to_https or tls", "")
-		case !secured && len(t.TrustedProxies) == 0: // otherwise a proxy in front may answer https
+		case !secured && len(t.TrustedProxies) == 0: // otherwise a front-end load balancer may terminate TLS
 			l.warn(path+".redirect_to_https", "no traffic listener uses TLS, so another server must handle the HTTPS requests")
 		}
 		if x.Protocols.Given && len(x.Protocols.Value) == 0 && !l.broken(path+".protocols") {
@@ -317,7 +317,7 @@ func (l *loader) checkUpstream() {
 	}
 }
 
-// checkAddresses refuses two TCP listeners on one address.
+// checkAddresses rejects two TCP listeners on the same address.
 func (l *loader) checkAddresses() {
 	c := l.config
 	type use struct{ path, address string }
@@ -340,7 +340,7 @@ func (l *loader) checkAddresses() {
 			if !clash(a.address, b.address) {
 				continue
 			}
-			// The error belongs to the key that was written, not to a default.
+			// Report the error for the key that was set, not for a default.
 			first, second := b.path, a.path
 			if !c.places.under(second) && c.places.under(first) {
 				first, second = second, first
@@ -352,8 +352,8 @@ func (l *loader) checkAddresses() {
 	}
 }
 
-// clash says whether two addresses exclude each other. A wildcard takes the port on every
-// interface. Port 0 is always free.
+// addressesConflict reports whether two listen addresses cannot both be bound. A wildcard address
+// occupies its port on every interface. Port 0 never conflicts.
 func clash(a, b string) bool {
 	hostA, portA, errA := net.SplitHostPort(a)
 	hostB, portB, errB := net.SplitHostPort(b)
@@ -376,7 +376,7 @@ func sameHost(a, b string) bool {
 	return strings.EqualFold(a, b)
 }
 
-// hostOf is the host of HOST:PORT, "" if there is none.
+// hostOf returns the host of HOST:PORT, or "".
 func hostOf(address string) string {
 	host, _, _ := net.SplitHostPort(address)
 	return host
@@ -387,7 +387,8 @@ func isWildcard(host string) bool {
 	return host == "" || err == nil && ip.Unmap().IsUnspecified()
 }
 
-// isLoopback knows addresses and localhost. Any other name may be another machine.
+// isLoopback reports whether host is a loopback address or a localhost name. It does not resolve
+// other names.
 func isLoopback(host string) bool {
 	if ip, err := netip.ParseAddr(host); err == nil {
 		return ip.Unmap().IsLoopback()

@@ -12,8 +12,9 @@ import (
 	"github.com/quorate/quorate/internal/base/textfile"
 )
 
-// checkFile checks the file that a key names. A file of kind ca must contain certificates. A secret must
-// not be empty or writable by others. checkPair checks the contents of a file of kind plain.
+// checkFile validates the file that a key refers to. A file of kind ca must contain certificates,
+// and a secret must not be empty or world-writable. checkPair validates the contents of a file of
+// kind plain.
 func (l *loader) checkFile(path, name, kind string) {
 	info, text := l.readFile(path, name)
 	if info == nil {
@@ -35,7 +36,8 @@ func (l *loader) checkFile(path, name, kind string) {
 	}
 }
 
-// readFile reads the file that the key at path names. info is nil if that fails, which is an error then.
+// readFile reads the file that the key at path refers to. On failure, it adds an error and returns
+// a nil info.
 func (l *loader) readFile(path, name string) (info os.FileInfo, text []byte) {
 	if !l.checkLiteralPath(path, name) {
 		return nil, nil
@@ -55,7 +57,8 @@ func (l *loader) readFile(path, name string) (info os.FileInfo, text []byte) {
 	return info, text
 }
 
-// readPages puts the texts of error_page_files into error_pages. From then on nobody needs the files.
+// readPages moves the contents of error_page_files into error_pages, after which the files are no
+// longer needed.
 func (l *loader) readPages() {
 	for i := range l.config.Shared.Rules {
 		r := &l.config.Shared.Rules[i]
@@ -107,7 +110,8 @@ func (l *loader) readPage(r *Rule, rule, status string) {
 	l.config.places.set(join(pages, status), at)
 }
 
-// refusePEM reports an error of package smallfile, if there is one, for the key at path.
+// addPEMError adds err, an error from package textfile, for the key at path. It does nothing if err
+// is nil.
 func (l *loader) refusePEM(path string, err error) {
 	if bad, ok := errors.AsType[*textfile.PEMError](err); ok {
 		l.refuse(path, bad.Problem, bad.Advice)
@@ -116,7 +120,7 @@ func (l *loader) refusePEM(path string, err error) {
 	}
 }
 
-// checkPair checks cert_file and key_file below path: both must be given and belong together.
+// checkPair checks that cert_file and key_file below path are both set and match each other.
 func (l *loader) checkPair(path, cert, key string) {
 	certPath, keyPath := path+".cert_file", path+".key_file"
 	switch {

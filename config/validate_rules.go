@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/base/ruletemplate"
 )
 
-// checkRules checks shared.rules: each rule by itself, then what they mean together.
+// checkRules validates each of shared.rules, and then warns about how they interact.
 func (l *loader) checkRules() {
 	rules := l.config.Shared.Rules
 	for i := range rules {
@@ -31,7 +31,7 @@ func (l *loader) checkRules() {
 func (l *loader) checkRule(path string, r *Rule) {
 	l.checkAction(path, r)
 	if must := cmp.Or(wrongStar("path_prefix", r.PathPrefix), neverSent(r.PathPrefix)); must != "" && !l.broken(path+".path_prefix") {
-		if r.onlyActs() { // such a rule has always been accepted
+		if r.onlyActs() { // only a warning, because the first release accepted such a rule
 			l.warn(path+".path_prefix", must)
 		} else {
 			l.refuse(path+".path_prefix", must, "")
@@ -51,7 +51,7 @@ func (l *loader) checkRule(path string, r *Rule) {
 	}
 	if hosts := path + ".hosts"; !r.onlyActs() {
 		l.refuseEmpty(hosts, len(r.Hosts))
-	} else if len(r.Hosts) == 0 && l.config.places.under(hosts) && !l.broken(hosts) { // the first version took it, too
+	} else if len(r.Hosts) == 0 && l.config.places.under(hosts) && !l.broken(hosts) { // only a warning, because the first release accepted it
 		l.warn(hosts, "an empty list matches all hosts; if that is intended, omit the setting")
 	}
 	l.refuseEmpty(path+".ports", len(r.Ports))
@@ -65,11 +65,12 @@ func (l *loader) checkRule(path string, r *Rule) {
 	}
 }
 
-// onlyActs says whether an action is all that a rule says, as in the first version.
+// setsOnlyAction reports whether action is the rule's only key, as in all rules of the first
+// release.
 func (r *Rule) onlyActs() bool { return r.Action != "" && len(r.says()) == 1 }
 
-// refuseEmpty refuses a list that is there without items, where no list stands for all. A template may have made it of
-// an empty list of its own, and means nobody.
+// rejectEmptyList rejects an explicitly empty matcher list. It would match everything, although its
+// author, or the template that generated it, probably meant it to match nothing.
 func (l *loader) refuseEmpty(path string, items int) {
 	if items == 0 && l.config.places.under(path) && !l.broken(path) {
 		l.refuse(path, "must not be empty", "omit the setting to match everything")
@@ -107,8 +108,8 @@ func (l *loader) checkAction(path string, r *Rule) {
 	}
 }
 
-// checkHeaders refuses headers that no rule may change, and those that are named twice: the case of their
-// letters does not matter.
+// checkHeaders rejects headers that rules must not change, and headers that are listed twice,
+// ignoring case.
 func (l *loader) checkHeaders(path string, c *HeaderChanges, wrong func(change, name string) error) {
 	set := map[string]bool{}
 	check := func(at, change, name string) {
@@ -133,8 +134,8 @@ func (l *loader) checkHeaders(path string, c *HeaderChanges, wrong func(change, 
 	}
 }
 
-// Unmet names what rules wait for and no traffic listener of this replica gives: a port, or a certificate for
-// which none asks.
+// Unmet returns warnings for rules that require a port or a client certificate that no traffic
+// listener of this replica provides.
 func (c *Config) Unmet(rules []Rule) []string {
 	var list []string
 	c.eachUnmet(rules, func(key, value, what string) {
@@ -169,8 +170,8 @@ func (c *Config) eachUnmet(rules []Rule, found func(key, value, what string)) {
 	}
 }
 
-// isForCluster says that only shared keys were given: the file is for a cluster whose replicas have files of their
-// own.
+// isForCluster reports whether only shared keys were set, which means that the file is meant for a
+// cluster whose replicas have their own files.
 func (c *Config) isForCluster() bool {
 	for section := range c.places.below {
 		if section != "shared" {

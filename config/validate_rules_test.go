@@ -8,8 +8,7 @@ import (
 	"testing"
 )
 
-// An error page may be in a file. Its text is read with the configuration, and is the same as if it were
-// written there.
+// An error page file is read with the configuration, and is equivalent to inline text.
 func TestErrorPageFiles(t *testing.T) {
 	inFolder(t)
 	const page = "<h1>Back soon</h1>\r\n\t\"$request_id\" costs 5$$ \u2028ü\n\n"
@@ -48,14 +47,15 @@ func TestErrorPageFiles(t *testing.T) {
 			t.Errorf("%s: %s, want %s", files, got, want)
 		}
 	}
-	// A text that came from another machine cannot read files of this one.
+	// A configuration received from another host cannot read local files.
 	_, err := LoadSent("body", []byte(rule+"{502: sorry.html}\n"))
 	if want := "body:3: shared.rules[0].error_page_files.502: sorry.html: files cannot be referenced in an API request\n  send the contents in error_pages instead\nbody: 1 error"; err == nil || err.Error() != want {
 		t.Errorf("%v, want %s", err, want)
 	}
 }
 
-// What is sent to another machine has the keys that were given and the texts of files, and means the same.
+// SharedText contains the keys that were set and the contents of files, and loads to the same
+// settings.
 func TestSharedText(t *testing.T) {
 	inFolder(t, "testdata/quorate.yaml")
 	write(t, "sorry.html", "Sorry: $$5 {\"a\", b} #\n", 0o644)
@@ -101,7 +101,7 @@ func TestSharedText(t *testing.T) {
 	}
 }
 
-// A file of the first version that has a * in the middle of a path is accepted, with a warning.
+// A rule in the first release's format with "*" inside its path is accepted with a warning.
 func TestStarInOldRule(t *testing.T) {
 	c, err := LoadShared("q.yaml", []byte("shared: {rules: [{path_prefix: /shop/*/x, action: reject}]}\n"))
 	if err != nil {
@@ -113,7 +113,8 @@ func TestStarInOldRule(t *testing.T) {
 	}
 }
 
-// A * that would be a letter is refused: the rule would match nothing, and what it closes would be open.
+// A "*" that would be matched literally is rejected, because the rule would leave the intended
+// paths unprotected.
 func TestStarsInPaths(t *testing.T) {
 	for keys, want := range map[string]string{
 		"path_prefix: /old*":                        "",
@@ -138,7 +139,7 @@ func TestStarsInPaths(t *testing.T) {
 	}
 }
 
-// An empty list would stand for all. Who has written it, or has made it by a template, means nobody.
+// An empty matcher list is rejected, because it would match everything.
 func TestEmptyLists(t *testing.T) {
 	for _, key := range []string{"hosts", "ports", "methods", "clients"} {
 		_, err := LoadShared("q.yaml", []byte("shared: {rules: [{"+key+": [], allow_clients: [all]}]}\n"))
@@ -150,7 +151,7 @@ func TestEmptyLists(t *testing.T) {
 	if _, err := LoadShared("q.yaml", []byte("shared: {workers: [{name: a, url: http://h, hosts: []}]}\n")); err == nil || !strings.Contains(err.Error(), "shared.workers[0].hosts: []: must not be empty") {
 		t.Error(err)
 	}
-	// The first version had such rules, and an example with hosts: [].
+	// The first release accepted such rules and had an example with hosts: [].
 	c, err := LoadShared("q.yaml", []byte("shared: {rules: [{hosts: [], action: reject}]}\n"))
 	if want := []string{"q.yaml:1: shared.rules[0].hosts: []: an empty list matches all hosts; if that is intended, omit the setting"}; err != nil || !slices.Equal(c.Warnings, want) {
 		t.Errorf("%v, %q, want %q", err, c.Warnings, want)
@@ -163,11 +164,11 @@ func TestEmptyLists(t *testing.T) {
 	}
 }
 
-// A key that an earlier rule always hides is named, and no other.
+// Exactly the keys that an earlier rule always shadows cause a warning.
 func TestHiddenKeys(t *testing.T) {
 	for _, x := range []struct {
 		rules string
-		want  []string // key, and the rule that hides it
+		want  []string // rule index, key, and index of the shadowing rule
 	}{
 		{"[{action: reject}, {path_prefix: /a, action: reject}]", []string{"1 action 0"}},
 		{"[{path_prefix: /a, action: reject}, {action: reject}]", nil},
@@ -220,7 +221,7 @@ func TestHiddenKeys(t *testing.T) {
 	}
 }
 
-// An action answers before other keys of its rule, and of later rules, can count.
+// A reject or redirect action makes the forwarding keys of the same and later rules ineffective.
 func TestKeysBehindAnActionNeverCount(t *testing.T) {
 	for rules, want := range map[string]string{
 		"[{scheme: http, redirect_to_https: true, action: reject}]":                              "shared.rules[0].redirect_to_https: true: has no effect: the reject action of the same rule responds first",
@@ -232,7 +233,7 @@ func TestKeysBehindAnActionNeverCount(t *testing.T) {
 		"[{action: route, allow_clients: [none]}]":                                               "",
 		"[{path_prefix: /a/b, action: route}, {path_prefix: /a, action: reject, body_bytes: 1}]": "",
 		"[{path_prefix: /b, action: route}, {path_prefix: /a, action: reject, body_bytes: 1}]":   "shared.rules[1].body_bytes: 1: has no effect: the reject action of the same rule responds first",
-		// What stands below the redirect lets nothing in.
+		// A later route action does not override an earlier reject.
 		"[{hosts: [a.example], action: reject}, {hosts: [b.example], path_prefix: /x, action: route}, {hosts: [a.example], path_prefix: /y, allow_clients: [none]}]": "shared.rules[2].allow_clients: [none]: has no effect: the reject action of shared.rules[0] responds first",
 	} {
 		c, err := LoadShared("q.yaml", []byte("shared: {rules: "+rules+"}\n"))
@@ -245,7 +246,8 @@ func TestKeysBehindAnActionNeverCount(t *testing.T) {
 	}
 }
 
-// Wrong values beside the shared keys are found without the files and the other keys of the replica.
+// Invalid values outside `shared` are found without reading files or checking keys against each
+// other.
 func TestWrongBeside(t *testing.T) {
 	text := `shard: {voters: 3}
 cluster: {join: ["lb2:7301"], secret_file: nowhere}
@@ -262,7 +264,7 @@ traffic: {listeners: [{address: ":8443", tls: {cert_file: nowhere}}], timeouts: 
 	}
 }
 
-// A rule that waits for what no listener gives is named.
+// A rule that needs a port or client certificate that no listener provides causes a warning.
 func TestRulesWithoutListener(t *testing.T) {
 	inFolder(t)
 	rule := []string{"shared.rules[0].client_certificate=required", "shared.rules[0].ports=8080,8443"}
@@ -286,7 +288,7 @@ func TestRulesWithoutListener(t *testing.T) {
 	}
 }
 
-// A rule that is valid, and does what hardly anybody means, gets a warning.
+// A valid rule that is probably a mistake causes a warning.
 func TestUnmeantRules(t *testing.T) {
 	const circle = ": causes a redirect loop back to this rule"
 	for rules, want := range map[string]string{
@@ -326,7 +328,7 @@ func TestUnmeantRules(t *testing.T) {
 	if _, err := LoadShared("q.yaml", []byte("shared: {rules: [{response_headers: {set: {X-A: "+strings.Repeat("x", maxHeader+1)+"}}}]}\n")); err == nil || !strings.Contains(err.Error(), "must be at most 8 KiB") {
 		t.Errorf("a header of more than 8 KiB: %v", err)
 	}
-	// Beside TLS an https address may be this cluster's own.
+	// With a TLS listener, an https URL can point back at this cluster.
 	inFolder(t)
 	secured := []string{"traffic.listeners=:8443", "traffic.listeners[0].tls.cert_file=cert.pem", "traffic.listeners[0].tls.key_file=key.pem",
 		"shared.rules[0].action=redirect", "shared.rules[0].hosts=a.example", "shared.rules[0].to=https://a.example/"}
@@ -336,7 +338,7 @@ func TestUnmeantRules(t *testing.T) {
 	if c := load(t, Source{Set: append(secured, "shared.rules[0].scheme=http")}); len(c.Warnings) > 0 {
 		t.Errorf("%q", c.Warnings)
 	}
-	// A rule with other keys than those of the first version is refused if its path cannot match.
+	// A rule that uses keys newer than the first release is rejected if its path cannot match.
 	for path, want := range map[string]string{"/a%20b": "must be written without percent-encoding: /a b", "/a//b": "must not contain // or dot segments", "/a/.": "must not contain // or dot segments", "/a%00": "must not contain percent-encoding", "/a?b": "must be a path without ?"} {
 		for _, key := range []string{"path", "path_prefix"} {
 			if _, err := LoadShared("q.yaml", []byte("shared: {rules: [{allow_clients: [none], "+key+": '"+path+"'}]}\n")); err == nil || !strings.Contains(err.Error(), want) {

@@ -19,24 +19,26 @@ var (
 	nameForm  = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
 	tokenForm = regexp.MustCompile("^[A-Za-z0-9!#$%&'*+.^_`|~-]{1,64}$") // RFC 9110, section 5.6.2
 	hostForm  = regexp.MustCompile(`^([A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?\.)*[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?\.?$`)
-	// What a worker may call its balancer: lower case, no byte that breaks INFO.
+	// balancerForm matches balancer names: lower case, without bytes that would break an INFO
+	// reply.
 	balancerForm = regexp.MustCompile(`^[!#-&(-+\-.-;=?@\[\]-~]{1,39}$`)
 	errorStatus  = regexp.MustCompile(`^[45][0-9][0-9]$`)
 )
 
-// maxPage is how long an error page may be, in bytes.
+// maxPage is the maximum size of an error page, in bytes.
 const maxPage = 64 << 10
 
-// maxHeader is how long a header may be that a rule writes, in bytes.
+// maxHeader is the maximum size of a header value that a rule sets, in bytes.
 const maxHeader = 8 << 10
 
-// isPage says whether s can be an error page.
+// isPage reports whether s is a valid error page.
 func isPage(s string) bool {
 	return len(s) <= maxPage && utf8.ValidString(s) &&
 		!strings.ContainsFunc(s, func(r rune) bool { return unicode.IsControl(r) && !strings.ContainsRune("\t\r\n", r) })
 }
 
-// checkText holds s against the rule a tag names and returns what s must be, or "".
+// checkText validates s against the format named by a rule tag. It returns the violated
+// requirement, or "".
 func checkText(rule, s string) string {
 	ok, must := false, ""
 	switch rule {
@@ -54,7 +56,7 @@ func checkText(rule, s string) string {
 		ok, must = isHost(s), "must be auto or a host name"
 	case "group":
 		a, err := netip.ParseAddr(s)
-		// A socket of IPv6 sends nothing to an IPv4 group in IPv6's clothes.
+		// An IPv6 socket cannot send to an IPv4-mapped multicast group.
 		ok, must = err == nil && a.IsMulticast() && !a.Is4In6(), "must be a multicast address"
 	case "path_prefix":
 		return wrongPath(s)
@@ -70,7 +72,7 @@ func checkText(rule, s string) string {
 	case "token":
 		ok, must = tokenForm.MatchString(s), "must be an HTTP method"
 	case "method":
-		// Methods have upper and lower case, and all usual ones are in upper case: a rule for post would match nothing.
+		// Methods are case-sensitive, so a rule for "post" would never match.
 		ok, must = tokenForm.MatchString(s) && s == strings.ToUpper(s), "must be an uppercase HTTP method"
 	case "upgrade":
 		ok, must = isUpgrade(s), "must be a protocol such as websocket, or *; h2c, HTTP and TLS are never tunneled"
@@ -125,7 +127,7 @@ func checkText(rule, s string) string {
 	return must
 }
 
-// isConnector knows where else a worker listens.
+// isConnector reports whether s is a valid URL for a worker's HTTP connector.
 func isConnector(s string) bool {
 	u, err := url.Parse(s)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.User != nil || u.Path != "" && u.Path != "/" || u.RawQuery != "" || u.Fragment != "" {
@@ -135,7 +137,7 @@ func isConnector(s string) bool {
 	return err == nil && port > 0 && isHost(u.Hostname())
 }
 
-// isHost knows IP addresses, without brackets, and DNS names.
+// isHost reports whether s is a DNS name or an IP address without brackets.
 func isHost(s string) bool {
 	if _, err := netip.ParseAddr(s); err == nil {
 		return true
@@ -143,7 +145,8 @@ func isHost(s string) bool {
 	return len(s) <= 253 && hostForm.MatchString(s) && !allDigitsAndDots(s)
 }
 
-// isRuleHost also knows brackets around an IPv6 address, "*.DOMAIN", and names in other scripts.
+// isRuleHost is like isHost, but also accepts bracketed IPv6 addresses, "*.DOMAIN" and
+// internationalized names.
 func isRuleHost(s string) bool {
 	if bare := strings.TrimPrefix(s, "["); bare != s {
 		a, err := netip.ParseAddr(strings.TrimSuffix(bare, "]"))
@@ -156,10 +159,11 @@ func isRuleHost(s string) bool {
 	return isHost(name)
 }
 
-// allDigitsAndDots tells a mistyped IPv4 address from a name.
+// allDigitsAndDots distinguishes a mistyped IPv4 address from a host name.
 func allDigitsAndDots(s string) bool { return strings.Trim(s, "0123456789.") == "" }
 
-// isAddress knows HOST:PORT. To listen, the host may be missing and the port 0.
+// isAddress reports whether s is HOST:PORT. If listen is true, the host can be empty and the port
+// 0.
 func isAddress(s string, listen bool) bool {
 	host, port, err := net.SplitHostPort(s)
 	if err != nil {
@@ -175,7 +179,8 @@ func isAddress(s string, listen bool) bool {
 	return n > 0 && isHost(host) && !isWildcard(host)
 }
 
-// bracketed returns [HOST]:PORT if s is an IPv6 address and a port without the brackets, else "".
+// withBrackets returns [HOST]:PORT if s is an IPv6 address and a port without the brackets, or else
+// "".
 func bracketed(s string) string {
 	i := strings.LastIndexByte(s, ':')
 	if i < 0 {
@@ -210,14 +215,14 @@ func bracketAdvice(rule, s string) string {
 	return "an IPv6 address needs brackets: " + strconv.Quote(scheme+meant)
 }
 
-// isPath says whether s can be the path of a request: visible ASCII that begins with a slash, without
-// query, fragment and backslash.
+// isPath reports whether s can be a request path: visible ASCII that starts with a slash and has no
+// query, fragment or backslash.
 func isPath(s string) bool {
 	return strings.HasPrefix(s, "/") && !strings.ContainsAny(s, `?#\`) && visible(s)
 }
 
-// wrongPath says what a path of a rule or a context must be, "" if it is right. Those of requests are decoded before they
-// are compared, so it may have blanks and letters of all scripts.
+// checkPathSyntax returns why s is not a valid rule or context path, or "". Request paths are
+// decoded before they are compared, so s can contain spaces and non-ASCII letters.
 func wrongPath(s string) string {
 	if !strings.HasPrefix(s, "/") || !utf8.ValidString(s) || strings.ContainsFunc(s, unicode.IsControl) {
 		return "must be a path that starts with /"
@@ -228,10 +233,11 @@ func wrongPath(s string) string {
 	return ""
 }
 
-// escape is one that is decoded in the paths of requests. A slash may stay one.
+// percentEscape matches the escapes that are always decoded in request paths, which is all except
+// %2F.
 var escape = regexp.MustCompile(`%([013-9A-Fa-f][0-9A-Fa-f]|2[0-9A-Ea-e])`)
 
-// neverSent says how to write a path that no request has when it is compared, "" if one can have it.
+// checkPathCanMatch returns why s can never match a decoded request path, or "" if it can.
 func neverSent(s string) string {
 	if escape.MatchString(s) {
 		if read, err := url.PathUnescape(s); err == nil && wrongPath(read) == "" {
@@ -245,8 +251,8 @@ func neverSent(s string) string {
 	return ""
 }
 
-// wrongStar says how to write what a path with * is meant for. Only path_prefix may end with one: anywhere else
-// it would be a letter, and the rule or the worker would get no request.
+// checkWildcard returns how to correct a misplaced "*" in a path, or "". Only path_prefix can end
+// with "*"; anywhere else it would be matched literally.
 func wrongStar(rule, s string) string {
 	begin, rest, found := strings.Cut(s, "*")
 	if !found || rule == "path_prefix" && rest == "" {
@@ -277,8 +283,8 @@ func isURL(s string) bool {
 	return err == nil && visible(s) && (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" && u.User == nil
 }
 
-// isUpgrade says whether s is a protocol that an Upgrade may lead to, or * for all. HTTP and TLS
-// would get past the checks of requests.
+// isUpgrade reports whether s is a protocol that clients can upgrade to, or "*". HTTP and TLS are
+// excluded because tunnelling them would bypass request validation.
 func isUpgrade(s string) bool {
 	name, _, _ := strings.Cut(strings.ToLower(s), "/")
 	return s == "*" || tokenForm.MatchString(strings.Replace(s, "/", "", 1)) && name != "h2c" && name != "http" && name != "tls"

@@ -13,25 +13,25 @@ import (
 	"unicode/utf8"
 )
 
-// Size in bytes, written 512, 8KiB, 1MiB, 1GiB.
+// A Size is a number of bytes, written as 512, 8KiB, 1MiB or 1GiB.
 type Size int64
 
-// Rate in events per second, written 100/s.
+// A Rate is a number of events per second, written as 100/s.
 type Rate float64
 
-// ByteRate in bytes per second, written 500B/s, 64KiB/s.
+// A ByteRate is a number of bytes per second, written as 500B/s or 64KiB/s.
 type ByteRate int64
 
-// Share of a whole, 0 to 1.
+// A Share is a fraction from 0 to 1.
 type Share float64
 
-// Auto is a value that can be "auto"; Given is false then.
+// Auto is a value that can be "auto", in which case Given is false.
 type Auto[T any] struct {
 	Given bool
 	Value T
 }
 
-// Or returns the value, or what auto means here.
+// Or returns a.Value if it is set, and otherwise the argument.
 func (a Auto[T]) Or(auto T) T {
 	if a.Given {
 		return a.Value
@@ -43,11 +43,11 @@ func (a Auto[T]) Or(auto T) T {
 func (Auto[T]) automatic() {}
 
 const (
-	maxText = 4096 // of one string, in bytes
+	maxText = 4096 // maximum length of a string, in bytes
 	maxDays = math.MaxInt64 / int64(24*time.Hour)
 )
 
-// What a text must look like, for errors.
+// Errors that describe the expected format of a value.
 var (
 	errText     = mustBe("UTF-8 without control characters, at most 4096 bytes")
 	errBool     = mustBe("true or false")
@@ -66,7 +66,7 @@ type mustBe string
 
 func (e mustBe) Error() string { return "must be " + string(e) }
 
-// orAuto adds to a rule that auto is possible, too.
+// orAuto extends a format error to mention that "auto" is also accepted.
 func orAuto(rule error) error {
 	form, ok := errors.AsType[mustBe](rule)
 	switch {
@@ -78,7 +78,7 @@ func orAuto(rule error) error {
 	return "auto or " + form
 }
 
-// parseText sets v, a single value, to the text s.
+// parseText parses s into the scalar v.
 func parseText(v reflect.Value, s string) error {
 	switch p := v.Addr().Interface().(type) {
 	case *string:
@@ -158,8 +158,7 @@ func parseInt(s string) (int, bool) {
 	return int(n), err == nil
 }
 
-// parseDuration reads what time.ParseDuration reads, and also days. Negative durations are
-// refused.
+// parseDuration is like time.ParseDuration, but also accepts days and rejects negative durations.
 func parseDuration(s string) (time.Duration, bool) {
 	var days int64
 	if before, after, found := strings.Cut(s, "d"); found {
@@ -249,7 +248,7 @@ func parseShare(s string) (Share, bool) {
 	return Share(f), ok && f <= 1
 }
 
-// parseDecimal reads 12 and 0.25, but no other form of a float.
+// parseDecimal parses plain decimals such as 12 and 0.25, without sign or exponent.
 func parseDecimal(s string) (float64, bool) {
 	if s == "" || strings.Trim(s, "0123456789.") != "" {
 		return 0, false
@@ -258,7 +257,7 @@ func parseDecimal(s string) (float64, bool) {
 	return f, err == nil
 }
 
-// parsePrefix reads a network or a single address. Bits outside of the mask become 0.
+// parsePrefix parses a network or a single address. Host bits are cleared.
 func parsePrefix(s string) (netip.Prefix, bool) {
 	if a, err := netip.ParseAddr(s); err == nil && a.Zone() == "" {
 		a = a.Unmap()

@@ -14,7 +14,7 @@ func TestTexts(t *testing.T) {
 	for _, x := range []struct {
 		text  string
 		value any
-		back  string // "" = text
+		back  string // the formatted value; "" if equal to text
 	}{
 		{"10s", 10 * time.Second, ""},
 		{"75s", 75 * time.Second, ""},

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// Worker is an item of shared.workers: a backend that does not register by itself.
+// A Worker is an item of shared.workers: a static worker, which does not register through MCMP.
 type Worker struct {
 	Name            string        `key:"name" rule:"name" doc:"Worker name, which is also its route (the suffix of its session IDs)"`
 	URL             string        `key:"url" rule:"worker_url" doc:"Worker address. The port defaults to 80 (http), 443 (https) or 8009 (ajp)"`
@@ -44,8 +44,8 @@ func (w *Worker) Address() (scheme, host string, port int) {
 	return u.Scheme, host, port
 }
 
-// Canonical returns w in the form in which two workers can be compared: the URL has a port, lists are sorted, and
-// a balancer is left out if it is the default one.
+// Canonical returns w normalized for comparison: the URL has a port, lists are sorted, and the
+// balancer is omitted if it is the default.
 func (w Worker) Canonical(defaultBalancer string) Worker {
 	scheme, host, port := w.Address()
 	w.URL = scheme + "://" + net.JoinHostPort(strings.ToLower(strings.Trim(host, "[]")), strconv.Itoa(port))
@@ -66,7 +66,7 @@ func (w Worker) Canonical(defaultBalancer string) Worker {
 	return w
 }
 
-// Shares says whether two workers, in their canonical form, are one backend that serves the same application twice.
+// Shares reports whether two canonical workers serve the same application from the same backend.
 func (w *Worker) Shares(o *Worker) bool {
 	common := func(a, b []string) bool {
 		return slices.ContainsFunc(a, func(s string) bool { return slices.Contains(b, s) })
@@ -79,10 +79,10 @@ func sorted(list []string) []string {
 	return slices.Compact(list)
 }
 
-// String is w as an item of a list in the file.
+// String formats w as a YAML list item.
 func (w Worker) String() string { return flow(reflect.ValueOf(w)) }
 
-// LoadWorker reads one item of shared.workers in JSON. The keys in errors are those of the item.
+// LoadWorker parses one item of shared.workers from JSON. Keys in errors are relative to the item.
 func LoadWorker(item []byte) (Worker, error) {
 	var text bytes.Buffer
 	text.WriteString(`{"shared": {"workers": [`)
@@ -104,7 +104,7 @@ func LoadWorker(item []byte) (Worker, error) {
 	return c.Shared.Workers[0], nil
 }
 
-// wrongWorkerURL says what the address of a worker must be, "" if it is right.
+// checkWorkerURL returns why s is not a valid worker URL, or "".
 func wrongWorkerURL(s string) string {
 	const must = "must be http://HOST:PORT, https://HOST:PORT or ajp://HOST:PORT"
 	u, err := url.Parse(s)
@@ -132,7 +132,7 @@ func (l *loader) checkAffinityCookie() {
 	}
 }
 
-// checkWorkers looks at what workers have in common.
+// checkWorkers validates the static workers against each other.
 func (l *loader) checkWorkers() {
 	l.checkAffinityCookie()
 	names, cookies, at := map[string]string{}, map[string]string{}, map[string][]Worker{}

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// What people may write wrongly for a worker, and what they are told.
+// Common mistakes in a worker definition produce the expected errors.
 func TestLoadWorker(t *testing.T) {
 	for _, x := range []struct{ item, key, rule string }{
 		{`{"name": "api-1", "url": "http://10.0.0.5:9000"}`, "", ""},
@@ -47,7 +47,7 @@ func TestLoadWorker(t *testing.T) {
 	}
 }
 
-// One backend under two names gets twice its share, unless the names are for different applications.
+// Two workers with one address cause a warning, unless they serve different applications.
 func TestWorkersWithOneAddress(t *testing.T) {
 	for second, warns := range map[string]bool{
 		"url: http://H1:80/":                                    true,
@@ -68,7 +68,7 @@ func TestWorkersWithOneAddress(t *testing.T) {
 	}
 }
 
-// Workers of one file must be apart, and those of a balancer agree on the cookie.
+// Worker names must be unique, and the workers of a balancer must use the same cookie.
 func TestWorkersTogether(t *testing.T) {
 	for _, x := range []struct{ workers, want string }{
 		{"{name: a, url: http://h1}, {name: b, url: http://h1}", ""},

@@ -18,10 +18,11 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// MaxFile is how long a configuration may be, in bytes. It has room for as many rules as there may be.
+// MaxFile is the maximum size of a configuration file in bytes, which suffices for the maximum
+// number of rules.
 const MaxFile = 4 << 20
 
-// file reads the YAML file into root. It returns an error only if the file cannot be read.
+// decodeFile decodes a YAML file into root. It returns an error only if the file cannot be read.
 func (l *loader) file(root reflect.Value, name string) error {
 	text, err := textfile.Read(name, MaxFile)
 	if err != nil {
@@ -31,7 +32,7 @@ func (l *loader) file(root reflect.Value, name string) error {
 	return nil
 }
 
-// text reads YAML or JSON into root. If only is given, it reads only that section.
+// decodeText decodes YAML or JSON into root. If only is not empty, it decodes just that section.
 func (l *loader) text(root reflect.Value, text []byte, only string) {
 	text, err := textfile.Clean(text)
 	if err != nil {
@@ -62,7 +63,8 @@ func (l *loader) text(root reflect.Value, text []byte, only string) {
 	}
 }
 
-// document reads the top node of a document into root. If only is given, it reads only that section.
+// decodeDocument decodes a document's top node into root. If only is not empty, it decodes just
+// that section.
 func (l *loader) document(root reflect.Value, top *yaml.Node, only string) {
 	if only != "" && top.Kind == yaml.MappingNode {
 		top.Content = sectionOf(top.Content, only)
@@ -89,14 +91,15 @@ func (l *loader) failWhole(at origin, rule string) {
 
 var (
 	yamlError = regexp.MustCompile(`(?s)^yaml: (?:line (\d+): )?(.*)$`)
-	// The parser counts lines from 0, the scanner from 1. These are texts of the parser.
+	// The YAML parser counts lines from 0 and the scanner from 1. These messages come from the
+	// parser.
 	yamlFromZero = regexp.MustCompile(`^did not find expected (<|node content|',')`)
 	yamlBlock    = regexp.MustCompile(`^did not find expected (key|'-' indicator)$`)
 	yamlAnchor   = regexp.MustCompile(`^unknown anchor '(.*)' referenced$`)
 )
 
-// notYAML adds an error of the YAML package. Its texts begin with "yaml: line N: ", except for
-// errors in the first line and those about anchors.
+// addSyntaxError adds an error from the YAML package. Its messages start with "yaml: line N: ",
+// except for errors in the first line and errors about anchors.
 func (l *loader) notYAML(text []byte, err error) {
 	line, what := 1, err.Error()
 	if m := yamlError.FindStringSubmatch(what); m != nil {
@@ -121,8 +124,8 @@ func (l *loader) notYAML(text []byte, err error) {
 	l.failWhole(l.line(line, 0), "invalid YAML: "+what)
 }
 
-// firstLineWith finds the line that breaks a block, because the parser names the line where the
-// block begins. It is the last line of the shortest beginning of text that has the same error.
+// firstLineWith finds the line that breaks a block, because the parser reports the line where the
+// block starts. It returns the last line of the shortest prefix of text that has the same error.
 func firstLineWith(text []byte, what string) int {
 	lines := slices.Collect(bytes.Lines(text))
 	return 1 + sort.Search(len(lines)-1, func(i int) bool {
@@ -131,7 +134,7 @@ func firstLineWith(text []byte, what string) int {
 	})
 }
 
-// lineOfRubbish is the first line with bytes that no text has, 0 if there is none.
+// firstNonTextLine returns the first line with invalid UTF-8 or control characters, or 0.
 func lineOfRubbish(text []byte) int {
 	n := 0
 	for line := range bytes.Lines(text) {
@@ -143,20 +146,20 @@ func lineOfRubbish(text []byte) int {
 	return 0
 }
 
-// line is a place in the file.
+// linePosition returns the position of a line and column in the file.
 func (l *loader) line(n, column int) origin {
 	return origin{place: l.errs.File + ":" + strconv.Itoa(n), order: int64(n)<<16 + int64(min(column, 1<<16-1))}
 }
 
-// lineOf is the place of a node, with its value as text.
+// lineOf returns the position of a node, including its value as text.
 func (l *loader) lineOf(n *yaml.Node) origin {
 	at := l.line(n.Line, n.Column)
 	at.text = nodeText(n)
 	return at
 }
 
-// nodeText shows a node in one line: a single value or a list as it is, a section as "{...}". Of a long list
-// it has as much as an error shows.
+// nodeText formats a node on one line. A section is shown as "{...}", and a long list is cut off
+// after about maxShown bytes.
 func nodeText(n *yaml.Node) string {
 	n = resolve(n)
 	switch n.Kind {
@@ -179,7 +182,7 @@ func nodeText(n *yaml.Node) string {
 	return n.Value
 }
 
-// resolve returns the node that an alias stands for.
+// resolveAlias returns the node that an alias refers to.
 func resolve(n *yaml.Node) *yaml.Node {
 	for n.Kind == yaml.AliasNode && n.Alias != nil {
 		n = n.Alias
@@ -187,13 +190,13 @@ func resolve(n *yaml.Node) *yaml.Node {
 	return n
 }
 
-// isNull says whether a key has no value.
+// isNull reports whether a key has no value.
 func isNull(n *yaml.Node) bool {
 	return n.Kind == yaml.ScalarNode && n.ShortTag() == "!!null"
 }
 
-// node reads n into v, the section, list or single value at path. The place of an alias is where
-// it is used.
+// decodeNode decodes n into v, the section, list or scalar at path. The position of an alias is
+// where it is used, not where it is defined.
 func (l *loader) node(v reflect.Value, path string, n *yaml.Node) {
 	at := l.lineOf(n)
 	n = resolve(n)
@@ -275,7 +278,7 @@ func (l *loader) node(v reflect.Value, path string, n *yaml.Node) {
 	}
 }
 
-// section reads the keys of a mapping.
+// decodeSection decodes the keys of a mapping.
 func (l *loader) section(v reflect.Value, path string, n *yaml.Node) {
 	first := map[string]int{}
 	for i := 0; i+1 < len(n.Content); i += 2 {
@@ -300,12 +303,12 @@ func (l *loader) section(v reflect.Value, path string, n *yaml.Node) {
 		}
 		l.node(v.FieldByIndex(f.index), key, value)
 		if o := l.config.places.get(key); o != nil && value.Line != name.Line {
-			o.place, o.order = at.place, at.order // place of the key, also for a list that begins below it
+			o.place, o.order = at.place, at.order // use the key's position, even if the value starts on a later line
 		}
 	}
 }
 
-// list reads the items of a sequence. They replace those that the list had.
+// decodeList decodes a sequence, replacing any existing items.
 func (l *loader) list(v reflect.Value, path string, n *yaml.Node) {
 	v.SetZero()
 	if isObjects(v.Type()) && !l.admitSections(path, n) {
@@ -324,7 +327,7 @@ func (l *loader) list(v reflect.Value, path string, n *yaml.Node) {
 
 const noMergeKeys = "YAML merge keys are not supported: write the keys out, or use an alias for the whole value"
 
-// unknown adds an error about a key that does not exist, and names a similar one.
+// addUnknownKey adds an error for an unknown key and suggests a similar one.
 func (l *loader) unknown(at origin, path string, section reflect.Type, name string) {
 	if len(l.errs.List) > maxErrors {
 		return // the search for a similar key is expensive
@@ -332,7 +335,7 @@ func (l *loader) unknown(at origin, path string, section reflect.Type, name stri
 	rule := "unknown setting"
 	near, closed := nearest(path, section, name), closedUp(section, name)
 	switch {
-	case lookalike(name) != "": // fail says what is wrong
+	case lookalike(name) != "": // report adds advice about the character
 	case name == "<<":
 		rule = noMergeKeys
 	case closed != "":
@@ -348,8 +351,8 @@ func (l *loader) unknown(at origin, path string, section reflect.Type, name stri
 	l.fail(at, join(path, name), at.text, rule, "")
 }
 
-// closedUp is the rule for a text such as port:80, which YAML takes for one word; "" if the text does
-// not begin with a key of the section.
+// missingSpaceError returns the error for text such as port:80, which YAML reads as one word. It
+// returns "" if the text does not start with a key of the section.
 func closedUp(section reflect.Type, text string) string {
 	first, _, _ := strings.Cut(text, " ")
 	name, value, _ := strings.Cut(first, ":")
@@ -359,7 +362,7 @@ func closedUp(section reflect.Type, text string) string {
 	return spaceAfter(name, value)
 }
 
-// sourceText is nodeText with quotes where the file has them.
+// sourceText is like nodeText, but keeps quoted scalars quoted.
 func sourceText(n *yaml.Node) string {
 	n = resolve(n)
 	if n.Kind == yaml.ScalarNode && n.Style != 0 {

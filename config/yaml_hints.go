@@ -15,12 +15,13 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// slips are mistakes that the YAML package reports in words that do not lead to them. Each function
-// returns the line without the mistake, and what to say about it.
+// syntaxFixes recognise common mistakes for which the YAML package's messages are unhelpful. Each
+// function returns the corrected line and a description of the mistake.
 var slips = []func(line string) (mended, say string){codeFence, tabInLine, otherCharacter, unquoted, afterColon, withoutColon, textWithColon, textInBraces}
 
 var (
-	// A value that the value must be quoted: [::1]:80, or one with a first character that means something in YAML.
+	// needsQuotes matches values that must be quoted: [::1]:80, or a value that starts with a YAML
+	// indicator.
 	needsQuotes = regexp.MustCompile("(^\\s*|- |: |[\\[{,]\\s*)(\\[[0-9A-Fa-f:.]*:[0-9A-Fa-f:.]*\\]:\\d+|[:*@%`][^\\s,\\]}]*)")
 	closeColon  = regexp.MustCompile(`^(\s*(?:- )?)([a-z][a-z0-9_]*):(\S.*)$`)
 	onlyName    = regexp.MustCompile(`^(\s*(?:- )?[a-z][a-z0-9_]*)\s*$`)
@@ -28,9 +29,9 @@ var (
 	inBraces    = regexp.MustCompile(`([{,] *[\w.-]+: +)([^"'\[{,}\s][^,}]*)`)
 )
 
-// explain looks for a slip that causes an error of the YAML package: without it the text has another
-// error, or none. It looks at the line of the error, then at the lines around it. It returns the line
-// of the slip, or 0.
+// diagnoseSyntax looks for a known mistake whose correction removes or changes the YAML error. It
+// tries the line of the error and then the adjacent lines. It returns the line and description of
+// the mistake, or 0.
 func explain(text []byte, at int) (line int, say string) {
 	lines := slices.Collect(bytes.Lines(text))
 	before := firstError(text)
@@ -55,7 +56,7 @@ func explain(text []byte, at int) (line int, say string) {
 	return 0, ""
 }
 
-// firstError is the first error of the YAML package in all documents of a text.
+// firstError returns the first YAML error in any document of text, or "".
 func firstError(text []byte) string {
 	dec := yaml.NewDecoder(bytes.NewReader(text))
 	for {
@@ -114,7 +115,8 @@ func withoutColon(line string) (mended, say string) {
 	return m[1] + ":", "missing colon: " + strings.TrimLeft(m[1], "- ") + ":"
 }
 
-// textWithColon knows 503: Sorry: back soon. What stands before the second colon may be a key, too.
+// textWithColon quotes a value that contains a colon, as in "503: Sorry: back soon", unless the
+// text before the second colon could be a key.
 func textWithColon(line string) (mended, say string) {
 	key, value, _ := strings.Cut(line, ": ")
 	value = strings.TrimSpace(value)
@@ -125,7 +127,8 @@ func textWithColon(line string) (mended, say string) {
 	return key + ": " + strconv.Quote(value), "the value must be quoted: " + strconv.Quote(value)
 }
 
-// textInBraces knows {to: https://a.example/b?c=d}: in braces a question mark has a meaning, too.
+// textInBraces quotes values such as {to: https://a.example/b?c=d}, because a question mark is also
+// special in a flow mapping.
 func textInBraces(line string) (mended, say string) {
 	mended = inBraces.ReplaceAllStringFunc(line, func(item string) string {
 		m := inBraces.FindStringSubmatch(item)
@@ -141,8 +144,8 @@ func textInBraces(line string) (mended, say string) {
 	return mended, say
 }
 
-// meant returns the character of a keyboard that r stands for. Word processors, web pages and editors for
-// other scripts put others in their place, which look the same, or like nothing. -1: none.
+// asciiEquivalent returns the ASCII character that r resembles, -1 if r is invisible, or else r.
+// Word processors, web pages and input methods introduce such characters.
 func meant(r rune) rune {
 	switch {
 	case r <= unicode.MaxASCII:
@@ -150,7 +153,7 @@ func meant(r rune) rune {
 		return ' '
 	case unseen(r):
 		return -1
-	case r >= '！' && r <= '～': // the wide forms of ASCII, in its order
+	case r >= '！' && r <= '～': // full-width forms, in ASCII order
 		return r - '！' + '!'
 	case strings.ContainsRune("‐‑‒–—―−", r):
 		return '-'
@@ -158,11 +161,12 @@ func meant(r rune) rune {
 	return r
 }
 
-// unseen knows characters that show nothing and have no meaning in a value, such as U+202A, which Windows
-// puts before a path that is copied. The two joiners have one, in some scripts.
+// isInvisible reports whether r is an invisible format character, such as the U+202A that Windows
+// puts before a copied path. The two joiners are exempt, because some scripts need them.
 func unseen(r rune) bool { return unicode.Is(unicode.Cf, r) && r != '\u200c' && r != '\u200d' }
 
-// lookalike names a character of s that stands for another one of the keyboard; "" if there is none.
+// describeLookalike describes the first character of s that is invisible or resembles an ASCII
+// character, or returns "".
 func lookalike(s string) string {
 	for i, r := range s {
 		switch m := meant(r); {
@@ -180,8 +184,8 @@ func lookalike(s string) string {
 	return ""
 }
 
-// checkEnds says what is around a text, or hidden in it, that cannot be meant: a folder of such a name would
-// be another one.
+// checkStrayChars returns an error text if s has surrounding whitespace or quotes, or invisible
+// characters. In a path, these would silently select a different directory.
 func checkEnds(s string) string {
 	first, _ := utf8.DecodeRuneInString(s)
 	last, _ := utf8.DecodeLastRuneInString(s)

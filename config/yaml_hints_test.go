@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// errorsOf are the lines of the errors of a file, without its name and their number.
+// errorsOf loads text and returns its errors, without the file name and the error count.
 func errorsOf(t *testing.T, text string) string {
 	t.Helper()
 	write(t, "q.yaml", text, 0o644)
@@ -17,7 +17,7 @@ func errorsOf(t *testing.T, text string) string {
 	return strings.ReplaceAll(strings.Join(lines[:len(lines)-1], "\n"), "q.yaml:", "")
 }
 
-// What people often write wrong in YAML is named, with its line.
+// Common YAML mistakes are described and located.
 func TestSlips(t *testing.T) {
 	inFolder(t)
 	const (
@@ -53,7 +53,7 @@ func TestSlips(t *testing.T) {
 		"shared:\n  default_balancer: %x\n":                    `2: invalid YAML: the value must be quoted: "%x"`,
 		"shared:\n  default_balancer: `x\n":                    "2: invalid YAML: the value must be quoted: \"`x\"",
 
-		// Texts with characters that have a meaning.
+		// Strings that contain YAML indicators.
 		"shared:\n  rules: [{action: redirect, to: https://a.example/b?c=d}]\n": `2: invalid YAML: the value must be quoted: "https://a.example/b?c=d"`,
 		"shared:\n  rules:\n  - error_pages:\n      503: Sorry: back soon\n":    `4: invalid YAML: the value must be quoted: "Sorry: back soon"`,
 		"shared:\n  rules:\n  - error_pages: {503: Sorry: back soon, 502: x}\n": `3: invalid YAML: the value must be quoted: "Sorry: back soon"`,
@@ -91,7 +91,7 @@ func TestSlips(t *testing.T) {
 	}
 }
 
-// An unknown key leads to one that is similar and in reach, or to the list of all keys.
+// The error for an unknown key suggests a similar key, or else the command that lists all keys.
 func TestSuggestions(t *testing.T) {
 	inFolder(t)
 	for text, want := range map[string]string{
@@ -135,7 +135,7 @@ func TestDottedCycle(t *testing.T) {
 	}
 }
 
-// A path that was written as one key is shown as YAML wants it.
+// The error for a dotted key shows the nested form.
 func TestDottedKeys(t *testing.T) {
 	inFolder(t)
 	const idle = "timeouts:\n  idle: 30s\n"
