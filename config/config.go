@@ -44,8 +44,8 @@ type Config struct {
 	// form "FILE:LINE: key: value: problem".
 	Warnings []string
 
-	file   string // "" if no file was read
-	places *places
+	file      string // "" if no file was read
+	positions *positionTree
 }
 
 // Replica configures the identity, storage and shutdown of this replica.

@@ -34,7 +34,7 @@ func oneHostFile(n int) string {
 }
 
 // ruleVariables returns environment variables that define n rules.
-func variables(n int) (env []string) {
+func ruleVariables(n int) (env []string) {
 	for i := range n {
 		env = append(env, fmt.Sprintf("QUORATE_SHARED__RULES__%d__ACTION=redirect", i), fmt.Sprintf("QUORATE_SHARED__RULES__%d__TO=/p%d", i, i))
 	}
@@ -44,15 +44,15 @@ func variables(n int) (env []string) {
 // Loading time is linear in the number of rules: eight times as many rules cost about eight times
 // as much, not 64 times. The test measures this thread's CPU time, which other processes barely
 // affect.
-func TestCostOfRules(t *testing.T) {
+func TestLoadTimeIsLinearInRules(t *testing.T) {
 	const few, times = 250, 8
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	inFolder(t)
+	chdirToFixtures(t)
 	all := func(file, env int, wrong bool) func() {
-		write(t, fmt.Sprintf("%d.yaml", file), rulesFile(file, wrong), 0o644)
+		writeTestFile(t, fmt.Sprintf("%d.yaml", file), rulesFile(file, wrong), 0o644)
 		return func() {
-			c, err := Load(Source{File: fmt.Sprintf("%d.yaml", file), Env: variables(env)})
+			c, err := Load(Source{File: fmt.Sprintf("%d.yaml", file), Env: ruleVariables(env)})
 			if wrong && err != nil {
 				_ = err.Error()
 			} else if err == nil {
@@ -77,7 +77,7 @@ func TestCostOfRules(t *testing.T) {
 			}
 		},
 	} {
-		small, large := processorTime(t, run(few)), processorTime(t, run(few*times))
+		small, large := threadCPUTime(t, run(few)), threadCPUTime(t, run(few*times))
 		ratio := float64(large) / float64(small)
 		t.Logf("figure: rules %s: %d take %s, %d take %s: %.1f times", what, few, small, few*times, large, ratio)
 		if ratio > 3*times {
@@ -87,7 +87,7 @@ func TestCostOfRules(t *testing.T) {
 }
 
 // threadCPUTime returns the lowest CPU time of this thread over three calls of run.
-func processorTime(t *testing.T, run func()) time.Duration {
+func threadCPUTime(t *testing.T, run func()) time.Duration {
 	t.Helper()
 	used := func() time.Duration {
 		const thread = 1 // RUSAGE_THREAD

@@ -120,19 +120,19 @@ type leaf struct {
 }
 
 // walkLeaves visits every leaf below the section v, in declaration order.
-func walk(v reflect.Value, path string, visit func(leaf)) {
+func walkLeaves(v reflect.Value, path string, visit func(leaf)) {
 	for _, f := range fieldsOf(v.Type()) {
-		at, fv := join(path, f.name), v.FieldByIndex(f.index)
+		at, fv := joinPath(path, f.name), v.FieldByIndex(f.index)
 		switch {
 		case isSection(f.typ):
-			walk(fv, at, visit)
+			walkLeaves(fv, at, visit)
 		case isOptional(f.typ):
 			if !fv.IsNil() {
-				walk(fv.Elem(), at, visit)
+				walkLeaves(fv.Elem(), at, visit)
 			}
 		case isObjects(f.typ):
 			for i := range fv.Len() {
-				walk(fv.Index(i), indexed(at, i), visit)
+				walkLeaves(fv.Index(i), indexPath(at, i), visit)
 			}
 		default:
 			visit(leaf{at, fv, f.tag})
@@ -141,7 +141,7 @@ func walk(v reflect.Value, path string, visit func(leaf)) {
 }
 
 // eachScalar calls visit for each scalar in the leaf. A leaf set to auto has none.
-func (l leaf) scalars(visit func(path string, v reflect.Value)) {
+func (l leaf) eachScalar(visit func(path string, v reflect.Value)) {
 	v := l.value
 	if isAuto(v.Type()) {
 		if !v.FieldByName("Given").Bool() {
@@ -152,11 +152,11 @@ func (l leaf) scalars(visit func(path string, v reflect.Value)) {
 	switch v.Kind() {
 	case reflect.Slice:
 		for i := range v.Len() {
-			visit(indexed(l.path, i), v.Index(i))
+			visit(indexPath(l.path, i), v.Index(i))
 		}
 	case reflect.Map:
-		for _, k := range entries(v) {
-			visit(join(l.path, k), v.MapIndex(reflect.ValueOf(k)))
+		for _, k := range sortedKeys(v) {
+			visit(joinPath(l.path, k), v.MapIndex(reflect.ValueOf(k)))
 		}
 	default:
 		visit(l.path, v)
@@ -164,7 +164,7 @@ func (l leaf) scalars(visit func(path string, v reflect.Value)) {
 }
 
 // sortedKeys returns the keys of a map in sorted order.
-func entries(v reflect.Value) []string {
+func sortedKeys(v reflect.Value) []string {
 	keys := make([]string, 0, v.Len())
 	for _, k := range v.MapKeys() {
 		keys = append(keys, k.String())
@@ -181,7 +181,7 @@ func setEntry(v reflect.Value, key, text string) {
 	v.SetMapIndex(reflect.ValueOf(key), reflect.ValueOf(text))
 }
 
-func indexed(path string, i int) string { return path + "[" + strconv.Itoa(i) + "]" }
+func indexPath(path string, i int) string { return path + "[" + strconv.Itoa(i) + "]" }
 
 // setText parses a value from --set, the environment or a default tag into v. List items are
 // separated by commas, and an empty string is an empty list.

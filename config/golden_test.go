@@ -14,20 +14,20 @@ import (
 
 // chdirToFixtures changes to a temporary directory with a secret, a certificate, its key and the
 // given testdata files.
-func inFolder(t testing.TB, files ...string) {
+func chdirToFixtures(t testing.TB, files ...string) {
 	t.Helper()
 	dir := t.TempDir()
 	for _, f := range files {
-		write(t, filepath.Join(dir, filepath.Base(f)), string(read(t, f)), 0o644)
+		writeTestFile(t, filepath.Join(dir, filepath.Base(f)), string(readTestFile(t, f)), 0o644)
 	}
 	cert := testcert.New("quorate test")
-	write(t, filepath.Join(dir, "secret.txt"), "0123456789abcdef0123456789abcdef\n", 0o600)
-	write(t, filepath.Join(dir, "cert.pem"), string(cert.CertPEM()), 0o644)
-	write(t, filepath.Join(dir, "key.pem"), string(cert.KeyPEM()), 0o600)
+	writeTestFile(t, filepath.Join(dir, "secret.txt"), "0123456789abcdef0123456789abcdef\n", 0o600)
+	writeTestFile(t, filepath.Join(dir, "cert.pem"), string(cert.CertPEM()), 0o644)
+	writeTestFile(t, filepath.Join(dir, "key.pem"), string(cert.KeyPEM()), 0o600)
 	t.Chdir(dir)
 }
 
-func write(t testing.TB, name, text string, mode os.FileMode) {
+func writeTestFile(t testing.TB, name, text string, mode os.FileMode) {
 	t.Helper()
 	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
@@ -37,7 +37,7 @@ func write(t testing.TB, name, text string, mode os.FileMode) {
 	}
 }
 
-func read(t testing.TB, name string) []byte {
+func readTestFile(t testing.TB, name string) []byte {
 	t.Helper()
 	text, err := os.ReadFile(name)
 	if err != nil {
@@ -54,7 +54,7 @@ var (
 
 // Each invalid configuration reports all of its errors with file, line, key, value, requirement and
 // any suggestion, followed by their number.
-func TestBroken(t *testing.T) {
+func TestInvalidFilesGolden(t *testing.T) {
 	files, err := filepath.Glob("testdata/broken/*.yaml")
 	if err != nil || len(files) < 20 {
 		t.Fatalf("%d broken configurations, %v", len(files), err)
@@ -63,7 +63,7 @@ func TestBroken(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	inFolder(t, files...)
+	chdirToFixtures(t, files...)
 	rules, nearest := 0, 0
 	for _, f := range files {
 		name := filepath.Base(f)
@@ -94,7 +94,7 @@ func TestEffectiveGolden(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	inFolder(t, "testdata/quorate.yaml")
+	chdirToFixtures(t, "testdata/quorate.yaml")
 	c, err := Load(Source{
 		File: "quorate.yaml",
 		Env:  []string{"QUORATE_TRAFFIC__TIMEOUTS__IDLE=90s", "QUORATE_TRAFFIC__LISTENERS__1__ADDRESS=:8443"},

@@ -15,7 +15,7 @@ func (c *Config) Refused(rules map[string]string) error {
 	}
 	errs := Errors{File: c.file}
 	for _, key := range slices.Sorted(maps.Keys(rules)) {
-		at, value := c.written(key)
+		at, value := c.sourceOf(key)
 		errs.List = append(errs.List, Error{Place: at.place, Key: key, Value: value, Rule: rules[key], order: at.order})
 	}
 	errs.sort()
@@ -24,16 +24,16 @@ func (c *Config) Refused(rules map[string]string) error {
 
 // sourceOf returns the position at which a key was set, and its value as text. For a key that was
 // not set, it returns the position of the enclosing section and the current value.
-func (c *Config) written(path string) (origin, string) {
-	if at := c.places.get(path); at != nil {
+func (c *Config) sourceOf(path string) (position, string) {
+	if at := c.positions.get(path); at != nil {
 		return *at, at.text
 	}
-	return c.places.find(path), textOf(valueAt(reflect.ValueOf(c).Elem(), path))
+	return c.positions.find(path), textOf(valueAt(reflect.ValueOf(c).Elem(), path))
 }
 
 // valueAt returns the value of a key below v, or the zero Value if there is no such key.
 func valueAt(v reflect.Value, path string) reflect.Value {
-	steps, ok := flagSteps(path)
+	steps, ok := parseKeyPath(path)
 	if !ok {
 		return reflect.Value{}
 	}
@@ -74,7 +74,7 @@ func textOf(v reflect.Value) string {
 	case isAuto(v.Type()) && v.FieldByName("Given").Bool():
 		return textOf(v.FieldByName("Value"))
 	case isAuto(v.Type()), isList(v.Type()), v.Kind() == reflect.Map:
-		return flow(v)
+		return formatFlow(v)
 	}
 	return formatText(v)
 }

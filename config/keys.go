@@ -18,19 +18,19 @@ type Key struct {
 }
 
 // Keys lists the keys of the section in declaration order.
-func (s Shared) Keys() []Key { return keys(reflect.ValueOf(s), "shared") }
+func (s Shared) Keys() []Key { return describeKeys(reflect.ValueOf(s), "shared") }
 
-func keys(section reflect.Value, path string) (all []Key) {
+func describeKeys(section reflect.Value, path string) (all []Key) {
 	for _, f := range fieldsOf(section.Type()) {
-		v, at := section.FieldByIndex(f.index), join(path, f.name)
+		v, at := section.FieldByIndex(f.index), joinPath(path, f.name)
 		if isSection(f.typ) {
-			all = append(all, keys(v, at)...)
+			all = append(all, describeKeys(v, at)...)
 			continue
 		}
 		fresh := reflect.New(f.typ).Elem()
 		setDefault(fresh, f.tag)
-		k := Key{Name: at, Value: textOf(v), Default: textOf(fresh), Takes: strings.ReplaceAll(valuesOf(f, at), "`", ""),
-			Words: wordsOf(f.typ, f.tag), Doc: f.tag.Get("doc")}
+		k := Key{Name: at, Value: textOf(v), Default: textOf(fresh), Takes: strings.ReplaceAll(describeType(f, at), "`", ""),
+			Words: enumValues(f.typ, f.tag), Doc: f.tag.Get("doc")}
 		if isObjects(f.typ) {
 			k.List, k.Value, k.Takes = true, itemLines(v), "list"
 		}
@@ -43,13 +43,13 @@ func keys(section reflect.Value, path string) (all []Key) {
 func itemLines(list reflect.Value) string {
 	var b strings.Builder
 	for i := range list.Len() {
-		b.WriteString("- " + flow(list.Index(i)) + "\n")
+		b.WriteString("- " + formatFlow(list.Index(i)) + "\n")
 	}
 	return b.String()
 }
 
 // enumValues lists the allowed values of an enumerated key, or returns nil for any other key.
-func wordsOf(t reflect.Type, tag reflect.StructTag) (words []string) {
+func enumValues(t reflect.Type, tag reflect.StructTag) (words []string) {
 	auto := isAuto(t)
 	if auto {
 		t = reflect.New(t).Elem().FieldByName("Value").Type()

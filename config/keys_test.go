@@ -7,8 +7,8 @@ import (
 
 // Every displayed value can be loaded again: a list as it is, and any other value as a quoted
 // string.
-func TestKeys(t *testing.T) {
-	inFolder(t, "testdata/quorate.yaml")
+func TestDisplayedValuesCanBeReloaded(t *testing.T) {
+	chdirToFixtures(t, "testdata/quorate.yaml")
 	c, err := LoadShared("a", []byte(`shared:
   voters: 5
   no_context_status: 410
@@ -32,7 +32,7 @@ func TestKeys(t *testing.T) {
 				value = "[]"
 			}
 		}
-		again, err := LoadSent("b", []byte(nested(k.Name, value)))
+		again, err := LoadSent("b", []byte(formatNested(k.Name, value)))
 		if err != nil {
 			t.Errorf("%s: %v", k.Name, err)
 			continue

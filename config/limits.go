@@ -40,7 +40,7 @@ func (e *expansion) exceeded() string {
 // the recursion of an anchor that contains itself. It stops as soon as a limit is exceeded, and returns
 // the responsible node (the outermost alias, if there is one) with its path below n.
 func (e *expansion) add(n *yaml.Node, depth int) (culprit *yaml.Node, path string) {
-	value := resolve(n)
+	value := resolveAlias(n)
 	e.bytes += len(value.Value)
 	if value.Kind == yaml.MappingNode {
 		e.keys += len(value.Content) / 2
@@ -61,7 +61,7 @@ func (e *expansion) add(n *yaml.Node, depth int) (culprit *yaml.Node, path strin
 		case n.Kind == yaml.MappingNode:
 			return culprit, "." + nodeText(n.Content[i&^1]) + path
 		default:
-			return culprit, indexed("", i) + path
+			return culprit, indexPath("", i) + path
 		}
 	}
 	return nil, ""

@@ -56,8 +56,8 @@ func TestSectionLimit(t *testing.T) {
 }
 
 func TestErrorPageFilesCountTowardTheLimit(t *testing.T) {
-	inFolder(t)
-	write(t, "page.html", strings.Repeat("a", maxPage), 0o644)
+	chdirToFixtures(t)
+	writeTestFile(t, "page.html", strings.Repeat("a", maxPage), 0o644)
 	const rule = "{error_page_files: {503: page.html}}"
 	_, err := LoadShared("q.yaml", repeatedRule(rule, rule, 300))
 	const want = "shared.rules[255].error_page_files.503: page.html: with its error page files, the configuration exceeds the limit of 16 MiB"
@@ -82,7 +82,7 @@ func TestKeyWithManyDots(t *testing.T) {
 
 // An error about the name of a key must not suppress errors about the value of the correctly named key.
 func TestKeyErrorsHideNoOthers(t *testing.T) {
-	inFolder(t)
+	chdirToFixtures(t)
 	for _, text := range []string{
 		"acess_log: {enabled: true}\naccess_log: {format: csv}\n",
 		"access_log: {format: csv}\nacess_log: {enabled: true}\n",
@@ -90,7 +90,7 @@ func TestKeyErrorsHideNoOthers(t *testing.T) {
 		"access_log: {format: csv}\naccess_log.format: json\n",
 		"access_log: {format: csv}\naccess_log: {enabled: true}\n",
 	} {
-		write(t, "q.yaml", text, 0o644)
+		writeTestFile(t, "q.yaml", text, 0o644)
 		_, err := Load(Source{File: "q.yaml"})
 		if all, _ := errors.AsType[Errors](err); len(all.List) != 2 || !strings.Contains(err.Error(), "access_log.format: csv: must be") {
 			t.Errorf("%q: %v", text, err)

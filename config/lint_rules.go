@@ -17,7 +17,7 @@ var (
 
 // warnOfLiteralPatterns warns about text that other proxies treat as a pattern or a variable, but
 // that quorate takes literally.
-func (l *loader) warnOfLetters(path string, r *Rule) {
+func (l *loader) warnOfLiteralPatterns(path string, r *Rule) {
 	if found := pattern.FindString(r.PathPrefix); found != "" {
 		l.warn(path+".path_prefix", "patterns are not supported: "+found+" is matched literally")
 	}
@@ -30,40 +30,40 @@ func (l *loader) warnOfLetters(path string, r *Rule) {
 }
 
 // restrictsAccess reports whether the rule denies access to some or all clients.
-func (r *Rule) closes() bool {
+func (r *Rule) restrictsAccess() bool {
 	return r.Action == "reject" || r.ClientCertificate == "required" || len(r.AllowClients) > 0 && r.AllowClients[0] != "all"
 }
 
 // warnOfUnprotectedParents warns about rules that restrict everything below a path, but not the
 // path itself.
-func (l *loader) warnOfOpen() {
-	rules, closing, found := l.config.Shared.Rules, areas{}, 0
+func (l *loader) warnOfUnprotectedParents() {
+	rules, closing, found := l.cfg.Shared.Rules, scopeIndex{}, 0
 	for i := range rules {
-		if r := &rules[i]; r.closes() || r.answers() {
+		if r := &rules[i]; r.restrictsAccess() || r.respondsLocally() {
 			closing.add(newScope(r, i))
 		}
 	}
 	for i, r := range rules {
 		itself, inside := strings.CutSuffix(strings.TrimSuffix(r.PathPrefix, "*"), "/")
-		if !inside || itself == "" || r.Path != "" || !r.closes() {
+		if !inside || itself == "" || r.Path != "" || !r.restrictsAccess() {
 			continue
 		}
 		if r.Path, r.PathPrefix = itself, itself; len(closing.covering(newScope(&r, i))) > 0 {
 			continue
 		}
-		if found++; found <= mostWarnings {
-			l.warn(indexed("shared.rules", i)+".path_prefix", "does not protect "+itself+" itself; use "+itself+", which also covers all paths below it")
+		if found++; found <= maxWarnings {
+			l.warn(indexPath("shared.rules", i)+".path_prefix", "does not protect "+itself+" itself; use "+itself+", which also covers all paths below it")
 		}
 	}
 }
 
 // warnOfRedirectLoops warns about redirects that lead back to themselves, directly or through other
 // redirects.
-func (l *loader) warnOfCircles() {
+func (l *loader) warnOfRedirectLoops() {
 	const longest = 5 // maximum length of a redirect chain
-	t := &l.config.Traffic
+	t := &l.cfg.Traffic
 	secure := len(t.TrustedProxies) > 0 || slices.ContainsFunc(t.Listeners, func(x TrafficListener) bool { return x.TLS != nil })
-	rules, acting, found := l.config.Shared.Rules, areas{}, 0
+	rules, acting, found := l.cfg.Shared.Rules, scopeIndex{}, 0
 	for i := range rules {
 		if rules[i].Action != "" {
 			acting.add(newScope(&rules[i], i))
@@ -73,7 +73,7 @@ func (l *loader) warnOfCircles() {
 		if rules[i].Action != "redirect" {
 			continue
 		}
-		at, away := rules[i].firstRequest(secure), false
+		at, away := rules[i].sampleRequest(secure), false
 		for hop := range longest {
 			by := acting.covering(newScope(&at, 0))
 			if len(by) == 0 || by[0].Action != "redirect" || hop == 0 && by[0].index != i {
@@ -83,18 +83,18 @@ func (l *loader) warnOfCircles() {
 				break // another server may handle that URL
 			}
 			if hop > 0 && by[0].index == i {
-				if found++; found <= mostWarnings {
-					l.warn(indexed("shared.rules", i)+".to", "causes a redirect loop back to this rule")
+				if found++; found <= maxWarnings {
+					l.warn(indexPath("shared.rules", i)+".to", "causes a redirect loop back to this rule")
 				}
 				break
 			}
-			at, away = by[0].leadsTo(at)
+			at, away = by[0].followRedirect(at)
 		}
 	}
 }
 
 // sampleRequest returns a request that r matches, represented as a rule.
-func (r *Rule) firstRequest(secure bool) Rule {
+func (r *Rule) sampleRequest(secure bool) Rule {
 	path := cmp.Or(r.Path, strings.TrimSuffix(r.PathPrefix, "*"))
 	at := Rule{Path: path, PathPrefix: path, Hosts: r.Hosts[:min(1, len(r.Hosts))], Ports: r.Ports[:min(1, len(r.Ports))],
 		Clients: r.Clients[:min(1, len(r.Clients))], Methods: []string{"GET"}, Scheme: r.Scheme}
@@ -109,7 +109,7 @@ func (r *Rule) firstRequest(secure bool) Rule {
 
 // followRedirect returns the request that results if s redirects the request at. away reports
 // whether the target is an absolute URL.
-func (s *scope) leadsTo(at Rule) (next Rule, away bool) {
+func (s *scope) followRedirect(at Rule) (next Rule, away bool) {
 	next = at
 	path, _, _ := strings.Cut(s.To, "#")
 	path, _, _ = strings.Cut(path, "?")

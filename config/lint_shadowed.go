@@ -11,16 +11,16 @@ import (
 )
 
 // said is one key that a rule has beside those that say what it matches.
-type said struct {
+type ruleKey struct {
 	key  string // of two rules with the same one, the first counts
 	path string // below the rule
 }
 
 // says lists what a rule says. For headers and error pages the key is each name.
-func (r *Rule) says() (list []said) {
+func (r *Rule) keysSet() (list []ruleKey) {
 	add := func(has bool, key string) {
 		if has {
-			list = append(list, said{key, key})
+			list = append(list, ruleKey{key, key})
 		}
 	}
 	add(r.Action != "", "action")
@@ -34,12 +34,12 @@ func (r *Rule) says() (list []said) {
 	for _, status := range slices.Sorted(maps.Keys(r.ErrorPages)) {
 		add(true, "error_pages."+status)
 	}
-	list = append(list, r.RequestHeaders.says("request_headers")...)
-	return append(list, r.ResponseHeaders.says("response_headers")...)
+	list = append(list, r.RequestHeaders.keysSet("request_headers")...)
+	return append(list, r.ResponseHeaders.keysSet("response_headers")...)
 }
 
-func (c *HeaderChanges) says(path string) (list []said) {
-	add := func(name, at string) { list = append(list, said{path + " " + strings.ToLower(name), path + at}) }
+func (c *HeaderChanges) keysSet(path string) (list []ruleKey) {
+	add := func(name, at string) { list = append(list, ruleKey{path + " " + strings.ToLower(name), path + at}) }
 	for _, name := range slices.Sorted(maps.Keys(c.Set)) {
 		add(name, ".set."+name)
 	}
@@ -47,7 +47,7 @@ func (c *HeaderChanges) says(path string) (list []said) {
 		add(name, ".add."+name)
 	}
 	for i, name := range c.Remove {
-		add(name, indexed(".remove", i))
+		add(name, indexPath(".remove", i))
 	}
 	return list
 }
@@ -65,34 +65,34 @@ func (r *Rule) needsWorker(key string) bool {
 }
 
 // respondsLocally reports whether the rule's action is reject or redirect.
-func (r *Rule) answers() bool { return r.Action == "reject" || r.Action == "redirect" }
+func (r *Rule) respondsLocally() bool { return r.Action == "reject" || r.Action == "redirect" }
 
 // warnOfShadowedKeys warns about keys that never take effect, because an earlier rule matches the
 // same requests and sets the same key, or because an action responds first.
 //
 // Each rule is compared only with earlier rules whose host and path contain its own, so that the
 // check stays fast with thousands of rules.
-func (l *loader) warnOfHidden() {
-	rules := l.config.Shared.Rules
-	earlier, found := areas{}, 0
-	var routes toWorkers
+func (l *loader) warnOfShadowedKeys() {
+	rules := l.cfg.Shared.Rules
+	earlier, found := scopeIndex{}, 0
+	var routes routeActions
 	for i := range rules {
 		s := newScope(&rules[i], i)
 		before := earlier.covering(s)
-		answered := slices.IndexFunc(before, func(e *scope) bool { return e.answers() && !routes.before(e.index, s) })
-		open := slices.DeleteFunc(slices.Clone(s.says), func(k said) bool {
+		answered := slices.IndexFunc(before, func(e *scope) bool { return e.respondsLocally() && !routes.anyBefore(e.index, s) })
+		open := slices.DeleteFunc(slices.Clone(s.keys), func(k ruleKey) bool {
 			why := ""
 			if first := slices.IndexFunc(before, func(e *scope) bool { return e.has(k.key) }); first >= 0 {
-				why = indexed("shared.rules", before[first].index) + " matches the same requests and takes precedence"
+				why = indexPath("shared.rules", before[first].index) + " matches the same requests and takes precedence"
 			} else if answered >= 0 && s.needsWorker(k.key) {
-				why = "the " + before[answered].Action + " action of " + indexed("shared.rules", before[answered].index) + " responds first"
-			} else if s.answers() && s.needsWorker(k.key) && !routes.before(i, s) {
+				why = "the " + before[answered].Action + " action of " + indexPath("shared.rules", before[answered].index) + " responds first"
+			} else if s.respondsLocally() && s.needsWorker(k.key) && !routes.anyBefore(i, s) {
 				why = "the " + s.Action + " action of the same rule responds first"
 			} else {
 				return false
 			}
-			if found++; found <= mostWarnings {
-				l.warn(indexed("shared.rules", i)+"."+k.path, "has no effect: "+why)
+			if found++; found <= maxWarnings {
+				l.warn(indexPath("shared.rules", i)+"."+k.path, "has no effect: "+why)
 			}
 			return true
 		})
@@ -103,26 +103,26 @@ func (l *loader) warnOfHidden() {
 			earlier.add(s)
 		}
 	}
-	if found > mostWarnings {
-		at := l.config.places.find("shared.rules")
-		l.config.Warnings = append(l.config.Warnings, fmt.Sprintf("%s: %d more settings in shared.rules have no effect", at.place, found-mostWarnings))
+	if found > maxWarnings {
+		at := l.cfg.positions.find("shared.rules")
+		l.cfg.Warnings = append(l.cfg.Warnings, fmt.Sprintf("%s: %d more settings in shared.rules have no effect", at.place, found-maxWarnings))
 	}
 }
 
 const (
-	mostWarnings = 10  // per kind of warning
-	nearby       = 100 // rules indexed per host and path
+	maxWarnings     = 10  // per kind of warning
+	maxIndexedRules = 100 // rules indexed per host and path
 )
 
 // routeActions holds the rules with action route. The requests that they match never reach a later
 // reject or redirect action.
-type toWorkers struct {
+type routeActions struct {
 	first []*scope
 	more  int // index of the first rule that did not fit into first, or 0
 }
 
-func (x *toWorkers) add(s *scope) {
-	if len(x.first) < nearby {
+func (x *routeActions) add(s *scope) {
+	if len(x.first) < maxIndexedRules {
 		x.first = append(x.first, s)
 	} else if x.more == 0 {
 		x.more = s.index
@@ -131,24 +131,24 @@ func (x *toWorkers) add(s *scope) {
 
 // anyBefore reports whether a route action before the rule at index might match a request that s
 // matches.
-func (x *toWorkers) before(index int, s *scope) bool {
-	return x.more > 0 && x.more < index || slices.ContainsFunc(x.first, func(r *scope) bool { return r.index < index && r.meets(s) })
+func (x *routeActions) anyBefore(index int, s *scope) bool {
+	return x.more > 0 && x.more < index || slices.ContainsFunc(x.first, func(r *scope) bool { return r.index < index && r.mayOverlap(s) })
 }
 
 // A scopeIndex finds rules by host and path.
-type areas map[area][]*scope
+type scopeIndex map[scopeKey][]*scope
 
-func (x areas) add(s *scope) {
-	for _, at := range s.own() {
-		if len(x[at]) < nearby {
+func (x scopeIndex) add(s *scope) {
+	for _, at := range s.indexKeys() {
+		if len(x[at]) < maxIndexedRules {
 			x[at] = append(x[at], s)
 		}
 	}
 }
 
 // covering returns, in order, the rules that match every request that s matches.
-func (x areas) covering(s *scope) (list []*scope) {
-	for _, at := range s.around() {
+func (x scopeIndex) covering(s *scope) (list []*scope) {
+	for _, at := range s.enclosingKeys() {
 		for _, e := range x[at] {
 			if e.covers(s) {
 				list = append(list, e)
@@ -161,7 +161,7 @@ func (x areas) covering(s *scope) (list []*scope) {
 
 // A scopeKey is a host ("" for all hosts) and a path. An exact path starts with "=". A prefix that
 // ends within a segment, such as /old/pa*, is stored as /old/*.
-type area struct{ host, path string }
+type scopeKey struct{ host, path string }
 
 // A scope is a rule prepared for comparison: the requests that it matches and the keys that it
 // sets.
@@ -169,11 +169,11 @@ type scope struct {
 	*Rule
 	index int
 	hosts []string // in lower case
-	says  []said
+	keys  []ruleKey
 }
 
 func newScope(r *Rule, index int) *scope {
-	s := &scope{Rule: r, index: index, says: r.says()}
+	s := &scope{Rule: r, index: index, keys: r.keysSet()}
 	for _, h := range r.Hosts {
 		s.hosts = append(s.hosts, strings.ToLower(h))
 	}
@@ -181,11 +181,11 @@ func newScope(r *Rule, index int) *scope {
 }
 
 func (s *scope) has(key string) bool {
-	return slices.ContainsFunc(s.says, func(k said) bool { return k.key == key })
+	return slices.ContainsFunc(s.keys, func(k ruleKey) bool { return k.key == key })
 }
 
 // pathOrPrefix returns the rule's exact path, or else its path prefix.
-func (s *scope) start() string {
+func (s *scope) pathOrPrefix() string {
 	if s.Path != "" {
 		return s.Path
 	}
@@ -193,7 +193,7 @@ func (s *scope) start() string {
 }
 
 // indexKeys returns the keys under which the rule is indexed.
-func (s *scope) own() (list []area) {
+func (s *scope) indexKeys() (list []scopeKey) {
 	path := s.PathPrefix
 	if s.Path != "" {
 		path = "=" + s.Path
@@ -201,16 +201,16 @@ func (s *scope) own() (list []area) {
 		path = path[:strings.LastIndexByte(path, '/')+1] + "*"
 	}
 	if len(s.hosts) == 0 {
-		return []area{{"", path}}
+		return []scopeKey{{"", path}}
 	}
 	for _, h := range s.hosts {
-		list = append(list, area{h, path})
+		list = append(list, scopeKey{h, path})
 	}
 	return list
 }
 
 // enclosingKeys returns the index keys of rules that could cover this rule on its first host.
-func (s *scope) around() (list []area) {
+func (s *scope) enclosingKeys() (list []scopeKey) {
 	hosts := []string{""}
 	if len(s.hosts) > 0 {
 		hosts = append(hosts, s.hosts[0])
@@ -220,7 +220,7 @@ func (s *scope) around() (list []area) {
 			}
 		}
 	}
-	start := s.start()
+	start := s.pathOrPrefix()
 	paths := []string{"=" + s.Path, start}
 	for i := range start {
 		if start[i] == '/' {
@@ -231,7 +231,7 @@ func (s *scope) around() (list []area) {
 	paths = slices.Compact(paths)
 	for _, host := range hosts {
 		for _, path := range paths {
-			list = append(list, area{host, path})
+			list = append(list, scopeKey{host, path})
 		}
 	}
 	return list
@@ -239,17 +239,17 @@ func (s *scope) around() (list []area) {
 
 // covers reports whether s matches every request that o matches.
 func (s *scope) covers(o *scope) bool {
-	return (s.Path == "" || s.Path == o.Path) && ruletemplate.Within(o.start(), s.PathPrefix) &&
+	return (s.Path == "" || s.Path == o.Path) && ruletemplate.Within(o.pathOrPrefix(), s.PathPrefix) &&
 		(s.Scheme == "" || s.Scheme == o.Scheme) &&
-		all(s.Ports, o.Ports, func(a, b int) bool { return a == b }) &&
-		all(s.Methods, o.Methods, func(a, b string) bool { return a == b }) &&
-		all(s.Clients, o.Clients, func(a, b netip.Prefix) bool { return a.Bits() <= b.Bits() && a.Contains(b.Addr()) }) &&
-		(slices.Equal(s.hosts, o.hosts) || all(s.hosts, o.hosts, coversHost)) // fast path: the rules of one site share a long host list
+		coversAll(s.Ports, o.Ports, func(a, b int) bool { return a == b }) &&
+		coversAll(s.Methods, o.Methods, func(a, b string) bool { return a == b }) &&
+		coversAll(s.Clients, o.Clients, func(a, b netip.Prefix) bool { return a.Bits() <= b.Bits() && a.Contains(b.Addr()) }) &&
+		(slices.Equal(s.hosts, o.hosts) || coversAll(s.hosts, o.hosts, coversHost)) // fast path: the rules of one site share a long host list
 }
 
 // mayOverlap reports whether some request might match both rules. It can return false positives.
-func (s *scope) meets(o *scope) bool {
-	a, b := strings.TrimSuffix(s.start(), "*"), strings.TrimSuffix(o.start(), "*")
+func (s *scope) mayOverlap(o *scope) bool {
+	a, b := strings.TrimSuffix(s.pathOrPrefix(), "*"), strings.TrimSuffix(o.pathOrPrefix(), "*")
 	return (strings.HasPrefix(a, b) || strings.HasPrefix(b, a)) &&
 		(len(s.hosts) == 0 || len(o.hosts) == 0 || slices.ContainsFunc(s.hosts, func(h string) bool {
 			return h == "*" || slices.ContainsFunc(o.hosts, func(k string) bool { return k == "*" || coversHost(h, k) || coversHost(k, h) })
@@ -258,7 +258,7 @@ func (s *scope) meets(o *scope) bool {
 
 // coversAll reports whether every item of inner is contained in an item of outer. An empty list
 // matches everything.
-func all[T any](outer, inner []T, in func(outer, inner T) bool) bool {
+func coversAll[T any](outer, inner []T, in func(outer, inner T) bool) bool {
 	if len(outer) == 0 || len(inner) == 0 {
 		return len(outer) == 0
 	}

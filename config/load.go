@@ -18,29 +18,29 @@ type Source struct {
 	Set  []string // KEY=VALUE, as --set takes them
 }
 
-const dirWithout = "./quorate-data" // the data directory if there is no file
+const dataDirWithoutFile = "./quorate-data" // the data directory if there is no file
 
 // Load reads and validates a configuration. If the file cannot be read, the error wraps the cause.
 // All problems with the contents are returned together as an Errors. Relative paths are resolved
 // against the working directory.
 func Load(s Source) (*Config, error) {
 	l := newLoader(s.File)
-	root := reflect.ValueOf(l.config).Elem()
+	root := reflect.ValueOf(l.cfg).Elem()
 	setDefaults(root)
 	if s.File == "" {
-		l.config.Replica.DataDir = dirWithout
-	} else if err := l.file(root, s.File); err != nil {
+		l.cfg.Replica.DataDir = dataDirWithoutFile
+	} else if err := l.decodeFile(root, s.File); err != nil {
 		return nil, err
 	}
-	l.environment(root, s.Env)
-	l.flags(root, s.Set)
-	return l.done(root)
+	l.applyEnv(root, s.Env)
+	l.applyFlags(root, s.Set)
+	return l.finish(root)
 }
 
 // LoadShared reads only the `shared` section of a configuration. name identifies the text in
 // errors.
 func LoadShared(name string, text []byte) (*Config, error) {
-	return newLoader(name).shared(text)
+	return newLoader(name).loadShared(text)
 }
 
 // LoadSent is like LoadShared, but for text received from another host. It rejects references to
@@ -48,7 +48,7 @@ func LoadShared(name string, text []byte) (*Config, error) {
 func LoadSent(name string, text []byte) (*Config, error) {
 	l := newLoader(name)
 	l.sent = true
-	return l.shared(text)
+	return l.loadShared(text)
 }
 
 // WrongBeside lists the invalid values outside the `shared` section. It checks each value in
@@ -56,48 +56,48 @@ func LoadSent(name string, text []byte) (*Config, error) {
 func WrongBeside(name string, text []byte) []Error {
 	l := newLoader(name)
 	l.sent = true
-	root := reflect.ValueOf(l.config).Elem()
+	root := reflect.ValueOf(l.cfg).Elem()
 	setDefaults(root)
-	l.text(root, text, "")
-	l.settle()
+	l.decodeText(root, text, "")
+	l.applyDerivedDefaults()
 	l.checkValues(root)
 	l.errs.sort()
-	return slices.DeleteFunc(l.errs.List, func(e Error) bool { return e.Key == "" || inside(e.Key, "shared") })
+	return slices.DeleteFunc(l.errs.List, func(e Error) bool { return e.Key == "" || isAtOrBelow(e.Key, "shared") })
 }
 
-func (l *loader) shared(text []byte) (*Config, error) {
-	root := reflect.ValueOf(l.config).Elem()
+func (l *loader) loadShared(text []byte) (*Config, error) {
+	root := reflect.ValueOf(l.cfg).Elem()
 	setDefaults(root)
-	l.text(root, text, "shared")
-	return l.done(root)
+	l.decodeText(root, text, "shared")
+	return l.finish(root)
 }
 
 func newLoader(file string) *loader {
 	return &loader{
-		config: &Config{file: file, places: &places{}},
-		errs:   Errors{File: file},
-		bad:    &places{},
+		cfg:  &Config{file: file, positions: &positionTree{}},
+		errs: Errors{File: file},
+		bad:  &positionTree{},
 	}
 }
 
 // finish validates the configuration and returns it, or its errors.
-func (l *loader) done(root reflect.Value) (*Config, error) {
-	l.settle()
+func (l *loader) finish(root reflect.Value) (*Config, error) {
+	l.applyDerivedDefaults()
 	l.readPages()
-	l.check(root)
+	l.validate(root)
 	if len(l.errs.List) > 0 {
 		l.errs.sort()
 		return nil, l.errs
 	}
-	return l.config, nil
+	return l.cfg, nil
 }
 
 // A loader holds the state of one call to Load.
 type loader struct {
-	config *Config
-	errs   Errors
-	bad    *places // the keys that have errors
-	size   expansion
+	cfg  *Config
+	errs Errors
+	bad  *positionTree // the keys that have errors
+	size expansion
 
 	misspelled []string // keys that an unknown key probably stands for
 
@@ -106,7 +106,7 @@ type loader struct {
 
 // fail adds an error for the value at path, unless that value already has an error from the same
 // position.
-func (l *loader) fail(at origin, path, value, rule, advice string) {
+func (l *loader) fail(at position, path, value, rule, advice string) {
 	if before := l.bad.get(path); before != nil && before.place == at.place {
 		return
 	}
@@ -115,38 +115,38 @@ func (l *loader) fail(at origin, path, value, rule, advice string) {
 }
 
 // report adds an error without marking the value at path as invalid, so that value is still checked.
-func (l *loader) report(at origin, path, value, rule, advice string) {
+func (l *loader) report(at position, path, value, rule, advice string) {
 	if len(l.errs.List) == maxErrors {
-		l.failWhole(origin{place: cmp.Or(l.errs.File, "configuration"), order: math.MaxInt64}, "too many errors: the remaining errors are not listed")
+		l.failWhole(position{place: cmp.Or(l.errs.File, "configuration"), order: math.MaxInt64}, "too many errors: the remaining errors are not listed")
 	}
 	if len(l.errs.List) > maxErrors {
 		return
 	}
 	if advice == "" {
-		advice = cmp.Or(lookalike(path), lookalike(value))
+		advice = cmp.Or(describeLookalike(path), describeLookalike(value))
 	}
 	l.errs.List = append(l.errs.List, Error{at.place, path, value, rule, advice, at.order})
 }
 
 // applyDerivedDefaults sets the defaults that depend on other values.
-func (l *loader) settle() {
-	c := l.config
+func (l *loader) applyDerivedDefaults() {
+	c := l.cfg
 	for _, key := range l.misspelled {
-		if !c.places.under(key) { // the key is missing, which the error about the misspelled key already explains
-			l.bad.set(key, origin{})
+		if !c.positions.contains(key) { // the key is missing, which the error about the misspelled key already explains
+			l.bad.set(key, position{})
 		}
 	}
 	c.Log.Output, c.AccessLog.Output = canonicalOutput(c.Log.Output), canonicalOutput(c.AccessLog.Output)
 	if c.Replica.Name == "" {
 		name, err := os.Hostname()
 		if err != nil {
-			l.fail(c.places.find("replica.name"), "replica.name", "", "cannot determine the host name: "+err.Error(), "set replica.name")
+			l.fail(c.positions.find("replica.name"), "replica.name", "", "cannot determine the host name: "+err.Error(), "set replica.name")
 		}
 		c.Replica.Name = name
 	}
 	for i := range c.Shared.Rules {
 		r := &c.Shared.Rules[i]
-		if r.Action == "redirect" && !c.places.under(indexed("shared.rules", i)+".status") {
+		if r.Action == "redirect" && !c.positions.contains(indexPath("shared.rules", i)+".status") {
 			r.Status = 302
 		}
 		for k, network := range r.AllowClients {
@@ -158,7 +158,7 @@ func (l *loader) settle() {
 }
 
 // unwrapPathError strips the operation and the path from an error of package os.
-func cause(err error) error {
+func unwrapPathError(err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return fs.ErrNotExist
 	}

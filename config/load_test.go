@@ -15,13 +15,13 @@ import (
 )
 
 // valuesOnly returns c without its source information and warnings.
-func values(c *Config) Config {
+func valuesOnly(c *Config) Config {
 	v := *c
-	v.file, v.places, v.Warnings = "", nil, nil
+	v.file, v.positions, v.Warnings = "", nil, nil
 	return v
 }
 
-func load(t *testing.T, s Source) *Config {
+func mustLoad(t *testing.T, s Source) *Config {
 	t.Helper()
 	c, err := Load(s)
 	if err != nil {
@@ -33,17 +33,17 @@ func load(t *testing.T, s Source) *Config {
 // released.yaml sets every key to its released default, and must keep loading with the same
 // meaning. Add each new key to it.
 func TestReleasedKeys(t *testing.T) {
-	c := load(t, Source{File: "testdata/released.yaml"})
-	inFolder(t)
-	write(t, "empty.yaml", "", 0o644)
-	want := load(t, Source{File: "empty.yaml"})
+	c := mustLoad(t, Source{File: "testdata/released.yaml"})
+	chdirToFixtures(t)
+	writeTestFile(t, "empty.yaml", "", 0o644)
+	want := mustLoad(t, Source{File: "empty.yaml"})
 	// These defaults are higher now.
 	want.MCMP.MaxMessageBytes, want.Shared.Limits.AliasesPerWorker, want.Shared.Limits.ContextsPerWorker = 64<<10, 100, 500
-	if !reflect.DeepEqual(values(c), values(want)) {
-		t.Errorf("released.yaml gives\n%+v\nthe defaults are\n%+v", values(c), values(want))
+	if !reflect.DeepEqual(valuesOnly(c), valuesOnly(want)) {
+		t.Errorf("released.yaml gives\n%+v\nthe defaults are\n%+v", valuesOnly(c), valuesOnly(want))
 	}
 	n := 0
-	count(reflect.ValueOf(c).Elem(), "", func(path string) {
+	visitKeys(reflect.ValueOf(c).Elem(), "", func(path string) {
 		n++
 		if !c.Given(path) {
 			t.Errorf("%s is not in released.yaml", path)
@@ -52,23 +52,23 @@ func TestReleasedKeys(t *testing.T) {
 	t.Logf("%d keys", n)
 }
 
-func TestStarter(t *testing.T) {
-	inFolder(t)
-	write(t, "empty.yaml", "", 0o644)
-	want := load(t, Source{File: "empty.yaml"})
-	write(t, "starter.yaml", Starter(), 0o644)
-	c := load(t, Source{File: "starter.yaml"})
-	if !reflect.DeepEqual(values(c), values(want)) || c.KeysSet() != 0 {
+func TestStarterFileHasDefaults(t *testing.T) {
+	chdirToFixtures(t)
+	writeTestFile(t, "empty.yaml", "", 0o644)
+	want := mustLoad(t, Source{File: "empty.yaml"})
+	writeTestFile(t, "starter.yaml", Starter(), 0o644)
+	c := mustLoad(t, Source{File: "starter.yaml"})
+	if !reflect.DeepEqual(valuesOnly(c), valuesOnly(want)) || c.KeysSet() != 0 {
 		t.Errorf("the starter sets %d keys", c.KeysSet())
 	}
 	// Uncommenting every key of the starter file does not change its meaning.
 	whole := regexp.MustCompile(`(?m)^( +)#([a-z0-9_]+:)`).ReplaceAllString(Starter(), "$1$2")
-	write(t, "whole.yaml", whole, 0o644)
-	c = load(t, Source{File: "whole.yaml"})
-	if !reflect.DeepEqual(values(c), values(want)) {
-		t.Errorf("uncommented:\n%+v\nwant\n%+v", values(c), values(want))
+	writeTestFile(t, "whole.yaml", whole, 0o644)
+	c = mustLoad(t, Source{File: "whole.yaml"})
+	if !reflect.DeepEqual(valuesOnly(c), valuesOnly(want)) {
+		t.Errorf("uncommented:\n%+v\nwant\n%+v", valuesOnly(c), valuesOnly(want))
 	}
-	count(reflect.ValueOf(c).Elem(), "", func(path string) {
+	visitKeys(reflect.ValueOf(c).Elem(), "", func(path string) {
 		if !c.Given(path) {
 			t.Errorf("%s is missing", path)
 		}
@@ -81,7 +81,7 @@ func TestStarter(t *testing.T) {
 }
 
 // Every tag is exercised once, because an invalid tag panics.
-func TestTags(t *testing.T) {
+func TestStructTagsAreValid(t *testing.T) {
 	var visit func(typ reflect.Type)
 	visit = func(typ reflect.Type) {
 		for _, f := range fieldsOf(typ) {
@@ -100,7 +100,7 @@ func TestTags(t *testing.T) {
 			}
 			for _, key := range []string{"min", "max"} {
 				if text, found := f.tag.Lookup(key); found {
-					bound(inner, text)
+					parseBound(inner, text)
 				}
 			}
 			for _, key := range []string{"rule", "names"} {
@@ -116,11 +116,11 @@ func TestTags(t *testing.T) {
 	visit(reflect.TypeFor[Config]())
 }
 
-func TestPrecedence(t *testing.T) {
-	inFolder(t)
-	write(t, "q.yaml", "traffic: {timeouts: {idle: 10s, header: 10s, body: 10s}}\n", 0o644)
+func TestLaterSourcesTakePrecedence(t *testing.T) {
+	chdirToFixtures(t)
+	writeTestFile(t, "q.yaml", "traffic: {timeouts: {idle: 10s, header: 10s, body: 10s}}\n", 0o644)
 	env := []string{"QUORATE_TRAFFIC__TIMEOUTS__IDLE=20s", "QUORATE_TRAFFIC__TIMEOUTS__HEADER=20s"}
-	c := load(t, Source{File: "q.yaml", Env: env, Set: []string{"traffic.timeouts.idle=25s", "traffic.timeouts.idle=30s"}})
+	c := mustLoad(t, Source{File: "q.yaml", Env: env, Set: []string{"traffic.timeouts.idle=25s", "traffic.timeouts.idle=30s"}})
 	want := Timeouts{Idle: 30 * time.Second, Header: 20 * time.Second, Body: 10 * time.Second, Write: time.Minute}
 	if c.Traffic.Timeouts != want {
 		t.Errorf("%+v, want %+v", c.Traffic.Timeouts, want)
@@ -130,14 +130,14 @@ func TestPrecedence(t *testing.T) {
 	}
 }
 
-func TestDefaultsThatDepend(t *testing.T) {
-	inFolder(t)
-	write(t, "q.yaml", "# nothing\n", 0o644)
+func TestDerivedDefaults(t *testing.T) {
+	chdirToFixtures(t)
+	writeTestFile(t, "q.yaml", "# nothing\n", 0o644)
 	host, err := os.Hostname()
 	if err != nil {
 		t.Fatal(err)
 	}
-	file, none := load(t, Source{File: "q.yaml"}), load(t, Source{})
+	file, none := mustLoad(t, Source{File: "q.yaml"}), mustLoad(t, Source{})
 	if file.Replica.DataDir != "/var/lib/quorate" || none.Replica.DataDir != "./quorate-data" {
 		t.Errorf("data_dir %s with a file, %s without", file.Replica.DataDir, none.Replica.DataDir)
 	}
@@ -147,18 +147,18 @@ func TestDefaultsThatDepend(t *testing.T) {
 	if !none.Standalone() || none.Voters() != 1 {
 		t.Errorf("standalone %v, voters %d", none.Standalone(), none.Voters())
 	}
-	c := load(t, Source{Set: []string{"cluster.secret_file=secret.txt", "cluster.bootstrap_expect=3", "replica.data_dir=d"}})
+	c := mustLoad(t, Source{Set: []string{"cluster.secret_file=secret.txt", "cluster.bootstrap_expect=3", "replica.data_dir=d"}})
 	if c.Standalone() || c.Voters() != 3 || c.Replica.DataDir != "d" {
 		t.Errorf("standalone %v, voters %d, data_dir %s", c.Standalone(), c.Voters(), c.Replica.DataDir)
 	}
-	c = load(t, Source{Set: []string{"cluster.secret_file=secret.txt", "shared.voters=5"}})
+	c = mustLoad(t, Source{Set: []string{"cluster.secret_file=secret.txt", "shared.voters=5"}})
 	if c.Voters() != 5 {
 		t.Errorf("voters %d, want 5", c.Voters())
 	}
 }
 
-func TestOverrides(t *testing.T) {
-	inFolder(t)
+func TestEnvAndFlagsOverrideValues(t *testing.T) {
+	chdirToFixtures(t)
 	prefix := netip.MustParsePrefix
 	for _, x := range []struct {
 		env, set []string
@@ -204,14 +204,14 @@ func TestOverrides(t *testing.T) {
 			"QUORATE_TRAFFIC_SERVICE_HOST=10.0.0.1", "QUORATE__X=1", "QUORATE_=1", "TRAFFIC__READY_PATH=/x", "quorate_log__level=debug"},
 			got: func(c *Config) any { return c.KeysSet() }, want: 0},
 	} {
-		if got := x.got(load(t, Source{Env: x.env, Set: x.set})); !reflect.DeepEqual(got, x.want) {
+		if got := x.got(mustLoad(t, Source{Env: x.env, Set: x.set})); !reflect.DeepEqual(got, x.want) {
 			t.Errorf("%q %q: %+v, want %+v", x.env, x.set, got, x.want)
 		}
 	}
 }
 
 func TestOverridesRefused(t *testing.T) {
-	inFolder(t)
+	chdirToFixtures(t)
 	for _, x := range []struct {
 		env, set, want []string
 	}{
@@ -267,8 +267,8 @@ func TestOverridesRefused(t *testing.T) {
 
 // Errors of the file come first, in its order, then those of the environment, then those of --set.
 func TestErrorOrder(t *testing.T) {
-	inFolder(t)
-	write(t, "q.yaml", "log:\n  level: loud\nreplica:\n  nam: x\n", 0o644)
+	chdirToFixtures(t)
+	writeTestFile(t, "q.yaml", "log:\n  level: loud\nreplica:\n  nam: x\n", 0o644)
 	_, err := Load(Source{File: "q.yaml", Set: []string{"x=1"}, Env: []string{"QUORATE_METRICS__ON=1"}})
 	want := "q.yaml:2: log.level: loud: must be debug, info, warn or error\n" +
 		"q.yaml:4: replica.nam: x: unknown setting; did you mean name?\n" +
@@ -281,12 +281,12 @@ func TestErrorOrder(t *testing.T) {
 }
 
 func TestUnreadableFile(t *testing.T) {
-	inFolder(t)
+	chdirToFixtures(t)
 	_, err := Load(Source{File: "none.yaml"})
 	if !errors.Is(err, fs.ErrNotExist) || err.Error() != "configuration none.yaml: file does not exist" {
 		t.Errorf("%v", err)
 	}
-	write(t, "big.yaml", strings.Repeat("#\n", MaxFile), 0o644)
+	writeTestFile(t, "big.yaml", strings.Repeat("#\n", MaxFile), 0o644)
 	if _, err := Load(Source{File: "big.yaml"}); err == nil || err.Error() != "configuration big.yaml: larger than 4 MiB" {
 		t.Errorf("%v", err)
 	}
@@ -294,7 +294,7 @@ func TestUnreadableFile(t *testing.T) {
 
 // A YAML error reports the line of the mistake, although the parser often reports another.
 func TestYAMLErrorLines(t *testing.T) {
-	inFolder(t)
+	chdirToFixtures(t)
 	for _, x := range []struct {
 		text string
 		want string
@@ -308,7 +308,7 @@ func TestYAMLErrorLines(t *testing.T) {
 		{"log:\n  level: \xff\n", "2: invalid YAML: must be UTF-8 without control characters"},
 		{"log: {}\n---\n- a\n b\n", "2: multiple YAML documents are not supported: merge them into one"},
 	} {
-		write(t, "q.yaml", x.text, 0o644)
+		writeTestFile(t, "q.yaml", x.text, 0o644)
 		_, err := Load(Source{File: "q.yaml"})
 		if want := "q.yaml:" + x.want + "\nq.yaml: 1 error"; err == nil || err.Error() != want {
 			t.Errorf("%q: %v, want %s", x.text, err, want)
@@ -318,9 +318,9 @@ func TestYAMLErrorLines(t *testing.T) {
 
 // Anchors work as in YAML. A section without keys counts as absent.
 func TestYAMLForms(t *testing.T) {
-	inFolder(t)
-	write(t, "q.yaml", "---\ntraffic:\n  listeners: &l [\":1\", {address: \":2\"}]\nmcmp:\n  # all commented out\nshared:\n  rules: &r\n  - &first {action: reject, path_prefix: /a}\n  - *first\n", 0o644)
-	c := load(t, Source{File: "q.yaml"})
+	chdirToFixtures(t)
+	writeTestFile(t, "q.yaml", "---\ntraffic:\n  listeners: &l [\":1\", {address: \":2\"}]\nmcmp:\n  # all commented out\nshared:\n  rules: &r\n  - &first {action: reject, path_prefix: /a}\n  - *first\n", 0o644)
+	c := mustLoad(t, Source{File: "q.yaml"})
 	if want := []TrafficListener{{Address: ":1"}, {Address: ":2"}}; !reflect.DeepEqual(c.Traffic.Listeners, want) {
 		t.Errorf("%+v, want %+v", c.Traffic.Listeners, want)
 	}
@@ -334,22 +334,22 @@ func TestYAMLForms(t *testing.T) {
 
 // A world-readable secret causes a warning, and a world-writable one an error.
 func TestSecretModes(t *testing.T) {
-	inFolder(t)
+	chdirToFixtures(t)
 	set := []string{"cluster.secret_file=s"}
-	write(t, "s", "secret\n", 0o600)
-	if c := load(t, Source{Set: set}); len(c.Warnings) > 0 {
+	writeTestFile(t, "s", "secret\n", 0o600)
+	if c := mustLoad(t, Source{Set: set}); len(c.Warnings) > 0 {
 		t.Errorf("0600: %q", c.Warnings)
 	}
-	write(t, "s", "secret\n", 0o644)
-	if c, want := load(t, Source{Set: set}), []string{"--set: cluster.secret_file: s: is world-readable; run: chmod 600 s"}; !slices.Equal(c.Warnings, want) {
+	writeTestFile(t, "s", "secret\n", 0o644)
+	if c, want := mustLoad(t, Source{Set: set}), []string{"--set: cluster.secret_file: s: is world-readable; run: chmod 600 s"}; !slices.Equal(c.Warnings, want) {
 		t.Errorf("0644: %q, want %q", c.Warnings, want)
 	}
-	write(t, "s", "secret\n", 0o622)
+	writeTestFile(t, "s", "secret\n", 0o622)
 	want := "--set: cluster.secret_file: s: is world-writable\n  run: chmod 600 s\nconfiguration: 1 error"
 	if _, err := Load(Source{Set: set}); err == nil || err.Error() != want {
 		t.Errorf("0622: %v, want %s", err, want)
 	}
-	write(t, "s", " \n", 0o600)
+	writeTestFile(t, "s", " \n", 0o600)
 	if _, err := Load(Source{Set: set}); err == nil || !strings.Contains(err.Error(), "s: is empty") {
 		t.Errorf("empty: %v", err)
 	}
@@ -357,7 +357,7 @@ func TestSecretModes(t *testing.T) {
 
 // These combinations of listener addresses and access control are accepted.
 func TestOpenListeners(t *testing.T) {
-	inFolder(t)
+	chdirToFixtures(t)
 	for _, set := range [][]string{
 		{"mcmp.listeners=:6666", "mcmp.allowed_cidrs=10.0.0.0/8"},
 		{"mcmp.listeners=:6666", "mcmp.tokens_file=secret.txt"},
@@ -380,7 +380,7 @@ func TestOpenListeners(t *testing.T) {
 	}
 }
 
-func TestALPN(t *testing.T) {
+func TestListenerALPNProtocols(t *testing.T) {
 	plain, secured := TrafficListener{}, TrafficListener{TLS: &TrafficTLS{}}
 	given := TrafficListener{TLS: &TrafficTLS{}, Protocols: Auto[[]string]{true, []string{"http/1.1"}}}
 	for _, x := range []struct {
@@ -395,7 +395,7 @@ func TestALPN(t *testing.T) {
 
 // redirect_to_https causes a warning unless there is a TLS listener or a trusted proxy.
 func TestRedirectWithoutTLS(t *testing.T) {
-	inFolder(t)
+	chdirToFixtures(t)
 	redirect := "traffic.listeners[0].redirect_to_https=true"
 	for _, x := range []struct {
 		set  []string
@@ -405,7 +405,7 @@ func TestRedirectWithoutTLS(t *testing.T) {
 		{[]string{redirect, "traffic.trusted_proxies=10.0.0.0/8"}, 0},
 		{[]string{redirect, "traffic.listeners[1].address=:8443", "traffic.listeners[1].tls.cert_file=cert.pem", "traffic.listeners[1].tls.key_file=key.pem"}, 0},
 	} {
-		c := load(t, Source{Set: x.set})
+		c := mustLoad(t, Source{Set: x.set})
 		if len(c.Warnings) != x.warn || !c.Traffic.Listeners[0].RedirectToHTTPS {
 			t.Errorf("%q: warnings %q, want %d", x.set, c.Warnings, x.warn)
 		}
@@ -423,15 +423,15 @@ func TestAdvertiseLoopback(t *testing.T) {
 		{[]string{"mcmp.advertise.enabled=true", "mcmp.advertise.address=10.0.0.5"}, nil},
 		{[]string{"mcmp.advertise.enabled=true", "mcmp.listeners=0.0.0.0:6666", "mcmp.allowed_cidrs=10.0.0.0/8", "mcmp.advertise.address=lb1:7000"}, nil},
 	} {
-		if c := load(t, Source{Set: x.set}); !slices.Equal(c.Warnings, x.want) {
+		if c := mustLoad(t, Source{Set: x.set}); !slices.Equal(c.Warnings, x.want) {
 			t.Errorf("%q: %q, want %q", x.set, c.Warnings, x.want)
 		}
 	}
 }
 
-func TestDifferences(t *testing.T) {
-	a := load(t, Source{}).Shared
-	b := load(t, Source{Set: []string{"shared.voters=5", "shared.affinity.mode=ranked", "shared.rules[0].action=reject"}}).Shared
+func TestSharedDifferencesAreListed(t *testing.T) {
+	a := mustLoad(t, Source{}).Shared
+	b := mustLoad(t, Source{Set: []string{"shared.voters=5", "shared.affinity.mode=ranked", "shared.rules[0].action=reject"}}).Shared
 	if d := Differences(a, a); len(d) > 0 {
 		t.Errorf("of itself: %v", d)
 	}
@@ -445,8 +445,8 @@ func TestDifferences(t *testing.T) {
 	}
 }
 
-func TestChanged(t *testing.T) {
-	inFolder(t)
+func TestChangedKeysAreListed(t *testing.T) {
+	chdirToFixtures(t)
 	secured := []string{"traffic.listeners[0].tls.cert_file=cert.pem", "traffic.listeners[0].tls.key_file=key.pem"}
 	for _, x := range []struct {
 		a, b []string
@@ -462,7 +462,7 @@ func TestChanged(t *testing.T) {
 		{secured, append(secured, "traffic.listeners[0].tls.certificates[0].cert_file=cert.pem", "traffic.listeners[0].tls.certificates[0].key_file=key.pem"),
 			"traffic.listeners[0].tls.certificates"},
 	} {
-		a, b := load(t, Source{Set: x.a}), load(t, Source{Set: x.b})
+		a, b := mustLoad(t, Source{Set: x.a}), mustLoad(t, Source{Set: x.b})
 		if got := strings.Join(Changed(a, b), " "); got != x.want {
 			t.Errorf("%q and %q: %s, want %s", x.a, x.b, got, x.want)
 		}
@@ -470,8 +470,8 @@ func TestChanged(t *testing.T) {
 }
 
 func TestKeysSet(t *testing.T) {
-	inFolder(t, "testdata/quorate.yaml")
-	c := load(t, Source{File: "quorate.yaml"})
+	chdirToFixtures(t, "testdata/quorate.yaml")
+	c := mustLoad(t, Source{File: "quorate.yaml"})
 	if n := c.KeysSet(); n != 9 { // a list is one key
 		t.Errorf("%d keys set, want 9", n)
 	}
@@ -499,7 +499,7 @@ func FuzzLoad(f *testing.F) {
 		"  - {request_headers: {set: {X-A: \"$host: #\"}, add: {\"#\": a}, remove: [B]}, error_pages: {503: \"a\\n'b\\u2028\"}, response_timeout: 1.5s}\n", "shared.rules[0].error_pages.404=~", "")
 	f.Fuzz(func(t *testing.T, text, set, env string) {
 		dir := t.TempDir()
-		write(t, dir+"/q.yaml", text, 0o600)
+		writeTestFile(t, dir+"/q.yaml", text, 0o600)
 		s := Source{File: dir + "/q.yaml", Env: []string{env}}
 		if set != "" {
 			s.Set = []string{set}
@@ -515,13 +515,13 @@ func FuzzLoad(f *testing.F) {
 		if err := c.Effective(&b); err != nil {
 			t.Fatal(err)
 		}
-		write(t, dir+"/again.yaml", b.String(), 0o600)
+		writeTestFile(t, dir+"/again.yaml", b.String(), 0o600)
 		again, err := Load(Source{File: dir + "/again.yaml"})
 		if err != nil {
 			t.Fatalf("%v in\n%s", err, b.String())
 		}
-		if !reflect.DeepEqual(values(c), values(again)) {
-			t.Fatalf("%+v came back as\n%+v by\n%s", values(c), values(again), b.String())
+		if !reflect.DeepEqual(valuesOnly(c), valuesOnly(again)) {
+			t.Fatalf("%+v came back as\n%+v by\n%s", valuesOnly(c), valuesOnly(again), b.String())
 		}
 	})
 }

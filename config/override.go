@@ -23,10 +23,10 @@ const envPrefix = "QUORATE_"
 // applyEnv applies variables of the form QUORATE_SECTION__KEY__KEY=VALUE. Variables without a
 // double underscore are ignored, because other software sets them; Kubernetes, for example, sets
 // QUORATE_PORT.
-func (l *loader) environment(root reflect.Value, env []string) {
+func (l *loader) applyEnv(root reflect.Value, env []string) {
 	type variable struct {
 		name, value string
-		steps       []step
+		steps       []pathSegment
 	}
 	byName := map[string]variable{}
 	for _, e := range env {
@@ -38,7 +38,7 @@ func (l *loader) environment(root reflect.Value, env []string) {
 		if !ours || len(words) < 2 || words[0] == "" {
 			continue
 		}
-		byName[name] = variable{name, value, envSteps(words)}
+		byName[name] = variable{name, value, envKeyPath(words)}
 	}
 	// Apply the variables in key order: lists before their items, and items by index.
 	vars := make([]variable, 0, len(byName))
@@ -46,22 +46,22 @@ func (l *loader) environment(root reflect.Value, env []string) {
 		vars = append(vars, v)
 	}
 	slices.SortFunc(vars, func(a, b variable) int {
-		if c := slices.CompareFunc(a.steps, b.steps, step.compare); c != 0 {
+		if c := slices.CompareFunc(a.steps, b.steps, pathSegment.compare); c != 0 {
 			return c
 		}
 		return strings.Compare(a.name, b.name)
 	})
 	for i, v := range vars {
-		l.assign(root, v.steps, origin{"env " + v.name, orderEnv + int64(i), v.value})
+		l.assign(root, v.steps, position{"env " + v.name, orderEnv + int64(i), v.value})
 	}
 }
 
 // applyFlags applies --set KEY=VALUE flags in order, so the last one takes precedence.
-func (l *loader) flags(root reflect.Value, flags []string) {
+func (l *loader) applyFlags(root reflect.Value, flags []string) {
 	for i, f := range flags {
-		at := origin{place: "--set", order: orderSet + int64(i)}
+		at := position{place: "--set", order: orderSet + int64(i)}
 		key, value, found := strings.Cut(f, "=")
-		steps, ok := flagSteps(key)
+		steps, ok := parseKeyPath(key)
 		if !found || !ok {
 			l.failWhole(at, oneLine(f)+": must be KEY=VALUE, as in traffic.timeouts.idle=30s")
 			continue
@@ -72,50 +72,50 @@ func (l *loader) flags(root reflect.Value, flags []string) {
 }
 
 // A pathSegment is one element of a key path: a name or a list index.
-type step struct {
+type pathSegment struct {
 	name  string
 	index int // -1 for a name
 }
 
-func (s step) compare(t step) int {
+func (s pathSegment) compare(t pathSegment) int {
 	if s.index != t.index {
 		return s.index - t.index
 	}
 	return strings.Compare(s.name, t.name)
 }
 
-func envSteps(words []string) []step {
-	steps := make([]step, 0, len(words))
+func envKeyPath(words []string) []pathSegment {
+	steps := make([]pathSegment, 0, len(words))
 	for _, w := range words {
-		if n, ok := place(w); ok {
-			steps = append(steps, step{w, n})
+		if n, ok := parseIndex(w); ok {
+			steps = append(steps, pathSegment{w, n})
 			continue
 		}
 		if w == strings.ToUpper(w) {
 			w = strings.ToLower(w)
 		}
-		steps = append(steps, step{w, -1})
+		steps = append(steps, pathSegment{w, -1})
 	}
 	return steps
 }
 
 // parseKeyPath splits a key such as a.b[0].c.
-func flagSteps(key string) ([]step, bool) {
-	var steps []step
+func parseKeyPath(key string) ([]pathSegment, bool) {
+	var steps []pathSegment
 	for part := range strings.SplitSeq(key, ".") {
 		name, rest, more := strings.Cut(part, "[")
 		if name == "" {
 			return nil, false
 		}
-		steps = append(steps, step{name, -1})
+		steps = append(steps, pathSegment{name, -1})
 		for more {
 			var index string
 			index, rest, more = strings.Cut(rest, "]")
-			n, ok := place(index)
+			n, ok := parseIndex(index)
 			if !more || !ok {
 				return nil, false
 			}
-			steps = append(steps, step{index, n})
+			steps = append(steps, pathSegment{index, n})
 			if rest == "" {
 				break
 			}
@@ -128,13 +128,13 @@ func flagSteps(key string) ([]step, bool) {
 }
 
 // parseIndex parses a list index, which must have no sign or leading zero.
-func place(s string) (int, bool) {
+func parseIndex(s string) (int, bool) {
 	n, err := strconv.ParseUint(s, 10, 16)
 	return int(n), err == nil && strconv.FormatUint(n, 10) == s
 }
 
 // assign sets the key at steps, relative to the root section v, to at.text.
-func (l *loader) assign(v reflect.Value, steps []step, at origin) {
+func (l *loader) assign(v reflect.Value, steps []pathSegment, at position) {
 	path := ""
 	fail := func(rule string) { l.fail(at, path, at.text, rule, "") }
 	for i, s := range steps {
@@ -146,7 +146,7 @@ func (l *loader) assign(v reflect.Value, steps []step, at origin) {
 			if v.IsNil() {
 				v.Set(reflect.New(v.Type().Elem()))
 				setDefaults(v.Elem())
-				l.config.places.set(path, at)
+				l.cfg.positions.set(path, at)
 			}
 			v = v.Elem()
 		}
@@ -154,37 +154,37 @@ func (l *loader) assign(v reflect.Value, steps []step, at origin) {
 		case isSection(v.Type()):
 			f, found := fieldNamed(v.Type(), s.name)
 			if !found {
-				l.unknown(at, path, v.Type(), s.name)
+				l.addUnknownKey(at, path, v.Type(), s.name)
 				return
 			}
-			v, path = v.FieldByIndex(f.index), join(path, f.name)
+			v, path = v.FieldByIndex(f.index), joinPath(path, f.name)
 		case isList(v.Type()) && s.index >= 0:
 			if s.index > v.Len() {
-				path = indexed(path, s.index)
+				path = indexPath(path, s.index)
 				fail(fmt.Sprintf("index out of range: the next item is [%d]", v.Len()))
 				return
 			}
-			path = indexed(path, s.index)
+			path = indexPath(path, s.index)
 			if s.index == v.Len() {
 				e := reflect.New(v.Type().Elem()).Elem()
 				if isSection(e.Type()) {
 					setDefaults(e)
 				}
 				v.Set(reflect.Append(v, e))
-				l.config.places.set(path, at)
+				l.cfg.positions.set(path, at)
 			}
 			v = v.Index(s.index)
 		case v.Kind() == reflect.Map && s.name != "" && i == len(steps)-1:
-			path = join(path, s.name)
+			path = joinPath(path, s.name)
 			if inQuotes(at.text) {
 				fail(errQuotes.Error())
 				return
 			}
 			setEntry(v, s.name, at.text)
-			l.config.places.replace(path, at)
+			l.cfg.positions.replace(path, at)
 			return
 		default:
-			path = join(path, s.name)
+			path = joinPath(path, s.name)
 			fail("unknown setting")
 			return
 		}
@@ -194,7 +194,7 @@ func (l *loader) assign(v reflect.Value, steps []step, at origin) {
 		fail(err.Error())
 		return
 	}
-	l.config.places.replace(path, at)
+	l.cfg.positions.replace(path, at)
 }
 
 // assignText parses text into v. A section accepts a string only if it has a short form.

@@ -27,7 +27,7 @@ func (l *loader) checkLiteralPath(key, name string) bool {
 		l.warn(key, notExpanded+": using the existing path with this literal name")
 		return true
 	}
-	l.refuse(key, notExpanded, "specify an absolute path")
+	l.addError(key, notExpanded, "specify an absolute path")
 	return false
 }
 
@@ -42,7 +42,7 @@ func canonicalOutput(name string) string {
 // looksLikeKeyword reports whether an output is unlikely to be meant as a file name: a keyword or
 // pipe of another server, or a misspelled standard stream.
 func looksLikeKeyword(name string) bool {
-	word, _, _ := strings.Cut(strings.ToLower(strings.Map(meant, name)), ":")
+	word, _, _ := strings.Cut(strings.ToLower(strings.Map(asciiEquivalent, name)), ":")
 	word = strings.NewReplacer(".", "", ",", "", ";", "", "-", "", "_", "", " ", "").Replace(word)
 	return strings.HasPrefix(name, "|") ||
 		slices.Contains([]string{"", "stdout", "stderr", "console", "syslog", "journal", "journald", "off", "none", "null", "false"}, word)
@@ -50,10 +50,10 @@ func looksLikeKeyword(name string) bool {
 
 // checkOutputs validates the data directory and the log destinations.
 func (l *loader) checkOutputs() {
-	c := l.config
+	c := l.cfg
 	l.checkLiteralPath("replica.data_dir", c.Replica.DataDir)
 	if info, err := os.Stat(c.Replica.DataDir); err == nil && !info.IsDir() {
-		l.refuse("replica.data_dir", "is not a directory", "")
+		l.addError("replica.data_dir", "is not a directory", "")
 	}
 	l.checkLogOutput("log.output", c.Log.Output)
 	if c.AccessLog.Enabled {
@@ -62,7 +62,7 @@ func (l *loader) checkOutputs() {
 	switch format := c.AccessLog.Format; format {
 	case "common", "combined", "vhost_combined":
 		if len(c.AccessLog.Fields) > 0 {
-			l.refuse("access_log.fields", "applies only to the json and text formats: the fields of "+format+" are fixed", "")
+			l.addError("access_log.fields", "applies only to the json and text formats: the fields of "+format+" are fixed", "")
 		}
 	}
 }
@@ -74,7 +74,7 @@ func (l *loader) checkLogOutput(key, name string) {
 		return
 	}
 	if info, err := os.Stat(name); err == nil && info.IsDir() {
-		l.refuse(key, "is a directory: specify a file", "")
+		l.addError(key, "is a directory: specify a file", "")
 	} else if looksLikeKeyword(name) {
 		l.warn(key, "is used as a file name: the only special values are stdout and stderr")
 	} else if _, err := os.Stat(filepath.Dir(name)); errors.Is(err, fs.ErrNotExist) && !strings.HasPrefix(name, "/var/log/") {

@@ -8,20 +8,20 @@ import (
 )
 
 func TestStreamNamesIgnoreCase(t *testing.T) {
-	inFolder(t)
-	c := load(t, Source{Set: []string{"log.output=STDOUT", "access_log.output=StdErr"}})
+	chdirToFixtures(t)
+	c := mustLoad(t, Source{Set: []string{"log.output=STDOUT", "access_log.output=StdErr"}})
 	if c.Log.Output != "stdout" || c.AccessLog.Output != "stderr" {
 		t.Errorf("outputs %q and %q", c.Log.Output, c.AccessLog.Output)
 	}
 	for _, name := range []string{"off", "-", "stdout.", "std_err", "ｓｔｄｏｕｔ", "syslog:local0", "|/usr/bin/rotatelogs access.log 86400"} {
-		if c := load(t, Source{Set: []string{"access_log.output=" + name}}); len(c.Warnings) != 1 || !strings.Contains(c.Warnings[0], "used as a file name") {
+		if c := mustLoad(t, Source{Set: []string{"access_log.output=" + name}}); len(c.Warnings) != 1 || !strings.Contains(c.Warnings[0], "used as a file name") {
 			t.Errorf("%s: warnings %q", name, c.Warnings)
 		}
 	}
 }
 
 func TestPathsAreNotExpanded(t *testing.T) {
-	inFolder(t)
+	chdirToFixtures(t)
 	for _, key := range []string{"replica.data_dir", "log.output", "access_log.output", "cluster.secret_file", "upstream.tls.ca_file", "shared.rules[0].error_page_files.503"} {
 		for _, name := range []string{"~", "~/quorate", "~ops/quorate", "$HOME/quorate", "/srv/$USER/quorate", "/srv/lb-${N}/quorate"} {
 			_, err := Load(Source{Set: []string{key + "=" + name}})
@@ -31,7 +31,7 @@ func TestPathsAreNotExpanded(t *testing.T) {
 		}
 	}
 	for _, name := range []string{"./~", "data~", "/mnt/c$/quorate", "a$b"} {
-		if c := load(t, Source{Set: []string{"replica.data_dir=" + name}}); len(c.Warnings) > 0 {
+		if c := mustLoad(t, Source{Set: []string{"replica.data_dir=" + name}}); len(c.Warnings) > 0 {
 			t.Errorf("%s: %q", name, c.Warnings)
 		}
 	}
@@ -39,13 +39,13 @@ func TestPathsAreNotExpanded(t *testing.T) {
 	if err := os.MkdirAll("~/quorate", 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if c := load(t, Source{Set: []string{"replica.data_dir=~/quorate"}}); c.Replica.DataDir != "~/quorate" || len(c.Warnings) != 1 {
+	if c := mustLoad(t, Source{Set: []string{"replica.data_dir=~/quorate"}}); c.Replica.DataDir != "~/quorate" || len(c.Warnings) != 1 {
 		t.Errorf("data directory %q, warnings %q", c.Replica.DataDir, c.Warnings)
 	}
 }
 
 func TestIPv6AddressNeedsBrackets(t *testing.T) {
-	inFolder(t)
+	chdirToFixtures(t)
 	for set, want := range map[string]string{
 		"traffic.listeners=::1:8080":                            `"[::1]:8080"`,
 		"admin.address=:::7302":                                 `"[::]:7302"`,
@@ -59,7 +59,7 @@ func TestIPv6AddressNeedsBrackets(t *testing.T) {
 			t.Errorf("%s: %v", set, err)
 		}
 	}
-	if c := load(t, Source{Set: []string{"mcmp.advertise.address=2001:db8::1:6666"}}); !strings.Contains(fmt.Sprint(c.Warnings), "[2001:db8::1]:6666") {
+	if c := mustLoad(t, Source{Set: []string{"mcmp.advertise.address=2001:db8::1:6666"}}); !strings.Contains(fmt.Sprint(c.Warnings), "[2001:db8::1]:6666") {
 		t.Errorf("ambiguous address: warnings %q", c.Warnings)
 	}
 }

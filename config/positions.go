@@ -3,7 +3,7 @@ package config
 import "strings"
 
 // A position records where a value was set, and its source text.
-type origin struct {
+type position struct {
 	place string
 	order int64 // sort key: lines of the file, then the environment, then --set
 	text  string
@@ -20,34 +20,34 @@ const (
 //
 // The tree structure makes the cost of a lookup independent of the number of keys. A nil tree is
 // empty.
-type places struct {
-	at    *origin // nil if only keys below this one were set
-	below map[string]*places
+type positionTree struct {
+	at    *position // nil if only keys below this one were set
+	below map[string]*positionTree
 }
 
 // subtree returns the node for path, or nil if neither path nor any key below it was set.
-func (p *places) node(path string) *places {
+func (p *positionTree) subtree(path string) *positionTree {
 	if p == nil || path == "" {
 		return p
 	}
-	up := parent(path)
-	if around := p.node(up); around != nil {
+	up := parentPath(path)
+	if around := p.subtree(up); around != nil {
 		return around.below[path[len(up):]]
 	}
 	return nil
 }
 
 // get returns the position of path, or nil.
-func (p *places) get(path string) *origin {
-	if n := p.node(path); n != nil {
+func (p *positionTree) get(path string) *position {
+	if n := p.subtree(path); n != nil {
 		return n.at
 	}
 	return nil
 }
 
 // nearest returns the position of path or of its closest enclosing section, or nil.
-func (p *places) around(path string) *origin {
-	for ; path != ""; path = parent(path) {
+func (p *positionTree) nearest(path string) *position {
+	for ; path != ""; path = parentPath(path) {
 		if at := p.get(path); at != nil {
 			return at
 		}
@@ -56,34 +56,36 @@ func (p *places) around(path string) *origin {
 }
 
 // find is like nearest, but returns the position "default" instead of nil.
-func (p *places) find(path string) origin {
-	if at := p.around(path); at != nil {
+func (p *positionTree) find(path string) position {
+	if at := p.nearest(path); at != nil {
 		return *at
 	}
-	return origin{place: "default"}
+	return position{place: "default"}
 }
 
 // contains reports whether path or a key below it was set.
-func (p *places) under(path string) bool { return p.node(path) != nil }
+func (p *positionTree) contains(path string) bool { return p.subtree(path) != nil }
 
 // set records the position of path.
-func (p *places) set(path string, at origin) { p.made(path).at = &at }
+func (p *positionTree) set(path string, at position) { p.ensureSubtree(path).at = &at }
 
 // replace is like set, but also discards the entries below path.
-func (p *places) replace(path string, at origin) { *p.made(path) = places{at: &at} }
+func (p *positionTree) replace(path string, at position) {
+	*p.ensureSubtree(path) = positionTree{at: &at}
+}
 
 // ensureSubtree returns the node for path, creating it if necessary.
-func (p *places) made(path string) *places {
+func (p *positionTree) ensureSubtree(path string) *positionTree {
 	if path == "" {
 		return p
 	}
-	up := parent(path)
-	around, name := p.made(up), path[len(up):]
+	up := parentPath(path)
+	around, name := p.ensureSubtree(up), path[len(up):]
 	n := around.below[name]
 	if n == nil {
-		n = &places{}
+		n = &positionTree{}
 		if around.below == nil {
-			around.below = map[string]*places{}
+			around.below = map[string]*positionTree{}
 		}
 		around.below[name] = n
 	}
@@ -91,7 +93,7 @@ func (p *places) made(path string) *places {
 }
 
 // each visits all entries of p.
-func (p *places) each(visit func(origin)) {
+func (p *positionTree) each(visit func(position)) {
 	if p == nil {
 		return
 	}
@@ -104,7 +106,7 @@ func (p *places) each(visit func(origin)) {
 }
 
 // isAtOrBelow reports whether path is key or a key below it.
-func inside(path, key string) bool {
+func isAtOrBelow(path, key string) bool {
 	rest, found := strings.CutPrefix(path, key)
 	return found && (rest == "" || rest[0] == '.' || rest[0] == '[')
 }
@@ -114,7 +116,7 @@ const maxDepth = 8
 
 // parent cuts the last name or index off a path: a.b[0] → a.b → a → "". Everything beyond maxDepth counts
 // as one name, so that a map key with thousands of dots costs no more than any other key.
-func parent(path string) string {
+func parentPath(path string) string {
 	end := 0
 	for i, depth := 0, 1; i < len(path) && depth < maxDepth; i++ {
 		if path[i] == '.' || path[i] == '[' {
@@ -125,7 +127,7 @@ func parent(path string) string {
 }
 
 // join appends a name to a path.
-func join(path, name string) string {
+func joinPath(path, name string) string {
 	if path == "" {
 		return name
 	}

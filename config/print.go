@@ -18,7 +18,7 @@ import (
 // counts as one key.
 func (c *Config) KeysSet() int {
 	n := 0
-	count(reflect.ValueOf(c).Elem(), "", func(path string) {
+	visitKeys(reflect.ValueOf(c).Elem(), "", func(path string) {
 		if c.Given(path) {
 			n++
 		}
@@ -27,10 +27,10 @@ func (c *Config) KeysSet() int {
 }
 
 // visitKeys visits every key below a section. It does not descend into lists.
-func count(v reflect.Value, path string, visit func(path string)) {
+func visitKeys(v reflect.Value, path string, visit func(path string)) {
 	for _, f := range fieldsOf(v.Type()) {
-		if at := join(path, f.name); isSection(f.typ) {
-			count(v.FieldByIndex(f.index), at, visit)
+		if at := joinPath(path, f.name); isSection(f.typ) {
+			visitKeys(v.FieldByIndex(f.index), at, visit)
 		} else {
 			visit(at)
 		}
@@ -39,7 +39,7 @@ func count(v reflect.Value, path string, visit func(path string)) {
 
 // Given reports whether a key, or any key below it, was set in any source. path has the form used
 // in errors, such as shared.affinity.mode.
-func (c *Config) Given(path string) bool { return c.places.under(path) }
+func (c *Config) Given(path string) bool { return c.positions.contains(path) }
 
 // Difference is one key with different values in two configurations.
 type Difference struct {
@@ -50,11 +50,11 @@ type Difference struct {
 // Differences compares two `shared` sections, in declaration order.
 func Differences(a, b Shared) []Difference {
 	var all []Difference
-	compare(reflect.ValueOf(a), reflect.ValueOf(b), "shared", func(key string, a, b reflect.Value) {
+	visitKeyPairs(reflect.ValueOf(a), reflect.ValueOf(b), "shared", func(key string, a, b reflect.Value) {
 		if reflect.DeepEqual(a.Interface(), b.Interface()) {
 			return // fast path: replicas compare every second, and formatting thousands of rules is slow
 		}
-		if left, right := flow(a), flow(b); left != right {
+		if left, right := formatFlow(a), formatFlow(b); left != right {
 			all = append(all, Difference{key, left, right})
 		}
 	})
@@ -63,7 +63,7 @@ func Differences(a, b Shared) []Difference {
 
 // Over returns held with the shared keys that are set in c replaced by their values from c.
 func (c *Config) Over(held Shared) Shared {
-	compare(reflect.ValueOf(c.Shared), reflect.ValueOf(&held).Elem(), "shared", func(key string, given, held reflect.Value) {
+	visitKeyPairs(reflect.ValueOf(c.Shared), reflect.ValueOf(&held).Elem(), "shared", func(key string, given, held reflect.Value) {
 		if c.Given(key) {
 			held.Set(given)
 		}
@@ -71,11 +71,11 @@ func (c *Config) Over(held Shared) Shared {
 	return held
 }
 
-func compare(a, b reflect.Value, path string, visit func(key string, a, b reflect.Value)) {
+func visitKeyPairs(a, b reflect.Value, path string, visit func(key string, a, b reflect.Value)) {
 	for _, f := range fieldsOf(a.Type()) {
-		x, y, at := a.FieldByIndex(f.index), b.FieldByIndex(f.index), join(path, f.name)
+		x, y, at := a.FieldByIndex(f.index), b.FieldByIndex(f.index), joinPath(path, f.name)
 		if isSection(f.typ) {
-			compare(x, y, at, visit)
+			visitKeyPairs(x, y, at, visit)
 		} else {
 			visit(at, x, y)
 		}
@@ -85,20 +85,20 @@ func compare(a, b reflect.Value, path string, visit func(key string, a, b reflec
 // SharedText returns the `shared` section as YAML with only the keys that were set, for sending to
 // a replica.
 func (c *Config) SharedText() []byte {
-	return []byte("shared: " + c.given(reflect.ValueOf(c.Shared), "shared") + "\n")
+	return []byte("shared: " + c.formatGiven(reflect.ValueOf(c.Shared), "shared") + "\n")
 }
 
 // formatGiven formats the keys of a section that were set, as one line of YAML.
-func (c *Config) given(v reflect.Value, path string) string {
+func (c *Config) formatGiven(v reflect.Value, path string) string {
 	var keys []string
 	for _, f := range fieldsOf(v.Type()) {
-		fv, at := v.FieldByIndex(f.index), join(path, f.name)
+		fv, at := v.FieldByIndex(f.index), joinPath(path, f.name)
 		switch {
 		case !c.Given(at):
 		case isSection(f.typ):
-			keys = append(keys, f.name+": "+c.given(fv, at))
+			keys = append(keys, f.name+": "+c.formatGiven(fv, at))
 		default:
-			keys = append(keys, f.name+": "+flow(fv))
+			keys = append(keys, f.name+": "+formatFlow(fv))
 		}
 	}
 	return "{" + strings.Join(keys, ", ") + "}"
@@ -109,8 +109,8 @@ const commentColumn = 48 // column of the comment that shows a value's source
 // Effective writes the complete configuration as YAML, with each value's source in a comment.
 // Loading the output yields the same configuration.
 func (c *Config) Effective(w io.Writer) error {
-	p := printer{places: c.places}
-	p.section(reflect.ValueOf(c).Elem(), "", "")
+	p := printer{positions: c.positions}
+	p.writeSection(reflect.ValueOf(c).Elem(), "", "")
 	_, err := io.WriteString(w, p.out.String())
 	return err
 }
@@ -118,8 +118,8 @@ func (c *Config) Effective(w io.Writer) error {
 // EffectiveJSON is Effective as one JSON object. Its member "config" has the structure of a configuration file, and
 // "sources" maps each key to the origin of its value.
 func (c *Config) EffectiveJSON(w io.Writer) error {
-	p := printer{places: c.places, sources: map[string]string{}}
-	p.section(reflect.ValueOf(c).Elem(), "", "")
+	p := printer{positions: c.positions, sources: map[string]string{}}
+	p.writeSection(reflect.ValueOf(c).Elem(), "", "")
 	var values map[string]any
 	if err := yaml.Unmarshal([]byte(p.out.String()), &values); err != nil {
 		return err
@@ -131,63 +131,63 @@ func (c *Config) EffectiveJSON(w io.Writer) error {
 
 // printer writes block YAML.
 type printer struct {
-	out    strings.Builder
-	places *places
-	brief  bool // omit keys that were not set
+	out       strings.Builder
+	positions *positionTree
+	brief     bool // omit keys that were not set
 
 	sources map[string]string // if not nil, receives the origin of each value by key
 }
 
-func (p *printer) section(v reflect.Value, path, indent string) {
+func (p *printer) writeSection(v reflect.Value, path, indent string) {
 	for _, f := range fieldsOf(v.Type()) {
-		fv, at := v.FieldByIndex(f.index), join(path, f.name)
-		if f.tag.Get("into") != "" || p.brief && !p.places.under(at) {
+		fv, at := v.FieldByIndex(f.index), joinPath(path, f.name)
+		if f.tag.Get("into") != "" || p.brief && !p.positions.contains(at) {
 			continue
 		}
 		switch {
 		case isSection(f.typ):
 			p.out.WriteString(indent + f.name + ":\n")
-			p.section(fv, at, indent+"  ")
+			p.writeSection(fv, at, indent+"  ")
 		case isOptional(f.typ):
 			if !fv.IsNil() {
 				p.out.WriteString(indent + f.name + ":\n")
-				p.section(fv.Elem(), at, indent+"  ")
+				p.writeSection(fv.Elem(), at, indent+"  ")
 			}
 		case isObjects(f.typ) && fv.Len() > 0:
 			p.out.WriteString(indent + f.name + ":\n")
 			for i := range fv.Len() {
-				p.item(fv.Index(i), indexed(at, i), indent+"  ", f.tag.Get("brief") != "")
+				p.writeItem(fv.Index(i), indexPath(at, i), indent+"  ", f.tag.Get("brief") != "")
 			}
 		default:
-			p.line(indent+f.name+": "+flow(fv), at, f.tag.Get("short") != "")
+			p.writeLine(indent+f.name+": "+formatFlow(fv), at, f.tag.Get("short") != "")
 		}
 	}
 }
 
 // writeItem writes a section as a list item, with its first key after the dash.
-func (p *printer) item(v reflect.Value, path, indent string, brief bool) {
-	inner := printer{places: p.places, brief: p.brief || brief, sources: p.sources}
-	inner.section(v, path, indent+"  ")
+func (p *printer) writeItem(v reflect.Value, path, indent string, brief bool) {
+	inner := printer{positions: p.positions, brief: p.brief || brief, sources: p.sources}
+	inner.writeSection(v, path, indent+"  ")
 	p.out.WriteString(indent + "- " + strings.TrimLeft(inner.out.String(), " "))
 }
 
 // writeLine writes text followed by the source of the value at path, or by all sources if list
 // items came from several. If short is true, the value may have been written in place of its list
 // item.
-func (p *printer) line(text, path string, short bool) {
-	at := origin{place: "default"}
-	if own := p.places.get(path); own != nil {
+func (p *printer) writeLine(text, path string, short bool) {
+	at := position{place: "default"}
+	if own := p.positions.get(path); own != nil {
 		at = *own
 	} else if short {
-		at = p.places.find(path)
+		at = p.positions.find(path)
 	}
-	sources := []origin{at}
-	p.places.node(path).each(func(item origin) {
+	sources := []position{at}
+	p.positions.subtree(path).each(func(item position) {
 		if item.order >= orderEnv {
 			sources = append(sources, item)
 		}
 	})
-	slices.SortFunc(sources, func(a, b origin) int { return cmp.Compare(a.order, b.order) })
+	slices.SortFunc(sources, func(a, b position) int { return cmp.Compare(a.order, b.order) })
 	var origins []string
 	for _, at := range sources {
 		origins = append(origins, at.place)
@@ -196,29 +196,29 @@ func (p *printer) line(text, path string, short bool) {
 	if p.sources != nil {
 		p.sources[path] = comment
 	}
-	if inside(path, "shared") {
+	if isAtOrBelow(path, "shared") {
 		comment += ", cluster-wide"
 	}
 	fmt.Fprintf(&p.out, "%-*s  # %s\n", commentColumn, text, comment)
 }
 
 // formatFlow formats a value in YAML flow style, on one line.
-func flow(v reflect.Value) string {
+func formatFlow(v reflect.Value) string {
 	if isAuto(v.Type()) {
 		if !v.FieldByName("Given").Bool() {
 			return "auto"
 		}
-		return flow(v.FieldByName("Value"))
+		return formatFlow(v.FieldByName("Value"))
 	}
 	switch {
 	case isList(v.Type()):
 		items := make([]string, v.Len())
 		for i := range items {
-			items[i] = flow(v.Index(i))
+			items[i] = formatFlow(v.Index(i))
 		}
 		return "[" + strings.Join(items, ", ") + "]"
 	case v.Kind() == reflect.Map:
-		items := entries(v)
+		items := sortedKeys(v)
 		for i, k := range items {
 			items[i] = entryName(k) + ": " + quote(v.MapIndex(reflect.ValueOf(k)).String())
 		}
@@ -227,12 +227,12 @@ func flow(v reflect.Value) string {
 		keys := []string{}
 		for _, f := range fieldsOf(v.Type()) {
 			if fv := v.FieldByIndex(f.index); !isDefault(fv, f.tag) {
-				keys = append(keys, f.name+": "+flow(fv))
+				keys = append(keys, f.name+": "+formatFlow(fv))
 			}
 		}
 		return "{" + strings.Join(keys, ", ") + "}"
 	case isOptional(v.Type()):
-		return flow(v.Elem())
+		return formatFlow(v.Elem())
 	}
 	if v.Kind() == reflect.String {
 		return quote(v.String())
@@ -241,11 +241,11 @@ func flow(v reflect.Value) string {
 }
 
 // plainScalar matches strings that need no quotes in YAML unless they resolve to another type.
-var plain = regexp.MustCompile(`^([A-Za-z0-9/]|\.[A-Za-z0-9/])([A-Za-z0-9/._:@%+-]*[A-Za-z0-9/._@%+-])?$`)
+var plainScalar = regexp.MustCompile(`^([A-Za-z0-9/]|\.[A-Za-z0-9/])([A-Za-z0-9/._:@%+-]*[A-Za-z0-9/._@%+-])?$`)
 
 // entryName formats a map key. Keys are always read as strings, regardless of their YAML type.
 func entryName(s string) string {
-	if plain.MatchString(s) {
+	if plainScalar.MatchString(s) {
 		return s
 	}
 	return strconv.Quote(s)
@@ -254,7 +254,7 @@ func entryName(s string) string {
 // quote makes s a YAML scalar that is read as a string.
 func quote(s string) string {
 	scalar := yaml.Node{Kind: yaml.ScalarNode, Value: s}
-	if plain.MatchString(s) && scalar.ShortTag() == "!!str" {
+	if plainScalar.MatchString(s) && scalar.ShortTag() == "!!str" {
 		return s
 	}
 	return strconv.Quote(s)

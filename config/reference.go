@@ -101,7 +101,7 @@ func referenceSection(b *strings.Builder, v reflect.Value, path, heading, doc st
 	var inner []func()
 	rows := false
 	for _, f := range fieldsOf(v.Type()) {
-		fv, at, doc := v.FieldByIndex(f.index), join(path, f.name), f.tag.Get("doc")
+		fv, at, doc := v.FieldByIndex(f.index), joinPath(path, f.name), f.tag.Get("doc")
 		switch {
 		case isSection(f.typ):
 			inner = append(inner, func() { referenceSection(b, fv, at, "### ", doc) })
@@ -116,7 +116,7 @@ func referenceSection(b *strings.Builder, v reflect.Value, path, heading, doc st
 			rows = true
 			b.WriteString("\n| Setting | Default | Type | Description |\n|---|---|---|---|\n")
 		}
-		b.WriteString("| `" + at + "` | " + code(defaultOf(fv)) + " | " + escapeMarkdown(valuesOf(f, at)) + " | " + description(doc))
+		b.WriteString("| `" + at + "` | " + markdownCode(defaultOf(fv)) + " | " + escapeMarkdown(describeType(f, at)) + " | " + markdownDescription(doc))
 		if f.tag.Get("reload") != "" {
 			b.WriteString(" *Reloadable.*")
 		}
@@ -131,7 +131,7 @@ func referenceSection(b *strings.Builder, v reflect.Value, path, heading, doc st
 var specialValue = regexp.MustCompile(`(^|[.;] )([a-z0-9_]+):`)
 
 // markdownDescription renders a doc tag as Markdown, with its special values as code.
-func description(doc string) string {
+func markdownDescription(doc string) string {
 	text := specialValue.ReplaceAllString(escapeMarkdown(doc), "$1`$2`:")
 	return strings.ReplaceAll(text, "auto or 0:", "`auto` or `0`:") + "."
 }
@@ -139,7 +139,7 @@ func description(doc string) string {
 // escapeMarkdown keeps wildcards, angle brackets and backslashes from being rendered as markup.
 var escapeMarkdown = strings.NewReplacer("*", `\*`, "<", `\<`, `\`, `\\`).Replace
 
-func code(s string) string {
+func markdownCode(s string) string {
 	if s == "" {
 		return ""
 	}
@@ -155,7 +155,7 @@ func defaultOf(v reflect.Value) string {
 }
 
 // describeType summarises the values that a key accepts.
-func valuesOf(f field, path string) string {
+func describeType(f field, path string) string {
 	t := f.typ
 	auto := ""
 	if isAuto(t) {
@@ -163,9 +163,9 @@ func valuesOf(f field, path string) string {
 	}
 	if isObjects(t) {
 		if _, found := shortField(t.Elem()); found {
-			return "list of addresses or " + items(path)
+			return "list of addresses or " + itemsLink(path)
 		}
-		return "list of " + items(path)
+		return "list of " + itemsLink(path)
 	}
 	list := ""
 	if isList(t) {
@@ -174,16 +174,16 @@ func valuesOf(f field, path string) string {
 	if t.Kind() == reflect.Map {
 		list, t = "map: ", t.Elem()
 	}
-	return auto + list + scalarOf(t, f.tag)
+	return auto + list + describeScalar(t, f.tag)
 }
 
 // itemsLink links to the table of a list item's keys. Heading anchors omit dots and brackets.
-func items(path string) string {
+func itemsLink(path string) string {
 	return "[items](#" + strings.NewReplacer(".", "", "[]", "").Replace(path) + ")"
 }
 
 // describeScalar summarises the accepted values for a scalar of type t.
-func scalarOf(t reflect.Type, tag reflect.StructTag) string {
+func describeScalar(t reflect.Type, tag reflect.StructTag) string {
 	low, high := tag.Get("min"), tag.Get("max")
 	switch {
 	case tag.Get("oneof") != "":

@@ -27,7 +27,7 @@ func Starter() string {
 	root := newSection(reflect.TypeFor[Config]())
 	for _, f := range fieldsOf(root.Type()) {
 		b.WriteByte('\n')
-		explained(&b, f.name+":", f.tag.Get("doc"), "")
+		writeWithDoc(&b, f.name+":", f.tag.Get("doc"), "")
 		starterKeys(&b, root.FieldByIndex(f.index), "  ")
 	}
 	return b.String()
@@ -40,17 +40,17 @@ func starterKeys(b *strings.Builder, v reflect.Value, indent string) {
 			doc += ". Values: " + orList(words)
 		}
 		if isSection(f.typ) {
-			explained(b, indent+f.name+":", doc, indent)
+			writeWithDoc(b, indent+f.name+":", doc, indent)
 			starterKeys(b, fv, indent+"  ")
 			continue
 		}
-		explained(b, indent+"#"+f.name+": "+shortFlow(fv), doc, indent)
+		writeWithDoc(b, indent+"#"+f.name+": "+shortFlow(fv), doc, indent)
 		if isObjects(f.typ) {
 			item := "Settings of each item: "
 			if short, found := shortField(f.typ.Elem()); found {
 				item = "Each item is a plain " + short.name + " or has these settings: "
 			}
-			wrap(b, indent+"#   ", item+strings.Join(itemKeys(f.typ.Elem(), ""), ", "))
+			writeWrapped(b, indent+"#   ", item+strings.Join(itemKeys(f.typ.Elem(), ""), ", "))
 		}
 	}
 }
@@ -60,7 +60,7 @@ func allIn(words []string, text string) bool {
 }
 
 // writeWithDoc writes a line with its description after it, or above it if that would be too long.
-func explained(b *strings.Builder, line, doc, indent string) {
+func writeWithDoc(b *strings.Builder, line, doc, indent string) {
 	if doc == "" {
 		b.WriteString(line + "\n")
 		return
@@ -69,12 +69,12 @@ func explained(b *strings.Builder, line, doc, indent string) {
 		b.WriteString(whole + "\n")
 		return
 	}
-	wrap(b, indent+"# ", doc)
+	writeWrapped(b, indent+"# ", doc)
 	b.WriteString(line + "\n")
 }
 
 // writeWrapped writes text wrapped at starterWidth, starting each line with prefix.
-func wrap(b *strings.Builder, prefix, text string) {
+func writeWrapped(b *strings.Builder, prefix, text string) {
 	line := prefix
 	for word := range strings.FieldsSeq(text) {
 		if len(line)+len(word) > starterWidth && line != prefix {
@@ -89,12 +89,12 @@ func wrap(b *strings.Builder, prefix, text string) {
 // shortFlow is like formatFlow, but writes list items in their short form.
 func shortFlow(v reflect.Value) string {
 	if !isObjects(v.Type()) {
-		return flow(v)
+		return formatFlow(v)
 	}
 	items := make([]string, v.Len())
 	for i := range items {
 		short, _ := shortField(v.Type().Elem())
-		items[i] = flow(v.Index(i).FieldByIndex(short.index))
+		items[i] = formatFlow(v.Index(i).FieldByIndex(short.index))
 	}
 	return "[" + strings.Join(items, ", ") + "]"
 }
@@ -103,7 +103,7 @@ func shortFlow(v reflect.Value) string {
 func itemKeys(t reflect.Type, path string) []string {
 	var keys []string
 	for _, f := range fieldsOf(t) {
-		key, inner := join(path, f.name), f.typ
+		key, inner := joinPath(path, f.name), f.typ
 		if isOptional(inner) {
 			inner = inner.Elem()
 		}

@@ -21,7 +21,7 @@ const (
 // suggestKeys returns the keys that were probably meant by name, which is unknown in the section at
 // path. A key in the same section is returned by name, and any other by its path. It returns two
 // keys if they are equally likely, and none if there is no match or too many.
-func nearest(path string, section reflect.Type, name string) []string {
+func suggestKeys(path string, section reflect.Type, name string) []string {
 	var found []string
 	best := 1000
 	consider := func(key string, cost int) {
@@ -37,11 +37,11 @@ func nearest(path string, section reflect.Type, name string) []string {
 		switch {
 		case f.alsoCalled(lower):
 			consider(f.name, costAlso)
-		case near(lower, f.name):
-			consider(f.name, unlike(lower, f.name)*costLetter)
+		case isSimilar(lower, f.name):
+			consider(f.name, editDistance(lower, f.name)*costLetter)
 		}
 	}
-	path, name = anyItem(path), words(name)
+	path, name = stripIndexes(path), canonicalWords(name)
 	depth := 0 // of the section
 	if path != "" {
 		depth = strings.Count(path, ".") + 1
@@ -77,11 +77,11 @@ func (f field) alsoCalled(name string) bool {
 }
 
 // stripIndexes removes the list indexes from a path: a[0].b becomes a[].b.
-func anyItem(path string) string { return itemNumber.ReplaceAllString(path, "[]") }
+func stripIndexes(path string) string { return itemNumber.ReplaceAllString(path, "[]") }
 
 // canonicalWords returns the words of a name or path, sorted and without plural endings, so that
 // idleTimeout, idle-timeout and timeouts.idle compare equal.
-func words(name string) string {
+func canonicalWords(name string) string {
 	name = strings.ToLower(camelCase.ReplaceAllString(name, "${1}_$2"))
 	all := strings.FieldsFunc(name, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) })
 	for i, w := range all {
@@ -104,9 +104,9 @@ var allKeys = sync.OnceValue(func() []knownKey { return keysOf(reflect.TypeFor[C
 func keysOf(section reflect.Type, path string) []knownKey {
 	var keys []knownKey
 	for _, f := range fieldsOf(section) {
-		k := knownKey{field: f, path: join(path, f.name)}
+		k := knownKey{field: f, path: joinPath(path, f.name)}
 		for rest, more := k.path, true; more; _, rest, more = strings.Cut(rest, ".") {
-			k.ends = append(k.ends, words(rest))
+			k.ends = append(k.ends, canonicalWords(rest))
 		}
 		keys = append(keys, k)
 		inner, at := f.typ, k.path
@@ -126,11 +126,11 @@ func keysOf(section reflect.Type, path string) []knownKey {
 // resolveDottedKey returns the key that was probably meant by a dotted name such as
 // traffic.timeouts.idle, or "". The result is relative to the section at path if the key is in that
 // section, and absolute otherwise.
-func dotted(path, name string) string {
+func resolveDottedKey(path, name string) string {
 	if !strings.Contains(name, ".") {
 		return ""
 	}
-	path, name = anyItem(path), anyItem(name)
+	path, name = stripIndexes(path), stripIndexes(name)
 	found, best := "", 3
 	consider := func(key string, cost int) {
 		if cost < best {
@@ -140,10 +140,10 @@ func dotted(path, name string) string {
 	dots := strings.Count(name, ".")
 	for _, k := range allKeys() {
 		if rest, below := strings.CutPrefix(k.path, path+"."); below && strings.Count(rest, ".") == dots {
-			consider(rest, unlike(name, rest))
+			consider(rest, editDistance(name, rest))
 		}
 		if strings.Count(k.path, ".") == dots {
-			consider(k.path, unlike(name, k.path))
+			consider(k.path, editDistance(name, k.path))
 		}
 		if strings.HasSuffix(k.path, "."+name) {
 			consider(k.path, 1)
@@ -153,7 +153,7 @@ func dotted(path, name string) string {
 }
 
 // formatNested formats a key and its value as nested YAML, one level per line.
-func nested(key, value string) string {
+func formatNested(key, value string) string {
 	var b strings.Builder
 	indent := ""
 	parts := strings.Split(key, ".")
@@ -173,14 +173,14 @@ func nested(key, value string) string {
 }
 
 // isSimilar reports whether a could be a misspelling of b.
-func near(a, b string) bool {
-	return unlike(a, b) <= max(1, min(len(a), len(b))/3)
+func isSimilar(a, b string) bool {
+	return editDistance(a, b) <= max(1, min(len(a), len(b))/3)
 }
 
 // editDistance returns the number of insertions, deletions, substitutions and transpositions that
 // turn a into b. Adding or removing a word at either end (secret, secret_file, file) counts as one
 // edit.
-func unlike(a, b string) int {
+func editDistance(a, b string) int {
 	if len(a) > 64 {
 		return len(a)
 	}
@@ -216,7 +216,7 @@ func Nearest(name string, known []string) string {
 	name = strings.ToLower(name)
 	best, cost := "", 1000
 	for _, k := range known {
-		if u := unlike(name, k); near(name, k) && u < cost {
+		if u := editDistance(name, k); isSimilar(name, k) && u < cost {
 			best, cost = k, u
 		}
 	}

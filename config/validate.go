@@ -11,7 +11,7 @@ import (
 )
 
 // validate runs all checks on the configuration.
-func (l *loader) check(root reflect.Value) {
+func (l *loader) validate(root reflect.Value) {
 	l.checkValues(root)
 	l.checkCluster()
 	l.checkMCMP()
@@ -26,34 +26,34 @@ func (l *loader) check(root reflect.Value) {
 
 // checkValues validates each value against the tags of its key.
 func (l *loader) checkValues(root reflect.Value) {
-	walk(root, "", func(x leaf) {
+	walkLeaves(root, "", func(x leaf) {
 		if names := x.tag.Get("names"); names != "" {
 			l.checkNames(x, names)
 		}
-		x.scalars(func(path string, v reflect.Value) { l.checkTags(path, v, x.tag) })
+		x.eachScalar(func(path string, v reflect.Value) { l.checkTags(path, v, x.tag) })
 	})
 }
 
 // addError adds an error for the key at path, at the position where the key was set. It does
 // nothing if that key or an enclosing one already has an error.
-func (l *loader) refuse(path, rule, advice string) {
-	if l.bad.around(path) == nil {
-		at, value := l.config.written(path)
+func (l *loader) addError(path, rule, advice string) {
+	if l.bad.nearest(path) == nil {
+		at, value := l.cfg.sourceOf(path)
 		l.fail(at, path, value, rule, advice)
 	}
 }
 
 // warn adds a warning about the key at path.
 func (l *loader) warn(path, what string) {
-	at, value := l.config.written(path)
-	l.config.Warnings = append(l.config.Warnings, Error{Place: at.place, Key: path, Value: value, Rule: what}.String())
+	at, value := l.cfg.sourceOf(path)
+	l.cfg.Warnings = append(l.cfg.Warnings, Error{Place: at.place, Key: path, Value: value, Rule: what}.String())
 }
 
 // checkNames validates the keys of a map against a string format.
 func (l *loader) checkNames(x leaf, rule string) {
-	for _, name := range entries(x.value) {
+	for _, name := range sortedKeys(x.value) {
 		if broken := checkText(rule, name); broken != "" {
-			l.refuse(join(x.path, name), "the key "+broken, "")
+			l.addError(joinPath(x.path, name), "the key "+broken, "")
 		}
 	}
 }
@@ -64,29 +64,29 @@ func (l *loader) checkTags(path string, v reflect.Value, tag reflect.StructTag) 
 		words, text := strings.Split(allowed, "|"), formatText(v)
 		notSet := text == "" && tag.Get("default") == "" && !strings.HasSuffix(path, "]")
 		if !notSet && !slices.Contains(words, text) {
-			l.refuse(path, "must be "+orList(words), "")
+			l.addError(path, "must be "+orList(words), "")
 		}
 	}
 	low, high := tag.Get("min"), tag.Get("max")
-	below := low != "" && v.Int() < bound(v.Type(), low)
-	above := high != "" && v.Int() > bound(v.Type(), high)
+	below := low != "" && v.Int() < parseBound(v.Type(), low)
+	above := high != "" && v.Int() > parseBound(v.Type(), high)
 	switch {
 	case !below && !above:
 	case low == "":
-		l.refuse(path, "must be at most "+high, "")
+		l.addError(path, "must be at most "+high, "")
 	case high == "":
-		l.refuse(path, "must be at least "+low, "")
+		l.addError(path, "must be at least "+low, "")
 	default:
-		l.refuse(path, "must be between "+low+" and "+high, "")
+		l.addError(path, "must be between "+low+" and "+high, "")
 	}
 	if rule := tag.Get("rule"); rule != "" {
 		if broken := checkText(rule, v.String()); broken != "" {
-			l.refuse(path, broken, bracketAdvice(rule, v.String()))
+			l.addError(path, broken, bracketAdvice(rule, v.String()))
 		}
 	}
 	if v.Kind() == reflect.String && tag.Get("rule") != "page" && tag.Get("rule") != "header_value" {
-		if broken := checkEnds(v.String()); broken != "" {
-			l.refuse(path, broken, "")
+		if broken := checkStrayChars(v.String()); broken != "" {
+			l.addError(path, broken, "")
 		}
 	}
 	if kind := tag.Get("file"); kind != "" && v.String() != "" && !l.sent {
@@ -95,7 +95,7 @@ func (l *loader) checkTags(path string, v reflect.Value, tag reflect.StructTag) 
 }
 
 // parseBound parses a min or max tag as a value of type t.
-func bound(t reflect.Type, text string) int64 {
+func parseBound(t reflect.Type, text string) int64 {
 	v := reflect.New(t).Elem()
 	if err := parseText(v, text); err != nil {
 		panic("config: bound " + text + ": " + err.Error())
@@ -113,31 +113,31 @@ func orList(words []string) string {
 }
 
 func (l *loader) checkCluster() {
-	c := &l.config.Cluster
+	c := &l.cfg.Cluster
 	if n := c.BootstrapExpect; n == 2 {
-		l.refuse("cluster.bootstrap_expect", "must be 1, 3, 5 or 7",
+		l.addError("cluster.bootstrap_expect", "must be 1, 3, 5 or 7",
 			"with two hosts, add a witness: a third replica with traffic.listeners: [], which needs only a few MB and can run on a worker's host\n"+
 				"alternatively, set this and shared.voters to 1; the second replica then keeps serving traffic if the first fails")
 	} else if !slices.Contains([]int{1, 3, 5, 7}, n) {
-		l.refuse("cluster.bootstrap_expect", "must be 1, 3, 5 or 7", "")
+		l.addError("cluster.bootstrap_expect", "must be 1, 3, 5 or 7", "")
 	}
 	certs := c.TLS != ClusterTLS{}
 	switch t := c.TLS; {
 	case !certs:
 	case t.CertFile == "" && t.KeyFile == "":
-		l.refuse("cluster.tls.ca_file", "requires cert_file and key_file", "")
+		l.addError("cluster.tls.ca_file", "requires cert_file and key_file", "")
 	case t.CAFile == "" && t.CertFile != "":
-		l.refuse("cluster.tls.cert_file", "requires key_file and ca_file", "")
+		l.addError("cluster.tls.cert_file", "requires key_file and ca_file", "")
 	default:
 		l.checkPair("cluster.tls", t.CertFile, t.KeyFile)
 	}
 	if c.SecretFile == "" && !certs {
 		const rule, advice = "requires cluster.secret_file", "generate a cluster secret with `quorate secret --out FILE` and copy it to all replicas"
 		if len(c.Join) > 0 {
-			l.refuse("cluster.join", rule, advice)
+			l.addError("cluster.join", rule, advice)
 		}
 		if c.BootstrapExpect > 1 {
-			l.refuse("cluster.bootstrap_expect", rule, advice)
+			l.addError("cluster.bootstrap_expect", rule, advice)
 		}
 	}
 	l.checkReach()
@@ -145,7 +145,7 @@ func (l *loader) checkCluster() {
 
 // checkReach rejects a loopback cluster address if cluster.join lists a remote replica.
 func (l *loader) checkReach() {
-	c := &l.config.Cluster
+	c := &l.cfg.Cluster
 	away := slices.IndexFunc(c.Join, func(seed string) bool { return !isLoopback(hostOf(seed)) })
 	if away < 0 {
 		return
@@ -153,16 +153,16 @@ func (l *loader) checkReach() {
 	rule := "is a loopback address, but cluster.join lists the remote replica " + c.Join[away]
 	if c.AdvertiseAddress != "" {
 		if isLoopback(c.AdvertiseAddress) {
-			l.refuse("cluster.advertise_address", rule, "")
+			l.addError("cluster.advertise_address", rule, "")
 		}
 		return
 	}
 	const advice = "set cluster.advertise_address, or listen on 0.0.0.0"
 	if isLoopback(hostOf(c.Address)) {
-		l.refuse("cluster.address", rule, advice)
+		l.addError("cluster.address", rule, advice)
 	}
 	if isLoopback(hostOf(c.GossipAddress)) {
-		l.refuse("cluster.gossip_address", rule, advice)
+		l.addError("cluster.gossip_address", rule, advice)
 	}
 }
 
@@ -175,13 +175,13 @@ func (l *loader) checkAdvertise(m *MCMP) {
 		if h, _, err := net.SplitHostPort(a.Address); err == nil {
 			host = h
 			if !isAddress(a.Address, false) {
-				l.refuse(path, "must be a HOST or HOST:PORT that workers can reach", "")
+				l.addError(path, "must be a HOST or HOST:PORT that workers can reach", "")
 				return
 			}
 		}
 		if !isHost(host) || isWildcard(host) {
-			l.refuse(path, "must be a HOST or HOST:PORT that workers can reach", bracketAdvice("address", a.Address))
-		} else if meant := bracketed(a.Address); meant != "" {
+			l.addError(path, "must be a HOST or HOST:PORT that workers can reach", bracketAdvice("address", a.Address))
+		} else if meant := withBrackets(a.Address); meant != "" {
 			l.warn(path, "is read as an IPv6 address without a port; to specify a port, write "+strconv.Quote(meant))
 		}
 		return
@@ -189,23 +189,23 @@ func (l *loader) checkAdvertise(m *MCMP) {
 	switch {
 	case !a.Enabled:
 	case len(m.Listeners) == 0:
-		l.refuse("mcmp.advertise.enabled", "there is no MCMP listener to advertise", "")
+		l.addError("mcmp.advertise.enabled", "there is no MCMP listener to advertise", "")
 	case isWildcard(hostOf(m.Listeners[0].Address)):
-		l.refuse("mcmp.advertise.enabled", "mcmp.listeners[0] has a wildcard address, which cannot be advertised", "set mcmp.advertise.address")
+		l.addError("mcmp.advertise.enabled", "mcmp.listeners[0] has a wildcard address, which cannot be advertised", "set mcmp.advertise.address")
 	case isLoopback(hostOf(m.Listeners[0].Address)):
 		l.warn("mcmp.advertise.enabled", "mcmp.listeners[0] has a loopback address, so only workers on this host can reach it")
 	}
 }
 
 func (l *loader) checkMCMP() {
-	m := &l.config.MCMP
+	m := &l.cfg.MCMP
 	l.checkAdvertise(m)
 	if m.ReplyBudget <= 0 || m.ReplyBudget >= 20*time.Second {
-		l.refuse("mcmp.reply_budget", "must be greater than 0 and less than 20s, the time after which workers time out", "")
+		l.addError("mcmp.reply_budget", "must be greater than 0 and less than 20s, the time after which workers time out", "")
 	}
 	l.checkCIDRs("mcmp.allowed_cidrs", m.AllowedCIDRs)
 	for i, x := range m.Listeners {
-		path := indexed("mcmp.listeners", i)
+		path := indexPath("mcmp.listeners", i)
 		clientAuth := ""
 		if x.TLS != nil {
 			l.checkServer(path+".tls", x.TLS.CertFile, x.TLS.KeyFile, x.TLS.ClientAuth, x.TLS.ClientCAFile)
@@ -213,63 +213,63 @@ func (l *loader) checkMCMP() {
 			clientAuth = x.TLS.ClientAuth
 		}
 		if !isLoopback(hostOf(x.Address)) && !m.AllowedCIDRs.Given && clientAuth != "require" && m.TokensFile == "" {
-			l.refuse(l.addressPath(path), "a non-loopback address requires access control", "set mcmp.allowed_cidrs, tls.client_auth: require or mcmp.tokens_file")
+			l.addError(l.addressPath(path), "a non-loopback address requires access control", "set mcmp.allowed_cidrs, tls.client_auth: require or mcmp.tokens_file")
 		}
 	}
 }
 
 func (l *loader) checkAdmin() {
-	a := &l.config.Admin
+	a := &l.cfg.Admin
 	l.checkCIDRs("admin.allowed_cidrs", a.AllowedCIDRs)
 	switch t := a.TLS; {
 	case t.CertFile != "" || t.KeyFile != "":
 		l.checkServer("admin.tls", t.CertFile, t.KeyFile, t.ClientAuth, t.ClientCAFile)
 	case t.ClientAuth != "none":
-		l.refuse("admin.tls.client_auth", "requires cert_file and key_file", "")
+		l.addError("admin.tls.client_auth", "requires cert_file and key_file", "")
 	case t.ClientCAFile != "":
-		l.refuse("admin.tls.client_ca_file", "requires cert_file and key_file", "")
+		l.addError("admin.tls.client_ca_file", "requires cert_file and key_file", "")
 	}
 	if !isLoopback(hostOf(a.Address)) && !a.AllowedCIDRs.Given && a.TLS.ClientAuth != "require" && a.TokensFile == "" {
-		l.refuse("admin.address", "a non-loopback address requires access control", "set admin.allowed_cidrs, admin.tls.client_auth: require or admin.tokens_file")
+		l.addError("admin.address", "a non-loopback address requires access control", "set admin.allowed_cidrs, admin.tls.client_auth: require or admin.tokens_file")
 	}
 }
 
 // checkCIDRs rejects an empty allowlist.
 func (l *loader) checkCIDRs(path string, a Auto[[]netip.Prefix]) {
-	if a.Given && len(a.Value) == 0 && !l.broken(path) {
-		l.refuse(path, "must list at least one network, or be auto", "")
+	if a.Given && len(a.Value) == 0 && !l.hasError(path) {
+		l.addError(path, "must list at least one network, or be auto", "")
 	}
 }
 
 // hasError reports whether path or a key below it has an error.
-func (l *loader) broken(path string) bool { return l.bad.under(path) }
+func (l *loader) hasError(path string) bool { return l.bad.contains(path) }
 
 // addressPath returns the key under which a listener's address was set, which is the list item
 // itself if the short form was used.
 func (l *loader) addressPath(item string) string {
-	if full := item + ".address"; l.config.places.under(full) {
+	if full := item + ".address"; l.cfg.positions.contains(full) {
 		return full
 	}
 	return item
 }
 
 func (l *loader) checkTraffic() {
-	t := &l.config.Traffic
+	t := &l.cfg.Traffic
 	secured := slices.ContainsFunc(t.Listeners, func(x TrafficListener) bool { return x.TLS != nil })
 	for i, x := range t.Listeners {
-		path := indexed("traffic.listeners", i)
+		path := indexPath("traffic.listeners", i)
 		if x.ProxyProtocol && len(t.TrustedProxies) == 0 {
-			l.refuse(path+".proxy_protocol", "requires traffic.trusted_proxies", "list the networks whose PROXY protocol headers are trusted")
+			l.addError(path+".proxy_protocol", "requires traffic.trusted_proxies", "list the networks whose PROXY protocol headers are trusted")
 		}
 		switch {
 		case !x.RedirectToHTTPS:
 		case x.TLS != nil:
-			l.refuse(path+".redirect_to_https", "the listener already uses TLS: remove either redirect_to_https or tls", "")
+			l.addError(path+".redirect_to_https", "the listener already uses TLS: remove either redirect_to_https or tls", "")
 		case !secured && len(t.TrustedProxies) == 0: // otherwise a front-end load balancer may terminate TLS
 			l.warn(path+".redirect_to_https", "no traffic listener uses TLS, so another server must handle the HTTPS requests")
 		}
-		if x.Protocols.Given && len(x.Protocols.Value) == 0 && !l.broken(path+".protocols") {
-			l.refuse(path+".protocols", "must be auto, or list http/1.1, h2 or both", "")
+		if x.Protocols.Given && len(x.Protocols.Value) == 0 && !l.hasError(path+".protocols") {
+			l.addError(path+".protocols", "must be auto, or list http/1.1, h2 or both", "")
 		}
 		if x.TLS == nil {
 			continue
@@ -279,7 +279,7 @@ func (l *loader) checkTraffic() {
 			l.checkPair(tls, x.TLS.CertFile, x.TLS.KeyFile)
 		}
 		for j, c := range x.TLS.Certificates {
-			l.checkPair(indexed(tls+".certificates", j), c.CertFile, c.KeyFile)
+			l.checkPair(indexPath(tls+".certificates", j), c.CertFile, c.KeyFile)
 		}
 		l.checkClientAuth(tls, x.TLS.ClientAuth, x.TLS.ClientCAFile)
 		l.checkClientNames(tls, &x.TLS.TLS)
@@ -295,20 +295,20 @@ func (l *loader) checkServer(path, cert, key, clientAuth, clientCA string) {
 func (l *loader) checkClientAuth(path, clientAuth, clientCA string) {
 	switch {
 	case clientAuth == "none" && clientCA != "":
-		l.refuse(path+".client_ca_file", "requires client_auth to be require or request", "")
+		l.addError(path+".client_ca_file", "requires client_auth to be require or request", "")
 	case (clientAuth == "require" || clientAuth == "request") && clientCA == "":
-		l.refuse(path+".client_auth", "requires client_ca_file", "")
+		l.addError(path+".client_auth", "requires client_ca_file", "")
 	}
 }
 
 func (l *loader) checkClientNames(path string, t *TLS) {
 	if len(t.ClientNames) > 0 && t.ClientAuth != "require" {
-		l.refuse(path+".client_names", "requires client_auth to be require", "")
+		l.addError(path+".client_names", "requires client_auth to be require", "")
 	}
 }
 
 func (l *loader) checkUpstream() {
-	t := &l.config.Upstream.TLS
+	t := &l.cfg.Upstream.TLS
 	if t.CertFile != "" || t.KeyFile != "" {
 		l.checkPair("upstream.tls", t.CertFile, t.KeyFile)
 	}
@@ -319,14 +319,14 @@ func (l *loader) checkUpstream() {
 
 // checkAddresses rejects two TCP listeners on the same address.
 func (l *loader) checkAddresses() {
-	c := l.config
+	c := l.cfg
 	type use struct{ path, address string }
 	uses := []use{}
 	for i, x := range c.MCMP.Listeners {
-		uses = append(uses, use{l.addressPath(indexed("mcmp.listeners", i)), x.Address})
+		uses = append(uses, use{l.addressPath(indexPath("mcmp.listeners", i)), x.Address})
 	}
 	for i, x := range c.Traffic.Listeners {
-		uses = append(uses, use{l.addressPath(indexed("traffic.listeners", i)), x.Address})
+		uses = append(uses, use{l.addressPath(indexPath("traffic.listeners", i)), x.Address})
 	}
 	uses = append(uses, use{"admin.address", c.Admin.Address})
 	if !c.Standalone() {
@@ -337,15 +337,15 @@ func (l *loader) checkAddresses() {
 		_, port, _ := net.SplitHostPort(a.address)
 		port = strings.TrimLeft(port, "0")
 		for _, b := range byPort[port] {
-			if !clash(a.address, b.address) {
+			if !addressesConflict(a.address, b.address) {
 				continue
 			}
 			// Report the error for the key that was set, not for a default.
 			first, second := b.path, a.path
-			if !c.places.under(second) && c.places.under(first) {
+			if !c.positions.contains(second) && c.positions.contains(first) {
 				first, second = second, first
 			}
-			l.refuse(second, "uses the same address as "+first, "")
+			l.addError(second, "uses the same address as "+first, "")
 			break
 		}
 		byPort[port] = append(byPort[port], a)
@@ -354,7 +354,7 @@ func (l *loader) checkAddresses() {
 
 // addressesConflict reports whether two listen addresses cannot both be bound. A wildcard address
 // occupies its port on every interface. Port 0 never conflicts.
-func clash(a, b string) bool {
+func addressesConflict(a, b string) bool {
 	hostA, portA, errA := net.SplitHostPort(a)
 	hostB, portB, errB := net.SplitHostPort(b)
 	if errA != nil || errB != nil {

@@ -23,13 +23,13 @@ func (l *loader) checkFile(path, name, kind string) {
 	switch kind {
 	case "ca":
 		_, err := textfile.Pool(name)
-		l.refusePEM(path, err)
+		l.addPEMError(path, err)
 	case "secret":
 		if len(bytes.TrimSpace(text)) == 0 {
-			l.refuse(path, "is empty", "")
+			l.addError(path, "is empty", "")
 		}
 		if info.Mode().Perm()&0o002 != 0 {
-			l.refuse(path, "is world-writable", "run: chmod 600 "+name)
+			l.addError(path, "is world-writable", "run: chmod 600 "+name)
 		} else if info.Mode().Perm()&0o004 != 0 {
 			l.warn(path, "is world-readable; run: chmod 600 "+name)
 		}
@@ -44,14 +44,14 @@ func (l *loader) readFile(path, name string) (info os.FileInfo, text []byte) {
 	}
 	info, err := os.Stat(name)
 	if err == nil && !info.Mode().IsRegular() {
-		l.refuse(path, "is not a regular file", "")
+		l.addError(path, "is not a regular file", "")
 		return nil, nil
 	}
 	if err == nil {
 		text, err = textfile.Text(name)
 	}
 	if err != nil {
-		l.refuse(path, cause(err).Error(), "")
+		l.addError(path, unwrapPathError(err).Error(), "")
 		return nil, nil
 	}
 	return info, text
@@ -60,31 +60,31 @@ func (l *loader) readFile(path, name string) (info os.FileInfo, text []byte) {
 // readPages moves the contents of error_page_files into error_pages, after which the files are no
 // longer needed.
 func (l *loader) readPages() {
-	for i := range l.config.Shared.Rules {
-		r := &l.config.Shared.Rules[i]
+	for i := range l.cfg.Shared.Rules {
+		r := &l.cfg.Shared.Rules[i]
 		for _, status := range slices.Sorted(maps.Keys(r.ErrorPageFiles)) {
-			l.readPage(r, indexed("shared.rules", i), status)
+			l.readPage(r, indexPath("shared.rules", i), status)
 		}
 		r.ErrorPageFiles = nil
 	}
 }
 
 func (l *loader) readPage(r *Rule, rule, status string) {
-	key := join(rule, "error_page_files."+status)
+	key := joinPath(rule, "error_page_files."+status)
 	if l.size.exceeded() != "" {
-		l.bad.set(key, origin{}) // the page that exceeded the limit has the error
+		l.bad.set(key, position{}) // the page that exceeded the limit has the error
 		return
 	}
 	if l.sent {
-		l.refuse(key, "files cannot be referenced in an API request", "send the contents in error_pages instead")
+		l.addError(key, "files cannot be referenced in an API request", "send the contents in error_pages instead")
 		return
 	}
 	if broken := checkText("error_status", status); broken != "" {
-		l.refuse(key, "the key "+broken, "")
+		l.addError(key, "the key "+broken, "")
 		return
 	}
 	if _, both := r.ErrorPages[status]; both {
-		l.refuse(key, "status "+status+" is also defined in error_pages", "")
+		l.addError(key, "status "+status+" is also defined in error_pages", "")
 		return
 	}
 	info, text := l.readFile(key, r.ErrorPageFiles[status])
@@ -92,31 +92,31 @@ func (l *loader) readPage(r *Rule, rule, status string) {
 		return
 	}
 	if l.size.bytes += len(text); l.size.exceeded() != "" {
-		l.refuse(key, "with its error page files, the configuration exceeds the limit of "+l.size.exceeded(), adviceOnRepetition)
+		l.addError(key, "with its error page files, the configuration exceeds the limit of "+l.size.exceeded(), adviceOnRepetition)
 		return
 	}
 	if broken := checkText("page", string(text)); broken != "" {
-		l.refuse(key, broken, "")
+		l.addError(key, broken, "")
 		return
 	}
 	if r.ErrorPages == nil {
 		r.ErrorPages = map[string]string{}
 	}
 	r.ErrorPages[status] = string(text)
-	pages, at := join(rule, "error_pages"), l.config.places.find(key)
-	if l.config.places.get(pages) == nil {
-		l.config.places.set(pages, at)
+	pages, at := joinPath(rule, "error_pages"), l.cfg.positions.find(key)
+	if l.cfg.positions.get(pages) == nil {
+		l.cfg.positions.set(pages, at)
 	}
-	l.config.places.set(join(pages, status), at)
+	l.cfg.positions.set(joinPath(pages, status), at)
 }
 
 // addPEMError adds err, an error from package textfile, for the key at path. It does nothing if err
 // is nil.
-func (l *loader) refusePEM(path string, err error) {
+func (l *loader) addPEMError(path string, err error) {
 	if bad, ok := errors.AsType[*textfile.PEMError](err); ok {
-		l.refuse(path, bad.Problem, bad.Advice)
+		l.addError(path, bad.Problem, bad.Advice)
 	} else if err != nil {
-		l.refuse(path, cause(err).Error(), "")
+		l.addError(path, unwrapPathError(err).Error(), "")
 	}
 }
 
@@ -125,24 +125,24 @@ func (l *loader) checkPair(path, cert, key string) {
 	certPath, keyPath := path+".cert_file", path+".key_file"
 	switch {
 	case cert == "" && key == "":
-		l.refuse(certPath, "is required, together with key_file", "")
+		l.addError(certPath, "is required, together with key_file", "")
 	case cert == "":
-		l.refuse(keyPath, "requires cert_file", "")
+		l.addError(keyPath, "requires cert_file", "")
 	case key == "":
-		l.refuse(certPath, "requires key_file", "")
-	case l.broken(certPath):
-	case l.broken(keyPath):
+		l.addError(certPath, "requires key_file", "")
+	case l.hasError(certPath):
+	case l.hasError(keyPath):
 		_, err := textfile.Pool(cert)
-		l.refusePEM(certPath, err)
+		l.addPEMError(certPath, err)
 	default:
 		pair, err := textfile.Pair(cert, key)
 		if k, ok := pair.PrivateKey.(*rsa.PrivateKey); ok && k.N.BitLen() < 1024 { // crypto/rsa refuses to sign with it
 			l.warn(keyPath, fmt.Sprintf("the RSA key has only %d bits, so every handshake with it fails: use at least 2048 bits", k.N.BitLen()))
 		}
 		if bad, ok := errors.AsType[*textfile.PEMError](err); ok && bad.File != cert {
-			l.refusePEM(keyPath, err)
+			l.addPEMError(keyPath, err)
 		} else {
-			l.refusePEM(certPath, err)
+			l.addPEMError(certPath, err)
 		}
 	}
 }

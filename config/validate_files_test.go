@@ -12,7 +12,7 @@ import (
 )
 
 func TestWarningAboutShortRSAKey(t *testing.T) {
-	inFolder(t)
+	chdirToFixtures(t)
 	t.Setenv("GODEBUG", "rsa1024min=0") // to generate the key
 	key, err := rsa.GenerateKey(rand.Reader, 512)
 	if err != nil {
@@ -23,17 +23,17 @@ func TestWarningAboutShortRSAKey(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	write(t, "cert.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})), 0o644)
-	write(t, "key.pem", string(pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)})), 0o600)
-	c := load(t, Source{Set: []string{"admin.tls.cert_file=cert.pem", "admin.tls.key_file=key.pem"}})
+	writeTestFile(t, "cert.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})), 0o644)
+	writeTestFile(t, "key.pem", string(pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)})), 0o600)
+	c := mustLoad(t, Source{Set: []string{"admin.tls.cert_file=cert.pem", "admin.tls.key_file=key.pem"}})
 	if !strings.Contains(fmt.Sprint(c.Warnings), "512 bits") {
 		t.Errorf("warnings %q", c.Warnings)
 	}
 }
 
 func TestKeyErrorIsReportedForKeyFile(t *testing.T) {
-	inFolder(t)
-	write(t, "key.pem", string(pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: []byte("opaque")})), 0o600)
+	chdirToFixtures(t)
+	writeTestFile(t, "key.pem", string(pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: []byte("opaque")})), 0o600)
 	for _, section := range []string{"admin.tls", "upstream.tls", "cluster.tls", "mcmp.listeners[0].tls", "traffic.listeners[0].tls.certificates[0]"} {
 		_, err := Load(Source{Set: []string{section + ".cert_file=cert.pem", section + ".key_file=key.pem", "cluster.tls.ca_file=cert.pem"}})
 		if want := section + ".key_file: key.pem: contains an encrypted private key"; !strings.Contains(fmt.Sprint(err), want) {

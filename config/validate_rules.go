@@ -13,67 +13,67 @@ import (
 
 // checkRules validates each of shared.rules, and then warns about how they interact.
 func (l *loader) checkRules() {
-	rules := l.config.Shared.Rules
+	rules := l.cfg.Shared.Rules
 	for i := range rules {
-		l.checkRule(indexed("shared.rules", i), &rules[i])
+		l.checkRule(indexPath("shared.rules", i), &rules[i])
 	}
 	if len(l.errs.List) > 0 {
 		return
 	}
-	l.warnOfHidden()
-	l.warnOfOpen()
-	l.warnOfCircles()
-	if !l.config.isForCluster() {
-		l.config.eachUnmet(rules, func(key, _, what string) { l.warn(key, what) })
+	l.warnOfShadowedKeys()
+	l.warnOfUnprotectedParents()
+	l.warnOfRedirectLoops()
+	if !l.cfg.isForCluster() {
+		l.cfg.eachUnmet(rules, func(key, _, what string) { l.warn(key, what) })
 	}
 }
 
 func (l *loader) checkRule(path string, r *Rule) {
 	l.checkAction(path, r)
-	if must := cmp.Or(wrongStar("path_prefix", r.PathPrefix), neverSent(r.PathPrefix)); must != "" && !l.broken(path+".path_prefix") {
-		if r.onlyActs() { // only a warning, because the first release accepted such a rule
+	if must := cmp.Or(checkWildcard("path_prefix", r.PathPrefix), checkPathCanMatch(r.PathPrefix)); must != "" && !l.hasError(path+".path_prefix") {
+		if r.setsOnlyAction() { // only a warning, because the first release accepted such a rule
 			l.warn(path+".path_prefix", must)
 		} else {
-			l.refuse(path+".path_prefix", must, "")
+			l.addError(path+".path_prefix", must, "")
 		}
 	}
 	if r.Path != "" && !ruletemplate.Within(r.Path, r.PathPrefix) {
-		l.refuse(path+".path", "is outside path_prefix, so no request can match", "")
+		l.addError(path+".path", "is outside path_prefix, so no request can match", "")
 	}
 	if r.ReplacePrefix != "" && strings.HasSuffix(r.PathPrefix, "*") {
-		l.refuse(path+".replace_prefix", "requires a path_prefix without *", "")
+		l.addError(path+".replace_prefix", "requires a path_prefix without *", "")
 	}
 	switch allowed := path + ".allow_clients"; {
-	case len(r.AllowClients) == 0 && l.config.places.under(allowed) && !l.broken(allowed):
-		l.refuse(allowed, "must list at least one network, or be [all] or [none]", "")
+	case len(r.AllowClients) == 0 && l.cfg.positions.contains(allowed) && !l.hasError(allowed):
+		l.addError(allowed, "must list at least one network, or be [all] or [none]", "")
 	case len(r.AllowClients) > 1 && (slices.Contains(r.AllowClients, "all") || slices.Contains(r.AllowClients, "none")):
-		l.refuse(allowed, "all and none cannot be combined with other values", "")
+		l.addError(allowed, "all and none cannot be combined with other values", "")
 	}
-	if hosts := path + ".hosts"; !r.onlyActs() {
-		l.refuseEmpty(hosts, len(r.Hosts))
-	} else if len(r.Hosts) == 0 && l.config.places.under(hosts) && !l.broken(hosts) { // only a warning, because the first release accepted it
+	if hosts := path + ".hosts"; !r.setsOnlyAction() {
+		l.rejectEmptyList(hosts, len(r.Hosts))
+	} else if len(r.Hosts) == 0 && l.cfg.positions.contains(hosts) && !l.hasError(hosts) { // only a warning, because the first release accepted it
 		l.warn(hosts, "an empty list matches all hosts; if that is intended, omit the setting")
 	}
-	l.refuseEmpty(path+".ports", len(r.Ports))
-	l.refuseEmpty(path+".methods", len(r.Methods))
-	l.refuseEmpty(path+".clients", len(r.Clients))
+	l.rejectEmptyList(path+".ports", len(r.Ports))
+	l.rejectEmptyList(path+".methods", len(r.Methods))
+	l.rejectEmptyList(path+".clients", len(r.Clients))
 	l.checkHeaders(path+".request_headers", &r.RequestHeaders, ruletemplate.CheckRequestHeader)
 	l.checkHeaders(path+".response_headers", &r.ResponseHeaders, ruletemplate.CheckResponseHeader)
-	l.warnOfLetters(path, r)
-	if len(r.says()) == 0 && !l.broken(path) {
-		l.refuse(path, "the rule has no effect", "it has only match conditions; add an action or a setting such as allow_clients")
+	l.warnOfLiteralPatterns(path, r)
+	if len(r.keysSet()) == 0 && !l.hasError(path) {
+		l.addError(path, "the rule has no effect", "it has only match conditions; add an action or a setting such as allow_clients")
 	}
 }
 
 // setsOnlyAction reports whether action is the rule's only key, as in all rules of the first
 // release.
-func (r *Rule) onlyActs() bool { return r.Action != "" && len(r.says()) == 1 }
+func (r *Rule) setsOnlyAction() bool { return r.Action != "" && len(r.keysSet()) == 1 }
 
 // rejectEmptyList rejects an explicitly empty matcher list. It would match everything, although its
 // author, or the template that generated it, probably meant it to match nothing.
-func (l *loader) refuseEmpty(path string, items int) {
-	if items == 0 && l.config.places.under(path) && !l.broken(path) {
-		l.refuse(path, "must not be empty", "omit the setting to match everything")
+func (l *loader) rejectEmptyList(path string, items int) {
+	if items == 0 && l.cfg.positions.contains(path) && !l.hasError(path) {
+		l.addError(path, "must not be empty", "omit the setting to match everything")
 	}
 }
 
@@ -82,29 +82,29 @@ func (l *loader) checkAction(path string, r *Rule) {
 	status := path + ".status"
 	switch r.Action {
 	case "", "route":
-		if l.config.places.under(status) && r.Status != 404 {
-			l.refuse(status, "requires action: reject or redirect", "")
+		if l.cfg.positions.contains(status) && r.Status != 404 {
+			l.addError(status, "requires action: reject or redirect", "")
 		}
 	case "reject":
 		if r.Status < 400 || r.Status > 599 {
-			l.refuse(status, "must be between 400 and 599", "")
+			l.addError(status, "must be between 400 and 599", "")
 		}
 	case "redirect":
 		if !slices.Contains([]int{301, 302, 303, 307, 308}, r.Status) {
-			l.refuse(status, "must be 301, 302, 303, 307 or 308", "")
+			l.addError(status, "must be 301, 302, 303, 307 or 308", "")
 		}
 		if r.To == "" {
-			l.refuse(path+".to", "is required for a redirect: specify a URL or a path", "")
+			l.addError(path+".to", "is required for a redirect: specify a URL or a path", "")
 		}
 	}
 	if r.Action != "redirect" && r.To != "" {
-		l.refuse(path+".to", "requires action: redirect", "")
+		l.addError(path+".to", "requires action: redirect", "")
 	}
 	if r.Action != "redirect" && r.KeepPath {
-		l.refuse(path+".keep_path", "requires action: redirect", "")
+		l.addError(path+".keep_path", "requires action: redirect", "")
 	}
 	if r.Action != "route" && r.Balancer != "" {
-		l.refuse(path+".balancer", "requires action: route", "")
+		l.addError(path+".balancer", "requires action: route", "")
 	}
 }
 
@@ -115,11 +115,11 @@ func (l *loader) checkHeaders(path string, c *HeaderChanges, wrong func(change, 
 	check := func(at, change, name string) {
 		again := set[strings.ToLower(name)]
 		if err := wrong(change, name); err != nil {
-			l.refuse(at, err.Error(), "")
+			l.addError(at, err.Error(), "")
 		} else if again && change == ruletemplate.Set {
-			l.refuse(at, "is set twice (header names are case-insensitive)", "")
+			l.addError(at, "is set twice (header names are case-insensitive)", "")
 		} else if again && change == ruletemplate.Remove {
-			l.refuse(at, "is also listed under set", "")
+			l.addError(at, "is also listed under set", "")
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Set)) {
@@ -130,7 +130,7 @@ func (l *loader) checkHeaders(path string, c *HeaderChanges, wrong func(change, 
 		check(path+".add."+name, ruletemplate.Add, name)
 	}
 	for i, name := range c.Remove {
-		check(indexed(path+".remove", i), ruletemplate.Remove, name)
+		check(indexPath(path+".remove", i), ruletemplate.Remove, name)
 	}
 }
 
@@ -156,7 +156,7 @@ func (c *Config) eachUnmet(rules []Rule, found func(key, value, what string)) {
 		return // a witness
 	}
 	for i, r := range rules {
-		path := indexed("shared.rules", i)
+		path := indexPath("shared.rules", i)
 		if r.ClientCertificate == "required" && !asks {
 			asks = true // one warning is enough
 			found(path+".client_certificate", r.ClientCertificate, "no traffic listener requests client certificates; set tls.client_auth: request on a listener")
@@ -164,7 +164,7 @@ func (c *Config) eachUnmet(rules []Rule, found func(key, value, what string)) {
 		for k, port := range r.Ports {
 			if !known[port] && !known[0] {
 				known[port] = true
-				found(indexed(path+".ports", k), strconv.Itoa(port), "no traffic listener has this port")
+				found(indexPath(path+".ports", k), strconv.Itoa(port), "no traffic listener has this port")
 			}
 		}
 	}
@@ -173,7 +173,7 @@ func (c *Config) eachUnmet(rules []Rule, found func(key, value, what string)) {
 // isForCluster reports whether only shared keys were set, which means that the file is meant for a
 // cluster whose replicas have their own files.
 func (c *Config) isForCluster() bool {
-	for section := range c.places.below {
+	for section := range c.positions.below {
 		if section != "shared" {
 			return false
 		}

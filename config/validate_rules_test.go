@@ -10,15 +10,15 @@ import (
 
 // An error page file is read with the configuration, and is equivalent to inline text.
 func TestErrorPageFiles(t *testing.T) {
-	inFolder(t)
+	chdirToFixtures(t)
 	const page = "<h1>Back soon</h1>\r\n\t\"$request_id\" costs 5$$ \u2028ü\n\n"
-	write(t, "sorry.html", "\ufeff"+page, 0o644)
-	write(t, "long.html", strings.Repeat("x", maxPage+1), 0o644)
-	write(t, "latin1.html", "zur\xfcck", 0o644)
-	write(t, "script.html", "var $el", 0o644)
+	writeTestFile(t, "sorry.html", "\ufeff"+page, 0o644)
+	writeTestFile(t, "long.html", strings.Repeat("x", maxPage+1), 0o644)
+	writeTestFile(t, "latin1.html", "zur\xfcck", 0o644)
+	writeTestFile(t, "script.html", "var $el", 0o644)
 	const rule = "shared:\n  rules:\n    - error_page_files: "
-	write(t, "q.yaml", rule+"{502: sorry.html, 503: sorry.html}\n", 0o644)
-	c := load(t, Source{File: "q.yaml"})
+	writeTestFile(t, "q.yaml", rule+"{502: sorry.html, 503: sorry.html}\n", 0o644)
+	c := mustLoad(t, Source{File: "q.yaml"})
 	if r := c.Shared.Rules[0]; !reflect.DeepEqual(r.ErrorPages, map[string]string{"502": page, "503": page}) || r.ErrorPageFiles != nil {
 		t.Errorf("%+v", r)
 	}
@@ -29,8 +29,8 @@ func TestErrorPageFiles(t *testing.T) {
 	if !strings.Contains(b.String(), "    - error_pages: {502: ") || !strings.Contains(b.String(), "# q.yaml:3, cluster-wide") {
 		t.Errorf("printed without the pages or their place:\n%s", b.String())
 	}
-	write(t, "again.yaml", b.String(), 0o644)
-	if again := load(t, Source{File: "again.yaml"}); !reflect.DeepEqual(again.Shared, c.Shared) {
+	writeTestFile(t, "again.yaml", b.String(), 0o644)
+	if again := mustLoad(t, Source{File: "again.yaml"}); !reflect.DeepEqual(again.Shared, c.Shared) {
 		t.Errorf("printed and read again:\n%+v", again.Shared.Rules)
 	}
 
@@ -57,13 +57,13 @@ func TestErrorPageFiles(t *testing.T) {
 // SharedText contains the keys that were set and the contents of files, and loads to the same
 // settings.
 func TestSharedText(t *testing.T) {
-	inFolder(t, "testdata/quorate.yaml")
-	write(t, "sorry.html", "Sorry: $$5 {\"a\", b} #\n", 0o644)
+	chdirToFixtures(t, "testdata/quorate.yaml")
+	writeTestFile(t, "sorry.html", "Sorry: $$5 {\"a\", b} #\n", 0o644)
 	for _, text := range []string{
 		"",
 		"traffic: {timeouts: {idle: 30s}}\n",
 		"shared: {no_context_status: 410, limits: {workers: 5}, affinity: {cookie: SID}, use_alias: true}\n",
-		string(read(t, "quorate.yaml")),
+		string(readTestFile(t, "quorate.yaml")),
 		`shared:
   rules:
     - hosts: ["*", "*.x.example"]
@@ -165,7 +165,7 @@ func TestEmptyLists(t *testing.T) {
 }
 
 // Exactly the keys that an earlier rule always shadows cause a warning.
-func TestHiddenKeys(t *testing.T) {
+func TestShadowedKeysCauseWarning(t *testing.T) {
 	for _, x := range []struct {
 		rules string
 		want  []string // rule index, key, and index of the shadowing rule
@@ -222,7 +222,7 @@ func TestHiddenKeys(t *testing.T) {
 }
 
 // A reject or redirect action makes the forwarding keys of the same and later rules ineffective.
-func TestKeysBehindAnActionNeverCount(t *testing.T) {
+func TestKeysAfterLocalResponseCauseWarning(t *testing.T) {
 	for rules, want := range map[string]string{
 		"[{scheme: http, redirect_to_https: true, action: reject}]":                              "shared.rules[0].redirect_to_https: true: has no effect: the reject action of the same rule responds first",
 		"[{path_prefix: /a, allow_clients: [10.0.0.0/8], action: redirect, to: /b}]":             "shared.rules[0].allow_clients: [10.0.0.0/8]: has no effect: the redirect action of the same rule responds first",
@@ -248,7 +248,7 @@ func TestKeysBehindAnActionNeverCount(t *testing.T) {
 
 // Invalid values outside `shared` are found without reading files or checking keys against each
 // other.
-func TestWrongBeside(t *testing.T) {
+func TestErrorsOutsideSharedAreFound(t *testing.T) {
 	text := `shard: {voters: 3}
 cluster: {join: ["lb2:7301"], secret_file: nowhere}
 log: {level: debu}
@@ -266,7 +266,7 @@ traffic: {listeners: [{address: ":8443", tls: {cert_file: nowhere}}], timeouts: 
 
 // A rule that needs a port or client certificate that no listener provides causes a warning.
 func TestRulesWithoutListener(t *testing.T) {
-	inFolder(t)
+	chdirToFixtures(t)
 	rule := []string{"shared.rules[0].client_certificate=required", "shared.rules[0].ports=8080,8443"}
 	asks := []string{"traffic.listeners=:8080,:8443", "traffic.listeners[1].tls.cert_file=cert.pem", "traffic.listeners[1].tls.key_file=key.pem",
 		"traffic.listeners[1].tls.client_auth=request", "traffic.listeners[1].tls.client_ca_file=cert.pem"}
@@ -282,14 +282,14 @@ func TestRulesWithoutListener(t *testing.T) {
 		{asks, nil},
 		{[]string{"traffic.listeners="}, nil},
 	} {
-		if c := load(t, Source{Set: append(x.set, rule...)}); !slices.Equal(c.Warnings, x.want) {
+		if c := mustLoad(t, Source{Set: append(x.set, rule...)}); !slices.Equal(c.Warnings, x.want) {
 			t.Errorf("%q: %q, want %q", x.set, c.Warnings, x.want)
 		}
 	}
 }
 
 // A valid rule that is probably a mistake causes a warning.
-func TestUnmeantRules(t *testing.T) {
+func TestSuspiciousRulesCauseWarning(t *testing.T) {
 	const circle = ": causes a redirect loop back to this rule"
 	for rules, want := range map[string]string{
 		"[{path: '/id/[0-9]+', action: reject}]":                                       "shared.rules[0].path: /id/[0-9]+: patterns are not supported: [0-9] is matched literally",
@@ -329,13 +329,13 @@ func TestUnmeantRules(t *testing.T) {
 		t.Errorf("a header of more than 8 KiB: %v", err)
 	}
 	// With a TLS listener, an https URL can point back at this cluster.
-	inFolder(t)
+	chdirToFixtures(t)
 	secured := []string{"traffic.listeners=:8443", "traffic.listeners[0].tls.cert_file=cert.pem", "traffic.listeners[0].tls.key_file=key.pem",
 		"shared.rules[0].action=redirect", "shared.rules[0].hosts=a.example", "shared.rules[0].to=https://a.example/"}
-	if c := load(t, Source{Set: secured}); !slices.Equal(c.Warnings, []string{"--set: shared.rules[0].to: https://a.example/" + circle}) {
+	if c := mustLoad(t, Source{Set: secured}); !slices.Equal(c.Warnings, []string{"--set: shared.rules[0].to: https://a.example/" + circle}) {
 		t.Errorf("%q", c.Warnings)
 	}
-	if c := load(t, Source{Set: append(secured, "shared.rules[0].scheme=http")}); len(c.Warnings) > 0 {
+	if c := mustLoad(t, Source{Set: append(secured, "shared.rules[0].scheme=http")}); len(c.Warnings) > 0 {
 		t.Errorf("%q", c.Warnings)
 	}
 	// A rule that uses keys newer than the first release is rejected if its path cannot match.

@@ -59,12 +59,12 @@ func checkText(rule, s string) string {
 		// An IPv6 socket cannot send to an IPv4-mapped multicast group.
 		ok, must = err == nil && a.IsMulticast() && !a.Is4In6(), "must be a multicast address"
 	case "path_prefix":
-		return wrongPath(s)
+		return checkPathSyntax(s)
 	case "context", "whole_path", "replacement":
 		if s == "" && rule != "context" {
 			return ""
 		}
-		return cmp.Or(wrongPath(s), wrongStar(rule, s), neverSent(s))
+		return cmp.Or(checkPathSyntax(s), checkWildcard(rule, s), checkPathCanMatch(s))
 	case "ready_path":
 		ok, must = s == "" || isPath(s), "must be a path that starts with /"
 	case "probe_path":
@@ -109,15 +109,15 @@ func checkText(rule, s string) string {
 			return err.Error()
 		}
 	case "worker_url":
-		must = wrongWorkerURL(s)
+		must = checkWorkerURL(s)
 		ok = must == ""
 	case "domain":
-		ok, must = len(s) <= 64 && visible(s) && !strings.ContainsAny(s, `<>"'\,`), "must be at most 64 characters, without spaces or <>\"'\\,"
+		ok, must = len(s) <= 64 && isVisibleASCII(s) && !strings.ContainsAny(s, `<>"'\,`), "must be at most 64 characters, without spaces or <>\"'\\,"
 	case "own_cookie":
 		ok, must = s == "" || tokenForm.MatchString(s), "must be a cookie name"
 	case "target":
 		path, fragment, _ := strings.Cut(s, "#")
-		ok, must = s == "" || isPath(strings.Replace(path, "?", "", 1)) && visible(fragment) || isURL(s), "must be a URL or a path that starts with /"
+		ok, must = s == "" || isPath(strings.Replace(path, "?", "", 1)) && isVisibleASCII(fragment) || isURL(s), "must be a URL or a path that starts with /"
 	default:
 		panic("config: no rule " + rule)
 	}
@@ -181,7 +181,7 @@ func isAddress(s string, listen bool) bool {
 
 // withBrackets returns [HOST]:PORT if s is an IPv6 address and a port without the brackets, or else
 // "".
-func bracketed(s string) string {
+func withBrackets(s string) string {
 	i := strings.LastIndexByte(s, ':')
 	if i < 0 {
 		return ""
@@ -205,7 +205,7 @@ func bracketAdvice(rule, s string) string {
 	default:
 		return ""
 	}
-	meant := bracketed(s)
+	meant := withBrackets(s)
 	if ip, err := netip.ParseAddr(s); meant == "" && err == nil && ip.Is6() {
 		meant = "[" + s + "]:PORT"
 	}
@@ -218,12 +218,12 @@ func bracketAdvice(rule, s string) string {
 // isPath reports whether s can be a request path: visible ASCII that starts with a slash and has no
 // query, fragment or backslash.
 func isPath(s string) bool {
-	return strings.HasPrefix(s, "/") && !strings.ContainsAny(s, `?#\`) && visible(s)
+	return strings.HasPrefix(s, "/") && !strings.ContainsAny(s, `?#\`) && isVisibleASCII(s)
 }
 
 // checkPathSyntax returns why s is not a valid rule or context path, or "". Request paths are
 // decoded before they are compared, so s can contain spaces and non-ASCII letters.
-func wrongPath(s string) string {
+func checkPathSyntax(s string) string {
 	if !strings.HasPrefix(s, "/") || !utf8.ValidString(s) || strings.ContainsFunc(s, unicode.IsControl) {
 		return "must be a path that starts with /"
 	}
@@ -235,12 +235,12 @@ func wrongPath(s string) string {
 
 // percentEscape matches the escapes that are always decoded in request paths, which is all except
 // %2F.
-var escape = regexp.MustCompile(`%([013-9A-Fa-f][0-9A-Fa-f]|2[0-9A-Ea-e])`)
+var percentEscape = regexp.MustCompile(`%([013-9A-Fa-f][0-9A-Fa-f]|2[0-9A-Ea-e])`)
 
 // checkPathCanMatch returns why s can never match a decoded request path, or "" if it can.
-func neverSent(s string) string {
-	if escape.MatchString(s) {
-		if read, err := url.PathUnescape(s); err == nil && wrongPath(read) == "" {
+func checkPathCanMatch(s string) string {
+	if percentEscape.MatchString(s) {
+		if read, err := url.PathUnescape(s); err == nil && checkPathSyntax(read) == "" {
 			return "must be written without percent-encoding: " + read
 		}
 		return "must not contain percent-encoding"
@@ -253,7 +253,7 @@ func neverSent(s string) string {
 
 // checkWildcard returns how to correct a misplaced "*" in a path, or "". Only path_prefix can end
 // with "*"; anywhere else it would be matched literally.
-func wrongStar(rule, s string) string {
+func checkWildcard(rule, s string) string {
 	begin, rest, found := strings.Cut(s, "*")
 	if !found || rule == "path_prefix" && rest == "" {
 		return ""
@@ -274,13 +274,13 @@ func wrongStar(rule, s string) string {
 	return "must not contain *: the rest of the path after path_prefix is appended automatically"
 }
 
-func visible(s string) bool {
+func isVisibleASCII(s string) bool {
 	return !strings.ContainsFunc(s, func(r rune) bool { return r <= ' ' || r >= 0x7f })
 }
 
 func isURL(s string) bool {
 	u, err := url.Parse(s)
-	return err == nil && visible(s) && (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" && u.User == nil
+	return err == nil && isVisibleASCII(s) && (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" && u.User == nil
 }
 
 // isUpgrade reports whether s is a protocol that clients can upgrade to, or "*". HTTP and TLS are

@@ -82,28 +82,28 @@ func orAuto(rule error) error {
 func parseText(v reflect.Value, s string) error {
 	switch p := v.Addr().Interface().(type) {
 	case *string:
-		return set(p, s, errText, func(s string) (string, bool) { return s, goodText(s) })
+		return parseInto(p, s, errText, func(s string) (string, bool) { return s, goodText(s) })
 	case *bool:
-		return set(p, s, errBool, parseBool)
+		return parseInto(p, s, errBool, parseBool)
 	case *int:
-		return set(p, s, errInt, parseInt)
+		return parseInto(p, s, errInt, parseInt)
 	case *time.Duration:
-		return set(p, s, errDuration, parseDuration)
+		return parseInto(p, s, errDuration, parseDuration)
 	case *Size:
-		return set(p, s, errSize, parseSize)
+		return parseInto(p, s, errSize, parseSize)
 	case *Rate:
-		return set(p, s, errRate, parseRate)
+		return parseInto(p, s, errRate, parseRate)
 	case *ByteRate:
-		return set(p, s, errByteRate, parseByteRate)
+		return parseInto(p, s, errByteRate, parseByteRate)
 	case *Share:
-		return set(p, s, errShare, parseShare)
+		return parseInto(p, s, errShare, parseShare)
 	case *netip.Prefix:
-		return set(p, s, errPrefix, parsePrefix)
+		return parseInto(p, s, errPrefix, parsePrefix)
 	}
 	panic(fmt.Sprintf("config: no text form for %s", v.Type()))
 }
 
-func set[T any](p *T, s string, rule error, parse func(string) (T, bool)) error {
+func parseInto[T any](p *T, s string, rule error, parse func(string) (T, bool)) error {
 	v, ok := parse(s)
 	if !ok {
 		return rule

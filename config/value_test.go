@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestTexts(t *testing.T) {
+func TestValuesParseAndFormat(t *testing.T) {
 	for _, x := range []struct {
 		text  string
 		value any
@@ -152,7 +152,7 @@ func TestCheckText(t *testing.T) {
 	}
 }
 
-func TestClash(t *testing.T) {
+func TestListenAddressConflicts(t *testing.T) {
 	for _, x := range []struct {
 		a, b string
 		want bool
@@ -168,7 +168,7 @@ func TestClash(t *testing.T) {
 		{":0", ":0", false},
 		{"nonsense", "nonsense", false},
 	} {
-		if clash(x.a, x.b) != x.want || clash(x.b, x.a) != x.want {
+		if addressesConflict(x.a, x.b) != x.want || addressesConflict(x.b, x.a) != x.want {
 			t.Errorf("%s and %s: want %v", x.a, x.b, x.want)
 		}
 	}

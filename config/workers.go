@@ -59,7 +59,7 @@ func (w Worker) Canonical(defaultBalancer string) Worker {
 	for _, h := range w.Hosts {
 		hosts = append(hosts, strings.ToLower(h))
 	}
-	w.Contexts, w.Hosts = sorted(contexts), sorted(hosts)
+	w.Contexts, w.Hosts = sortedUnique(contexts), sortedUnique(hosts)
 	if w.Balancer == defaultBalancer {
 		w.Balancer = ""
 	}
@@ -74,13 +74,13 @@ func (w *Worker) Shares(o *Worker) bool {
 	return w.URL == o.URL && common(w.Contexts, o.Contexts) && (len(w.Hosts) == 0 || len(o.Hosts) == 0 || common(w.Hosts, o.Hosts))
 }
 
-func sorted(list []string) []string {
+func sortedUnique(list []string) []string {
 	slices.Sort(list)
 	return slices.Compact(list)
 }
 
 // String formats w as a YAML list item.
-func (w Worker) String() string { return flow(reflect.ValueOf(w)) }
+func (w Worker) String() string { return formatFlow(reflect.ValueOf(w)) }
 
 // LoadWorker parses one item of shared.workers from JSON. Keys in errors are relative to the item.
 func LoadWorker(item []byte) (Worker, error) {
@@ -105,10 +105,10 @@ func LoadWorker(item []byte) (Worker, error) {
 }
 
 // checkWorkerURL returns why s is not a valid worker URL, or "".
-func wrongWorkerURL(s string) string {
+func checkWorkerURL(s string) string {
 	const must = "must be http://HOST:PORT, https://HOST:PORT or ajp://HOST:PORT"
 	u, err := url.Parse(s)
-	if err != nil || !visible(s) || defaultPorts[u.Scheme] == 0 || !isHost(u.Hostname()) || isWildcard(u.Hostname()) {
+	if err != nil || !isVisibleASCII(s) || defaultPorts[u.Scheme] == 0 || !isHost(u.Hostname()) || isWildcard(u.Hostname()) {
 		return must
 	}
 	if port := u.Port(); port != "" {
@@ -127,8 +127,8 @@ func wrongWorkerURL(s string) string {
 
 // checkAffinityCookie refuses attributes with which browsers reject the affinity cookie.
 func (l *loader) checkAffinityCookie() {
-	if a := l.config.Shared.Affinity; a.SameSite.Or("") == "none" && !a.Secure.Or(true) {
-		l.refuse("shared.affinity.secure", "must be true or auto with same_site: none, because browsers reject such a cookie without Secure", "")
+	if a := l.cfg.Shared.Affinity; a.SameSite.Or("") == "none" && !a.Secure.Or(true) {
+		l.addError("shared.affinity.secure", "must be true or auto with same_site: none, because browsers reject such a cookie without Secure", "")
 	}
 }
 
@@ -136,31 +136,31 @@ func (l *loader) checkAffinityCookie() {
 func (l *loader) checkWorkers() {
 	l.checkAffinityCookie()
 	names, cookies, at := map[string]string{}, map[string]string{}, map[string][]Worker{}
-	for i, w := range l.config.Shared.Workers {
-		path := indexed("shared.workers", i)
+	for i, w := range l.cfg.Shared.Workers {
+		path := indexPath("shared.workers", i)
 		if first, taken := names[w.Name]; taken {
-			l.refuse(path+".name", "is already the name of "+first, "")
+			l.addError(path+".name", "is already the name of "+first, "")
 		}
 		names[w.Name] = path
-		if !l.broken(path) {
+		if !l.hasError(path) {
 			same := w.Canonical("")
 			if k := slices.IndexFunc(at[same.URL], func(o Worker) bool { return same.Shares(&o) }); k >= 0 {
 				l.warn(path+".url", "is also the address of "+at[same.URL][k].Name+", so this backend receives the requests of both workers")
 			}
 			at[same.URL] = append(at[same.URL], same)
 		}
-		l.refuseEmpty(path+".hosts", len(w.Hosts))
-		if len(w.Contexts) == 0 && !l.broken(path+".contexts") {
-			l.refuse(path+".contexts", "must list at least one path; / matches all paths", "")
+		l.rejectEmptyList(path+".hosts", len(w.Hosts))
+		if len(w.Contexts) == 0 && !l.hasError(path+".contexts") {
+			l.addError(path+".contexts", "must list at least one path; / matches all paths", "")
 		}
 		if w.SessionCookie == "" {
 			continue
 		}
-		if w.SessionCookie == l.config.Shared.Affinity.Cookie.Or("JSESSIONID") {
-			l.refuse(path+".session_cookie", "is the applications' session cookie: choose another name", "")
+		if w.SessionCookie == l.cfg.Shared.Affinity.Cookie.Or("JSESSIONID") {
+			l.addError(path+".session_cookie", "is the applications' session cookie: choose another name", "")
 		}
 		if other, ok := cookies[w.Balancer]; ok && other != w.SessionCookie {
-			l.refuse(path+".session_cookie", "must be the same for all workers of a balancer; another worker uses "+other, "")
+			l.addError(path+".session_cookie", "must be the same for all workers of a balancer; another worker uses "+other, "")
 		} else {
 			cookies[w.Balancer] = w.SessionCookie
 		}

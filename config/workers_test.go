@@ -69,7 +69,7 @@ func TestWorkersWithOneAddress(t *testing.T) {
 }
 
 // Worker names must be unique, and the workers of a balancer must use the same cookie.
-func TestWorkersTogether(t *testing.T) {
+func TestWorkersAreValidatedTogether(t *testing.T) {
 	for _, x := range []struct{ workers, want string }{
 		{"{name: a, url: http://h1}, {name: b, url: http://h1}", ""},
 		{"{name: a, url: http://h1}, {name: a, url: http://h2}", "shared.workers[1].name: a: is already the name of shared.workers[0]"},

@@ -23,28 +23,28 @@ import (
 const MaxFile = 4 << 20
 
 // decodeFile decodes a YAML file into root. It returns an error only if the file cannot be read.
-func (l *loader) file(root reflect.Value, name string) error {
+func (l *loader) decodeFile(root reflect.Value, name string) error {
 	text, err := textfile.Read(name, MaxFile)
 	if err != nil {
-		return fmt.Errorf("configuration %s: %w", name, cause(err))
+		return fmt.Errorf("configuration %s: %w", name, unwrapPathError(err))
 	}
-	l.text(root, text, "")
+	l.decodeText(root, text, "")
 	return nil
 }
 
 // decodeText decodes YAML or JSON into root. If only is not empty, it decodes just that section.
-func (l *loader) text(root reflect.Value, text []byte, only string) {
+func (l *loader) decodeText(root reflect.Value, text []byte, only string) {
 	text, err := textfile.Clean(text)
 	if err != nil {
-		l.failWhole(l.line(1, 0), "invalid YAML: the file "+err.Error())
+		l.failWhole(l.linePosition(1, 0), "invalid YAML: the file "+err.Error())
 		return
 	}
 	if top := parseJSON(text); top != nil {
-		l.document(root, top, only)
+		l.decodeDocument(root, top, only)
 		return
 	}
-	if line := lineOfRubbish(text); line > 0 {
-		l.failWhole(l.line(line, 0), "invalid YAML: must be UTF-8 without control characters")
+	if line := firstNonTextLine(text); line > 0 {
+		l.failWhole(l.linePosition(line, 0), "invalid YAML: must be UTF-8 without control characters")
 		return
 	}
 	dec := yaml.NewDecoder(bytes.NewReader(text))
@@ -52,25 +52,25 @@ func (l *loader) text(root reflect.Value, text []byte, only string) {
 	if err := dec.Decode(&doc); errors.Is(err, io.EOF) {
 		return
 	} else if err != nil {
-		l.notYAML(text, err)
+		l.addSyntaxError(text, err)
 		return
 	}
-	l.document(root, doc.Content[0], only)
+	l.decodeDocument(root, doc.Content[0], only)
 	if err := dec.Decode(&more); err == nil {
 		l.failWhole(l.lineOf(&more), "multiple YAML documents are not supported: merge them into one")
 	} else if !errors.Is(err, io.EOF) {
-		l.notYAML(text, err)
+		l.addSyntaxError(text, err)
 	}
 }
 
 // decodeDocument decodes a document's top node into root. If only is not empty, it decodes just
 // that section.
-func (l *loader) document(root reflect.Value, top *yaml.Node, only string) {
+func (l *loader) decodeDocument(root reflect.Value, top *yaml.Node, only string) {
 	if only != "" && top.Kind == yaml.MappingNode {
 		top.Content = sectionOf(top.Content, only)
 	}
 	if l.withinLimits(top) {
-		l.node(root, "", top)
+		l.decodeNode(root, "", top)
 	}
 }
 
@@ -85,7 +85,7 @@ func sectionOf(mapping []*yaml.Node, name string) []*yaml.Node {
 }
 
 // failWhole adds an error that is not about one key.
-func (l *loader) failWhole(at origin, rule string) {
+func (l *loader) failWhole(at position, rule string) {
 	l.errs.List = append(l.errs.List, Error{Place: at.place, Rule: rule, order: at.order})
 }
 
@@ -100,7 +100,7 @@ var (
 
 // addSyntaxError adds an error from the YAML package. Its messages start with "yaml: line N: ",
 // except for errors in the first line and errors about anchors.
-func (l *loader) notYAML(text []byte, err error) {
+func (l *loader) addSyntaxError(text []byte, err error) {
 	line, what := 1, err.Error()
 	if m := yamlError.FindStringSubmatch(what); m != nil {
 		what = m[2]
@@ -118,10 +118,10 @@ func (l *loader) notYAML(text []byte, err error) {
 	}
 	if yamlAnchor.MatchString(what) {
 		what += "; a value that starts with * must be quoted"
-	} else if n, say := explain(text, line); n > 0 {
+	} else if n, say := diagnoseSyntax(text, line); n > 0 {
 		line, what = n, say
 	}
-	l.failWhole(l.line(line, 0), "invalid YAML: "+what)
+	l.failWhole(l.linePosition(line, 0), "invalid YAML: "+what)
 }
 
 // firstLineWith finds the line that breaks a block, because the parser reports the line where the
@@ -135,7 +135,7 @@ func firstLineWith(text []byte, what string) int {
 }
 
 // firstNonTextLine returns the first line with invalid UTF-8 or control characters, or 0.
-func lineOfRubbish(text []byte) int {
+func firstNonTextLine(text []byte) int {
 	n := 0
 	for line := range bytes.Lines(text) {
 		n++
@@ -147,13 +147,13 @@ func lineOfRubbish(text []byte) int {
 }
 
 // linePosition returns the position of a line and column in the file.
-func (l *loader) line(n, column int) origin {
-	return origin{place: l.errs.File + ":" + strconv.Itoa(n), order: int64(n)<<16 + int64(min(column, 1<<16-1))}
+func (l *loader) linePosition(n, column int) position {
+	return position{place: l.errs.File + ":" + strconv.Itoa(n), order: int64(n)<<16 + int64(min(column, 1<<16-1))}
 }
 
 // lineOf returns the position of a node, including its value as text.
-func (l *loader) lineOf(n *yaml.Node) origin {
-	at := l.line(n.Line, n.Column)
+func (l *loader) lineOf(n *yaml.Node) position {
+	at := l.linePosition(n.Line, n.Column)
 	at.text = nodeText(n)
 	return at
 }
@@ -161,13 +161,13 @@ func (l *loader) lineOf(n *yaml.Node) origin {
 // nodeText formats a node on one line. A section is shown as "{...}", and a long list is cut off
 // after about maxShown bytes.
 func nodeText(n *yaml.Node) string {
-	n = resolve(n)
+	n = resolveAlias(n)
 	switch n.Kind {
 	case yaml.SequenceNode:
 		var items []string
 		for size := 0; len(items) < len(n.Content) && size <= maxShown; {
 			text := "..."
-			if item := resolve(n.Content[len(items)]); item.Kind == yaml.ScalarNode {
+			if item := resolveAlias(n.Content[len(items)]); item.Kind == yaml.ScalarNode {
 				text = item.Value
 			}
 			items, size = append(items, text), size+len(text)+len(", ")
@@ -183,7 +183,7 @@ func nodeText(n *yaml.Node) string {
 }
 
 // resolveAlias returns the node that an alias refers to.
-func resolve(n *yaml.Node) *yaml.Node {
+func resolveAlias(n *yaml.Node) *yaml.Node {
 	for n.Kind == yaml.AliasNode && n.Alias != nil {
 		n = n.Alias
 	}
@@ -197,34 +197,34 @@ func isNull(n *yaml.Node) bool {
 
 // decodeNode decodes n into v, the section, list or scalar at path. The position of an alias is
 // where it is used, not where it is defined.
-func (l *loader) node(v reflect.Value, path string, n *yaml.Node) {
+func (l *loader) decodeNode(v reflect.Value, path string, n *yaml.Node) {
 	at := l.lineOf(n)
-	n = resolve(n)
+	n = resolveAlias(n)
 	fail := func(rule string) { l.fail(at, path, at.text, rule, "") }
 	t := v.Type()
 	if isOptional(t) {
 		v.Set(reflect.New(t.Elem()))
 		v, t = v.Elem(), t.Elem()
 		setDefaults(v)
-		l.config.places.set(path, at)
+		l.cfg.positions.set(path, at)
 	}
 	if isSection(t) {
 		short, found := shortField(t)
 		switch {
 		case n.Kind == yaml.MappingNode:
-			l.section(v, path, n)
+			l.decodeSection(v, path, n)
 		case isNull(n):
 			// All keys of the section are commented out.
 		case n.Kind == yaml.ScalarNode && found:
-			l.node(v.FieldByIndex(short.index), path, n)
-		case closedUp(t, n.Value) != "":
-			fail(closedUp(t, n.Value))
+			l.decodeNode(v.FieldByIndex(short.index), path, n)
+		case missingSpaceError(t, n.Value) != "":
+			fail(missingSpaceError(t, n.Value))
 		default:
 			fail("must be a section (a YAML mapping)")
 		}
 		return
 	}
-	l.config.places.set(path, at)
+	l.cfg.positions.set(path, at)
 	if isAuto(t) && n.Kind == yaml.ScalarNode && n.Value == "auto" {
 		v.SetZero()
 		return
@@ -244,7 +244,7 @@ func (l *loader) node(v reflect.Value, path string, n *yaml.Node) {
 			fail(or(errList))
 			return
 		}
-		l.list(v, path, n)
+		l.decodeList(v, path, n)
 	case t.Kind() == reflect.Map:
 		if n.Kind != yaml.MappingNode {
 			fail("must be a map of names to values")
@@ -252,22 +252,22 @@ func (l *loader) node(v reflect.Value, path string, n *yaml.Node) {
 		}
 		v.SetZero()
 		for i := 0; i+1 < len(n.Content); i += 2 {
-			name, value := resolve(n.Content[i]), resolve(n.Content[i+1])
+			name, value := resolveAlias(n.Content[i]), resolveAlias(n.Content[i+1])
 			one := l.lineOf(n.Content[i+1])
 			if v.MapIndex(reflect.ValueOf(name.Value)).IsValid() {
-				l.fail(one, join(path, name.Value), one.text, "duplicate key", "")
+				l.fail(one, joinPath(path, name.Value), one.text, "duplicate key", "")
 				continue
 			}
 			if name.ShortTag() == "!!merge" {
-				l.fail(one, join(path, name.Value), one.text, noMergeKeys, "")
+				l.fail(one, joinPath(path, name.Value), one.text, noMergeKeys, "")
 				continue
 			}
 			if value.Kind != yaml.ScalarNode || isNull(value) {
-				l.fail(one, join(path, name.Value), one.text, "must be a single value", "")
+				l.fail(one, joinPath(path, name.Value), one.text, "must be a single value", "")
 				continue
 			}
 			setEntry(v, name.Value, value.Value)
-			l.config.places.set(join(path, name.Value), one)
+			l.cfg.positions.set(joinPath(path, name.Value), one)
 		}
 	case n.Kind != yaml.ScalarNode:
 		fail("must be a single value")
@@ -279,13 +279,13 @@ func (l *loader) node(v reflect.Value, path string, n *yaml.Node) {
 }
 
 // decodeSection decodes the keys of a mapping.
-func (l *loader) section(v reflect.Value, path string, n *yaml.Node) {
+func (l *loader) decodeSection(v reflect.Value, path string, n *yaml.Node) {
 	first := map[string]int{}
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		name, value := n.Content[i], n.Content[i+1]
-		at := l.line(name.Line, name.Column)
+		at := l.linePosition(name.Line, name.Column)
 		at.text = nodeText(value)
-		key := join(path, nodeText(name))
+		key := joinPath(path, nodeText(name))
 		if line, again := first[key]; again {
 			l.report(at, key, at.text, fmt.Sprintf("duplicate key, first defined on line %d", line), "")
 			continue
@@ -293,23 +293,23 @@ func (l *loader) section(v reflect.Value, path string, n *yaml.Node) {
 		first[key] = name.Line
 		f, found := fieldNamed(v.Type(), name.Value)
 		if !found || name.Kind != yaml.ScalarNode {
-			if meant := dotted(path, nodeText(name)); meant != "" {
+			if meant := resolveDottedKey(path, nodeText(name)); meant != "" {
 				l.misspelled = append(l.misspelled, key)
-				l.report(at, key, at.text, "unknown setting; nest it instead of using dots:", nested(meant, sourceText(value)))
+				l.report(at, key, at.text, "unknown setting; nest it instead of using dots:", formatNested(meant, sourceText(value)))
 			} else {
-				l.unknown(at, path, v.Type(), nodeText(name))
+				l.addUnknownKey(at, path, v.Type(), nodeText(name))
 			}
 			continue
 		}
-		l.node(v.FieldByIndex(f.index), key, value)
-		if o := l.config.places.get(key); o != nil && value.Line != name.Line {
+		l.decodeNode(v.FieldByIndex(f.index), key, value)
+		if o := l.cfg.positions.get(key); o != nil && value.Line != name.Line {
 			o.place, o.order = at.place, at.order // use the key's position, even if the value starts on a later line
 		}
 	}
 }
 
 // decodeList decodes a sequence, replacing any existing items.
-func (l *loader) list(v reflect.Value, path string, n *yaml.Node) {
+func (l *loader) decodeList(v reflect.Value, path string, n *yaml.Node) {
 	v.SetZero()
 	if isObjects(v.Type()) && !l.admitSections(path, n) {
 		return
@@ -318,9 +318,9 @@ func (l *loader) list(v reflect.Value, path string, n *yaml.Node) {
 		e := reflect.New(v.Type().Elem()).Elem()
 		if isSection(e.Type()) {
 			setDefaults(e)
-			l.config.places.set(indexed(path, i), l.lineOf(item))
+			l.cfg.positions.set(indexPath(path, i), l.lineOf(item))
 		}
-		l.node(e, indexed(path, i), item)
+		l.decodeNode(e, indexPath(path, i), item)
 		v.Set(reflect.Append(v, e))
 	}
 }
@@ -328,14 +328,14 @@ func (l *loader) list(v reflect.Value, path string, n *yaml.Node) {
 const noMergeKeys = "YAML merge keys are not supported: write the keys out, or use an alias for the whole value"
 
 // addUnknownKey adds an error for an unknown key and suggests a similar one.
-func (l *loader) unknown(at origin, path string, section reflect.Type, name string) {
+func (l *loader) addUnknownKey(at position, path string, section reflect.Type, name string) {
 	if len(l.errs.List) > maxErrors {
 		return // the search for a similar key is expensive
 	}
 	rule := "unknown setting"
-	near, closed := nearest(path, section, name), closedUp(section, name)
+	near, closed := suggestKeys(path, section, name), missingSpaceError(section, name)
 	switch {
-	case lookalike(name) != "": // report adds advice about the character
+	case describeLookalike(name) != "": // report adds advice about the character
 	case name == "<<":
 		rule = noMergeKeys
 	case closed != "":
@@ -345,18 +345,18 @@ func (l *loader) unknown(at origin, path string, section reflect.Type, name stri
 	default:
 		rule += "; did you mean " + orList(near) + "?"
 		for _, key := range near {
-			l.misspelled = append(l.misspelled, join(path, key))
+			l.misspelled = append(l.misspelled, joinPath(path, key))
 		}
 	}
-	l.fail(at, join(path, name), at.text, rule, "")
+	l.fail(at, joinPath(path, name), at.text, rule, "")
 }
 
 // missingSpaceError returns the error for text such as port:80, which YAML reads as one word. It
 // returns "" if the text does not start with a key of the section.
-func closedUp(section reflect.Type, text string) string {
+func missingSpaceError(section reflect.Type, text string) string {
 	first, _, _ := strings.Cut(text, " ")
 	name, value, _ := strings.Cut(first, ":")
-	if _, found := fieldNamed(section, name); !found || value == "" || lookalike(first) != "" {
+	if _, found := fieldNamed(section, name); !found || value == "" || describeLookalike(first) != "" {
 		return ""
 	}
 	return spaceAfter(name, value)
@@ -364,7 +364,7 @@ func closedUp(section reflect.Type, text string) string {
 
 // sourceText is like nodeText, but keeps quoted scalars quoted.
 func sourceText(n *yaml.Node) string {
-	n = resolve(n)
+	n = resolveAlias(n)
 	if n.Kind == yaml.ScalarNode && n.Style != 0 {
 		return strconv.Quote(n.Value)
 	}

@@ -17,7 +17,7 @@ import (
 
 // syntaxFixes recognise common mistakes for which the YAML package's messages are unhelpful. Each
 // function returns the corrected line and a description of the mistake.
-var slips = []func(line string) (mended, say string){codeFence, tabInLine, otherCharacter, unquoted, afterColon, withoutColon, textWithColon, textInBraces}
+var syntaxFixes = []func(line string) (mended, say string){codeFence, tabInLine, otherCharacter, unquotedValue, afterColon, withoutColon, textWithColon, textInBraces}
 
 var (
 	// needsQuotes matches values that must be quoted: [::1]:80, or a value that starts with a YAML
@@ -32,7 +32,7 @@ var (
 // diagnoseSyntax looks for a known mistake whose correction removes or changes the YAML error. It
 // tries the line of the error and then the adjacent lines. It returns the line and description of
 // the mistake, or 0.
-func explain(text []byte, at int) (line int, say string) {
+func diagnoseSyntax(text []byte, at int) (line int, say string) {
 	lines := slices.Collect(bytes.Lines(text))
 	before := firstError(text)
 	for _, n := range []int{at, at + 1, at - 1} {
@@ -41,7 +41,7 @@ func explain(text []byte, at int) (line int, say string) {
 		}
 		whole := lines[n-1]
 		old := strings.TrimRight(string(whole), "\r\n")
-		for _, slip := range slips {
+		for _, slip := range syntaxFixes {
 			mended, say := slip(old)
 			if mended == old {
 				continue
@@ -84,10 +84,10 @@ func tabInLine(line string) (mended, say string) {
 }
 
 func otherCharacter(line string) (mended, say string) {
-	return strings.Map(meant, line), lookalike(line)
+	return strings.Map(asciiEquivalent, line), describeLookalike(line)
 }
 
-func unquoted(line string) (mended, say string) {
+func unquotedValue(line string) (mended, say string) {
 	m := needsQuotes.FindStringSubmatch(line)
 	if m == nil {
 		return line, ""
@@ -146,12 +146,12 @@ func textInBraces(line string) (mended, say string) {
 
 // asciiEquivalent returns the ASCII character that r resembles, -1 if r is invisible, or else r.
 // Word processors, web pages and input methods introduce such characters.
-func meant(r rune) rune {
+func asciiEquivalent(r rune) rune {
 	switch {
 	case r <= unicode.MaxASCII:
 	case unicode.IsSpace(r):
 		return ' '
-	case unseen(r):
+	case isInvisible(r):
 		return -1
 	case r >= '！' && r <= '～': // full-width forms, in ASCII order
 		return r - '！' + '!'
@@ -163,13 +163,13 @@ func meant(r rune) rune {
 
 // isInvisible reports whether r is an invisible format character, such as the U+202A that Windows
 // puts before a copied path. The two joiners are exempt, because some scripts need them.
-func unseen(r rune) bool { return unicode.Is(unicode.Cf, r) && r != '\u200c' && r != '\u200d' }
+func isInvisible(r rune) bool { return unicode.Is(unicode.Cf, r) && r != '\u200c' && r != '\u200d' }
 
 // describeLookalike describes the first character of s that is invisible or resembles an ASCII
 // character, or returns "".
-func lookalike(s string) string {
+func describeLookalike(s string) string {
 	for i, r := range s {
-		switch m := meant(r); {
+		switch m := asciiEquivalent(r); {
 		case i == 0 && strings.ContainsRune("“”„‘’", r):
 			return fmt.Sprintf("%c is not a quotation mark in YAML: use \" or '", r)
 		case m == r:
@@ -186,7 +186,7 @@ func lookalike(s string) string {
 
 // checkStrayChars returns an error text if s has surrounding whitespace or quotes, or invisible
 // characters. In a path, these would silently select a different directory.
-func checkEnds(s string) string {
+func checkStrayChars(s string) string {
 	first, _ := utf8.DecodeRuneInString(s)
 	last, _ := utf8.DecodeLastRuneInString(s)
 	switch {
@@ -194,7 +194,7 @@ func checkEnds(s string) string {
 		return "must not start or end with whitespace"
 	case inQuotes(s):
 		return errQuotes.Error()
-	case strings.ContainsFunc(s, unseen):
+	case strings.ContainsFunc(s, isInvisible):
 		return "must not contain invisible characters"
 	}
 	return ""

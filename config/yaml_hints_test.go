@@ -8,7 +8,7 @@ import (
 // errorsOf loads text and returns its errors, without the file name and the error count.
 func errorsOf(t *testing.T, text string) string {
 	t.Helper()
-	write(t, "q.yaml", text, 0o644)
+	writeTestFile(t, "q.yaml", text, 0o644)
 	_, err := Load(Source{File: "q.yaml"})
 	if err == nil {
 		return ""
@@ -18,8 +18,8 @@ func errorsOf(t *testing.T, text string) string {
 }
 
 // Common YAML mistakes are described and located.
-func TestSlips(t *testing.T) {
-	inFolder(t)
+func TestYAMLMistakesAreDescribed(t *testing.T) {
+	chdirToFixtures(t)
 	const (
 		tab   = "invalid YAML: the line is indented with a tab: YAML requires spaces"
 		utf16 = "1: invalid YAML: the file is encoded in UTF-16: save it as UTF-8"
@@ -92,8 +92,8 @@ func TestSlips(t *testing.T) {
 }
 
 // The error for an unknown key suggests a similar key, or else the command that lists all keys.
-func TestSuggestions(t *testing.T) {
-	inFolder(t)
+func TestUnknownKeyGetsSuggestion(t *testing.T) {
+	chdirToFixtures(t)
 	for text, want := range map[string]string{
 		"server: {port: 80}":                 "",
 		"port: 80":                           "",
@@ -129,7 +129,7 @@ func TestSuggestions(t *testing.T) {
 
 // A list that contains itself is shown without its items.
 func TestDottedCycle(t *testing.T) {
-	inFolder(t)
+	chdirToFixtures(t)
 	if got := errorsOf(t, "log.level: &x [*x]"); !strings.HasSuffix(got, "\n  log:\n    level: [...]") {
 		t.Error(got)
 	}
@@ -137,7 +137,7 @@ func TestDottedCycle(t *testing.T) {
 
 // The error for a dotted key shows the nested form.
 func TestDottedKeys(t *testing.T) {
-	inFolder(t)
+	chdirToFixtures(t)
 	const idle = "timeouts:\n  idle: 30s\n"
 	for text, want := range map[string]string{
 		"traffic.timeouts.idle: 30s":               "traffic:\n  timeouts:\n    idle: 30s\n",

@@ -11,8 +11,8 @@ import (
 
 // Stray characters in a path are rejected, because the replica would otherwise start in a different
 // directory, without its state.
-func TestNamesAsTheyAreMeant(t *testing.T) {
-	inFolder(t)
+func TestStrayCharactersAreRejected(t *testing.T) {
+	chdirToFixtures(t)
 	const (
 		quotes = "contains literal quotation marks: remove them"
 		blank  = "must not start or end with whitespace"
@@ -42,7 +42,7 @@ func TestNamesAsTheyAreMeant(t *testing.T) {
 
 // An environment file gives the same values with a byte order mark, CRLF or trailing whitespace.
 func TestVariablesFromWindows(t *testing.T) {
-	c := load(t, Source{Env: []string{"\ufeffQUORATE_REPLICA__DATA_DIR=/srv/quorate\r", "QUORATE_TRAFFIC__PATH__MERGE_SLASHES=True \r", "QUORATE_TRAFFIC__LISTENERS= :80, :81\t"}})
+	c := mustLoad(t, Source{Env: []string{"\ufeffQUORATE_REPLICA__DATA_DIR=/srv/quorate\r", "QUORATE_TRAFFIC__PATH__MERGE_SLASHES=True \r", "QUORATE_TRAFFIC__LISTENERS= :80, :81\t"}})
 	if c.Replica.DataDir != "/srv/quorate" || !c.Traffic.Path.MergeSlashes || !reflect.DeepEqual(c.Traffic.Listeners, []TrafficListener{{Address: ":80"}, {Address: ":81"}}) {
 		t.Errorf("%q, %v, %+v", c.Replica.DataDir, c.Traffic.Path.MergeSlashes, c.Traffic.Listeners)
 	}
@@ -50,18 +50,18 @@ func TestVariablesFromWindows(t *testing.T) {
 
 // A file's meaning does not depend on its line endings, byte order mark or trailing whitespace.
 func TestFileFromWindows(t *testing.T) {
-	inFolder(t, "testdata/quorate.yaml")
-	want := load(t, Source{File: "quorate.yaml"})
-	text := string(read(t, "quorate.yaml"))
+	chdirToFixtures(t, "testdata/quorate.yaml")
+	want := mustLoad(t, Source{File: "quorate.yaml"})
+	text := string(readTestFile(t, "quorate.yaml"))
 	for name, saved := range map[string]string{
 		"Windows":           "\ufeff" + strings.ReplaceAll(text, "\n", "\r\n"),
 		"no last end":       strings.TrimRight(text, "\n"),
 		"blanks at the end": strings.ReplaceAll(text, "\n", "  \n"),
 		"tabs at the end":   strings.ReplaceAll(text, "\n", "\t\n"),
 	} {
-		write(t, "saved.yaml", saved, 0o644)
-		if got := load(t, Source{File: "saved.yaml"}); !reflect.DeepEqual(values(got), values(want)) {
-			t.Errorf("%s:\n%+v\nwant\n%+v", name, values(got), values(want))
+		writeTestFile(t, "saved.yaml", saved, 0o644)
+		if got := mustLoad(t, Source{File: "saved.yaml"}); !reflect.DeepEqual(valuesOnly(got), valuesOnly(want)) {
+			t.Errorf("%s:\n%+v\nwant\n%+v", name, valuesOnly(got), valuesOnly(want))
 		}
 	}
 }
@@ -69,12 +69,12 @@ func TestFileFromWindows(t *testing.T) {
 // PEM files with a byte order mark and CRLF are accepted, and the error for a binary certificate
 // identifies its format.
 func TestCertificatesFromWindows(t *testing.T) {
-	inFolder(t)
+	chdirToFixtures(t)
 	for _, name := range []string{"cert.pem", "key.pem"} {
-		write(t, name, "\ufeff"+strings.ReplaceAll(string(read(t, name)), "\n", "\r\n"), 0o600)
+		writeTestFile(t, name, "\ufeff"+strings.ReplaceAll(string(readTestFile(t, name)), "\n", "\r\n"), 0o600)
 	}
-	load(t, Source{Set: []string{"admin.tls.cert_file=cert.pem", "admin.tls.key_file=key.pem"}})
-	write(t, "cert.cer", string(testcert.New("windows").TLS.Leaf.Raw), 0o600)
+	mustLoad(t, Source{Set: []string{"admin.tls.cert_file=cert.pem", "admin.tls.key_file=key.pem"}})
+	writeTestFile(t, "cert.cer", string(testcert.New("windows").TLS.Leaf.Raw), 0o600)
 	_, err := Load(Source{Set: []string{"admin.tls.cert_file=cert.cer", "admin.tls.key_file=key.pem"}})
 	want := "--set: admin.tls.cert_file: cert.cer: contains a DER certificate instead of a PEM certificate\n  convert it: openssl x509 -inform der -in FILE -out cert.pem\nconfiguration: 1 error"
 	if err == nil || err.Error() != want {
@@ -83,10 +83,10 @@ func TestCertificatesFromWindows(t *testing.T) {
 }
 
 // An error reported by another package includes the position of the key.
-func TestRefused(t *testing.T) {
-	inFolder(t)
-	write(t, "q.yaml", "admin:\n  tokens_file: secret.txt\n", 0o644)
-	c := load(t, Source{File: "q.yaml", Set: []string{"cluster.secret_file=secret.txt"}})
+func TestExternalErrorHasPosition(t *testing.T) {
+	chdirToFixtures(t)
+	writeTestFile(t, "q.yaml", "admin:\n  tokens_file: secret.txt\n", 0o644)
+	c := mustLoad(t, Source{File: "q.yaml", Set: []string{"cluster.secret_file=secret.txt"}})
 	if err := c.Refused(nil); err != nil {
 		t.Error(err)
 	}
@@ -103,9 +103,9 @@ q.yaml: 4 errors`
 
 // An unusable output path is rejected. A missing directory causes only a warning, because it can
 // still be created.
-func TestOutputs(t *testing.T) {
-	inFolder(t)
-	c := load(t, Source{Set: []string{"log.output=logs/q.log", "access_log.output=secret.txt"}})
+func TestOutputPathsAreValidated(t *testing.T) {
+	chdirToFixtures(t)
+	c := mustLoad(t, Source{Set: []string{"log.output=logs/q.log", "access_log.output=secret.txt"}})
 	if want := []string{"--set: log.output: logs/q.log: the parent directory does not exist"}; !slices.Equal(c.Warnings, want) {
 		t.Errorf("%q, want %q", c.Warnings, want)
 	}
