@@ -162,11 +162,11 @@ func TestParkedConnectionIsServed(t *testing.T) {
 	c := dial(t, r.addr)
 	resting := func() bool {
 		buf := make([]byte, 1<<20)
-		return bytes.Contains(buf[:runtime.Stack(buf, true)], []byte("(*client).rest("))
+		return bytes.Contains(buf[:runtime.Stack(buf, true)], []byte("(*clientConn).parkIdle("))
 	}
 	for range 3 {
 		c.get().want(t, 200, "w1")
-		testenv.Eventually(t, "it rests", resting)
+		testenv.Eventually(t, "the connection is parked", resting)
 	}
 	c.get().want(t, 200, "w1")
 	began := time.Now()
@@ -179,7 +179,7 @@ func TestParkedConnectionIsServed(t *testing.T) {
 	r.Tune(Tuning{Timeouts: Timeouts{Header: patience, Body: patience, Write: patience}})
 	c = dial(t, r.addr)
 	c.get().want(t, 200, "w1")
-	testenv.Eventually(t, "it rests", resting)
+	testenv.Eventually(t, "the connection is parked", resting)
 	if err := r.Drain(t.Context()); err != nil {
 		t.Error(err)
 	}
