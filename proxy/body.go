@@ -57,12 +57,9 @@ type requestBody struct {
 	slow      bool      // exempt from the minimum rate; see admitSlowUpload
 }
 
+// reset clears b, but keeps the memory for trailers.
 func (b *requestBody) reset() {
-	b.lost = false
-	b.present, b.chunked, b.chunkEncoded, b.complete, b.taken, b.truncated = false, false, false, false, false, false
-	b.start, b.end, b.raw, b.remaining, b.total = 0, 0, 0, 0, 0
-	b.waited = 0
-	b.chunks.Fields, b.chunks.Trailers = b.chunks.Fields[:0], b.chunks.Trailers[:0]
+	*b = requestBody{chunks: http1.Chunked{Fields: b.chunks.Fields[:0], Trailers: b.chunks.Trailers[:0]}}
 }
 
 // isBuffered reports whether the whole body is in the buffer, so that it can be sent more than

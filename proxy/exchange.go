@@ -27,39 +27,54 @@ const bufferSize = 16 << 10
 //
 // Strings that alias clientBuf or idBytes are valid only until reset, and must not be retained.
 type exchange struct {
-	p          *Proxy
+	requestState
+
+	// Set when the exchange is created.
+	p                 *Proxy
+	shard             int         // the shard for its counters
+	gone              func() bool // reports a client disconnect or an abort; allocated once
+	goneWhileDialling func() bool // like gone, but also reports slow dials; allocated once
+	runPump           func()      // pump.run; allocated once
+
+	// Set by the client connection before each request.
 	tuning     *Tuning // the settings in effect when the request arrived
-	shard      int     // the shard for its counters
 	l          *listener
 	downstream downstream
 	h1         h1 // the downstream for an HTTP/1 client
 	h2         h2 // the downstream for an HTTP/2 client
 	peer       *forwarded.Peer
-	origin     forwarded.Origin
+	pinned     *pinnedConns // those of the client connection; nil for HTTP/2
 
-	pinned *pinnedConns // those of the client connection; nil for HTTP/2
-
-	clientBuf    []byte // the request headers, followed by buffered body bytes
-	clientBufLen int    // the number of valid bytes in clientBuf
-	headerLen    int    // the length of the request headers in clientBuf
-	req          http1.Request
-	body         requestBody
-
+	// Memory that is reused across requests. Each is emptied by reset or overwritten before use.
+	clientBuf      []byte // the request headers, followed by buffered body bytes
+	clientBufLen   int    // the number of valid bytes in clientBuf
+	req            http1.Request
+	body           requestBody
+	pump           bodyPump
 	upstreamBuf    []byte // bytes received from the worker
 	upstreamBufLen int
 	resp           http1.Response
 	chunks         http1.Chunked // decodes a chunked response
 	out            []byte        // pending output: first for the worker, then for the client
 	buffers        *ioBuffers    // backs upstreamBuf and out
+	matched        route.Matched // the rules that match the request
+	rewritten      []byte        // the response headers after rewriting
+	cookies        []string      // backs facts.Cookies
+	scratch        []byte        // backs the strings in facts that cannot alias clientBuf
+	setCookie      []byte        // quorate's own session cookie, to add to the response
+	idBytes        [ulid.EncodedSize]byte
+	logRecord      accesslog.Record
+}
 
+// requestState holds the values that belong to a single request. reset replaces it in one
+// assignment, so nothing in it can leak into the next request. A new field belongs here unless it
+// has to keep memory across requests.
+type requestState struct {
+	headerLen int // the length of the request headers in clientBuf
+	origin    forwarded.Origin
 	facts     route.Facts
-	matched   route.Matched // the rules that match the request
-	rewritten []byte        // the response headers after rewriting
-	cookies   []string      // backs facts.Cookies
-	scratch   []byte        // backs the strings in facts that cannot alias clientBuf
 	method    string
 	upgrade   string // the protocol to upgrade to; "" for an ordinary request
-	idBytes   [ulid.EncodedSize]byte
 	id        string
 
 	start        time.Time     // when the request headers were complete
@@ -71,7 +86,6 @@ type exchange struct {
 	worker       string
 	context      string
 	sessionRoute string // the route in the session ID
-	setCookie    []byte // quorate's own session cookie, to add to the response
 	index        uint64 // the Raft log index of the routing table
 	status       int    // as sent to the client; 0 until the response starts
 	sent         int64  // response body bytes sent
@@ -96,15 +110,10 @@ type exchange struct {
 	lastErr         *attemptError  // the previous attempt's error; points to errStorage
 	errStorage      attemptError   // avoids allocating an attemptError
 
-	pump              bodyPump
-	polling           bool        // downstream.readBody returns errNoBytes after each poll interval
-	bodyWaitDeadline  time.Time   // when the current wait for the body times out; zero if unlimited
-	upstreamConn      *workerConn // the worker connection in use
-	upstream          *upstream
-	gone              func() bool // reports a client disconnect or an abort; allocated once
-	goneWhileDialling func() bool // like gone, but also reports slow dials; allocated once
-	runPump           func()      // pump.run; allocated once
-	logRecord         accesslog.Record
+	polling          bool        // downstream.readBody returns errNoBytes after each poll interval
+	bodyWaitDeadline time.Time   // when the current wait for the body times out; zero if unlimited
+	upstreamConn     *workerConn // the worker connection in use
+	upstream         *upstream
 }
 
 // noBalancer is the metric label for requests that were not assigned to a balancer.
@@ -174,23 +183,14 @@ func (p *Proxy) putExchange(x *exchange) {
 // already hold a pipelined request.
 func (x *exchange) reset() {
 	x.releaseBuffers()
-	x.req.Reset()
 	x.releaseSlowUpload()
+	x.requestState = requestState{connecting: -1, firstByte: -1, balancer: noBalancer}
+	x.req.Reset()
 	x.body.reset()
-	x.headerLen, x.h1.http10 = 0, false
-	clear(x.cookies)
-	x.cookies = x.cookies[:0]
-	x.facts = route.Facts{}
 	x.matched.Reset()
-	x.method, x.upgrade, x.id, x.origin = "", "", "", forwarded.Origin{}
-	x.connecting, x.firstByte = -1, -1
-	x.deadline, x.firstFailedDial, x.start, x.ended = time.Time{}, time.Time{}, time.Time{}, time.Time{}
-	x.balancer, x.worker, x.context, x.sessionRoute, x.index = noBalancer, "", "", "", 0
-	x.status, x.sent, x.page, x.setCookie = 0, 0, "", x.setCookie[:0]
-	x.failedOver, x.closing, x.lingering, x.broken, x.tunnelled, x.continueSent = false, false, false, false, false, false
-	x.closedBy, x.cause = "", nil
-	x.retries, x.attempts, x.failedDials, x.dialling, x.pingTimedOut = 0, 0, 0, nil, nil
-	x.lastErr, x.errStorage = nil, attemptError{}
+	x.h1.http10 = false
+	clear(x.cookies)
+	x.cookies, x.setCookie = x.cookies[:0], x.setCookie[:0]
 }
 
 // ioBuffers are held from the first attempt to the end of the response. They are pooled separately

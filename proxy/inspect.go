@@ -34,7 +34,7 @@ func (c *Config) Inspect(t *route.Table, facts route.Facts, host, target string,
 			in.Restrictions = append(in.Restrictions, r)
 		}
 	}
-	x := &exchange{p: p, method: facts.Method, facts: facts}
+	x := &exchange{p: p, requestState: requestState{method: facts.Method, facts: facts}}
 	x.peer = &forwarded.Peer{Trusted: c.trusts(facts.Client)}
 	x.clientBuf = []byte(facts.Method + " " + target + " HTTP/1.1\r\nHost: " + cmp.Or(host, "localhost") + "\r\n")
 	for _, line := range headers {

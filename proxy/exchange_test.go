@@ -1,0 +1,75 @@
+package proxy
+
+import (
+	"io"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// A field outside requestState survives exchange.reset, and could leak one client's data to another.
+// Adding such a field must therefore be a deliberate decision, recorded here.
+func TestExchangeFieldsOutsideRequestStateAreListed(t *testing.T) {
+	const (
+		setAtCreation    = "p shard gone goneWhileDialling runPump "
+		setByConnection  = "tuning l downstream h1 h2 peer pinned clientBuf clientBufLen "
+		emptiedByReset   = "requestState req body matched cookies setCookie upstreamBuf upstreamBufLen out buffers "
+		writtenBeforeUse = "pump resp chunks rewritten scratch idBytes logRecord"
+	)
+	listed := strings.Fields(setAtCreation + setByConnection + emptiedByReset + writtenBeforeUse)
+	typ := reflect.TypeFor[exchange]()
+	for i := range typ.NumField() {
+		if name := typ.Field(i).Name; !slices.Contains(listed, name) {
+			t.Errorf("exchange.%s survives reset: move it to requestState, or list it in this test", name)
+		}
+	}
+	if len(listed) != typ.NumField() {
+		t.Errorf("the test lists %d fields, but exchange has %d", len(listed), typ.NumField())
+	}
+}
+
+func TestExchangeResetClearsRequestValues(t *testing.T) {
+	p := &Proxy{stats: newStats()}
+	x, fresh := p.newExchange(), p.newExchange()
+	setNonZero(reflect.ValueOf(&x.requestState).Elem())
+	setNonZero(reflect.ValueOf(&x.body).Elem())
+	x.cause, x.cookies, x.setCookie = io.EOF, []string{"a=b"}, []byte("c=d")
+	x.acquireBuffers()
+	x.reset()
+
+	if !reflect.DeepEqual(x.requestState, fresh.requestState) {
+		t.Errorf("requestState is %+v, want %+v", x.requestState, fresh.requestState)
+	}
+	if n := len(x.cookies) + len(x.setCookie) + len(x.out) + len(x.body.chunks.Fields) + len(x.body.chunks.Trailers); n != 0 {
+		t.Errorf("%d elements remain in the reused slices, want 0", n)
+	}
+	x.body.chunks.Fields, x.body.chunks.Trailers = nil, nil // only their capacity remains
+	if !reflect.DeepEqual(x.body, fresh.body) {
+		t.Errorf("body is %+v, want %+v", x.body, fresh.body)
+	}
+}
+
+// setNonZero sets the addressable value v, including unexported fields, to something other than its
+// zero value. It skips interfaces, functions, maps and arrays.
+func setNonZero(v reflect.Value) {
+	v = reflect.NewAt(v.Type(), v.Addr().UnsafePointer()).Elem()
+	switch {
+	case v.CanInt():
+		v.SetInt(1)
+	case v.CanUint():
+		v.SetUint(1)
+	case v.Kind() == reflect.Bool:
+		v.SetBool(true)
+	case v.Kind() == reflect.String:
+		v.SetString("stale")
+	case v.Kind() == reflect.Pointer:
+		v.Set(reflect.New(v.Type().Elem()))
+	case v.Kind() == reflect.Slice:
+		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
+	case v.Kind() == reflect.Struct:
+		for i := range v.NumField() {
+			setNonZero(v.Field(i))
+		}
+	}
+}
