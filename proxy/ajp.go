@@ -71,7 +71,7 @@ func (p *Proxy) putAJPExchange(k *ajpExchange) {
 	p.ajpExchanges.Put(k)
 }
 
-// sendAJP is the counterpart of send for an AJP worker.
+// sendAJP is the counterpart of sendOnConn for an AJP worker.
 func (p *Proxy) sendAJP(x *exchange, d *route.Decision, t *target, u *upstream, c *workerConn) *attemptError {
 	k := p.getAJPExchange(x, u, c)
 	defer p.putAJPExchange(k)
@@ -97,7 +97,7 @@ func (p *Proxy) sendAJP(x *exchange, d *route.Decision, t *target, u *upstream, 
 	t.health.Answered()
 	t.hour.Answered(statusClass(x.resp.Status), d.Session)
 	x.failedOver = x.failedOver || d.Changed
-	reusable := p.relay(x, &k.roundTrip, k)
+	reusable := p.relayResponse(x, &k.roundTrip, k)
 	t.responses.Add(1)
 	x.ended = x.now()
 	t.duration.Add(int64(x.ended.Sub(k.began)))

@@ -29,11 +29,11 @@ func startLeanWorker(b testing.TB, serve func(c net.Conn, buf []byte) bool) *wor
 	return w
 }
 
-// startLeanAJP starts an AJP worker that reads a body of size bytes and responds with answers
+// startLeanAJP starts an AJP worker that reads a body of size bytes and responds with responseSize
 // bytes.
-func startLeanAJP(b testing.TB, size, answers, packet int) *worker {
-	text := ajptest.Head(200, "Content-Length", strconv.Itoa(answers))
-	for left := answers; left > 0; {
+func startLeanAJP(b testing.TB, size, responseSize, packet int) *worker {
+	text := ajptest.Head(200, "Content-Length", strconv.Itoa(responseSize))
+	for left := responseSize; left > 0; {
 		n := min(left, packet-8)
 		text += ajptest.Body(strings.Repeat("x", n))
 		left -= n
@@ -75,8 +75,8 @@ func startLeanAJP(b testing.TB, size, answers, packet int) *worker {
 	})
 }
 
-func startLeanHTTP(b testing.TB, size, answers int) *worker {
-	answer := fmt.Appendf(nil, "HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", answers, strings.Repeat("x", answers))
+func startLeanHTTP(b testing.TB, size, responseSize int) *worker {
+	answer := fmt.Appendf(nil, "HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", responseSize, strings.Repeat("x", responseSize))
 	return startLeanWorker(b, func(c net.Conn, buf []byte) bool {
 		for n, want := 0, 0; want == 0 || n < want; {
 			k, err := c.Read(buf[min(n, 4096):])
@@ -151,12 +151,12 @@ func loadRequest(size int) []byte {
 	return fmt.Appendf(nil, "POST /shop/a?b=c HTTP/1.1\r\nHost: localhost\r\nUser-Agent: bench\r\nCookie: JSESSIONID=1.w1\r\nContent-Length: %d\r\n\r\n%s", size, strings.Repeat("y", size))
 }
 
-// exchangeOnce sends a request and reads a response with a body of answers bytes.
-func exchangeOnce(c net.Conn, request []byte, answers int, buf []byte) error {
+// exchangeOnce sends a request and reads a response with a body of responseSize bytes.
+func exchangeOnce(c net.Conn, request []byte, responseSize int, buf []byte) error {
 	if _, err := c.Write(request); err != nil {
 		return err
 	}
-	for n := 0; n < answers+60; { // the headers take slightly more than 60 bytes
+	for n := 0; n < responseSize+60; { // the headers take slightly more than 60 bytes
 		k, err := c.Read(buf)
 		if err != nil {
 			return err

@@ -376,7 +376,7 @@ func (m *bodyPump) hasEnded() bool {
 
 // run is the pump's goroutine.
 func (m *bodyPump) run() {
-	m.clientErr, m.workerErr = m.send()
+	m.clientErr, m.workerErr = m.sendBody()
 	m.ended.Store(true)
 	if m.clientErr != nil {
 		m.conn.Interrupt() // unblocks the wait for the response
@@ -387,13 +387,13 @@ func (m *bodyPump) run() {
 // chunkRoom is the space reserved in front of body data for the chunk-size line.
 const chunkRoom = 16
 
-func (m *bodyPump) send() (fault, failed error) {
+func (m *bodyPump) sendBody() (fault, failed error) {
 	x, b := m.x, &m.x.body
 	buf := bigBuffers.Get().(*[bigBuffer]byte)
 	defer bigBuffers.Put(buf)
 	for {
 		if !b.chunked && b.start == b.end && b.remaining >= minSplice {
-			if handled, fault, failed := m.splice(); handled {
+			if handled, fault, failed := m.spliceBody(); handled {
 				if fault != nil || failed != nil || b.complete {
 					return fault, failed
 				}
@@ -479,9 +479,9 @@ func appendTrailers(to []byte, c *http1.Chunked) []byte {
 	return append(to, "\r\n"...)
 }
 
-// splice moves part of a long body with splice(2). handled is false if the connections do not
+// spliceBody moves part of a long body with splice(2). handled is false if the connections do not
 // support that.
-func (m *bodyPump) splice() (handled bool, fault, failed error) {
+func (m *bodyPump) spliceBody() (handled bool, fault, failed error) {
 	x, b := m.x, &m.x.body
 	from := x.downstream.spliceConn()
 	if from == nil {

@@ -170,10 +170,10 @@ func (c *clientConn) serveRequest() bool {
 	switch {
 	case c.overLimit && c.l.h2c && http2.IsPreface(x.clientBuf[:x.clientBufLen]):
 		c.refuseH2()
-		return c.finish(x, false)
+		return c.finishLastRequest(x, false)
 	case c.overLimit:
 		c.refuseOverLimit(x)
-		return c.finish(x, true)
+		return c.finishLastRequest(x, true)
 	}
 	if !c.readHeaders(x) {
 		if c.h2.Load() != nil {
@@ -181,7 +181,7 @@ func (c *clientConn) serveRequest() bool {
 			p.putExchange(x)
 			return true
 		}
-		return c.finish(x, true)
+		return c.finishLastRequest(x, true)
 	}
 	x.h1.http10 = x.req.Minor == 0
 	x.closing = x.req.Close || x.h1.http10 && !x.req.KeepAlive
@@ -195,13 +195,13 @@ func (c *clientConn) serveRequest() bool {
 	c.idleSince = x.ended
 	c.countBytes(x.shard)
 	if x.tunnelled || x.broken {
-		return c.finish(x, false)
+		return c.finishLastRequest(x, false)
 	}
 	if x.closing {
 		// The client may still be sending, unless it declared this request its last and no further
 		// data has arrived.
 		x.lingering = x.lingering || !x.req.Close && !x.h1.http10 || x.clientBufLen > x.body.raw || c.conn.Stale()
-		return c.finish(x, true)
+		return c.finishLastRequest(x, true)
 	}
 	rest := copy(x.clientBuf, x.clientBuf[x.body.raw:x.clientBufLen])
 	if rest == 0 {
@@ -214,10 +214,10 @@ func (c *clientConn) serveRequest() bool {
 	return true
 }
 
-// finish releases x after the connection's last request. If orderly is set, it lingers as needed so
+// finishLastRequest releases x after the connection's last request. If orderly is set, it lingers as needed so
 // that the client can read the response. It always returns false, which makes serve close the
 // connection.
-func (c *clientConn) finish(x *exchange, orderly bool) bool {
+func (c *clientConn) finishLastRequest(x *exchange, orderly bool) bool {
 	linger := x.lingering
 	orderly = orderly && !x.broken && !x.tunnelled
 	c.x = nil
@@ -366,7 +366,7 @@ func (c *clientConn) refuseOverLimit(x *exchange) {
 	if strings.HasPrefix(bytesconv.UnsafeString(x.clientBuf[:x.clientBufLen]), "HEAD ") {
 		x.method = "HEAD"
 	}
-	x.identify()
+	x.identifyRequest()
 	x.lingering = true
 	x.cause = errTooManyConns
 	x.writeLocalResponse(503, "Too many connections.", true, "Retry-After: 1")

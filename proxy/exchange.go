@@ -228,8 +228,8 @@ func (p *Proxy) handleRequest(x *exchange) {
 	defer p.finishRequest(x)
 	defer p.recoverPanic(x)
 	x.method = bytesconv.UnsafeString(x.req.Method.Of(x.clientBuf))
-	x.identify()
-	p.serve(x)
+	x.identifyRequest()
+	p.serveExchange(x)
 }
 
 // recoverPanic confines a panic, which is always a bug in quorate, to its request. It responds with
@@ -250,8 +250,8 @@ func (p *Proxy) recoverPanic(x *exchange) {
 	x.downstream.abort()
 }
 
-// identify determines the originating client and assigns the request ID.
-func (x *exchange) identify() {
+// identifyRequest determines the originating client and assigns the request ID.
+func (x *exchange) identifyRequest() {
 	x.origin.Find(&x.req, x.clientBuf, x.peer, x.tuning.TrustedProxies)
 	x.assignID()
 }

@@ -110,7 +110,7 @@ func (p *Proxy) forward(x *exchange, d *route.Decision) *attemptError {
 			}
 			x.connecting = max(0, x.connecting) + time.Since(began)
 		}
-		f := p.send(x, d, t, u, c)
+		f := p.sendOnConn(x, d, t, u, c)
 		if f == nil {
 			return nil
 		}
@@ -182,9 +182,9 @@ func (x *exchange) recordFailure(f attemptError) *attemptError {
 	return &x.errStorage
 }
 
-// send sends the request on c and relays the response. It always returns c to the pool or closes
+// sendOnConn sends the request on c and relays the response. It always returns c to the pool or closes
 // it.
-func (p *Proxy) send(x *exchange, d *route.Decision, t *target, u *upstream, c *workerConn) *attemptError {
+func (p *Proxy) sendOnConn(x *exchange, d *route.Decision, t *target, u *upstream, c *workerConn) *attemptError {
 	x.acquireBuffers()
 	x.upstreamConn, x.upstream = c, u
 	c.Private = c.Private || x.req.Login
@@ -216,7 +216,7 @@ func (p *Proxy) send(x *exchange, d *route.Decision, t *target, u *upstream, c *
 		x.releaseConn(false, 0)
 		return nil
 	}
-	reusable := p.relay(x, &w, nil)
+	reusable := p.relayResponse(x, &w, nil)
 	if x.pump.conn != nil || x.body.present {
 		reusable = x.stopPump() && reusable
 	}

@@ -133,14 +133,14 @@ func (l *listener) serve() error {
 		if err != nil {
 			return err
 		}
-		l.admit(c)
+		l.admitConn(c)
 	}
 }
 
-// admit starts serving a new connection. Up to 10% more connections than the limit are served an
+// admitConn starts serving a new connection. Up to 10% more connections than the limit are served an
 // error response. Beyond that, or if file descriptors are scarce, the connection is closed
 // immediately.
-func (l *listener) admit(tcp wire.Socket) {
+func (l *listener) admitConn(tcp wire.Socket) {
 	p := l.p
 	open := p.clients.Add(1)
 	l.open.Add(1)
@@ -246,9 +246,9 @@ func (l *listener) clearInterrupt(c *clientConn) {
 	}
 }
 
-// drain wakes the accept goroutine, which empties the queue and closes the listener. If nothing is
-// accepting, drain closes the listener itself.
-func (l *listener) drain() {
+// startDrain wakes the accept goroutine, which empties the queue and closes the listener. If nothing is
+// accepting, it closes the listener itself.
+func (l *listener) startDrain() {
 	if !l.p.running.Load() || l.queue == nil || l.queue.SetDeadline(time.Now()) != nil {
 		l.Close()
 	}

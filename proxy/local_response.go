@@ -99,7 +99,7 @@ func (p *Proxy) refuseHeaders(x *exchange, bad *http1.Error) {
 		x.start = time.Now()
 	}
 	x.method = bytesconv.UnsafeString(x.req.Method.Of(x.clientBuf))
-	x.identify()
+	x.identifyRequest()
 	x.cause = bad
 	x.lingering = true
 	switch bad.Status {
@@ -185,7 +185,7 @@ func (p *Proxy) writeAttemptError(x *exchange, f *attemptError) {
 	x.cause = f.err
 	switch f.kind {
 	case failedClientGone:
-		x.abandon()
+		x.abandonRequest()
 	case failedDial, failedFull:
 		p.stats.countLocalResponse(localConnectFailed)
 		x.writeLocalResponse(503, msgNoWorker, false)
@@ -240,12 +240,12 @@ func (p *Proxy) writeBodyError(x *exchange, err error) {
 	case errBodyMalformed:
 		p.badRequest(x)
 	default:
-		x.abandon()
+		x.abandonRequest()
 	}
 }
 
 // abandon ends the exchange without a response, because the client has disconnected.
-func (x *exchange) abandon() {
+func (x *exchange) abandonRequest() {
 	x.closedBy, x.broken, x.closing = "client", true, true
 	x.downstream.abort()
 }

@@ -203,7 +203,7 @@ func (p *Proxy) writeAccessLog(x *exchange, status int, took time.Duration) {
 		Host:         bytesconv.UnsafeString(x.req.Host.Of(x.clientBuf)),
 		Method:       x.method,
 		Target:       bytesconv.UnsafeString(x.req.Target.Of(x.clientBuf)),
-		Protocol:     x.protocol(),
+		Protocol:     x.clientProtocol(),
 		Status:       status,
 		BytesIn:      x.body.total,
 		BytesOut:     x.sent,
@@ -248,7 +248,7 @@ func (p *Proxy) writeAccessLog(x *exchange, status int, took time.Duration) {
 	*r = accesslog.Record{}
 }
 
-func (x *exchange) protocol() string {
+func (x *exchange) clientProtocol() string {
 	switch {
 	case x.downstream != &x.h1:
 		return "HTTP/2.0"

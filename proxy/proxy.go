@@ -215,7 +215,7 @@ func (p *Proxy) Drain(ctx context.Context) error {
 	}
 	p.closing.Store(true)
 	for _, l := range p.listeners {
-		l.drain()
+		l.startDrain()
 	}
 	for _, l := range p.listeners {
 		select {
@@ -285,7 +285,7 @@ func (p *Proxy) runMaintenance(ctx context.Context) {
 			}
 		}
 		p.goroutines.Shrink()
-		p.tunnels.sweep(p.tuning.Load().Timeouts.Write)
+		p.tunnels.abortDead(p.tuning.Load().Timeouts.Write)
 		for _, b := range p.stats.balancers.snapshot() {
 			b.budget.Tick()
 		}
@@ -293,7 +293,7 @@ func (p *Proxy) runMaintenance(ctx context.Context) {
 		p.stats.hour.Tick(now, now.Sub(p.born))
 		p.targets.Range(func(_, t any) bool {
 			if u := t.(*target).current.Load(); u != nil {
-				u.sweep(now)
+				u.closeExpired(now)
 			}
 			p.checkSaturation(t.(*target), now)
 			return true

@@ -20,12 +20,12 @@ const (
 
 var bigBuffers = sync.Pool{New: func() any { return new([bigBuffer]byte) }}
 
-// relay sends the response in x.resp to the client, flushing after each read from the worker. It
+// relayResponse sends the response in x.resp to the client, flushing after each read from the worker. It
 // reports whether the worker connection is reusable. k is nil for an HTTP worker.
 //
-// If the response fails partway, relay aborts the client connection or stream. If the client has
-// received nothing yet, relay withdraws the response instead, and withdrawnError returns the error.
-func (p *Proxy) relay(x *exchange, w *roundTrip, k *ajpExchange) (reusable bool) {
+// If the response fails partway, it aborts the client connection or stream. If the client has
+// received nothing yet, it withdraws the response instead, and withdrawnError returns the error.
+func (p *Proxy) relayResponse(x *exchange, w *roundTrip, k *ajpExchange) (reusable bool) {
 	r := &x.resp
 	kind, length := r.Body()
 	said, none := int64(-1), false

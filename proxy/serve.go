@@ -14,7 +14,7 @@ import (
 
 // serve validates a request, selects a worker and forwards the request. After a failed attempt it
 // selects another worker if shouldRetry allows that.
-func (p *Proxy) serve(x *exchange) {
+func (p *Proxy) serveExchange(x *exchange) {
 	if d := p.cfg.Upstream.MaxRequestTime; d > 0 {
 		x.deadline = x.start.Add(d)
 	}
@@ -37,7 +37,7 @@ func (p *Proxy) serve(x *exchange) {
 			p.refuseLoop(x, &d)
 			return
 		}
-		f := p.attempt(x, &d)
+		f := p.attemptWorker(x, &d)
 		if f == nil {
 			return // a response was sent, or aborted partway
 		}
@@ -49,9 +49,9 @@ func (p *Proxy) serve(x *exchange) {
 	}
 }
 
-// attempt forwards the request to the worker of d, and ends the in-flight count that selectWorker
+// attemptWorker forwards the request to the worker of d, and ends the in-flight count that selectWorker
 // started.
-func (p *Proxy) attempt(x *exchange, d *route.Decision) *attemptError {
+func (p *Proxy) attemptWorker(x *exchange, d *route.Decision) *attemptError {
 	defer d.End()
 	x.worker, x.context = d.Node.Route, string(d.Context.Path)
 	x.setCookie = d.AppendCookie(x.setCookie[:0], &x.facts)

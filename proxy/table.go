@@ -52,7 +52,7 @@ func (p *Proxy) Table() *route.Table { return p.table.Load() }
 func (p *Proxy) Reset(index uint64, s *fsm.State) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.publish(p.follower.Reset(p.table.Load(), s))
+	p.publishTable(p.follower.Reset(p.table.Load(), s))
 	p.index.Store(index)
 }
 
@@ -61,7 +61,7 @@ func (p *Proxy) Reset(index uint64, s *fsm.State) {
 func (p *Proxy) Apply(index uint64, s *fsm.State, results []fsm.Result) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.publish(p.follower.Apply(p.table.Load(), s, results))
+	p.publishTable(p.follower.Apply(p.table.Load(), s, results))
 	p.index.Store(index)
 }
 
@@ -71,19 +71,19 @@ func (p *Proxy) Apply(index uint64, s *fsm.State, results []fsm.Result) {
 func (p *Proxy) Override(c fsm.Command) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.publish(p.follower.Override(p.table.Load(), c))
+	p.publishTable(p.follower.Override(p.table.Load(), c))
 }
 
 // Agreed ends the override for a worker, because its messages are being committed again.
 func (p *Proxy) Agreed(r fsm.JVMRoute) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.publish(p.follower.Agreed(p.table.Load(), r))
+	p.publishTable(p.follower.Agreed(p.table.Load(), r))
 }
 
-// publish makes t the current routing table and updates the targets of the changed routes. It does
+// publishTable makes t the current routing table and updates the targets of the changed routes. It does
 // nothing if t is nil. p.mu must be held.
-func (p *Proxy) publish(t *route.Table, routes []fsm.JVMRoute) {
+func (p *Proxy) publishTable(t *route.Table, routes []fsm.JVMRoute) {
 	if t == nil {
 		return
 	}

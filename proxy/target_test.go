@@ -44,7 +44,7 @@ func TestNamesAreLookedUpAtRegistration(t *testing.T) {
 	pools := []*upstream{p.upstream(p.targetOf("shop")), p.upstream(p.targetOf("admin"))}
 	sweep := func(after time.Duration) {
 		for _, u := range pools {
-			u.sweep(time.Now().Add(after))
+			u.closeExpired(time.Now().Add(after))
 			u.wait()
 		}
 	}

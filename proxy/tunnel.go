@@ -109,7 +109,7 @@ type tunnel struct {
 	worker       *wire.Conn
 	started      time.Time     // the start of the request
 	frames       *frameScanner // of the worker's output; nil if the protocol is not WebSocket
-	deadline     atomic.Int64  // when sweep aborts the tunnel, as time since Proxy.born; 0 until goAway
+	deadline     atomic.Int64  // when abortDead aborts the tunnel, as time since Proxy.born; 0 until goAway
 	idle         time.Duration // the idle timeout; 0 disables it
 	hostTimeout  time.Duration // see upstream.hostTimeout
 	lastActivity atomic.Int64  // when data last arrived, in Unix nanoseconds
@@ -284,10 +284,10 @@ func (l *tunnelSet) remove(t *tunnel) {
 	delete(l.open, t)
 }
 
-// sweep is called once a second. It aborts the tunnels whose client or worker host has become
+// abortDead is called once a second. It aborts the tunnels whose client or worker host has become
 // unreachable, which TCP keep-alive does not detect while data is unacknowledged. It also aborts
 // tunnels that are still open at the deadline set by goAway.
-func (l *tunnelSet) sweep(client time.Duration) {
+func (l *tunnelSet) abortDead(client time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for t := range l.open {

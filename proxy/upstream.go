@@ -108,10 +108,10 @@ func (u *upstream) close() {
 	}
 }
 
-func (u *upstream) sweep(now time.Time) {
+func (u *upstream) closeExpired(now time.Time) {
 	u.pool.Sweep(now)
 	if u.upgrades != nil {
-		u.upgrades.sweep(now)
+		u.upgrades.closeExpired(now)
 	}
 }
 
