@@ -33,7 +33,7 @@ func TestHistorySurvivesRestart(t *testing.T) {
 	}
 	check := func(when string) {
 		t.Helper()
-		var past admin.Past
+		var past admin.History
 		ask(fmt.Sprintf("/api/v1/history?about=api&until=%d", after), &past)
 		var did []string
 		for _, h := range past.Events {

@@ -29,7 +29,7 @@ func TestCheckTrafficHistoryCoversAllReplicas(t *testing.T) {
 			t.Fatalf("replica %d: %d, %v", i, status, err)
 		}
 	}
-	ask := func(i int) (h admin.Hour, err error) {
+	ask := func(i int) (h admin.TrafficHistory, err error) {
 		ctx, cancel := e2ekit.TimeoutContext()
 		defer cancel()
 		return h, c.Replicas[i].JSON(ctx, "/api/v1/traffic", &h)
