@@ -214,9 +214,9 @@ func (c *clientConn) serveRequest() bool {
 	return true
 }
 
-// finishLastRequest releases x after the connection's last request. If orderly is set, it lingers as needed so
-// that the client can read the response. It always returns false, which makes serve close the
-// connection.
+// finishLastRequest releases x after the connection's last request. If orderly is set, it lingers
+// as needed so that the client can read the response. It always returns false, which makes serve
+// close the connection.
 func (c *clientConn) finishLastRequest(x *exchange, orderly bool) bool {
 	linger := x.lingering
 	orderly = orderly && !x.broken && !x.tunnelled

@@ -182,8 +182,8 @@ func (x *exchange) recordFailure(f attemptError) *attemptError {
 	return &x.errStorage
 }
 
-// sendOnConn sends the request on c and relays the response. It always returns c to the pool or closes
-// it.
+// sendOnConn sends the request on c and relays the response. It always returns c to the pool or
+// closes it.
 func (p *Proxy) sendOnConn(x *exchange, d *route.Decision, t *target, u *upstream, c *workerConn) *attemptError {
 	x.acquireBuffers()
 	x.upstreamConn, x.upstream = c, u

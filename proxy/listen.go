@@ -137,8 +137,8 @@ func (l *listener) serve() error {
 	}
 }
 
-// admitConn starts serving a new connection. Up to 10% more connections than the limit are served an
-// error response. Beyond that, or if file descriptors are scarce, the connection is closed
+// admitConn starts serving a new connection. Up to 10% more connections than the limit are served
+// an error response. Beyond that, or if file descriptors are scarce, the connection is closed
 // immediately.
 func (l *listener) admitConn(tcp wire.Socket) {
 	p := l.p
@@ -246,8 +246,8 @@ func (l *listener) clearInterrupt(c *clientConn) {
 	}
 }
 
-// startDrain wakes the accept goroutine, which empties the queue and closes the listener. If nothing is
-// accepting, it closes the listener itself.
+// startDrain wakes the accept goroutine, which empties the queue and closes the listener. If
+// nothing is accepting, it closes the listener itself.
 func (l *listener) startDrain() {
 	if !l.p.running.Load() || l.queue == nil || l.queue.SetDeadline(time.Now()) != nil {
 		l.Close()

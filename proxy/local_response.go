@@ -244,7 +244,7 @@ func (p *Proxy) writeBodyError(x *exchange, err error) {
 	}
 }
 
-// abandon ends the exchange without a response, because the client has disconnected.
+// abandonRequest ends the exchange without a response, because the client has disconnected.
 func (x *exchange) abandonRequest() {
 	x.closedBy, x.broken, x.closing = "client", true, true
 	x.downstream.abort()

@@ -20,8 +20,8 @@ const (
 
 var bigBuffers = sync.Pool{New: func() any { return new([bigBuffer]byte) }}
 
-// relayResponse sends the response in x.resp to the client, flushing after each read from the worker. It
-// reports whether the worker connection is reusable. k is nil for an HTTP worker.
+// relayResponse sends the response in x.resp to the client, flushing after each read from the
+// worker. It reports whether the worker connection is reusable. k is nil for an HTTP worker.
 //
 // If the response fails partway, it aborts the client connection or stream. If the client has
 // received nothing yet, it withdraws the response instead, and withdrawnError returns the error.

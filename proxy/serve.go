@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// serve validates a request, selects a worker and forwards the request. After a failed attempt it
-// selects another worker if shouldRetry allows that.
+// serveExchange validates a request, selects a worker and forwards the request. After a failed
+// attempt it selects another worker if shouldRetry allows that.
 func (p *Proxy) serveExchange(x *exchange) {
 	if d := p.cfg.Upstream.MaxRequestTime; d > 0 {
 		x.deadline = x.start.Add(d)
@@ -49,8 +49,8 @@ func (p *Proxy) serveExchange(x *exchange) {
 	}
 }
 
-// attemptWorker forwards the request to the worker of d, and ends the in-flight count that selectWorker
-// started.
+// attemptWorker forwards the request to the worker of d, and ends the in-flight count that
+// selectWorker started.
 func (p *Proxy) attemptWorker(x *exchange, d *route.Decision) *attemptError {
 	defer d.End()
 	x.worker, x.context = d.Node.Route, string(d.Context.Path)

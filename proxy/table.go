@@ -81,8 +81,8 @@ func (p *Proxy) Agreed(r fsm.JVMRoute) {
 	p.publishTable(p.follower.Agreed(p.table.Load(), r))
 }
 
-// publishTable makes t the current routing table and updates the targets of the changed routes. It does
-// nothing if t is nil. p.mu must be held.
+// publishTable makes t the current routing table and updates the targets of the changed routes. It
+// does nothing if t is nil. p.mu must be held.
 func (p *Proxy) publishTable(t *route.Table, routes []fsm.JVMRoute) {
 	if t == nil {
 		return
