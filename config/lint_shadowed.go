@@ -2,67 +2,12 @@ package config
 
 import (
 	"fmt"
-	"maps"
 	"net/netip"
 	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/internal/base/ruletemplate"
 )
-
-// said is one key that a rule has beside those that say what it matches.
-type ruleKey struct {
-	key  string // of two rules with the same one, the first counts
-	path string // below the rule
-}
-
-// says lists what a rule says. For headers and error pages the key is each name.
-func (r *Rule) keysSet() (list []ruleKey) {
-	add := func(has bool, key string) {
-		if has {
-			list = append(list, ruleKey{key, key})
-		}
-	}
-	add(r.Action != "", "action")
-	add(len(r.AllowClients) > 0, "allow_clients")
-	add(r.ClientCertificate != "", "client_certificate")
-	add(r.RedirectToHTTPS.Given, "redirect_to_https")
-	add(r.ReplacePrefix != "", "replace_prefix")
-	add(r.RewriteResponse.Given, "rewrite_response")
-	add(r.BodyBytes.Given, "body_bytes")
-	add(r.ResponseTimeout.Given, "response_timeout")
-	for _, status := range slices.Sorted(maps.Keys(r.ErrorPages)) {
-		add(true, "error_pages."+status)
-	}
-	list = append(list, r.RequestHeaders.keysSet("request_headers")...)
-	return append(list, r.ResponseHeaders.keysSet("response_headers")...)
-}
-
-func (c *HeaderChanges) keysSet(path string) (list []ruleKey) {
-	add := func(name, at string) { list = append(list, ruleKey{path + " " + strings.ToLower(name), path + at}) }
-	for _, name := range slices.Sorted(maps.Keys(c.Set)) {
-		add(name, ".set."+name)
-	}
-	for _, name := range slices.Sorted(maps.Keys(c.Add)) {
-		add(name, ".add."+name)
-	}
-	for i, name := range c.Remove {
-		add(name, indexPath(".remove", i))
-	}
-	return list
-}
-
-// needsWorker reports whether a key applies only to requests that are not rejected or redirected by
-// an action.
-func (r *Rule) needsWorker(key string) bool {
-	switch key {
-	case "redirect_to_https":
-		return r.RedirectToHTTPS.Value // false lifts that of a listener
-	case "allow_clients", "client_certificate", "replace_prefix", "rewrite_response", "body_bytes", "response_timeout":
-		return true
-	}
-	return strings.HasPrefix(key, "request_headers ")
-}
 
 // respondsLocally reports whether the rule's action is reject or redirect.
 func (r *Rule) respondsLocally() bool { return r.Action == "reject" || r.Action == "redirect" }

@@ -114,7 +114,7 @@ func isAtOrBelow(path, key string) bool {
 // maxDepth exceeds the number of names and indexes in the path of any key.
 const maxDepth = 8
 
-// parent cuts the last name or index off a path: a.b[0] → a.b → a → "". Everything beyond maxDepth counts
+// parentPath cuts the last name or index off a path: a.b[0] → a.b → a → "". Everything beyond maxDepth counts
 // as one name, so that a map key with thousands of dots costs no more than any other key.
 func parentPath(path string) string {
 	end := 0
@@ -126,7 +126,7 @@ func parentPath(path string) string {
 	return path[:end]
 }
 
-// join appends a name to a path.
+// joinPath appends a name to a path.
 func joinPath(path, name string) string {
 	if path == "" {
 		return name

@@ -115,7 +115,7 @@ func TestTextRoundTrip(t *testing.T) {
 	})
 }
 
-func TestCheckText(t *testing.T) {
+func TestStringFormatsAreValidated(t *testing.T) {
 	for rule, x := range map[string]struct{ good, bad []string }{
 		"address":      {[]string{":80", "0.0.0.0:0", "[::]:80", "lb1:80", "localhost:65535", "[fe80::1%eth0]:80"}, []string{"", "80", "lb1", "lb1:", "lb1:65536", "::1:80", "a b:80", "1.2.3:80", "lb1:-1"}},
 		"remote":       {[]string{"lb1:7301", "10.0.0.1:1", "lb1.example.org.:7301", "lb_1:7301"}, []string{":7301", "lb1:0", "[::]:7301", "lb1", "-lb1:7301"}},

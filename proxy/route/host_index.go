@@ -68,7 +68,7 @@ func (x *hostIndex) subgroupsOfKind(a *aliasSet) *trie[*pathGroup] {
 	return &x.open
 }
 
-// subgroup returns the subgroup of an alias set, or a new one.
+// subgroupOrNew returns the subgroup of an alias set, or a new one.
 func (x *hostIndex) subgroupOrNew(e *cowToken, path string, a *aliasSet) *pathGroup {
 	if sub, ok := x.subgroupsOfKind(a).get(a.key); ok {
 		return sub

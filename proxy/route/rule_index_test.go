@@ -63,14 +63,14 @@ func redirectTable(t testing.TB, n int) *Table {
 
 // A request examines only the rules on one root-to-leaf path of the index, which bounds its cost.
 func TestRequestExaminesFewPathRules(t *testing.T) {
-	var mostExamined func(n *rulePaths) int
-	mostExamined = func(n *rulePaths) (most int) {
+	var maxExamined func(n *rulePaths) int
+	maxExamined = func(n *rulePaths) (most int) {
 		for _, child := range n.children {
-			most = max(most, mostExamined(child))
+			most = max(most, maxExamined(child))
 		}
 		return most + len(n.rules)
 	}
-	if got := mostExamined(&redirectTable(t, 5000).ruleHosts.rest); got != 1 {
+	if got := maxExamined(&redirectTable(t, 5000).ruleHosts.rest); got != 1 {
 		t.Errorf("a request examines up to %d of 5000 rules for different paths, want 1", got)
 	}
 }

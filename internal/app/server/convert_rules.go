@@ -11,7 +11,8 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// ruleInLog converts a rule of the configuration to one in the log.
+// ruleInLog converts a configured rule to its replicated form. Maps become sorted lists, so that
+// the encoding is deterministic.
 func ruleInLog(r config.Rule) fsm.Rule {
 	log := fsm.Rule{
 		Hosts: r.Hosts, PathPrefix: r.PathPrefix, Action: r.Action, Balancer: r.Balancer, Status: r.Status, To: r.To,
@@ -23,8 +24,8 @@ func ruleInLog(r config.Rule) fsm.Rule {
 		RewriteResponse:   autoToPtr(r.RewriteResponse),
 		BodyBytes:         (*int64)(autoToPtr(r.BodyBytes)),
 		ResponseTimeout:   r.ResponseTimeout.Or(0).Milliseconds(),
-		RequestHeaders:    changesInLog(r.RequestHeaders),
-		ResponseHeaders:   changesInLog(r.ResponseHeaders),
+		RequestHeaders:    headerChangesInLog(r.RequestHeaders),
+		ResponseHeaders:   headerChangesInLog(r.ResponseHeaders),
 	}
 	for _, network := range r.Clients {
 		log.Clients = append(log.Clients, network.String())
@@ -47,8 +48,8 @@ func ruleInFile(r fsm.Rule) config.Rule {
 		ReplacePrefix:     r.ReplacePrefix,
 		RewriteResponse:   ptrToAuto(r.RewriteResponse),
 		BodyBytes:         ptrToAuto((*config.Size)(r.BodyBytes)),
-		RequestHeaders:    changesInFile(r.RequestHeaders),
-		ResponseHeaders:   changesInFile(r.ResponseHeaders),
+		RequestHeaders:    headerChangesInFile(r.RequestHeaders),
+		ResponseHeaders:   headerChangesInFile(r.ResponseHeaders),
 	}
 	if r.ResponseTimeout > 0 {
 		file.ResponseTimeout = config.Auto[time.Duration]{Given: true, Value: time.Duration(r.ResponseTimeout) * time.Millisecond}
@@ -66,7 +67,7 @@ func ruleInFile(r fsm.Rule) config.Rule {
 	return file
 }
 
-func changesInLog(c config.HeaderChanges) fsm.HeaderChanges {
+func headerChangesInLog(c config.HeaderChanges) fsm.HeaderChanges {
 	list := func(values map[string]string) (headers []fsm.Header) {
 		for _, name := range slices.Sorted(maps.Keys(values)) {
 			headers = append(headers, fsm.Header{Name: name, Value: values[name]})
@@ -76,7 +77,7 @@ func changesInLog(c config.HeaderChanges) fsm.HeaderChanges {
 	return fsm.HeaderChanges{Set: list(c.Set), Add: list(c.Add), Remove: c.Remove}
 }
 
-func changesInFile(c fsm.HeaderChanges) config.HeaderChanges {
+func headerChangesInFile(c fsm.HeaderChanges) config.HeaderChanges {
 	values := func(headers []fsm.Header) map[string]string {
 		if len(headers) == 0 {
 			return nil

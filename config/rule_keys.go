@@ -1,0 +1,76 @@
+package config
+
+import (
+	"maps"
+	"slices"
+	"strings"
+)
+
+// ruleKeySpecs lists the keys of a Rule that a request takes from the first matching rule that sets
+// them. Headers and error pages are not listed, because each name or status is a separate key.
+// Packages fsm and proxy/route have corresponding tables.
+var ruleKeySpecs = []struct {
+	name        string
+	isSet       func(*Rule) bool
+	needsWorker func(*Rule) bool // see Rule.needsWorker
+}{
+	{"action", func(r *Rule) bool { return r.Action != "" }, func(*Rule) bool { return false }},
+	{"allow_clients", func(r *Rule) bool { return len(r.AllowClients) > 0 }, anyRule},
+	{"client_certificate", func(r *Rule) bool { return r.ClientCertificate != "" }, anyRule},
+	{"redirect_to_https", func(r *Rule) bool { return r.RedirectToHTTPS.Given }, (*Rule).redirectsToHTTPS},
+	{"replace_prefix", func(r *Rule) bool { return r.ReplacePrefix != "" }, anyRule},
+	{"rewrite_response", func(r *Rule) bool { return r.RewriteResponse.Given }, anyRule},
+	{"body_bytes", func(r *Rule) bool { return r.BodyBytes.Given }, anyRule},
+	{"response_timeout", func(r *Rule) bool { return r.ResponseTimeout.Given }, anyRule},
+}
+
+func anyRule(*Rule) bool { return true }
+
+// redirectsToHTTPS distinguishes redirect_to_https: true from false. The value false overrides the
+// listener's redirect, so it has an effect even if an action responds.
+func (r *Rule) redirectsToHTTPS() bool { return r.RedirectToHTTPS.Value }
+
+// A ruleKey is one key that a rule sets, as opposed to a matcher.
+type ruleKey struct {
+	key  string // identifies the key across rules; the first rule that sets it takes precedence
+	path string // configuration path relative to the rule
+}
+
+// keysSet lists the keys that the rule sets.
+func (r *Rule) keysSet() (list []ruleKey) {
+	for _, spec := range ruleKeySpecs {
+		if spec.isSet(r) {
+			list = append(list, ruleKey{spec.name, spec.name})
+		}
+	}
+	for _, status := range slices.Sorted(maps.Keys(r.ErrorPages)) {
+		list = append(list, ruleKey{"error_pages." + status, "error_pages." + status})
+	}
+	list = append(list, r.RequestHeaders.keysSet("request_headers")...)
+	return append(list, r.ResponseHeaders.keysSet("response_headers")...)
+}
+
+func (c *HeaderChanges) keysSet(path string) (list []ruleKey) {
+	add := func(name, at string) { list = append(list, ruleKey{path + " " + strings.ToLower(name), path + at}) }
+	for _, name := range slices.Sorted(maps.Keys(c.Set)) {
+		add(name, ".set."+name)
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.Add)) {
+		add(name, ".add."+name)
+	}
+	for i, name := range c.Remove {
+		add(name, indexPath(".remove", i))
+	}
+	return list
+}
+
+// needsWorker reports whether a key applies only to requests that are not rejected or redirected by
+// an action.
+func (r *Rule) needsWorker(key string) bool {
+	for _, spec := range ruleKeySpecs {
+		if spec.name == key {
+			return spec.needsWorker(r)
+		}
+	}
+	return strings.HasPrefix(key, "request_headers ")
+}

@@ -1,0 +1,107 @@
+package server
+
+import (
+	"fmt"
+	"net/netip"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/proxy/route"
+)
+
+// ruleKeySamples has, for each key of config.Rule, a rule that uses the key and matches
+// GET http://a.example:8080/ from any client, and the text that Explain must show for it.
+var ruleKeySamples = map[string]struct{ rule, explained string }{
+	"hosts":              {"hosts: [a.example], action: reject", "a.example"},
+	"path_prefix":        {"path_prefix: /*, action: reject", "/*"},
+	"path":               {"path: /, action: reject", "exact path"},
+	"ports":              {"ports: [8080], action: reject", "port 8080"},
+	"methods":            {"methods: [GET], action: reject", "GET"},
+	"clients":            {"clients: [0.0.0.0/0], action: reject", "from 0.0.0.0/0"},
+	"scheme":             {"scheme: http, action: reject", "over http"},
+	"action":             {"action: reject", "reject"},
+	"balancer":           {"action: route, balancer: blue", "only balancer blue"},
+	"status":             {"action: reject, status: 410", "410"},
+	"to":                 {"action: redirect, to: 'https://b.example/'", "redirect to https://b.example/"},
+	"keep_path":          {"action: redirect, to: 'https://b.example/x', keep_path: true", "to https://b.example/x/"},
+	"allow_clients":      {"allow_clients: [all]", "allow_clients all"},
+	"client_certificate": {"client_certificate: none", "client_certificate none"},
+	"redirect_to_https":  {"redirect_to_https: false", "redirect_to_https false"},
+	"replace_prefix":     {"replace_prefix: /v2", "replace_prefix /v2"},
+	"rewrite_response":   {"rewrite_response: false", "rewrite_response false"},
+	"body_bytes":         {"body_bytes: 512", "body_bytes 512"},
+	"response_timeout":   {"response_timeout: 5s", "response_timeout 5s"},
+	"request_headers":    {"request_headers: {set: {X-A: a}, add: {X-B: b}, remove: [X-C]}", "request_headers X-A"},
+	"response_headers":   {"response_headers: {set: {X-A: a}, add: {X-B: b}, remove: [X-C]}", "response_headers X-A"},
+	"error_pages":        {"error_pages: {503: Back soon}", "error_pages 503"},
+}
+
+// Every rule key must be known to the key tables of config (or the rule "has no effect"), fsm (or
+// the encoding loses it) and proxy/route (or Explain omits it), and to the conversion between them.
+func TestRuleKeyTablesAgree(t *testing.T) {
+	reachesLog := map[string]bool{}
+	for _, field := range reflect.VisibleFields(reflect.TypeFor[config.Rule]()) {
+		key := field.Tag.Get("key")
+		if field.Tag.Get("into") != "" {
+			continue // merged into another key when the configuration is loaded
+		}
+		sample, ok := ruleKeySamples[key]
+		if !ok {
+			t.Errorf("%s: no entry in ruleKeySamples", key)
+			continue
+		}
+		cfg, err := config.LoadShared("q.yaml", []byte("shared: {rules: [{"+sample.rule+"}]}"))
+		if err != nil {
+			t.Errorf("%s: %v", key, err)
+			continue
+		}
+		configured := cfg.Shared.Rules[0]
+		state := replicateRule(t, ruleInLog(configured))
+		replicated := state.Settings().Rules[0]
+		if got := ruleInFile(replicated); !reflect.DeepEqual(got, configured) {
+			t.Errorf("%s: after replication the rule is %+v, want %+v", key, got, configured)
+		}
+		for _, f := range reflect.VisibleFields(reflect.TypeFor[fsm.Rule]()) {
+			reachesLog[f.Name] = reachesLog[f.Name] || !reflect.ValueOf(replicated).FieldByIndex(f.Index).IsZero()
+		}
+
+		path, _ := route.ParsePath("/", route.PathOptions{})
+		request := route.NewFacts("a.example", path, nil)
+		request.Method, request.Port, request.Client = "GET", 8080, netip.MustParseAddr("192.0.2.1")
+		x := route.Explain(route.Compile(state, route.Options{}), &request)
+		if len(x.Steps) == 0 || x.Steps[0].Step != "rule" || !strings.Contains(fmt.Sprint(x.Steps[0], x.Outcome), sample.explained) {
+			t.Errorf("%s: Explain returns %v, %q; want a rule step with %q", key, x.Steps, x.Outcome, sample.explained)
+		}
+	}
+	for name, reached := range reachesLog {
+		if !reached {
+			t.Errorf("no configuration key sets fsm.Rule.%s", name)
+		}
+	}
+}
+
+// replicateRule returns the state that results from encoding, decoding and applying a rule.
+func replicateRule(t *testing.T, rule fsm.Rule) *fsm.State {
+	t.Helper()
+	settings := fsm.DefaultSettings()
+	settings.Rules = []fsm.Rule{rule}
+	encoded, err := fsm.EncodeEntry(fsm.Entry{Schema: fsm.SchemaVersion, Commands: []fsm.Command{
+		{Op: fsm.OpSchema, Version: fsm.SchemaVersion},
+		{Op: fsm.OpSettings, Settings: &settings},
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	entry, err := fsm.DecodeEntry(encoded)
+	if err != nil {
+		t.Fatal(err)
+	}
+	state, results, err := fsm.Apply(fsm.New(), entry)
+	if err != nil || results[1].Code != fsm.OK {
+		t.Fatalf("apply %+v: %+v, %v", rule, results, err)
+	}
+	return state
+}
