@@ -1,29 +1,12 @@
 package admin
 
+// Question, PastQuestion, Past and Hour have clearer names too, but there the new name is the alias.
+// Package console uses those types in its API, and apidiff does not follow aliases across packages.
+
 // Wrong is the former name of InvalidRequestError.
 //
 // Deprecated: Use InvalidRequestError.
 type Wrong = InvalidRequestError
-
-// Question is the former name of WhyRequest.
-//
-// Deprecated: Use WhyRequest.
-type Question = WhyRequest
-
-// PastQuestion is the former name of HistoryQuery.
-//
-// Deprecated: Use HistoryQuery.
-type PastQuestion = HistoryQuery
-
-// Past is the former name of History.
-//
-// Deprecated: Use History.
-type Past = History
-
-// Hour is the former name of TrafficHistory.
-//
-// Deprecated: Use TrafficHistory.
-type Hour = TrafficHistory
 
 // Leads is the former name of TransferResult.
 //

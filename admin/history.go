@@ -18,7 +18,10 @@ type Moment struct {
 }
 
 // HistoryQuery selects events from the history. The zero value selects the last 100.
-type HistoryQuery struct {
+type HistoryQuery = PastQuestion
+
+// PastQuestion is the released name of [HistoryQuery], which new code should use.
+type PastQuestion struct {
 	Until string // index or time; empty means now
 	Since string // index or time; empty means no lower bound
 	About string // worker, replica or application (app-1, lb2, /shop); empty means all
@@ -28,7 +31,10 @@ type HistoryQuery struct {
 }
 
 // History is the response to GET /api/v1/history.
-type History struct {
+type History = Past
+
+// Past is the released name of [History], which new code should use.
+type Past struct {
 	Until   Moment      `json:"until"`
 	Events  []Happening `json:"events"`  // newest first
 	Since   time.Time   `json:"since"`   // start of the period that was searched

@@ -7,7 +7,10 @@ import (
 
 // TrafficHistory is the response to GET /api/v1/traffic. It covers the last hour in intervals of
 // equal length.
-type TrafficHistory struct {
+type TrafficHistory = Hour
+
+// Hour is the released name of [TrafficHistory], which new code should use.
+type Hour struct {
 	Step     int                   `json:"step"` // interval length in seconds
 	End      time.Time             `json:"end"`  // end of the latest interval
 	All      []Rate                `json:"all"`  // all replicas combined, oldest first

@@ -10,7 +10,10 @@ import (
 )
 
 // WhyRequest describes the request that GET /api/v1/why explains.
-type WhyRequest struct {
+type WhyRequest = Question
+
+// Question is the released name of [WhyRequest], which new code should use.
+type Question struct {
 	Host    string
 	Path    string // request target, including the query
 	Cookies []string

@@ -13,7 +13,6 @@ import (
 	"go/token"
 	"go/types"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -65,51 +64,11 @@ func incompatibleChanges(released, current []*types.Package) (messages []string)
 		&apidiff.Module{Path: modulePath, Packages: released},
 		&apidiff.Module{Path: modulePath, Packages: current})
 	for _, change := range report.Changes {
-		if !change.Compatible && !isAliasedRename(change.Message, current) {
+		if !change.Compatible {
 			messages = append(messages, change.Message)
 		}
 	}
 	return messages
-}
-
-var (
-	typeChange    = regexp.MustCompile(`: changed from (.+) to (.+)$`)
-	qualifiedName = regexp.MustCompile(`(` + regexp.QuoteMeta(modulePath) + `/[\w/-]+)\.(\w+)`)
-)
-
-// isAliasedRename reports whether a "changed from X to Y" message describes identical types,
-// because the old type names in X are now aliases. apidiff follows an alias only within the package
-// that declares it, and compares the types of other packages by name.
-func isAliasedRename(message string, current []*types.Package) bool {
-	resolve := func(name string) string {
-		parts := qualifiedName.FindStringSubmatch(name)
-		for _, p := range current {
-			if t, ok := p.Scope().Lookup(parts[2]).(*types.TypeName); ok && p.Path() == parts[1] {
-				return types.Unalias(t.Type()).String()
-			}
-		}
-		return name
-	}
-	m := typeChange.FindStringSubmatch(message)
-	return m != nil && m[1] != m[2] && qualifiedName.ReplaceAllStringFunc(m[1], resolve) == m[2]
-}
-
-func TestOnlyAliasedRenamesAreAccepted(t *testing.T) {
-	p := types.NewPackage(modulePath+"/p", "p")
-	renamed := types.NewNamed(types.NewTypeName(token.NoPos, p, "New", nil), types.Typ[types.Int], nil)
-	p.Scope().Insert(renamed.Obj())
-	p.Scope().Insert(types.NewAlias(types.NewTypeName(token.NoPos, p, "Old", nil), renamed).Obj())
-	for change, want := range map[string]bool{
-		"func(p.Old) to func(p.New)":      true,
-		"func(p.Old) to func(p.New, int)": false,
-		"func(p.Old) to func(p.Other)":    false,
-		"func(p.Gone) to func(p.New)":     false,
-	} {
-		message := "./q.F: changed from " + strings.ReplaceAll(change, "p.", p.Path()+".")
-		if got := isAliasedRename(message, []*types.Package{p}); got != want {
-			t.Errorf("isAliasedRename(%q) = %t, want %t", message, got, want)
-		}
-	}
 }
 
 // loadPackages returns the packages that other modules can import from the module that contains
