@@ -72,7 +72,7 @@ type exchange struct {
 type requestState struct {
 	headerLen int // the length of the request headers in clientBuf
 	origin    forwarded.Origin
-	facts     route.Facts
+	facts     route.Request
 	method    string
 	upgrade   string // the protocol to upgrade to; "" for an ordinary request
 	id        string

@@ -27,7 +27,7 @@ func (p *Proxy) Settings() *Config {
 
 // Inspect runs the checks of the data path on a request without sending it, for `quorate why`. headers are complete
 // lines. facts describe the request for the rules; their Path is ignored.
-func (c *Config) Inspect(t *route.Table, facts route.Facts, host, target string, headers []string) (in Inspection) {
+func (c *Config) Inspect(t *route.Table, facts route.Request, host, target string, headers []string) (in Inspection) {
 	p := &Proxy{cfg: *c}
 	p.restrictions.inspect = func(r Restriction) {
 		if r.Value = strings.Clone(r.Value); !slices.Contains(in.Restrictions, r) {

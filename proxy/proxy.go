@@ -69,7 +69,7 @@ type Proxy struct {
 	stop     context.CancelFunc
 
 	mu             sync.Mutex               // serializes table updates
-	follower       route.Follower           // builds the next table
+	follower       route.Updater            // builds the next table
 	targetsByRoute map[fsm.JVMRoute]*target // the targets of the table's nodes
 	background     sync.WaitGroup           // the goroutines started by Run
 }

@@ -18,7 +18,7 @@ type router struct {
 	table atomic.Pointer[route.Table]
 
 	mu       sync.Mutex // serializes changes to table
-	follower route.Follower
+	follower route.Updater
 }
 
 func newRouter(net *memnet.Process, s *fsm.State) *router {

@@ -41,7 +41,7 @@ func startFakeReplica(t *testing.T, extra ...fsm.Command) (say func(args ...stri
 		switch path := r.URL.Path; {
 		case path == "/api/v1/why":
 			q := r.URL.Query()
-			answer = history.Explain(table, 7, time.UnixMilli(1_000_000), admin.Question{Host: q.Get("host"), Path: q.Get("path"), Cookies: q["cookie"],
+			answer = history.Explain(table, 7, time.UnixMilli(1_000_000), admin.WhyRequest{Host: q.Get("host"), Path: q.Get("path"), Cookies: q["cookie"],
 				Method: q.Get("method"), Headers: q["header"]},
 				&proxy.Config{DisallowedMethods: []string{"TRACE"}}, func(*route.Candidate) {})
 		case path == "/api/v1/workers":

@@ -197,7 +197,7 @@ func transferCommand(g *globals) *cobra.Command {
 				to = args[0]
 				path += "?to=" + url.QueryEscape(to)
 			}
-			var now admin.Leads
+			var now admin.TransferResult
 			raw, err := g.changeMembers(cmd.Context(), "transfer", to, "POST", path, reason, &now)
 			if err != nil {
 				return err

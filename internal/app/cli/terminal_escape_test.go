@@ -85,7 +85,7 @@ func hostileReplica(t *testing.T, refuses bool) (address string) {
 		case strings.HasPrefix(path, "/api/v1/replicas/"):
 			answer(w, new(admin.Removed))
 		case path == "/api/v1/transfer":
-			answer(w, new(admin.Leads))
+			answer(w, new(admin.TransferResult))
 		default:
 			answer(w, new(admin.Drain))
 		}

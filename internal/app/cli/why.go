@@ -90,8 +90,8 @@ func (f *requestFlags) addFlags(c *cobra.Command) {
 
 // buildRequest validates the flags and the optional URL argument, and returns the request that they
 // describe.
-func (f *requestFlags) buildRequest(c *cobra.Command, args []string) (admin.Question, error) {
-	q := admin.Question{Host: f.host, Path: f.path, Cookies: f.cookies, Headers: f.headers, At: f.at,
+func (f *requestFlags) buildRequest(c *cobra.Command, args []string) (admin.WhyRequest, error) {
+	q := admin.WhyRequest{Host: f.host, Path: f.path, Cookies: f.cookies, Headers: f.headers, At: f.at,
 		Method: f.method, Scheme: f.scheme, Port: int(f.port), Certificate: f.certificate}
 	var err error
 	if q.Client, err = netip.ParseAddr(f.client); err != nil {

@@ -15,8 +15,8 @@ import (
 	"unicode"
 )
 
-// Most is the default maximum file size in bytes.
-const Most = 1 << 20
+// MaxSize is the default maximum file size in bytes.
+const MaxSize = 1 << 20
 
 // ErrUTF16 is returned for text in UTF-16, which Windows editors call "Unicode".
 var ErrUTF16 = errors.New("is encoded in UTF-16: save it as UTF-8")
@@ -38,7 +38,7 @@ func Read(name string, limit int64) ([]byte, error) {
 
 // Text reads a file as text, without a byte order mark.
 func Text(name string) ([]byte, error) {
-	b, err := Read(name, Most)
+	b, err := Read(name, MaxSize)
 	if err != nil {
 		return nil, err
 	}
