@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/internal/base/ruletemplate"
+	"github.com/quorate/quorate/internal/ruletext"
 )
 
 // respondsLocally reports whether the rule's action is reject or redirect.
@@ -184,7 +184,7 @@ func (s *scope) enclosingKeys() (list []scopeKey) {
 
 // covers reports whether s matches every request that o matches.
 func (s *scope) covers(o *scope) bool {
-	return (s.Path == "" || s.Path == o.Path) && ruletemplate.Within(o.pathOrPrefix(), s.PathPrefix) &&
+	return (s.Path == "" || s.Path == o.Path) && ruletext.Within(o.pathOrPrefix(), s.PathPrefix) &&
 		(s.Scheme == "" || s.Scheme == o.Scheme) &&
 		coversAll(s.Ports, o.Ports, func(a, b int) bool { return a == b }) &&
 		coversAll(s.Methods, o.Methods, func(a, b string) bool { return a == b }) &&

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/quorate/quorate/internal/base/ruletemplate"
+	"github.com/quorate/quorate/internal/ruletext"
 )
 
 // checkRules validates each of shared.rules, and then warns about how they interact.
@@ -37,7 +37,7 @@ func (l *loader) checkRule(path string, r *Rule) {
 			l.addError(path+".path_prefix", must, "")
 		}
 	}
-	if r.Path != "" && !ruletemplate.Within(r.Path, r.PathPrefix) {
+	if r.Path != "" && !ruletext.Within(r.Path, r.PathPrefix) {
 		l.addError(path+".path", "is outside path_prefix, so no request can match", "")
 	}
 	if r.ReplacePrefix != "" && strings.HasSuffix(r.PathPrefix, "*") {
@@ -57,8 +57,8 @@ func (l *loader) checkRule(path string, r *Rule) {
 	l.rejectEmptyList(path+".ports", len(r.Ports))
 	l.rejectEmptyList(path+".methods", len(r.Methods))
 	l.rejectEmptyList(path+".clients", len(r.Clients))
-	l.checkHeaders(path+".request_headers", &r.RequestHeaders, ruletemplate.CheckRequestHeader)
-	l.checkHeaders(path+".response_headers", &r.ResponseHeaders, ruletemplate.CheckResponseHeader)
+	l.checkHeaders(path+".request_headers", &r.RequestHeaders, ruletext.CheckRequestHeader)
+	l.checkHeaders(path+".response_headers", &r.ResponseHeaders, ruletext.CheckResponseHeader)
 	l.warnOfLiteralPatterns(path, r)
 	if len(r.keysSet()) == 0 && !l.hasError(path) {
 		l.addError(path, "the rule has no effect", "it has only match conditions; add an action or a setting such as allow_clients")
@@ -116,21 +116,21 @@ func (l *loader) checkHeaders(path string, c *HeaderChanges, wrong func(change, 
 		again := set[strings.ToLower(name)]
 		if err := wrong(change, name); err != nil {
 			l.addError(at, err.Error(), "")
-		} else if again && change == ruletemplate.Set {
+		} else if again && change == ruletext.Set {
 			l.addError(at, "is set twice (header names are case-insensitive)", "")
-		} else if again && change == ruletemplate.Remove {
+		} else if again && change == ruletext.Remove {
 			l.addError(at, "is also listed under set", "")
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Set)) {
-		check(path+".set."+name, ruletemplate.Set, name)
+		check(path+".set."+name, ruletext.Set, name)
 		set[strings.ToLower(name)] = true
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Add)) {
-		check(path+".add."+name, ruletemplate.Add, name)
+		check(path+".add."+name, ruletext.Add, name)
 	}
 	for i, name := range c.Remove {
-		check(indexPath(path+".remove", i), ruletemplate.Remove, name)
+		check(indexPath(path+".remove", i), ruletext.Remove, name)
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/quorate/quorate/internal/base/ruletemplate"
+	"github.com/quorate/quorate/internal/ruletext"
 	"golang.org/x/net/idna"
 )
 
@@ -97,7 +97,7 @@ func checkText(rule, s string) string {
 		if len(s) > maxHeader {
 			return "must be at most 8 KiB: workers and browsers reject longer headers"
 		}
-		if _, err := ruletemplate.ParseValue(s); err != nil {
+		if _, err := ruletext.ParseValue(s); err != nil {
 			return err.Error()
 		}
 		return ""
@@ -105,7 +105,7 @@ func checkText(rule, s string) string {
 		ok, must = errorStatus.MatchString(s), "must be a status from 400 to 599"
 	case "page":
 		ok, must = isPage(s), "must be UTF-8 text of at most 64 KiB"
-		if err := ruletemplate.CheckPage(s); ok && err != nil {
+		if err := ruletext.CheckPage(s); ok && err != nil {
 			return err.Error()
 		}
 	case "worker_url":

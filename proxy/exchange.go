@@ -9,7 +9,7 @@ import (
 
 	"github.com/oklog/ulid/v2"
 	"github.com/quorate/quorate/internal/base/bytesconv"
-	"github.com/quorate/quorate/internal/base/ruletemplate"
+	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/proxy/accesslog"
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/health"
@@ -314,7 +314,7 @@ func (x *exchange) fillRouteFacts() {
 }
 
 // templateValues returns the values of the variables that rules can use.
-func (x *exchange) templateValues() ruletemplate.Values {
+func (x *exchange) templateValues() ruletext.Values {
 	o := &x.origin
-	return ruletemplate.Values{ClientIP: o.Address, Scheme: o.Scheme(), Host: forwarded.HostOf(o.Host), RequestID: x.id}
+	return ruletext.Values{ClientIP: o.Address, Scheme: o.Scheme(), Host: forwarded.HostOf(o.Host), RequestID: x.id}
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/bytesconv"
-	"github.com/quorate/quorate/internal/base/ruletemplate"
+	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/rewrite"
@@ -175,7 +175,7 @@ func (x *exchange) rewriteResponse(r *http1.Response, b []byte, u *upstream) []b
 }
 
 // forwardedPrefix returns the X-Forwarded-Prefix that the worker receives from a rule or from a trusted proxy.
-func (x *exchange) forwardedPrefix(v *ruletemplate.Values) string {
+func (x *exchange) forwardedPrefix(v *ruletext.Values) string {
 	const name = "X-Forwarded-Prefix"
 	if x.peer.Trusted && !x.matched.Request.Drops(name) {
 		for i := range x.req.Fields {

@@ -15,8 +15,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/internal/app/localcluster"
 	"github.com/quorate/quorate/internal/base/childproc"
+	"github.com/quorate/quorate/internal/localcluster"
 )
 
 const ticksPerSecond = 100 // USER_HZ, the unit of CPU time in /proc

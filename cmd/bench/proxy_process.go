@@ -19,8 +19,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/app/localcluster"
 	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/localcluster"
 )
 
 // proxyProcess is a running proxy.

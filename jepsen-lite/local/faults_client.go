@@ -6,8 +6,8 @@ import (
 	"io"
 	"time"
 
-	"github.com/quorate/quorate/internal/app/localcluster"
 	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/localcluster"
 )
 
 // userFaults simulate misbehaving clients.

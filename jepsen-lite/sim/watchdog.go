@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/localcluster"
 )
 
 // Limits on the real time without progress, during the simulation and while the checkers run. A

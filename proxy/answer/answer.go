@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/quorate/quorate/internal/base/ruletemplate"
+	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/proxy/http1"
 )
 
@@ -26,7 +26,7 @@ type Answer struct {
 	Sentence string // a human-readable explanation; optional
 	Page     string // the operator's page template, if any; HTML if it starts with "<"
 	Wants    Wants  // the client's Accept header
-	ruletemplate.Values
+	ruletext.Values
 }
 
 // Body returns the response body and its content type.
@@ -37,9 +37,9 @@ func (a *Answer) Body() (body, kind string) {
 	case a.Status < 400 || a.Page == "":
 		return Text(a.Status, a.Sentence, a.RequestID), plainTextType
 	case strings.HasPrefix(strings.TrimLeft(a.Page, "\ufeff \t\r\n"), "<"):
-		return string(ruletemplate.AppendPage(nil, a.Page, &a.Values, appendHTMLEscaped)), htmlType
+		return string(ruletext.AppendPage(nil, a.Page, &a.Values, appendHTMLEscaped)), htmlType
 	}
-	return string(ruletemplate.AppendPage(nil, a.Page, &a.Values, nil)), plainTextType
+	return string(ruletext.AppendPage(nil, a.Page, &a.Values, nil)), plainTextType
 }
 
 // Text returns the default plain-text body. sentence and the request ID are omitted if empty.

@@ -4,11 +4,11 @@ import (
 	"encoding/json"
 	"testing"
 
-	"github.com/quorate/quorate/internal/base/ruletemplate"
+	"github.com/quorate/quorate/internal/ruletext"
 )
 
 func TestBodyMatchesStatusPageAndAccept(t *testing.T) {
-	values := ruletemplate.Values{ClientIP: "10.0.0.7", Scheme: "https", Host: `"><script>`, RequestID: "01JD"}
+	values := ruletext.Values{ClientIP: "10.0.0.7", Scheme: "https", Host: `"><script>`, RequestID: "01JD"}
 	program := Wants{}
 	program.Add("application/json")
 	for _, c := range []struct {

@@ -9,14 +9,14 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/bytesconv"
-	"github.com/quorate/quorate/internal/base/ruletemplate"
+	"github.com/quorate/quorate/internal/ruletext"
 )
 
 // Header describes the changes to all headers with one name.
 type Header struct {
 	Name  string
-	Drop  bool                // remove the existing lines
-	Lines []ruletemplate.Text // values to add
+	Drop  bool            // remove the existing lines
+	Lines []ruletext.Text // values to add
 }
 
 // Headers lists the changes to one header section. Each name occurs at most once.
@@ -26,12 +26,12 @@ type Headers []*Header
 // configuration was validated, but the rule may have entered the Raft log before a check was
 // introduced.
 func ForRequests(c *fsm.HeaderChanges) Headers {
-	return compileChanges(c, ruletemplate.CheckRequestHeader)
+	return compileChanges(c, ruletext.CheckRequestHeader)
 }
 
 // ForAnswers compiles a rule's response_headers, like ForRequests.
 func ForAnswers(c *fsm.HeaderChanges) Headers {
-	return compileChanges(c, ruletemplate.CheckResponseHeader)
+	return compileChanges(c, ruletext.CheckResponseHeader)
 }
 
 func compileChanges(c *fsm.HeaderChanges, check func(change, name string) error) (all Headers) {
@@ -44,21 +44,21 @@ func compileChanges(c *fsm.HeaderChanges, check func(change, name string) error)
 			at = &Header{Name: name}
 			all = append(all, at)
 		}
-		at.Drop = at.Drop || how != ruletemplate.Add
+		at.Drop = at.Drop || how != ruletext.Add
 		for _, v := range values {
-			if text, err := ruletemplate.ParseValue(v.Value); err == nil {
+			if text, err := ruletext.ParseValue(v.Value); err == nil {
 				at.Lines = append(at.Lines, text)
 			}
 		}
 	}
 	for _, name := range c.Remove {
-		change(ruletemplate.Remove, name)
+		change(ruletext.Remove, name)
 	}
 	for _, h := range c.Set {
-		change(ruletemplate.Set, h.Name, h)
+		change(ruletext.Set, h.Name, h)
 	}
 	for _, h := range c.Add {
-		change(ruletemplate.Add, h.Name, h)
+		change(ruletext.Add, h.Name, h)
 	}
 	return all
 }
@@ -127,7 +127,7 @@ func normalizeNameByte(c byte) byte {
 }
 
 // Value returns the value to which the rules set a header, or "" if they do not set it.
-func (all Headers) Value(name string, v *ruletemplate.Values) string {
+func (all Headers) Value(name string, v *ruletext.Values) string {
 	if h := all.find(name); h != nil && h.Drop && len(h.Lines) > 0 {
 		return h.Lines[0].String(v)
 	}
@@ -135,7 +135,7 @@ func (all Headers) Value(name string, v *ruletemplate.Values) string {
 }
 
 // FirstLine returns the first value that the rules set or add for a header, or "" if there is none.
-func (all Headers) FirstLine(name string, v *ruletemplate.Values) string {
+func (all Headers) FirstLine(name string, v *ruletext.Values) string {
 	if h := all.find(name); h != nil && len(h.Lines) > 0 {
 		return h.Lines[0].String(v)
 	}
@@ -145,7 +145,7 @@ func (all Headers) FirstLine(name string, v *ruletemplate.Values) string {
 // Request applies the changes in place to the header lines in head[from:], which must not yet
 // include the final empty line. lines is the number of header lines. It returns the updated buffer
 // and count.
-func (all Headers) Request(head []byte, from, lines int, v *ruletemplate.Values) ([]byte, int) {
+func (all Headers) Request(head []byte, from, lines int, v *ruletext.Values) ([]byte, int) {
 	if len(all) == 0 {
 		return head, lines
 	}

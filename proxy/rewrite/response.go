@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/base/bytesconv"
-	"github.com/quorate/quorate/internal/base/ruletemplate"
+	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/proxy/http1"
 )
 
@@ -17,7 +17,7 @@ type Answer struct {
 // Head copies the header section that r was parsed from into to, applies the changes, and updates r
 // to refer to the returned buffer. New text is appended after the original, so the spans of
 // unchanged fields remain valid.
-func (a *Answer) Head(r *http1.Response, b, to []byte, v *ruletemplate.Values) []byte {
+func (a *Answer) Head(r *http1.Response, b, to []byte, v *ruletext.Values) []byte {
 	end := r.Reason.End
 	if n := len(r.Fields); n > 0 {
 		end = r.Fields[n-1].Value.End

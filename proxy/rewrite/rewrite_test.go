@@ -5,11 +5,11 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/ruletemplate"
+	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/proxy/http1"
 )
 
-var values = ruletemplate.Values{ClientIP: "192.0.2.7", Scheme: "https", Host: "shop.example", RequestID: "01A"}
+var values = ruletext.Values{ClientIP: "192.0.2.7", Scheme: "https", Host: "shop.example", RequestID: "01A"}
 
 // parseChanges parses lines such as "set X-A: b", "add X-A: b" and "remove X-A".
 func parseChanges(lines ...string) *fsm.HeaderChanges {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/internal/base/ruletemplate"
+	"github.com/quorate/quorate/internal/ruletext"
 )
 
 // A RuleBypass describes an application that a rule blocks for the hosts that the rule lists, but
@@ -87,7 +87,7 @@ func (r *rule) coveredPaths(contexts []string) func(yield func(string) bool) {
 		}
 		at, _ := slices.BinarySearch(contexts, begin)
 		for ; at < len(contexts) && strings.HasPrefix(contexts[at], begin); at++ {
-			if ruletemplate.Within(contexts[at], r.pathPrefix) && !yield(contexts[at]) {
+			if ruletext.Within(contexts[at], r.pathPrefix) && !yield(contexts[at]) {
 				return
 			}
 		}

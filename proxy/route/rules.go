@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/ruletemplate"
+	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/proxy/rewrite"
 )
 
@@ -91,7 +91,7 @@ func containsAddr(list []netip.Prefix, a netip.Addr) bool {
 // matches reports whether the rule matches a request whose host and port are already known to
 // match.
 func (r *rule) matches(f *Request, path string) bool {
-	return ruletemplate.Within(path, r.pathPrefix) && (!r.hasExtraMatchers || r.matchesExtra(f, path))
+	return ruletext.Within(path, r.pathPrefix) && (!r.hasExtraMatchers || r.matchesExtra(f, path))
 }
 
 func (r *rule) matchesExtra(f *Request, path string) bool {

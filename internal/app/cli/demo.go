@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/app/localcluster"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 )

@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/ruletemplate"
 	"github.com/quorate/quorate/internal/base/textfile"
 	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/spf13/cobra"
 )
 
@@ -42,7 +42,7 @@ func (i *holdTarget) addPageFlags(c *cobra.Command) {
 	})
 	c.Flags().Func("page-text", "maintenance page as literal `TEXT`", func(v string) error {
 		i.Page = v
-		return ruletemplate.CheckPage(v)
+		return ruletext.CheckPage(v)
 	})
 	c.MarkFlagsMutuallyExclusive("page", "page-text")
 }
@@ -60,7 +60,7 @@ func readPage(page string) (string, error) {
 		}
 		page = string(b)
 	}
-	return page, ruletemplate.CheckPage(page)
+	return page, ruletext.CheckPage(page)
 }
 
 // validateArgs returns a validator that requires worker names or --context, and rejects conflicting

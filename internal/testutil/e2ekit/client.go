@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/localcluster"
 )
 
 // StartClients sends requests until End is called or the test ends.

@@ -5,7 +5,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/localcluster"
 )
 
 // CPUTime returns the CPU time that replica i has used so far, with a resolution of 10 ms.

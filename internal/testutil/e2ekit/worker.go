@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/app/localcluster"
+	"github.com/quorate/quorate/internal/localcluster"
 )
 
 // StartWorker starts a worker that registers with all replicas, and waits until the running

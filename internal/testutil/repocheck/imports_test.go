@@ -35,7 +35,7 @@ func layer(pkg string) int {
 		return 4
 	case top == "fsm":
 		return 0
-	case strings.HasPrefix(pkg, "internal/base/"):
+	case strings.HasPrefix(pkg, "internal/base/"), pkg == "internal/ruletext":
 		return 1
 	case slices.Contains(components, top):
 		return 2

@@ -16,9 +16,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/app/localcluster"
 	"github.com/quorate/quorate/internal/base/childproc"
 	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 	"github.com/quorate/quorate/internal/testutil/javatest"
 )

@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
-	"github.com/quorate/quorate/internal/base/ruletemplate"
+	"github.com/quorate/quorate/internal/ruletext"
 )
 
 // This file converts Header and RequestHeader. httpd applies all matching directives in sequence,
@@ -137,9 +137,9 @@ func handleHeader(w *walker, d *source.Directive, s scope) {
 		w.conv.Note(d, result.Needless, "", note)
 		return
 	}
-	check := ruletemplate.CheckResponseHeader
+	check := ruletext.CheckResponseHeader
 	if d.Is("RequestHeader") {
-		check = ruletemplate.CheckRequestHeader
+		check = ruletext.CheckRequestHeader
 	}
 	reportManual := func(why string) {
 		_, own := w.isBuiltInHeader(d, "unset", name, "", s)

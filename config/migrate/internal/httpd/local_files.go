@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
-	"github.com/quorate/quorate/internal/base/ruletemplate"
+	"github.com/quorate/quorate/internal/ruletext"
 )
 
 // This file handles the content that httpd served itself: local files and error pages.
@@ -76,7 +76,7 @@ func handleErrorDocument(w *walker, d *source.Directive, s scope) {
 func (s *server) fileOf(h *host, page string) string {
 	for _, of := range []*host{h, s.main} {
 		for _, a := range s.fileAliases {
-			if a.host == of && ruletemplate.Within(page, a.from) {
+			if a.host == of && ruletext.Within(page, a.from) {
 				return path.Join(a.to, pathAfterPrefix(page, a.from))
 			}
 		}
@@ -192,7 +192,7 @@ func deniesEverybody(d *source.Directive) bool {
 // servesDirectory reports whether dir overlaps a DocumentRoot or the target of an Alias.
 func (s *server) servesDirectory(dir string) bool {
 	has := func(root string) bool {
-		return root != "" && (ruletemplate.Within(root, dir) || ruletemplate.Within(dir, root))
+		return root != "" && (ruletext.Within(root, dir) || ruletext.Within(dir, root))
 	}
 	return has(s.main.documentRoot) || slices.ContainsFunc(s.hosts, func(h *host) bool { return has(h.documentRoot) }) ||
 		slices.ContainsFunc(s.fileAliases, func(a alias) bool { return has(a.to) })

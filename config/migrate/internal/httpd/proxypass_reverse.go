@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
-	"github.com/quorate/quorate/internal/base/ruletemplate"
+	"github.com/quorate/quorate/internal/ruletext"
 )
 
 // This file converts ProxyPassReverse and ProxyPassReverseCookiePath. quorate automatically
@@ -51,13 +51,13 @@ func (r reverseDirective) appliesTo(route *rule, replaces bool) bool {
 	}
 	prefix := strings.TrimRight(route.path+route.prefix, "/*")
 	if r.d.Is("ProxyPassReverseCookiePath") {
-		return replaces && ruletemplate.Within(r.d.Arg(1), prefix)
+		return replaces && ruletext.Within(r.d.Arg(1), prefix)
 	}
 	if r.in != nil {
 		return true
 	}
 	public := strings.TrimRight(r.d.Arg(0), "/")
-	return public == prefix || route.act.target.balancer.hasURL(r.d.Arg(1)) && (!replaces || ruletemplate.Within(prefix, public))
+	return public == prefix || route.act.target.balancer.hasURL(r.d.Arg(1)) && (!replaces || ruletext.Within(prefix, public))
 }
 
 // hasURL reports whether a URL refers to the balancer or to one of its members.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
-	"github.com/quorate/quorate/internal/base/ruletemplate"
+	"github.com/quorate/quorate/internal/ruletext"
 )
 
 // rewriteFlags holds the RewriteRule flags that affect the conversion.
@@ -266,7 +266,7 @@ func (w *walker) setRewriteAction(r *rule, d *source.Directive, sub string, f re
 	if f.discardQuery && !strings.Contains(to, "?") {
 		to += "?"
 	}
-	if !ok && f.status != "" && isHTTPSRedirect(sub) && r.scheme != "https" && (strings.HasSuffix(sub, "}") || r.path == "" && ruletemplate.Within("/", r.prefix)) {
+	if !ok && f.status != "" && isHTTPSRedirect(sub) && r.scheme != "https" && (strings.HasSuffix(sub, "}") || r.path == "" && ruletext.Within("/", r.prefix)) {
 		r.key, r.scheme, r.values = keyToHTTPS, "", ruleWith("", match{}, keyToHTTPS, "true").values
 		return ""
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/config/migrate/internal/ipset"
-	"github.com/quorate/quorate/internal/base/ruletemplate"
+	"github.com/quorate/quorate/internal/ruletext"
 )
 
 // match selects requests by the matching keys of shared.rules. An empty field matches everything.
@@ -22,7 +22,7 @@ type match struct {
 
 // covers reports whether m matches every request that n matches.
 func (m *match) covers(n *match) bool {
-	if m.path != "" && m.path != n.path || m.path == "" && !ruletemplate.Within(cmp.Or(n.path, n.prefix, "/"), m.prefix) {
+	if m.path != "" && m.path != n.path || m.path == "" && !ruletext.Within(cmp.Or(n.path, n.prefix, "/"), m.prefix) {
 		return false
 	}
 	return isSubset(n.hosts, m.hosts) && isSubset(n.ports, m.ports) && isSubset(n.methods, m.methods) &&
@@ -47,17 +47,17 @@ func isSubset(some, all []string) bool {
 func (m match) intersect(n match) (match, bool) {
 	switch {
 	case m.path != "":
-		if n.path != "" && n.path != m.path || n.path == "" && !ruletemplate.Within(m.path, n.prefix) {
+		if n.path != "" && n.path != m.path || n.path == "" && !ruletext.Within(m.path, n.prefix) {
 			return m, false
 		}
 	case n.path != "":
-		if !ruletemplate.Within(n.path, m.prefix) {
+		if !ruletext.Within(n.path, m.prefix) {
 			return m, false
 		}
 		m.path, m.prefix = n.path, ""
-	case ruletemplate.Within(cmp.Or(n.prefix, "/"), m.prefix):
+	case ruletext.Within(cmp.Or(n.prefix, "/"), m.prefix):
 		m.prefix = cmp.Or(n.prefix, "/")
-	case !ruletemplate.Within(cmp.Or(m.prefix, "/"), n.prefix):
+	case !ruletext.Within(cmp.Or(m.prefix, "/"), n.prefix):
 		return m, false
 	}
 	hosts, h := intersectLists(m.hosts, n.hosts)

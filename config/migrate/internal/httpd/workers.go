@@ -12,7 +12,7 @@ import (
 
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
-	"github.com/quorate/quorate/internal/base/ruletemplate"
+	"github.com/quorate/quorate/internal/ruletext"
 )
 
 // balancer is a mod_proxy_balancer balancer, or the single address of a ProxyPass. A balancer
@@ -442,7 +442,7 @@ func (p *balancer) contextPaths() (all []string) {
 	}
 	slices.SortFunc(paths, func(a, b string) int { return cmp.Or(len(a)-len(b), strings.Compare(a, b)) })
 	for _, path := range paths {
-		if !slices.ContainsFunc(all, func(c string) bool { return c == "/" || ruletemplate.Within(path, c) }) {
+		if !slices.ContainsFunc(all, func(c string) bool { return c == "/" || ruletext.Within(path, c) }) {
 			all = append(all, path)
 		}
 	}

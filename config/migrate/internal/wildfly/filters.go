@@ -7,7 +7,7 @@ import (
 
 	"github.com/quorate/quorate/config/migrate/internal/ipset"
 	"github.com/quorate/quorate/config/migrate/internal/result"
-	"github.com/quorate/quorate/internal/base/ruletemplate"
+	"github.com/quorate/quorate/internal/ruletext"
 	"go.yaml.in/yaml/v3"
 )
 
@@ -112,9 +112,9 @@ func (w *converter) convertFilterRef(ref *element) (all []restriction) {
 		for _, a := range around {
 			for _, b := range inner {
 				switch {
-				case ruletemplate.Within(b, strings.TrimSuffix(a, "/")):
+				case ruletext.Within(b, strings.TrimSuffix(a, "/")):
 					g.path = b
-				case ruletemplate.Within(a, strings.TrimSuffix(b, "/")):
+				case ruletext.Within(a, strings.TrimSuffix(b, "/")):
 					g.path = a
 				default:
 					continue

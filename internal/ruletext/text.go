@@ -1,6 +1,6 @@
-// Package ruletemplate contains the parts of shared.rules on which configuration validation and the
+// Package ruletext contains the parts of shared.rules on which configuration validation and the
 // data path must agree: the template variables, and the headers that rules can change.
-package ruletemplate
+package ruletext
 
 import (
 	"fmt"

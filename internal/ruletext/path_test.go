@@ -1,4 +1,4 @@
-package ruletemplate
+package ruletext
 
 import (
 	"strings"
