@@ -97,17 +97,20 @@ func buildNextVersion(t *testing.T) (binary, schema string) {
 	}), schema
 }
 
-// While any replica runs a version that predates policy rules, such rules are rejected with a
-// message that explains what to do. They are accepted after the last upgrade.
+// While any replica runs a version that knows only schema 3, settings of schema 4 are rejected with
+// a message that explains what to do. They are accepted after the last upgrade.
 func TestCheckNewRulesWaitForTheLastUpdate(t *testing.T) {
 	t.Parallel()
-	old := buildPatched(t, "old", map[string][]string{"state.go": {schemaLine + strconv.Itoa(schemaVersion(t)), schemaLine + "2"}})
-	c := e2ekit.NewCluster(t, localcluster.Config{Program: old})
+	old := buildPatched(t, "old", map[string][]string{"state.go": {schemaLine + strconv.Itoa(schemaVersion(t)), schemaLine + "3"}})
+	c := e2ekit.NewCluster(t, localcluster.Config{}) // the CLI is the new version throughout
+	for _, r := range c.Replicas {
+		r.Command = func(cmd *exec.Cmd) { cmd.Path = old }
+	}
 	c.StartAll()
 	c.StartWorker("w1", "/shop")
 	file := filepath.Join(t.TempDir(), "rules.yaml")
-	c.WriteFile(file, "shared:\n  rules:\n    - {path_prefix: /old, action: reject}\n    - {path_prefix: /shop, request_headers: {set: {X-Real-IP: $client_ip}}}\n")
-	const reason = "shared.rules[1].request_headers.set is new: upgrade all replicas first"
+	c.WriteFile(file, "shared:\n  rules:\n    - {path_prefix: /old, action: reject}\n    - {path_prefix: /shop, rewrite_response: false}\n")
+	const reason = "shared.rules[1].rewrite_response is new: upgrade all replicas first"
 	for i := range c.Replicas {
 		for asked := range c.Replicas { // includes old replicas, and a leader of either version
 			for _, more := range [][]string{nil, {"--dry-run"}} {
