@@ -92,7 +92,7 @@ func buildNextVersion(t *testing.T) (binary, schema string) {
 			"func (c *cluster) write(w *writer) {\n\tw.array(4)\n",
 			"func (c *cluster) write(w *writer) {\n\tif c.Schema > " + known + " {\n\t\tw.array(5)\n\t\tdefer w.str(\"new\")\n\t} else {\n\t\tw.array(4)\n\t}\n",
 			"func (c *cluster) read(r *reader) {\n\tr.array(4)\n",
-			"func (c *cluster) read(r *reader) {\n\tif r.list() == 5 {\n\t\tdefer r.str()\n\t}\n",
+			"func (c *cluster) read(r *reader) {\n\tif r.arrayLen() == 5 {\n\t\tdefer r.str()\n\t}\n",
 		},
 	}), schema
 }
