@@ -30,7 +30,7 @@ func (s *Server) newRouter(table []route) http.Handler {
 		allowed := allowedMethods(mux, r)
 		if len(allowed) == 0 {
 			if slices.Contains(methods, r.Method) {
-				writeError(w, http.StatusNotFound, "not found", r.URL.Path+" is not known here")
+				writeError(w, http.StatusNotFound, "not found", "no endpoint has the path "+r.URL.Path)
 				return
 			}
 			allowed = methods // possibly MCMP from a worker whose proxyList has the wrong port

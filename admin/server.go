@@ -272,7 +272,7 @@ func (s *Server) handleDoctor(w http.ResponseWriter, r *http.Request) {
 func (s *Server) handleBundle(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/gzip")
 	if err := s.cfg.Bundle(r.Context(), w); err != nil {
-		s.cfg.Log.Warn("bundle not written", "error", err)
+		s.cfg.Log.Warn("failed to write the support bundle", "error", err)
 		panic(http.ErrAbortHandler)
 	}
 }

@@ -79,7 +79,7 @@ func TestEndpointsRespond(t *testing.T) {
 		{"GET", "/api/v1/workers", 200, `{"index":7,"workers":[]}` + "\n"},
 		{"GET", "/metrics", 200, ""},
 		{"CONFIG", "/", 405, `{"detail":"CONFIG is not allowed for /; allowed methods: GET, HEAD","error":"method not allowed","field":""}` + "\n"},
-		{"GET", "/api/v1/nothing", 404, `{"detail":"/api/v1/nothing is not known here","error":"not found","field":""}` + "\n"},
+		{"GET", "/api/v1/nothing", 404, `{"detail":"no endpoint has the path /api/v1/nothing","error":"not found","field":""}` + "\n"},
 	} {
 		code, body := requestWithToken(t, c.method, url+c.path, "")
 		if code != c.code || body != c.body {

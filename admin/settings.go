@@ -169,7 +169,7 @@ func (s *Server) handleBackup(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")
 	if err := write(w); err != nil { // the client notices the missing checksum
-		s.cfg.Log.InfoContext(ctx, "backup not sent", "error", err)
+		s.cfg.Log.InfoContext(ctx, "failed to send the backup", "error", err)
 	}
 }
 

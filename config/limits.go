@@ -90,4 +90,4 @@ func (l *loader) admitSections(path string, list *yaml.Node) bool {
 	return true
 }
 
-const adviceOnRepetition = "each repetition counts in full; put shared headers and error pages into one rule that matches all of their hosts"
+const adviceOnRepetition = "repeated content counts toward the limit every time it is used; put shared headers and error pages into one rule that matches all of their hosts"

@@ -109,7 +109,7 @@ func (f *bootstrapper) tryBootstrap(ctx context.Context) (have int, why string) 
 		return 1, errorText(f.bootstrapAlone(nil))
 	}
 	if r.cfg.BootstrapExpect == 1 {
-		return 1, "no seed belongs to a cluster: run quorate init on one replica, or set cluster.bootstrap_expect to 3 on three replicas"
+		return 1, "none of the replicas found through cluster.join belongs to a cluster: run quorate init on one replica, or set cluster.bootstrap_expect to 3 on three replicas"
 	}
 	set, have := f.selectCandidates(time.Now())
 	stable := set != nil && slices.Equal(set, f.lastCandidates)
@@ -188,7 +188,7 @@ func (f *bootstrapper) unreachableNames(p *Promise) []string {
 
 func (f *bootstrapper) describeWait(p *Promise) string {
 	if gone := f.unreachableNames(p); len(gone) > 0 {
-		return strings.Join(gone, ", ") + " unreachable; if permanently lost, run quorate init on one of the remaining replicas"
+		return "cannot reach " + strings.Join(gone, ", ") + " to form the cluster; if an unreachable replica is permanently lost, run quorate init on one of the remaining replicas"
 	}
 	return f.r.peers.nameOf(p.Replicas[0]) + " is forming the cluster"
 }

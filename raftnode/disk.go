@@ -36,7 +36,7 @@ func adviceForErrno(errno syscall.Errno) string {
 	case syscall.EACCES, syscall.EPERM:
 		return "the files must be owned by the user that runs the service"
 	case syscall.ENOSPC, syscall.EDQUOT:
-		return "free disk space"
+		return "the disk is full or its quota is used up: delete other files or enlarge the file system, then restart the replica"
 	case syscall.EMFILE, syscall.ENFILE:
 		return "raise the open file limit"
 	}

@@ -35,7 +35,7 @@ func (l *leadership) expireWorkers(now time.Time) {
 		cmd := l.r.systemCommand(fsm.OpExpire)
 		cmd.Route, cmd.Reason = n.Route, "unreachable for "+formatDuration(after)
 		if _, _, err := l.propose(l.ctx, cmd, false); err != nil && l.ctx.Err() == nil {
-			l.r.log.Debug("worker not expired", "worker", string(n.Route), "error", err)
+			l.r.log.Debug("failed to remove an expired worker", "worker", string(n.Route), "error", err)
 		}
 	}
 	l.unreachableSince = since

@@ -130,7 +130,7 @@ func (l *leadership) recordCluster() error {
 				}
 				if !told {
 					told = true
-					l.r.log.Warn("cluster not recorded yet: waiting for the other replicas before applying its settings", "why", why)
+					l.r.log.Warn("cluster initialization delayed until all replicas support its initial settings", "why", why)
 				}
 				if err := syncutil.Sleep(l.ctx, 100*time.Millisecond); err != nil {
 					return err
@@ -198,7 +198,7 @@ func (l *leadership) awaitResult(p *proposal) proposalResult {
 	case a := <-p.done:
 		return a
 	default:
-		return proposalResult{err: fmt.Errorf("%w while the command waited", raft.ErrLeadershipLost)}
+		return proposalResult{err: fmt.Errorf("%w while the command was queued", raft.ErrLeadershipLost)}
 	}
 }
 

@@ -20,7 +20,7 @@ func (l *leadership) manageMembers() {
 	for {
 		wait := 500 * time.Millisecond
 		if changed, err := l.improveMembership(); err != nil && l.ctx.Err() == nil {
-			l.r.log.Debug("membership not changed", "error", err)
+			l.r.log.Debug("failed to change the cluster membership", "error", err)
 		} else if changed {
 			wait = 50 * time.Millisecond // more changes may be needed
 		}
@@ -181,6 +181,6 @@ func (l *leadership) raiseSchema(now time.Time) {
 		cmd.Settings = &settings
 	}
 	if _, _, err := l.propose(l.ctx, cmd, false); err != nil && l.ctx.Err() == nil {
-		l.r.log.Debug("schema version not raised", "error", err)
+		l.r.log.Debug("failed to upgrade the log schema", "error", err)
 	}
 }

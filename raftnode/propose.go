@@ -216,7 +216,7 @@ func (r *Replica) waitApplied(ctx context.Context, index uint64) error {
 		if r.done.Err() != nil {
 			return ErrStopped
 		}
-		return fmt.Errorf("%w: committed at %d, not applied here in time: %w", ErrUnknown, index, err)
+		return fmt.Errorf("%w: the change was committed at index %d, but this replica did not apply it in time: %w", ErrUnknown, index, err)
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ func (r *Replica) runReadOnly(ctx context.Context) error {
 	if err := r.checkStandalone(); err != nil {
 		return err
 	}
-	r.log.Warn("disk fails", "error", r.store.Unwritten(), "advice", "serving from the stored state; remount "+r.cfg.Dir+" read-write")
+	r.log.Warn("disk fails", "error", r.store.Unwritten(), "advice", "this replica routes traffic with its last saved state; remount "+r.cfg.Dir+" read-write")
 	r.resigned.Store(true) // a leader that shuts down must not choose this replica as its successor
 	close(r.bootstrapper.done)
 	if free, err := fsutil.Free(r.cfg.Dir); err == nil {

@@ -275,7 +275,7 @@ func (r *Replica) Problems() []Problem {
 		list = append(list, p.report.Trouble...)
 		if !p.putBack.IsZero() && now.Sub(p.putBack) < putBackRetention {
 			list = append(list, Problem{Code: problem.PutBack, Replica: name, Since: p.putBack,
-				Detail: fmt.Sprintf("had entry %d but restarted with entries only up to %d", p.had, p.has)})
+				Detail: fmt.Sprintf("its Raft log reached index %d before the restart, but only index %d afterwards", p.had, p.has)})
 		}
 		if !p.behind.IsZero() && now.Sub(p.behind) >= lagThreshold {
 			list = append(list, Problem{Code: problem.Lagging, Replica: name, Since: p.behind,

@@ -26,7 +26,7 @@ func (q *request) Lately(about string) recentEvents {
 	const limit = 8
 	past, err := q.History(admin.HistoryQuery{Until: q.At, About: about, Limit: limit})
 	if err != nil {
-		q.Log.Debug("history not readable", "error", err)
+		q.Log.Debug("failed to read the history", "error", err)
 	}
 	return recentEvents{q.eventRows(past.Events[:min(limit, len(past.Events))]), q.To("/time", "about", about)}
 }

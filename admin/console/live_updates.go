@@ -60,13 +60,13 @@ func (c *Console) streamUpdates(w http.ResponseWriter, q *request) {
 func (c *Console) sendChangedParts(w http.ResponseWriter, q *request, last map[string][]byte) (sent bool) {
 	var err error
 	if q.Body, err = q.Page.load(q); err != nil {
-		c.Log.Debug("console page not renewed", "path", q.URL.Path, "error", err)
+		c.Log.Debug("failed to refresh a console page", "path", q.URL.Path, "error", err)
 		return false
 	}
 	for _, part := range liveParts {
 		text, err := c.renderTemplate(q, q.Page.Name, part)
 		if err != nil {
-			c.Log.Warn("console page not renewed", "path", q.URL.Path, "error", err)
+			c.Log.Warn("failed to refresh a console page", "path", q.URL.Path, "error", err)
 		} else if !bytes.Equal(text, last[part]) {
 			last[part], sent = text, true
 			_ = writeEvent(w, part, string(text)) // the next flush detects a disconnected client

@@ -111,7 +111,7 @@ type Client struct {
 // New validates c and returns a Client. It sends no messages.
 func New(c Config) (*Client, error) {
 	if c.Node.Route == "" {
-		return nil, errors.New("worker without a route")
+		return nil, errors.New("the worker has no route (JVMRoute)")
 	}
 	if c.Node.Port < 1 || c.Node.Port > 65535 {
 		return nil, fmt.Errorf("worker %s: port %d is not in 1-65535", c.Node.Route, c.Node.Port)
@@ -143,7 +143,7 @@ func New(c Config) (*Client, error) {
 	w.log = w.log.With("worker", c.Node.Route)
 	for _, h := range c.Hosts {
 		if h.Name == "" {
-			return nil, fmt.Errorf("worker %s: host without a name", c.Node.Route)
+			return nil, fmt.Errorf("worker %s: a virtual host has no name", c.Node.Route)
 		}
 		h.Aliases, h.Contexts = slices.Clone(h.Aliases), slices.Clone(h.Contexts)
 		for i := range h.Contexts {

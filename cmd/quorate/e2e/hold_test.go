@@ -33,7 +33,7 @@ func TestHoldWarnsAboutUnconfirmedReplica(t *testing.T) {
 	if err := c.Replicas[frozen].Process().Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
-	warning := "quorate: warning: not confirmed by " + name + ": the routing of requests for w1 is unknown there\n"
+	warning := "quorate: warning: not confirmed by " + name + ": requests for w1 that arrive there may still be routed as before\n"
 	says("w1 held, 0 requests in flight.\nTo release: quorate release w1\n", warning, "hold", "w1")
 	says("w1 is draining, 0 requests in flight.\nTo release: quorate release w1\n", warning, "drain", "w1", "--no-wait")
 	if code, out, _ := c.RunCLI(asked, "hold", "w1", "-o", "json"); code != 0 || !strings.Contains(out, `"unconfirmed":["`+name+`"]`) {

@@ -100,7 +100,7 @@ func TestAdviceNamesCauseAndNextCommand(t *testing.T) {
 	}{
 		{named, "hold --context /shop --alias www.a.exampel", "warning: no worker has registered the alias www.a.exampel for /shop; known names: *.b.example, www.a.example\n"},
 		{healthy, "why /shop/a%2Fb", "setting  traffic.path.encoded_slash: "},
-		{healthy, "why /shop/ --method TRACE", "setting  traffic.disallowed_methods (TRACE): the request is refused because its method is listed\n405, "},
+		{healthy, "why /shop/ --method TRACE", "setting  traffic.disallowed_methods (TRACE): the request is refused because its method is disallowed\n405, "},
 		{healthy, "why /shop/ -H Upgrade:jboss-remoting", "setting  upstream.upgrade.protocols (jboss-remoting): "},
 		{healthy, "why /shop/ -H api_key:1", "setting  traffic.underscores_in_headers (api_key): "},
 		{healthy, "why /shop/ -H Cookie:JSESSIONID=8F.w2", "JSESSIONID has route w2"},

@@ -68,7 +68,7 @@ func (g *globals) runChecks(ctx context.Context) ([]admin.Finding, error) {
 	client.http.Timeout = server.DoctorTime
 	p := textfmt.NewProgress(g.stderr)
 	if g.stderrTerminal() {
-		p.Say("checking, up to %s", textfmt.Duration(server.DoctorTime))
+		p.Say("running checks, which can take up to %s", textfmt.Duration(server.DoctorTime))
 	}
 	defer p.End()
 	raw, err := client.get(ctx, "/api/v1/doctor")

@@ -128,7 +128,7 @@ func (i *holdTarget) send(ctx context.Context, g *globals, c *apiClient, op stri
 // warnUnconfirmed prints a warning about replicas that have not confirmed a drain, hold or release.
 func (i *holdTarget) warnUnconfirmed(g *globals, unconfirmed []string) {
 	if len(unconfirmed) > 0 {
-		fmt.Fprintf(g.stderr, "quorate: warning: not confirmed by %s: the routing of requests for %s is unknown there\n", strings.Join(unconfirmed, ", "), i)
+		fmt.Fprintf(g.stderr, "quorate: warning: not confirmed by %s: requests for %s that arrive there may still be routed as before\n", strings.Join(unconfirmed, ", "), i)
 	}
 }
 

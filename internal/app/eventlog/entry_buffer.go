@@ -152,12 +152,12 @@ func (e *entryBuffer) readArchived(from, to uint64) iter.Seq[archive.Record] {
 	return func(yield func(archive.Record) bool) {
 		r, err := archive.OpenReader(e.dir)
 		if err != nil {
-			e.log.Debug("archive not readable", "error", err)
+			e.log.Debug("failed to read the archive", "error", err)
 			return
 		}
 		for rec, err := range r.Records(from, to) {
 			if err != nil {
-				e.log.Debug("archive not readable", "error", err)
+				e.log.Debug("failed to read the archive", "error", err)
 				continue
 			}
 			if !yield(rec) {

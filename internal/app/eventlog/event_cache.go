@@ -82,7 +82,7 @@ func (c *eventCache) catchUp() {
 			return nil
 		})
 		if err != nil {
-			c.log.Debug("archive not readable", "error", err)
+			c.log.Debug("failed to read the archive", "error", err)
 		}
 		c.to = base
 		records, _, _ = c.entries.recordsAfter(base)
@@ -124,7 +124,7 @@ func (c *eventCache) readBack() {
 		return nil
 	})
 	if err != nil && !errors.Is(err, archive.ErrNone) {
-		c.log.Debug("archive not readable", "error", err)
+		c.log.Debug("failed to read the archive", "error", err)
 	}
 	slices.Reverse(before)
 	c.events = append(before, c.events...)
@@ -182,7 +182,7 @@ func (l *Log) Between(after, to uint64) (events []admin.Event, whole bool) {
 		return nil
 	})
 	if err != nil && !errors.Is(err, archive.ErrNone) {
-		l.log.Debug("archive not readable", "error", err)
+		l.log.Debug("failed to read the archive", "error", err)
 	}
 	return slices.DeleteFunc(events, func(e admin.Event) bool { return e.Index <= after }), whole
 }

@@ -35,7 +35,7 @@ func (t *Found) String() string {
 	}
 	line += fmt.Sprintf(" (%s)", textfmt.Plural(t.Steps, "step", "steps"))
 	if t.Until != 0 {
-		line += fmt.Sprintf("\nnot true at %d: the condition may also have been true earlier", t.Until)
+		line += fmt.Sprintf("\nthe condition is false again at index %d, so this may not be the first time that it was true", t.Until)
 	}
 	if t.Missing != nil {
 		line += fmt.Sprintf("\nentries %d to %d are missing: the search started after the gap", t.Missing.From, t.Missing.To)

@@ -41,7 +41,7 @@ func compactFile(path string, used int64, spare uint64) (err error) {
 		return err
 	}
 	if need := uint64(used+used/4) + spare; room < need {
-		return fmt.Errorf("%d bytes free, %d needed", room, need)
+		return fmt.Errorf("not enough disk space: %d bytes are free, but %d are needed", room, need)
 	}
 	defer func() {
 		if err != nil {

@@ -189,7 +189,7 @@ func (l *Port) acceptLoop() {
 				return
 			}
 			// A temporary error, such as too many open files or an aborted connection.
-			l.log.Debug("accept on the cluster port", "error", err)
+			l.log.Debug("failed to accept a connection on the cluster port", "error", err)
 			select {
 			case <-time.After(50 * time.Millisecond):
 				continue

@@ -146,7 +146,7 @@ func (j *jkConverter) applyDirectives(h *jkHost, main, given bool) error {
 			j.b.Note(d, result.Needless, "", "")
 		case "jkmountfile", "jkworkersfile":
 			if given && d.Is("JkWorkersFile") {
-				j.b.Note(d, result.Needless, "", "the file on the command line is used instead")
+				j.b.Note(d, result.Needless, "", "the workers file that was passed to quorate migrate is used instead")
 				continue
 			}
 			text, err := j.files.ReadFile(d.Arg(0))
@@ -184,7 +184,7 @@ func (j *jkConverter) reportOptions(d *source.Directive) {
 		switch name := strings.TrimPrefix(option, "+"); {
 		case strings.HasPrefix(name, "-"), source.OneOf(name, harmless):
 		case source.OneOf(name, "RejectUnsafeURI"):
-			j.b.Note(d, result.Manual, "", result.RestrictionLost+"paths that still contain % after decoding are now forwarded")
+			j.b.Note(d, result.Manual, "", result.RestrictionLost+"mod_jk rejected paths that contain % after URL decoding, but quorate forwards them")
 			return
 		default:
 			j.b.Note(d, result.Manual, "", name+" is not converted: workers receive only the client's own address and certificate")

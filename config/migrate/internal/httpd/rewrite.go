@@ -144,7 +144,7 @@ func (w *walker) convertRewrite(d *source.Directive, s scope, conditions []condi
 		return result.Needless, "", "this rule only sets variables"
 	}
 	if !f.deniesAccess() && slices.ContainsFunc(conditions, func(c condition) bool { return c.variable == fixedFile }) {
-		return result.Manual, key, "a file on disk enabled this rule: for maintenance mode, use `quorate hold --context / --page FILE` instead"
+		return result.Manual, key, "quorate cannot make a rule depend on whether a file exists: for maintenance mode, use `quorate hold --context / --page FILE` instead"
 	}
 	if f.proxy && slices.ContainsFunc(conditions, func(c condition) bool { return c.variable == "HTTP:UPGRADE" && !c.not }) {
 		w.allowUpgrades(d, []string{"websocket"})
@@ -238,7 +238,7 @@ func (w *walker) convertRewrite(d *source.Directive, s scope, conditions []condi
 	case f.appendQuery && strings.HasPrefix(f.status, "3") && strings.Contains(sub, "?") && !strings.Contains(sub, "?%{QUERY_STRING}"):
 		return result.Manual, key, "the client's query string is dropped: a redirect can keep it or set its own, but cannot combine the two"
 	case s.section != s.host.top && !f.deniesAccess() && !passes && s.host == w.server.main && len(w.server.hosts) > 0:
-		return result.Manual, key, "virtual hosts inherited this section: copy it into each of them and convert again"
+		return result.Manual, key, "httpd also applied this section to the virtual hosts: copy the section into each virtual host and convert again"
 	case found[0].key == keyToHTTPS:
 		w.conv.Warn("redirects from http to https use status 308, whereas httpd used 301 or 302")
 	}

@@ -128,7 +128,7 @@ func (s *server) applyCondition(h *host, c *condition, x conditionMatch, byName 
 		case isSubset(ports, []string{"80", "443"}) || ports == nil:
 			return byScheme("80", "443")
 		case len(others) > 0 && len(others) < len(ports):
-			return nil, cannot + "the port within this virtual host"
+			return nil, cannot + "only some of the ports of this virtual host"
 		}
 		x.never = x.never || (len(others) == 0) == c.not
 		return []conditionMatch{x}, ""

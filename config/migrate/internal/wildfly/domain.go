@@ -89,7 +89,7 @@ func (w *converter) findServerGroup(domain, profile *element) *element {
 			w.b.Note(w.directiveFor(g, "name"), result.Needless, "", "not the load balancer's server group")
 		case found == nil:
 			found = g
-			w.b.Note(w.directiveFor(g, "name"), result.Converted, "traffic.listeners, mcmp.listeners", "its socket bindings are used")
+			w.b.Note(w.directiveFor(g, "name"), result.Converted, "traffic.listeners, mcmp.listeners", "the listeners use this server group's socket bindings")
 		default:
 			w.b.Note(w.directiveFor(g, "name"), result.Manual, "traffic.listeners", "a second load balancer. To convert it separately, remove the server group "+found.get("name")+" from a copy of the file")
 		}

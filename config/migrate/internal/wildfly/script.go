@@ -49,7 +49,7 @@ func (w *converter) runScript(f source.File) error {
 			return &source.Error{File: at.file, Line: at.line, Err: err}
 		}
 		if skipped {
-			report(result.Needless, op.String(), "the other branch was assumed to apply")
+			report(result.Needless, op.String(), "skipped, because the other branch of the if/else block was assumed to apply")
 			continue
 		}
 		kind, why := w.applyOperation(op, at)
