@@ -340,8 +340,8 @@ func contextPaths(n *fsm.Node) (names []string) {
 	return slices.Compact(names)
 }
 
-// ThereAre formats the known names for a "not found" error message. It returns none if the list is
-// empty.
+// ThereAre formats the known names for a "not found" error message. If names is empty, it returns
+// the text passed as none.
 func ThereAre(none string, names []string) string {
 	const limit = 10
 	switch {

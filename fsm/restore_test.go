@@ -9,7 +9,8 @@ import (
 )
 
 // For any two states and any set of running workers, the commands from TowardBeside turn one state
-// into the other, and a second call returns no commands. Cluster-specific records do not change.
+// into the other, and a second call returns no commands, except for holds on contexts that a worker
+// no longer has. Cluster-specific records do not change.
 func TestRestoreReachesBackupState(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		then := someInitialState(r)

@@ -29,7 +29,7 @@
 //	divergence.go                comparison of state hashes
 //	status.go, metrics.go        status, problems and metrics
 //	disk.go, ballast.go          hung and full disks
-//	readonly.go                  starting on a read-only file system
+//	readonly_disk.go             starting on a read-only file system
 //
 // Package internal/transport implements the cluster port, internal/logstore stores the log, and
 // internal/membership decides which replicas vote. Only raftnode and these packages depend on

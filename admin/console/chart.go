@@ -30,7 +30,7 @@ type chart struct {
 	URL    string // link to the history at the time of the peak; optional
 	Top    string // label of the top of the y-axis
 	Curves []curve
-	From   []failingWorker // workers with the peak errors; an empty element means "and others"
+	From   []failingWorker // workers with the most errors; an empty element means "and others"
 }
 
 // failingWorker is a worker with errors in the last hour.

@@ -66,8 +66,8 @@ func wrap(cmd *exec.Cmd, rules []Rule, serve func(fd int)) error {
 	cmd.Args = append([]string{launcherName, string(text), cmd.Path}, cmd.Args...)
 	cmd.Path = "/proc/self/exe"
 	cmd.ExtraFiles = []*os.File{theirs}
-	// This function cannot know when the process has started, so it does not close theirs. The
-	// file's finalizer does so once cmd is unreachable.
+	// This function cannot know when the process has started, so it leaves the child's end of the
+	// socket pair (theirs) open. The file's finalizer closes it once cmd is unreachable.
 	go func() {
 		defer conn.Close()
 		if fd, err := receiveFD(conn.(*net.UnixConn)); err == nil {

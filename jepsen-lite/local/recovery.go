@@ -15,15 +15,15 @@ const (
 	EqualWithin  = 10 * time.Second // until all replicas have applied the same entries
 )
 
-// awaitLeader waits for a leader after a fault, and records whether there was one within the time
-// within. The next fault needs a leader, so awaitLeader then waits for up to timeout more, and
-// returns an error only if there still is none.
-func (l *localRunner) awaitLeader(ctx context.Context, fault string, within, timeout time.Duration) error {
+// awaitLeader waits for a leader after a fault, and records whether one was elected within limit.
+// The next fault needs a leader, so awaitLeader then waits for up to timeout more, and returns an
+// error only if there is still none.
+func (l *localRunner) awaitLeader(ctx context.Context, fault string, limit, timeout time.Duration) error {
 	leader := func(ctx context.Context) error {
 		_, err := l.cluster.Leader(ctx)
 		return err
 	}
-	if l.awaitRecovery(ctx, history.LeaderAgain+" after "+fault, within, leader) {
+	if l.awaitRecovery(ctx, history.LeaderAgain+" after "+fault, limit, leader) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)

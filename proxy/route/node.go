@@ -226,9 +226,9 @@ func (t *routeCounters) isIdle() bool {
 	return !slices.ContainsFunc(t.nodes, func(n *Node) bool { return !n.isIdle() })
 }
 
-// inFlightByContext returns the non-zero in-flight counts. It checks the nodes first, because it is
-// polled several times per second for every worker, and many workers have thousands of contexts but
-// no requests.
+// inFlightByContext returns the non-zero in-flight counts. Callers poll it several times per second
+// for every worker, and many workers have thousands of contexts but no requests, so it skips the
+// contexts if the nodes are idle.
 func (t *routeCounters) inFlightByContext() map[contextID]int64 {
 	if t.isIdle() {
 		return nil

@@ -18,9 +18,9 @@ type Files struct {
 // limitRefreshInterval is the number of connections after which the limit is read again.
 const limitRefreshInterval = 100
 
-// Scarce reports whether c uses one of the reserved file descriptors. The kernel allocates the
-// lowest free descriptor, so in that case all lower ones are in use. The caller then closes the
-// client or worker connection, because running out of descriptors would also lock out operators.
+// Scarce reports whether c uses one of the reserved file descriptors. Because the kernel allocates
+// the lowest free descriptor, that happens only when all unreserved descriptors are in use. The
+// caller should then close c, because running out of descriptors would also lock out operators.
 func (f *Files) Scarce(c *Conn) bool {
 	var fd uint64
 	if err := c.raw.Control(func(d uintptr) { fd = uint64(d) }); err != nil {

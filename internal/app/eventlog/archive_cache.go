@@ -55,7 +55,7 @@ func (c *archiveCache) stateAt(m history.Moment) (found archivedState, doubts []
 		doubts, _ = m.Doubts(r) // the state is usable without the warnings
 		if i := slices.IndexFunc(c.states, func(s archivedState) bool { return s.asked == index }); i >= 0 {
 			found = c.states[i]
-			c.states = append(slices.Delete(c.states, i, i+1), found) // mark as limit recently used
+			c.states = append(slices.Delete(c.states, i, i+1), found) // mark as most recently used
 			return nil
 		}
 		state, last, err := r.StateAt(index)

@@ -28,7 +28,7 @@ func InjectFault(ctx context.Context, record *history.Writer, name string, timeo
 	return name + " " + o.Who
 }
 
-// AwaitRecovery calls wait, records how long it took to reach the condition what, and reports
+// AwaitRecovery calls wait, records how long it took under the description what, and reports
 // whether wait succeeded. It records nothing if ctx is done, because an interrupted run shows
 // nothing about the cluster.
 func AwaitRecovery(ctx context.Context, record *history.Writer, what string, wait func() error) bool {

@@ -24,8 +24,8 @@ var Slowdown = ifRace(2, 1)
 var Timeout = time.Duration(Slowdown) * testenv.Timeout
 
 // parallel is the number of concurrent tests on a small host. Most tests wait for an election or a
-// timeout, so it can exceed the number of CPUs. Under the race detector, that many clusters would
-// keep each other from electing leaders.
+// timeout, so it can exceed the number of CPUs. The race detector needs a lower number, because its
+// CPU overhead would keep the clusters from electing leaders.
 var parallel = ifRace(2, 6)
 
 func ifRace(with, without int) int {

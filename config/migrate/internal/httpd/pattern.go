@@ -43,8 +43,8 @@ func readPattern(text string) (p pattern, ok bool) {
 }
 
 // readRulePattern parses the pattern of a RewriteRule, in which a leading "!" negates the match.
-// noCase is the NC flag. If the rule denies access (denies), a pattern that rules cannot express is
-// widened, and caveat describes the difference.
+// noCase is the NC flag. denies is set if the rule denies access: a pattern that rules cannot
+// express is then widened, and caveat describes the difference.
 func readRulePattern(text string, noCase, denies bool) (p pattern, caveat string, ok bool) {
 	text, not := strings.CutPrefix(text, "!")
 	if noCase {
