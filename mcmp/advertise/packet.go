@@ -74,7 +74,7 @@ func (p Packet) Append(b []byte, salt [16]byte) []byte {
 var (
 	errNotOurs  = errors.New("not an advertisement: it does not start with HTTP/1")
 	errLine     = errors.New("malformed status line")
-	errUnsigned = errors.New("Server header without Date, Sequence or Digest, which would crash the Java client's listener")
+	errUnsigned = errors.New("a Server header without Date, Sequence or Digest, which would crash the Java client's listener")
 )
 
 // Parse parses a datagram as the Java client does, and returns the packet and the digest that it

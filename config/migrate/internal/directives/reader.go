@@ -64,7 +64,7 @@ const maxPasses = 5
 // readFile adds the directives of a file to the section into.
 func (r *reader) readFile(into *source.Directive, name string, text []byte, depth int) error {
 	if depth > source.MaxDepth || r.reading[name] {
-		return &source.Error{File: name, Err: errors.New("Include directives form a loop or are nested too deeply")}
+		return &source.Error{File: name, Err: errors.New("the Include directives form a loop or are nested too deeply")}
 	}
 	r.reading[name] = true
 	defer delete(r.reading, name)
@@ -259,7 +259,7 @@ func (r *reader) handleInclude(into, d *source.Directive, depth int) error {
 // includeFiles reads the named files. Like httpd, it reads directories recursively.
 func (r *reader) includeFiles(into, d *source.Directive, names []string, depth int) error {
 	if depth > source.MaxDepth {
-		return d.Errorf("Include directives form a loop or are nested too deeply")
+		return d.Errorf("the Include directives form a loop or are nested too deeply")
 	}
 	for _, name := range names {
 		text, err := r.files.Open(name)
