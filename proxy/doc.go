@@ -10,7 +10,7 @@
 // forward.go (one attempt on one worker; ajp.go for AJP), relay.go (the response) and tunnel.go
 // (after a 101 response).
 //
-// Requests are routed by an immutable table behind an atomic pointer (table.go). Each replica
+// Requests are routed by an immutable table behind an atomic pointer (routing_table.go). Each replica
 // checks the workers' health itself (package health): a refused connection marks a worker
 // unreachable, but a failed request does not.
 //

@@ -21,7 +21,7 @@
 //	propose.go, forward.go       proposals and linearizable reads
 //	leader_*.go, verify_leader.go, handover.go   leadership
 //	boot_state.go, fsm.go, snapshot.go           the state machine
-//	raft.go, guard.go, transport_*.go            hashicorp/raft and corrections to its RPCs
+//	raft.go, follower_guard.go, transport_*.go   hashicorp/raft and corrections to its RPCs
 //	bootstrap.go                 forming a cluster
 //	rejoin.go, recover.go        recovery from a corrupt log and from quorum loss
 //	members.go, members_admin.go automatic and manual membership changes

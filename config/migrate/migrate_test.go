@@ -313,7 +313,7 @@ func TestErrorsReportLocationAndCause(t *testing.T) {
 		"other":         {"<VirtualHost *:80>\n</Location>\n", "x.conf:2: </Location> has no matching opening tag"},
 		"no end":        {"<VirtualHost *:80\nListen 1\n", "x.conf:1: <VirtualHost: missing closing >"},
 		"forward proxy": {"Listen 1\nProxyRequests On\n", "x.conf:2: ProxyRequests On configures a forward proxy, which cannot be converted: quorate is only a reverse proxy"},
-		"itself":        {"Include x.conf\n", "x.conf: Include directives form a loop or are nested too deeply"},
+		"itself":        {"Include x.conf\n", "x.conf: the Include directives form a loop or are nested too deeply"},
 		"no include":    {"Include\n", "x.conf:1: Include requires a file name"},
 		"xml":           {"<?xml version='1.0'?>\n<server>\n<a></b>", "x.conf:3: XML syntax error on line 3: element <a> closed by </b>"},
 		"other xml":     {"<?xml version='1.0'?>\n<project/>", "x.conf:2: <project>: not a WildFly configuration"},
