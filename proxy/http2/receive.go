@@ -288,7 +288,7 @@ func (c *Conn) handleContinuation(f *frame) *connError {
 // also decoded, because they update the HPACK table that later blocks refer to.
 func (c *Conn) handleHeaderBlock(f *frame, block []byte) *connError {
 	s, opens, end := c.streams[f.stream], f.stream > c.lastStreamID, f.hasFlag(flagEndStream)
-	if !opens && s == nil && !c.resetStreams.has(f.stream) {
+	if !opens && s == nil && !c.resetStreams.has(f.stream) || s != nil && s.closed && !s.aborted {
 		return errEnded
 	}
 	h := getHeaderBlock(c.cfg.HeaderBytes)

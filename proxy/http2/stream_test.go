@@ -381,3 +381,21 @@ func TestTooManyStreams(t *testing.T) {
 		p.checkAccounting()
 	})
 }
+
+// A stream is closed as soon as both sides have sent END_STREAM, even if its handler has not yet
+// returned. A HEADERS frame is then a connection error (RFC 9113, section 5.1).
+func TestHeadersOnClosedStreamBeforeHandlerReturns(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
+		p := connect(t, Config{})
+		s := p.openRequest(1, true)
+		defer s.Close(NoError)
+		response, block := s.Head(nil, 200)
+		if err := s.Send(response.End(block), nil, true, 0); err != nil {
+			t.Fatal(err)
+		}
+		p.got()
+		p.headers(1, true, get...)
+		p.send()
+		p.want("away after 1 STREAM_CLOSED")
+	})
+}
