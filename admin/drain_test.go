@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // startAPI starts a server that applies its changes to f, and returns its URL.
@@ -122,6 +123,7 @@ func TestWorkerChangesProposeCommands(t *testing.T) {
 
 // With a timeout, the response is delayed until the drain completes.
 func TestDrainWaitsUntilIdle(t *testing.T) {
+	testenv.SkipIfShort(t)
 	url := newFakeCluster(t).startAPI(t, nil) + "/api/v1/workers/app-1/drain"
 	_, got := sendChange(t, "POST", url, `{"timeout":30,"idle":0.3}`, "X-Quorate-Request", "1")
 	if idle := got["idle"].(float64); idle < 0.3 || idle > 20 {

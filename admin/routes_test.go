@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // fullServer has every route, and counts the changes that reach its backend.
@@ -350,6 +351,7 @@ func TestHeadOfEventStreamCompletes(t *testing.T) {
 
 // The request is rejected before the client has sent any of the body.
 func TestOversizedBackupIsRefusedImmediately(t *testing.T) {
+	testenv.SkipIfShort(t)
 	s := startFullServer(t, nil)
 	request := fmt.Sprintf("POST /api/v1/restore HTTP/1.1\r\nHost: localhost\r\nX-Quorate-Request: 1\r\nContent-Length: %d\r\n\r\n", MaxBackupBytes+1)
 	resp, err := http.ReadResponse(s.sendRaw(t, request), nil)
@@ -363,6 +365,7 @@ func TestOversizedBackupIsRefusedImmediately(t *testing.T) {
 }
 
 func TestChunkedBodyIsLimited(t *testing.T) {
+	testenv.SkipIfShort(t)
 	s := startFullServer(t, nil)
 	body := "{}" + strings.Repeat(" ", maxSmallBody)
 	request := fmt.Sprintf("POST /api/v1/init HTTP/1.1\r\nHost: localhost\r\nX-Quorate-Request: 1\r\nTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n", len(body), body)

@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // rulesFile returns a configuration with n rules. If wrong is true, the rules lack their target.
@@ -45,6 +47,7 @@ func ruleVariables(n int) (env []string) {
 // as much, not 64 times. The test measures this thread's CPU time, which other processes barely
 // affect.
 func TestLoadTimeIsLinearInRules(t *testing.T) {
+	testenv.SkipIfShort(t)
 	const few, times = 250, 8
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()

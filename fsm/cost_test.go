@@ -3,11 +3,14 @@ package fsm
 import (
 	"fmt"
 	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // One command allocates about as much with 990 workers as with 10. The test counts allocations
 // because timings are unreliable on a busy host; BenchmarkApplyStatus measures the time.
 func TestCostDoesNotGrowWithTheState(t *testing.T) {
+	testenv.SkipIfShort(t)
 	cost := func(workers int, lines ...string) float64 {
 		s := stateWithWorkers(t, workers, 20)
 		e := Entry{Schema: 1, Time: s.Time() + 1000}

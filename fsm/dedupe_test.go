@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"pgregory.net/rapid"
 )
 
@@ -60,6 +61,7 @@ func TestDedupeWindowMatchesList(t *testing.T) {
 
 // A full window stays correct while its queue wraps around all slots.
 func TestDedupeWindowWrapsAround(t *testing.T) {
+	testenv.SkipIfShort(t)
 	var w dedupeWindow
 	var id CommandID
 	for n := range uint64(3 * slotCount * chunkSize) {

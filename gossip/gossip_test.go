@@ -138,6 +138,7 @@ func TestSilentSeeds(t *testing.T) {
 }
 
 func TestOwnRecordFollowsReadyAndClusterID(t *testing.T) {
+	testenv.SkipIfShort(t)
 	var ready atomic.Bool
 	a := openMember(t, "a", func(c *Config) {
 		c.Ready = ready.Load
@@ -193,6 +194,7 @@ func TestSecretsRotate(t *testing.T) {
 }
 
 func TestReturnOnAnotherPort(t *testing.T) {
+	testenv.SkipIfShort(t)
 	a := openMember(t, "a", nil)
 	start(t, a)
 	b := openMember(t, "b", withSeeds(a.Addr()))
@@ -208,6 +210,7 @@ func TestReturnOnAnotherPort(t *testing.T) {
 }
 
 func TestLeaveIsPropagatedImmediately(t *testing.T) {
+	testenv.SkipIfShort(t)
 	// Probes are so infrequent that only the leave message can remove b in time.
 	slow := func(c *Config) { c.probeInterval = time.Minute }
 	a := openMember(t, "a", slow)

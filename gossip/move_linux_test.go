@@ -54,6 +54,7 @@ func TestAddressChangeIsPropagated(t *testing.T) {
 // A replica is killed and restarts with another address before its peers detect the failure. The
 // old address still responds, because the host has both.
 func TestMoveWithoutLeaving(t *testing.T) {
+	testenv.SkipIfShort(t)
 	b := openMember(t, "b", nil)
 	start(t, b)
 	a := func(bind, address string) (addr string, stop func()) {

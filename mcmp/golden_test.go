@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/mcmp/client"
 	"github.com/quorate/quorate/mcmp/client/trace"
 )
@@ -29,6 +30,7 @@ var rewriteGolden = flag.Bool("rewrite-golden", false, "write testdata/golden an
 // golden files. A reply whose status or Type differs from the recording must be explained by a line
 // of testdata/differences.txt, and every line of that file must be used.
 func TestRecordedTracesMatchGoldenFiles(t *testing.T) {
+	testenv.SkipIfShort(t)
 	rules := readDifferences(t)
 	files, err := filepath.Glob("testdata/traces/*.txt")
 	shared, err2 := filepath.Glob("client/trace/testdata/*.txt") // shared with the tests of package client

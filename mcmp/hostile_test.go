@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/mcmp/client"
 )
 
@@ -27,6 +28,7 @@ const (
 // The test sends the registrations in testdata/hostile.txt to a listener. None of them may make
 // INFO unparsable, exceed a limit or affect another worker.
 func TestHostileRegistrationsAreContained(t *testing.T) {
+	testenv.SkipIfShort(t)
 	r := newTestServer(t, func(_ *testServer, c *Config) { c.Rate, c.MaxMessage = -1, 64<<10 })
 	settings := fsm.DefaultSettings()
 	settings.MaxWorkers, settings.MaxAliases, settings.MaxContexts = hostileWorkers, hostileAliases, hostileContexts

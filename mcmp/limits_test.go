@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/mcmp/client"
 )
 
@@ -104,6 +105,7 @@ func TestWorkerOverLimitsStaysRegistered(t *testing.T) {
 }
 
 func TestDefaultLimitsAcceptAnyDeployment(t *testing.T) {
+	testenv.SkipIfShort(t)
 	r := newTestServer(t, func(_ *testServer, c *Config) { c.Rate = -1 })
 	minus := -1
 	long := strings.Repeat("x", 250)

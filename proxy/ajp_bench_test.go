@@ -167,6 +167,7 @@ func exchangeOnce(c net.Conn, request []byte, responseSize int, buf []byte) erro
 }
 
 func TestAJPAllocatesNothing(t *testing.T) {
+	testenv.SkipIfShort(t)
 	if testing.Short() || testenv.Race {
 		t.Skip("a benchmark")
 	}

@@ -174,6 +174,7 @@ func TestAJPEarlyResponse(t *testing.T) {
 
 // A client disconnect closes the worker connection at every stage of the exchange.
 func TestAJPClientGone(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	ended := make(chan time.Time, 1)
 	wait := func(c *ajpConn) bool {
@@ -273,6 +274,7 @@ func TestAJPOverHTTP2(t *testing.T) {
 
 // A response larger than the buffer ends the wait for the request body, just as a small one does.
 func TestAJPLargeEarlyResponseOverHTTP2(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	r := runH2(t, nil)
 	transport := &http.Transport{Protocols: new(http.Protocols)}

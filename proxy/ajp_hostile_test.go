@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
@@ -137,6 +138,7 @@ func misbehaviours(id string) []misbehaviour {
 // is never reused after a protocol violation. Valid responses are interleaved with the invalid ones
 // and must arrive intact.
 func TestAJPViolationsNeverLeakResponses(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	const clients = 6
 	list := misbehaviours("x")

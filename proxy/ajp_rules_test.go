@@ -128,6 +128,7 @@ func TestAJPLimits(t *testing.T) {
 // A worker that replies late to CPING is overloaded, not down. New sessions go to another worker,
 // its own sessions wait, and it is not marked unreachable.
 func TestAJPLatePing(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	r := startProxy(t, nil)
 	release := make(chan bool)

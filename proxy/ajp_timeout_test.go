@@ -13,6 +13,7 @@ import (
 
 // If a worker with many idle connections becomes unresponsive, a request tries only two of them.
 func TestAJPPingTimeoutTriesTwoConnections(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	const many = 8
 	r := startProxy(t, nil) // by default, every connection is checked with CPING

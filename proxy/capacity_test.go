@@ -87,6 +87,7 @@ func TestFullPrimaryQueuesBeforeUsingTheStandby(t *testing.T) {
 }
 
 func TestQueueTimeout(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	r := runWithPoolLimit(t, 1, time.Second)
 	primary := startGatedWorker(t, r, "w1")
@@ -170,6 +171,7 @@ func TestSurplusConnectionsCloseAfterABurst(t *testing.T) {
 }
 
 func TestStreamsDoNotUseUpThePool(t *testing.T) {
+	testenv.SkipIfShort(t)
 	for kind := range streamKinds {
 		t.Run(kind, func(t *testing.T) {
 			r := startStreams(t, kind, func(c *Config) { c.Upstream.MaxConnections = 2 })

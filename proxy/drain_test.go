@@ -21,6 +21,7 @@ import (
 // The owner of a listener can close it. That frees the address and does not affect existing
 // connections.
 func TestListenerClosedByOwner(t *testing.T) {
+	testenv.SkipIfShort(t)
 	r := startProxy(t, nil)
 	r.register("w1", startWorker(t, respondWithName("w1")))
 	c := dial(t, r.addr)
@@ -40,6 +41,7 @@ func TestListenerClosedByOwner(t *testing.T) {
 
 // A client that connected before a shutdown can still send its first request afterwards.
 func TestDrainSilentClient(t *testing.T) {
+	testenv.SkipIfShort(t)
 	r := startProxy(t, nil)
 	r.idleGrace = patience // the grace period ends early with the last connection
 	r.register("w1", startWorker(t, respondWithName("w1")))
@@ -131,6 +133,7 @@ func TestDrainUnderLoadLosesNoRequest(t *testing.T) {
 
 // Requests and tunnels that are still open at the drain deadline are aborted.
 func TestDrainDeadline(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	r, _ := startTunnels(t, nil, func(c net.Conn, q *receivedRequest) {
 		if strings.Contains(q.line, "/ws") {

@@ -267,6 +267,7 @@ func TestTruncatedResponseIsDetectable(t *testing.T) {
 }
 
 func TestSlowWorker(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	slow := func(_ net.Conn, q *receivedRequest) bool {
 		q.r.ReadByte() // block until the connection closes
@@ -316,6 +317,7 @@ func TestSlowWorker(t *testing.T) {
 
 // A client disconnect closes the worker connection.
 func TestClientDisconnectClosesWorkerConnection(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for _, name := range []string{"waiting", "reading"} {
 		t.Run(name, func(t *testing.T) {

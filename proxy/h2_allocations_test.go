@@ -161,6 +161,7 @@ func contentLengthOf(head []byte) (n int) {
 
 // In steady state, an HTTP/2 request allocates nothing.
 func TestHTTP2AllocatesNothing(t *testing.T) {
+	testenv.SkipIfShort(t)
 	if testenv.Race {
 		t.Skip("with the race detector sync.Pool drops some of what it gets")
 	}

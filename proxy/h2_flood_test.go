@@ -80,6 +80,7 @@ func watchPeakUsage(t *testing.T) func() usage {
 // bounded, and other clients are served. The flooding client gets GOAWAY immediately, but its
 // connection is closed only later.
 func TestHTTP2Floods(t *testing.T) {
+	testenv.SkipIfShort(t)
 	const plenty = 16 << 20 // bytes; far more than a flood should consume
 	var header []byte
 	for name, flood := range map[string]struct {

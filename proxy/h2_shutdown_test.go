@@ -94,6 +94,7 @@ func TestHTTP2DrainWithoutPingAck(t *testing.T) {
 
 // The data of an incomplete DATA frame is forwarded, however slowly the frame arrives.
 func TestHTTP2SlowFrame(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	r := runH2(t, nil)
 	w := startWorker(t, nil)
@@ -122,6 +123,7 @@ func TestHTTP2SlowFrame(t *testing.T) {
 // The preface and every header block must be completed within traffic.timeouts.header, even while
 // other requests are open.
 func TestHTTP2SlowHeadersTimeOut(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	r := runH2(t, func(c *Config) {
 		c.Timeouts.Header = 200 * time.Millisecond

@@ -168,6 +168,7 @@ func TestHTTP2Responses(t *testing.T) {
 // A response that arrives during an upload is delivered completely. The stream is then reset with
 // NO_ERROR (RFC 9113, section 8.1), and the connection stays open.
 func TestHTTP2EarlyResponse(t *testing.T) {
+	testenv.SkipIfShort(t)
 	r := runH2(t, func(c *Config) { c.Limits.BodyBytes = 1 << 20 })
 	w := startWorker(t, nil)
 	w.early = true
@@ -326,6 +327,7 @@ func TestHTTP2ResetEndsExchange(t *testing.T) {
 
 // A client that expects 100 Continue receives it when the body is needed.
 func TestHTTP2Continue(t *testing.T) {
+	testenv.SkipIfShort(t)
 	r := runH2(t, nil)
 	w := startWorker(t, respondWithName("w1"))
 	r.register("w1", w)
@@ -362,6 +364,7 @@ func TestHTTP2SlowBody(t *testing.T) {
 
 // A graceful shutdown sends GOAWAY, completes the open requests and closes the connection.
 func TestHTTP2Drain(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	r := runH2(t, nil)
 	release, arrived := make(chan bool), make(chan bool)
@@ -577,6 +580,7 @@ func TestHTTP2OverConnectionLimit(t *testing.T) {
 
 // A response that is aborted at the drain deadline does not appear complete.
 func TestHTTP2DrainDeadline(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	r := runH2(t, nil)
 	r.register("w1", startWorker(t, func(c net.Conn, q *receivedRequest) bool {

@@ -125,6 +125,7 @@ func TestHealthChecksTrackWorker(t *testing.T) {
 // A session's worker accepts connections but has no thread for the TLS handshake. The session waits
 // for it, but a new session does not.
 func TestBusyWithoutHandshake(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	cert := testcert.New("127.0.0.1")
 	r := startProxy(t, func(c *Config) {

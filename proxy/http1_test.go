@@ -12,10 +12,12 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // A thousand pipelined requests get their responses in order, with every kind of body.
 func TestPipelinedRequestsKeepOrder(t *testing.T) {
+	testenv.SkipIfShort(t)
 	const count = 1000
 	digest := func(b string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(b)))[:8] }
 	r := startProxy(t, nil)
@@ -211,6 +213,7 @@ func TestTrailersAreForwarded(t *testing.T) {
 
 // A client whose large upload is refused early can finish sending and then read the response.
 func TestEarlyRefusalOfUpload(t *testing.T) {
+	testenv.SkipIfShort(t)
 	const size = 24 << 20
 	cert := testcert.New("127.0.0.1")
 	l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -125,6 +125,7 @@ func TestRequestsPerConnection(t *testing.T) {
 }
 
 func TestClientTimeoutsAreEnforced(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	r := startProxy(t, func(c *Config) {
 		c.Timeouts = Timeouts{Header: 250 * time.Millisecond, Body: 250 * time.Millisecond, Idle: 250 * time.Millisecond, Write: patience}
@@ -155,6 +156,7 @@ func TestClientTimeoutsAreEnforced(t *testing.T) {
 
 // A parked connection serves further requests, and closes on the idle timeout or on shutdown.
 func TestParkedConnectionIsServed(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	const idle = 300 * time.Millisecond
 	r := startProxy(t, func(c *Config) { c.Timeouts.Idle = idle })
@@ -362,6 +364,7 @@ func TestNoLimits(t *testing.T) {
 // If a worker fails or stalls during a spliced upload, bytes are lost in the pipe. The start of the
 // next request is then unknown, so the client connection must close.
 func TestBodyLostInPipe(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for _, how := range []string{"resets", "stalls"} {
 		t.Run(how, func(t *testing.T) {

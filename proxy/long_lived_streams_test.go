@@ -117,6 +117,7 @@ func TestDrainClosesStreams(t *testing.T) {
 }
 
 func TestDrainClosesHTTP2Streams(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	r := startStreams(t, "WebSocket", nil)
 	p := dialH2(t, r.addr, nil)
@@ -139,6 +140,7 @@ func TestDrainClosesHTTP2Streams(t *testing.T) {
 
 // The client cannot resume an event stream that is the result of a POST.
 func TestDrainWaitsForEventStreamOfPOST(t *testing.T) {
+	testenv.SkipIfShort(t)
 	r := startStreams(t, "chunked events", nil)
 	c := dial(t, r.addr)
 	c.send("POST /events HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n")
@@ -223,6 +225,7 @@ func TestDrainClosesWebSocketAtFrameBoundary(t *testing.T) {
 }
 
 func TestDrainInjectsNothingIntoOtherProtocols(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	const headers = "Connection: Upgrade\r\nUpgrade: other\r\n\r\n"
 	r, _ := startTunnels(t, func(c *Config) { c.Upstream.Upgrade.Protocols = []string{"other"} }, func(c net.Conn, q *receivedRequest) {

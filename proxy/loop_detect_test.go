@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/loopdetect"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
@@ -74,6 +75,7 @@ func TestWorkerIsReplica(t *testing.T) {
 // A worker that rejects OPTIONS * gets a second probe to rule out that it is a replica, and is
 // healthy.
 func TestWorkerRefusesOptions(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	r := startProxy(t, func(c *Config) {
 		ofCluster("one")(c)

@@ -106,6 +106,7 @@ func TestLostHost(t *testing.T) {
 
 // A WebSocket stays open while its worker is not reading.
 func TestTunnelToSlowReader(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	const size = 16 << 20
 	got := make(chan int64, 1)

@@ -42,6 +42,7 @@ func TestAnyNumberOfInterimResponses(t *testing.T) {
 // A worker that sends nothing but 1xx responses is subject to max_request_time, and is dropped when the client
 // leaves. An HTTP/1.0 client receives no 1xx responses, so no failed write reveals that it has left.
 func TestEndlessInterimResponses(t *testing.T) {
+	testenv.SkipIfShort(t)
 	repeat := func(c net.Conn, text string) bool {
 		for {
 			if _, err := io.WriteString(c, text); err != nil {

@@ -65,6 +65,7 @@ func TestRequestsAreSpreadByLoadFactor(t *testing.T) {
 
 // With WaitWorker, a request wakes up as soon as the table changes.
 func TestWaitWorker(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	r := startProxy(t, nil)
 	w := startWorker(t, respondWithName("w1"))

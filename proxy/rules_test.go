@@ -388,6 +388,7 @@ func hostRules() (all []fsm.Rule) {
 }
 
 func TestRulesAllocateNothing(t *testing.T) {
+	testenv.SkipIfShort(t)
 	if testing.Short() || testenv.Race {
 		t.Skip("a benchmark")
 	}

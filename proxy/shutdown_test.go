@@ -77,6 +77,7 @@ func startBusy(t *testing.T) *busyRig {
 
 // A graceful shutdown waits for every kind of work in flight, and accepts no new connections.
 func TestStopWaitsForAll(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	b := startBusy(t)
 	ended := make(chan error, 1)
@@ -118,6 +119,7 @@ func TestStopWaitsForAll(t *testing.T) {
 // An HTTP/2 client reads a response more slowly than the replica wrote it, and keeps sending
 // frames. A shutdown in the meantime must not truncate the response.
 func TestStopWaitsForSlowReader(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	r, secure, _ := runTLS(t, nil)
 	r.linger = patience
@@ -206,6 +208,7 @@ func (r *pausedReader) Read(b []byte) (int, error) {
 // A response that outlasts the shutdown deadline is aborted, and the client can tell that it is
 // incomplete.
 func TestShutdownDeadlineAbortsResponses(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	b := startBusy(t)
 	defer close(b.more)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
@@ -64,6 +65,7 @@ func (s *silentCloser) start(t *testing.T, r *rig, protocol string) {
 // may fail by racing with a close, not even the first ones. Only a worker that closes after five
 // responses can cost a POST or two before the pool learns the pattern.
 func TestWorkerClosesInSilence(t *testing.T) {
+	testenv.SkipIfShort(t)
 	const clients = 4
 	for _, c := range []struct {
 		protocol, method string

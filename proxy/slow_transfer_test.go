@@ -9,12 +9,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
 // A slow but steady upload violates neither timeouts.body nor body_min_rate, even when it is
 // spliced.
 func TestSlowUpload(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	r := startProxy(t, func(c *Config) { c.Timeouts.Body = 500 * time.Millisecond })
 	r.register("w1", startWorker(t, respondWithName("w1")))
@@ -72,6 +74,7 @@ func TestDrippingUpload(t *testing.T) {
 
 // A tunnel with traffic in only one direction is not idle.
 func TestTunnelStreams(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	const idle = 300 * time.Millisecond
 	r := startProxy(t, func(c *Config) { c.Upstream.Upgrade = Upgrade{Protocols: []string{"websocket"}, IdleTimeout: idle} })
@@ -145,6 +148,7 @@ func TestDialsAreBounded(t *testing.T) {
 
 // max_request_time also aborts a response that is still making progress.
 func TestLimitWhileBytesFlow(t *testing.T) {
+	testenv.SkipIfShort(t)
 	const limit = 300 * time.Millisecond
 	for _, framing := range []string{"Transfer-Encoding: chunked\r\n", "Content-Length: 99999999999\r\n"} {
 		r := startProxy(t, func(c *Config) { c.Upstream.MaxRequestTime = limit })

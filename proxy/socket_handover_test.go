@@ -27,6 +27,7 @@ func keepSocket(t *testing.T, c *Config) (kept *os.File) {
 // New clients are served while an old request is still running. A client that connects after the
 // drain waits for the next process.
 func TestDrainHandsOverKeptSocket(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	var kept *os.File
 	r := runH2(t, func(c *Config) { kept = keepSocket(t, c) })
@@ -94,6 +95,7 @@ func TestDrainHandsOverKeptSocket(t *testing.T) {
 
 // Config.Alive is not called while a lock is stuck.
 func TestWatchdogStopsOnStuckLock(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	signs := make(chan bool, 100)
 	startProxy(t, func(c *Config) { c.Alive = func() { signs <- true } })

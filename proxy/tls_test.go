@@ -80,6 +80,7 @@ func TestHTTP2OverTLS(t *testing.T) {
 
 // Resetting a stream closes its worker connection.
 func TestHTTP2ClientLeaves(t *testing.T) {
+	testenv.SkipIfShort(t)
 	r, addr, client := runTLS(t, nil)
 	arrived, closed := make(chan bool), make(chan bool)
 	w := startWorker(t, func(c net.Conn, q *receivedRequest) bool {
@@ -241,6 +242,7 @@ func TestHTTP2Refuses(t *testing.T) {
 
 // A pause by the worker, in either direction, does not count towards the client's timeouts.
 func TestHTTP2WorkerPauses(t *testing.T) {
+	testenv.SkipIfShort(t)
 	const limit, size = 250 * time.Millisecond, 20 << 20 // more than all buffers can hold
 	pause := func() { time.Sleep(limit * 3 / 2) }
 	r, addr, client := runTLS(t, func(c *Config) { c.Timeouts.Write, c.Timeouts.Body = limit, limit })

@@ -104,6 +104,7 @@ func TestTunnelRefused(t *testing.T) {
 }
 
 func TestTunnelIdles(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	r, _ := startTunnels(t, func(c *Config) { c.Upstream.Upgrade.IdleTimeout = 500 * time.Millisecond },
 		func(c net.Conn, q *receivedRequest) {

@@ -42,6 +42,7 @@ func fullQueue(t *testing.T) *worker {
 // A worker whose host has vanished is marked unreachable when the first dial times out, however
 // long the health check timeout is.
 func TestVanishedHost(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	r := startProxy(t, func(c *Config) {
 		c.Upstream.Health = Health{Interval: time.Hour, Timeout: time.Hour}
@@ -64,6 +65,7 @@ func TestVanishedHost(t *testing.T) {
 
 // A worker whose connections are all busy is probed, but not marked unreachable.
 func TestBusyIsNotVanished(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	r := startProxy(t, func(c *Config) {
 		c.Upstream.Health = Health{Interval: time.Hour, Timeout: time.Millisecond}

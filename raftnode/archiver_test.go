@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
@@ -70,6 +71,7 @@ func equalHistories(t *testing.T, list []*testReplica) {
 // Every replica archives every entry, including entries that it skipped through a snapshot or lost
 // in a crash.
 func TestArchiveHasEveryEntry(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, func(c *Config) { c.TrailingLogs = 5 })
 	trio := c.startTrio()
@@ -125,6 +127,7 @@ func TestArchiveHasEveryEntry(t *testing.T) {
 // A replica archives nothing while its disk is full. It fills the gap afterwards, even if no new
 // entry arrives.
 func TestHistoryOfAFullDisk(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	trio := c.startTrio()
@@ -141,6 +144,7 @@ func TestHistoryOfAFullDisk(t *testing.T) {
 
 // A replica with an unreadable archive still starts, and preserves the file.
 func TestHistoryUnreadable(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	r := c.open("lb1", func(c *Config) { c.BootstrapExpect, c.Join = 1, nil })

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode/internal/logstore"
 )
 
@@ -31,6 +32,7 @@ func openStore(t testing.TB, dir string) *logstore.Store {
 // All members are stopped simultaneously right after an acknowledgement, six times, with snapshots
 // and membership changes in between. No acknowledged command is lost.
 func TestSixFullRestarts(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newBareCluster(t, 5, "a", "b", "c")
 	acked := c.commit("r0", 6)
@@ -95,6 +97,7 @@ func servers(m *bareMember) []string {
 // A replica that restarts alone routes by its entire log, although Raft cannot tell which entries
 // are committed.
 func TestBootStateAlone(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newBareCluster(t, 1000, "a", "b", "c")
 	acked := c.commit("before", 5)
@@ -226,6 +229,7 @@ func TestUnreadableEntryPreventsStart(t *testing.T) {
 // A corrupt snapshot is harmless if the log continues from an older one. Otherwise the error
 // reports the missing entries.
 func TestBootDamagedSnapshot(t *testing.T) {
+	testenv.SkipIfShort(t)
 	for _, c := range []struct {
 		name  string
 		trail uint64

@@ -8,9 +8,11 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestTrioForms(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	trio := c.startTrio()
@@ -56,6 +58,7 @@ func TestTrioForms(t *testing.T) {
 // A new cluster starts with its complete configuration, including parts that the first log schema
 // cannot express. No request is served before the rules apply or the static workers exist.
 func TestNewClusterHasItsRulesAndWorkers(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	settings := fsm.DefaultSettings()
 	settings.Rules = []fsm.Rule{{PathPrefix: "/admin", AllowClients: []string{"10.0.0.0/8"}}}
@@ -82,6 +85,7 @@ func TestNewClusterHasItsRulesAndWorkers(t *testing.T) {
 }
 
 func TestJoinAndPromotion(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	trio := c.startTrio()
@@ -115,6 +119,7 @@ func TestJoinAndPromotion(t *testing.T) {
 }
 
 func TestOneGrowsToThree(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	one := c.start("lb1", func(c *Config) { c.BootstrapExpect, c.Join, c.WantedVoters = 1, nil, 3 })
@@ -127,6 +132,7 @@ func TestOneGrowsToThree(t *testing.T) {
 }
 
 func TestStandaloneReplicaFormsCluster(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	alone := func(c *Config) { c.Listen, c.Secrets, c.Join = "", nil, nil }
@@ -150,6 +156,7 @@ func TestStandaloneReplicaFormsCluster(t *testing.T) {
 }
 
 func TestOtherSecretIsRefused(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	trio := c.startTrio()
@@ -172,6 +179,7 @@ func TestOtherSecretIsRefused(t *testing.T) {
 }
 
 func TestInitForcesBootstrap(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	one, two := c.start("lb1"), c.start("lb2") // lb3 never starts
@@ -196,6 +204,7 @@ func TestInitForcesBootstrap(t *testing.T) {
 }
 
 func TestInitIsRefusedIfClusterExists(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	one, two := c.start("lb1"), c.start("lb2")
@@ -250,6 +259,7 @@ func TestPromiseIsKept(t *testing.T) {
 // If more replicas start than expected, those with the lowest IDs form the cluster and the rest
 // join.
 func TestSurplusReplicaJoinsAfterBootstrap(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	four := []*testReplica{c.start("lb1"), c.start("lb2"), c.start("lb3"), c.start("lb4")}

@@ -14,11 +14,14 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // When the leader's disk hangs, the others elect a new leader. The old leader becomes a follower
 // once its disk recovers.
 func TestHangingDisk(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	trio, disks := faultyTrio(c)
@@ -114,6 +117,7 @@ func TestBallastIsReleasedOnFullDisk(t *testing.T) {
 // A replica with a full disk applies nothing new. It rejects commands immediately, because workers
 // contact the replicas sequentially.
 func TestFullDisk(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	trio, disks := faultyTrio(c)
@@ -143,6 +147,7 @@ func TestFullDisk(t *testing.T) {
 
 // Other write errors are handled like a full disk, and every replica reports the cause.
 func TestDiskReturnsErrors(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	trio, disks := faultyTrio(c)
@@ -175,6 +180,7 @@ func TestDiskReturnsErrors(t *testing.T) {
 
 // Read errors at startup are retried and then reported as disk errors, not treated as corruption.
 func TestUnreadableAtStart(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for _, fails := range []int64{2, 1 << 30} {
 		var tries atomic.Int64
@@ -207,6 +213,7 @@ func TestUnreadableAtStart(t *testing.T) {
 // A follower that was temporarily unable to write receives the same entries again, not an older
 // snapshot. Here the leader retains few entries, and its snapshot is older than the follower's.
 func TestFollowerThatCouldNotWrite(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	disks := map[string]*faultyDisk{"lb1": {}, "lb2": {}, "lb3": {}}
 	c := newTestCluster(t, func(c *Config) { c.TrailingLogs, c.LogWrites = 1, disks[c.Name].write })

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // corruptState changes the state of r without a log entry, as faulty memory would.
@@ -27,6 +28,7 @@ func (r *testReplica) corruptState(t *testing.T) {
 // A replica whose state differs from the majority's gives up leadership and calls OnDivergence. The others
 // only report a problem.
 func TestMinorityStopsLeading(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	diverged := make(chan string, 8)
 	c := newTestCluster(t, func(c *Config) {
@@ -66,6 +68,7 @@ func TestMinorityStopsLeading(t *testing.T) {
 // If the only two live replicas differ, there is no majority: both report the problem and keep
 // serving.
 func TestNoMajorityChangesNothing(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, func(c *Config) {
 		c.OnDivergence = func(s Divergence) { t.Errorf("left: %+v", s) }

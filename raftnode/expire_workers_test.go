@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestUnreachableWorkersRequiresAllReports(t *testing.T) {
@@ -45,6 +46,7 @@ func TestUnreachableWorkersRequiresAllReports(t *testing.T) {
 // A worker expires only when no replica can reach it. A static worker, registered when the cluster
 // was formed, never expires.
 func TestUnreachableWorkerExpires(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	lost := func() Report { return Report{Unreachable: []fsm.JVMRoute{"w1", "w2", "fixed"}} }
 	c := newTestCluster(t, func(c *Config) {

@@ -12,12 +12,14 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // A follower installs a snapshot over a longer divergent tail. The next requests to it are lost, and the
 // leader commits a command during its retry backoff. The leader then sends no entries but the new commit
 // index. No message is forged or modified.
 func TestCommitOverPlaceholders(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	trio := newBareCluster(t, 1, "a", "b", "c")
 	acked := trio.commit("before", 10)

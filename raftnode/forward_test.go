@@ -10,11 +10,13 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // Concurrent commands on a follower reach the leader in a few batches. A leader of an older version
 // receives them individually.
 func TestForwardedCommandsAreBatched(t *testing.T) {
+	testenv.SkipIfShort(t)
 	const commands = 300
 	for name, older := range map[string]bool{"this version": false, "an older leader": true} {
 		t.Run(name, func(t *testing.T) {

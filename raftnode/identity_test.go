@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestDirectoryIsTaken(t *testing.T) {
@@ -28,6 +30,7 @@ func TestDirectoryIsTaken(t *testing.T) {
 }
 
 func TestLogIsGone(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	r := c.start("lb1", func(c *Config) { c.BootstrapExpect, c.Join = 1, nil })
@@ -44,6 +47,7 @@ func TestLogIsGone(t *testing.T) {
 // A replica that has lost replica.json must not start with a new ID, because its old ID would
 // remain in the log as a voter that never responds.
 func TestIdentityIsGone(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	r := c.start("lb1", func(c *Config) { c.BootstrapExpect, c.Join = 1, nil })
@@ -92,6 +96,7 @@ func TestEmptyLogWithoutIdentity(t *testing.T) {
 }
 
 func TestDuplicateStops(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	trio := c.startTrio()

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // voters returns the names of the voters, as r sees them.
@@ -20,6 +22,7 @@ func (r *testReplica) voters() string {
 }
 
 func TestRemoveBansReplicaAndKeepsQuorum(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	trio := c.startTrio()
@@ -76,6 +79,7 @@ func TestRemoveBansReplicaAndKeepsQuorum(t *testing.T) {
 }
 
 func TestTransferMovesLeadership(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	trio := c.startTrio()
@@ -107,6 +111,7 @@ func TestTransferMovesLeadership(t *testing.T) {
 
 // A cluster of two replicas has one voter, whose role the non-voter can take over.
 func TestNonVoterReplacesOnlyVoter(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	one := c.start("lb1", func(c *Config) { c.BootstrapExpect, c.Join = 1, nil })
@@ -132,6 +137,7 @@ func TestNonVoterReplacesOnlyVoter(t *testing.T) {
 // A removal is refused if one of the two remaining voters has just failed, because the other alone
 // is not a quorum.
 func TestRemoveAfterDeath(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	trio := c.startTrio()

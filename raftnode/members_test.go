@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode/internal/membership"
 )
 
@@ -27,6 +28,7 @@ func setWantedVoters(t *testing.T, r *testReplica, voters int) {
 }
 
 func TestVotersGrowAndShrink(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	all := c.startTrio()
@@ -78,6 +80,7 @@ func keepProposing(t *testing.T, list ...*testReplica) func() time.Duration {
 // After losing its disk, a replica rejoins with the same name and a new ID, and replaces its old ID
 // as a voter.
 func TestLostDisk(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, func(c *Config) { c.patience = fastPatience })
 	trio := c.startTrio()

@@ -3,10 +3,13 @@ package raftnode
 import (
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // Divergence is also detected during a rolling upgrade from a binary of schema version 3.
 func TestHashesAreComparedWithSchema3Binaries(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	r := c.start("lb1", func(c *Config) { c.BootstrapExpect, c.Join = 1, nil })

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // A powerLossDisk keeps a copy of log.db and log.mark as of the last completed write. At least that
@@ -64,6 +65,7 @@ func (c *powerLossDisk) after(write func() error) error {
 
 // All three replicas lose power simultaneously under load. Every acknowledged command survives.
 func TestPowerLoss(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, func(c *Config) { c.TrailingLogs = 10 })
 	names := []string{"lb1", "lb2", "lb3"}

@@ -11,9 +11,11 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestProposeAndRead(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	trio := c.startTrio()
@@ -115,6 +117,7 @@ func (r *testReplica) countChanges(w fsm.JVMRoute) int {
 }
 
 func TestLeaderKilled(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	trio := c.startTrio()
@@ -169,6 +172,7 @@ func TestLeaderKilled(t *testing.T) {
 // The boot state can contain entries that never commit. Read must exclude them, because a worker
 // that sees its application in INFO does not register it again.
 func TestReadLeavesOutWhatHasNotCommitted(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	_, others := c.awaitLeader(c.startTrio())
@@ -191,6 +195,7 @@ func TestReadLeavesOutWhatHasNotCommitted(t *testing.T) {
 }
 
 func TestAloneAfterRestart(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	trio := c.startTrio()
@@ -250,6 +255,7 @@ func waitsAfterPause(t *testing.T, r *testReplica) {
 
 // TestLatencyOfFollowers measures the time from an acknowledged command until all replicas have applied it.
 func TestLatencyOfFollowers(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	trio := c.startTrio()

@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/testutil/mounttest"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode/internal/logstore"
 )
 
 func TestStartOnReadOnlyFileSystem(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	mounttest.Run(t, func(disk string) {
 		c := newTestCluster(t, func(c *Config) {
@@ -68,6 +70,7 @@ func TestStartOnReadOnlyFileSystem(t *testing.T) {
 }
 
 func TestStandaloneStartOnReadOnlyFileSystem(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	mounttest.Run(t, func(disk string) {
 		c := newTestCluster(t, func(c *Config) { c.Dir, c.Listen, c.Join = disk, "", nil })

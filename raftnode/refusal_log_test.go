@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // linesWithPrefix returns the log messages of r that start with prefix.
@@ -55,6 +57,7 @@ func TestRefusalIsLoggedOnce(t *testing.T) {
 
 // Two clusters that share a secret and see each other in gossip log that once.
 func TestTwoClustersInOneGossip(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	var meet atomic.Bool // otherwise one replica would join the other's cluster
 	c := newTestCluster(t, func(c *Config) {
@@ -86,6 +89,7 @@ func TestTwoClustersInOneGossip(t *testing.T) {
 
 // A call from one cluster to another is logged on both sides.
 func TestCallFromAnotherCluster(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, func(c *Config) { c.BootstrapExpect, c.Join = 1, nil })
 	one := c.start("lb1", func(c *Config) { c.Hints = nil })

@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // Data directories of the first release (commit 0c5daa0) open without loss.
@@ -17,6 +19,7 @@ import (
 // stopped and app-1's load factor was set to 50. One replica was then shut down gracefully, and the
 // other was killed.
 func TestReleasedDirectories(t *testing.T) {
+	testenv.SkipIfShort(t)
 	dir := t.TempDir()
 	unpack(t, filepath.Join("testdata", "released.tar.gz"), dir)
 	for _, name := range []string{"stopped", "killed"} {

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestMinClockSkew(t *testing.T) {
@@ -35,6 +37,7 @@ func TestWhyUnreachable(t *testing.T) {
 // A caller with a short deadline must not cause peers to be marked as failed. AskPresent would then
 // skip them and return outdated in-flight request counts.
 func TestAskWithLittleTime(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	leader, others := c.awaitLeader(c.startTrio())
@@ -49,6 +52,7 @@ func TestAskWithLittleTime(t *testing.T) {
 
 // Traffic omits a stopped peer, and a peer of an older version that responds with 404.
 func TestTrafficOmitsUnavailablePeers(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, func(c *Config) {
 		name := c.Name

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
@@ -74,6 +75,7 @@ func copyDir(t *testing.T, to, from string) {
 // A replica returns after its peers have elected a leader that lacks entries that it had
 // acknowledged. It reports the rollback and preserves the lost entries.
 func TestRollbackIsReportedAndPreserved(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	trio, held := restoreStaleCopy(t, c, 0)
@@ -110,6 +112,7 @@ func TestRollbackIsReportedAndPreserved(t *testing.T) {
 // Here the returning replica has a higher term and becomes the leader, so the entries that its
 // peers acknowledged are rolled back. The peers have already applied them and must restart.
 func TestRollbackOfAppliedEntriesForcesRestart(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	trio, _ := restoreStaleCopy(t, c, 10)
@@ -144,6 +147,7 @@ func TestRollbackOfAppliedEntriesForcesRestart(t *testing.T) {
 
 // The peers detect a replica that restarts with a lower applied index.
 func TestStaleRestartIsDetected(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	c := newTestCluster(t, nil)
 	trio := c.startTrio()

@@ -13,10 +13,12 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // An open page receives the changed parts, with heartbeats in between.
 func TestLiveUpdatesSendChangedParts(t *testing.T) {
+	testenv.SkipIfShort(t)
 	var leader atomic.Value
 	leader.Store("lb1")
 	url := startConsole(t, func(c *Config) {

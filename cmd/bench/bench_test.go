@@ -203,6 +203,7 @@ func TestHostLockExcludesSecondRun(t *testing.T) {
 
 // This process's own CPU time is not attributed to other programs.
 func TestOwnCPUTimeIsNotCountedAsOther(t *testing.T) {
+	testenv.SkipIfShort(t)
 	others := measureOtherCPU()
 	before, err := hostCPUSeconds()
 	if err != nil {

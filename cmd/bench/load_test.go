@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"go.uber.org/goleak"
 )
 
@@ -64,6 +65,7 @@ func startOrigins(t *testing.T) (plain, secure, h2 string, cert certificate) {
 
 // Every kind of load works directly against the workers, without a proxy.
 func TestEveryLoadKindWorksWithoutProxy(t *testing.T) {
+	testenv.SkipIfShort(t)
 	plain, secure, h2, cert := startOrigins(t)
 	for name, j := range map[string]Job{
 		"keep-alive": {Kind: "http", Path: pathKB},
@@ -123,6 +125,7 @@ func runLoad(t *testing.T, j *Job) (r Result) {
 
 // A load fails if any response is invalid.
 func TestInvalidResponseFailsLoad(t *testing.T) {
+	testenv.SkipIfShort(t)
 	right := string(newWorkerServer("w1", 0).kb)
 	late := 300 * time.Millisecond
 	for name, c := range map[string]struct {

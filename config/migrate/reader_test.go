@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/config/migrate/internal/source"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // listenedPorts returns the ports from 81 to 89 that the new configuration listens on. Tests use
@@ -100,6 +101,7 @@ func TestUnresolvedLocationPathIsReported(t *testing.T) {
 }
 
 func TestConversionScalesLinearly(t *testing.T) {
+	testenv.SkipIfShort(t)
 	tree := func(hosts int) fakeFiles {
 		m := fakeFiles{"httpd.conf": "Listen 80\nInclude hosts/*.conf\n"}
 		for i := range hosts {

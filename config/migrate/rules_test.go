@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/config/migrate/internal/result"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"go.yaml.in/yaml/v3"
 )
 
@@ -71,6 +72,7 @@ func manualSteps(r *Result) string {
 // Each case adds directives to a virtual host that forwards all other requests to the balancer
 // "one".
 func TestDirectivesBecomeRules(t *testing.T) {
+	testenv.SkipIfShort(t)
 	const rest = "{action: route, balancer: one}"
 	for _, c := range []struct{ name, text, want, manual string }{
 		{"nothing", "", rest, ""},
@@ -550,6 +552,7 @@ func TestRedirectOnlyHostsDoNotAffectGlobalSettings(t *testing.T) {
 }
 
 func TestThousandsOfHostsYieldValidRules(t *testing.T) {
+	testenv.SkipIfShort(t)
 	var b strings.Builder
 	b.WriteString("Listen 80\nHeader set X-A 1\n")
 	for i := range 3000 {

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/jepsen-lite/check"
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"golang.org/x/net/html"
@@ -191,6 +192,7 @@ func TestPageSummarizesVerdict(t *testing.T) {
 
 // The page for a long run is small enough to open on a phone.
 func TestLongRunIsSmall(t *testing.T) {
+	testenv.SkipIfShort(t)
 	r := sampleRun()
 	for i := range 500_000 {
 		at := time.Duration(i) * 7200 * time.Microsecond // one hour in total

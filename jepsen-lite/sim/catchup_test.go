@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // runScenario runs a simulation in which happen replaces the planned faults.
@@ -37,6 +39,7 @@ func expectQuickCatchUp(ctx context.Context, t *testing.T, sr *simRunner) error 
 // by up to 10 s, although heartbeats get through. During that time the replica would route requests
 // to stopped workers.
 func TestCatchUpAfterLongDowntime(t *testing.T) {
+	testenv.SkipIfShort(t)
 	runScenario(t, func(ctx context.Context, sr *simRunner) error {
 		r, err := sr.randomFollower()
 		if err != nil {
@@ -53,6 +56,7 @@ func TestCatchUpAfterLongDowntime(t *testing.T) {
 
 // A replica also catches up quickly after a disk failure.
 func TestCatchUpAfterFailingDisk(t *testing.T) {
+	testenv.SkipIfShort(t)
 	runScenario(t, func(ctx context.Context, sr *simRunner) error {
 		r, err := sr.randomFollower()
 		if err != nil {

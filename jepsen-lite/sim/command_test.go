@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/jepsen-lite/check"
 )
 
@@ -19,6 +20,7 @@ func runSimCommand(t *testing.T, args ...string) (code int, said string) {
 }
 
 func TestCommandRunsSeeds(t *testing.T) {
+	testenv.SkipIfShort(t)
 	dir := filepath.Join(t.TempDir(), "records")
 	code, said := runSimCommand(t, "--seeds", "2", "--seed", "7", "--for", "20s", "--faults", "transfer,kill-worker", "--dir", dir)
 	if lines := strings.Split(strings.TrimSpace(said), "\n"); code != 0 || lines[len(lines)-1] != "held" || !strings.Contains(said, "faults of 2 types") {
@@ -32,6 +34,7 @@ func TestCommandRunsSeeds(t *testing.T) {
 // A seed that is too short is inconclusive. The output gives its results directory and the command
 // that repeats it.
 func TestShortSeedIsInconclusive(t *testing.T) {
+	testenv.SkipIfShort(t)
 	dir := t.TempDir()
 	o := options{seeds: 2, jobs: 2, first: 7, length: 2 * time.Second, faults: "transfer", dir: dir}
 	var out bytes.Buffer

@@ -8,11 +8,14 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // A replica detects a flipped bit in an entry or in the Raft term, and restores its log from its
 // peers.
 func TestFlippedBitIsDetectedAndRepaired(t *testing.T) {
+	testenv.SkipIfShort(t)
 	for _, text := range []string{"w1", "CurrentTerm"} {
 		t.Run(text, func(t *testing.T) {
 			runWithCluster(t, func(tc *testCluster) {
@@ -41,6 +44,7 @@ func TestFlippedBitIsDetectedAndRepaired(t *testing.T) {
 
 // A leader whose disk fails exits, and the other replicas continue.
 func TestLeaderWithFailingDiskExits(t *testing.T) {
+	testenv.SkipIfShort(t)
 	runWithCluster(t, func(tc *testCluster) {
 		leader := tc.leader()
 		leader.Disk.Fail(syscall.EIO)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/jepsen-lite/sim/memnet"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
@@ -176,6 +177,7 @@ func TestRegisteredWorkerIsRoutable(t *testing.T) {
 // Workers register through all replicas during partitions, crashes and power cuts. Afterwards,
 // every replica has every acknowledged registration.
 func TestAcknowledgedMessagesSurviveFaults(t *testing.T) {
+	testenv.SkipIfShort(t)
 	runWithCluster(t, func(tc *testCluster) {
 		var mu sync.Mutex
 		var acknowledged []string

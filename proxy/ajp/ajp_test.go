@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
@@ -418,6 +419,7 @@ func BenchmarkResponse(b *testing.B) {
 }
 
 func TestEncodeAndDecodeDoNotAllocate(t *testing.T) {
+	testenv.SkipIfShort(t)
 	for name, run := range map[string]func(*testing.B){"forward": BenchmarkForward, "answer": BenchmarkResponse} {
 		if r := testing.Benchmark(run); r.AllocsPerOp() != 0 {
 			t.Errorf("%s: %d allocations", name, r.AllocsPerOp())

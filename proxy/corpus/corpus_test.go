@@ -91,6 +91,7 @@ func TestRequestsAreRefusedOrCanonical(t *testing.T) {
 
 // Each request is split into two packets at every byte, or at every 13th with -short or -race.
 func TestRequestsSplitAtEveryByte(t *testing.T) {
+	testenv.SkipIfShort(t)
 	requireLinux(t)
 	step := 1
 	if testing.Short() || testenv.Race {
@@ -161,6 +162,7 @@ func runSplit(t *testing.T, r *rig, c *testCase, from, step int) {
 
 // Each multi-step case has its own Proxy, so that the reuse of worker connections is predictable.
 func TestMultiStepConversations(t *testing.T) {
+	testenv.SkipIfShort(t)
 	requireLinux(t)
 	for _, name := range []string{"connections", "responses"} {
 		t.Run(name, func(t *testing.T) {

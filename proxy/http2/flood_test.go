@@ -5,10 +5,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"golang.org/x/net/http2"
 )
 
 func TestWellBehavedClientsStayWithinFloodBudget(t *testing.T) {
+	testenv.SkipIfShort(t)
 	for name, c := range map[string]struct {
 		times int
 		does  func(p *testClient, id uint32)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"golang.org/x/net/http2/hpack"
 )
 
@@ -167,6 +168,7 @@ func checkTable(t *testing.T, d *dynamicTable) {
 // The test simulates long connections with fields of all sizes, both from a real encoder and with
 // arbitrary indexes.
 func TestDecoderMatchesReferenceDecoder(t *testing.T) {
+	testenv.SkipIfShort(t)
 	for seed := range uint64(40) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		var out bytes.Buffer

@@ -6,6 +6,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // newBlackHole returns a loopback address that drops connection attempts. It listens with the
@@ -41,6 +43,7 @@ func newBlackHole(t *testing.T) (address string) {
 
 // If the first address drops connection attempts, enough time remains to try the second.
 func TestSilentAddress(t *testing.T) {
+	testenv.SkipIfShort(t)
 	port := portOf(newBlackHole(t))
 	l, err := net.Listen("tcp", "127.0.0.2:"+port)
 	for tries := 0; err != nil && tries < 5; tries++ { // the port is in use on the second address

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // During a slow dial, a released connection serves the waiter. The dial continues and serves the
@@ -154,6 +156,7 @@ func TestFullPoolReturnsErrFull(t *testing.T) {
 }
 
 func TestClientGone(t *testing.T) {
+	testenv.SkipIfShort(t)
 	w := newWorker(t, "127.0.0.1:0", nil)
 	p := newPool(t, Config{Address: w.address(), MaxIdle: -1, MaxConnections: 1, ConnectTimeout: time.Minute})
 	c := open(t, p)

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // tenantFixture registers n workers that serve /a under their own host name and under localhost.
@@ -51,6 +52,7 @@ func withoutHostIndex(t *Table) *Table {
 
 // A table with a host index has the same contents and makes the same decisions as a table without one.
 func TestHostIndexMatchesLinearScan(t *testing.T) {
+	testenv.SkipIfShort(t)
 	rapid.Check(t, func(rt *rapid.T) {
 		w := tenantFixture(rt, maxScannedGroups+rapid.IntRange(-2, 3).Draw(rt, "tenants"), rapid.Bool().Draw(rt, "static"))
 		for i := range 4 {

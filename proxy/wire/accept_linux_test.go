@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"golang.org/x/sys/unix"
 )
 
@@ -62,6 +63,7 @@ func TestAcceptTCP(t *testing.T) {
 // A connection is accepted as soon as its client sends data, and otherwise after a delay. Hurry
 // removes the delay.
 func TestSilentConnection(t *testing.T) {
+	testenv.SkipIfShort(t)
 	q := must(NewAcceptor(must(net.Listen("tcp", "127.0.0.1:0"))))
 	defer q.Close()
 	dial := func() net.Conn {
@@ -118,6 +120,7 @@ func TestAcceptStopsOnDeadlineAndClose(t *testing.T) {
 // A call that races with Close either succeeds or fails, but never uses a descriptor that has been
 // reassigned to another connection.
 func TestCloseWhileUsed(t *testing.T) {
+	testenv.SkipIfShort(t)
 	for range 200 {
 		c, p := acceptedConn(t)
 		peerWrite(t, p, "x")

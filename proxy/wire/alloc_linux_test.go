@@ -24,6 +24,7 @@ func assertNoAllocs(t *testing.T, f func()) {
 }
 
 func TestDataPathDoesNotAllocate(t *testing.T) {
+	testenv.SkipIfShort(t)
 	tests := map[string]func(c *Conn) func(){
 		"WriteRead": func(c *Conn) func() {
 			out, in := make([]byte, 1024), make([]byte, 4096)

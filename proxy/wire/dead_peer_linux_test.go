@@ -10,6 +10,7 @@ import (
 
 // A vanished host is reported only after the limit, however long the connection was idle before.
 func TestVanishedHostIsLost(t *testing.T) {
+	testenv.SkipIfShort(t)
 	const limit = 300 * time.Millisecond
 	c, b := plainConn(t)
 	must(c.Write([]byte("x")))
@@ -27,6 +28,7 @@ func TestVanishedHostIsLost(t *testing.T) {
 }
 
 func TestPeerThatDoesNotReadIsNotLost(t *testing.T) {
+	testenv.SkipIfShort(t)
 	const limit = 300 * time.Millisecond
 	c, b := plainConn(t)
 	c.SetWriteTimeout(time.Millisecond)

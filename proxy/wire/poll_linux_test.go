@@ -35,6 +35,7 @@ func TestWriteReadRoundTrips(t *testing.T) {
 }
 
 func TestStaleConnectionIsDetectedBeforeWrite(t *testing.T) {
+	testenv.SkipIfShort(t)
 	events := map[string]func(t *testing.T, p stream, tcp *net.TCPConn){
 		"FIN":        func(_ *testing.T, _ stream, tcp *net.TCPConn) { tcp.CloseWrite() },
 		"close":      func(_ *testing.T, p stream, _ *net.TCPConn) { p.Close() },

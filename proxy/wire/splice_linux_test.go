@@ -263,7 +263,10 @@ func spliceRearms(t *testing.T, newRelay func(testing.TB) relay) {
 	wg.Wait()
 }
 
-func TestSpliceLimit(t *testing.T) { bothWays(t, spliceLimit) }
+func TestSpliceLimit(t *testing.T) {
+	testenv.SkipIfShort(t)
+	bothWays(t, spliceLimit)
+}
 
 func spliceLimit(t *testing.T, newRelay func(testing.TB) relay) {
 	var wg sync.WaitGroup

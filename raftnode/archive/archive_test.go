@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // A history generates applied entries, as raftnode passes them to a Writer.
@@ -122,6 +123,7 @@ func TestWrittenIsRead(t *testing.T) {
 }
 
 func TestFollowYieldsNewEntries(t *testing.T) {
+	testenv.SkipIfShort(t)
 	c := Config{Dir: t.TempDir(), Replica: "lb1"}
 	h := newHistory()
 	mustWrite(t, c, h, 10)
@@ -154,6 +156,7 @@ func TestFollowYieldsNewEntries(t *testing.T) {
 
 // Finishing a segment and merging its blocks is invisible to readers.
 func TestBlockMergingIsInvisibleToReaders(t *testing.T) {
+	testenv.SkipIfShort(t)
 	c := Config{Dir: filepath.Join(t.TempDir(), "of [lb1] *"), Replica: "lb1"}
 	h := newHistory()
 	const n = segmentCommands + 5000

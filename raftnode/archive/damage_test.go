@@ -14,6 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // readAll returns all records, and fails the test on corruption.
@@ -49,6 +50,7 @@ func segmentFiles(t interface{ Fatal(...any) }, dir string) []string {
 
 // A crash at any byte leaves a valid prefix of the history, from which the next Writer continues.
 func TestKilledAtAnyByte(t *testing.T) {
+	testenv.SkipIfShort(t)
 	base := t.TempDir()
 	runs := 0
 	rapid.Check(t, func(t *rapid.T) {

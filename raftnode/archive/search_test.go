@@ -8,10 +8,12 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // Searching forwards or backwards, in one archive or two, gives the same result as a full scan.
 func TestSearchMatchesFullScan(t *testing.T) {
+	testenv.SkipIfShort(t)
 	c := Config{Dir: t.TempDir(), Replica: "lb1", MaxAge: 7 * 24 * time.Hour}
 	h := newHistory()
 	for range 3 {

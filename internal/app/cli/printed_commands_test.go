@@ -9,10 +9,12 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history/historytest"
 	"github.com/quorate/quorate/internal/testutil/shelltest"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // A printed command passes through a shell and the flag parser, and then still refers to the same worker or context.
 func TestPrintedCommandsCanBeCopied(t *testing.T) {
+	testenv.SkipIfShort(t)
 	check := func(output, label, command, flag, want string) {
 		t.Helper()
 		_, line, found := strings.Cut(output, label)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history/historytest"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
@@ -32,6 +33,7 @@ func archiveWithWorkers(t testing.TB, n int) *archive.Reader {
 // The cost of a full scan is linear in the number of workers. The test measures allocations, which
 // do not depend on the load of the host.
 func TestBisectCostIsLinear(t *testing.T) {
+	testenv.SkipIfShort(t)
 	cost := func(workers int) float64 {
 		a := archiveWithWorkers(t, workers)
 		never, err := ParseCondition(`workers < 0 || contexts < 0 || holds > 0 || usable("/a1") > 1`)

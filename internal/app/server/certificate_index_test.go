@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // handshakeInMemory returns the client's view of a handshake.
@@ -99,6 +100,7 @@ func manyCertificates(tb testing.TB, n int) (*certificates, *tls.Config) {
 
 // Trying a certificate allocates, so allocations count the certificates that a handshake tries.
 func TestCertificateLookupDoesNotScan(t *testing.T) {
+	testenv.SkipIfShort(t)
 	const n = 300
 	_, server := manyCertificates(t, n)
 	allocations := func(name string) float64 {

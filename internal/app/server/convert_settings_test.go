@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // The status and dry runs show which rules differ without revealing their secrets.
@@ -38,6 +39,7 @@ func TestDifferencesWithoutSecrets(t *testing.T) {
 
 // Settings that a new cluster would reject are reported as configuration errors with a line number.
 func TestInvalidSharedSettingsAreConfigErrors(t *testing.T) {
+	testenv.SkipIfShort(t)
 	file := filepath.Join(t.TempDir(), "q.yaml")
 	for name, x := range map[string]struct{ text, want string }{
 		"defaults":       {"", ""},

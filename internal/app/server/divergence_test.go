@@ -22,6 +22,7 @@ import (
 // A replica whose state differs from the majority's stops accepting registrations, keeps serving
 // traffic and writes a support bundle.
 func TestDivergenceStopsRegistrations(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	dir := t.TempDir()
 	conf, err := config.Load(config.Source{Set: []string{"replica.name=lb1", "replica.data_dir=" + dir,

@@ -140,6 +140,7 @@ func (s *blockingServer) block() {
 }
 
 func TestPollingReadinessDelaysShutdown(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	s := startBlockingServer(t)
 	if s.handleStatus(); s.readyDelay() != 0 {
@@ -154,6 +155,7 @@ func TestPollingReadinessDelaysShutdown(t *testing.T) {
 }
 
 func TestOnlyReplicaServesWhileDraining(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	s := startBlockingServer(t)
 	s.block()
@@ -171,6 +173,7 @@ func TestOnlyReplicaServesWhileDraining(t *testing.T) {
 }
 
 func TestSaturatedPoolIsAProblem(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	s := startBlockingServer(t, "upstream.pool.max_connections=1")
 	s.block()

@@ -10,10 +10,12 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // A replica exits on request even if a hung disk blocks its startup.
 func TestStopWhileOpening(t *testing.T) {
+	testenv.SkipIfShort(t)
 	dir := t.TempDir()
 	hangs := filepath.Join(dir, "replica.json") // reading a FIFO blocks until a writer opens it
 	if err := syscall.Mkfifo(hangs, 0o600); err != nil {

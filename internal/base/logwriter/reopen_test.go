@@ -15,6 +15,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // With repeated rotation under load, every line appears exactly once, intact, in one of the files.
@@ -171,6 +173,7 @@ func TestReopenWithinLine(t *testing.T) {
 // Opening the new file blocks, as with a FIFO that has no reader. The old file stays in use until
 // the new one is open.
 func TestReopenHangs(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "test.log")
 	w := open(t, Config{Name: "test log", Output: path, Patience: time.Minute})

@@ -6,10 +6,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // A release binary does not even contain the names of the bugs.
 func TestUsualProgramHasNone(t *testing.T) {
+	testenv.SkipIfShort(t)
 	program := filepath.Join(t.TempDir(), "quorate")
 	build := exec.Command("go", "build", "-o", program, "github.com/quorate/quorate/cmd/quorate")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0") // as make build does

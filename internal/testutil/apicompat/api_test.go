@@ -17,6 +17,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"golang.org/x/exp/apidiff"
 	"golang.org/x/tools/go/gcexportdata"
 	"golang.org/x/tools/go/packages"
@@ -32,6 +33,7 @@ var record = flag.String("record", "", "record the baseline from the checkout in
 // TestAPIIsCompatibleWithLastRelease allows one incompatible change: the value of
 // fsm.SchemaVersion, which increases with every new log schema.
 func TestAPIIsCompatibleWithLastRelease(t *testing.T) {
+	testenv.SkipIfShort(t)
 	if *record != "" {
 		writeBaseline(t, loadPackages(t, *record))
 	}

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 const module = "github.com/quorate/quorate/"
@@ -68,6 +70,7 @@ func importViolation(pkg, imported string) string {
 
 // TestImportsFollowLayers enforces the import rules of docs/architecture.md.
 func TestImportsFollowLayers(t *testing.T) {
+	testenv.SkipIfShort(t)
 	out, err := exec.Command("go", "list", "-f", `{{.ImportPath}} {{join .Imports " "}}`, module+"...").CombinedOutput()
 	if err != nil {
 		t.Fatalf("go list: %v\n%s", err, out)

@@ -9,12 +9,15 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // Checks all sources, scripts and documentation in the repository. Every cited page must exist,
 // every link must resolve to a file and heading, and a section sign may appear only with an RFC
 // number, so that readers can follow every reference.
 func TestPagesExist(t *testing.T) {
+	testenv.SkipIfShort(t)
 	root := moduleRoot(t)
 	cited, links := 0, 0
 	err := filepath.WalkDir(root, func(file string, e fs.DirEntry, err error) error {

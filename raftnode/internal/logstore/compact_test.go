@@ -8,12 +8,14 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode/internal/testkit"
 )
 
 // A file that consists mostly of free pages is compacted at startup. A crash during compaction
 // loses nothing.
 func TestFileCompactionSurvivesCrash(t *testing.T) {
+	testenv.SkipIfShort(t)
 	dir := t.TempDir()
 	s := openTestStore(t, dir)
 	big := make([]byte, 256<<10)

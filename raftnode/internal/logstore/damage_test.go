@@ -19,12 +19,14 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode/internal/testkit"
 )
 
 // Flipped bits in log.db are either detected or leave the log's content unchanged. They never crash
 // the replica's process.
 func TestFlippedBits(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	flippedBits(t, 40/testkit.Slowdown)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"pgregory.net/rapid"
 )
 
@@ -335,6 +336,7 @@ func (w *logModel) show() string {
 
 // For any sequence of Raft operations and restarts, the Store has the same entries as the model.
 func TestStoreMatchesModel(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	dir, files := t.TempDir(), 0
 	rapid.Check(t, func(t *rapid.T) {

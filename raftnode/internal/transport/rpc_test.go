@@ -11,6 +11,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestCallErrors(t *testing.T) {
@@ -117,6 +119,7 @@ func TestRunWaitsForHandlers(t *testing.T) {
 }
 
 func TestFrozenPeerIsDropped(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel() // waits for the ping timeout
 	f := newFrozenProxy(t)
 	b := startPort(t, "b", func(c *Config) {
