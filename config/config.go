@@ -44,7 +44,7 @@ type Config struct {
 	// form "FILE:LINE: key: value: problem".
 	Warnings []string
 
-	file      string // "" if no file was read
+	file      string // path of the configuration file, or "" if no file was read
 	positions *positionTree
 }
 

@@ -13,7 +13,8 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-// rulesFile returns a configuration with n rules. If wrong is true, the rules lack their target.
+// rulesFile returns a configuration with n rules. If the wrong argument is true, the rules lack
+// their target and are therefore invalid.
 func rulesFile(n int, wrong bool) string {
 	if n == 0 {
 		return ""

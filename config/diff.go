@@ -24,7 +24,7 @@ func visitChanged(a, b reflect.Value, path string, visit func(key string)) {
 			for i := range x.Len() {
 				visitChanged(x.Index(i), y.Index(i), indexPath(at, i), visit)
 			}
-		case isList(f.typ) && x.Len() == 0 && y.Len() == 0: // nil or empty
+		case isList(f.typ) && x.Len() == 0 && y.Len() == 0: // a nil list and an empty list count as equal
 		case !reflect.DeepEqual(x.Interface(), y.Interface()):
 			visit(at)
 		}

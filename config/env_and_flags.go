@@ -74,7 +74,7 @@ func (l *loader) applyFlags(root reflect.Value, flags []string) {
 // A pathSegment is one element of a key path: a name or a list index.
 type pathSegment struct {
 	name  string
-	index int // -1 for a name
+	index int // list index, or -1 if the segment is a name
 }
 
 func (s pathSegment) compare(t pathSegment) int {
@@ -133,7 +133,8 @@ func parseIndex(s string) (int, bool) {
 	return int(n), err == nil && strconv.FormatUint(n, 10) == s
 }
 
-// assign sets the key at steps, relative to the root section v, to at.text.
+// assign stores the value at.text in one key of the root section v. The steps argument is the path
+// of that key.
 func (l *loader) assign(v reflect.Value, steps []pathSegment, at position) {
 	path := ""
 	fail := func(rule string) { l.fail(at, path, at.text, rule, "") }

@@ -36,7 +36,7 @@ func (e Error) Message() string {
 // Errors holds all validation failures of a configuration, ordered by source: the file, then the
 // environment, then --set.
 type Errors struct {
-	File string // "" if no file was read
+	File string // path of the configuration file, or "" if no file was read
 	List []Error
 }
 

@@ -64,7 +64,8 @@ func isAuto(t reflect.Type) bool {
 	return t.Implements(reflect.TypeFor[interface{ automatic() }]())
 }
 
-// shortField returns the key whose value can be written in place of the whole section.
+// shortField returns the key of section type t that has the "short" tag. Its value can be written
+// in place of the whole section, such as a listener's address in place of the listener.
 func shortField(t reflect.Type) (field, bool) {
 	for _, f := range fieldsOf(t) {
 		if f.tag.Get("short") != "" {
@@ -218,7 +219,8 @@ func setText(v reflect.Value, text string) error {
 	return parseText(v, text)
 }
 
-// setItem sets an item of a list. A section is set by its short form.
+// setItem parses text into the list item v. If the item is a section, text is the value of its
+// short form; see shortField.
 func setItem(v reflect.Value, text string) error {
 	if !isSection(v.Type()) {
 		return parseText(v, text)

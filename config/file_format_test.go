@@ -19,7 +19,7 @@ func TestStrayCharactersAreRejected(t *testing.T) {
 	)
 	for value, want := range map[string]string{
 		"/srv/quorate":             "",
-		"/srv/quorate  ":           "", // YAML strips the spaces
+		"/srv/quorate  ":           "", // accepted, because YAML strips the spaces around an unquoted value
 		"/srv/my data":             "",
 		"/srv/größe":               "",
 		"'/srv/quorate '":          blank,
@@ -28,7 +28,7 @@ func TestStrayCharactersAreRejected(t *testing.T) {
 		"“/srv/quorate”":           quotes + "\n  “ is not a quotation mark in YAML: use \" or '",
 		`"'/srv/quorate'"`:         quotes,
 		"\u202a/srv/quorate":       "must not contain invisible characters\n  contains the invisible character U+202A: remove it",
-		"/srv/\u0646\u200c\u0627/": "", // a joiner is part of the word
+		"/srv/\u0646\u200c\u0627/": "", // accepted: Persian spelling needs the zero-width non-joiner U+200C
 	} {
 		got := errorsOf(t, "replica:\n  data_dir: "+value+"\n")
 		if _, got, _ = strings.Cut(got, "data_dir: "); got != "" {

@@ -11,7 +11,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Every spelling that RFC 8259 allows has the meaning that it has in JSON.
+// Every way of writing a string that RFC 8259 allows is decoded as JSON defines it, even where YAML
+// differs.
 func TestJSONStrings(t *testing.T) {
 	for literal, want := range map[string]string{
 		`"a\/b"`:            "a/b",
@@ -38,7 +39,7 @@ func TestJSONErrorsNameLineAndKey(t *testing.T) {
 		`"no_context_status": 9`:    "shared.no_context_status",
 		`"no_context_status": null`: "shared.no_context_status",
 		`"no_such_key": true`:       "shared.no_such_key",
-		`"voters": 5`:               "shared.voters", // duplicate
+		`"voters": 5`:               "shared.voters", // a duplicate key: the test body already sets "voters"
 	} {
 		_, err := LoadSent("body", []byte("{\"shared\": {\r\n\"voters\": 3,\n  "+member+"\n}}"))
 		if all, ok := errors.AsType[Errors](err); !ok || all.List[0].Place != "body:3" || all.List[0].Key != key {
@@ -47,7 +48,7 @@ func TestJSONErrorsNameLineAndKey(t *testing.T) {
 	}
 }
 
-// The node tree has the same value as encoding/json finds.
+// The node tree from parseJSON represents the same value that encoding/json decodes.
 func FuzzParseJSON(f *testing.F) {
 	for _, seed := range []string{`{}`, `{"a\/": [1e2, -0, true, null, "null", {"b": []}]}`, " {\n\"a\"\n:\"\\ud83d\"}\n", `{"a": 1} x`, `[1]`, "{\"a\": \"\u0085\x7f\"}"} {
 		f.Add([]byte(seed))

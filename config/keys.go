@@ -9,7 +9,7 @@ import (
 // A Key describes one key of the `shared` section for display.
 type Key struct {
 	Name    string   // for example, shared.no_context_status
-	Value   string   // unquoted; a list of sections has one item per line
+	Value   string   // current value, unquoted; a list of sections has one item per line
 	Default string   // "" if the default is empty
 	Takes   string   // description of the accepted values
 	Words   []string // the allowed values if they are an enumeration, or else nil

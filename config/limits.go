@@ -10,11 +10,11 @@ import (
 // Limits of a configuration after its YAML aliases are expanded. MaxFile alone bounds nothing, because an
 // alias of a few bytes repeats a value of any size. The limits exceed what a cluster can store.
 const (
-	maxItems = 1 << 20  // items of all lists
-	maxKeys  = 1 << 19  // keys of all sections and maps
-	maxBytes = 16 << 20 // all keys, values and error page files
+	maxItems = 1 << 20  // total number of items in all lists
+	maxKeys  = 1 << 19  // total number of keys in all sections and maps
+	maxBytes = 16 << 20 // total size of all keys, values and error page files
 
-	maxSections = 50_000 // list items that are sections, which are far more expensive than other items
+	maxSections = 50_000 // total number of list items that are sections, which cost far more than other items
 )
 
 // maxErrors is the maximum number of errors reported: two per rule of the longest valid list.
@@ -36,9 +36,11 @@ func (e *expansion) exceeded() string {
 	return ""
 }
 
-// add counts n and everything below it, down to the deepest level that the loader reads, which also ends
-// the recursion of an anchor that contains itself. It stops as soon as a limit is exceeded, and returns
-// the responsible node (the outermost alias, if there is one) with its path below n.
+// add adds the size of n and its descendants to e. It descends at most maxDepth levels, which also
+// ends the recursion for a YAML anchor that contains itself.
+//
+// As soon as a limit is exceeded, add returns the node that caused it and that node's path relative
+// to n. If the node was reached through YAML aliases, the outermost alias is returned.
 func (e *expansion) add(n *yaml.Node, depth int) (culprit *yaml.Node, path string) {
 	value := resolveAlias(n)
 	e.bytes += len(value.Value)

@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// numbered joins n copies of format, each with its number.
+// numbered formats each number from 0 to n-1 with the format string, and joins the results with
+// commas.
 func numbered(n int, format string) string {
 	items := make([]string, n)
 	for i := range items {
@@ -16,7 +17,8 @@ func numbered(n int, format string) string {
 	return strings.Join(items, ", ")
 }
 
-// repeatedRule returns a configuration with a first rule and n copies of another.
+// repeatedRule returns a configuration whose rules are the first argument, followed by n copies of
+// the other argument.
 func repeatedRule(first, other string, n int) []byte {
 	return []byte("shared:\n  rules:\n  - " + first + "\n" + strings.Repeat("  - "+other+"\n", n))
 }
@@ -36,7 +38,8 @@ func TestAnchorLimits(t *testing.T) {
 		"self-nested": {[]byte("shared: {rules: &a [" + strings.Repeat("*a, ", 100) + "]}"), "1048576 list items"},
 	} {
 		var err error
-		// Parsing allocates a few times per node in the file. Expanding would do so per repetition.
+		// A low allocation count shows that the file was only parsed. Expanding its YAML aliases
+		// would allocate for every repetition.
 		allocations := testing.AllocsPerRun(1, func() { _, err = LoadSent("q.yaml", c.text) })
 		if all, _ := errors.AsType[Errors](err); len(all.List) != 1 || !strings.Contains(err.Error(), c.want) || allocations > 100_000 {
 			t.Errorf("%s: %.0f allocations and the error %.400v, want %q", name, allocations, err, c.want)

@@ -80,7 +80,7 @@ func (l *loader) warnOfRedirectLoops() {
 				break
 			}
 			if away && len(by[0].hosts) == 0 || at.Scheme == "https" && !secure {
-				break // another server may handle that URL
+				break // the redirect's target URL may belong to another server, so a loop is not certain
 			}
 			if hop > 0 && by[0].index == i {
 				if found++; found <= maxWarnings {
@@ -107,8 +107,8 @@ func (r *Rule) sampleRequest(secure bool) Rule {
 	return at
 }
 
-// followRedirect returns the request that results if s redirects the request at. away reports
-// whether the target is an absolute URL.
+// followRedirect returns the request that a client sends after rule s has redirected it. The at
+// argument is the original request. The away result is true if the redirect target includes a host.
 func (s *scope) followRedirect(at Rule) (next Rule, away bool) {
 	next = at
 	path, _, _ := strings.Cut(s.To, "#")

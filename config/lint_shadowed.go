@@ -44,7 +44,7 @@ func (l *loader) warnOfShadowedKeys() {
 		if s.Action == "route" {
 			routes.add(s)
 		}
-		if len(open) > 0 { // a fully shadowed rule cannot shadow anything new
+		if len(open) > 0 { // skip a rule whose keys are all shadowed: it cannot shadow anything new
 			earlier.add(s)
 		}
 	}
@@ -55,15 +55,15 @@ func (l *loader) warnOfShadowedKeys() {
 }
 
 const (
-	maxWarnings     = 10  // per kind of warning
-	maxIndexedRules = 100 // rules indexed per host and path
+	maxWarnings     = 10  // maximum number of warnings of each kind
+	maxIndexedRules = 100 // maximum number of rules indexed per host and path
 )
 
-// routeActions holds the rules with action route. The requests that they match never reach a later
-// reject or redirect action.
+// routeActions holds the rules whose action is "route". A request that such a rule matches never
+// reaches the reject or redirect action of a later rule.
 type routeActions struct {
 	first []*scope
-	more  int // index of the first rule that did not fit into first, or 0
+	more  int // index of the first rule that was left out because the list above is full, or 0
 }
 
 func (x *routeActions) add(s *scope) {
@@ -74,8 +74,8 @@ func (x *routeActions) add(s *scope) {
 	}
 }
 
-// anyBefore reports whether a route action before the rule at index might match a request that s
-// matches.
+// anyBefore reports whether an earlier rule with the action "route" might match a request that s
+// matches. Earlier means that the rule's position is less than index.
 func (x *routeActions) anyBefore(index int, s *scope) bool {
 	return x.more > 0 && x.more < index || slices.ContainsFunc(x.first, func(r *scope) bool { return r.index < index && r.mayOverlap(s) })
 }
@@ -113,7 +113,7 @@ type scopeKey struct{ host, path string }
 type scope struct {
 	*Rule
 	index int
-	hosts []string // in lower case
+	hosts []string // the rule's hosts, in lower case
 	keys  []ruleKey
 }
 
@@ -201,8 +201,8 @@ func (s *scope) mayOverlap(o *scope) bool {
 		}))
 }
 
-// coversAll reports whether every item of inner is contained in an item of outer. An empty list
-// matches everything.
+// coversAll reports whether every item of the inner list is contained in some item of the outer
+// list. An empty list matches everything.
 func coversAll[T any](outer, inner []T, in func(outer, inner T) bool) bool {
 	if len(outer) == 0 || len(inner) == 0 {
 		return len(outer) == 0

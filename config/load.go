@@ -15,10 +15,10 @@ import (
 type Source struct {
 	File string   // path of the YAML file, or ""
 	Env  []string // KEY=VALUE as from os.Environ; unrelated variables are ignored
-	Set  []string // KEY=VALUE, as --set takes them
+	Set  []string // KEY=VALUE arguments of the --set flags
 }
 
-const dataDirWithoutFile = "./quorate-data" // the data directory if there is no file
+const dataDirWithoutFile = "./quorate-data" // default data directory if there is no configuration file
 
 // Load reads and validates a configuration. If the file cannot be read, the error wraps the cause.
 // All problems with the contents are returned together as an Errors. Relative paths are resolved
@@ -99,7 +99,7 @@ type loader struct {
 	bad  *positionTree // the keys that have errors
 	size expansion
 
-	misspelled []string // keys that an unknown key probably stands for
+	misspelled []string // valid keys that the user probably meant when writing an unknown key
 
 	sent bool // the text came from another host, so files must not be read
 }
@@ -132,7 +132,7 @@ func (l *loader) report(at position, path, value, rule, advice string) {
 func (l *loader) applyDerivedDefaults() {
 	c := l.cfg
 	for _, key := range l.misspelled {
-		if !c.positions.contains(key) { // the key is missing, which the error about the misspelled key already explains
+		if !c.positions.contains(key) { // suppress errors about the missing key: the misspelling is already reported
 			l.bad.set(key, position{})
 		}
 	}

@@ -37,7 +37,8 @@ func TestReleasedKeys(t *testing.T) {
 	chdirToFixtures(t)
 	writeTestFile(t, "empty.yaml", "", 0o644)
 	want := mustLoad(t, Source{File: "empty.yaml"})
-	// These defaults are higher now.
+	// These defaults have been raised since the release, so expect the old values that
+	// released.yaml sets.
 	want.MCMP.MaxMessageBytes, want.Shared.Limits.AliasesPerWorker, want.Shared.Limits.ContextsPerWorker = 64<<10, 100, 500
 	if !reflect.DeepEqual(valuesOnly(c), valuesOnly(want)) {
 		t.Errorf("released.yaml gives\n%+v\nthe defaults are\n%+v", valuesOnly(c), valuesOnly(want))
@@ -80,7 +81,7 @@ func TestStarterFileHasDefaults(t *testing.T) {
 	}
 }
 
-// Every tag is exercised once, because an invalid tag panics.
+// An invalid struct tag causes a panic when it is used, so this test uses every tag once.
 func TestStructTagsAreValid(t *testing.T) {
 	var visit func(typ reflect.Type)
 	visit = func(typ reflect.Type) {
@@ -198,8 +199,8 @@ func TestEnvAndFlagsOverrideValues(t *testing.T) {
 			got: func(c *Config) any { return c.Admin.Console }, want: true},
 		{set: []string{"upstream.upgrade.connectors.w1=http://x:1", "upstream.upgrade.connectors.w2=https://[::1]:2"},
 			got: func(c *Config) any { return c.Upstream.Upgrade.Connectors }, want: map[string]string{"w1": "http://x:1", "w2": "https://[::1]:2"}},
-		// Ignored: quorate's own non-setting variables, those that Kubernetes sets, and unrelated
-		// names.
+		// These variables must be ignored: quorate's own variables that are not settings, variables
+		// that Kubernetes sets, and unrelated names.
 		{env: []string{"QUORATE_ADDR=x", "QUORATE_TOKEN_FILE=x", "QUORATE_CONFIG=x", "QUORATE_PORT=tcp://10.0.0.1:80", "QUORATE_PORT_8080_TCP=x",
 			"QUORATE_TRAFFIC_SERVICE_HOST=10.0.0.1", "QUORATE__X=1", "QUORATE_=1", "TRAFFIC__READY_PATH=/x", "quorate_log__level=debug"},
 			got: func(c *Config) any { return c.KeysSet() }, want: 0},
@@ -265,7 +266,8 @@ func TestOverridesRefused(t *testing.T) {
 	}
 }
 
-// Errors of the file come first, in its order, then those of the environment, then those of --set.
+// Errors in the file come first, in line order, followed by errors in the environment and then in
+// --set flags.
 func TestErrorOrder(t *testing.T) {
 	chdirToFixtures(t)
 	writeTestFile(t, "q.yaml", "log:\n  level: loud\nreplica:\n  nam: x\n", 0o644)
@@ -472,7 +474,7 @@ func TestChangedKeysAreListed(t *testing.T) {
 func TestKeysSet(t *testing.T) {
 	chdirToFixtures(t, "testdata/quorate.yaml")
 	c := mustLoad(t, Source{File: "quorate.yaml"})
-	if n := c.KeysSet(); n != 9 { // a list is one key
+	if n := c.KeysSet(); n != 9 { // a list counts as one key, however many items it has
 		t.Errorf("%d keys set, want 9", n)
 	}
 	if !c.Given("shared.rules") || !c.Given("shared") || c.Given("shared.voters") || c.Given("traffic.time") {

@@ -16,8 +16,9 @@ var shellSyntax = regexp.MustCompile(`^(~|(.*?/)??\$[A-Za-z_]|.*?\$\{)[^/]*`)
 
 const notExpanded = "quorate does not expand ~ or environment variables in paths"
 
-// checkLiteralPath refuses a path that relies on expansion by a shell, and reports whether the path can be
-// used. A path that exists under its literal name only gets a warning: a replica may have its data there.
+// checkLiteralPath rejects a path that relies on shell expansion, and reports whether the path can
+// be used. If a file with the unexpanded name exists, the path causes only a warning, because a
+// replica may already store its data there.
 func (l *loader) checkLiteralPath(key, name string) bool {
 	prefix := shellSyntax.FindString(name)
 	if prefix == "" {
@@ -39,8 +40,8 @@ func canonicalOutput(name string) string {
 	return name
 }
 
-// looksLikeKeyword reports whether an output is unlikely to be meant as a file name: a keyword or
-// pipe of another server, or a misspelled standard stream.
+// looksLikeKeyword reports whether a log output was probably not meant as a file name. Examples are
+// another server's keyword ("syslog"), a pipe ("|command") and a misspelled "stdout".
 func looksLikeKeyword(name string) bool {
 	word, _, _ := strings.Cut(strings.ToLower(strings.Map(asciiEquivalent, name)), ":")
 	word = strings.NewReplacer(".", "", ",", "", ";", "", "-", "", "_", "", " ", "").Replace(word)

@@ -21,7 +21,7 @@ const (
 // The tree structure makes the cost of a lookup independent of the number of keys. A nil tree is
 // empty.
 type positionTree struct {
-	at    *position // nil if only keys below this one were set
+	at    *position // where this key was set; nil if only keys below it were set
 	below map[string]*positionTree
 }
 

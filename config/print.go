@@ -61,7 +61,8 @@ func Differences(a, b Shared) []Difference {
 	return all
 }
 
-// Over returns held with the shared keys that are set in c replaced by their values from c.
+// Over returns a copy of the held argument, in which every shared key that is set in c has its
+// value from c.
 func (c *Config) Over(held Shared) Shared {
 	visitKeyPairs(reflect.ValueOf(c.Shared), reflect.ValueOf(&held).Elem(), "shared", func(key string, given, held reflect.Value) {
 		if c.Given(key) {
@@ -135,7 +136,7 @@ type printer struct {
 	positions *positionTree
 	brief     bool // omit keys that were not set
 
-	sources map[string]string // if not nil, receives the origin of each value by key
+	sources map[string]string // if not nil, the printer records here where each key's value was set
 }
 
 func (p *printer) writeSection(v reflect.Value, path, indent string) {
@@ -171,9 +172,9 @@ func (p *printer) writeItem(v reflect.Value, path, indent string, brief bool) {
 	p.out.WriteString(indent + "- " + strings.TrimLeft(inner.out.String(), " "))
 }
 
-// writeLine writes text followed by the source of the value at path, or by all sources if list
-// items came from several. If short is true, the value may have been written in place of its list
-// item.
+// writeLine writes text, followed by a YAML comment that lists the sources of the value at path. If
+// the short argument is true, the key is the short form of a list item (see shortField), so the
+// item's source is used if the key has none.
 func (p *printer) writeLine(text, path string, short bool) {
 	at := position{place: "default"}
 	if own := p.positions.get(path); own != nil {

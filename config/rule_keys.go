@@ -26,11 +26,13 @@ var ruleKeySpecs = []struct {
 
 func anyRule(*Rule) bool { return true }
 
-// redirectsToHTTPS distinguishes redirect_to_https: true from false. The value false overrides the
-// listener's redirect, so it has an effect even if an action responds.
+// redirectsToHTTPS reports whether the rule sets redirect_to_https to true. Only true is made
+// ineffective by a reject or redirect action; false still has an effect, because it turns off the
+// listener's redirect.
 func (r *Rule) redirectsToHTTPS() bool { return r.RedirectToHTTPS.Value }
 
-// A ruleKey is one key that a rule sets, as opposed to a matcher.
+// A ruleKey is one setting that a rule applies to the requests it matches. Matchers such as hosts
+// are not ruleKeys.
 type ruleKey struct {
 	key  string // identifies the key across rules; the first rule that sets it takes precedence
 	path string // configuration path relative to the rule

@@ -11,16 +11,16 @@ import (
 
 // Costs of the candidates in suggestKeys. The cheapest candidate is suggested.
 const (
-	costAlso      = 1  // the name is in the "also" tag of a key in the same section
-	costWords     = 5  // the name has the words of a path: idle_timeout for timeouts.idle
-	costLetter    = 10 // per edit needed to reach a key in the same section
-	costBelow     = 12 // a key of the same name in a section below
-	costElsewhere = 30 // a key of the same name in another section
+	costAlso      = 1  // the unknown name is in the "also" tag of a key in the same section
+	costWords     = 5  // the unknown name has the words of a key path: idle_timeout for timeouts.idle
+	costLetter    = 10 // cost per edit that turns the unknown name into a key of the same section
+	costBelow     = 12 // a nested section has a key with the unknown name
+	costElsewhere = 30 // an unrelated section has a key with the unknown name
 )
 
-// suggestKeys returns the keys that were probably meant by name, which is unknown in the section at
-// path. A key in the same section is returned by name, and any other by its path. It returns two
-// keys if they are equally likely, and none if there is no match or too many.
+// suggestKeys returns the keys that the user probably meant by an unknown name in the section at
+// path. A key in the same section is returned by name, and any other key by its full path. Two keys
+// are returned if they are equally likely, and none if there is no match or too many.
 func suggestKeys(path string, section reflect.Type, name string) []string {
 	var found []string
 	best := 1000
@@ -42,7 +42,7 @@ func suggestKeys(path string, section reflect.Type, name string) []string {
 		}
 	}
 	path, name = stripIndexes(path), canonicalWords(name)
-	depth := 0 // of the section
+	depth := 0 // nesting depth of the section; 0 for the top level
 	if path != "" {
 		depth = strings.Count(path, ".") + 1
 	}
@@ -91,14 +91,15 @@ func canonicalWords(name string) string {
 	return strings.Join(all, " ")
 }
 
-// knownKey is a key with its path, in which a[].b is a key of list items.
+// A knownKey is a valid key with its full path. In the path, a[].b stands for key b of any item of
+// list a.
 type knownKey struct {
 	field
 	path string
 	ends []string // canonicalWords of each suffix of the path, longest first
 }
 
-// allKeys are the keys of all sections.
+// allKeys returns the keys of all sections. The list is computed on first use.
 var allKeys = sync.OnceValue(func() []knownKey { return keysOf(reflect.TypeFor[Config](), "") })
 
 func keysOf(section reflect.Type, path string) []knownKey {

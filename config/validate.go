@@ -265,7 +265,7 @@ func (l *loader) checkTraffic() {
 		case !x.RedirectToHTTPS:
 		case x.TLS != nil:
 			l.addError(path+".redirect_to_https", "the listener already uses TLS: remove either redirect_to_https or tls", "")
-		case !secured && len(t.TrustedProxies) == 0: // otherwise a front-end load balancer may terminate TLS
+		case !secured && len(t.TrustedProxies) == 0: // no warning with trusted proxies, because they may terminate TLS
 			l.warn(path+".redirect_to_https", "no traffic listener uses TLS, so another server must handle the HTTPS requests")
 		}
 		if x.Protocols.Given && len(x.Protocols.Value) == 0 && !l.hasError(path+".protocols") {
@@ -340,7 +340,8 @@ func (l *loader) checkAddresses() {
 			if !addressesConflict(a.address, b.address) {
 				continue
 			}
-			// Report the error for the key that was set, not for a default.
+			// If only one of the two addresses was set explicitly, report the error for that key
+			// rather than for the default.
 			first, second := b.path, a.path
 			if !c.positions.contains(second) && c.positions.contains(first) {
 				first, second = second, first
@@ -365,8 +366,8 @@ func addressesConflict(a, b string) bool {
 	return nA == nB && nA != 0 && (isWildcard(hostA) || isWildcard(hostB) || sameHost(hostA, hostB))
 }
 
-// sameHost compares addresses as addresses and names without regard to case. localhost is
-// 127.0.0.1.
+// sameHost reports whether a and b denote the same host. IP addresses are compared by value and
+// names case-insensitively. The name localhost equals 127.0.0.1.
 func sameHost(a, b string) bool {
 	ipA, errA := netip.ParseAddr(strings.Replace(strings.ToLower(a), "localhost", "127.0.0.1", 1))
 	ipB, errB := netip.ParseAddr(strings.Replace(strings.ToLower(b), "localhost", "127.0.0.1", 1))

@@ -12,9 +12,9 @@ import (
 	"github.com/quorate/quorate/internal/base/textfile"
 )
 
-// checkFile validates the file that a key refers to. A file of kind ca must contain certificates,
-// and a secret must not be empty or world-writable. checkPair validates the contents of a file of
-// kind plain.
+// checkFile validates the file that a key refers to, according to the key's "file" tag. A "ca" file
+// must contain certificates, and a "secret" file must not be empty or world-writable. The contents
+// of a "plain" file are validated by checkPair.
 func (l *loader) checkFile(path, name, kind string) {
 	info, text := l.readFile(path, name)
 	if info == nil {
@@ -72,7 +72,7 @@ func (l *loader) readPages() {
 func (l *loader) readPage(r *Rule, rule, status string) {
 	key := joinPath(rule, "error_page_files."+status)
 	if l.size.exceeded() != "" {
-		l.bad.set(key, position{}) // the page that exceeded the limit has the error
+		l.bad.set(key, position{}) // report no further error: the page that first exceeded the size limit has one
 		return
 	}
 	if l.sent {
@@ -136,7 +136,7 @@ func (l *loader) checkPair(path, cert, key string) {
 		l.addPEMError(certPath, err)
 	default:
 		pair, err := textfile.Pair(cert, key)
-		if k, ok := pair.PrivateKey.(*rsa.PrivateKey); ok && k.N.BitLen() < 1024 { // crypto/rsa refuses to sign with it
+		if k, ok := pair.PrivateKey.(*rsa.PrivateKey); ok && k.N.BitLen() < 1024 { // crypto/rsa refuses to sign with a key this short
 			l.warn(keyPath, fmt.Sprintf("the RSA key has only %d bits, so every handshake with it fails: use at least 2048 bits", k.N.BitLen()))
 		}
 		if bad, ok := errors.AsType[*textfile.PEMError](err); ok && bad.File != cert {

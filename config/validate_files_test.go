@@ -13,7 +13,7 @@ import (
 
 func TestWarningAboutShortRSAKey(t *testing.T) {
 	chdirToFixtures(t)
-	t.Setenv("GODEBUG", "rsa1024min=0") // to generate the key
+	t.Setenv("GODEBUG", "rsa1024min=0") // without this setting, Go refuses to generate a 512-bit key
 	key, err := rsa.GenerateKey(rand.Reader, 512)
 	if err != nil {
 		t.Fatal(err)

@@ -51,7 +51,7 @@ func (l *loader) checkRule(path string, r *Rule) {
 	}
 	if hosts := path + ".hosts"; !r.setsOnlyAction() {
 		l.rejectEmptyList(hosts, len(r.Hosts))
-	} else if len(r.Hosts) == 0 && l.cfg.positions.contains(hosts) && !l.hasError(hosts) { // only a warning, because the first release accepted it
+	} else if len(r.Hosts) == 0 && l.cfg.positions.contains(hosts) && !l.hasError(hosts) { // only a warning, because the first release accepted an empty host list
 		l.warn(hosts, "an empty list matches all hosts; if that is intended, omit the setting")
 	}
 	l.rejectEmptyList(path+".ports", len(r.Ports))
@@ -153,12 +153,12 @@ func (c *Config) eachUnmet(rules []Rule, found func(key, value, what string)) {
 		known[x.RulesPort.Or(n)] = true
 	}
 	if len(known) == 0 {
-		return // a witness
+		return // a replica without traffic listeners is a witness, which applies no rules
 	}
 	for i, r := range rules {
 		path := indexPath("shared.rules", i)
 		if r.ClientCertificate == "required" && !asks {
-			asks = true // one warning is enough
+			asks = true // suppress the same warning for later rules
 			found(path+".client_certificate", r.ClientCertificate, "no traffic listener requests client certificates; set tls.client_auth: request on a listener")
 		}
 		for k, port := range r.Ports {
@@ -170,8 +170,8 @@ func (c *Config) eachUnmet(rules []Rule, found func(key, value, what string)) {
 	}
 }
 
-// isForCluster reports whether only shared keys were set, which means that the file is meant for a
-// cluster whose replicas have their own files.
+// isForCluster reports whether only keys in the `shared` section were set. Such a file describes
+// cluster-wide settings, not one replica; each replica then has its own file.
 func (c *Config) isForCluster() bool {
 	for section := range c.positions.below {
 		if section != "shared" {

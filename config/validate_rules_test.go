@@ -151,7 +151,8 @@ func TestEmptyLists(t *testing.T) {
 	if _, err := LoadShared("q.yaml", []byte("shared: {workers: [{name: a, url: http://h, hosts: []}]}\n")); err == nil || !strings.Contains(err.Error(), "shared.workers[0].hosts: []: must not be empty") {
 		t.Error(err)
 	}
-	// The first release accepted such rules and had an example with hosts: [].
+	// An empty host list causes only a warning in a rule that sets just an action. The first
+	// release accepted such rules, and one of its examples had hosts: [].
 	c, err := LoadShared("q.yaml", []byte("shared: {rules: [{hosts: [], action: reject}]}\n"))
 	if want := []string{"q.yaml:1: shared.rules[0].hosts: []: an empty list matches all hosts; if that is intended, omit the setting"}; err != nil || !slices.Equal(c.Warnings, want) {
 		t.Errorf("%v, %q, want %q", err, c.Warnings, want)
@@ -164,11 +165,12 @@ func TestEmptyLists(t *testing.T) {
 	}
 }
 
-// Exactly the keys that an earlier rule always shadows cause a warning.
+// A key causes a warning if and only if an earlier rule sets the same key for all of the same
+// requests.
 func TestShadowedKeysCauseWarning(t *testing.T) {
 	for _, x := range []struct {
 		rules string
-		want  []string // rule index, key, and index of the shadowing rule
+		want  []string // each warning as "RULE KEY SHADOWING_RULE", with rules given by index
 	}{
 		{"[{action: reject}, {path_prefix: /a, action: reject}]", []string{"1 action 0"}},
 		{"[{path_prefix: /a, action: reject}, {action: reject}]", nil},
@@ -274,7 +276,7 @@ func TestRulesWithoutListener(t *testing.T) {
 		set  []string
 		want []string
 	}{
-		{nil, nil}, // for a cluster whose replicas have listeners of their own
+		{nil, nil}, // no warning: a file with only shared keys does not describe the listeners
 		{[]string{"replica.name=lb1"}, []string{
 			"--set: shared.rules[0].client_certificate: required: no traffic listener requests client certificates; set tls.client_auth: request on a listener",
 			"--set: shared.rules[0].ports[1]: 8443: no traffic listener has this port",
@@ -311,7 +313,7 @@ func TestSuspiciousRulesCauseWarning(t *testing.T) {
 		"[{path: /shop, action: redirect, to: /shop/new}]":                                                 "",
 		"[{path: /a, action: redirect, to: /b}, {path: /b, action: redirect, to: /a}]":                     "shared.rules[0].to: /b" + circle + "\nq.yaml:1: shared.rules[1].to: /a" + circle,
 		"[{hosts: [a.example, www.a.example], action: redirect, to: 'http://www.a.example/'}]":             "shared.rules[0].to: http://www.a.example/" + circle,
-		"[{hosts: [a.example], action: redirect, to: 'https://a.example/', keep_path: true}]":              "", // no listener has TLS
+		"[{hosts: [a.example], action: redirect, to: 'https://a.example/', keep_path: true}]":              "", // no loop: without a TLS listener, another server must handle the https URL
 		"[{hosts: [a.example], action: redirect, to: 'http://a.example:9000/'}]":                           "",
 		"[{methods: [POST], action: redirect, to: /}]":                                                     "",
 		"[{methods: [POST], action: redirect, status: 307, to: /}]":                                        "shared.rules[0].to: /" + circle,
@@ -338,7 +340,8 @@ func TestSuspiciousRulesCauseWarning(t *testing.T) {
 	if c := mustLoad(t, Source{Set: append(secured, "shared.rules[0].scheme=http")}); len(c.Warnings) > 0 {
 		t.Errorf("%q", c.Warnings)
 	}
-	// A rule that uses keys newer than the first release is rejected if its path cannot match.
+	// A path that can never match is an error, not a warning, if the rule uses keys added after the
+	// first release.
 	for path, want := range map[string]string{"/a%20b": "must be written without percent-encoding: /a b", "/a//b": "must not contain // or dot segments", "/a/.": "must not contain // or dot segments", "/a%00": "must not contain percent-encoding", "/a?b": "must be a path without ?"} {
 		for _, key := range []string{"path", "path_prefix"} {
 			if _, err := LoadShared("q.yaml", []byte("shared: {rules: [{allow_clients: [none], "+key+": '"+path+"'}]}\n")); err == nil || !strings.Contains(err.Error(), want) {

@@ -159,7 +159,8 @@ func isRuleHost(s string) bool {
 	return isHost(name)
 }
 
-// allDigitsAndDots distinguishes a mistyped IPv4 address from a host name.
+// allDigitsAndDots reports whether s consists only of digits and dots. Such a string is treated as
+// a mistyped IPv4 address, not as a host name.
 func allDigitsAndDots(s string) bool { return strings.Trim(s, "0123456789.") == "" }
 
 // isAddress reports whether s is HOST:PORT. If listen is true, the host can be empty and the port
@@ -193,8 +194,8 @@ func withBrackets(s string) string {
 	return ""
 }
 
-// bracketAdvice shows the correct form of an IPv6 address in s, a value that broke a rule of checkText. It
-// returns "" if missing brackets are not the problem.
+// bracketAdvice returns advice that shows s with its IPv6 address in brackets. s is a value that
+// checkText rejected for the given rule. The result is "" if missing brackets are not the problem.
 func bracketAdvice(rule, s string) string {
 	scheme := ""
 	switch rule {
@@ -233,8 +234,8 @@ func checkPathSyntax(s string) string {
 	return ""
 }
 
-// percentEscape matches the escapes that are always decoded in request paths, which is all except
-// %2F.
+// percentEscape matches the percent-escapes that are always decoded in request paths: every escape
+// except %2F.
 var percentEscape = regexp.MustCompile(`%([013-9A-Fa-f][0-9A-Fa-f]|2[0-9A-Ea-e])`)
 
 // checkPathCanMatch returns why s can never match a decoded request path, or "" if it can.

@@ -39,7 +39,7 @@ func (a Auto[T]) Or(auto T) T {
 	return auto
 }
 
-// automatic marks all types Auto[T], for code that uses reflection.
+// automatic is a marker method that lets isAuto recognize any Auto[T] through reflection.
 func (Auto[T]) automatic() {}
 
 const (
@@ -61,7 +61,8 @@ var (
 	errPrefix   = mustBe("a network such as 10.0.0.0/8")
 )
 
-// mustBe is the error for a value of the wrong form. It describes the right form.
+// mustBe is the error for a malformed value. The string describes the expected format, such as
+// "true or false".
 type mustBe string
 
 func (e mustBe) Error() string { return "must be " + string(e) }
@@ -179,7 +180,7 @@ func parseDuration(s string) (time.Duration, bool) {
 	return d, d >= 0
 }
 
-// formatDuration uses one unit if that is possible: 7d, 5m, 75s.
+// formatDuration formats d with a single unit if possible, such as 7d, 5m or 75s.
 func formatDuration(d time.Duration) string {
 	for _, u := range []struct {
 		unit time.Duration

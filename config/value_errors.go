@@ -7,8 +7,8 @@ import (
 )
 
 // Refused returns an Errors for values that another package has found invalid, for example because
-// of the contents of a file. rules maps each key to the reason. Refused returns nil if rules is
-// empty.
+// of the contents of a file. The rules argument maps each invalid key to the reason. Refused
+// returns nil if that map is empty.
 func (c *Config) Refused(rules map[string]string) error {
 	if len(rules) == 0 {
 		return nil

@@ -94,7 +94,7 @@ func TestTextsRefused(t *testing.T) {
 	}
 }
 
-// A value that is written as text is read as the same value.
+// Formatting a value and parsing the result gives the original value.
 func TestTextRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		for _, x := range []any{

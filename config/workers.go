@@ -25,10 +25,11 @@ type Worker struct {
 	ResponseTimeout time.Duration `key:"response_timeout" doc:"Response timeout of this worker. 0: use upstream.response_timeout"`
 }
 
-// defaultPorts are the ports of URLs that have none.
+// defaultPorts maps each scheme to the port that is used if a worker's URL has no port.
 var defaultPorts = map[string]int{"http": 80, "https": 443, "ajp": 8009}
 
-// Address splits the URL of a valid Worker. An IPv6 address is in brackets.
+// Address returns the scheme, host and port of the worker's URL, which must be valid. An IPv6 host
+// is returned in brackets.
 func (w *Worker) Address() (scheme, host string, port int) {
 	u, err := url.Parse(w.URL)
 	if err != nil {

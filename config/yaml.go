@@ -32,7 +32,8 @@ func (l *loader) decodeFile(root reflect.Value, name string) error {
 	return nil
 }
 
-// decodeText decodes YAML or JSON into root. If only is not empty, it decodes just that section.
+// decodeText decodes YAML or JSON into root. If the only argument is not empty, just the top-level
+// section with that name is decoded.
 func (l *loader) decodeText(root reflect.Value, text []byte, only string) {
 	text, err := textfile.Clean(text)
 	if err != nil {
@@ -63,8 +64,8 @@ func (l *loader) decodeText(root reflect.Value, text []byte, only string) {
 	}
 }
 
-// decodeDocument decodes a document's top node into root. If only is not empty, it decodes just
-// that section.
+// decodeDocument decodes a document's top node into root. If the only argument is not empty, just
+// the top-level section with that name is decoded.
 func (l *loader) decodeDocument(root reflect.Value, top *yaml.Node, only string) {
 	if only != "" && top.Kind == yaml.MappingNode {
 		top.Content = sectionOf(top.Content, only)
@@ -74,7 +75,7 @@ func (l *loader) decodeDocument(root reflect.Value, top *yaml.Node, only string)
 	}
 }
 
-// sectionOf returns one key of a mapping with its value.
+// sectionOf returns the key node and the value node of the mapping entry with the given name.
 func sectionOf(mapping []*yaml.Node, name string) []*yaml.Node {
 	for i := 0; i+1 < len(mapping); i += 2 {
 		if mapping[i].Value == name {
@@ -91,8 +92,8 @@ func (l *loader) failWhole(at position, rule string) {
 
 var (
 	yamlError = regexp.MustCompile(`(?s)^yaml: (?:line (\d+): )?(.*)$`)
-	// The YAML parser counts lines from 0 and the scanner from 1. These messages come from the
-	// parser.
+	// yamlFromZero matches the messages of the YAML package's parser, whose line numbers start at
+	// 0. The line numbers in messages of its scanner start at 1.
 	yamlFromZero = regexp.MustCompile(`^did not find expected (<|node content|',')`)
 	yamlBlock    = regexp.MustCompile(`^did not find expected (key|'-' indicator)$`)
 	yamlAnchor   = regexp.MustCompile(`^unknown anchor '(.*)' referenced$`)
@@ -124,8 +125,9 @@ func (l *loader) addSyntaxError(text []byte, err error) {
 	l.failWhole(l.linePosition(line, 0), "invalid YAML: "+what)
 }
 
-// firstLineWith finds the line that breaks a block, because the parser reports the line where the
-// block starts. It returns the last line of the shortest prefix of text that has the same error.
+// firstLineWith returns the line that causes the YAML error given by the what argument. The parser
+// reports only where the enclosing block starts, so this function searches for the shortest prefix
+// of text that has the same error, and returns its last line.
 func firstLineWith(text []byte, what string) int {
 	lines := slices.Collect(bytes.Lines(text))
 	return 1 + sort.Search(len(lines)-1, func(i int) bool {
@@ -214,7 +216,7 @@ func (l *loader) decodeNode(v reflect.Value, path string, n *yaml.Node) {
 		case n.Kind == yaml.MappingNode:
 			l.decodeSection(v, path, n)
 		case isNull(n):
-			// All keys of the section are commented out.
+			// A section without a value is valid: all of its keys may be commented out.
 		case n.Kind == yaml.ScalarNode && found:
 			l.decodeNode(v.FieldByIndex(short.index), path, n)
 		case missingSpaceError(t, n.Value) != "":
@@ -330,12 +332,12 @@ const noMergeKeys = "YAML merge keys are not supported: write the keys out, or u
 // addUnknownKey adds an error for an unknown key and suggests a similar one.
 func (l *loader) addUnknownKey(at position, path string, section reflect.Type, name string) {
 	if len(l.errs.List) > maxErrors {
-		return // the search for a similar key is expensive
+		return // the error would not be listed, so skip the expensive search for a similar key
 	}
 	rule := "unknown setting"
 	near, closed := suggestKeys(path, section, name), missingSpaceError(section, name)
 	switch {
-	case describeLookalike(name) != "": // report adds advice about the character
+	case describeLookalike(name) != "": // no suggestion: loader.report adds advice about the look-alike character
 	case name == "<<":
 		rule = noMergeKeys
 	case closed != "":

@@ -162,7 +162,8 @@ func asciiEquivalent(r rune) rune {
 }
 
 // isInvisible reports whether r is an invisible format character, such as the U+202A that Windows
-// puts before a copied path. The two joiners are exempt, because some scripts need them.
+// puts before a copied path. The zero-width joiner and non-joiner are exempt, because some writing
+// systems need them.
 func isInvisible(r rune) bool { return unicode.Is(unicode.Cf, r) && r != '\u200c' && r != '\u200d' }
 
 // describeLookalike describes the first character of s that is invisible or resembles an ASCII

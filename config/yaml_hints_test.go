@@ -26,7 +26,7 @@ func TestYAMLMistakesAreDescribed(t *testing.T) {
 		blank = "\n  contains the whitespace character U+00A0: replace it with a regular space"
 	)
 	for text, want := range map[string]string{
-		// Tabs.
+		// Tabs where YAML requires spaces.
 		"traffic:\n\tready_path: /x\n":            "2: " + tab,
 		"traffic:\r\n\tready_path: /x\r\n":        "2: " + tab,
 		"traffic:\n  \tready_path: /x\n":          "2: " + tab,
@@ -62,7 +62,7 @@ func TestYAMLMistakesAreDescribed(t *testing.T) {
 		"```yaml\nlog: {level: info}\n```\n":                                   "1: invalid YAML: the line is a Markdown code fence: remove it",
 		"log: &a {level: info}\nshared: {rules: [{<<: *a, action: reject}]}\n": "2: shared.rules[0].<<: {...}: YAML merge keys are not supported: write the keys out, or use an alias for the whole value",
 
-		// Colons.
+		// Missing colons, and missing spaces after colons.
 		"log:\n  level:info\n":                        "2: log: level:info: missing space after the colon: level: info",
 		"log:\n  level:info\n  format: text\n":        "2: invalid YAML: missing space after the colon: level: info",
 		"log:\n  format: text\n  level:info\n":        "3: invalid YAML: missing space after the colon: level: info",
@@ -70,7 +70,7 @@ func TestYAMLMistakesAreDescribed(t *testing.T) {
 		"log\n  level: info\n":                        "1: invalid YAML: missing colon: log:",
 		"traffic:\n  listeners: ['a:1', localhost:2]": "",
 
-		// Encodings and characters that look like others.
+		// Wrong encodings, and characters that resemble ASCII characters.
 		"\ufefflog:\r\n  level: info\r\n":            "",
 		"l\x00o\x00g\x00:\x00 \x00{\x00}\x00":        utf16,
 		"\xff\xfel\x00o\x00g\x00:\x00":               utf16,
@@ -127,7 +127,8 @@ func TestUnknownKeyGetsSuggestion(t *testing.T) {
 	}
 }
 
-// A list that contains itself is shown without its items.
+// The error message abbreviates a list that contains itself as [...], instead of recursing
+// indefinitely.
 func TestDottedCycle(t *testing.T) {
 	chdirToFixtures(t)
 	if got := errorsOf(t, "log.level: &x [*x]"); !strings.HasSuffix(got, "\n  log:\n    level: [...]") {

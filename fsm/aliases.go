@@ -19,8 +19,8 @@ func (n *Node) aliasPositions() *tree[aliasPosition] {
 	return &all
 }
 
-// findVHost returns the index of the virtual host that has the first of aliases or, failing that,
-// any of the others. It returns -1 if there is no such host.
+// findVHost returns the index of the virtual host that has aliases[0] or, failing that, any other
+// of the given aliases. It returns -1 if there is no such virtual host.
 func (n *Node) findVHost(aliases []string) int {
 	if len(aliases) == 0 || len(n.VHosts) == 0 {
 		return -1
@@ -51,7 +51,7 @@ func (n *Node) addAliases(at int, aliases []string, room *capacity, failed *fail
 	var all *tree[aliasPosition]
 	for i, a := range aliases {
 		if v := &n.VHosts[at]; i < len(v.Aliases) && v.Aliases[i] == a {
-			continue // the common case: same aliases in the same order
+			continue // common case: the message lists the known aliases in their stored order
 		}
 		if all == nil {
 			all = n.aliasPositions()
@@ -65,7 +65,8 @@ func (n *Node) addAliases(at int, aliases []string, room *capacity, failed *fail
 // that virtual host. If another virtual host has the alias, the alias is moved. A host that loses
 // its last alias is deleted, and its contexts are also moved.
 //
-// all holds the positions of all aliases. Only the positions within n.VHosts[at] are kept accurate.
+// The all argument holds the position of every alias of n. addAlias keeps only the positions within
+// n.VHosts[at] up to date.
 func (n *Node) addAlias(at int, alias string, all *tree[aliasPosition], room *capacity, failed *failures) int {
 	v, name := &n.VHosts[at], Lower(alias)
 	had, known := all.get(name)

@@ -53,7 +53,8 @@ func (s *State) applyInPlace(e *Entry) []Result {
 }
 
 // Preview returns the state and result that c would produce at the time of s, bypassing the dedupe
-// window. A replica without a leader uses it to stop traffic to a worker that requests this.
+// window. A replica without a leader uses Preview to honour a worker's request to stop receiving
+// traffic.
 func Preview(s *State, c Command) (*State, Result) {
 	next := *s
 	var r Result
@@ -83,7 +84,9 @@ func (s *State) certainlyChanges(c *Command) bool {
 	case OpStatus:
 		return c.Load != n.Load && s.validateCommand(c) == ""
 	case OpEnable, OpDisable, OpStop:
-		if c.Whole || len(c.Aliases) == 0 || s.Schema() < 2 || len(n.Missing) > 0 { // a context that exceeds a limit would look new every time
+		// A context that was omitted because of a limit is never stored, so the check below would
+		// mistake every message about it for a change.
+		if c.Whole || len(c.Aliases) == 0 || s.Schema() < 2 || len(n.Missing) > 0 {
 			return false
 		}
 		v := n.vhostFor(c.Aliases[:1])
@@ -144,7 +147,7 @@ func (s *State) applyCommand(c *Command, r *Result) {
 		t.applySchema()
 	case OpBar:
 		t.applyBar()
-	case OpTick: // applyInPlace has already advanced the time and run expire
+	case OpTick: // nothing to do: applyInPlace has already advanced the time and deleted expired records
 	}
 }
 
@@ -155,8 +158,8 @@ func (t applier) rejectUnknownNode() {
 }
 
 // liveNode returns the command's node, or nil if the node is unknown or removed. It also returns
-// nil for a worker's message that addresses a static worker, because only operators can change
-// those.
+// nil if a worker's message addresses a static worker, because only operators can change static
+// workers.
 func (t applier) liveNode() *Node {
 	n := t.Node(t.c.Route)
 	if n == nil || n.Removed != 0 || n.Config.Fixed && t.c.Origin == FromWorker {

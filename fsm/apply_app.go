@@ -75,7 +75,9 @@ func (t applier) setListedStatuses(old *Node) {
 			}
 		}
 		if len(changed) == 0 && len(t.r.Events) == before {
-			changed = t.c.Contexts[:1] // an alias was added, or a lingering context was deleted
+			// No status changed, but an alias was added or a lingering context was deleted. Record
+			// one event for that.
+			changed = t.c.Contexts[:1]
 		}
 		t.addAppEvents(changed)
 	}
@@ -104,7 +106,7 @@ func (v *VHost) contextStatus(p Path) Status {
 
 // addAppEvents adds one event for each distinct path.
 func (t applier) addAppEvents(paths []Path) {
-	if len(paths) == 1 { // the common case
+	if len(paths) == 1 { // fast path: a single path needs no check for duplicates
 		t.addAppEvent(paths[0])
 		return
 	}
@@ -126,7 +128,8 @@ func (t applier) addAppEvent(p Path) {
 	t.addEvent(Event{Route: t.c.Route, Context: p, Alias: t.c.Aliases[0], Detail: detail})
 }
 
-// undeploy deletes the command's contexts. A virtual host is deleted with its last context.
+// undeploy deletes the command's contexts from the node. A virtual host that loses its last context
+// is also deleted.
 func (t applier) undeploy(old *Node) {
 	n := old.clone()
 	gone := append(n.removeLingering(t.c.Aliases, t.c.Contexts), n.removeMissing(nil, t.c.Contexts, anyMissing)...)
@@ -155,13 +158,16 @@ func (t applier) undeploy(old *Node) {
 }
 
 // deploy adds the command's virtual host, aliases and contexts to n, which must be a copy, unless n
-// has them already. New contexts get status; if reset is true, so do existing ones.
+// has them already. New contexts get the given status. If the reset argument is true, existing
+// contexts also get that status.
 //
 // It returns the failures to report to the worker. From schema version 2 on there are none, because
 // names that exceed a limit are recorded in n.Missing instead.
 func (t applier) deploy(n *Node, status Status, reset bool) (failed failures) {
 	aliases, contexts, over := t.storableNames()
-	if len(contexts) == 0 { // the aliases were not examined, so their records stay
+	// No context can be stored, so the aliases are not added either. Pass nil to keep their entries
+	// in n.Missing.
+	if len(contexts) == 0 {
 		t.updateMissing(n, nil, over)
 		return nil
 	}
@@ -218,7 +224,9 @@ func (t applier) addWithinLimits(n *Node, aliases []string, contexts []Path, sta
 	}
 	n.removeLingering(aliases, contexts)
 	if created && (len(n.Linger) == 0 || t.Schema() < 2) {
-		n.Resync = false // the worker has resent its applications (from version 2 on, all of them)
+		// The worker has resent its applications, so stop asking for them. From schema version 2
+		// on, this requires that no lingering context is left.
+		n.Resync = false
 	}
 	if t.Intent(n.Route) != nil || len(t.AppHolds()) > 0 {
 		t.imposeHolds(n)

@@ -49,7 +49,7 @@ func (t applier) adoptSettings(s *Settings) {
 	}
 	t.putSettings(s.clone())
 	t.r.Changed, t.r.Settings = true, true
-	t.expire(t.r) // a shorter delay may have elapsed already
+	t.expire(t.r) // with a shorter delay, some records may already be due for deletion
 	t.trimTombstones(t.r)
 	t.trimRemoved(t.r)
 	t.trimIntents()
@@ -65,7 +65,7 @@ func (t applier) applySchema() {
 	c.Schema = t.c.Version
 	t.putCluster(c)
 	for _, n := range t.Nodes() {
-		t.putNode(n) // recompute the digest: version 2 encodes lingering contexts differently
+		t.putNode(n) // store the node again to update its digest: version 2 encodes lingering contexts differently
 	}
 	if t.c.Settings != nil {
 		t.adoptSettings(t.c.Settings)

@@ -110,8 +110,8 @@ func (t applier) staticConflict(old *Node, cfg *NodeConfig) string {
 	return ""
 }
 
-// registerNode returns a new node, with any holds on its route applied. If removed is not nil, it
-// is the removed node with the same route, whose lingering contexts the new node inherits.
+// registerNode returns a new node, with any holds on its route applied. The removed argument is the
+// earlier, removed node with the same route, or nil. The new node inherits its lingering contexts.
 func (t applier) registerNode(removed *Node, cfg NodeConfig) *Node {
 	c := *t.cluster.value
 	n := &Node{Number: c.NextNode, Route: t.c.Route, Config: cfg, Load: -1, New: true}

@@ -98,7 +98,8 @@ func (t applier) cloneIntent() *Intent {
 	return &i
 }
 
-// saveIntent stores i, or deletes it if it is empty, and applies it to n unless n is nil.
+// saveIntent stores the Intent i, or deletes it if it contains no holds. If n is not nil, the holds
+// are also applied to that node.
 func (t applier) saveIntent(i *Intent, n *Node) {
 	if i.Hold == (Hold{}) && len(i.Contexts) == 0 {
 		if old := t.Intent(i.Route); old != nil {

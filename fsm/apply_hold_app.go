@@ -11,7 +11,7 @@ import (
 
 // An AppHold is an operator's drain or hold of an application on all workers.
 type AppHold struct {
-	Alias string // applies only to requests for this host; "" means all hosts
+	Alias string // the hold applies only to requests for this host; "" means all hosts
 	Path  Path
 	Hold  Hold
 	Page  string // maintenance page; "" means the default error response
@@ -105,9 +105,9 @@ func (t applier) saveAppHolds(list []AppHold) {
 // considers the worker's Intent i and the application holds. The application hold wins a tie,
 // because releasing only the worker's hold would have no effect.
 //
-// An application hold for one host does not affect a virtual host that has further aliases, because
-// clients must still reach the application under those. The proxy blocks requests for the held
-// host.
+// An application hold for one host name is ignored here if the virtual host has other aliases,
+// because clients must still reach the application under those aliases. In that case the proxy
+// itself blocks the requests for the held host name.
 func (s *State) effectiveHold(i *Intent, aliases []string, p Path) Hold {
 	strictest := i.strictestHold(aliases, p)
 	list := s.AppHolds()
@@ -142,7 +142,7 @@ func (r *restorePlan) restoreAppHolds() {
 	now, then := r.current.AppHolds(), r.backup.AppHolds()
 	differs := func(p Path) bool { return !slices.EqualFunc(of(now, p), of(then, p), same) }
 	last := Path("")
-	for _, h := range now { // sorted by path
+	for _, h := range now { // the holds are sorted by path, so each path is released only once
 		if h.Path != last && differs(h.Path) {
 			r.add(Command{Op: OpRelease, Context: h.Path})
 		}

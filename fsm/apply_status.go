@@ -17,7 +17,7 @@ func (t applier) applyStatus() {
 		next.Resync = false
 		detail, mess := "told to deploy again", `Node with "`+string(n.Route)+`" JVMRoute has no context`
 		if t.Schema() >= 2 {
-			if t.c.Load != n.Load { // store it now, because the next STATUS may be a full interval away
+			if t.c.Load != n.Load { // store the load factor despite the error reply: the next STATUS may be a full interval away
 				detail = next.setLoad(t.c.Load) + ", " + detail
 			}
 			if paths := n.missingPaths(); len(paths) > 0 {

@@ -97,7 +97,8 @@ func BenchmarkPreviewNothing(b *testing.B) {
 }
 
 // BenchmarkRegister measures the cost per application when 1,000 workers register 50 applications
-// each. The leader first previews a third of the commands, and all are applied in entries of 50.
+// each. A third of the commands are previewed first, as on the leader. All commands are then
+// applied in entries of 50 commands.
 func BenchmarkRegister(b *testing.B) {
 	const workers, contexts, batch = 1000, 50, 50
 	empty, _, err := Apply(stateWithWorkers(b, workers, 1), Entry{Schema: 1, Time: 1_000, Commands: []Command{{Op: OpSchema, Version: SchemaVersion}}})

@@ -11,9 +11,9 @@ import (
 // leader's clock catches up.
 const minRewindMillis = 1000
 
-// rewindClock sets the time back to now, because an earlier leader's clock was ahead. Timestamps
-// that now lie in the future are clamped to now, so that their records expire after the usual delay
-// and show roughly the right date.
+// rewindClock sets the state's time back to the now argument, because an earlier leader's clock was
+// ahead. Later timestamps are lowered to that time, so that their records expire after the usual
+// delay and show roughly the right date.
 func (s *State) rewindClock(now int64, r *Result) {
 	r.Changed = true
 	r.Events = append(r.Events, Event{Op: "CLOCK", Detail: "set back by " + formatMillis(s.Time()-now)})
@@ -72,7 +72,8 @@ func (n *Node) rewindClock(now int64) bool {
 	return back
 }
 
-// clampTimes lowers each of times to at most limit and reports whether any changed.
+// clampTimes lowers every timestamp that is later than the moment argument to that value, and
+// reports whether any timestamp changed.
 func clampTimes(moment int64, times ...*int64) (later bool) {
 	for _, t := range times {
 		if *t > moment {

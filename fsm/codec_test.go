@@ -228,7 +228,7 @@ func TestReadSnapshotRejectsCorruptData(t *testing.T) {
 }
 
 // The hand-written encoder produces the same bytes as the msgpack package, which earlier versions
-// used.
+// of quorate used for encoding.
 func TestWriterMatchesMsgpackPackage(t *testing.T) {
 	var want bytes.Buffer
 	var got writer

@@ -29,13 +29,13 @@ type Op uint8
 const (
 	OpConfig   Op = iota + 1 // Config, Aliases, Contexts, Gone
 	OpEnable                 // Whole, or Aliases and Contexts
-	OpDisable                // as OpEnable
-	OpStop                   // as OpEnable
-	OpRemove                 // as OpEnable
+	OpDisable                // same fields as OpEnable
+	OpStop                   // same fields as OpEnable
+	OpRemove                 // same fields as OpEnable
 	OpStatus                 // Load
-	OpDrain                  // By, Reason, optional Alias, Context and Page; without Route, see AppHold
-	OpHold                   // as OpDrain
-	OpRelease                // as OpDrain
+	OpDrain                  // By, Reason, optional Alias, Context and Page; an empty Route means all workers (see AppHold)
+	OpHold                   // same fields as OpDrain
+	OpRelease                // same fields as OpDrain
 	OpDrop                   // an operator removes a worker: By, Reason
 	OpForm                   // ClusterID, Settings: the first command of a cluster
 	OpSettings               // Settings
@@ -56,11 +56,11 @@ type Command struct {
 	Route   JVMRoute
 
 	Whole    bool        // applies to all contexts of the node ("/*" in MCMP)
-	Config   *NodeConfig // CONFIG
-	Aliases  []string    // as received, in order
-	Contexts []Path      // as received, in order
-	Load     int         // STATUS: -1 out of service, 0 standby, 1 busy … 100 idle
-	Gone     []JVMRoute  // CONFIG: unresponsive or unreachable workers whose route or address can be taken over
+	Config   *NodeConfig // parameters of a CONFIG message
+	Aliases  []string    // aliases from the message, with their original spelling and order
+	Contexts []Path      // context paths from the message, with their original spelling and order
+	Load     int         // load factor from STATUS: -1 out of service, 0 standby, 1 busy … 100 idle
+	Gone     []JVMRoute  // for CONFIG: unresponsive or unreachable workers whose route or address can be taken over
 
 	By      string // name of the operator
 	Reason  string
@@ -77,10 +77,10 @@ type Command struct {
 // NodeConfig holds the CONFIG parameters of a node and its balancer, with defaults for omitted
 // parameters. A static worker uses none of the session fields except Cookie.
 type NodeConfig struct {
-	Balancer string // in lower case; "" means Settings.DefaultBalancer
-	Domain   string // called LBGroup in INFO
-	Type     string // ajp, http, https
-	Host     string // IPv6 in brackets, without zone
+	Balancer string // balancer name in lower case; "" means Settings.DefaultBalancer
+	Domain   string // failover group; called LBGroup in INFO replies
+	Type     string // protocol: ajp, http or https
+	Host     string // host name or IP address; an IPv6 address is in brackets and has no zone
 	Port     int    // 1–65535
 
 	Ping         int64 // health check timeout in ms
@@ -95,7 +95,7 @@ type NodeConfig struct {
 	StickyDrop  bool   // StickySessionRemove
 	Cookie      string // StickySessionCookie; for a static worker, the affinity cookie that quorate sets, if any
 	PathParam   string // StickySessionPath
-	WaitWorker  int    // seconds
+	WaitWorker  int    // seconds that a request waits for an available worker
 	MaxAttempts int
 
 	Fixed bool // a static worker, registered by an operator; requires schema version 3
@@ -120,7 +120,7 @@ const (
 // A Result reports the outcome and the effects of one command.
 type Result struct {
 	Code    Code
-	Mess    string // for Mem: the text after "MEM: "
+	Mess    string // if Code is Mem, the error text that follows "MEM: " in the reply
 	Changed bool   // a record other than the dedupe window changed
 
 	// Nodes and Balancers list the records that changed, so that the routing table can be updated
@@ -138,5 +138,5 @@ type Event struct {
 	Route   JVMRoute
 	Context Path
 	Alias   string
-	Detail  string // "load 94 -> -1", "ajp://10.0.1.23:8009"
+	Detail  string // free text, such as "load 94 -> -1" or "ajp://10.0.1.23:8009"
 }

@@ -9,7 +9,8 @@ import (
 	iradix "github.com/hashicorp/go-immutable-radix/v2"
 )
 
-// A tree is an ordered copy-on-write map. A copy of a frozen tree is a snapshot.
+// A tree is an ordered copy-on-write map. After freeze, copying the struct gives a snapshot that
+// later writes do not affect.
 type tree[T any] struct {
 	root *iradix.Tree[T]
 	txn  *iradix.Txn[T] // writes since the last freeze; nil in any state visible to readers
@@ -81,7 +82,8 @@ func timeKey(ms int64, name string) string {
 // node on its path, and with raw bytes each could have up to 256 children.
 func hexKey(b []byte) string { return hex.EncodeToString(b) }
 
-// move changes the time of name in the index. A time of 0 means that name is not in the index.
+// move changes the time under which name is indexed. If the from argument is 0, the name is added;
+// if the to argument is 0, the name is removed.
 func (t *timeIndex) move(name string, from, to int64) {
 	if from == to {
 		return
@@ -100,6 +102,6 @@ func (t *timeIndex) first() (string, int64) {
 	if !ok {
 		return "", 0
 	}
-	ms, _ := strconv.ParseUint(string(key[:16]), 16, 64) // cannot fail on a key from timeKey
+	ms, _ := strconv.ParseUint(string(key[:16]), 16, 64) // cannot fail, because timeKey starts every key with 16 hex digits
 	return name, int64(ms)
 }

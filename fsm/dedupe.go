@@ -35,8 +35,8 @@ type outcome struct {
 // persistent arrays. A copy of a frozen window is a snapshot.
 type dedupeWindow struct {
 	buckets  persistentArray[[]outcome]
-	queue    persistentArray[[]CommandID] // full chunks; chunk n is at index n modulo slotCount
-	tail     []CommandID                  // the last chunk, if it is not full
+	queue    persistentArray[[]CommandID] // full chunks of IDs, oldest first; chunk n is at index n modulo slotCount
+	tail     []CommandID                  // the newest chunk of IDs, while it is not yet full
 	from, to uint64                       // the queue holds the IDs with sequence numbers in [from, to)
 }
 
@@ -78,8 +78,8 @@ func (w *dedupeWindow) push(o outcome) {
 	}
 }
 
-// freeze makes the next modification copy the memory that it changes. Otherwise two windows derived
-// from w would write to shared memory.
+// freeze marks the memory of w as shared, so that the next modification copies what it changes.
+// Without this, two windows derived from w would overwrite each other's data.
 func (w *dedupeWindow) freeze() {
 	w.tail = slices.Clip(w.tail)
 	w.buckets.freeze()

@@ -16,7 +16,7 @@ func ExampleApply() {
 		}},
 		{Op: fsm.OpEnable, Route: "w1", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/shop"}},
 		{Op: fsm.OpStatus, Route: "w1", Load: 80},
-		{Op: fsm.OpStatus, Route: "w2", Load: 80}, // not registered
+		{Op: fsm.OpStatus, Route: "w2", Load: 80}, // rejected, because w2 is not registered
 	}})
 	if err != nil {
 		log.Fatal(err)

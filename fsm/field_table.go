@@ -20,11 +20,12 @@ type fieldSpec[R any] struct {
 	deepCopy func(*R)     // replaces the value with a deep copy
 	rename   func(Names, *R)
 
-	group fieldTable[R] // fields encoded as a nested array; if set, the fields above are unset
+	group fieldTable[R] // if set, this spec is a group of fields, encoded as a nested array; the fields above are unset
 
-	// Set only for a group created by sinceSchema.
+	// The remaining fields are set only for a group created by sinceSchema, which was introduced in
+	// the schema version given here.
 	since uint16
-	zero  *R // the zero record, for detecting that the group is empty
+	zero  *R // a zero R; the group is unused if all of its fields equal those of this value
 }
 
 // sinceSchema returns a group of fields that were introduced in the given schema version. The group
@@ -46,8 +47,9 @@ type fieldCodec[T any] struct {
 	rename func(Names, T) T
 }
 
-// newField returns the fieldSpec of the field that at points to, with the default value def.
-// validate returns why a value is invalid, or ""; if validate is nil, every value is valid.
+// newField returns the fieldSpec for one field of R. Its arguments after the key are: a function
+// that returns a pointer to the field, the codec, the default value, and a validator. The validator
+// returns why a value is invalid, or ""; a nil validator accepts every value.
 func newField[R, T any](key string, at func(*R) *T, k fieldCodec[T], first T, wrong func(T) string) fieldSpec[R] {
 	l := fieldSpec[R]{
 		key:      key,
@@ -135,7 +137,7 @@ func (t fieldTable[R]) unsupportedField(r *R, version uint16) string {
 	case last.since == 0:
 		return ""
 	case last.since <= version:
-		return last.group.unsupportedField(r, version) // the group can end with a group of a later version
+		return last.group.unsupportedField(r, version) // recurse, because the group can contain a group of a later version
 	}
 	for l := range last.group.fields() {
 		if !l.same(r, last.zero) {

@@ -61,7 +61,8 @@ type record[T any] struct {
 	sum   hashSum
 }
 
-// scratchPool saves Apply one allocation per record. It has no effect on any result.
+// scratchPool holds reusable encoding buffers, which saves Apply one allocation per record. Reuse
+// does not affect any result, so Apply stays deterministic.
 var scratchPool = sync.Pool{New: func() any { return new(writer) }}
 
 func getScratch() *writer {

@@ -29,8 +29,8 @@ func (s *State) lengthLimits() lengthLimits {
 
 // Limits on fields that mod_cluster does not have.
 const (
-	maxName   = 255  // IDs, and names of replicas, sources and operators
-	maxReason = 1024 // an operator's reason
+	maxName   = 255  // maximum length of an ID, or of the name of a replica, source or operator
+	maxReason = 1024 // maximum length of the reason that an operator gives
 	// maxRules allows one redirect per page for a site that has been restructured. That many rules
 	// take 1 MiB in an entry, 5 MiB of memory, and 0.1 s of CPU time to decode and apply.
 	maxRules = 10_000
@@ -127,8 +127,9 @@ func (s *State) validateCommand(c *Command) string {
 	return ""
 }
 
-// validateApps validates the aliases and contexts of a message. From schema version 2 on, a name
-// that cannot be stored does not invalidate the message, because deploy skips it.
+// validateApps returns why the aliases and contexts of a message are invalid, or "". From schema
+// version 2 on, a name that cannot be stored does not invalidate the message, because
+// applier.deploy skips that name.
 func (s *State) validateApps(c *Command, needed bool) string {
 	switch {
 	case needed && len(c.Aliases) == 0 && len(c.Contexts) == 0:

@@ -24,7 +24,7 @@ func TestInvalidCommandsAreRejected(t *testing.T) {
 		return Command{Op: OpSettings, Settings: &s}
 	}
 	for _, x := range []struct {
-		want string // "" if the command is accepted
+		want string // expected rejection text, or "" if the command is accepted
 		c    Command
 	}{
 		{"", config(func(c *NodeConfig) {})},

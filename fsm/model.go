@@ -35,9 +35,9 @@ type Hold struct {
 type Node struct {
 	Number   int64 // order of registration, from 0; never reused
 	Route    JVMRoute
-	Config   NodeConfig // as in CONFIG, but Balancer is never ""
-	Load     int        // -1 out of service, 0 standby, 1 busy … 100 idle
-	New      bool       // has not yet reported a load factor of 0 or more; Load is -1
+	Config   NodeConfig // parameters from CONFIG; an empty Balancer is replaced with the default
+	Load     int        // load factor: -1 out of service, 0 standby, 1 busy … 100 idle
+	New      bool       // the worker has not yet reported a load factor of 0 or more; Load is -1
 	Removed  int64      // leader time of the removal, or 0 if not removed
 	Resync   bool       // reply to the next STATUS with MEM, so that the worker resends its applications
 	Hold     Hold
@@ -84,6 +84,6 @@ type Balancer struct {
 	StickyDrop  bool
 	Cookie      string
 	PathParam   string
-	WaitWorker  int // seconds
+	WaitWorker  int // seconds that a request waits for an available worker
 	MaxAttempts int
 }

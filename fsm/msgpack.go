@@ -13,8 +13,9 @@ import (
 // shortest form, times are Unix milliseconds and strings are stored as received. Maps and floats
 // are not used.
 
-// A writer appends canonically encoded values to a buffer. Every change to a worker encodes its
-// whole record for the hash, and the msgpack package would spend a third of Apply's time on that.
+// A writer appends canonically encoded values to a buffer. It is hand-written for speed: every
+// change to a worker encodes the whole record for the hash, which would take a third of Apply's
+// time with the msgpack package.
 type writer struct{ b []byte }
 
 // number appends a type code and the low-order bytes of v in big-endian order.
@@ -36,8 +37,8 @@ func (w *writer) array(n int) {
 	}
 }
 
-// arrayWithOptional starts an array of n elements, or of n+1 if more is true. The extra element is
-// a field from a later schema version, which is encoded only when it is set.
+// arrayWithOptional starts an array of n elements, or of n+1 elements if the more argument is true.
+// The extra element is a field from a later schema version, which is encoded only when it is set.
 func (w *writer) arrayWithOptional(n int, more bool) {
 	if more {
 		n++
@@ -136,8 +137,8 @@ type internCache struct {
 	b      [31]byte
 }
 
-// internCachePool lets an entry reuse the strings of earlier entries. It has no effect on any
-// result.
+// internCachePool lets a decoded entry reuse the strings of earlier entries. Reuse does not affect
+// the decoded values.
 var internCachePool = sync.Pool{New: func() any { return new(internCache) }}
 
 // intern returns the first n bytes of s.b as a string, reusing a cached string if possible.
@@ -197,7 +198,7 @@ func (r *reader) int() int64 {
 	return v
 }
 
-// boundedInt reads an integer and fails unless it is between 0 and limit.
+// boundedInt reads an integer and fails if it is negative or greater than the most argument.
 func (r *reader) boundedInt(most int64) int64 {
 	v := r.int()
 	if r.err == nil && (v < 0 || v > most) {

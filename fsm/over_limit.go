@@ -12,19 +12,19 @@ import (
 
 // Missing describes an alias or context that a worker sent but that was omitted because of a limit.
 type Missing struct {
-	Alias   string // "" for a context; long names are truncated
+	Alias   string // the omitted alias, or "" if a context was omitted; long names are truncated
 	Context Path
 	Limit   Limit
-	Since   int64 // leader time
+	Since   int64 // leader time at which the name was first omitted
 }
 
 // A Limit is the reason why an alias or a context was omitted.
 type Limit uint8
 
-// The limits.
+// The reasons for omitting an alias or a context.
 const (
-	OverContexts Limit = iota + 1 // Settings.MaxContexts
-	OverAliases                   // Settings.MaxAliases
+	OverContexts Limit = iota + 1 // the worker has reached Settings.MaxContexts
+	OverAliases                   // the worker has reached Settings.MaxAliases
 	OverLength                    // the name is longer than MaxAlias or MaxContext
 	OverNames                     // the total length of the worker's names is too large
 	NotListable                   // the name has a comma or a control character
@@ -164,7 +164,7 @@ func (t applier) storableNames() (aliases []string, contexts []Path, over []Miss
 	}
 	if !slices.ContainsFunc(t.c.Aliases, func(a string) bool { return why(a, limit.alias) != 0 }) &&
 		!slices.ContainsFunc(t.c.Contexts, func(p Path) bool { return why(string(p), limit.context) != 0 }) {
-		return t.c.Aliases, t.c.Contexts, nil // the common case
+		return t.c.Aliases, t.c.Contexts, nil // common case: every name can be stored
 	}
 	for _, a := range t.c.Aliases {
 		if l := why(a, limit.alias); l != 0 {
@@ -187,8 +187,9 @@ func (t applier) storableNames() (aliases []string, contexts []Path, over []Miss
 	return aliases, contexts, over
 }
 
-// updateMissing adds the names in over to n.Missing, and deletes the entries for the given aliases
-// and the command's contexts that are no longer in over. Existing entries keep their timestamps.
+// updateMissing updates n.Missing after a message. The over argument lists the names that were
+// omitted this time, and these are added. Entries for the given aliases and for the command's
+// contexts are deleted if they were not omitted this time. Existing entries keep their timestamps.
 func (t applier) updateMissing(n *Node, aliases []string, over []Missing) {
 	if len(over) == 0 && len(n.Missing) == 0 {
 		return
@@ -211,8 +212,8 @@ func (m Missing) sameName(o Missing) bool {
 	return m.Alias == o.Alias && m.Context == o.Context && m.Limit == o.Limit
 }
 
-// removeMissing deletes the entries of n.Missing for the given aliases and contexts for which gone
-// returns true. It returns the deleted context paths.
+// removeMissing deletes each entry of n.Missing that is for one of the given aliases or contexts
+// and that satisfies the gone predicate. It returns the deleted context paths.
 func (n *Node) removeMissing(aliases []string, contexts []Path, gone func(Missing) bool) (paths []Path) {
 	n.Missing = slices.DeleteFunc(n.Missing, func(m Missing) bool {
 		named := m.Alias != "" && slices.ContainsFunc(aliases, func(a string) bool { return displayName(a) == m.Alias }) ||

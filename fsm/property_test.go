@@ -37,7 +37,7 @@ func someCommand(t *rapid.T) Command {
 	if id := rapid.IntRange(0, 20).Draw(t, "id"); id <= 12 {
 		c.ID[3] = byte(id)
 	}
-	if c.Op != OpForm && rapid.Bool().Draw(t, "operator") { // an operator's OpForm would replace the cluster ID
+	if c.Op != OpForm && rapid.Bool().Draw(t, "operator") { // never send OpForm as an operator, because that would replace the cluster ID
 		c.Origin = FromOperator
 	}
 	switch c.Op {
@@ -209,12 +209,14 @@ func TestCommandsAreIdempotent(t *testing.T) {
 		for _, e := range someEntries(r) {
 			for _, c := range e.Commands {
 				if c.Op == OpRemove && len(c.Aliases) > 1 {
-					c.Aliases = c.Aliases[:1] // further aliases could select another virtual host once the first is deleted
+					// Keep only one alias. Otherwise the repeated command could select another
+					// virtual host after the first has been deleted.
+					c.Aliases = c.Aliases[:1]
 				}
 				one, first := mustApply(t, s, Entry{Schema: 1, Time: e.Time, Commands: []Command{c}})
 				two, second := mustApply(t, one, Entry{Schema: 1, Time: e.Time, Commands: []Command{c}})
 				resync := c.Op == OpStatus && first[0].Code == Mem && first[0].Changed
-				named := c.Op == OpConfig && c.Config.Named() // every CONFIG with a host name updates Node.Since
+				named := c.Op == OpConfig && c.Config.Named() // not idempotent: every CONFIG with a host name updates Node.Since
 				if c.ID != (CommandID{}) || !resync && !named {
 					if second[0].Changed || one.Hash() != two.Hash() {
 						r.Fatalf("%+v\ndid %+v\nthen %+v", c, first[0], second[0])

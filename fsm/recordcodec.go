@@ -206,9 +206,9 @@ func (v *VHost) read(r *reader) {
 	}
 }
 
-// write encodes l. If same is true, l has the same aliases as the preceding lingering context, and
-// nil is written in their place. Otherwise a worker's thousands of aliases would be repeated for
-// each of its thousands of contexts.
+// write encodes l. If the same argument is true, l has the aliases of the preceding lingering
+// context, and nil is written in their place. This avoids repeating a worker's thousands of aliases
+// for each of its thousands of contexts.
 func (l *Linger) write(w *writer, same bool) {
 	w.array(3)
 	if same {

@@ -2,8 +2,8 @@ package fsm
 
 import "slices"
 
-// Toward returns the commands that restore backup on top of s: the workers with their contexts, the
-// holds and the settings. They are ordinary commands intended for one entry, so every replica
+// Toward returns the commands that change s to match the backup: the workers with their contexts,
+// the holds and the settings. They are ordinary commands intended for one entry, so every replica
 // applies them atomically and the history shows them.
 //
 // The cluster ID, the number of voters, the banned replicas, the schema version and the time are
@@ -12,14 +12,17 @@ func (s *State) Toward(backup *State) []Command {
 	return s.TowardBeside(backup, func(JVMRoute) bool { return false })
 }
 
-// TowardBeside is like Toward, but preserves the registrations of workers for which lives returns
-// true, because a running worker's own address and applications are more recent than the backup.
+// TowardBeside is like Toward, but preserves the registrations of running workers, because their
+// own addresses and applications are more recent than the backup. The lives callback reports
+// whether a worker is running.
 func (s *State) TowardBeside(backup *State, lives func(JVMRoute) bool) []Command {
 	r := restorePlan{current: s, backup: backup, isRunning: lives}
 	r.restoreSettings()
 	r.releaseHolds()
 	r.dropWorkers()
-	r.restoreHolds(false) // first, because registering absent workers temporarily needs spare capacity
+	// Restore the holds of absent workers first. Those workers are registered temporarily, which
+	// needs room below the worker limit.
+	r.restoreHolds(false)
 	r.registerWorkers()
 	r.restoreHolds(true)
 	r.restoreAppHolds()
@@ -30,8 +33,8 @@ func (s *State) TowardBeside(backup *State, lives func(JVMRoute) bool) []Command
 // application holds.
 func (s *State) Holds() int { return s.intents.size + len(s.AppHolds()) }
 
-// Away is the balancer in which a restore temporarily registers absent workers in order to restore
-// their holds.
+// Away is the name of a temporary balancer. Only a registered worker can be held, so a restore
+// briefly registers absent workers in this balancer to recreate their holds.
 const Away = "away"
 
 // A restorePlan collects the commands that turn the current state into the backup.
@@ -137,9 +140,9 @@ func (r *restorePlan) registerWorkers() {
 	}
 }
 
-// restoreHolds recreates the backup's holds, for registered workers if registered is true and for
-// absent workers otherwise. An absent worker is registered temporarily, because only a known worker
-// can be held.
+// restoreHolds recreates the backup's holds. If its argument is true, it handles the workers that
+// are registered after the restore; otherwise it handles the absent workers. An absent worker is
+// registered temporarily, because only a registered worker can be held.
 func (r *restorePlan) restoreHolds(there bool) {
 	port := 0
 	for x := range r.backup.intents.all() {
@@ -174,7 +177,8 @@ func (c *ContextHold) anyAlias() string {
 	return c.Alias
 }
 
-// toCommand returns c with the fields set that recreate h.
+// toCommand returns a copy of c with Op, By and Reason set so that the command recreates the hold
+// h.
 func (h Hold) toCommand(c Command) Command {
 	c.Op, c.By, c.Reason = OpDrain, h.By, h.Reason
 	if h.Mode == HoldAll {

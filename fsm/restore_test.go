@@ -9,15 +9,15 @@ import (
 )
 
 // For any two states and any set of running workers, the commands from TowardBeside turn one state
-// into the other, and a second call returns no commands, except for holds on contexts that a worker
-// no longer has. Cluster-specific records do not change.
+// into the other, and leave the cluster-specific records unchanged. A second call returns no
+// commands, except for holds on contexts that a worker no longer has.
 func TestRestoreReachesBackupState(t *testing.T) {
 	rapid.Check(t, func(r *rapid.T) {
 		then := someInitialState(r)
 		now := then
 		for _, s := range []**State{&then, &now} {
 			for _, e := range someEntries(r) {
-				for i := range e.Commands { // names that exceed a limit cannot be restored
+				for i := range e.Commands { // disable the limits, because names that exceed a limit cannot be restored
 					if c := &e.Commands[i]; c.Settings != nil {
 						c.Settings.MaxWorkers, c.Settings.MaxAliases, c.Settings.MaxContexts = 0, 0, 0
 					}
@@ -69,7 +69,7 @@ func TestRestorePreservesRunningWorkers(t *testing.T) {
 		return s
 	}
 	then := register(register(register(New(), "moved", 8001, "/a"), "gone", 8002, "/a"), "same", 8003, "/a")
-	then = register(then, "renamed", 9002, "/c") // the worker "young" now has this address
+	then = register(then, "renamed", 9002, "/c") // in the current state, the worker "young" has this address
 	for _, route := range []JVMRoute{"moved", "renamed"} {
 		then, _ = mustApply(t, then, Entry{Schema: 1, Time: then.Time(), Commands: []Command{{Op: OpHold, Origin: FromOperator, Route: route, By: "ops"}}})
 	}

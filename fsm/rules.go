@@ -19,19 +19,19 @@ type Rule struct {
 	Status     int
 	To         string
 
-	Path     string   // matches the path exactly
-	Ports    []int    // listener ports
+	Path     string   // matches only requests with exactly this path
+	Ports    []int    // matches the port of the listener that accepted the request
 	Methods  []string // HTTP methods, such as POST
-	Clients  []string // client networks
-	Scheme   string   // http, https
-	KeepPath bool     // redirect: append the path after PathPrefix, and the query, to To
+	Clients  []string // matches clients in these networks
+	Scheme   string   // matches requests with this scheme: http or https
+	KeepPath bool     // for a redirect: append the rest of the path after PathPrefix, and the query, to the To URL
 
-	AllowClients      []string // networks, or "all" or "none"
-	ClientCertificate string   // required, none
+	AllowClients      []string // networks that are allowed access, or "all" or "none"
+	ClientCertificate string   // "required" or "none"
 	RedirectToHTTPS   *bool
 	ReplacePrefix     string // replaces PathPrefix in the forwarded request
 	BodyBytes         *int64 // request body limit; 0 means unlimited
-	ResponseTimeout   int64  // ms; 0 if not set
+	ResponseTimeout   int64  // in milliseconds; 0 if not set
 	RequestHeaders    HeaderChanges
 	ResponseHeaders   HeaderChanges
 	ErrorPages        []ErrorPage
@@ -223,7 +223,7 @@ func describeRuleChanges(a, b []Rule) string {
 	for first < rest && ruleFields.same(&a[first], &b[first]) {
 		first++
 	}
-	after := 0 // length of the common suffix
+	after := 0 // number of unchanged rules at the end of both lists
 	for first+after < rest && ruleFields.same(&a[len(a)-1-after], &b[len(b)-1-after]) {
 		after++
 	}

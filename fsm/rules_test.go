@@ -136,7 +136,7 @@ func TestRuleEncodingRoundTrip(t *testing.T) {
 	if again, err := DecodeEntry(raw); err != nil || !reflect.DeepEqual(again, e) {
 		t.Errorf("%+v came back as %+v, %v", e, again, err)
 	}
-	raw[1] = 2 // the schema version
+	raw[1] = 2 // change the entry's schema version to 2
 	if _, err := DecodeEntry(withChecksum(raw[:len(raw)-4])); !errors.Is(err, errNotCanonical) {
 		t.Errorf("an entry of version 2 with new rules: %v", err)
 	}

@@ -21,12 +21,12 @@ type Settings struct {
 	MaxWorkers        int
 	MaxAliases        int    // per worker
 	MaxContexts       int    // per worker
-	UseAlias          string // auto, true, false
+	UseAlias          string // "auto", "true" or "false"
 	NoContextStatus   int
 	UnavailableStatus int
-	Recalculation     int64 // ms
-	RemoveDelay       int64 // ms
-	Deterministic     bool  // failover: deterministic
+	Recalculation     int64 // in milliseconds
+	RemoveDelay       int64 // how long the record of a removed worker is retained, in milliseconds
+	Deterministic     bool  // true if shared.failover is "deterministic"
 	Affinity          Affinity
 	MaxAttempts       *int // nil means auto
 	WaitWorker        *int // seconds; nil means auto
@@ -35,7 +35,7 @@ type Settings struct {
 
 // Affinity is shared.affinity. Nil pointers and empty names mean auto.
 type Affinity struct {
-	Mode      string // none, single, ranked
+	Mode      string // "none", "single" or "ranked"
 	Delimiter string
 	Cookie    string
 	PathParam string
@@ -44,7 +44,7 @@ type Affinity struct {
 	Drop      *bool
 
 	// Attributes of the affinity cookie that quorate sets for static workers. They require schema version 4.
-	SameSite string // strict, lax, none
+	SameSite string // "strict", "lax" or "none"
 	Secure   *bool
 }
 
@@ -83,9 +83,9 @@ var settingsFields = fieldTable[Settings]{
 	}),
 }
 
-// Raised returns a copy of s in which limits that still have their schema version 1 defaults are
-// replaced by those of own. The leader proposes the result together with the upgrade to version 2,
-// and passes its own configuration as own.
+// Raised returns a copy of s in which each limit that still has its schema version 1 default is
+// replaced with the value from the argument. The leader calls Raised with the settings from its
+// local configuration, and proposes the result together with the upgrade to version 2.
 func (s *Settings) Raised(own *Settings) Settings {
 	r := s.clone()
 	if r.MaxAliases == schema1MaxAliases {
@@ -147,7 +147,8 @@ func (s *Settings) Differences(b *Settings) (list []string) {
 	return list
 }
 
-// validator returns a function that returns "" for a valid value and text for an invalid one.
+// validator returns a function that checks a value with the given predicate. That function returns
+// "" for a valid value, and the given error text otherwise.
 func validator[T any](text string, be func(T) bool) func(T) string {
 	return func(v T) string {
 		if be(v) {
@@ -165,7 +166,7 @@ func notNegative[T int | int64](v T) bool { return v >= 0 }
 func isHTTPStatus(v int) bool             { return v >= 100 && v <= 599 }
 func isShortName(v string) bool           { return len(v) <= maxName }
 
-// withText returns a copy of k that formats values with text.
+// withText returns a copy of k that uses the given function to format values.
 func (k fieldCodec[T]) withText(text func(T) string) fieldCodec[T] {
 	k.text = text
 	return k

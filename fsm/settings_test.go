@@ -68,7 +68,7 @@ func TestEverySettingIsInTheTable(t *testing.T) {
 	var keys []string
 	for _, f := range everyField(t) {
 		base := DefaultSettings()
-		f.in(&base) // creates the list elements that contain the field
+		f.in(&base) // called for its side effect: it creates the list elements that contain the field
 		want := base.clone()
 		setDifferentValue(t, f.in(&want))
 

@@ -121,7 +121,8 @@ func readRecords(in *checksumReader) (*State, error) {
 		if n == 0 {
 			return s.freeze(), nil
 		}
-		// The buffer grows as data arrives, because a corrupt length can be huge.
+		// Do not preallocate n bytes, because a corrupt length can be huge. The buffer grows as
+		// data arrives.
 		frame.Reset()
 		if _, err := io.CopyN(&frame, in, int64(min(n, 1<<62))); err != nil {
 			return nil, err

@@ -22,8 +22,8 @@ type State struct {
 	balancers        tree[record[Balancer]]        // by name
 	intents          tree[record[Intent]]          // by route
 	tombstones       tree[record[domainTombstone]] // by route
-	barred           tree[record[string]]          // by replica ID
-	apps             record[[]AppHold]             // the zero record if there are no application holds
+	barred           tree[record[string]]          // banned replicas, by replica ID
+	apps             record[[]AppHold]             // holds on applications across all workers; the zero record if there are none
 	dedupe           dedupeWindow
 	sum              hashSum
 
@@ -52,8 +52,8 @@ type cluster struct {
 // node, so a held worker is still held after it restarts.
 type Intent struct {
 	Route    JVMRoute
-	Hold     Hold          // for the whole node
-	Contexts []ContextHold // ordered by path, then alias
+	Hold     Hold          // the drain or hold of the whole worker
+	Contexts []ContextHold // holds on single contexts, sorted by path and then by alias
 	Left     int64         // leader time at which the node was deleted, or 0 if it exists
 }
 

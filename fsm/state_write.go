@@ -57,8 +57,8 @@ func (s *State) dropNode(n *Node) {
 	dropRecord(s, &s.nodes, string(n.Route))
 }
 
-// indexNode updates the indexes when the node with route r changes from was to is. was is nil for a
-// new node, and is is nil for a deleted one.
+// indexNode updates the indexes when the node with route r changes. The last two arguments are the
+// old record, which is nil for a new node, and the new record, which is nil for a deleted node.
 func (s *State) indexNode(r JVMRoute, was, is *Node) {
 	if was == nil || is == nil || was.Number != is.Number {
 		if was != nil {
@@ -69,7 +69,8 @@ func (s *State) indexNode(r JVMRoute, was, is *Node) {
 		}
 	}
 	if was != nil && is != nil && was.Config == is.Config && was.Removed == is.Removed {
-		// Only the load factor or the contexts changed, which can affect no other index.
+		// Only the load factor or the contexts changed, so only the index of lingering contexts can
+		// be affected.
 		s.lingering.move(string(r), was.lingersUntil(), is.lingersUntil())
 		return
 	}

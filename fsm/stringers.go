@@ -90,8 +90,8 @@ func (e Effective) String() string { return Status(e).String() }
 // URL returns the worker's URL, for example "ajp://10.0.1.21:8009".
 func (c *NodeConfig) URL() string { return c.Type + "://" + c.address() }
 
-// address returns host:port. At most one self-registered worker can have it, regardless of
-// protocol.
+// address returns the worker's host:port. At most one self-registered worker can use an address,
+// regardless of protocol.
 func (c *NodeConfig) address() string { return Lower(c.Host) + ":" + strconv.Itoa(c.Port) }
 
 // Lower converts ASCII letters to lower case and leaves other characters unchanged. strings.ToLower

@@ -68,19 +68,19 @@ func logToRecord() []Entry {
 			e.Commands = append(e.Commands, Command{Op: OpConfig, Route: "w9", Config: c, Gone: []JVMRoute{"w9"}})
 		}
 		for i := range e.Commands {
-			e.Commands[i].ID = CommandID{9, byte(n), byte(n >> 8), byte(i)} // with an ID, the outcome is also hashed
+			e.Commands[i].ID = CommandID{9, byte(n), byte(n >> 8), byte(i)} // give the command an ID, so that its outcome enters the dedupe window and the hash
 		}
 		add(e)
 	}
-	add(Entry{Schema: 1, Time: now - 10_000, Commands: []Command{{Op: OpHold, Route: "w9", By: "ops"}}}) // the clock was set back
+	add(Entry{Schema: 1, Time: now - 10_000, Commands: []Command{{Op: OpHold, Route: "w9", By: "ops"}}}) // an entry with an earlier time, to cover rewinding the clock
 	for _, commands := range featureCommands() {
 		add(Entry{Schema: SchemaVersion, Time: now + 1, Commands: commands})
 	}
 	return log
 }
 
-// featureCommands uses the features that were added after schema version 2, and leaves them in the final state so
-// that the recorded snapshot also contains them.
+// featureCommands returns commands that use the features added after schema version 2. Their
+// effects remain in the final state, so that the recorded snapshot also covers these features.
 func featureCommands() [][]Command {
 	static := func(route JVMRoute, port int, cookie string) Command {
 		return Command{Op: OpConfig, Origin: FromOperator, Route: route, Aliases: []string{"*.shop.example"}, Contexts: []Path{"/ui", "/api"},
