@@ -15,7 +15,8 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// loadConfig loads a configuration, replacing the secret file secretAt with a temporary one.
+// loadConfig loads a configuration from text, after replacing the secret file path secretAt with
+// the path of a temporary file.
 func loadConfig(t *testing.T, text, secretAt string) *config.Config {
 	t.Helper()
 	dir := t.TempDir()
@@ -86,8 +87,8 @@ func TestContainerConfiguration(t *testing.T) {
 	}
 }
 
-// The slow tests run the command in the Dockerfile's header comment. The installation guide must
-// show the same command.
+// The packaging tests run the `docker run` command in the Dockerfile's header comment.
+// docs/install.md must show the same command.
 func TestDockerRunInInstallGuide(t *testing.T) {
 	command := regexp.MustCompile(`docker run .* \\\n[# ]+(serve .*)`)
 	tried, told := command.FindString(readFile(t, "../Dockerfile")), command.FindString(readFile(t, "../docs/install.md"))

@@ -86,7 +86,8 @@ func TestCheckAdvertiseBetweenMachines(t *testing.T) {
 	}
 }
 
-// runInNetns runs do in the network namespace ns, on an OS thread that exits afterwards.
+// runInNetns calls the given function in the network namespace ns, on an OS thread that exits
+// afterwards.
 func runInNetns(t *testing.T, ns string, do func() error) <-chan error {
 	t.Helper()
 	f, err := os.Open("/run/netns/" + ns)

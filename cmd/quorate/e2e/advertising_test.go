@@ -20,7 +20,7 @@ import (
 func TestWorkerDiscoversReplicasByAdvertisement(t *testing.T) {
 	t.Parallel()
 	const interval, period = time.Second, time.Second
-	// A random group keeps concurrent test runs on this host apart.
+	// Use a random multicast group, so that concurrent test runs on this host do not interfere.
 	group := netip.AddrPortFrom(netip.AddrFrom4([4]byte{239, 255, byte(rand.IntN(256)), byte(rand.IntN(256))}), 23364)
 	key := filepath.Join(t.TempDir(), "key")
 	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{"mcmp.advertise.enabled=true", "mcmp.advertise.group=" + group.Addr().String(),

@@ -19,8 +19,8 @@ func TestAllocationsPerRequest(t *testing.T) {
 	testAllocations(t, 4000, 30, 0.5)
 }
 
-// testAllocations sends the given number of requests of each kind, and fails if they average more
-// than limit allocations. It reads the counter samples times before and after the requests.
+// testAllocations sends the given number of requests of each kind, and fails if the average number
+// of allocations per request exceeds limit. The looks argument is passed to countAllocations.
 func testAllocations(t *testing.T, requests, looks int, limit float64) {
 	c, _, _ := e2ekit.StartStandalone(t)
 	o := c.StartRawWorker("w1", "/app")
@@ -64,12 +64,15 @@ func testAllocations(t *testing.T, requests, looks int, limit float64) {
 	}
 }
 
-// countAllocations returns the number of objects that replica i allocates while do runs. Reading
-// the counter also allocates, and the runtime updates it only when a P refills its cache. The
-// counter is therefore sampled many times before and after do: both series have the same slope, and
-// the result is the distance between the two regression lines.
+// countAllocations returns the number of objects that replica i allocates while do() runs. The
+// looks argument is the number of times the allocation counter is sampled before do(), and again
+// after it.
+//
+// One sample is not enough: reading the counter also allocates, and the runtime updates the counter
+// only when a processor refills its allocation cache. Both series of samples rise with the same
+// slope, so the result is the vertical distance between their regression lines.
 func countAllocations(c *e2ekit.Cluster, i, looks int, do func()) float64 {
-	var sum [2]float64 // of the samples before and after do
+	var sum [2]float64 // sums of the samples taken before and after do()
 	var sxy, sxx float64
 	for side := range 2 {
 		y := make([]float64, looks)

@@ -42,7 +42,8 @@ func TestRestoreIsAtomicOnAllReplicas(t *testing.T) {
 	for w := range 5 {
 		run(w%3, "removed", "workers", "remove", fmt.Sprintf("w%d", 3*w))
 	}
-	e2ekit.MustSendMCMP(t, c.Replicas[0].MCMP, "CONFIG", "/", e2ekit.ConfigBody("young", e2ekit.StartStubWorkers(t, 1)[0])) // reachable, so the restore keeps it
+	// This worker is not in the backup, but the restore keeps it because it is reachable.
+	e2ekit.MustSendMCMP(t, c.Replicas[0].MCMP, "CONFIG", "/", e2ekit.ConfigBody("young", e2ekit.StartStubWorkers(t, 1)[0]))
 	follower := c.FollowerIndex()
 	before := c.Status(follower).Replica.LastIndex
 	began := time.Now()

@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
-// logPipe is a named pipe that replaces a replica's log file. It is not drained until read is
-// called.
+// logPipe is a named pipe that replaces a replica's log file. Nothing reads from the pipe until the
+// test calls logPipe.read.
 type logPipe struct {
 	file   string
 	reader *os.File

@@ -33,7 +33,7 @@ func TestInvalidClientCertificateIsRefusedOnlyWhereRequired(t *testing.T) {
 	c.StartWorker("w1", "/")
 	for i, x := range []struct {
 		who    testcert.Certificate
-		status int // expected for /admin
+		status int // expected response status for /admin
 		reason string
 	}{
 		{ca.Issue("alice"), 200, ""},

@@ -28,7 +28,7 @@ func testClientDisconnect(t *testing.T, each int, limit time.Duration) {
 	kinds := []struct {
 		name    string
 		visit   []byte // POST body; nil for a GET
-		what    string // the raw worker's behavior
+		what    string // selects how the RawWorker responds
 		secure  bool
 		reset   bool
 		reading bool // disconnect after reading part of the response

@@ -9,7 +9,8 @@ import (
 	"github.com/compose-spec/compose-go/v2/cli"
 )
 
-// The current compose-go must accept the file. `make check` also runs it with docker-compose 1.29.
+// The compose-go library must be able to load docker-compose.yml. `make check` also runs the file
+// with docker-compose 1.29.
 func TestComposeFileLoads(t *testing.T) {
 	options, err := cli.NewProjectOptions([]string{"../../../docker-compose.yml"}, cli.WithName("quorate"))
 	if err != nil {

@@ -23,7 +23,7 @@ func TestDoctorChecksPeerConnectivity(t *testing.T) {
 			}
 		}
 	}
-	// A cluster.join entry at which no replica responds is reported.
+	// `quorate doctor` warns about a cluster.join address at which no replica responds.
 	gone := c.Replicas[2]
 	c.KillReplica(2)
 	e2ekit.WaitFor(t, e2ekit.Timeout, "a word on the seed", func() error {

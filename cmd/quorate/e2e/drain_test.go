@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
-// A worker is drained under load without losing a session. The command waits for the last session,
-// whichever replica it uses.
+// A worker is drained under load without losing a session. `quorate drain` waits for the worker's
+// last session, whichever replica that session goes through.
 func TestDrainUnderLoadLosesNoSession(t *testing.T) {
 	t.Parallel()
 	c := e2ekit.StartCluster(t)

@@ -31,7 +31,8 @@ func TestSoakHTTP2Trouble(t *testing.T) {
 	testHTTP2Abuse(t, 1000, latencyComparison{minRounds: 15, maxRounds: 45, limit: 1.2, slack: 500 * time.Microsecond}, 2*time.Second)
 }
 
-// Runs for ten minutes. Each round has one window with kills and one without.
+// Runs for ten minutes. Each round measures latency for 10 s while processes are being killed, and
+// for 10 s while none are.
 func TestSoakHTTP2MixedLoad(t *testing.T) {
 	testHTTP2MixedLoad(t, latencyComparison{minRounds: 30, maxRounds: 30, limit: 1.2, slack: 500 * time.Microsecond}, 10*time.Second)
 }

@@ -67,7 +67,7 @@ func testFaultyWorker(t *testing.T, kind workerFault, slow, window time.Duration
 	startOrigin(pair[1], "w4", helloHandler, "/shop")
 
 	const rate = 150
-	var sick []sample // from all windows
+	var sick []sample // samples of the replica with the faulty worker, from all windows
 	measure := func(i int) func() time.Duration {
 		users := &pacer{}
 		t.Cleanup(users.close)
@@ -105,8 +105,8 @@ func testFaultyWorker(t *testing.T, kind workerFault, slow, window time.Duration
 			t.Errorf("answered by %q after %s: %v", s.worker, s.took, s.err)
 		}
 	}
-	// A health check eventually detects an unresponsive worker, which then receives no more
-	// requests.
+	// Only a slow worker must keep getting a share of the requests. An unresponsive worker gets no
+	// more once a health check has detected it.
 	if there == 0 || kind == faultSlow && there < len(sick)/8 {
 		t.Errorf("the sick worker got %d of %d requests: nothing was measured", there, len(sick))
 	}

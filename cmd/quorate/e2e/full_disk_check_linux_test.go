@@ -49,8 +49,8 @@ func TestCheckNoDiskSpaceStillServes(t *testing.T) {
 			return err
 		})
 	}
-	// The replica deletes its ballast file when the disk is full. The second file fills that space
-	// too.
+	// When the disk is full, the replica frees space by deleting its ballast file. The second
+	// filler file uses up that space.
 	fillers := []string{filepath.Join(r.Dir, "filler"), filepath.Join(r.Dir, "filler2")}
 	e2ekit.WaitFor(t, e2ekit.Timeout, "the ballast", func() error { _, err := os.Stat(filepath.Join(r.Dir, "ballast")); return err })
 	for _, file := range fillers {
@@ -74,7 +74,7 @@ func TestCheckNoDiskSpaceStillServes(t *testing.T) {
 	e2ekit.WaitFor(t, e2ekit.Timeout, "a replica that lacks nothing to be ready", func() error { return c.CheckReady(full) })
 
 	other := c.Replicas[0]
-	var long []string // the log file still has some preallocated space
+	var long []string // long paths, to use up the Raft log's preallocated space
 	for i := range 30 {
 		long = append(long, fmt.Sprintf("/%d%s", i, strings.Repeat("x", 900)))
 	}

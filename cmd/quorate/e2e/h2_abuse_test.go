@@ -67,8 +67,8 @@ func testHTTP2Abuse(t *testing.T, readers int, r latencyComparison, window time.
 		defer pair[i].MeasureCPU(&cost[i])()
 		return measure(i)
 	}
-	// Generating the floods also costs CPU time, so they run in both windows, but go to a sink in
-	// the control window.
+	// Generating the floods also costs CPU time, so they run during both measurements. During the
+	// baseline measurement they go to a dummy server instead of a replica.
 	r.compare(t, fmt.Sprintf("%d kinds of floods beside %d requests/s", len(floodKinds), rate),
 		func() time.Duration { return flooded(0, users[0].addr) },
 		func() time.Duration { return flooded(1, elsewhere) })
@@ -201,8 +201,8 @@ type flooder struct {
 	conns, frames atomic.Int64
 }
 
-// maxFloodFrames is the number of steps by which a flooded connection must be closed. It allows for
-// frames in flight.
+// maxFloodFrames is the number of flood steps after which quorate must have closed the connection.
+// It includes a margin for frames still in flight.
 const maxFloodFrames = 3000
 
 func (f *flooder) start(addr string) (stop func()) {
@@ -288,8 +288,8 @@ func startFloodSink(t *testing.T) (addr string) {
 	return l.Addr().String()
 }
 
-// h2SlowReaders request a large response. Half of them read one byte per second, and the others
-// nothing.
+// h2SlowReaders are HTTP/2 clients that request a large response. Half of them read one byte per
+// second, and the others read nothing.
 type h2SlowReaders struct {
 	t   *testing.T
 	all []*h2test.Conn
@@ -309,8 +309,8 @@ func (s *h2SlowReaders) connect(n int, addr string) {
 	}
 }
 
-// startStepping lets every other reader accept one byte about once a second, evenly spread, until
-// stop is called.
+// startStepping makes every second client read one byte about once a second, until stop is called.
+// The reads are spread evenly over time.
 func (s *h2SlowReaders) startStepping() (stop func()) {
 	done := make(chan struct{})
 	var group sync.WaitGroup

@@ -10,7 +10,8 @@ import (
 	"github.com/quorate/quorate/internal/testutil/h2test"
 )
 
-// dialH2 opens an HTTP/2 connection, over TLS if secure is set and with prior knowledge otherwise.
+// dialH2 opens an HTTP/2 connection: over TLS if a TLS configuration is given, and otherwise in
+// cleartext (h2c with prior knowledge).
 func dialH2(addr string, secure *tls.Config, settings ...http2.Setting) (*h2test.Conn, error) {
 	p, err := e2ekit.TryDial(addr, secure)
 	if err != nil {

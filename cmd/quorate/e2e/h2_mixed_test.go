@@ -143,7 +143,7 @@ var h2Kinds = []struct {
 	{"websocket", (*mixedClient).sendH2WebSocket},
 }
 
-// runH2Connection runs n clients that share one connection to the replica home.
+// runH2Connection runs n clients that share one connection to the replica whose index is home.
 func (m *mixedLoad) runH2Connection(home, k, n int, stop <-chan struct{}) {
 	transport := &http.Transport{Protocols: new(http.Protocols), DisableCompression: true}
 	transport.Protocols.SetUnencryptedHTTP2(true)

@@ -30,7 +30,7 @@ func TestEventsAndWhyReflectRunningReplica(t *testing.T) {
 		if err := json.Unmarshal([]byte(line), &last); err != nil {
 			t.Fatalf("%v: %s", err, line)
 		}
-		if last.Op != "SCHEMA" && last.Op != "SETTINGS" { // the leader adds these at unpredictable times
+		if last.Op != "SCHEMA" && last.Op != "SETTINGS" { // the leader appends these entries at unpredictable times
 			ops = append(ops, strings.TrimSpace(last.Op+" "+last.Route))
 		}
 	}

@@ -85,10 +85,10 @@ func TestCheckMachinesRecoverFromFaults(t *testing.T) {
 	}
 	m.injectFault("all have new addresses", all, others, func() { m.setDNS(true) })
 
-	// A replica whose disk is replaced exits, and its service manager restarts it. It is not ready
-	// by then, so its clients have moved to other replicas.
+	// When its disk is replaced, the replica exits and its service manager restarts it. Wait until
+	// it reports not ready first, so that clients would have moved to other replicas.
 	m.ExpectedError = `"msg":"stopping"`
-	e2ekit.WaitFor(t, time.Minute, "the replica that cannot write not to be ready", func() error { // it must lag for 5 s first
+	e2ekit.WaitFor(t, time.Minute, "the replica that cannot write not to be ready", func() error { // takes 5 s of replication lag
 		if m.CheckReady(broken) == nil {
 			return errors.New("it is ready")
 		}
@@ -104,8 +104,9 @@ func TestCheckMachinesRecoverFromFaults(t *testing.T) {
 	m.AwaitHealthy(all...)
 }
 
-// injectFault calls begin while clients send requests to the replicas in asked, none of which may
-// fail. It returns once the replicas in whole have recovered.
+// injectFault calls begin() to cause a fault while clients send requests. No request may fail. The
+// asked argument lists the replicas that receive the requests; the whole argument lists the
+// replicas that must recover before injectFault returns.
 func (m *machines) injectFault(what string, asked, whole []int, begin func()) {
 	m.T.Helper()
 	c := localcluster.UsersConfig{Users: 6, Rate: 100, Path: "/shop/", Fresh: true}
@@ -136,7 +137,8 @@ func (m *machines) waitRecovered(replicas []int) {
 		for _, other := range replicas {
 			at := m.Replicas[other]
 			e2ekit.WaitFor(m.T, e2ekit.Timeout, at.Name+" to route by it", func() error {
-				// The worker does not serve this context, so check only which worker responds.
+				// The worker has no application at this path, so ignore the status and check only
+				// which worker responded.
 				status, worker, err := e2ekit.Get(at.Traffic, path+"/", "")
 				if err == nil && worker != "w1" {
 					err = fmt.Errorf("%d", status)

@@ -98,7 +98,7 @@ func newMachines(t *testing.T) *machines {
 		ip("netns", "add", r.Name)
 		for _, line := range []string{
 			"-n NAME link set lo up",
-			"-n NAME link add docker0 type bridge", // the first interface, with the same address on every host
+			"-n NAME link add docker0 type bridge", // like Docker's bridge: listed first, same address on every host
 			"-n NAME addr add 198.51.100.1/24 dev docker0",
 			"-n NAME link set docker0 up",
 			"link add NAME type veth peer name eth0 netns NAME",

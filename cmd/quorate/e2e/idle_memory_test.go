@@ -26,7 +26,7 @@ func testIdleMemory(t *testing.T, n int, rest time.Duration) {
 	}
 	for _, k := range []struct {
 		name   string
-		limit  float64 // bytes
+		limit  float64 // maximum memory per connection, in bytes
 		secure bool
 		h2     bool
 	}{{"plain", 5000, false, false}, {"TLS", 16000, true, false}, {"HTTP2", 16000, true, true}} {
@@ -88,7 +88,8 @@ func testIdleMemory(t *testing.T, n int, rest time.Duration) {
 	}
 }
 
-// openConnections opens n connections, 16 at a time, and calls first on each.
+// openConnections opens n connections, 16 at a time, and runs the callback once on each new
+// connection.
 func openConnections(t testing.TB, n int, addr string, secure *tls.Config, first func(*e2ekit.RawClient) error) e2ekit.RawClients {
 	t.Helper()
 	all := make(e2ekit.RawClients, n)

@@ -54,10 +54,11 @@ func TestFourthReplicaJoins(t *testing.T) {
 	if status, worker, err := e2ekit.Get(c.Replicas[i].Traffic, "/shop/", ""); status != 200 || worker != "w1" {
 		t.Errorf("lb4 answers %d from %q, %v", status, worker, err)
 	}
-	// It accepts MCMP messages like any other replica.
+	// The new replica accepts MCMP messages like any other.
 	e2ekit.MustSendMCMP(t, c.Replicas[i].MCMP, "ENABLE-APP", "/", e2ekit.AppBody("w1", "/by-lb4"))
 	e2ekit.WaitFor(t, e2ekit.Timeout, "lb1 to route by what lb4 acknowledged", func() error {
-		// The worker does not serve this context, so check only which worker responds.
+		// The worker has no application at this path, so ignore the status and check only which
+		// worker responded.
 		if status, worker, err := e2ekit.Get(c.Replicas[0].Traffic, "/by-lb4/", ""); worker != "w1" {
 			return fmt.Errorf("%d from %q, %v", status, worker, err)
 		}

@@ -16,10 +16,10 @@ import (
 // transfers.
 func TestLargeBodiesUseConstantMemory(t *testing.T) { testLargeBodies(t, 50, 10<<20, 2*time.Second) }
 
-// testLargeBodies runs n concurrent uploads of size bytes, followed by n downloads whose clients
-// read 100 KB/s for the duration slow.
+// testLargeBodies runs n concurrent uploads of the given size, followed by n downloads whose
+// clients read 100 KB/s. The slow argument is how long these clients read.
 func testLargeBodies(t *testing.T, n int, size int64, slow time.Duration) {
-	limit := 10_000 // KB
+	limit := 10_000 // maximum RSS growth in KB
 	if testenv.Race {
 		limit *= 3 // the race detector has its own memory overhead
 	}

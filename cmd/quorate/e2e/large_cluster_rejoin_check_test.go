@@ -17,8 +17,8 @@ import (
 // session.
 func TestCheckBackAmongManyWorkers(t *testing.T) {
 	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{"traffic.ready_path=/.ready", "replica.ready_delay=0s", "mcmp.rate.per_source=100000/s", "mcmp.rate.burst=100000", "log.level=warn",
-		// All workers share one process, which is slow on a busy host. That must not make them look
-		// unreachable.
+		// All workers share one process, which is slow on a busy host. These settings keep the
+		// replicas from marking the workers unreachable.
 		"upstream.health.interval=1h", "upstream.connect_timeout=1m"}})
 	c.StartAll()
 	began := time.Now()

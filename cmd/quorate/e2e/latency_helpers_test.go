@@ -40,7 +40,8 @@ type origin struct {
 // sent only once, because it has no mod_cluster client.
 func startOrigin(c *e2ekit.Cluster, name string, h http.Handler, contexts ...string) *origin {
 	c.T.Helper()
-	l, err := net.Listen("tcp", e2ekit.FreeAddress(c.T)) // outside the ephemeral range, so the port is still free for a restart
+	// Use a port outside the ephemeral range, so that it is still free when the server restarts.
+	l, err := net.Listen("tcp", e2ekit.FreeAddress(c.T))
 	if err != nil {
 		c.T.Fatal(err)
 	}
@@ -84,8 +85,9 @@ func (o *origin) trackConn(c net.Conn, s http.ConnState) {
 		}
 		select {
 		case <-o.listener.closed:
-			// This connection arrived after the server closed the others. It would read a request
-			// and drop it, which cannot happen when a real process exits.
+			// This connection arrived after the server closed the others. Close it too, because
+			// otherwise the server would read a request and drop it, which an exited process cannot
+			// do.
 			c.Close()
 		default:
 		}
@@ -184,7 +186,7 @@ type paceConfig struct {
 
 // sample is the result of one request.
 type sample struct {
-	at     time.Duration // since the start of the window
+	at     time.Duration // when the request started, relative to the start of the window
 	took   time.Duration
 	worker string
 	err    error
@@ -233,8 +235,8 @@ func (p *pacer) runWindow(c paceConfig) []sample {
 	})
 }
 
-// runAtRate calls visit rate times per second without waiting for earlier calls, then waits for all
-// of them. visit sets the sample's worker and err fields.
+// runAtRate calls visit() at the given rate per second without waiting for earlier calls, then
+// waits for all calls to return. The callback must set the sample's worker and err fields.
 func runAtRate(rate float64, lasts time.Duration, visit func(*sample)) []sample {
 	n := int(rate * lasts.Seconds())
 	samples := make([]sample, n)
@@ -275,14 +277,14 @@ func latencies(samples []sample, ok func(*sample) bool) []time.Duration {
 	return list
 }
 
-// latencyComparison compares the latency with and without a fault in alternating windows, so that a
-// busy host affects both. While the medians differ by more than the limit, it adds rounds: noise
-// averages out, but slow code stays slow.
+// latencyComparison compares the latency with and without a fault. It alternates between the two
+// measurements, so that a busy host affects both. As long as the medians differ by more than the
+// limit, it adds rounds, up to maxRounds: noise averages out, but a real slowdown does not.
 type latencyComparison struct {
 	minRounds, maxRounds int
 	limit                float64
 	slack                time.Duration // allowance for scheduling delays
-	concurrent           bool          // run both windows concurrently
+	concurrent           bool          // measure with and without the fault at the same time
 }
 
 func (r latencyComparison) compare(t testing.TB, what string, with, without func() time.Duration) {

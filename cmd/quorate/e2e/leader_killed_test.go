@@ -83,8 +83,8 @@ func TestLeaderKillGoesUnnoticed(t *testing.T) {
 	checkSameState(c)
 }
 
-// waitStatusOutput waits until `quorate status` for replica i exits with code and, for each of
-// lines, prints a line with that prefix.
+// waitStatusOutput waits until `quorate status` for replica i exits with the given code and its
+// output has a line starting with each of the given prefixes.
 func waitStatusOutput(c *e2ekit.Cluster, i, code int, lines ...string) {
 	c.T.Helper()
 	e2ekit.WaitFor(c.T, e2ekit.Timeout, "the right words", func() error {

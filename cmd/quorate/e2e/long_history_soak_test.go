@@ -50,7 +50,7 @@ func TestSoakArchiveOfMillionEntriesOpensQuickly(t *testing.T) {
 		}
 		w.Append(archive.Record{Index: i, Term: 1, Previous: i - 1, Entry: e, Results: results}, state, next)
 		state, hashes[i] = next, next.Hash()
-		if i%10_000 == 0 { // the test appends 1000 times faster than real workers, so let the writer catch up
+		if i%10_000 == 0 { // let the archive writer catch up: the test is 1000 times faster than real workers
 			e2ekit.WaitFor(t, e2ekit.Timeout, "the archive to follow", func() error {
 				if a, err := archive.OpenReader(c.Dir); err != nil || history.LastIndex(a) < i {
 					return fmt.Errorf("it is behind %d: %v", i, err)

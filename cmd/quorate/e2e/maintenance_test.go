@@ -48,7 +48,8 @@ func TestMaintenanceModeAppliesToAllWorkers(t *testing.T) {
 		}
 		return nil
 	}
-	// Retry, because the leader upgrades the log schema shortly after the cluster has formed.
+	// Retry, because the command fails until the leader has upgraded the log schema, shortly after
+	// the cluster has formed.
 	e2ekit.WaitFor(t, e2ekit.Timeout, "the application to be held", func() error {
 		return quorate("/shop on all workers held: clients receive 503", "hold", "--context", "/shop", "--page", "We are back at ten.", "--reason", "new version")
 	})

@@ -17,7 +17,7 @@ import (
 )
 
 // These patterns are typical of scripts that scrape httpd's mod_cluster manager page. Each capture
-// group holds the field named before it.
+// group extracts the value that follows a label.
 var (
 	pageHeading = regexp.MustCompile(`<h1>\s*(quorate)/([^<\s]+)\s*</h1>`)
 	pageLink    = regexp.MustCompile(`<a href="([^"]*)">([^<]*)</a>`)
@@ -146,8 +146,8 @@ func scrapeManager(t *testing.T, c *e2ekit.Cluster, at int, m *managerClient) {
 		t.Errorf("heading %q, VERSION %q: they must agree", heading, release)
 	}
 
-	// Each pattern must match the exact number of records, because a script would miss a partially
-	// matching record.
+	// Each pattern must match exactly the expected number of records, because a script would
+	// silently skip a record that does not match.
 	total := 0
 	for _, row := range []struct {
 		what    string
@@ -216,7 +216,7 @@ func scrapeManager(t *testing.T, c *e2ekit.Cluster, at int, m *managerClient) {
 		infoAliases = append(infoAliases, x[4])
 	}
 	for _, list := range [][]string{contexts, infoContexts, aliases, infoAliases} {
-		slices.Sort(list) // the page orders them by LBGroup
+		slices.Sort(list) // ignore the order, because the page groups workers by LBGroup
 	}
 	if !slices.Equal(contexts, infoContexts) || !slices.Equal(aliases, infoAliases) {
 		t.Errorf("the page has\n%q\n%q\nINFO\n%q\n%q", contexts, aliases, infoContexts, infoAliases)

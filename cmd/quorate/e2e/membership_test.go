@@ -19,8 +19,8 @@ import (
 // notice nothing, and `quorate status` describes each state.
 func TestMembershipChangesLoseNoRequest(t *testing.T) {
 	t.Parallel()
-	// The target is 1 s, and the measured time is logged. An election can take longer on a busy
-	// host, so the limit is a worker's timeout.
+	// MCMP messages should wait at most 1 s, and the test logs the measured time. A leader election
+	// can take longer on a busy host, so the test fails only at a worker's 5 s timeout.
 	limit := e2ekit.Scale(5 * time.Second)
 	c := e2ekit.StartCluster(t)
 	c.StartWorker("w1", "/shop")
@@ -100,7 +100,7 @@ func TestMembershipChangesLoseNoRequest(t *testing.T) {
 		}
 	})
 	step("the leader leaves", func() {
-		to := 2 // clients and MCMP messages use lb1 and lb2
+		to := 2 // skip lb1 and lb2, which receive the traffic and the MCMP messages
 		for !c.Status(to).Replica.Voter {
 			to++
 		}
@@ -124,7 +124,8 @@ func TestMembershipChangesLoseNoRequest(t *testing.T) {
 	checkSameState(c)
 }
 
-// mustRunCLI runs a command, which must succeed and whose output must start with want.
+// mustRunCLI runs a quorate command against replica i. The command must succeed, and its output
+// must start with the wanted text.
 func mustRunCLI(c *e2ekit.Cluster, i int, command, want string) {
 	c.T.Helper()
 	code, out, complaints := c.RunCLI(i, strings.Fields(command)...)
@@ -149,7 +150,7 @@ func moveReplica(c *e2ekit.Cluster, i int) {
 	c.WriteConfig(r, "  # as one that joins\n")
 }
 
-// makeWitness removes the traffic listeners of a stopped replica.
+// makeWitness turns a stopped replica into a witness by removing its traffic listeners.
 func makeWitness(c *e2ekit.Cluster, i int) {
 	c.T.Helper()
 	r := c.Replicas[i]

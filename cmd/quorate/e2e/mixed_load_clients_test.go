@@ -20,11 +20,11 @@ const mixedClientCount = 16
 // mixedClient sends requests sequentially over plaintext HTTP/1, TLS and HTTP/2.
 type mixedClient struct {
 	m     *mixedLoad
-	id    string // of the current request
+	id    string // ID of the current request
 	plain *localcluster.User
 	tls   *localcluster.User
 	h2    *http.Client
-	site  string // base URL for h2
+	site  string // base URL for HTTP/2 requests
 }
 
 // mixedKinds lists the kinds of requests. Each function returns nil if the response is correct.
@@ -303,7 +303,7 @@ func (u *mixedClient) disconnectEarly() error {
 	switch rand.IntN(5) {
 	case 0:
 		io.WriteString(conn, "GET /mix/ HTTP/1.1\r\nHost: loc")
-	case 1: // a POST, which must not arrive twice
+	case 1: // disconnect during a POST body; the POST must not reach a worker twice
 		io.WriteString(conn, u.requestHeader(u.id, http.MethodPost, "1.1", body, 10)+fmt.Sprintf("Content-Length: %d\r\n\r\n", len(body)))
 		conn.Write(body[:rand.IntN(len(body))])
 	case 2:

@@ -117,9 +117,9 @@ func (m *mixedLoad) readResourceUsage() resourceUsage {
 	return resourceUsage{int(m.c.Metric(0, "go_goroutines")), m.c.OpenFDs(0), m.c.Memory(0)["RssAnon"]}
 }
 
-// waitIdle waits until the replica has no clients, and returns its resource usage. If before is
-// nil, it returns the minimum over three seconds, because health checks open and close connections.
-// Otherwise it waits until the usage has dropped back to before.
+// waitIdle waits until the replica has no clients, and returns its resource usage. Given a
+// baseline, it also waits until the usage has dropped back to that baseline. Given nil, it returns
+// the minimum over three seconds, because health checks open and close connections.
 func (m *mixedLoad) waitIdle(before *resourceUsage) (now resourceUsage) {
 	m.t.Helper()
 	e2ekit.WaitFor(m.t, e2ekit.Timeout, "everybody to have left", func() error {
@@ -181,8 +181,8 @@ func sleepUnlessStopped(stop <-chan struct{}, d time.Duration) bool {
 	}
 }
 
-// killWorkerRepeatedly kills a worker at random intervals that average every, and restarts it on
-// the same address.
+// killWorkerRepeatedly kills a worker at random intervals and restarts it on the same address. The
+// every argument is the average interval.
 func (m *mixedLoad) killWorkerRepeatedly(stop <-chan struct{}, every time.Duration) {
 	o := m.dying
 	defer func() { m.dying = o }()
@@ -240,8 +240,8 @@ func digest(b []byte) string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// workerHandler verifies the digest of each request and responds with the body for its ID. One
-// response in five is delayed by up to slow.
+// workerHandler verifies the digest of each request and responds with bodyFor(request ID). One
+// response in five is delayed by up to the given duration.
 func (m *mixedLoad) workerHandler(slow time.Duration) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		id := r.Header.Get("X-Id")
@@ -251,7 +251,7 @@ func (m *mixedLoad) workerHandler(slow time.Duration) http.Handler {
 		}
 		body, err := io.ReadAll(r.Body)
 		if err != nil {
-			return // the client disconnected; otherwise the missing response counts as a failure
+			return // the client disconnected; if it did not, it reports the missing response
 		}
 		if want := r.Header.Get("X-Digest"); want != digest(body) {
 			m.recordWrong("request %s: %d bytes of body with digest %s, sent were %s", id, len(body), digest(body), want)
@@ -279,7 +279,7 @@ func (m *mixedLoad) workerHandler(slow time.Duration) http.Handler {
 		h := w.Header()
 		h.Set("X-Id", id)
 		h.Set("X-Digest", digest(b))
-		if r.Header.Get("X-Chunked") != "" { // no Content-Length, but a trailer
+		if r.Header.Get("X-Chunked") != "" { // respond with chunked encoding and a trailer
 			h.Set("Trailer", "X-Sum")
 			for piece := range slices.Chunk(b, 7000) {
 				w.Write(piece)

@@ -28,7 +28,7 @@ type controlPoller struct {
 	stop    chan struct{}
 	group   sync.WaitGroup
 	asked   atomic.Int64
-	slowest atomic.Int64 // ns
+	slowest atomic.Int64 // longest response time in nanoseconds
 }
 
 func startControlPoller(c *e2ekit.Cluster, t *testing.T) *controlPoller {
@@ -100,8 +100,8 @@ func (y *burstResult) String() string {
 	return s
 }
 
-// connectBurst sends one request on each of n connections and keeps those that were served open. A
-// response must arrive within limit.
+// connectBurst opens n connections and sends one request on each. Each response must arrive within
+// the limit. Connections whose request was served stay open and are returned.
 func connectBurst(t *testing.T, addr, path string, n int, limit time.Duration) (y burstResult, kept []*localcluster.User) {
 	t.Helper()
 	var mu sync.Mutex

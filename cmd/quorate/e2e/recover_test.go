@@ -52,7 +52,8 @@ func TestRecoverFromOneSurvivor(t *testing.T) {
 	e2ekit.MustSendMCMP(t, c.Replicas[2].MCMP, "ENABLE-APP", "/", e2ekit.AppBody("raw", "/new"))
 	e2ekit.MustSendMCMP(t, c.Replicas[2].MCMP, "STATUS", "/", e2ekit.StatusBody("raw", 100))
 
-	// With its old data, lb1 still belongs to the previous cluster, and both replicas report that.
+	// Restarted with its old data, lb1 still belongs to the previous cluster. lb1 and the recovered
+	// replica both report the mismatch.
 	c.StartReplica(0)
 	for _, i := range []int{0, 2} {
 		e2ekit.WaitFor(t, e2ekit.Timeout, "a word on the two clusters", func() error {

@@ -27,7 +27,7 @@ func BenchmarkRegistrations(b *testing.B) {
 		b.StopTimer()
 		c := e2ekit.NewCluster(b, localcluster.Config{Set: []string{
 			"mcmp.rate.per_source=0",     // all messages come from one address
-			"cluster.raft_multiplier=10", // a busy host must not cause an election
+			"cluster.raft_multiplier=10", // longer Raft timeouts, so that a busy host causes no election
 		}})
 		c.StartAll()
 		ports := startProbeResponders(b, workers)
@@ -108,7 +108,8 @@ func totalCPUTime(c *e2ekit.Cluster) (sum time.Duration) {
 	return sum
 }
 
-// registrant is a minimal MCMP client, so that the benchmark measures the replicas.
+// registrant is a minimal MCMP client. It uses little CPU time, so that the benchmark measures the
+// replicas rather than the client.
 type registrant struct {
 	name, address string
 	conn          net.Conn
@@ -167,7 +168,8 @@ func (w *registrant) readReply() (head string, err error) {
 	return head, err
 }
 
-// syncsPerSecond measures the raw disk with 4 KiB appends, each followed by a sync.
+// syncsPerSecond returns how many 4 KiB appends, each followed by fsync, the disk completes per
+// second.
 func syncsPerSecond(b *testing.B, path string) float64 {
 	b.Helper()
 	f, err := os.Create(path)

@@ -74,9 +74,9 @@ func measureRegistrationLag(c *e2ekit.Cluster) time.Duration {
 	return median
 }
 
-// registerAndWait makes one registration through replica at: the worker itself if n is 0, and
-// otherwise its nth additional context. It returns the acknowledgement time and the lags of the
-// other replicas.
+// registerAndWait makes one registration through the replica with the given index. It registers the
+// worker itself if n is 0, and otherwise the worker's nth additional context. It returns how long
+// the acknowledgement took and how long each other replica lagged behind.
 func registerAndWait(c *e2ekit.Cluster, at int, asks []*localcluster.User, name string, port, n int) (took time.Duration, lags []time.Duration, err error) {
 	path := fmt.Sprintf("/%s-%d", name, n)
 	messages := [][2]string{{"ENABLE-APP", e2ekit.AppBody(name, path)}}
@@ -114,8 +114,9 @@ func registerAndWait(c *e2ekit.Cluster, at int, asks []*localcluster.User, name 
 	return took, slices.Delete(all, at, at+1), nil
 }
 
-// timeUntilRouted requests path until the response is 200, and returns how long after since that
-// request was sent. If once is true, the first response must be 200.
+// timeUntilRouted repeats a request for path until the response is 200. It returns the time from
+// the since argument to the sending of the successful request. If the once argument is true, the
+// first request must succeed.
 func timeUntilRouted(me *localcluster.User, path string, once bool, since time.Time) (time.Duration, error) {
 	for end := since.Add(e2ekit.Timeout); ; time.Sleep(2 * time.Millisecond) {
 		sent := time.Now()
@@ -181,7 +182,7 @@ func TestDuplicateMessageChangesStateOnce(t *testing.T) {
 	t.Parallel()
 	c := e2ekit.StartCluster(t)
 	port := e2ekit.StartStubWorkers(t, 1)[0]
-	// An election adds Raft's own entries, so the index is meaningful only within a term.
+	// A leader election appends Raft-internal entries, so compare indexes only within one term.
 	index := func() (last, term uint64) {
 		t.Helper()
 		for i := range c.Replicas {
@@ -197,7 +198,7 @@ func TestDuplicateMessageChangesStateOnce(t *testing.T) {
 		return n
 	}
 
-	// Sent sequentially, only the first copy creates a log entry.
+	// When the copies of a message are sent sequentially, only the first creates a log entry.
 	for _, m := range []struct{ command, body, event string }{
 		{"CONFIG", e2ekit.ConfigBody("w1", port), "worker registered"},
 		{"ENABLE-APP", e2ekit.AppBody("w1", "/shop"), "context enabled"},
@@ -224,7 +225,8 @@ func TestDuplicateMessageChangesStateOnce(t *testing.T) {
 	}
 	t.Logf("figure: 6 messages, each through 3 replicas one after the other: 6 entries, one event each")
 
-	// Sent concurrently, one copy makes the change and the others have no effect.
+	// When the copies of a message are sent concurrently, one makes the change and the others have
+	// no effect.
 	const rounds = 30
 	entries := uint64(0)
 	for n := range rounds {

@@ -105,7 +105,8 @@ func waitAccessLog(c *e2ekit.Cluster, path string) (line map[string]any) {
 	return line
 }
 
-// Editing shared keys in the file has no effect on a reload or restart, and the replica logs that.
+// Editing the shared section of the configuration file has no effect on a reload or restart, and
+// the replica logs that it ignored the change.
 func TestReloadIgnoresSharedKeys(t *testing.T) {
 	t.Parallel()
 	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1})
@@ -307,7 +308,8 @@ func TestClientsAreRefusedAtFileLimit(t *testing.T) {
 			t.Fatal(err)
 		}
 		u.SetDeadline(time.Now().Add(e2ekit.Timeout))
-		io.WriteString(u, request[:1]) // a connection that sends nothing is accepted only after a second
+		// Send one byte, because the listener accepts a silent connection only after a second.
+		io.WriteString(u, request[:1])
 		users = append(users, u)
 	}
 	if _, err := c.TryStatus(0); err != nil {

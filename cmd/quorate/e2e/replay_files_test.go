@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
-// copySampleArchive copies the format test data of raftnode/archive into a new data directory and
-// returns its path.
+// copySampleArchive copies the sample archive in raftnode/archive/testdata/v1 into a new data
+// directory and returns that directory.
 func copySampleArchive(t *testing.T, replica string) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), replica)
@@ -38,7 +38,7 @@ func TestReplayVerifiesExportsAndImports(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "past.tar")
 	expect(0, regexp.QuoteMeta(file)+":\n"+info, "export", "--dir", dir, file)
 	expect(0, info, "info", "--dir", file)
-	expect(1, "", "export", "--dir", dir, file) // the file already exists
+	expect(1, "", "export", "--dir", dir, file) // fails, because the file already exists
 	folder := filepath.Join(t.TempDir(), "past")
 	expect(0, regexp.QuoteMeta(folder)+":\n"+info, "import", file, folder)
 	redacted := filepath.Join(t.TempDir(), "redacted.tar")

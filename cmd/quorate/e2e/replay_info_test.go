@@ -35,11 +35,13 @@ func testReplayMatchesINFO(t *testing.T, changes, compared int) {
 			t.Fatalf("only %d changes after %d messages", len(said), tries)
 		}
 		command, target, body := randomMessage(random)
-		e2ekit.SendMCMP(t, c.Replicas[0].MCMP, command, target, body) // many are rejected, because the worker is unknown or the address is taken
+		// Ignore the reply: many random messages are rejected, because the worker is unknown or the
+		// address is taken.
+		e2ekit.SendMCMP(t, c.Replicas[0].MCMP, command, target, body)
 		before := c.Status(0).Replica.AppliedIndex
 		info := c.Info(0)
 		if after := c.Status(0).Replica.AppliedIndex; after != before {
-			continue // a removed worker expired in the meantime
+			continue // the state changed during INFO, because a removed worker expired
 		}
 		if _, ok := said[before]; !ok {
 			indexes = append(indexes, before)

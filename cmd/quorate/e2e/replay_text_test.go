@@ -33,7 +33,8 @@ func TestReplayOutputMatchesGolden(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			out := e2ekit.Run(t, append([]string{"replay", "--dir", dir}, args...)...)
-			// why_bad has a step longer than 80 columns, which is wrapped only on a terminal.
+			// Skip the line width check for JSON, INFO and why_bad. The why_bad output has a line
+			// longer than 80 columns, which is wrapped only on a terminal.
 			if strings.HasSuffix(name, "_json") || strings.HasSuffix(name, "_info") || name == "why_bad" {
 				golden.Equal(t, "replay_"+name, out)
 			} else {

@@ -15,9 +15,9 @@ import (
 // Measures the memory of a replica with 100 workers of 20 contexts each, one minute after the last
 // STATUS message.
 func TestCheckMemoryWithHundredWorkers(t *testing.T) {
-	t.Parallel() // sleeps for a minute
+	t.Parallel() // safe in parallel: the test sleeps for a minute
 
-	const workers, contexts, limit = 100, 20, 60_000_000 / 1024 // KiB
+	const workers, contexts, limit = 100, 20, 60_000_000 / 1024 // limit is in KiB
 	c := e2ekit.NewCluster(t, localcluster.Config{})
 	c.StartAll()
 	before := c.Memory(0)

@@ -25,7 +25,7 @@ func TestRollingRestartLosesNoRequest(t *testing.T) {
 type rollingRestart struct {
 	Rate    float64  // requests per second on keep-alive connections, and as many on new ones
 	Sockets bool     // systemd holds the listening sockets, so clients never need another replica
-	Set     []string // as in localcluster.Config
+	Set     []string // configuration overrides; see localcluster.Config.Set
 }
 
 func (x rollingRestart) run(t *testing.T) {
@@ -52,7 +52,7 @@ func (x rollingRestart) run(t *testing.T) {
 	for i := range c.Replicas {
 		handed += restartUnderLoad(c, i, u)
 	}
-	if handed == 0 { // leadership always moved before it was the leader's turn
+	if handed == 0 { // no replica was the leader when it was restarted, so restart the leader now
 		handed += restartUnderLoad(c, c.LeaderIndex(), u)
 	}
 	took := time.Since(began)
@@ -62,7 +62,8 @@ func (x rollingRestart) run(t *testing.T) {
 		if len(got.Failed) > 0 || got.Switched > 0 {
 			t.Errorf("%s: %d requests failed and %d sessions moved, want none", what, len(got.Failed), got.Switched)
 		}
-		// The kernel can queue a connection between the last accept and the close.
+		// Allow a few resets, because the kernel can queue a connection between the listener's last
+		// accept and its close.
 		if most := len(c.Replicas) * 2; got.Reset > most {
 			t.Errorf("%s: %d new connections were reset by %d stops, want at most %d", what, got.Reset, len(c.Replicas), most)
 		}
@@ -195,8 +196,8 @@ func TestGracefulShutdownTransfersLeadershipFirst(t *testing.T) {
 // otherReplica returns the index of a replica other than i.
 func otherReplica(c *e2ekit.Cluster, i int) int { return (i + 1) % len(c.Replicas) }
 
-// timeUntilNewLeader returns how long after since replica i reported a different leader, or 0 if
-// the old leader exited first.
+// timeUntilNewLeader waits until replica i reports a different leader, and returns the time elapsed
+// from the since argument. It returns 0 if the old leader exits first.
 func timeUntilNewLeader(c *e2ekit.Cluster, i int, leader string, since time.Time) time.Duration {
 	gone := c.Replicas[c.IndexOf(leader)].Process().Ended()
 	for {

@@ -18,9 +18,10 @@ func TestServerSentEventsAreNotDelayed(t *testing.T) {
 	testEventLatency(t, 500, 4, e2ekit.Scale(100*time.Millisecond), time.Second)
 }
 
-// testEventLatency alternates between streams through the replica and streams directly from the
-// worker. Other load on the host slows both, so it compares the best turn of each. It stops after
-// the given number of turns, or once both the direct and the added latency are within limit.
+// testEventLatency measures event delays in turns, each with streams through the replica and
+// streams directly from the worker. Other load on the host slows both, so it compares the best
+// result of each kind. It stops after the given number of turns, or once both the direct latency
+// and the latency added by the replica are within the limit.
 func testEventLatency(t *testing.T, streams, turns int, limit, lasts time.Duration) {
 	c, _, _ := e2ekit.StartStandalone(t)
 	o := c.StartRawWorker("w1", "/app")
@@ -97,8 +98,8 @@ func measureEventDelays(o *e2ekit.RawWorker, t testing.TB, addr string, streams 
 	return delays
 }
 
-// openEventStream requests an event stream. next returns the send time of the next event, by the
-// worker's clock.
+// openEventStream requests an event stream. The returned function reads the next event and returns
+// its send time according to the worker's clock.
 func openEventStream(p *e2ekit.RawClient) (next func() (int64, error), err error) {
 	if _, err := p.Conn.Write(e2ekit.Request("GET", "/app/events/250ms", nil)); err != nil {
 		return nil, err

@@ -90,7 +90,7 @@ func testSlowClients(t *testing.T, each int, r latencyComparison, window time.Du
 	if n := sending.Load(); int(n) < each {
 		t.Errorf("%d of %d slow readers have got all they asked for: they were not slow", each-int(n), each)
 	}
-	const asked = 1 // the connection that checked whether the worker is itself a replica
+	const asked = 1 // the replica connects once to check whether the worker is itself a replica
 	if n := uploads.accepted.Load() - asked; n > 0 {
 		t.Errorf("%d slow bodies: the worker sees %d connections for them, want 0", each, n)
 	}
@@ -203,8 +203,8 @@ func (x *slowClient) step() error {
 	return err
 }
 
-// startStepping makes each client take one step, spread evenly over a second, unless stop is called
-// first.
+// startStepping calls slowClient.step once for each client, spreading the calls evenly over one
+// second. Calling stop skips the remaining steps.
 func (s *slowClients) startStepping() (stop func()) {
 	done := make(chan struct{})
 	var group sync.WaitGroup

@@ -41,7 +41,7 @@ func (l *arrivalCounter) record(id string) int {
 	return l.seen[id]
 }
 
-// duplicates returns the number of distinct IDs and those that arrived more than once.
+// duplicates returns the number of distinct IDs, and a list of the IDs that arrived more than once.
 func (l *arrivalCounter) duplicates() (ids int, twice []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -102,8 +102,9 @@ func testRestartBetweenRequests(t *testing.T, times int) {
 				o.resetOnClose()
 			}
 			o.stop()
-			// A busy kernel delivers FIN and RST with a delay. A POST that races with a RST may
-			// have arrived, so it gets a 502 and is not retried, which is not the case under test.
+			// Give a busy kernel time to deliver the FIN or RST. A POST that races with an RST may
+			// have reached the worker, so quorate responds with 502 instead of retrying. This test
+			// is not about that race.
 			time.Sleep(time.Millisecond)
 			connections += o.accepted.Load()
 			l, err := net.Listen("tcp", address)

@@ -24,8 +24,8 @@ type backend struct {
 func startBackend(t *testing.T, name, address string) *backend {
 	t.Helper()
 	var l net.Listener
-	// Retry on a restart: a process forked by another test holds the old socket until it calls
-	// exec.
+	// Retry, because after a restart the old socket can still be open: a process forked by another
+	// test holds it until that process calls exec.
 	e2ekit.WaitFor(t, e2ekit.Timeout, "a free "+address, func() (err error) {
 		l, err = net.Listen("tcp", address)
 		return err
@@ -92,7 +92,8 @@ func TestStaticAndDynamicWorkersShareApplication(t *testing.T) {
 	c.AwaitWorkersUp("app-1", "api-1", "api-2")
 	checkSameState(c)
 
-	// New clients are spread over all three workers, and those of the static workers stay there.
+	// New clients are spread over all three workers, and clients of a static worker stick to that
+	// worker.
 	users := map[string]*cookieClient{}
 	for range 30 {
 		me := &cookieClient{t: t}

@@ -25,9 +25,10 @@ func TestCheckStopReachesTheOthers(t *testing.T) {
 	e2ekit.MustSendMCMP(t, c.Replicas[0].MCMP, "CONFIG", "/", e2ekit.ConfigBody("w1", port))
 	e2ekit.MustSendMCMP(t, c.Replicas[0].MCMP, "STATUS", "/", e2ekit.StatusBody("w1", 100))
 	next := 0
-	// stop calls happen, then stops three contexts, each at the replicas in the given order. It
-	// returns the shortest time until a stop was in effect on all healthy replicas and all had
-	// replied. The shortest of three counts, because a busy host can delay any of them.
+	// stop calls happen() to inject a fault, then sends STOP-APP for three contexts to the replicas
+	// in the given order. For each context, it measures the time until the replicas have replied
+	// and all healthy replicas have applied the message. It returns the shortest time, because a
+	// busy host can delay any of the three.
 	stop := func(what string, order, healthy []int, happen func()) time.Duration {
 		t.Helper()
 		var paths []string
@@ -107,8 +108,8 @@ func TestCheckStopReachesTheOthers(t *testing.T) {
 	}
 }
 
-// checkHTTPStatus returns nil if a request without a session for path at replica i gets the status
-// want.
+// checkHTTPStatus sends a request without a session to replica i and returns an error unless the
+// response has the wanted status.
 func checkHTTPStatus(c *e2ekit.Cluster, i int, path string, want int) error {
 	status, _, err := e2ekit.Get(c.Replicas[i].Traffic, path+"/", "")
 	if err == nil && status != want {

@@ -71,8 +71,8 @@ func TestSystemdServiceLifecycle(t *testing.T) {
 	}
 	s.WaitNotification("READY=1")
 
-	// systemd aborts a hung service, and Go aborts on a panic. Neither may be mistaken for a
-	// configuration error, which is exit code 2.
+	// A service gets SIGABRT when systemd finds it hung, and aborts itself on a Go panic. It must
+	// die from the signal instead of exiting with code 2, which means a configuration error.
 	signalReplica(c, syscall.SIGABRT)
 	<-r.Process().Ended()
 	if w := r.Process().State().Sys().(syscall.WaitStatus); !w.Signaled() || w.Signal() != syscall.SIGABRT {
@@ -80,8 +80,8 @@ func TestSystemdServiceLifecycle(t *testing.T) {
 	}
 }
 
-// A socket that matches no listener is an error, because its clients would wait indefinitely. The
-// notification socket can also be a file system path.
+// An activated socket that matches no configured listener is an error, because its clients would
+// wait indefinitely. The test also covers a notification socket with a file system path.
 func TestUnknownActivatedSocketIsRejected(t *testing.T) {
 	t.Parallel()
 	dir, err := os.MkdirTemp("", "quorate") // the path of t.TempDir can be too long for a socket

@@ -112,7 +112,7 @@ func TestCheckNewRulesWaitForTheLastUpdate(t *testing.T) {
 	c.WriteFile(file, "shared:\n  rules:\n    - {path_prefix: /old, action: reject}\n    - {path_prefix: /shop, rewrite_response: false}\n")
 	const reason = "shared.rules[1].rewrite_response is new: upgrade all replicas first"
 	for i := range c.Replicas {
-		for asked := range c.Replicas { // includes old replicas, and a leader of either version
+		for asked := range c.Replicas { // query every replica, whether upgraded or not
 			for _, more := range [][]string{nil, {"--dry-run"}} {
 				if code, out, errs := c.RunCLI(asked, append([]string{"config", "apply", file}, more...)...); code == 0 || !strings.Contains(errs, reason) {
 					t.Errorf("%d of 3 replicas are updated, %s is asked %v: exit %d\n%s%s", i, c.Replicas[asked].Name, more, code, out, errs)
@@ -141,7 +141,7 @@ func TestCheckNewRulesWaitForTheLastUpdate(t *testing.T) {
 // Runs two versions in one cluster under load: two replicas are upgraded and rolled back, then all
 // three are upgraded. After that, a rollback is refused.
 func TestCheckTwoVersions(t *testing.T) {
-	t.Parallel() // mostly builds and waits, and makes no timing measurements
+	t.Parallel() // safe in parallel: mostly builds and waits, and measures no timings
 	next, schema := buildNextVersion(t)
 	c := e2ekit.StartCluster(t)
 	c.StartWorker("w1", "/shop")
@@ -154,8 +154,8 @@ func TestCheckTwoVersions(t *testing.T) {
 	}
 	u := e2ekit.StartClients(t, localcluster.UsersConfig{Targets: targets, Rate: 100, Move: true, Session: true, Path: "/shop/"})
 	run := func(cmd *exec.Cmd) { cmd.Path = next }
-	// to restarts replica i with the given version. Changes acknowledged between restarts must
-	// reach all replicas.
+	// to(i, version) restarts replica i with the given version. Changes acknowledged between
+	// restarts must reach all replicas.
 	apps := 0
 	to := func(i int, version func(*exec.Cmd)) {
 		t.Helper()

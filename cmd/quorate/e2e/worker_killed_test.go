@@ -114,7 +114,7 @@ func TestRequestsMarkNoWorkerDown(t *testing.T) {
 		"GET /shop/?do=status&code=500 HTTP/1.1\r\nHost: x\r\n\r\n",
 		"GET /shop/?do=status&code=503 HTTP/1.1\r\nHost: x\r\n\r\n",
 		"GET /shop/?do=status&code=404 HTTP/1.1\r\nHost: x\r\n\r\n",
-		"GET /shop/?do=slow&for=1s HTTP/1.1\r\nHost: x\r\n\r\n", // 504
+		"GET /shop/?do=slow&for=1s HTTP/1.1\r\nHost: x\r\n\r\n", // times out with 504
 		"GET /shop/?do=cut HTTP/1.1\r\nHost: x\r\n\r\n",
 		"GET /shop/?do=garbage HTTP/1.1\r\nHost: x\r\n\r\n",
 		"POST /shop/?do=garbage HTTP/1.1\r\nHost: x\r\nContent-Length: 3\r\n\r\nabc",
@@ -197,8 +197,8 @@ func TestRequestsMarkNoWorkerDown(t *testing.T) {
 		2*rounds*len(requests)*len(c.Replicas), len(requests), answered[0]+answered[1]+answered[2], watched, unreachable)
 }
 
-// sendGarbage sends text on a new connection and reports whether a response arrived. Unless patient
-// is true, it disconnects within 20 ms.
+// sendGarbage sends text on a new connection and reports whether a response arrived. If the patient
+// argument is false, it disconnects within 20 ms.
 func sendGarbage(addr, text string, patient bool) bool {
 	conn, err := net.DialTimeout("tcp", addr, 5*time.Second)
 	if err != nil {

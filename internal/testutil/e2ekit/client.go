@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/internal/localcluster"
 )
 
-// StartClients sends requests until End is called or the test ends.
+// StartClients starts clients that send requests until Users.End is called or the test ends.
 func StartClients(t testing.TB, c localcluster.UsersConfig) *localcluster.Users {
 	u := localcluster.StartUsers(c)
 	t.Cleanup(func() { u.End() })
@@ -26,7 +26,8 @@ func WaitRequests(t testing.TB, u *localcluster.Users, n int) {
 	})
 }
 
-// Get sends a GET request on a new connection. worker is the value of the X-Worker response header.
+// Get sends a GET request on a new connection and returns the response's status and X-Worker
+// header.
 func Get(addr, path, cookie string) (status int, worker string, err error) {
 	return localcluster.Get(addr, path, cookie)
 }

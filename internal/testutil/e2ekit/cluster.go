@@ -73,8 +73,8 @@ func (c *Cluster) AddReplica(name string) int {
 	return len(c.Replicas) - 1
 }
 
-// WriteConfig writes r's configuration file. section holds additional lines for the cluster
-// section.
+// WriteConfig writes r's configuration file. The section argument holds additional YAML lines for
+// the cluster section.
 func (c *Cluster) WriteConfig(r *localcluster.Replica, section string) {
 	c.T.Helper()
 	c.Must(c.Configure(r, section))
@@ -207,8 +207,8 @@ func (c *Cluster) Info(i int) string {
 	return MustSendMCMP(c.T, c.Replicas[i].MCMP, "INFO", "/", "").Body
 }
 
-// Metric returns the sum of the metric's samples whose labels contain all strings in having, or 0
-// if there are none.
+// Metric returns the sum of the named metric's samples at replica i. Only samples whose labels
+// contain all the given strings are included; if there are none, the result is 0.
 func (c *Cluster) Metric(i int, name string, having ...string) float64 {
 	c.T.Helper()
 	sum, err := c.Replicas[i].Metric(context.Background(), name, having...)

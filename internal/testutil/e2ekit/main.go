@@ -48,16 +48,16 @@ func Main(m *testing.M) {
 	}))
 }
 
-// buildBinary builds quorate, with the race detector if the tests use it, and sets Binary. A shell
-// deletes the temporary directory when remove is called or the test process exits, which also covers
-// a test timeout.
+// buildBinary builds quorate, with the race detector if the tests use it, and sets Binary. A
+// background shell deletes the binary's temporary directory when the returned function is called or
+// the test process exits, even after a test timeout.
 func buildBinary() (remove func(), err error) {
 	dir, err := os.MkdirTemp("", "quorate-e2e-")
 	if err != nil {
 		return nil, err
 	}
 	cleaner := exec.Command("sh", "-c", `read -r _; rm -rf "$0"`, dir)
-	cleaner.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // not affected by Ctrl-C
+	cleaner.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // a separate process group, so that Ctrl-C does not kill the shell
 	end, err := cleaner.StdinPipe()
 	if err == nil {
 		err = cleaner.Start()

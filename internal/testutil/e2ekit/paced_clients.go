@@ -50,13 +50,13 @@ type CrowdStats struct {
 type Visit struct {
 	Method, Path, Body string
 
-	Session       bool // the response counts the requests of the session
+	Session       bool // whether the response reports the session's request count
 	NoCookie      bool // send the request without the session cookie
 	StreamedLines int  // number of lines in a slowly streamed response
 }
 
-// StartCrowd starts clients that together send rate requests per second. Each client has its own
-// session and cycles through visits.
+// StartCrowd starts clients that together send requests at the given rate per second. Each client
+// has its own session and cycles through the given kinds of requests.
 func StartCrowd(t *testing.T, targets []string, users, rate int, visits []Visit) *Crowd {
 	t.Helper()
 	c := &Crowd{targets: targets, stop: make(chan struct{}), dead: map[string]bool{}, sessionWorkers: map[*SessionClient]string{}}

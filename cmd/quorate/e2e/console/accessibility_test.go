@@ -31,9 +31,9 @@ type screen struct {
 	width, height int64
 }
 
-// auditScreens returns the screens to audit: phone, desktop and wall display in both color schemes,
-// or only the two that differ most if no screenshots are wanted. The last screen stays active for
-// subsequent clicks.
+// auditScreens returns the screens to audit. When screenshots are saved, these are phone, desktop
+// and wall display in both color schemes; otherwise only a dark phone and a light desktop. The
+// desktop comes last, because the last screen stays active for later clicks.
 func auditScreens() []screen {
 	phone, desk := screen{"dark", 360, 780}, screen{"light", 1280, 900}
 	if screenshotDir == "" {
@@ -81,7 +81,7 @@ func axeScript(t testing.TB) string {
 // screenshotDir is the directory for screenshots. If it is empty, none are taken.
 var screenshotDir = os.Getenv("PICTURES")
 
-// saveScreenshot writes the result of take to screenshotDir.
+// saveScreenshot runs the given screenshot action and saves the image in screenshotDir.
 func (b *tab) saveScreenshot(name string, take chromedp.Action[[]byte]) {
 	b.t.Helper()
 	if screenshotDir == "" {

@@ -240,9 +240,9 @@ func (b *tab) waitRow(texts ...string) {
 	})
 }
 
-// clickScript clicks the element with the given accessible name whose row contains the given text.
-// It returns false if a user could not click that element. It locates and clicks in one step,
-// because a live update can move elements.
+// clickScript clicks the element that has the given accessible name and is in a row containing the
+// given text. It returns false if a user could not click that element. The script finds and clicks
+// the element in one step, because a live update could move it in between.
 const clickScript = `(name, beside) => {
 	const words = text => (text ?? '').replace(/\s+/g, ' ').trim()
 	const all = (document.querySelector('dialog[open]') ?? document).querySelectorAll('a[href], button, input, select, textarea, summary')
@@ -272,7 +272,7 @@ func (b *tab) click(name string, beside ...string) {
 // fill replaces the content of the field with the given label.
 func (b *tab) fill(label, text string) {
 	b.t.Helper()
-	b.waitFor("the field "+label, func() error { // a live update can steal the focus
+	b.waitFor("the field "+label, func() error { // retry, because a live update can take the focus away
 		b.click(label)
 		b.clicks--
 		there, err := evalJS[bool](b, "() => { document.activeElement.select?.(); return 'select' in document.activeElement }")

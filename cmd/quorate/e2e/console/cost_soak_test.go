@@ -21,8 +21,8 @@ import (
 // docs/performance.md fail.
 func TestSoakConsoleCostWithManyWorkers(t *testing.T) {
 	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{"mcmp.rate.per_source=0", "log.level=warn",
-		// All workers share one process, which is slow on a busy host. That must not make them look
-		// unreachable.
+		// All workers share one process, which is slow on a busy host. These settings keep the
+		// replicas from marking the workers unreachable.
 		"upstream.health.interval=1h", "upstream.connect_timeout=1m"}})
 	c.StartAll()
 	e2ekit.StartFleet(c)
@@ -40,8 +40,8 @@ func TestSoakConsoleCostWithManyWorkers(t *testing.T) {
 		return nil
 	})
 
-	// Load the page with an empty browser cache. The fastest load counts, because a busy host can
-	// delay any of them.
+	// Load the page several times with an empty browser cache. Use the fastest load, because a busy
+	// host can delay any of them.
 	const visits = 5
 	soonest, bytes, cost := math.Inf(1), int64(0), 0.0
 	for range visits {
@@ -62,7 +62,7 @@ func TestSoakConsoleCostWithManyWorkers(t *testing.T) {
 
 	for _, path := range []string{"/", "/workers", "/applications", "/workers/w7", "/time"} {
 		open := math.Inf(1)
-		for try := 0; try < 3 && open > .01; try++ { // other processes add noise
+		for try := 0; try < 3 && open > .01; try++ { // repeat, because other processes add noise
 			b.runActions(chromedp.Navigate("about:blank"))
 			rest := cpuShare(c, at, 10*time.Second)
 			b.open(admin, path)
@@ -96,7 +96,7 @@ func cpuShare(c *e2ekit.Cluster, i int, next time.Duration) float64 {
 // measureFailureDetection logs how quickly a page reports that its replica has died.
 func measureFailureDetection(c *e2ekit.Cluster, b *tab) {
 	soonest := e2ekit.Timeout
-	for range 3 { // a busy host can delay one attempt
+	for range 3 { // take the best of three on a busy host
 		at := c.FollowerIndex()
 		b.open(c.Replicas[at].Admin, "/settings")
 		b.waitLiveUpdate()

@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
-// consolePages returns the name and path of every page of a cluster set up by populateCluster.
-// before is a log index for the historical views.
+// consolePages returns the name and path of every console page for a cluster set up by
+// populateCluster. The historical views show the log index given as the argument.
 func consolePages(before uint64) [][2]string {
 	moment := strconv.FormatUint(before, 10)
 	return [][2]string{

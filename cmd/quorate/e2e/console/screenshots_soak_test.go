@@ -21,7 +21,8 @@ func TestSoakConsolePicture(t *testing.T) {
 	if screenshotDir == "" {
 		t.Skip("PICTURES is not set")
 	}
-	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{"cluster.raft_multiplier=10"}}) // a busy host must not cause an election
+	// Lengthen the Raft timeouts, so that a busy host does not cause a leader election.
+	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{"cluster.raft_multiplier=10"}})
 	c.StartAll()
 	at := c.Replicas[c.FollowerIndex()]
 	c.StartWorker("app-1", "/shop", "/api").Load.Store(72)
@@ -44,7 +45,7 @@ func TestSoakConsolePicture(t *testing.T) {
 	}
 	began := time.Now()
 	for _, x := range []struct {
-		after time.Duration // since the start
+		after time.Duration // when to run the step, measured from the start
 		do    func()
 	}{
 		{40 * time.Second, order("drain&worker=app-2", "version 2.1", "ana", "Drain", "Draining app-2")},

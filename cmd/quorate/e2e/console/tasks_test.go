@@ -30,7 +30,8 @@ func TestCheckConsoleJobs(t *testing.T) {
 		c.StartWorker("app-1", "/shop")
 		c.StartWorker("app-2", "/api")
 		c.StartWorker("app-3", "/api")
-		// Timestamps are entered in whole seconds and refer to the end of that second.
+		// The console accepts times in whole seconds and shows the state at the end of that second,
+		// so end() waits until the current second is over.
 		end := func() time.Time {
 			second := now().Truncate(time.Second)
 			e2ekit.WaitFor(t, e2ekit.Timeout, "the next second", func() error {
@@ -42,7 +43,8 @@ func TestCheckConsoleJobs(t *testing.T) {
 			return second
 		}
 		from = end()
-		// Retry, because the leader upgrades the log schema shortly after the cluster has formed.
+		// Retry, because the command fails until the leader has upgraded the log schema, shortly
+		// after the cluster has formed.
 		e2ekit.WaitFor(t, e2ekit.Timeout, "/api to be closed", func() error {
 			return expectOutput(c, 0, "held", "hold", "--context", "/api", "--reason", "wrong prices")
 		})
@@ -55,8 +57,8 @@ func TestCheckConsoleJobs(t *testing.T) {
 	at := c.Replicas[c.FollowerIndex()]
 	b := startBrowser(t)
 	callDevTools(b, emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: reader.String()})
-	// job starts on the Overview page. Both the clicks and the command must produce the expected
-	// answer.
+	// job performs one task twice: by clicking, starting from the Overview page, and by running the
+	// CLI command. Both must show the expected text.
 	job := func(what, answer string, clicks func(), command ...string) {
 		t.Helper()
 		b.open(at.Admin, "/")
@@ -162,8 +164,8 @@ func expectOutput(c *e2ekit.Cluster, i int, want string, args ...string) error {
 	return nil
 }
 
-// runInThePast starts the replicas with their clocks ten hours behind and calls do, passing a
-// function that returns the replicas' time. It then restarts the replicas with the correct time.
+// runInThePast starts the replicas with their clocks ten hours behind and runs the callback, whose
+// now argument returns the replicas' time. It then restarts the replicas with the correct time.
 func runInThePast(c *e2ekit.Cluster, do func(now func() time.Time)) {
 	c.T.Helper()
 	const ago = 10 * time.Hour

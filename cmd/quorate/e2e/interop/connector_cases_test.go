@@ -21,7 +21,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
-// cell is one connector of one servlet container.
+// cell is one entry of the test matrix: one connector of one servlet container.
 type cell struct {
 	m                    *matrix
 	container, connector string
@@ -29,10 +29,11 @@ type cell struct {
 	plain, h2            *http.Client
 	passed               int
 	took                 time.Duration
-	late                 time.Duration // the longest delay of a server-sent event in the passing round
+	late                 time.Duration // longest server-sent event delay in the attempt that passed
 }
 
-// clientAddress is a source address that quorate itself never uses.
+// clientAddress is the source address of the test clients. It differs from quorate's, so a test can
+// tell which of the two a worker sees.
 var clientAddress = &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}
 
 func (x *cell) initClients() {
@@ -84,8 +85,8 @@ func (x *cell) testCases() []connectorCase {
 func (x *cell) baseURL() string    { return "http://" + x.m.c.Replicas[0].Traffic + x.path }
 func (x *cell) baseTLSURL() string { return "https://" + x.m.secure + x.path }
 
-// roundTrip sends a request and reads the whole response. fields are alternating header names and
-// values.
+// roundTrip sends a request and reads the whole response. The fields arguments are alternating
+// header names and values.
 func roundTrip(c *http.Client, method, url string, body io.Reader, fields ...string) (*http.Response, string, error) {
 	r, err := http.NewRequest(method, url, body)
 	if err != nil {
@@ -103,8 +104,8 @@ func roundTrip(c *http.Client, method, url string, body io.Reader, fields ...str
 	return resp, string(text), err
 }
 
-// expectBody sends a request and returns an error unless the response has status 200 and the body
-// text.
+// expectBody sends a request and returns an error unless the response has status 200 and its body
+// equals the text argument.
 func expectBody(c *http.Client, method, url string, body io.Reader, text string, fields ...string) error {
 	resp, got, err := roundTrip(c, method, url, body, fields...)
 	if err != nil {
@@ -272,7 +273,7 @@ func (x *cell) checkEvents() error {
 		case late < 60*time.Millisecond:
 			x.late = late
 			return nil
-		case round == 5: // a busy host can delay an event in several rounds
+		case round == 5: // give up; a busy host can delay a few rounds, but not all
 			return fmt.Errorf("an event came after %s in each of %d rounds", late, round)
 		}
 	}

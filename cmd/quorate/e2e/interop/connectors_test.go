@@ -30,7 +30,7 @@ import (
 // the same suite through WildFly's connectors. Each cell of the matrix is a worker with its own
 // context.
 func TestCheckConnectorsPassRequestSuite(t *testing.T) {
-	t.Parallel() // mostly waits, and makes no timing measurements
+	t.Parallel() // safe in parallel: mostly idle, and measures no timings
 	dir := t.TempDir()
 	cert, _, err := testcert.New("localhost", "127.0.0.1").Write(dir, "cert")
 	if err == nil {
@@ -67,8 +67,8 @@ func newMatrix(t *testing.T, dir string, set ...string) *matrix {
 	if err := os.CopyFS(dir, os.DirFS("testdata/connectors")); err != nil {
 		t.Fatal(err)
 	}
-	// Over AJP, Tomcat 10.1 and 11 do not signal that an application aborted a response, so only
-	// the timeout ends it.
+	// Over AJP, Tomcat 10.1 and 11 do not signal that an application aborted a response. Such a
+	// request fails only when the response timeout expires, so keep that timeout short.
 	c, secure, how := e2ekit.StartStandalone(t, append(set, "upstream.response_timeout=6s")...)
 	return &matrix{t: t, c: c, secure: secure, tlsConfig: how, dir: dir}
 }
@@ -133,7 +133,8 @@ func compileJava(t *testing.T, jars, classes string, sources ...string) {
 func (m *matrix) start(version, classes string) (ports []int) {
 	m.t.Helper()
 	tutorial, err := os.ReadFile(filepath.Join(e2ekit.Root, "docs", "getting-started-tomcat.md"))
-	valve := regexp.MustCompile(`<Valve [^>]*RemoteIpValve"[^>]*/>`).Find(tutorial) // tests the exact text that users copy
+	// Take the valve from the tutorial, to test the exact text that users copy.
+	valve := regexp.MustCompile(`<Valve [^>]*RemoteIpValve"[^>]*/>`).Find(tutorial)
 	if err != nil || valve == nil {
 		m.t.Fatalf("docs/getting-started-tomcat.md has no RemoteIpValve: %v", err)
 	}

@@ -65,9 +65,9 @@ func TestCheckHTTPDMatchesMigratedConfig(t *testing.T) {
 // scenario is the content of beside.yaml together with the lines of all httpd configuration files.
 type scenario struct {
 	About       string               // the kind of site that uses such a configuration
-	Whole       bool                 // migrate converts everything: no line of its report starts with "!"
-	AJP         bool                 // the workers that register over MCMP use AJP
-	Requests    []*testRequest       // in addition to those generated from httpd.conf
+	Whole       bool                 // expect a complete migration: no report line starts with "!"
+	AJP         bool                 // whether the workers that register over MCMP use AJP
+	Requests    []*testRequest       // sent in addition to the requests generated from httpd.conf
 	Differences []*allowedDifference // the permitted differences
 
 	folder string
@@ -76,11 +76,12 @@ type scenario struct {
 
 type confLine struct{ where, text string }
 
-// allowedDifference permits the differences that match the regular expression Of.
+// allowedDifference describes an expected difference between httpd and quorate. It applies to the
+// differences whose text matches the Of field.
 type allowedDifference struct {
 	Of     *regexp.Regexp
-	Report *regexp.Regexp // matches the "!" item or warning that mentions the difference
-	Known  string         // alternatively, describes a known defect
+	Report *regexp.Regexp // matches the migration report line that mentions the difference
+	Known  string         // set instead of Report: describes a known defect
 
 	met bool
 }
@@ -151,7 +152,8 @@ func (c *scenario) allows(difference string, sum *comparison) bool {
 // maxDetailed is the number of differences per configuration that are printed with both responses.
 const maxDetailed = 6
 
-// compareServers starts both servers with the configuration in folder and compares their responses.
+// compareServers starts httpd and quorate with the configuration in the given directory and
+// compares their responses.
 func compareServers(t *testing.T, folder string) (sum comparison) {
 	s := newSite(t, readScenario(t, folder))
 	httpd := s.startHTTPD()
@@ -196,7 +198,7 @@ func (s *site) compareResponses(r *testRequest, httpd, quorate *outcome, sum *co
 	for _, d := range differences {
 		text := r.String() + ": " + d
 		if opened {
-			sum.others++ // never permitted
+			sum.others++ // forwarding a request that httpd refuses is always a failure
 		} else if s.allows(decodeUnreserved(text), sum) {
 			continue
 		}

@@ -21,16 +21,16 @@ import (
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
-// testRequest is a request that is sent to both servers.
+// testRequest is a request that is sent to both httpd and quorate.
 type testRequest struct {
-	URL         string            // the port is the name of a placeholder; default 80 or 443
+	URL         string            // its port names a placeholder such as @80@; default 80 or 443
 	Method      string            // default GET
 	From        string            // source address, default 127.0.0.1
 	Headers     map[string]string // sent verbatim
-	Body        int               // size in bytes
+	Body        int               // request body size in bytes
 	Certificate bool              // present a client certificate
 	Session     bool              // repeat the request with the cookies of the first response
-	Status      int               // expected from httpd, to verify that httpd.conf works as intended
+	Status      int               // status expected from httpd; verifies that httpd.conf works as intended
 }
 
 func (r *testRequest) String() string {
@@ -66,8 +66,8 @@ var (
 	networkPattern    = regexp.MustCompile(`\b127(?:\.\d+){1,3}`)
 )
 
-// maxGeneratedRequests limits the requests that are generated for a configuration in addition to
-// its own.
+// maxGeneratedRequests limits the number of requests generated per scenario. The requests listed in
+// beside.yaml do not count.
 const maxGeneratedRequests = 150
 
 // requests returns the scenario's own requests and a sample of generated combinations of hosts,
@@ -94,7 +94,8 @@ func (s *site) requests() []*testRequest {
 			add(&ports, m[1])
 		}
 		if m := pathPattern.FindStringSubmatch(l.text); m != nil && m[1] != "/" {
-			// The path itself, paths below and next to it, and spellings that might bypass a rule.
+			// Try the path itself, paths below it, similar paths, and spellings that might bypass a
+			// rule.
 			p := strings.TrimSuffix(m[1], "/")
 			add(&paths, p, p+"/", p+"/page?a=1", p+"x", "/"+p, fmt.Sprintf("/%%%x%s", p[1], p[2:]), "/x/.."+p)
 		}
@@ -158,7 +159,7 @@ type server struct {
 	*site
 	address string
 	clients map[string]*http.Transport // each client has its own connections
-	names   *strings.Replacer          // replaces the free ports in responses with the ports that they stand for
+	names   *strings.Replacer          // maps the actual ports in responses back to placeholder names
 }
 
 func (s *site) newServer(address string) *server {
@@ -173,7 +174,7 @@ func (s *site) newServer(address string) *server {
 		usual := ":" + name
 		if name == "80" || name == "443" {
 			usual = ""
-		} else if _, err := strconv.Atoi(name); err != nil { // either of two equivalent workers may respond
+		} else if _, err := strconv.Atoi(name); err != nil { // drop the worker's number, because either worker of a pair may respond
 			usual = strings.TrimRight(usual, "0123456789")
 		}
 		pairs = append(pairs, fmt.Sprintf(":%d", port), usual)
@@ -277,9 +278,8 @@ func (s *server) observe(r *testRequest) *outcome {
 	return a
 }
 
-// These headers do not depend on the configuration and are not compared. The lists apply to all
-// responses, to responses that the servers generate themselves, and to the requests that workers
-// receive.
+// These headers do not depend on the configuration, so the comparison ignores them. A "local page"
+// is a response that httpd or quorate generates itself.
 var (
 	ignoredResponseHeaders  = []string{"Connection", "Content-Length", "Date", "Keep-Alive", "Server", echoHeader}
 	ignoredLocalPageHeaders = []string{"Accept-Ranges", "Allow", "Cache-Control", "Content-Type", "Etag", "Last-Modified", "Pragma", "Retry-After", "Vary"}
@@ -349,9 +349,9 @@ func decodeUnreserved(text string) string {
 // addedByQuorate lists the request headers that only quorate adds.
 var addedByQuorate = []string{"worker got X-Request-Id", "worker got Quorate-Passed", "worker got X-Forwarded-Proto", "worker got X-Forwarded-Port"}
 
-// differences lists the facts in which quorate's outcome for r differs from a, which is httpd's. If
-// the status differs, or only one server forwarded the request, the remaining facts follow from
-// that and are omitted. docs/migration.md documents the differences that are ignored here.
+// differences lists how quorate's outcome for r differs from httpd's outcome, which is the
+// receiver. If the status differs, or only one server forwarded the request, the resulting further
+// differences are omitted. docs/migration.md documents the differences that are ignored here.
 func (a *outcome) differences(r *testRequest, quorate *outcome) (list []string) {
 	h, q := a.facts["status"], quorate.facts["status"]
 	own := a.worker == "" && quorate.worker == ""
@@ -379,8 +379,8 @@ func (a *outcome) differences(r *testRequest, quorate *outcome) (list []string) 
 		case h == q:
 		case name == "page" && a.defaultPage:
 		case h == "" && slices.Contains(addedByQuorate, name):
-		case h == "" && own && a.facts["status"] >= "400" && strings.HasPrefix(name, "header "): // Header without "always" does not apply to httpd's own errors
-		case name == "header Location" && strings.HasPrefix(h, "http://127.0.0.1:"): // a worker's address, which no client can reach
+		case h == "" && own && a.facts["status"] >= "400" && strings.HasPrefix(name, "header "): // httpd's Header directive skips httpd's own errors unless it has "always"
+		case name == "header Location" && strings.HasPrefix(h, "http://127.0.0.1:"): // httpd redirects to a worker's address, which no client can reach
 		default:
 			list = append(list, fmt.Sprintf("%s: httpd %.200q, quorate %.200q", name, h, q))
 		}

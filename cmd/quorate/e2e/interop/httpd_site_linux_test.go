@@ -27,18 +27,18 @@ import (
 	"github.com/quorate/quorate/mcmp/client"
 )
 
-// Both servers listen on the same ports, each on its own address.
+// httpd and quorate listen on the same ports, each on its own address.
 const (
 	httpdAddress   = "127.0.0.1"
 	quorateAddress = "127.0.0.2"
 )
 
-// site is a running scenario.
+// site holds the ports, workers and files of a scenario while it runs.
 type site struct {
 	*scenario
 	t       *testing.T
 	dir     string
-	ports   map[string]int // by placeholder
+	ports   map[string]int // allocated port for each placeholder name
 	workers []*echoWorker
 	ca      testcert.Certificate // issues the client certificates
 }
@@ -93,7 +93,8 @@ func (s *site) port(name string) int {
 	return w.port
 }
 
-// writeServerRoot creates a ServerRoot with the scenario's files, passing each through change.
+// writeServerRoot creates a ServerRoot directory with the scenario's files, each transformed by the
+// change function.
 func (s *site) writeServerRoot(name, address string, change func(string) string) (root string) {
 	s.t.Helper()
 	root = filepath.Join(s.dir, name)
@@ -133,10 +134,9 @@ func (s *site) startHTTPD() *server {
 	for _, m := range httpdModules {
 		fmt.Fprintf(&b, "LoadModule %s_module modules/mod_%s.so\n", m, m)
 	}
-	// MaxKeepAliveRequests is unlimited, because otherwise the request that closes a connection
-	// would depend on earlier requests. AsyncRequestWorkerFactor is high, because a client keeps
-	// one connection per host, and a connection above httpd's limit would wait for
-	// KeepAliveTimeout.
+	// MaxKeepAliveRequests is unlimited, so that earlier requests cannot cause httpd to close a
+	// connection. AsyncRequestWorkerFactor is high, because the clients keep one connection per
+	// host open, and a connection above httpd's limit would have to wait for KeepAliveTimeout.
 	b.WriteString(`DefaultRuntimeDir run
 PidFile run/httpd.pid
 TypesConfig /dev/null

@@ -21,8 +21,8 @@ import (
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
-// echoHeader carries the request that a worker received. Unlike a body, a header also works for
-// HEAD requests and redirects.
+// echoHeader is the response header in which a worker echoes the request that it received. Unlike a
+// body, a header also works for HEAD requests and redirects.
 const echoHeader = "X-Received"
 
 // receivedRequest is a request as a worker received it.
@@ -137,7 +137,7 @@ func (e *echoWorker) serveAJP(c net.Conn, in *bufio.Reader) {
 		}
 		length, _ := strconv.Atoi(q.Header("Content-Length"))
 		body := 0
-		for body < length { // the first body packet arrives unsolicited
+		for body < length { // in AJP, only the first body packet is sent without being requested
 			if body > 0 {
 				io.WriteString(c, ajptest.Ask(8186))
 			}
@@ -168,12 +168,13 @@ func (e *echoWorker) serveAJP(c net.Conn, in *bufio.Reader) {
 	}
 }
 
-// buildResponse returns the response to r. lines holds alternating header names and values.
+// buildResponse returns the response to r. The lines result holds alternating header names and
+// values.
 func (e *echoWorker) buildResponse(r *receivedRequest) (status int, lines []string, page string) {
 	r.Worker = e.name
 	text, err := json.Marshal(r)
 	if err != nil {
-		panic(err) // strings and an integer always marshal
+		panic(err) // cannot happen: r holds only strings and an integer
 	}
 	page = strings.Repeat("A page of "+strings.TrimRight(e.name, "0123456789")+".\n", 20)
 	status = http.StatusOK
@@ -184,7 +185,7 @@ func (e *echoWorker) buildResponse(r *receivedRequest) (status int, lines []stri
 		status = n
 	}
 	if to := asked.Get("location"); to != "" {
-		if strings.HasPrefix(to, "/") { // Tomcat makes the URL absolute
+		if strings.HasPrefix(to, "/") { // make the redirect URL absolute, as Tomcat does
 			to = "http://" + r.Host + to
 		}
 		status = http.StatusFound

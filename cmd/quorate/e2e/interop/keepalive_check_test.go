@@ -8,6 +8,6 @@ import (
 )
 
 func TestCheckShortKeepAlive(t *testing.T) {
-	t.Parallel() // mostly waits
+	t.Parallel() // safe in parallel: the test is mostly idle
 	testShortKeepAlive(t, 40*time.Second)
 }

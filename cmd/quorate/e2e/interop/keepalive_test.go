@@ -51,7 +51,7 @@ func testShortKeepAlive(t *testing.T, lasts time.Duration) {
 			post()
 			time.Sleep(100 * time.Millisecond)
 		}
-		for range 5 { // Tomcat is about to close these connections, or has just closed them
+		for range 5 { // bursts about 1 s apart, just as Tomcat closes its idle connections
 			for range 10 {
 				post()
 			}

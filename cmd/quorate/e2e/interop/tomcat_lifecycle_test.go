@@ -19,10 +19,10 @@ var tomcatVersionEdits = map[string][]string{
 	"11":   {"10.1.60", "11.0.27"},
 }
 
-// Three Tomcats serve one application. One with HTTP and one with AJP leave and return in every
-// possible way, while clients with and without sessions send 100 requests per second. The remaining
-// workers can serve every request, so none may fail. Set TOMCAT=9 or TOMCAT=11 to test another
-// version.
+// Three Tomcats serve one application. Two of them, one using HTTP and one using AJP, are taken out
+// of service and brought back in every possible way, while clients with and without sessions send
+// 100 requests per second. The remaining workers can serve every request, so no request may fail.
+// Set TOMCAT=9 or TOMCAT=11 to test another version.
 func TestCheckWorkersLeave(t *testing.T) {
 	version := cmp.Or(os.Getenv("TOMCAT"), "10.1")
 	changes, known := tomcatVersionEdits[version]
@@ -83,7 +83,8 @@ func (k *leaveScenario) leaveGracefully(name, protocol string, w *tomcat) *tomca
 	return w
 }
 
-// leaveByKill kills the worker twice. It returns first on another port and then with another route.
+// leaveByKill kills the worker twice. It restarts the worker on another port the first time, and
+// with another route the second time.
 func (k *leaveScenario) leaveByKill(name, protocol string, w *tomcat) {
 	users := e2ekit.StartCrowd(k.T, k.traffic, 12, 100, shopVisits)
 	users.WaitUsed(k.T, w.route, true)

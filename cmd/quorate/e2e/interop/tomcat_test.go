@@ -82,8 +82,8 @@ func (k *tomcatScenario) startCrowd(more ...e2ekit.Visit) *e2ekit.Crowd {
 }
 
 // checkDiscovery starts two Tomcats without configured proxies, the first with the wrong security
-// key. No other worker is running yet, so a replica that receives a STATUS message was discovered
-// by the second Tomcat.
+// key. No other worker is running yet, so a STATUS message at a replica proves that the second
+// Tomcat has discovered that replica.
 func (k *tomcatScenario) checkDiscovery(group, key string, interval time.Duration) {
 	stranger := startTomcat(k.T, k.classes, "stranger", []string{"other@" + group})
 	deaf, told := time.Now(), k.minAdvertisements()
@@ -115,8 +115,8 @@ func (k *tomcatScenario) checkDiscovery(group, key string, interval time.Duratio
 	}
 }
 
-// checkNeverRegisters checks that route stays unknown to all replicas until each has sent the given
-// number of advertisements.
+// checkNeverRegisters checks that the worker with the given route stays unknown to all replicas
+// until each has sent the given number of advertisements.
 func (k *tomcatScenario) checkNeverRegisters(route string, often float64) {
 	k.T.Helper()
 	e2ekit.WaitFor(k.T, e2ekit.Timeout, "the replicas to advertise themselves", func() error {
@@ -235,7 +235,8 @@ func (k *tomcatScenario) killLeader() {
 	k.Add("  "+name+" started again", "healthy, routes to all workers")
 }
 
-// waitUsable waits until every replica routes new sessions for the contexts to route.
+// waitUsable waits until every replica can send new sessions for the given contexts to the worker
+// with the given route.
 func waitUsable(c *e2ekit.Cluster, route string, contexts ...string) {
 	c.T.Helper()
 	for i, r := range c.Replicas {
@@ -265,8 +266,8 @@ func hasContext(w *admin.Worker, path, status string) bool {
 	})
 }
 
-// checkStickySession sends n requests of one session, each through the next replica. All must reach
-// the same worker, which counts them.
+// checkStickySession sends n requests of one session, rotating through the replicas. All requests
+// must reach the same worker, which counts them.
 func checkStickySession(t *testing.T, targets []string, path string, n int) string {
 	t.Helper()
 	u := e2ekit.NewSessionClient()
@@ -300,13 +301,13 @@ const statusPeriod = time.Second
 // buildTomcat builds testdata/tomcat and returns its class path.
 func buildTomcat(t *testing.T) string { return javatest.Build(t, "testdata/tomcat") }
 
-// startTomcat starts a Tomcat that registers with mcmp, which is either a list of addresses or a
-// single KEY@GROUP:PORT for multicast discovery. options are passed to the JVM.
+// startTomcat starts a Tomcat that registers over MCMP. The mcmp argument is either a list of proxy
+// addresses or a single KEY@GROUP:PORT for multicast discovery. The options are passed to the JVM.
 func startTomcat(t *testing.T, classes, route string, mcmp []string, options ...string) *tomcat {
 	t.Helper()
 	w := &tomcat{Program: javatest.Start(t, classes, options, "quorate.Worker",
 		route, strconv.Itoa(int(statusPeriod.Milliseconds())), strings.Join(mcmp, ","), "/shop,/api"), route: route}
-	t.Cleanup(w.Kill) // skip unregistering, because the replicas may have exited
+	t.Cleanup(w.Kill) // a graceful stop would contact replicas that may have exited
 	w.port = w.Expect("listening")[0]
 	return w
 }

@@ -10,10 +10,10 @@ import (
 // clients with and without sessions send 100 requests per second. A Tomcat is available to serve
 // all of them.
 //
-// When WildFly stops its services, it first suspends itself, ending with STOP-APP. It then
-// undeploys, starting with DISABLE-APP, so until the next STOP-APP it again receives the requests
-// of its sessions and refuses them. A load balancer can only follow these messages, so such
-// refusals are counted separately.
+// When WildFly stops its services, it first suspends itself and sends STOP-APP. It then undeploys
+// and sends DISABLE-APP, which routes its sessions to it again until the next STOP-APP. WildFly
+// refuses those requests. A load balancer cannot avoid this, so these refusals are counted
+// separately.
 type wildflyScenario struct {
 	e2ekit.Report
 	c             *e2ekit.Cluster
@@ -21,8 +21,8 @@ type wildflyScenario struct {
 	traffic, mcmp []string
 }
 
-// start starts WildFly with the given listener. ports are those of an earlier instance, or nil for
-// new ones.
+// start starts WildFly with the given listener. Pass the ports of an earlier instance to reuse
+// them, or nil to allocate new ports.
 func (k *wildflyScenario) start(route, listener string, ports wildflyPorts) *wildfly {
 	k.T.Helper()
 	w := startWildFly(k.T, k.home, route, listener, k.mcmp, ports)

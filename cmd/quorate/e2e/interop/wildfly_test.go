@@ -23,10 +23,10 @@ import (
 	"github.com/quorate/quorate/internal/testutil/javatest"
 )
 
-// A WildFly has the three replicas as static proxies. It leaves and returns in every possible way
-// while a Tomcat serves the same application.
+// A WildFly has the three replicas in its proxy list. It is taken out of service and brought back
+// in every possible way while a Tomcat serves the same application.
 func TestCheckWildFly(t *testing.T) {
-	t.Parallel() // mostly waits, and makes no timing measurements
+	t.Parallel() // safe in parallel: mostly idle, and measures no timings
 	testWildFly(t, "ajp")
 }
 
@@ -106,7 +106,7 @@ type wildfly struct {
 	name    string // the worker's route
 	home    string
 	ports   wildflyPorts
-	shop    string // path of the deployment, without a marker suffix
+	shop    string // path of the shop deployment; marker files add a suffix to it
 	cmd     *exec.Cmd
 	ended   chan error
 	logFile string // path of the server log
@@ -151,10 +151,11 @@ func startWildFly(t *testing.T, home, name, listener string, mcmp []string, port
 			fmt.Sprintf(`<proxy name="default" advertise="false" listener=%q stop-context-timeout="3" proxies=%q>`, listener, strings.Join(names, " "))},
 		{`<outbound-socket-binding name="mail-smtp">`,
 			strings.Join(bindings, "") + `<outbound-socket-binding name="mail-smtp">`},
-		// AJP transmits the client address; HTTP needs it from headers.
+		// AJP transmits the client address itself. The HTTP listeners must be told to read it from
+		// the X-Forwarded headers.
 		{`<http-listener name="default"`, `<http-listener name="default" proxy-address-forwarding="true"`},
 		{`<https-listener name="https"`, `<https-listener name="https" proxy-address-forwarding="true"`},
-		{`port="55200"`, `port="0"`}, // the JGroups port; another WildFly may be running
+		{`port="55200"`, `port="0"`}, // use any free JGroups port, because another WildFly may be running
 		// The default load metric is the host's CPU load, so a busy host would get hardly any
 		// sessions.
 		{`<load-metric type="cpu"/>`, `<load-metric type="heap"/>`},
@@ -177,7 +178,7 @@ func startWildFly(t *testing.T, home, name, listener string, mcmp []string, port
 		ended:   make(chan error, 1),
 		logFile: filepath.Join(home, "standalone", "log", "server.log"),
 	}
-	os.Remove(w.shop + ".deployed") // left over from the previous start
+	os.Remove(w.shop + ".deployed") // remove the marker left by the previous start
 	w.writeMarker(".dodeploy")
 	args := []string{filepath.Join(home, "bin", "standalone.sh"), "-c", "standalone-ha.xml",
 		"-Djboss.bind.address=127.0.0.1", "-Djboss.bind.address.management=127.0.0.1", "-Djboss.node.name=" + name}
@@ -281,7 +282,7 @@ func (w *wildfly) stop() error {
 	case err := <-w.ended:
 		var exit *exec.ExitError
 		if errors.As(err, &exit) && exit.ExitCode() == 128+int(syscall.SIGTERM) {
-			return nil // the JVM's exit code after SIGTERM, even for a graceful shutdown
+			return nil // the JVM exits with this code after SIGTERM, even on a graceful shutdown
 		}
 		return err
 	case <-time.After(e2ekit.Timeout):

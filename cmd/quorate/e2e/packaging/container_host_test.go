@@ -43,7 +43,7 @@ func runDocumentedCommand(t *testing.T) string {
 		command = strings.Replace(command, change[0], change[1], 1)
 	}
 	t.Cleanup(func() {
-		exec.Command("docker", "rm", "-f", name).Run() // already removed unless the test failed
+		exec.Command("docker", "rm", "-f", name).Run() // ignore the error: the container still exists only if the test failed
 		runDocker(t, "volume", "rm", "-f", name)
 	})
 	runDocker(t, strings.Fields(command)...)
@@ -60,7 +60,8 @@ func runDocumentedCommand(t *testing.T) string {
 }
 
 // startHostWorker starts a demo worker on the host. It listens on the gateway address of the
-// container network, which containers can reach. stop shuts it down gracefully.
+// container network, which containers can reach. The returned function shuts the worker down
+// gracefully.
 func startHostWorker(t *testing.T, name, gateway string, mcmp ...string) (stop func()) {
 	t.Helper()
 	cmd := exec.Command(e2ekit.Binary, "demo", "worker", "--name", name, "--context", "/"+name, "--listen", gateway+":0", "--mcmp", strings.Join(mcmp, ","))
@@ -91,7 +92,8 @@ func waitRouted(t *testing.T, traffic, name string) {
 	})
 }
 
-// checkHostAccess uses the MCMP and admin ports that docker-compose.yml publishes.
+// checkHostAccess checks that the host can use the MCMP and admin ports that docker-compose.yml
+// publishes.
 func (p *composeProject) checkHostAccess() string {
 	p.t.Helper()
 	var mcmp []string

@@ -214,7 +214,7 @@ func inspectImage(t *testing.T) string {
 // returns the version line.
 func checkImageVersion(t *testing.T) string {
 	t.Helper()
-	want := "dev" // the build cannot read the history of a git worktree, which is stored elsewhere
+	want := "dev" // in a git worktree, the history is outside the Docker build context
 	if info, err := os.Stat(filepath.Join(e2ekit.Root, ".git")); err == nil && info.IsDir() {
 		out, err := exec.Command("git", "-C", e2ekit.Root, "describe", "--tags", "--always", "--dirty").Output()
 		if err != nil {
@@ -285,7 +285,8 @@ type composeProject struct {
 	traffic, mcmp, admin map[string]string // published address by replica name
 }
 
-// choosePorts uses the file unchanged if its ports are free, and otherwise a copy with free ports.
+// choosePorts keeps docker-compose.yml if its published ports are free, and otherwise switches to a
+// copy that uses free ports.
 func (p *composeProject) choosePorts() {
 	p.t.Helper()
 	b, err := os.ReadFile(p.file)
@@ -294,7 +295,7 @@ func (p *composeProject) choosePorts() {
 	}
 	text, taken := string(b), false
 	for _, kind := range []struct {
-		first  int // port of lb1
+		first  int // lb1's published port; lb2 and lb3 use the next two
 		within string
 		to     map[string]string
 	}{{8081, ":8080", p.traffic}, {6661, ":6666", p.mcmp}, {7311, ":7302", p.admin}} {
@@ -404,7 +405,7 @@ func exitCode(err error) int {
 	return -1
 }
 
-// checkDemoSession sends n requests of one session to a demo worker, each through the next replica.
+// checkDemoSession sends n requests of one session to a demo worker, rotating through the replicas.
 func checkDemoSession(t *testing.T, targets []string, n int) string {
 	t.Helper()
 	u := e2ekit.NewSessionClient()

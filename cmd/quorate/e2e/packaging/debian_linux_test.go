@@ -21,8 +21,8 @@ import (
 )
 
 // debian is a Debian system in a directory. It has its own PID, network and mount namespaces, so
-// all ports are free, and everything in it ends with a single process, even if the test binary
-// times out.
+// all ports are free. All its processes die with the process that holds the namespaces, even if the
+// test binary times out.
 type debian struct {
 	t      *testing.T
 	dir    string
@@ -72,7 +72,7 @@ func newRootDir(t *testing.T) string {
 	return dir
 }
 
-// bootDebian starts a copy of the system in the directory from.
+// bootDebian copies the Debian system in the given directory and starts the copy.
 func bootDebian(t *testing.T, from string) *debian {
 	t.Helper()
 	d := &debian{t: t, dir: newRootDir(t)}

@@ -70,7 +70,7 @@ func startDocker(t *testing.T) string {
 			t.Errorf("the daemon's folder stays: %v", err)
 		}
 	})
-	os.Setenv("DOCKER_HOST", socket) // t.Setenv forbids parallel tests; no other test uses Docker
+	os.Setenv("DOCKER_HOST", socket) // t.Setenv panics in parallel tests; no other test uses Docker
 	t.Cleanup(func() { os.Unsetenv("DOCKER_HOST") })
 	e2ekit.WaitFor(t, e2ekit.Timeout, "dockerd", func() error {
 		select {
@@ -114,11 +114,11 @@ func removeImages(t *testing.T, before map[string]string, base string, made bool
 	if mine != "" {
 		runDocker(t, "tag", mine, "quorate")
 	} else {
-		exec.Command("docker", "rmi", "quorate").Run() // does not exist if the build failed
+		exec.Command("docker", "rmi", "quorate").Run() // ignore the error: the image does not exist if the build failed
 	}
 	baseID := runDocker(t, "inspect", "-f", "{{.Id}}", base)
 	parents := listImages(t)
-	for again := true; again; { // children must be removed before their parents
+	for again := true; again; { // repeat, because an image can be removed only after its children
 		again = false
 		for id := range parents {
 			if _, old := before[id]; old || id == baseID || !descendsFrom(parents, id, baseID) {
@@ -265,8 +265,9 @@ func addTree(w *tar.Writer, dir, as string) error {
 	})
 }
 
-// addCompiled adds the build cache entries of `make build`, so that the image build only has to
-// link. They are used only if they were compiled with the same flags as in the Dockerfile.
+// addCompiled adds the Go build cache entries of `make build` to the archive, so that the image
+// build only has to link. The image build uses them only if they were compiled with the same flags
+// as in the Dockerfile.
 func addCompiled(w *tar.Writer, cache, as string) error {
 	cmd := exec.Command("go", "list", "-export", "-deps", "-f", "{{.Export}}", "./cmd/quorate")
 	cmd.Dir = e2ekit.Root
@@ -275,7 +276,9 @@ func addCompiled(w *tar.Writer, cache, as string) error {
 	if err != nil {
 		return fmt.Errorf("go list: %w", err)
 	}
-	wanted := map[string]bool{fmt.Sprintf("%x", sha256.Sum256(nil)): true} // the compiler's output, which is usually empty
+	// Include the empty file, because Go also caches the compiler's messages, which are usually
+	// empty.
+	wanted := map[string]bool{fmt.Sprintf("%x", sha256.Sum256(nil)): true}
 	for _, file := range strings.Fields(string(out)) {
 		wanted[strings.TrimSuffix(filepath.Base(file), "-d")] = true
 	}
@@ -284,7 +287,7 @@ func addCompiled(w *tar.Writer, cache, as string) error {
 			return err
 		}
 		output, _ := strings.CutSuffix(d.Name(), "-d")
-		if strings.HasSuffix(output, "-a") { // an action entry, which refers to its output
+		if strings.HasSuffix(output, "-a") { // a build cache action file; it contains the hash of its output file
 			text, err := os.ReadFile(file)
 			words := strings.Fields(string(text))
 			if err != nil || len(words) < 3 {

@@ -28,7 +28,7 @@ var emptyWhenHealthy = map[string]bool{"Active problems": true}
 // application are killed.
 var failureAlerts = []string{"QuorateReplicaDown", "QuorateNoReserve", "QuorateWorkerOut", "QuorateContextWithoutWorker"}
 
-// The alerts fire exactly when they should.
+// promtool accepts the Prometheus configuration, and the alerts fire as alerts_test.yaml specifies.
 func TestCheckAlertsFireAsSpecified(t *testing.T) {
 	t.Parallel()
 	for _, args := range [][]string{{"check", "config", "prometheus.yaml"}, {"test", "rules", "alerts_test.yaml"}} {
@@ -177,7 +177,8 @@ func (p *prometheus) dashboardQueries() map[string]string {
 	return all
 }
 
-// checkQuery returns nil if the query has results exactly when wanted is true.
+// checkQuery runs a query and returns an error if it has no results although some are wanted, or
+// has results although none are wanted.
 func (p *prometheus) checkQuery(query string, wanted bool) error {
 	var a struct {
 		Data struct {

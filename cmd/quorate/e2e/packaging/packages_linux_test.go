@@ -26,7 +26,7 @@ const installedUnit = "/usr/lib/systemd/system/quorate.service"
 // Each package installs on a clean Debian, serves traffic when started as its unit specifies, and
 // uninstalls cleanly.
 func TestCheckPackagesInstallAndUninstall(t *testing.T) {
-	t.Parallel() // mostly single-threaded, and makes no timing measurements
+	t.Parallel() // safe in parallel: mostly single-threaded, and measures no timings
 	rows := e2ekit.Report{T: t}
 	defer rows.Print()
 	began := time.Now()

@@ -21,7 +21,8 @@ func TestCheckUnitsPassSystemdAnalyze(t *testing.T) {
 			t.Fatal(err)
 		}
 		file := filepath.Join(t.TempDir(), name)
-		// systemd-analyze verify checks that the executable exists.
+		// Point the unit at the test binary, because systemd-analyze verify requires the executable
+		// to exist.
 		if err := os.WriteFile(file, []byte(strings.ReplaceAll(string(text), "=/usr/bin/quorate ", "="+e2ekit.Binary+" ")), 0o644); err != nil {
 			t.Fatal(err)
 		}
