@@ -148,7 +148,8 @@ func describeEvents(s *Stream, b []byte, step int) string {
 func TestStreamVectors(t *testing.T) {
 	b := unhex(t, vector)
 	want := "head 200 \"Content-Type: text/plain\\r\\nSet-Cookie: JSESSIONID=abc.node1\\r\\nX-A: b\\r\\n\" <nil>\nhello\nflush\nend true\n"
-	for step := 1; step <= len(b); step++ { // every way of splitting the input
+	// Feed the input in pieces of every possible size.
+	for step := 1; step <= len(b); step++ {
 		var s Stream
 		s.Reset(false)
 		if got := describeEvents(&s, b, step); got != want {
@@ -244,8 +245,8 @@ func TestStreamTracksExpectedBodyPackets(t *testing.T) {
 	}
 }
 
-// Every method round-trips, every header name that has a code is sent as that code, and lengths are
-// preserved.
+// Every HTTP method survives encoding and parsing. A header name that has an AJP code is sent as
+// that code, and lengths are preserved.
 func TestForwardNames(t *testing.T) {
 	var f Forward
 	for _, m := range strings.Fields(`OPTIONS GET HEAD POST PUT DELETE TRACE PROPFIND PROPPATCH MKCOL COPY MOVE LOCK UNLOCK ACL REPORT

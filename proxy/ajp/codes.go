@@ -18,15 +18,16 @@ const (
 	attrEnd         = 0xff
 )
 
-// Names of request attributes. Tomcat responds with 403 to any other name that its configuration
-// does not allow. The names never come from a client.
+// Names of the request attributes that the proxy sends. Tomcat responds with 403 to any other name,
+// unless its configuration allows that name. A client can never choose an attribute name.
 const (
 	RemotePort  = "AJP_REMOTE_PORT"
 	LocalAddr   = "AJP_LOCAL_ADDR"
 	SSLProtocol = "AJP_SSL_PROTOCOL"
 )
 
-// methodStored is the method code which indicates that the method name is in an attribute.
+// methodStored is the method code for a method without a code of its own. The method's name is then
+// sent in an attribute.
 const methodStored = 0xff
 
 // methodCode returns the code of an upper-case method, or methodStored if it has none.
@@ -90,7 +91,8 @@ func methodCode(m string) byte {
 	return methodStored
 }
 
-// headerCode returns the low byte of the code for a request header name, or 0 if it has none.
+// headerCode returns the low byte of the two-byte AJP code (0xA0nn) for a request header name, or 0
+// if the name has no code.
 func headerCode(name string) byte {
 	code, known := byte(0), ""
 	switch len(name) {

@@ -24,8 +24,8 @@ const (
 	Pong = "\x41\x42\x00\x01\x09"
 )
 
-// ErrName reports a header name that is too long. Undertow would misread its length as a header
-// code.
+// ErrName reports a header name that is too long to send. Undertow would misread the name's length
+// field as the AJP code of a well-known header.
 var ErrName = errors.New("header name longer than 255 bytes")
 
 // SizeError reports a request that does not fit in one packet. No part of it may be sent.
@@ -56,9 +56,9 @@ type Forward struct {
 	start   int // offset of the packet in b
 	count   int // offset of the header count in b
 	headers int
-	target  int    // combined length of the path and the query
-	method  string // sent in an attribute; "" if the method has a code
-	closed  bool   // the header count has been written
+	target  int    // combined length of the request's path and query
+	method  string // method name to send in an attribute; "" if the method has an AJP code
+	closed  bool   // endHeaders has run, so no more headers can be added
 	err     error
 }
 
@@ -148,7 +148,8 @@ func (f *Forward) endHeaders() {
 	}
 }
 
-// Attribute appends the attribute with the given Attr code. Each code can be used once.
+// Attribute appends an attribute. The code is one of the Attr constants, and each code can be used
+// only once per request.
 func (f *Forward) Attribute(code byte, value string) {
 	f.endHeaders()
 	f.b = append(f.b, code)
@@ -198,7 +199,7 @@ func (f *Forward) End(limit int) ([]byte, error) {
 		return b, f.err
 	}
 	if size > min(limit, packetHeaderLen+maxPayload) || f.err != nil {
-		// Apart from the path and the query, a minimal request nearly always fits in this many
+		// Everything except the path and the query of a minimal request nearly always fits in 512
 		// bytes.
 		const rest = 512
 		return b, &SizeError{Size: size, Limit: limit, Target: f.target > limit-rest}

@@ -46,8 +46,9 @@ const (
 	getBody     = 6
 )
 
-// maxEmptyPackets limits how often the end of the request body is signalled. A worker can repeat
-// GET_BODY_CHUNK when its application reads again after EOF, but one that never stops is broken.
+// maxEmptyPackets limits how many empty (end-of-body) packets are sent for one request. A worker
+// repeats GET_BODY_CHUNK when its application reads again after EOF, but a worker that keeps
+// repeating it is broken.
 const maxEmptyPackets = 16
 
 // A Stream tracks the state of one request and its response on a connection.
@@ -55,22 +56,22 @@ type Stream struct {
 	gotHeaders     bool // the final response headers have been received
 	ended          bool
 	reuse          bool
-	due            bool // the first body packet, which is unsolicited, has not been sent yet
+	due            bool // the first body packet, which the worker expects without asking, is still unsent
 	chunkRequested bool // a GET_BODY_CHUNK is outstanding
 	empties        int  // number of empty (end-of-body) packets sent
 	left           int  // data bytes remaining in the current SEND_BODY_CHUNK
 	tail           int  // terminator bytes that follow the data
 }
 
-// Reset prepares s for a new request. due must be true if the request has a nonzero Content-Length,
-// in which case the worker expects the first body packet without requesting it.
+// Reset prepares s for a new request. The due argument must be true if the request has a nonzero
+// Content-Length, because the worker then expects the first body packet without requesting it.
 func (s *Stream) Reset(due bool) { *s = Stream{due: due} }
 
 // Owes reports whether the worker is waiting for a body packet.
 func (s *Stream) Owes() bool { return !s.ended && (s.due || s.chunkRequested) }
 
-// Due reports whether the unsolicited first body packet has yet to be sent. That packet is never
-// empty.
+// Due reports whether the first body packet, which the worker expects without requesting it, has
+// yet to be sent. That packet is never empty.
 func (s *Stream) Due() bool { return s.due }
 
 // Sent records that a body packet with n data bytes was sent.
@@ -143,7 +144,9 @@ func (s *Stream) Next(b []byte) (event Event, piece []byte, n, took int, err err
 				return More, nil, 0, took, nil
 			}
 			l := int(p[5])<<8 | int(p[6])
-			if size != l+4 && size != l+3 { // l+3 omits the terminator, which no known worker does
+			// The size is l+4 with the chunk's terminating NUL byte. Also accept l+3, without the
+			// NUL, although every known worker sends it.
+			if size != l+4 && size != l+3 {
 				return More, nil, 0, took, errLength
 			}
 			if !s.gotHeaders && l > 0 {

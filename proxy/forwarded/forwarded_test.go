@@ -48,7 +48,8 @@ func TestOnlyTrustedProxyCanSetOrigin(t *testing.T) {
 	}
 }
 
-// The X-Forwarded-* headers for an HTTP worker are checked with and without trusted proxies.
+// AppendXForwarded writes the expected X-Forwarded-* headers, both for a trusted and for an
+// untrusted peer.
 func TestAppendXForwarded(t *testing.T) {
 	for _, c := range []struct {
 		trusted bool

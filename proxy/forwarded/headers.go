@@ -6,9 +6,10 @@ import (
 	"github.com/quorate/quorate/proxy/http1"
 )
 
-// AppendXForwarded appends the X-Forwarded-* header lines for an HTTP worker, and returns lines
-// increased by their number. In X-Forwarded-For, the addresses reported by trusted proxies precede
-// the peer's. server is the name of this replica.
+// AppendXForwarded appends the X-Forwarded-* header lines for an HTTP worker. It returns the
+// extended buffer, and the lines argument plus the number of lines appended. In X-Forwarded-For,
+// the addresses reported by trusted proxies precede the peer's address. The server argument is the
+// name of this replica.
 func (o *Origin) AppendXForwarded(to []byte, server string, lines int) ([]byte, int) {
 	to = append(to, "X-Forwarded-For: "...)
 	to = o.AppendAddresses(to)
@@ -47,7 +48,8 @@ func (o *Origin) AppendAddresses(to []byte) []byte {
 			}
 		}
 	}
-	if len(to) == before && o.Address != o.peer.Address { // the address came from Forwarded
+	// X-Forwarded-For listed no client, so append the client address found in the Forwarded header.
+	if len(to) == before && o.Address != o.peer.Address {
 		to = append(append(to, o.Address...), ", "...)
 	}
 	return to
@@ -66,9 +68,9 @@ func (o *Origin) ForwardedWrong() bool {
 	return false
 }
 
-// AppendForwarded appends the Forwarded header line. A front-end proxy's value is preserved only if
-// it agrees with the other headers, because it may lack the scheme or have been forged by the
-// client.
+// AppendForwarded appends the Forwarded header line. The value that a front-end proxy sent is
+// preserved only if it agrees with the other forwarding headers. A value that disagrees may lack
+// the scheme, or the client may have forged it.
 func (o *Origin) AppendForwarded(to []byte) []byte {
 	to = append(to, "Forwarded: "...)
 	switch {

@@ -57,8 +57,9 @@ func TestAddressForAccessControl(t *testing.T) {
 	}
 }
 
-// checkPrefix verifies that the text a client has sent changes nothing that trusted proxies have appended, whether
-// they extend the client's line or add their own.
+// checkPrefix verifies that a client cannot change the origin by sending the given prefix as the
+// start of a forwarding header. Trusted proxies either append to the client's header line or add a
+// line of their own; both cases are checked.
 func checkPrefix(t *testing.T, prefix string) {
 	for _, appended := range [][]string{
 		{"Forwarded: for=203.0.113.7;proto=http;host=shop.example"},

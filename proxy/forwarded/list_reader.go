@@ -10,8 +10,8 @@ import (
 type listReader struct {
 	r    *request
 	id   http1.Name
-	line int    // index of the current header
-	rest string // unread part of its value
+	line int    // index in r.fields of the header being read
+	rest string // unread (left) part of that header's value
 }
 
 func (r *request) newListReader(id http1.Name) listReader {

@@ -25,9 +25,9 @@ type Origin struct {
 	Host      string // the Host header that the client sent; "" if none
 	AskedPort string // the port in the URL that the client requested
 	Behind    bool   // the peer is a trusted proxy that sent forwarding headers
-	Agreed    bool   // that proxy's Forwarded header is consistent with this Origin
+	Agreed    bool   // the trusted proxy's Forwarded header is consistent with this Origin
 
-	portFromRule bool // a rule has changed AskedPort; see Tell
+	portFromRule bool // a routing rule has overridden AskedPort; see the Tell method
 	request
 }
 
@@ -81,8 +81,9 @@ func (o *Origin) completePort() {
 	if o.HTTPS {
 		usual, other = other, usual
 	}
-	// In a chain of proxies, the scheme and the port can come from different hops. Treat https on
-	// port 80, or http on port 443, as such a mismatch and use the default port.
+	// In a chain of proxies, different proxies can report the scheme and the port. Assume that this
+	// has happened if the result is https on port 80 or http on port 443, and use the scheme's
+	// default port instead.
 	if o.AskedPort == "" || o.Behind && o.AskedPort == other {
 		o.AskedPort = usual
 	}
@@ -118,15 +119,16 @@ func (o *Origin) ServerPort() int {
 	return int(o.peer.Local.Port())
 }
 
-// applyProxyHeaders updates o from X-Forwarded-For, -Proto, -Host and -Port, falling back to
-// Forwarded. A client can forge whichever kind the proxy does not write. Most proxies write
-// X-Forwarded-For, so Forwarded supplies the client and the host only if that header is absent.
+// applyProxyHeaders updates o from X-Forwarded-For, -Proto, -Host and -Port, falling back to the
+// Forwarded header. A client can forge whichever of the two header families the front-end proxy
+// does not write. Most proxies write X-Forwarded-For, so Forwarded supplies the client and the host
+// only if X-Forwarded-For is absent.
 func (o *Origin) applyProxyHeaders() {
 	direct := *o
 	h, wellFormed := o.parseForwarded()
 	o.setHost(unquote(h.host))
 	known := o.setScheme(unquote(h.scheme))
-	f := *o // the origin according to Forwarded
+	f := *o // the origin according to the Forwarded header alone
 	*o = direct
 	hops := o.parseXForwardedFor()
 	if hops == 0 {
@@ -165,8 +167,9 @@ func (o *Origin) setHost(host string) {
 	}
 }
 
-// setClient records the client that a trusted proxy reports, and reports whether text is an
-// address. Some proxies add the port, or write IPv4 addresses in IPv6 form.
+// setClient records the client address that a trusted proxy has sent. It returns the parsed
+// address, and whether the text argument was a valid address. Some proxies add the port, or write
+// IPv4 addresses in IPv6 form.
 func (o *Origin) setClient(text string) (netip.Addr, bool) {
 	address, port, a := splitAddress(text)
 	if o.Addr = a; a.IsValid() {
@@ -196,9 +199,9 @@ func (o *Origin) parseXForwardedFor() (hops int) {
 	}
 }
 
-// firstHopValue returns the list element written by the proxy nearest to the client, which is hops
-// elements from the right. If the list is shorter because a proxy replaced it, it returns the
-// leftmost element.
+// firstHopValue returns the element of a list header that the proxy nearest to the client has
+// written. The hops argument is the position of that element, counted from the right. If the list
+// is shorter because a proxy replaced it, firstHopValue returns the leftmost element.
 func (r *request) firstHopValue(id http1.Name, hops int) (value string) {
 	list := r.newListReader(id)
 	for range max(hops, 1) {
@@ -243,7 +246,8 @@ func (o *Origin) parseForwarded() (found hop, wellFormed bool) {
 	return found, true
 }
 
-// splitAddress separates an address from its optional port. a is not valid unless all of s is well-formed.
+// splitAddress splits s into an address and its optional port. The result a is the parsed address;
+// it is the zero Addr if any part of s is malformed.
 func splitAddress(s string) (address, port string, a netip.Addr) {
 	address = unquote(s)
 	if inner, bracketed := strings.CutPrefix(address, "["); bracketed {

@@ -15,7 +15,7 @@ type Peer struct {
 	Port    uint16
 	Local   netip.AddrPort // the address to which the peer connected
 	Trusted bool           // the peer is a trusted proxy
-	Named   bool           // the addresses come from a PROXY protocol header
+	Named   bool           // the addresses were read from a PROXY protocol header, not from the socket
 	Secure  bool           // TLS is used, possibly terminated by a front-end proxy
 	TLS     *TLS           // nil unless this replica terminated TLS
 	Invalid error          // why the client certificate was rejected; nil if it is valid or absent

@@ -18,9 +18,11 @@ const slowAfter = 2 * time.Second
 type probeRun struct {
 	began    time.Time
 	accepted atomic.Bool // the worker has accepted the connection
-	limit    int         // lowest failure threshold among the callers (see recordResult); guarded by Worker.mu
-	done     chan struct{}
-	err      error // nil if the worker is healthy or merely slow
+	// limit is the number of consecutive failures that make the worker suspect. It is the lowest
+	// value that any caller sharing this probe has requested. Guarded by Worker.mu.
+	limit int
+	done  chan struct{}
+	err   error // nil if the worker is healthy or merely slow
 }
 
 // Check runs an active health check suited to the worker's type (CPING for AJP) and updates the
@@ -28,7 +30,9 @@ type probeRun struct {
 // before the worker responds, an accepted connection counts as success.
 func (w *Worker) Check(ctx context.Context) error {
 	err := w.runOrJoinProbe(ctx, 1)
-	if err == nil { // a slow response does not clear an earlier failure
+	// A probe that was merely slow also returns nil, but it does not clear an earlier failure, so
+	// check the recorded state.
+	if err == nil {
 		_, err = w.Reachable()
 	}
 	return err
@@ -36,8 +40,8 @@ func (w *Worker) Check(ctx context.Context) error {
 
 // runOrJoinProbe starts a probe, or joins the running one, and waits for its result. The probe has
 // its own timeout and records its result independently, so a caller can stop waiting earlier. In
-// that case the worker counts as reachable if it has accepted the connection. limit is passed to
-// recordResult.
+// that case the worker counts as reachable if it has accepted the connection. The limit argument is
+// the number of consecutive failures that make the worker suspect.
 func (w *Worker) runOrJoinProbe(ctx context.Context, limit int) error {
 	w.mu.Lock()
 	run := w.probe
@@ -66,7 +70,7 @@ func (w *Worker) runOrJoinProbe(ctx context.Context, limit int) error {
 // runProbe probes the worker and records the result.
 func (w *Worker) runProbe(run *probeRun) {
 	defer close(run.done)
-	defer w.checked.Store(true) // only after the result has been recorded
+	defer w.checked.Store(true) // deferred, so that Checked is true only once the result is recorded
 	c, config := w.checker, w.node.Record().Config
 	ctx, cancel := context.WithTimeout(c.ctx, c.probeTimeout(&config))
 	defer cancel()
@@ -123,9 +127,10 @@ func (w *Worker) probeVirtualHost(ctx context.Context, config *fsm.NodeConfig, a
 	return err
 }
 
-// detectLoopOnce checks, once per address, that the address does not belong to a replica of this
-// cluster. The extra request is needed if the probe type sends no HTTP request, or if the probe got
-// a 400. err is the probe's result, and the return value replaces it.
+// detectLoopOnce sends an extra request, once per address, to check that the worker's address does
+// not belong to a replica of this cluster. The request is needed only if the probe type sends no
+// HTTP request, or if the probe got a 400 response. The err argument is the probe's result, and the
+// return value replaces it.
 func (w *Worker) detectLoopOnce(ctx context.Context, c *fsm.NodeConfig, err error) error {
 	how, secure, address := w.checker.Probe, c.Type == "https", Address(c.Host, c.Port)
 	switch {
@@ -153,7 +158,8 @@ func (c *Checker) probeTimeout(config *fsm.NodeConfig) time.Duration {
 	return 10 * time.Second
 }
 
-// SlowDial starts a probe while a request's dial, which started at since, is still pending.
+// SlowDial starts a probe while a request's dial is still pending. The since argument is the time
+// at which that dial started.
 //
 // A dial timeout alone does not prove that the host is down, and probing such a host takes a full
 // timeout as well. If the probe started only after the dial had failed, requests would be routed to

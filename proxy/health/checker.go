@@ -25,11 +25,11 @@ import (
 
 // Settings configure the active health checks.
 type Settings struct {
-	Probe    string        // auto, options, get, head, tcp or none; default auto
-	Path     string        // path for get and head; "" and "*" mean "/"
+	Probe    string        // probe type: auto (default), options, get, head, tcp or none
+	Path     string        // request path of get and head probes; "" and "*" mean "/"
 	Host     string        // Host header and TLS server name; default: a host that the worker serves, or its address
-	Interval time.Duration // default 5 s
-	Timeout  time.Duration // default: the worker's ping setting
+	Interval time.Duration // time between probes; default 5 s
+	Timeout  time.Duration // probe timeout; default: the ping value that the worker registered
 	Fails    int           // consecutive failures that make a worker suspect; default 1
 }
 
@@ -39,10 +39,10 @@ type Config struct {
 	ConnectTimeout  func(*fsm.NodeConfig) time.Duration // dial timeout for client requests
 	ResponseTimeout func(*fsm.NodeConfig) time.Duration // how long a worker can be unresponsive
 	TLS             func(host string) *tls.Config
-	VirtualHostTLS  func(host, name string) *tls.Config // like TLS, for a virtual host name; if nil, TLS is used
+	VirtualHostTLS  func(host, name string) *tls.Config // like the TLS field, but for a virtual host name; optional
 	PreserveHost    bool                                // requests carry the client's Host header, not the worker's address
 	Carries         func(typ string) bool               // reports whether requests are routed to workers of this type
-	Cluster         func() string                       // the cluster's ID in loop detection headers; "" until it has one
+	Cluster         func() string                       // returns the cluster ID for loop detection headers; "" until one is assigned
 	Recovered       func()                              // called when a worker becomes reachable again
 	Log             *slog.Logger
 	Now             func() time.Time
@@ -51,7 +51,7 @@ type Config struct {
 // Checker runs the health checks of all workers.
 type Checker struct {
 	Config
-	ctx       context.Context // cancels all probes
+	ctx       context.Context // parent context of all probes
 	slowAfter time.Duration   // response time above which a worker is marked as slow
 	loops     sync.WaitGroup
 
@@ -59,10 +59,11 @@ type Checker struct {
 	watched map[*Worker]bool
 	started bool
 	probes  int           // number of running probes
-	idle    chan struct{} // closed when probes drops to 0; nil unless Wait is blocked
+	idle    chan struct{} // closed when the last probe finishes; nil unless a Wait call is blocked
 }
 
-// New returns a Checker that is not yet started. Cancelling life aborts all of its probes.
+// New returns a Checker that is not yet started. Cancelling the life context aborts all of its
+// probes.
 func New(life context.Context, c Config) (*Checker, error) {
 	switch c.Probe {
 	case "", "auto", "options", "get", "head", "tcp", "none":
@@ -150,7 +151,8 @@ func (c *Checker) NeedsTLS(ctx context.Context, host string, port int) bool {
 		return false
 	}
 	defer conn.Close()
-	err = tls.Client(conn, &tls.Config{InsecureSkipVerify: true}).HandshakeContext(ctx) // no data is sent after the handshake
+	// Skipping certificate verification is safe, because no data is sent after the handshake.
+	err = tls.Client(conn, &tls.Config{InsecureSkipVerify: true}).HandshakeContext(ctx)
 	_, refused := errors.AsType[tls.AlertError](err)
 	return err == nil || refused
 }

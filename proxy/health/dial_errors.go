@@ -16,7 +16,7 @@ type Reason uint8
 
 const (
 	Refused Reason = iota // connection refused, no route to the host, or unknown name
-	Late                  // timed out
+	Late                  // the dial timed out
 	Broken                // the connection failed in another way, such as a TLS error or a reset
 	Local                 // a problem of this host, which does not reflect on the worker
 )
@@ -41,7 +41,7 @@ func ReasonOf(err error) Reason {
 	case errors.As(err, &dns) && dns.IsNotFound:
 		return Refused
 	case errors.As(err, &dns):
-		return Late // a DNS server problem; a probe decides
+		return Late // a DNS server problem: treat it as a timeout, which triggers a probe
 	case errors.As(err, &timeout) && timeout.Timeout():
 		return Late
 	}
@@ -98,7 +98,8 @@ func Cause(err error) string {
 	return address + ": " + cause
 }
 
-// CauseWithoutAddress is Cause for a message that already identifies the worker.
+// CauseWithoutAddress is like Cause, but omits the address. Use it in a message that already
+// identifies the worker.
 func CauseWithoutAddress(err error) string {
 	_, cause := causeOf(err)
 	return cause

@@ -186,7 +186,8 @@ func TestUnresponsiveWorkerBecomesSuspect(t *testing.T) {
 			if err := w.Check(t.Context()); err == nil || !w.node.Suspect() {
 				t.Errorf("silent for a minute: %v, suspect %t", err, w.node.Suspect())
 			}
-			w.silentSince.Store(0) // simulates a restart: the worker must respond before it gets traffic again
+			// Simulate a worker restart. The worker must stay suspect until it responds.
+			w.silentSince.Store(0)
 			if err := w.Check(t.Context()); err == nil || !w.node.Suspect() {
 				t.Errorf("still silent: %v, suspect %t", err, w.node.Suspect())
 			}
@@ -197,8 +198,8 @@ func TestUnresponsiveWorkerBecomesSuspect(t *testing.T) {
 	}
 }
 
-// A caller can time out before the probe does. The worker is marked as slow from then until it
-// responds to a probe in time.
+// A caller of Check can time out before the probe does. The worker then stays reachable, but is
+// marked as slow until it responds to a probe in time.
 func TestSlowWorkerStaysReachable(t *testing.T) {
 	answer := make(chan bool)
 	c := newChecker(t, Settings{})

@@ -86,8 +86,8 @@ func (c *Checker) tlsConfig(to endpoint) *tls.Config {
 	return c.VirtualHostTLS(to.host, forwarded.HostOf(to.virtualHost))
 }
 
-// probe performs one health check on a new connection. It sets accepted as soon as the connection
-// is established.
+// probe performs one health check on a new connection. It sets the accepted flag as soon as the
+// connection is established.
 func (c *Checker) probe(ctx context.Context, to endpoint, accepted *atomic.Bool) error {
 	how := c.Probe
 	if how == "none" {
@@ -149,7 +149,9 @@ func (c *Checker) detectReplica(ctx context.Context, address string, secure bool
 	}
 	defer conn.Close()
 	if secure {
-		conn = tls.Client(conn, &tls.Config{InsecureSkipVerify: true}) // only the loop detection request is disclosed
+		// Skipping certificate verification is safe, because only the loop detection request is
+		// sent.
+		conn = tls.Client(conn, &tls.Config{InsecureSkipVerify: true})
 	}
 	if err := c.probeHTTP(conn, "options", address, ""); isResponseKind(err, replica) {
 		return err
@@ -159,7 +161,7 @@ func (c *Checker) detectReplica(ctx context.Context, address string, secure bool
 
 // dialProbe connects to address. Cancelling ctx aborts the connection's reads and writes.
 func dialProbe(ctx context.Context, address string) (net.Conn, error) {
-	d := net.Dialer{KeepAlive: -1} // too short-lived for TCP keep-alive
+	d := net.Dialer{KeepAlive: -1} // probe connections are too short-lived to need TCP keep-alive
 	c, err := d.DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, err

@@ -25,12 +25,14 @@ type Worker struct {
 	confirmingDial  atomic.Bool  // a probe triggered by a failed dial is running
 	slowDialProbed  atomic.Int64 // when SlowDial last started a probe, in Unix ns
 
-	mu                 sync.Mutex // guards the following fields
-	probe              *probeRun  // the running probe, if any
-	loopCheckedAddress string     // address known not to be a replica; used only by the running probe
-	fails              int        // consecutive failed probes
-	err                error      // why the worker is suspect
-	since              time.Time  // when the worker last became reachable or unreachable
+	mu    sync.Mutex // guards the following fields
+	probe *probeRun  // the running probe, if any
+	// loopCheckedAddress is the address that detectLoopOnce has confirmed not to be a replica. Only
+	// the running probe uses it.
+	loopCheckedAddress string
+	fails              int       // consecutive failed probes
+	err                error     // why the worker is suspect
+	since              time.Time // when the worker last became reachable or unreachable
 
 	cancel context.CancelFunc // stops the probe loop; nil if it is not running; guarded by Checker.mu
 }
@@ -68,7 +70,9 @@ func (w *Worker) startProbing() {
 	c.loops.Go(func() {
 		for wait := time.Duration(rand.Int64N(int64(c.Interval))); syncutil.Sleep(ctx, wait) == nil; wait = withJitter(c.Interval) {
 			if !c.Carries(w.node.Record().Config.Type) {
-				continue // it gets no traffic, and each STATUS message checks it
+				// A worker of this type gets no traffic and needs no periodic probe. It is still
+				// probed whenever it sends a STATUS message.
+				continue
 			}
 			w.runOrJoinProbe(ctx, c.Fails)
 		}
@@ -89,8 +93,8 @@ func withJitter(d time.Duration) time.Duration {
 }
 
 // recordResult updates the worker's state with the result of a probe, ignoring errors caused by
-// this host. The worker becomes suspect after limit consecutive failures, or immediately if its
-// address belongs to a replica.
+// this host. The worker becomes suspect when the number of consecutive failures reaches the limit
+// argument, or immediately if its address belongs to a replica.
 func (w *Worker) recordResult(err error, limit int) {
 	if err == nil {
 		w.markReachable()
@@ -216,8 +220,8 @@ func (w *Worker) SilentSince() time.Time {
 	return time.Time{}
 }
 
-// Since returns when Reachable last changed, or the zero time if it has not changed since
-// registration.
+// Since returns the time at which the worker last became reachable or unreachable, or the zero time
+// if that has not happened since it registered.
 func (w *Worker) Since() time.Time {
 	w.mu.Lock()
 	defer w.mu.Unlock()

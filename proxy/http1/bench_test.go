@@ -46,8 +46,8 @@ func BenchmarkRequest(b *testing.B) {
 	}
 }
 
-// BenchmarkSlowClient parses a long field that arrives byte by byte. One operation is the whole
-// request.
+// BenchmarkSlowClient parses a request with a long header that arrives byte by byte. Each iteration
+// parses the whole request.
 func BenchmarkSlowClient(b *testing.B) {
 	head := []byte("GET / HTTP/1.1\r\nHost: a\r\nX: " + strings.Repeat("y", 30<<10) + "\r\n\r\n")
 	var r Request
@@ -75,8 +75,8 @@ func BenchmarkResponse(b *testing.B) {
 	}
 }
 
-// BenchmarkListed parses the worst case for 32 KiB: Connection lists many names, and there are many
-// fields to compare them with.
+// BenchmarkListed parses the most expensive 32 KiB request: its Connection header lists the maximum
+// number of names, and each name must be compared with thousands of fields.
 func BenchmarkListed(b *testing.B) {
 	head := "GET / HTTP/1.1\r\nHost: a\r\nConnection: " + strings.Repeat("b,", maxListed) + "\r\n" +
 		strings.Repeat("a:\r\n", 8000) + "\r\n"

@@ -9,7 +9,7 @@ import (
 const (
 	maxChunk     = 1 << 62
 	maxDigits    = 16
-	maxExtension = 256 // bytes after the semicolon
+	maxExtension = 256 // maximum length of a chunk extension, in bytes after the semicolon
 )
 
 // Chunked decodes a chunked body (RFC 9112, section 7.1). Call Reset before the first use.
@@ -40,8 +40,8 @@ const (
 	chunkDone
 )
 
-// Reset prepares c for a new body. overhead limits the total size in bytes of its chunk extensions
-// and trailers; 0 means no limit.
+// Reset prepares c for a new body. The overhead argument limits the total size in bytes of the
+// body's chunk extensions and trailers; 0 means no limit.
 func (c *Chunked) Reset(overhead int) {
 	if overhead == 0 {
 		overhead = -1
@@ -86,7 +86,9 @@ func (c *Chunked) Decode(dst, src []byte) (wrote, took int, done bool, err *Erro
 			if err := c.decodeFramingByte(src[i]); err != nil {
 				return wrote, i, false, err
 			}
-			if c.step != chunkTrailers { // otherwise the byte starts a trailer field
+			// Consume the byte, unless it starts a trailer field, in which case decodeTrailerLine
+			// must read it again.
+			if c.step != chunkTrailers {
 				i++
 			}
 		}
@@ -218,12 +220,14 @@ func (c *Chunked) decodeTrailerLine(src []byte) (int, *Error) {
 	return n, c.chargeOverhead(n)
 }
 
-// TrailerAllowed reports whether the trailer field f, parsed from b, can be forwarded. Fields that
-// affect framing, routing or authentication and hop-by-hop fields cannot (RFC 9110, section 6.5.1).
+// TrailerAllowed reports whether the trailer field f, parsed from b, can be forwarded. It rejects
+// hop-by-hop fields and fields that affect framing, routing or authentication (RFC 9110, section
+// 6.5.1).
 func TrailerAllowed(f *Field, b []byte) bool { return trailerAllowed(f.Name.Of(b)) }
 
-// AppendTrailerNames appends the value of the Trailer header for a message that is forwarded with its trailers: the
-// names that the Trailer lines among fields announce, except those that TrailerAllowed rejects.
+// AppendTrailerNames appends the value of the Trailer header for a message that is forwarded with
+// its trailers. The value lists the names from the message's own Trailer headers, except those that
+// TrailerAllowed rejects.
 func AppendTrailerNames(to []byte, fields []Field, b []byte) []byte {
 	start := len(to)
 	for i := range fields {
@@ -257,8 +261,8 @@ func trailerAllowed(name []byte) bool {
 	return true
 }
 
-// forbiddenTrailers lists the fields that are not allowed as trailers, in addition to those that
-// have a Name constant.
+// forbiddenTrailers lists fields that are not allowed as trailers. Fields that NameOf recognizes
+// are also forbidden, and are not repeated here.
 var forbiddenTrailers = [...]string{
 	"age", "authentication-info", "cache-control", "content-encoding", "content-location", "content-range",
 	"expires", "max-forwards", "pragma", "proxy-authenticate", "proxy-authentication-info", "proxy-status", "range",

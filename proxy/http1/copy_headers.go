@@ -2,13 +2,15 @@ package http1
 
 // Copier copies unmodified header fields, merging adjacent fields into a single copy. Call Add for
 // each field, then End.
-type Copier struct{ from, until int } // pending range of the buffer; until is 0 if none
+type Copier struct{ from, until int } // buffer range that is still to be copied; until == 0 means none
 
-// Add appends the field f of b to to. It may defer the copy in order to merge it with the following
-// fields.
+// Add appends the field f, which was parsed from b, to the output buffer. It may defer the copy in
+// order to merge it with the following fields.
 func (c *Copier) Add(to, b []byte, f *Field) []byte {
 	plain := f.Value.Start == f.Name.End+2 && f.Value.Len() > 0
-	if !plain || int(f.Name.Start) != c.until+2 || b[c.until] != '\r' { // a worker's space and bare LF are also two bytes
+	// Merge f with the pending range only if exactly a CRLF separates them. The two-byte gap could
+	// also be a space and a bare LF from a worker, so check for the CR.
+	if !plain || int(f.Name.Start) != c.until+2 || b[c.until] != '\r' {
 		to = c.End(to, b)
 	}
 	if !plain {

@@ -32,7 +32,7 @@ func TestCorpusParsesIdenticallyAtEverySplit(t *testing.T) {
 					r := new(Request)
 					return r, func(b []byte) (int, *Error) { return r.Parse(b, l) }
 				})
-			case "response": // every error results in a 502 for the client
+			case "response": // the client gets a 502 for every response parse error
 				l := Limits{Line: 8 << 10, Header: 64 << 10}
 				d.MaybeScanArgs(t, "limits", &l.Line, &l.Header)
 				answer := parseAtEverySplit(t, b, func() (any, func([]byte) (int, *Error)) {
@@ -201,8 +201,8 @@ type decoded struct {
 	fields string
 }
 
-// decode feeds b to the decoder in pieces that end at the given offsets. A nonzero room limits the
-// size of the output buffer.
+// decode feeds b to the chunked decoder in pieces that end at the given offsets. If the room
+// argument is nonzero, it limits the size of the output buffer.
 func decode(b []byte, overhead, room int, ends ...int) decoded {
 	var c Chunked
 	c.Reset(overhead)
@@ -225,7 +225,7 @@ func decode(b []byte, overhead, room int, ends ...int) decoded {
 				var s strings.Builder
 				showFields(&s, c.Fields, c.Trailers)
 				d.body, d.fields = string(body), s.String()
-				if err != nil { // the count is unspecified after an error
+				if err != nil { // the number of consumed bytes is unspecified after an error
 					d.took = 0
 				}
 				return d

@@ -121,7 +121,7 @@ func parseDecimal(v []byte) (int64, bool) {
 // connectionOptions collects the options listed in the Connection headers.
 type connectionOptions struct {
 	close, keepAlive, upgrade bool
-	names                     int // number of other options, which name hop-by-hop headers
+	names                     int // number of all other options, each of which names a hop-by-hop header
 }
 
 // maxListed is the maximum number of header names that Connection can list. Each name is compared
@@ -151,7 +151,7 @@ func (o *connectionOptions) parseLine(v []byte) *Error {
 	return nil
 }
 
-// markListedFields sets Listed on the fields that the Connection headers list.
+// markListedFields sets Field.Listed on every field whose name appears in a Connection header.
 func (o *connectionOptions) markListedFields(b []byte, fields []Field) {
 	if o.names == 0 {
 		return

@@ -73,7 +73,8 @@ func FuzzRequest(f *testing.F) {
 	})
 }
 
-// sameRequest compares r with what net/http parses from b, the request before its conversion to
+// sameRequest checks that net/http parses the same request as r. The buffer named whole is the one
+// from which r was parsed; b holds the original bytes, before Parse converted the target to
 // origin-form.
 func sameRequest(t *testing.T, r *Request, whole, b []byte) {
 	t.Helper()
@@ -84,7 +85,10 @@ func sameRequest(t *testing.T, r *Request, whole, b []byte) {
 		trailer := slices.ContainsFunc(r.Fields, func(f Field) bool { return f.ID == Trailer })
 		target := string(r.Target.Of(whole))
 		if _, uerr := url.ParseRequestURI(target); errors.As(uerr, &escape) || trailer || uerr != nil {
-			return // escapes are validated later with the path, and Trailer is dropped
+			// These differences are expected: net/http validates the target's escapes and the
+			// Trailer header, whereas the proxy checks escapes later and does not forward Trailer
+			// as received.
+			return
 		}
 		t.Fatalf("read here, but not by net/http: %v\n%s", err, describeMessage(r, whole))
 	}
@@ -115,7 +119,7 @@ func sameFields(t *testing.T, fields []Field, b []byte, h http.Header) {
 	got := http.Header{}
 	for _, f := range fields {
 		switch k := textproto.CanonicalMIMEHeaderKey(string(f.Name.Of(b))); k {
-		case "Host", "Transfer-Encoding", "Trailer", "Content-Length", "Connection": // net/http moves some of these out of Header
+		case "Host", "Transfer-Encoding", "Trailer", "Content-Length", "Connection": // net/http removes some of these from its Header map
 			h.Del(k)
 		case "Pragma", "Cache-Control": // net/http derives Cache-Control from Pragma
 			h.Del("Pragma")
@@ -140,7 +144,7 @@ func collapseSpaces(s string) string { return strings.Trim(blanks.ReplaceAllStri
 
 var blanks = regexp.MustCompile(`[ \t]+`)
 
-// FuzzResponse checks the properties of FuzzRequest for responses.
+// FuzzResponse checks the same three properties as FuzzRequest, but for responses.
 func FuzzResponse(f *testing.F) {
 	addCorpusSeeds(f, "response")
 	f.Add([]byte(workerHead), uint16(100))

@@ -29,7 +29,7 @@ const (
 	Upgrade
 	HTTP2Settings
 
-	Proxy // CGI would turn it into the variable HTTP_PROXY (httpoxy)
+	Proxy // dropped, because CGI would turn it into the HTTP_PROXY variable (httpoxy)
 
 	// Fields in which a trusted proxy describes the client and its original request.
 	Forwarded

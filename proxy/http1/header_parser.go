@@ -7,8 +7,8 @@ import (
 
 // Limits bounds the size of a header section, in bytes. Zero means no limit.
 type Limits struct {
-	Line   int // the request or status line, excluding its line ending
-	Header int // the field lines and the empty line, including line endings
+	Line   int // maximum length of the request or status line, without its line ending
+	Header int // maximum size of all header lines and the final empty line, with line endings
 }
 
 // A Field is one header line.
@@ -16,7 +16,7 @@ type Field struct {
 	Name, Value Span // Value excludes surrounding whitespace
 	ID          Name
 	Underscore  bool // the name contains "_", which some workers treat as "-"
-	Listed      bool // Connection lists the name, so the field is not forwarded
+	Listed      bool // a Connection header lists the name, so the field is not forwarded
 }
 
 // headerParser parses field lines incrementally.
@@ -24,7 +24,7 @@ type headerParser struct {
 	line  int       // offset of the current line
 	at    int       // offset of the first byte not yet examined
 	colon int       // offset of the current line's colon; 0 while reading the name
-	seen  charClass // union of the classes of the name's bytes so far
+	seen  charClass // union of the character classes in the field name so far
 
 	allowObsFold bool // accept obsolete line folding (responses only)
 	bareLF       bool // lines end in LF instead of CRLF
@@ -65,7 +65,7 @@ func (s *headerParser) parseLine(b []byte, f *Field) (lineKind, *Error) {
 		s.colon = i
 		i++
 	}
-	i = indexControl(b, i) // scanText, inlined to save a call per line
+	i = indexControl(b, i) // same as scanText, but inlined to save a call per line
 	for i < len(b) && b[i] == '\t' {
 		i = indexControl(b, i+1)
 	}
@@ -93,10 +93,10 @@ func (s *headerParser) parseLine(b []byte, f *Field) (lineKind, *Error) {
 	return field, nil
 }
 
-// valueEnd finds the end of a field value whose text stops at i. next is the offset of the
-// following line, or 0 if more data is needed. In a response, a line that starts with whitespace
-// continues the value (obs-fold), and the line ending before it is overwritten with spaces (RFC
-// 9112, section 5.2).
+// valueEnd finds the end of a field value whose text stops at offset i. The result named next is
+// the offset of the following line, or 0 if more data is needed. In a response, a line that starts
+// with whitespace continues the value (obs-fold), and the line ending before it is overwritten with
+// spaces (RFC 9112, section 5.2).
 func (s *headerParser) valueEnd(b []byte, i int) (end, next int, err *Error) {
 	for {
 		n, err := s.lineEnd(b, i)
@@ -167,7 +167,7 @@ func (s *headerParser) lineEnd(b []byte, i int) (int, *Error) {
 	return 2, nil
 }
 
-// limitBuffer truncates b so that at most limit bytes follow start.
+// limitBuffer truncates b to at most start+limit bytes.
 func limitBuffer(b []byte, start, limit int) []byte {
 	if limit <= 0 || limit > math.MaxInt32 {
 		limit = math.MaxInt32 // keeps offsets within the range of a Span
@@ -175,8 +175,8 @@ func limitBuffer(b []byte, start, limit int) []byte {
 	return b[:min(len(b), start+limit)]
 }
 
-// maxRetainedFields is the largest field slice that is retained for the next message. Larger ones
-// are rare, and would otherwise use memory for the lifetime of the connection.
+// maxRetainedFields is the largest capacity of a field slice that is reused for the next message.
+// Larger slices are rarely needed, and would occupy memory for the lifetime of the connection.
 const maxRetainedFields = 256
 
 func resetFields(f []Field) []Field {

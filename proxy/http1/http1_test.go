@@ -168,8 +168,9 @@ func TestNameOfRecognizesKnownHeaders(t *testing.T) {
 		if want == XForwardedOther {
 			continue
 		}
-		// Changing, adding or removing one byte gives a different name. In particular, CR must not
-		// match "-".
+		// NameOf must not recognize a name in which one byte was changed, added or removed. In
+		// particular, it must not mistake CR for "-", from which CR differs only in the ASCII case
+		// bit.
 		for i := range s {
 			for _, c := range []string{"", "\r", "_", "\x00", s[i:i+1] + s[i:i+1]} {
 				if other := s[:i] + c + s[i+1:]; other != s && NameOf(other) == want {
@@ -205,7 +206,8 @@ func TestTrailerAllowed(t *testing.T) {
 		}
 	}
 	for _, name := range []string{
-		"Content-Length", "transfer-encoding", "Host", "TE", "Trailer", "Connection", "Keep-Alive", "Upgrade", "Expect", // framing, hop-by-hop
+		// Framing and hop-by-hop fields come first.
+		"Content-Length", "transfer-encoding", "Host", "TE", "Trailer", "Connection", "Keep-Alive", "Upgrade", "Expect",
 		"Authorization", "Proxy-Authorization", "WWW-Authenticate", "Cookie", "Set-Cookie", "Location", "Proxy",
 		"Forwarded", "X-Forwarded-For", "X-Forwarded-Any", "X-Real-IP", "X-Original-URL", "X-Request-Id",
 		"Content-Encoding", "Content-Range", "Content-Type", "Cache-Control", "Range", "If-Match", "if-none-match",

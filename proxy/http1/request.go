@@ -18,11 +18,13 @@ type Request struct {
 	HasLength bool    // Content-Length is present
 	Expect    bool    // Expect: 100-continue; never set for HTTP/1.0 (RFC 9110, section 10.1.1)
 
-	Close, KeepAlive bool // the option is listed in Connection
-	Upgrade          Span // the single Upgrade value, if Connection lists upgrade and the version is 1.1
-	UpgradeBad       bool // more than one Upgrade line
-	TrailersOK       bool // TE lists trailers
-	Login            bool // the request authenticates the connection, with NTLM or Negotiate
+	Close, KeepAlive bool // the Connection header lists close or keep-alive, respectively
+	// Upgrade is the value of the only Upgrade header. It is set only for an HTTP/1.1 request whose
+	// Connection header lists "upgrade".
+	Upgrade    Span
+	UpgradeBad bool // the request has more than one Upgrade header
+	TrailersOK bool // the TE header lists "trailers"
+	Login      bool // the request authenticates the connection, with NTLM or Negotiate
 
 	// Asterisk allows the target "*" with any method, not only OPTIONS. A server for extension
 	// methods sets it before calling Parse. Reset clears it.
@@ -34,7 +36,7 @@ type Request struct {
 	hasHost   bool // a Host line was seen
 	parser    headerParser
 	fields    int  // offset of the first field line
-	authority Span // set if the target is in absolute-form
+	authority Span // host and port of an absolute-form target; empty for other forms
 	framing   framing
 	options   connectionOptions
 	upgrade   Span
@@ -365,7 +367,8 @@ func (r *Request) toOriginForm(b []byte) {
 	a := r.authority
 	r.Target.Start = a.End
 	if r.Target.Len() == 0 || b[a.End] != '/' {
-		// The path is empty. Shift the host left over the preceding slash to free one byte for it.
+		// The path is empty and must become "/". Make space for that byte by shifting the host one
+		// byte to the left, over the second slash of "://".
 		copy(b[a.Start-1:], a.Of(b))
 		a.Start--
 		a.End--

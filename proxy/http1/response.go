@@ -16,13 +16,13 @@ type Response struct {
 	Minor     uint8
 	Fields    []Field // all fields in order
 	Length    int64   // declared body length; -1 if chunked, -2 if not declared
-	HasLength bool    // Content-Length applies, and Length is its value
+	HasLength bool    // a Content-Length header is in effect, and Length holds its value
 
-	Close            bool // not reusable: Connection lists close, or the response is non-conforming
-	KeepAlive        bool // Connection lists keep-alive
+	Close            bool // do not reuse the connection: "Connection: close" or a non-conforming response
+	KeepAlive        bool // the Connection header lists "keep-alive"
 	KeepAliveTimeout int  // N in Keep-Alive: timeout=N, in seconds; -1 if absent
 	Upgrade          Span // the Upgrade value; empty if absent or if several lines disagree
-	ConnUpgrade      bool // Connection lists upgrade
+	ConnUpgrade      bool // the Connection header lists "upgrade"
 	Login            bool // the worker starts or continues NTLM or Negotiate authentication
 
 	step     parseStep
@@ -152,8 +152,8 @@ func (r *Response) statusLine(b []byte, limit int) *Error {
 	return nil
 }
 
-// decodeStatusLine extracts the version, status code and reason phrase from a status line that ends
-// at end. next is the offset of the following line.
+// decodeStatusLine extracts the version, status code and reason phrase from the status line. The
+// end argument is the offset at which that line ends, and next is the offset of the following line.
 func (r *Response) decodeStatusLine(b []byte, end, next int) *Error {
 	line := b[r.parser.line:end]
 	r.Status = int(line[9]-'0')*100 + int(line[10]-'0')*10 + int(line[11]-'0')
@@ -211,9 +211,9 @@ func (r *Response) parseKeepAlive(v []byte) {
 // finishHeaders performs the checks that need the complete header section, and sets the fields
 // derived from it.
 //
-// Transfer-Encoding overrides Content-Length, and does not exist in HTTP/1.0 (RFC 9112, sections
-// 6.1 and 6.3). If the worker sends either combination, or uses irregular line endings, it may
-// disagree with the proxy about where the response ends, so the connection is marked for closing.
+// A worker may disagree with the proxy about where the response ends if it sends Transfer-Encoding
+// together with Content-Length or in HTTP/1.0 (RFC 9112, sections 6.1 and 6.3), or if it uses
+// irregular line endings. In these cases the connection is marked for closing.
 func (r *Response) finishHeaders(b []byte) *Error {
 	f := &r.framing
 	r.KeepAlive, r.ConnUpgrade = r.options.keepAlive, r.options.upgrade

@@ -24,9 +24,9 @@ type Text interface{ ~string | ~[]byte }
 type charClass uint8
 
 const (
-	inToken  charClass = 1 << iota // RFC 9110, section 5.6.2
-	inTarget                       // 0x21-0xFF except '#' and 0x7F, because old clients send raw UTF-8
-	inHost                         // reg-name without "%" and ",", so that a list of hosts is rejected
+	inToken  charClass = 1 << iota // token character (RFC 9110, section 5.6.2)
+	inTarget                       // 0x21-0xFF except '#' and 0x7F; high bytes because old clients send raw UTF-8
+	inHost                         // RFC 3986 reg-name character, except "%" and "," (which rejects host lists)
 	isDigit
 	isHex
 	underscore
@@ -85,8 +85,9 @@ const (
 func indexControl(b []byte, i int) int {
 	for ; i+8 <= len(b); i += 8 {
 		x := binary.LittleEndian.Uint64(b[i:])
-		// A borrow propagates only to higher bytes, so the lowest set bit is never a false
-		// positive.
+		// The subtractions set the high bit of every control byte. A borrow can also flag later
+		// bytes wrongly, but never an earlier one, so the first hit is always a real control
+		// character.
 		del := x ^ 0x7f*ones
 		if hit := ((x-0x20*ones)&^x | (del-ones)&^del) & highs; hit != 0 {
 			return i + bits.TrailingZeros64(hit)>>3

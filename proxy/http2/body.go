@@ -40,7 +40,9 @@ func (b *bodyBuffer) write(data []byte) {
 				to = smallBodies.Get().(*[smallBody]byte)[:0]
 			case need <= StreamWindow:
 				to = largeBodies.Get().(*[StreamWindow]byte)[:0]
-			default: // the window grew for a fast upload, and then the reader stalled
+			// The unread data exceeds the pooled buffer sizes. This happens if the window grew
+			// during a fast upload and the reader then stalled.
+			default:
 				to = make([]byte, 0, b.window)
 			}
 			defer putBodyBuffer(b.b)

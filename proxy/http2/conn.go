@@ -23,8 +23,8 @@ type Config struct {
 	// Begin starts serving a request and must not block. The handler calls Stream.Close when it has
 	// finished.
 	Begin func(*Stream)
-	// Over is called when Done is true, no stream is open and all output has been written. It must
-	// not block, and it may be called more than once.
+	// Over is called once the connection can be closed: Conn.Done returns true, no stream is open
+	// and all output has been written. Over must not block, and it may be called more than once.
 	Over func()
 
 	Streams     int  // maximum number of concurrent streams; 0 means unlimited
@@ -42,10 +42,10 @@ type Conn struct {
 	gotSettings    bool
 	decoder        decoder
 	block          []byte    // header block that awaits CONTINUATION frames
-	blockStart     frame     // HEADERS frame that started block; stream is 0 if there is none
-	since          time.Time // arrival time of blockStart, or of the connection until gotSettings
+	blockStart     frame     // HEADERS frame that started the pending block; its stream is 0 if none is pending
+	since          time.Time // when the wait for the first SETTINGS or for the rest of a header block started
 	partial        frame     // header of a DATA frame that is being consumed in pieces
-	missing        int       // payload bytes of partial not yet received
+	missing        int       // payload bytes of that partial DATA frame that are still to come
 	lastStreamID   uint32    // highest stream ID that the client has opened
 	goAwayStreamID uint32    // last stream ID sent in the final GOAWAY
 	newStreams     []*Stream
@@ -57,10 +57,10 @@ type Conn struct {
 	initialWindow       int // send window of a new stream
 	window              int // connection-level send window
 	pendingWindowUpdate int // bytes received but not yet returned in a WINDOW_UPDATE
-	windowGrowth        int // total growth of the streams' receive windows
+	windowGrowth        int // bytes by which all streams' receive windows have grown in total
 	waiting             []*Stream
 	turn                *Stream // the waiting stream chosen to send next
-	turns               int     // number of turns given so far
+	turns               int     // how often giveTurn has chosen a stream
 	output              *output
 	writing             bool
 	broken              bool // a write has failed
@@ -71,10 +71,10 @@ type Conn struct {
 	idleSince           time.Time // when the last stream ended
 	sent                int       // total DATA bytes sent
 	floodBudget         int       // unproductive frames still allowed; see chargeFloodBudget
-	floodRefilled       time.Time // when floodBudget was last refilled for elapsed time
+	floodRefilled       time.Time // when floodBudget was last refilled by the passage of time
 
-	updateCredit int       // bytes of sent data for which WINDOW_UPDATE frames are still expected
-	cancelsUntil time.Time // when the recent cancellations will have been paid off: see allowCancel
+	updateCredit int       // sent DATA bytes that can still justify a WINDOW_UPDATE; see countWindowUpdate
+	cancelsUntil time.Time // state of the cancellation rate limiter; see allowCancel
 }
 
 type shutdownState uint8
@@ -85,7 +85,7 @@ const (
 )
 
 // maxShutdownGrace is how long new streams are accepted after the first GOAWAY if the client does
-// not acknowledge the PING. The acknowledgement normally takes one round trip.
+// not acknowledge the PING that follows it. The acknowledgement normally takes one round trip.
 const maxShutdownGrace = 5 * time.Second
 
 const (
@@ -126,7 +126,9 @@ func New(c Config) *Conn {
 		set(settingStreams, c.Streams)
 	}
 	if c.HeaderBytes > 0 {
-		set(settingHeaderBytes, c.HeaderBytes+entryOverhead*100) // HTTP/2 adds an overhead to the size of each field
+		// HTTP/2 counts entryOverhead extra bytes per field against this limit, so add an allowance
+		// for 100 fields.
+		set(settingHeaderBytes, c.HeaderBytes+entryOverhead*100)
 	} else {
 		n.cfg.HeaderBytes = 1 << 20 // without a limit, a small HPACK block could expand to fill the memory
 	}
@@ -147,9 +149,9 @@ func (c *Conn) Idle() (since time.Time, idle bool) {
 	return c.idleSince, len(c.streams) == 0 && !c.writing
 }
 
-// Slow returns the time since which the connection has been waiting for the client's preface or for
-// the rest of a header block. It returns the zero time if it is waiting for neither. Only the
-// goroutine that calls Receive may call it.
+// Slow returns the time at which the connection started waiting for the client's preface or for the
+// rest of a header block. It returns the zero time if it is waiting for neither. Only the goroutine
+// that calls Receive may call it.
 func (c *Conn) Slow() (since time.Time) {
 	if !c.gotSettings || c.blockStart.stream != 0 {
 		return c.since
@@ -249,8 +251,8 @@ func (c *Conn) queueReset(id uint32, why Code) {
 	o.b = appendReset(o.b, id, why)
 }
 
-// creditConn returns n received bytes to the connection's receive window. It sends one
-// WINDOW_UPDATE per half window. c.mu must be held.
+// creditConn returns n received bytes to the connection's receive window. It sends a WINDOW_UPDATE
+// only once half a window has accumulated. c.mu must be held.
 func (c *Conn) creditConn(n int) {
 	if c.pendingWindowUpdate += n; c.pendingWindowUpdate >= ConnWindow/2 {
 		o := c.outputBuffer()
@@ -259,9 +261,9 @@ func (c *Conn) creditConn(n int) {
 	}
 }
 
-// creditStream returns n consumed bytes to the stream's receive window. It sends one WINDOW_UPDATE
-// per half window, and doubles the window if the reader has caught up and maxWindowGrowth allows
-// it. c.mu must be held.
+// creditStream returns n consumed bytes to the stream's receive window. It sends a WINDOW_UPDATE
+// only once half a window has accumulated, and doubles the window if the reader has caught up and
+// maxWindowGrowth allows it. c.mu must be held.
 func (c *Conn) creditStream(s *Stream, n int) {
 	if s.requestComplete {
 		return

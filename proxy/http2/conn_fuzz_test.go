@@ -20,7 +20,7 @@ import (
 func FuzzConn(f *testing.F) {
 	const (
 		end   = "\x05" // END_STREAM and END_HEADERS
-		open  = "\x44" // a valid request, END_HEADERS
+		open  = "\x44" // END_HEADERS, plus the fuzz-only flag 0x40, which inserts a valid request
 		whole = "\x45"
 	)
 	f.Add([]byte("\x01" + whole + "\x01\x00" + "\x01" + whole + "\x03\x00" + "\x01" + whole + "\x05\x00" + "\x08\x00\x00\x04\x00\x7f\x00\x00"))

@@ -7,20 +7,21 @@ import "time"
 // refilled slowly over time. A client that exhausts the budget is disconnected.
 const (
 	baseFloodBudget      = 1000
-	floodRefillPerSecond = 10 // up to baseFloodBudget
-	floodCreditPerFrame  = 4  // per frame, and again per 4 KiB of its data
-	floodCostPerRequest  = 3  // for an aborted request, which a worker may already have started
+	floodRefillPerSecond = 10 // units per second; this refill stops at baseFloodBudget
+	floodCreditPerFrame  = 4  // units earned per frame with data, and again per 4 KiB of that data
+	floodCostPerRequest  = 3  // units charged for an aborted request, which a worker may already have started
 	maxFloodBudget       = 100_000
-	minCreditedWrite     = 256 // smaller fragments of a response, forced by a tiny window, earn nothing
+	minCreditedWrite     = 256 // bytes; smaller response writes, forced by a tiny window, earn no units
 )
 
-// Browsers cancel requests all the time, for example the tiles of a map that the user pans. A
-// connection can cancel cancelsPerSecond requests every second, even in one burst. Only
-// cancellations above that rate are charged to the flood budget, which ends a rapid reset attack
-// (CVE-2023-44487) after a few hundred requests.
+// cancelsPerSecond is the number of requests that a connection can cancel each second, even in one
+// burst, without being charged. Browsers cancel requests all the time, for example for the tiles of
+// a map that the user pans. Cancellations above this rate are charged to the flood budget, which
+// ends a rapid reset attack (CVE-2023-44487) after a few hundred requests.
 const cancelsPerSecond = 250
 
-// A client can acknowledge response data in small steps: every bytesPerUpdate bytes pay for one WINDOW_UPDATE frame.
+// A client may acknowledge response data in small steps. For every bytesPerUpdate bytes sent to it,
+// it can send one WINDOW_UPDATE frame that is not charged to the flood budget.
 const (
 	bytesPerUpdate  = 32
 	maxUpdateCredit = bytesPerUpdate << 18
@@ -35,20 +36,21 @@ func (c *Conn) allowCancel() bool {
 		return false
 	}
 	c.cancelsUntil = now.Add(debt)
-	// Like a response, an allowed cancellation pays for the WINDOW_UPDATE and priority frames that
-	// accompany a request.
+	// An allowed cancellation earns flood budget, as a response would. This covers the
+	// WINDOW_UPDATE and priority frames that the client sent with the request.
 	c.floodBudget = max(c.floodBudget, min(c.floodBudget+floodCreditPerFrame, baseFloodBudget))
 	return true
 }
 
-// countSent credits the client for n bytes of a response. c.mu must be held.
+// countSent records that n response bytes were sent, which earns the client flood budget and
+// WINDOW_UPDATE credit. c.mu must be held.
 func (c *Conn) countSent(n int) {
 	c.creditFloodBudget(n)
 	c.updateCredit = min(c.updateCredit+n, maxUpdateCredit)
 }
 
-// countWindowUpdate charges a WINDOW_UPDATE frame to the flood budget unless sent data has paid for
-// it. c.mu must be held.
+// countWindowUpdate charges a WINDOW_UPDATE frame to the flood budget, unless enough response data
+// has been sent to justify the frame. c.mu must be held.
 func (c *Conn) countWindowUpdate() *connError {
 	if c.updateCredit < bytesPerUpdate {
 		return c.chargeFloodBudget()
@@ -84,16 +86,16 @@ func (c *Conn) abortAndCharge(s *Stream) *connError {
 	return c.chargeFloodBudget()
 }
 
-// creditFloodBudget rewards a frame that carries n bytes of request or response data. c.mu must be
-// held.
+// creditFloodBudget increases the flood budget for a frame that carries n bytes of request or
+// response data. c.mu must be held.
 func (c *Conn) creditFloodBudget(n int) {
 	c.floodBudget = min(c.floodBudget+floodCreditPerFrame*(1+n>>12), maxFloodBudget)
 }
 
-// waitForBackpressure blocks the receiving goroutine, and thereby the client, to bound two
-// resources. It waits while the output queue is over its limit because the client does not read the
-// replies to its frames. It also waits while more than Config.Streams streams are closed for the
-// client but their handlers are still running.
+// waitForBackpressure stops reading from the client by blocking the receiving goroutine. It blocks
+// while the output queue is over its limit, which happens if the client does not read the replies
+// to its frames. It also blocks while more than Config.Streams handlers are still running for
+// streams that are already closed.
 func (c *Conn) waitForBackpressure() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

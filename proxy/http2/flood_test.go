@@ -58,7 +58,8 @@ func TestWellBehavedClientsStayWithinFloodBudget(t *testing.T) {
 			}
 			p.send()
 		}},
-		// The tile server never responds in time, so no response ever earns the client any credit.
+		// A map's tile server is so slow that every request is cancelled, so the client never earns
+		// flood budget from a response.
 		"cancels all of its 100 streams twice a second": {120, func(p *testClient, id uint32) {
 			first := (id-1)*100 + 1
 			p.begun = nil
@@ -125,7 +126,8 @@ func TestWellBehavedClientsStayWithinFloodBudget(t *testing.T) {
 	}
 }
 
-// A flood of unproductive frames closes the connection, even after a long period of normal use.
+// A flood of unproductive frames closes the connection, even if the connection has been idle for a
+// long time before.
 func TestFrameFloodClosesConnection(t *testing.T) {
 	get := []byte{0x82, 0x87, 0x84, 0x01, 1, 'a'}
 	for name, write := range map[string]func(fr *http2.Framer, id uint32){
@@ -177,7 +179,8 @@ func TestFrameFloodClosesConnection(t *testing.T) {
 				if name == "requests that are reset" {
 					least = cancelsPerSecond + least/floodCostPerRequest
 				}
-				if p.ended != ErrFlood || n < least || n > 2*least+10 { // the preceding day of traffic at most doubled the budget
+				// The idle day before the flood can at most double the budget.
+				if p.ended != ErrFlood || n < least || n > 2*least+10 {
 					t.Errorf("after %d: %v", n, p.ended)
 				}
 				p.begun[0].Close(NoError)
@@ -186,7 +189,8 @@ func TestFrameFloodClosesConnection(t *testing.T) {
 	}
 }
 
-// A rapid reset attack that paces itself is still stopped, even if every request lives long enough to reach a worker.
+// A rapid reset attack is stopped even if it delays each reset long enough for the request to reach
+// a worker.
 func TestPacedResetFlood(t *testing.T) {
 	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{Streams: 100})

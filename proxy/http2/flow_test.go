@@ -23,13 +23,13 @@ func TestStreamWindow(t *testing.T) {
 		p.frames.WriteSettings(streamWindow(3))
 		p.send()
 		p.want("settings ack", "1 3 bytes")
-		p.frames.WriteSettings(streamWindow(1)) // the window is -2
+		p.frames.WriteSettings(streamWindow(1)) // shrinks the open stream's send window to -2
 		p.send()
 		p.grantWindow(1, 2)
 		p.want("settings ack")
 		p.grantWindow(1, 9)
 		p.want("1 1 bytes, end")
-		go reply(p.openRequest(3, true), 0) // an empty body needs no window
+		go reply(p.openRequest(3, true), 0) // an empty body can be sent even without flow-control credit
 		p.want("3 :status=200, end")
 		p.checkAccounting()
 	})
@@ -55,7 +55,7 @@ func TestWindowsTooLarge(t *testing.T) {
 	for name, c := range map[string]struct {
 		does func(p *testClient)
 		want string
-		all  bool // it is a connection error
+		all  bool // the error affects the whole connection, not just the stream
 	}{
 		"stream":              {func(p *testClient) { p.grantWindow(1, maxWindow) }, "1 reset FLOW_CONTROL_ERROR", false},
 		"stream, by nothing":  {func(p *testClient) { p.grantWindow(1, 0) }, "1 reset PROTOCOL_ERROR", false},
@@ -87,7 +87,8 @@ func TestWindowsTooLarge(t *testing.T) {
 	}
 }
 
-// The window is replenished for data that has been read, and for padding.
+// The server replenishes its receive window for body data that the handler has read, and for
+// padding.
 func TestReadingBodyReplenishesWindow(t *testing.T) {
 	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{})
@@ -133,7 +134,7 @@ func TestBodyOverWindow(t *testing.T) {
 		p.want()
 		p.data(1, false, 1)
 		p.want("1 reset FLOW_CONTROL_ERROR")
-		p.data(1, false, 1000) // already in flight
+		p.data(1, false, 1000) // a frame that was in flight during the reset is ignored
 		p.want()
 		if _, err := drainBody(s); err != ErrGone {
 			t.Error(err)
@@ -161,8 +162,8 @@ func TestUnreadBodiesDoNotBlockOtherStreams(t *testing.T) {
 	})
 }
 
-// The window grows while the worker reads faster than the client sends. Data that arrives while the
-// worker pauses is buffered.
+// A stream's receive window grows while the worker reads faster than the client sends. Data that
+// arrives while the worker pauses is buffered.
 func TestWindowGrowsForHighLatencyClient(t *testing.T) {
 	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{})
@@ -211,7 +212,9 @@ func TestWindowGrowsForHighLatencyClient(t *testing.T) {
 		if err := read(); err != io.EOF {
 			t.Error(err)
 		}
-		if took := time.Since(began); took > 24*time.Second { // 32 s without growth; 5 to 15 s with it, depending on scheduling
+		// The upload would take 32 s with a fixed window. With a growing window it takes 5 to 15 s,
+		// depending on scheduling.
+		if took := time.Since(began); took > 24*time.Second {
 			t.Errorf("it took %s", took)
 		}
 		if p.windowGrowth == 0 || p.windowGrowth > maxWindowGrowth {
@@ -225,8 +228,8 @@ func TestWindowGrowsForHighLatencyClient(t *testing.T) {
 	})
 }
 
-// Rejecting an incomplete upload does not leak connection window. In-flight DATA frames of any size
-// are not treated as a flood.
+// Responding before an upload is complete does not shrink the connection's receive window
+// permanently. The DATA frames still in flight are not treated as a flood, whatever their size.
 func TestEarlyResponsesDoNotLeakWindow(t *testing.T) {
 	for name, size := range map[string]int{"large frames": maxFrame, "messages": 100} {
 		t.Run(name, func(t *testing.T) {

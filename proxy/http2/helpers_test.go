@@ -21,7 +21,9 @@ import (
 func runInBubble(t *testing.T, test func(t *testing.T)) {
 	t.Helper()
 	makes := streams.New
-	fresh := func() { streams = sync.Pool{New: makes} } // pooled streams must not cross the bubble's boundary
+	// Use a new stream pool, because synctest does not allow a stream's channels and timers to be
+	// shared across the bubble's boundary.
+	fresh := func() { streams = sync.Pool{New: makes} }
 	fresh()
 	defer fresh()
 	synctest.Test(t, test)
@@ -32,7 +34,7 @@ func runInBubble(t *testing.T, test func(t *testing.T)) {
 type testClient struct {
 	*Conn
 	t      testing.TB
-	frames *http2.Framer // writes to out, reads from in
+	frames *http2.Framer // writes to the out buffer and reads from the in buffer
 	out    bytes.Buffer
 	fields *hpack.Encoder
 	block  bytes.Buffer
@@ -143,7 +145,7 @@ func streamWindow(size int) http2.Setting {
 	return http2.Setting{ID: http2.SettingInitialWindowSize, Val: uint32(size)}
 }
 
-// forEachFrame calls look for each frame received since the previous call.
+// forEachFrame calls the given function for each frame received since the previous call.
 func (p *testClient) forEachFrame(look func(f http2.Frame)) {
 	p.t.Helper()
 	synctest.Wait()
@@ -235,8 +237,8 @@ func (p *testClient) want(lines ...string) {
 	}
 }
 
-// checkAccounting checks that all window consumed by the client's data has been or will be
-// returned.
+// checkAccounting checks that no flow-control credit has leaked: every byte of receive window that
+// the client has used was returned, or is about to be.
 func (p *testClient) checkAccounting() {
 	p.t.Helper()
 	c := p.Conn

@@ -12,7 +12,7 @@ type decoder struct {
 	begun   bool          // a field has been read, so a table size update is no longer allowed
 	bad     bool          // a block was malformed, so later blocks cannot be decoded either
 
-	name, value []byte // the current field, valid until the next call of next
+	name, value []byte // the current field; valid until the next method is called again
 }
 
 // stringBuffer is the io.Writer to which package hpack writes decoded strings.
@@ -77,7 +77,7 @@ func (d *decoder) readLiteral(prefix uint) (ok bool) {
 		d.name, ok = d.readString()
 	default:
 		if d.name, _, ok = d.lookupIndex(i); i >= len(staticTable) {
-			d.scratch.Write(d.name) // copy it, because adding the new entry may evict this one
+			d.scratch.Write(d.name) // copy the name, because adding the new entry may evict the entry that holds it
 			d.name = d.scratch.b
 		}
 	}
@@ -142,8 +142,8 @@ func (d *decoder) readInt(prefix uint) (int, bool) {
 	return 0, false
 }
 
-// appendInt encodes n with a prefix of the given number of bits. first supplies the high bits of
-// the first byte.
+// appendInt appends n as an HPACK integer with a prefix of the given number of bits. The argument
+// named first supplies the high bits of the first byte.
 func appendInt(to []byte, first byte, prefix uint, n int) []byte {
 	most := 1<<prefix - 1
 	if n < most {

@@ -25,7 +25,7 @@ func readBlock(d *decoder, block []byte) (fields []string, ok bool) {
 func TestDecoderMatchesRFCExamples(t *testing.T) {
 	d := &decoder{table: dynamicTable{limit: tableSize}}
 	for _, c := range []struct {
-		limit  int // size of a new table; 0 continues with the previous table
+		limit  int // start a new dynamic table of this size; 0 keeps the previous case's table
 		block  string
 		fields []string
 		size   int // expected table size
@@ -82,7 +82,7 @@ func TestMalformedBlocks(t *testing.T) {
 		"half a number":                "\xff\x80",
 		"long number":                  "\xff\x80\x80\x80\x80\x01",
 		"enormous number":              "\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01",
-		"large table":                  "\x3f\xe2\x1f", // 4097
+		"large table":                  "\x3f\xe2\x1f", // table size update to 4097, one above the limit
 		"new size after a field":       "\x82\x20",
 		"Huffman, end of the text":     "\x01\x84\xff\xff\xff\xff",
 		"Huffman, wrong padding":       "\x01\x81\x00",
@@ -122,10 +122,14 @@ func sameAsModel(t *testing.T, blocks [][]byte) {
 		}
 		checkTable(t, &d.table)
 		if d.bad && (d.begun && before[0]&0xe0 == 0x20 || longNumber(before)) {
-			return // package hpack allows a size update between fields if the table is empty, and longer integers
+			// Known difference: package hpack accepts longer integers, and also a size update
+			// between fields if the table is empty.
+			return
 		}
 		if err != nil && strings.Contains(err.Error(), "MUST occur at the beginning") {
-			return // package hpack allows only one size update on a non-empty table; RFC 7541, section 4.2, allows two
+			// Known difference: package hpack accepts only one size update on a non-empty table,
+			// although RFC 7541, section 4.2, allows two.
+			return
 		}
 		if d.bad != (err != nil) || !slices.Equal(got, want) {
 			t.Fatalf("block %d, %x:\ngot  %q, malformed: %v\nwant %q, %v", i, block, got, d.bad, want, err)
@@ -165,8 +169,8 @@ func checkTable(t *testing.T, d *dynamicTable) {
 	}
 }
 
-// The test simulates long connections with fields of all sizes, both from a real encoder and with
-// arbitrary indexes.
+// The decoder must agree with hpack.Decoder over long connections with fields of all sizes. The
+// blocks come from a real encoder, and some also contain random table indexes.
 func TestDecoderMatchesReferenceDecoder(t *testing.T) {
 	testenv.SkipIfShort(t)
 	for seed := range uint64(40) {

@@ -10,12 +10,12 @@ type dynamicTable struct {
 	first int
 }
 
-type entry struct{ at, name, value uint16 } // offset in data, and the lengths of name and value
+type entry struct{ at, name, value uint16 } // the entry's offset in dynamicTable.data, and its name and value lengths
 
 const (
 	tableSize        = 4096 // the default of SETTINGS_HEADER_TABLE_SIZE
 	entryOverhead    = 32
-	minTableCapacity = 512 // smallest allocation for data, in bytes
+	minTableCapacity = 512 // smallest allocation for dynamicTable.data, in bytes
 )
 
 // at returns entry i, where 0 is the newest.
@@ -61,8 +61,9 @@ func (t *dynamicTable) add(name, value []byte) {
 	t.size += text + entryOverhead
 }
 
-// compact moves the live entries to the start of the buffer. It allocates a larger buffer if they,
-// plus more bytes, would fill over three quarters of it.
+// compact moves the live entries to the start of the buffer. The more argument is the number of
+// bytes about to be added. If the buffer would then be over three quarters full, compact allocates
+// a larger one.
 func (t *dynamicTable) compact(more int) {
 	live, from := t.data[:0], 0
 	if t.first < len(t.list) {

@@ -11,7 +11,8 @@ import (
 	"golang.org/x/net/http2"
 )
 
-// A stream that can no longer use its turn passes it on, and gets another turn later.
+// A stream that is chosen to send but has meanwhile lost its send window lets another stream send,
+// and is chosen again later.
 func TestTurnIsPassedOn(t *testing.T) {
 	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{}, streamWindow(0))
@@ -22,7 +23,7 @@ func TestTurnIsPassedOn(t *testing.T) {
 		p.Conn.mu.Lock()
 		first.window = 5
 		p.giveTurn()
-		first.window = 0 // simulates a SETTINGS change before the stream's goroutine has run
+		first.window = 0 // as if a SETTINGS frame shrank the window before the stream could send
 		p.Conn.mu.Unlock()
 		p.want()
 		p.grantWindow(3, 5)
@@ -75,7 +76,7 @@ func TestOverIsCalledAfterLastResponse(t *testing.T) {
 		p.slow = time.Second
 		go reply(first, 5)
 		synctest.Wait()
-		reply(second, 5) // written by the goroutine that is already writing
+		reply(second, 5) // only queued; the goroutine that is writing the first response also writes this one
 		time.Sleep(p.slow * 3 / 2)
 		if _, idle := p.Idle(); idle || p.over.Load() {
 			t.Error("over, while the last answer is being written")
@@ -88,8 +89,8 @@ func TestOverIsCalledAfterLastResponse(t *testing.T) {
 	})
 }
 
-// A client that never acknowledges the PING cannot keep opening streams. The last stream ID in the
-// GOAWAY never increases.
+// During a graceful shutdown, a client that never acknowledges the PING cannot keep opening
+// streams. The last stream ID in successive GOAWAY frames never increases.
 func TestShutdownProceedsWithoutPingAck(t *testing.T) {
 	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{})
@@ -110,7 +111,8 @@ func TestShutdownProceedsWithoutPingAck(t *testing.T) {
 	})
 }
 
-// Aborted requests eventually close the connection, whether the client or the server resets them.
+// A client whose requests keep being reset exhausts its flood budget and is disconnected, whether
+// the client or the server sends the resets.
 func TestProvokedResetsExhaustFloodBudget(t *testing.T) {
 	for name, write := range map[string]func(p *testClient, id uint32){
 		"more data than said": func(p *testClient, id uint32) {
@@ -187,8 +189,9 @@ func TestUnreadControlRepliesApplyBackpressure(t *testing.T) {
 	})
 }
 
-// Requests that are cancelled immediately never reach a handler. For those cancelled later, the
-// server stops reading until enough handlers have finished, rather than refusing new streams.
+// Requests that are cancelled immediately never reach a handler. If requests are cancelled after
+// they have reached a handler, the server stops reading until enough handlers have finished, rather
+// than refusing new streams.
 func TestCancelledRequestsAreNotDispatched(t *testing.T) {
 	runInBubble(t, func(t *testing.T) {
 		p := connect(t, Config{Streams: 4})

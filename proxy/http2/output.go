@@ -45,7 +45,7 @@ func (c *Conn) flush() {
 		}
 		c.writeOnce()
 		if c.queuedBytes() > 0 && !c.broken {
-			go c.writeLoop() // the caller should not wait for other streams' frames
+			go c.writeLoop() // write the rest in the background, so that the caller does not wait for other streams
 			return
 		}
 	}
@@ -70,8 +70,9 @@ func (c *Conn) writeLoop() {
 	c.finishWriting()
 }
 
-// finishWriting gives up the role of writer. Config.Over is called only from here, so the owner
-// never closes the connection before the last response has been written. c.mu must be held.
+// finishWriting records that no goroutine is writing any more. Config.Over is called only from
+// here, so the owner never closes the connection before the last response has been written. c.mu
+// must be held.
 func (c *Conn) finishWriting() {
 	c.writing = false
 	c.cond.Broadcast()

@@ -37,10 +37,13 @@ func (s *Stream) hasPriorityOver(t *Stream) bool {
 	return a.urgency < b.urgency || a.urgency == b.urgency && a.sequential && b.sequential && s.id < t.id
 }
 
-// awaitTurn waits until s is chosen to send, is aborted, or times out. hungry means that s has only
-// DATA to send, and so needs an open flow-control window. It returns false on a timeout, unless the
-// client was receiving other streams' data and s was not blocked by its own window. c.mu must be
-// held, and is released during the wait.
+// awaitTurn waits until s is chosen to send, is aborted, or times out. The hungry argument means
+// that s has only DATA to send, and so needs an open flow-control window. The patience argument is
+// the timeout; 0 means none.
+//
+// awaitTurn returns false on a timeout. A timeout does not count if s was only waiting behind other
+// streams, that is, if they sent data in the meantime and s was not blocked by its own window. c.mu
+// must be held, and is released during the wait.
 func (c *Conn) awaitTurn(s *Stream, hungry bool, patience time.Duration) bool {
 	var until time.Time
 	if patience > 0 {
@@ -48,21 +51,22 @@ func (c *Conn) awaitTurn(s *Stream, hungry bool, patience time.Duration) bool {
 	}
 	s.needsWindow = hungry
 	sent := c.sent
-	c.endTurn(s) // s could not use its turn
+	c.endTurn(s) // if s has the turn, it cannot use it, so release it
 	c.waiting = append(c.waiting, s)
 	c.giveTurn()
 	c.mu.Unlock()
 	rang := s.writable.wait(until)
 	c.mu.Lock()
-	if i := slices.Index(c.waiting, s); i >= 0 { // s was aborted or timed out
+	if i := slices.Index(c.waiting, s); i >= 0 { // still queued, so s was aborted or timed out
 		c.waiting = slices.Delete(c.waiting, i, i+1)
 	}
 	othersFirst := c.sent > sent && (!hungry || s.window > 0)
 	return rang || c.turn == s || othersFirst
 }
 
-// One turn in every fairTurnInterval goes to the stream that has waited longest. Otherwise two long
-// downloads could starve all streams of lower priority.
+// fairTurnInterval prevents starvation: once in this many turns, the stream that has waited longest
+// sends, regardless of its priority. Otherwise two long downloads could block all streams of lower
+// priority.
 const fairTurnInterval = 12
 
 // giveTurn chooses the next stream to send from the waiting streams that are not blocked by flow
@@ -91,7 +95,7 @@ func (c *Conn) giveTurn() {
 	}
 }
 
-// endTurn releases the turn if s has it. c.mu must be held.
+// endTurn gives up the right of s to send next, if s holds it. c.mu must be held.
 func (c *Conn) endTurn(s *Stream) {
 	if c.turn == s {
 		c.turn = nil

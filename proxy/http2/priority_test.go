@@ -28,17 +28,19 @@ func TestReadPriority(t *testing.T) {
 func TestStreamsAreScheduledByPriority(t *testing.T) {
 	for name, c := range map[string]struct {
 		priorities [3]string // Priority fields of streams 3, 5 and 7; "" if absent
-		update     string    // PRIORITY_UPDATE for stream 7
-		want       string    // stream ID of each DATA frame
+		update     string    // value of a PRIORITY_UPDATE frame for stream 7; "" if none is sent
+		want       string    // expected order of the DATA frames, one digit (stream ID) per frame
 	}{
 		"urgency":          {[3]string{"u=5", "u=1", "u=3"}, "", "555777333"},
 		"one by one":       {[3]string{"u=2", "u=2", "u=2"}, "", "333555777"},
 		"turns":            {[3]string{"u=2, i", "u=2, i", "u=2, i"}, "", "357357357"},
 		"nothing said":     {[3]string{}, "", "357357357"},
 		"urgent, by turns": {[3]string{"u=6", "u=1, i", "i, u=1"}, "", "575757333"},
-		"some by turns":    {[3]string{"u=3", "u=3, i", "u=3"}, "", "353375757"}, // stream 3 also takes the turns of stream 7
-		"changed":          {[3]string{"u=3", "u=3", "u=3"}, "u=0", "777333555"},
-		"changed, later":   {[3]string{"u=3", "u=3", "u=3"}, "u=6", "333555777"},
+		// Streams 3 and 7 are both sequential, so until stream 3 has finished, it also sends
+		// whenever it is stream 7's turn.
+		"some by turns":  {[3]string{"u=3", "u=3, i", "u=3"}, "", "353375757"},
+		"changed":        {[3]string{"u=3", "u=3", "u=3"}, "u=0", "777333555"},
+		"changed, later": {[3]string{"u=3", "u=3", "u=3"}, "u=6", "333555777"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			runInBubble(t, func(t *testing.T) {

@@ -160,7 +160,7 @@ func (c *Conn) handleFrame(f *frame) *connError {
 		return c.handlePriorityUpdate(f)
 	case kindPushPromise:
 		return errStreamID
-	case kindGoAway: // only validated, because this server never opens streams
+	case kindGoAway: // validate and ignore: GOAWAY concerns only server-initiated streams, and there are none
 		if f.stream != 0 {
 			return errStreamID
 		}
@@ -210,13 +210,13 @@ func (c *Conn) handleData(f *frame) *connError {
 // wasOpened reports whether stream is a client stream that has left the idle state.
 func (c *Conn) wasOpened(stream uint32) bool { return stream%2 == 1 && stream <= c.lastStreamID }
 
-// handleClosedStreamFrame handles a frame for a stream that no longer accepts any. If the server
+// handleClosedStreamFrame handles a frame for a stream that no longer accepts frames. If the server
 // closed the stream first, the frame was already in flight and is ignored. Otherwise the stream is
 // reset with STREAM_CLOSED.
 //
-// s is nil if the handler has also finished. data reports that the frame carries body data. Such
-// in-flight frames are not charged to the flood budget, because one window can hold many small
-// ones. c.mu must be held.
+// s is nil if the handler has also finished. The data argument is true if the frame carries body
+// data. Such in-flight frames are not charged to the flood budget, because one window can hold many
+// small frames. c.mu must be held.
 func (c *Conn) handleClosedStreamFrame(id uint32, s *Stream, data bool) *connError {
 	switch onItsWay := s == nil && c.resetStreams.has(id) || s != nil && s.aborted && !s.cancelled; {
 	case !onItsWay:
@@ -264,8 +264,10 @@ func (c *Conn) handleHeaders(f *frame) *connError {
 // payload.
 func dependsOn(b []byte) uint32 { return binary.BigEndian.Uint32(b) & maxStream }
 
-// maxBlock bounds a header block that spans several frames. A block above Config.HeaderBytes fails only its own
-// request, but it must still be decoded to keep the HPACK table in step. A block above this size is a flood.
+// maxBlock limits the size of a header block that spans several frames. A block larger than
+// Config.HeaderBytes fails only its own request, but must still be decoded to keep the HPACK table
+// synchronized. A block larger than both maxBlock and twice Config.HeaderBytes is treated as a
+// flood and closes the connection.
 const maxBlock = 1 << 20
 
 func (c *Conn) handleContinuation(f *frame) *connError {
@@ -303,7 +305,7 @@ func (c *Conn) handleHeaderBlock(f *frame, block []byte) *connError {
 		if bad == nil {
 			bad = h.addField(c.decoder.name, c.decoder.value)
 		} else if string(c.decoder.name) == ":method" {
-			h.setSingle(method, c.decoder.value) // the error response depends on it
+			h.setSingle(method, c.decoder.value) // keep the method even after an error, because the error response depends on it
 		}
 	}
 	switch {

@@ -28,7 +28,7 @@ type headerBlock struct {
 	scratch  stringBuffer
 	fields   []byte // regular fields as HTTP/1.1 lines
 	cookie   []byte // all cookie fields, joined for HTTP/1.1 (RFC 9113, section 8.2.3)
-	kept     []byte // storage for the values in single
+	kept     []byte // bytes of the fields that can occur only once; the spans in the single array point here
 	single   [singles]span
 	length   int64 // Content-Length; -1 if absent
 	maxBytes int   // size limit for the fields
@@ -50,7 +50,7 @@ const (
 	singles
 )
 
-type span struct{ from, to int } // to is 0 if the field is missing
+type span struct{ from, to int } // a range of headerBlock.kept; to == 0 means that the field is absent
 
 var headerBlockPool = sync.Pool{New: func() any { return new(headerBlock) }}
 
@@ -127,7 +127,9 @@ func (h *headerBlock) addField(name, value []byte) *http1.Error {
 			h.priority.parse(value)
 		case "sec-websocket-key":
 			if h.isWebSocket() {
-				return nil // it has no meaning in HTTP/2 (RFC 8441, section 5), and appendTo generates the worker's key
+				// Drop the client's key, which has no meaning in HTTP/2 (RFC 8441, section 5).
+				// appendTo generates a new key for the worker.
+				return nil
 			}
 		}
 	}
@@ -176,7 +178,8 @@ func validScheme(s []byte) bool {
 	return len(s) > 0
 }
 
-// appendMethod appends the start of the request line of a request that is refused, if its method is known.
+// appendMethod appends the method and a space, if the method is known and valid. For a rejected
+// request, this is all that Stream.Request contains.
 func (h *headerBlock) appendMethod(to []byte) []byte {
 	if verb := h.value(method); len(verb) <= h.maxBytes && http1.ValidMethod(verb) {
 		to = append(append(to, verb...), ' ')
@@ -205,8 +208,8 @@ func canonicalizeName(name []byte) {
 	}
 }
 
-// appendTo appends the request line and header section in HTTP/1.1 format. ends reports that the
-// request has no body.
+// appendTo appends the request line and header section in HTTP/1.1 format. The ends argument is
+// true if the request has no body.
 func (h *headerBlock) appendTo(to []byte, ends bool) ([]byte, *http1.Error) {
 	verb, target, where := h.value(method), h.value(path), h.value(authority)
 	connects := h.is(method, "CONNECT")
@@ -267,8 +270,8 @@ func appendKey(to []byte) []byte {
 }
 
 // appendTrailers appends the last chunk and the trailer section in HTTP/1.1 format. If the trailers
-// were truncated or whole is false, it omits the final empty line, so that the chunked decoder does
-// not accept them as complete.
+// had to be truncated, or if the argument named whole is false, it omits the final empty line, so
+// that the chunked decoder does not accept them as complete.
 func (h *headerBlock) appendTrailers(to []byte, whole bool) []byte {
 	kept := min(len(h.fields), 2*h.maxBytes)
 	to = append(append(to, "0\r\n"...), h.fields[:kept]...)

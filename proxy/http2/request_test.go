@@ -166,7 +166,9 @@ func TestHeaderBombs(t *testing.T) {
 				runInBubble(t, func(t *testing.T) {
 					p := connect(t, Config{HeaderBytes: limit})
 					p.openRequest(1, true, field+": "+strings.Repeat("a", 4000)).Close(Cancel)
-					block := append(p.encode(get...), strings.Repeat("\xbe", 16_000)...) // entry 62
+					// Each byte 0xbe refers to HPACK index 62, which is the 4000-byte field of the
+					// previous request.
+					block := append(p.encode(get...), strings.Repeat("\xbe", 16_000)...)
 					p.frames.WriteHeaders(http2.HeadersFrameParam{StreamID: 3, BlockFragment: block, EndStream: true, EndHeaders: true})
 					p.send()
 					s := p.begun[1]

@@ -30,7 +30,7 @@ func (s *Stream) Head(to []byte, status int) (Answer, []byte) {
 	case 404:
 		return a, append(to, 0x8d)
 	}
-	to = append(to, 8, 3) // a 3-byte literal value for the name of static entry 8, :status
+	to = append(to, 8, 3) // HPACK literal with name index 8 (:status) and a 3-byte value
 	return a, strconv.AppendInt(to, int64(status), 10)
 }
 
@@ -49,7 +49,7 @@ func AppendField(to, name, value []byte) []byte {
 	if i, ok := staticNameIndex[bytesconv.UnsafeString(to[from:])]; ok {
 		first := byte(0)
 		if i == setCookie {
-			first = 0x10 // never indexed (RFC 7541, section 6.2.3)
+			first = 0x10 // mark the field as "never indexed" (RFC 7541, section 6.2.3)
 		}
 		to = appendInt(to[:at], first, 4, int(i))
 	}
@@ -79,7 +79,7 @@ func AppendFields(to []byte, r *http1.Response, b []byte) (_ []byte, dated bool)
 	return to, dated
 }
 
-const maxHeaderFragment = maxFrame - 1 // appendHeaderFrames may insert one byte
+const maxHeaderFragment = maxFrame - 1 // leaves space for the table size update that appendHeaderFrames may insert
 
 // End completes the header block, splitting it into CONTINUATION frames if it is too large for one
 // frame.

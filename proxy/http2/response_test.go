@@ -48,8 +48,8 @@ func TestResponseFieldNamesAreLowercased(t *testing.T) {
 	})
 }
 
-// Intermediaries must not index cookies, because an attacker could then guess them by probing the
-// table.
+// Set-Cookie is marked as "never indexed". If an intermediary added cookies to its HPACK table, an
+// attacker could guess them by probing that table.
 func TestSetCookieIsNeverIndexed(t *testing.T) {
 	d := hpack.NewDecoder(tableSize, func(f hpack.HeaderField) {
 		if f.Name != "set-cookie" || f.Value != "a" || !f.Sensitive {

@@ -31,7 +31,9 @@ const (
 
 // A Stream is one request and its response. One goroutine can read the body while another sends.
 type Stream struct {
-	Request  []byte       // the header section in HTTP/1.1; only the method and a space if Bad is set
+	// Request is the request line and header section in HTTP/1.1 format. If Bad is set, it holds
+	// only the method and a space.
+	Request  []byte
 	Bad      *http1.Error // why the request is malformed; nil if it is valid
 	Trailers []byte       // last chunk and trailers in HTTP/1.1 format; valid once Read returns io.EOF
 
@@ -51,7 +53,7 @@ type Stream struct {
 	responseComplete bool  // END_STREAM was queued
 	aborted          bool  // the stream was reset or the connection is closed
 	cancelled        bool  // the client sent RST_STREAM
-	interrupted      bool  // between Interrupt and Resume
+	interrupted      bool  // Interrupt was called, and Resume has not been called since
 	closed           bool  // no longer counts towards SETTINGS_MAX_CONCURRENT_STREAMS
 }
 
@@ -81,8 +83,9 @@ func (s *Stream) Gone() bool {
 	return s.aborted
 }
 
-// Read reads from the request body, and returns io.EOF at its end. It returns
-// os.ErrDeadlineExceeded if no data arrives before until. A zero until means no deadline.
+// Read reads from the request body, and returns io.EOF at its end. The until argument is the
+// deadline, or the zero time for none. Read returns os.ErrDeadlineExceeded if no data arrives by
+// then.
 func (s *Stream) Read(to []byte, until time.Time) (int, error) {
 	if err := s.awaitAndLock(until); err != nil {
 		return 0, err
@@ -148,10 +151,11 @@ func (s *Stream) setInterrupted(yes bool) {
 	s.readable.notify()
 }
 
-// Send sends head, which holds headers or trailers encoded by an Answer, followed by data. Either
-// can be empty. If end is set, the stream is ended. Send returns once everything has been written
-// or queued for another goroutine's write. It returns os.ErrDeadlineExceeded if the client accepts
-// no data for the duration of patience; 0 means no timeout.
+// Send sends the frames in head, which are headers or trailers encoded by an Answer, followed by
+// the body bytes in data. Either can be empty. If the end argument is true, Send ends the stream.
+// It returns once everything has been written or queued for another goroutine's write. The patience
+// argument is a timeout, or 0 for none: Send returns os.ErrDeadlineExceeded if the client accepts
+// no data for that long.
 func (s *Stream) Send(head, data []byte, end bool, patience time.Duration) error {
 	c := s.conn
 	if end && len(head) > 0 && len(data) == 0 {
@@ -214,7 +218,7 @@ func (c *Conn) sendAllowance(s *Stream, head, data int) (n int, may bool) {
 	}
 	n = max(0, min(data, s.window, c.window, room))
 	if len(c.waiting) > 0 {
-		n = min(n, maxData) // one frame per turn
+		n = min(n, maxData) // send only one frame, then let another stream send
 	}
 	return n, n > 0 || head > 0 || data == 0
 }
@@ -241,12 +245,14 @@ func (s *Stream) appendData(to, data []byte, end bool) []byte {
 // probePrefix starts the payload of the PING that Linger sends. The stream id follows.
 const probePrefix = "wait"
 
-// Linger discards the rest of the request body after a complete response, until the client ends the stream, pauses for
-// silence, or most has passed. Some clients (curl 7.88) lose the response if the stream is reset while they send.
-// Others (Java 17) read the response only after they have sent everything.
+// Linger discards the rest of the request body after a complete response. It returns when the
+// client ends the stream, when the client pauses for the silence duration, or at the latest after
+// the duration named most. Some clients (curl 7.88) lose the response if the stream is reset while
+// they send. Others (Java 17) read the response only after they have sent everything.
 //
-// A distant client that waits for a flow control window, or for TCP, also looks silent. A pause therefore counts only
-// after the client has acknowledged a PING, which proves that it has received every WINDOW_UPDATE.
+// A distant client that waits for a flow-control window, or for TCP, also looks silent. A pause
+// therefore counts only after the client has acknowledged a PING, which proves that it has received
+// every WINDOW_UPDATE.
 func (s *Stream) Linger(most, silence time.Duration) {
 	end := time.Now().Add(most)
 	probed := false // a PING was sent, and no data has arrived since
@@ -283,7 +289,7 @@ func (s *Stream) Linger(most, silence time.Duration) {
 }
 
 // Close releases the stream. It sends RST_STREAM if the response is incomplete, if more of the
-// request body is expected, or if why is not NoError. s must not be used afterwards.
+// request body is expected, or if the given code is not NoError. s must not be used afterwards.
 func (s *Stream) Close(why Code) {
 	c := s.conn
 	c.mu.Lock()
@@ -297,7 +303,9 @@ func (c *Conn) closeStream(s *Stream, why Code) {
 	case s.aborted:
 	case !s.responseComplete && why == NoError:
 		c.queueReset(s.id, InternalError)
-	case !s.responseComplete || !s.requestComplete && s.left != 0 || why != NoError: // NO_ERROR stops the upload (RFC 9113, section 8.1)
+	// After a complete response, a reset with NO_ERROR asks the client to stop uploading (RFC 9113,
+	// section 8.1).
+	case !s.responseComplete || !s.requestComplete && s.left != 0 || why != NoError:
 		c.queueReset(s.id, why)
 	}
 	if !s.requestComplete && !s.cancelled {

@@ -18,14 +18,14 @@ type Line struct{ Name, Value string }
 // Request is a FORWARD_REQUEST.
 type Request struct {
 	Method, Protocol, URI, RemoteAddr string
-	RemoteHost                        *string // nil for a null string
+	RemoteHost                        *string // nil if the packet contains the AJP null string
 	ServerName                        string
 	ServerPort                        int
 	TLS                               bool
 	Headers                           []Line
-	Attributes                        map[byte]string // by attribute code
-	KeySize                           int             // -1 if absent
-	Extra                             []Line          // request attributes
+	Attributes                        map[byte]string // attribute values, keyed by attribute code
+	KeySize                           int             // TLS key size in bits; -1 if absent
+	Extra                             []Line          // named request attributes, such as AJP_REMOTE_PORT
 }
 
 // Header returns the values of the named header, joined by "|".
@@ -205,7 +205,7 @@ func (c *payloadReader) readString() string {
 	return *s
 }
 
-// Encoded packets of a worker.
+// Complete packets that a worker sends, in wire format.
 const (
 	Pong = "AB\x00\x01\x09"
 	End  = "AB\x00\x02\x05\x01" // END_RESPONSE; the connection can be reused

@@ -12,11 +12,14 @@ import (
 type Front struct {
 	Name, Host string
 	Sends      []string
-	want       forwarded.Origin // if Agreed, workers get the proxy's Forwarded header unchanged
+	// want is the expected origin if the proxy is trusted. If want.Agreed is set, workers receive
+	// the proxy's Forwarded header unchanged.
+	want forwarded.Origin
 }
 
-// Want returns the expected origin. If trusted is true, 127.0.0.0/8 is trusted. Otherwise the proxy
-// itself is the client.
+// Want returns the expected origin of the request. The trusted argument specifies whether
+// 127.0.0.0/8 is a trusted proxy network. If it is not, the front-end proxy itself counts as the
+// client.
 func (f *Front) Want(trusted bool) forwarded.Origin {
 	if trusted {
 		return f.want
