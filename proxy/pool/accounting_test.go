@@ -12,8 +12,9 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-// For any interleaving of callers, worker and clock: a connection has one holder, there are never
-// more than MaxConnections, every Open returns, and no connection leaks.
+// These invariants hold for any interleaving of callers, worker and clock: a connection has one
+// holder at a time, there are never more than MaxConnections, every Open returns, and no connection
+// leaks.
 func TestRandomOperationsPreserveInvariants(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
 	rapid.Check(t, func(r *rapid.T) {
@@ -54,7 +55,7 @@ func TestRandomOperationsPreserveInvariants(t *testing.T) {
 		users.Wait()
 		close(stop)
 		watcher.Wait()
-		p.running.Wait() // dials whose waiter was served by another connection
+		p.running.Wait() // wait for dials that are still running because another connection served their caller
 		if s := p.Stats(); s.Waiting != 0 || s.Dials != 0 || s.Open != s.Idle || conf.MaxIdle == 0 && s.Idle != 0 {
 			r.Errorf("when all is over: %+v", s)
 		}
@@ -69,7 +70,7 @@ func TestRandomOperationsPreserveInvariants(t *testing.T) {
 
 // holders tracks which connections are currently held.
 type holders struct {
-	of sync.Map // *Conn to *atomic.Bool
+	of sync.Map // maps each *Conn to an *atomic.Bool that is true while it is held
 }
 
 func (h *holders) take(r *rapid.T, c *Conn) {

@@ -41,12 +41,13 @@ func newBlackHole(t *testing.T) (address string) {
 	return ""
 }
 
-// If the first address drops connection attempts, enough time remains to try the second.
+// If a worker's first address drops connection attempts, the dial leaves enough time to try its
+// second address.
 func TestSilentAddress(t *testing.T) {
 	testenv.SkipIfShort(t)
 	port := portOf(newBlackHole(t))
 	l, err := net.Listen("tcp", "127.0.0.2:"+port)
-	for tries := 0; err != nil && tries < 5; tries++ { // the port is in use on the second address
+	for tries := 0; err != nil && tries < 5; tries++ { // retry with another port if this one is in use on 127.0.0.2
 		port = portOf(newBlackHole(t))
 		l, err = net.Listen("tcp", "127.0.0.2:"+port)
 	}

@@ -17,7 +17,7 @@ func TestDetachFreesASlot(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.Put(first, -1) // the pool is full again, so it is closed
+	p.Put(first, -1) // the second connection has taken the only slot, so Put closes the first
 	wantStats(t, p, Stats{Open: 1})
 	testenv.Eventually(t, "the first connection is closed", func() bool { return w.count() == 2 && w.open() == 1 })
 
@@ -32,7 +32,8 @@ func TestDetachFreesASlot(t *testing.T) {
 	wantStats(t, p, Stats{})
 }
 
-// A full pool serves its queue in order of arrival, also if later calls could reuse a connection.
+// A full pool serves its waiters in order of arrival, even if a later waiter wants the server name
+// of the connection that was just released.
 func TestServerNamesShareTheQueueFairly(t *testing.T) {
 	server, client := certificate("a.example")
 	client.InsecureSkipVerify = true

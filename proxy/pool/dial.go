@@ -31,12 +31,12 @@ func (e *DialError) Error() string {
 
 func (e *DialError) Unwrap() error { return e.Err }
 
-// dial opens one connection and gives it to the first caller that is waiting for serverName when it
-// completes. The dial has already been counted in queue.dials.
+// dial opens one connection and, once it is established, gives it to the first caller that is
+// waiting for serverName. The dial has already been counted in queue.dials.
 //
 // If the worker rejects the server name, or presents a certificate for it that fails verification,
-// dial retries with the default name. The worker then decides whether it serves the host on that
-// connection.
+// dial retries with the default name from Config.TLS. The worker then decides whether it serves the
+// requested host on that connection.
 func (p *Pool) dial(serverName string) {
 	began := p.elapsed()
 	ctx, cancel := context.WithTimeout(p.ctx, p.cfg.ConnectTimeout)
@@ -60,9 +60,9 @@ func (p *Pool) dial(serverName string) {
 	}
 }
 
-// dialFailed delivers err to the oldest waiter for serverName, provided that fewer dials than
-// waiters remain and that this dial started after the waiter arrived. Otherwise the waiter keeps
-// waiting, because another dial may still succeed.
+// dialFailed reports a failed dial to the oldest waiter for serverName. The waiter gets the error
+// only if it arrived before the dial started, and if the remaining dials are too few to serve all
+// waiters. Otherwise it keeps waiting, because another dial may still succeed.
 func (p *Pool) dialFailed(serverName string, began time.Duration, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -38,7 +38,8 @@ func TestBadAddress(t *testing.T) {
 	}
 }
 
-// A local error is returned unchanged, so that the caller does not blame the worker for it.
+// An error of this host, such as running out of file descriptors, is passed on, so that the caller
+// can avoid blaming the worker for it.
 func TestNoDescriptorLeft(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
 	p := newPool(t, Config{Address: w.address()})
@@ -141,7 +142,7 @@ func TestDialsWorkerOverTLS(t *testing.T) {
 // connection stale.
 func TestTicketsAreNotUnexpectedBytes(t *testing.T) {
 	server, client := certificate("worker.example")
-	server.ClientAuth = tls.RequestClientCert // the tickets then follow the client's last message
+	server.ClientAuth = tls.RequestClientCert // makes the worker send its session tickets only after the handshake
 	w := newWorker(t, "127.0.0.1:0", server)
 	p := newPool(t, Config{Address: w.address(), TLS: client, MaxIdle: -1})
 	c := open(t, p)

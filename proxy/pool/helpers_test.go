@@ -43,7 +43,7 @@ func newWorker(t testing.TB, address string, conf *tls.Config) *worker {
 // newTwins starts two workers on the same port of 127.0.0.1 and 127.0.0.2.
 func newTwins(t testing.TB) (one, two *worker) {
 	t.Helper()
-	for range 20 { // the port may be in use on the second address
+	for range 20 { // retry, because the port may be in use on 127.0.0.2
 		a, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			t.Fatal(err)
@@ -72,7 +72,7 @@ func serveOn(t testing.TB, l net.Listener, conf *tls.Config) *worker {
 				return
 			}
 			if err != nil {
-				continue // temporarily out of descriptors
+				continue // a test has temporarily exhausted the file descriptors
 			}
 			w.all.Go(func() { w.serve(raw, conf) })
 		}

@@ -72,8 +72,8 @@ func TestIdleOpenConnectionProvesKeepAlive(t *testing.T) {
 	wantOnceConn(t, p, second, "the other one was still open")
 }
 
-// The worker closes connections after the third response. After the first such close, connections
-// are trusted only below that count.
+// This worker closes each connection after its third response. Once the pool has seen that happen,
+// it gives non-retryable requests only connections that have carried fewer responses.
 func TestResponseLimitIsLearned(t *testing.T) {
 	p, _ := newTrustedPool(t)
 	c := p.GetFor(true)
@@ -100,7 +100,7 @@ func TestDistrustBacksOffExponentially(t *testing.T) {
 	now := time.Duration(0)
 	for _, lasts := range []time.Duration{closeDelay, 2 * closeDelay, 4 * closeDelay, 8 * closeDelay} {
 		h.recordClose(&Conn{Exchanges: 1}, now)
-		h.recordClose(&Conn{Exchanges: 7}, now) // a simultaneous close, as in a restart
+		h.recordClose(&Conn{Exchanges: 7}, now) // a second close at the same time, as in a restart, does not extend the backoff
 		h.recordOpen(1, now+lasts-1)
 		if h.safeResponses != 1 {
 			t.Errorf("trusted before %s", lasts)
@@ -128,7 +128,7 @@ func TestSilentIdleTimeout(t *testing.T) {
 		p.Sweep(time.Now())
 	}
 	wantOnceConn(t, p, nil, "five seconds")
-	c := open(t, p) // gets the idle connection
+	c := open(t, p) // a retryable request still gets the idle connection
 	if c != idle {
 		t.Fatal("another connection")
 	}
@@ -182,7 +182,7 @@ func TestReturnedConnectionSkipsIneligibleWaiter(t *testing.T) {
 	echoByte(t, used, "1")
 
 	p.mu.Lock()
-	p.resolver.list = nil // further dials block in the resolver
+	p.resolver.list = nil // clear the cached addresses, so that further dials block in the lookup
 	p.mu.Unlock()
 	once := make(chan opened, 1)
 	go func() { c, err := p.OpenFor(true, nil, nil); once <- opened{c, err} }()

@@ -30,7 +30,10 @@ func (p *Pool) Resume(c *Conn) bool {
 // parkPinned stores a pinned connection until Resume. It returns false if the caller must close the
 // connection instead. p.mu must be held.
 func (p *Pool) parkPinned(c *Conn, now time.Duration) bool {
-	if !c.timeoutAdvertised { // losing the authentication is worse than finding the connection closed
+	// Without an advertised timeout, keep the connection for as long as the configuration allows.
+	// Closing it early would lose the client's authentication, which is worse than finding later
+	// that the worker has closed it.
+	if !c.timeoutAdvertised {
 		c.maxIdleTime = max(c.maxIdleTime, p.cfg.IdleTimeout)
 	}
 	if !p.isReusable(c) {
@@ -41,7 +44,7 @@ func (p *Pool) parkPinned(c *Conn, now time.Duration) bool {
 		p.pinned = map[*Conn]struct{}{}
 	}
 	p.pinned[c] = struct{}{}
-	p.dialForWaiters() // waiters may need its slot
+	p.dialForWaiters() // a waiter can now evict c and dial in its place
 	return true
 }
 

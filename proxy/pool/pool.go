@@ -49,18 +49,20 @@ type Config struct {
 	MaxConnections int           // includes idle connections and dials; 0 means no limit
 	MaxIdle        int           // idle connections retained after a burst; negative means all
 	IdleTimeout    time.Duration // upper limit on the idle time; 0 follows the worker's Keep-Alive timeout
-	DefaultIdle    time.Duration // idle time if the worker advertises no timeout; default 15 s
+	DefaultIdle    time.Duration // maximum idle time if the worker advertises no timeout; default 15 s
 
-	ConnectTimeout time.Duration // limits a dial with its handshake, and the wait in Open; default 3 s
-	WriteTimeout   time.Duration // how long a write can make no progress; 0 means no limit
+	ConnectTimeout time.Duration // timeout for a dial with its TLS handshake, and for waiting in Open; default 3 s
+	WriteTimeout   time.Duration // timeout for a write that makes no progress; 0 means no limit
 	UserTimeout    time.Duration // TCP_USER_TIMEOUT, which also fires if the worker stops reading; 0 disables it
-	MaxDials       int           // concurrent dials; default 32, since Tomcat's backlog is 100 and a dropped SYN costs 1 s
+	// MaxDials limits the number of concurrent dials. The default of 32 stays well below Tomcat's
+	// listen backlog of 100, because a dropped SYN delays a connection by one second.
+	MaxDials int
 
 	DNSTTL time.Duration // interval between DNS lookups; default 1 min
 	// Lookup resolves a host name. The default is the system resolver.
 	Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
 
-	Sent, Received *atomic.Int64 // optional counters to which the pool adds the raw bytes
+	Sent, Received *atomic.Int64 // optional counters of the bytes sent and received, including TLS overhead
 }
 
 // Pool holds the connections to one worker address. It is safe for concurrent use. Create one with
@@ -68,7 +70,7 @@ type Config struct {
 type Pool struct {
 	cfg    Config
 	dialer net.Dialer
-	epoch  time.Time          // times in the pool are offsets from epoch, which need only eight bytes
+	epoch  time.Time          // reference time; other times are stored as offsets from it, to save memory
 	ctx    context.Context    // parent context of dials and lookups
 	cancel context.CancelFunc // called by Close
 
@@ -76,8 +78,8 @@ type Pool struct {
 	running sync.WaitGroup // dials and lookups in progress
 
 	mu        sync.Mutex
-	idle      []*Conn   // oldest first; no waiter is eligible for any of them
-	unused    int       // number of leading entries of idle not used since the last Sweep
+	idle      []*Conn   // oldest first; holds only connections that no current waiter can use
+	unused    int       // how many of the oldest idle connections have been unused since the last Sweep
 	open      int       // connections that are idle, parked, in use, closing or being dialled
 	queue     waitQueue // blocked calls of Open, and their dials
 	closed    bool
@@ -93,8 +95,8 @@ type Conn struct {
 	Reused    bool          // has been idle or used before, so the worker may have closed it
 	Exchanges int           // number of completed requests
 	Rested    time.Duration // how long it was idle before it was handed out
-	Before    uint64        // Written() when it was handed out, the bytes of earlier requests
-	Doubtful  bool          // the worker is not known to keep it open
+	Before    uint64        // bytes written for earlier requests: the value of Written() at hand-out
+	Doubtful  bool          // the worker might close the connection; see keepAliveModel
 
 	// ServerName is the Criteria.ServerName for which the connection was dialled.
 	ServerName string
@@ -109,17 +111,17 @@ type Conn struct {
 	detached          bool          // not counted in Pool.open; see Detach
 	dialled           time.Duration // when its dial started, relative to Pool.epoch
 	generation        int           // resolver.generation when it was dialled
-	maxIdleTime       time.Duration // derived from the worker's latest Keep-Alive header
+	maxIdleTime       time.Duration // how long it can stay idle; derived from the worker's latest Keep-Alive header
 	timeoutAdvertised bool          // the worker has sent a Keep-Alive timeout
-	expires           time.Duration // end of the idle time, relative to Pool.epoch
+	expires           time.Duration // when the idle connection expires, relative to Pool.epoch
 	verifiedIdle      time.Duration // how long it had been idle when probeIdle last found it open
 	sent, received    uint64        // bytes already added to Config.Sent and Config.Received
 }
 
 // Criteria specify which connections a request can use.
 type Criteria struct {
-	// Once is set for a request that must not be sent twice. It gets only a connection that the worker
-	// is known to keep open.
+	// Once is set for a request that must not be sent twice. Such a request gets only a connection
+	// that the worker is known to keep open.
 	Once bool
 	// ServerName is the name to send in the TLS handshake (SNI); "" selects that of Config.TLS.
 	// A connection is never reused for another name. The pool copies the string if it needs to keep it.
@@ -167,8 +169,8 @@ func (p *Pool) elapsed() time.Duration { return time.Since(p.epoch) }
 // If there is none, it returns nil and the caller should call Open.
 func (p *Pool) Get() *Conn { return p.GetFor(false) }
 
-// GetFor is like Get. If once is true, the request must not be retried, and GetFor returns only a
-// connection that the worker is known to keep open.
+// GetFor is like Get. The once argument is true for a request that must not be retried; GetFor then
+// returns only a connection that the worker is known to keep open.
 func (p *Pool) GetFor(once bool) *Conn { return p.GetMatching(Criteria{Once: once}) }
 
 // GetMatching is like Get, but returns only a connection that meets the criteria.
@@ -290,7 +292,9 @@ func (p *Pool) recycle(c *Conn, now time.Duration) bool {
 		switch {
 		case w.want.ServerName != c.ServerName:
 			if c.Exchanges > 0 && p.isFull() && p.queue.needsDial(w) {
-				return false // free the slot, or later requests for c's name could starve w
+				// Close c, so that w can use the slot to dial its own server name. Otherwise later
+				// requests for c's server name could starve w.
+				return false
 			}
 		case p.keepAlive.allowsReuse(c, w.want.Once, now):
 			c.Doubtful = !p.keepAlive.staysOpen(c, 0)
@@ -303,7 +307,7 @@ func (p *Pool) recycle(c *Conn, now time.Duration) bool {
 	}
 	c.Reused = true
 	p.idle = append(p.idle, c)
-	p.dialForWaiters() // waiters may need its slot
+	p.dialForWaiters() // a waiter that cannot use c can now evict it and dial in its place
 	return true
 }
 
@@ -382,8 +386,8 @@ func (p *Pool) Sweep(now time.Time) {
 	p.unused = len(p.idle)
 	p.mu.Unlock()
 	for i := 0; ; {
-		// Lock per connection: each probe is a system call, and requests are contending for the
-		// lock.
+		// Take the lock separately for each connection, so that requests are not blocked during a
+		// long series of system calls.
 		p.mu.Lock()
 		if i >= len(p.idle) {
 			p.mu.Unlock()

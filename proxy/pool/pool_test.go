@@ -118,8 +118,8 @@ func TestKeepAliveOfZeroIsNotKept(t *testing.T) {
 	wantStats(t, p, Stats{})
 }
 
-// The newest connection has expired because of its shorter Keep-Alive timeout, but an older one has
-// not.
+// Get skips the newest idle connection, which has expired because of its shorter Keep-Alive
+// timeout, and returns an older one that is still valid.
 func TestGetSkipsExpiredConnection(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
 	p := newPool(t, Config{Address: w.address(), MaxIdle: -1})
@@ -193,8 +193,8 @@ func TestSweepClosesExpiredAndSurplusConnections(t *testing.T) {
 			p.Put(c, -1)
 		}
 		p.Sweep(time.Now())
-		wantStats(t, p, Stats{Open: 6, Idle: 6}) // retained in case the burst repeats
-		for range 3 {                            // keep using three of them
+		wantStats(t, p, Stats{Open: 6, Idle: 6}) // the surplus connections are kept for now, in case the burst repeats
+		for range 3 {                            // keep three of the six connections in use
 			a, b, c := p.Get(), p.Get(), p.Get()
 			p.Put(c, -1)
 			p.Put(b, -1)

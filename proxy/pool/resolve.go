@@ -10,14 +10,14 @@ import (
 )
 
 const (
-	lookupTimeout       = 10 * time.Second // for background lookups, which block no request
-	minLookupInterval   = time.Second      // used right after registration, when DNS may lag behind
-	lookupRetryInterval = 5 * time.Second  // used after a failure, when the worker may have moved
+	lookupTimeout       = 10 * time.Second // timeout of a background lookup, which blocks no request
+	minLookupInterval   = time.Second      // interval right after a worker registers, when DNS may still be outdated
+	lookupRetryInterval = 5 * time.Second  // interval after a failure, because the worker may have moved
 )
 
-// resolver caches the worker's IP addresses. An IP literal is never looked up. name, port and err
-// are immutable. The other fields are guarded by Pool.mu, and list is replaced rather than
-// modified.
+// resolver caches the worker's IP addresses. An IP literal is never looked up. The fields name,
+// port and err are immutable. The other fields are guarded by Pool.mu, and the list slice is
+// replaced rather than modified.
 type resolver struct {
 	name string
 	port uint16
@@ -198,8 +198,8 @@ func (p *Pool) Orphaned() {
 	}
 }
 
-// preferAddress makes to.list[n], which has just accepted a connection, the first choice for later
-// dials.
+// preferAddress makes the nth address of the destination, which has just accepted a connection, the
+// first choice for later dials.
 func (p *Pool) preferAddress(to destination, n int) {
 	if n == to.current {
 		return

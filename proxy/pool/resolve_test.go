@@ -158,8 +158,8 @@ func TestAddressIsKeptWhileReachable(t *testing.T) {
 	}
 }
 
-// The error for an address family that this host lacks is not reported, even if the resolver lists
-// that address first.
+// If this host lacks IPv6, the dial reports the error of the worker's IPv4 address, even if the
+// resolver lists the IPv6 address first.
 func TestErrorOfTheUsableAddress(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
 	w.listener.Close()
@@ -177,7 +177,8 @@ func TestErrorOfTheUsableAddress(t *testing.T) {
 	}
 }
 
-// The worker restarts at another address under the same name.
+// When a worker's host name resolves to a new address, the pool closes its connections to the old
+// address.
 func TestAddressChangeClosesConnections(t *testing.T) {
 	old, new := newTwins(t)
 	n := &fakeResolver{}
@@ -237,5 +238,5 @@ func TestFailedDialTriggersEarlyLookup(t *testing.T) {
 func TestSystemsResolver(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
 	p := newPool(t, Config{Address: "localhost:" + w.port()})
-	echoByte(t, open(t, p), "1") // works whether or not ::1 is listed first
+	echoByte(t, open(t, p), "1") // must work even if localhost resolves to ::1 first, where nothing listens
 }

@@ -8,10 +8,11 @@ import (
 )
 
 const (
-	// gonePollInterval is how often Open calls gone while it waits.
+	// gonePollInterval is how often a waiting Open calls its gone callback to check whether the
+	// client has disconnected.
 	gonePollInterval = 250 * time.Millisecond
-	// dialGrace is how much longer Open waits than a dial can take, so that the dial's more
-	// specific error is the one reported.
+	// dialGrace is how long Open keeps waiting after ConnectTimeout. It lets a dial time out first,
+	// so that the dial's more specific error is reported.
 	dialGrace = 50 * time.Millisecond
 )
 
@@ -41,7 +42,7 @@ type waitQueue struct {
 	first, last *waiter
 	length      int
 	dials       int               // running dials, for all server names
-	byName      map[string]demand // by Criteria.ServerName; has no zero values
+	byName      map[string]demand // counts per Criteria.ServerName; an entry is deleted when both are zero
 }
 
 // demand counts the waiting calls and the running dials for one server name.
@@ -114,7 +115,7 @@ func (p *Pool) Open(cancel <-chan struct{}, gone func() bool) (*Conn, error) {
 	return p.OpenFor(false, cancel, gone)
 }
 
-// OpenFor is like Open, with once as in GetFor.
+// OpenFor is like Open. Its once argument has the same meaning as in GetFor.
 func (p *Pool) OpenFor(once bool, cancel <-chan struct{}, gone func() bool) (*Conn, error) {
 	return p.OpenMatching(Criteria{Once: once}, cancel, gone)
 }
@@ -136,7 +137,7 @@ func (p *Pool) OpenMatching(want Criteria, cancel <-chan struct{}, gone func() b
 		if p.chooseIdle(want, p.elapsed()) < 0 {
 			break
 		}
-		p.mu.Unlock() // a connection has just become idle
+		p.mu.Unlock() // a usable connection has just become idle, so try again
 	}
 	w.began, w.want = p.elapsed(), Criteria{Once: want.Once, ServerName: strings.Clone(want.ServerName)}
 	p.queue.push(w)
@@ -202,8 +203,8 @@ func (p *Pool) expireWait(w *waiter) (*Conn, error) {
 	p.mu.Lock()
 	queued, full := w.queued, false
 	if queued {
-		// A dial was running for this waiter if its position in the queue is within the number of
-		// dials.
+		// Dials serve waiters in order of arrival. A dial was therefore running for w if fewer
+		// waiters for the same server name are ahead of w than there are dials.
 		place, dials := 1, p.queue.byName[w.want.ServerName].dials
 		for before := w.prev; before != nil && place <= dials; before = before.prev {
 			if before.want.ServerName == w.want.ServerName {

@@ -23,7 +23,7 @@ func TestFreedConnectionIsFirst(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.resolver.list = nil // the next dial needs a lookup, which blocks
+	p.resolver.list = nil // clear the cached addresses, so that the next dial blocks in the lookup
 	second := openAsync(t, p, nil, nil)
 	wantStats(t, p, Stats{Open: 2, Dials: 1, Waiting: 1})
 	p.Put(a, -1)
@@ -51,7 +51,8 @@ func TestOwnDialIsFirst(t *testing.T) {
 	}
 }
 
-// A dial whose waiter has left serves the next caller, which does not start another.
+// If a caller stops waiting, its dial continues and serves the next caller, which does not start a
+// dial of its own.
 func TestDialLeftBehindServesTheNext(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
 	g := newGatedResolver()
@@ -88,7 +89,8 @@ func TestEarlierDialFailureIsNotReported(t *testing.T) {
 	}
 }
 
-// With two dials and one waiter, the first failure is not reported.
+// If two dials are running for one waiter, the first dial's failure is not reported, because the
+// second can still succeed.
 func TestFailureMattersOnlyToTheLastDial(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
 	g := newGatedResolver()
@@ -127,7 +129,7 @@ func TestInOrderOfArrival(t *testing.T) {
 		if i%2 == 0 {
 			p.Put(c, -1)
 		} else {
-			p.Drop(c, true) // a freed slot also serves the next waiter
+			p.Drop(c, true) // closing the connection frees its slot, so the next waiter can dial
 		}
 		got, err := receive(t, next)
 		if err != nil {
@@ -195,7 +197,7 @@ func TestNoMoreDialsThanAllowed(t *testing.T) {
 	}
 	<-g.asked // another dial replaces the failed one
 	wantStats(t, p, Stats{Open: 3, Dials: 3, Waiting: 6})
-	for range 3 { // only the running dials need a lookup
+	for range 3 { // answer the three running dials; later dials use the cached address
 		g.answers <- lookupResult{list: loopback}
 	}
 	for _, next := range waiting[1:] {
@@ -206,8 +208,8 @@ func TestNoMoreDialsThanAllowed(t *testing.T) {
 	wantStats(t, p, Stats{Open: 6})
 }
 
-// Even with more waiters than dials and an unresponsive worker, no caller waits longer than one
-// dial.
+// No caller waits longer than one dial timeout, even if the dials hang and there are more waiters
+// than dials.
 func TestNobodyWaitsLongerThanADial(t *testing.T) {
 	g := newGatedResolver()
 	p := newPool(t, Config{Address: "worker:1", Lookup: g.lookup, MaxDials: 1, ConnectTimeout: 200 * time.Millisecond})

@@ -22,9 +22,9 @@ type Header struct {
 // Headers lists the changes to one header section. Each name occurs at most once.
 type Headers []*Header
 
-// ForRequests compiles a rule's request_headers. It skips changes that are not allowed: the
-// configuration was validated, but the rule may have entered the Raft log before a check was
-// introduced.
+// ForRequests compiles a rule's request_headers. It skips changes that are not allowed.
+// Configuration validation normally rejects them, but an older version without that check may have
+// written the rule to the Raft log.
 func ForRequests(c *fsm.HeaderChanges) Headers {
 	return compileChanges(c, ruletext.CheckRequestHeader)
 }
@@ -72,8 +72,8 @@ func (all Headers) find(name string) *Header {
 	return nil
 }
 
-// With merges in the changes of a later rule. For each header name, the earlier rule takes
-// precedence.
+// With returns the receiver's changes merged with those of a later rule. For each header name, the
+// earlier rule takes precedence.
 func (all Headers) With(later Headers) Headers {
 	earlier := all
 	for _, h := range later {
@@ -143,8 +143,8 @@ func (all Headers) FirstLine(name string, v *ruletext.Values) string {
 }
 
 // Request applies the changes in place to the header lines in head[from:], which must not yet
-// include the final empty line. lines is the number of header lines. It returns the updated buffer
-// and count.
+// include the final empty line. The lines argument is the number of header lines. Request returns
+// the updated buffer and line count.
 func (all Headers) Request(head []byte, from, lines int, v *ruletext.Values) ([]byte, int) {
 	if len(all) == 0 {
 		return head, lines

@@ -14,9 +14,9 @@ type Answer struct {
 	Back    Back
 }
 
-// Head copies the header section that r was parsed from into to, applies the changes, and updates r
-// to refer to the returned buffer. New text is appended after the original, so the spans of
-// unchanged fields remain valid.
+// Head applies the changes to a copy of the response's header section. It copies from b, the buffer
+// from which r was parsed, into the buffer named to, and updates r to refer to the returned copy.
+// New text is appended after the original, so the spans of unchanged fields remain valid.
 func (a *Answer) Head(r *http1.Response, b, to []byte, v *ruletext.Values) []byte {
 	end := r.Reason.End
 	if n := len(r.Fields); n > 0 {

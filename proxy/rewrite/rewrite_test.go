@@ -58,8 +58,8 @@ func TestRequestHeadersAreRewritten(t *testing.T) {
 	}
 }
 
-// rewriteResponse applies a to a response and returns the status line and headers that the client
-// receives.
+// rewriteResponse applies the given changes to a response, and returns the status line and headers
+// that the client receives.
 func rewriteResponse(t *testing.T, a *Answer, head string) string {
 	t.Helper()
 	var r http1.Response
@@ -159,11 +159,13 @@ func TestURLsAndCookiePathsAreRewritten(t *testing.T) {
 		{&own, "Location", "http://10.0.0.6:9000/x", "http://10.0.0.6:9000/x"},
 		{&own, "Location", "http://shop.example/x", "http://shop.example/x"},
 
-		// Browsers would read these paths as another host.
+		// After the prefix is removed, browsers would read the rest of these paths as a URL of
+		// another host, so the leading slashes, backslashes and tabs are collapsed.
 		{&below, "Location", `/v2/\evil.example`, "/evil.example"},
 		{&below, "Location", "/v2/\t/\\/evil.example", "/evil.example"},
 
-		// The application knows its public prefix from its configuration or from X-Forwarded-Prefix.
+		// The application already writes the public prefix, which it knows from its configuration
+		// or from X-Forwarded-Prefix, so the prefix is not added again.
 		{&stripped, "Location", "https://shop.example/api/realms/master/login", "https://shop.example/api/realms/master/login"},
 		{&stripped, "Location", "/api?a", "/api?a"},
 		{&stripped, "Location", "/apix", "/api/apix"},
@@ -176,7 +178,8 @@ func TestURLsAndCookiePathsAreRewritten(t *testing.T) {
 		{&nested, "Location", "/app/v1/x", "/app/x"},
 		{&nested, "Location", "/app/x", "/app/x"},
 
-		// The application has paths of its own that start with the public prefix.
+		// The application has paths of its own that happen to start with the public prefix, so the
+		// prefix is still added.
 		{&repeated, "Location", "/api/items/", "/api/api/items/"},
 		{&repeated, "Set-Cookie", "a=b; Path=/api/items", "a=b; Path=/api/api/items"},
 		{&internal, "Location", "http://10.0.0.5:9000/api/items", "https://shop.example/api/api/items"},

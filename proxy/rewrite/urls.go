@@ -4,19 +4,20 @@ import "strings"
 
 // Back rewrites the URLs and cookie paths of a response from the worker's view to the client's view.
 type Back struct {
-	// Paths that start with Worker at the worker start with Public for the client. Neither has a trailing slash,
-	// so both are "" if paths are not replaced.
+	// Public is the path prefix that the client sees, and Worker is the prefix that replaces it in
+	// requests to the worker. Neither has a trailing slash. Both are "" if paths are not rewritten.
 	Public, Worker string
 	Host           string // Host header of the client's request
 	Sent           string // Host header of the request to the worker
-	Own            string // the worker's own address; "": URLs with that address are not rewritten
+	Own            string // the worker's own address; if empty, URLs with that address are not rewritten
 	Scheme, Asked  string // scheme and host of the URL that the client requested
 	Session        string // name of the application's session cookie
 
 	RequestPath     string // path of the request to the worker
-	ForwardedPrefix string // value of the X-Forwarded-Prefix header that the worker receives; "": none
+	ForwardedPrefix string // X-Forwarded-Prefix value that the worker receives; empty if none
 
-	// Where a client that uses plain HTTP reaches the site with https. HTTPSPort is "" for the default port.
+	// HTTPSHost and HTTPSPort are the site's HTTPS address, used when a worker redirects a plain
+	// HTTP client to https. HTTPSPort is "" for the default port.
 	HTTPSHost, HTTPSPort string
 }
 
@@ -43,7 +44,8 @@ func (b *Back) appendURL(to []byte, url string) []byte {
 		return b.appendPath(append(to, url[:end]...), path, false)
 	case !sameHost(host, b.Sent) && !sameHost(host, b.Own), b.Asked == "":
 		return append(to, url...)
-	case upgrades: // with the client's scheme, a redirect to https would be a redirect loop
+	// Keep the https scheme. Replacing it with the client's http would cause a redirect loop.
+	case upgrades:
 		to = append(append(to, "https://"...), b.HTTPSHost...)
 		if b.HTTPSPort != "" {
 			to = append(append(to, ':'), b.HTTPSPort...)
@@ -70,7 +72,8 @@ func (b *Back) appendPath(to []byte, path string, internalHost bool) []byte {
 	}
 	rest := path[len(b.Worker):]
 	if b.Public == "" {
-		// Browsers read //host as another site. They also treat a backslash as a slash and ignore tabs.
+		// Collapse the leading slashes, because browsers read //host as another site. They also
+		// treat a backslash as a slash and ignore tabs.
 		return append(append(to, '/'), strings.TrimLeft(rest, "/\\\t")...)
 	}
 	return append(append(to, b.Public...), rest...)
@@ -119,7 +122,7 @@ func (b *Back) appendCookie(to []byte, cookie string) []byte {
 			to = append(to, attribute...)
 		case path == "/" && b.Worker == "":
 			if cookieName == b.Session {
-				path = b.Public // without a trailing slash, so that it also matches the prefix itself
+				path = b.Public // no trailing slash, so that the cookie also applies to the bare prefix
 			}
 			to = append(append(append(to, name...), '='), path...)
 		default:

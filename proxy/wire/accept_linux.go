@@ -21,11 +21,11 @@ import (
 // Acceptor accepts client connections with accept4(2). Package net would make five more system
 // calls per connection, three of which also wake the runtime's monitor thread. See lazyConn.
 type Acceptor struct {
-	net.Listener          // used directly if it is not a TCP listener
+	net.Listener          // the wrapped listener; its Accept is used only if it is not a TCP listener
 	file         *os.File // the listening socket; nil if it is not TCP
 	raw          syscall.RawConn
 	acceptFunc   func(uintptr) bool
-	local        netip.AddrPort // invalid if the listener is bound to a wildcard address
+	local        netip.AddrPort // the listener's address; invalid if it is bound to a wildcard address
 
 	acceptedConn *lazyConn // result of acceptFunc
 	err          error     // error of acceptFunc
@@ -66,7 +66,8 @@ func NewAcceptor(l net.Listener) (*Acceptor, error) {
 // them. Package net sets the same options, except TCP_DEFER_ACCEPT, on each connection separately.
 func setInheritedOptions(listener int) error {
 	set := func(option, value int) error { return unix.SetsockoptInt(listener, unix.IPPROTO_TCP, option, value) }
-	// Some kernels reject these options for multipath TCP. Connections also work without them.
+	// Ignore errors: some kernels reject these options for multipath TCP, and connections also work
+	// without them.
 	_ = set(unix.TCP_KEEPIDLE, 15) // seconds; no effect until SetKeepAlive is called
 	_ = set(unix.TCP_KEEPINTVL, 15)
 	_ = set(unix.TCP_DEFER_ACCEPT, 1)
@@ -151,12 +152,13 @@ func hasQueuedConn(raw syscall.RawConn) (yes bool) {
 // listener closes.
 func (a *Acceptor) Shorten() {
 	if a.file != nil {
-		_ = rawControl(a.raw, func(fd int) error { return unix.Listen(fd, 0) }) // on failure, a few more clients are reset
+		_ = rawControl(a.raw, func(fd int) error { return unix.Listen(fd, 0) }) // best effort: if it fails, a few more clients are reset
 	}
 }
 
-// Abandoned reports whether the listener passed to NewAcceptor has been closed directly. That does
-// not unblock AcceptTCP, which uses a duplicate of the descriptor.
+// Abandoned reports whether the listener passed to NewAcceptor has been closed without going
+// through Acceptor.Close. That does not unblock AcceptTCP, which uses a duplicate of the
+// descriptor.
 func (a *Acceptor) Abandoned() bool {
 	if a.file == nil {
 		return false

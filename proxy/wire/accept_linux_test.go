@@ -13,7 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A connection has the same addresses and options as one that package net accepts.
+// A connection from AcceptTCP has the same addresses and socket options as one accepted by package
+// net.
 func TestAcceptTCP(t *testing.T) {
 	for _, at := range []string{"127.0.0.1:0", "0.0.0.0:0", "[::1]:0", "[::]:0", ":0"} {
 		t.Run(at, func(t *testing.T) {
@@ -117,8 +118,8 @@ func TestAcceptStopsOnDeadlineAndClose(t *testing.T) {
 	}
 }
 
-// A call that races with Close either succeeds or fails, but never uses a descriptor that has been
-// reassigned to another connection.
+// A call on a connection that races with Close either succeeds or fails, but never uses a
+// descriptor that has been reassigned to another connection.
 func TestCloseWhileUsed(t *testing.T) {
 	testenv.SkipIfShort(t)
 	for range 200 {

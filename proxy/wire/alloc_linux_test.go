@@ -140,7 +140,7 @@ func TestDataPathDoesNotAllocate(t *testing.T) {
 }
 
 // TestIdleMemory measures the memory of an idle keep-alive connection: the Conn and the stack of
-// its waiting goroutine. It excludes the descriptor of package net.
+// its waiting goroutine. Memory that package net allocates for the socket is not counted.
 func TestIdleMemory(t *testing.T) {
 	const pairs = 1000
 	var mine, theirs []*net.TCPConn

@@ -54,19 +54,21 @@ type Conn struct {
 	raw syscall.RawConn
 	tls *tls.Conn // nil without TLS
 
-	written, bytesRead atomic.Uint64 // raw bytes
-	closing            atomic.Bool   // writes fail instead of blocking
-	gone               atomic.Bool   // the result of the last poll
+	written, bytesRead atomic.Uint64 // bytes on the socket, including TLS overhead
+	closing            atomic.Bool   // set by Close and CloseWrite; writes then fail instead of blocking
+	gone               atomic.Bool   // whether the latest Gone call found that the peer has closed
 	sawEOF             atomic.Bool   // the TCP stream has reached EOF
 
-	interrupted  bool // guarded by mu; reads and writes are interrupted
-	woken        bool // guarded by mu; only reads are interrupted
-	records      recordTracker
-	mu           sync.Mutex        // guards the deadlines in the runtime's poller
-	readUntil    time.Time         // written under mu by the reading goroutine, which reads it without the lock
-	writeUntil   time.Time         // guarded by mu
-	writeTimeout time.Duration     // how long a write can make no progress; 0 means no limit
-	limited      *io.LimitedReader // allocated once, for Splice
+	interrupted bool // set by Interrupt, which fails reads and writes; guarded by mu
+	woken       bool // set by Wake, which fails only reads; guarded by mu
+	records     recordTracker
+	mu          sync.Mutex // guards the deadlines in the runtime's poller
+	// readUntil is the read deadline. Only the reading goroutine sets it, while holding mu, so that
+	// goroutine can read it without the lock.
+	readUntil    time.Time
+	writeUntil   time.Time         // write deadline; guarded by mu
+	writeTimeout time.Duration     // timeout for a write that makes no progress; 0 means no limit
+	limited      *io.LimitedReader // reused by Splice, to avoid an allocation per call
 	state        ioState
 	liveness     peerLiveness
 }
@@ -74,7 +76,7 @@ type Conn struct {
 // Buffers lends a buffer to ReadIdle for as long as it needs one.
 type Buffers interface {
 	Take() []byte // called before each read attempt; must not return an empty buffer
-	Give()        // called if the attempt found no data
+	Give()        // returns the buffer if the read attempt found no data
 }
 
 // New returns a Conn that takes ownership of c.
@@ -95,7 +97,7 @@ func Over(c Socket) (*Conn, error) {
 // connection cannot transfer data, but the kernel takes a long time to report an error.
 func (c *Conn) Orphaned() bool {
 	from := c.tcp.LocalAddr().(*net.TCPAddr)
-	try, err := net.ListenUDP("udp", &net.UDPAddr{IP: from.IP, Zone: from.Zone}) // only tests the bind; sends nothing
+	try, err := net.ListenUDP("udp", &net.UDPAddr{IP: from.IP, Zone: from.Zone}) // only checks that the address can be bound; nothing is sent
 	if err != nil {
 		return errors.Is(err, syscall.EADDRNOTAVAIL)
 	}
@@ -107,10 +109,10 @@ func (c *Conn) Orphaned() bool {
 func (c *Conn) NetConn() net.Conn { return (*rawConn)(c) }
 
 // Finish gives the peer time to read what was written before CloseWrite. It discards incoming data
-// until the peer closes, the given number of bytes has arrived, or the duration most has passed.
+// until the peer closes, or until the given duration or number of bytes is exceeded.
 func (c *Conn) Finish(most time.Duration, bytes int64) {
 	if c.SetReadDeadline(time.Now().Add(most)) == nil {
-		_, _ = io.CopyN(io.Discard, c.tcp, bytes) // the connection is closed next in any case
+		_, _ = io.CopyN(io.Discard, c.tcp, bytes) // ignore errors, because the connection is about to be closed
 	}
 }
 
@@ -151,7 +153,7 @@ func (c *Conn) readTLS(b []byte) (int, error) {
 	n, err := c.tls.Read(b)
 	switch {
 	case n > 0:
-		return n, nil // crypto/tls repeats any error on the next call
+		return n, nil // ignore err for now; crypto/tls returns it again on the next read
 	case err == io.EOF && c.sawEOF.Load():
 		return 0, io.ErrUnexpectedEOF
 	}
@@ -171,7 +173,7 @@ func (c *Conn) Write(b []byte) (int, error) {
 func (c *Conn) CloseWrite() error {
 	if c.tls != nil {
 		c.closing.Store(true)
-		_ = c.tls.CloseWrite() // FIN is sent even if this fails
+		_ = c.tls.CloseWrite() // ignore a failed close_notify, and send FIN anyway
 	}
 	return c.tcp.CloseWrite()
 }
@@ -189,14 +191,14 @@ func (c *Conn) Close() error {
 // Reset closes the connection with RST, so that the peer does not mistake a truncated message for a
 // complete one.
 func (c *Conn) Reset() error {
-	_ = c.tcp.SetLinger(0) // fails only if Close also fails
+	_ = c.tcp.SetLinger(0) // if this fails, Close also fails and reports the error
 	return c.tcp.Close()
 }
 
 // Linger performs a lingering close. It shuts down the sending side and discards incoming data
-// until the peer closes, is idle for silence, or the duration most has passed. Closing immediately
-// would reset a peer that is still sending, which could then lose the response (RFC 9112, section
-// 9.6).
+// until the peer closes or is idle for the silence duration, but no longer than the duration named
+// most. Closing immediately would reset a peer that is still sending, which could then lose the
+// response (RFC 9112, section 9.6).
 func (c *Conn) Linger(most, silence time.Duration) {
 	if c.CloseWrite() == nil {
 		c.discardUntilQuiet(most, silence)
@@ -229,8 +231,8 @@ func unwrapDeadline(err error) error {
 // rawConn is the view of a Conn below the TLS layer.
 type rawConn Conn
 
-// Read reads raw bytes and counts them. crypto/tls also calls it, and can resume after a temporary
-// error.
+// Read reads from the socket and counts the bytes. With TLS, its caller is crypto/tls, which can
+// resume reading after a temporary error.
 func (r *rawConn) Read(b []byte) (int, error) {
 	c := (*Conn)(r)
 	n, err := c.readRaw(b)

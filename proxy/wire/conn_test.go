@@ -34,7 +34,7 @@ func TestReadEnds(t *testing.T) {
 		expectRead(t, c, "cut")
 		want := io.EOF
 		if c.TLS() != nil {
-			want = io.ErrUnexpectedEOF // FIN without close_notify
+			want = io.ErrUnexpectedEOF // the peer sent FIN without a TLS close_notify
 		}
 		for range 2 {
 			if n, err := c.Read(make([]byte, 9)); n != 0 || err != want {
@@ -90,7 +90,7 @@ func fillSocketBuffers(t *testing.T, c *Conn, tcp *net.TCPConn) {
 		case err == nil:
 			full = 0
 		case err == os.ErrDeadlineExceeded && n < size:
-			size = 1 // fill the remaining space
+			size = 1 // continue with single bytes to fill the remaining space
 			full++
 		default:
 			t.Fatal(n, err)
@@ -119,13 +119,14 @@ func TestWriteTimeout(t *testing.T) {
 	peerExpect(t, p, "more")
 }
 
-// The write timeout restarts on every progress, so a slow reader does not time out.
+// The write timeout restarts whenever the write makes progress, so a slow reader does not cause a
+// timeout.
 func TestWriteTimeoutPerProgress(t *testing.T) {
 	forEachTransport(t, func(t *testing.T, c *Conn, p stream, tcp *net.TCPConn) {
 		smallWrites(c, 64<<10)
 		c.SetWriteTimeout(time.Hour)
 		var wg sync.WaitGroup
-		wg.Go(func() { c.Write(make([]byte, 64<<20)) }) // ended by Reset
+		wg.Go(func() { c.Write(make([]byte, 64<<20)) }) // blocks until the test calls Reset
 		testenv.Eventually(t, "a write that blocks", func() bool { return !writeUntil(c).IsZero() })
 		tcp.SetReadDeadline(time.Now().Add(testTimeout))
 		b := make([]byte, 64<<10)
@@ -324,7 +325,7 @@ func TestByteCountsMatchOnBothEnds(t *testing.T) {
 	if c.Written() != p.ReadBytes() || c.Written() < uint64(len(out)) {
 		t.Fatalf("wrote %d, read %d", c.Written(), p.ReadBytes())
 	}
-	if p.Stale() || c.Stale() { // reads the session tickets
+	if p.Stale() || c.Stale() { // Stale also consumes the TLS session tickets
 		t.Fatal("stale")
 	}
 	if c.ReadBytes() != p.Written() {

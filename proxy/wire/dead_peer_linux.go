@@ -8,8 +8,8 @@ import (
 
 // peerLiveness is the state that Lost keeps between calls.
 type peerLiveness struct {
-	checked     uint64    // value of Conn.written when all data was last acknowledged
-	silentSince time.Time // since when the peer has sent no ACK; zero if it is responsive
+	checked     uint64    // Conn.written at the last time when the peer had acknowledged all data
+	silentSince time.Time // when the peer stopped sending ACKs; zero while it is responsive
 }
 
 // minRetransmits is the number of unanswered retransmissions or probes after which a peer is
@@ -17,12 +17,13 @@ type peerLiveness struct {
 const minRetransmits = 2
 
 // Lost reports whether the peer's host is unreachable, meaning that it has not acknowledged any
-// retransmission for the duration limit. A peer that merely stops reading is not lost, because its
-// kernel still acknowledges window probes. TCP_USER_TIMEOUT cannot distinguish the two cases.
+// retransmission within the given time limit. A peer that merely stops reading is not lost, because
+// its kernel still acknowledges window probes. TCP_USER_TIMEOUT cannot distinguish the two cases.
 //
 // Call Lost periodically while waiting for the peer, from one goroutine at a time. It makes no
 // system call if nothing has been written since all data was acknowledged. If the connection's
-// local address has been removed, Lost does not wait for limit.
+// local address has been removed from this host, Lost returns true without waiting for the time
+// limit.
 func (c *Conn) Lost(limit time.Duration) bool {
 	p, written := &c.liveness, c.written.Load()
 	if p.silentSince.IsZero() && p.checked == written {
@@ -32,7 +33,7 @@ func (c *Conn) Lost(limit time.Duration) bool {
 	if err := c.raw.Control(func(fd uintptr) {
 		info, _ = unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
 	}); err != nil || info == nil {
-		return false // closed, or TCP_INFO is unavailable
+		return false // the socket is closed, or TCP_INFO is unavailable
 	}
 	if info.Retransmits+info.Probes < minRetransmits {
 		p.silentSince = time.Time{}
@@ -45,7 +46,9 @@ func (c *Conn) Lost(limit time.Duration) bool {
 	heard := now.Add(-time.Duration(info.Last_ack_recv) * time.Millisecond)
 	switch {
 	case p.silentSince.IsZero():
-		p.silentSince = now // not the time of the last ACK, because the connection may have been idle
+		// Measure the silence from now. The last ACK may be old merely because the connection was
+		// idle.
+		p.silentSince = now
 	case heard.After(p.silentSince):
 		p.silentSince = heard
 	}

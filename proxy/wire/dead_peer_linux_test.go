@@ -8,7 +8,8 @@ import (
 	"github.com/quorate/quorate/proxy/wire/wiretest"
 )
 
-// A vanished host is reported only after the limit, however long the connection was idle before.
+// Lost reports a vanished host only after the time limit has passed. Time during which the
+// connection was idle does not count towards that limit.
 func TestVanishedHostIsLost(t *testing.T) {
 	testenv.SkipIfShort(t)
 	const limit = 300 * time.Millisecond

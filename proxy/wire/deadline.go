@@ -5,18 +5,18 @@ import "time"
 // expiredDeadline is a time in the past. Setting it as a deadline unblocks pending I/O.
 var expiredDeadline = time.Unix(1, 0)
 
-// SetWriteTimeout sets how long a write can make no progress; 0 means no limit. Only the writing
-// goroutine may call it.
+// SetWriteTimeout sets the timeout for a write that makes no progress; 0 means no limit. Only the
+// writing goroutine may call it.
 func (c *Conn) SetWriteTimeout(d time.Duration) { c.writeTimeout = d }
 
-// Arm ensures that the read deadline is between least and most from now. A deadline already in that
-// range is kept, which avoids the cost of updating the timer. Otherwise the deadline is set to now
-// plus most.
+// Arm ensures that the time left until the read deadline is within the range [least, most]. A
+// deadline already in that range is kept, which avoids the cost of updating the timer. Otherwise
+// the deadline is set to now.Add(most).
 func (c *Conn) Arm(now time.Time, least, most time.Duration) {
 	if left := c.readUntil.Sub(now); least <= left && left <= most {
 		return
 	}
-	_ = c.SetReadDeadline(now.Add(most)) // fails only if closed, which the next read reports
+	_ = c.SetReadDeadline(now.Add(most)) // fails only on a closed connection, which the next read reports
 }
 
 // SetReadDeadline sets the read deadline; the zero time means none. Only the reading goroutine may
@@ -56,7 +56,7 @@ func (c *Conn) Interrupt() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.interrupted = true
-	_ = c.tcp.SetDeadline(expiredDeadline) // fails only if closed, which also unblocks all I/O
+	_ = c.tcp.SetDeadline(expiredDeadline) // fails only on a closed connection, whose I/O is already unblocked
 }
 
 // Wake is like Interrupt, but affects only reads.
@@ -64,7 +64,7 @@ func (c *Conn) Wake() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.woken = true
-	_ = c.tcp.SetReadDeadline(expiredDeadline) // fails only if closed
+	_ = c.tcp.SetReadDeadline(expiredDeadline) // fails only if the connection is closed
 }
 
 // Resume undoes Interrupt and Wake, and restores the most recently set deadlines.
@@ -75,6 +75,6 @@ func (c *Conn) Resume() {
 		return
 	}
 	c.interrupted, c.woken = false, false
-	_ = c.tcp.SetReadDeadline(c.readUntil) // fails only if closed
+	_ = c.tcp.SetReadDeadline(c.readUntil) // fails only if the connection is closed
 	_ = c.tcp.SetWriteDeadline(c.writeUntil)
 }

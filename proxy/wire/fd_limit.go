@@ -12,10 +12,10 @@ const reservedDescriptors = 32
 type Files struct {
 	firstReserved uint64 // lowest reserved descriptor
 	highest       uint64 // highest descriptor seen
-	left          int    // connections until the limit is read again
+	left          int    // connections remaining before the open-file limit is read again
 }
 
-// limitRefreshInterval is the number of connections after which the limit is read again.
+// limitRefreshInterval is the number of connections after which the open-file limit is read again.
 const limitRefreshInterval = 100
 
 // Scarce reports whether c uses one of the reserved file descriptors. Because the kernel allocates

@@ -10,7 +10,8 @@ func TestLastDescriptorsAreReserved(t *testing.T) {
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &before); err != nil {
 		t.Fatal(err)
 	}
-	// Fill any gaps, so that new descriptors are higher than all open ones.
+	// Open enough connections to use up any free low descriptor numbers, so that new descriptors
+	// are higher than all open ones.
 	var conns []*Conn
 	for range 40 {
 		c, _ := plainConn(t)
@@ -25,7 +26,7 @@ func TestLastDescriptorsAreReserved(t *testing.T) {
 		most = max(most, numbers[i])
 	}
 	limit := before
-	limit.Cur = most + 1 // leaves no free descriptor
+	limit.Cur = most + 1 // lower the limit until no descriptor is free
 	if err := syscall.Setrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
 		t.Fatal(err)
 	}

@@ -38,7 +38,7 @@ func connect(t testing.TB, l net.Listener) (a, b *net.TCPConn) {
 	a = must(net.Dial("tcp", l.Addr().String())).(*net.TCPConn)
 	b = must(l.Accept()).(*net.TCPConn)
 	t.Cleanup(func() {
-		a.SetLinger(0) // thousands of sockets in TIME_WAIT would slow down port allocation
+		a.SetLinger(0) // close with RST: thousands of sockets in TIME_WAIT would slow down port allocation
 		a.Close()
 		b.Close()
 	})
@@ -96,7 +96,7 @@ func (c *cork) Write(b []byte) (int, error) {
 	return c.TCPConn.Write(b)
 }
 
-// hold runs send and returns the raw bytes that it wrote, without transmitting them.
+// hold calls the send function and returns the raw bytes that it wrote, without transmitting them.
 func (p *peer) hold(send func()) []byte {
 	set := func(on bool) {
 		p.cork.mu.Lock()
@@ -156,7 +156,7 @@ func forEachTransport(t *testing.T, f func(t *testing.T, c *Conn, p stream, tcp 
 	}
 }
 
-// echo echoes the peer's input until EOF, without allocating.
+// echo sends everything that the peer receives back to the sender until EOF, without allocating.
 func echo(t testing.TB, p net.Conn) {
 	var wg sync.WaitGroup
 	wg.Go(func() {

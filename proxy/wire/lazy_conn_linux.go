@@ -23,12 +23,12 @@ type lazyConn struct {
 
 	mu           sync.Mutex
 	fd           uintptr
-	calls        int // direct calls in progress; fd stays open until they finish
+	calls        int // running calls that bypass the poller; fd stays open until they finish
 	closed       bool
 	resetOnClose bool     // SO_LINGER is 0, so Close sends RST
 	file         *os.File // nil until fd is registered with the poller
 	polled       syscall.RawConn
-	watched      atomic.Bool // polled is set and can be read without mu
+	watched      atomic.Bool // true once the polled field is set; polled can then be read without mu
 	readUntil    time.Time
 	writeUntil   time.Time
 }
@@ -58,13 +58,13 @@ func (a *lazyConn) endDirect() {
 	}
 }
 
-// closeFD closes the descriptor. It needs no lock, because the fields no longer change once closed
-// is set.
+// closeFD closes the descriptor. It needs no lock, because the fields of lazyConn no longer change
+// after Close has been called.
 func (a *lazyConn) closeFD() error {
 	if a.file != nil {
 		if !a.resetOnClose {
-			// Do the expensive part of closing in a raw system call. Package os would notify the
-			// scheduler.
+			// Do the expensive part of closing, the TCP shutdown, in a raw system call. The regular
+			// system call in os.File.Close would involve the Go scheduler.
 			unix.RawSyscall(unix.SYS_SHUTDOWN, a.fd, unix.SHUT_RDWR, 0)
 		}
 		return a.file.Close()
@@ -152,7 +152,9 @@ func (a *lazyConn) Close() error {
 	case calls == 0:
 		return a.closeFD()
 	case a.file != nil:
-		return a.file.SetDeadline(expiredDeadline) // a direct call may be blocked in a nested, polled call
+		// A running direct call may have started a nested call that is blocked in the poller.
+		// Unblock it with an expired deadline.
+		return a.file.SetDeadline(expiredDeadline)
 	}
 	return nil
 }
@@ -266,8 +268,9 @@ func toNetError(err error) error {
 	return net.ErrClosed
 }
 
-// tryDirect calls do without the poller, if possible, and reports whether it completed. If not, fd
-// is registered with the poller on return.
+// tryDirect runs the given callback without the poller, if possible, and reports whether the
+// operation completed. If it did not, fd has been registered with the poller when tryDirect
+// returns.
 func (a *lazyConn) tryDirect(deadline *time.Time, do func(uintptr) bool) (done bool, err error) {
 	free, err := a.beginDirect(deadline)
 	if err != nil {

@@ -11,17 +11,17 @@ import (
 // can splice only from its own connection types, which excludes lazyConn.
 type pipe struct {
 	ends    [2]int // read end, write end
-	maxFill int    // byte limit for the next fill
+	maxFill int    // maximum number of bytes that the next onRead moves into the pipe
 	filled  int    // bytes currently in the pipe
 	err     error
 
-	fill, drain func(uintptr) bool // bound once, to avoid allocating a closure per call
+	fill, drain func(uintptr) bool // onRead and onWrite, stored once to avoid allocating a closure per call
 }
 
 // pipeSize is the requested pipe capacity. The kernel may grant less.
 const pipeSize = 1 << 20
 
-// pipes pools pipe structs. Their descriptors are closed while they are in the pool.
+// pipes recycles pipe structs. A pooled struct holds no open descriptors.
 var pipes = sync.Pool{New: func() any {
 	p := new(pipe)
 	p.fill, p.drain = p.onRead, p.onWrite
@@ -35,7 +35,7 @@ func openPipe() *pipe {
 		pipes.Put(p)
 		return nil
 	}
-	_, _ = unix.FcntlInt(uintptr(p.ends[0]), unix.F_SETPIPE_SZ, pipeSize) // a smaller pipe also works
+	_, _ = unix.FcntlInt(uintptr(p.ends[0]), unix.F_SETPIPE_SZ, pipeSize) // best effort: a pipe of the default size also works
 	return p
 }
 
@@ -75,7 +75,7 @@ func splice(from, to, most int) (int, error) {
 	}
 }
 
-// move transfers n bytes, or fewer if from reaches EOF.
+// move transfers n bytes between two connections, or fewer if the source reaches EOF.
 func (p *pipe) move(to, from *Conn, n int64) (moved int64, err error) {
 	for moved < n {
 		p.maxFill = int(min(n-moved, pipeSize))

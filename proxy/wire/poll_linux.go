@@ -24,11 +24,11 @@ type ioState struct {
 	left     []byte
 	writeErr error
 
-	fd          int32   // valid while nonBlocking is set
-	nonBlocking bool    // raw reads must not block, because they run inside onRead or onIdleCheck
+	fd          int32   // the socket's descriptor; valid only while nonBlocking is set
+	nonBlocking bool    // set during onRead and onIdleCheck, where socket reads must not block
 	op          readOp  // what onRead does next
-	quiet       bool    // result of onIdleCheck
-	one         [1]byte // buffer for the test read of isQuiet on a TLS connection
+	quiet       bool    // result of onIdleCheck: neither data nor EOF has arrived
+	one         [1]byte // buffer for the one-byte read that isQuiet attempts on a TLS connection
 	armed       bool    // the current write has set a deadline
 	moved       bool    // the write has made progress since that deadline was set
 }
@@ -36,11 +36,11 @@ type ioState struct {
 type readOp uint8
 
 const (
-	opReadIdle     readOp = iota // ReadIdle
-	opPeek                       // Wait
-	opSendRequest                // WriteRead, before the write
-	opReadResponse               // WriteRead, after the write
-	opDiscard                    // Linger
+	opReadIdle     readOp = iota // used by ReadIdle
+	opPeek                       // used by Wait
+	opSendRequest                // used by WriteRead, until the request is written
+	opReadResponse               // used by WriteRead, after the request is written
+	opDiscard                    // used by Linger
 )
 
 func (e *ioState) bind(c *Conn) {
@@ -62,8 +62,8 @@ func (c *Conn) ReadIdle(b Buffers) (n int, err error) {
 	return n, unwrapDeadline(err)
 }
 
-// Wait blocks until data or EOF is available, without reading it. It is shallow enough to run on a
-// goroutine's minimum stack.
+// Wait blocks until data or EOF is available, without reading it. It uses so little stack that the
+// waiting goroutine's stack does not need to grow.
 func (c *Conn) Wait() error {
 	c.state.op = opPeek
 	return unwrapDeadline(c.raw.Read(c.state.onRead))
@@ -86,7 +86,7 @@ func (c *Conn) WriteRead(out, in []byte) (wrote, n int, err error) {
 		err = e.err
 	}
 	if e.op == opSendRequest {
-		e.left = nil // the deadline had passed, so onRead never ran
+		e.left = nil // onRead never ran, for example because the deadline had already passed
 	}
 	e.in, e.wrote, e.n, e.err = nil, 0, 0, nil
 	return wrote, n, unwrapDeadline(err)
@@ -107,7 +107,7 @@ func (c *Conn) onRead(fd uintptr) bool {
 		return !hasNothingToRead(fd)
 	case opSendRequest:
 		out := e.left
-		e.left = nil // from here on, the write path uses this field
+		e.left = nil // free the field, because Conn.write uses it for its own state
 		if !c.isQuiet(fd) {
 			e.err = ErrStale
 			return true
@@ -211,7 +211,7 @@ func (c *Conn) write(b []byte) (int, error) {
 	e.left, e.writeErr = nil, nil
 	if e.armed {
 		e.armed = false
-		_ = c.armWrite(time.Time{}) // fails only if closed
+		_ = c.armWrite(time.Time{}) // fails only if the connection is closed
 	}
 	return n, unwrapDeadline(err)
 }
@@ -236,7 +236,7 @@ func (c *Conn) onWrite(fd uintptr) bool {
 		}
 		if c.writeTimeout > 0 && (e.moved || !e.armed) {
 			e.armed, e.moved = true, false
-			_ = c.armWrite(time.Now().Add(c.writeTimeout)) // fails only if closed
+			_ = c.armWrite(time.Now().Add(c.writeTimeout)) // fails only if the connection is closed
 		}
 		return false
 	}

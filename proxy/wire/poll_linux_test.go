@@ -170,7 +170,7 @@ func TestWriteReadDeadline(t *testing.T) {
 		c.Arm(time.Now(), testTimeout/2, testTimeout)
 		expectRead(t, c, "pong")
 
-		// An expired deadline fails before the staleness check.
+		// If the read deadline has already passed, WriteRead fails without writing anything.
 		c.SetReadDeadline(expiredDeadline)
 		if wrote, _, err = c.WriteRead([]byte("ping"), in); wrote != 0 || err != os.ErrDeadlineExceeded {
 			t.Fatal(wrote, err)
@@ -339,7 +339,8 @@ func TestWaitDoesNotConsumeData(t *testing.T) {
 	})
 }
 
-// A partial record wakes the reader, which must release its buffer while it waits for the rest.
+// A partial TLS record wakes ReadIdle, which must release its buffer again while it waits for the
+// rest of the record.
 func TestReadIdlePartRecord(t *testing.T) {
 	c, p := tlsConn(t, tls.VersionTLS13)
 	record := p.hold(func() { peerWrite(t, p, "GET / HTTP/1.1") })
@@ -425,8 +426,9 @@ func TestAckedShowsWhetherRequestArrived(t *testing.T) {
 			t.Fatalf("acknowledged %d, %v, want %d", acked, ok, 1+before+uint64(len(request)))
 		}
 	})
-	// An RST need not acknowledge the data that the kernel had received. It therefore proves
-	// nothing, and must not be reported as EOF.
+	// A peer that closes with unread data sends RST, which need not acknowledge that data. The
+	// request may thus have arrived although it looks unacknowledged, so the read must report a
+	// reset and not EOF.
 	t.Run("had it, closed with unread bytes", func(t *testing.T) {
 		c, p := used(t)
 		c.Write([]byte(request))

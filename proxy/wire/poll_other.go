@@ -24,7 +24,8 @@ func (c *Conn) ReadIdle(b Buffers) (int, error) {
 // Wait returns immediately on this platform, where ReadIdle does the waiting.
 func (c *Conn) Wait() error { return nil }
 
-// WriteRead writes out, waits, and reads into in.
+// WriteRead writes the request in the out buffer, and then reads the start of the response into the
+// in buffer.
 func (c *Conn) WriteRead(out, in []byte) (wrote, n int, err error) {
 	if wrote, err = c.Write(out); err == nil {
 		n, err = c.Read(in)
@@ -53,7 +54,7 @@ func (c *Conn) readRaw(b []byte) (int, error) { return c.tcp.Read(b) }
 func (c *Conn) write(b []byte) (n int, err error) {
 	for n < len(b) && err == nil {
 		if c.writeTimeout > 0 {
-			_ = c.armWrite(time.Now().Add(c.writeTimeout)) // fails only if closed
+			_ = c.armWrite(time.Now().Add(c.writeTimeout)) // fails only if the connection is closed
 		}
 		var k int
 		k, err = c.tcp.Write(b[n:min(len(b), n+maxWriteChunk)])

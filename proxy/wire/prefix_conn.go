@@ -2,8 +2,8 @@ package wire
 
 import "net"
 
-// NetConnBehind is like NetConn, but the returned connection first replays first, which the caller
-// has already read.
+// NetConnBehind is like NetConn, but reads from the returned connection start with the given bytes,
+// which the caller has already read from c.
 func (c *Conn) NetConnBehind(first []byte) net.Conn {
 	if len(first) == 0 {
 		return c.NetConn()

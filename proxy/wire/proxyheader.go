@@ -25,9 +25,9 @@ type ProxyHeader struct {
 	TLS            bool // the sender terminated the client's TLS
 }
 
-// ProxyHeader reads the PROXY protocol header, version 1 or 2, with which the stream must start.
-// rest holds any bytes read past the header. The read deadline of c remains set to deadline. The
-// caller must ensure that the peer is trusted.
+// ProxyHeader reads the PROXY protocol header, version 1 or 2, with which the stream must start. It
+// also returns any bytes that were read past the header. The given deadline remains set as the read
+// deadline of c. The caller must ensure that the peer is trusted.
 func (c *Conn) ProxyHeader(deadline time.Time) (h ProxyHeader, rest []byte, err error) {
 	if err = c.SetReadDeadline(deadline); err == nil {
 		h, rest, err = readProxyHeader(c.NetConn())
@@ -38,8 +38,8 @@ func (c *Conn) ProxyHeader(deadline time.Time) (h ProxyHeader, rest []byte, err 
 	return h, rest, err
 }
 
-// ReadProxyHeader is like Conn.ProxyHeader, but returns only the client's address. local reports
-// that the header has none.
+// ReadProxyHeader is like Conn.ProxyHeader, but returns only the client's address. The result named
+// local is true if the header contains no client address.
 func ReadProxyHeader(c *Conn, deadline time.Time) (src netip.AddrPort, local bool, rest []byte, err error) {
 	h, rest, err := c.ProxyHeader(deadline)
 	return h.Client, err == nil && !h.Client.IsValid(), rest, err
@@ -65,7 +65,8 @@ func readProxyHeader(r io.Reader) (h ProxyHeader, rest []byte, err error) {
 	}
 	extensions, _ := read.TLVs() // malformed TLVs are ignored
 	for _, x := range extensions {
-		// The first byte holds flags; bit 0 is PP2_CLIENT_SSL.
+		// The first byte of the SSL TLV holds flags. Bit 0 (PP2_CLIENT_SSL) means that the client
+		// used TLS.
 		h.TLS = h.TLS || x.Type == proxyproto.PP2_TYPE_SSL && len(x.Value) > 0 && x.Value[0]&1 != 0
 	}
 	return h, rest, nil
@@ -73,8 +74,8 @@ func readProxyHeader(r io.Reader) (h ProxyHeader, rest []byte, err error) {
 
 // rewriteUnspecToLocal reports whether b starts with a version 2 header for a client of unknown
 // address family (PROXY, UNSPEC). Package proxyproto rejects such a header but accepts the same one
-// with the LOCAL command, so the command is rewritten in b's buffer. begin holds the bytes received
-// so far.
+// with the LOCAL command, so the command is rewritten in b's buffer. The begin argument holds the
+// bytes received so far.
 func rewriteUnspecToLocal(b *bufio.Reader, begin []byte) bool {
 	const command, family = 12, 13
 	if sign := min(len(begin), command); sign == 0 || !bytes.Equal(begin[:sign], proxyproto.SIGV2[:sign]) {

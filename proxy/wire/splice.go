@@ -19,7 +19,8 @@ const maxSplices = 32
 // faster, and a slow client must accept a whole step within the write timeout.
 const spliceStep = 256 << 10
 
-// splices counts the running splices. It is global because the pipe limit is not per connection.
+// splices counts the running splices. It is global because the kernel limits pipe memory per user,
+// not per connection.
 var splices atomic.Int32
 
 // Splice moves n bytes from c to dst inside the kernel, or everything up to EOF if n is negative. A
@@ -62,12 +63,13 @@ func (c *Conn) Splice(dst *Conn, n int64) (moved int64, ok, fromDst bool, err er
 			step = min(step, n-moved)
 		}
 		if dst.writeTimeout > 0 {
-			// Any write starts before the read deadline, so measure the timeout from there.
+			// The splice may wait for data until the read deadline before it starts writing, so
+			// start the write timeout at that deadline.
 			until := time.Now()
 			if c.readUntil.After(until) {
 				until = c.readUntil
 			}
-			_ = dst.armWrite(until.Add(dst.writeTimeout)) // fails only if closed, which the write reports
+			_ = dst.armWrite(until.Add(dst.writeTimeout)) // fails only on a closed connection, which the write reports
 		}
 		var k int64
 		if p != nil {
@@ -87,7 +89,7 @@ func (c *Conn) Splice(dst *Conn, n int64) (moved int64, ok, fromDst bool, err er
 		fromDst = isWriteSideError(dst, err)
 	}
 	if dst.writeTimeout > 0 {
-		_ = dst.armWrite(time.Time{}) // fails only if closed
+		_ = dst.armWrite(time.Time{}) // fails only if the connection is closed
 	}
 	return moved, true, fromDst, unwrapDeadline(err)
 }

@@ -16,7 +16,8 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-// relay is worker ── from ═splice═ to ── client.
+// relay holds the two connections of a splice test. Data written to relay.worker arrives at
+// relay.from, is spliced to relay.to, and is read from relay.client.
 type relay struct {
 	worker, client *net.TCPConn
 	from, to       *Conn
@@ -45,7 +46,7 @@ func TestSpliceMovesExactLength(t *testing.T) { bothWays(t, spliceWhole) }
 
 func spliceWhole(t *testing.T, newRelay func(testing.TB) relay) {
 	r := newRelay(t)
-	body := bytes.Repeat([]byte("0123456789"), 500_000) // spans several steps of spliceStep
+	body := bytes.Repeat([]byte("0123456789"), 500_000) // much larger than spliceStep, so the splice takes several steps
 	var wg sync.WaitGroup
 	wg.Go(func() { r.worker.Write(body); r.worker.Write([]byte("the next answer")) })
 	got := make(chan []byte, 1)
@@ -86,7 +87,7 @@ func spliceLeavesNoDeadline(t *testing.T, newRelay func(testing.TB) relay) {
 	if _, err := r.from.Read(make([]byte, 9)); err != os.ErrDeadlineExceeded {
 		t.Fatal(err)
 	}
-	// A write deadline left behind by Splice would have expired by now.
+	// This write would time out if Splice had left its write deadline set.
 	if n, err := r.to.Write([]byte("and plainly")); n != 11 || err != nil {
 		t.Fatal(n, err)
 	}

@@ -20,9 +20,10 @@ const maxRawSyscallSize = 64 << 10
 
 // socketIO calls recvfrom(2) or sendto(2), which are cheaper on a socket than read(2) and write(2).
 //
-// Short transfers use a raw system call. With a regular one, the runtime's monitor thread (sysmon)
-// retakes the P from any call that lasts 20 µs, such as a write to a local peer, and then keeps
-// waking every 20 µs to find the next such call.
+// Short transfers use a raw system call, which bypasses the Go scheduler. During a regular call
+// that lasts 20 µs, such as a write to a local peer, the runtime's monitor thread (sysmon) hands
+// the goroutine's processor (P) to another thread. It then keeps waking every 20 µs to find the
+// next such call.
 func socketIO(call, fd uintptr, b []byte) (int, error) {
 	if len(b) == 0 {
 		return 0, nil
@@ -38,7 +39,7 @@ func socketIO(call, fd uintptr, b []byte) (int, error) {
 			return int(n), nil
 		case unix.EINTR:
 		case unix.EAGAIN:
-			return 0, syscall.EAGAIN // converting a constant to error does not allocate
+			return 0, syscall.EAGAIN // return the constant, because converting the variable e to error could allocate
 		default:
 			return 0, e
 		}
@@ -51,8 +52,8 @@ func hasNothingToRead(fd uintptr) bool {
 	return err == syscall.EAGAIN
 }
 
-// discardReceived discards up to most received bytes, or only counts them if flags has MSG_PEEK.
-// With MSG_TRUNC no buffer is needed; see tcp(7).
+// discardReceived discards received bytes, up to the given maximum. If flags contains MSG_PEEK, it
+// only counts them. It needs no buffer, because it passes MSG_TRUNC; see tcp(7).
 func discardReceived(fd uintptr, most, flags int) (int, error) {
 	for {
 		n, _, e := syscall.RawSyscall6(unix.SYS_RECVFROM, fd, 0, uintptr(most),
@@ -62,7 +63,7 @@ func discardReceived(fd uintptr, most, flags int) (int, error) {
 			return int(n), nil
 		case unix.EINTR:
 		case unix.EAGAIN:
-			return 0, syscall.EAGAIN // converting a constant to error does not allocate
+			return 0, syscall.EAGAIN // return the constant, because converting the variable e to error could allocate
 		default:
 			return 0, e
 		}

@@ -4,7 +4,7 @@ package wire
 // has buffered a partial record.
 type recordTracker struct {
 	header [5]byte // type, version, length (RFC 8446 section 5.1)
-	got    uint8   // bytes of header read so far
+	got    uint8   // bytes of the record header read so far
 	left   uint16  // bytes remaining in the current record
 }
 
