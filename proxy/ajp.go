@@ -22,9 +22,9 @@ type ajpExchange struct {
 	stream        ajp.Stream
 	request       ajp.Forward
 	in            []byte // bytes received from the worker
-	at, n         int    // in[at:n] is not parsed yet
+	at, n         int    // in[at:n] holds the received bytes that have not been parsed yet
 	out           []byte // the buffer for one request body packet
-	requested     int    // the most body bytes that the worker has requested
+	requested     int    // the most body bytes that the worker will accept in the next packet
 	begun         bool   // part of the response has arrived; GET_BODY_CHUNK does not count
 	connErr       error  // a connection error, reported once the buffered bytes are consumed
 	bodyWithheld  bool   // the worker requests a body that the client will not send
@@ -107,9 +107,11 @@ func (p *Proxy) sendAJP(x *exchange, d *route.Decision, t *target, u *upstream, 
 }
 
 // ping sends CPING and waits for CPONG. A timeout means that the worker is overloaded rather than
-// down, so it is not marked unreachable. On a new connection to its session's worker, a request
-// waits for the full response timeout. Any other request tries one more connection, however many
-// are idle, and then another worker.
+// down, so the worker is not marked unreachable.
+//
+// If the connection is new and leads to the worker that holds the request's session, ping waits for
+// the full response timeout. Otherwise, after a timeout, the request tries only one more connection
+// to this worker and then moves to another worker.
 func (k *ajpExchange) ping(d *route.Decision) *attemptError {
 	x, c := k.x, k.c
 	limit := shorterTimeout(milliseconds(k.u.config.Ping), maxPingTimeout)
@@ -164,7 +166,9 @@ func (k *ajpExchange) sendRequest() *attemptError {
 			x.out = ajp.AppendBody(x.out, x.clientBuf[b.start:b.start+first])
 		}
 	}
-	if k.stream.Due() && first == 0 { // the first body packet must wait for the client
+	// The worker expects a first body packet, but the client has sent no body data yet. Send only
+	// the headers.
+	if k.stream.Due() && first == 0 {
 		if c.Stale() {
 			return k.notSent(wire.ErrStale)
 		}
@@ -223,12 +227,14 @@ func (k *ajpExchange) readResponse() *attemptError {
 			k.headerLen = x.upstreamBufLen
 			return k.awaitFirstBodyBytes()
 		}
-		if now := time.Now(); now.Sub(k.began) >= minPollInterval { // see roundTrip.readResponse
+		// Endless 1xx responses never let a read time out, so also check the client and the time
+		// limits here.
+		if now := time.Now(); now.Sub(k.began) >= minPollInterval {
 			if err := k.checkAbort(now, now, k.timeout); err != nil {
 				return k.classifyError(err)
 			}
 		}
-		if status != 100 { // quorate sends 100 Continue itself
+		if status != 100 { // quorate sends its own 100 Continue, so the worker's is dropped
 			if err := x.downstream.writeInformational(&x.resp, x.upstreamBuf); err != nil {
 				return x.recordFailure(attemptError{kind: failedClientGone, err: err})
 			}
@@ -236,8 +242,9 @@ func (k *ajpExchange) readResponse() *attemptError {
 	}
 }
 
-// awaitFirstBodyBytes is the AJP version of roundTrip.awaitFirstBodyBytes. It also applies to
-// responses without a body, because END_RESPONSE always follows.
+// awaitFirstBodyBytes is the AJP version of roundTrip.awaitFirstBodyBytes: it briefly holds back
+// the response headers until more data arrives. It also waits if the response has no body, because
+// an END_RESPONSE packet always follows.
 func (k *ajpExchange) awaitFirstBodyBytes() *attemptError {
 	if k.at < k.n || k.connErr != nil || k.stream.Owes() || k.x.uploading() {
 		return nil
@@ -379,7 +386,7 @@ func (k *ajpExchange) pollWorker() {
 	if k.n == len(k.in) {
 		return
 	}
-	k.c.SetReadDeadline(time.Now().Add(minPollInterval)) // data or EOF is pending
+	k.c.SetReadDeadline(time.Now().Add(minPollInterval)) // Stale found data or EOF, so the read returns immediately
 	n, err := k.c.Read(k.in[k.n:])
 	k.n += n
 	switch {
@@ -395,8 +402,8 @@ func (k *ajpExchange) pollWorker() {
 type clientError struct{ error }
 
 // relayPackets relays the body of the AJP response in x.resp, and reports whether the worker
-// connection is reusable. length is the declared length, or -1 if unknown. If none is set, the
-// client receives no body. Excess bytes are discarded.
+// connection is reusable. The length argument is the declared body length, or -1 if unknown; bytes
+// beyond it are discarded. If the none argument is true, the client receives no body.
 func (p *Proxy) relayPackets(x *exchange, k *ajpExchange, length int64, none bool) bool {
 	left, dropped := length, 0
 	switch {
@@ -450,9 +457,9 @@ func (p *Proxy) relayPackets(x *exchange, k *ajpExchange, length int64, none boo
 // directWriteSize is the size above which data is written immediately instead of being buffered.
 const directWriteSize = 8 << 10
 
-// writeToClient sends k.in[from:to] to the client; known is set if the response has a
-// Content-Length. Small packets that arrived together are coalesced in x.out. Large ones are split
-// or bypass x.out, so that it never grows.
+// writeToClient sends k.in[from:to] to the client. The known argument is true if the response has a
+// Content-Length. Small packets that arrived together are coalesced in x.out. Large packets are
+// split or bypass x.out, so that x.out never grows.
 func (k *ajpExchange) writeToClient(from, to int, known bool) error {
 	x, piece := k.x, k.in[from:to]
 	if known && len(piece) > directWriteSize {
@@ -474,7 +481,8 @@ func (k *ajpExchange) writeToClient(from, to int, known bool) error {
 	return x.downstream.write(piece, len(x.out) > directWriteSize)
 }
 
-// closerOf is like the function closerOf, but also attributes request body errors to the client.
+// closerOf returns the party that the access log blames for err. Unlike the package-level closerOf,
+// it attributes request body errors to the client.
 func (k *ajpExchange) closerOf(err error) string {
 	switch err {
 	case errBodyTooLarge, errBodyTimeout, errBodyMalformed, errTrailers:

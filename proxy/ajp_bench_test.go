@@ -29,8 +29,8 @@ func startLeanWorker(b testing.TB, serve func(c net.Conn, buf []byte) bool) *wor
 	return w
 }
 
-// startLeanAJP starts an AJP worker that reads a body of size bytes and responds with responseSize
-// bytes.
+// startLeanAJP starts an AJP worker for benchmarks. The size and responseSize arguments are the
+// lengths of the request body and the response body.
 func startLeanAJP(b testing.TB, size, responseSize, packet int) *worker {
 	text := ajptest.Head(200, "Content-Length", strconv.Itoa(responseSize))
 	for left := responseSize; left > 0; {

@@ -16,7 +16,7 @@ func (k *ajpExchange) sendBodyPacket() error {
 	x := k.x
 	if x.expectsContinue() && !x.continueSent {
 		if x.status != 0 {
-			k.bodyWithheld = true // too late for 100 Continue: the response has started
+			k.bodyWithheld = true // the client waits for 100 Continue, which cannot follow a final response
 		} else {
 			x.continueSent = true
 			if x.sendContinue() != nil {
@@ -59,7 +59,8 @@ func (k *ajpExchange) sendBodyPacket() error {
 }
 
 // write sends b to the worker, and checks for timeouts and client disconnects while it is blocked.
-// over is a reason to abandon the exchange; err is an error on the worker connection.
+// The first result is a reason to abandon the exchange; the second is an error on the worker
+// connection.
 func (k *ajpExchange) write(b []byte) (over, err error) {
 	k.c.SetWriteTimeout(maxPollInterval)
 	defer k.c.SetWriteTimeout(k.timeout)

@@ -272,7 +272,8 @@ func TestAJPOverHTTP2(t *testing.T) {
 	resp.Body.Close()
 }
 
-// A response larger than the buffer ends the wait for the request body, just as a small one does.
+// An early response reaches the client while the request body is still pending, even if the
+// response is larger than the proxy's buffer.
 func TestAJPLargeEarlyResponseOverHTTP2(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
@@ -306,7 +307,7 @@ func TestAJPStreamingEarlyResponseOverHTTP2(t *testing.T) {
 	transport := &http.Transport{Protocols: new(http.Protocols), ExpectContinueTimeout: patience}
 	transport.Protocols.SetUnencryptedHTTP2(true)
 	defer transport.CloseIdleConnections()
-	awaited := make(chan struct{}) // net/http reports 100 Continue by reading the body
+	awaited := make(chan struct{}) // closed when the client has received 100 Continue
 	w := startAJP(t, func(c *ajpConn, _ *ajptest.Request) bool {
 		if !c.writePackets(ajptest.Ask(100)) {
 			return false

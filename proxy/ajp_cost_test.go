@@ -124,8 +124,8 @@ func costSoFar() resourceCost {
 	return s
 }
 
-// runLoadProcess runs a worker and four clients in the child process. Each line of input starts one
-// round.
+// runLoadProcess runs a worker and four clients in the child process. Each line on standard input
+// starts one batch of requests.
 func runLoadProcess(t testing.TB) {
 	f := strings.Fields(os.Getenv("QUORATE_LOAD"))
 	number := func(i int) int { n, _ := strconv.Atoi(f[i]); return n }

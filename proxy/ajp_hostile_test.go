@@ -15,7 +15,8 @@ import (
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
-// A misbehaviour is an invalid AJP response. The worker sends say in one write.
+// A misbehaviour is an invalid AJP response. The say field holds its bytes, which the worker sends
+// in one write.
 type misbehaviour struct {
 	name   string
 	say    string
@@ -26,7 +27,7 @@ type misbehaviour struct {
 }
 
 // misbehaviours returns protocol violations: malformed packets, packets out of order and wrong
-// lengths. The worker never reads the body that it requests with Ask.
+// lengths. In the cases that request body data (ajptest.Ask), the worker never reads that data.
 func misbehaviours(id string) []misbehaviour {
 	var (
 		head   = ajptest.Head(200)

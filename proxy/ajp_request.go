@@ -15,8 +15,8 @@ import (
 
 // AJP holds the settings for AJP workers.
 type AJP struct {
-	MaxPacketBytes int    // for outgoing packets; default 8 KiB, at most 64 KiB
-	Secret         string // not sent if empty
+	MaxPacketBytes int    // the size limit of outgoing packets; default 8 KiB, at most 64 KiB
+	Secret         string // the AJP connector's shared secret; not sent if empty
 	// CPingAfterIdle is the idle time after which a connection is checked with CPING before reuse.
 	// If it is 0, every connection is checked.
 	CPingAfterIdle time.Duration
@@ -58,7 +58,7 @@ func (p *Proxy) appendForward(x *exchange, to []byte, d *route.Decision, k *ajpE
 	}
 	length := int64(-1)
 	switch {
-	case b.present && b.complete: // AJP has no trailers
+	case b.present && b.complete: // the whole body has arrived; send its length, since AJP cannot carry trailers anyway
 		length = int64(b.end - b.start)
 	case b.chunked:
 		f.Chunked()
@@ -126,8 +126,8 @@ func (k *ajpExchange) addRuleHeaders() {
 	}
 }
 
-// passesToAJP reports whether f is a trusted proxy's header that AJP workers receive unchanged,
-// although it is regenerated for HTTP workers.
+// passesToAJP reports whether f is a forwarding header from a trusted proxy that is passed to AJP
+// workers unchanged. For HTTP workers, quorate regenerates these headers instead.
 func (x *exchange) passesToAJP(f *http1.Field) bool {
 	return f.ID == http1.XForwardedServer && x.peer.Trusted || f.ID == http1.Forwarded && x.origin.Agreed
 }

@@ -97,7 +97,8 @@ func TestAJPLimits(t *testing.T) {
 	w.strict = true
 	r.register("w1", w.worker, isAJP)
 	r.get("/").want(t, 200, "fine")
-	many := func(n int) string { return strings.Repeat("X: y\r\n", n-2) + "X: y" } // n includes X-Request-Id
+	// many returns n-1 header lines; the X-Request-Id that quorate adds brings the total to n.
+	many := func(n int) string { return strings.Repeat("X: y\r\n", n-2) + "X: y" }
 	for _, x := range []struct {
 		target, header string
 		status         int
@@ -178,9 +179,9 @@ func TestAJPPingFails(t *testing.T) {
 	}
 }
 
-// A GET is retried if its connection closes before a response. A POST whose body was sent is not,
-// and nothing is once the response has started. Tomcat also requests the body of a GET if a servlet
-// reads it.
+// A GET is retried if its connection closes before a response. A POST whose body was sent is not
+// retried, nor is any request whose response has started. A worker can also ask for the body of a
+// GET, as Tomcat does if a servlet reads it.
 func TestAJPRetries(t *testing.T) {
 	for _, x := range []struct {
 		name, request string
@@ -369,7 +370,7 @@ func TestAJPForwardsClientDetails(t *testing.T) {
 	// The TLS session between a front-end proxy and this replica is not the client's.
 	front, addr, _ := runTLS(t, func(c *Config) {
 		c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
-		c.Upstream.PreserveHost = false // applies only to HTTP workers
+		c.Upstream.PreserveHost = false // AJP workers get the client's Host regardless of this setting
 	})
 	front.register("w1", w.worker, isAJP)
 	over, err := tls.Dial("tcp", addr, &tls.Config{InsecureSkipVerify: true})
@@ -400,7 +401,7 @@ func TestAJPProbe(t *testing.T) {
 		t.Error("it does not answer, and is not suspect")
 	}
 	w.setPingHandler(nil)
-	r.get("/").want(t, 200, "") // the only worker is used anyway, and its response clears the mark
+	r.get("/").want(t, 200, "") // a suspect worker is used if it is the only one; responding makes it healthy
 	if r.table.Load().Node("w1").Suspect() {
 		t.Error("it has answered")
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-// Autobahn's fuzzing client gets the same results from an echo server through quorate as directly,
-// for every frame and close in both directions.
+// Autobahn's WebSocket conformance tests give the same results through quorate as when they connect
+// directly to the echo server.
 func TestSoakAutobahn(t *testing.T) {
 	wstest, err := exec.LookPath("wstest")
 	if err != nil {
@@ -73,8 +73,8 @@ func TestSoakAutobahn(t *testing.T) {
 	if err := json.Unmarshal(b, &all); err != nil {
 		t.Fatal(err)
 	}
-	// The echo server closes the connection after an invalid frame. Whether its last echo arrives
-	// first depends on timing, and NON-STRICT only means that it did not.
+	// Treat NON-STRICT as OK. It only means that the echo server closed the connection after an
+	// invalid frame before its last echo arrived, which depends on timing.
 	passed := func(r result) result {
 		if r.Behavior == "NON-STRICT" {
 			r.Behavior = "OK"

@@ -34,7 +34,8 @@ const (
 // exchange.clientBuf[start:end] until they are sent.
 //
 // A body that fits the buffer stays there and can be sent again on a retry. Once any byte has been
-// consumed (see taken), the buffer can be overwritten, and the body is never sent a second time.
+// consumed (the taken field is set), the buffer can be overwritten, and the body is never sent a
+// second time.
 type requestBody struct {
 	present      bool
 	chunked      bool  // the length is unknown, so the body is forwarded in chunks
@@ -43,10 +44,10 @@ type requestBody struct {
 	raw          int   // clientBuf[raw:clientBufLen] is not decoded yet
 	remaining    int64 // bytes still to be received, if the length is known
 	total        int64 // bytes received
-	limit        int64 // the maximum for total; 0 means no limit
+	limit        int64 // the maximum body size in bytes; 0 means no limit
 	complete     bool  // the last byte has arrived, including trailers
 	taken        bool  // bytes were consumed, so the body cannot be resent
-	lost         bool  // bytes were lost in a splice pipe, so the next request cannot be located
+	lost         bool  // a failed splice(2) lost bytes, so the start of the next request is unknown
 	truncated    bool  // the worker did not receive the whole body
 	chunks       http1.Chunked
 
@@ -256,7 +257,7 @@ func (x *exchange) discardBody() bool {
 		return true
 	case b.lost:
 		return false
-	case x.req.Expect: // the client may or may not send the body
+	case x.req.Expect: // a client that expects 100 Continue may never send the body
 		return false
 	case b.complete:
 		return true
@@ -264,7 +265,7 @@ func (x *exchange) discardBody() bool {
 		return false
 	}
 	if x.downstream != &x.h1 {
-		return true // HTTP/2 closes only the stream
+		return true // over HTTP/2, an unread body affects only its stream, not the connection
 	}
 	t := *x.tuning
 	t.Timeouts.Body, t.BodyMinRate = discardTimeout, 0
@@ -298,8 +299,8 @@ type bodyPump struct {
 	finalWrite atomic.Bool   // the final piece is being written
 	ended      atomic.Bool
 	progress   atomic.Int64 // the time of the last write, in Unix nanoseconds
-	clientErr  error        // valid once ended is set
-	workerErr  error        // valid once ended is set
+	clientErr  error        // the error from reading the client's body; valid once ended is true
+	workerErr  error        // the error from writing to the worker; valid once ended is true
 }
 
 // startPump starts streaming the rest of the body to c.
@@ -324,7 +325,7 @@ func (x *exchange) stopPump() bool {
 		m.conn.Interrupt()
 	}
 	<-m.done
-	m.conn.Resume() // the body may have been sent completely despite the interrupt
+	m.conn.Resume() // undo the interrupt: if the body was sent completely, the connection is still usable
 	m.conn = nil
 	x.downstream.resume()
 	x.body.truncated = m.clientErr != nil || m.workerErr != nil
@@ -332,7 +333,8 @@ func (x *exchange) stopPump() bool {
 }
 
 // pumpWatchesClient reports whether the pump would notice a client disconnect, because it is
-// reading from the client or soon will be. That is not so when it is blocked writing to the worker.
+// reading from the client or soon will be. A pump that is blocked writing to the worker would not
+// notice.
 func (x *exchange) pumpWatchesClient() bool {
 	m := &x.pump
 	return m.conn != nil && !m.ended.Load() && time.Now().UnixNano()-m.progress.Load() < int64(minPollInterval)
@@ -479,8 +481,9 @@ func appendTrailers(to []byte, c *http1.Chunked) []byte {
 	return append(to, "\r\n"...)
 }
 
-// spliceBody moves part of a long body with splice(2). handled is false if the connections do not
-// support that.
+// spliceBody moves part of a long body with splice(2). The handled result is false if the
+// connections do not support splicing. fault is an error on the client's side, and failed is an
+// error on the worker's side.
 func (m *bodyPump) spliceBody() (handled bool, fault, failed error) {
 	x, b := m.x, &m.x.body
 	from := x.downstream.spliceConn()
@@ -489,12 +492,15 @@ func (m *bodyPump) spliceBody() (handled bool, fault, failed error) {
 	}
 	now := time.Now()
 	from.SetReadDeadline(x.bodyDeadline(now))
-	// Leave the tail to be copied, because m.finalWrite must be set before the last byte is sent.
+	// Do not splice the end of the body. The copying code sends it, because that code sets
+	// m.finalWrite before it writes the last byte.
 	n, ok, workers, err := from.Splice(m.conn.Conn, min(b.remaining-minSplice/2, maxSplice))
 	if !ok {
 		return false, nil, nil
 	}
-	if !from.Stale() { // if more data is pending, the worker was the bottleneck
+	// Count the time against the client only if no more of its data is pending. Otherwise the
+	// worker was the bottleneck.
+	if !from.Stale() {
 		b.waited += time.Since(now)
 	}
 	b.taken = true
@@ -509,7 +515,9 @@ func (m *bodyPump) spliceBody() (handled bool, fault, failed error) {
 	case workers:
 		return true, nil, err
 	case n > 0 && errors.Is(err, os.ErrDeadlineExceeded) && !x.h1.stopped.Load():
-		b.lost = false // slow but progressing: the pipe is empty, and the next piece gets a new deadline
+		// The client is slow but still sending. No bytes remain in the pipe, so continue with a new
+		// deadline.
+		b.lost = false
 		return true, nil, nil
 	}
 	return true, x.h1.classifyReadError(err), nil

@@ -5,8 +5,8 @@ import "time"
 // rateGrace is how long a body can be slower than traffic.body_min_rate.
 const rateGrace = 5 * time.Second
 
-// bodyDeadline returns when more of the body must have arrived, for a wait that starts at start.
-// The zero time means no limit.
+// bodyDeadline returns the time by which more of the body must arrive, for a wait that began at the
+// given time. The zero time means no limit.
 func (x *exchange) bodyDeadline(start time.Time) (deadline time.Time) {
 	b := &x.body
 	if d := x.tuning.Timeouts.Body; d > 0 {
@@ -27,10 +27,12 @@ func (x *exchange) startBodyWait() {
 	x.bodyWaitDeadline = x.bodyDeadline(x.body.waitStart)
 }
 
-// admitSlowUpload exempts a body from the minimum rate that it has just missed, and reports whether the wait continues.
+// admitSlowUpload is called when a body falls below the minimum rate. It exempts the body from that
+// rate if possible, and reports whether it did.
 //
-// A body of unknown length can be a channel that is mostly idle, such as that of the Jenkins CLI. A slow POST attack
-// looks the same but needs many requests, so only Tuning.MaxSlowUploads bodies are exempt at a time.
+// A body of unknown length can be a mostly idle channel, such as that of the Jenkins CLI. A slow
+// POST attack looks the same but needs many requests, so only Tuning.MaxSlowUploads bodies are
+// exempt at a time.
 func (x *exchange) admitSlowUpload() bool {
 	b, timeout := &x.body, x.tuning.Timeouts.Body
 	if !b.chunked || b.slow || x.tuning.BodyMinRate <= 0 || timeout > 0 && time.Since(b.waitStart) >= timeout {
@@ -45,7 +47,7 @@ func (x *exchange) admitSlowUpload() bool {
 	return true
 }
 
-// releaseSlowUpload ends the exemption, if the body has one.
+// releaseSlowUpload ends the body's exemption from the minimum rate, if it has one.
 func (x *exchange) releaseSlowUpload() {
 	if x.body.slow {
 		x.body.slow = false

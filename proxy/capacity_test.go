@@ -13,7 +13,8 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-// gatedWorker responds with its name, but holds each request for /block until it can receive from release.
+// gatedWorker responds with its name. A request for /block first waits for a value on the release
+// channel.
 type gatedWorker struct {
 	*worker
 	r       *rig
@@ -133,7 +134,7 @@ func TestSaturationExpires(t *testing.T) {
 	for _, step := range []struct {
 		at    time.Duration
 		full  bool
-		since time.Duration // -1 if not saturated
+		since time.Duration // the expected start of saturation in seconds; -1 if not saturated
 	}{{0, false, -1}, {1, true, 1}, {5, true, 1}, {15, false, 1}, {16, false, -1}, {17, true, 17}, {60, true, 60}} {
 		want := start.Add(step.since * time.Second)
 		if step.since < 0 {
@@ -145,7 +146,8 @@ func TestSaturationExpires(t *testing.T) {
 	}
 }
 
-// After a burst, a worker with one thread per connection must get its threads back for other replicas.
+// After a burst, surplus idle connections are closed. A worker with one thread per connection needs
+// those threads to serve other replicas.
 func TestSurplusConnectionsCloseAfterABurst(t *testing.T) {
 	const burst = 3 * defaultMaxIdle
 	r := startProxy(t, nil)
@@ -197,7 +199,8 @@ func TestStreamsDoNotUseUpThePool(t *testing.T) {
 	}
 }
 
-// Only event streams are exempt from the limit, not every response that takes long.
+// Only event streams are exempt from the worker's connection limit. A slow download still counts
+// towards it.
 func TestSlowDownloadKeepsItsPoolSlot(t *testing.T) {
 	r := runWithPoolLimit(t, 1, patience)
 	r.register("w1", startWorker(t, func(c net.Conn, q *receivedRequest) bool {

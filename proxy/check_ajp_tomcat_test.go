@@ -43,7 +43,8 @@ func TestCheckAJPTomcat(t *testing.T) {
 		r.register("w1", at(s.addr), isAJP)
 		exerciseServlets(t, r)
 		exerciseOverTLS(t, r, secure, client)
-		// A client can send its next request before END_RESPONSE has been read.
+		// Allow several connections: a client can send its next request before the proxy has read
+		// END_RESPONSE and freed the previous connection.
 		if n := idle(r); n == 0 || n > 8 {
 			t.Errorf("%d idle connections behind all that", n)
 		}

@@ -127,7 +127,7 @@ func TestCheckHTTP2Clients(t *testing.T) {
 			if got := curl("-o", "/dev/null", "-w", "%{size_download}", server+"/bytes/20000000"); got != "20000000" {
 				t.Errorf("20 MB down: %s", got)
 			}
-			for range 5 { // how much curl has sent by then varies
+			for range 5 { // repeat, because the amount that curl has uploaded before the 403 varies
 				if got := curl("-T", large, server+"/refuses"); got != " 2 403" {
 					t.Errorf("an upload that nobody wants: %s", got)
 				}

@@ -12,11 +12,12 @@ import (
 	"testing"
 )
 
-// h2spec is the latest version that is available from a module proxy.
+// h2spec is the HTTP/2 conformance tool, in the latest version that is available from a module
+// proxy.
 const h2spec = "github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible"
 
-// notHTTP2 is a case that fails without TLS, because the listener also accepts HTTP/1.1 and
-// responds in that protocol.
+// notHTTP2 names an h2spec case that is expected to fail without TLS: the listener also accepts
+// HTTP/1.1, so it treats an invalid preface as an HTTP/1.1 request.
 const notHTTP2 = "Sends invalid connection preface"
 
 // h2spec tests conformance to RFC 7540 and RFC 7541. Apart from priorities, RFC 9113 has the same

@@ -28,7 +28,7 @@ type clientConn struct {
 	peer      forwarded.Peer
 	requests  int
 	pinned    pinnedConns
-	noData    bool // the last read found no data, not even buffered by TLS
+	noData    bool // the last read found no data in the socket or in the TLS buffer
 	turn      goroutines.Turn
 	idleSince time.Time     // when the last request completed
 	idle      atomic.Bool   // no request has started, so the connection can be closed
@@ -50,8 +50,8 @@ type clientConn struct {
 const parkAfter = time.Second
 
 // serve handles requests until the connection ends, and then closes it. It returns early if it
-// parks the connection (see parkAfter). rested is set if the connection was parked and data has
-// arrived.
+// parks the connection (see parkAfter). The rested argument is true if the connection is resuming
+// from being parked because data has arrived.
 func (c *clientConn) serve(rested bool) {
 	for ; ; rested = false {
 		if h := c.h2.Load(); h != nil {
@@ -92,15 +92,16 @@ func (c *clientConn) Take() []byte {
 
 // Give implements wire.Buffers. It releases the exchange if there was no data after all.
 func (c *clientConn) Give() {
-	c.l.p.exchanges.Put(c.x) // unused, so it needs no reset
+	c.l.p.exchanges.Put(c.x) // the exchange was never used, so it needs no reset
 	c.x, c.noData = nil, true
 }
 
-// awaitRequest waits for the first bytes of a request, and sets begun if they have arrived. It sets
-// idles if the connection should be parked. If neither is set, the connection must be closed.
+// awaitRequest waits for the first bytes of a request. It returns begun = true if they have
+// arrived, or idles = true if the connection should be parked. If both are false, the caller must
+// close the connection.
 func (c *clientConn) awaitRequest(rested bool) (begun, idles bool) {
 	if c.x != nil {
-		return true, false // already read, for example a pipelined request
+		return true, false // the request's first bytes are already buffered, for example by pipelining
 	}
 	c.turn.Yield()
 	p := c.l.p
@@ -122,7 +123,9 @@ func (c *clientConn) awaitRequest(rested bool) (begun, idles bool) {
 		if c.noData {
 			return false, true
 		}
-		c.conn.Arm(time.Now(), p.parkAfter, 2*p.parkAfter) // the deadline passed before the first read
+		// The deadline expired before the socket was read, so the connection may not be idle. Read
+		// again.
+		c.conn.Arm(time.Now(), p.parkAfter, 2*p.parkAfter)
 		n, err = c.conn.ReadIdle(c)
 	}
 	if !c.idle.CompareAndSwap(true, false) && n > 0 {
@@ -214,9 +217,9 @@ func (c *clientConn) serveRequest() bool {
 	return true
 }
 
-// finishLastRequest releases x after the connection's last request. If orderly is set, it lingers
-// as needed so that the client can read the response. It always returns false, which makes serve
-// close the connection.
+// finishLastRequest releases x after the connection's last request. If the orderly argument is
+// true, it performs a lingering close where needed, so that the client can read the response. It
+// always returns false, which makes serve close the connection.
 func (c *clientConn) finishLastRequest(x *exchange, orderly bool) bool {
 	linger := x.lingering
 	orderly = orderly && !x.broken && !x.tunnelled
@@ -231,7 +234,9 @@ func (c *clientConn) finishLastRequest(x *exchange, orderly bool) bool {
 // countBytes adds the bytes transferred since the last call to the metrics.
 func (c *clientConn) countBytes(shard int) {
 	in, out, counts := c.conn.ReadBytes(), c.conn.Written(), c.l.p.stats.counts
-	counts.Add(shard, countReceived, int64(in-c.in.Swap(in))) // concurrent streams can swap in any order; the deltas still add up
+	// Concurrent HTTP/2 streams can call Swap in any order. A single difference can then be
+	// negative, but the sum is correct.
+	counts.Add(shard, countReceived, int64(in-c.in.Swap(in)))
 	counts.Add(shard, countSent, int64(out-c.out.Swap(out)))
 }
 
@@ -248,7 +253,9 @@ func (c *clientConn) readHeaders(x *exchange) bool {
 			}
 		} else {
 			n, bad := x.req.Parse(x.clientBuf[:x.clientBufLen], limits)
-			if !c.l.h1 && (n == 0 || !x.isOwnHealthCheck()) { // quorate's own health check is small and arrives in one piece
+			// An HTTP/2-only listener refuses HTTP/1, except for quorate's own health check. That
+			// request is small, so incomplete headers (n == 0) are refused too.
+			if !c.l.h1 && (n == 0 || !x.isOwnHealthCheck()) {
 				bad = errOnlyHTTP2
 			}
 			if bad != nil {

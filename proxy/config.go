@@ -33,11 +33,11 @@ type Config struct {
 	// connections while it waits for in-flight requests. nil means false.
 	LastReplica func() bool
 
-	Tuning                 // the initial values
-	MaxStreams        int  // per HTTP/2 connection
+	Tuning                 // the initial values; Proxy.Tune replaces them
+	MaxStreams        int  // the maximum number of concurrent streams per HTTP/2 connection
 	Underscores       bool // forward headers whose names contain "_"
 	Path              route.PathOptions
-	DisallowedMethods []string // refused with 405; CONNECT always is
+	DisallowedMethods []string // methods that are refused with 405; CONNECT is always refused
 
 	Upstream Upstream
 
@@ -84,34 +84,34 @@ type Listener struct {
 
 // Timeouts holds the timeouts of client connections.
 type Timeouts struct {
-	Header time.Duration // for the request headers, from their first byte or from accept
-	Body   time.Duration // between two reads of a request body
-	Write  time.Duration // for each write of up to 1 MB
-	Idle   time.Duration // between two requests
+	Header time.Duration // time to send the request headers, measured from their first byte or from accept
+	Body   time.Duration // the longest pause between two reads of a request body
+	Write  time.Duration // time allowed for each write of up to 1 MB to the client
+	Idle   time.Duration // the longest pause between two requests
 }
 
-// Limits holds the limits on clients. Each comment gives the response to exceeding the limit.
+// Limits holds the limits on clients.
 type Limits struct {
-	Connections           int   // across all listeners; 503, and the connection is closed
-	HeaderBytes           int   // 431
-	Headers               int   // header lines as sent to the worker, including Host; 431
-	RequestLineBytes      int   // 414
-	BodyBytes             int64 // 413
+	Connections           int   // total for all listeners; further connections get 503 and are closed
+	HeaderBytes           int   // larger request headers get 431
+	Headers               int   // header lines as sent to the worker, including Host; more get 431
+	RequestLineBytes      int   // a longer request line gets 414
+	BodyBytes             int64 // a larger request body gets 413
 	RequestsPerConnection int   // the last response has Connection: close
 }
 
 // Upstream holds the settings for connections to workers.
 type Upstream struct {
-	ConnectTimeout  time.Duration // the worker's ping applies if it is shorter; default 3 s
-	ResponseTimeout time.Duration // between two reads of a response; if 0, the worker's Timeout or DefaultTimeout
+	ConnectTimeout  time.Duration // default 3 s; the worker's registered ping timeout applies if it is shorter
+	ResponseTimeout time.Duration // the longest wait for response data; 0 selects the worker's Timeout, or else DefaultTimeout
 	DefaultTimeout  time.Duration // default 60 s
-	MaxRequestTime  time.Duration // for a whole request, except tunnels
+	MaxRequestTime  time.Duration // the time limit for a whole request; does not apply to tunnels
 
 	// MaxConnections limits the connections to each worker, excluding tunnels and event streams.
 	// Further requests wait up to ConnectTimeout and then get 503.
 	MaxConnections int
-	MaxIdle        *int          // per worker; if nil, the worker's smax or 8
-	IdleTimeout    time.Duration // if 0, the worker's ttl, at most 15 s
+	MaxIdle        *int          // idle connections kept per worker; nil selects the worker's smax, or else 8
+	IdleTimeout    time.Duration // closes idle connections; 0 selects the worker's ttl, capped at 15 s
 
 	Retry                  Retry
 	PreserveHost           bool  // forward the client's Host header
@@ -127,7 +127,7 @@ type Upstream struct {
 // Retry controls when a request is retried on another worker.
 type Retry struct {
 	Max       *int    // retries after the first attempt; if nil, the balancer's Maxattempts
-	Budget    float64 // the fraction of a balancer's requests to retry; 3 per second are always allowed
+	Budget    float64 // the fraction of a balancer's requests that may be retried; 3 per second are always allowed
 	WithQuery bool    // also retry requests that have a query string
 }
 

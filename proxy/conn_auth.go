@@ -83,8 +83,8 @@ func (l *pinnedConns) closeAll() {
 	*l = nil
 }
 
-// lastWorker returns the worker of the most recently pinned connection, or nil. Every step of a
-// login must reach the same worker, before there is a sticky session to ensure that.
+// lastWorker returns the worker of the most recently pinned connection, or nil. All steps of a
+// login must reach the same worker, and no sticky session exists yet to ensure that.
 func (l *pinnedConns) lastWorker() *route.Node {
 	if l == nil || len(*l) == 0 {
 		return nil

@@ -163,7 +163,8 @@ func TestIdlePinnedConnectionYieldsToFullPool(t *testing.T) {
 	}
 }
 
-// A front-end proxy can send the requests of many clients on one connection.
+// A front-end proxy can send the requests of many clients on one connection. One client's login
+// must not apply to the others.
 func TestLoginBehindProxy(t *testing.T) {
 	r := startProxy(t, func(c *Config) { c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")} })
 	loginWorker(t, r, "w1", "http")

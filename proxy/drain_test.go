@@ -43,7 +43,7 @@ func TestListenerClosedByOwner(t *testing.T) {
 func TestDrainSilentClient(t *testing.T) {
 	testenv.SkipIfShort(t)
 	r := startProxy(t, nil)
-	r.idleGrace = patience // the grace period ends early with the last connection
+	r.idleGrace = patience // a long grace period costs no time: it ends when the last connection closes
 	r.register("w1", startWorker(t, respondWithName("w1")))
 	r.get("/", "Connection: close").want(t, 200, "w1") // proves that the proxy is accepting
 	c := dial(t, r.addr)
@@ -56,11 +56,11 @@ func TestDrainSilentClient(t *testing.T) {
 	}
 }
 
-// During a shutdown under load, every connected client gets a response, and the last one announces
-// that the connection closes.
+// During a shutdown under load, every connected client gets a response, and the last response on
+// each connection has Connection: close.
 func TestDrainUnderLoadLosesNoRequest(t *testing.T) {
 	r := startProxy(t, nil)
-	r.idleGrace = patience // the grace period ends early with the last connection
+	r.idleGrace = patience // a long grace period costs no time: it ends when the last connection closes
 	w := startWorker(t, func(c net.Conn, q *receivedRequest) bool {
 		time.Sleep(time.Millisecond)
 		return respondWithName("ok")(c, q)
@@ -194,7 +194,7 @@ func TestDrainServesIdleConnectionOnce(t *testing.T) {
 	}
 }
 
-// Drain has nothing to do before or after Run.
+// If Run was never called, Drain only closes the listeners.
 func TestDrainWithoutRun(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -31,10 +31,10 @@ type exchange struct {
 
 	// Set when the exchange is created.
 	p                 *Proxy
-	shard             int         // the shard for its counters
-	gone              func() bool // reports a client disconnect or an abort; allocated once
-	goneWhileDialling func() bool // like gone, but also reports slow dials; allocated once
-	runPump           func()      // pump.run; allocated once
+	shard             int         // the index of the metrics shard that this exchange updates
+	gone              func() bool // reports a client disconnect or an abort; stored to avoid allocating a closure
+	goneWhileDialling func() bool // like the gone field, but also reports slow dials
+	runPump           func()      // pump.run, stored to avoid allocating a closure
 
 	// Set by the client connection before each request.
 	tuning     *Tuning // the settings in effect when the request arrived
@@ -43,9 +43,10 @@ type exchange struct {
 	h1         h1 // the downstream for an HTTP/1 client
 	h2         h2 // the downstream for an HTTP/2 client
 	peer       *forwarded.Peer
-	pinned     *pinnedConns // those of the client connection; nil for HTTP/2
+	pinned     *pinnedConns // the client connection's pinned worker connections; nil for HTTP/2
 
-	// Memory that is reused across requests. Each is emptied by reset or overwritten before use.
+	// Memory that is reused across requests. Each field is emptied by reset or overwritten before
+	// use.
 	clientBuf      []byte // the request headers, followed by buffered body bytes
 	clientBufLen   int    // the number of valid bytes in clientBuf
 	req            http1.Request
@@ -56,11 +57,11 @@ type exchange struct {
 	resp           http1.Response
 	chunks         http1.Chunked // decodes a chunked response
 	out            []byte        // pending output: first for the worker, then for the client
-	buffers        *ioBuffers    // backs upstreamBuf and out
+	buffers        *ioBuffers    // the pooled memory behind upstreamBuf and out
 	matched        route.Matched // the rules that match the request
 	rewritten      []byte        // the response headers after rewriting
-	cookies        []string      // backs facts.Cookies
-	scratch        []byte        // backs the strings in facts that cannot alias clientBuf
+	cookies        []string      // storage for facts.Cookies
+	scratch        []byte        // storage for strings in the facts field that cannot point into clientBuf
 	setCookie      []byte        // quorate's own session cookie, to add to the response
 	idBytes        [ulid.EncodedSize]byte
 	logRecord      accesslog.Record
@@ -82,7 +83,7 @@ type requestState struct {
 	connecting   time.Duration // time spent dialling; negative if there was no dial
 	firstByte    time.Duration // time to the first response byte; negative until then
 	deadline     time.Time     // when max_request_time expires; zero if unlimited
-	balancer     string        // noBalancer until one is selected
+	balancer     string        // the name of the selected balancer, or noBalancer
 	worker       string
 	context      string
 	sessionRoute string // the route in the session ID
@@ -92,7 +93,7 @@ type requestState struct {
 	page         string // a maintenance page that overrides the error page
 	failedOver   bool   // the session failed over to another worker
 	closing      bool   // close the client connection after this exchange
-	lingering    bool   // the client may still be sending
+	lingering    bool   // the client may still be sending, so a lingering close is needed
 	broken       bool   // the client connection is unusable
 	tunnelled    bool   // the exchange was upgraded to a tunnel
 	streaming    bool   // the worker's connection is detached from its pool; see beginStream
@@ -110,7 +111,7 @@ type requestState struct {
 	lastErr         *attemptError  // the previous attempt's error; points to errStorage
 	errStorage      attemptError   // avoids allocating an attemptError
 
-	polling          bool        // downstream.readBody returns errNoBytes after each poll interval
+	polling          bool        // if true, downstream.readBody gives up with errNoBytes after each poll interval
 	bodyWaitDeadline time.Time   // when the current wait for the body times out; zero if unlimited
 	upstreamConn     *workerConn // the worker connection in use
 	upstream         *upstream
@@ -132,14 +133,14 @@ type downstream interface {
 	disconnected() bool
 	// writeInformational sends the 1xx response r, which was parsed from b.
 	writeInformational(r *http1.Response, b []byte) error
-	// writeHeaders starts the response r, which was parsed from b. length is the body length, or -1
-	// if unknown. If none is set, no body follows, whatever the headers declare. The headers may be
-	// buffered until the next write.
+	// writeHeaders starts the response r, which was parsed from b. The length argument is the body
+	// length, or -1 if unknown. If the none argument is true, no body follows, whatever the headers
+	// declare. The headers may be buffered until the next write.
 	writeHeaders(r *http1.Response, b []byte, length int64, none bool) error
-	// withdraw discards a response that is still entirely buffered, and reports whether it could.
+	// withdraw discards the response if none of it has been sent yet, and reports whether it did.
 	withdraw() bool
-	// write sends part of the body. If more is set, it flushes, because the next part may be
-	// delayed. Otherwise the caller must call write or end immediately afterwards.
+	// write sends part of the body. If the more argument is true, it flushes, because the next part
+	// may be delayed. Otherwise the caller must call write or end immediately afterwards.
 	write(b []byte, more bool) error
 	// end flushes the response and sends the trailers of c, which can be nil.
 	end(c *http1.Chunked) error
@@ -148,7 +149,7 @@ type downstream interface {
 	switchProtocols(r *http1.Response, b []byte) (tunnelEnd, wire.Socket)
 	// abort signals to the client that the response is incomplete.
 	abort()
-	// spliceConn returns the connection for splice(2), or nil if TLS or HTTP/2 wraps the bytes.
+	// spliceConn returns the connection to use for splice(2), or nil if it uses TLS or HTTP/2.
 	spliceConn() *wire.Conn
 }
 

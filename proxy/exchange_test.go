@@ -44,7 +44,7 @@ func TestExchangeResetClearsRequestValues(t *testing.T) {
 	if n := len(x.cookies) + len(x.setCookie) + len(x.out) + len(x.body.chunks.Fields) + len(x.body.chunks.Trailers); n != 0 {
 		t.Errorf("%d elements remain in the reused slices, want 0", n)
 	}
-	x.body.chunks.Fields, x.body.chunks.Trailers = nil, nil // only their capacity remains
+	x.body.chunks.Fields, x.body.chunks.Trailers = nil, nil // reset keeps these slices' memory, so exclude them from the comparison
 	if !reflect.DeepEqual(x.body, fresh.body) {
 		t.Errorf("body is %+v, want %+v", x.body, fresh.body)
 	}

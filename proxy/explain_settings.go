@@ -25,8 +25,9 @@ func (p *Proxy) Settings() *Config {
 	return &c
 }
 
-// Inspect runs the checks of the data path on a request without sending it, for `quorate why`. headers are complete
-// lines. facts describe the request for the rules; their Path is ignored.
+// Inspect runs the data path's checks on a request without sending it, for `quorate why`. Each
+// element of headers is a complete header line. The facts argument describes the request for rule
+// matching; facts.Path is ignored.
 func (c *Config) Inspect(t *route.Table, facts route.Request, host, target string, headers []string) (in Inspection) {
 	p := &Proxy{cfg: *c}
 	p.restrictions.inspect = func(r Restriction) {
@@ -81,7 +82,9 @@ func (c *Config) Inspect(t *route.Table, facts route.Request, host, target strin
 	if upgrade != "" && d.Node.Record().Config.Type == "ajp" && c.Upstream.Upgrade.Connectors[d.Node.Route] == "" {
 		x.reportRestriction(restrictConnector, d.Node.Route)
 	}
-	lines := 1 // Host. The headers that quorate adds depend on the worker's protocol, and are not counted.
+	// Start at 1 for Host. The headers that quorate adds depend on the worker's protocol, and are
+	// not counted.
+	lines := 1
 	for i := range x.req.Fields {
 		if x.shouldForward(&x.req.Fields[i], false) {
 			lines++

@@ -21,7 +21,7 @@ import (
 // a final response, so a retry or an error response is still possible.
 type attemptError struct {
 	kind       failureKind
-	dial       health.Reason // set for failedDial
+	dial       health.Reason // why the dial failed; set only if kind is failedDial
 	bodyIntact bool          // no body byte was sent or lost, so another worker can get the request
 	unsent     bool          // nothing was sent at all, so the request can be resent to the same worker
 	unread     bool          // the worker closed the connection with data unread
@@ -60,7 +60,8 @@ const (
 	continueTimeout = time.Second
 	// firstBodyBytesWait is how long response headers are held back for the first body bytes.
 	firstBodyBytesWait = 50 * time.Millisecond
-	// maxClosedNewConns is how many newly dialled connections a request may find closed.
+	// maxClosedNewConns is how many newly dialled connections can turn out to be closed before a
+	// request gives up on the worker.
 	maxClosedNewConns = 3
 )
 
@@ -89,7 +90,9 @@ func (p *Proxy) forward(x *exchange, d *route.Decision) *attemptError {
 	x.attempts++
 	since := x.start
 	repeatable := p.isReplayable(x, d)
-	once := !repeatable && !u.ajp // AJP checks the connection with CPING instead
+	// A request that cannot be resent needs a connection that the worker is not about to close. For
+	// AJP, CPING checks that instead.
+	once := !repeatable && !u.ajp
 	for closed := 0; ; {
 		want := pool.Criteria{Once: once, ServerName: x.serverName(u)}
 		c := x.takePinnedConn(u, want.ServerName)
@@ -194,7 +197,9 @@ func (p *Proxy) sendOnConn(x *exchange, d *route.Decision, t *target, u *upstrea
 	lines := 0
 	x.out, lines = p.appendRequest(x, x.out[:0], d, u, c)
 	if limit := x.tuning.Limits.Headers; limit > 0 && lines > limit {
-		x.releaseConn(c.Exchanges > 0, -1) // pooling a new connection would mark it as having served a request
+		// Close a new connection instead of pooling it, because the pool would count it as having
+		// served a request.
+		x.releaseConn(c.Exchanges > 0, -1)
 		return x.recordFailure(attemptError{kind: failedLimit, err: errManyFields})
 	}
 	w := roundTrip{x: x, u: u, c: c, timeout: x.matched.ResponseTimeout(u.timeout)}
@@ -276,7 +281,8 @@ func (w *roundTrip) sendRequest() *attemptError {
 		for now := w.began; ; now = time.Now() {
 			x.setUpstreamDeadline(c, now, w.began.Add(w.timeout))
 			wrote, n, err = c.WriteRead(x.out, x.upstreamBuf)
-			// On a busy host, the deadline can pass before the first write.
+			// Try again if the deadline expired before anything was written, which can happen on a
+			// busy host.
 			if wrote > 0 || err != os.ErrDeadlineExceeded || w.x.p.isAborting() || now.Sub(w.began) > w.timeout {
 				break
 			}
@@ -313,7 +319,7 @@ func (w *roundTrip) checkWrite(wrote, n int, err error) *attemptError {
 	switch {
 	case n > 0 || err == nil || sent && errors.Is(err, os.ErrDeadlineExceeded):
 		return nil
-	case wrote == 0: // includes wire.ErrStale
+	case wrote == 0: // nothing was sent, for example because the connection was stale (wire.ErrStale)
 		return w.notSent(err)
 	case sent && (err == io.EOF || err == io.ErrUnexpectedEOF) && closedBeforeArrival(w.c):
 		return w.notSent(errClosedBeforeResponse)
@@ -364,8 +370,8 @@ func (w *roundTrip) closedBeforeResponse(err error, untouched bool) *attemptErro
 	return w.x.recordFailure(attemptError{kind: failedClosed, bodyIntact: untouched, unread: unread, err: err})
 }
 
-// setUpstreamDeadline sets the read deadline of c to the earliest of the next poll, deadline and
-// the request's own deadline.
+// setUpstreamDeadline sets the read deadline of c to the earliest of three times: the next poll,
+// the deadline argument, and the expiry of max_request_time.
 func (x *exchange) setUpstreamDeadline(c *workerConn, now, deadline time.Time) {
 	if !x.deadline.IsZero() && x.deadline.Before(deadline) {
 		deadline = x.deadline
@@ -379,8 +385,8 @@ func (x *exchange) setUpstreamDeadline(c *workerConn, now, deadline time.Time) {
 }
 
 // readResponse reads until the headers of the final response have arrived, and forwards any 1xx
-// responses. expecting is set while the client waits for 100 Continue. silent is set if a poll
-// interval has already passed without data.
+// responses. The expecting argument is true if the client is waiting for 100 Continue. The silent
+// argument is true if a poll interval has already passed without data.
 func (w *roundTrip) readResponse(expecting, silent bool) *attemptError {
 	x, c := w.x, w.c
 	since := w.began // the time of the last progress
@@ -545,7 +551,7 @@ func (w *roundTrip) classifyWaitError(err error) *attemptError {
 		f.kind = failedClientGone
 	case err == errResponseTimeout, err == errRequestTimeout:
 		f.kind = failedTimeout
-	case err == errAborted || x.upstreamBufLen > 0 || x.firstByte >= 0: // even a 1xx response rules out a retry
+	case err == errAborted || x.upstreamBufLen > 0 || x.firstByte >= 0: // no retry after an abort or once the worker has sent anything, even a 1xx response
 	default:
 		var bad *http1.Error
 		if !errors.As(err, &bad) {

@@ -58,7 +58,8 @@ func TestTargetIsSentRaw(t *testing.T) {
 	t.Logf("%d targets sent, %d refused", sent, refused)
 }
 
-// net/http's Transport would send some of these requests twice.
+// The worker receives each request only once, even in cases where net/http's Transport would resend
+// it.
 func TestWorkerGetsEachRequestOnce(t *testing.T) {
 	for _, c := range []struct{ name, request string }{
 		{"GET", "GET /%d HTTP/1.1\r\nHost: localhost\r\n\r\n"},
@@ -221,8 +222,8 @@ func TestResponsesAreRelayed(t *testing.T) {
 	}
 }
 
-// A truncated response must be detectable by the client, by a connection reset if its framing
-// cannot show it.
+// The client must be able to detect a truncated response. If the framing cannot reveal the
+// truncation, the connection is reset.
 func TestTruncatedResponseIsDetectable(t *testing.T) {
 	for name, head := range map[string]string{
 		"length": "HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nhalf",
@@ -485,8 +486,8 @@ func TestLongBodiesKeepConnections(t *testing.T) {
 	}
 	for n := range 150 {
 		text := []string{
-			"Content-Length: 20000\r\n\r\n" + body[:20000], // copied
-			"Content-Length: 60000\r\n\r\n" + body,         // spliced
+			"Content-Length: 20000\r\n\r\n" + body[:20000], // short enough to be copied through a buffer
+			"Content-Length: 60000\r\n\r\n" + body,         // long enough for splice(2)
 			"Transfer-Encoding: chunked\r\n\r\n" + chunked.String() + "0\r\n\r\n",
 		}[n%3]
 		c.send("POST / HTTP/1.1\r\nHost: localhost\r\n" + text)

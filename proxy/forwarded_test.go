@@ -25,7 +25,7 @@ func TestOriginIsConsistentAcrossConsumers(t *testing.T) {
 	for _, trusted := range []bool{true, false} {
 		t.Run(fmt.Sprintf("trusted=%v", trusted), func(t *testing.T) {
 			o := startOriginRig(t, trusted)
-			clients := map[string]string{} // by request path
+			clients := map[string]string{} // the expected client address for each request path
 			for i, front := range forwardedtest.Fronts {
 				want, element := front.Want(trusted), front.Forwarded(trusted)
 				head := func(worker string) string {
@@ -49,7 +49,8 @@ func TestOriginIsConsistentAcrossConsumers(t *testing.T) {
 	}
 }
 
-// A client behind a trusted proxy can neither choose its address nor gain the rights of the proxy.
+// A client behind a trusted proxy cannot spoof its address, and does not inherit the proxy's access
+// rights.
 func TestAllowClientsBehindTrustedProxy(t *testing.T) {
 	r := startProxy(t, func(c *Config) { c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")} })
 	r.register("w1", startWorker(t, respondWithName("w1")))
@@ -69,8 +70,8 @@ func TestAllowClientsBehindTrustedProxy(t *testing.T) {
 	}
 }
 
-// An originRig has every consumer of the client's origin: a redirecting listener, both kinds of
-// worker and an access log.
+// An originRig is a Proxy with every component that uses the client's address or scheme: a
+// redirecting listener, an HTTP worker, an AJP worker and an access log.
 type originRig struct {
 	*rig
 	redirecting string // the address of a listener with redirect_to_https
@@ -179,7 +180,7 @@ func (o *originRig) checkAJP(raw string, want forwarded.Origin) string {
 	all := o.ajpWorker.requests()
 	q := all[len(all)-1]
 	port := q.Attribute(ajp.RemotePort)
-	if want.Address == "127.0.0.1" { // the port is the connection's, which is unpredictable
+	if want.Address == "127.0.0.1" { // ignore the port of a direct client, because it is ephemeral
 		port = ""
 	}
 	got := strings.TrimSpace(fmt.Sprintf("%s %v %s", q.RemoteAddr, q.TLS, port))

@@ -99,7 +99,7 @@ func (h *h1) writeHeaders(r *http1.Response, b []byte, length int64, none bool) 
 	h.noBody = none
 	h.chunked = !none && length < 0 && !h.http10
 	if length < 0 && !none && h.http10 {
-		x.closing = true // closing the connection delimits the body
+		x.closing = true // HTTP/1.0 has no chunked encoding, so closing the connection ends the body
 	}
 	out := http1.AppendStatusLine(x.out[:0], r, b)
 	out, dated := http1.AppendAnswerFields(out, r, b)

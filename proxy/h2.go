@@ -67,7 +67,7 @@ func (h *h2) parseRequest() *http1.Error {
 	limits := &x.tuning.Limits
 	n, bad := x.req.Parse(x.clientBuf[:x.clientBufLen], http1.Limits{Line: limits.RequestLineBytes, Header: limits.HeaderBytes})
 	switch {
-	case h.s.Bad != nil: // parsed first for the method, because a response to HEAD has no body
+	case h.s.Bad != nil: // checked only after parsing, because the error response depends on whether the method is HEAD
 		return h.s.Bad
 	case bad != nil:
 		return bad
@@ -225,7 +225,8 @@ func (h *h2) end(c *http1.Chunked) error {
 	return h.s.Send(trailers.End(out), nil, true, h.x.tuning.Timeouts.Write)
 }
 
-// flush sends the buffered output, followed by b. If end is set, it ends the stream.
+// flush sends the buffered output, followed by b. If the end argument is true, it also ends the
+// stream.
 func (h *h2) flush(b []byte, end bool) error {
 	x := h.x
 	head, piece := x.out[:h.headerLen], x.out[h.headerLen:]
@@ -244,5 +245,6 @@ func (h *h2) flush(b []byte, end bool) error {
 	return err
 }
 
-// abort only marks the exchange. Stream.Close resets a stream whose response is incomplete.
+// abort only marks the exchange as broken. Stream.Close later resets the stream, because its
+// response is incomplete.
 func (h *h2) abort() { h.x.broken = true }

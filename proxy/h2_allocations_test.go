@@ -43,7 +43,7 @@ func dialLean(t testing.TB, addr, method string, body []byte, once int) *leanCli
 	fr.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 1 << 30})
 	fr.WriteWindowUpdate(0, 1<<31-1<<16)
 	e := hpack.NewEncoder(&block)
-	for again := range 2 { // the second encoding uses the HPACK dynamic table
+	for again := range 2 { // encode twice, because the second encoding refers to the HPACK dynamic table
 		block.Reset()
 		for _, f := range [][2]string{{":method", method}, {":scheme", "http"}, {":authority", "localhost"}, {":path", "/shop/a?b=c"},
 			{"user-agent", "bench"}, {"cookie", "JSESSIONID=1.w1"}, {"accept", "*/*"}, {"priority", "u=1, i"}, {"content-length", strconv.Itoa(len(body))}} {
@@ -184,12 +184,12 @@ func TestHTTP2AllocatesNothing(t *testing.T) {
 			access, _ := startAccessLog(t)
 			r := runH2(t, func(c *Config) {
 				c.Log, c.AccessLog = slog.New(slog.DiscardHandler), access
-				c.Upstream.MaxIdle = &k.once // replacing a surplus connection would allocate
+				c.Upstream.MaxIdle = &k.once // keep all connections pooled, because dialling a new one would allocate
 			})
 			r.register("w1", startFixedSizeWorker(t, k.answer))
 			r.warmKeepAlive("w1")
 			c := dialLean(t, r.addr, k.method, make([]byte, k.body), k.once)
-			for range 20 + 100/k.once { // fill the pools
+			for range 20 + 100/k.once { // warm up, so that the object pools are filled
 				c.roundTrip()
 			}
 			defer debug.SetGCPercent(debug.SetGCPercent(-1)) // a garbage collection would empty the pools

@@ -17,10 +17,10 @@ import (
 type h2Conn struct {
 	*http2.Conn
 	c      *clientConn
-	in     *[h2BufferSize]byte // nil while no data is buffered
+	in     *[h2BufferSize]byte // the input buffer; nil while no data is buffered
 	n      int                 // the number of valid bytes in the buffer
-	since  time.Time           // when the incomplete frame in the buffer started
-	noData bool                // the last read found no data, not even buffered by TLS
+	since  time.Time           // when the first bytes of the incomplete frame in the buffer arrived
+	noData bool                // the last read found no data in the socket or in the TLS buffer
 }
 
 const h2BufferSize = 2 * http2.MaxFrame
@@ -30,8 +30,7 @@ const h2BufferSize = 2 * http2.MaxFrame
 const slowFrameAfter = time.Second
 
 // maxBytesAfterClose is how much input is discarded while a connection closes: what the
-// flow-control windows allow, plus control frames. A client that sends more is evidently not
-// reading.
+// flow-control windows allow, plus control frames. A client that sends more is ignoring the close.
 const maxBytesAfterClose = 2 * http2.ConnWindow
 
 var h2Buffers = sync.Pool{New: func() any { return new([h2BufferSize]byte) }}
@@ -52,8 +51,8 @@ func (h *h2Conn) Give() {
 	}
 }
 
-// startH2 switches the connection to HTTP/2. first holds the bytes already read. It returns false
-// if the connection was refused for exceeding the connection limit.
+// startH2 switches the connection to HTTP/2. The first argument holds the bytes already read. It
+// returns false if the connection was refused for exceeding the connection limit.
 func (c *clientConn) startH2(first []byte) bool {
 	if c.overLimit {
 		c.refuseH2()
@@ -70,7 +69,7 @@ func (c *clientConn) startH2(first []byte) bool {
 		HeaderBytes: c.tuning.Limits.HeaderBytes,
 		WebSockets:  slices.ContainsFunc(p.cfg.Upstream.Upgrade.Protocols, func(s string) bool { return s == "*" || strings.EqualFold(s, "websocket") }),
 	})
-	c.requests = 0 // the preface was counted as a request
+	c.requests = 0 // serveRequest counted the HTTP/2 preface as a request
 	p.h2Clients.Add(1)
 	c.h2.Store(h)
 	return true
@@ -136,8 +135,8 @@ func (h *h2Conn) serve(rested bool) {
 	}
 }
 
-// awaitData reads more input. It sets ended if it closed the connection instead, or rests if the
-// connection is idle and should be parked.
+// awaitData reads more input. It returns ended = true if it closed the connection instead, or rests
+// = true if the connection is idle and should be parked.
 func (h *h2Conn) awaitData(rested bool) (ended, rests bool) {
 	c := h.c
 	p := c.l.p
@@ -184,8 +183,9 @@ func (h *h2Conn) awaitData(rested bool) (ended, rests bool) {
 	}
 }
 
-// currentTimeout returns the timeout for the client's next input and when it started. A limit of 0
-// means no timeout. idle is set if no request is open.
+// currentTimeout returns the timeout that applies to the client's next input: its start time
+// (since) and its length (limit, where 0 means none). The idle result is true if no request is
+// open.
 func (h *h2Conn) currentTimeout(now time.Time) (since time.Time, limit time.Duration, idle bool) {
 	t := &h.c.l.p.tuning.Load().Timeouts
 	since, idle = h.Idle()
@@ -214,7 +214,7 @@ func (h *h2Conn) setDeadline(since time.Time, limit time.Duration) {
 // keep its stack minimal.
 func (h *h2Conn) parkIdle() {
 	defer h.c.l.p.serving.Done()
-	_ = h.c.conn.Wait() // serve encounters any error again
+	_ = h.c.conn.Wait() // any error recurs on the next read, where serve handles it
 	h.serve(true)
 }
 
@@ -231,13 +231,13 @@ func (h *h2Conn) throttleFlood() {
 	}
 }
 
-// close closes the connection after its last request. If orderly is set, it lingers so that the
-// client can finish reading.
+// close closes the connection after its last request. If the orderly argument is true, it performs
+// a lingering close so that the client can finish reading.
 func (h *h2Conn) close(orderly bool) {
 	c, p := h.c, h.c.l.p
 	reached := h.End()
 	h.Give()
-	c.l.clearInterrupt(c) // clear a pending wake-up from http2.Config.Over
+	c.l.clearInterrupt(c) // cancel any wake-up that the http2.Config.Over callback left pending
 	if orderly && reached && c.conn.CloseWrite() == nil {
 		p.withLingerSlot(func() { c.conn.Finish(p.linger, maxBytesAfterClose) })
 	}

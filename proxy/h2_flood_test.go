@@ -81,7 +81,7 @@ func watchPeakUsage(t *testing.T) func() usage {
 // connection is closed only later.
 func TestHTTP2Floods(t *testing.T) {
 	testenv.SkipIfShort(t)
-	const plenty = 16 << 20 // bytes; far more than a flood should consume
+	const plenty = 16 << 20 // a heap limit in bytes, far above what a flood should consume
 	var header []byte
 	for name, flood := range map[string]struct {
 		write func(fr *http2.Framer, p *h2test.Client, i int) error

@@ -66,7 +66,7 @@ func TestHTTP2Bodies(t *testing.T) {
 		fields   []string
 		pieces   int
 		trailers []string
-		length   string // the worker's Content-Length
+		length   string // the Content-Length that the worker must receive
 		trailer  string
 	}{
 		{name: "no length", pieces: 12},
@@ -234,7 +234,7 @@ func TestHTTP2ResetEndsExchange(t *testing.T) {
 	for name, c := range map[string]struct {
 		body   bool // the client starts a long body
 		answer string
-		full   bool // the worker's pool is full
+		full   bool // the worker's connection pool is full
 		takes  bool // the worker reads the body
 		flood  bool // the response exceeds the client's window
 		short  bool // the proxy is waiting for a short body
@@ -298,7 +298,7 @@ func TestHTTP2ResetEndsExchange(t *testing.T) {
 			case !c.short:
 				waitForSignal(t, arrived, "the request is there")
 			}
-			if c.body && !c.takes { // send until all buffers are full
+			if c.body && !c.takes { // upload until flow control blocks, because the worker is not reading
 				piece := strings.Repeat("x", 16<<10)
 				for !p.BlockedFor(1, 500*time.Millisecond) {
 					if err := p.SendWithinWindow(1, piece); err != nil {
@@ -440,7 +440,8 @@ func TestHTTP2RequestsPerConnection(t *testing.T) {
 	}
 }
 
-// The preface can arrive in pieces. Input that only starts like it is treated as HTTP/1.
+// The HTTP/2 preface is recognized even if it arrives in pieces. Input that matches only its
+// beginning is treated as HTTP/1.
 func TestPrefaceSelectsHTTP2(t *testing.T) {
 	r := runH2(t, func(c *Config) {
 		for _, names := range [][]string{nil, {"h2"}} {
@@ -514,7 +515,7 @@ func TestALPNSelectsCommonProtocol(t *testing.T) {
 	for _, c := range []struct {
 		listener int
 		offered  []string
-		agreed   string // "-" if the handshake fails
+		agreed   string // the expected protocol; "-" if the handshake must fail
 	}{
 		{1, nil, ""}, {1, []string{"http/1.1"}, "http/1.1"}, {1, []string{"h2"}, "h2"}, {1, []string{"http/1.1", "h2"}, "h2"}, {1, []string{"spdy/3"}, "-"},
 		{2, nil, ""}, {2, []string{"h2", "http/1.1"}, "http/1.1"}, {2, []string{"h2"}, "-"},

@@ -19,7 +19,7 @@ func (h *h2) switchProtocols(r *http1.Response, b []byte) (tunnelEnd, wire.Socke
 	h.x.status = 200
 	for i := range r.Fields {
 		if f := &r.Fields[i]; strings.EqualFold(bytesconv.UnsafeString(f.Name.Of(b)), "Sec-WebSocket-Accept") {
-			f.Listed = true // drop it: an HTTP/2 client sends no Sec-WebSocket-Key
+			f.Listed = true // omit this header, because an HTTP/2 client sends no Sec-WebSocket-Key
 		}
 	}
 	h.encodeHeaders(200, r, b, -1)
@@ -38,7 +38,7 @@ func (s *h2TunnelEnd) ReadIdle(b wire.Buffers) (int, error) {
 }
 
 func (s *h2TunnelEnd) Write(b []byte) (int, error) {
-	if s.headerLen > 0 { // b is exchange.out, which starts with the header block
+	if s.headerLen > 0 { // on the first write, b is exchange.out itself, so flushing that buffer sends b
 		return len(b), s.flush(nil, false)
 	}
 	return len(b), s.flush(b, false)

@@ -61,7 +61,8 @@ func (p *Proxy) appendRequest(x *exchange, to []byte, d *route.Decision, u *upst
 		to = append(append(to, x.upgrade...), "\r\n"...)
 		lines += 2
 	case c.Exchanges == 0 && (x.tuning.Limits.Headers == 0 || lines+maxLinesAfterConnection < x.tuning.Limits.Headers):
-		// This makes Tomcat report its keep-alive timeout.
+		// Keep-alive is the default, but requesting it explicitly makes Tomcat report its
+		// keep-alive timeout.
 		to = append(to, "Connection: keep-alive\r\n"...)
 		lines++
 	}
@@ -105,18 +106,19 @@ func upstreamTarget(x *exchange, d *route.Decision) (target string, cookies []st
 		return x.facts.Path.Target, nil
 	}
 	target, cookies = route.StripSession(&x.facts.Path, x.facts.Cookies, d.Policy)
-	if strings.HasPrefix(target, "//") { // left over from "/;id/x"
+	if strings.HasPrefix(target, "//") { // removing the session ID from "/;jsessionid=1/x" leaves "//x"
 		target = "/" + strings.TrimLeft(target, "/")
 	}
 	return target, cookies
 }
 
-// maxLinesAfterConnection is the number of header lines that can follow Connection: two for TE,
-// Expect, five X-Forwarded headers, Forwarded, X-Request-Id and loopdetect.Passed.
+// maxLinesAfterConnection is the number of header lines that appendRequest can add after the
+// Connection header: two for TE, five X-Forwarded headers, and one each for Expect, Forwarded,
+// X-Request-Id and loopdetect.Passed.
 const maxLinesAfterConnection = 11
 
-// shouldForward reports whether the client's header f is forwarded unchanged. strip is set if the
-// session cookie is being removed.
+// shouldForward reports whether the client's header f is forwarded unchanged. The strip argument is
+// true if the session cookie is being removed.
 func (x *exchange) shouldForward(f *http1.Field, strip bool) bool {
 	if f.Listed {
 		return false
@@ -135,7 +137,7 @@ func (x *exchange) shouldForward(f *http1.Field, strip bool) bool {
 	case http1.Cookie:
 		return !strip
 	case http1.XForwardedFor, http1.XForwardedServer, http1.XForwardedHost, http1.XForwardedProto, http1.XForwardedPort:
-		return x.fromTrustedProxy(f) && !x.p.cfg.Upstream.XForwarded // otherwise they are regenerated
+		return x.fromTrustedProxy(f) && !x.p.cfg.Upstream.XForwarded // with XForwarded enabled, quorate generates these headers itself
 	case http1.Forwarded:
 		return x.fromTrustedProxy(f) && x.origin.Agreed && !x.p.cfg.Upstream.Forwarded
 	case http1.XForwardedOther, http1.XRealIP, http1.XOriginalURL, http1.XRewriteURL, http1.ClientCert:
@@ -187,8 +189,9 @@ func (x *exchange) forwardedPrefix(v *ruletext.Values) string {
 	return x.matched.Request.FirstLine(name, v)
 }
 
-// httpsAuthority returns where a plain HTTP client reaches the same site over HTTPS. A client that
-// connected directly gets the port of the TLS listener. The port is "" if it is the default.
+// httpsAuthority returns the host and port at which a plain HTTP client can reach the same site
+// over HTTPS. A client that connected directly gets the port of the TLS listener. The port is "" if
+// it is the default.
 func (x *exchange) httpsAuthority() (host, port string) {
 	if x.origin.Direct() && x.p.httpsPort != "443" {
 		port = x.p.httpsPort

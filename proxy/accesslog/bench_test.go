@@ -45,7 +45,8 @@ func TestWriteAllocatesNothing(t *testing.T) {
 		for range 2000 {
 			l.Write(&failed)
 		}
-		// Stay within the buffer, so that a slow writer drops no lines.
+		// Write no more than the log's buffer holds, so that no lines are dropped if the output is
+		// slow.
 		if n := testing.AllocsPerRun(1000, func() {
 			l.Write(&usual)
 			l.Write(&failed)

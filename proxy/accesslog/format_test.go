@@ -190,7 +190,7 @@ func FuzzLine(f *testing.F) {
 	f.Add("\x1b[31m", "\xff\xfe", "G\nT", "/\u0085\u009b31m", "\\\"\x7f\t", "\xe2\x80", "\u2028\U0001F600", "\xed\xa0\x80\xc2", int64(-1), -1, int64(-1), int64(1<<62), int64(999), uint64(1)<<52, false, 0)
 	f.Fuzz(func(t *testing.T, client, host, method, path, query, worker, failure, agent string, micros int64, status int, size, duration, connect int64, index uint64, moved bool, attempts int) {
 		const year9999 = 253402300799e6
-		index %= 1 << 53 // the range that a float64 represents exactly
+		index %= 1 << 53 // JSON numbers decode to float64, which is exact only up to 2^53
 		size %= 1 << 53
 		r := Record{
 			Time: time.UnixMicro(micros % year9999).Add(time.Duration(status) % time.Microsecond), Listener: agent, Client: client, Host: host, Method: method, Path: path, Query: query, Protocol: worker,

@@ -85,7 +85,7 @@ func appendJSONEscaped(b []byte, s string) []byte {
 				i += size
 				continue
 			}
-			high, c = byte(r>>8), byte(r) // U+0080 to U+009F or U+20xx, unless size is 1
+			high, c = byte(r>>8), byte(r) // the two bytes of the \uXXXX escape; unused if the UTF-8 is invalid
 		}
 		b = append(b, s[from:i]...)
 		switch {

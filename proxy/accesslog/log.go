@@ -42,7 +42,7 @@ type Log struct {
 	format     string // Config.Format, with "auto" resolved
 	fields     []optionalField
 	sample     float64
-	formatters sync.Pool // of *formatter
+	formatters sync.Pool // reusable *formatter values
 	out        *logwriter.Writer
 }
 

@@ -26,7 +26,7 @@ func TestSamplingKeepsFailures(t *testing.T) {
 	gone.Status, broken.Status, told.Error = 499, 500, "x"
 	for _, c := range []struct {
 		sample   float64
-		low, top int // bounds on the lines logged for 2000 successful requests
+		low, top int // the minimum and maximum number of lines logged for 2000 successful requests
 	}{{0, 0, 0}, {0.1, 120, 280}, {1, 2000, 2000}} {
 		lines := func(r *Record) int {
 			var out bytes.Buffer

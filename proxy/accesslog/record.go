@@ -10,7 +10,7 @@ type Record struct {
 	Protocol                                    string    // such as "HTTP/1.1"
 	Status                                      int       // 499 if the client disconnected before the response
 	BytesIn, BytesOut                           int64
-	Duration, Connect, Response                 time.Duration // total, dial, time to first byte; negative if not measured
+	Duration, Connect, Response                 time.Duration // total time, dial time and time to first byte; negative if not measured
 	Balancer, Context, Worker                   string
 	RouteWanted                                 string // the route in the client's session ID
 	RouteChanged                                bool   // the session failed over to another worker
@@ -22,8 +22,8 @@ type Record struct {
 
 	Target                            string // the request target as received
 	Unread                            string // the raw bytes of an unparsable request
-	Authorization, ForwardedFor       string // request headers; of Authorization, only the user name is logged
-	ServerName, TLSVersion, TLSCipher string // of the client connection
+	Authorization, ForwardedFor       string // request header values; only the user name in Authorization is logged
+	ServerName, TLSVersion, TLSCipher string // TLS details of the client connection
 }
 
 // failed reports whether the request failed, which exempts it from sampling.
@@ -33,8 +33,8 @@ func (r *Record) failed() bool { return r.Status >= 500 || r.Error != "" }
 // so it must always be used with the same format.
 type formatter struct {
 	b      []byte
-	second int64  // the Unix time of stamp
-	stamp  []byte // such as "2026-11-24T21:09:40"
+	second int64  // the Unix time that the stamp field represents
+	stamp  []byte // the cached timestamp, such as "2026-11-24T21:09:40"
 	login  []byte // scratch space for basicAuthUser
 }
 

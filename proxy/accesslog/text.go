@@ -41,7 +41,8 @@ func (n *formatter) formatText(r *Record, more []optionalField) {
 	if r.Error != "" {
 		notes.add("", r.Error, "")
 	}
-	// quorate's error pages show the client only this ID, so operators need it to find the line.
+	// Include the request ID for errors: it appears on quorate's error pages, so operators search
+	// the log for it.
 	if r.RequestID != "" && (r.Status >= 400 || r.Error != "") {
 		notes.add("request ", r.RequestID, "")
 	}

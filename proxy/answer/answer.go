@@ -65,7 +65,7 @@ func (a *Answer) jsonBody() string {
 		ID     string `json:"request_id"`
 	}{a.Status, what, a.RequestID})
 	if err != nil {
-		panic(err) // an int and two strings always marshal
+		panic(err) // unreachable: marshalling an int and two strings cannot fail
 	}
 	return string(b) + "\n"
 }

@@ -44,12 +44,12 @@ func TestJSONIsValid(t *testing.T) {
 func TestWantsJSON(t *testing.T) {
 	for accept, want := range map[string]bool{
 		"":                                  false,
-		"*/*":                               false, // curl
+		"*/*":                               false, // sent by curl
 		"application/json":                  true,
 		"Application/JSON ; Q=0.1":          true,
 		"application/*":                     true,
-		"application/json, text/plain, */*": true, // axios, Angular
-		"application/json, text/javascript, */*; q=0.01":                                        true, // jQuery
+		"application/json, text/plain, */*": true, // sent by axios and Angular
+		"application/json, text/javascript, */*; q=0.01":                                        true, // sent by jQuery
 		"text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8":                       false,
 		"text/html,application/xhtml+xml,application/xml;q=0.9,image/avif,image/webp,*/*;q=0.8": false,
 		"text/html, application/json":                                                           false,

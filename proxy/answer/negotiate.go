@@ -11,8 +11,8 @@ type Wants struct {
 
 // A preference is the item of the Accept header that applies to one media type.
 type preference struct {
-	quality  int // the q value in thousandths; 0 is not acceptable
-	exact    int // the result of specificity
+	quality  int // the q value in thousandths; 0 means that the client rejects the type
+	exact    int // how closely the item matches the type, from 0 to 3; see specificity
 	position int // the item's position in the header
 }
 
@@ -36,8 +36,8 @@ func (w *Wants) Add(accept string) {
 	}
 }
 
-// specificity returns how closely the media range item matches the type kind: 3 for an exact match,
-// 2 for type/*, 1 for */*, and 0 for no match.
+// specificity returns how closely a media range from an Accept header (item) matches a media type
+// (kind): 3 for an exact match, 2 for type/*, 1 for */*, and 0 for no match.
 func specificity(item, kind string) int {
 	family, _, _ := strings.Cut(kind, "/")
 	switch {

@@ -11,7 +11,7 @@ type Budget struct {
 
 	mu      sync.Mutex
 	retries uint64 // the total number of retries so far
-	at      int    // the index of the oldest entry in past
+	at      int    // the index of the oldest entry in the ring buffer below
 	past    [windowSeconds]struct{ requests, retries uint64 }
 }
 
@@ -28,8 +28,8 @@ func (b *Budget) Tick() {
 	b.at = (b.at + 1) % windowSeconds
 }
 
-// Spend takes one retry from the budget and reports whether one was available. share is the
-// fraction of requests that may be retried.
+// Spend takes one retry from the budget and reports whether one was available. The share argument
+// is the fraction of requests that may be retried.
 func (b *Budget) Spend(share float64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

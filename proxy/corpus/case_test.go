@@ -19,7 +19,7 @@ const (
 	clientGets  side = "< "   // the client receives
 )
 
-// A step is one message of a case, or a keyword that stands for one.
+// A step is one message of a test case, or a keyword such as "ok" that stands for a message.
 type step struct {
 	side side
 	text string // the bytes, or a keyword (see doc.go)
@@ -119,7 +119,7 @@ func readFile(t testing.TB, name string) []*testCase {
 		s := step{side: who, text: text, raw: []string{raw}}
 		last := len(c.steps) - 1
 		more := last >= 0 && c.steps[last].side == who && !c.steps[last].word
-		s.word = isWord(who, raw) && !(more && raw == "ok") // "ok" can also be the last line of a body
+		s.word = isWord(who, raw) && !(more && raw == "ok") // within a message, "ok" is body text rather than a keyword
 		if more && !s.word {
 			c.steps[last].text += s.text
 			c.steps[last].raw = append(c.steps[last].raw, raw)

@@ -30,9 +30,9 @@ type conversation struct {
 	arrivals chan *workerConn
 	over     chan struct{}
 
-	cur     *workerConn // carries the current request
-	kept    *workerConn // must carry the next request
-	context string      // must receive the first request; "" allows any context
+	cur     *workerConn // the worker connection that carries the current request
+	kept    *workerConn // the worker connection on which the next request must arrive
+	context string      // the context that must receive the first request; "" allows any
 	tunnel  bool        // a 101 response has been received
 	cut     bool        // the first packet is split in two
 	sorted  bool        // ignore the order and case of header names, for HTTP/2
@@ -110,8 +110,8 @@ func (k *conversation) send(text string) error {
 	return nil
 }
 
-// run executes the steps of a case, followed by the marker. If first is not 0, it calls pause after
-// that many bytes of the first packet.
+// run executes the steps of a case and then sends the marker request. A non-zero first argument
+// splits the first packet: run sends that many bytes, calls pause, and sends the rest.
 func (k *conversation) run(c *testCase, first int, pause func()) error {
 	k.context = c.context
 	last := c.lastSend()
@@ -173,8 +173,8 @@ func (k *conversation) recordMethods(text string) {
 	}
 }
 
-// checkMarker verifies that the marker, which has been sent, reaches the worker unchanged and that
-// its response reaches the client.
+// checkMarker verifies that the marker request, which the caller has already sent, reaches the
+// worker unchanged and that its response reaches the client.
 func (k *conversation) checkMarker() error {
 	if err := k.expectAtWorker(markerSeen); err != nil {
 		return fmt.Errorf("the marker: %w", err)

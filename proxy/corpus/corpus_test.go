@@ -43,7 +43,7 @@ func (r *rig) runCase(c *testCase, first int, pause func()) (err error) {
 	return k.run(c, first, pause)
 }
 
-// checkNextClient verifies that a new client after a case receives its own response.
+// checkNextClient verifies that a client that connects after a test case receives its own response.
 func (r *rig) checkNextClient() error {
 	k, err := r.dial()
 	if err != nil {
@@ -61,8 +61,9 @@ func (r *rig) checkNextClient() error {
 	return nil
 }
 
-// Each request is sent in one packet with the marker. The cases run concurrently on a shared Proxy,
-// so that a misrouted byte reaches a client that does not expect it.
+// Each request is sent in the same packet as the marker request that follows it. The cases run
+// concurrently on a shared Proxy, so that any misrouted byte reaches another case's client and
+// fails that case.
 func TestRequestsAreRefusedOrCanonical(t *testing.T) {
 	requireLinux(t)
 	for _, name := range []string{"framing", "heads"} {
@@ -119,7 +120,7 @@ func runSplit(t *testing.T, r *rig, c *testCase, from, step int) {
 	var places []int
 	for at := from; at < len(text); at += step {
 		if len(text) > 2000 && at > 200 && at < len(text)-200 {
-			at += 499 // sample the middle of a long request sparsely
+			at += 499 // in the middle of a long request, try only about every 500th position
 		}
 		if at < len(text) {
 			places = append(places, at)

@@ -22,7 +22,8 @@ type h2Client struct {
 }
 
 // startH2 starts an HTTP/2 client on k's connection, without sending the preface. The first refusal
-// on each stream is sent to refusals, so that a step that waits for the worker can fail early.
+// of each stream is reported on the refusals channel, so that a step that waits for the worker can
+// fail early.
 func (k *conversation) startH2(t testing.TB, refusals chan<- error) *h2Client {
 	c := &h2Client{Client: h2test.NewClient(t, h2test.NewConn(k.client)), k: k}
 	c.Stalled, c.IgnorePings = true, true // send nothing that the case does not describe
@@ -107,7 +108,7 @@ func (c *h2Client) writeFrame(word []string, block []byte) error {
 	id = number(1)
 	flags := strings.Join(word, " ")
 	end, last := strings.Contains(flags, " END_STREAM"), !strings.Contains(flags, " NO_END_HEADERS")
-	text := func() (string, error) { // the text after the stream ID and END_STREAM
+	text := func() (string, error) { // returns the payload: the words after the stream ID and optional END_STREAM
 		rest := word[2:]
 		if end {
 			rest = rest[1:]
@@ -142,13 +143,13 @@ func (c *h2Client) writeFrame(word []string, block []byte) error {
 		return c.WriteWindowUpdate(id, number(2))
 	case "PRIORITY":
 		return c.WritePriority(id, http2.PriorityParam{StreamDep: number(2)})
-	case "FRAME": // FRAME type flags stream payload
+	case "FRAME": // syntax: FRAME <type> <flags> <stream> <payload>
 		s, err := unescape(strings.Join(word[4:], " "))
 		if err != nil {
 			return err
 		}
 		return c.WriteRawFrame(http2.FrameType(number(1)), http2.Flags(number(2)), number(3), []byte(s))
-	case "FLOOD": // FLOOD count kind
+	case "FLOOD": // syntax: FLOOD <count> <kind>
 		return c.flood(int(id), word[2])
 	}
 	return fmt.Errorf("%s is no frame", word[0])

@@ -38,7 +38,7 @@ func (r *rig) runH2Case(t testing.TB, c *testCase) (err error) {
 		return err
 	}
 	told := make(chan error, 1)
-	k.waiting = told // h reads the connection instead of k
+	k.waiting = told // stops k from reading the connection; the HTTP/2 client reads it instead
 	k.sorted, k.cut = true, true
 	h := k.startH2(t, told)
 	defer func() {
@@ -77,7 +77,7 @@ func (r *rig) runH2Case(t testing.TB, c *testCase) (err error) {
 		default:
 			err = k.runStep(s)
 		}
-		if s.side == clientGets { // any refusal was expected, so discard it
+		if s.side == clientGets { // this step expected any refusal that was reported, so discard the report
 			select {
 			case <-told:
 			default:
@@ -170,7 +170,7 @@ func (h *h2Client) expect(line string) error {
 		s.Informational = s.Informational[1:]
 		return nil
 	}
-	if want == "begun" { // only the headers have arrived
+	if want == "begun" { // "begun" waits only for the response headers
 		h.Await(func() bool { return s.Status > 0 || s.WasReset })
 	} else {
 		h.Await(func() bool { return s.Complete || s.WasReset || h.GoAway != nil && want == "refused" })

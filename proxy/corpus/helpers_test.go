@@ -36,8 +36,8 @@ func requireLinux(t testing.TB) {
 	}
 }
 
-// addresses counts the clients of this process. Each gets its own loopback address, out of 155³ of
-// equal length.
+// addresses counts the clients of this process. Each client gets its own loopback address. The last
+// three octets always have three digits, so all addresses have the same length.
 var addresses atomic.Uint32
 
 func clientAddress() string {

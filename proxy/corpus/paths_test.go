@@ -10,7 +10,7 @@ import (
 type pathCase struct {
 	*testCase
 	target string
-	sent   string // "" if refused
+	sent   string // the target that the worker must receive; "" if the request is refused
 }
 
 func readPaths(t testing.TB) (list []pathCase) {

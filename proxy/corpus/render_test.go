@@ -26,7 +26,7 @@ func showRequest(head string, nth int, client, worker string) string {
 		kept    = 0 // the number of Connection: keep-alive lines
 		own     = map[string][]string{}
 		host    string
-		upgrade string // the two upgrade headers, regardless of position
+		upgrade string // the Connection and Upgrade lines, which are printed in a fixed position
 		isUp    = len(fieldsOf(head, "Upgrade")) > 0
 		hosts   = fieldsOf(head, "Host")
 	)
@@ -103,7 +103,7 @@ type response struct {
 	status int
 	head   string // in the canonical form of the data files
 	body   string // with all chunks merged into one
-	close  bool   // it has Connection: close
+	close  bool   // the response has Connection: close
 	dated  bool
 }
 

@@ -35,7 +35,7 @@ func (k *conversation) awaitRequest() (*workerConn, error) {
 			body, broken := c.drainUnexpected()
 			c.release(false)
 			if broken {
-				continue // a stream that was refused partway through its body
+				continue // allowed: the stream was refused partway, so the worker's request is incomplete
 			}
 			return nil, fmt.Errorf("a worker gets a request that was refused:\n%s", escape(c.head+body))
 		}
@@ -111,8 +111,8 @@ func (k *conversation) expectedBodyBytes(body string) int {
 }
 
 // readUnchunked reads a body that was chunked only because it arrived in two packets, and returns
-// the request as it would look with a Content-Length. In the data files, the names of forwardable
-// trailers start with X-Sum.
+// the request as it would look with a Content-Length. It rejects any trailer whose name does not
+// start with X-Sum, the only prefix that the data files use for forwardable trailers.
 func (k *conversation) readUnchunked(head string) (shown, data string, err error) {
 	got, err := k.cur.readBody(-1)
 	if err != nil {
@@ -172,10 +172,10 @@ func (k *conversation) sendFromWorker(text string) error {
 	return nil
 }
 
-// nextResponse reads the client's next response. If a refusal is expected, it is an error for a
-// complete request to reach a worker meanwhile. A truncated one is allowed, because a chunked body
-// is forwarded as it arrives and can turn out to be invalid. If no refusal is expected, a request
-// that arrives is the marker.
+// nextResponse reads the client's next response. If the refusal argument is true, no complete
+// request may reach a worker meanwhile. A truncated request may, because a chunked body is
+// forwarded as it arrives and can turn out to be invalid. If refusal is false, any request that
+// arrives is the marker request, and is left for a later step.
 func (k *conversation) nextResponse(refusal bool) (*response, error) {
 	for {
 		arrivals := k.arrivals

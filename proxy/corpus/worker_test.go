@@ -14,17 +14,17 @@ import (
 	"time"
 )
 
-// A worker reads raw request headers and hands the connection to the conversation whose client is
-// in X-Forwarded-For. It tolerates nothing: anything but a canonical request from a known client is
-// recorded as a stray.
+// A worker reads raw request headers and hands the connection to the conversation of the client
+// named in X-Forwarded-For. Anything other than a canonical request from a known client is recorded
+// as a stray request.
 type worker struct {
 	l    net.Listener
 	addr string
-	name string // its context, by which the cases refer to it
+	name string // the worker's context path, which the test cases use as its name
 
 	mu            sync.Mutex
 	conns         map[net.Conn]bool
-	conversations map[string]*conversation // by client address
+	conversations map[string]*conversation // keyed by client address
 	strays        []string
 	ended         bool
 	wg            sync.WaitGroup
@@ -139,7 +139,8 @@ func (c *workerConn) serve() {
 			c.recordStray()
 			return
 		}
-		// A conversation may have released the connection just before it finished.
+		// Wait until the conversation releases the connection or ends. If it has done both, the
+		// release takes precedence.
 		on := false
 		select {
 		case on = <-c.on:
@@ -296,8 +297,8 @@ func (c *workerConn) drainUnexpected() (body string, broken bool) {
 	return body, !c.done && !isTimeout(err)
 }
 
-// release returns the connection to the worker, which reads the next request if on is set and
-// closes it otherwise.
+// release returns the connection to the worker. If the argument is true and the request was read
+// completely, the worker reads the next request; otherwise it closes the connection.
 func (c *workerConn) release(on bool) { c.on <- on && c.done }
 
 // reset closes the connection with RST.

@@ -11,7 +11,7 @@ import (
 // A Pool runs jobs on reusable goroutines. It keeps at most maxIdle idle ones, and Shrink stops
 // them gradually. Create it with New.
 type Pool struct {
-	work chan Job // idle goroutines receive from it; a nil Job stops one
+	work chan Job // idle goroutines wait on this channel; a nil Job makes one of them exit
 	idle atomic.Int64
 	all  sync.WaitGroup
 }

@@ -2,10 +2,11 @@ package goroutines
 
 import "runtime"
 
-// A Turn yields the CPU before a read whose data is expected soon. On a busy CPU the data arrives
-// while other goroutines run, so the read succeeds without parking and waking its goroutine. With
-// idle CPUs, yielding only wakes one of them needlessly. A Turn therefore keeps yielding while that
-// helps, and otherwise tries it on the first call and on every 32nd.
+// A Turn decides whether a goroutine should yield the CPU before a read whose data is expected
+// soon. On a busy CPU the data arrives while other goroutines run, so the read succeeds without
+// blocking. With idle CPUs, yielding only wakes one of them needlessly. A Turn therefore keeps
+// yielding while that helps; otherwise it yields on only one call in 32, to find out whether it
+// helps again.
 type Turn struct{ calls, missesLeft uint8 }
 
 // maxMisses is how many consecutive yields can fail to help before a Turn stops yielding.
