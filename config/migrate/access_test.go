@@ -8,13 +8,14 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/result"
 )
 
-// inVirtualHost wraps directives in a virtual host. The configuration has an unrelated manual step
-// on an earlier line.
+// inVirtualHost returns a configuration with the directives inside a virtual host. An earlier line
+// causes an unrelated manual step, so that tests can check the order of the report.
 func inVirtualHost(directives string) string {
 	return "Listen 80\nProxyVia On\nJkWorkerProperty worker.app.port=8009\n<VirtualHost *:80>\nServerName a.example\n" + directives + "\nJkMount /* app\n</VirtualHost>\n"
 }
 
-// expectWidensFirst checks that a directive is reported as widening access, at the top of both forms of the report.
+// expectWidensFirst checks that both the short and the verbose report list the directive first,
+// marked as a lost access restriction.
 func expectWidensFirst(t *testing.T, r *Result, directive string) {
 	t.Helper()
 	for _, all := range []bool{false, true} {
@@ -58,7 +59,7 @@ func TestLostRestrictionsComeFirst(t *testing.T) {
 	}
 }
 
-// A directive is dismissed only if it is known to have no effect on proxied requests.
+// A directive is reported as not needed only if it is known to have no effect on proxied requests.
 func TestOnlyHarmlessDirectivesAreDismissed(t *testing.T) {
 	for text, manual := range map[string]bool{
 		"SetEnv AJP_portal portal": true, "SetEnvIf Host a JK_WORKER_NAME=b": true, "PassEnv AJP_zone": true, "SetEnv proxy-chain-auth 1": true,
@@ -115,7 +116,8 @@ func TestRegistrationAccess(t *testing.T) {
 	}
 }
 
-// Workers keep their port if the file has no Listen for clients.
+// If the file configures only the MCMP port, that port is kept for workers, and port 80 is assumed
+// for clients.
 func TestModClusterFileAlone(t *testing.T) {
 	const host = "<VirtualHost *:6666>\nEnableMCPMReceive\n</VirtualHost>\n"
 	for _, text := range []string{"Listen 6666\n" + host, host, "Listen 6666\nEnableMCPMReceive\n"} {

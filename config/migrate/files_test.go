@@ -88,7 +88,7 @@ func TestCopiedDirectoryIsReadCompletely(t *testing.T) {
 	suse := fakeFiles{"httpd.conf": "Include /etc/apache2/listen.conf\nIncludeOptional /etc/apache2/vhosts.d/*.conf\n", "listen.conf": "Listen 80\n", "vhosts.d/w.conf": workersHost}
 	for name, c := range map[string]struct {
 		files fakeFiles
-		under string // path of the configuration directory
+		under string // path at which the test places the configuration directory
 		args  []string
 		root  string
 	}{

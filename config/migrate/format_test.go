@@ -26,7 +26,8 @@ var encoders = map[string]func(string) string{
 	},
 }
 
-// encodeUTF16 encodes s as little-endian UTF-16 if high is 0, and as big-endian if high is 1.
+// encodeUTF16 encodes s as UTF-16. The high argument selects the byte order: 0 for little-endian, 1
+// for big-endian.
 func encodeUTF16(s string, high int) string {
 	var b strings.Builder
 	for _, u := range utf16.Encode([]rune(s)) {

@@ -105,8 +105,8 @@ func TestJKReportListsEveryProperty(t *testing.T) {
 	}
 }
 
-// workers.properties alone is rejected. With uriworkermap.properties, as used with IIS, it is
-// converted.
+// A workers.properties file on its own is rejected. Together with uriworkermap.properties, as in an
+// IIS setup, it is converted.
 func TestJKWithoutHTTPD(t *testing.T) {
 	m := fakeFiles{"workers.properties": workersProperties, "uriworkermap.properties": "/shop|/*=lb\n"}
 	if _, err := Convert(m, []string{"workers.properties"}, Options{}); err == nil || !strings.Contains(err.Error(), "also pass httpd.conf") {

@@ -59,7 +59,7 @@ type Options struct {
 	Env      map[string]string // environment variables and WildFly system properties
 	EnvFiles []string          // files that set environment variables, such as Debian's envvars
 	Modules  []string          // httpd modules that are loaded by files outside the input
-	Root     string            // a copied directory in which absolute paths are resolved
+	Root     string            // directory with a copy of another host's files; absolute paths are resolved inside it
 }
 
 // Convert converts the named files and the files that they include. The files must belong either to

@@ -152,7 +152,7 @@ func TestEveryElementIsReported(t *testing.T) {
 			reported[result.Location(i)+" "+i.Directive] = true
 			reported[result.Location(i)+" "+strings.Fields(i.Directive)[0]] = true
 		}
-		n, depth := 0, 0 // depth is the nesting depth within those subsystems
+		n, depth := 0, 0 // depth counts the open elements inside the undertow or modcluster subsystem
 		for d := xml.NewDecoder(bytes.NewReader(text)); ; {
 			line, _ := d.InputPos()
 			token, err := d.Token()
@@ -228,7 +228,8 @@ var certAndKeyPEM = sync.OnceValue(func() []byte {
 	return slices.Concat(c.CertPEM(), c.KeyPEM())
 })
 
-// Every known directive appears in the report of at least one case, and each entry has a kind.
+// Every known directive appears in the report of at least one testdata case, and each report entry
+// has a valid Kind.
 func TestEveryDirectiveIsReported(t *testing.T) {
 	text, err := os.ReadFile("testdata/directives")
 	if err != nil {
@@ -251,7 +252,7 @@ func TestEveryDirectiveIsReported(t *testing.T) {
 		}
 	}
 	n := 0
-	var table strings.Builder // the kinds that each directive has in the reports
+	var table strings.Builder // lists each directive with the Kind values of its report entries
 	for _, name := range strings.Fields(string(text)) {
 		n++
 		if len(kinds[strings.ToLower(name)]) == 0 {
@@ -270,7 +271,7 @@ func TestEveryDirectiveIsReported(t *testing.T) {
 	t.Logf("figure: %d directives of the page, all in a report; %d names in all", n, len(slices.Collect(maps.Keys(kinds))))
 }
 
-// Variables that each double the previous one must not exhaust memory.
+// A chain of Define directives, each twice as long as the previous one, must not exhaust memory.
 func TestExponentialDefineIsBounded(t *testing.T) {
 	text := "Define a0 " + strings.Repeat("x", 1000) + "\n"
 	for i := range 40 {

@@ -90,8 +90,8 @@ func TestMacrosAreExpanded(t *testing.T) {
 	}
 }
 
-// An unresolved variable in the path of a restricted <Location> is a manual step. In a log file or
-// <Directory> path it is irrelevant.
+// An unresolved variable in the path of a restricted <Location> is a manual step. An unresolved
+// variable in the path of a log file or <Directory> is ignored.
 func TestUnresolvedLocationPathIsReported(t *testing.T) {
 	m := fakeFiles{"h": "Listen 80\n<VirtualHost *:80>\n  ErrorLog ${LOGS}/e\n  <Directory ${ROOT}/x>\n    Require all denied\n  </Directory>\n" +
 		"  <Location /${HIDDEN}>\n    Require all denied\n  </Location>\n</VirtualHost>\n"}
@@ -118,7 +118,7 @@ func TestConversionScalesLinearly(t *testing.T) {
 	}
 	took(10)
 	small, large := took(200), took(4000)
-	if large > 100*small+time.Second { // with 20 times as many hosts, quadratic growth would be a factor of 400
+	if large > 100*small+time.Second { // 20 times as many hosts would take 400 times as long if the conversion were quadratic
 		t.Errorf("200 hosts take %v, 4000 take %v", small, large)
 	}
 }

@@ -293,8 +293,8 @@ func TestRulesAreScopedToHostsAndPorts(t *testing.T) {
 	}
 }
 
-// A *.DOMAIN alias must not capture the names of other hosts, either on another port or through
-// merging with a host that has the same rules.
+// A *.DOMAIN alias must not capture the hostnames of other virtual hosts. That could happen if the
+// alias is defined on another port, or if its host is merged with a host that has the same rules.
 func TestWildcardAliasDoesNotCaptureOtherHosts(t *testing.T) {
 	host := func(port, names, balancer string) string {
 		return "<VirtualHost *:" + port + ">\nServerAlias " + names + "\nProxyPass / balancer://" + balancer + "/\n</VirtualHost>\n"
@@ -399,8 +399,9 @@ func TestTLSRequirementsAreNotWeakened(t *testing.T) {
 	}
 }
 
-// The report explains how to replace a maintenance file, and identifies the section whose
-// restriction is lost. A main server value that virtual hosts do not inherit is omitted.
+// The report suggests `quorate hold` as the replacement for a maintenance file, and identifies the
+// section whose restriction is lost. AllowEncodedSlashes in the main server is omitted, because
+// virtual hosts do not inherit it.
 func TestOmittedDirectivesAreExplained(t *testing.T) {
 	r := convertText(t, "Listen 80\nAllowEncodedSlashes NoDecode\n<VirtualHost *:80>\nRewriteEngine On\nRewriteCond /var/www/closed -f\nRewriteRule ^ - [R=503,L]\n"+
 		"<Else>\nRequire all denied\n</Else>\nProxyPass / balancer://one/\n</VirtualHost>\n")
@@ -454,8 +455,8 @@ func TestUnsupportedReverseMappingsAreManualSteps(t *testing.T) {
 	}
 }
 
-// quorate routes WebSocket requests like other requests for the same path. It is a manual step if
-// httpd sent them elsewhere.
+// quorate routes WebSocket requests like other requests for the same path. If httpd sent them to a
+// different address, the report must list a manual step.
 func TestSeparateWebSocketTargetIsReported(t *testing.T) {
 	for to, manual := range map[string]string{"http://10.0.0.1:9002/": "", "http://10.0.0.1:9003/": "RewriteCond RewriteRule", "ajp://10.0.0.1:8009/": "RewriteCond RewriteRule"} {
 		r := convertText(t, "Listen 80\n<VirtualHost *:80>\nRewriteEngine On\nRewriteCond %{HTTP:Upgrade} websocket [NC]\nRewriteRule ^/?(.*) ws://10.0.0.1:9002/$1 [P,L]\nProxyPass / "+to+"\n</VirtualHost>\n")
@@ -465,7 +466,8 @@ func TestSeparateWebSocketTargetIsReported(t *testing.T) {
 	}
 }
 
-// A proxy rule in a <Directory> is not dismissed as affecting only local files.
+// A proxy rule in a <Directory> must be a manual step, unless a ProxyPass takes precedence for all
+// paths.
 func TestProxyRuleInDirectoryIsReported(t *testing.T) {
 	const folder = "<Directory /srv/www>\nAllowOverride All\nOptions None\nRewriteEngine On\nRewriteRule ^app/(.*)$ http://10.0.0.2/app/$1 [P,L]\nRewriteRule ^ index.php [L]\n" +
 		"<FilesMatch \\.php$>\nSetHandler proxy:unix:/run/php.sock|fcgi://localhost/\n</FilesMatch>\n</Directory>\n"

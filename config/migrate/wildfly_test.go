@@ -251,7 +251,7 @@ func TestWildFlyAccessFiltersBecomeRules(t *testing.T) {
 		text = strings.Replace(text, "<filters>", `<filters><expression-filter name="f" expression="`+c.expression+`"/>`, 1)
 		r := fakeFiles{"s.xml": text}.convert(t, Options{Env: map[string]string{"jboss.bind.address": "10.0.0.1"}}, "s.xml")
 		want := c.want
-		if want != "" { // the other host does not use the filter
+		if want != "" { // host b does not use the filter, so it gets a rule that allows all clients
 			want = "{hosts: [b], allow_clients: [all], action: route}\n" + want
 		}
 		if got := listItems(t, r, "shared.rules"); got != want {
@@ -276,7 +276,8 @@ func TestDisabledWildFlyListenerStaysClosed(t *testing.T) {
 	}
 }
 
-// A filter for all paths also restricted MCMP, unless the mod-cluster filter has a predicate of its own.
+// In WildFly, an access filter for all paths also restricts MCMP, unless the mod-cluster filter has
+// its own management-access-predicate. The report must flag this restriction as lost.
 func TestWildFlyFilterRestrictedMCMP(t *testing.T) {
 	text := strings.NewReplacer(`<filter-ref name="lb"/>`, `<filter-ref name="f"/><filter-ref name="lb"/>`,
 		"<filters>", `<filters><expression-filter name="f" expression="ip-access-control(acl={'10.0.0.0/8 allow'})"/>`).Replace(standalone)

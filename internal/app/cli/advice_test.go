@@ -20,9 +20,9 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// startFakeReplica serves the admin API of a replica with the workers w1, w2 and w3 for /shop, of
-// which w3 is unreachable. It returns a function that runs a command against it and returns the
-// output.
+// startFakeReplica serves the admin API of a replica in which the workers w1, w2 and w3 serve
+// /shop, and w3 is unreachable. The returned function runs a command against that replica and
+// returns the output.
 func startFakeReplica(t *testing.T, extra ...fsm.Command) (say func(args ...string) string) {
 	t.Helper()
 	commands := []fsm.Command{{Op: fsm.OpSchema, Version: fsm.SchemaVersion}}

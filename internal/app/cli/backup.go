@@ -32,7 +32,8 @@ type backupSummary struct {
 	Bytes    int       `json:"bytes"`
 }
 
-// summarizeBackup counts the contents of a backup of the given size in bytes.
+// summarizeBackup counts the workers, contexts and holds in a backup. The size argument is the
+// length of the backup in bytes.
 func summarizeBackup(a raftnode.Applied, size int) backupSummary {
 	c := backupSummary{Index: a.Index, Time: time.UnixMilli(a.State.Time()).UTC(), Bytes: size, Holds: a.State.Holds()}
 	for _, n := range a.State.Nodes() {
@@ -96,8 +97,8 @@ the cluster membership. It is verified before it overwrites an existing file.`,
 	return c
 }
 
-// fetchBackup downloads the cluster state. age is an upper bound on its staleness, or 0 if a quorum
-// confirmed that it is current.
+// fetchBackup downloads the cluster state. The returned age is an upper bound on how stale the
+// state is, or 0 if a quorum confirmed that the state is current.
 func (c *apiClient) fetchBackup(ctx context.Context) (b []byte, age time.Duration, err error) {
 	const path = "/api/v1/backup"
 	resp, err := c.sendRequest(ctx, "GET", path, nil)

@@ -38,8 +38,8 @@ func checkLogCommand(g *globals) *cobra.Command {
 	return c
 }
 
-// checkLog runs check-log in a child process. If it cannot start one, it checks the log in this
-// process.
+// checkLog runs check-log in a child process. If no child process can be started, it checks the
+// Raft log in this process.
 func checkLog(path string, thorough bool) error {
 	self, err := os.Executable()
 	if err != nil {
@@ -64,13 +64,13 @@ func checkLog(path string, thorough bool) error {
 		return raftnode.CheckLog(path, thorough)
 	case len(report) > 0:
 		return damageReport(bytes.TrimSpace(report))
-	case ended.ExitCode() > 1: // the corruption crashed the child
+	case ended.ExitCode() > 1: // the corrupt log crashed the child process
 		return fmt.Errorf("%w: %s", raftnode.ErrDamaged, exitReason(stderr.String(), err))
 	}
 	return fmt.Errorf("integrity check: %s", exitReason(stderr.String(), err))
 }
 
-// damageReport is the error that check-log printed. It matches raftnode.ErrDamaged.
+// damageReport is the error message that check-log printed. It wraps raftnode.ErrDamaged.
 type damageReport string
 
 func (r damageReport) Error() string { return string(r) }

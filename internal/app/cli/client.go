@@ -80,7 +80,9 @@ func (g *globals) newClient() (*apiClient, error) {
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || !validPort(u.Port()) {
 		return nil, usageError{fmt.Errorf("--addr: %q: must be HOST:PORT or an http or https URL", g.addr)}
 	}
-	if short && u.Port() == "" { // as in a URL, use the scheme's port: a proxy may be in front of the admin listener
+	// Without a port, use 80 or 443 as a URL would, because a proxy may be in front of the admin
+	// listener.
+	if short && u.Port() == "" {
 		c.addr = net.JoinHostPort(u.Hostname(), map[string]string{"http": "80", "https": "443"}[u.Scheme])
 		c.portless = true
 	}
@@ -128,7 +130,7 @@ func (c *apiClient) post(ctx context.Context, path string) ([]byte, error) {
 	return c.do(ctx, "POST", path, nil)
 }
 
-// sendJSON sends a request whose body is the JSON encoding of what, and returns the response body.
+// sendJSON sends a request with the given value as its JSON body, and returns the response body.
 func (c *apiClient) sendJSON(ctx context.Context, method, path string, what any) ([]byte, error) {
 	body, err := json.Marshal(what)
 	if err != nil {
@@ -182,10 +184,11 @@ type apiError struct {
 	Detail string
 	Field  string // the invalid request field, if any
 
-	Earliest string // the start of the history, if the request asked for an earlier point in time
+	Earliest string // earliest time in the history; set if the requested time was before it
 }
 
-// EarliestMoment makes r.Earliest available to admin.EarliestMoment.
+// EarliestMoment returns r.Earliest. The function admin.EarliestMoment finds the value through this
+// method.
 func (r *apiError) EarliestMoment() string { return r.Earliest }
 
 func (r *apiError) Error() string {

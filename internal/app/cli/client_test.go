@@ -65,8 +65,8 @@ func TestStatusDoesNotWaitForAToken(t *testing.T) {
 	}
 }
 
-// A rolling upgrade can continue while an application has no available worker, although the cluster
-// is unhealthy.
+// `status --wait` succeeds even if an application has no available worker. The cluster is then
+// unhealthy, but a rolling upgrade can continue.
 func TestStatusDoesNotWaitForWorkers(t *testing.T) {
 	for problem, waited := range map[string]int{"no_usable_worker": 0, "replica_unreachable": 3} {
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -91,7 +91,7 @@ func TestClientExplainsWrongPortAndTimeout(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	go func() { // close without a response, as the cluster port does
+	go func() { // close each connection without a response, as the cluster port does
 		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
 			_, _ = conn.Read(make([]byte, 1))
 			_ = conn.(*net.TCPConn).CloseWrite()

@@ -81,7 +81,8 @@ static workers that it does not list are removed.`,
 	return c
 }
 
-// applySettings sends the shared settings in conf to the cluster and decodes the response into did.
+// applySettings sends the shared settings in conf to the cluster. It decodes the response into the
+// last argument and also returns the raw body.
 func (c *apiClient) applySettings(ctx context.Context, conf *config.Config, dry bool, reason string, did *admin.Settings) ([]byte, error) {
 	path := fmt.Sprintf("/api/v1/settings?dry_run=%v&reason=%s", dry, url.QueryEscape(reason))
 	raw, err := c.do(ctx, "POST", path, conf.SharedText())
@@ -123,7 +124,8 @@ func (g *globals) previewApply(ctx context.Context, file string, conf *config.Co
 	if err != nil {
 		return would
 	}
-	if shared, err := config.LoadShared(file, written); err == nil { // only the file, without overrides from the environment and --set
+	// Load the file alone, without overrides from the environment or --set.
+	if shared, err := config.LoadShared(file, written); err == nil {
 		client.applySettings(ctx, shared, true, "", &would)
 	}
 	return would

@@ -21,7 +21,7 @@ type contextRow struct {
 	Aliases  []string        `json:"aliases"`
 	More     int             `json:"more_aliases,omitempty"`
 	Balancer string          `json:"balancer"`
-	Usable   int             `json:"usable"` // number of workers that accept new sessions for it
+	Usable   int             `json:"usable"` // number of workers that accept new sessions for the application
 	Requests int64           `json:"requests"`
 	Workers  []contextWorker `json:"workers"`
 
@@ -33,8 +33,8 @@ type contextWorker struct {
 	Usable bool   `json:"usable"`
 	Why    string `json:"why"`
 
-	ordinary         bool // the worker is serving normally, so the text output omits Why
-	heldOnAllWorkers bool // Why describes a hold on all workers, which is printed only once
+	ordinary         bool // the worker is serving normally, so the text output omits the Why field
+	heldOnAllWorkers bool // the Why field describes a hold on all workers, so the text output prints it only once
 }
 
 func contextsCommand(g *globals) *cobra.Command {

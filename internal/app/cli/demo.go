@@ -59,7 +59,7 @@ type demo struct {
 	g                       *globals
 	replicas, workers, rate int
 	dir                     string
-	temporary               bool // dir is deleted on exit
+	temporary               bool // delete the directory on exit
 
 	cluster *localcluster.Cluster
 	leader  atomic.Pointer[string]
@@ -91,7 +91,7 @@ func (d *demo) run(ctx context.Context) error {
 	fmt.Fprintf(d.g.stdout, "quorate demo: %s, %s, %d requests/s, on localhost only\n\n",
 		textfmt.Plural(d.replicas, "replica", "replicas"), textfmt.Plural(d.workers, "worker", "workers"), d.rate)
 
-	// Replicas and workers get their own contexts, so that the workers can unregister before the
+	// Replicas and workers are canceled separately, so that the workers can unregister before the
 	// replicas stop.
 	children, stopChildren := context.WithCancel(context.Background())
 	defer stopChildren()

@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// printIntro prints the replicas and the commands to try. program is the name by which the user
-// invoked quorate.
+// printIntro prints the replicas and the commands to try. The program argument is the name by which
+// the user invoked quorate.
 func (d *demo) printIntro(took time.Duration, program string) {
 	t := textfmt.Table{Head: []string{"REPLICA", "PID", "TRAFFIC", "MCMP", "ADMIN"}, Right: map[string]bool{"PID": true}}
 	for _, r := range d.cluster.Replicas {

@@ -27,7 +27,8 @@ and "plain".`,
 			if w.Name == "" {
 				return usageError{errors.New("demo worker: --name is required")}
 			}
-			// The replicas would reject such a name on every attempt.
+			// Fail early on an invalid name, because the replicas would reject every registration
+			// attempt.
 			if len(w.Name) > 63 || strings.ContainsAny(w.Name, "<>\"'\\, \t") {
 				return usageError{fmt.Errorf("demo worker: --name: %q: must be at most 63 bytes, without spaces, commas, quotes, < > or \\", w.Name)}
 			}

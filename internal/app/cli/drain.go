@@ -98,8 +98,9 @@ func (d *drainer) run(ctx context.Context) error {
 	return d.printResult(raw, "%s drained after %s: idle for %s, no requests in flight.", d, took, textfmt.Duration(d.idle))
 }
 
-// printResult prints the API response raw for -o json, and otherwise the formatted message. raw is
-// nil if the worker has unregistered; the drain still applies when it registers again.
+// printResult prints the raw API response with -o json, and the formatted message otherwise. The
+// response is nil if the worker has unregistered; the drain still applies when the worker registers
+// again.
 func (d *drainer) printResult(raw []byte, format string, args ...any) error {
 	if d.g.output == "json" {
 		if raw == nil {
@@ -143,7 +144,9 @@ func (d *drainer) waitUntilDrained(ctx context.Context, raw []byte, now admin.Dr
 			return nil, textfmt.WithHint(fmt.Errorf("drain %s: not drained after %s: %s", d, textfmt.Duration(d.timeout), d.describeProgress(now, err)),
 				fmt.Sprintf("The drain continues. Repeat the command to keep waiting, or cancel the drain with `%s`", d.releaseCommandLine()))
 		}
-		if !printed { // a separate line, because the progress line is redrawn and must fit the terminal
+		// Print this hint on its own line, because the progress line is redrawn and must fit the
+		// terminal.
+		if !printed {
 			fmt.Fprintf(d.g.stderr, "Ctrl-C only stops waiting: %s keeps draining until you run `%s`.\n", d, d.releaseCommandLine())
 			printed = true
 		}

@@ -39,8 +39,8 @@ func exitCode(err error) int {
 	return 1
 }
 
-// formatError formats err for the terminal, followed by its hint. If err has no hint, the given one
-// is used.
+// formatError formats err for the terminal, followed by the hint attached to err. If err has no
+// hint, the hint argument is used.
 func (g *globals) formatError(err error, hint string) string {
 	what := err.Error()
 	if errors.Is(err, context.Canceled) {

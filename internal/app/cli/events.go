@@ -87,8 +87,8 @@ func (f *eventFilter) addFlags(c *cobra.Command) {
 	c.Flags().StringSliceVar(&f.ops, "op", nil, "filter by these `OPERATIONS` (the OP column)")
 }
 
-// matches reports whether e should be shown. A gap always matches, because matching events may be
-// missing from it.
+// matches reports whether e should be shown. A gap in the history is always shown, because the
+// missing events might have matched the filter.
 func (f *eventFilter) matches(e *admin.Event) bool {
 	one := func(list []string, of string) bool { return len(list) == 0 || slices.Contains(list, of) }
 	op := len(f.ops) == 0 || slices.ContainsFunc(f.ops, func(op string) bool { return strings.EqualFold(op, e.Op) })
@@ -142,7 +142,7 @@ func (p *eventPrinter) add(e *admin.Event, wanted *eventFilter) error {
 	}
 	p.table.Add(strconv.FormatUint(e.Index, 10), at.Format("15:04:05"), textfmt.Dash(e.Replica), textfmt.Dash(e.Source), e.Op,
 		textfmt.Dash(e.Route), textfmt.Dash(e.Context), detailOf(e))
-	if p.table.Len() >= 1000 { // column widths can grow between batches
+	if p.table.Len() >= 1000 { // print in batches; a later batch can have wider columns
 		return p.flush()
 	}
 	return nil
@@ -176,12 +176,12 @@ func (p *eventPrinter) flush() error {
 	return err
 }
 
-// streamEvents reads the server-sent events of GET /api/v1/events and calls take for each. It calls
-// take with nil whenever no more data is buffered. If the replica closes the stream early, the
-// error contains its reason.
+// streamEvents reads the server-sent events of GET /api/v1/events and passes each to the callback.
+// It passes nil whenever no more data is buffered. If the replica closes the stream early, the
+// error contains the replica's reason.
 func (c *apiClient) streamEvents(ctx context.Context, path string, take func(*admin.Event) error) error {
 	limit := c.http.Timeout
-	c.http.Timeout = 0 // the timeout covers the whole body, and the stream can be endless
+	c.http.Timeout = 0 // disable the client timeout: it includes reading the body, which can be endless
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	late := time.AfterFunc(limit, cancel)
@@ -209,7 +209,8 @@ func (c *apiClient) streamEvents(ctx context.Context, path string, take func(*ad
 		case err != nil:
 			return c.connectionError(err)
 		}
-		if why, ok := bytes.CutPrefix(line, []byte(": ")); ok { // an empty comment is a heartbeat
+		// A comment line carries the reason for closing the stream, or is empty for a heartbeat.
+		if why, ok := bytes.CutPrefix(line, []byte(": ")); ok {
 			ended = string(bytes.TrimSpace(why))
 		}
 		if data, ok := bytes.CutPrefix(line, []byte("data: ")); ok {
@@ -221,7 +222,7 @@ func (c *apiClient) streamEvents(ctx context.Context, path string, take func(*ad
 				return err
 			}
 		}
-		if len(bytes.TrimSpace(line)) > 0 && !bytes.Contains(line, []byte(":")) { // not valid in an event stream
+		if len(bytes.TrimSpace(line)) > 0 && !bytes.Contains(line, []byte(":")) { // every non-empty line of the replica's event stream has a colon
 			return c.notAdminAPIError()
 		}
 		if lines.Buffered() == 0 {

@@ -50,8 +50,8 @@ func TestReplayDiffUntilNow(t *testing.T) {
 	if m, err := history.ParseMoment("now", before); err != nil || !m.Time.Equal(before) {
 		t.Errorf("now: %v, %v", m, err)
 	}
-	// The entries have a fixed date, which can be before or after today. Only exit code 2 means
-	// that the argument was rejected.
+	// The test entries have a fixed date, which can be in the past or the future, so the command
+	// may fail. Check only that "now" is not rejected as a usage error (exit code 2).
 	if code := run([]string{"replay", "diff", "--dir", p.Close(), "2", "now"}, nil, &out, &out); code == 2 {
 		t.Errorf("exit %d: %s", code, &out)
 	}

@@ -30,7 +30,7 @@ func writePages(dir string) error {
 	}
 	root := rootCommand(&globals{stdin: os.Stdin, stdout: os.Stdout, stderr: os.Stderr})
 	disableDateFooter(root)
-	// The date comes from SOURCE_DATE_EPOCH.
+	// cobra takes the date of the man pages from SOURCE_DATE_EPOCH.
 	if err := doc.GenManTree(root, &doc.GenManHeader{Section: "1", Source: "quorate", Manual: "quorate"}, man); err != nil {
 		return err
 	}

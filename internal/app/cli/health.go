@@ -34,7 +34,7 @@ health check.`,
 				return err
 			}
 			ok := code == http.StatusOK
-			if ok && string(body) != "ok\n" { // for example, a worker responded through the traffic port
+			if ok && string(body) != "ok\n" { // for example, --addr is a traffic port and a worker sent the response
 				return client.notAdminAPIError()
 			}
 			var not struct{ Reasons []string }

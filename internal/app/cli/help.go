@@ -13,7 +13,8 @@ const helpTemplate = `{{.Short}}.
 
 {{end}}{{.UsageString}}`
 
-// completionExamples show how to load the completion script of each shell, once and permanently.
+// completionExamples show how to load each shell's completion script, for the current session and
+// permanently.
 var completionExamples = map[string]string{
 	"bash":       "  source <(quorate completion bash)\n  quorate completion bash > /etc/bash_completion.d/quorate",
 	"zsh":        "  source <(quorate completion zsh)\n  quorate completion zsh > \"${fpath[1]}/_quorate\"",

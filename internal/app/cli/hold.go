@@ -132,8 +132,8 @@ func (i *holdTarget) warnUnconfirmed(g *globals, unconfirmed []string) {
 	}
 }
 
-// execute sends the operation op for worker. With -o json it also prints the response and sets
-// printed.
+// execute sends the operation op for the given worker. With -o json it also prints the response,
+// and reports that it did so.
 func (i *holdTarget) execute(ctx context.Context, g *globals, worker, op string) (now admin.Drain, printed bool, err error) {
 	client, err := g.newClient()
 	if err != nil {
@@ -148,8 +148,8 @@ func (i *holdTarget) execute(ctx context.Context, g *globals, worker, op string)
 	return now, false, err
 }
 
-// ifConfirmed returns what if all replicas have confirmed the change. Otherwise it returns "",
-// because the statement might be false and a warning has already been printed.
+// ifConfirmed returns the given message if all replicas have confirmed the change. Otherwise it
+// returns "", because the message might be untrue and a warning has already been printed.
 func ifConfirmed(now admin.Drain, what string) string {
 	if len(now.Unconfirmed) > 0 {
 		return ""
@@ -157,8 +157,8 @@ func ifConfirmed(now admin.Drain, what string) string {
 	return what
 }
 
-// forEachWorker returns a RunE function that calls do for each argument and stops at the first
-// error. Without arguments it calls do once with "", which means all workers.
+// forEachWorker returns a RunE function that runs the callback for each worker argument and stops
+// at the first error. Without arguments, the callback runs once with "", which means all workers.
 func forEachWorker(do func(ctx context.Context, worker string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, workers []string) error {
 		if len(workers) == 0 {
@@ -173,9 +173,9 @@ func forEachWorker(do func(ctx context.Context, worker string) error) func(*cobr
 	}
 }
 
-// warnIfLastWorker warns about contexts for which no other worker accepts new sessions, appending
-// more to each warning. If the target is an application, it instead warns about an unknown path or
-// alias.
+// warnIfLastWorker warns about contexts for which no other worker accepts new sessions. The last
+// argument is appended to each warning. If the target is an application, the method instead warns
+// about an unknown path or alias.
 func (i *holdTarget) warnIfLastWorker(ctx context.Context, g *globals, more string) {
 	client, err := g.newClient()
 	if err != nil {
@@ -183,7 +183,7 @@ func (i *holdTarget) warnIfLastWorker(ctx context.Context, g *globals, more stri
 	}
 	var list admin.Workers
 	if _, err := client.getJSON(ctx, "/api/v1/workers", &list); err != nil {
-		return // the warning is optional, and the change has already been made
+		return // skip the warning; the change itself has already succeeded
 	}
 	if i.worker == "" {
 		rows := applicationsOf(list.Workers)
@@ -217,14 +217,14 @@ func (i *holdTarget) warnIfUnknownAlias(g *globals, workers []admin.Worker) {
 		}
 	}
 	slices.Sort(names)
-	names = slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "localhost" }) // Tomcat's default host name
+	names = slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "localhost" }) // ignore Tomcat's default alias
 	if len(names) > 0 {
 		g.printWarning("no worker has registered the alias " + i.Alias + " for " + i.Path + "; " + admin.ThereAre("", names))
 	}
 }
 
 func pathsOf(rows []*contextRow) (paths []string) {
-	for _, x := range rows { // rows is sorted by path
+	for _, x := range rows { // rows is sorted by path, so Compact removes all duplicates
 		paths = append(paths, x.Path)
 	}
 	return slices.Compact(paths)
@@ -269,8 +269,8 @@ replicates them. Use "quorate drain" to let them finish.`,
 	return c
 }
 
-// activeHolds returns the drains and holds on the target's worker and those on all workers. known
-// is false if the replica could not be queried.
+// activeHolds returns the drains and holds that apply to the target's worker or to all workers. The
+// second result is false if the replica could not be queried.
 func (i *holdTarget) activeHolds(ctx context.Context, g *globals) (all []holdTarget, known bool) {
 	client, err := g.newClient()
 	if err != nil {

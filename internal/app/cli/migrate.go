@@ -115,8 +115,8 @@ func writeSecretFile(name string, text []byte) error {
 	return errors.Join(err, f.Close())
 }
 
-// maxMigrateFileBytes limits the size of an input file. A larger file is not a configuration, but
-// something like a log.
+// maxMigrateFileBytes limits the size of an input file. A larger file is unlikely to be a
+// configuration, and is probably a log.
 const maxMigrateFileBytes = 8 << 20
 
 // osFiles implements migrate.Files on the local file system.

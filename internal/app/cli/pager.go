@@ -20,8 +20,9 @@ func (g *globals) addPagerFlag(c *cobra.Command) {
 	c.Flags().BoolVar(&g.noPager, "no-pager", false, "do not pipe long output through $PAGER")
 }
 
-// withPager calls print with a writer for long output. Text output that does not fit the terminal
-// is piped through $PAGER, except if follow is set, because that output never ends.
+// withPager calls the print function with a writer for long output. Text output that does not fit
+// the terminal is piped through $PAGER. With --follow the pager is not used, because the output
+// never ends.
 func (g *globals) withPager(follow bool, print func(io.Writer) error) error {
 	f, ok := textfmt.File(g.stdout)
 	program := strings.Fields(cmp.Or(os.Getenv("PAGER"), "less"))
@@ -49,7 +50,7 @@ type pager struct {
 	height   int
 	buf      bytes.Buffer
 	cmd      *exec.Cmd
-	to       io.WriteCloser // nil while buffering; then the program's input, or the terminal if it failed to start
+	to       io.WriteCloser // nil while buffering; then the pager's stdin, or the terminal if the pager failed to start
 }
 
 func (p *pager) Write(b []byte) (int, error) {

@@ -18,7 +18,7 @@ import (
 const serviceUser = "quorate"
 
 // configReader returns the user who must be able to read the files that a configuration refers to:
-// the service user if that account exists, and otherwise me.
+// the service user if that account exists, and otherwise the given current user.
 func configReader(me string) string {
 	if _, err := account.Lookup(serviceUser); err == nil {
 		return serviceUser
@@ -46,7 +46,7 @@ func permissionAdvice(file, reader, me string) string {
 		who = fmt.Sprintf("This command runs as %s. User %s", me, reader)
 	}
 	if _, err := os.Stat(file); !errors.Is(err, fs.ErrPermission) {
-		owner := reader + ":"                                                     // the colon also sets the user's login group
+		owner := reader + ":"                                                     // a trailing colon makes chown also set the user's login group
 		if _, err := account.Lookup(reader); err != nil && reader == userName() { // the uid has no account name
 			owner = strconv.Itoa(os.Getuid())
 		}

@@ -12,7 +12,8 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-// A printed command passes through a shell and the flag parser, and then still refers to the same worker or context.
+// A command that quorate prints can be pasted into a shell: after shell and flag parsing, it still
+// refers to the same worker or context.
 func TestPrintedCommandsCanBeCopied(t *testing.T) {
 	testenv.SkipIfShort(t)
 	check := func(output, label, command, flag, want string) {
@@ -36,7 +37,7 @@ func TestPrintedCommandsCanBeCopied(t *testing.T) {
 		}
 	}
 	for _, name := range append(slices.Clone(shelltest.Names), "remove") {
-		if strings.Contains(name, ",") { // not valid in the name of a worker
+		if strings.Contains(name, ",") { // worker names cannot contain commas
 			continue
 		}
 		path := "/a/long/path/that/does/not/fit/into/one/line/" + name
@@ -51,7 +52,7 @@ func TestPrintedCommandsCanBeCopied(t *testing.T) {
 		check(closed("workers", "--", name), "To release: ", "quorate release", "context", path)
 		check(reregistrationNote(admin.Worker{Route: name}), "and run: ", "quorate hold", "", name)
 		check(restartAdvice([]string{name}), "or remove it: ", "quorate workers remove", "", name)
-		if name == "remove" || name == "-x" || name == "a!b" { // why parses its argument as a host, and these names are valid hosts
+		if name == "remove" || name == "-x" || name == "a!b" { // `quorate why` parses its argument as a host, so test only names that it accepts
 			check(running("why", "--", name), "To inspect it: ", "quorate workers", "", name)
 		}
 	}

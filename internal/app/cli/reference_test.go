@@ -61,14 +61,14 @@ func (g flagGroup) acceptedBy(c *cobra.Command) bool {
 	return all
 }
 
-// flagTable formats the flags that are not in listed, and adds them to it.
+// flagTable formats the flags that are not yet in the listed set, and adds them to that set.
 func flagTable(flags *pflag.FlagSet, listed map[string]bool) string {
 	rest := pflag.NewFlagSet("", pflag.ContinueOnError)
 	flags.VisitAll(func(f *pflag.Flag) {
 		if !listed[f.Name] {
 			listed[f.Name] = true
 			short := *f
-			short.Usage = strings.TrimSuffix(f.Usage, ": "+history.MomentHelp) // the introduction explains it
+			short.Usage = strings.TrimSuffix(f.Usage, ": "+history.MomentHelp) // the introduction of docs/cli.md already explains the time syntax
 			rest.AddFlag(&short)
 		}
 	})
@@ -112,7 +112,7 @@ func writeCommandReference(page *strings.Builder, c *cobra.Command, groups []fla
 
 // TestCLIReference checks that docs/cli.md matches the commands. With -rewrite it generates the page.
 func TestCLIReference(t *testing.T) {
-	for _, name := range []string{"QUORATE_ADDR", "QUORATE_CONFIG", "QUORATE_TOKEN_FILE"} { // they change the defaults
+	for _, name := range []string{"QUORATE_ADDR", "QUORATE_CONFIG", "QUORATE_TOKEN_FILE"} { // these variables would change the flag defaults in the output
 		t.Setenv(name, "")
 	}
 	var page strings.Builder

@@ -45,8 +45,8 @@ never modify the archive or connect to a replica.`,
 	return c
 }
 
-// openArchive opens the archives in --dir. Without that flag, it prints the default directory that
-// it uses.
+// openArchive opens the archives that --dir specifies. Without that flag, it opens the default
+// directory and prints its path.
 func (r *replay) openArchive() (*archive.Reader, error) {
 	dirs := r.dirs
 	if len(dirs) == 0 {
@@ -71,7 +71,8 @@ func (r *replay) openArchive() (*archive.Reader, error) {
 	return a, nil
 }
 
-// warnClockSkew prints a warning if the timestamps in the history are unreliable at any of moments.
+// warnClockSkew prints a warning if the timestamps in the history are unreliable at any of the
+// given points in time.
 func (r *replay) warnClockSkew(a *archive.Reader, moments ...history.Moment) {
 	var printed []string
 	for _, m := range moments {
@@ -86,7 +87,7 @@ func (r *replay) warnClockSkew(a *archive.Reader, moments ...history.Moment) {
 }
 
 // defaultDir returns the configured data directory. If there is no configuration file and the
-// default directory does not exist, it falls back to that of the Linux packages.
+// default directory does not exist, it falls back to the data directory of the Linux packages.
 func (r *replay) defaultDir() (string, error) {
 	c, err := r.loadConfig()
 	if err != nil {

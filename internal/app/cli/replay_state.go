@@ -55,8 +55,8 @@ func replayStateCommand(r *replay) *cobra.Command {
 	return c
 }
 
-// openArchiveAt opens the archive and parses at, the value of the named flag. An empty value
-// selects the latest entry.
+// openArchiveAt opens the archive and parses the value of the named flag as a point in time. An
+// empty value selects the latest entry.
 func (r *replay) openArchiveAt(flag, at string) (*archive.Reader, history.Moment, error) {
 	m, err := r.momentFlag(flag, at)
 	if err != nil {

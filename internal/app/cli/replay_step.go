@@ -63,13 +63,13 @@ type stepper struct {
 
 	entry       archive.Record
 	before, now *fsm.State
-	events      []string // descriptions of the changes in entry
+	events      []string // descriptions of the changes in the current entry
 
 	workerFilter string // show only workers whose name contains this text
 	top          int    // index of the first visible row
 	prompt       string // the open prompt: "jump to", "worker" or ""
 	typed        string
-	problem      string // why the last key had no effect
+	problem      string // error message that explains why the last key press had no effect
 }
 
 func newStepper(a *archive.Reader, c textfmt.Colour) *stepper {

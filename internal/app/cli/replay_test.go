@@ -53,8 +53,8 @@ func TestReplayReportsAndSkipsGaps(t *testing.T) {
 	}
 }
 
-// A history that ends long before another one is incomplete. One that ends only slightly earlier is
-// accepted.
+// `replay verify` reports a replica's history as incomplete if it ends long before that of another
+// replica, but accepts one that ends only slightly earlier.
 func TestReplayVerifyDetectsTruncatedHistory(t *testing.T) {
 	for last, want := range map[string]struct {
 		code int

@@ -165,14 +165,14 @@ func waitForRemoval(ctx context.Context, g *globals, gone string) (*admin.Status
 	}
 }
 
-// removedText describes a removal and the resulting failure tolerance. s is the status after the
-// removal, or nil if it is unknown.
+// removedText describes the removal of a replica and the resulting failure tolerance. The status s
+// is from after the removal, or nil if it is unknown.
 func removedText(gone admin.Removed, s *admin.Status) string {
 	name := gone.Name
 	if s != nil {
 		gone.Voters, gone.WantedVoters, gone.FailureTolerance = s.Cluster.Voters, s.Cluster.WantedVoters, s.Cluster.FailureTolerance
 		if slices.ContainsFunc(s.Replicas, func(r admin.Replica) bool { return r.Name == gone.Name }) {
-			name += " (" + textfmt.ShortID(gone.ID) + ")" // a replica that rejoined after losing its disk has the same name
+			name += " (" + textfmt.ShortID(gone.ID) + ")" // add the ID, because a replica that rejoined after losing its disk has the same name
 		}
 	}
 	more := ""

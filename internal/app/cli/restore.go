@@ -84,8 +84,8 @@ lost on all replicas. Run "quorate backup" first.`,
 // backupLimit is admin.MaxBackupBytes formatted for messages.
 var backupLimit = fmt.Sprintf("%d MiB", admin.MaxBackupBytes>>20)
 
-// loadBackup reads and checks a backup file. It stops reading as soon as the file turns out to be too large or not to be
-// a backup, also if the file is a pipe or a device.
+// loadBackup reads and validates a backup file. It stops reading as soon as it finds that the file
+// is too large or is not a backup, even if the file is a pipe or a device.
 func loadBackup(name string) ([]byte, backupSummary, error) {
 	f, err := os.Open(name)
 	if err != nil {

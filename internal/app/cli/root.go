@@ -50,7 +50,7 @@ the replicas share the registrations through Raft.`,
 	root.SetHelpCommandGroupID(groupMaintain)
 	root.SetCompletionCommandGroupID(groupMaintain)
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
-		if c == root && c.Flags().NArg() > 0 { // the flag belongs to a misspelled command
+		if c == root && c.Flags().NArg() > 0 { // the command name is misspelled, so report that instead of its unknown flag
 			return usageError{unknownCommand(c, c.Flags().Args())}
 		}
 		return usageError{rewordFlagError(err)}

@@ -25,7 +25,7 @@ func Main(linkedVersion, linkedRevision string) int {
 }
 
 // run executes a command line and returns its exit code: 0 for success, 1 for failure, 2 for
-// invalid usage or configuration, 3 if the command completed and has findings, and 130 if it was
+// invalid usage or configuration, 3 if the command completed but found problems, and 130 if it was
 // interrupted.
 func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

@@ -14,8 +14,9 @@ import (
 	"github.com/quorate/quorate/internal/app/history"
 )
 
-// While a standby worker is available, draining another worker causes no errors, and no command
-// warns of any. This also holds for older replicas, which do not send the "usable" field.
+// While a standby worker is available, draining another worker does not cause requests to fail, so
+// no command may warn that it does. This also holds for older replicas, which do not send the
+// "usable" field.
 func TestStandbyCountsAsAvailable(t *testing.T) {
 	register := func(route string, load int) []fsm.Command {
 		name := fsm.JVMRoute(route)
@@ -74,7 +75,7 @@ func TestStandbyCountsAsAvailable(t *testing.T) {
 			t.Errorf("%s: drain says\n%s", what, drain)
 		}
 
-		// Without the standby worker, the warning is justified.
+		// Once the standby worker has stopped the context, drain must print the warning.
 		gone := fsm.Command{Op: fsm.OpStop, Origin: fsm.FromWorker, Route: "app-2", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/shop"}}
 		if _, _, drain := ask(older, drained, gone); !strings.Contains(drain, warning) {
 			t.Errorf("%s: with the standby worker stopped drain says\n%s", what, drain)

@@ -56,8 +56,8 @@ an application may still have no available worker.`,
 	return c
 }
 
-// fetchStatus requests the status. With wait it polls until no condition is pending or wait has
-// elapsed.
+// fetchStatus requests the status of a replica. If the wait duration is positive, it polls until
+// pendingCondition returns "" or that duration has elapsed.
 func fetchStatus(ctx context.Context, g *globals, wait time.Duration) (*admin.Status, []byte, error) {
 	client, err := g.newClient()
 	if err != nil {
@@ -148,7 +148,8 @@ func printStatus(w io.Writer, s *admin.Status, now time.Time, c textfmt.Colour) 
 	}
 }
 
-// printAdvice prints the remedy for a problem code. led reports whether the cluster has a leader.
+// printAdvice prints the remedy for a problem code. The led argument is true if the cluster has a
+// leader.
 func printAdvice(w io.Writer, code string, led bool) {
 	if advice := problem.Of(code).Advice(led); advice != "" {
 		fmt.Fprintln(w, "  "+strings.Join(textfmt.Wrap(advice, 78), "\n  "))

@@ -11,9 +11,9 @@ import (
 // continue.
 //
 // The absence of problems is not sufficient. A replica that is catching up after a restart, or that
-// has not been contacted yet, is not reported as a problem, but printReplicaStopAdvice advises
-// against stopping another replica. Once no condition is pending, that advice remains only where
-// waiting cannot change it: in a cluster that is configured without redundancy.
+// has not been contacted yet, is not reported as a problem, yet it is unsafe to stop another
+// replica. Once this function returns "", printReplicaStopAdvice advises against stopping a replica
+// only if the cluster is configured without redundancy, which waiting cannot change.
 func pendingCondition(s *admin.Status) string {
 	hinders := func(p admin.Problem) bool { return problem.Hinders(p.Code) }
 	if s.Cluster.ID == "" || s.Cluster.Leader == "" || slices.ContainsFunc(s.Problems, hinders) {

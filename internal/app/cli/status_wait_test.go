@@ -25,7 +25,7 @@ func runStatusWait(wait string, status func(n int32) admin.Status) (code int, st
 }
 
 func TestStatusWaitExitCodeAgreesWithAdvice(t *testing.T) {
-	for ready := range 1 << 3 { // one bit per replica
+	for ready := range 1 << 3 { // all combinations of ready replicas, one bit per replica
 		for tolerance := range 2 {
 			s := sampleStatus()
 			s.Cluster.FailureTolerance = tolerance

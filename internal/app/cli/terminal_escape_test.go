@@ -55,8 +55,8 @@ func fillStrings(v reflect.Value, text string) {
 	}
 }
 
-// hostileReplica starts a fake replica that puts escapeSequences into every response. If refuses is
-// set, all responses are errors.
+// hostileReplica starts a fake replica that puts escapeSequences into every response. If the
+// refuses argument is true, all responses are errors.
 func hostileReplica(t *testing.T, refuses bool) (address string) {
 	answer := func(w http.ResponseWriter, into any) {
 		fillStrings(reflect.ValueOf(into).Elem(), escapeSequences)
@@ -97,7 +97,7 @@ func hostileReplica(t *testing.T, refuses bool) (address string) {
 // No command passes control characters from names, reasons or errors to the terminal.
 func TestOutputEscapesControlCharacters(t *testing.T) {
 	p := historytest.New(t)
-	name := fsm.JVMRoute("w\u009b2J\u202e") // a valid worker name
+	name := fsm.JVMRoute("w\u009b2J\u202e") // worker name validation accepts these control characters
 	p.Add(2, "20:00:00", historytest.Config(string(name), "", "ajp://10.0.1.21:8009"))
 	p.Add(3, "20:00:01", fsm.Command{Op: fsm.OpEnable, Origin: fsm.FromWorker, Route: name, Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/\u202ea"}})
 	p.Add(4, "20:00:02", fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Route: name, By: "\u202eops", Reason: "\u2066why"})

@@ -21,8 +21,9 @@ func (g *globals) momentFlag(name, value string) (history.Moment, error) {
 	return m, nil
 }
 
-// parseMoment parses a point in the history. A time without an offset is in UTC, whereas a terminal shows local times.
-// If the two differ, a note on standard error shows how the value was read.
+// parseMoment parses a point in the history. A time without an offset is read as UTC, although
+// terminal output uses local time. If local time differs from UTC, a note on standard error shows
+// how the value was interpreted.
 func (g *globals) parseMoment(value string) (history.Moment, error) {
 	now := time.Now()
 	m, err := history.ParseMoment(value, now)

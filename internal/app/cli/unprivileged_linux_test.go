@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// asNobody calls do without root's file system privileges. Root can read every file, so as root it
-// switches the file system uid of this thread during the call.
+// asNobody runs the function without root's file system privileges. Root can read every file, so if
+// the test runs as root, asNobody switches the file system uid of this thread during the call.
 func asNobody(t *testing.T, do func()) {
 	t.Helper()
 	if os.Geteuid() != 0 {

@@ -32,7 +32,7 @@ func printWhy(w io.Writer, why *admin.Why, zone *time.Location) {
 		}
 		switch s.Step {
 		case "at":
-			if why.At == "" { // older replicas do not send At
+			if why.At == "" { // older replicas do not send the At field
 				fmt.Fprintf(w, "at index %s\n", s.Detail)
 				continue
 			}
@@ -48,8 +48,8 @@ func printWhy(w io.Writer, why *admin.Why, zone *time.Location) {
 	}
 }
 
-// formatPosition formats a position in the history, as in "index 812, 2026-11-24 21:09:40 UTC". at
-// is a result of history.TimeOf.
+// formatPosition formats a position in the history, as in "index 812, 2026-11-24 21:09:40 UTC". The
+// timestamp must come from history.TimeOf.
 func formatPosition(index uint64, at string, zone *time.Location) string {
 	return fmt.Sprintf("index %d, %s", index, timeIn(at, zone))
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/oklog/ulid/v2"
 )
 
-// Given the request ID from an error page, why explains how to find the request, even in an access
-// log without IDs.
+// Given the request ID from an error page, `quorate why` explains how to find the request, even in
+// an access log without IDs.
 func TestWhyExplainsRequestID(t *testing.T) {
 	at := time.Date(2026, 12, 24, 5, 20, 11, 999e6, time.Local)
 	id := ulid.MustNew(ulid.Timestamp(at), bytes.NewReader(make([]byte, 10))).String()

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// A name that cannot be a path segment is sent in the query.
+// A worker name that cannot be a URL path segment, such as "..", is sent as a query parameter.
 func TestNamesThatAreNotPathSegments(t *testing.T) {
 	for command, want := range map[string]string{
 		"hold ..":           "POST /api/v1/workers/-/hold?route=..",

@@ -177,7 +177,8 @@ func reregistrationNote(w admin.Worker) string {
 // workerPattern is the API path of one worker, for admin.URLFor.
 const workerPattern = "/api/v1/workers/{route}"
 
-// completeWorkers completes a single worker name, if a replica responds.
+// completeWorkers provides shell completion for commands that take one worker name. It offers no
+// names if no replica responds.
 func (g *globals) completeWorkers(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 	if len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveNoFileComp
@@ -196,8 +197,8 @@ func (g *globals) completeWorkerList(cmd *cobra.Command, args []string, _ string
 	return names, cobra.ShellCompDirectiveNoFileComp
 }
 
-// completeContexts completes a context path of the workers in args, or of all workers if args is
-// empty.
+// completeContexts provides shell completion for context paths. It offers the contexts of the
+// workers in args, or of all workers if args is empty.
 func (g *globals) completeContexts(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
 	var names []string
 	for _, w := range g.knownWorkers(cmd.Context()) {
@@ -344,7 +345,7 @@ func printWorker(w io.Writer, x admin.Worker, c textfmt.Colour, zone *time.Locat
 	for _, k := range x.Contexts {
 		now := k.Effective
 		if now == "ENABLED" && slices.Contains([]string{"new", "down", "unreachable"}, x.Status) {
-			now = x.Status // the worker receives no requests, whatever state it reported
+			now = x.Status // the worker receives no requests, so ENABLED would be misleading
 		}
 		t.Add(k.Path, k.Hosts(), k.Status, now, strconv.FormatInt(k.Requests, 10))
 		if k.Hold != nil {

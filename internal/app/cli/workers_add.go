@@ -64,7 +64,8 @@ the session ID's suffix after the dot. If the backend adds no route, use
 	f.StringVar(&w.SessionCookie, "cookie", "", "set a sticky session cookie with this `NAME`")
 	f.StringVar(&w.ResponseTimeout, "response-timeout", "", "maximum `DURATION` to wait for response data (default upstream.response_timeout)")
 	f.BoolVar(&replace, "replace", false, "replace an existing static worker; omitted flags revert to their defaults")
-	f.StringSliceVar(&w.Contexts, "contexts", nil, "same as --context") // hidden aliases that match the keys of shared.workers
+	// These three flags are hidden aliases, named after the keys of shared.workers.
+	f.StringSliceVar(&w.Contexts, "contexts", nil, "same as --context")
 	f.StringSliceVar(&w.Hosts, "hosts", nil, "same as --alias")
 	f.StringVar(&w.SessionCookie, "session-cookie", "", "same as --cookie")
 	for _, name := range []string{"contexts", "hosts", "session-cookie"} {

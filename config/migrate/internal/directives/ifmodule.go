@@ -14,7 +14,7 @@ import (
 )
 
 // evaluateCondition evaluates a conditional section such as <IfModule> and reports whether its
-// contents apply. known is false if d is not a conditional section.
+// contents apply. The second result is false if d is not a conditional section.
 func (r *reader) evaluateCondition(d *source.Directive) (holds, known bool) {
 	what, not := strings.CutPrefix(d.Arg(0), "!")
 	note := ""
@@ -77,8 +77,8 @@ func (m moduleSet) isComplete() bool {
 	return false
 }
 
-// isLoaded reports whether httpd loads a module. If that is unknown, it assumes so, because the
-// <IfModule> section might restrict access.
+// isLoaded reports whether httpd loads a module. If that is unknown, the module is assumed to be
+// loaded, because skipping its <IfModule> section could drop an access restriction.
 func (r *reader) isLoaded(name string) bool {
 	name = canonicalModuleName(name)
 	if slices.Contains(builtInModules, name) {
@@ -122,7 +122,7 @@ func canonicalModuleName(s string) string {
 	s = strings.ToLower(path.Base(strings.ReplaceAll(s, `\`, "/")))
 	s = strings.TrimSuffix(strings.TrimSuffix(s, ".c"), ".so")
 	s = strings.TrimSuffix(strings.TrimPrefix(s, "mod_"), "_module")
-	if slices.Contains([]string{"prefork", "worker", "event"}, s) { // source file names of the MPMs before httpd 2.4
+	if slices.Contains([]string{"prefork", "worker", "event"}, s) { // before httpd 2.4, MPM source files had no "mpm_" prefix
 		s = "mpm_" + s
 	}
 	return s
@@ -131,8 +131,8 @@ func canonicalModuleName(s string) string {
 // httpdVersion is the version that <IfVersion> is evaluated against.
 var httpdVersion = [3]int{2, 4, 99}
 
-// evaluateIfVersion evaluates the arguments of <IfVersion>. known is false for regular expressions
-// and invalid arguments.
+// evaluateIfVersion evaluates the arguments of <IfVersion>. The second result is false if the
+// arguments are invalid or use a regular expression.
 func evaluateIfVersion(args []string) (holds, known bool) {
 	operator, want := "=", ""
 	switch len(args) {

@@ -72,15 +72,15 @@ type jkConverter struct {
 	files   *source.Tree
 	workers *jkWorkers
 	used    map[string]bool
-	order   []mount // the first mount of each worker
+	order   []mount // one mount for each mounted worker, in order of first use
 }
 
 // jkHost is the main server or a VirtualHost.
 type jkHost struct {
 	body   *source.Directive
-	all    []*source.Directive // its mod_jk directives
+	all    []*source.Directive // the mod_jk directives of this host
 	mounts []mount
-	copies bool // JkMountCopy
+	copies bool // JkMountCopy is enabled
 }
 
 // mount is a JkMount or a JkUnMount.
@@ -131,8 +131,8 @@ func (h *jkHost) addMount(d *source.Directive, pattern, worker string) {
 	h.mounts = append(h.mounts, m)
 }
 
-// applyDirectives processes the mod_jk directives of a host. given reports whether
-// workers.properties was passed explicitly, which overrides JkWorkersFile.
+// applyDirectives processes the mod_jk directives of a host. The given argument is true if the user
+// passed a workers.properties file, in which case JkWorkersFile is ignored.
 func (j *jkConverter) applyDirectives(h *jkHost, main, given bool) error {
 	for _, d := range h.all {
 		switch strings.ToLower(d.Name) {
@@ -176,7 +176,8 @@ func (j *jkConverter) applyDirectives(h *jkHost, main, given bool) error {
 	return nil
 }
 
-// reportOptions reports JkOptions. Only options that are known to be harmless are dismissed.
+// reportOptions adds the report entry for JkOptions. Only options that are known to be harmless are
+// reported as not needed.
 func (j *jkConverter) reportOptions(d *source.Directive) {
 	const harmless = `ForwardURIProxy ForwardURICompat ForwardURICompatUnparsed ForwardURIEscaped ForwardKeySize ForwardDirectories FlushPackets
 		FlushHeader DisableReuse CollapseSlashesAll CollapseSlashesNone CollapseSlashesUnmount`
@@ -194,8 +195,8 @@ func (j *jkConverter) reportOptions(d *source.Directive) {
 	j.b.Note(d, result.Needless, "", "paths are forwarded as received")
 }
 
-// reportOther reports the remaining mod_jk directives. Only those that are known to be harmless are
-// dismissed.
+// reportOther adds the report entry for any other mod_jk directive. Only directives that are known
+// to be harmless are reported as not needed.
 func (j *jkConverter) reportOther(d *source.Directive) {
 	const (
 		internal = "JkLogFile JkLogLevel JkLogStampFormat JkRequestLogFormat JkShmFile JkShmSize JkWatchdogInterval JkMountFileReload JkStripSession"
@@ -228,8 +229,8 @@ type proxyPass struct {
 	mount
 	path    string
 	below   bool
-	both    bool // matches both path and everything below it
-	partial bool // matches every path that starts with path, as in /shop*
+	both    bool // matches the path itself and everything below it
+	partial bool // the prefix can end within a segment, as in /shop*
 }
 
 // toProxyPass converts the pattern of a mount. It returns false if the pattern has a wildcard
@@ -246,7 +247,8 @@ func (m mount) toProxyPass() (p proxyPass, ok bool) {
 	return p, strings.HasPrefix(m.pattern, "/") && !strings.ContainsAny(p.path, "*?")
 }
 
-// rank orders mounts with the same path: exclusions first, and the widest pattern last.
+// rank returns the sort key for mounts with the same path: exclusions first, and patterns such as
+// /shop* last.
 func (p proxyPass) rank() int {
 	switch {
 	case p.unmount && !p.partial:
@@ -293,7 +295,7 @@ func (j *jkConverter) addProxyPasses(h *jkHost) {
 	slices.SortStableFunc(all, func(a, b proxyPass) int {
 		return cmp.Or(len(b.path)-len(a.path), strings.Compare(a.path, b.path), a.rank()-b.rank())
 	})
-	var some []proxyPass // the two mounts of /shop|/* become one ProxyPass
+	var some []proxyPass // merged mounts: /shop and /shop/* become one ProxyPass
 	for _, p := range all {
 		if n := len(some) - 1; n >= 0 && some[n].path == p.path && some[n].worker == p.worker && some[n].unmount == p.unmount && some[n].partial == p.partial {
 			some[n].both = some[n].both || some[n].below != p.below

@@ -15,7 +15,7 @@ import (
 
 // property is a line of workers.properties.
 type property struct {
-	d     *source.Directive // for the report
+	d     *source.Directive // the line as a directive, for the report
 	value string
 }
 
@@ -45,7 +45,7 @@ func (w *jkWorkers) readProperties(file string, all []source.Line) {
 		w.lines = append(w.lines, d)
 		if old, again := w.all[name]; again && slices.Contains(repeatableProperties, name[strings.LastIndexByte(name, '.')+1:]) {
 			value = old.value + "," + value
-			w.reported[d] = true // reported on the next line, not by reportRemaining
+			w.reported[d] = true // keep reportRemaining from reporting this line again
 			w.b.Note(d, result.Needless, "", "merged with the other lines for this property")
 		}
 		w.all[name] = property{d, value}
@@ -64,8 +64,8 @@ func (w *jkWorkers) expandVariables(value string) (string, []string) {
 	return w.vars.Substitute(value)
 }
 
-// get returns the first of the named properties that the worker has, following its reference
-// property if it has none of them.
+// get returns the first of the named properties that the worker has. If it has none of them, the
+// search continues in the template worker that its "reference" property specifies.
 func (w *jkWorkers) get(worker string, names ...string) (property, bool) {
 	at := "worker." + worker
 	for range source.MaxDepth {
@@ -138,7 +138,9 @@ func (w *jkWorkers) memberDirective(worker string) *source.Directive {
 	case a[0] == 's', parseJKBool(w.valueOf(worker, "stopped")):
 		add("status", "+S")
 	case a[0] == 'd', parseJKBool(w.valueOf(worker, "disabled")):
-		add("status", "+H") // a disabled worker keeps its sessions and is the failover target of workers that redirect to it
+		// Hot standby: in mod_jk, a disabled worker keeps its sessions and takes over from failed
+		// workers whose "redirect" property points to it.
+		add("status", "+H")
 	}
 	return &source.Directive{Name: "BalancerMember", Args: args}
 }
@@ -220,7 +222,7 @@ func (w *jkWorkers) reportRemaining(used map[string]bool) {
 		switch {
 		case !strings.HasPrefix(d.Name, "worker."):
 			w.b.Note(d, result.Needless, "", "the value was substituted where it is used")
-		case name == "": // worker.list, worker.maintain
+		case name == "": // a global property, such as worker.list or worker.maintain
 			w.b.Note(d, result.Needless, "", "")
 		case !used[owner] && !w.isTemplateInUse(owner, used):
 			w.b.Note(d, result.Needless, "", "no JkMount refers to this worker")
@@ -243,8 +245,8 @@ func (w *jkWorkers) reportRemaining(used map[string]bool) {
 	}
 }
 
-// isTemplateInUse reports whether a worker in used inherits from the named worker through its
-// reference property.
+// isTemplateInUse reports whether any worker in the used set inherits from the named worker through
+// its "reference" property.
 func (w *jkWorkers) isTemplateInUse(name string, used map[string]bool) bool {
 	for other := range used {
 		if w.valueOf(other, "reference") == "worker."+name {

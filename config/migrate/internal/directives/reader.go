@@ -28,9 +28,9 @@ type reader struct {
 	size           int // total bytes after variable substitution
 }
 
-// Read parses an httpd configuration and returns its directive tree and its variables. loaded lists
-// modules that are loaded by files outside main. If a LoadModule appears after an <IfModule> that
-// tests for it, Read parses all files again.
+// Read parses an httpd configuration and returns its directive tree and its variables. The loaded
+// argument lists modules whose LoadModule directives are not in the input files. If a LoadModule
+// appears after an <IfModule> that tests for it, Read parses all files again.
 func Read(b *result.Builder, files *source.Tree, main []source.File, vars *source.Variables, loaded []string) (*source.Directive, *source.Variables, error) {
 	files.SetMainFile(main[0].Name)
 	vars.ReadDebianEnvvars(files)
@@ -61,7 +61,7 @@ func Read(b *result.Builder, files *source.Tree, main []source.File, vars *sourc
 
 const maxPasses = 5
 
-// readFile adds the directives of a file to the section into.
+// readFile adds the directives of a file to the given section.
 func (r *reader) readFile(into *source.Directive, name string, text []byte, depth int) error {
 	if depth > source.MaxDepth || r.reading[name] {
 		return &source.Error{File: name, Err: errors.New("the Include directives form a loop or are nested too deeply")}
@@ -72,7 +72,8 @@ func (r *reader) readFile(into *source.Directive, name string, text []byte, dept
 	return r.readLines(into, name, source.Lines(text), depth)
 }
 
-// readLines adds directives to the section into. The lines must close every section that they open.
+// readLines parses lines and adds their directives to the given section. The lines must close every
+// section that they open.
 func (r *reader) readLines(into *source.Directive, name string, all []source.Line, depth int) error {
 	open := []*source.Directive{into}
 	skipped := 0      // nesting depth within a section whose condition is false
@@ -143,7 +144,9 @@ func (r *reader) readLines(into *source.Directive, name string, all []source.Lin
 				skipped = 1
 				continue
 			}
-			open = append(open, &source.Directive{Name: d.Name, Section: true}) // a placeholder: its contents go to the enclosing section
+			// Push a placeholder for the conditional section. Its contents are added to the
+			// enclosing section.
+			open = append(open, &source.Directive{Name: d.Name, Section: true})
 			continue
 		}
 		holder := enclosingSection(open)
@@ -172,7 +175,7 @@ func (r *reader) parseLine(file string, l source.Line, text string) (*source.Dir
 	return &source.Directive{File: file, Line: l.Number, Name: args[0], Args: args[1:], Unknown: unknown}, nil
 }
 
-// reportSkipped reports a line that has no effect, with the reason why.
+// reportSkipped adds a report entry, with the given reason, for a line that has no effect.
 func (r *reader) reportSkipped(file string, l source.Line, text, why string) {
 	if section, ok := strings.CutPrefix(text, "<"); ok {
 		text = strings.TrimSuffix(section, ">")
@@ -197,7 +200,7 @@ func enclosingSection(open []*source.Directive) *source.Directive {
 	return open[0]
 }
 
-// addDirective adds d to the section into. Directives that affect parsing, such as Include and
+// addDirective adds d to the given section. Directives that affect parsing, such as Include and
 // Define, are executed instead.
 func (r *reader) addDirective(into, d *source.Directive, depth int) error {
 	switch strings.ToLower(d.Name) {
@@ -314,7 +317,8 @@ func (r *reader) expandMacro(into, d *source.Directive, depth int) error {
 		return d.Errorf("macros form a loop or are nested too deeply")
 	}
 	r.b.Note(d, result.Needless, "", "the macro was expanded: see its directives")
-	order := make([]int, len(m.params)) // longest name first, because $a can be a prefix of another parameter
+	// Substitute longer parameter names first, so that $a does not replace the start of $ab.
+	order := make([]int, len(m.params))
 	for i := range order {
 		order[i] = i
 	}

@@ -123,7 +123,8 @@ func withHead(methods []string) []string {
 	return methods
 }
 
-// parseNetworks parses a list of networks. invalid is the first word that is not a network.
+// parseNetworks parses a list of networks. It also returns the first word that is not a valid
+// network, or "".
 func parseNetworks(words []string) (w clientFilter, invalid string) {
 	for _, a := range words {
 		n, ok := ipset.Parse(a)

@@ -30,7 +30,7 @@ type clientFilter struct {
 	from      ipset.Set
 	methods   []string // nil matches all methods
 	tls, cert bool
-	unknown   bool // it may also match clients that quorate cannot identify, such as users with a password
+	unknown   bool // the directive has a condition that quorate cannot evaluate, such as a password check
 }
 
 var (
@@ -39,7 +39,8 @@ var (
 	unknownClients = clientFilter{unknown: true}
 )
 
-// matches reports whether the filter matches v. If that cannot be determined, it returns assumed.
+// matches reports whether the filter matches the request v. If that cannot be determined, it
+// returns the assumed argument.
 func (w *clientFilter) matches(v *accessRequest, assumed bool) bool {
 	known := w.from.Contains(v.from) && (w.methods == nil || slices.Contains(w.methods, v.method)) && (v.tls || !w.tls) && (v.cert || !w.cert)
 	return known || w.unknown && assumed
@@ -64,7 +65,8 @@ type requirement struct {
 	children []*requirement
 }
 
-// ignoresMethod reports whether <Limit> sections exempt method from the whole requirement.
+// ignoresMethod reports whether every Require in r is inside a <Limit> or <LimitExcept> that does
+// not apply to the method.
 func (r *requirement) ignoresMethod(method string) bool {
 	if r.clients != nil {
 		return !r.limit.appliesTo(method)
@@ -81,9 +83,9 @@ const (
 	granted
 )
 
-// evaluate returns the authorization result for v. amongAll reports whether r is inside a
-// <RequireAll>. assumed is the result used for conditions that quorate cannot evaluate; negation
-// inverts it, so that the result is always the more restrictive one.
+// evaluate returns the authorization result for the request v. The amongAll argument is true if r
+// is inside a <RequireAll>. Conditions that quorate cannot evaluate take the value of the assumed
+// argument. A negation inverts that value, so that the outcome is always the more restrictive one.
 func (r *requirement) evaluate(v *accessRequest, amongAll, assumed bool) authzResult {
 	if r.ignoresMethod(v.method) {
 		if amongAll {
@@ -122,8 +124,8 @@ type compatDirective struct {
 	limit   *methodLimit
 }
 
-// evaluateCompat evaluates mod_access_compat directives for v. in reports whether they allow the
-// request, and either reports whether Satisfy Any is in effect.
+// evaluateCompat evaluates mod_access_compat directives for the request v. It reports whether they
+// allow the request, and whether Satisfy Any is in effect.
 func evaluateCompat(rules []compatDirective, v *accessRequest) (in, either bool) {
 	order, allow, deny := "deny,allow", false, false
 	for _, r := range rules {
@@ -152,7 +154,7 @@ type accessConfig struct {
 	require             *requirement
 	merging             string // argument of AuthMerging, in lower case
 	compat              []compatDirective
-	tls                 bool // SSLRequireSSL
+	tls                 bool // the section has SSLRequireSSL
 	hasUnknownCondition bool // the section has a condition that quorate cannot evaluate
 }
 
@@ -171,15 +173,17 @@ func (a *accessConfig) mergeRequire(before *requirement) *requirement {
 }
 
 // mergedAccess is the merged access configuration for a request. If it is uncertain whether a
-// section applies, require and compat hold the outcomes both with and without that section.
+// section applies, the require and compat fields hold both alternatives: one with that section and
+// one without it.
 type mergedAccess struct {
-	require             []*requirement // a nil element requires nothing
+	require             []*requirement // a nil element means that no Require applies
 	compat              [][]compatDirective
 	tls                 bool
 	hasUnknownCondition bool
 }
 
-// mergeAccess merges the sections that apply to the request v within the area where.
+// mergeAccess merges the access directives of the sections that apply to the request v in the given
+// area.
 func mergeAccess(sections []*section, where *match, v *accessRequest) mergedAccess {
 	c := mergedAccess{require: []*requirement{nil}, compat: [][]compatDirective{nil}}
 	for _, s := range sections {

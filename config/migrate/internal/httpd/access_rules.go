@@ -12,7 +12,8 @@ import (
 // host into areas, and directives divide clients into classes by network and method. Evaluating
 // each class once in each area therefore covers all requests.
 
-// clientClasses lists the methods and networks that a set of sections distinguishes.
+// clientClasses lists the HTTP methods and client networks that the access directives of a set of
+// sections can treat differently.
 type clientClasses struct {
 	methods []string       // the last element, "", stands for all other methods
 	clients []netip.Prefix // sorted so that a network precedes its subnets
@@ -76,13 +77,16 @@ func classifyClients(sections []*section) *clientClasses {
 // allowedClients records which client networks httpd allows to access an area with one HTTP method,
 // and whether they need a client certificate.
 type allowedClients struct {
-	verdicts string // '+' (allowed) or '-' (denied) for each network in clientClasses, excluding its listed subnets
-	cert     bool   // a client certificate is required
+	// verdicts has one byte per network in clientClasses.clients: '+' for allowed, '-' for denied.
+	// A subnet with its own entry overrides the enclosing network.
+	verdicts string
+	cert     bool // a client certificate is required
 }
 
-// evaluateMethod evaluates access for each network in named, taking the other request properties
-// from v. The remaining networks inherit the result of their parent. If all networks are denied, it
-// tries again with a client certificate.
+// evaluateMethod determines which client networks can access an area with the method and scheme of
+// the request v. Only the networks in the named argument are evaluated; each other network inherits
+// the result of its enclosing network. If all networks are denied, the evaluation is repeated with
+// a client certificate.
 func (k *clientClasses) evaluateMethod(sections []*section, named []netip.Prefix, where *match, v accessRequest) (g allowedClients) {
 	in := make([]byte, len(k.clients))
 	for i, c := range k.clients {
@@ -125,8 +129,8 @@ func (k *clientClasses) nestingLevels(g allowedClients) []ipset.Set {
 	return all
 }
 
-// allowedNetworks returns the networks that can access an area. alone reports whether access
-// depends only on the network, and not on the method, scheme or client certificate.
+// allowedNetworks returns the networks that can access an area. The second result reports whether
+// access depends only on the network, and not on the method, scheme or client certificate.
 func allowedNetworks(sections []*section, where *match) (from ipset.Set, alone bool) {
 	k := classifyClients(sections)
 	a := area{match: *where}
@@ -153,7 +157,7 @@ func (k *clientClasses) networksOf(g allowedClients) (from ipset.Set) {
 type area struct {
 	match
 	from          string           // FILE:LINE of the directive that defines the area
-	plain, secure []allowedClients // for http and https, indexed like clientClasses.methods
+	plain, secure []allowedClients // allowed clients over http and over https, one element per entry of clientClasses.methods
 }
 
 // sameAccess reports whether both areas allow the same clients.
@@ -166,8 +170,8 @@ func (a *area) isUnrestricted() bool {
 	return !slices.ContainsFunc(slices.Concat(a.plain, a.secure), func(g allowedClients) bool { return g.cert || strings.Contains(g.verdicts, "-") })
 }
 
-// areasOf returns all areas that sections and passthroughs distinguish. An area precedes any area that
-// contains it.
+// areasOf splits the requests into areas, based on the sections and on the RewriteRules with the PT
+// flag. An area precedes any area that contains it.
 func areasOf(sections []*section, passthroughs []passthrough) (all []area) {
 	add := func(m match, from string) {
 		at := slices.IndexFunc(all, func(a area) bool { return a.covers(&m) })
@@ -203,7 +207,8 @@ func areasOf(sections []*section, passthroughs []passthrough) (all []area) {
 	return all
 }
 
-// evaluateArea fills in which clients can access a.
+// evaluateArea determines which clients can access the area, and stores the result in a.plain and
+// a.secure.
 func (k *clientClasses) evaluateArea(sections []*section, passthroughs []passthrough, a *area) {
 	var here []*section
 	for _, s := range sections {

@@ -296,7 +296,8 @@ func directiveHandlers() map[string]handler {
 		"sslproxyprotocol":                    func(w *walker, d *source.Directive, s scope) { w.convertSSLProxyProtocol(d, s) },
 		"sslproxyciphersuite":                 notNeeded("quorate uses Go's TLS 1.2 cipher suites"),
 	}
-	// Directives that are known to have no effect on proxied requests, or whose effect another directive reports.
+	// These directives need no conversion: they have no effect on proxied requests, or the report
+	// entry of another directive covers their effect.
 	for why, all := range map[string]string{
 		"see Require": `AuthName AuthUserFile AuthGroupFile AuthBasicProvider AuthBasicAuthoritative AuthDigestProvider AuthDigestDomain AuthDBMUserFile
 			AuthDBMGroupFile AuthDBMType AuthLDAPURL AuthLDAPBindDN AuthLDAPBindPassword AuthLDAPGroupAttribute AuthLDAPGroupAttributeIsDN AuthzSendForbiddenOnFailure`,

@@ -32,7 +32,8 @@ func variableName(assignment string) string {
 	return assignment
 }
 
-// lostEffect describes what the assignments did to proxied requests. It returns "" if they did nothing.
+// lostEffect describes the effect of the variable assignments on proxied requests, which the
+// conversion loses. It returns "" if they have no effect.
 func lostEffect(assignments []string) (effect string) {
 	for _, a := range assignments {
 		switch name := variableName(a); {

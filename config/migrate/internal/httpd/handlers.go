@@ -83,8 +83,9 @@ func notNeeded(why string) handler {
 	return func(w *walker, d *source.Directive, _ scope) { w.conv.Note(d, result.Needless, "", why) }
 }
 
-// notNeededWith returns a handler that reports a directive as not needed if every argument is one
-// of the harmless values, and otherwise as a manual step with the reason why.
+// notNeededWith returns a handler that reports a directive as not needed if every argument is in
+// the space-separated list of harmless values. Otherwise the handler reports a manual step with the
+// given reason.
 func notNeededWith(harmless, why string) handler {
 	return func(w *walker, d *source.Directive, _ scope) {
 		if slices.ContainsFunc(d.Args, func(arg string) bool { return !source.OneOf(arg, harmless) }) {
@@ -105,8 +106,9 @@ func (w *walker) invalidValue(d *source.Directive, must string) {
 	w.conv.Note(d, result.Manual, "", "must be "+must)
 }
 
-// valueHandler returns a handler that writes the result of to at path. If the argument cannot be
-// converted, to returns false and a note that describes the valid values.
+// valueHandler returns a handler that converts a directive with the given function and writes the
+// result to the configuration key at path. For an invalid argument, the function must return false
+// and a note that describes the valid values.
 func valueHandler(kind result.Kind, path string, to func(d *source.Directive) (value, note string, ok bool)) handler {
 	return func(w *walker, d *source.Directive, s scope) {
 		v, note, ok := to(d)
@@ -179,8 +181,8 @@ func flagHandler(kind result.Kind, path, whenOn, whenOff string) handler {
 	})
 }
 
-// byHostRole returns a handler that calls workers in MCMP-only virtual hosts, and h everywhere
-// else.
+// byHostRole returns a handler that delegates to one of two handlers: the second in virtual hosts
+// that receive only MCMP, and the first everywhere else.
 func byHostRole(h, workers handler) handler {
 	return func(w *walker, d *source.Directive, s scope) {
 		if s.host.isMCMPOnly() {
@@ -205,7 +207,8 @@ func serverOnly(h handler) handler {
 // accessModule matches the directives of modules that authenticate clients or filter requests.
 var accessModule = regexp.MustCompile(`(?i)^(auth|anonymous|sec[a-z]|mellon|shib|oidc|oauth|cas[a-z]|krb|gss|webauth|cosign|tktauth|dos[a-z]|qs_|sslocsp|perl(access|auth)|lua(hook(access|auth|check)|authz)|wsgi(access|auth))`)
 
-// unknownReason explains why a directive that has no handler is a manual step. Such a directive is never dismissed.
+// unknownReason returns the report note for a directive that has no handler. Such a directive is
+// always a manual step.
 func unknownReason(d *source.Directive) string {
 	if accessModule.MatchString(d.Name) {
 		return result.RestrictionLost + "quorate does not authenticate or filter requests as this module did; they are forwarded unless a Require denies them"

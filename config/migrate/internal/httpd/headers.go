@@ -33,7 +33,8 @@ func headerRules(sections []*section) (all []rule) {
 	return all
 }
 
-// lastSectionHeaderRules returns rules for the headers that the last of sections changes.
+// lastSectionHeaderRules returns rules for the headers that are changed by the last section in the
+// list.
 func lastSectionHeaderRules(key string, sections []*section, of func(*section) []headerChange) (all []rule) {
 	last := sections[len(sections)-1]
 	var seen []string
@@ -48,8 +49,8 @@ func lastSectionHeaderRules(key string, sections []*section, of func(*section) [
 	return all
 }
 
-// mergedHeaderRules returns rules for the combined effect of all sections on the header c.name
-// within where.
+// mergedHeaderRules returns rules for the combined effect of all sections on the header c.name,
+// limited to the requests that the where argument matches.
 func mergedHeaderRules(key string, c headerChange, sections []*section, where match, of func(*section) []headerChange) []rule {
 	var lines []headerChange
 	byScheme := false
@@ -81,7 +82,8 @@ func mergedHeaderRules(key string, c headerChange, sections []*section, where ma
 	return both
 }
 
-// combineHeaderChanges reduces a sequence of changes to one header to the values of a single rule.
+// combineHeaderChanges combines successive changes to the same header into the values of a single
+// rule.
 func combineHeaderChanges(key string, lines []headerChange, scheme string) []ruleValue {
 	var values []string
 	dropped := false
@@ -251,7 +253,8 @@ func schemeOf(option string) (scheme string, ok bool) {
 	return scheme, ok
 }
 
-// routeCookie matches the session cookie of mod_proxy_balancer's manual: ROUTEID=.%{BALANCER_WORKER_ROUTE}e.
+// routeCookie matches a Set-Cookie value that stores the worker's route, as in the
+// mod_proxy_balancer documentation: ROUTEID=.%{BALANCER_WORKER_ROUTE}e.
 var routeCookie = regexp.MustCompile(`^([^=;\s]+)=[^;]*%\{BALANCER_WORKER_ROUTE\}e`)
 
 // isBuiltInHeader reports whether quorate already makes this header change automatically. If so,

@@ -98,8 +98,9 @@ func handleRemoteIPHeader(w *walker, d *source.Directive, _ scope) {
 		"Configure the front-end load balancer to set X-Forwarded-For; until then, access rules see its address or one that the client chose")
 }
 
-// impliesFrontEnd reports whether a directive only makes sense behind another proxy: it reads a forwarding header, or
-// claims https on a host without TLS.
+// impliesFrontEnd reports whether a directive suggests that httpd runs behind another proxy: the
+// directive either reads an X-Forwarded-* header, or sets X-Forwarded-Proto to https on a host
+// without TLS.
 func impliesFrontEnd(d *source.Directive, h *host) bool {
 	args := strings.ToLower(strings.Join(d.Args, " "))
 	if d.Is("RequestHeader") {
@@ -254,8 +255,8 @@ func (c *converter) writePreserveHost(s *server) {
 	}
 }
 
-// forwardsRequests reports whether a virtual host sends any request to workers. One that redirects
-// everything to https does not.
+// forwardsRequests reports whether a virtual host sends any request to workers. It returns false
+// for a host that redirects everything to https, for example.
 func (h *host) forwardsRequests(s *server) bool {
 	for _, r := range s.actionRules(h) {
 		all := len(r.except) == 0 && r.covers(&match{prefix: "/", scheme: "http"})

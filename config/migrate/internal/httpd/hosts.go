@@ -16,14 +16,14 @@ type host struct {
 	d              *source.Directive // the <VirtualHost> section; nil for the main server
 	addrs          []string          // arguments of <VirtualHost>
 	names          []string          // ServerName, ServerAlias
-	mcmp           bool              // it receives MCMP
+	mcmp           bool              // the host receives MCMP messages
 	mcmpDirective  *source.Directive // EnableMCMPReceive
-	hasProxyPass   bool              // it has a ProxyPass, so it serves client traffic
+	hasProxyPass   bool              // the host has a ProxyPass, so it serves client traffic
 	tls            tlsConfig
-	proto          []string // Protocols
+	proto          []string // arguments of Protocols
 	proxyProtocol  bool     // RemoteIPProxyProtocol
 	rewriteEngine  string   // argument of RewriteEngine
-	sectionEngine  bool     // a section has RewriteEngine On
+	sectionEngine  bool     // a nested section has RewriteEngine On
 	inheritsFirst  bool     // RewriteOptions InheritBefore
 	ownProxiesOnly bool     // ProxyPassInherit Off
 	inherits       bool     // RewriteOptions Inherit
@@ -40,7 +40,7 @@ type host struct {
 	mounts            []rule             // rules from mod_jk
 	unmounted         []rule             // rules from the no-jk variable
 	directories       []*section         // <Directory> and <Files> sections that can restrict MCMP
-	rewriteExempt     []match            // requests that skip the following RewriteRules
+	rewriteExempt     []match            // requests that are exempt from all later RewriteRules
 	passthroughs      []passthrough      // RewriteRules with the PT flag
 	lastRule          *source.Directive  // the last RewriteRule
 	proxies           []rule             // rules from mod_proxy
@@ -56,12 +56,12 @@ type server struct {
 	hostOf         map[*source.Directive]*host // keyed by <VirtualHost> section
 	hostsByName    map[string][]*host
 	listens        []*source.Directive
-	assumedListens bool    // see assumeListens
+	assumedListens bool    // the input has no Listen for clients, so assumeListens supplied the ports
 	ports          []*port // ports for client traffic
 	balancers      []*balancer
 
 	mcmpHosts      []mcmpHost
-	narrowedRoutes []rule            // see toWholeSegments
+	narrowedRoutes []rule            // routes whose prefix was narrowed from /shop* to /shop, for the report
 	handlerProxies []*host           // hosts that forward with SetHandler
 	frontEnd       *source.Directive // the first directive that implies a front-end load balancer
 
@@ -83,8 +83,8 @@ type server struct {
 	globals                                  map[string]*source.Directive
 	cluster                                  bool     // workers register with mod_cluster
 	routeCookies                             []string // session cookies that a Header directive sets
-	appCookie                                string   // shared.affinity.cookie
-	defaultBalancer                          string   // ManagerBalancerName
+	appCookie                                string   // value for shared.affinity.cookie
+	defaultBalancer                          string   // argument of ManagerBalancerName
 	logs                                     logConfig
 }
 
@@ -125,8 +125,9 @@ func bareName(n string) string {
 	return strings.ToLower(n)
 }
 
-// adoptName adds name to h if h receives the requests for that name: either h has a matching
-// *.DOMAIN alias, or h is the default host of its address and no other host there has the name.
+// adoptName adds a hostname to h.names if httpd would send the requests for that hostname to h:
+// either h has a matching *.DOMAIN alias, or h is the default host of its address and no other host
+// on that address has the name.
 func (s *server) adoptName(h *host, name string) {
 	if !isHostName(name) || slices.Contains(h.names, name) {
 		return
@@ -234,11 +235,11 @@ func (c *converter) splitWildcardListeners(s *server, listens []*listener, serve
 			all = append(all, &listener{d: x.d, address: address})
 		}
 		if slices.ContainsFunc(s.hostsAt(own[0]), func(h *host) bool { return h.mcmp }) {
-			continue // clients use other ports
+			continue // this port is for MCMP, so clients are assumed to use other ports
 		}
 		others := s.hostsAt(x.address)
 		for _, h := range others {
-			served[h] = true // reported here, so that the caller does not report it again
+			served[h] = true // keep the caller from reporting this host a second time
 			c.Note(h.d, result.Manual, "traffic.listeners", unserved)
 		}
 		if len(others) == 0 && s.main.forwardsRequests(s) {
@@ -248,8 +249,9 @@ func (c *converter) splitWildcardListeners(s *server, listens []*listener, serve
 	return all
 }
 
-// prefersWildcard reports whether a Listen for all addresses should be kept rather than the specific addresses of some
-// hosts: they are all loopback addresses, and remote clients are served too.
+// prefersWildcard reports whether to keep a wildcard Listen instead of splitting it into the
+// specific addresses of its virtual hosts. That is the case if those addresses are all loopback
+// addresses and the port also serves remote clients.
 func (s *server) prefersWildcard(address string, specific []string) bool {
 	if slices.ContainsFunc(specific, func(a string) bool { return !isLoopback(a) || slices.ContainsFunc(s.hostsAt(a), (*host).isMCMPOnly) }) {
 		return false
@@ -263,8 +265,9 @@ func isLoopback(address string) bool {
 	return host == "localhost" || net.ParseIP(host).IsLoopback()
 }
 
-// reportNamedAddresses reports hosts whose address is a DNS name, if they share a listener with a host for all addresses.
-// httpd served them only on the address that the name resolved to, which may have been an internal one.
+// reportNamedAddresses reports each virtual host whose address is a DNS name and that shares a
+// listener with a wildcard virtual host. httpd served such a host only on the address that the name
+// resolved to, which may have been internal.
 func (c *converter) reportNamedAddresses(all []*listener) {
 	for _, x := range all {
 		hosts := slices.Concat(x.trafficHosts, x.mcmpHosts)
@@ -393,7 +396,7 @@ func (c *converter) writeListeners(s *server) {
 	}
 }
 
-// unusedPort returns the lowest port number, starting at from, that neither a Listen nor a rule
+// unusedPort returns the lowest port number, at or above the given one, that no Listen or rule
 // uses.
 func (s *server) unusedPort(from string) string {
 	n, _ := strconv.Atoi(from)

@@ -8,7 +8,8 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
 
-// isClientPort reports whether clients customarily connect to a port. MCMP on such a port shares it with them.
+// isClientPort reports whether a port is a well-known HTTP or HTTPS port. If such a port receives
+// MCMP, it is assumed to carry client traffic as well.
 func isClientPort(port string) bool { return source.OneOf(port, "80 443 8080 8443") }
 
 // boundPorts returns the ports of a virtual host. A "*" port becomes the default port of the host's
@@ -42,9 +43,10 @@ func (s *server) isMCMPOnlyPort(port string) bool {
 		slices.ContainsFunc(s.hosts, func(h *host) bool { return h.isMCMPOnly() && slices.Contains(h.boundPorts(), port) })
 }
 
-// assumeListens adds Listen directives to a configuration that has none for clients, such as a single site file or
-// mod_cluster.conf: one for each port of the virtual hosts, and the default port if none of those is for clients. The
-// report attributes the default port to the line of first.
+// assumeListens adds Listen directives to a partial configuration that has none for clients, such
+// as a single site file or mod_cluster.conf. It adds one for each port of the virtual hosts, plus
+// the default port if all of those ports are dedicated to MCMP. The report shows the default port
+// at the line of the given directive.
 func (c *converter) assumeListens(s *server, first *source.Directive) {
 	var ports []string
 	for _, l := range s.listens {

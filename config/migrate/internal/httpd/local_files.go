@@ -145,9 +145,9 @@ func (c *converter) reportLocalFiles(s *server) {
 	}
 }
 
-// convertDirectory reports a file system section such as <Directory>. Its redirects and proxy rules
-// are manual steps, because they affected clients, unless a ProxyPass takes precedence for all
-// paths.
+// convertDirectory adds the report entries for a file system section such as <Directory>. Redirects
+// and proxy rules in the section affect clients, so they are manual steps, unless a ProxyPass takes
+// precedence for all paths.
 func (w *walker) convertDirectory(d *source.Directive, s scope) {
 	w.conv.Note(d, result.Needless, "", "applies only to local files")
 	for _, in := range d.Body {
@@ -155,7 +155,8 @@ func (w *walker) convertDirectory(d *source.Directive, s scope) {
 		case in.Section:
 			w.convertDirectory(in, s)
 			continue
-		case limitsAccess(in) && !deniesEverybody(in): // every distribution denies the file system root
+		// Ignore "deny all", which every distribution sets for the file system root.
+		case limitsAccess(in) && !deniesEverybody(in):
 			w.deferred = append(w.deferred, func() {
 				if slices.ContainsFunc(w.server.handlerProxies, func(h *host) bool { return h == s.host || h == w.server.main || s.host == w.server.main }) {
 					w.conv.Note(in, result.Manual, "shared.rules", result.RestrictionLost+"httpd also enforces this <"+d.Name+"> restriction on requests proxied with SetHandler; move the directive into a <Location> and convert again")
@@ -231,7 +232,7 @@ func handleAddDefaultCharset(w *walker, d *source.Directive, s scope) {
 	switch {
 	case isOff(d.Arg(0)):
 		w.conv.Note(d, result.Needless, "", "")
-	case s.section == w.server.main.top && strings.EqualFold(d.Arg(0), "UTF-8"): // Red Hat ships this line
+	case s.section == w.server.main.top && strings.EqualFold(d.Arg(0), "UTF-8"): // part of Red Hat's default configuration
 		w.conv.Note(d, result.Converted, "", "see the warning about the charset")
 		w.conv.Warn("%s: %s", d.Where(), effect)
 	default:

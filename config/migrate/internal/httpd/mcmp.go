@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
 
-// Access control for MCMP. quorate has one list of networks for all listeners and all messages, so a network is listed
-// only if httpd accepted every message from it.
+// This file converts access control for MCMP. quorate has a single allowlist for all MCMP listeners
+// and message types, so a network is listed only if httpd accepted every message type from it.
 
 const (
 	keyRegistration  = "mcmp.allowed_cidrs"
@@ -33,7 +33,9 @@ func (w *walker) convertMCMPDirectory(d *source.Directive, s scope) (bool, error
 	root := d.Is("Directory") && source.OneOf(d.Arg(0), "/ /* *")
 	access, others := partitionDirectives(d.Body, isAccessDirective)
 	selective := slices.ContainsFunc(access, func(in *source.Directive) bool { return limitsAccess(in) && !deniesEverybody(in) })
-	// Distributions deny <Directory /> in the main server. If workers registered nevertheless, that did not apply to them.
+	// Outside an MCMP-only host, convert only a <Directory /> that allows some clients.
+	// Distributions deny all clients there by default, which cannot have applied to MCMP if workers
+	// were able to register.
 	if !s.host.isMCMPOnly() && !(root && selective && (s.host.mcmp || s.host == w.server.main)) {
 		return false, nil
 	}
@@ -52,7 +54,7 @@ func (s *server) registrationSections(h *host) []*section {
 	if h != s.main {
 		directories = slices.Concat(directories, h.directories)
 	}
-	all := slices.DeleteFunc(s.sectionsInMergeOrder(h), func(in *section) bool { return in.proxy != "" }) // MCMP is not forwarded to a URL
+	all := slices.DeleteFunc(s.sectionsInMergeOrder(h), func(in *section) bool { return in.proxy != "" }) // <Proxy URL> sections never match MCMP messages
 	at := slices.IndexFunc(all, func(in *section) bool {
 		return slices.Contains(h.locations, in) || slices.Contains(s.main.locations, in)
 	})
@@ -62,9 +64,9 @@ func (s *server) registrationSections(h *host) []*section {
 	return slices.Concat(all[:at], directories, all[at:])
 }
 
-// mcmpNetworks returns the networks from which sections accept all MCMP messages. certified reports
-// whether the listener requires a client certificate; if only the sections require one, the result
-// is empty.
+// mcmpNetworks returns the networks from which the sections accept all MCMP messages. The certified
+// argument is true if the listener requires a client certificate. If the sections require a
+// certificate but the listener does not, the result is empty.
 func mcmpNetworks(sections []*section, h *host, certified bool) ipset.Set {
 	k := classifyClients(sections)
 	from := ipset.AllAddresses
@@ -147,8 +149,8 @@ func (c *converter) writeRegistrationAccess(s *server) {
 	}
 }
 
-// reportLostRestrictions reports the restrictions in an MCMP host that the list of networks does not reproduce. If the
-// list is unrestricted, that is all of them.
+// reportLostRestrictions reports the access restrictions of an MCMP host that mcmp.allowed_cidrs
+// does not reproduce. If the unrestricted argument is true, every restriction is reported.
 func (c *converter) reportLostRestrictions(body []*source.Directive, unrestricted bool) {
 	for _, d := range body {
 		switch {

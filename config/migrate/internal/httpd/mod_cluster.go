@@ -14,17 +14,17 @@ import (
 
 // This file converts the directives of mod_manager, mod_proxy_cluster and mod_advertise.
 
-// handleEnableMCMPReceive reports only duplicates. writeListeners reports the directive that takes
-// effect.
+// handleEnableMCMPReceive adds a report entry only for a duplicate EnableMCMPReceive.
+// writeListeners adds the entry for the directive that takes effect.
 func handleEnableMCMPReceive(w *walker, d *source.Directive, s scope) {
 	if s.host.mcmpDirective != d {
 		w.conv.Note(d, result.Needless, "", "duplicate directive")
 	}
 }
 
-// upperLimitHandler returns a handler that copies a limit only if it exceeds quorate's default,
-// minimum. httpd's limits are totals over all workers, and quorate's are only upper bounds, so
-// nothing is gained by lowering them.
+// upperLimitHandler returns a handler that copies a limit only if it exceeds the minimum argument,
+// which is quorate's default. httpd's limits are totals over all workers, and quorate's are only
+// upper bounds, so nothing is gained by lowering them.
 func upperLimitHandler(path string, minimum int) handler {
 	return func(w *walker, d *source.Directive, s scope) {
 		n, note, ok := parseNumber(d, 1, maxNumber)

@@ -10,7 +10,7 @@ import (
 
 // pattern is a regular expression for URL paths, reduced to what rules can express.
 type pattern struct {
-	paths       []string // alternative path prefixes; "/old/" does not match /old
+	paths       []string // alternative paths or prefixes; the prefix "/old/" does not match /old
 	exact       bool     // the paths must match exactly
 	partial     bool     // a prefix can end within a segment: "/adm" also matches /admin
 	needsSuffix bool     // at least one character must follow: "^/a/.+" does not match /a/
@@ -34,7 +34,7 @@ func readPattern(text string) (p pattern, ok bool) {
 		return p, false
 	}
 	begin, rest, anchored := regex.SplitPrefixes(text)
-	var s strings.Builder // the remainder in canonical form
+	var s strings.Builder // the expression after the literal prefix, in canonical form
 	for _, part := range rest {
 		regex.WriteCanonical(&s, part)
 	}
@@ -43,8 +43,9 @@ func readPattern(text string) (p pattern, ok bool) {
 }
 
 // readRulePattern parses the pattern of a RewriteRule, in which a leading "!" negates the match.
-// noCase is the NC flag. denies is set if the rule denies access: a pattern that rules cannot
-// express is then widened, and caveat describes the difference.
+// The noCase argument is the NC flag. If the denies argument is true, the RewriteRule denies
+// access, so a pattern that quorate's rules cannot express is widened, and the returned caveat
+// describes the difference.
 func readRulePattern(text string, noCase, denies bool) (p pattern, caveat string, ok bool) {
 	text, not := strings.CutPrefix(text, "!")
 	if noCase {
@@ -64,8 +65,9 @@ func readRulePattern(text string, noCase, denies bool) (p pattern, caveat string
 	return widenPattern(text)
 }
 
-// widenPattern approximates a pattern that rules cannot express by its literal prefixes, for use in
-// a restriction. caveat describes how the restricted paths differ from httpd's.
+// widenPattern approximates an unsupported pattern by its literal prefixes, so that an access
+// restriction can still be applied. The returned caveat describes how the restricted paths differ
+// from httpd's.
 func widenPattern(text string) (p pattern, caveat string, ok bool) {
 	caveat = noteWidened
 	if strings.HasPrefix(strings.TrimPrefix(text, "(?i)"), "/") {
@@ -156,9 +158,10 @@ func (p *pattern) matches() []match {
 // depend on the content of that part.
 const restMarker = "\x01"
 
-// expand substitutes the backreferences in a template such as https://new.example/$1 for the path
-// at. keep reports whether the rest of the request path is appended to the path of the result. ok
-// is false if the result still depends on the request in another way.
+// expand substitutes the backreferences in a template such as https://new.example/$1, for requests
+// to the path or prefix of the given match. The keep result reports whether the rest of the request
+// path must be appended to the expanded template. The ok result is false if the template depends on
+// the request in any other way.
 func (p *pattern) expand(template string, at match) (to string, keep, ok bool) {
 	sample := at.path
 	if sample == "" {
@@ -210,7 +213,7 @@ func cutLookaheads(text string) (rest string, not []match) {
 		}
 		inner, known := readPattern("^" + strings.TrimPrefix(before, "^") + "(?:" + after[:end] + ")")
 		if !known {
-			return text, not // the lookahead stays, so the pattern will fail to compile
+			return text, not // keep the unsupported lookahead, so that compiling the pattern fails
 		}
 		not = append(not, inner.matches()...)
 		text = before + after[end+1:]

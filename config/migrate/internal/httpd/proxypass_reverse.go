@@ -32,9 +32,10 @@ func handleProxyPassReverse(w *walker, d *source.Directive, s scope) {
 	s.host.reverseDirectives = append(s.host.reverseDirectives, r)
 }
 
-// rewritesResponses reports whether a route should have its responses rewritten. httpd does that only for a
-// ProxyPassReverse or ProxyPassReverseCookiePath. The default is kept where it makes no difference: the path stays the
-// same, and no HTTP worker is configured whose address could appear in a response.
+// rewritesResponses reports whether quorate should rewrite the responses of a route. httpd rewrites
+// them only if a ProxyPassReverse or ProxyPassReverseCookiePath applies. The result is also true,
+// which is quorate's default, if rewriting would change nothing: the route keeps the path, and its
+// balancer has no HTTP member whose address could appear in a response.
 func (s *server) rewritesResponses(h *host, route *rule, replaces bool) bool {
 	pool := route.act.target.balancer
 	if !replaces && !slices.ContainsFunc(pool.members, func(m *member) bool { return strings.HasPrefix(m.url, "http") }) {
@@ -75,8 +76,9 @@ func (p *balancer) hasURL(text string) bool {
 	})
 }
 
-// protectRewriting sets rewrite_response: true on the routes that precede one with false. Each key is taken from the
-// first matching rule that has it, so they would otherwise inherit the later value.
+// protectRewriting explicitly sets "rewrite_response: true" on each route that precedes a route
+// with "rewrite_response: false". Each setting is taken from the first matching rule that defines
+// it, so the earlier route would otherwise inherit false.
 func protectRewriting(all []rule) {
 	disabledLater := false
 	for i, r := range slices.Backward(all) {
@@ -147,8 +149,8 @@ func canonicalAddress(u *url.URL) string {
 	return net.JoinHostPort(host, port)
 }
 
-// checkReverseCookiePath returns "" if quorate rewrites the cookie path from to the path to.
-// Otherwise it returns a note for the report.
+// checkReverseCookiePath returns "" if quorate automatically performs the cookie path mapping of a
+// ProxyPassReverseCookiePath. Otherwise it returns a note for the report.
 func (s *server) checkReverseCookiePath(h *host, from, to string) string {
 	from, to = strings.TrimRight(from, "/"), strings.TrimRight(to, "/")
 	if from == to {

@@ -14,15 +14,15 @@ import (
 
 // rewriteFlags holds the RewriteRule flags that affect the conversion.
 type rewriteFlags struct {
-	status       string // from R, F or G; "" if the rule generates no response
+	status       string // HTTP status from the R, F or G flag; "" if the rule generates no response
 	proxy        bool
 	last         bool     // L, END or PT: the following rules are skipped
 	passthrough  bool     // PT: httpd processes the rewritten path as a new URL path
-	noCase       bool     // NC
-	discardQuery bool     // QSD
-	appendQuery  bool     // QSA
+	noCase       bool     // NC flag
+	discardQuery bool     // QSD flag
+	appendQuery  bool     // QSA flag
 	unsupported  string   // the name of a flag that has no equivalent
-	effect       string   // CO, H or T, which modify the response
+	effect       string   // the name of a flag that modifies the response: CO, H or T
 	variables    []string // assignments of the E flag
 }
 
@@ -121,8 +121,8 @@ func handleRewriteOptions(w *walker, d *source.Directive, s scope) {
 	w.conv.Note(d, result.Needless, "", "see RewriteRule")
 }
 
-// rewriteEngineOn reports whether RewriteEngine is on. A section can inherit that from another
-// section.
+// rewriteEngineOn reports whether RewriteEngine is on in scope s. A nested section can inherit the
+// setting from another section.
 func (s scope) rewriteEngineOn(main *host) bool {
 	return isOn(cmp.Or(s.host.rewriteEngine, main.rewriteEngine)) || s.section != s.host.top && (s.host.sectionEngine || main.sectionEngine)
 }
@@ -202,7 +202,9 @@ func (w *walker) convertRewrite(d *source.Directive, s scope, conditions []condi
 				s.host.rewriteExempt = append(s.host.rewriteExempt, m)
 				continue
 			}
-			if !s.inLocation { // httpd evaluates <Location> sections in a later phase
+			// Exemptions do not apply to RewriteRules inside a <Location>, which httpd evaluates in
+			// a later phase.
+			if !s.inLocation {
 				r.except = append(r.except, s.host.rewriteExempt...)
 			}
 			if problem := w.setRewriteAction(&r, d, sub, f, &p, &x); problem != "" {
@@ -213,7 +215,9 @@ func (w *walker) convertRewrite(d *source.Directive, s scope, conditions []condi
 				continue
 			}
 			found = append(found, r)
-			if r.key == keyToHTTPS { // otherwise a later redirect or reject action would take precedence
+			// Also add a no-op route for http, so that a later redirect or reject rule does not
+			// take precedence over the redirect to https.
+			if r.key == keyToHTTPS {
 				r.key, r.scheme, r.values, r.act = keyAction, "http", nil, &action{kind: "route"}
 				found = append(found, r)
 			}
@@ -321,8 +325,8 @@ func (r *rule) differsOnlyInHosts(o rule) bool {
 		len(r.except) == 0 && len(o.except) == 0
 }
 
-// expandSubstitution returns the target of a RewriteRule for the requests that r matches. keep
-// reports whether the rest of the path is appended.
+// expandSubstitution returns the target of a RewriteRule for the requests that r matches. The keep
+// result reports whether the rest of the request path is appended to the target.
 func expandSubstitution(sub string, p *pattern, r *rule, x *conditionMatch) (to string, keep, ok bool) {
 	sub = strings.TrimSuffix(sub, "?%{QUERY_STRING}")
 	if len(r.hosts) == 1 {

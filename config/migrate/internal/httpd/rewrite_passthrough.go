@@ -13,7 +13,7 @@ type passthrough struct {
 	line        string
 	from        match  // the source path or prefix
 	to          string // the replacement for that path or prefix
-	fixedTarget bool   // all source paths map to exactly this path
+	fixedTarget bool   // every source path maps to the same target path, with nothing appended
 }
 
 // addPassthrough records the path mapping of a RewriteRule with the PT flag.
@@ -31,7 +31,7 @@ func (t *passthrough) sourcePrefix() string {
 	return strings.TrimSuffix(strings.TrimSuffix(t.from.path+t.from.prefix, "*"), "/")
 }
 
-// mapToTarget returns the requests that m becomes after the rewrite.
+// mapToTarget applies the rewrite to the path or prefix of m.
 func (t *passthrough) mapToTarget(m match) match {
 	switch {
 	case t.fixedTarget:
@@ -58,7 +58,7 @@ func (t *passthrough) mapToSource(m match) (match, bool) {
 	return m, t.from.covers(&m)
 }
 
-// intersectAccess restricts a to the clients that can also access b.
+// intersectAccess restricts area a to the clients that can also access area b.
 func (a *area) intersectAccess(b *area) {
 	both := func(x, y []allowedClients) {
 		for i := range x {

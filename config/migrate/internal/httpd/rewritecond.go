@@ -12,23 +12,23 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
 
-// This file converts the conditions of RewriteCond and <If>, where a rule can match the same
-// requests.
+// This file converts the conditions of RewriteCond and <If>, as far as quorate's rules can express
+// them.
 
 // condition compares a variable with a value or a pattern.
 type condition struct {
 	d        *source.Directive
 	variable string // in upper case, such as HTTP_HOST
 	pattern  string
-	equal    bool // pattern is a literal value
+	equal    bool // the pattern field is a literal value, not a regular expression
 	not      bool
-	or       bool // OR flag: combined with the next condition
+	or       bool // OR flag: either this condition or the next one must hold
 	noCase   bool // NC flag
 	denies   bool // matching requests are denied access
 }
 
-// Values of condition.variable for file tests. A test for a fixed file is typically a maintenance
-// switch.
+// Special values of condition.variable for conditions that test for a file: either the requested
+// file, or a file with a fixed name, which typically switches maintenance mode on.
 const (
 	requestedFile = "files"
 	fixedFile     = "a file"
@@ -48,11 +48,11 @@ type conditionMatch struct {
 // maxConditionMatches limits the number of rules that the conditions of one directive can produce.
 const maxConditionMatches = 100
 
-// matchConditions returns the requests that satisfy all conditions. caveat describes any difference
-// from httpd that matters if these requests are denied. If rules cannot express the conditions, why
-// gives the reason.
+// matchConditions returns the requests that satisfy all conditions. The caveat result describes any
+// difference from httpd that matters if these requests are denied. If rules cannot express the
+// conditions, the last result is the reason.
 //
-// If byName is set, there is one result for each name of the virtual host, for use with a target
+// If byName is set, there is one match for each name of the virtual host, for use with a target
 // that contains the hostname.
 func (s *server) matchConditions(h *host, all []condition, byName bool) (list []conditionMatch, caveat, why string) {
 	list = []conditionMatch{{match: match{prefix: "/"}}}
@@ -98,8 +98,8 @@ func (c *condition) compileMatcher() (is func(string) bool, ok bool) {
 	return re.MatchString, true
 }
 
-// applyCondition narrows x to the requests that satisfy c. If rules cannot express c, why gives the
-// reason.
+// applyCondition narrows x to the requests that satisfy c. If rules cannot express c, it returns
+// the reason.
 func (s *server) applyCondition(h *host, c *condition, x conditionMatch, byName bool) (list []conditionMatch, why string) {
 	const cannot = "rules cannot match on "
 	is, ok := c.compileMatcher()
@@ -174,7 +174,7 @@ func (s *server) applyCondition(h *host, c *condition, x conditionMatch, byName 
 		if ok = ok && p.except == nil && !(c.not && p.needsSuffix); !ok && c.denies {
 			if p, x.caveat, ok = widenPattern(text); c.not {
 				x.caveat = noteWidened
-				return []conditionMatch{x}, "" // deny without the exception
+				return []conditionMatch{x}, "" // the exception cannot be expressed, so deny those paths as well
 			}
 		}
 		if !ok {
@@ -210,7 +210,8 @@ func (s *server) portsOf(h *host) (all []string) {
 	return all
 }
 
-// narrowTo narrows x to areas, or excludes areas from x if the condition is negated.
+// narrowTo restricts x to the given areas, or excludes those areas from x if the condition is
+// negated.
 func (c *condition) narrowTo(x conditionMatch, areas []match) (list []conditionMatch, why string) {
 	if c.not {
 		x.except = append(slices.Clone(x.except), areas...)
@@ -233,7 +234,9 @@ func networkOf(c *condition) (n ipset.Set, ok bool) {
 	}
 	text := c.pattern
 	if !strings.HasSuffix(text, `\.`) {
-		text = strings.TrimSuffix(text, ".") // a trailing wildcard always matches, because an address continues
+		// Drop a trailing regex dot: it always matches, because more characters follow a partial IP
+		// address.
+		text = strings.TrimSuffix(text, ".")
 	}
 	texts, whole, ok := regex.LiteralPrefixes(text)
 	for _, t := range texts {
@@ -335,7 +338,7 @@ func handleRewriteCond(w *walker, d *source.Directive, s scope) {
 		}
 	case orderComparison.MatchString(c.pattern):
 		c.variable = "a less-than, greater-than or integer comparison"
-	case c.variable == "REQUEST_FILENAME" && !s.inLocation: // the request has not been mapped to a file yet
+	case c.variable == "REQUEST_FILENAME" && !s.inLocation: // outside a section, REQUEST_FILENAME still holds the URL path
 		c.variable = "REQUEST_URI"
 	}
 	c.pattern, c.equal = strings.CutPrefix(c.pattern, "=")

@@ -75,7 +75,7 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) {
 			if to, keep, ok = p.expandTarget(to, m); !ok || !keep && m.path == "" {
 				problem = "rules can forward the path unchanged or replace its prefix, but cannot rewrite it in other ways"
 			}
-		} else if isRegex || s.section.isRegex { // httpd appends the whole path
+		} else if isRegex || s.section.isRegex { // for a regex without backreferences, httpd appends the whole request path
 			more = m.path + strings.TrimSuffix(m.prefix, "*")
 		}
 		if problem == "" {
@@ -98,16 +98,16 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) {
 	case notes != nil:
 		w.applyProxyParams(t, d, args[1:], s)
 		w.conv.Note(d, result.Manual, key, notes[0])
-	case t == nil: // its section matches no request
+	case t == nil: // the enclosing section matches no request
 		w.conv.Note(d, result.Needless, "", "")
 	default:
 		w.conv.Note(d, result.Converted, key, strings.Join(w.applyProxyParams(t, d, args[1:], s), "; "))
 	}
 }
 
-// readDenyPattern parses a pattern whose paths must not reach a worker. If rules cannot express it
-// exactly, all paths with the same prefix are denied instead. caveat describes the difference, and
-// ok is false if not even a prefix is known.
+// readDenyPattern parses a pattern whose paths must not reach a worker. If rules cannot express the
+// pattern exactly, all paths with the same prefix are denied instead, and the returned caveat
+// describes the difference. It returns false if the pattern has no usable prefix.
 func readDenyPattern(text string, exact bool) (p pattern, caveat string, ok bool) {
 	if p, ok = readPattern(text); !exact {
 		p, caveat, ok = widenPattern(text)
@@ -130,9 +130,9 @@ func (w *walker) noteRule(d *source.Directive, note, caveat string) {
 	w.conv.Note(d, result.Converted, "shared.rules", note)
 }
 
-// setRoute makes r forward to t, with more appended to the path of t. A prefix that ends within a
-// path segment, such as /shop*, is kept only if the path stays the same, because replace_prefix
-// works on whole segments.
+// setRoute makes r forward to the target t, appending the more argument to the target's path. A
+// prefix that ends within a path segment, such as /shop*, is kept only if the path stays the same,
+// because replace_prefix works on whole segments.
 func (w *walker) setRoute(r *rule, t *target, more string) {
 	t = t.withSubpath(more)
 	r.act = &action{kind: "route", target: t}
@@ -155,15 +155,16 @@ func (s *server) toWholeSegments(r *rule) {
 	s.narrowedRoutes = append(s.narrowedRoutes, *r)
 }
 
-// reportNarrowedRoutes turns the routes that lost paths in toWholeSegments into manual steps.
+// reportNarrowedRoutes reports a manual step for each route whose prefix was narrowed by
+// toWholeSegments.
 func (c *converter) reportNarrowedRoutes(s *server) {
 	for _, r := range s.narrowedRoutes {
 		c.MarkManual(r.from, "matches "+r.prefix+" and the paths below it, but no longer "+r.prefix+"x, because replace_prefix needs whole path segments: add rules for the other paths")
 	}
 }
 
-// withSubpath returns a copy of t with more appended to its path, and records that path as used on
-// the balancer.
+// withSubpath returns a copy of t with the given suffix appended to its path, and adds the
+// resulting path to the balancer's paths.
 func (t *target) withSubpath(more string) *target {
 	u := *t
 	if more != "" {
@@ -263,8 +264,8 @@ func (p *pattern) expandTarget(template string, m match) (to string, keep, ok bo
 	return to, keep, ok
 }
 
-// setRedirect makes r a redirect. If keep is set, the rest of the path is appended to the target,
-// which requires a prefix of whole segments.
+// setRedirect makes r a redirect. If the keep argument is true, the rest of the request path is
+// appended to the target, which requires a prefix of whole path segments.
 func (w *walker) setRedirect(r *rule, status, to string, keep bool) {
 	address, query, own := strings.Cut(to, "?")
 	keep = keep || r.path != "" && !own
@@ -282,8 +283,8 @@ func (w *walker) setRedirect(r *rule, status, to string, keep bool) {
 	r.act = &action{kind: "redirect", status: status, to: to, keep: keep}
 }
 
-// reportUnconvertedRedirect reports a RedirectMatch that rules cannot express. It is not needed if
-// a ProxyPass takes precedence for all paths, which is the usual case.
+// reportUnconvertedRedirect reports a RedirectMatch that rules cannot express. The directive is
+// reported as not needed if a ProxyPass takes precedence for all paths, which is the usual case.
 func (w *walker) reportUnconvertedRedirect(d *source.Directive, s scope, why string) {
 	if s.inLocation || w.servesFiles(s) {
 		w.conv.Note(d, result.Manual, "shared.rules", why)
@@ -300,8 +301,8 @@ func withRootPath(to string) string {
 	return to
 }
 
-// isRedirectTarget reports whether a rule accepts to as a redirect target: an absolute path, or an
-// http or https URL.
+// isRedirectTarget reports whether a string is valid as the redirect target of a rule: an absolute
+// path, or an http or https URL.
 func isRedirectTarget(to string) bool {
 	u, err := url.Parse(to)
 	if err != nil || u.User != nil || strings.ContainsFunc(to, func(r rune) bool { return r <= ' ' || r > '~' }) {
@@ -324,8 +325,8 @@ func parseStatus(word string) (string, bool) {
 	return word, err == nil && n >= 100 && n <= 599
 }
 
-// handleSetHandler converts SetHandler. Except for proxy handlers, httpd responded to these
-// requests itself, so they are rejected.
+// handleSetHandler converts SetHandler. With any handler other than a proxy handler, httpd
+// generated the response itself, so quorate rejects those requests.
 func handleSetHandler(w *walker, d *source.Directive, s scope) {
 	to, proxied := strings.CutPrefix(d.Arg(0), "proxy:")
 	manager := strings.EqualFold(d.Arg(0), "mod_cluster-manager")
@@ -362,8 +363,8 @@ func handleSetHandler(w *walker, d *source.Directive, s scope) {
 	}
 }
 
-// proxiesOf returns the ProxyPass rules that apply to a host. httpd skips those of the main server only if both have
-// ProxyPassInherit Off.
+// proxiesOf returns the ProxyPass rules that apply to a host. A virtual host inherits those of the
+// main server, unless both the virtual host and the main server have ProxyPassInherit Off.
 func (s *server) proxiesOf(h *host) []rule {
 	if h == s.main || h.ownProxiesOnly && s.main.ownProxiesOnly {
 		return h.proxies
@@ -371,8 +372,9 @@ func (s *server) proxiesOf(h *host) []rule {
 	return slices.Concat(s.main.proxies, h.proxies)
 }
 
-// rewritesOf returns the mod_rewrite rules that apply to a host. The refusals of sections also apply to requests that
-// a RewriteRule forwards, and every virtual host inherits those of the main server.
+// rewritesOf returns the mod_rewrite rules that apply to a host. They include the reject rules from
+// sections (host.refusals), which also apply to requests that a RewriteRule forwards. Every virtual
+// host inherits those reject rules from the main server.
 func (s *server) rewritesOf(h *host) []rule {
 	all, refusals := h.rewriteRules, h.refusals
 	if h != s.main {
@@ -496,7 +498,7 @@ func (s *server) defaultRule(h *host) rule {
 		(s.createBalancers == nil || s.createBalancers.Arg(0) != "0"):
 		r.act.kind, r.act.afterAccessCheck, r.from = "reject", true, h.d.Where()+": mod_cluster created no balancer for this virtual host, because it has no ProxyPass"
 	case s.cluster && slices.ContainsFunc(s.balancers, func(p *balancer) bool { return leads(p) && len(p.members) > 0 }):
-		r.act.balancer = cmp.Or(s.defaultBalancer, "mycluster") // exclude the static workers
+		r.act.balancer = cmp.Or(s.defaultBalancer, "mycluster") // use only mod_cluster's balancer, so that static workers do not get these requests
 	}
 	return r
 }

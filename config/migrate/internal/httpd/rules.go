@@ -9,7 +9,8 @@ import (
 	"github.com/quorate/quorate/internal/ruletext"
 )
 
-// match selects requests by the matching keys of shared.rules. An empty field matches everything.
+// match holds the conditions of an item of shared.rules, which select requests. An empty field
+// matches everything.
 type match struct {
 	hosts   []string
 	ports   []string
@@ -35,7 +36,8 @@ func (m match) coversArea(area *match) bool {
 	return m.covers(area)
 }
 
-// isSubset reports whether all contains every element of some. An empty list stands for all values.
+// isSubset reports whether the first list is a subset of the second. An empty list stands for all
+// values.
 func isSubset(some, all []string) bool {
 	if len(all) == 0 {
 		return true
@@ -101,7 +103,7 @@ func intersectLists(a, b []string) ([]string, bool) {
 type rule struct {
 	from string // FILE:LINE of the source directive
 	match
-	key    string      // such as "action" or "response_headers Server"; for each key, the first matching rule applies
+	key    string      // the setting, such as "action" or "response_headers Server"; the first matching rule with this key wins
 	act    *action     // set if key is "action"
 	values []ruleValue // set for all other keys
 	except []match     // requests that the rule does not apply to
@@ -109,10 +111,10 @@ type rule struct {
 
 // ruleValue is one YAML value of a rule.
 type ruleValue struct {
-	keys   []string // path of the value within the rule
+	keys   []string // YAML key path of the value within the rule
 	value  string
 	item   bool // the value is a list element
-	quoted bool // write it as a string even if it looks like a number
+	quoted bool // quote the value, so that it stays a string even if it looks like a number
 }
 
 // ruleWith returns a rule that sets key to a single value.
@@ -127,7 +129,7 @@ type action struct {
 	status           string
 	to               string
 	keep             bool    // append the rest of the path to the redirect target
-	target           *target // destination of a route, until resolveTargets replaces it
+	target           *target // destination of a route; resolveTargets converts it to the balancer and replace fields
 	replace          string  // replace_prefix; "" leaves the path unchanged
 	rewrite          string  // rewrite_response; "" selects the default
 	partial          bool    // the prefix of the route ends within a path segment
@@ -141,8 +143,8 @@ func pathAfterPrefix(path, prefix string) string {
 	return strings.TrimPrefix(path, strings.TrimSuffix(prefix, "/"))
 }
 
-// narrowTo restricts r to the requests that where also matches, and extends its target path
-// accordingly. It returns false if no request remains.
+// narrowTo restricts r to the requests that the given match also selects, and extends the rule's
+// target path accordingly. It returns false if no request remains.
 func (r rule) narrowTo(where match) (rule, bool) {
 	old := cmp.Or(r.path, r.prefix)
 	var ok bool
@@ -188,8 +190,8 @@ func (r *rule) isNeutral() bool {
 	return len(r.values) == 1 && r.values[0].value == neutralValues[r.key] && r.values[0].value != ""
 }
 
-// expandExceptions replaces the exceptions of each rule with preceding rules that handle the
-// excepted requests.
+// expandExceptions eliminates rule.except, which the configuration cannot express. Before each rule
+// that has exceptions, it inserts rules that handle the excepted requests.
 func expandExceptions(all []rule) []rule {
 	var out []rule // built in reverse order
 	for _, r := range slices.Backward(all) {
@@ -208,8 +210,8 @@ func expandExceptions(all []rule) []rule {
 	return out
 }
 
-// fallbackRules returns the rules that would handle the requests in where if r did not exist. later
-// holds the rules that follow r, in reverse order.
+// fallbackRules returns the rules that would apply if r did not exist, limited to the requests that
+// the where argument matches. The later argument holds the rules that follow r, in reverse order.
 func fallbackRules(later []rule, where match, r *rule) []rule {
 	var all []rule
 	for _, l := range slices.Backward(later) {
@@ -269,9 +271,9 @@ func isHandledLocally(all []rule, r *rule) bool {
 	return false
 }
 
-// keepPaths sets an identity replace_prefix on each route that overlaps a later route with a
-// replace_prefix. Each key is taken from the first matching rule that has it, so the route would
-// otherwise inherit the later value.
+// keepPaths gives each route that must keep its path a replace_prefix equal to its own prefix, if
+// the route overlaps a later one that has a replace_prefix. Each setting is taken from the first
+// matching rule that defines it, so the route would otherwise inherit the later value.
 func (s *server) keepPaths(all []rule) {
 	var changed []match
 	for i, r := range slices.Backward(all) {

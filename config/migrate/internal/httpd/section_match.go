@@ -14,7 +14,7 @@ import (
 
 // sectionMatch describes the requests that a section matches.
 type sectionMatch struct {
-	section           // only where, overrides and loose are set
+	section           // only section.where, section.overrides and section.loose are set
 	accessOnly bool   // the match is inexact, so only access directives can be converted
 	caveat     string // how the match differs from httpd's; reported as a manual step
 }
@@ -26,8 +26,8 @@ const (
 	noteWidened            = "rules do not support patterns, so the restriction now applies to all paths with the same prefix. Write rules for the exact paths if that is too broad"
 )
 
-// matchSection returns the requests that the section d matches. limits reports whether the section
-// restricts access. If rules cannot express the match, why gives the reason.
+// matchSection returns the requests that the section d matches. The limits argument is true if the
+// section restricts access. If rules cannot express the match, the second result is the reason.
 func (w *walker) matchSection(d *source.Directive, s scope, limits bool) (p sectionMatch, why string) {
 	denies := slices.ContainsFunc(d.Body, func(in *source.Directive) bool { return isAccessDirective(in) && limitsAccess(in) })
 	path, isRegex := d.Arg(0), d.Is("LocationMatch")
@@ -104,7 +104,9 @@ func (w *walker) matchIfSection(d *source.Directive, s scope, limits bool) (p se
 	p.loose = s.section.loose
 	c.denies = limits
 	all, caveat, why := w.server.matchConditions(s.host, []condition{c}, false)
-	opens := !limits && c.not && !c.equal && strings.HasSuffix(c.variable, "_HOST") // it would also grant access under unlisted hostnames
+	// A negated hostname pattern also matches unlisted hostnames, so the section could grant access
+	// under those names.
+	opens := !limits && c.not && !c.equal && strings.HasSuffix(c.variable, "_HOST")
 	if why != "" || opens || len(all) > 1 && slices.ContainsFunc(all, func(x conditionMatch) bool { return x.except != nil }) {
 		return p, cannot
 	}
@@ -130,7 +132,7 @@ func isUnanchored(pattern string) bool {
 	return !ok && strings.HasPrefix(pattern, "/")
 }
 
-// narrowTo returns the intersections of m with the areas of the section.
+// narrowTo intersects m with each match in s.where, and returns the non-empty results.
 func (s *section) narrowTo(m match) (all []match) {
 	for _, a := range s.where {
 		if both, ok := a.intersect(m); ok {

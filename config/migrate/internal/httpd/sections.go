@@ -14,15 +14,15 @@ import (
 type section struct {
 	from        string // FILE:LINE of the section
 	where       []match
-	overrides   []matchRegion // checked before where, for access control only
-	loose       bool          // where matches more requests than in httpd, so the section can restrict access but not grant it
+	overrides   []matchRegion // for access control, these take precedence over the where field
+	loose       bool          // the section matches more requests than in httpd, so it can restrict access but not grant it
 	conditional bool          // an <If>, which httpd merges last
 	isRegex     bool          // a <LocationMatch> or <Location ~>
-	proxy       string        // the URL of a <Proxy>; resolveProxySections computes where from the routes to it
+	proxy       string        // URL of a <Proxy> section; resolveProxySections derives the matching requests from it
 	access      *accessConfig
 	request     []headerChange // RequestHeader
 	response    []headerChange // Header
-	others      []rule         // rules for all other keys, in file order
+	others      []rule         // rules for all remaining settings, in file order
 	actions     []rule         // Redirect, ProxyPass and SetHandler in a Location
 }
 
@@ -41,12 +41,12 @@ func newSection(d *source.Directive, where ...match) *section {
 	return s
 }
 
-// covers reports whether the section applies to every request that where matches.
+// covers reports whether the section applies to every request that the given match selects.
 func (s *section) covers(where *match) bool {
 	return slices.ContainsFunc(s.where, func(m match) bool { return m.covers(where) })
 }
 
-// allMatches returns the matches in both where and overrides.
+// allMatches returns the matches of both s.where and s.overrides.
 func (s *section) allMatches() []match {
 	all := slices.Clone(s.where)
 	for _, p := range s.overrides {
@@ -55,8 +55,8 @@ func (s *section) allMatches() []match {
 	return all
 }
 
-// appliesTo reports whether the access directives of the section apply to the request v within the
-// area where. Each match of the section must either contain the area or be disjoint from it.
+// appliesTo reports whether the access directives of the section apply to the request v in the
+// given area. Each match of the section must either contain that area or be disjoint from it.
 func (s *section) appliesTo(where *match, v *accessRequest) bool {
 	has := func(m match) bool {
 		return (m.methods == nil || slices.Contains(m.methods, v.method)) && (m.clients == nil || m.clients.Contains(v.from)) && m.coversArea(where)
@@ -82,8 +82,8 @@ func (s *server) sectionsInMergeOrder(h *host) []*section {
 	return all
 }
 
-// resolveProxySections returns the <Proxy> sections defined in of, each limited to the paths that h
-// forwards to its URL.
+// resolveProxySections returns copies of the <Proxy> sections in of.proxySections, each limited to
+// the paths that the host h forwards to the section's URL.
 func (s *server) resolveProxySections(h, of *host) (all []*section) {
 	for _, in := range of.proxySections {
 		if in.proxy == "" { // <Proxy *>
@@ -112,7 +112,8 @@ func (s *server) resolveProxySections(h, of *host) (all []*section) {
 		}
 		all = append(all, &here)
 		if m, ok := s.registeredPaths(in.proxy); ok && in.access != nil {
-			// Workers of other balancers may register these paths too, so the section can only restrict access.
+			// Workers of other balancers may also register these paths, so the section is allowed
+			// to restrict access but not to grant it.
 			all = append(all, &section{from: in.from, proxy: in.proxy, where: []match{m}, overrides: routed, loose: true, access: in.access})
 		}
 	}
@@ -245,7 +246,8 @@ func (w *walker) convertMatchingSection(d *source.Directive, s scope) error {
 		if !strings.HasPrefix(d.Arg(0), "*") {
 			s.section.proxy, s.section.where = proxyURL(d.Arg(0)), nil
 			if scheme, rest, _ := strings.Cut(s.section.proxy, "://"); workerSchemes[scheme] != "" && workerSchemes[scheme] != scheme {
-				// Routes to ws:// and h2:// become HTTP routes, so the section now also covers other requests.
+				// ws:// and h2:// routes are converted to HTTP routes, so the section matches more
+				// requests than it did in httpd.
 				s.section.proxy, s.section.loose = workerSchemes[scheme]+"://"+rest, true
 			}
 		}
@@ -274,13 +276,14 @@ func (w *walker) convertMatchingSection(d *source.Directive, s scope) error {
 	return w.convertAll(body, s)
 }
 
-// needsPaths reports whether a directive can be converted only if the paths of its section are already known. Those
-// of a <Proxy URL> are not known until all routes have been read.
+// needsPaths reports whether a directive can be converted only if the paths of its section are
+// already known. The paths of a <Proxy URL> section are not known until all routes have been read.
 func needsPaths(d *source.Directive) bool {
 	return source.OneOf(d.Name, "If AllowMethods Redirect RedirectMatch RedirectPermanent RedirectTemp")
 }
 
-// partitionDirectives splits body into the directives that satisfy is and the others.
+// partitionDirectives splits body into the directives that satisfy the predicate and those that do
+// not.
 func partitionDirectives(body []*source.Directive, is func(*source.Directive) bool) (some, others []*source.Directive) {
 	for _, d := range body {
 		if is(d) {
@@ -330,14 +333,14 @@ func limitsAccess(d *source.Directive) bool {
 	case "redirect", "redirectmatch":
 		status, ok := parseStatus(d.Arg(0))
 		return ok && status >= "400"
-	case "sethandler": // httpd responded instead of a worker
+	case "sethandler": // with a local handler, the request never reaches a worker
 		return value != "none" && !forwardingHandler(d.Arg(0))
 	}
 	return accessModule.MatchString(d.Name) && !strings.HasPrefix(strings.ToLower(d.Name), "auth") || slices.ContainsFunc(assignmentsOf(d), excludesFromProxy)
 }
 
-// isAccessDirective reports whether d is an access control directive, which can be applied to more
-// paths than in httpd.
+// isAccessDirective reports whether d is an access control directive. Such a directive is converted
+// even if its section has to be widened to more paths than in httpd.
 func isAccessDirective(d *source.Directive) bool {
 	return slices.Contains([]string{"require", "requireall", "requireany", "requirenone", "order", "allow", "deny", "satisfy", "authmerging",
 		"limit", "limitexcept", "sslrequire", "sslrequiressl"}, strings.ToLower(d.Name)) || d.Is("SSLVerifyClient") && limitsAccess(d)
@@ -352,8 +355,8 @@ func (w *walker) unconvertedKind(body []*source.Directive) result.Kind {
 	return result.Needless
 }
 
-// reportUnconverted reports all directives nested in a section that is not converted. describe supplies
-// the kind and note of each.
+// reportUnconverted adds a report entry for each directive nested in a section that is not
+// converted. The describe callback supplies the kind and note of each entry.
 func (w *walker) reportUnconverted(d *source.Directive, describe func(*source.Directive) (result.Kind, string)) {
 	for _, in := range d.Body {
 		kind, why := describe(in)

@@ -205,7 +205,7 @@ func handleSSLProxyCheckPeerName(w *walker, d *source.Directive, _ scope) {
 	w.conv.Note(d, result.Converted, "upstream.tls.verify", "")
 }
 
-// convertMinTLSVersion stores in minimum the oldest TLS version that an SSLProtocol directive
+// convertMinTLSVersion sets *minimum to the oldest TLS version that an SSLProtocol directive
 // enables, but no older than 1.2.
 func (w *walker) convertMinTLSVersion(d *source.Directive, minimum *string, path string) {
 	allowed := map[string]bool{}

@@ -10,19 +10,19 @@ import (
 )
 
 // port is a traffic port and its virtual hosts. The first host is the default for names that no
-// other host has. If the hosts of a port differ by address, each address gets its own port number
-// in rules.
+// other host has. If two addresses with the same port serve different virtual hosts, the second
+// gets an unused port number, so that rules can tell them apart.
 type port struct {
-	number    string // the number that rules match
+	number    string // the port number that shared.rules[].ports matches
 	addresses []string
 	tls       bool
 	hosts     []*host
-	owners    map[string]int // for each name, the index of the first host that has it
+	owners    map[string]int // maps each hostname to the index of the first virtual host that has it
 	wild      []string       // wildcard names of the form *.DOMAIN
 }
 
-// addPort records that hosts serve address and returns the port, reusing an existing port with the
-// same number and hosts.
+// addPort records the virtual hosts that serve an address, and returns their port. It reuses an
+// existing port that has the same number and virtual hosts.
 func (s *server) addPort(address string, hosts []*host) *port {
 	number := portOf(address)
 	for _, p := range s.ports {
@@ -45,12 +45,13 @@ type site struct {
 	ports       []string
 	names       []string // nil matches all names
 	rules       []rule
-	fingerprint string // see fingerprintRules
+	fingerprint string // equal for sites with equal rules
 	index       int    // position in the list of all sites
 }
 
-// buildSites returns the sites of all hosts. Sites for names that no host on a port has come last,
-// because a *.DOMAIN alias from another port must not capture the names that this port defines.
+// buildSites returns the sites of all virtual hosts. The fallback sites, which serve the hostnames
+// that no virtual host on a port has, come last. Otherwise a *.DOMAIN alias from another port could
+// capture hostnames that this port defines.
 func (s *server) buildSites() (all []*site) {
 	known := map[string]bool{} // the hostnames on all ports
 	for _, p := range s.ports {
@@ -94,7 +95,7 @@ func (s *server) buildSites() (all []*site) {
 	return append(all, last...)
 }
 
-// namesOf returns the names of h that select h on this port.
+// namesOf returns the hostnames of h for which httpd selects h on this port.
 func (p *port) namesOf(h *host) []string {
 	names := []string{}
 	for _, n := range h.names {
@@ -105,8 +106,9 @@ func (p *port) namesOf(h *host) []string {
 	return names
 }
 
-// unownedNames returns "*" and the known names that no host on this port has. They must be listed,
-// because "*" does not match a name that appears in a rule for another port.
+// unownedNames returns "*" plus the known hostnames that no virtual host on this port has. Those
+// hostnames must be listed explicitly, because "*" does not match a hostname that appears in a rule
+// for another port.
 func (p *port) unownedNames(known map[string]bool) (names []string) {
 	for n := range known {
 		if p.ownerOf(n) == nil {
@@ -212,8 +214,8 @@ func (o domainIndex) add(x *site, place int) {
 	}
 }
 
-// canMoveUp reports whether x can move up to the index place without its *.DOMAIN names capturing
-// the names of a site in between.
+// canMoveUp reports whether the site x can move to the given earlier index without its *.DOMAIN
+// names capturing the hostnames of a site that it would move past.
 func (o domainIndex) canMoveUp(x *site, place int) bool {
 	for _, n := range x.names {
 		domain, wide := strings.CutPrefix(n, "*.")
@@ -225,8 +227,8 @@ func (o domainIndex) canMoveUp(x *site, place int) bool {
 }
 
 // shieldFromWildcards keeps the rules of a *.DOMAIN site from applying to earlier sites in that
-// domain, by adding no-op rules to the earlier sites. It returns the keys that have no no-op value
-// and therefore still apply.
+// domain, by adding no-op rules to the earlier sites. It returns the settings that have no no-op
+// value and therefore still leak into those sites.
 func (s *server) shieldFromWildcards(sites []*site) (leaks []string) {
 	for i, wide := range sites {
 		for _, w := range wide.names {
@@ -249,7 +251,8 @@ func (s *server) shieldFromWildcards(sites []*site) (leaks []string) {
 					n, _ := r.neutralRule().narrowTo(r.match)
 					x.rules = append(slices.Clone(x.rules), n)
 				}
-				// The routes of x must also override the replace_prefix of the wildcard host's routes.
+				// Keep the routes of x from inheriting a replace_prefix from the routes of the
+				// wildcard site.
 				both := slices.Concat(x.rules, wide.rules)
 				s.keepPaths(both)
 				x.rules = both[:len(x.rules)]
@@ -281,14 +284,14 @@ func (c *converter) writeRules(s *server) {
 				continue
 			}
 			if more := func(o rule) bool { return o.key == keyAction }; len(sites) == 1 && more(r) && r.isNeutral() && !slices.ContainsFunc(x.rules[i+1:], more) {
-				continue // routing by context is the default
+				continue // omit a final no-op route, because routing by context is the default
 			}
 			if !s.restrictToPorts(&r, x.ports) {
 				continue
 			}
 			if i := slices.IndexFunc(here, func(o rule) bool { return o.key == r.key && o.covers(&r.match) }); i >= 0 {
-				// On a port without TLS, a rule for http shadows all later rules. If it is a no-op
-				// route, it takes over the route that it shadows.
+				// An earlier rule shadows r, as an http-only rule does on a port without TLS. If
+				// the earlier rule is a no-op route for the same requests, give it the action of r.
 				if here[i].act != nil && here[i].isNeutral() && r.act.kind == "route" && r.covers(&here[i].match) {
 					here[i].act, list[first+i].act = r.act, r.act
 				}
@@ -331,7 +334,7 @@ func (c *converter) validRules(all []rule) (kept []rule) {
 	items := make([]*yaml.Node, len(all))
 	for i := range all {
 		r := all[i]
-		r.hosts = nil // skipped for speed: there can be thousands
+		r.hosts = nil // skip validating the hostnames, because there can be thousands
 		items[i] = r.matchNode()
 		items[i].HeadComment = r.from
 		r.addTo(items[i])
@@ -405,8 +408,8 @@ func (s *server) restrictToPorts(r *rule, ports []string) bool {
 	return true
 }
 
-// ruleWriter writes shared.rules. It merges a rule into an earlier item that matches the same
-// requests, unless that item or a later one sets the same key.
+// ruleWriter writes shared.rules. It merges a rule into an earlier list item that matches the same
+// requests, unless that item or a later item already has the rule's setting.
 type ruleWriter struct {
 	c     *converter
 	items []*ruleItem
@@ -451,7 +454,7 @@ func (w *ruleWriter) write() {
 	}
 }
 
-// addTo adds the settings of r to the YAML mapping at.
+// addTo adds the settings of r to the given YAML mapping.
 func (r *rule) addTo(at *yaml.Node) {
 	parts := r.values
 	if r.act != nil {
@@ -462,7 +465,7 @@ func (r *rule) addTo(at *yaml.Node) {
 	}
 }
 
-// matchNode returns a YAML mapping with the matching keys of r.
+// matchNode returns a YAML mapping with the conditions of r, such as hosts and path_prefix.
 func (r *rule) matchNode() *yaml.Node {
 	prefix := r.prefix
 	if prefix == "/" {
@@ -496,7 +499,7 @@ func (a *action) ruleValues() []ruleValue {
 	return all
 }
 
-// addTo adds the value to the YAML mapping at, creating intermediate keys as needed.
+// addTo adds the value to the given YAML mapping, creating intermediate keys as needed.
 func (p *ruleValue) addTo(at *yaml.Node) {
 	keys := p.keys
 	if !p.item {

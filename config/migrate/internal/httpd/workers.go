@@ -20,21 +20,21 @@ import (
 type balancer struct {
 	name        string
 	members     []*member
-	listed      bool      // it was defined with BalancerMember rather than by a ProxyPass URL
-	paths       []string  // the worker-side paths of the routes to it
+	listed      bool      // defined with BalancerMember rather than by a ProxyPass URL
+	paths       []string  // the paths on the workers to which routes forward
 	base        string    // the path that the URLs of all members share
-	duplicateOf *balancer // an identical balancer that receives its requests
+	duplicateOf *balancer // if set, requests go to this identical balancer instead
 
 	d        *source.Directive // the last directive that set one of the following fields
 	sticky   string            // name of the sticky session cookie
-	force    bool              // nofailover
+	force    bool              // the nofailover parameter
 	attempts string
 }
 
 // member is a worker of a balancer.
 type member struct {
 	d          *source.Directive
-	url        string // without a path
+	url        string // the worker's URL without its path
 	path       string
 	route      string
 	domain     string
@@ -51,8 +51,8 @@ type target struct {
 	path     string // "" if the URL has no path
 }
 
-// resolve returns the name of the balancer and the replacement for prefix, which is "" if the path
-// stays the same.
+// resolve returns the balancer and replace_prefix values for a route from the given path prefix to
+// t. The replace_prefix value is "" if the path stays the same.
 func (t *target) resolve(prefix string) (balancer, replace string) {
 	p := t.balancer
 	if p.duplicateOf != nil {
@@ -68,8 +68,9 @@ func (t *target) resolve(prefix string) (balancer, replace string) {
 	return p.configName(), path
 }
 
-// matchProxySection narrows requests, which are all routed to t, to those that <Proxy url> matches.
-// httpd compares the whole worker URL, including the path that the worker receives.
+// matchProxySection returns the subset of the given requests, all routed to t, that a <Proxy>
+// section with the given URL matches. httpd compares the whole worker URL, including the path that
+// the worker receives.
 func (t *target) matchProxySection(url string, requests match) (match, bool) {
 	var to string
 	switch name, isBalancer := strings.CutPrefix(url, "balancer://"); {
@@ -124,7 +125,7 @@ func (s *server) balancerNamed(name string) *balancer {
 var workerSchemes = map[string]string{"http": "http", "https": "https", "ajp": "ajp", "ws": "http", "wss": "https", "h2c": "http", "h2": "https"}
 
 // parseTarget parses the target of a ProxyPass: balancer://NAME/PATH or a worker URL. If quorate
-// cannot forward to it, problem gives the reason.
+// cannot forward to the target, the second result is the reason.
 func (w *walker) parseTarget(d *source.Directive, to string) (t *target, problem string) {
 	to, query, _ := strings.Cut(to, "?")
 	if query != "" {
@@ -164,7 +165,8 @@ func (w *walker) allowWebSocketScheme(d *source.Directive, scheme string) {
 	}
 }
 
-// parseMember parses the URL of a worker. If quorate cannot use it, problem gives the reason.
+// parseMember parses the URL of a worker. If quorate cannot use the URL, the second result is the
+// reason.
 func parseMember(d *source.Directive, text string) (m *member, problem string) {
 	scheme, rest, ok := strings.Cut(text, "://")
 	scheme = strings.ToLower(scheme)
@@ -367,7 +369,9 @@ func (c *converter) writeWorkers(s *server) {
 		cookie := c.writeAffinity(s, p)
 		if p.sticky != "" && slices.ContainsFunc(p.members, func(m *member) bool { return !m.disabled && names[m.route] != "" }) {
 			again = append(again, p.name)
-			cookie = cmp.Or(cookie, ownSessionCookie) // the route in the application's cookie identifies a worker of another balancer
+			// Another balancer already uses this route name, so the application's cookie would
+			// select the wrong worker. Let quorate set its own cookie.
+			cookie = cmp.Or(cookie, ownSessionCookie)
 		}
 		contexts := p.contextPaths()
 		maximum := 0.0
@@ -433,8 +437,8 @@ func (p *balancer) equals(q *balancer) bool {
 	})
 }
 
-// contextPaths returns the worker-side paths of the balancer, omitting those that another one
-// contains.
+// contextPaths returns the paths that the balancer's workers serve, omitting any path that is below
+// another one.
 func (p *balancer) contextPaths() (all []string) {
 	paths := make([]string, len(p.paths))
 	for i, path := range p.paths {
@@ -452,7 +456,7 @@ func (p *balancer) contextPaths() (all []string) {
 // reportMembers adds a report entry for each BalancerMember.
 func (p *balancer) reportMembers(c *converter) {
 	if !p.listed {
-		return // the entry of the ProxyPass covers its worker
+		return // the report entry of the ProxyPass already covers this worker
 	}
 	for _, m := range p.members {
 		switch {
@@ -468,8 +472,8 @@ func (p *balancer) reportMembers(c *converter) {
 
 var workerName = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
 
-// uniqueName returns a worker name that is not yet in taken, and adds it. It prefers the route,
-// because session cookies identify their worker by route.
+// uniqueName returns a worker name that is not yet in the taken map, and adds it to the map. It
+// prefers the member's route name, because session cookies identify a worker by its route.
 func (m *member) uniqueName(taken map[string]string) string {
 	_, address, _ := strings.Cut(m.url, "://")
 	name := strings.NewReplacer(":", "-", "[", "", "]", "").Replace(address)
@@ -502,8 +506,8 @@ func (s *server) usesBalancerCookie(p *balancer) bool {
 	return slices.Contains(s.routeCookies, p.sticky) || balancerCookieName.MatchString(p.sticky)
 }
 
-// findAppCookie chooses the application session cookie, of which quorate supports one for all
-// balancers. JSESSIONID takes precedence, because registered workers also use it.
+// findAppCookie chooses the name of the application's session cookie. quorate supports only one
+// such name for all balancers. JSESSIONID takes precedence, because registered workers also use it.
 func (s *server) findAppCookie(all []*balancer) {
 	if s.cluster {
 		s.appCookie = jsessionid

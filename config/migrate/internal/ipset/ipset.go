@@ -74,7 +74,7 @@ func (n Set) Subtract(m Set) Set {
 	return n
 }
 
-// subtractPrefix returns the addresses of a that are not in b.
+// subtractPrefix returns the addresses of prefix a that are not in prefix b.
 func subtractPrefix(a, b netip.Prefix) Set {
 	switch {
 	case !a.Overlaps(b):
@@ -143,7 +143,9 @@ func WithTextPrefix(text string) (n Set, ok bool) {
 		return nil, false
 	}
 	ok = true
-	var add func(from, size int) // covers the matching values in a range of the last octet
+	// add appends the networks whose octet starts with the last part of the text, bisecting the
+	// given range of octet values.
+	var add func(from, size int)
 	add = func(from, size int) {
 		fit := 0
 		for i := range size {

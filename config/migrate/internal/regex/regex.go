@@ -39,13 +39,13 @@ func SplitPrefixes(text string) (begin []string, rest []*syntax.Regexp, anchored
 	return begin, rest, anchored
 }
 
-// LiteralPrefixes returns the alternative literal prefixes of a pattern for names or addresses.
-// whole reports whether they must match exactly. ok reports whether the pattern is anchored and the
-// prefixes describe it completely.
+// LiteralPrefixes returns the alternative literal prefixes of a pattern for hostnames or addresses.
+// The whole result is true if the input must equal a prefix rather than just start with it. The ok
+// result is true if the pattern is anchored and the prefixes describe it completely.
 func LiteralPrefixes(text string) (all []string, whole, ok bool) {
 	all, rest, anchored := SplitPrefixes(LiteralDots(text, InNames))
 	end := func(re *syntax.Regexp) bool { return re.Op == syntax.OpEndText }
-	if len(rest) > 0 && rest[0].Op == syntax.OpStar && rest[0].Sub[0].Op == syntax.OpAnyCharNotNL { // as in "^10\..*$"
+	if len(rest) > 0 && rest[0].Op == syntax.OpStar && rest[0].Sub[0].Op == syntax.OpAnyCharNotNL { // a trailing ".*", as in "^10\..*$", allows any suffix
 		return all, false, anchored && (len(rest) == 1 || len(rest) == 2 && end(rest[1]))
 	}
 	whole = len(rest) == 1 && end(rest[0])
@@ -53,8 +53,8 @@ func LiteralPrefixes(text string) (all []string, whole, ok bool) {
 }
 
 // LiteralDots escapes the dots that the author probably meant literally, as in "^/.well-known/" and
-// "^/login.php". The dots in "^/v./" and "^/20../" remain wildcards. A dot is literal if meant
-// matches the text that follows it.
+// "^/login.php". The dots in "^/v./" and "^/20../" remain wildcards. A dot is escaped if the text
+// after it matches the second argument, which is InNames or InPaths.
 func LiteralDots(s string, meant *regexp.Regexp) string {
 	var b strings.Builder
 	class := false
@@ -75,8 +75,8 @@ func LiteralDots(s string, meant *regexp.Regexp) string {
 	return b.String()
 }
 
-// Arguments for LiteralDots. InNames is for hostnames and addresses. InPaths is for paths, and
-// matches text such as "php" or "(jpg|png)".
+// These patterns match the text after a dot that LiteralDots should treat as literal. InNames is
+// for hostnames and addresses. InPaths is for paths, and matches text such as "php" or "(jpg|png)".
 var (
 	InNames = regexp.MustCompile(`^[\pL\pN(]`)
 	InPaths = regexp.MustCompile(`^([\pL\pN]{2}|\()`)
@@ -84,8 +84,8 @@ var (
 
 const maxStrings = 64
 
-// enumerateStrings returns all strings that re matches, with an optional part first present and
-// then absent. It returns nil if there are too many.
+// enumerateStrings returns all strings that re matches, or nil if there are too many. A string that
+// includes an optional part precedes the string without it.
 func enumerateStrings(re *syntax.Regexp) []string {
 	switch re.Op {
 	case syntax.OpEmptyMatch:

@@ -21,12 +21,12 @@ type Builder struct {
 	secrets         []Secret
 	secretsDir      string
 	hidden          []string          // secret values to redact
-	order           map[string]int    // order in which the files were read
+	order           map[string]int    // maps each file name to its position in the reading order
 	validationCache map[string]string // results of ValidateValue, keyed by "path=value"
 }
 
-// New returns an empty Builder. secrets is the directory in which the new configuration expects its
-// secret files.
+// New returns an empty Builder. Its argument is the directory in which the new configuration
+// expects its secret files.
 func New(secrets string) *Builder {
 	return &Builder{Doc: newDocument(), defaults: defaultValues(), secretsDir: secrets, order: map[string]int{}, validationCache: map[string]string{}}
 }
@@ -76,8 +76,8 @@ func isHostSpecific(d *source.Directive, kind Kind) bool {
 	return kind == Needless || slices.Contains([]string{"errorlog", "customlog", "transferlog"}, strings.ToLower(d.Name))
 }
 
-// Secret stores value as the secret file name, and sets path in the document to the location of
-// that file.
+// Secret adds a secret file with the given name and value, and sets the configuration key at path
+// to the location of that file.
 func (b *Builder) Secret(d *source.Directive, path, name, value string) {
 	file := name
 	if b.secretsDir != "" {

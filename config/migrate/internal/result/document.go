@@ -131,7 +131,7 @@ func Child(at *yaml.Node, key string) *yaml.Node {
 	return nil
 }
 
-// Add appends an object to the list at path. Values are scalars, lists or objects.
+// Add appends a YAML mapping, such as one built by Object, to the list at path.
 func (d *Document) Add(path string, object *yaml.Node, comment string) {
 	list := d.Get(path)
 	if list == nil {

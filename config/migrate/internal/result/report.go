@@ -18,13 +18,13 @@ const (
 // The layout of the report, in columns.
 const (
 	ReportWidth    = 120
-	maxColumnWidth = 44 // a longer location or directive does not widen its column
+	maxColumnWidth = 44 // longer locations and directives are ignored when sizing a column
 )
 
 // Report returns the report as text. Directives that widen access come first, then the other manual
-// steps, and directives with the same note share an entry. If all is set, there is an entry for
-// each directive, including those of kind Needless, in the order of Items, followed by the hints.
-// An entry that does not fit continues on indented lines.
+// steps, and directives with the same note share an entry. If the all argument is true, the report
+// is verbose: it has an entry for each directive, including those of kind Needless, in the order of
+// Items, followed by the hints. An entry that does not fit continues on indented lines.
 func (r *Result) Report(all bool) string {
 	var b strings.Builder
 	if all {
@@ -59,8 +59,7 @@ func writeRemarks(b *strings.Builder, label string, all []string) {
 	}
 }
 
-// unbreakable matches what a line break must not split: a command in backquotes, or a run without
-// spaces.
+// unbreakable matches text that must stay on one line: a word, or a command in backquotes.
 var unbreakable = regexp.MustCompile("(?:`[^`]*`|\\S)+")
 
 // writeWrapped writes text after a label, in lines of at most ReportWidth columns. Only a word that is longer than a
@@ -138,7 +137,7 @@ func (r row) sortRank() int {
 		return -1
 	case r.Kind == Manual && accessDirective.MatchString(r.Directive+" "+r.Path):
 		return 0
-	case r.Kind == Manual && r.Path != "": // it affects clients or workers
+	case r.Kind == Manual && r.Path != "": // a step that has a configuration key affects clients or workers
 		return 1
 	case r.Kind == Manual:
 		return 2

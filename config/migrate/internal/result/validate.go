@@ -70,8 +70,8 @@ func restrictsAccess(item *yaml.Node) bool {
 	return has("action", "reject") || has("client_certificate", "required") || allow != nil && allow.Content[0].Value != "all"
 }
 
-// MarkManual turns the report entries at from (FILE:LINE) into manual steps with the reason why. If
-// there is no such entry, it adds one.
+// MarkManual turns the report entries at the given FILE:LINE into manual steps with the given
+// reason. If there is no such entry, it adds one.
 func (b *Builder) MarkManual(from, why string) {
 	known := false
 	for i := range b.Items {
@@ -87,7 +87,7 @@ func (b *Builder) MarkManual(from, why string) {
 		item := Item{File: cmp.Or(from, "(generated)"), Line: 1, Directive: "(rule)", Kind: Manual, Path: "shared.rules", Note: why}
 		if m := fileAndLine.FindStringSubmatch(from); m != nil {
 			item.File = m[1]
-			item.Line, _ = strconv.Atoi(m[2]) // the pattern matches only digits
+			item.Line, _ = strconv.Atoi(m[2]) // cannot fail: the submatch contains only digits
 		}
 		b.Items = append(b.Items, item)
 	}

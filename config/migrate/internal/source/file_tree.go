@@ -30,12 +30,13 @@ var mainFiles = []string{"apache2.conf", "conf/httpd.conf", "httpd.conf", "etc/a
 // configSubdirs are subdirectories that identify the top directory of an httpd configuration.
 var configSubdirs = []string{"conf.d", "conf.modules.d", "mods-enabled", "sites-enabled", "conf-enabled", "vhosts.d"}
 
-// NewTree returns a Tree that reads from files. copied is the directory from --root, or "".
+// NewTree returns a Tree that reads through the given Files. The copied argument is the directory
+// from --root, or "".
 func NewTree(files Files, copied string) *Tree {
 	return &Tree{files: files, copyDir: copied, texts: map[string][]byte{}}
 }
 
-// FindMainFile returns the path of httpd's main configuration file in the directory name.
+// FindMainFile returns the path of httpd's main configuration file in the named directory.
 func (t *Tree) FindMainFile(name string) (string, error) {
 	for _, m := range mainFiles {
 		if file := path.Join(name, m); t.exists(file) {
@@ -83,8 +84,9 @@ func (t *Tree) SetMainFile(file string) {
 
 const debianRoot = "/etc/apache2"
 
-// SetServerRoot sets the base directory for relative paths. It returns the directory that is read
-// instead if name does not exist or the configuration is a copy, and "" otherwise.
+// SetServerRoot sets the base directory for relative paths. If that directory does not exist or the
+// configuration is a copy, another directory is read in its place and returned. Otherwise the
+// result is "".
 func (t *Tree) SetServerRoot(name string) string {
 	if !isAbsolute(name) {
 		name = path.Join(t.configDir, name)
@@ -155,7 +157,7 @@ func (t *Tree) candidatePaths(name string) []string {
 		all = append(all, path.Join(t.localRoot, rest))
 	}
 	if t.copyDir != "" {
-		all = append(all, path.Join(t.copyDir, name)) // in a copy of the whole file system
+		all = append(all, path.Join(t.copyDir, name)) // the copy may contain the whole file system
 	}
 	return all
 }
@@ -256,8 +258,8 @@ func (t *Tree) ListDir(dir string) []string {
 	})
 }
 
-// CanSearch reports whether the directory of a pattern is available, so that finding no match means
-// that the original server had no such file either.
+// CanSearch reports whether the directory of a glob pattern exists locally. Only then does an empty
+// search result prove that the original server had no such file.
 func (t *Tree) CanSearch(pattern string) bool {
 	fixed, _, _ := strings.Cut(pattern, "*")
 	for _, p := range t.candidatePaths(path.Dir(fixed + "x")) {

@@ -10,13 +10,13 @@ import (
 type Directive struct {
 	File    string
 	Line    int
-	Name    string // as it was written
+	Name    string // in its original letter case
 	Args    []string
 	Section bool
 	Body    []*Directive
 	Unknown []string   // variables in the line that have no value
-	From    *Directive // the directive from which this one was generated, which the report shows instead
-	Mount   bool       // a ProxyPass that stands for a JkMount: it is not inherited, and a Redirect takes precedence
+	From    *Directive // for a generated directive, the original one, which the report shows instead
+	Mount   bool       // a ProxyPass generated from a JkMount; virtual hosts do not inherit it, and a Redirect overrides it
 }
 
 // Where returns the FILE:LINE of d.
@@ -81,8 +81,8 @@ func Lines(text []byte) []Line {
 	return all
 }
 
-// FirstWord returns the first word of a line. Error messages use it because the other words can be
-// secret.
+// FirstWord returns the first word of a line. Error messages quote only this word, because the rest
+// of the line can contain secrets.
 func FirstWord(text string) string {
 	if i := strings.IndexAny(text, " \t"); i >= 0 {
 		return text[:i]
@@ -92,7 +92,7 @@ func FirstWord(text string) string {
 
 // Words splits a line as httpd does. Whitespace separates words, single or double quotes group
 // them, and within quotes a backslash escapes the quote or another backslash. An unclosed quote,
-// such as that in "D:\apps\", extends to the end of the line, and closed is false.
+// such as that in "D:\apps\", extends to the end of the line and makes the second result false.
 func Words(s string) (all []string, closed bool) {
 	for s = strings.TrimLeft(s, " \t"); s != ""; s = strings.TrimLeft(s, " \t") {
 		if quote := s[0]; quote == '"' || quote == '\'' {

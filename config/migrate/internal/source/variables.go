@@ -15,7 +15,7 @@ import (
 type Variables struct {
 	Values       map[string]string
 	Defines      []string // names passed with -D
-	DefinesKnown bool     // it is known which -D options httpd is started with
+	DefinesKnown bool     // Defines is known to list all -D options that httpd is started with
 }
 
 // ReadVariables combines environment variables, environment files and -D names. Values in env take
@@ -56,8 +56,8 @@ func (v *Variables) Clone() *Variables {
 func (v *Variables) Set(name, value string) { v.Values[name] = value }
 func (v *Variables) Remove(name string)     { delete(v.Values, name) }
 
-// Substitute replaces each ${NAME} with its value. Names without a value are left in place and
-// returned in unknown, except for those with a colon, which are RewriteMap lookups.
+// Substitute replaces each ${NAME} with its value. Names without a value are left in place and also
+// returned as a list. That list omits names with a colon, which are RewriteMap lookups.
 func (v *Variables) Substitute(s string) (text string, unknown []string) {
 	var b strings.Builder
 	for {

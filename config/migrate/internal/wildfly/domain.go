@@ -35,7 +35,7 @@ func (w *converter) selectServer(trees []*element) (*element, error) {
 		return w.serverFromDomain(domain, host), nil
 	case host != nil:
 		return nil, &source.Error{File: host.file, Err: errors.New("describes one host of a domain: also pass domain.xml")}
-	case alone == nil: // only scripts were passed
+	case alone == nil: // the input consists only of jboss-cli scripts
 		alone = &element{name: "server", values: w.values}
 	}
 	return alone, nil
@@ -51,7 +51,7 @@ func (w *converter) serverFromDomain(domain, host *element) *element {
 		w.b.Note(w.directiveFor(p, "name"), result.Needless, "", "not the load balancer's profile")
 	}
 	if profile == nil {
-		return domain // the domain contains only workers
+		return domain // no profile has a mod-cluster filter, so the domain contains only workers
 	}
 	server := &element{position: domain.position, name: "server", values: w.values, children: []*element{profile}}
 	group := w.findServerGroup(domain, profile)

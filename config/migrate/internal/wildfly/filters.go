@@ -184,8 +184,8 @@ func networksOf(name, arguments string) (from ipset.Set, ok bool) {
 	return from, true
 }
 
-// reportFilter reports the definition of a filter. convertFilterRef reports the expression of a
-// filter that is in use.
+// reportFilter adds the report entries for the definition of a filter. If the filter is in use,
+// convertFilterRef adds the entry for its expression.
 func (w *converter) reportFilter(f *element) {
 	used := slices.ContainsFunc(w.root.find("filter-ref"), func(r *element) bool { return r.get("name") == f.get("name") })
 	why := "see the filter's expression"

@@ -105,8 +105,8 @@ func parseOperation(s string, within []addressSegment) (op operation, err error)
 	return op, nil
 }
 
-// parseAddress parses a resource address, resolving a relative one against within. rest starts at
-// the colon before the operation.
+// parseAddress parses a resource address. A relative address is resolved against the within
+// argument. It also returns the remaining text, starting at the colon before the operation name.
 func parseAddress(s string, within []addressSegment) (address []addressSegment, rest string, err error) {
 	path := splitTopLevel(s, ':')[0]
 	rest = s[len(path):]
@@ -131,7 +131,7 @@ func parseAddress(s string, within []addressSegment) (address []addressSegment, 
 	return address, rest, nil
 }
 
-// splitTopLevel splits s at each occurrence of at that is outside quotes and brackets.
+// splitTopLevel splits s at each occurrence of the separator byte outside quotes and brackets.
 func splitTopLevel(s string, at byte) []string {
 	var all []string
 	depth, quoted, from := 0, false, 0
@@ -216,13 +216,13 @@ func (w *converter) elementAt(steps []addressSegment, at position) *element {
 			if i := slices.IndexFunc(e.find(name), func(s *element) bool { return s.isSubsystem(called) }); i >= 0 {
 				next = e.find(name)[i]
 			}
-		case "configuration": // such as <filters>
+		case "configuration": // configuration=filter corresponds to <filters>
 			name, called = n.name+"s", ""
 			next = e.child(name)
-		case "affinity": // such as <ranked-affinity>
+		case "affinity": // affinity=ranked corresponds to <ranked-affinity>
 			name, called = strings.Replace(n.name, "none", "no", 1)+"-affinity", ""
 			next = e.child(name)
-		case "interface", "socket-binding-group": // these can be nested in a container element
+		case "interface", "socket-binding-group": // search all descendants, because these elements can be inside a container element
 			if i := slices.IndexFunc(e.find(name), func(s *element) bool { return s.get("name") == called }); i >= 0 {
 				next = e.find(name)[i]
 			}
@@ -245,7 +245,7 @@ func (w *converter) elementAt(steps []addressSegment, at position) *element {
 	return e
 }
 
-// remove deletes old from the descendants of e.
+// remove deletes the given element from the descendants of e.
 func (e *element) remove(old *element) {
 	e.children = slices.DeleteFunc(e.children, func(c *element) bool { return c == old })
 	for _, c := range e.children {

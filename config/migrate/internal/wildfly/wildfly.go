@@ -59,7 +59,7 @@ func Convert(b *result.Builder, files, scripts []source.File, vars *source.Varia
 		}
 	}
 	maps.Copy(values.given, vars.Values)
-	for _, d := range vars.Defines { // system properties, as with WildFly's -D option
+	for _, d := range vars.Defines { // -D NAME=VALUE sets a system property, as it does for WildFly
 		if name, value, ok := strings.Cut(d, "="); ok {
 			values.given[name] = value
 		}
@@ -413,7 +413,8 @@ func (w *converter) convertAffinity(e *element) {
 }
 
 // convertPerThread converts a per-thread limit to a total by multiplying it by the number of I/O
-// threads. If that number is not known, it writes unknown, or keeps the default if unknown is "".
+// threads. If that number is not known, it writes the last argument instead, or keeps the default
+// if that argument is "".
 func (w *converter) convertPerThread(e *element, d *source.Directive, path, unknown string) {
 	n, ok := w.intAttr(e, strings.TrimPrefix(d.Name, e.name+" "))
 	switch {

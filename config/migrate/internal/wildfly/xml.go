@@ -124,7 +124,7 @@ func (e *element) child(name string) *element {
 	return nil
 }
 
-// isSubsystem reports whether e is the subsystem kind, such as "undertow".
+// isSubsystem reports whether e is the given subsystem, such as "undertow".
 func (e *element) isSubsystem(kind string) bool {
 	return e.name == "subsystem" && strings.Contains(e.space, ":"+kind+":")
 }
@@ -178,8 +178,8 @@ func (p *properties) evaluate(expression string) string {
 	return value
 }
 
-// defaultedProperty returns the name of the first property in s if its default value was used, and
-// "" otherwise.
+// defaultedProperty returns the name of the first property that s refers to, if that property fell
+// back to its default value. Otherwise it returns "".
 func (p *properties) defaultedProperty(s string) string {
 	_, expression, _ := strings.Cut(s, "${")
 	name, _, _ := strings.Cut(expression, ":")
