@@ -55,8 +55,8 @@ func TestHostHeaderIsValidated(t *testing.T) {
 	}
 }
 
-// If the balancer is configured to, it removes the session ID from a request that fails over
-// outside its domain.
+// With StickyDrop set, the session ID is removed from a request that fails over to a worker outside
+// the session's domain.
 func TestStripSession(t *testing.T) {
 	r := startProxy(t, nil)
 	w := startWorker(t, respondWith(okHead+"ok"))

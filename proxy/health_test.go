@@ -72,7 +72,7 @@ func TestHealthPageFails(t *testing.T) {
 	if err := r.Check(t.Context(), "w1"); err == nil || !strings.Contains(err.Error(), "GET /up: status 404") {
 		t.Error(err)
 	}
-	r.get("/").want(t, 200, "w1") // the only worker is used anyway
+	r.get("/").want(t, 200, "w1") // an unhealthy worker is still used if it is the only one
 	r.register("w2", startWorker(t, respondWithName("w2")))
 	for range 4 {
 		r.get("/").want(t, 200, "w2")
@@ -122,8 +122,8 @@ func TestHealthChecksTrackWorker(t *testing.T) {
 	}
 }
 
-// A session's worker accepts connections but has no thread for the TLS handshake. The session waits
-// for it, but a new session does not.
+// A worker accepts connections but has no free thread for the TLS handshake. A request with a
+// session on that worker waits for it; a request without a session does not.
 func TestBusyWithoutHandshake(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
@@ -142,7 +142,7 @@ func TestBusyWithoutHandshake(t *testing.T) {
 		func(n *fsm.NodeConfig) { n.Type = "https" })
 	r.register("w2", startWorker(t, respondWithName("w2")))
 	r.get("/").want(t, 200, "w2")
-	time.AfterFunc(time.Second, func() { close(busy) }) // during the third dial
+	time.AfterFunc(time.Second, func() { close(busy) }) // the worker starts accepting during the proxy's third dial
 	r.get("/", "Cookie: JSESSIONID=x.w1").want(t, 200, "w1")
 }
 

@@ -37,8 +37,8 @@ type rig struct {
 	logs  *logBuffer
 }
 
-// startProxy starts a Proxy with test defaults. change can modify the configuration, and can be
-// nil.
+// startProxy starts a Proxy with test defaults. The change function, if not nil, modifies the
+// configuration first.
 func startProxy(t testing.TB, change func(*Config)) *rig {
 	t.Helper()
 	return startProxyWithLinger(t, 200*time.Millisecond, change)
@@ -177,7 +177,7 @@ type receivedRequest struct {
 	head    string // the header lines, each terminated by LF
 	body    string
 	trailer string
-	nth     int // its position on the connection, from 1
+	nth     int // the number of this request on its connection, from 1
 	r       *bufio.Reader
 }
 
@@ -204,7 +204,7 @@ type worker struct {
 	handler func(c net.Conn, q *receivedRequest) bool
 	early   bool             // call handler before reading the body
 	quiet   bool             // do not record requests
-	serving func(c net.Conn) // if set, replaces serve
+	serving func(c net.Conn) // if set, handles each connection instead of the serve method
 
 	mu    sync.Mutex
 	got   []*receivedRequest

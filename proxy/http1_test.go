@@ -40,7 +40,7 @@ func TestPipelinedRequestsKeepOrder(t *testing.T) {
 	for name, body := range map[string]func(i int) (framing, sent, body, trailer string){
 		"GET": func(int) (string, string, string, string) { return "", "", "", "" },
 		"bodies": func(i int) (string, string, string, string) {
-			text := strings.Repeat("x", i%7) + strings.Repeat("long ", i%50/49*5000) // 25 KB does not fit the buffer
+			text := strings.Repeat("x", i%7) + strings.Repeat("long ", i%50/49*5000) // every 50th body is 25 KB, which exceeds the proxy's buffer
 			if i%2 == 0 {
 				return "Transfer-Encoding: chunked\r\n", fmt.Sprintf("%x\r\n%s\r\n0\r\nX-Sum: %d\r\n\r\n", len(text)+1, text+"!", i), text + "!", fmt.Sprintf("X-Sum: %d\n", i)
 			}
@@ -191,7 +191,7 @@ func TestTrailersAreForwarded(t *testing.T) {
 	c := dial(t, r.addr)
 	for i, size := range []int{1, 10, 1000, 100_000, 1_000_000} {
 		body := strings.Repeat("0123456789", size)
-		go func() { // a write error also shows up at the worker
+		go func() { // write errors are ignored: the worker would receive an incomplete body
 			out := bufio.NewWriter(c)
 			io.WriteString(out, "POST / HTTP/1.1\r\nHost: localhost\r\nTE: trailers\r\nTransfer-Encoding: chunked\r\n\r\n")
 			for at := 0; at < len(body); at += 7777 {
@@ -233,7 +233,7 @@ func TestEarlyRefusalOfUpload(t *testing.T) {
 			c.(*net.TCPConn).CloseWrite()
 			io.Copy(io.Discard, q.r)
 		}
-		return false // after reading the body, because closing earlier would send RST
+		return false // close only after reading the body, because unread data would cause a RST
 	}
 	r.register("w1", w)
 	for _, c := range []struct {

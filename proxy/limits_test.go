@@ -383,7 +383,8 @@ func TestBodyLostInPipe(t *testing.T) {
 				return false
 			}
 			r.register("w1", w, func(c *fsm.NodeConfig) { c.Timeout = 500 })
-			// Slightly more than the socket buffers and the pipe can hold.
+			// The body is slightly larger than the socket buffers and the splice pipe can hold
+			// together.
 			const most = 8 << 20
 			client := dial(t, r.addr)
 			client.send(fmt.Sprintf("POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n", most))

@@ -54,11 +54,11 @@ type listener struct {
 	h1, h2c          bool // the protocols allowed without TLS; with TLS, ALPN decides
 	proxied          bool // connections start with a PROXY header
 	redirect         bool // redirect all requests to HTTPS
-	kept             bool // see Listener.Kept
+	kept             bool // systemd keeps the socket open after exit; see Listener.Kept
 	open             atomic.Int64
-	drainDeadline    time.Time    // the end of the first phase of draining; accept goroutine only
-	deferredUntil    time.Time    // until when deferred connections can still arrive; accept goroutine only
-	files            wire.Files   // accept goroutine only
+	drainDeadline    time.Time    // the end of the first phase of draining; used only by the accept goroutine
+	deferredUntil    time.Time    // the latest time at which deferred connections can arrive; accept goroutine only
+	files            wire.Files   // detects a shortage of file descriptors; accept goroutine only
 	proxyErrorLogged atomic.Int64 // when a missing PROXY header was last logged, in Unix seconds
 	closed           sync.Once
 	done             chan struct{} // closed when the listener closes
@@ -97,7 +97,7 @@ func (p *Proxy) addListener(c Listener) {
 	if c.TLS != nil {
 		l.tls = c.TLS.Clone()
 		l.tls.NextProtos = names
-		if l.h1 { // crypto/tls rejects a client that offers only unlisted protocols
+		if l.h1 { // also list http/1.0, or crypto/tls would reject a client that offers only that
 			l.tls.NextProtos = append(slices.Clip(names), "http/1.0")
 		}
 		if p.httpsPort == "" {
@@ -213,8 +213,7 @@ func (l *listener) removeConn(c *clientConn) {
 	}
 }
 
-// interrupt unblocks the I/O of the connections for which whom returns true, which makes them
-// close.
+// interrupt unblocks the I/O of the connections that match the predicate, which makes them close.
 func (l *listener) interrupt(whom func(*clientConn) bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -225,8 +224,9 @@ func (l *listener) interrupt(whom func(*clientConn) bool) {
 	}
 }
 
-// claimIfIdle and the two functions below are predicates for interrupt. An HTTP/2 connection is
-// told to stop instead, and closes itself after its last response.
+// claimIfIdle, claimIfIdleAndOld and claimAny are predicates for listener.interrupt. claimIfIdle
+// selects an idle HTTP/1 connection. It tells an HTTP/2 connection to stop instead; that connection
+// closes itself after its last response.
 func claimIfIdle(c *clientConn) bool {
 	if h := c.h2.Load(); h != nil {
 		h.Stop()
@@ -236,8 +236,8 @@ func claimIfIdle(c *clientConn) bool {
 func claimIfIdleAndOld(c *clientConn) bool { return !c.acceptedInDrain && claimIfIdle(c) }
 func claimAny(c *clientConn) bool          { c.idle.Store(false); return true }
 
-// clearInterrupt undoes interrupt for c, unless the proxy is aborting. It takes the lock so that it
-// cannot overtake an interrupt call that is in progress.
+// clearInterrupt undoes listener.interrupt for c, unless the proxy is aborting. It takes l.mu so
+// that it runs after any interrupt call that is in progress.
 func (l *listener) clearInterrupt(c *clientConn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -273,7 +273,9 @@ func (l *listener) accept() (wire.Socket, error) {
 		case !errors.As(err, new(syscall.Errno)) || isOneOf(err, syscall.EBADF, syscall.EINVAL, syscall.ENOTSOCK):
 			return nil, err // the listener itself is unusable
 		case failed < maxFailedAccepts && !isOneOf(err, syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM):
-			failed++ // accept(2) returns the network errors of the new connection, such as EHOSTUNREACH
+			// Retry immediately: accept(2) also returns errors that affect only the new connection,
+			// such as EHOSTUNREACH.
+			failed++
 		default:
 			l.p.stats.acceptFailures.Add(1)
 			l.p.logAcceptError(err)
@@ -300,7 +302,7 @@ func (p *Proxy) logAcceptError(err error) {
 }
 
 // onceAMinute rate-limits a log message. It reports whether a minute has passed since the Unix time
-// in last, and if so updates last.
+// stored in its argument, and if so stores the current time there.
 func onceAMinute(last *atomic.Int64) bool {
 	now, then := time.Now().Unix(), last.Load()
 	return now-then >= 60 && last.CompareAndSwap(then, now)
@@ -338,17 +340,17 @@ func (l *listener) Close() error {
 	return err
 }
 
-// lingerIf performs a lingering close if linger is set: it discards the client's input for a while.
-// Closing with unread input would reset the connection, and the client could lose the response (RFC
-// 9112, section 9.6).
+// lingerIf performs a lingering close if the linger argument is true: it discards the client's
+// input for a while. Closing with unread input would reset the connection, and the client could
+// lose the response (RFC 9112, section 9.6).
 func (l *listener) lingerIf(c *wire.Conn, linger bool) {
 	if linger {
 		l.p.withLingerSlot(func() { c.Linger(l.p.linger, min(l.p.linger, lingerIdleTimeout)) })
 	}
 }
 
-// withLingerSlot calls wait, which delays closing a connection, unless too many connections are
-// already lingering or the proxy is aborting.
+// withLingerSlot calls the wait function, which delays closing a connection. It skips the call if
+// too many connections are already lingering or the proxy is aborting.
 func (p *Proxy) withLingerSlot(wait func()) {
 	if p.isAborting() {
 		return
@@ -367,8 +369,8 @@ const (
 	lingerIdleTimeout = time.Second
 )
 
-// handshake performs the TLS handshake and reports whether the connection can be served. rest holds
-// the bytes that were read after a PROXY header.
+// handshake performs the TLS handshake and reports whether the connection can be served. The rest
+// argument holds any bytes that were read past the end of a PROXY header.
 func (c *clientConn) handshake(rest []byte, deadline time.Time) bool {
 	l := c.l
 	t := tls.Server(c.conn.NetConnBehind(rest), l.tls)

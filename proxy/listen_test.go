@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// failingListener returns these errors from Accept before it accepts connections.
+// failingListener returns each of its errors from Accept once, and then accepts connections
+// normally.
 type failingListener struct {
 	*net.TCPListener
 	errors []syscall.Errno
@@ -21,7 +22,8 @@ func (l *failingListener) Accept() (net.Conn, error) {
 	return nil, &net.OpError{Op: "accept", Err: err}
 }
 
-// The errors of single connections are retried immediately. Only errors that persist are counted, with a pause each.
+// An accept error that affects only one connection is retried immediately. If errors persist, each
+// further one is counted and followed by a pause.
 func TestListenerSurvivesAcceptErrors(t *testing.T) {
 	kinds := []syscall.Errno{syscall.EHOSTUNREACH, syscall.ENETDOWN, syscall.ENETUNREACH, syscall.EHOSTDOWN,
 		syscall.ENOPROTOOPT, syscall.EOPNOTSUPP, syscall.EPROTO, syscall.ECONNRESET, syscall.ETIMEDOUT}

@@ -28,7 +28,8 @@ const (
 var errTableNotLoaded = errors.New("this replica has not loaded the worker table yet")
 
 // writeLocalResponse sends a response that quorate generates itself, in the format that the client
-// accepts. If closing is set, the connection closes afterwards. extra holds complete header lines.
+// accepts. If the closing argument is true, the connection closes afterwards. Each extra argument
+// is a complete header line.
 func (x *exchange) writeLocalResponse(status int, sentence string, closing bool, extra ...string) {
 	if x.cause != nil {
 		x.reportRestriction(x.restrictionOfCause(status), "")
@@ -52,8 +53,9 @@ func (x *exchange) writePlainText(status int, text string, closing bool, extra .
 	x.writeResponse(status, text, closing, extra...)
 }
 
-// writeResponse sends a local response; extra must include any Content-Type. It builds and parses
-// HTTP/1.1 headers, so that the response takes the same path as a worker's.
+// writeResponse sends a local response. The extra header lines must include Content-Type if there
+// is a body. It builds and parses HTTP/1.1 headers, so that the response takes the same code path
+// as a worker's response.
 func (x *exchange) writeResponse(status int, text string, closing bool, extra ...string) {
 	x.acquireBuffers()
 	if x.body.present {
@@ -137,10 +139,12 @@ func (p *Proxy) badRequest(x *exchange) {
 // writeDecision responds to a request for which routing selected no worker.
 func (p *Proxy) writeDecision(x *exchange, d *route.Decision) {
 	if x.lastErr != nil && (d.Why == route.NoWorker || d.Why == route.Forced) {
-		p.writeAttemptError(x, x.lastErr) // every worker has been tried
+		p.writeAttemptError(x, x.lastErr) // no worker is left to try, so report why the last attempt failed
 		return
 	}
-	if d.Status >= 400 && d.Why != route.NoContext { // an unknown path is not an error, so it stays subject to log sampling
+	// Record no cause for an unknown path, because requests with a cause bypass access log
+	// sampling.
+	if d.Status >= 400 && d.Why != route.NoContext {
 		x.cause = errors.New(d.Cause())
 		if d.Why == route.NoCertificate && x.peer.Invalid != nil {
 			x.cause = fmt.Errorf("%w: %w", x.cause, x.peer.Invalid)

@@ -40,7 +40,8 @@ func (x *exchange) beginStream() {
 	x.upstream.pool.Detach(x.upstreamConn)
 }
 
-// endStream is called before the worker's connection is released.
+// endStream ends the stream count that beginStream started. Call it before the worker's connection
+// is released.
 func (x *exchange) endStream() {
 	if x.streaming {
 		x.streaming = false
@@ -48,8 +49,9 @@ func (x *exchange) endStream() {
 	}
 }
 
-// closeStreams closes the streams whose requests started before cutoff, which is a time since p.born.
-// Event streams notice it the next time they poll eventStreamMustClose.
+// closeStreams closes the tunnels and event streams whose requests started before cutoff, which is
+// measured from the Proxy's creation (p.born). An event stream closes the next time it calls
+// eventStreamMustClose.
 func (p *Proxy) closeStreams(cutoff time.Duration) {
 	p.streamCutoff.Store(int64(cutoff))
 	p.tunnels.mu.Lock()
@@ -75,7 +77,7 @@ func (x *exchange) eventStreamMustClose() bool {
 // goAway starts closing the tunnel. Any goroutine can call it.
 func (t *tunnel) goAway() {
 	if t.deadline.CompareAndSwap(0, int64(time.Since(t.p.born)+tunnelGrace)) && t.frames != nil {
-		t.worker.Wake() // the reader calls sendClose
+		t.worker.Wake() // wake the goroutine that reads from the worker, so that it calls sendClose
 	}
 }
 
@@ -89,7 +91,9 @@ func (t *tunnel) isOverdue() bool {
 // Close frame in reply is forwarded, so the worker also sees a normal closing handshake. The goroutine
 // that reads from the worker calls it before each read after goAway. It returns false if the tunnel is broken.
 func (t *tunnel) sendClose() bool {
-	t.worker.Resume() // undoes Wake, but also the Interrupt of abort, hence the next check
+	// Resume undoes the Wake from goAway. It would also undo a concurrent abort, so check for an
+	// abort afterwards.
+	t.worker.Resume()
 	if t.aborted.Load() {
 		return false
 	}

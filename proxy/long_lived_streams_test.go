@@ -138,7 +138,7 @@ func TestDrainClosesHTTP2Streams(t *testing.T) {
 	drained()
 }
 
-// The client cannot resume an event stream that is the result of a POST.
+// Drain waits for an event stream that responds to a POST, because the client could not resume it.
 func TestDrainWaitsForEventStreamOfPOST(t *testing.T) {
 	testenv.SkipIfShort(t)
 	r := startStreams(t, "chunked events", nil)

@@ -37,8 +37,9 @@ func (p *Proxy) clusterName() string {
 	return ""
 }
 
-// nextHeader returns the first header with the given name at or after index at, or nil, and the
-// index at which to continue. It finds only names that package http1 classifies as Other.
+// nextHeader searches the request headers for the given name, starting at the given index. It
+// returns the first match or nil, and the index at which to continue. It finds only names that are
+// classified as http1.Other.
 func (x *exchange) nextHeader(name string, at int) (*http1.Field, int) {
 	for ; at < len(x.req.Fields); at++ {
 		f := &x.req.Fields[at]

@@ -163,7 +163,7 @@ func TestProxyLoopIsRefused(t *testing.T) {
 			if n := len(w.requests()); n != c.most {
 				t.Errorf("%d requests", n)
 			}
-			answer, err := client.Get("https://" + addr + "/b") // HTTP/2
+			answer, err := client.Get("https://" + addr + "/b") // repeat the request over HTTP/2
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -43,7 +43,7 @@ func TestSlowToRead(t *testing.T) {
 							got = len(first)
 						}
 						for n := 0; ; n++ {
-							if n == 4 { // earlier packets come from the bytes buffered with the headers
+							if n == 4 { // pause only now: earlier packets hold bytes that the proxy had already buffered
 								slow()
 							}
 							piece, ok := c.requestBodyChunk(8186)

@@ -53,7 +53,8 @@ const (
 
 var codes = [6]string{1: "1xx", "2xx", "3xx", "4xx", "5xx"}
 
-// statusClass returns the index of status in codes. A status above 599 is counted as 5xx.
+// statusClass returns the first digit of an HTTP status, for use as an index. A status above 599 is
+// counted as 5xx.
 func statusClass(status int) int { return min(status/100, 5) }
 
 // Indexes into stats.counts, which is sharded so that CPUs do not contend for a cache line.
@@ -84,7 +85,7 @@ type stats struct {
 // A cowMap is a copy-on-write map from names to values. Reads take no lock.
 type cowMap[T any] struct {
 	list atomic.Pointer[map[string]*T]
-	mu   sync.Mutex // held while list is replaced
+	mu   sync.Mutex // held while the map is copied and replaced
 }
 
 // snapshot returns the current map, which must not be modified.
@@ -113,7 +114,7 @@ func (b *cowMap[T]) getOrCreate(name string, create func() *T) *T {
 
 // balancerStats holds the counters of one balancer, or of noBalancer.
 type balancerStats struct {
-	requests *tally.Group // by status class
+	requests *tally.Group // request counts, indexed by status class
 	duration [6]*tally.Histogram
 	budget   budget.Budget
 }

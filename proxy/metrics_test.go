@@ -149,7 +149,7 @@ func TestHourReportAttributesErrors(t *testing.T) {
 	r.get("/a/../b").want(t, 400, "")
 	testenv.Eventually(t, "the exchanges are accounted for", func() bool { return r.Stats().Requests == 6 })
 
-	now := time.Now().Add(time.Minute) // late enough for a step to have completed
+	now := time.Now().Add(time.Minute) // a minute ahead, so that the current 15-second step has completed
 	h := r.stats.hour.Report(now, now.Sub(r.born))
 	requests, errors := 0.0, 0.0
 	for _, x := range hour.Rates(&h) {

@@ -18,11 +18,11 @@ type saturation struct {
 	timeouts atomic.Uint64 // requests that gave up waiting for a connection
 
 	mu          sync.Mutex
-	since, last time.Time // the first and the latest observation of the current episode
+	since, last time.Time // when the pool was first and last seen full in the current period of saturation
 }
 
-// observe records whether the pool is full at now. It returns the start of the current episode of
-// saturation, or the zero time if there is none.
+// observe records whether the pool is full at the given time. It returns the start of the current
+// period of saturation, or the zero time if the pool is not saturated.
 func (s *saturation) observe(full bool, now time.Time) time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -55,8 +55,9 @@ func (p *Proxy) poolTimedOut(t *target) {
 	p.observeSaturation(t, true, time.Now())
 }
 
-// hasCapacityElsewhere reports whether a request that timed out in the queue of d's worker is free to
-// move, and another worker can take it without queueing it again.
+// hasCapacityElsewhere is called when a request has timed out waiting for a connection to d's
+// worker. It reports whether the request is not bound to that worker and another worker has a free
+// connection.
 func (p *Proxy) hasCapacityElsewhere(x *exchange, d *route.Decision) bool {
 	if d.Sticky || d.Node == x.facts.Prefer {
 		return false
@@ -76,7 +77,8 @@ type SaturatedPool struct {
 func (p *Proxy) SaturatedPools() (pools []SaturatedPool) {
 	now := time.Now()
 	saturatedSince := func(n *route.Node) time.Time { return p.checkSaturation(p.target(n), now) }
-	recently := int64(now.Sub(p.born)) <= p.saturatedUntil.Load() // if not, most workers need no lookup
+	// Unless some pool was full recently, only the pools that are full now need to be checked.
+	recently := int64(now.Sub(p.born)) <= p.saturatedUntil.Load()
 	saturated := func(n *route.Node) bool {
 		return (recently || n.Full(p.cfg.Upstream.MaxConnections)) && !saturatedSince(n).IsZero()
 	}

@@ -22,20 +22,22 @@ import (
 
 // Proxy is the data plane of one replica.
 type Proxy struct {
-	cfg          Config
-	log          *slog.Logger
-	born         time.Time
-	table        atomic.Pointer[route.Table] // read by every exchange
-	index        atomic.Uint64               // the table's Raft log index, for the access log; stored after table, loaded before it
-	cluster      atomic.Pointer[string]      // see clusterName
-	changed      broadcaster                 // fires when the table changes or a worker becomes reachable
-	targets      sync.Map                    // *route.Node → *target
-	unchecked    sync.Map                    // the subset of targets whose first health check may not have completed; see Unchecked
+	cfg   Config
+	log   *slog.Logger
+	born  time.Time
+	table atomic.Pointer[route.Table] // read by every exchange
+	// index is the table's Raft log index, for the access log. It is stored after the table and
+	// loaded before it, so it is never newer than the table.
+	index        atomic.Uint64
+	cluster      atomic.Pointer[string] // the cached result of clusterName
+	changed      broadcaster            // fires when the table changes or a worker becomes reachable
+	targets      sync.Map               // *route.Node → *target
+	unchecked    sync.Map               // the subset of targets whose first health check may not have completed; see Unchecked
 	tuning       atomic.Pointer[Tuning]
 	listeners    []*listener
 	stats        *stats
-	exchanges    sync.Pool // of *exchange
-	ajpExchanges sync.Pool // of *ajpExchange
+	exchanges    sync.Pool // reusable *exchange values
+	ajpExchanges sync.Pool // reusable *ajpExchange values
 	health       *health.Checker
 	connectors   map[string]fsm.NodeConfig // upgrade connectors, by JVMRoute
 	tunnels      tunnelSet
@@ -44,21 +46,23 @@ type Proxy struct {
 	httpsPort    string // the port of the first TLS listener
 
 	clients           atomic.Int64   // open client connections
-	h2Clients         atomic.Int64   // the HTTP/2 connections among clients
+	h2Clients         atomic.Int64   // open HTTP/2 client connections
 	serving           sync.WaitGroup // the goroutines that serve client connections
 	goroutines        *goroutines.Pool
 	slowUploads       atomic.Int64 // request bodies that are exempt from the minimum rate
 	lingering         atomic.Int64 // connections in a lingering close
 	acceptErrorLogged atomic.Int64 // when an accept error was last logged, in Unix seconds
-	saturatedUntil    atomic.Int64 // as time since born; after it, only pools that are full count as saturated
+	// saturatedUntil is when the most recent pool saturation expires, in nanoseconds since the born
+	// field. After that, only pools that are currently full count as saturated.
+	saturatedUntil atomic.Int64
 
 	running         atomic.Bool // Run is in progress
 	draining        atomic.Bool
 	closing         atomic.Bool   // Drain has told the listeners to empty their queues and close
-	acceptedInDrain atomic.Int64  // the connections among clients that were accepted while draining
-	streamCutoff    atomic.Int64  // as time since born; streams that started earlier must close
+	acceptedInDrain atomic.Int64  // open client connections that were accepted while draining
+	streamCutoff    atomic.Int64  // streams that started before this time must close; nanoseconds since p.born
 	graceOver       atomic.Bool   // Drain's grace period for idle connections is over
-	aborting        atomic.Bool   // lifetime has been cancelled
+	aborting        atomic.Bool   // abortAll has been called
 	idleGrace       time.Duration // how long Drain leaves idle connections open
 	linger          time.Duration // the time limit of a lingering close
 	parkAfter       time.Duration // the idle time before a connection is parked
@@ -70,7 +74,7 @@ type Proxy struct {
 
 	mu             sync.Mutex               // serializes table updates
 	follower       route.Updater            // builds the next table
-	targetsByRoute map[fsm.JVMRoute]*target // the targets of the table's nodes
+	targetsByRoute map[fsm.JVMRoute]*target // the target of each worker in the routing table
 	background     sync.WaitGroup           // the goroutines started by Run
 }
 
@@ -176,7 +180,7 @@ func (p *Proxy) Run(ctx context.Context) error {
 	cancel()
 	p.abortAll()
 	p.background.Wait()
-	p.abortAll() // again, for connections accepted in the meantime
+	p.abortAll() // abort again, to close connections accepted since the first call
 	p.serving.Wait()
 	p.goroutines.End()
 	p.pollUntil(context.Background(), func() bool { return p.stats.inFlight() == 0 && p.clients.Load() == 0 })
@@ -211,7 +215,7 @@ func (p *Proxy) Drain(ctx context.Context) error {
 	p.draining.Store(true)
 	idleGrace := p.idleGrace
 	if p.serveUntilHandover(ctx) {
-		idleGrace /= 5 // clients may be waiting for the next process
+		idleGrace /= 5 // shorten the grace period, because new clients may be waiting for the next process
 	}
 	p.closing.Store(true)
 	for _, l := range p.listeners {
@@ -248,7 +252,7 @@ func (p *Proxy) Drain(ctx context.Context) error {
 	return nil
 }
 
-// pollUntil polls so until it returns true or ctx is done.
+// pollUntil calls the condition function repeatedly until it returns true or ctx is done.
 func (p *Proxy) pollUntil(ctx context.Context, so func() bool) error {
 	for !so() {
 		if err := syncutil.Sleep(ctx, 2*time.Millisecond); err != nil {
@@ -307,17 +311,17 @@ func (p *Proxy) runMaintenance(ctx context.Context) {
 type stackShrinker struct {
 	requests uint64
 	seconds  int
-	left     int // the remaining collections that can still shrink stacks
+	left     int // how many more collections can still shrink the stacks
 }
 
 const (
 	shrinkClients = 500 // the minimum number of clients that justifies a collection
 	shrinkSeconds = 30
-	shrinkRounds  = 3    // from 16 KiB to 2 KiB
-	shrinkIdle    = 3000 // with at most this many requests in shrinkSeconds, the process is idle
+	shrinkRounds  = 3    // three halvings shrink a stack from 16 KiB to 2 KiB
+	shrinkIdle    = 3000 // the process counts as idle with at most this many requests per shrinkSeconds
 )
 
-// tick must be called once a second.
+// tick forces a garbage collection if one is due. Call it once a second.
 func (s *stackShrinker) tick(p *Proxy) {
 	if s.seconds++; s.seconds < shrinkSeconds {
 		return

@@ -42,7 +42,7 @@ func proxyHeaderV2(command, family byte, addresses string) string {
 }
 
 const (
-	v4  = "\xc0\x00\x02\x07" + "\xc0\x00\x02\x01" + "\x12\x34" + "\x00\x50" // 192.0.2.7 to 192.0.2.1
+	v4  = "\xc0\x00\x02\x07" + "\xc0\x00\x02\x01" + "\x12\x34" + "\x00\x50" // source 192.0.2.7:4660, destination 192.0.2.1:80
 	v6  = "\x20\x01\x0d\xb8\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x07" + "\x20\x01\x0d\xb8\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x01" + "\x12\x34" + "\x00\x50"
 	tlv = "\x04\x00\x03abc" // PP2_TYPE_NOOP
 )
@@ -66,7 +66,7 @@ func runProxied(t *testing.T, trusted string, change func(*Config)) (r *rig, sec
 }
 
 // The client address is taken from the PROXY header with HTTP/1 and HTTP/2, with and without TLS,
-// and whatever shares a packet with the header.
+// and even if other data arrives in the same packet as the header.
 func TestProxyHeader(t *testing.T) {
 	r, secure := runProxied(t, "127.0.0.0/8", nil)
 	insecure := &tls.Config{InsecureSkipVerify: true}
@@ -84,7 +84,7 @@ func TestProxyHeader(t *testing.T) {
 		"v2, LOCAL, addresses": {proxyHeaderV2(0, 0x11, v4), "127.0.0.1"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			// First in the same packet as the request, then byte by byte.
+			// Send the PROXY header first in the same packet as the request, and then byte by byte.
 			for _, text := range []string{c.header, ""} {
 				conn := &prefixedConn{dial(t, r.addr), text}
 				if text == "" {
@@ -224,7 +224,8 @@ func TestRedirectToHTTPS(t *testing.T) {
 		{"POST / HTTP/1.1\r\nHost: localhost:PORT\r\nContent-Length: 500000\r\n\r\nhello", "https://localhost:" + port + "/", 308, true},
 		{"POST / HTTP/1.1\r\nHost: localhost:PORT\r\nContent-Length: 5\r\nExpect: 100-continue\r\n\r\n", "https://localhost:" + port + "/", 308, true},
 		{"GET / HTTP/1.0\r\nHost: localhost:PORT\r\n\r\n", "https://localhost:" + port + "/", 308, true},
-		// The client used port 80, so ports are mapped in front of the proxy, and HTTPS is on 443.
+		// The client connected to port 80 rather than the listener's port. That implies port
+		// mapping in front of the proxy, so the redirect uses the default HTTPS port.
 		{"GET /x HTTP/1.1\r\nHost: localhost\r\n\r\n", "https://localhost/x", 308, false},
 		{"GET /x HTTP/1.1\r\nHost: [::1]:80\r\n\r\n", "https://[::1]/x", 308, false},
 		{"GET / HTTP/1.0\r\n\r\n", "", 400, true},

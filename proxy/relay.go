@@ -36,14 +36,14 @@ func (p *Proxy) relayResponse(x *exchange, w *roundTrip, k *ajpExchange) (reusab
 	case kind == http1.ByLength:
 		said = length
 	case kind != http1.NoBody:
-	case r.Status == 204: // never has a Content-Length, even for HEAD (RFC 9110, section 8.6)
+	case r.Status == 204: // a 204 never has a Content-Length, even for HEAD (RFC 9110, section 8.6)
 		none = true
 	case x.method == "HEAD", r.Status == 304:
 		none = true
 		if r.HasLength {
 			said = r.Length
 		}
-	default: // Content-Length: 0
+	default: // any other response without a body is sent with Content-Length: 0
 		said = 0
 	}
 	if x.body.present && !x.bodySent() {
@@ -78,7 +78,7 @@ func (p *Proxy) relayResponse(x *exchange, w *roundTrip, k *ajpExchange) (reusab
 }
 
 // abortResponse ends a response that cannot be completed, and returns false because the worker
-// connection is not reusable. by names the responsible party for the access log.
+// connection is not reusable. The by argument names the responsible party for the access log.
 //
 // An event stream that is closed for a shutdown ends normally. If the worker failed before the
 // client received anything, the response is withdrawn and the attempt fails, so that the client
@@ -121,7 +121,8 @@ func (p *Proxy) logExcessBody(x *exchange, u *upstream) {
 	}
 }
 
-// relayFixedLength relays a body of left bytes.
+// relayFixedLength relays a response body of the given length, and reports whether the worker
+// connection is reusable.
 func (p *Proxy) relayFixedLength(x *exchange, w *roundTrip, left int64) bool {
 	first := int(min(left, int64(x.upstreamBufLen-w.headerLen)))
 	w.used += first
@@ -251,8 +252,8 @@ func (p *Proxy) checkBodyProgress(x *exchange, w *roundTrip, since time.Time) er
 	return w.checkAbort(now, since, w.timeout)
 }
 
-// checkAbort returns the reason to stop waiting for the worker, or nil to keep waiting. since is
-// the time of the last progress.
+// checkAbort returns the reason to stop waiting for the worker, or nil to keep waiting. The since
+// argument is the time of the last progress.
 func (w *roundTrip) checkAbort(now, since time.Time, timeout time.Duration) error {
 	x := w.x
 	switch {
@@ -322,7 +323,7 @@ func (p *Proxy) relayUntilClose(x *exchange, w *roundTrip) bool {
 	}
 	for {
 		n, err := p.readResponseBody(x, w, x.upstreamBuf)
-		if err == errTruncated { // a clean close: FIN, preceded by close_notify with TLS
+		if err == errTruncated { // EOF is the normal end of this kind of body (with TLS, after close_notify)
 			if err := x.downstream.end(nil); err != nil {
 				p.abortResponse(x, "client", err)
 			}

@@ -19,8 +19,8 @@ import (
 )
 
 // A closingListener closes its first connections after the TLS handshake, before the proxy can
-// write to them. The same happens to plain connections when a worker's listener closes, but a test
-// cannot control that timing. This worker therefore uses TLS, even for AJP.
+// write to them. This simulates a worker whose listener closes with connections still queued. The
+// worker uses TLS, even for AJP, because only the handshake lets the test control the timing.
 type closingListener struct {
 	net.Listener // the TCP listener
 	conf         *tls.Config
@@ -28,7 +28,7 @@ type closingListener struct {
 	mu    sync.Mutex
 	conns []net.Conn
 	ends  int           // how many more connections to close
-	held  chan struct{} // if not nil, each connection waits on it before closing
+	held  chan struct{} // if not nil, each connection waits on this channel before it is closed
 }
 
 func (l *closingListener) Accept() (net.Conn, error) {
@@ -72,7 +72,9 @@ func (l *closingListener) remainingCloses() int {
 
 func runClosing(t *testing.T, protocol string, ends int, held chan struct{}) (*rig, *worker, *closingListener) {
 	t.Helper()
-	issuer := testcert.New("issuer") // the constraint callback runs only for issuers
+	// Use a CA-signed certificate, because Go calls the CertPool constraint callback (onHandshake)
+	// only for issuers.
+	issuer := testcert.New("issuer")
 	tcp, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -99,7 +101,7 @@ func runClosing(t *testing.T, protocol string, ends int, held chan struct{}) (*r
 	return r, w, l
 }
 
-// bodies holds requests that are sent in one write and requests that are streamed.
+// bodies holds one request for each kind of body: some fit into one write, and others are streamed.
 var bodies = map[string]string{
 	"no body":    "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n",
 	"short body": "POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 3\r\n\r\nabc",
@@ -140,15 +142,15 @@ func TestAllConnectionsAreClosed(t *testing.T) {
 	})
 }
 
-// A worker restarts while dials are pending for requests that have since been served otherwise. The
-// next request finds all those connections closed, and must still succeed.
+// A worker restarts while dials are still pending for requests that no longer need them. The next
+// request finds all those connections closed, and must still succeed.
 func TestConnectionsFromBeforeARestart(t *testing.T) {
 	const before = 2 * maxClosedNewConns
 	eachBody(t, func(t *testing.T, protocol, request string) {
 		held := make(chan struct{})
 		defer close(held)
 		r, w, l := runClosing(t, protocol, before, held)
-		sameName := pool.Criteria{ServerName: "localhost"} // matches the request's Host
+		sameName := pool.Criteria{ServerName: "localhost"} // use the request's Host as the TLS server name, so that it can use these connections
 		pool := r.upstream(r.targetOf("w1")).pool
 		over := make(chan struct{})
 		var all sync.WaitGroup

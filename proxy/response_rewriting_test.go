@@ -28,7 +28,8 @@ func TestRewriteResponseKey(t *testing.T) {
 	}
 }
 
-// Whether a path already has the public prefix depends on the request: on its path and on X-Forwarded-Prefix.
+// The public prefix is not added to a Location that already has it. The request's path and
+// X-Forwarded-Prefix determine whether it does.
 func TestPublicPrefixIsNotAddedTwice(t *testing.T) {
 	r := startRules(t, []string{"Location: /shop/login"},
 		fsm.Rule{PathPrefix: "/shop/shop/announced", RequestHeaders: fsm.HeaderChanges{Set: headerPairs("X-Forwarded-Prefix", "/shop")}},
@@ -51,7 +52,8 @@ func TestRedirectToHTTPSIsNotDowngraded(t *testing.T) {
 	}
 }
 
-// The application also knows its prefix if a trusted proxy sends X-Forwarded-Prefix, or if a rule adds the header.
+// If a trusted proxy or a rule supplies X-Forwarded-Prefix, the application knows its public
+// prefix, so the prefix is not added to its redirects again.
 func TestForwardedPrefixFromOtherSources(t *testing.T) {
 	const known, unknown = "/portal/shop/login", "/shop/portal/shop/login"
 	prefix := headerPairs("X-Forwarded-Prefix", "/portal/shop")

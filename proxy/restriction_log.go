@@ -108,10 +108,11 @@ func (x *exchange) reportRestriction(r restriction, value string) {
 // restrictionReports holds the destinations to which a Proxy reports restrictions.
 type restrictionReports struct {
 	logged  [restrictionCount]logLimiter
-	inspect func(Restriction) // if not nil, replaces the log
+	inspect func(Restriction) // if not nil, receives the restrictions instead of the log
 }
 
-// logLimiter admits each value once a minute, and only a few different values, because clients choose them.
+// logLimiter allows each value to be logged once a minute. It also limits the number of distinct
+// values per minute, because they come from clients and could flood the log.
 type logLimiter struct{ window atomic.Pointer[logWindow] }
 
 type logWindow struct {
@@ -139,8 +140,8 @@ func (l *logLimiter) admit(value string, now time.Time) bool {
 	}
 }
 
-// restrictionOfCause returns the restriction behind x.cause. status is that of quorate's own response, or 0 if the
-// worker's response has already started.
+// restrictionOfCause returns the restriction that caused the error x.cause. The status argument is
+// the status of quorate's own error response, or 0 if the worker's response has already started.
 func (x *exchange) restrictionOfCause(status int) restriction {
 	switch x.cause {
 	case errManyFields:
@@ -181,7 +182,7 @@ func (x *exchange) restrictionOfCause(status int) restriction {
 		return restrictRequestLine
 	case status == 431:
 		return restrictHeaderBytes
-	case bad.Status == 414 || bad.Status == 431: // the parser found it in the worker's response
+	case bad.Status == 414 || bad.Status == 431: // the oversized headers are the worker's, not the client's
 		return restrictResponseHeader
 	}
 	return unrestricted

@@ -13,7 +13,8 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// The log names the setting once, and an inspection of the same request agrees with the data path.
+// Each restriction is logged once with the name of its setting, and Config.Inspect reports the same
+// restriction for the same request.
 func TestRestrictionsNameTheirSetting(t *testing.T) {
 	for _, c := range []struct {
 		setting, value string
@@ -98,7 +99,8 @@ func TestUpgradeToAJPNamesItsSetting(t *testing.T) {
 	}
 }
 
-// Operators search the reference for the key that a message names.
+// Every setting that a restriction message names must be in docs/configuration.md, because
+// operators look it up there.
 func TestEveryRestrictionNamesADocumentedKey(t *testing.T) {
 	reference, err := os.ReadFile("../docs/configuration.md")
 	if err != nil {

@@ -131,12 +131,13 @@ func TestManyRefused(t *testing.T) {
 	for range 3 {
 		r.get("/", "Cookie: JSESSIONID=x.dead3").want(t, 200, "alive")
 	}
-	// Without that worker, every attempt fails.
+	// After the only live worker dies, every attempt fails.
 	w.kill()
 	r.get("/").want(t, 503, "503 Service Unavailable\n\nNo worker is available to handle this request.\nRequest ")
 }
 
-// If every worker is suspect, requests are sent to them anyway, and a response clears the mark.
+// If every worker is marked suspect, requests are sent to them anyway, and a worker that responds
+// is no longer suspect.
 func TestAllSuspect(t *testing.T) {
 	r := startProxy(t, nil)
 	w := startWorker(t, respondWithName("w1"))

@@ -56,8 +56,9 @@ func (p *Proxy) Reset(index uint64, s *fsm.State) {
 	p.index.Store(index)
 }
 
-// Apply updates the routing table to s, the state after the log entry at index produced results.
-// Requests are routed by the new table once Apply returns.
+// Apply updates the routing table after a Raft log entry has been applied. Its arguments are the
+// entry's index, the resulting state and the results of the entry's commands. Requests are routed
+// by the new table once Apply returns.
 func (p *Proxy) Apply(index uint64, s *fsm.State, results []fsm.Result) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -65,9 +66,10 @@ func (p *Proxy) Apply(index uint64, s *fsm.State, results []fsm.Result) {
 	p.index.Store(index)
 }
 
-// Override applies a command that the cluster could not commit to this replica's routing table
-// only, so that a stopping worker gets no more requests even without a leader. The override lasts
-// until an entry for the same worker is applied or Agreed is called.
+// Override applies a command to this replica's routing table only. It is used when the cluster
+// could not commit the command, so that a stopping worker gets no more requests even without a
+// leader. The override lasts until a log entry for the same worker is applied or Proxy.Agreed is
+// called.
 func (p *Proxy) Override(c fsm.Command) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -88,7 +90,7 @@ func (p *Proxy) publishTable(t *route.Table, routes []fsm.JVMRoute) {
 		return
 	}
 	p.loadClusterName()
-	for _, r := range routes { // before storing the table, so that each of its nodes has a target
+	for _, r := range routes { // update the targets first, so that every node of the published table has one
 		p.updateTarget(r, t.Node(string(r)))
 	}
 	p.table.Store(t)

@@ -215,7 +215,8 @@ func isTimeout(err error) bool {
 	return ok && e.Timeout()
 }
 
-// STOP-APP waits for this count, which must drop only when a response is complete.
+// The in-flight count drops only when a response is complete, because STOP-APP waits for it to
+// reach zero.
 func TestInFlight(t *testing.T) {
 	r := startProxy(t, nil)
 	release, arrived := make(chan bool), make(chan bool, 3)

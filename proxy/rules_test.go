@@ -69,8 +69,8 @@ type observation struct {
 	port   string
 }
 
-// requestAllWays sends a request with every combination of client and worker protocol. headers are
-// lower-case header lines.
+// requestAllWays sends a request with every combination of client and worker protocol. Each headers
+// argument is a header line with a lower-case name.
 func (r *ruleRig) requestAllWays(method, target, body string, headers ...string) (all []observation) {
 	r.t.Helper()
 	for _, to := range []string{"web", "ajp"} {
@@ -258,7 +258,7 @@ func TestRulesRefuse(t *testing.T) {
 			}
 		}
 	}
-	// A body of unknown length.
+	// The size limit also applies to a body of unknown length.
 	for _, to := range []string{"web", "ajp"} {
 		chunks := "5\r\n01234\r\n6\r\n56789a\r\n0\r\n\r\n"
 		head := " HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\nCookie: JSESSIONID=1." + to + "\r\n\r\n"
@@ -315,7 +315,7 @@ func TestRuleTimeout(t *testing.T) {
 		slow := make(chan *clientResponse, 1)
 		go func() { slow <- r.get("/slow", "Cookie: JSESSIONID=1."+to) }()
 		<-began
-		r.get("/x", "Cookie: JSESSIONID=1."+to).want(t, 504, "") // started later than the slow request, but has already timed out
+		r.get("/x", "Cookie: JSESSIONID=1."+to).want(t, 504, "") // this request times out while the earlier, slow one is still waiting
 		late <- true
 		(<-slow).want(t, 200, "ok")
 	}

@@ -63,7 +63,7 @@ func (p *Proxy) attemptWorker(x *exchange, d *route.Decision) *attemptError {
 	case f != nil:
 		d.Context.Ended(time.Since(p.born))
 		return f
-	case x.ended.IsZero(): // a tunnel
+	case x.ended.IsZero(): // a tunnel has not recorded its end time yet
 		x.ended = time.Now()
 	}
 	d.Context.Ended(x.ended.Sub(p.born))
@@ -88,7 +88,9 @@ func (p *Proxy) selectWorker(x *exchange, d *route.Decision) {
 			if p.table.Load() == t {
 				return
 			}
-			d.End() // the table changed, and a drain may have missed this request; see Decision.Begin
+			// The table changed meanwhile, and a drain may not have counted this request. Undo the
+			// count and route again; see Decision.Begin.
+			d.End()
 			continue
 		}
 		if d.Wait <= 0 || x.lastErr != nil || p.draining.Load() {
@@ -108,8 +110,8 @@ func (p *Proxy) selectWorker(x *exchange, d *route.Decision) {
 	}
 }
 
-// awaitChange waits until changed is closed. It returns false if the deadline passes or the client
-// disconnects first.
+// awaitChange waits until the given channel is closed. It returns false if the deadline passes or
+// the client disconnects first.
 func (x *exchange) awaitChange(changed <-chan struct{}, deadline time.Time) bool {
 	for {
 		wait := min(time.Until(deadline), maxPollInterval)
@@ -126,14 +128,14 @@ func (x *exchange) awaitChange(changed <-chan struct{}, deadline time.Time) bool
 	}
 }
 
-// shouldRetry reports whether the request may be sent to another worker after the failure f. That
-// is never so if body bytes were sent or the client has disconnected. Otherwise:
+// shouldRetry reports whether the request may be sent to another worker after the failure f. A
+// request is never retried if body bytes were sent or the client has disconnected. Otherwise:
 //
 //   - If the connection could not be established, any request is retried, on each worker once and
-//     for up to 3 s. This does not count as a retry, because no worker was burdened.
+//     for up to 3 s. This does not count as a retry, because no worker received the request.
 //   - If connecting timed out, any request is retried, within Maxattempts and the retry budget.
 //   - If the connection closed before a response, the worker may have processed the request. It is
-//     retried only if isRetrySafe, and within the same limits.
+//     retried only if isRetrySafe allows it, and within the same limits.
 //   - If the request timed out waiting for a full pool, it is retried only if it has no sticky
 //     session and another worker has capacity.
 //
@@ -231,7 +233,9 @@ func (p *Proxy) handleLocally(x *exchange) bool {
 		p.badRequest(x)
 	case x.matched.Any() && p.respondByRules(x):
 	default:
-		if to := x.matched.Request; len(to) > 0 { // keep all forwarding headers consistent with those that rules set
+		// If rules set X-Forwarded-Proto, -Host or -Port, use those values in the other forwarding
+		// headers too.
+		if to := x.matched.Request; len(to) > 0 {
 			v := x.templateValues()
 			x.origin.Tell(to.Value("X-Forwarded-Proto", &v), to.Value("X-Forwarded-Host", &v), to.Value("X-Forwarded-Port", &v))
 		}

@@ -29,7 +29,7 @@ func TestOwnSessionCookie(t *testing.T) {
 		return cookies[len(cookies)-1]
 	}
 	for _, c := range []struct{ cookie, worker, set string }{
-		{"ROUTEID=.w1", "w1", "PHPSESSID=1"}, // only the worker's cookie
+		{"ROUTEID=.w1", "w1", "PHPSESSID=1"}, // quorate does not set its cookie again; only the worker's is set
 		{"ROUTEID=.w2", "w2", ""},
 		{"ROUTEID=.w3", "w3", ""},
 		{"JSESSIONID=1.w3", "w3", ""},
@@ -43,7 +43,7 @@ func TestOwnSessionCookie(t *testing.T) {
 		}
 	}
 
-	// HTTP/2 and TLS.
+	// Repeat over HTTP/2 with TLS.
 	ask, _ := http.NewRequest("GET", "https://"+secure+"/", nil)
 	ask.Host = "localhost" // static workers serve only their declared hosts
 	ask.Header.Set("Cookie", "JSESSIONID=1.w1")

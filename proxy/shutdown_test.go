@@ -168,8 +168,8 @@ func TestStuckReaderIsClosed(t *testing.T) {
 	testenv.Eventually(t, "the connection is closed", func() bool { return r.Stats().ClientConnections == 0 })
 }
 
-// slowH2 opens an HTTP/2 connection with a small receive buffer. The client reads nothing until
-// resume is closed.
+// slowH2 opens an HTTP/2 connection with a small receive buffer. The client reads nothing until the
+// resume channel of the returned pausedReader is closed.
 func slowH2(t *testing.T, addr string) (*h2test.Client, *pausedReader) {
 	c, err := net.Dial("tcp", addr)
 	if err != nil {
@@ -191,7 +191,8 @@ func slowH2(t *testing.T, addr string) (*h2test.Client, *pausedReader) {
 	return p, slow
 }
 
-// A pausedReader blocks reads, once waits is set, until resume is closed.
+// A pausedReader is a connection whose reads can be paused. Once the waits flag is set, Read blocks
+// until the resume channel is closed.
 type pausedReader struct {
 	net.Conn
 	waits  atomic.Bool
@@ -240,7 +241,7 @@ func TestShutdownDeadlineAbortsResponses(t *testing.T) {
 func TestCertificatesChangeUnderLoad(t *testing.T) {
 	const changes = 30
 	var current atomic.Pointer[tls.Certificate]
-	var newest atomic.Int64 // the number of the certificate that is current or about to be
+	var newest atomic.Int64 // the number of the latest certificate; set just before it is installed
 	renew := func(n int64) {
 		cert := testcert.New(fmt.Sprintf("n%d.example", n)).TLS
 		newest.Store(n)
@@ -273,7 +274,7 @@ func TestCertificatesChangeUnderLoad(t *testing.T) {
 	var fresh, resumed atomic.Int64
 	var ended atomic.Bool
 	connect := func(conf *tls.Config) error {
-		least := newest.Load() - 1 // the newest may not be stored yet
+		least := newest.Load() - 1 // accept the previous certificate too, because the newest may not be installed yet
 		c, err := tls.Dial("tcp", l.Addr().String(), conf)
 		if err != nil {
 			return err

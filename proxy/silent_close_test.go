@@ -62,8 +62,8 @@ func (s *silentCloser) start(t *testing.T, r *rig, protocol string) {
 }
 
 // A worker closes connections without notice while clients send requests back to back. No request
-// may fail by racing with a close, not even the first ones. Only a worker that closes after five
-// responses can cost a POST or two before the pool learns the pattern.
+// may fail by racing with a close, not even the first requests. The exception is a worker that
+// closes after five responses: a few POSTs can fail before the pool learns that pattern.
 func TestWorkerClosesInSilence(t *testing.T) {
 	testenv.SkipIfShort(t)
 	const clients = 4

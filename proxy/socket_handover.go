@@ -9,10 +9,11 @@ import (
 // handoverMargin is how long before the drain deadline serveUntilHandover stops accepting.
 const handoverMargin = 5 * time.Second
 
-// serveUntilHandover keeps accepting until the connections that were open before the shutdown have
-// closed, if new clients depend on the next process: because systemd keeps the socket open for it, or
-// because no other replica can serve them. They would otherwise be without service for as long as the
-// longest download takes. It reports whether that was the case.
+// serveUntilHandover keeps accepting connections during a shutdown if new clients have to wait for
+// the next process: either systemd keeps the socket open for that process, or no other replica can
+// serve them. Otherwise those clients would have no service until the longest download completes.
+// It returns once the connections from before the shutdown have closed, and reports whether it kept
+// accepting.
 func (p *Proxy) serveUntilHandover(ctx context.Context) bool {
 	kept := slices.ContainsFunc(p.listeners, func(l *listener) bool { return l.kept })
 	if !kept && (p.cfg.LastReplica == nil || !p.cfg.LastReplica()) {
@@ -34,7 +35,7 @@ func (p *Proxy) serveUntilHandover(ctx context.Context) bool {
 		for _, l := range p.listeners {
 			l.interrupt(claimIfIdleAndOld)
 		}
-		p.closeStreams(time.Since(p.born)) // clients can have reopened them on connections that were idle
+		p.closeStreams(time.Since(p.born)) // close streams again, because clients may have opened new ones on idle connections
 		_ = p.pollUntil(ctx, over)         // the remaining connections can use the rest of the shutdown timeout
 	}
 	return true

@@ -93,7 +93,8 @@ func TestDrainHandsOverKeptSocket(t *testing.T) {
 	}
 }
 
-// Config.Alive is not called while a lock is stuck.
+// Config.Alive is not called while a lock is held indefinitely, so that the watchdog detects a
+// deadlock.
 func TestWatchdogStopsOnStuckLock(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()

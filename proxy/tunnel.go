@@ -22,7 +22,7 @@ func (p *Proxy) allowedUpgrade(x *exchange) string {
 		return ""
 	}
 	token := bytesconv.UnsafeString(r.Upgrade.Of(x.clientBuf))
-	for i := range len(token) { // a single token, optionally with a version
+	for i := range len(token) { // accept only a single protocol name, optionally with a version
 		if c := token[i]; !isAlnum(c) && strings.IndexByte("!#$%&'*+-.^_`|~/", c) < 0 {
 			return ""
 		}
@@ -57,7 +57,7 @@ func (p *Proxy) runTunnel(x *exchange, w *roundTrip) {
 		x.closedBy, x.cause = "client", err
 		return
 	}
-	behind := x.clientBuf[x.body.raw:x.clientBufLen] // sent by the client without waiting for the 101
+	behind := x.clientBuf[x.body.raw:x.clientBufLen] // bytes that the client sent without waiting for the 101 response
 	if len(behind) > 0 {
 		if _, err := c.Write(behind); err != nil {
 			x.closedBy, x.cause = "worker", err
@@ -104,12 +104,14 @@ type tunnelEnd interface {
 
 // A tunnel joins a client and a worker after a protocol upgrade.
 type tunnel struct {
-	p            *Proxy
-	client       tunnelEnd
-	worker       *wire.Conn
-	started      time.Time     // the start of the request
-	frames       *frameScanner // of the worker's output; nil if the protocol is not WebSocket
-	deadline     atomic.Int64  // when abortDead aborts the tunnel, as time since Proxy.born; 0 until goAway
+	p       *Proxy
+	client  tunnelEnd
+	worker  *wire.Conn
+	started time.Time     // the start of the request
+	frames  *frameScanner // tracks the worker's WebSocket frames; nil for other protocols
+	// deadline is when abortDead aborts a tunnel that is closing, in nanoseconds since Proxy.born.
+	// It is 0 until goAway is called.
+	deadline     atomic.Int64
 	idle         time.Duration // the idle timeout; 0 disables it
 	hostTimeout  time.Duration // see upstream.hostTimeout
 	lastActivity atomic.Int64  // when data last arrived, in Unix nanoseconds
@@ -123,9 +125,9 @@ func (t *tunnel) abort() {
 	t.worker.Interrupt()
 }
 
-// copyOneWay copies one direction and returns the number of bytes. It propagates EOF as a
-// half-close, and aborts the tunnel on any error. frames is nil except for the direction from a
-// WebSocket worker to its client.
+// copyOneWay copies one direction of the tunnel and returns the number of bytes. It propagates EOF
+// as a half-close, and aborts the tunnel on any error. The frames argument is nil except for the
+// direction from a WebSocket worker to its client.
 func (t *tunnel) copyOneWay(to, from tunnelEnd, frames *frameScanner) (moved int64) {
 	var b pooledBuffer
 	for {
@@ -151,7 +153,7 @@ func (t *tunnel) copyOneWay(to, from tunnelEnd, frames *frameScanner) (moved int
 				t.abort()
 				return moved
 			}
-			if full { // a full buffer suggests a bulk transfer
+			if full { // the read filled the buffer, which suggests a bulk transfer worth splicing
 				k, ok, err := t.splice(to, from, frames)
 				moved += k
 				if !ok {
@@ -200,8 +202,8 @@ func (l *pooledBuffer) Give() {
 
 // splice moves data with splice(2) until EOF or an error, which is fatal to the tunnel. ok is false
 // if the caller should resume copying, because splicing is unsupported or the data has paused. If
-// frames is set, splice moves only the current frame's payload, because the scanner must see every
-// frame header.
+// the frames argument is not nil, splice moves only the current frame's payload, because the
+// scanner must see every frame header.
 func (t *tunnel) splice(to, from tunnelEnd, frames *frameScanner) (moved int64, ok bool, err error) {
 	in, isConn := from.(*wire.Conn)
 	out, areConns := to.(*wire.Conn)

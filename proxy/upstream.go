@@ -21,16 +21,16 @@ const dnsTTL = 30 * time.Second
 type upstream struct {
 	node               *route.Node
 	config             fsm.NodeConfig
-	seen               atomic.Pointer[fsm.Node] // the latest record known to match config
+	seen               atomic.Pointer[fsm.Node] // the latest worker record whose configuration equals the config field
 	address            string
 	pool               *pool.Pool
-	timeout            time.Duration // between two reads of a response
+	timeout            time.Duration // the longest wait for response data
 	hostTimeout        time.Duration // the host is unreachable if data stays unacknowledged this long
 	maxHeaderBytes     int           // the limit on response headers
 	ajp                bool
 	sni                bool      // the TLS server name follows each request's Host header
 	upgrades           *upstream // an AJP worker's HTTP connector for upgrades, if any
-	isUpgradeConnector bool      // this upstream is such a connector
+	isUpgradeConnector bool      // this upstream is the upgrade connector of an AJP worker
 
 	excessBodyLogged atomic.Int64 // when logExcessBody last logged, in Unix seconds
 }
@@ -94,7 +94,8 @@ func (p *Proxy) newUpstream(c fsm.NodeConfig, t *target) *upstream {
 // because blocking connectors (Tomcat 6 and 7) dedicate a thread to every open connection of every replica.
 const defaultMaxIdle = 8
 
-// defaultHostTimeout is the hostTimeout of a worker that registers no ping.
+// defaultHostTimeout is the value of upstream.hostTimeout for a worker that registers no ping
+// timeout.
 const defaultHostTimeout = 10 * time.Second
 
 // ajpIdleTimeout is the longest time that an AJP connection stays idle. AJP has no way to announce
@@ -115,7 +116,7 @@ func (u *upstream) closeExpired(now time.Time) {
 	}
 }
 
-// wait blocks until the dials and DNS lookups that close cancelled have returned.
+// wait blocks until the dials and DNS lookups that were cancelled by upstream.close have returned.
 func (u *upstream) wait() {
 	u.pool.Wait()
 	if u.upgrades != nil {

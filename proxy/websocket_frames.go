@@ -12,14 +12,14 @@ var goingAwayFrame = []byte{0x80 | opcodeClose, 2, 1001 >> 8, 1001 & 0xff}
 type frameScanner struct {
 	payload uint64   // bytes of the current frame's payload that are still to come
 	header  [14]byte // the current frame's header, while it is incomplete
-	filled  int      // bytes in header
+	filled  int      // the number of header bytes received so far
 	closed  bool     // a Close frame has been sent in this direction, or is being sent
 }
 
 func (s *frameScanner) atBoundary() bool { return s.filled == 0 && s.payload == 0 }
 
-// scan consumes b and returns its length. With stop set, it consumes only the bytes up to the next frame
-// boundary, and returns their number.
+// scan consumes b and returns its length. If the stop argument is true, it consumes only the bytes
+// up to the next frame boundary, and returns their number.
 func (s *frameScanner) scan(b []byte, stop bool) (n int) {
 	for n < len(b) && !(stop && s.atBoundary()) {
 		if s.payload > 0 {
@@ -44,7 +44,7 @@ func payloadLength(header []byte) (length uint64, complete bool) {
 	if len(header) < 2 {
 		return 0, false
 	}
-	withoutKey := len(header) - 4*int(header[1]>>7) // the masking key follows the length
+	withoutKey := len(header) - 4*int(header[1]>>7) // a masked frame's header ends with a 4-byte key, after the length
 	switch short := header[1] & 0x7f; {
 	case short < 126 && withoutKey == 2:
 		return uint64(short), true

@@ -20,19 +20,21 @@ import (
 type target struct {
 	node       *route.Node
 	health     *health.Worker
-	hour       *hour.Worker // its response counters
+	hour       *hour.Worker // the worker's response counters for the last hour
 	retired    atomic.Bool  // the node has been removed from the table
 	current    atomic.Pointer[upstream]
-	mu         sync.Mutex   // held while current is replaced
+	mu         sync.Mutex   // held while the current upstream is replaced
 	loopLogged atomic.Int64 // when a proxy loop was last logged, in Unix seconds
 
 	saturation saturation
 
-	registered int64 // node.Record().Since at the last host name lookup; guarded by Proxy.mu
+	// registered is the worker's registration time (fsm.Node.Since) as of the last host name
+	// lookup. It is guarded by Proxy.mu.
+	registered int64
 
-	sent, received atomic.Int64  // bytes
-	responses      atomic.Uint64 // the number of responses summed in duration
-	duration       atomic.Int64  // nanoseconds
+	sent, received atomic.Int64  // bytes sent to and received from the worker
+	responses      atomic.Uint64 // the number of responses included in the duration field
+	duration       atomic.Int64  // total response time in nanoseconds
 }
 
 func (p *Proxy) newTarget(n *route.Node, h *hour.Worker) *target {
@@ -49,7 +51,7 @@ func (p *Proxy) upstream(t *target) *upstream {
 			return u
 		}
 		if u.config == *config {
-			u.seen.Store(record) // written once per change, not per request
+			u.seen.Store(record) // remember the record, so that later requests skip comparing the configuration
 			return u
 		}
 	}
@@ -95,7 +97,7 @@ func (p *Proxy) refreshHostNames(routes []fsm.JVMRoute) {
 	}
 }
 
-// eachPool calls do for each connection pool of t.
+// eachPool calls the given function for each connection pool of t.
 func (t *target) eachPool(do func(*pool.Pool)) {
 	for u := t.current.Load(); u != nil; u = u.upgrades {
 		do(u.pool)
@@ -115,9 +117,9 @@ func (t *target) retire() {
 
 // Counters holds this replica's traffic counters for a worker.
 type Counters struct {
-	Elected     uint64 // requests sent to it
-	Read        uint64 // bytes received from it
-	Transferred uint64 // bytes sent to it
+	Elected     uint64 // requests sent to the worker
+	Read        uint64 // bytes received from the worker
+	Transferred uint64 // bytes sent to the worker
 	Connected   uint64 // requests in flight
 }
 
@@ -180,8 +182,8 @@ func (p *Proxy) ReachableSince(r fsm.JVMRoute) time.Time {
 	return t.health.Since()
 }
 
-// Checked reports whether this replica has determined a worker's reachability. Call it before
-// Reachable.
+// Checked reports whether a worker's first health check has finished, or health checks are disabled.
+// Call it before Proxy.Reachable, so that the result of Reachable includes that check.
 func (p *Proxy) Checked(r fsm.JVMRoute) bool {
 	t := p.targetOf(r)
 	return t != nil && t.health.Checked()
@@ -200,8 +202,8 @@ func (p *Proxy) Unchecked() (list []fsm.JVMRoute) {
 	return list
 }
 
-// SilentSince returns since when a worker has been accepting connections without responding, or the
-// zero time if it is responsive.
+// SilentSince returns the time at which a worker stopped responding while still accepting
+// connections, or the zero time if it is responsive.
 func (p *Proxy) SilentSince(r fsm.JVMRoute) time.Time {
 	t := p.targetOf(r)
 	if t == nil {

@@ -39,12 +39,13 @@ func dnsName(host string) string {
 	return strings.ToLower(host)
 }
 
-// workerTLS returns the TLS configuration for the worker at host. The default server name is
-// upstream.tls.server_name, or else host.
+// workerTLS returns the TLS configuration for the worker at the given host. The default server name
+// is upstream.tls.server_name, or else that host.
 //
-// With full verification the certificate must be valid for that name, or for the name sent in the
-// handshake if declared accepts it. Clients choose that name, so it must not be trusted on its own: any
-// certificate holder could impersonate the worker. declared can be nil.
+// With full verification, the certificate must be valid either for the default name or for the name
+// sent in the handshake. The latter counts only if the declared function, which can be nil, accepts
+// it: clients choose that name, so trusting it would let any certificate holder impersonate the
+// worker.
 func (p *Proxy) workerTLS(host string, declared func(name string) bool) *tls.Config {
 	c := &p.cfg.Upstream.TLS
 	defaultName := cmp.Or(c.ServerName, strings.Trim(host, "[]"))
@@ -53,7 +54,7 @@ func (p *Proxy) workerTLS(host string, declared func(name string) bool) *tls.Con
 		Certificates:       c.Certificates,
 		MinVersion:         max(c.MinVersion, tls.VersionTLS12),
 		NextProtos:         []string{"http/1.1"},
-		InsecureSkipVerify: true, // replaced by VerifyConnection, which also runs on resumption
+		InsecureSkipVerify: true, // VerifyConnection verifies the certificate instead, also on resumed sessions
 	}
 	if c.Verify == "none" {
 		return conf
@@ -78,8 +79,9 @@ func (p *Proxy) workerTLS(host string, declared func(name string) bool) *tls.Con
 	return conf
 }
 
-// virtualHostTLS is workerTLS for a health check of the virtual host name. The name comes from the
-// configuration or from the worker's registration, so a certificate for it is accepted.
+// virtualHostTLS is like workerTLS, for a health check of the named virtual host. That name comes
+// from the configuration or from the worker's registration rather than from a client, so a
+// certificate for it is accepted.
 func (p *Proxy) virtualHostTLS(host, name string) *tls.Config {
 	conf := p.workerTLS(host, func(string) bool { return true })
 	if p.cfg.Upstream.TLS.ServerName == "" {

@@ -127,7 +127,7 @@ func TestHealthCheckHost(t *testing.T) {
 		aliases     []string
 		configured  string
 		rewriteHost bool
-		status      map[string]int // by Host, with ADDRESS for the worker's address; otherwise 400
+		status      map[string]int // the worker's status per Host header (ADDRESS is its own address); 400 for others
 		probes      string
 		healthy     bool
 	}{

@@ -10,7 +10,7 @@ import (
 // first and last buckets also count the durations outside that range.
 const (
 	buckets = 4 * 24
-	unit    = 2048 // nanoseconds; the first bucket starts at 4 units
+	unit    = 2048 // in nanoseconds; the first bucket starts at 4*unit, about 8 µs
 )
 
 func bucketOf(took time.Duration) int {
@@ -28,15 +28,15 @@ func lowerBound(bucket int) float64 {
 	return float64(unit*(4+bucket%4)<<(bucket/4)) / float64(time.Second)
 }
 
-// A Rate summarizes the traffic of one step.
+// A Rate summarizes the traffic of one 15-second step.
 type Rate struct {
 	Requests, Errors float64 // per second
 	P50, P99         float64 // latency in seconds; 0 if there were no requests
 }
 
-// Rates merges the reports of several replicas into Steps rates, oldest first. Rates are summed,
-// and quantiles are computed over all requests. A replica contributes nothing to the steps before
-// its start.
+// Rates merges the reports of several replicas into one Rate for each step of the last hour, oldest
+// first. Request and error rates are summed, and quantiles are computed over all requests. A
+// replica contributes nothing to the steps before its start.
 func Rates(reports ...*Report) []Rate {
 	rates := make([]Rate, Steps)
 	for i := range rates {
@@ -54,7 +54,7 @@ func Rates(reports ...*Report) []Rate {
 // stepTotal is the sum of one step across replicas.
 type stepTotal struct {
 	errors, tunnels uint64
-	timed           uint64 // the sum of times
+	timed           uint64 // the total number of requests in the latency histogram below
 	times           [buckets]uint64
 }
 

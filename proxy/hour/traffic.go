@@ -30,27 +30,28 @@ type Traffic struct {
 	live *tally.Group // cumulative counters
 
 	mu      sync.Mutex
-	seen    [cellCount]int64 // the values of live at the end of the last step
+	seen    [cellCount]int64 // the values of the live counters at the end of the last step
 	next    time.Duration    // the uptime at which the current step ends
 	steps   [Steps]Step      // a ring buffer
 	count   int              // the number of completed steps
 	workers map[string]*Worker
 }
 
-// A Step holds the counts for one interval of length Every.
+// A Step holds the counts for one 15-second interval (the constant Every).
 type Step struct {
 	Errors  uint32          `json:"errors"`  // 5xx responses
 	Tunnels uint32          `json:"tunnels"` // requests that were upgraded to tunnels
 	Times   [buckets]uint32 `json:"times"`   // a latency histogram of all other requests
 }
 
-// New returns a Traffic whose first step starts at now. shards is passed to tally.NewGroup.
+// New returns a Traffic whose first step starts at the given time. The shards argument is passed to
+// tally.NewGroup.
 func New(shards int, now time.Time) *Traffic {
 	return &Traffic{live: tally.NewGroup(shards, cellCount), next: stepLength(now), workers: map[string]*Worker{}}
 }
 
-// stepLength returns the length of a step that starts at now. Steps end at wall-clock multiples of
-// Every, so that they are aligned across replicas.
+// stepLength returns the length of a step that starts at the given time. Steps end at wall-clock
+// multiples of 15 s, so that they are aligned across replicas.
 func stepLength(now time.Time) time.Duration {
 	left := Every - time.Duration(now.UnixNano())%Every
 	if left < Every/2 {
@@ -71,9 +72,9 @@ func (t *Traffic) Count(shard, status int, took time.Duration) {
 	t.live.Add(shard, cell, 1)
 }
 
-// Tick completes the current step if it is due. Call it about once a second. now is the wall-clock
-// time, and up is the monotonic time since New. Steps are timed by up, so changing the clock cannot
-// make them repeat.
+// Tick completes the current step if it is due. Call it about once a second with the wall-clock
+// time and the uptime, which is the monotonic time since New. Steps are timed by the uptime, so
+// changing the clock cannot make them repeat.
 func (t *Traffic) Tick(now time.Time, up time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -84,7 +85,7 @@ func (t *Traffic) tickLocked(now time.Time, up time.Duration) {
 	if up < t.next {
 		return
 	}
-	for ; t.next+Every <= up; t.next += Every { // the process was suspended
+	for ; t.next+Every <= up; t.next += Every { // add empty steps for any time during which the process was suspended
 		t.appendStep(Step{})
 	}
 	var s Step
@@ -119,8 +120,8 @@ func (t *Traffic) appendStep(s Step) {
 	}
 }
 
-// Worker returns the counters of a worker. They survive Leave for an hour, because most workers
-// return after a redeployment.
+// Worker returns the counters of a worker. They are kept for an hour after a call to Leave, because
+// most workers return after a redeployment.
 func (t *Traffic) Worker(route string) *Worker {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -133,7 +134,7 @@ func (t *Traffic) Worker(route string) *Worker {
 	return w
 }
 
-// Leave omits a worker from reports until Worker is called for it again.
+// Leave marks a worker as removed. Reports omit it until Traffic.Worker is called for it again.
 func (t *Traffic) Leave(route string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -144,7 +145,7 @@ func (t *Traffic) Leave(route string) {
 
 // A Report is one replica's traffic in the last hour.
 type Report struct {
-	Steps   []Step             `json:"steps"`   // newest first; fewer than Steps during the replica's first hour
+	Steps   []Step             `json:"steps"`   // newest first; incomplete during the replica's first hour
 	Workers map[string]Counted `json:"workers"` // registered workers that had requests
 }
 

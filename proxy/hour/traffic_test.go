@@ -142,7 +142,7 @@ func TestReportSurvivesJSON(t *testing.T) {
 	}
 }
 
-// These sizes are documented.
+// Traffic and Worker stay within their documented memory sizes.
 func TestSizesAreBounded(t *testing.T) {
 	if size := unsafe.Sizeof(Traffic{}); size > 100<<10 {
 		t.Errorf("Traffic has %d bytes", size)

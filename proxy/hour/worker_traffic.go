@@ -11,14 +11,14 @@ type Worker struct {
 	responses [6]atomic.Uint64 // by status class, since the worker first registered
 	failed    atomic.Uint64    // requests that failed because the worker did not respond
 
-	period        atomic.Int32 // the current period
+	period        atomic.Int32 // the index of the current period in the arrays below
 	sessions      [periods]sketch
 	totalsAtStart [periods][2]uint64 // total requests and errors at the start of each period; guarded by Traffic.mu
 	gone          bool               // not currently registered; guarded by Traffic.mu
 }
 
-// Answered counts a response. class is the first digit of its status. session is the request's
-// session ID or "", and is not retained.
+// Answered counts a response. The class argument is the first digit of its status code. The session
+// argument is the request's session ID or "", and is not retained.
 func (w *Worker) Answered(class int, session string) {
 	w.responses[class].Add(1)
 	if session != "" {

@@ -37,7 +37,7 @@ func NewHistogram(shards int, bounds ...float64) *Histogram {
 func (h *Histogram) Observe(shard int, d time.Duration) {
 	d = max(d, 0)
 	words := h.cells.shardWords(shard)
-	bucket := 1 // words[0] is the sum
+	bucket := 1 // buckets start at index 1, because words[0] holds the sum
 	// Most requests are fast, so a linear search ends early.
 	for _, b := range h.bounds {
 		if d <= b {

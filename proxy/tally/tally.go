@@ -74,8 +74,8 @@ type Group struct{ cells cells }
 // two.
 func NewGroup(shards, size int) *Group { return &Group{newCells(shards, size)} }
 
-// Add adds n, which can be negative, to counter i in a shard, which can be any int. It panics if i
-// is beyond the group's size rounded up to 16.
+// Add adds n to counter i in the given shard. n can be negative, and any int is a valid shard. Add
+// panics if i is beyond the group's size rounded up to a multiple of 16.
 func (g *Group) Add(shard, i int, n int64) { g.cells.shardWords(shard)[i].Add(n) }
 
 // Value returns the sum of counter i over all shards.

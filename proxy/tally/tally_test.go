@@ -14,7 +14,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// times are the bounds of http_request_duration_seconds.
+// times holds the bucket bounds of the http_request_duration_seconds histogram.
 var times = []float64{0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30}
 
 func TestShardsFollowGOMAXPROCS(t *testing.T) {
@@ -55,7 +55,7 @@ func TestHistogramAgainstPlain(t *testing.T) {
 		bounds = slices.Compact(bounds)
 		ours := tally.NewHistogram(rapid.IntRange(1, 9).Draw(t, "shards"), bounds...)
 		sum := time.Duration(0)
-		near := rapid.Custom(func(t *rapid.T) time.Duration { // at a bound, or one nanosecond off
+		near := rapid.Custom(func(t *rapid.T) time.Duration { // a duration at a bucket bound, or one nanosecond from it
 			s := rapid.SampledFrom(times).Draw(t, "bound")
 			return time.Duration(s*float64(time.Second)+0.5) + time.Duration(rapid.IntRange(-1, 1).Draw(t, "beside"))
 		})
