@@ -22,8 +22,7 @@ type fieldSpec[R any] struct {
 
 	group fieldTable[R] // if set, this spec is a group of fields, encoded as a nested array; the fields above are unset
 
-	// The remaining fields are set only for a group created by sinceSchema, which was introduced in
-	// the schema version given here.
+	// Set only for a group created by sinceSchema: the schema version that introduced the group.
 	since uint16
 	zero  *R // a zero R; the group is unused if all of its fields equal those of this value
 }

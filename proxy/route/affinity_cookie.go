@@ -22,8 +22,8 @@ import (
 // context.
 
 const (
-	entrySeparator     = "|." // the dot is the start of the next entry
-	maxAffinityEntries = 16   // further entries of a request are ignored
+	entrySeparator     = "|." // "|" separates two entries, and every entry starts with a dot
+	maxAffinityEntries = 16   // entries beyond this number in a request's cookies are ignored
 )
 
 // affinityCookieOf returns the name of the affinity cookie of a worker, or "" if it has none.
@@ -34,7 +34,8 @@ func affinityCookieOf(n *fsm.Node) string {
 	return ""
 }
 
-// updateAffinityCookie updates the cookie names in the policies of the balancers after next has replaced old.
+// updateAffinityCookie updates the affinity cookie names in the balancers' policies after a worker
+// has changed. The old and next arguments are the worker's data before and after the change.
 func (b *builder) updateAffinityCookie(old, next *worker) {
 	if old.cookie == next.cookie && old.balancer == next.balancer && old.node == next.node {
 		return
@@ -67,8 +68,9 @@ func cookieKey(of *Balancer, name string) string {
 	return strconv.FormatInt(of.Number, 10) + " " + name
 }
 
-// affinityCookie returns the cookie name of a balancer, which is taken from its earliest registered
-// worker that has one. The workers are scanned only if some of them do not use the expected name.
+// affinityCookie returns the affinity cookie name of a balancer, which is taken from its earliest
+// registered worker that has such a cookie. The workers are scanned only if some of them use a name
+// other than the expected argument.
 func (b *builder) affinityCookie(of *Balancer, expected string) (name string) {
 	total, _ := b.cookies.get(cookieKey(of, ""))
 	switch matching, _ := b.cookies.get(cookieKey(of, expected)); total {
@@ -86,8 +88,8 @@ func (b *builder) affinityCookie(of *Balancer, expected string) (name string) {
 	return name
 }
 
-// affinityEntries returns the entries of all cookies with the given name, in order. The result is a
-// slice of memory.
+// affinityEntries returns the entries of all cookies with the given name, in order. To avoid an
+// allocation, the result is stored in the array that the caller provides.
 func (f *Request) affinityEntries(name string, memory *[maxAffinityEntries]string) []string {
 	n := 0
 	for _, line := range f.Cookies {
@@ -147,7 +149,8 @@ func (d *Decision) AppendCookie(to []byte, f *Request) []byte {
 		}
 		switch w, ok := d.table.nodes.get(other); {
 		case !ok || w.balancer == nil:
-			// The worker was removed, so the entry has no effect if a later entry selects d.Node.
+			// The entry's worker was removed, so drop the entry. That alone does not require a new
+			// cookie, if a later entry selects d.Node.
 		case d.competesWith(w, f):
 			outdated = true
 		default:
@@ -155,10 +158,10 @@ func (d *Decision) AppendCookie(to []byte, f *Request) []byte {
 		}
 	}
 	if len(kept) == len(entries) && affinityCookieOf(d.Node.Record()) == "" {
-		return to // this worker's sessions are identified by their own IDs
+		return to // this worker uses no affinity cookie, and no entry needs to be dropped
 	}
 	if strings.ContainsAny(route, "; \t") || strings.Contains(route, entrySeparator) {
-		return to // the route cannot be written into a cookie
+		return to // the route contains characters that would break the cookie's syntax
 	}
 	to = append(append(to, name...), '=')
 	for _, entry := range kept[max(0, len(kept)+1-maxAffinityEntries):] {
@@ -170,8 +173,8 @@ func (d *Decision) AppendCookie(to []byte, f *Request) []byte {
 	return d.Policy.appendCookieAttributes(to, f.HTTPS)
 }
 
-// competesWith reports whether w is an alternative to d.Node for the request, regardless of w's
-// status.
+// competesWith reports whether worker w could serve the request in place of d.Node, regardless of
+// w's status.
 func (d *Decision) competesWith(w *worker, f *Request) bool {
 	if only := f.matched.requiredBalancer(); only != "" && only != w.balancer.Name {
 		return false

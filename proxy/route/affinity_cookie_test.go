@@ -72,7 +72,7 @@ func TestAffinityCookieCoversAllContexts(t *testing.T) {
 	rules := func(list ...fsm.Rule) func(*fsm.Settings) { return func(s *fsm.Settings) { s.Rules = list } }
 	for name, c := range map[string]struct {
 		world *fixture
-		paths []string // for each application, its paths
+		paths []string // one element per application: its paths, separated by spaces
 	}{
 		"two contexts":     {staticFixture(t, nil, "a1 x /ui,/api", "a2 x /ui,/api"), []string{"/ui/ /api/me"}},
 		"two applications": {staticFixture(t, nil, "a1 x /ui,/api", "a2 x /ui,/api", "b1 x /shop,/cart", "b2 x /shop,/cart", "c1 x /c", "c2 x /c"), []string{"/ui /api", "/shop /cart", "/c"}},
@@ -174,7 +174,8 @@ func TestAffinityCookieAttributes(t *testing.T) {
 	}
 }
 
-// With the default settings, a route that is no worker's name is followed as a ranked list of workers.
+// With the default settings, a session route that matches no worker's name is treated as a ranked
+// list of worker names.
 func TestRankedSessionIDByDefault(t *testing.T) {
 	w := newFixture()
 	for i := range 4 {

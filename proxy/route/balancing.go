@@ -6,8 +6,8 @@ package route
 type balancingMethod uint8
 
 const (
-	methodRoundRobin balancingMethod = iota // round_robin.go
-	methodRendezvous                        // rendezvous.go
+	methodRoundRobin balancingMethod = iota // implemented in round_robin.go
+	methodRendezvous                        // implemented in rendezvous.go
 )
 
 // method returns the balancing method for the request.
@@ -19,7 +19,8 @@ func (e *selection) method() balancingMethod {
 }
 
 // selectFast handles the most common case without scanning all candidates: the first attempt of a
-// request that has no session. It returns the winner of passEnabled, or nil if a scan is needed.
+// request that has no session. It returns the candidate that a scan would select in passEnabled, or
+// nil if a scan is needed.
 func (e *selection) selectFast() *candidate {
 	if e.session.id == "" && len(e.tried) == 0 && e.method() == methodRoundRobin {
 		return e.nextInRound()
@@ -61,7 +62,8 @@ func (o *ordering) winsTie(a, b *candidate) bool {
 	return a.key < b.key
 }
 
-// recordWinner prepares the change to the method's state that Decision.Begin commits.
+// recordWinner stores the round-robin position that follows the selected candidate. The shared
+// cursor is not changed until Decision.Begin commits that position.
 func (e *selection) recordWinner(o *ordering, winner *candidate, score uint64) {
 	if o.method == methodRoundRobin {
 		e.cursorUpdate.next = cursorAfter(o.cursor.round()+score, winner)

@@ -17,8 +17,8 @@ var sizes = []int{10, 100, 1000}
 
 const perWorker = 50
 
-// reportCPU returns a function that reports the CPU time used since the call, which is more stable
-// than wall time on a busy host.
+// reportCPU starts measuring CPU time, which is more stable than wall time on a busy host. The
+// returned function reports the CPU time used per operation.
 func reportCPU(b *testing.B) func() {
 	used := func() int64 {
 		var u syscall.Rusage
@@ -241,7 +241,8 @@ func TestDecideDoesNotAllocate(t *testing.T) {
 	}); n != 0 {
 		t.Errorf("%v allocations to parse a target and decide", n)
 	}
-	// As in the data path, every string points into a buffer or into scratch.
+	// Parse and route a request as the proxy does: reuse one Request and one scratch buffer for all
+	// rewritten strings.
 	var f Request
 	var d Decision
 	scratch := make([]byte, 0, 1024)

@@ -11,12 +11,13 @@ import (
 // this replica.
 type Candidate struct {
 	Route  string
-	Status string // as in Standing, but for this context
+	Status string // like Standing.Status, but for this context
 	Why    string
-	Reason string // as in Standing
+	Reason string // like Standing.Reason: the text of the Why field, without the in-flight count
 }
 
-// Candidates lists the workers that have the request's context, by name. now is in Unix ms.
+// Candidates lists the workers that have the request's context, sorted by name. The now argument is
+// the current time in Unix ms.
 func (x *Explanation) Candidates(now int64) []Candidate {
 	if x.group == nil {
 		return nil
@@ -30,7 +31,7 @@ func (x *Explanation) Candidates(now int64) []Candidate {
 		for _, cs := range p.candidateLists() {
 			for j := range cs {
 				c := cs[j].describe(now)
-				if h := x.Decision.OnHold; h != nil && acceptsSessions(c.Status) { // the hold applies only to this host
+				if h := x.Decision.OnHold; h != nil && acceptsSessions(c.Status) { // a hold for one host name is not recorded in the context, so apply it here
 					c.applyHold(&h.Hold, h.Path, now)
 				}
 				list = append(list, c)

@@ -20,14 +20,14 @@ func Compile(s *fsm.State, o Options) *Table {
 	return t
 }
 
-// Update returns the table for a newer state. nodes, balancers and settings specify what has
-// changed since t; they are the combined Nodes, Balancers and Settings of the fsm.Results. Only
-// those records are recompiled, so the cost does not grow with the state. Nodes keep their
-// counters.
+// Update returns the table for a newer state. The nodes, balancers and settings arguments specify
+// what has changed since t was built; they are the combined Nodes, Balancers and Settings of the
+// fsm.Results. Only those records are recompiled, so the cost does not grow with the state. Nodes
+// keep their counters.
 //
-// Call Update after every entry, even if none of these changed, because the table reads the domains
-// of removed workers from the state. After installing a snapshot, pass the nodes and balancers of
-// both the old and the new state.
+// Call Update after every entry, even if no node, balancer or setting changed, because the table
+// reads the domains of removed workers from the state. After installing a snapshot, pass the nodes
+// and balancers of both the old and the new state.
 func (t *Table) Update(s *fsm.State, nodes []fsm.JVMRoute, balancers []string, settings bool) *Table {
 	b := t.newBuilder()
 	b.state, b.maintenance = s, t.maintenance.updatedFor(s)
@@ -43,9 +43,9 @@ func (t *Table) Update(s *fsm.State, nodes []fsm.JVMRoute, balancers []string, s
 	return b.Table
 }
 
-// WithNode returns a table in which n, a node from fsm.Preview, overrides the committed node until
-// an Update lists its route. A replica without a leader uses it to honour a worker's request for
-// less traffic, or its new load factor.
+// WithNode returns a table in which n, an uncommitted node from fsm.Preview, overrides the
+// committed node until an Update lists its route. A replica without a leader uses WithNode to
+// honour a worker's new load factor or its request for less traffic.
 func (t *Table) WithNode(n *fsm.Node) *Table {
 	b := t.newBuilder()
 	b.setNode(n.Route, n)
@@ -146,7 +146,7 @@ func (b *builder) setNode(r fsm.JVMRoute, n *fsm.Node) {
 		next.balancer, next.cookie = b.balancerByName(n.Config.Balancer), affinityCookieOf(n)
 	}
 	if had && old.node == next.node && old.balancer == next.balancer && old.cookie == next.cookie && old.matchesNode(n) {
-		next = old // the contexts are unchanged
+		next = old // the contexts are unchanged, so reuse the compiled worker
 	} else {
 		if next.balancer != nil {
 			b.fillEntries(next, n, old)
@@ -188,8 +188,8 @@ func (w *worker) matchesNode(n *fsm.Node) bool {
 	return len(rest) == 0
 }
 
-// fillEntries creates the entries of w from the contexts of n. It reuses the alias sets of old that
-// are unchanged.
+// fillEntries creates the entries of w from the contexts of n. It reuses unchanged alias sets from
+// the old argument, which is the previous version of w.
 func (b *builder) fillEntries(w *worker, n *fsm.Node, old *worker) {
 	size := len(n.Linger)
 	for i := range n.VHosts {
@@ -226,7 +226,7 @@ func (b *builder) fillEntries(w *worker, n *fsm.Node, old *worker) {
 
 func (w *worker) addEntry(names *aliasSet, at contextID, key int64, s contextStatus) {
 	if at.path[0] != '/' || len(at.path) > fsm.MaxContext {
-		return // no request can match it
+		return // skip a context whose path no request can match
 	}
 	if s == enabled {
 		w.enabled++
@@ -238,8 +238,8 @@ func (w *worker) addEntry(names *aliasSet, at contextID, key int64, s contextSta
 	})
 }
 
-// hasCurrentContext reports whether a virtual host of n that shares an alias with a has a context
-// at p. Such a context takes precedence over a lingering one.
+// hasCurrentContext reports whether n has a context at path p on a virtual host that shares an
+// alias with the given alias set. Such a context takes precedence over a lingering context.
 func (w *worker) hasCurrentContext(n *fsm.Node, a *aliasSet, p fsm.Path) bool {
 	for i := range n.VHosts {
 		_, has := slices.BinarySearchFunc(n.VHosts[i].Contexts, p, func(c fsm.Context, p fsm.Path) int { return cmp.Compare(c.Path, p) })
@@ -277,13 +277,14 @@ func (x *entry) compare(y *entry) int {
 	return strings.Compare(string(x.id.path), string(y.id.path))
 }
 
-// replaceEntries replaces the entries of old with those of next in the table.
+// replaceEntries replaces a worker's entries in the table. The old and next arguments are the
+// worker's data before and after the change.
 func (b *builder) replaceEntries(old, next *worker) {
 	if !slices.Equal(old.vhosts, next.vhosts) {
-		b.countAliases(next.vhosts, +1) // add first, so that sets used by both stay in the index
+		b.countAliases(next.vhosts, +1) // add before subtracting, so that unchanged alias sets stay in the index
 		b.countAliases(old.vhosts, -1)
 	}
-	was, is := old.entries, next.entries // both sorted
+	was, is := old.entries, next.entries // both lists are sorted, so one merge pass finds the differences
 	for len(was) > 0 || len(is) > 0 {
 		switch order := compareFirst(was, is); {
 		case order < 0:
@@ -343,10 +344,10 @@ func (b *builder) removeEntry(from *Balancer, x *entry) {
 
 func (b *builder) countDepth(path string, d int32) {
 	if path == "/" {
-		return // the root context is always looked up
+		return // the root context needs no depth count, because it is always looked up
 	}
 	n := strings.Count(path, "/")
-	b.depths = slices.Clone(b.depths) // shared with the previous table
+	b.depths = slices.Clone(b.depths) // copy before modifying: the previous table shares this slice
 	for len(b.depths) < n {
 		b.depths = append(b.depths, 0)
 	}

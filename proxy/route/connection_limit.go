@@ -10,9 +10,10 @@ func (n *Node) Full(limit int) bool {
 	return limit > 0 && n.inFlight.Load()-n.streams.Load() >= int64(limit)
 }
 
-// skipFull replaces a selected worker that is full with an equally eligible worker that is not. If there
-// is no such worker, the request queues at the selected one: a busy primary does not activate a standby.
-// Deterministic failover is never overridden, because all replicas must agree on its result.
+// skipFull replaces the selected worker if it has reached its connection limit and an equally
+// eligible worker has not. If there is no such worker, the request queues at the selected worker,
+// so a busy primary never activates a standby. Deterministic failover is never overridden, because
+// all replicas must agree on its result.
 func (e *selection) skipFull(selected *candidate, limit int) *candidate {
 	if selected == nil || !selected.node.Full(limit) || selected == e.lastResort || e.method() == methodRendezvous {
 		return selected

@@ -174,7 +174,7 @@ func (w *fixture) applyLine(t *testing.T, b *strings.Builder, words []string) {
 		}
 	}
 	if w.local {
-		return // the table has uncommitted overrides, so it differs from the state
+		return // skip the comparison: uncommitted overrides make the table differ from the state
 	}
 	if got, want := immutablePart(dumpTable(w.table)), immutablePart(dumpTable(Compile(w.state, Options{Carries: supportsProtocol}))); got != want {
 		t.Errorf("after %q the table has:\n%s\ncompiled from the state:\n%s", words, got, want)

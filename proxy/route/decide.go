@@ -14,15 +14,15 @@ import (
 type Decision struct {
 	Node     *Node     // nil if the replica generates the response
 	Context  *Context  // set if Node is set
-	Balancer *Balancer // nil if none was chosen
+	Balancer *Balancer // the chosen balancer, or nil if none was chosen
 	Policy   *Policy   // the balancer's settings at the time of the decision; set if Balancer is set
 	Path     string    // path of the longest matching context, or ""
 
-	Why        Reason       // None if Node is set
+	Why        Reason       // why the replica generates the response; None if Node is set
 	Status     int          // status code of the generated response
 	RetryAfter int          // Retry-After in seconds, or 0 to omit the header
 	Location   string       // target of a redirect
-	OnHold     *fsm.AppHold // set if Why is OnHold
+	OnHold     *fsm.AppHold // the application's drain or hold, if Why is the reason OnHold
 	rule       *rule        // the rule that rejects or redirects the request, if any
 	// Wait is how long the replica can wait for an available worker before it responds with an
 	// error. It is the balancer's WaitWorker.
@@ -34,8 +34,8 @@ type Decision struct {
 	Changed bool   // the session fails over to Node
 	Strip   bool   // the session ID must not be forwarded; see StripSession
 
-	cursorUpdate cursorUpdate // set if round-robin selected Node
-	table        *Table       // set if Node is set
+	cursorUpdate cursorUpdate // the cursor change that Begin commits, if round-robin selected Node
+	table        *Table       // the table that made this decision; set if Node is set
 }
 
 // Begin advances the round-robin cursor, and counts the request as in flight for the node and the
@@ -81,13 +81,15 @@ func (d *Decision) Decide(t *Table, f *Request) {
 
 // decide implements Decide. It records each step in tr unless tr is nil.
 func (d *Decision) decide(t *Table, f *Request, tr *trace) {
-	var m *Matched // nil if there are no rules
+	var m *Matched // the matching rules; nil if the table has no rules
 	if len(t.rules) > 0 {
 		f, m = t.rulesFor(f)
 	}
 	e := selection{table: t, tried: f.tried}
 	if len(t.balancers) == 1 {
-		e.setBalancer(f, t.balancers[0]) // early, so that the memory loads for the session and the contexts overlap
+		// Read the session before looking up the context, so that the CPU can overlap the memory
+		// loads of both lookups.
+		e.setBalancer(f, t.balancers[0])
 	}
 	g := t.findGroup(&e.filter, f.host, f.Path.Match, m.requiredBalancer())
 	if f.Path.Collapsed != "" && !t.isUnambiguous(f, m, g) {
@@ -121,7 +123,9 @@ func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 
 	ok := t.chooseBalancer(&e, f, g)
 	d.Session, d.Wanted = e.session.base, e.session.route
-	if hold != nil && (!ok || e.session.id == "") { // a host-specific drain leaves the contexts enabled for other hosts
+	// The application is drained or held. Reject new sessions here, because a drain for one host
+	// name does not disable the contexts, which other host names still use.
+	if hold != nil && (!ok || e.session.id == "") {
 		d.respondOnHold(hold, tr)
 		return
 	}
@@ -191,17 +195,19 @@ func (t *Table) rulesFor(f *Request) (*Request, *Matched) {
 	return &own, own.matched
 }
 
-// chooseBalancer chooses among the balancers with a context that can accept the request. In order
-// of preference, it takes the first (by creation) in which the session's worker can accept the
-// request, the first that contains the session's worker, or the one with the earliest registered
-// worker. It fills in e and reports whether it found a balancer.
+// chooseBalancer chooses among the balancers that have a context that can accept the request, fills
+// in e, and reports whether it found a balancer. In order of preference, it takes the oldest
+// balancer in which the session's worker can accept the request, the oldest balancer that contains
+// the session's worker, or the balancer with the earliest registered worker.
 func (t *Table) chooseBalancer(e *selection, f *Request, g *pathGroup) bool {
 	b := g.hostGroups[0].balancer
 	if b != g.hostGroups[len(g.hostGroups)-1].balancer {
 		return t.chooseAmongBalancers(e, f, g)
 	}
 	if e.balancer != b {
-		if e.balancer != nil { // the group still belongs to a balancer that was deleted
+		// The balancer that decide set in advance is not the group's balancer, which has been
+		// deleted. Start again with the group's balancer.
+		if e.balancer != nil {
 			*e = selection{table: t, tried: e.tried, filter: e.filter}
 		}
 		e.setBalancer(f, b)
@@ -230,7 +236,7 @@ func (t *Table) chooseAmongBalancers(e *selection, f *Request, g *pathGroup) (ok
 		case eligible && !named && (x.isMember || !ok || key < first):
 			*e, ok, first, named = x, true, key, x.isMember
 		case !ok && e.session.id == "":
-			e.session = x.session // reported in the Decision if no context can accept the request
+			e.session = x.session // keep the session, so that the Decision reports it even if no balancer is chosen
 		}
 	}
 	return ok
@@ -254,8 +260,8 @@ func (e *selection) readSession(f *Request) {
 	}
 }
 
-// chooseSession chooses among the session IDs of a request. It takes the first ID with the best of
-// the match levels below.
+// chooseSession chooses among the session IDs of a request. It takes the ID with the best match
+// level (see matchLevel), and the first such ID if there is a tie.
 func (e *selection) chooseSession(f *Request) {
 	if e.node != nil {
 		e.nodeContext = e.candidateOf(e.node)
@@ -308,7 +314,7 @@ func (e *selection) matchLevel() int {
 	return matchUnknown
 }
 
-// hasNonEnabledContext reports whether n has the context in a status other than enabled.
+// hasNonEnabledContext reports whether n has the request's context in a status other than enabled.
 func (e *selection) hasNonEnabledContext(n *Node) bool {
 	for i := range e.hostGroups {
 		p := &e.hostGroups[i]
@@ -341,7 +347,7 @@ func (e *selection) firstEligible() (key int64, ok bool) {
 			for j := range list {
 				if c := &list[j]; e.isEligible(c) && (!ok || c.key < key) {
 					key, ok = c.key, true
-					break // the rest of the list has higher keys
+					break // the list is sorted by key, so no later candidate can have a lower key
 				}
 			}
 		}
@@ -365,7 +371,8 @@ func (e *selection) isEligible(c *candidate) bool {
 }
 
 // lookUpSession resolves the session's route to a node of this balancer or to the domain of a
-// removed node. If the route as a whole is unknown, it is treated as a ranked list of routes.
+// removed node. If no worker has the whole route as its name, the route is treated as a ranked
+// list, such as "w1.w2".
 func (e *selection) lookUpSession() {
 	if e.lookUpRoute(e.session.route) || e.policy.Delimiter == "" || e.session.fromAffinity {
 		return
@@ -408,9 +415,9 @@ func (e *selection) lookUpRoute(r string) bool {
 	return false
 }
 
-// findOwn sets e.own if the session's worker can accept the request, or e.lastResort if it could
-// but is unreachable from this replica. For a ranked session ID, e.own is the first listed worker
-// that can accept the request.
+// findOwn checks whether the session's worker can accept the request, and if so sets e.own. If the
+// only obstacle is that this replica cannot reach the worker, it sets e.lastResort instead. For a
+// ranked session ID, e.own is the first listed worker that can accept the request.
 func (e *selection) findOwn() {
 	if e.session.route == "" {
 		return
@@ -436,7 +443,9 @@ func (e *selection) findOwn() {
 	}
 }
 
-// candidateOf returns the least restricted context of n that is not stopped, or nil.
+// candidateOf returns the candidate of n for the request's context, or nil if n has none that is
+// not stopped. If several virtual hosts have the context, the least restricted candidate is
+// returned.
 func (e *selection) candidateOf(n *Node) (best *candidate) {
 	if n == nil {
 		return nil
@@ -462,7 +471,7 @@ func (e *selection) candidateOf(n *Node) (best *candidate) {
 
 func (t *Table) tombstoneDomain(r string) (domain string, ok bool) {
 	if w, there := t.nodes.get(r); there && w.balancer != nil {
-		return "", false // the node belongs to another balancer
+		return "", false // the worker is still registered, in another balancer, so no tombstone applies
 	}
 	return t.state.Remembered(fsm.JVMRoute(r))
 }

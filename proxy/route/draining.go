@@ -12,14 +12,14 @@ import (
 type Draining struct {
 	Route    fsm.JVMRoute // "" means all workers
 	Path     fsm.Path     // "" means the whole worker
-	Requests int          // in flight
+	Requests int          // number of requests in flight
 	// Idle is the time since the last request ended, or since the replica started. Requests without
 	// a session are included, because the worker may have created a session for them.
 	Idle time.Duration
 }
 
-// Draining lists the workers and applications that are drained or held. running is the replica's
-// uptime.
+// Draining lists the workers and applications that are drained or held. The running argument is the
+// replica's uptime.
 func (t *Table) Draining(running time.Duration) (list []Draining) {
 	add := func(r fsm.JVMRoute, path fsm.Path) {
 		inFlight, ended := t.Use(r, path)
@@ -37,7 +37,7 @@ func (t *Table) Draining(running time.Duration) (list []Draining) {
 		if i.Hold.Mode != fsm.HoldNone {
 			add(i.Route, "")
 		}
-		for k, c := range i.Contexts { // sorted by path
+		for k, c := range i.Contexts { // the holds are sorted by path; list each path once
 			if k == 0 || c.Path != i.Contexts[k-1].Path {
 				add(i.Route, c.Path)
 			}
@@ -48,7 +48,7 @@ func (t *Table) Draining(running time.Duration) (list []Draining) {
 		return list
 	}
 	nodes := t.Nodes()
-	for k, h := range apps { // sorted by path
+	for k, h := range apps { // the holds are sorted by path; list each path once
 		if k > 0 && h.Path == apps[k-1].Path {
 			continue
 		}

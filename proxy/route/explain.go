@@ -10,7 +10,7 @@ import (
 
 // A Step is one line of an explanation: what was examined, and the result.
 type Step struct {
-	Step   string // rule, host, context, session, route, domain, choose
+	Step   string // what was examined: rule, host, context, session, route, domain or choose
 	Detail string
 }
 
@@ -18,7 +18,7 @@ type Step struct {
 type Explanation struct {
 	Decision Decision
 	Steps    []Step
-	Outcome  string // "app-2, session moved from app-4"
+	Outcome  string // one-line summary, such as "app-2, session moved from app-4"
 
 	group  *pathGroup    // the group of the matching context, or nil
 	filter contextFilter // selects the host groups that apply to the request
@@ -154,8 +154,8 @@ func (s *contextFilter) describeNotEnabled(parts []hostGroup) string {
 	return strings.Join(slices.Compact(list), ", ")
 }
 
-// statusWord returns the status of the candidate's context. A drain or hold is named as in `quorate
-// workers`.
+// statusWord returns the status of the candidate's context. For a drain or hold, it returns the
+// same word as `quorate workers`.
 func (c *candidate) statusWord() string {
 	if status := c.describe(0).Status; status == StatusHeld || status == StatusDraining {
 		return status

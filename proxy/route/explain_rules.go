@@ -39,7 +39,8 @@ func (m *Matched) appliedKeys(r *rule) (list []string) {
 	return list
 }
 
-// appliedHeaders describes those of a rule's own header changes that no earlier rule overrides.
+// appliedHeaders describes the header changes of one rule that take effect. The own argument holds
+// that rule's changes, and the all argument holds the effective changes of all matching rules.
 func appliedHeaders(key string, all, own rewrite.Headers) (list []string) {
 	for _, h := range own {
 		if slices.Contains(all, h) {

@@ -64,7 +64,7 @@ func normalizeAlias(name string) string {
 	domain, all := strings.CutPrefix(name, "*.")
 	domain, _ = normalizeHost(domain, nil)
 	if strings.ContainsFunc(domain, func(r rune) bool { return r > unicode.MaxASCII }) {
-		if ascii, err := idna.Lookup.ToASCII(domain); err == nil { // browsers send Punycode
+		if ascii, err := idna.Lookup.ToASCII(domain); err == nil { // convert to Punycode, the form in which browsers send the host
 			domain = ascii
 		}
 	}
@@ -94,11 +94,11 @@ func matchesHost(names []string, host string) bool {
 
 // An aliasSet holds the names of a virtual host.
 type aliasSet struct {
-	raw        []string // as received
+	raw        []string // the aliases as the worker sent them
 	names      []string // normalized, sorted and deduplicated
-	key        string   // identifies the combination of names and exclusive
+	key        string   // equal for two sets if their names and exclusive fields are equal
 	matchesAll bool     // the names include "*", which matches every host
-	exclusive  bool     // serves no other hosts, because an operator configured these for a static worker
+	exclusive  bool     // the virtual host serves only these names, as an operator configured for a static worker
 }
 
 func newAliases(as []string, fixed bool) *aliasSet {
@@ -108,19 +108,20 @@ func newAliases(as []string, fixed bool) *aliasSet {
 	}
 	slices.Sort(names)
 	names = slices.Compact(names)
-	a := &aliasSet{raw: as, names: names, key: strings.Join(names, ","), matchesAll: slices.Contains(names, "*")} // no name can contain a comma
+	// Joining with commas is unambiguous, because no name can contain a comma.
+	a := &aliasSet{raw: as, names: names, key: strings.Join(names, ","), matchesAll: slices.Contains(names, "*")}
 	if a.exclusive = fixed && !a.matchesAll; a.exclusive {
 		a.key += ","
 	}
-	if len(a.key) > 2*sha256.Size { // the key is hashed per request, so it must be short
+	if len(a.key) > 2*sha256.Size { // shorten a long key, because lookups hash the key on every request
 		sum := sha256.Sum256([]byte(a.key))
 		a.key = string(sum[:])
 	}
 	return a
 }
 
-// isBuiltFrom reports whether newAliases(as, static) would return an equal set with the same
-// spelling.
+// isBuiltFrom reports whether newAliases, called with the same arguments, would return a set that
+// is equal to a and has the same spelling.
 func (a *aliasSet) isBuiltFrom(as []string, fixed bool) bool {
 	return a.exclusive == (fixed && !a.matchesAll) && slices.Equal(a.raw, as)
 }

@@ -11,8 +11,9 @@ import (
 // sets that contain it, and a large pathGroup maps each alias set to its host groups. With these
 // two levels, the size of the index does not grow with the product of aliases and contexts.
 
-// maxScannedGroups is the number of host groups up to which a pathGroup is a plain list. It also
-// limits the number of alias sets that a request looks up in an index.
+// maxScannedGroups is the maximum number of host groups that a pathGroup keeps in a plain list;
+// above that, it uses a hostIndex. It also limits the number of alias sets that a request looks up
+// in an index.
 const maxScannedGroups = 16
 
 // aliasSetKeys holds the keys of the alias sets that contain one host name. A value is never
@@ -28,7 +29,7 @@ func (b *builder) countAliases(vhosts []*aliasSet, delta int) {
 		}
 		before := b.sets.size
 		if b.sets.add(b.cow, v.key, delta); b.sets.size == before {
-			continue // another vhost has the same set
+			continue // the set is neither new nor unused now, so the host name index does not change
 		}
 		for _, name := range v.names {
 			var sets aliasSetKeys
@@ -76,7 +77,7 @@ func (x *hostIndex) subgroupOrNew(e *cowToken, path string, a *aliasSet) *pathGr
 	return newGroup(e, path)
 }
 
-// buildIndex moves the host groups of g, which the update e must own, into an index.
+// buildIndex moves the host groups of g into an index. g must be owned by the cowToken e.
 func (g *pathGroup) buildIndex(e *cowToken) {
 	g.index = new(hostIndex)
 	for _, p := range g.hostGroups {
@@ -122,8 +123,9 @@ func (g *pathGroup) flattened() *pathGroup {
 // lookupMemory is large enough for the subgroups of one host name plus those that serve all hosts.
 type lookupMemory [2 * maxScannedGroups]*pathGroup
 
-// subgroupsFor returns unindexed groups that together contain every host group of the indexed group
-// g that s admits. They can also contain other host groups.
+// subgroupsFor returns the subgroups of the indexed group g that can serve a request. Together they
+// contain every host group that the filter s admits, and possibly others. The subgroups have no
+// index themselves.
 func (t *Table) subgroupsFor(g *pathGroup, s *contextFilter, memory *lookupMemory) []*pathGroup {
 	x, n := g.index, 0
 	add := func(_ string, sub *pathGroup) {
@@ -165,9 +167,9 @@ func (t *Table) admitsGroup(g *pathGroup, s *contextFilter) bool {
 	return slices.ContainsFunc(t.subgroupsFor(g, s, &memory), s.admitsAny)
 }
 
-// narrowToHost returns an unindexed group that contains, in order, every host group of the indexed
-// group g that s admits. The result can use memory of f, and is valid until the next decision with
-// f.
+// narrowToHost reduces the indexed group g to a group without an index, which contains, in order,
+// every host group that the filter s admits. The result can use scratch memory of the request f, so
+// it is valid only until the next decision for f.
 func (t *Table) narrowToHost(g *pathGroup, s *contextFilter, f *Request) *pathGroup {
 	var memory lookupMemory
 	subgroups := t.subgroupsFor(g, s, &memory)

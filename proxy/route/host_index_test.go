@@ -108,7 +108,8 @@ func holdToggler(t fataler, w *fixture) func() {
 	}
 }
 
-// Neither the change of one worker nor a request for one host name visits the workers of other host names.
+// Updating one worker, or routing a request for one host name, does not visit the workers of other
+// host names.
 func TestCostIsIndependentOfOtherHosts(t *testing.T) {
 	bytesPerChange := func(w *fixture) uint64 {
 		const changes = 100
@@ -126,7 +127,7 @@ func TestCostIsIndependentOfOtherHosts(t *testing.T) {
 		if few, many := bytesPerChange(tenantFixture(t, 100, static)), bytesPerChange(w); many > 4*few {
 			t.Errorf("static %t: a change allocates %d bytes with 100 workers and %d bytes with 2000", static, few, many)
 		}
-		w.start(t, 1, "*", 100, "/a") // its subgroup is merged with that of the host name
+		w.start(t, 1, "*", 100, "/a") // a catch-all worker, so that each request has to merge two subgroups
 		f := pathRequest("/a")
 		f.Reuse("t7.example", nil, nil)
 		if n := testing.AllocsPerRun(10, func() { Decide(w.table, f) }); n != 0 {

@@ -17,7 +17,7 @@ import (
 
 // maintenance lists the drained and held applications, longest path first.
 type maintenance struct {
-	source []fsm.AppHold // the state's list, from which list was built
+	source []fsm.AppHold // the holds from fsm.State.AppHolds, kept to detect whether they have changed
 	list   []heldApp
 }
 
@@ -48,8 +48,8 @@ func (m maintenance) updatedFor(s *fsm.State) maintenance {
 }
 
 // appHoldFor returns the application hold that applies to a request, or nil. g is the group that
-// matched the path. closed is true if no worker can receive the request, because the application is
-// held or no worker has it.
+// matched the path. The closed result is true if no worker can receive the request, because the
+// application is held or no worker has it.
 func (t *Table) appHoldFor(f *Request, s *contextFilter, g *pathGroup) (h *fsm.AppHold, closed bool) {
 	for i := range t.maintenance.list {
 		c := &t.maintenance.list[i]
@@ -70,8 +70,8 @@ func isWithinContext(path, context string) bool {
 	return context == "/" || strings.HasPrefix(path, context) && (len(path) == len(context) || path[len(context)] == '/')
 }
 
-// admitsOnlyAlias reports whether every virtual host of g that s admits has name as its only alias.
-// A hold on that alias then covers the request, whatever its Host header.
+// admitsOnlyAlias reports whether the given name is the only alias of every virtual host of g that
+// the filter admits. A hold on that alias then covers the request, whatever its Host header.
 func (s *contextFilter) admitsOnlyAlias(g *pathGroup, name string) bool {
 	for i := range g.hostGroups {
 		if p := &g.hostGroups[i]; s.admits(p) && (len(p.aliases.names) != 1 || p.aliases.names[0] != name) {

@@ -17,24 +17,24 @@ type Node struct {
 	Number int64 // order of registration
 	Route  string
 
-	rank      *rank // the only data that most selections read
+	rank      *rank // availability and weight; the only node data that most selections read
 	routeHash uint64
 	record    atomic.Pointer[fsm.Node]
 	balancer  atomic.Pointer[Balancer]
 	inFlight  atomic.Int64
-	streams   atomic.Int64 // included in inFlight; see AddStreams
+	streams   atomic.Int64 // number of long-lived streams, which inFlight also counts; see AddStreams
 	elected   atomic.Uint64
 	denied    atomic.Int64   // number of consecutive denied requests; see Denies
 	counters  *routeCounters // shared with earlier registrations of the route
 
 	mu            sync.Mutex // guards the fields below and writes to rank
-	load          int        // load factor, committed or received while there was no leader; -1 while new
+	load          int        // load factor, which can be uncommitted while there is no leader; -1 for a new worker
 	enabled       int        // number of enabled contexts
 	supported     bool       // this binary supports the worker's protocol
 	removed       bool
 	suspect       bool
-	suspectReason string // human-readable reason for suspect
-	barred        bool   // receives no requests, even as a last resort
+	suspectReason string // human-readable reason why the worker is considered unreachable
+	barred        bool   // the worker receives no requests, even as a last resort
 	slow          bool
 }
 
@@ -62,8 +62,9 @@ func (n *Node) SessionCookie() string { return n.balancer.Load().Policy().Cookie
 // Suspect reports whether this replica cannot reach the worker.
 func (n *Node) Suspect() bool { return n.class()&classSuspect != 0 }
 
-// Doubt marks the worker as unreachable and reports whether that is a change. why is a short
-// human-readable reason. If barred is true, the worker receives no requests even as a last resort.
+// Doubt marks the worker as unreachable and reports whether that is a change. The why argument is a
+// short human-readable reason. If barred is true, the worker receives no requests even as a last
+// resort.
 func (n *Node) Doubt(why string, barred bool) (changed bool) { return n.setSuspect(true, why, barred) }
 
 // Trust marks the worker as reachable again and reports whether that is a change.
@@ -125,7 +126,8 @@ func (n *Node) update(f func()) {
 	n.updateRank()
 }
 
-// markRemoved ends the registration. It must be called through update.
+// markRemoved marks the node as removed. Call it only through Node.update, which holds the lock and
+// recomputes the rank.
 func (n *Node) markRemoved() { n.removed, n.enabled = true, 0 }
 
 func (n *Node) updateRank() {
@@ -148,7 +150,7 @@ func (n *Node) updateRank() {
 type Context struct {
 	Path     fsm.Path
 	inFlight atomic.Int64
-	ended    atomic.Int64 // see Ended
+	ended    atomic.Int64 // time at which the last request ended; see Ended
 }
 
 // InFlight returns the number of the context's in-flight requests on this replica.
@@ -168,7 +170,8 @@ type routeCounters struct {
 	nodes    []*Node // the current registration, and earlier ones that may have in-flight requests
 }
 
-// A contextID identifies a context within a worker. vhost is negative for a lingering context.
+// A contextID identifies a context within a worker. Its vhost field is negative for a lingering
+// context.
 type contextID struct {
 	vhost int
 	path  fsm.Path
@@ -226,9 +229,9 @@ func (t *routeCounters) isIdle() bool {
 	return !slices.ContainsFunc(t.nodes, func(n *Node) bool { return !n.isIdle() })
 }
 
-// inFlightByContext returns the non-zero in-flight counts. Callers poll it several times per second
-// for every worker, and many workers have thousands of contexts but no requests, so it skips the
-// contexts if the nodes are idle.
+// inFlightByContext returns the non-zero in-flight counts. It returns early if the worker has no
+// in-flight requests, because callers poll every worker several times per second, and a worker can
+// have thousands of contexts.
 func (t *routeCounters) inFlightByContext() map[contextID]int64 {
 	if t.isIdle() {
 		return nil

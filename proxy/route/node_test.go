@@ -168,7 +168,7 @@ func TestElapsedTimeFormat(t *testing.T) {
 	}
 }
 
-// The only worker receives a new session if and only if its Standing is Usable.
+// With a single worker, Decide sends it a new session if and only if Standing.Usable is true.
 func TestStandingAgreesWithDecide(t *testing.T) {
 	hold := func(op fsm.Op) fsm.Command { return fsm.Command{Op: op, Origin: fsm.FromOperator, Route: "w1"} }
 	for name, c := range map[string]struct {

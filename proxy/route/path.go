@@ -27,8 +27,8 @@ type PathOptions struct {
 // A Path is a parsed request target. Match and Target always denote the same resource, so the path
 // used for routing is the path that the worker receives.
 type Path struct {
-	Match     string // compared with contexts and rules: decoded, without path parameters, with empty segments
-	Collapsed string // Match without empty segments, or "" if it has none
+	Match     string // the path compared with contexts and rules: decoded, without path parameters; "//" is kept
+	Collapsed string // the Match path with "//" collapsed to "/", or "" if it contains no "//"
 	Target    string // forwarded to the worker: the encoded path with parameters, and the query; see Escape
 	sent      int    // length of the path in Target
 	params    bool   // the path has parameters
@@ -95,7 +95,8 @@ func (p *Path) Parse(target string, o PathOptions, scratch []byte) ([]byte, Reas
 	return p.decode(o, scratch)
 }
 
-// The classes of the bytes in a target. Parse relies on dotOrSlash being slash shifted left by one.
+// Byte classes of a request target, one bit each. dotOrSlash must be the bit after slash, because
+// Path.Parse detects "//" and "/." by shifting the previous byte's class left by one.
 const (
 	slash uint8 = 1 << iota
 	dotOrSlash
@@ -125,8 +126,8 @@ func buildByteClasses() (t [256]uint8) {
 	return t
 }
 
-// invalidByteReason returns the Reason for the first invalid byte of a target whose path ends at
-// end.
+// invalidByteReason returns the Reason for the first invalid byte of a target. The end argument is
+// the length of the target's path.
 func invalidByteReason(target string, end int) Reason {
 	for i := range len(target) {
 		switch class := byteClasses[target[i]]; {
@@ -143,13 +144,15 @@ func invalidByteReason(target string, end int) Reason {
 // segments or empty segments.
 func (p *Path) decode(o PathOptions, scratch []byte) ([]byte, Reason) {
 	var (
-		path                 = p.Sent()
-		start                = len(scratch)
-		b                    = slices.Grow(scratch, len(path))
-		from                 = start + 1 // start of the current segment's name in b
-		dots, empty, changed bool        // changed means that the forwarded path differs from the received one
+		path  = p.Sent()
+		start = len(scratch)
+		b     = slices.Grow(scratch, len(path))
+		from  = start + 1 // start of the current segment's name in b
+		// Whether the path has dot segments, has empty segments, and is forwarded in a different
+		// form than it was received.
+		dots, empty, changed bool
 	)
-	ends := func(last bool) { // classifies the segment that starts at from
+	ends := func(last bool) { // sets dots and empty for the segment that has just ended, b[from:]
 		switch len(b) - from {
 		case 0:
 			empty = empty || !last
@@ -165,7 +168,7 @@ func (p *Path) decode(o PathOptions, scratch []byte) ([]byte, Reason) {
 				ends(false)
 			}
 			from = len(b) + 1
-		case c == ';': // parameters are removed before decoding
+		case c == ';': // skip the path parameters, which are not part of the matched path
 			next := strings.IndexByte(path[i:], '/')
 			if next < 0 {
 				next = len(path) - i
@@ -208,7 +211,7 @@ func (p *Path) decode(o PathOptions, scratch []byte) ([]byte, Reason) {
 	case dots && !o.ResolveDots:
 		return scratch, DotSegment
 	case dots && empty && !merge:
-		return scratch, EmptySegment // Tomcat and Undertow would resolve this differently
+		return scratch, EmptySegment // Tomcat and Undertow would resolve this path to different resources
 	case dots || merge || changed:
 		why := None
 		if b, why = p.rebuildPath(b, start, o); why != None {
@@ -250,7 +253,7 @@ func (p *Path) rebuildPath(b []byte, start int, o PathOptions) ([]byte, Reason) 
 		case s.name == "." || s.name == "..":
 			if s.name == ".." {
 				if len(kept) == 0 {
-					return b, DotSegment // escapes the root
+					return b, DotSegment // ".." would lead above the root
 				}
 				kept = kept[:len(kept)-1]
 			}
@@ -280,8 +283,8 @@ func (p *Path) rebuildPath(b []byte, start int, o PathOptions) ([]byte, Reason) 
 	return b, None
 }
 
-// cutRaw splits the first segment off a raw path. If decoded is true, an encoded slash outside a
-// parameter also ends the segment.
+// cutRaw splits the first segment off a path that is still percent-encoded. If the decoded argument
+// is true, a %2F outside a path parameter also ends the segment.
 func cutRaw(path string, decoded bool) (first, rest string) {
 	param := false
 	for i := range len(path) {

@@ -25,10 +25,10 @@ type pathGroup struct {
 type hostGroup struct {
 	balancer      *Balancer
 	aliases       *aliasSet
-	ranks         []*rank     // ranks of the nodes in enabled; most selections read nothing else
+	ranks         []*rank     // the rank of each node in the enabled list; most selections read nothing else
 	enabled       []candidate // enabled contexts, sorted by key
 	base          int64       // node number of enabled[0]
-	setHash       uint64      // XOR of the route hashes of the nodes in enabled
+	setHash       uint64      // XOR of the route hashes of the nodes in the enabled list; selects the round-robin cursor
 	disabledCount int         // number of disabled contexts in notEnabled
 	notEnabled    []candidate // all other contexts, sorted by key
 	owner         *cowToken
@@ -42,7 +42,7 @@ type candidate struct {
 	status  contextStatus
 }
 
-const keyShift = 24 // position of the node number in a candidate's key
+const keyShift = 24 // number of bits by which the node number is shifted left in candidate.key
 
 // contextStatus determines which requests a context accepts. It extends fsm.Effective with
 // lingering.
@@ -61,7 +61,8 @@ func newGroup(e *cowToken, path string) *pathGroup {
 	return g
 }
 
-// mutable returns g if the update e created it, and otherwise a copy that e can modify.
+// mutable returns a group that the update identified by e can modify: g itself if that update
+// created it, and otherwise a copy.
 func (g *pathGroup) mutable(e *cowToken) *pathGroup {
 	if g.owner == e {
 		return g
@@ -209,8 +210,8 @@ func (p *hostGroup) enabledIndexOf(n *Node) int {
 	return -1
 }
 
-// indexAtCursor returns the index of the first candidate in p.enabled that the cursor has not
-// passed in its current round.
+// indexAtCursor returns the index of the first candidate in p.enabled that the round-robin cursor h
+// has not yet visited in its current round.
 func (p *hostGroup) indexAtCursor(h cursor) int {
 	first := h.firstKey()
 	if i := first>>keyShift - p.base; i > 0 && i < int64(len(p.enabled)) && p.enabled[i-1].key < first && p.enabled[i].key >= first {

@@ -12,7 +12,7 @@ type Reason uint8
 // The reasons. BadTarget through EmptySegment concern the request target and result in status 400.
 const (
 	None         Reason = iota
-	BadTarget           // does not start with "/"
+	BadTarget           // the target does not start with "/"
 	BadByte             // a control character, a space or "#"
 	BadEscape           // "%" without two hex digits
 	EncodedNUL          // %00
@@ -22,11 +22,11 @@ const (
 	EmptySegment        // "//", if removing it would change the matching context or rules
 
 	NoContext   // no worker has a context for the path and host
-	Unavailable // the longest context is stopped, held, or disabled for this request
+	Unavailable // the longest matching context is stopped, held, or disabled for this request
 	NoWorker    // the context exists, but no worker is available
 	Forced      // the session's worker is unavailable, and failover is not allowed
-	Rejected    // by a rule
-	Redirected  // by a rule
+	Rejected    // a rule rejects the request
+	Redirected  // a rule redirects the request
 
 	ToHTTPS       // a rule requires HTTPS
 	NotAllowed    // a rule denies the client's address
@@ -52,7 +52,7 @@ var reasons = [...]string{
 	OnHold:       "application out of service",
 }
 
-// ruleReasons are the reasons that refer to a rule.
+// ruleReasons holds the text of each Reason that a rule causes. %s stands for the rule.
 var ruleReasons = [len(reasons)]string{
 	Rejected:      "rejected by %s",
 	Redirected:    "redirected by %s",
@@ -68,8 +68,8 @@ func (r Reason) String() string {
 	return reasons[r]
 }
 
-// Cause describes d.Why. If a rule decided, the text identifies it by the same key as configuration
-// errors do.
+// Cause returns a description of d.Why. If a rule caused the response, the text identifies the rule
+// by its configuration key, such as shared.rules[2].
 func (d *Decision) Cause() string {
 	if format := ruleReasons[d.Why]; format != "" && d.rule != nil {
 		return fmt.Sprintf(format, d.Rule())

@@ -7,8 +7,8 @@ import (
 )
 
 // afterPrefix returns the part of the forwarded path that follows prefix. The path must start with
-// the segments of prefix, although they can be percent-encoded or have parameters. The parameters
-// of the last such segment, such as ;jsessionid=…, are part of the result.
+// the segments of prefix, although in the path they can be percent-encoded or have parameters. If
+// the last of those segments has parameters, such as ;jsessionid=…, the result starts with them.
 func (p *Path) afterPrefix(prefix string) string {
 	rest := p.Sent()
 	for range strings.Count(prefix, "/") {

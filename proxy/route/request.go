@@ -8,7 +8,7 @@ type Request struct {
 	Cookies []string // values of the Cookie headers, in order
 	Prefer  *Node    // the worker on which the client's connection is authenticating, or nil
 
-	MaxConnections int // per worker; selection skips a worker that has reached it; 0 means unlimited
+	MaxConnections int // connection limit per worker, at which selection skips the worker; 0 means unlimited
 
 	// Inputs for matching shared.rules.
 	Method      string
@@ -17,10 +17,10 @@ type Request struct {
 	HTTPS       bool // the client used HTTPS
 	Certificate bool // the client presented a valid certificate
 
-	host     string // see normalizeHost
+	host     string // the request's host, normalized by normalizeHost
 	tried    []*Node
 	narrowed *pathGroup // scratch memory for Table.narrowToHost
-	matched  *Matched   // nil until Match is called
+	matched  *Matched   // the rules that match the request; nil until Table.Match is called
 }
 
 // NewFacts returns a Request. host is the value of the Host header (or :authority), or "" if there

@@ -34,8 +34,8 @@ const (
 	classUp      availability = 0
 	classStandby availability = 1
 	classSuspect availability = 2
-	classOut     availability = 4 // down, new, or using an unsupported protocol
-	classRemoved availability = 8 // removed
+	classOut     availability = 4 // the worker is down, is new, or uses an unsupported protocol
+	classRemoved availability = 8 // the worker has been removed
 )
 
 func (r *rank) class() availability { return availability(r.n.Load() >> classShift) }
@@ -49,15 +49,16 @@ func (r *rank) set(c availability, load int, phase uint64) {
 	r.n.Store(uint64(c)<<classShift | step<<stepShift | phase%fullStep)
 }
 
-// position returns the node's step, and how far phase + round*step is past the last multiple of
-// fullStep. The node has a turn in that round if past < step.
+// position returns the node's step and the value past, which is (phase + round*step) modulo
+// fullStep. The node has a turn in the given round if past < step.
 func (r *rank) position(round uint64) (step, past uint64) {
 	n := r.n.Load()
 	step = n >> stepShift & (2*fullStep - 1)
 	return step, (round*step + n%fullStep) % fullStep
 }
 
-// roundsUntilTurn returns the number of rounds from round until the node's next turn.
+// roundsUntilTurn returns the number of rounds from the given round until the node's next turn, or
+// 0 if the node has a turn in that round.
 func (r *rank) roundsUntilTurn(round uint64) uint64 {
 	step, past := r.position(round)
 	if past < step {
@@ -66,9 +67,9 @@ func (r *rank) roundsUntilTurn(round uint64) uint64 {
 	return (fullStep - past + step - 1) / step
 }
 
-// A cursor is the round-robin position within a set of workers: the round, and the number of the
-// first node that the round has not passed. Each has 32 bits, so that both can be updated
-// atomically.
+// A cursor is the round-robin position within a set of workers: the current round, and the number
+// of the first node that this round has not yet visited. Each value has 32 bits, so that both fit
+// into one atomic word.
 type cursor uint64
 
 // cursorAfter returns the cursor after c has received a request in the given round.
@@ -78,13 +79,13 @@ func cursorAfter(round uint64, c *candidate) cursor {
 
 func (h cursor) round() uint64 { return uint64(h >> 32) }
 
-// firstKey returns the lowest candidate key that the current round has not passed.
+// firstKey returns the lowest candidate key that the current round has not yet visited.
 func (h cursor) firstKey() int64 { return int64(uint32(h)) << keyShift }
 
 // A cursorUpdate advances a cursor after a selection. Two concurrent selections can choose the same
 // worker, in which case the cursor advances only once.
 type cursorUpdate struct {
-	target *atomic.Uint64 // nil if round-robin was not used
+	target *atomic.Uint64 // the shared cursor to update; nil if round-robin was not used
 	next   cursor
 }
 
@@ -101,12 +102,12 @@ type roundRobinState struct {
 	cursors [1024]atomic.Uint64
 
 	mu   sync.Mutex
-	free []rank // preallocated for future nodes
+	free []rank // ranks that are preallocated for future nodes
 }
 
 // cursorFor returns the cursor of a set of nodes, given the XOR of their route hashes.
 func (s *roundRobinState) cursorFor(set uint64) *atomic.Uint64 {
-	return &s.cursors[set>>54] // the upper 10 bits
+	return &s.cursors[set>>54] // the upper 10 bits of the hash select one of the 1024 cursors
 }
 
 // allocRank allocates the rank of a new node. The ranks of consecutively registered nodes are

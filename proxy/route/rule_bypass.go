@@ -18,8 +18,8 @@ type RuleBypass struct {
 	Host string // the other host name; "" means any name that is not listed anywhere
 }
 
-// Limits on the work of Openings: the total number of paths checked, and the alternative host names
-// tried per path.
+// Limits on the work of Table.Openings: the total number of paths checked, and the number of
+// alternative host names tried per path.
 const (
 	maxBypassPaths = 20_000
 	maxBypassHosts = 10
@@ -94,8 +94,9 @@ func (r *rule) coveredPaths(contexts []string) func(yield func(string) bool) {
 	}
 }
 
-// findBypass returns another host name under which the client stranger reaches the application that
-// r blocks at path. It tries the names in others and the aliases of the application's workers.
+// findBypass returns another host name under which a client can reach the application that rule r
+// blocks at path. The stranger argument is the address of a blocked client. findBypass tries the
+// names in the others argument and the aliases of the application's workers.
 func (t *Table) findBypass(r *rule, stranger netip.Addr, path string, others []string) (host string, open bool) {
 	own := r.hosts[0]
 	if strings.HasPrefix(own, ".") {
@@ -134,7 +135,8 @@ type probeResult struct {
 	filter    contextFilter
 }
 
-// probeRoute routes a simulated request that matches r in everything but, possibly, the host.
+// probeRoute routes a simulated request for the given client, host and path. Its method, scheme and
+// port are chosen so that rule r matches them.
 func (t *Table) probeRoute(r *rule, client netip.Addr, host, path string) (a probeResult) {
 	f := Request{Method: "GET", Client: client, HTTPS: r.Scheme != "http", Port: t.probePort(r), host: host}
 	if len(r.Methods) > 0 {

@@ -16,8 +16,8 @@ type ruleHosts struct {
 // A ruleHost holds the rules for one host name.
 type ruleHost struct {
 	paths    rulePaths
-	allPorts bool      // at least one of the rules matches all ports
-	ports    []int     // the ports of the other rules
+	allPorts bool      // at least one of this host's rules matches all ports
+	ports    []int     // the ports listed by this host's port-specific rules
 	outer    *ruleHost // the rules for the most specific enclosing wildcard, or nil
 }
 
@@ -50,8 +50,8 @@ func newRuleHosts(rules []rule) (x ruleHosts) {
 	return x
 }
 
-// lookup returns the most specific rules for host, or nil. The outer links lead to the other rules
-// that match the host.
+// lookup returns the most specific rules for host, or nil. Follow ruleHost.outer from the result to
+// find the less specific wildcard rules that also match.
 func (x *ruleHosts) lookup(host string) *ruleHost {
 	if h := x.names[host]; h != nil {
 		return h
@@ -72,8 +72,8 @@ func (x *ruleHosts) lookupWildcard(host string, from int) *ruleHost {
 	return nil
 }
 
-// matchingRules appends to list, which must be empty, the rules that match the request with the
-// given path, in configuration order.
+// matchingRules returns the rules that match the request with the given path, in configuration
+// order. It appends them to the list argument, which must be empty.
 func (t *Table) matchingRules(f *Request, path string, list []*rule) []*rule {
 	named := false
 	for h := t.ruleHosts.lookup(f.host); h != nil; h = h.outer {
@@ -85,7 +85,7 @@ func (t *Table) matchingRules(f *Request, path string, list []*rule) []*rule {
 	list = t.ruleHosts.rest.appendMatching(list, f, path, named)
 	if len(list) > 1 {
 		slices.SortFunc(list, func(a, b *rule) int { return a.number - b.number })
-		list = slices.Compact(list) // a rule can list both a host and a wildcard that matches it
+		list = slices.Compact(list) // a rule appears twice if it lists both the host and a wildcard that matches the host
 	}
 	return list
 }
@@ -93,7 +93,7 @@ func (t *Table) matchingRules(f *Request, path string, list []*rule) []*rule {
 // rulePaths is a node of a radix tree. Each rule is stored under the common prefix of the paths
 // that it matches.
 type rulePaths struct {
-	label    string // the text between the parent and this node
+	label    string // the part of the path that leads from the parent to this node
 	rules    []*rule
 	initials string // first byte of the label of each child
 	children []*rulePaths
@@ -120,8 +120,9 @@ func (n *rulePaths) add(r *rule) {
 	n.rules = append(n.rules, r)
 }
 
-// appendMatching appends the matching rules of the tree, those with shorter paths first. If
-// skipOthers is true, it omits the rules for hosts that no rule lists.
+// appendMatching appends the rules in the tree that match the request, those with shorter paths
+// first. If skipOthers is true, it omits rules with the host "*", which apply only to hosts that no
+// rule lists.
 func (n *rulePaths) appendMatching(list []*rule, f *Request, path string, skipOthers bool) []*rule {
 	for rest := path; ; {
 		for _, r := range n.rules {

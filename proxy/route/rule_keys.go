@@ -33,7 +33,7 @@ const _ = keySet(1) << (keyCount - 1) // does not compile if there are more keys
 // ruleKeys describes every ruleKey. Packages config and fsm have corresponding tables.
 var ruleKeys = [keyCount]struct {
 	isSet    func(*fsm.Rule) bool
-	describe func(*rule) string // for Explain
+	describe func(*rule) string // describes the key's value for Explain
 }{
 	keyAction: {
 		isSet:    func(r *fsm.Rule) bool { return r.Action != "" },

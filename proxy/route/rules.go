@@ -15,7 +15,7 @@ import (
 // A rule is a compiled element of shared.rules. The fields that every request reads come first, so
 // that they share a cache line.
 type rule struct {
-	pathPrefix       string // copy of PathPrefix
+	pathPrefix       string // copy of Rule.PathPrefix, placed in the first cache line
 	number           int    // index in shared.rules
 	keys             keySet // the keys that the rule sets
 	hasNamedKeys     bool   // sets headers or error pages, where each name or status is a separate key
@@ -23,16 +23,16 @@ type rule struct {
 
 	fsm.Rule
 
-	hosts      []string // normalized
-	otherHosts bool     // hosts contains "*": also matches hosts that no rule lists
+	hosts      []string // Rule.Hosts in normalized form, without "*"
+	otherHosts bool     // Rule.Hosts contains "*", so the rule also matches hosts that no rule lists
 	clients    []netip.Prefix
 	allowed    []netip.Prefix
 	balancer   string
 
 	prefix      string // the part of the path that replace_prefix replaces and keep_path omits
-	public      string // prefix, percent-encoded
+	public      string // the prefix field, percent-encoded
 	replacement string // replace_prefix without a trailing slash
-	escaped     string // replacement, percent-encoded
+	escaped     string // the replacement field, percent-encoded
 
 	request, response rewrite.Headers
 }

@@ -18,10 +18,10 @@ type Matched struct {
 	Response rewrite.Headers // changes to the response headers
 
 	ruleForKey [keyCount]*rule // the rule that provides each key, or nil
-	effective  []*rule         // the rules that contribute something, in order
+	effective  []*rule         // the matching rules that earlier rules do not fully shadow, in configuration order
 	ambiguous  bool            // the path would match different rules without its empty segments
 
-	other []*rule // scratch memory for computing ambiguous
+	other []*rule // scratch memory for the rules that match the path without its empty segments
 	path  []byte  // scratch memory for the rewritten path
 }
 
@@ -82,8 +82,8 @@ func (m *Matched) Reset() {
 // Any reports whether any rule applies to the request.
 func (m *Matched) Any() bool { return len(m.effective) > 0 }
 
-// BodyBytes returns the matching rule's limit on the size of the request body, or def if no rule
-// sets one. A limit of 0 means unlimited.
+// BodyBytes returns the matching rule's limit on the size of the request body, or the argument if
+// no rule sets a limit. A limit of 0 means unlimited.
 func (m *Matched) BodyBytes(otherwise int64) int64 {
 	if r := m.ruleForKey[keyBodyBytes]; r != nil {
 		return *r.BodyBytes
@@ -91,8 +91,8 @@ func (m *Matched) BodyBytes(otherwise int64) int64 {
 	return otherwise
 }
 
-// ResponseTimeout returns the matching rule's read timeout for the worker's response, or def if no
-// rule sets one.
+// ResponseTimeout returns the matching rule's read timeout for the worker's response, or the
+// argument if no rule sets a timeout.
 func (m *Matched) ResponseTimeout(otherwise time.Duration) time.Duration {
 	if r := m.ruleForKey[keyResponseTimeout]; r != nil {
 		return time.Duration(r.ResponseTimeout) * time.Millisecond
@@ -203,11 +203,13 @@ func (r *rule) redirectLocation(p *Path) string {
 	if i := strings.IndexAny(to, "?#"); i >= 0 {
 		to, end = to[:i], to[i:]
 	}
-	if rest := p.afterPrefix(r.prefix); strings.HasPrefix(rest, "/") { // a leading "//" could redirect to another host
+	// Extra leading slashes are trimmed below, because a Location that starts with "//" would
+	// redirect to another host.
+	if rest := p.afterPrefix(r.prefix); strings.HasPrefix(rest, "/") {
 		to = strings.TrimSuffix(to, "/") + "/" + strings.TrimLeft(rest, "/")
 	}
 	switch {
-	case end == "?": // a bare "?" drops the query
+	case end == "?": // a redirect target that ends in a bare "?" drops the request's query
 		return to
 	case strings.HasPrefix(end, "?"): // the rule's query replaces the request's
 		return to + end

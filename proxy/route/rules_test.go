@@ -332,16 +332,17 @@ func TestRulesAllocateNothing(t *testing.T) {
 	}
 }
 
-// Openings finds applications that are blocked for some hosts but reachable under another name.
+// Table.Openings finds applications that a rule blocks for some hosts but that are reachable under
+// another host name.
 func TestRuleBypassesAreFound(t *testing.T) {
 	closed := fsm.Rule{Hosts: []string{"admin.example"}, PathPrefix: "/manager", AllowClients: []string{"10.0.0.0/8"}}
 	certificate := fsm.Rule{Hosts: []string{"*.in.example"}, PathPrefix: "/", ClientCertificate: "required"}
 	for what, c := range map[string]struct {
 		alias string // aliases of a self-registered worker
 		hosts string // hosts of a static worker; "" if there is none
-		use   string // use_alias
+		use   string // value of shared.use_alias
 		rules []fsm.Rule
-		want  string // rule, key, path and host
+		want  string // the expected bypass as "RULE KEY PATH by HOST", or "" if there is none
 	}{
 		"any name leads there":         {"localhost", "", "auto", []fsm.Rule{closed}, "0 allow_clients /manager by "},
 		"for the whole host":           {"localhost", "", "auto", []fsm.Rule{certificate}, "0 client_certificate /manager by "},

@@ -17,16 +17,16 @@ type selection struct {
 
 	connectionLimit int // workers that have reached this limit are skipped; set by skipFull
 
-	searched     bool         // a worker was searched for, so waiting for one can help
+	searched     bool         // failover looked for a worker; if it found none, the request can wait for WaitWorker
 	cursorUpdate cursorUpdate // the round-robin position after this selection
 }
 
 // sessionRoute holds what the table knows about a session's route.
 type sessionRoute struct {
 	node        *Node      // the session's worker, or nil if it is not registered
-	nodeContext *candidate // that worker's context; see candidateOf
-	own         *candidate // that worker's context, if it can accept the request
-	lastResort  *candidate // that worker's context, if the only obstacle is that it is unreachable
+	nodeContext *candidate // the session worker's candidate for the request's context; see candidateOf
+	own         *candidate // the session worker's candidate, if it can accept the request
+	lastResort  *candidate // the session worker's candidate, if it is eligible but unreachable
 	isMember    bool       // the route belongs to a node of this balancer
 	known       bool       // isMember is true, or the route has a domain tombstone
 	route       string     // the route that was resolved
@@ -57,7 +57,7 @@ const (
 	passStandby         // load factor 0; enabled, or disabled within the domain
 	passDisabled        // disabled, load factor > 0
 	passLast            // disabled, load factor 0
-	passSuspects        // offset of the same passes for unreachable workers
+	passSuspects        // added to one of the passes above if the worker is unreachable
 	passCount    = 2 * passSuspects
 )
 
@@ -97,9 +97,9 @@ func (e *selection) failOverWithinDomain() (*candidate, Reason) {
 	return nil, Forced
 }
 
-// selectWorker returns the best candidate of the first pass before end that has any, and that pass.
-// If there is no candidate, it returns nil and passCount. The balancing method orders the
-// candidates within a pass.
+// selectWorker tries the passes in order, up to but excluding the end argument. It returns the best
+// candidate of the first pass that has a candidate, and that pass. If there is no candidate, it
+// returns nil and passCount. The balancing method orders the candidates within a pass.
 func (e *selection) selectWorker(end int) (best *candidate, pass int) {
 	if best := e.selectFast(); best != nil {
 		return best, passEnabled

@@ -15,7 +15,7 @@ func TestRendezvousIsStable(t *testing.T) {
 	for i := range nodes {
 		a.start(t, i, "localhost", 100, "/app")
 	}
-	for i := nodes - 1; i >= 0; i-- { // a different registration order and different load factors
+	for i := nodes - 1; i >= 0; i-- { // the second replica has a different registration order and different load factors
 		b.start(t, i, "localhost", 1+i*7, "/app")
 	}
 	home := func(w *fixture, i int) string {

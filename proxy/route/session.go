@@ -2,11 +2,11 @@ package route
 
 import "strings"
 
-// A session iterates over the session IDs of a request, using the names that one balancer defines.
-// A request can have several, because browsers also send the cookies of other applications in the
-// same domain.
+// A session iterates over the session IDs of a request, using one balancer's cookie and path
+// parameter names. A request can have several IDs, because browsers also send the cookies of other
+// applications in the same domain.
 type session struct {
-	id           string // "" if there is none
+	id           string // the current session ID, or "" if there is none
 	base         string // the ID without its route; unchanged by failover
 	route        string // the worker's name: the text after the first dot
 	cookie       bool   // found in a cookie, not in the path
@@ -14,7 +14,7 @@ type session struct {
 
 	affinitySeen int // number of affinity cookie entries read
 	seen         int // number of IDs found so far
-	line         int // the search resumes at offset from in Cookies[line]
+	line         int // the cookie search resumes at Request.Cookies[line][from:]
 	from         int
 	cut          int // number of bytes at the end of the path that have been searched
 }
@@ -79,10 +79,9 @@ func trimQuotes(v string) string {
 	return v
 }
 
-// findCookie searches line, starting at from, for a cookie with the given name. The name must be at
-// the start of the line or follow ";", "," or whitespace, and the value ends at ";" or ",". It
-// returns the offset of the name and the bounds of the value; start equals end if there is no such
-// cookie.
+// findCookie searches line[from:] for a cookie with the given name. The name must be at the start
+// of the line or follow ";", "," or whitespace, and the value ends at ";" or ",". It returns the
+// offset of the name and the bounds of the value. The bounds are equal if there is no such cookie.
 func findCookie(line, name string, from int) (at, start, end int) {
 	for at = from; ; at = from {
 		if at >= len(line) || line[at] != name[0] {
@@ -153,7 +152,7 @@ func findParam(path, name string) (at, start, end int) {
 
 // StripSession implements StickySessionRemove: it removes every path parameter and cookie that has
 // the balancer's session name. It returns the new target and the Cookie headers that are not empty.
-// It does not modify cookies.
+// It does not modify the cookies argument.
 func StripSession(p *Path, cookies []string, names *Policy) (target string, lines []string) {
 	path := p.Sent()
 	for {

@@ -27,7 +27,7 @@ type Table struct {
 	paths          trie[*pathGroup]    // by context path
 	depths         []int32             // depths[i] is the number of context paths with i+1 segments; no trailing zeros
 	nodes          trie[*worker]       // by route; includes removed nodes until the state deletes them
-	aliases        trie[*aliasSetKeys] // by host name
+	aliases        trie[*aliasSetKeys] // for each host name, the alias sets that contain it
 	wildcardCount  int                 // number of wildcard names in all alias sets
 	exclusiveCount int                 // number of vhosts that serve only the hosts that they list
 	cookies        counterMap          // number of workers per affinity cookie; see countCookie
@@ -87,8 +87,8 @@ func (t *Table) Nodes() []*Node {
 	return t.sortedNodes(make([]*Node, 0, t.nodes.size), func(*Node) bool { return true })
 }
 
-// NodesThat is like Nodes, but returns only the nodes that satisfy is. It is faster than filtering
-// the result of Nodes, because it sorts only the matches.
+// NodesThat is like Nodes, but returns only the nodes that satisfy the predicate. It is faster than
+// filtering the result of Nodes, because it sorts only the matches.
 func (t *Table) NodesThat(is func(*Node) bool) []*Node { return t.sortedNodes(nil, is) }
 
 func (t *Table) sortedNodes(list []*Node, is func(*Node) bool) []*Node {
@@ -132,7 +132,7 @@ type InFlight struct {
 func (t *Table) InFlightAll() []InFlight {
 	var list []InFlight
 	for _, n := range t.NodesThat(func(n *Node) bool { return !n.counters.isIdle() }) {
-		left := n.counters.inFlightByPath() // not n.InFlight: the worker may have registered again
+		left := n.counters.inFlightByPath() // unlike n.InFlight, this includes requests from earlier registrations of the worker
 		if left == nil {
 			continue
 		}
@@ -179,20 +179,21 @@ func (t *Table) SetSuspect(n *Node, on bool) (changed bool) { return n.setSuspec
 // A contextFilter selects the host groups that can serve a request.
 type contextFilter struct {
 	alias          string // the registered alias that matches the request's host
-	byHost         bool   // admit only vhosts with this alias
-	checkExclusive bool   // require the alias of exclusive vhosts, even if byHost is false
+	byHost         bool   // admit only virtual hosts that have the alias above
+	checkExclusive bool   // admit an exclusive virtual host only if it has the alias, even if byHost is false
 	balancer       string // admit only this balancer; "" admits all
 }
 
-// findGroup returns the group of the longest matching context, or nil. It sets s to the filter that
-// results from use_alias and from balancer, which is a rule's balancer or "".
+// findGroup returns the group of the longest matching context, or nil. It also fills in the filter
+// s from shared.use_alias and the balancer argument, which is the balancer that a rule requires, or
+// "".
 func (t *Table) findGroup(s *contextFilter, host, path, balancer string) *pathGroup {
 	s.balancer = balancer
 	var g *pathGroup
 	if t.exclusiveCount == 0 {
 		g = t.longestMatch(path, s)
 		if t.useAlias == aliasNever || t.useAlias == aliasAuto && t.sets.size <= 1 || g != nil && g.index == nil && g.allHaveAlias(host) {
-			return g // aliases make no difference here
+			return g // filtering by alias would not change the result
 		}
 	}
 	name, known := t.aliasForHost(host)
@@ -203,7 +204,7 @@ func (t *Table) findGroup(s *contextFilter, host, path, balancer string) *pathGr
 	return g
 }
 
-// allHaveAlias reports whether every virtual host of g has the alias host.
+// allHaveAlias reports whether every virtual host of g has the given host as an alias.
 func (g *pathGroup) allHaveAlias(host string) bool {
 	for i := range g.hostGroups {
 		if !g.hostGroups[i].aliases.has(host) {
@@ -249,8 +250,8 @@ func (t *Table) longestMatch(path string, s *contextFilter) *pathGroup {
 	return nil
 }
 
-// deepestEnd returns the length of the longest prefix of path that could be a context path. Both
-// path and at least one context must be longer than "/".
+// deepestEnd returns the length of the longest prefix of path that could be a context path. The
+// caller must ensure that path is longer than "/" and that the table has a context other than "/".
 func (t *Table) deepestEnd(path string) int {
 	slashes := 0
 	for end := 1; end <= fsm.MaxContext; end++ {

@@ -26,7 +26,7 @@ func TestUpdateEqualsCompile(t *testing.T) {
 			for range rapid.IntRange(0, 3).Draw(rt, "commands") {
 				commands = append(commands, anyCommand(rt))
 			}
-			if rapid.IntRange(0, 3).Draw(rt, "reset") == 0 { // this produces lingering contexts
+			if rapid.IntRange(0, 3).Draw(rt, "reset") == 0 { // remove a worker and register it again, which produces lingering contexts
 				c := anyCommand(rt)
 				commands = append(commands,
 					fsm.Command{Op: fsm.OpRemove, Origin: fsm.FromWorker, Route: c.Route, Whole: true},
@@ -34,7 +34,7 @@ func TestUpdateEqualsCompile(t *testing.T) {
 			}
 			w.apply(rt, commands...)
 			if rapid.IntRange(0, 9).Draw(rt, "overlay") == 0 {
-				// An uncommitted override, which the next update of the node replaces.
+				// Apply an uncommitted override. The next update of the node must replace it.
 				c := anyCommand(rt)
 				if s, r := fsm.Preview(w.state, c); r.Changed {
 					if n := s.Node(c.Route); n != nil {
@@ -54,7 +54,8 @@ func TestUpdateEqualsCompile(t *testing.T) {
 				rt.Fatalf("an old table changed, from:\n%s\nto:\n%s", was, is)
 			}
 		}
-		// Update as after installing a snapshot.
+		// Update an early table directly to the final state, as a replica does after installing a
+		// snapshot.
 		var nodes []fsm.JVMRoute
 		var balancers []string
 		for _, s := range []*fsm.State{early.State(), w.state} {
@@ -72,7 +73,8 @@ func TestUpdateEqualsCompile(t *testing.T) {
 	})
 }
 
-// immutablePart removes from a dump the data that all versions of a table share.
+// immutablePart cuts a table dump off before its nodes, whose mutable data all versions of a table
+// share.
 func immutablePart(dump string) string {
 	for i := range dump {
 		if dump[i:i+6] == "\nnodes" {
@@ -175,7 +177,7 @@ func TestTrieBehavesLikeMap(t *testing.T) {
 
 // Keys with identical hashes share a slot.
 func TestTrieCollisions(t *testing.T) {
-	end := string(binary.LittleEndian.AppendUint64(nil, seeds[1])) // makes one factor of the hash multiplication 0
+	end := string(binary.LittleEndian.AppendUint64(nil, seeds[1])) // this key suffix cancels the seed in hashOf, so all keys that end with it collide
 	key := func(name string) string { return "twin" + name + end }
 	if hashOf(key("a")) != hashOf(key("b")) {
 		t.Fatal("these were meant to collide")

@@ -80,7 +80,8 @@ func (s *slot[V]) childIndex(shift int, hash uint64) (bit uint64, i int) {
 	return bit, bits.OnesCount64(s.used & (bit - 1))
 }
 
-// makeMutable copies s.slots, with capacity for one more, unless the update e owns them already.
+// makeMutable copies s.slots, with capacity for one more element, unless the cowToken e already
+// owns the slice.
 func (s *slot[V]) makeMutable(e *cowToken) {
 	if s.owner != e {
 		s.slots, s.owner = cloneWithSpare(s.slots), e
@@ -174,7 +175,7 @@ func hashOf(key string) uint64 {
 	for ; len(key) > 16; key = key[16:] {
 		h = mulFold(h^load64(key), seeds[1]^load64(key[8:]))
 	}
-	var a, b uint64 // the remaining bytes, possibly overlapping
+	var a, b uint64 // the last 0 to 16 bytes of the key; the two words can overlap
 	switch n := len(key); {
 	case n >= 8:
 		a, b = load64(key), load64(key[n-8:])

@@ -11,8 +11,8 @@ type Updater struct {
 	overrides map[fsm.JVMRoute]*fsm.State // per worker, the state with its uncommitted commands applied
 }
 
-// Reset returns the table for s, which need not succeed the previous state. Nodes that remain keep
-// their counters.
+// Reset returns the table for s, which can be any state, not only the successor of the previous
+// state. Nodes that remain keep their counters.
 func (u *Updater) Reset(t *Table, s *fsm.State) (*Table, []fsm.JVMRoute) {
 	clear(u.overrides)
 	var routes []fsm.JVMRoute
@@ -68,9 +68,9 @@ func (u *Updater) Override(t *Table, c fsm.Command) (*Table, []fsm.JVMRoute) {
 	return t.WithNode(n), []fsm.JVMRoute{c.Route}
 }
 
-// Agreed returns a table without the overrides of a worker whose commands are being committed
-// again. An entry that changes the worker also ends its overrides, but a command that changes
-// nothing produces no entry.
+// Agreed returns a table without the overrides of one worker. Call it once that worker's commands
+// can be committed again. Apply alone is not enough to end the overrides, because a command that
+// changes nothing produces no entry.
 func (u *Updater) Agreed(t *Table, r fsm.JVMRoute) (*Table, []fsm.JVMRoute) {
 	if _, ok := u.overrides[r]; !ok {
 		return nil, nil

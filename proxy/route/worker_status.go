@@ -27,12 +27,12 @@ const (
 type Standing struct {
 	Status string // one of the Status constants
 	Why    string // one line that explains why the worker does or does not receive new sessions
-	Reason string // Why without the in-flight count of a drained or held worker
+	Reason string // same text as the Why field, without the in-flight count of a drained or held worker
 	Usable bool   // can receive new sessions (a standby worker only if no other is available)
 }
 
-// Standing returns the status of a worker. An unknown route is reported as removed. now, in Unix
-// ms, is used for relative times such as "4m ago".
+// Standing returns the status of a worker. An unknown route is reported as removed. The now
+// argument is the current time in Unix ms, for relative times such as "4m ago".
 func (t *Table) Standing(r fsm.JVMRoute, now int64) Standing {
 	w, ok := t.nodes.get(string(r))
 	if !ok {
@@ -93,7 +93,7 @@ func (n *Node) Denies(yes bool) {
 	switch {
 	case yes:
 		n.denied.Add(1)
-	case n.denied.Load() != 0: // avoid a write to shared memory on every request
+	case n.denied.Load() != 0: // reset only if necessary, to avoid a write to shared memory on every request
 		n.denied.Store(0)
 	}
 }
