@@ -80,7 +80,7 @@ func runLocalCluster(ctx context.Context, name string, args []string, stdout, st
 		}
 	}
 	if c.Seed == 0 {
-		c.Seed = 1 + rand.Uint64N(1e9) // short enough to type
+		c.Seed = 1 + rand.Uint64N(1e9) // keep the seed short enough to type
 	}
 	c.Repeat = textfmt.Command("go", "run", "./jepsen-lite", "run").Flag("--seed", fmt.Sprint(c.Seed)).Flag("--for", c.For.String()).
 		Flag("--replicas", fmt.Sprint(c.Replicas)).Flag("--workers", fmt.Sprint(c.Workers)).

@@ -54,7 +54,7 @@ func reportVerdicts(dir string, r *check.Run, verdicts []check.Verdict, stdout, 
 	return p.Verdict.ExitCode()
 }
 
-// printVerdicts prints the verdicts. Checks that were inconclusive or left out for the same reason
+// printVerdicts prints the verdicts. Checks that were inconclusive or skipped for the same reason
 // share one line at the end.
 func printVerdicts(w io.Writer, verdicts []check.Verdict) {
 	const most = 10

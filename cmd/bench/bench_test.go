@@ -19,7 +19,7 @@ func TestFlagsSelectScenariosAndPeers(t *testing.T) {
 	for _, c := range []struct {
 		args  string
 		wrong string // substring of the expected error
-		want  string // scenarios, peers, series
+		want  string // the selected scenarios, peers and series, separated by spaces
 	}{
 		{args: "-scenarios tls,get1k -peers quorate,nginx -pinned no", want: "get1k,tls nginx,quorate unpinned"},
 		{args: "-short", want: "get1k,get100k,post10k,connect haproxy,nginx,quorate pinned"},
@@ -111,7 +111,7 @@ func TestConfigurationsRenderForAllPeers(t *testing.T) {
 	}
 }
 
-// With AJP, the same proxies are configured to reach the same workers over that protocol.
+// An AJP scenario configures the proxies to reach the usual workers over AJP instead of HTTP.
 func TestConfigurationsAJP(t *testing.T) {
 	var workers []worker
 	for i := range 4 {
@@ -180,7 +180,8 @@ func TestChildProcessesAreCountedAndStopped(t *testing.T) {
 	}
 }
 
-// Concurrent runs would distort each other's measurements.
+// Only one benchmark can run on a host, because concurrent runs would distort each other's
+// measurements.
 func TestHostLockExcludesSecondRun(t *testing.T) {
 	name := t.TempDir() + "/lock"
 	first, err := acquireHostLock(t.Context(), name, io.Discard)

@@ -17,12 +17,12 @@ import (
 // client is one connection of an epollLoad. It has at most one request in flight.
 type client struct {
 	number   int // index in epollLoad.clients
-	fd       int // -1 if not connected
+	fd       int // socket descriptor, or -1 if not connected
 	request  []byte
 	sent     int       // bytes of request written so far
 	due      time.Time // when the request was due; latency is measured from here
 	busy     bool
-	writing  bool // also registered for EPOLLOUT
+	writing  bool // the socket is also registered for EPOLLOUT
 	response responseChecker
 	echoed   int // for WebSocket, bytes of the echoed frame received so far
 	idle     bool
@@ -35,11 +35,13 @@ type epollLoad struct {
 	to      unix.SockaddrInet4
 	epoll   int
 	clients []*client // idle clients come first
-	free    []*client // at a fixed rate, the clients without a request in flight, oldest first
+	// free holds the clients without a request in flight, longest waiting first. It is used only at
+	// a fixed request rate.
+	free    []*client
 	buffer  []byte
 	want    []byte
 	frame   []byte // for WebSocket, the expected echo
-	sending bool   // false at the end, while waiting for the last responses
+	sending bool   // false once the load has ended and only waits for the last responses
 	binds   uint32
 
 	responses int
@@ -81,7 +83,7 @@ func loadRaw(j *Job) (Result, error) {
 	return l.run()
 }
 
-// connectAll connects all clients. Those that will stay idle send one request.
+// connectAll connects all clients. Each idle client also sends its only request.
 func (l *epollLoad) connectAll() error {
 	l.sending = true
 	for i := range l.Idle {
@@ -186,8 +188,8 @@ func (l *epollLoad) runUntil(end time.Time) error {
 	}
 }
 
-// sendDue sends the requests that are due while clients are free, and returns the time until the
-// next request is due.
+// sendDue sends every request that is due, as long as a free client is available. It returns the
+// time until the next request is due.
 func (l *epollLoad) sendDue(now time.Time) (time.Duration, error) {
 	for len(l.free) > 0 {
 		due := l.start.Add(time.Duration(l.sent) * time.Second / time.Duration(l.Rate))
@@ -204,8 +206,8 @@ func (l *epollLoad) sendDue(now time.Time) (time.Duration, error) {
 	return time.Second, nil
 }
 
-// pollOnce waits up to wait for events and handles them. If must is set, it returns an error when
-// there are none.
+// pollOnce waits for epoll events, at most for the given duration, and handles them. If the must
+// argument is true, a timeout without events is an error.
 func (l *epollLoad) pollOnce(wait time.Duration, must bool) error {
 	var events [256]unix.EpollEvent
 	n, err := epollWait(l.epoll, events[:], wait)

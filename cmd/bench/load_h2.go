@@ -54,8 +54,8 @@ type h2Stream struct {
 	got    int  // response body bytes received
 }
 
-// newH2Client returns the client for connection i of j, with the given number of stream slots and
-// read buffer size.
+// newH2Client returns the client for the job's ith connection, with the given number of stream
+// slots and read buffer size.
 func newH2Client(conn *tls.Conn, j *Job, i, streams, buffer int) (*h2Client, error) {
 	c := &h2Client{conn: conn, in: bufio.NewReaderSize(conn, buffer), want: wantBody(j.Path), body: pattern(j.Body),
 		streams: make([]h2Stream, streams), nextID: 1, window: h2FirstWindow, initialWindow: h2FirstWindow}
@@ -105,8 +105,8 @@ func (c *h2Client) exchangeSettings() error {
 	return c.applySettings(settings)
 }
 
-// runRequests keeps a request in flight in every slot. It calls more after each response, and stops
-// sending once more returns false. It returns when all responses have arrived.
+// runRequests keeps a request in flight in every stream slot. After each response it calls the more
+// callback, and stops sending once that returns false. It returns when all responses have arrived.
 func (c *h2Client) runRequests(more func() bool) error {
 	busy := len(c.streams)
 	for i := range c.streams {

@@ -63,7 +63,7 @@ func loadIdle(j *Job) (r Result, err error) {
 	return r, nil
 }
 
-// idleConn is a mostly idle connection.
+// idleConn is a connection that stays idle while the proxy's memory is measured.
 type idleConn struct {
 	net.Conn
 	h2 *h2Client // nil for HTTP/1.1
@@ -97,7 +97,7 @@ func (c *idleConn) roundTrip(j *Job, i int, a *responseChecker, buffer []byte) e
 	return c.h2.runRequests(func() bool { return false })
 }
 
-// forEachConn calls do for every connection, with j.Clients calls running concurrently.
+// forEachConn runs the do callback for every connection, with j.Clients calls running concurrently.
 func forEachConn(j *Job, do func(i int, a *responseChecker, buffer []byte) error) error {
 	want := wantBody(j.Path)
 	numbers := make(chan int, j.Idle)

@@ -16,8 +16,8 @@ import (
 	"github.com/quorate/quorate/internal/base/childproc"
 )
 
-// Job describes one load on one proxy. A child process reads it as JSON from standard input and
-// writes a Result to standard output.
+// Job describes the load to generate against one proxy. A child process reads the Job as JSON from
+// standard input and writes a Result to standard output.
 type Job struct {
 	Kind    string // "http", "websocket", "tls", "h2", "idle", "idletls" or "idleh2"
 	Address string // the proxy's host:port
@@ -27,20 +27,20 @@ type Job struct {
 	Path    string
 	Body    int      // size of the request body in bytes
 	Hosts   []string // Host headers, assigned to connections in turn; default localhost
-	Cookies []string // optional; every second connection sends one of them
+	Cookies []string // optional session cookies; every second connection sends one
 	CA      []byte   // for TLS, the only accepted certificate, in DER
 
-	Clients int           // active connections; for idle kinds, how many connect concurrently
-	Idle    int           // connections that send one request and then stay open
+	Clients int           // number of active connections; for the idle* kinds, of concurrent connects
+	Idle    int           // number of connections that send one request and then stay open
 	NewConn bool          // use a new connection for every request
 	Rate    int           // total requests per second; if 0, each client sends as soon as it has a response
 	Streams int           // for h2, requests in flight per connection
 	Warm    time.Duration // warm-up before the measurement
 	Measure time.Duration
-	Hold    time.Duration // for idle kinds, the time from the last request until memory is measured
+	Hold    time.Duration // for the idle* kinds, the delay between the last request and measuring memory
 	// Patience is how long to wait for the last responses after the load ends. The default is 5 s.
 	Patience time.Duration
-	Slow     string // the worker whose responses are excluded from Result.Others
+	Slow     string // name of the slow worker, whose responses are excluded from Result.Others
 }
 
 // Result is the outcome of a Job. Err is empty only if every response was correct.
@@ -50,10 +50,10 @@ type Result struct {
 	Seconds  float64 // duration of the measurement
 	CPU      float64 // user and system CPU seconds of all proxy processes during the measurement
 	RSS      int64   // resident bytes of all proxy processes at the end of the measurement
-	Before   int64   // for idle kinds, resident bytes before the first connection
-	Total    int     // correct responses during the whole job; the access log must have them all
-	All      Latency // measured from when each request was due; set only if Rate > 0
-	Others   Latency // like All, but excluding the worker Job.Slow
+	Before   int64   // for the idle* kinds, resident bytes before the first connection
+	Total    int     // correct responses including warm-up; the access log must list them all
+	All      Latency // latency from each request's due time; set only if Job.Rate > 0
+	Others   Latency // like the All field, but without the responses of the worker Job.Slow
 }
 
 // Latency holds percentiles in microseconds.

@@ -169,7 +169,8 @@ func TestInvalidResponseFailsLoad(t *testing.T) {
 			j := Job{Kind: "http", Address: address, PID: os.Getpid(), Method: http.MethodGet, Path: pathKB,
 				Clients: 1, Measure: late, Patience: late}
 			if c.idle {
-				// The next request is due after a second. The load ends when it notices the close.
+				// Send one request per second, so that the connection is idle when the server
+				// closes it. The load then fails long before the minute is over.
 				j.Rate, j.Measure = 1, time.Minute
 			}
 			if r := runLoad(t, &j); !strings.Contains(r.Err, c.says) {

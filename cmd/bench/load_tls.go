@@ -14,10 +14,10 @@ import (
 	"time"
 )
 
-// clientTLS returns the TLS configuration of all loads. It uses a version and a key exchange that
-// every proxy supports, and no session resumption, so that all proxies do the same work. The
-// certificate is compared instead of verified, because verification costs the client's CPU time,
-// not the proxy's.
+// clientTLS returns the load generator's TLS configuration. It uses a version and a key exchange
+// that every proxy supports, and no session resumption, so that all proxies do the same work. The
+// server certificate is only compared with the expected one, because full verification would waste
+// the client's CPU time.
 func clientTLS(ca []byte, protocols ...string) *tls.Config {
 	return &tls.Config{
 		ServerName:         "localhost",
@@ -61,7 +61,7 @@ type loadState struct {
 	dials     atomic.Uint32
 }
 
-// run calls work repeatedly in one goroutine per client, and measures the result.
+// run calls the work function in a loop, in one goroutine per client, and returns the measurements.
 func (c *loadState) run(work func(i int) error) (r Result, err error) {
 	var group sync.WaitGroup
 	failed := make(chan error, c.Clients)

@@ -43,8 +43,8 @@ func websocketFrame(payload, mask []byte) []byte {
 	return b
 }
 
-// upgradeWebSocket performs the WebSocket handshake on c. Afterwards, the request of c is a frame,
-// and the response must echo its message.
+// upgradeWebSocket performs the WebSocket handshake on c. From then on, c sends a WebSocket frame
+// instead of an HTTP request, and expects an echo of the frame's message.
 func (l *epollLoad) upgradeWebSocket(c *client, i int) error {
 	if err := l.connect(c); err != nil {
 		return err

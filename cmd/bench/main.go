@@ -53,7 +53,7 @@ type options struct {
 	rerun     bool
 	to        string    // optional directory for performance.svg and the tables of performance.md
 	json      string    // optional file for the results of every round
-	keep      bool      // keep the results of other scenarios in that file
+	keep      bool      // keep the results of other scenarios in the JSON file
 	binary    string    // the quorate binary; if empty, it is built from ./cmd/quorate
 	against   string    // optional second quorate binary to compare with
 	profiles  *profiles // nil unless profiling

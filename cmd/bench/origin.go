@@ -27,8 +27,8 @@ const (
 	pathEcho    = contextReal + "/echo"  // WebSocket echo
 	pathLogin   = contextReal + "/login" // starts a session on this worker
 	pathHead    = contextReal + "/head"  // echoes the request headers
-	pathShopKB  = "/shop/1k"             // each host's rules rewrite it to pathKB
-	pathDelay   = "/delay/"              // sent directly to a worker, with a duration, to delay its later responses
+	pathShopKB  = "/shop/1k"             // rewritten to pathKB by the rules of each virtual host
+	pathDelay   = "/delay/"              // followed by a duration; sent directly to a worker to delay its later responses
 
 	postBody     = 10 * 1024
 	sinkResponse = "10240 bytes, all right\n"
@@ -39,10 +39,11 @@ type worker struct {
 	Name, Address string
 }
 
-// originMain is the main function of the child process that runs all workers. Four listen on
-// 127.0.0.1. The additional ones get no traffic and have their own addresses. It prints the
-// addresses as one line of JSON, and exits when standard input is closed. args are the number of
-// additional workers and the AJP packet size, which is 0 for HTTP.
+// originMain is the main function of the child process that runs all workers. Four workers listen
+// on 127.0.0.1. Any additional workers get no traffic and each have their own IP address. The
+// process prints the workers' addresses as one line of JSON, and exits when standard input is
+// closed. The arguments are the number of additional workers and the AJP packet size, which is 0
+// for HTTP.
 func originMain(args []string) int {
 	count, more, packet := 4, 0, 0
 	if len(args) == 2 {
@@ -90,8 +91,8 @@ func newWorkerServer(name string, packet int) *workerServer {
 	return s
 }
 
-// buildResponse returns a complete serialized response. more holds alternating header names and
-// values.
+// buildResponse returns a complete serialized response. The variadic arguments are additional
+// headers, as alternating names and values.
 func (s *workerServer) buildResponse(kind string, body []byte, more ...string) []byte {
 	lines := append([]string{"X-Worker", s.name, "Content-Type", kind}, more...)
 	lines = append(lines, "Content-Length", strconv.Itoa(len(body)), "Date", "Thu, 01 Jan 2026 00:00:00 GMT")

@@ -19,7 +19,8 @@ const (
 )
 
 // ajpResponse returns a serialized response: SEND_HEADERS, as many SEND_BODY_CHUNK packets as the
-// packet size requires, and END_RESPONSE. lines holds alternating header names and values.
+// packet size requires, and END_RESPONSE. The variadic arguments are alternating header names and
+// values.
 func ajpResponse(packet int, body []byte, lines ...string) []byte {
 	head := []byte("\x04\x00\xc8\x00\x03200\x00")
 	head = binary.BigEndian.AppendUint16(head, uint16(len(lines)/2))
@@ -141,8 +142,8 @@ func parseAJP(p []byte) (method, target, client string, ok bool) {
 	return method, texts[1], texts[2], true
 }
 
-// readUploadAJP reads the body of a POST and verifies every byte. The proxy sends the first packet
-// without a GET_BODY_CHUNK.
+// readUploadAJP reads the body of a POST and verifies every byte. The proxy sends the first body
+// packet unprompted; each further packet must be requested with GET_BODY_CHUNK.
 func (s *workerServer) readUploadAJP(c net.Conn, r *bufio.Reader) error {
 	for got := 0; got < postBody; {
 		if got > 0 {

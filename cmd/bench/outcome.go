@@ -15,7 +15,7 @@ type Outcome struct {
 	Scenario string
 	Title    string
 	Series   string
-	Err      string  `json:",omitempty"` // an error that invalidates all cells
+	Err      string  `json:",omitempty"` // an error that invalidates the results of all proxies
 	Again    bool    `json:",omitempty"` // this is the second attempt, after a goal was missed
 	Others   float64 // fraction of the CPUs that other programs used during the scenario
 	Cells    []*Cell
@@ -29,7 +29,7 @@ const maxOtherCPU = 0.05
 // Cell is the result of one proxy in one scenario.
 type Cell struct {
 	Peer   string
-	Err    string `json:",omitempty"` // a response was incorrect or missing, which invalidates the rounds
+	Err    string `json:",omitempty"` // describes an incorrect or missing response, which invalidates Rounds
 	Rounds []Result
 }
 
@@ -37,8 +37,8 @@ type Cell struct {
 type Verdict struct {
 	Figure string  // the metric, such as "CPU" or "p99"
 	Over   string  // the proxy that the goal is relative to, or "" for an absolute goal
-	Most   float64 // the upper limit
-	Got    float64 // 0 if it could not be measured
+	Most   float64 // the goal's upper limit
+	Got    float64 // the measured value, or 0 if it could not be measured
 	Met    bool
 }
 
@@ -73,7 +73,8 @@ func (c *Cell) medianOf(f figure) (float64, bool) {
 	return median(values), true
 }
 
-// medianRatio returns the median, over all rounds, of the metric f of peer divided by that of over.
+// medianRatio compares two proxies by the metric f. For each round it divides the first proxy's
+// value by the second's, and returns the median of these ratios.
 func (o *Outcome) medianRatio(peer, over string, f figure) (float64, bool) {
 	a, b := o.cellOf(peer), o.cellOf(over)
 	_, okA := a.medianOf(f)

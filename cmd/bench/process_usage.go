@@ -113,8 +113,8 @@ func measureOtherCPU() func() float64 {
 	}
 }
 
-// treeRSS returns the resident memory of pid and its descendants in bytes: the sum of their private
-// memory, plus the largest amount that any of them may share.
+// treeRSS returns the resident memory of pid and its descendants in bytes. Private memory is
+// summed. File-backed and shared memory is counted only once, for the process that has the most.
 func treeRSS(pid int) (int64, error) {
 	all, err := localcluster.Tree(pid)
 	if err != nil {

@@ -33,7 +33,7 @@ type setup struct {
 	Connections int // required number of concurrent connections
 	Files       int // open file limit
 	Groups      []group
-	Table       bool     // Groups holds the large worker table
+	Table       bool     // the Groups field holds the large table of 1,000 workers
 	Packet      int      // AJP packet size in bytes, or 0 for HTTP workers
 	Hosts       []string // virtual hosts, each with its own rules
 	Register    bool     // workers register over MCMP
@@ -53,17 +53,17 @@ type module struct{ Name, File string }
 type peer struct {
 	name     string
 	title    string
-	program  string   // searched in PATH and the sbin directories; empty if the benchmark provides it
+	program  string   // binary name, looked up in PATH and sbin; empty if the benchmark provides the binary
 	version  []string // arguments that print the version
 	conf     string   // template file in conf/
 	args     func(s *setup) []string
 	register bool
-	bare     bool   // no access log and no sticky sessions
-	optional string // if set, the proxy is measured only if this file exists
+	bare     bool   // the proxy has no access log and no sticky sessions
+	optional string // if set, the path of a file that must exist for the proxy to be measured
 	modules  []string
 }
 
-// against is the name of the peer that is another build of quorate.
+// against is the peer name of the second quorate build, which the -against flag specifies.
 const against = "against"
 
 const httpdModules = "/usr/lib/apache2/modules/"
@@ -173,8 +173,9 @@ func contextMap(groups []group) []byte {
 	return b.Bytes()
 }
 
-// groupsOf assigns contexts to workers. The first four serve the context that the load requests.
-// With table set, the others form groups of about 50 workers with 50 contexts each.
+// groupsOf assigns contexts to workers. The first four workers serve the context that the load
+// generator requests. If the table argument is true, the remaining workers form groups of about 50,
+// with 50 contexts each.
 func groupsOf(workers []worker, table bool) []group {
 	groups := []group{{Name: "g0", Workers: workers[:4], Contexts: []string{contextReal}}}
 	if !table {

@@ -31,7 +31,7 @@ type proxyProcess struct {
 	cookies      []string // a session cookie for each worker, in this proxy's format
 	end          context.CancelFunc
 	ended        sync.WaitGroup
-	failed       error // the registrar's error; read only after ended
+	failed       error // the registrar's error; read it only after ended.Wait has returned
 	wantLogLines int   // number of requests that the access log must contain
 }
 
@@ -118,7 +118,7 @@ func (r *proxyProcess) awaitListener(ctx context.Context, port int) error {
 func (r *proxyProcess) stop() error {
 	r.end()
 	r.ended.Wait()
-	_ = r.process.Stop(5 * time.Second) // exit codes differ between proxies
+	_ = r.process.Stop(5 * time.Second) // ignore the exit code, which differs between proxies
 	if r.failed != nil {
 		return fmt.Errorf("%s: %w", r.peer.name, r.failed)
 	}

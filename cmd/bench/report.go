@@ -182,7 +182,8 @@ const (
 	endFigures   = "<!-- /bench -->"
 )
 
-// replaceFigures replaces the text between the two markers in page with figures.
+// replaceFigures returns the page with the text between the beginFigures and endFigures markers
+// replaced by the given figures.
 func replaceFigures(page, figures []byte) ([]byte, error) {
 	before, rest, ok := bytes.Cut(page, []byte(beginFigures))
 	_, after, ended := bytes.Cut(rest, []byte(endFigures))
@@ -233,7 +234,8 @@ func formatCPU(o *Outcome, c *Cell) string {
 	return text
 }
 
-// formatThroughput omits scenarios that send requests at a fixed rate.
+// formatThroughput formats a proxy's request rate. It returns a dash for scenarios that send
+// requests at a fixed rate.
 func formatThroughput(o *Outcome, c *Cell) string {
 	if hasLatency(o) {
 		return "–"
@@ -305,8 +307,8 @@ func (r *Report) proxyColumns(format cellFormat) (columns []column) {
 	return columns
 }
 
-// writeTable writes a row for each wanted scenario and series, or nothing if there is none. Rows of
-// the same scenario are adjacent.
+// writeTable writes a table with a row for each outcome that the wanted function accepts, or
+// nothing if there is no such outcome. Rows of the same scenario are adjacent.
 func (r *Report) writeTable(b *bytes.Buffer, caption string, wanted func(*Outcome) bool, columns []column) {
 	var titles []string
 	for _, o := range r.Outcomes {

@@ -67,7 +67,7 @@ func TestRatioIsComputedWithinRound(t *testing.T) {
 func TestMissedGoalSetsExitCode(t *testing.T) {
 	o := sampleOutcome()
 	o.evaluateGoals()
-	if len(o.Verdicts) != 2 || o.Verdicts[0].Met || !o.Verdicts[1].Met { // the goals are 0.85 of haproxy and 0.25 of httpd
+	if len(o.Verdicts) != 2 || o.Verdicts[0].Met || !o.Verdicts[1].Met { // the CPU goals are 0.85 times haproxy's and 0.25 times httpd's
 		t.Errorf("%v", o.Verdicts)
 	}
 	r := &Report{Outcomes: []*Outcome{o}}

@@ -46,7 +46,7 @@ func (b *bench) run(ctx context.Context) error {
 	for _, s := range b.series {
 		for _, sc := range b.scenarios {
 			if sc.memory && s != b.series[0] {
-				continue // memory use does not depend on the CPUs
+				continue // measure memory only once, because CPU pinning does not affect it
 			}
 			if err := ctx.Err(); err != nil {
 				return err
@@ -154,14 +154,14 @@ func (b *bench) measureRound(ctx context.Context, s series, sc *scenario, r *pro
 	}
 	j.Warm, j.Measure = b.duration/5, b.duration
 	if j.Rate > 0 {
-		j.Measure *= 2 // so that the 10 ms resolution of CPU time is negligible
+		j.Measure *= 2 // measure longer, so that the 10 ms resolution of CPU time is negligible
 	}
 	if sc.memory {
 		j.Measure = 0
 		if b.short {
 			j.Hold, j.Idle = 5*time.Second, 2000
 		}
-		j.Idle = min(j.Idle, r.setup.Connections-500) // a proxy may need two descriptors per connection
+		j.Idle = min(j.Idle, r.setup.Connections-500) // stay below the proxy's connection limit
 	}
 	profiled := b.profiles.startProfile(ctx, sc, r, j.Measure)
 	res := b.runJob(ctx, j, s.load)

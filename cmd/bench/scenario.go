@@ -121,8 +121,8 @@ var (
 	idle   = figure{"idle", "bytes per idle connection", func(r Result) float64 { return float64(r.RSS-r.Before) / float64(r.Requests) }}
 )
 
-// goal is an upper limit on one of quorate's metrics. It is relative to the same metric of the
-// proxy over in the same round, or absolute if over is empty.
+// goal is an upper limit on one of quorate's metrics. If the "over" field names another proxy, the
+// limit is a ratio to that proxy's value in the same round. Otherwise the limit is absolute.
 type goal struct {
 	scenario string
 	figure   figure

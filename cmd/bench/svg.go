@@ -17,7 +17,7 @@ const (
 	picGap      = 36
 	picColumn   = (picWidth - 2*picMargin - picGap) / 2
 	picLabels   = 96 // width of the names to the left of the bars
-	picNumbers  = 40 // width of the numbers to their right
+	picNumbers  = 40 // width of the numbers to the right of the bars
 	picBar      = 11
 	picRow      = 16
 	picHead     = 26 // height of a chart's title
@@ -35,7 +35,7 @@ type chart struct {
 type bar struct {
 	name  string
 	value float64
-	unit  string // for HAProxy, the absolute value that corresponds to 1
+	unit  string // on HAProxy's bar only: the absolute value that a ratio of 1 stands for
 	ours  bool
 }
 

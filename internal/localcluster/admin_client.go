@@ -106,7 +106,7 @@ func (r *Replica) Worker(ctx context.Context, name string) (*admin.Worker, error
 	return nil, err
 }
 
-// Metric returns the sum of a metric's samples whose labels contain every string in having. It
+// Metric returns the sum of a metric's samples whose labels contain all of the given strings. It
 // returns 0 if no sample matches.
 func (r *Replica) Metric(ctx context.Context, name string, having ...string) (sum float64, err error) {
 	resp, err := r.get(ctx, "/metrics")
@@ -152,7 +152,7 @@ func (r *Replica) Run(args ...string) (code int, stdout, stderr string, err erro
 type Answer struct {
 	Status int
 	Type   string // the error type: SYNTAX, MEM or GENERAL
-	Age    string // if set, the replica has no quorum and the reply may be this many seconds old
+	Age    string // the Age header in seconds; set if the replica has no quorum and the reply may be stale
 	Body   string
 	Took   time.Duration
 }

@@ -29,12 +29,12 @@ import (
 type Config struct {
 	Program  string   // path of the quorate binary
 	Dir      string   // directory for the files of all replicas
-	Replicas int      // a single replica gets no cluster section
+	Replicas int      // number of replicas; a single replica runs standalone
 	Set      []string // KEY=VALUE settings, passed to every replica with --set
 
 	Network *Network // carries the traffic between replicas; if nil, they connect directly
 
-	UsualPorts bool          // count up from the documented ports 8080, 6666 and 7302 if they are free
+	UsualPorts bool          // number the ports upward from the documented 8080, 6666 and 7302, if those are free
 	HTTP2      bool          // also accept cleartext HTTP/2 from clients
 	LogFormat  string        // default json
 	Drain      time.Duration // replica.drain_timeout; default 20 s
@@ -117,8 +117,8 @@ func (c *Cluster) newReplica(name string) (*Replica, error) {
 	return r, nil
 }
 
-// Configure writes the configuration file of r. section holds additional lines for its cluster
-// section. If section is empty, r gets no cluster section and runs standalone.
+// Configure writes the configuration file of r. The section argument holds additional lines for the
+// file's cluster section. If it is empty, the file gets no cluster section and r runs standalone.
 func (c *Cluster) Configure(r *Replica, section string) error {
 	traffic := strconv.Quote(r.Traffic)
 	if c.HTTP2 {

@@ -47,7 +47,8 @@ func (u *User) HangUp() {
 // Connect opens a connection to the target.
 func (u *User) Connect() error { return u.dial(&Seen{}) }
 
-// dial connects to the target. A client that is allowed to move tries the other addresses in turn.
+// dial connects to the target. If that fails and the client is allowed to switch addresses, it
+// tries the other addresses in turn.
 func (u *User) dial(got *Seen) error {
 	for tries := 1; ; tries++ {
 		conn, err := net.DialTimeout("tcp", u.Target(), 5*time.Second)
@@ -123,7 +124,7 @@ func (u *User) Ask(path string) (*Seen, error) {
 }
 
 // excuseIfDown reports whether the replica was down at some time during a failed request. If so, it
-// counts the request in got.Died and moves to the next address.
+// counts the request in Seen.Died and switches the client to the next address.
 func (u *User) excuseIfDown(since time.Time, got *Seen) bool {
 	if u.cfg.Down == nil || !u.cfg.Down(u.Target(), since) {
 		return false
@@ -140,7 +141,8 @@ func IsTimeout(err error) bool {
 	return errors.As(err, &n) && n.Timeout()
 }
 
-// get sends one request and reads the response. begun reports whether any of the response arrived.
+// get sends one request and reads the response. The begun result is true if any part of the
+// response arrived.
 func (u *User) get(path string) (resp *http.Response, body []byte, begun bool, err error) {
 	head := "GET " + path + " HTTP/1.1\r\nHost: localhost\r\n"
 	if u.cookie != "" {

@@ -66,7 +66,7 @@ func TestBrokenConnectionFailsUnlessRetried(t *testing.T) {
 	}
 }
 
-// A client keeps its session for the time Stay, and then starts a new one.
+// A client keeps its session for the duration UsersConfig.Stay, and then starts a new one.
 func TestSessionIsRenewedAfterStay(t *testing.T) {
 	w := newWorker(t, "w1")
 	me := &User{cfg: &UsersConfig{Targets: []string{w.Address.String()}, Session: true, Stay: time.Hour}}

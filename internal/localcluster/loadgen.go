@@ -9,8 +9,8 @@ import (
 
 // UsersConfig describes the requests that clients send and the errors that they tolerate.
 type UsersConfig struct {
-	Targets []string // traffic addresses; client k starts with target k modulo their number
-	Users   int      // default 20
+	Targets []string // the replicas' traffic addresses; client k starts with Targets[k%len(Targets)]
+	Users   int      // number of clients; default 20
 	Rate    float64  // total requests per second; if 0, clients send without pause
 	Path    string   // the path of every request, if Paths is nil
 	Paths   func(user, n int) string
@@ -28,12 +28,12 @@ type UsersConfig struct {
 	// response is complete, as browsers do for GET.
 	Retry bool
 
-	// Cut tolerates truncated responses, which are counted in Seen.Cut.
+	// Cut makes clients tolerate truncated responses, and count them in Seen.Cut.
 	Cut bool
 
-	// Down reports whether the replica at target was down at any time after since. If so, a broken
-	// connection is not a failure, and the client moves to the next address. An error response is
-	// still a failure.
+	// Down reports whether the replica at the target address was down at any point since the given
+	// time. If so, a broken connection is not a failure, and the client switches to the next
+	// address. An error response is still a failure.
 	Down func(target string, since time.Time) bool
 }
 
@@ -43,10 +43,10 @@ type Seen struct {
 	Failures int            // requests that did not get a status below 400
 	Failed   []string       // descriptions of the first thousand failures
 	Cut      int            // truncated responses
-	Reset    int            // with Move, new connections that were reset before a response
-	Again    int            // retries after a keep-alive connection closed without notice (RFC 9112, section 9.3.1)
+	Reset    int            // new connections that were reset before a response; only with UsersConfig.Move
+	Again    int            // retries after a broken connection, or a keep-alive close without notice (RFC 9112, section 9.3.1)
 	Moves    int            // switches to another address
-	Died     int            // with Down, requests that were lost with their replica
+	Died     int            // requests lost because their replica was down; only with UsersConfig.Down
 	Workers  map[string]int // number of responses by worker
 	Switched int            // responses from a worker other than the session's previous one
 	Slowest  time.Duration

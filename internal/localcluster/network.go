@@ -49,8 +49,8 @@ func NewNetwork() *Network {
 	return &Network{closed: make(chan struct{}), changed: make(chan struct{}), open: map[net.Conn]struct{}{}}
 }
 
-// Set replaces the current faults with those that trouble returns for each Way. A nil function
-// heals the network.
+// Set replaces the current faults. The given function returns the fault for each Way. A nil
+// function heals the network.
 func (n *Network) Set(trouble func(Way) Trouble) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -98,8 +98,8 @@ func (n *Network) currentFault(w Way) (t Trouble, changed <-chan struct{}) {
 	return t, n.changed
 }
 
-// awaitDelivery waits for as long as size bytes take to cross w, and returns how many of them
-// arrive. If some are lost, the caller must reset the connection.
+// awaitDelivery blocks for the time that the given number of bytes need to cross the link w, and
+// returns how many of them arrive. If some are lost, the caller must reset the connection.
 func (n *Network) awaitDelivery(w Way, size int) int {
 	for {
 		t, changed := n.currentFault(w)
@@ -141,8 +141,8 @@ func (n *Network) untrackConn(c net.Conn) {
 	delete(n.open, c)
 }
 
-// relayConns copies data between two connections until both directions have ended. out is the
-// direction from a to b.
+// relayConns copies data between two connections until both directions have ended. The out argument
+// describes the direction from connection a to connection b.
 func (n *Network) relayConns(a, b *net.TCPConn, out Way) {
 	back := out
 	back.From, back.To = out.To, out.From
@@ -183,15 +183,15 @@ func resetConn(c *net.TCPConn) {
 	c.Close()
 }
 
-// Wrap returns a replacement for c whose traffic passes through the network. self is the name of
-// the local end, and other that of the remote end. If Wrap fails, it closes c.
+// Wrap returns a replacement for c whose traffic passes through the network. The two strings name
+// the local and the remote end. If Wrap fails, it closes c.
 func (n *Network) Wrap(c *net.TCPConn, self, other string) (*net.TCPConn, error) {
 	mine, inner, err := connPair()
 	if err != nil {
 		c.Close()
 		return nil, err
 	}
-	inner.SetWriteBuffer(16 << 10) // so that a slow reader exerts backpressure
+	inner.SetWriteBuffer(16 << 10) // a small buffer, so that a slow reader exerts backpressure
 	n.group.Go(func() { n.relayConns(inner, c, Way{From: self, To: other}) })
 	return mine, nil
 }

@@ -68,7 +68,8 @@ func (n *Network) addGate(r *Replica) error {
 	return nil
 }
 
-// acceptLoop accepts a gate's connections and relays them to the address inner.
+// acceptLoop accepts a gate's connections and relays them to the replica's real listen address,
+// which is the inner argument.
 func (n *Network) acceptLoop(l net.Listener, inner string, w Way) {
 	for {
 		outside, err := l.Accept()

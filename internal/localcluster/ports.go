@@ -10,9 +10,9 @@ import (
 
 var nextPort atomic.Int32
 
-// FreePort returns a port on 127.0.0.1 that is free for both TCP and UDP. That is wanted if it is
-// nonzero and free. Otherwise it is a port below the kernel's ephemeral range, so that it is still
-// free when a process restarts.
+// FreePort returns a port on 127.0.0.1 that is free for both TCP and UDP. It prefers the given
+// port, if that is nonzero and free. Otherwise it picks a port below the kernel's ephemeral range,
+// so that no outgoing connection takes the port while a process restarts.
 func FreePort(wanted int) (int, error) {
 	if wanted != 0 && isPortFree(wanted) {
 		return wanted, nil

@@ -20,8 +20,8 @@ type Process struct {
 	ended chan struct{}
 }
 
-// Start starts cmd in a new process group and appends its output to the file log. When the process
-// exits, any remaining members of the group are killed.
+// Start starts cmd in a new process group and appends its output to the given log file. When the
+// process exits, any remaining members of the group are killed.
 func Start(cmd *exec.Cmd, log string) (*Process, error) {
 	out, err := os.OpenFile(log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -39,7 +39,7 @@ func Start(cmd *exec.Cmd, log string) (*Process, error) {
 	go func() {
 		defer close(p.ended)
 		cmd.Wait()
-		// A process group ID is not reused while the group has members.
+		// Kill the rest of the group. Its ID is not reused while the group has members.
 		syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
 	}()
 	return p, nil
@@ -130,8 +130,8 @@ func lastLines(file string, n int) string {
 	return string(bytes.Join(lines[max(0, len(lines)-n):], []byte("\n")))
 }
 
-// Wait polls check until it returns nil. If ctx is done first, the returned error wraps the last
-// error from check.
+// Wait polls the check function until it returns nil. If ctx is done first, the returned error
+// wraps the function's last error.
 func Wait(ctx context.Context, what string, check func() error) error {
 	began := time.Now()
 	var last error
@@ -140,7 +140,7 @@ func Wait(ctx context.Context, what string, check func() error) error {
 		if err == nil {
 			return nil
 		}
-		if last == nil || ctx.Err() == nil { // once ctx is done, err may report only that
+		if last == nil || ctx.Err() == nil { // prefer an earlier error to one that merely reports the end of ctx
 			last = err
 		}
 		select {

@@ -95,7 +95,7 @@ func TestWaitReturnsLastCheckError(t *testing.T) {
 	err := Wait(ctx, "three", func() error {
 		if tries++; tries == 2 {
 			cancel()
-			return ctx.Err() // like a query that ctx interrupts
+			return ctx.Err() // simulates a query that the cancellation interrupts
 		}
 		return errors.New("it is one")
 	})
@@ -120,7 +120,7 @@ func TestFreeAddressAvoidsUsedPorts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	u, err := net.ListenPacket("udp", taken) // gossip also needs the UDP port
+	u, err := net.ListenPacket("udp", taken) // occupy only the UDP port, which gossip also needs
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -27,7 +27,7 @@ type Replica struct {
 	Command func(*exec.Cmd)
 
 	cluster *Cluster
-	host    string // the advertised host; if empty, that of the listen addresses
+	host    string // the advertised host; if empty, the listen addresses are advertised unchanged
 	process atomic.Pointer[Process]
 }
 

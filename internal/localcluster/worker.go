@@ -19,9 +19,9 @@ type WorkerConfig struct {
 	Name      string // the JVMRoute
 	Contexts  []string
 	Balancers []string      // MCMP addresses of the replicas
-	Listen    string        // by default a free port, on loopback if the first balancer is on loopback
+	Listen    string        // listen address; default a free port, on loopback if the first balancer is on loopback
 	Period    time.Duration // interval between STATUS messages; default 10 s
-	Timeout   time.Duration // for each connect, read and write of a message; default 20 s
+	Timeout   time.Duration // timeout for each connect, read and write of an MCMP message; default 20 s
 	Log       *slog.Logger  // by default, log output is discarded
 
 	Dial    func(ctx context.Context, network, address string) (net.Conn, error) // connects to the balancers; default net.Dialer
@@ -93,7 +93,7 @@ func (w *Worker) mcmpConfig() client.Config {
 	host := w.Address.IP.String()
 	switch {
 	case w.Address.IP.IsUnspecified():
-		host = "" // use the source address of the first message
+		host = "" // the MCMP client then uses the source address of its first message
 	case strings.Contains(host, ":"):
 		host = "[" + host + "]"
 	}
@@ -124,7 +124,7 @@ func (w *Worker) mcmpConfig() client.Config {
 
 // isLocal reports whether this host reaches addr through loopback.
 func isLocal(addr string) bool {
-	conn, err := net.Dial("udp", addr) // sends no packets
+	conn, err := net.Dial("udp", addr) // a UDP dial only selects a route and sends no packets
 	if err != nil {
 		return false
 	}
@@ -139,7 +139,8 @@ func (w *Worker) Register() {
 	w.group.Go(func() { w.MCMP.Run(ctx) })
 }
 
-// Cycle runs one status period. It is for workers that have not called Register.
+// Cycle sends the MCMP messages of one status period. Use it instead of Register to drive a worker
+// manually.
 func (w *Worker) Cycle(ctx context.Context) error { return w.MCMP.Cycle(ctx) }
 
 // Leave shuts the worker down gracefully: the balancers stop sending it new requests, in-flight
@@ -166,7 +167,7 @@ func (w *Worker) Kill() {
 	if w.stop != nil {
 		w.stop()
 	}
-	w.Thaw() // only after closing, so that a frozen worker sends nothing more
+	w.Thaw() // thaw only after closing the connections, so that a frozen worker sends nothing more
 	w.stopMCMP()
 }
 

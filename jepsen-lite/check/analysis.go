@@ -15,11 +15,11 @@ type analysis struct {
 	sent     map[messageKey]*attempts
 	faults   *faultPeriods
 	commits  *commitTimes
-	apps     map[string]map[string]statusHistory // by application, then by worker
-	arrivals map[string][]*history.Operation     // by request ID
+	apps     map[string]map[string]statusHistory // status histories, by application and then by worker
+	arrivals map[string][]*history.Operation     // Arrival operations, by request ID
 	refused  map[[2]string][]*history.Operation  // unacknowledged messages, by replica and worker
-	// unsure holds, by worker, the operator commands and messages with an unknown outcome. They may
-	// be in some replica's log.
+	// unsure holds each worker's operator commands and MCMP messages whose outcome is unknown. They
+	// may be in some replica's log.
 	unsure map[string][]*history.Operation
 }
 

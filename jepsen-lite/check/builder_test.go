@@ -38,7 +38,7 @@ func newRunBuilder() *runBuilder {
 	return s
 }
 
-// add adds an operation that happens now.
+// add advances the builder's clock by one second and adds an operation at that time.
 func (s *runBuilder) add(o history.Operation) *history.Operation {
 	s.clock = s.clock.Add(time.Second)
 	o.Began, o.Ended = s.clock, s.clock.Add(step)
@@ -54,7 +54,7 @@ func (s *runBuilder) addSince(seconds int, o history.Operation) {
 	s.add(o).Began = s.clock.Add(-time.Duration(seconds) * time.Second)
 }
 
-// addMessage adds an acknowledged message and its log entry.
+// addMessage adds an acknowledged MCMP message and its Raft log entry.
 func (s *runBuilder) addMessage(worker, what, via string) *history.Operation {
 	s.addEntry(parseCommand(worker, what))
 	return s.add(history.Operation{Kind: history.Message, Who: worker, What: what, Via: via, Once: true})
@@ -138,7 +138,7 @@ func (s *runBuilder) finish(t *testing.T) *Run {
 type checkerCase struct {
 	name, finding string
 	build         func(*runBuilder)
-	corrupt       func(*Run) // modifies the finished run
+	corrupt       func(*Run) // optional; corrupts the finished run before it is checked
 }
 
 func (x checkerCase) run(t *testing.T, judge func(*analysis) Verdict) {

@@ -11,7 +11,7 @@ import (
 type Result string
 
 // The possible results. A run has the result of its worst checker: Violated is worse than
-// Inconclusive, and LeftOut is ignored.
+// Inconclusive, which is worse than Held. LeftOut is ignored.
 const (
 	Held         Result = "held"
 	Inconclusive Result = "inconclusive" // the history is insufficient for a verdict
@@ -99,7 +99,8 @@ func SavePictures(dir string, list []Verdict) error {
 	return nil
 }
 
-// Worst returns the overall result of a run. It is Inconclusive if no checker held.
+// Worst returns the overall result of a run. Without a violation, the result is Inconclusive if any
+// verdict is Inconclusive or none is Held.
 func Worst(list []Verdict) Result {
 	has := func(r Result) bool { return slices.ContainsFunc(list, func(v Verdict) bool { return v.Result == r }) }
 	switch {

@@ -25,7 +25,7 @@ func checkCluster(f *analysis) Verdict {
 	if len(formed) > 1 {
 		findings = append(findings, "there is more than one cluster: "+formatPairs(formed, " of "))
 	}
-	owner, has := map[string]string{}, map[string]string{} // replica by ID, and ID by replica
+	owner, has := map[string]string{}, map[string]string{} // owner maps an ID to its replica; has maps a replica to its ID
 	belongs, starts := map[string]string{}, 0
 	for i := range f.Operations {
 		o := &f.Operations[i]

@@ -7,23 +7,25 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// heartbeat is the time within which a replica in contact with the leader applies an entry that
-// another replica has acknowledged. A replica without contact for this long starts an election.
+// heartbeat is the longest time that a replica in contact with the leader needs to apply an entry
+// after another replica has acknowledged it. A replica that has no contact for this long starts an
+// election.
 const heartbeat = 500 * time.Millisecond
 
 // never is a time after the end of every run.
 var never = time.Unix(1<<40, 0)
 
-// commitTimes bounds when each log entry was committed, and from when each replica routed by it. It
-// does not use the replicas' clocks. An entry was committed after every message in it or in an
-// earlier entry was sent, and before any message in it or in a later entry was acknowledged.
+// commitTimes estimates when each log entry was committed, and when each replica had applied it to
+// its routing. It does not use the replicas' clocks, but two bounds from the history. An entry was
+// committed after the messages in it and in all earlier entries were sent. It was committed before
+// any message in it or in a later entry was acknowledged.
 type commitTimes struct {
 	log      []Entry
-	from, to []time.Time // lower and upper bounds, by position in log
-	// acked holds, by replica and log position, when the replica first acknowledged that entry or a
-	// later one.
+	from, to []time.Time // earliest and latest possible commit time, by position in the log
+	// acked[replica][i] is the time at which the replica first acknowledged the entry at log
+	// position i or a later entry.
 	acked map[string][]time.Time
-	// lost holds, by replica, the restarts with stale data or none. Each span lasts from the
+	// lost holds each replica's restarts with a stale or empty disk. Each span lasts from the
 	// replica's exit until it reported its identity.
 	lost   map[string][]span
 	unrest spans
@@ -83,9 +85,9 @@ func (m *commitTimes) position(index uint64) int {
 	return sort.Search(len(m.log), func(i int) bool { return m.log[i].Index >= index })
 }
 
-// hasApplied reports whether a replica was certainly routing by an entry at the given time. That is
-// so if it had acknowledged that entry or a later one, or if a heartbeat interval without faults
-// had passed since the commit.
+// hasApplied reports whether a replica had certainly applied the entry at a log position by the
+// given time. This is certain if the replica had acknowledged that entry or a later one, or if a
+// heartbeat interval without faults had passed since the commit.
 func (m *commitTimes) hasApplied(replica string, place int, at time.Time) bool {
 	written, lost := m.to[place], false
 	for _, s := range m.lost[replica] {

@@ -9,8 +9,9 @@ import (
 
 // status is the state of one application on one worker according to the log.
 type status struct {
-	// takes is ENABLED, DISABLED, STOPPED or NEW (see routingView). It is empty if the application
-	// is not deployed or the worker accepts no requests.
+	// takes is the status that decides which requests the application accepts: ENABLED, DISABLED,
+	// STOPPED or NEW (see routingView). It is empty if the application is not deployed or the
+	// worker accepts no requests.
 	takes   string
 	standby bool // the load factor is 0
 }
@@ -28,7 +29,7 @@ type statusHistory []statusChange
 // newStatusHistories returns the status histories by application, then by worker.
 func newStatusHistories(r *Run, m *commitTimes) map[string]map[string]statusHistory {
 	all := map[string]map[string]statusHistory{}
-	now := map[string]map[string]status{} // by worker, then by application
+	now := map[string]map[string]status{} // current status, by worker and then by application
 	for _, c := range r.Changes {
 		reg, err := history.ParseRegistration(c.Serves)
 		if err != nil {
@@ -62,8 +63,9 @@ func newStatusHistories(r *Run, m *commitTimes) map[string]map[string]statusHist
 	return all
 }
 
-// during returns the status that the application certainly had throughout s, as seen by a replica
-// that received a request at the start of s. It returns nil if the status is uncertain.
+// during returns the status that the application certainly had throughout the span s, as seen by a
+// replica that received a request at the start of the span. It returns nil if the status is
+// uncertain.
 func (all statusHistory) during(m *commitTimes, replica string, s span) *statusChange {
 	// Find the last change that may have been committed by the end of s.
 	i := sort.Search(len(all), func(i int) bool { return m.from[all[i].position].After(s.to) }) - 1

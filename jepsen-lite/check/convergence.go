@@ -10,7 +10,8 @@ import (
 func checkConvergence(f *analysis) Verdict {
 	var findings []string
 	// At the end of a run the replicas stop one by one, and the remaining ones may still append
-	// system entries. Only the entries up to the last other command must be in every archive.
+	// system entries. Every archive therefore needs to extend only to the last entry with a
+	// non-system command.
 	last := uint64(0)
 	for _, e := range f.Log {
 		if slices.ContainsFunc(e.Commands, func(c Command) bool { return c.Origin != fsm.FromSystem }) {
@@ -28,7 +29,7 @@ func checkConvergence(f *analysis) Verdict {
 			findings = append(findings, c.Replica+": "+d.String())
 		}
 		if !f.finished || !f.isFinalMember(c.Replica) {
-			continue // only a running replica fills the gaps in its archive
+			continue // ignore gaps, because only a running replica fills the gaps in its archive
 		}
 		for _, g := range c.Verdict.Gaps {
 			findings = append(findings, fmt.Sprintf("%s is missing entries %d to %d", c.Replica, g.From, g.To))

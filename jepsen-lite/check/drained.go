@@ -9,9 +9,9 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// checkDrained compares the count in each STOP-APP reply with the requests that were certainly in
-// flight: those that reached the worker before the message was sent and were still there after the
-// reply.
+// checkDrained compares the in-flight count in each STOP-APP reply with the requests that were
+// certainly in flight: those that reached the worker before STOP-APP was sent and were still
+// running after the reply.
 func checkDrained(f *analysis) Verdict {
 	type place struct{ worker, app string }
 	type visit struct {
@@ -46,8 +46,8 @@ func checkDrained(f *analysis) Verdict {
 		list, n, example := visits[place{o.Who, app}], 0, ""
 		for i := sort.Search(len(list), func(i int) bool { return list[i].arrival.Began.After(o.Began) }) - 1; i >= 0 && o.Began.Sub(list[i].arrival.Began) <= longest; i-- {
 			a, r := list[i].arrival, list[i].request
-			// Replicas exchange their in-flight counts, so requests through a partitioned replica
-			// are not expected in the count.
+			// Replicas exchange their in-flight counts. The reply cannot include a request that
+			// went through a replica partitioned from the replying one.
 			heard := r.Via == o.Via || !f.faults.between(o.Via, r.Via, history.Replicas).overlaps(spanOf(o).extendBack(time.Second))
 			if a.Ended.After(o.Ended) && r.Ended.After(o.Ended) && heard {
 				n, example = n+1, r.String()

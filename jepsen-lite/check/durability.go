@@ -15,7 +15,7 @@ func checkDurability(f *analysis) Verdict {
 	if !f.finished {
 		return unfinishedVerdict()
 	}
-	last := map[messageKey]*history.Operation{} // by worker and application
+	last := map[messageKey]*history.Operation{} // the last message, by worker and application
 	for i := range f.Operations {
 		o := &f.Operations[i]
 		_, paths, _ := strings.Cut(o.What, " ")

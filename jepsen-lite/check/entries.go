@@ -21,7 +21,7 @@ type Entry struct {
 
 // Command is one command of an Entry.
 type Command struct {
-	messageKey            // What has the same format as in a Message operation
+	messageKey            // the worker, and the message text in the format of history.MessageText
 	Origin     fsm.Origin // the kind of sender
 	ID         fsm.CommandID
 	Changed    bool   // the command changed the state
@@ -43,8 +43,8 @@ type Change struct {
 	Serves string // the registration as used for routing, including operator commands and the load factor
 }
 
-// interner stores one copy of each string. A long run repeats the same thousand strings millions of
-// times.
+// interner stores one copy of each string to save memory. A long run repeats the same thousand
+// strings millions of times.
 type interner map[string]string
 
 func (v interner) intern(s string) string {
@@ -76,7 +76,7 @@ func (v interner) newEntry(rec *archive.Record) Entry {
 }
 
 // replay applies the merged entries of all archives, and returns the log and the changes to
-// workers. After a gap it gets the state from stateAt.
+// workers. After a gap in the entries, it calls stateAt to get the state from which to continue.
 func replay(records iter.Seq2[archive.Record, error], stateAt func(uint64) (*fsm.State, archive.Record, error), words interner) (log []Entry, changes []Change, err error) {
 	state, last := fsm.New(), uint64(0)
 	for rec, err := range records {
@@ -98,7 +98,7 @@ func replay(records iter.Seq2[archive.Record, error], stateAt func(uint64) (*fsm
 				routes = append(routes, r.Nodes...)
 			}
 		} else {
-			// No archive has the preceding entries.
+			// No archive has the preceding entries, so load the state instead of computing it.
 			if state, _, err = stateAt(rec.Index); err != nil {
 				return nil, nil, err
 			}
@@ -137,9 +137,9 @@ func infoView(n *fsm.Node) string {
 }
 
 // routingView formats a worker's registration as replicas use it for routing. A worker that accepts
-// no requests has no contexts. The contexts of a worker that has not reported a load factor yet are
-// NEW, because a replica without a leader may have received the load factor and may already route
-// to it.
+// no requests has no contexts. If the log has no load factor for the worker yet, its contexts get
+// the status NEW, which means that routing is uncertain: a replica without a leader may have
+// received the load factor and may already route to the worker.
 func routingView(n *fsm.Node) string {
 	r := registrationOf(n, func(c *fsm.Context) fmt.Stringer { return n.Effective(c) })
 	if r == nil {

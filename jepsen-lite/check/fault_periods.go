@@ -14,11 +14,11 @@ type faultPeriods struct {
 	stops  map[string][]time.Time // starts of graceful shutdowns, by replica
 	cuts   []history.Operation
 	unrest spans // faults that affected replicas, and the recovery periods after them
-	// late holds, by replica, the periods in which it was so slow that it may have marked a worker
-	// unreachable. The key "" applies to all replicas.
+	// late holds, by replica, the periods in which the replica was so slow that it may have marked
+	// a healthy worker unreachable. The key "" applies to all replicas.
 	late  map[string]spans
-	slow  []*history.Operation // Late operations that suggest an overloaded host; see hostOverloaded
-	hit   map[string]spans     // faults, by target
+	slow  []*history.Operation // history.Late operations that suggest an overloaded host; see hostOverloaded
+	hit   map[string]spans     // periods of injected faults, by target
 	pairs map[[2]string]spans
 }
 
@@ -67,9 +67,9 @@ func newFaultPeriods(r *Run) *faultPeriods {
 		t.hit[who] = union(list)
 	}
 	for _, o := range late {
-		who := "" // the host was overloaded
+		who := "" // by default, assume an overloaded host, which affects all replicas
 		if t.hit[o.Who].overlaps(spanOf(o)) {
-			who = o.Who // a fault, such as freeze, explains the delay
+			who = o.Who // a fault such as freeze explains the delay, so only this replica is affected
 		}
 		t.late[who] = union(append(t.late[who], spanOf(o)))
 	}
@@ -77,16 +77,18 @@ func newFaultPeriods(r *Run) *faultPeriods {
 	return t
 }
 
-// stalled is the response time above which a replica may have marked a worker unreachable. For
-// that, it must have waited at least one second for a connection.
+// stalled is the response time above which a replica counts as so slow that it may have marked a
+// healthy worker unreachable. A replica does so only after waiting at least one second for a
+// connection.
 const stalled = 500 * time.Millisecond
 
 // probeDelay is how long a replica may consider a recovered worker unreachable. Replicas probe
 // every 5 s.
 const probeDelay = 6 * time.Second
 
-// maySuspect reports whether a replica may have considered a worker unreachable during s. That is
-// so if, shortly before, the worker was unreachable or the replica was stalled.
+// maySuspect reports whether a replica may have considered a worker unreachable during the span s.
+// This is possible if the worker was unreachable or the replica was stalled during the span or
+// shortly before it.
 func (t *faultPeriods) maySuspect(replica, worker string, s span) bool {
 	s = s.extendBack(probeDelay)
 	return t.late[""].overlaps(s) || t.late[replica].overlaps(s) || t.between(replica, worker, history.Workers).overlaps(s)

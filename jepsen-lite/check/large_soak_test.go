@@ -108,7 +108,7 @@ func writeLargeRun(t *testing.T, dir string, seconds int) {
 			w.Append(r, state, next)
 			state = next
 			if i%10_000 == 0 {
-				time.Sleep(100 * time.Millisecond) // the queue is bounded
+				time.Sleep(100 * time.Millisecond) // let the archive writer drain its bounded queue
 			}
 		}
 		stop()

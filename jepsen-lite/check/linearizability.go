@@ -43,7 +43,7 @@ func checkLinearizability(f *analysis) Verdict {
 	for i := range f.Changes {
 		c := &f.Changes[i]
 		if histories[c.Worker] == nil {
-			continue // the worker was never read
+			continue // no read observed this worker, so there is nothing to check
 		}
 		at := f.commits.position(c.Entry)
 		from, to := f.commits.from[at], f.commits.to[at]
@@ -80,7 +80,7 @@ func checkLinearizability(f *analysis) Verdict {
 // millisecond.
 var windowTimeout = 10 * time.Second
 
-// readOp is the Porcupine input for a Look operation.
+// readOp is the Porcupine input for a read of a registration (history.Look).
 type readOp struct{ *history.Operation }
 
 // registerModel models a register that holds a worker's registration as INFO shows it. The state is
@@ -102,9 +102,10 @@ var registerModel = porcupine.Model{
 	DescribeState: func(state any) string { return fmt.Sprint(state) },
 }
 
-// splitWindows splits a history at reads that overlap no earlier operation and no change. Such a
-// read determines the initial state of the next window, so it belongs to both windows. Splitting is
-// necessary because the checking time grows much faster than the length of a history.
+// splitWindows splits a history into windows that can be checked separately, because the checking
+// time grows much faster than the length of a history. It splits only at a read that overlaps no
+// earlier operation and no change. Such a read determines the initial state of the next window, so
+// it belongs to both windows.
 func splitWindows(all []porcupine.Operation) (parts [][]porcupine.Operation) {
 	const least = 20
 	slices.SortStableFunc(all, func(a, b porcupine.Operation) int { return cmp.Compare(a.Call, b.Call) })

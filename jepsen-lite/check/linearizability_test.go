@@ -29,7 +29,7 @@ func TestStaleReadsViolateLinearizability(t *testing.T) {
 			s.addRead("w1", "lb2", halted)
 		}, nil},
 		{"back and forth", "reader1 queried lb3 for w1 at 12:00:11.010 and saw \"" + enabled + "\", but lb1 had already shown \"" + halted + "\"", func(s *runBuilder) {
-			s.addEntry(parseCommand("w1", "STOP /shop")) // the commit time is unknown
+			s.addEntry(parseCommand("w1", "STOP /shop")) // no message belongs to this entry, so its commit time is unknown
 			s.addRead("w1", "lb1", halted)
 			s.addRead("w1", "lb3", enabled)
 			s.addRead("w1", "lb1", halted)
@@ -78,7 +78,8 @@ func TestStaleReadsViolateLinearizability(t *testing.T) {
 	}
 }
 
-// testCheckerTimeout checks a history with too many concurrent operations to try all orders.
+// testCheckerTimeout makes the checker time out, with a history that has too many concurrent
+// operations to try all orders.
 func testCheckerTimeout(t *testing.T) {
 	defer func(usual time.Duration) { windowTimeout = usual }(windowTimeout)
 	windowTimeout = 10 * time.Millisecond

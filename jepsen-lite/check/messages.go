@@ -11,7 +11,7 @@ func checkMessages(f *analysis) Verdict {
 	if !f.finished {
 		return unfinishedVerdict()
 	}
-	logged := map[messageKey]uint64{} // entry index of each exactly-once message
+	logged := map[messageKey]uint64{} // for each exactly-once message, the index of its log entry
 	for i := range f.Log {
 		for _, c := range f.Log[i].Commands {
 			if s := f.sent[c.messageKey]; s != nil && s.once && c.Changed {
@@ -41,7 +41,7 @@ func (f *analysis) checkCopy(c *Copy, logged map[messageKey]uint64) (findings []
 	say := func(format string, args ...any) {
 		findings = append(findings, c.Replica+" "+fmt.Sprintf(format, args...))
 	}
-	at := map[messageKey]uint64{} // index of the entry in which the message took effect
+	at := map[messageKey]uint64{} // for each message, the index of the entry in which it took effect
 	ran := map[fsm.CommandID]uint64{}
 	for _, e := range c.Entries {
 		for i := range e.Commands {

@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// checkOperators verifies that every acknowledged drain or hold command is in the log. It counts
-// them, because each is logged even if it changes nothing.
+// checkOperators verifies that every acknowledged drain or hold command is in the log. Comparing
+// counts is sufficient, because each command is logged even if it changes nothing.
 func checkOperators(f *analysis) Verdict {
 	if !f.finished {
 		return unfinishedVerdict()

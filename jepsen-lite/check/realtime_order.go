@@ -11,7 +11,9 @@ func checkRealTimeOrder(f *analysis) Verdict {
 		var latest messageKey // the most recently sent message among the entries so far
 		var entry uint64
 		for _, e := range c.Entries {
-			now := latest // the commands of one entry were concurrent, so they are not compared
+			// Update latest only after the whole entry. The commands within one entry were
+			// concurrent, so they must not be compared with each other.
+			now := latest
 			for _, cmd := range e.Commands {
 				s := f.sent[cmd.messageKey]
 				if s == nil || !s.once || !cmd.Changed {

@@ -39,8 +39,8 @@ func checkLeaderless(f *analysis) Verdict {
 	return v
 }
 
-// failedRequests checks the requests that want selects and no fault excuses. It returns their
-// number and a finding for each one that failed.
+// failedRequests checks the requests that the want function selects, except those that a fault
+// excuses. It returns the number of requests checked, and a finding for each one that failed.
 func (f *analysis) failedRequests(want func(*history.Operation) bool) (checked int, findings *deadlineFindings) {
 	findings = f.newFindings()
 	for i := range f.Operations {
@@ -88,9 +88,9 @@ func (f *analysis) isExcused(o *history.Operation) bool {
 // responses.
 const shutdownGrace = 5 * time.Second
 
-// faultWindow returns the period in which a fault excuses the failure of request o. A replica
-// completes its in-flight requests during a graceful shutdown, so the shutdown does not excuse
-// them.
+// faultWindow returns the period in which a fault would excuse the failure of the request. If the
+// request was in flight when its replica began a graceful shutdown, the period ends before the
+// shutdown, because the replica must complete such requests.
 func (f *analysis) faultWindow(o *history.Operation) span {
 	now := spanOf(o)
 	for _, stop := range f.faults.stops[o.Via] {

@@ -12,8 +12,8 @@ func (s *runBuilder) addFailedRequest(what, via string, how history.Outcome) {
 	s.add(history.Operation{Kind: history.Request, Who: "user1", What: what, Via: via, Outcome: how, Note: "503"})
 }
 
-// addRequestDuringStop adds a request that fails now. It started came seconds ago, and its replica
-// began a graceful shutdown stopped seconds ago.
+// addRequestDuringStop adds a request that fails now. The arguments are how many seconds ago the
+// request started, and how many seconds ago its replica began a graceful shutdown.
 func (s *runBuilder) addRequestDuringStop(came, stopped int) {
 	s.addSince(came, history.Operation{Kind: history.Request, Who: "user1", What: "GET /shop/", Via: "lb2", ID: "r1", Outcome: history.Unknown})
 	s.addSince(came+1, history.Operation{Kind: history.Arrival, Who: "w1", ID: "r1"})

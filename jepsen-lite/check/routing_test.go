@@ -57,7 +57,7 @@ func TestRequestsToStoppedApplicationsAreViolations(t *testing.T) {
 		}, nil},
 		{"held by an operator", "reached w1, which must not receive requests for /shop since entry 11: HOLD", func(s *runBuilder) {
 			c := parseCommand("w1", "STOP *")
-			c.Op, c.Whole, c.Origin = 8, false, 2 // OpHold, FromOperator
+			c.Op, c.Whole, c.Origin = 8, false, 2 // the values of fsm.OpHold and fsm.FromOperator
 			s.addEntry(c)
 			s.addMessage("w2", "STATUS 99", "lb1")
 			s.addRequest("user1", get, "lb1", "", "w1")
@@ -124,7 +124,7 @@ func TestRequestsToStoppedApplicationsAreViolations(t *testing.T) {
 	expectOnEmptyRun(t, checkStopped, Inconclusive)
 }
 
-// addFreeze adds a second in which a replica was frozen and unresponsive.
+// addFreeze adds a one-second period in which a replica was frozen and unresponsive.
 func (s *runBuilder) addFreeze(replica string) {
 	s.addSince(1, history.Operation{Kind: history.Fault, What: "freeze", Who: replica})
 	s.addSince(1, history.Operation{Kind: history.Late, Who: replica})

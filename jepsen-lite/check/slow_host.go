@@ -11,9 +11,10 @@ import (
 // takes a few milliseconds.
 const slowResponse = 200 * time.Millisecond
 
-// hostOverloaded reports whether the host was too busy during s to meet deadlines, that is, whether
-// queries were slow for at least half of s. A fault can also slow a replica down, so replicas that
-// a fault targeted are ignored. If there are none, the slowest replica is ignored instead.
+// hostOverloaded reports whether the host was too busy to meet deadlines during the span s, that
+// is, whether queries were slow for at least half of the span. A fault can also slow a replica
+// down, so replicas that a fault targeted are ignored. If no fault targeted a slow replica, the
+// slowest replica is ignored, so that a single slow replica never counts as an overloaded host.
 func (t *faultPeriods) hostOverloaded(s span) bool {
 	waited, hit := map[string]time.Duration{}, map[string]bool{}
 	for _, o := range t.slow {
@@ -65,7 +66,8 @@ type deadlineFindings struct {
 
 func (f *analysis) newFindings() *deadlineFindings { return &deadlineFindings{faults: f.faults} }
 
-// add records a finding about o. Its cause can precede o by at most before.
+// add records a finding about the operation. The finding is not a violation if the host was
+// overloaded during the operation, or during the operation and the given duration before it.
 func (x *deadlineFindings) add(o *history.Operation, before time.Duration, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	if now := spanOf(o); x.faults.hostOverloaded(now) || x.faults.hostOverloaded(now.extendBack(before)) {

@@ -23,7 +23,9 @@ func checkStopped(f *analysis) Verdict {
 		for _, worker := range f.workersReached(o) {
 			now := f.routingSpan(o, worker)
 			s := f.apps[app][worker].during(f.commits, o.Via, now)
-			if s == nil || f.faults.down[worker].overlaps(now) || f.mayRouteByUncommitted(o, worker) { // a restarted worker may have another worker's address
+			// Skip uncertain cases. For example, a worker that restarted may have taken over
+			// another worker's address.
+			if s == nil || f.faults.down[worker].overlaps(now) || f.mayRouteByUncommitted(o, worker) {
 				continue
 			}
 			checked++
@@ -66,8 +68,8 @@ func (f *analysis) routingSpan(o *history.Operation, worker string) span {
 	return s
 }
 
-// isAvailable reports whether a worker could certainly serve its own sticky sessions of an
-// application, and the replica knew that.
+// isAvailable reports whether a worker was certainly able to serve its sticky sessions for an
+// application, and the request's replica certainly knew that.
 func (f *analysis) isAvailable(o *history.Operation, now span, worker, app string) bool {
 	s := f.apps[app][worker].during(f.commits, o.Via, now)
 	return s != nil && (s.takes == "ENABLED" || s.takes == "DISABLED") &&

@@ -13,7 +13,7 @@ type span struct{ from, to time.Time }
 
 func spanOf(o *history.Operation) span { return span{o.Began, o.Ended} }
 
-// extendBack returns s with its start moved earlier by before.
+// extendBack returns the span with its start moved earlier by the given duration.
 func (s span) extendBack(before time.Duration) span { return span{s.from.Add(-before), s.to} }
 
 // spans is a sorted list of disjoint intervals.
@@ -45,8 +45,8 @@ func (all spans) overlaps(s span) bool {
 	return len(rest) > 0 && !rest[0].from.After(s.to)
 }
 
-// quietPeriodEnd returns the end of the first period of length lasts that starts at or after t and
-// overlaps none of the intervals.
+// quietPeriodEnd returns the end of the first period of the given length that starts at or after t
+// and overlaps none of the intervals.
 func (all spans) quietPeriodEnd(t time.Time, lasts time.Duration) time.Time {
 	for _, s := range all.after(t) {
 		if s.from.After(t.Add(lasts)) {

@@ -7,9 +7,10 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// mayRouteByUncommitted reports whether the replica of request o may have routed by an operator
-// command or a message that was never committed. A killed replica can have such an entry in its
-// log, and after a restart it routes by that log until it has contact with a leader.
+// mayRouteByUncommitted reports whether the replica may have routed the request according to an
+// operator command or MCMP message that was never committed. A killed replica can have such an
+// entry in its log, and after a restart it routes according to that log until it has contact with a
+// leader.
 func (f *analysis) mayRouteByUncommitted(o *history.Operation, worker string) bool {
 	for _, d := range slices.Backward(f.faults.down[o.Via]) {
 		if d.to.After(o.Ended) {

@@ -18,16 +18,16 @@ type Set struct {
 	words []string
 }
 
-// New returns an empty Set for the named subcommand. words are the names of its positional
+// New returns an empty Set for the named subcommand. The remaining arguments name its positional
 // arguments, such as DIR.
 func New(name string, words ...string) *Set {
 	s := &Set{flag.NewFlagSet(name, flag.ContinueOnError), words}
-	s.SetOutput(io.Discard) // Read prints the error itself, without the list of flags
+	s.SetOutput(io.Discard) // Set.Read prints the error itself, without the list of flags
 	return s
 }
 
-// Read parses args. If ok is false, it has printed the help or an error, and the caller should exit
-// with code.
+// Read parses args. If ok is false, Read has printed the help or an error, and the caller should
+// exit with the returned code.
 func (s *Set) Read(args []string, stdout, stderr io.Writer) (code int, ok bool) {
 	switch err := s.Parse(args); {
 	case errors.Is(err, flag.ErrHelp):

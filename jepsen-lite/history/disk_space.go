@@ -8,8 +8,8 @@ import (
 	"syscall"
 )
 
-// diskFullMarker is the name of an empty file that marks the results disk as full. A line in the
-// history would not do, because it could be lost on a full disk.
+// diskFullMarker is the name of an empty file that marks the results disk as full. The marker is
+// not a line in the history, because writing a line could fail on a full disk.
 const diskFullMarker = "disk-full"
 
 // Free returns the number of bytes available on the file system of dir.

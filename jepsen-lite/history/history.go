@@ -28,7 +28,8 @@ type About struct {
 	Version  string        `json:"version,omitempty"` // quorate's version
 
 	// Makes lists the kinds of operations that the workload and the faults produce. The run is
-	// inconclusive if the history lacks one of them. Checks of other kinds are left out.
+	// inconclusive if the history lacks one of these kinds. Checks that need other kinds are
+	// skipped.
 	Makes []Kind `json:"makes,omitempty"`
 }
 
@@ -41,7 +42,7 @@ type Writer struct {
 	mu    sync.Mutex
 	file  *os.File
 	lines *bufio.Writer // buffers writes to file
-	flush *time.Timer   // armed while lines holds data
+	flush *time.Timer   // flush timer; running while the buffer holds data
 	err   error         // the first error
 	count map[Kind]int
 	last  string // description of the last fault
@@ -65,7 +66,7 @@ func Create(dir string, a About) (*Writer, error) {
 	w.flush = time.AfterFunc(flushDelay, func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.lines.Flush() // Close returns any error
+		w.lines.Flush() // Writer.Close reports any write error
 	})
 	return w, nil
 }
@@ -136,8 +137,8 @@ func Read(dir string) (a About, list []Operation, err error) {
 		if len(line) > 0 {
 			var o Operation
 			err := json.Unmarshal(line, &o)
-			// The run was killed in the middle of a write. The history then has no End operation,
-			// so the checkers know that it is incomplete.
+			// Ignore a truncated last line: the run was killed in the middle of a write. The
+			// history then has no End operation, so the checkers know that it is incomplete.
 			if err != nil && end == io.EOF {
 				return a, list, nil
 			}

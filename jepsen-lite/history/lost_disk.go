@@ -8,8 +8,9 @@ import (
 	"path/filepath"
 )
 
-// Lose simulates the loss of a stopped replica's disk by deleting its data directory. It moves the
-// archive to a sibling directory, because that may hold the only copy of some log entries.
+// Lose simulates the loss of a stopped replica's disk by deleting its data directory. It first
+// moves the archive to a sibling directory for the checkers, because the archive may hold the only
+// copy of some log entries.
 func Lose(dir string) error {
 	aside, err := os.MkdirTemp(filepath.Dir(dir), filepath.Base(dir)+lostInfix)
 	if err != nil {

@@ -17,7 +17,7 @@ func TestLoseKeepsOnlyTheArchive(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := Lose(lb1); err != nil { // the directory does not exist
+	if err := Lose(lb1); err != nil { // losing a missing directory is not an error
 		t.Error(err)
 	}
 	if _, err := os.Stat(lb1); !os.IsNotExist(err) {

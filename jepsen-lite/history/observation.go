@@ -16,11 +16,11 @@ type Registration struct {
 	Contexts []string // sorted, in the form "/shop ENABLED"
 }
 
-// Unregistered is the Saw value of a Look that did not find the worker.
+// Unregistered is the value of Operation.Saw for a Look operation that did not find the worker.
 const Unregistered = "nothing"
 
-// String formats r as the Saw value of a Look, for example "127.0.0.1:8080 load 100, /shop
-// ENABLED".
+// String formats r for Operation.Saw in a Look operation, for example "127.0.0.1:8080 load 100,
+// /shop ENABLED".
 func (r *Registration) String() string {
 	if r == nil {
 		return Unregistered
@@ -28,7 +28,7 @@ func (r *Registration) String() string {
 	return strings.Join(append([]string{fmt.Sprintf("%s load %d", r.Address, r.Load)}, r.Contexts...), ", ")
 }
 
-// ParseRegistration parses the Saw value of a Look. It returns nil for Unregistered.
+// ParseRegistration parses Operation.Saw of a Look operation. It returns nil for Unregistered.
 func ParseRegistration(saw string) (*Registration, error) {
 	if saw == Unregistered {
 		return nil, nil
@@ -42,9 +42,9 @@ func ParseRegistration(saw string) (*Registration, error) {
 	return &Registration{Address: address, Load: n, Contexts: parts[1:]}, nil
 }
 
-// Looks converts an INFO reply into one Look operation for each of the workers. o supplies the
-// common fields Who, Via, Began, Ended and Outcome. A reply with an Age header may be stale, so the
-// caller should give it the outcome Unknown.
+// Looks converts an INFO reply into one Look operation for each of the workers. The fields Who,
+// Via, Began, Ended and Outcome are copied from o. A reply with an Age header may be stale, so the
+// caller should set o.Outcome to Unknown in that case.
 func Looks(o Operation, info string, workers ...string) ([]Operation, error) {
 	all, err := client.ParseInfo(info)
 	if err != nil {

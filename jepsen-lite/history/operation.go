@@ -10,86 +10,89 @@ import (
 // Kind is the type of an Operation. It determines the meaning of the other fields.
 type Kind string
 
-// The kinds of operations. Replicas are named lb1, lb2 and so on. No worker or client has a name
-// that starts with "lb".
+// The kinds of operations. In the descriptions, o is the Operation. Replicas are named lb1, lb2 and
+// so on. No worker or client has a name that starts with "lb".
 const (
-	// Message is an MCMP message from worker Who to replica Via.
+	// Message is an MCMP message from the worker o.Who to the replica o.Via.
 	Message Kind = "message"
-	// Request is an HTTP request from client Who to replica Via. What is, for example, "GET
-	// /shop/". ID links it to its Arrival.
+	// Request is an HTTP request from the client o.Who to the replica o.Via. o.What holds the
+	// method and path, such as "GET /shop/". o.ID links the request to its Arrival.
 	Request Kind = "request"
-	// Arrival records that the request with this ID reached worker Who. Ended is when the worker
+	// Arrival records that the request o.ID reached the worker o.Who. o.Ended is when the worker
 	// responded, if that is known.
 	Arrival Kind = "arrival"
-	// Look is a read by Who of the registration of worker What from replica Via. Saw is the result.
-	// See Looks.
+	// Look is a read of a worker's registration. o.Who is the reader, o.What the worker, o.Via the
+	// replica that was queried, and o.Saw the result. See the Looks function.
 	Look Kind = "look"
-	// Reach records whether replica Via reported worker Who as reachable. Saw is "yes" or "no".
+	// Reach records whether the replica o.Via reported the worker o.Who as reachable. o.Saw is
+	// "yes" or "no".
 	Reach Kind = "reach"
-	// Order is a command from operator Who to replica Via. What is, for example, "drain w1", "hold
-	// w1 /shop", "release w1" or "remove w1".
+	// Order is a command from the operator o.Who to the replica o.Via. o.What holds the command,
+	// such as "drain w1", "hold w1 /shop", "release w1" or "remove w1".
 	Order Kind = "order"
-	// Fault records that fault What was injected into Who, which is a name or "all". The outcome is
-	// OK if the fault took effect.
+	// Fault records an injected fault. o.What is the fault's name, and o.Who is the name of its
+	// target or "all". The outcome is OK if the fault took effect.
 	Fault Kind = "fault"
-	// Down is a period in which replica or worker Who was not running, or the worker was frozen.
-	// What is InOrder or empty.
+	// Down is a period in which the replica or worker o.Who was not running, or the worker was
+	// frozen. o.What is InOrder for a graceful shutdown, and empty otherwise.
 	Down Kind = "down"
-	// Cut is a period in which traffic between Who and Via was blocked or delayed in at least one
-	// direction. See Operation.Concerns.
+	// Cut is a period in which traffic between o.Who and o.Via was blocked or delayed in at least
+	// one direction. See Operation.Concerns.
 	Cut Kind = "cut"
-	// Recovery is the time that the cluster needed to reach condition What, such as LeaderAgain.
-	// The outcome is OK if it did so in time.
+	// Recovery is the time that the cluster needed to reach the condition in o.What, such as
+	// LeaderAgain. The outcome is OK if the cluster reached it in time.
 	Recovery Kind = "recovery"
-	// Leader is a period in which the replicas reported Who as their leader.
+	// Leader is a period in which the replicas reported o.Who as their leader.
 	Leader Kind = "leader"
-	// Identity records that replica Who started with this ID in the cluster Saw. What is EmptyDisk,
-	// OldDisk or empty.
+	// Identity records that the replica o.Who started with the ID o.ID in the cluster o.Saw. o.What
+	// is the state of its disk: EmptyDisk, OldDisk, or "" if the data was intact.
 	Identity Kind = "identity"
-	// Late is a slow response from replica Who to a trivial query, which suggests an overloaded
-	// host. What is OfLeader or empty.
+	// Late is a slow response from the replica o.Who to a trivial query, which suggests an
+	// overloaded host. o.What is OfLeader if the query involved the leader, and empty otherwise.
 	Late Kind = "late"
-	// Measure records the resource use of replica Who in Values. What is Before or After.
+	// Measure records the resource use of the replica o.Who in o.Values. o.What is the constant
+	// Before or After.
 	Measure Kind = "measure"
 	// End is the last operation of a run that was not interrupted.
 	End Kind = "end"
 )
 
-// Groups that a Cut can specify instead of a single name.
+// Group names that a Cut operation can specify instead of a single replica, worker or client.
 const (
 	Replicas = "replicas"
 	Workers  = "workers"
 	Users    = "users"
 )
 
-// Prefixes of the What field of a Recovery.
+// Conditions that a Recovery operation waits for. Operation.What starts with one of them.
 const (
 	LeaderAgain  = "a leader"      // all running replicas report the same leader
 	EqualAgain   = "equal indexes" // all replicas have applied the same entries
 	WorkersAgain = "all workers"   // every replica lists every running worker and can reach it
 )
 
-// InOrder is the What value of a Down that was a graceful shutdown, in which the replica first
-// completes its in-flight requests.
+// InOrder is the value of Operation.What that marks a Down operation as a graceful shutdown, in
+// which the replica first completes its in-flight requests.
 const InOrder = "in order"
 
-// OfLeader is the What value of a Late query that involved the leader. Such a query can be slow
-// even on an idle host.
+// OfLeader is the value of Operation.What that marks a Late operation as a query that involved the
+// leader. Such a query can be slow even on an idle host.
 const OfLeader = "of the leader"
 
-// What values of an Identity whose replica started without its latest data.
+// Values of Operation.What in an Identity operation, for a replica that started without its latest
+// data.
 const (
 	EmptyDisk = "empty disk" // the replica had no data
 	OldDisk   = "old disk"   // the data was stale or corrupt; the replica may have a new ID
 )
 
-// What values of a Measure, which specify when it was taken.
+// Values of Operation.What in a Measure operation, which specify when the measurement was taken.
 const (
 	Before = "before" // before the first fault, under the full workload
-	After  = "after"  // after recovery from the last fault, and some time under the same workload
+	After  = "after"  // after recovery from the last fault, once the same workload has settled
 )
 
-// Keys of the Values of a Measure.
+// Keys of Operation.Values in a Measure operation.
 const (
 	Memory      = "memory" // resident bytes
 	Goroutines  = "goroutines"
@@ -100,10 +103,10 @@ const (
 // Outcome is how an operation ended.
 type Outcome string
 
-// The outcomes.
+// The possible outcomes of an operation.
 const (
 	OK      Outcome = "ok"
-	Refused Outcome = "refused" // the response was negative
+	Refused Outcome = "refused" // the response was an error
 	Unknown Outcome = "unknown" // there was no response, so the operation may or may not have taken effect
 	GaveUp  Outcome = "gave up" // the client disconnected on purpose before the response was complete
 )
@@ -115,16 +118,16 @@ type Operation struct {
 	What    string    `json:"what,omitempty"`
 	Via     string    `json:"via,omitempty"`
 	ID      string    `json:"id,omitempty"`
-	Once    bool      `json:"once,omitempty"`    // the message changes the state and is not resent once acknowledged
+	Once    bool      `json:"once,omitempty"`    // an exactly-once message: it changes the state and is not resent after its acknowledgement
 	Worker  string    `json:"worker,omitempty"`  // the worker that served the request
 	Session string    `json:"session,omitempty"` // the request's session ID, with the worker's name after the dot
-	Saw     string    `json:"saw,omitempty"`     // the result of a Look, or the in-flight count in the reply to a STOP
+	Saw     string    `json:"saw,omitempty"`     // the result of a read, or the in-flight count in a STOP-APP reply
 	Began   time.Time `json:"began"`
 	Ended   time.Time `json:"ended"`
 	Outcome Outcome   `json:"outcome,omitempty"`
 	Note    string    `json:"note,omitempty"` // why the outcome is not OK
 
-	Values map[string]float64 `json:"values,omitempty"` // the measurements of a Measure
+	Values map[string]float64 `json:"values,omitempty"` // resource use; set only in Measure operations
 }
 
 // validate returns an error if o cannot have been written by a Writer.
@@ -145,8 +148,8 @@ func (o *Operation) validate() error {
 	return nil
 }
 
-// MessageText returns the What value of a Message. It is the same for a sent message and for its
-// command in the log.
+// MessageText returns the text that describes an MCMP message in Operation.What. A sent message and
+// its command in the Raft log have the same text.
 func MessageText(op string, whole bool, contexts []string, load int) string {
 	switch {
 	case op == "STATUS":
@@ -162,8 +165,8 @@ func MessageText(op string, whole bool, contexts []string, load int) string {
 // IsReplica reports whether name is the name of a replica.
 func IsReplica(name string) bool { return strings.HasPrefix(name, "lb") }
 
-// Concerns reports whether the Cut o separates replica from other, which is a member of group. A
-// Cut without Via separates Who from everything.
+// Concerns reports whether the Cut operation o separates a replica from another party, which is
+// given by its name and its group. If o.Via is empty, the cut separates o.Who from everything.
 func (o *Operation) Concerns(replica, other string, group string) bool {
 	is := func(said, name string, group string) bool { return said == "" || said == name || said == group }
 	return is(o.Who, replica, Replicas) && is(o.Via, other, group) || is(o.Via, replica, Replicas) && is(o.Who, other, group)

@@ -28,7 +28,8 @@ func init() {
 	}
 }
 
-// SetClock writes the clock offset to the file that was passed to Clock.
+// SetClock sets the offset of a process's wall clock, by writing it to the file that was passed to
+// Clock.
 func SetClock(file string, ahead time.Duration) error {
 	f, err := os.OpenFile(file, os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
@@ -39,9 +40,9 @@ func SetClock(file string, ahead time.Duration) error {
 	return err
 }
 
-// Clock gives cmd, which must not have been started, its own wall clock, whose offset SetClock
-// controls. The monotonic clock still comes from the kernel, as on a host whose clock is stepped.
-// The binary must have been prepared with WithoutVDSO.
+// Clock gives the command its own wall clock, whose offset SetClock controls. The monotonic clock
+// still comes from the kernel, as on a host whose clock is stepped. The command must not have been
+// started, and its binary must have been prepared with WithoutVDSO.
 func Clock(cmd *exec.Cmd, file string) error {
 	timeOfDay := uint32(unix.CLOCK_REALTIME)
 	return wrap(cmd, []Rule{{Number: unix.SYS_CLOCK_GETTIME, First: &timeOfDay}}, func(fd int) {

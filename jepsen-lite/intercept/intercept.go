@@ -40,8 +40,8 @@ type Answer struct {
 	Done  bool          // the call succeeds without being executed
 }
 
-// Rule selects system calls by number. If First is set, it selects only calls with that first
-// argument.
+// Rule selects system calls by number. If the First field is set, the rule selects only calls whose
+// first argument has that value.
 type Rule struct {
 	Number int32
 	First  *uint32

@@ -35,9 +35,9 @@ func Available() error {
 // execute the target.
 const launcherName = "intercept-system-calls"
 
-// Wrap modifies cmd, which must not have been started, so that answer handles the system calls that
-// rules select, in the process and all its descendants. Each call runs in its own goroutine, so
-// answer can block.
+// Wrap modifies cmd so that the answer function handles the system calls selected by the rules, in
+// the process and all its descendants. Each call is handled in its own goroutine, so the function
+// can block. The command must not have been started.
 func Wrap(cmd *exec.Cmd, rules []Rule, answer func(*Call) Answer) error {
 	return wrap(cmd, rules, func(fd int) {
 		defer unix.Close(fd)
@@ -45,8 +45,8 @@ func Wrap(cmd *exec.Cmd, rules []Rule, answer func(*Call) Answer) error {
 	})
 }
 
-// wrap makes cmd start through the launcher, and calls serve with the seccomp notification
-// descriptor.
+// wrap makes cmd start through the launcher, and passes the seccomp notification descriptor to the
+// serve function.
 func wrap(cmd *exec.Cmd, rules []Rule, serve func(fd int)) error {
 	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
@@ -106,7 +106,7 @@ type response struct {
 	flags uint32
 }
 
-// forEachCall calls do for each intercepted call until the process exits.
+// forEachCall runs the callback for each intercepted call until the process exits.
 func forEachCall(fd int, do func(*Call)) {
 	for {
 		wait := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}

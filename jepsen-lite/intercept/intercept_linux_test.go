@@ -46,7 +46,7 @@ func TestAnswerControlsSystemCall(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			_ = cmd.Run() // echo fails if its write does
+			_ = cmd.Run() // ignore the exit status: echo fails when its write is made to fail
 			took := time.Since(began)
 			text, err := os.ReadFile(file.Name())
 			if err != nil || string(text) != test.has || !strings.Contains(says.String(), test.says) {

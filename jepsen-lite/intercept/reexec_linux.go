@@ -18,10 +18,10 @@ func init() {
 	}
 }
 
-// execWithFilter installs a filter for the JSON-encoded rules in text and executes program. It
+// execWithFilter installs a seccomp filter for the JSON-encoded rules and executes the program. It
 // returns only on failure.
 func execWithFilter(text, program string, args []string) error {
-	const socket = 3 // ExtraFiles[0]
+	const socket = 3 // the descriptor of ExtraFiles[0]
 	unix.CloseOnExec(socket)
 	var rules []Rule
 	if err := json.Unmarshal([]byte(text), &rules); err != nil {
@@ -52,7 +52,8 @@ func compileFilter(rules []Rule) []unix.SockFilter {
 	load := func(at uint32) unix.SockFilter {
 		return unix.SockFilter{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS, K: at}
 	}
-	// unless skips the next skip instructions unless the loaded word equals value.
+	// unless returns an instruction that skips the given number of instructions if the loaded word
+	// differs from the given value.
 	unless := func(value uint32, skip uint8) unix.SockFilter {
 		return unix.SockFilter{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: value, Jf: skip}
 	}

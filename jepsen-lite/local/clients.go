@@ -17,8 +17,8 @@ import (
 
 // requestKind is a kind of request that clients send.
 type requestKind struct {
-	percent      int           // share of all requests
-	method, path string        // a path outside /shop is relative to a deployer's application
+	percent      int           // share of all requests, in percent
+	method, path string        // a path that does not start with /shop is relative to a deployer's application
 	abortAfter   time.Duration // if nonzero, the client disconnects after this time
 	slow         bool          // the client reads the response slowly
 }
@@ -54,12 +54,16 @@ const responseTimeout = 30 * time.Second
 // httpClient is a simulated client with its connections and sessions. One in ten clients uses
 // HTTP/2, and one in four keeps no sessions.
 type httpClient struct {
-	name          string
-	home          *localcluster.Replica
-	roams         bool // sends to random replicas, as through a front-end load balancer, and keeps its first session
-	keepsSessions bool // keeps sessions
+	name string
+	home *localcluster.Replica
+	// roams makes the client send each request to a random replica, as through a front-end load
+	// balancer, and keep its first session.
+	roams         bool
+	keepsSessions bool
 	client        *http.Client
-	sessions      map[string]string // by the path up to "-", so that a deployer's applications share one session
+	// sessions holds the session IDs, keyed by the first path segment up to any "-". All
+	// applications of one deployer therefore share a session.
+	sessions map[string]string
 }
 
 func (l *localRunner) newClient(i int) *httpClient {
@@ -82,7 +86,7 @@ func (l *localRunner) newClient(i int) *httpClient {
 					return nil, err
 				}
 				for _, c := range []*net.TCPConn{conn.(*net.TCPConn), mine} {
-					c.SetReadBuffer(16 << 10) // so that a slow reader exerts backpressure
+					c.SetReadBuffer(16 << 10) // a small buffer, so that a slow reader exerts backpressure
 				}
 				return mine, nil
 			},
@@ -112,7 +116,7 @@ func (l *localRunner) runClient(i int) {
 			time.Sleep(100 * time.Millisecond) // back off, because a stopped replica refuses thousands of connections per second
 		}
 		if w.method == http.MethodGet && o.Outcome != history.OK && o.Outcome != history.GaveUp {
-			l.record.Add(hc.doRequest(r, w, o.ID+"-again")) // like a person who reloads the page
+			l.record.Add(hc.doRequest(r, w, o.ID+"-again")) // retry the failed GET, as a person would reload the page
 		}
 	}
 }
@@ -132,7 +136,9 @@ func (hc *httpClient) doRequest(r *localcluster.Replica, w requestKind, id strin
 		What: w.method + " " + w.path, Outcome: history.OK}
 	resp, text, err := hc.roundTrip(ctx, "http://"+r.Traffic+w.path, w, id, o.Session)
 	o.Ended = time.Now()
-	if w.slow { // buffered data may have hidden that the replica exited long ago
+	// Do not reuse the connection after a slow read. The replica may have exited long ago while the
+	// client was still reading buffered data.
+	if w.slow {
 		hc.client.CloseIdleConnections()
 	}
 	if resp != nil {

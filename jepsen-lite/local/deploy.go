@@ -13,7 +13,7 @@ import (
 // deployerServer is the web server of a deployer.
 type deployerServer struct {
 	*localcluster.Worker
-	app atomic.Value // path of one of its applications, for clients to request
+	app atomic.Value // path of one of the deployer's applications, for clients to request
 }
 
 // runDeployer runs the ith deployer until the workload stops.

@@ -25,7 +25,7 @@ type disk struct {
 	mu       sync.Mutex
 	state    diskState
 	changed  chan struct{} // closed when the state changes
-	hit      int           // calls that have failed or blocked in the current state
+	hit      int           // number of calls that have failed or blocked in the current state
 	unsynced []unsyncedWrite
 	writes   int // number of writes so far
 }
@@ -121,7 +121,7 @@ func (d *disk) isUnsyncedLog(file string) bool {
 func (d *disk) syncFile(file string) intercept.Answer {
 	f, err := os.Open(file)
 	if err != nil {
-		return intercept.Answer{} // the file was removed
+		return intercept.Answer{} // the file was removed; let the kernel handle the call
 	}
 	defer f.Close()
 	until := d.writes
@@ -151,7 +151,7 @@ func (d *disk) recordWrite(c *intercept.Call, file string) {
 		d.unsynced = d.unsynced[1:]
 	}
 	w := unsyncedWrite{number: d.writes, when: time.Now(), file: file, size: info.Size(), at: info.Size()}
-	if c.Number == intercept.Pwrite { // other writes append
+	if c.Number == intercept.Pwrite { // only pwrite can overwrite data; other writes append
 		w.at = int64(c.Args[3])
 		w.old = make([]byte, max(0, min(int64(c.Args[2]), w.size-w.at)))
 		if _, err := f.ReadAt(w.old, w.at); err != nil {

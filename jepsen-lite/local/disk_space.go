@@ -22,8 +22,9 @@ const ballastSize = 16 << 20
 // what the replicas can free, so that removing their ballast cannot hide a full disk.
 func (c *Config) minFreeSpace() uint64 { return uint64(c.Replicas+1) * ballastSize }
 
-// withFreeSpace calls run and cancels it if fewer than least bytes are free in dir. On a full disk,
-// replicas would lose data for reasons unrelated to the injected faults.
+// withFreeSpace calls the run function, and cancels its context if the free space in dir falls
+// below the given number of bytes. On a full disk, replicas would lose data for reasons unrelated
+// to the injected faults.
 func withFreeSpace(ctx context.Context, dir string, least uint64, run func(context.Context) error) error {
 	ctx, end := context.WithCancelCause(ctx)
 	full := func() bool {

@@ -71,8 +71,9 @@ func Possible(c Config) (can, leftOut []string) {
 // stepTimeout limits a step that takes a few seconds on an idle host, such as stopping a replica.
 const stepTimeout = 30 * time.Second
 
-// healTimeout limits the time for injecting and healing a fault, and then again the wait for a
-// leader. It is generous, because a busy host is much slower than an idle one.
+// healTimeout limits the time for injecting and healing a fault. The same limit applies separately
+// to the wait for a leader afterwards. It is generous, because a busy host is much slower than an
+// idle one.
 const healTimeout = 2 * time.Minute
 
 // runFault injects the named fault and waits until the cluster has recovered.
@@ -96,8 +97,8 @@ func (l *localRunner) runFault(ctx context.Context, name string) error {
 	return ctx.Err()
 }
 
-// runNemesis injects faults one at a time until end. Every fault type occurs once before any is
-// repeated.
+// runNemesis injects faults one at a time until the end time. Every fault type occurs once before
+// any is repeated.
 func (l *localRunner) runNemesis(ctx context.Context, end time.Time) error {
 	var order []int
 	shuffle := rand.New(rand.NewPCG(l.Seed, 0))

@@ -29,7 +29,8 @@ func (l *localRunner) usersStall(ctx context.Context) (string, error) {
 }
 
 // runClientBurst sends the same request from many clients. Once all requests are in flight, the
-// clients wait for stay and disconnect. It returns when the replica has noticed the disconnects.
+// clients stay connected for the given duration and then disconnect. It returns when the replica
+// has noticed the disconnects.
 func (l *localRunner) runClientBurst(ctx context.Context, r *localcluster.Replica, request string, stay time.Duration) error {
 	users := make([]*localcluster.User, burstClients)
 	for i := range users {

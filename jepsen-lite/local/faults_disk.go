@@ -57,9 +57,9 @@ func (l *localRunner) installStartHooks(ctx context.Context) error {
 	return l.buildOld(ctx)
 }
 
-// interceptDisks restarts replicas with their disk calls intercepted until their next start.
-// Interception is enabled only during a fault, because it delays every call. If the replicas do not
-// become healthy in time, which can happen on a busy host, they are restarted without it.
+// interceptDisks restarts replicas with their disk system calls intercepted. Interception lasts
+// only until the next restart, because it delays every call. If the replicas do not become healthy
+// in time, which can happen on a busy host, they are restarted without interception.
 func (l *localRunner) interceptDisks(ctx context.Context, end func(*localcluster.Replica) error, replicas ...*localcluster.Replica) error {
 	limited, cancel := context.WithTimeout(ctx, healTimeout/2)
 	defer cancel()
@@ -73,13 +73,14 @@ func (l *localRunner) interceptDisks(ctx context.Context, end func(*localcluster
 
 func doNothing() error { return nil }
 
-// awaitProblem waits until r reports a problem with the given code about itself or, if want is
-// false, no longer reports it.
+// awaitProblem waits until r reports a problem with the given code about itself. If the want
+// argument is false, it waits until r no longer reports the problem.
 func (l *localRunner) awaitProblem(ctx context.Context, r *localcluster.Replica, code string, want bool) error {
 	return l.awaitProblemReportedBy(ctx, r, r, code, want)
 }
 
-// awaitProblemReportedBy is like awaitProblem, but queries the replica by about r.
+// awaitProblemReportedBy is like awaitProblem, but queries the first replica about a problem of the
+// second.
 func (l *localRunner) awaitProblemReportedBy(ctx context.Context, by, r *localcluster.Replica, code string, want bool) error {
 	return r.Process().Await(ctx, fmt.Sprintf("%s: %s %v", r.Name, code, want), func() error {
 		s, err := by.Status(ctx)
@@ -97,7 +98,7 @@ func (l *localRunner) awaitProblemReportedBy(ctx context.Context, by, r *localcl
 	})
 }
 
-// withDiskState puts the disk of r into state s while meanwhile runs. It returns an error if no
+// withDiskState puts the disk of r into state s while the callback runs. It returns an error if no
 // system call was affected.
 func (l *localRunner) withDiskState(r *localcluster.Replica, s diskState, meanwhile func() error) error {
 	d := l.disks[r.Name]
@@ -151,7 +152,7 @@ func (l *localRunner) failDisk(ctx context.Context, s diskState, lasts time.Dura
 		}
 		return ctx.Err()
 	})
-	if !r.Running() { // a service manager would restart it
+	if !r.Running() { // restart the replica, as a service manager would
 		return r.Name, true, errors.Join(err, l.startReplicas(ctx, began, r))
 	}
 	return r.Name, false, errors.Join(err, l.restartAround(ctx, stopGracefully, doNothing, r))
@@ -256,7 +257,7 @@ func (l *localRunner) flipBits(file string) error {
 		return err
 	}
 	for n := 0; n < bitsPerFlip; {
-		if at := l.rng.IntN(len(text)); text[at] != 0 { // a zero byte is probably in an empty page
+		if at := l.rng.IntN(len(text)); text[at] != 0 { // skip zero bytes, which are probably in unused pages
 			text[at] ^= 1 << l.rng.IntN(8)
 			n++
 		}
@@ -300,6 +301,6 @@ func (l *localRunner) oldDisk(ctx context.Context) (string, error) {
 		}
 		return err
 	})
-	// A replica that may have forgotten a vote must be replaced.
+	// With its old disk, the replica may have forgotten a Raft vote, so it must be replaced.
 	return r.Name, errors.Join(err, l.replaceDisk(ctx, r, stopGracefully))
 }

@@ -128,7 +128,8 @@ func (l *localRunner) removeLeader(ctx context.Context) (string, error) {
 	if err != nil {
 		return r.Name, err
 	}
-	// After its removal, the replica keeps serving from its last state and receives no updates.
+	// Record the removal as a partition: a removed replica keeps serving from its last state and
+	// receives no updates.
 	cut := history.Operation{Kind: history.Cut, Who: r.Name, Began: time.Now()}
 	if err := l.retryCLI(ctx, other, "replicas", "remove", r.Name); err != nil {
 		return r.Name, err

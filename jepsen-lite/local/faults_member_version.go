@@ -35,8 +35,8 @@ func Commit(name string) (string, error) {
 	return id, nil
 }
 
-// buildOld builds quorate at the commit Old. All replicas start with that version, because it may
-// be unable to read a log that a newer version wrote.
+// buildOld builds quorate at the commit Config.Old. All replicas start with this old version,
+// because it may be unable to read a log that a newer version wrote.
 func (l *localRunner) buildOld(ctx context.Context) error {
 	l.programs = map[string]string{}
 	if l.Old == "" {

@@ -51,8 +51,10 @@ func clusterLinksOf(r *localcluster.Replica) func(link) bool {
 	return func(w link) bool { return isClusterLink(w) && (w.From == r.Name || w.To == r.Name) }
 }
 
-// startLinkFault applies what to the links that where selects, until heal is called. heal records a
-// Cut between who and others. who is empty if the fault must not cause any request to fail.
+// startLinkFault applies a fault to the links that the where function selects. The returned
+// function heals the fault and records a Cut operation between the two named parties, which excuses
+// failed requests. If the who argument is empty, no Cut is recorded, so the fault must not cause
+// any request to fail.
 func (l *localRunner) startLinkFault(who, others string, where func(link) bool, what linkFault) (heal func()) {
 	o := history.Operation{Kind: history.Cut, Who: who, Via: others, Began: time.Now()}
 	l.network.Set(func(w link) linkFault {
@@ -70,8 +72,9 @@ func (l *localRunner) startLinkFault(who, others string, where func(link) bool, 
 	}
 }
 
-// runLinkFault applies a link fault until seen confirms its effect, and for a random time
-// afterwards. During the fault, the replicas in able, if any, must have a leader.
+// runLinkFault applies a link fault until the seen function confirms its effect, and for a random
+// time afterwards. The able argument lists the replicas that must still agree on a leader during
+// the fault. It can be nil.
 func (l *localRunner) runLinkFault(ctx context.Context, who, others string, where func(link) bool, what linkFault, able []*localcluster.Replica, seen func(context.Context) error) error {
 	defer l.startLinkFault(who, others, where, what)()
 	limited, cancel := context.WithTimeout(ctx, 2*LeaderWithin)
@@ -244,8 +247,8 @@ func (l *localRunner) cutGossip(ctx context.Context) (string, error) {
 	})
 }
 
-// checkGossip returns nil if r responds to another replica's gossip probe or, if wanted is false,
-// does not respond.
+// checkGossip checks whether r responds to another replica's gossip probe, and returns an error if
+// the result differs from the wanted argument.
 func (l *localRunner) checkGossip(r *localcluster.Replica, wanted bool) error {
 	_, said, _, err := l.otherReplicas(r)[0].Run("doctor")
 	if err != nil {

@@ -24,8 +24,8 @@ var processFaults = []Fault{
 	{Name: "transfer", Text: "leadership is transferred", inject: (*localRunner).transferLeadership},
 }
 
-// restartAround stops replicas with end, calls meanwhile, restarts them and waits until they accept
-// connections.
+// restartAround stops the replicas with the end function and runs the meanwhile callback. It then
+// restarts them and waits until they accept connections.
 func (l *localRunner) restartAround(ctx context.Context, end func(*localcluster.Replica) error, meanwhile func() error, replicas ...*localcluster.Replica) error {
 	began := time.Now()
 	var errs []error
@@ -40,8 +40,8 @@ func (l *localRunner) restartAround(ctx context.Context, end func(*localcluster.
 	return errors.Join(errors.Join(errs...), meanwhile(), l.startReplicas(ctx, began, replicas...))
 }
 
-// startReplicas starts replicas that have been down since began, and waits until they accept
-// connections.
+// startReplicas starts replicas that have been down since the given time, and waits until they
+// accept connections.
 func (l *localRunner) startReplicas(ctx context.Context, began time.Time, replicas ...*localcluster.Replica) error {
 	var errs []error
 	how := map[*localcluster.Replica]string{}
@@ -53,7 +53,9 @@ func (l *localRunner) startReplicas(ctx context.Context, began time.Time, replic
 	}
 	for _, r := range replicas {
 		errs = append(errs, localcluster.Wait(ctx, r.Name+" to accept connections", func() error {
-			if !r.Running() { // it may depend on the others; retry after a second, like a service manager
+			// The start may have failed because other replicas are still down. Retry after a
+			// second, as a service manager would.
+			if !r.Running() {
 				said := r.Said(1)
 				return errors.Join(fmt.Errorf("%s exited: %s", r.Name, said), syncutil.Sleep(ctx, time.Second), r.Start())
 			}
@@ -111,7 +113,8 @@ func (l *localRunner) killLeader(ctx context.Context) (string, error) {
 	return old.Name, l.deposeLeader(ctx, old, (*localcluster.Replica).Kill)
 }
 
-// deposeLeader stops the leader with end and restarts it once the others have elected a new one.
+// deposeLeader stops the leader with the end function, and restarts it once the other replicas have
+// elected a new leader.
 func (l *localRunner) deposeLeader(ctx context.Context, old *localcluster.Replica, end func(*localcluster.Replica) error) error {
 	return l.restartAround(ctx, end, func() error {
 		what := "a leader other than " + old.Name
@@ -167,7 +170,7 @@ func (l *localRunner) freezeReplica(ctx context.Context) (string, error) {
 	if err := p.Freeze(); err != nil {
 		return r.Name, err
 	}
-	answered := time.Now() // time of the last response; the signal takes effect with a delay
+	answered := time.Now() // time of the last response; SIGSTOP does not take effect immediately
 	short, cancel := context.WithTimeout(ctx, lasts)
 	defer cancel()
 	for short.Err() == nil {

@@ -11,13 +11,13 @@ import (
 
 // The cluster must recover from every fault within these times.
 const (
-	LeaderWithin = 5 * time.Second  // until all running replicas report the same leader
-	EqualWithin  = 10 * time.Second // until all replicas have applied the same entries
+	LeaderWithin = 5 * time.Second  // time until all running replicas report the same leader
+	EqualWithin  = 10 * time.Second // time until all replicas have applied the same entries
 )
 
-// awaitLeader waits for a leader after a fault, and records whether one was elected within limit.
-// The next fault needs a leader, so awaitLeader then waits for up to timeout more, and returns an
-// error only if there is still none.
+// awaitLeader waits for a leader after a fault, and records whether one was elected within the
+// limit. If not, it keeps waiting for up to the timeout, because the next fault needs a leader. It
+// returns an error only if there is still no leader after that.
 func (l *localRunner) awaitLeader(ctx context.Context, fault string, limit, timeout time.Duration) error {
 	leader := func(ctx context.Context) error {
 		_, err := l.cluster.Leader(ctx)
@@ -31,7 +31,8 @@ func (l *localRunner) awaitLeader(ctx context.Context, fault string, limit, time
 	return leader(ctx)
 }
 
-// awaitRecovery records how long wait takes, and reports whether it succeeded within limit.
+// awaitRecovery records how long the wait function takes, and reports whether it succeeded within
+// the limit.
 func (l *localRunner) awaitRecovery(ctx context.Context, what string, limit time.Duration, wait func(context.Context) error) bool {
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

@@ -13,7 +13,8 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// resourceMetrics maps the keys of a Measure to the replica metrics that supply them.
+// resourceMetrics maps each resource of a history.Measure operation to the replica metric that
+// reports it.
 var resourceMetrics = map[string]string{
 	history.Memory:      "process_resident_memory_bytes",
 	history.Goroutines:  "go_goroutines",

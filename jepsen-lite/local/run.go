@@ -19,9 +19,9 @@ import (
 // The size of the workload.
 const (
 	deployers   = 10
-	messageRate = 60 // per second, for all deployers together
+	messageRate = 60 // MCMP messages per second, for all deployers together
 	clientCount = 100
-	requestRate = 500 // per second, for all clients together
+	requestRate = 500 // requests per second, for all clients together
 )
 
 // settleTime is how long the workload runs before resource use is measured.
@@ -30,7 +30,7 @@ const settleTime = 2 * time.Second
 // Config holds the parameters of a run.
 type Config struct {
 	history.About
-	Workers  int            // 3 to 300
+	Workers  int            // number of workers, from 3 to 300
 	Program  string         // path of the quorate binary
 	Old      string         // optional commit of an older quorate for a mixed-version cluster
 	Dir      string         // results directory, which also holds the replicas' files
@@ -49,13 +49,13 @@ type localRunner struct {
 	// The following maps are keyed by replica name.
 	disks    map[string]*disk  // disk interceptor of the current process
 	clocks   map[string]string // clock offset file; absent if the replica uses the host's clock
-	nextDisk map[string]string // state of the disk at the next start, as the What of an Identity
-	programs map[string]string // binary to run instead of Program
+	nextDisk map[string]string // disk state at the replica's next start; recorded in its Identity operation
+	programs map[string]string // binary to run instead of Config.Program
 
 	intercepting bool // intercept the disk calls of replicas that start now
 
-	guests        *localcluster.Cluster // replicas that join temporarily; nil until the first does
-	guestDowntime []history.Operation   // unfinished Down operations of the stopped guests
+	guests        *localcluster.Cluster // replicas that join temporarily; nil until the first one joins
+	guestDowntime []history.Operation   // Down operations of the stopped guests, recorded once their end is known
 
 	workers         []*localcluster.Worker      // accessed only by the nemesis goroutine
 	dropping        atomic.Pointer[postDropper] // nil if no worker drops POST requests
@@ -82,10 +82,11 @@ func run(ctx context.Context, c Config) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, l.record.Close()) }()
-	// All workers share one source address, and together they would exceed its rate limit.
+	// Disable the per-source MCMP rate limit. All workers share one source address, and together
+	// they would exceed the limit.
 	l.cluster, err = localcluster.New(localcluster.Config{Program: c.Program, Dir: c.Dir, Replicas: c.Replicas, HTTP2: true, Network: l.network, Set: []string{
 		"mcmp.rate.per_source=0",
-		"cluster.snapshot_threshold=100", "cluster.trailing_logs=5000", // so that replicas restart from snapshots
+		"cluster.snapshot_threshold=100", "cluster.trailing_logs=5000", // snapshot often, so that replicas restart from snapshots
 	}})
 	if err != nil {
 		return err
@@ -178,7 +179,7 @@ func (l *localRunner) startWorkload(ctx context.Context) {
 // finish waits until the replicas have converged, and shuts them down gracefully so that their
 // archives are complete.
 func (l *localRunner) finish(ctx context.Context) error {
-	l.killWorkers() // so that no more messages arrive
+	l.killWorkers() // stop the workers first, so that the log stops growing
 	l.awaitRecovery(ctx, history.EqualAgain+" at the end", EqualWithin, func(ctx context.Context) error {
 		return localcluster.Wait(ctx, "equal indexes", func() error { return runner.CheckEqualStates(l.cluster.Replicas, stateReader(ctx)) })
 	})

@@ -52,9 +52,9 @@ func (l *localRunner) watchReach(ctx context.Context, w *workload.Watch, r *loca
 	})
 }
 
-// timedQuery runs a query with pollTimeout, and records a Late operation if it is slow. A query
-// normally takes a few milliseconds, so a slow one suggests an overloaded host, on which replicas
-// also miss their deadlines.
+// timedQuery runs a query with pollTimeout, and records a history.Late operation if the query is
+// slow. A query normally takes a few milliseconds, so a slow one suggests an overloaded host, on
+// which replicas also miss their deadlines.
 func (l *localRunner) timedQuery(ctx context.Context, r *localcluster.Replica, what string, question func(context.Context)) {
 	const long = 100 * time.Millisecond
 	limited, cancel := context.WithTimeout(ctx, pollTimeout)
@@ -72,8 +72,8 @@ func (l *localRunner) readInfo(ctx context.Context, r *localcluster.Replica) {
 	})
 }
 
-// observedWorkers returns the workers whose registrations are read: all deployers, which change
-// often, and up to three others.
+// observedWorkers returns the workers whose registrations the observer reads: all deployers, whose
+// registrations change often, and up to three other workers.
 func (l *localRunner) observedWorkers() (names []string) {
 	for _, s := range l.deployerServers {
 		names = append(names, s.Name)

@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// Window is the shortest period that shows a violation, with the events in it that concern the
-// finding.
+// Window is the shortest period that shows a violation, together with the relevant events in that
+// period.
 type Window struct {
 	Check    string    `json:"check"`
 	Finding  string    `json:"finding"`
@@ -87,8 +87,8 @@ func (p *location) events(r *check.Run) (list []Event) {
 	return list
 }
 
-// logEvents returns the log entries that concern the finding: those within its period, and the last
-// one before it.
+// logEvents returns the relevant log entries within the finding's period, and the last relevant
+// entry before that period.
 func (p *location) logEvents(r *check.Run) (list []Event) {
 	for _, e := range r.Log {
 		at, named := time.UnixMilli(e.Time).UTC(), slices.Contains(p.entries, e.Index)
@@ -199,7 +199,8 @@ func (p *location) replayCommands(r *check.Run) []Command {
 	return append(list, Command{"Verify that all replicas have the same history", replay("verify", all)})
 }
 
-// entryAt returns the index of the latest entry at time t, or of the first entry if t precedes it.
+// entryAt returns the index of the last log entry written by time t, or of the first entry if t is
+// earlier than all entries.
 func entryAt(r *check.Run, t time.Time) uint64 {
 	i := sort.Search(len(r.Log), func(i int) bool { return r.Log[i].Time > t.UnixMilli() })
 	return r.Log[max(0, i-1)].Index

@@ -28,7 +28,7 @@ var (
 )
 
 func locateFindings(r *check.Run, findings []string) (list []*location) {
-	at := map[int64][]*location{} // by Unix time in milliseconds
+	at := map[int64][]*location{} // locations by the time that their finding mentions, in Unix milliseconds
 	for _, f := range findings {
 		p := &location{finding: f, words: map[string]bool{}}
 		for _, w := range strings.FieldsFunc(f, func(c rune) bool { return strings.ContainsRune(" ,:;()[]\"'", c) }) {
@@ -112,9 +112,9 @@ func (p *location) concerns(o *history.Operation) bool {
 	return false
 }
 
-// mentions reports whether a command for a worker concerns an application in the finding. If the
-// finding or the command has no application, it compares the worker instead. STATUS messages are
-// ignored, because load factors change constantly.
+// mentions reports whether a worker's command is about an application that the finding mentions. If
+// the finding or the command has no application, it reports whether the finding mentions the
+// worker. STATUS messages never match, because load factors change constantly.
 func (p *location) mentions(worker, what string) bool {
 	if strings.HasPrefix(what, "STATUS ") {
 		return false

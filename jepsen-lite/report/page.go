@@ -28,7 +28,7 @@ type pageData struct {
 	*Report
 	Style      template.CSS
 	Head, Lead string        // headline and summary of the verdict
-	Reasons    []checkResult // the checks that determined a verdict other than held
+	Reasons    []checkResult // the checks that caused a violation or an inconclusive verdict
 	Facts      []fact
 	Rows       []row
 	Ticks      []tick

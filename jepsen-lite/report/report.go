@@ -57,7 +57,7 @@ func Of(r *check.Run, verdicts []check.Verdict) *Report {
 // Write writes both report files to the results directory dir and returns the path of the HTML
 // page.
 func (p *Report) Write(dir string) (page string, err error) {
-	if _, err := os.Stat(filepath.Join(dir, "quorate")); err != nil { // simulation results contain no binary
+	if _, err := os.Stat(filepath.Join(dir, "quorate")); err != nil { // a simulation saves no quorate binary, so the commands must use the one in PATH
 		for _, w := range p.Windows {
 			for i := range w.Commands {
 				w.Commands[i].Line = strings.TrimPrefix(w.Commands[i].Line, "./")

@@ -233,7 +233,7 @@ func TestEmptyRunHasPage(t *testing.T) {
 	}
 }
 
-// The commands use a single replica only if its archive covers the violation.
+// The replay commands use a single replica's archive only if that archive covers the violation.
 func TestCommandsWithoutAnArchive(t *testing.T) {
 	r := sampleRun()
 	r.Copies[1].Entries = r.Log[2:]

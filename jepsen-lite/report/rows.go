@@ -10,7 +10,7 @@ type row struct {
 	Title      string // set in the first row of a group
 	Legend     string
 	Name, Note string
-	Chart      bool // the row is a chart, which is taller
+	Chart      bool // the row is a chart, which is taller than other rows
 	Paths      []path
 	Levels     []tick // y-axis labels, positioned from the top
 }
@@ -76,7 +76,7 @@ func (l *Line) faultRows() (rows []row) {
 
 // chartRows returns the rate chart and the latency chart of a series.
 func (l *Line) chartRows(s *Series) []row {
-	most, answered := 1, make([]int, len(s.OK)) // answered counts successes and unexcused failures
+	most, answered := 1, make([]int, len(s.OK)) // answered[i] is the number of successes and unexcused failures in step i
 	for i := range s.OK {
 		answered[i] = s.OK[i] + s.Failed[i]
 		most = max(most, answered[i]+s.Excused[i])

@@ -11,8 +11,8 @@ import (
 // The functions in this file return SVG path data for a view box that is 100 units high and one
 // unit wide per timeline step.
 
-// barsPath draws a bar for each value, stacked on the bars for below. Every nonzero value gets a
-// visible minimum height.
+// barsPath draws a bar for each value. If the below argument is not nil, bar i is stacked on a bar
+// of height below[i]. Every nonzero value gets a visible minimum height.
 func barsPath(values, below []int, top float64) string {
 	const least = 5
 	var b strings.Builder

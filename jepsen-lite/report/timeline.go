@@ -43,16 +43,16 @@ type Span struct {
 	To   time.Duration `json:"to_ns"`
 }
 
-// Series holds operation statistics with one value per step.
+// Series holds operation statistics with one value per timeline step.
 type Series struct {
 	OK      []int           `json:"ok"`
 	Failed  []int           `json:"failed"`
 	Excused []int           `json:"excused"`       // failures that a fault excuses
 	Median  []time.Duration `json:"median_ns"`     // median latency of successful operations
-	Most    []time.Duration `json:"99_percent_ns"` // 99th percentile of the same latencies
+	Most    []time.Duration `json:"99_percent_ns"` // 99th percentile latency of successful operations
 }
 
-// stepLengths lists the possible lengths of a step.
+// stepLengths lists the possible durations of a timeline step.
 var stepLengths = []time.Duration{time.Second, 2 * time.Second, 5 * time.Second, 10 * time.Second, 15 * time.Second, 30 * time.Second,
 	time.Minute, 2 * time.Minute, 5 * time.Minute, 10 * time.Minute, 30 * time.Minute, time.Hour}
 

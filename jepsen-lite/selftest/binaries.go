@@ -50,14 +50,14 @@ func (p binaryDir) runTrial(ctx context.Context, s *scenario, bug planted.Bug, f
 	} else {
 		args = append(args, "--program", filepath.Join(string(p), "quorate"))
 	}
-	// A cluster that cannot recover may keep jepsen-lite waiting. When the timeout expires, the
-	// history is long enough for a verdict.
+	// A cluster that cannot recover may keep jepsen-lite waiting, so limit the run. By the time the
+	// timeout expires, the history is long enough for a verdict.
 	limited, cancel := context.WithTimeout(ctx, trialTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(limited, filepath.Join(string(p), "jepsen-lite"), args...)
 	cmd.Env = append(os.Environ(), planted.Variable+"="+string(bug))
 	cmd.SysProcAttr = childproc.Attributes()
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // jepsen-lite then stops its replicas and runs the checks
+	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // on SIGTERM, jepsen-lite stops its replicas and runs the checks
 	var said bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &said, &said
 	err := cmd.Run()
@@ -83,7 +83,8 @@ func (p binaryDir) runTrial(ctx context.Context, s *scenario, bug planted.Bug, f
 	return t, err
 }
 
-// checkResults checks all results directories under dir and returns their number.
+// checkResults runs the checkers on every results directory under dir, and returns the number of
+// directories.
 func (t *trial) checkResults(dir string) (records int, err error) {
 	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.Name() != "run.json" {
@@ -92,7 +93,7 @@ func (t *trial) checkResults(dir string) (records int, err error) {
 		records++
 		r, err := check.Load(filepath.Dir(path))
 		if err != nil {
-			return nil // a bug can make the archives unreadable; another seed will expose it
+			return nil // skip this seed: a bug can make the archives unreadable, and another seed will expose it
 		}
 		for _, v := range check.All(r) {
 			if old, ok := t.seed[v.Check]; v.Result == check.Violated && (!ok || r.About.Seed < old) {

@@ -23,12 +23,12 @@ func (s *scenario) batchSize() int {
 	return 1
 }
 
-// simArgs returns the arguments for a simulation. An empty faults selects all faults.
+// simArgs returns the arguments for a simulation. An empty fault list selects all faults.
 func simArgs(length, faults string) []string {
 	return []string{"sim", "--for", length, "--faults", faults}
 }
 
-// localArgs returns the arguments for a run with real processes. Bugs in the proxy need one,
+// localArgs returns the arguments for a run with real processes. Bugs in the proxy need such a run,
 // because the simulation does not include the proxy.
 func localArgs(length, faults string) []string {
 	return []string{"run", "--for", length, "--faults", faults}

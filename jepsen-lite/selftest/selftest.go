@@ -68,7 +68,7 @@ func runScenarios(ctx context.Context, chosen []scenario, first uint64, dir stri
 	if err != nil {
 		return err
 	}
-	known := map[string]int{} // number of seeds known to hold without a bug, by command
+	known := map[string]int{} // by command line, the number of seeds that already passed without a bug
 	for _, s := range chosen {
 		began := time.Now()
 		seeds, err := with.findBug(ctx, &s, first, filepath.Join(dir, string(s.bug)))
@@ -108,8 +108,8 @@ func (p binaryDir) findBug(ctx context.Context, s *scenario, first uint64, dir s
 	return 0, nil
 }
 
-// runWithoutBug runs the same seeds without the bug, skipping those that are known to hold. It
-// returns the first result other than Held, if there is one.
+// runWithoutBug runs the same seeds without the bug, skipping seeds that have already passed. It
+// returns the first result other than check.Held, if there is one.
 func (p binaryDir) runWithoutBug(ctx context.Context, s *scenario, first uint64, seeds int, known map[string]int, dir string) (check.Result, error) {
 	command := strings.Join(s.command, " ")
 	for known[command] < seeds {

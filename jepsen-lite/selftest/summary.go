@@ -11,10 +11,10 @@ import (
 type summary struct {
 	bugs    int            // number of bugs to test
 	missed  int            // number of bugs that were not detected
-	without []check.Result // for each detected bug, the result without it
+	without []check.Result // for each detected bug, the result of the same seeds without the bug
 }
 
-// result returns Held if all bugs were detected and the same seeds held without them.
+// result returns check.Held if all bugs were detected and the same seeds passed without the bugs.
 func (s *summary) result() check.Result {
 	switch {
 	case s.missed > 0 || slices.Contains(s.without, check.Violated):

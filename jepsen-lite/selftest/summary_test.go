@@ -16,7 +16,7 @@ func TestSummaryReportsCountsAndVerdict(t *testing.T) {
 		{summary{bugs: 2, missed: 1, without: []check.Result{check.Held}}, "1 of 2 bugs found; without them 1 of 1 scenarios held\nviolation"},
 		{summary{bugs: 1, without: []check.Result{check.Violated}}, "1 of 1 bugs found; without them 0 of 1 scenarios held\nviolation"},
 		{summary{bugs: 1, without: []check.Result{check.Inconclusive}}, "1 of 1 bugs found; without them 0 of 1 scenarios held\ninconclusive"},
-		{summary{bugs: 3, without: []check.Result{check.Held}}, "1 of 3 bugs found; without them 1 of 1 scenarios held\ninconclusive"}, // interrupted
+		{summary{bugs: 3, without: []check.Result{check.Held}}, "1 of 3 bugs found; without them 1 of 1 scenarios held\ninconclusive"}, // the self-test was interrupted after one bug
 	} {
 		if got := c.sum.String(); got != c.want {
 			t.Errorf("%+v:\n%s\nwant\n%s", c.sum, got, c.want)

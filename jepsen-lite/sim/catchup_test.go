@@ -10,7 +10,8 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-// runScenario runs a simulation in which happen replaces the planned faults.
+// runScenario runs a simulation that calls the given function instead of injecting the planned
+// faults.
 func runScenario(t *testing.T, happen func(context.Context, *simRunner) error) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(startTime))
@@ -46,7 +47,7 @@ func TestCatchUpAfterLongDowntime(t *testing.T) {
 			return err
 		}
 		r.Kill()
-		time.Sleep(21 * time.Second) // a backoff of 10 s has just started
+		time.Sleep(21 * time.Second) // by now, the leader has just started a 10 s retry backoff
 		if err := r.Start(); err != nil {
 			return err
 		}

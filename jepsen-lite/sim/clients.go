@@ -16,10 +16,11 @@ import (
 )
 
 // httpClient sends requests to a replica, whose routing table selects the worker. The real proxy
-// needs real sockets, so forward implements the part of it that matters to the cluster.
+// needs real sockets, so Replica.forward stands in for it and implements only the behavior that
+// matters to the cluster.
 type httpClient struct {
 	name     string
-	sessions map[string]string // by application
+	sessions map[string]string // session IDs by application
 }
 
 // runClient runs the ith client until the workload stops. Of every three clients, one has no
@@ -46,7 +47,7 @@ func (sr *simRunner) runClient(i int) {
 		}
 		long := 20 // one in this many requests is slow
 		if app != "/shop" {
-			long = 3 // so that some are in flight when the application is stopped
+			long = 3 // more slow requests, so that some are in flight when a deployer stops the application
 		}
 		session, err := r.forward(&o, randomServiceTime(rng, long))
 		if _, refused := errors.AsType[refusal](err); refused {
@@ -54,7 +55,9 @@ func (sr *simRunner) runClient(i int) {
 		} else if err != nil {
 			o.Outcome, o.Note = history.Unknown, err.Error()
 		} else {
-			if i%3 != 2 || o.Session == "" { // a roaming client keeps its first session, so that replicas can be compared
+			// A client that uses random replicas keeps its first session, so that the checkers can
+			// compare the replicas' failover choices.
+			if i%3 != 2 || o.Session == "" {
 				hc.sessions[app] = session
 			}
 		}
@@ -63,8 +66,8 @@ func (sr *simRunner) runClient(i int) {
 	}
 }
 
-// randomServiceTime returns how long a worker takes for a request. One in long requests takes up to
-// a second, and the others up to 20 ms.
+// randomServiceTime returns how long a worker takes for a request: up to a second with probability
+// 1/long, and up to 20 ms otherwise.
 func randomServiceTime(rng *rand.Rand, long int) time.Duration {
 	if rng.IntN(long) == 0 {
 		return time.Duration(rng.IntN(1000)) * time.Millisecond
@@ -117,17 +120,18 @@ func (r *router) forward(o *history.Operation, takes time.Duration) (session str
 		session, sent, err = r.roundTrip(d.Node, request{o.ID, takes, o.Session})
 		d.End()
 		if err == nil {
-			o.Worker = history.SessionWorker(session) // not d.Node, because two workers may have swapped addresses
+			o.Worker = history.SessionWorker(session) // d.Node could be wrong, because two workers may have swapped addresses
 			return session, nil
 		}
 		if sent && method != "GET" {
-			return "", err // the worker may have received the request
+			return "", err // do not retry, because the worker may have received the request
 		}
 		facts.Avoid(d.Node)
 	}
 }
 
-// roundTrip sends a request to a worker. sent reports whether the worker may have received it.
+// roundTrip sends a request to a worker. The sent result is true if the worker may have received
+// the request.
 func (r *router) roundTrip(n *route.Node, q request) (session string, sent bool, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 	defer cancel()

@@ -23,7 +23,7 @@ type options struct {
 	first       uint64
 	length      time.Duration
 	faults      string // comma-separated names; empty for all faults
-	dir         string // receives the results of seeds that did not hold
+	dir         string // directory for the results of seeds that did not pass
 }
 
 // minDuration is the virtual time that a seed needs to produce enough operations for the checkers.
@@ -70,8 +70,8 @@ func Command(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	return worst.ExitCode()
 }
 
-// run runs all seeds. Inconclusive seeds are replaced by further ones, up to a tenth of the total.
-// An error explains why some seeds did not run.
+// run runs all seeds. It replaces inconclusive seeds with additional ones, up to a tenth of the
+// total. If it returns an error, some seeds did not run.
 func (o *options) run(ctx context.Context, stdout io.Writer) (*summary, error) {
 	sum := &summary{options: o, began: time.Now()}
 	var err error

@@ -25,7 +25,7 @@ type Disk struct {
 	failed  int           // number of failed writes so far
 
 	unsynced int               // number of writes without an fsync; see afterWrite
-	synced   map[string][]byte // durable content, by file
+	synced   map[string][]byte // content of each file as of its last simulated sync
 }
 
 // defaultLatency is the write latency of an SSD.
@@ -34,8 +34,8 @@ const defaultLatency = 500 * time.Microsecond
 // ballastPath returns the path of the file with which a replica reserves space for a full disk.
 func (d *Disk) ballastPath() string { return filepath.Join(d.dir, "ballast") }
 
-// prepareDir creates the data directory with a sparse ballast file. Allocating a real one would
-// take as long as the rest of the start.
+// prepareDir creates the data directory with a sparse ballast file. A fully allocated ballast file
+// would double the replica's startup time.
 func (d *Disk) prepareDir() error {
 	if err := os.RemoveAll(d.ballastPath()); err != nil {
 		return err
@@ -112,8 +112,8 @@ func (d *Disk) waitHalfWrite(end <-chan struct{}) {
 	}
 }
 
-// FlipBit flips one bit in every occurrence of text, such as a worker's name, in the log file. The
-// replica must be stopped.
+// FlipBit corrupts the Raft log file by flipping one bit in every occurrence of the given text,
+// such as a worker's name. The replica must be stopped.
 func (d *Disk) FlipBit(text string) error {
 	path := filepath.Join(d.dir, "raft", "log.db")
 	file, err := os.ReadFile(path)
@@ -129,9 +129,9 @@ func (d *Disk) FlipBit(text string) error {
 	return os.WriteFile(path, damaged, 0o600)
 }
 
-// loseUnsynced truncates the most recently written archive segment, which is synced only when it is
-// full or closed. The log loses nothing without a planted bug, because each of its writes either
-// ended with an fsync or failed.
+// loseUnsynced simulates a power loss. It truncates the most recently written archive segment,
+// because a segment is synced only when it is full or closed. The Raft log loses data only with a
+// planted bug, because normally each log write either ends with an fsync or fails.
 func (d *Disk) loseUnsynced() error {
 	if err := d.revertLog(); err != nil {
 		return err
@@ -162,12 +162,12 @@ type logFile struct {
 	once sync.Once
 	dead chan struct{} // closed by detach
 
-	stuck time.Time // since when writes of the Raft term or vote have been failing, or zero
+	stuck time.Time // when writes of the Raft term or vote started to fail; zero if they succeed
 }
 
-// maxStuckTime is how long writes of the term or vote can fail before the simulation kills the
-// process. After 30 s the replica would exit and leak goroutines, which only a real process exit
-// cleans up.
+// maxStuckTime is how long writes of the Raft term or vote can fail before the simulation kills the
+// process. It is below the 30 s after which the replica would exit on its own, because that exit
+// leaks goroutines when the process is only simulated.
 const maxStuckTime = 25 * time.Second
 
 var (
@@ -189,8 +189,9 @@ func (f *logFile) write(kind raftnode.LogWrite, write func() error) error {
 	return f.attemptWrite(kind, write)
 }
 
-// writeVote performs a write that the replica retries until it succeeds. After the process has been
-// killed, it reports success so that Raft can shut down. That has no effect outside the process.
+// writeVote writes the Raft term or vote. The replica retries such a write until it succeeds, so
+// once the process has been killed, writeVote reports success to let Raft shut down. The false
+// success has no effect outside the killed process.
 func (f *logFile) writeVote(write func() error) error {
 	err := write()
 	if err == nil {
@@ -209,8 +210,9 @@ func (f *logFile) writeVote(write func() error) error {
 	return err
 }
 
-// attemptWrite performs a write halfway through the write latency. A process can therefore be
-// killed before the data is on disk, or after that but before it learns of it.
+// attemptWrite performs a write halfway through the simulated latency. A process can therefore be
+// killed either before the data is on disk, or after the data is on disk but before the write
+// returns.
 func (f *logFile) attemptWrite(kind raftnode.LogWrite, write func() error) error {
 	f.disk.waitHalfWrite(f.dead)
 	if err := f.checkAlive(); err != nil {

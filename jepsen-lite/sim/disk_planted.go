@@ -7,7 +7,8 @@ import (
 	"github.com/quorate/quorate/internal/base/planted"
 )
 
-// maxUnsyncedWrites is the most writes by which the disk lags if they are not synced.
+// maxUnsyncedWrites is the largest number of log writes that a power loss can undo when a planted
+// bug omits the fsync.
 const maxUnsyncedWrites = 20
 
 // afterWrite is called after each log write. Normally the write has been synced, and there is

@@ -11,7 +11,7 @@ import (
 type environment struct {
 	delay     time.Duration // network latency
 	fsync     time.Duration // disk write latency
-	snapshots uint64        // entries between snapshots; few enough that replicas restart from one
+	snapshots uint64        // log entries between snapshots; low, so that replicas restart from a snapshot
 	trailing  uint64        // entries retained after a snapshot
 }
 
@@ -23,15 +23,16 @@ func (c *config) chooseEnvironment(faults []string) environment {
 		snapshots: uint64(10 + rng.IntN(90)),
 		trailing:  300,
 	}
-	// With few trailing entries, a replica that was down needs a snapshot. After a power cut,
-	// however, the log must still hold the entries that the rarely synced archives lost.
+	// With few trailing entries, a replica that was down needs a snapshot to catch up. Runs with
+	// power cuts keep many trailing entries, however: archives are rarely synced, and the entries
+	// that they lose must still be in the Raft log.
 	if slices.Contains(faults, "power-cut") {
 		return all
 	}
 	if few := uint64(1 + rng.IntN(50)); rng.IntN(2) == 0 {
 		all.trailing = few
 	}
-	// These faults are most effective if the log is compacted almost up to its last entry.
+	// RPC faults are most effective if the log is compacted almost up to its last entry.
 	if slices.ContainsFunc(rpcFaults, func(f Fault) bool { return slices.Contains(faults, f.Name) }) {
 		all.snapshots, all.trailing = 1, 1
 	}

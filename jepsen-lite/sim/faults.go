@@ -108,7 +108,7 @@ func (sr *simRunner) runningReplicas() []*Replica {
 	return slices.DeleteFunc(all, func(r *Replica) bool { return !r.Runs() })
 }
 
-// awaitOtherLeader waits until the replicas other than old have elected one of themselves.
+// awaitOtherLeader waits until the remaining replicas have elected a successor to the old leader.
 func (sr *simRunner) awaitOtherLeader(ctx context.Context, old *Replica) error {
 	return sr.poll(ctx, stepTimeout, func() error {
 		seen := ""
@@ -152,7 +152,7 @@ func (sr *simRunner) replicaOtherThan(r *Replica) *Replica {
 	return sr.replicas[0]
 }
 
-// randomDelay sleeps for a random time between least and most.
+// randomDelay sleeps for a random duration between the given bounds.
 func (sr *simRunner) randomDelay(ctx context.Context, least, most time.Duration) error {
 	return syncutil.Sleep(ctx, least+time.Duration(sr.rng.Int64N(int64(most-least))))
 }

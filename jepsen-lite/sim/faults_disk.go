@@ -38,7 +38,7 @@ func (sr *simRunner) diskFails(ctx context.Context) (string, error) {
 	return sr.failWrites(ctx, syscall.EIO, 2*time.Second)
 }
 
-// failWrites makes a random replica's writes fail for a random time of up to most.
+// failWrites makes a random replica's writes fail for a random duration, up to the given maximum.
 func (sr *simRunner) failWrites(ctx context.Context, failure error, most time.Duration) (string, error) {
 	r, began := sr.randomReplica(sr.rng), time.Now()
 	before := r.Disk.Failed()
@@ -48,7 +48,7 @@ func (sr *simRunner) failWrites(ctx context.Context, failure error, most time.Du
 	if r.Disk.Failed() == before {
 		err = errors.Join(err, errors.New("no write failed"))
 	}
-	if !r.Runs() { // a service manager would restart it
+	if !r.Runs() { // restart the replica, as a service manager would
 		err = errors.Join(err, sr.startReplicas(began, r))
 	}
 	return r.Name, errors.Join(err, sr.poll(ctx, stepTimeout, func() error {

@@ -21,7 +21,7 @@ func (sr *simRunner) transferLeadership(ctx context.Context) (string, error) {
 		return "", err
 	}
 	asked := sr.randomReplica(sr.rng)
-	return to.Name, sr.poll(ctx, 5*time.Second, func() error { // a transfer to a just-restarted replica is rejected at first
+	return to.Name, sr.poll(ctx, 5*time.Second, func() error { // retry, because a transfer to a just-restarted replica is rejected at first
 		if _, err := asked.Node().Transfer(ctx, to.Name); err != nil {
 			return err
 		}
@@ -70,7 +70,7 @@ func (sr *simRunner) replaceMember(ctx context.Context) (string, error) {
 	if err := sr.randomDelay(ctx, 0, time.Second); err != nil {
 		return who, err
 	}
-	// The replica has received no updates since its removal.
+	// Record the time since the removal as a partition, because the replica received no updates.
 	sr.record.Add(history.Operation{Kind: history.Cut, Who: old.Name, Via: history.Replicas, Began: began, Ended: time.Now()})
 	sr.nextDisk[old.Name] = history.EmptyDisk
 	if err := sr.restartAround(killReplica, func() error { return history.Lose(old.Dir) }, old); err != nil {

@@ -24,8 +24,8 @@ var networkFaults = []Fault{
 	{"reset-replicas", "connections between replicas are reset, losing data in flight", (*simRunner).resetReplicas},
 }
 
-// partitionAround cuts links, calls meanwhile and heals the links. It records a Cut for each
-// operation in between.
+// partitionAround cuts the links, runs the callback and heals the links. It then records each of
+// the given operations as a history.Cut that covers this period.
 func (sr *simRunner) partitionAround(links []memnet.Link, meanwhile func() error, between ...history.Operation) error {
 	began := time.Now()
 	sr.net.Cut(links...)

@@ -17,7 +17,8 @@ var processFaults = []Fault{
 	{"rolling-restart", "each replica in turn shuts down gracefully and restarts", (*simRunner).rollingRestart},
 }
 
-// restartAround stops replicas with end, calls meanwhile, and restarts them.
+// restartAround stops the replicas with the end function, runs the meanwhile callback, and restarts
+// them.
 func (sr *simRunner) restartAround(end func(*Replica) error, meanwhile func() error, replicas ...*Replica) error {
 	began := time.Now()
 	var errs []error
@@ -27,8 +28,8 @@ func (sr *simRunner) restartAround(end func(*Replica) error, meanwhile func() er
 	return errors.Join(errors.Join(errs...), meanwhile(), sr.startReplicas(began, replicas...))
 }
 
-// startReplicas starts replicas that have been down since began, and records their identities and
-// downtime.
+// startReplicas starts replicas that have been down since the given time, and records their
+// identities and downtime.
 func (sr *simRunner) startReplicas(began time.Time, replicas ...*Replica) error {
 	var errs []error
 	for _, r := range replicas {

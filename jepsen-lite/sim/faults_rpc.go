@@ -18,7 +18,8 @@ var rpcFaults = []Fault{
 	{"divergent-tail", "a deposed leader with many uncommitted entries installs a snapshot, and the next requests to it are lost", (*simRunner).divergentTail},
 }
 
-// rpcFilter performs an outgoing RPC by calling send, or returns errLost.
+// rpcFilter decides whether an outgoing RPC is lost. It calls the send function to deliver the RPC,
+// and returns errLost to simulate a loss.
 type rpcFilter func(kind raftnode.RPCKind, to string, send func() error) error
 
 var errLost = errors.New("the message was lost")
@@ -43,13 +44,15 @@ func filterRPCs(filter rpcFilter, senders ...*Replica) (restore func()) {
 	}
 }
 
-// recordIsolated records that a replica could not rely on the other replicas from began until now.
+// recordIsolated records that a replica was partitioned from the other replicas from the given time
+// until now.
 func (sr *simRunner) recordIsolated(r *Replica, began time.Time) {
 	sr.record.Add(history.Operation{Kind: history.Cut, Who: r.Name, Via: history.Replicas, Began: began, Ended: time.Now()})
 }
 
-// loseResponses lets a follower get ahead of what the leader knows about it. The leader then resends
-// entries that the follower has compacted, and snapshots that are older than the follower's state.
+// loseResponses drops a follower's responses, so that the follower gets further ahead than the
+// leader knows. The leader then resends entries that the follower has compacted, and snapshots that
+// are older than the follower's state.
 func (sr *simRunner) loseResponses(ctx context.Context) (string, error) {
 	r, err := sr.randomFollower()
 	if err != nil {
@@ -69,7 +72,8 @@ func (sr *simRunner) loseResponses(ctx context.Context) (string, error) {
 	if err != nil {
 		return r.Name, err
 	}
-	// The leader's retry backoff has grown with every loss. Only a new entry shows that it has ended.
+	// The leader's retry backoff has grown with every lost response. Wait until the follower
+	// receives a new entry, which is the only sign that the backoff has ended.
 	index := r.Node().State().Index
 	return r.Name, sr.poll(ctx, stepTimeout, func() error {
 		if r.Node().State().Index == index {
@@ -79,8 +83,9 @@ func (sr *simRunner) loseResponses(ctx context.Context) (string, error) {
 	})
 }
 
-// divergentTail makes a replica install a snapshot that ends before its own divergent log does. The
-// requests that follow are lost, and the workload resumes during the leader's retry backoff.
+// divergentTail gives the leader a tail of uncommitted entries, deposes it, and makes it install a
+// snapshot that ends before that tail does. The next AppendEntries requests to the deposed leader
+// are lost, and the workload resumes during the new leader's retry backoff.
 func (sr *simRunner) divergentTail(ctx context.Context) (string, error) {
 	old, err := sr.leader()
 	if err != nil {
@@ -88,7 +93,7 @@ func (sr *simRunner) divergentTail(ctx context.Context) (string, error) {
 	}
 	sr.quiet.Store(true)
 	defer sr.quiet.Store(false)
-	if err := syncutil.Sleep(ctx, 500*time.Millisecond); err != nil { // commands in flight complete
+	if err := syncutil.Sleep(ctx, 500*time.Millisecond); err != nil { // let the commands in flight complete
 		return old.Name, err
 	}
 	defer sr.recordIsolated(old, time.Now())
@@ -103,7 +108,7 @@ func (sr *simRunner) divergentTail(ctx context.Context) (string, error) {
 		if err := sr.awaitOtherLeader(ctx, old); err != nil {
 			return err
 		}
-		sr.changeSettings(ctx, sr.replicaOtherThan(old)) // a snapshot needs a new command
+		sr.changeSettings(ctx, sr.replicaOtherThan(old)) // the new leader takes a snapshot only after a new command
 		return syncutil.Sleep(ctx, 5*time.Second)        // Raft checks every 2 to 4 s whether a snapshot is due
 	})
 	defer filterRPCs(func(kind raftnode.RPCKind, to string, send func() error) error {
@@ -119,7 +124,9 @@ func (sr *simRunner) divergentTail(ctx context.Context) (string, error) {
 	if err != nil {
 		return old.Name, err
 	}
-	// With a long trailing log the leader needs no snapshot, and overwrites the tail with entries.
+	// Wait until the planned requests have been lost. If the new leader retains enough entries, it
+	// sends no snapshot and overwrites the tail directly; in that case, wait until the old leader
+	// has caught up.
 	committed := sr.replicaOtherThan(old).Node().Status().CommitIndex
 	err = sr.poll(ctx, stepTimeout, func() error {
 		if lost.Load() >= losses || !installed.Load() && old.Node().Status().CommitIndex >= committed {
@@ -130,14 +137,15 @@ func (sr *simRunner) divergentTail(ctx context.Context) (string, error) {
 	if err != nil {
 		return old.Name, err
 	}
-	if err := syncutil.Sleep(ctx, 150*time.Millisecond); err != nil { // the backoff starts after the next heartbeat
+	if err := syncutil.Sleep(ctx, 150*time.Millisecond); err != nil { // wait for the next heartbeat, after which the leader's backoff starts
 		return old.Name, err
 	}
 	sr.quiet.Store(false)
 	return old.Name, syncutil.Sleep(ctx, time.Second)
 }
 
-// changeSettings commits one command through a replica.
+// changeSettings commits a settings change through a replica, in order to add one command to the
+// log.
 func (sr *simRunner) changeSettings(ctx context.Context, r *Replica) {
 	s := fsm.DefaultSettings()
 	s.MaxAliases = r.Node().State().State.Settings().MaxAliases + 1
@@ -145,9 +153,9 @@ func (sr *simRunner) changeSettings(ctx context.Context, r *Replica) {
 }
 
 // growUncommittedTail makes the leader append at least n entries that no other replica receives. A
-// leader waits for one entry to commit before it appends the next, so a partition alone leaves a tail
-// of one entry. Here only its vote requests arrive: it wins one election after another, and starts each
-// term with new entries.
+// partition alone would leave only one such entry, because a leader waits for each entry to commit
+// before it appends the next. This function therefore drops all RPCs except the leader's vote
+// requests. The leader wins one election after another, and starts each term with new entries.
 func (sr *simRunner) growUncommittedTail(ctx context.Context, leader *Replica, n uint64) error {
 	for _, r := range sr.replicas {
 		defer sr.recordIsolated(r, time.Now())

@@ -13,18 +13,19 @@ import (
 const (
 	leaderWithin = 5 * time.Second
 	equalWithin  = 2 * time.Second
-	// The operator may just have removed a worker, which notices that after one status period and
-	// re-registers in the next.
+	// workersWithin allows for a worker that the operator has just removed. The worker notices the
+	// removal after one status period and re-registers in the next.
 	workersWithin = 4 * statusPeriod
 )
 
-// awaitRecovery polls condition for up to limit, and records how long it took to be met.
+// awaitRecovery polls the condition until it is met or the limit expires, and records how long that
+// took.
 func (sr *simRunner) awaitRecovery(ctx context.Context, what string, limit time.Duration, condition func() error) {
 	runner.AwaitRecovery(ctx, sr.record, what, func() error { return sr.poll(ctx, limit, condition) })
 }
 
-// poll calls condition every 10 ms until it returns nil. If limit expires first, poll returns the
-// last error.
+// poll calls the condition function every 10 ms until it returns nil. If the limit expires first,
+// poll returns the last error.
 func (sr *simRunner) poll(ctx context.Context, limit time.Duration, condition func() error) error {
 	for end := time.Now().Add(limit); ; {
 		err := condition()
@@ -37,8 +38,8 @@ func (sr *simRunner) poll(ctx context.Context, limit time.Duration, condition fu
 	}
 }
 
-// caughtUp returns a condition that is met once all running replicas have the entries that any of
-// them has now.
+// caughtUp returns a condition that is met once all running replicas have every entry that any
+// replica had when caughtUp was called.
 func (sr *simRunner) caughtUp() func() error { return runner.CaughtUp(sr.runningReplicas, stateOf) }
 
 func stateOf(r *Replica) (runner.State, error) {

@@ -175,7 +175,8 @@ func (p *process) stop() {
 }
 
 // kill terminates the process without waiting. It first cuts off the network, then the disk, and
-// then cancels the components. why is nil if the kill is not caused by a failure of the process.
+// then cancels the components. The argument is the failure that caused the kill, or nil if the
+// process did not fail.
 func (p *process) kill(why error) {
 	p.setExitReason(why)
 	p.net.Kill()

@@ -21,11 +21,11 @@ import (
 // The size of the workload.
 const (
 	replicas    = 3
-	workers     = 3  // behave like mod_cluster's Java client
-	deployers   = 4  // continually deploy and undeploy applications
+	workers     = 3  // workers that behave like mod_cluster's Java client
+	deployers   = 4  // workers that continually deploy and undeploy applications
 	clientCount = 12 // simulated HTTP clients
-	messageRate = 12 // per second, for all deployers together
-	requestRate = 30 // per second, for all clients together
+	messageRate = 12 // MCMP messages per second, for all deployers together
+	requestRate = 30 // requests per second, for all clients together
 	infoRate    = 4  // INFO requests per second
 )
 
@@ -35,7 +35,7 @@ var expectedKinds = []history.Kind{history.Message, history.Request, history.Arr
 // config holds the parameters of one seed.
 type config struct {
 	seed     uint64
-	length   time.Duration // in virtual time
+	length   time.Duration // duration of the simulation, in virtual time
 	faults   []Fault       // the faults to choose from
 	repeat   string        // the command that repeats the seed
 	dir      string        // results directory, which also holds the replicas' data
@@ -45,24 +45,26 @@ type config struct {
 // simRunner holds the state of one simulation.
 type simRunner struct {
 	config
-	env             environment
-	net             *memnet.Network
-	record          *history.Writer
-	secret          raftnode.Secret
-	replicas        []*Replica
-	spare           *Replica          // the temporary extra replica, or nil
-	spareEnded      time.Time         // when the last spare stopped; zero if there was none
-	nextDisk        map[string]string // by replica, the state of its disk at the next start, as the What of an Identity
+	env        environment
+	net        *memnet.Network
+	record     *history.Writer
+	secret     raftnode.Secret
+	replicas   []*Replica
+	spare      *Replica  // the temporary extra replica, or nil
+	spareEnded time.Time // when the last spare stopped; zero if there was none
+	// nextDisk holds each replica's disk state at its next start, which is recorded in the
+	// replica's Identity operation.
+	nextDisk        map[string]string
 	workers         []*worker
 	deployerServers []*workerServer // the deployers' web servers
 	rng             *rand.Rand      // random source of the current fault
-	behindSchedule  bool            // the faults are behind schedule
-	healing         atomic.Bool     // the nemesis waits for all workers to register, so the operator must not remove any
+	behindSchedule  bool            // the current fault was overdue, so do not wait for the workers after it
+	healing         atomic.Bool     // set while waiting for all workers to register; the operator must not remove any then
 	quiet           atomic.Bool     // deployers and the operator are paused, so that the log does not grow
 	workload        *runner.Workload
 }
 
-// newRand returns a random number generator that depends only on the seed and on name.
+// newRand returns a random number generator that depends only on the seed and the given name.
 func (c *config) newRand(name string) *rand.Rand {
 	var key [32]byte
 	copy(key[:], fmt.Sprintf("%d %s", c.seed, name))
@@ -80,7 +82,8 @@ func run(c config) error {
 	return c.simulate(names, func(ctx context.Context, sr *simRunner) error { return sr.runNemesis(ctx, plan) })
 }
 
-// simulate starts the cluster and the workload, calls happen, and shuts everything down gracefully.
+// simulate starts the cluster and the workload, runs the callback that injects the faults, and
+// shuts everything down gracefully.
 func (c config) simulate(faults []string, happen func(context.Context, *simRunner) error) (err error) {
 	env := c.chooseEnvironment(faults)
 	fmt.Fprintln(os.Stderr, env) // standard error goes to output.txt
@@ -238,7 +241,7 @@ func (sr *simRunner) runNemesis(ctx context.Context, plan []Fault) error {
 // archives are complete.
 func (sr *simRunner) finish(ctx context.Context) error {
 	sr.awaitRecovery(ctx, history.WorkersAgain, workersWithin, sr.allRegistered)
-	sr.killWorkers() // so that no more messages arrive
+	sr.killWorkers() // stop the workers first, so that the log stops growing
 	sr.awaitRecovery(ctx, history.EqualAgain, equalWithin, func() error {
 		return runner.CheckEqualStates(sr.replicas, stateOf)
 	})

@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// startTime is the virtual time at which every simulation starts. A bubble's clock starts in the
-// year 2000, when the replicas' certificates are not yet valid.
+// startTime is the virtual time at which every simulation starts. A synctest bubble's own start
+// time, in the year 2000, is too early: the replicas' certificates would not be valid yet.
 var startTime = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // seedMain is the main function of the child process that runs one seed. It prints progress and the

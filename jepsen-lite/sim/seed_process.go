@@ -22,8 +22,8 @@ import (
 // oneSeed is the hidden subcommand of `sim` that runs one seed in a child process.
 const oneSeed = "one-seed"
 
-// progressLine is one line of a child's output. The child prints one per virtual second, and the
-// result last.
+// progressLine is one line of the child process's output. The child prints one line per virtual
+// second, and a final line with the result.
 type progressLine struct {
 	At     time.Duration `json:"at,omitempty"`
 	Over   bool          `json:"over,omitempty"` // the simulation has ended, and the checkers are running
@@ -41,8 +41,8 @@ type result struct {
 	dir, page string // paths of the results and the HTML report, if they were kept
 }
 
-// runSeed runs a seed in a single-threaded child process. It copies the results out of scratch if
-// the seed did not hold or is the only one.
+// runSeed runs a seed in a single-threaded child process. It copies the results out of the scratch
+// directory if the seed did not pass or is the only seed.
 func (o *options) runSeed(ctx context.Context, seed uint64, scratch string) *result {
 	r := &result{Seed: seed}
 	defer os.RemoveAll(scratch)
@@ -140,7 +140,8 @@ func (o *options) runChild(ctx context.Context, r *result, dir, output string) e
 	return nil
 }
 
-// firstPanicLine returns the first line of a panic in the file output, or "" if there is none.
+// firstPanicLine returns the first line of a panic in the given output file, or "" if there is
+// none.
 func firstPanicLine(output string) string {
 	text, err := os.ReadFile(output)
 	if err != nil {

@@ -21,8 +21,8 @@ type summary struct {
 	verdict map[check.Result]int // number of seeds by result
 	count   map[history.Kind]int
 	faults  map[string]int
-	bad     []*result // seeds that did not hold
-	records []*result // seeds that held and whose results were kept
+	bad     []*result // seeds that found a violation or were inconclusive
+	records []*result // seeds that passed and whose results were kept
 }
 
 func (s *summary) add(r *result) {

@@ -6,8 +6,8 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/check"
 )
 
-// The overall result is Held once the requested number of seeds have held. Inconclusive seeds are
-// not counted.
+// The overall result is check.Held once the requested number of seeds have passed. Inconclusive
+// seeds are not counted.
 func TestSummaryIgnoresInconclusiveSeeds(t *testing.T) {
 	s := &summary{options: &options{seeds: 2}}
 	for _, x := range []struct {

@@ -34,7 +34,7 @@ func tempDirIn(parent string) (dir string, remove func(), err error) {
 		}
 		unlock, err := lockDir(dir, 0)
 		if errors.Is(err, os.ErrNotExist) {
-			continue // another process just removed it as a leftover
+			continue // another process just removed the new directory, mistaking it for a leftover
 		}
 		if err != nil {
 			return "", nil, errors.Join(err, os.Remove(dir))

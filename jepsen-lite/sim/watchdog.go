@@ -9,8 +9,8 @@ import (
 	"github.com/quorate/quorate/internal/localcluster"
 )
 
-// Limits on the real time without progress, during the simulation and while the checkers run. A
-// virtual second normally takes a few milliseconds.
+// How much real time can pass without progress: stuckAfter applies during the simulation, and
+// checkTimeout while the checkers run. A virtual second normally takes a few milliseconds.
 const (
 	stuckAfter   = 10 * time.Second
 	checkTimeout = time.Minute
@@ -39,8 +39,8 @@ func (w *watchdog) recordProgress(within time.Duration) {
 }
 
 func (w *watchdog) onTimeout() {
-	// On a busy host, a process can be starved of CPU. If it has used a little CPU time, it is
-	// neither deadlocked nor spinning.
+	// On a busy host, a process can be starved of CPU, so give it more time. A deadlocked process
+	// would have used almost no CPU time, and a spinning one much more.
 	if used := w.cpuTime() - time.Duration(w.used.Load()); used > 20*time.Millisecond && used < time.Second {
 		w.timer.Reset(stuckAfter)
 		return

@@ -22,7 +22,7 @@ type workerServer struct {
 	record   *history.Writer
 	group    sync.WaitGroup
 
-	app atomic.Value // for a deployer, the path of one of its applications, for clients to request
+	app atomic.Value // set only for a deployer: the path of one of its applications, for clients to request
 }
 
 // request is a request to a workerServer.
@@ -61,7 +61,7 @@ func (s *workerServer) handleConn(conn net.Conn) {
 		return // a health check, which only connects
 	}
 	var q request
-	fmt.Sscanf(text, "%s %d %s", &q.id, &q.takes, &q.session) // the session can be missing
+	fmt.Sscanf(text, "%s %d %s", &q.id, &q.takes, &q.session) // ignore the error, because the session ID is optional
 	o := history.Operation{Kind: history.Arrival, Who: s.name, ID: q.id, Began: time.Now()}
 	time.Sleep(q.takes)
 	// A session that fails over from another worker keeps its ID and gets this worker's name.

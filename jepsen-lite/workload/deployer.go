@@ -16,7 +16,7 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// Patience is how long a Deployer retries one message until it is acknowledged.
+// Patience is how long a Deployer retries an unacknowledged message before it gives up.
 const Patience = time.Minute
 
 // Replica is the name and MCMP address of a replica.

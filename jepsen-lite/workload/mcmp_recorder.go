@@ -15,8 +15,8 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// Tap wraps conn, a worker's connection to the replica via, and records the MCMP messages that are
-// sent on it.
+// Tap wraps a worker's connection to a replica, and records the MCMP messages that are sent on it.
+// The via argument is the replica's name.
 func Tap(conn net.Conn, via string, record *history.Writer) net.Conn {
 	return &tappedConn{Conn: conn, via: via, record: record}
 }
@@ -27,7 +27,7 @@ type tappedConn struct {
 	via    string
 	record *history.Writer
 
-	mu      sync.Mutex         // Close can be called concurrently
+	mu      sync.Mutex         // needed because Close can run concurrently with Read and Write
 	message *history.Operation // the message that awaits its reply, or nil
 	reply   []byte
 }

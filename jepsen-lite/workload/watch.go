@@ -13,7 +13,7 @@ import (
 type Watch struct {
 	record *history.Writer
 	leader history.Operation
-	reach  map[[2]string]bool // by replica and worker
+	reach  map[[2]string]bool // last reported reachability, by replica and worker
 }
 
 // NewWatch returns a Watch that writes to record.
@@ -21,8 +21,8 @@ func NewWatch(record *history.Writer) *Watch {
 	return &Watch{record: record, reach: map[[2]string]bool{}}
 }
 
-// Leader processes one poll of all replicas. named holds the leader reported by each replica that
-// responded. A leader is recorded only if a majority of all replicas report it.
+// Leader processes one poll of all replicas. The named argument lists the leader that each
+// responding replica reported. A leader is recorded only if a majority of all replicas report it.
 func (w *Watch) Leader(asked time.Time, replicas int, named []string) {
 	votes, name := map[string]int{}, ""
 	for _, n := range named {
@@ -51,15 +51,15 @@ func (w *Watch) Reach(asked time.Time, replica, worker string, can bool) {
 	w.record.Add(o)
 }
 
-// End records the current leader's period, if there is a leader.
+// End records the current leader's period of leadership, if there is a leader.
 func (w *Watch) End() {
 	if w.leader.Who != "" {
 		w.record.Add(w.leader)
 	}
 }
 
-// ReadInfo sends INFO to a replica and records a Look for each of the workers. It records nothing
-// if the request fails, because the replica is then down or still starting.
+// ReadInfo sends INFO to a replica and records a history.Look operation for each of the workers. It
+// records nothing if the request fails, because the replica is then down or still starting.
 func ReadInfo(ctx context.Context, send Send, r Replica, record *history.Writer, workers ...string) {
 	o := history.Operation{Who: "reader", Via: r.Name, Began: time.Now(), Outcome: history.OK}
 	a, err := send(ctx, r.MCMP, "INFO", "/", "")

@@ -28,8 +28,9 @@ func CheckEqualStates[R any](replicas []R, stateOf func(R) (State, error)) error
 	return nil
 }
 
-// CaughtUp returns a condition that is met once every running replica has reached the highest
-// index that any of them has now. Unlike CheckEqualStates, it can be met while the log grows.
+// CaughtUp returns a condition that is met once every running replica has reached the highest index
+// that any replica had when CaughtUp was called. Unlike CheckEqualStates, the condition can be met
+// while the log grows.
 func CaughtUp[R any](running func() []R, stateOf func(R) (State, error)) func() error {
 	var target uint64
 	for _, r := range running() {

@@ -12,9 +12,10 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// InjectFault calls inject with the given timeout and records it as the named fault. inject must
-// inject the fault, heal it, and return its target, or an error if the fault had no effect.
-// InjectFault returns the name and the target, for describing the recoveries that follow.
+// InjectFault calls the inject function with the given timeout and records the call as the named
+// fault. The function must inject the fault, heal it and return its target, or return an error if
+// the fault had no effect. InjectFault returns a description such as "stop lb1", for labeling the
+// recoveries that follow.
 func InjectFault(ctx context.Context, record *history.Writer, name string, timeout time.Duration, inject func(context.Context) (target string, err error)) string {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -28,9 +29,9 @@ func InjectFault(ctx context.Context, record *history.Writer, name string, timeo
 	return name + " " + o.Who
 }
 
-// AwaitRecovery calls wait, records how long it took under the description what, and reports
-// whether wait succeeded. It records nothing if ctx is done, because an interrupted run shows
-// nothing about the cluster.
+// AwaitRecovery calls the wait function, records its duration as a Recovery operation with the
+// given description, and reports whether it succeeded. It records nothing if ctx is done, because
+// an interrupted run shows nothing about the cluster.
 func AwaitRecovery(ctx context.Context, record *history.Writer, what string, wait func() error) bool {
 	o := history.Operation{Kind: history.Recovery, What: what, Began: time.Now(), Outcome: history.OK}
 	err := wait()

@@ -27,8 +27,8 @@ func (w *Workload) Stop() {
 	w.group.Wait()
 }
 
-// AwaitDue waits until the nth operation is due, at rate operations per second since began. It
-// returns false if the workload stops first.
+// AwaitDue waits until the nth operation is due, given a start time and a rate in operations per
+// second. It returns false if the workload stops first.
 func (w *Workload) AwaitDue(began time.Time, n, rate int) bool {
 	return workload.Due(w.stop, began, n, rate)
 }

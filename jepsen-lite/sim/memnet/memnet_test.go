@@ -65,7 +65,7 @@ func receive(t *testing.T, c net.Conn, text string, after time.Duration) {
 	}
 }
 
-// expectReadError checks that a read fails with want after the given time.
+// expectReadError checks that a read fails with the expected error after the given time.
 func expectReadError(t *testing.T, c net.Conn, want error, after time.Duration) {
 	t.Helper()
 	began := time.Now()
@@ -210,7 +210,7 @@ func TestKillResetsConnections(t *testing.T) {
 		if _, err := server.Listen(service); !errors.Is(err, net.ErrClosed) {
 			t.Errorf("a dead process listens: %v", err)
 		}
-		connect(t, client, n.Process(other)) // a new process on the same host
+		connect(t, client, n.Process(other)) // a new process on the same host can listen and accept connections
 	})
 }
 

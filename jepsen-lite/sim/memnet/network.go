@@ -25,9 +25,9 @@ func Between(a, b string, port int) []Link {
 	return []Link{{a, b, port}, {b, a, port}}
 }
 
-// Network connects the processes that Process returns.
+// Network is an in-memory network between simulated processes. Create them with Network.Process.
 type Network struct {
-	defaultDelay time.Duration // applies to links that are not in delays
+	defaultDelay time.Duration // delay of every link that has no entry in the delays map
 
 	mu          sync.Mutex // guards all state in this package; never held while blocking
 	listeners   map[string]*listener
@@ -144,11 +144,12 @@ func earlier(a, b time.Time) time.Time {
 	return a
 }
 
-// waitUntil waits for a broadcast on wake, or until t unless t is zero. n.mu must be held.
+// waitUntil waits for a broadcast on the condition variable, or until time t if t is not zero. n.mu
+// must be held.
 func (n *Network) waitUntil(wake *sync.Cond, t time.Time) {
 	if !t.IsZero() {
 		timer := time.AfterFunc(time.Until(t), func() {
-			n.mu.Lock() // so that the broadcast cannot precede Wait
+			n.mu.Lock() // take the lock, so that the broadcast cannot happen before wake.Wait
 			defer n.mu.Unlock()
 			wake.Broadcast()
 		})

@@ -33,7 +33,7 @@ type stream struct {
 	writeBy  time.Time
 	closed   bool
 	wroteEnd bool // CloseWrite was called
-	timedOut bool // keepAlive expired
+	timedOut bool // the link was cut for longer than keepAlive
 }
 
 // segment is data in flight, or the end of the stream.
@@ -102,7 +102,7 @@ func (s *stream) Write(b []byte) (int, error) {
 }
 
 // checkOpen returns an error if the stream is closed or has timed out. Otherwise it returns the
-// time at which to check again, or zero if there is none.
+// time of the next possible timeout, or zero if there is none.
 func (s *stream) checkOpen(deadline, now time.Time) (until time.Time, err error) {
 	if cut := s.cutSince(); s.accepted && !cut.IsZero() && !s.closed && !s.timedOut {
 		until = cut.Add(keepAlive)
@@ -121,8 +121,8 @@ func (s *stream) checkOpen(deadline, now time.Time) (until time.Time, err error)
 	return earlier(until, deadline), nil
 }
 
-// enqueue appends p to the inbox. It arrives after the link's delay, and never before earlier
-// segments.
+// enqueue appends a segment to the inbox. The segment arrives after the link's delay, and never
+// before earlier segments.
 func (s *stream) enqueue(p segment) {
 	if s.closed || s.isReset() {
 		return
