@@ -50,7 +50,7 @@ type caller struct {
 	// name is recorded in the history. It is the token name or, without tokens, the user name that
 	// the client sent or its address.
 	name     string
-	role     string // admin if no tokens are configured
+	role     string // the token's role; roleAdmin if no tokens are configured
 	hasToken bool
 }
 
@@ -86,7 +86,8 @@ func (s *Server) authorize(w http.ResponseWriter, r *http.Request, role string) 
 	}
 	if s.tokens.Load() != nil {
 		c, ok := s.authorizeToken(w, r, role)
-		// Browsers also send the Basic password on behalf of other sites.
+		// Browsers also attach the Basic password to cross-site requests, so a change needs the
+		// X-Quorate-Request header, which other sites cannot send.
 		if _, bearer := bearerToken(r); ok && change && !marked && !bearer {
 			writeError(w, http.StatusForbidden, "forbidden", "a request that changes state with Basic authentication requires the header X-Quorate-Request: 1")
 			return caller{}, false
@@ -153,7 +154,7 @@ func (s *Server) checkHost(w http.ResponseWriter, r *http.Request) bool {
 }
 
 func remoteHost(r *http.Request) string {
-	host, _, _ := net.SplitHostPort(r.RemoteAddr) // restrictNetworks has validated it
+	host, _, _ := net.SplitHostPort(r.RemoteAddr) // restrictNetworks has already validated RemoteAddr
 	return host
 }
 

@@ -107,8 +107,8 @@ func TestAuthErrorsNameTheSetting(t *testing.T) {
 	}
 }
 
-// Browsers send the Basic password on cross-site requests too, so a change also requires the header
-// that only the console's own script can send.
+// Browsers attach the Basic password to cross-site requests too, so a change also requires the
+// X-Quorate-Request header, which other sites cannot send.
 func TestBasicAuthResistsCrossSiteRequests(t *testing.T) {
 	f := newFakeCluster(t)
 	url := f.startAPI(t, func(c *Config) {

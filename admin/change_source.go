@@ -26,7 +26,7 @@ func changeSource(r *http.Request, who string) string {
 // consoleUserName returns the name that the console user entered, or "" if it is missing or cannot
 // be stored in the Raft log.
 func consoleUserName(r *http.Request) string {
-	const limit = 100 // bytes
+	const limit = 100 // maximum name length in bytes
 	name, err := url.PathUnescape(r.Header.Get(consoleHeader))
 	if err != nil || len(name) > limit || !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl) {
 		return ""

@@ -1,7 +1,9 @@
 package admin
 
-// Question, PastQuestion, Past and Hour have clearer names too, but there the new name is the alias.
-// Package console uses those types in its API, and apidiff does not follow aliases across packages.
+// The types Question, PastQuestion, Past and Hour also have clearer names, but keep their old name
+// in the type definition, with the new name as the alias. They appear in the API of package
+// console, and apidiff would report a rename as a breaking change because it does not follow
+// aliases across packages.
 
 // Wrong is the former name of InvalidRequestError.
 //

@@ -13,7 +13,7 @@ import (
 func TestEndpointsAreDocumented(t *testing.T) {
 	served := map[string]bool{}
 	for _, rt := range runServer(t, func(c *Config) { c.Metrics, c.Manager = prometheus.NewRegistry(), &Manager{} }).routeTable() {
-		pattern := strings.Replace(rt.pattern, "GET /mod_cluster", "/mod_cluster", 1) // documented without a method
+		pattern := strings.Replace(rt.pattern, "GET /mod_cluster", "/mod_cluster", 1) // the docs list the manager page without a method
 		served[strings.TrimSuffix(strings.TrimSuffix(pattern, "{$}"), "/")] = true
 	}
 	text, err := os.ReadFile("../docs/api.md")

@@ -30,8 +30,8 @@ type Operations struct {
 	// Unconfirmed lists the replicas that are not known to have applied the entry at index. It may
 	// wait briefly for them.
 	Unconfirmed func(ctx context.Context, index uint64) []string
-	// Settle merges the shared section of a configuration text into the current settings, now. It
-	// returns the new settings and the list of changes.
+	// Settle merges the shared section of a configuration text into the current settings (the now
+	// argument). It returns the new settings and the list of changes.
 	Settle func(text []byte, now *fsm.Settings) (*fsm.Settings, []SettingChange, error)
 	// Unmet lists what the rules require but this replica does not provide, such as a listener
 	// port.
@@ -44,7 +44,7 @@ type Operations struct {
 	Backup func(ctx context.Context) (write func(io.Writer) error, age time.Duration, err error)
 	// Restore replaces the state with a backup. If dry is set, it only reports what would change.
 	Restore func(ctx context.Context, backup io.Reader, by, source string, dry bool) (Restored, error)
-	Fixed   Fixed // static workers
+	Fixed   Fixed // callbacks that manage static workers
 }
 
 // Drain is the response to POST /api/v1/workers/{route}/{drain|hold|release} and GET
@@ -65,7 +65,8 @@ type Drain struct {
 	Unserved []string `json:"unserved,omitempty"`
 }
 
-// commandTimeout bounds a command including its reads. It equals the limit for MCMP messages.
+// commandTimeout limits the time for an operator command, including reading the state. It equals
+// the timeout for MCMP messages.
 const commandTimeout = 5 * time.Second
 
 // defaultDrainIdle is the default for changeRequest.Idle.
@@ -79,7 +80,7 @@ type changeRequest struct {
 	Context string  `json:"context"`
 	Alias   string  `json:"alias"`
 	Reason  string  `json:"reason"`
-	Page    string  `json:"page"`    // maintenance page, for an application on all workers
+	Page    string  `json:"page"`    // maintenance page; valid only when changing an application on all workers
 	Timeout float64 `json:"timeout"` // drain only: how long to wait for the drain to finish
 	Idle    float64 `json:"idle"`    // drain only: required time without requests; default 60
 }
@@ -185,8 +186,8 @@ func (s *Server) awaitDrained(ctx context.Context, r fsm.JVMRoute, q *changeRequ
 // drained.
 const DrainedAfter = time.Minute
 
-// Over reports whether the drain is complete: no request is in flight, and the last one completed
-// at least idle ago.
+// Over reports whether the drain is complete: no request is in flight, and none has been for at
+// least the given idle time.
 func (d Drain) Over(idle time.Duration) bool {
 	return d.InFlight == 0 && secondsToDuration(d.Idle) >= idle
 }
@@ -340,8 +341,8 @@ func contextPaths(n *fsm.Node) (names []string) {
 	return slices.Compact(names)
 }
 
-// ThereAre formats the known names for a "not found" error message. If names is empty, it returns
-// the text passed as none.
+// ThereAre formats the known names for a "not found" error message. If there are no names, it
+// returns its first argument.
 func ThereAre(none string, names []string) string {
 	const limit = 10
 	switch {

@@ -13,11 +13,12 @@ func (l *Workers) Without(route, path, alias string) (names []string) {
 	if at < 0 {
 		return nil
 	}
-	// left holds, by path, the contexts for which no other worker has been found yet.
+	// The "left" map holds, by path, the worker's contexts for which no other worker has been found
+	// yet.
 	own, left := &l.Workers[at], map[string][]*Context{}
 	for i := range own.Contexts {
 		c := &own.Contexts[i]
-		// An application that is held on all workers is unavailable on purpose.
+		// Skip applications that are held on all workers: they are unavailable on purpose.
 		everywhere := c.Hold != nil && c.Hold.AllWorkers
 		if c.Status == "ENABLED" && !everywhere && (path == "" || c.Path == path) && (alias == "" || c.hasAlias(alias)) {
 			left[c.Path] = append(left[c.Path], c)

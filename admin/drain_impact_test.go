@@ -21,8 +21,8 @@ func TestWithoutListsUnservedApplications(t *testing.T) {
 	list := Workers{Workers: []Worker{
 		{Route: "app-1", Balancer: "b", Usable: true, Contexts: []Context{on("/shop", "a"), on("/api", "a"), on("/", "a"), on("/old", "A"), off, closed}},
 		{Route: "app-2", Balancer: "b", Usable: true, Contexts: []Context{on("/shop", "a"), draining, on("/", "b"), on("/old", "a")}},
-		{Route: "app-3", Balancer: "b", Contexts: []Context{on("/api", "a")}},                   // unavailable
-		{Route: "app-4", Balancer: "other", Usable: true, Contexts: []Context{on("/api", "a")}}, // in another balancer
+		{Route: "app-3", Balancer: "b", Contexts: []Context{on("/api", "a")}},                   // does not count: the worker is unavailable
+		{Route: "app-4", Balancer: "other", Usable: true, Contexts: []Context{on("/api", "a")}}, // does not count: different balancer
 	}}
 	for _, c := range []struct {
 		route, path, alias string

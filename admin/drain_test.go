@@ -174,7 +174,7 @@ func TestChangesRequireTheirRole(t *testing.T) {
 	url := f.startAPI(t, func(c *Config) { c.Tokens, c.Allowed = tokens, []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")} }) + "/api/v1/workers/app-1"
 	for _, c := range []struct {
 		method, path string
-		codes        [3]int // view, drain, admin
+		codes        [3]int // expected status for the view, drain and admin roles
 	}{
 		{"GET", "/drain", [3]int{200, 200, 200}},
 		{"POST", "/drain", [3]int{401, 200, 200}},

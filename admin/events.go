@@ -22,18 +22,18 @@ type Event struct {
 	Context string    `json:"context"`
 	Alias   string    `json:"alias"`
 	Detail  string    `json:"detail"`
-	Hash    string    `json:"hash"`           // state hash after the entire entry
+	Hash    string    `json:"hash"`           // hash of the state after the whole log entry was applied
 	Peer    string    `json:"peer,omitempty"` // name of the replica that the event concerns
 
-	Position int `json:"-"` // position within the entry, from 0; -1 for events that are not in the Raft log
+	Position int `json:"-"` // zero-based position within the log entry; -1 if the event is not in the Raft log
 
 	Refused bool   `json:"-"` // the command was refused and changed nothing
-	Brief   string `json:"-"` // shorter Detail for use in a sentence that already names the operation; optional
+	Brief   string `json:"-"` // optional short form of Detail that does not repeat the operation
 }
 
 // Since specifies where an event stream starts and what it includes.
 type Since struct {
-	Moment string // index or time as sent by the client; empty means now
+	Moment string // log index or time at which to start, unparsed; empty means now
 	ID     string // INDEX.POSITION of the last event received; overrides Moment
 	Follow bool   // keep the stream open for new events
 	Seen   bool   // include local observations, which are not in the Raft log
@@ -49,13 +49,13 @@ type Why struct {
 	Context string `json:"context,omitempty"` // context path of the matching application
 
 	At   string  `json:"at,omitempty"`   // time of the state that was used; see Workers.At
-	Hold *Intent `json:"hold,omitempty"` // the drain or hold on all workers that applies to the request
+	Hold *Intent `json:"hold,omitempty"` // the cluster-wide drain or hold that affects the request, if any
 
 	// The following fields break down the final step for the console.
 	NoContext   bool   `json:"-"` // no worker has an application for the path
 	Failover    string `json:"-"` // for example "session moved from app-1"
 	Problem     string `json:"-"` // the selected worker's problem, such as "is unreachable"
-	Consequence string `json:"-"` // its effect, such as "503 unless it recovers"
+	Consequence string `json:"-"` // effect of Problem, such as "503 unless it recovers"
 }
 
 // Step is one stage of a routing decision and its result. The first step, "at", gives the index and
@@ -105,7 +105,8 @@ func (s *Server) handleWhy(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, why)
 }
 
-// StreamStops is the comment that terminates an event stream when the replica shuts down.
+// StreamStops is the text of the server-sent events comment that ends a stream when the replica
+// shuts down.
 const StreamStops = "this replica stops"
 
 // writeQueryError responds with 400 for an InvalidRequestError and with 503 for any other error.
@@ -161,7 +162,7 @@ func (s *Server) handleEvents(w http.ResponseWriter, r *http.Request) {
 			quiet = false
 		} else {
 			if quiet {
-				_, err = fmt.Fprint(w, ":\n\n") // a comment line, to detect a disconnected client
+				_, err = fmt.Fprint(w, ":\n\n") // an empty SSE comment; writing it detects a disconnected client
 			}
 			err = errors.Join(err, control.Flush())
 			quiet = true
@@ -170,7 +171,7 @@ func (s *Server) handleEvents(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	// If the server ends the stream, a final comment gives the reason.
+	// If the server ends the stream, it sends the reason as a final SSE comment.
 	switch {
 	case context.Cause(r.Context()) == errTokenRevoked:
 		fmt.Fprintf(w, ": %v\n\n", errTokenRevoked)

@@ -22,10 +22,10 @@ type HistoryQuery = PastQuestion
 
 // PastQuestion is the released name of [HistoryQuery], which new code should use.
 type PastQuestion struct {
-	Until string // index or time; empty means now
-	Since string // index or time; empty means no lower bound
-	About string // worker, replica or application (app-1, lb2, /shop); empty means all
-	By    string // operator, worker or quorate; empty means all
+	Until string // end of the period, as a log index or time; empty means now
+	Since string // start of the period, as a log index or time; empty means no limit
+	About string // filter by worker, replica or application (app-1, lb2, /shop); empty means all
+	By    string // filter by author: "operator", "worker" or "quorate"; empty means all
 	Loads bool   // include routine load factor changes
 	Limit int    // maximum number of results; 0 means 100
 }
@@ -38,15 +38,15 @@ type Past struct {
 	Until   Moment      `json:"until"`
 	Events  []Happening `json:"events"`  // newest first
 	Since   time.Time   `json:"since"`   // start of the period that was searched
-	Earlier string      `json:"earlier"` // until value for the previous page; empty if there is none
-	Next    string      `json:"next"`    // first event after Until; empty if there is none yet
+	Earlier string      `json:"earlier"` // value of the "until" parameter that fetches older events; empty if there are none
+	Next    string      `json:"next"`    // index or time of the first event after Until; empty if there is none yet
 	Leaders []Span      `json:"leaders"` // leaders during the period, as observed by this replica
-	Lost    []Span      `json:"lost"`    // periods in which workers or replicas were unreachable from here
+	Lost    []Span      `json:"lost"`    // periods in which this replica could not reach a worker or replica
 	Notes   []string    `json:"notes"`   // warnings about uncertain or missing data
 }
 
-// Happening is an event, or a group of related events. It reads as "WORKERS WHAT: DETAIL", or as
-// "CONTEXTS WHAT on WORKERS: DETAIL" if it has contexts.
+// Happening is an event, or a group of related events. Its fields form a sentence: "<Workers>
+// <What>: <Detail>", or "<Contexts> <What> on <Workers>: <Detail>" if it has contexts.
 type Happening struct {
 	At     string    `json:"at"` // index or time of the last event
 	Index  uint64    `json:"index"`
@@ -55,15 +55,15 @@ type Happening struct {
 	Events int       `json:"events"` // number of events in the group
 
 	Op           string   `json:"op"`
-	Workers      []string `json:"workers"` // truncated; see MoreWorkers
+	Workers      []string `json:"workers"` // affected workers; MoreWorkers counts those omitted
 	MoreWorkers  int      `json:"more_workers"`
 	Peer         string   `json:"peer,omitempty"` // the replica that the event concerns
 	What         string   `json:"what"`           // for example "stopped"
-	Contexts     []string `json:"contexts"`       // truncated; see MoreContexts
+	Contexts     []string `json:"contexts"`       // affected contexts; MoreContexts counts those omitted
 	MoreContexts int      `json:"more_contexts"`
 	Detail       string   `json:"detail"`
 	Who          string   `json:"who"` // for example "ops (command line)"
-	By           string   `json:"by"`  // operator, worker or quorate
+	By           string   `json:"by"`  // kind of author: "operator", "worker" or "quorate"
 }
 
 // Span is a period of leadership or unreachability.
@@ -114,8 +114,8 @@ func (s *Server) handleChanges(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// currentOrHistorical returns a handler that responds with the result of now, or with the result of
-// then if the request has the query parameter "at".
+// currentOrHistorical returns a handler that responds with the result of now(), or with the result
+// of then(at) if the request has the query parameter "at".
 func currentOrHistorical[T any](now func() T, then func(moment string) (T, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if at := r.URL.Query().Get("at"); at != "" {

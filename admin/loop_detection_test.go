@@ -7,8 +7,8 @@ import (
 	"github.com/quorate/quorate/internal/base/loopdetect"
 )
 
-// A replica that health-checks this port as a worker learns that it is an admin port, without
-// needing a token.
+// If the admin port is mistakenly registered as a worker, its response to a replica's health check
+// identifies it as an admin port. The health check needs no token.
 func TestCheckByReplica(t *testing.T) {
 	url := startServer(t, func(c *Config) {
 		c.Name, c.Cluster = "lb1", func() string { return "one" }

@@ -54,9 +54,9 @@ type Shown struct {
 
 // Seen is a replica's runtime information about a node, which is not part of the replicated state.
 type Seen struct {
-	Node        *fsm.Node // the record used for routing; can differ from the state while there is no leader
+	Node        *fsm.Node // the node record used for routing; can differ from the replicated one while there is no leader
 	OK          bool      // the node is reachable and in service
-	Status, Why string    // see Worker
+	Status, Why string    // same meaning as Worker.Status and Worker.Why
 	Elected     int64
 	Read        int64 // bytes received from the node
 	Transferred int64 // bytes sent to the node
@@ -66,7 +66,8 @@ type Seen struct {
 // ManagerPath is the URL path of the manager page.
 const ManagerPath = "/mod_cluster-manager"
 
-// managerPaths holds both spellings that httpd's manuals use.
+// managerPaths holds both spellings of the manager page's path that appear in the httpd
+// documentation.
 var managerPaths = [...]string{ManagerPath, "/mod_cluster_manager"}
 
 var (
@@ -85,7 +86,7 @@ type manager struct {
 	nonce     string // constant for the lifetime of the process
 	page      *template.Template
 	policy    string        // Content-Security-Policy
-	renderSem chan struct{} // semaphore held while a response is rendered; see stream
+	renderSem chan struct{} // semaphore held while a response is rendered; see manager.stream
 }
 
 func newManager(s *Server, c Manager) *manager {
@@ -103,7 +104,8 @@ func newManager(s *Server, c Manager) *manager {
 	}
 }
 
-// ServeHTTP shows the page, and first runs the command in the query if the caller has the role for it.
+// ServeHTTP serves the manager page. If the query contains a command and the caller has the
+// required role, it runs the command first.
 func (m *manager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	m.setSecurityHeaders(w.Header())
 	q, err := parseQuery(r.URL.RawQuery)

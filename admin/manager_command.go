@@ -160,7 +160,7 @@ func domainCommands(st *fsm.State, q query, op fsm.Op) ([]fsm.Command, *managerE
 }
 
 // workerCommands returns the commands that apply op to an entire worker. A release also releases
-// each of its contexts, because httpd enables them all.
+// each of the worker's contexts, to match httpd, where enabling a node enables all its contexts.
 func workerCommands(st *fsm.State, r fsm.JVMRoute, op fsm.Op) []fsm.Command {
 	out := []fsm.Command{{Op: op, Route: r}}
 	intent := st.Intent(r)

@@ -14,7 +14,7 @@ import (
 )
 
 // pageStructure returns the elements of a page with their attribute names, in order. It fails the
-// test if a link leaves the page.
+// test if a link points outside the manager page.
 func pageStructure(t interface{ Fatalf(string, ...any) }, text string) (elements []string) {
 	d := xml.NewDecoder(strings.NewReader(text))
 	d.Strict, d.AutoClose, d.Entity = false, xml.HTMLAutoClose, xml.HTMLEntity
@@ -83,7 +83,7 @@ func TestHostileNamesStayText(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := rapid.OneOf(rapid.String(), rapid.StringOf(rapid.SampledFrom([]rune(`<>"'&=/;:#%+-!? ab`)))).Draw(t, "name")
 		if s == "" {
-			s = "a" // an empty domain is rendered as fixed text
+			s = "a" // avoid an empty domain name, which the page renders differently
 		}
 		page := renderWithNames(t, s)
 		if got := pageStructure(t, strings.Map(dropUnprintable, page)); !slices.Equal(got, plain) {

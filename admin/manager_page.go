@@ -53,7 +53,7 @@ type hostView struct {
 type contextView struct {
 	Line   string
 	Status string // ENABLED, DISABLED or STOPPED
-	Note   string // why the context is not enabled; otherwise empty
+	Note   string // why the context is not enabled; empty if it is enabled
 	Links  []action
 }
 
@@ -137,7 +137,7 @@ func (m *manager) newContextView(n *fsm.Node, h *fsm.VHost, c *fsm.Context) cont
 		Status: status,
 		Note:   statusNote(n, c),
 	}
-	without := operations["ENABLE-APP"] // without a hold there is nothing to release
+	without := operations["ENABLE-APP"] // the link to omit; Enable is pointless if there is no hold
 	switch c.Hold.Mode {
 	case fsm.HoldDrain:
 		without = operations["DISABLE-APP"]
@@ -171,7 +171,7 @@ func statusNote(n *fsm.Node, c *fsm.Context) string {
 }
 
 // actionLinks returns the Enable, Disable and Stop links for the target that the query pairs
-// identify, omitting the link for the operation without.
+// identify. The "without" argument is the operation whose link is omitted.
 func (m *manager) actionLinks(what string, without fsm.Op, pairs ...string) []action {
 	if !m.AllowCmd {
 		return nil

@@ -53,7 +53,7 @@ func (q query) splitList(name string) []string {
 func (m *manager) linkTo(pairs ...string) string {
 	b := "?nonce=" + m.nonce
 	for i := 0; i < len(pairs); i += 2 {
-		// parseQuery does not decode a plus sign to a space.
+		// Escape spaces as %20, because parseQuery does not decode a plus sign.
 		b += "&" + pairs[i] + "=" + strings.ReplaceAll(url.QueryEscape(pairs[i+1]), "+", "%20")
 	}
 	return b

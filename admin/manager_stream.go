@@ -11,8 +11,8 @@ import (
 	"unicode"
 )
 
-// stream sends the output of write as it is produced, because with thousands of workers it amounts
-// to megabytes.
+// stream calls the write function and sends its output as it is produced, because with thousands of
+// workers the output amounts to megabytes.
 //
 // Only one response is rendered at a time, because a large one occupies a CPU. The semaphore is
 // released during network writes, so that a slow client does not block the others.

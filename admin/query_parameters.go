@@ -23,10 +23,12 @@ const (
 
 const dryRunParameter = "dry_run"
 
-// isDryRun reports whether a request must not change anything. The router has rejected any other spelling.
+// isDryRun reports whether the request has dry_run=true and so must not change anything. The router
+// has already rejected values other than "true" and "false".
 func isDryRun(r *http.Request) bool { return r.URL.Query().Get(dryRunParameter) == "true" }
 
-// acceptedParameters returns the declared parameters of a route and those that its other fields imply.
+// acceptedParameters returns the parameters in route.query, plus those that the route accepts
+// implicitly, such as dry_run.
 func (rt *route) acceptedParameters() parameters {
 	accepted := parameters{}
 	maps.Copy(accepted, rt.query)
@@ -75,12 +77,16 @@ func boolOr(query url.Values, name string, fallback bool) bool {
 	return fallback
 }
 
-// The names ".", ".." and "/" cannot be path segments even when they are percent-encoded: browsers resolve dot
-// segments, and http.ServeMux takes %2F alone for a trailing slash. Any name can therefore be given in the query
-// parameter that is named after the wildcard, with namePlaceholder in the path: /api/v1/workers/-/hold?route=..
+// namePlaceholder stands in the URL path for a worker or replica name that is passed in the query
+// instead, as in /api/v1/workers/-/hold?route=..
+//
+// This is needed for the names ".", ".." and "/", which cannot be path segments even when
+// percent-encoded: browsers resolve dot segments, and http.ServeMux treats a lone %2F as a trailing
+// slash.
 const namePlaceholder = "-"
 
-// nameWildcard returns the wildcard of a pattern that stands for the name of a worker or replica, or "".
+// nameWildcard returns "route" or "replica" if the pattern contains that wildcard, and ""
+// otherwise.
 func nameWildcard(pattern string) string {
 	for _, wildcard := range []string{"route", "replica"} {
 		if strings.Contains(pattern, "{"+wildcard+"}") {

@@ -9,8 +9,8 @@ import (
 // Membership holds the callbacks that change the cluster's membership and leadership. The text of a
 // *Refused error is sent to the client.
 type Membership struct {
-	Remove   func(ctx context.Context, replica string) (Removed, error)        // replica is a name or an ID
-	Transfer func(ctx context.Context, replica string) (TransferResult, error) // an empty replica means any voter
+	Remove   func(ctx context.Context, replica string) (Removed, error)        // the replica argument is a name or an ID
+	Transfer func(ctx context.Context, replica string) (TransferResult, error) // if the replica argument is empty, any voter can become the leader
 }
 
 // Removed is the response to DELETE /api/v1/replicas/{replica}. It identifies the removed replica
@@ -28,7 +28,7 @@ type TransferResult struct {
 	ID   string  `json:"id"`
 	Name string  `json:"name"`
 	Term uint64  `json:"term"`
-	Took float64 `json:"took"` // seconds; 0 if the replica already was the leader
+	Took float64 `json:"took"` // duration of the transfer in seconds; 0 if the replica already was the leader
 }
 
 // Refused is the error for a change that the cluster rejected.

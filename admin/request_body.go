@@ -75,7 +75,7 @@ func checkJSON(body []byte) error {
 	if err := json.Unmarshal(body, &value); err != nil {
 		return InvalidRequestError{Err: fmt.Errorf("the request body is not valid JSON: %w", err)}
 	}
-	decoder := json.NewDecoder(bytes.NewReader(body)) // cannot fail: the body is valid JSON
+	decoder := json.NewDecoder(bytes.NewReader(body)) // decoding errors are ignored below, because the body is known to be valid JSON
 	if first, _ := decoder.Token(); first != json.Delim('{') {
 		return nil
 	}

@@ -64,8 +64,8 @@ func (rt *route) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if invalid == nil {
 		invalid = resolveName(rt.pattern, r)
 	}
-	// An invalid request never reaches the handler. The validation error is returned to anyone who
-	// has the lowest role that the route accepts.
+	// An invalid request never reaches the handler, so the dry-run role is enough to receive its
+	// validation error.
 	role := rt.role
 	if rt.dryRunRole != "" && (invalid != nil || isDryRun(r)) {
 		role = rt.dryRunRole

@@ -13,7 +13,7 @@ import (
 // route is one endpoint of the admin port. The router enforces everything that it declares before the handler runs.
 type route struct {
 	pattern string // "METHOD PATH", in the syntax of http.ServeMux. GET includes HEAD
-	role    string // the lowest role that may call it
+	role    string // the lowest role that may call the route
 	handler http.HandlerFunc
 
 	// authorize checks the role in the way that suits the route's clients. It defaults to
@@ -21,16 +21,16 @@ type route struct {
 	authorize authorizer
 
 	// The remaining fields apply to routes that change state, which reject every query parameter not declared here.
-	dryRunRole string // the lowest role that may call it with dry_run=true; empty if it has no dry run
+	dryRunRole string // the lowest role that may call the route with dry_run=true; empty if it has no dry run
 	query      parameters
-	maxBody    int64 // in bytes
+	maxBody    int64 // maximum size of the request body in bytes
 }
 
 // Limits of request bodies.
 const (
 	maxSmallBody = 64 << 10
 	maxPageBody  = 8 * fsm.MaxPage   // JSON needs up to six bytes for each byte of a maintenance page
-	maxSettings  = fsm.MaxEntryBytes // error pages can be long
+	maxSettings  = fsm.MaxEntryBytes // settings can include long error pages
 
 	// MaxBackupBytes is the size of the largest backup that POST /api/v1/restore accepts.
 	MaxBackupBytes = 256 << 20
@@ -61,7 +61,8 @@ func (s *Server) routeTable() []route {
 		{pattern: "POST /api/v1/workers", role: roleAdmin, query: parameters{"replace": boolParameter}, maxBody: maxSettings, handler: s.handleAddWorker},
 		{pattern: "DELETE /api/v1/workers/{route}", role: roleAdmin, dryRunRole: roleView, maxBody: maxSmallBody, handler: s.handleRemoveWorker},
 		{pattern: "POST /api/v1/settings", role: roleAdmin, dryRunRole: roleView, query: parameters{"reason": textParameter}, maxBody: maxSettings, handler: s.handleChangeSettings},
-		// The dry run of a restore compares secrets and decodes a large body, so it also requires the admin role.
+		// Unlike other dry runs, that of a restore requires the admin role, because it compares
+		// secrets and decodes a large body.
 		{pattern: "POST /api/v1/restore", role: roleAdmin, dryRunRole: roleAdmin, maxBody: MaxBackupBytes, handler: s.handleRestore},
 		{pattern: "DELETE /api/v1/replicas/{replica}", role: roleAdmin, maxBody: maxSmallBody, handler: s.handleRemoveReplica},
 		{pattern: "POST /api/v1/transfer", role: roleAdmin, query: parameters{"to": textParameter}, maxBody: maxSmallBody, handler: s.handleTransfer},

@@ -115,7 +115,8 @@ func exampleRequest(pattern string) (method, target, body string) {
 	return method, target, body
 }
 
-// expectedRoles is written independently of the route table: the role of each route, and that of its dry run.
+// expectedRoles lists the role that each route and its dry run require. It deliberately duplicates
+// the route table, so that an accidental change fails the test.
 var expectedRoles = map[string]struct{ role, dryRun string }{
 	"GET /health/live":                      {"none", ""},
 	"GET /health/ready":                     {"none", ""},
@@ -159,7 +160,7 @@ func TestEveryRouteWithEveryRole(t *testing.T) {
 	if len(table) != len(expectedRoles) {
 		t.Errorf("%d routes, want %d", len(table), len(expectedRoles))
 	}
-	order := []string{"none", "view", "drain", "admin"} // "none" is not in the tokens file
+	order := []string{"none", "view", "drain", "admin"} // the token "none" is not configured, so it has no role
 	for _, rt := range table {
 		want, ok := expectedRoles[rt.pattern]
 		if !ok {
@@ -234,7 +235,7 @@ func TestInvalidBodyChangesNothing(t *testing.T) {
 	}
 	for body, contentType := range map[string]string{
 		`{"shared": {}, "shared": {"voters": 3}}`: "",
-		`{"shared": {"voters": 3,}}`:              "application/json; charset=utf-8", // valid YAML
+		`{"shared": {"voters": 3,}}`:              "application/json; charset=utf-8", // valid YAML, but declared as JSON
 	} {
 		if code, changed := s.request(t, "POST", "/api/v1/settings", body, "Content-Type", contentType); code != 400 || changed {
 			t.Errorf("settings with %s: %d, changed %t", body, code, changed)
@@ -242,7 +243,8 @@ func TestInvalidBodyChangesNothing(t *testing.T) {
 	}
 }
 
-// These are the state-changing requests of the command line and the console of the released versions.
+// The API still accepts the state-changing requests that released versions of the command line and
+// the console send.
 func TestRequestsOfReleasedClients(t *testing.T) {
 	s := startFullServer(t, nil)
 	for _, c := range [][3]string{
@@ -349,7 +351,8 @@ func TestHeadOfEventStreamCompletes(t *testing.T) {
 	}
 }
 
-// The request is rejected before the client has sent any of the body.
+// An oversized backup is rejected by its Content-Length, before the client has sent any of the
+// body.
 func TestOversizedBackupIsRefusedImmediately(t *testing.T) {
 	testenv.SkipIfShort(t)
 	s := startFullServer(t, nil)

@@ -54,11 +54,11 @@ type Config struct {
 	// query; any other error means that the history cannot be read. In the sequence from Events, an
 	// Event with index 0 signals that the stream has caught up.
 	Why       func(WhyRequest) (Why, error)
-	WorkersAt func(moment string) (Workers, error) // moment is an index or a time
+	WorkersAt func(moment string) (Workers, error) // the moment argument is a log index or a time
 	StatusAt  func(moment string) (Status, error)
 	History   func(HistoryQuery) (History, error)
-	Changes   func(from, to string, loads bool) (Changes, error) // an empty to means now
-	Settings  func(moment string) (SharedKeys, error)            // an empty moment means now; optional
+	Changes   func(from, to string, loads bool) (Changes, error) // if the "to" argument is empty, it compares with the current state
+	Settings  func(moment string) (SharedKeys, error)            // optional; an empty moment argument means now
 	Events    func(context.Context, Since) (iter.Seq[Event], error)
 
 	// ReadyPolled is called with the address of the client for every request for /health/ready. It can be nil.

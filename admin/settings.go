@@ -58,7 +58,7 @@ type SharedKey struct {
 // Restored is the response to POST /api/v1/restore. It lists the changes to the state.
 type Restored struct {
 	Index   uint64   `json:"index"`   // log index of the change; 0 if nothing was changed
-	Changes []string `json:"changes"` // "+ app-3 …", "~ app-1 …", "- app-9"
+	Changes []string `json:"changes"` // one line per change: "+ app-3 …" (added), "~ app-1 …" (changed), "- app-9" (removed)
 	// Unconfirmed has the same meaning as in Settings.
 	Unconfirmed []string `json:"unconfirmed"`
 }
@@ -93,8 +93,8 @@ func (s *Server) handleChangeSettings(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	// The command contains all settings, so it would overwrite a concurrent change made between the
-	// read and the write.
+	// The proposed command replaces all settings. Without this lock, it could overwrite a change
+	// made after the state is read below.
 	s.settingsMu.Lock()
 	defer s.settingsMu.Unlock()
 	ctx, cancel := context.WithTimeout(r.Context(), longCommandTimeout)
@@ -103,8 +103,9 @@ func (s *Server) handleChangeSettings(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	// Only the admin role may know the secrets of rules. The dry run of another role is computed without them, because
-	// "no change" would confirm a guess.
+	// Only the admin role may learn the secrets in rules. For other roles, run the dry run against
+	// a state with the secrets masked; otherwise a "no change" result would confirm a guessed
+	// secret.
 	redact := dry && callerOf(r).role != roleAdmin
 	if redact {
 		st = st.Redacted()
@@ -168,7 +169,7 @@ func (s *Server) handleBackup(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Age", strconv.Itoa(int(age.Seconds())))
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")
-	if err := write(w); err != nil { // the client notices the missing checksum
+	if err := write(w); err != nil { // the client detects the truncated backup by its missing checksum
 		s.cfg.Log.InfoContext(ctx, "failed to send the backup", "error", err)
 	}
 }

@@ -8,7 +8,8 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// The dry run of a role that may not read secrets gives the same response for a right and a wrong guess.
+// A user who may not read secrets cannot verify a guess with a dry run: the response is the same
+// for a right and a wrong secret.
 func TestDryRunDoesNotConfirmSecrets(t *testing.T) {
 	withRule := func(now *fsm.Settings, prefix, secret string) *fsm.Settings {
 		next := *now

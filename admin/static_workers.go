@@ -11,12 +11,12 @@ import (
 // Fixed holds the callbacks that manage static workers, which do not register through MCMP. A
 // *Refused error results in a 409 response with its text.
 type Fixed struct {
-	// Add registers the worker described by item, an element of shared.workers in JSON. An existing
-	// worker is changed only if replace is set.
+	// Add registers the worker that the item argument describes, as a JSON element of
+	// shared.workers. An existing worker is changed only if the replace argument is true.
 	Add func(ctx context.Context, item []byte, replace bool, by, source string) (Added, error)
 	// Arrange returns the commands that make the static workers in the state match shared.workers
-	// in the configuration text, and the resulting changes. next holds the settings that are
-	// applied in the same change.
+	// in the configuration text, and the resulting changes. The "next" argument holds the settings
+	// that are applied in the same change.
 	Arrange func(text []byte, now *fsm.State, next *fsm.Settings) ([]fsm.Command, []SettingChange, error)
 	// Together appends the commands to the Raft log atomically, as one entry. If dry is set, it
 	// only validates them.

@@ -85,7 +85,7 @@ type Replica struct {
 	Voter        bool      `json:"voter"`
 	Reachable    bool      `json:"reachable"`
 	Ready        bool      `json:"ready"`
-	LastContact  float64   `json:"last_contact"` // seconds
+	LastContact  float64   `json:"last_contact"` // seconds since the last contact; -1 if there has been none
 	AppliedIndex uint64    `json:"applied_index"`
 	StateHash    string    `json:"state_hash"`
 	Version      string    `json:"version"`
@@ -101,7 +101,7 @@ type Problem struct {
 	Detail  string    `json:"detail"`
 	Since   time.Time `json:"since"`
 
-	Summary string `json:"summary,omitempty"` // a short form of Detail for the headline, if the problem has one
+	Summary string `json:"summary,omitempty"` // optional short form of Detail for the status line
 
 	// Context and Alias identify the first affected application and one of its host names.
 	Context string `json:"context,omitempty"`
@@ -143,7 +143,7 @@ type Traffic struct {
 	Requests          uint64            `json:"requests"`
 	InFlight          int64             `json:"in_flight"`
 	ClientConnections int64             `json:"client_connections"`
-	Status            map[string]uint64 `json:"status"` // 2xx, 3xx, 4xx, 5xx
+	Status            map[string]uint64 `json:"status"` // response counts by status class: 2xx, 3xx, 4xx, 5xx
 }
 
 // Workers is the response to GET /api/v1/workers.
@@ -198,7 +198,7 @@ type Worker struct {
 	RegisteredAt time.Time       `json:"registered_at"`
 	ChangedAt    time.Time       `json:"changed_at"`
 	Source       string          `json:"source"`
-	Reachable    map[string]bool `json:"reachable"` // by replica name
+	Reachable    map[string]bool `json:"reachable"` // by replica name, whether that replica can reach the worker
 	Why          string          `json:"why"`
 	Usable       bool            `json:"usable"` // accepts new sessions; a standby worker does so only as a last resort
 	Missing      []Missing       `json:"missing,omitempty"`
@@ -215,8 +215,8 @@ func (w *Worker) Address() string {
 // Missing lists the applications and host names of a worker that were rejected because they exceed
 // a limit.
 type Missing struct {
-	Names []string  `json:"names"` // can be truncated
-	Limit string    `json:"limit"` // "shared.limits.contexts_per_worker is reached"
+	Names []string  `json:"names"` // rejected context paths and host names; the list can be truncated
+	Limit string    `json:"limit"` // for example "shared.limits.contexts_per_worker is reached"
 	Since time.Time `json:"since"`
 }
 
@@ -228,7 +228,7 @@ func (m Missing) String() string {
 // UnmarshalJSON also accepts the responses of older replicas, which lack the "usable" field. It
 // then derives Usable from the status and the contexts.
 func (w *Worker) UnmarshalJSON(b []byte) error {
-	type fields Worker // has no methods, which avoids infinite recursion
+	type fields Worker // a copy of the type without methods, so that Unmarshal does not recurse
 	in := struct {
 		*fields
 		Usable *bool `json:"usable"`
@@ -252,18 +252,18 @@ type Hold struct {
 	Reason string    `json:"reason"`
 	Since  time.Time `json:"since"`
 
-	AllWorkers bool `json:"all_workers,omitempty"` // set on all workers; cannot be released per worker
+	AllWorkers bool `json:"all_workers,omitempty"` // the hold applies to all workers and cannot be released for just one
 }
 
 // Context is an application on one of a worker's virtual hosts.
 type Context struct {
-	Aliases   []string `json:"aliases"`                // truncated to MostAliases
+	Aliases   []string `json:"aliases"`                // at most MostAliases host names
 	More      int      `json:"more_aliases,omitempty"` // number of omitted aliases
 	Path      string   `json:"path"`
 	Status    string   `json:"status"` // as last reported by the worker
 	Hold      *Hold    `json:"hold"`
 	Effective string   `json:"effective"` // the stricter of the worker's status and the holds
-	Requests  int64    `json:"requests"`  // in flight on the responding replica
+	Requests  int64    `json:"requests"`  // requests in flight on the responding replica
 }
 
 // MostAliases is the maximum length of Context.Aliases. It bounds the response size, because a

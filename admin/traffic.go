@@ -21,13 +21,13 @@ type Hour struct {
 // ReplicaHour is the traffic of one replica.
 type ReplicaHour struct {
 	Name   string `json:"name"`
-	Silent bool   `json:"silent,omitempty"` // the replica is unresponsive or too old to report its traffic
+	Silent bool   `json:"silent,omitempty"` // no data: the replica is unresponsive, or its version does not report traffic
 	Rates  []Rate `json:"rates"`
 }
 
 // Rate is the traffic during one interval.
 type Rate struct {
-	Requests float64 `json:"requests"` // per second
+	Requests float64 `json:"requests"` // requests per second
 	Errors   float64 `json:"errors"`   // 5xx responses per second
 	P50      float64 `json:"p50"`      // median response time in seconds; 0 without requests
 	P99      float64 `json:"p99"`
@@ -38,7 +38,7 @@ type WorkerHour struct {
 	Requests uint64           `json:"requests"`
 	Errors   uint64           `json:"errors"`    // 5xx responses from the worker or caused by its failure to respond
 	Sessions int              `json:"sessions"`  // estimated number of distinct sessions
-	InFlight map[string]int64 `json:"in_flight"` // by replica name
+	InFlight map[string]int64 `json:"in_flight"` // requests in flight, by replica name
 }
 
 func (s *Server) handleTraffic(w http.ResponseWriter, r *http.Request) {

@@ -24,7 +24,7 @@ type Question struct {
 	Method      string     // defaults to GET
 	Client      netip.Addr // defaults to loopback
 	Scheme      string     // http or https; defaults to https
-	Port        int        // listener port; defaults to the port in Host, then to that of the scheme
+	Port        int        // listener port; defaults to the port in Host, or else the scheme's default port
 	Certificate bool       // the client presents a valid certificate
 }
 

@@ -19,14 +19,14 @@ type actionDialog struct {
 	Do     string // drain, hold, release, add, remove, lead or remove-replica
 	Title  string
 	Role   string // role that the action requires
-	Stage  string // ask, running, done, or nobody if the target does not exist
-	Done   bool   // the script has just performed the action
+	Stage  string // "ask" (confirm), "running", "done", or "nobody" (the target does not exist)
+	Done   bool   // the page's JavaScript has just performed the action
 	Send   string // API request, such as "POST /api/v1/workers/app-1/drain"
 	Fields url.Values
 
 	Worker, Context, Alias string
-	Known                  *admin.Worker // nil if the worker is not registered
-	Now                    admin.Drain   // remaining traffic and current hold
+	Known                  *admin.Worker // the target worker; nil if it is not registered
+	Now                    admin.Drain   // the target's remaining traffic and its current drain or hold
 	Without                []string      // applications that no other worker serves
 	Also                   []string      // the worker's applications that have their own drain or hold
 	Leaderless             bool          // the cluster has no leader and would reject the change
@@ -60,7 +60,7 @@ func (c *Console) loadActionDialog(q *request) (any, error) {
 		a.setReplicaStage(&s)
 		return a, nil
 	case a.Do == "add":
-		a.Worker = v.Get("name") // set once the form has been submitted
+		a.Worker = v.Get("name") // the new worker's name; present once the form has been submitted
 	case a.Worker == "" && (a.Context == "" || a.Do == "remove"):
 		return nil, admin.InvalidRequestError{Field: "worker", Err: errors.New("the URL does not specify a worker, application or replica for this action")}
 	}
@@ -93,7 +93,7 @@ func (a *actionDialog) setWorkerStage() {
 		a.Stage = "done"
 	case a.Do == "remove" && a.Known == nil:
 		a.Stage = "nobody"
-	case a.Do == "add", a.Do == "remove": // stay in the stage "ask"
+	case a.Do == "add", a.Do == "remove": // these actions keep the confirmation stage, "ask"
 	case a.Worker != "" && a.Known == nil && hold == nil:
 		a.Stage = "nobody"
 	case a.Do == "release" && hold == nil && (a.Done || a.Also == nil):
@@ -121,7 +121,8 @@ func (a *actionDialog) apiRequest() string {
 	return "POST " + admin.URLFor("/api/v1/workers/{route}/"+a.Do, a.Worker, nil)
 }
 
-// Command returns the equivalent command in three parts. The script replaces the second one, the flags, as the user types.
+// Command returns the equivalent command line in three parts: the text before the flags, the flags,
+// and the text after them. The page's JavaScript updates the flags as the user types.
 func (a *actionDialog) Command() [3]string {
 	c := textfmt.Command(strings.Fields("quorate "+actions[a.Do].command)...).Operands(textfmt.NonEmpty(cmp.Or(a.Worker, a.Replica))...).
 		Flag("--context", a.Fields.Get("context")).Flag("--alias", a.Fields.Get("alias")).Flag("--idle", a.Fields.Get("idle")).
@@ -140,9 +141,9 @@ func (a *actionDialog) Quiet() time.Duration {
 
 // drainProgress is the progress of a drain, formatted for display.
 type drainProgress struct {
-	Requests          int // in flight on all replicas
+	Requests          int // requests in flight on all replicas
 	Idle, Quiet, Left string
-	Most, Value       int // required and elapsed idle time in seconds
+	Most, Value       int // idle time in seconds: Most is required, Value has elapsed
 }
 
 // Progress returns the progress of the drain.

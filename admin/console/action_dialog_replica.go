@@ -30,7 +30,7 @@ func (a *actionDialog) setReplicaStage(s *admin.Status) {
 	switch {
 	case a.Done && a.Do == "remove-replica":
 		a.Stage = "done"
-	case i < 0 && a.Replica != "": // an empty name means any voter
+	case i < 0 && a.Replica != "": // an empty name is valid: it transfers leadership to any voter
 		a.Stage = "nobody"
 	case s.Cluster.Leader == "":
 		m.Refused = "Changes are rejected while the cluster has no leader."
@@ -68,7 +68,7 @@ func (m *replicaTarget) checkRemoval(s *admin.Status) {
 	case voters > 0 && live <= voters/2:
 		m.Refused = fmt.Sprintf("The cluster would lose quorum: only %d of %d voters would be reachable without this replica.", live, voters)
 		return
-	case m.Voter && spare: // a non-voter is promoted to replace it
+	case m.Voter && spare: // a non-voter will be promoted to replace the removed voter
 		voters, live = voters+1, live+1
 	}
 	m.Left = textfmt.Plural(voters, "voter", "voters") + ", " + textfmt.MayFail(max(0, live-voters/2-1))

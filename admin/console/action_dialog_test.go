@@ -104,10 +104,10 @@ func (f *fakeCluster) drainStatus(route, path string) admin.Drain {
 	return d
 }
 
-// dataSendPattern extracts the method and URL to which the script submits a form.
+// dataSendPattern extracts the method and URL to which the console's JavaScript submits a form.
 var dataSendPattern = regexp.MustCompile(`data-send="([A-Z]+) ([^"]+)"`)
 
-// submitForm submits the form of a page in the same way as the script.
+// submitForm submits the form of a page in the same way as the console's JavaScript.
 func (f *fakeCluster) submitForm(t *testing.T, page, body string) (code int, answer map[string]any) {
 	t.Helper()
 	_, text := get(t, f.url+page)

@@ -10,27 +10,28 @@ import (
 
 const (
 	maxApplicationRows = 50 // applications per page
-	maxFleets          = 8  // fleet columns
-	maxMissing         = 20 // listed workers with rejected applications
+	maxFleets          = 8  // maximum number of fleet columns
+	maxMissing         = 20 // maximum length of applicationsPage.Missing
 )
 
-// applicationsPage is a matrix of applications and the fleets that run them.
+// applicationsPage is a matrix of applications and fleets (groups of workers that run the same
+// applications).
 type applicationsPage struct {
 	List    admin.Workers
 	Search  search
 	Total   int            // number of applications before filtering
-	Lines   []*application // unavailable applications first
-	Fleets  []*fleet       // fleets that run any of Lines, largest first
+	Lines   []*application // table rows, unavailable applications first
+	Fleets  []*fleet       // table columns: the fleets that run a listed application, largest first
 	More    int            // number of fleets without a column
 	Pager   pager
-	Missing []*admin.Worker // workers with applications that a limit rejected
+	Missing []*admin.Worker // workers with applications that were rejected for exceeding a limit
 }
 
 // application is a context path on a virtual host, aggregated over all workers.
 type application struct {
-	*admin.Context        // from the first worker
-	Alias          string // one of its hosts, set if other virtual hosts have the same path
-	Total, Takes   int    // workers that run it, and how many of them accept new sessions
+	*admin.Context        // the application as reported by its first worker
+	Alias          string // a host name to tell it apart; set only if other virtual hosts have the same path
+	Total, Takes   int    // number of workers that run the application, and of those accepting new sessions
 
 	cells []fleetCell
 }
@@ -38,7 +39,7 @@ type application struct {
 // fleetCell is the status of an application on a fleet.
 type fleetCell struct {
 	*fleet
-	Takes int // workers that accept new sessions
+	Takes int // number of workers that accept new sessions
 }
 
 // Total counts the workers of the fleet.
@@ -86,7 +87,7 @@ func (c *Console) loadApplications(q *request) (any, error) {
 		return !slices.ContainsFunc(p.Lines, func(a *application) bool { return a.On(f) != nil })
 	})
 	if len(p.Fleets) == 1 {
-		p.Fleets = nil // its column would duplicate "All workers"
+		p.Fleets = nil // a single fleet's column would duplicate the "All workers" column
 	}
 	if p.More = len(p.Fleets) - maxFleets; p.More > 0 {
 		p.Fleets = p.Fleets[:maxFleets]

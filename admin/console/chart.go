@@ -16,7 +16,7 @@ import (
 // server.
 type charts struct {
 	Steps    int            // number of intervals per curve
-	All      []chart        // all replicas combined; empty if there were no requests
+	All      []chart        // charts for all replicas combined; empty if there were no requests
 	Replicas []replicaChart // set only if there are several replicas
 }
 
@@ -49,8 +49,8 @@ type curve struct{ Kind, Path string }
 type replicaChart struct {
 	Name     string
 	Silent   bool
-	Requests string // per second
-	Errors   string // total for the hour
+	Requests string // requests per second
+	Errors   string // number of errors in the last hour
 	P50, P99 string
 	Curve    curve
 }

@@ -11,12 +11,12 @@ import (
 // comparePage shows the differences between two points in time and the events between them.
 type comparePage struct {
 	admin.Changes
-	Shown   bool // load factor changes are included
+	Shown   bool // the page includes load factor changes
 	Took    string
 	Groups  []changeGroup
 	More    int // number of omitted changes
 	Between []eventRow
-	Earlier string // if Between is truncated, the point in time at which it continues
+	Earlier string // point in time from which older events can be listed; set if Between is truncated
 }
 
 // changeGroup holds the changes to one worker, or the cluster-wide changes.
@@ -43,8 +43,8 @@ const maxDifferences = 500
 
 func (c *Console) loadCompare(q *request) (any, error) {
 	if old, ok := q.Body.(*comparePage); ok {
-		// Live updates keep the first result, so "now" remains the time at which the page was
-		// opened.
+		// A live update reuses the first result, so that a comparison with "now" keeps referring to
+		// the time at which the page was opened.
 		return old, nil
 	}
 	v := q.URL.Query()

@@ -39,7 +39,8 @@ type Config struct {
 	// HeadlineParts returns the state of the cluster, such as "Healthy", and the sentence that explains it. Both stay
 	// the same while nothing happens.
 	HeadlineParts func(*admin.Status) (state, rest string)
-	// Headline is shown as the sentence if HeadlineParts is nil.
+	// Headline returns the sentence that describes the cluster's state. It is used only if
+	// HeadlineParts is nil.
 	//
 	// Deprecated: use HeadlineParts.
 	Headline func(*admin.Status) string
@@ -57,7 +58,7 @@ type Config struct {
 	History   func(admin.HistoryQuery) (admin.History, error)
 	Changes   func(from, to string, loads bool) (admin.Changes, error)
 	Why       func(admin.WhyRequest) (admin.Why, error)
-	Settings  func(moment string) (admin.SharedKeys, error) // an empty moment means now
+	Settings  func(moment string) (admin.SharedKeys, error) // the moment argument is a log index or time; "" means now
 	Drained   func(ctx context.Context, route, path string) admin.Drain
 	Events    func(context.Context, admin.Since) (iter.Seq[admin.Event], error)
 	Traffic   func(context.Context) admin.TrafficHistory
@@ -99,7 +100,7 @@ var files embed.FS
 type Console struct {
 	Config
 	menu      []page
-	templates map[string]*template.Template // by page name; "" is the error page
+	templates map[string]*template.Template // keyed by page name; the key "" is the error page
 	assets    map[string]asset
 }
 
@@ -189,7 +190,7 @@ type request struct {
 	*Console
 	Page page
 	At   string        // index or time being viewed; empty means now
-	Then *admin.Moment // At in resolved form; nil if At is empty or invalid
+	Then *admin.Moment // the At field resolved to an index and time; nil if At is empty or invalid
 	User string        // token name; empty if tokens are disabled
 	Role string        // view, drain or admin
 	Body any           // page-specific data
@@ -259,8 +260,8 @@ func (q *request) Asset(path string) string { return path + "?" + q.assets[path]
 // with a different build.
 func (c *Console) Build() string { return c.Version + " " + c.assets["/console.js"].version }
 
-// MayAct reports whether the page shows the buttons that require role. Historical views have no
-// buttons.
+// MayAct reports whether the page shows the buttons that require the given role. Historical views
+// have no buttons.
 func (q *request) MayAct(role string) bool { return q.At == "" && q.May(role) }
 
 // May reports whether the user has at least the given role.

@@ -20,8 +20,9 @@ func (q *request) eventRows(list []admin.Happening) (out []eventRow) {
 	return out
 }
 
-// Lately returns the recent events about a worker, replica or application, or all recent events if
-// about is empty. Any page can show them with {{template "lately" ($.Lately "app-1")}}.
+// Lately returns the recent events for the worker, replica or application that its argument names,
+// or all recent events if the argument is empty. Any page can show them with {{template "lately"
+// ($.Lately "app-1")}}.
 func (q *request) Lately(about string) recentEvents {
 	const limit = 8
 	past, err := q.History(admin.HistoryQuery{Until: q.At, About: about, Limit: limit})
@@ -52,7 +53,8 @@ func (h eventRow) Key() string {
 	return strings.Join([]string{h.At, h.What, joinNames(h.Workers, h.MoreWorkers), joinNames(h.Contexts, h.MoreContexts), h.Peer}, " ")
 }
 
-// Times returns the number of events if any of them was repeated, and 0 otherwise.
+// Times returns the number of events that the row combines if the same event occurred more than
+// once, and 0 otherwise.
 func (h eventRow) Times() int {
 	if h.Events > max(1, len(h.Workers)+h.MoreWorkers)*max(1, len(h.Contexts)+h.MoreContexts) {
 		return h.Events

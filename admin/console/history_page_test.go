@@ -99,10 +99,10 @@ func TestEndOfTimeline(t *testing.T) {
 	now := time.Now().UTC()
 	for _, x := range []struct {
 		name  string
-		at    time.Duration // selected time, as an age; 0 means now
-		end   time.Duration // end in the URL, as an age; 0 if absent
+		at    time.Duration // how long ago the selected time is; 0 means now
+		end   time.Duration // how long ago the URL's timeline end is; 0 if the URL has none
 		isNow bool
-		after time.Duration // minimum distance from the selected time to the end
+		after time.Duration // minimum time from the selected time to the timeline's end
 	}{
 		{"now", 0, 0, true, 0},
 		{"lately", 10 * time.Minute, 0, true, 10 * time.Minute},

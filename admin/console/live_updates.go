@@ -42,8 +42,8 @@ func (c *Console) streamUpdates(w http.ResponseWriter, q *request) {
 			if c.sendChangedParts(w, q, last) && control.Flush() != nil {
 				return
 			}
-			// Dialogs are not throttled: they mostly wait for other replicas and show a countdown
-			// in seconds.
+			// Only pages with a menu entry are throttled. Dialogs are exempt, because they use
+			// little CPU (they mostly wait for other replicas) and show a countdown in seconds.
 			if q.Page.Menu != "" {
 				next = time.Now().Add(min(pauseFactor*time.Since(began), maxPause))
 			}
@@ -56,7 +56,8 @@ func (c *Console) streamUpdates(w http.ResponseWriter, q *request) {
 	}
 }
 
-// sendChangedParts sends the parts that differ from last, and reports whether it sent any.
+// sendChangedParts sends the page parts that differ from their previously sent versions in the last
+// argument, and reports whether it sent any.
 func (c *Console) sendChangedParts(w http.ResponseWriter, q *request, last map[string][]byte) (sent bool) {
 	var err error
 	if q.Body, err = q.Page.load(q); err != nil {

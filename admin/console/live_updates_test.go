@@ -47,7 +47,7 @@ func TestLiveUpdatesSendChangedParts(t *testing.T) {
 		if event == "main" && strings.Contains(line, "leader lb2") {
 			break
 		}
-		if len(seen) == 6 { // after the second heartbeat, which should carry no changes
+		if len(seen) == 6 { // change the leader only after one update without changes
 			leader.Store("lb2")
 		}
 	}
@@ -64,7 +64,7 @@ func TestSlowPageIsUpdatedLessOften(t *testing.T) {
 		took time.Duration
 		made int
 	}{
-		{"/workers", 25 * time.Millisecond, 4}, // after 0, 3, 6 and 9 s
+		{"/workers", 25 * time.Millisecond, 4}, // rendered at 0, 3, 6 and 9 s
 		{"/workers", 400 * time.Millisecond, 1},
 		{"/act?do=drain&worker=app-1", 400 * time.Millisecond, 11},
 	} {

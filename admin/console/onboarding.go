@@ -13,7 +13,7 @@ import (
 type onboarding struct {
 	Registering
 	Ports []hostPort // one MCMP address for each replica that has any
-	Local bool       // all of Ports are on loopback
+	Local bool       // every address in Ports is a loopback address
 	Add   bool       // the user may add a worker
 }
 

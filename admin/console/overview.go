@@ -16,10 +16,10 @@ type overviewPage struct {
 	Status   admin.Status
 	Troubles []problemGroup
 	Replicas []replicaRow
-	First    *onboarding // set only while no worker is registered
+	First    *onboarding // registration instructions; set only while no worker is registered
 
-	// Lost and Held list the first unhealthy workers and the first drains and holds. More reports
-	// whether any list was truncated.
+	// Lost lists unhealthy workers, and Held lists drains and holds. More reports whether any list
+	// on the page was truncated.
 	Lost []admin.WorkerTrouble
 	Held []admin.Intent
 	More bool
@@ -41,11 +41,11 @@ type replicaRow struct {
 	admin.Replica
 	Self    bool   // the replica that serves this page
 	URL     string // URL of its console, if the browser can reach it directly
-	Behind  uint64 // number of missing log entries, if it is lagging
+	Behind  uint64 // number of log entries that the replica lags behind
 	Reaches int    // number of workers it can reach
 	CutOff  bool   // another replica reaches more workers
 	MayStop bool
-	Then    string // impact of stopping it
+	Then    string // what would happen if the replica were stopped
 }
 
 func (c *Console) loadOverview(q *request) (any, error) {
@@ -90,7 +90,7 @@ func disabledEverywhere(workers []admin.Worker) (paths []string) {
 		}
 	})
 	if len(closed) == 0 {
-		return nil // the common case
+		return nil // common case: no application is disabled or stopped
 	}
 	each(func(at appKey, open bool) {
 		if open {

@@ -69,6 +69,6 @@ func TestHistoricalOverviewHasNoActions(t *testing.T) {
 	if _, body := get(t, url); strings.Contains(body, "<button type") || strings.Contains(body, "Safe to stop") {
 		t.Error("it offers to change the past")
 	}
-	s.Replicas, s.Cluster = nil, admin.Cluster{ID: "c"} // this replica was not running at that time
+	s.Replicas, s.Cluster = nil, admin.Cluster{ID: "c"} // simulate a time at which this replica was not running
 	assertPageContains(t, url, "<h1>4 workers, 3 available</h1>")
 }

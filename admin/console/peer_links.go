@@ -13,8 +13,8 @@ import (
 
 // health is the summary of the cluster's state.
 type health struct {
-	Word, Colour string // for example "Degraded"; Colour is good, some or bad
-	Rest         string // the sentence that follows Word
+	Word, Colour string // Word is a state such as "Degraded"; Colour is "good", "some" or "bad"
+	Rest         string // explanatory sentence shown after the state
 }
 
 // Health returns the cluster summary that every page shows.
@@ -67,7 +67,9 @@ func (q *request) peerLinks(s *admin.Status) (list []peerLink) {
 			host = machine
 		case ip.IsLoopback() && machine != here:
 			n, _ := strconv.Atoi(port)
-			local := strconv.Itoa(10000 + (n+len(list))%10000) // avoids the port of a replica on the user's host
+			// Use a different local port for the tunnel, because a replica on the user's host may
+			// occupy the admin port.
+			local := strconv.Itoa(10000 + (n+len(list))%10000)
 			o.Tunnel = textfmt.Command("ssh", "-L", local+":"+net.JoinHostPort(host, port)).Operands(machine).String()
 			host, port = "127.0.0.1", local
 		}

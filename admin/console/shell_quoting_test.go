@@ -13,8 +13,8 @@ import (
 	"github.com/quorate/quorate/internal/testutil/shelltest"
 )
 
-// The script must quote user input so that a shell parses the same arguments as from
-// textfmt.CommandLine.
+// The dialog's JavaScript must quote user input so that a shell sees the same arguments as with the
+// server's quoting (textfmt.CommandLine).
 func TestScriptQuotesLikeTheServer(t *testing.T) {
 	node, err := exec.LookPath("node")
 	if err != nil {

@@ -36,11 +36,11 @@ func renderBackticks(text string) template.HTML {
 	return template.HTML(b.String())
 }
 
-// absoluteTime renders a timestamp, which the script converts to the user's time zone.
+// absoluteTime renders a timestamp, which the page's JavaScript converts to the user's time zone.
 func absoluteTime(t time.Time) template.HTML { return timeElement(t, "") }
 
-// relativeTime renders a timestamp that the script displays as an age. The server emits the
-// absolute time, so the HTML does not change as time passes.
+// relativeTime renders a timestamp that the page's JavaScript displays as an age. The server emits
+// the absolute time, so the HTML does not change as time passes.
 func relativeTime(t time.Time) template.HTML { return timeElement(t, ` class="ago"`) }
 
 func timeElement(t time.Time, class string) template.HTML {
@@ -93,8 +93,8 @@ func formatSeconds(seconds float64) string {
 	return strconv.FormatFloat(seconds, 'f', 1, 64) + " s"
 }
 
-// To returns the URL of a console page, preserving the point in time being viewed. parameters holds
-// alternating names and values.
+// To returns the URL of a console page, preserving the point in time being viewed. The remaining
+// arguments are alternating query parameter names and values.
 func (q *request) To(path string, parameters ...string) string {
 	v := url.Values{}
 	if q.At != "" {

@@ -13,8 +13,8 @@ type timeline struct {
 	Length   string // for example "1h"
 	Lanes    []lane
 	Ticks    []tick
-	At       string    // position of the point in time being viewed
-	TooMuch  bool      // there were too many events to load the start of the period
+	At       string    // horizontal position of the point in time being viewed
+	TooMuch  bool      // the start of the period is missing because there were too many events
 	Started  time.Time // when this replica started, if that was during the period
 }
 
@@ -71,14 +71,14 @@ func (q *request) buildTimeline(ask admin.HistoryQuery, list *admin.History) (t 
 	t.From = t.To.Add(-length.Duration)
 	ask.Since, ask.Limit = t.From.Format(time.RFC3339), admin.MostHappenings
 	past, err := q.History(ask)
-	if err != nil { // the timeline ends before the history starts
+	if err != nil { // the period ends before the history starts, so the timeline stays empty
 		return t, nil
 	}
 	unread, unseen := "", ""
 	if t.TooMuch = past.Earlier != "" && past.Since.After(t.From); t.TooMuch {
 		unread = t.position(past.Since)
 	}
-	if len(past.Leaders) > 0 && past.Leaders[0].From.After(t.From) { // leadership before this time was not observed
+	if len(past.Leaders) > 0 && past.Leaders[0].From.After(t.From) { // this replica has no leader data for the start of the period
 		t.Started = past.Leaders[0].From
 		unseen = t.position(t.Started)
 	}

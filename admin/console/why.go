@@ -18,13 +18,13 @@ type whyPage struct {
 	Asked  map[string]string // form values by field name
 	Wrong  string            // validation error
 	Field  string            // name of the invalid field
-	First  string            // start of the history, if the requested time is earlier
+	First  string            // earliest available time; set if the requested time is before it
 	Answer *admin.Why        // nil if the form is empty or invalid
 	Result string            // the response that the client gets
 	Good   bool              // a healthy worker handles the request
 	But    string            // the selected worker's problem, such as "is unreachable"
-	Steps  []admin.Step      // excludes the first, last and per-worker steps
-	State  time.Time         // time of the state that was used
+	Steps  []admin.Step      // routing steps, except the first, the last and those about single workers
+	State  time.Time         // timestamp of the cluster state that the explanation is based on
 
 	Workers []candidate
 	More    int // number of omitted workers
@@ -149,8 +149,9 @@ func (y *whyPage) Meant() string {
 	return ""
 }
 
-// Key identifies the result for live updates. It ignores the selected worker, because weighted
-// round-robin changes that with every new session, and the page would be unreadable if it followed.
+// Key identifies the result, so that live updates can tell when it has changed. It ignores the
+// selected worker, because weighted round-robin picks a different one for every new session and the
+// page would change constantly.
 func (y *whyPage) Key() string {
 	all := y.Answer.Context
 	for _, w := range y.Workers {

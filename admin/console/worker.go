@@ -29,7 +29,7 @@ type workerPage struct {
 type replicaView struct {
 	Replica  string
 	Reaches  bool
-	Known    bool // Reaches is valid
+	Known    bool // whether reachability is known; if false, ignore Reaches
 	InFlight int64
 }
 

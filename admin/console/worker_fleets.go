@@ -15,7 +15,7 @@ type fleet struct {
 	Usable  int
 	First   string // name of the worker that represents the fleet
 
-	off map[appKey]int // per application, the available workers on which it is not enabled
+	off map[appKey]int // per application, the number of available workers on which it is not enabled
 }
 
 // appKey identifies an application by its path and a hash of its virtual host's aliases.
@@ -40,7 +40,7 @@ func workerApps(w *admin.Worker) iter.Seq2[appKey, *admin.Context] {
 		for i := range w.Contexts {
 			c := &w.Contexts[i]
 			if i == 0 || !sameHosts(c, &w.Contexts[i-1]) {
-				hosts = 1 // a sum of hashes, so the order of aliases is irrelevant
+				hosts = 1 // the alias hashes are summed below, so their order does not matter
 				for _, name := range c.Aliases {
 					hosts += maphash.String(seed, name) << 1
 				}

@@ -23,9 +23,9 @@ type workersPage struct {
 	Total  int // workers that match the filter
 	Takes  int // matching workers that accept new sessions
 
-	Closed []admin.Intent    // drains and holds of the searched application on all workers
+	Closed []admin.Intent    // cluster-wide drains and holds of the application being searched for
 	Only   []groupFilter     // active group filters
-	Kept   map[string]string // parameters that the form preserves
+	Kept   map[string]string // query parameters that the search form preserves
 	States []choice
 	By     []choice
 	Heads  []columnHeader
@@ -45,8 +45,8 @@ type choice struct {
 // columnHeader describes a column of the table.
 type columnHeader struct {
 	Title, Class string
-	Sort, Order  string // sort parameter, and its order: ascending, descending or other
-	currentOnly  bool   // omitted from historical views
+	Sort, Order  string // Sort is the "sort" parameter; Order is "ascending", "descending" or "other"
+	currentOnly  bool   // the column is omitted from historical views
 	Sorted       bool
 }
 

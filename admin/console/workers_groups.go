@@ -8,16 +8,17 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// workerGroup holds the first workers of a balancer, domain or application, starting with those
-// that accept no new sessions. An ungrouped table has a single unnamed group.
+// workerGroup is the section of the worker table for one balancer, domain or application. It shows
+// only a few workers, starting with those that accept no new sessions. An ungrouped table has a
+// single unnamed group.
 type workerGroup struct {
 	Name         string
 	Only         string // URL of the table filtered to this group; can be empty
 	Total, Takes int
-	Rows         []*workerRow // before finish is called, only workers that accept no new sessions
+	Rows         []*workerRow // rows to show; until finish is called, only workers that accept no new sessions
 
 	good        []*workerRow
-	last        *admin.Worker // last worker added; it repeats if it has the path on several virtual hosts
+	last        *admin.Worker // last worker added, so that one with several virtual hosts is counted once
 	lastCounted bool          // the last worker is already counted in Takes
 }
 
@@ -34,8 +35,8 @@ func groupRows(rows []*workerRow, by string, s *search) (list []*workerGroup) {
 		}
 		return g
 	}
-	// before caches the groups of the previous worker's applications, because most workers list the
-	// same applications in the same order.
+	// The "before" slice caches the groups of the previous worker's applications. This saves
+	// lookups, because most workers list the same applications in the same order.
 	var before []*workerGroup
 	for _, r := range rows {
 		switch by {

@@ -16,9 +16,9 @@ type workerRow struct {
 	*admin.Worker
 	Refused  *admin.RefusedWorker // set if a replica rejects the worker's messages
 	Apps     []workerApp          // the first applications that match the search
-	MoreApps int                  // number of further matches
-	Takes    bool                 // Apps, or the worker if Apps is empty, accept new sessions
-	InFlight int64                // requests on all replicas
+	MoreApps int                  // number of matching applications omitted from Apps
+	Takes    bool                 // the worker accepts new sessions (for the applications in Apps, if any)
+	InFlight int64                // requests in flight on all replicas
 	Hour     admin.WorkerHour
 	Acts     bool // the user may drain and hold the worker
 
@@ -28,7 +28,7 @@ type workerRow struct {
 // workerApp is an application on a worker.
 type workerApp struct {
 	*admin.Context
-	Takes bool // it accepts new sessions
+	Takes bool // the application accepts new sessions on this worker
 }
 
 func newWorkerApp(w *admin.Worker, c *admin.Context) workerApp {
@@ -151,7 +151,7 @@ func (r *workerRow) Enabled() (n int) {
 
 // Where lists the in-flight requests by replica, such as "lb1 3, lb2 1".
 func (r *workerRow) Where() string {
-	if len(r.Reachable) < 2 { // single replica
+	if len(r.Reachable) < 2 { // a breakdown is pointless with a single replica
 		return ""
 	}
 	var list []string

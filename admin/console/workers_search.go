@@ -16,12 +16,12 @@ type search struct {
 	Path    string // empty if Text is not a path
 	Context string // the application that Path selects; empty if none or several match
 
-	text      string // Text in lower case; empty matches everything
+	text      string // the Text field in lower case; empty matches everything
 	substring bool   // match every application whose path contains Path
 }
 
-// parseSearch parses the search text. paths yields the existing context paths and can contain
-// duplicates.
+// parseSearch parses the search text. The paths argument yields the existing context paths and can
+// contain duplicates.
 func parseSearch(typed string, paths iter.Seq[string]) search {
 	s := search{Text: typed, text: strings.ToLower(strings.TrimSpace(typed))}
 	if s.Path = extractPath(strings.TrimSpace(typed)); s.Path == "" {
@@ -47,7 +47,7 @@ func parseSearch(typed string, paths iter.Seq[string]) search {
 // Lost reports whether the search is a path that no application matches.
 func (s *search) Lost() bool { return s.Path != "" && s.Context == "" && !s.substring }
 
-// extractPath returns the path of a URL or request target, or "" if typed is neither.
+// extractPath returns the path of a URL or request target, or "" if the text is neither.
 func extractPath(typed string) string {
 	if strings.Contains(typed, "://") {
 		u, err := url.Parse(typed)
@@ -81,7 +81,8 @@ func (s *search) matchesApp(c *admin.Context) bool {
 	return c.Path == s.Context
 }
 
-// containsLower reports whether s contains part, ignoring case. part must be in lower case.
+// containsLower reports whether s contains a substring, ignoring case. The substring must be given
+// in lower case.
 func containsLower(s, part string) bool { return strings.Contains(strings.ToLower(s), part) }
 
 // matchesWorker reports whether the search matches the worker's own attributes, as opposed to its
@@ -91,9 +92,9 @@ func (s *search) matchesWorker(w *admin.Worker) bool {
 		containsLower(w.Status, s.text) || containsLower(w.Source, s.text))
 }
 
-// matchesHost reports whether the search matches an alias of c. before is the previous context, or
-// nil. If it is on the same virtual host, the aliases have already been checked and matchesHost
-// returns false.
+// matchesHost reports whether the search matches an alias of c. The "before" argument is the
+// worker's previous context, or nil. If both contexts are on the same virtual host, matchesHost
+// returns false, because those aliases have already been checked.
 func (s *search) matchesHost(c, before *admin.Context) bool {
 	if s.Path != "" || before != nil && sameHosts(c, before) {
 		return false

@@ -203,8 +203,8 @@ func TestWorkerPage(t *testing.T) {
 	assertInOrder(t, fetchPageText(t, odd+html.UnescapeString(link[1])), "a/b?c#d%20", "unreachable")
 }
 
-// A worker's page belongs to the Workers menu entry. Names that browsers treat as dot segments go
-// in the query.
+// A worker's URL has the escaped name in its path. Names that browsers treat as dot segments go in
+// the query instead.
 func TestWorkerAddress(t *testing.T) {
 	q := &request{}
 	for name, want := range map[string]string{"w1": "/workers/w1", "a/../b": "/workers/a%2F..%2Fb", "..": "/workers/-?route=.."} {
@@ -272,7 +272,8 @@ func TestPagesStaySmallWithManyWorkers(t *testing.T) {
 	assertInOrder(t, fetchPageText(t, base+"/workers?page=20&sort=name"), "app-999", "Previous 951–1,000 of 1,000")
 }
 
-// An open page is rendered once per second.
+// BenchmarkPages measures page rendering, which live updates repeat up to once per second for every
+// open page.
 func BenchmarkPages(b *testing.B) {
 	many := identicalWorkers(1000, 50)
 	c := New(Config{Status: sampleStatus, Headline: func(*admin.Status) string { return "" }, Workers: func() admin.Workers { return many }, Traffic: func(context.Context) admin.TrafficHistory { return admin.TrafficHistory{} }})
