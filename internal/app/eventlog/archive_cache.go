@@ -24,11 +24,11 @@ type archiveCache struct {
 
 // archivedState is a state reconstructed from the archive.
 type archivedState struct {
-	asked, index uint64 // the requested index, and that of the last entry up to it
+	asked, index uint64 // the requested log index, and the index of the last entry at or before it
 	state        *fsm.State
 }
 
-// withReader calls do with an up-to-date reader of the archive.
+// withReader calls the given function with an up-to-date reader of the archive.
 func (c *archiveCache) withReader(do func(*archive.Reader) error) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -52,7 +52,7 @@ func (c *archiveCache) stateAt(m history.Moment) (found archivedState, doubts []
 		if err != nil {
 			return err
 		}
-		doubts, _ = m.Doubts(r) // the state is usable without the warnings
+		doubts, _ = m.Doubts(r) // ignore the error: the state is usable without the warnings
 		if i := slices.IndexFunc(c.states, func(s archivedState) bool { return s.asked == index }); i >= 0 {
 			found = c.states[i]
 			c.states = append(slices.Delete(c.states, i, i+1), found) // mark as most recently used
@@ -84,7 +84,8 @@ func (c *archiveCache) cacheState(s archivedState) {
 	})
 }
 
-// describeGaps describes the gaps of the archive in the index range (after, to].
+// describeGaps describes the entries that are missing from the archive, for indexes with after <
+// index <= to.
 func (c *archiveCache) describeGaps(after, to uint64) (notes []string) {
 	_ = c.withReader(func(r *archive.Reader) error { // a missing archive has no gaps to report
 		for _, i := range r.Info() {

@@ -18,7 +18,8 @@ import (
 )
 
 const (
-	// maxBufferedCommands is the approximate capacity of an entryBuffer; see recordWeight.
+	// maxBufferedCommands is the approximate capacity of an entryBuffer, in commands as weighted by
+	// recordWeight.
 	maxBufferedCommands = 10_000
 
 	// heartbeat is the longest idle period on an event stream. It keeps intermediate proxies from
@@ -33,9 +34,9 @@ type entryBuffer struct {
 	log *slog.Logger
 
 	mu           sync.Mutex
-	base         uint64           // records holds every entry after this index
+	base         uint64           // the records slice holds every entry after this log index
 	records      []archive.Record // never modified in place, because readers keep subslices
-	commands     int              // total weight of records
+	commands     int              // sum of recordWeight over all records
 	more         chan struct{}    // closed on the next change; nil until the first change
 	observations observationLog
 }
@@ -104,14 +105,14 @@ func (e *entryBuffer) replicasAt(t time.Time) (leader admin.Event, silent map[st
 	return e.observations.replicasAt(t)
 }
 
-// firstObservation returns the sequence number of the first observation to send to a client that
-// has all entries up to last.
+// firstObservation returns the sequence number of the first observation to send to a client. The
+// "last" argument is the index of the last log entry that the client already has.
 func (e *entryBuffer) firstObservation(since admin.Since, last uint64) int {
 	all, end := e.observationsFrom(0)
 	if since.Moment == "" && since.ID == "" {
 		return end
 	}
-	m, _ := history.ParseMoment(since.Moment, time.Now()) // streamStart has validated it
+	m, _ := history.ParseMoment(since.Moment, time.Now()) // streamStart has already validated since.Moment
 	i := slices.IndexFunc(all, func(v admin.Event) bool { return v.Index >= last && !v.Time.Before(m.Time) })
 	if i < 0 {
 		return end
@@ -133,9 +134,9 @@ func (e *entryBuffer) lastIndex() uint64 {
 	return e.records[len(e.records)-1].Index
 }
 
-// recordsAfter returns the entries after index if they are all in memory. Otherwise it returns
-// none, and the caller must read the entries up to base from the archive. more is closed on the
-// next change.
+// recordsAfter returns the entries after the given index if they are all in memory. Otherwise it
+// returns none, and the caller must read the entries up to the returned base index from the
+// archive. The returned channel is closed when the buffer next changes.
 func (e *entryBuffer) recordsAfter(index uint64) (records []archive.Record, base uint64, more <-chan struct{}) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -176,10 +177,11 @@ func (e *entryBuffer) stream(ctx context.Context, since admin.Since, newest uint
 	return func(yield func(admin.Event) bool) {
 		shown := last // index of the last entry sent to the client
 		sequence := e.firstObservation(since, last)
-		// tell sends the observations that precede the entry at index next.
+		// The tell function sends the observations that were made before the log entry with the
+		// given index.
 		tell := func(next uint64) bool {
 			news, end := e.observationsFrom(sequence)
-			sequence = end - len(news) // some may have been evicted
+			sequence = end - len(news) // skip observations that have been evicted
 			for _, v := range news {
 				if !since.Seen || v.Index >= next {
 					break
@@ -255,7 +257,7 @@ func (e *entryBuffer) streamStart(since admin.Since, newest uint64) (index uint6
 	}
 	r, err := archive.OpenReader(e.dir)
 	if errors.Is(err, archive.ErrNone) {
-		return 0, 0, nil // all entries are in memory
+		return 0, 0, nil // there is no archive yet, so start at the first entry in memory
 	}
 	if err != nil {
 		return 0, 0, err

@@ -66,8 +66,8 @@ func TestEventsFromArchiveAndMemory(t *testing.T) {
 	}
 }
 
-// A following client receives an empty event once it has caught up, and then the newly applied
-// events.
+// A client that streams with Follow set receives an empty event once it has caught up, and then the
+// newly applied events.
 func TestEventsFollow(t *testing.T) {
 	e := entryBuffer{dir: t.TempDir(), log: slog.New(slog.DiscardHandler)}
 	e.reset(7)
@@ -109,7 +109,7 @@ func TestEntryBufferEvictsOldEntries(t *testing.T) {
 	if records, _, _ := e.recordsAfter(5); len(records) != 1 {
 		t.Errorf("the newest entry is not there: %d entries", len(records))
 	}
-	for index := uint64(7); index <= 20; index++ { // thousands of aliases in each
+	for index := uint64(7); index <= 20; index++ { // add large entries, each with thousands of aliases
 		e.add(archive.Record{Index: index, Entry: fsm.Entry{Commands: []fsm.Command{{Aliases: make([]string, 5*maxBufferedCommands)}}}})
 	}
 	if len(e.records) > 2 {

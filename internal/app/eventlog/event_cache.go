@@ -18,9 +18,9 @@ const (
 	// maxCachedEvents is the approximate capacity of an eventCache, which amounts to at most 5 MB.
 	maxCachedEvents = 10_000
 
-	// A piece of the archive holds up to 16,384 commands and takes a few milliseconds to read. The
-	// cache reads piecesPerRead of them on each query, up to a total of maxPieces (about a million
-	// commands).
+	// The cache reads the archive in pieces, each of which holds up to 16,384 commands and takes a
+	// few milliseconds to read. It reads piecesPerRead pieces per query, up to a total of maxPieces
+	// (about a million commands).
 	piecesPerRead = 8
 	maxPieces     = 64
 )
@@ -40,10 +40,10 @@ type eventCache struct {
 // recentEvents is a snapshot of the eventCache.
 type recentEvents struct {
 	events []admin.Event // oldest first; never modified in place, because readers keep it
-	after  uint64        // events covers all entries after this index
-	since  time.Time     // approximate time of that index
+	after  uint64        // the snapshot covers all entries after this log index
+	since  time.Time     // approximate time of the entry at that index
 	to     uint64        // index of the last entry examined
-	whole  bool          // events reaches back to the start of the history
+	whole  bool          // the snapshot reaches back to the start of the history
 }
 
 // snapshot updates the cache and returns its contents.
@@ -95,7 +95,7 @@ func (c *eventCache) catchUp() {
 	}
 	if over := len(c.events) - maxCachedEvents; over > maxCachedEvents/4 {
 		for over < len(c.events) && c.events[over].Index == c.events[over-1].Index {
-			over++ // evict only whole entries
+			over++ // never evict only some of a log entry's events
 		}
 		last := c.events[over-1]
 		c.events, c.after, c.since, c.whole = slices.Clone(c.events[over:]), last.Index, last.Time, false
@@ -139,7 +139,7 @@ func notableEvents(r *archive.Record) []admin.Event {
 func allEvents(r *archive.Record) []admin.Event {
 	events := history.Events(r, 0)
 	for i := range events {
-		events[i].Hash = "" // unused here; saves memory
+		events[i].Hash = "" // the history does not show hashes, so save the memory
 	}
 	return events
 }
@@ -159,8 +159,8 @@ func (l *recentEvents) countUpTo(index uint64) int {
 	return sort.Search(len(l.events), func(i int) bool { return l.events[i].Index > index })
 }
 
-// Between returns the non-routine events of the entries in the index range (after, to], newest
-// first. whole reports whether the list is complete.
+// Between returns the non-routine events of the entries with after < index <= to, newest first. The
+// boolean result reports whether the list is complete.
 func (l *Log) Between(after, to uint64) (events []admin.Event, whole bool) {
 	news := l.eventCache.snapshot()
 	if after >= news.after {

@@ -50,20 +50,21 @@ func (l *Log) Reset(index uint64) { l.entries.reset(index) }
 // itself.
 func (l *Log) Observe(v *View) { l.entries.addObservations(l.observer.observe(v)) }
 
-// Stream returns the events that since selects. newest is the index of the current state. When the
-// stream follows the log, an event without an Op signals that it has caught up.
+// Stream returns the events that the "since" argument selects. The "newest" argument is the log
+// index of the current state. If since.Follow is set, an event without an Op signals that the
+// stream has caught up.
 func (l *Log) Stream(ctx context.Context, since admin.Since, newest uint64) (iter.Seq[admin.Event], error) {
 	return l.entries.stream(ctx, since, newest)
 }
 
-// UnreachableAt returns the LOST event of each worker that was unreachable from this replica at t,
-// by name. known is false if t is before the oldest observation.
+// UnreachableAt returns the LOST event of each worker that was unreachable from this replica at
+// time t, by name. The boolean result is false if t is before the oldest observation.
 func (l *Log) UnreachableAt(t time.Time) (lost map[string]admin.Event, known bool) {
 	return l.entries.unreachableAt(t)
 }
 
-// ReplicasAt returns the last LEADER event up to t, and the LOST event of each replica that was
-// unreachable at t, by name. known is false if t is before the oldest observation.
+// ReplicasAt returns the last LEADER event up to time t, and the LOST event of each replica that
+// was unreachable at t, by name. The boolean result is false if t is before the oldest observation.
 func (l *Log) ReplicasAt(t time.Time) (leader admin.Event, unreachable map[string]admin.Event, known bool) {
 	return l.entries.replicasAt(t)
 }

@@ -17,7 +17,7 @@ import (
 
 const (
 	defaultHistoryLimit = 100  // number of results if the query has no limit
-	maxLoadEvents       = 2000 // in-memory events to examine if the query includes load factor changes
+	maxLoadEvents       = 2000 // maximum in-memory events to examine if the query includes load factor changes
 )
 
 // historyCache caches the results of History, because every open console page sends the same query.
@@ -36,8 +36,8 @@ type cacheVersion struct {
 	to           uint64 // last index; set only if the query includes load factor changes
 }
 
-// History returns the events that match q, in the format of GET /api/v1/history. current is the
-// replica's latest applied state.
+// History returns the events that match q, in the format of GET /api/v1/history. The "current"
+// argument is the replica's latest applied state.
 func (l *Log) History(current raftnode.Applied, q admin.HistoryQuery) (admin.History, error) {
 	until, err := l.StateAt(current, "until", q.Until)
 	if err != nil {
@@ -215,7 +215,7 @@ func (x *historyQuery) hasEnough() bool {
 }
 
 // mergeObservations merges the local observations into the collected events, and drops everything
-// before from.
+// older than the "from" argument.
 func (x *historyQuery) mergeObservations(seen []admin.Event, from time.Time) []admin.Event {
 	list := make([]admin.Event, 0, len(x.events)+len(seen))
 	add := func(e admin.Event) {
@@ -223,7 +223,7 @@ func (x *historyQuery) mergeObservations(seen []admin.Event, from time.Time) []a
 			list = append(list, e)
 		}
 	}
-	at := len(seen) - 1 // both lists are sorted
+	at := len(seen) - 1 // walk both sorted lists together, from newest to oldest
 	for _, e := range x.events {
 		for ; at >= 0 && seen[at].Index >= e.Index; at-- {
 			add(seen[at])
@@ -236,8 +236,8 @@ func (x *historyQuery) mergeObservations(seen []admin.Event, from time.Time) []a
 	return list
 }
 
-// coalesce groups just enough events to fill the result. The number needed is not known in advance,
-// because thousands of events can form one group.
+// coalesce groups related events, processing only as many as are needed to fill the result. It
+// retries with more and more events, because thousands of them can collapse into a single group.
 func (x *historyQuery) coalesce(events []admin.Event) []admin.Happening {
 	for n := 20 * x.q.Limit; ; n *= 4 {
 		all := history.Tell(events[:min(n, len(events))])

@@ -93,7 +93,7 @@ func TestHistoryReturnsMatchingEvents(t *testing.T) {
 	}
 }
 
-// Following Earlier and Next visits every event, in both directions.
+// Paging backwards with History.Earlier and forwards with History.Next visits every event.
 func TestHistoryPaginationMissesNothing(t *testing.T) {
 	l, state := newTestLog(t)
 	whole := runQuery(l, state, 8, "21:00:00", admin.HistoryQuery{})
@@ -148,7 +148,7 @@ func TestHistoryPaginationMissesNothing(t *testing.T) {
 			steps = append(steps, h.At)
 		}
 	}
-	if !slices.Equal(on, steps[:len(steps)-1]) { // all except the first, index 2
+	if !slices.Equal(on, steps[:len(steps)-1]) { // paging forwards visits every step except the oldest, index 2
 		t.Errorf("on: %v\nwant %v", on, steps)
 	}
 }
@@ -210,7 +210,7 @@ func TestSpansEndOnRecoveryOrRemoval(t *testing.T) {
 // A full cache stops reading older events from the archive.
 func TestFullEventCacheStopsReadingBack(t *testing.T) {
 	l, _ := newTestLog(t)
-	const each = 900 // whole entries are evicted, so some capacity stays free
+	const each = 900 // events per entry; eviction removes whole entries, so the cache is never exactly full
 	for i := range maxCachedEvents/each + 10 {
 		events := make([]fsm.Event, each)
 		for k := range events {

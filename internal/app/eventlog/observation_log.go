@@ -16,8 +16,8 @@ const minObservations = 1000
 type observationLog struct {
 	list    []admin.Event
 	evicted int                    // number of observations evicted from list
-	lost    map[string]admin.Event // workers that were unreachable at the start of list
-	silent  map[string]admin.Event // replicas that were unreachable at the start of list
+	lost    map[string]admin.Event // workers that were unreachable before the oldest retained observation
+	silent  map[string]admin.Event // replicas that were unreachable before the oldest retained observation
 	leader  admin.Event            // the last evicted LEADER event
 }
 
@@ -26,12 +26,13 @@ func (s *observationLog) add(news []admin.Event) {
 	if over := len(s.list) - minObservations; over > minObservations {
 		s.lost, s.silent = unreachableAfter(s.lost, s.list[:over], routeOf), unreachableAfter(s.silent, s.list[:over], peerOf)
 		s.leader = leaderAfter(s.leader, s.list[:over])
-		s.list = slices.Clone(s.list[over:]) // readers keep subslices of the old list
+		s.list = slices.Clone(s.list[over:]) // copy, because readers may still hold subslices of the old list
 		s.evicted += over
 	}
 }
 
-// upTo returns the observations up to t. known is false if t is before the oldest observation.
+// upTo returns the observations up to time t. The boolean result is false if t is before the oldest
+// observation.
 func (s *observationLog) upTo(t time.Time) (list []admin.Event, known bool) {
 	if len(s.list) == 0 || t.Before(s.list[0].Time) {
 		return nil, false
@@ -62,8 +63,8 @@ func (s *observationLog) replicasAt(t time.Time) (leader admin.Event, silent map
 	return leaderAfter(s.leader, list), unreachableAfter(s.silent, list, peerOf), true
 }
 
-// unreachableAfter applies LOST and BACK events to before, a set of unreachable workers or
-// replicas, and returns the resulting set.
+// unreachableAfter applies LOST and BACK events to a set of unreachable workers or replicas, and
+// returns the result as a new set.
 func unreachableAfter(before map[string]admin.Event, events []admin.Event, nameOf func(*admin.Event) string) map[string]admin.Event {
 	lost := map[string]admin.Event{}
 	maps.Copy(lost, before)
@@ -80,7 +81,8 @@ func unreachableAfter(before map[string]admin.Event, events []admin.Event, nameO
 	return lost
 }
 
-// leaderAfter returns the last LEADER event in events, or before if there is none.
+// leaderAfter returns the last LEADER event in the list, or its first argument if the list has
+// none.
 func leaderAfter(before admin.Event, events []admin.Event) admin.Event {
 	for _, e := range slices.Backward(events) {
 		if e.Op == "LEADER" {
@@ -96,7 +98,7 @@ func (s *observationLog) startingAt(number int) ([]admin.Event, int) {
 }
 
 // membersAt reconstructs the members at an earlier time by reverting the membership changes
-// observed since. Members that have been removed since then are missing.
+// observed after that time. It cannot restore members that have since been removed.
 func membersAt(now []raftnode.Member, seen []admin.Event, at time.Time) []raftnode.Member {
 	list := slices.Clone(now)
 	for _, e := range slices.Backward(seen) {

@@ -43,11 +43,11 @@ type observer struct {
 	leader  string
 	term    uint64
 	moved   uint64                     // term of the last leadership transfer by an operator
-	workers map[fsm.JVMRoute]time.Time // unreachable workers, and since when
+	workers map[fsm.JVMRoute]time.Time // time at which each unreachable worker became unreachable
 	peers   map[string]peer            // the other members, by ID
 }
 
-// Details of MEMBER events.
+// Values of Event.Detail for MEMBER events.
 const (
 	memberJoined = "joined"
 	memberVotes  = "votes"
@@ -89,8 +89,8 @@ func (o *observer) observe(v *View) (news []admin.Event) {
 	return news
 }
 
-// observeTransfers reports leadership transfers by operators. The replica that received the request
-// includes it in its peer reports.
+// observeTransfers emits an event for each leadership transfer by an operator. It learns of a
+// transfer from the peer report of the replica that received the request.
 func (o *observer) observeTransfers(v *View, tell func(admin.Event)) {
 	for i := range v.Members {
 		x := v.Members[i].Report.Moved
@@ -98,7 +98,7 @@ func (o *observer) observeTransfers(v *View, tell func(admin.Event)) {
 			continue
 		}
 		if o.moved = x.Term; !o.seen {
-			continue // it happened before this replica started
+			continue // the transfer happened before this replica started
 		}
 		reason := ""
 		if x.Reason != "" {
@@ -163,5 +163,5 @@ func (o *observer) observePeers(v *View, tell func(admin.Event)) {
 		}
 		peers[m.ID] = is
 	}
-	o.peers = peers // removals are in the Raft log
+	o.peers = peers // removed peers need no event here, because the Raft log records their removal
 }

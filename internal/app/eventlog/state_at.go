@@ -15,12 +15,13 @@ import (
 type HistoricalState struct {
 	admin.Moment
 	State    *fsm.State
-	Instant  time.Time // the last instant that the moment covers
+	Instant  time.Time // the last instant that Moment covers; a time in whole seconds covers the entire second
 	Warnings []string  // warnings about unreliable timestamps or unreadable history
 }
 
-// StateAt returns the state at moment, which is an index, a time, or empty for now. current is the
-// replica's latest applied state. field names the query parameter in errors.
+// StateAt returns the state at a point in time. The "moment" argument is a log index, a time, or
+// empty for now; "current" is the replica's latest applied state; and "field" is the name of the
+// query parameter to use in errors.
 func (l *Log) StateAt(current raftnode.Applied, field, moment string) (*HistoricalState, error) {
 	if moment == "" {
 		now := time.Now().UTC()

@@ -7,8 +7,8 @@ import (
 	"github.com/quorate/quorate/admin"
 )
 
-// leaderSpans returns the leadership periods between from and to. seen holds this replica's
-// observations, oldest first.
+// leaderSpans returns the leadership periods in the given time range. The "seen" argument holds
+// this replica's observations, oldest first.
 func leaderSpans(seen []admin.Event, from, to time.Time) []admin.Span {
 	list := []admin.Span{}
 	for _, v := range seen {
@@ -23,14 +23,14 @@ func leaderSpans(seen []admin.Event, from, to time.Time) []admin.Span {
 	return overlappingSpans(list, from, to)
 }
 
-// unreachableSpans returns the periods between from and to in which workers and replicas were
-// unreachable from this replica. news holds events from the Raft log, which end the period of a
-// worker that was removed without recovering.
+// unreachableSpans returns the periods in the given time range in which workers and replicas were
+// unreachable from this replica. The "news" argument holds events from the Raft log; they are
+// needed to end the period of a worker that was removed without recovering.
 func unreachableSpans(seen, news []admin.Event, from, to time.Time) []admin.Span {
 	list := []admin.Span{}
-	open := map[string]int{} // index in list, by name
+	open := map[string]int{} // each ongoing period's position in the list, by worker or replica name
 	for _, v := range seen {
-		name := v.Route + v.Peer // only one of them is set
+		name := v.Route + v.Peer // an event has either a worker name or a replica name, never both
 		switch v.Op {
 		case "LOST":
 			open[name] = len(list)
@@ -60,7 +60,7 @@ func unreachableSpans(seen, news []admin.Event, from, to time.Time) []admin.Span
 // outageEndingOps are the operations that end a worker's unreachable period.
 var outageEndingOps = []string{"REMOVE", "DROP", "EXPIRE", "EVICT", "CONFIG"}
 
-// overlappingSpans returns the spans that overlap the period between from and to.
+// overlappingSpans returns the spans that overlap the given time range.
 func overlappingSpans(list []admin.Span, from, to time.Time) []admin.Span {
 	return slices.DeleteFunc(list, func(s admin.Span) bool { return s.From.After(to) || s.To != nil && s.To.Before(from) })
 }

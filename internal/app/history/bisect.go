@@ -22,7 +22,8 @@ type Found struct {
 	// Until is a later index at which the condition was false again, or 0 if none was seen. If it
 	// is set, the condition is not monotonic and may also have been true before Index.
 	Until uint64 `json:"until"`
-	// Missing is a gap in the history. The search started after it.
+	// Missing is set if the history has a gap. In that case only the entries after the gap were
+	// searched.
 	Missing *archive.Gap `json:"missing,omitempty"`
 }
 
@@ -72,8 +73,8 @@ type bisection struct {
 	steps    int // number of states evaluated
 }
 
-// linearScanLimit is the number of entries up to which a linear scan is used, because
-// reconstructing a single state can take just as long.
+// linearScanLimit is the largest number of entries that is scanned instead of bisected. Replaying
+// that many entries can be as fast as reconstructing a single state for a bisection step.
 const linearScanLimit = 1 << 14
 
 func (b *bisection) run(ctx context.Context) (*Found, error) {

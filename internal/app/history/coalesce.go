@@ -24,10 +24,10 @@ type eventGroup struct {
 	began    time.Time
 	events   int
 	what     string
-	more     string       // detail; empty if it differs between the events
-	who, by  string       // for worker events, who is empty until the group is complete
+	more     string       // the events' detail text; empty if it differs between them
+	who, by  string       // author and kind of author; for worker events, the author is filled in last
 	from     string       // source address, if all events have the same one
-	load     statusDetail // set if what is loadFactorChange
+	load     statusDetail // the load factors; set only for a loadFactorChange group
 	phase    int
 	workers  []string
 	contexts []string
@@ -101,9 +101,9 @@ func Tell(events []admin.Event) []admin.Happening {
 	return list
 }
 
-// baseKey returns the part of the key that does not depend on workers or contexts. Worker events
-// can differ in their details, such as addresses. Operator events cannot, because the detail holds
-// the reason.
+// baseKey returns the part of the group key that does not depend on workers or contexts. It
+// includes the detail only for operator events, where the detail is the operator's reason. Worker
+// events are grouped even if their details, such as addresses, differ.
 func (d *eventGroup) baseKey() groupKey {
 	key := groupKey{what: d.what, who: d.who, phase: d.phase}
 	if d.by == "operator" {
@@ -139,7 +139,8 @@ func (g *grouper) add(key groupKey, d *eventGroup) {
 // merge adds the earlier group o to d.
 func (d *eventGroup) merge(o *eventGroup) {
 	switch {
-	// Report the change from the first load factor to the last.
+	// For repeated load factor changes, report the overall change from the oldest value to the
+	// newest.
 	case d.what == loadFactorChange && slices.Equal(d.workers, o.workers):
 		d.load.from = o.load.from
 		_, d.more = describeStatus(d.load)
@@ -173,7 +174,8 @@ func (d *eventGroup) toHappening() admin.Happening {
 		switch {
 		case len(d.workers) < 2:
 			d.who = describeAuthor(d.last)
-		// Show the address, because a third party may have sent the messages for the workers.
+		// Show the common source address, because a third party may have sent the messages in the
+		// workers' names.
 		case d.from != "":
 			d.who = "the workers (" + d.from + ")"
 		default:

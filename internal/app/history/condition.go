@@ -25,7 +25,8 @@ the comparisons with && || !. These values are available:
                              .contexts
   context("w1", "/shop")     .enabled .disabled .stopped .exists .hold`
 
-// conditionEnv is the environment in which a condition is evaluated. The tags define the names.
+// conditionEnv is the environment in which a condition is evaluated. The struct tags define the
+// names that a condition can use.
 type conditionEnv struct {
 	Workers  int                                        `expr:"workers"`
 	Contexts int                                        `expr:"contexts"`
@@ -87,7 +88,7 @@ type stateCounts struct {
 	state                    *fsm.State
 	nodes                    map[fsm.JVMRoute]*fsm.Node // the nodes included in the totals
 	workers, contexts, holds int
-	usable                   map[string]int // workers that accept new sessions, for each path queried so far
+	usable                   map[string]int // number of workers that accept new sessions, for each path queried so far
 }
 
 func newStateCounts(s *fsm.State) *stateCounts {
@@ -113,7 +114,8 @@ func (c *stateCounts) applyEntry(replay *fsm.Replay, e fsm.Entry) error {
 	return nil
 }
 
-// updateWorker recounts the worker r. n is nil if the worker was removed.
+// updateWorker updates the totals for worker r, whose new record is n (nil if the worker was
+// removed).
 func (c *stateCounts) updateWorker(r fsm.JVMRoute, n *fsm.Node) {
 	c.addNode(c.nodes[r], -1)
 	c.addNode(n, +1)

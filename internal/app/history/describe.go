@@ -35,7 +35,7 @@ func describeEvent(e *admin.Event) (what, more string) {
 		if e.Context == "" {
 			what += " all applications"
 		}
-		more = "" // omit the host names
+		more = "" // omit the detail, which lists the host names
 	case "REMOVE":
 		if e.Context == "" {
 			what = "left"
@@ -56,13 +56,13 @@ func describeEvent(e *admin.Event) (what, more string) {
 	case "MEMBER":
 		return more, ""
 	}
-	if what == "" { // an operation from a newer version
+	if what == "" { // unknown operation, written by a newer version
 		what = strings.ToLower(e.Op)
 	}
 	return what, more
 }
 
-// describeStatus is describeEvent for a STATUS event.
+// describeStatus is like describeEvent, for the decoded detail of a STATUS event.
 func describeStatus(d statusDetail) (what, more string) {
 	switch {
 	case d.changed && d.to < 0:

@@ -144,8 +144,8 @@ func TestTellSeparatesRestarts(t *testing.T) {
 	}
 }
 
-// Repeated outages of one worker become one line, which excludes the workers that shared only the
-// first outage.
+// Repeated outages of one worker are merged into one line. Other workers that were affected only by
+// the first outage are not included in that line.
 func TestTellSeparatesOutages(t *testing.T) {
 	clock := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 	var events []admin.Event
@@ -180,7 +180,7 @@ func TestWantedFiltersEvents(t *testing.T) {
 		{}:                              "DRAIN STOP EXPIRE HOLD STOP REMOVE LOST",
 		{About: "app-1"}:                "DRAIN STOP",
 		{About: "/shop"}:                "DRAIN STOP",
-		{About: " api "}:                "EXPIRE HOLD STOP REMOVE", // an event shows that app-3 had /api
+		{About: " api "}:                "EXPIRE HOLD STOP REMOVE", // includes app-3, which had /api according to an event
 		{About: "lb2"}:                  "LOST",
 		{About: "nobody"}:               "",
 		{By: "operator"}:                "DRAIN HOLD",

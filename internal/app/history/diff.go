@@ -19,7 +19,7 @@ type Change struct {
 	Detail  string `json:"detail"`
 
 	ops  []string // operations that can cause the change
-	load bool     // see IsLoad
+	load bool     // only the load factor changed; see IsLoad
 }
 
 // The operations that can cause each kind of change.
@@ -111,7 +111,7 @@ func nodeChanges(a, b *fsm.Node) (list []Change) {
 	}
 	note(a.Number != b.Number, byWorker, "re-registered")
 	note(a.Config.URL() != b.Config.URL(), byWorker, "%s -> %s", a.Config.URL(), b.Config.URL())
-	names := slices.DeleteFunc(a.Config.Differences(&b.Config), func(name string) bool { return name == "Host" }) // already part of the URL
+	names := slices.DeleteFunc(a.Config.Differences(&b.Config), func(name string) bool { return name == "Host" }) // a host change is already reported as a change of the URL
 	note(len(names) > 0, byWorker, "%s changed", strings.Join(names, ", "))
 	note(a.Load != b.Load, byLoad, "load factor %d -> %d", a.Load, b.Load)
 	if a.Load != b.Load {

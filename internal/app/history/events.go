@@ -17,8 +17,8 @@ const Gap = "GAP"
 // Events returns the events of a log entry: one for each change and one for each rejected command.
 // They are the output of `replay log`, `events` and GET /api/v1/events.
 //
-// last is the index of the previous entry that the caller has shown, or 0 if there is none. If
-// entries between the two are missing, the list starts with a Gap event.
+// The "last" argument is the index of the previous entry that the caller has shown, or 0 if there
+// is none. If entries between that one and r are missing, the list starts with a Gap event.
 func Events(r *archive.Record, last uint64) []admin.Event {
 	entry := admin.Event{Index: r.Index, Term: r.Term, Time: time.UnixMilli(r.Entry.Time).UTC(), Hash: r.Hash.String()}
 	var list []admin.Event
@@ -35,7 +35,7 @@ func Events(r *archive.Record, last uint64) []admin.Event {
 	}
 	for i := range r.Results {
 		e := entry
-		var c fsm.Command // an entry without commands still has one result
+		var c fsm.Command // stays zero for an entry without commands, which still has one result
 		if i < len(r.Entry.Commands) {
 			c = r.Entry.Commands[i]
 		}

@@ -22,8 +22,8 @@ func Notable(e fsm.Event) bool { return !Routine(e.Op, e.Detail) }
 
 // Wanted is an event filter. The zero value matches all events.
 type Wanted struct {
-	About string // worker, replica or context path
-	By    string // operator, worker or quorate
+	About string // filter by worker, replica or context path
+	By    string // filter by author: "operator", "worker" or "quorate"
 }
 
 // WantedBy returns the filter for a query. The leading slash of a context path is optional.
@@ -39,8 +39,9 @@ func WantedBy(q admin.HistoryQuery, s *fsm.State) Wanted {
 	return w
 }
 
-// Of returns the events that match the filter. A filter for an application also matches the
-// worker-level events of every worker that has the application in s or in one of the events.
+// Of returns the events that match the filter. A filter for an application also matches events
+// about an entire worker, if state s or one of the events shows that the worker has that
+// application.
 func (w Wanted) Of(events []admin.Event, s *fsm.State) []admin.Event {
 	if w == (Wanted{}) {
 		return events

@@ -13,7 +13,7 @@ import (
 // Moment is a point in the history, given as a log index or a time.
 type Moment struct {
 	Index uint64
-	Time  time.Time // if zero, Index applies
+	Time  time.Time // zero if the Moment is given as a log index
 }
 
 // MomentHelp describes the syntax of a Moment for help texts.
@@ -65,7 +65,7 @@ func InZone(text string, now time.Time, zone *time.Location) (string, bool) {
 	}
 	m, _ := ParseMoment(text, now)
 	_, offset := m.Time.In(zone).Zone()
-	local := m.Time.Add(-time.Duration(offset) * time.Second).In(zone) // the offset can differ around a change to summer time
+	local := m.Time.Add(-time.Duration(offset) * time.Second).In(zone) // the first offset can be wrong near a daylight saving time change
 	return text + local.Format("-07:00"), offset != 0
 }
 
@@ -107,7 +107,8 @@ func (m Moment) Instant(s *fsm.State) time.Time {
 	return m.lastInstant()
 }
 
-// Before reports whether m ends before other begins. An index is neither before a time nor after it.
+// Before reports whether m ends before the other Moment begins. It returns false if one is an index
+// and the other a time, because they cannot be compared.
 func (m Moment) Before(other Moment) bool {
 	if m.Time.IsZero() || other.Time.IsZero() {
 		return m.Time.IsZero() && other.Time.IsZero() && m.Index < other.Index

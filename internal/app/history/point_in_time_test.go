@@ -65,8 +65,8 @@ func TestMomentBefore(t *testing.T) {
 	}
 }
 
-// A time gets a warning if the clock was wrong at that time, or if misdated entries carry it. An
-// index never does.
+// Querying a time yields a warning if the clock was wrong at that time, or if entries were wrongly
+// stamped with that time. Querying an index never does.
 func TestMisdatedTimesHaveWarnings(t *testing.T) {
 	p := historytest.New(t)
 	for i, clock := range []string{"12:00:00", "14:00:10", "14:00:11", "12:01:00", "12:02:00"} {

@@ -39,6 +39,6 @@ func (d statusDetail) isRoutine() bool { return d.changed && d.from > 0 && d.to 
 
 // decodeConfig returns the fields that a CONFIG event changed, or "" for a registration.
 func decodeConfig(detail string) (changed string) {
-	_, changed, _ = strings.Cut(detail, ": ") // the preceding URL contains no space
+	_, changed, _ = strings.Cut(detail, ": ") // the URL before the separator cannot contain ": ", because it has no spaces
 	return changed
 }

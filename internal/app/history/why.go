@@ -20,8 +20,8 @@ import (
 // NotKnown is the note for a point in time at which worker reachability was not recorded.
 const NotKnown = "the history does not record which workers were reachable at that time"
 
-// ExplainPast is like Explain for a historical routing table. reached is a human-readable statement
-// of which workers were reachable at that time.
+// ExplainPast is like Explain for a historical routing table. The "reached" argument is a sentence
+// that states which workers were reachable at that time.
 func ExplainPast(t *route.Table, index uint64, at time.Time, q admin.WhyRequest, settings *proxy.Config, reached string) admin.Why {
 	why := Explain(t, index, at, q, settings, func(*route.Candidate) {})
 	if last := len(why.Steps) - 1; why.Steps[last-1].Step == "worker" {
@@ -31,14 +31,14 @@ func ExplainPast(t *route.Table, index uint64, at time.Time, q admin.WhyRequest,
 }
 
 // Explain describes step by step how a routing table routes a request, and the resulting response.
-// index is the index of the table's state, and now is the time at which the request is evaluated.
-// correct is called for each candidate worker and can update its status with what other replicas
-// report.
+// The "index" argument is the log index of the table's state, and "now" is the time at which the
+// request is evaluated. The "correct" callback is called for each candidate worker and can update
+// its status with what other replicas report.
 func Explain(t *route.Table, index uint64, now time.Time, q admin.WhyRequest, settings *proxy.Config, correct func(*route.Candidate)) admin.Why {
 	why := admin.Why{Index: index, At: TimeOf(t.State())}
 	why.Steps = []admin.Step{{Step: "at", Detail: fmt.Sprintf("%d, %s", index, why.At)}}
 	target, headers, cookies := requestOf(&q)
-	path, _ := route.ParsePath(target, settings.Path) // Inspect reports an invalid path
+	path, _ := route.ParsePath(target, settings.Path) // ignore the error; Inspect reports an invalid path below
 	facts := route.NewFacts(q.Host, path, cookies)
 	facts.Method, facts.HTTPS, facts.Port, facts.Certificate = cmp.Or(q.Method, http.MethodGet), q.Scheme != "http", PortOf(&q), q.Certificate
 	if facts.Client = q.Client; !facts.Client.IsValid() {

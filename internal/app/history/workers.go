@@ -17,14 +17,14 @@ func WorkersIn(s *fsm.State, index uint64, m Moment) admin.Workers {
 	return WorkersOf(proxy.TableOf(s), index, m.Instant(s))
 }
 
-// WorkersOf is like WorkersIn, but takes a routing table, which can include reachability. at is the
-// requested time, which can be later than the state.
+// WorkersOf is like WorkersIn, but takes a routing table, which can include reachability. The "at"
+// argument is the requested time, which can be later than the state's last change.
 func WorkersOf(table *route.Table, index uint64, at time.Time) admin.Workers {
 	s := table.State()
 	out := admin.Workers{Index: index, Workers: []admin.Worker{}, Applications: ApplicationsOf(s)}
 	for _, n := range liveNodes(s) {
 		w := WorkerOf(table, n, at)
-		w.Why = table.Standing(n.Route, at.UnixMilli()).Reason // the archive does not record in-flight requests
+		w.Why = table.Standing(n.Route, at.UnixMilli()).Reason // use the reason without an in-flight count, which the archive does not record
 		out.Workers = append(out.Workers, w)
 	}
 	return out

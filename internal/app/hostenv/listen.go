@@ -15,9 +15,9 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// Listen opens a TCP listener on address. key is the configuration key of the address. The address
-// can be a virtual IP that currently belongs to another host; the listener starts to receive
-// connections when the address moves here.
+// Listen opens a TCP listener. The "key" argument is the configuration key that specifies the
+// address. The address can be a virtual IP that currently belongs to another host; the listener
+// starts to receive connections when the address moves here.
 func Listen(address, key string, log *slog.Logger) (net.Listener, error) {
 	l, err := Bind(address, key, nil)
 	if !errors.Is(err, syscall.EADDRNOTAVAIL) {
@@ -30,13 +30,14 @@ func Listen(address, key string, log *slog.Logger) (net.Listener, error) {
 	return nil, err
 }
 
-// Bind is like Listen, but fails if the address is not assigned to this host, unless control allows
-// it.
+// Bind is like Listen, but fails if the address is not assigned to this host, unless the "control"
+// function sets a socket option that allows it.
 func Bind(address, key string, control func(network, address string, c syscall.RawConn) error) (net.Listener, error) {
 	c := net.ListenConfig{Control: control}
 	if strings.HasPrefix(key, "traffic.") {
-		// The proxy's own timeouts close idle connections, and disabling TCP keep-alive saves four
-		// system calls per connection. splice(2) and TCP_INFO do not work with multipath TCP.
+		// Disable TCP keep-alive, which saves four system calls per connection; the proxy's own
+		// timeouts close idle connections. Disable multipath TCP, because splice(2) and TCP_INFO do
+		// not work with it.
 		c.KeepAlive = -1
 		c.SetMultipathTCP(false)
 	}

@@ -15,8 +15,8 @@ const reservedFiles = 1000
 // connections, each of which can also have a worker connection.
 func FilesFor(connections int) uint64 { return 2*uint64(connections) + reservedFiles }
 
-// ConnectionsFor returns the number of client connections that an open file limit allows. At most a
-// quarter of the limit is reserved.
+// ConnectionsFor returns the number of client connections that an open file limit allows. It sets
+// aside reservedFiles descriptors, but at most a quarter of the limit.
 func ConnectionsFor(files uint64) int {
 	return int(min(math.MaxInt32, max(1, (files-min(reservedFiles, files/4))/2)))
 }

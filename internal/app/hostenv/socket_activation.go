@@ -18,7 +18,7 @@ type Sockets []socket
 
 type socket struct {
 	net.Listener
-	name string // unit name or FileDescriptorName=
+	name string // the systemd unit's name, or its FileDescriptorName= setting
 }
 
 // InheritedSockets takes ownership of the inherited sockets. It unsets their environment variables
@@ -37,7 +37,7 @@ func InheritedSockets() (Sockets, error) {
 	}
 	var all Sockets
 	for i := range n {
-		const first = 3 // after standard input, output and error
+		const first = 3 // inherited descriptors start after standard input, output and error
 		s := socket{name: strconv.Itoa(first + i)}
 		if i < len(names) && names[i] != "" {
 			s.name = names[i]
@@ -57,7 +57,7 @@ func InheritedSockets() (Sockets, error) {
 func (all *Sockets) Take(address string) net.Listener {
 	want, err := net.ResolveTCPAddr("tcp", address)
 	if err != nil {
-		return nil // Listen reports the error
+		return nil // the caller's subsequent Listen reports the invalid address
 	}
 	for i, s := range *all {
 		if a, ok := s.Addr().(*net.TCPAddr); ok && a.Port == want.Port && (a.IP.Equal(want.IP) || isWildcard(a.IP) && isWildcard(want.IP)) {

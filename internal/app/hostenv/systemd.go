@@ -65,7 +65,8 @@ func (v *Supervisor) Alive() func() {
 	return func() { v.Tell("WATCHDOG=1") }
 }
 
-// Reloading reports the start of a reload. The caller must call over when the reload is complete.
+// Reloading reports the start of a reload. The caller must call the returned function when the
+// reload is complete.
 func (v *Supervisor) Reloading() (over func()) {
 	var now unix.Timespec
 	_ = unix.ClockGettime(unix.CLOCK_MONOTONIC, &now) // fails only for an unknown clock
@@ -79,7 +80,8 @@ func (v *Supervisor) Stopping(limit time.Duration) {
 	v.Tell("STOPPING=1", fmt.Sprintf("EXTEND_TIMEOUT_USEC=%d", limit.Microseconds()))
 }
 
-// Follow publishes the result of status to `systemctl status` until ctx is canceled.
+// Follow publishes the text that the status function returns, for display by `systemctl status`,
+// until ctx is canceled.
 func (v *Supervisor) Follow(ctx context.Context, status func() string) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()

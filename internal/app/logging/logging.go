@@ -14,8 +14,8 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// maxWriteDelay is how long a blocked output can delay a caller. After one such delay, lines are
-// buffered instead. The disk or the log reader can hang at any time.
+// maxWriteDelay is how long a blocked output, such as a hung disk or log reader, can delay a
+// logging call. After one such delay, further lines are buffered without waiting.
 const maxWriteDelay = 10 * time.Millisecond
 
 // Log is the process log. A reload changes its level, and SIGUSR1 reopens its file.
@@ -66,7 +66,7 @@ func Open(c *config.Config, stdout, stderr io.Writer) (*Log, error) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		_ = l.out.Run(ctx) // the error cannot be logged anywhere
+		_ = l.out.Run(ctx) // a failure of the log itself cannot be logged
 	}()
 	l.stop = func() { cancel(); <-ended }
 	return l, nil

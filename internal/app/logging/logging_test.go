@@ -148,7 +148,7 @@ func TestSheetWritesLinesInOrder(t *testing.T) {
 	}
 	s.Info("below the level")
 	s.Flush()
-	s.Flush() // writes nothing
+	s.Flush() // a second flush must write nothing
 	l.Close()
 	n := 0
 	for text := range strings.Lines(out.String()) {

@@ -78,7 +78,7 @@ func (s *Server) managerConfig() *admin.Manager {
 	if !c.Enabled {
 		return nil
 	}
-	members := cachePerSecond(s.replica.Members) // Members is expensive
+	members := cachePerSecond(s.replica.Members) // cached, because Replica.Members is expensive
 	return &admin.Manager{
 		CheckNonce: c.CheckNonce,
 		AllowCmd:   c.AllowCmd,
@@ -96,8 +96,8 @@ func (s *Server) managerConfig() *admin.Manager {
 	}
 }
 
-// managerURL returns the URL of the manager page, or "" if it is disabled. host is used if the
-// admin port listens on a wildcard address.
+// managerURL returns the URL of the manager page, or "" if it is disabled. The host argument is
+// used if the admin port listens on a wildcard address.
 func (s *Server) managerURL(host string) string {
 	if !s.cfg.Admin.Manager.Enabled {
 		return ""
@@ -114,7 +114,8 @@ func ConsoleURL(conf *config.Config, address string) string {
 	return adminURL(conf, address, "127.0.0.1", "/")
 }
 
-// adminURL returns the URL of a path on the admin port. host replaces a wildcard address.
+// adminURL returns the URL of a path on the admin port. The host argument is used if the port
+// listens on a wildcard address.
 func adminURL(conf *config.Config, address, host, path string) string {
 	own, port, _ := net.SplitHostPort(address)
 	if ip, _ := netip.ParseAddr(own); !ip.IsUnspecified() {

@@ -31,7 +31,7 @@ type operator struct {
 	standalone       bool
 	started          time.Time
 	read             func(context.Context) (*fsm.State, time.Duration, error)
-	reachabilityTest func() func(fsm.JVMRoute) bool // returns a test for whether any replica reaches a worker
+	reachabilityTest func() func(fsm.JVMRoute) bool // returns a function that reports whether any replica can reach a worker
 	proxy            *proxy.Proxy
 	latestCfg        func() *config.Config // the most recently loaded configuration
 	lastTransfer     *atomic.Pointer[raftnode.Moved]
@@ -61,7 +61,7 @@ func (o operator) operations() admin.Operations {
 func (o operator) membership() admin.Membership {
 	return admin.Membership{
 		Remove: func(ctx context.Context, who string) (admin.Removed, error) {
-			ctx, cancel := context.WithTimeout(ctx, 8*time.Second) // a leader must transfer leadership first
+			ctx, cancel := context.WithTimeout(ctx, 8*time.Second) // long enough for the leader to transfer leadership before it is removed
 			defer cancel()
 			by, _ := admin.Asked(ctx)
 			left, err := o.replica.Remove(raftnode.AskedBy(ctx, by), who)
@@ -71,7 +71,7 @@ func (o operator) membership() admin.Membership {
 			ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 			defer cancel()
 			now, err := o.replica.Transfer(ctx, who)
-			if err == nil && now.Took > 0 { // otherwise it already was the leader
+			if err == nil && now.Took > 0 { // Took is 0 if the replica already was the leader
 				by, reason := admin.Asked(ctx)
 				o.lastTransfer.Store(&raftnode.Moved{Leader: now.Name, Term: now.Term, By: by, Reason: reason})
 			}
@@ -120,8 +120,9 @@ func convertRefusal(err error) error {
 // confirmTimeout is how long a response waits for the other replicas to apply a change.
 const confirmTimeout = 2 * time.Second
 
-// pollPeers queries all replicas repeatedly until enough returns true or confirmTimeout expires.
-// Replicas apply a change a few milliseconds apart, so one query is often too early.
+// pollPeers queries all replicas repeatedly until the "enough" callback returns true or
+// confirmTimeout expires. Replicas apply a change a few milliseconds apart, so a single query is
+// often too early.
 func (o operator) pollPeers(ctx context.Context, enough func([]raftnode.Member) bool) {
 	ctx, cancel := context.WithTimeout(ctx, confirmTimeout)
 	defer cancel()
@@ -146,7 +147,7 @@ func (o operator) awaitApplied(ctx context.Context, index uint64) (names []strin
 }
 
 // laggingMembers returns the names of the members that are not known to have applied the entry at
-// index. silent reports whether all of them are unreachable.
+// index. The boolean result reports whether all of those members are unreachable.
 func laggingMembers(members []raftnode.Member, index uint64) (names []string, silent bool) {
 	names, silent = []string{}, true
 	for _, m := range members {
@@ -183,8 +184,8 @@ func (o operator) drainStatus(ctx context.Context, r fsm.JVMRoute, p fsm.Path) (
 	return d
 }
 
-// addDraining adds the members' reports about a worker to d. index is a log index that the members
-// must have applied to have seen the change. running is the uptime of this replica.
+// addDraining adds the members' reports about a worker to d. A member has seen the change once it
+// has applied the log up to the given index. The "running" argument is the uptime of this replica.
 //
 // An unreachable member may have sent requests to the worker until its last contact. It is treated
 // as idle since then, so a crashed or partitioned replica delays the drain by at most the idle
@@ -235,8 +236,9 @@ func (o operator) mergeSettings(section []byte, now *fsm.Settings) (*fsm.Setting
 		}
 		return nil, nil, invalidKeyError(err)
 	}
-	// The other sections have no effect. Errors in them still matter if a key is misplaced or misspelled, and in JSON,
-	// where a field such as dry_run must not be ignored.
+	// Only the shared section is applied, so errors elsewhere are normally ignored. They are
+	// reported if the shared section is missing, which suggests a misplaced or misspelled key, and
+	// in a JSON body, where silently ignoring a field such as dry_run would be dangerous.
 	if wrong := config.WrongBeside("body", section); len(wrong) > 0 {
 		err := invalidKeyError(config.Errors{List: wrong})
 		if !conf.Given("shared") {
@@ -265,7 +267,7 @@ func (o operator) mergeSettings(section []byte, now *fsm.Settings) (*fsm.Setting
 // backup returns a function that writes the state, and an upper bound on the state's age, which is
 // 0 if a quorum has confirmed it.
 func (o operator) backup(ctx context.Context) (func(io.Writer) error, time.Duration, error) {
-	_, age, err := o.read(ctx) // afterwards the local state includes every acknowledged change
+	_, age, err := o.read(ctx) // this read brings the local state up to date with every acknowledged change
 	return o.replica.State().Write, age, err
 }
 

@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// A change is confirmed by the replicas that have applied it, and only reachable ones are waited
-// for.
+// Replicas that have not applied a change are reported as unconfirmed, but the response waits only
+// for those that are reachable.
 func TestLaggingMembersAreUnconfirmed(t *testing.T) {
 	at := func(name string, index uint64) raftnode.Member {
 		return raftnode.Member{Name: name, Reachable: index > 0, Report: raftnode.Report{AppliedIndex: index}}
@@ -62,7 +62,7 @@ func TestDrainedOnAllReplicas(t *testing.T) {
 			{Route: "w1", Requests: requests, Idle: idle.Milliseconds()},
 		}}}
 	}
-	stuck := says("lb2", 0, time.Hour) // it has applied the drain but not the later hold
+	stuck := says("lb2", 0, time.Hour) // lb2 has applied the drain but not the later hold
 	stuck.Report.AppliedIndex = 8
 	silent := func(last time.Duration) raftnode.Member { return raftnode.Member{Name: "lb3", LastContact: last} }
 	for what, c := range map[string]struct {

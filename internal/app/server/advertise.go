@@ -44,8 +44,8 @@ func (s *Server) openAdvertise() error {
 	return nil
 }
 
-// advertisedAddress returns the address to advertise to workers. given is the configured address,
-// which can be empty or lack a port, and open is the listener's address.
+// advertisedAddress returns the address to advertise to workers. The "given" argument is the
+// configured address, which can be empty or lack a port, and "open" is the listener's address.
 func advertisedAddress(given, open string) string {
 	if given == "" {
 		return open

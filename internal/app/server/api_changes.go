@@ -51,7 +51,7 @@ func (s *Server) handleChanges(from, to string, loads bool) (admin.Changes, erro
 }
 
 // earliestState returns the state at the first archived entry, as a fallback for a time before the
-// history. If there is no history, it returns the error why.
+// history starts. If there is no history, it returns the error that it was given.
 func (s *Server) earliestState(why error) (*eventlog.HistoricalState, error) {
 	first := s.eventLog.FirstIndex()
 	if first == 0 { // no history
@@ -65,10 +65,10 @@ func (s *Server) earliestState(why error) (*eventlog.HistoricalState, error) {
 	return t, err
 }
 
-// causeFinder returns a function that finds the latest event that caused a change. events must be
-// ordered newest first.
+// causeFinder returns a function that finds the latest event that caused a change. The events must
+// be ordered newest first.
 func causeFinder(events []admin.Event) func(*history.Change) *admin.Happening {
-	by := map[string][]int{} // indexes into events, by worker
+	by := map[string][]int{} // positions in the events slice, by worker name
 	for i := range events {
 		by[events[i].Route] = append(by[events[i].Route], i)
 	}

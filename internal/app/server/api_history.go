@@ -22,7 +22,8 @@ func (s *Server) handleEvents(ctx context.Context, since admin.Since) (iter.Seq[
 	return s.eventLog.Stream(ctx, since, s.replica.State().Index)
 }
 
-// stateAt returns the state at moment, the value of the query parameter field.
+// stateAt returns the state at a log index or time. The "field" argument is the name of the query
+// parameter to use in errors.
 func (s *Server) stateAt(field, moment string) (*eventlog.HistoricalState, error) {
 	return s.eventLog.StateAt(s.replica.State(), field, moment)
 }

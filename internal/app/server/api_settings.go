@@ -9,7 +9,8 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// handleSettings implements GET /api/v1/settings. at is an index or a time; empty means now.
+// handleSettings implements GET /api/v1/settings. The argument is a log index or a time; empty
+// means now.
 func (s *Server) handleSettings(at string) (admin.SharedKeys, error) {
 	if at != "" {
 		t, err := s.stateAt("at", at)

@@ -30,10 +30,11 @@ func (s *Server) newTrafficHandler() func(context.Context) admin.TrafficHistory 
 	return func(context.Context) admin.TrafficHistory { return all() }
 }
 
-// mergeTraffic combines the traffic report of this replica, called name, with those of its peers.
+// mergeTraffic combines this replica's traffic report with those of its peers. The "name" argument
+// is this replica's name.
 func mergeTraffic(now time.Time, name string, own hour.Report, members []raftnode.Member, answers map[string]json.RawMessage) admin.TrafficHistory {
 	h := admin.TrafficHistory{Step: int(hour.Every / time.Second), End: now.UTC().Truncate(hour.Every), Workers: map[string]admin.WorkerHour{}}
-	if !slices.ContainsFunc(members, func(m raftnode.Member) bool { return m.Self }) { // not a cluster member yet
+	if !slices.ContainsFunc(members, func(m raftnode.Member) bool { return m.Self }) { // this replica has not joined a cluster yet
 		members = append(members, raftnode.Member{Name: name, Self: true})
 	}
 	var reports []*hour.Report

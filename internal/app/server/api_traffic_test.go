@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// trafficReport returns a replica's report with the given number of requests to app-1, each with
-// the duration took.
+// trafficReport returns a replica's report with the given number of requests to app-1, all with the
+// given response time.
 func trafficReport(requests int, took time.Duration) hour.Report {
 	now := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 	t := hour.New(1, now)
@@ -36,8 +36,8 @@ func TestTrafficOfReplicasIsMerged(t *testing.T) {
 	members := []raftnode.Member{
 		{ID: "1", Name: "lb1", Self: true, Reachable: true, Report: busy(2)},
 		{ID: "2", Name: "lb2", Reachable: true, Report: busy(4)},
-		{ID: "3", Name: "lb3", Reachable: true},  // an older version
-		{ID: "4", Name: "lb4", Report: busy(99)}, // stopped
+		{ID: "3", Name: "lb3", Reachable: true},  // runs an older version that does not report traffic
+		{ID: "4", Name: "lb4", Report: busy(99)}, // is stopped, so its last report is stale
 	}
 	now := time.Date(2026, 11, 24, 21, 12, 7, 0, time.UTC)
 	h := mergeTraffic(now, "lb1", own, members, map[string]json.RawMessage{"2": other})

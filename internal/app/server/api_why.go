@@ -37,13 +37,13 @@ func (s *Server) routingAt(moment string) (*historicalRouting, error) {
 	return p, nil
 }
 
-// markUnreachable marks the workers in lost as suspect in the table, and returns a sentence that
-// lists them.
+// markUnreachable marks the given unreachable workers as suspect in the table, and returns a
+// sentence that lists them.
 func markUnreachable(t *route.Table, replica string, lost map[string]admin.Event) string {
 	var names []string
 	for _, n := range t.Nodes() {
 		e, ok := lost[n.Route]
-		if !ok || e.Time.UnixMilli() < n.Record().Since { // the worker has re-registered since
+		if !ok || e.Time.UnixMilli() < n.Record().Since { // skip a worker that re-registered after it became unreachable
 			continue
 		}
 		n.Doubt(strings.Join(textfmt.NonEmpty(replica+" could not reach it", e.Detail), ": "), false)

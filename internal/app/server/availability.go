@@ -17,7 +17,7 @@ import (
 type workerStatus struct {
 	node   *fsm.Node
 	status string
-	usable bool // at least one replica sends new sessions to it
+	usable bool // at least one replica sends new sessions to the worker
 	why    string
 	since  time.Time // when the status last changed
 }
@@ -40,13 +40,13 @@ func (w *workerStatus) acceptsNewSessions(c *fsm.Context) bool {
 	return w.usable && w.node.Effective(c) == fsm.EffEnabled
 }
 
-// collectOffers lists the applications that workers have enabled and for which wanted returns true.
-// Aliases are ignored unless byAlias is set.
+// collectOffers lists the applications that workers have enabled and that the "wanted" predicate
+// accepts. Aliases are ignored unless byAlias is set.
 func collectOffers(workers []workerStatus, byAlias bool, wanted func(*workerStatus, *fsm.Context) bool) (list []appOffer) {
 	for i := range workers {
 		w := &workers[i]
 		if w.status == route.StatusNew {
-			continue // it has not reported a load factor yet
+			continue // the worker has not reported a load factor yet
 		}
 		for _, v := range w.node.VHosts {
 			aliases := v.Aliases
@@ -55,7 +55,7 @@ func collectOffers(workers []workerStatus, byAlias bool, wanted func(*workerStat
 			}
 			for k := range v.Contexts {
 				c := &v.Contexts[k]
-				// An application that is held on all workers is unavailable on purpose.
+				// Skip applications that are held on all workers: they are unavailable on purpose.
 				if c.Status != fsm.Enabled || c.Hold.All || !wanted(w, c) {
 					continue
 				}
@@ -94,7 +94,7 @@ func availabilityProblems(workers []workerStatus, byAlias bool) []admin.Problem 
 	if len(all) == 0 {
 		return nil
 	}
-	dead := map[appLocation]bool{} // keyed by the first alias
+	dead := map[appLocation]bool{} // unavailable applications, each identified by its first alias
 	for _, o := range all {
 		dead[o.locations[0]] = true
 	}
@@ -124,7 +124,7 @@ func availabilityProblems(workers []workerStatus, byAlias bool) []admin.Problem 
 	for _, o := range all {
 		w, c := o.worker, o.context
 		status, since := w.status, w.since
-		if w.usable { // only the application is drained or held
+		if w.usable { // the worker is available, so the application itself must be drained or held
 			status, since = route.StatusHeld, time.UnixMilli(c.Hold.Since)
 			if c.Hold.Mode == fsm.HoldDrain {
 				status = route.StatusDraining

@@ -88,7 +88,7 @@ func (s *Server) listFiles(w io.Writer) error {
 		}
 		info, err := d.Info()
 		if err != nil {
-			return nil // it was removed in the meantime
+			return nil // the file was removed during the walk
 		}
 		_, err = fmt.Fprintf(w, "%12d  %s  %s\n", info.Size(), info.ModTime().UTC().Format(time.RFC3339), path)
 		return err

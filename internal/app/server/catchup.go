@@ -38,7 +38,7 @@ func (l *catchUpState) isDone() bool {
 // runCatchUp waits for the initial catch-up and then unfreezes the routing table. It catches up
 // again after every process pause, until ctx is canceled.
 func (s *Server) runCatchUp(ctx context.Context) error {
-	began := time.Now() // not s.start, because loading a large state is slow
+	began := time.Now() // measure from now, not from s.start, because loading a large state may have used up the timeout
 	err := s.awaitCatchUp(ctx, func() bool {
 		return s.hasState.Load() && time.Since(began) > catchUpTimeout && canSkipCatchUp(s.replica.Status().LeaderName, s.replica.State().Index, s.replica.Members())
 	})
@@ -66,7 +66,7 @@ func (s *Server) runCatchUp(ctx context.Context) error {
 }
 
 // awaitCatchUp blocks until this replica has applied everything committed before the call, or until
-// enough returns true.
+// the "enough" callback returns true.
 func (s *Server) awaitCatchUp(ctx context.Context, enough func() bool) error {
 	for !s.cfg.Standalone() {
 		ask, cancel := context.WithTimeout(ctx, time.Second)

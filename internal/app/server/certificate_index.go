@@ -13,11 +13,12 @@ import (
 // wildcards, and defaultName. Each name has at most one certificate per key type, in configuration order.
 type certificateIndex map[string][]*tls.Certificate
 
-// defaultName has the certificates for clients that send no server name or an unknown one.
+// defaultName is the index key of the certificates for clients that send no server name or an
+// unknown one.
 const defaultName = ""
 
-// add indexes a certificate, which must have its Leaf. Certificates that were added earlier take
-// precedence.
+// add indexes a certificate, whose Leaf field must be set. Certificates that were added earlier
+// take precedence.
 func (x certificateIndex) add(cert tls.Certificate) {
 	names := append([]string{defaultName}, cert.Leaf.DNSNames...)
 	for _, ip := range cert.Leaf.IPAddresses { // RFC 6066 forbids addresses in SNI, but some clients send them
@@ -62,5 +63,5 @@ func (x certificateIndex) get(hello *tls.ClientHelloInfo) (*tls.Certificate, err
 			}
 		}
 	}
-	return x[defaultName][0], nil // the handshake fails with the appropriate alert
+	return x[defaultName][0], nil // the client supports no certificate; return one anyway so that crypto/tls sends the proper alert
 }

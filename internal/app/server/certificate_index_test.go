@@ -24,7 +24,7 @@ func handshakeInMemory(tb testing.TB, server, client *tls.Config) tls.Connection
 	go func() {
 		defer close(done)
 		defer a.Close()
-		tls.Server(a, server).Handshake() // the client sees a failure too
+		tls.Server(a, server).Handshake() // ignore the error; the client's handshake reports it too
 	}()
 	client.InsecureSkipVerify = true
 	conn := tls.Client(b, client)
@@ -98,7 +98,8 @@ func manyCertificates(tb testing.TB, n int) (*certificates, *tls.Config) {
 	return c, server
 }
 
-// Trying a certificate allocates, so allocations count the certificates that a handshake tries.
+// A handshake must not try every certificate. Each attempt allocates, so the test uses allocations
+// as a measure of the number tried.
 func TestCertificateLookupDoesNotScan(t *testing.T) {
 	testenv.SkipIfShort(t)
 	const n = 300

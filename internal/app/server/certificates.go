@@ -70,10 +70,10 @@ func newCertificates(log *slog.Logger) *certificates {
 	}
 }
 
-// addListener returns the TLS configuration for a listener. key is the configuration key of its tls
-// section, and base holds the settings that never change. The returned configuration owns the
-// session ticket keys, so sessions survive a reload. crypto/tls does not resume a session whose
-// client certificate is no longer trusted.
+// addListener returns the TLS configuration for a listener. The "key" argument is the configuration
+// key of its tls section, and "base" holds the settings that never change. The returned
+// configuration owns the session ticket keys, so sessions survive a reload. This is safe because
+// crypto/tls does not resume a session whose client certificate is no longer trusted.
 func (c *certificates) addListener(key string, files tlsFiles, base *tls.Config) (*tls.Config, error) {
 	if err := c.loadNew(files); err != nil {
 		return nil, fmt.Errorf("%s: %w", key, err)
@@ -88,7 +88,7 @@ func (c *certificates) addListener(key string, files tlsFiles, base *tls.Config)
 
 // listenerTLS returns the TLS configuration for the listener whose tls section has the given key.
 func (s *Server) listenerTLS(key, clientAuth, minVersion string, verify func(tls.ConnectionState) error, protocols ...string) (*tls.Config, error) {
-	if slices.Contains(protocols, "http/1.1") { // crypto/tls rejects a client that offers only unlisted protocols
+	if slices.Contains(protocols, "http/1.1") { // also offer HTTP/1.0, or crypto/tls rejects clients whose ALPN lists only that
 		protocols = append(slices.Clip(protocols), "http/1.0")
 	}
 	base := &tls.Config{MinVersion: tlsVersion(minVersion), NextProtos: protocols, VerifyConnection: verify}
@@ -163,8 +163,9 @@ func (c *certificates) loadNew(files tlsFiles) error {
 	return nil
 }
 
-// reload reloads the files that have changed. If settle is set, it waits until they are unchanged
-// in two consecutive calls, because a renewal writes the certificate and its key separately.
+// reload reloads the files that have changed. If the "settle" argument is true, a changed file is
+// loaded only once two consecutive calls see the same version, because a renewal writes the
+// certificate and its key separately.
 func (c *certificates) reload(settle bool) {
 	some := false
 	tell := func(file string, news bool, err error, more ...any) {
@@ -243,12 +244,12 @@ func (a *caBundle) load() (news bool, err error) {
 // watchedFiles detects changes to a set of related files.
 type watchedFiles struct {
 	files      []string
-	used, seen []os.FileInfo // at the last load and the last check; nil elements are missing files
+	used, seen []os.FileInfo // file metadata at the last load and at the last check; nil for a missing file
 }
 
 // hasChanged reports whether the files have changed since they were last loaded, in which case the
-// caller must load them. If settle is set, it also requires that they have not changed since the
-// previous call.
+// caller must load them. If the "settle" argument is true, it also requires that they have not
+// changed since the previous call.
 func (w *watchedFiles) hasChanged(settle bool) bool {
 	now := make([]os.FileInfo, len(w.files))
 	for i, f := range w.files {

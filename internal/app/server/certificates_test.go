@@ -142,7 +142,7 @@ func TestCertificateReloaded(t *testing.T) {
 	s.reload(true)
 	s.wantLog("certificate reloaded", 0)
 	s.writeCert("a", "a.example")
-	s.reload(true) // the file may still be incomplete
+	s.reload(true) // the first check does not load the file, which may still be incomplete
 	s.wantLog("certificate reloaded", 0)
 	s.reload(true)
 	s.wantLog("certificate reloaded", 1)
@@ -157,7 +157,7 @@ func TestCertificateReloaded(t *testing.T) {
 	s.wantLog("certificate reloaded", 2)
 	s.wantPresented(address, "a.example", k)
 
-	// The same certificate in a new file is not reported.
+	// Replacing the file with identical contents does not log a reload.
 	text, err := os.ReadFile(k.CertFile)
 	if err != nil {
 		t.Fatal(err)

@@ -81,7 +81,7 @@ func changeValue(t *testing.T, v reflect.Value, tag reflect.StructTag) {
 			name = "503"
 		}
 		v.SetMapIndex(reflect.ValueOf(name), reflect.ValueOf("y"))
-	case reflect.Struct: // config.Auto
+	case reflect.Struct: // a config.Auto value
 		v.FieldByName("Given").SetBool(true)
 		changeValue(t, v.FieldByName("Value"), tag)
 	default:
@@ -91,7 +91,8 @@ func changeValue(t *testing.T, v reflect.Value, tag reflect.StructTag) {
 
 // The reload tag, from which docs/configuration.md is generated, must match what SIGHUP reloads.
 func TestReloadTags(t *testing.T) {
-	// full sets every file key, because SIGHUP can replace a file but cannot add or remove one.
+	// The "full" helper builds a configuration with every file key set, because SIGHUP can replace
+	// a file but cannot add or remove one.
 	full := func(change string) *config.Config {
 		c := &config.Config{}
 		visitKeys(reflect.ValueOf(c).Elem(), "", func(path string, tag reflect.StructTag, v reflect.Value) {
@@ -137,14 +138,14 @@ func TestSharedKeysRoundTrip(t *testing.T) {
 				changeValue(t, v, tag)
 			}
 		})
-		c.Shared.Workers = nil // not a setting; see TestStaticWorkerKeysRoundTrip
+		c.Shared.Workers = nil // static workers are not part of fsm.Settings; see TestStaticWorkerKeysRoundTrip
 		return c.Shared
 	}
 	was, keys := base(""), 0
 	old := settingsOf(was, was.Voters.Value)
 	visitKeys(reflect.ValueOf(&was).Elem(), "shared", func(path string, tag reflect.StructTag, _ reflect.Value) {
 		if tag.Get("into") != "" || strings.HasPrefix(path, "shared.workers") {
-			return // stored under another key, or not a setting
+			return // this key is stored under another name, or is not part of fsm.Settings
 		}
 		keys++
 		is := base(path)

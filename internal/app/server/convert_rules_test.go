@@ -39,8 +39,9 @@ var ruleKeySamples = map[string]struct{ rule, explained string }{
 	"error_pages":        {"error_pages: {503: Back soon}", "error_pages 503"},
 }
 
-// Every rule key must be known to the key tables of config (or the rule "has no effect"), fsm (or
-// the encoding loses it) and proxy/route (or Explain omits it), and to the conversion between them.
+// Every rule key must be listed in three key tables and handled by ruleInLog and ruleInFile. If it
+// is missing in package config, the rule is reported as having no effect; in fsm, the encoding
+// loses the key; in proxy/route, Explain omits it.
 func TestRuleKeyTablesAgree(t *testing.T) {
 	reachesLog := map[string]bool{}
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[config.Rule]()) {

@@ -135,7 +135,7 @@ func settingsDifferences(a, b *fsm.Settings) []config.Difference {
 	}
 	shown := config.Differences(sharedOf(x), sharedOf(y))
 	for i := range all {
-		all[i].A, all[i].B = "a secret", "another secret" // used if only a secret differs
+		all[i].A, all[i].B = "a secret", "another secret" // placeholders, shown if the values differ only in a secret
 		for _, d := range shown {
 			if d.Key == all[i].Key {
 				all[i] = d

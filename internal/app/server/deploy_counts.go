@@ -12,7 +12,7 @@ import (
 // slow, the status is requested every second, and deployments are rare.
 type deployCounts struct {
 	keys                   []deploymentKey
-	contexts, applications int // applications counts each distinct application once
+	contexts, applications int // contexts are summed over all workers; applications are counted once each
 }
 
 // deploymentKey identifies the set of contexts on one worker. States are immutable, so any change
@@ -22,8 +22,8 @@ type deploymentKey struct {
 	first    *fsm.VHost
 }
 
-// countDeployed returns last if nothing has changed since it was computed, and recounts otherwise.
-// last can be nil.
+// countDeployed counts the contexts and applications. It returns the previous result (the "last"
+// argument, which can be nil) if no deployment has changed since.
 func countDeployed(nodes []*route.Node, last *deployCounts) *deployCounts {
 	d := &deployCounts{}
 	for _, n := range nodes {

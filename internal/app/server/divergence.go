@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// onDivergence is called by raftnode and must not block. waitForStop receives the value.
+// onDivergence passes a divergence on to waitForStop. It is called by raftnode and must not block.
 func (s *Server) onDivergence(o raftnode.Divergence) { s.diverged <- o }
 
 // stopRegistrations closes the MCMP listeners and writes a support bundle, because this replica's

@@ -119,8 +119,9 @@ func (x *doctorReport) checkCluster(status admin.Status) {
 	}
 }
 
-// checkReplicas checks every other member's cluster port, and its gossip port over TCP and UDP. g
-// is nil on a standalone replica. led reports whether the cluster has a leader.
+// checkReplicas checks every other member's cluster port, and its gossip port over TCP and UDP. The
+// gossip argument g is nil on a standalone replica, and "led" reports whether the cluster has a
+// leader.
 func (x *doctorReport) checkReplicas(ctx context.Context, members []raftnode.Member, g *gossip.Gossip, led bool) {
 	if g == nil {
 		return
@@ -158,8 +159,8 @@ func (x *doctorReport) checkJoin(formed bool, g *gossip.Gossip, members []raftno
 	}
 }
 
-// unresponsiveSeeds removes the seeds that belong to a reachable member, which must have restarted
-// since the last join attempt.
+// unresponsiveSeeds filters out the seeds that belong to a reachable member. Such a member must
+// have come back after the last join attempt, so its seed entry is stale.
 func unresponsiveSeeds(seeds []gossip.SilentSeed, members []raftnode.Member) []gossip.SilentSeed {
 	return slices.DeleteFunc(seeds, func(seed gossip.SilentSeed) bool {
 		return slices.ContainsFunc(members, func(m raftnode.Member) bool { return m.Reachable && m.Report.Addresses.Gossip == seed.Addr })
@@ -191,8 +192,8 @@ func (x *doctorReport) checkWorkerLimit(workers, limit int) {
 	}
 }
 
-// checkAdvertising listens like a worker until it receives this replica's advertisement. mcmp holds
-// the addresses of the MCMP listeners.
+// checkAdvertising listens like a worker until it receives this replica's advertisement. The "mcmp"
+// argument holds the addresses of the MCMP listeners.
 func (x *doctorReport) checkAdvertising(ctx context.Context, conf *config.Config, mcmp []string) {
 	a := conf.MCMP.Advertise
 	if !a.Enabled {

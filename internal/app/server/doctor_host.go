@@ -40,7 +40,7 @@ func ExamineHost(ctx context.Context, conf *config.Config) []admin.Finding {
 func (x *doctorReport) checkDataDir(dir string) {
 	const what = "data directory"
 	for _, err := os.Stat(dir); os.IsNotExist(err) && dir != filepath.Dir(dir); _, err = os.Stat(dir) {
-		dir = filepath.Dir(dir) // the replica creates missing directories
+		dir = filepath.Dir(dir) // check the nearest existing parent, because the replica creates missing directories
 	}
 	f, err := os.CreateTemp(dir, "doctor-*")
 	if err != nil {
@@ -103,8 +103,8 @@ func (x *doctorReport) checkConfiguration(conf *config.Config) {
 	}
 }
 
-// checkExpiry reports the expiry of the certificates in ends, which is keyed by file. It calls soon
-// for those that expire within expiryWarning.
+// checkExpiry reports when each certificate expires, given the expiry times by file. It reports
+// those that expire within expiryWarning through the "soon" callback.
 func (x *doctorReport) checkExpiry(ends map[string]time.Time, soon func(what, format string, args ...any)) {
 	advice := problem.Of(problem.CertificateExpires).Advice(true)
 	for _, file := range slices.Sorted(maps.Keys(ends)) {
@@ -201,11 +201,12 @@ func (x *doctorReport) checkSeeds(ctx context.Context, conf *config.Config) {
 }
 
 // checkGossip contacts an address over both TCP and UDP, because firewalls often allow only one of
-// them. silent is the replica's name if its cluster port is unresponsive too.
+// them. The "silent" argument is the replica's name if its cluster port is unresponsive too, and
+// empty otherwise.
 func (x *doctorReport) checkGossip(ctx context.Context, g *gossip.Gossip, address, silent string) {
 	tcp := tryConnect(ctx, "tcp", address)
 	var udp error
-	for range 3 { // packets can be lost
+	for range 3 { // retry, because UDP packets can be lost
 		if _, udp = g.Ping(address); udp == nil || ctx.Err() != nil {
 			break
 		}

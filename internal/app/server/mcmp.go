@@ -42,7 +42,7 @@ func (s *Server) openMCMP() error {
 		Agreed:   s.proxy.Agreed,
 	}
 	if mc.Rate == 0 {
-		mc.Rate = -1 // no limit
+		mc.Rate = -1 // in package mcmp, a negative rate means no limit
 	}
 	var err error
 	if m.TokensFile != "" {

@@ -16,13 +16,13 @@ import (
 // raftnode calls it in log order, before the worker that sent the command gets its reply. This
 // replica therefore routes to a worker by the time the worker receives its 200.
 func (s *Server) onApply(a raftnode.Applied, e fsm.Entry, results []fsm.Result) {
-	if s.proxy == nil { // not open yet; openTraffic builds the first table
+	if s.proxy == nil { // the proxy is not open yet; openTraffic builds the first routing table
 		return
 	}
 	s.updateTable(a, results)
 	s.eventLog.Append(archive.Record{Index: a.Index, Term: a.Term, Entry: e, Results: results, Hash: a.State.Hash()})
 	defer s.applyLog.Flush()
-	for i := range e.Commands { // not results: an entry without commands still has one result
+	for i := range e.Commands { // range over the commands, because an entry without commands still has one result
 		for _, v := range results[i].Events {
 			logEvent(s.applyLog.Logger, a, &e.Commands[i], v)
 		}
@@ -105,7 +105,7 @@ func logEvent(log *slog.Logger, a raftnode.Applied, c *fsm.Command, v fsm.Event)
 		if c.Reason != "" {
 			args = append(args, "reason", c.Reason)
 		}
-	case "SCHEMA": // older binaries cannot read the log from here on
+	case "SCHEMA": // after this entry, older binaries cannot read the Raft log
 		message, args = "log version raised", []any{"what", v.Detail, "index", a.Index}
 	default:
 		log.Debug("state changed", "op", v.Op, "worker", string(v.Route), "what", v.Detail, "index", a.Index)

@@ -8,8 +8,8 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// A restarted replica knows outages only since its start. The longest duration from any replica is
-// used.
+// The longest outage duration from any replica is reported, because a restarted replica knows only
+// the part since its start.
 func TestLongestOutageIsReported(t *testing.T) {
 	started := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 	member := func(running, lost time.Duration) raftnode.Member {

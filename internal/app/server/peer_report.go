@@ -14,7 +14,7 @@ import (
 // peerReport returns this replica's report for its peers. It is called only while the replica is
 // running, so all components are open.
 func (s *Server) peerReport() raftnode.Report {
-	unchecked := s.proxy.Unchecked() // read before Unreachable, because a check can complete in between
+	unchecked := s.proxy.Unchecked() // call before Unreachable, or a worker whose first check fails in between would appear in neither list
 	unreachable := s.proxy.Unreachable()
 	r := raftnode.Report{
 		Ready:        len(s.notReady()) == 0,

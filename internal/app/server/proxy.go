@@ -123,7 +123,7 @@ func (s *Server) openTraffic() error {
 		return err
 	}
 	s.workers = workerView{s.replica, s.proxy, new(atomic.Pointer[contextCache])}
-	s.rebuildTable(s.replica.State()) // the first routing table; nothing else runs yet
+	s.rebuildTable(s.replica.State()) // builds the first routing table; no lock is needed, because nothing else runs yet
 	s.eventLog.Reset(s.replica.State().Index)
 	return nil
 }

@@ -71,7 +71,7 @@ func (s *Server) openReplica() error {
 	} else if err != nil {
 		return hostenv.ExplainListen(err, "cluster.address", c.Cluster.Address)
 	}
-	if s.replica.ClusterID() == "" { // it may bootstrap a cluster from this configuration
+	if s.replica.ClusterID() == "" { // no cluster yet, so this configuration may be used to bootstrap one
 		if err := CheckShared(c); err != nil {
 			return ConfigError{Err: err}
 		}

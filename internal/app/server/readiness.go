@@ -43,8 +43,9 @@ func (s *Server) isLastReplica() bool {
 	})
 }
 
-// watchReadiness checks every second whether other replicas are better placed to serve traffic. It
-// starts after the initial catch-up and runs until ctx is canceled.
+// watchReadiness checks every second whether this replica lags behind or is cut off from the
+// workers, and so should leave its traffic to other replicas. It starts after the initial catch-up
+// and runs until ctx is canceled.
 func (s *Server) watchReadiness(ctx context.Context) error {
 	select {
 	case <-s.catchUp.done:
@@ -63,8 +64,8 @@ func (s *Server) watchReadiness(ctx context.Context) error {
 }
 
 // cutOffAfter is how long a replica must be cut off from all workers before it reports not ready.
-// The delay covers the case that all workers have failed, which replicas notice a few seconds
-// apart.
+// Without the delay, a failure of all workers would look like a local network problem to the
+// replica that notices it a few seconds before the others.
 const cutOffAfter = 10 * time.Second
 
 // isCutOff reports whether this replica reaches no worker while another replica that serves traffic

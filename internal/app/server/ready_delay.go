@@ -8,18 +8,20 @@ import (
 )
 
 const (
-	// minReadyDelay is the shortest automatic replica.ready_delay of a replica whose readiness is monitored.
+	// minReadyDelay is the lower bound of the automatically chosen replica.ready_delay, if anything
+	// polls this replica's readiness.
 	minReadyDelay = 5 * time.Second
-	// pollWindow is the longest interval at which readiness checks count as polling. It covers the
-	// 30 seconds that cloud load balancers use by default.
+	// pollWindow is the longest gap between two readiness checks from a source that still counts as
+	// regular polling. It exceeds the 30-second default interval of cloud load balancers.
 	pollWindow = 35 * time.Second
-	// pollMargin allows for a poll that is late, and for the poller to act on its result.
+	// pollMargin is extra time that allows for a late poll, and for the poller to act on the
+	// result.
 	pollMargin = time.Second
 	// maxPollers bounds the sources that are tracked individually, because anyone can request traffic.ready_path.
 	maxPollers = 256
 )
 
-// poller is the polling history of one source.
+// poller is the history of readiness checks from one source address.
 type poller struct {
 	last     time.Time
 	interval time.Duration // the longest recent gap between two polls
@@ -45,8 +47,8 @@ func (p *poller) delay(now time.Time) time.Duration {
 	return max(minReadyDelay, p.last.Add(p.interval+pollMargin).Sub(now))
 }
 
-// readinessPolls tracks the requests for /health/ready and traffic.ready_path, so that a graceful shutdown can wait
-// for the next one of every source.
+// readinessPolls tracks the requests for /health/ready and traffic.ready_path, so that a graceful
+// shutdown can wait until every source has polled again and seen that the replica is not ready.
 type readinessPolls struct {
 	mu       sync.Mutex
 	all      poller // all sources combined, which covers a poller whose address changes

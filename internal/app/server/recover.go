@@ -37,7 +37,7 @@ func (v *Survivor) Close() error {
 }
 
 // Survey searches for the other members through gossip and at their last known addresses. It fails
-// if any of them responds. waiting is called periodically with the remaining time.
+// if any of them responds. The "waiting" callback is called periodically with the remaining time.
 func (v *Survivor) Survey(ctx context.Context, waiting func(left time.Duration)) (raftnode.Survivor, error) {
 	ctx, cancel := context.WithTimeout(ctx, surveyTime)
 	defer cancel()

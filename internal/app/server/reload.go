@@ -138,7 +138,7 @@ func (r *reloader) applyConfig() (changed, restart []string, err error) {
 	return changed, restart, nil
 }
 
-// appendUnique appends key unless keys already contains it.
+// appendUnique appends a key to the list unless it is already present.
 func appendUnique(keys []string, key string) []string {
 	if slices.Contains(keys, key) {
 		return keys
@@ -146,7 +146,8 @@ func appendUnique(keys []string, key string) []string {
 	return append(keys, key)
 }
 
-// mergeReloadable returns a copy of running with the reloadable values taken from conf.
+// mergeReloadable returns a copy of the running configuration with the reloadable values taken from
+// conf.
 //
 // Keys that control who may connect, such as client_auth or whether tokens are required, are not
 // reloadable. Otherwise a reload could remove one protection while its replacement still awaits a
@@ -196,7 +197,8 @@ func mergeReloadable(running, conf *config.Config) *config.Config {
 	return &next
 }
 
-// replaceFileName sets *file to by if neither is empty.
+// replaceFileName replaces a configured file name with a new one. It does nothing if either name is
+// empty, because a reload cannot add or remove a file.
 func replaceFileName(file *string, by string) {
 	if *file != "" && by != "" {
 		*file = by

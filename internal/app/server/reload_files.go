@@ -61,7 +61,7 @@ func fileDigests(c *config.Config) map[string]string {
 		if file == "" {
 			continue
 		}
-		text, err := os.ReadFile(file) // loading the configuration has reported any error
+		text, err := os.ReadFile(file) // any read error was already reported when the configuration was loaded
 		if err == nil {
 			all[key] = fmt.Sprintf("%x", sha256.Sum256(text))
 		}
@@ -69,7 +69,7 @@ func fileDigests(c *config.Config) map[string]string {
 	return all
 }
 
-// credentials holds the contents of the files of credentialKeys.
+// credentials holds the contents of the secret, token and key files that credentialKeys lists.
 type credentials struct {
 	taken map[string]bool // keys whose files were read
 	mcmp  []string
@@ -81,7 +81,8 @@ type credentials struct {
 	pair    config.Certificate    // the files of cluster.tls
 }
 
-// readCredentials reads the reloadable files, which are those with the same name in next and conf.
+// readCredentials reads the credential files that a reload can apply. These are the files that have
+// the same path in the newly loaded configuration (conf) and in the one that takes effect (next).
 func readCredentials(next, conf *config.Config) (t credentials, err error) {
 	t.taken = map[string]bool{}
 	if file := conf.Cluster.SecretFile; file != "" && file == next.Cluster.SecretFile {

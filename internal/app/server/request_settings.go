@@ -7,8 +7,8 @@ import (
 	"github.com/quorate/quorate/proxy"
 )
 
-// RequestSettings returns the settings of a configuration that proxy.Config.Inspect checks, for commands that
-// explain a request without a running replica.
+// RequestSettings returns a proxy.Config with the settings that its Inspect method needs. It lets
+// commands explain how a request is handled without a running replica.
 func RequestSettings(c *config.Config) *proxy.Config {
 	return &proxy.Config{
 		Tuning:            proxyTuning(c.Traffic, slog.New(slog.DiscardHandler)),

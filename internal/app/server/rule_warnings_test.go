@@ -49,7 +49,7 @@ func TestMergeSettingsRejectsMisplacedKeys(t *testing.T) {
 		`{"shared": {"voters": 3}, "shard": {}}`:     false,
 		`{"shared": {"voters": 3}, "dry_run": true}`: false,
 		`{"shared": {"voters": 3}, "log": {"level": "info"}}`: true,
-		"shared: {voters: 3}\nshard: {}\n":                    true, // the first release's command line sends the whole file
+		"shared: {voters: 3}\nshard: {}\n":                    true, // tolerated in YAML, because the first release's command line sends the whole file
 	} {
 		if _, _, err := (operator{}).mergeSettings([]byte(body), fsm.New().Settings()); (err == nil) != ok {
 			t.Errorf("%s: %v", body, err)

@@ -31,7 +31,8 @@ func TestSchema4KeysReachTheLog(t *testing.T) {
 	}
 }
 
-// During a rolling upgrade, only a refusal that the upgrade would change waits for the new schema version.
+// During a rolling upgrade, a refused change waits for the new schema version only if that version
+// would lead to a different result.
 func TestDependsOnSchema(t *testing.T) {
 	state := mustApply(t, fsm.New(), fsm.Command{Op: fsm.OpSchema, Version: 3})
 	newKey, invalid := fsm.DefaultSettings(), fsm.DefaultSettings()

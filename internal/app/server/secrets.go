@@ -42,8 +42,8 @@ type fileError struct{ key, file, reason string }
 
 func (e fileError) Error() string { return e.key + ": " + e.file + ": " + e.reason }
 
-// readKeyFile reads the file that a configuration key refers to. It returns the zero value if file
-// is empty.
+// readKeyFile reads the file that a configuration key refers to. It returns the zero value if the
+// file name is empty.
 func readKeyFile[T any](key, file string, read func(file string) (T, error)) (T, error) {
 	var none T
 	if file == "" {
@@ -67,7 +67,7 @@ func readKeyFile[T any](key, file string, read func(file string) (T, error)) (T,
 // clusterSecrets reads cluster.secret_file. It returns nil if the key is not set.
 func clusterSecrets(c *config.Config) ([]raftnode.Secret, error) {
 	return readKeyFile("cluster.secret_file", c.Cluster.SecretFile, func(file string) ([]raftnode.Secret, error) {
-		secrets, _, err := raftnode.ReadSecretFile(file) // package config has warned about the file mode
+		secrets, _, err := raftnode.ReadSecretFile(file) // package config has already warned about unsafe file permissions
 		return secrets, err
 	})
 }

@@ -57,8 +57,8 @@ type Options struct {
 // Server is one replica: its components and the state they share.
 type Server struct {
 	options       Options
-	cfg           *config.Config                // as loaded at startup
-	latestCfg     atomic.Pointer[config.Config] // as most recently loaded
+	cfg           *config.Config                // the configuration as loaded at startup
+	latestCfg     atomic.Pointer[config.Config] // the configuration as most recently loaded
 	settingsDrift atomic.Pointer[settingsDrift]
 	workerDrift   workerDrift
 	deployCounts  atomic.Pointer[deployCounts]
@@ -68,7 +68,7 @@ type Server struct {
 	start         time.Time
 
 	replica *raftnode.Replica
-	cluster wiring.Cluster // adapts replica for MCMP
+	cluster wiring.Cluster // adapter through which the MCMP server uses the Raft replica
 	gossip  *gossip.Gossip // nil on a standalone replica
 	proxy   *proxy.Proxy
 	mcmp    *mcmp.Server
@@ -79,21 +79,21 @@ type Server struct {
 	certificates *certificates
 	supervisor   *hostenv.Supervisor // nil without a service manager
 
-	addresses      admin.Addresses // excludes the cluster addresses; see listenAddresses
+	addresses      admin.Addresses // listen addresses, except the cluster and gossip ones; see listenAddresses
 	registry       *prometheus.Registry
 	accepting      atomic.Bool // all listeners accept connections
 	stopping       atomic.Bool // a graceful shutdown has started
 	hasState       atomic.Bool // the replica has a state to route with, though possibly a stale one
 	polls          readinessPolls
 	catchUp        catchUpState
-	handledPauses  atomic.Int64             // number of process pauses after which it has caught up
+	handledPauses  atomic.Int64             // number of process pauses from which the replica has caught up
 	behind         atomic.Bool              // this replica lags behind the log while others keep up
 	cutOff         atomic.Bool              // this replica reaches no worker while others do
-	diverged       chan raftnode.Divergence // buffered, capacity 1
+	diverged       chan raftnode.Divergence // has capacity 1, so that onDivergence does not block
 	lastChange     atomic.Pointer[admin.Change]
 	lastTransfer   atomic.Pointer[raftnode.Moved] // the last leadership transfer requested through this replica
 	workers        workerView
-	trafficHistory func(context.Context) admin.TrafficHistory // see newTrafficHandler
+	trafficHistory func(context.Context) admin.TrafficHistory // implements GET /api/v1/traffic; see newTrafficHandler
 	eventLog       *eventlog.Log
 }
 
@@ -112,7 +112,8 @@ func New(o Options) *Server {
 func (s *Server) Run(ctx context.Context) error {
 	reload := newReloader(s, s.options.Reload)
 	defer reload.close()
-	// net/http's Transport reports unsolicited responses only to the standard logger.
+	// Redirect the standard logger, because net/http's Transport reports unsolicited responses only
+	// there.
 	stdlog.SetFlags(0)
 	stdlog.SetOutput(slog.NewLogLogger(s.log.Handler(), slog.LevelDebug).Writer())
 	// A write to a closed pipe, as when the log reader exits, must not terminate the replica.
@@ -127,7 +128,7 @@ func (s *Server) Run(ctx context.Context) error {
 	}
 
 	running := newTaskGroup()
-	accessLog := newTaskGroup() // stopped last, because the other tasks write to it
+	accessLog := newTaskGroup() // a separate group that stops last, because the other tasks write to the access log
 	if s.access != nil {
 		accessLog.run("access log", s.access.Run)
 	}
@@ -290,8 +291,8 @@ func (s *Server) shutdownTimeout(readyDelay time.Duration) time.Duration {
 	return readyDelay + s.cfg.Replica.DrainTimeout + 10*time.Second
 }
 
-// exitOnNextSignal makes the next SIGINT or SIGTERM terminate the process immediately, until cancel
-// is called.
+// exitOnNextSignal makes the next SIGINT or SIGTERM terminate the process immediately. The returned
+// function undoes this.
 func exitOnNextSignal(log *logging.Log, began time.Time) (cancel func()) {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)

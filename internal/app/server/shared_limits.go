@@ -10,8 +10,9 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// The checks in this file run before a change is proposed, so that its author learns which limit it exceeds.
-// fsm.Apply enforces most of the limits too, but its messages are replicated state and can never change.
+// The checks in this file run before a change is proposed, so that the error can name the exceeded
+// limit. fsm.Apply enforces most of the limits too, but its error messages are part of the
+// replicated state and so cannot be improved.
 
 // CheckShared returns an error if a new cluster would reject the shared section.
 func CheckShared(c *config.Config) error {
@@ -39,7 +40,7 @@ func CheckRules(c *config.Config) error {
 		return res.Mess
 	}
 	all := len(c.Shared.Rules)
-	if refusal(all) == "" || refusal(0) != "" { // in the second case the rules are not the cause
+	if refusal(all) == "" || refusal(0) != "" { // accepted with all rules, or rejected even without any: the rules are not at fault
 		return nil
 	}
 	first := sort.Search(all, func(i int) bool { return refusal(i+1) != "" })
@@ -52,17 +53,20 @@ func CheckRules(c *config.Config) error {
 	return c.Refused(map[string]string{fmt.Sprintf("shared.rules[%d]", first): why})
 }
 
-// previewClusterID is the id of the cluster that the checks form in memory.
+// previewClusterID is the ID of the temporary in-memory cluster on which the checks try out a
+// configuration.
 const previewClusterID = "00000000-0000-0000-0000-000000000000"
 
-// formCommand returns the command that forms a cluster with the given number of the rules of c.
+// formCommand returns the command that forms a cluster from configuration c, with shared.rules
+// truncated to the given length.
 func formCommand(c *config.Config, rules int) fsm.Command {
 	shared := c.Shared
 	shared.Rules = shared.Rules[:rules]
 	return fsm.Command{Op: fsm.OpForm, Origin: fsm.FromSystem, ClusterID: previewClusterID, Settings: settingsOf(shared, c.Voters())}
 }
 
-// emptyNewestState returns an empty state with the newest schema version, which a new cluster adopts if it needs to.
+// emptyNewestState returns an empty state with the newest schema version. The checks use that
+// version because a new cluster adopts it when its configuration requires it.
 func emptyNewestState() *fsm.State {
 	state, _, err := fsm.Apply(fsm.New(), fsm.Entry{Schema: 1, Commands: []fsm.Command{{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion}}})
 	if err != nil {

@@ -9,7 +9,8 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// POST /api/v1/settings refuses with the same messages as `config check`.
+// POST /api/v1/settings rejects a change that exceeds a limit with the same message as `quorate
+// config check`.
 func TestAPINamesTheLimit(t *testing.T) {
 	settings := fsm.DefaultSettings()
 	rules := "shared:\n  rules:\n  - &r {error_pages: {503: " + strings.Repeat("a", 60_000) + "}}\n" + strings.Repeat("  - *r\n", 40)

@@ -22,7 +22,7 @@ import (
 func TestReadyDelayCoversTheNextPoll(t *testing.T) {
 	for _, c := range []struct {
 		name       string
-		polls      []int // in seconds, like stop and want
+		polls      []int // times of the polls; all values in this table are in seconds
 		stop, want int
 	}{
 		{"never polled", nil, 100, 0},
@@ -167,7 +167,7 @@ func TestOnlyReplicaServesWhileDraining(t *testing.T) {
 		}
 		if resp.Close {
 			draining++
-			time.Sleep(10 * time.Millisecond) // a closing listener stays open while clients keep arriving
+			time.Sleep(10 * time.Millisecond) // pause only briefly: a closing listener stays open only while clients keep arriving
 		}
 	}
 }

@@ -24,8 +24,8 @@ import (
 // everyHost is the alias of a worker that serves all hosts.
 const everyHost = "*"
 
-// registrationCommands returns the commands that register or update the static worker w. was is its
-// current record, or nil if it is new.
+// registrationCommands returns the commands that register or update the static worker w. The "was"
+// argument is the worker's current record, or nil if the worker is new.
 func registrationCommands(w config.Worker, was *fsm.Node) []fsm.Command {
 	w = w.Canonical("")
 	scheme, host, port := w.Address()
@@ -110,8 +110,9 @@ func configuredWorkers(list []config.Worker, defaultBalancer string) map[string]
 func sameWorker(a, b config.Worker) bool { return a.String() == b.String() }
 
 // planStaticWorkers returns the commands that make the static workers in the state match
-// shared.workers in the configuration text, and the resulting changes. It returns nothing if the
-// key is absent. next holds the settings that are applied in the same change.
+// shared.workers in the configuration text, and the resulting changes. It returns nothing if
+// shared.workers is absent. The "next" argument holds the settings that are applied in the same
+// change.
 func (o operator) planStaticWorkers(text []byte, now *fsm.State, next *fsm.Settings) (cmds []fsm.Command, changes []admin.SettingChange, err error) {
 	conf, err := config.LoadSent("body", text)
 	if err != nil || !conf.Given("shared.workers") {
@@ -140,7 +141,7 @@ func (o operator) planStaticWorkers(text []byte, now *fsm.State, next *fsm.Setti
 		}
 		cmds = append(cmds, registrationCommands(w, now.Node(fsm.JVMRoute(w.Name)))...)
 	}
-	if len(cmds) > 0 { // workers that are already registered stay when a limit is lowered
+	if len(cmds) > 0 { // check limits only if workers change, so that lowering a limit keeps the registered ones
 		if err := checkWorkerLimits(conf, config.SharedLimits{Workers: next.MaxWorkers, AliasesPerWorker: next.MaxAliases, ContextsPerWorker: next.MaxContexts}); err != nil {
 			return nil, nil, invalidKeyError(err)
 		}
@@ -255,7 +256,7 @@ func (o operator) checkConflicts(ctx context.Context, now *fsm.State, w config.W
 func (o operator) probeWorker(ctx context.Context, r fsm.JVMRoute) string {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	_ = o.proxy.Check(ctx, r) // Reachable returns the result
+	_ = o.proxy.Check(ctx, r) // ignore the error; Reachable reports the result below
 	if ok, err := o.proxy.Reachable(r); !ok && err != nil {
 		return o.name + " cannot reach it: " + health.Cause(err)
 	}
@@ -281,8 +282,9 @@ func (o operator) awaitNewestSchema(ctx context.Context, now *fsm.State) *fsm.St
 	return now
 }
 
-// dependsOnSchema reports whether the newest schema version would change the refusal of the commands. Other
-// refusals are returned immediately, also during a rolling upgrade.
+// dependsOnSchema reports whether the newest schema version would accept the commands or refuse
+// them for a different reason. If not, there is no point in waiting for a schema upgrade before
+// returning the refusal.
 func dependsOnSchema(refusal error, now *fsm.State, cmds []fsm.Command) bool {
 	upgraded, _ := fsm.Preview(now, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion})
 	later := firstRefusal(upgraded, cmds)
@@ -323,7 +325,7 @@ func (o operator) proposeAtomically(ctx context.Context, now *fsm.State, cmds []
 	if err != nil {
 		return 0, explainProposeError(err)
 	}
-	for _, c := range cmds { // a concurrent change may have been committed first
+	for _, c := range cmds { // verify the result, because a concurrent change may have been committed first
 		if n := o.replica.State().State.Node(c.Route); c.Op == fsm.OpConfig && (n == nil || n.Config.URL() != c.Config.URL() || !n.Config.Fixed) {
 			return 0, &admin.Refused{Detail: string(c.Route) + " was modified concurrently by another operation"}
 		}

@@ -64,7 +64,7 @@ func TestStaticWorkerKeysRoundTrip(t *testing.T) {
 		want  string
 	}{
 		{[]string{base}, "none -> {name: api-1, url: http://backend:9000, contexts: [/a, /b], hosts: [shop.example]}"},
-		{[]string{base + ", balancer: mycluster"}, ""}, // the default
+		{[]string{base + ", balancer: mycluster"}, ""}, // the default balancer, so nothing changes
 		{[]string{base + ", balancer: api"}, "hosts: [shop.example], balancer: api}"},
 		{[]string{base + ", domain: east"}, "domain: east}"},
 		{[]string{base + ", load: 0"}, "load: 0}"},

@@ -110,7 +110,8 @@ func (s *Server) currentStatus() admin.Status {
 	return out
 }
 
-// sumWorkers adds the workers to sums.
+// sumWorkers adds the workers to the totals and to the list of unhealthy workers in the status
+// summary.
 func sumWorkers(workers []workerStatus, sums *admin.WorkerSums) {
 	for _, at := range workers {
 		if slices.Contains(unhealthyStatuses, at.status) {
@@ -221,7 +222,7 @@ func (s *Server) differentSettings(conf *config.Config, log *fsm.Settings) map[s
 	keys := map[string]string{}
 	for _, d := range settingsDifferences(own, log) {
 		if d.Key == "shared.voters" && !conf.Shared.Voters.Given {
-			continue // auto means the number with which the cluster was formed
+			continue // "voters: auto" accepts whatever number the cluster was formed with
 		}
 		if conf.Given(d.Key) {
 			keys[d.Key] = describeDrift(d)

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// cachePerSecond wraps read so that its result is cached for one second. The returned function is
-// safe for concurrent use.
+// cachePerSecond wraps a function so that its result is cached for one second. The returned
+// function is safe for concurrent use.
 func cachePerSecond[T any](read func() T) func() T { return cacheFor(time.Second, read) }
 
 // cacheFor is like cachePerSecond, with the given maximum age.

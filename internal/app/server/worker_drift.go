@@ -9,14 +9,15 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// workerDrift compares shared.workers of this replica's configuration with the cluster's static workers. Every report
-// needs the result, and comparing thousands of workers takes tens of milliseconds, so the result is cached until the
-// configuration or the definition of a static worker changes.
+// workerDrift compares shared.workers of this replica's configuration with the cluster's static
+// workers. Every peer report needs the result, and comparing thousands of workers takes tens of
+// milliseconds, so the result is cached until the configuration or the definition of a static
+// worker changes.
 type workerDrift struct {
 	mu     sync.Mutex
 	cfg    *config.Config
 	state  *fsm.State
-	static []*fsm.Node // the static workers in state
+	static []*fsm.Node // the static workers in the cached state
 	result []config.Difference
 }
 

@@ -28,8 +28,9 @@ type workerView struct {
 	contexts *atomic.Pointer[contextCache]
 }
 
-// contextCache holds the context lists from the last call of list. There can be thousands of
-// contexts, open pages poll every second, and deployments are rare.
+// contextCache holds the context lists from the last call of workerView.list. Caching pays off
+// because there can be thousands of contexts, open pages poll every second, and deployments are
+// rare.
 type contextCache map[contextCacheKey][]admin.Context
 
 // contextCacheKey identifies the inputs of a worker's context list. States are immutable, so any
@@ -39,7 +40,8 @@ type contextCacheKey struct {
 	hold  fsm.HoldMode
 }
 
-// contextsOf returns the contexts of a worker and also stores them in next.
+// contextsOf returns the contexts of a worker, from the cache if possible. It also stores them in
+// the "next" cache, which replaces this one.
 func (c contextCache) contextsOf(n *fsm.Node, next contextCache) []admin.Context {
 	if len(n.VHosts) == 0 {
 		return []admin.Context{}
@@ -74,7 +76,7 @@ func (w workerView) listFor(a raftnode.Applied, members []raftnode.Member, now t
 			continue
 		}
 		if routed := table.Node(string(n.Route)); routed != nil {
-			n = routed.Record() // can be newer than the state while there is no leader
+			n = routed.Record() // the routing table's record can be newer than the state while there is no leader
 		}
 		x := history.WorkerWith(table, n, last.contextsOf(n, next), now)
 		x.Reachable = w.reachableByReplica(n.Route, members)
@@ -83,7 +85,7 @@ func (w workerView) listFor(a raftnode.Applied, members []raftnode.Member, now t
 			x.Why = table.Standing(n.Route, now.UnixMilli()).Reason
 		}
 		x.Status, x.Why = w.mergeStatus(n, members, x.Reachable, own, x.Why)
-		x.Usable = x.Usable && x.Status == own // otherwise some replica cannot reach it
+		x.Usable = x.Usable && x.Status == own // a changed status means that some replica cannot reach the worker
 		out.Workers = append(out.Workers, x)
 	}
 	return out
@@ -115,7 +117,7 @@ func workerIntents(s *fsm.State) (list []admin.Intent) {
 // reachabilityTest returns a function that reports whether any replica can reach a worker.
 func (w workerView) reachabilityTest() func(fsm.JVMRoute) bool {
 	members := w.replica.Members()
-	answers := map[fsm.JVMRoute]bool{} // a restore asks repeatedly and needs a consistent result
+	answers := map[fsm.JVMRoute]bool{} // cache the results, because a restore asks repeatedly and needs consistent ones
 	return func(r fsm.JVMRoute) bool {
 		lives, asked := answers[r]
 		if !asked {
@@ -131,7 +133,7 @@ func (w workerView) reachabilityTest() func(fsm.JVMRoute) bool {
 // managerInfo returns the runtime information about a worker for the manager page.
 func (w workerView) managerInfo(n *fsm.Node, members []raftnode.Member) admin.Seen {
 	if routed := w.proxy.Table().Node(string(n.Route)); routed != nil {
-		n = routed.Record() // can be newer than the state while there is no leader
+		n = routed.Record() // the routing table's record can be newer than the state while there is no leader
 	}
 	status, why := w.statusAndReason(n, members)
 	here, _ := w.proxy.Reachable(n.Route)
@@ -171,8 +173,8 @@ func (w workerView) clusterStatus(n *fsm.Node, members []raftnode.Member) worker
 	return s
 }
 
-// candidateUpdater returns a function that sets a candidate in a routing explanation to its
-// cluster-wide status, as shown by list.
+// candidateUpdater returns a function that replaces the local status of a candidate worker in a
+// routing explanation with its cluster-wide status, as shown by workerView.list.
 func (w workerView) candidateUpdater() func(*route.Candidate) {
 	members, table := w.replica.Members(), w.proxy.Table()
 	return func(c *route.Candidate) {
@@ -204,8 +206,9 @@ func (w workerView) reachableByReplica(r fsm.JVMRoute, members []raftnode.Member
 	return dropUnchecked(by, unchecked)
 }
 
-// dropUnchecked removes the replicas that have not checked the worker yet, if any other replica
-// cannot reach it. A replica that has just started assumes that all workers are reachable.
+// dropUnchecked removes the replicas that have not health-checked the worker yet, if any other
+// replica cannot reach the worker. Their reports are unreliable, because a replica that has just
+// started assumes that all workers are reachable.
 func dropUnchecked(reachable map[string]bool, unchecked []string) map[string]bool {
 	if slices.Contains(slices.Collect(maps.Values(reachable)), false) {
 		maps.DeleteFunc(reachable, func(name string, yes bool) bool { return yes && slices.Contains(unchecked, name) })
@@ -230,7 +233,7 @@ func (w workerView) mergeStatus(n *fsm.Node, members []raftnode.Member, reachabl
 			no = append(no, name)
 		}
 	}
-	if n.Hold.Mode != fsm.HoldNone && (status == route.StatusDraining || status == route.StatusHeld) { // the entire worker, not one context
+	if n.Hold.Mode != fsm.HoldNone && (status == route.StatusDraining || status == route.StatusHeld) { // the hold applies to the entire worker, not to one context
 		why += "; " + describeDrain(n, members)
 	}
 	switch {

@@ -31,7 +31,8 @@ func TestUncheckedReplicaIsIgnored(t *testing.T) {
 	}
 }
 
-// An open console page requests this list once per second.
+// BenchmarkWorkers measures building the worker list, which an open console page requests once per
+// second.
 func BenchmarkWorkers(b *testing.B) {
 	const many, each = 1000, 50
 	commands := []fsm.Command{}

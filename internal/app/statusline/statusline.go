@@ -36,7 +36,8 @@ var causes = map[string]string{
 }
 
 // Of returns the first line of `quorate status`: the cluster's health, failure tolerance and
-// leader. If now is zero, durations are omitted, so the line changes only when the state does.
+// leader. If the "now" argument is the zero time, durations are omitted, so the line changes only
+// when the state does.
 func Of(s *admin.Status, now time.Time, c textfmt.Colour) string {
 	state, rest := Parts(s, now)
 	paint := c.Red

@@ -53,9 +53,9 @@ func (c Cluster) Read(ctx context.Context) (*fsm.State, time.Duration, error) {
 	return c.State(), age, nil
 }
 
-// InFlight returns the number of in-flight requests to a worker's context on all replicas. own
-// returns the local count. A replica that does not respond within 300 ms is not waited for again
-// until it has responded.
+// InFlight returns the number of in-flight requests to a worker's context on all replicas. The
+// "own" callback returns the local count. A replica that does not respond within 300 ms is not
+// waited for again until it has responded.
 func (c Cluster) InFlight(ctx context.Context, r fsm.JVMRoute, p fsm.Path, own func(fsm.JVMRoute, fsm.Path) int) int {
 	ctx, cancel := context.WithTimeout(ctx, 300*time.Millisecond)
 	defer cancel()
@@ -68,9 +68,9 @@ func (c Cluster) InFlight(ctx context.Context, r fsm.JVMRoute, p fsm.Path, own f
 	return sum
 }
 
-// peerInFlight sums the counts that the other replicas have reported. A reachable replica whose
-// report predates the query counts as at least one request, because a worker that receives 0 stops
-// its application.
+// peerInFlight sums the in-flight requests that the other replicas have reported. A reachable
+// replica whose report predates the query counts as at least one request, because a worker stops
+// its application as soon as it is told that the count is 0.
 func peerInFlight(members []raftnode.Member, r fsm.JVMRoute, p fsm.Path, asked time.Duration) (sum int) {
 	for _, m := range members {
 		if m.Self {
@@ -92,7 +92,8 @@ func peerInFlight(members []raftnode.Member, r fsm.JVMRoute, p fsm.Path, asked t
 
 // Gone reports whether another worker may take over the name or address of worker r. That is the
 // case if no replica has received a STATUS from r for 1.5 status intervals, or if no replica can
-// reach r. Unresponsive replicas are ignored. silent and reached provide this replica's own view.
+// reach r. Unresponsive replicas are ignored. The "silent" and "reached" callbacks provide this
+// replica's own view.
 func (c Cluster) Gone(r fsm.JVMRoute, silent, reached func(fsm.JVMRoute) bool) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
 	defer cancel()

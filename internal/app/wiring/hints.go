@@ -5,7 +5,8 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// Hints returns the replicas known through gossip, except the one with the ID self.
+// Hints returns the replicas known through gossip, except this replica, whose ID is the "self"
+// argument.
 func Hints(members []gossip.Member, self string) []raftnode.Hint {
 	var hints []raftnode.Hint
 	for _, m := range members {
