@@ -22,8 +22,8 @@ import (
 	"github.com/quorate/quorate/proxy/http1"
 )
 
-// conn is one connection from a worker. All fields except waiting are used only by its own
-// goroutine.
+// conn is one connection from a worker. Only its own goroutine uses its fields, except for
+// conn.waiting.
 type conn struct {
 	net.Conn
 	server   *Server
@@ -109,7 +109,7 @@ func (c *conn) checkClientName(chain []*x509.Certificate) string {
 }
 
 // serveRequest reads one request and replies to it. It reports whether the connection can be
-// reused. If deny is not empty, the request is rejected with that reason.
+// reused. A non-empty deny argument is the reason with which to reject the request.
 func (c *conn) serveRequest(ctx context.Context, deny string) bool {
 	if !c.awaitRequest(deny) {
 		return false
@@ -118,7 +118,7 @@ func (c *conn) serveRequest(ctx context.Context, deny string) bool {
 	if err != nil {
 		return c.rejectAndClose(ctx, "", err)
 	}
-	if c.server.cfg.Cluster != nil && loopdetect.IsOwn(req.check, c.server.cfg.Cluster()) { // a worker was registered with this listener's address
+	if c.server.cfg.Cluster != nil && loopdetect.IsOwn(req.check, c.server.cfg.Cluster()) { // proxy loop: a worker was registered with this MCMP listener's address
 		rep := reply{status: loopdetect.Status, replica: c.server.cfg.Name, body: []byte(loopdetect.Text("mcmp", c.server.cfg.Name)), close: true}
 		c.writeReply(rep, req.method == "HEAD")
 		return false
@@ -188,7 +188,7 @@ func (c *conn) awaitRequest(deny string) bool {
 	switch {
 	case c.server.stop && !c.first:
 		return len(c.r.buf) > 0 // serve a request that was pipelined before the client saw Connection: close
-	case c.server.stop: // the connection was in the accept queue, so its first message is in flight
+	case c.server.stop: // a new connection during shutdown: wait briefly for its first message
 		d = time.Second
 	case deny != "":
 		d = readTimeout
@@ -275,7 +275,7 @@ func (c *conn) writeReply(rep reply, headOnly bool) error {
 	w := bufio.NewWriterSize(c, maxBufferedBody)
 	w.Write(rep.encodeHeader(time.Now(), rep.length))
 	rep.stream(w)
-	return w.Flush() // also returns the first error of the earlier writes
+	return w.Flush() // bufio.Writer.Flush also reports an error from an earlier write
 }
 
 // reply is a response that has not been serialized yet.
@@ -284,11 +284,11 @@ type reply struct {
 	xml       bool       // the content type is text/xml
 	replica   string     // this replica's name, in the response to a loop detection request
 	body      []byte     // the buffered body
-	stream    bodyWriter // if set, writes the body instead of body
-	length    int        // length of stream's output in bytes
-	nonASCII  bool       // stream's output contains non-ASCII bytes
+	stream    bodyWriter // if set, generates the body, and the body field is unused
+	length    int        // size of the streamed body in bytes
+	nonASCII  bool       // the streamed body contains non-ASCII bytes
 	err       *Error     // sent in the Version, Type and Mess headers
-	stale     bool       // the state was not confirmed by a quorum, so Age is sent
+	stale     bool       // no quorum has confirmed the state, so send an Age header
 	age       time.Duration
 	close     bool
 	keepAlive bool // send Connection: keep-alive, for an HTTP/1.0 client

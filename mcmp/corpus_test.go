@@ -14,8 +14,9 @@ import (
 	"github.com/quorate/quorate/proxy/http1"
 )
 
-// TestRequestHeadsOfClients parses the request corpus of package http1 as MCMP requests. The
-// outcomes must be the same, except for the target "*", which this package handles itself.
+// TestRequestHeadsOfClients parses the request corpus of package http1 as MCMP requests. Each
+// request must have the outcome that the corpus records, except for the target "*", which this
+// package handles itself.
 func TestRequestHeadsOfClients(t *testing.T) {
 	repeated := regexp.MustCompile(`\{(.+?)\*(\d+)\}`)
 	heads := 0

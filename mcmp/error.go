@@ -25,12 +25,12 @@ type Error struct {
 	Type string // SYNTAX, MEM or GENERAL
 	Mess string
 
-	// These details are for operators and are not sent to the worker. They are empty unless the
-	// error concerns a single field.
+	// The following fields are for operators and are not sent to the worker. They are empty unless
+	// the error concerns a single field of the message.
 	Field, Value string // the offending field and its value
 	Holder       string // the conflicting worker, as in "app-1 is at http://10.0.0.3:8080"
 
-	reason string // Mess without the Type
+	reason string // the Mess text without its Type prefix
 }
 
 func (e *Error) Error() string { return e.Mess }

@@ -86,8 +86,8 @@ type player struct {
 	t     *testing.T
 	rules []*difference
 	out   bytes.Buffer
-	rigs  map[string]*tracedServer // by peer: B1, B2
-	links map[string]*workerConn   // by peer and connection
+	rigs  map[string]*tracedServer // test server for each recorded load balancer, such as B1
+	links map[string]*workerConn   // open connections, keyed by "PEER/NUMBER"
 
 	asked, differing int
 	before           map[string][]string // previous body for each request, to print only the changes
@@ -98,8 +98,8 @@ type tracedServer struct {
 	*testServer
 	period time.Duration
 	at     time.Duration                  // time of the current request
-	heard  map[fsm.JVMRoute]time.Duration // time of the last STATUS
-	down   map[fsm.JVMRoute]bool          // the last health check failed
+	heard  map[fsm.JVMRoute]time.Duration // time of each worker's last STATUS
+	down   map[fsm.JVMRoute]bool          // workers whose last health check failed
 	ok     bool                           // health checks currently succeed
 	inUse  int                            // current number of requests in flight
 }
@@ -241,7 +241,7 @@ func parseRecordedReplies(raw []byte) (list []testReply) {
 
 var (
 	generation = regexp.MustCompile(`id=-?\d+`)
-	shown      = 8 // bodies up to this many lines are printed in full
+	shown      = 8 // maximum number of lines of a body that is printed in full
 )
 
 // write adds a request and its reply to the golden output.
@@ -319,7 +319,7 @@ func (p *player) wellFormed(s *tracedServer, e trace.Exchange, req *http.Request
 type difference struct {
 	line      string
 	method    string // "*" matches any method
-	was, ours string // status and Type, or "none" if there was no reply
+	was, ours string // recorded and actual outcome: status and Type, or "none" for no reply
 	body      *regexp.Regexp
 	why       string
 	used      int

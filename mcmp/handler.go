@@ -56,7 +56,7 @@ func (s *Server) dispatch(ctx context.Context, source netip.Addr, method string,
 	switch m.Method {
 	case methodInfo:
 		worker := ""
-		if req.worker && req.first && !xml { // a later INFO on the connection is a management query, which needs all nodes
+		if req.worker && req.first && !xml { // filter only a worker's first INFO; a later one is a management query for all nodes
 			worker = m.Command.Source
 		}
 		return s.handleInfo(ctx, xml, worker), nil
@@ -85,8 +85,8 @@ func resolveWildcardHost(host string, source netip.Addr) string {
 	return source.String()
 }
 
-// handleChange commits a CONFIG or *-APP command. worker reports that the sender is the mod_cluster
-// client, which sends INFO before it registers.
+// handleChange commits a CONFIG or *-APP command. The worker argument is true if the sender is the
+// mod_cluster client, which sends INFO before it registers.
 func (s *Server) handleChange(ctx context.Context, c fsm.Command, worker bool) (reply, error) {
 	if c.Op == fsm.OpConfig {
 		s.lastSeen.recordClaim(c, time.Now())
@@ -137,7 +137,7 @@ func (s *Server) applyWithoutLeader(c fsm.Command, err error) error {
 	case fsm.OpConfig:
 		if errors.Is(err, ErrNoLeader) && isRepeatedConfig(st, c) {
 			if c.Config.Named() {
-				s.cfg.Override(c) // the host name may now resolve to another address
+				s.cfg.Override(c) // pass the CONFIG on anyway, because the host name may now resolve to another address
 			}
 			return nil
 		}
@@ -195,8 +195,8 @@ func (s *Server) recordRegistration(ctx context.Context, c fsm.Command) {
 	}
 }
 
-// isFromWorkerAddress reports whether a CONFIG was sent from the address that it registers. known
-// is false if it registers a host name.
+// isFromWorkerAddress reports whether a CONFIG was sent from the address that it registers. The
+// second result is false if that cannot be determined, because the CONFIG registers a host name.
 func isFromWorkerAddress(c fsm.Command) (itself, known bool) {
 	host, err := netip.ParseAddr(strings.Trim(c.Config.Host, "[]"))
 	return err == nil && host.Unmap().String() == c.Source, err == nil
@@ -214,7 +214,8 @@ func (s *Server) stopAppReply(ctx context.Context, c fsm.Command) reply {
 		s.inFlight(ctx, c.Route, c.Contexts[0]))}
 }
 
-// replyValue percent-encodes the bytes of a worker's text that could end a line or a name=value pair of a reply.
+// replyValue percent-encodes text supplied by a worker, so that the text cannot add a line or a
+// name=value pair to a reply.
 func replyValue(s string) string {
 	var b []byte
 	for i := range len(s) {
@@ -227,8 +228,9 @@ func replyValue(s string) string {
 	return string(b)
 }
 
-// The timeout for querying the replicas for their in-flight requests, and how long and how often
-// the reply to STOP-APP polls for the last request to finish.
+// Before replying to STOP-APP, a replica queries all replicas for their in-flight requests
+// (inFlightQueryTimeout). If there are any, it polls again every drainPollInterval, for up to
+// maxDrainWait.
 const (
 	inFlightQueryTimeout = 300 * time.Millisecond
 	maxDrainWait         = 250 * time.Millisecond
@@ -236,8 +238,9 @@ const (
 )
 
 // inFlight returns the number of in-flight requests for a context, waiting briefly for it to reach
-// zero. The worker repeats STOP-APP as soon as its last request finishes, possibly before the proxy
-// has noticed. If it then got a stale count of 1, it would wait for its entire stop timeout.
+// zero. A worker repeats STOP-APP as soon as its last request finishes, possibly before the proxy
+// has counted that request as finished. Given a stale count of 1, the worker would wait for its
+// entire stop timeout.
 func (s *Server) inFlight(ctx context.Context, r fsm.JVMRoute, p fsm.Path) int {
 	ask, cancel := context.WithTimeout(ctx, inFlightQueryTimeout)
 	n := s.cfg.InFlight(ask, r, p)
@@ -273,7 +276,7 @@ func liveNode(st *fsm.State, r fsm.JVMRoute) *fsm.Node {
 }
 
 // readState returns a state that includes every acknowledged change. Without a quorum it returns
-// the local state instead, and r is marked as stale and carries the state's age.
+// the local state instead, along with a reply that is marked as stale and carries the state's age.
 func (s *Server) readState(ctx context.Context) (st *fsm.State, r reply) {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.ReplyBudget*9/10)
 	defer cancel()

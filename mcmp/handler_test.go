@@ -133,7 +133,7 @@ func TestStatusCommitsLoadAndChecksWorker(t *testing.T) {
 		check int32
 		load  int // expected load factor afterwards
 	}{
-		{"JVMRoute=w1&Load=50", false, "OK", []string{"STATUS"}, 1, 50}, // proposed even if unchanged; Propose decides whether to log it
+		{"JVMRoute=w1&Load=50", false, "OK", []string{"STATUS"}, 1, 50}, // an unchanged load factor is also proposed; Config.Propose decides whether it needs a log entry
 		{"JVMRoute=w1&Load=60", false, "OK", []string{"STATUS"}, 1, 60},
 		{"JVMRoute=w1&Load=70", true, "NOTOK", []string{"STATUS"}, 1, 70}, // the load factor applies despite the failed check
 		{"JVMRoute=w1&Load=70", true, "NOTOK", []string{"STATUS"}, 1, 70},
@@ -152,8 +152,8 @@ func TestStatusCommitsLoadAndChecksWorker(t *testing.T) {
 	}
 }
 
-// A worker that has acted on an outdated INFO reply gets one MEM error, in reply to a STATUS with
-// or without a load factor.
+// A worker that registers again without resending its contexts, as after an outdated INFO reply,
+// gets exactly one MEM error in reply to STATUS, whether or not the STATUS has a load factor.
 func TestStatusRequestsResyncOnce(t *testing.T) {
 	for _, body := range []string{"JVMRoute=w1&Load=50", "JVMRoute=w1"} {
 		r := newTestServer(t, nil)
@@ -259,8 +259,8 @@ func TestStopAppWaitsForLastRequest(t *testing.T) {
 	}
 }
 
-// A route at another address, or an address with another route, is accepted only if the registered
-// worker is gone.
+// A CONFIG that reuses a registered route at another address, or a registered address with another
+// route, is accepted only if the registered worker is gone.
 func TestConflictingConfigReplacesOnlyGoneWorker(t *testing.T) {
 	gone := ""
 	r := newTestServer(t, func(r *testServer, _ *Config) {
@@ -452,8 +452,8 @@ func TestSameAddressWithOtherTypeConflicts(t *testing.T) {
 	}
 }
 
-// A worker can register through another replica and send its first STATUS to this one, which
-// applies the CONFIG only while it commits that STATUS.
+// A worker can register through another replica and send its first STATUS here before this replica
+// has applied the CONFIG. This replica then catches up while it commits the STATUS.
 func TestStatusOfANewWorker(t *testing.T) {
 	r := newTestServer(t, func(r *testServer, _ *Config) {
 		r.check = func(context.Context, fsm.JVMRoute) error { return errors.New("refused") }

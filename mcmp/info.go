@@ -17,7 +17,7 @@ const protocolVersion = "0.2.1"
 
 const xmlHeader = "<?xml version=\"1.0\" standalone=\"yes\" ?>\n"
 
-// handleInfo builds the INFO reply from a single snapshot of the state. If worker is not empty, it
+// handleInfo builds the INFO reply from a single snapshot of the state. A non-empty worker argument
 // is the source address of a registering worker, and the reply is filtered for that worker (see
 // infoFilter).
 func (s *Server) handleInfo(ctx context.Context, asXML bool, worker string) reply {
@@ -40,9 +40,9 @@ func liveNodes(st *fsm.State) []*fsm.Node {
 }
 
 // infoNodes returns the nodes as INFO lists them. It omits virtual hosts that are incomplete
-// because they exceed a limit. A worker that finds aliases other than its own in INFO removes
-// itself and registers again, every time. If the virtual host is absent, the worker only enables
-// its contexts again.
+// because they exceed a limit. If INFO listed an incomplete set of aliases, the worker would remove
+// itself and register again after every INFO. With the virtual host omitted, the worker only
+// enables its contexts again.
 func infoNodes(st *fsm.State) []*fsm.Node {
 	nodes := liveNodes(st)
 	partial := func(v fsm.VHost) bool { return v.Partial }
@@ -76,7 +76,8 @@ func writeInfo(w io.Writer, nodes []*fsm.Node, counted []Counters) {
 			flushWords[c.FlushPackets], c.FlushWait, toSeconds(c.Ping), c.Smax, toSeconds(c.TTL),
 			k.Elected, k.Read, k.Transferred, k.Connected, n.Load)
 	}
-	// These lines are the majority, so they avoid the overhead of package fmt.
+	// Vhost and Context lines make up most of the reply, so build them without the overhead of
+	// package fmt.
 	var b []byte
 	eachAlias(nodes, func(row int, n *fsm.Node, v *fsm.VHost, alias string) {
 		b = appendRowID(append(b[:0], "Vhost: "...), n, v, row)

@@ -15,8 +15,9 @@ const workerAgent = "ClusterListener/"
 // workers send INFO at the same time, and with thousands of workers the full reply is megabytes
 // long. A worker needs only its own entry, but does not identify itself in the request.
 //
-// The guess can be wrong. If the following CONFIG is from a worker that was omitted, it is rejected
-// once and the address is learned, so the worker finds itself in its next INFO.
+// Identifying the worker by its source address can fail. If the next CONFIG comes from a worker
+// that was omitted, the CONFIG is rejected once and its source address is recorded, so the next
+// INFO reply includes that worker.
 type infoFilter struct {
 	mu      sync.Mutex
 	learned map[fsm.JVMRoute]string // source addresses learned from rejected CONFIGs; guarded by mu

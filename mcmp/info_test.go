@@ -58,7 +58,7 @@ func sameNode(t *testing.T, shown client.InfoNode, held *fsm.Node, text string) 
 	for i := 0; ok && i < len(held.VHosts); i++ {
 		s, h := shown.VHosts[i], held.VHosts[i]
 		ok = s.ID == strconv.Itoa(h.ID) && len(s.Aliases) <= len(h.Aliases) && len(s.Contexts) <= len(h.Contexts)
-		trimmed := len(s.Aliases) < len(h.Aliases) || len(s.Contexts) < len(h.Contexts) // trimming has merged two names
+		trimmed := len(s.Aliases) < len(h.Aliases) || len(s.Contexts) < len(h.Contexts) // trimming spaces made two names equal, so skip comparing the names
 		for j := 0; ok && !trimmed && j < len(h.Aliases); j++ {
 			ok = same(s.Aliases[j], h.Aliases[j])
 		}

@@ -14,7 +14,7 @@ import (
 // these values directly; they are never written to the Raft log.
 type Heard struct {
 	Ago    time.Duration
-	Period time.Duration // estimated STATUS interval; 10 s until two have been received
+	Period time.Duration // estimated STATUS interval; 10 s until two STATUS messages have arrived
 }
 
 // Silent reports whether the worker has sent nothing for 1.5 times its period. Another worker can
@@ -44,7 +44,7 @@ type statusTimes struct {
 // STATUS, or for claimTTL, which covers several retries of a rejected worker.
 type addressClaim struct {
 	address string
-	itself  bool // the message was sent from this address
+	itself  bool // the CONFIG was sent from the address that it claims
 	at      time.Time
 }
 
@@ -109,8 +109,8 @@ func addressOf(c *fsm.NodeConfig) string {
 	return strings.ToLower(c.Host) + ":" + strconv.Itoa(c.Port)
 }
 
-// pruneAndList deletes expired claims and the routes for which keep returns false, and returns the
-// remaining routes.
+// pruneAndList deletes expired claims and the routes that the keep function rejects, and returns
+// the remaining routes.
 func (h *lastSeenTracker) pruneAndList(keep func(fsm.JVMRoute) bool, now time.Time) map[fsm.JVMRoute]Heard {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -131,8 +131,9 @@ func (s statusTimes) toHeard(now time.Time) Heard {
 	return h
 }
 
-// forRoute returns when the route was last seen. For a route that was never seen it measures from
-// this replica's start, so that a newly started replica does not consider any worker silent.
+// forRoute returns when the route was last seen. A route that was never seen is treated as last
+// seen at this replica's start, so that a newly started replica does not consider any worker
+// silent.
 func (h *lastSeenTracker) forRoute(r fsm.JVMRoute, now time.Time) Heard {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -19,7 +19,7 @@ func TestSilenceIsMeasuredInStatusPeriods(t *testing.T) {
 		if wait(2 * time.Second); !silent("never") {
 			t.Error("a worker never heard of is not silent after 1.5 default periods")
 		}
-		h.recordMessage("w1", false, time.Now()) // registered
+		h.recordMessage("w1", false, time.Now()) // record a CONFIG
 		if silent("w1") {
 			t.Error("just registered, and silent")
 		}

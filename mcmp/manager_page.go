@@ -13,14 +13,14 @@ import (
 type Shown struct {
 	Type  string // content type
 	Body  []byte
-	Stale bool // not confirmed by a quorum
+	Stale bool // no quorum has confirmed the state that the reply shows
 	Age   time.Duration
 	// Write streams a large body. It is set instead of Body; see Server.Answer.
 	Write func(io.Writer)
 }
 
-// Show returns the current reply to method, which is INFO or DUMP, with the whole body in memory.
-// It takes at most the reply budget.
+// Show returns the current reply to the given method, INFO or DUMP, with the whole body in memory.
+// It returns within Config.ReplyBudget.
 func (s *Server) Show(ctx context.Context, method string, asXML bool) Shown {
 	shown := s.Answer(ctx, method, asXML)
 	if shown.Write != nil {

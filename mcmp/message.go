@@ -71,9 +71,9 @@ type Ping struct {
 	Port   int
 }
 
-// Parse parses and validates the body of a message. whole reports that the request target ended in
-// "/*". All errors are of type *Error, with the Type SYNTAX. The body of INFO, DUMP and VERSION is
-// ignored.
+// Parse parses and validates the body of a message. The whole argument is true if the request
+// target ended in "/*", which addresses the whole node. All errors are of type *Error, with the
+// Type SYNTAX. The body of INFO, DUMP and VERSION is ignored.
 func Parse(method string, whole bool, body []byte) (Message, error) {
 	m := Message{Method: canonicalMethod(method)}
 	var err error
@@ -137,8 +137,9 @@ func parsePairs(body []byte, strict bool) ([]pair, error) {
 	return list, nil
 }
 
-// allowsForbiddenChars reports whether the parser accepts forbidden characters in a field. A SYNTAX
-// error would take the whole worker out of service because of one oddly named application.
+// allowsForbiddenChars reports whether the named field is exempt from the isForbiddenChar check
+// during parsing. These fields are exempt because a SYNTAX error would take the whole worker out of
+// service for one oddly named application.
 func allowsForbiddenChars(key string) bool {
 	return key == "alias" || key == "context" || key == "balancer" || key == "domain"
 }
@@ -236,7 +237,7 @@ func cookieName(label, value string) error {
 	return checkScalar(label, value, fsm.MaxCookie)
 }
 
-// appendListElements appends the non-empty elements of a comma-separated value to before.
+// appendListElements appends the non-empty elements of a comma-separated value to the given slice.
 func appendListElements(value string, before []string) []string {
 	for e := range strings.SplitSeq(value, ",") {
 		if e != "" {
@@ -263,8 +264,8 @@ func (t *targets) add(p pair) {
 	}
 }
 
-// applyTo validates the aliases and contexts and stores them in c. If needed is true, a message
-// that has neither is an error.
+// applyTo validates the aliases and contexts and stores them in c. If the needed argument is true,
+// a message that has neither is an error.
 func (t *targets) applyTo(c *fsm.Command, needed bool) error {
 	switch {
 	case !t.hasAlias && !t.hasContexts && needed:
@@ -306,7 +307,7 @@ func parseApp(body []byte, whole bool) (fsm.Command, error) {
 	var t targets
 	for _, p := range ps {
 		if p.value == "" {
-			continue // treated as absent
+			continue // treat a field with an empty value as absent
 		}
 		if p.key == "jvmroute" {
 			c.Route, err = parseRoute(p.value)

@@ -143,8 +143,8 @@ const millisPerSecond = 1000
 
 // parseTime parses a duration and returns it in milliseconds, within the range of a time.Duration.
 // The digits can be followed by a case-insensitive suffix that starts with s, h, ms or mi. Without
-// a suffix, the number is multiplied by unit. A negative number selects otherwise, as in the
-// worker's own settings.
+// a suffix, the number is multiplied by the unit argument. For a negative number, which means "use
+// the default" in a worker's settings, it returns the last argument.
 func parseTime(label, s string, unit, otherwise int64) (int64, error) {
 	if n, ok := leadingInt(s); ok && n < 0 {
 		return otherwise, nil

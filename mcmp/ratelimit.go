@@ -44,7 +44,7 @@ func (l *sourceLimiter) forSource(source netip.Addr) *rate.Limiter {
 		return r
 	}
 	if len(l.sources) >= maxSources {
-		for a, r := range l.sources { // a full bucket is equivalent to a new one
+		for a, r := range l.sources { // evict sources with a full token bucket, which is equivalent to a new one
 			if r.Tokens() >= float64(l.burst) {
 				delete(l.sources, a)
 			}

@@ -165,7 +165,7 @@ func (s *Server) annotateConflict(c fsm.Command, err error) error {
 		e.Holder = toPrintable(string(n.Route)) + " is at " + toPrintable(n.Config.URL())
 		if n.Route == c.Route {
 			e.Field, e.Value = "JVMRoute", toPrintable(string(c.Route))
-			break // the state machine reports a route conflict first
+			break // a route conflict takes precedence, as it does in the state machine
 		}
 	}
 	return err

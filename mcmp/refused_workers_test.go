@@ -8,7 +8,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// A rejected worker appears with the reason in the log, and in Refused until it is accepted.
+// A rejected worker is logged with the reason, and Server.Refused lists it until it is accepted.
 func TestRefusedWorkers(t *testing.T) {
 	r := newTestServer(t, nil)
 	r.register(t, "app-1", 8080)

@@ -19,9 +19,9 @@ func (t bodyWriter) bytes() []byte {
 // maxBufferedBody is the size in bytes above which a body is streamed instead of buffered.
 const maxBufferedBody = 64 << 10
 
-// setBody makes t the body of the reply.
+// setBody sets the body of the reply to the output of t.
 //
-// With thousands of workers, INFO is megabytes long, and many of them can request it concurrently.
+// With thousands of workers, INFO is megabytes long, and many workers can request it concurrently.
 // A large body is therefore only measured here, and generated again when the reply is sent.
 func (r *reply) setBody(t bodyWriter) {
 	var m bodyMeter

@@ -62,7 +62,7 @@ func TestLargeRepliesAreNotBuffered(t *testing.T) {
 	}()
 	whole, most := 0, 0
 	for buf := make([]byte, rep.length); ; {
-		n, err := far.Read(buf) // returns the data of one write
+		n, err := far.Read(buf) // on a net.Pipe, each Read returns the data of one Write
 		whole, most = whole+n, max(most, n)
 		if err != nil {
 			break

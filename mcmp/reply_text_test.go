@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// A worker's text cannot add a line or a field to a reply.
+// Text supplied by a worker cannot inject a line or a field into a reply.
 func TestRepliesEncodeTextOfWorkers(t *testing.T) {
 	r := newTestServer(t, nil)
 	const route = "w1&State=OK"

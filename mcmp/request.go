@@ -13,7 +13,7 @@ import (
 // Limits on the request line and headers. Exceeding them results in 414 or 431.
 const (
 	maxLine    = 8 << 10
-	maxHead    = 32 << 10 // for all header lines, and separately for chunk extensions and trailers
+	maxHead    = 32 << 10 // total size of the header lines; applies again to chunk extensions and trailers
 	maxHeaders = 100
 )
 
@@ -81,13 +81,13 @@ func (r *requestReader) consume(n int) {
 	r.buf = append(r.buf[:0], r.buf[n:]...)
 }
 
-// readHeader reads a request up to its body. It calls started when the first byte has arrived.
+// readHeader reads a request up to its body. It calls started() when the first byte has arrived.
 func (r *requestReader) readHeader(started func()) (*request, error) {
 	if len(r.buf) == 0 && r.fill() != nil {
 		return nil, errNoRequest
 	}
 	started()
-	h := http1.Request{Asterisk: true} // buildReply rejects "*" with 400 but keeps the connection open
+	h := http1.Request{Asterisk: true} // accept the target "*" here, so that buildReply can send 400 without closing the connection
 	for {
 		n, bad := h.Parse(r.buf, http1.Limits{Line: maxLine, Header: maxHead})
 		switch {

@@ -51,9 +51,9 @@ type Config struct {
 
 	Name    string        // name of this replica
 	Cluster func() string // returns the cluster ID; if nil or "", loop detection is disabled
-	// Manager returns the URL of the manager page, for browsers that request it on this port. host
-	// is the local address to which they connected. If Manager is nil or returns "", there is no
-	// such page.
+	// Manager returns the URL of the manager page, for browsers that request that page on the MCMP
+	// port. Its argument is the local address to which the browser connected. If Manager is nil or
+	// returns "", there is no such page.
 	Manager   func(host string) string
 	Version   string // reported by VERSION
 	StartTime time.Time
@@ -83,9 +83,10 @@ type Config struct {
 	// Gone reports whether a worker is silent on every replica (see Server.Silent) or unreachable.
 	// Another worker can then take over its route and address.
 	Gone func(r fsm.JVMRoute) bool
-	// Override applies a DISABLE-APP, STOP-APP, REMOVE-APP or STATUS that could not be committed to
-	// this replica only. The override lasts until the next log entry for the node is applied or
-	// Agreed is called.
+	// Override applies a command on this replica only. It is called for a DISABLE-APP, STOP-APP,
+	// REMOVE-APP or STATUS that could not be committed, and for a repeated CONFIG with a host name
+	// while there is no leader. The override lasts until the next log entry for the node is applied
+	// or Agreed is called.
 	Override func(c fsm.Command)
 	// Agreed clears the overrides for a node. It is called when a message from the worker has been
 	// committed, even if the message changed nothing and produced no log entry.
@@ -95,8 +96,9 @@ type Config struct {
 // readTimeout limits the time from the first to the last byte of a request.
 const readTimeout = 20 * time.Second
 
-// A worker with thousands of aliases sends large messages. To bound memory use, at most maxLong
-// messages larger than longMessage bytes are processed concurrently, and further ones wait.
+// A worker with thousands of aliases sends large messages. To bound memory use, the server
+// processes at most maxLong messages of more than longMessage bytes concurrently; further large
+// messages wait.
 const (
 	longMessage = 64 << 10
 	maxLong     = 64

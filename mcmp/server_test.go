@@ -195,8 +195,8 @@ func (nonLoopbackListener) Addr() net.Addr {
 	return &net.TCPAddr{IP: net.IPv4(10, 0, 0, 1), Port: 6666}
 }
 
-// A source above its rate is delayed. It gets a GENERAL error only if the delay would exceed the
-// reply budget.
+// Messages from a source that exceeds its rate limit are delayed. A message gets a GENERAL error
+// only if the delay would exceed the reply budget.
 func TestRateLimitDelaysThenRejects(t *testing.T) {
 	r := newTestServer(t, func(_ *testServer, c *Config) { c.Rate, c.Burst = 20, 2 })
 	c := r.dial(t)

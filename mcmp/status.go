@@ -33,7 +33,7 @@ func (s *Server) handleStatus(ctx context.Context, m Message) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	if n == nil { // the commit has caught this replica up with the worker's registration
+	if n == nil { // the node was unknown here, but the commit has brought this replica up to date
 		s.lastSeen.recordMessage(c.Route, true, time.Now())
 		ok = <-s.startCheck(ctx, liveNode(s.cfg.State(), c.Route), wanted)
 	}
@@ -41,14 +41,14 @@ func (s *Server) handleStatus(ctx context.Context, m Message) (reply, error) {
 }
 
 // commitLoad commits the load factor of a STATUS. Without a leader, the load factor is applied on
-// this replica only. n is nil if this replica does not know the node.
+// this replica only. The node n is nil if this replica does not know it.
 func (s *Server) commitLoad(ctx context.Context, n *fsm.Node, m Message) error {
 	c := m.Command
 	if m.NoLoad {
 		if !n.Resync {
 			return nil
 		}
-		c.Load = n.Load // the command then changes only the Resync flag
+		c.Load = n.Load // keep the current load factor, so that the command only clears Node.Resync
 	}
 	err := s.commit(ctx, c)
 	_, overridden := s.loadOverrides.Load(c.Route)
@@ -102,7 +102,7 @@ func (s *Server) handlePing(ctx context.Context, p Ping) (reply, error) {
 		return s.stateReply("PING-RSP", p.Route, s.checkWorker(ctx, n)), nil
 	}
 	scheme := p.Scheme
-	if scheme != "ajp" { // probe only registered addresses, so that PING cannot be used for HTTP port scans
+	if scheme != "ajp" { // for HTTP, probe only registered addresses, so that PING cannot be used for port scans
 		n := httpNode(st, p.Host, p.Port)
 		if n == nil {
 			return s.stateReply("PING-RSP", "", false), nil

@@ -71,7 +71,7 @@ func TestFinderFollowsJavaClientRules(t *testing.T) {
 	with := func(old, new string) string { return strings.Replace(example, old, new, 1) }
 	for name, c := range map[string]struct {
 		datagrams []string
-		want      []string // an address, "", or "!" and the prefix of an error
+		want      []string // per datagram: the address found, "" for none, or "!" and an error prefix
 	}{
 		"twice":              {[]string{example, example}, []string{"10.0.0.5:6666", ""}},
 		"undertow":           {[]string{strings.TrimSuffix(example, "\r\n")}, []string{"10.0.0.5:6666"}},
@@ -109,7 +109,7 @@ func FuzzParse(f *testing.F) {
 		}
 		again, _, err := Parse(p.Append(nil, Salt(nil, false)))
 		if len(p.Append(nil, [16]byte{})) > MaxPacket {
-			return // truncated
+			return // Parse truncates a packet this long, so it cannot round-trip
 		}
 		if p.Address == "" {
 			p.URL, p.Protocol, p.Host = "", "", ""
@@ -190,8 +190,9 @@ func receivePackets(t *testing.T, group string, key string, s *Sender) (packets 
 	return packets
 }
 
-// The sender advertises immediately and at every interval, and ends with 403 and 410. IPv6 has no
-// multicast route on loopback, so the end-to-end checks cover it on another network.
+// The sender advertises immediately and at every interval, and on shutdown sends packets with
+// status 403 and 410. This test uses only IPv4, because IPv6 has no multicast route on loopback;
+// the end-to-end tests cover IPv6.
 func TestSenderAnnouncesUntilShutdown(t *testing.T) {
 	for _, c := range []struct{ group, key string }{{"239.255.77.1:23364", ""}, {"239.255.77.2:23364", "s3cret"}} {
 		s, err := New(Config{Group: netip.MustParseAddrPort(c.group), TTL: 1, Interval: 20 * time.Millisecond, Interfaces: []string{"lo"},
@@ -233,7 +234,7 @@ func TestSendFailureBacksOffAndIsLoggedOnce(t *testing.T) {
 			}
 			defer s.closeSockets()
 			var tried []int
-			for i := range 24 { // every 10 s
+			for i := range 24 { // each iteration stands for one 10 s interval
 				before := s.Failed()
 				s.announce(200)
 				if s.Failed() > before {

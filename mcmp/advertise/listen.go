@@ -10,13 +10,14 @@ import (
 	"golang.org/x/net/ipv4"
 )
 
-// Listen joins a multicast group on the named interface, or on the system's default if name is
-// empty. It passes each datagram to heard until heard returns true or ctx is done.
+// Listen joins a multicast group on the named interface, or on the system's default interface if
+// the name is empty. It passes each datagram to the callback until the callback returns true or ctx
+// is done.
 func Listen(ctx context.Context, group netip.AddrPort, name string, heard func(datagram []byte) (enough bool)) error {
 	return listen(ctx, group, name, func() {}, heard)
 }
 
-// listen implements Listen, and calls joined once it has joined the group.
+// listen implements Listen. It also calls joined() once it has joined the group.
 func listen(ctx context.Context, group netip.AddrPort, name string, joined func(), heard func(datagram []byte) (enough bool)) error {
 	var in *net.Interface
 	if name != "" {
@@ -34,7 +35,7 @@ func listen(ctx context.Context, group netip.AddrPort, name string, joined func(
 		return err
 	}
 	defer c.Close()
-	if network == "udp4" { // package net disables loopback, which also affects other processes on this host
+	if network == "udp4" { // turn multicast loopback back on; net.ListenMulticastUDP disables it
 		_ = ipv4.NewPacketConn(c).SetMulticastLoopback(true) // receiving works even if this fails
 	}
 	stop := context.AfterFunc(ctx, func() { c.SetReadDeadline(time.Unix(1, 0)) })

@@ -23,15 +23,15 @@ type Packet struct {
 	Status   int    // 200 normally, 403 during shutdown, 410 in the final packet
 	Date     string // kept verbatim, because the digest covers it
 	Sequence uint64
-	Server   string // a UUID, unique to each start and each address
+	Server   string // sender UUID, different for each process start and each address
 	Address  string // host:port of the MCMP listener
 	URL      string
 	Protocol string // http or https
 	Host     string
 }
 
-// Salt returns the MD5 hash of the key, or 16 zero bytes if no key is given. An empty key differs
-// from no key.
+// Salt returns the MD5 hash of the key. If the given argument is false, there is no key and the
+// salt is 16 zero bytes. An empty key therefore differs from no key.
 func Salt(key []byte, given bool) (salt [16]byte) {
 	if given {
 		salt = md5.Sum(key)
@@ -142,8 +142,8 @@ type Finder struct {
 	seen map[string]bool
 }
 
-// NewFinder returns a Finder for the load balancers' security key. given is false if there is no
-// key.
+// NewFinder returns a Finder for the load balancers' security key. Pass false as the second
+// argument if there is no key.
 func NewFinder(key []byte, given bool) *Finder {
 	return &Finder{salt: Salt(key, given), seen: map[string]bool{}}
 }

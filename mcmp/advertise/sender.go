@@ -21,12 +21,12 @@ type Config struct {
 	Group      netip.AddrPort // multicast address
 	TTL        int            // maximum number of hops
 	Interval   time.Duration
-	Interfaces []string // default: the interface that has Address, or else the system's choice
+	Interfaces []string // interfaces to send on; default: the one with Address's IP, or else the system's choice
 	Address    string   // host:port of the MCMP listener, as workers reach it
 	Protocol   string   // http or https
 	Host       string   // name of this host
 	Key        []byte
-	Keyed      bool // Key is set, even if it is empty
+	Keyed      bool // whether Key is set; distinguishes an empty key from no key
 	Log        *slog.Logger
 }
 
@@ -34,7 +34,7 @@ type Config struct {
 type Sender struct {
 	cfg        Config
 	salt       atomic.Pointer[[16]byte]
-	packet     Packet // packet and interfaces are used only by Run
+	packet     Packet // this field and the next are used only by Run
 	interfaces []*outInterface
 	sent       atomic.Uint64
 	failed     atomic.Uint64
@@ -154,7 +154,7 @@ func (s *Sender) announce(status int) {
 	b := p.Append(nil, *s.salt.Load())
 	for _, way := range s.interfaces {
 		if status != http.StatusOK && way.lastError != "" {
-			continue // workers on this interface may never have learned the address
+			continue // skip a failing interface: its workers may never have learned the address
 		}
 		if way.skip > 0 {
 			way.skip--
@@ -192,7 +192,7 @@ func (s *Sender) send(way *outInterface, b []byte) error {
 	_, err := way.conn.WriteTo(b, net.UDPAddrFromAddrPort(s.cfg.Group))
 	var op *net.OpError
 	if errors.As(err, &op) {
-		return op.Err // omit the local port, which changes with every attempt
+		return op.Err // unwrap to drop the local port, so that a repeated error is logged only once
 	}
 	return err
 }

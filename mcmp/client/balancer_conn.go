@@ -28,7 +28,7 @@ type proxy struct {
 	dial    func(ctx context.Context, network, address string) (net.Conn, error)
 
 	mu    sync.Mutex
-	state State // guarded by mu, so that States does not block on an unresponsive load balancer
+	state State // guarded by mu instead of the Client's lock, so that Client.States never waits for I/O
 
 	// The following fields are guarded by the Client's lock.
 	conn         net.Conn // nil if not connected
@@ -73,7 +73,7 @@ func (p *proxy) setState(s State) {
 	p.state = s
 }
 
-// compareAndSetState changes the state to to if it is currently from.
+// compareAndSetState sets the state to the second argument if it currently equals the first.
 func (p *proxy) compareAndSetState(from, to State) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -82,9 +82,9 @@ func (p *proxy) compareAndSetState(from, to State) {
 	}
 }
 
-// roundTrip sends r and reads the reply. If no first line arrives (the connection was closed, timed
-// out or was refused), it retries once, immediately, on a new connection. It does not retry a reply
-// that is truncated later.
+// roundTrip sends r and reads the reply. If no status line arrives, because the connection was
+// closed, timed out or was refused, it immediately retries once on a new connection. It does not
+// retry if the reply is truncated after its first line.
 func (p *proxy) roundTrip(ctx context.Context, r request) (reply, error) {
 	message := r.encode(p.address, p.prefix)
 	rep, begun, err := p.attempt(ctx, message)
@@ -98,7 +98,8 @@ func (p *proxy) roundTrip(ctx context.Context, r request) (reply, error) {
 	return rep, err
 }
 
-// attempt sends the message once. begun reports whether the first line of a reply was read.
+// attempt sends the message once. The begun result reports whether the first line of a reply was
+// read.
 func (p *proxy) attempt(ctx context.Context, message []byte) (rep reply, begun bool, err error) {
 	if p.conn == nil {
 		if err := p.connect(ctx); err != nil {

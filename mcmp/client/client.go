@@ -55,7 +55,7 @@ type Config struct {
 	// returns 100.
 	Load func() int
 
-	StatusPeriod  time.Duration // interval of Run; default 10 s
+	StatusPeriod  time.Duration // interval between Run's calls to Cycle; default 10 s
 	SocketTimeout time.Duration // for connecting and for each read and write; default 20 s
 	StopTimeout   time.Duration // time allowed for a context to drain; default 10 s, negative for no limit
 
@@ -105,7 +105,7 @@ type Client struct {
 
 	stopped    chan struct{} // closed by Shutdown
 	finishedMu sync.Mutex
-	finished   map[string]chan struct{} // by context path; closed when a request finishes; guarded by finishedMu
+	finished   map[string]chan struct{} // per context path, a channel that RequestFinished closes; guarded by finishedMu
 }
 
 // New validates c and returns a Client. It sends no messages.
@@ -224,7 +224,7 @@ func (c *Client) Cycle(ctx context.Context) error {
 				return err
 			}
 		}
-		// After an error the load balancer is no longer OK, so send drops the remaining messages.
+		// After an error the load balancer leaves state OK, so c.send drops the remaining messages.
 		for _, r := range resetSequence(c.node, c.hosts, info, c.registerDisabled) {
 			errs = append(errs, c.send(ctx, p, r).Err)
 		}
@@ -317,7 +317,7 @@ func (c *Client) send(ctx context.Context, p *proxy, r request) Answer {
 		a.Err = fmt.Errorf("%s to %s: %w", r, p.address, err)
 		p.setState(Error)
 		if ctx.Err() != nil {
-			break // cancelled locally, so not an outage, but the message may be lost
+			break // canceled by the caller: the message may be lost, but there is no outage to log
 		}
 		if before == OK || !p.outageLogged {
 			log.WarnContext(ctx, "load balancer unreachable", "error", err)

@@ -20,9 +20,9 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-// balancer is a fake load balancer on a real socket. Its handler gets each request as "STATUS /
-// JVMRoute=..." and returns the bytes to send. An empty result closes the connection, and the
-// suffix thenClose closes it after sending.
+// balancer is a fake load balancer on a real socket. Its handler gets each request in the form
+// "METHOD TARGET BODY" and returns the bytes to send. An empty result closes the connection. A
+// result that ends in the thenClose constant closes the connection after the reply is sent.
 type balancer struct {
 	address string
 	mu      sync.Mutex
@@ -257,7 +257,8 @@ func TestBadInfoEndsThePeriod(t *testing.T) {
 	good.expect(t, "INFO /", configW1, enableW1, statusW1)
 }
 
-// A message is retried once if no first line arrives, but not if the reply is truncated later.
+// A message is retried once if no reply arrives at all, but not if the reply is truncated after its
+// first line.
 func TestOnlyUnansweredMessageIsRetried(t *testing.T) {
 	drop := make(chan string, 4) // the next replies to STATUS
 	b := startBalancer(t, nil, func(request string) string {
@@ -299,7 +300,8 @@ func TestOnlyUnansweredMessageIsRetried(t *testing.T) {
 	w.expectStates(t, Error)
 }
 
-// After two timeouts the load balancer is in state ERROR. States does not block in the meantime.
+// After two timeouts the load balancer is in state ERROR. Client.States does not block in the
+// meantime.
 func TestUnresponsiveBalancerTimesOutTwice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		begin := time.Now()
@@ -435,7 +437,7 @@ func TestConcurrentUse(t *testing.T) {
 	w := newWorker(t, func(c *Config) {
 		c.StatusPeriod = time.Millisecond
 		c.Hosts[0].Contexts = nil
-		c.Node.Host = "" // detected while other goroutines are sending
+		c.Node.Host = "" // make the Client detect its address while other goroutines are sending
 	}, b)
 	ctx, cancel := context.WithCancel(t.Context())
 	var run, users sync.WaitGroup

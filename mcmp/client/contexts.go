@@ -10,9 +10,9 @@ import (
 )
 
 // The methods in this file correspond to lifecycle events in the worker's container. In all of
-// them, host is the Name of a Host, or "" for the first one, and path is the context path. Load
-// balancers that are not in state OK are skipped without an error, because the reset sequence
-// updates them later.
+// them, the host argument is a Host.Name, or "" for the first Host, and the path argument is the
+// context path. Load balancers that are not in state OK are skipped without an error, because the
+// reset sequence updates them later.
 
 // Deploy adds a context if necessary, marks it as started and sends ENABLE-APP, or DISABLE-APP if
 // RegisterDisabled is set. It returns the joined errors of the load balancers.
@@ -40,7 +40,8 @@ func (c *Client) Deploy(ctx context.Context, host, path string) error {
 
 // StopContext takes a context out of service without undeploying it. It sends DISABLE-APP and
 // STOP-APP, and repeats STOP-APP after each RequestFinished until the load balancers report no
-// requests in flight or StopTimeout expires. left is the last count that they reported.
+// requests in flight or StopTimeout expires. It returns the last in-flight count that they
+// reported.
 func (c *Client) StopContext(ctx context.Context, host, path string) (left int, err error) {
 	path = rootPath(path)
 	// Mark the context first, so that a concurrent reset sequence does not enable it again.
@@ -125,7 +126,8 @@ func (c *Client) drainContext(ctx context.Context, names []string, path string) 
 		defer timer.Stop()
 		over = timer.C
 	}
-	// A load balancer that rejects this leaves state OK. The others still get STOP-APP.
+	// Continue after an error: a load balancer that rejects DISABLE-APP leaves state OK, but the
+	// others must still get STOP-APP.
 	_, disableErr := c.sendToAll(ctx, appMessage(cmdDisable, c.route, names, path))
 	for {
 		// Subscribe before sending, so that a request that finishes in between is not missed.

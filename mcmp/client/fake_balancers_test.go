@@ -34,7 +34,7 @@ type step struct {
 	at      time.Duration
 	note    string
 	what    string // in the format of fakeBalancers.seen
-	request string // for an open, the connection's first request, or "" if there was none
+	request string // if the step opens a connection: its first request, or "" if there was none
 }
 
 // script is one recorded connection.
@@ -62,8 +62,9 @@ func readTrace(t *testing.T, file string) *trace.Trace {
 	return tr
 }
 
-// newFakeBalancers uses the events up to until, or all events if until is 0. It ignores client
-// traffic and the requests of other programs, which have a different User-Agent.
+// newFakeBalancers builds the fakes from the trace's events up to the given time, or from all
+// events if that time is 0. It ignores client traffic and the requests of other programs, which
+// have a different User-Agent.
 func newFakeBalancers(t *testing.T, tr *trace.Trace, until time.Duration) *fakeBalancers {
 	s := &fakeBalancers{t: t, scripts: make(map[string][]script), conns: make(map[string]int)}
 	type key struct {
@@ -76,9 +77,9 @@ func newFakeBalancers(t *testing.T, tr *trace.Trace, until time.Duration) *fakeB
 			foreign[key{e.Peer, e.Conn}] = true
 		}
 	}
-	number := make(map[key]int) // renumbers the connections without the ignored ones
-	opened := make(map[key]int) // index of the open step
-	ended := make(map[key]bool) // closed by the worker
+	number := make(map[key]int) // each connection's number, not counting ignored connections
+	opened := make(map[key]int) // index in s.steps of the step that opened each connection
+	ended := make(map[key]bool) // connections that the worker has closed
 	for _, e := range tr.Events {
 		if until > 0 && e.At > until {
 			break
@@ -205,8 +206,8 @@ func readRequest(r *bufio.Reader) (string, error) {
 // halfPipe is one end of an in-memory connection that supports half-close, like TCP. It works
 // inside a synctest bubble.
 type halfPipe struct {
-	net.Conn          // written to
-	in       net.Conn // read from
+	net.Conn          // the outgoing direction
+	in       net.Conn // the incoming direction
 }
 
 func halfPipes() (a, b *halfPipe) {

@@ -148,7 +148,7 @@ func (i *Info) addNode(line string) error {
 		switch {
 		case !ok && !named:
 			return fmt.Errorf("no colon in %q", entry)
-		case !ok: // the Java client ignores entries after Name
+		case !ok: // after Name, the Java client tolerates an entry without a colon
 		case key == "Name" && !named:
 			n.Name, named = value, true
 		default:
@@ -251,8 +251,8 @@ func (n *InfoNode) findVHost(id string) *InfoVHost {
 	return nil
 }
 
-// infoIDs parses the IDs between the first "[" and the first "]". As in the Java client, up to two
-// characters are a single ID, and longer text is split at colons.
+// infoIDs parses the IDs between the first "[" and the first "]". As in the Java client, text of up
+// to two characters is a single ID, and longer text is split at colons.
 func infoIDs(entry string) ([]string, error) {
 	open, end := strings.IndexByte(entry, '['), strings.IndexByte(entry, ']')
 	if open < 0 || end < open {

@@ -6,8 +6,9 @@ import (
 	"strconv"
 )
 
-// This file implements the Java client's management operations. Their effect on a load balancer
-// lasts only until the next reset sequence, which does not take them into account.
+// This file implements the Java client's management operations. The reset sequence does not take
+// them into account, so their effect on a load balancer lasts only until the worker next registers
+// with it.
 
 // Enable sends ENABLE-APP for the whole node. It also clears RegisterDisabled, so contexts deployed
 // later are enabled.
@@ -34,12 +35,12 @@ func (c *Client) Stop(ctx context.Context) error {
 	return errors.Join(disableErr, err)
 }
 
-// EnableContext sends ENABLE-APP for one context. host and path are as for Deploy.
+// EnableContext sends ENABLE-APP for one context. It takes the same arguments as Deploy.
 func (c *Client) EnableContext(ctx context.Context, host, path string) error {
 	return c.sendContextCommand(ctx, cmdEnable, host, path)
 }
 
-// DisableContext sends DISABLE-APP for one context. host and path are as for Deploy.
+// DisableContext sends DISABLE-APP for one context. It takes the same arguments as Deploy.
 func (c *Client) DisableContext(ctx context.Context, host, path string) error {
 	return c.sendContextCommand(ctx, cmdDisable, host, path)
 }
@@ -98,14 +99,14 @@ func (c *Client) Ping(ctx context.Context) ([]Answer, error) {
 	return c.sendToAll(ctx, request{command: cmdPing})
 }
 
-// PingNode requests a health check of a node from the load balancers. As with any message, an error
-// reply changes the state: an unknown route results in ERROR.
+// PingNode asks the load balancers to run a health check of a node. An unknown route gets an error
+// reply, which puts that load balancer into state ERROR.
 func (c *Client) PingNode(ctx context.Context, route string) ([]Answer, error) {
 	return c.sendToAll(ctx, request{command: cmdPing, route: route})
 }
 
-// PingAddress requests a health check of an address from the load balancers. An unsupported scheme
-// results in state DOWN.
+// PingAddress asks the load balancers to run a health check of an address. An unsupported scheme
+// gets a SYNTAX error, which puts that load balancer into state DOWN.
 func (c *Client) PingAddress(ctx context.Context, scheme, host string, port int) ([]Answer, error) {
 	return c.sendToAll(ctx, request{command: cmdPing, fields: map[string]string{
 		"Scheme": scheme, "Host": host, "Port": strconv.Itoa(port),

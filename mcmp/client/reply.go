@@ -79,7 +79,7 @@ func (rr *replyReader) readAfterFirstLine(line string) (reply, error) {
 		}
 	}
 	words := strings.SplitN(line, " ", 3)
-	if len(words) < 3 { // no second space
+	if len(words) < 3 { // like the Java client, require a space after the status code
 		return broken, nil
 	}
 	status, err := strconv.Atoi(words[1])
@@ -154,7 +154,7 @@ func (rr *replyReader) readChars(n int) (string, error) {
 		if skip {
 			continue
 		}
-		if n--; c > 0xffff { // a surrogate pair in Java
+		if n--; c > 0xffff { // Java counts a character above U+FFFF as two code units
 			n--
 		}
 		if c == utf8.RuneError && size == 1 {

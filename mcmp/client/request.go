@@ -21,9 +21,9 @@ type Node struct {
 	Balancer string
 	// The following settings apply to the whole group. The latest CONFIG from any of its nodes
 	// takes precedence.
-	WithoutSticky bool   // StickySession=No
+	WithoutSticky bool   // true sends StickySession=No
 	StickyForce   bool   // false sends StickySessionForce=No, which allows failover instead of a 503
-	StickyRemove  bool   // StickySessionRemove=Yes
+	StickyRemove  bool   // true sends StickySessionRemove=Yes
 	Cookie        string // session cookie; default JSESSIONID
 	PathParameter string // session path parameter; default jsessionid
 	WaitWorker    *int   // seconds

@@ -147,17 +147,17 @@ func (a CrowdStats) String() string {
 // replica.
 type SessionClient struct {
 	crowd *Crowd
-	turn  int // requests sent
+	turn  int // number of requests sent; selects the next Visit
 	round int // completed cycles through all visits
 	conns map[string]*bufferedConn
 
-	cookie string // name=value
+	cookie string // the session cookie, as name=value
 	id     string // session ID, including the route
 	visits int    // the worker's request count for the session
 }
 
-// requestsPerSession is the length of a session. Sessions must keep starting, or a worker that
-// returns would never get one.
+// requestsPerSession is the number of requests after which a client starts a new session. Without
+// new sessions, a restarted worker would never get any.
 const requestsPerSession = 15
 
 // NewSessionClient returns a client for sending individual requests with Do.
@@ -253,7 +253,7 @@ func (u *SessionClient) sendAndRecord(v Visit) {
 	})
 }
 
-// refusedByWorker reports whether a is a 503 response from the session's own worker.
+// refusedByWorker reports whether the response is a 503 from the session's own worker.
 func (u *SessionClient) refusedByWorker(v Visit, a Response) bool {
 	return a.Status == http.StatusServiceUnavailable && strings.HasPrefix(a.Body, "<html>") &&
 		!v.NoCookie && strings.HasSuffix(u.cookie, "."+u.crowd.refusingWorker)
@@ -293,8 +293,8 @@ func (p Response) Session() (id string, visits int) {
 	return id, visits
 }
 
-// Do sends v to target on the keep-alive connection for that target. begun reports whether any part
-// of the response arrived.
+// Do sends v to target on the keep-alive connection for that target. The begun result reports
+// whether any part of the response arrived.
 func (u *SessionClient) Do(target string, v Visit) (a Response, begun bool, err error) {
 	conn := u.conns[target]
 	if conn == nil {
@@ -350,8 +350,8 @@ func (c *Crowd) ResponsesFrom(worker string) int {
 	return c.total.workers[worker]
 }
 
-// WaitUsed waits until worker has sent ten more responses and, if sessions is true, owns at least
-// one session.
+// WaitUsed waits until the worker has sent ten more responses. If the sessions argument is true, it
+// also waits until the worker owns at least one session.
 func (c *Crowd) WaitUsed(t *testing.T, worker string, sessions bool) {
 	t.Helper()
 	want := c.ResponsesFrom(worker) + 10

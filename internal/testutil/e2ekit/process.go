@@ -16,7 +16,8 @@ func (c *Cluster) CPUTime(i int) time.Duration {
 	return s.CPU
 }
 
-// MeasureCPU adds to sum the CPU time that the first replica uses until end is called.
+// MeasureCPU starts measuring the first replica's CPU time. The returned function ends the
+// measurement and adds the result to *sum.
 func (c *Cluster) MeasureCPU(sum *time.Duration) (end func()) {
 	c.T.Helper()
 	used := c.CPUTime(0)

@@ -20,8 +20,8 @@ type RawClient struct {
 	Reader *bufio.Reader
 }
 
-// Dial connects to addr, using TLS if secure is not nil. The connection is closed when the test
-// ends.
+// Dial connects to addr, using TLS if a TLS configuration is given. The connection is closed when
+// the test ends.
 func Dial(t testing.TB, addr string, secure *tls.Config) *RawClient {
 	t.Helper()
 	p, err := TryDial(addr, secure)
@@ -87,7 +87,7 @@ func DialMany(t testing.TB, k int, addr string, secure *tls.Config) RawClients {
 }
 
 // Do sends the request n times, using all connections concurrently, and checks that each response
-// body has want bytes. It returns the elapsed time.
+// body has the wanted length. It returns the elapsed time.
 func (all RawClients) Do(t testing.TB, n int, request []byte, want int64) (took time.Duration) {
 	t.Helper()
 	began := time.Now()

@@ -35,8 +35,8 @@ type RawWorker struct {
 	Body          []byte         // the data from which response bodies are built
 	Started       time.Time      // the zero point of Clock
 	BytesReceived atomic.Int64   // request body bytes
-	Held          atomic.Int64   // requests currently being held
-	Disconnected  chan time.Time // receives the time at which a held request's connection was closed
+	Held          atomic.Int64   // "hold" and "half" requests that are currently waiting
+	Disconnected  chan time.Time // receives the time whenever such a request's connection is closed
 
 	listener net.Listener
 	stop     context.CancelFunc
@@ -137,7 +137,8 @@ func (o *RawWorker) serveConn(conn net.Conn) {
 	}
 }
 
-// readHeader reads the request line and headers without validating them, which other tests do.
+// readHeader reads the request line and headers. It does not validate them, because other tests
+// cover that.
 func (k *rawRequest) readHeader() error {
 	line, err := k.in.ReadSlice('\n')
 	if err != nil {

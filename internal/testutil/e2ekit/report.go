@@ -17,9 +17,9 @@ func (r *Report) Add(what, format string, args ...any) {
 	r.rows = append(r.rows, [2]string{what, fmt.Sprintf(format, args...)})
 }
 
-// AddStats adds a row for the clients' results and fails the test if any request failed. Truncated
-// responses and POSTs without a response, which cannot be retried, are tolerated only if killed is
-// true.
+// AddStats adds a row for the clients' results and fails the test if any request failed. If the
+// killed argument is true, because the test killed a process, it tolerates truncated responses and
+// POSTs without a response, which cannot be retried.
 func (r *Report) AddStats(what string, a CrowdStats, killed bool) {
 	r.T.Helper()
 	r.Add(what, "%s", a)

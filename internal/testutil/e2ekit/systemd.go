@@ -24,7 +24,8 @@ type ServiceManager struct {
 	Notifications chan string
 }
 
-// NewServiceManager listens on the TCP addresses and on the notification socket notify.
+// NewServiceManager listens on the given TCP addresses, and for sd_notify messages on the Unix
+// socket named by the notify argument.
 func NewServiceManager(t testing.TB, notify string, addresses ...string) *ServiceManager {
 	t.Helper()
 	s := &ServiceManager{t: t, NotifySocket: notify, Notifications: make(chan string, 10_000)}

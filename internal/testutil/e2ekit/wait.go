@@ -18,7 +18,8 @@ func TimeoutContext() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.Background(), Timeout)
 }
 
-// WaitFor polls check until it returns nil. After limit, it fails the test with check's last error.
+// WaitFor polls check() until it returns nil. If that takes longer than the limit, it fails the
+// test with the last error.
 func WaitFor(t testing.TB, limit time.Duration, what string, check func() error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), limit)

@@ -9,7 +9,7 @@ import (
 	"github.com/quorate/quorate/internal/localcluster"
 )
 
-// The size of a Fleet.
+// A Fleet has FleetPairs pairs of workers, and each worker has FleetContexts contexts.
 const (
 	FleetPairs    = 500 // the two workers of a pair serve the same applications
 	FleetContexts = 50
@@ -19,7 +19,7 @@ const (
 // them. Workers 2p and 2p+1 form pair p.
 type Fleet struct {
 	*Cluster
-	address []string         // by worker number
+	address []string         // each worker's address, indexed by worker number
 	spare   []int            // unused ports for workers that move
 	serve   map[string][]int // the workers that may receive the requests for each path
 }
@@ -93,7 +93,8 @@ func (m *Fleet) runConcurrently(orders []func() error) {
 	group.Wait()
 }
 
-// Change changes the registration of every fourth pair, through the replica via.
+// Change changes the registration of every fourth pair of workers, starting with the pair numbered
+// round. It sends the changes through the given replica.
 func (m *Fleet) Change(round int, via *localcluster.Replica) {
 	m.T.Helper()
 	var orders []func() error
@@ -107,7 +108,7 @@ func (m *Fleet) Change(round int, via *localcluster.Replica) {
 			orders = append(orders, func() error {
 				ctx, cancel := TimeoutContext()
 				defer cancel()
-				return localcluster.Wait(ctx, "the hold", func() error { // a busy host can briefly leave the cluster without a leader
+				return localcluster.Wait(ctx, "the hold", func() error { // retry: a busy host can briefly leave the cluster without a leader
 					return via.Order(ctx, "POST", "/api/v1/workers/"+fleetWorkerName(a)+"/hold", "{}")
 				})
 			})
@@ -138,7 +139,7 @@ func (m *Fleet) Verify(addr string, round int) (asked, wrong, lost int) {
 	m.T.Helper()
 	var mu sync.Mutex
 	var orders []func() error
-	for _, part := range []int{round, 3} { // part 3 never changes
+	for _, part := range []int{round, 3} { // also check pairs 3, 7, 11 and so on, which no round changes
 		for pair := part; pair < FleetPairs; pair += 4 {
 			for _, n := range []int{0, FleetContexts, FleetContexts - 1} {
 				path := fleetPath(pair, n)
@@ -160,7 +161,7 @@ func (m *Fleet) Verify(addr string, round int) (asked, wrong, lost int) {
 						var by string
 						ctx, cancel := TimeoutContext()
 						defer cancel()
-						err := localcluster.Wait(ctx, "an answer", func() (err error) { // connecting can time out on a busy host
+						err := localcluster.Wait(ctx, "an answer", func() (err error) { // retry: connecting can time out on a busy host
 							status, by, err = Get(addr, path+"/", cookie)
 							return err
 						})

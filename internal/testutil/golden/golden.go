@@ -53,7 +53,8 @@ func File(t testing.TB, file, got string) {
 	}
 }
 
-// Section compares got with the part of a page between the line begin and the next "<!-- end -->".
+// Section compares got with the part of a documentation page between the given begin marker line
+// and the next "<!-- end -->".
 func Section(t testing.TB, page, begin, got string) {
 	t.Helper()
 	const end = "<!-- end -->\n"

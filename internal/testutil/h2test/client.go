@@ -31,7 +31,7 @@ type Client struct {
 	IgnorePings        bool            // do not acknowledge PING frames
 	Settings           []http2.Setting // the server's settings
 	SettingsAcks       int
-	ConnWindowIncrease uint32         // the sum of the connection's WINDOW_UPDATE frames
+	ConnWindowIncrease uint32         // sum of the connection-level WINDOW_UPDATE increments received
 	Sent               map[uint32]int // bytes passed to SendWithinWindow, by stream
 	GoAway             *http2.GoAwayFrame
 	Err                error // the error that ended ReadLoop
@@ -78,7 +78,7 @@ func (c *Client) ReadLoop() {
 		}
 		if reply {
 			c.WriteMu.Lock()
-			c.acknowledge(f) // after a write error, the next read also fails
+			c.acknowledge(f) // ignore a write error, because the next read also fails
 			c.WriteMu.Unlock()
 		}
 	}
@@ -126,8 +126,8 @@ func (c *Client) Stream(id uint32) *Response {
 	return c.streams[id]
 }
 
-// Await blocks until condition, which is called with c.Mu held, returns true or the connection
-// ends. It reports whether the condition was met.
+// Await blocks until condition() returns true or the connection closes, and reports whether the
+// condition was met. It calls condition() with c.Mu held.
 func (c *Client) Await(condition func() bool) bool {
 	c.Mu.Lock()
 	defer c.Mu.Unlock()
@@ -214,7 +214,8 @@ func (c *Client) SendWithinWindow(id uint32, data string) error {
 	return c.SendData(id, false, data)
 }
 
-// BlockedFor reports whether the window of stream id stays too small for a full DATA frame for d.
+// BlockedFor reports whether the send window of the given stream stays too small for a full DATA
+// frame throughout the duration d.
 func (c *Client) BlockedFor(id uint32, d time.Duration) bool {
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(time.Millisecond) {
 		c.Mu.Lock()

@@ -22,7 +22,7 @@ import (
 type Conn struct {
 	net.Conn
 	*http2.Framer
-	block   bytes.Buffer // the output of encoder
+	block   bytes.Buffer // the header block that the encoder field writes to
 	encoder *hpack.Encoder
 	opened  uint32 // the number of streams that Open has started
 }
@@ -55,7 +55,7 @@ func Handshake(conn net.Conn, settings ...http2.Setting) (*Conn, error) {
 func (c *Conn) Encode(lines ...string) []byte {
 	c.block.Reset()
 	for _, line := range lines {
-		colon := strings.Index(line[1:], ":") + 1 // a pseudo-header also starts with a colon
+		colon := strings.Index(line[1:], ":") + 1 // skip the leading colon of a pseudo-header
 		c.encoder.WriteField(hpack.HeaderField{Name: line[:colon], Value: strings.TrimPrefix(line[colon+1:], " ")})
 	}
 	return c.block.Bytes()
@@ -78,9 +78,10 @@ func (c *Conn) Open(endStream bool, method, path string, fields ...string) (id u
 	return id, c.WriteFields(id, endStream, RequestFields(method, path, fields...)...)
 }
 
-// ReadResponse records the frames of stream id in r until the response is complete or enough, which
-// can be nil, returns true. It discards the frames of other streams, acknowledges SETTINGS and PING
-// frames, and replenishes the flow-control windows. A reset of the stream is an error.
+// ReadResponse records the frames of the given stream in r until the response is complete or the
+// optional enough() callback returns true. It discards the frames of other streams, acknowledges
+// SETTINGS and PING frames, and replenishes the flow-control windows. A reset of the stream is an
+// error.
 func (c *Conn) ReadResponse(id uint32, r *Response, enough func() bool) error {
 	for !r.Complete && (enough == nil || !enough()) {
 		f, err := c.ReadFrame()

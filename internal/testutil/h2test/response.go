@@ -27,7 +27,7 @@ func (r *Response) record(f http2.Frame) {
 		r.Body += string(f.Data())
 		r.Complete = f.StreamEnded()
 	case *http2.RSTStreamFrame:
-		if !r.WasReset { // further resets only reject frames that were already in flight
+		if !r.WasReset { // keep the first code; later resets only reject frames that were in flight
 			r.ResetCode, r.WasReset = f.ErrCode, true
 		}
 	}

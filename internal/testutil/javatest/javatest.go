@@ -41,8 +41,8 @@ func Maven(t testing.TB, dir string) {
 	}
 }
 
-// Build packages a copy of the Maven project in the directory source, after applying changes, which
-// are pairs of old and new text. It returns the class path: the project's jar and those in
+// Build copies the Maven project from the source directory, applies the changes (pairs of old and
+// new text) and packages it. It returns the class path: the project's jar and the jars in
 // target/lib.
 func Build(t testing.TB, source string, changes ...string) (classes string) {
 	t.Helper()
@@ -72,10 +72,10 @@ type Program struct {
 	in     io.WriteCloser
 	lines  chan string // standard output; closed when the program exits
 	ended  chan struct{}
-	stderr bytes.Buffer // safe to read once ended is closed
+	stderr bytes.Buffer // safe to read once the ended channel is closed
 }
 
-// Start runs the class main with the given JVM options until the test ends.
+// Start runs the given main class with the given JVM options until the test ends.
 func Start(t testing.TB, classes string, options []string, main string, args ...string) *Program {
 	t.Helper()
 	p := &Program{t: t, name: strings.Join(append([]string{main}, args...), " "), lines: make(chan string, 16), ended: make(chan struct{})}
@@ -116,7 +116,8 @@ func Start(t testing.TB, classes string, options []string, main string, args ...
 	return p
 }
 
-// Expect waits for the next line, which must start with word, and returns its remaining words.
+// Expect waits for the program's next output line, which must start with the given word, and
+// returns the remaining words.
 func (p *Program) Expect(word string) []string {
 	p.t.Helper()
 	select {

@@ -11,8 +11,9 @@ import (
 
 const childVariable = "QUORATE_MOUNT_TEST"
 
-// Run runs the calling top-level test again in new user and mount namespaces, and calls test there with
-// the root of an empty tmpfs. It skips the test if the system does not permit that.
+// Run re-executes the calling top-level test in new user and mount namespaces, where it passes the
+// root of an empty tmpfs to the callback. It skips the test if the system does not permit these
+// namespaces.
 func Run(t *testing.T, test func(dir string)) {
 	if os.Getenv(childVariable) == t.Name() {
 		dir := t.TempDir()

@@ -45,8 +45,8 @@ func layer(pkg string) int {
 	return 3
 }
 
-// importViolation returns the rule that forbids pkg to import imported, or "" if the import is allowed.
-// pkg is relative to the module, and imported is a full import path.
+// importViolation returns the rule that an import violates, or "" if the import is allowed. The
+// importing package, pkg, is relative to the module; the imported package is a full import path.
 func importViolation(pkg, imported string) string {
 	for lib, o := range restrictedLibraries {
 		if (imported == lib || strings.HasPrefix(imported, lib+"/")) && pkg != o.owner && !strings.HasPrefix(pkg, o.owner+"/internal/") {

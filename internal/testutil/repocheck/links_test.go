@@ -109,9 +109,9 @@ type reference struct {
 	line int
 }
 
-// pagePattern matches the name of a Markdown page, with optional directories. It also matches what
-// is not a citation, so that the caller can skip it: URLs, quoted file names, and names with a
-// wildcard or a fmt verb.
+// pagePattern matches the name of a Markdown page, with optional directories. It also matches URLs,
+// quoted file names, and names with a wildcard or a fmt verb, so that the caller can recognize and
+// skip these non-citations.
 var pagePattern = regexp.MustCompile(`https?://\S*|"[\w-]+\.md"|/?([\w.*%-]+/)*[\w*%-][\w.*%-]*\.md\b`)
 
 // installedDocDir is where the packages install README.md and the docs directory.

@@ -22,7 +22,7 @@ type Certificate struct {
 	TLS tls.Certificate // Leaf is always set
 }
 
-// New generates a self-signed certificate that can act as a CA. names are host names and IP
+// New generates a self-signed certificate that can act as a CA. The arguments are host names and IP
 // addresses; the first is also the common name.
 func New(names ...string) Certificate { return create(nil, time.Now().Add(24*time.Hour), names) }
 
@@ -31,7 +31,7 @@ func (ca Certificate) Issue(names ...string) Certificate {
 	return ca.IssueUntil(time.Now().Add(24*time.Hour), names...)
 }
 
-// IssueUntil is like Issue, but the certificate expires at end.
+// IssueUntil is like Issue, but the certificate expires at the given time.
 func (ca Certificate) IssueUntil(end time.Time, names ...string) Certificate {
 	return create(&ca, end, names)
 }

@@ -10,8 +10,8 @@ import (
 // Timeout is how long Eventually waits. It is generous, because tests must pass on a busy host.
 const Timeout = 30 * time.Second
 
-// Eventually polls condition until it returns true, and fails the test if that takes longer than
-// Timeout. what describes the condition in the failure message.
+// Eventually polls condition() until it returns true, and fails the test if that takes longer than
+// Timeout. The what argument describes the condition in the failure message.
 func Eventually(t testing.TB, what string, condition func() bool) {
 	t.Helper()
 	EventuallyWithin(t, Timeout, what, condition)
