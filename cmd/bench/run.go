@@ -161,7 +161,8 @@ func (b *bench) measureRound(ctx context.Context, s series, sc *scenario, r *pro
 		if b.short {
 			j.Hold, j.Idle = 5*time.Second, 2000
 		}
-		j.Idle = min(j.Idle, r.setup.Connections-500) // stay below the proxy's connection limit
+		// Stay within the open file limit. A proxy may need two descriptors per connection.
+		j.Idle = min(j.Idle, r.setup.Connections-500)
 	}
 	profiled := b.profiles.startProfile(ctx, sc, r, j.Measure)
 	res := b.runJob(ctx, j, s.load)
