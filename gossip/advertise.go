@@ -26,8 +26,9 @@ func AdvertiseHost(bind, advertise string, seeds []string) (string, error) {
 	return host, err
 }
 
-// chooseHost implements AdvertiseHost. guessed is true if it fell back to the last option. A later
-// call may then return a better address, once DNS or the network is up, or merely a different one.
+// chooseHost implements AdvertiseHost. The guessed result is true if it fell back to this host's
+// first private address. A later call may then return a better address, once DNS or the network is
+// up, or merely a different one.
 func chooseHost(ctx context.Context, bind, advertise string, seeds []string) (_ string, guessed bool, _ error) {
 	host := advertise
 	if host == "" {
@@ -103,10 +104,10 @@ func bestLocalAddr() netip.Addr {
 	return best
 }
 
-// shouldAdoptGuess reports whether a guessed address should replace the advertised address told.
-// The advertised address is kept as long as this host has it, because a new container network can
-// change the guess. Loopback is never adopted, because it is all that remains while the network
-// restarts.
+// shouldAdoptGuess reports whether a guessed address should replace the currently advertised
+// address (the told argument). The advertised address is kept as long as this host has it, because
+// a new container network can change the guess. A loopback address is never adopted, because it is
+// the only address left while the network restarts.
 func shouldAdoptGuess(told, guess netip.Addr) bool {
 	return !guess.IsLoopback() && (told.IsLoopback() || !isLocalAddr(told))
 }
@@ -152,8 +153,8 @@ func resolveOne(ctx context.Context, host string) (netip.Addr, error) {
 	return ips[0], nil
 }
 
-// recheckAddress determines the address to advertise again, and reports whether it differs from
-// told. It may block on DNS.
+// recheckAddress determines the address to advertise again, and reports whether it differs from the
+// currently advertised address (the told argument). It may block on DNS.
 func (c *Config) recheckAddress(ctx context.Context, told netip.Addr) (host string, ip netip.Addr, moved bool) {
 	host, guessed, err := chooseHost(ctx, c.Bind, c.Advertise, c.Join)
 	if err != nil {

@@ -52,15 +52,15 @@ type Config struct {
 	Moved func(host string)
 
 	Join         []string       // seeds as host:port; resolved at each attempt, and every address is tried
-	Keys         [][]byte       // 32 bytes each; the first encrypts, all are accepted; none: no encryption
-	AllowedCIDRs []netip.Prefix // networks from which packets and streams are accepted; none: all
+	Keys         [][]byte       // 32-byte keys; the first encrypts, any can decrypt; empty disables encryption
+	AllowedCIDRs []netip.Prefix // networks from which packets and streams are accepted; empty allows all
 
 	Network Network // default: TCP and UDP
 
 	Log *slog.Logger // default: discard
 
-	probeInterval        time.Duration // between failure detection probes; default 1 s
-	addressCheckInterval time.Duration // between checks of the local address; default 5 s
+	probeInterval        time.Duration // interval between failure detection probes; default 1 s
+	addressCheckInterval time.Duration // interval between checks of the local address; default 5 s
 	// checkAddress replaces recheckAddress in tests.
 	checkAddress func(ctx context.Context, told netip.Addr) (host string, ip netip.Addr, moved bool)
 }
@@ -85,7 +85,7 @@ type Gossip struct {
 	ring      *memberlist.Keyring    // nil without encryption
 	meta      atomic.Pointer[[]byte] // the encoded nodeMeta of this replica
 
-	listMu syncutil.Mutex         // serializes Update and Leave with the shutdown of list
+	listMu syncutil.Mutex         // keeps Update and Leave from running while the memberlist shuts down
 	list   *memberlist.Memberlist // nil unless Run is running
 
 	mu      sync.Mutex        // never held while calling memberlist
@@ -149,7 +149,7 @@ func Open(c Config) (*Gossip, error) {
 		}
 	}
 	ip, err := resolveOne(context.Background(), c.Host)
-	if err != nil { // serve traffic until DNS becomes available
+	if err != nil { // use a provisional address, so that a DNS outage does not prevent startup
 		ip = bestLocalAddr()
 		c.Log.Warn("own address not known yet", "host", c.Host, "error", err, "meanwhile", ip)
 	}
@@ -188,8 +188,8 @@ func (g *Gossip) Run(ctx context.Context) error {
 }
 
 // runMemberlist runs one memberlist instance until ctx is done or the advertised address changes,
-// which memberlist supports only through a restart. known is true if it stopped because the peers
-// still know this replica under an old address.
+// because memberlist must be restarted to change its address. The boolean result is true if the
+// instance stopped because the peers still know this replica under an old address.
 func (g *Gossip) runMemberlist(ctx context.Context) (known bool, err error) {
 	ctx, end := context.WithCancel(ctx)
 	defer end()
@@ -241,8 +241,8 @@ func (g *Gossip) runMemberlist(ctx context.Context) (known bool, err error) {
 	return old.Load(), nil
 }
 
-// watchAddress polls the address to advertise. When it changes, watchAddress switches to it, calls
-// moved and returns.
+// watchAddress polls the address to advertise. When the address changes, watchAddress switches to
+// the new one, calls the moved callback and returns.
 func (g *Gossip) watchAddress(ctx context.Context, moved func()) {
 	for syncutil.Sleep(ctx, g.cfg.addressCheckInterval) == nil {
 		told := g.transport.advertisedAddr().Addr()

@@ -184,7 +184,8 @@ func TestAnotherSecretNeverJoins(t *testing.T) {
 }
 
 func TestSecretsRotate(t *testing.T) {
-	// a already encrypts with the new key, which b only accepts. They must still communicate.
+	// Replica a already encrypts with the new key, while replica b still encrypts with the old one.
+	// Both accept both keys, so they can communicate.
 	a := openMember(t, "a", func(c *Config) { c.Keys = [][]byte{key(2), key(1)} })
 	b := openMember(t, "b", func(c *Config) { c.Keys = [][]byte{key(1), key(2)}; c.Join = []string{a.Addr()} })
 	start(t, a)
@@ -200,7 +201,7 @@ func TestReturnOnAnotherPort(t *testing.T) {
 	b := openMember(t, "b", withSeeds(a.Addr()))
 	kill := start(t, b)
 	testenv.Eventually(t, "a sees b", seesMembers(a, "a", "b"))
-	kill() // no Leave: as after kill -9
+	kill() // stop without calling Leave, to simulate kill -9
 	again := openMember(t, "b", withSeeds(a.Addr()))
 	if again.Addr() == b.Addr() {
 		t.Skip("the kernel gave the same port again")
@@ -211,7 +212,8 @@ func TestReturnOnAnotherPort(t *testing.T) {
 
 func TestLeaveIsPropagatedImmediately(t *testing.T) {
 	testenv.SkipIfShort(t)
-	// Probes are so infrequent that only the leave message can remove b in time.
+	// Probes are so infrequent that only the leave message can remove replica b before the test
+	// times out.
 	slow := func(c *Config) { c.probeInterval = time.Minute }
 	a := openMember(t, "a", slow)
 	b := openMember(t, "b", func(c *Config) { slow(c); c.Join = []string{a.Addr()} })

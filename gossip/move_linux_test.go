@@ -21,7 +21,7 @@ func TestAddressChangeIsPropagated(t *testing.T) {
 		c.Bind, c.Advertise, c.Join = "0.0.0.0:0", "127.0.0.1", []string{b.Addr()}
 		c.addressCheckInterval = 20 * time.Millisecond
 		c.checkAddress = func(_ context.Context, now netip.Addr) (string, netip.Addr, bool) {
-			next := netip.MustParseAddr("127.0.0.2") // Linux has all of 127.0.0.0/8
+			next := netip.MustParseAddr("127.0.0.2") // on Linux, every address in 127.0.0.0/8 is local
 			return "lb-a", next, moved.Load() && now != next
 		}
 		c.Moved = func(host string) { told.Store(host) }

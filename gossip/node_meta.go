@@ -5,7 +5,8 @@ import (
 	"fmt"
 )
 
-// maxMetaSize is memberlist's limit for node metadata. It panics if the limit is exceeded.
+// maxMetaSize is memberlist's size limit for node metadata, in bytes. Larger metadata makes
+// memberlist panic.
 const maxMetaSize = 512
 
 // nodeMeta is the metadata that a replica gossips about itself. Its encoding is:

@@ -62,7 +62,7 @@ func FuzzDecode(f *testing.F) {
 		}
 		again, err := r.encode()
 		if err != nil {
-			return // exceeds the limit for encoding
+			return // the decoded metadata is too large to be encoded again
 		}
 		if got, err := decodeNodeMeta(again); err != nil || got != r {
 			t.Fatalf("%+v came back as %+v, %v", r, got, err)

@@ -43,7 +43,7 @@ type seed struct {
 // A SilentSeed is an entry of Config.Join that could not be joined.
 type SilentSeed struct {
 	Addr string // as in Config.Join
-	Why  string // for example "connection refused"
+	Why  string // cause of the failure, for example "connection refused"
 }
 
 // failedSeeds returns the seeds whose last join attempt failed.
@@ -120,8 +120,8 @@ func (s *seedJoiner) joinSeed(ctx context.Context, list *memberlist.Memberlist, 
 			continue
 		}
 		if _, err := list.Join([]string{addr}); err != nil {
-			// memberlist reports causes only as text. This one means that the seed responded with a
-			// different key.
+			// memberlist has no typed errors, so match the message. It means that the seed
+			// responded with a different encryption key.
 			if strings.Contains(err.Error(), "no installed keys could decrypt") {
 				err = errSecret
 			}

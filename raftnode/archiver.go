@@ -52,8 +52,8 @@ func (h *archiver) onSpaceFreed() { h.onRestore(h.r.fsm.Committed()) }
 // onRestore records that a snapshot replaced a range of entries.
 func (h *archiver) onRestore(a Applied) { h.Jump(a.Index, a.Term, a.State) }
 
-// onEntriesReplaced is called when the leader overwrites this replica's log, starting at index
-// from. Normally the overwritten entries are uncommitted. If one was committed, an acknowledged
+// onEntriesReplaced is called when the leader overwrites this replica's log, starting at the given
+// index. Normally the overwritten entries are uncommitted. If one was committed, an acknowledged
 // write has been lost; see docs/decisions/0058-undone.md. Raft never applies an index twice in one
 // process, so the replica must then restart to rebuild its state.
 func (r *Replica) onEntriesReplaced(from uint64) {

@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
-// wholeHistory returns the hashes of r's archive by index. It returns an error if there is a gap, or if the
-// archive does not end at index to.
+// wholeHistory returns the state hashes in r's archive, by index. It returns an error if there is a
+// gap, or if the archive does not end at the given index.
 func wholeHistory(r *testReplica, to uint64) (map[uint64]fsm.Hash, error) {
 	a, err := archive.OpenReader(r.cfg.Dir)
 	if err != nil {

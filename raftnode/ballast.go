@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	ballastSize  = 16 << 20 // the step by which bbolt grows its file
+	ballastSize  = 16 << 20 // matches the increment by which bbolt grows its file
 	minFreeBytes = 4 << 20  // with less free space, the disk is considered full
 )
 
@@ -57,8 +57,8 @@ func (b *ballast) releaseSpace(free uint64) {
 	_ = os.Remove(b.path())
 }
 
-// monitorFreeSpace polls the free disk space until ctx is done. unwritten returns the current write
-// error of the Raft log, if any.
+// monitorFreeSpace polls the free disk space until ctx is done. The unwritten callback returns the
+// current write error of the Raft log, if any.
 func (b *ballast) monitorFreeSpace(ctx context.Context, unwritten func() error) {
 	for {
 		if free, err := fsutil.Free(b.dir); err == nil {
@@ -71,8 +71,8 @@ func (b *ballast) monitorFreeSpace(ctx context.Context, unwritten func() error) 
 	}
 }
 
-// adjustToFreeSpace deletes or recreates the ballast. free is the free space in bytes, and refused
-// is true if a write has failed for lack of space.
+// adjustToFreeSpace deletes or recreates the ballast, given the free space in bytes. The refused
+// argument is true if a write has failed for lack of space.
 func (b *ballast) adjustToFreeSpace(free uint64, refused bool) {
 	info, err := os.Stat(b.path())
 	there := err == nil && info.Size() == ballastSize

@@ -25,7 +25,7 @@ type bareCluster struct {
 	t       *testing.T
 	dir     string
 	trail   uint64
-	members []*bareMember // including stopped members
+	members []*bareMember // all members, including stopped ones
 	apart   string        // ID of the partitioned member
 	port    int           // last port given to a worker
 	led     string        // ID and term of the leader whose barrier has completed
@@ -66,7 +66,7 @@ func (w recordingFSM) Restore(r io.ReadCloser) error       { return w.machine.Re
 
 // newBareCluster starts voters with the given IDs. The first one bootstraps the cluster.
 func newBareCluster(t *testing.T, trail uint64, ids ...string) *bareCluster {
-	c := &bareCluster{t: t, dir: t.TempDir(), trail: trail} // removed after the members are stopped
+	c := &bareCluster{t: t, dir: t.TempDir(), trail: trail} // TempDir comes before Cleanup, so that it is removed after the members stop
 	t.Cleanup(func() { c.stop(c.members...) })
 	var voters raft.Configuration
 	for _, id := range ids {
@@ -133,8 +133,8 @@ func (c *bareCluster) start(m *bareMember) {
 	}
 }
 
-// guardedTransport passes incoming RPCs through a followerGuard, as votingTransport does. Outgoing RPCs
-// are those of the unmodified library.
+// guardedTransport passes incoming RPCs through a followerGuard, as votingTransport does. Outgoing
+// RPCs are sent exactly as hashicorp/raft builds them.
 type guardedTransport struct {
 	peerTransport
 	requests chan raft.RPC
@@ -143,7 +143,7 @@ type guardedTransport struct {
 func (t guardedTransport) Consumer() <-chan raft.RPC { return t.requests }
 
 func (guardedTransport) AppendEntriesPipeline(raft.ServerID, raft.ServerAddress) (raft.AppendPipeline, error) {
-	return nil, raft.ErrPipelineReplicationNotSupported // as in a Replica
+	return nil, raft.ErrPipelineReplicationNotSupported // a real Replica does not pipeline either
 }
 
 // rpcInterceptor has the type of Config.RaftRPCs.
@@ -345,7 +345,7 @@ func (c *bareCluster) diverge(n int) *bareMember {
 		before, _ := old.store.LastIndex()
 		c.partition(old)
 		var all sync.WaitGroup
-		for i := range n { // concurrently, because its lease expires soon
+		for i := range n { // append concurrently, because the partitioned leader soon steps down
 			entry := c.entry(fsm.JVMRoute(fmt.Sprintf("never-%d", i)))
 			all.Go(func() {
 				if old.raft.Apply(entry, time.Second).Error() == nil {

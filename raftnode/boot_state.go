@@ -86,8 +86,8 @@ func loadBootState(s *logstore.Store) (bootState, error) {
 	return b, nil
 }
 
-// replayLog applies the entries up to index last. Decoding an entry takes about as long as applying
-// it, so the two steps run concurrently.
+// replayLog applies the entries up to and including the given index. Decoding an entry takes about
+// as long as applying it, so the two steps run concurrently.
 func (b *bootState) replayLog(s *logstore.Store, last uint64) error {
 	const chunk = 256
 	type command struct {

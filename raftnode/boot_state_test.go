@@ -94,8 +94,8 @@ func servers(m *bareMember) []string {
 	return all
 }
 
-// A replica that restarts alone routes by its entire log, although Raft cannot tell which entries
-// are committed.
+// A replica that restarts alone routes traffic using every entry in its log, although Raft cannot
+// tell which entries are committed.
 func TestBootStateAlone(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
@@ -159,7 +159,7 @@ func TestUncommittedBootStateIsReplaced(t *testing.T) {
 			}
 
 			old.must = acked
-			trio.start(old) // still partitioned
+			trio.start(old) // the old leader restarts while it is still partitioned
 			if n := countMissing(old.machine.State().State, acked); n != 0 {
 				t.Errorf("%d acknowledged workers missing in the boot state", n)
 			}

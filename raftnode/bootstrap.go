@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	bootstrapInterval  = 200 * time.Millisecond // between bootstrap attempts
-	waitingLogInterval = 10 * time.Second       // between "waiting for replicas" log messages
+	bootstrapInterval  = 200 * time.Millisecond // interval between bootstrap attempts
+	waitingLogInterval = 10 * time.Second       // interval between "waiting for replicas" log messages
 )
 
 // A bootstrapper brings a replica with an empty log into a cluster. It runs until Raft has a
@@ -137,9 +137,10 @@ func errorText(err error) string {
 	return err.Error()
 }
 
-// selectCandidates returns the lowest bootstrap_expect IDs, in order, among the reachable replicas
-// that have no cluster, no promise and the same bootstrap_expect. It also returns the total number
-// of such replicas. The list is nil if there are too few.
+// selectCandidates chooses the replicas that will form the cluster. A replica is eligible if it is
+// reachable and has no cluster, no promise and the same bootstrap_expect setting. The results are
+// the lowest bootstrap_expect eligible IDs, sorted (nil if there are too few), and the number of
+// eligible replicas.
 func (f *bootstrapper) selectCandidates(now time.Time) ([]string, int) {
 	expect := f.r.cfg.BootstrapExpect
 	all := []string{f.r.id}
@@ -260,8 +261,8 @@ func (f *bootstrapper) dropObsoletePromise(now time.Time) {
 	}
 }
 
-// handlePromise handles a request to form a cluster with the replica from. A replica makes at most
-// one promise, and only while its log is empty. Repeating the same request succeeds.
+// handlePromise handles another replica's request to form a cluster with it. A replica makes at
+// most one promise, and only while its log is empty. Repeating the same request succeeds.
 func (f *bootstrapper) handlePromise(from string, p Promise) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()

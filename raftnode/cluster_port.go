@@ -97,7 +97,7 @@ func (r *Replica) effectiveClusterID() string {
 func (r *Replica) admitPeer(h transport.Hello) error {
 	mine := r.dataDir.identity().ClusterID
 	switch {
-	case r.fsm.Committed().State.Barred(h.ID): // the boot state may contain uncommitted bans
+	case r.fsm.Committed().State.Barred(h.ID): // check the committed state, because the boot state may contain uncommitted bans
 		return fmt.Errorf("%w: delete its data directory to rejoin", ErrRemoved)
 	case h.Name == r.cfg.Name && h.ClusterID == "" && (mine != "" || r.id < h.ID):
 		return fmt.Errorf("replica.name: %s is %w (%s)", h.Name, ErrNameTaken, r.Address())
@@ -105,8 +105,8 @@ func (r *Replica) admitPeer(h transport.Hello) error {
 	return nil
 }
 
-// advertisedAddress returns advertise, completed from the listen address if it is empty or has no
-// port.
+// advertisedAddress returns the host:port to advertise. If the configured value is empty or has no
+// port, the missing parts come from the listen address.
 func advertisedAddress(listening, advertise string) string {
 	if advertise == "" {
 		return listening

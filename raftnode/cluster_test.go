@@ -245,8 +245,8 @@ func mustPropose(t testing.TB, r *testReplica, cmd fsm.Command) (fsm.Result, uin
 	}
 }
 
-// retryWhileNoLeader calls do until it no longer returns ErrNoLeader. On a busy host, an election
-// can take longer than maxLeaderWait.
+// retryWhileNoLeader calls the function until it no longer returns ErrNoLeader. On a busy host, an
+// election can take longer than maxLeaderWait.
 func retryWhileNoLeader[T any](do func() (T, error)) (v T, err error) {
 	for end := time.Now().Add(testTimeout); ; {
 		if v, err = do(); !errors.Is(err, ErrNoLeader) || time.Now().After(end) {
@@ -263,7 +263,8 @@ func (r *testReplica) Transfer(ctx context.Context, who string) (NewLeader, erro
 	return retryWhileNoLeader(func() (NewLeader, error) { return r.Replica.Transfer(ctx, who) })
 }
 
-// countApplied returns the number of entries with a command op that r has applied since it started.
+// countApplied counts the entries with a command of the given operation that r has applied since it
+// started.
 func (r *testReplica) countApplied(op fsm.Op) int {
 	r.mu.Lock()
 	defer r.mu.Unlock()

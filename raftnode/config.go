@@ -69,7 +69,7 @@ type Config struct {
 	// Optional hooks through which simulations inject network and disk faults.
 	Network   Network                                                // network of the cluster port; default TCP
 	LogWrites func(kind LogWrite, write func() error) error          // wraps each write to the Raft log
-	RaftRPCs  func(kind RPCKind, to string, send func() error) error // wraps each outgoing Raft RPC; to is a replica ID
+	RaftRPCs  func(kind RPCKind, to string, send func() error) error // wraps each outgoing Raft RPC; the string is the target replica's ID
 
 	// Only tests set these.
 	patience    membership.Patience             // delays before the leader changes the membership

@@ -85,7 +85,7 @@ func (r *Replica) watchDisk(ctx context.Context) {
 			r.log.Info("disk works again")
 		}
 		since, writing := r.store.Writing()
-		hangs := min(time.Since(since), r.pauses.awakeFor()) // time in which the process was paused is not the disk's fault
+		hangs := min(time.Since(since), r.pauses.awakeFor()) // exclude any time during which the process itself was paused
 		if !writing {
 			hangs = 0
 		}
@@ -113,9 +113,9 @@ func (r *Replica) watchDisk(ctx context.Context) {
 	}
 }
 
-// awaitShutdown returns the error that run sends on ended. It gives up on goroutines that a failing
-// disk keeps from exiting; Raft, for example, retries storing its vote indefinitely. The data
-// directory is then left as after a crash.
+// awaitShutdown waits for the result of Replica.run on the given channel. It stops waiting if a
+// failing disk keeps goroutines from exiting; Raft, for example, retries storing its vote
+// indefinitely. The data directory is then left as after a crash.
 func (r *Replica) awaitShutdown(ended <-chan error) error {
 	look := time.NewTicker(100 * time.Millisecond)
 	defer look.Stop()

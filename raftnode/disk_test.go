@@ -45,10 +45,11 @@ func TestHangingDisk(t *testing.T) {
 	equalStates(t, trio)
 }
 
-// A faultyDisk fails appends while full is set, and blocks them while hung is locked.
+// A faultyDisk simulates disk faults. Appends fail while d.full is set, and block while d.hung is
+// locked.
 type faultyDisk struct {
 	full    atomic.Bool
-	errno   syscall.Errno // error to return; default ENOSPC; set before full
+	errno   syscall.Errno // error to return (default ENOSPC); set it before setting the full flag
 	refused atomic.Int64  // number of failed writes
 	hung    sync.Mutex
 }
@@ -59,7 +60,7 @@ func (d *faultyDisk) write(kind LogWrite, write func() error) error {
 	}
 	d.hung.Lock()
 	defer d.hung.Unlock()
-	if d.full.Load() { // unsynced entries can still reach the file
+	if d.full.Load() { // write anyway, because the data of a failed write can still reach the file
 		d.refused.Add(1)
 		return errors.Join(write(), cmp.Or(d.errno, syscall.ENOSPC))
 	}
@@ -100,7 +101,7 @@ func TestBallastIsReleasedOnFullDisk(t *testing.T) {
 		{plenty, false, true},
 		{minFreeBytes, false, true},
 		{minFreeBytes - 1, true, false},
-		{ballastSize, true, false}, // space for only the ballast is not enough
+		{ballastSize, true, false}, // free space must exceed the ballast size before the ballast is recreated
 		{plenty, false, true},
 	} {
 		r.ballast.adjustToFreeSpace(step.free, false)
@@ -197,7 +198,7 @@ func TestUnreadableAtStart(t *testing.T) {
 		if err := r.Close(); err != nil {
 			t.Fatal(err)
 		}
-		if err := os.Remove(filepath.Join(conf.Dir, "raft", "log.mark")); err != nil { // so that the log is checked
+		if err := os.Remove(filepath.Join(conf.Dir, "raft", "log.mark")); err != nil { // without this file, Open checks the log
 			t.Fatal(err)
 		}
 		r, err = Open(conf)
@@ -248,7 +249,7 @@ func TestStopWhileDiskFails(t *testing.T) {
 	for _, test := range []struct {
 		name  string
 		kind  LogWrite
-		write func(fails *atomic.Bool) error // retried as long as it returns an error
+		write func(fails *atomic.Bool) error // the faulty write; Raft retries it as long as it returns an error
 	}{
 		{"votes are refused", WriteVote, func(*atomic.Bool) error { return syscall.EIO }},
 		{"a write hangs", WriteEntries, func(fails *atomic.Bool) error {

@@ -20,7 +20,8 @@ type Divergence struct {
 const firstComparedSchema = 3
 
 // A hashRequest requests the state hash at an index. Schema is the schema version of the cluster's
-// state: a binary of schema version 3 responds only if that is its own version.
+// state. It is sent because a binary that supports only up to schema 3 responds only if Schema is
+// 3.
 type hashRequest struct {
 	Index  uint64 `json:"index"`
 	Schema uint16 `json:"schema"`
@@ -64,8 +65,8 @@ func (r *Replica) majorityHashAt(index uint64) string {
 }
 
 // handleDivergence keeps this replica from spreading its incorrect state. The replica gives up
-// leadership, and Config.OnDivergence stops the rest. It continues to vote, because its log is
-// still intact.
+// leadership, and Config.OnDivergence stops the other components that use the state. The replica
+// continues to vote, because its log is still intact.
 func (r *Replica) handleDivergence(s Divergence) {
 	if !r.diverged.CompareAndSwap(nil, &s) {
 		return

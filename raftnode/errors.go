@@ -81,8 +81,8 @@ var (
 type outcome uint8
 
 const (
-	outcomeNotAccepted outcome = iota // the command is in no log
-	outcomeUnknown                    // the command may be in a log
+	outcomeNotAccepted outcome = iota // the command was not appended to any replica's log
+	outcomeUnknown                    // the command may have been appended, and may still commit
 	outcomeFinal                      // a retry would fail in the same way
 )
 
@@ -98,7 +98,8 @@ func outcomeOf(err error) outcome {
 		errors.Is(err, errRefused):
 		return outcomeFinal
 	}
-	// ErrLeadershipLost, a disk error on the leader, a broken connection or a timeout.
+	// All other errors leave the outcome unknown: ErrLeadershipLost, a disk error on the leader, a
+	// broken connection or a timeout.
 	return outcomeUnknown
 }
 

@@ -8,10 +8,10 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// expireWorkers removes workers that are permanently gone. A worker expires if, for all of
-// Config.ExpireAfter, no reachable replica could connect to it or received a STATUS from it, and
-// those replicas form a quorum. The period restarts with each new leader. Static workers never
-// expire.
+// expireWorkers removes workers that are permanently gone. A worker expires if no reachable replica
+// has connected to it or received a STATUS message from it for the whole of Config.ExpireAfter. The
+// reachable replicas must form a quorum. The period restarts with each new leader. Static workers
+// never expire.
 func (l *leadership) expireWorkers(now time.Time) {
 	after := l.r.cfg.ExpireAfter
 	if after <= 0 || now.Sub(l.expiryChecked) < min(after/4, 5*time.Second) {
@@ -63,7 +63,7 @@ func (r *Replica) workerReports(now time.Time) []Report {
 }
 
 // unreachableWorkers returns the workers that every report lists as unreachable and from which no
-// replica has received a STATUS within the duration after.
+// replica has received a STATUS message within the given duration.
 func unreachableWorkers(reports []Report, after time.Duration) []fsm.JVMRoute {
 	if len(reports) == 0 {
 		return nil

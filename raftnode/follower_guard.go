@@ -44,7 +44,7 @@ func (g followerGuard) deliverRPC(ctx context.Context, rpc raft.RPC, mainLoop ch
 // correctAppend returns the request that Raft processes in place of q.
 func (g followerGuard) correctAppend(q raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
 	clampCommitIndex(&q)
-	if len(q.Entries) > 0 { // an idle leader's requests need no lookup
+	if len(q.Entries) > 0 { // a request without entries has nothing to skip, so avoid the store lookup
 		g.skipCompacted(&q)
 	}
 	q.PrevLogTerm = g.store.TermInRaft(q.PrevLogEntry, q.PrevLogTerm)
@@ -132,7 +132,8 @@ func (g followerGuard) fastForward(ctx context.Context, q *raft.InstallSnapshotR
 	}
 	select {
 	case r := <-response:
-		// LastLog is lower if an earlier attempt stored this snapshot but failed to restore it.
+		// Also check LastLog: it is below the snapshot's index if an earlier attempt stored this
+		// snapshot but failed to restore it.
 		a, ok := r.Response.(*raft.AppendEntriesResponse)
 		return ok && r.Error == nil && a.Success && a.LastLog >= q.LastLogIndex
 	case <-ctx.Done():

@@ -15,9 +15,10 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-// A follower installs a snapshot over a longer divergent tail. The next requests to it are lost, and the
-// leader commits a command during its retry backoff. The leader then sends no entries but the new commit
-// index. No message is forged or modified.
+// A follower installs a snapshot while its log has uncommitted entries that extend past the
+// snapshot. The next requests to the follower are lost, and the leader commits a command during its
+// retry backoff. The leader then sends the new commit index without any entries. No message is
+// forged or modified.
 func TestCommitOverPlaceholders(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
@@ -28,7 +29,7 @@ func TestCommitOverPlaceholders(t *testing.T) {
 	trio.converge()
 	trio.snapshot(trio.live()...)
 
-	const losses = 8 // results in a backoff of 640 ms
+	const losses = 8 // this many lost requests make the leader back off for 640 ms
 	var installed atomic.Bool
 	var lost atomic.Int32
 	trio.intercept(func(kind RPCKind, to string, send func() error) error {
@@ -105,10 +106,11 @@ func (l *scriptedLeader) addCommands(n int) {
 	}
 }
 
-// newTerm starts a term whose leader has only the first keep entries.
+// newTerm starts a new term and truncates the leader's log to the given number of entries.
 func (l *scriptedLeader) newTerm(keep int) { l.term, l.log = l.term+1, l.log[:keep:keep] }
 
-// tryAppend sends the entries after prev up to last, and reports whether the follower accepted them.
+// tryAppend sends the entries in the range (prev, last], and reports whether the follower accepted
+// them.
 func (l *scriptedLeader) tryAppend(prev, last, commit uint64) bool {
 	l.t.Helper()
 	q := raft.AppendEntriesRequest{RPCHeader: scriptedHeader, Term: l.term, PrevLogEntry: prev, Entries: l.log[prev:last], LeaderCommitIndex: commit}
@@ -287,8 +289,8 @@ func TestLeaderSendsOnlyRealEntriesAndVerifiedCommitIndex(t *testing.T) {
 	}
 }
 
-// The store defers the term of a vote until Raft writes the candidate, which depends on the library's
-// keys and on the order of its writes.
+// The store delays writing a vote's term until Raft writes the candidate. This relies on the key
+// names and the write order of hashicorp/raft, so check that the term is still stored.
 func TestRaftStoresVoteTerm(t *testing.T) {
 	t.Parallel()
 	leader := newBareCluster(t, 1, "a").leader()

@@ -28,7 +28,7 @@ type forwarder struct {
 type forwardedProposal struct {
 	ctx      context.Context
 	request  proposeRequest  // Budget is filled in when the batch is built
-	response proposeResponse // response and err are set before done is closed
+	response proposeResponse // the response and err fields are valid once the done channel is closed
 	err      error
 	done     chan struct{}
 }
@@ -71,7 +71,7 @@ func (o *forwarder) run(ctx context.Context) {
 	}
 }
 
-// collectBatch returns first and the proposals queued after it, omitting those whose callers have
+// collectBatch returns the given proposal and those queued after it, omitting any whose caller has
 // stopped waiting.
 func (o *forwarder) collectBatch(first *forwardedProposal) (all []*forwardedProposal) {
 	size := 0

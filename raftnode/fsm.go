@@ -82,7 +82,7 @@ type raftFSM struct {
 	}
 	done    uint64 // last index whose callbacks have returned
 	waiters []waiter
-	failure error // copy of broken for WaitIndex
+	failure error // copy of m.broken that WaitIndex can read without applyMu
 }
 
 type waiter struct {
@@ -210,7 +210,8 @@ func decodeLog(l *raft.Log) (fsm.Entry, error) {
 	return e, nil
 }
 
-// applyEntry returns the state that results from applying e, the entry at index, to a.
+// applyEntry applies e, the entry at the given index and term, to a.State and returns the resulting
+// state.
 func (a Applied) applyEntry(index, term uint64, e fsm.Entry) (Applied, []fsm.Result, error) {
 	state, results, err := fsm.Apply(a.State, planted.Entry(e))
 	if err != nil {
@@ -249,8 +250,8 @@ func (m *raftFSM) Restore(r io.ReadCloser) error {
 	return nil
 }
 
-// onTruncate is called after the entries from index from onwards have been deleted. command is the
-// index of the last command that remains in the log.
+// onTruncate is called after the end of the log has been deleted. The arguments are the index of
+// the first deleted entry and the index of the last remaining command.
 func (m *raftFSM) onTruncate(from, command uint64) {
 	m.applyMu.Lock()
 	defer m.applyMu.Unlock()
@@ -260,8 +261,8 @@ func (m *raftFSM) onTruncate(from, command uint64) {
 	}
 }
 
-// takeOver replaces the boot state with the committed state once that has reached takeOverIndex. If
-// the two are equal, OnReset is not called.
+// takeOver replaces the boot state with the committed state once the committed state has reached
+// takeOverIndex. If the two states are equal, OnReset is not called.
 func (m *raftFSM) takeOver() {
 	now := *m.committed.Load()
 	if now.Index < m.takeOverIndex {
@@ -282,7 +283,8 @@ func (m *raftFSM) publishReset(a Applied) {
 	}
 }
 
-// markApplied records the hash of a and wakes the goroutines that wait for its index.
+// markApplied records the hash of the applied state and wakes the goroutines that wait for its
+// index.
 func (m *raftFSM) markApplied(a Applied) {
 	hash := a.State.Hash()
 	m.mu.Lock()

@@ -65,7 +65,7 @@ func TestFSMAppliesEntries(t *testing.T) {
 	if s := m.State(); s.Index != 0 || s.State == nil {
 		t.Fatalf("a new machine is at index %d", s.Index)
 	}
-	for _, i := range []uint64{2, 3, 5} { // 4 is an internal Raft entry
+	for _, i := range []uint64{2, 3, 5} { // index 4 stands for an internal Raft entry, which Apply never sees
 		r, ok := m.Apply(commandEntry(t, i)).([]fsm.Result)
 		if !ok || len(r) != 1 || r[0].Code != fsm.OK || !r[0].Changed {
 			t.Errorf("entry %d: %+v", i, r)
@@ -191,7 +191,7 @@ func TestWaitIndexBlocksUntilApplied(t *testing.T) {
 		wait(ctx, 9)
 		m.Apply(commandEntry(t, 3))
 		none("before index 4")
-		m.Apply(commandEntry(t, 5)) // passes 4, an internal Raft entry
+		m.Apply(commandEntry(t, 5)) // also releases the waiter for index 4, an internal Raft entry
 		is("4 true false")
 		none("before index 6")
 		cancel()
@@ -201,7 +201,7 @@ func TestWaitIndexBlocksUntilApplied(t *testing.T) {
 		if err := writeSnapshot(&b, a); err != nil {
 			t.Fatal(err)
 		}
-		if err := m.Restore(io.NopCloser(&b)); err != nil { // a snapshot covers it
+		if err := m.Restore(io.NopCloser(&b)); err != nil { // restoring a snapshot at index 8 releases the waiter for index 6
 			t.Fatal(err)
 		}
 		is("6 true false")
@@ -215,7 +215,7 @@ func TestWaitIndexWaitsForCallbacks(t *testing.T) {
 		routed := make(chan struct{})
 		m := newRaftFSM(fsmConfig{OnApply: func(Applied, fsm.Entry, []fsm.Result) { <-routed }})
 		go m.Apply(commandEntry(t, 2))
-		synctest.Wait() // in the callback
+		synctest.Wait() // wait until Apply is blocked in the OnApply callback
 		answered := make(chan error, 1)
 		go func() { answered <- m.WaitIndex(t.Context(), 2) }()
 		synctest.Wait()

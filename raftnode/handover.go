@@ -43,9 +43,9 @@ func (r *Replica) HandOver(ctx context.Context) error {
 	return err
 }
 
-// transferLeadership transfers leadership to the voter with ID to, or to the best successor if to
-// is empty, and waits until a new leader is known. It does nothing if this replica is not the
-// leader or all other voters have resigned.
+// transferLeadership transfers leadership to the voter with the given ID, or to the best successor
+// if the ID is empty, and waits until a new leader is known. It does nothing if this replica is not
+// the leader or all other voters have resigned.
 func (r *Replica) transferLeadership(ctx context.Context, to string) error {
 	successor, others := r.chooseSuccessor(time.Now())
 	if to != "" {

@@ -18,7 +18,7 @@ func TestHandOver(t *testing.T) {
 	leader, others := c.awaitLeader(trio)
 	register(t, leader, "w1")
 
-	leader.transfers.Add(1) // leadership cannot be verified during a transfer
+	leader.transfers.Add(1) // simulate a transfer in progress, during which leadership cannot be verified
 	ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
 	defer cancel()
 	if _, err := leader.Read(ctx); err == nil && leader.leading.Load() != nil {
@@ -64,7 +64,7 @@ func TestStopAllAtOnce(t *testing.T) {
 	before := leader.raft.CurrentTerm()
 	var all sync.WaitGroup
 	for _, r := range trio {
-		all.Go(func() { _ = r.HandOver(context.Background()) }) // there may be no successor
+		all.Go(func() { _ = r.HandOver(context.Background()) }) // ignore the error: there may be no successor left
 	}
 	all.Wait()
 	time.Sleep(time.Second) // simulates draining requests

@@ -17,8 +17,8 @@ const (
 var framingHeaders = []string{"Connection", "Content-Length", "Expect", "HTTP2-Settings", "Keep-Alive", "Proxy-Connection", "TE", "Trailer",
 	"Transfer-Encoding", "Upgrade"}
 
-// CheckRequestHeader returns an error if request_headers must not apply the operation change to the
-// named header.
+// CheckRequestHeader returns an error if request_headers must not apply the given operation (Set,
+// Add or Remove) to the named header.
 func CheckRequestHeader(change, name string) error {
 	if change != Set && strings.EqualFold(name, "Host") {
 		return errors.New("the Host header can be set, but not added or removed")

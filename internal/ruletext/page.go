@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// Pages can contain scripts and prices. Unlike in headers, a dollar sign that is not followed by a
-// name is therefore literal.
+// In a page, a dollar sign that is not followed by a name is literal, because pages can contain
+// scripts and prices. In a header value it is an error.
 
-// AppendPage appends page to to, substituting the variables from v. If escape is not nil, it is
-// used to append each value.
+// AppendPage appends the page to the given buffer, substituting the variables from v. If the escape
+// function is not nil, it is used to append each value.
 func AppendPage(to []byte, page string, v *Values, escape func(to []byte, value string) []byte) []byte {
 	for page != "" {
 		var text, name string
@@ -40,8 +40,8 @@ func CheckPage(page string) error {
 	return nil
 }
 
-// cutName splits page around its first variable name. name is empty if there is no dollar sign, or
-// if text ends with a literal one.
+// cutName splits the page around its first variable name. The returned name is empty if there is no
+// dollar sign, or if the first one is literal; the returned text then includes that sign.
 func cutName(page string) (text, name, rest string) {
 	text, rest, found := strings.Cut(page, "$")
 	if !found {

@@ -83,7 +83,7 @@ func Parse(s string) (Text, error) {
 // nameChars are the characters allowed in a variable name.
 const nameChars = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
 
-// Append appends the template to to, substituting the variables from v.
+// Append appends the template to the given buffer, substituting the variables from v.
 func (t Text) Append(to []byte, v *Values) []byte {
 	for i := range t {
 		to = append(append(to, t[i].text...), v.valueOf(t[i].value)...)

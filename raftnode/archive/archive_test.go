@@ -11,7 +11,8 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-// A history generates applied entries, as raftnode passes them to a Writer.
+// A history is a test generator of applied entries, in the form in which raftnode passes them to a
+// Writer.
 type history struct {
 	state *fsm.State
 	last  uint64

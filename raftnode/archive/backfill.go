@@ -142,8 +142,8 @@ func (w *Writer) fillGap(ctx context.Context, g Gap) (uint64, error) {
 	return kept, err
 }
 
-// applyAndVerify applies r to s, the state at index last, and returns the next state. It fills in
-// r.Results and r.Hash. If r already has a hash, that must match.
+// applyAndVerify applies r to s, the state at the given index, and returns the next state. It fills
+// in r.Results and r.Hash, and returns an error if r already has a different hash.
 func (r *Record) applyAndVerify(last uint64, s *fsm.State) (*fsm.State, error) {
 	if r.Previous != last {
 		return nil, fmt.Errorf("entry %d follows %d, not %d: %w", r.Index, r.Previous, last, errDiverged)

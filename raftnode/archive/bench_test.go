@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// BenchmarkAppend measures the cost of archiving to Apply, which only enqueues the entry.
+// BenchmarkAppend measures the time that archiving adds to Apply, which only has to enqueue the
+// entry.
 func BenchmarkAppend(b *testing.B) {
 	c := Config{Dir: b.TempDir(), Replica: "lb1"}
 	w := New(c)

@@ -159,8 +159,8 @@ func (k *block) endPosition() blockEnd { return blockEnd{k.endOffset(), k.check,
 
 var errOrder = errors.New("the next block does not follow from the previous block")
 
-// findNextHeader returns the offset of the first valid header at or after at, or size if there is
-// none.
+// findNextHeader returns the offset of the first valid header at or after the given offset, or the
+// file size if there is none.
 func findNextHeader(f io.ReaderAt, at, size int64) (int64, error) {
 	const step = 64 << 10
 	buf := make([]byte, step+blockHeaderSize)

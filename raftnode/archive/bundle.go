@@ -21,8 +21,8 @@ import (
 // A bundle is a tar file that contains the segments of one or more replicas, in one directory per
 // replica, such as lb1/000000000007.seg. It can be read without being extracted.
 
-// findArchives returns the archives at place, which is a replica's archive directory or data
-// directory, a directory of archives, or a bundle.
+// findArchives returns the archives at the given path, which is a replica's archive directory or
+// data directory, a directory of archives, or a bundle.
 func findArchives(place string) ([]*replicaArchive, error) {
 	info, err := os.Stat(place)
 	if err != nil {
@@ -100,8 +100,8 @@ func openBundle(file string) ([]*replicaArchive, error) {
 	return list, nil
 }
 
-// walkBundle calls visit for each segment in a bundle. in is the bundle file, positioned at the
-// start of the segment.
+// walkBundle calls visit for each segment in a bundle. The reader passed to visit is the bundle
+// file, positioned at the start of the segment.
 func walkBundle(file string, visit func(dir, name string, size int64, in io.Reader) error) error {
 	f, err := os.Open(file)
 	if err != nil {
@@ -206,7 +206,7 @@ func (r *Reader) writeRedacted(dir string, names fsm.Names) (err error) {
 	}
 	z := newEncoder()
 	var out *segmentWriter
-	var state *fsm.State // the state at index last; nil until a segment supplies one
+	var state *fsm.State // state after the last processed entry; nil until a segment's snapshot is loaded
 	last, number := uint64(0), 0
 	finish := func() error {
 		if out == nil {
@@ -218,7 +218,7 @@ func (r *Reader) writeRedacted(dir string, names fsm.Names) (err error) {
 	}
 	for rec, damaged := range r.Records(0, 0) {
 		if damaged != nil {
-			continue // becomes a gap in the output
+			continue // the skipped entries become a gap in the exported bundle
 		}
 		if rec.Previous != last || state == nil {
 			state = nil
@@ -275,7 +275,7 @@ func Import(file, dir string) error {
 		return errors.Join(err, f.Close())
 	})
 	if err != nil {
-		return errors.Join(err, os.RemoveAll(dir)) // so that the caller can retry
+		return errors.Join(err, os.RemoveAll(dir)) // remove the partial directory so that the caller can retry
 	}
 	return nil
 }

@@ -16,9 +16,9 @@ import (
 // minClockSetback is the smallest backward jump, in ms, that is treated as a clock reset.
 const minClockSetback = 1000
 
-// maxIdleAge returns the most, in ms, that a period without entries adds to the age of earlier
-// segments: one day for a retention of one week. An idle cluster cannot be distinguished from a
-// clock jump.
+// maxIdleAge returns the maximum time, in ms, that a period without entries adds to the age of
+// earlier segments. It is a seventh of the retention period. The cap is needed because an idle
+// cluster cannot be distinguished from a clock that jumped ahead.
 func (w *Writer) maxIdleAge() int64 { return w.cfg.MaxAge.Milliseconds() / 7 }
 
 // countExpired returns the number of finished segments that are older than MaxAge. w.mu must be
@@ -81,8 +81,8 @@ func (c *replicaArchive) setBackAt(i int) int64 {
 	return c.segments[i-1].to - c.segments[i].from
 }
 
-// findMisdated returns the entries that precede segment at but have later timestamps than its first
-// entry.
+// findMisdated returns the entries that precede c.segments[at] in the log but have later timestamps
+// than that segment's first entry.
 func (r *Reader) findMisdated(c *replicaArchive, at int) (Misdated, error) {
 	s, begin := c.segments[at], at-1
 	for begin > 0 && c.segments[begin].from > s.from {

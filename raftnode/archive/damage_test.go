@@ -113,7 +113,7 @@ func TestFlippedBit(t *testing.T) {
 		}
 		r, err := OpenReader(c.Dir)
 		if err != nil {
-			return // the flipped bit changed the format version, which is reported as such
+			return // the bit was in the version number, so the error is an unsupported version
 		}
 		v, err := r.Verify()
 		if err != nil {
@@ -178,7 +178,7 @@ func TestGapIsFilledAfterDiskRecovers(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(retryAfter)
-		put(50) // the history starts with the newest state that could not be written
+		put(50) // the archive starts with a snapshot of the last state from the outage, then these entries
 		time.Sleep(time.Second)
 		first := readAll(t, c.Dir)
 
@@ -261,7 +261,7 @@ func TestRefillFails(t *testing.T) {
 	gap.To = h.last
 	w := New(c)
 	w.loadExisting()
-	if err := os.Symlink("nowhere", filepath.Join(c.Dir, "000000000002.seg")); err != nil { // blocks the next segment's file name
+	if err := os.Symlink("nowhere", filepath.Join(c.Dir, "000000000002.seg")); err != nil { // occupy the next segment's file name, so that creating it fails
 		t.Fatal(err)
 	}
 	if last, err := w.fillGap(t.Context(), gap); err == nil || last != gap.From-1 {

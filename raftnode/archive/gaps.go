@@ -2,8 +2,9 @@ package archive
 
 import "time"
 
-// BehindGap finds the last gap between two indexes. It returns that gap and the index of the first
-// snapshot after it, from which replay can resume. If there is no gap, begin is from.
+// BehindGap finds the last gap between two indexes. It returns the index of the first snapshot
+// after that gap, where replay can resume, and the gap itself. If there is no gap, it returns the
+// from argument as the index.
 func (r *Reader) BehindGap(from, to uint64) (begin uint64, last Gap) {
 	begin = from
 	for _, gap := range r.missingRanges(from, to) {
@@ -30,7 +31,7 @@ func (r *Reader) missingRanges(from, to uint64) (list []Gap) {
 				continue
 			}
 			last, found := g.From-1, false
-			for rec, err := range r.Records(g.From, 0) { // another archive may have them
+			for rec, err := range r.Records(g.From, 0) { // another replica's archive may have the missing entries
 				if err != nil {
 					continue
 				}
@@ -52,9 +53,10 @@ func (r *Reader) missingRanges(from, to uint64) (list []Gap) {
 // maxCopyDuration is the time allowed for copying the archives of all replicas sequentially.
 const maxCopyDuration = 10 * time.Second
 
-// CompareEnds updates the result of Verify for archives that end earlier than others. A short
-// difference is recorded in Later, because the replica may still be writing or the archives were
-// copied at different times. A longer one is recorded as a gap.
+// CompareEnds updates the result of Verify for archives that end earlier than others. If the
+// missing entries span a short time, they are recorded in Verdict.Later, because the replica may
+// still be writing or the archives were copied at different times. Otherwise they are recorded as a
+// gap.
 func (r *Reader) CompareEnds(list []Verdict) error {
 	newest := uint64(0)
 	for _, c := range r.copies {
@@ -69,10 +71,10 @@ func (r *Reader) CompareEnds(list []Verdict) error {
 			continue
 		}
 		var rest Gap
-		var from, to int64 // timestamps in Unix ms
+		var from, to int64 // timestamps of the first and last missing entry, in Unix ms
 		for rec, err := range r.Records(end+1, newest) {
 			if err != nil {
-				continue // Verify has already reported it
+				continue // Verify has already reported the corruption
 			}
 			if rest.From == 0 {
 				rest.From, from = rec.Index, rec.Entry.Time

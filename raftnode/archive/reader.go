@@ -64,7 +64,7 @@ func (c *replicaArchive) refreshSegments() (err error) {
 // Info describes one replica's archive.
 type Info struct {
 	Replica     string
-	First, Last uint64 // indexes; First is 0 if there is no entry
+	First, Last uint64 // indexes of the first and last entry; First is 0 if there are no entries
 	From, To    time.Time
 	Gaps        []Gap
 	Entries     int
@@ -101,10 +101,10 @@ func describeSegments(segments []*segment) (i Info) {
 	return i
 }
 
-// Records yields the entries with indexes from from to to, inclusive. If to is 0, it continues to
-// the end. An entry that one archive lacks is taken from another. If all archives lack it, the gap
-// shows in Previous of the next Record. Corruption that affects all archives is yielded as an
-// error, followed by the remaining entries.
+// Records yields the entries in the index range [from, to]. An upper bound of 0 means no limit. An
+// entry that one archive lacks is taken from another. If all archives lack it, the caller can
+// detect the gap from the next Record.Previous. Corruption that affects all archives is yielded as
+// an error, followed by the remaining entries.
 func (r *Reader) Records(from, to uint64) iter.Seq2[Record, error] {
 	if to == 0 {
 		to = ^uint64(0)
@@ -121,8 +121,8 @@ func (c *replicaArchive) readRecords(z *zstd.Decoder, after, to uint64) iter.Seq
 	return c.searchRecords(z, after, to, nil)
 }
 
-// searchRecords is like readRecords, but yields only the entries that match wanted. A nil wanted
-// matches all entries.
+// searchRecords is like readRecords, but yields only the entries that match the wanted predicate. A
+// nil predicate matches all entries.
 func (c *replicaArchive) searchRecords(z *zstd.Decoder, after, to uint64, wanted func(fsm.Event) bool) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		for _, s := range c.segments {
@@ -196,7 +196,7 @@ func (r *Reader) mergeRecords(after, to uint64) iter.Seq2[Record, error] {
 type cursor struct {
 	next   func() (Record, error, bool)
 	record Record
-	err    error // corruption that precedes record
+	err    error // corruption found just before the current record
 	ended  bool
 }
 
@@ -238,7 +238,7 @@ func (r *Reader) StateAt(index uint64) (*fsm.State, Record, error) {
 	var wrong error
 	for i, s := range begin {
 		if s.base == index && i < len(begin)-1 && r.hasEntry(index) {
-			continue // use the previous segment, which also has the record
+			continue // start from the previous segment instead, which also contains the record at this index
 		}
 		state, last, err := r.stateFrom(s, index)
 		if err == nil {
@@ -280,7 +280,7 @@ func (r *Reader) checkNoGap(last, index uint64) error {
 	return nil
 }
 
-// stateFrom replays the entries up to index on the snapshot at the start of s.
+// stateFrom loads the snapshot at the start of s and replays the entries up to index.
 func (r *Reader) stateFrom(s *segment, index uint64) (*fsm.State, Record, error) {
 	state, term, err := s.readState(r.z)
 	if err != nil {
@@ -292,7 +292,7 @@ func (r *Reader) stateFrom(s *segment, index uint64) (*fsm.State, Record, error)
 		if err != nil {
 			return nil, Record{}, err
 		}
-		if next.Index > index { // possible for index 0, which Records treats as unbounded
+		if next.Index > index { // happens only for index 0, which Records treats as "no upper bound"
 			break
 		}
 		if next.Previous != last.Index {
@@ -320,7 +320,8 @@ type TooEarlyError struct {
 
 func (e *TooEarlyError) Error() string { return e.Asked + ": the history starts at " + e.Earliest }
 
-// EarliestMoment returns Earliest, for packages that do not import this one.
+// EarliestMoment returns e.Earliest, so that other packages can read it through an interface
+// without importing this one.
 func (e *TooEarlyError) EarliestMoment() string { return e.Earliest }
 
 func (r *Reader) tooEarlyIndex(index uint64) error {
@@ -383,8 +384,8 @@ func (r *Reader) IndexAt(t time.Time) (uint64, error) {
 // followInterval is how often Follow polls for new entries.
 const followInterval = 50 * time.Millisecond
 
-// Follow yields the entries starting at index from, and then new entries as they are written, until
-// ctx is done.
+// Follow yields the entries starting at the given index, and then new entries as they are written,
+// until ctx is done.
 func (r *Reader) Follow(ctx context.Context, from uint64) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
 		tick := time.NewTicker(followInterval)

@@ -23,7 +23,7 @@ type Undone struct {
 	Gap
 	Dir string        // directory with the previous history, readable by a Reader
 	At  time.Time     // when the rollback was detected
-	By  []fsm.Command // the lost operator commands; workers resend their own
+	By  []fsm.Command // operator commands that were lost; worker commands are omitted, because workers resend them
 }
 
 func (u Undone) String() string {
@@ -38,9 +38,9 @@ func (u Undone) String() string {
 	return s
 }
 
-// Undo records that the log has been overwritten starting at index from. If applied is true, the
-// old entries had been applied. The Writer then ignores all further input, because the replica's
-// state includes the lost entries until it restarts.
+// Undo records that the log has been overwritten starting at the given index. The applied argument
+// is true if the overwritten entries had already been applied. In that case the Writer ignores all
+// further input, because the replica's state includes the lost entries until it restarts.
 func (w *Writer) Undo(from uint64, applied bool) {
 	w.enqueue(queuedRecord{undoFrom: from, applied: applied})
 }
@@ -65,8 +65,8 @@ func (w *Writer) applyPendingUndo() error {
 	return err
 }
 
-// moveUndone moves the segments that contain entries at or after from to a separate directory.
-// Earlier entries in those segments are copied back into the archive.
+// moveUndone moves the segments that contain entries at or after the given index to a separate
+// directory. Earlier entries in those segments are copied back into the archive.
 func (w *Writer) moveUndone(from uint64) error {
 	if w.live != nil {
 		if err := w.live.flush(); err != nil {
@@ -115,7 +115,7 @@ func (w *Writer) moveUndone(from uint64) error {
 
 const undoneName = "undone-%d-%d"
 
-// keepUntil copies the entries of s up to index to into a new segment.
+// keepUntil copies the entries of s, up to and including the given index, into a new segment.
 func (w *Writer) keepUntil(s *segment, to uint64) error {
 	state, term, err := s.readState(w.dec)
 	if err != nil {

@@ -25,8 +25,8 @@ func (r *Reader) Refresh() error {
 	return nil
 }
 
-// Search yields the entries from index from to index to, inclusive, that have an event matching
-// wanted or a rejected command. Corruption is yielded as an error.
+// Search yields the entries in the index range [from, to] that contain a rejected command, or an
+// event that matches the wanted predicate. Corruption is yielded as an error.
 func (r *Reader) Search(from, to uint64, wanted func(fsm.Event) bool) iter.Seq2[Record, error] {
 	if len(r.copies) == 1 {
 		return r.copies[0].searchRecords(r.z, max(from, 1)-1, to, wanted)
@@ -43,13 +43,13 @@ func (r *Reader) Search(from, to uint64, wanted func(fsm.Event) bool) iter.Seq2[
 	}
 }
 
-// Did reports whether r has an event matching wanted or a rejected command.
+// Did reports whether r contains a rejected command, or an event that matches the wanted predicate.
 func (r *Record) Did(wanted func(fsm.Event) bool) bool {
 	return slices.ContainsFunc(r.Results, func(x fsm.Result) bool { return x.Mess != "" || slices.ContainsFunc(x.Events, wanted) })
 }
 
-// skipAndMatch skips one record and reports whether Search would yield it. text is the whole block
-// as a string; event fields are sliced from it to avoid allocations.
+// skipAndMatch skips one record and reports whether Search would yield it. The text argument is the
+// whole block as a string; event fields are sliced from it to avoid allocations.
 func (s *scanner) skipAndMatch(text string, wanted func(fsm.Event) bool) (found bool) {
 	next := func() string {
 		b := s.readBytes()
@@ -81,8 +81,8 @@ type Piece struct {
 	Records []Record  // the matching entries, in log order
 }
 
-// SearchBack is like Search, but proceeds backwards from index to, in pieces of several thousand
-// entries. An error means that part of the piece is corrupt.
+// SearchBack is like Search, but proceeds backwards from the given index, in pieces of several
+// thousand entries. An error means that part of the piece is corrupt.
 func (r *Reader) SearchBack(to uint64, wanted func(fsm.Event) bool) iter.Seq2[Piece, error] {
 	return func(yield func(Piece, error) bool) {
 		for {
@@ -119,8 +119,8 @@ func (r *Reader) newestBefore(index uint64) (found *segment) {
 	return found
 }
 
-// indexAt returns the index of the last entry whose timestamp is not after ms. The first entry of s
-// must not be after ms.
+// indexAt returns the index of the last entry at or before the given Unix time in milliseconds. The
+// segment's first entry must not be later than that time.
 func (s *segment) indexAt(z *zstd.Decoder, ms int64) (index uint64, err error) {
 	f, in, err := s.open()
 	if err != nil {

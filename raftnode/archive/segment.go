@@ -61,7 +61,7 @@ type segment struct {
 	path string // the segment file, or the bundle that contains it
 	name string // display name, such as 000000000007.seg
 	at   int64  // offset of the segment in the file
-	size int64  // size within a bundle; 0 for a whole file
+	size int64  // size of the segment within a bundle; 0 if the segment is a file of its own
 
 	replica  string
 	base     uint64 // index of the initial snapshot
@@ -70,10 +70,10 @@ type segment struct {
 	entries  int
 	commands int
 	holes    []Gap    // gaps within the segment
-	end      blockEnd // end of the last complete block; end.last is base if there are no entries
+	end      blockEnd // end of the last complete block; without entries, end.last is the snapshot's index
 	blocks   []blockEnd
 
-	file os.FileInfo // the file as of the last scan
+	file os.FileInfo // file metadata at the last scan, used to detect changes
 }
 
 // A Gap is a range of indexes whose entries are missing. The range may have contained no commands,
@@ -179,8 +179,8 @@ func (s *segment) readRecords(z *zstd.Decoder, after, to uint64, visit func(Reco
 	return s.searchRecords(z, after, to, nil, visit)
 }
 
-// searchRecords is like readRecords, but visits only the entries that match wanted. A nil wanted
-// matches all entries.
+// searchRecords is like readRecords, but visits only the entries that match the wanted predicate. A
+// nil predicate matches all entries.
 func (s *segment) searchRecords(z *zstd.Decoder, after, to uint64, wanted func(fsm.Event) bool, visit func(Record, error) bool) error {
 	f, in, err := s.open()
 	if err != nil {
@@ -236,7 +236,8 @@ func (k *block) readRecords(in io.ReaderAt, z *zstd.Decoder) ([]Record, error) {
 	return k.searchRecords(in, z, nil)
 }
 
-// searchRecords decodes the entries of k that match wanted. A nil wanted matches all entries.
+// searchRecords decodes the entries of k that match the wanted predicate. A nil predicate matches
+// all entries.
 func (k *block) searchRecords(in io.ReaderAt, z *zstd.Decoder, wanted func(fsm.Event) bool) ([]Record, error) {
 	s, err := k.decompress(in, z)
 	if err != nil {
@@ -316,9 +317,10 @@ func globIn(dir, pattern string) ([]string, error) {
 	return names, err
 }
 
-// scanSegments scans the segment files in dir and returns them in log order. It reuses the results
-// in known, from an earlier call, and omits new files that have no block yet. An unreadable file is
-// an error if unread is nil; otherwise it is passed to unread and omitted.
+// scanSegments scans the segment files in dir and returns them in log order, omitting new files
+// that have no block yet. The known argument is the result of an earlier call, which is reused
+// where possible. An unreadable file is passed to the unread callback and omitted; if that callback
+// is nil, an error is returned.
 func scanSegments(dir string, known []*segment, unread func(*segment, error)) ([]*segment, error) {
 	names, err := globIn(dir, "*.seg")
 	if err != nil {
@@ -333,10 +335,10 @@ func scanSegments(dir string, known []*segment, unread func(*segment, error)) ([
 		s := &segment{path: path, name: filepath.Base(path)}
 		if k := last[path]; k != nil {
 			if info, err := os.Stat(path); err == nil && os.SameFile(k.file, info) && info.Size() == k.file.Size() {
-				list = append(list, k) // unchanged, which is the common case when Follow polls
+				list = append(list, k) // the file is unchanged, which is the common case when Follow polls
 				continue
 			}
-			again := *k // copy it, because an iterator may still use k
+			again := *k // update a copy, because an iterator may still be using the original
 			again.blocks, again.holes = slices.Clip(again.blocks), slices.Clip(again.holes)
 			s = &again
 		}

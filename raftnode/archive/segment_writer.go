@@ -15,12 +15,13 @@ import (
 )
 
 const (
-	// blockCommands makes the blocks of a finished segment large enough to compress well, and small
-	// enough to limit the loss from corruption.
+	// blockCommands is the number of commands per block in a finished segment. It is large enough
+	// to compress well, and small enough to limit the loss from a corrupt block.
 	blockCommands = 256
 	// segmentCommands limits the number of commands that StateAt may have to replay.
 	segmentCommands = 16384
-	// Byte limits are also needed, because a CONFIG can have hundreds of aliases.
+	// Blocks and segments also have byte limits, because one CONFIG message can have hundreds of
+	// aliases.
 	blockBytes   = 1 << 20
 	segmentBytes = 64 << 20
 )
@@ -29,7 +30,7 @@ func newEncoder() *zstd.Encoder {
 	z, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1),
 		zstd.WithWindowSize(1<<20), zstd.WithLowerEncoderMem(true), zstd.WithEncoderCRC(false))
 	if err != nil {
-		panic(err) // the options are constants
+		panic(err) // cannot happen: the options are valid constants
 	}
 	return z
 }
@@ -37,7 +38,7 @@ func newEncoder() *zstd.Encoder {
 func newDecoder() *zstd.Decoder {
 	z, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxMemory(maxPayload))
 	if err != nil {
-		panic(err) // the options are constants
+		panic(err) // cannot happen: the options are valid constants
 	}
 	return z
 }
@@ -50,8 +51,8 @@ type segmentWriter struct {
 
 	next   block  // header of the block being built
 	raw    []byte // uncompressed payload of that block
-	packed []byte // scratch
-	out    []byte // scratch
+	packed []byte // reused buffer for the compressed payload
+	out    []byte // reused buffer for the encoded block
 }
 
 // createSegment creates a segment that starts with the state at index. term is 0 if it is unknown.
@@ -71,7 +72,7 @@ func createSegment(path, replica string, z *zstd.Encoder, index, term uint64, st
 		if err == nil {
 			err = o.writeBlock(&k, raw.Bytes())
 		}
-		if err == nil { // the rest of the file would be useless if a power failure lost the snapshot
+		if err == nil { // sync now, because later entries cannot be replayed if a power failure loses the snapshot
 			err = f.Sync()
 		}
 	}
@@ -105,13 +106,14 @@ func (o *segmentWriter) lastIndex() uint64 {
 	return o.segment.lastIndex()
 }
 
-// isFull reports whether next must go into a new segment, because this one has reached its limit or
-// the clock was set back.
+// isFull reports whether the next record must go into a new segment, because this segment has
+// reached its limit or the clock was set back.
 func (o *segmentWriter) isFull(next *Record) bool {
 	return o.commands+o.next.commands >= segmentCommands || o.end.at+int64(len(o.raw)) >= segmentBytes || o.timeDelta(next) <= -minClockSetback
 }
 
-// timeDelta returns the timestamp of next minus that of the last entry, in ms.
+// timeDelta returns the time from the last entry to the next record, in ms. It is negative if the
+// clock was set back.
 func (o *segmentWriter) timeDelta(next *Record) int64 {
 	switch {
 	case o.next.entries > 0:
@@ -164,7 +166,7 @@ func (o *segmentWriter) writeBlock(k *block, raw []byte) error {
 	return nil
 }
 
-// copyFrom appends the entries of s up to index to.
+// copyFrom appends the entries of s, up to and including the given index.
 func (o *segmentWriter) copyFrom(s *segment, d *zstd.Decoder, to uint64) (err error) {
 	wrong := s.readRecords(d, s.base, to, func(r Record, damaged error) bool {
 		err = damaged

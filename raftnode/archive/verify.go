@@ -24,10 +24,10 @@ func (f Finding) String() string {
 // A Verdict is the result of verifying one archive.
 type Verdict struct {
 	Info
-	Agree    int       // entries with a correct checksum and, if it could be checked, a correct state hash
+	Agree    int       // number of entries with a correct checksum and no state hash mismatch
 	Unproved []Gap     // entries whose state hash could not be checked, because an entry before them is missing
 	Findings []Finding // in log order
-	Later    []Gap     // newer entries in other archives, whose absence is not an error
+	Later    []Gap     // newer entries that only other archives have; too recent to count as a gap
 }
 
 // Verify checks every checksum and every state hash in each archive. It recomputes the hashes by
@@ -51,7 +51,7 @@ func (r *Reader) Verify() ([]Verdict, error) {
 type verifier struct {
 	Verdict
 	r     *Reader
-	state *fsm.State // the state at index last; nil if it cannot be rebuilt
+	state *fsm.State // the state at index v.last; nil if it cannot be rebuilt
 	last  uint64
 }
 
@@ -72,13 +72,13 @@ func (v *verifier) verifySegment(s *segment) error {
 		note(s.base, 0, err)
 	}
 	if s.base != v.last {
-		v.state = nil // a gap, or the first segment
+		v.state = nil // no earlier state to continue from: this is the first segment, or it follows a gap
 	}
 	for k, err := range scanBlocks(in, in.Size(), begin) {
 		d := (*corruptionError)(nil)
 		switch {
 		case errors.Is(err, errTorn):
-			return nil // still being written, or to be truncated by the writer
+			return nil // an incomplete last block is not corruption: the writer will finish or truncate it
 		case errors.As(err, &d):
 			note(max(d.after, s.base)+1, d.at, err)
 			continue
@@ -144,7 +144,7 @@ func (v *verifier) verifyEntry(r *Record, at int64, note func(uint64, int64, err
 // A Difference is an index at which the archives have different state hashes.
 type Difference struct {
 	Index uint64
-	Hash  map[string]fsm.Hash // by replica
+	Hash  map[string]fsm.Hash // state hash by replica name
 }
 
 // Compare returns the number of indexes present in more than one archive, and the indexes at which

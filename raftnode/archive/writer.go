@@ -51,7 +51,7 @@ type Writer struct {
 	queue          []queuedRecord
 	queuedCommands int          // number of commands in queue
 	overflow       queuedRecord // newest record that could not be queued or written; Index is 0 if none
-	number         int          // number of the newest file
+	number         int          // sequence number in the newest segment's file name
 	done           []*segment   // finished segments, in log order
 	size           int64        // size of the live segment
 	holes          []pendingGap // gaps between segments
@@ -72,9 +72,9 @@ type Writer struct {
 // A queuedRecord is an element of the write queue: a record, a snapshot, or a rollback request.
 type queuedRecord struct {
 	Record
-	before, after *fsm.State // before is nil for a snapshot
+	before, after *fsm.State // states before and after the record; for a snapshot, the first is nil
 	undoFrom      uint64     // nonzero for a rollback request from Undo
-	applied       bool       // the applied argument of Undo
+	applied       bool       // whether the rolled-back entries had been applied; see Undo
 }
 
 // New returns a Writer. It performs no I/O until Run is called.
@@ -210,8 +210,8 @@ func (w *Writer) close() error {
 	return errors.Join(w.live.f.Sync(), w.live.f.Close())
 }
 
-// drainQueue writes the queued records. spare becomes the new queue, and the old queue is returned
-// for reuse.
+// drainQueue writes the queued records. The spare slice becomes the new queue, and the old queue is
+// returned for reuse.
 func (w *Writer) drainQueue(spare []queuedRecord) []queuedRecord {
 	w.mu.Lock()
 	batch, late := w.queue, w.overflow
@@ -242,7 +242,7 @@ func (w *Writer) writeBatch(batch []queuedRecord) error {
 			continue
 		}
 		if it.Index <= w.last {
-			continue // Raft reapplies its log after every restart
+			continue // already archived: Raft reapplies its log after every restart
 		}
 		if err := w.writeOne(it); err != nil {
 			return err

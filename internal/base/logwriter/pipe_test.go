@@ -68,7 +68,7 @@ func logAndPanic() {
 	select {}
 }
 
-// With Patience set, the last line before a crash is not lost.
+// With Config.Patience set, the last line before a crash is not lost.
 func TestLastLineSurvivesCrash(t *testing.T) {
 	for range 20 {
 		c := exec.Command(os.Args[0])

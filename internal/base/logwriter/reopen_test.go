@@ -160,7 +160,7 @@ func TestReopenWithinLine(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		// Number 0 is whole in the old file, 1 to 3 in the new one.
+		// Line 0 was written completely to the old file; lines 1 to 3 go to the new file.
 		if list := parseNumbers(t, string(b)); !slices.Equal(list, []int{1, 2, 3}) {
 			t.Errorf("the new file has %v", list)
 		}
@@ -236,7 +236,7 @@ func TestReopenErrors(t *testing.T) {
 		if err == nil || !strings.HasPrefix(err.Error(), "reopen test log: open "+path) {
 			t.Errorf("%v", err)
 		}
-		writeNumbered(w, 0, 2) // still written to the old file
+		writeNumbered(w, 0, 2) // Reopen failed, so these lines still go to the old file
 		if err := stop(); err != nil {
 			t.Error(err)
 		}
@@ -283,8 +283,8 @@ func TestReopenWhileHanging(t *testing.T) {
 	})
 }
 
-// The Reopen signal can arrive when the new file is already in use. It must not cause a slow write
-// to be repeated.
+// The writer can receive the signal from Reopen after it has already switched to the new file. That
+// stale signal must not cause a slow write to be repeated.
 func TestSlowWriteAfterReopen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out := &sink{hang: make(chan struct{})}

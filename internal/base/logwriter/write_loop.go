@@ -12,8 +12,8 @@ import (
 
 const (
 	retryAfter         = time.Second
-	dropReportInterval = time.Minute     // between warnings about dropped lines
-	finalFlushTimeout  = 5 * time.Second // for writing the remaining lines when Run returns
+	dropReportInterval = time.Minute     // interval between warnings about dropped lines
+	finalFlushTimeout  = 5 * time.Second // time allowed for writing the remaining lines at shutdown
 	abandonWriteAfter  = time.Second     // grace period for a blocked write to the old file after Reopen
 	atomicSize         = 4096            // PIPE_BUF: pipe writes up to this size are atomic
 )
@@ -75,13 +75,13 @@ func (w *Writer) writeLoop(stop <-chan struct{}) error {
 			w.releaseBuffer(b)
 		}
 	}
-	w.switchFile() // in case Reopen was called before the last line was taken
+	w.switchFile() // pick up a file from a late Reopen, so that it is also closed
 	w.stopAsyncWriter()
 	return w.closeOutput(w.out)
 }
 
-// waitForBatch waits up to Config.Collect for more lines to accumulate. It reports whether stop was
-// closed.
+// waitForBatch waits up to Config.Collect for more lines to accumulate. It reports whether the stop
+// channel was closed.
 func (w *Writer) waitForBatch(stop <-chan struct{}) bool {
 	if w.cfg.Collect == 0 {
 		return false
@@ -98,8 +98,8 @@ func (w *Writer) waitForBatch(stop <-chan struct{}) bool {
 	return false
 }
 
-// writeBuffer writes b, retrying after errors. Once stop is closed it makes one last attempt, and
-// counts the lines that were not completely written as dropped.
+// writeBuffer writes b, retrying after errors. Once the stop channel is closed it makes one last
+// attempt, and counts the lines that were not completely written as dropped.
 func (w *Writer) writeBuffer(b []byte, stop <-chan struct{}) {
 	last := false
 	for done := 0; done < len(b); {
@@ -208,7 +208,7 @@ func (w *Writer) hasNext() bool {
 	return w.next != nil
 }
 
-// logErrorChange logs the first error of a series, and the recovery from it.
+// logErrorChange logs a message when writes start to fail, and another when they succeed again.
 func (w *Writer) logErrorChange(err error) {
 	if (err != nil) == w.broken {
 		return

@@ -53,7 +53,7 @@ type Writer struct {
 	cfg     Config
 	name    string // name of the output in messages
 	path    string // file to reopen; empty for other outputs
-	inParts bool   // standard error shares the pipe, so writes must be atomic
+	inParts bool   // stdout and stderr share a pipe, so write in chunks small enough to be atomic
 
 	dropped atomic.Uint64
 
@@ -61,16 +61,16 @@ type Writer struct {
 	open          []byte        // the buffer being filled
 	full          [][]byte      // buffers waiting to be written, oldest first
 	spare         [][]byte      // empty buffers for reuse
-	held          int           // total capacity of open, full and the buffer being written
-	idle          chan struct{} // closed when the backlog is written; nil if there is none
-	late          bool          // a Write has timed out and the backlog is not written yet
+	held          int           // total capacity of the current buffer, the queued buffers and the one being written
+	idle          chan struct{} // closed once all queued lines are written; nil if none are queued
+	late          bool          // a Write timed out, so later calls do not wait until the queue has drained
 	reportedDrops uint64        // dropped lines already covered by a Config.Dropped marker
 	next          *os.File      // opened by Reopen, not in use yet
-	ended         bool          // Run has taken the last line
+	ended         bool          // Run is exiting, so further lines are dropped
 
-	firstLine  chan struct{} // signals that open is no longer empty
-	bufferFull chan struct{} // signals that a buffer was added to full
-	reopened   chan struct{} // signals that next was set
+	firstLine  chan struct{} // signals that the current buffer is no longer empty
+	bufferFull chan struct{} // signals that a full buffer was queued
+	reopened   chan struct{} // signals that Reopen has opened a new file
 
 	// The remaining fields are accessed only by writeLoop.
 	out       io.Writer
@@ -105,9 +105,10 @@ func Open(c Config) (*Writer, error) {
 	return w, nil
 }
 
-// openOutput opens the log file. An existing file on a read-only file system is not an error: the disk
-// has failed since the last run, which must not keep a replica from serving. A file that does not
-// exist there indicates a wrong path.
+// openOutput opens the log file. If the file exists but the file system is read-only, the disk has
+// probably failed since the last run. That is not an error, because the replica must still serve
+// traffic. If the file does not exist either, the path is assumed to be wrong and an error is
+// returned.
 func openOutput(c Config) (io.Writer, error) {
 	f, err := openFile(c.Output)
 	if err == nil {
@@ -120,7 +121,8 @@ func openOutput(c Config) (io.Writer, error) {
 	return unopenedFile(c.Output), nil
 }
 
-// unopenedFile is the path of a log file that could not be opened. Each write tries again.
+// unopenedFile is the path of a log file that could not be opened. Each Write tries to open the
+// file again.
 type unopenedFile string
 
 func (path unopenedFile) Write(b []byte) (int, error) {
@@ -136,8 +138,8 @@ func openFile(path string) (*os.File, error) {
 	return os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o640)
 }
 
-// sharesPipe reports whether w is standard output or error and both are one pipe or
-// socket, as under systemd or after 2>&1.
+// sharesPipe reports whether w is standard output or standard error and the two streams go to the
+// same pipe or socket, as under systemd or after 2>&1.
 func sharesPipe(w io.Writer) bool {
 	if w != os.Stdout && w != os.Stderr {
 		return false
@@ -201,8 +203,8 @@ func closedWithin(c <-chan struct{}, limit time.Duration) bool {
 // Dropped returns the number of lines that have been dropped.
 func (w *Writer) Dropped() uint64 { return w.dropped.Load() }
 
-// appendLocked buffers lines. It reports whether they are the first in their buffer and whether a
-// full buffer was queued. w.mu must be held.
+// appendLocked adds lines to the current buffer. The first result reports whether that buffer was
+// empty, and the second whether a full buffer was queued. w.mu must be held.
 func (w *Writer) appendLocked(lines []byte) (begun, turned bool) {
 	noRoom := len(w.open)+len(lines) > cap(w.open)
 	turned = noRoom && len(w.open) > 0
@@ -240,8 +242,8 @@ func (w *Writer) rotateBuffer(n int) bool {
 	return true
 }
 
-// takeBuffer removes and returns the oldest non-empty buffer. If there is none, it returns nil and,
-// if last is true, marks the log as ended so that later lines are dropped.
+// takeBuffer removes and returns the oldest non-empty buffer, or nil if there is none. If there is
+// none and the last argument is true, it also sets w.ended, so that later lines are dropped.
 func (w *Writer) takeBuffer(last bool) (b []byte) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -55,7 +55,8 @@ func (s *sink) text() string {
 	return s.got.String()
 }
 
-// startWriter runs w inside a synctest bubble. stop ends it and returns the error of Run.
+// startWriter runs w inside a synctest bubble. The returned function stops the Writer and returns
+// the error from Run.
 func startWriter(t *testing.T, w *Writer) (stop func() error) {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
@@ -80,7 +81,7 @@ func makeLine(number, size int) []byte {
 
 const usual = 400
 
-// writeNumbered writes n lines, numbered from first.
+// writeNumbered writes n lines with consecutive numbers, starting at the given number.
 func writeNumbered(w *Writer, first, n int) {
 	for i := range n {
 		w.Write(makeLine(first+i, usual))
@@ -151,7 +152,7 @@ func TestFlushFullBuffer(t *testing.T) {
 			for len(out.text()) == before {
 				writeNumbered(w, n, 1)
 				n++
-				synctest.Wait() // without advancing the clock
+				synctest.Wait() // let the Writer run without advancing the fake clock
 			}
 			// Expect the full buffer and the line that did not fit into it.
 			if wrote := len(out.text()) - before; wrote <= bufferSize || wrote > bufferSize+500 {
@@ -259,7 +260,7 @@ func TestEndFlushes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out := &sink{}
 		w := open(t, Config{Name: "test log", Writer: out, Collect: collect})
-		writeNumbered(w, 0, 500) // before Run
+		writeNumbered(w, 0, 500) // lines queued before Run starts must also be written
 		stop := startWriter(t, w)
 		writeNumbered(w, 500, 500)
 		if err := stop(); err != nil {
@@ -341,7 +342,8 @@ func TestShortWrite(t *testing.T) {
 	})
 }
 
-// shortOnce omits the end of the first write.
+// shortOnce is an output whose first Write accepts only a third of the data, without returning an
+// error.
 type shortOnce struct{ *sink }
 
 func (s shortOnce) Write(b []byte) (int, error) {
@@ -442,8 +444,8 @@ func TestDropMarkerAppearsAtGap(t *testing.T) {
 	})
 }
 
-// With Patience set, a line has been written when Write returns. A blocked output delays only the
-// first Write.
+// With Config.Patience set, Write returns only after its line has been written. A blocked output
+// delays only the first Write.
 func TestWriteWaitsWithPatience(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out := &sink{}

@@ -8,10 +8,10 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// PassedSize is the length of a Passed header value.
+// PassedSize is the length of a Quorate-Passed header value, in bytes.
 const PassedSize = 16 + 1 + 16
 
-// AppendPassed appends the Passed header value for a request to a worker.
+// AppendPassed appends the Quorate-Passed header value for a request to a worker.
 func AppendPassed(to []byte, cluster, host, target, worker, method string) []byte {
 	h := xxhash.Sum64String(host)
 	for _, s := range [...]string{target, worker, method} {

@@ -33,7 +33,7 @@ func Name(clusterID string) string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// IsOwn reports whether value, from a Check header, identifies the cluster with the given ID.
+// IsOwn reports whether a Quorate-Check header value identifies the cluster with the given ID.
 func IsOwn(value, clusterID string) bool { return value != "" && value == Name(clusterID) }
 
 // Text returns the response body for a health check that has looped. port is "traffic", "mcmp" or

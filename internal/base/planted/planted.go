@@ -1,6 +1,7 @@
-// Package planted contains deliberate bugs with which `jepsen-lite self-test` proves that
-// jepsen-lite detects them. In a binary built with the tag planted, an environment variable enables
-// one bug. Without the tag, On is constant false, so the bugs are compiled out of release binaries.
+// Package planted contains deliberate bugs that `jepsen-lite self-test` uses to prove that
+// jepsen-lite detects them. In a binary built with the "planted" build tag, an environment variable
+// enables one bug. Without the tag, Bug.On always returns false, so the bugs are compiled out of
+// release binaries.
 package planted
 
 // Variable is the environment variable that selects the bug.
@@ -9,7 +10,7 @@ const Variable = "QUORATE_PLANTED"
 // A Bug identifies a planted bug. Its code is guarded by a call to On.
 type Bug string
 
-// The bugs.
+// The planted bugs. Texts describes each of them.
 const (
 	UncommittedAck    Bug = "uncommitted-ack"
 	UnsyncedAck       Bug = "unsynced-ack"

@@ -145,7 +145,8 @@ func Of(code string) Kind {
 	return Kind{Code: code, Severity: Error, Degrades: true}
 }
 
-// Advice returns the remedy as plain text. led specifies whether the cluster has a leader.
+// Advice returns the remedy as plain text. The argument specifies whether the cluster has a leader;
+// without one, steps that require a leader are omitted.
 func (k Kind) Advice(led bool) string { return strings.ReplaceAll(k.Markdown(led), "`", "") }
 
 // Markdown is like Advice, but keeps the backticks around commands.

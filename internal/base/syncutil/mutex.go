@@ -1,8 +1,8 @@
 package syncutil
 
 // A Mutex is a channel-based lock for use under testing/synctest. The fake clock does not advance
-// while a goroutine is blocked on a sync.Mutex, so a lock that is held across a sleep or an RPC
-// must be a Mutex instead. Create it with NewMutex.
+// while a goroutine is blocked on a sync.Mutex, so use this type for any lock that is held across a
+// sleep or an RPC. Create it with NewMutex.
 type Mutex chan struct{}
 
 // NewMutex returns an unlocked Mutex.

@@ -64,7 +64,9 @@ func Pool(file string) (*x509.CertPool, error) {
 type pemFile struct {
 	name string
 	raw  []byte
-	text []byte // without whitespace around the lines: package pem silently skips an indented block
+	// text is the content with each line trimmed, because encoding/pem silently skips indented
+	// blocks.
+	text []byte
 }
 
 func readPEM(name string) (*pemFile, error) {
@@ -75,7 +77,7 @@ func readPEM(name string) (*pemFile, error) {
 	return &pemFile{name: name, raw: raw, text: []byte(strings.Join(splitLines(raw), "\n"))}, nil
 }
 
-// What a file is expected to contain, as named in errors.
+// The expected contents of a file, as they appear in error messages.
 const (
 	certificate = "certificate"
 	privateKey  = "private key"
@@ -114,7 +116,8 @@ func (f *pemFile) certificateBlocks() ([]*pem.Block, error) {
 	return chain, nil
 }
 
-// checkKey reports a missing private key, or one whose block type rules it out.
+// checkKey returns an error if the file has no private key, or if the key's PEM block shows that it
+// is unusable.
 func (f *pemFile) checkKey() error {
 	blocks := f.decodeBlocks()
 	i := slices.IndexFunc(blocks, isPrivateKey)
@@ -136,7 +139,8 @@ func (f *pemFile) checkKey() error {
 	return nil
 }
 
-// diagnosePair finds the reason why crypto/tls rejected a pair with the error cause.
+// diagnosePair explains why crypto/tls rejected a certificate and its key. The cause argument is
+// the error from crypto/tls.
 func diagnosePair(cert, key *pemFile, cause error) error {
 	chain, err := cert.certificateBlocks()
 	if err != nil {
@@ -173,8 +177,8 @@ func (f *pemFile) missingError(wanted string) error {
 	return &PEMError{f.name, "contains " + found + " instead of a PEM " + wanted, advice}
 }
 
-// identifyFormat recognizes the formats that are commonly mistaken for the wanted one. found is ""
-// for other formats.
+// identifyFormat recognizes file formats that are commonly supplied by mistake, and returns a
+// description and advice. The description is "" for an unrecognized format.
 func (f *pemFile) identifyFormat(wanted string) (found, advice string) {
 	if blocks := f.decodeBlocks(); len(blocks) > 0 {
 		switch b := blocks[0]; {
@@ -205,11 +209,11 @@ func (f *pemFile) identifyFormat(wanted string) (found, advice string) {
 	switch {
 	case isDERKey(f.raw):
 		return "a DER private key", "convert it: openssl pkey -inform der -in FILE -out key.pem"
-	case bytes.HasPrefix(first, []byte{asn1.TagInteger, 1, 3}): // the version of a PFX, RFC 7292 section 4
+	case bytes.HasPrefix(first, []byte{asn1.TagInteger, 1, 3}): // PKCS#12 starts with version number 3 (RFC 7292, section 4)
 		return "a PKCS#12 keystore", "extract the " + wanted + ": " + extract
 	case bytes.HasPrefix(first, []byte("\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x07\x02")): // id-signedData, RFC 5652 section 5.1
 		return "a PKCS#7 bundle in DER", "convert it: openssl pkcs7 -inform der -print_certs -in FILE -out cert.pem"
-	case bytes.HasPrefix(f.raw, []byte("\xfe\xed\xfe\xed")), bytes.HasPrefix(f.raw, []byte("\xce\xce\xce\xce")): // JKS, JCEKS
+	case bytes.HasPrefix(f.raw, []byte("\xfe\xed\xfe\xed")), bytes.HasPrefix(f.raw, []byte("\xce\xce\xce\xce")): // magic numbers of the JKS and JCEKS formats
 		return "a Java keystore", "convert it to PKCS#12 with keytool -importkeystore, then extract the " + wanted + ": " + extract
 	case first != nil:
 		return "binary DER data", "convert it to PEM with openssl"

@@ -68,7 +68,7 @@ func TestPairErrorsNameTheCause(t *testing.T) {
 func TestNegativeSerialNumber(t *testing.T) {
 	c := testcert.New("appliance")
 	der := bytes.Clone(c.TLS.Leaf.Raw)
-	const version3 = "\xa0\x03\x02\x01\x02" // followed by the tag, the length and the value of the serial number
+	const version3 = "\xa0\x03\x02\x01\x02" // DER version field; the serial number's tag, length and value follow it
 	der[bytes.Index(der, []byte(version3))+len(version3)+2] = 0x80
 	pair, err := Pair(write(t, "cert", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))), write(t, "key", string(c.KeyPEM())))
 	if err != nil || pair.Leaf.SerialNumber.Sign() >= 0 {

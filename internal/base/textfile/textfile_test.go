@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testcert"
 )
 
-// saved holds the ways in which editors can save the same text.
+// The saved map contains functions that simulate how different editors save the same text.
 var saved = map[string]func(string) string{
 	"as it is":          func(s string) string { return s },
 	"no last end":       func(s string) string { return strings.TrimSuffix(s, "\n") },

@@ -56,7 +56,8 @@ func Size(n int64) string {
 // Seconds formats d in seconds with one decimal: 1.9s.
 func Seconds(d time.Duration) string { return fmt.Sprintf("%.1fs", d.Seconds()) }
 
-// unbreakable matches what Wrap keeps on one line: a word, which can contain a command between backticks.
+// unbreakable matches the text that Wrap never splits: a word, or a whole command between
+// backticks.
 var unbreakable = regexp.MustCompile("(?:`(?:'[^']*'|\\\\.|[^`'\\\\])*`|\\S)+")
 
 // Wrap breaks text at spaces into lines of at most width columns. A longer word has a line of its own. A command
@@ -160,9 +161,9 @@ func Time(t time.Time, zone *time.Location) string {
 	return t.In(zone).Format("2006-01-02 15:04:05 MST")
 }
 
-// Some lists the first limit names and counts the rest: "/a, /b and 48 more".
+// Some formats a list of names, abbreviated after the given limit: "/a, /b and 48 more".
 func Some(names []string, limit int) string {
-	if len(names) <= limit+1 { // "and 1 more" would be no shorter
+	if len(names) <= limit+1 { // printing one extra name is as short as "and 1 more"
 		return strings.Join(names, ", ")
 	}
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:limit], ", "), len(names)-limit)

@@ -21,7 +21,7 @@ type Progress struct {
 // NewProgress returns a Progress that writes to w.
 func NewProgress(w io.Writer) *Progress {
 	if f, ok := File(w); ok {
-		w = f // a Stream would escape the control sequences
+		w = f // bypass the Stream wrapper, which would escape the terminal control sequences
 	}
 	return &Progress{w: w, terminal: IsTerminal(w)}
 }

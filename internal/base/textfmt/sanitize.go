@@ -58,7 +58,7 @@ func colourAt(s string) string {
 // not split a UTF-8 sequence.
 type Stream struct {
 	io.Writer
-	Exact func() bool // if set and true, output is machine-readable and is not modified
+	Exact func() bool // if it returns true, the output is machine-readable and is not sanitized; optional
 }
 
 func (s *Stream) Write(b []byte) (int, error) {

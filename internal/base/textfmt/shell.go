@@ -25,7 +25,8 @@ func (c CommandLine) Operands(values ...string) CommandLine {
 	return c
 }
 
-// Separated prints "--" before the operands in any case, for an operand that is also the name of a subcommand.
+// Separated always prints "--" before the operands. Use it when an operand could be mistaken for a
+// subcommand.
 func (c CommandLine) Separated() CommandLine {
 	c.separate = true
 	return c
@@ -39,7 +40,7 @@ func (c CommandLine) Flag(name, value string) CommandLine {
 	return c
 }
 
-// Switch adds a flag without a value if on is true.
+// Switch adds a flag that takes no value. If the on argument is false, it adds nothing.
 func (c CommandLine) Switch(name string, on bool) CommandLine {
 	if on {
 		c.flags = slices.Concat(c.flags, []string{name})
@@ -47,8 +48,8 @@ func (c CommandLine) Switch(name string, on bool) CommandLine {
 	return c
 }
 
-// Parts returns the text before the flags, the flags, and the text after them, for a form that edits the flags.
-// Concatenated, they are the command line.
+// Parts splits the command line into the text before the flags, the flags, and the text after them,
+// so that a form can edit the flags. Concatenating the three parts gives the whole command line.
 func (c CommandLine) Parts() (before, flags, after string) {
 	join := func(words []string) (line string) {
 		for _, w := range words {
@@ -57,7 +58,7 @@ func (c CommandLine) Parts() (before, flags, after string) {
 		return line
 	}
 	before = Word(c.name[0])
-	if before == c.name[0] && strings.Contains(before, "=") { // a shell would read it as a variable assignment
+	if before == c.name[0] && strings.Contains(before, "=") { // quote it, or a shell would read it as a variable assignment
 		before = "'" + before + "'"
 	}
 	before += join(c.name[1:])
@@ -86,7 +87,7 @@ func Word(s string) string {
 		switch {
 		case r == '\'':
 			b.WriteString(`'\''`)
-		case r == '\n' || unicode.IsPrint(r) && r != utf8.RuneError: // command substitution would drop a line feed
+		case r == '\n' || unicode.IsPrint(r) && r != utf8.RuneError: // keep a newline literal, because $(printf ...) would strip it
 			b.WriteRune(r)
 		default:
 			b.WriteString(`'"$(printf '`)

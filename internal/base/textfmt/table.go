@@ -15,11 +15,13 @@ import (
 type Table struct {
 	Head  []string
 	Right map[string]bool // headers of the right-aligned columns
-	Width int             // terminal width; a last cell that exceeds it moves below its row; 0 means unlimited
+	// Width is the terminal width, or 0 for no limit. If the last cell of a row does not fit, it is
+	// printed below the row.
+	Width int
 
-	rows      [][]string   // not printed yet; a row of one cell is a note
+	rows      [][]string   // rows not printed yet; a row with a single cell is a note
 	unwrapped map[int]bool // indexes of rows added by Command
-	width     []int        // nil before the first Print
+	width     []int        // width of each column; nil before the first Print
 }
 
 // maxNameWidth is the maximum displayed width of a name. JSON output contains the full name.
@@ -69,7 +71,7 @@ func (t *Table) Print(w io.Writer) {
 			}
 		}
 	}
-	before := 0 // columns to the left of the last cell
+	before := 0 // total width of all columns except the last
 	for _, width := range t.width[:len(t.width)-1] {
 		before += width + 2
 	}
@@ -116,8 +118,8 @@ func printNote(w io.Writer, text string, width int) {
 	}
 }
 
-// Colour colours status words if it is true, and leaves them unchanged otherwise. The word must
-// convey its meaning without the colour.
+// Colour specifies whether status words are printed in colour. Each word must also be
+// understandable without its colour.
 type Colour bool
 
 const (
