@@ -81,7 +81,7 @@ func openDataDir(dir string, now time.Time) (*dataDir, error) {
 	}
 	h := &dataDir{dir: dir, lock: lock, readOnly: readOnly}
 	err = h.readIdentity(now)
-	if err == nil && readOnly && h.current.ClusterID == "" { // there is no state to serve from
+	if err == nil && readOnly && h.current.ClusterID == "" { // a read-only directory without a cluster has no state to route traffic with
 		err = fmt.Errorf("data directory %s: %w", dir, syscall.EROFS)
 	}
 	if err != nil {

@@ -61,7 +61,7 @@ func TestIdentityIsGone(t *testing.T) {
 	if err := os.Remove(file); err != nil {
 		t.Fatal(err)
 	}
-	for range 2 { // the failed start must not create replica.json
+	for range 2 { // try twice, to check that the failed start did not create replica.json
 		_, err := Open(r.cfg)
 		if !errors.Is(err, ErrLostIdentity) || !strings.Contains(err.Error(), "restore replica.json, or run `mv ") {
 			t.Errorf("opened without replica.json: %v", err)
@@ -101,7 +101,7 @@ func TestDuplicateStops(t *testing.T) {
 	c := newTestCluster(t, nil)
 	trio := c.startTrio()
 	copied := filepath.Join(c.dir, "copy")
-	eventually(t, "a whole copy", func() bool { // a file may be replaced during the copy
+	eventually(t, "a whole copy", func() bool { // retry, because the running replica may replace a file during the copy
 		return os.RemoveAll(copied) == nil && os.CopyFS(copied, os.DirFS(trio[0].cfg.Dir)) == nil
 	})
 	second := c.open("copy", func(c *Config) { c.Name = "lb1" })
@@ -144,7 +144,7 @@ func TestDataDirPersistsIdentity(t *testing.T) {
 	}
 	h.close()
 	files, _ := os.ReadDir(dir)
-	if len(files) != 2 { // replica.json and lock
+	if len(files) != 2 { // expect only replica.json and the lock file
 		t.Errorf("left behind: %v", files)
 	}
 	if err := os.WriteFile(filepath.Join(dir, "replica.json"), []byte(`{"id":"x"}`), 0o600); err != nil {

@@ -7,9 +7,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A partitioned leader appends entries that never commit, while the others compact their logs.
-// After the partition heals, it must install exactly one snapshot. None of its uncommitted entries
-// may survive, even if it becomes the leader again and replicates its log to a new replica.
+// A partitioned leader appends entries that never commit, while the other replicas compact their
+// logs. After the partition heals, the old leader must install exactly one snapshot. None of its
+// uncommitted entries may survive, even if it becomes the leader again and replicates its log to a
+// new replica.
 func TestInstallOverDivergentTail(t *testing.T) {
 	for _, c := range []struct {
 		name         string
@@ -49,7 +50,8 @@ func TestInstallOverDivergentTail(t *testing.T) {
 			}
 			trio.checkNoUncommittedApplied()
 
-			// Make it the leader, so that a new replica receives its log.
+			// Transfer leadership back to the old leader, so that the new replica receives that
+			// log.
 			eventually(t, "leadership of the replica that diverged", func() bool {
 				leader := trio.leader()
 				return leader == old || leader.raft.LeadershipTransferToServer(raft.ServerID(old.id), raft.ServerAddress(old.id)).Error() == nil && trio.leader() == old

@@ -17,7 +17,7 @@ import (
 // See docs/decisions/0023-leader-time.md.
 type leaderClock struct {
 	mu          sync.Mutex
-	time        int64         // log time at the instant read, in Unix ms
+	time        int64         // log time in Unix ms, as of the local clock reading below
 	read        time.Time     // local clock reading, including its monotonic part
 	offset      time.Duration // how far the replicas' clocks are ahead of log time; 0 if they agree
 	offsetSince time.Time
@@ -28,7 +28,8 @@ type leaderClock struct {
 const clockSettleTime = time.Minute
 
 // skipIdleTime advances log time over the period in which no entries were written. It is called
-// once, at the start of a term. clocks is as for syncToClocks.
+// once, at the start of a term. The argument lists each replica's clock offset from log time, the
+// local clock first.
 func (c *leaderClock) skipIdleTime(clocks []time.Duration) {
 	c.time += max(0, medianOffset(clocks)).Milliseconds()
 }
@@ -41,8 +42,8 @@ func (c *leaderClock) timeAt(own time.Time) int64 {
 }
 
 // syncToClocks adjusts log time to the replicas' clocks if an adjustment is due, and returns the
-// size of the jump. clocks holds each clock's offset from log time, the local clock first. Time
-// moves backwards only if back is true, which requires a log schema that supports it.
+// size of the jump. The clocks argument lists each clock's offset from log time, the local clock
+// first. The back argument allows log time to move backwards, which the log schema must support.
 func (c *leaderClock) syncToClocks(own time.Time, clocks []time.Duration, back bool) time.Duration {
 	now := c.timeAt(own)
 	by := medianOffset(clocks)
@@ -86,9 +87,9 @@ func describeSkew(by time.Duration, from string) string {
 	return fmt.Sprintf("clock %s %s %s", by.Abs().Round(100*time.Millisecond), way, from)
 }
 
-// medianOffset returns the median of the clock offsets; of two middle values, the one closer to
-// zero. It prefers the first offset, that of the local clock, if it is within maxClockSkew of the
-// median, because it is the most precisely known.
+// medianOffset returns the median of the clock offsets. Of two middle values, it takes the one
+// closer to zero. If the local clock's offset (the first) is within maxClockSkew of the median, it
+// returns that offset instead, because it is the most precise.
 func medianOffset(clocks []time.Duration) time.Duration {
 	sorted := slices.Sorted(slices.Values(clocks))
 	middle, other := sorted[len(sorted)/2], sorted[(len(sorted)-1)/2]
@@ -108,8 +109,8 @@ func (l *leadership) followClocks(now time.Time) {
 	}
 }
 
-// clockOffsets returns the minimum offset of each reachable replica's clock from log time, the
-// local clock first.
+// clockOffsets returns the offset of each reachable replica's clock from log time, the local clock
+// first. For a peer it uses the smallest offset that is consistent with the peer's last report.
 func (l *leadership) clockOffsets(now time.Time) []time.Duration {
 	log := func(own time.Time) time.Time { return time.UnixMilli(l.clock.timeAt(own)) }
 	list := []time.Duration{now.Round(0).Sub(log(now))}

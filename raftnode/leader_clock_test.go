@@ -56,8 +56,8 @@ func TestLeaderClock(t *testing.T) {
 	}
 }
 
-// A new leader does not know how long the log has been idle. It follows the median clock, but never
-// goes back before the state's time.
+// A new leader does not know how long the log has been idle. It starts from the median of the
+// replicas' clocks, but never earlier than the last timestamp in the state.
 func TestLeaderClockBegins(t *testing.T) {
 	const day = 24 * time.Hour
 	for _, test := range []struct {

@@ -19,7 +19,7 @@ import (
 const (
 	maxCommands = 256
 	maxBytes    = 256 << 10
-	maxQueue    = 4096 // queued proposals
+	maxQueue    = 4096 // maximum number of queued proposals
 )
 
 // A leadership performs the leader's duties for one term.
@@ -39,14 +39,14 @@ type leadership struct {
 	clock leaderClock // initialized before the other goroutines start
 
 	membershipMu  syncutil.Mutex       // held while the membership is changed
-	upToDateSince map[string]time.Time // by member ID; guarded by membershipMu
+	upToDateSince map[string]time.Time // when each member caught up, by ID; guarded by membershipMu
 
 	// Accessed only by manageMembers.
 	unreachableSince map[fsm.JVMRoute]time.Time // when each worker became unreachable from all replicas
 	expiryChecked    time.Time                  // when expireWorkers last ran
 
 	// Accessed only by runBatcher.
-	overflow *proposal // dequeued, but too large for the previous entry
+	overflow *proposal // a dequeued proposal that did not fit into the previous entry; it starts the next
 }
 
 // A proposal is a group of commands that is waiting to be committed.
@@ -107,7 +107,7 @@ func (l *leadership) run() {
 	defer l.r.leading.CompareAndSwap(l, nil)
 	l.wg.Go(l.runTicker)
 	if l.r.resigned.Load() {
-		l.wg.Go(func() { _ = l.r.transferLeadership(l.ctx, "") }) // elected during shutdown
+		l.wg.Go(func() { _ = l.r.transferLeadership(l.ctx, "") }) // this replica has resigned, so pass leadership on
 	}
 	l.manageMembers()
 }
@@ -289,7 +289,7 @@ func (l *leadership) rejectQueued() {
 	}
 }
 
-// collectBatch returns first and as many of the following proposals as fit into one entry. It fails
+// collectBatch returns the given proposal and as many queued ones as fit into one entry. It fails
 // proposals whose context is done, so that nothing is proposed after its deadline.
 func (l *leadership) collectBatch(first *proposal) []*proposal {
 	var taken []*proposal

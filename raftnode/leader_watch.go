@@ -106,9 +106,9 @@ func (w *leaderWatch) recordSuccess(id string) {
 }
 
 // shouldFailFast reports whether waiting for an election is pointless: either no leader has
-// responded for maxLeaderWait, or none is known and too few voters are reachable to elect one. It
-// returns false for maxLeaderWait after a process pause, because observations from before the pause
-// are stale.
+// responded for maxLeaderWait, or none is known and too few voters are reachable to elect one.
+// After a process pause, it returns false until maxLeaderWait has passed, because observations from
+// before the pause are stale.
 func (w *leaderWatch) shouldFailFast(now time.Time, awake time.Duration, mayElect func(time.Time) bool) bool {
 	w.mu.Lock()
 	id, lost := w.current.id, w.lost
@@ -160,7 +160,7 @@ func (r *Replica) watchLeadership(ctx context.Context) {
 	})
 	r.raft.RegisterObserver(observer)
 	defer r.raft.DeregisterObserver(observer)
-	look := time.NewTicker(250 * time.Millisecond) // in case a notification was dropped
+	look := time.NewTicker(250 * time.Millisecond) // also poll, in case a notification was dropped
 	defer look.Stop()
 
 	var duty *leadership

@@ -14,7 +14,7 @@ const (
 	WriteEntries LogWrite = "entries"
 	WriteDelete  LogWrite = "delete" // deletion of entries
 	WriteVote    LogWrite = "vote"   // vote or term; retried until it succeeds
-	WriteClose   LogWrite = "close"  // after an error, the next start checks the log as after a crash
+	WriteClose   LogWrite = "close"  // closing the log; if it fails, the next start checks the log as after a crash
 )
 
 // hookedLog passes each write to Config.LogWrites.

@@ -9,7 +9,7 @@ import (
 // four times per second.
 type logThrottle struct {
 	mu       sync.Mutex
-	messages map[string]throttledMessage // by message text; Raft has only a few dozen
+	messages map[string]throttledMessage // keyed by message text; stays small, because Raft has only a few dozen messages
 }
 
 type throttledMessage struct {
@@ -17,8 +17,8 @@ type throttledMessage struct {
 	suppressed int       // occurrences since then
 }
 
-// shouldLog reports whether to log message now, which is at most once per minute. held is the
-// number of occurrences suppressed since it was last logged.
+// shouldLog limits each message to once per minute. It returns the number of occurrences suppressed
+// since the message was last logged, and whether to log it now.
 func (r *logThrottle) shouldLog(message string, now time.Time) (held int, write bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -44,8 +44,9 @@ func (l *leadership) improveMembership() (changed bool, err error) {
 	return true, l.applyChange(next, index, "")
 }
 
-// applyChange commits c, provided that the current configuration is still the one at index. by
-// identifies the operator who requested the change, and is empty for automatic changes.
+// applyChange commits the change c, provided that the current Raft configuration is still the one
+// at the given log index. The last argument identifies the operator who requested the change, and
+// is empty for automatic changes.
 func (l *leadership) applyChange(c membership.Change, index uint64, by string) error {
 	const enqueue = time.Second
 	id, address := raft.ServerID(c.ID), raft.ServerAddress(c.ID)
@@ -61,7 +62,7 @@ func (l *leadership) applyChange(c membership.Change, index uint64, by string) e
 	// again. If the removal then fails, Cluster.Next retries it before any other change. See
 	// docs/decisions/0041-ban-before-removal.md.
 	bar := l.r.systemCommand(fsm.OpBar)
-	bar.ReplicaID, bar.Reason = c.ID, l.r.peers.nameOf(c.ID) // operators know the replica by its name
+	bar.ReplicaID, bar.Reason = c.ID, l.r.peers.nameOf(c.ID) // record the name too, because operators know replicas by name
 	bar.Source = cmp.Or(by, bar.Source)
 	if _, _, err := l.propose(l.ctx, bar, false); err != nil {
 		return err
@@ -77,7 +78,7 @@ func (l *leadership) membershipView(now time.Time) (membership.Cluster, uint64) 
 	future := r.raft.GetConfiguration()
 	c := membership.Cluster{Wanted: r.wantedVoters()}
 	member := make(map[string]bool)
-	awake := r.pauses.awakeFor() // time before a process pause is not held against a member
+	awake := r.pauses.awakeFor() // cap durations at this value, so that a pause of this process is not blamed on a member
 	for _, s := range future.Configuration().Servers {
 		id := string(s.ID)
 		member[id] = true

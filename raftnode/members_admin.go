@@ -35,9 +35,9 @@ type Removed struct {
 	Tolerance int
 }
 
-// Remove permanently removes a replica and bans its ID. who is the replica's name, its ID or a
-// prefix of the ID. If the replica is the leader, it transfers leadership first. The error is a
-// *Refusal if the remaining replicas would have no quorum.
+// Remove permanently removes a replica and bans its ID. The replica is specified by its name, its
+// ID or a prefix of the ID. If the replica is the leader, it transfers leadership first. The error
+// is a *Refusal if the remaining replicas would have no quorum.
 func (r *Replica) Remove(ctx context.Context, who string) (Removed, error) {
 	target, err := r.findMember(who)
 	if err != nil {
@@ -46,12 +46,12 @@ func (r *Replica) Remove(ctx context.Context, who string) (Removed, error) {
 	err = r.retryOnLeader(ctx, func(ctx context.Context, _ bool) error {
 		return r.onLeader(ctx, "/v1/remove", target.ID, (*leadership).removeMember)
 	})
-	if err != nil && !(target.ID == r.id && r.IsRemoved()) { // a replica that removed itself gets no response
+	if err != nil && !(target.ID == r.id && r.IsRemoved()) { // ignore the error if this replica removed itself, because it then gets no response
 		return Removed{}, fmt.Errorf("remove %s: %w", target.Name, err)
 	}
 	left := Removed{ID: target.ID, Name: target.Name, Wanted: r.wantedVoters()}
 	live := 0
-	for _, m := range r.Members() { // this replica may still list the removed one
+	for _, m := range r.Members() { // Members may still include the removed replica, so skip it below
 		if m.Voter && m.ID != target.ID {
 			left.Voters++
 			if m.Reachable {
@@ -67,11 +67,11 @@ func (r *Replica) Remove(ctx context.Context, who string) (Removed, error) {
 type NewLeader struct {
 	ID, Name string
 	Term     uint64
-	Took     time.Duration // 0 if the replica was already the leader
+	Took     time.Duration // duration of the transfer; 0 if the replica was already the leader
 }
 
-// Transfer transfers leadership to the replica specified by who, or to the most up-to-date voter if
-// who is empty. The error is a *Refusal if that replica cannot become the leader.
+// Transfer transfers leadership to the specified replica, or to the most up-to-date voter if the
+// argument is empty. The error is a *Refusal if that replica cannot become the leader.
 func (r *Replica) Transfer(ctx context.Context, who string) (NewLeader, error) {
 	target := Member{}
 	if who != "" {
@@ -132,7 +132,7 @@ func (r *Replica) findMember(who string) (Member, error) {
 		}
 		return Member{}, &Refusal{Why: fmt.Sprintf("no replica %q; the replicas are %s", who, strings.Join(list, ", ")), Unknown: true}
 	}
-	for _, m := range found { // a replica that lost its disk rejoins under the same name
+	for _, m := range found { // a name can be ambiguous: a replica that lost its disk rejoins with a new ID
 		state := "answers"
 		if !m.Reachable {
 			state = "unreachable"
@@ -142,7 +142,7 @@ func (r *Replica) findMember(who string) (Member, error) {
 	return Member{}, &Refusal{Why: fmt.Sprintf("%d replicas are named %s: %s", len(found), who, strings.Join(list, ", ")), Help: "Specify the replica by its ID"}
 }
 
-// AskedBy returns a context that attributes operations to who in the event history.
+// AskedBy returns a context that attributes operations to the given requester in the event history.
 func AskedBy(ctx context.Context, who string) context.Context {
 	return context.WithValue(ctx, requesterKey{}, who)
 }
@@ -154,8 +154,8 @@ func requesterFrom(ctx context.Context) string {
 	return who
 }
 
-// onLeader runs do for the member id on the leader: directly if this replica is the leader, and
-// otherwise through the RPC at path.
+// onLeader runs an operation on the leader, for the member with the given ID. It calls the function
+// directly if this replica is the leader, and otherwise sends the RPC at the given path.
 func (r *Replica) onLeader(ctx context.Context, path, id string, do func(*leadership, context.Context, string) error) error {
 	if l := r.leading.Load(); l != nil {
 		return do(l, ctx, id)
@@ -174,7 +174,7 @@ func (r *Replica) onLeader(ctx context.Context, path, id string, do func(*leader
 	return decodeReason(a.Reason)
 }
 
-// operatorHandler adapts do to serve the RPC that onLeader sends.
+// operatorHandler turns an operation into the leader-side handler of the RPC that onLeader sends.
 func operatorHandler(do func(*leadership, context.Context, string) error) func(context.Context, *leadership, proposeRequest) (proposeResponse, error) {
 	return func(ctx context.Context, l *leadership, q proposeRequest) (a proposeResponse, err error) {
 		err = do(l, AskedBy(ctx, q.By), q.Member)
@@ -203,7 +203,7 @@ func (l *leadership) removeMember(ctx context.Context, id string) error {
 	after := c.After(removal)
 	switch {
 	case !c.Has(id):
-		return nil // an earlier attempt already removed it
+		return nil // an earlier attempt already removed the member
 	case after.Voters() > 0 && !after.HasQuorum():
 		return l.noQuorumRefusal(after)
 	case id != l.r.id:
@@ -247,7 +247,7 @@ func (l *leadership) transferTo(ctx context.Context, id string) error {
 func (l *leadership) transferLocked(ctx context.Context, c membership.Cluster, index uint64, id string) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(l.ctx, cancel)() // stop waits for goroutines that need membershipMu
+	defer context.AfterFunc(l.ctx, cancel)() // give up when the term ends, or holding membershipMu would block leadership.stop
 	if c.Voters() == 1 && id != l.r.id {
 		successor := c.Successor(id)
 		if successor == "" {

@@ -90,7 +90,7 @@ func TestTransferMovesLeadership(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	for range 3 {
-		before := leader.Status().Term // an election can occur between any two steps
+		before := leader.Status().Term // remember the term, because a spontaneous election can occur at any point
 		now, err := four.Transfer(ctx, others[0].name)
 		if err != nil || now.Name != others[0].name || now.Took == 0 && now.Term == before {
 			t.Fatalf("transfer to %s: %+v, %v", others[0].name, now, err)
@@ -109,7 +109,7 @@ func TestTransferMovesLeadership(t *testing.T) {
 	}
 }
 
-// A cluster of two replicas has one voter, whose role the non-voter can take over.
+// In a cluster of two replicas, only one is a voter. The non-voter can take over that role.
 func TestNonVoterReplacesOnlyVoter(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()

@@ -48,8 +48,8 @@ func TestVotersGrowAndShrink(t *testing.T) {
 	equalStates(t, all)
 }
 
-// keepProposing continuously proposes commands on each replica in list. The returned function stops
-// it and returns the highest latency.
+// keepProposing continuously proposes commands on each of the given replicas. The returned function
+// stops proposing and returns the highest latency observed.
 func keepProposing(t *testing.T, list ...*testReplica) func() time.Duration {
 	stop := make(chan struct{})
 	worst := make([]time.Duration, len(list))

@@ -78,7 +78,7 @@ func (r *Replica) Collect(ch chan<- prometheus.Metric) {
 	gauge(m.index, float64(s.AppliedIndex))
 	ch <- prometheus.MustNewConstMetric(m.snapshots, prometheus.CounterValue, float64(r.fsm.Restores()))
 	differs := false
-	names := make(map[string]bool) // two members can briefly share a name
+	names := make(map[string]bool) // avoid duplicate series, because two members can briefly share a name
 	for _, p := range r.Members() {
 		c, _ := r.peers.snapshotOf(p.ID)
 		if !c.differs.IsZero() {

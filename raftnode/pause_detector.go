@@ -14,12 +14,12 @@ import (
 // were sent before the call, so a leader that resumes after a pause could be confirmed by responses
 // from before the pause, although another leader has been elected since.
 type pauseDetector struct {
-	interval  time.Duration // between two ticks
+	interval  time.Duration // time between two ticks
 	tolerance time.Duration // a tick delayed by more than this indicates a pause
 	now       func() time.Time
 
 	mu    sync.Mutex
-	tick  time.Time // time of the last tick; zero before run
+	tick  time.Time // time of the last tick; zero until the detector is running
 	pause time.Time // when the last pause was detected
 	woke  time.Time // when the last pause of at least longPause was detected
 	long  int       // number of pauses of at least longPause

@@ -14,14 +14,14 @@ import (
 // not safe for concurrent use.
 type peerMonitor struct {
 	r       *Replica
-	members map[string]memberRecord // by ID
+	members map[string]memberRecord // what has been logged about each member, by ID
 	target  uint64                  // highest applied index of any replica in the previous round
 	last    time.Time               // time of the previous round
 }
 
 // A memberRecord tracks what has been logged about a member.
 type memberRecord struct {
-	since  time.Time // first seen as a member
+	since  time.Time // when the replica was first seen as a member
 	joined bool      // "replica joined" has been logged or is not needed
 	voter  bool
 }

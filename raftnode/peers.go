@@ -21,12 +21,12 @@ type peerState struct {
 	firstFailure time.Time // first failed exchange after lastSuccess; zero if none
 	err          string    // error of the last exchange, or ""
 	report       Report    // the most recent report
-	reported     time.Time // when report was received
-	notBefore    time.Time // lower bound on when report was created
-	down         bool      // logged as unreachable
+	reported     time.Time // when that report was received
+	notBefore    time.Time // the earliest time at which that report can have been created
+	down         bool      // whether the peer has been logged as unreachable
 
-	skew      time.Duration // minimum offset of the peer's clock; positive if ahead
-	behind    time.Time     // when its applied index fell behind the previous round's maximum
+	skew      time.Duration // how far the peer's clock is off, at least; positive if it is ahead
+	behind    time.Time     // when the peer started to lag behind the highest applied index
 	compared  uint64        // index of the last hash compared
 	differs   time.Time     // when its hash first differed; zero if it matches
 	differsAt uint64        // first index at which the hash differed
@@ -40,7 +40,7 @@ func (c *peerState) isReachable(now time.Time) bool {
 		return !c.lastSuccess.IsZero()
 	}
 	if c.report.Stopping {
-		return false // it announced its shutdown
+		return false // the peer announced its shutdown, so it gets no grace period
 	}
 	return !c.lastSuccess.IsZero() && now.Sub(c.lastSuccess) < unreachableAfter
 }
@@ -93,8 +93,8 @@ func (rs *peerTable) nameOf(id string) string {
 	return id[:min(8, len(id))]
 }
 
-// addressOf returns the address of a peer's cluster port, or "" if it is unknown. Gossip takes
-// precedence over the peer's last report, and that over replica.json.
+// addressOf returns the address of a peer's cluster port, or "" if it is unknown. It consults
+// gossip first, then the peer's last report, then replica.json.
 func (rs *peerTable) addressOf(id string) string {
 	for _, h := range rs.hints() {
 		if h.ID == id && h.Address != "" {
@@ -130,9 +130,9 @@ func (rs *peerTable) getOrCreateLocked(id string) *peerState {
 	return c
 }
 
-// recordReport stores a report received directly from a peer, solicited or not. made is a lower
-// bound on its creation time. An inbound report does not prove that the peer is reachable from
-// here; only recordSuccess and recordFailure update reachability.
+// recordReport stores a report received directly from a peer, solicited or not. The made argument
+// is the earliest time at which the report can have been created. An inbound report does not prove
+// that the peer is reachable from here; only recordSuccess and recordFailure update reachability.
 func (rs *peerTable) recordReport(rep Report, made, now time.Time) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
@@ -212,7 +212,7 @@ func (rs *peerTable) snapshotAll() []peerState {
 	return list
 }
 
-// retainOnly deletes every peer for which want returns false.
+// retainOnly deletes every peer for which the predicate returns false.
 func (rs *peerTable) retainOnly(want func(id string) bool) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()

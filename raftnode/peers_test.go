@@ -34,8 +34,8 @@ func TestDelayedReportIsNotFresh(t *testing.T) {
 	for _, test := range []struct {
 		name  string
 		rep   Report
-		clock int64     // Clock of the report that must be retained
-		made  time.Time // expected lower bound on its creation time
+		clock int64     // Report.Clock of the report that must be retained
+		made  time.Time // expected earliest creation time of that report
 	}{
 		{"older than the answer", Report{ID: "2", Clock: 4600}, 5000, ago(100 * time.Millisecond)},
 		{"newer than the answer", Report{ID: "2", Clock: 5001}, 5001, ago(100 * time.Millisecond)},

@@ -32,7 +32,7 @@ func (c *powerLossDisk) write(kind LogWrite, write func() error) error {
 	}
 	err := c.after(write)
 	if errors.Is(err, errNoPower) && kind == WriteVote {
-		return nil // avoids endless retries; no later write can succeed anyway
+		return nil // report success, or the store would retry the vote indefinitely
 	}
 	return err
 }
@@ -108,7 +108,7 @@ func TestPowerLoss(t *testing.T) {
 							return
 						}
 						if err != nil || res.Code != fsm.OK {
-							continue // retry the same worker, because each new one uses up a port
+							continue // retry the same worker, because each new worker needs another port number
 						}
 						n++
 						mu.Lock()

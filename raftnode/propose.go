@@ -112,7 +112,7 @@ func (r *Replica) Read(ctx context.Context) (*fsm.State, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read: %w", err)
 	}
-	return r.fsm.Committed().State, nil // the boot state may contain uncommitted entries
+	return r.fsm.Committed().State, nil // not State(), which may be the boot state and contain uncommitted entries
 }
 
 func withDefaultTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
@@ -122,15 +122,16 @@ func withDefaultTimeout(ctx context.Context) (context.Context, context.CancelFun
 	return context.WithTimeout(ctx, defaultTimeout)
 }
 
-// retryOnLeader calls attempt, with exponential backoff, until it succeeds or further retries are
-// pointless. The context of an attempt is canceled when the leader changes or the replica stops.
-// again is true if an earlier attempt may have left the command in a log.
+// retryOnLeader calls the attempt function, with exponential backoff, until it succeeds or further
+// retries are pointless. The context of an attempt is canceled when the leader changes or the
+// replica stops. The boolean passed to the function is true if an earlier attempt may have left the
+// command in a log.
 func (r *Replica) retryOnLeader(ctx context.Context, attempt func(ctx context.Context, again bool) error) error {
 	again := false
 	wait := 2 * time.Millisecond
 	for {
 		if err := r.store.Unwritten(); err != nil {
-			return wrapUnknown(again, err) // a committed entry could not be applied locally
+			return wrapUnknown(again, err) // fail early: even if the command committed, this replica could not store and apply it
 		}
 		if r.IsRemoved() {
 			return wrapUnknown(again, ErrNoLeader)
@@ -162,7 +163,7 @@ func (r *Replica) retryOnLeader(ctx context.Context, attempt func(ctx context.Co
 		// drain, or its barrier may complete.
 		t := time.NewTimer(wait)
 		select {
-		case <-view.known.Done(): // also when the replica stops
+		case <-view.known.Done(): // the leader changed, or this replica is stopping
 		case <-t.C:
 		case <-ctx.Done():
 		}

@@ -215,7 +215,7 @@ func TestAloneAfterRestart(t *testing.T) {
 		c.run(r)
 		start := time.Now()
 		_, _, err := r.Propose(context.Background(), configCommand("w2"))
-		if !errors.Is(err, ErrNoLeader) || time.Since(start) >= maxLeaderWait { // it must fail before maxLeaderWait
+		if !errors.Is(err, ErrNoLeader) || time.Since(start) >= maxLeaderWait { // the proposal must fail fast, without waiting for maxLeaderWait
 			t.Errorf("%s alone after %v: %v", name, time.Since(start), err)
 		}
 		mustPropose(t, r, statusCommand("w1", 77)) // a no-op needs no leader
@@ -245,7 +245,7 @@ func waitsAfterPause(t *testing.T, r *testReplica) {
 	r.pauses.tick = r.pauses.tick.Add(-5 * time.Second)
 	r.pauses.mu.Unlock()
 	const budget = 200 * time.Millisecond
-	start := time.Now() // before the deadline is set
+	start := time.Now() // read the clock before setting the deadline, so that the elapsed time covers the whole budget
 	ctx, cancel := context.WithTimeout(context.Background(), budget)
 	defer cancel()
 	if _, err := r.Read(ctx); !errors.Is(err, ErrNoLeader) || time.Since(start) < budget {

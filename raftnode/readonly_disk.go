@@ -13,16 +13,17 @@ import (
 
 var errWritableAgain = errors.New("the file system is writable again: the replica must restart to rejoin its cluster")
 
-// runReadOnly replaces run for a replica that started on a read-only file system. The replica routes by
-// its boot state and exchanges reports, so that every replica shows the problem disk_fails and so that
-// it becomes not ready when the others have a newer state.
+// runReadOnly replaces Replica.run for a replica that started on a read-only file system. The
+// replica routes traffic with its boot state. It still exchanges reports, so that every replica
+// shows the disk_fails problem, and so that it reports itself as not ready once the others have a
+// newer state.
 //
-// Invariant: a replica never votes or acknowledges what it cannot store. Raft is not started at all and
-// its connections are refused, so for elections and commits this replica is simply down. Propose and
-// Read fail with ErrUnwritable.
+// Invariant: a replica never votes or acknowledges what it cannot store. Raft is not started at all
+// and its connections are refused, so for elections and commits this replica is simply down.
+// Propose and Read fail with ErrUnwritable.
 //
-// When the directory becomes writable, runReadOnly returns an error and the service manager restarts
-// the process, as it does for a running replica whose disk was remounted.
+// When the directory becomes writable, runReadOnly returns an error and the service manager
+// restarts the process, as it does for a running replica whose disk was remounted.
 func (r *Replica) runReadOnly(ctx context.Context) error {
 	if err := r.checkStandalone(); err != nil {
 		return err

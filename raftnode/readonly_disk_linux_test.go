@@ -50,7 +50,7 @@ func TestStartOnReadOnlyFileSystem(t *testing.T) {
 		}
 		register(t, trio[1], "meanwhile")
 
-		// It does not count towards a quorum, for commits or for elections.
+		// The read-only replica does not count towards a quorum, for commits or for elections.
 		leader, others := c.awaitLeader(trio[1:])
 		c.kill(others[0])
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)

@@ -54,8 +54,8 @@ func (r *Replica) Survey(ctx context.Context) (Survivor, error) {
 	return s, r.checkAllUnreachable(ctx, ids)
 }
 
-// checkAllUnreachable dials the replicas ids repeatedly until ctx is done. It returns a *Refusal as
-// soon as one responds.
+// checkAllUnreachable dials the given replicas repeatedly until ctx is done. It returns a *Refusal
+// as soon as one responds.
 func (r *Replica) checkAllUnreachable(ctx context.Context, ids []string) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -91,7 +91,7 @@ func (r *Replica) Recover() (clusterID string, err error) {
 	now.State, _, err = fsm.Apply(state, fsm.Entry{Schema: state.Schema(), Time: time.Now().UnixMilli(), Commands: []fsm.Command{form}})
 	if err == nil {
 		err = r.dataDir.updateIdentity(func(is *identity) error {
-			is.ClusterID, is.Promise = "", nil // the next start takes the ID from the state, even if Restart fails
+			is.ClusterID, is.Promise = "", nil // clear the ID so that the next start reads it from the state, whether or not Restart succeeds
 			return nil
 		})
 	}

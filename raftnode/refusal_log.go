@@ -14,7 +14,8 @@ const (
 	// refusalWindow is the period within which a repeated refusal is not logged again. A refused
 	// replica retries every second.
 	refusalWindow = time.Minute
-	// maxRefusals bounds the table, because anyone who can connect can cause a refusal.
+	// maxRefusals limits the number of refusals remembered, because anyone who can connect can
+	// cause one.
 	maxRefusals = 256
 	// maxReasons is the number of reasons listed in one log message.
 	maxReasons = 5
@@ -59,7 +60,7 @@ func (rs *refusalLog) logOnce(id, name, address string, err error) {
 func (rs *refusalLog) recordRefusal(who, line string, err error, now time.Time) bool {
 	key := refusalKey{who, err.Error()}
 	if kind := transport.Refusal(err); kind != nil {
-		key.kind = kind.Error() // the two sides describe the same refusal differently
+		key.kind = kind.Error() // key by the sentinel error, because the two sides word the same refusal differently
 	}
 	rs.mu.Lock()
 	defer rs.mu.Unlock()

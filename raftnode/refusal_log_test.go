@@ -55,11 +55,11 @@ func TestRefusalIsLoggedOnce(t *testing.T) {
 	}
 }
 
-// Two clusters that share a secret and see each other in gossip log that once.
+// If two clusters share a secret and see each other in gossip, the conflict is logged only once.
 func TestTwoClustersInOneGossip(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
-	var meet atomic.Bool // otherwise one replica would join the other's cluster
+	var meet atomic.Bool // hide the peer until both clusters exist, or one replica would join the other's
 	c := newTestCluster(t, func(c *Config) {
 		c.BootstrapExpect, c.Join = 1, nil
 		hints := c.Hints
@@ -94,7 +94,7 @@ func TestCallFromAnotherCluster(t *testing.T) {
 	c := newTestCluster(t, func(c *Config) { c.BootstrapExpect, c.Join = 1, nil })
 	one := c.start("lb1", func(c *Config) { c.Hints = nil })
 	c.awaitReady(one)
-	var meet atomic.Bool // otherwise lb2 would join the cluster of lb1
+	var meet atomic.Bool // hide lb1 until lb2 has formed its own cluster, or lb2 would join lb1's
 	two := c.start("lb2", func(c *Config) {
 		c.Hints = func() []Hint {
 			if !meet.Load() {

@@ -22,7 +22,7 @@ import (
 type Replica struct {
 	cfg        Config
 	id         string
-	standalone bool // no cluster port
+	standalone bool // the replica runs alone, without a cluster port
 	log        *slog.Logger
 	timing     timing
 	started    time.Time
@@ -62,9 +62,9 @@ type Replica struct {
 
 	running atomic.Bool
 	ready   chan struct{} // closed once the raft field is set
-	raft    *raft.Raft    // set once by Run, before ready is closed
+	raft    *raft.Raft    // set once by Run, before the ready channel is closed
 	done    context.Context
-	cancel  context.CancelCauseFunc // cancels done
+	cancel  context.CancelCauseFunc // cancels the done context
 	closing sync.Once
 }
 
@@ -260,7 +260,7 @@ func (r *Replica) run(ctx context.Context) (err error) {
 	duties.Go(func() { r.pauses.run(r.done) })
 	duties.Go(func() { r.watchDisk(r.done) })
 
-	started := context.AfterFunc(ctx, func() { r.cancel(stopCause(ctx)) }) // NewRaft writes to disk and can block
+	started := context.AfterFunc(ctx, func() { r.cancel(stopCause(ctx)) }) // honor ctx during startup, because NewRaft writes to disk and can block
 	trans := r.raftTransport()
 	if r.raft, err = raft.NewRaft(r.raftConfig(), r.fsm, r.store, r.store, r.store.Snapshots, trans); err != nil {
 		_ = trans.Close()

@@ -11,12 +11,12 @@ import (
 type Report struct {
 	Ready       bool              `json:"ready"`
 	Addresses   Addresses         `json:"addresses"`
-	InFlight    []InFlight        `json:"in_flight,omitempty"`   // nonzero counts only
+	InFlight    []InFlight        `json:"in_flight,omitempty"`   // in-flight request counts; zero counts are omitted
 	Heard       []Heard           `json:"heard,omitempty"`       // STATUS messages received by this replica
 	Draining    []Draining        `json:"draining,omitempty"`    // workers and contexts that operators have drained or held
 	Unreachable []fsm.JVMRoute    `json:"unreachable,omitempty"` // workers that this replica cannot reach
 	Unchecked   []fsm.JVMRoute    `json:"unchecked,omitempty"`   // workers whose reachability is not known yet
-	Shared      map[string]string `json:"shared,omitempty"`      // the `shared` settings in its configuration file
+	Shared      map[string]string `json:"shared,omitempty"`      // the `shared` settings in this replica's configuration file
 
 	LostFor map[fsm.JVMRoute]int64 `json:"lost_for_ms,omitempty"` // how long each worker in Unreachable has been unreachable
 
@@ -31,13 +31,13 @@ type Report struct {
 	ClusterID string    `json:"cluster_id"` // empty if it belongs to no cluster
 	Secrets   []string  `json:"secrets"`    // fingerprints (Secret.String); the first is used, all are accepted
 	Promise   *Promise  `json:"promise,omitempty"`
-	Expect    int       `json:"expect"` // its cluster.bootstrap_expect
+	Expect    int       `json:"expect"` // the replica's cluster.bootstrap_expect setting
 	Version   string    `json:"version"`
-	Schema    uint16    `json:"schema"` // newest log schema version that it supports
+	Schema    uint16    `json:"schema"` // newest log schema version that the replica supports
 	StartedAt time.Time `json:"started_at"`
 	Clock     int64     `json:"clock_ms"`           // creation time of the report by its own clock, in Unix ms
 	Moved     *Moved    `json:"moved,omitempty"`    // the last leadership transfer requested through this replica
-	Resigned  bool      `json:"resigned,omitempty"` // it declines leadership
+	Resigned  bool      `json:"resigned,omitempty"` // the replica declines leadership
 	Stopping  bool      `json:"stopping,omitempty"`
 	Role      string    `json:"role"`                   // leader, follower, candidate, non-voter
 	LeadsFor  int64     `json:"leads_for_ms,omitempty"` // time since its election; set by the leader only
@@ -105,7 +105,7 @@ type SaturatedPool struct {
 type Heard struct {
 	Route  fsm.JVMRoute `json:"route"`
 	Age    int64        `json:"age_ms"`
-	Period int64        `json:"period_ms"` // 0 if unknown
+	Period int64        `json:"period_ms"` // interval between the last two messages; 0 if unknown
 }
 
 // A Hint is a replica discovered by gossip. It supplies an address and does not imply membership.
@@ -126,8 +126,8 @@ type Member struct {
 	Voter       bool
 	Role        string        // leader, follower, candidate, non-voter
 	Reachable   bool          // whether the local replica can reach it
-	LastContact time.Duration // time since its last response; -1 if none since startup
+	LastContact time.Duration // time since the member last responded; -1 if it has not since startup
 	Error       string        // last connection error, such as "10.0.0.13:7300: connection refused"
-	Report      Report        // its latest report; only ID is set if there is none
+	Report      Report        // the member's latest report; if there is none, only Report.ID is set
 	ReportAge   time.Duration // upper bound on the age of Report
 }

@@ -45,8 +45,8 @@ func (r *Replica) Ask(ctx context.Context) { r.exchangeWithAll(ctx, r.peerIDs())
 // reportTimeout limits one round trip to a peer.
 const reportTimeout = time.Second
 
-// minResponseWait is how long an exchange must have waited before a timeout is attributed to the
-// peer.
+// minResponseWait is the minimum time that a peer must have had to respond before a timeout counts
+// as its failure.
 const minResponseWait = 250 * time.Millisecond
 
 // AskPresent is like Ask, but skips the peers whose last exchange failed, so that MCMP messages do
@@ -92,7 +92,7 @@ func (r *Replica) exchangeWith(ctx context.Context, id string, mine Report) {
 	}
 }
 
-// callEach sends the same request to the peers ids concurrently and returns the responses by ID.
+// callEach sends the same request to the given peers concurrently and returns the responses by ID.
 // Peers that fail or do not respond within a second are omitted.
 func callEach[A any](ctx context.Context, r *Replica, ids []string, path string, question any) map[string]A {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
@@ -127,7 +127,7 @@ func (r *Replica) whyUnreachable(id string, err error) string {
 	if dial, ok := errors.AsType[*transport.DialError](err); ok {
 		return dial.Error()
 	}
-	why := cmp.Or(errors.Unwrap(err), err).Error() // the outer error only adds what was requested
+	why := cmp.Or(errors.Unwrap(err), err).Error() // drop the outer error, which only adds the RPC path and the peer's ID
 	if errors.Is(err, context.DeadlineExceeded) {
 		why = "timeout"
 	}
@@ -150,9 +150,9 @@ func (r *Replica) handleRefusal(id string, err error) {
 	}
 }
 
-// minClockSkew returns the smallest offset of a peer's clock that is consistent with one reading.
-// The peer's clock read told, in Unix ms, at some instant between the local times from and to. The
-// result is positive if the peer is ahead.
+// minClockSkew returns the smallest offset of a peer's clock that is consistent with one reading of
+// that clock. The first argument is the reading, in Unix ms; it was taken at some instant between
+// the two local times. The result is positive if the peer is ahead.
 func minClockSkew(told int64, from, to time.Time) time.Duration {
 	if told == 0 {
 		return 0 // older binaries do not report their clock

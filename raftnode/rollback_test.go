@@ -13,10 +13,11 @@ import (
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
-// restoreStaleCopy loses an acknowledged write. While lb2 is down, lb1 and lb3 commit a hold of w1.
-// Then lb1 stops, lb3 is restored from an older copy of its data directory, and lb2 and lb3 elect a
-// leader. The function returns the index of the hold. terms is the number of elections before the
-// hold that lb2 misses.
+// restoreStaleCopy makes the cluster lose an acknowledged write. While lb2 is down, lb1 and lb3
+// commit a command that puts w1 on hold. Then lb1 stops, lb3 is restored from an older copy of its
+// data directory, and lb2 and lb3 elect a leader. The function returns the replicas and the index
+// of the lost command. The terms argument is the number of elections that lb2 misses before that
+// command.
 func restoreStaleCopy(t *testing.T, c *testCluster, terms int) (trio []*testReplica, held uint64) {
 	t.Helper()
 	trio = c.startTrio()
@@ -55,7 +56,7 @@ func restoreStaleCopy(t *testing.T, c *testCluster, terms int) (trio []*testRepl
 	c.stop(trio[2])
 	c.kill(trio[0])
 	copyDir(t, trio[2].cfg.Dir, older)
-	slowly := func(conf *Config) { // if lb1 is to win later, it must become a candidate first
+	slowly := func(conf *Config) { // delay the elections of lb2 and lb3 if lb1 must become a candidate first
 		if terms > 0 {
 			conf.Multiplier *= 4
 		}

@@ -177,7 +177,7 @@ func writeResponse(w http.ResponseWriter, marshal func(any) ([]byte, error), ans
 	_, _ = w.Write(body)
 }
 
-// callPeer performs a JSON RPC on the replica id.
+// callPeer performs a JSON RPC on the replica with the given ID.
 func (r *Replica) callPeer(ctx context.Context, id, path string, question, answer any) error {
 	if r.port == nil {
 		return fmt.Errorf("%s: %w: standalone", id, ErrUnreachable)
@@ -204,7 +204,7 @@ func (r *Replica) callLeader(ctx context.Context, leader, path string, question,
 			r.leader.recordFailure(leader, time.Now())
 		}
 		if errors.Is(err, ErrUnreachable) {
-			return fmt.Errorf("%w: %w", errNotLeader, err) // nothing was sent
+			return fmt.Errorf("%w: %w", errNotLeader, err) // nothing was sent, so the caller can safely retry
 		}
 		return err
 	}

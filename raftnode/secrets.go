@@ -28,8 +28,8 @@ func ReadSecretFile(path string) (all []Secret, warning string, err error) {
 	return transport.ReadSecretFile(path)
 }
 
-// NewCredentials generates a certificate for the replica id from the first secret. The credentials
-// trust certificates derived from any of the secrets.
+// NewCredentials generates a certificate for the given replica ID from the first secret. The
+// credentials trust certificates derived from any of the secrets.
 func NewCredentials(id string, secrets []Secret) (*Credentials, error) {
 	return transport.NewCredentials(id, secrets)
 }
@@ -47,14 +47,14 @@ func LoadCredentials(certFile, keyFile, caFile string) (*Credentials, error) {
 //	new, old   swap: the replicas switch to the new secret one by one
 //	new        drop: the old secret is no longer accepted
 
-// CheckSecrets returns an error if replacing the current secrets with next would disconnect this
-// replica from a reachable member.
+// CheckSecrets returns an error if switching to the given secrets would disconnect this replica
+// from a reachable member.
 func (r *Replica) CheckSecrets(next []Secret) error {
 	now := r.secrets.Load()
 	if now == nil || len(*now) == 0 || slices.Equal(*now, next) {
 		return nil
 	}
-	r.Ask(context.Background()) // a peer may have just changed its secrets
+	r.Ask(context.Background()) // refresh the reports, because a peer may have just changed its secrets
 	var names []string
 	for _, s := range next {
 		names = append(names, s.String())

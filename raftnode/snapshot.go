@@ -83,8 +83,8 @@ func readSnapshot(r io.Reader) (Applied, error) {
 	}, nil
 }
 
-// Write writes a in the format of the files in raft/snapshots: the log position, then the state,
-// each with a checksum. See docs/decisions/0020-snapshot-header.md.
+// Write writes the applied state in the format of the files in raft/snapshots: the log position,
+// then the state, each with a checksum. See docs/decisions/0020-snapshot-header.md.
 func (a Applied) Write(w io.Writer) error { return writeSnapshot(w, a) }
 
 // ReadApplied reads the output of Applied.Write, or a state.bin file from raft/snapshots.

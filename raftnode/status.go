@@ -20,7 +20,7 @@ type Status struct {
 	Standalone  bool
 	Leader      string // leader's ID, or "" if there is none
 	LeaderName  string
-	LeaderSince time.Time // when it was elected; zero without a leader
+	LeaderSince time.Time // when the leader was elected; zero without a leader
 	LostSince   time.Time // when the leader was lost; zero if there is a leader
 	Term        uint64
 
@@ -85,8 +85,8 @@ func (r *Replica) Status() Status {
 	if id, since := r.leader.knownSince(); id != "" {
 		s.Leader, s.LeaderName, s.LeaderSince = id, r.peers.nameOf(id), since
 		if p, ok := r.peers.snapshotOf(id); ok && p.report.Role == "leader" && p.isReachable(now) {
-			// Prefer the leader's own figure, because this replica may have started after the
-			// election.
+			// Prefer the election time that the leader reports, because this replica may have
+			// started after the election.
 			s.LeaderSince = p.reported.Add(-time.Duration(p.report.LeadsFor) * time.Millisecond)
 		}
 	}
@@ -188,7 +188,7 @@ type Problem struct {
 // A problemTracker records when each current problem first appeared.
 type problemTracker struct {
 	mu    sync.Mutex
-	since map[[2]string]time.Time // by code and replica
+	since map[[2]string]time.Time // keyed by problem code and replica name
 }
 
 // setStartTimes fills in Since for the problems that lack it, and discards the records of resolved

@@ -23,7 +23,7 @@ func TestProblemsAndMetrics(t *testing.T) {
 	register(t, r, "w1")
 	now := time.Now()
 
-	// This member never runs.
+	// Add a second member that exists only in the Raft configuration.
 	if err := r.raft.AddNonvoter("two", "two", 0, time.Second).Error(); err != nil {
 		t.Fatal(err)
 	}
@@ -41,7 +41,7 @@ func TestProblemsAndMetrics(t *testing.T) {
 	}
 	want := []string{fmt.Sprintf("state_differs lb2: state differs at index %d", index), "versions_differ lb2: runs 0.9.0, lb1 runs 1.0.0"}
 	eventually(t, "both problems", func() bool {
-		r.peers.recordSuccess("two", time.Now()) // override the failed exchanges with its fake address
+		r.peers.recordSuccess("two", time.Now()) // mark the fake member as reachable, although real calls to it fail
 		return slices.Equal(codes(), want)
 	})
 	if all := strings.Join(r.logs.all(), "\n"); !strings.Contains(all, fmt.Sprintf("ERROR state differs index=%d", index)) {

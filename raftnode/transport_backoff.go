@@ -24,7 +24,7 @@ import (
 // backoffTransport resends the same request every rejectionRetryDelay.
 type backoffTransport struct {
 	peerTransport
-	replicatesTo func(to raft.ServerID, term uint64) bool // whether this replica is the leader in term and to is a member
+	replicatesTo func(to raft.ServerID, term uint64) bool // see Replica.replicatesTo
 
 	mu            sync.Mutex
 	lastHeartbeat map[raft.ServerID]time.Time // time of each follower's last heartbeat response
@@ -32,7 +32,7 @@ type backoffTransport struct {
 
 const (
 	rejectionRetryDelay  = 250 * time.Millisecond
-	maxRejectionAttempts = 40 // after that, the rejection is returned to Raft
+	maxRejectionAttempts = 40 // after this many attempts, the rejection is returned to Raft
 )
 
 // heartbeatPollInterval is how often awaitHeartbeat polls. It matches Raft's heartbeat interval.
@@ -75,7 +75,7 @@ func (t *backoffTransport) InstallSnapshot(id raft.ServerID, to raft.ServerAddre
 }
 
 // awaitHeartbeat blocks until the follower responds to a heartbeat, or until this replica no longer
-// replicates to it in term.
+// replicates to it in the given term.
 func (t *backoffTransport) awaitHeartbeat(id raft.ServerID, term uint64) {
 	for failed := time.Now(); t.replicatesTo(id, term); time.Sleep(heartbeatPollInterval) {
 		t.mu.Lock()
@@ -87,7 +87,8 @@ func (t *backoffTransport) awaitHeartbeat(id raft.ServerID, term uint64) {
 	}
 }
 
-// replicatesTo reports whether this replica is the leader in term and to is a member.
+// replicatesTo reports whether this replica is the leader in the given term and the given server is
+// a member.
 func (r *Replica) replicatesTo(to raft.ServerID, term uint64) bool {
 	isMember := slices.ContainsFunc(r.servers(), func(s raft.Server) bool { return s.ID == to })
 	return isMember && r.raft.State() == raft.Leader && r.raft.CurrentTerm() == term

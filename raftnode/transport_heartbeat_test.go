@@ -47,11 +47,12 @@ func TestOnlyIdleHeartbeatsTakeFastPath(t *testing.T) {
 	}
 }
 
-// A follower whose election timer can fire at any moment must handle heartbeats in the main loop.
+// A follower that has not heard from the leader recently is about to start an election. Its
+// heartbeats must go through Raft's main loop, because the fast path would race with that election.
 func TestFollowerWithoutRecentContactIsNotSettled(t *testing.T) {
 	t.Parallel()
 	c := newBareCluster(t, 100, "a")
-	follower := c.add("b") // as a non-voter it remains a follower without contact
+	follower := c.add("b") // a non-voter never starts an election, so it stays a follower even without contact
 	c.start(follower)
 	if err := c.leader().raft.AddNonvoter("b", "b", 0, 0).Error(); err != nil {
 		t.Fatal(err)

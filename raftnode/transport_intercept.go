@@ -12,13 +12,13 @@ type RPCKind string
 // The kinds of RPC that can be intercepted.
 const (
 	RPCHeartbeat RPCKind = "heartbeat"
-	RPCAppend    RPCKind = "append" // entries, or only the commit index
+	RPCAppend    RPCKind = "append" // AppendEntries with entries, or with only a commit index
 	RPCSnapshot  RPCKind = "snapshot"
-	RPCVote      RPCKind = "vote" // including pre-votes
+	RPCVote      RPCKind = "vote" // vote and pre-vote requests
 )
 
-// interceptedTransport passes outgoing RPCs to Config.RaftRPCs. Connections between replicas are
-// encrypted, so a simulated network cannot drop individual messages.
+// interceptedTransport passes outgoing RPCs to Config.RaftRPCs, so that simulations can drop
+// individual messages. A simulated network cannot do that, because the connections are encrypted.
 type interceptedTransport struct {
 	peerTransport
 	intercept func(kind RPCKind, to string, send func() error) error

@@ -72,8 +72,8 @@ func (t *votingTransport) relayRPCs() {
 	}
 }
 
-// asVoter returns candidate if it is a voter in the local configuration, and otherwise the ID of
-// any voter.
+// asVoter returns the candidate's ID if the candidate is a voter in the local configuration, and
+// otherwise the ID of any voter.
 func (t *votingTransport) asVoter(candidate []byte) []byte {
 	voters := slices.DeleteFunc(slices.Clone(t.servers()), func(s raft.Server) bool { return s.Suffrage != raft.Voter })
 	if len(voters) == 0 || slices.ContainsFunc(voters, func(s raft.Server) bool { return string(s.ID) == string(candidate) }) {

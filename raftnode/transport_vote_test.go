@@ -16,7 +16,7 @@ import (
 func TestVoteForNewVoter(t *testing.T) {
 	for _, test := range []struct {
 		name  string
-		known []raft.Server // the new voter in the remaining replica's configuration
+		known []raft.Server // how the remaining replica's configuration lists the new voter
 	}{
 		{"known as a non-voter", []raft.Server{{Suffrage: raft.Nonvoter}}},
 		{"not known", nil},
@@ -69,7 +69,8 @@ func newID(t *testing.T, c *testCluster, name string) raft.ServerID {
 	return raft.ServerID(h.identity().ID)
 }
 
-// writeLog stores log, in term 1, for a replica that has never run.
+// writeLog stores the given entries and sets the current term to 1, for a replica that has never
+// run.
 func writeLog(t *testing.T, c *testCluster, name string, log []*raft.Log) {
 	t.Helper()
 	s := openStore(t, filepath.Join(c.dir, name))

@@ -21,9 +21,10 @@ func newVerifier(question func(context.Context) error, p *pauseDetector, lease t
 	return &verifier{verify: question, pauses: p, lease: lease, queue: make(chan func(error), 1024)}
 }
 
-// enqueue arranges for answer to be called once: with nil if this replica was the leader at some
-// time after the call, and otherwise with an error that wraps errNotLeader. After the term has
-// ended, answer may never be called. enqueue returns false if the queue is full.
+// enqueue registers a callback for the result of the next verification. The callback receives nil
+// if this replica was the leader at some time after the call, and otherwise an error that wraps
+// errNotLeader. It is called at most once, and possibly never if the term has ended. enqueue
+// returns false if the queue is full.
 func (v *verifier) enqueue(answer func(error)) bool {
 	select {
 	case v.queue <- answer:
@@ -79,7 +80,7 @@ func (v *verifier) verifyWithoutPause(ctx context.Context) error {
 		// may still be unread.
 		if !v.pauses.pausedSince(asked.Add(-v.lease)) {
 			if err := v.verify(ctx); err != nil {
-				return fmt.Errorf("%w: %w", errNotLeader, err) // nothing was written to a log
+				return fmt.Errorf("%w: %w", errNotLeader, err) // errNotLeader tells the caller that nothing was logged and a retry is safe
 			}
 			if !v.pauses.pausedSince(asked) {
 				return nil

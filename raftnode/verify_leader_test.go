@@ -75,7 +75,7 @@ func TestConfirmationAfterPause(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				p := newPauseDetector(testLease)
-				var jump atomic.Int64 // as if this process had been stopped
+				var jump atomic.Int64 // clock offset that simulates a pause of this process
 				p.now = func() time.Time { return time.Now().Add(time.Duration(jump.Load())) }
 				ctx, end := context.WithCancel(t.Context())
 				var all sync.WaitGroup

@@ -20,7 +20,8 @@ func SyncDir(dir string) error {
 	return d.Sync()
 }
 
-// MoveAside durably renames from to to, deleting anything that already exists at to.
+// MoveAside durably renames a file or directory, deleting anything that already exists at the
+// destination.
 func MoveAside(from, to string) error {
 	if err := os.RemoveAll(to); err != nil {
 		return err

@@ -65,7 +65,7 @@ func checkPages(db *bbolt.DB) (first, last uint64, err error) {
 		logs, conf := tx.Bucket([]byte("logs")), tx.Bucket([]byte("conf"))
 		if logs == nil || conf == nil {
 			if logs == nil && conf == nil {
-				return nil // a crash occurred before the first write
+				return nil // no buckets yet: the process crashed before its first write
 			}
 			return fmt.Errorf("%w: the file is incomplete", ErrDamaged)
 		}
@@ -83,7 +83,7 @@ func checkPages(db *bbolt.DB) (first, last uint64, err error) {
 			if first == 0 {
 				first = last
 			}
-			crc32.Checksum(v, castagnoli) // faults if the value extends beyond the file
+			crc32.Checksum(v, castagnoli) // read every byte, to provoke a memory fault if the value extends beyond the file
 			return nil
 		})
 	})
@@ -98,7 +98,7 @@ func checkMetas(path string, pageSize int) error {
 		return err
 	}
 	defer f.Close()
-	const header, body = 16, 56 // sizes of the page header and of the checksummed part of the meta
+	const header, body = 16, 56 // bytes in bbolt's page header and in the checksummed part of a meta page
 	b := make([]byte, header+body+8)
 	for page := range 2 {
 		if _, err := f.ReadAt(b, int64(page*pageSize)); err != nil {

@@ -34,7 +34,9 @@ func verifyAndStripChecksum(l *raft.Log, index uint64) error {
 		good = good && binary.BigEndian.Uint32(l.Extensions) == entryChecksum(l)
 	case len(l.Extensions) != 0:
 		good = false
-	case l.Type == raft.LogCommand: // written by an older version, or the field name Extensions is corrupt
+	// The entry has no checksum: either an older version wrote it, or corruption hid its Extensions
+	// field. Fall back to the checksum inside the command data.
+	case l.Type == raft.LogCommand:
 		_, err := fsm.DecodeEntry(l.Data)
 		good = good && !errors.Is(err, fsm.ErrChecksum)
 	}
@@ -64,7 +66,7 @@ func verifyValueChecksum(key, kept []byte) ([]byte, error) {
 	if n := len(kept) - 4; n >= 0 && string(valueWithChecksum(key, kept[:n])) == string(kept) {
 		return kept[:n], nil
 	}
-	if len(kept) == 8 || len(kept) == 36 { // a term or a replica ID written by an older version
+	if len(kept) == 8 || len(kept) == 36 { // older versions stored a term (8 bytes) or a replica ID (36 bytes) without a checksum
 		return kept, nil
 	}
 	return nil, fmt.Errorf("%s: %w: checksum mismatch", key, ErrDamaged)

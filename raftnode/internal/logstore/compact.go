@@ -29,8 +29,8 @@ func fileUsage(path string, bolt *raftboltdb.BoltStore) (size, free int64) {
 func mostlyFree(size, free int64) bool { return size >= 64<<20 && free > size/2 }
 
 // compactFile copies the live data of a closed log.db to a new file, which then atomically replaces
-// it. After a crash, the next start deletes the partial copy. compactFile fails if it would leave
-// fewer than spare bytes free on the disk.
+// it. After a crash, the next start deletes the partial copy. The spare argument is the disk space,
+// in bytes, that must remain free; compactFile fails if the copy would need it.
 func compactFile(path string, used int64, spare uint64) (err error) {
 	next := path + ".new"
 	if err := removeHalfCompacted(path); err != nil {

@@ -61,7 +61,7 @@ func TestFileCompactionSurvivesCrash(t *testing.T) {
 		if err := child.Start(); err != nil {
 			t.Fatal(err)
 		}
-		if i > 0 { // the first run measures the duration
+		if i > 0 { // the first run is not killed, because it measures how long compaction takes
 			time.AfterFunc(whole*time.Duration(i)/5, func() { _ = child.Process.Kill() })
 		}
 		if err := child.Wait(); err != nil && i == 0 {

@@ -32,7 +32,7 @@ func TestFlippedBits(t *testing.T) {
 }
 
 func flippedBits(t *testing.T, seeds int) {
-	for _, closed := range []bool{true, false} { // closed cleanly, or crashed
+	for _, closed := range []bool{true, false} { // test both a cleanly closed log and one left by a crash
 		t.Run(fmt.Sprintf("closed=%v", closed), func(t *testing.T) {
 			log := writtenLog(t, t.TempDir(), closed)
 			found, harmless := 0, 0
@@ -73,9 +73,9 @@ func TestEndlessPage(t *testing.T) {
 	t.Parallel()
 	log := writtenLog(t, t.TempDir(), true)
 	const size, flags, overflow = 4096, 8, 12
-	found := 0 // corruption in free pages goes unnoticed, because they are never read
+	found := 0 // corruptions detected; those in free pages are not, because bbolt never reads them
 	for at := 2 * size; at < len(log.db) && found < 2; at += size {
-		if kind := binary.LittleEndian.Uint16(log.db[at+flags:]); kind != 1 && kind != 2 { // branch, leaf
+		if kind := binary.LittleEndian.Uint16(log.db[at+flags:]); kind != 1 && kind != 2 { // skip all but branch (1) and leaf (2) pages
 			continue
 		}
 		damaged := log

@@ -20,7 +20,7 @@ import (
 type mark struct {
 	last position // the log extends at least to this entry
 	size uint64   // size of log.db after a clean close; 0 while it is open and after a crash
-	sum  uint32   // CRC32C of the whole file at that time
+	sum  uint32   // CRC32C of log.db at that clean close
 }
 
 const (
@@ -28,8 +28,8 @@ const (
 	markSize  = 36
 )
 
-// suspectSize is stored as the size after corruption was detected. It makes the next start verify
-// every entry.
+// suspectSize is a sentinel stored in mark.size after corruption was detected. It makes the next
+// start verify every entry.
 const suspectSize = 1
 
 // A markFile is an open log.mark. Its zero value ignores writes.

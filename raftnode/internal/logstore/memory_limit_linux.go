@@ -8,13 +8,14 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// limitMemory limits the data segment of this process to its current size plus more bytes.
+// limitMemory limits the data segment of this process to its current size plus the given number of
+// bytes.
 func limitMemory(more int64) {
 	text, err := os.ReadFile("/proc/self/statm")
 	if err != nil {
 		return
 	}
-	pages := strings.Fields(string(text)) // size resident shared text lib data dt
+	pages := strings.Fields(string(text)) // the fields are: size, resident, shared, text, lib, data, dt
 	if len(pages) < 6 {
 		return
 	}

@@ -116,9 +116,9 @@ func Open(c Config) (*Store, error) {
 	return s, nil
 }
 
-// setAside moves corrupt snapshots to the directory to. Raft and the boot state then start from an
-// older snapshot, provided that the log reaches back to it. The mark is first advanced to the end
-// of the corrupt snapshots, so that Open fails unless the log can replace their content.
+// setAside moves corrupt snapshots to the given directory. Raft and the boot state then start from
+// an older snapshot, provided that the log reaches back to it. The mark is first advanced to the
+// end of the corrupt snapshots, so that Open fails unless the log can replace their content.
 func setAside(s *snapshotStore, to string, m markFile, known mark, log *slog.Logger) (mark, error) {
 	bad, err := s.findDamaged()
 	if err != nil || len(bad) == 0 {
@@ -191,7 +191,7 @@ func checkLog(path string, known mark, check func(path string, thorough bool) er
 	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist), err == nil && size == 0:
-		return nil // bbolt will create it
+		return nil // the file is missing or empty, and bbolt will initialize it
 	case err != nil:
 		return fmt.Errorf("open Raft log: %w", err)
 	case known.size > suspectSize && known.size == size && known.sum == sum:
@@ -211,7 +211,7 @@ func openBolt(path string) (*raftboltdb.BoltStore, error) {
 	bolt, err := raftboltdb.New(raftboltdb.Options{
 		Path: path,
 		BoltOptions: &bbolt.Options{
-			Timeout:        200 * time.Millisecond, // for the file lock; the directory is already locked
+			Timeout:        200 * time.Millisecond, // wait only briefly for bbolt's file lock, because the directory is already locked
 			NoFreelistSync: true,
 			FreelistType:   bbolt.FreelistMapType,
 		},
@@ -261,8 +261,9 @@ func newStore(bolt Disk, snapshots raft.SnapshotStore, c Config) (*Store, error)
 	return s, nil
 }
 
-// checkReaches returns ErrDamaged if the entry p, which the mark records, has been lost: the log
-// and the newest snapshot both end before it, or the log has a different term at its index.
+// checkReaches returns ErrDamaged if the entry at position p, taken from log.mark, has been lost.
+// That is the case if the log and the newest snapshot both end before p, or if the log has a
+// different term at that index.
 func (s *Store) checkReaches(p, newest position) error {
 	e := s.getExtent()
 	switch last := max(e.last, newest.index); {

@@ -28,8 +28,8 @@ func TestOpenReadOnly(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		snapshot position
-		leftover string // an empty directory among the snapshots
-		want     string // empty if Open must return ErrDamaged
+		leftover string // name of an empty directory to create among the snapshots
+		want     string // expected log content; empty if Open must return ErrDamaged
 	}{
 		{"matching snapshot", position{2, 1}, "", "1:1 2:1 3:1"},
 		{"snapshot that replaces the log", position{2, 2}, "", "[2:2]"},

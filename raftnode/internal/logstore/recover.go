@@ -26,9 +26,9 @@ func (s *Store) Configuration() (raft.Configuration, error) {
 	return list[0].Configuration, nil
 }
 
-// Restart writes a snapshot with id as the only member, at the index after the end of the log and
-// of all snapshots. content receives the snapshot's index and term and returns its data. The log
-// then ends before the snapshot, so the next Open empties it.
+// Restart writes a snapshot in which the given replica is the only member, at the index after the
+// end of the log and of all snapshots. The content callback receives the snapshot's index and term
+// and returns its data. The log then ends before the snapshot, so the next Open empties it.
 func (s *Store) Restart(id string, content func(index, term uint64) raft.FSMSnapshot) error {
 	term, err := s.CurrentTerm()
 	if err != nil {

@@ -22,7 +22,7 @@ type snapshotStore struct {
 	dir string
 }
 
-// openSnapshots opens the subdirectory snapshots of dir.
+// openSnapshots opens the snapshot store in the "snapshots" subdirectory of dir.
 func openSnapshots(dir string, retain int, logger hclog.Logger) (*snapshotStore, error) {
 	s := &snapshotStore{dir: filepath.Join(dir, "snapshots")}
 	if err := removeHalfSnapshots(dir); err != nil {
@@ -35,7 +35,8 @@ func openSnapshots(dir string, retain int, logger hclog.Logger) (*snapshotStore,
 	return s, nil
 }
 
-// A badSnapshot is a snapshot that cannot be restored. end is its last entry.
+// A badSnapshot is a snapshot that cannot be restored. The end field is the position of its last
+// entry.
 type badSnapshot struct {
 	id  string
 	end position

@@ -21,10 +21,10 @@ func TestSoakStatusForAWeek(t *testing.T) { statusFor(t, 200*6*60*24*7) }
 func TestSoakFlippedBits(t *testing.T) { flippedBits(t, 3000) }
 
 func statusFor(t *testing.T, entries int) {
-	const workers, period = 200, 10 // seconds
+	const workers, period = 200, 10 // the period is in seconds
 	const threshold, trail = 8192, 100_000
 	path := filepath.Join(t.TempDir(), "log.db")
-	bolt, err := raftboltdb.New(raftboltdb.Options{Path: path, NoSync: true, // this test involves no crash
+	bolt, err := raftboltdb.New(raftboltdb.Options{Path: path, NoSync: true, // skip fsync for speed; this test simulates no crash
 		BoltOptions: &bbolt.Options{NoFreelistSync: true, FreelistType: bbolt.FreelistMapType, NoGrowSync: true}})
 	if err != nil {
 		t.Fatal(err)
@@ -35,7 +35,7 @@ func statusFor(t *testing.T, entries int) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	var second []*raft.Log // the entries of one second
+	var second []*raft.Log // the entries of one simulated second
 	for i := 1; i <= entries; i++ {
 		c := fsm.Command{Op: fsm.OpStatus, Origin: fsm.FromWorker, Source: "127.0.0.1", Replica: "lb1.example.com",
 			Route: fsm.JVMRoute("app-" + string(rune('a'+i%26)) + "-production"), Load: i % 101}

@@ -24,8 +24,8 @@ type writeFailure struct {
 	err   error // error of the last attempt
 }
 
-// Set implements raft.StableStore. For the candidate of a vote it also writes the term that SetUint64
-// has deferred.
+// Set implements raft.StableStore. When it stores the candidate of a vote, it also writes the
+// vote's term, which SetUint64 has deferred.
 func (s *Store) Set(key, value []byte) error {
 	if err := s.setDurably(key, value); err != nil || string(key) != keyVoteCandidate {
 		return err

@@ -43,7 +43,7 @@ import (
 // See docs/decisions/0002-log-store.md.
 type Store struct {
 	bolt       Disk
-	log        *raft.LogCache // wraps bolt
+	log        *raft.LogCache // cache of recent entries in front of the bolt store
 	Snapshots  raft.SnapshotStore
 	wrote      func(time.Duration)
 	fatal      func(error)
@@ -56,8 +56,10 @@ type Store struct {
 	damaged atomic.Pointer[error] // set once a corrupt entry has been read
 
 	writeMu syncutil.Mutex // serializes writes from Raft's main loop and snapshot goroutine
-	stale   uint64         // Raft's cached last index between a tail truncation and the next append; guarded by writeMu
-	file    logFile        // guarded by writeMu
+	// stale is the last index that Raft still has cached after the end of the log was truncated.
+	// The next successful append resets it to 0. It is guarded by writeMu.
+	stale uint64
+	file  logFile // guarded by writeMu
 
 	voteTerm atomic.Uint64 // deferred term of the vote being stored, or 0; see SetUint64
 
@@ -68,9 +70,11 @@ type Store struct {
 // An extent describes the range of entries in the log.
 type extent struct {
 	first, last uint64   // both 0 if the log is empty
-	base        position // the entry before first, if known
-	cachedLast  uint64   // if the log was emptied: the last index that Raft has cached
-	cachedTerm  uint64   // Raft's cached term for cachedLast, if the newest snapshot ends there with a different term
+	base        position // the entry just before the log's first entry, if known
+	cachedLast  uint64   // the last index that Raft still has cached after the log was emptied
+	// cachedTerm is the term that Raft has cached for cachedLast. It is set only if the newest
+	// snapshot ends at that index with a different term.
+	cachedTerm uint64
 }
 
 func (e extent) isEmpty() bool { return e.last == 0 }
@@ -92,13 +96,13 @@ func (s *Store) contradictsSnapshot(snapshot position) (bool, error) {
 	return term != snapshot.term, err
 }
 
-// OnCut registers f to be called after the end of the log has been truncated. from is the first
-// deleted index, and command is the index of the last remaining command, or 0. OnCut must be called
-// before Raft starts, and f must not call the Store.
+// OnCut registers f to be called after the end of the log has been truncated. f receives the first
+// deleted index and the index of the last remaining command (0 if there is none). OnCut must be
+// called before Raft starts, and f must not call the Store.
 func (s *Store) OnCut(f func(from, command uint64)) { s.onCut = f }
 
 // OnReplaced registers f to be called after entries were deleted because they conflict with the
-// leader's log, starting at index from. The restrictions of OnCut apply.
+// leader's log. f receives the first conflicting index. The restrictions of OnCut apply.
 func (s *Store) OnReplaced(f func(from uint64)) { s.onReplaced = f }
 
 // Writing reports whether a write is in progress, and when it started. A write that is being
@@ -224,7 +228,7 @@ func (s *Store) appendEntries(logs []*raft.Log) (truncation, error) {
 		if err != nil {
 			return c, err
 		}
-		if !e.isEmpty() && from == newest.index+1 { // deleting the old log after a snapshot failed earlier
+		if !e.isEmpty() && from == newest.index+1 { // finish deleting the old log, which failed when the snapshot was installed
 			if c, err = s.clearLog(newest); err != nil {
 				return c, err
 			}
@@ -249,7 +253,7 @@ func (s *Store) appendEntries(logs []*raft.Log) (truncation, error) {
 		summed[i] = withChecksum(l)
 	}
 	var err error
-	if s.unwritten.Load() != nil { // bbolt may have kept the entries of a failed sync
+	if s.unwritten.Load() != nil { // first remove any entries that bbolt kept from the failed append
 		err = s.log.DeleteRange(from, math.MaxUint64)
 	}
 	if err == nil {
@@ -412,7 +416,7 @@ func (s *Store) truncateTail(index uint64) (truncation, error) {
 func (s *Store) clearLog(newest position) (truncation, error) {
 	e := s.getExtent()
 	obsolete := uint64(0)
-	if e.last == newest.index { // ignore read errors: the log is deleted anyway
+	if e.last == newest.index { // a read error is ignored below, because the log is about to be deleted
 		obsolete, _ = s.termAt(e.last)
 	}
 	if err := s.resetMark(); err != nil {
@@ -449,9 +453,9 @@ func (s *Store) resetMark() error {
 	return s.file.mark.writeAndSync(mark{})
 }
 
-// A truncation describes entries deleted from the end of the log. from is the first deleted index,
-// and command is the index of the last command before it. replaced is the first index known to
-// conflict with the leader's log, or 0.
+// A truncation describes entries deleted from the end of the log. Its fields are the first deleted
+// index, the index of the last remaining command, and the first index known to conflict with the
+// leader's log (0 if none).
 type truncation struct{ from, command, replaced uint64 }
 
 // withWriteLock runs f as the only writer, makes its start time visible to Writing, and then
@@ -519,8 +523,8 @@ func (s *Store) lastCommand(first, last uint64) (uint64, error) {
 	return 0, nil
 }
 
-// readEntry reads the entry at index and verifies its checksum. Corruption is also recorded for
-// Damaged.
+// readEntry reads the entry at index and verifies its checksum. If the entry is corrupt,
+// Store.Damaged reports the error from then on.
 func (s *Store) readEntry(index uint64, l *raft.Log) error {
 	err := s.log.GetLog(index, l)
 	switch {

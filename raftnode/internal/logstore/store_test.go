@@ -202,7 +202,7 @@ func TestStoreReportsTruncations(t *testing.T) {
 	s.OnCut(func(from, command uint64) { cuts = append(cuts, truncation{from: from, command: command}) })
 	s.OnReplaced(func(from uint64) { cuts[len(cuts)-1].replaced = from })
 	logs := entries(1, 8, 1)
-	logs[4].Type = raft.LogNoop // index 5
+	logs[4].Type = raft.LogNoop // the entry at index 5 is not a command
 	for _, err := range []error{
 		s.StoreLogs(logs),
 		s.DeleteRange(6, 8),           // the last remaining command is 4
@@ -279,7 +279,7 @@ func TestStoreOpenTwice(t *testing.T) {
 type logModel struct {
 	logs   []position
 	base   position // the entry before the first one
-	forgot bool     // base was lost in a restart
+	forgot bool     // a restart lost the position of the entry before the first one
 	snap   position // newest snapshot
 	ghost  uint64   // Raft's cached last index after the log was emptied
 }
@@ -520,7 +520,8 @@ func TestStoreRetriesWritingTerm(t *testing.T) {
 	}
 }
 
-// A failingDisk calls before ahead of each Set, and fails with its error.
+// A failingDisk calls its hook before each Set. If the hook returns an error, Set fails with that
+// error.
 type failingDisk struct {
 	Disk
 	tries  int
@@ -535,14 +536,14 @@ func (d *failingDisk) Set(k, v []byte) error {
 	return d.Disk.Set(k, v)
 }
 
-// A fullDisk fails appends while full is set.
+// A fullDisk fails appends while its full field is true.
 type fullDisk struct {
 	Disk
 	full bool
 }
 
 func (d *fullDisk) StoreLogs(logs []*raft.Log) error {
-	if d.full { // unsynced entries can still reach the file
+	if d.full { // write anyway, because the data of a failed write can still reach the file
 		return errors.Join(d.Disk.StoreLogs(logs), syscall.ENOSPC)
 	}
 	return d.Disk.StoreLogs(logs)
@@ -573,7 +574,8 @@ func TestStoreDeletesInSpiteOfAnError(t *testing.T) {
 	}
 }
 
-// An unsyncedDisk fails every deletion, after performing it if written is true.
+// An unsyncedDisk returns an error from every deletion. If its written field is true, it deletes
+// the entries first.
 type unsyncedDisk struct {
 	Disk
 	written bool

@@ -17,7 +17,7 @@ type Patience struct {
 	CaughtUp time.Duration // a non-voter must be up to date for this long to fill a vacancy
 }
 
-// Usual holds the delays used in production.
+// Usual is the Patience used in production.
 var Usual = Patience{
 	Replace:  5 * time.Minute,
 	Proven:   time.Minute,
@@ -26,8 +26,8 @@ var Usual = Patience{
 	CaughtUp: 500 * time.Millisecond,
 }
 
-// minVoters is the number of voters at or below which an unreachable voter is never removed
-// automatically without a replacement. An operator can still remove it.
+// minVoters is the smallest number of voters to which the cluster shrinks automatically when
+// unreachable voters have no replacement. An operator can remove further voters.
 const minVoters = 3
 
 // Cluster is the cluster as its leader sees it.
@@ -41,7 +41,7 @@ type Cluster struct {
 type Member struct {
 	ID          string
 	Voter       bool
-	Leader      bool          // the leader itself
+	Leader      bool          // whether this member is the leader
 	Barred      bool          // its ID is banned, so its removal has started
 	Unreachable time.Duration // how long it has been unreachable; 0 if it is reachable
 	UpToDate    time.Duration // how long it has been reachable and caught up; 0 if it is not
@@ -59,10 +59,10 @@ type Kind string
 // The kinds of a Change.
 const (
 	None    Kind = ""
-	Add     Kind = "add"     // as a non-voter
-	Promote Kind = "promote" // to a voter
-	Demote  Kind = "demote"  // to a non-voter
-	Remove  Kind = "remove"  // permanently
+	Add     Kind = "add"     // add a replica as a non-voter
+	Promote Kind = "promote" // make a non-voter a voter
+	Demote  Kind = "demote"  // make a voter a non-voter
+	Remove  Kind = "remove"  // remove a member permanently
 )
 
 // Next returns the most urgent change that preserves a quorum, or a Change of kind None.
@@ -97,7 +97,7 @@ func (c Cluster) candidateChanges(p Patience) []Change {
 	case voters < c.Wanted:
 		wish(Promote, replacement(p.CaughtUp))
 	case dead != "":
-		wish(Promote, replacement(p.Proven)) // the next step removes the failed voter as surplus
+		wish(Promote, replacement(p.Proven)) // the failed voter is then surplus, so the next change removes it
 	}
 	if c.Voters() > minVoters {
 		wish(Remove, c.firstMatching(func(m Member) bool { return m.Voter && m.Unreachable >= p.GiveUp }))
@@ -127,9 +127,9 @@ func (c Cluster) After(change Change) Cluster {
 	return next
 }
 
-// Successor returns an up-to-date non-voter that could replace the only voter: the one with the
-// given ID or, if id is empty, the one that has been up to date the longest. It returns "" if there
-// is none.
+// Successor returns the ID of an up-to-date non-voter that could replace the only voter, or "" if
+// there is none. A non-empty id restricts the choice to that member. Otherwise Successor picks the
+// non-voter that has been up to date the longest.
 func (c Cluster) Successor(id string) string {
 	return c.longestMatching(upToDateFor, func(m Member) bool { return !m.Voter && m.UpToDate > 0 && (id == "" || m.ID == id) })
 }

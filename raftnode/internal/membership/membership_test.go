@@ -10,8 +10,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// membershipOf reads a cluster from text such as "1:leads 2:votes 3:votes,gone=6m 4:fit=2m". gone stands for
-// Unreachable, fit for UpToDate.
+// membershipOf parses a cluster from text such as "1:leads 2:votes 3:votes,gone=6m 4:fit=2m".
+// "gone" sets Member.Unreachable, and "fit" sets Member.UpToDate.
 func membershipOf(t *testing.T, wanted int, text string) Cluster {
 	t.Helper()
 	m := Cluster{Wanted: wanted}
@@ -115,7 +115,7 @@ func TestChangesAreSafe(t *testing.T) {
 				}
 			case 3:
 				w.wanted = rapid.SampledFrom([]int{1, 3, 5, 7}).Draw(t, "wanted")
-			case 4: // an interrupted removal by an operator
+			case 4: // simulate an operator's removal that was interrupted after the ban
 				m := w.view()
 				r := rapid.SampledFrom(w.replicas).Draw(t, "removed")
 				if r.member && !r.barred && m.countMatching(func(s Member) bool { return s.Voter && !s.Barred }) > 2 {
@@ -158,7 +158,7 @@ type simReplica struct {
 	id            string
 	member, votes bool
 	barred, up    bool
-	since         time.Duration // when up last changed
+	since         time.Duration // when the replica last went up or down
 }
 
 func (w *simCluster) view() Cluster {

@@ -46,7 +46,8 @@ func Eventually(t testing.TB, what string, condition func() bool) {
 const childEnv = "QUORATE_TEST_CHILD"
 
 // Main runs the tests of a package and fails if they leak goroutines. It chooses the parallelism
-// unless -parallel is given. In a process started by Child, it runs one of commands instead.
+// unless -parallel is given. In a process started by Child, it runs the requested function from the
+// commands map instead.
 func Main(m *testing.M, commands map[string]func(args []string) error) {
 	if line := os.Getenv(childEnv); line != "" {
 		args := strings.Split(line, "|")
@@ -76,8 +77,9 @@ func CheckLog(check func(path string, thorough bool) error) func(args []string) 
 	return func(args []string) error { return check(args[0], args[1] == "true") }
 }
 
-// CheckLogInChild returns a function that runs the command check-log in a subprocess, because bbolt
-// can crash on a corrupt file. A failure is reported as damaged, with the first line of the output.
+// CheckLogInChild returns a function that runs the "check-log" command in a subprocess, because
+// bbolt can crash on a corrupt file. If the command fails, the function returns the given sentinel
+// error, wrapped with the first line of the output.
 func CheckLogInChild(damaged error) func(path string, thorough bool) error {
 	return func(path string, thorough bool) error {
 		if out, err := Child("check-log", path, fmt.Sprint(thorough)).CombinedOutput(); err != nil {

@@ -26,7 +26,7 @@ const (
 var (
 	notBefore = time.Unix(0, 0).UTC()
 	notAfter  = time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC)
-	anyTime   = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC) // an arbitrary time within that period
+	anyTime   = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC) // an arbitrary time at which derived certificates are valid
 )
 
 // Credentials authenticate a replica on the cluster port.
@@ -38,9 +38,9 @@ type Credentials struct {
 	untrusted error            // error for a certificate from an unknown CA
 }
 
-// NewCredentials derives a CA from each secret, and issues a certificate for the replica id from
-// the first. The certificate never expires: anyone who has the secret is trusted, and a wrong clock
-// must not change that.
+// NewCredentials derives a CA from each secret, and uses the first CA to issue a certificate for
+// the given replica ID. The certificate never expires: anyone who has the secret is trusted, and a
+// wrong clock must not change that.
 func NewCredentials(id string, secrets []Secret) (*Credentials, error) {
 	if id == "" || len(secrets) == 0 {
 		return nil, errors.New("cluster certificate: needs a replica id and a secret")
@@ -176,8 +176,8 @@ func (c *Credentials) verifyPeer(state tls.ConnectionState) error {
 	return nil
 }
 
-// checkIdentity checks that the peer's certificate was issued to the replica id, if certificates
-// carry IDs.
+// checkIdentity checks that the peer's certificate was issued to the given replica ID. It skips the
+// check for operator-provided certificates, which carry no ID.
 func (c *Credentials) checkIdentity(state tls.ConnectionState, id string) error {
 	if name := state.PeerCertificates[0].Subject.CommonName; c.nameIsID && name != id {
 		return fmt.Errorf("%w: the certificate belongs to %s, but the peer claims to be %s", ErrWrongReplica, name, id)

@@ -11,8 +11,9 @@ import (
 	"time"
 )
 
-// dialID connects to the replica id. It tries the address from Lookup, then the addresses known
-// from earlier connections. Each attempt gets an equal share of the remaining time.
+// dialID connects to the replica with the given ID. It tries the address from Config.Lookup, then
+// the addresses known from earlier connections. Each attempt gets an equal share of the remaining
+// time.
 func (l *Port) dialID(ctx context.Context, id, proto string) (*tls.Conn, error) {
 	addrs := l.candidateAddresses(id)
 	if len(addrs) == 0 {
@@ -38,8 +39,8 @@ func (l *Port) dialID(ctx context.Context, id, proto string) (*tls.Conn, error) 
 }
 
 // Greet performs a handshake with a replica and closes the connection. It returns nil if both sides
-// accepted each other. An error for which Refusal is not nil also proves that the replica is
-// running.
+// accepted each other. A permanent refusal (see Refusal) is an error, but still proves that the
+// replica is running.
 func (l *Port) Greet(ctx context.Context, id string) error {
 	conn, err := l.dialID(ctx, id, protoAPI)
 	if err != nil {

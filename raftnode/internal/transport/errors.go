@@ -76,7 +76,7 @@ var verdicts = []struct {
 // A verdict is the message with which each side accepts or refuses the other's Hello. The zero
 // value accepts.
 type verdict struct {
-	Refused string `json:"refused,omitempty"` // one of verdicts, or "other"
+	Refused string `json:"refused,omitempty"` // a word from the verdicts table, or "other"
 	Detail  string `json:"detail,omitempty"`
 }
 
@@ -102,7 +102,7 @@ type RefusedError struct {
 func (e *RefusedError) Error() string { return e.detail }
 func (e *RefusedError) Unwrap() error { return e.cause }
 
-// err is the inverse of verdictOf.
+// err converts a verdict back to an error. It is the inverse of verdictOf.
 func (v verdict) err() error {
 	if v.Refused == "" {
 		return nil

@@ -30,9 +30,9 @@ type Hello struct {
 
 const maxHello = 4096 // maximum size of a handshake message in bytes
 
-// exchangeHellos sends mine, and returns the peer's Hello after judge has accepted or refused it.
-// If both sides refuse, the peer's reason takes precedence, because the peer knows its own
-// objection best.
+// exchangeHellos sends the local Hello and returns the peer's. The judge callback decides whether
+// to accept the peer. If both sides refuse, the peer's reason takes precedence, because the peer
+// knows its own objection best.
 func exchangeHellos(conn net.Conn, mine Hello, judge func(Hello) error) (Hello, error) {
 	if err := writeMessage(conn, mine); err != nil {
 		return Hello{}, fmt.Errorf("send hello: %w", err)

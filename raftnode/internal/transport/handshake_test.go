@@ -88,7 +88,7 @@ type bufferedConn struct {
 func buffered(c net.Conn) *bufferedConn {
 	b := &bufferedConn{c, make(chan []byte, 10)}
 	go func() {
-		for range 2 { // a hello and a verdict
+		for range 2 { // each side writes two messages: a Hello and a verdict
 			c.Write(<-b.out)
 		}
 	}()
@@ -119,7 +119,7 @@ func FuzzReadMessage(f *testing.F) {
 		}
 		var again bytes.Buffer
 		if err := writeMessage(&again, h); err != nil {
-			return // escaping made the message exceed the limit
+			return // JSON escaping made the re-encoded message exceed the size limit
 		}
 		var h2 Hello
 		if err := readMessage(&again, &h2); err != nil || h2 != h {

@@ -31,7 +31,7 @@ type connection struct {
 	net.Conn
 	peers    *connTable
 	hello    Hello               // the peer's Hello; guarded by peers.mu until registered, then immutable
-	proto    string              // empty until registered; guarded like hello
+	proto    string              // ALPN protocol; empty until registered; same locking as the hello field
 	tlsState tls.ConnectionState // includes the peer's certificate; set before registration
 }
 
@@ -164,8 +164,8 @@ func (p *connTable) close() {
 	}
 }
 
-// ifOpen calls f unless the table is closed, and reports whether it did. close cannot proceed while
-// f runs.
+// ifOpen calls f unless the table is closed, and reports whether it called f. The table cannot be
+// closed while f runs.
 func (p *connTable) ifOpen(f func()) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

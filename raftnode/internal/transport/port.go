@@ -79,7 +79,7 @@ type Port struct {
 	handshakes chan struct{}  // semaphore for inbound handshakes
 	fatal      chan error     // error that makes Run return
 
-	creds atomic.Pointer[Credentials] // for new connections
+	creds atomic.Pointer[Credentials] // credentials for new connections; replaced by Trust
 
 	peers connTable
 }
@@ -267,8 +267,8 @@ func (l *Port) handleInbound(raw net.Conn) (Hello, error) {
 	return theirs, nil
 }
 
-// dial opens a connection to addr for the protocol proto. want is the expected replica ID, or "" to
-// accept any.
+// dial opens a connection to addr for the given ALPN protocol. The want argument is the expected
+// replica ID, or "" to accept any replica.
 func (l *Port) dial(ctx context.Context, addr, want, proto string) (*tls.Conn, Hello, error) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
@@ -284,7 +284,7 @@ func (l *Port) dial(ctx context.Context, addr, want, proto string) (*tls.Conn, H
 			return fmt.Errorf("%w: %s responded instead of %s", ErrWrongReplica, theirs.ID, want)
 		}
 		if theirs.ID == l.id && theirs.Start != l.start {
-			return nil // another process has this ID; as the listener, it will refuse us
+			return nil // the peer has our own ID; accept it here, because the listening side refuses the duplicate
 		}
 		if err := l.checkHello(state, theirs); err != nil {
 			return err
@@ -345,7 +345,7 @@ func (l *Port) admitConn(w *connection, theirs Hello, proto string) error {
 		if err != nil {
 			return err
 		}
-		if other == nil { // Trust may have changed the credentials since the handshake
+		if other == nil { // registered; verify the peer again, in case Port.Trust changed the credentials meanwhile
 			return l.creds.Load().verifyPeer(w.tlsState)
 		}
 		if l.isAlive(*other) {

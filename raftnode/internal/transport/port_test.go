@@ -319,7 +319,7 @@ func TestLaterOfTwoWithOneIDStops(t *testing.T) {
 	if _, err := second.Call(t.Context(), "a", "GET", "/", nil); !errors.Is(err, ErrDuplicateID) {
 		t.Errorf("the second is told %v", err)
 	}
-	<-second.done // Run returns without being stopped
+	<-second.done // the duplicate's Run returns although nothing stopped it
 	if err := second.stop(); !errors.Is(err, ErrDuplicateID) || !strings.Contains(err.Error(), first.Addr().String()) {
 		t.Errorf("the second stops with %v", err)
 	}
@@ -329,7 +329,8 @@ func TestLaterOfTwoWithOneIDStops(t *testing.T) {
 }
 
 func TestLaterOfTwoStopsWhenItIsCalled(t *testing.T) {
-	// The second process never dials. Instead a learns its address, as from gossip, and dials it.
+	// The second process never dials. Instead, replica "a" dials it, as if gossip had supplied its
+	// address.
 	a := startPort(t, "a", nil)
 	first := startPort(t, "x", nil)
 	second := startPort(t, "x", nil)

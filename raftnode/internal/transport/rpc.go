@@ -42,9 +42,9 @@ func (e *AnswerError) Error() string {
 	return fmt.Sprintf("returned %d: %s", e.Status, strings.TrimSpace(string(e.Body)))
 }
 
-// Call sends a request to the replica id and returns the response body. If the error wraps
-// ErrUnreachable, nothing was sent. An *AnswerError means that the peer's handler rejected the
-// request. After any other error, the request may have been processed.
+// Call sends a request to the replica with the given ID and returns the response body. If the error
+// wraps ErrUnreachable, nothing was sent. An *AnswerError means that the peer's handler rejected
+// the request. After any other error, the request may have been processed.
 func (l *Port) Call(ctx context.Context, id, method, path string, body []byte) ([]byte, error) {
 	if l.ctx.Err() != nil {
 		return nil, &DialError{id, net.ErrClosed}
@@ -88,7 +88,7 @@ func (l *Port) newClient() *http.Transport {
 		},
 		DisableCompression: true,
 		DialTLSContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
-			id, _, err := net.SplitHostPort(addr) // "<id>:443"
+			id, _, err := net.SplitHostPort(addr) // addr has the form "<replica ID>:443"
 			if err != nil {
 				return nil, err
 			}
@@ -115,8 +115,8 @@ func (l *Port) newServer() *http.Server {
 		ConnContext: func(ctx context.Context, conn net.Conn) context.Context {
 			return context.WithValue(ctx, callerKey{}, conn.(*tls.Conn).NetConn().(*connection).hello)
 		},
-		// Serve reports StateNew, and l.running includes Serve, so Add is never called on a zero
-		// counter.
+		// Calling l.running.Add here cannot race with Wait on a zero counter: StateNew is reported
+		// from within Serve, which l.running already counts.
 		ConnState: func(_ net.Conn, state http.ConnState) {
 			switch state {
 			case http.StateNew:

@@ -120,7 +120,7 @@ func TestRunWaitsForHandlers(t *testing.T) {
 
 func TestFrozenPeerIsDropped(t *testing.T) {
 	testenv.SkipIfShort(t)
-	t.Parallel() // waits for the ping timeout
+	t.Parallel() // run in parallel, because this test waits for the ping timeout
 	f := newFrozenProxy(t)
 	b := startPort(t, "b", func(c *Config) {
 		c.Self = func() Hello { return Hello{ID: "b", Address: f.Addr().String()} }
@@ -154,8 +154,8 @@ func TestFrozenPeerIsDropped(t *testing.T) {
 	}
 }
 
-// frozenProxy forwards TCP until it is frozen; then it still accepts, as the kernel of a
-// stopped process does.
+// frozenProxy forwards TCP connections until it is frozen. After that it still accepts connections,
+// as the kernel does for a stopped process, but forwards nothing.
 type frozenProxy struct {
 	net.Listener
 	target chan string
@@ -212,7 +212,7 @@ func (f *frozenProxy) copy(to, from net.Conn) {
 		n, err := from.Read(buf)
 		select {
 		case <-f.frozen:
-			return // neither forwards nor closes
+			return // once frozen, stop forwarding but leave the connection open
 		default:
 		}
 		if err != nil {

@@ -59,7 +59,7 @@ func (s *streamLayer) Close() error {
 // Addr implements net.Listener. It returns this replica's ID.
 func (s *streamLayer) Addr() net.Addr { return idAddr(s.port.id) }
 
-// Dial implements raft.StreamLayer. address is a replica ID.
+// Dial implements raft.StreamLayer. The address argument is a replica ID.
 func (s *streamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	if s.port.peers.isSilent() {
 		return nil, errSilent
@@ -68,7 +68,7 @@ func (s *streamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (n
 	defer cancel()
 	conn, err := s.port.dialID(ctx, string(address), protoRaft)
 	if err != nil {
-		return nil, err // returning conn would produce a non-nil net.Conn
+		return nil, err // return a literal nil, because a nil *tls.Conn would be a non-nil net.Conn
 	}
 	return conn, nil
 }

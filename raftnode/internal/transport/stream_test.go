@@ -61,7 +61,8 @@ func TestRaftTransportOverIDs(t *testing.T) {
 			t.Fatalf("term %d: %+v, %v", term, res, err)
 		}
 	}
-	// b has no Lookup result for a, but knows its address from the inbound connection.
+	// Replica "b" has no Lookup result for replica "a", but knows the address from the inbound
+	// connection.
 	if res, err := appendTo(tb, "a", 7); err != nil || res.Term != 7 {
 		t.Errorf("back: %+v, %v", res, err)
 	}
@@ -85,7 +86,8 @@ func TestRaftFollowsAPeerToAnotherPort(t *testing.T) {
 	if moved.Addr().String() == where {
 		t.Skip("the kernel gave the same port again")
 	}
-	// Lookup still returns the old address. The Hello of b's call supplies the new one.
+	// Lookup still returns the old address of "b". When "b" calls "a", its Hello supplies the new
+	// address.
 	if _, err := moved.Call(t.Context(), "a", "GET", "/", nil); err != nil {
 		t.Fatal(err)
 	}

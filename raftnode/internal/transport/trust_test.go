@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// During a rotation, the two sides can be at different steps. Once a secret is dropped, connections
-// that used it are closed and new ones are refused.
+// During a secret rotation, the two replicas can be at different steps. Once a secret is dropped,
+// connections that used it are closed and new ones are refused.
 func TestDroppedSecret(t *testing.T) {
 	fresh := NewSecret()
 	use := func(l *testPort, secrets ...Secret) {
@@ -26,8 +26,8 @@ func TestDroppedSecret(t *testing.T) {
 	defer conn.NetConn().Close()
 	eventually(t, "b to have the connection", func() bool { return b.connected("a") == 1 })
 
-	use(b, testSecret, fresh) // add
-	use(b, fresh, testSecret) // swap: a still accepts only the old secret
+	use(b, testSecret, fresh) // step 1: also accept the new secret
+	use(b, fresh, testSecret) // step 2: use the new secret, which replica "a" does not accept yet
 	if b.connected("a") != 1 {
 		t.Error("the connection ended although its secret is accepted")
 	}
@@ -43,7 +43,7 @@ func TestDroppedSecret(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer late.NetConn().Close()
-	use(b, fresh) // drop
+	use(b, fresh) // step 3: drop the old secret
 	eventually(t, "the old connection to end", func() bool { return b.connected("a") == 0 })
 	if _, err := exchangeHellos(late, a.localHello(), func(Hello) error { return nil }); err == nil {
 		t.Error("the old secret still opens what it had begun to open")
