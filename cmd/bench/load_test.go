@@ -91,6 +91,11 @@ func TestEveryLoadKindWorksWithoutProxy(t *testing.T) {
 				j.Method = http.MethodGet
 			}
 			r := runLoad(t, &j)
+			// On a busy host, a short measurement can end before any response completes.
+			for r.Requests == 0 && j.Measure < 10*time.Second {
+				j.Measure *= 4
+				r = runLoad(t, &j)
+			}
 			if r.Err != "" || r.Requests == 0 || r.Total < r.Requests || r.Seconds < 0.2 || r.RSS == 0 {
 				t.Fatalf("%+v", r)
 			}
