@@ -56,7 +56,7 @@ PROXY_INTEROP   = Tomcat|AJP|OriginTomcat|PathsAtTomcat
 PROXY_PROTOCOLS = HTTP2|H2Spec|GoAccess
 CHECK           = go test -p 1 -tags check -count=1 -timeout 30m -parallel 4 -v
 
-check: build    ## Run smoke, brief fuzzing and every check-* suite (needs Debian and root)
+check: build compile ## Run compile, smoke, brief fuzzing and every check-* suite (needs Debian and root)
 	.ci/install check
 	$(MAKE) -j 2 smoke fuzz FUZZTIME=$(or $(FUZZTIME),3s)
 	$(CHECK) -run '^TestCheck' $(E2E)/... $(PROXY)

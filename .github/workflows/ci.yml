@@ -17,7 +17,7 @@ jobs:
       - uses: actions/setup-go@v5
         with:
           go-version-file: go.mod
-      - run: make lint test-short
+      - run: make lint compile test-short
       - run: go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./...
 
   full:
