@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -125,7 +126,7 @@ func TestLeaderKilled(t *testing.T) {
 	register(t, leader, "w1")
 	equalStates(t, trio)
 
-	killed := time.Now()
+	address, killed := leader.Address(), time.Now()
 	c.kill(leader)
 	ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
 	defer cancel()
@@ -155,9 +156,17 @@ func TestLeaderKilled(t *testing.T) {
 	if got := loadOf(others[0], "w1"); got != 7 {
 		t.Errorf("load %d, not 7", got)
 	}
-	eventually(t, "the killed one is reported", func() bool {
+	// Another test can bind the freed port, and then the connection fails for a different reason.
+	portReused := func() bool {
+		conn, err := net.DialTimeout("tcp", address, time.Second)
+		if err == nil {
+			conn.Close()
+		}
+		return err == nil
+	}
+	eventually(t, "the killed replica to be reported", func() bool {
 		for _, p := range others[0].Problems() {
-			if p.Code == "replica_unreachable" && p.Replica == leader.name && strings.HasSuffix(p.Detail, ": connection refused") {
+			if p.Code == "replica_unreachable" && p.Replica == leader.name && (strings.HasSuffix(p.Detail, ": connection refused") || portReused()) {
 				return others[0].Status().Tolerance == 0
 			}
 		}
