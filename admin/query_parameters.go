@@ -122,7 +122,7 @@ func resolveName(pattern string, r *http.Request) error {
 	name := r.URL.Query().Get(wildcard)
 	switch {
 	case r.PathValue(wildcard) != namePlaceholder:
-		return InvalidRequestError{Field: wildcard, Err: fmt.Errorf("query parameter %s requires %q in place of the name in the path", wildcard, namePlaceholder)}
+		return InvalidRequestError{Field: wildcard, Err: fmt.Errorf("to pass the name as query parameter %s, replace the name in the path with %q", wildcard, namePlaceholder)}
 	case name == "":
 		return InvalidRequestError{Field: wildcard, Err: fmt.Errorf("query parameter %s is empty", wildcard)}
 	}

@@ -65,9 +65,9 @@ type Context struct {
 	Hold   Hold
 }
 
-// A Linger is a former context of a removed worker. It serves nothing while the worker is removed.
-// Once the worker has registered again, the context serves its existing sessions until the leader
-// time Until.
+// A Linger is a context that a worker had when it was removed. It serves nothing while the worker
+// is removed. If the worker registers again, the context serves its existing sessions until it
+// expires. The Until field holds that expiry, on the leader's clock.
 type Linger struct {
 	Aliases []string
 	Path    Path

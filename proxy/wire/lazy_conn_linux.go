@@ -152,8 +152,8 @@ func (a *lazyConn) Close() error {
 	case calls == 0:
 		return a.closeFD()
 	case a.file != nil:
-		// A running direct call may have started a nested call that is blocked in the poller.
-		// Unblock it with an expired deadline.
+		// The callback of a running direct call may itself be blocked in the poller, reading or
+		// writing this connection. An expired deadline wakes that read or write.
 		return a.file.SetDeadline(expiredDeadline)
 	}
 	return nil

@@ -192,7 +192,8 @@ type sample struct {
 	err    error
 }
 
-// pacer sends requests at a fixed rate and keeps its connections between windows.
+// pacer sends requests at a fixed rate and pools its connections, so that each call of runWindow
+// reuses those of earlier calls.
 type pacer struct {
 	mu   sync.Mutex
 	free []*localcluster.User
