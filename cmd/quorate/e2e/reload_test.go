@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -318,8 +319,10 @@ func TestClientsAreRefusedAtFileLimit(t *testing.T) {
 	if text := c.Info(0); !strings.Contains(text, "w1") {
 		t.Errorf("INFO: %s", text)
 	}
+	// Complete the newest connection first. The replica accepts in order, so it has then admitted or
+	// refused every connection before a completed request frees a slot.
 	turnedAway := 0
-	for _, u := range users {
+	for _, u := range slices.Backward(users) {
 		io.WriteString(u, request[1:])
 		b, err := io.ReadAll(u)
 		switch {
