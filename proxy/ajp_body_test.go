@@ -136,6 +136,7 @@ func TestAJPExpect(t *testing.T) {
 // If the worker responds, closes or resets while the body is pending, the client is notified
 // immediately, without having to finish its upload.
 func TestAJPEarlyResponse(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for _, c := range []struct {
 		name   string

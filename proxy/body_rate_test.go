@@ -11,6 +11,7 @@ import (
 
 // A limited number of bodies of unknown length can stay below the minimum rate. All other slow bodies get 408.
 func TestSlowUploadsOfUnknownLength(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	const chunked = "POST / HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n1\r\na\r\n"
 	start := func(t *testing.T, protocol string, timeout time.Duration) *rig {

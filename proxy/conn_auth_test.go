@@ -97,6 +97,7 @@ func (c *rawClient) getEach(lines ...string) string {
 // identity, although there are two workers and no sessions. Pinned worker connections close with
 // the client connection.
 func TestConnectionAuthIsPinnedToClient(t *testing.T) {
+	testenv.SkipIfShort(t)
 	for _, protocol := range []string{"http", "https", "ajp"} {
 		t.Run(protocol, func(t *testing.T) {
 			t.Parallel()

@@ -229,6 +229,7 @@ func TestHTTP2EarlyResponse(t *testing.T) {
 
 // Resetting a stream ends its exchange at every stage.
 func TestHTTP2ResetEndsExchange(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	const soon = 3 * time.Second // one second, plus a margin for a busy host
 	for name, c := range map[string]struct {

@@ -95,6 +95,7 @@ func startDrain(t *testing.T, r *rig) (await func()) {
 }
 
 func TestDrainClosesStreams(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for kind := range streamKinds {
 		for _, last := range []bool{false, true} {
@@ -178,6 +179,7 @@ func webSocketFrame(size int, masked bool) []byte {
 // A drain that starts in the middle of a frame lets that frame complete, drops later frames, and passes
 // the client's Close frame on to the worker.
 func TestDrainClosesWebSocketAtFrameBoundary(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	const clientClose = "\x88\x82\x00\x00\x00\x00\x03\xe9"
 	for name, c := range map[string]struct{ size, sentBefore int }{

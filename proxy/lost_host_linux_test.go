@@ -19,6 +19,7 @@ func quickPing(n *fsm.NodeConfig) { n.Ping = 400 }
 // A worker that stops reading for much longer than its ping timeout still receives the whole
 // upload. The pause does not count against the client's minimum rate.
 func TestSlowToRead(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	slow := func() { time.Sleep(rateGrace + time.Second) }
 	for _, protocol := range []string{"http", "ajp"} {
@@ -67,6 +68,7 @@ func TestSlowToRead(t *testing.T) {
 // A worker's host vanishes after its second response. The next GET soon fails over to another
 // worker, and a POST soon fails.
 func TestLostHost(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for _, protocol := range []string{"http", "ajp"} {
 		for _, method := range []string{"GET", "POST"} {
@@ -128,6 +130,7 @@ func TestTunnelToSlowReader(t *testing.T) {
 
 // A WebSocket closes soon after one end's host has vanished and the other end sends data.
 func TestTunnelToLostHost(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for _, lost := range []string{"worker", "client"} {
 		t.Run(lost, func(t *testing.T) {

@@ -159,6 +159,7 @@ func TestProxyHeaderTLS(t *testing.T) {
 // The connection is closed without a response if the PROXY header is untrusted, missing or too
 // slow.
 func TestProxyHeaderRefused(t *testing.T) {
+	testenv.SkipIfShort(t)
 	const get, header = "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", "PROXY TCP4 192.0.2.7 192.0.2.1 4660 80\r\n"
 	for name, c := range map[string]struct{ trusted, text string }{
 		"not trusted":          {"10.0.0.0/8", header + get},

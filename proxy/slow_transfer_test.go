@@ -32,6 +32,7 @@ func TestSlowUpload(t *testing.T) {
 
 // An upload below the minimum rate eventually times out, although it never pauses for long.
 func TestDrippingUpload(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for _, protocol := range []string{"http", "ajp"} {
 		for name, framing := range map[string]string{

@@ -139,6 +139,7 @@ func TestBootStateAlone(t *testing.T) {
 // The boot state of a partitioned leader contains entries that never commit. When its log is
 // truncated, the committed state takes over without ever dropping a committed command.
 func TestUncommittedBootStateIsReplaced(t *testing.T) {
+	testenv.SkipIfShort(t)
 	for _, c := range []struct {
 		name     string
 		snapshot bool

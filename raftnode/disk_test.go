@@ -246,6 +246,7 @@ func TestFollowerThatCouldNotWrite(t *testing.T) {
 // Run returns even if the disk blocks the shutdown. The remaining goroutines exit once the disk
 // recovers.
 func TestStopWhileDiskFails(t *testing.T) {
+	testenv.SkipIfShort(t)
 	for _, test := range []struct {
 		name  string
 		kind  LogWrite

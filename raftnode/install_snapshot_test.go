@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/hashicorp/raft"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // A partitioned leader appends entries that never commit, while the other replicas compact their
@@ -12,6 +13,7 @@ import (
 // uncommitted entries may survive, even if it becomes the leader again and replicates its log to a
 // new replica.
 func TestInstallOverDivergentTail(t *testing.T) {
+	testenv.SkipIfShort(t)
 	for _, c := range []struct {
 		name         string
 		never, later int

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // corruptFile overwrites the middle of a file, like a bad disk block.
@@ -27,6 +29,7 @@ func corruptFile(t testing.TB, path string) {
 // A replica with a corrupt or missing log rejoins with a new ID and catches up from its peers. If
 // they are down, it returns advice and changes nothing.
 func TestDamagedLogIsRefilled(t *testing.T) {
+	testenv.SkipIfShort(t)
 	t.Parallel()
 	for _, test := range []struct {
 		name   string

@@ -8,12 +8,14 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // The leader promotes a replica and then fails permanently. Only the new voter has that entry, so
 // no other replica can win an election. The remaining replica must vote for it, although its own
 // configuration does not list it as a voter.
 func TestVoteForNewVoter(t *testing.T) {
+	testenv.SkipIfShort(t)
 	for _, test := range []struct {
 		name  string
 		known []raft.Server // how the remaining replica's configuration lists the new voter

@@ -10,12 +10,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"golang.org/x/net/http2"
 )
 
 // Each case uses HTTP/2 with prior knowledge on its own Proxy. If the connection survives, the
 // marker follows as stream 9001. See testdata/h2 for the format.
 func TestHTTP2Conversations(t *testing.T) {
+	testenv.SkipIfShort(t)
 	requireLinux(t)
 	for _, c := range readFile(t, "h2") {
 		t.Run(c.name, func(t *testing.T) {
