@@ -1,15 +1,12 @@
 package console
 
 import (
-	"cmp"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // charts is the data for the "chart" template: the last hour's traffic, rendered as SVG on the
@@ -30,13 +27,6 @@ type chart struct {
 	URL    string // link to the history at the time of the peak; optional
 	Top    string // label of the top of the y-axis
 	Curves []curve
-	From   []failingWorker // workers with the most errors; an empty element means "and others"
-}
-
-// failingWorker is a worker with errors in the last hour.
-type failingWorker struct {
-	Route  string
-	Errors string
 }
 
 // figure is a value shown next to a chart. Kind identifies its curve if the chart has several.
@@ -76,7 +66,6 @@ func (q *request) Charts() charts {
 			Now:    []figure{{Value: formatNumber(now.Errors)}},
 			Hour:   formatTotal(hourlyTotal(errors, &h)),
 			Curves: []curve{{"errors", areaPath(errors, roundUp(errors))}},
-			From:   topFailingWorkers(h.Workers),
 		}).withPeak(errors, &h, formatRate),
 		(&chart{
 			Name:   "Response time",
@@ -93,26 +82,6 @@ func (q *request) Charts() charts {
 		c.Replicas = replicaCharts(&h)
 	}
 	return c
-}
-
-// topFailingWorkers returns the three workers with the most errors, followed by an empty element if
-// there are more.
-func topFailingWorkers(workers map[string]admin.WorkerHour) (list []failingWorker) {
-	routes := slices.Collect(maps.Keys(workers))
-	slices.SortFunc(routes, func(a, b string) int {
-		return cmp.Or(cmp.Compare(workers[b].Errors, workers[a].Errors), textfmt.Natural(a, b))
-	})
-	for _, route := range routes {
-		n := workers[route].Errors
-		switch {
-		case n == 0:
-			return list
-		case len(list) == 3:
-			return append(list, failingWorker{})
-		}
-		list = append(list, failingWorker{route, formatNumber(n)})
-	}
-	return list
 }
 
 // replicaCharts returns one row per replica. All curves use the same scale.

@@ -39,8 +39,7 @@ func TestRoundUp(t *testing.T) {
 func TestChartsHaveTextSummaries(t *testing.T) {
 	end := time.Date(2026, 11, 24, 21, 12, 0, 0, time.UTC)
 	busy := []admin.Rate{{}, {Requests: 300, Errors: 2, P50: 0.004, P99: 1.5}, {Requests: 100, P50: 0.0042, P99: 0.038}}
-	hour := admin.TrafficHistory{Step: 15, End: end, All: busy, Replicas: []admin.ReplicaHour{{Name: "<lb1>", Rates: busy}, {Name: "lb2", Silent: true}},
-		Workers: map[string]admin.WorkerHour{"app-1": {Requests: 9}, "app-2": {Errors: 3}, "app-10": {Errors: 21}, "app-3": {Errors: 3}, "app-4": {Errors: 3}}}
+	hour := admin.TrafficHistory{Step: 15, End: end, All: busy, Replicas: []admin.ReplicaHour{{Name: "<lb1>", Rates: busy}, {Name: "lb2", Silent: true}}}
 	s := startConsole(t, func(c *Config) { c.Traffic = func(context.Context) admin.TrafficHistory { return hour } })
 	traffic := func() string {
 		_, body := get(t, s.URL+"/")
@@ -53,8 +52,7 @@ func TestChartsHaveTextSummaries(t *testing.T) {
 		"<title>Requests per second in the last hour: 100 now, peak 300</title>",
 		`Total: 6,000 · <a href="/time?at=2026-11-24T21%3A11%3A45Z">Peak: 300 (<time`,
 		"<title>Errors per second in the last hour: 0 now, peak 2</title>",
-		`Total: 30 (<a href="/workers/app-10"><bdi>app-10</bdi></a> 21, <a href="/workers/app-2"><bdi>app-2</bdi></a> 3, `,
-		`<bdi>app-3</bdi></a> 3, …) · `,
+		"Total: 30 · ",
 		"<title>Response time in the last hour: p50 4.2 ms p99 38 ms now, peak 1.5 s</title>",
 		"<bdi>&lt;lb1&gt;</bdi>",
 		"No data",

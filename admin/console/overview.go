@@ -12,6 +12,7 @@ import (
 // overviewPage is the start page. It shows the health of the cluster, its problems and their
 // remedies. A historical view shows as much of this as the replica recorded.
 type overviewPage struct {
+	Clients  clientHealth // set only in the live view
 	Health   health
 	Status   admin.Status
 	Troubles []problemGroup
@@ -62,6 +63,10 @@ func (c *Console) loadOverview(q *request) (any, error) {
 	list, err := q.listWorkers()
 	if err != nil {
 		return nil, err
+	}
+	if q.At == "" {
+		traffic := c.Traffic(q.Context())
+		o.Clients = newClientHealth(list.Workers, &traffic)
 	}
 	o.Shut = disabledEverywhere(list.Workers)
 	if o.More = o.More || len(o.Shut) > limit; o.More {

@@ -30,6 +30,9 @@ type settingRow struct {
 	First []string // the items that are shown
 }
 
+// Obsolete reports whether the setting is accepted only for compatibility and has no effect.
+func (r settingRow) Obsolete() bool { return r.Key == "shared.recalculation_interval" }
+
 // groupTitles maps sections to their titles. All other settings appear under "General".
 var groupTitles = map[string]string{
 	"shared.limits": "Limits", "shared.affinity": "Sticky sessions", "shared.rules": "Rules and static workers", "shared.workers": "Rules and static workers",
