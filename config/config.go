@@ -309,6 +309,7 @@ type Shared struct {
 	MaxAttempts           Auto[int]           `key:"max_attempts" doc:"Maximum number of retries per request if upstream.retry.max is auto. auto: the workers' Maxattempts setting"`
 	WaitWorker            Auto[time.Duration] `key:"wait_worker" doc:"How long a request waits for an available worker, in whole seconds. auto: the workers' WaitWorker setting"`
 	Rules                 []Rule              `key:"rules" brief:"yes" doc:"Routing, access control and header rules, evaluated in order. Each setting is taken from the first matching rule that defines it"`
+	Applications          []Application       `key:"applications" also:"apps|contexts" brief:"yes" doc:"Settings of individual applications. If several items match a context, the most specific one applies"`
 	Workers               []Worker            `key:"workers" doc:"Static workers: backends that do not register through MCMP"`
 }
 

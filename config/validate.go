@@ -19,6 +19,7 @@ func (l *loader) validate(root reflect.Value) {
 	l.checkTraffic()
 	l.checkUpstream()
 	l.checkRules()
+	l.checkApplications()
 	l.checkWorkers()
 	l.checkAddresses()
 	l.checkOutputs()

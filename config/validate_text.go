@@ -69,6 +69,8 @@ func checkText(rule, s string) string {
 		ok, must = s == "" || isPath(s), "must be a path that starts with /"
 	case "probe_path":
 		ok, must = s == "*" || isPath(strings.Replace(s, "?", "", 1)), "must be * or a path that starts with /"
+	case "check_path":
+		ok, must = isPath(strings.Replace(s, "?", "", 1)), "must be a path that starts with /"
 	case "token":
 		ok, must = tokenForm.MatchString(s), "must be an HTTP method"
 	case "method":

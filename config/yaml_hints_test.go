@@ -100,7 +100,7 @@ func TestUnknownKeyGetsSuggestion(t *testing.T) {
 		"workers: [a]":                       "shared.workers",
 		"tls: {}":                            "",
 		"traffic: {workers: 3}":              "shared.workers",
-		"shared: {timeout: 1s}":              "",
+		"shared: {colour: x}":                "",
 		"traffic: {port: 80}":                "listeners",
 		"traffic: {listeners: [{port: 80}]}": "address",
 		"admin: {port: 80}":                  "address",

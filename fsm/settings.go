@@ -31,6 +31,7 @@ type Settings struct {
 	MaxAttempts       *int // nil means auto
 	WaitWorker        *int // seconds; nil means auto
 	Rules             []Rule
+	Applications      []Application // requires schema version 4
 }
 
 // Affinity is shared.affinity. Nil pointers and empty names mean auto.
@@ -80,6 +81,7 @@ var settingsFields = fieldTable[Settings]{
 		newField("affinity.same_site", func(s *Settings) *string { return &s.Affinity.SameSite }, autoStringCodec, "",
 			validator("affinity.same_site must be strict, lax or none", oneOf("", "strict", "lax", "none"))),
 		newField("affinity.secure", func(s *Settings) **bool { return &s.Affinity.Secure }, autoBoolCodec, nil, nil),
+		newField("applications", func(s *Settings) *[]Application { return &s.Applications }, applicationsCodec, nil, checkApplications),
 	}),
 }
 
@@ -133,8 +135,10 @@ func (s *Settings) check(version uint16) string {
 	return checkRules(s.Rules, version)
 }
 
-// Size estimates the encoded size of the rules.
-func (s *Settings) Size() int { return rulesCodec.size(s.Rules) }
+// Size estimates the encoded size of the rules and applications.
+func (s *Settings) Size() int {
+	return rulesCodec.size(s.Rules) + applicationsCodec.size(s.Applications)
+}
 
 // Differences describes each key below `shared` that differs between s and b, for example as
 // "voters 3 -> 5".

@@ -85,7 +85,7 @@ func TestEverySettingIsInTheTable(t *testing.T) {
 		d := base.Differences(&want)
 		if len(d) != 1 {
 			t.Errorf("%s: the differences are %q", f.name, d)
-		} else if key, _, _ := strings.Cut(d[0], " "); key != "rules" {
+		} else if key, _, _ := strings.Cut(d[0], " "); key != "rules" && key != "applications" {
 			keys = append(keys, key)
 		}
 
@@ -116,7 +116,7 @@ func TestEveryNameInSettingsIsReplaced(t *testing.T) {
 	kept := []string{
 		"Settings.UseAlias", "Settings.Affinity.Mode", "Settings.Affinity.Delimiter", "Settings.Affinity.Cookie",
 		"Settings.Affinity.PathParam", "Settings.Affinity.SameSite", "Settings.Rules.Action", "Settings.Rules.Ports", "Settings.Rules.Methods",
-		"Settings.Rules.Scheme", "Settings.Rules.ClientCertificate",
+		"Settings.Rules.Scheme", "Settings.Rules.ClientCertificate", "Settings.Applications.HealthCheck.Expect",
 	}
 	other := func(kind, old string) string {
 		if old == "" {

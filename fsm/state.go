@@ -38,6 +38,8 @@ type State struct {
 	lingering        timeIndex      // routes by the earliest expiry of a lingering context
 	tombstonesByTime timeIndex      // routes by the creation time of their tombstone
 	orphanedIntents  timeIndex      // routes that have an Intent but no node, by Intent.Left
+
+	applications applicationIndex // shared.applications by context path and host
 }
 
 // cluster is the record that holds the cluster-wide identifiers and counters.

@@ -68,6 +68,7 @@ shared:                           # the same on all replicas: held in the log. R
   wait_worker: auto
   rules: []                       # first match wins: {hosts: [], path_prefix: /x, action: route|reject|redirect, balancer: "", status: 404, to: ""}
   workers: []
+  applications: []
 
 admin:                            # status, metrics, API, console
   address: 127.0.0.1:7302

@@ -66,6 +66,7 @@ func (t *Table) newBuilder() builder {
 // applySettings compiles the shared settings and rules.
 func (b *builder) applySettings() {
 	b.settings, b.rules = b.state.Settings(), nil
+	b.resolveAllApplications()
 	switch b.settings.UseAlias {
 	case "true":
 		b.useAlias = aliasAlways
@@ -319,6 +320,7 @@ func compareFirst(a, b []entry) int {
 }
 
 func (b *builder) insertEntry(to *Balancer, x *entry) {
+	b.resolveApplication(to, x)
 	path := string(x.id.path)
 	g, ok := b.paths.get(path)
 	if !ok {

@@ -151,6 +151,8 @@ type Context struct {
 	Path     fsm.Path
 	inFlight atomic.Int64
 	ended    atomic.Int64 // time at which the last request ended; see Ended
+
+	application atomic.Pointer[fsm.Application] // see Application
 }
 
 // InFlight returns the number of the context's in-flight requests on this replica.

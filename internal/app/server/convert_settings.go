@@ -53,6 +53,9 @@ func settingsOf(h config.Shared, voters int) *fsm.Settings {
 	for _, r := range h.Rules {
 		s.Rules = append(s.Rules, ruleInLog(r))
 	}
+	for _, a := range h.Applications {
+		s.Applications = append(s.Applications, applicationInLog(a))
+	}
 	return s
 }
 
@@ -90,6 +93,9 @@ func sharedOf(s *fsm.Settings) config.Shared {
 	}
 	for _, r := range s.Rules {
 		h.Rules = append(h.Rules, ruleInFile(r))
+	}
+	for _, a := range s.Applications {
+		h.Applications = append(h.Applications, applicationInFile(a))
 	}
 	return h
 }

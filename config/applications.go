@@ -1,0 +1,91 @@
+package config
+
+import (
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"golang.org/x/net/idna"
+)
+
+// An Application is an item of shared.applications: the settings of one context. If several items
+// match a context, only the most specific one applies.
+type Application struct {
+	Context          string        `key:"context" also:"path|contexts|path_prefix" rule:"context" doc:"Context path of the application, as its workers register it"`
+	Hosts            []string      `key:"hosts" also:"host|aliases" rule:"rule_host" doc:"Apply only to virtual hosts with one of these aliases. *.example.org matches subdomains. Omit to match all"`
+	Balancer         string        `key:"balancer" rule:"balancer_or_none" doc:"Apply only to the workers of this balancer. Omit to match all"`
+	MinWorkers       int           `key:"min_workers" default:"0" doc:"Fewer available workers are reported as a problem. If set, the application returns 503 instead of 404 when it has no worker"`
+	HealthCheck      *HealthCheck  `key:"health_check" also:"health|healthcheck|check" doc:"Active health check of the application on each worker"`
+	OutlierDetection bool          `key:"outlier_detection" default:"false" doc:"Temporarily send no new sessions to a worker whose error rate is much higher than that of its peers"`
+	SlowStart        time.Duration `key:"slow_start" also:"slowstart" default:"0s" doc:"Time over which a new or recovered worker's share of new sessions ramps up. 0: no ramp"`
+	Balancing        string        `key:"balancing" also:"balance|lb_policy|algorithm" default:"round_robin" oneof:"round_robin|least_requests" doc:"Load-balancing algorithm for new sessions. Both are weighted by the load factor"`
+	SessionTimeout   time.Duration `key:"session_timeout" default:"0s" doc:"The application's session timeout, for which quorate drain waits. 0: unknown"`
+}
+
+// HealthCheck configures the active health check of one application.
+type HealthCheck struct {
+	Path     string        `key:"path" also:"uri|url" rule:"check_path" doc:"Path to request, including the context path. Can have a query"`
+	Port     Auto[int]     `key:"port" min:"1" max:"65535" doc:"Port to check, such as a management port. auto: the worker's port"`
+	Host     Auto[string]  `key:"host" rule:"server_name" doc:"Host header and TLS server name. auto: one of the worker's aliases, or else its address"`
+	Interval time.Duration `key:"interval" also:"inter" default:"5s" min:"100ms" doc:"Time between checks"`
+	Timeout  time.Duration `key:"timeout" default:"2s" min:"1ms" doc:"Timeout of one check"`
+	Rise     int           `key:"rise" also:"passes" default:"2" min:"1" doc:"Number of consecutive successful checks that return the application on a worker to service"`
+	Fall     int           `key:"fall" also:"fails" default:"3" min:"1" doc:"Number of consecutive failed checks that take the application on a worker out of service"`
+	Expect   []int         `key:"expect" also:"status" min:"200" max:"599" doc:"Status codes that count as success. Omit to accept 200 to 399"`
+}
+
+// checkApplications validates shared.applications, and normalizes its paths and hosts so that they
+// can be compared with those of workers.
+func (l *loader) checkApplications() {
+	list := l.cfg.Shared.Applications
+	if len(list) > fsm.MaxApplications {
+		l.addError(indexPath("shared.applications", fsm.MaxApplications), "exceeds the limit of "+strconv.Itoa(fsm.MaxApplications)+" applications", "")
+		return
+	}
+	type scope struct{ context, host, balancer string }
+	first := map[scope]string{}
+	for i := range list {
+		a, path := &list[i], indexPath("shared.applications", i)
+		l.rejectEmptyList(path+".hosts", len(a.Hosts))
+		if expect := path + ".health_check.expect"; l.cfg.positions.contains(expect) && a.HealthCheck != nil && len(a.HealthCheck.Expect) == 0 {
+			l.addError(expect, "must not be empty", "omit the setting to accept 200 to 399")
+		}
+		if len(a.Context) > fsm.MaxContext {
+			l.addError(path+".context", "must be at most "+strconv.Itoa(fsm.MaxContext)+" bytes", "")
+		}
+		if l.hasError(path) {
+			continue
+		}
+		if a.Context != "/" {
+			a.Context = strings.TrimSuffix(a.Context, "/")
+		}
+		for k, host := range a.Hosts {
+			a.Hosts[k] = canonicalHost(host)
+		}
+		hosts := a.Hosts
+		if len(hosts) == 0 {
+			hosts = []string{""}
+		}
+		for _, host := range hosts {
+			s := scope{a.Context, host, a.Balancer}
+			if other, ok := first[s]; ok && other != path {
+				l.addError(path+".context", "is already configured by "+other, "merge the two items, or give them different hosts or balancers")
+				break
+			}
+			first[s] = path
+		}
+	}
+}
+
+// canonicalHost returns a valid host in lower case and in Punycode, without a trailing dot.
+func canonicalHost(host string) string {
+	name, wildcard := strings.CutPrefix(strings.TrimSuffix(strings.ToLower(host), "."), "*.")
+	if ascii, err := idna.Lookup.ToASCII(name); err == nil {
+		name = ascii
+	}
+	if wildcard {
+		return "*." + name
+	}
+	return name
+}

@@ -1,0 +1,157 @@
+package fsm
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// An Application is an element of shared.applications: the settings of the contexts with one path,
+// optionally restricted to some hosts or to one balancer. It requires schema version 4. The zero
+// value of each setting is its default, and durations are in milliseconds.
+type Application struct {
+	Context  string
+	Hosts    []string // in lower case; "*.example.org" matches subdomains; empty matches all
+	Balancer string   // "" matches all
+
+	MinWorkers       int
+	HealthCheck      HealthCheck
+	OutlierDetection bool
+	SlowStart        int64
+	LeastRequests    bool // true if balancing is "least_requests" instead of "round_robin"
+	SessionTimeout   int64
+}
+
+// A HealthCheck is the active health check of an application.
+type HealthCheck struct {
+	Path     string // request target; "" if the application has no health check
+	Port     int    // 0 means the worker's port
+	Host     string // "" means auto
+	Interval int64
+	Timeout  int64
+	Rise     int   // number of consecutive successes after which a failing check passes
+	Fall     int   // number of consecutive failures after which a passing check fails
+	Expect   []int // status codes that count as success; empty means 200 to 399
+}
+
+// MaxApplications is the maximum length of shared.applications.
+const MaxApplications = 10_000
+
+const badApplication = "an application has an invalid value"
+
+// applicationFields lists the fields of an application in encoding order.
+var applicationFields = fieldTable[Application]{
+	newField("context", func(a *Application) *string { return &a.Context }, pathCodec, "",
+		validator("an application's context must start with /", func(v string) bool { return strings.HasPrefix(v, "/") })),
+	newField("hosts", func(a *Application) *[]string { return &a.Hosts }, hostsCodec, nil, nil),
+	newField("balancer", func(a *Application) *string { return &a.Balancer }, balancerCodec, "", nil),
+	newField("min_workers", func(a *Application) *int { return &a.MinWorkers }, intCodec, 0, validator(badApplication, notNegative[int])),
+	newField("health_check.path", func(a *Application) *string { return &a.HealthCheck.Path }, pathCodec, "", validator(badApplication, isHeaderValue)),
+	newField("health_check.port", func(a *Application) *int { return &a.HealthCheck.Port }, intCodec, 0,
+		validator(badApplication, func(v int) bool { return v == 0 || isPort(v) })),
+	newField("health_check.host", func(a *Application) *string { return &a.HealthCheck.Host }, stringCodec.withRename(Names.renameHost), "",
+		validator(badApplication, isHeaderValue)),
+	newField("health_check.interval", func(a *Application) *int64 { return &a.HealthCheck.Interval }, millisCodec, 0, validator(badApplication, notNegative[int64])),
+	newField("health_check.timeout", func(a *Application) *int64 { return &a.HealthCheck.Timeout }, millisCodec, 0, validator(badApplication, notNegative[int64])),
+	newField("health_check.rise", func(a *Application) *int { return &a.HealthCheck.Rise }, intCodec, 0, validator(badApplication, notNegative[int])),
+	newField("health_check.fall", func(a *Application) *int { return &a.HealthCheck.Fall }, intCodec, 0, validator(badApplication, notNegative[int])),
+	newField("health_check.expect", func(a *Application) *[]int { return &a.HealthCheck.Expect }, portsCodec, nil, validator(badApplication, allSatisfy(isHTTPStatus))),
+	newField("outlier_detection", func(a *Application) *bool { return &a.OutlierDetection }, boolCodec, false, nil),
+	newField("slow_start", func(a *Application) *int64 { return &a.SlowStart }, millisCodec, 0, validator(badApplication, notNegative[int64])),
+	newField("balancing", func(a *Application) *bool { return &a.LeastRequests }, boolCodec, false, nil),
+	newField("session_timeout", func(a *Application) *int64 { return &a.SessionTimeout }, millisCodec, 0, validator(badApplication, notNegative[int64])),
+}
+
+var applicationsCodec = listCodec(applicationFields)
+
+// checkApplications returns the reason why the list is invalid, or "".
+func checkApplications(list []Application) string {
+	if len(list) > MaxApplications {
+		return "too many applications: the limit is " + strconv.Itoa(MaxApplications)
+	}
+	for i := range list {
+		if h := &list[i].HealthCheck; h.Path != "" && (h.Interval == 0 || h.Timeout == 0 || h.Rise == 0 || h.Fall == 0) {
+			return badApplication
+		}
+	}
+	return applicationFields.checkAll(list)
+}
+
+// Application returns the settings of the context at path on a virtual host with the given aliases
+// in the given balancer. If shared.applications has no matching element, it returns the defaults,
+// whose Context is "". The result is never nil and must not be modified.
+//
+// An element matches if it has the path, its balancer is the given one or empty, and its hosts are
+// empty or match one of the aliases. The most specific element wins, and elements are not merged:
+// an exact host takes precedence over a wildcard, a wildcard over no hosts, and then a balancer
+// over no balancer. Among equally specific elements, the first wins.
+//
+// The cost does not depend on the number of elements. The request path should nevertheless use
+// route.Context.Application, which stores the result.
+func (s *State) Application(path Path, aliases []string, balancer string) *Application {
+	hosts, ok := s.applications.get(string(path))
+	if !ok {
+		return &defaultApplication
+	}
+	list := s.Settings().Applications
+	best, bestRank := 0, 0
+	consider := func(host string, rank int) {
+		candidates, _ := hosts.get(host)
+		for _, i := range candidates {
+			rank := rank
+			if list[i].Balancer == balancer {
+				rank++
+			} else if list[i].Balancer != "" {
+				continue
+			}
+			if rank > bestRank || rank == bestRank && i < best {
+				best, bestRank = i, rank
+			}
+		}
+	}
+	consider("", 2)
+	if _, general := hosts.get(""); !general || hosts.size > 1 {
+		for _, alias := range aliases {
+			alias = Lower(alias)
+			consider(alias, 6)
+			for dot := range len(alias) {
+				if alias[dot] == '.' {
+					consider("*"+alias[dot:], 4)
+				}
+			}
+		}
+	}
+	if bestRank == 0 {
+		return &defaultApplication
+	}
+	return &list[best]
+}
+
+var defaultApplication Application
+
+// An applicationIndex maps a context path and then a host, or "" for all hosts, to positions in
+// Settings.Applications.
+type applicationIndex = tree[*tree[[]int]]
+
+func indexApplications(list []Application) applicationIndex {
+	index := newTree[*tree[[]int]]()
+	for i := range list {
+		a := &list[i]
+		hosts, ok := index.get(a.Context)
+		if !ok {
+			hosts = new(newTree[[]int]())
+			index.put(a.Context, hosts)
+		}
+		names := a.Hosts
+		if len(names) == 0 {
+			names = []string{""}
+		}
+		for _, name := range names {
+			positions, _ := hosts.get(name)
+			hosts.put(name, append(slices.Clip(positions), i))
+		}
+		hosts.freeze()
+	}
+	index.freeze()
+	return index
+}

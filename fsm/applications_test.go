@@ -1,0 +1,55 @@
+package fsm
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestApplicationLookup(t *testing.T) {
+	settings := DefaultSettings()
+	settings.Applications = []Application{
+		{Context: "/shop", MinWorkers: 1},
+		{Context: "/shop", Balancer: "blue", MinWorkers: 2},
+		{Context: "/shop", Hosts: []string{"*.example.org"}, MinWorkers: 3},
+		{Context: "/shop", Hosts: []string{"a.example.org", "b.example.org"}, MinWorkers: 4},
+		{Context: "/shop", Hosts: []string{"a.example.org"}, Balancer: "blue", MinWorkers: 5},
+		{Context: "/shop", Hosts: []string{"c.example.org"}, MinWorkers: 6},
+		{Context: "/wiki", Hosts: []string{"wiki.example"}, MinWorkers: 7},
+	}
+	s := New()
+	s.putSettings(settings)
+	for _, c := range []struct {
+		path, aliases, balancer string
+		want                    int
+	}{
+		{"/shop", "localhost", "green", 1},
+		{"/shop", "localhost", "blue", 2},
+		{"/shop", "x.y.example.org", "blue", 3},
+		{"/shop", "example.org", "green", 1},
+		{"/shop", "x.example.org B.example.org", "blue", 4},
+		{"/shop", "b.example.org a.example.org", "blue", 5},
+		{"/shop", "c.example.org a.example.org", "green", 4},
+		{"/shop/cart", "localhost", "green", 0},
+		{"/wiki", "wiki.example", "green", 7},
+		{"/wiki", "localhost", "green", 0},
+	} {
+		if got := s.Application(Path(c.path), strings.Fields(c.aliases), c.balancer); got.MinWorkers != c.want {
+			t.Errorf("%+v: got %+v", c, got)
+		}
+	}
+}
+
+func TestApplicationsRequireSchema4(t *testing.T) {
+	settings := DefaultSettings()
+	settings.Applications = []Application{{Context: "/shop"}}
+	if got, want := settings.check(3), "shared.applications is new: upgrade all replicas first"; got != want {
+		t.Errorf("schema 3: %q, want %q", got, want)
+	}
+	if got := settings.check(4); got != "" {
+		t.Errorf("schema 4: %q", got)
+	}
+	settings.Applications[0].HealthCheck.Path = "/ready"
+	if settings.check(4) == "" {
+		t.Error("a health check without an interval was accepted")
+	}
+}
