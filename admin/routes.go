@@ -41,6 +41,7 @@ func (s *Server) routeTable() []route {
 	table := []route{
 		{pattern: "GET /health/live", role: roleNone, handler: func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok\n") }},
 		{pattern: "GET /health/ready", role: roleNone, handler: s.handleReady},
+		{pattern: "GET /health/joined", role: roleNone, handler: s.handleJoined},
 
 		{pattern: "GET /api/v1/status", role: roleView, handler: currentOrHistorical(s.cfg.Status, s.cfg.StatusAt)},
 		{pattern: "GET /api/v1/workers", role: roleView, handler: currentOrHistorical(s.cfg.Workers, s.cfg.WorkersAt)},

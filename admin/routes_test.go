@@ -119,6 +119,7 @@ func exampleRequest(pattern string) (method, target, body string) {
 // the route table, so that an accidental change fails the test.
 var expectedRoles = map[string]struct{ role, dryRun string }{
 	"GET /health/live":                      {"none", ""},
+	"GET /health/joined":                    {"none", ""},
 	"GET /health/ready":                     {"none", ""},
 	"GET /{$}":                              {"view", ""},
 	"GET /metrics":                          {"view", ""},

@@ -61,6 +61,9 @@ type Config struct {
 	Settings  func(moment string) (SharedKeys, error)            // optional; an empty moment argument means now
 	Events    func(context.Context, Since) (iter.Seq[Event], error)
 
+	// NotJoined returns the reasons why a rolling restart must not continue past this ready replica. It can be nil.
+	NotJoined func(context.Context) []string
+
 	// ReadyPolled is called with the address of the client for every request for /health/ready. It can be nil.
 	ReadyPolled func(source netip.Addr)
 }
@@ -239,7 +242,19 @@ func (s *Server) handleReady(w http.ResponseWriter, r *http.Request) {
 		source, _ := netip.ParseAddrPort(r.RemoteAddr) // restrictNetworks has validated it
 		s.cfg.ReadyPolled(source.Addr().Unmap())
 	}
+	writeHealth(w, s.cfg.NotReady())
+}
+
+func (s *Server) handleJoined(w http.ResponseWriter, r *http.Request) {
 	reasons := s.cfg.NotReady()
+	if len(reasons) == 0 && s.cfg.NotJoined != nil {
+		reasons = s.cfg.NotJoined(r.Context())
+	}
+	writeHealth(w, reasons)
+}
+
+// writeHealth responds with 200 if there are no reasons for a failure, and otherwise with 503.
+func writeHealth(w http.ResponseWriter, reasons []string) {
 	if len(reasons) == 0 {
 		io.WriteString(w, "ok\n")
 		return

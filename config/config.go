@@ -64,6 +64,7 @@ type Cluster struct {
 	AdvertiseAddress  string     `key:"advertise_address" rule:"host" doc:"Host name or IP address at which the other replicas reach this replica. Detected automatically by default"`
 	Join              []string   `key:"join" also:"peers|seeds" rule:"remote" doc:"Gossip addresses of other replicas. DNS names are resolved on every attempt"`
 	BootstrapExpect   int        `key:"bootstrap_expect" default:"1" doc:"Number of replicas that form a new cluster: 1, 3, 5 or 7"`
+	PermanentReplicas []string   `key:"permanent_replicas" rule:"name" doc:"Names of the replicas that an orchestrator such as Kubernetes always runs. If set, all other replicas leave the cluster when they stop, and removed or replaced replicas rejoin automatically"`
 	SecretFile        string     `key:"secret_file" file:"secret" reload:"yes" doc:"Cluster secrets, one per line, identical on all replicas. The first is used; the others are also accepted, for rotation"`
 	TLS               ClusterTLS `key:"tls" doc:"Your own certificates for mutual TLS between replicas, instead of those derived from the cluster secret"`
 	RaftMultiplier    int        `key:"raft_multiplier" default:"1" min:"1" max:"10" doc:"Factor applied to the Raft timeouts. Raise it on slow networks"`

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"net"
 	"net/netip"
 	"reflect"
@@ -140,6 +141,14 @@ func (l *loader) checkCluster() {
 		if c.BootstrapExpect > 1 {
 			l.addError("cluster.bootstrap_expect", rule, advice)
 		}
+	}
+	switch names := slices.Compact(slices.Sorted(slices.Values(c.PermanentReplicas))); {
+	case len(names) == 0:
+	case len(c.Join) == 0:
+		l.addError("cluster.permanent_replicas", "requires cluster.join", "")
+	case len(names) < c.BootstrapExpect:
+		l.addError("cluster.permanent_replicas", fmt.Sprintf("must list at least %d different names", c.BootstrapExpect),
+			"only permanent replicas count towards cluster.bootstrap_expect")
 	}
 	l.checkReach()
 }

@@ -32,6 +32,11 @@ type Config struct {
 	Settings        *fsm.Settings // initial shared settings; default fsm.DefaultSettings
 	Workers         []fsm.Command // commands that register the initial static workers
 
+	// Permanent lists the names of the replicas that an orchestrator always runs. If it is set, the
+	// other replicas never form a cluster and leave it when they stop, a replica with a new data
+	// directory replaces its predecessor at once, and a removed replica rejoins when it restarts.
+	Permanent []string
+
 	Multiplier        int    // scales Raft's timeouts, 1 to 10; default 1
 	SnapshotThreshold uint64 // entries between snapshots; default 8192
 	TrailingLogs      uint64 // entries retained after compaction; default 100000
@@ -89,6 +94,8 @@ func (c *Config) validateAndSetDefaults() error {
 		return errors.New("open replica: the cluster port requires a cluster secret or certificates")
 	case c.Multiplier < 0 || c.Multiplier > 10:
 		return fmt.Errorf("open replica: multiplier %d: must be between 1 and 10", c.Multiplier)
+	case c.isOrchestrated() && len(c.Join) == 0:
+		return errors.New("open replica: permanent replicas require seeds")
 	case !slices.Contains([]int{0, 1, 3, 5, 7}, c.BootstrapExpect):
 		return fmt.Errorf("open replica: bootstrap_expect %d: must be 1, 3, 5 or 7", c.BootstrapExpect)
 	}
@@ -100,6 +107,9 @@ func (c *Config) validateAndSetDefaults() error {
 	}
 	if c.WantedVoters == 0 || c.Listen == "" {
 		c.WantedVoters = c.BootstrapExpect
+	}
+	if c.isTransient(c.Name) {
+		c.BootstrapExpect = 1 // with seeds, such a replica only joins an existing cluster
 	}
 	if c.SnapshotThreshold == 0 {
 		c.SnapshotThreshold = 8192

@@ -28,6 +28,7 @@ type identity struct {
 	Created   time.Time `json:"created"`
 	Version   string    `json:"version"` // version of the binary that last used the directory
 
+	Removed bool        `json:"removed,omitempty"` // the replica's removal is committed; see resetIfRemoved
 	Promise *Promise    `json:"promise,omitempty"` // set only until the cluster is formed
 	Known   []knownPeer `json:"known,omitempty"`   // last known names and addresses of the other members
 }

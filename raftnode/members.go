@@ -84,6 +84,11 @@ func (l *leadership) membershipView(now time.Time) (membership.Cluster, uint64) 
 		member[id] = true
 		m := membership.Member{ID: id, Voter: s.Suffrage == raft.Voter, Leader: id == r.id, Barred: committed.State.Barred(id)}
 		known, _ := r.peers.snapshotOf(id)
+		m.Leaving = known.report.Leaving || m.Leader && r.leaving.Load()
+		if r.cfg.isOrchestrated() {
+			m.Slot = r.peers.nameOf(id)
+			m.Transient = r.cfg.isTransient(m.Slot)
+		}
 		if !m.Leader && !known.isReachable(now) {
 			m.Unreachable = 1
 			if !known.firstFailure.IsZero() {

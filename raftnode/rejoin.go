@@ -61,20 +61,25 @@ func (r *Replica) rejoinWithNewID(damage error) error {
 		}
 	}
 	was := r.id
-	err = r.dataDir.updateIdentity(func(is *identity) error {
-		*is = identity{ID: uuid.NewString(), Created: time.Now().UTC(), Version: is.Version, Known: is.Known}
-		return nil
-	})
-	if err != nil {
+	if err := r.renewID(); err != nil {
 		return err
 	}
-	r.id = r.dataDir.identity().ID
 	what := "log damaged"
 	if errors.Is(damage, syscall.EIO) {
 		what = "log unreadable"
 	}
 	r.log.Warn(what+": beginning anew, refilled from the others", "error", damage, "moved_to", aside, "leader", leader, "id", r.id, "was", was)
 	return nil
+}
+
+// renewID gives the replica a new identity, which belongs to no cluster. The log must be empty.
+func (r *Replica) renewID() error {
+	err := r.dataDir.updateIdentity(func(is *identity) error {
+		*is = identity{ID: uuid.NewString(), Created: time.Now().UTC(), Version: is.Version, Known: is.Known}
+		return nil
+	})
+	r.id = r.dataDir.identity().ID
+	return err
 }
 
 // findRemoteLeader returns the name of another replica that is the leader of this cluster.

@@ -51,6 +51,7 @@ type Replica struct {
 
 	stopping    atomic.Bool                // the shutdown has been announced to the peers
 	resigned    atomic.Bool                // this replica declines leadership
+	leaving     atomic.Bool                // this replica asks the leader to remove it
 	removed     atomic.Bool                // a peer reported that this replica was removed
 	transfers   atomic.Int32               // leadership transfers in progress
 	behind      atomic.Pointer[time.Time]  // when this replica started to lag; nil if it is up to date
@@ -108,6 +109,9 @@ func (r *Replica) open(now time.Time) error {
 	}
 	r.id = r.dataDir.identity().ID
 	r.peers = peerTable{name: r.cfg.Name, dataDir: r.dataDir, hints: r.cfg.Hints}
+	if err := r.resetIfRemoved(); err != nil {
+		return err
+	}
 	boot, err := r.loadStore()
 	if errors.Is(err, syscall.EIO) {
 		r.log.Warn("disk fails", "error", err, "retry", readRetryPeriod)
@@ -298,6 +302,9 @@ func (r *Replica) run(ctx context.Context) (err error) {
 		if why == ErrStopped {
 			if err := r.HandOver(context.WithoutCancel(ctx)); err != nil {
 				r.log.Warn("leadership transfer failed", "error", err)
+			}
+			if err := r.leave(context.WithoutCancel(ctx)); err != nil {
+				r.log.Warn("failed to leave the cluster", "error", err)
 			}
 		}
 		r.cancel(why)

@@ -126,7 +126,7 @@ func (r *Replica) localReport() Report {
 	}
 	rep.AppliedIndex, rep.StateHash, rep.Boot = a.Index, a.State.Hash().String(), a.Index != 0 && !(ok && hash == a.State.Hash())
 	rep.Addresses.Cluster = r.Address()
-	rep.Trouble = r.diskProblems()
+	rep.Trouble, rep.Leaving = r.diskProblems(), r.leaving.Load()
 	voter := slices.ContainsFunc(r.servers(), func(s raft.Server) bool {
 		return string(s.ID) == r.id && s.Suffrage == raft.Voter
 	})

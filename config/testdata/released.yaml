@@ -10,6 +10,7 @@ cluster:                          # its ports open only with secret_file or tls
   advertise_address: ""           # what the others are told: a host alone, for both ports
   join: []                        # gossip addresses; DNS names are re-resolved
   bootstrap_expect: 1             # 1|3|5|7 replicas form the cluster
+  permanent_replicas: []
   secret_file: ""                 # one secret a line: the first is used, all are accepted
   tls: {cert_file: "", key_file: "", ca_file: ""}    # instead of certificates derived from the secret
   raft_multiplier: 1              # 1-10, for slow networks

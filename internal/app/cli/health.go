@@ -1,26 +1,43 @@
 package cli
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 )
 
 func healthCommand(g *globals) *cobra.Command {
-	var live bool
+	var live, joined bool
+	var readyName string
 	c := &cobra.Command{
 		Use:     "health",
 		Short:   "Check whether a replica is ready for traffic",
 		GroupID: groupInspect,
 		Long: `Exits with 0 if the replica is ready. Otherwise it prints the reasons and exits
 with 1. Problems on other replicas are ignored. Use it as a container or service
-health check.`,
-		Example: "  quorate health\n  quorate health --live",
+health check.
+
+With --joined, the replica must also be a voter, or be up to date while all
+wanted voters are reachable. Wait for this before you restart the next replica.
+Because --joined fails without quorum, a startup probe also needs --ready-dns:
+while that DNS name has no address, no other replica receives traffic, and
+readiness is enough.`,
+		Example: "  quorate health\n  quorate health --live\n  quorate health --joined",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if live && joined {
+				return usageError{errors.New("health: --live and --joined cannot be combined")}
+			}
+			if readyName != "" && !joined {
+				return usageError{errors.New("health: --ready-dns requires --joined")}
+			}
 			client, err := g.newClient()
 			if err != nil {
 				return err
@@ -28,6 +45,8 @@ health check.`,
 			path := "/health/ready"
 			if live {
 				path = "/health/live"
+			} else if joined && (readyName == "" || !hasNoAddress(cmd.Context(), net.DefaultResolver, readyName)) {
+				path = "/health/joined"
 			}
 			code, body, err := client.roundTrip(cmd.Context(), "GET", path, nil)
 			if err != nil {
@@ -55,6 +74,18 @@ health check.`,
 		},
 	}
 	c.Flags().BoolVar(&live, "live", false, "check liveness instead of readiness")
+	c.Flags().BoolVar(&joined, "joined", false, "also check that a rolling restart can continue")
+	c.Flags().StringVar(&readyName, "ready-dns", "", "DNS `NAME` that resolves to the replicas that receive traffic")
 	g.addClientFlags(c)
 	return c
+}
+
+// hasNoAddress reports whether DNS confirms that the name has no address. A failed lookup confirms
+// nothing: this replica may be the only one that is cut off from the network.
+func hasNoAddress(ctx context.Context, resolver *net.Resolver, name string) bool {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	_, err := resolver.LookupHost(ctx, name)
+	failure, ok := errors.AsType[*net.DNSError](err)
+	return ok && failure.IsNotFound
 }

@@ -25,6 +25,7 @@ func (s *Server) openAdmin() error {
 		Cluster:     s.replica.ClusterID,
 		Allowed:     a.AllowedCIDRs.Or(loopback),
 		NotReady:    s.notReady,
+		NotJoined:   s.notJoined,
 		ReadyPolled: s.readinessPolled,
 		Status:      s.handleStatus,
 		Workers:     s.workers.list,

@@ -23,6 +23,7 @@ func (s *Server) openReplica() error {
 		Version:           s.options.Version,
 		Join:              c.Cluster.Join,
 		BootstrapExpect:   c.Cluster.BootstrapExpect,
+		Permanent:         c.Cluster.PermanentReplicas,
 		WantedVoters:      c.Voters(),
 		Settings:          settingsOf(c.Shared, c.Voters()),
 		Workers:           bootstrapWorkerCommands(c),

@@ -127,6 +127,8 @@ func (s *Server) Run(ctx context.Context) error {
 		return err
 	}
 
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
 	running := newTaskGroup()
 	accessLog := newTaskGroup() // a separate group that stops last, because the other tasks write to the access log
 	if s.access != nil {
@@ -135,6 +137,7 @@ func (s *Server) Run(ctx context.Context) error {
 	running.run("replica", s.replica.Run)
 	running.run("first state", s.runCatchUp)
 	running.run("readiness", s.watchReadiness)
+	running.run("removal", s.stopOnRemoval(stop))
 	running.run("traffic", s.proxy.Run)
 	running.run("mcmp", s.mcmp.Run)
 	running.run("admin", s.admin.Run)
@@ -172,6 +175,9 @@ func (s *Server) Run(ctx context.Context) error {
 		s.log.Warn("access log is incomplete", "error", err)
 	}
 	s.log.Info("stopped", "took", time.Since(began).Round(time.Millisecond))
+	if failed == nil && context.Cause(ctx) == errMustRejoin {
+		return errMustRejoin
+	}
 	return failed
 }
 

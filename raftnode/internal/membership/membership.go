@@ -6,7 +6,10 @@
 // replacement is therefore promoted before the failed voter is removed.
 package membership
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // Patience specifies how long the leader waits before it changes the membership automatically.
 type Patience struct {
@@ -15,6 +18,8 @@ type Patience struct {
 	GiveUp   time.Duration // a voter that is unreachable for this long is removed without a replacement
 	Forget   time.Duration // a non-voter that is unreachable for this long is removed
 	CaughtUp time.Duration // a non-voter must be up to date for this long to fill a vacancy
+
+	ForgetTransient time.Duration // like Forget, for a transient member
 }
 
 // Usual is the Patience used in production.
@@ -24,6 +29,8 @@ var Usual = Patience{
 	GiveUp:   72 * time.Hour,
 	Forget:   time.Hour,
 	CaughtUp: 500 * time.Millisecond,
+
+	ForgetTransient: time.Minute,
 }
 
 // minVoters is the smallest number of voters to which the cluster shrinks automatically when
@@ -45,6 +52,11 @@ type Member struct {
 	Barred      bool          // its ID is banned, so its removal has started
 	Unreachable time.Duration // how long it has been unreachable; 0 if it is reachable
 	UpToDate    time.Duration // how long it has been reachable and caught up; 0 if it is not
+	Leaving     bool          // it is shutting down and asks to be removed
+
+	// These fields are set only if an orchestrator runs the replicas.
+	Slot      string // the member's name, under which the orchestrator runs one replica at a time
+	Transient bool   // the orchestrator may stop the member for good
 }
 
 // A Change is a single-server membership change.
@@ -84,29 +96,46 @@ func (c Cluster) candidateChanges(p Patience) []Change {
 		}
 	}
 	dead := c.longestMatching(unreachableFor, func(m Member) bool { return m.Voter && m.Unreachable >= p.Replace })
+	isObsolete := func(m Member) bool { return m.Leaving || c.isSuperseded(m, p) }
+	obsoleteVoter := c.firstMatching(func(m Member) bool { return m.Voter && !m.Leader && isObsolete(m) })
 	replacement := func(least time.Duration) string {
-		return c.longestMatching(upToDateFor, func(m Member) bool { return !m.Voter && !m.Barred && m.UpToDate >= least })
+		eligible := func(m Member) bool { return !m.Voter && !m.Barred && !m.Leaving && m.UpToDate >= least }
+		permanent := c.longestMatching(upToDateFor, func(m Member) bool { return eligible(m) && !m.Transient })
+		return cmp.Or(permanent, c.longestMatching(upToDateFor, eligible))
 	}
 
 	wish(Remove, c.firstMatching(func(m Member) bool { return m.Barred && !m.Leader }))
 	switch voters := c.Voters(); {
 	case voters > c.Wanted:
+		wish(Remove, obsoleteVoter)
 		wish(Remove, dead)
 		wish(Demote, c.lastMatching(func(m Member) bool { return m.Voter && m.Unreachable > 0 }))
 		wish(Demote, c.lastMatching(func(m Member) bool { return m.Voter && !m.Leader }))
 	case voters < c.Wanted:
 		wish(Promote, replacement(p.CaughtUp))
+	case c.countMatching(func(m Member) bool { return m.Voter && isObsolete(m) }) > 0:
+		wish(Promote, replacement(p.CaughtUp))
 	case dead != "":
 		wish(Promote, replacement(p.Proven)) // the failed voter is then surplus, so the next change removes it
 	}
+	wish(Remove, c.firstMatching(func(m Member) bool { return !m.Leader && isObsolete(m) }))
 	if c.Voters() > minVoters {
 		wish(Remove, c.firstMatching(func(m Member) bool { return m.Voter && m.Unreachable >= p.GiveUp }))
 	}
-	wish(Remove, c.firstMatching(func(m Member) bool { return !m.Voter && m.Unreachable >= p.Forget }))
+	wish(Remove, c.firstMatching(func(m Member) bool {
+		return !m.Voter && (m.Unreachable >= p.Forget || m.Transient && m.Unreachable >= max(1, p.ForgetTransient))
+	}))
 	for _, id := range c.Joining {
 		wish(Add, id)
 	}
 	return list
+}
+
+// isSuperseded reports whether m will never return, because an up-to-date member has taken its slot.
+func (c Cluster) isSuperseded(m Member, p Patience) bool {
+	return m.Slot != "" && m.Unreachable > 0 && c.countMatching(func(other Member) bool {
+		return other.Slot == m.Slot && (other.Leader || other.UpToDate >= max(1, p.CaughtUp))
+	}) > 0
 }
 
 // After returns the cluster that results from applying change to c.

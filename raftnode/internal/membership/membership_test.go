@@ -28,6 +28,12 @@ func membershipOf(t *testing.T, wanted int, text string) Cluster {
 				s.Voter = true
 			case "barred":
 				s.Barred = true
+			case "leaving":
+				s.Leaving = true
+			case "transient":
+				s.Transient = true
+			case "slot":
+				s.Slot = value
 			case "gone":
 				s.Unreachable = age
 			case "fit":
@@ -86,6 +92,22 @@ func TestNextChange(t *testing.T) {
 		{3, "1:leads 2:votes 3:votes 4:barred,fit=1h", "remove 4", "the same"},
 		{3, "1:leads 2:votes,barred 3:votes,gone=1s", "", "not while the quorum hangs on it"},
 		{3, "1:leads 2:votes 3:fit=1h,barred", "remove 3", "who is barred is never promoted"},
+
+		{3, "1:leads 2:votes 3:votes,gone=1s,slot=c 4:fit=1s,slot=c", "promote 4", "a new data directory replaces its predecessor at once"},
+		{3, "1:leads 2:votes 3:votes,gone=1s,slot=c 4:votes,fit=1s,slot=c", "remove 3", "and then the predecessor is removed"},
+		{3, "1:leads 2:votes 3:votes,gone=1s,slot=c 4:fit=1ms,slot=c 5:fit=9h", "", "but only after it has caught up"},
+		{3, "1:leads 2:votes 3:votes,fit=1s,slot=c 4:fit=1s,slot=c", "", "a reachable member is never superseded"},
+		{3, "1:leads 2:votes 3:votes,gone=1s,slot=c 4:fit=9h,transient 5:fit=1s,slot=c", "promote 5", "permanent members are preferred"},
+		{3, "1:leads,slot=a 2:votes 3:votes 4:gone=1s,slot=a", "remove 4", "a superseded non-voter is removed"},
+		{3, "1:leads 2:votes 3:votes 4:leaving", "remove 4", "a leaving non-voter is removed"},
+		{3, "1:leads 2:votes 3:votes,leaving 4:fit=1s", "promote 4", "a leaving voter is replaced first"},
+		{3, "1:leads 2:votes,leaving 3:votes,leaving 4:votes", "remove 2", "and then removed"},
+		{3, "1:leads,leaving 2:votes 3:votes 4:fit=1s", "promote 4", "a leaving leader needs a successor"},
+		{3, "1:leads 2:votes 3:votes,leaving 4:fit=1s,leaving", "remove 3", "a leaving member is never promoted"},
+		{5, "1:leads 2:votes 3:votes 4:votes,leaving 5:votes,leaving", "remove 4", "without a replacement, the quorum shrinks"},
+		{3, "1:leads 2:votes,gone=1s 3:votes,leaving", "", "unless the quorum would be lost"},
+		{3, "1:leads 2:votes 3:votes 4:gone=59s,transient", "", "a transient member may be restarting"},
+		{3, "1:leads 2:votes 3:votes 4:gone=61s,transient", "remove 4", "or was killed during a scale-down"},
 	} {
 		m := membershipOf(t, test.wanted, test.is)
 		c := m.Next(Usual)

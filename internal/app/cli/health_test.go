@@ -1,0 +1,46 @@
+package cli
+
+import (
+	"context"
+	"encoding/binary"
+	"io"
+	"net"
+	"testing"
+)
+
+// resolverWithCode returns a resolver whose in-memory DNS server responds to every query with the
+// given response code and no records.
+func resolverWithCode(rcode byte) *net.Resolver {
+	return &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
+		client, server := net.Pipe()
+		go func() {
+			defer server.Close()
+			var length [2]byte
+			io.ReadFull(server, length[:])
+			message := make([]byte, binary.BigEndian.Uint16(length[:]))
+			if _, err := io.ReadFull(server, message); err == nil && len(message) > 3 {
+				message[2], message[3] = 0x85, 0x80|rcode // an authoritative response
+				server.Write(append(length[:], message...))
+			}
+		}()
+		return client, nil
+	}}
+}
+
+func TestHasNoAddressNeedsConfirmation(t *testing.T) {
+	const noError, serverFailure, nameError = 0, 2, 3
+	for _, test := range []struct {
+		name  string
+		rcode byte
+		want  bool
+	}{
+		{"ready.test.", nameError, true},
+		{"ready.test.", noError, true},
+		{"ready.test.", serverFailure, false},
+		{"127.0.0.1", nameError, false},
+	} {
+		if got := hasNoAddress(t.Context(), resolverWithCode(test.rcode), test.name); got != test.want {
+			t.Errorf("%s with response code %d: %v, want %v", test.name, test.rcode, got, test.want)
+		}
+	}
+}
