@@ -12,7 +12,7 @@ DIST       ?= dist
 PLATFORMS  ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 
 .PHONY: help build demo test test-short check soak lint compile fuzz smoke bench profile package image clean \
-	check-tomcat check-interop check-console check-protocols check-packaging check-cluster
+	check-tomcat check-interop check-console check-protocols check-packaging check-cluster check-kubernetes
 
 .DEFAULT_GOAL := build
 
@@ -56,7 +56,7 @@ PROXY_INTEROP   = Tomcat|AJP|OriginTomcat|PathsAtTomcat
 PROXY_PROTOCOLS = HTTP2|H2Spec|GoAccess
 CHECK           = go test -p 1 -tags check -count=1 -timeout 30m -parallel 4 -v
 
-check: build compile ## Run compile, smoke, brief fuzzing and every check-* suite (needs Debian and root)
+check: build compile ## Run compile, smoke, brief fuzzing and the check-* suites (needs Debian and root)
 	.ci/install check
 	$(MAKE) -j 2 smoke fuzz FUZZTIME=$(or $(FUZZTIME),3s)
 	$(CHECK) -run '^TestCheck' $(E2E)/... $(PROXY)
@@ -86,6 +86,10 @@ check-cluster:  ## Test mixed versions, network and disk faults, memory and requ
 	.ci/install check
 	$(CHECK) -run '^TestCheck' $(E2E)
 	$(CHECK) -run '^TestCheck' -skip '^TestCheck($(PROXY_INTEROP)|$(PROXY_PROTOCOLS))' $(PROXY)
+
+check-kubernetes: build ## Test the Helm chart on a disposable Kubernetes node (needs root; not part of make check)
+	.ci/install kubernetes
+	QUORATE_BINARY=$(CURDIR)/bin/quorate $(CHECK) -exec '$(CURDIR)/deploy/helmtest/node.sh run' ./deploy/helmtest
 
 soak: build     ## Run the long tests and an hour of fault injection
 	.ci/install check

@@ -1,0 +1,40 @@
+# Pods 0 to 2 are permanent. Further pods leave the cluster when they stop.
+replicas: 3
+image:
+  repository: quorate
+  tag: ""  # defaults to the chart's appVersion
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+clusterDomain: cluster.local
+# A Secret whose key "secret" holds the output of `quorate secret`. Required with `helm template` and Argo CD.
+existingSecret: ""
+# quorate's configuration, merged over the chart's defaults.
+config: {}
+# Secrets, such as TLS certificates. Each is mounted at /etc/quorate/secrets/NAME.
+secretMounts: []
+service:
+  type: ClusterIP
+  annotations: {}
+  externalTrafficPolicy: ""
+  # Each targetPort must be in config.traffic.listeners.
+  ports:
+    - {name: http, port: 80, targetPort: 8080}
+persistence:
+  enabled: true
+  size: 2Gi
+  storageClass: ""
+resources:
+  requests: {cpu: 100m, memory: 128Mi}
+# "required" never places two replicas on one node.
+antiAffinity: preferred
+nodeSelector: {}
+tolerations: []
+podAnnotations: {}
+# Must exceed replica.ready_delay plus replica.drain_timeout by 15 seconds.
+terminationGracePeriodSeconds: 90
+serviceMonitor:
+  enabled: false
+  interval: 30s
+  labels: {}
+# To recover from quorum loss, the number of the surviving pod (0 to 2). Stops all pods while it is set.
+recoverFrom: -1

@@ -1,0 +1,155 @@
+//go:build check
+
+// Package helmtest tests the Helm chart on a real Kubernetes node. `make check-kubernetes` runs the
+// test binary inside the namespaces that node.sh creates.
+package helmtest
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+// try runs a command line whose arguments contain no spaces.
+func try(format string, args ...any) (string, error) {
+	words := strings.Fields(fmt.Sprintf(format, args...))
+	out, err := exec.Command(words[0], words[1:]...).CombinedOutput()
+	if err != nil {
+		err = fmt.Errorf("%s: %w: %s", words, err, out)
+	}
+	return string(out), err
+}
+
+func run(t *testing.T, format string, args ...any) string {
+	t.Helper()
+	out, err := try(format, args...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return out
+}
+
+// upgrade changes values and waits until the cluster is healthy with the given number of replicas.
+func upgrade(t *testing.T, values string, replicas int) admin.Status {
+	t.Helper()
+	run(t, "helm upgrade quorate ../helm --reuse-values --set %s", values)
+	return awaitHealthy(t, replicas)
+}
+
+func awaitHealthy(t *testing.T, replicas int) (s admin.Status) {
+	t.Helper()
+	run(t, "kubectl rollout status statefulset/quorate --timeout 3m")
+	e2ekit.WaitFor(t, e2ekit.Timeout, "a healthy cluster", func() error {
+		out, err := try("kubectl exec quorate-0 -- quorate status -o json")
+		if err == nil && (json.Unmarshal([]byte(out), &s) != nil || !s.Cluster.Healthy || len(s.Replicas) != replicas) {
+			err = fmt.Errorf("want %d replicas: %s", replicas, out)
+		}
+		return err
+	})
+	return s
+}
+
+func get(url string) error {
+	client := http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
+	resp, err := client.Get(url)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	if _, err = io.Copy(io.Discard, resp.Body); err == nil && resp.StatusCode != http.StatusOK {
+		err = fmt.Errorf("status %d", resp.StatusCode)
+	}
+	return err
+}
+
+// underLoad runs a step while it opens a new connection every 10 ms. No request may fail.
+func underLoad(t *testing.T, url, name string, step func(*testing.T)) {
+	t.Run(name, func(t *testing.T) {
+		done := make(chan struct{})
+		t.Cleanup(func() { <-done })
+		go func() {
+			defer close(done)
+			requests, failed := 0, 0
+			for tick := time.Tick(10 * time.Millisecond); t.Context().Err() == nil; <-tick {
+				requests++
+				if err := get(url); err != nil {
+					if failed++; failed <= 3 {
+						t.Error(err)
+					}
+				}
+			}
+			t.Logf("figure: %d requests, %d failed", requests, failed)
+		}()
+		step(t)
+	})
+}
+
+func TestChartRenders(t *testing.T) {
+	run(t, "helm lint --strict ../helm")
+	if out := run(t, "helm template ../helm --set serviceMonitor.enabled=true,existingSecret=mine"); !strings.Contains(out, "kind: ServiceMonitor") || strings.Contains(out, "kind: Secret") {
+		t.Errorf("want a ServiceMonitor and no Secret:\n%s", out)
+	}
+	for _, values := range []string{"replicas=2", "replica=3", "image.tags=1", "recoverFrom=3", "recoverFrom=0,persistence.enabled=false"} {
+		if _, err := try("helm template ../helm --set %s", values); err == nil {
+			t.Errorf("%s was accepted", values)
+		}
+	}
+}
+
+func TestChartOnNode(t *testing.T) {
+	if os.Getenv("QUORATE_TEST_NODE") == "" {
+		t.Skip("run `make check-kubernetes`, which starts a disposable node")
+	}
+	run(t, "helm install quorate ../helm --set image.repository=localhost/quorate")
+	cluster := awaitHealthy(t, 3).Cluster.ID
+	run(t, "kubectl run worker --image localhost/quorate:dev -- demo worker --name w1 --period 2s --mcmp quorate-mcmp:6666")
+	url := "http://" + run(t, "kubectl get service quorate -o jsonpath={.spec.clusterIP}") + "/shop/plain"
+	awaitTraffic := func(t *testing.T) { e2ekit.WaitFor(t, e2ekit.Timeout, "a response", func() error { return get(url) }) }
+	awaitTraffic(t)
+
+	underLoad(t, url, "upgrade", func(t *testing.T) { upgrade(t, "config.access_log.enabled=false", 3) })
+	underLoad(t, url, "delete leader", func(t *testing.T) {
+		run(t, "kubectl delete pod %s", awaitHealthy(t, 3).Cluster.Leader)
+		awaitHealthy(t, 3)
+	})
+	underLoad(t, url, "scale", func(t *testing.T) {
+		for _, n := range []int{5, 3, 5, 3} {
+			upgrade(t, fmt.Sprint("replicas=", n), n)
+		}
+	})
+	underLoad(t, url, "replace volumes", func(t *testing.T) {
+		for i := range 3 {
+			run(t, "kubectl delete pvc/data-quorate-%d pod/quorate-%[1]d", i)
+			run(t, "kubectl wait --for create pod/quorate-%d --timeout 1m", i)
+			run(t, "kubectl wait --for condition=Ready pod/quorate-%d --timeout 2m", i)
+		}
+		if id := awaitHealthy(t, 3).Cluster.ID; id != cluster {
+			t.Errorf("the cluster ID changed from %s to %s", cluster, id)
+		}
+	})
+	t.Run("quorum loss", func(t *testing.T) {
+		run(t, "kubectl delete pvc/data-quorate-0 pvc/data-quorate-1 pod/quorate-0 pod/quorate-1")
+		if err := get(url); err != nil {
+			t.Errorf("without quorum: %v", err)
+		}
+		run(t, "kubectl delete pod quorate-2")
+		awaitTraffic(t)
+
+		run(t, "helm upgrade quorate ../helm --reuse-values --set recoverFrom=2")
+		run(t, "kubectl wait --for condition=Complete job/quorate-recover --timeout 3m")
+		run(t, "kubectl delete pvc data-quorate-0 data-quorate-1 data-quorate-3 data-quorate-4 --ignore-not-found")
+		if s := upgrade(t, "recoverFrom=-1", 3); s.Cluster.ID == cluster || s.Workers.Total != 1 {
+			t.Errorf("after the recovery: cluster %s with %d workers", s.Cluster.ID, s.Workers.Total)
+		}
+		awaitTraffic(t)
+	})
+}
