@@ -86,6 +86,7 @@ type requestState struct {
 	balancer     string        // the name of the selected balancer, or noBalancer
 	worker       string
 	context      string
+	unserved     string // the matching context, if it had no available worker and is not in maintenance mode
 	sessionRoute string // the route in the session ID
 	index        uint64 // the Raft log index of the routing table
 	status       int    // as sent to the client; 0 until the response starts

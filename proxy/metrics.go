@@ -183,6 +183,8 @@ func (p *Proxy) finishRequest(x *exchange) {
 		b.duration[code].Observe(x.shard, took)
 		if x.context != "" {
 			p.stats.forContext(x.context).observe(code, took)
+		} else if x.unserved != "" {
+			p.stats.forContext(x.unserved).local[code].Add(1)
 		}
 	}
 	if x.failedOver {
@@ -288,7 +290,7 @@ var (
 // Describe implements prometheus.Collector.
 func (p *Proxy) Describe(ch chan<- *prometheus.Desc) {
 	p.stats.local.Describe(ch)
-	for _, d := range []*prometheus.Desc{descRequests, descDuration, descContext, descRetries, descMoved, descInFlight, descUpgraded,
+	for _, d := range []*prometheus.Desc{descRequests, descDuration, descContext, descAppRequests, descAppDuration, descRetries, descMoved, descInFlight, descUpgraded,
 		descClients, descReceived, descSent, descNoAccept} {
 		ch <- d
 	}

@@ -170,3 +170,23 @@ func TestHourReportAttributesErrors(t *testing.T) {
 		t.Error("a worker that has left is still counted")
 	}
 }
+
+// An application's errors include the responses that quorate generates when no worker is available.
+func TestApplicationMetricsCountOutages(t *testing.T) {
+	r := startProxy(t, nil)
+	r.register("w1", startWorker(t, respondWithName("w1")))
+	r.get("/").want(t, 200, "w1")
+	r.apply(fsm.Command{Op: fsm.OpStop, Route: "w1", Whole: true})
+	r.get("/").want(t, 503, "")
+	testenv.Eventually(t, "the requests are counted", func() bool { return r.Stats().Requests == 2 && r.Stats().InFlight == 0 })
+	got := gatherSeries(t, r.Proxy)
+	for _, name := range []string{
+		"quorate_application_requests_total{code=2xx,context=/}",
+		"quorate_application_requests_total{code=5xx,context=/}",
+		"quorate_application_request_duration_seconds{context=/}",
+	} {
+		if got[name] != 1 {
+			t.Errorf("%s = %g, want 1", name, got[name])
+		}
+	}
+}

@@ -29,6 +29,9 @@ func (p *Proxy) serveExchange(x *exchange) {
 	for {
 		p.selectWorker(x, &d)
 		if d.Node == nil {
+			if d.Why != route.OnHold {
+				x.unserved = d.Path
+			}
 			p.writeDecision(x, &d)
 			return
 		}

@@ -31,8 +31,8 @@ groups:
 
       - alert: QuorateErrors
         expr: >-
-          sum by (job, context) (rate(quorate_context_request_duration_seconds_count{code="5xx"}[5m]))
-          / sum by (job, context) (rate(quorate_context_request_duration_seconds_count[5m])) > 0.05
+          sum by (job, context) (rate(quorate_application_requests_total{code="5xx"}[5m]))
+          / sum by (job, context) (rate(quorate_application_requests_total[5m])) > 0.05
         for: 5m
         labels: {severity: critical}
         annotations:
