@@ -48,7 +48,7 @@ func upgrade(t *testing.T, values string, replicas int) admin.Status {
 func awaitHealthy(t *testing.T, replicas int) (s admin.Status) {
 	t.Helper()
 	run(t, "kubectl rollout status statefulset/quorate --timeout 3m")
-	e2ekit.WaitFor(t, e2ekit.Timeout, "a healthy cluster", func() error {
+	e2ekit.WaitFor(t, 2*e2ekit.Timeout, "a healthy cluster", func() error {
 		out, err := try("kubectl exec quorate-0 -- quorate status -o json")
 		if err == nil && (json.Unmarshal([]byte(out), &s) != nil || !s.Cluster.Healthy || len(s.Replicas) != replicas) {
 			err = fmt.Errorf("want %d replicas: %s", replicas, out)
@@ -105,13 +105,52 @@ func TestChartRenders(t *testing.T) {
 	}
 }
 
-func TestChartOnNode(t *testing.T) {
+// useNamespace switches to a new namespace that enforces the restricted Pod Security Standard.
+func useNamespace(t *testing.T, name string) {
 	if os.Getenv("QUORATE_TEST_NODE") == "" {
 		t.Skip("run `make check-kubernetes`, which starts a disposable node")
 	}
+	run(t, "kubectl create namespace %s", name)
+	run(t, "kubectl label namespace %s pod-security.kubernetes.io/enforce=restricted", name)
+	run(t, "kubectl config set-context --current --namespace %s", name)
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Log(try("kubectl get pods"))
+			t.Log(try("kubectl logs --selector app.kubernetes.io/name=quorate --prefix --tail 20"))
+		}
+		run(t, "kubectl delete namespace %s", name)
+	})
+}
+
+func TestCustomValues(t *testing.T) {
+	useNamespace(t, "custom")
+	cert, key := e2ekit.WriteCertificate(t, "site.test")
+	run(t, "kubectl create secret tls site --cert %s --key %s", cert, key)
+	run(t, "helm install quorate ../helm --values testdata/custom.yaml")
+	cluster := awaitHealthy(t, 5).Cluster.ID
+	address := run(t, "kubectl get service quorate -o jsonpath={.spec.clusterIP}")
+	run(t, "curl --silent --fail --cacert %s --resolve site.test:443:%s https://site.test/.ready", cert, address)
+
+	// Every restart loses the data directory.
+	run(t, "kubectl rollout restart statefulset/quorate")
+	if s := awaitHealthy(t, 5); s.Cluster.ID != cluster || s.Cluster.Voters != 5 {
+		t.Errorf("after the rollout: %+v, want cluster %s with 5 voters", s.Cluster, cluster)
+	}
+
+	// Two of five voters stop at once.
+	run(t, "helm upgrade quorate ../helm --reuse-values --set replicas=3,config.shared.voters=3")
+	run(t, "kubectl rollout status statefulset/quorate --timeout 3m")
+	run(t, "kubectl exec quorate-0 -- quorate config apply /etc/quorate/config/quorate.yaml")
+	if s := awaitHealthy(t, 3); s.Cluster.ID != cluster || s.Cluster.Voters != 3 {
+		t.Errorf("after scaling down: %+v, want cluster %s with 3 voters", s.Cluster, cluster)
+	}
+}
+
+func TestDefaultValues(t *testing.T) {
+	useNamespace(t, "defaults")
 	run(t, "helm install quorate ../helm --set image.repository=localhost/quorate")
 	cluster := awaitHealthy(t, 3).Cluster.ID
-	run(t, "kubectl run worker --image localhost/quorate:dev -- demo worker --name w1 --period 2s --mcmp quorate-mcmp:6666")
+	run(t, "kubectl --namespace default run worker --image localhost/quorate:dev -- demo worker --name w1 --period 2s --mcmp quorate-mcmp.defaults:6666")
 	url := "http://" + run(t, "kubectl get service quorate -o jsonpath={.spec.clusterIP}") + "/shop/plain"
 	awaitTraffic := func(t *testing.T) { e2ekit.WaitFor(t, e2ekit.Timeout, "a response", func() error { return get(url) }) }
 	awaitTraffic(t)
@@ -136,11 +175,39 @@ func TestChartOnNode(t *testing.T) {
 			t.Errorf("the cluster ID changed from %s to %s", cluster, id)
 		}
 	})
+	underLoad(t, url, "rollout waits for a replica that cannot join", func(t *testing.T) {
+		const otherPods = "kubectl get pod quorate-0 quorate-1 -o jsonpath={..uid}"
+		before := run(t, otherPods)
+		run(t, "kubectl create secret generic wrong --from-literal secret=%s", strings.Repeat("ab", 32))
+		run(t, "helm upgrade quorate ../helm --reuse-values --set existingSecret=wrong")
+		e2ekit.WaitFor(t, e2ekit.Timeout, "a ready replica that has not joined", func() error {
+			out, err := try("kubectl exec quorate-2 -- quorate health --joined")
+			if !strings.Contains(out, "no contact with a leader") {
+				return fmt.Errorf("%q, %v", out, err)
+			}
+			return nil
+		})
+		if _, err := try("kubectl wait --for condition=Ready pod/quorate-2 --timeout 10s"); err == nil || run(t, otherPods) != before {
+			t.Error("the rollout continued")
+		}
+		run(t, "helm rollback quorate")
+		run(t, "kubectl delete pod quorate-2")
+		awaitHealthy(t, 3)
+	})
+	t.Run("cold start", func(t *testing.T) {
+		run(t, "kubectl delete pod quorate-0 quorate-1 quorate-2")
+		start := time.Now()
+		awaitTraffic(t)
+		t.Logf("figure: traffic resumed %s after the last pod had stopped", time.Since(start).Round(100*time.Millisecond))
+		awaitHealthy(t, 3)
+	})
 	t.Run("quorum loss", func(t *testing.T) {
 		run(t, "kubectl delete pvc/data-quorate-0 pvc/data-quorate-1 pod/quorate-0 pod/quorate-1")
-		if err := get(url); err != nil {
-			t.Errorf("without quorum: %v", err)
-		}
+		underLoad(t, url, "survivor stays in the Service", func(t *testing.T) {
+			if _, err := try("kubectl wait --for condition=Ready=false pod/quorate-2 --timeout 15s"); err == nil {
+				t.Error("the survivor is not ready")
+			}
+		})
 		run(t, "kubectl delete pod quorate-2")
 		awaitTraffic(t)
 
