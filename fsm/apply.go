@@ -147,6 +147,8 @@ func (s *State) applyCommand(c *Command, r *Result) {
 		t.applySchema()
 	case OpBar:
 		t.applyBar()
+	case OpAssign:
+		t.applyAssign()
 	case OpTick: // nothing to do: applyInPlace has already advanced the time and deleted expired records
 	}
 }

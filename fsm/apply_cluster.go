@@ -53,6 +53,7 @@ func (t applier) adoptSettings(s *Settings) {
 	t.trimTombstones(t.r)
 	t.trimRemoved(t.r)
 	t.trimIntents()
+	t.trimFloatingHolders()
 }
 
 // applySchema raises the schema version of the state. The version is never lowered.

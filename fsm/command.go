@@ -43,6 +43,7 @@ const (
 	OpExpire                 // removes a worker that no replica can reach: Route, Reason
 	OpSchema                 // raises the schema version of entries: Version, optional Settings
 	OpBar                    // bans a removed replica from being added automatically: ReplicaID
+	OpAssign                 // records the holder of a floating IP address; see FloatingIP.AssignCommand
 )
 
 // A Command is a worker's message, an operator's request or an action of the cluster, in canonical

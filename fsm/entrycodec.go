@@ -132,6 +132,8 @@ func (c *Command) unsupportedField(version uint16) string {
 	switch {
 	case c.Page != "" && version < 3:
 		return "the page of an application is new: upgrade all replicas first"
+	case c.Op == OpAssign && version < 4:
+		return needsUpgrade("floating_ips")
 	case c.Settings != nil:
 		return c.Settings.unsupportedField(version)
 	case c.Config != nil && c.Config.Fixed && version < 3:

@@ -52,6 +52,7 @@ const (
 	kindBarred    = 'x'
 	kindApps      = 'a'
 	kindOutcome   = 'd'
+	kindFloating  = 'f'
 )
 
 // A record is a value together with its digest, which is cached so that it can be subtracted from
@@ -127,6 +128,9 @@ func (s *State) eachRecord(visit func(kind byte, key string, value func(*writer)
 	}
 	if list := s.AppHolds(); len(list) > 0 {
 		visit(kindApps, "", writeApps(list))
+	}
+	if list := s.floatingHolders(); len(list) > 0 {
+		visit(kindFloating, "", writeFloatingHolders(list))
 	}
 	for o := range s.dedupe.all() {
 		visit(kindOutcome, string(o.ID[:]), o.write)

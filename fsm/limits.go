@@ -42,7 +42,7 @@ const (
 func (s *State) validateCommand(c *Command) string {
 	limit := s.lengthLimits()
 	switch {
-	case c.Op < OpConfig || c.Op > OpBar:
+	case c.Op < OpConfig || c.Op > OpAssign || c.Op == OpAssign && s.Schema() < 4:
 		return "Unknown operation"
 	case commandSize(c) > limit.command:
 		return "The command is too large"
@@ -69,7 +69,7 @@ func (s *State) validateCommand(c *Command) string {
 			return "No settings"
 		}
 		return c.Settings.check(s.Schema())
-	case OpBar:
+	case OpBar, OpAssign:
 		if c.ReplicaID == "" {
 			return "No replica id"
 		}

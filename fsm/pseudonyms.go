@@ -88,6 +88,9 @@ func (c Command) withPseudonyms(n Names) Command {
 	c.Aliases, c.Contexts, c.Gone = n.renameHosts(c.Aliases), mapSlice(c.Contexts, n.renamePath), mapSlice(c.Gone, n.renameRoute)
 	c.By, c.Reason = n("user", c.By), n("reason", c.Reason)
 	c.Alias, c.Context, c.Page = n.renameHost(c.Alias), n.renamePath(c.Context), n("page", c.Page)
+	if c.Op == OpAssign {
+		c.ReplicaID = n("lb", c.ReplicaID)
+	}
 	if c.Settings != nil {
 		settings := c.Settings.withPseudonyms(n)
 		c.Settings = &settings
@@ -124,6 +127,10 @@ func (s *State) Renamed(n Names) *State {
 	})
 	slices.SortFunc(apps, func(a, b AppHold) int { return cmp.Or(cmp.Compare(a.Path, b.Path), cmp.Compare(a.Alias, b.Alias)) })
 	c.putApps(apps)
+	c.putFloatingHolders(mapSlice(s.floatingHolders(), func(f FloatingIP) FloatingIP {
+		f.Address, f.Holder = n.renameHost(f.Address), n("lb", f.Holder)
+		return f
+	}))
 	for r := range s.tombstones.all() {
 		c.putTombstone(&domainTombstone{n.renameRoute(r.value.Route), n("d", r.value.Domain), r.value.Since})
 	}

@@ -32,6 +32,7 @@ type Settings struct {
 	WaitWorker        *int // seconds; nil means auto
 	Rules             []Rule
 	Applications      []Application // requires schema version 4
+	FloatingIPs       []string      // in canonical form; requires schema version 4
 }
 
 // Affinity is shared.affinity. Nil pointers and empty names mean auto.
@@ -82,6 +83,8 @@ var settingsFields = fieldTable[Settings]{
 			validator("affinity.same_site must be strict, lax or none", oneOf("", "strict", "lax", "none"))),
 		newField("affinity.secure", func(s *Settings) **bool { return &s.Affinity.Secure }, autoBoolCodec, nil, nil),
 		newField("applications", func(s *Settings) *[]Application { return &s.Applications }, applicationsCodec, nil, checkApplications),
+		newField("floating_ips", func(s *Settings) *[]string { return &s.FloatingIPs }, floatingIPsCodec, nil,
+			validator("floating_ips has bad value", isFloatingIPList)),
 	}),
 }
 

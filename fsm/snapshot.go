@@ -154,6 +154,8 @@ func (s *State) readRecord(kind byte, value []byte) error {
 		return decodeRecord(value, func(id *string, r *reader) { *id = r.str() }, func(id *string) { s.putBarred(*id) })
 	case kindApps:
 		return decodeRecord(value, readApps, func(list *[]AppHold) { s.putApps(*list) })
+	case kindFloating:
+		return decodeRecord(value, readFloatingHolders, func(list *[]FloatingIP) { s.putFloatingHolders(*list) })
 	case kindOutcome:
 		return decodeRecord(value, (*outcome).read, s.putOutcome)
 	}

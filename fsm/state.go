@@ -24,6 +24,7 @@ type State struct {
 	tombstones       tree[record[domainTombstone]] // by route
 	barred           tree[record[string]]          // banned replicas, by replica ID
 	apps             record[[]AppHold]             // holds on applications across all workers; the zero record if there are none
+	floating         record[[]FloatingIP]          // holders of floating IP addresses; the zero record if there are none
 	dedupe           dedupeWindow
 	sum              hashSum
 

@@ -37,6 +37,8 @@ func (o Op) String() string {
 		return "SCHEMA"
 	case OpBar:
 		return "BAR"
+	case OpAssign:
+		return "ASSIGN"
 	}
 	return "OP" + strconv.Itoa(int(o))
 }

@@ -1,0 +1,117 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// MaxFloatingIPs is the maximum number of addresses in shared.floating_ips.
+const MaxFloatingIPs = 64
+
+// A FloatingIP records which replica holds an address of shared.floating_ips.
+type FloatingIP struct {
+	Address    string
+	Holder     string // replica name; "" if no holder has been recorded yet
+	Generation int    // number of holders recorded so far
+	Since      int64  // leader time at which the holder was recorded
+}
+
+// FloatingIPs returns the record of every address in shared.floating_ips, in the order of that
+// setting.
+func (s *State) FloatingIPs() []FloatingIP {
+	var list []FloatingIP
+	for _, address := range s.Settings().FloatingIPs {
+		list = append(list, s.floatingIP(address))
+	}
+	return list
+}
+
+func (s *State) floatingIP(address string) FloatingIP {
+	for _, f := range s.floatingHolders() {
+		if f.Address == address {
+			return f
+		}
+	}
+	return FloatingIP{Address: address}
+}
+
+// floatingHolders returns the stored records, which exist only for addresses that have had a holder.
+func (s *State) floatingHolders() []FloatingIP {
+	if s.floating.value == nil {
+		return nil
+	}
+	return *s.floating.value
+}
+
+// AssignCommand returns the command that records a new holder of f. Unless an operator issues it,
+// the command is rejected if another holder has been recorded since f was read.
+func (f FloatingIP) AssignCommand(holder string) Command {
+	return Command{Op: OpAssign, Alias: f.Address, ReplicaID: holder, Load: f.Generation}
+}
+
+// applyAssign records the holder of a floating IP address.
+func (t applier) applyAssign() {
+	old, holder := t.floatingIP(t.c.Alias), t.c.ReplicaID
+	switch {
+	case !slices.Contains(t.Settings().FloatingIPs, old.Address):
+		t.reject("The address is not in shared.floating_ips")
+	case old.Holder == holder:
+	case old.Generation != t.c.Load && t.c.Origin != FromOperator:
+		t.reject("The address has been assigned in the meantime")
+	default:
+		list := slices.DeleteFunc(slices.Clone(t.floatingHolders()), func(f FloatingIP) bool { return f.Address == old.Address })
+		t.putFloatingHolders(append(list, FloatingIP{old.Address, holder, old.Generation + 1, t.Time()}))
+		t.addEvent(Event{Detail: old.Address + " " + cmp.Or(old.Holder, "(none)") + " -> " + holder})
+	}
+}
+
+// trimFloatingHolders deletes the records of addresses that are no longer in the settings.
+func (s *State) trimFloatingHolders() {
+	s.putFloatingHolders(slices.DeleteFunc(s.FloatingIPs(), func(f FloatingIP) bool { return f.Holder == "" }))
+}
+
+// putFloatingHolders stores list and takes ownership of it. An empty list deletes the record, so
+// that a state without floating IP addresses has the same hash as in earlier schema versions.
+func (s *State) putFloatingHolders(list []FloatingIP) {
+	s.sum = s.sum.sub(s.floating.sum)
+	s.floating = record[[]FloatingIP]{}
+	if len(list) > 0 {
+		slices.SortFunc(list, func(a, b FloatingIP) int { return cmp.Compare(a.Address, b.Address) })
+		s.floating = record[[]FloatingIP]{&list, s.digest(kindFloating, "", writeFloatingHolders(list))}
+	}
+	s.sum = s.sum.add(s.floating.sum)
+}
+
+func writeFloatingHolders(list []FloatingIP) func(*writer) {
+	return func(w *writer) {
+		w.array(len(list))
+		for _, f := range list {
+			w.array(4)
+			w.str(f.Address)
+			w.str(f.Holder)
+			w.int(int64(f.Generation))
+			w.int(f.Since)
+		}
+	}
+}
+
+func readFloatingHolders(list *[]FloatingIP, r *reader) {
+	*list = readList(r, func() FloatingIP {
+		r.array(4)
+		return FloatingIP{Address: r.str(), Holder: r.str(), Generation: int(r.int()), Since: r.int()}
+	})
+}
+
+var floatingIPsCodec = hostsCodec.withText(func(list []string) string { return "[" + strings.Join(list, " ") + "]" })
+
+// isFloatingIPList reports whether list is a valid value of shared.floating_ips. It does not parse
+// the addresses, because a pseudonymized log has other names in their place.
+func isFloatingIPList(list []string) bool {
+	for i, address := range list {
+		if i >= MaxFloatingIPs || address == "" || !isShortName(address) || !isInfoSafe(address) || slices.Contains(list[:i], address) {
+			return false
+		}
+	}
+	return true
+}
