@@ -73,6 +73,7 @@ type Addresses struct {
 	Traffic []string `json:"traffic,omitempty"`
 	MCMP    []string `json:"mcmp,omitempty"`
 	Admin   string   `json:"admin,omitempty"`
+	Metrics string   `json:"metrics,omitempty"`
 	Cluster string   `json:"cluster,omitempty"`
 	Gossip  string   `json:"gossip,omitempty"`
 }

@@ -17,6 +17,7 @@ func (l *loader) validate(root reflect.Value) {
 	l.checkCluster()
 	l.checkMCMP()
 	l.checkAdmin()
+	l.checkMetrics()
 	l.checkTraffic()
 	l.checkUpstream()
 	l.checkRules()
@@ -338,7 +339,7 @@ func (l *loader) checkAddresses() {
 	for i, x := range c.Traffic.Listeners {
 		uses = append(uses, use{l.addressPath(indexPath("traffic.listeners", i)), x.Address})
 	}
-	uses = append(uses, use{"admin.address", c.Admin.Address})
+	uses = append(uses, use{"admin.address", c.Admin.Address}, use{"metrics.address", c.Metrics.Address})
 	if !c.Standalone() {
 		uses = append(uses, use{"cluster.address", c.Cluster.Address}, use{"cluster.gossip_address", c.Cluster.GossipAddress})
 	}

@@ -46,8 +46,8 @@ func checkText(rule, s string) string {
 		ok, must = s != "", "must not be empty"
 	case "name":
 		ok, must = nameForm.MatchString(s), "must be 1 to 64 letters, digits, dots, hyphens or underscores"
-	case "address":
-		ok, must = isAddress(s, true), "must be HOST:PORT or :PORT"
+	case "address", "address_or_none":
+		ok, must = isAddress(s, true) || s == "" && rule == "address_or_none", "must be HOST:PORT or :PORT"
 	case "remote":
 		ok, must = isAddress(s, false), "must be the HOST:PORT of another replica"
 	case "host":
@@ -201,7 +201,7 @@ func withBrackets(s string) string {
 func bracketAdvice(rule, s string) string {
 	scheme := ""
 	switch rule {
-	case "address", "remote":
+	case "address", "address_or_none", "remote":
 	case "worker_url", "connector":
 		name, rest, _ := strings.Cut(s, "://")
 		scheme, s = name+"://", strings.TrimSuffix(rest, "/")

@@ -65,6 +65,7 @@ type Addresses struct {
 	Traffic []string `json:"traffic"`
 	MCMP    []string `json:"mcmp"`
 	Admin   string   `json:"admin"`
+	Metrics string   `json:"metrics,omitempty"`
 	Cluster string   `json:"cluster"`
 	Gossip  string   `json:"gossip"`
 }

@@ -10,6 +10,6 @@ scrape_configs:
   # Use one job per cluster. The alerts and the dashboard select jobs whose names start with "quorate".
   - job_name: quorate
     static_configs:
-      - targets: ["lb1:7302", "lb2:7302", "lb3:7302"] # admin.address of all replicas
-    # Required if admin.tokens_file is set. Generate a token with `quorate token prometheus --role view`.
+      - targets: ["lb1:7302", "lb2:7302", "lb3:7302"] # admin.address or metrics.address of all replicas
+    # Required on the admin port if admin.tokens_file is set. Generate a token with `quorate token prometheus --role view`.
     # authorization: {credentials_file: /etc/prometheus/quorate.token}

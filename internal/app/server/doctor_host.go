@@ -139,6 +139,9 @@ func (x *doctorReport) checkCertificateFiles(conf *config.Config) {
 // checkPorts checks that every configured listen address is free.
 func (x *doctorReport) checkPorts(conf *config.Config) {
 	addresses := map[string]string{"admin.address": conf.Admin.Address}
+	if conf.Metrics.Address != "" {
+		addresses["metrics.address"] = conf.Metrics.Address
+	}
 	for i, l := range conf.Traffic.Listeners {
 		addresses[listenerKey("traffic", i)] = l.Address
 	}

@@ -76,6 +76,8 @@ type Server struct {
 	access  *accesslog.Log    // nil if the access log is disabled
 	adverts *advertise.Sender // nil if advertising is disabled
 
+	metricsListener *admin.Server // nil unless metrics.address is set
+
 	certificates *certificates
 	supervisor   *hostenv.Supervisor // nil without a service manager
 
@@ -141,6 +143,9 @@ func (s *Server) Run(ctx context.Context) error {
 	running.run("traffic", s.proxy.Run)
 	running.run("mcmp", s.mcmp.Run)
 	running.run("admin", s.admin.Run)
+	if s.metricsListener != nil {
+		running.run("metrics", s.metricsListener.Run)
+	}
 	if s.adverts != nil {
 		running.run("advertise", s.adverts.Run)
 	}
@@ -208,7 +213,7 @@ func (s *Server) openOrAbort(ctx context.Context) error {
 // open binds all addresses and opens all files, but does not serve yet. The proxy has a routing
 // table before its listeners accept connections.
 func (s *Server) open() error {
-	for _, open := range []func() error{s.openReplica, s.openAccessLog, s.openTraffic, s.openMCMP, s.openAdvertise, s.openAdmin} {
+	for _, open := range []func() error{s.openReplica, s.openAccessLog, s.openTraffic, s.openMCMP, s.openAdvertise, s.openAdmin, s.openMetricsListener} {
 		if err := open(); err != nil {
 			return err
 		}

@@ -1,0 +1,47 @@
+package admin
+
+import (
+	"log/slog"
+	"net"
+	"net/http"
+	"net/netip"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+)
+
+// NewMetricsListener returns a Server for l that serves GET /metrics without authentication, and
+// nothing of the admin API. Of c, it uses only Name, Cluster, Allowed, Metrics and Log.
+func NewMetricsListener(l net.Listener, c Config) *Server {
+	if c.Log == nil {
+		c.Log = slog.New(slog.DiscardHandler)
+	}
+	s := &Server{cfg: c, listener: persistentListener{l}}
+	router := http.NewServeMux()
+	router.Handle("GET /metrics", promhttp.HandlerFor(c.Metrics, promhttp.HandlerOpts{
+		ErrorLog:            slog.NewLogLogger(c.Log.Handler(), slog.LevelError),
+		MaxRequestsInFlight: maxScrapes,
+	}))
+	s.http = &http.Server{
+		Handler: s.detectLoop(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			source, _ := netip.ParseAddrPort(r.RemoteAddr)
+			if client := source.Addr().Unmap().WithZone(""); !inNetworks(c.Allowed, client) {
+				http.Error(w, client.String()+" is not allowed by metrics.allowed_cidrs", http.StatusForbidden)
+				return
+			}
+			router.ServeHTTP(w, r)
+		})),
+
+		DisableGeneralOptionsHandler: true, // detectLoop handles OPTIONS *
+		ReadTimeout:                  10 * time.Second,
+		WriteTimeout:                 30 * time.Second,
+		IdleTimeout:                  2 * time.Minute,
+		MaxHeaderBytes:               32 << 10,
+		ErrorLog:                     slog.NewLogLogger(c.Log.Handler(), slog.LevelDebug),
+	}
+	return s
+}
+
+// maxScrapes limits the concurrent scrapes of the metrics listener, whose clients are not
+// authenticated. Further scrapes get 503.
+const maxScrapes = 16

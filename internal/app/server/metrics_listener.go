@@ -1,0 +1,29 @@
+package server
+
+import (
+	"slices"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/app/hostenv"
+)
+
+// openMetricsListener opens the metrics-only listener if metrics.address is set.
+func (s *Server) openMetricsListener() error {
+	c := s.cfg.Metrics
+	if c.Address == "" {
+		return nil
+	}
+	l, err := hostenv.Listen(c.Address, "metrics.address", s.log)
+	if err != nil {
+		return err
+	}
+	s.metricsListener = admin.NewMetricsListener(l, admin.Config{
+		Name:    s.cfg.Replica.Name,
+		Cluster: s.replica.ClusterID,
+		Allowed: slices.Concat(c.AllowedCIDRs.Or(everywhere), loopback),
+		Metrics: s.registry,
+		Log:     s.log,
+	})
+	s.addresses.Metrics = l.Addr().String()
+	return nil
+}
