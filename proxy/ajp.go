@@ -95,6 +95,7 @@ func (p *Proxy) sendAJP(x *exchange, d *route.Decision, t *target, u *upstream, 
 	}
 	c.Private = c.Private || x.resp.Login
 	t.health.Answered()
+	d.Record(x.resp.Status >= 500)
 	t.hour.Answered(statusClass(x.resp.Status), d.Session)
 	x.failedOver = x.failedOver || d.Changed
 	reusable := p.relayResponse(x, &k.roundTrip, k)

@@ -214,6 +214,7 @@ func (p *Proxy) sendOnConn(x *exchange, d *route.Decision, t *target, u *upstrea
 	}
 	c.Private = c.Private || x.resp.Login
 	t.health.Answered()
+	d.Record(x.resp.Status >= 500)
 	t.hour.Answered(statusClass(x.resp.Status), d.Session)
 	x.failedOver = x.failedOver || d.Changed
 	if x.resp.Status == 101 {

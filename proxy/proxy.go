@@ -17,6 +17,7 @@ import (
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/proxy/goroutines"
 	"github.com/quorate/quorate/proxy/health"
+	"github.com/quorate/quorate/proxy/internal/apphealth"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -39,6 +40,7 @@ type Proxy struct {
 	exchanges    sync.Pool // reusable *exchange values
 	ajpExchanges sync.Pool // reusable *ajpExchange values
 	health       *health.Checker
+	applications *apphealth.Monitor
 	connectors   map[string]fsm.NodeConfig // upgrade connectors, by JVMRoute
 	tunnels      tunnelSet
 	restrictions restrictionReports
@@ -135,6 +137,7 @@ func New(c Config) (*Proxy, error) {
 	if err != nil {
 		return nil, err
 	}
+	p.applications = p.newApplicationMonitor()
 	p.exchanges.New = func() any { return p.newExchange() }
 	p.ajpExchanges.New = func() any { return p.newAJPExchange() }
 	p.Tune(c.Tuning)
@@ -169,6 +172,7 @@ func (p *Proxy) Run(ctx context.Context) error {
 	p.running.Store(true)
 	p.health.Start()
 	p.background.Go(func() { p.runMaintenance(ctx) })
+	p.background.Go(func() { p.applications.Run(ctx) })
 
 	var err error
 	select {

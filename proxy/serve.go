@@ -25,6 +25,7 @@ func (p *Proxy) serveExchange(x *exchange) {
 		p.writeBodyError(x, err)
 		return
 	}
+	x.facts.PartialBody = x.body.present && !x.body.complete
 	var d route.Decision
 	for {
 		p.selectWorker(x, &d)
@@ -64,6 +65,9 @@ func (p *Proxy) attemptWorker(x *exchange, d *route.Decision) *attemptError {
 	case f != nil && (f.kind == failedDial || f.kind == failedFull):
 		return f // the worker never saw the request
 	case f != nil:
+		if f.isWorkerFault() {
+			d.Record(true)
+		}
 		d.Context.Ended(time.Since(p.born))
 		return f
 	case x.ended.IsZero(): // a tunnel has not recorded its end time yet

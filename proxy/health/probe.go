@@ -206,35 +206,16 @@ func (c *Checker) probeHTTP(conn net.Conn, how, address, virtualHost string) err
 			path = "/"
 		}
 	}
-	who := "Connection: close\r\n"
-	if name := c.Cluster(); name != "" {
-		who = loopdetect.Check + ": " + name + "\r\nConnection: close, " + loopdetect.Check + "\r\n"
-	}
-	_, err := io.WriteString(conn, method+" "+path+" HTTP/1.1\r\nHost: "+cmp.Or(virtualHost, address)+"\r\nUser-Agent: quorate\r\n"+who+"\r\n")
+	status, err := c.requestStatus(conn, method, path, address, virtualHost)
 	if err != nil {
-		return fmt.Errorf("%s %s: %w", method, path, err)
+		return err
 	}
-	r := bufio.NewReaderSize(io.LimitReader(conn, 4096), 512)
-	line, err := r.ReadSlice('\n')
-	if err != nil && !errors.Is(err, bufio.ErrBufferFull) && len(line) == 0 {
-		return fmt.Errorf("%s %s: no response: %w", method, path, err)
-	}
-	status := string(line)
-	if len(status) < 12 || !strings.HasPrefix(status, "HTTP/1.") || status[8] != ' ' {
-		return &AnswerError{fmt.Sprintf("%s %s: received %.20q, which is not HTTP", method, path, status), wrongProtocol}
-	}
-	if status[9:12] == strconv.Itoa(loopdetect.Status) {
-		head, _ := textproto.NewReader(r).ReadMIMEHeader()
-		if port, name, ok := strings.Cut(head.Get(loopdetect.Replica), " "); ok {
-			return &AnswerError{fmt.Sprintf("%s is the %s port of replica %s, not a worker", address, port, name), replica}
-		}
-	}
-	if method == "OPTIONS" && status[9:12] == "400" {
+	if method == "OPTIONS" && status == 400 {
 		return &AnswerError{"OPTIONS *: status 400", malformed}
 	}
-	if method != "OPTIONS" && status[9] != '2' && status[9] != '3' {
-		wrong := &AnswerError{fmt.Sprintf("%s %s: status %s", method, path, status[9:12]), unhealthy}
-		if status[9] == '4' {
+	if method != "OPTIONS" && status >= 400 {
+		wrong := &AnswerError{fmt.Sprintf("%s %s: status %d", method, path, status), unhealthy}
+		if status < 500 {
 			wrong.kind = clientError
 		}
 		if virtualHost != "" {
@@ -243,4 +224,40 @@ func (c *Checker) probeHTTP(conn net.Conn, how, address, virtualHost string) err
 		return wrong
 	}
 	return nil
+}
+
+// requestStatus sends one HTTP request and returns the status code of the final response.
+func (c *Checker) requestStatus(conn net.Conn, method, path, address, virtualHost string) (int, error) {
+	who := "Connection: close\r\n"
+	if name := c.Cluster(); name != "" {
+		who = loopdetect.Check + ": " + name + "\r\nConnection: close, " + loopdetect.Check + "\r\n"
+	}
+	_, err := io.WriteString(conn, method+" "+path+" HTTP/1.1\r\nHost: "+cmp.Or(virtualHost, address)+"\r\nUser-Agent: quorate\r\n"+who+"\r\n")
+	if err != nil {
+		return 0, fmt.Errorf("%s %s: %w", method, path, err)
+	}
+	r := bufio.NewReaderSize(io.LimitReader(conn, 4096), 512)
+	for {
+		raw, err := r.ReadSlice('\n')
+		if err != nil && !errors.Is(err, bufio.ErrBufferFull) && len(raw) == 0 {
+			return 0, fmt.Errorf("%s %s: no response: %w", method, path, err)
+		}
+		line, status := string(raw), 0
+		if len(line) >= 12 && strings.HasPrefix(line, "HTTP/1.") && line[8] == ' ' {
+			status, _ = strconv.Atoi(line[9:12])
+		}
+		if status < 100 {
+			return 0, &AnswerError{fmt.Sprintf("%s %s: received %.20q, which is not HTTP", method, path, line), wrongProtocol}
+		}
+		if status >= 200 && status != loopdetect.Status {
+			return status, nil
+		}
+		headers, _ := textproto.NewReader(r).ReadMIMEHeader()
+		if port, name, ok := strings.Cut(headers.Get(loopdetect.Replica), " "); ok {
+			return 0, &AnswerError{fmt.Sprintf("%s is the %s port of replica %s, not a worker", address, port, name), replica}
+		}
+		if status >= 200 {
+			return status, nil
+		}
+	}
 }

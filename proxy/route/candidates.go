@@ -51,6 +51,9 @@ func (c *candidate) describe(now int64) Candidate {
 	x := Candidate{Route: n.Route}
 	x.Status, x.Reason = n.statusAndReason(now)
 	x.Why = n.withRequestsLeft(x.Status, x.Reason)
+	if h := c.context.Health(); h != nil && c.status == enabled && acceptsSessions(x.Status) {
+		x.Status, x.Why, x.Reason = h.State, h.Reason, h.Reason
+	}
 	if c.status == enabled || !acceptsSessions(x.Status) {
 		return x
 	}
@@ -79,7 +82,7 @@ func (c *candidate) contextRecord() *fsm.Context {
 }
 
 func acceptsSessions(status string) bool {
-	return status == StatusUp || status == StatusStandby || status == StatusSlow
+	return status == StatusUp || status == StatusStandby || status == StatusSlow || status == HealthOutlier
 }
 
 // applyHold sets the status and the reason of x from an operator's drain or hold of the context.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/proxy/internal/outlier"
 )
 
 // A Decision specifies the worker that receives a request, or the response that the replica
@@ -34,6 +35,12 @@ type Decision struct {
 	Changed bool   // the session fails over to Node
 	Strip   bool   // the session ID must not be forwarded; see StripSession
 
+	// newSession is set for the first attempt of a complete request without a session ID. The client
+	// cannot make the outcome of such a request depend on the worker, so it can eject an outlier.
+	newSession bool
+	recorded   bool           // Record has been called
+	group      *outlier.Group // the side of an outlier's experiment that the request is on, or nil
+
 	cursorUpdate cursorUpdate // the cursor change that Begin commits, if round-robin selected Node
 	table        *Table       // the table that made this decision; set if Node is set
 }
@@ -48,6 +55,9 @@ func (d *Decision) Begin() {
 	d.Context.inFlight.Add(1)
 	d.Node.elected.Add(1)
 	d.cursorUpdate.commit()
+	if d.group != nil {
+		d.group.Start()
+	}
 }
 
 // End reverses the in-flight counts of Begin. Call it when the exchange is complete, or before
@@ -55,6 +65,9 @@ func (d *Decision) Begin() {
 func (d *Decision) End() {
 	d.Context.inFlight.Add(-1)
 	d.Node.inFlight.Add(-1)
+	if d.group != nil && !d.recorded {
+		d.group.Abandon()
+	}
 }
 
 // Decide selects the worker for a request, in these steps:
@@ -156,6 +169,10 @@ func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 		}
 		best, d.Why = e.failOver()
 		best = e.skipFull(best, f.MaxConnections)
+		d.newSession = e.session.id == "" && len(f.tried) == 0 && !f.PartialBody
+		if best != nil && best != e.lastResort {
+			best = d.divertFromOutlier(&e, best, tr)
+		}
 		if tr != nil {
 			tr.addSelection(&e, best, d.Why)
 		}
@@ -416,7 +433,7 @@ func (e *selection) lookUpRoute(r string) bool {
 }
 
 // findOwn checks whether the session's worker can accept the request, and if so sets e.own. If the
-// only obstacle is that this replica cannot reach the worker, it sets e.lastResort instead. For a
+// only obstacle is that the worker is unreachable or fails its check, it sets e.lastResort instead. For a
 // ranked session ID, e.own is the first listed worker that can accept the request.
 func (e *selection) findOwn() {
 	if e.session.route == "" {
@@ -426,7 +443,7 @@ func (e *selection) findOwn() {
 		c := e.nodeContext
 		switch class := e.node.class(); {
 		case c == nil || class >= classOut || e.isExcluded(c):
-		case class <= classStandby:
+		case class <= classStandby && !c.failsCheck():
 			e.own = c
 			return
 		default:
@@ -435,7 +452,7 @@ func (e *selection) findOwn() {
 	}
 	for r, rest := e.nextRanked(e.ranked); r != "" || rest != ""; r, rest = e.nextRanked(rest) {
 		if n := e.balancerMember(r); n != nil {
-			if c := e.candidateOf(n); c != nil && n.class() <= classStandby && !e.isExcluded(c) {
+			if c := e.candidateOf(n); c != nil && c.class() <= classStandby && !e.isExcluded(c) {
 				e.node, e.route, e.own = n, r, c
 				return
 			}

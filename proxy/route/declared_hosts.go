@@ -20,8 +20,10 @@ func (n *Node) DeclaresHost(host string) bool {
 // PublicHost returns a Host header value that the worker is registered to serve: its first exact alias,
 // or else "www" in the domain of its first wildcard alias. It ignores the aliases of a stock Tomcat or
 // WildFly, and returns "" if the worker has no others.
-func (n *Node) PublicHost() (host string) {
-	for name := range n.declaredNames() {
+func (n *Node) PublicHost() (host string) { return publicHost(n.declaredNames()) }
+
+func publicHost(names iter.Seq[string]) (host string) {
+	for name := range names {
 		switch addr, err := netip.ParseAddr(name); {
 		case name == "localhost" || name == "default-host":
 		case err == nil && addr.Is6():
@@ -40,11 +42,19 @@ func (n *Node) PublicHost() (host string) {
 func (n *Node) declaredNames() iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for _, vhost := range n.Record().VHosts {
-			for _, alias := range vhost.Aliases {
-				if name := normalizeAlias(alias); name != "*" && name != "" && !yield(name) {
-					return
-				}
+			if !yieldNames(vhost.Aliases, yield) {
+				return
 			}
 		}
 	}
+}
+
+// yieldNames implements declaredNames for one virtual host. It returns false if yield does.
+func yieldNames(aliases []string, yield func(string) bool) bool {
+	for _, alias := range aliases {
+		if name := normalizeAlias(alias); name != "*" && name != "" && !yield(name) {
+			return false
+		}
+	}
+	return true
 }

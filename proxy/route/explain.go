@@ -241,7 +241,7 @@ func (e *selection) whyNotSticky() string {
 	case slices.Contains(e.tried, e.node):
 		return r + " was already tried"
 	case c != nil:
-		return r + " " + e.node.describeState()
+		return r + " " + c.describeState()
 	}
 	for i := range e.hostGroups {
 		for _, c := range e.hostGroups[i].notEnabled {
@@ -283,6 +283,8 @@ func (tr *trace) addSelection(e *selection, best *candidate, why Reason) {
 	}
 	only := ""
 	switch class := best.node.class(); {
+	case class&classSuspect == 0 && best.failsCheck():
+		only = "no reachable worker passes the health check, so it is ignored; "
 	case class&classSuspect != 0:
 		only = "all workers are unreachable; "
 		if off := e.filter.describeNotEnabled(e.hostGroups); off != "" && best.status == enabled {

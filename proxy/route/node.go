@@ -153,6 +153,7 @@ type Context struct {
 	ended    atomic.Int64 // time at which the last request ended; see Ended
 
 	application atomic.Pointer[fsm.Application] // see Application
+	contextHealth
 }
 
 // InFlight returns the number of the context's in-flight requests on this replica.

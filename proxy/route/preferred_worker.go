@@ -7,7 +7,7 @@ func (e *selection) preferredCandidate(n *Node) *candidate {
 		return nil
 	}
 	c := e.candidateOf(n)
-	if c == nil || c.status != enabled || e.isExcluded(c) {
+	if c == nil || c.status != enabled || e.isExcluded(c) || c.failsCheck() {
 		return nil
 	}
 	return c

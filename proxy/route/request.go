@@ -8,6 +8,8 @@ type Request struct {
 	Cookies []string // values of the Cookie headers, in order
 	Prefer  *Node    // the worker on which the client's connection is authenticating, or nil
 
+	PartialBody bool // the request body has not arrived completely
+
 	MaxConnections int // connection limit per worker, at which selection skips the worker; 0 means unlimited
 
 	// Inputs for matching shared.rules.

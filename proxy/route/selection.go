@@ -15,7 +15,8 @@ type selection struct {
 	clientHash uint64 // hash key for a session identified by the affinity cookie; see Request.clientHash
 	sessionRoute
 
-	connectionLimit int // workers that have reached this limit are skipped; set by skipFull
+	connectionLimit int  // workers that have reached this limit are skipped; set by skipFull
+	skipOutliers    bool // suspected outliers are skipped; set by divertFromOutlier
 
 	searched     bool         // failover looked for a worker; if it found none, the request can wait for WaitWorker
 	cursorUpdate cursorUpdate // the round-robin position after this selection
@@ -50,7 +51,8 @@ func (n *Node) domain() string { return n.record.Load().Config.Domain }
 // Workers in the session's domain with a positive load factor come first, then any worker with a
 // positive load factor, then standby workers (load factor 0), and finally disabled contexts, for
 // requests with a session. If this replica can reach none of them, the same passes are repeated for
-// unreachable workers, because one of them may have recovered.
+// unreachable workers, because one of them may have recovered. A worker that fails the
+// application's health check counts as unreachable.
 const (
 	passDomain   = iota // the session's domain, load factor > 0; the context can be disabled
 	passEnabled         // enabled, load factor > 0
@@ -101,7 +103,7 @@ func (e *selection) failOverWithinDomain() (*candidate, Reason) {
 // candidate of the first pass that has a candidate, and that pass. If there is no candidate, it
 // returns nil and passCount. The balancing method orders the candidates within a pass.
 func (e *selection) selectWorker(end int) (best *candidate, pass int) {
-	if best := e.selectFast(); best != nil {
+	if best := e.selectFast(); best != nil && !best.failsCheck() {
 		return best, passEnabled
 	}
 	return e.scanCandidates(end)
@@ -138,12 +140,12 @@ func (e *selection) scanCandidates(end int) (best *candidate, pass int) {
 }
 
 func (e *selection) isExcluded(c *candidate) bool {
-	return slices.Contains(e.tried, c.node) || c.node.Full(e.connectionLimit)
+	return slices.Contains(e.tried, c.node) || c.node.Full(e.connectionLimit) || e.skipOutliers && c.isSuspectedOutlier()
 }
 
 // passOf returns the pass in which c is eligible, or passCount if there is none.
 func (e *selection) passOf(c *candidate) int {
-	class := c.node.class()
+	class := c.class()
 	if class >= classOut || c.status > disabled {
 		return passCount
 	}

@@ -1,0 +1,28 @@
+package proxy
+
+import (
+	"context"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/proxy/internal/apphealth"
+	"github.com/quorate/quorate/proxy/route"
+)
+
+// A HealthFinding is an application that is unhealthy on one worker.
+type HealthFinding = apphealth.Finding
+
+// HealthFindings lists the applications that this replica has found unhealthy, sorted by path. The
+// result is up to a second old and must not be modified.
+func (p *Proxy) HealthFindings() []HealthFinding { return p.applications.Findings() }
+
+func (p *Proxy) newApplicationMonitor() *apphealth.Monitor {
+	return &apphealth.Monitor{Table: p.Table, Log: p.log, Probe: func(ctx context.Context, d *route.Deployment, check *fsm.HealthCheck) error {
+		return p.health.ProbeApplication(ctx, d, check, p.cfg.Upstream.AJP.Secret)
+	}}
+}
+
+// isWorkerFault reports whether the failure counts towards the worker's error rate. Connection failures
+// do not, because they make the whole worker unreachable.
+func (f *attemptError) isWorkerFault() bool {
+	return f.kind == failedClosed || f.kind == failedResponse || f.kind == failedTimeout
+}

@@ -1,0 +1,116 @@
+package health
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/proxy/ajp"
+	"github.com/quorate/quorate/proxy/forwarded"
+	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/route"
+)
+
+// ProbeApplication runs an application's health check once, on a new connection. It returns nil if
+// the check passes. A separate port of an AJP worker is taken to be an HTTP management port.
+func (c *Checker) ProbeApplication(ctx context.Context, d *route.Deployment, check *fsm.HealthCheck, ajpSecret string) error {
+	worker := &d.Node.Record().Config
+	to := endpoint{worker.Type, worker.Host, cmp.Or(check.Port, worker.Port), check.Host}
+	if to.scheme == "ajp" && to.port != worker.Port {
+		to.scheme = "http"
+	}
+	if host := d.PublicHost(); to.virtualHost == "" && c.PreserveHost && http1.ValidHost(host) {
+		to.virtualHost = host
+	}
+	timeout := time.Duration(check.Timeout) * time.Millisecond
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	status, err := c.get(ctx, to, check.Path, ajpSecret)
+	switch _, described := errors.AsType[*AnswerError](err); {
+	case err == nil && (slices.Contains(check.Expect, status) || len(check.Expect) == 0 && status < 400):
+		return nil
+	case err == nil:
+		return fmt.Errorf("GET %s: status %d", check.Path, status)
+	case ctx.Err() != nil:
+		return fmt.Errorf("GET %s: no response within %s", check.Path, timeout)
+	case described:
+		return err
+	}
+	return fmt.Errorf("GET %s on port %d: %s", check.Path, to.port, CauseWithoutAddress(err))
+}
+
+// get requests target from an endpoint and returns the status code of the response.
+func (c *Checker) get(ctx context.Context, to endpoint, target, ajpSecret string) (status int, err error) {
+	address := Address(to.host, to.port)
+	conn, err := dialProbe(ctx, address)
+	if err != nil {
+		return 0, err
+	}
+	defer conn.Close()
+	switch to.scheme {
+	case "ajp":
+		return getAJP(conn, cmp.Or(to.virtualHost, address), to.port, target, ajpSecret)
+	case "https":
+		secure := tls.Client(conn, c.tlsConfig(to))
+		if err := secure.HandshakeContext(ctx); err != nil {
+			return 0, fmt.Errorf("TLS handshake: %w", ExplainTLS(err))
+		}
+		conn = secure
+	}
+	return c.requestStatus(conn, "GET", target, address, to.virtualHost)
+}
+
+// getAJP is like get, for an AJP connection.
+func getAJP(conn net.Conn, host string, port int, target, secret string) (status int, err error) {
+	path, query, hasQuery := strings.Cut(target, "?")
+	local, _, _ := net.SplitHostPort(conn.LocalAddr().String())
+	var f ajp.Forward
+	f.Begin(nil, &ajp.Start{Method: "GET", Path: path, RemoteAddr: local, ServerName: forwarded.HostOf(host), ServerPort: port})
+	f.Header("Host", host)
+	f.Header("User-Agent", "quorate")
+	if secret != "" {
+		f.Attribute(ajp.AttrSecret, secret)
+	}
+	if hasQuery {
+		f.Attribute(ajp.AttrQuery, query)
+	}
+	request, err := f.End(ajp.MinPacket)
+	if err != nil {
+		return 0, err
+	}
+	if _, err := conn.Write(request); err != nil {
+		return 0, err
+	}
+	var stream ajp.Stream
+	stream.Reset(false)
+	for received := make([]byte, 0, 512); ; {
+		event, _, n, took, err := stream.Next(received)
+		received = received[took:]
+		switch {
+		case err != nil:
+			return 0, err
+		case event == ajp.Headers && n >= 200:
+			return n, nil
+		case event == ajp.Ask:
+			stream.Sent(0)
+			_, err = conn.Write(ajp.PutBody(make([]byte, ajp.BodyHead), 0))
+		case event == ajp.End:
+			err = io.ErrUnexpectedEOF
+		case event == ajp.More:
+			received = slices.Grow(received, 512)
+			n, err = io.ReadAtLeast(conn, received[len(received):cap(received)], 1)
+			received = received[:len(received)+n]
+		}
+		if err != nil {
+			return 0, err
+		}
+	}
+}

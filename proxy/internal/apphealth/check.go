@@ -1,0 +1,88 @@
+package apphealth
+
+import (
+	"context"
+	"math/rand/v2"
+	"reflect"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/proxy/internal/outlier"
+	"github.com/quorate/quorate/proxy/route"
+)
+
+// maxConcurrentProbes bounds the connections that the health checks of all applications hold open.
+const maxConcurrentProbes = 512
+
+// healthCheck is the state of an application's health check on one worker.
+type healthCheck struct {
+	settings *fsm.HealthCheck
+	cancel   context.CancelFunc // stops the probes; nil if there is no health check
+	probed   bool               // at least one probe has completed
+	failure  string             // why the check is failing, or "" if it is passing
+	streak   int                // consecutive probes that contradict the current state
+}
+
+func (c *healthCheck) stop() {
+	if c.cancel != nil {
+		c.cancel()
+	}
+}
+
+// record applies the result of a probe. The first result decides alone, because an application that has
+// never passed its check is probably still starting.
+func (c *healthCheck) record(err error) {
+	failing, needed := c.failure != "", c.settings.Fall
+	if failing {
+		needed = c.settings.Rise
+	}
+	if c.streak++; failing != (err != nil) && c.streak < needed && c.probed {
+		return
+	}
+	c.probed, c.streak, c.failure = true, 0, ""
+	if err != nil {
+		c.failure = err.Error()
+	}
+}
+
+// configureCheck starts, restarts or stops the probes of x to match the settings. A changed health check
+// keeps its state until the new probes change it.
+func (m *Monitor) configureCheck(ctx context.Context, x *member, settings *fsm.HealthCheck) {
+	old := x.check.settings
+	if x.check.settings = settings; old == settings || reflect.DeepEqual(old, settings) {
+		return
+	}
+	x.check.stop()
+	if settings.Path == "" {
+		x.check = healthCheck{settings: settings}
+		return
+	}
+	ctx, x.check.cancel = context.WithCancel(ctx)
+	x.check.streak = 0
+	d := x.Deployment
+	m.checks.Go(func() {
+		// Jitter keeps the probes of different workers and replicas from synchronizing.
+		interval := time.Duration(settings.Interval) * time.Millisecond
+		for wait := rand.N(min(interval, time.Second)); syncutil.Sleep(ctx, wait) == nil; wait = interval - interval/20 + rand.N(interval/10) {
+			m.probe(ctx, x, &d, settings)
+		}
+	})
+}
+
+// probe runs the health check of x once and publishes the result.
+func (m *Monitor) probe(ctx context.Context, x *member, d *route.Deployment, settings *fsm.HealthCheck) {
+	m.probeSlots <- struct{}{}
+	err := m.Probe(ctx, d, settings)
+	<-m.probeSlots
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if ctx.Err() != nil {
+		return
+	}
+	wasFailing := x.check.failure != ""
+	if x.check.record(err); wasFailing && x.check.failure == "" && !x.tracker.Ejected() {
+		x.tracker = outlier.Tracker{} // the errors from before the recovery no longer describe the worker
+	}
+	m.publish(x, time.Now())
+}

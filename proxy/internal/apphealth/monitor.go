@@ -1,0 +1,219 @@
+// Package apphealth monitors each application on each worker. It runs the applications' health checks,
+// compares error rates, and publishes the results to worker selection through [route.Context.SetHealth].
+// All of its state is local to the replica.
+package apphealth
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/proxy/internal/outlier"
+	"github.com/quorate/quorate/proxy/route"
+)
+
+// A Finding is an application that is unhealthy on one worker.
+type Finding struct {
+	route.Deployment
+	*route.Health
+	AllFailing bool // the application fails its health check on all of its workers
+}
+
+// A Monitor watches the deployments of a routing table. Set the exported fields before calling Run.
+type Monitor struct {
+	Table func() *route.Table
+	Probe func(context.Context, *route.Deployment, *fsm.HealthCheck) error
+	Log   *slog.Logger
+
+	findings   atomic.Pointer[[]Finding]
+	probeSlots chan struct{}
+	checks     sync.WaitGroup
+
+	mu      sync.Mutex // guards members and their fields
+	members map[*route.Context]*member
+}
+
+// A member is a deployment that has a health check or recent traffic.
+type member struct {
+	route.Deployment
+	tracker    outlier.Tracker
+	check      healthCheck
+	allFailing bool
+	seen       time.Time // the last tick at which the deployment was in the table
+}
+
+// Findings returns the unhealthy deployments as of the last tick, sorted by path and then by order of
+// registration. The result must not be modified.
+func (m *Monitor) Findings() []Finding {
+	if list := m.findings.Load(); list != nil {
+		return *list
+	}
+	return nil
+}
+
+// Run monitors the deployments until ctx is done and all probes have ended.
+func (m *Monitor) Run(ctx context.Context) {
+	m.members, m.probeSlots = map[*route.Context]*member{}, make(chan struct{}, maxConcurrentProbes)
+	for syncutil.Sleep(ctx, time.Second) == nil {
+		m.tick(ctx, time.Now())
+	}
+	m.checks.Wait()
+}
+
+func (m *Monitor) tick(ctx context.Context, now time.Time) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	table := m.Table()
+	for d := range table.Deployments() {
+		m.observe(ctx, d, now)
+	}
+	troubled := map[fsm.Path]bool{}
+	for _, x := range m.members {
+		if x.seen != now {
+			m.remove(x)
+		} else if x.tracker.NeedsEvaluation() || x.Context.Health() != nil {
+			troubled[x.Context.Path] = true
+		}
+	}
+	var members []*member
+	for _, x := range m.members {
+		if troubled[x.Context.Path] {
+			members = append(members, x)
+		}
+	}
+	slices.SortFunc(members, func(a, b *member) int {
+		return cmp.Or(cmp.Compare(a.Context.Path, b.Context.Path), cmp.Compare(a.Node.Number, b.Node.Number), cmp.Compare(a.VHost, b.VHost))
+	})
+	for _, peers := range groupByApplication(members, table.State().Settings().UseAlias != "false") {
+		evaluate(peers, now)
+	}
+	var findings []Finding
+	for _, x := range members {
+		if h := m.publish(x, now); h != nil {
+			findings = append(findings, Finding{x.Deployment, h, x.allFailing})
+		}
+	}
+	m.findings.Store(&findings)
+}
+
+// observe updates the member for d with the outcomes and settings since the last tick.
+func (m *Monitor) observe(ctx context.Context, d route.Deployment, now time.Time) {
+	x := m.members[d.Context]
+	if x != nil && x.Node != d.Node { // the worker has registered again
+		m.remove(x)
+		x = nil
+	}
+	others, newSessions := d.Context.TakeOutcomes()
+	check := &d.Context.Application().HealthCheck
+	if others.Requests+newSessions.Requests == 0 && check.Path == "" && (x == nil || x.tracker.Idle() && d.Context.Health() == nil) {
+		return
+	}
+	if x == nil {
+		x = new(member)
+		m.members[d.Context] = x
+	}
+	x.Deployment, x.seen = d, now
+	x.tracker.Decay(now)
+	x.tracker.Add(now, others, newSessions)
+	m.configureCheck(ctx, x, check)
+}
+
+func (m *Monitor) remove(x *member) {
+	x.check.stop()
+	x.Context.SetHealth(nil)
+	delete(m.members, x.Context)
+}
+
+// groupByApplication partitions the members into sets of peers, which serve the same requests: they have
+// the same path, balancer and settings and, if byHost is set, a host in common. A member that serves all
+// hosts joins the first set with its path, balancer and settings.
+func groupByApplication(members []*member, byHost bool) (groups [][]*member) {
+	type key struct {
+		path           fsm.Path
+		balancer, host string
+		settings       *fsm.Application
+	}
+	index := map[key]int{}
+	for _, x := range members {
+		first := key{x.Context.Path, x.Balancer(), "", x.Context.Application()}
+		anyHost := first
+		anyHost.host = "*"
+		own, candidates := []key{anyHost}, []key{first}
+		if hosts := x.Hosts(); byHost && len(hosts) > 0 {
+			own = nil
+			for _, host := range hosts {
+				own = append(own, key{first.path, first.balancer, host, first.settings})
+			}
+			candidates = append(own, anyHost)
+		}
+		at := len(groups)
+		for _, k := range candidates {
+			if i, ok := index[k]; ok {
+				at = min(at, i)
+			}
+		}
+		if at == len(groups) {
+			groups = append(groups, nil)
+		}
+		groups[at] = append(groups[at], x)
+		for _, k := range append(own, first) {
+			if _, ok := index[k]; !ok {
+				index[k] = at
+			}
+		}
+	}
+	return groups
+}
+
+// evaluate compares the workers of one application. At most half of the available ones are ejected.
+func evaluate(peers []*member, now time.Time) {
+	var trackers []*outlier.Tracker
+	available, passing := 0, 0
+	for _, x := range peers {
+		trackers = append(trackers, &x.tracker)
+		if x.check.failure == "" && x.Enabled {
+			passing++
+			if x.Node.Usable() {
+				available++
+			}
+		}
+	}
+	for _, x := range peers {
+		x.allFailing = passing == 0 && x.Enabled
+	}
+	maxEjected := 0
+	if peers[0].Context.Application().OutlierDetection {
+		maxEjected = available / 2
+	}
+	outlier.Evaluate(now, trackers, maxEjected)
+}
+
+// publish makes the state of x visible to worker selection, logs it if it has changed, and returns it.
+func (m *Monitor) publish(x *member, now time.Time) *route.Health {
+	var h *route.Health
+	switch t := &x.tracker; {
+	case x.check.failure != "":
+		h = &route.Health{State: route.HealthFailing, Reason: x.check.failure, Since: now}
+	case t.Ejected():
+		h = &route.Health{State: route.HealthEjected, Reason: t.Reason(), Since: now, Experiment: t.Experiment()}
+	case t.Outlier():
+		h = &route.Health{State: route.HealthOutlier, Reason: t.Reason(), Since: now, Experiment: t.Experiment()}
+	}
+	switch old := x.Context.Health(); {
+	case h == nil && old == nil:
+	case h == nil:
+		m.Log.Info("application recovered", "worker", x.Node.Route, "context", string(x.Context.Path), "was", old.State, "after", now.Sub(old.Since).Round(time.Millisecond))
+	case old != nil && old.State == h.State:
+		h.Since = old.Since
+	default:
+		m.Log.Warn("application unhealthy", "worker", x.Node.Route, "context", string(x.Context.Path), "state", h.State, "reason", h.Reason)
+	}
+	x.Context.SetHealth(h)
+	return h
+}

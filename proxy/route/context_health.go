@@ -1,0 +1,161 @@
+package route
+
+import (
+	"iter"
+	"math/rand/v2"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/proxy/internal/outlier"
+)
+
+// The states of an application that is unhealthy on a worker, as seen by one replica.
+const (
+	HealthOutlier = "outlier" // its error rate is much higher than on other workers; routing is unaffected
+	HealthEjected = "ejected" // an outlier that receives no new sessions
+	HealthFailing = "failing" // it fails its health check, and is treated like an unreachable worker
+)
+
+// Health describes why a context is unhealthy. It is immutable.
+type Health struct {
+	State  string // one of the Health constants
+	Reason string
+	Since  time.Time // when the context entered the state
+	// Experiment, if not nil, decides which of the worker's new sessions reach it.
+	Experiment *outlier.Experiment
+}
+
+// contextHealth is the part of a Context that connects requests with the health monitor.
+type contextHealth struct {
+	health atomic.Pointer[Health]
+	// Outcomes of the requests that can take part in an experiment, and of all others.
+	newSessions, others outlier.Counter
+}
+
+// Health returns why the context is unhealthy, or nil if it is healthy.
+func (c *Context) Health() *Health { return c.health.Load() }
+
+// SetHealth sets the result of Health.
+func (c *Context) SetHealth(h *Health) { c.health.Store(h) }
+
+// TakeOutcomes returns and resets the outcomes that Decision.Record has counted.
+func (c *Context) TakeOutcomes() (others, newSessions outlier.Counts) {
+	return c.others.Take(), c.newSessions.Take()
+}
+
+// Record counts the outcome of the request for outlier detection. Only the first call has an effect.
+func (d *Decision) Record(failed bool) {
+	switch {
+	case d.recorded:
+		return
+	case d.newSession:
+		d.Context.newSessions.Add(failed)
+	default:
+		d.Context.others.Add(failed)
+	}
+	if d.recorded = true; d.group != nil {
+		d.group.Finish(failed)
+	}
+}
+
+// class returns the availability of the worker for this context.
+func (c *candidate) class() availability {
+	if c.failsCheck() {
+		return c.node.class() | classSuspect
+	}
+	return c.node.class()
+}
+
+func (c *candidate) failsCheck() bool {
+	h := c.context.Health()
+	return h != nil && h.State == HealthFailing
+}
+
+// isSuspectedOutlier reports whether c is ejected, or an experiment is deciding whether to eject it.
+func (c *candidate) isSuspectedOutlier() bool {
+	h := c.context.Health()
+	return h != nil && (h.State == HealthEjected || h.Experiment != nil)
+}
+
+// divertFromOutlier replaces a selected worker that is a suspected outlier with an equally eligible
+// one that is not, unless the worker's experiment lets the request through. If there is no such
+// worker, the selection stands, so the last available worker is never ejected.
+func (d *Decision) divertFromOutlier(e *selection, selected *candidate, tr *trace) *candidate {
+	h := selected.context.Health()
+	if h == nil {
+		return selected
+	}
+	inExperiment := h.Experiment != nil && d.newSession && tr == nil
+	if !inExperiment && h.State != HealthEjected {
+		return selected
+	}
+	cursor := e.cursorUpdate
+	e.skipOutliers = true
+	peer, _ := e.scanCandidates(e.passOf(selected) + 1)
+	if peer == nil {
+		return selected
+	}
+	if inExperiment {
+		var toWorker bool
+		if d.group, toWorker = h.Experiment.Assign(rand.Uint32()); toWorker {
+			e.cursorUpdate = cursor
+			return selected
+		}
+	}
+	if tr != nil {
+		tr.add("choose", "skipping %s, which is ejected", selected.node.Route)
+	}
+	return peer
+}
+
+// describeState is like Node.describeState, but also considers the health check of the context.
+func (c *candidate) describeState() string {
+	if c.node.class() <= classStandby && c.failsCheck() {
+		return "fails the health check of " + string(c.context.Path)
+	}
+	return c.node.describeState()
+}
+
+// A Deployment is a context on one virtual host of one worker.
+type Deployment struct {
+	Node    *Node
+	Context *Context
+	VHost   int  // ID of the virtual host in the worker's record
+	Enabled bool // false if the context accepts only requests with a session
+
+	balancer *Balancer
+	aliases  *aliasSet
+}
+
+// Balancer returns the name of the worker's balancer.
+func (d *Deployment) Balancer() string { return d.balancer.Name }
+
+// Aliases returns the aliases of the virtual host as the worker registered them.
+func (d *Deployment) Aliases() []string { return d.aliases.raw }
+
+// Hosts returns the normalized aliases of the virtual host, or nil if it serves all hosts.
+func (d *Deployment) Hosts() []string {
+	if d.aliases.matchesAll {
+		return nil
+	}
+	return d.aliases.names
+}
+
+// PublicHost is like Node.PublicHost, for the deployment's virtual host.
+func (d *Deployment) PublicHost() string {
+	return publicHost(func(yield func(string) bool) { yieldNames(d.aliases.raw, yield) })
+}
+
+// Deployments yields the contexts that can receive requests, in no particular order.
+func (t *Table) Deployments() iter.Seq[Deployment] {
+	return func(yield func(Deployment) bool) {
+		more := true
+		t.nodes.each(func(_ string, w *worker) {
+			for i := 0; more && i < len(w.entries) && w.node.class() < classOut; i++ {
+				if x := &w.entries[i]; x.status <= disabled {
+					more = yield(Deployment{w.node, x.context, x.id.vhost, x.status == enabled, w.balancer, x.aliases})
+				}
+			}
+		})
+	}
+}
