@@ -16,12 +16,28 @@ type Hour struct {
 	All      []Rate                `json:"all"`  // all replicas combined, oldest first
 	Replicas []ReplicaHour         `json:"replicas"`
 	Workers  map[string]WorkerHour `json:"workers"` // only workers that received requests
+	Recent   RecentTraffic         `json:"recent"`
+}
+
+// RecentTraffic is the traffic of the last 45 to 60 seconds, summed over all replicas. It omits
+// applications and workers without requests.
+type RecentTraffic struct {
+	All          Rate                  `json:"all"`
+	Applications map[string]RecentRate `json:"applications"` // by context path
+	Workers      map[string]RecentRate `json:"workers"`
+	Missing      []string              `json:"missing,omitempty"` // replicas whose traffic is not included
+}
+
+// RecentRate is the recent traffic of an application or worker.
+type RecentRate struct {
+	Rate
+	Failing []string `json:"failing,omitempty"` // the workers that caused an application's latest errors
 }
 
 // ReplicaHour is the traffic of one replica.
 type ReplicaHour struct {
 	Name   string `json:"name"`
-	Silent bool   `json:"silent,omitempty"` // no data: the replica is unresponsive, or its version does not report traffic
+	Silent bool   `json:"silent,omitempty"` // no current data: the replica is unresponsive, or its version does not report traffic
 	Rates  []Rate `json:"rates"`
 }
 
@@ -31,6 +47,7 @@ type Rate struct {
 	Errors   float64 `json:"errors"`   // 5xx responses per second
 	P50      float64 `json:"p50"`      // median response time in seconds; 0 without requests
 	P99      float64 `json:"p99"`
+	Partial  bool    `json:"partial,omitempty"` // some replica has no data for the interval
 }
 
 // WorkerHour is one worker's traffic in the last hour, summed over all replicas.

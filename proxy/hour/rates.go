@@ -32,6 +32,7 @@ func lowerBound(bucket int) float64 {
 type Rate struct {
 	Requests, Errors float64 // per second
 	P50, P99         float64 // latency in seconds; 0 if there were no requests
+	Partial          bool    // some replica has no data for the step
 }
 
 // Rates merges the reports of several replicas into one Rate for each step of the last hour, oldest
@@ -41,12 +42,16 @@ func Rates(reports ...*Report) []Rate {
 	rates := make([]Rate, Steps)
 	for i := range rates {
 		var sum stepTotal
+		partial := false
 		for _, r := range reports {
-			if i < len(r.Steps) {
+			if i < len(r.Steps) && !r.Steps[i].Missing {
 				sum.add(&r.Steps[i])
+			} else {
+				partial = true
 			}
 		}
 		rates[Steps-1-i] = sum.rate()
+		rates[Steps-1-i].Partial = partial
 	}
 	return rates
 }

@@ -1,8 +1,8 @@
 // Package hour keeps a time series of the last hour's traffic in constant memory.
 //
 // Traffic counts a replica's requests, errors and latencies in steps of 15 s. Worker counts the
-// responses, errors and sessions of one worker. Replicas exchange both as a Report, and merge them
-// with Rates and Counted.Add.
+// responses, errors and sessions of one worker, and Meter the last minute of an application or worker.
+// Replicas exchange them as a Report, and merge them with Rates, Counted.Add and RecentSum.
 package hour
 
 import (
@@ -35,6 +35,10 @@ type Traffic struct {
 	steps   [Steps]Step      // a ring buffer
 	count   int              // the number of completed steps
 	workers map[string]*Worker
+
+	applications map[string]*Meter
+	window       window                     // of all requests
+	windowStarts [windowSteps]time.Duration // the uptime of each entry in the windows
 }
 
 // A Step holds the counts for one 15-second interval (the constant Every).
@@ -42,12 +46,14 @@ type Step struct {
 	Errors  uint32          `json:"errors"`  // 5xx responses
 	Tunnels uint32          `json:"tunnels"` // requests that were upgraded to tunnels
 	Times   [buckets]uint32 `json:"times"`   // a latency histogram of all other requests
+
+	Missing bool `json:"missing,omitempty"` // there is no data, for example because the process was suspended
 }
 
 // New returns a Traffic whose first step starts at the given time. The shards argument is passed to
 // tally.NewGroup.
 func New(shards int, now time.Time) *Traffic {
-	return &Traffic{live: tally.NewGroup(shards, cellCount), next: stepLength(now), workers: map[string]*Worker{}}
+	return &Traffic{live: tally.NewGroup(shards, cellCount), next: stepLength(now), workers: map[string]*Worker{}, applications: map[string]*Meter{}}
 }
 
 // stepLength returns the length of a step that starts at the given time. Steps end at wall-clock
@@ -86,7 +92,7 @@ func (t *Traffic) tickLocked(now time.Time, up time.Duration) {
 		return
 	}
 	for ; t.next+Every <= up; t.next += Every { // add empty steps for any time during which the process was suspended
-		t.appendStep(Step{})
+		t.appendStep(Step{Missing: true}, t.next)
 	}
 	var s Step
 	for i := range t.seen {
@@ -103,13 +109,13 @@ func (t *Traffic) tickLocked(now time.Time, up time.Duration) {
 			s.Times[i] = n
 		}
 	}
-	t.appendStep(s)
+	t.appendStep(s, up)
 	t.next = up + stepLength(now)
 }
 
-// appendStep stores a completed step. Every quarter of an hour it also rotates the workers'
-// periods.
-func (t *Traffic) appendStep(s Step) {
+// appendStep stores a step that ended at the given uptime. Every quarter of an hour it also rotates
+// the workers' periods.
+func (t *Traffic) appendStep(s Step, end time.Duration) {
 	t.steps[t.count%Steps] = s
 	if t.count++; t.count%(Steps/(periods-1)) == 0 {
 		for route, w := range t.workers {
@@ -118,6 +124,7 @@ func (t *Traffic) appendStep(s Step) {
 			}
 		}
 	}
+	t.advanceWindows(end)
 }
 
 // Worker returns the counters of a worker. They are kept for an hour after a call to Leave, because
@@ -127,7 +134,7 @@ func (t *Traffic) Worker(route string) *Worker {
 	defer t.mu.Unlock()
 	w := t.workers[route]
 	if w == nil {
-		w = new(Worker)
+		w = &Worker{route: route}
 		t.workers[route] = w
 	}
 	w.gone = false
@@ -147,6 +154,19 @@ func (t *Traffic) Leave(route string) {
 type Report struct {
 	Steps   []Step             `json:"steps"`   // newest first; incomplete during the replica's first hour
 	Workers map[string]Counted `json:"workers"` // registered workers that had requests
+	Minute  Minute             `json:"minute"`
+}
+
+// Backfill extends the report into the past with steps that the same replica reported the given
+// number of steps ago. The steps in between are marked as missing.
+func (r *Report) Backfill(earlier []Step, age int) {
+	for i := len(r.Steps); len(earlier) > 0 && i < min(Steps, age+len(earlier)); i++ {
+		if i < age {
+			r.Steps = append(r.Steps, Step{Missing: true})
+		} else {
+			r.Steps = append(r.Steps, earlier[i-age])
+		}
+	}
 }
 
 // Report returns the current report. Its arguments are as for Tick.
@@ -154,7 +174,7 @@ func (t *Traffic) Report(now time.Time, up time.Duration) Report {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.tickLocked(now, up)
-	r := Report{Steps: make([]Step, min(t.count, Steps)), Workers: map[string]Counted{}}
+	r := Report{Steps: make([]Step, min(t.count, Steps)), Workers: map[string]Counted{}, Minute: t.lastMinute(up)}
 	for i := range r.Steps {
 		r.Steps[i] = t.steps[(t.count-1-i)%Steps]
 	}

@@ -68,7 +68,7 @@ func TestRatesMergeReplicas(t *testing.T) {
 	if got.Requests != 21.067 || got.Errors != 1 || got.P50 < 0.0009 || got.P50 > 0.0011 || got.P99 < 0.9 || got.P99 > 1.1 {
 		t.Errorf("%+v", got)
 	}
-	if all[0] != (Rate{}) || all[Steps-2] != (Rate{}) || len(all) != Steps {
+	if all[0] != (Rate{Partial: true}) || all[Steps-2] != (Rate{Partial: true}) || len(all) != Steps {
 		t.Errorf("%d steps, before the start %+v, %+v", len(all), all[0], all[Steps-2])
 	}
 	if none := Rates(); len(none) != Steps || none[0] != (Rate{}) {
@@ -110,7 +110,7 @@ func TestStoppedProcess(t *testing.T) {
 	c.advance(traffic, Every)
 	c.up += 10 * time.Minute
 	c.now = c.now.Add(10 * time.Minute)
-	if all := c.rates(traffic); all[Steps-1-40].Requests != 0.067 {
+	if all := c.rates(traffic); all[Steps-1-40].Requests != 0.067 || all[Steps-1-40].Partial || !all[Steps-1-20].Partial {
 		t.Errorf("the request is not where it was 10 minutes ago: %v", all)
 	}
 	c.advance(traffic, time.Hour)
@@ -147,7 +147,7 @@ func TestSizesAreBounded(t *testing.T) {
 	if size := unsafe.Sizeof(Traffic{}); size > 100<<10 {
 		t.Errorf("Traffic has %d bytes", size)
 	}
-	if size := unsafe.Sizeof(Worker{}); size > 512 {
+	if size := unsafe.Sizeof(Worker{}); size > 2600 {
 		t.Errorf("Worker has %d bytes", size)
 	}
 	c := newClock()

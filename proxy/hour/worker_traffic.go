@@ -1,13 +1,19 @@
 package hour
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+	"time"
+)
 
 // periods is the number of 15-minute periods that a Worker retains: the current one and four before
 // it. Its figures therefore cover the last 60 to 75 minutes.
 const periods = 5
 
-// A Worker counts the responses that one replica receives from a worker. It takes about 500 bytes.
+// A Worker counts the responses that one replica receives from a worker. It takes about 2.5 KB.
 type Worker struct {
+	route string
+	meter Meter
+
 	responses [6]atomic.Uint64 // by status class, since the worker first registered
 	failed    atomic.Uint64    // requests that failed because the worker did not respond
 
@@ -27,7 +33,14 @@ func (w *Worker) Answered(class int, session string) {
 }
 
 // Failed counts a request that failed because the worker did not respond.
-func (w *Worker) Failed() { w.failed.Add(1) }
+func (w *Worker) Failed() {
+	w.failed.Add(1)
+	w.meter.untimed.Add(1)
+	w.meter.errors.Add(1)
+}
+
+// Completed records the status and duration of a response that has been relayed.
+func (w *Worker) Completed(status int, took time.Duration) { w.meter.Count(status, took, nil) }
 
 // Answers returns the number of responses in a status class since the worker first registered.
 func (w *Worker) Answers(class int) uint64 { return w.responses[class].Load() }

@@ -13,7 +13,7 @@ import (
 )
 
 // Every replica reports the whole cluster's traffic of the last hour and each worker's number of
-// sessions. After a replica stops, the others mark its data as missing.
+// sessions. After a replica stops, the others keep its past traffic and mark it as silent.
 func TestCheckTrafficHistoryCoversAllReplicas(t *testing.T) {
 	t.Parallel()
 	c := e2ekit.StartCluster(t)
@@ -62,7 +62,7 @@ func TestCheckTrafficHistoryCoversAllReplicas(t *testing.T) {
 	c.StopReplica(2)
 	e2ekit.WaitFor(t, e2ekit.Timeout, "lb3 to be silent", func() error {
 		h, err := ask(0)
-		if err == nil && (len(h.Replicas) != 3 || !h.Replicas[2].Silent || sum(h.All) != 2*(sessions+1)) {
+		if err == nil && (len(h.Replicas) != 3 || !h.Replicas[2].Silent || sum(h.All) != 3*(sessions+1) || len(h.Recent.Missing) != 1) {
 			err = errors.New("it is not")
 		}
 		return err

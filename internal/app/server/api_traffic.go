@@ -2,14 +2,11 @@ package server
 
 import (
 	"context"
-	"encoding/json"
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/proxy/hour"
 	"github.com/quorate/quorate/raftnode"
 )
 
@@ -18,9 +15,10 @@ import (
 // latest peer reports. The function ignores its context, because concurrent callers share one
 // query.
 func (s *Server) newTrafficHandler() func(context.Context) admin.TrafficHistory {
+	merger := trafficMerger{}
 	counted := cacheFor(5*time.Second, func() admin.TrafficHistory {
 		own, answers := s.proxy.Hour(), s.replica.Traffic(context.Background())
-		return mergeTraffic(time.Now(), s.cfg.Replica.Name, own, s.replica.Members(), answers)
+		return merger.merge(time.Now(), s.cfg.Replica.Name, own, s.replica.Members(), answers)
 	})
 	all := cachePerSecond(func() admin.TrafficHistory {
 		h := counted()
@@ -28,45 +26,6 @@ func (s *Server) newTrafficHandler() func(context.Context) admin.TrafficHistory 
 		return h
 	})
 	return func(context.Context) admin.TrafficHistory { return all() }
-}
-
-// mergeTraffic combines this replica's traffic report with those of its peers. The "name" argument
-// is this replica's name.
-func mergeTraffic(now time.Time, name string, own hour.Report, members []raftnode.Member, answers map[string]json.RawMessage) admin.TrafficHistory {
-	h := admin.TrafficHistory{Step: int(hour.Every / time.Second), End: now.UTC().Truncate(hour.Every), Workers: map[string]admin.WorkerHour{}}
-	if !slices.ContainsFunc(members, func(m raftnode.Member) bool { return m.Self }) { // this replica has not joined a cluster yet
-		members = append(members, raftnode.Member{Name: name, Self: true})
-	}
-	var reports []*hour.Report
-	workers := map[string]hour.Counted{}
-	for _, m := range members {
-		told := &own
-		if !m.Self {
-			told = new(hour.Report)
-			if json.Unmarshal(answers[m.ID], told) != nil {
-				h.Replicas = append(h.Replicas, admin.ReplicaHour{Name: m.Name, Silent: true, Rates: []admin.Rate{}})
-				continue
-			}
-		}
-		reports = append(reports, told)
-		h.Replicas = append(h.Replicas, admin.ReplicaHour{Name: m.Name, Rates: mergeRates(told)})
-		for route, c := range told.Workers {
-			c.Add(workers[route])
-			workers[route] = c
-		}
-	}
-	h.All = mergeRates(reports...)
-	for route, c := range workers {
-		h.Workers[route] = admin.WorkerHour{Requests: c.Requests, Errors: c.Errors, Sessions: c.Sessions.Count(), InFlight: map[string]int64{}}
-	}
-	return h
-}
-
-func mergeRates(reports ...*hour.Report) (list []admin.Rate) {
-	for _, r := range hour.Rates(reports...) {
-		list = append(list, admin.Rate(r))
-	}
-	return list
 }
 
 // withInFlight returns a copy of workers with the in-flight requests that all members have

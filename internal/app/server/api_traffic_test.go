@@ -40,7 +40,7 @@ func TestTrafficOfReplicasIsMerged(t *testing.T) {
 		{ID: "4", Name: "lb4", Report: busy(99)}, // is stopped, so its last report is stale
 	}
 	now := time.Date(2026, 11, 24, 21, 12, 7, 0, time.UTC)
-	h := mergeTraffic(now, "lb1", own, members, map[string]json.RawMessage{"2": other})
+	h := trafficMerger{}.merge(now, "lb1", own, members, map[string]json.RawMessage{"2": other})
 	if h.Step != 15 || !h.End.Equal(now.Add(-7*time.Second)) || len(h.All) != 240 || len(h.Replicas) != 4 {
 		t.Errorf("step %d, end %s, %d steps, %d replicas", h.Step, h.End, len(h.All), len(h.Replicas))
 	}
@@ -65,12 +65,40 @@ func TestTrafficOfReplicasIsMerged(t *testing.T) {
 // A replica shows its own traffic before it joins a cluster, and shows a worker's first request
 // while it is in flight.
 func TestTrafficIsShownWithoutCluster(t *testing.T) {
-	h := mergeTraffic(time.Now(), "lb1", trafficReport(15, time.Millisecond), nil, nil)
+	h := trafficMerger{}.merge(time.Now(), "lb1", trafficReport(15, time.Millisecond), nil, nil)
 	if len(h.Replicas) != 1 || h.Replicas[0].Name != "lb1" || h.Replicas[0].Silent {
 		t.Errorf("%+v", h.Replicas)
 	}
 	first := raftnode.Member{Name: "lb1", Reachable: true, Report: raftnode.Report{InFlight: []raftnode.InFlight{{Route: fsm.JVMRoute("new"), Requests: 1}}}}
 	if w := withInFlight(h.Workers, []raftnode.Member{first}); w["new"].InFlight["lb1"] != 1 {
 		t.Errorf("%+v", w)
+	}
+}
+
+// The past keeps its values when a peer stops responding, restarts or is removed, and the intervals
+// without its data are marked.
+func TestPastTrafficIsNotRedrawn(t *testing.T) {
+	report, err := json.Marshal(trafficReport(150, time.Millisecond))
+	if err != nil {
+		t.Fatal(err)
+	}
+	members := []raftnode.Member{{ID: "1", Name: "lb1", Self: true}, {ID: "2", Name: "lb2"}}
+	own := hour.Report{Steps: make([]hour.Step, hour.Steps), Minute: hour.Minute{Seconds: 60}}
+	merger, start := trafficMerger{}, time.Date(2026, 11, 24, 21, 12, 7, 0, time.UTC)
+	for age, c := range []struct {
+		name     string
+		members  []raftnode.Member
+		response []byte
+		partial  bool
+	}{
+		{"running", members, report, false},
+		{"silent", members, nil, true},
+		{"restarted", members, []byte(`{"steps": []}`), true},
+		{"removed", members[:1], nil, false},
+	} {
+		h := merger.merge(start.Add(time.Duration(age)*hour.Every), "lb1", own, c.members, map[string]json.RawMessage{"2": c.response})
+		if past, last := h.All[239-age], h.All[239]; past.Requests != 10 || past.Partial || last.Partial != c.partial || (h.Recent.Missing != nil) != c.partial {
+			t.Errorf("%s: past %+v, latest %+v, missing %v", c.name, past, last, h.Recent.Missing)
+		}
 	}
 }

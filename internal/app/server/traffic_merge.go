@@ -1,0 +1,116 @@
+package server
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/proxy/hour"
+	"github.com/quorate/quorate/raftnode"
+)
+
+// A trafficMerger combines the traffic reports of all replicas. It retains the steps that it has
+// received, by replica ID, so that the past does not change when a replica restarts, stops
+// responding or is removed. It is not safe for concurrent use.
+type trafficMerger map[string]retainedSteps
+
+type retainedSteps struct {
+	end   time.Time
+	steps []hour.Step
+}
+
+// merge combines this replica's report with those of its peers. The name argument is this replica's
+// name.
+func (retained trafficMerger) merge(now time.Time, name string, own hour.Report, members []raftnode.Member, responses map[string]json.RawMessage) admin.TrafficHistory {
+	h := admin.TrafficHistory{Step: int(hour.Every / time.Second), End: now.UTC().Truncate(hour.Every)}
+	if !slices.ContainsFunc(members, func(m raftnode.Member) bool { return m.Self }) { // this replica has not joined a cluster yet
+		members = append(members, raftnode.Member{Name: name, Self: true})
+	}
+	maps.DeleteFunc(retained, func(_ string, r retainedSteps) bool { return h.End.Sub(r.end).Abs() >= time.Hour })
+	backfill := func(r *hour.Report, id string) *hour.Report {
+		r.Backfill(retained[id].steps, int(h.End.Sub(retained[id].end)/hour.Every))
+		return r
+	}
+	var reports []*hour.Report
+	for _, m := range members {
+		report, silent := &own, false
+		if !m.Self {
+			report = new(hour.Report)
+			if silent = json.Unmarshal(responses[m.ID], report) != nil; silent {
+				*report = hour.Report{}
+			}
+			if backfill(report, m.ID); !silent {
+				retained[m.ID] = retainedSteps{h.End, report.Steps}
+			}
+		}
+		replica := admin.ReplicaHour{Name: m.Name, Silent: silent, Rates: []admin.Rate{}}
+		if !silent || len(report.Steps) > 0 {
+			replica.Rates = mergeRates(report)
+		}
+		if report.Minute.Seconds == 0 {
+			h.Recent.Missing = append(h.Recent.Missing, m.Name)
+		}
+		reports, h.Replicas = append(reports, report), append(h.Replicas, replica)
+	}
+	partial := hour.Rates(reports...)
+	for id := range retained {
+		if !slices.ContainsFunc(members, func(m raftnode.Member) bool { return m.ID == id }) {
+			reports = append(reports, backfill(new(hour.Report), id))
+		}
+	}
+	h.All = mergeRates(reports...)
+	for i := range h.All {
+		h.All[i].Partial = partial[i].Partial // a removed replica is not expected to have data
+	}
+	h.Workers = mergeWorkerHours(reports)
+	var all hour.RecentSum
+	for _, r := range reports {
+		all.Add(r.Minute.All, r.Minute.Seconds)
+	}
+	h.Recent.All = admin.Rate(all.Rate())
+	h.Recent.Applications = mergeRecent(reports, func(m *hour.Minute) map[string]hour.Recent { return m.Applications })
+	h.Recent.Workers = mergeRecent(reports, func(m *hour.Minute) map[string]hour.Recent { return m.Workers })
+	return h
+}
+
+func mergeRates(reports ...*hour.Report) (list []admin.Rate) {
+	for _, r := range hour.Rates(reports...) {
+		list = append(list, admin.Rate(r))
+	}
+	return list
+}
+
+func mergeWorkerHours(reports []*hour.Report) map[string]admin.WorkerHour {
+	sums := map[string]hour.Counted{}
+	for _, r := range reports {
+		for route, c := range r.Workers {
+			c.Add(sums[route])
+			sums[route] = c
+		}
+	}
+	workers := make(map[string]admin.WorkerHour, len(sums))
+	for route, c := range sums {
+		workers[route] = admin.WorkerHour{Requests: c.Requests, Errors: c.Errors, Sessions: c.Sessions.Count(), InFlight: map[string]int64{}}
+	}
+	return workers
+}
+
+// mergeRecent sums the selected part of each report's last minute, by name.
+func mergeRecent(reports []*hour.Report, part func(*hour.Minute) map[string]hour.Recent) map[string]admin.RecentRate {
+	rates := map[string]admin.RecentRate{}
+	for _, first := range reports {
+		for name := range part(&first.Minute) {
+			if _, done := rates[name]; done {
+				continue
+			}
+			var sum hour.RecentSum
+			for _, r := range reports {
+				sum.Add(part(&r.Minute)[name], r.Minute.Seconds)
+			}
+			rates[name] = admin.RecentRate{Rate: admin.Rate(sum.Rate()), Failing: sum.Failing}
+		}
+	}
+	return rates
+}

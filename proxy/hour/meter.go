@@ -1,0 +1,169 @@
+package hour
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+)
+
+// windowSteps is the number of steps, including the current one, that make up the last minute.
+// Recent figures therefore cover 45 to 60 seconds.
+const windowSteps = 4
+
+// counts holds cumulative counters. They wrap around, which keeps their differences correct.
+type counts struct {
+	errors, untimed uint32
+	times           [buckets]uint32
+}
+
+// A window holds the counts at the start of each of the last steps. It is guarded by Traffic.mu.
+type window [windowSteps]counts
+
+// recent returns the increase from the start of the window to now. The step argument is the number
+// of the current step.
+func (w *window) recent(step int, now counts) Recent {
+	start := &w[(step+1)%windowSteps]
+	r := Recent{Errors: now.errors - start.errors, Requests: now.untimed - start.untimed}
+	for i, n := range now.times {
+		if n -= start.times[i]; n > 0 {
+			r.Requests += n
+			r.Times = append(r.Times, [2]uint32{uint32(i), n})
+		}
+	}
+	return r
+}
+
+// Recent is one replica's count of the last minute's requests.
+type Recent struct {
+	Requests uint32      `json:"requests"`
+	Errors   uint32      `json:"errors,omitempty"`
+	Times    [][2]uint32 `json:"times,omitempty"`   // the number and count of each nonempty latency bucket
+	Failing  []string    `json:"failing,omitempty"` // the workers that caused an application's latest errors
+}
+
+// A Meter counts the requests of one application or worker. It takes about 2 KB.
+type Meter struct {
+	errors, untimed atomic.Uint32
+	times           [buckets]atomic.Uint32
+	blamed          [8]atomic.Pointer[Worker] // the workers of the latest errors, indexed by error number
+	window          window
+}
+
+// Count records a completed request. It takes one atomic addition unless the request failed. The
+// worker that handled the request can be nil.
+func (m *Meter) Count(status int, took time.Duration, worker *Worker) {
+	m.times[bucketOf(took)].Add(1)
+	if status >= 500 {
+		m.blamed[m.errors.Add(1)%uint32(len(m.blamed))].Store(worker)
+	}
+}
+
+func (m *Meter) counts() counts {
+	c := counts{errors: m.errors.Load(), untimed: m.untimed.Load()} // before times, so errors never exceed requests
+	for i := range c.times {
+		c.times[i] = m.times[i].Load()
+	}
+	return c
+}
+
+func (m *Meter) recent(step int) Recent {
+	now := m.counts()
+	r := m.window.recent(step, now)
+	for i := range min(r.Errors, uint32(len(m.blamed))) {
+		if w := m.blamed[(now.errors-i)%uint32(len(m.blamed))].Load(); w != nil && !slices.Contains(r.Failing, w.route) {
+			r.Failing = append(r.Failing, w.route)
+		}
+	}
+	return r
+}
+
+// Minute is one replica's traffic in the last minute. It omits idle applications and workers.
+type Minute struct {
+	Seconds      float64           `json:"seconds"` // the length of the period; 0 in reports of older versions
+	All          Recent            `json:"all"`
+	Applications map[string]Recent `json:"applications"` // by context path
+	Workers      map[string]Recent `json:"workers"`
+}
+
+// Application returns the meter of a context path. Meters are never removed, so the caller must
+// bound the number of paths.
+func (t *Traffic) Application(path string) *Meter {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.applications[path] == nil {
+		t.applications[path] = new(Meter)
+	}
+	return t.applications[path]
+}
+
+func (t *Traffic) counts() counts {
+	c := counts{untimed: uint32(t.live.Value(tunnelCell))}
+	for i := range c.times {
+		failed := uint32(t.live.Value(failedOffset + i))
+		c.times[i] = uint32(t.live.Value(i)) + failed
+		c.errors += failed
+	}
+	return c
+}
+
+// advanceWindows records the counts at the start of the current step, which began at the given
+// uptime.
+func (t *Traffic) advanceWindows(began time.Duration) {
+	i := t.count % windowSteps
+	t.windowStarts[i], t.window[i] = began, t.counts()
+	for _, m := range t.applications {
+		m.window[i] = m.counts()
+	}
+	for _, w := range t.workers {
+		w.meter.window[i] = w.meter.counts()
+	}
+}
+
+func (t *Traffic) lastMinute(up time.Duration) Minute {
+	m := Minute{
+		Seconds:      max(up-t.windowStarts[(t.count+1)%windowSteps], time.Second).Seconds(),
+		All:          t.window.recent(t.count, t.counts()),
+		Applications: map[string]Recent{},
+		Workers:      map[string]Recent{},
+	}
+	for path, meter := range t.applications {
+		if r := meter.recent(t.count); r.Requests > 0 {
+			m.Applications[path] = r
+		}
+	}
+	for route, w := range t.workers {
+		if r := w.meter.recent(t.count); r.Requests > 0 && !w.gone {
+			m.Workers[route] = r
+		}
+	}
+	return m
+}
+
+// A RecentSum adds up the recent requests of several replicas.
+type RecentSum struct {
+	Failing []string // see Recent.Failing; sorted
+
+	requests, errors float64 // per second
+	latency          stepTotal
+}
+
+// Add adds one replica's counts for a period of the given length.
+func (s *RecentSum) Add(r Recent, seconds float64) {
+	if seconds <= 0 {
+		return
+	}
+	s.requests += float64(r.Requests) / seconds
+	s.errors += float64(min(r.Errors, r.Requests)) / seconds
+	for _, bucket := range r.Times {
+		s.latency.times[min(bucket[0], buckets-1)] += uint64(bucket[1])
+		s.latency.timed += uint64(bucket[1])
+	}
+	s.Failing = slices.Compact(slices.Sorted(slices.Values(append(s.Failing, r.Failing...))))
+}
+
+// Rate returns the summed rates, and the quantiles of all requests.
+func (s *RecentSum) Rate() Rate {
+	r := s.latency.rate()
+	r.Requests, r.Errors = round(s.requests, 1e3), round(s.errors, 1e3)
+	return r
+}

@@ -1,0 +1,49 @@
+package hour
+
+import (
+	"slices"
+	"testing"
+	"time"
+)
+
+// Recent figures include the current step, sum over replicas and expire after a minute.
+func TestLastMinuteIsSummedAndExpires(t *testing.T) {
+	c := newClock()
+	traffic := New(1, c.now)
+	shop, good, bad := traffic.Application("/shop"), traffic.Worker("good"), traffic.Worker("bad")
+	for range 200 {
+		for range 9 {
+			shop.Count(200, time.Millisecond, good)
+			good.Completed(200, time.Millisecond)
+		}
+		shop.Count(500, time.Second, bad)
+		bad.Failed()
+		c.advance(traffic, time.Second)
+	}
+	m := traffic.Report(c.now, c.up).Minute
+	var sum RecentSum
+	sum.Add(m.Applications["/shop"], m.Seconds)
+	sum.Add(m.Applications["/shop"], m.Seconds)
+	if r := sum.Rate(); r.Requests != 20 || r.Errors != 2 || r.P50 > 0.0012 || r.P99 < 0.9 || !slices.Equal(sum.Failing, []string{"bad"}) {
+		t.Errorf("got %+v, failing %v", r, sum.Failing)
+	}
+	if m.Seconds != 50 || m.Workers["good"].Requests != 450 || m.Workers["bad"].Errors != 50 {
+		t.Errorf("got %+v", m)
+	}
+	c.advance(traffic, time.Minute)
+	shop.Count(503, 0, nil)
+	m = traffic.Report(c.now, c.up).Minute
+	if r := m.Applications["/shop"]; r.Requests != 1 || r.Errors != 1 || r.Failing != nil || len(m.Workers) != 0 {
+		t.Errorf("a minute later: %+v", m)
+	}
+	if n := testing.AllocsPerRun(100, func() { shop.Count(500, time.Second, bad) }); n != 0 {
+		t.Errorf("Count allocates %g times", n)
+	}
+}
+
+func BenchmarkMeter(b *testing.B) {
+	m := new(Meter)
+	for b.Loop() {
+		m.Count(200, 800*time.Microsecond, nil)
+	}
+}
