@@ -102,6 +102,7 @@ func (p *Proxy) sendAJP(x *exchange, d *route.Decision, t *target, u *upstream, 
 	t.responses.Add(1)
 	x.ended = x.now()
 	t.duration.Add(int64(x.ended.Sub(k.began)))
+	t.hour.Completed(x.resp.Status, x.ended.Sub(k.began))
 	t.node.Denies(x.resp.Status == 403 && k.stream.Refuses())
 	x.releaseConn(reusable && k.stream.Reusable() && k.at == k.n && !k.bodyWithheld, -1)
 	return x.withdrawnError()

@@ -229,6 +229,7 @@ func (p *Proxy) sendOnConn(x *exchange, d *route.Decision, t *target, u *upstrea
 	t.responses.Add(1)
 	x.ended = x.now()
 	t.duration.Add(int64(x.ended.Sub(w.began)))
+	t.hour.Completed(x.resp.Status, x.ended.Sub(w.began))
 	reusable = reusable && !x.resp.Close && x.upstreamBufLen == w.used && (x.resp.Minor > 0 || x.resp.KeepAlive)
 	x.releaseConn(reusable, x.resp.KeepAliveTimeout)
 	return x.withdrawnError()

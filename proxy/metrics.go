@@ -181,11 +181,7 @@ func (p *Proxy) finishRequest(x *exchange) {
 	b.requests.Add(x.shard, code, 1)
 	if x.status != 101 {
 		b.duration[code].Observe(x.shard, took)
-		if x.context != "" {
-			p.stats.forContext(x.context).observe(code, took)
-		} else if x.unserved != "" {
-			p.stats.forContext(x.unserved).local[code].Add(1)
-		}
+		p.countForContext(x, status, took)
 	}
 	if x.failedOver {
 		counts.Add(x.shard, countMoved, 1)

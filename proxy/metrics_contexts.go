@@ -1,10 +1,13 @@
 package proxy
 
 import (
+	"cmp"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/proxy/hour"
 )
 
 // contextStats counts the requests of one context.
@@ -13,6 +16,7 @@ type contextStats struct {
 	duration  [len(codes)]atomic.Int64              // nanoseconds
 	latency   [len(latencyBounds) + 1]atomic.Uint64 // forwarded requests, by latency bucket
 	local     [len(codes)]atomic.Uint64             // requests for which no worker was available, by status class
+	meter     *hour.Meter
 }
 
 // latencyBounds are the inclusive upper bounds of the latency buckets, in seconds.
@@ -33,9 +37,27 @@ func (s *stats) forContext(path string) *contextStats {
 		c = all[path]
 	}
 	if c == nil {
-		c = s.contexts.getOrCreate(path, func() *contextStats { return new(contextStats) })
+		c = s.contexts.getOrCreate(path, func() *contextStats { return &contextStats{meter: s.hour.Application(path)} })
 	}
 	return c
+}
+
+// countForContext records a completed request, unless it matched no context.
+func (p *Proxy) countForContext(x *exchange, status int, took time.Duration) {
+	path := cmp.Or(x.context, x.unserved)
+	if path == "" {
+		return
+	}
+	c := p.stats.forContext(path)
+	var worker *hour.Worker
+	if x.context == "" {
+		c.local[statusClass(status)].Add(1)
+	} else if c.observe(statusClass(status), took); status >= 500 {
+		if t := p.targetOf(fsm.JVMRoute(x.worker)); t != nil {
+			worker = t.hour
+		}
+	}
+	c.meter.Count(status, took, worker)
 }
 
 func (c *contextStats) observe(class int, took time.Duration) {

@@ -147,7 +147,13 @@ func TestHourReportAttributesErrors(t *testing.T) {
 	r.get("/", "Cookie: JSESSIONID=a.sick").want(t, 500, "")
 	r.do("POST / HTTP/1.1\r\nHost: localhost\r\nCookie: JSESSIONID=a.mute\r\nContent-Length: 1\r\n\r\nx").want(t, 502, "")
 	r.get("/a/../b").want(t, 400, "")
-	testenv.Eventually(t, "the exchanges are accounted for", func() bool { return r.Stats().Requests == 6 })
+	testenv.Eventually(t, "the exchanges are accounted for", func() bool { return r.Stats().Requests == 6 && r.Stats().InFlight == 0 })
+
+	m := r.Hour().Minute
+	if app := m.Applications["/"]; app.Requests != 5 || app.Errors != 2 || len(app.Failing) != 2 || m.All.Requests != 6 ||
+		m.Workers["w1"].Requests != 3 || m.Workers["sick"].Errors != 1 || m.Workers["mute"].Errors != 1 {
+		t.Errorf("last minute: %+v", m)
+	}
 
 	now := time.Now().Add(time.Minute) // a minute ahead, so that the current 15-second step has completed
 	h := r.stats.hour.Report(now, now.Sub(r.born))
