@@ -153,6 +153,8 @@ type Workers struct {
 	Workers []Worker `json:"workers"`
 	Away    []Away   `json:"away,omitempty"`
 
+	AwayWeights map[string]*Weight `json:"away_weights,omitempty"` // weight overrides of unregistered workers, by route
+
 	Refused      []RefusedWorker `json:"refused,omitempty"`
 	Applications []Intent        `json:"applications,omitempty"` // applications drained or held on all workers
 
@@ -203,6 +205,8 @@ type Worker struct {
 	Why          string          `json:"why"`
 	Usable       bool            `json:"usable"` // accepts new sessions; a standby worker does so only as a last resort
 	Missing      []Missing       `json:"missing,omitempty"`
+
+	Weight *Weight `json:"weight,omitempty"` // nil without an override
 
 	Fixed         bool   `json:"fixed,omitempty"`          // a static worker, registered by an operator
 	SessionCookie string `json:"session_cookie,omitempty"` // affinity cookie that quorate sets for a static worker

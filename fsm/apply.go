@@ -137,6 +137,8 @@ func (s *State) applyCommand(c *Command, r *Result) {
 		t.applyHold()
 	case OpRelease:
 		t.applyRelease()
+	case OpWeight:
+		t.applyWeight()
 	case OpDrop, OpExpire:
 		t.applyRemoval()
 	case OpForm:

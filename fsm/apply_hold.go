@@ -98,10 +98,10 @@ func (t applier) cloneIntent() *Intent {
 	return &i
 }
 
-// saveIntent stores the Intent i, or deletes it if it contains no holds. If n is not nil, the holds
+// saveIntent stores the Intent i, or deletes it if it is empty. If n is not nil, the holds
 // are also applied to that node.
 func (t applier) saveIntent(i *Intent, n *Node) {
-	if i.Hold == (Hold{}) && len(i.Contexts) == 0 {
+	if i.Weight == (Weight{}) && i.Hold == (Hold{}) && len(i.Contexts) == 0 {
 		if old := t.Intent(i.Route); old != nil {
 			t.dropIntent(old)
 		}
@@ -115,7 +115,7 @@ func (t applier) saveIntent(i *Intent, n *Node) {
 			t.saveNode(next)
 		}
 	}
-	t.addEvent(Event{Route: t.c.Route, Context: t.c.Context, Alias: t.c.Alias, Detail: quoteReason(t.c.Reason)})
+	t.addEvent(Event{Route: t.c.Route, Context: t.c.Context, Alias: t.c.Alias, Detail: t.c.intentDetail()})
 }
 
 // imposeHolds applies the worker's Intent and the cluster-wide application holds to n, which must

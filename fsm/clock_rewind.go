@@ -26,7 +26,7 @@ func (s *State) rewindClock(now int64, r *Result) {
 	}
 	for i := range recordCopies(&s.intents) {
 		i.Contexts = slices.Clone(i.Contexts)
-		back := clampTimes(now, &i.Hold.Since, &i.Left)
+		back := clampTimes(now, &i.Hold.Since, &i.Weight.Since, &i.Left)
 		for k := range i.Contexts {
 			back = clampTimes(now, &i.Contexts[k].Hold.Since) || back
 		}

@@ -44,6 +44,7 @@ const (
 	OpSchema                 // raises the schema version of entries: Version, optional Settings
 	OpBar                    // bans a removed replica from being added automatically: ReplicaID
 	OpAssign                 // records the holder of a floating IP address; see FloatingIP.AssignCommand
+	OpWeight                 // an operator overrides the weight of a worker: Load as the percentage, By, Reason; requires schema version 4
 )
 
 // A Command is a worker's message, an operator's request or an action of the cluster, in canonical

@@ -134,6 +134,8 @@ func (c *Command) unsupportedField(version uint16) string {
 		return "the page of an application is new: upgrade all replicas first"
 	case c.Op == OpAssign && version < 4:
 		return needsUpgrade("floating_ips")
+	case c.Op == OpWeight && version < 4:
+		return "weight overrides are new: upgrade all replicas first"
 	case c.Settings != nil:
 		return c.Settings.unsupportedField(version)
 	case c.Config != nil && c.Config.Fixed && version < 3:

@@ -42,7 +42,7 @@ const (
 func (s *State) validateCommand(c *Command) string {
 	limit := s.lengthLimits()
 	switch {
-	case c.Op < OpConfig || c.Op > OpAssign || c.Op == OpAssign && s.Schema() < 4:
+	case c.Op < OpConfig || c.Op > OpWeight || c.Op == OpAssign && s.Schema() < 4:
 		return "Unknown operation"
 	case commandSize(c) > limit.command:
 		return "The command is too large"
@@ -112,6 +112,11 @@ func (s *State) validateCommand(c *Command) string {
 		if c.Load < -1 || c.Load > 100 {
 			return "Load field has bad value"
 		}
+	case OpWeight:
+		if c.Load < 0 || c.Load > MaxWeight {
+			return "The weight is out of range"
+		}
+		return c.unsupportedField(s.Schema())
 	case OpDrain, OpHold, OpRelease:
 		switch {
 		case len(c.Alias) > limit.alias:

@@ -256,7 +256,8 @@ func (b *Balancer) read(r *reader) {
 }
 
 func (i *Intent) write(w *writer) {
-	w.array(4)
+	weighted := i.Weight != (Weight{})
+	w.arrayWithOptional(4, weighted)
 	w.str(string(i.Route))
 	i.Hold.write(w)
 	w.array(len(i.Contexts))
@@ -268,10 +269,13 @@ func (i *Intent) write(w *writer) {
 		c.Hold.write(w)
 	}
 	w.int(i.Left)
+	if weighted {
+		i.Weight.write(w)
+	}
 }
 
 func (i *Intent) read(r *reader) {
-	r.array(4)
+	more := r.arrayWithOptional(4)
 	i.Route = JVMRoute(r.str())
 	i.Hold.read(r)
 	i.Contexts = readList(r, func() (c ContextHold) {
@@ -282,6 +286,9 @@ func (i *Intent) read(r *reader) {
 		return
 	})
 	i.Left = r.int()
+	if more {
+		i.Weight.read(r)
+	}
 }
 
 func writeApps(list []AppHold) func(*writer) {

@@ -31,7 +31,15 @@ func (s *State) TowardBeside(backup *State, lives func(JVMRoute) bool) []Command
 
 // Holds returns the number of drained or held workers, registered or not, plus the number of
 // application holds.
-func (s *State) Holds() int { return s.intents.size + len(s.AppHolds()) }
+func (s *State) Holds() int {
+	count := len(s.AppHolds())
+	for _, i := range s.Intents() {
+		if i.Hold.Mode != HoldNone || len(i.Contexts) > 0 {
+			count++
+		}
+	}
+	return count
+}
 
 // Away is the name of a temporary balancer. Only a registered worker can be held, so a restore
 // briefly registers absent workers in this balancer to recreate their holds.
@@ -98,6 +106,9 @@ func (r *restorePlan) releaseHolds() {
 		if i.Hold.Mode != HoldNone {
 			r.add(Command{Op: OpRelease, Route: i.Route})
 		}
+		if i.Weight != (Weight{}) {
+			r.add(Command{Op: OpWeight, Route: i.Route, Load: DefaultWeight})
+		}
 	}
 }
 
@@ -157,6 +168,9 @@ func (r *restorePlan) restoreHolds(there bool) {
 		if i.Hold.Mode != HoldNone {
 			r.add(i.Hold.toCommand(Command{Route: i.Route}))
 		}
+		if w := i.Weight; w != (Weight{}) {
+			r.add(Command{Op: OpWeight, Route: i.Route, Load: w.Percent, By: w.By, Reason: w.Reason})
+		}
 		for _, c := range i.Contexts {
 			if !there {
 				r.add(Command{Op: OpStop, Route: i.Route, Aliases: []string{c.anyAlias()}, Contexts: []Path{c.Path}})
@@ -193,7 +207,7 @@ func sameIntent(a, b *Intent) bool {
 		return a == b
 	}
 	same := func(a, b Hold) bool { return a.Mode == b.Mode && a.By == b.By && a.Reason == b.Reason }
-	return same(a.Hold, b.Hold) && slices.EqualFunc(a.Contexts, b.Contexts, func(x, y ContextHold) bool {
+	return a.Weight.equal(b.Weight) && same(a.Hold, b.Hold) && slices.EqualFunc(a.Contexts, b.Contexts, func(x, y ContextHold) bool {
 		return x.Alias == y.Alias && x.Path == y.Path && same(x.Hold, y.Hold)
 	})
 }

@@ -51,13 +51,14 @@ type cluster struct {
 	NextBalancer int64
 }
 
-// An Intent holds the drains and holds that operators have placed on one worker. It outlives the
-// node, so a held worker is still held after it restarts.
+// An Intent holds the drains, holds and weight that operators have set for one worker. It outlives
+// the node, so a held worker is still held after it restarts.
 type Intent struct {
 	Route    JVMRoute
 	Hold     Hold          // the drain or hold of the whole worker
 	Contexts []ContextHold // holds on single contexts, sorted by path and then by alias
 	Left     int64         // leader time at which the node was deleted, or 0 if it exists
+	Weight   Weight        // the weight override, or the zero value
 }
 
 // A ContextHold is an operator's drain or hold of one context of a worker.

@@ -35,6 +35,8 @@ func (o Op) String() string {
 		return "EXPIRE"
 	case OpSchema:
 		return "SCHEMA"
+	case OpWeight:
+		return "WEIGHT"
 	case OpBar:
 		return "BAR"
 	case OpAssign:

@@ -274,6 +274,7 @@ var (
 	descNoAccept     = newDesc("accept_failures_total", "Failures to accept a connection because file descriptors or memory ran out.")
 	descUp           = newDesc("worker_up", "1 if this replica sends new sessions to the worker.", "worker")
 	descLoad         = newDesc("worker_load", "Load factor of the worker: 100 is idle, 1 is busy, 0 is standby, -1 is out of service.", "worker")
+	descWeight       = newDesc("worker_weight_ratio", "Weight that an operator has set for the worker: 1 is the default.", "worker")
 	descWorkerNow    = newDesc("worker_requests_in_flight", "Requests in flight from this replica to the worker.", "worker")
 	descWorker       = newDesc("worker_requests_total", "Responses received from the worker.", "worker", "code")
 	descNoConnect    = newDesc("worker_connect_failures_total", "Failed connection attempts to the worker.", "worker")
@@ -293,7 +294,7 @@ func (p *Proxy) Describe(ch chan<- *prometheus.Desc) {
 	if !p.cfg.PerWorkerMetrics {
 		return
 	}
-	for _, d := range []*prometheus.Desc{descUp, descLoad, descWorkerNow, descWorker, descNoConnect, descSaturated, descPoolTimeouts, descSelected, descWorkerTimes} {
+	for _, d := range []*prometheus.Desc{descUp, descLoad, descWeight, descWorkerNow, descWorker, descNoConnect, descSaturated, descPoolTimeouts, descSelected, descWorkerTimes} {
 		ch <- d
 	}
 }
@@ -338,6 +339,7 @@ func (p *Proxy) Collect(ch chan<- prometheus.Metric) {
 		}
 		send(descUp, prometheus.GaugeValue, up, w)
 		send(descLoad, prometheus.GaugeValue, float64(n.Load()), w)
+		send(descWeight, prometheus.GaugeValue, float64(n.Weight())/100, w)
 		send(descWorkerNow, prometheus.GaugeValue, float64(n.InFlight()), w)
 		send(descNoConnect, prometheus.CounterValue, float64(t.health.ConnectFailures()), w)
 		saturated := 0.0

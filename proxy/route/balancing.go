@@ -33,6 +33,7 @@ type ordering struct {
 	method      balancingMethod
 	cursor      cursor // for methodRoundRobin
 	sessionHash uint64 // for methodRendezvous
+	weighted    bool   // for methodRendezvous
 }
 
 func (e *selection) newOrdering() ordering {
@@ -41,7 +42,7 @@ func (e *selection) newOrdering() ordering {
 	case methodRoundRobin:
 		o.cursor = e.loadCursor()
 	case methodRendezvous:
-		o.sessionHash = e.rendezvousKey()
+		o.sessionHash, o.weighted = e.rendezvousKey(), e.table.weighted
 	}
 	return o
 }
@@ -49,6 +50,9 @@ func (e *selection) newOrdering() ordering {
 // score returns the score of c. The candidate with the lowest score wins.
 func (o *ordering) score(c *candidate) uint64 {
 	if o.method == methodRendezvous {
+		if o.weighted {
+			return weightedRendezvousScore(o.sessionHash, c)
+		}
 		return rendezvousScore(o.sessionHash, c)
 	}
 	return o.cursor.roundsUntilTurn(c)

@@ -158,6 +158,7 @@ func (b *builder) setNode(r fsm.JVMRoute, n *fsm.Node) {
 	node := next.node
 	node.record.Store(n)
 	node.balancer.Store(next.balancer)
+	b.applyWeight(node)
 	node.update(func() {
 		node.removed = n.Removed != 0
 		node.supported = b.options.Carries == nil || b.options.Carries(n.Config.Type)

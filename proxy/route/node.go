@@ -19,6 +19,7 @@ type Node struct {
 
 	rank      *rank // availability and weight; the only node data that most selections read
 	routeHash uint64
+	weight    atomic.Int32 // the weight override in percent; see weight.go
 	record    atomic.Pointer[fsm.Node]
 	balancer  atomic.Pointer[Balancer]
 	inFlight  atomic.Int64
@@ -29,6 +30,7 @@ type Node struct {
 
 	mu            sync.Mutex // guards the fields below and writes to rank
 	load          int        // load factor, which can be uncommitted while there is no leader; -1 for a new worker
+	maxWeight     int        // the highest weight of any worker, in percent
 	enabled       int        // number of enabled contexts
 	supported     bool       // this binary supports the worker's protocol
 	removed       bool
@@ -49,6 +51,7 @@ func newNode(n *fsm.Node, s *roundRobinState, t *routeCounters) *Node {
 		counters:  t,
 		load:      -1,
 	}
+	node.weight.Store(fsm.DefaultWeight)
 	t.addRegistration(node)
 	return node
 }
@@ -137,13 +140,13 @@ func (n *Node) updateRank() {
 		c = classRemoved
 	case !n.supported || n.load < 0 || n.barred:
 		c = classOut
-	case n.load == 0 || n.slow: // a slow worker keeps its sessions, but new sessions prefer other workers
+	case n.load == 0 || n.weight.Load() == 0 || n.slow: // a slow worker keeps its sessions, but new sessions prefer other workers
 		c = classStandby
 	}
 	if n.suspect {
 		c |= classSuspect
 	}
-	n.rank.set(c, n.load, n.routeHash)
+	n.rank.setWeighted(c, n.load, n.positiveWeight(), max(n.maxWeight, fsm.DefaultWeight), n.routeHash)
 }
 
 // A Context counts the in-flight requests for one context of a worker.

@@ -40,12 +40,13 @@ const (
 
 func (r *rank) class() availability { return availability(r.n.Load() >> classShift) }
 
-// set stores the class, load factor and phase. Standby workers all get the same weight.
-func (r *rank) set(c availability, load int, phase uint64) {
+// setWeighted stores the class, the step and the phase. The step is the load factor scaled by
+// weight/maxWeight. The load factor of standby workers is ignored.
+func (r *rank) setWeighted(c availability, load, weight, maxWeight int, phase uint64) {
 	if c&classStandby != 0 {
 		load = 100
 	}
-	step := uint64(min(max(load, 1), 100)) * fullStep / 100
+	step := uint64(min(max(load, 1), 100)) * uint64(min(weight, maxWeight)) * fullStep / uint64(100*maxWeight)
 	r.n.Store(uint64(c)<<classShift | step<<stepShift | phase%fullStep)
 }
 

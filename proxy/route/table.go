@@ -40,6 +40,8 @@ type Table struct {
 	replacesPaths bool // a rule has replace_prefix
 	useAlias      aliasMode
 	roundRobin    *roundRobinState
+	weighted      bool // a worker has a weight override
+	maxWeight     int  // the highest weight override, in percent
 
 	maintenance maintenance
 }

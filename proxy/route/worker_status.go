@@ -77,6 +77,11 @@ func (n *Node) statusAndReason(now int64) (status, why string) {
 	case n.load == 0:
 		return StatusStandby, "load factor 0: new sessions only if no other worker is available"
 	}
+	if w := n.weight.Load(); w == 0 {
+		return StatusStandby, "weight 0%: new sessions only if no other worker is available"
+	} else if w != fsm.DefaultWeight {
+		return StatusUp, fmt.Sprintf("accepts new sessions with a weight of %d%%", w)
+	}
 	return StatusUp, "accepts new sessions"
 }
 

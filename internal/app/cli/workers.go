@@ -87,7 +87,7 @@ func workersCommand(g *globals) *cobra.Command {
 	c.Flags().StringVar(&at, "at", "", "show the workers at `TIME`: "+history.MomentHelp)
 	c.ValidArgsFunction = g.completeWorkers
 	g.addClientFlags(c)
-	c.AddCommand(workersAddCommand(g), workersRemoveCommand(g))
+	c.AddCommand(workersAddCommand(g), workersRemoveCommand(g), workersWeightCommand(g))
 	return c
 }
 
@@ -98,8 +98,9 @@ func filterByWorker(list *admin.Workers, name string) error {
 	list.Workers = slices.DeleteFunc(slices.Clone(all), func(w admin.Worker) bool { return w.Route != name })
 	list.Away = slices.DeleteFunc(list.Away, func(a admin.Away) bool { return a.Route != name })
 	list.Refused = slices.DeleteFunc(list.Refused, func(r admin.RefusedWorker) bool { return r.Worker != name })
+	maps.DeleteFunc(list.AwayWeights, func(route string, _ *admin.Weight) bool { return route != name })
 	list.Applications = nil
-	if len(list.Workers)+len(list.Away)+len(list.Refused) == 0 {
+	if len(list.Workers)+len(list.Away)+len(list.AwayWeights)+len(list.Refused) == 0 {
 		return fmt.Errorf("workers: no worker %q; %s", name, describeKnownWorkers(all))
 	}
 	return nil
@@ -242,6 +243,9 @@ func workerTable(workers []admin.Worker, c textfmt.Colour) *textfmt.Table {
 		if w.Hold != nil && w.Status != route.StatusHeld && w.Status != route.StatusDraining {
 			t.Note(holdNote(w.Hold))
 		}
+		if w.Weight != nil {
+			t.Note(weightNote(w.Weight))
+		}
 		if names := heldContexts(w); len(names) > 0 {
 			t.Note(textfmt.Some(names, 3))
 		}
@@ -280,10 +284,11 @@ func printWorkers(w io.Writer, list *admin.Workers, c textfmt.Colour) {
 		workerTable(workers, c).Print(w)
 		fmt.Fprintf(w, "%s, %d available.\nLOAD is the load factor: 100 idle, 1 busy, 0 standby, -1 out of service.\n",
 			textfmt.Plural(len(workers), "worker", "workers"), usable)
-	case len(list.Away) == 0:
+	case len(list.Away)+len(list.AwayWeights) == 0:
 		fmt.Fprintln(w, "No worker has registered yet.")
 	}
 	printUnregisteredHolds(w, list.Away)
+	printUnregisteredWeights(w, list.AwayWeights)
 	printRefused(w, list.Refused)
 	printApplicationHolds(w, list.Applications)
 }
@@ -314,6 +319,7 @@ func printHistoricalWorkers(w io.Writer, list *admin.Workers, m history.Moment, 
 		return err
 	}
 	printUnregisteredHolds(w, list.Away)
+	printUnregisteredWeights(w, list.AwayWeights)
 	printApplicationHolds(w, list.Applications)
 	for _, note := range list.Notes {
 		fmt.Fprintln(w, textfmt.Fold(w, note+".", ""))

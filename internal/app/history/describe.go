@@ -12,7 +12,7 @@ import (
 // verbs maps each operation to the phrase that describes it.
 var verbs = map[string]string{
 	"CONFIG": "registered", "ENABLE": "enabled", "DISABLE": "disabled", "STOP": "stopped", "REMOVE": "removed",
-	"DRAIN": "set to drain", "HOLD": "put on hold", "RELEASE": "released", "DROP": "removed",
+	"DRAIN": "set to drain", "HOLD": "put on hold", "RELEASE": "released", "WEIGHT": "weight set", "DROP": "removed",
 	"EXPIRE": "removed", "EVICT": "removed", "FORGET": "forgotten", "MISSING": "exceeded a limit",
 	"FORM": "cluster formed", "SETTINGS": "shared settings changed", "SCHEMA": "log schema upgraded",
 	"BAR": "removed from the cluster", "CLOCK": "clock adjusted", Gap: "history missing",

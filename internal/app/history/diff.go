@@ -55,6 +55,9 @@ func Changes(a, b *fsm.State) []Change {
 	}
 	slices.SortFunc(routes, textfmt.Natural)
 	for _, r := range slices.Compact(routes) {
+		if from, to := a.WeightOf(fsm.JVMRoute(r)), b.WeightOf(fsm.JVMRoute(r)); from != to {
+			list = append(list, Change{Change: "changed", Route: r, Detail: fmt.Sprintf("weight %d%% -> %d%%", from, to), ops: []string{"WEIGHT"}})
+		}
 		was, is := liveNode(a, r), liveNode(b, r)
 		if was == is {
 			continue

@@ -21,7 +21,7 @@ func WorkersIn(s *fsm.State, index uint64, m Moment) admin.Workers {
 // argument is the requested time, which can be later than the state's last change.
 func WorkersOf(table *route.Table, index uint64, at time.Time) admin.Workers {
 	s := table.State()
-	out := admin.Workers{Index: index, Workers: []admin.Worker{}, Applications: ApplicationsOf(s)}
+	out := admin.Workers{Index: index, Workers: []admin.Worker{}, Applications: ApplicationsOf(s), AwayWeights: AwayWeightsOf(s)}
 	for _, n := range liveNodes(s) {
 		w := WorkerOf(table, n, at)
 		w.Why = table.Standing(n.Route, at.UnixMilli()).Reason // use the reason without an in-flight count, which the archive does not record
@@ -56,6 +56,7 @@ func WorkerWith(table *route.Table, n *fsm.Node, contexts []admin.Context, now t
 	if n.Config.Fixed {
 		w.SessionCookie = n.Config.Cookie
 	}
+	w.Weight = weightOf(table.State().Intent(n.Route))
 	as := table.Standing(n.Route, now.UnixMilli())
 	w.Status, w.Why, w.Usable = as.Status, as.Why, as.Usable
 	if run := table.Node(string(n.Route)); run != nil {
@@ -119,6 +120,25 @@ func HoldOf(h fsm.Hold) *admin.Hold {
 		return nil
 	}
 	return &admin.Hold{Mode: h.Mode.String(), By: h.By, Reason: h.Reason, Since: time.UnixMilli(h.Since).UTC(), AllWorkers: h.All}
+}
+
+// weightOf returns the weight override of i in its API form, or nil if there is none.
+func weightOf(i *fsm.Intent) *admin.Weight {
+	if i == nil || i.Weight == (fsm.Weight{}) {
+		return nil
+	}
+	return &admin.Weight{Percent: i.Weight.Percent, By: i.Weight.By, Reason: i.Weight.Reason, Since: time.UnixMilli(i.Weight.Since).UTC()}
+}
+
+// AwayWeightsOf returns the weight overrides of the workers that are not registered, by route.
+func AwayWeightsOf(s *fsm.State) map[string]*admin.Weight {
+	weights := map[string]*admin.Weight{}
+	for _, i := range s.Intents() {
+		if w := weightOf(i); w != nil && liveNode(s, string(i.Route)) == nil {
+			weights[string(i.Route)] = w
+		}
+	}
+	return weights
 }
 
 // ApplicationsOf lists the applications that operators drain or hold on all workers.

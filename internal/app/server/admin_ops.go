@@ -330,6 +330,8 @@ func describeRestore(now *fsm.State, cmds []fsm.Command) (lines []string) {
 			if dropped[c.Route] && now.Node(c.Route) != nil {
 				lines = append(lines, "- "+string(c.Route))
 			}
+		case fsm.OpWeight:
+			lines = append(lines, fmt.Sprintf("~ %s  weight %d%%", c.Route, c.Load))
 		case fsm.OpDrain, fsm.OpHold, fsm.OpRelease:
 			lines = append(lines, fmt.Sprintf("~ %s  %s", cmp.Or(string(c.Route), "all workers"), what))
 		}

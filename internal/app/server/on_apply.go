@@ -94,6 +94,8 @@ func logEvent(log *slog.Logger, a raftnode.Applied, c *fsm.Command, v fsm.Event)
 		message, args = "hold set", []any{"worker", string(v.Route), "context", string(v.Context), "alias", v.Alias, "by", c.By, "reason", c.Reason, "index", a.Index}
 	case "RELEASE":
 		message, args = "hold released", []any{"worker", string(v.Route), "context", string(v.Context), "alias", v.Alias, "by", c.By, "index", a.Index}
+	case "WEIGHT":
+		message, args = "weight set", []any{"worker", string(v.Route), "percent", c.Load, "by", c.By, "reason", c.Reason, "index", a.Index}
 	case "MISSING":
 		log.Warn("over a limit", "worker", string(v.Route), "what", v.Detail, "index", a.Index)
 		return

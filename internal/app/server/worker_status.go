@@ -65,6 +65,7 @@ func (w workerView) listFor(a raftnode.Applied, members []raftnode.Member, now t
 	table := w.proxy.Table()
 	out := admin.Workers{Index: a.Index, Workers: []admin.Worker{}, Away: awayIntents(a.State), Refused: refusedWorkers(members, now), Applications: history.ApplicationsOf(a.State),
 		AnyHost: a.State.Settings().UseAlias == "false"}
+	out.AwayWeights = history.AwayWeightsOf(a.State)
 	var last contextCache
 	if p := w.contexts.Load(); p != nil {
 		last = *p

@@ -1,0 +1,79 @@
+package fsm
+
+import (
+	"strconv"
+	"strings"
+)
+
+// Weights, in percent of a worker's normal share of new sessions.
+const (
+	DefaultWeight = 100
+	MaxWeight     = 1000
+)
+
+// A Weight is an operator's override of a worker's weight. The zero value means that there is no
+// override.
+type Weight struct {
+	Percent int // 0 to MaxWeight, but never DefaultWeight
+	By      string
+	Reason  string
+	Since   int64 // leader time, Unix ms
+}
+
+// WeightOf returns the weight of a worker in percent.
+func (s *State) WeightOf(r JVMRoute) int {
+	if i := s.Intent(r); i != nil && i.Weight != (Weight{}) {
+		return i.Weight.Percent
+	}
+	return DefaultWeight
+}
+
+// applyWeight applies OpWeight. DefaultWeight removes the override, even if the worker is not
+// registered.
+func (t applier) applyWeight() {
+	var want Weight
+	if t.c.Load != DefaultWeight {
+		want = Weight{Percent: t.c.Load, By: t.c.By, Reason: t.c.Reason, Since: t.timestamp()}
+	}
+	n, i := t.liveNode(), t.cloneIntent()
+	if n == nil && (want != Weight{} || t.Intent(t.c.Route) == nil) {
+		t.rejectUnknownNode()
+		return
+	}
+	if i.Weight.equal(want) {
+		return
+	}
+	i.Weight = want
+	t.saveIntent(i, nil)
+	t.r.nodeChanged(t.c.Route)
+}
+
+// equal reports whether two overrides are equal apart from their timestamps.
+func (a Weight) equal(b Weight) bool {
+	a.Since, b.Since = min(a.Since, 1), min(b.Since, 1)
+	return a == b
+}
+
+// intentDetail returns the event detail of a drain, hold, release or weight override.
+func (c *Command) intentDetail() string {
+	if c.Op == OpWeight {
+		return strings.TrimSpace(strconv.Itoa(c.Load) + "% " + quoteReason(c.Reason))
+	}
+	return quoteReason(c.Reason)
+}
+
+func (a *Weight) write(w *writer) {
+	w.array(4)
+	w.int(int64(a.Percent))
+	w.str(a.By)
+	w.str(a.Reason)
+	w.int(a.Since)
+}
+
+func (a *Weight) read(r *reader) {
+	r.array(4)
+	a.Percent = int(r.boundedInt(MaxWeight))
+	a.By = r.str()
+	a.Reason = r.str()
+	a.Since = r.int()
+}

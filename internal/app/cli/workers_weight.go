@@ -1,0 +1,71 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/spf13/cobra"
+)
+
+func workersWeightCommand(g *globals) *cobra.Command {
+	var reason string
+	c := &cobra.Command{
+		Use:   "weight NAME PERCENT",
+		Short: "Scale a worker's share of new sessions",
+		Long: `PERCENT is 0% to 1000% and multiplies the worker's load factor. At 0% the worker
+is on standby, and 100% removes the override. Existing sessions are unaffected.
+The weight stays in effect even if the worker restarts.`,
+		Example: `  quorate workers weight app-3 10% --reason "canary of 2.4"
+  quorate workers weight app-3 100%`,
+		Args:              cobra.ExactArgs(2),
+		ValidArgsFunction: g.completeWorkers,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			digits, hasSign := strings.CutSuffix(args[1], "%")
+			percent, err := strconv.Atoi(digits)
+			if err != nil || !hasSign || percent < 0 || percent > fsm.MaxWeight {
+				return usageError{fmt.Errorf("weight %q: must be a whole percentage from 0%% to %d%%, such as 10%%", args[1], fsm.MaxWeight)}
+			}
+			client, err := g.newClient()
+			if err != nil {
+				return err
+			}
+			path := admin.URLFor(workerPattern+"/weight", args[0], nil)
+			raw, err := client.sendJSON(cmd.Context(), "POST", path, map[string]any{"percent": percent, "reason": reason})
+			var result admin.WeightResult
+			if err == nil {
+				err = client.decode(path, raw, &result)
+			}
+			if err != nil {
+				return fmt.Errorf("workers weight: %w", err)
+			}
+			g.warnUnconfirmed(result.Unconfirmed)
+			if g.output == "json" {
+				_, err = g.stdout.Write(raw)
+			} else {
+				_, err = fmt.Fprintf(g.stdout, "%s now has a weight of %d%%.\n", args[0], percent)
+			}
+			return err
+		},
+	}
+	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the history")
+	g.addClientFlags(c)
+	return c
+}
+
+// weightNote describes a weight override in the same form as a hold.
+func weightNote(w *admin.Weight) string {
+	return holdNote(&admin.Hold{Mode: fmt.Sprintf("weight %d%%", w.Percent), By: w.By, Reason: w.Reason})
+}
+
+// printUnregisteredWeights lists the weight overrides of workers that are not currently registered.
+func printUnregisteredWeights(w io.Writer, weights map[string]*admin.Weight) {
+	for _, route := range slices.Sorted(maps.Keys(weights)) {
+		fmt.Fprintf(w, "%s is not registered: %s.\n", route, weightNote(weights[route]))
+	}
+}

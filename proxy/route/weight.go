@@ -1,0 +1,47 @@
+package route
+
+import (
+	"math"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+// applyWeight copies the weight override of n from the state. A worker has at most one turn in each
+// round, so a weight above 100% is implemented by scaling all other workers down.
+func (b *builder) applyWeight(n *Node) {
+	weight := int32(b.state.WeightOf(fsm.JVMRoute(n.Route)))
+	if n.weight.Swap(weight) != weight {
+		previous := b.maxWeight
+		b.weighted, b.maxWeight = false, 0
+		for _, i := range b.state.Intents() {
+			b.weighted = b.weighted || i.Weight != fsm.Weight{}
+			b.maxWeight = max(b.maxWeight, i.Weight.Percent)
+		}
+		if b.maxWeight != previous {
+			b.nodes.each(func(_ string, w *worker) { w.node.setMaxWeight(b.maxWeight) })
+		}
+	}
+	n.setMaxWeight(b.maxWeight)
+}
+
+func (n *Node) setMaxWeight(percent int) { n.update(func() { n.maxWeight = percent }) }
+
+// Weight returns the weight in percent that an operator has set for the worker.
+func (n *Node) Weight() int { return int(n.weight.Load()) }
+
+// positiveWeight returns the weight by which n is compared with other workers. A worker with weight
+// 0% is on standby, where it has the default weight.
+func (n *Node) positiveWeight() int {
+	if w := n.weight.Load(); w > 0 {
+		return int(w)
+	}
+	return fsm.DefaultWeight
+}
+
+// weightedRendezvousScore is like rendezvousScore, but each worker wins in proportion to its weight
+// override, which is the same on all replicas. Workers with equal weights keep their order.
+func weightedRendezvousScore(session uint64, c *candidate) uint64 {
+	uniform := float64(mix(session, c.node.routeHash)>>12|1) / (1 << 52) // greater than 0, less than 1
+	// Positive floating-point numbers have the same order as their bit patterns.
+	return math.Float64bits(-math.Log(uniform) / float64(c.node.positiveWeight()))
+}
