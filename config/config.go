@@ -54,6 +54,9 @@ type Replica struct {
 	DataDir      string              `key:"data_dir" default:"/var/lib/quorate" rule:"given" doc:"Directory for the Raft log, snapshots and history. Without a configuration file, the default is ./quorate-data"`
 	DrainTimeout time.Duration       `key:"drain_timeout" default:"60s" doc:"How long a graceful shutdown waits for in-flight requests. 0: abort them immediately"`
 	ReadyDelay   Auto[time.Duration] `key:"ready_delay" doc:"How long readiness checks fail during a graceful shutdown before the listeners close. auto: until the next readiness poll is due, and at least 5s; no delay if readiness is not polled and traffic.ready_path is not set"`
+
+	FloatingIPInterface    Auto[string]  `key:"floating_ip_interface" doc:"Network interface for shared.floating_ips. auto: the interface whose subnet contains the address"`
+	FloatingIPDrainTimeout time.Duration `key:"floating_ip_drain_timeout" default:"10s" doc:"How long a planned move of a floating IP address waits for in-flight requests. 0: abort them immediately"`
 }
 
 // Cluster configures communication between replicas. The ports are opened only if SecretFile or TLS
@@ -309,6 +312,7 @@ type Shared struct {
 	Affinity              Affinity            `key:"affinity" doc:"Sticky sessions. Unless noted otherwise, auto uses the value that the workers register"`
 	MaxAttempts           Auto[int]           `key:"max_attempts" doc:"Maximum number of retries per request if upstream.retry.max is auto. auto: the workers' Maxattempts setting"`
 	WaitWorker            Auto[time.Duration] `key:"wait_worker" doc:"How long a request waits for an available worker, in whole seconds. auto: the workers' WaitWorker setting"`
+	FloatingIPs           []string            `key:"floating_ips" also:"virtual_ips|vips|floating_ip" doc:"IP addresses that the cluster keeps on one healthy replica each. Requires Linux and one layer-2 network"`
 	Rules                 []Rule              `key:"rules" brief:"yes" doc:"Routing, access control and header rules, evaluated in order. Each setting is taken from the first matching rule that defines it"`
 	Applications          []Application       `key:"applications" also:"apps|contexts" brief:"yes" doc:"Settings of individual applications. If several items match a context, the most specific one applies"`
 	Workers               []Worker            `key:"workers" doc:"Static workers: backends that do not register through MCMP"`

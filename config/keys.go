@@ -9,12 +9,12 @@ import (
 // A Key describes one key of the `shared` section for display.
 type Key struct {
 	Name    string   // for example, shared.no_context_status
-	Value   string   // current value, unquoted; a list of sections has one item per line
+	Value   string   // current value, unquoted; a list has one item per line
 	Default string   // "" if the default is empty
 	Takes   string   // description of the accepted values
 	Words   []string // the allowed values if they are an enumeration, or else nil
 	Doc     string
-	List    bool // the value is a list of sections
+	List    bool // the value is a list
 }
 
 // Keys lists the keys of the section in declaration order.
@@ -31,7 +31,7 @@ func describeKeys(section reflect.Value, path string) (all []Key) {
 		setDefault(fresh, f.tag)
 		k := Key{Name: at, Value: textOf(v), Default: textOf(fresh), Takes: strings.ReplaceAll(describeType(f, at), "`", ""),
 			Words: enumValues(f.typ, f.tag), Doc: f.tag.Get("doc")}
-		if isObjects(f.typ) {
+		if f.typ.Kind() == reflect.Slice {
 			k.List, k.Value, k.Takes = true, itemLines(v), "list"
 		}
 		all = append(all, k)
@@ -39,7 +39,7 @@ func describeKeys(section reflect.Value, path string) (all []Key) {
 	return all
 }
 
-// itemLines formats a list of sections as YAML, one item per line.
+// itemLines formats a list as YAML, one item per line.
 func itemLines(list reflect.Value) string {
 	var b strings.Builder
 	for i := range list.Len() {

@@ -23,6 +23,7 @@ func (l *loader) validate(root reflect.Value) {
 	l.checkRules()
 	l.checkApplications()
 	l.checkWorkers()
+	l.checkFloatingIPs()
 	l.checkAddresses()
 	l.checkOutputs()
 }

@@ -91,7 +91,7 @@ func bestLocalAddr() netip.Addr {
 		}
 		ip, ok := netip.AddrFromSlice(network.IP)
 		ip = ip.Unmap()
-		if !ok || !ip.IsGlobalUnicast() {
+		if !ok || !ip.IsGlobalUnicast() || mayBeFloating(network, addrs) {
 			continue
 		}
 		if ip.IsPrivate() {
@@ -102,6 +102,16 @@ func bestLocalAddr() netip.Addr {
 		}
 	}
 	return best
+}
+
+// mayBeFloating reports whether an address has the form of a floating IP address: a host prefix
+// inside the subnet of another local address.
+func mayBeFloating(address *net.IPNet, all []net.Addr) bool {
+	isHost := func(n *net.IPNet) bool { ones, bits := n.Mask.Size(); return ones == bits }
+	return isHost(address) && slices.ContainsFunc(all, func(a net.Addr) bool {
+		subnet, ok := a.(*net.IPNet)
+		return ok && !isHost(subnet) && subnet.Contains(address.IP)
+	})
 }
 
 // shouldAdoptGuess reports whether a guessed address should replace the currently advertised

@@ -34,6 +34,9 @@ type clientConn struct {
 	idle      atomic.Bool   // no request has started, so the connection can be closed
 	in, out   atomic.Uint64 // bytes already added to the metrics
 
+	local       netip.Addr   // the socket's local address; other goroutines use arrivedOn
+	established atomic.Int64 // when local was set, in nanoseconds since Proxy.born; 0 until then
+
 	acceptedInDrain bool                   // accepted during a graceful shutdown
 	overLimit       bool                   // over the connection limit; it is refused and closed
 	h2              atomic.Pointer[h2Conn] // nil for HTTP/1
@@ -191,7 +194,7 @@ func (c *clientConn) serveRequest() bool {
 	if limit := x.tuning.Limits.RequestsPerConnection; limit > 0 && c.requests >= limit {
 		x.closing = true
 	}
-	if p.draining.Load() {
+	if p.keepAliveDisabled(c.local) {
 		x.closing = true
 	}
 	p.handleRequest(x)
@@ -346,9 +349,12 @@ func (l *listener) logProxyHeaderError(from netip.Addr, err error) {
 // setPeer fills in c.peer from the PROXY header h, or from the socket if h names no client.
 func (c *clientConn) setPeer(h wire.ProxyHeader, t *Tuning) {
 	tcp, named := c.conn.Socket(), h.Client.IsValid()
+	local := tcp.LocalAddr().(*net.TCPAddr).AddrPort()
 	if !named {
-		h.Client, h.Server = tcp.RemoteAddr().(*net.TCPAddr).AddrPort(), tcp.LocalAddr().(*net.TCPAddr).AddrPort()
+		h.Client, h.Server = tcp.RemoteAddr().(*net.TCPAddr).AddrPort(), local
 	}
+	c.local = local.Addr().Unmap()
+	c.established.Store(max(1, int64(time.Since(c.l.p.born))))
 	a := h.Client.Addr().Unmap().WithZone("")
 	c.peer = forwarded.Peer{
 		Addr:    a,

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"errors"
+	"net/netip"
 	"strings"
 	"time"
 
@@ -54,24 +55,29 @@ func (x *exchange) endStream() {
 // eventStreamMustClose.
 func (p *Proxy) closeStreams(cutoff time.Duration) {
 	p.streamCutoff.Store(int64(cutoff))
+	p.closeDueTunnels()
+}
+
+func (p *Proxy) closeDueTunnels() {
 	p.tunnels.mu.Lock()
 	defer p.tunnels.mu.Unlock()
 	for t := range p.tunnels.open {
-		if p.streamMustClose(t.started) {
+		if p.streamMustClose(t.started, t.local) {
 			t.goAway()
 		}
 	}
 }
 
-func (p *Proxy) streamMustClose(started time.Time) bool {
-	return int64(started.Sub(p.born)) < p.streamCutoff.Load()
+func (p *Proxy) streamMustClose(started time.Time, local netip.Addr) bool {
+	drain, _ := p.addressDrains.get(local)
+	return int64(started.Sub(p.born)) < p.streamCutoff.Load() || started.Before(drain.streamsBefore)
 }
 
 // eventStreamMustClose reports whether the response is an event stream that a shutdown has to close. That
 // applies only to GET: an EventSource discards an incomplete event and reconnects, whereas a stream in
 // response to a POST is a finite result that the client cannot resume.
 func (x *exchange) eventStreamMustClose() bool {
-	return x.streaming && x.method == "GET" && x.p.streamMustClose(x.start)
+	return x.streaming && x.method == "GET" && x.p.streamMustClose(x.start, x.peer.Local.Addr())
 }
 
 // goAway starts closing the tunnel. Any goroutine can call it.

@@ -60,6 +60,7 @@ type Proxy struct {
 
 	running         atomic.Bool // Run is in progress
 	draining        atomic.Bool
+	addressDrains   addressDrains
 	closing         atomic.Bool   // Drain has told the listeners to empty their queues and close
 	acceptedInDrain atomic.Int64  // open client connections that were accepted while draining
 	streamCutoff    atomic.Int64  // streams that started before this time must close; nanoseconds since p.born

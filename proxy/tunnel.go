@@ -3,6 +3,7 @@ package proxy
 import (
 	"errors"
 	"io"
+	"net/netip"
 	"os"
 	"strings"
 	"sync"
@@ -65,7 +66,7 @@ func (p *Proxy) runTunnel(x *exchange, w *roundTrip) {
 		}
 	}
 	t := &tunnel{p: p, client: client, worker: c.Conn, idle: p.cfg.Upstream.Upgrade.IdleTimeout, hostTimeout: w.u.hostTimeout}
-	t.started = x.start
+	t.started, t.local = x.start, x.peer.Local.Addr()
 	if strings.EqualFold(x.upgrade, "websocket") {
 		t.frames = new(frameScanner)
 		t.frames.scan(x.upstreamBuf[head:x.upstreamBufLen], false)
@@ -80,7 +81,7 @@ func (p *Proxy) runTunnel(x *exchange, w *roundTrip) {
 	if p.isAborting() {
 		return
 	}
-	if p.streamMustClose(t.started) {
+	if p.streamMustClose(t.started, t.local) {
 		t.goAway()
 	}
 	var wg sync.WaitGroup
@@ -108,6 +109,7 @@ type tunnel struct {
 	client  tunnelEnd
 	worker  *wire.Conn
 	started time.Time     // the start of the request
+	local   netip.Addr    // the address to which the client connected
 	frames  *frameScanner // tracks the worker's WebSocket frames; nil for other protocols
 	// deadline is when abortDead aborts a tunnel that is closing, in nanoseconds since Proxy.born.
 	// It is 0 until goAway is called.

@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -52,6 +53,9 @@ type Config struct {
 	Report func() Report // returns the traffic and worker fields of this replica's report; optional
 
 	Traffic func() any // returns the last hour's traffic, served to peers as JSON; optional
+
+	// Floating receives a peer's floating IP status and returns this replica's. It is optional.
+	Floating func(peerID string, status json.RawMessage) (any, error)
 
 	// OnApply is called for each entry that advances the routing state. OnReset is called when the
 	// routing state is replaced as a whole. The calls are serialized, follow log order, and

@@ -2,6 +2,8 @@ replica:
   name: ""                        # host name; unique in the cluster
   data_dir: /var/lib/quorate      # ./quorate-data when serve runs without a file
   drain_timeout: 60s              # at SIGTERM: how long requests may take to end
+  floating_ip_interface: auto
+  floating_ip_drain_timeout: 10s
   ready_delay: auto               # at SIGTERM: not ready, still accepting; auto = 5s with traffic.ready_path, else 0s
 
 cluster:                          # its ports open only with secret_file or tls
@@ -70,6 +72,7 @@ shared:                           # the same on all replicas: held in the log. R
   rules: []                       # first match wins: {hosts: [], path_prefix: /x, action: route|reject|redirect, balancer: "", status: 404, to: ""}
   workers: []
   applications: []
+  floating_ips: []
 
 admin:                            # status, metrics, API, console
   address: 127.0.0.1:7302

@@ -36,11 +36,10 @@ func Bind(address, key string, control func(network, address string, c syscall.R
 	c := net.ListenConfig{Control: control}
 	if strings.HasPrefix(key, "traffic.") {
 		// Disable TCP keep-alive, which saves four system calls per connection; the proxy's own
-		// timeouts close idle connections. Disable multipath TCP, because splice(2) and TCP_INFO do
-		// not work with it.
+		// timeouts close idle connections.
 		c.KeepAlive = -1
-		c.SetMultipathTCP(false)
 	}
+	c.SetMultipathTCP(false) // splice(2), TCP_INFO and socket filters do not work with it
 	if strings.HasPrefix(address, ":") {
 		address = "0.0.0.0" + address
 		if l, err := c.Listen(context.Background(), "tcp", address[len("0.0.0.0"):]); err == nil {

@@ -31,6 +31,7 @@ func settingsOf(h config.Shared, voters int) *fsm.Settings {
 		RemoveDelay:       h.RemoveDelay.Milliseconds(),
 		Deterministic:     h.Failover == "deterministic",
 		MaxAttempts:       autoToPtr(h.MaxAttempts),
+		FloatingIPs:       append([]string(nil), h.FloatingIPs...),
 		Affinity: fsm.Affinity{
 			Mode:      h.Affinity.Mode,
 			Delimiter: h.Affinity.Delimiter,
@@ -73,6 +74,7 @@ func sharedOf(s *fsm.Settings) config.Shared {
 		RemoveDelay:           time.Duration(s.RemoveDelay) * time.Millisecond,
 		Failover:              "load_balanced",
 		MaxAttempts:           ptrToAuto(s.MaxAttempts),
+		FloatingIPs:           s.FloatingIPs,
 		Affinity: config.Affinity{
 			Mode:          s.Affinity.Mode,
 			Delimiter:     s.Affinity.Delimiter,

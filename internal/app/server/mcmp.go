@@ -66,6 +66,7 @@ func (s *Server) openMCMP() error {
 			return err
 		}
 		mc.Listeners = append(mc.Listeners, ml)
+		s.floating.mcmp = append(s.floating.mcmp, ml.Listener)
 		s.addresses.MCMP = append(s.addresses.MCMP, ml.Addr().String())
 	}
 	s.mcmp, err = mcmp.New(mc)

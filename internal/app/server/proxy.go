@@ -112,6 +112,7 @@ func (s *Server) openTraffic() error {
 			return err
 		}
 		pc.Listeners = append(pc.Listeners, pl)
+		s.floating.traffic = append(s.floating.traffic, pl.Listener)
 		s.addresses.Traffic = append(s.addresses.Traffic, pl.Listener.Addr().String())
 	}
 	if err := sockets.Unused(); err != nil {

@@ -78,6 +78,7 @@ type Server struct {
 
 	metricsListener *admin.Server // nil unless metrics.address is set
 
+	floating     floatingIPs
 	certificates *certificates
 	supervisor   *hostenv.Supervisor // nil without a service manager
 
@@ -142,6 +143,7 @@ func (s *Server) Run(ctx context.Context) error {
 	running.run("removal", s.stopOnRemoval(stop))
 	running.run("traffic", s.proxy.Run)
 	running.run("mcmp", s.mcmp.Run)
+	running.run("floating IPs", s.floating.Run)
 	running.run("admin", s.admin.Run)
 	if s.metricsListener != nil {
 		running.run("metrics", s.metricsListener.Run)
@@ -213,7 +215,7 @@ func (s *Server) openOrAbort(ctx context.Context) error {
 // open binds all addresses and opens all files, but does not serve yet. The proxy has a routing
 // table before its listeners accept connections.
 func (s *Server) open() error {
-	for _, open := range []func() error{s.openReplica, s.openAccessLog, s.openTraffic, s.openMCMP, s.openAdvertise, s.openAdmin, s.openMetricsListener} {
+	for _, open := range []func() error{s.openReplica, s.openAccessLog, s.openTraffic, s.openMCMP, s.openFloatingIPs, s.openAdvertise, s.openAdmin, s.openMetricsListener} {
 		if err := open(); err != nil {
 			return err
 		}
@@ -280,7 +282,9 @@ func (s *Server) shutDownGracefully(running *taskGroup, reason error, readyDelay
 		running.stop("advertise")
 	}
 	// Front-end load balancers need time to notice that the replica is not ready.
-	syncutil.Sleep(ctx, readyDelay)
+	noticed := time.Now().Add(readyDelay)
+	s.floating.HandOver(ctx)
+	syncutil.Sleep(ctx, time.Until(noticed))
 	handOver, done := context.WithTimeout(ctx, 5*time.Second)
 	if err := s.replica.HandOver(handOver); err != nil {
 		s.log.Warn("leadership transfer failed", "error", err)
@@ -299,7 +303,7 @@ func (s *Server) shutDownGracefully(running *taskGroup, reason error, readyDelay
 
 // shutdownTimeout returns the maximum duration of a graceful shutdown.
 func (s *Server) shutdownTimeout(readyDelay time.Duration) time.Duration {
-	return readyDelay + s.cfg.Replica.DrainTimeout + 10*time.Second
+	return max(readyDelay, s.floating.HandOverTimeout()) + s.cfg.Replica.DrainTimeout + 10*time.Second
 }
 
 // exitOnNextSignal makes the next SIGINT or SIGTERM terminate the process immediately. The returned

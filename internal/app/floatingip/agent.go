@@ -1,0 +1,266 @@
+package floatingip
+
+import (
+	"context"
+	"errors"
+	"hash/fnv"
+	"log/slog"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/syncutil"
+)
+
+const (
+	tick         = 50 * time.Millisecond  // the interval between decisions
+	scanInterval = 250 * time.Millisecond // how often the links are checked and the lifetimes renewed
+	idleInterval = 250 * time.Millisecond // how often the settings are checked while they list no address
+	// quorumGrace is how long a replica without a leader still counts as part of the quorum, so that
+	// an election moves nothing.
+	quorumGrace = 1500 * time.Millisecond
+)
+
+// Config connects an Agent to its replica.
+type Config struct {
+	Name         string
+	Interface    string         // "" selects the interface by the subnet of each address
+	DrainTimeout time.Duration  // how long a planned move waits for existing connections
+	Traffic      []net.Listener // an address is usable only if one of these accepts connections on it
+	MCMP         []net.Listener
+	Log          *slog.Logger
+
+	// Cluster returns the replica's current knowledge. It can block without delaying decisions.
+	Cluster func() Cluster
+	// Exchange sends this replica's status to a peer, and returns the peer's status.
+	Exchange func(ctx context.Context, peerID string, own Status) (Status, error)
+	Propose  func(context.Context, fsm.Command) error
+	// Drain is called repeatedly during a planned move. It disables keep-alive on the address, and
+	// closes idle connections and the streams that started before the given time.
+	Drain func(ip netip.Addr, streamsBefore time.Time)
+	// EndDrain undoes Drain. If reset is true, the address is about to be removed, and the remaining
+	// connections must be reset.
+	EndDrain func(ip netip.Addr, reset bool)
+}
+
+// Cluster is what an Agent needs to know about its replica and the replicated state.
+type Cluster struct {
+	Records   []fsm.FloatingIP
+	PeerIDs   []string // the other members
+	Ready     bool
+	HasLeader bool
+}
+
+// An Agent holds, hands over and takes over floating IP addresses on behalf of one replica.
+type Agent struct {
+	cfg      Config
+	net      network
+	id       uint32
+	cluster  atomic.Pointer[Cluster]
+	status   atomic.Pointer[Status]
+	peers    peerTable
+	stopping atomic.Bool
+	wake     chan struct{}    // requests a decision before the next tick
+	commands chan fsm.Command // holders to record
+	tasks    sync.WaitGroup
+
+	// Only the goroutine of Run uses the remaining fields.
+	addresses  []*address
+	scanned    time.Time
+	lastLeader time.Time
+	blocked    []netip.Addr // the argument of the last blockConnections call
+}
+
+// New returns an Agent. It touches the network only after the settings list an address.
+func New(cfg Config) *Agent {
+	return newAgent(cfg, newNetwork(slices.Concat(cfg.Traffic, cfg.MCMP)))
+}
+
+func newAgent(cfg Config, n network) *Agent {
+	h := fnv.New32a()
+	h.Write([]byte(cfg.Name))
+	a := &Agent{cfg: cfg, net: n, id: h.Sum32() & 0xffffff, wake: make(chan struct{}, 1), commands: make(chan fsm.Command, fsm.MaxFloatingIPs)}
+	a.cluster.Store(&Cluster{})
+	a.status.Store(&Status{Name: cfg.Name, Run: time.Now().UnixNano()})
+	return a
+}
+
+// Run manages the addresses until ctx is canceled, and then removes those that it still holds.
+func (a *Agent) Run(ctx context.Context) error {
+	defer a.net.close()
+	defer a.tasks.Wait()
+	_ = a.net.blockConnections(nil) // a socket that systemd keeps can still have the filter of a crashed process
+	a.tasks.Go(func() { a.pollCluster(ctx) })
+	a.tasks.Go(func() { a.recordHolders(ctx) })
+	for {
+		a.step(ctx, time.Now())
+		var next <-chan time.Time
+		if len(a.addresses) > 0 {
+			next = time.After(tick)
+		}
+		select {
+		case <-next:
+		case <-a.wake:
+		case <-ctx.Done():
+			for _, ip := range a.addresses {
+				a.release(ip, decision{reason: "this replica has stopped"}, time.Now())
+			}
+			a.updateBlocked()
+			return nil
+		}
+	}
+}
+
+func (a *Agent) wakeUp() {
+	select {
+	case a.wake <- struct{}{}:
+	default:
+	}
+}
+
+// pollCluster keeps a.cluster up to date. It has its own goroutine because a stalled disk can block
+// Config.Cluster.
+func (a *Agent) pollCluster(ctx context.Context) {
+	for {
+		c := a.cfg.Cluster()
+		if old := a.cluster.Swap(&c); !slices.Equal(old.Records, c.Records) {
+			a.wakeUp()
+		}
+		interval := tick
+		if len(c.Records) == 0 {
+			interval = idleInterval
+		}
+		if syncutil.Sleep(ctx, interval) != nil {
+			return
+		}
+	}
+}
+
+// recordHolders proposes the commands that the decisions queue. A failed command is queued again by
+// a later decision.
+func (a *Agent) recordHolders(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case c := <-a.commands:
+			if err := a.cfg.Propose(ctx, c); err != nil {
+				a.cfg.Log.Debug("floating IP holder not recorded", "error", err)
+			}
+		}
+	}
+}
+
+// step observes, decides and acts once.
+func (a *Agent) step(ctx context.Context, now time.Time) {
+	cluster, stopping := a.cluster.Load(), a.stopping.Load()
+	if cluster.HasLeader {
+		a.lastLeader = now
+	}
+	a.adoptRecords(cluster.Records, now)
+	if len(a.addresses) > 0 && now.Sub(a.scanned) >= scanInterval && a.scan(now) {
+		a.scanned = now
+		for _, ip := range a.addresses {
+			a.renew(ip, now)
+		}
+	}
+	for _, p := range a.net.receive() {
+		if i := slices.IndexFunc(a.addresses, func(ip *address) bool { return ip.addr == p.ip }); i >= 0 {
+			a.addresses[i].observe(p, now)
+		}
+	}
+	peers := a.peers.list()
+	views := make([]view, len(a.addresses))
+	for i, ip := range a.addresses {
+		views[i] = a.viewOf(ip, cluster, peers, now)
+	}
+	for i, d := range decideAll(views) {
+		a.act(ctx, a.addresses[i], d, now)
+	}
+	a.updateBlocked()
+	changed := a.publish(stopping)
+	if len(a.addresses) > 0 {
+		a.exchangeWithPeers(ctx, cluster.PeerIDs, changed, now)
+	}
+}
+
+// adoptRecords makes a.addresses match the replicated list.
+func (a *Agent) adoptRecords(records []fsm.FloatingIP, now time.Time) {
+	var current []*address
+	for _, record := range records {
+		addr, err := netip.ParseAddr(record.Address)
+		if err != nil || !addr.IsGlobalUnicast() {
+			continue
+		}
+		ip := &address{addr: addr}
+		if i := slices.IndexFunc(a.addresses, func(ip *address) bool { return ip.addr == addr }); i >= 0 {
+			ip = a.addresses[i]
+		} else {
+			a.scanned = time.Time{}
+		}
+		ip.record = record
+		current = append(current, ip)
+	}
+	for _, ip := range a.addresses {
+		if !slices.Contains(current, ip) {
+			a.release(ip, decision{reason: "the address was removed from shared.floating_ips"}, now)
+		}
+	}
+	if len(current) == 0 {
+		a.net.close()
+	}
+	a.addresses = current
+}
+
+// scan finds the link of each address, and determines whether this host can hold the address. It
+// returns false if it must be repeated.
+func (a *Agent) scan(now time.Time) bool {
+	links, listErr := a.net.links()
+	if errors.Is(listErr, errLinksChanging) {
+		return false
+	}
+	for _, ip := range a.addresses {
+		l, err := findLink(links, ip.addr, a.cfg.Interface)
+		switch {
+		case listErr != nil:
+			err = listErr
+		case err != nil:
+		case !acceptsOn(listenAddresses(a.cfg.Traffic), ip.addr):
+			err = errors.New("no listener in traffic.listeners accepts connections on the address")
+		case now.Sub(ip.addFailed) < retryAddAfter:
+			err = ip.problem
+		default:
+			err = a.net.open(l, ip.addr)
+		}
+		// Remove what a crashed process left behind, or what is on a link that is no longer the right one.
+		for _, other := range links {
+			if slices.Contains(other.floating, ip.addr) && (!ip.scanned || ip.holds && other.index != l.index) {
+				_ = a.net.remove(other, ip.addr) // otherwise the address expires
+			}
+		}
+		ip.link, ip.scanned = l, true
+		a.setProblem(ip, err)
+	}
+	return true
+}
+
+func (a *Agent) setProblem(ip *address, err error) {
+	switch {
+	case err != nil && errorText(err) != errorText(ip.problem):
+		a.cfg.Log.Warn("floating IP unusable", "address", ip.addr, "error", err)
+	case err == nil && ip.problem != nil:
+		a.cfg.Log.Info("floating IP usable again", "address", ip.addr, "interface", ip.link.name)
+	}
+	ip.problem = err
+}
+
+func errorText(err error) string {
+	if err == nil {
+		return ""
+	}
+	return err.Error()
+}

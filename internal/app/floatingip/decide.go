@@ -1,0 +1,216 @@
+// Package floatingip keeps each address of shared.floating_ips on one replica of a layer-2 network.
+//
+// Every replica runs an Agent. The agents exchange their status over the cluster port, and probe
+// and announce addresses with ARP and NDP. The Raft log records the holder, but neither holding nor
+// taking over an address waits for it. The rules are in the pure function decide; the reasons for
+// them are in the decision record on floating IP addresses.
+package floatingip
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+const (
+	// notReadyGrace is how long a holder can be not ready before it hands its addresses over. A
+	// process pause makes a replica briefly not ready, which must move nothing.
+	notReadyGrace = 3 * time.Second
+	// minorityGrace is how long a holder can lack a quorum that another candidate has. Replicas
+	// learn the result of an election at slightly different times.
+	minorityGrace = 1500 * time.Millisecond
+	// rankDelay is how long a candidate waits for each better candidate to take a vacant address.
+	rankDelay = 700 * time.Millisecond
+)
+
+// A Claim ranks the holders of one address. Each holder announces its claim, so both sides of a
+// conflict compare the same values and exactly one of them wins.
+type Claim struct {
+	Quorum bool   `json:"quorum"`
+	Epoch  uint16 `json:"epoch"` // the generation with which the log records, or will record, this holder
+	ID     uint32 `json:"id"`    // a 24-bit hash of the replica's name
+}
+
+func (c Claim) beats(other Claim) bool {
+	if c.Quorum != other.Quorum {
+		return c.Quorum
+	}
+	if age := int16(c.Epoch - other.Epoch); age != 0 && age != -age { // epochs wrap around
+		return age > 0
+	}
+	return c.ID < other.ID
+}
+
+// A candidate is one replica's position on one address.
+type candidate struct {
+	name     string
+	claim    Claim
+	eligible bool // it can take the address
+	holds    bool
+	silent   bool   // its status is overdue, although it is not yet considered down
+	handedTo string // the successor for which it has just released the address
+}
+
+// A probeResult is what the network says about an address.
+type probeResult int
+
+const (
+	probePending    probeResult = iota
+	probeUnanswered             // no host has the address
+	probeAnswered               // a host has the address, but no agent announces it
+	probeClaimed                // an agent announces the address
+)
+
+// A view is everything that one replica knows about one address.
+type view struct {
+	self   candidate
+	peers  []candidate // the replicas that are in contact with this one
+	record fsm.FloatingIP
+	rival  *Claim // the claim that another holder has announced
+
+	// These fields apply to a holder.
+	broken      bool // the link is down, or the address cannot be configured
+	stopping    bool
+	notReadyFor time.Duration
+	minorityFor time.Duration // how long it has lacked a quorum that an eligible peer has
+
+	// These fields apply to other replicas.
+	probe       probeResult
+	holderGone  bool          // the holder's process has exited; its host responds until the address expires
+	starting    bool          // other replicas may still be starting, and should get their share
+	deferredFor time.Duration // how long the decision has been actionDefer
+}
+
+type action int
+
+const (
+	actionNone     action = iota
+	actionProbe           // find out whether another host has the address
+	actionDefer           // continue to probe while a better candidate takes the address
+	actionTake            // configure and announce the address
+	actionRecord          // keep the address, and record that in the log
+	actionHandOver        // drain the address, and then release it
+	actionRelease         // release the address immediately
+)
+
+type decision struct {
+	action    action
+	successor string // the replica that is expected to hold the address next
+	reason    string
+}
+
+// decideAll decides about all addresses. Addresses that need a new holder at the same time are
+// spread over the candidates.
+func decideAll(views []view) []decision {
+	load := map[string]int{}
+	for _, v := range views {
+		for _, c := range v.all() {
+			if c.holds {
+				load[c.name]++
+			}
+		}
+	}
+	decisions := make([]decision, len(views))
+	for i, v := range views {
+		decisions[i] = decide(v, load)
+		load[decisions[i].successor]++
+	}
+	return decisions
+}
+
+// decide returns what a replica does about one address. The load is the number of addresses that
+// each replica holds.
+func decide(v view, load map[string]int) decision {
+	if v.self.holds {
+		return decideAsHolder(v, load)
+	}
+	if !v.self.eligible || slices.ContainsFunc(v.peers, func(c candidate) bool { return c.holds && !c.silent }) {
+		return decision{}
+	}
+	for _, c := range v.peers {
+		if c.handedTo == v.self.name && !c.silent {
+			return decision{actionTake, v.self.name, "handed over by " + c.name}
+		}
+	}
+	ranking := v.rank(v.all(), load)
+	d := decision{action: actionProbe, successor: ranking[0]}
+	switch {
+	case v.starting:
+		return d
+	case v.probe == probeUnanswered:
+		d.reason = "no host responds for the address"
+	case v.probe == probeAnswered && v.holderGone:
+		d.reason = "the holder has exited"
+	case v.probe == probeClaimed && v.self.claim.Quorum && v.rival != nil && !v.rival.Quorum &&
+		!slices.ContainsFunc(v.peers, func(c candidate) bool { return c.holds }):
+		d.reason = "the holder is cut off from the cluster"
+	default:
+		return d
+	}
+	d.action = actionDefer
+	if v.deferredFor >= time.Duration(slices.Index(ranking, v.self.name))*rankDelay {
+		d.action, d.successor = actionTake, v.self.name
+	}
+	return d
+}
+
+func decideAsHolder(v view, load map[string]int) decision {
+	outranks := func(c candidate) bool { return c.holds && !c.silent && c.claim.beats(v.self.claim) }
+	if v.rival != nil && v.rival.beats(v.self.claim) || slices.ContainsFunc(v.peers, outranks) {
+		return decision{action: actionRelease, reason: "another replica holds the address and takes precedence"}
+	}
+	var next string
+	if ranking := v.rank(v.peers, load); len(ranking) > 0 {
+		next = ranking[0]
+	}
+	recorded := v.record.Holder == v.self.name
+	switch {
+	case v.broken:
+		return decision{actionRelease, next, "the address is unusable on this host"}
+	case next == "": // an impaired holder is better than none
+	case v.stopping:
+		return decision{actionHandOver, next, "this replica is stopping"}
+	case v.notReadyFor >= notReadyGrace:
+		return decision{actionHandOver, next, "this replica is not ready"}
+	case v.minorityFor >= minorityGrace:
+		return decision{actionHandOver, next, "this replica has no quorum"}
+	case next == v.record.Holder && int16(uint16(v.record.Generation)-v.self.claim.Epoch) >= 0:
+		// The record is newer than this replica's tenure, so it does not name a previous holder.
+		return decision{actionHandOver, next, "the address was assigned to " + next}
+	}
+	if !recorded && v.self.claim.Quorum {
+		return decision{action: actionRecord}
+	}
+	return decision{}
+}
+
+func (v view) all() []candidate { return append(slices.Clip(v.peers), v.self) }
+
+// rank returns the names of the candidates that can take the address, best first.
+func (v view) rank(candidates []candidate, load map[string]int) []string {
+	candidates = slices.DeleteFunc(slices.Clone(candidates), func(c candidate) bool { return !c.eligible || c.holds })
+	slices.SortFunc(candidates, func(a, b candidate) int {
+		return cmp.Or(
+			trueFirst(a.claim.Quorum, b.claim.Quorum),
+			trueFirst(a.name == v.record.Holder, b.name == v.record.Holder),
+			cmp.Compare(load[a.name], load[b.name]),
+			cmp.Compare(a.name, b.name))
+	})
+	names := make([]string, len(candidates))
+	for i, c := range candidates {
+		names[i] = c.name
+	}
+	return names
+}
+
+func trueFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return -1
+	}
+	return 1
+}

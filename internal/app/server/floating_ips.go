@@ -1,0 +1,61 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"net"
+	"net/netip"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/floatingip"
+)
+
+// floatingIPs connects the floating IP agent to the listeners that it drains.
+type floatingIPs struct {
+	*floatingip.Agent
+	traffic, mcmp []net.Listener
+}
+
+// openFloatingIPs creates the agent. The traffic and MCMP listeners must be open.
+func (s *Server) openFloatingIPs() error {
+	s.floating.Agent = floatingip.New(floatingip.Config{
+		Name:         s.cfg.Replica.Name,
+		Interface:    s.cfg.Replica.FloatingIPInterface.Or(""),
+		DrainTimeout: s.cfg.Replica.FloatingIPDrainTimeout,
+		Traffic:      s.floating.traffic,
+		MCMP:         s.floating.mcmp,
+		Log:          s.log,
+		Cluster: func() floatingip.Cluster {
+			records := s.replica.State().State.FloatingIPs()
+			if len(records) == 0 {
+				return floatingip.Cluster{}
+			}
+			return floatingip.Cluster{Records: records, PeerIDs: s.replica.OtherMembers(), Ready: len(s.notReady()) == 0, HasLeader: s.replica.HasLeader()}
+		},
+		Exchange: func(ctx context.Context, id string, own floatingip.Status) (theirs floatingip.Status, err error) {
+			err = s.replica.ExchangeFloating(ctx, id, own, &theirs)
+			return theirs, err
+		},
+		Propose: func(ctx context.Context, c fsm.Command) error {
+			c.Origin, c.Replica, c.Source = fsm.FromSystem, s.cfg.Replica.Name, "system"
+			_, _, err := s.replica.Propose(ctx, c)
+			return err
+		},
+		Drain: func(ip netip.Addr, streamsBefore time.Time) {
+			s.proxy.DrainAddress(ip, streamsBefore)
+			s.mcmp.CloseIdle(ip)
+		},
+		EndDrain: s.proxy.EndAddressDrain,
+	})
+	return nil
+}
+
+// receiveFloatingStatus serves the status exchange that a peer's agent starts.
+func (s *Server) receiveFloatingStatus(peerID string, body json.RawMessage) (any, error) {
+	var status floatingip.Status
+	if err := json.Unmarshal(body, &status); err != nil {
+		return nil, err
+	}
+	return s.floating.Receive(peerID, status), nil
+}
