@@ -129,8 +129,10 @@ func (s *State) applyCommand(c *Command, r *Result) {
 	switch c.Op {
 	case OpConfig:
 		t.applyConfig()
+		t.endServedOutages(t.liveNode())
 	case OpEnable, OpDisable, OpStop, OpRemove:
 		t.applyApp()
+		t.endServedOutages(t.liveNode())
 	case OpStatus:
 		t.applyStatus()
 	case OpDrain, OpHold:
@@ -141,6 +143,10 @@ func (s *State) applyCommand(c *Command, r *Result) {
 		t.applyWeight()
 	case OpDrop, OpExpire:
 		t.applyRemoval()
+	case OpForget:
+		t.applyForget()
+	case OpOutage:
+		t.applyOutage()
 	case OpForm:
 		t.applyForm()
 	case OpSettings:

@@ -155,6 +155,7 @@ func (t applier) undeploy(old *Node) {
 	}
 	t.saveNode(n)
 	t.addAppEvents(gone)
+	t.endUndeployedOutages(n, gone)
 }
 
 // deploy adds the command's virtual host, aliases and contexts to n, which must be a copy, unless n

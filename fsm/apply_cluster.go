@@ -33,7 +33,7 @@ func (t applier) applySettings() {
 	if d := t.Settings().Differences(t.c.Settings); len(d) > 0 {
 		detail := strings.Join(d, ", ")
 		if t.Schema() >= 3 {
-			detail += describeRuleChanges(t.Settings().Rules, t.c.Settings.Rules)
+			detail += describeListChanges("rules", ruleFields, t.Settings().Rules, t.c.Settings.Rules)
 		}
 		t.adoptSettings(t.c.Settings)
 		t.addEvent(Event{Detail: detail})
@@ -53,6 +53,9 @@ func (t applier) adoptSettings(s *Settings) {
 	t.trimTombstones(t.r)
 	t.trimRemoved(t.r)
 	t.trimIntents()
+	for _, n := range t.Nodes() {
+		t.endServedOutages(n) // use_alias determines which workers can substitute for a lost one
+	}
 	t.trimFloatingHolders()
 }
 

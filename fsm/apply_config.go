@@ -150,7 +150,7 @@ func (c *NodeConfig) Named() bool {
 func (t applier) evictNode(r JVMRoute) {
 	n := t.Node(r)
 	t.addEvent(Event{Op: "EVICT", Route: r, Detail: n.Config.URL() + " is " + string(t.c.Route) + " now"})
-	t.markRemoved(n, false)
+	t.removeFailed(n, "was replaced by another worker")
 }
 
 // updateBalancer creates or updates the balancer of cfg and reports whether anything changed. The

@@ -1,5 +1,7 @@
 package fsm
 
+import "slices"
+
 // applyRemoval applies a removal that the worker did not request: OpDrop from an operator, or
 // OpExpire after the replicas have agreed that none of them can reach the worker.
 func (t applier) applyRemoval() {
@@ -18,7 +20,14 @@ func (t applier) applyRemoval() {
 		detail = quoteReason(t.c.Reason)
 	}
 	t.addEvent(Event{Route: n.Route, Detail: detail})
-	t.markRemoved(n, false)
+	switch {
+	case t.c.Op == OpExpire:
+		t.removeFailed(n, "expired")
+	case !n.Config.Fixed && slices.Contains(t.c.Gone, n.Route):
+		t.removeFailed(n, "was removed while unreachable")
+	default: // a running worker registers again, and removing a static worker undeploys its applications
+		t.markRemoved(n, false)
+	}
 }
 
 // markRemoved marks a node as removed. If linger is true and the worker registers again soon, its

@@ -45,6 +45,8 @@ const (
 	OpBar                    // bans a removed replica from being added automatically: ReplicaID
 	OpAssign                 // records the holder of a floating IP address; see FloatingIP.AssignCommand
 	OpWeight                 // an operator overrides the weight of a worker: Load as the percentage, By, Reason; requires schema version 4
+	OpForget                 // an operator ends an Outage: Context, optional Alias, By, Reason; requires schema version 4
+	OpOutage                 // a restore recreates an Outage: Context, Aliases, Route, Config.Balancer, Load (the Status), Reason (the Cause)
 )
 
 // A Command is a worker's message, an operator's request or an action of the cluster, in canonical
@@ -62,7 +64,7 @@ type Command struct {
 	Aliases  []string    // aliases from the message, with their original spelling and order
 	Contexts []Path      // context paths from the message, with their original spelling and order
 	Load     int         // load factor from STATUS: -1 out of service, 0 standby, 1 busy … 100 idle
-	Gone     []JVMRoute  // for CONFIG: unresponsive or unreachable workers whose route or address can be taken over
+	Gone     []JVMRoute  // unresponsive or unreachable workers: CONFIG can take over their route or address, and OpDrop records their outages
 
 	By      string // name of the operator
 	Reason  string

@@ -47,5 +47,6 @@
 //	settings.go, rules.go    the field tables of the shared settings and rules
 //	limits.go                command validation
 //	over_limit.go            aliases and contexts that exceed a limit
+//	outages.go               applications that lost their last worker
 //	snapshot.go, *codec.go   the encoding of snapshots, entries and records
 package fsm

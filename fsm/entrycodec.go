@@ -130,6 +130,8 @@ func (e *Entry) unsupportedField() string {
 // It returns "" if there is none.
 func (c *Command) unsupportedField(version uint16) string {
 	switch {
+	case (c.Op == OpForget || c.Op == OpOutage) && version < 4:
+		return "outages are not recorded until every replica has been upgraded to this version of quorate"
 	case c.Page != "" && version < 3:
 		return "the page of an application is new: upgrade all replicas first"
 	case c.Op == OpAssign && version < 4:

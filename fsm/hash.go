@@ -52,6 +52,7 @@ const (
 	kindBarred    = 'x'
 	kindApps      = 'a'
 	kindOutcome   = 'd'
+	kindOutage    = 'o'
 	kindFloating  = 'f'
 )
 
@@ -131,6 +132,9 @@ func (s *State) eachRecord(visit func(kind byte, key string, value func(*writer)
 	}
 	if list := s.floatingHolders(); len(list) > 0 {
 		visit(kindFloating, "", writeFloatingHolders(list))
+	}
+	for _, o := range s.outages {
+		visit(kindOutage, "", o.write)
 	}
 	for o := range s.dedupe.all() {
 		visit(kindOutcome, string(o.ID[:]), o.write)

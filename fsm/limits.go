@@ -42,7 +42,7 @@ const (
 func (s *State) validateCommand(c *Command) string {
 	limit := s.lengthLimits()
 	switch {
-	case c.Op < OpConfig || c.Op > OpWeight || c.Op == OpAssign && s.Schema() < 4:
+	case c.Op < OpConfig || c.Op > OpOutage || c.Op > OpBar && c.Op != OpWeight && s.Schema() < 4:
 		return "Unknown operation"
 	case commandSize(c) > limit.command:
 		return "The command is too large"
@@ -79,6 +79,8 @@ func (s *State) validateCommand(c *Command) string {
 			return ""
 		}
 		return c.Settings.check(s.Schema())
+	case OpForget, OpOutage:
+		return s.checkOutageCommand(c)
 	case OpTick:
 		return ""
 	}

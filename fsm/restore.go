@@ -26,6 +26,7 @@ func (s *State) TowardBeside(backup *State, lives func(JVMRoute) bool) []Command
 	r.registerWorkers()
 	r.restoreHolds(true)
 	r.restoreAppHolds()
+	r.restoreOutages()
 	return r.out
 }
 

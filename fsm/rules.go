@@ -215,16 +215,16 @@ func (s *Settings) unsupportedField(version uint16) string {
 	return ""
 }
 
-// describeRuleChanges summarises the difference between a and b, for example as " (rules[2]:
-// status, to)". Removed rules are identified by their index in a. It returns "" if the lists are
+// describeListChanges summarises the difference between a and b, for example as " (rules[2]:
+// status, to)". Removed items are identified by their index in a. It returns "" if the lists are
 // equal.
-func describeRuleChanges(a, b []Rule) string {
+func describeListChanges[R any](key string, fields fieldTable[R], a, b []R) string {
 	first, rest := 0, min(len(a), len(b))
-	for first < rest && ruleFields.same(&a[first], &b[first]) {
+	for first < rest && fields.same(&a[first], &b[first]) {
 		first++
 	}
-	after := 0 // number of unchanged rules at the end of both lists
-	for first+after < rest && ruleFields.same(&a[len(a)-1-after], &b[len(b)-1-after]) {
+	after := 0 // number of unchanged items at the end of both lists
+	for first+after < rest && fields.same(&a[len(a)-1-after], &b[len(b)-1-after]) {
 		after++
 	}
 	was, is := len(a)-after-first, len(b)-after-first
@@ -232,7 +232,7 @@ func describeRuleChanges(a, b []Rule) string {
 	if is == 0 {
 		many = was
 	}
-	where := "rules[" + strconv.Itoa(first) + "]"
+	where := key + "[" + strconv.Itoa(first) + "]"
 	if many > 1 {
 		where += " to [" + strconv.Itoa(first+many-1) + "]"
 	}
@@ -241,7 +241,7 @@ func describeRuleChanges(a, b []Rule) string {
 		return ""
 	case was == 1 && is == 1:
 		var keys []string
-		for l := range ruleFields.fields() {
+		for l := range fields.fields() {
 			if !l.same(&a[first], &b[first]) {
 				keys = append(keys, l.key)
 			}

@@ -275,7 +275,7 @@ func TestRuleChangesAreDescribed(t *testing.T) {
 		{rules("/a", "/a"), rules("/a"), " (rules[1] removed)"},
 		{rules("/a", "/b", "/c"), rules("/b", "/a", "/c"), " (rules[0] to [1] changed)"},
 	} {
-		if got := describeRuleChanges(c.a, c.b); got != c.want {
+		if got := describeListChanges("rules", ruleFields, c.a, c.b); got != c.want {
 			t.Errorf("%+v, then %+v: %q, want %q", c.a, c.b, got, c.want)
 		}
 	}

@@ -148,7 +148,11 @@ func (s *Settings) Size() int {
 func (s *Settings) Differences(b *Settings) (list []string) {
 	for l := range settingsFields.fields() {
 		if !l.same(s, b) {
-			list = append(list, l.key+" "+l.text(s)+" -> "+l.text(b))
+			text := l.key + " " + l.text(s) + " -> " + l.text(b)
+			if l.key == "applications" {
+				text += describeListChanges(l.key, applicationFields, s.Applications, b.Applications)
+			}
+			list = append(list, text)
 		}
 	}
 	return list

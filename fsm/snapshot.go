@@ -156,6 +156,8 @@ func (s *State) readRecord(kind byte, value []byte) error {
 		return decodeRecord(value, readApps, func(list *[]AppHold) { s.putApps(*list) })
 	case kindFloating:
 		return decodeRecord(value, readFloatingHolders, func(list *[]FloatingIP) { s.putFloatingHolders(*list) })
+	case kindOutage:
+		return decodeRecord(value, (*Outage).read, s.appendOutage)
 	case kindOutcome:
 		return decodeRecord(value, (*outcome).read, s.putOutcome)
 	}

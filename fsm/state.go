@@ -25,6 +25,7 @@ type State struct {
 	barred           tree[record[string]]          // banned replicas, by replica ID
 	apps             record[[]AppHold]             // holds on applications across all workers; the zero record if there are none
 	floating         record[[]FloatingIP]          // holders of floating IP addresses; the zero record if there are none
+	outages          []*Outage                     // sorted by path
 	dedupe           dedupeWindow
 	sum              hashSum
 

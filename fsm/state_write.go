@@ -1,5 +1,10 @@
 package fsm
 
+import (
+	"cmp"
+	"slices"
+)
+
 // Records are written only by the functions in this file, which keep the hash and the indexes
 // consistent with them.
 
@@ -171,6 +176,31 @@ func (s *State) putApps(list []AppHold) {
 		s.apps = record[[]AppHold]{&list, s.digest(kindApps, "", writeApps(list))}
 	}
 	s.sum = s.sum.add(s.apps.sum)
+}
+
+// putOutages adds outages to a copy of the list, which earlier states share.
+func (s *State) putOutages(list []*Outage) {
+	if len(list) == 0 {
+		return
+	}
+	s.outages = slices.Clip(s.outages)
+	for _, o := range list {
+		s.appendOutage(o)
+	}
+	slices.SortStableFunc(s.outages, func(a, b *Outage) int { return cmp.Compare(a.Path, b.Path) })
+}
+
+// appendOutage adds an outage in place. The caller must keep the list sorted.
+func (s *State) appendOutage(o *Outage) {
+	s.outages = append(s.outages, o)
+	s.sum = s.sum.add(s.digest(kindOutage, "", o.write))
+}
+
+func (s *State) dropOutages(list []*Outage) {
+	s.outages = slices.DeleteFunc(slices.Clone(s.outages), func(o *Outage) bool { return slices.Contains(list, o) })
+	for _, o := range list {
+		s.sum = s.sum.sub(s.digest(kindOutage, "", o.write))
+	}
 }
 
 func (s *State) putTombstone(m *domainTombstone) {

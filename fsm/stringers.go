@@ -37,6 +37,10 @@ func (o Op) String() string {
 		return "SCHEMA"
 	case OpWeight:
 		return "WEIGHT"
+	case OpForget:
+		return "FORGET-APP"
+	case OpOutage:
+		return "OUTAGE"
 	case OpBar:
 		return "BAR"
 	case OpAssign:

@@ -13,6 +13,7 @@ func Compile(s *fsm.State, o Options) *Table {
 	t := &Table{options: o, roundRobin: new(roundRobinState)}
 	b := builder{Table: t, cow: new(cowToken)}
 	b.state, b.maintenance = s, t.maintenance.updatedFor(s)
+	b.expected.updateOutages(s)
 	b.applySettings()
 	for _, n := range s.Nodes() {
 		b.setNode(n.Route, n)
@@ -31,6 +32,7 @@ func Compile(s *fsm.State, o Options) *Table {
 func (t *Table) Update(s *fsm.State, nodes []fsm.JVMRoute, balancers []string, settings bool) *Table {
 	b := t.newBuilder()
 	b.state, b.maintenance = s, t.maintenance.updatedFor(s)
+	b.expected.updateOutages(s)
 	if settings || s.Settings() != t.settings {
 		b.applySettings()
 	}
@@ -67,6 +69,7 @@ func (t *Table) newBuilder() builder {
 func (b *builder) applySettings() {
 	b.settings, b.rules = b.state.Settings(), nil
 	b.resolveAllApplications()
+	b.expected.updateRequired(b.settings.Applications)
 	switch b.settings.UseAlias {
 	case "true":
 		b.useAlias = aliasAlways

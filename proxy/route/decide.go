@@ -128,6 +128,12 @@ func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 		d.respondOnHold(hold, tr)
 		return
 	}
+	if !t.expected.isEmpty() {
+		if a := t.missingApp(f, g, m.requiredBalancer()); a != nil {
+			d.respondMissing(a, tr)
+			return
+		}
+	}
 	if g == nil {
 		d.respondLocally(NoContext, cmp.Or(t.settings.NoContextStatus, http.StatusNotFound))
 		return

@@ -44,6 +44,7 @@ type Table struct {
 	maxWeight     int  // the highest weight override, in percent
 
 	maintenance maintenance
+	expected    expectedApps
 }
 
 // aliasMode is the value of shared.use_alias.

@@ -1,0 +1,258 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// An Outage records that an application lost its last worker through a failure. It lasts until a
+// worker has the application again, a worker undeploys it, or an operator forgets it. It requires
+// schema version 4.
+type Outage struct {
+	Path     Path
+	Balancer string
+	Aliases  []string // aliases of the last worker's virtual host
+	Worker   JVMRoute // the last worker
+	Status   Status   // the context's status on that worker; a worker with a stricter status is no substitute
+	Cause    string   // how the worker was removed, without any names, such as "expired"
+	Since    int64    // leader time of the removal
+}
+
+// Limits on the recorded outages. The oldest outages are deleted first.
+const (
+	MaxOutages     = 10_000
+	maxOutageBytes = 4 << 20 // total length of all names
+)
+
+// Outages returns the outages, sorted by path. The caller must not modify them. Successive states
+// return the same slice as long as the outages do not change.
+func (s *State) Outages() []*Outage { return s.outages }
+
+// OutagesAt returns the outages of the applications with the context path p.
+func (s *State) OutagesAt(p Path) []*Outage {
+	first, _ := slices.BinarySearchFunc(s.outages, p, func(o *Outage, p Path) int { return cmp.Compare(o.Path, p) })
+	end := first
+	for end < len(s.outages) && s.outages[end].Path == p {
+		end++
+	}
+	return s.outages[first:end:end]
+}
+
+// HasAlias reports whether the outage affects the given host name. "" matches every outage.
+func (o *Outage) HasAlias(alias string) bool {
+	return alias == "" || shareAlias(o.Aliases, []string{alias})
+}
+
+// overlaps reports whether a virtual host with the given aliases serves a host of the outage.
+func (s *State) overlaps(o *Outage, aliases []string) bool {
+	return s.Settings().UseAlias == "false" || slices.Contains(aliases, "*") || shareAlias(o.Aliases, aliases)
+}
+
+// concerns reports whether n belongs to the outage's balancer, or is its last worker, which may have
+// returned in another balancer.
+func (o *Outage) concerns(n *Node) bool {
+	return n.Config.Balancer == o.Balancer || n.Route == o.Worker
+}
+
+// substitutes reports whether the virtual host v of n has the outage's application.
+func (s *State) substitutes(o *Outage, n *Node, v *VHost) bool {
+	status := v.contextStatus(o.Path)
+	return status != 0 && status <= o.Status && o.concerns(n) && s.overlaps(o, v.Aliases)
+}
+
+// removeFailed removes a worker that has failed, and records an outage for each of its applications
+// that no other worker has.
+func (t applier) removeFailed(n *Node, cause string) {
+	t.markRemoved(n, false)
+	var lost []*Outage
+	for _, v := range n.VHosts {
+		for _, c := range v.Contexts {
+			lost = append(lost, &Outage{c.Path, n.Config.Balancer, v.Aliases, n.Route, c.Status, cause, t.timestamp()})
+		}
+	}
+	t.startOutages(lost)
+}
+
+// startOutages records the outages in list, except those that a worker or an earlier outage covers.
+func (t applier) startOutages(list []*Outage) {
+	if t.Schema() < 4 {
+		return
+	}
+	nodes := t.Nodes()
+	list = slices.DeleteFunc(list, func(o *Outage) bool {
+		for _, n := range nodes {
+			for i := range n.VHosts {
+				if t.substitutes(o, n, &n.VHosts[i]) {
+					return true
+				}
+			}
+		}
+		return slices.ContainsFunc(t.OutagesAt(o.Path), func(old *Outage) bool {
+			return old.Balancer == o.Balancer && t.overlaps(old, o.Aliases)
+		})
+	})
+	for _, o := range list {
+		t.addOutageEvent(OpOutage.String(), o, o.Worker, "last worker "+o.Cause)
+	}
+	t.putOutages(list)
+	t.trimOutages()
+}
+
+// trimOutages deletes the oldest outages that exceed the limits.
+func (t applier) trimOutages() {
+	byAge := slices.Clone(t.outages)
+	slices.SortStableFunc(byAge, func(a, b *Outage) int { return cmp.Compare(b.Since, a.Since) })
+	size := 0
+	for i, o := range byAge {
+		size += len(o.Path) + len(o.Balancer) + len(o.Worker)
+		for _, alias := range o.Aliases {
+			size += len(alias)
+		}
+		if i == MaxOutages || size > maxOutageBytes {
+			t.endOutages(byAge[i:], OpForget.String(), "", "too many outages")
+			return
+		}
+	}
+}
+
+// endServedOutages ends the outages of the applications that n has. It accepts a nil node.
+func (t applier) endServedOutages(n *Node) {
+	if len(t.outages) == 0 || n == nil {
+		return
+	}
+	for i := range n.VHosts {
+		v := &n.VHosts[i]
+		var served []*Outage
+		for _, c := range v.Contexts {
+			for _, o := range t.OutagesAt(c.Path) {
+				if t.substitutes(o, n, v) {
+					served = append(served, o)
+				}
+			}
+		}
+		t.endOutages(served, "RECOVER", n.Route, "")
+	}
+}
+
+// endUndeployedOutages ends the outages of the applications that n has just undeployed.
+func (t applier) endUndeployedOutages(n *Node, paths []Path) {
+	for _, p := range paths {
+		undeployed := slices.DeleteFunc(slices.Clone(t.OutagesAt(p)), func(o *Outage) bool {
+			return !o.concerns(n) || !t.overlaps(o, t.c.Aliases)
+		})
+		t.endOutages(undeployed, OpForget.String(), n.Route, "undeployed")
+	}
+}
+
+// applyForget applies OpForget.
+func (t applier) applyForget() {
+	list := slices.DeleteFunc(slices.Clone(t.OutagesAt(t.c.Context)), func(o *Outage) bool { return !o.HasAlias(t.c.Alias) })
+	t.endOutages(list, OpForget.String(), "", quoteReason(t.c.Reason))
+}
+
+// applyOutage applies OpOutage.
+func (t applier) applyOutage() {
+	c := t.c
+	t.startOutages([]*Outage{{c.Context, c.Config.Balancer, slices.Clone(c.Aliases), c.Route, Status(c.Load), c.Reason, t.timestamp()}})
+}
+
+// checkOutageCommand returns the reason why an OpForget or OpOutage is invalid, or "".
+func (s *State) checkOutageCommand(c *Command) string {
+	switch {
+	case c.Context == "" || len(c.Context) > MaxContext || !s.isListable(string(c.Context)):
+		return "Context field has bad value"
+	case c.Op == OpOutage && (c.Config == nil || len(c.Aliases) == 0 || c.Load < int(Enabled) || c.Load > int(Stopped)):
+		return "The outage is incomplete"
+	}
+	return ""
+}
+
+// endOutages deletes the outages in list and adds an event for each.
+func (t applier) endOutages(list []*Outage, op string, worker JVMRoute, detail string) {
+	if len(list) == 0 {
+		return
+	}
+	for _, o := range list {
+		t.addOutageEvent(op, o, worker, detail)
+	}
+	t.dropOutages(list)
+}
+
+func (t applier) addOutageEvent(op string, o *Outage, worker JVMRoute, detail string) {
+	t.addEvent(Event{Op: op, Route: worker, Context: o.Path, Alias: o.Aliases[0], Detail: detail})
+}
+
+// restoreOutages adds the commands that make the outages match the backup.
+func (r *restorePlan) restoreOutages() {
+	if r.current.Schema() < 4 {
+		return
+	}
+	differs := func(p Path) bool {
+		return !slices.EqualFunc(r.current.OutagesAt(p), r.backup.OutagesAt(p), func(a, b *Outage) bool {
+			return a.Balancer == b.Balancer && a.Status == b.Status && slices.Equal(a.Aliases, b.Aliases)
+		})
+	}
+	for i, o := range r.current.outages {
+		if (i == 0 || r.current.outages[i-1].Path != o.Path) && differs(o.Path) {
+			r.add(Command{Op: OpForget, Context: o.Path, Reason: "restore"})
+		}
+	}
+	for _, o := range r.backup.outages {
+		if differs(o.Path) {
+			r.add(Command{Op: OpOutage, Route: o.Worker, Context: o.Path, Aliases: o.Aliases, Config: &NodeConfig{Balancer: o.Balancer}, Load: int(o.Status), Reason: o.Cause})
+		}
+	}
+}
+
+// editOutages returns modified copies of the outages.
+func (s *State) editOutages(edit func(*Outage)) []*Outage {
+	return mapSlice(s.outages, func(old *Outage) *Outage {
+		o := *old
+		edit(&o)
+		return &o
+	})
+}
+
+func (n Names) renameOutage(o *Outage) {
+	o.Path, o.Balancer, o.Aliases, o.Worker = n.renamePath(o.Path), n("b", o.Balancer), n.renameHosts(o.Aliases), n.renameRoute(o.Worker)
+}
+
+func (o *Outage) write(w *writer) {
+	w.array(7)
+	w.str(string(o.Path))
+	w.str(o.Balancer)
+	writeStrings(w, o.Aliases)
+	w.str(string(o.Worker))
+	w.int(int64(o.Status))
+	w.str(o.Cause)
+	w.int(o.Since)
+}
+
+func (o *Outage) read(r *reader) {
+	r.array(7)
+	o.Path = Path(r.str())
+	o.Balancer = r.str()
+	o.Aliases = readStrings[string](r)
+	o.Worker = JVMRoute(r.str())
+	o.Status = Status(r.boundedInt(int64(Stopped)))
+	o.Cause = r.str()
+	o.Since = r.int()
+	if r.err == nil && len(o.Aliases) == 0 {
+		r.err = errNotCanonical
+	}
+}
+
+// Matches reports whether the item applies to a virtual host with the given aliases in the given
+// balancer, regardless of more specific items. The alias "*" matches every host.
+func (a *Application) Matches(aliases []string, balancer string) bool {
+	if a.Balancer != "" && a.Balancer != balancer {
+		return false
+	}
+	return len(a.Hosts) == 0 || slices.ContainsFunc(aliases, func(alias string) bool {
+		alias = Lower(alias)
+		return alias == "*" || slices.ContainsFunc(a.Hosts, func(host string) bool {
+			return host == alias || strings.HasPrefix(host, "*.") && strings.HasSuffix(alias, host[1:])
+		})
+	})
+}

@@ -1,0 +1,136 @@
+package route
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+	"unsafe"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+// An application is expected if it has an outage or a min_workers setting. While no worker has it, its
+// requests receive 503, instead of 404 or the response of an application with a shorter context path.
+
+// An expectedApp is an outage or an item of shared.applications with min_workers.
+type expectedApp struct {
+	path     string
+	hosts    []string // normalized; empty means all hosts
+	balancer string   // "" means all balancers
+	outage   *fsm.Outage
+	required int // min_workers; 0 for an outage
+}
+
+// expectedApps holds the expected applications, in lists sorted by path.
+type expectedApps struct {
+	source   []*fsm.Outage // from fsm.State.Outages, kept to detect changes
+	outages  []*expectedApp
+	required []*expectedApp
+}
+
+// updateOutages compiles the outages of s, and reuses those that are already compiled.
+func (e *expectedApps) updateOutages(s *fsm.State) {
+	now := s.Outages()
+	if len(now) == len(e.source) && unsafe.SliceData(now) == unsafe.SliceData(e.source) {
+		return
+	}
+	old := e.outages
+	e.source, e.outages = now, make([]*expectedApp, len(now))
+	for i, o := range now {
+		for len(old) > 0 && old[0].outage != o && old[0].path <= string(o.Path) {
+			old = old[1:]
+		}
+		if len(old) > 0 && old[0].outage == o {
+			e.outages[i], old = old[0], old[1:]
+			continue
+		}
+		e.outages[i] = &expectedApp{path: string(o.Path), hosts: normalizeAliases(o.Aliases), balancer: o.Balancer, outage: o}
+	}
+}
+
+// updateRequired compiles the items of shared.applications that have min_workers.
+func (e *expectedApps) updateRequired(list []fsm.Application) {
+	e.required = nil
+	for i := range list {
+		if a := &list[i]; a.MinWorkers > 0 {
+			e.required = append(e.required, &expectedApp{path: a.Context, hosts: normalizeAliases(a.Hosts), balancer: a.Balancer, required: a.MinWorkers})
+		}
+	}
+	slices.SortStableFunc(e.required, func(a, b *expectedApp) int { return cmp.Compare(a.path, b.path) })
+}
+
+func normalizeAliases(aliases []string) []string {
+	names := make([]string, len(aliases))
+	for i, alias := range aliases {
+		names[i] = normalizeAlias(alias)
+	}
+	return names
+}
+
+func (e *expectedApps) isEmpty() bool { return len(e.outages)+len(e.required) == 0 }
+
+// missingApp returns the expected application with the longest path to which the request belongs, if
+// no worker has that application. g is the group that matched the request, or nil, and balancer is
+// the balancer that a rule requires, or "".
+func (t *Table) missingApp(f *Request, g *pathGroup, balancer string) *expectedApp {
+	path := f.Path.Match[:min(len(f.Path.Match), fsm.MaxContext+1)]
+	for {
+		for _, list := range [...][]*expectedApp{t.expected.outages, t.expected.required} {
+			i, _ := slices.BinarySearchFunc(list, path, func(a *expectedApp, path string) int { return strings.Compare(a.path, path) })
+			for ; i < len(list) && list[i].path == path; i++ {
+				if a := list[i]; (balancer == "" || a.balancer == "" || a.balancer == balancer) && t.takesPrecedence(a, f.host, g) {
+					return a
+				}
+			}
+		}
+		if len(path) <= 1 {
+			return nil
+		}
+		path = path[:max(1, strings.LastIndexByte(path, '/'))]
+	}
+}
+
+// takesPrecedence reports whether a request for host would go to a instead of g if a had a worker.
+func (t *Table) takesPrecedence(a *expectedApp, host string, g *pathGroup) bool {
+	longer := g == nil || len(a.path) > len(g.path)
+	switch {
+	case a.outage == nil && len(a.hosts) > 0:
+		return longer && matchesHost(a.hosts, host)
+	case a.outage == nil:
+		// If workers have the application for other hosts, their aliases determine its hosts.
+		if !longer {
+			return false
+		}
+		own, deployed := t.paths.get(a.path)
+		return !deployed || a.balancer != "" && !t.admitsGroup(own, &contextFilter{balancer: a.balancer})
+	case t.useAlias == aliasNever:
+		return longer
+	}
+	_, known := t.aliasForHost(host)
+	if !matchesHost(a.hosts, host) {
+		return longer && (t.useAlias == aliasAuto && !known || slices.Contains(a.hosts, "*"))
+	}
+	// If the host disappeared with the last worker, g may be another host's application.
+	return longer || !known && !slices.ContainsFunc(g.hostGroups, func(p hostGroup) bool { return p.aliases.matchesAll })
+}
+
+// respondMissing sets d to the response for an expected application without workers.
+func (d *Decision) respondMissing(a *expectedApp, tr *trace) {
+	d.Path, d.RetryAfter = a.path, 1
+	d.respondLocally(NoWorker, http.StatusServiceUnavailable)
+	if tr == nil {
+		return
+	}
+	// The workers of the context that matched are not candidates.
+	tr.group = nil
+	tr.steps = slices.DeleteFunc(tr.steps, func(s Step) bool { return s.Step == "context" })
+	if o := a.outage; o != nil {
+		tr.add("context", "%s has an outage since %s: its last worker, %s, %s", a.path, time.UnixMilli(o.Since).UTC().Format(time.RFC3339), o.Worker, o.Cause)
+		tr.add("choose", "no worker until one returns or an operator runs `quorate contexts forget %s`", a.path)
+		return
+	}
+	tr.add("context", "%s has min_workers: %d in shared.applications", a.path, a.required)
+	tr.add("choose", "no worker has this application")
+}

@@ -1,0 +1,88 @@
+package route
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+func hostRequest(url string) *Request {
+	at := strings.IndexByte(url, '/')
+	p, _ := ParsePath(url[at:], PathOptions{})
+	f := NewFacts(url[:at], p, nil)
+	return &f
+}
+
+// checkOutcomes compares the worker or status code for each URL, in the updated table and in a new one.
+func (w *fixture) checkOutcomes(t *testing.T, want map[string]string) {
+	t.Helper()
+	for url, outcome := range want {
+		for _, table := range []*Table{w.table, Compile(w.state, Options{})} {
+			f := hostRequest(url)
+			d := Decide(table, f)
+			got := strconv.Itoa(d.Status)
+			if d.Node != nil {
+				got = d.Node.Route
+			}
+			if got != outcome {
+				t.Errorf("%s: got %s, want %s", url, got, outcome)
+			}
+			if n := testing.AllocsPerRun(10, func() { d.Decide(table, f) }); n > 0 {
+				t.Errorf("%s: %v allocations", url, n)
+			}
+		}
+	}
+}
+
+func (w *fixture) changeSettings(t *testing.T, change func(*fsm.Settings)) {
+	s := *w.state.Settings()
+	change(&s)
+	w.apply(t, fsm.Command{Op: fsm.OpSettings, Settings: &s})
+}
+
+func TestOutageTakesPrecedenceOverShorterContext(t *testing.T) {
+	w := newFixture()
+	w.start(t, 1, "a", 100, "/shop", "/wiki")
+	w.start(t, 2, "a", 100, "/", "/shop/api")
+	w.start(t, 3, "b", 100, "/")
+	w.apply(t, fsm.Command{Op: fsm.OpExpire, Route: "w1"})
+	w.checkOutcomes(t, map[string]string{"a/shop": "503", "a/shop/": "503", "A:80/wiki/x/y": "503", "unknown/shop/x": "503",
+		"a/shopping": "w2", "a/shop/api/x": "w2", "b/shop": "w3", "a/shop/" + strings.Repeat("x/", 2000): "503"})
+	if x := Explain(w.table, hostRequest("a/shop/x")); !strings.Contains(fmt.Sprint(x.Steps), "its last worker, w1, expired") || len(x.Candidates(w.now)) > 0 {
+		t.Errorf("explanation: %v, candidates %v", x.Steps, x.Candidates(w.now))
+	}
+
+	w.apply(t, fsm.Command{Op: fsm.OpForget, Context: "/shop"})
+	w.checkOutcomes(t, map[string]string{"a/shop": "w2", "a/wiki": "503"})
+	w.start(t, 4, "a", 100, "/wiki")
+	w.checkOutcomes(t, map[string]string{"a/wiki": "w4"})
+}
+
+func TestOutageOfVirtualHost(t *testing.T) {
+	w := newFixture()
+	w.start(t, 1, "a,*.a", 100, "/")
+	w.start(t, 2, "b", 100, "/", "/shop")
+	w.apply(t, fsm.Command{Op: fsm.OpExpire, Route: "w1"})
+	w.checkOutcomes(t, map[string]string{"a/": "503", "www.a/x": "503", "a/shop": "503", "b/": "w2", "unknown/": "w2"})
+	w.changeSettings(t, func(s *fsm.Settings) { s.UseAlias = "true" })
+	w.checkOutcomes(t, map[string]string{"a/": "503", "b/": "w2", "unknown/": "404"})
+	w.changeSettings(t, func(s *fsm.Settings) { s.UseAlias = "false" })
+	w.checkOutcomes(t, map[string]string{"a/": "w2"})
+}
+
+func TestMinWorkersReturns503WithoutWorkers(t *testing.T) {
+	w := newFixture()
+	w.changeSettings(t, func(s *fsm.Settings) {
+		s.Applications = []fsm.Application{{Context: "/wiki", Hosts: []string{"*.a"}, MinWorkers: 1}, {Context: "/shop", MinWorkers: 2}, {Context: "/blog"}}
+	})
+	w.checkOutcomes(t, map[string]string{"a/shop/x": "503", "www.a/wiki": "503", "b/wiki": "404", "a/blog": "404"})
+	w.start(t, 1, "b", 100, "/")
+	w.checkOutcomes(t, map[string]string{"b/shop": "503", "b/wiki": "w1"})
+	w.start(t, 2, "a", 100, "/shop")
+	w.checkOutcomes(t, map[string]string{"a/shop": "w2", "b/shop": "w1"})
+	w.apply(t, appCommand(fsm.OpRemove, "w2", "a", "/shop"))
+	w.checkOutcomes(t, map[string]string{"a/shop": "503"})
+}
