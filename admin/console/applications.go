@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"github.com/quorate/quorate/admin"
@@ -20,7 +21,7 @@ type applicationsPage struct {
 	List    admin.Workers
 	Search  search
 	Total   int            // number of applications before filtering
-	Lines   []*application // table rows, unavailable applications first
+	Lines   []*application // table rows, worst first
 	Fleets  []*fleet       // table columns: the fleets that run a listed application, largest first
 	More    int            // number of fleets without a column
 	Pager   pager
@@ -33,6 +34,11 @@ type application struct {
 	Alias          string // a host name to tell it apart; set only if other virtual hosts have the same path
 	Total, Takes   int    // number of workers that run the application, and of those accepting new sessions
 
+	State  appState
+	Recent admin.RecentRate // the last minute's traffic to the path, on all virtual hosts
+	Closed *admin.Intent    // the drain or hold on all workers; nil if there is none
+
+	key   appKey
 	cells []fleetCell
 }
 
@@ -54,23 +60,13 @@ func (a *application) On(f *fleet) *fleetCell {
 	return &a.cells[i]
 }
 
-// Closed returns the drain or hold of the application on all workers, or nil if there is none.
-func (p *applicationsPage) Closed(a *application) *admin.Intent {
-	for i := range p.List.Applications {
-		if x := &p.List.Applications[i]; x.Context == a.Path && (x.Alias == "" || slices.Contains(a.Aliases, x.Alias)) {
-			return x
-		}
-	}
-	return nil
-}
-
 func (c *Console) loadApplications(q *request) (any, error) {
 	list, err := q.listWorkers()
 	if err != nil {
 		return nil, err
 	}
 	fleets := groupIntoFleets(list.Workers)
-	all := applicationsOn(fleets)
+	all := applicationsOn(fleets, &list, q.Recent())
 	paths := func(yield func(string) bool) {
 		for _, a := range all {
 			if !yield(a.Path) {
@@ -103,15 +99,16 @@ func (c *Console) loadApplications(q *request) (any, error) {
 	return p, nil
 }
 
-// applicationsOn lists the applications of the fleets, unavailable ones first.
-func applicationsOn(fleets []*fleet) (all []*application) {
+// applicationsOn lists the applications of the fleets, worst first. Healthy applications with
+// traffic precede idle ones.
+func applicationsOn(fleets []*fleet, list *admin.Workers, recent admin.RecentTraffic) (all []*application) {
 	known := map[appKey]*application{}
 	hosts := map[string]int{} // number of virtual hosts per path
 	for _, f := range fleets {
 		for at, c := range workerApps(f.Workers[0]) {
 			a := known[at]
 			if a == nil {
-				a = &application{Context: c}
+				a = &application{Context: c, key: at}
 				known[at] = a
 				all = append(all, a)
 				hosts[c.Path]++
@@ -126,9 +123,11 @@ func applicationsOn(fleets []*fleet) (all []*application) {
 		if hosts[a.Path] > 1 && len(a.Aliases) > 0 {
 			a.Alias = a.Aliases[0]
 		}
+		a.assess(list, &recent)
 	}
 	slices.SortStableFunc(all, func(a, b *application) int {
-		return cmp.Or(cmp.Compare(min(a.Takes, 1), min(b.Takes, 1)), textfmt.Natural(a.Path, b.Path), textfmt.Natural(a.Alias, b.Alias))
+		return cmp.Or(cmp.Compare(a.State, b.State), cmp.Compare(min(math.Ceil(b.Recent.Requests), 1), min(math.Ceil(a.Recent.Requests), 1)),
+			textfmt.Natural(a.Path, b.Path), textfmt.Natural(a.Alias, b.Alias))
 	})
 	return all
 }

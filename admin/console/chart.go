@@ -4,140 +4,160 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/admin"
 )
 
-// charts is the data for the "chart" template: the last hour's traffic, rendered as SVG on the
-// server.
+// charts is the data for the "chart" template: the traffic of the selected period, rendered as SVG
+// on the server.
 type charts struct {
-	Steps    int            // number of intervals per curve
-	All      []chart        // charts for all replicas combined; empty if there were no requests
-	Replicas []replicaChart // set only if there are several replicas
+	Ranges   []choice
+	Steps    int     // number of intervals per curve
+	All      []chart // empty if there were no requests
+	Ticks    []tick
+	Partial  string   // SVG path that covers the intervals for which some replica has no data
+	Missing  []string // the replicas that have no data for those intervals
+	Replicas []replicaChart
 }
 
 // chart is a diagram with a textual summary.
 type chart struct {
 	Name   string
-	Now    []figure // values of the latest interval
-	Hour   string   // total for the hour
-	Most   string   // peak value; empty if there is none
-	When   time.Time
-	URL    string // link to the history at the time of the peak; optional
-	Top    string // label of the top of the y-axis
+	Total  string    // sum over the period; empty for latencies
+	Peak   string    // empty if all values are 0
+	URL    string    // link to the history at the time of the peak
+	Labels [3]string // labels of the y-axis, from the top
 	Curves []curve
 }
-
-// figure is a value shown next to a chart. Kind identifies its curve if the chart has several.
-type figure struct{ Value, Kind string }
 
 // curve is an SVG path. Kind is its CSS class.
 type curve struct{ Kind, Path string }
 
 // replicaChart is a row of the per-replica traffic table.
 type replicaChart struct {
-	Name     string
-	Silent   bool
-	Requests string // requests per second
-	Errors   string // number of errors in the last hour
-	P50, P99 string
-	Curve    curve
+	Name  string
+	Now   *admin.Rate // the latest interval; nil if the replica has no data for it
+	Curve string
+}
+
+// A chartRange is a period that the charts can show.
+type chartRange struct {
+	choice
+	length, tick time.Duration
+}
+
+var chartRanges = []chartRange{
+	{choice{Value: "5m", Title: "5 min"}, 5 * time.Minute, time.Minute},
+	{choice{Value: "15m", Title: "15 min"}, 15 * time.Minute, 3 * time.Minute},
+	{choice{Value: "1h", Title: "1 hour"}, time.Hour, 15 * time.Minute},
+}
+
+// selectRange returns the named range. The default is 15 minutes, or 5 minutes if all requests
+// were made in that time.
+func selectRange(name string, h *admin.TrafficHistory) chartRange {
+	if i := slices.IndexFunc(chartRanges, func(r chartRange) bool { return r.Value == name }); i >= 0 {
+		return chartRanges[i]
+	}
+	first := slices.IndexFunc(h.All, func(r admin.Rate) bool { return r.Requests > 0 })
+	if first < 0 || time.Duration((len(h.All)-first)*h.Step)*time.Second <= chartRanges[0].length {
+		return chartRanges[0]
+	}
+	return chartRanges[1]
 }
 
 // Charts returns the data for the "chart" template.
-func (q *request) Charts() charts {
-	h := q.Traffic(q.Context())
-	c := charts{Steps: len(h.All)}
-	requests, errors, p50, p99 := splitRates(h.All)
+func (q *request) Charts() (c charts) {
+	h := q.traffic()
+	period := selectRange(q.URL.Query().Get("range"), h)
+	for _, r := range chartRanges {
+		r.Chosen = r.Value == period.Value
+		c.Ranges = append(c.Ranges, r.choice)
+	}
+	step := time.Duration(max(h.Step, 1)) * time.Second
+	c.Steps = min(len(h.All), int(period.length/step))
+	start := h.End.Add(-time.Duration(c.Steps) * step)
+	values := func(rates []admin.Rate, field func(admin.Rate) float64) (list []float64) {
+		for _, r := range rates[len(rates)-c.Steps:] {
+			list = append(list, field(r))
+		}
+		return list
+	}
+	requestRate := func(r admin.Rate) float64 { return r.Requests }
+	requests := values(h.All, requestRate)
 	if slices.Max(append(requests, 0)) == 0 {
 		return c
 	}
-	now := h.All[len(h.All)-1]
-	c.All = []chart{
-		(&chart{
-			Name:   "Requests per second",
-			Now:    []figure{{Value: formatNumber(now.Requests)}},
-			Hour:   formatTotal(hourlyTotal(requests, &h)),
-			Curves: []curve{{"requests", areaPath(requests, roundUp(requests))}},
-		}).withPeak(requests, &h, formatRate),
-		(&chart{
-			Name:   "Errors per second",
-			Now:    []figure{{Value: formatNumber(now.Errors)}},
-			Hour:   formatTotal(hourlyTotal(errors, &h)),
-			Curves: []curve{{"errors", areaPath(errors, roundUp(errors))}},
-		}).withPeak(errors, &h, formatRate),
-		(&chart{
-			Name:   "Response time",
-			Now:    []figure{{formatLatency(now.P50), "p50"}, {formatLatency(now.P99), "p99"}},
-			Curves: []curve{{"p99", stepPath(p99, roundUp(p99), true)}, {"p50", stepPath(p50, roundUp(p99), true)}},
-		}).withPeak(p99, &h, formatSeconds),
-	}
-	if slices.ContainsFunc(q.menu, func(p page) bool { return p.Path == "/time" }) {
-		for i := range c.All {
-			c.All[i].URL = q.To("/time", "at", c.All[i].When.Format(time.RFC3339))
+	newChart := func(name string, v []float64, top float64, format func(float64) string, curves ...curve) chart {
+		x := chart{Name: name, Labels: [3]string{format(top), format(top / 2), "0"}, Curves: curves}
+		if peak := slices.Max(v); peak > 0 {
+			x.Peak, x.URL = format(peak), q.To("/time", "at", start.Add(time.Duration(slices.Index(v, peak)+1)*step).Format(time.RFC3339))
 		}
+		return x
 	}
-	if len(h.Replicas) > 1 {
-		c.Replicas = replicaCharts(&h)
+	rateChart := func(name, kind string, v []float64) chart {
+		top, sum := max(roundUp(v), 1), 0.0
+		x := newChart(name, v, top, formatRate, curve{kind + " area", areaPath(v, top)}, curve{kind, stepPath(v, top, true)})
+		for _, rate := range v {
+			sum += rate * step.Seconds()
+		}
+		x.Total = formatNumber(int(math.Round(sum)))
+		return x
+	}
+	p50, p99 := values(h.All, func(r admin.Rate) float64 { return r.P50 }), values(h.All, func(r admin.Rate) float64 { return r.P99 })
+	top := max(roundUp(p99), 0.001)
+	c.All = []chart{
+		rateChart("Requests per second", "requests", requests),
+		rateChart("Errors per second", "errors", values(h.All, func(r admin.Rate) float64 { return r.Errors })),
+		newChart("Latency", p99, top, formatSeconds, curve{"p50", stepPath(p50, top, true)}, curve{"p99", stepPath(p99, top, true)}),
+	}
+	for t := start.Truncate(period.tick).Add(period.tick); !t.After(h.End); t = t.Add(period.tick) {
+		c.Ticks = append(c.Ticks, tick{X: formatPercent(t.Sub(start).Seconds() / h.End.Sub(start).Seconds()), Time: t})
+	}
+	c.markPartial(h)
+	for _, r := range h.Replicas {
+		row := replicaChart{Name: r.Name}
+		if len(r.Rates) == len(h.All) {
+			row.Curve = areaPath(values(r.Rates, requestRate), slices.Max(requests))
+			if last := &r.Rates[len(r.Rates)-1]; !r.Silent && !last.Partial {
+				row.Now = last
+			}
+		}
+		c.Replicas = append(c.Replicas, row)
 	}
 	return c
 }
 
-// replicaCharts returns one row per replica. All curves use the same scale.
-func replicaCharts(h *admin.TrafficHistory) (rows []replicaChart) {
-	peak := 0.0
-	for _, r := range h.Replicas {
-		for _, x := range r.Rates {
-			peak = max(peak, x.Requests)
+// markPartial sets Partial and Missing. It skips the intervals up to and including the first one
+// with data, because the replicas of a new cluster do not start at the same instant.
+func (c *charts) markPartial(h *admin.TrafficHistory) {
+	var path strings.Builder
+	offset, started := len(h.All)-c.Steps, false
+	for i := range h.All {
+		var missing []string
+		for _, r := range h.Replicas {
+			if i >= len(r.Rates) || r.Rates[i].Partial {
+				missing = append(missing, r.Name)
+			}
 		}
-	}
-	for _, r := range h.Replicas {
-		row := replicaChart{Name: r.Name, Silent: r.Silent || len(r.Rates) == 0}
-		if !row.Silent {
-			requests, errors, _, _ := splitRates(r.Rates)
-			now := r.Rates[len(r.Rates)-1]
-			row.Requests, row.Errors, row.P50, row.P99 = formatNumber(now.Requests), formatNumber(hourlyTotal(errors, h)), formatLatency(now.P50), formatLatency(now.P99)
-			row.Curve = curve{"requests", areaPath(requests, peak)}
+		if started && i >= offset && missing != nil {
+			fmt.Fprintf(&path, "M%d 0h1V%dh-1Z", i-offset, chartHeight)
+			c.Missing = append(c.Missing, missing...)
 		}
-		rows = append(rows, row)
+		started = started || len(missing) < len(h.Replicas)
 	}
-	return rows
+	slices.Sort(c.Missing)
+	c.Partial, c.Missing = path.String(), slices.Compact(c.Missing)
 }
 
-func splitRates(rates []admin.Rate) (requests, errors, p50, p99 []float64) {
-	for _, r := range rates {
-		requests, errors = append(requests, r.Requests), append(errors, r.Errors)
-		p50, p99 = append(p50, r.P50), append(p99, r.P99)
+// formatRate formats a rate per second, without rounding a low rate to 0.
+func formatRate(v float64) string {
+	if v > 0 && v < 0.1 {
+		return "<0.1"
 	}
-	return requests, errors, p50, p99
+	return formatNumber(v)
 }
-
-// hourlyTotal converts per-second rates to the total for the hour.
-func hourlyTotal(rates []float64, h *admin.TrafficHistory) int {
-	sum := 0.0
-	for _, r := range rates {
-		sum += r * float64(h.Step)
-	}
-	return int(math.Round(sum))
-}
-
-func formatTotal(n int) string {
-	return "Total: " + formatNumber(n)
-}
-
-// withPeak returns the chart with its axis label and peak filled in.
-func (c *chart) withPeak(values []float64, h *admin.TrafficHistory, write func(float64) string) chart {
-	peak := slices.Max(values)
-	if peak > 0 {
-		c.Top = write(roundUp(values))
-		after := len(values) - 1 - slices.Index(values, peak)
-		c.Most, c.When = write(peak), h.End.Add(-time.Duration(after*h.Step)*time.Second)
-	}
-	return *c
-}
-
-func formatRate(v float64) string { return formatNumber(v) }
 
 // formatLatency is like formatSeconds, but returns a dash for an interval without requests.
 func formatLatency(seconds float64) string {

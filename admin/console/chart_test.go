@@ -49,11 +49,15 @@ func TestChartsHaveTextSummaries(t *testing.T) {
 	}
 	body := traffic()
 	for _, want := range []string{
-		"<title>Requests per second in the last hour: 100 now, peak 300</title>",
-		`Total: 6,000 · <a href="/time?at=2026-11-24T21%3A11%3A45Z">Peak: 300 (<time`,
-		"<title>Errors per second in the last hour: 0 now, peak 2</title>",
+		"<title>Requests per second, peak 300</title>",
+		`Total: 6,000 · <a href="/time?at=2026-11-24T21%3A11%3A45Z">Peak: 300</a>`,
+		"<span>500</span><span>250</span><span>0</span>",
+		">21:12</text>",
+		`aria-current="true">5 min</a>`,
 		"Total: 30 · ",
-		"<title>Response time in the last hour: p50 4.2 ms p99 38 ms now, peak 1.5 s</title>",
+		"<title>Latency, peak 1.5 s</title>",
+		`<path class="partial" d="M1 0h1V400h-1ZM2 0h1V400h-1Z"/>`,
+		"lack the traffic of <bdi>lb2</bdi>",
 		"<bdi>&lt;lb1&gt;</bdi>",
 		"No data",
 	} {
@@ -62,7 +66,21 @@ func TestChartsHaveTextSummaries(t *testing.T) {
 		}
 	}
 	hour = admin.TrafficHistory{Step: 15, End: end, All: make([]admin.Rate, 240)}
-	if body := traffic(); !strings.Contains(body, "No requests yet.") || strings.Contains(body, "<svg") {
+	if body := traffic(); !strings.Contains(body, "No requests in this period.") || strings.Contains(body, "<svg") {
 		t.Errorf("without traffic:\n%s", body)
+	}
+}
+
+func TestDefaultRangeFitsTheData(t *testing.T) {
+	for _, c := range []struct {
+		parameter string
+		age       int // of the first request, in steps
+		want      string
+	}{{"", 3, "5m"}, {"", 100, "15m"}, {"1h", 3, "1h"}, {"nonsense", 3, "5m"}} {
+		h := admin.TrafficHistory{Step: 15, All: make([]admin.Rate, 240)}
+		h.All[239-c.age].Requests = 1
+		if got := selectRange(c.parameter, &h).Value; got != c.want {
+			t.Errorf("%+v: got %s", c, got)
+		}
 	}
 }

@@ -194,6 +194,15 @@ type request struct {
 	User string        // token name; empty if tokens are disabled
 	Role string        // view, drain or admin
 	Body any           // page-specific data
+
+	cachedTraffic *admin.TrafficHistory // see the traffic method
+}
+
+// load loads the data of the page.
+func (q *request) load() (err error) {
+	q.cachedTraffic = nil
+	q.Body, err = q.Page.load(q)
+	return err
 }
 
 // servePage responds with a page, or with the stream of live updates for it.
@@ -224,8 +233,8 @@ const errorTemplate = `{{define "main"}}<h1>{{.Page.Title}}</h1><p class="proble
 
 // renderPage renders a complete page and returns it with its status code.
 func (c *Console) renderPage(q *request) (body []byte, code int) {
-	var err error
-	if q.Body, err = q.Page.load(q); err == nil {
+	err := q.load()
+	if err == nil {
 		body, err = c.renderTemplate(q, q.Page.Name, "layout.html")
 	}
 	if err == nil {

@@ -59,8 +59,7 @@ func (c *Console) streamUpdates(w http.ResponseWriter, q *request) {
 // sendChangedParts sends the page parts that differ from their previously sent versions in the last
 // argument, and reports whether it sent any.
 func (c *Console) sendChangedParts(w http.ResponseWriter, q *request, last map[string][]byte) (sent bool) {
-	var err error
-	if q.Body, err = q.Page.load(q); err != nil {
+	if err := q.load(); err != nil {
 		c.Log.Debug("failed to refresh a console page", "path", q.URL.Path, "error", err)
 		return false
 	}

@@ -95,6 +95,7 @@ function fill(parent, children) {
 const clock = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'long' })
 const today = new Intl.DateTimeFormat(undefined, { timeStyle: 'long' })
 const short = new Intl.DateTimeFormat(undefined, { weekday: 'short', hour: '2-digit', minute: '2-digit' })
+const minute = new Intl.DateTimeFormat(undefined, { hour: '2-digit', minute: '2-digit', hourCycle: 'h23' })
 const zone = new Intl.DateTimeFormat('en', { timeZoneName: 'short' }).formatToParts(new Date()).find(p => p.type === 'timeZoneName').value
 
 // showTimes formats the time elements under root in the user's time zone, or as an age.
@@ -107,6 +108,7 @@ function showTimes(root) {
     if (t.textContent !== shown) t.textContent = shown
   }
   for (const t of root.querySelectorAll('[data-clock]')) t.textContent = short.format(t.dataset.clock * 1000)
+  for (const t of root.querySelectorAll('[data-minute]')) t.textContent = minute.format(t.dataset.minute * 1000)
 }
 
 // age formats the two largest units, like the command line: 3m12s ago.

@@ -9,10 +9,11 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// overviewPage is the start page. It shows the health of the cluster, its problems and their
-// remedies. A historical view shows as much of this as the replica recorded.
+// overviewPage is the start page. It shows whether clients are being served, and then the health of
+// the cluster, its problems and their remedies.
+// A historical view shows as much of this as the replica recorded.
 type overviewPage struct {
-	Clients  clientHealth // set only in the live view
+	Clients  clientHealth
 	Health   health
 	Status   admin.Status
 	Troubles []problemGroup
@@ -24,7 +25,6 @@ type overviewPage struct {
 	Lost []admin.WorkerTrouble
 	Held []admin.Intent
 	More bool
-	Shut []string // applications that every worker has disabled or stopped; can be truncated
 }
 
 // problemGroup holds all occurrences of one kind of problem.
@@ -64,49 +64,12 @@ func (c *Console) loadOverview(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if q.At == "" {
-		traffic := c.Traffic(q.Context())
-		o.Clients = newClientHealth(list.Workers, &traffic)
-	}
-	o.Shut = disabledEverywhere(list.Workers)
-	if o.More = o.More || len(o.Shut) > limit; o.More {
-		o.Shut = o.Shut[:min(len(o.Shut), limit)]
-	}
+	recent := q.Recent()
+	o.Clients = newClientHealth(applicationsOn(groupIntoFleets(list.Workers), &list, recent), recent.All)
 	if q.At == "" && s.Cluster.ID != "" && s.Workers.Total == 0 {
 		o.First = q.newOnboarding(&s)
 	}
 	return o, nil
-}
-
-// disabledEverywhere lists the applications that all of their workers have disabled or stopped.
-// This may be intentional and is not reported as a cluster problem, but new sessions get an error.
-func disabledEverywhere(workers []admin.Worker) (paths []string) {
-	closed := map[appKey]bool{}
-	each := func(do func(at appKey, open bool)) {
-		for i := range workers {
-			for at, c := range workerApps(&workers[i]) {
-				do(at, c.Status == enabled)
-			}
-		}
-	}
-	each(func(at appKey, open bool) {
-		if !open {
-			closed[at] = true
-		}
-	})
-	if len(closed) == 0 {
-		return nil // common case: no application is disabled or stopped
-	}
-	each(func(at appKey, open bool) {
-		if open {
-			delete(closed, at)
-		}
-	})
-	for at := range closed {
-		paths = append(paths, at.path)
-	}
-	slices.SortFunc(paths, textfmt.Natural)
-	return slices.Compact(paths)
 }
 
 // groupProblems groups the problems by kind, so that the advice appears only once.

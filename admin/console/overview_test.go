@@ -35,14 +35,11 @@ func TestOverviewShowsProblemsWithAdvice(t *testing.T) {
 // problem.
 func TestOverviewListsDisabledApplications(t *testing.T) {
 	offers := func(route, shop, api string) admin.Worker {
-		return admin.Worker{Route: route, Contexts: []admin.Context{{Path: "/shop", Status: shop}, {Path: "/api", Status: api}}}
+		return admin.Worker{Route: route, Contexts: []admin.Context{{Path: "/shop", Effective: shop}, {Path: "/api", Effective: api}}, Status: "up", Usable: api == enabled}
 	}
 	list := []admin.Worker{offers("app-1", "STOPPED", "DISABLED"), offers("app-2", "DISABLED", "ENABLED")}
 	url := startConsole(t, func(c *Config) { c.Workers = func() admin.Workers { return admin.Workers{Workers: list} } }).URL
-	assertPageContains(t, url+"/", `<bdi>/shop</bdi> <span class="bad">disabled or stopped</span> on all of its workers`, `href="/why?url=%2Fshop"`)
-	if _, body := get(t, url+"/"); strings.Contains(body, "Trace <bdi>/api") {
-		t.Error("a worker has /api, and it counts as closed")
-	}
+	assertPageContains(t, url+"/", "<bdi>/shop is down. </bdi>", "app-2 is disabled; app-1 is stopped")
 }
 
 // The overview shows registration instructions until the first worker registers.
@@ -65,10 +62,10 @@ func TestEmptyClusterShowsOnboarding(t *testing.T) {
 func TestHistoricalOverviewHasNoActions(t *testing.T) {
 	s := sampleStatus()
 	url := startConsole(t, func(c *Config) { c.StatusAt = func(string) (admin.Status, error) { return s, nil } }).URL + "/?at=14:05"
-	assertPageContains(t, url, "Healthy", "Viewing the state as of", `href="/workers?at=14%3A05"`, `name="at" value="14:05"`)
+	assertPageContains(t, url, "Healthy", "Viewing the state as of", `href="/workers?at=14%3A05"`)
 	if _, body := get(t, url); strings.Contains(body, "<button type") || strings.Contains(body, "Safe to stop") {
 		t.Error("it offers to change the past")
 	}
 	s.Replicas, s.Cluster = nil, admin.Cluster{ID: "c"} // simulate a time at which this replica was not running
-	assertPageContains(t, url, "<h1>4 workers, 3 available</h1>")
+	assertPageContains(t, url, "3 of 4</a></b> available")
 }

@@ -13,15 +13,19 @@ import (
 
 // templateFuncs are available in all templates.
 var templateFuncs = template.FuncMap{
-	"when":     absoluteTime,
-	"ago":      relativeTime,
-	"number":   formatNumber,
-	"took":     formatSeconds,
-	"plural":   formatPlural,
-	"lower":    strings.ToLower,
-	"marked":   renderBackticks,
-	"earliest": admin.EarliestMoment,
-	"address":  func(path string) string { return (&url.URL{Path: path}).String() },
+	"when":       absoluteTime,
+	"ago":        relativeTime,
+	"number":     formatNumber,
+	"took":       formatSeconds,
+	"rate":       formatRate,
+	"latency":    formatLatency,
+	"errorShare": formatErrorShare,
+	"errorClass": errorClass,
+	"plural":     formatPlural,
+	"lower":      strings.ToLower,
+	"marked":     renderBackticks,
+	"earliest":   admin.EarliestMoment,
+	"address":    func(path string) string { return (&url.URL{Path: path}).String() },
 }
 
 // renderBackticks escapes text and renders the spans between backticks as code.

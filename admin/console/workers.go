@@ -60,7 +60,9 @@ var (
 		{Title: "Load factor", Sort: "load", Order: "ascending", Class: "number"},
 		{Title: "In flight", Sort: "requests", Order: "descending", Class: "number", currentOnly: true},
 		{Title: "Sessions", Sort: "sessions", Order: "descending", Class: "number less", currentOnly: true},
+		{Title: "Requests/s", Sort: "rate", Order: "descending", Class: "number", currentOnly: true},
 		{Title: "Errors", Sort: "errors", Order: "descending", Class: "number", currentOnly: true},
+		{Title: "p50 / p99", Sort: "latency", Order: "descending", Class: "number", currentOnly: true},
 		{Title: "Applications", Class: "number less"},
 		{Title: "Actions", currentOnly: true},
 	}
@@ -72,7 +74,9 @@ var (
 		"load":     func(a, b *workerRow) int { return cmp.Compare(a.Load, b.Load) },
 		"requests": func(a, b *workerRow) int { return cmp.Compare(b.InFlight, a.InFlight) },
 		"sessions": func(a, b *workerRow) int { return cmp.Compare(b.Hour.Sessions, a.Hour.Sessions) },
-		"errors":   func(a, b *workerRow) int { return cmp.Compare(b.Hour.Errors, a.Hour.Errors) },
+		"errors":   func(a, b *workerRow) int { return cmp.Compare(errorShare(b.Recent), errorShare(a.Recent)) },
+		"rate":     func(a, b *workerRow) int { return cmp.Compare(b.Recent.Requests, a.Recent.Requests) },
+		"latency":  func(a, b *workerRow) int { return cmp.Compare(b.Recent.P99, a.Recent.P99) },
 	}
 )
 

@@ -20,7 +20,8 @@ type workerRow struct {
 	Takes    bool                 // the worker accepts new sessions (for the applications in Apps, if any)
 	InFlight int64                // requests in flight on all replicas
 	Hour     admin.WorkerHour
-	Acts     bool // the user may drain and hold the worker
+	Recent   admin.Rate // the last minute
+	Acts     bool       // the user may drain and hold the worker
 
 	grade int
 }
@@ -59,11 +60,11 @@ func (q *request) Acts() bool { return q.At == "" && q.May("drain") }
 // workerRows returns a row for every worker in list.
 func (q *request) workerRows(list *admin.Workers) []*workerRow {
 	rows := make([]*workerRow, 0, len(list.Workers)+len(list.Away)+len(list.Refused))
-	hours := q.workerTraffic()
+	hours, recent := q.traffic().Workers, q.Recent().Workers
 	acts := q.Acts()
 	for i := range list.Workers {
 		w := &list.Workers[i]
-		r := &workerRow{Worker: w, Takes: w.Usable, Acts: acts, Hour: hours[w.Route]}
+		r := &workerRow{Worker: w, Takes: w.Usable, Acts: acts, Hour: hours[w.Route], Recent: recent[w.Route].Rate}
 		for _, n := range r.Hour.InFlight {
 			r.InFlight += n
 		}
@@ -100,14 +101,6 @@ func (q *request) workerRows(list *admin.Workers) []*workerRow {
 		find(cmp.Or(x.Worker, x.Source), w).Refused = x
 	}
 	return rows
-}
-
-// workerTraffic returns the last hour's traffic by worker, or nil in a historical view.
-func (q *request) workerTraffic() map[string]admin.WorkerHour {
-	if q.At != "" {
-		return nil
-	}
-	return q.Traffic(q.Context()).Workers
 }
 
 // setGrade rates the worker's health from 0 (bad) to 2 (good).

@@ -50,7 +50,8 @@ func startShop(t *testing.T, change func(*Config)) testConsole {
 			return w, nil
 		}
 		c.Traffic = func(context.Context) admin.TrafficHistory {
-			return admin.TrafficHistory{Workers: map[string]admin.WorkerHour{"w4": {Requests: 1200, Errors: 7, Sessions: 30, InFlight: map[string]int64{"lb1": 2, "lb2": 1}}}}
+			return admin.TrafficHistory{Recent: admin.RecentTraffic{Workers: map[string]admin.RecentRate{"w4": {Rate: admin.Rate{Requests: 20, Errors: 1, P50: 0.004, P99: 0.038}}}},
+				Workers: map[string]admin.WorkerHour{"w4": {Requests: 1200, Errors: 7, Sessions: 30, InFlight: map[string]int64{"lb1": 2, "lb2": 1}}}}
 		}
 		c.History = func(q admin.HistoryQuery) (admin.History, error) {
 			return admin.History{Events: []admin.Happening{{At: "7", Workers: []string{q.About}, What: "registered", Who: "the worker"}}}, nil
@@ -159,7 +160,7 @@ func TestWorkersTable(t *testing.T) {
 	base := startShop(t, nil).URL
 	page := fetchPageText(t, base+"/workers")
 	assertInOrder(t, page, "4 workers, 3 available.", "w6 |", "refused correct the worker's configuration", "Registration rejected 2026-11-24 21:12:00 UTC , from 10.0.0.6 : another worker has its address",
-		"w5 |", "away", "set to drain by ops", "new disk", "w4 http://10.0.0.1:8080 , green | up takes new sessions | 50 | 3 lb1 2, lb2 1 | 30 | 7 of 1,200 |")
+		"w5 |", "away", "set to drain by ops", "new disk", "w4 http://10.0.0.1:8080 , green | up takes new sessions | 50 | 3 lb1 2, lb2 1 | 30 | 20 | 5% | 4 ms / 38 ms |")
 	page = fetchPageText(t, base+"/workers?by=context")
 	assertInOrder(t, page, "/shop 3 workers, none accepting new sessions", "/api 2 workers, all accepting new sessions", "/shop/admin 2 workers, 1 accepting new sessions")
 	past := fetchPageText(t, base+"/workers?at=812")
@@ -219,9 +220,9 @@ func TestApplicationsPageShowsFleets(t *testing.T) {
 	base := startShop(t, nil).URL
 	assertInOrder(t, fetchPageText(t, base+"/applications"), "3 applications on 4 workers",
 		"All workers | w1 and 1 more | w10 | w4 |",
-		"/shop shop.example | 0 of 3 | 0 of 2 | 0 of 1 | |",
-		"/api shop.example | 2 | | 1 | 1 |",
-		"/shop/admin shop.example | 1 of 2 | 1 of 2 | | |")
+		"/shop shop.example | Down w1 is unreachable; w2 is held; w10 is stopped | 0 | – | – | 0 of 3 | 0 of 2 | 0 of 1 | |",
+		"/shop/admin shop.example | Degraded w1 is unreachable | 0 | – | – | 1 of 2 | 1 of 2 | | |",
+		"/api shop.example | Healthy | 0 | – | – | 2 | | 1 | 1 |")
 	page := fetchPageText(t, base+"/applications?q=/api")
 	assertInOrder(t, page, "/api", "| 2 | 1 | 1 |")
 	if strings.Contains(page, "/shop") {

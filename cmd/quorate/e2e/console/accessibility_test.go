@@ -13,7 +13,7 @@ import (
 )
 
 // This file checks the accessibility of console pages with axe-core, in the light and dark themes
-// and at phone, desktop and wall-display sizes. To save screenshots, set PICTURES to a directory:
+// and at phone and desktop sizes. To save screenshots, set PICTURES to a directory:
 //
 //	PICTURES=/tmp/pictures go test -tags check -run TestCheckConsolePages ./cmd/quorate/e2e/console
 
@@ -31,15 +31,15 @@ type screen struct {
 	width, height int64
 }
 
-// auditScreens returns the screens to audit. When screenshots are saved, these are phone, desktop
-// and wall display in both color schemes; otherwise only a dark phone and a light desktop. The
+// auditScreens returns the screens to audit. When screenshots are saved, these are phone and
+// desktop in both color schemes; otherwise only a dark phone and a light desktop. The
 // desktop comes last, because the last screen stays active for later clicks.
 func auditScreens() []screen {
 	phone, desk := screen{"dark", 360, 780}, screen{"light", 1280, 900}
 	if screenshotDir == "" {
 		return []screen{phone, desk}
 	}
-	return []screen{phone, {"dark", 3840, 2160}, {"dark", 1280, 900}, {"light", 360, 780}, {"light", 3840, 2160}, desk}
+	return []screen{phone, {"dark", 400, 780}, {"dark", 1280, 900}, {"light", 400, 780}, desk}
 }
 
 // setScreen makes the tab emulate s.

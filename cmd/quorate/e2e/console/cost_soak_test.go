@@ -31,7 +31,7 @@ func TestSoakConsoleCostWithManyWorkers(t *testing.T) {
 	b := startBrowser(t)
 	callDevTools(b, network.SetCacheDisabled, network.SetCacheDisabledParams{CacheDisabled: true})
 	b.open(admin, "/")
-	b.waitText("1,000 workers, 1,000 available")
+	b.waitText("1,000 of 1,000 available")
 	b.runActions(chromedp.Navigate("about:blank"))
 	e2ekit.WaitFor(t, e2ekit.Timeout, "the replica to rest after so many messages", func() error {
 		if busy := cpuShare(c, at, time.Second); busy > .1 {
@@ -77,6 +77,12 @@ func TestSoakConsoleCostWithManyWorkers(t *testing.T) {
 	for name, path := range map[string]string{"overview": "/", "workers": "/workers", "groups": "/workers?by=context", "applications": "/applications"} {
 		b.openAndAudit("many-"+name, admin, path)
 	}
+	for _, worker := range []string{"w0", "w1"} {
+		e2ekit.Run(t, "hold", worker, "--addr", admin)
+	}
+	b.open(admin, "/")
+	b.waitText("50 applications are down", "w0, w1 are held")
+	b.audit("many-outage")
 	measureFailureDetection(c, b)
 }
 

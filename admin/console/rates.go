@@ -1,0 +1,49 @@
+package console
+
+import "github.com/quorate/quorate/admin"
+
+// The shares of 5xx responses from which traffic counts as degraded and as failing.
+const (
+	degradedErrorShare = 0.01
+	failingErrorShare  = 0.05
+)
+
+// traffic returns the same statistics to all parts of a page. They are empty in a historical view.
+func (q *request) traffic() *admin.TrafficHistory {
+	if q.cachedTraffic == nil {
+		q.cachedTraffic = new(admin.TrafficHistory)
+		if q.At == "" {
+			*q.cachedTraffic = q.Traffic(q.Context())
+		}
+	}
+	return q.cachedTraffic
+}
+
+// Recent returns the last minute's traffic.
+func (q *request) Recent() admin.RecentTraffic { return q.traffic().Recent }
+
+func errorShare(r admin.Rate) float64 {
+	if r.Requests == 0 {
+		return 0
+	}
+	return r.Errors / r.Requests
+}
+
+// errorClass returns the CSS class for an error rate, or "" if the rate is unremarkable.
+func errorClass(r admin.Rate) string {
+	switch share := errorShare(r); {
+	case share >= failingErrorShare:
+		return "bad"
+	case share >= degradedErrorShare:
+		return "some"
+	}
+	return ""
+}
+
+// formatErrorShare formats the share of 5xx responses, such as "2.5%".
+func formatErrorShare(r admin.Rate) string {
+	if r.Requests == 0 {
+		return "–"
+	}
+	return formatRate(100*errorShare(r)) + "%"
+}

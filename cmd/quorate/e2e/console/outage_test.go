@@ -1,0 +1,55 @@
+//go:build check
+
+package console
+
+import (
+	"sync/atomic"
+	"testing"
+
+	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+// During a partial outage, the first screen of the overview names the failing applications and the
+// reasons. After a replica fails, the charts mark their data as partial.
+func TestCheckConsoleShowsOutage(t *testing.T) {
+	t.Parallel()
+	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{"cluster.raft_multiplier=10"}})
+	c.StartAll()
+	admin := c.Replicas[c.LeaderIndex()].Admin
+	b := startBrowser(t)
+	b.openAndAudit("empty", admin, "/")
+
+	c.StartWorker("app-1", "/shop", "/search")
+	c.StartWorker("app-2", "/shop", "/search")
+	c.StartWorker("app-3", "/shop", "/api")
+	lost := c.StartWorker("app-4", "/shop", "/news")
+	var failing atomic.Bool
+	traffic, _ := c.Addresses()
+	e2ekit.StartClients(t, localcluster.UsersConfig{Targets: traffic, Rate: 60, Move: true, Retry: true, Paths: func(user, n int) string {
+		path := []string{"/shop/", "/shop/", "/search/", "/api/", "/news/"}[(user+n)%5]
+		if path == "/api/" && failing.Load() {
+			path += "?do=status&code=500"
+		}
+		return path
+	}})
+	b.waitText("Clients are being served", "All applications are healthy", "Peak:")
+	b.audit("healthy")
+
+	failing.Store(true)
+	lost.Kill()
+	b.waitText("Some clients are not being served", "/news is down. /api is failing. /shop is degraded.")
+	b.waitRow("/news", "Down", "app-4 is unreachable")
+	b.waitRow("/api", "Failing", "of requests fail on app-3")
+	if !mustEvalJS[bool](b, "() => document.getElementById('grid').getBoundingClientRect().bottom < innerHeight") {
+		t.Error("the health grid is not on the first screen")
+	}
+	b.audit("outage")
+
+	c.KillReplica(c.FollowerIndex())
+	b.waitText("the shaded intervals lack the traffic of", "the last minute's figures lack the traffic of")
+	b.audit("outage-partial")
+	for name, path := range map[string]string{"applications": "/applications", "workers": "/workers", "worker": "/workers/app-3"} {
+		b.openAndAudit("outage-"+name, admin, path)
+	}
+}
