@@ -269,6 +269,8 @@ type Context struct {
 	Hold      *Hold    `json:"hold"`
 	Effective string   `json:"effective"` // the stricter of the worker's status and the holds
 	Requests  int64    `json:"requests"`  // requests in flight on the responding replica
+
+	Health *ContextHealth `json:"health,omitempty"` // nil if no replica finds the application unhealthy on this worker
 }
 
 // MostAliases is the maximum length of Context.Aliases. It bounds the response size, because a

@@ -24,6 +24,8 @@ type Report struct {
 
 	Saturated []SaturatedPool `json:"saturated,omitempty"` // connection pools of this replica that are full
 
+	Unhealthy []Unhealthy `json:"unhealthy,omitempty"` // applications that this replica has found unhealthy on a worker
+
 	Certificates map[string]time.Time `json:"certificates,omitempty"` // expiry times of certificates that expire soon, by file
 
 	ID        string    `json:"id"`

@@ -249,6 +249,9 @@ func workerTable(workers []admin.Worker, c textfmt.Colour) *textfmt.Table {
 		if names := heldContexts(w); len(names) > 0 {
 			t.Note(textfmt.Some(names, 3))
 		}
+		for _, note := range unhealthyContexts(w) {
+			t.Note(note)
+		}
 		for _, m := range w.Missing {
 			t.Note(m.String())
 		}
@@ -353,7 +356,13 @@ func printWorker(w io.Writer, x admin.Worker, c textfmt.Colour, zone *time.Locat
 		if now == "ENABLED" && slices.Contains([]string{"new", "down", "unreachable"}, x.Status) {
 			now = x.Status // the worker receives no requests, so ENABLED would be misleading
 		}
+		if now == "ENABLED" && k.Health != nil {
+			now = k.Health.State
+		}
 		t.Add(k.Path, k.Hosts(), k.Status, now, strconv.FormatInt(k.Requests, 10))
+		if k.Health != nil {
+			t.Note(k.Health.Reason)
+		}
 		if k.Hold != nil {
 			i := holdTarget{worker: x.Route, Path: k.Path}
 			if k.Hold.AllWorkers {
@@ -414,6 +423,20 @@ func heldContexts(w admin.Worker) (list []string) {
 		if c.Hold != nil && !c.Hold.AllWorkers {
 			list = append(list, c.Path+" "+describeHold(c.Hold))
 		}
+	}
+	return list
+}
+
+// unhealthyContexts describes the first few applications that are unhealthy on a reachable worker.
+func unhealthyContexts(w admin.Worker) (list []string) {
+	const limit = 3
+	for _, c := range w.Contexts {
+		if c.Health != nil && w.Status != "unreachable" {
+			list = append(list, c.Path+" "+c.Health.String())
+		}
+	}
+	if len(list) > limit {
+		list = append(list[:limit], fmt.Sprintf("and %d more", len(list)-limit))
 	}
 	return list
 }

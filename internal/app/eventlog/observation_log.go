@@ -19,6 +19,8 @@ type observationLog struct {
 	lost    map[string]admin.Event // workers that were unreachable before the oldest retained observation
 	silent  map[string]admin.Event // replicas that were unreachable before the oldest retained observation
 	leader  admin.Event            // the last evicted LEADER event
+
+	unhealthy unhealthySet // applications that were unhealthy before the oldest retained observation
 }
 
 func (s *observationLog) add(news []admin.Event) {
@@ -26,6 +28,7 @@ func (s *observationLog) add(news []admin.Event) {
 	if over := len(s.list) - minObservations; over > minObservations {
 		s.lost, s.silent = unreachableAfter(s.lost, s.list[:over], routeOf), unreachableAfter(s.silent, s.list[:over], peerOf)
 		s.leader = leaderAfter(s.leader, s.list[:over])
+		s.unhealthy = s.unhealthy.after(s.list[:over])
 		s.list = slices.Clone(s.list[over:]) // copy, because readers may still hold subslices of the old list
 		s.evicted += over
 	}

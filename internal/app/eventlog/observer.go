@@ -32,6 +32,7 @@ type View struct {
 	LeaderSince time.Time // when the leader was elected; zero if unknown
 	Members     []raftnode.Member
 	Unreachable []fsm.JVMRoute            // workers that are unreachable from this replica
+	Unhealthy   []raftnode.Unhealthy      // applications that this replica has found unhealthy
 	Cause       func(fsm.JVMRoute) string // returns why a worker is unreachable
 	Registered  func(fsm.JVMRoute) bool   // reports whether a worker is registered
 }
@@ -45,6 +46,8 @@ type observer struct {
 	moved   uint64                     // term of the last leadership transfer by an operator
 	workers map[fsm.JVMRoute]time.Time // time at which each unreachable worker became unreachable
 	peers   map[string]peer            // the other members, by ID
+
+	unhealthy unhealthySet
 }
 
 // Values of Event.Detail for MEMBER events.
@@ -84,6 +87,7 @@ func (o *observer) observe(v *View) (news []admin.Event) {
 	}
 	o.observeTransfers(v, tell)
 	o.observeWorkers(v, tell)
+	o.observeApplications(v, tell)
 	o.observePeers(v, tell)
 	o.seen = true
 	return news

@@ -48,6 +48,7 @@ func (s *Server) recordObservations(members []raftnode.Member) {
 	s.eventLog.Observe(&eventlog.View{
 		At: time.Now(), Started: s.start, Version: s.options.Version, Index: now.AppliedIndex, Leader: now.LeaderName, Term: now.Term, LeaderSince: now.LeaderSince, Members: members,
 		Unreachable: s.proxy.Unreachable(),
+		Unhealthy:   unhealthyContexts(s.proxy),
 		Cause: func(r fsm.JVMRoute) string {
 			_, err := s.proxy.Reachable(r)
 			if err == nil {

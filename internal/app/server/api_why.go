@@ -34,6 +34,9 @@ func (s *Server) routingAt(moment string) (*historicalRouting, error) {
 	if lost, known := s.eventLog.UnreachableAt(p.Instant); known {
 		p.reached = markUnreachable(p.table, s.cfg.Replica.Name, lost)
 	}
+	if unhealthy := markUnhealthy(p.table, s.eventLog.UnhealthyAt(p.Instant)); unhealthy != "" {
+		p.reached += "; " + unhealthy
+	}
 	return p, nil
 }
 

@@ -26,6 +26,7 @@ func (s *Server) peerReport() raftnode.Report {
 		Heard:        wiring.Heard(s.mcmp.Heard()),
 		Refused:      s.recentRefusals(),
 		Saturated:    s.saturatedPools(),
+		Unhealthy:    unhealthyContexts(s.proxy),
 		Moved:        s.lastTransfer.Load(),
 	}
 	for _, w := range unreachable {

@@ -90,6 +90,8 @@ func (s *Server) currentStatus() admin.Status {
 	for _, n := range nodes {
 		standings = append(standings, s.workers.clusterStatus(n.Record(), members))
 	}
+	unhealthy := mergeHealth(members, time.Now())
+	out.Problems = append(out.Problems, unhealthy.problems(standings)...)
 	sumWorkers(standings, &out.Workers)
 	d := countDeployed(nodes, s.deployCounts.Load())
 	s.deployCounts.Store(d)

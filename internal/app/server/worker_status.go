@@ -72,6 +72,7 @@ func (w workerView) listFor(a raftnode.Applied, members []raftnode.Member, now t
 	}
 	next := make(contextCache, len(last))
 	defer w.contexts.Store(&next)
+	unhealthy := mergeHealth(members, now)
 	for _, n := range a.State.Nodes() {
 		if n.Removed != 0 {
 			continue
@@ -79,7 +80,7 @@ func (w workerView) listFor(a raftnode.Applied, members []raftnode.Member, now t
 		if routed := table.Node(string(n.Route)); routed != nil {
 			n = routed.Record() // the routing table's record can be newer than the state while there is no leader
 		}
-		x := history.WorkerWith(table, n, last.contextsOf(n, next), now)
+		x := history.WorkerWith(table, n, unhealthy.annotate(n, last.contextsOf(n, next)), now)
 		x.Reachable = w.reachableByReplica(n.Route, members)
 		own := x.Status
 		if x.Hold != nil {

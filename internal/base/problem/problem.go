@@ -27,6 +27,9 @@ const (
 	OverLimit          = "over_limit"
 	WorkerRefused      = "worker_refused"
 	PoolSaturated      = "pool_saturated"
+	AllChecksFailing   = "all_health_checks_failing"
+	HealthCheckFailing = "health_check_failing"
+	WorkerOutlier      = "worker_outlier"
 	OtherCluster       = "other_cluster"
 	Removed            = "removed"
 	ChangesUndone      = "changes_undone"
@@ -62,6 +65,9 @@ var kinds = []Kind{
 		"All workers of an application are down, unreachable, draining or on hold. Clients receive 503.",
 		"Run `quorate workers` to see why, and restart a failed worker.",
 		"Or end a drain or hold with `quorate release NAME`. Remove a permanently lost worker with `quorate workers remove NAME`.", "troubleshooting.md#clients-get-503-or-404"},
+	{AllChecksFailing, Error, true,
+		"An application fails its health check on all of its workers. The check is ignored, and the workers keep receiving traffic.",
+		"Check what the workers have in common, such as a database, and whether `health_check` in `shared.applications` is correct.", "", "health-checks.md#application-health-checks"},
 	{NoLeader, Error, true,
 		"The cluster has no leader. Traffic continues, but registrations are rejected.",
 		"A leader election takes about a second. If the problem persists, start the unreachable replicas. If quorum is permanently lost, run `quorate recover` on a surviving replica.", "", "troubleshooting.md#recovering-from-quorum-loss"},
@@ -113,6 +119,13 @@ var kinds = []Kind{
 	{WorkerRefused, Error, false,
 		"A worker's message was rejected in the last 10 minutes, and the worker has not registered since. The worker or one of its applications receives no requests.",
 		"Correct the worker's configuration and restart the worker. Workers do not retry after a SYNTAX error.", "", "troubleshooting.md#a-worker-does-not-register-or-is-unreachable"},
+	{HealthCheckFailing, Warning, false,
+		"An application fails its health check on a worker. Its requests go to workers that pass the check, if there are any.",
+		"Read the application's log on that worker. The worker returns automatically when the check passes.", "", "health-checks.md#application-health-checks"},
+	{WorkerOutlier, Warning, false,
+		"An application's error rate on one worker is much higher than on its other workers.",
+		"Read the application's log on that worker.",
+		"Drain the worker with `quorate drain NAME`, or set `outlier_detection` in `shared.applications` to eject such workers automatically.", "health-checks.md#outlier-detection"},
 	{PoolSaturated, Warning, false,
 		"A worker's connection pool was full in the last 10 seconds. New sessions prefer other workers. Other requests queue for up to `upstream.connect_timeout`, then receive 503.",
 		"Find out why the worker responds slowly, add workers, or raise `upstream.pool.max_connections`.", "", ""},
@@ -131,8 +144,10 @@ var kinds = []Kind{
 func All() []Kind { return append([]Kind(nil), kinds...) }
 
 // Hinders reports whether a problem must be resolved before the next replica is upgraded.
-// NoUsableWorker is exempt, because an application can be out of service for days.
-func Hinders(code string) bool { return code != NoUsableWorker && Of(code).Degrades }
+// Problems of applications are exempt, because an application can be out of service for days.
+func Hinders(code string) bool {
+	return code != NoUsableWorker && code != AllChecksFailing && Of(code).Degrades
+}
 
 // Of returns the Kind for code. An unknown code, which a newer replica may report, is treated as an
 // error without advice.

@@ -1,0 +1,40 @@
+package admin
+
+import (
+	"strings"
+	"time"
+)
+
+// ContextHealth describes why an application is unhealthy on one worker.
+type ContextHealth struct {
+	// State is the worst state that any replica observes: "failing" (its health check fails),
+	// "ejected" (it receives no new sessions because of its error rate) or "outlier" (its error rate is
+	// much higher than on other workers, but routing is unaffected).
+	State    string    `json:"state"`
+	Reason   string    `json:"reason"`
+	Since    time.Time `json:"since"`
+	Replicas []string  `json:"replicas"` // the replicas that observe State
+	// Available is true if some replica still sends new sessions to the application on this worker, other
+	// than as a last resort.
+	Available bool `json:"available"`
+}
+
+// Phrase returns the state as a phrase that can follow the application's path.
+func (h *ContextHealth) Phrase() string {
+	switch h.State {
+	case "failing":
+		return "fails its health check"
+	case "outlier":
+		return "is an outlier"
+	}
+	return "is " + h.State
+}
+
+// String returns the state and its reason as a phrase that can follow the application's path.
+func (h *ContextHealth) String() string {
+	text := h.Phrase() + ": " + h.Reason
+	if len(h.Replicas) > 0 {
+		text += " (seen by " + strings.Join(h.Replicas, ", ") + ")"
+	}
+	return text
+}

@@ -1,0 +1,73 @@
+package eventlog
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// unhealthySet holds the latest OUTLIER, EJECTED or FAILING event of each application that is unhealthy
+// on a worker.
+type unhealthySet map[deployment]admin.Event
+
+type deployment struct{ route, context, alias string }
+
+func deploymentOf(e *admin.Event) deployment { return deployment{e.Route, e.Context, e.Alias} }
+
+// after returns a new set with the events applied.
+func (before unhealthySet) after(events []admin.Event) unhealthySet {
+	set := unhealthySet{}
+	maps.Copy(set, before)
+	for i := range events {
+		switch e := &events[i]; e.Op {
+		case "OUTLIER", "EJECTED", "FAILING":
+			set[deploymentOf(e)] = *e
+		case "CLEARED":
+			delete(set, deploymentOf(e))
+		}
+	}
+	return set
+}
+
+// observeApplications emits an event for each change in the health of an application on a worker.
+func (o *observer) observeApplications(v *View, tell func(admin.Event)) {
+	current := unhealthySet{}
+	for _, u := range v.Unhealthy {
+		e := admin.Event{Op: strings.ToUpper(u.State), Route: string(u.Route), Context: string(u.Context), Alias: u.Alias, Detail: u.Reason, Time: v.At}
+		if old := o.unhealthy[deploymentOf(&e)]; old.Op == e.Op {
+			e = old
+		} else {
+			tell(e)
+		}
+		current[deploymentOf(&e)] = e
+	}
+	for _, old := range slices.SortedFunc(maps.Values(o.unhealthy), func(a, b admin.Event) int {
+		return cmp.Or(cmp.Compare(a.Route, b.Route), cmp.Compare(a.Context, b.Context))
+	}) {
+		// A removed worker needs no event, because the Raft log records its removal.
+		if _, still := current[deploymentOf(&old)]; !still && v.Registered(fsm.JVMRoute(old.Route)) {
+			tell(admin.Event{Op: "CLEARED", Route: old.Route, Context: old.Context, Alias: old.Alias,
+				Detail: "no longer " + strings.ToLower(old.Op) + " after " + textfmt.Duration(v.At.Sub(old.Time))})
+		}
+	}
+	o.unhealthy = current
+}
+
+// UnhealthyAt returns the OUTLIER, EJECTED or FAILING event of each application that was unhealthy on a
+// worker at time t, in no particular order.
+func (l *Log) UnhealthyAt(t time.Time) []admin.Event {
+	l.entries.mu.Lock()
+	defer l.entries.mu.Unlock()
+	s := &l.entries.observations
+	list, known := s.upTo(t)
+	if !known {
+		return nil
+	}
+	return slices.Collect(maps.Values(s.unhealthy.after(list)))
+}
