@@ -126,10 +126,19 @@ func TestCustomValues(t *testing.T) {
 	useNamespace(t, "custom")
 	cert, key := e2ekit.WriteCertificate(t, "site.test")
 	run(t, "kubectl create secret tls site --cert %s --key %s", cert, key)
+	run(t, "kubectl apply --filename testdata/servicemonitor-crd.yaml")
+	run(t, "kubectl wait --for condition=Established --filename testdata/servicemonitor-crd.yaml")
 	run(t, "helm install quorate ../helm --values testdata/custom.yaml")
 	cluster := awaitHealthy(t, 5).Cluster.ID
 	address := run(t, "kubectl get service quorate -o jsonpath={.spec.clusterIP}")
 	run(t, "curl --silent --fail --cacert %s --resolve site.test:443:%s https://site.test/.ready", cert, address)
+
+	// Resolve the ServiceMonitor as the Prometheus operator does.
+	monitor := strings.Fields(run(t, `kubectl get servicemonitor quorate -o jsonpath={.spec.selector.matchLabels.app\.kubernetes\.io/component}{"\n"}{.spec.endpoints[0].port}`))
+	target := run(t, `kubectl get endpointslice --selector app.kubernetes.io/component=%s -o jsonpath={.items[0].endpoints[0].addresses[0]}:{.items[0].ports[?(@.name=="%s")].port}`, monitor[0], monitor[1])
+	if err := get("http://" + target + "/metrics"); err != nil {
+		t.Errorf("scrape: %v", err)
+	}
 
 	// Every restart loses the data directory.
 	run(t, "kubectl rollout restart statefulset/quorate")

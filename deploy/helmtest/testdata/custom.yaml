@@ -1,7 +1,8 @@
-# Five voters without persistent volumes, TLS, and values whose YAML types are easily lost.
+# Five voters without persistent volumes, TLS, metrics, and values whose YAML types are easily lost.
 replicas: 5
 image: {repository: localhost/quorate}
 persistence: {enabled: false}
+serviceMonitor: {enabled: true}
 secretMounts: [site]
 service:
   ports:
