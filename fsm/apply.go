@@ -181,6 +181,7 @@ func (t applier) liveNode() *Node {
 // saveNode stores a modified node and lists it in the result.
 func (t applier) saveNode(n *Node) {
 	n.Modified = t.Time()
+	t.startRamps(n)
 	t.putNode(n)
 	t.r.nodeChanged(n.Route)
 }

@@ -64,6 +64,7 @@ func (n *Node) rewindClock(now int64) bool {
 	for i := range n.VHosts {
 		for k := range n.VHosts[i].Contexts {
 			back = clampTimes(now, &n.VHosts[i].Contexts[k].Hold.Since) || back
+			back = n.VHosts[i].Contexts[k].Ramp.rewindClock(now) || back
 		}
 	}
 	for i := range n.Linger {

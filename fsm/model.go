@@ -63,6 +63,7 @@ type Context struct {
 	Path   Path
 	Status Status
 	Hold   Hold
+	Ramp   Ramp // the most recent slow start; requires schema version 4
 }
 
 // A Linger is a context that a worker had when it was removed. It serves nothing while the worker

@@ -180,10 +180,14 @@ func (v *VHost) write(w *writer) {
 	w.array(len(v.Contexts))
 	for i := range v.Contexts {
 		c := &v.Contexts[i]
-		w.array(3)
+		ramped := c.Ramp != Ramp{}
+		w.arrayWithOptional(3, ramped)
 		w.str(string(c.Path))
 		w.int(int64(c.Status))
 		c.Hold.write(w)
+		if ramped {
+			c.Ramp.write(w)
+		}
 	}
 	if v.Partial {
 		w.bool(true)
@@ -195,10 +199,13 @@ func (v *VHost) read(r *reader) {
 	v.ID = int(r.int())
 	v.Aliases = readStrings[string](r)
 	v.Contexts = readList(r, func() (c Context) {
-		r.array(3)
+		ramped := r.arrayWithOptional(3)
 		c.Path = Path(r.internedStr())
 		c.Status = Status(r.boundedInt(int64(Stopped)))
 		c.Hold.read(r)
+		if ramped {
+			c.Ramp.read(r)
+		}
 		return
 	})
 	if more {

@@ -1,5 +1,7 @@
 package route
 
+import "iter"
+
 // A balancingMethod orders the workers that are eligible in the same pass of a selection. This file
 // chooses the method and dispatches to it; each method is implemented in its own file. The dispatch
 // uses switches rather than an interface so that a selection stays on the stack.
@@ -72,4 +74,68 @@ func (e *selection) recordWinner(o *ordering, winner *candidate, score uint64) {
 	if o.method == methodRoundRobin {
 		e.cursorUpdate.next = cursorAfter(o.cursor.round()+score, winner)
 	}
+}
+
+// refine applies slow_start and least_requests to the candidate that round-robin has selected, and
+// returns that candidate or another one from the same pass. Deterministic failover is never
+// overridden, because all replicas must agree on its result.
+func (e *selection) refine(selected *candidate) *candidate {
+	if selected == nil || selected == e.lastResort || e.method() != methodRoundRobin {
+		return selected
+	}
+	app, pass, now := selected.context.Application(), e.passOf(selected), int64(0)
+	if pass == passCount {
+		return selected // the worker became unavailable during the selection
+	}
+	if app.SlowStart > 0 {
+		if now = e.table.roundRobin.rampTime(); now != 0 {
+			selected = e.drawByWeight(selected, pass, now)
+		}
+	}
+	if app.LeastRequests {
+		selected = e.leastBusy(selected, pass, now)
+	}
+	return selected
+}
+
+// peers yields one candidate for each worker that is eligible in the given pass. It starts at the
+// given offset, modulo the number of candidates, and wraps around.
+func (e *selection) peers(pass int, offset uint64) iter.Seq[*candidate] {
+	return func(yield func(*candidate) bool) {
+		count := 0
+		for i := range e.hostGroups {
+			count += len(e.hostGroups[i].enabled) + len(e.hostGroups[i].notEnabled)
+		}
+		start := int(offset % uint64(count))
+		for _, lap := range [...][2]int{{start, count}, {0, start}} {
+			from, to := lap[0], lap[1]
+			for i := 0; to > 0; i++ {
+				p := &e.hostGroups[i]
+				size := len(p.enabled) + len(p.notEnabled)
+				if from < size && e.filter.admits(p) {
+					for j := max(from, 0); j < min(to, size); j++ {
+						if c := p.candidateAt(j); e.isPeer(c, pass) && !yield(c) {
+							return
+						}
+					}
+				}
+				from, to = from-size, to-size
+			}
+		}
+	}
+}
+
+// candidateAt indexes the concatenation of the enabled and the other candidates.
+func (p *hostGroup) candidateAt(i int) *candidate {
+	if i < len(p.enabled) {
+		return &p.enabled[i]
+	}
+	return &p.notEnabled[i-len(p.enabled)]
+}
+
+// isPeer reports whether c is eligible in the pass. Of a worker that has the context on several
+// virtual hosts, only one candidate counts.
+func (e *selection) isPeer(c *candidate, pass int) bool {
+	return e.passOf(c) == pass && !e.isExcluded(c) &&
+		(len(e.hostGroups) == 1 || len(c.node.Record().VHosts) <= 1 || e.candidateOf(c.node) == c)
 }

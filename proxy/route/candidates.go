@@ -50,6 +50,9 @@ func (c *candidate) describe(now int64) Candidate {
 	defer n.mu.Unlock()
 	x := Candidate{Route: n.Route}
 	x.Status, x.Reason = n.statusAndReason(now)
+	if x.Status == StatusUp && c.status == enabled {
+		x.Reason += c.context.describeRamp(now)
+	}
 	x.Why = n.withRequestsLeft(x.Status, x.Reason)
 	if h := c.context.Health(); h != nil && c.status == enabled && acceptsSessions(x.Status) {
 		x.Status, x.Why, x.Reason = h.State, h.Reason, h.Reason

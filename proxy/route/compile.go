@@ -69,6 +69,7 @@ func (t *Table) newBuilder() builder {
 func (b *builder) applySettings() {
 	b.settings, b.rules = b.state.Settings(), nil
 	b.resolveAllApplications()
+	b.refinesSelection = slices.ContainsFunc(b.settings.Applications, func(a fsm.Application) bool { return a.SlowStart > 0 || a.LeastRequests })
 	b.expected.updateRequired(b.settings.Applications)
 	switch b.settings.UseAlias {
 	case "true":
@@ -162,6 +163,7 @@ func (b *builder) setNode(r fsm.JVMRoute, n *fsm.Node) {
 	node.record.Store(n)
 	node.balancer.Store(next.balancer)
 	b.applyWeight(node)
+	node.applyRamps(n)
 	node.update(func() {
 		node.removed = n.Removed != 0
 		node.supported = b.options.Carries == nil || b.options.Carries(n.Config.Type)

@@ -20,7 +20,7 @@ func (e *selection) skipFull(selected *candidate, limit int) *candidate {
 	}
 	e.connectionLimit = limit
 	if other, _ := e.scanCandidates(e.passOf(selected) + 1); other != nil {
-		return other
+		return e.refine(other)
 	}
 	return selected
 }

@@ -25,6 +25,9 @@ type Health struct {
 	Experiment *outlier.Experiment
 }
 
+// BlocksNewSessions reports whether h, which can be nil, keeps new sessions away from the context.
+func (h *Health) BlocksNewSessions() bool { return h != nil && h.State != HealthOutlier }
+
 // contextHealth is the part of a Context that connects requests with the health monitor.
 type contextHealth struct {
 	health atomic.Pointer[Health]
@@ -105,7 +108,7 @@ func (d *Decision) divertFromOutlier(e *selection, selected *candidate, tr *trac
 	if tr != nil {
 		tr.add("choose", "skipping %s, which is ejected", selected.node.Route)
 	}
-	return peer
+	return e.refine(peer)
 }
 
 // describeState is like Node.describeState, but also considers the health check of the context.

@@ -174,6 +174,9 @@ func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 			e.clientHash = f.clientHash()
 		}
 		best, d.Why = e.failOver()
+		if t.refinesSelection {
+			best = e.refine(best)
+		}
 		best = e.skipFull(best, f.MaxConnections)
 		d.newSession = e.session.id == "" && len(f.tried) == 0 && !f.PartialBody
 		if best != nil && best != e.lastResort {

@@ -304,6 +304,8 @@ func (tr *trace) addSelection(e *selection, best *candidate, why Reason) {
 		tr.add("choose", "%srendezvous hash of the client address and cookies: %s", only, best.node.Route)
 	case e.method() == methodRendezvous:
 		tr.add("choose", "%srendezvous hash of session %s: %s", only, e.session.base, best.node.Route)
+	case best.context.Application().LeastRequests:
+		tr.add("choose", "%sleast requests: %s", only, best.node.Route)
 	case best.node.class()&classStandby != 0:
 		tr.add("choose", "%sround-robin: %s", only, best.node.Route)
 	default:

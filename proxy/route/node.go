@@ -17,16 +17,17 @@ type Node struct {
 	Number int64 // order of registration
 	Route  string
 
-	rank      *rank // availability and weight; the only node data that most selections read
-	routeHash uint64
-	weight    atomic.Int32 // the weight override in percent; see weight.go
-	record    atomic.Pointer[fsm.Node]
-	balancer  atomic.Pointer[Balancer]
-	inFlight  atomic.Int64
-	streams   atomic.Int64 // number of long-lived streams, which inFlight also counts; see AddStreams
-	elected   atomic.Uint64
-	denied    atomic.Int64   // number of consecutive denied requests; see Denies
-	counters  *routeCounters // shared with earlier registrations of the route
+	rank       *rank // availability and weight; the only node data that most selections read
+	routeHash  uint64
+	roundRobin *roundRobinState
+	weight     atomic.Int32 // the weight override in percent; see weight.go
+	record     atomic.Pointer[fsm.Node]
+	balancer   atomic.Pointer[Balancer]
+	inFlight   atomic.Int64
+	streams    atomic.Int64 // number of long-lived streams, which inFlight also counts; see AddStreams
+	elected    atomic.Uint64
+	denied     atomic.Int64   // number of consecutive denied requests; see Denies
+	counters   *routeCounters // shared with earlier registrations of the route
 
 	mu            sync.Mutex // guards the fields below and writes to rank
 	load          int        // load factor, which can be uncommitted while there is no leader; -1 for a new worker
@@ -44,12 +45,13 @@ func (n *Node) class() availability { return n.rank.class() }
 
 func newNode(n *fsm.Node, s *roundRobinState, t *routeCounters) *Node {
 	node := &Node{
-		Number:    n.Number,
-		Route:     string(n.Route),
-		rank:      s.allocRank(),
-		routeHash: xxhash.Sum64String(string(n.Route)),
-		counters:  t,
-		load:      -1,
+		Number:     n.Number,
+		Route:      string(n.Route),
+		rank:       s.allocRank(),
+		routeHash:  xxhash.Sum64String(string(n.Route)),
+		counters:   t,
+		roundRobin: s,
+		load:       -1,
 	}
 	node.weight.Store(fsm.DefaultWeight)
 	t.addRegistration(node)
@@ -75,7 +77,9 @@ func (n *Node) Trust() (changed bool) { return n.setSuspect(false, "", false) }
 
 func (n *Node) setSuspect(on bool, why string, barred bool) (changed bool) {
 	n.update(func() {
-		changed = n.suspect != on
+		if changed = n.suspect != on; changed && !on {
+			n.startRamps()
+		}
 		n.suspect, n.suspectReason, n.barred = on, why, barred
 	})
 	return changed
@@ -156,6 +160,8 @@ type Context struct {
 	ended    atomic.Int64 // time at which the last request ended; see Ended
 
 	application atomic.Pointer[fsm.Application] // see Application
+	ramp        atomic.Pointer[fsm.Ramp]        // the replicated slow start, or nil
+	recovery    atomic.Pointer[fsm.Ramp]        // the local slow start, or nil; see Node.StartRamp
 	contextHealth
 }
 

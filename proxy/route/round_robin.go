@@ -50,6 +50,8 @@ func (r *rank) setWeighted(c availability, load, weight, maxWeight int, phase ui
 	r.n.Store(uint64(c)<<classShift | step<<stepShift | phase%fullStep)
 }
 
+func (r *rank) step() uint64 { return r.n.Load() >> stepShift & (2*fullStep - 1) }
+
 // position returns the node's step and the value past, which is (phase + round*step) modulo
 // fullStep. The node has a turn in the given round if past < step.
 func (r *rank) position(round uint64) (step, past uint64) {
@@ -101,6 +103,9 @@ type roundRobinState struct {
 	// Selections among the same set of nodes share a cursor, regardless of the context. Other sets
 	// use other cursors, apart from occasional hash collisions.
 	cursors [1024]atomic.Uint64
+	draws   [1024]atomic.Uint64 // like cursors, for drawByWeight
+
+	rampsEnd atomic.Int64 // Unix ms at which the last slow start ends; 0 once that time has passed
 
 	mu   sync.Mutex
 	free []rank // ranks that are preallocated for future nodes
@@ -110,6 +115,9 @@ type roundRobinState struct {
 func (s *roundRobinState) cursorFor(set uint64) *atomic.Uint64 {
 	return &s.cursors[set>>54] // the upper 10 bits of the hash select one of the 1024 cursors
 }
+
+// drawsFor is like cursorFor, but returns the state of drawByWeight.
+func (s *roundRobinState) drawsFor(set uint64) *atomic.Uint64 { return &s.draws[set>>54] }
 
 // allocRank allocates the rank of a new node. The ranks of consecutively registered nodes are
 // adjacent, eight per cache line.
@@ -127,14 +135,18 @@ func (s *roundRobinState) allocRank() *rank {
 // loadCursor returns the cursor for the workers of this selection, and remembers it in
 // e.cursorUpdate.
 func (e *selection) loadCursor() cursor {
-	var set uint64
+	e.cursorUpdate.target = e.table.roundRobin.cursorFor(e.setHash())
+	return cursor(e.cursorUpdate.target.Load())
+}
+
+// setHash identifies the set of workers of this selection.
+func (e *selection) setHash() (set uint64) {
 	for i := range e.hostGroups {
 		if p := &e.hostGroups[i]; e.filter.admits(p) {
 			set ^= p.setHash
 		}
 	}
-	e.cursorUpdate.target = e.table.roundRobin.cursorFor(set)
-	return cursor(e.cursorUpdate.target.Load())
+	return set
 }
 
 // roundsUntilTurn returns the number of rounds from the cursor until the next turn of c.

@@ -43,6 +43,8 @@ type Table struct {
 	weighted      bool // a worker has a weight override
 	maxWeight     int  // the highest weight override, in percent
 
+	refinesSelection bool // an application has slow_start or least_requests
+
 	maintenance maintenance
 	expected    expectedApps
 }

@@ -38,6 +38,24 @@ func (n *Node) positiveWeight() int {
 	return fsm.DefaultWeight
 }
 
+// effectiveWeight returns the weight of c at the given time: the product of the load factor, the
+// weight override and slow start.
+func (c *candidate) effectiveWeight(now int64) uint64 {
+	return c.node.rank.step() * c.context.warmth(now)
+}
+
+// shareLimit returns the factors that reduce the share of c on purpose: slow start, and a weight
+// override below 100%.
+func (c *candidate) shareLimit(now int64) uint64 {
+	return uint64(min(c.node.positiveWeight(), fsm.DefaultWeight)) * c.context.warmth(now)
+}
+
+// capacity returns the factors that express how much work n can do: the load factor, and a weight
+// override above 100%.
+func (n *Node) capacity() uint64 {
+	return n.rank.step() / uint64(min(n.positiveWeight(), fsm.DefaultWeight))
+}
+
 // weightedRendezvousScore is like rendezvousScore, but each worker wins in proportion to its weight
 // override, which is the same on all replicas. Workers with equal weights keep their order.
 func weightedRendezvousScore(session uint64, c *candidate) uint64 {

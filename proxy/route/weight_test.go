@@ -1,7 +1,6 @@
 package route
 
 import (
-	"bytes"
 	"fmt"
 	"math"
 	"testing"
@@ -19,15 +18,7 @@ func TestWeightScalesShare(t *testing.T) {
 			w.apply(t, fsm.Command{Op: fsm.OpDrop, Origin: fsm.FromOperator, Route: "w2"})
 			w.start(t, 2, "localhost", load, "/shop")
 
-			var snapshot bytes.Buffer
-			if err := w.state.WriteSnapshot(&snapshot); err != nil {
-				t.Fatal(err)
-			}
-			state, err := fsm.ReadSnapshot(&snapshot)
-			if err != nil {
-				t.Fatal(err)
-			}
-			replica := Compile(state, Options{})
+			replica := w.restarted(t)
 
 			const requests = 5000
 			var fresh, moved float64

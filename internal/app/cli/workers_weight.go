@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
 )
 
@@ -68,4 +69,13 @@ func printUnregisteredWeights(w io.Writer, weights map[string]*admin.Weight) {
 	for _, route := range slices.Sorted(maps.Keys(weights)) {
 		fmt.Fprintf(w, "%s is not registered: %s.\n", route, weightNote(weights[route]))
 	}
+}
+
+// slowStartNote lists the contexts of a worker that are in slow start.
+func slowStartNote(percent map[string]int) string {
+	var list []string
+	for _, path := range slices.Sorted(maps.Keys(percent)) {
+		list = append(list, fmt.Sprintf("%s at %d%%", path, percent[path]))
+	}
+	return "slow start: " + textfmt.Some(list, 3)
 }

@@ -214,6 +214,9 @@ func (m *Monitor) publish(x *member, now time.Time) *route.Health {
 	default:
 		m.Log.Warn("application unhealthy", "worker", x.Node.Route, "context", string(x.Context.Path), "state", h.State, "reason", h.Reason)
 	}
+	if x.Context.Health().BlocksNewSessions() && !h.BlocksNewSessions() {
+		x.Node.StartRamp(x.Context)
+	}
 	x.Context.SetHealth(h)
 	return h
 }

@@ -1,0 +1,71 @@
+package fsm
+
+import "slices"
+
+// A Ramp is the slow start of a context: the period in which its share of new sessions rises to the
+// normal share. It is recorded when the context begins to serve, so that all replicas agree on it,
+// and neither the restart of a replica nor a change of the settings starts one. The zero value
+// means that the context has had no slow start.
+type Ramp struct {
+	Start, End int64 // Unix ms
+}
+
+// serves reports whether context c of n accepts new sessions and is not on standby.
+func (n *Node) serves(c *Context) bool {
+	return n.Removed == 0 && n.Load > 0 && n.Effective(c) == EffEnabled
+}
+
+// startRamps records a ramp in each context of n that begins to serve and has slow_start. The node
+// must be a copy that has not been stored yet, but it can share its virtual hosts with the state.
+func (s *State) startRamps(n *Node) {
+	if len(s.Settings().Applications) == 0 {
+		return
+	}
+	old, copied := s.Node(n.Route), false
+	for i := range n.VHosts {
+		for k, c := range n.VHosts[i].Contexts {
+			if !n.serves(&c) || old != nil && old.Number == n.Number && old.servesAt(n.VHosts[i].ID, c.Path) {
+				continue
+			}
+			length := s.Application(c.Path, n.VHosts[i].Aliases, n.Config.Balancer).SlowStart
+			if length == 0 {
+				continue
+			}
+			if !copied {
+				n.VHosts, copied = n.clone().VHosts, true
+			}
+			n.VHosts[i].Contexts[k].Ramp = Ramp{s.Time(), s.Time() + length}
+		}
+	}
+}
+
+// servesAt is like serves, for the context at p on the virtual host with the given ID.
+func (n *Node) servesAt(vhost int, p Path) bool {
+	i := slices.IndexFunc(n.VHosts, func(v VHost) bool { return v.ID == vhost })
+	if i < 0 {
+		return false
+	}
+	at, ok := n.VHosts[i].find(p)
+	return ok && n.serves(&n.VHosts[i].Contexts[at])
+}
+
+// rewindClock moves a ramp that starts in the future back to now, and reports whether it did.
+func (r *Ramp) rewindClock(now int64) bool {
+	if r.Start <= now {
+		return false
+	}
+	*r = Ramp{now, now + r.End - r.Start}
+	return true
+}
+
+func (r *Ramp) write(w *writer) {
+	w.array(2)
+	w.int(r.Start)
+	w.int(r.End)
+}
+
+func (r *Ramp) read(from *reader) {
+	from.array(2)
+	r.Start = from.int()
+	r.End = from.int()
+}

@@ -1,0 +1,34 @@
+package route
+
+// With least_requests, round-robin or slow start first draws a worker as usual. An idle worker keeps
+// the request, so light traffic is distributed by weight. A busy worker passes the request on to
+// the worker with the fewest in-flight requests relative to its capacity.
+
+// maxCompared limits the number of workers that a selection compares, so that its cost does not grow
+// with the number of workers.
+const maxCompared = 16
+
+// leastBusy returns the least busy of the drawn candidate and its peers in the pass. A worker with a
+// lower share limit than the drawn worker is never chosen. Otherwise a canary or a cold worker
+// would attract traffic precisely because it has few requests. The same goes for a suspected
+// outlier, which may be failing fast.
+func (e *selection) leastBusy(drawn *candidate, pass int, now int64) *candidate {
+	best, requests, capacity := drawn, drawn.node.activeRequests(), drawn.node.capacity()
+	if requests == 0 {
+		return drawn
+	}
+	limit, compared := drawn.shareLimit(now), 0
+	for c := range e.peers(pass, mix(uint64(e.cursorUpdate.next), drawn.node.routeHash)) {
+		r, k := c.node.activeRequests(), c.node.capacity()
+		if (r+1)*capacity < (requests+1)*k && c.shareLimit(now) >= limit && !c.isSuspectedOutlier() {
+			best, requests, capacity = c, r, k
+		}
+		if compared++; compared == maxCompared {
+			break
+		}
+	}
+	return best
+}
+
+// activeRequests returns the number of the node's in-flight requests, excluding streams.
+func (n *Node) activeRequests() uint64 { return uint64(max(n.inFlight.Load()-n.streams.Load(), 0)) }
