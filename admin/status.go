@@ -206,7 +206,8 @@ type Worker struct {
 	Usable       bool            `json:"usable"` // accepts new sessions; a standby worker does so only as a last resort
 	Missing      []Missing       `json:"missing,omitempty"`
 
-	Weight *Weight `json:"weight,omitempty"` // nil without an override
+	Weight    *Weight        `json:"weight,omitempty"`     // nil without an override
+	SlowStart map[string]int `json:"slow_start,omitempty"` // current weight in percent of each context in slow start
 
 	Fixed         bool   `json:"fixed,omitempty"`          // a static worker, registered by an operator
 	SessionCookie string `json:"session_cookie,omitempty"` // affinity cookie that quorate sets for a static worker

@@ -246,6 +246,9 @@ func workerTable(workers []admin.Worker, c textfmt.Colour) *textfmt.Table {
 		if w.Weight != nil {
 			t.Note(weightNote(w.Weight))
 		}
+		if len(w.SlowStart) > 0 {
+			t.Note(slowStartNote(w.SlowStart))
+		}
 		if names := heldContexts(w); len(names) > 0 {
 			t.Note(textfmt.Some(names, 3))
 		}

@@ -57,6 +57,7 @@ func WorkerWith(table *route.Table, n *fsm.Node, contexts []admin.Context, now t
 		w.SessionCookie = n.Config.Cookie
 	}
 	w.Weight = weightOf(table.State().Intent(n.Route))
+	w.SlowStart = table.SlowStart(n.Route, now.UnixMilli())
 	as := table.Standing(n.Route, now.UnixMilli())
 	w.Status, w.Why, w.Usable = as.Status, as.Why, as.Usable
 	if run := table.Node(string(n.Route)); run != nil {
