@@ -55,7 +55,8 @@ type Happening struct {
 	Events int       `json:"events"` // number of events in the group
 
 	Op           string   `json:"op"`
-	Workers      []string `json:"workers"` // affected workers; MoreWorkers counts those omitted
+	Kind         string   `json:"kind,omitempty"` // one of the Kind constants; empty if availability is not affected
+	Workers      []string `json:"workers"`        // affected workers; MoreWorkers counts those omitted
 	MoreWorkers  int      `json:"more_workers"`
 	Peer         string   `json:"peer,omitempty"` // the replica that the event concerns
 	What         string   `json:"what"`           // for example "stopped"
@@ -65,6 +66,13 @@ type Happening struct {
 	Who          string   `json:"who"` // for example "ops (command line)"
 	By           string   `json:"by"`  // kind of author: "operator", "worker" or "quorate"
 }
+
+// Values of Happening.Kind.
+const (
+	KindFailure      = "failure"      // something has failed
+	KindWithdrawal   = "withdrawal"   // something was deliberately taken out of service
+	KindAvailability = "availability" // something has become available
+)
 
 // Span is a period of leadership or unreachability.
 type Span struct {

@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"errors"
+	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -16,7 +17,7 @@ import (
 // applications and the equivalent command. The script submits the form to the API, and the dialog
 // then shows the progress.
 type actionDialog struct {
-	Do     string // drain, hold, release, add, remove, lead or remove-replica
+	Do     string // a key of the actions map
 	Title  string
 	Role   string // role that the action requires
 	Stage  string // "ask" (confirm), "running", "done", or "nobody" (the target does not exist)
@@ -40,6 +41,7 @@ var actions = map[string]struct{ title, role, command string }{
 	"drain":          {"Drain", "drain", "drain"},
 	"hold":           {"Hold", "drain", "hold"},
 	"release":        {"Release", "drain", "release"},
+	"weight":         {"Set weight of", "drain", "workers weight"},
 	"add":            {"Add static worker", "admin", "workers add"},
 	"remove":         {"Remove", "admin", "workers remove"},
 	"lead":           {"Transfer leadership to", "admin", "replicas transfer"},
@@ -51,7 +53,7 @@ func (c *Console) loadActionDialog(q *request) (any, error) {
 	a := &actionDialog{Do: v.Get("do"), Done: v.Has("done"), Fields: v, Worker: v.Get("worker"), Context: v.Get("context"), Alias: v.Get("alias"), Replica: v.Get("replica")}
 	kind, known := actions[a.Do]
 	if !known {
-		return nil, admin.InvalidRequestError{Field: "do", Err: errors.New("do: must be drain, hold, release, add, remove, lead or remove-replica")}
+		return nil, admin.InvalidRequestError{Field: "do", Err: errors.New("do: must be one of " + strings.Join(slices.Sorted(maps.Keys(actions)), ", "))}
 	}
 	a.Title, a.Role, a.Send = kind.title, kind.role, a.apiRequest()
 	switch {
@@ -61,7 +63,7 @@ func (c *Console) loadActionDialog(q *request) (any, error) {
 		return a, nil
 	case a.Do == "add":
 		a.Worker = v.Get("name") // the new worker's name; present once the form has been submitted
-	case a.Worker == "" && (a.Context == "" || a.Do == "remove"):
+	case a.Worker == "" && (a.Context == "" || a.Do == "remove" || a.Do == "weight"):
 		return nil, admin.InvalidRequestError{Field: "worker", Err: errors.New("the URL does not specify a worker, application or replica for this action")}
 	}
 	a.Leaderless = c.Status().Cluster.Leader == ""
@@ -89,9 +91,9 @@ func (a *actionDialog) setWorkerStage() {
 	hold := a.Now.Hold
 	a.Stage = "ask"
 	switch {
-	case a.Done && (a.Do == "add" || a.Do == "remove"):
+	case a.Done && (a.Do == "add" || a.Do == "remove" || a.Do == "weight"):
 		a.Stage = "done"
-	case a.Do == "remove" && a.Known == nil:
+	case (a.Do == "remove" || a.Do == "weight") && a.Known == nil:
 		a.Stage = "nobody"
 	case a.Do == "add", a.Do == "remove": // these actions keep the confirmation stage, "ask"
 	case a.Worker != "" && a.Known == nil && hold == nil:

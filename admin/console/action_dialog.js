@@ -113,8 +113,9 @@ function shellArguments(pairs) {
   return words.map(word => ' ' + shellWord(word)).join('')
 }
 
-// fieldValue returns the value of a field for the API: a string or a list.
+// fieldValue returns the value of a field for the API: a string, a number or a list.
 function fieldValue(field) {
+  if (field.dataset.body === 'number') return field.valueAsNumber
   if (field.dataset.body === 'list') return field.value.split(/[\s,]+/).filter(Boolean)
   return field.dataset.body === 'url' && /^[\w.-]+:\d+$/.test(field.value) ? 'http://' + field.value : field.value
 }
@@ -123,7 +124,7 @@ function fieldValue(field) {
 function showCommand(form) {
   const typed = [...form.querySelectorAll('[data-flag]')].filter(field => field.value)
   const flags = form.querySelector('.flags')
-  if (flags) flags.textContent = shellArguments(typed.map(field => [field.dataset.flag, fieldValue(field).toString()]))
+  if (flags) flags.textContent = shellArguments(typed.map(field => [field.dataset.flag, fieldValue(field) + (field.dataset.unit ?? '')]))
 }
 
 document.addEventListener('click', e => {

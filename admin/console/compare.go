@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/admin"
@@ -58,6 +59,16 @@ func (c *Console) loadCompare(q *request) (any, error) {
 		return nil, err
 	}
 	p.Took = textfmt.Duration(p.To.Time.Sub(p.From.Time))
+	before, err := c.StatusAt(cmp.Or(p.From.At, p.From.Time.Format(time.RFC3339Nano)))
+	after := c.Status()
+	if err == nil && p.To.At != "" {
+		after, err = c.StatusAt(p.To.At)
+	}
+	if err != nil {
+		return nil, err
+	}
+	p.Changes.Changes = append(observedChanges(&before, &after), p.Changes.Changes...)
+	slices.SortStableFunc(p.Changes.Changes, func(a, b admin.Difference) int { return textfmt.Natural(a.Route, b.Route) })
 	for i, d := range p.Changes.Changes {
 		if i == maxDifferences {
 			p.More = len(p.Changes.Changes) - i
@@ -76,4 +87,36 @@ func (c *Console) loadCompare(q *request) (any, error) {
 	past, err := c.History(admin.HistoryQuery{Until: p.To.At, Since: p.From.Time.Add(time.Millisecond).Format(time.RFC3339Nano), Loads: p.Shown})
 	p.Between, p.Earlier = q.eventRows(past.Events), past.Earlier
 	return p, err
+}
+
+// observedChanges lists the differences that are not in the Raft log: the leader, and the
+// reachability of replicas and workers.
+func observedChanges(before, after *admin.Status) (list []admin.Difference) {
+	add := func(route, detail string) {
+		list = append(list, admin.Difference{Change: "changed", Route: route, Detail: detail})
+	}
+	// A status has no replicas if this replica was not running at that time.
+	if len(before.Replicas) > 0 && len(after.Replicas) > 0 && before.Cluster.Leader != after.Cluster.Leader {
+		add("", "leader: "+cmp.Or(before.Cluster.Leader, "none")+" -> "+cmp.Or(after.Cluster.Leader, "none"))
+	}
+	reachability := map[bool]string{true: "reachable", false: "unreachable"}
+	for _, a := range after.Replicas {
+		if slices.ContainsFunc(before.Replicas, func(b admin.Replica) bool { return b.Name == a.Name && b.Reachable != a.Reachable }) {
+			add("", "replica "+a.Name+": "+reachability[!a.Reachable]+" -> "+reachability[a.Reachable])
+		}
+	}
+	earlier := map[string]string{}
+	for _, w := range before.Workers.Trouble {
+		earlier[w.Route] = w.Status
+	}
+	for _, w := range after.Workers.Trouble {
+		if earlier[w.Route] != w.Status {
+			add(w.Route, "now "+w.Status+": "+w.Why)
+		}
+		delete(earlier, w.Route)
+	}
+	for route, status := range earlier {
+		add(route, "no longer "+status)
+	}
+	return list
 }

@@ -1,8 +1,10 @@
 package console
 
 import (
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/admin"
 )
@@ -17,8 +19,21 @@ func (q *request) eventRows(list []admin.Happening) (out []eventRow) {
 	for _, h := range list {
 		out = append(out, eventRow{h, q})
 	}
+	slices.SortStableFunc(out, func(a, b eventRow) int { return b.ListedAt().Compare(a.ListedAt()) })
 	return out
 }
+
+// ListedAt returns the time at which the row is listed. For a group of events this is the time of
+// the first one, so that causes precede their effects. For a repeated event it is the latest time.
+func (h eventRow) ListedAt() time.Time {
+	if h.Times() > 0 || h.Began.IsZero() {
+		return h.Time
+	}
+	return h.Began
+}
+
+// Lasted reports whether the row's last event happened noticeably after the listed time.
+func (h eventRow) Lasted() bool { return h.Time.Sub(h.ListedAt()) >= time.Second }
 
 // Lately returns the recent events for the worker, replica or application that its argument names,
 // or all recent events if the argument is empty. Any page can show them with {{template "lately"
@@ -76,21 +91,7 @@ func (h eventRow) Short() string {
 
 // Sign classifies the effect on clients as "good", "some" or "bad", or returns "" if there is none.
 func (h eventRow) Sign() string {
-	switch h.Op {
-	case "LOST", "EXPIRE", "GAP", "MISSING":
-		return "bad"
-	case "STOP", "DISABLE", "DRAIN", "HOLD", "REMOVE", "DROP", "EVICT", "BAR":
-		return "some"
-	case "BACK", "ENABLE", "RELEASE", "CONFIG":
-		return "good"
-	}
-	switch h.What {
-	case "went out of service", "no leader":
-		return "bad"
-	case "came into service":
-		return "good"
-	}
-	return ""
+	return map[string]string{admin.KindFailure: "bad", admin.KindWithdrawal: "some", admin.KindAvailability: "good"}[h.Kind]
 }
 
 // String describes the event in a sentence, such as "/shop stopped on app-1, app-2 · ops (command

@@ -21,7 +21,7 @@ func startWithHistory(t *testing.T, asked *[]admin.HistoryQuery) testConsole {
 		}
 		return admin.Moment{At: then.Format(time.RFC3339), Index: 1234, Time: then}, nil
 	}
-	event := admin.Happening{At: "812", Index: 812, Time: then, Began: then, Events: 1, Op: "STOP", Workers: []string{"app-2", hostile}, What: "stopped",
+	event := admin.Happening{At: "812", Index: 812, Time: then, Began: then, Events: 1, Op: "STOP", Kind: admin.KindWithdrawal, Workers: []string{"app-2", hostile}, What: "stopped",
 		Contexts: []string{"/api"}, Detail: hostile, Who: "ops (command line)", By: "operator"}
 	return startConsole(t, func(c *Config) {
 		c.Moment = moment

@@ -23,18 +23,25 @@ const DetectionDelay = 15 * time.Second
 
 // View is a replica's local view of the cluster at one point in time.
 type View struct {
-	At          time.Time
-	Started     time.Time // start of this process
-	Version     string
-	Index       uint64 // index of the applied state
-	Leader      string // name of the leader; empty if there is none
-	Term        uint64
-	LeaderSince time.Time // when the leader was elected; zero if unknown
-	Members     []raftnode.Member
-	Unreachable []fsm.JVMRoute            // workers that are unreachable from this replica
-	Unhealthy   []raftnode.Unhealthy      // applications that this replica has found unhealthy
-	Cause       func(fsm.JVMRoute) string // returns why a worker is unreachable
-	Registered  func(fsm.JVMRoute) bool   // reports whether a worker is registered
+	At           time.Time
+	Started      time.Time // start of this process
+	Version      string
+	Index        uint64 // index of the applied state
+	Leader       string // name of the leader; empty if there is none
+	Term         uint64
+	LeaderSince  time.Time // when the leader was elected; zero if unknown
+	Members      []raftnode.Member
+	Unreachable  []fsm.JVMRoute               // workers that are unreachable from this replica
+	Unhealthy    []raftnode.Unhealthy         // applications that this replica has found unhealthy
+	Cause        func(fsm.JVMRoute) string    // returns why a worker is unreachable
+	Registered   func(fsm.JVMRoute) bool      // reports whether a worker is registered
+	RegisteredAt func(fsm.JVMRoute) time.Time // returns when a worker registered
+}
+
+// mayPredateStart reports whether a worker's outage, noticed at the given time, may have begun before
+// this replica started.
+func (v *View) mayPredateStart(r fsm.JVMRoute, noticed time.Time) bool {
+	return noticed.Sub(v.Started) < DetectionDelay && v.RegisteredAt(r).Before(v.Started)
 }
 
 // observer turns the differences between consecutive views into events.
@@ -119,7 +126,7 @@ func (o *observer) observeWorkers(v *View, tell func(admin.Event)) {
 		if !known {
 			since = v.At
 			earlier := ""
-			if v.At.Sub(v.Started) < DetectionDelay {
+			if v.mayPredateStart(r, since) {
 				earlier = "possibly since before " + o.name + " started"
 			}
 			tell(admin.Event{Op: "LOST", Route: string(r), Detail: strings.Join(textfmt.NonEmpty(v.Cause(r), earlier), "; ")})
@@ -130,7 +137,7 @@ func (o *observer) observeWorkers(v *View, tell func(admin.Event)) {
 		// A removed worker needs no event, because the Raft log records its removal.
 		if _, still := lost[r]; !still && v.Registered(r) {
 			after := "after "
-			if o.workers[r].Sub(v.Started) < DetectionDelay {
+			if v.mayPredateStart(r, o.workers[r]) {
 				after = "after at least "
 			}
 			tell(admin.Event{Op: "BACK", Route: string(r), Detail: after + textfmt.Duration(v.At.Sub(o.workers[r]))})

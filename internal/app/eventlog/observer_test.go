@@ -57,8 +57,9 @@ func TestObserverReportsChanges(t *testing.T) {
 			lost = append(lost, fsm.JVMRoute(r))
 		}
 		got := o.observe(&View{Started: start, Version: "v1", At: clock, Index: 7, Leader: c.leader, Term: c.term, LeaderSince: start.Add(-time.Hour), Members: c.members, Unreachable: lost,
-			Cause:      func(fsm.JVMRoute) string { return "timeout" },
-			Registered: func(r fsm.JVMRoute) bool { return r != "gone" }})
+			Cause:        func(fsm.JVMRoute) string { return "timeout" },
+			RegisteredAt: func(fsm.JVMRoute) time.Time { return time.Time{} },
+			Registered:   func(r fsm.JVMRoute) bool { return r != "gone" }})
 		if formatEvents(got) != c.want {
 			t.Errorf("look %d: %s\nwant %s", i, formatEvents(got), c.want)
 		}
@@ -76,14 +77,18 @@ func TestObserverAfterRestart(t *testing.T) {
 	start := time.Date(2026, 11, 24, 21, 10, 0, 0, time.UTC)
 	look := func(after time.Duration, lost ...fsm.JVMRoute) string {
 		return formatEvents(o.observe(&View{Started: start, Version: "v1", At: start.Add(after), Index: 7, Unreachable: lost,
-			Cause:      func(fsm.JVMRoute) string { return "timeout" },
-			Registered: func(fsm.JVMRoute) bool { return true }}))
+			Cause:        func(fsm.JVMRoute) string { return "timeout" },
+			RegisteredAt: func(r fsm.JVMRoute) time.Time { return map[fsm.JVMRoute]time.Time{"new": start.Add(time.Second)}[r] },
+			Registered:   func(fsm.JVMRoute) bool { return true }}))
 	}
 	look(0)
 	if got := look(time.Second, "w1"); got != "LOST w1 timeout; possibly since before lb1 started" {
 		t.Error(got)
 	}
-	if got := look(time.Minute, "w2"); got != "LOST w2 timeout; BACK w1 after at least 59s" {
+	if got := look(2*time.Second, "w1", "new"); got != "LOST new timeout" { // it registered after the start
+		t.Error(got)
+	}
+	if got := look(time.Minute, "w2"); got != "LOST w2 timeout; BACK new after 58s; BACK w1 after at least 59s" {
 		t.Error(got)
 	}
 }

@@ -184,7 +184,7 @@ func (d *eventGroup) toHappening() admin.Happening {
 	}
 	h := admin.Happening{
 		At: MomentOf(d.last).String(), Index: d.last.Index, Time: d.last.Time, Began: d.began, Events: d.events,
-		Op: d.last.Op, Workers: []string{}, Peer: d.last.Peer, What: d.what, Contexts: []string{}, Detail: d.more, Who: d.who, By: d.by,
+		Op: d.last.Op, Kind: eventKind(d.last), Workers: []string{}, Peer: d.last.Peer, What: d.what, Contexts: []string{}, Detail: d.more, Who: d.who, By: d.by,
 	}
 	h.Workers = append(h.Workers, d.workers[:min(maxNames, len(d.workers))]...)
 	h.Contexts = append(h.Contexts, d.contexts[:min(maxNames, len(d.contexts))]...)

@@ -60,5 +60,11 @@ func (s *Server) recordObservations(members []raftnode.Member) {
 			n := state.Node(r)
 			return n != nil && n.Removed == 0
 		},
+		RegisteredAt: func(r fsm.JVMRoute) time.Time {
+			if n := state.Node(r); n != nil {
+				return time.UnixMilli(n.Since)
+			}
+			return time.Time{}
+		},
 	})
 }
