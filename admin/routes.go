@@ -60,6 +60,7 @@ func (s *Server) routeTable() []route {
 		{pattern: "POST /api/v1/workers/{route}/{intent}", role: roleDrain, dryRunRole: roleView, maxBody: maxSmallBody, handler: s.handleIntent},
 		{pattern: "POST /api/v1/workers/{route}/weight", role: roleDrain, maxBody: maxSmallBody, handler: s.handleWeight},
 		{pattern: "POST /api/v1/contexts/{intent}", role: roleDrain, dryRunRole: roleView, maxBody: maxPageBody, handler: s.handleIntent},
+		{pattern: "POST /api/v1/contexts/forget", role: roleAdmin, maxBody: maxSmallBody, handler: s.handleForget},
 		{pattern: "POST /api/v1/workers", role: roleAdmin, query: parameters{"replace": boolParameter}, maxBody: maxSettings, handler: s.handleAddWorker},
 		{pattern: "DELETE /api/v1/workers/{route}", role: roleAdmin, dryRunRole: roleView, maxBody: maxSmallBody, handler: s.handleRemoveWorker},
 		{pattern: "POST /api/v1/settings", role: roleAdmin, dryRunRole: roleView, query: parameters{"reason": textParameter}, maxBody: maxSettings, handler: s.handleChangeSettings},

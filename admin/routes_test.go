@@ -142,6 +142,7 @@ var expectedRoles = map[string]struct{ role, dryRun string }{
 	"GET /api/v1/bundle":                    {"admin", ""},
 	"POST /api/v1/workers/{route}/{intent}": {"drain", "view"},
 	"POST /api/v1/workers/{route}/weight":   {"drain", "view"},
+	"POST /api/v1/contexts/forget":          {"admin", ""},
 	"POST /api/v1/contexts/{intent}":        {"drain", "view"},
 	"POST /api/v1/workers":                  {"admin", ""},
 	"DELETE /api/v1/workers/{route}":        {"admin", "view"},

@@ -130,6 +130,9 @@ type WorkerSums struct {
 
 	Trouble []WorkerTrouble `json:"trouble,omitempty"`
 	Holds   []Intent        `json:"holds,omitempty"`
+
+	Outages   []Outage   `json:"outages,omitempty"`
+	Shortages []Shortage `json:"shortages,omitempty"`
 }
 
 // WorkerTrouble is a worker that some replica cannot reach, or that is slow.
@@ -157,6 +160,9 @@ type Workers struct {
 
 	Refused      []RefusedWorker `json:"refused,omitempty"`
 	Applications []Intent        `json:"applications,omitempty"` // applications drained or held on all workers
+
+	Outages   []Outage   `json:"outages,omitempty"`
+	Shortages []Shortage `json:"shortages,omitempty"`
 
 	AnyHost bool `json:"any_host,omitempty"` // shared.use_alias is false, so applications match any host
 

@@ -25,6 +25,9 @@ type contextRow struct {
 	Requests int64           `json:"requests"`
 	Workers  []contextWorker `json:"workers"`
 
+	Outage   *admin.Outage   `json:"outage,omitempty"`
+	Shortage *admin.Shortage `json:"shortage,omitempty"`
+
 	hosts string // the aliases in human-readable form
 }
 
@@ -54,7 +57,7 @@ func contextsCommand(g *globals) *cobra.Command {
 			if _, err := client.getJSON(cmd.Context(), "/api/v1/workers", &list); err != nil {
 				return err
 			}
-			rows := applicationsOf(list.Workers)
+			rows := withOutages(applicationsOf(list.Workers), &list)
 			if g.output == "json" {
 				return json.NewEncoder(g.stdout).Encode(map[string]any{"index": list.Index, "contexts": rows})
 			}
@@ -64,6 +67,7 @@ func contextsCommand(g *globals) *cobra.Command {
 		},
 	}
 	g.addClientFlags(c)
+	c.AddCommand(contextsForgetCommand(g))
 	return c
 }
 
@@ -116,6 +120,7 @@ func printContexts(w io.Writer, rows []*contextRow) {
 	served := 0
 	for _, r := range rows {
 		t.Add(r.Path, r.hosts, r.Balancer, strconv.Itoa(len(r.Workers)), strconv.Itoa(r.Usable), strconv.FormatInt(r.Requests, 10))
+		addOutageNotes(t, r)
 		slices.SortFunc(r.Workers, func(a, b contextWorker) int { return textfmt.Natural(a.Route, b.Route) })
 		for _, x := range r.Workers {
 			if !x.ordinary && !x.heldOnAllWorkers {

@@ -103,6 +103,7 @@ func printState(out io.Writer, list *admin.Workers, at string, c textfmt.Colour)
 		contexts.Print(out)
 		fmt.Fprintln(out)
 	}
+	printOutages(out, list)
 	_, err := fmt.Fprintf(out, "%s, %d available\n", textfmt.Plural(len(list.Workers), "worker", "workers"), usable)
 	return err
 }

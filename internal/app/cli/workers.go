@@ -121,7 +121,8 @@ func workersRemoveCommand(g *globals) *cobra.Command {
 		Use:   "remove NAME",
 		Short: "Remove a static worker, or a worker that is permanently gone",
 		Long: `A worker that stopped without unregistering is also removed automatically after
-upstream.health.remove_after.
+upstream.health.remove_after. In both cases, an application that has no other
+worker returns 503 until you run "quorate contexts forget".
 
 Warning: the worker's sessions fail over to other workers. A running mod_cluster
 worker registers again; use "quorate hold" to keep it out of service.`,
@@ -157,6 +158,7 @@ worker registers again; use "quorate hold" to keep it out of service.`,
 				return err
 			}
 			fmt.Fprintf(g.stdout, "%s removed. %s\n", args[0], after)
+			g.printRemainingOutages(cmd.Context(), client, args[0])
 			return nil
 		},
 	}

@@ -20,6 +20,8 @@ type Change struct {
 
 	ops  []string // operations that can cause the change
 	load bool     // only the load factor changed; see IsLoad
+
+	anyWorker bool // the change has no route, but its event can have one
 }
 
 // The operations that can cause each kind of change.
@@ -38,7 +40,7 @@ func (c *Change) IsLoad() bool { return c.load }
 // MadeBy reports whether e could have caused the change. If several events match, the latest one is
 // the cause.
 func (c *Change) MadeBy(e *admin.Event) bool {
-	return slices.Contains(c.ops, e.Op) && e.Route == c.Route && (e.Context == c.Context || e.Context == "")
+	return slices.Contains(c.ops, e.Op) && (e.Route == c.Route || c.anyWorker) && (e.Context == c.Context || e.Context == "")
 }
 
 // Changes lists the differences between two states: first the settings, then the holds on all
@@ -49,6 +51,7 @@ func Changes(a, b *fsm.State) []Change {
 		list = append(list, Change{Change: "changed", Detail: d, ops: bySettings})
 	}
 	list = append(list, applicationChanges(a.AppHolds(), b.AppHolds())...)
+	list = append(list, outageChanges(a, b)...)
 	var routes []string
 	for _, n := range append(liveNodes(a), liveNodes(b)...) {
 		routes = append(routes, string(n.Route))

@@ -43,6 +43,9 @@ func (o operator) operations() admin.Operations {
 		Replica: o.name,
 		Read:    o.read,
 		Propose: func(ctx context.Context, c fsm.Command) (fsm.Result, uint64, error) {
+			if c.Op == fsm.OpDrop && !o.reachabilityTest()(c.Route) {
+				c.Gone = []fsm.JVMRoute{c.Route} // removing a failed worker does not end the outage of its applications
+			}
 			res, index, err := o.replica.Propose(ctx, c)
 			return res, index, explainProposeError(err)
 		},
@@ -326,6 +329,10 @@ func describeRestore(now *fsm.State, cmds []fsm.Command) (lines []string) {
 			for _, d := range now.Settings().Differences(c.Settings) {
 				lines = append(lines, "~ shared."+d)
 			}
+		case fsm.OpForget:
+			lines = append(lines, "- outage of "+string(c.Context))
+		case fsm.OpOutage:
+			lines = append(lines, "+ outage of "+string(c.Context))
 		case fsm.OpDrop:
 			if dropped[c.Route] && now.Node(c.Route) != nil {
 				lines = append(lines, "- "+string(c.Route))

@@ -83,14 +83,19 @@ type problemGauges struct{ s *Server }
 
 var problemsDesc = prometheus.NewDesc("quorate_problems", "Problems reported by quorate status across all replicas, by code.", []string{"code"}, nil)
 
-func (problemGauges) Describe(ch chan<- *prometheus.Desc) { ch <- problemsDesc }
+func (problemGauges) Describe(ch chan<- *prometheus.Desc) {
+	ch <- problemsDesc
+	ch <- outageDesc
+}
 
 func (g problemGauges) Collect(ch chan<- prometheus.Metric) {
 	count := map[string]int{}
 	for _, k := range problem.All() {
 		count[k.Code] = 0
 	}
-	for _, p := range g.s.currentStatus().Problems {
+	status := g.s.currentStatus()
+	collectOutages(ch, status.Workers.Outages)
+	for _, p := range status.Problems {
 		count[p.Code]++
 	}
 	for code, n := range count {

@@ -96,6 +96,11 @@ func logEvent(log *slog.Logger, a raftnode.Applied, c *fsm.Command, v fsm.Event)
 		message, args = "hold released", []any{"worker", string(v.Route), "context", string(v.Context), "alias", v.Alias, "by", c.By, "index", a.Index}
 	case "WEIGHT":
 		message, args = "weight set", []any{"worker", string(v.Route), "percent", c.Load, "by", c.By, "reason", c.Reason, "index", a.Index}
+	case "OUTAGE":
+		log.Warn("outage started", "context", string(v.Context), "alias", v.Alias, "worker", string(v.Route), "what", v.Detail, "index", a.Index)
+		return
+	case "RECOVER", "FORGET-APP":
+		message, args = "outage ended", []any{"context", string(v.Context), "alias", v.Alias, "worker", string(v.Route), "by", c.By, "what", v.Detail, "index", a.Index}
 	case "MISSING":
 		log.Warn("over a limit", "worker", string(v.Route), "what", v.Detail, "index", a.Index)
 		return

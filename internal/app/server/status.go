@@ -97,7 +97,7 @@ func (s *Server) currentStatus() admin.Status {
 	s.deployCounts.Store(d)
 	out.Workers.Contexts, out.Workers.Applications = d.contexts, d.applications
 	if k.ClusterID != "" {
-		out.Problems = append(availabilityProblems(standings, state.Settings().UseAlias != "false"), out.Problems...)
+		out.Problems = append(applicationProblems(state, standings, &out.Workers), out.Problems...)
 	}
 	out.Cluster.FailureTolerance = max(0, k.Tolerance-countUnwritableVoters(&out))
 	out.Cluster.Healthy = k.ClusterID != "" && k.Leader != "" && !slices.ContainsFunc(out.Problems, degradesCluster)

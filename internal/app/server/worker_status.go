@@ -66,6 +66,8 @@ func (w workerView) listFor(a raftnode.Applied, members []raftnode.Member, now t
 	out := admin.Workers{Index: a.Index, Workers: []admin.Worker{}, Away: awayIntents(a.State), Refused: refusedWorkers(members, now), Applications: history.ApplicationsOf(a.State),
 		AnyHost: a.State.Settings().UseAlias == "false"}
 	out.AwayWeights = history.AwayWeightsOf(a.State)
+	out.Outages = history.OutagesOf(a.State)
+	out.Shortages = shortagesOf(a.State, func(n *fsm.Node) workerStatus { return w.clusterStatus(n, members) })
 	var last contextCache
 	if p := w.contexts.Load(); p != nil {
 		last = *p

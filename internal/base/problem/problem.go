@@ -11,6 +11,7 @@ import (
 // Problem codes, as returned by `GET /api/v1/status`. They are a stable interface.
 const (
 	NoUsableWorker     = "no_usable_worker"
+	FewWorkers         = "few_workers"
 	NoLeader           = "no_leader"
 	FewVoters          = "few_voters"
 	ReplicaUnreachable = "replica_unreachable"
@@ -62,9 +63,9 @@ type Kind struct {
 // kinds is ordered by decreasing severity.
 var kinds = []Kind{
 	{NoUsableWorker, Error, true,
-		"All workers of an application are down, unreachable, draining or on hold. Clients receive 503.",
-		"Run `quorate workers` to see why, and restart a failed worker.",
-		"Or end a drain or hold with `quorate release NAME`. Remove a permanently lost worker with `quorate workers remove NAME`.", "troubleshooting.md#clients-get-503-or-404"},
+		"All workers of an application are down, unreachable, draining or on hold, or the application has lost its last worker. Clients receive 503.",
+		"Run `quorate contexts` to see why, and restart a failed worker.",
+		"Or end a drain or hold with `quorate release NAME`. If the application is permanently gone, run `quorate workers remove NAME` and `quorate contexts forget PATH`.", "troubleshooting.md#clients-get-503-or-404"},
 	{AllChecksFailing, Error, true,
 		"An application fails its health check on all of its workers. The check is ignored, and the workers keep receiving traffic.",
 		"Check what the workers have in common, such as a database, and whether `health_check` in `shared.applications` is correct.", "", "health-checks.md#application-health-checks"},
@@ -99,6 +100,10 @@ var kinds = []Kind{
 	{ClockSkew, Error, true,
 		"A replica's clock differs by a second or more from another replica's clock or from the Raft log's time.",
 		"Synchronize the clocks of all replicas with NTP.", "", ""},
+	{FewWorkers, Warning, true,
+		"An application has fewer available workers than its `min_workers` in `shared.applications`.",
+		"Run `quorate contexts` to see which workers are unavailable, and start or add workers.",
+		"Or lower `min_workers` with `quorate config apply`.", "applications.md#minimum-number-of-workers"},
 	{FewVoters, Warning, true,
 		"The cluster has fewer voters than `shared.voters`, which reduces its failure tolerance.",
 		"Start another replica. It becomes a voter automatically.",
@@ -146,7 +151,7 @@ func All() []Kind { return append([]Kind(nil), kinds...) }
 // Hinders reports whether a problem must be resolved before the next replica is upgraded.
 // Problems of applications are exempt, because an application can be out of service for days.
 func Hinders(code string) bool {
-	return code != NoUsableWorker && code != AllChecksFailing && Of(code).Degrades
+	return code != NoUsableWorker && code != FewWorkers && code != AllChecksFailing && Of(code).Degrades
 }
 
 // Of returns the Kind for code. An unknown code, which a newer replica may report, is treated as an

@@ -1,0 +1,128 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/spf13/cobra"
+)
+
+// withOutages adds the outages and shortages of list to the matching rows, and adds a row for each
+// application that has no worker.
+func withOutages(rows []*contextRow, list *admin.Workers) []*contextRow {
+	addRow := func(path, balancer string, c admin.Context) *contextRow {
+		row := &contextRow{Path: path, Aliases: append([]string{}, c.Aliases...), More: c.More, Balancer: balancer, Workers: []contextWorker{}, hosts: c.Hosts()}
+		rows = append(rows, row)
+		return row
+	}
+	find := func(path, balancer string, hosts []string) *contextRow {
+		for _, r := range rows {
+			if r.Path == path && (balancer == "" || r.Balancer == balancer) && (len(hosts) == 0 || slices.ContainsFunc(r.Aliases, func(a string) bool { return strings.EqualFold(a, hosts[0]) })) {
+				return r
+			}
+		}
+		return nil
+	}
+	for i, o := range list.Outages {
+		row := find(o.Context, o.Balancer, o.Aliases)
+		if row == nil {
+			row = addRow(o.Context, o.Balancer, admin.Context{Aliases: o.Aliases, More: o.More})
+		}
+		row.Outage = &list.Outages[i]
+	}
+	for i, s := range list.Shortages {
+		row := find(s.Context, s.Balancer, s.Hosts)
+		if row == nil {
+			row = addRow(s.Context, s.Balancer, admin.Context{Aliases: s.Hosts})
+		}
+		row.Shortage = &list.Shortages[i]
+	}
+	slices.SortStableFunc(rows, func(a, b *contextRow) int { return textfmt.Natural(a.Path, b.Path) })
+	return rows
+}
+
+// addOutageNotes adds the outage and the shortage of a row to the table.
+func addOutageNotes(t *textfmt.Table, r *contextRow) {
+	if o := r.Outage; o != nil {
+		t.Note("outage: " + o.Why + " " + textfmt.Duration(max(0, time.Since(o.Since))) + " ago")
+	}
+	if r.Shortage != nil {
+		t.Note(r.Shortage.Why())
+	}
+}
+
+// printOutages prints one line for each outage and shortage of a past state.
+func printOutages(w io.Writer, list *admin.Workers) {
+	for _, o := range list.Outages {
+		fmt.Fprintf(w, "%s on %s has an outage: %s\n", o.Context, o.Aliases[0], o.Why)
+	}
+	for _, s := range list.Shortages {
+		fmt.Fprintf(w, "%s has too few workers: %s\n", s.Context, s.Why())
+	}
+}
+
+// printRemainingOutages names the applications whose last worker was the given one.
+func (g *globals) printRemainingOutages(ctx context.Context, client *apiClient, worker string) {
+	var list admin.Workers
+	if _, err := client.getJSON(ctx, "/api/v1/workers", &list); err != nil {
+		return // skip the note; the removal itself has succeeded
+	}
+	var paths []string
+	for _, o := range list.Outages {
+		if o.Worker == worker {
+			paths = append(paths, o.Context)
+		}
+	}
+	if paths = slices.Compact(paths); len(paths) > 0 {
+		fmt.Fprintf(g.stdout, "Clients of %s receive 503 until a worker returns.\nIf none will: %s\n", textfmt.Some(paths, 5), textfmt.Command("quorate", "contexts", "forget").Operands(paths[0]))
+	}
+}
+
+func contextsForgetCommand(g *globals) *cobra.Command {
+	var target holdTarget
+	c := &cobra.Command{
+		Use:   "forget PATH",
+		Short: "End the outage of an application that will not return",
+		Long: `An application that loses its last worker through a failure returns 503 and
+remains a problem until a worker returns. Forget the application if it is
+permanently gone. Its requests then receive 404, or go to the application with
+the next shorter context path.`,
+		Example: `  quorate contexts forget /shop --reason "decommissioned"
+  quorate contexts forget / --alias old.example.org`,
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			client, err := g.newClient()
+			if err != nil {
+				return err
+			}
+			target.Path = args[0]
+			const path = "/api/v1/contexts/forget"
+			var done admin.Forgotten
+			raw, err := client.sendJSON(cmd.Context(), "POST", path, &target)
+			if err == nil {
+				err = client.decode(path, raw, &done)
+			}
+			if err != nil {
+				return fmt.Errorf("forget: %w", err)
+			}
+			target.warnUnconfirmed(g, done.Unconfirmed)
+			if g.output == "json" {
+				_, err = g.stdout.Write(raw)
+				return err
+			}
+			fmt.Fprintf(g.stdout, "The outage of %s%s is forgotten.\n", target.Alias, target.Path)
+			return nil
+		},
+	}
+	c.Flags().StringVar(&target.Alias, "alias", "", "forget the application only on this virtual `HOST`")
+	c.Flags().StringVar(&target.Reason, "reason", "", "`TEXT` to record in the history")
+	g.addClientFlags(c)
+	return c
+}

@@ -1,0 +1,83 @@
+package history
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+)
+
+// OutagesOf lists the applications that lost their last worker through a failure.
+func OutagesOf(s *fsm.State) (list []admin.Outage) {
+	for _, o := range s.Outages() {
+		shown := min(len(o.Aliases), admin.MostAliases)
+		list = append(list, admin.Outage{
+			Context:  string(o.Path),
+			Aliases:  o.Aliases[:shown],
+			More:     len(o.Aliases) - shown,
+			Balancer: o.Balancer,
+			Worker:   string(o.Worker),
+			Since:    time.UnixMilli(o.Since).UTC(),
+			Why:      "its last worker, " + string(o.Worker) + ", " + o.Cause,
+		})
+	}
+	return list
+}
+
+// ShortagesOf lists the items of shared.applications that have fewer available workers than their
+// min_workers. The callback reports whether a worker's enabled context receives new sessions.
+func ShortagesOf(s *fsm.State, isAvailable func(*fsm.Node, *fsm.Context) bool) (list []admin.Shortage) {
+	items := s.Settings().Applications
+	byPath := map[fsm.Path][]int{}
+	for i := range items {
+		if items[i].MinWorkers > 0 {
+			path := fsm.Path(items[i].Context)
+			byPath[path] = append(byPath[path], i)
+		}
+	}
+	if len(byPath) == 0 {
+		return nil
+	}
+	available := make([]int, len(items))
+	counted := make([]*fsm.Node, len(items)) // a worker counts once, even if several of its virtual hosts match
+	for _, n := range liveNodes(s) {
+		for _, v := range n.VHosts {
+			for k := range v.Contexts {
+				c := &v.Contexts[k]
+				for _, i := range byPath[c.Path] {
+					if counted[i] != n && n.Effective(c) == fsm.EffEnabled && items[i].Matches(v.Aliases, n.Config.Balancer) && isAvailable(n, c) {
+						counted[i] = n
+						available[i]++
+					}
+				}
+			}
+		}
+	}
+	for i := range items {
+		if a := &items[i]; available[i] < a.MinWorkers {
+			list = append(list, admin.Shortage{Context: a.Context, Hosts: a.Hosts, Balancer: a.Balancer, Available: available[i], MinWorkers: a.MinWorkers})
+		}
+	}
+	return list
+}
+
+// outageChanges lists the outages that started or ended between two states.
+func outageChanges(a, b *fsm.State) (list []Change) {
+	lacks := func(s *fsm.State, o *fsm.Outage) bool {
+		return !slices.ContainsFunc(s.OutagesAt(o.Path), func(x *fsm.Outage) bool {
+			return x.Balancer == o.Balancer && x.Worker == o.Worker && slices.Equal(x.Aliases, o.Aliases)
+		})
+	}
+	for _, o := range a.Outages() {
+		if lacks(b, o) {
+			list = append(list, Change{Change: "changed", Context: string(o.Path), Detail: "outage on " + o.Aliases[0] + " ended", ops: []string{"RECOVER", "FORGET-APP"}, anyWorker: true})
+		}
+	}
+	for _, o := range b.Outages() {
+		if lacks(a, o) {
+			list = append(list, Change{Change: "changed", Context: string(o.Path), Detail: "outage on " + o.Aliases[0] + " started", ops: []string{"OUTAGE"}, anyWorker: true})
+		}
+	}
+	return list
+}
