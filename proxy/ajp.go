@@ -47,14 +47,12 @@ var (
 // getAJPExchange returns a pooled ajpExchange, initialized for a request on c.
 func (p *Proxy) getAJPExchange(x *exchange, u *upstream, c *workerConn) *ajpExchange {
 	k := p.ajpExchanges.Get().(*ajpExchange)
+	if size := x.tuning.upstream.AJP.packetSize(); len(k.out) != size { // k is new, or the setting has changed
+		k.in, k.out = make([]byte, headerRoom+max(2*size, bufferSize)), make([]byte, size)
+	}
 	k.roundTrip = roundTrip{x: x, u: u, c: c, timeout: x.matched.ResponseTimeout(u.timeout)}
 	k.at, k.n, k.requested, k.begun, k.connErr, k.bodyWithheld = 0, 0, 0, false, nil, false
 	return k
-}
-
-func (p *Proxy) newAJPExchange() *ajpExchange {
-	size := p.cfg.Upstream.AJP.packetSize()
-	return &ajpExchange{in: make([]byte, headerRoom+max(2*size, bufferSize)), out: make([]byte, size)}
 }
 
 // putAJPExchange returns k to the pool. No references to its buffers may remain.
@@ -83,7 +81,7 @@ func (p *Proxy) sendAJP(x *exchange, d *route.Decision, t *target, u *upstream, 
 		return x.recordFailure(attemptError{kind: failedLimit, err: err})
 	}
 	c.SetWriteTimeout(k.timeout)
-	if after := p.cfg.Upstream.AJP.CPingAfterIdle; c.Exchanges == 0 || c.Rested > after || after <= 0 || c.Doubtful && !p.isReplayable(x, d) {
+	if after := x.tuning.upstream.AJP.CPingAfterIdle; c.Exchanges == 0 || c.Rested > after || after <= 0 || c.Doubtful && !p.isReplayable(x, d) {
 		if f := k.ping(d); f != nil {
 			x.releaseConn(false, 0)
 			return f

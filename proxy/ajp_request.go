@@ -50,7 +50,7 @@ func (p *Proxy) appendForward(x *exchange, to []byte, d *route.Decision, k *ajpE
 			k.addHeader(bytesconv.UnsafeString(l.Name.Of(in)), bytesconv.UnsafeString(l.Value.Of(in)))
 		}
 	}
-	if x.peer.Trusted && p.cfg.Upstream.XForwarded {
+	if x.peer.Trusted && x.tuning.upstream.XForwarded {
 		k.repeatForwarded()
 	}
 	for _, line := range stripped {
@@ -77,7 +77,7 @@ func (p *Proxy) appendForward(x *exchange, to []byte, d *route.Decision, k *ajpE
 	k.addRuleHeaders()
 	lines := f.Headers()
 
-	if s := p.cfg.Upstream.AJP.Secret; s != "" {
+	if s := x.tuning.upstream.AJP.Secret; s != "" {
 		f.Attribute(ajp.AttrSecret, s)
 	}
 	if asked {
@@ -100,7 +100,7 @@ func (p *Proxy) appendForward(x *exchange, to []byte, d *route.Decision, k *ajpE
 	if here := k.localAddr(x.peer.Local.Addr()); here != "" {
 		f.RequestAttribute(ajp.LocalAddr, here)
 	}
-	to, err := f.End(p.cfg.Upstream.AJP.packetSize())
+	to, err := f.End(x.tuning.upstream.AJP.packetSize())
 	if limit := x.tuning.Limits.Headers; err == nil && limit > 0 && lines > limit {
 		err = errManyFields
 	}

@@ -17,7 +17,7 @@ func (p *Proxy) HealthFindings() []HealthFinding { return p.applications.Finding
 
 func (p *Proxy) newApplicationMonitor() *apphealth.Monitor {
 	return &apphealth.Monitor{Table: p.Table, Log: p.log, Probe: func(ctx context.Context, d *route.Deployment, check *fsm.HealthCheck) error {
-		return p.health.ProbeApplication(ctx, d, check, p.cfg.Upstream.AJP.Secret)
+		return p.health.ProbeApplication(ctx, d, check, p.currentUpstream().AJP.Secret)
 	}}
 }
 

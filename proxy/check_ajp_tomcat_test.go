@@ -178,7 +178,7 @@ func exerciseServlets(t *testing.T, r *rig) {
 	}
 
 	// quorate refuses these as too large, so they never reach Tomcat.
-	most := r.cfg.Upstream.AJP.packetSize()
+	most := r.currentUpstream().AJP.packetSize()
 	r.do("GET / HTTP/1.1\r\nHost: localhost\r\nX-Large: "+strings.Repeat("x", most)+"\r\n\r\n").want(t, 431, "")
 	r.do("GET /"+strings.Repeat("p", most)+" HTTP/1.1\r\nHost: localhost\r\n\r\n").want(t, 414, "")
 	r.get("/x").want(t, 200, "method: GET")

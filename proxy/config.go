@@ -39,7 +39,7 @@ type Config struct {
 	Path              route.PathOptions
 	DisallowedMethods []string // methods that are refused with 405; CONNECT is always refused
 
-	Upstream Upstream
+	Upstream Upstream // the initial values; Proxy.SetUpstream replaces them
 
 	Alive func() // called once a second unless the data path is deadlocked; optional
 
@@ -56,6 +56,8 @@ type Tuning struct {
 	BodyMinRate    int64 // the minimum upload rate in bytes per second, after the first 5 s
 	MaxSlowUploads int   // how many bodies of unknown length can be below BodyMinRate at the same time
 	Limits         Limits
+
+	upstream *upstreamSettings // set by Proxy.SetUpstream and kept by Proxy.Tune
 }
 
 // trusts reports whether a is a trusted proxy.

@@ -22,6 +22,7 @@ type Inspection struct {
 func (p *Proxy) Settings() *Config {
 	c := p.cfg
 	c.Tuning = *p.tuning.Load()
+	c.Upstream = c.upstream.Upstream
 	return &c
 }
 
@@ -36,6 +37,7 @@ func (c *Config) Inspect(t *route.Table, facts route.Request, host, target strin
 		}
 	}
 	x := &exchange{p: p, requestState: requestState{method: facts.Method, facts: facts}}
+	x.tuning = &Tuning{upstream: &upstreamSettings{Upstream: c.Upstream}}
 	x.peer = &forwarded.Peer{Trusted: c.trusts(facts.Client)}
 	x.clientBuf = []byte(facts.Method + " " + target + " HTTP/1.1\r\nHost: " + cmp.Or(host, "localhost") + "\r\n")
 	for _, line := range headers {

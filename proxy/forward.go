@@ -104,7 +104,7 @@ func (p *Proxy) forward(x *exchange, d *route.Decision) *attemptError {
 			var err error
 			x.dialling, x.dialStart = t.health, began
 			if c, err = u.pool.OpenMatching(want, nil, x.goneWhileDialling); err == pool.ErrClosed && !t.retired.Load() {
-				u = p.upstreamFor(x, t) // the worker's address has changed
+				u = p.upstreamFor(x, t) // the worker's address or the upstream settings have changed
 				continue
 			} else if x.shouldRedial(d, u, err) {
 				continue

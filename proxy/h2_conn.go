@@ -67,7 +67,7 @@ func (c *clientConn) startH2(first []byte) bool {
 		Over:        c.conn.Wake,
 		Streams:     p.cfg.MaxStreams,
 		HeaderBytes: c.tuning.Limits.HeaderBytes,
-		WebSockets:  slices.ContainsFunc(p.cfg.Upstream.Upgrade.Protocols, func(s string) bool { return s == "*" || strings.EqualFold(s, "websocket") }),
+		WebSockets:  slices.ContainsFunc(p.currentUpstream().Upgrade.Protocols, func(s string) bool { return s == "*" || strings.EqualFold(s, "websocket") }),
 	})
 	c.requests = 0 // serveRequest counted the HTTP/2 preface as a request
 	p.h2Clients.Add(1)

@@ -75,10 +75,10 @@ func (p *Proxy) appendRequest(x *exchange, to []byte, d *route.Decision, u *upst
 		lines++
 	}
 	to, lines = p.appendPassedHeader(x, d, to, lines)
-	if p.cfg.Upstream.XForwarded {
+	if x.tuning.upstream.XForwarded {
 		to, lines = x.origin.AppendXForwarded(to, p.cfg.Name, lines)
 	}
-	if p.cfg.Upstream.Forwarded || x.origin.ForwardedWrong() {
+	if x.tuning.upstream.Forwarded || x.origin.ForwardedWrong() {
 		to = x.origin.AppendForwarded(to)
 		lines++
 	}
@@ -93,7 +93,7 @@ func (p *Proxy) appendRequest(x *exchange, to []byte, d *route.Decision, u *upst
 
 // hostFor returns the Host header for u, before rules are applied.
 func (x *exchange) hostFor(u *upstream) string {
-	if host := bytesconv.UnsafeString(x.req.Host.Of(x.clientBuf)); host != "" && (u.ajp || x.p.cfg.Upstream.PreserveHost) {
+	if host := bytesconv.UnsafeString(x.req.Host.Of(x.clientBuf)); host != "" && (u.ajp || x.tuning.upstream.PreserveHost) {
 		return host
 	}
 	return u.address
@@ -137,9 +137,9 @@ func (x *exchange) shouldForward(f *http1.Field, strip bool) bool {
 	case http1.Cookie:
 		return !strip
 	case http1.XForwardedFor, http1.XForwardedServer, http1.XForwardedHost, http1.XForwardedProto, http1.XForwardedPort:
-		return x.fromTrustedProxy(f) && !x.p.cfg.Upstream.XForwarded // with XForwarded enabled, quorate generates these headers itself
+		return x.fromTrustedProxy(f) && !x.tuning.upstream.XForwarded // with XForwarded enabled, quorate generates these headers itself
 	case http1.Forwarded:
-		return x.fromTrustedProxy(f) && x.origin.Agreed && !x.p.cfg.Upstream.Forwarded
+		return x.fromTrustedProxy(f) && x.origin.Agreed && !x.tuning.upstream.Forwarded
 	case http1.XForwardedOther, http1.XRealIP, http1.XOriginalURL, http1.XRewriteURL, http1.ClientCert:
 		return x.fromTrustedProxy(f)
 	}
@@ -152,7 +152,7 @@ func (x *exchange) shouldForward(f *http1.Field, strip bool) bool {
 func (x *exchange) rewriteResponse(r *http1.Response, b []byte, u *upstream) []byte {
 	m := &x.matched
 	leads := r.Status == 201 || r.Status/100 == 3 && r.Status != 304
-	if !m.Any() && (u == nil || x.p.cfg.Upstream.PreserveHost && !leads) {
+	if !m.Any() && (u == nil || x.tuning.upstream.PreserveHost && !leads) {
 		return b
 	}
 	v := x.templateValues()

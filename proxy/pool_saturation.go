@@ -39,7 +39,7 @@ func (s *saturation) observe(full bool, now time.Time) time.Time {
 
 // checkSaturation samples a worker's pool, and returns the result of saturation.observe.
 func (p *Proxy) checkSaturation(t *target, now time.Time) time.Time {
-	return p.observeSaturation(t, t.node.Full(p.cfg.Upstream.MaxConnections), now)
+	return p.observeSaturation(t, t.node.Full(p.currentUpstream().MaxConnections), now)
 }
 
 func (p *Proxy) observeSaturation(t *target, full bool, now time.Time) time.Time {
@@ -80,7 +80,7 @@ func (p *Proxy) SaturatedPools() (pools []SaturatedPool) {
 	// Unless some pool was full recently, only the pools that are full now need to be checked.
 	recently := int64(now.Sub(p.born)) <= p.saturatedUntil.Load()
 	saturated := func(n *route.Node) bool {
-		return (recently || n.Full(p.cfg.Upstream.MaxConnections)) && !saturatedSince(n).IsZero()
+		return (recently || n.Full(p.currentUpstream().MaxConnections)) && !saturatedSince(n).IsZero()
 	}
 	for _, n := range p.table.Load().NodesThat(saturated) {
 		pools = append(pools, SaturatedPool{Worker: fsm.JVMRoute(n.Route), Since: saturatedSince(n)})

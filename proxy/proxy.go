@@ -41,7 +41,6 @@ type Proxy struct {
 	ajpExchanges sync.Pool // reusable *ajpExchange values
 	health       *health.Checker
 	applications *apphealth.Monitor
-	connectors   map[string]fsm.NodeConfig // upgrade connectors, by JVMRoute
 	tunnels      tunnelSet
 	restrictions restrictionReports
 	date         atomic.Pointer[cachedDate]
@@ -75,7 +74,7 @@ type Proxy struct {
 	lifetime context.Context // cancelled by abortAll, at the end of Run or at Drain's deadline
 	stop     context.CancelFunc
 
-	mu             sync.Mutex               // serializes table updates
+	mu             sync.Mutex               // serializes updates of the table and the settings
 	follower       route.Updater            // builds the next table
 	targetsByRoute map[fsm.JVMRoute]*target // the target of each worker in the routing table
 	background     sync.WaitGroup           // the goroutines started by Run
@@ -94,25 +93,12 @@ func New(c Config) (*Proxy, error) {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
-	u := &c.Upstream
-	if u.ConnectTimeout <= 0 {
-		u.ConnectTimeout = 3 * time.Second
-	}
-	if u.MaxResponseHeaderBytes <= 0 {
-		u.MaxResponseHeaderBytes = 64 << 10
-	}
-	switch u.TLS.Verify {
-	case "", "full", "ca", "none":
-	default:
-		return nil, fmt.Errorf("upstream TLS verify %q: must be full, ca or none", u.TLS.Verify)
-	}
-	connectors, err := parseConnectors(u.Upgrade.Connectors)
+	u, err := newUpstreamSettings(c.Upstream)
 	if err != nil {
 		return nil, err
 	}
 	p := &Proxy{
 		cfg:            c,
-		connectors:     connectors,
 		log:            c.Log,
 		born:           time.Now(),
 		idleGrace:      idleGrace,
@@ -124,8 +110,8 @@ func New(c Config) (*Proxy, error) {
 	p.lifetime, p.stop = context.WithCancel(context.Background())
 	p.health, err = health.New(p.lifetime, health.Config{
 		Settings:        u.Health,
-		ConnectTimeout:  p.cfg.Upstream.connectTimeout,
-		ResponseTimeout: p.cfg.Upstream.responseTimeout,
+		ConnectTimeout:  func(c *fsm.NodeConfig) time.Duration { return p.currentUpstream().connectTimeout(c) },
+		ResponseTimeout: func(c *fsm.NodeConfig) time.Duration { return p.currentUpstream().responseTimeout(c) },
 		TLS:             func(host string) *tls.Config { return p.workerTLS(host, nil) },
 		VirtualHostTLS:  p.virtualHostTLS,
 		PreserveHost:    u.PreserveHost,
@@ -140,8 +126,9 @@ func New(c Config) (*Proxy, error) {
 	}
 	p.applications = p.newApplicationMonitor()
 	p.exchanges.New = func() any { return p.newExchange() }
-	p.ajpExchanges.New = func() any { return p.newAJPExchange() }
-	p.Tune(c.Tuning)
+	p.ajpExchanges.New = func() any { return new(ajpExchange) }
+	c.Tuning.upstream = u
+	p.tuning.Store(&c.Tuning)
 	p.stats = newStats()
 	p.loadClusterName()
 	p.table.Store(TableOf(fsm.New()))
@@ -151,8 +138,13 @@ func New(c Config) (*Proxy, error) {
 	return p, nil
 }
 
-// Tune replaces the settings that can change while the Proxy runs.
-func (p *Proxy) Tune(t Tuning) { p.tuning.Store(&t) }
+// Tune replaces the traffic settings that can change while the Proxy runs.
+func (p *Proxy) Tune(t Tuning) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	t.upstream = p.currentUpstream()
+	p.tuning.Store(&t)
+}
 
 // Run serves the listeners and runs health checks until ctx is done, and then aborts whatever Drain
 // has left open. All its goroutines have exited when it returns. Run can be called only once.

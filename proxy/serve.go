@@ -15,7 +15,7 @@ import (
 // serveExchange validates a request, selects a worker and forwards the request. After a failed
 // attempt it selects another worker if shouldRetry allows that.
 func (p *Proxy) serveExchange(x *exchange) {
-	if d := p.cfg.Upstream.MaxRequestTime; d > 0 {
+	if d := x.tuning.upstream.MaxRequestTime; d > 0 {
 		x.deadline = x.start.Add(d)
 	}
 	if p.handleLocally(x) {
@@ -167,7 +167,7 @@ func (p *Proxy) shouldRetry(x *exchange, d *route.Decision, f *attemptError) boo
 	default:
 		return false
 	}
-	if x.retries >= p.maxRetries(d) || !p.stats.forBalancer(x.balancer).budget.Spend(p.cfg.Upstream.Retry.Budget) {
+	if x.retries >= p.maxRetries(x, d) || !p.stats.forBalancer(x.balancer).budget.Spend(x.tuning.upstream.Retry.Budget) {
 		return false
 	}
 	x.retries++
@@ -176,8 +176,8 @@ func (p *Proxy) shouldRetry(x *exchange, d *route.Decision, f *attemptError) boo
 }
 
 // maxRetries returns how often a request may be retried.
-func (p *Proxy) maxRetries(d *route.Decision) int {
-	if most := p.cfg.Upstream.Retry.Max; most != nil {
+func (p *Proxy) maxRetries(x *exchange, d *route.Decision) int {
+	if most := x.tuning.upstream.Retry.Max; most != nil {
 		return *most
 	}
 	return max(0, d.Policy.MaxAttempts)
@@ -186,12 +186,12 @@ func (p *Proxy) maxRetries(d *route.Decision) int {
 // isRetrySafe reports whether the request may be sent twice: its method is idempotent, and it has
 // no query string unless upstream.retry.with_query is set.
 func (p *Proxy) isRetrySafe(x *exchange) bool {
-	return isIdempotent(x.method) && (p.cfg.Upstream.Retry.WithQuery || x.facts.Path.Query() == "")
+	return isIdempotent(x.method) && (x.tuning.upstream.Retry.WithQuery || x.facts.Path.Query() == "")
 }
 
 // isReplayable reports whether the request may be resent even if the worker may have processed it.
 func (p *Proxy) isReplayable(x *exchange, d *route.Decision) bool {
-	return !x.body.present && p.isRetrySafe(x) && p.maxRetries(d) > 0
+	return !x.body.present && p.isRetrySafe(x) && p.maxRetries(x, d) > 0
 }
 
 // clientGone reports whether the client has disconnected. For HTTP/1 it returns false during the

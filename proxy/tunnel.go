@@ -32,7 +32,7 @@ func (p *Proxy) allowedUpgrade(x *exchange) string {
 	if strings.EqualFold(name, "h2c") || strings.EqualFold(name, "http") || strings.EqualFold(name, "tls") {
 		return ""
 	}
-	for _, allowed := range p.cfg.Upstream.Upgrade.Protocols {
+	for _, allowed := range x.tuning.upstream.Upgrade.Protocols {
 		if allowed == "*" || strings.EqualFold(allowed, token) {
 			return token
 		}
@@ -65,7 +65,7 @@ func (p *Proxy) runTunnel(x *exchange, w *roundTrip) {
 			return
 		}
 	}
-	t := &tunnel{p: p, client: client, worker: c.Conn, idle: p.cfg.Upstream.Upgrade.IdleTimeout, hostTimeout: w.u.hostTimeout}
+	t := &tunnel{p: p, client: client, worker: c.Conn, idle: x.tuning.upstream.Upgrade.IdleTimeout, hostTimeout: w.u.hostTimeout}
 	t.started, t.local = x.start, x.peer.Local.Addr()
 	if strings.EqualFold(x.upgrade, "websocket") {
 		t.frames = new(frameScanner)

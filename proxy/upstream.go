@@ -36,7 +36,7 @@ type upstream struct {
 }
 
 func (p *Proxy) newUpstream(c fsm.NodeConfig, t *target) *upstream {
-	conf := &p.cfg.Upstream
+	conf := p.currentUpstream()
 	u := &upstream{
 		node:           t.node,
 		config:         c,
@@ -64,6 +64,7 @@ func (p *Proxy) newUpstream(c fsm.NodeConfig, t *target) *upstream {
 		MaxIdle:        idle,
 		IdleTimeout:    milliseconds(c.TTL),
 		ConnectTimeout: conf.connectTimeout(&c),
+		Spread:         c.Fixed,
 		DNSTTL:         dnsTTL,
 		Lookup:         p.lookup,
 		WriteTimeout:   u.timeout,
@@ -80,7 +81,7 @@ func (p *Proxy) newUpstream(c fsm.NodeConfig, t *target) *upstream {
 	if c.Type == "ajp" {
 		u.ajp = true
 		pc.DefaultIdle = ajpIdleTimeout
-		if beside, ok := p.connectors[t.node.Route]; ok {
+		if beside, ok := conf.connectors[t.node.Route]; ok {
 			c.Type, c.Host, c.Port = beside.Type, beside.Host, beside.Port
 			u.upgrades = p.newUpstream(c, t)
 			u.upgrades.isUpgradeConnector = true

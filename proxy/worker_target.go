@@ -57,12 +57,18 @@ func (p *Proxy) upstream(t *target) *upstream {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	old := t.current.Load()
-	if old != nil && old.config == *config {
-		return old
+	if u := t.current.Load(); u != nil && u.config == *config {
+		return u
 	}
-	u := p.newUpstream(*config, t)
-	u.seen.Store(record)
+	return p.replaceUpstream(t, *config)
+}
+
+// replaceUpstream gives t a new upstream and closes the old one. t.mu must be held.
+func (p *Proxy) replaceUpstream(t *target, config fsm.NodeConfig) *upstream {
+	old, u := t.current.Load(), p.newUpstream(config, t)
+	if old != nil && old.config == config {
+		u.pool.InheritAddresses(old.pool)
+	}
 	t.current.Store(u)
 	if t.retired.Load() {
 		u.close()

@@ -47,7 +47,7 @@ func dnsName(host string) string {
 // it: clients choose that name, so trusting it would let any certificate holder impersonate the
 // worker.
 func (p *Proxy) workerTLS(host string, declared func(name string) bool) *tls.Config {
-	c := &p.cfg.Upstream.TLS
+	c := &p.currentUpstream().TLS
 	defaultName := cmp.Or(c.ServerName, strings.Trim(host, "[]"))
 	conf := &tls.Config{
 		ServerName:         defaultName,
@@ -84,7 +84,7 @@ func (p *Proxy) workerTLS(host string, declared func(name string) bool) *tls.Con
 // certificate for it is accepted.
 func (p *Proxy) virtualHostTLS(host, name string) *tls.Config {
 	conf := p.workerTLS(host, func(string) bool { return true })
-	if p.cfg.Upstream.TLS.ServerName == "" {
+	if p.currentUpstream().TLS.ServerName == "" {
 		conf.ServerName = cmp.Or(dnsName(name), conf.ServerName)
 	}
 	return conf

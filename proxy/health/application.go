@@ -27,7 +27,7 @@ func (c *Checker) ProbeApplication(ctx context.Context, d *route.Deployment, che
 	if to.scheme == "ajp" && to.port != worker.Port {
 		to.scheme = "http"
 	}
-	if host := d.PublicHost(); to.virtualHost == "" && c.PreserveHost && http1.ValidHost(host) {
+	if host := d.PublicHost(); to.virtualHost == "" && c.settings().preserveHost && http1.ValidHost(host) {
 		to.virtualHost = host
 	}
 	timeout := time.Duration(check.Timeout) * time.Millisecond

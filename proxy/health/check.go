@@ -3,7 +3,6 @@ package health
 import (
 	"context"
 	"errors"
-	"net"
 	"sync/atomic"
 	"time"
 
@@ -110,9 +109,9 @@ func (w *Worker) runProbe(run *probeRun) {
 // is registered to serve. Some workers have their health endpoint only on their default virtual host, so
 // if the worker rejects a host that was chosen automatically, the probe is repeated with its address.
 func (w *Worker) probeVirtualHost(ctx context.Context, config *fsm.NodeConfig, accepted *atomic.Bool) error {
-	c := w.checker
-	to := endpoint{config.Type, config.Host, config.Port, c.Host}
-	if c.Host != "" || !c.PreserveHost {
+	c, s := w.checker, w.checker.settings()
+	to := endpoint{config.Type, config.Host, config.Port, s.Host}
+	if s.Host != "" || !s.preserveHost {
 		return c.probe(ctx, to, accepted)
 	}
 	if host := w.node.PublicHost(); http1.ValidHost(host) {
@@ -132,7 +131,7 @@ func (w *Worker) probeVirtualHost(ctx context.Context, config *fsm.NodeConfig, a
 // HTTP request, or if the probe got a 400 response. The err argument is the probe's result, and the
 // return value replaces it.
 func (w *Worker) detectLoopOnce(ctx context.Context, c *fsm.NodeConfig, err error) error {
-	how, secure, address := w.checker.Probe, c.Type == "https", Address(c.Host, c.Port)
+	how, secure, address := w.checker.settings().Probe, c.Type == "https", Address(c.Host, c.Port)
 	switch {
 	case isResponseKind(err, malformed):
 		secure = true
@@ -149,8 +148,8 @@ func (w *Worker) detectLoopOnce(ctx context.Context, c *fsm.NodeConfig, err erro
 }
 
 func (c *Checker) probeTimeout(config *fsm.NodeConfig) time.Duration {
-	if c.Timeout > 0 {
-		return c.Timeout
+	if timeout := c.settings().Timeout; timeout > 0 {
+		return timeout
 	}
 	if config.Ping > 0 {
 		return time.Duration(config.Ping) * time.Millisecond
@@ -171,7 +170,7 @@ func (w *Worker) SlowDial(since time.Time) {
 	limit := w.checker.ConnectTimeout(config)
 	now := time.Now()
 	waited := now.Sub(since)
-	if waited < limit/3 || waited >= limit || w.node.Suspect() || w.checker.Probe == "none" {
+	if waited < limit/3 || waited >= limit || w.node.Suspect() || w.checker.settings().Probe == "none" {
 		return
 	}
 	if last := w.slowDialProbed.Load(); now.UnixNano()-last < int64(limit) || !w.slowDialProbed.CompareAndSwap(last, now.UnixNano()) {
@@ -180,8 +179,7 @@ func (w *Worker) SlowDial(since time.Time) {
 	w.checker.goProbe(func() {
 		ctx, cancel := context.WithTimeout(w.checker.ctx, limit-waited)
 		defer cancel()
-		var d net.Dialer
-		c, err := d.DialContext(ctx, "tcp", Address(config.Host, config.Port))
+		c, err := dialHost(ctx, Address(config.Host, config.Port))
 		if err != nil {
 			w.recordResult(err, 1)
 			return

@@ -14,7 +14,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -51,6 +50,7 @@ type Config struct {
 // Checker runs the health checks of all workers.
 type Checker struct {
 	Config
+	live      atomic.Pointer[liveSettings]
 	ctx       context.Context // parent context of all probes
 	slowAfter time.Duration   // response time above which a worker is marked as slow
 	loops     sync.WaitGroup
@@ -65,18 +65,11 @@ type Checker struct {
 // New returns a Checker that is not yet started. Cancelling the life context aborts all of its
 // probes.
 func New(life context.Context, c Config) (*Checker, error) {
-	switch c.Probe {
-	case "", "auto", "options", "get", "head", "tcp", "none":
-	default:
-		return nil, fmt.Errorf("health probe %q: must be auto, options, get, head, tcp or none", c.Probe)
+	checker := &Checker{Config: c, ctx: life, slowAfter: slowAfter, watched: map[*Worker]bool{}}
+	if err := checker.Reconfigure(c.Settings, c.PreserveHost); err != nil {
+		return nil, err
 	}
-	if c.Interval <= 0 {
-		c.Interval = 5 * time.Second
-	}
-	if c.Fails <= 0 {
-		c.Fails = 1
-	}
-	return &Checker{Config: c, ctx: life, slowAfter: slowAfter, watched: map[*Worker]bool{}}, nil
+	return checker, nil
 }
 
 // Start starts the periodic probes of the watched workers.
@@ -159,7 +152,7 @@ func (c *Checker) NeedsTLS(ctx context.Context, host string, port int) bool {
 
 // CheckAddress probes an address with the scheme ajp, http or https, without recording the result.
 func (c *Checker) CheckAddress(ctx context.Context, scheme, host string, port int) error {
-	err := c.probe(ctx, endpoint{scheme, host, port, c.Host}, new(atomic.Bool))
+	err := c.probe(ctx, endpoint{scheme, host, port, c.settings().Host}, new(atomic.Bool))
 	if isResponseKind(err, malformed) {
 		return nil
 	}

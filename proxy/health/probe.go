@@ -89,7 +89,7 @@ func (c *Checker) tlsConfig(to endpoint) *tls.Config {
 // probe performs one health check on a new connection. It sets the accepted flag as soon as the
 // connection is established.
 func (c *Checker) probe(ctx context.Context, to endpoint, accepted *atomic.Bool) error {
-	how := c.Probe
+	how := c.settings().Probe
 	if how == "none" {
 		return nil
 	}
@@ -161,8 +161,7 @@ func (c *Checker) detectReplica(ctx context.Context, address string, secure bool
 
 // dialProbe connects to address. Cancelling ctx aborts the connection's reads and writes.
 func dialProbe(ctx context.Context, address string) (net.Conn, error) {
-	d := net.Dialer{KeepAlive: -1} // probe connections are too short-lived to need TCP keep-alive
-	c, err := d.DialContext(ctx, "tcp", address)
+	c, err := dialHost(ctx, address)
 	if err != nil {
 		return nil, err
 	}
@@ -201,7 +200,7 @@ func probeAJP(c net.Conn) error {
 func (c *Checker) probeHTTP(conn net.Conn, how, address, virtualHost string) error {
 	method, path := "OPTIONS", "*"
 	if how == "get" || how == "head" {
-		method, path = strings.ToUpper(how), c.Path
+		method, path = strings.ToUpper(how), c.settings().Path
 		if path == "" || path == "*" {
 			path = "/"
 		}

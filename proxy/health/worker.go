@@ -61,20 +61,20 @@ func (w *Worker) Retire() {
 
 // startProbing starts the worker's probe loop. Checker.mu must be held.
 func (w *Worker) startProbing() {
-	c := w.checker
-	if c.Probe == "none" {
+	c, s := w.checker, w.checker.settings()
+	if s.Probe == "none" {
 		return
 	}
 	ctx, cancel := context.WithCancel(c.ctx)
 	w.cancel = cancel
 	c.loops.Go(func() {
-		for wait := time.Duration(rand.Int64N(int64(c.Interval))); syncutil.Sleep(ctx, wait) == nil; wait = withJitter(c.Interval) {
+		for wait := time.Duration(rand.Int64N(int64(s.Interval))); syncutil.Sleep(ctx, wait) == nil; wait = withJitter(s.Interval) {
 			if !c.Carries(w.node.Record().Config.Type) {
 				// A worker of this type gets no traffic and needs no periodic probe. It is still
 				// probed whenever it sends a STATUS message.
 				continue
 			}
-			w.runOrJoinProbe(ctx, c.Fails)
+			w.runOrJoinProbe(ctx, s.Fails)
 		}
 	})
 }
@@ -209,7 +209,7 @@ func (w *Worker) Reachable() (bool, error) {
 
 // Checked reports whether a probe has finished or probes are disabled. Call it before Reachable, so
 // that the result of Reachable includes that probe.
-func (w *Worker) Checked() bool { return w.checked.Load() || w.checker.Probe == "none" }
+func (w *Worker) Checked() bool { return w.checked.Load() || w.checker.settings().Probe == "none" }
 
 // SilentSince returns the start of the first unanswered probe, or the zero time if the worker has
 // responded since.

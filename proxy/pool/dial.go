@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"syscall"
 	"time"
 
@@ -33,18 +34,11 @@ func (e *DialError) Unwrap() error { return e.Err }
 
 // dial opens one connection and, once it is established, gives it to the first caller that is
 // waiting for serverName. The dial has already been counted in queue.dials.
-//
-// If the worker rejects the server name, or presents a certificate for it that fails verification,
-// dial retries with the default name from Config.TLS. The worker then decides whether it serves the
-// requested host on that connection.
 func (p *Pool) dial(serverName string) {
 	began := p.elapsed()
 	ctx, cancel := context.WithTimeout(p.ctx, p.cfg.ConnectTimeout)
 	defer cancel()
 	c, err := p.connect(ctx, serverName)
-	if failed, ok := errors.AsType[*DialError](err); ok && failed.Handshake && serverName != "" && ctx.Err() == nil {
-		c, err = p.connect(ctx, "")
-	}
 	if err != nil {
 		p.dialFailed(serverName, began, err)
 		return
@@ -80,15 +74,37 @@ func (p *Pool) dialFailed(serverName string, began time.Duration, err error) {
 
 // connect dials the worker and performs the TLS handshake, if any. All errors are of type
 // *DialError.
+//
+// If the worker rejects the server name, or presents a certificate for it that fails verification,
+// connect retries with the default name from Config.TLS. The worker then decides whether it serves
+// the requested host on that connection. With Config.Spread, an address whose handshake still fails
+// is skipped like one that is down.
 func (p *Pool) connect(ctx context.Context, serverName string) (*Conn, error) {
 	to, err := p.resolveDestination(ctx)
 	if err != nil {
 		return nil, p.dialError(err)
 	}
-	w, err := p.connectTCP(ctx, to)
-	if err != nil {
-		return nil, p.dialError(err)
+	for name := serverName; ; {
+		w, n, err := p.connectTCP(ctx, to)
+		if err != nil {
+			return nil, p.dialError(err)
+		}
+		if err = p.handshake(ctx, w, name); err == nil {
+			return &Conn{Conn: w, pool: p, remote: to.list[n], generation: to.generation, maxIdleTime: p.idleLimit(-1)}, nil
+		}
+		switch {
+		case name != "" && ctx.Err() == nil:
+			name, to.current = "", n
+		case p.skip(to.list[n]) && len(to.list) > 1 && ctx.Err() == nil:
+			name, to.list, to.current = serverName, slices.Concat(to.list[n+1:], to.list[:n]), 0
+		default:
+			return nil, &DialError{Address: p.cfg.Address, Handshake: true, Err: err}
+		}
 	}
+}
+
+// handshake prepares a new connection and performs the TLS handshake, if any. It closes w on failure.
+func (p *Pool) handshake(ctx context.Context, w *wire.Conn, serverName string) error {
 	w.SetWriteTimeout(p.cfg.WriteTimeout)
 	if conf := p.cfg.TLS; conf != nil {
 		if serverName != "" {
@@ -101,25 +117,27 @@ func (p *Pool) connect(ctx context.Context, serverName string) (*Conn, error) {
 		w.Secure(t)
 		if err := t.HandshakeContext(ctx); err != nil {
 			w.Close()
-			return nil, &DialError{Address: p.cfg.Address, Handshake: true, Err: err}
+			return err
 		}
 	}
-	return &Conn{Conn: w, pool: p, generation: to.generation, maxIdleTime: p.idleLimit(-1)}, nil
+	return nil
 }
 
 func (p *Pool) dialError(err error) error { return &DialError{Address: p.cfg.Address, Err: err} }
 
 // connectTCP tries the worker's addresses in turn, starting with the one that last accepted a
-// connection. Each address gets an equal share of the remaining time.
-func (p *Pool) connectTCP(ctx context.Context, to destination) (*wire.Conn, error) {
+// connection. Each address gets an equal share of the remaining time. It also returns the index of
+// the address that it has connected to.
+func (p *Pool) connectTCP(ctx context.Context, to destination) (*wire.Conn, int, error) {
 	var failed error
 	for i := range to.list {
 		n := (to.current + i) % len(to.list)
 		c, err := p.connectOne(ctx, netip.AddrPortFrom(to.list[n], to.port), len(to.list)-i)
 		if err == nil {
 			p.preferAddress(to, n)
-			return c, nil
+			return c, n, nil
 		}
+		p.skip(to.list[n])
 		// Report the first error, unless it only means that this host lacks the address family
 		// (localhost often also resolves to ::1), which is not the worker's fault.
 		if failed == nil || errors.Is(failed, syscall.EADDRNOTAVAIL) {
@@ -130,7 +148,7 @@ func (p *Pool) connectTCP(ctx context.Context, to destination) (*wire.Conn, erro
 		}
 	}
 	p.Doubt()
-	return nil, failed
+	return nil, 0, failed
 }
 
 // connectOne dials one address, using at most 1/n of the time remaining in ctx.

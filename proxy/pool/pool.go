@@ -58,6 +58,10 @@ type Config struct {
 	// listen backlog of 100, because a dropped SYN delays a connection by one second.
 	MaxDials int
 
+	// Spread distributes the requests over all addresses of the host name. By default, the pool uses
+	// one address for as long as it accepts connections.
+	Spread bool
+
 	DNSTTL time.Duration // interval between DNS lookups; default 1 min
 	// Lookup resolves a host name. The default is the system resolver.
 	Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
@@ -107,6 +111,7 @@ type Conn struct {
 	Private bool
 
 	pool              *Pool
+	remote            netip.Addr    // the address that was dialled
 	held              bool          // currently handed out
 	detached          bool          // not counted in Pool.open; see Detach
 	dialled           time.Duration // when its dial started, relative to Pool.epoch
@@ -182,6 +187,9 @@ func (p *Pool) GetMatching(want Criteria) *Conn {
 		if i < 0 {
 			p.mu.Unlock()
 			return nil
+		}
+		if p.spreads() {
+			i = p.rotateIdle(i, want, now)
 		}
 		c := p.takeIdle(i)
 		c.Rested = c.idleFor(now)
@@ -313,7 +321,8 @@ func (p *Pool) recycle(c *Conn, now time.Duration) bool {
 
 // isReusable reports whether c can carry another request. p.mu must be held.
 func (p *Pool) isReusable(c *Conn) bool {
-	return !p.closed && c.generation == p.resolver.generation && c.maxIdleTime > 0
+	return !p.closed && c.generation == p.resolver.generation && c.maxIdleTime > 0 &&
+		(!p.cfg.Spread || slices.Contains(p.resolver.list, c.remote))
 }
 
 // idleLimit returns how long a connection can stay idle if the worker closes it after keepAlive

@@ -30,6 +30,10 @@ type resolver struct {
 	lastLookup    time.Duration
 	lookupRunning bool
 	suspect       bool // the addresses may be outdated, so refresh them sooner
+
+	// The following fields are used only with Config.Spread.
+	turn      int                          // index in list of the address for the next request
+	skipUntil map[netip.Addr]time.Duration // addresses whose last dial failed
 }
 
 func newResolver(address string) resolver {
@@ -70,7 +74,7 @@ func systemLookup(ctx context.Context, host string) ([]netip.Addr, error) {
 // never been resolved. net.Resolver deduplicates concurrent lookups.
 func (p *Pool) resolveDestination(ctx context.Context) (destination, error) {
 	p.mu.Lock()
-	to := p.resolver.destination()
+	to := p.nextDestination()
 	p.mu.Unlock()
 	if to.list != nil {
 		return to, nil
@@ -86,7 +90,7 @@ func (p *Pool) resolveDestination(ctx context.Context) (destination, error) {
 	p.updateAddresses(list)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.resolver.destination(), nil
+	return p.nextDestination(), nil
 }
 
 func (p *Pool) queryDNS(ctx context.Context) ([]netip.Addr, error) {
@@ -168,21 +172,34 @@ func (p *Pool) refreshAddresses() {
 func (p *Pool) updateAddresses(list []netip.Addr) {
 	p.mu.Lock()
 	w := &p.resolver
-	first := w.list == nil
-	current := 0
 	var gone []*Conn
-	if !first {
-		current = slices.Index(list, w.list[w.current])
+	switch {
+	case p.cfg.Spread:
+		gone = p.updateSpread(list)
+	case w.list == nil:
+		w.list = list
+	default:
+		current := slices.Index(list, w.list[w.current])
 		if current < 0 {
-			current = 0
 			w.generation++
 			gone = p.takeAll()
 		}
+		w.list, w.current = list, max(current, 0)
 	}
-	w.list, w.current = list, current
 	p.mu.Unlock()
 	for _, c := range gone {
 		p.discard(c, false)
+	}
+}
+
+// InheritAddresses copies the resolved addresses from a pool that p replaces, if both have the same
+// host name. The first requests then do not depend on a DNS lookup.
+func (p *Pool) InheritAddresses(from *Pool) {
+	from.mu.Lock()
+	old := from.resolver.destination()
+	from.mu.Unlock()
+	if old.list != nil && p.resolver.name != "" && p.resolver.name == from.resolver.name {
+		p.updateAddresses(slices.Concat(old.list[old.current:], old.list[:old.current]))
 	}
 }
 
@@ -201,7 +218,7 @@ func (p *Pool) Orphaned() {
 // preferAddress makes the nth address of the destination, which has just accepted a connection, the
 // first choice for later dials.
 func (p *Pool) preferAddress(to destination, n int) {
-	if n == to.current {
+	if n == to.current || p.cfg.Spread {
 		return
 	}
 	p.mu.Lock()

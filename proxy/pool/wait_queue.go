@@ -240,9 +240,13 @@ func (p *Pool) dialForWaiters() {
 		if p.isFull() && !p.evictOne() {
 			return
 		}
-		name := w.want.ServerName
-		p.open++
-		p.queue.adjustCounts(name, 0, 1)
-		p.running.Go(func() { p.dial(name) })
+		p.startDial(w.want.ServerName)
 	}
+}
+
+// startDial starts a dial in the background. p.mu must be held.
+func (p *Pool) startDial(serverName string) {
+	p.open++
+	p.queue.adjustCounts(serverName, 0, 1)
+	p.running.Go(func() { p.dial(serverName) })
 }

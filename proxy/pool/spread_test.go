@@ -1,0 +1,90 @@
+package pool
+
+import (
+	"crypto/tls"
+	"net"
+	"net/netip"
+	"testing"
+)
+
+// countRequests takes and returns n connections in sequence, and counts them by address.
+func countRequests(t *testing.T, p *Pool, n int) map[string]int {
+	t.Helper()
+	counts := map[string]int{}
+	for range n {
+		c := open(t, p)
+		counts[c.remote.String()]++
+		p.Put(c, -1)
+		p.Wait()
+	}
+	return counts
+}
+
+func spreadPool(t *testing.T, port string, conf *tls.Config, addresses ...string) (*Pool, *fakeResolver) {
+	n := &fakeResolver{}
+	n.set(nil, addresses...)
+	return newPool(t, Config{Address: "worker:" + port, Lookup: n.lookup, MaxIdle: -1, Spread: true, TLS: conf}), n
+}
+
+func TestSpreadFollowsDNS(t *testing.T) {
+	one, _ := newTwins(t)
+	p, dns := spreadPool(t, one.port(), nil, "127.0.0.1")
+	countRequests(t, p, 1)
+	dns.set(nil, "127.0.0.2", "127.0.0.1")
+	p.refreshAddresses()
+	if got := countRequests(t, p, 100); got["127.0.0.1"] < 49 || got["127.0.0.2"] < 49 || p.Stats().Open != 2 {
+		t.Errorf("requests %v on %d connections, want an even split on 2", got, p.Stats().Open)
+	}
+	if n := testing.AllocsPerRun(100, func() { p.Put(p.Get(), -1) }); n != 0 {
+		t.Errorf("%v allocations per request", n)
+	}
+
+	a, b := open(t, p), open(t, p)
+	dns.set(nil, "127.0.0.2")
+	p.refreshAddresses()
+	p.Put(a, -1)
+	p.Put(b, -1)
+	wantStats(t, p, Stats{Open: 1, Idle: 1})
+	if got := countRequests(t, p, 10); got["127.0.0.2"] != 10 {
+		t.Errorf("requests %v after 127.0.0.1 was removed", got)
+	}
+}
+
+func TestSpreadSkipsDeadAddress(t *testing.T) {
+	one, two := newTwins(t)
+	one.listener.Close()
+	p, _ := spreadPool(t, two.port(), nil, "127.0.0.1", "127.0.0.2")
+	if got := countRequests(t, p, 20); got["127.0.0.2"] != 20 || p.Stats().Open != 1 {
+		t.Errorf("requests %v on %d connections, want all on one connection to 127.0.0.2", got, p.Stats().Open)
+	}
+	newWorker(t, one.address(), nil)
+	p.advanceClock(skipTime)
+	if got := countRequests(t, p, 20); got["127.0.0.1"] < 9 {
+		t.Errorf("requests %v after 127.0.0.1 returned", got)
+	}
+}
+
+func TestSpreadSkipsFailedHandshake(t *testing.T) {
+	one, two := newTwins(t)
+	one.listener.Close()
+	two.listener.Close()
+	untrusted, _ := certificate("other")
+	server, client := certificate("worker")
+	newWorker(t, one.address(), untrusted)
+	newWorker(t, net.JoinHostPort("127.0.0.2", one.port()), server)
+	p, _ := spreadPool(t, one.port(), client, "127.0.0.1", "127.0.0.2")
+	if got := open(t, p); got.remote != netip.MustParseAddr("127.0.0.2") {
+		t.Errorf("connected to %s", got.remote)
+	} else {
+		p.Drop(got, false)
+	}
+}
+
+func TestInheritedAddressesNeedNoLookup(t *testing.T) {
+	w := newWorker(t, "127.0.0.1:0", nil)
+	old, _ := spreadPool(t, w.port(), nil, "127.0.0.1")
+	countRequests(t, old, 1)
+	p, _ := spreadPool(t, w.port(), nil) // lookups fail
+	p.InheritAddresses(old)
+	echoByte(t, open(t, p), "1")
+}
