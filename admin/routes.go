@@ -48,6 +48,7 @@ func (s *Server) routeTable() []route {
 		{pattern: "GET /api/v1/workers/{route}/drain", role: roleView, handler: s.handleDrainStatus},
 		{pattern: "GET /api/v1/contexts/drain", role: roleView, handler: s.handleDrainStatus},
 		{pattern: "GET /api/v1/traffic", role: roleView, handler: s.handleTraffic},
+		{pattern: "GET /api/v1/floating-ips", role: roleView, handler: s.handleFloatingIPs},
 		{pattern: "GET /api/v1/why", role: roleView, handler: s.handleWhy},
 		{pattern: "GET /api/v1/events", role: roleView, handler: s.handleEvents},
 		{pattern: "GET /api/v1/history", role: roleView, handler: s.handleHistory},
@@ -69,6 +70,7 @@ func (s *Server) routeTable() []route {
 		{pattern: "POST /api/v1/restore", role: roleAdmin, dryRunRole: roleAdmin, maxBody: MaxBackupBytes, handler: s.handleRestore},
 		{pattern: "DELETE /api/v1/replicas/{replica}", role: roleAdmin, maxBody: maxSmallBody, handler: s.handleRemoveReplica},
 		{pattern: "POST /api/v1/transfer", role: roleAdmin, query: parameters{"to": textParameter}, maxBody: maxSmallBody, handler: s.handleTransfer},
+		{pattern: "POST /api/v1/floating-ips/{address}/move", role: roleAdmin, query: parameters{"to": textParameter}, maxBody: maxSmallBody, handler: s.handleMoveFloatingIP},
 		{pattern: "POST /api/v1/init", role: roleAdmin, maxBody: maxSmallBody, handler: s.handleInit},
 	}
 	if s.cfg.Metrics != nil {

@@ -20,6 +20,8 @@ type Status struct {
 	Workers    WorkerSums `json:"workers"`
 	Traffic    Traffic    `json:"traffic"`
 
+	FloatingIPs []FloatingIP `json:"floating_ips,omitempty"`
+
 	At    *Moment  `json:"at,omitempty"`    // set for a historical status
 	Notes []string `json:"notes,omitempty"` // caveats about a historical status
 }
@@ -163,6 +165,8 @@ type Workers struct {
 
 	Outages   []Outage   `json:"outages,omitempty"`
 	Shortages []Shortage `json:"shortages,omitempty"`
+
+	FloatingIPs []FloatingIP `json:"floating_ips,omitempty"` // set only by `quorate replay state`
 
 	AnyHost bool `json:"any_host,omitempty"` // shared.use_alias is false, so applications match any host
 

@@ -168,10 +168,31 @@ groups:
           description: >-
             A rolling upgrade was not completed. `quorate replicas` shows the version of each replica.
 
+      - alert: QuorateFloatingIPUnassigned
+        expr: sum by (job, address) (quorate_floating_ip_held) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: no replica holds the floating IP {{ $labels.address }}"
+          description: >-
+            Clients cannot connect to this address. `quorate floating-ips` shows why each replica cannot take it.
+
+      - alert: QuorateFloatingIPConflict
+        expr: >-
+          max by (job) (sum by (job, address) (quorate_floating_ip_held)) > 1
+          or max by (job) (quorate_problems{code="floating_ip_conflict"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: several hosts use a floating IP address"
+          description: >-
+            Connections to the address can fail. Run `quorate floating-ips` on each replica, and repair the network
+            partition or remove the address from the other host.
+
       - alert: QuorateProblem
         # Covers the problem codes without an alert of their own. worker_refused clears after only 10 minutes.
         expr: >-
-          max by (job, code) (quorate_problems{code!~"no_usable_worker|no_leader|replica_unreachable|lagging|few_voters|state_differs|versions_differ|disk_full|disk_slow|disk_fails|certificate_expires|clock_skew"}) > 0
+          max by (job, code) (quorate_problems{code!~"no_usable_worker|floating_ip_unassigned|floating_ip_conflict|no_leader|replica_unreachable|lagging|few_voters|state_differs|versions_differ|disk_full|disk_slow|disk_fails|certificate_expires|clock_skew"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:

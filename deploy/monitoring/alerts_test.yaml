@@ -299,6 +299,21 @@ tests:
           - {labels: '{alertname="QuorateCertificateEnds", severity="warning"}', value: 2}
           - {labels: '{alertname="QuorateCertificateEnds", severity="critical"}', value: 1}
 
+  - name: one floating IP address has no holder, and another has two
+    interval: 1m
+    input_series:
+      - {series: 'quorate_floating_ip_held{job="quorate", instance="lb1:7302", address="192.0.2.10"}', values: 0+0x30}
+      - {series: 'quorate_floating_ip_held{job="quorate", instance="lb1:7302", address="192.0.2.11"}', values: 1+0x30}
+      - {series: 'quorate_floating_ip_held{job="quorate", instance="lb2:7302", address="192.0.2.11"}', values: 1+0x30}
+      - {series: 'quorate_floating_ip_held{job="quorate", instance="lb1:7302", address="192.0.2.12"}', values: 0+0x30}
+      - {series: 'quorate_floating_ip_held{job="quorate", instance="lb2:7302", address="192.0.2.12"}', values: 1+0x30}
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="QuorateFloatingIPUnassigned", severity="critical"}', value: 1}
+          - {labels: '{alertname="QuorateFloatingIPConflict", severity="critical"}', value: 1}
+
   - name: a clock is three seconds behind
     interval: 1m
     input_series:

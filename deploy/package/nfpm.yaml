@@ -20,11 +20,13 @@ license: Apache-2.0
 contents:
   # rpm removes these directories with the package only if they are listed. dpkg removes them automatically.
   - {dst: /etc/quorate, type: dir, packager: rpm}
+  - {dst: /usr/share/quorate, type: dir, packager: rpm}
   - {dst: /usr/share/doc/quorate, type: dir, packager: rpm}
   - {src: bin/quorate, dst: /usr/bin/quorate, file_info: {mode: 0755}}
   - {src: deploy/quorate.yaml, dst: /etc/quorate/quorate.yaml, type: config|noreplace}
   - {src: deploy/quorate.service, dst: /usr/lib/systemd/system/quorate.service}
   - {src: deploy/quorate.socket, dst: /usr/lib/systemd/system/quorate.socket}
+  - {src: deploy/floating-ips.conf, dst: /usr/share/quorate/floating-ips.conf}
   - {src: man/*, dst: /usr/share/man/man1/}
   - {src: completions/quorate.bash, dst: /usr/share/bash-completion/completions/quorate}
   - {src: completions/quorate.fish, dst: /usr/share/fish/vendor_completions.d/quorate.fish}

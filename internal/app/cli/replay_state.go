@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -104,6 +105,9 @@ func printState(out io.Writer, list *admin.Workers, at string, c textfmt.Colour)
 		fmt.Fprintln(out)
 	}
 	printOutages(out, list)
+	for _, f := range list.FloatingIPs {
+		fmt.Fprintf(out, "floating IP %s: %s\n", f.Address, cmp.Or(f.Holder, f.State))
+	}
 	_, err := fmt.Fprintf(out, "%s, %d available\n", textfmt.Plural(len(list.Workers), "worker", "workers"), usable)
 	return err
 }

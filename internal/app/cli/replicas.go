@@ -118,7 +118,7 @@ directory.`,
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var gone admin.Removed
-			raw, err := g.changeMembers(cmd.Context(), "remove", args[0], "DELETE", admin.URLFor("/api/v1/replicas/{replica}", args[0], nil), reason, &gone)
+			raw, err := g.changeMembers(cmd.Context(), "replicas remove", args[0], "DELETE", admin.URLFor("/api/v1/replicas/{replica}", args[0], nil), reason, &gone)
 			if err != nil {
 				return err
 			}
@@ -198,7 +198,7 @@ func transferCommand(g *globals) *cobra.Command {
 				path += "?to=" + url.QueryEscape(to)
 			}
 			var now admin.TransferResult
-			raw, err := g.changeMembers(cmd.Context(), "transfer", to, "POST", path, reason, &now)
+			raw, err := g.changeMembers(cmd.Context(), "replicas transfer", to, "POST", path, reason, &now)
 			if err != nil {
 				return err
 			}
@@ -218,14 +218,13 @@ func transferCommand(g *globals) *cobra.Command {
 	return c
 }
 
-// changeMembers sends a membership change and decodes the response. If the replica rejects the
+// changeMembers sends a change that concerns replicas and decodes the response. If the replica rejects the
 // change, the error contains its explanation and hint.
 func (g *globals) changeMembers(ctx context.Context, what, who, method, path, reason string, into any) ([]byte, error) {
 	client, err := g.newClient()
 	if err != nil {
 		return nil, err
 	}
-	what = "replicas " + what
 	why, err := json.Marshal(map[string]string{"reason": reason})
 	if err != nil {
 		return nil, err

@@ -146,6 +146,10 @@ func printStatus(w io.Writer, s *admin.Status, now time.Time, c textfmt.Colour) 
 		fmt.Fprintln(w)
 		printReplicas(w, s)
 	}
+	if len(s.FloatingIPs) > 0 {
+		fmt.Fprintln(w)
+		printFloatingIPs(w, s.FloatingIPs, false)
+	}
 }
 
 // printAdvice prints the remedy for a problem code. The led argument is true if the cluster has a

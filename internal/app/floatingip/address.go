@@ -124,7 +124,9 @@ func (a *Agent) viewOf(ip *address, cluster *Cluster, peers []peer, now time.Tim
 		ip.handedTo = ""
 	}
 	// Packets from a previous holder are normal shortly after a move.
-	conflict := ip.contested.update(!ip.holds && !peerHolds && ip.probe >= probeAnswered, now) > burstDuration ||
+	// A replica without a quorum cannot tell the majority's holder from the holder of another cluster.
+	foreign := ip.probe == probeAnswered || ip.probe == probeClaimed && ip.claim.Quorum
+	conflict := ip.contested.update(!ip.holds && !peerHolds && foreign, now) > burstDuration ||
 		ip.holds && ip.otherSeen.Sub(ip.taken) > burstDuration && now.Sub(ip.otherSeen) < conflictMemory
 	if conflict && !ip.conflict {
 		a.cfg.Log.Warn("floating IP used by another host", "address", ip.addr, "mac", ip.other.String())

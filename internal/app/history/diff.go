@@ -18,8 +18,9 @@ type Change struct {
 	Context string `json:"context"`
 	Detail  string `json:"detail"`
 
-	ops  []string // operations that can cause the change
-	load bool     // only the load factor changed; see IsLoad
+	ops     []string // operations that can cause the change
+	load    bool     // only the load factor changed; see IsLoad
+	address string   // the floating IP address whose holder changed
 
 	anyWorker bool // the change has no route, but its event can have one
 }
@@ -40,7 +41,8 @@ func (c *Change) IsLoad() bool { return c.load }
 // MadeBy reports whether e could have caused the change. If several events match, the latest one is
 // the cause.
 func (c *Change) MadeBy(e *admin.Event) bool {
-	return slices.Contains(c.ops, e.Op) && (e.Route == c.Route || c.anyWorker) && (e.Context == c.Context || e.Context == "")
+	return slices.Contains(c.ops, e.Op) && (e.Route == c.Route || c.anyWorker) && (e.Context == c.Context || e.Context == "") &&
+		(c.address == "" || strings.HasPrefix(e.Detail, c.address+" "))
 }
 
 // Changes lists the differences between two states: first the settings, then the holds on all
@@ -50,6 +52,7 @@ func Changes(a, b *fsm.State) []Change {
 	for _, d := range a.Settings().Differences(b.Settings()) {
 		list = append(list, Change{Change: "changed", Detail: d, ops: bySettings})
 	}
+	list = append(list, floatingIPChanges(a, b)...)
 	list = append(list, applicationChanges(a.AppHolds(), b.AppHolds())...)
 	list = append(list, outageChanges(a, b)...)
 	var routes []string

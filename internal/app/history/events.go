@@ -50,7 +50,7 @@ func Events(r *archive.Record, last uint64) []admin.Event {
 				e.Brief = textfmt.ShortID(c.ClusterID)
 			case v.Op == "BAR":
 				e.Peer = c.Reason // the leader stores the replica's name in Reason
-			case v.Op == "SETTINGS" && c.Reason != "":
+			case (v.Op == "SETTINGS" || v.Op == "ASSIGN") && c.Reason != "":
 				v.Detail += " (" + strconv.Quote(c.Reason) + ")"
 			}
 			add(e, v)

@@ -14,7 +14,9 @@ import (
 // zero Moment means the time of the state. Reachability and counters are omitted, because they are
 // not replicated.
 func WorkersIn(s *fsm.State, index uint64, m Moment) admin.Workers {
-	return WorkersOf(proxy.TableOf(s), index, m.Instant(s))
+	out := WorkersOf(proxy.TableOf(s), index, m.Instant(s))
+	out.FloatingIPs = FloatingIPsOf(s)
+	return out
 }
 
 // WorkersOf is like WorkersIn, but takes a routing table, which can include reachability. The "at"

@@ -37,6 +37,7 @@ func (s *Server) runDoctor(ctx context.Context) []admin.Finding {
 		func(x *doctorReport) { x.checkExpiry(s.certificates.expiryTimes(), x.fail) },
 		func(x *doctorReport) { x.checkListeners(s.addresses.Traffic) },
 		func(x *doctorReport) { x.checkCluster(s.handleStatus()) },
+		func(x *doctorReport) { x.checkFloatingIPs(s.currentStatus()) },
 		func(x *doctorReport) {
 			x.checkReplicas(ctx, s.replica.Members(), s.gossip, s.handleStatus().Cluster.Leader != "")
 		},

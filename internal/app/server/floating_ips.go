@@ -15,6 +15,7 @@ import (
 type floatingIPs struct {
 	*floatingip.Agent
 	traffic, mcmp []net.Listener
+	problemStarts problemStarts
 }
 
 // openFloatingIPs creates the agent. The traffic and MCMP listeners must be open.

@@ -23,6 +23,7 @@ func (s *Server) registerMetrics() {
 		func() float64 { return float64(len(s.driftProblems(s.replica.Members()))) })
 	s.registry.MustRegister(build, ready, differs, s.certificates, workerGauges{s.workers}, problemGauges{s}, healthGauges{s.proxy}, s.replica, s.proxy,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	s.registry.MustRegister(&s.floating)
 	s.registry.MustRegister(s.mcmp.Collectors()...)
 	s.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "quorate_log_dropped_total",
 		Help: "Process log lines that were dropped."}, func() float64 { return float64(s.options.Logs.Dropped()) }))

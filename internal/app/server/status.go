@@ -99,6 +99,7 @@ func (s *Server) currentStatus() admin.Status {
 	if k.ClusterID != "" {
 		out.Problems = append(applicationProblems(state, standings, &out.Workers), out.Problems...)
 	}
+	s.floating.addTo(&out, state)
 	out.Cluster.FailureTolerance = max(0, k.Tolerance-countUnwritableVoters(&out))
 	out.Cluster.Healthy = k.ClusterID != "" && k.Leader != "" && !slices.ContainsFunc(out.Problems, degradesCluster)
 

@@ -29,6 +29,7 @@ func (s *Server) statusAt(moment string) (admin.Status, error) {
 	}
 	workers := workerStatusesAt(p)
 	sumWorkers(workers, &out.Workers)
+	out.FloatingIPs = history.FloatingIPsOf(p.State)
 	d := countDeployed(p.table.Nodes(), nil)
 	out.Workers.Contexts, out.Workers.Applications = d.contexts, d.applications
 	out.Workers.Holds = append(history.ApplicationsOf(p.State), workerIntents(p.State)...)

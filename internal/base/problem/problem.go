@@ -35,6 +35,11 @@ const (
 	Removed            = "removed"
 	ChangesUndone      = "changes_undone"
 	PutBack            = "put_back"
+
+	FloatingIPUnassigned = "floating_ip_unassigned"
+	FloatingIPUnusable   = "floating_ip_unusable"
+	FloatingIPConflict   = "floating_ip_conflict"
+	FloatingIPWorker     = "floating_ip_worker"
 )
 
 // Severity determines how `quorate doctor` reports a problem.
@@ -78,6 +83,9 @@ var kinds = []Kind{
 	{OtherCluster, Error, true,
 		"Two replicas with the same cluster secret belong to different clusters, usually because they first started without `cluster` settings.",
 		"Keep the cluster that has the correct workers. Restart the other replicas with empty data directories so that they join it.", "", "cluster.md#forming-a-cluster"},
+	{FloatingIPUnassigned, Error, true,
+		"No reachable replica holds a floating IP address, so clients may be unable to connect to it.",
+		"Run `quorate floating-ips` to see why each replica cannot take the address.", "", "floating-ips.md#troubleshooting"},
 	{ReplicaUnreachable, Error, true,
 		"A replica has not responded for 3 seconds.",
 		"Start or restart the replica. If it is running, allow traffic between the replicas (by default TCP 7300, TCP and UDP 7301).",
@@ -131,6 +139,16 @@ var kinds = []Kind{
 		"An application's error rate on one worker is much higher than on its other workers.",
 		"Read the application's log on that worker.",
 		"Drain the worker with `quorate drain NAME`, or set `outlier_detection` in `shared.applications` to eject such workers automatically.", "health-checks.md#outlier-detection"},
+	{FloatingIPConflict, Error, false,
+		"A host other than the holder uses a floating IP address. Replicas do not take an address that is in use.",
+		"Remove the address from the other host, and stop any keepalived that manages it.",
+		"Or choose an unused address in `shared.floating_ips`.", "floating-ips.md#troubleshooting"},
+	{FloatingIPWorker, Error, false,
+		"A worker is registered with a floating IP address, so its requests go to whichever host holds that address.",
+		"Bind the worker's connector to the host's own address, or set `externalConnectorAddress`, and restart the worker.", "", "floating-ips.md#workers"},
+	{FloatingIPUnusable, Warning, false,
+		"A replica cannot hold a floating IP address, so it cannot take over from a failed holder.",
+		"Correct the reported cause on that host. The replica retries automatically, but new capabilities and settings require a restart.", "", "floating-ips.md#troubleshooting"},
 	{PoolSaturated, Warning, false,
 		"A worker's connection pool was full in the last 10 seconds. New sessions prefer other workers. Other requests queue for up to `upstream.connect_timeout`, then receive 503.",
 		"Find out why the worker responds slowly, add workers, or raise `upstream.pool.max_connections`.", "", ""},

@@ -1,0 +1,131 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+// FloatingIPs is the response to GET /api/v1/floating-ips.
+type FloatingIPs struct {
+	FloatingIPs []FloatingIP `json:"floating_ips"`
+}
+
+// The values of FloatingIP.State.
+const (
+	FloatingIPActive     = "active"
+	FloatingIPMoving     = "moving"
+	FloatingIPUnassigned = "unassigned"
+	FloatingIPConflict   = "conflict"
+)
+
+// FloatingIP describes one address of shared.floating_ips.
+type FloatingIP struct {
+	Address  string              `json:"address"`
+	State    string              `json:"state"`
+	Holder   string              `json:"holder"`   // name of the replica that has the address; empty if none does
+	Recorded string              `json:"recorded"` // the holder according to the Raft log
+	Since    *time.Time          `json:"since"`    // when that holder was recorded
+	Replicas []FloatingIPReplica `json:"replicas"` // those in contact with the responding replica; empty for a past time
+}
+
+// FloatingIPReplica is one replica's status for a floating IP address.
+type FloatingIPReplica struct {
+	Name      string `json:"name"`
+	Interface string `json:"interface"`
+	Holds     bool   `json:"holds"`
+	Eligible  bool   `json:"eligible"`           // the replica can take the address
+	Problem   string `json:"problem,omitempty"`  // why the address is unusable on its host
+	Conflict  string `json:"conflict,omitempty"` // MAC address of another host that uses the address
+}
+
+// Standby returns the names of the replicas that can take over the address.
+func (f FloatingIP) Standby() (names []string) {
+	for _, r := range f.Replicas {
+		if r.Eligible && !r.Holds {
+			names = append(names, r.Name)
+		}
+	}
+	return names
+}
+
+// FloatingIPMove is the response to POST /api/v1/floating-ips/{address}/move. The holder starts to
+// hand the address over when it has applied the entry.
+type FloatingIPMove struct {
+	Address string `json:"address"`
+	From    string `json:"from"`
+	To      string `json:"to"`
+	Index   uint64 `json:"index"`
+}
+
+func (s *Server) handleFloatingIPs(w http.ResponseWriter, _ *http.Request) {
+	writeJSON(w, http.StatusOK, FloatingIPs{append([]FloatingIP{}, s.cfg.Status().FloatingIPs...)})
+}
+
+func (s *Server) handleMoveFloatingIP(w http.ResponseWriter, r *http.Request) {
+	reason, ok := readReason(w, r)
+	if !ok {
+		return
+	}
+	status := s.cfg.Status()
+	move, err := planMove(&status, r.PathValue("address"), r.URL.Query().Get("to"))
+	if err != nil {
+		code := http.StatusConflict
+		if err.Unknown {
+			code = http.StatusNotFound
+		}
+		writeJSON(w, code, map[string]string{"error": "not changed", "detail": err.Detail, "hint": err.Hint})
+		return
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), commandTimeout)
+	defer cancel()
+	command := fsm.FloatingIP{Address: move.Address}.AssignCommand(move.To)
+	if move.Index, ok = s.proposeAll(ctx, w, r, callerOf(r).name, reason, []fsm.Command{command}); ok {
+		writeJSON(w, http.StatusOK, move)
+	}
+}
+
+// planMove checks that an address can move to the named replica. Without a name, it chooses the
+// standby replica with the fewest addresses.
+func planMove(s *Status, address, to string) (FloatingIPMove, *Refused) {
+	const hint = "Run `quorate floating-ips` to see the addresses and the replicas that can take them"
+	if ip, err := netip.ParseAddr(address); err == nil {
+		address = ip.Unmap().String()
+	}
+	i := slices.IndexFunc(s.FloatingIPs, func(f FloatingIP) bool { return f.Address == address })
+	if i < 0 {
+		return FloatingIPMove{}, &Refused{Detail: address + " is not in shared.floating_ips", Hint: hint, Unknown: true}
+	}
+	f, load := s.FloatingIPs[i], map[string]int{}
+	for _, other := range s.FloatingIPs {
+		load[other.Holder]++
+	}
+	move, standby := FloatingIPMove{Address: address, From: f.Holder, To: to}, f.Standby()
+	switch {
+	case to == "" && len(standby) == 0:
+		return move, &Refused{Detail: "no other replica can take " + address, Hint: hint}
+	case to == "":
+		move.To = slices.MinFunc(standby, func(a, b string) int { return load[a] - load[b] })
+		return move, nil
+	case to == f.Holder || slices.Contains(standby, to):
+		return move, nil
+	}
+	why := "it is unreachable"
+	if j := slices.IndexFunc(f.Replicas, func(r FloatingIPReplica) bool { return r.Name == to }); j >= 0 {
+		if why = f.Replicas[j].Problem; why == "" {
+			why = "it is not ready"
+		}
+	} else if !slices.ContainsFunc(s.Replicas, func(r Replica) bool { return r.Name == to }) {
+		var names []string
+		for _, r := range s.Replicas {
+			names = append(names, r.Name)
+		}
+		return move, &Refused{Detail: "no replica is named " + to, Hint: "The replicas are " + strings.Join(names, ", "), Unknown: true}
+	}
+	return move, &Refused{Detail: to + " cannot take " + address + ": " + why, Hint: hint}
+}
