@@ -42,6 +42,7 @@ var actions = map[string]struct{ title, role, command string }{
 	"hold":           {"Hold", "drain", "hold"},
 	"release":        {"Release", "drain", "release"},
 	"weight":         {"Set weight of", "drain", "workers weight"},
+	"forget":         {"Forget", "admin", "contexts forget"},
 	"add":            {"Add static worker", "admin", "workers add"},
 	"remove":         {"Remove", "admin", "workers remove"},
 	"lead":           {"Transfer leadership to", "admin", "replicas transfer"},
@@ -72,11 +73,23 @@ func (c *Console) loadActionDialog(q *request) (any, error) {
 		a.Known = &list.Workers[i]
 		a.Without = list.Without(a.Worker, a.Context, a.Alias)
 	}
+	if a.Do == "forget" {
+		a.setForgetStage(list.Outages)
+		return a, nil
+	}
 	if a.Do != "add" {
 		a.Now = c.Drained(q.Context(), a.Worker, a.Context)
 	}
 	a.setWorkerStage()
 	return a, nil
+}
+
+// setForgetStage determines the stage of the action that ends an application's outage.
+func (a *actionDialog) setForgetStage(outages []admin.Outage) {
+	a.Stage = "done"
+	if !a.Done && slices.ContainsFunc(outages, func(o admin.Outage) bool { return o.Context == a.Context }) {
+		a.Stage = "ask"
+	}
 }
 
 // setWorkerStage determines the stage of an action on a worker or application.
@@ -126,8 +139,12 @@ func (a *actionDialog) apiRequest() string {
 // Command returns the equivalent command line in three parts: the text before the flags, the flags,
 // and the text after them. The page's JavaScript updates the flags as the user types.
 func (a *actionDialog) Command() [3]string {
-	c := textfmt.Command(strings.Fields("quorate "+actions[a.Do].command)...).Operands(textfmt.NonEmpty(cmp.Or(a.Worker, a.Replica))...).
-		Flag("--context", a.Fields.Get("context")).Flag("--alias", a.Fields.Get("alias")).Flag("--idle", a.Fields.Get("idle")).
+	operand, context := cmp.Or(a.Worker, a.Replica), a.Context
+	if a.Do == "forget" {
+		operand, context = context, ""
+	}
+	c := textfmt.Command(strings.Fields("quorate "+actions[a.Do].command)...).Operands(textfmt.NonEmpty(operand)...).
+		Flag("--context", context).Flag("--alias", a.Fields.Get("alias")).Flag("--idle", a.Fields.Get("idle")).
 		Flag("--page-text", a.Fields.Get("page")).Flag("--reason", a.Fields.Get("reason"))
 	before, flags, after := c.Parts()
 	return [3]string{before, flags, after}

@@ -14,8 +14,8 @@ type appState int
 
 const (
 	appDown     appState = iota // no worker accepts new sessions
-	appFailing                  // many requests fail
-	appDegraded                 // some requests fail, or workers have failed
+	appFailing                  // many requests fail, or all workers fail the health check
+	appDegraded                 // some requests fail, or workers have failed or are missing
 	appClosed                   // an operator has drained or held the application on all workers
 	appHealthy
 )
@@ -36,14 +36,22 @@ func (a *application) assess(list *admin.Workers, recent *admin.RecentTraffic) {
 			break
 		}
 	}
+	for i := range list.Shortages {
+		if s := &list.Shortages[i]; a.isCoveredBy(s) {
+			a.Shortage = s
+		}
+	}
+	a.notes = a.workerNotes()
 	switch {
 	case a.Closed != nil && (a.Takes == 0 || a.Closed.Alias == ""):
 		a.State = appClosed
+	case a.Takes == 0 && a.hasNote(func(n workerNote) bool { return n.lastResort }):
+		a.State = appFailing
 	case a.Takes == 0:
 		a.State = appDown
 	case a.hasErrors() && errorShare(a.Recent.Rate) >= failingErrorShare:
 		a.State = appFailing
-	case a.hasErrors() || slices.ContainsFunc(a.absences(), func(x absence) bool { return x.failed }):
+	case a.hasErrors() || a.Shortage != nil || a.hasNote(func(n workerNote) bool { return n.class == "bad" }):
 		a.State = appDegraded
 	default:
 		a.State = appHealthy
@@ -59,45 +67,76 @@ func (a *application) hasErrors() bool {
 	}))
 }
 
-// An absence is the reason why a worker accepts no new sessions for an application.
-type absence struct {
-	route, cause string
-	failed       bool // the cause is a failure, not a decision of the worker or an operator
+// isCoveredBy reports whether the shortage concerns this application.
+func (a *application) isCoveredBy(s *admin.Shortage) bool {
+	hasHost := func(host string) bool {
+		return slices.ContainsFunc(a.Aliases, func(alias string) bool { return strings.EqualFold(alias, host) })
+	}
+	inBalancer := func(c fleetCell) bool { return strings.EqualFold(c.Workers[0].Balancer, s.Balancer) }
+	return s.Context == a.Path && (len(s.Hosts) == 0 || slices.ContainsFunc(s.Hosts, hasHost)) &&
+		(s.Balancer == "" || len(a.cells) == 0 || slices.ContainsFunc(a.cells, inBalancer))
 }
 
-// absences lists the workers that accept no new sessions for the application, failed workers first.
-func (a *application) absences() (list []absence) {
-	for _, cell := range a.cells {
-		if cell.Takes == cell.Total() {
-			continue
-		}
-		for _, w := range cell.Workers {
-			if !w.Usable && w.Status != "up" {
-				planned := w.Hold != nil || w.Status == "new" || w.Status == "standby"
-				list = append(list, absence{w.Route, w.Status, !planned})
-				continue
-			}
-			for key, c := range workerApps(w) {
-				if key == a.key && !newWorkerApp(w, c).Takes {
-					list = append(list, contextAbsence(w, c))
-				}
-			}
+// appendMissing appends the applications that have no worker, but are expected to have one.
+func appendMissing(all []*application, list *admin.Workers) []*application {
+	for i := range list.Outages {
+		o := &list.Outages[i]
+		all = append(all, &application{Context: &admin.Context{Path: o.Context, Aliases: o.Aliases, More: o.More}, Outage: o})
+	}
+	for i := range list.Shortages {
+		if s := &list.Shortages[i]; s.Available == 0 && !slices.ContainsFunc(all, func(a *application) bool { return a.isCoveredBy(s) }) {
+			all = append(all, &application{Context: &admin.Context{Path: s.Context, Aliases: s.Hosts}})
 		}
 	}
-	slices.SortFunc(list, func(x, y absence) int {
-		if x.failed != y.failed {
-			return map[bool]int{true: -1, false: 1}[x.failed]
+	return all
+}
+
+// A workerNote explains why a worker does not receive its full share of an application's new sessions,
+// or why it is suspect.
+type workerNote struct {
+	route, cause string
+	class        string // "bad" for a failure, "planned" if it is out of service on purpose, or "good"
+	lastResort   bool   // the worker still receives requests if no other worker is available
+}
+
+// noteOn returns the note for a context of a worker. Its cause is empty if there is nothing to report.
+func noteOn(w *admin.Worker, c *admin.Context) workerNote {
+	n := workerNote{route: w.Route, class: "planned"}
+	_, ramping := w.SlowStart[c.Path]
+	switch {
+	case !w.Usable && w.Status != "up":
+		if n.cause = w.Status; w.Hold == nil && w.Status != "new" && w.Status != "standby" {
+			n.class = "bad"
 		}
-		return cmp.Or(cmp.Compare(x.cause, y.cause), textfmt.Natural(x.route, y.route))
+	case c.Hold != nil:
+		n.cause = map[string]string{"drain": "draining", "hold": "held"}[c.Hold.Mode]
+	case c.Effective != enabled:
+		n.cause = strings.ToLower(c.Effective)
+	case c.Health != nil:
+		n.class, n.lastResort = "bad", true
+		n.cause = cmp.Or(map[string]string{"failing": "failing the health check", "outlier": "failing more often than other workers"}[c.Health.State], c.Health.State)
+	case ramping:
+		n.class, n.cause = "good", "in slow start"
+	case w.Weight != nil:
+		n.class, n.cause = "good", "at "+formatNumber(w.Weight.Percent)+"% weight"
+	}
+	return n
+}
+
+// workerNotes returns the notes on the application's workers, most serious first.
+func (a *application) workerNotes() (list []workerNote) {
+	for _, cell := range a.cells {
+		list = append(list, cell.notes[a.key]...)
+	}
+	order := []string{"bad", "planned", "good"}
+	slices.SortFunc(list, func(x, y workerNote) int {
+		return cmp.Or(slices.Index(order, x.class)-slices.Index(order, y.class), cmp.Compare(x.cause, y.cause), textfmt.Natural(x.route, y.route))
 	})
 	return list
 }
 
-func contextAbsence(w *admin.Worker, c *admin.Context) absence {
-	if c.Hold != nil {
-		return absence{w.Route, map[string]string{"drain": "draining", "hold": "held"}[c.Hold.Mode], false}
-	}
-	return absence{w.Route, strings.ToLower(c.Effective), false}
+func (a *application) hasNote(matches func(workerNote) bool) bool {
+	return slices.ContainsFunc(a.notes, matches)
 }
 
 // Reason explains the state in words. It is empty if there is nothing to report.
@@ -106,6 +145,9 @@ func (a *application) Reason() string {
 		return strings.Join(textfmt.NonEmpty("taken out of service by "+a.Closed.Hold.By, a.Closed.Hold.Reason), ": ")
 	}
 	var parts []string
+	if a.Outage != nil {
+		parts = append(parts, a.Outage.Why)
+	}
 	if a.State != appDown && a.hasErrors() {
 		text := formatErrorShare(a.Recent.Rate) + " of requests fail"
 		if len(a.Recent.Failing) > 0 {
@@ -113,7 +155,7 @@ func (a *application) Reason() string {
 		}
 		parts = append(parts, text)
 	}
-	for list := a.absences(); len(list) > 0; {
+	for list := a.notes; len(list) > 0; {
 		cause, verb := list[0].cause, " is "
 		var routes []string
 		for ; len(list) > 0 && list[0].cause == cause; list = list[1:] {
@@ -123,6 +165,12 @@ func (a *application) Reason() string {
 			verb = " are "
 		}
 		parts = append(parts, firstNames(routes)+verb+cause)
+	}
+	if a.Shortage != nil {
+		parts = append(parts, a.Shortage.Why())
+	}
+	if a.State == appFailing && a.Takes == 0 {
+		parts = append(parts, "traffic continues because no other worker is available")
 	}
 	return strings.Join(parts, "; ")
 }
@@ -137,15 +185,23 @@ func firstNames(names []string) string {
 // segment stands for several of them.
 func (a *application) Segments() (classes []string) {
 	const maxSegments = 24
-	absent, n := a.absences(), min(a.Total, maxSegments)
-	for i := range n {
-		switch worker := i * a.Total / n; {
-		case worker >= len(absent):
-			classes = append(classes, "good")
-		case absent[worker].failed:
-			classes = append(classes, "bad")
-		default:
-			classes = append(classes, "planned")
+	for _, note := range a.notes {
+		if note.class != "good" {
+			classes = append(classes, note.class)
+		}
+	}
+	if a.hasErrors() {
+		for _, route := range a.Recent.Failing {
+			if !a.hasNote(func(n workerNote) bool { return n.route == route && n.class != "good" }) {
+				classes = slices.Insert(classes, 0, "bad")
+			}
+		}
+	}
+	unhealthy, n := classes, min(a.Total, maxSegments)
+	classes = slices.Repeat([]string{"good"}, n)
+	for i := range classes {
+		if worker := i * a.Total / n; worker < len(unhealthy) {
+			classes[i] = unhealthy[worker]
 		}
 	}
 	slices.Reverse(classes)

@@ -34,10 +34,13 @@ type application struct {
 	Alias          string // a host name to tell it apart; set only if other virtual hosts have the same path
 	Total, Takes   int    // number of workers that run the application, and of those accepting new sessions
 
-	State  appState
-	Recent admin.RecentRate // the last minute's traffic to the path, on all virtual hosts
-	Closed *admin.Intent    // the drain or hold on all workers; nil if there is none
+	State    appState
+	Recent   admin.RecentRate // the last minute's traffic to the path, on all virtual hosts
+	Closed   *admin.Intent    // the drain or hold on all workers; nil if there is none
+	Outage   *admin.Outage    // set if the application has lost its last worker
+	Shortage *admin.Shortage  // set if it has fewer workers than min_workers
 
+	notes []workerNote
 	key   appKey
 	cells []fleetCell
 }
@@ -111,13 +114,16 @@ func applicationsOn(fleets []*fleet, list *admin.Workers, recent admin.RecentTra
 				a = &application{Context: c, key: at}
 				known[at] = a
 				all = append(all, a)
-				hosts[c.Path]++
 			}
 			takes := f.Usable - f.off[at]
 			a.cells = append(a.cells, fleetCell{f, takes})
 			a.Total += len(f.Workers)
 			a.Takes += takes
 		}
+	}
+	all = appendMissing(all, list)
+	for _, a := range all {
+		hosts[a.Path]++
 	}
 	for _, a := range all {
 		if hosts[a.Path] > 1 && len(a.Aliases) > 0 {

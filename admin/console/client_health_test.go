@@ -37,3 +37,31 @@ func TestClientHealthNamesWorstApplicationAndReason(t *testing.T) {
 		}
 	}
 }
+
+// The pages show outages, shortages, health checks, weights and slow start, with their actions.
+func TestPagesShowApplicationStates(t *testing.T) {
+	worker := func(route, path, health string) admin.Worker {
+		c := admin.Context{Path: path, Effective: enabled}
+		if health != "" {
+			c.Health = &admin.ContextHealth{State: health, Reason: "status 500"}
+		}
+		return admin.Worker{Route: route, Status: "up", Usable: true, Contexts: []admin.Context{c}}
+	}
+	list := admin.Workers{
+		Workers:   []admin.Worker{worker("w1", "/shop", "ejected"), worker("w2", "/shop", ""), worker("w3", "/api", "failing"), worker("w4", "/wiki", "")},
+		Outages:   []admin.Outage{{Context: "/news", Why: "its last worker, w9, expired", Since: noon}},
+		Shortages: []admin.Shortage{{Context: "/shop", Available: 1, MinWorkers: 2}, {Context: "/pay", MinWorkers: 1}},
+	}
+	list.Workers[1].SlowStart, list.Workers[3].Weight = map[string]int{"/shop": 40}, &admin.Weight{Percent: 10, By: "ops"}
+	url := startConsole(t, func(c *Config) { c.Workers = func() admin.Workers { return list } }).URL
+	for _, path := range []string{"/", "/applications"} {
+		assertInOrder(t, fetchPageText(t, url+path), "Down its last worker, w9, expired", "Forget…", "Down 0 available, min_workers is 1",
+			"Failing w3 is failing the health check; traffic continues", "Degraded w1 is ejected; w2 is in slow start; 1 available, min_workers is 2",
+			"Healthy w4 is at 10% weight")
+	}
+	assertPageContains(t, url+"/workers/w1", "is ejected: status 500")
+	assertPageContains(t, url+"/workers/w2", "in slow start at 40%")
+	assertPageContains(t, url+"/workers/w4", "weight <strong>10%</strong>", `data-act="weight"`)
+	assertPageContains(t, url+"/act?do=forget&context=/news", `data-send="POST /api/v1/contexts/forget"`, "quorate contexts forget /news<")
+	assertPageContains(t, url+"/act?do=forget&context=/shop", "has no outage to forget")
+}

@@ -123,5 +123,7 @@ setInterval(() => {
   showTimes(main)
 }, 1000)
 document.addEventListener('visibilitychange', listen)
+const menu = document.querySelector('.top nav') // scrolls horizontally on a phone
+menu.scrollLeft = (menu.querySelector('[aria-current]')?.offsetLeft ?? 0) - menu.clientWidth / 2
 showTimes(document)
 listen()

@@ -66,7 +66,7 @@ func (c *Console) loadOverview(q *request) (any, error) {
 	}
 	recent := q.Recent()
 	o.Clients = newClientHealth(applicationsOn(groupIntoFleets(list.Workers), &list, recent), recent.All)
-	if q.At == "" && s.Cluster.ID != "" && s.Workers.Total == 0 {
+	if q.At == "" && s.Cluster.ID != "" && s.Workers.Total == 0 && o.Clients.Total == 0 {
 		o.First = q.newOnboarding(&s)
 	}
 	return o, nil

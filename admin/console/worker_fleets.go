@@ -15,7 +15,8 @@ type fleet struct {
 	Usable  int
 	First   string // name of the worker that represents the fleet
 
-	off map[appKey]int // per application, the number of available workers on which it is not enabled
+	off   map[appKey]int // per application, the number of available workers on which it accepts no new sessions
+	notes map[appKey][]workerNote
 }
 
 // appKey identifies an application by its path and a hash of its virtual host's aliases.
@@ -71,18 +72,20 @@ func groupIntoFleets(list []admin.Worker) (fleets []*fleet) {
 		s := fleetKeyOf(w)
 		f := known[s]
 		if f == nil {
-			f = &fleet{off: map[appKey]int{}}
+			f = &fleet{off: map[appKey]int{}, notes: map[appKey][]workerNote{}}
 			known[s] = f
 			fleets = append(fleets, f)
 		}
 		f.Workers = append(f.Workers, w)
-		if !w.Usable {
-			continue
+		if w.Usable {
+			f.Usable++
 		}
-		f.Usable++
 		for at, c := range workerApps(w) {
-			if c.Effective != enabled {
+			if w.Usable && !newWorkerApp(w, c).Takes {
 				f.off[at]++
+			}
+			if note := noteOn(w, c); note.cause != "" {
+				f.notes[at] = append(f.notes[at], note)
 			}
 		}
 	}

@@ -29,11 +29,12 @@ type workerRow struct {
 // workerApp is an application on a worker.
 type workerApp struct {
 	*admin.Context
-	Takes bool // the application accepts new sessions on this worker
+	Takes     bool // the application accepts new sessions on this worker
+	SlowStart int  // the current weight in percent during slow start; otherwise 0
 }
 
 func newWorkerApp(w *admin.Worker, c *admin.Context) workerApp {
-	return workerApp{c, w.Usable && c.Effective == enabled}
+	return workerApp{c, w.Usable && c.Effective == enabled && (c.Health == nil || c.Health.Available), w.SlowStart[c.Path]}
 }
 
 // enabled is the status of a context that accepts all requests.
@@ -108,7 +109,7 @@ func (r *workerRow) setGrade() {
 	switch {
 	case slices.Contains([]string{"down", "unreachable", statusRefused}, r.Status):
 		r.grade = 0
-	case r.Takes && r.Status == "up" && r.Refused == nil:
+	case r.Takes && r.Status == "up" && r.Refused == nil && errorClass(r.Recent) != "bad" && r.Unhealthy() == nil:
 		r.grade = 2
 	default:
 		r.grade = 1
@@ -117,6 +118,17 @@ func (r *workerRow) setGrade() {
 
 // Class returns the CSS class for the worker's status.
 func (r *workerRow) Class() string { return [...]string{"bad", "some", "good"}[r.grade] }
+
+// Unhealthy returns the first applications that fail their health check or are outliers on the worker.
+func (r *workerRow) Unhealthy() (list []*admin.Context) {
+	const limit = 3
+	for i := range r.Contexts {
+		if c := &r.Contexts[i]; c.Health != nil && len(list) < limit {
+			list = append(list, c)
+		}
+	}
+	return list
+}
 
 // Registered reports whether the worker is registered at the point in time being viewed.
 func (r *workerRow) Registered() bool { return r.Status != statusAway && r.Status != statusRefused }

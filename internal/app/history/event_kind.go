@@ -8,11 +8,11 @@ func eventKind(e *admin.Event) string {
 		return ""
 	}
 	switch e.Op {
-	case "LOST", "EXPIRE", Gap, "MISSING":
+	case "LOST", "EXPIRE", Gap, "MISSING", "FAILING", "OUTLIER", "EJECTED":
 		return admin.KindFailure
 	case "STOP", "DISABLE", "DRAIN", "HOLD", "REMOVE", "DROP", "EVICT", "BAR":
 		return admin.KindWithdrawal
-	case "BACK", "ENABLE", "RELEASE", "CONFIG":
+	case "BACK", "ENABLE", "RELEASE", "CONFIG", "CLEARED":
 		return admin.KindAvailability
 	case "LEADER":
 		if e.Peer == "" {
