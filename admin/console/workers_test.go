@@ -50,7 +50,7 @@ func startShop(t *testing.T, change func(*Config)) testConsole {
 			return w, nil
 		}
 		c.Traffic = func(context.Context) admin.TrafficHistory {
-			return admin.TrafficHistory{Recent: admin.RecentTraffic{Workers: map[string]admin.RecentRate{"w4": {Rate: admin.Rate{Requests: 20, Errors: 1, P50: 0.004, P99: 0.038}}}},
+			return admin.TrafficHistory{Recent: admin.RecentTraffic{Workers: map[string]admin.RecentRate{"w4": {Rate: admin.Rate{Requests: 20, Errors: 0.4, P50: 0.004, P99: 0.038}}}},
 				Workers: map[string]admin.WorkerHour{"w4": {Requests: 1200, Errors: 7, Sessions: 30, InFlight: map[string]int64{"lb1": 2, "lb2": 1}}}}
 		}
 		c.History = func(q admin.HistoryQuery) (admin.History, error) {
@@ -160,7 +160,7 @@ func TestWorkersTable(t *testing.T) {
 	base := startShop(t, nil).URL
 	page := fetchPageText(t, base+"/workers")
 	assertInOrder(t, page, "4 workers, 3 available.", "w6 |", "refused correct the worker's configuration", "Registration rejected 2026-11-24 21:12:00 UTC , from 10.0.0.6 : another worker has its address",
-		"w5 |", "away", "set to drain by ops", "new disk", "w4 http://10.0.0.1:8080 , green | up takes new sessions | 50 | 3 lb1 2, lb2 1 | 30 | 20 | 5% | 4 ms / 38 ms |")
+		"w5 |", "away", "set to drain by ops", "new disk", "w4 http://10.0.0.1:8080 , green | up takes new sessions | 50 | 3 lb1 2, lb2 1 | 30 | 20 | 2% | 4 ms / 38 ms |")
 	page = fetchPageText(t, base+"/workers?by=context")
 	assertInOrder(t, page, "/shop 3 workers, none accepting new sessions", "/api 2 workers, all accepting new sessions", "/shop/admin 2 workers, 1 accepting new sessions")
 	past := fetchPageText(t, base+"/workers?at=812")
