@@ -92,16 +92,17 @@ func (d *Decision) divertFromOutlier(e *selection, selected *candidate, tr *trac
 	if !inExperiment && h.State != HealthEjected {
 		return selected
 	}
-	cursor := e.cursorUpdate
-	e.skipOutliers = true
-	peer, _ := e.scanCandidates(e.passOf(selected) + 1)
+	// The selected worker uses up its turn either way, so that the next worker does not lose its own.
+	d.outlierTurn, e.cursorUpdate, e.skipOutliers = e.cursorUpdate, cursorUpdate{}, true
+	peer, _ := e.scanCandidates(min(e.passOf(selected)+1, passCount))
 	if peer == nil {
+		e.cursorUpdate = cursorUpdate{}
 		return selected
 	}
 	if inExperiment {
 		var toWorker bool
 		if d.group, toWorker = h.Experiment.Assign(rand.Uint32()); toWorker {
-			e.cursorUpdate = cursor
+			e.cursorUpdate = cursorUpdate{}
 			return selected
 		}
 	}

@@ -42,6 +42,7 @@ type Decision struct {
 	group      *outlier.Group // the side of an outlier's experiment that the request is on, or nil
 
 	cursorUpdate cursorUpdate // the cursor change that Begin commits, if round-robin selected Node
+	outlierTurn  cursorUpdate // a second cursor change; see divertFromOutlier
 	table        *Table       // the table that made this decision; set if Node is set
 }
 
@@ -55,6 +56,7 @@ func (d *Decision) Begin() {
 	d.Context.inFlight.Add(1)
 	d.Node.elected.Add(1)
 	d.cursorUpdate.commit()
+	d.outlierTurn.commit()
 	if d.group != nil {
 		d.group.Start()
 	}

@@ -146,6 +146,9 @@ func (e *selection) setHash() (set uint64) {
 			set ^= p.setHash
 		}
 	}
+	if e.skipOutliers {
+		set ^= 1 << 63 // requests that are diverted from outliers have their own cursor
+	}
 	return set
 }
 
