@@ -43,12 +43,12 @@ groups:
 
       - alert: QuorateSlow
         expr: >-
-          sum by (job, context) (rate(quorate_context_request_duration_seconds_sum[5m]))
-          / sum by (job, context) (rate(quorate_context_request_duration_seconds_count[5m])) > 2
+          histogram_quantile(0.95,
+          sum by (job, context, le) (rate(quorate_application_request_duration_seconds_bucket[5m]))) > 2.5
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: {{ $labels.context }} has an average response time of {{ $value | humanizeDuration }}"
+          summary: "{{ $labels.job }}: {{ $labels.context }} has a 95th percentile latency of {{ $value | humanizeDuration }}"
           description: >-
             `quorate workers` shows how busy the workers are. If the application uses streaming or long polling, exclude
             it from this rule with context!="{{ $labels.context }}".

@@ -33,12 +33,11 @@ tests:
       - {series: 'quorate_workers{job="quorate", instance="lb1:7302", status="up"}', values: 4+0x120}
       - {series: 'quorate_workers{job="quorate", instance="lb1:7302", status="draining"}', values: 1+0x120}
       - {series: 'quorate_workers{job="quorate", instance="lb1:7302", status="unreachable"}', values: 0+0x50 1 0+0x69}
-      - {series: 'quorate_context_request_duration_seconds_count{job="quorate", instance="lb1:7302", context="/shop", code="2xx"}', values: 0+6000x120}
+      - {series: 'quorate_application_request_duration_seconds_bucket{job="quorate", instance="lb1:7302", context="/shop", le="2.5"}', values: 0+5950x120}
+      - {series: 'quorate_application_request_duration_seconds_bucket{job="quorate", instance="lb1:7302", context="/shop", le="5"}', values: 0+6006x120}
+      - {series: 'quorate_application_request_duration_seconds_bucket{job="quorate", instance="lb1:7302", context="/shop", le="+Inf"}', values: 0+6006x120}
       - {series: 'quorate_application_requests_total{job="quorate", instance="lb1:7302", context="/shop", code="2xx"}', values: 0+6000x120}
-      - {series: 'quorate_context_request_duration_seconds_sum{job="quorate", instance="lb1:7302", context="/shop", code="2xx"}', values: 0+600x120}
-      - {series: 'quorate_context_request_duration_seconds_count{job="quorate", instance="lb1:7302", context="/shop", code="5xx"}', values: 0+6x120}
       - {series: 'quorate_application_requests_total{job="quorate", instance="lb1:7302", context="/shop", code="5xx"}', values: 0+6x120}
-      - {series: 'quorate_context_request_duration_seconds_sum{job="quorate", instance="lb1:7302", context="/shop", code="5xx"}', values: 0+6x120}
       - {series: 'quorate_accept_failures_total{job="quorate", instance="lb1:7302"}', values: 7+0x120}
       - {series: 'quorate_log_dropped_total{job="quorate", instance="lb1:7302"}', values: 7+0x120}
       - {series: 'quorate_access_log_dropped_total{job="quorate", instance="lb1:7302"}', values: 7+0x120}
@@ -121,8 +120,9 @@ tests:
   - name: requests take three seconds
     interval: 1m
     input_series:
-      - {series: 'quorate_context_request_duration_seconds_count{job="quorate", instance="lb1:7302", context="/shop", code="2xx"}', values: 0+60x30}
-      - {series: 'quorate_context_request_duration_seconds_sum{job="quorate", instance="lb1:7302", context="/shop", code="2xx"}', values: 0+180x30}
+      - {series: 'quorate_application_request_duration_seconds_bucket{job="quorate", instance="lb1:7302", context="/shop", le="2.5"}', values: 0+0x30}
+      - {series: 'quorate_application_request_duration_seconds_bucket{job="quorate", instance="lb1:7302", context="/shop", le="5"}', values: 0+60x30}
+      - {series: 'quorate_application_request_duration_seconds_bucket{job="quorate", instance="lb1:7302", context="/shop", le="+Inf"}', values: 0+60x30}
     promql_expr_test:
       - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
         eval_time: 20m
