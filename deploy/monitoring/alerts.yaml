@@ -74,6 +74,29 @@ groups:
             `quorate workers` lists the affected workers and the reason. By default, a registered worker that no replica
             can reach is removed after 5 minutes, which also resolves this alert. `quorate events` shows such removals.
 
+      - alert: QuorateApplicationUnhealthy
+        # The second half applies with metrics.per_worker: false.
+        expr: >-
+          max by (job, worker, context) (quorate_worker_context_unhealthy) > 0
+          or on (job) max by (job) (quorate_problems{code=~"worker_outlier|health_check_failing"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: {{ or $labels.context `an application` }} is unhealthy on {{ or $labels.worker `a worker` }}"
+          description: >-
+            The application fails its health check on this worker, or returns many more errors than on other workers.
+            `quorate status` shows the reason. Read the application's log on the worker.
+
+      - alert: QuorateAllHealthChecksFailing
+        expr: max by (job) (quorate_problems{code="all_health_checks_failing"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: an application fails its health check on all workers"
+          description: >-
+            Traffic continues, but probably fails. `quorate status` lists the application. Check what its workers have
+            in common, such as a database, and whether the health check is configured correctly.
+
   - name: quorate-cluster
     rules:
       - alert: QuorateNoLeader
@@ -192,7 +215,7 @@ groups:
       - alert: QuorateProblem
         # Covers the problem codes without an alert of their own. worker_refused clears after only 10 minutes.
         expr: >-
-          max by (job, code) (quorate_problems{code!~"no_usable_worker|floating_ip_unassigned|floating_ip_conflict|no_leader|replica_unreachable|lagging|few_voters|state_differs|versions_differ|disk_full|disk_slow|disk_fails|certificate_expires|clock_skew"}) > 0
+          max by (job, code) (quorate_problems{code!~"worker_outlier|health_check_failing|all_health_checks_failing|no_usable_worker|floating_ip_unassigned|floating_ip_conflict|no_leader|replica_unreachable|lagging|few_voters|state_differs|versions_differ|disk_full|disk_slow|disk_fails|certificate_expires|clock_skew"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:

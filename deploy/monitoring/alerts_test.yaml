@@ -105,6 +105,22 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuorateContextWithoutWorker", severity="critical"}', value: 1}
 
+  - name: an application fails on one worker, and then fails its health check on all
+    interval: 1m
+    input_series:
+      - {series: 'quorate_worker_context_unhealthy{job="quorate", instance="lb1:7302", worker="w1", context="/shop", state="outlier"}', values: 1x30}
+      - {series: 'quorate_problems{job="quorate", instance="lb1:7302", code="worker_outlier"}', values: 1x30}
+      - {series: 'quorate_problems{job="quorate", instance="lb1:7302", code="all_health_checks_failing"}', values: 0x10 1x19}
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="QuorateApplicationUnhealthy", severity="warning"}', value: 1}
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing", severity="critical"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="QuorateAllHealthChecksFailing", severity="critical"}', value: 1}
+
   - name: one request in ten fails
     interval: 1m
     input_series:
