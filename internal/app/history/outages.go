@@ -27,7 +27,7 @@ func OutagesOf(s *fsm.State) (list []admin.Outage) {
 
 // ShortagesOf lists the items of shared.applications that have fewer available workers than their
 // min_workers. The callback reports whether a worker's enabled context receives new sessions.
-func ShortagesOf(s *fsm.State, isAvailable func(*fsm.Node, *fsm.Context) bool) (list []admin.Shortage) {
+func ShortagesOf(s *fsm.State, isAvailable func(n *fsm.Node, vhost int, c *fsm.Context) bool) (list []admin.Shortage) {
 	items := s.Settings().Applications
 	byPath := map[fsm.Path][]int{}
 	for i := range items {
@@ -46,7 +46,7 @@ func ShortagesOf(s *fsm.State, isAvailable func(*fsm.Node, *fsm.Context) bool) (
 			for k := range v.Contexts {
 				c := &v.Contexts[k]
 				for _, i := range byPath[c.Path] {
-					if counted[i] != n && n.Effective(c) == fsm.EffEnabled && items[i].Matches(v.Aliases, n.Config.Balancer) && isAvailable(n, c) {
+					if counted[i] != n && n.Effective(c) == fsm.EffEnabled && items[i].Matches(v.Aliases, n.Config.Balancer) && isAvailable(n, v.ID, c) {
 						counted[i] = n
 						available[i]++
 					}

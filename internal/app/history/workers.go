@@ -25,7 +25,7 @@ func WorkersOf(table *route.Table, index uint64, at time.Time) admin.Workers {
 	s := table.State()
 	out := admin.Workers{Index: index, Workers: []admin.Worker{}, Applications: ApplicationsOf(s), AwayWeights: AwayWeightsOf(s)}
 	out.Outages = OutagesOf(s)
-	out.Shortages = ShortagesOf(s, func(n *fsm.Node, _ *fsm.Context) bool { return table.Standing(n.Route, at.UnixMilli()).Usable })
+	out.Shortages = ShortagesOf(s, func(n *fsm.Node, _ int, _ *fsm.Context) bool { return table.Standing(n.Route, at.UnixMilli()).Usable })
 	for _, n := range liveNodes(s) {
 		w := WorkerOf(table, n, at)
 		w.Why = table.Standing(n.Route, at.UnixMilli()).Reason // use the reason without an in-flight count, which the archive does not record

@@ -14,9 +14,12 @@ import (
 
 // shortagesOf lists the applications that have fewer available workers than their min_workers.
 // statusOf is called at most once per worker.
-func shortagesOf(s *fsm.State, statusOf func(*fsm.Node) workerStatus) []admin.Shortage {
+func shortagesOf(s *fsm.State, unhealthy clusterHealth, statusOf func(*fsm.Node) workerStatus) []admin.Shortage {
 	var last workerStatus
-	return history.ShortagesOf(s, func(n *fsm.Node, c *fsm.Context) bool {
+	return history.ShortagesOf(s, func(n *fsm.Node, vhost int, c *fsm.Context) bool {
+		if h := unhealthy[n.Route][vhostContext{vhost, c.Path}]; h != nil && !h.Available && !h.allFailing {
+			return false
+		}
 		if last.node == nil || last.node.Route != n.Route {
 			last = statusOf(n)
 			last.node = n
@@ -27,13 +30,13 @@ func shortagesOf(s *fsm.State, statusOf func(*fsm.Node) workerStatus) []admin.Sh
 
 // applicationProblems reports the applications that have no available worker or too few, and stores
 // the outages and shortages in sums.
-func applicationProblems(s *fsm.State, workers []workerStatus, sums *admin.WorkerSums) []admin.Problem {
+func applicationProblems(s *fsm.State, workers []workerStatus, unhealthy clusterHealth, sums *admin.WorkerSums) []admin.Problem {
 	byRoute := make(map[fsm.JVMRoute]workerStatus, len(workers))
 	for _, w := range workers {
 		byRoute[w.node.Route] = w
 	}
 	sums.Outages = history.OutagesOf(s)
-	sums.Shortages = shortagesOf(s, func(n *fsm.Node) workerStatus { return byRoute[n.Route] })
+	sums.Shortages = shortagesOf(s, unhealthy, func(n *fsm.Node) workerStatus { return byRoute[n.Route] })
 
 	unavailable := applicationProblem{Problem: admin.Problem{Code: problem.NoUsableWorker}}
 	few := applicationProblem{Problem: admin.Problem{Code: problem.FewWorkers}}

@@ -97,7 +97,7 @@ func (s *Server) currentStatus() admin.Status {
 	s.deployCounts.Store(d)
 	out.Workers.Contexts, out.Workers.Applications = d.contexts, d.applications
 	if k.ClusterID != "" {
-		out.Problems = append(applicationProblems(state, standings, &out.Workers), out.Problems...)
+		out.Problems = append(applicationProblems(state, standings, unhealthy, &out.Workers), out.Problems...)
 	}
 	s.floating.addTo(&out, state)
 	out.Cluster.FailureTolerance = max(0, k.Tolerance-countUnwritableVoters(&out))

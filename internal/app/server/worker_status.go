@@ -67,7 +67,6 @@ func (w workerView) listFor(a raftnode.Applied, members []raftnode.Member, now t
 		AnyHost: a.State.Settings().UseAlias == "false"}
 	out.AwayWeights = history.AwayWeightsOf(a.State)
 	out.Outages = history.OutagesOf(a.State)
-	out.Shortages = shortagesOf(a.State, func(n *fsm.Node) workerStatus { return w.clusterStatus(n, members) })
 	var last contextCache
 	if p := w.contexts.Load(); p != nil {
 		last = *p
@@ -75,6 +74,7 @@ func (w workerView) listFor(a raftnode.Applied, members []raftnode.Member, now t
 	next := make(contextCache, len(last))
 	defer w.contexts.Store(&next)
 	unhealthy := mergeHealth(members, now)
+	out.Shortages = shortagesOf(a.State, unhealthy, func(n *fsm.Node) workerStatus { return w.clusterStatus(n, members) })
 	for _, n := range a.State.Nodes() {
 		if n.Removed != 0 {
 			continue
