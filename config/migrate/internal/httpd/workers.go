@@ -309,7 +309,9 @@ func (p *balancer) applyParams(d *source.Directive, params []string) (notes []st
 		case "failonstatus", "failontimeout":
 			notes = append(notes, param+": a response never marks a worker as failed; configure a health check with upstream.health.path")
 		case "lbmethod":
-			if !slices.Contains([]string{"byrequests", "cluster"}, strings.ToLower(v)) {
+			if strings.EqualFold(v, "bybusyness") {
+				notes = append(notes, "set balancing: least_requests in shared.applications")
+			} else if !slices.Contains([]string{"byrequests", "cluster"}, strings.ToLower(v)) {
 				notes = append(notes, "quorate balances requests by weighted round-robin")
 			}
 		}
