@@ -222,10 +222,10 @@ type PathRules struct {
 
 // Upstream configures connections and requests to workers.
 type Upstream struct {
-	ConnectTimeout  time.Duration       `key:"connect_timeout" default:"3s" doc:"Timeout for connecting to a worker. The worker's ping setting applies if it is shorter. 0: the default"`
-	ResponseTimeout Auto[time.Duration] `key:"response_timeout" doc:"Maximum time to wait for a response, and between reads of it (504 if exceeded). auto or 0: the worker's Timeout setting"`
-	DefaultTimeout  time.Duration       `key:"response_timeout_default" default:"60s" min:"1s" doc:"Response timeout if neither response_timeout nor the worker sets one"`
-	MaxRequestTime  time.Duration       `key:"max_request_time" default:"0s" doc:"Maximum total duration of a request and its response, except for WebSockets. 0: no limit"`
+	ConnectTimeout  time.Duration       `key:"connect_timeout" default:"3s" reload:"yes" doc:"Timeout for connecting to a worker. The worker's ping setting applies if it is shorter. 0: the default"`
+	ResponseTimeout Auto[time.Duration] `key:"response_timeout" reload:"yes" doc:"Maximum time to wait for a response, and between reads of it (504 if exceeded). auto or 0: the worker's Timeout setting"`
+	DefaultTimeout  time.Duration       `key:"response_timeout_default" default:"60s" min:"1s" reload:"yes" doc:"Response timeout if neither response_timeout nor the worker sets one"`
+	MaxRequestTime  time.Duration       `key:"max_request_time" default:"0s" reload:"yes" doc:"Maximum total duration of a request and its response, except for WebSockets. 0: no limit"`
 	Pool            Pool                `key:"pool" doc:"Connection pool of each worker on this replica"`
 	Retry           Retry               `key:"retry" doc:"Retries of failed requests on another worker"`
 	HTTP            UpstreamHTTP        `key:"http" doc:"HTTP and HTTPS workers"`
@@ -238,63 +238,63 @@ type Upstream struct {
 
 // Pool configures the connection pool of each worker.
 type Pool struct {
-	MaxConnections int                 `key:"max_connections" default:"1024" doc:"Maximum number of connections, excluding upgraded connections and event streams. Additional requests queue for up to connect_timeout; those without a session go to another worker if possible. 0: no limit"`
-	MaxIdle        Auto[int]           `key:"max_idle" doc:"Maximum number of idle connections; the excess is closed within 2s. auto: the worker's smax setting, or 8. 0: no limit"`
-	IdleTimeout    Auto[time.Duration] `key:"idle_timeout" doc:"How long an idle connection stays open. auto or 0: derived from the worker's ttl setting and Keep-Alive header"`
+	MaxConnections int                 `key:"max_connections" default:"1024" reload:"yes" doc:"Maximum number of connections, excluding upgraded connections and event streams. Additional requests queue for up to connect_timeout; those without a session go to another worker if possible. 0: no limit"`
+	MaxIdle        Auto[int]           `key:"max_idle" reload:"yes" doc:"Maximum number of idle connections; the excess is closed within 2s. auto: the worker's smax setting, or 8. 0: no limit"`
+	IdleTimeout    Auto[time.Duration] `key:"idle_timeout" reload:"yes" doc:"How long an idle connection stays open. auto or 0: derived from the worker's ttl setting and Keep-Alive header"`
 }
 
 // Retry configures retries of failed requests on another worker.
 type Retry struct {
-	Max       Auto[int] `key:"max" doc:"Maximum number of retries per request on this replica. auto: shared.max_attempts. 0: none"`
-	Budget    Share     `key:"budget" default:"0.2" doc:"Maximum ratio of retries to requests in a balancer. 3 retries per second are always allowed"`
-	WithQuery bool      `key:"with_query" default:"true" doc:"Also retry requests that have a query string"`
+	Max       Auto[int] `key:"max" reload:"yes" doc:"Maximum number of retries per request on this replica. auto: shared.max_attempts. 0: none"`
+	Budget    Share     `key:"budget" default:"0.2" reload:"yes" doc:"Maximum ratio of retries to requests in a balancer. 3 retries per second are always allowed"`
+	WithQuery bool      `key:"with_query" default:"true" reload:"yes" doc:"Also retry requests that have a query string"`
 }
 
 // UpstreamHTTP configures requests to HTTP and HTTPS workers.
 type UpstreamHTTP struct {
-	PreserveHost           bool `key:"preserve_host" default:"true" doc:"Forward the client's Host header. false: send the worker's address"`
-	MaxResponseHeaderBytes Size `key:"max_response_header_bytes" default:"64KiB" doc:"Maximum size of the response headers (502 if exceeded). 0: the default"`
+	PreserveHost           bool `key:"preserve_host" default:"true" reload:"yes" doc:"Forward the client's Host header. false: send the worker's address"`
+	MaxResponseHeaderBytes Size `key:"max_response_header_bytes" default:"64KiB" reload:"yes" doc:"Maximum size of the response headers (502 if exceeded). 0: the default"`
 }
 
 // AJP configures requests to AJP workers.
 type AJP struct {
-	MaxPacketBytes Size          `key:"max_packet_bytes" default:"8KiB" min:"8KiB" max:"64KiB" doc:"Maximum packet size. Must match the workers' packetSize"`
-	SecretFile     string        `key:"secret_file" file:"secret" doc:"Secret of the workers' AJP connectors"`
-	CPingAfterIdle time.Duration `key:"cping_after_idle" default:"1s" doc:"Idle time after which a connection is tested with CPING before reuse. 0: always test"`
+	MaxPacketBytes Size          `key:"max_packet_bytes" default:"8KiB" min:"8KiB" max:"64KiB" reload:"yes" doc:"Maximum packet size. Must match the workers' packetSize"`
+	SecretFile     string        `key:"secret_file" file:"secret" reload:"yes" doc:"Secret of the workers' AJP connectors"`
+	CPingAfterIdle time.Duration `key:"cping_after_idle" default:"1s" reload:"yes" doc:"Idle time after which a connection is tested with CPING before reuse. 0: always test"`
 }
 
 // UpstreamTLS configures TLS to HTTPS workers.
 type UpstreamTLS struct {
-	Verify     string       `key:"verify" default:"full" oneof:"full|ca|none" doc:"Certificate verification. full: chain and host name; ca: chain only; none: disabled (insecure)"`
-	CAFile     string       `key:"ca_file" file:"ca" doc:"CA certificates for verifying workers. Defaults to the system's CAs"`
-	CertFile   string       `key:"cert_file" file:"plain" doc:"Client certificate for workers that require mutual TLS"`
-	KeyFile    string       `key:"key_file" file:"secret" doc:"Private key of the certificate"`
-	ServerName Auto[string] `key:"server_name" rule:"server_name" doc:"Server name to send (SNI) and verify. auto: send the request's host, and accept a certificate for the worker's host, or for the name sent if it is one of the worker's aliases"`
-	MinVersion string       `key:"min_version" default:"1.2" oneof:"1.2|1.3" doc:"Minimum TLS version"`
+	Verify     string       `key:"verify" default:"full" oneof:"full|ca|none" reload:"yes" doc:"Certificate verification. full: chain and host name; ca: chain only; none: disabled (insecure)"`
+	CAFile     string       `key:"ca_file" file:"ca" reload:"yes" doc:"CA certificates for verifying workers. Defaults to the system's CAs"`
+	CertFile   string       `key:"cert_file" file:"plain" reload:"yes" doc:"Client certificate for workers that require mutual TLS"`
+	KeyFile    string       `key:"key_file" file:"secret" reload:"yes" doc:"Private key of the certificate"`
+	ServerName Auto[string] `key:"server_name" rule:"server_name" reload:"yes" doc:"Server name to send (SNI) and verify. auto: send the request's host, and accept a certificate for the worker's host, or for the name sent if it is one of the worker's aliases"`
+	MinVersion string       `key:"min_version" default:"1.2" oneof:"1.2|1.3" reload:"yes" doc:"Minimum TLS version"`
 }
 
 // Upgrade configures WebSockets and other protocol upgrades.
 type Upgrade struct {
-	Protocols   []string          `key:"protocols" default:"websocket" rule:"upgrade" doc:"Protocols that clients can upgrade to. *: any"`
-	IdleTimeout time.Duration     `key:"idle_timeout" default:"0s" doc:"Idle time after which an upgraded connection is closed. 0: never"`
-	Connectors  map[string]string `key:"connectors" rule:"connector" doc:"HTTP connectors that handle upgrades for AJP workers, by route, such as app-1: http://10.0.1.21:8080"`
+	Protocols   []string          `key:"protocols" default:"websocket" rule:"upgrade" reload:"yes" doc:"Protocols that clients can upgrade to. *: any"`
+	IdleTimeout time.Duration     `key:"idle_timeout" default:"0s" reload:"yes" doc:"Idle time after which an upgraded connection is closed. 0: never"`
+	Connectors  map[string]string `key:"connectors" rule:"connector" reload:"yes" doc:"HTTP connectors that handle upgrades for AJP workers, by route, such as app-1: http://10.0.1.21:8080"`
 }
 
 // Health configures active health checks of workers.
 type Health struct {
-	Probe       string              `key:"probe" default:"auto" oneof:"auto|options|get|head|tcp|none" doc:"Type of health check. auto: options. AJP workers get CPING instead of an HTTP request"`
-	Path        string              `key:"path" default:"*" rule:"probe_path" doc:"Path requested by get and head checks"`
-	Host        Auto[string]        `key:"host" rule:"server_name" doc:"Host header and TLS server name of health checks. auto: one of the worker's aliases, or else its address"`
-	Interval    time.Duration       `key:"interval" default:"5s" doc:"Time between health checks. 0: the default"`
-	Timeout     Auto[time.Duration] `key:"timeout" doc:"Timeout of a health check. auto or 0: the worker's ping setting"`
-	Fails       int                 `key:"fails" default:"1" min:"1" doc:"Number of consecutive failed checks that mark a worker unreachable"`
-	RemoveAfter time.Duration       `key:"remove_after" default:"5m" doc:"Remove a registered worker that no replica could reach for this long. 0: never"`
+	Probe       string              `key:"probe" default:"auto" oneof:"auto|options|get|head|tcp|none" reload:"yes" doc:"Type of health check. auto: options. AJP workers get CPING instead of an HTTP request"`
+	Path        string              `key:"path" default:"*" rule:"probe_path" reload:"yes" doc:"Path requested by get and head checks"`
+	Host        Auto[string]        `key:"host" rule:"server_name" reload:"yes" doc:"Host header and TLS server name of health checks. auto: one of the worker's aliases, or else its address"`
+	Interval    time.Duration       `key:"interval" default:"5s" reload:"yes" doc:"Time between health checks. 0: the default"`
+	Timeout     Auto[time.Duration] `key:"timeout" reload:"yes" doc:"Timeout of a health check. auto or 0: the worker's ping setting"`
+	Fails       int                 `key:"fails" default:"1" min:"1" reload:"yes" doc:"Number of consecutive failed checks that mark a worker unreachable"`
+	RemoveAfter time.Duration       `key:"remove_after" default:"5m" reload:"yes" doc:"Remove a registered worker that no replica could reach for this long. 0: never"`
 }
 
 // Forwarded selects the headers that pass client information to workers.
 type Forwarded struct {
-	XForwarded bool `key:"x_forwarded" default:"true" doc:"Send X-Forwarded-For, -Host, -Proto, -Port and -Server"`
-	Forwarded  bool `key:"forwarded" default:"false" doc:"Send Forwarded (RFC 7239)"`
+	XForwarded bool `key:"x_forwarded" default:"true" reload:"yes" doc:"Send X-Forwarded-For, -Host, -Proto, -Port and -Server"`
+	Forwarded  bool `key:"forwarded" default:"false" reload:"yes" doc:"Send Forwarded (RFC 7239)"`
 }
 
 // Shared holds the settings that are replicated through the Raft log. The values in a file are used

@@ -8,12 +8,15 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
+// SetExpireAfter replaces Config.ExpireAfter while the replica runs.
+func (r *Replica) SetExpireAfter(d time.Duration) { r.expireAfter.Store(int64(d)) }
+
 // expireWorkers removes workers that are permanently gone. A worker expires if no reachable replica
 // has connected to it or received a STATUS message from it for the whole of Config.ExpireAfter. The
 // reachable replicas must form a quorum. The period restarts with each new leader. Static workers
 // never expire.
 func (l *leadership) expireWorkers(now time.Time) {
-	after := l.r.cfg.ExpireAfter
+	after := time.Duration(l.r.expireAfter.Load())
 	if after <= 0 || now.Sub(l.expiryChecked) < min(after/4, 5*time.Second) {
 		return
 	}

@@ -29,6 +29,8 @@ type Replica struct {
 	hadLog     bool                   // a log or snapshot existed at startup
 	address    atomic.Pointer[string] // advertised address of the cluster port; nil when standalone
 
+	expireAfter atomic.Int64 // see SetExpireAfter
+
 	dataDir  *dataDir        // the data directory and replica.json
 	ballast  ballast         // reserves disk space for Raft
 	store    *logstore.Store // Raft's log and snapshots
@@ -89,6 +91,7 @@ func Open(c Config) (*Replica, error) {
 		refusals:   refusalLog{log: c.Log},
 		ready:      make(chan struct{}),
 	}
+	r.SetExpireAfter(c.ExpireAfter)
 	r.bootstrapper = bootstrapper{r: r, done: make(chan struct{}), mu: syncutil.NewMutex()}
 	r.forwarder = forwarder{leader: r.remoteLeader, call: r.callLeader, queue: make(chan *forwardedProposal, maxQueue)}
 	r.pauses = newPauseDetector(r.timing.lease)

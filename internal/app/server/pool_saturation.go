@@ -15,7 +15,7 @@ const maxSaturatedPools = 10
 func (s *Server) saturatedPools() (list []raftnode.SaturatedPool) {
 	pools := s.proxy.SaturatedPools()
 	for _, p := range pools[:min(len(pools), maxSaturatedPools)] {
-		list = append(list, raftnode.SaturatedPool{Route: p.Worker, Limit: s.cfg.Upstream.Pool.MaxConnections, Age: time.Since(p.Since).Milliseconds()})
+		list = append(list, raftnode.SaturatedPool{Route: p.Worker, Limit: s.proxy.Settings().Upstream.MaxConnections, Age: time.Since(p.Since).Milliseconds()})
 	}
 	return list
 }

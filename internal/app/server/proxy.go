@@ -8,7 +8,6 @@ import (
 
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/app/hostenv"
-	"github.com/quorate/quorate/internal/base/textfile"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/accesslog"
 )
@@ -41,39 +40,13 @@ func (s *Server) openTraffic() error {
 		Path:              PathOptions(s.cfg),
 		DisallowedMethods: t.DisallowedMethods,
 		Underscores:       t.Underscores,
-		Upstream: proxy.Upstream{
-			ConnectTimeout:         u.ConnectTimeout,
-			ResponseTimeout:        u.ResponseTimeout.Or(0),
-			DefaultTimeout:         u.DefaultTimeout,
-			MaxRequestTime:         u.MaxRequestTime,
-			MaxConnections:         u.Pool.MaxConnections,
-			MaxIdle:                autoToPtr(u.Pool.MaxIdle),
-			IdleTimeout:            u.Pool.IdleTimeout.Or(0),
-			Retry:                  proxy.Retry{Max: autoToPtr(u.Retry.Max), Budget: float64(u.Retry.Budget), WithQuery: u.Retry.WithQuery},
-			PreserveHost:           u.HTTP.PreserveHost,
-			MaxResponseHeaderBytes: int64(u.HTTP.MaxResponseHeaderBytes),
-			AJP:                    proxy.AJP{MaxPacketBytes: int(u.AJP.MaxPacketBytes), CPingAfterIdle: u.AJP.CPingAfterIdle},
-			Upgrade:                proxy.Upgrade{Protocols: u.Upgrade.Protocols, IdleTimeout: u.Upgrade.IdleTimeout, Connectors: u.Upgrade.Connectors},
-			Health: proxy.Health{Probe: u.Health.Probe, Path: u.Health.Path, Host: u.Health.Host.Or(""), Interval: u.Health.Interval,
-				Timeout: u.Health.Timeout.Or(0), Fails: u.Health.Fails},
-			XForwarded: u.Forwarded.XForwarded,
-			Forwarded:  u.Forwarded.Forwarded,
-		},
-		Alive:            s.supervisor.Alive(),
-		AccessLog:        s.access,
-		PerWorkerMetrics: s.cfg.Metrics.PerWorker,
-		Log:              s.log,
-	}
-	if m := pc.Upstream.MaxIdle; m != nil && *m == 0 {
-		// In the configuration, 0 means no limit. In the proxy, as in a worker's smax, 0 means no
-		// idle connections.
-		*m = -1
+		Alive:             s.supervisor.Alive(),
+		AccessLog:         s.access,
+		PerWorkerMetrics:  s.cfg.Metrics.PerWorker,
+		Log:               s.log,
 	}
 	var err error
-	if pc.Upstream.TLS, err = upstreamTLS(u.TLS); err != nil {
-		return fmt.Errorf("upstream.tls: %w", err)
-	}
-	if pc.Upstream.AJP.Secret, err = ajpSecret(s.cfg); err != nil {
+	if pc.Upstream, err = proxyUpstream(s.cfg); err != nil {
 		return err
 	}
 	if u.TLS.CertFile != "" {
@@ -167,22 +140,4 @@ func verifyClientNames(names []string) func(tls.ConnectionState) error {
 		}
 		return fmt.Errorf("client certificate %q is not listed in client_names", c.PeerCertificates[0].Subject.CommonName)
 	}
-}
-
-func upstreamTLS(c config.UpstreamTLS) (proxy.UpstreamTLS, error) {
-	out := proxy.UpstreamTLS{Verify: c.Verify, ServerName: c.ServerName.Or(""), MinVersion: tlsVersion(c.MinVersion)}
-	var err error
-	if c.CAFile != "" {
-		if out.RootCAs, err = textfile.Pool(c.CAFile); err != nil {
-			return out, err
-		}
-	}
-	if c.CertFile != "" {
-		cert, err := textfile.Pair(c.CertFile, c.KeyFile)
-		if err != nil {
-			return out, err
-		}
-		out.Certificates = []tls.Certificate{cert}
-	}
-	return out, nil
 }

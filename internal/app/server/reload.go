@@ -19,7 +19,7 @@ const certCheckInterval = time.Second
 // reloader applies changes to the configuration and related files at run time:
 //
 //	SIGHUP         certificates, tokens, cluster secret, advertise key, log level, timeouts,
-//	               limits, trusted proxies
+//	               limits, trusted proxies, the upstream section
 //	SIGUSR1        reopens the log files
 //	automatically  certificates whose files have changed
 //
@@ -99,6 +99,10 @@ func (r *reloader) applyConfig() (changed, restart []string, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	upstream, err := proxyUpstream(next)
+	if err != nil {
+		return nil, nil, err
+	}
 	if t.secrets != nil {
 		if err := r.s.replica.CheckSecrets(t.secrets); err != nil {
 			return nil, nil, fmt.Errorf("cluster.secret_file: %w", err)
@@ -128,9 +132,13 @@ func (r *reloader) applyConfig() (changed, restart []string, err error) {
 		return nil, nil, err
 	}
 	r.s.proxy.Tune(proxyTuning(next.Traffic, r.s.log))
-	for _, key := range restartKeys {
+	if err := r.s.useUpstream(next, upstream); err != nil {
+		return nil, nil, err
+	}
+	for _, key := range upstreamFileKeys {
 		if held[key] != r.digests[key] {
-			restart = appendUnique(restart, key)
+			r.digests[key] = held[key]
+			changed = appendUnique(changed, key)
 		}
 	}
 	r.running = next
@@ -154,7 +162,7 @@ func appendUnique(keys []string, key string) []string {
 // restart.
 func mergeReloadable(running, conf *config.Config) *config.Config {
 	next := *running
-	next.Log.Level = conf.Log.Level
+	next.Log.Level, next.Upstream = conf.Log.Level, conf.Upstream
 	t, u := &next.Traffic, conf.Traffic
 	t.TrustedProxies, t.Timeouts, t.BodyMinRate, t.Limits = u.TrustedProxies, u.Timeouts, u.BodyMinRate, u.Limits
 	t.MaxSlowUploads = u.MaxSlowUploads

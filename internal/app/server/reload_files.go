@@ -39,10 +39,10 @@ func listenerKey(section string, i int) string {
 var (
 	credentialKeys = []string{"cluster.secret_file", "cluster.tls.cert_file", "cluster.tls.key_file", "cluster.tls.ca_file",
 		"mcmp.tokens_file", "mcmp.advertise.security_key_file", "admin.tokens_file"}
-	restartKeys = []string{"upstream.ajp.secret_file", "upstream.tls.ca_file", "upstream.tls.cert_file", "upstream.tls.key_file"}
+	upstreamFileKeys = []string{"upstream.ajp.secret_file", "upstream.tls.ca_file", "upstream.tls.cert_file", "upstream.tls.key_file"}
 )
 
-// fileDigests returns the SHA-256 digests of the files of credentialKeys and restartKeys, by key.
+// fileDigests returns the SHA-256 digests of the files of credentialKeys and upstreamFileKeys, by key.
 func fileDigests(c *config.Config) map[string]string {
 	all := map[string]string{}
 	for key, file := range map[string]string{

@@ -62,7 +62,7 @@ func TestReloadAppliesOnlyReloadableKeys(t *testing.T) {
 		{"timeouts and limits", nil, []string{"traffic.timeouts.body=1s", "traffic.limits.headers=50", "traffic.body_min_rate=1KiB/s", "traffic.max_slow_uploads=5", "traffic.trusted_proxies=10.0.0.0/8", "log.level=warn"},
 			"traffic.trusted_proxies traffic.timeouts.body traffic.body_min_rate traffic.max_slow_uploads traffic.limits.headers log.level", ""},
 		{"everything else", nil, []string{"replica.name=other", "traffic.listeners=:8081", "upstream.health.interval=9s", "shared.voters=3", "log.format=text", "access_log.sample=0.5", "metrics.enabled=false"},
-			"", "replica.name traffic.listeners[0].address upstream.health.interval shared.voters log.format access_log.sample metrics.enabled"},
+			"upstream.health.interval", "replica.name traffic.listeners[0].address shared.voters log.format access_log.sample metrics.enabled"},
 		{"one more listener", tls(users, "a"), append(tls(users, "b"), "traffic.listeners[1].address=:8081"), "", "traffic.listeners"},
 		{"another address", tls(users, "a"), append(tls(users, "b"), users+".address=:8081"),
 			"", "traffic.listeners[0].address traffic.listeners[0].tls.cert_file traffic.listeners[0].tls.key_file"},

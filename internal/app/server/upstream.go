@@ -1,0 +1,82 @@
+package server
+
+import (
+	"crypto/tls"
+	"fmt"
+	"maps"
+	"time"
+
+	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/base/textfile"
+	"github.com/quorate/quorate/proxy"
+)
+
+// proxyUpstream converts the upstream section and reads the files that it names. Startup and reload
+// both use it.
+func proxyUpstream(c *config.Config) (proxy.Upstream, error) {
+	u := c.Upstream
+	out := proxy.Upstream{
+		ConnectTimeout:         u.ConnectTimeout,
+		ResponseTimeout:        u.ResponseTimeout.Or(0),
+		DefaultTimeout:         u.DefaultTimeout,
+		MaxRequestTime:         u.MaxRequestTime,
+		MaxConnections:         u.Pool.MaxConnections,
+		MaxIdle:                autoToPtr(u.Pool.MaxIdle),
+		IdleTimeout:            u.Pool.IdleTimeout.Or(0),
+		Retry:                  proxy.Retry{Max: autoToPtr(u.Retry.Max), Budget: float64(u.Retry.Budget), WithQuery: u.Retry.WithQuery},
+		PreserveHost:           u.HTTP.PreserveHost,
+		MaxResponseHeaderBytes: int64(u.HTTP.MaxResponseHeaderBytes),
+		AJP:                    proxy.AJP{MaxPacketBytes: int(u.AJP.MaxPacketBytes), CPingAfterIdle: u.AJP.CPingAfterIdle},
+		Upgrade:                proxy.Upgrade{Protocols: u.Upgrade.Protocols, IdleTimeout: u.Upgrade.IdleTimeout, Connectors: u.Upgrade.Connectors},
+		Health: proxy.Health{Probe: u.Health.Probe, Path: u.Health.Path, Host: u.Health.Host.Or(""), Interval: u.Health.Interval,
+			Timeout: u.Health.Timeout.Or(0), Fails: u.Health.Fails},
+		XForwarded: u.Forwarded.XForwarded,
+		Forwarded:  u.Forwarded.Forwarded,
+	}
+	if m := out.MaxIdle; m != nil && *m == 0 {
+		// In the configuration, 0 means no limit. In the proxy, as in a worker's smax, 0 means no
+		// idle connections.
+		*m = -1
+	}
+	var err error
+	if out.TLS, err = upstreamTLS(u.TLS); err != nil {
+		return out, fmt.Errorf("upstream.tls: %w", err)
+	}
+	out.AJP.Secret, err = ajpSecret(c)
+	return out, err
+}
+
+func upstreamTLS(c config.UpstreamTLS) (proxy.UpstreamTLS, error) {
+	out := proxy.UpstreamTLS{Verify: c.Verify, ServerName: c.ServerName.Or(""), MinVersion: tlsVersion(c.MinVersion)}
+	var err error
+	if c.CAFile != "" {
+		if out.RootCAs, err = textfile.Pool(c.CAFile); err != nil {
+			return out, err
+		}
+	}
+	if c.CertFile != "" {
+		cert, err := textfile.Pair(c.CertFile, c.KeyFile)
+		if err != nil {
+			return out, err
+		}
+		out.Certificates = []tls.Certificate{cert}
+	}
+	return out, nil
+}
+
+// useUpstream applies a reloaded upstream section. u is the result of proxyUpstream for c.
+func (s *Server) useUpstream(c *config.Config, u proxy.Upstream) error {
+	if err := s.proxy.SetUpstream(u); err != nil {
+		return err
+	}
+	s.replica.SetExpireAfter(c.Upstream.Health.RemoveAfter)
+
+	// Replaced certificates must no longer cause expiry warnings.
+	expiry := s.certificates.otherExpiry
+	maps.DeleteFunc(expiry, func(file string, _ time.Time) bool { return file != c.Cluster.TLS.CertFile })
+	for _, cert := range u.TLS.Certificates {
+		expiry[c.Upstream.TLS.CertFile] = cert.Leaf.NotAfter
+	}
+	s.certificates.rebuild()
+	return nil
+}
