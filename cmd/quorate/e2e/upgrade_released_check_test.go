@@ -1,0 +1,91 @@
+//go:build check
+
+package e2e
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+// lastRelease is the commit of the newest release with log schema 3.
+const lastRelease = "f7d874a"
+
+// releasedBinary returns the binary named by QUORATE_RELEASED, or else builds lastRelease from the
+// Git history.
+func releasedBinary(t *testing.T) string {
+	t.Helper()
+	if binary := os.Getenv("QUORATE_RELEASED"); binary != "" {
+		return binary
+	}
+	dir := t.TempDir()
+	if out, err := exec.Command("git", "-C", e2ekit.Root, "archive", "-o", filepath.Join(dir, "source.tar"), lastRelease).CombinedOutput(); err != nil {
+		t.Skipf("commit %s is not available, and QUORATE_RELEASED is not set: %v: %s", lastRelease, err, out)
+	}
+	for _, args := range [][]string{{"tar", "xf", "source.tar"}, {"go", "build", "-buildvcs=false", "-o", "quorate", "./cmd/quorate"}} {
+		cmd := exec.Command(args[0], args[1:]...)
+		cmd.Dir = dir
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %v\n%s", cmd, err, out)
+		}
+	}
+	return filepath.Join(dir, "quorate")
+}
+
+// A rolling upgrade from the last release fails no request, and the settings and commands of log
+// schema 4 are refused with a reason until the last replica is upgraded.
+func TestCheckUpgradeFromRelease(t *testing.T) {
+	t.Parallel()
+	old := releasedBinary(t)
+	c := e2ekit.NewCluster(t, localcluster.Config{})
+	for _, r := range c.Replicas {
+		r.Command = func(cmd *exec.Cmd) { cmd.Path = old }
+	}
+	c.StartAll()
+	c.StartWorker("w1", "/shop")
+	c.StartWorker("w2", "/shop")
+	targets, _ := c.Addresses()
+	clients := e2ekit.StartClients(t, localcluster.UsersConfig{Targets: targets, Rate: 200, Move: true, Session: true, Path: "/shop/"})
+	file := filepath.Join(t.TempDir(), "shared.yaml")
+	c.WriteFile(file, "shared:\n  applications:\n    - {context: /shop, min_workers: 2, outlier_detection: true, slow_start: 30s, balancing: least_requests}\n")
+	commands := []string{"config apply " + file, "workers weight w2 10%", "contexts forget /gone"}
+
+	for i, r := range c.Replicas {
+		e2ekit.WaitRequests(t, clients, clients.SoFar()+400)
+		for asked := range c.Replicas {
+			for _, command := range commands {
+				// A replica of the release does not know the settings and commands, so only the upgraded ones can give the reason.
+				code, out, errs := c.RunCLI(asked, strings.Fields(command)...)
+				if code == 0 || asked < i && !strings.Contains(errs, "upgrade") {
+					t.Errorf("%d of 3 replicas are upgraded; %s on %s: exit code %d\n%s%s", i, command, c.Replicas[asked].Name, code, out, errs)
+				}
+			}
+		}
+		r.Command = nil
+		c.StopReplica(i)
+		c.StartReplica(i)
+		c.AwaitHealthy(0, 1, 2)
+		checkSameState(c)
+	}
+	awaitCLI(t, c, commands[0], 0)
+	awaitCLI(t, c, commands[1], 0)
+	awaitCLI(t, c, commands[2], 1, "no application has an outage")
+	e2ekit.WaitRequests(t, clients, clients.SoFar()+400)
+
+	got := clients.End()
+	t.Logf("figure: upgrade from %s at 200 requests/s: %s, %d sessions moved", lastRelease, got, got.Switched)
+	if len(got.Failed) > 0 || got.Switched > 0 {
+		t.Errorf("%d requests failed and %d sessions moved, want none", len(got.Failed), got.Switched)
+	}
+	checkSameState(c)
+	for i, r := range c.Replicas {
+		if len(c.LogLines(i, "state differs")) > 0 {
+			t.Errorf("%s reported that the states differ", r.Name)
+		}
+	}
+}
