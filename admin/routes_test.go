@@ -40,6 +40,7 @@ func startFullServer(t *testing.T, change func(*Config)) *fullServer {
 		c.Changes = func(string, string, bool) (Changes, error) { return Changes{}, nil }
 		c.Settings = func(string) (SharedKeys, error) { return SharedKeys{}, nil }
 		c.Events = func(context.Context, Since) (iter.Seq[Event], error) { return func(func(Event) bool) {}, nil }
+		c.Status = floatingIPStatus
 		c.Doctor = func(context.Context) []Finding { return nil }
 		c.Bundle = func(context.Context, io.Writer) error { return nil }
 		c.Form = func(context.Context) (string, error) { s.changes.Add(1); return "", nil }
@@ -103,7 +104,7 @@ func (s *fullServer) request(t *testing.T, method, target, body string, header .
 
 // exampleRequest returns a valid request for a route pattern.
 func exampleRequest(pattern string) (method, target, body string) {
-	method, target, _ = strings.Cut(strings.NewReplacer("{route}", "app-1", "{replica}", "lb2", "{intent}", "hold", "{$}", "").Replace(pattern), " ")
+	method, target, _ = strings.Cut(strings.NewReplacer("{route}", "app-1", "{replica}", "lb2", "{address}", "2001:db8::a", "{intent}", "hold", "{$}", "").Replace(pattern), " ")
 	switch target {
 	case "/api/v1/contexts/hold":
 		body = `{"context": "/shop"}`
@@ -118,39 +119,41 @@ func exampleRequest(pattern string) (method, target, body string) {
 // expectedRoles lists the role that each route and its dry run require. It deliberately duplicates
 // the route table, so that an accidental change fails the test.
 var expectedRoles = map[string]struct{ role, dryRun string }{
-	"GET /health/live":                      {"none", ""},
-	"GET /health/joined":                    {"none", ""},
-	"GET /health/ready":                     {"none", ""},
-	"GET /{$}":                              {"view", ""},
-	"GET /metrics":                          {"view", ""},
-	"GET /mod_cluster-manager":              {"view", ""},
-	"GET /mod_cluster-manager/{$}":          {"view", ""},
-	"GET /mod_cluster_manager":              {"view", ""},
-	"GET /mod_cluster_manager/{$}":          {"view", ""},
-	"GET /api/v1/status":                    {"view", ""},
-	"GET /api/v1/workers":                   {"view", ""},
-	"GET /api/v1/workers/{route}/drain":     {"view", ""},
-	"GET /api/v1/contexts/drain":            {"view", ""},
-	"GET /api/v1/traffic":                   {"view", ""},
-	"GET /api/v1/why":                       {"view", ""},
-	"GET /api/v1/events":                    {"view", ""},
-	"GET /api/v1/history":                   {"view", ""},
-	"GET /api/v1/changes":                   {"view", ""},
-	"GET /api/v1/doctor":                    {"view", ""},
-	"GET /api/v1/settings":                  {"view", ""},
-	"GET /api/v1/backup":                    {"admin", ""},
-	"GET /api/v1/bundle":                    {"admin", ""},
-	"POST /api/v1/workers/{route}/{intent}": {"drain", "view"},
-	"POST /api/v1/workers/{route}/weight":   {"drain", "view"},
-	"POST /api/v1/contexts/forget":          {"admin", ""},
-	"POST /api/v1/contexts/{intent}":        {"drain", "view"},
-	"POST /api/v1/workers":                  {"admin", ""},
-	"DELETE /api/v1/workers/{route}":        {"admin", "view"},
-	"POST /api/v1/settings":                 {"admin", "view"},
-	"POST /api/v1/restore":                  {"admin", "admin"},
-	"DELETE /api/v1/replicas/{replica}":     {"admin", ""},
-	"POST /api/v1/transfer":                 {"admin", ""},
-	"POST /api/v1/init":                     {"admin", ""},
+	"GET /health/live":                         {"none", ""},
+	"GET /health/joined":                       {"none", ""},
+	"GET /health/ready":                        {"none", ""},
+	"GET /{$}":                                 {"view", ""},
+	"GET /metrics":                             {"view", ""},
+	"GET /mod_cluster-manager":                 {"view", ""},
+	"GET /mod_cluster-manager/{$}":             {"view", ""},
+	"GET /mod_cluster_manager":                 {"view", ""},
+	"GET /mod_cluster_manager/{$}":             {"view", ""},
+	"GET /api/v1/status":                       {"view", ""},
+	"GET /api/v1/workers":                      {"view", ""},
+	"GET /api/v1/workers/{route}/drain":        {"view", ""},
+	"GET /api/v1/contexts/drain":               {"view", ""},
+	"GET /api/v1/traffic":                      {"view", ""},
+	"GET /api/v1/why":                          {"view", ""},
+	"GET /api/v1/events":                       {"view", ""},
+	"GET /api/v1/history":                      {"view", ""},
+	"GET /api/v1/changes":                      {"view", ""},
+	"GET /api/v1/doctor":                       {"view", ""},
+	"GET /api/v1/settings":                     {"view", ""},
+	"GET /api/v1/backup":                       {"admin", ""},
+	"GET /api/v1/bundle":                       {"admin", ""},
+	"POST /api/v1/workers/{route}/{intent}":    {"drain", "view"},
+	"POST /api/v1/workers/{route}/weight":      {"drain", "view"},
+	"POST /api/v1/contexts/forget":             {"admin", ""},
+	"POST /api/v1/contexts/{intent}":           {"drain", "view"},
+	"POST /api/v1/workers":                     {"admin", ""},
+	"DELETE /api/v1/workers/{route}":           {"admin", "view"},
+	"POST /api/v1/settings":                    {"admin", "view"},
+	"POST /api/v1/restore":                     {"admin", "admin"},
+	"DELETE /api/v1/replicas/{replica}":        {"admin", ""},
+	"POST /api/v1/transfer":                    {"admin", ""},
+	"GET /api/v1/floating-ips":                 {"view", ""},
+	"POST /api/v1/floating-ips/{address}/move": {"admin", ""},
+	"POST /api/v1/init":                        {"admin", ""},
 }
 
 func withTokens(c *Config) {

@@ -32,7 +32,7 @@ func describeKeys(section reflect.Value, path string) (all []Key) {
 		k := Key{Name: at, Value: textOf(v), Default: textOf(fresh), Takes: strings.ReplaceAll(describeType(f, at), "`", ""),
 			Words: enumValues(f.typ, f.tag), Doc: f.tag.Get("doc")}
 		if f.typ.Kind() == reflect.Slice {
-			k.List, k.Value, k.Takes = true, itemLines(v), "list"
+			k.List, k.Value, k.Default, k.Takes = true, itemLines(v), itemLines(fresh), "list"
 		}
 		all = append(all, k)
 	}

@@ -25,7 +25,8 @@ var completionExamples = map[string]string{
 // setUpHelp sets the layout of the help pages, and describes cobra's built-in commands in the same style as the others.
 func setUpHelp(root *cobra.Command) {
 	root.SetHelpTemplate(helpTemplate)
-	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages ", ".FlagUsagesWrapped 80 "))
+	root.SetUsageTemplate(strings.NewReplacer(".FlagUsages ", ".FlagUsagesWrapped 80 ",
+		"for more information about a command", "for details about a command").Replace(root.UsageTemplate()))
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
 	for _, c := range root.Commands() {
