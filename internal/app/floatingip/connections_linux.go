@@ -92,7 +92,7 @@ func (n *linuxNetwork) connections(ip netip.Addr) (remotes []netip.AddrPort, err
 			local, _ := netip.AddrFromSlice(s.ID.Source)
 			if local.Unmap() == ip && slices.ContainsFunc(listeners, func(l netip.AddrPort) bool { return l.Port() == s.ID.SourcePort }) {
 				remote, _ := netip.AddrFromSlice(s.ID.Destination)
-				remotes = append(remotes, netip.AddrPortFrom(remote, s.ID.DestinationPort))
+				remotes = append(remotes, netip.AddrPortFrom(remote.Unmap(), s.ID.DestinationPort))
 			}
 		}
 	}

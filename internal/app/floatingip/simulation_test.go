@@ -1,0 +1,265 @@
+package floatingip
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+var address4, address6 = netip.MustParseAddr("192.0.2.10"), netip.MustParseAddr("2001:db8::10")
+
+// A simulation runs three agents on a simulated network and Raft log. Use it in a synctest bubble.
+type simulation struct {
+	t     *testing.T
+	hosts []*host
+
+	mu      sync.Mutex // guards the records and the fields of the hosts
+	records []fsm.FloatingIP
+	foreign bool // a host without an agent has every address
+}
+
+// A host implements network for one replica.
+type host struct {
+	s     *simulation
+	name  string
+	agent *Agent
+	stop  func()
+
+	running, linkDown, cutOff, notReady bool
+	paused                              chan struct{}
+	permanent                           []netip.Prefix
+	expiry                              map[netip.Addr]time.Time
+	records                             []fsm.FloatingIP // outdated while the replica has no leader
+	inbox                               []packet
+	blocked                             []netip.Addr
+	busyUntil                           time.Time // when its one client connection closes
+	aborted                             int       // how often that connection was reset
+}
+
+func startSimulation(t *testing.T, ips ...netip.Addr) *simulation {
+	s := &simulation{t: t}
+	for _, ip := range ips {
+		s.records = append(s.records, fsm.FloatingIP{Address: ip.String()})
+	}
+	for i := range 3 {
+		s.hosts = append(s.hosts, &host{s: s, name: fmt.Sprint("lb", i+1), expiry: map[netip.Addr]time.Time{}})
+	}
+	for _, h := range s.hosts {
+		h.start()
+		t.Cleanup(h.kill)
+	}
+	return s
+}
+
+func (s *simulation) do(f func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f()
+}
+
+// holders returns the hosts on which clients reach ip.
+func (s *simulation) holders(ip netip.Addr) (list []*host) {
+	s.do(func() {
+		for _, h := range s.hosts {
+			if h.running && h.responds(ip) {
+				list = append(list, h)
+			}
+		}
+	})
+	return list
+}
+
+// holderAfter lets time pass, and returns the only holder of ip.
+func (s *simulation) holderAfter(d time.Duration, ip netip.Addr) *host {
+	s.t.Helper()
+	time.Sleep(d)
+	list := s.holders(ip)
+	if len(list) != 1 {
+		s.t.Fatalf("%s has the holders %v after %s", ip, list, d)
+	}
+	return list[0]
+}
+
+func (s *simulation) record(i int) (r fsm.FloatingIP) {
+	s.do(func() { r = s.records[i] })
+	return r
+}
+
+type wildcardListener struct{ net.Listener }
+
+func (wildcardListener) Addr() net.Addr { return &net.TCPAddr{IP: net.IPv6zero, Port: 80} }
+
+func (h *host) start() {
+	agent := newAgent(Config{Name: h.name, DrainTimeout: 10 * time.Second, Traffic: []net.Listener{wildcardListener{}}, Log: slog.New(slog.DiscardHandler),
+		Cluster: h.cluster, Exchange: h.exchange, Propose: h.propose, Drain: func(netip.Addr, time.Time) {},
+		EndDrain: func(_ netip.Addr, reset bool) {
+			h.s.do(func() {
+				if reset && time.Now().Before(h.busyUntil) {
+					h.aborted++
+				}
+			})
+		}}, h)
+	ctx, cancel := context.WithCancel(context.Background())
+	done := make(chan error)
+	h.s.do(func() { h.agent, h.running, h.inbox = agent, true, nil })
+	h.stop = sync.OnceFunc(func() { cancel(); <-done })
+	go func() { done <- agent.Run(ctx) }()
+}
+
+// kill ends the agent without letting it remove its addresses.
+func (h *host) kill() {
+	h.s.do(func() { h.running = false })
+	h.stop()
+}
+
+func (h *host) shutDown() {
+	h.agent.HandOver(context.Background())
+	h.stop()
+	h.kill()
+}
+
+// pause stops the agent's loop for d.
+func (h *host) pause(d time.Duration) {
+	resume := make(chan struct{})
+	h.s.do(func() { h.paused = resume })
+	time.Sleep(d)
+	h.s.do(func() { h.paused = nil })
+	close(resume)
+}
+
+func (h *host) String() string              { return h.name }
+func (h *host) connected() bool             { return h.running && !h.linkDown && !h.cutOff }
+func (h *host) responds(ip netip.Addr) bool { return !h.linkDown && time.Now().Before(h.expiry[ip]) }
+
+func (h *host) hasLeader() bool {
+	return h.connected() && slices.ContainsFunc(h.s.hosts, func(o *host) bool { return o != h && o.connected() })
+}
+
+func (h *host) cluster() (c Cluster) {
+	h.s.do(func() {
+		if c.HasLeader = h.hasLeader(); c.HasLeader {
+			h.records = slices.Clone(h.s.records)
+		}
+		c.Records, c.Ready = h.records, !h.notReady
+		for _, o := range h.s.hosts {
+			if o != h {
+				c.PeerIDs = append(c.PeerIDs, o.name)
+			}
+		}
+	})
+	return c
+}
+
+func (h *host) exchange(ctx context.Context, id string, own Status) (Status, error) {
+	var peer *Agent
+	var refused bool
+	h.s.do(func() {
+		o := h.s.hosts[id[2]-'1']
+		if refused = h.connected() && !o.running && !o.linkDown && !o.cutOff; h.connected() && o.connected() {
+			peer = o.agent
+		}
+	})
+	switch {
+	case refused:
+		return Status{}, syscall.ECONNREFUSED
+	case peer == nil:
+		<-ctx.Done()
+		return Status{}, ctx.Err()
+	}
+	return peer.Receive(h.name, own), nil
+}
+
+func (h *host) propose(_ context.Context, c fsm.Command) (err error) {
+	h.s.do(func() {
+		i := slices.IndexFunc(h.s.records, func(r fsm.FloatingIP) bool { return r.Address == c.Alias })
+		if !h.hasLeader() || i < 0 || h.s.records[i].Generation != c.Load {
+			err = errors.New("rejected")
+			return
+		}
+		h.s.records[i].Holder = c.ReplicaID
+		h.s.records[i].Generation++
+	})
+	return err
+}
+
+func (h *host) links() ([]link, error) {
+	l := link{index: 1, name: "eth0", mac: testMAC, prefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/24"), netip.MustParsePrefix("2001:db8::1/64")}}
+	h.s.do(func() {
+		l.up, l.prefixes = !h.linkDown, append(l.prefixes, h.permanent...)
+		for ip, expiry := range h.expiry {
+			if time.Now().Before(expiry) {
+				l.floating = append(l.floating, ip)
+			}
+		}
+	})
+	return []link{l}, nil
+}
+
+func (h *host) open(link, netip.Addr) error { return nil }
+func (h *host) close()                      {}
+
+func (h *host) setExpiry(ip netip.Addr, expiry time.Time) error {
+	h.s.do(func() {
+		if slices.ContainsFunc(h.permanent, func(p netip.Prefix) bool { return p.Addr() == ip }) {
+			h.s.t.Errorf("%s changes its permanent address %s", h, ip)
+		}
+		if h.running {
+			h.expiry[ip] = expiry
+		}
+	})
+	return nil
+}
+
+func (h *host) add(_ link, ip netip.Addr) error    { return h.setExpiry(ip, time.Now().Add(lifetime)) }
+func (h *host) remove(_ link, ip netip.Addr) error { return h.setExpiry(ip, time.Time{}) }
+
+func (h *host) send(_ link, p packet) error {
+	if p.claim != nil {
+		p.claim = new(*p.claim)
+	}
+	h.s.do(func() {
+		for _, o := range h.s.hosts {
+			if o == h || !h.running || h.linkDown || o.linkDown {
+				continue
+			}
+			o.inbox = append(o.inbox, p)
+			if p.probe && (o.responds(p.ip) || h.s.foreign) {
+				h.inbox = append(h.inbox, packet{ip: p.ip, sender: testMAC})
+			}
+		}
+	})
+	return nil
+}
+
+func (h *host) receive() (packets []packet) {
+	var paused chan struct{}
+	if h.s.do(func() { paused = h.paused }); paused != nil {
+		<-paused
+	}
+	h.s.do(func() { packets, h.inbox = h.inbox, nil })
+	return packets
+}
+
+func (h *host) blockConnections(ips []netip.Addr) error {
+	h.s.do(func() { h.blocked = ips })
+	return nil
+}
+
+func (h *host) connections(netip.Addr) (remotes []netip.AddrPort, _ error) {
+	h.s.do(func() {
+		if time.Now().Before(h.busyUntil) {
+			remotes = append(remotes, netip.MustParseAddrPort("192.0.2.99:40000"))
+		}
+	})
+	return remotes, nil
+}

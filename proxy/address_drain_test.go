@@ -1,0 +1,68 @@
+package proxy
+
+import (
+	"errors"
+	"io"
+	"net/netip"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
+)
+
+func TestDrainAddress(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	r := startProxy(t, nil)
+	r.register("w1", startWorker(t, respondWithName("w1")))
+	ip := netip.MustParseAddrPort(r.addr).Addr()
+	idle, active := dial(t, r.addr), dial(t, r.addr)
+	idle.get().want(t, 200, "w1")
+
+	r.DrainAddress(netip.MustParseAddr("192.0.2.10"), time.Now())
+	if active.get().Close {
+		t.Error("draining another address disables keep-alive")
+	}
+	r.DrainAddress(ip, time.Now())
+	if !active.get().Close || !dial(t, r.addr).get().Close {
+		t.Error("keep-alive is still enabled")
+	}
+	closed := make(chan error, 1)
+	go func() { _, err := idle.r.ReadByte(); closed <- err }()
+	testenv.Eventually(t, "the idle connection to close", func() bool {
+		r.DrainAddress(ip, time.Now())
+		return len(closed) > 0
+	})
+	if err := <-closed; err != io.EOF {
+		t.Errorf("idle connection: %v", err)
+	}
+
+	r.EndAddressDrain(ip, false)
+	later := dial(t, r.addr)
+	if later.get().Close {
+		t.Error("keep-alive is still disabled")
+	}
+	r.EndAddressDrain(ip, true)
+	if _, err := later.r.ReadByte(); !errors.Is(err, syscall.ECONNRESET) {
+		t.Errorf("remaining connection: %v, want a reset", err)
+	}
+}
+
+func TestDrainAddressClosesStreams(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	for kind := range streamKinds {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			r := startStreams(t, kind, nil)
+			_, body := openStream(t, r, kind)
+			r.DrainAddress(netip.MustParseAddrPort(r.addr).Addr(), time.Now())
+			if kind == "WebSocket" {
+				expectBytes(t, body, goingAwayFrame)
+			} else if rest, err := io.ReadAll(body); err != nil || len(rest) > 0 {
+				t.Errorf("rest %q, error %v", rest, err)
+			}
+		})
+	}
+}
