@@ -85,10 +85,10 @@ func boolOr(query url.Values, name string, fallback bool) bool {
 // slash.
 const namePlaceholder = "-"
 
-// nameWildcard returns "route" or "replica" if the pattern contains that wildcard, and ""
+// nameWildcard returns "route", "replica" or "address" if the pattern contains that wildcard, and ""
 // otherwise.
 func nameWildcard(pattern string) string {
-	for _, wildcard := range []string{"route", "replica"} {
+	for _, wildcard := range []string{"route", "replica", "address"} {
 		if strings.Contains(pattern, "{"+wildcard+"}") {
 			return wildcard
 		}
@@ -96,7 +96,7 @@ func nameWildcard(pattern string) string {
 	return ""
 }
 
-// URLFor returns the URL reference for a path in which {route} or {replica} stands for the name of a worker or replica.
+// URLFor returns the URL reference for a path in which {route}, {replica} or {address} stands for a name.
 // It works for every name.
 func URLFor(pattern, name string, query url.Values) string {
 	wildcard, segment := nameWildcard(pattern), url.PathEscape(name)
