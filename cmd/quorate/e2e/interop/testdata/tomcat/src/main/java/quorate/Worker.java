@@ -11,6 +11,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
@@ -33,9 +34,12 @@ import org.jboss.modcluster.load.impl.SimpleLoadBalanceFactorProvider;
  * In place of the proxies, KEY@GROUP:PORT: those that advertise there, on the loopback interface.
  * System properties that may be set: port, protocol (AJP/1.3), keepAliveTimeout in ms, aliases of its host.
  * It prints "listening PORT" once, then obeys lines on stdin: "undeploy /shop",
- * "deploy /shop", "reload /shop", "load 50", "stop". The answer to each is "done LINE".
+ * "deploy /shop", "reload /shop", "load 50", "stop", "break /shop" (respond with 500),
+ * "repair /shop". The answer to each is "done LINE".
  */
 public final class Worker {
+    private static final Set<String> broken = ConcurrentHashMap.newKeySet();
+
     public static void main(String[] args) throws Exception {
         String route = args[0];
         long period = Long.parseLong(args[1]);
@@ -108,6 +112,8 @@ public final class Worker {
                     server.forget(words[1]);
                 }
                 case "reload" -> reload(service, server.context(words[1]), route);
+                case "break" -> broken.add(words[1]);
+                case "repair" -> broken.remove(words[1]);
                 case "load" -> load.setLoadBalanceFactor(Integer.parseInt(words[1]));
                 default -> throw new IOException("no such command: " + line);
             }
@@ -176,7 +182,9 @@ public final class Worker {
             String path = request.getPathInfo() == null ? "/" : request.getPathInfo();
             response.setContentType("text/plain;charset=UTF-8");
             response.setHeader("X-Worker", route);
-            if (path.startsWith("/session")) {
+            if (broken.contains(request.getContextPath())) {
+                response.setStatus(500);
+            } else if (path.startsWith("/session")) {
                 HttpSession session = request.getSession(true);
                 Integer count = (Integer) session.getAttribute("count");
                 session.setAttribute("count", count == null ? 1 : count + 1);
