@@ -14,8 +14,8 @@ type ContextHealth struct {
 	Reason   string    `json:"reason"`
 	Since    time.Time `json:"since"`
 	Replicas []string  `json:"replicas"` // the replicas that observe State
-	// Available is true if some replica still sends new sessions to the application on this worker, other
-	// than as a last resort.
+	// Available is false if any replica has ejected the application on this worker, or if it fails its
+	// health check on all replicas.
 	Available bool `json:"available"`
 }
 

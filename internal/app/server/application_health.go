@@ -55,24 +55,17 @@ type mergedHealth struct {
 	admin.ContextHealth
 	alias      string
 	allFailing bool
-	avoidedBy  int // number of replicas that send no new sessions
+	ejected    bool // by any replica
 }
 
 // healthSeverity orders the states from least to most severe.
 var healthSeverity = []string{route.HealthOutlier, route.HealthEjected, route.HealthFailing}
 
 func mergeHealth(members []raftnode.Member, now time.Time) clusterHealth {
-	merged, replicas := clusterHealth{}, 0
-	for _, m := range members {
-		if m.Reachable {
-			replicas++
-		}
-	}
+	merged := clusterHealth{}
+	members = slices.DeleteFunc(slices.Clone(members), func(m raftnode.Member) bool { return !m.Reachable })
 	for _, m := range members {
 		for _, u := range m.Report.Unhealthy {
-			if !m.Reachable {
-				break
-			}
 			if merged[u.Route] == nil {
 				merged[u.Route] = map[vhostContext]*mergedHealth{}
 			}
@@ -86,11 +79,9 @@ func mergeHealth(members []raftnode.Member, now time.Time) clusterHealth {
 			if u.State == h.State {
 				h.Replicas = append(h.Replicas, m.Name)
 			}
-			if u.State != route.HealthOutlier {
-				h.avoidedBy++
-			}
+			h.ejected = h.ejected || u.State == route.HealthEjected
 			// Every replica runs the health checks, but only a replica with traffic can eject a worker.
-			h.Available = h.State == route.HealthOutlier || h.State == route.HealthFailing && h.avoidedBy < replicas
+			h.Available = !h.ejected && (h.State != route.HealthFailing || len(h.Replicas) < len(members))
 			h.allFailing = h.allFailing || u.AllFailing
 		}
 	}

@@ -21,8 +21,11 @@ func (s *Server) registerMetrics() {
 		func() float64 { return oneIf(len(s.notReady()) == 0) })
 	differs := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_config_differs", Help: "Shared settings whose value in a configuration file differs from the cluster's value, across all replicas."},
 		func() float64 { return float64(len(s.driftProblems(s.replica.Members()))) })
-	s.registry.MustRegister(build, ready, differs, s.certificates, workerGauges{s.workers}, problemGauges{s}, healthGauges{s.proxy}, s.replica, s.proxy,
+	s.registry.MustRegister(build, ready, differs, s.certificates, workerGauges{s.workers}, problemGauges{s}, s.replica, s.proxy,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	if s.cfg.Metrics.PerWorker {
+		s.registry.MustRegister(healthGauges{s.proxy})
+	}
 	s.registry.MustRegister(&s.floating)
 	s.registry.MustRegister(s.mcmp.Collectors()...)
 	s.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "quorate_log_dropped_total",
