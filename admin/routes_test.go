@@ -108,6 +108,8 @@ func exampleRequest(pattern string) (method, target, body string) {
 	switch target {
 	case "/api/v1/contexts/hold":
 		body = `{"context": "/shop"}`
+	case "/api/v1/workers/app-1/weight":
+		body = `{"percent": 10}`
 	case "/api/v1/contexts/drain":
 		target += "?context=/shop"
 	case "/api/v1/changes":
@@ -142,7 +144,7 @@ var expectedRoles = map[string]struct{ role, dryRun string }{
 	"GET /api/v1/backup":                       {"admin", ""},
 	"GET /api/v1/bundle":                       {"admin", ""},
 	"POST /api/v1/workers/{route}/{intent}":    {"drain", "view"},
-	"POST /api/v1/workers/{route}/weight":      {"drain", "view"},
+	"POST /api/v1/workers/{route}/weight":      {"drain", ""},
 	"POST /api/v1/contexts/forget":             {"admin", ""},
 	"POST /api/v1/contexts/{intent}":           {"drain", "view"},
 	"POST /api/v1/workers":                     {"admin", ""},
