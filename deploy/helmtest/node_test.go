@@ -78,16 +78,18 @@ func underLoad(t *testing.T, url, name string, step func(*testing.T)) {
 		t.Cleanup(func() { <-done })
 		go func() {
 			defer close(done)
-			requests, failed := 0, 0
+			requests, failed, slowest := 0, 0, time.Duration(0)
 			for tick := time.Tick(10 * time.Millisecond); t.Context().Err() == nil; <-tick {
 				requests++
-				if err := get(url); err != nil {
+				start := time.Now()
+				err := get(url)
+				if slowest = max(slowest, time.Since(start)); err != nil {
 					if failed++; failed <= 3 {
 						t.Error(err)
 					}
 				}
 			}
-			t.Logf("figure: %d requests, %d failed", requests, failed)
+			t.Logf("figure: %d requests, %d failed, slowest %s", requests, failed, slowest.Round(time.Millisecond))
 		}()
 		step(t)
 	})
@@ -160,6 +162,7 @@ func TestDefaultValues(t *testing.T) {
 	run(t, "helm install quorate ../helm --set image.repository=localhost/quorate")
 	cluster := awaitHealthy(t, 3).Cluster.ID
 	run(t, "kubectl --namespace default run worker --image localhost/quorate:dev -- demo worker --name w1 --period 2s --mcmp quorate-mcmp.defaults:6666")
+	t.Cleanup(func() { run(t, "kubectl --namespace default delete pod worker") })
 	url := "http://" + run(t, "kubectl get service quorate -o jsonpath={.spec.clusterIP}") + "/shop/plain"
 	awaitTraffic := func(t *testing.T) { e2ekit.WaitFor(t, e2ekit.Timeout, "a response", func() error { return get(url) }) }
 	awaitTraffic(t)
