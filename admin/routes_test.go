@@ -31,6 +31,7 @@ func startFullServer(t *testing.T, change func(*Config)) *fullServer {
 	t.Helper()
 	s := &fullServer{cluster: newFakeCluster(t)}
 	s.cluster.mustApply(t, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion})
+	s.cluster.mustApply(t, fsm.Command{Op: fsm.OpOutage, Context: "/gone", Aliases: []string{"localhost"}, Config: &fsm.NodeConfig{}, Load: int(fsm.Enabled)})
 	s.Server = runServer(t, func(c *Config) {
 		s.cluster.wireOperations(c)
 		c.Manager = s.cluster.managerConfig()
@@ -110,6 +111,8 @@ func exampleRequest(pattern string) (method, target, body string) {
 		body = `{"context": "/shop"}`
 	case "/api/v1/workers/app-1/weight":
 		body = `{"percent": 10}`
+	case "/api/v1/contexts/forget":
+		body = `{"context": "/gone"}`
 	case "/api/v1/contexts/drain":
 		target += "?context=/shop"
 	case "/api/v1/changes":

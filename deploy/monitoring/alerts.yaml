@@ -27,7 +27,8 @@ groups:
           summary: "{{ $labels.job }}: an application has no available worker"
           description: >-
             Requests to the application fail with 503. `quorate status` lists the application, and `quorate why /PATH`
-            shows why each of its workers is unavailable.
+            shows why each of its workers is unavailable. If the application is permanently gone, run
+            `quorate contexts forget /PATH`.
 
       - alert: QuorateErrors
         expr: >-

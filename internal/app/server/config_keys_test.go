@@ -128,7 +128,8 @@ func TestReloadTags(t *testing.T) {
 // Every shared key round-trips through the replicated settings under the same name.
 func TestSharedKeysRoundTrip(t *testing.T) {
 	base := func(change string) config.Shared {
-		c, err := config.Load(config.Source{Set: []string{"shared.rules[0].action=redirect", "shared.rules[0].to=/x"}})
+		c, err := config.Load(config.Source{Set: []string{"shared.rules[0].action=redirect", "shared.rules[0].to=/x",
+			"shared.applications[0].context=/x", "shared.applications[0].health_check.path=/x/ready"}})
 		if err != nil {
 			t.Fatal(err)
 		}
