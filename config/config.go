@@ -9,7 +9,7 @@
 //	oneof    allowed values; min and max are inclusive bounds
 //	rule     string format such as address, host, path or token; see checkText
 //	names    string format of the keys of a map
-//	file     the value is a file path; its kind is secret, plain (a certificate), ca or page
+//	file     the value is a file path; its kind is secret, plain (a certificate), ca, crl, dir or page
 //	into     the key that receives the file's contents when the configuration is loaded
 //	also     names that other software uses for the key, for suggestions
 //	short    a list item can be written as just this value
@@ -75,11 +75,12 @@ type Cluster struct {
 	TrailingLogs      int        `key:"trailing_logs" default:"100000" doc:"Number of Raft log entries kept after a snapshot, so that lagging replicas can catch up. 0: the default"`
 }
 
-// ClusterTLS configures mutual TLS between replicas. It is enabled if all three files are set.
+// ClusterTLS configures mutual TLS between replicas. It is enabled if CertFile is set.
 type ClusterTLS struct {
 	CertFile string `key:"cert_file" file:"plain" reload:"yes" doc:"Certificate of this replica"`
-	KeyFile  string `key:"key_file" file:"secret" reload:"yes" doc:"Private key of the certificate"`
-	CAFile   string `key:"ca_file" file:"ca" reload:"yes" doc:"CA certificates for verifying the other replicas"`
+	KeyFile  string `key:"key_file" file:"secret" reload:"yes" doc:"Private key of the certificate, unless cert_file contains it"`
+	KeyPairOptions
+	CAFile string `key:"ca_file" file:"ca" reload:"yes" doc:"CA certificates for verifying the other replicas"`
 }
 
 // MCMP configures worker registration.
@@ -120,17 +121,18 @@ type Advertise struct {
 
 // Traffic configures client connections. A replica without listeners is a witness.
 type Traffic struct {
-	Listeners         []TrafficListener `key:"listeners" also:"port|address|listen|bind" default:"0.0.0.0:8080" doc:"Addresses on which clients connect. A replica with an empty list is a witness, which serves no traffic"`
-	ReadyPath         string            `key:"ready_path" rule:"ready_path" doc:"Readiness check path for a front-end load balancer, such as /.ready. Returns 200 or 503"`
-	TrustedProxies    []netip.Prefix    `key:"trusted_proxies" reload:"yes" doc:"Front-end load balancers whose X-Forwarded-*, Forwarded and PROXY protocol headers are trusted"`
-	Timeouts          Timeouts          `key:"timeouts" doc:"Client timeouts. 0 disables a timeout"`
-	BodyMinRate       ByteRate          `key:"body_min_rate" default:"500B/s" reload:"yes" doc:"Minimum upload rate of a request body after its first 5s. Slower requests get 408. 0: no minimum"`
-	MaxSlowUploads    int               `key:"max_slow_uploads" default:"32" reload:"yes" doc:"Number of concurrent streaming uploads (without Content-Length) that are exempt from body_min_rate. 0: none"`
-	Limits            TrafficLimits     `key:"limits" doc:"Limits on clients. 0 disables a limit"`
-	HTTP2             HTTP2             `key:"http2" doc:"HTTP/2 connections from clients"`
-	Path              PathRules         `key:"path" doc:"Handling of ambiguous request paths"`
-	DisallowedMethods []string          `key:"disallowed_methods" default:"TRACE" rule:"token" doc:"Methods that are rejected with 405. CONNECT is always rejected"`
-	Underscores       bool              `key:"underscores_in_headers" default:"false" doc:"Forward headers with an underscore in their name. Some workers mistake Content_Length for Content-Length"`
+	Listeners              []TrafficListener `key:"listeners" also:"port|address|listen|bind" default:"0.0.0.0:8080" doc:"Addresses on which clients connect. A replica with an empty list is a witness, which serves no traffic"`
+	ReadyPath              string            `key:"ready_path" rule:"ready_path" doc:"Readiness check path for a front-end load balancer, such as /.ready. Returns 200 or 503"`
+	TrustedProxies         []netip.Prefix    `key:"trusted_proxies" reload:"yes" doc:"Front-end load balancers whose X-Forwarded-*, Forwarded and PROXY protocol headers are trusted"`
+	TrustClientCertHeaders bool              `key:"trust_client_cert_headers" default:"false" reload:"yes" doc:"Forward Client-Cert, SSL_CLIENT_CERT and related headers from trusted_proxies. Enable it only if they remove these headers from client requests"`
+	Timeouts               Timeouts          `key:"timeouts" doc:"Client timeouts. 0 disables a timeout"`
+	BodyMinRate            ByteRate          `key:"body_min_rate" default:"500B/s" reload:"yes" doc:"Minimum upload rate of a request body after its first 5s. Slower requests get 408. 0: no minimum"`
+	MaxSlowUploads         int               `key:"max_slow_uploads" default:"32" reload:"yes" doc:"Number of concurrent streaming uploads (without Content-Length) that are exempt from body_min_rate. 0: none"`
+	Limits                 TrafficLimits     `key:"limits" doc:"Limits on clients. 0 disables a limit"`
+	HTTP2                  HTTP2             `key:"http2" doc:"HTTP/2 connections from clients"`
+	Path                   PathRules         `key:"path" doc:"Handling of ambiguous request paths"`
+	DisallowedMethods      []string          `key:"disallowed_methods" default:"TRACE" rule:"token" doc:"Methods that are rejected with 405. CONNECT is always rejected"`
+	Underscores            bool              `key:"underscores_in_headers" default:"false" doc:"Forward headers with an underscore in their name. Some workers mistake Content_Length for Content-Length"`
 }
 
 // TrafficListener is one listener for client traffic. It uses TLS if TLS is not nil. Protocols
@@ -160,18 +162,24 @@ func (l TrafficListener) ALPN() []string {
 // common name or DNS name. If ClientNames is empty, any certificate signed by a CA in ClientCAFile
 // is accepted.
 type TLS struct {
-	CertFile     string   `key:"cert_file" file:"plain" reload:"yes" doc:"Server certificate and its chain"`
-	KeyFile      string   `key:"key_file" file:"secret" reload:"yes" doc:"Private key of the certificate"`
-	ClientAuth   string   `key:"client_auth" default:"none" oneof:"none|request|require" doc:"Mutual TLS. request: a client certificate is optional; require: it is mandatory"`
-	ClientCAFile string   `key:"client_ca_file" file:"ca" reload:"yes" doc:"CA certificates for verifying clients"`
+	CertFile string `key:"cert_file" file:"plain" reload:"yes" doc:"Server certificate and its chain (PEM), or a PKCS#12 keystore"`
+	KeyFile  string `key:"key_file" file:"secret" reload:"yes" doc:"Private key of the certificate, unless cert_file contains it"`
+	KeyPairOptions
+	ClientAuth   string `key:"client_auth" default:"none" oneof:"none|request|require" doc:"Mutual TLS. request: a client certificate is optional; require: it is mandatory"`
+	ClientCAFile string `key:"client_ca_file" file:"ca" reload:"yes" doc:"CA certificates for verifying clients"`
+	ClientVerification
 	ClientNames  []string `key:"client_names" rule:"given" doc:"Accepted names (common name or DNS name) in client certificates. Empty: any name"`
 	MinVersion   string   `key:"min_version" default:"1.2" oneof:"1.2|1.3" doc:"Minimum TLS version"`
+	CipherSuites []string `key:"cipher_suites" also:"ciphers" doc:"Cipher suites for TLS 1.2, by IANA or OpenSSL name. Empty: all with forward secrecy"`
+	Curves       []string `key:"curves" also:"groups" doc:"Key exchange groups, such as X25519MLKEM768, X25519 and P-256. Empty: all"`
 }
 
 // TrafficTLS extends TLS with additional certificates, which are selected by SNI.
 type TrafficTLS struct {
 	TLS
-	Certificates []Certificate `key:"certificates" reload:"yes" doc:"Additional certificates, selected by SNI"`
+	Certificates      []Certificate `key:"certificates" reload:"yes" doc:"Additional certificates, selected by SNI"`
+	ClientCertHeaders string        `key:"client_cert_headers" default:"none" oneof:"none|rfc9440|rfc9440_chain|ssl" doc:"Headers that pass the client certificate to HTTP workers. rfc9440: Client-Cert; rfc9440_chain: also Client-Cert-Chain; ssl: SSL_CLIENT_CERT, for Tomcat's SSLValve and Undertow"`
+	SessionTickets    bool          `key:"session_tickets" default:"true" doc:"Allow clients to resume TLS sessions, on any replica"`
 }
 
 // Pairs returns all certificates of the listener, cert_file first. A client that sends no server
@@ -179,15 +187,16 @@ type TrafficTLS struct {
 func (t TrafficTLS) Pairs() []Certificate {
 	var pairs []Certificate
 	if t.CertFile != "" {
-		pairs = append(pairs, Certificate{CertFile: t.CertFile, KeyFile: t.KeyFile})
+		pairs = append(pairs, t.Pair())
 	}
 	return append(pairs, t.Certificates...)
 }
 
 // Certificate holds the paths of a certificate chain and its private key.
 type Certificate struct {
-	CertFile string `key:"cert_file" file:"plain" reload:"yes" doc:"Server certificate and its chain"`
-	KeyFile  string `key:"key_file" file:"secret" reload:"yes" doc:"Private key of the certificate"`
+	CertFile string `key:"cert_file" file:"plain" reload:"yes" doc:"Server certificate and its chain (PEM), or a PKCS#12 keystore"`
+	KeyFile  string `key:"key_file" file:"secret" reload:"yes" doc:"Private key of the certificate, unless cert_file contains it"`
+	KeyPairOptions
 }
 
 // Timeouts configures the timeouts of client connections.
@@ -265,10 +274,11 @@ type AJP struct {
 
 // UpstreamTLS configures TLS to HTTPS workers.
 type UpstreamTLS struct {
-	Verify     string       `key:"verify" default:"full" oneof:"full|ca|none" reload:"yes" doc:"Certificate verification. full: chain and host name; ca: chain only; none: disabled (insecure)"`
-	CAFile     string       `key:"ca_file" file:"ca" reload:"yes" doc:"CA certificates for verifying workers. Defaults to the system's CAs"`
-	CertFile   string       `key:"cert_file" file:"plain" reload:"yes" doc:"Client certificate for workers that require mutual TLS"`
-	KeyFile    string       `key:"key_file" file:"secret" reload:"yes" doc:"Private key of the certificate"`
+	Verify   string `key:"verify" default:"full" oneof:"full|ca|none" reload:"yes" doc:"Certificate verification. full: chain and host name; ca: chain only; none: disabled (insecure)"`
+	CAFile   string `key:"ca_file" file:"ca" reload:"yes" doc:"CA certificates for verifying workers. Defaults to the system's CAs"`
+	CertFile string `key:"cert_file" file:"plain" reload:"yes" doc:"Client certificate for workers that require mutual TLS"`
+	KeyFile  string `key:"key_file" file:"secret" reload:"yes" doc:"Private key of the certificate, unless cert_file contains it"`
+	KeyPairOptions
 	ServerName Auto[string] `key:"server_name" rule:"server_name" reload:"yes" doc:"Server name to send (SNI) and verify. auto: send the request's host, and accept a certificate for the worker's host, or for the name sent if it is one of the worker's aliases"`
 	MinVersion string       `key:"min_version" default:"1.2" oneof:"1.2|1.3" reload:"yes" doc:"Minimum TLS version"`
 }
@@ -391,10 +401,13 @@ type Admin struct {
 
 // AdminTLS configures TLS for the admin port. It is enabled if CertFile is set.
 type AdminTLS struct {
-	CertFile     string `key:"cert_file" file:"plain" reload:"yes" doc:"Server certificate and its chain"`
-	KeyFile      string `key:"key_file" file:"secret" reload:"yes" doc:"Private key of the certificate"`
+	CertFile string `key:"cert_file" file:"plain" reload:"yes" doc:"Server certificate and its chain (PEM), or a PKCS#12 keystore"`
+	KeyFile  string `key:"key_file" file:"secret" reload:"yes" doc:"Private key of the certificate, unless cert_file contains it"`
+	KeyPairOptions
 	ClientAuth   string `key:"client_auth" default:"none" oneof:"none|request|require" doc:"Mutual TLS. request: a client certificate is optional; require: it is mandatory"`
 	ClientCAFile string `key:"client_ca_file" file:"ca" reload:"yes" doc:"CA certificates for verifying clients"`
+	ClientVerification
+	MinVersion string `key:"min_version" default:"1.2" oneof:"1.2|1.3" doc:"Minimum TLS version"`
 }
 
 // Manager configures the httpd-compatible manager page.

@@ -76,7 +76,7 @@ func TestCertificatesFromWindows(t *testing.T) {
 	mustLoad(t, Source{Set: []string{"admin.tls.cert_file=cert.pem", "admin.tls.key_file=key.pem"}})
 	writeTestFile(t, "cert.cer", string(testcert.New("windows").TLS.Leaf.Raw), 0o600)
 	_, err := Load(Source{Set: []string{"admin.tls.cert_file=cert.cer", "admin.tls.key_file=key.pem"}})
-	want := "--set: admin.tls.cert_file: cert.cer: contains a DER certificate instead of a PEM certificate\n  convert it: openssl x509 -inform der -in FILE -out cert.pem\nconfiguration: 1 error"
+	want := "--set: admin.tls.cert_file: cert.cer: contains a DER certificate instead of a PEM certificate\n  convert it: openssl x509 -inform der -in cert.cer -out cert.pem\nconfiguration: 1 error"
 	if err == nil || err.Error() != want {
 		t.Errorf("%v, want %s", err, want)
 	}

@@ -109,7 +109,7 @@ func TestStructTagsAreValid(t *testing.T) {
 					checkText(rule, "x")
 				}
 			}
-			if kind := f.tag.Get("file"); kind != "" && !slices.Contains([]string{"plain", "ca", "secret", "page"}, kind) {
+			if kind := f.tag.Get("file"); kind != "" && !slices.Contains([]string{"plain", "ca", "crl", "dir", "secret", "page"}, kind) {
 				t.Errorf("%s: no kind of file: %s", f.name, kind)
 			}
 		}
@@ -183,7 +183,7 @@ func TestEnvAndFlagsOverrideValues(t *testing.T) {
 		{set: []string{"mcmp.listeners[0].tls.cert_file=cert.pem", "mcmp.listeners[0].tls.key_file=key.pem"},
 			got: func(c *Config) any { return *c.MCMP.Listeners[0].TLS }, want: TLS{CertFile: "cert.pem", KeyFile: "key.pem", ClientAuth: "none", MinVersion: "1.2"}},
 		{set: []string{"traffic.listeners[0].tls.certificates[0].cert_file=cert.pem", "traffic.listeners[0].tls.certificates[0].key_file=key.pem"},
-			got: func(c *Config) any { return c.Traffic.Listeners[0].TLS.Pairs() }, want: []Certificate{{"cert.pem", "key.pem"}}},
+			got: func(c *Config) any { return c.Traffic.Listeners[0].TLS.Pairs() }, want: []Certificate{{CertFile: "cert.pem", KeyFile: "key.pem"}}},
 		{set: []string{"shared.rules[0].action=reject", "shared.rules[0].hosts=a.example,b.example"},
 			got: func(c *Config) any { return c.Shared.Rules }, want: []Rule{{Hosts: []string{"a.example", "b.example"}, PathPrefix: "/", Action: "reject", Status: 404}}},
 		{env: []string{"QUORATE_SHARED__RULES__0__ACTION=redirect", "QUORATE_SHARED__RULES__0__TO=/new"},

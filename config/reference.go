@@ -190,6 +190,8 @@ func describeScalar(t reflect.Type, tag reflect.StructTag) string {
 		return "`" + strings.ReplaceAll(tag.Get("oneof"), "|", "`, `") + "`"
 	case low != "" && high != "":
 		return low + " to " + high
+	case tag.Get("file") == "dir":
+		return "directory"
 	case tag.Get("file") != "":
 		return "file"
 	}

@@ -129,11 +129,14 @@ func (l *loader) checkCluster() {
 	switch t := c.TLS; {
 	case !certs:
 	case t.CertFile == "" && t.KeyFile == "":
-		l.addError("cluster.tls.ca_file", "requires cert_file and key_file", "")
+		l.rejectKeyPairOptions("cluster.tls", t.KeyPairOptions)
+		if t.CAFile != "" {
+			l.addError("cluster.tls.ca_file", "requires cert_file and key_file", "")
+		}
 	case t.CAFile == "" && t.CertFile != "":
 		l.addError("cluster.tls.cert_file", "requires key_file and ca_file", "")
 	default:
-		l.checkPair("cluster.tls", t.CertFile, t.KeyFile)
+		l.checkPair("cluster.tls", t.Pair())
 	}
 	if c.SecretFile == "" && !certs {
 		const rule, advice = "requires cluster.secret_file", "generate a cluster secret with `quorate secret --out FILE` and copy it to all replicas"
@@ -220,8 +223,7 @@ func (l *loader) checkMCMP() {
 		path := indexPath("mcmp.listeners", i)
 		clientAuth := ""
 		if x.TLS != nil {
-			l.checkServer(path+".tls", x.TLS.CertFile, x.TLS.KeyFile, x.TLS.ClientAuth, x.TLS.ClientCAFile)
-			l.checkClientNames(path+".tls", x.TLS)
+			l.checkListenerTLS(path+".tls", x.TLS, false, l.checkPair(path+".tls", x.TLS.Pair()))
 			clientAuth = x.TLS.ClientAuth
 		}
 		if !isLoopback(hostOf(x.Address)) && !m.AllowedCIDRs.Given && clientAuth != "require" && m.TokensFile == "" {
@@ -235,11 +237,13 @@ func (l *loader) checkAdmin() {
 	l.checkCIDRs("admin.allowed_cidrs", a.AllowedCIDRs)
 	switch t := a.TLS; {
 	case t.CertFile != "" || t.KeyFile != "":
-		l.checkServer("admin.tls", t.CertFile, t.KeyFile, t.ClientAuth, t.ClientCAFile)
+		l.checkPair("admin.tls", t.Pair())
+		l.checkClientAuth("admin.tls", t.ClientAuth, t.ClientCAFile, t.ClientVerification)
 	case t.ClientAuth != "none":
 		l.addError("admin.tls.client_auth", "requires cert_file and key_file", "")
-	case t.ClientCAFile != "":
-		l.addError("admin.tls.client_ca_file", "requires cert_file and key_file", "")
+	default:
+		l.rejectKeyPairOptions("admin.tls", t.KeyPairOptions)
+		l.rejectClientKeys("admin.tls", t.ClientCAFile, t.ClientVerification, "requires cert_file and key_file")
 	}
 	if !isLoopback(hostOf(a.Address)) && !a.AllowedCIDRs.Given && a.TLS.ClientAuth != "require" && a.TokensFile == "" {
 		l.addError("admin.address", "a non-loopback address requires access control", "set admin.allowed_cidrs, admin.tls.client_auth: require or admin.tokens_file")
@@ -283,46 +287,21 @@ func (l *loader) checkTraffic() {
 		if x.Protocols.Given && len(x.Protocols.Value) == 0 && !l.hasError(path+".protocols") {
 			l.addError(path+".protocols", "must be auto, or list http/1.1, h2 or both", "")
 		}
-		if x.TLS == nil {
-			continue
+		if x.TLS != nil {
+			l.checkTrafficTLS(path+".tls", x)
 		}
-		tls := path + ".tls"
-		if x.TLS.CertFile != "" || x.TLS.KeyFile != "" || len(x.TLS.Certificates) == 0 {
-			l.checkPair(tls, x.TLS.CertFile, x.TLS.KeyFile)
-		}
-		for j, c := range x.TLS.Certificates {
-			l.checkPair(indexPath(tls+".certificates", j), c.CertFile, c.KeyFile)
-		}
-		l.checkClientAuth(tls, x.TLS.ClientAuth, x.TLS.ClientCAFile)
-		l.checkClientNames(tls, &x.TLS.TLS)
 	}
-}
-
-// checkServer checks the TLS keys of a listener.
-func (l *loader) checkServer(path, cert, key, clientAuth, clientCA string) {
-	l.checkPair(path, cert, key)
-	l.checkClientAuth(path, clientAuth, clientCA)
-}
-
-func (l *loader) checkClientAuth(path, clientAuth, clientCA string) {
-	switch {
-	case clientAuth == "none" && clientCA != "":
-		l.addError(path+".client_ca_file", "requires client_auth to be require or request", "")
-	case (clientAuth == "require" || clientAuth == "request") && clientCA == "":
-		l.addError(path+".client_auth", "requires client_ca_file", "")
-	}
-}
-
-func (l *loader) checkClientNames(path string, t *TLS) {
-	if len(t.ClientNames) > 0 && t.ClientAuth != "require" {
-		l.addError(path+".client_names", "requires client_auth to be require", "")
+	if t.TrustClientCertHeaders && len(t.TrustedProxies) == 0 {
+		l.addError("traffic.trust_client_cert_headers", "requires traffic.trusted_proxies", "")
 	}
 }
 
 func (l *loader) checkUpstream() {
 	t := &l.cfg.Upstream.TLS
 	if t.CertFile != "" || t.KeyFile != "" {
-		l.checkPair("upstream.tls", t.CertFile, t.KeyFile)
+		l.checkPair("upstream.tls", t.Pair())
+	} else {
+		l.rejectKeyPairOptions("upstream.tls", t.KeyPairOptions)
 	}
 	if t.Verify == "none" {
 		l.warn("upstream.tls.verify", "anyone on the network can impersonate a worker")

@@ -2,20 +2,33 @@ package config
 
 import (
 	"bytes"
-	"crypto/rsa"
 	"errors"
-	"fmt"
 	"maps"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/internal/base/textfile"
 )
 
 // checkFile validates the file that a key refers to, according to the key's "file" tag. A "ca" file
 // must contain certificates, and a "secret" file must not be empty or world-writable. The contents
-// of a "plain" file are validated by checkPair.
+// of a "plain" file are validated by checkPair, and those of a "crl" file or a "dir" by
+// checkClientAuth.
 func (l *loader) checkFile(path, name, kind string) {
+	if kind == "crl" || kind == "dir" {
+		if !l.checkLiteralPath(path, name) {
+			return
+		}
+		if info, err := os.Stat(name); err != nil {
+			l.addError(path, unwrapPathError(err).Error(), "")
+		} else if kind == "dir" && !info.IsDir() {
+			l.addError(path, "is not a directory", "")
+		} else if kind == "crl" && !info.Mode().IsRegular() {
+			l.addError(path, "is not a regular file", "for a directory, use client_crl_dir")
+		}
+		return
+	}
 	info, text := l.readFile(path, name)
 	if info == nil {
 		return
@@ -24,6 +37,9 @@ func (l *loader) checkFile(path, name, kind string) {
 	case "ca":
 		_, err := textfile.Pool(name)
 		l.addPEMError(path, err)
+		if !strings.HasSuffix(path, ".client_ca_file") && bytes.Contains(text, []byte("BEGIN X509 CRL")) {
+			l.warn(path, "contains a CRL, which is ignored: revocation is checked only for client certificates")
+		}
 	case "secret":
 		if len(bytes.TrimSpace(text)) == 0 {
 			l.addError(path, "is empty", "")
@@ -117,32 +133,5 @@ func (l *loader) addPEMError(path string, err error) {
 		l.addError(path, bad.Problem, bad.Advice)
 	} else if err != nil {
 		l.addError(path, unwrapPathError(err).Error(), "")
-	}
-}
-
-// checkPair checks that cert_file and key_file below path are both set and match each other.
-func (l *loader) checkPair(path, cert, key string) {
-	certPath, keyPath := path+".cert_file", path+".key_file"
-	switch {
-	case cert == "" && key == "":
-		l.addError(certPath, "is required, together with key_file", "")
-	case cert == "":
-		l.addError(keyPath, "requires cert_file", "")
-	case key == "":
-		l.addError(certPath, "requires key_file", "")
-	case l.hasError(certPath):
-	case l.hasError(keyPath):
-		_, err := textfile.Pool(cert)
-		l.addPEMError(certPath, err)
-	default:
-		pair, err := textfile.Pair(cert, key)
-		if k, ok := pair.PrivateKey.(*rsa.PrivateKey); ok && k.N.BitLen() < 1024 { // crypto/rsa refuses to sign with a key this short
-			l.warn(keyPath, fmt.Sprintf("the RSA key has only %d bits, so every handshake with it fails: use at least 2048 bits", k.N.BitLen()))
-		}
-		if bad, ok := errors.AsType[*textfile.PEMError](err); ok && bad.File != cert {
-			l.addPEMError(keyPath, err)
-		} else {
-			l.addPEMError(certPath, err)
-		}
 	}
 }

@@ -57,6 +57,8 @@ type Tuning struct {
 	MaxSlowUploads int   // how many bodies of unknown length can be below BodyMinRate at the same time
 	Limits         Limits
 
+	TrustClientCertHeaders bool // forward the client certificate headers of TrustedProxies
+
 	upstream *upstreamSettings // set by Proxy.SetUpstream and kept by Proxy.Tune
 }
 
@@ -71,6 +73,12 @@ type Listener struct {
 	// invalid certificate is then treated as absent. If ClientCAs is nil, crypto/tls does the
 	// verification.
 	ClientCAs func() *x509.CertPool
+	// CheckClient can reject a certificate that was verified against ClientCAs, for example because
+	// it is revoked. It is optional.
+	CheckClient func(tls.ConnectionState) error
+	// ClientCertHeaders selects the headers that pass the client certificate to HTTP workers; see
+	// forwarded.HeadersRFC9440. The default is none.
+	ClientCertHeaders string
 	// Protocols lists ALPN names. The default is http/1.1, and with TLS also h2. Without TLS, h2
 	// means HTTP/2 with prior knowledge.
 	Protocols []string

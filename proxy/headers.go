@@ -41,6 +41,10 @@ func (p *Proxy) appendRequest(x *exchange, to []byte, d *route.Decision, u *upst
 		to = http1.AppendField(to, "Cookie", []byte(line))
 		lines++
 	}
+	if t := x.peer.TLS; t != nil && t.HeaderLines > 0 && x.describesOwnTLS() {
+		to = append(to, t.Headers...)
+		lines += t.HeaderLines
+	}
 
 	switch {
 	case b.present && b.complete && !hasTrailers(&b.chunks):
@@ -123,7 +127,7 @@ func (x *exchange) shouldForward(f *http1.Field, strip bool) bool {
 	if f.Listed {
 		return false
 	}
-	if f.Underscore && !x.p.cfg.Underscores {
+	if f.Underscore && !x.p.cfg.Underscores && f.ID != http1.ClientCert {
 		x.reportDroppedHeader(restrictUnderscore, f)
 		return false
 	}
@@ -140,10 +144,23 @@ func (x *exchange) shouldForward(f *http1.Field, strip bool) bool {
 		return x.fromTrustedProxy(f) && !x.tuning.upstream.XForwarded // with XForwarded enabled, quorate generates these headers itself
 	case http1.Forwarded:
 		return x.fromTrustedProxy(f) && x.origin.Agreed && !x.tuning.upstream.Forwarded
-	case http1.XForwardedOther, http1.XRealIP, http1.XOriginalURL, http1.XRewriteURL, http1.ClientCert:
+	case http1.XForwardedOther, http1.XRealIP, http1.XOriginalURL, http1.XRewriteURL:
 		return x.fromTrustedProxy(f)
+	case http1.ClientCert:
+		if !x.trustsCertHeaders() {
+			x.reportDroppedHeader(restrictClientCert, f)
+			return false
+		}
 	}
 	return true
+}
+
+func (x *exchange) trustsCertHeaders() bool { return x.peer.Trusted && x.tuning.TrustClientCertHeaders }
+
+// describesOwnTLS reports whether the worker should learn about this replica's TLS connection. It
+// should not if the peer is a proxy, whose certificate is not the client's.
+func (x *exchange) describesOwnTLS() bool {
+	return !x.origin.Behind && !(x.trustsCertHeaders() && x.findHeader(http1.ClientCert) != nil)
 }
 
 // rewriteResponse applies header rules to the response r, which was parsed from b, and maps the

@@ -14,9 +14,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/syncutil"
-	"github.com/quorate/quorate/proxy/answer"
-	"github.com/quorate/quorate/proxy/forwarded"
-	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/wire"
 )
 
@@ -51,10 +48,12 @@ type listener struct {
 	port             int
 	tls              *tls.Config // nil for plain text
 	clientCA         func() *x509.CertPool
-	h1, h2c          bool // the protocols allowed without TLS; with TLS, ALPN decides
-	proxied          bool // connections start with a PROXY header
-	redirect         bool // redirect all requests to HTTPS
-	kept             bool // systemd keeps the socket open after exit; see Listener.Kept
+	checkClient      func(tls.ConnectionState) error
+	certHeaders      string // see Listener.ClientCertHeaders
+	h1, h2c          bool   // the protocols allowed without TLS; with TLS, ALPN decides
+	proxied          bool   // connections start with a PROXY header
+	redirect         bool   // redirect all requests to HTTPS
+	kept             bool   // systemd keeps the socket open after exit; see Listener.Kept
 	open             atomic.Int64
 	drainDeadline    time.Time    // the end of the first phase of draining; used only by the accept goroutine
 	deferredUntil    time.Time    // the latest time at which deferred connections can arrive; accept goroutine only
@@ -62,6 +61,8 @@ type listener struct {
 	proxyErrorLogged atomic.Int64 // when a missing PROXY header was last logged, in Unix seconds
 	closed           sync.Once
 	done             chan struct{} // closed when the listener closes
+
+	handshakeFailures handshakeFailures
 
 	mu      sync.Mutex
 	clients map[*clientConn]struct{}
@@ -72,16 +73,18 @@ type listener struct {
 // addListener adds a listener for c to p.
 func (p *Proxy) addListener(c Listener) {
 	l := &listener{
-		Listener: c.Listener,
-		p:        p,
-		label:    c.Listener.Addr().String(),
-		proxied:  c.ProxyProtocol,
-		redirect: c.RedirectToHTTPS,
-		port:     c.RulesPort,
-		clientCA: c.ClientCAs,
-		kept:     c.Kept,
-		done:     make(chan struct{}),
-		clients:  map[*clientConn]struct{}{},
+		Listener:    c.Listener,
+		p:           p,
+		label:       c.Listener.Addr().String(),
+		proxied:     c.ProxyProtocol,
+		redirect:    c.RedirectToHTTPS,
+		port:        c.RulesPort,
+		clientCA:    c.ClientCAs,
+		checkClient: c.CheckClient,
+		certHeaders: c.ClientCertHeaders,
+		kept:        c.Kept,
+		done:        make(chan struct{}),
+		clients:     map[*clientConn]struct{}{},
 	}
 	if a, ok := c.Listener.Addr().(*net.TCPAddr); ok && l.port == 0 {
 		l.port = a.Port
@@ -368,32 +371,3 @@ const (
 	lingerTimeout     = 5 * time.Second
 	lingerIdleTimeout = time.Second
 )
-
-// handshake performs the TLS handshake and reports whether the connection can be served. The rest
-// argument holds any bytes that were read past the end of a PROXY header.
-func (c *clientConn) handshake(rest []byte, deadline time.Time) bool {
-	l := c.l
-	t := tls.Server(c.conn.NetConnBehind(rest), l.tls)
-	c.conn.Secure(t) // must precede the handshake, which also uses TLS records
-	c.conn.SetDeadline(deadline)
-	if err := t.Handshake(); err != nil {
-		l.p.log.Debug("TLS handshake failed", "listener", l.label, "client", c.peer.Address, "error", err)
-		if first := (tls.RecordHeaderError{}); errors.As(err, &first) && http1.ValidMethod(first.RecordHeader[:3]) {
-			c.conn.Secure(nil) // the client sent plain HTTP, so respond without TLS
-			c.conn.Write([]byte("HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n" +
-				answer.Text(400, "This port requires HTTPS. The URL must start with https://", "")))
-			l.lingerIf(c.conn, true)
-		}
-		return false
-	}
-	c.conn.SetDeadline(time.Time{})
-	state := t.ConnectionState()
-	if l.clientCA != nil {
-		c.peer.Invalid = forwarded.VerifyClient(&state, l.clientCA())
-	}
-	c.peer.TLS = forwarded.DescribeTLS(&state)
-	if state.NegotiatedProtocol == "h2" { // only possible if the listener offers h2
-		return c.startH2(nil)
-	}
-	return l.h1
-}

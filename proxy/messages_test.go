@@ -105,7 +105,9 @@ func TestTrailerHeader(t *testing.T) {
 // Only a trusted proxy can report a client certificate (RFC 9440, section 2.4).
 func TestClientCertHeader(t *testing.T) {
 	for trusted, want := range map[string]string{"127.0.0.0/8": ":YQ==::Yg==:", "10.0.0.0/8": ""} {
-		r := startProxy(t, func(c *Config) { c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix(trusted)} })
+		r := startProxy(t, func(c *Config) {
+			c.TrustedProxies, c.TrustClientCertHeaders = []netip.Prefix{netip.MustParsePrefix(trusted)}, true
+		})
 		web, java := startWorker(t, respondWithName("web")), startAJP(t, ajpRespondWith(ajptest.Head(200), ajptest.End))
 		r.register("web", web)
 		r.register("ajp", java.worker, isAJP)

@@ -29,6 +29,7 @@ const (
 	restrictConnector
 	restrictUnderscore
 	restrictUntrusted
+	restrictClientCert
 	restrictRequestLine
 	restrictHeaderBytes
 	restrictHeaderCount
@@ -58,6 +59,7 @@ var restrictions = [restrictionCount]struct{ setting, effect string }{
 	restrictConnector:      {"upstream.upgrade.connectors", "the connection is not upgraded because the worker uses AJP and has no HTTP connector listed"},
 	restrictUnderscore:     {"traffic.underscores_in_headers", "a header is dropped because its name contains an underscore; to forward it, change this setting to true"},
 	restrictUntrusted:      {"traffic.trusted_proxies", "a forwarding header is dropped because its sender is not a trusted proxy"},
+	restrictClientCert:     {"traffic.trust_client_cert_headers", "a client certificate header is dropped; it is forwarded only from a trusted proxy, and only if this setting is true"},
 	restrictRequestLine:    {"traffic.limits.request_line_bytes", "the request is refused because its request line is too long"},
 	restrictHeaderBytes:    {"traffic.limits.header_bytes", "the request is refused because its headers or trailers are too large"},
 	restrictHeaderCount:    {"traffic.limits.headers", "the request is refused because it has too many headers"},

@@ -2,6 +2,7 @@ package raftnode
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"slices"
 
@@ -37,6 +38,11 @@ func NewCredentials(id string, secrets []Secret) (*Credentials, error) {
 // LoadCredentials loads an operator-provided certificate, private key and CA from PEM files.
 func LoadCredentials(certFile, keyFile, caFile string) (*Credentials, error) {
 	return transport.LoadCredentials(certFile, keyFile, caFile)
+}
+
+// CredentialsFor is like LoadCredentials, for a certificate that is already loaded.
+func CredentialsFor(leaf tls.Certificate, caFile string) (*Credentials, error) {
+	return transport.CredentialsFor(leaf, caFile)
 }
 
 // Secrets and certificates can be rotated without a restart. A secret is rotated in three steps,

@@ -14,7 +14,7 @@ cluster:                          # its ports open only with secret_file or tls
   bootstrap_expect: 1             # 1|3|5|7 replicas form the cluster
   permanent_replicas: []
   secret_file: ""                 # one secret a line: the first is used, all are accepted
-  tls: {cert_file: "", key_file: "", ca_file: ""}    # instead of certificates derived from the secret
+  tls: {cert_file: "", key_file: "", chain_file: "", key_password_file: "", key_alias: "", ca_file: ""}    # instead of certificates derived from the secret
   raft_multiplier: 1              # 1-10, for slow networks
   snapshot_threshold: 8192
   trailing_logs: 100000
@@ -33,6 +33,7 @@ traffic:                          # your users
   listeners: [0.0.0.0:8080]       # address, or {address, protocols, proxy_protocol, redirect_to_https, tls}; [] = witness
   ready_path: ""                  # e.g. /.ready: readiness, answered here, for a VIP or cloud balancer
   trusted_proxies: []             # CIDRs whose X-Forwarded-* and PROXY headers are believed
+  trust_client_cert_headers: false
   timeouts: {header: 20s, body: 60s, write: 60s, idle: 75s}    # write per 1 MB of progress; idle above the 60s of balancers in front
   body_min_rate: 500B/s
   max_slow_uploads: 32
@@ -51,7 +52,7 @@ upstream:                         # how workers are spoken to; auto = what the w
   retry: {max: auto, budget: 0.2, with_query: true}                 # Maxattempts; share of requests that may be retries, never less than 3/s
   http: {preserve_host: true, max_response_header_bytes: 64KiB}
   ajp: {max_packet_bytes: 8KiB, secret_file: "", cping_after_idle: 1s}
-  tls: {verify: full, ca_file: "", cert_file: "", key_file: "", server_name: auto, min_version: "1.2"}    # full|ca|none
+  tls: {verify: full, ca_file: "", cert_file: "", key_file: "", chain_file: "", key_password_file: "", key_alias: "", server_name: auto, min_version: "1.2"}    # full|ca|none
   upgrade: {protocols: [websocket], idle_timeout: 0s, connectors: {}}    # connectors: worker: http://host:port, for ajp workers
   health: {probe: auto, path: "*", host: auto, interval: 5s, timeout: auto, fails: 1, remove_after: 5m}    # probe auto|options|get|head|tcp|none
   forwarded: {x_forwarded: true, forwarded: false}
@@ -76,7 +77,8 @@ shared:                           # the same on all replicas: held in the log. R
 
 admin:                            # status, metrics, API, console
   address: 127.0.0.1:7302
-  tls: {cert_file: "", key_file: "", client_auth: none, client_ca_file: ""}
+  tls: {cert_file: "", key_file: "", chain_file: "", key_password_file: "", key_alias: "", client_auth: none, client_ca_file: "",
+    client_ca_dir: "", client_crl_file: "", client_crl_dir: "", client_crl_allow_expired: false, client_verify_depth: auto, min_version: "1.2"}
   allowed_cidrs: auto             # as mcmp
   tokens_file: ""                 # name, role (view|drain|admin), hash
   console: true

@@ -37,6 +37,9 @@ type TLS struct {
 	Bits            int
 	Certificate     string // the client certificate in PEM format; "" if none
 	ServerName      string // the SNI name; "" if none
+
+	Headers     string // the header lines for HTTP workers; see EncodeHeaders
+	HeaderLines int
 }
 
 // VerifyClient verifies the client certificate on a listener that requests one without verifying it

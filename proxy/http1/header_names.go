@@ -56,7 +56,8 @@ const (
 	ContentType
 	Server
 
-	// ClientCert is Client-Cert or Client-Cert-Chain (RFC 9440), which only a trusted peer can set.
+	// ClientCert is any field from which a worker reads the client's certificate or TLS session; see
+	// isClientCertName.
 	ClientCert
 )
 
@@ -68,6 +69,9 @@ func NameOf[T Text](s T) Name {
 	c := bytesconv.ToLower(s[0])
 	if c == 'x' {
 		return nameOfXHeader(s)
+	}
+	if len(s) >= len("ssl-cipher") && (c == 's' && s[1]|0x20 == 's' || c == 'c' && s[1]|0x20 == 'l') && isClientCertName(s) {
+		return ClientCert
 	}
 	n, known := Other, ""
 	switch len(s) {
@@ -115,8 +119,6 @@ func NameOf[T Text](s T) Name {
 		case 's':
 			n, known = SetCookie, "set-cookie"
 		}
-	case 11:
-		n, known = ClientCert, "client-cert"
 	case 12:
 		n, known = ContentType, "content-type"
 	case 13:
@@ -136,12 +138,7 @@ func NameOf[T Text](s T) Name {
 			n, known = WWWAuthenticate, "www-authenticate"
 		}
 	case 17:
-		switch c {
-		case 't':
-			n, known = TransferEncoding, "transfer-encoding"
-		case 'c':
-			n, known = ClientCert, "client-cert-chain"
-		}
+		n, known = TransferEncoding, "transfer-encoding"
 	case 18:
 		n, known = ProxyAuthenticate, "proxy-authenticate"
 	case 19:
@@ -151,6 +148,28 @@ func NameOf[T Text](s T) Name {
 		return Other
 	}
 	return n
+}
+
+// clientCertNames lists the fields of RFC 9440, and those that Tomcat's SSLValve and Undertow read or
+// that httpd configurations derive from mod_ssl. An entry that ends in a hyphen is a prefix.
+var clientCertNames = [...]string{"client-cert", "client-cert-chain",
+	"ssl-client-", "ssl-cipher", "ssl-cipher-", "ssl-session-id", "ssl-protocol", "ssl-secure-protocol"}
+
+// isClientCertName reports whether s is in clientCertNames, ignoring case and treating _ as -.
+func isClientCertName[T Text](s T) bool {
+	for _, name := range clientCertNames {
+		if len(s) != len(name) && (len(s) < len(name) || name[len(name)-1] != '-') {
+			continue
+		}
+		i := 0
+		for i < len(name) && (bytesconv.ToLower(s[i]) == name[i] || s[i] == '_' && name[i] == '-') {
+			i++
+		}
+		if i == len(name) {
+			return true
+		}
+	}
+	return false
 }
 
 // nameOfXHeader is NameOf for a field name that starts with x.

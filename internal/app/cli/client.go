@@ -54,12 +54,14 @@ func (g *globals) newClient() (*apiClient, error) {
 		}
 		conf.RootCAs, secure = pool, true
 	}
-	if (g.certFile == "") != (g.keyFile == "") {
-		return nil, usageError{errors.New("--cert-file and --key-file must be used together")}
-	}
-	if g.certFile != "" {
-		cert, err := textfile.Pair(g.certFile, g.keyFile)
-		if err != nil {
+	if g.certFile != "" || g.keyFile != "" || g.keyPasswordFile != "" {
+		cert, err := textfile.KeyPairFiles{Cert: g.certFile, Key: g.keyFile, Password: g.keyPasswordFile}.Load()
+		const together = "--cert-file and --key-file must be used together, unless --cert-file contains the key"
+		if g.certFile == "" {
+			return nil, usageError{errors.New(together)}
+		} else if _, explained := errors.AsType[*textfile.PEMError](err); err != nil && g.keyFile == "" && !explained {
+			return nil, usageError{fmt.Errorf("%w; %s", err, together)}
+		} else if err != nil {
 			return nil, usageError{fmt.Errorf("--cert-file, --key-file: %w", err)}
 		}
 		conf.Certificates = []tls.Certificate{cert}

@@ -26,7 +26,7 @@ type globals struct {
 	file string // --config
 	set  []string
 
-	addr, tokenFile, caFile, certFile, keyFile string
+	addr, tokenFile, caFile, certFile, keyFile, keyPasswordFile string
 }
 
 // addConfigFlags adds the flags of commands that read a configuration.
@@ -94,8 +94,9 @@ func (g *globals) addClientFlags(c *cobra.Command) {
 	f.StringVar(&g.addr, "addr", cmp.Or(os.Getenv("QUORATE_ADDR"), defaultAddr), "admin address of a replica, `HOST:PORT` or URL (QUORATE_ADDR)")
 	f.StringVar(&g.tokenFile, "token-file", os.Getenv("QUORATE_TOKEN_FILE"), "`FILE` that contains the admin token (QUORATE_TOKEN_FILE)")
 	f.StringVar(&g.caFile, "ca-file", "", "CA certificate bundle (PEM `FILE`)")
-	f.StringVar(&g.certFile, "cert-file", "", "client certificate for mutual TLS (PEM `FILE`)")
+	f.StringVar(&g.certFile, "cert-file", "", "client certificate for mutual TLS (PEM or PKCS#12 `FILE`)")
 	f.StringVar(&g.keyFile, "key-file", "", "private key of the client certificate (PEM `FILE`)")
+	f.StringVar(&g.keyPasswordFile, "key-password-file", "", "`FILE` that contains the password of the key or keystore")
 	g.addOutputFlag(c)
 }
 

@@ -58,7 +58,7 @@ func (s *Server) openAdmin() error {
 		}
 	}
 	if a.TLS.CertFile != "" {
-		if ac.TLS, err = s.listenerTLS("admin.tls", a.TLS.ClientAuth, "1.2", nil, "h2", "http/1.1"); err != nil {
+		if ac.TLS, err = s.listenerTLS("admin.tls", baseTLS(config.TLS{ClientAuth: a.TLS.ClientAuth, MinVersion: a.TLS.MinVersion}, "h2", "http/1.1")); err != nil {
 			return err
 		}
 	}

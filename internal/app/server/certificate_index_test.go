@@ -119,7 +119,7 @@ func TestALPNOffersHTTP10(t *testing.T) {
 	s := newCertFixture(t)
 	pair := s.writeCert("admin", "localhost")
 	conf := &config.Config{Admin: config.Admin{TLS: config.AdminTLS{CertFile: pair.CertFile, KeyFile: pair.KeyFile}}}
-	server, err := (&Server{cfg: conf, certificates: s.certificates}).listenerTLS("admin.tls", "none", "1.2", nil, "h2", "http/1.1")
+	server, err := (&Server{cfg: conf, certificates: s.certificates}).listenerTLS("admin.tls", baseTLS(config.TLS{MinVersion: "1.2"}, "h2", "http/1.1"))
 	if err != nil {
 		t.Fatal(err)
 	}

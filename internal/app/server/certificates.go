@@ -3,7 +3,6 @@ package server
 import (
 	"bytes"
 	"crypto/tls"
-	"crypto/x509"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -14,10 +13,11 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/base/textfile"
+	"github.com/quorate/quorate/internal/app/tickets"
+	"github.com/quorate/quorate/internal/base/clientca"
 )
 
-// certificates manages the TLS material of all listeners: server certificates and client CAs. Each
+// certificates manages the TLS material of all listeners: certificates, client CAs and CRLs. Each
 // handshake fetches the listener's current configuration, so a reload involves no other component:
 //
 //	files ──reload──► key pairs, CAs ──rebuild──► listener ◄──GetConfigForClient── handshake
@@ -25,33 +25,32 @@ import (
 // If a file is invalid, its previous contents stay in use. Once the replica is running, only one
 // goroutine calls reload and setFiles.
 type certificates struct {
-	log       *slog.Logger
-	pairs     map[config.Certificate]*keyPair
-	caBundles map[string]*caBundle
-	listeners map[string]*listenerTLS // by configuration key
+	log          *slog.Logger
+	pairs        map[config.Certificate]*keyPair
+	clientTrusts map[clientca.Source]*clientTrust
+	listeners    map[string]*listenerTLS // by configuration key
+	tickets      *tickets.Keyring        // for traffic listeners
 
-	otherExpiry map[string]time.Time                 // expiry of non-listener certificates, by file
-	notAfter    atomic.Pointer[map[string]time.Time] // expiry of all certificates in use, by file
+	otherExpiry map[string]time.Time                     // expiry of non-listener certificates, by file
+	notAfter    atomic.Pointer[map[string]time.Time]     // expiry of all certificates in use, by file
+	crls        atomic.Pointer[map[string]*clientca.CRL] // see crlsByFile
 }
 
 // keyPair is a certificate chain and its private key.
 type keyPair struct {
 	watchedFiles
-	cert tls.Certificate
-}
-
-// caBundle is a file with the CAs that sign client certificates.
-type caBundle struct {
-	watchedFiles
-	pool *x509.CertPool
+	source config.Certificate
+	cert   tls.Certificate
 }
 
 // tlsFiles lists the files of one listener. The first pair is the default for clients that send no
 // server name or an unknown one.
 type tlsFiles struct {
-	pairs    []config.Certificate
-	clientCA string // optional
+	pairs   []config.Certificate
+	clients clientca.Source // has no files if the listener does not verify clients
 }
+
+func (f tlsFiles) verifiesClients() bool { return f.clients.CAFile != "" || f.clients.CADir != "" }
 
 // listenerTLS is the TLS configuration of one listener.
 type listenerTLS struct {
@@ -62,18 +61,18 @@ type listenerTLS struct {
 
 func newCertificates(log *slog.Logger) *certificates {
 	return &certificates{
-		log:         log,
-		pairs:       map[config.Certificate]*keyPair{},
-		caBundles:   map[string]*caBundle{},
-		listeners:   map[string]*listenerTLS{},
-		otherExpiry: map[string]time.Time{},
+		log:          log,
+		pairs:        map[config.Certificate]*keyPair{},
+		clientTrusts: map[clientca.Source]*clientTrust{},
+		tickets:      tickets.NewKeyring(),
+		listeners:    map[string]*listenerTLS{},
+		otherExpiry:  map[string]time.Time{},
 	}
 }
 
 // addListener returns the TLS configuration for a listener. The "key" argument is the configuration
-// key of its tls section, and "base" holds the settings that never change. The returned
-// configuration owns the session ticket keys, so sessions survive a reload. This is safe because
-// crypto/tls does not resume a session whose client certificate is no longer trusted.
+// key of its tls section, and "base" holds the settings that never change. Sessions survive a
+// reload, because their client certificates are checked again on resumption.
 func (c *certificates) addListener(key string, files tlsFiles, base *tls.Config) (*tls.Config, error) {
 	if err := c.loadNew(files); err != nil {
 		return nil, fmt.Errorf("%s: %w", key, err)
@@ -87,31 +86,13 @@ func (c *certificates) addListener(key string, files tlsFiles, base *tls.Config)
 }
 
 // listenerTLS returns the TLS configuration for the listener whose tls section has the given key.
-func (s *Server) listenerTLS(key, clientAuth, minVersion string, verify func(tls.ConnectionState) error, protocols ...string) (*tls.Config, error) {
-	if slices.Contains(protocols, "http/1.1") { // also offer HTTP/1.0, or crypto/tls rejects clients whose ALPN lists only that
-		protocols = append(slices.Clip(protocols), "http/1.0")
-	}
-	base := &tls.Config{MinVersion: tlsVersion(minVersion), NextProtos: protocols, VerifyConnection: verify}
-	switch clientAuth {
-	case "ask": // the proxy verifies the certificate when it is used; see clientCAs
-		base.ClientAuth = tls.RequestClientCert
-	case "request":
-		base.ClientAuth = tls.VerifyClientCertIfGiven
-	case "require":
-		base.ClientAuth = tls.RequireAndVerifyClientCert
-	}
+func (s *Server) listenerTLS(key string, base *tls.Config) (*tls.Config, error) {
 	return s.certificates.addListener(key, listenerFiles(s.cfg)[key], base)
-}
-
-// clientCAs returns a function that returns a listener's current client CAs.
-func (c *certificates) clientCAs(key string) func() *x509.CertPool {
-	l := c.listeners[key]
-	return func() *x509.CertPool { return l.current.Load().ClientCAs }
 }
 
 // trackExpiry records the expiry of a certificate that does not belong to a listener.
 func (c *certificates) trackExpiry(k config.Certificate) error {
-	cert, err := textfile.Pair(k.CertFile, k.KeyFile)
+	cert, err := k.Files().Load()
 	if err != nil {
 		return err
 	}
@@ -145,20 +126,20 @@ func (c *certificates) loadNew(files tlsFiles) error {
 		if c.pairs[k] != nil {
 			continue
 		}
-		p := &keyPair{watchedFiles: watchedFiles{files: []string{k.CertFile, k.KeyFile}}}
+		p := &keyPair{watchedFiles: watchedFiles{files: []string{k.CertFile, k.KeyFile, k.ChainFile, k.KeyPasswordFile}}, source: k}
 		p.hasChanged(false)
 		if _, err := p.load(); err != nil {
 			return err
 		}
 		c.pairs[k] = p
 	}
-	if file := files.clientCA; file != "" && c.caBundles[file] == nil {
-		a := &caBundle{watchedFiles: watchedFiles{files: []string{file}}}
+	if files.verifiesClients() && c.clientTrusts[files.clients] == nil {
+		a := &clientTrust{source: files.clients}
 		a.hasChanged(false)
 		if _, err := a.load(); err != nil {
 			return err
 		}
-		c.caBundles[file] = a
+		c.clientTrusts[files.clients] = a
 	}
 	return nil
 }
@@ -183,10 +164,10 @@ func (c *certificates) reload(settle bool) {
 			tell(p.files[0], news, err, "not_after", p.cert.Leaf.NotAfter.UTC())
 		}
 	}
-	for _, a := range c.caBundles {
+	for _, a := range c.clientTrusts {
 		if a.hasChanged(settle) {
 			news, err := a.load()
-			tell(a.files[0], news, err)
+			tell(a.files[0], news, err, "crls", len(a.CRLs))
 		}
 	}
 	if some {
@@ -197,7 +178,7 @@ func (c *certificates) reload(settle bool) {
 // rebuild regenerates the configuration of every listener from the loaded files, and drops the
 // files that are no longer used.
 func (c *certificates) rebuild() {
-	usedPairs, usedAuthorities := map[config.Certificate]bool{}, map[string]bool{}
+	usedPairs, usedAuthorities := map[config.Certificate]bool{}, map[clientca.Source]bool{}
 	for _, l := range c.listeners {
 		t, index := l.base.Clone(), certificateIndex{}
 		t.GetCertificate = index.get
@@ -205,14 +186,16 @@ func (c *certificates) rebuild() {
 			index.add(c.pairs[k].cert)
 			usedPairs[k] = true
 		}
-		if file := l.files.clientCA; file != "" {
-			t.ClientCAs = c.caBundles[file].pool
-			usedAuthorities[file] = true
+		if l.files.verifiesClients() {
+			c.clientTrusts[l.files.clients].applyTo(t)
+			usedAuthorities[l.files.clients] = true
 		}
 		l.current.Store(t)
 	}
 	maps.DeleteFunc(c.pairs, func(k config.Certificate, _ *keyPair) bool { return !usedPairs[k] })
-	maps.DeleteFunc(c.caBundles, func(file string, _ *caBundle) bool { return !usedAuthorities[file] })
+	maps.DeleteFunc(c.clientTrusts, func(s clientca.Source, _ *clientTrust) bool { return !usedAuthorities[s] })
+	crls := c.crlsByFile()
+	c.crls.Store(&crls)
 	notAfter := maps.Clone(c.otherExpiry)
 	for k, p := range c.pairs {
 		notAfter[k.CertFile] = p.cert.Leaf.NotAfter
@@ -222,22 +205,12 @@ func (c *certificates) rebuild() {
 
 // load reads the key pair and reports whether the certificate has changed.
 func (p *keyPair) load() (news bool, err error) {
-	cert, err := textfile.Pair(p.files[0], p.files[1])
+	cert, err := p.source.Files().Load()
 	if err != nil {
 		return false, err
 	}
 	news = !slices.EqualFunc(cert.Certificate, p.cert.Certificate, bytes.Equal)
 	p.cert = cert
-	return news, nil
-}
-
-func (a *caBundle) load() (news bool, err error) {
-	pool, err := textfile.Pool(a.files[0])
-	if err != nil {
-		return false, err
-	}
-	news = !pool.Equal(a.pool)
-	a.pool = pool
 	return news, nil
 }
 
@@ -296,10 +269,18 @@ func (c *certificates) expiryTimes() map[string]time.Time {
 
 var expiryDesc = prometheus.NewDesc("quorate_certificate_expiry_timestamp_seconds", "Expiry time of a certificate in use, as a Unix timestamp.", []string{"file"}, nil)
 
-func (*certificates) Describe(ch chan<- *prometheus.Desc) { ch <- expiryDesc }
+var crlExpiryDesc = prometheus.NewDesc("quorate_crl_expiry_timestamp_seconds", "Earliest expiry time of the certificate revocation lists in a file, as a Unix timestamp.", []string{"file"}, nil)
+
+func (*certificates) Describe(ch chan<- *prometheus.Desc) {
+	ch <- expiryDesc
+	ch <- crlExpiryDesc
+}
 
 // Collect implements prometheus.Collector. It is safe for concurrent use.
 func (c *certificates) Collect(ch chan<- prometheus.Metric) {
+	for file, l := range c.currentCRLs() {
+		ch <- prometheus.MustNewConstMetric(crlExpiryDesc, prometheus.GaugeValue, float64(l.NextUpdate.Unix()), file)
+	}
 	for file, end := range c.expiryTimes() {
 		ch <- prometheus.MustNewConstMetric(expiryDesc, prometheus.GaugeValue, float64(end.Unix()), file)
 	}

@@ -241,7 +241,7 @@ func TestClientCAsAreReloaded(t *testing.T) {
 		return &tls.Config{ServerName: "a.example", MaxVersion: version, Certificates: []tls.Certificate{cert}, ClientSessionCache: tls.NewLRUClientSessionCache(1)}
 	}
 	vouchFor(old)
-	address := s.serve(tlsFiles{pairs: []config.Certificate{k}, clientCA: ca}, &tls.Config{ClientAuth: tls.RequireAndVerifyClientCert, MinVersion: tls.VersionTLS12})
+	address := s.serve(tlsFiles{pairs: []config.Certificate{k}, clients: config.ClientVerification{}.Source(ca)}, &tls.Config{ClientAuth: tls.RequireAndVerifyClientCert, MinVersion: tls.VersionTLS12})
 	var olds, youngs []*tls.Config
 	for _, v := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
 		olds, youngs = append(olds, client(old, v)), append(youngs, client(young, v))

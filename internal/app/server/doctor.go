@@ -35,6 +35,7 @@ func (s *Server) runDoctor(ctx context.Context) []admin.Finding {
 		func(x *doctorReport) { x.checkOpenFiles(s.cfg.Traffic.Limits.Connections) },
 		func(x *doctorReport) { x.checkConfiguration(s.cfg) },
 		func(x *doctorReport) { x.checkExpiry(s.certificates.expiryTimes(), x.fail) },
+		func(x *doctorReport) { x.checkCRLs(s.certificates.currentCRLs()) },
 		func(x *doctorReport) { x.checkListeners(s.addresses.Traffic) },
 		func(x *doctorReport) { x.checkCluster(s.handleStatus()) },
 		func(x *doctorReport) { x.checkFloatingIPs(s.currentStatus()) },
@@ -104,7 +105,7 @@ func (x *doctorReport) checkCluster(status admin.Status) {
 		x.fail("cluster", "%s", strings.Join(append([]string{what}, statusline.WhyNotFormed(k.Forming)...), "; "))
 	}
 	for _, p := range status.Problems {
-		if p.Code == problem.ReplicaUnreachable || p.Code == problem.CertificateExpires && p.Replica == status.Replica.Name {
+		if p.Code == problem.ReplicaUnreachable || (p.Code == problem.CertificateExpires || p.Code == problem.CRLExpires) && p.Replica == status.Replica.Name {
 			continue
 		}
 		found = true

@@ -134,6 +134,7 @@ func (x *doctorReport) checkCertificateFiles(conf *config.Config) {
 		}
 	}
 	x.checkExpiry(ends, x.warn)
+	x.checkCRLs(c.crlsByFile())
 }
 
 // checkPorts checks that every configured listen address is free.

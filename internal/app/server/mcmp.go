@@ -54,7 +54,7 @@ func (s *Server) openMCMP() error {
 		key := listenerKey("mcmp", i)
 		ml := mcmp.Listener{Allowed: m.AllowedCIDRs.Or(nil)}
 		if l.TLS != nil {
-			if ml.TLS, err = s.listenerTLS(key+".tls", l.TLS.ClientAuth, l.TLS.MinVersion, nil); err != nil {
+			if ml.TLS, err = s.listenerTLS(key+".tls", baseTLS(*l.TLS)); err != nil {
 				return err
 			}
 			ml.ClientNames = l.TLS.ClientNames

@@ -50,7 +50,7 @@ func (s *Server) openTraffic() error {
 		return err
 	}
 	if u.TLS.CertFile != "" {
-		if err := s.certificates.trackExpiry(config.Certificate{CertFile: u.TLS.CertFile, KeyFile: u.TLS.KeyFile}); err != nil {
+		if err := s.certificates.trackExpiry(u.TLS.Pair()); err != nil {
 			return fmt.Errorf("upstream.tls: %w", err)
 		}
 	}
@@ -62,20 +62,9 @@ func (s *Server) openTraffic() error {
 		key := listenerKey("traffic", i)
 		pl := proxy.Listener{Protocols: l.ALPN(), ProxyProtocol: l.ProxyProtocol, RedirectToHTTPS: l.RedirectToHTTPS, RulesPort: l.RulesPort.Or(0)}
 		if l.TLS != nil {
-			var verify func(tls.ConnectionState) error
-			if names := l.TLS.ClientNames; len(names) > 0 {
-				verify = verifyClientNames(names)
-			}
-			auth := l.TLS.ClientAuth
-			if auth == "request" {
-				auth = "ask"
-			}
-			if pl.TLS, err = s.listenerTLS(key+".tls", auth, l.TLS.MinVersion, verify, l.ALPN()...); err != nil {
+			if err := s.setTrafficTLS(&pl, key+".tls", l); err != nil {
 				closeAll(pc.Listeners)
 				return err
-			}
-			if auth == "ask" {
-				pl.ClientCAs = s.certificates.clientCAs(key + ".tls")
 			}
 		}
 		if pl.Listener = sockets.Take(l.Address); pl.Listener != nil {
@@ -105,10 +94,11 @@ func (s *Server) openTraffic() error {
 // proxyTuning returns the proxy settings that a reload can change.
 func proxyTuning(t config.Traffic, log *slog.Logger) proxy.Tuning {
 	return proxy.Tuning{
-		TrustedProxies: t.TrustedProxies,
-		Timeouts:       proxy.Timeouts{Header: t.Timeouts.Header, Body: t.Timeouts.Body, Write: t.Timeouts.Write, Idle: t.Timeouts.Idle},
-		BodyMinRate:    int64(t.BodyMinRate),
-		MaxSlowUploads: t.MaxSlowUploads,
+		TrustedProxies:         t.TrustedProxies,
+		TrustClientCertHeaders: t.TrustClientCertHeaders,
+		Timeouts:               proxy.Timeouts{Header: t.Timeouts.Header, Body: t.Timeouts.Body, Write: t.Timeouts.Write, Idle: t.Timeouts.Idle},
+		BodyMinRate:            int64(t.BodyMinRate),
+		MaxSlowUploads:         t.MaxSlowUploads,
 		Limits: proxy.Limits{
 			Connections:           hostenv.Connections(t.Limits.Connections, log),
 			HeaderBytes:           int(t.Limits.HeaderBytes),

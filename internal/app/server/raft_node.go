@@ -58,9 +58,9 @@ func (s *Server) openReplica() error {
 		keys = gossipKeys(secrets)
 		if c.Cluster.TLS.CertFile == "" {
 			rc.Secrets = secrets
-		} else if rc.Credentials, err = raftnode.LoadCredentials(c.Cluster.TLS.CertFile, c.Cluster.TLS.KeyFile, c.Cluster.TLS.CAFile); err != nil {
+		} else if rc.Credentials, err = clusterCredentials(c.Cluster.TLS); err != nil {
 			return ConfigError{Err: fmt.Errorf("cluster.tls: %w", err)}
-		} else if err := s.certificates.trackExpiry(config.Certificate{CertFile: c.Cluster.TLS.CertFile, KeyFile: c.Cluster.TLS.KeyFile}); err != nil {
+		} else if err := s.certificates.trackExpiry(c.Cluster.TLS.Pair()); err != nil {
 			return ConfigError{Err: fmt.Errorf("cluster.tls: %w", err)}
 		}
 		if len(keys) == 0 {
@@ -102,6 +102,14 @@ func (s *Server) openReplica() error {
 		return hostenv.ExplainListen(err, "cluster.gossip_address", c.Cluster.GossipAddress)
 	}
 	return nil
+}
+
+func clusterCredentials(t config.ClusterTLS) (*raftnode.Credentials, error) {
+	leaf, err := t.Pair().Files().Load()
+	if err != nil {
+		return nil, fmt.Errorf("cluster certificate: %w", err)
+	}
+	return raftnode.CredentialsFor(leaf, t.CAFile)
 }
 
 func gossipKeys(secrets []raftnode.Secret) (keys [][]byte) {

@@ -68,6 +68,7 @@ func (r *reloader) Run(ctx context.Context) error {
 			r.reopenLogs()
 		case <-tick.C:
 			r.s.certificates.reload(true)
+			r.s.certificates.tickets.Rotate()
 		}
 	}
 }
@@ -165,7 +166,7 @@ func mergeReloadable(running, conf *config.Config) *config.Config {
 	next.Log.Level, next.Upstream = conf.Log.Level, conf.Upstream
 	t, u := &next.Traffic, conf.Traffic
 	t.TrustedProxies, t.Timeouts, t.BodyMinRate, t.Limits = u.TrustedProxies, u.Timeouts, u.BodyMinRate, u.Limits
-	t.MaxSlowUploads = u.MaxSlowUploads
+	t.MaxSlowUploads, t.TrustClientCertHeaders = u.MaxSlowUploads, u.TrustClientCertHeaders
 	replaceFileName(&next.Cluster.SecretFile, conf.Cluster.SecretFile)
 	if next.Cluster.TLS.CertFile != "" && conf.Cluster.TLS.CertFile != "" {
 		next.Cluster.TLS = conf.Cluster.TLS
@@ -176,9 +177,10 @@ func mergeReloadable(running, conf *config.Config) *config.Config {
 
 	a, b := &next.Admin.TLS, conf.Admin.TLS
 	if a.CertFile != "" && b.CertFile != "" {
-		a.CertFile, a.KeyFile = b.CertFile, b.KeyFile
+		a.CertFile, a.KeyFile, a.KeyPairOptions = b.CertFile, b.KeyFile, b.KeyPairOptions
 	}
 	replaceFileName(&a.ClientCAFile, b.ClientCAFile)
+	mergeClientVerification(&a.ClientVerification, b.ClientVerification)
 	t.Listeners = slices.Clone(t.Listeners)
 	for i := range t.Listeners {
 		a := &t.Listeners[i]
@@ -186,8 +188,8 @@ func mergeReloadable(running, conf *config.Config) *config.Config {
 			continue
 		}
 		files, from := *a.TLS, u.Listeners[i].TLS
-		files.CertFile, files.KeyFile, files.Certificates = from.CertFile, from.KeyFile, from.Certificates
-		replaceFileName(&files.ClientCAFile, from.ClientCAFile)
+		files.Certificates = from.Certificates
+		mergeTLSFiles(&files.TLS, from.TLS)
 		a.TLS = &files
 	}
 	m, n := &next.MCMP, conf.MCMP
@@ -198,11 +200,17 @@ func mergeReloadable(running, conf *config.Config) *config.Config {
 			continue
 		}
 		files, from := *a.TLS, n.Listeners[i].TLS
-		files.CertFile, files.KeyFile = from.CertFile, from.KeyFile
-		replaceFileName(&files.ClientCAFile, from.ClientCAFile)
+		mergeTLSFiles(&files, *from)
 		a.TLS = &files
 	}
 	return &next
+}
+
+// mergeTLSFiles takes the reloadable values of a listener's tls section from a new configuration.
+func mergeTLSFiles(running *config.TLS, conf config.TLS) {
+	running.CertFile, running.KeyFile, running.KeyPairOptions = conf.CertFile, conf.KeyFile, conf.KeyPairOptions
+	replaceFileName(&running.ClientCAFile, conf.ClientCAFile)
+	mergeClientVerification(&running.ClientVerification, conf.ClientVerification)
 }
 
 // replaceFileName replaces a configured file name with a new one. It does nothing if either name is

@@ -16,16 +16,16 @@ func listenerFiles(c *config.Config) map[string]tlsFiles {
 	files := map[string]tlsFiles{}
 	for i, l := range c.Traffic.Listeners {
 		if l.TLS != nil {
-			files[listenerKey("traffic", i)+".tls"] = tlsFiles{l.TLS.Pairs(), l.TLS.ClientCAFile}
+			files[listenerKey("traffic", i)+".tls"] = tlsFiles{l.TLS.Pairs(), l.TLS.Source(l.TLS.ClientCAFile)}
 		}
 	}
 	for i, l := range c.MCMP.Listeners {
 		if l.TLS != nil {
-			files[listenerKey("mcmp", i)+".tls"] = tlsFiles{[]config.Certificate{{CertFile: l.TLS.CertFile, KeyFile: l.TLS.KeyFile}}, l.TLS.ClientCAFile}
+			files[listenerKey("mcmp", i)+".tls"] = tlsFiles{[]config.Certificate{l.TLS.Pair()}, l.TLS.Source(l.TLS.ClientCAFile)}
 		}
 	}
 	if t := c.Admin.TLS; t.CertFile != "" {
-		files["admin.tls"] = tlsFiles{[]config.Certificate{{CertFile: t.CertFile, KeyFile: t.KeyFile}}, t.ClientCAFile}
+		files["admin.tls"] = tlsFiles{[]config.Certificate{t.Pair()}, t.Source(t.ClientCAFile)}
 	}
 	return files
 }
@@ -37,9 +37,9 @@ func listenerKey(section string, i int) string {
 // Keys of the files whose contents a reload compares. Listener certificates are handled by the
 // certificates type instead.
 var (
-	credentialKeys = []string{"cluster.secret_file", "cluster.tls.cert_file", "cluster.tls.key_file", "cluster.tls.ca_file",
+	credentialKeys = []string{"cluster.secret_file", "cluster.tls.cert_file", "cluster.tls.key_file", "cluster.tls.chain_file", "cluster.tls.ca_file",
 		"mcmp.tokens_file", "mcmp.advertise.security_key_file", "admin.tokens_file"}
-	upstreamFileKeys = []string{"upstream.ajp.secret_file", "upstream.tls.ca_file", "upstream.tls.cert_file", "upstream.tls.key_file"}
+	upstreamFileKeys = []string{"upstream.ajp.secret_file", "upstream.tls.ca_file", "upstream.tls.cert_file", "upstream.tls.key_file", "upstream.tls.chain_file"}
 )
 
 // fileDigests returns the SHA-256 digests of the files of credentialKeys and upstreamFileKeys, by key.
@@ -52,11 +52,13 @@ func fileDigests(c *config.Config) map[string]string {
 		"cluster.secret_file":              c.Cluster.SecretFile,
 		"cluster.tls.cert_file":            c.Cluster.TLS.CertFile,
 		"cluster.tls.key_file":             c.Cluster.TLS.KeyFile,
+		"cluster.tls.chain_file":           c.Cluster.TLS.ChainFile,
 		"cluster.tls.ca_file":              c.Cluster.TLS.CAFile,
 		"upstream.ajp.secret_file":         c.Upstream.AJP.SecretFile,
 		"upstream.tls.ca_file":             c.Upstream.TLS.CAFile,
 		"upstream.tls.cert_file":           c.Upstream.TLS.CertFile,
 		"upstream.tls.key_file":            c.Upstream.TLS.KeyFile,
+		"upstream.tls.chain_file":          c.Upstream.TLS.ChainFile,
 	} {
 		if file == "" {
 			continue
@@ -92,11 +94,11 @@ func readCredentials(next, conf *config.Config) (t credentials, err error) {
 		}
 	}
 	if c := conf.Cluster.TLS; c.CertFile != "" && c == next.Cluster.TLS {
-		for _, key := range []string{"cert_file", "key_file", "ca_file"} {
+		for _, key := range []string{"cert_file", "key_file", "chain_file", "ca_file"} {
 			t.taken["cluster.tls."+key] = true
 		}
-		t.pair = config.Certificate{CertFile: c.CertFile, KeyFile: c.KeyFile}
-		if t.cluster, err = raftnode.LoadCredentials(c.CertFile, c.KeyFile, c.CAFile); err != nil {
+		t.pair = c.Pair()
+		if t.cluster, err = clusterCredentials(c); err != nil {
 			return t, fmt.Errorf("cluster.tls: %w", err)
 		}
 	}

@@ -55,7 +55,7 @@ func upstreamTLS(c config.UpstreamTLS) (proxy.UpstreamTLS, error) {
 		}
 	}
 	if c.CertFile != "" {
-		cert, err := textfile.Pair(c.CertFile, c.KeyFile)
+		cert, err := c.Pair().Files().Load()
 		if err != nil {
 			return out, err
 		}

@@ -24,6 +24,7 @@ const (
 	ConfigDiffers      = "config_differs"
 	VersionsDiffer     = "versions_differ"
 	CertificateExpires = "certificate_expires"
+	CRLExpires         = "crl_expires"
 	ArchiveGap         = "archive_gap"
 	OverLimit          = "over_limit"
 	WorkerRefused      = "worker_refused"
@@ -126,6 +127,10 @@ var kinds = []Kind{
 	{CertificateExpires, Error, false,
 		"A certificate has expired or expires within two weeks.",
 		"Renew the certificate. The replica reloads the file within two seconds.", "", ""},
+	{CRLExpires, Error, false,
+		"A certificate revocation list (CRL) has expired or is about to. By default, all client certificates of its CA are rejected once it has expired.",
+		"Replace the file with the CA's current CRL. The replica reloads it within two seconds.",
+		"To keep using the expired list, set `client_crl_allow_expired: true` and reload.", "tls.md"},
 	{OverLimit, Error, false,
 		"A worker exceeds a limit on applications or aliases. The listed ones receive no requests.",
 		"If a setting is listed, raise it with `quorate config apply`. The worker registers the rest within two STATUS intervals.", "", ""},

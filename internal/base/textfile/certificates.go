@@ -2,13 +2,14 @@ package textfile
 
 import (
 	"bytes"
-	"crypto/tls"
 	"crypto/x509"
-	"encoding/asn1"
 	"encoding/pem"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // PEMError explains why the contents of a certificate file or a key file cannot be used.
@@ -25,26 +26,7 @@ func (e *PEMError) Error() string {
 	return e.File + ": " + e.Problem + "; " + e.Advice
 }
 
-// Pair reads a certificate chain and its private key. Unlike tls.LoadX509KeyPair it tolerates what
-// editors add to a file. An error is a *PEMError or an *fs.PathError, so it always names the file at
-// fault.
-func Pair(certFile, keyFile string) (tls.Certificate, error) {
-	cert, err := readPEM(certFile)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	key, err := readPEM(keyFile)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	pair, err := tls.X509KeyPair(cert.text, key.text)
-	if err != nil {
-		return tls.Certificate{}, diagnosePair(cert, key, err)
-	}
-	return pair, nil
-}
-
-// Pool reads a bundle of CA certificates. Its errors are like those of Pair.
+// Pool reads a bundle of CA certificates. An error is a *PEMError or an *fs.PathError.
 func Pool(file string) (*x509.CertPool, error) {
 	f, err := readPEM(file)
 	if err != nil {
@@ -54,10 +36,18 @@ func Pool(file string) (*x509.CertPool, error) {
 	if pool.AppendCertsFromPEM(f.text) {
 		return pool, nil
 	}
-	if _, err := f.certificateBlocks(); err != nil {
+	if _, err := f.certificates(); err != nil {
 		return nil, err
 	}
 	return nil, f.missingError(certificate)
+}
+
+// DecodePEM returns the PEM blocks in text, and reports whether all blocks could be decoded. Unlike
+// package pem, it tolerates what editors add to a file.
+func DecodePEM(text []byte) (blocks []*pem.Block, complete bool) {
+	f := newPEMFile("", text)
+	blocks = f.decodeBlocks()
+	return blocks, bytes.Count(f.text, []byte("-BEGIN ")) <= len(blocks)
 }
 
 // pemFile is a file that should be in PEM format.
@@ -74,7 +64,17 @@ func readPEM(name string) (*pemFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &pemFile{name: name, raw: raw, text: []byte(strings.Join(splitLines(raw), "\n"))}, nil
+	return newPEMFile(name, raw), nil
+}
+
+func newPEMFile(name string, raw []byte) *pemFile {
+	return &pemFile{name: name, raw: raw, text: []byte(strings.Join(splitLines(raw), "\n"))}
+}
+
+// command returns a shell command that consists of the given words, the file's name and further
+// arguments.
+func (f *pemFile) command(words string, more ...string) string {
+	return textfmt.Command(slices.Concat(strings.Fields(words), []string{f.name}, more)...).String()
 }
 
 // The expected contents of a file, as they appear in error messages.
@@ -95,76 +95,29 @@ func isPrivateKey(b *pem.Block) bool { return strings.HasSuffix(b.Type, "PRIVATE
 
 // checkDamage reports blocks that package pem skips because it cannot decode them.
 func (f *pemFile) checkDamage() error {
-	if bytes.Count(f.text, []byte("-BEGIN ")) > len(f.decodeBlocks()) {
+	if _, complete := DecodePEM(f.raw); !complete {
 		return &PEMError{f.name, "contains a damaged PEM block", "check that the file is complete, and that each BEGIN and END marker is on its own line"}
 	}
 	return nil
 }
 
-// certificateBlocks returns the certificate blocks of the file. The first one must be valid.
-func (f *pemFile) certificateBlocks() ([]*pem.Block, error) {
+// certificates returns the DER certificates of the file. The first one must be valid.
+func (f *pemFile) certificates() (certs [][]byte, err error) {
 	if err := f.checkDamage(); err != nil {
 		return nil, err
 	}
-	chain := slices.DeleteFunc(f.decodeBlocks(), func(b *pem.Block) bool { return b.Type != "CERTIFICATE" })
-	if len(chain) == 0 {
+	for _, b := range f.decodeBlocks() {
+		if b.Type == "CERTIFICATE" {
+			certs = append(certs, b.Bytes)
+		}
+	}
+	if len(certs) == 0 {
 		return nil, f.missingError(certificate)
 	}
-	if _, err := x509.ParseCertificate(chain[0].Bytes); err != nil {
+	if _, err := x509.ParseCertificate(certs[0]); err != nil {
 		return nil, &PEMError{f.name, "contains an invalid or unsupported certificate: " + err.Error(), ""}
 	}
-	return chain, nil
-}
-
-// checkKey returns an error if the file has no private key, or if the key's PEM block shows that it
-// is unusable.
-func (f *pemFile) checkKey() error {
-	blocks := f.decodeBlocks()
-	i := slices.IndexFunc(blocks, isPrivateKey)
-	switch {
-	case i < 0:
-		if err := f.checkDamage(); err != nil {
-			return err
-		}
-		return f.missingError(privateKey)
-	case blocks[i].Type == "ENCRYPTED PRIVATE KEY" || strings.Contains(blocks[i].Headers["Proc-Type"], "ENCRYPTED"):
-		return &PEMError{f.name, "contains an encrypted private key, and quorate cannot prompt for a passphrase",
-			"decrypt it: openssl pkey -in FILE -out key.pem"}
-	case blocks[i].Type == "OPENSSH PRIVATE KEY":
-		return &PEMError{f.name, "contains an OpenSSH key, not a TLS private key", "use the key with which the certificate was requested"}
-	}
-	if !isDERKey(blocks[i].Bytes) {
-		return &PEMError{f.name, "contains an invalid or unsupported private key", "supported types are RSA, ECDSA (P-256, P-384, P-521) and Ed25519"}
-	}
-	return nil
-}
-
-// diagnosePair explains why crypto/tls rejected a certificate and its key. The cause argument is
-// the error from crypto/tls.
-func diagnosePair(cert, key *pemFile, cause error) error {
-	chain, err := cert.certificateBlocks()
-	if err != nil {
-		keys := slices.ContainsFunc(cert.decodeBlocks(), isPrivateKey)
-		if _, other := key.certificateBlocks(); keys && other == nil && key.checkKey() != nil {
-			return &PEMError{cert.name, "contains the private key, and " + key.name + " contains the certificate", "the two files are swapped"}
-		}
-		return err
-	}
-	if err := key.checkKey(); err != nil {
-		return err
-	}
-	for i, block := range chain[1:] {
-		if _, err := tls.X509KeyPair(pem.EncodeToMemory(block), key.text); err == nil {
-			return &PEMError{cert.name, fmt.Sprintf("the chain is in the wrong order: the private key belongs to certificate %d of %d", i+2, len(chain)),
-				"put that certificate first, followed by its issuers"}
-		}
-	}
-	leaf, _ := x509.ParseCertificate(chain[0].Bytes) // certificateBlocks has already parsed it
-	switch leaf.PublicKeyAlgorithm {
-	case x509.RSA, x509.ECDSA, x509.Ed25519:
-		return &PEMError{cert.name, fmt.Sprintf("the %s certificate for %q does not match the private key in %s", leaf.PublicKeyAlgorithm, leaf.Subject, key.name), ""}
-	}
-	return &PEMError{cert.name, "contains a certificate with an unsupported key type: " + cause.Error(), ""}
+	return certs, nil
 }
 
 // missingError returns the error for a file that lacks the wanted certificate or private key. It
@@ -191,42 +144,38 @@ func (f *pemFile) identifyFormat(wanted string) (found, advice string) {
 		case strings.HasSuffix(b.Type, "PUBLIC KEY"):
 			return "a public key", ""
 		case b.Type == "PKCS7" && wanted == certificate:
-			return "a PKCS#7 bundle", "convert it: openssl pkcs7 -print_certs -in FILE -out cert.pem"
+			return "a PKCS#7 bundle", "convert it: " + f.command("openssl pkcs7 -print_certs -in", "-out", "cert.pem")
 		case b.Type == "TRUSTED CERTIFICATE" && wanted == certificate:
-			return "a certificate with OpenSSL trust settings", "convert it: openssl x509 -in FILE -out cert.pem"
+			return "a certificate with OpenSSL trust settings", "convert it: " + f.command("openssl x509 -in", "-out", "cert.pem")
 		default:
 			return fmt.Sprintf("a block of type %.40q", b.Type), ""
 		}
 	}
-	extract := "openssl pkcs12 -in FILE -clcerts -nokeys -out cert.pem (-cacerts for the CA certificates)"
-	if wanted == privateKey {
-		extract = "openssl pkcs12 -in FILE -nocerts -nodes -out key.pem"
-	}
 	if _, err := x509.ParseCertificate(f.raw); err == nil {
-		return "a DER certificate", "convert it: openssl x509 -inform der -in FILE -out cert.pem"
+		return "a DER certificate", "convert it: " + f.command("openssl x509 -inform der -in", "-out", "cert.pem")
 	}
 	first := firstASN1Element(f.raw)
 	switch {
-	case isDERKey(f.raw):
-		return "a DER private key", "convert it: openssl pkey -inform der -in FILE -out key.pem"
-	case bytes.HasPrefix(first, []byte{asn1.TagInteger, 1, 3}): // PKCS#12 starts with version number 3 (RFC 7292, section 4)
-		return "a PKCS#12 keystore", "extract the " + wanted + ": " + extract
+	case parseKey(f.raw) != nil:
+		return "a DER private key", "convert it: " + f.command("openssl pkey -inform der -in", "-out", "key.pem")
+	case f.isPKCS12():
+		return "a PKCS#12 keystore", "extract the certificates: " + f.command("openssl pkcs12 -legacy -nokeys -in", "-out", "ca.pem")
 	case bytes.HasPrefix(first, []byte("\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x07\x02")): // id-signedData, RFC 5652 section 5.1
-		return "a PKCS#7 bundle in DER", "convert it: openssl pkcs7 -inform der -print_certs -in FILE -out cert.pem"
-	case bytes.HasPrefix(f.raw, []byte("\xfe\xed\xfe\xed")), bytes.HasPrefix(f.raw, []byte("\xce\xce\xce\xce")): // magic numbers of the JKS and JCEKS formats
-		return "a Java keystore", "convert it to PKCS#12 with keytool -importkeystore, then extract the " + wanted + ": " + extract
+		return "a PKCS#7 bundle in DER", "convert it: " + f.command("openssl pkcs7 -inform der -print_certs -in", "-out", "cert.pem")
+	case f.isJavaKeystore():
+		format, converted := "JKS", strings.TrimSuffix(f.name, filepath.Ext(f.name))+".p12"
+		if bytes.HasPrefix(f.raw, []byte(magicJCEKS)) {
+			format = "JCEKS"
+		}
+		if converted == f.name {
+			converted += ".p12"
+		}
+		return "a Java keystore (" + format + ")", "convert it to PKCS#12: " +
+			f.command("keytool -importkeystore -srckeystore", "-srcstoretype", format, "-destkeystore", converted, "-deststoretype", "PKCS12")
 	case first != nil:
 		return "binary DER data", "convert it to PEM with openssl"
 	}
 	return "", ""
-}
-
-// isDERKey reports whether der is a private key in one of the encodings that crypto/tls accepts.
-func isDERKey(der []byte) bool {
-	_, pkcs1 := x509.ParsePKCS1PrivateKey(der)
-	_, pkcs8 := x509.ParsePKCS8PrivateKey(der)
-	_, sec1 := x509.ParseECPrivateKey(der)
-	return pkcs1 == nil || pkcs8 == nil || sec1 == nil
 }
 
 // firstASN1Element returns the data after the header of a long or indefinite-length SEQUENCE, or nil.

@@ -24,7 +24,7 @@ type Certificate struct {
 
 // New generates a self-signed certificate that can act as a CA. The arguments are host names and IP
 // addresses; the first is also the common name.
-func New(names ...string) Certificate { return create(nil, time.Now().Add(24*time.Hour), names) }
+func New(names ...string) Certificate { return create(nil, true, time.Now().Add(24*time.Hour), names) }
 
 // Issue generates a leaf certificate signed by ca.
 func (ca Certificate) Issue(names ...string) Certificate {
@@ -33,12 +33,17 @@ func (ca Certificate) Issue(names ...string) Certificate {
 
 // IssueUntil is like Issue, but the certificate expires at the given time.
 func (ca Certificate) IssueUntil(end time.Time, names ...string) Certificate {
-	return create(&ca, end, names)
+	return create(&ca, false, end, names)
+}
+
+// IssueCA generates an intermediate CA signed by ca.
+func (ca Certificate) IssueCA(name string) Certificate {
+	return create(&ca, true, time.Now().Add(24*time.Hour), []string{name})
 }
 
 // create generates a certificate signed by ca, or a self-signed one if ca is nil. It panics on
 // error, because only an invalid template can cause one.
-func create(ca *Certificate, end time.Time, names []string) Certificate {
+func create(ca *Certificate, isCA bool, end time.Time, names []string) Certificate {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		panic(err)
@@ -50,7 +55,7 @@ func create(ca *Certificate, end time.Time, names []string) Certificate {
 	template := &x509.Certificate{
 		SerialNumber: serial, Subject: pkix.Name{CommonName: names[0]},
 		NotBefore: time.Now().Add(-24 * time.Hour), NotAfter: end,
-		IsCA: ca == nil, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageDigitalSignature,
+		IsCA: isCA, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageDigitalSignature,
 	}
 	for _, name := range names {
 		if ip := net.ParseIP(name); ip != nil {
@@ -62,8 +67,9 @@ func create(ca *Certificate, end time.Time, names []string) Certificate {
 	parent, signer := template, any(key)
 	if ca != nil {
 		parent, signer = ca.TLS.Leaf, ca.TLS.PrivateKey
-	} else {
-		template.KeyUsage |= x509.KeyUsageCertSign
+	}
+	if isCA {
+		template.KeyUsage |= x509.KeyUsageCertSign | x509.KeyUsageCRLSign
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, parent, &key.PublicKey, signer)
 	if err != nil {

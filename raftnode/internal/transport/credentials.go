@@ -74,6 +74,11 @@ func LoadCredentials(certFile, keyFile, caFile string) (*Credentials, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cluster certificate: %w", err)
 	}
+	return CredentialsFor(leaf, caFile)
+}
+
+// CredentialsFor is like LoadCredentials, for a certificate that is already loaded.
+func CredentialsFor(leaf tls.Certificate, caFile string) (*Credentials, error) {
 	roots, err := textfile.Pool(caFile)
 	if err != nil {
 		return nil, fmt.Errorf("cluster CA: %w", err)
