@@ -39,6 +39,15 @@ func TestOutageOutlastsTheWorker(t *testing.T) {
 	awaitCLI(t, c, "status", 3, "no available worker for /shop (its last worker, w1, expired)")
 
 	c.StopReplica(0)
+	for command, want := range map[string]string{
+		"state":          "/shop on localhost has an outage: its last worker, w1, expired",
+		"diff 5 now":     "outage on localhost started",
+		"why /shop/cart": "its last worker, w1, expired",
+	} {
+		if out := e2ekit.Run(t, append([]string{"replay", "--dir", c.Replicas[0].Dir}, strings.Fields(command)...)...); !strings.Contains(out, want) {
+			t.Errorf("replay %s lacks %q:\n%s", command, want, out)
+		}
+	}
 	c.StartReplica(0)
 	awaitCLI(t, c, "contexts", 0, "/shop", "outage: its last worker, w1, expired")
 	checkResponseStatus(t, c, "/shop/", 503)
