@@ -52,4 +52,14 @@ func TestCheckConsoleShowsOutage(t *testing.T) {
 	for name, path := range map[string]string{"applications": "/applications", "workers": "/workers", "worker": "/workers/app-3"} {
 		b.openAndAudit("outage-"+name, admin, path)
 	}
+
+	b.open(admin, "/workers/app-1")
+	b.click("Set weight…")
+	b.fill("Weight in percent", "10")
+	b.waitText("quorate workers weight app-1 10%")
+	b.audit("weight")
+	b.click("Set weight")
+	b.waitText("The weight of app-1 was set to 10%")
+	b.open(admin, "/")
+	b.waitRow("/search", "app-1 is at 10% weight")
 }
