@@ -2,7 +2,6 @@ package console
 
 import (
 	"cmp"
-	"math"
 	"slices"
 
 	"github.com/quorate/quorate/admin"
@@ -81,6 +80,7 @@ func (c *Console) loadApplications(q *request) (any, error) {
 	all = slices.DeleteFunc(all, func(a *application) bool {
 		return p.Search.Text != "" && !p.Search.matchesApp(a.Context) && !p.Search.matchesHost(a.Context, nil)
 	})
+	slices.SortStableFunc(all, worstFirst)
 	p.Lines, p.Pager = paginate(q, all, maxApplicationRows)
 	p.Fleets = slices.DeleteFunc(fleets, func(f *fleet) bool {
 		return !slices.ContainsFunc(p.Lines, func(a *application) bool { return a.On(f) != nil })
@@ -102,11 +102,15 @@ func (c *Console) loadApplications(q *request) (any, error) {
 	return p, nil
 }
 
-// applicationsOn lists the applications of the fleets, worst first. Healthy applications with
-// traffic precede idle ones.
+// applicationsOn lists the applications of the fleets and those without workers, in no particular
+// order.
 func applicationsOn(fleets []*fleet, list *admin.Workers, recent admin.RecentTraffic) (all []*application) {
-	known := map[appKey]*application{}
-	hosts := map[string]int{} // number of virtual hosts per path
+	size := 0
+	for _, f := range fleets {
+		size += len(f.Workers[0].Contexts)
+	}
+	known := make(map[appKey]*application, size)
+	hosts := make(map[string]int, size) // number of virtual hosts per path
 	for _, f := range fleets {
 		for at, c := range workerApps(f.Workers[0]) {
 			a := known[at]
@@ -131,9 +135,16 @@ func applicationsOn(fleets []*fleet, list *admin.Workers, recent admin.RecentTra
 		}
 		a.assess(list, &recent)
 	}
-	slices.SortStableFunc(all, func(a, b *application) int {
-		return cmp.Or(cmp.Compare(a.State, b.State), cmp.Compare(min(math.Ceil(b.Recent.Requests), 1), min(math.Ceil(a.Recent.Requests), 1)),
-			textfmt.Natural(a.Path, b.Path), textfmt.Natural(a.Alias, b.Alias))
-	})
 	return all
+}
+
+// worstFirst orders applications by state. Within a state, those with traffic precede idle ones.
+func worstFirst(a, b *application) int {
+	if a.State != b.State {
+		return cmp.Compare(a.State, b.State)
+	}
+	if (a.Recent.Requests > 0) != (b.Recent.Requests > 0) {
+		return cmp.Compare(b.Recent.Requests, a.Recent.Requests)
+	}
+	return cmp.Or(textfmt.Natural(a.Path, b.Path), textfmt.Natural(a.Alias, b.Alias))
 }

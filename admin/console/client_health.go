@@ -1,6 +1,10 @@
 package console
 
-import "github.com/quorate/quorate/admin"
+import (
+	"slices"
+
+	"github.com/quorate/quorate/admin"
+)
 
 // maxGridTiles is the number of applications that the overview shows.
 const maxGridTiles = 8
@@ -13,14 +17,22 @@ type clientHealth struct {
 	Total, Healthy int            // numbers of applications
 }
 
-// newClientHealth summarizes the applications, which must be sorted worst first.
+// newClientHealth summarizes the applications. There can be tens of thousands, so it selects the worst
+// ones without sorting them all.
 func newClientHealth(apps []*application, recent admin.Rate) clientHealth {
-	h := clientHealth{Recent: recent, Total: len(apps), Grid: apps[:min(len(apps), maxGridTiles)]}
-	var names [appHealthy + 1][]string
+	h := clientHealth{Recent: recent, Total: len(apps)}
+	var names [appHealthy][]string
 	for _, a := range apps {
-		names[a.State] = append(names[a.State], a.Alias+a.Path)
+		if a.State == appHealthy {
+			h.Healthy++
+		} else {
+			names[a.State] = append(names[a.State], a.Alias+a.Path)
+		}
+		if len(h.Grid) < maxGridTiles || worstFirst(a, h.Grid[maxGridTiles-1]) < 0 {
+			i, _ := slices.BinarySearchFunc(h.Grid, a, worstFirst)
+			h.Grid = slices.Insert(h.Grid, i, a)[:min(len(h.Grid)+1, maxGridTiles)]
+		}
 	}
-	h.Healthy = len(names[appHealthy])
 	for state, text := range [...]string{appDown: "down", appFailing: "failing", appDegraded: "degraded", appClosed: "in maintenance mode"} {
 		switch n := len(names[state]); {
 		case n == 1:

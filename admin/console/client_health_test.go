@@ -1,6 +1,7 @@
 package console
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -64,4 +65,32 @@ func TestPagesShowApplicationStates(t *testing.T) {
 	assertPageContains(t, url+"/workers/w4", "weight <strong>10%</strong>", `data-act="weight"`)
 	assertPageContains(t, url+"/act?do=forget&context=/news", `data-send="POST /api/v1/contexts/forget"`, "quorate contexts forget /news<")
 	assertPageContains(t, url+"/act?do=forget&context=/shop", "has no outage to forget")
+}
+
+// manyWorkers returns 500 pairs of workers with 50 applications each. The last worker is unreachable.
+func manyWorkers() (list admin.Workers) {
+	for i := range 1000 {
+		w := admin.Worker{Route: fmt.Sprint("w", i), Status: "up", Usable: true}
+		for n := range 50 {
+			w.Contexts = append(w.Contexts, admin.Context{Path: fmt.Sprintf("/app%d-%d", i/2, n), Effective: enabled})
+		}
+		list.Workers = append(list.Workers, w)
+	}
+	list.Workers[999].Status, list.Workers[999].Usable = "unreachable", false
+	return list
+}
+
+func TestGridSelectsWorstOfManyApplications(t *testing.T) {
+	list := manyWorkers()
+	h := newClientHealth(applicationsOn(groupIntoFleets(list.Workers), &list, admin.RecentTraffic{}), admin.Rate{})
+	if len(h.Grid) != maxGridTiles || h.Grid[0].Path != "/app499-0" || h.Grid[7].Path != "/app499-7" || h.Healthy != 24950 {
+		t.Errorf("%d tiles from %s, %d healthy", len(h.Grid), h.Grid[0].Path, h.Healthy)
+	}
+}
+
+func BenchmarkClientHealth(b *testing.B) {
+	list := manyWorkers()
+	for b.Loop() {
+		newClientHealth(applicationsOn(groupIntoFleets(list.Workers), &list, admin.RecentTraffic{}), admin.Rate{})
+	}
 }

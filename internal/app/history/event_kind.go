@@ -8,7 +8,7 @@ func eventKind(e *admin.Event) string {
 		return ""
 	}
 	switch e.Op {
-	case "LOST", "EXPIRE", Gap, "MISSING", "FAILING", "OUTLIER", "EJECTED":
+	case "LOST", "EXPIRE", Gap, "MISSING", "OUTAGE", "FAILING", "OUTLIER", "EJECTED":
 		return admin.KindFailure
 	case "STOP", "DISABLE", "DRAIN", "HOLD", "REMOVE", "DROP", "EVICT", "BAR":
 		return admin.KindWithdrawal

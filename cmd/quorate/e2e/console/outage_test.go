@@ -62,4 +62,15 @@ func TestCheckConsoleShowsOutage(t *testing.T) {
 	b.waitText("The weight of app-1 was set to 10%")
 	b.open(admin, "/")
 	b.waitRow("/search", "app-1 is at 10% weight")
+
+	b.open(admin, "/act?do=remove&worker=app-4")
+	b.click("Remove")
+	b.waitText("app-4 was removed")
+	b.open(admin, "/")
+	b.waitRow("/news", "Down", "its last worker, app-4")
+	b.audit("outage-recorded")
+	b.click("Forget… /news")
+	b.click("Forget")
+	b.waitText("/news was forgotten")
+	b.waitTextGone("/news is down")
 }
