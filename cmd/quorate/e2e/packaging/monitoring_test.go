@@ -24,6 +24,9 @@ var monitoringDir = e2ekit.Root + "/deploy/monitoring/"
 // emptyWhenHealthy holds the dashboard panels that show no data while the cluster is healthy.
 var emptyWhenHealthy = map[string]bool{"Active problems": true}
 
+// optionalPanels holds the dashboard panels for features that the test's cluster does not use.
+var optionalPanels = map[string]bool{"Failing health checks and outliers": true, "Floating IP holders": true, "Certificate expiry": true}
+
 // failureAlerts are the alerts that become pending when a replica and the only worker of an
 // application are killed.
 var failureAlerts = []string{"QuorateReplicaDown", "QuorateNoReserve", "QuorateWorkerOut", "QuorateContextWithoutWorker"}
@@ -55,7 +58,7 @@ func TestCheckMonitoringWorksWithPrometheus(t *testing.T) {
 	e2ekit.WaitFor(t, e2ekit.Timeout, "Prometheus to try each alert", func() error { return p.checkAlerts("inactive", failureAlerts...) })
 	questions := p.dashboardQueries()
 	for title, query := range questions {
-		e2ekit.WaitFor(t, e2ekit.Timeout, title, func() error { return p.checkQuery(query, !emptyWhenHealthy[title]) })
+		e2ekit.WaitFor(t, e2ekit.Timeout, title, func() error { return p.checkQuery(query, !emptyWhenHealthy[title] && !optionalPanels[title]) })
 	}
 
 	w1.Kill()
