@@ -94,7 +94,11 @@ func (d *Decision) divertFromOutlier(e *selection, selected *candidate, tr *trac
 	}
 	// The selected worker uses up its turn either way, so that the next worker does not lose its own.
 	d.outlierTurn, e.cursorUpdate, e.skipOutliers = e.cursorUpdate, cursorUpdate{}, true
-	peer, _ := e.scanCandidates(min(e.passOf(selected)+1, passCount))
+	last := min(e.passOf(selected), passCount-1)
+	if last == passEnabled && h.State == HealthEjected {
+		last = passStandby // a slow or standby worker is better than one that fails
+	}
+	peer, _ := e.scanCandidates(last + 1)
 	if peer == nil {
 		e.cursorUpdate = cursorUpdate{}
 		return selected

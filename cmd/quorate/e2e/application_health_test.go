@@ -46,8 +46,6 @@ func TestUnhealthyApplicationIsReported(t *testing.T) {
 			}
 			if _, out, errs := c.RunCLI(replica, strings.Fields(command)...); !strings.Contains(strings.Join(strings.Fields(out), " "), text) {
 				return fmt.Errorf("%s%s", out, errs)
-			} else if testing.Verbose() {
-				t.Log(out)
 			}
 			return nil
 		})

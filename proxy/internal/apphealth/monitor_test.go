@@ -169,6 +169,10 @@ func TestEjectionLimits(t *testing.T) {
 	run(t, 2, fsm.Application{OutlierDetection: true}, func(r *rig) {
 		r.traffic(10, "/shop", "w1")
 		r.want("w1 /shop ejected")
+		r.Table().Node("w2").SetSlow(true)
+		if count := r.traffic(2, "/shop", "w1"); count["w1"] > 1 {
+			t.Errorf("the ejected worker is preferred to a slow one: %v", count)
+		}
 		r.Table().Node("w2").Doubt("", false)
 		if count := r.traffic(2, "/shop", "w1"); count["w2"] != 0 || len(r.ejected()) > 0 {
 			t.Errorf("the last available worker is avoided: %v", count)

@@ -35,6 +35,10 @@ func TestCheckTomcatOutlier(t *testing.T) {
 		t.Fatal(out, errs)
 	}
 
+	for i := range 900 { // warm up the JVMs
+		e2ekit.Get(traffic[i%3], "/shop/session", "")
+	}
+
 	var shop, api outcomes
 	var clients sync.WaitGroup
 	t.Cleanup(clients.Wait)
@@ -58,7 +62,7 @@ func TestCheckTomcatOutlier(t *testing.T) {
 			return nil
 		})
 	}
-	time.Sleep(5 * time.Second) // warm up the JVMs
+	time.Sleep(3 * time.Second)
 
 	faulty.Do("break /shop")
 	broken := time.Now()
@@ -93,12 +97,16 @@ func TestCheckTomcatOutlier(t *testing.T) {
 }
 
 // outcomes counts the responses for one application.
-type outcomes struct{ total, failed, fromW2 atomic.Int64 }
+type outcomes struct {
+	total, failed, fromW2 atomic.Int64
+	lastFailure           atomic.Value
+}
 
 func (o *outcomes) get(addr, path string) {
-	status, worker, _ := e2ekit.Get(addr, path, "")
+	status, worker, err := e2ekit.Get(addr, path, "")
 	if o.total.Add(1); status != http.StatusOK {
 		o.failed.Add(1)
+		o.lastFailure.Store(fmt.Sprintf("status %d, worker %q, error %v", status, worker, err))
 	}
 	if worker == "w2" {
 		o.fromW2.Add(1)
@@ -112,5 +120,5 @@ func (o *outcomes) reset() {
 }
 
 func (o *outcomes) String() string {
-	return fmt.Sprintf("%d of %d failed, %d went to w2", o.failed.Load(), o.total.Load(), o.fromW2.Load())
+	return fmt.Sprintf("%d of %d failed, %d went to w2 (last failure: %v)", o.failed.Load(), o.total.Load(), o.fromW2.Load(), o.lastFailure.Load())
 }
