@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,14 +64,13 @@ type Drain struct {
 	// Unserved is set in a dry run. It lists the applications that the change would leave without a
 	// worker for new sessions.
 	Unserved []string `json:"unserved,omitempty"`
+	// Sessions is nil if none of the applications has a session_timeout.
+	Sessions *DrainSessions `json:"sessions,omitempty"`
 }
 
 // commandTimeout limits the time for an operator command, including reading the state. It equals
 // the timeout for MCMP messages.
 const commandTimeout = 5 * time.Second
-
-// defaultDrainIdle is the default for changeRequest.Idle.
-const defaultDrainIdle = 60 * time.Second
 
 // intents maps the actions in the URL to their operations.
 var intents = map[string]fsm.Op{"drain": fsm.OpDrain, "hold": fsm.OpHold, "release": fsm.OpRelease}
@@ -82,7 +82,7 @@ type changeRequest struct {
 	Reason  string  `json:"reason"`
 	Page    string  `json:"page"`    // maintenance page; valid only when changing an application on all workers
 	Timeout float64 `json:"timeout"` // drain only: how long to wait for the drain to finish
-	Idle    float64 `json:"idle"`    // drain only: required time without requests; default 60
+	Idle    float64 `json:"idle"`    // drain only: required time without requests; default Drain.DefaultIdle
 }
 
 // maxWait is the longest timeout or idle time of a drain, in seconds. It is far from overflowing a time.Duration.
@@ -167,13 +167,13 @@ func (s *Server) handleIntent(w http.ResponseWriter, r *http.Request) {
 func (s *Server) awaitDrained(ctx context.Context, r fsm.JVMRoute, q *changeRequest) {
 	ctx, cancel := context.WithTimeout(ctx, secondsToDuration(q.Timeout))
 	defer cancel()
-	idle := defaultDrainIdle
-	if q.Idle > 0 {
-		idle = secondsToDuration(q.Idle)
-	}
 	look := time.NewTicker(time.Second)
 	defer look.Stop()
-	for !s.cfg.Operate.Drained(ctx, r, fsm.Path(q.Context)).Over(idle) {
+	for {
+		now := s.cfg.Operate.Drained(ctx, r, fsm.Path(q.Context))
+		if now.Over(cmp.Or(secondsToDuration(q.Idle), now.DefaultIdle())) {
+			return
+		}
 		select {
 		case <-look.C:
 		case <-ctx.Done():
@@ -183,7 +183,7 @@ func (s *Server) awaitDrained(ctx context.Context, r fsm.JVMRoute, q *changeRequ
 }
 
 // DrainedAfter is the default time without requests after which a draining worker is considered
-// drained.
+// drained, for applications without a session_timeout.
 const DrainedAfter = time.Minute
 
 // Over reports whether the drain is complete: no request is in flight, and none has been for at

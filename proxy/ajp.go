@@ -95,6 +95,7 @@ func (p *Proxy) sendAJP(x *exchange, d *route.Decision, t *target, u *upstream, 
 	t.health.Answered()
 	d.Record(x.resp.Status >= 500)
 	t.hour.Answered(statusClass(x.resp.Status), d.Session)
+	x.recordSession(d)
 	x.failedOver = x.failedOver || d.Changed
 	reusable := p.relayResponse(x, &k.roundTrip, k)
 	t.responses.Add(1)

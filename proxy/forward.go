@@ -216,6 +216,7 @@ func (p *Proxy) sendOnConn(x *exchange, d *route.Decision, t *target, u *upstrea
 	t.health.Answered()
 	d.Record(x.resp.Status >= 500)
 	t.hour.Answered(statusClass(x.resp.Status), d.Session)
+	x.recordSession(d)
 	x.failedOver = x.failedOver || d.Changed
 	if x.resp.Status == 101 {
 		p.runTunnel(x, &w)

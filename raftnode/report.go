@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/sessioncount"
 )
 
 // A Report is the status that a replica sends to its peers every second. Config.Report supplies the
@@ -83,10 +84,17 @@ type InFlight struct {
 // or held. If a report has no entry for a drained worker, that replica has not applied the drain
 // yet.
 type Draining struct {
-	Route    fsm.JVMRoute `json:"route"`
-	Context  fsm.Path     `json:"context"` // empty for the whole worker
-	Requests int          `json:"requests"`
-	Idle     int64        `json:"idle_ms"` // time since the last request completed
+	Route    fsm.JVMRoute  `json:"route"`
+	Context  fsm.Path      `json:"context"` // empty for the whole worker
+	Requests int           `json:"requests"`
+	Idle     int64         `json:"idle_ms"`            // time since the last request completed
+	Sessions *SeenSessions `json:"sessions,omitempty"` // nil in the reports of older versions
+}
+
+// SeenSessions holds the sessions that one replica has seen within their session timeout.
+type SeenSessions struct {
+	sessioncount.Sample
+	Complete bool `json:"complete"` // the replica has observed the whole timeout
 }
 
 // Refused describes a worker that may be out of service because a replica rejected one of its MCMP

@@ -155,7 +155,18 @@ func (a *actionDialog) Quiet() time.Duration {
 	if d, err := time.ParseDuration(a.Fields.Get("idle")); err == nil && d > 0 {
 		return d
 	}
-	return admin.DrainedAfter
+	return a.Now.DefaultIdle()
+}
+
+// SessionWarning explains why sessions can outlast the drain, or returns "" if none can.
+func (a *actionDialog) SessionWarning() string { return a.Now.SessionWarning(a.Quiet()) }
+
+// DefaultIdle returns the label of the default idle time.
+func (a *actionDialog) DefaultIdle() string {
+	if a.Now.Sessions == nil {
+		return "1 minute"
+	}
+	return textfmt.Duration(a.Now.DefaultIdle()) + " (from session_timeout)"
 }
 
 // drainProgress is the progress of a drain, formatted for display.

@@ -11,6 +11,9 @@ func (c *Context) Application() *fsm.Application { return c.application.Load() }
 // balancer.
 func (b *builder) resolveApplication(in *Balancer, x *entry) {
 	x.context.application.Store(b.state.Application(x.id.path, x.aliases.raw, in.Name))
+	if !x.context.TracksSessions() {
+		x.context.sessions.Store(nil)
+	}
 }
 
 // resolveAllApplications updates the application settings of every context in the table.

@@ -160,6 +160,7 @@ type Context struct {
 	ended    atomic.Int64 // time at which the last request ended; see Ended
 
 	application atomic.Pointer[fsm.Application] // see Application
+	sessions    atomic.Pointer[sessionTracker]  // nil until the first response with a session_timeout
 	ramp        atomic.Pointer[fsm.Ramp]        // the replicated slow start, or nil
 	recovery    atomic.Pointer[fsm.Ramp]        // the local slow start, or nil; see Node.StartRamp
 	contextHealth

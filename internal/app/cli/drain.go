@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"net/url"
 	"slices"
@@ -19,6 +21,7 @@ import (
 type drainer struct {
 	holdTarget
 	idle, timeout time.Duration
+	idleGiven     bool // --idle was specified, which can be 0
 	then          string
 	noWait        bool
 	g             *globals
@@ -36,9 +39,12 @@ flight and no replica has sent it one for --idle. After --timeout the command
 exits with 1. The drain stays in effect until "quorate release", even if the
 worker restarts.
 
+With session_timeout in shared.applications, the command reports how many
+sessions were seen within that timeout, and waits for the timeout by default.
+
 Warning: sessions that pause for longer than --idle are lost when you stop the
 worker, unless the application replicates them. To keep every session, set
---idle to the session timeout (30m by default in Tomcat) and raise --timeout.`,
+session_timeout or --idle to the session timeout (30m by default in Tomcat).`,
 		Example: `  quorate drain app-3 --reason "kernel update"
   quorate drain app-3 --idle 30m --timeout 8h --then hold
   quorate drain app-3 --context /shop --no-wait
@@ -52,7 +58,8 @@ worker, unless the application replicates them. To keep every session, set
 			if d.then != "" && d.noWait {
 				return usageError{errors.New("--then cannot be used with --no-wait; use `quorate hold` instead")}
 			}
-			if d.idle < 0 || d.timeout <= 0 {
+			d.idleGiven = cmd.Flags().Changed("idle")
+			if d.idle < 0 || d.timeout <= 0 && cmd.Flags().Changed("timeout") {
 				return usageError{errors.New("--idle must not be negative, and --timeout must be positive")}
 			}
 			if d.client, err = g.newClient(); err != nil {
@@ -64,12 +71,29 @@ worker, unless the application replicates them. To keep every session, set
 	}
 	d.addFlags(g, c)
 	d.addPageFlags(c)
-	c.Flags().DurationVar(&d.idle, "idle", admin.DrainedAfter, "time without requests after which the worker is considered drained")
-	c.Flags().DurationVar(&d.timeout, "timeout", 30*time.Minute, "maximum time to wait")
+	c.Flags().DurationVar(&d.idle, "idle", 0, "time without requests after which the worker is considered drained (default: session_timeout, or else 1m)")
+	c.Flags().DurationVar(&d.timeout, "timeout", 0, "maximum time to wait (default: 4 times --idle, and at least 30m)")
 	c.Flags().StringVar(&d.then, "then", "", "once drained, `hold` the worker or application")
 	c.Flags().BoolVar(&d.noWait, "no-wait", false, "start the drain and return immediately")
 	c.RegisterFlagCompletionFunc("then", cobra.FixedCompletions([]string{"hold"}, cobra.ShellCompDirectiveNoFileComp))
 	return c
+}
+
+// limits returns the required idle time and the maximum time to wait. The defaults follow the
+// session timeout, which can change during the drain.
+func (d *drainer) limits(now admin.Drain) (idle, timeout time.Duration) {
+	if idle = d.idle; !d.idleGiven {
+		idle = now.DefaultIdle()
+	}
+	return idle, cmp.Or(d.timeout, max(30*time.Minute, 4*min(idle, math.MaxInt64/4)))
+}
+
+// sessionSuffix returns the session count as the continuation of a sentence, or "" if there is none.
+func sessionSuffix(now admin.Drain) string {
+	if now.Sessions == nil {
+		return ""
+	}
+	return "; " + now.Sessions.String()
 }
 
 func (d *drainer) run(ctx context.Context) error {
@@ -78,11 +102,15 @@ func (d *drainer) run(ctx context.Context) error {
 		return err
 	}
 	d.warnIfLastWorker(ctx, d.g, "")
+	idle, _ := d.limits(now)
+	if warning := now.SessionWarning(idle); warning != "" {
+		fmt.Fprintf(d.g.stderr, "Note: %s.\n", textfmt.Plain(warning))
+	}
 	if d.noWait {
-		return d.printResult(raw, "%s is draining%s, %s in flight.", d, ifConfirmed(now, ": no new sessions"), textfmt.Plural(now.InFlight, "request", "requests"))
+		return d.printResult(raw, "%s is draining%s, %s in flight%s.", d, ifConfirmed(now, ": no new sessions"), textfmt.Plural(now.InFlight, "request", "requests"), sessionSuffix(now))
 	}
 	began := time.Now()
-	if raw, err = d.waitUntilDrained(ctx, raw, now); err != nil {
+	if raw, err = d.waitUntilDrained(ctx, raw, &now); err != nil {
 		return err
 	}
 	took := textfmt.Duration(time.Since(began))
@@ -93,9 +121,10 @@ func (d *drainer) run(ctx context.Context) error {
 		if raw, _, err = d.send(ctx, d.g, d.client, "hold"); err != nil {
 			return err
 		}
-		return d.printResult(raw, "%s drained after %s and is now held.", d, took)
+		return d.printResult(raw, "%s drained after %s and is now held%s.", d, took, sessionSuffix(now))
 	}
-	return d.printResult(raw, "%s drained after %s: idle for %s, no requests in flight.", d, took, textfmt.Duration(d.idle))
+	idle, _ = d.limits(now)
+	return d.printResult(raw, "%s drained after %s: idle for %s, no requests in flight%s.", d, took, textfmt.Duration(idle), sessionSuffix(now))
 }
 
 // printResult prints the raw API response with -o json, and the formatted message otherwise. The
@@ -113,25 +142,26 @@ func (d *drainer) printResult(raw []byte, format string, args ...any) error {
 	return err
 }
 
-// waitUntilDrained polls every second until the worker is drained, and returns the last response.
-// It keeps polling after an error, because the drain continues regardless. It returns nil, nil if
-// the worker has unregistered.
-func (d *drainer) waitUntilDrained(ctx context.Context, raw []byte, now admin.Drain) ([]byte, error) {
+// waitUntilDrained polls every second until the worker is drained, and returns the last response,
+// which it also decodes into now. It keeps polling after an error, because the drain continues
+// regardless. It returns nil, nil if the worker has unregistered.
+func (d *drainer) waitUntilDrained(ctx context.Context, raw []byte, now *admin.Drain) ([]byte, error) {
 	p := textfmt.NewProgress(d.g.stderr)
 	defer p.End()
-	end := time.Now().Add(d.timeout)
+	began := time.Now()
 	path := d.apiPath("drain", url.Values{"context": {d.Path}})
 	missing := now.Unconfirmed
 	var err error
 	printed := false
 	for {
+		idle, timeout := d.limits(*now)
 		var apiErr *apiError
 		switch {
 		case errors.As(err, &apiErr) && apiErr.code == http.StatusNotFound:
 			return nil, nil
 		case err == nil && now.Hold == nil:
 			return nil, fmt.Errorf("drain %s: released before the drain completed", d)
-		case err == nil && now.Over(d.idle):
+		case err == nil && now.Over(idle):
 			return raw, nil
 		}
 		if err == nil && !slices.Equal(now.Unconfirmed, missing) {
@@ -139,9 +169,9 @@ func (d *drainer) waitUntilDrained(ctx context.Context, raw []byte, now admin.Dr
 			p.End()
 			d.warnUnconfirmed(d.g, missing)
 		}
-		left := time.Until(end)
+		left := timeout - time.Since(began)
 		if left <= 0 {
-			return nil, textfmt.WithHint(fmt.Errorf("drain %s: not drained after %s: %s", d, textfmt.Duration(d.timeout), d.describeProgress(now, err)),
+			return nil, textfmt.WithHint(fmt.Errorf("drain %s: not drained after %s: %s", d, textfmt.Duration(timeout), d.describeProgress(*now, err)),
 				fmt.Sprintf("The drain continues. Repeat the command to keep waiting, or cancel the drain with `%s`", d.releaseCommandLine()))
 		}
 		// Print this hint on its own line, because the progress line is redrawn and must fit the
@@ -150,14 +180,16 @@ func (d *drainer) waitUntilDrained(ctx context.Context, raw []byte, now admin.Dr
 			fmt.Fprintf(d.g.stderr, "Ctrl-C only stops waiting: %s keeps draining until you run `%s`.\n", d, d.releaseCommandLine())
 			printed = true
 		}
-		p.Say("waiting for %s: %s, %s left", d, d.describeProgress(now, err), textfmt.Duration(left))
+		p.Say("waiting for %s: %s, %s left", d, d.describeProgress(*now, err), textfmt.Duration(left))
 		select {
 		case <-ctx.Done():
 			return nil, textfmt.WithHint(fmt.Errorf("drain %s: %w", d, ctx.Err()), fmt.Sprintf("The drain continues until you run `%s`", d.releaseCommandLine()))
 		case <-time.After(min(time.Second, left)):
 		}
-		now = admin.Drain{}
-		raw, err = d.client.getJSON(ctx, path, &now)
+		var next admin.Drain
+		if raw, err = d.client.getJSON(ctx, path, &next); err == nil {
+			*now = next
+		}
 	}
 }
 
@@ -166,9 +198,10 @@ func (d *drainer) describeProgress(now admin.Drain, err error) string {
 	case err != nil:
 		return err.Error()
 	case now.InFlight > 0:
-		return textfmt.Plural(now.InFlight, "request", "requests") + " in flight"
+		return textfmt.Plural(now.InFlight, "request", "requests") + " in flight" + sessionSuffix(now)
 	}
-	return fmt.Sprintf("idle for %s of %s", textfmt.Duration(time.Duration(now.Idle*float64(time.Second))), textfmt.Duration(d.idle))
+	idle, _ := d.limits(now)
+	return fmt.Sprintf("idle for %s of %s%s", textfmt.Duration(time.Duration(now.Idle*float64(time.Second))), textfmt.Duration(idle), sessionSuffix(now))
 }
 
 // workerStopAdvice returns a sentence on whether a draining or held worker can be stopped now.
@@ -181,8 +214,8 @@ func workerStopAdvice(now admin.Drain) string {
 		return "Do not stop the worker yet: " + textfmt.Plural(now.InFlight, "request", "requests") + " in flight."
 	case now.Hold.Mode == "hold":
 		return "No requests are in flight: the worker can be stopped now."
-	case now.Over(admin.DrainedAfter):
+	case now.Over(now.DefaultIdle()):
 		return "Drained: the worker can be stopped now. Idle for " + textfmt.Duration(idle) + "."
 	}
-	return fmt.Sprintf("Idle for %s. After %s the worker is considered drained and can be stopped.", textfmt.Duration(idle), textfmt.Duration(admin.DrainedAfter))
+	return fmt.Sprintf("Idle for %s. After %s the worker is considered drained and can be stopped.", textfmt.Duration(idle), textfmt.Duration(now.DefaultIdle()))
 }

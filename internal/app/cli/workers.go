@@ -75,6 +75,9 @@ func workersCommand(g *globals) *cobra.Command {
 					var now admin.Drain
 					if _, err := client.getJSON(cmd.Context(), admin.URLFor(workerPattern+"/drain", args[0], nil), &now); err == nil && now.Hold != nil {
 						fmt.Fprintln(g.stdout, workerStopAdvice(now))
+						if warning := now.SessionWarning(now.DefaultIdle()); warning != "" && now.Hold.Mode == "drain" {
+							fmt.Fprintf(g.stdout, "Note: %s.\n", textfmt.Plain(warning))
+						}
 					}
 				}
 				printRefused(g.stdout, list.Refused)

@@ -182,6 +182,7 @@ func (o operator) drainStatus(ctx context.Context, r fsm.JVMRoute, p fsm.Path) (
 	o.pollPeers(ctx, func(members []raftnode.Member) bool {
 		d = admin.Drain{Route: string(r), Context: string(p), Hold: hold, Silent: []string{}, Unconfirmed: []string{}}
 		addDraining(&d, members, now.Index, time.Since(o.started))
+		d.Sessions = drainSessions(o.proxy.Table(), r, p, members)
 		return len(d.Unconfirmed) == len(d.Silent)
 	})
 	return d

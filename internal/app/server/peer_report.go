@@ -40,9 +40,7 @@ func (s *Server) peerReport() raftnode.Report {
 	for _, f := range s.proxy.InFlightAll() {
 		r.InFlight = append(r.InFlight, raftnode.InFlight{Route: f.Route, Context: f.Path, Requests: f.Requests})
 	}
-	for _, d := range s.proxy.Draining() {
-		r.Draining = append(r.Draining, raftnode.Draining{Route: d.Route, Context: d.Path, Requests: d.Requests, Idle: d.Idle.Milliseconds()})
-	}
+	r.Draining = s.drainingReport()
 	return r
 }
 

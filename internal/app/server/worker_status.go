@@ -238,7 +238,7 @@ func (w workerView) mergeStatus(n *fsm.Node, members []raftnode.Member, reachabl
 		}
 	}
 	if n.Hold.Mode != fsm.HoldNone && (status == route.StatusDraining || status == route.StatusHeld) { // the hold applies to the entire worker, not to one context
-		why += "; " + describeDrain(n, members)
+		why += "; " + describeDrain(n, members, drainSessions(w.proxy.Table(), n.Route, "", members))
 	}
 	switch {
 	case len(no) == 0 || status == "new" || status == "down":
@@ -270,15 +270,17 @@ func (w workerView) mergeStatus(n *fsm.Node, members []raftnode.Member, reachabl
 }
 
 // describeDrain describes the remaining traffic from all replicas to a drained or held worker.
-func describeDrain(n *fsm.Node, members []raftnode.Member) string {
-	d := admin.Drain{Route: string(n.Route)}
+func describeDrain(n *fsm.Node, members []raftnode.Member, sessions *admin.DrainSessions) string {
+	d := admin.Drain{Route: string(n.Route), Sessions: sessions}
 	addDraining(&d, members, 0, 0)
 	quiet := "no requests for " + textfmt.Duration(time.Duration(d.Idle)*time.Second)
 	switch {
 	case d.InFlight > 0 || n.Hold.Mode == fsm.HoldAll:
 		return textfmt.Plural(d.InFlight, "request", "requests") + " in flight"
-	case len(d.Unconfirmed) == 0 && d.Over(admin.DrainedAfter):
+	case len(d.Unconfirmed) == 0 && d.Over(d.DefaultIdle()):
 		return "empty, " + quiet
+	case sessions != nil:
+		return quiet + ", " + sessions.String()
 	}
 	return quiet
 }

@@ -1,0 +1,18 @@
+package console
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/admin"
+)
+
+func TestDrainDialogWaitsForSessionTimeout(t *testing.T) {
+	a := &actionDialog{Now: admin.Drain{Idle: 120, Sessions: &admin.DrainSessions{Count: 3, Timeout: 1800}}}
+	if p := a.Progress(); a.Empty() || p.Quiet != "30m" || a.SessionWarning() != "" {
+		t.Errorf("drained: %t, progress %+v, warning %q", a.Empty(), p, a.SessionWarning())
+	}
+	a.Fields = map[string][]string{"idle": {"1m"}}
+	if !a.Empty() || a.SessionWarning() == "" {
+		t.Errorf("with a shorter idle time: drained: %t, warning %q", a.Empty(), a.SessionWarning())
+	}
+}

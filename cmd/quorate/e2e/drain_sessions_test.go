@@ -1,0 +1,79 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testenv"
+)
+
+// drain counts each session once across the replicas, and waits for session_timeout.
+func TestDrainCountsSessions(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	var created atomic.Int64
+	worker := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/shop/login" {
+			w.Header().Set("Set-Cookie", fmt.Sprintf("JSESSIONID=S%d.w1; Path=/shop", created.Add(1)))
+		}
+	}))
+	defer worker.Close()
+	c := e2ekit.StartCluster(t)
+	run := func(args ...string) string {
+		t.Helper()
+		code, stdout, stderr := c.RunCLI(0, args...)
+		if code != 0 {
+			t.Fatalf("%q: exit code %d: %s", args, code, stderr)
+		}
+		return stdout + stderr
+	}
+	setTimeout := func(timeout string) {
+		file := filepath.Join(c.Dir, "shared.yaml")
+		c.WriteFile(file, "shared: {applications: [{context: /shop, session_timeout: "+timeout+"}]}\n")
+		run("config", "apply", file)
+	}
+	get := func(replica int, path, session string) {
+		t.Helper()
+		if status, _, err := e2ekit.Get(c.Replicas[replica%3].Traffic, path, session); status != http.StatusOK {
+			t.Fatalf("%s: status %d, %v", path, status, err)
+		}
+	}
+	run("workers", "add", "w1", "--url", worker.URL, "--context", "/shop")
+	if got := run("drain", "w1", "--no-wait"); !strings.Contains(got, "idle sessions may still exist") {
+		t.Errorf("without session_timeout: %s", got)
+	}
+	run("release", "w1")
+
+	setTimeout("1h")
+	for i := range 20 {
+		get(i, "/shop/login", "")
+		if i%2 == 0 { // the other sessions appear only in Set-Cookie
+			get(i+1, "/shop/", fmt.Sprintf("S%d.w1", i+1))
+		}
+	}
+	var d admin.Drain
+	c.Must(json.NewDecoder(strings.NewReader(run("drain", "w1", "--no-wait", "-o", "json"))).Decode(&d))
+	if s := d.Sessions; s == nil || s.Count != 20 || s.Estimated || !s.Partial || s.Timeout != 3600 {
+		t.Errorf("got %+v, want exactly 20 sessions, partial because the replicas have just started", s)
+	}
+	if got := run("drain", "w1", "--idle", "1ms"); !strings.Contains(got, "20 sessions seen") || !strings.Contains(got, "shorter than session_timeout") {
+		t.Errorf("with --idle: %s", got)
+	}
+
+	setTimeout("2s")
+	last := time.Now()
+	get(2, "/shop/", "S1.w1")
+	got := run("drain", "w1")
+	if !strings.Contains(got, "idle for 2s, no requests in flight; 0 sessions seen within the session timeout (2s).") || time.Since(last) < 2*time.Second {
+		t.Errorf("after %s: %s", time.Since(last), got)
+	}
+}

@@ -1,0 +1,106 @@
+package route
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/sessioncount"
+)
+
+// sessionTracker records the sessions of a context that has a session_timeout.
+type sessionTracker struct {
+	sessioncount.Tracker
+	untracked time.Duration // when the last request before the start of tracking ended
+}
+
+// TracksSessions reports whether the application has a session_timeout. If it has, pass each
+// response to Decision.RecordSession.
+func (c *Context) TracksSessions() bool { return c.Application().SessionTimeout > 0 }
+
+// SessionSetBy returns the session ID, without its route, that a Set-Cookie value sets. It returns
+// "" for other cookies.
+func (p *Policy) SessionSetBy(setCookie string) string {
+	pair, _, _ := strings.Cut(setCookie, ";")
+	name, value, _ := strings.Cut(pair, "=")
+	if strings.TrimSpace(name) != p.Cookie {
+		return ""
+	}
+	id, _, _ := strings.Cut(trimQuotes(strings.TrimSpace(value)), ".")
+	return id
+}
+
+// RecordSession records the session of a request to which the worker has responded. created is the
+// session that the response sets, if any. The clock is that of Context.Ended.
+func (d *Decision) RecordSession(f *Request, created string, at time.Duration) {
+	c := d.Context
+	t := c.sessions.Load()
+	if t == nil {
+		t = &sessionTracker{untracked: time.Duration(c.ended.Load())}
+		if !c.sessions.CompareAndSwap(nil, t) {
+			t = cmp.Or(c.sessions.Load(), t)
+		}
+	}
+	id := cmp.Or(created, d.Session)
+	if s := (session{affinitySeen: maxAffinityEntries}); id == "" && s.next(f, d.Policy) {
+		id = s.base // the request was not routed by its session ID
+	}
+	if id != "" {
+		t.Add(id, at)
+	}
+}
+
+// eachContext calls visit for the contexts of a worker at a path. An empty route selects all
+// workers, and an empty path all contexts.
+func (t *Table) eachContext(r fsm.JVMRoute, path fsm.Path, visit func(*Context)) {
+	each := func(_ string, w *worker) {
+		for i := range w.entries {
+			if c := w.entries[i].context; path == "" || c.Path == path {
+				visit(c)
+			}
+		}
+	}
+	if r == "" {
+		t.nodes.each(each)
+	} else if w, ok := t.nodes.get(string(r)); ok {
+		each("", w)
+	}
+}
+
+// SessionTimeout returns the longest session_timeout of a worker's contexts at a path, and the paths
+// of those that have none. An empty route selects all workers, and an empty path all contexts.
+func (t *Table) SessionTimeout(r fsm.JVMRoute, path fsm.Path) (longest time.Duration, unset []string) {
+	t.eachContext(r, path, func(c *Context) {
+		if ms := c.Application().SessionTimeout; ms > 0 {
+			longest = max(longest, time.Duration(ms)*time.Millisecond)
+		} else {
+			unset = append(unset, string(c.Path))
+		}
+	})
+	slices.Sort(unset)
+	return longest, slices.Compact(unset)
+}
+
+// SeenSessions returns the sessions that this replica has seen within their session_timeout. It
+// selects contexts like SessionTimeout, and running is the replica's uptime. complete is false if
+// the replica has tracked a context for less than its timeout.
+func (t *Table) SeenSessions(r fsm.JVMRoute, path fsm.Path, running time.Duration) (seen sessioncount.Sample, complete bool) {
+	complete = true
+	t.eachContext(r, path, func(c *Context) {
+		timeout := time.Duration(c.Application().SessionTimeout) * time.Millisecond
+		if timeout == 0 {
+			return
+		}
+		untracked := time.Duration(c.ended.Load())
+		if tracker := c.sessions.Load(); tracker != nil {
+			untracked, seen = tracker.untracked, seen.Union(tracker.Since(running-timeout)).Limit(maxSampleSize)
+		}
+		complete = complete && running-untracked >= timeout
+	})
+	return seen, complete
+}
+
+// maxSampleSize limits the hashes in the result of SeenSessions.
+const maxSampleSize = 1024
