@@ -35,8 +35,6 @@ func TestLostRestrictionsComeFirst(t *testing.T) {
 		"SetEnvIf Remote_Addr ^192 no-jk":              "SetEnvIf",
 		"SetEnvIfExpr true no-proxy=1":                 "SetEnvIfExpr",
 		"BrowserMatch bot no-jk":                       "BrowserMatch",
-		"SSLCARevocationFile crl.pem":                  "SSLCARevocationFile",
-		"SSLCARevocationCheck chain":                   "SSLCARevocationCheck",
 		"RemoteIPHeader X-Real-IP":                     "RemoteIPHeader",
 		"<Proxy */admin*>\nRequire local\n</Proxy>":    "Proxy",
 		"<Proxy http://b>\nAllowMethods GET\n</Proxy>": "AllowMethods",

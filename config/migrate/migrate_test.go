@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 	"unicode/utf8"
 
 	"github.com/quorate/quorate/config"
@@ -190,7 +191,7 @@ func TestEveryElementIsReported(t *testing.T) {
 
 var ofSubsystem = regexp.MustCompile(":(undertow|modcluster):")
 
-var fileKey = regexp.MustCompile(`(?:cert_file|key_file|ca_file|client_ca_file): ([^\s,}]+)`)
+var fileKey = regexp.MustCompile(`(?:cert|key|ca|chain|crl|password)_(file|dir): ([^\s,}]+)`)
 
 // checkDocumentLoads loads the new configuration as quorate does, after creating the files that it
 // refers to. All certificate and key files have the same content.
@@ -199,7 +200,10 @@ func checkDocumentLoads(t *testing.T, r *Result) {
 	dir := t.TempDir()
 	text := string(r.Document)
 	for _, m := range fileKey.FindAllStringSubmatch(text, -1) {
-		writeFile(t, filepath.Join(dir, m[1]), certAndKeyPEM())
+		if m[1] == "dir" {
+			m[2] += "/file.pem"
+		}
+		writeFile(t, filepath.Join(dir, m[2]), certAndKeyPEM())
 	}
 	for _, s := range r.Secrets {
 		writeFile(t, filepath.Join(dir, "/etc/quorate", s.Name), s.Text)
@@ -225,7 +229,7 @@ func writeFile(t *testing.T, name string, text []byte) {
 // certAndKeyPEM returns a certificate followed by its key.
 var certAndKeyPEM = sync.OnceValue(func() []byte {
 	c := testcert.New("x")
-	return slices.Concat(c.CertPEM(), c.KeyPEM())
+	return slices.Concat(c.CertPEM(), c.KeyPEM(), c.CRL(time.Now().Add(time.Hour)))
 })
 
 // Every known directive appears in the report of at least one testdata case, and each report entry

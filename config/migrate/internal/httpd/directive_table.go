@@ -248,30 +248,35 @@ func directiveHandlers() map[string]handler {
 			s.host.tls.keys = append(s.host.tls.keys, w.conv.files.FullName(d.Arg(0)))
 			w.conv.Note(d, result.Converted, tlsPath(s), "")
 		},
-		"sslcertificatechainfile": unsupported("append the chain to the certificate file: cat CHAIN >> CERT"),
+		"sslcertificatechainfile": func(w *walker, d *source.Directive, s scope) {
+			s.host.tls.chain = w.conv.files.FullName(d.Arg(0))
+			w.conv.Note(d, result.Converted, tlsPath(s)+".chain_file", "")
+		},
+		"sslpassphrasedialog": handleSSLPassPhraseDialog,
 		"sslprotocol": func(w *walker, d *source.Directive, s scope) {
 			w.convertMinTLSVersion(d, &s.host.tls.min, tlsPath(s)+".min_version")
 		},
-		"sslciphersuite":      notNeeded("quorate uses Go's TLS 1.2 cipher suites and prefers ECDHE with AEAD"),
+		"sslciphersuite":      handleSSLCipherSuite,
+		"sslopensslconfcmd":   handleSSLOpenSSLConfCmd,
 		"sslhonorcipherorder": notNeeded("the cipher suite order is fixed"),
 		"sslverifyclient":     handleSSLVerifyClient,
 		"sslrequiressl":       handleSSLRequireSSL,
 		"sslrequire":          handleSSLRequire,
-		"sslverifydepth":      unsupported("certificate chains of any length are accepted"),
+		"sslverifydepth":      handleSSLVerifyDepth,
 		"sslcacertificatefile": func(w *walker, d *source.Directive, s scope) {
 			s.host.tls.ca = w.conv.files.FullName(d.Arg(0))
 			w.conv.Note(d, result.Converted, tlsPath(s)+".client_ca_file", "")
 		},
-		"sslcacertificatepath": unsupported("concatenate the CA certificates into one file and set client_ca_file"),
-		"sslcarevocationfile":  unsupported(revokedClientsAccepted),
-		"sslcarevocationpath":  unsupported(revokedClientsAccepted),
-		"sslcarevocationcheck": notNeededWith("None", revokedClientsAccepted),
+		"sslcacertificatepath": tlsFileHandler("client_ca_dir"),
+		"sslcarevocationfile":  tlsFileHandler("client_crl_file"),
+		"sslcarevocationpath":  tlsFileHandler("client_crl_dir"),
+		"sslcarevocationcheck": handleSSLCARevocationCheck,
 		"ssloptions": notNeededWith("StdEnvVars +StdEnvVars -StdEnvVars ExportCertData +ExportCertData -ExportCertData StrictRequire +StrictRequire "+
 			"OptRenegotiate +OptRenegotiate -OptRenegotiate -FakeBasicAuth", "workers receive no credentials derived from the client certificate"),
 		"sslstrictsnivhostcheck":  notNeededWith("Off", result.RestrictionLost+"clients without SNI receive the first certificate and are routed by their Host header"),
 		"sslsessioncache":         notNeeded("TLS sessions are resumed with session tickets"),
 		"sslsessioncachetimeout":  notNeeded("TLS sessions are resumed with session tickets"),
-		"sslsessiontickets":       notNeeded("TLS sessions are resumed with session tickets"),
+		"sslsessiontickets":       handleSSLSessionTickets,
 		"sslusestapling":          notNeeded("OCSP stapling is not supported"),
 		"sslstaplingcache":        notNeeded("OCSP stapling is not supported"),
 		"sslfips":                 notNeededWith("Off", "start quorate with GODEBUG=fips140=on"),
@@ -285,16 +290,18 @@ func directiveHandlers() map[string]handler {
 			w.conv.Note(d, result.Converted, "upstream.tls.ca_file", w.setGlobal(d, s, "upstream.tls.ca_file", w.conv.files.FullName(d.Arg(0))))
 		},
 		"sslproxycacertificatepath": unsupported("concatenate the CA certificates into one file and set upstream.tls.ca_file"),
-		"sslproxycarevocationfile":  unsupported("certificate revocation lists are not supported"),
-		"sslproxycarevocationpath":  unsupported("certificate revocation lists are not supported"),
+		"sslproxycarevocationfile":  unsupported("worker certificates are not checked for revocation"),
+		"sslproxycarevocationpath":  unsupported("worker certificates are not checked for revocation"),
 		"sslproxymachinecertificatefile": func(w *walker, d *source.Directive, s scope) {
 			w.setGlobal(d, s, "upstream.tls.cert_file", w.conv.files.FullName(d.Arg(0)))
 			w.setGlobal(d, s, "upstream.tls.key_file", w.conv.files.FullName(d.Arg(0)))
 			w.conv.Note(d, result.Converted, "upstream.tls.cert_file, .key_file", "one file can contain both the certificate and the key")
 		},
-		"sslproxymachinecertificatechainfile": unsupported("append the chain to the file in upstream.tls.cert_file"),
-		"sslproxyprotocol":                    func(w *walker, d *source.Directive, s scope) { w.convertSSLProxyProtocol(d, s) },
-		"sslproxyciphersuite":                 notNeeded("quorate uses Go's TLS 1.2 cipher suites"),
+		"sslproxymachinecertificatechainfile": func(w *walker, d *source.Directive, s scope) {
+			w.conv.Note(d, result.Converted, "upstream.tls.chain_file", w.setGlobal(d, s, "upstream.tls.chain_file", w.conv.files.FullName(d.Arg(0))))
+		},
+		"sslproxyprotocol":    func(w *walker, d *source.Directive, s scope) { w.convertSSLProxyProtocol(d, s) },
+		"sslproxyciphersuite": notNeeded("quorate uses Go's TLS 1.2 cipher suites"),
 	}
 	// These directives need no conversion: they have no effect on proxied requests, or the report
 	// entry of another directive covers their effect.
@@ -315,7 +322,7 @@ func directiveHandlers() map[string]handler {
 			DefaultRuntimeDir AccessFileName DefaultIcon ReadmeName HeaderName RemoveType RemoveHandler RemoveEncoding RemoveCharset RemoveLanguage
 			RemoveOutputFilter RemoveInputFilter AddDescription XBitHack SSIErrorMsg SSITimeFormat MultiviewsMatch CacheNegotiatedDocs ModMimeUsePathInfo AcceptPathInfo
 			ScriptSock ScriptLog CGIDScriptTimeout CGIPassAuth EnableExceptionHook SeeRequestTail ErrorLogFormat BufferedLogs CheckSpelling CheckCaseOnly QualifyRedirectURL
-			LimitInternalRecursion LimitXMLRequestBody RLimitCPU RLimitMEM RLimitNPROC SendBufferSize ReceiveBufferSize SSLInsecureRenegotiation SSLCompression UseCanonicalPhysicalPort SSLRandomSeed SSLPassPhraseDialog
+			LimitInternalRecursion LimitXMLRequestBody RLimitCPU RLimitMEM RLimitNPROC SendBufferSize ReceiveBufferSize SSLInsecureRenegotiation SSLCompression UseCanonicalPhysicalPort SSLRandomSeed
 			SSLCryptoDevice H2Push H2Direct H2Upgrade H2MinWorkers H2MaxWorkers RegisterHttpMethod LanguagePriority ForceLanguagePriority`,
 	} {
 		for name := range strings.FieldsSeq(all) {
@@ -324,6 +331,3 @@ func directiveHandlers() map[string]handler {
 	}
 	return t
 }
-
-const revokedClientsAccepted = result.RestrictionLost + "revoked client certificates are accepted, because revocation lists are not supported: " +
-	"issue short-lived certificates, or list the allowed names in client_names"

@@ -135,6 +135,9 @@ func handleHeader(w *walker, d *source.Directive, s scope) {
 	if how != "unset" && len(options) > 0 {
 		value, options = options[0], options[1:]
 	}
+	if w.convertCertHeader(d, s, name, value) {
+		return
+	}
 	if note, ok := w.isBuiltInHeader(d, how, name, value, s); ok {
 		w.conv.Note(d, result.Needless, "", note)
 		return

@@ -16,10 +16,14 @@ type tlsConfig struct {
 	on             *source.Directive // the effective SSLEngine directive, or nil if TLS is off
 	certs          []string
 	keys           []string
+	chain          string
+	passPhrase     *source.Directive // SSLPassPhraseDialog
 	clientAuth     string            // host-level SSLVerifyClient, as a client_auth value
 	locationVerify *source.Directive // an SSLVerifyClient that requests a certificate inside a <Location>
 	ca             string
 	min            string
+	crlCheck       string               // argument of SSLCARevocationCheck
+	options        map[string]tlsOption // by configuration key
 }
 
 func (c *converter) writeMCMPListener(s *server, l *source.Directive, address string, h *host) {
@@ -80,17 +84,18 @@ func (c *converter) listenerTLS(s *server, hosts []*host, key string, users bool
 	if first.tls.on == nil {
 		return nil
 	}
-	var certs [][2]string
+	var certs []keyPair
 	for _, h := range hosts {
 		own := h.tls
 		if len(own.certs) == 0 {
 			own = s.main.tls
 		}
 		for i, cert := range own.certs {
-			pair := [2]string{cert, cert} // by default, the certificate file also contains the key
+			pair := keyPair{cert: cert, key: cert, chain: cmp.Or(h.tls.chain, s.main.tls.chain)} // by default, the certificate file also contains the key
 			if i < len(own.keys) {
-				pair[1] = own.keys[i]
+				pair.key = own.keys[i]
 			}
+			pair.password = c.passwordFile(s, h, key, pair.key)
 			if !slices.Contains(certs, pair) {
 				certs = append(certs, pair)
 			}
@@ -105,24 +110,29 @@ func (c *converter) listenerTLS(s *server, hosts []*host, key string, users bool
 		if users {
 			more = &yaml.Node{Kind: yaml.SequenceNode}
 			for _, p := range certs[1:] {
-				more.Content = append(more.Content, result.Object("cert_file", p[0], "key_file", p[1]))
+				more.Content = append(more.Content, p.object())
 			}
 		} else {
 			c.Note(first.tls.on, result.Manual, key, "an MCMP listener has only one certificate, so the others were omitted")
 		}
 	}
-	auth, ca := c.clientAuth(s, hosts, key, users)
+	caDir := c.listenerOption(s, hosts, key, "client_ca_dir")
+	auth, ca := c.clientAuth(s, hosts, key, users, caDir != "")
+	if auth == "" {
+		caDir = ""
+	}
 	minimum := cmp.Or(first.tls.min, s.main.tls.min)
 	if minimum == "1.2" {
 		minimum = ""
 	}
-	return result.Object("cert_file", certs[0][0], "key_file", certs[0][1], "client_auth", auth, "client_ca_file", ca, "min_version", minimum, "certificates", more)
+	return certs[0].object(slices.Concat([]any{"client_auth", auth, "client_ca_file", ca, "client_ca_dir", caDir},
+		c.listenerOptions(s, hosts, key, auth != "", users), []any{"min_version", minimum, "certificates", more})...)
 }
 
 // clientAuth returns the client_auth and client_ca_file values of a listener. If only some hosts or
 // paths need a client certificate, the listener requests one from every client, and rules reject
 // requests that lack it.
-func (c *converter) clientAuth(s *server, hosts []*host, key string, users bool) (auth, ca string) {
+func (c *converter) clientAuth(s *server, hosts []*host, key string, users, hasCADir bool) (auth, ca string) {
 	main := s.main
 	var needs, asks *host
 	all := true
@@ -145,14 +155,15 @@ func (c *converter) clientAuth(s *server, hosts []*host, key string, users bool)
 	if asks == nil {
 		return "", ""
 	}
-	if users && needs != nil && (!all || ca == "") {
+	lacksCA := ca == "" && !hasCADir
+	if users && needs != nil && (!all || lacksCA) {
 		for _, h := range hosts {
 			if cmp.Or(h.tls.clientAuth, main.tls.clientAuth) == "require" {
 				h.always = append(h.always, ruleWith(h.top.from, match{prefix: "/"}, "client_certificate", "required"))
 			}
 		}
 	}
-	if ca == "" {
+	if lacksCA {
 		s.mcmpLacksCA = s.mcmpLacksCA || !users && needs != nil
 		c.Note(asks.tls.on, result.Manual, key+".client_ca_file", "no SSLCACertificateFile is set, so no client certificate is accepted: set client_auth and client_ca_file")
 		return "", ""

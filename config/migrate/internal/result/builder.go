@@ -79,24 +79,36 @@ func isHostSpecific(d *source.Directive, kind Kind) bool {
 // Secret adds a secret file with the given name and value, and sets the configuration key at path
 // to the location of that file.
 func (b *Builder) Secret(d *source.Directive, path, name, value string) {
-	file := name
-	if b.secretsDir != "" {
-		file = strings.TrimSuffix(b.secretsDir, "/") + "/" + name
+	if file := b.SecretFile(d, path, name, value); isAvailable(value) {
+		b.Set(d, path, file)
 	}
-	if value == "" || strings.Contains(value, "${") {
+}
+
+func isAvailable(value string) bool { return value != "" && !strings.Contains(value, "${") }
+
+// SecretPath returns the location at which the new configuration expects a secret file.
+func (b *Builder) SecretPath(name string) string {
+	if b.secretsDir == "" {
+		return name
+	}
+	return strings.TrimSuffix(b.secretsDir, "/") + "/" + name
+}
+
+// SecretFile is like Secret, but returns the location of the file instead of setting the key.
+func (b *Builder) SecretFile(d *source.Directive, path, name, value string) string {
+	file := b.SecretPath(name)
+	if !isAvailable(value) {
 		b.Note(d, Manual, path, "the value is not available in these files: write it to "+file)
-		return
+		return file
 	}
 	b.Hide(value)
 	b.Note(d, Converted, path, "written to a separate file")
-	b.Set(d, path, file)
-	for i := range b.secrets {
-		if b.secrets[i].Name == name {
-			b.secrets[i].Text = []byte(value + "\n")
-			return
-		}
+	if i := slices.IndexFunc(b.secrets, func(s Secret) bool { return s.Name == name }); i >= 0 {
+		b.secrets[i].Text = []byte(value + "\n")
+	} else {
+		b.secrets = append(b.secrets, Secret{name, []byte(value + "\n")})
 	}
-	b.secrets = append(b.secrets, Secret{name, []byte(value + "\n")})
+	return file
 }
 
 // Warn adds a warning unless it is a duplicate.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/config/migrate/internal/result"
+	"go.yaml.in/yaml/v3"
 )
 
 // convertServer converts the listeners and hosts of an Undertow server.
@@ -58,6 +59,10 @@ var listenerTimeouts = map[string]string{
 func (w *converter) convertListener(l *element) {
 	secure := l.name == "https-listener"
 	var protocols []string
+	var tls *yaml.Node
+	if secure {
+		tls = w.listenerTLS(l)
+	}
 	for _, a := range l.attrs {
 		d := w.directiveFor(l, a.name)
 		value := l.get(a.name)
@@ -66,8 +71,14 @@ func (w *converter) convertListener(l *element) {
 		case "socket-binding":
 			w.b.Note(d, result.Converted, "traffic.listeners", "")
 		case "ssl-context", "security-realm":
-			w.reportKeyStore(d, "traffic.listeners[].tls")
+			if tls == nil {
+				w.reportKeyStore(d, "traffic.listeners[].tls")
+			}
 		case "verify-client":
+			if tls != nil { // listenerTLS converts only listeners that do not verify clients
+				w.b.Note(d, result.Needless, "", "")
+				continue
+			}
 			v := map[string]string{"NOT_REQUESTED": "none", "REQUESTED": "request", "REQUIRED": "require"}[value]
 			w.b.Note(d, result.Manual, "traffic.listeners[].tls.client_auth", "set this to "+cmp.Or(v, "none")+" when you add the certificate")
 		case "enable-http2":
@@ -85,7 +96,9 @@ func (w *converter) convertListener(l *element) {
 			}
 			w.b.Note(d, kind, "traffic.trusted_proxies", why)
 		case "certificate-forwarding":
-			w.b.Note(d, result.Manual, "", "quorate does not read client certificates from request headers")
+			w.b.Note(d, result.Manual, "traffic.trust_client_cert_headers", "enable this setting to pass the certificate headers of trusted proxies on to the workers")
+		case "enabled-cipher-suites":
+			w.b.Note(d, result.Manual, "traffic.listeners[].tls.cipher_suites", "list the allowed cipher suites")
 		case "max-header-size":
 			if n, ok := w.intAttr(l, a.name); ok {
 				note := ""
@@ -120,7 +133,7 @@ func (w *converter) convertListener(l *element) {
 		case "max-parameters", "max-cookies", "tcp-backlog", "tcp-keep-alive", "decode-url", "url-charset", "worker", "buffer-pool", "enabled-protocols",
 			"record-request-start-time", "send-buffer", "receive-buffer", "rfc6265-cookie-validation", "resolve-peer-address", "always-set-keep-alive",
 			"max-buffered-request-size", "buffer-pipelined-data", "allow-equals-in-cookie-value", "require-host-http11",
-			"enabled-cipher-suites", "ssl-session-cache-size", "ssl-session-timeout", "enabled":
+			"ssl-session-cache-size", "ssl-session-timeout", "enabled":
 			w.b.Note(d, result.Needless, "", "")
 		default:
 			switch path, known := listenerTimeouts[a.name]; {
@@ -145,11 +158,11 @@ func (w *converter) convertListener(l *element) {
 		w.b.Note(d, result.Manual, "traffic.listeners", err.Error())
 		return
 	}
-	if secure {
-		w.b.Note(d, result.Manual, "traffic.listeners", "the listener was omitted: export its certificate as PEM and add the listener manually")
+	if secure && tls == nil {
+		w.b.Note(d, result.Manual, "traffic.listeners", "the listener was omitted: add it manually, with its keystore and any client CAs")
 		return
 	}
 	w.hasTrafficListener = true
 	w.b.Doc.Set("traffic.path.encoded_slash", "keep", "Undertow forwards %2F unchanged")
-	w.b.Doc.Add("traffic.listeners", result.Object("address", net.JoinHostPort(b.host, strconv.Itoa(b.port)), "protocols", protocols), d.Where())
+	w.b.Doc.Add("traffic.listeners", result.Object("address", net.JoinHostPort(b.host, strconv.Itoa(b.port)), "protocols", protocols, "tls", tls), d.Where())
 }

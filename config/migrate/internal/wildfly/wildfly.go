@@ -430,10 +430,6 @@ func (w *converter) convertPerThread(e *element, d *source.Directive, path, unkn
 	}
 }
 
-func (w *converter) reportKeyStore(d *source.Directive, path string) {
-	w.b.Note(d, result.Manual, path, "export the key store to PEM: `keytool -importkeystore -srckeystore STORE -destkeystore s.p12 -deststoretype PKCS12`, then `openssl pkcs12 -in s.p12 -out PEM -nodes`")
-}
-
 // socketBinding is a socket binding with the address of its interface.
 type socketBinding struct {
 	host, group string
@@ -502,7 +498,7 @@ func (w *converter) convertManagementBinding(e *element, d *source.Directive) {
 	address := net.JoinHostPort(b.host, strconv.Itoa(b.port))
 	w.b.Doc.Add("mcmp.listeners", result.Object("address", address), d.Where())
 	if w.tlsBindings[d.Args[0]] {
-		w.b.Note(d, result.Manual, "mcmp.listeners[].tls", result.RestrictionLost+"workers registered over TLS, but this listener has no TLS yet: add its certificate as PEM")
+		w.b.Note(d, result.Manual, "mcmp.listeners[].tls", result.RestrictionLost+"workers registered over TLS, but this listener has no TLS yet: add its certificate")
 		w.reportKeyStore(d, "mcmp.listeners[].tls")
 	}
 	if !w.sharedPort {

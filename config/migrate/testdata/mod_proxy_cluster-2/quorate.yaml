@@ -25,6 +25,7 @@ traffic:
       tls:
         cert_file: /etc/pki/tls/certs/www.crt
         key_file: /etc/pki/tls/private/www.key
+        chain_file: /etc/pki/tls/certs/chain.crt
   path:
     merge_slashes: true # MergeSlashes defaults to On in httpd
     dot_segments: decode # httpd resolves /../ in paths

@@ -23,6 +23,7 @@ traffic:
       tls:
         cert_file: /etc/apache2/ssl/server.crt
         key_file: /etc/apache2/ssl/server.key
+        key_password_file: /etc/quorate/server.key.password
   path:
     merge_slashes: true # MergeSlashes defaults to On in httpd
     dot_segments: decode # httpd resolves /../ in paths

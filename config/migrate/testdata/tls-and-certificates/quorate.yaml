@@ -28,6 +28,9 @@ traffic:
         key_file: /etc/pki/shop.key
         client_auth: request
         client_ca_file: /etc/pki/clients-ca.pem
+        client_ca_dir: /etc/pki/clients
+        client_verify_depth: 2
+        client_crl_file: /etc/pki/clients.crl
         min_version: "1.3"
         certificates:
           - cert_file: /etc/pki/bank.pem
@@ -42,6 +45,7 @@ upstream:
     cert_file: /etc/pki/proxy.pem # httpd.conf:11
     key_file: /etc/pki/proxy.pem # httpd.conf:11
     min_version: "1.3" # httpd.conf:12
+    chain_file: /etc/pki/proxy-chain.pem # httpd.conf:17
     verify: ca # httpd.conf:6
   http:
     preserve_host: false # ProxyPreserveHost defaults to Off in httpd
