@@ -288,7 +288,7 @@ var (
 func (p *Proxy) Describe(ch chan<- *prometheus.Desc) {
 	p.stats.local.Describe(ch)
 	for _, d := range []*prometheus.Desc{descRequests, descDuration, descContext, descAppRequests, descAppDuration, descRetries, descMoved, descInFlight, descUpgraded,
-		descClients, descReceived, descSent, descNoAccept} {
+		descClients, descReceived, descSent, descNoAccept, descHandshakeFailures} {
 		ch <- d
 	}
 	if !p.cfg.PerWorkerMetrics {
@@ -327,6 +327,7 @@ func (p *Proxy) Collect(ch chan<- prometheus.Metric) {
 	send(descNoAccept, prometheus.CounterValue, float64(s.acceptFailures.Load()))
 	for _, l := range p.listeners {
 		send(descClients, prometheus.GaugeValue, float64(l.open.Load()), l.label)
+		l.collectHandshakeFailures(ch)
 	}
 	if !p.cfg.PerWorkerMetrics {
 		return

@@ -54,6 +54,8 @@ type Config struct {
 
 	Traffic func() any // returns the last hour's traffic, served to peers as JSON; optional
 
+	TicketKeys TicketKeys // shared with the other replicas; optional
+
 	// Floating receives a peer's floating IP status and returns this replica's. It is optional.
 	Floating func(peerID string, status json.RawMessage) (any, error)
 

@@ -28,6 +28,9 @@ type Report struct {
 	Unhealthy []Unhealthy `json:"unhealthy,omitempty"` // applications that this replica has found unhealthy on a worker
 
 	Certificates map[string]time.Time `json:"certificates,omitempty"` // expiry times of certificates that expire soon, by file
+	CRLs         map[string]time.Time `json:"crls,omitempty"`         // the same for certificate revocation lists
+
+	TicketKeys string `json:"ticket_keys,omitempty"` // digest of the replica's TicketKeys
 
 	ID        string    `json:"id"`
 	Name      string    `json:"name"`

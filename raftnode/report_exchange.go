@@ -79,6 +79,7 @@ func (r *Replica) exchangeWith(ctx context.Context, id string, mine Report) {
 		r.peers.recordReport(theirs, asked, now)
 		r.peers.recordSuccess(id, now)
 		r.peers.update(id, func(c *peerState) { c.skew = minClockSkew(theirs.Clock, asked, now) })
+		r.syncTicketKeys(ctx, theirs)
 	case err == nil:
 		r.peers.recordFailure(id, r.peers.addressOf(id)+": responded with replica ID "+theirs.ID, now)
 	case errors.Is(ctx.Err(), context.Canceled), ctx.Err() != nil && now.Sub(asked) < minResponseWait:

@@ -113,6 +113,9 @@ func (r *Replica) currentRole(voter bool) string {
 // localReport returns the report that this replica sends to its peers.
 func (r *Replica) localReport() Report {
 	rep := r.cfg.Report()
+	if r.cfg.TicketKeys != nil {
+		rep.TicketKeys = r.cfg.TicketKeys.Digest()
+	}
 	a := r.State()
 	hash, ok := r.fsm.HashAt(a.Index)
 	is := r.dataDir.identity()

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/base/clientca"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/raftnode"
 )
 
 // clientTrust holds the CAs and CRLs against which a listener verifies client certificates.
@@ -82,6 +83,20 @@ func (c *certificates) overdueCRLs(now time.Time) map[string]time.Time {
 		}
 	}
 	return overdue
+}
+
+// crlProblems returns a problem for each overdue CRL on any replica.
+func crlProblems(members []raftnode.Member, now time.Time) (problems []raftnode.Problem) {
+	for _, m := range members {
+		for _, file := range slices.Sorted(maps.Keys(m.Report.CRLs)) {
+			p := raftnode.Problem{Code: problem.CRLExpires, Replica: m.Name, Detail: "CRL " + file + " " + describeExpiry(m.Report.CRLs[file], now)}
+			if end := m.Report.CRLs[file]; end.Before(now) {
+				p.Since = end
+			}
+			problems = append(problems, p)
+		}
+	}
+	return problems
 }
 
 func describeExpiry(end, now time.Time) string {

@@ -23,6 +23,7 @@ func (s *Server) peerReport() raftnode.Report {
 		Unchecked:    unchecked,
 		Shared:       s.sharedKeyDrift(),
 		Certificates: s.certificates.expiringSoon(time.Now()),
+		CRLs:         s.certificates.overdueCRLs(time.Now()),
 		Heard:        wiring.Heard(s.mcmp.Heard()),
 		Refused:      s.recentRefusals(),
 		Saturated:    s.saturatedPools(),

@@ -36,6 +36,7 @@ func (s *Server) openReplica() error {
 		Hints:             s.gossipHints,
 		Report:            s.peerReport,
 		Traffic:           func() any { return s.proxy.Hour() },
+		TicketKeys:        s.certificates.tickets,
 		Floating:          s.receiveFloatingStatus,
 		OnApply:           s.onApply,
 		OnReset:           s.onReset,

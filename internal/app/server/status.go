@@ -75,7 +75,7 @@ func (s *Server) currentStatus() admin.Status {
 	for _, m := range members {
 		out.Replicas = append(out.Replicas, memberOf(m, out.Replica))
 	}
-	for _, p := range slices.Concat(s.membershipProblems(), s.driftProblems(members), expiryProblems(members, time.Now()), overLimitProblems(s.replica.State().State), refusalProblems(members, time.Now()),
+	for _, p := range slices.Concat(s.membershipProblems(), s.driftProblems(members), expiryProblems(members, time.Now()), crlProblems(members, time.Now()), overLimitProblems(s.replica.State().State), refusalProblems(members, time.Now()),
 		saturationProblems(members, time.Now())) {
 		if p.Code == problem.Lagging && slices.ContainsFunc(out.Replicas, func(r admin.Replica) bool { return r.Name == p.Replica && r.Reachable && !r.Ready }) {
 			p.Detail += ", not ready"
@@ -276,11 +276,7 @@ func expiryProblems(members []raftnode.Member, now time.Time) []raftnode.Problem
 	for _, m := range members {
 		for _, file := range slices.Sorted(maps.Keys(m.Report.Certificates)) {
 			end := m.Report.Certificates[file]
-			when := "expires in " + textfmt.Duration(end.Sub(now))
-			if end.Before(now) {
-				when = "expired " + textfmt.Duration(now.Sub(end)) + " ago"
-			}
-			problems = append(problems, raftnode.Problem{Code: problem.CertificateExpires, Replica: m.Name, Detail: "certificate " + file + " " + when, Since: end.Add(-expiryWarning)})
+			problems = append(problems, raftnode.Problem{Code: problem.CertificateExpires, Replica: m.Name, Detail: "certificate " + file + " " + describeExpiry(end, now), Since: end.Add(-expiryWarning)})
 		}
 	}
 	return problems
