@@ -153,7 +153,7 @@ func startWildFly(t *testing.T, home, name, listener string, mcmp []string, port
 			strings.Join(bindings, "") + `<outbound-socket-binding name="mail-smtp">`},
 		// AJP transmits the client address itself. The HTTP listeners must be told to read it from
 		// the X-Forwarded headers.
-		{`<http-listener name="default"`, `<http-listener name="default" proxy-address-forwarding="true"`},
+		{`<http-listener name="default"`, `<http-listener name="default" proxy-address-forwarding="true" certificate-forwarding="true"`},
 		{`<https-listener name="https"`, `<https-listener name="https" proxy-address-forwarding="true"`},
 		{`port="55200"`, `port="0"`}, // use any free JGroups port, because another WildFly may be running
 		// The default load metric is the host's CPU load, so a busy host would get hardly any

@@ -6,6 +6,7 @@ import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
+import java.security.cert.X509Certificate;
 import java.util.HexFormat;
 
 import jakarta.servlet.annotation.WebServlet;
@@ -27,6 +28,10 @@ public final class App extends HttpServlet {
                 Integer count = (Integer) session.getAttribute("count");
                 session.setAttribute("count", count == null ? 1 : count + 1);
                 text(response, session.getId() + " " + session.getAttribute("count"));
+            }
+            case "certificate" -> {
+                X509Certificate[] chain = (X509Certificate[]) request.getAttribute("jakarta.servlet.request.X509Certificate");
+                text(response, chain == null || chain.length == 0 ? "none" : chain[0].getSubjectX500Principal().getName());
             }
             case "upload" -> text(response, digest(request.getInputStream()));
             case "download" -> download(request, response);

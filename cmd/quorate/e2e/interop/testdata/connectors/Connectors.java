@@ -11,6 +11,7 @@ import org.apache.catalina.connector.Connector;
 import org.apache.catalina.startup.Tomcat;
 import org.apache.catalina.util.ServerInfo;
 import org.apache.catalina.valves.RemoteIpValve;
+import org.apache.catalina.valves.SSLValve;
 import org.apache.tomcat.util.IntrospectionUtils;
 import org.apache.tomcat.util.net.SSLHostConfig;
 import org.apache.tomcat.util.net.SSLHostConfigCertificate;
@@ -67,6 +68,7 @@ public final class Connectors {
                 IntrospectionUtils.setProperty(valve, attributes.group(1), attributes.group(2));
             }
             tomcat.getEngine().getPipeline().addValve(valve);
+            tomcat.getEngine().getPipeline().addValve(new SSLValve());
         }
         Context context = tomcat.addContext("/" + route, new File(".").getAbsolutePath());
         Tomcat.addServlet(context, "app", new App());
