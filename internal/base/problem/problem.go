@@ -130,7 +130,7 @@ var kinds = []Kind{
 	{CRLExpires, Error, false,
 		"A certificate revocation list (CRL) has expired or is about to. By default, all client certificates of its CA are rejected once it has expired.",
 		"Replace the file with the CA's current CRL. The replica reloads it within two seconds.",
-		"To keep using the expired list, set `client_crl_allow_expired: true` and reload.", "tls.md"},
+		"To keep using the expired list, set `client_crl_allow_expired: true` and reload.", "tls.md#revocation"},
 	{OverLimit, Error, false,
 		"A worker exceeds a limit on applications or aliases. The listed ones receive no requests.",
 		"If a setting is listed, raise it with `quorate config apply`. The worker registers the rest within two STATUS intervals.", "", ""},
