@@ -48,7 +48,7 @@ func TestDrainCountsSessions(t *testing.T) {
 		}
 	}
 	run("workers", "add", "w1", "--url", worker.URL, "--context", "/shop")
-	if got := run("drain", "w1", "--no-wait"); !strings.Contains(got, "idle sessions may still exist") {
+	if got := run("drain", "w1", "--idle", "1ms"); !strings.Contains(got, "idle sessions may still exist") {
 		t.Errorf("without session_timeout: %s", got)
 	}
 	run("release", "w1")

@@ -103,7 +103,7 @@ func (d *drainer) run(ctx context.Context) error {
 	}
 	d.warnIfLastWorker(ctx, d.g, "")
 	idle, _ := d.limits(now)
-	if warning := now.SessionWarning(idle); warning != "" {
+	if warning := now.SessionWarning(idle); warning != "" && !d.noWait {
 		fmt.Fprintf(d.g.stderr, "Note: %s.\n", textfmt.Plain(warning))
 	}
 	if d.noWait {
