@@ -276,6 +276,15 @@ groups:
             TLS connections will fail when the certificate expires. Renew it and replace the file now. The replica
             reloads a listener certificate within two seconds, and `quorate doctor` shows the new expiration date.
 
+      - alert: QuorateCRLExpired
+        expr: quorate_crl_expiry_timestamp_seconds < time()
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: the certificate revocation list {{ $labels.file }} has expired"
+          description: >-
+            All client certificates of its CA are rejected, unless `client_crl_allow_expired` is set. Replace the file
+            with the CA's current list. The replica reloads it within two seconds.
+
       - alert: QuorateClocksApart
         expr: max by (job, peer) (abs(quorate_replica_clock_skew_seconds)) > 1
         for: 5m

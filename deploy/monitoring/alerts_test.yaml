@@ -330,6 +330,17 @@ tests:
           - {labels: '{alertname="QuorateFloatingIPUnassigned", severity="critical"}', value: 1}
           - {labels: '{alertname="QuorateFloatingIPConflict", severity="critical"}', value: 1}
 
+  - name: one revocation list has expired, and another is valid
+    interval: 1m
+    input_series:
+      - {series: 'quorate_crl_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", file="old.crl"}', values: 60+0x30}
+      - {series: 'quorate_crl_expiry_timestamp_seconds{job="quorate", instance="lb1:7302", file="new.crl"}', values: 86400+0x30}
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="QuorateCRLExpired", severity="critical"}', value: 1}
+
   - name: a clock is three seconds behind
     interval: 1m
     input_series:
