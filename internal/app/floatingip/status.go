@@ -13,7 +13,7 @@ import (
 
 const (
 	exchangeInterval = 100 * time.Millisecond
-	silentAfter      = 200 * time.Millisecond // without a new status from the holder, the others start to probe
+	silentAfter      = 150 * time.Millisecond // without a new status from the holder, the others start to probe
 	contactTimeout   = time.Second            // without a new status, a replica is considered down
 )
 

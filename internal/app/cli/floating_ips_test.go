@@ -1,0 +1,20 @@
+package cli
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/testutil/golden"
+)
+
+func TestFloatingIPsText(t *testing.T) {
+	var b bytes.Buffer
+	printFloatingIPs(&b, []admin.FloatingIP{
+		{Address: "192.0.2.10", State: admin.FloatingIPActive, Holder: "lb1", Replicas: []admin.FloatingIPReplica{
+			{Name: "lb1", Interface: "eth0", Holds: true, Eligible: true}, {Name: "lb2", Eligible: true}, {Name: "lb3"}}},
+		{Address: "2001:db8::10", State: admin.FloatingIPConflict, Replicas: []admin.FloatingIPReplica{
+			{Name: "lb1", Problem: "the link of eth1 is down"}, {Name: "lb2", Eligible: true, Conflict: "02:00:00:00:00:07"}}},
+	}, true)
+	golden.Text(t, "floating-ips", b.String())
+}
