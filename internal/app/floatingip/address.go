@@ -124,7 +124,7 @@ func (a *Agent) viewOf(ip *address, cluster *Cluster, peers []peer, now time.Tim
 		ip.handedTo = ""
 	}
 	// Packets from a previous holder are normal shortly after a move.
-	// A replica without a quorum cannot tell the majority's holder from the holder of another cluster.
+	// A replica without a quorum cannot distinguish the majority's holder from the holder of another cluster.
 	foreign := ip.probe == probeAnswered || ip.probe == probeClaimed && ip.claim.Quorum
 	conflict := ip.contested.update(!ip.holds && !peerHolds && foreign, now) > burstDuration ||
 		ip.holds && ip.otherSeen.Sub(ip.taken) > burstDuration && now.Sub(ip.otherSeen) < conflictMemory

@@ -71,7 +71,7 @@ func synFilter(ips []netip.Addr) []unix.SockFilter {
 	return append(program, accept)
 }
 
-// connections asks the kernel, which also knows the connections that have not been accepted yet and
+// connections queries the kernel, which also lists the connections that have not been accepted yet and
 // the closed ones with unacknowledged data.
 func (n *linuxNetwork) connections(ip netip.Addr) (remotes []netip.AddrPort, err error) {
 	families := []uint8{unix.AF_INET6} // dual-stack listeners also have IPv4 connections

@@ -53,7 +53,7 @@ type candidate struct {
 	handedTo string // the successor for which it has just released the address
 }
 
-// A probeResult is what the network says about an address.
+// A probeResult is the outcome of probing an address.
 type probeResult int
 
 const (

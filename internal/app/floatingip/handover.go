@@ -22,7 +22,7 @@ const maxBlockTime = 3 * time.Second
 type handover struct {
 	cancel  context.CancelFunc
 	done    chan struct{}
-	block   atomic.Bool   // the second phase has begun
+	block   atomic.Bool   // the second phase has started
 	blocked chan struct{} // closed when new connections are blocked
 	drained atomic.Bool
 }
@@ -80,12 +80,12 @@ func (a *Agent) endHandover(ip *address) {
 // unblocks all others.
 func (a *Agent) updateBlocked() {
 	var block []netip.Addr
-	var begun []*handover
+	var started []*handover
 	for _, ip := range a.addresses {
 		if h := ip.handover; h != nil && h.block.Load() {
 			block = append(block, ip.addr)
 			if !slices.Contains(a.blocked, ip.addr) {
-				begun = append(begun, h)
+				started = append(started, h)
 			}
 		}
 	}
@@ -96,7 +96,7 @@ func (a *Agent) updateBlocked() {
 		a.cfg.Log.Warn("new connections to a floating IP cannot be blocked", "error", err)
 	}
 	a.blocked = block
-	for _, h := range begun {
+	for _, h := range started {
 		close(h.blocked)
 	}
 }

@@ -44,7 +44,7 @@ type link struct {
 }
 
 // findLink returns the link for ip: the named one or, if name is empty, the one with the most
-// specific subnet that contains ip. The error says why the host cannot hold ip.
+// specific subnet that contains ip. The error explains why the host cannot hold ip.
 func findLink(links []link, ip netip.Addr, name string) (link, error) {
 	var found link
 	var subnet netip.Prefix

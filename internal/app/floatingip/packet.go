@@ -9,12 +9,12 @@ import (
 	"github.com/mdlayher/ndp"
 )
 
-// A packet is an ARP or NDP message about an address. Unless it is a probe, it says that the sender
+// A packet is an ARP or NDP message about an address. Unless it is a probe, it shows that the sender
 // has the address.
 type packet struct {
 	ip     netip.Addr
 	sender net.HardwareAddr
-	probe  bool   // the sender asks whether any host has the address
+	probe  bool   // the sender checks whether any host has the address
 	claim  *Claim // set if the sender is an agent that holds the address
 }
 

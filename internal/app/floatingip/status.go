@@ -17,7 +17,7 @@ const (
 	contactTimeout   = time.Second            // without a new status, a replica is considered down
 )
 
-// Status is what an Agent tells its peers.
+// Status is the state that an Agent sends to its peers.
 type Status struct {
 	Name      string          `json:"name"`
 	Run       int64           `json:"run"`      // identifies the process

@@ -98,7 +98,7 @@ func testDeb(d *debian, old, next string) {
 	before := d.snapshot()
 	d.run("apt-get install -y " + d.copyIn(old))
 	d.run("quorate config check /etc/quorate/quorate.yaml")
-	for _, file := range []string{"/usr/share/man/man1/quorate-drain.1.gz", "/usr/share/bash-completion/completions/quorate",
+	for _, file := range []string{"/usr/share/quorate/floating-ips.conf", "/usr/share/man/man1/quorate-drain.1.gz", "/usr/share/bash-completion/completions/quorate",
 		"/usr/share/zsh/vendor-completions/_quorate", "/usr/share/fish/vendor_completions.d/quorate.fish", "/usr/share/doc/quorate/copyright"} {
 		if _, err := os.Stat(d.dir + file); err != nil {
 			t.Error(err)

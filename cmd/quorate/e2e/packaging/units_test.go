@@ -34,4 +34,19 @@ func TestCheckUnitsPassSystemdAnalyze(t *testing.T) {
 	if out, err := exec.Command("systemd-analyze", "security", "--offline=true", "--threshold=20", files[0]).CombinedOutput(); err != nil {
 		t.Errorf("systemd-analyze security: %v\n%s", err, out)
 	}
+
+	// The drop-in for floating IP addresses adds to the unit's permissions, and replaces none.
+	if err := os.Mkdir(files[0]+".d", 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Symlink(filepath.Join(e2ekit.Root, "deploy", "floating-ips.conf"), files[0]+".d/floating-ips.conf"); err != nil {
+		t.Fatal(err)
+	}
+	out, err := exec.Command("systemd-analyze", "security", "--offline=true", files[0]).CombinedOutput()
+	for _, want := range []string{"may allocate packet sockets", "may allocate Internet sockets", "has network configuration privileges", "cannot allocate exotic sockets"} {
+		if err != nil || !strings.Contains(string(out), want) {
+			t.Errorf("systemd-analyze security with the drop-in (%v) does not report %q:\n%s", err, want, out)
+			break
+		}
+	}
 }
