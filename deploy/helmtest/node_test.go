@@ -161,7 +161,10 @@ func TestDefaultValues(t *testing.T) {
 	useNamespace(t, "defaults")
 	run(t, "helm install quorate ../helm --set image.repository=localhost/quorate")
 	cluster := awaitHealthy(t, 3).Cluster.ID
-	run(t, "kubectl --namespace default run worker --image localhost/quorate:dev -- demo worker --name w1 --period 2s --mcmp quorate-mcmp.defaults:6666")
+	// Without a CPU request, the worker starves on a busy node.
+	const resources = `{"spec":{"containers":[{"name":"worker","resources":{"requests":{"cpu":"500m"}}}]}}`
+	run(t, "kubectl --namespace default run worker --image localhost/quorate:dev --override-type strategic --overrides %s -- "+
+		"demo worker --name w1 --period 2s --mcmp quorate-mcmp.defaults:6666", resources)
 	t.Cleanup(func() { run(t, "kubectl --namespace default delete pod worker") })
 	url := "http://" + run(t, "kubectl get service quorate -o jsonpath={.spec.clusterIP}") + "/shop/plain"
 	awaitTraffic := func(t *testing.T) { e2ekit.WaitFor(t, e2ekit.Timeout, "a response", func() error { return get(url) }) }
