@@ -1,4 +1,4 @@
-//go:build check
+//go:build check || soak
 
 package e2e
 
@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
@@ -29,25 +30,35 @@ import (
 // creates disappears with the namespaces.
 func runInNamespaces(t *testing.T) bool {
 	t.Helper()
-	const inside = "QUORATE_E2E_APART"
-	if os.Getenv(inside) != "" {
+	if inNamespaces() {
 		return true
 	}
+	t.Logf("in namespaces of its own:\n%s", outputInNamespaces(t, 5*time.Minute))
+	return false
+}
+
+const namespacesVariable = "QUORATE_E2E_APART"
+
+// inNamespaces reports whether this process is the child that outputInNamespaces started.
+func inNamespaces() bool { return os.Getenv(namespacesVariable) != "" }
+
+// outputInNamespaces re-executes the calling test in new namespaces, and returns its output.
+func outputInNamespaces(t *testing.T, timeout time.Duration) string {
+	t.Helper()
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
 	}
 	runtime.LockOSThread() // the kernel kills the child when this thread exits
 	defer runtime.UnlockOSThread()
-	cmd := exec.CommandContext(t.Context(), self, "-test.v", "-test.timeout=5m", "-test.run=^"+t.Name()+"$")
-	cmd.Env = append(os.Environ(), inside+"=1", "QUORATE_BINARY="+e2ekit.Binary, "TMPDIR="+t.TempDir())
+	cmd := exec.CommandContext(t.Context(), self, "-test.v", "-test.timeout="+timeout.String(), "-test.run=^"+t.Name()+"$")
+	cmd.Env = append(os.Environ(), namespacesVariable+"=1", "QUORATE_BINARY="+e2ekit.Binary, "TMPDIR="+t.TempDir())
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWPID | syscall.CLONE_NEWNS | syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
 	out, err := cmd.CombinedOutput()
-	t.Logf("in namespaces of its own:\n%s", out)
 	if err != nil {
 		t.Errorf("%v (namespaces need root)", err)
 	}
-	return false
+	return string(out)
 }
 
 // runCommand runs a system command, which must succeed.
@@ -76,7 +87,7 @@ func newMachines(t *testing.T) *machines {
 			t.Fatalf("mount %s: %v", m[1], err)
 		}
 	}
-	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{"admin.allowed_cidrs=192.0.2.0/24", "mcmp.allowed_cidrs=192.0.2.0/24"}})
+	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{"admin.allowed_cidrs=192.0.2.0/24,127.0.0.1/32", "mcmp.allowed_cidrs=192.0.2.0/24"}})
 	m := &machines{c, make([]string, len(c.Replicas)), filepath.Join(c.Dir, "hosts")}
 	c.WriteFile(m.hosts, "")
 	c.Must(syscall.Mount(m.hosts, "/etc/hosts", "", syscall.MS_BIND, ""))

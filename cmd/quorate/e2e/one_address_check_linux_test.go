@@ -1,0 +1,65 @@
+//go:build check
+
+package e2e
+
+import (
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+// The HAProxy and quorate configurations of the guide "One address for clients" work as printed:
+// workers see the client's address, a rolling restart fails no request, and neither do new
+// connections after a crash. TestCheckFloatingIPsAgainstKeepalived runs the guide's keepalived file.
+func TestCheckHAProxyInFront(t *testing.T) {
+	if !runInNamespaces(t) {
+		return
+	}
+	const client, frontEnd = "192.0.2.200", "192.0.2.254:80"
+	m := newMachines(t)
+	m.ip("addr add %s/24 dev lan", client)
+	for _, r := range m.Replicas {
+		text, err := os.ReadFile(r.File)
+		m.Must(err)
+		m.WriteFile(r.File, strings.Replace(string(text), "traffic:\n  listeners: [\":8080\"]\n", guideBlock(t, "traffic:"), 1))
+	}
+	var wrongClient atomic.Value
+	m.startWithWorker(func(r *http.Request) func() {
+		if got := r.Header.Get("X-Forwarded-For"); r.URL.Path == "/shop/plain" && got != client {
+			wrongClient.Store(got)
+		}
+		return func() {}
+	})
+	file := filepath.Join(m.Dir, "haproxy.cfg")
+	m.WriteFile(file, guideBlock(t, "defaults"))
+	m.startDaemon("haproxy", "/usr/sbin/haproxy", "-db", "-f", file)
+	dialer := &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(client)}}
+	e2ekit.WaitFor(t, e2ekit.Timeout, "a response through HAProxy", func() error { return requestOnce(dialer, frontEnd) })
+
+	expectNoFailure := func(phase string, during func()) {
+		stop := startConnecting(t, dialer, frontEnd)
+		during()
+		stats := stop()
+		t.Logf("figure: %s: %+v", phase, stats)
+		if stats.Failed > 0 || stats.Requests == 0 {
+			t.Errorf("%s: %d of %d requests failed", phase, stats.Failed, stats.Requests)
+		}
+	}
+	expectNoFailure("rolling restart", func() {
+		for i := range m.Replicas {
+			m.restart(i)
+		}
+	})
+	m.KillReplica(0)
+	expectNoFailure("after a crash", func() { time.Sleep(3 * time.Second) }) // until the checks have failed
+	if got := wrongClient.Load(); got != nil {
+		t.Errorf("the worker saw the client address %q, want %s", got, client)
+	}
+}

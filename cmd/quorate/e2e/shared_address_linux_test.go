@@ -1,0 +1,269 @@
+//go:build check || soak
+
+package e2e
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+// The programs that can keep an address on one of the replicas.
+const (
+	byQuorate    = "quorate"
+	byKeepalived = "keepalived"
+)
+
+var (
+	addressManagers = []string{byQuorate, byKeepalived}
+	sharedAddresses = [2]string{"192.0.2.10", "2001:db8::10"}
+	addressFamilies = [2]string{"IPv4", "IPv6"}
+)
+
+// guideBlock returns the code block of the guide "One address for clients" that starts with prefix.
+func guideBlock(t testing.TB, prefix string) string {
+	t.Helper()
+	page, err := os.ReadFile(filepath.Join(e2ekit.Root, "docs", "one-address.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, part := range strings.Split(string(page), "```") {
+		if _, block, _ := strings.Cut(part, "\n"); i%2 == 1 && strings.HasPrefix(block, prefix) {
+			return block
+		}
+	}
+	t.Fatalf("the guide has no code block that starts with %q", prefix)
+	return ""
+}
+
+// startWithWorker starts the replicas and a worker for /shop. arrived can be nil.
+func (m *machines) startWithWorker(arrived func(*http.Request) func()) {
+	m.T.Helper()
+	m.setDNS(true)
+	m.StartAll()
+	_, balancers := m.Addresses()
+	e2ekit.NewWorker(m.T, localcluster.WorkerConfig{
+		Name: "w1", Contexts: []string{"/shop"}, Balancers: balancers, Listen: "192.0.2.254:0", Arrived: arrived,
+	}).Register()
+	m.AwaitWorkersUp("w1")
+}
+
+// startDaemon runs a command until the test ends. A failed test prints the end of its output.
+func (m *machines) startDaemon(name string, command ...string) {
+	m.T.Helper()
+	p, err := localcluster.Start(exec.Command(command[0], command[1:]...), filepath.Join(m.Dir, name+".log"))
+	m.Must(err)
+	m.T.Cleanup(func() {
+		if m.T.Failed() {
+			m.T.Logf("the end of the output of %s:\n%s", name, p.Said(15))
+		}
+		m.Must(p.Kill())
+	})
+}
+
+// ip runs ip(8) with the formatted arguments, and returns its output.
+func (m *machines) ip(format string, args ...any) string {
+	m.T.Helper()
+	line := fmt.Sprintf(format, args...)
+	out, err := exec.Command("ip", strings.Fields(line)...).CombinedOutput()
+	if err != nil {
+		m.T.Fatalf("ip %s: %v: %s", line, err, out)
+	}
+	return string(out)
+}
+
+// A sharedAddressCluster is three hosts, one of which holds both sharedAddresses.
+type sharedAddressCluster struct {
+	*machines
+	manager string
+}
+
+// startSharedAddressCluster must be called in namespaces of the test's own.
+func startSharedAddressCluster(t *testing.T, manager string) *sharedAddressCluster {
+	t.Helper()
+	c := &sharedAddressCluster{newMachines(t), manager}
+	c.ip("addr add 2001:db8::254/64 dev lan nodad")
+	for i, r := range c.Replicas {
+		c.ip("-n %s addr add 2001:db8::%d/64 dev eth0 nodad", r.Name, i+1)
+	}
+	if manager == byQuorate {
+		c.Set = append(c.Set, "shared.floating_ips="+strings.Join(sharedAddresses[:], ","))
+	}
+	c.startWithWorker(nil)
+	if manager == byKeepalived {
+		for _, r := range c.Replicas {
+			name := r.Name + "-keepalived"
+			base := filepath.Join(c.Dir, name)
+			c.WriteFile(base+".conf", guideBlock(t, "global_defs"))
+			c.startDaemon(name, "nsenter", "--net=/run/netns/"+r.Name, "/usr/sbin/keepalived", "--vrrp", "--dont-fork",
+				"--log-console", "--no-syslog", "--use-file", base+".conf", "--pid", base+".pid", "--vrrp_pid", base+"-vrrp.pid")
+		}
+	}
+	return c
+}
+
+// holders returns, for each address, the hosts whose interface has it.
+func (c *sharedAddressCluster) holders() (hosts [2][]int) {
+	for i, r := range c.Replicas {
+		configured := c.ip("-n %s -brief addr show eth0", r.Name)
+		for family, address := range sharedAddresses {
+			if strings.Contains(configured, " "+address+"/") {
+				hosts[family] = append(hosts[family], i)
+			}
+		}
+	}
+	return hosts
+}
+
+// settle waits until the cluster is healthy and one host serves both addresses, and returns that host.
+func (c *sharedAddressCluster) settle() (holder int) {
+	c.T.Helper()
+	c.AwaitHealthy(0, 1, 2)
+	e2ekit.WaitFor(c.T, e2ekit.Timeout, "one holder of both addresses", func() error {
+		time.Sleep(200 * time.Millisecond) // each attempt starts several processes
+		hosts := c.holders()
+		if len(hosts[0]) != 1 || len(hosts[1]) != 1 {
+			return fmt.Errorf("the holders are %v", hosts)
+		}
+		if holder = hosts[0][0]; hosts[1][0] != holder {
+			if c.manager == byQuorate { // quorate spreads the addresses over the replicas
+				c.RunCLI(holder, "floating-ips", "move", sharedAddresses[1], c.Replicas[holder].Name)
+			}
+			return fmt.Errorf("the holders are %v", hosts)
+		}
+		for _, address := range sharedAddresses {
+			if err := requestOnce(new(net.Dialer), net.JoinHostPort(address, "8080")); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return holder
+}
+
+// acquisitions returns how often a host has acquired an address so far.
+func (c *sharedAddressCluster) acquisitions() (n int) {
+	suffix, message := ".log", "floating IP acquired"
+	if c.manager == byKeepalived {
+		suffix, message = "-keepalived.log", "Entering MASTER STATE"
+	}
+	for _, r := range c.Replicas {
+		log, err := os.ReadFile(filepath.Join(c.Dir, r.Name+suffix))
+		c.Must(err)
+		n += strings.Count(string(log), message)
+	}
+	return n
+}
+
+// restart stops replica i gracefully, starts it again, and waits until the cluster is healthy.
+func (m *machines) restart(i int) {
+	m.T.Helper()
+	m.StopReplica(i)
+	m.StartReplica(i)
+	m.AwaitHealthy(i)
+	m.AwaitHealthy(0, 1, 2)
+}
+
+// requestOnce sends a request on a new connection. The timeout allows for retransmitted SYNs.
+func requestOnce(dialer *net.Dialer, address string) error {
+	d := *dialer
+	d.Deadline = time.Now().Add(5 * time.Second)
+	conn, err := d.Dial("tcp", address)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	conn.SetDeadline(d.Deadline)
+	if _, err := io.WriteString(conn, "GET /shop/plain HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"); err != nil {
+		return err
+	}
+	response, err := http.ReadResponse(bufio.NewReaderSize(conn, 512), nil)
+	if err != nil {
+		return err
+	}
+	if _, err := io.Copy(io.Discard, response.Body); err != nil || response.StatusCode == http.StatusOK {
+		return err
+	}
+	return fmt.Errorf("status %d", response.StatusCode)
+}
+
+// clientStats is what the clients of one address observed.
+type clientStats struct {
+	Requests, Failed int
+	FirstError       string
+	Outage           time.Duration // the longest time without a successful response
+	Slowest          time.Duration // the longest successful request
+}
+
+// startConnecting opens a connection to address every 10 ms, without waiting for earlier requests.
+// The returned function stops it and waits for the requests in flight.
+func startConnecting(t testing.TB, dialer *net.Dialer, address string) (stop func() clientStats) {
+	var (
+		mu       sync.Mutex
+		stats    clientStats
+		requests sync.WaitGroup
+	)
+	successes, done := []time.Time{time.Now()}, make(chan struct{})
+	request := func() {
+		start := time.Now()
+		err := requestOnce(dialer, address)
+		mu.Lock()
+		defer mu.Unlock()
+		stats.Requests++
+		if err == nil {
+			successes, stats.Slowest = append(successes, time.Now()), max(stats.Slowest, time.Since(start))
+		} else if stats.Failed++; stats.Failed == 1 {
+			stats.FirstError = start.Format("15:04:05.000 ") + err.Error()
+		}
+	}
+	requests.Go(func() {
+		for ticks := time.Tick(10 * time.Millisecond); ; {
+			select {
+			case <-ticks:
+				requests.Go(request)
+			case <-done:
+				return
+			}
+		}
+	})
+	stop = sync.OnceValue(func() clientStats {
+		end := time.Now()
+		close(done)
+		requests.Wait()
+		successes = append(slices.DeleteFunc(successes, end.Before), end)
+		for i := range successes[1:] {
+			stats.Outage = max(stats.Outage, successes[i+1].Sub(successes[i]))
+		}
+		return stats
+	})
+	t.Cleanup(func() { stop() })
+	return stop
+}
+
+// observe runs f while clients connect to both addresses.
+func (c *sharedAddressCluster) observe(f func()) (stats [2]clientStats) {
+	var stops [2]func() clientStats
+	for family, address := range sharedAddresses {
+		stops[family] = startConnecting(c.T, new(net.Dialer), net.JoinHostPort(address, "8080"))
+	}
+	f()
+	var stopped sync.WaitGroup
+	for family, stop := range stops {
+		stopped.Go(func() { stats[family] = stop() })
+	}
+	stopped.Wait()
+	return stats
+}
