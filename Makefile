@@ -12,12 +12,12 @@ DIST       ?= dist
 PLATFORMS  ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 
 .PHONY: help build demo test test-short check soak lint compile fuzz smoke bench profile package image clean \
-	check-tomcat check-interop check-console check-protocols check-packaging check-cluster check-kubernetes
+	check-tomcat check-interop check-console check-protocols check-packaging check-cluster check-floating-ips check-kubernetes
 
 .DEFAULT_GOAL := build
 
 help:           ## List the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 build:          ## Build the static binary bin/quorate
 	go build -v -pgo=$(PGO) -ldflags '$(LDFLAGS)' -o bin/quorate ./cmd/quorate
@@ -86,6 +86,10 @@ check-cluster:  ## Test mixed versions, network and disk faults, memory and requ
 	.ci/install check
 	$(CHECK) -run '^TestCheck' $(E2E)
 	$(CHECK) -run '^TestCheck' -skip '^TestCheck($(PROXY_INTEROP)|$(PROXY_PROTOCOLS))' $(PROXY)
+
+check-floating-ips: ## Compare floating IPs with keepalived under faults, RUNS (2) times (needs root and an idle machine)
+	.ci/install front-ends
+	QUORATE_RUNS=$(RUNS) $(CHECK) -parallel 7 -run '^TestCheck(FloatingIPsAgainstKeepalived|HAProxyInFront)$$' $(E2E)
 
 check-kubernetes: build ## Test the Helm chart on a disposable Kubernetes node (needs root; not part of make check)
 	.ci/install kubernetes
