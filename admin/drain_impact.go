@@ -31,7 +31,9 @@ func (l *Workers) Without(route, path, alias string) (names []string) {
 		}
 		for k := range w.Contexts {
 			if c := &w.Contexts[k]; c.Effective == "ENABLED" && len(left[c.Path]) > 0 {
-				left[c.Path] = slices.DeleteFunc(left[c.Path], func(mine *Context) bool { return l.AnyHost || c.sharesHost(mine) })
+				left[c.Path] = slices.DeleteFunc(left[c.Path], func(mine *Context) bool {
+					return (l.AnyHost || c.sharesHost(mine)) && (c.isHealthy() || !mine.isHealthy())
+				})
 			}
 		}
 	}
@@ -43,6 +45,9 @@ func (l *Workers) Without(route, path, alias string) (names []string) {
 	slices.Sort(names)
 	return names
 }
+
+// isHealthy reports whether the context passes its health check and is not ejected.
+func (c *Context) isHealthy() bool { return c.Health == nil || c.Health.Available }
 
 func (c *Context) hasAlias(host string) bool {
 	return slices.ContainsFunc(c.Aliases, func(a string) bool { return strings.EqualFold(a, host) })

@@ -37,6 +37,7 @@ type contextWorker struct {
 	Why    string `json:"why"`
 
 	ordinary         bool // the worker is serving normally, so the text output omits the Why field
+	unhealthy        bool // the worker receives new sessions only if no healthy worker is left
 	heldOnAllWorkers bool // the Why field describes a hold on all workers, so the text output prints it only once
 }
 
@@ -94,18 +95,34 @@ func applicationsOf(workers []admin.Worker) []*contextRow {
 				x.Why, x.heldOnAllWorkers = describeHold(c.Hold), c.Hold.AllWorkers
 			case c.Effective != "ENABLED":
 				x.Why = "the worker reports " + c.Effective
+			case c.Health != nil:
+				x.Usable, x.unhealthy, x.Why = true, !c.Health.Available, c.Health.String()
 			default:
 				x.Usable, x.ordinary = true, isServingNormally(w)
-				row.Usable++
 			}
 			row.Requests += c.Requests
 			row.Workers = append(row.Workers, x)
 		}
 	}
+	for _, row := range rows {
+		row.countUsable()
+	}
 	slices.SortStableFunc(rows, func(a, b *contextRow) int {
 		return cmp.Or(textfmt.Natural(a.Path, b.Path), textfmt.Natural(a.Balancer, b.Balancer))
 	})
 	return rows
+}
+
+// countUsable counts the workers that accept new sessions. As in worker selection, an unhealthy worker
+// is excluded only if a healthy one is left.
+func (r *contextRow) countUsable() {
+	hasHealthy := slices.ContainsFunc(r.Workers, func(x contextWorker) bool { return x.Usable && !x.unhealthy })
+	for i := range r.Workers {
+		x := &r.Workers[i]
+		if x.Usable = x.Usable && !(x.unhealthy && hasHealthy); x.Usable {
+			r.Usable++
+		}
+	}
 }
 
 func printContexts(w io.Writer, rows []*contextRow) {

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/admin"
@@ -23,4 +24,28 @@ func TestContextsText(t *testing.T) {
 	b.Reset()
 	printContexts(&b, nil)
 	golden.Text(t, "contexts_none", b.String())
+}
+
+func TestContextsExcludeUnhealthyWorkers(t *testing.T) {
+	failing := &admin.ContextHealth{State: "failing", Reason: "status 503"}
+	for _, x := range []struct {
+		a, b   *admin.ContextHealth
+		usable int
+		note   string
+	}{
+		{failing, nil, 1, "a: fails its health check: status 503"},
+		{&admin.ContextHealth{State: "ejected", Reason: "errors"}, nil, 1, "a: is ejected: errors"},
+		{&admin.ContextHealth{State: "outlier", Reason: "errors", Available: true}, nil, 2, "a: is an outlier: errors"},
+		{failing, failing, 2, "b: fails its health check: status 503"},
+	} {
+		worker := func(name string, h *admin.ContextHealth) admin.Worker {
+			return admin.Worker{Route: name, Status: "up", Usable: true, Contexts: []admin.Context{{Path: "/shop", Effective: "ENABLED", Health: h}}}
+		}
+		rows := applicationsOf([]admin.Worker{worker("a", x.a), worker("b", x.b)})
+		var b strings.Builder
+		printContexts(&b, rows)
+		if rows[0].Usable != x.usable || !strings.Contains(b.String(), x.note) {
+			t.Errorf("want %d available and %q, got:\n%s", x.usable, x.note, &b)
+		}
+	}
 }
