@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
@@ -57,6 +58,9 @@ func (s *Server) handleForget(w http.ResponseWriter, r *http.Request) {
 	st, ok := s.readState(ctx, w)
 	if !ok {
 		return
+	}
+	if len(q.Context) > 1 && len(st.OutagesAt(fsm.Path(q.Context))) == 0 {
+		q.Context = strings.TrimSuffix(q.Context, "/") // as in shared.applications
 	}
 	command := fsm.Command{Op: fsm.OpForget, Context: fsm.Path(q.Context), Alias: q.Alias}
 	if !checkForget(w, st, &command) {

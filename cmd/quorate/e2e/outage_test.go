@@ -60,7 +60,7 @@ func TestOutageOutlastsTheWorker(t *testing.T) {
 	checkResponseStatus(t, c, "/wiki/", 200)
 	awaitCLI(t, c, "contexts forget /wiki", 1, "still has a registered worker")
 	awaitCLI(t, c, "contexts forget /shp", 1, `no outage of "/shp"`, "/shop")
-	awaitCLI(t, c, "contexts forget /shop --reason retired", 0, "forgotten")
+	awaitCLI(t, c, "contexts forget /shop/ --reason retired", 0, "/shop is forgotten")
 	checkResponseStatus(t, c, "/shop/", 404)
 	awaitCLI(t, c, "status", 0)
 	awaitCLI(t, c, "events", 0, "OUTAGE", "RECOVER", "FORGET-APP", "retired")

@@ -117,7 +117,7 @@ the next shorter context path.`,
 				_, err = g.stdout.Write(raw)
 				return err
 			}
-			fmt.Fprintf(g.stdout, "The outage of %s%s is forgotten.\n", target.Alias, target.Path)
+			fmt.Fprintf(g.stdout, "The outage of %s%s is forgotten.\n", target.Alias, done.Context)
 			return nil
 		},
 	}
