@@ -53,7 +53,7 @@ func (o operator) operations() admin.Operations {
 		Unconfirmed: o.awaitApplied,
 		Settle:      o.mergeSettings,
 		Unmet:       func(s *fsm.Settings) []string { return o.latestCfg().Unmet(sharedOf(s).Rules) },
-		Doubts:      ruleWarnings,
+		Doubts:      settingsWarnings,
 		Backup:      o.backup,
 		Restore:     o.restore,
 		Fixed:       admin.Fixed{Add: o.addStaticWorker, Arrange: o.planStaticWorkers, Together: o.proposeAtomically},

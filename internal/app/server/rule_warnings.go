@@ -12,14 +12,56 @@ import (
 // maxWarnings is the number of warnings of each kind that are reported.
 const maxWarnings = 3
 
-// ruleWarnings returns warnings about probably unintended effects of the rules after the commands
-// have been applied. They depend on the registered workers, so the configuration check cannot find
-// them.
-func ruleWarnings(s *fsm.State, commands []fsm.Command) (list []string) {
+// settingsWarnings returns warnings about probably unintended effects of the shared settings after the
+// commands have been applied. They depend on the registered workers, so the configuration check cannot
+// find them.
+func settingsWarnings(s *fsm.State, commands []fsm.Command) []string {
 	for _, c := range commands {
 		c.Origin = fsm.FromOperator
 		s, _ = fsm.Preview(s, c)
 	}
+	return append(ruleWarnings(s), applicationWarnings(s)...)
+}
+
+// applicationWarnings reports the items of shared.applications that match no worker, which usually
+// indicates a typing error. It reports nothing until the first application is deployed.
+func applicationWarnings(s *fsm.State) (list []string) {
+	items := s.Settings().Applications
+	byPath := map[fsm.Path][]int{}
+	for i := range items {
+		path := fsm.Path(items[i].Context)
+		byPath[path] = append(byPath[path], i)
+	}
+	deployed, matched := map[fsm.Path]bool{}, make([]bool, len(items))
+	for _, n := range s.Nodes() {
+		for _, v := range n.VHosts {
+			for k := range v.Contexts {
+				path := v.Contexts[k].Path
+				deployed[path] = true
+				for _, i := range byPath[path] {
+					matched[i] = matched[i] || items[i].Matches(v.Aliases, n.Config.Balancer)
+				}
+			}
+		}
+	}
+	for i := range items {
+		if matched[i] || len(deployed) == 0 {
+			continue
+		}
+		why := "no worker has registered this context path"
+		if deployed[fsm.Path(items[i].Context)] {
+			why = "no worker of this context path matches the item's hosts and balancer"
+		}
+		list = append(list, fmt.Sprintf("shared.applications[%d]: %s: %s; see `quorate contexts`", i, strings.ToValidUTF8(items[i].Context, "?"), why))
+	}
+	if more := len(list) - maxWarnings; more > 0 {
+		list = append(list[:maxWarnings], "shared.applications: no worker matches "+textfmt.Plural(more, "more item", "more items"))
+	}
+	return list
+}
+
+// ruleWarnings reports restrictions that another host name bypasses, and balancers without workers.
+func ruleWarnings(s *fsm.State) (list []string) {
 	rules := s.Settings().Rules
 	if len(rules) == 0 {
 		return nil

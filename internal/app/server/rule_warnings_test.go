@@ -24,17 +24,46 @@ func TestRuleWarningsDependOnWorkers(t *testing.T) {
 		"shared.rules[2].balancer: Nix: no worker belongs to this balancer, so clients receive 404",
 	}
 	change := fsm.Command{Op: fsm.OpSettings, Settings: &next}
-	if got := ruleWarnings(s, []fsm.Command{change}); !slices.Equal(got, want) {
+	if got := settingsWarnings(s, []fsm.Command{change}); !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}
 	worker := fsm.Command{Op: fsm.OpConfig, Route: "x", Config: &fsm.NodeConfig{Fixed: true, Balancer: "nix", Type: "http", Host: "10.0.0.2", Port: 80}}
-	if got := ruleWarnings(s, []fsm.Command{change, worker}); !slices.Equal(got, want[:1]) {
+	if got := settingsWarnings(s, []fsm.Command{change, worker}); !slices.Equal(got, want[:1]) {
 		t.Errorf("with the balancer: %q, want %q", got, want[:1])
 	}
 	next.Rules = next.Rules[:1]
 	want[0] = `shared.rules[0].allow_clients restricts /manager for admin.example, but the path is still reachable through any host name that no rule lists. Add a rule with hosts: ["*"] to cover those names`
-	if got := ruleWarnings(mustApply(t, s, change), nil); !slices.Equal(got, want[:1]) {
+	if got := settingsWarnings(mustApply(t, s, change), nil); !slices.Equal(got, want[:1]) {
 		t.Errorf("%q, want %q", got, want[:1])
+	}
+}
+
+func TestApplicationsWithoutWorkersAreReported(t *testing.T) {
+	empty := newestState(t)
+	next := *empty.Settings()
+	next.Applications = []fsm.Application{
+		{Context: "/shop"},
+		{Context: "/shop", Hosts: []string{"*.example"}},
+		{Context: "/shpo"},
+		{Context: "/shop", Hosts: []string{"other.test"}},
+		{Context: "/shop", Balancer: "other"},
+		{Context: "/shop/cart"},
+	}
+	change := []fsm.Command{{Op: fsm.OpSettings, Settings: &next}}
+	if got := settingsWarnings(empty, change); len(got) > 0 {
+		t.Errorf("without workers: %q", got)
+	}
+	s := mustApply(t, empty,
+		fsm.Command{Op: fsm.OpConfig, Route: "app-1", Config: &fsm.NodeConfig{Type: "http", Host: "10.0.0.1", Port: 80}},
+		fsm.Command{Op: fsm.OpEnable, Route: "app-1", Aliases: []string{"www.example"}, Contexts: []fsm.Path{"/shop"}})
+	want := []string{
+		"shared.applications[2]: /shpo: no worker has registered this context path; see `quorate contexts`",
+		"shared.applications[3]: /shop: no worker of this context path matches the item's hosts and balancer; see `quorate contexts`",
+		"shared.applications[4]: /shop: no worker of this context path matches the item's hosts and balancer; see `quorate contexts`",
+		"shared.applications: no worker matches 1 more item",
+	}
+	if got := settingsWarnings(s, change); !slices.Equal(got, want) {
+		t.Errorf("%q, want %q", got, want)
 	}
 }
 
