@@ -133,6 +133,8 @@ type WorkerSums struct {
 	Trouble []WorkerTrouble `json:"trouble,omitempty"`
 	Holds   []Intent        `json:"holds,omitempty"`
 
+	Weights map[string]*Weight `json:"weights,omitempty"` // weight overrides, by route
+
 	Outages   []Outage   `json:"outages,omitempty"`
 	Shortages []Shortage `json:"shortages,omitempty"`
 }

@@ -87,6 +87,9 @@ func printState(out io.Writer, list *admin.Workers, at string, c textfmt.Colour)
 		if !isServingNormally(w) {
 			workers.Note(w.Why)
 		}
+		if w.Weight != nil {
+			workers.Note(weightNote(w.Weight))
+		}
 		for _, k := range w.Contexts {
 			contexts.Add(w.Route, k.Path, k.Hosts(), strings.ToLower(k.Effective))
 			if k.Hold != nil {
@@ -109,5 +112,8 @@ func printState(out io.Writer, list *admin.Workers, at string, c textfmt.Colour)
 		fmt.Fprintf(out, "floating IP %s: %s\n", f.Address, cmp.Or(f.Holder, f.State))
 	}
 	_, err := fmt.Fprintf(out, "%s, %d available\n", textfmt.Plural(len(list.Workers), "worker", "workers"), usable)
+	printUnregisteredHolds(out, list.Away)
+	printUnregisteredWeights(out, list.AwayWeights)
+	printApplicationHolds(out, list.Applications)
 	return err
 }

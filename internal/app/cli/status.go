@@ -142,6 +142,7 @@ func printStatus(w io.Writer, s *admin.Status, now time.Time, c textfmt.Colour) 
 		holds = append(holds, fmt.Sprintf("%s: %s for %s.\nTo release: %s", textfmt.Short(i.String()), holdNote(&x.Hold), textfmt.Duration(now.Sub(x.Hold.Since)), i.releaseCommandLine()))
 	}
 	printTruncatedList(w, holds)
+	printTruncatedList(w, describeWeights(s.Workers.Weights, now))
 	if len(s.Replicas) > 0 { // empty until the cluster is formed
 		fmt.Fprintln(w)
 		printReplicas(w, s)

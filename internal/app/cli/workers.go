@@ -329,9 +329,6 @@ func printHistoricalWorkers(w io.Writer, list *admin.Workers, m history.Moment, 
 	if err := printState(w, list, at, c); err != nil {
 		return err
 	}
-	printUnregisteredHolds(w, list.Away)
-	printUnregisteredWeights(w, list.AwayWeights)
-	printApplicationHolds(w, list.Applications)
 	for _, note := range list.Notes {
 		fmt.Fprintln(w, textfmt.Fold(w, note+".", ""))
 	}

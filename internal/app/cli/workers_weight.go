@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
@@ -62,6 +63,16 @@ The weight stays in effect even if the worker restarts.`,
 // weightNote describes a weight override in the same form as a hold.
 func weightNote(w *admin.Weight) string {
 	return holdNote(&admin.Hold{Mode: fmt.Sprintf("weight %d%%", w.Percent), By: w.By, Reason: w.Reason})
+}
+
+// describeWeights lists the weight overrides for the status, each with the command that removes it.
+func describeWeights(weights map[string]*admin.Weight, now time.Time) (list []string) {
+	for _, route := range slices.SortedFunc(maps.Keys(weights), textfmt.Natural) {
+		w := weights[route]
+		list = append(list, fmt.Sprintf("%s: %s for %s.\nTo reset: %s", textfmt.Short(route), weightNote(w), textfmt.Duration(now.Sub(w.Since)),
+			textfmt.Command("quorate", "workers", "weight").Operands(route, "100%")))
+	}
+	return list
 }
 
 // printUnregisteredWeights lists the weight overrides of workers that are not currently registered.

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -135,14 +136,21 @@ func weightOf(i *fsm.Intent) *admin.Weight {
 	return &admin.Weight{Percent: i.Weight.Percent, By: i.Weight.By, Reason: i.Weight.Reason, Since: time.UnixMilli(i.Weight.Since).UTC()}
 }
 
-// AwayWeightsOf returns the weight overrides of the workers that are not registered, by route.
-func AwayWeightsOf(s *fsm.State) map[string]*admin.Weight {
+// WeightsOf returns all weight overrides, by route.
+func WeightsOf(s *fsm.State) map[string]*admin.Weight {
 	weights := map[string]*admin.Weight{}
 	for _, i := range s.Intents() {
-		if w := weightOf(i); w != nil && liveNode(s, string(i.Route)) == nil {
+		if w := weightOf(i); w != nil {
 			weights[string(i.Route)] = w
 		}
 	}
+	return weights
+}
+
+// AwayWeightsOf returns the weight overrides of the workers that are not registered, by route.
+func AwayWeightsOf(s *fsm.State) map[string]*admin.Weight {
+	weights := WeightsOf(s)
+	maps.DeleteFunc(weights, func(route string, _ *admin.Weight) bool { return liveNode(s, route) != nil })
 	return weights
 }
 

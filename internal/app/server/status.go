@@ -85,6 +85,7 @@ func (s *Server) currentStatus() admin.Status {
 
 	state := s.replica.State().State
 	out.Workers.Holds = append(history.ApplicationsOf(state), workerIntents(state)...)
+	out.Workers.Weights = history.WeightsOf(state)
 	var standings []workerStatus
 	nodes := s.proxy.Table().Nodes()
 	for _, n := range nodes {
