@@ -2,6 +2,7 @@ package server
 
 import (
 	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/config"
@@ -15,8 +16,8 @@ func TestEveryUpstreamKeyIsReloadable(t *testing.T) {
 		if tag.Get("reload") == "" {
 			t.Errorf("%s has no reload tag", key)
 		}
-		// remove_after belongs to raftnode, and key_file is read only together with cert_file.
-		if key == "upstream.health.remove_after" || key == "upstream.tls.key_file" {
+		// remove_after belongs to raftnode, and the key and chain are read only together with cert_file.
+		if key == "upstream.health.remove_after" || strings.HasPrefix(key, "upstream.tls.key_") || key == "upstream.tls.chain_file" {
 			return
 		}
 		conf := &config.Config{}

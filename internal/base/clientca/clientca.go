@@ -151,7 +151,7 @@ func (t *Trust) readFile(file string, cas bool) error {
 		}
 		return nil
 	}
-	if len(data) > 1 && data[0] == 0x30 && data[1] > 0x80 && data[1] <= 0x84 { // a DER sequence of at least 128 bytes
+	if isSignedDER(data) {
 		_, err := x509.ParseCertificate(data)
 		return add(data, err != nil)
 	}
@@ -167,6 +167,13 @@ func (t *Trust) readFile(file string, cas bool) error {
 		}
 	}
 	return nil
+}
+
+// isSignedDER reports whether data starts like a certificate or a CRL in DER: with a sequence of at
+// least 128 bytes whose first element is also a sequence. Keys and keystores start with an integer.
+func isSignedDER(data []byte) bool {
+	const sequence = 0x30
+	return len(data) > 6 && data[0] == sequence && data[1] > 0x80 && data[1] <= 0x84 && data[2+data[1]&0x7f] == sequence
 }
 
 // Equal reports whether both have the same CAs and CRLs. The argument can be nil.
