@@ -85,7 +85,7 @@ func underLoad(t *testing.T, url, name string, step func(*testing.T)) {
 				err := get(url)
 				if slowest = max(slowest, time.Since(start)); err != nil {
 					if failed++; failed <= 3 {
-						t.Error(err)
+						t.Errorf("request %d: %v", requests, err)
 					}
 				}
 			}
@@ -168,6 +168,10 @@ func TestDefaultValues(t *testing.T) {
 	t.Cleanup(func() { run(t, "kubectl --namespace default delete pod worker") })
 	url := "http://" + run(t, "kubectl get service quorate -o jsonpath={.spec.clusterIP}") + "/shop/plain"
 	awaitTraffic := func(t *testing.T) { e2ekit.WaitFor(t, e2ekit.Timeout, "a response", func() error { return get(url) }) }
+	// A replica can apply the registration later than the one that responds first.
+	for _, ip := range strings.Fields(run(t, "kubectl get pods -o jsonpath={.items[*].status.podIP}")) {
+		e2ekit.WaitFor(t, e2ekit.Timeout, "a response from "+ip, func() error { return get("http://" + ip + ":8080/shop/plain") })
+	}
 	awaitTraffic(t)
 
 	underLoad(t, url, "upgrade", func(t *testing.T) { upgrade(t, "config.access_log.enabled=false", 3) })
