@@ -118,7 +118,10 @@ func (a *Agent) viewOf(ip *address, cluster *Cluster, peers []peer, now time.Tim
 	}
 	v.notReadyFor = ip.notReady.update(!cluster.Ready, now)
 	v.minorityFor = ip.minority.update(!ip.claim.Quorum && peerHasQuorum, now)
-	ip.started = ip.started || peerHolds || eligiblePeers >= len(cluster.PeerIDs) || ip.starting.update(ip.eligible, now) >= startWait
+	// A link that has just come up may not carry packets yet, so unanswered probes prove nothing. The
+	// replica waits for its peers again, as it does at startup.
+	waited := ip.starting.update(ip.eligible, now) >= startWait
+	ip.started = ip.problem == nil && (ip.started || peerHolds || eligiblePeers >= len(cluster.PeerIDs) || waited)
 	v.starting = !ip.started
 	if peerHolds || now.Sub(ip.released) > contactTimeout {
 		ip.handedTo = ""

@@ -36,6 +36,7 @@ type host struct {
 	stop  func()
 
 	running, linkDown, cutOff, notReady bool
+	carrier                             bool // the link appears to be up despite linkDown
 	paused                              chan struct{}
 	permanent                           []netip.Prefix
 	expiry                              map[netip.Addr]time.Time
@@ -195,7 +196,7 @@ func (h *host) propose(_ context.Context, c fsm.Command) (err error) {
 func (h *host) links() ([]link, error) {
 	l := link{index: 1, name: "eth0", mac: testMAC, prefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/24"), netip.MustParsePrefix("2001:db8::1/64")}}
 	h.s.do(func() {
-		l.up, l.prefixes = !h.linkDown, append(l.prefixes, h.permanent...)
+		l.up, l.prefixes = !h.linkDown || h.carrier, append(l.prefixes, h.permanent...)
 		for ip, expiry := range h.expiry {
 			if time.Now().Before(expiry) {
 				l.floating = append(l.floating, ip)
