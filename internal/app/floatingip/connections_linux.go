@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"github.com/vishvananda/netlink"
+	"github.com/vishvananda/netlink/nl"
 	"golang.org/x/sys/unix"
 )
 
@@ -80,21 +81,41 @@ func (n *linuxNetwork) connections(ip netip.Addr) (remotes []netip.AddrPort, err
 	}
 	listeners := listenAddresses(n.listeners)
 	for _, family := range families {
-		sockets, err := netlink.SocketDiagTCP(family)
+		sockets, err := activeSockets(family)
 		if err != nil && !(ip.Is4() && family == unix.AF_INET6 && errors.Is(err, unix.ENOENT)) { // IPv6 can be disabled
 			return nil, err
 		}
 		for _, s := range sockets {
-			switch s.State {
-			case netlink.TCP_LISTEN, netlink.TCP_FIN_WAIT2, netlink.TCP_TIME_WAIT, netlink.TCP_CLOSE:
-				continue
-			}
-			local, _ := netip.AddrFromSlice(s.ID.Source)
-			if local.Unmap() == ip && slices.ContainsFunc(listeners, func(l netip.AddrPort) bool { return l.Port() == s.ID.SourcePort }) {
-				remote, _ := netip.AddrFromSlice(s.ID.Destination)
-				remotes = append(remotes, netip.AddrPortFrom(remote.Unmap(), s.ID.DestinationPort))
+			if s.local.Addr() == ip && slices.ContainsFunc(listeners, func(l netip.AddrPort) bool { return l.Port() == s.local.Port() }) {
+				remotes = append(remotes, s.remote)
 			}
 		}
 	}
 	return remotes, nil
+}
+
+type tcpSocket struct{ local, remote netip.AddrPort }
+
+// activeSockets lists the TCP sockets that can still have data to send; see sock_diag(7). Unlike
+// netlink.SocketDiagTCP, it lets the kernel skip the others, of which a busy host has tens of thousands.
+func activeSockets(family uint8) (sockets []tcpSocket, err error) {
+	const inactive = 1<<netlink.TCP_LISTEN | 1<<netlink.TCP_FIN_WAIT2 | 1<<netlink.TCP_TIME_WAIT | 1<<netlink.TCP_CLOSE
+	query := [56]byte{family, unix.IPPROTO_TCP} // struct inet_diag_req_v2
+	binary.NativeEndian.PutUint32(query[4:], ^uint32(inactive))
+	request := nl.NewNetlinkRequest(nl.SOCK_DIAG_BY_FAMILY, unix.NLM_F_DUMP)
+	request.AddRawData(query[:])
+	messages, err := request.Execute(unix.NETLINK_INET_DIAG, nl.SOCK_DIAG_BY_FAMILY)
+	endpoint := func(address, port []byte) netip.AddrPort {
+		ip := netip.AddrFrom16([16]byte(address)).Unmap()
+		if family == unix.AF_INET {
+			ip = netip.AddrFrom4([4]byte(address))
+		}
+		return netip.AddrPortFrom(ip, binary.BigEndian.Uint16(port))
+	}
+	for _, m := range messages { // struct inet_diag_msg
+		if len(m) >= 40 {
+			sockets = append(sockets, tcpSocket{endpoint(m[8:], m[4:]), endpoint(m[24:], m[6:])})
+		}
+	}
+	return sockets, err
 }
