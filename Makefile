@@ -90,6 +90,7 @@ check-cluster:  ## Test mixed versions, network and disk faults, memory and requ
 check-floating-ips: ## Compare floating IPs with keepalived under faults, RUNS (2) times (needs root and an idle machine)
 	.ci/install front-ends
 	QUORATE_RUNS=$(RUNS) $(CHECK) -parallel 7 -run '^TestCheck(FloatingIPsAgainstKeepalived|HAProxyInFront)$$' $(E2E)
+	$(CHECK) -run '^TestCheckFloatingIP(Move|Lifetime|Problems)' $(E2E)
 
 check-kubernetes: build ## Test the Helm chart on a disposable Kubernetes node (needs root; not part of make check)
 	.ci/install kubernetes
