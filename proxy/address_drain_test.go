@@ -49,6 +49,26 @@ func TestDrainAddress(t *testing.T) {
 	}
 }
 
+func TestDrainAddressIgnoresTheAddressInAProxyHeader(t *testing.T) {
+	t.Parallel()
+	r, _ := runProxied(t, "127.0.0.0/8", nil)
+	closes := func() bool {
+		c := dial(t, r.addr)
+		c.send("PROXY TCP4 192.0.2.7 192.0.2.1 4660 80\r\n")
+		response := c.get()
+		if response.StatusCode != 200 {
+			t.Fatalf("status %d", response.StatusCode)
+		}
+		return response.Close
+	}
+	if r.DrainAddress(netip.MustParseAddr("192.0.2.1"), time.Now()); closes() {
+		t.Error("draining the address in the header disables keep-alive")
+	}
+	if r.DrainAddress(netip.MustParseAddrPort(r.addr).Addr(), time.Now()); !closes() {
+		t.Error("draining the address of the socket leaves keep-alive enabled")
+	}
+}
+
 func TestDrainAddressClosesStreams(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()

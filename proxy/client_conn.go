@@ -365,6 +365,7 @@ func (c *clientConn) setPeer(h wire.ProxyHeader, t *Tuning) {
 		Secure: c.l.tls != nil || h.TLS || named && h.Server.Port() == 443,
 		Port:   h.Client.Port(),
 		Local:  netip.AddrPortFrom(h.Server.Addr().Unmap().WithZone(""), h.Server.Port()),
+		Socket: c.local,
 	}
 }
 

@@ -77,7 +77,7 @@ func (p *Proxy) streamMustClose(started time.Time, local netip.Addr) bool {
 // applies only to GET: an EventSource discards an incomplete event and reconnects, whereas a stream in
 // response to a POST is a finite result that the client cannot resume.
 func (x *exchange) eventStreamMustClose() bool {
-	return x.streaming && x.method == "GET" && x.p.streamMustClose(x.start, x.peer.Local.Addr())
+	return x.streaming && x.method == "GET" && x.p.streamMustClose(x.start, x.peer.Socket)
 }
 
 // goAway starts closing the tunnel. Any goroutine can call it.

@@ -49,7 +49,7 @@ func (p *Proxy) relayResponse(x *exchange, w *roundTrip, k *ajpExchange) (reusab
 	if x.body.present && !x.bodySent() {
 		x.closing, x.lingering = true, true // the worker responded before the upload was complete
 	}
-	if p.keepAliveDisabled(x.peer.Local.Addr()) {
+	if p.keepAliveDisabled(x.peer.Socket) {
 		x.closing = true
 	}
 	if kind != http1.NoBody && kind != http1.ByLength && isEventStream(r, x.upstreamBuf) {

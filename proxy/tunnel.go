@@ -66,7 +66,7 @@ func (p *Proxy) runTunnel(x *exchange, w *roundTrip) {
 		}
 	}
 	t := &tunnel{p: p, client: client, worker: c.Conn, idle: x.tuning.upstream.Upgrade.IdleTimeout, hostTimeout: w.u.hostTimeout}
-	t.started, t.local = x.start, x.peer.Local.Addr()
+	t.started, t.local = x.start, x.peer.Socket
 	if strings.EqualFold(x.upgrade, "websocket") {
 		t.frames = new(frameScanner)
 		t.frames.scan(x.upstreamBuf[head:x.upstreamBufLen], false)

@@ -14,6 +14,7 @@ type Peer struct {
 	Address string // Addr as text
 	Port    uint16
 	Local   netip.AddrPort // the address to which the peer connected
+	Socket  netip.Addr     // the local address of the socket, which a PROXY protocol header does not replace
 	Trusted bool           // the peer is a trusted proxy
 	Named   bool           // the addresses were read from a PROXY protocol header, not from the socket
 	Secure  bool           // TLS is used, possibly terminated by a front-end proxy
