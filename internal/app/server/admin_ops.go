@@ -261,6 +261,11 @@ func (o operator) mergeSettings(section []byte, now *fsm.Settings) (*fsm.Setting
 		want.Voters = held.Voters
 	}
 	next := settingsOf(want, want.Voters.Value)
+	if len(next.FloatingIPs) > 0 {
+		if err := rejectClusterAddresses(next.FloatingIPs, o.replica.Members()); err != nil {
+			return nil, nil, err
+		}
+	}
 	var changes []admin.SettingChange
 	for _, d := range settingsDifferences(now, next) {
 		changes = append(changes, admin.SettingChange{Key: d.Key, From: d.A, To: d.B})

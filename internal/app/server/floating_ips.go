@@ -3,12 +3,16 @@ package server
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"time"
 
+	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/floatingip"
+	"github.com/quorate/quorate/raftnode"
 )
 
 // floatingIPs connects the floating IP agent to the listeners that it drains.
@@ -59,4 +63,19 @@ func (s *Server) receiveFloatingStatus(peerID string, body json.RawMessage) (any
 		return nil, err
 	}
 	return s.floating.Receive(peerID, status), nil
+}
+
+// rejectClusterAddresses returns an error if a floating IP address is the cluster address of a member.
+// Another replica would take that address as soon as the member's host is down. A configuration
+// file does not reveal this mistake if it lists the replicas by host name.
+func rejectClusterAddresses(floating []string, members []raftnode.Member) error {
+	for _, m := range members {
+		address, err := netip.ParseAddrPort(m.Address)
+		if i := slices.Index(floating, address.Addr().Unmap().String()); err == nil && i >= 0 {
+			key := fmt.Sprintf("shared.floating_ips[%d]", i)
+			return admin.InvalidRequestError{Field: key,
+				Err: fmt.Errorf("%s: %s is the cluster address of replica %s: choose an unused address", key, floating[i], m.Name)}
+		}
+	}
+	return nil
 }
