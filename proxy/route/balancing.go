@@ -136,6 +136,6 @@ func (p *hostGroup) candidateAt(i int) *candidate {
 // isPeer reports whether c is eligible in the pass. Of a worker that has the context on several
 // virtual hosts, only one candidate counts.
 func (e *selection) isPeer(c *candidate, pass int) bool {
-	return e.passOf(c) == pass && !e.isExcluded(c) &&
+	return e.passOf(c) == pass && !e.isExcluded(c) && !e.isSkippedOutlier(c) &&
 		(len(e.hostGroups) == 1 || len(c.node.Record().VHosts) <= 1 || e.candidateOf(c.node) == c)
 }

@@ -69,7 +69,7 @@ func (t *Table) newBuilder() builder {
 func (b *builder) applySettings() {
 	b.settings, b.rules = b.state.Settings(), nil
 	b.resolveAllApplications()
-	b.refinesSelection = slices.ContainsFunc(b.settings.Applications, func(a fsm.Application) bool { return a.SlowStart > 0 || a.LeastRequests })
+	b.hasApplications = len(b.settings.Applications) > 0
 	b.expected.updateRequired(b.settings.Applications)
 	switch b.settings.UseAlias {
 	case "true":
@@ -133,6 +133,9 @@ func (b *builder) setNode(r fsm.JVMRoute, n *fsm.Node) {
 			b.nodes.remove(b.cow, string(r))
 			old.node.update(old.node.markRemoved)
 			b.updateAffinityCookie(old, &worker{})
+			if old.node.Weight() != fsm.DefaultWeight {
+				b.rescaleWeights()
+			}
 		}
 		return
 	}
@@ -162,13 +165,13 @@ func (b *builder) setNode(r fsm.JVMRoute, n *fsm.Node) {
 	node := next.node
 	node.record.Store(n)
 	node.balancer.Store(next.balancer)
-	b.applyWeight(node)
+	b.applyWeight(node, old.node)
 	node.applyRamps(n)
 	node.update(func() {
 		node.removed = n.Removed != 0
 		node.supported = b.options.Carries == nil || b.options.Carries(n.Config.Type)
 		node.enabled = next.enabled
-		node.load = n.Load
+		node.load, node.maxWeight = n.Load, b.maxWeight
 	})
 	b.updateAffinityCookie(old, next)
 }

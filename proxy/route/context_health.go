@@ -61,13 +61,8 @@ func (d *Decision) Record(failed bool) {
 	}
 }
 
-// class returns the availability of the worker for this context.
-func (c *candidate) class() availability {
-	if c.failsCheck() {
-		return c.node.class() | classSuspect
-	}
-	return c.node.class()
-}
+// failsCheck reports whether c fails the health check of its application.
+func (e *selection) failsCheck(c *candidate) bool { return e.table.hasApplications && c.failsCheck() }
 
 func (c *candidate) failsCheck() bool {
 	h := c.context.Health()

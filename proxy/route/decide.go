@@ -176,12 +176,12 @@ func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 			e.clientHash = f.clientHash()
 		}
 		best, d.Why = e.failOver()
-		if t.refinesSelection {
+		if t.hasApplications {
 			best = e.refine(best)
 		}
 		best = e.skipFull(best, f.MaxConnections)
 		d.newSession = e.session.id == "" && len(f.tried) == 0 && !f.PartialBody
-		if best != nil && best != e.lastResort {
+		if t.hasApplications && best != nil && best != e.lastResort {
 			best = d.divertFromOutlier(&e, best, tr)
 		}
 		if tr != nil {
@@ -444,8 +444,8 @@ func (e *selection) lookUpRoute(r string) bool {
 }
 
 // findOwn checks whether the session's worker can accept the request, and if so sets e.own. If the
-// only obstacle is that the worker is unreachable or fails its check, it sets e.lastResort instead. For a
-// ranked session ID, e.own is the first listed worker that can accept the request.
+// only obstacle is that the worker is unreachable or fails its health check, it sets e.lastResort
+// instead. For a ranked session ID, e.own is the first listed worker that can accept the request.
 func (e *selection) findOwn() {
 	if e.session.route == "" {
 		return
@@ -454,7 +454,7 @@ func (e *selection) findOwn() {
 		c := e.nodeContext
 		switch class := e.node.class(); {
 		case c == nil || class >= classOut || e.isExcluded(c):
-		case class <= classStandby && !c.failsCheck():
+		case class <= classStandby && !e.failsCheck(c):
 			e.own = c
 			return
 		default:
@@ -463,7 +463,7 @@ func (e *selection) findOwn() {
 	}
 	for r, rest := e.nextRanked(e.ranked); r != "" || rest != ""; r, rest = e.nextRanked(rest) {
 		if n := e.balancerMember(r); n != nil {
-			if c := e.candidateOf(n); c != nil && c.class() <= classStandby && !e.isExcluded(c) {
+			if c := e.candidateOf(n); c != nil && n.class() <= classStandby && !e.failsCheck(c) && !e.isExcluded(c) {
 				e.node, e.route, e.own = n, r, c
 				return
 			}

@@ -18,6 +18,9 @@
 //	rules_match.go     which rules apply to a request
 //	selection.go       which workers are eligible, in order of preference
 //	balancing.go       the choice between round_robin.go and rendezvous.go
+//	weight.go          weight overrides, which slow_start.go and least_requests.go build on
+//	context_health.go  the effect of application health checks and outliers on selection
+//	outage.go          applications that are expected but have no worker
 //	host.go            host name normalization and alias matching
 //	path.go            path validation and normalization
 //	session.go         session ID parsing

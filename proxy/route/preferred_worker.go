@@ -7,7 +7,7 @@ func (e *selection) preferredCandidate(n *Node) *candidate {
 		return nil
 	}
 	c := e.candidateOf(n)
-	if c == nil || c.status != enabled || e.isExcluded(c) || c.failsCheck() {
+	if c == nil || c.status != enabled || e.isExcluded(c) || e.failsCheck(c) {
 		return nil
 	}
 	return c

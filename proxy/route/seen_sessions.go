@@ -87,6 +87,9 @@ func (t *Table) SessionTimeout(r fsm.JVMRoute, path fsm.Path) (longest time.Dura
 // selects contexts like SessionTimeout, and running is the replica's uptime. complete is false if
 // the replica has tracked a context for less than its timeout.
 func (t *Table) SeenSessions(r fsm.JVMRoute, path fsm.Path, running time.Duration) (seen sessioncount.Sample, complete bool) {
+	if !t.hasApplications {
+		return seen, true
+	}
 	complete = true
 	t.eachContext(r, path, func(c *Context) {
 		timeout := time.Duration(c.Application().SessionTimeout) * time.Millisecond

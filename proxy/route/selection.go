@@ -103,7 +103,7 @@ func (e *selection) failOverWithinDomain() (*candidate, Reason) {
 // candidate of the first pass that has a candidate, and that pass. If there is no candidate, it
 // returns nil and passCount. The balancing method orders the candidates within a pass.
 func (e *selection) selectWorker(end int) (best *candidate, pass int) {
-	if best := e.selectFast(); best != nil && !best.failsCheck() {
+	if best := e.selectFast(); best != nil && !e.failsCheck(best) {
 		return best, passEnabled
 	}
 	return e.scanCandidates(end)
@@ -123,7 +123,7 @@ func (e *selection) scanCandidates(end int) (best *candidate, pass int) {
 			for j := range list {
 				c := &list[j]
 				at := e.passOf(c)
-				if at > pass || at >= end || e.isExcluded(c) {
+				if at > pass || at >= end || e.isExcluded(c) || e.isSkippedOutlier(c) {
 					continue
 				}
 				score := order.score(c)
@@ -140,12 +140,17 @@ func (e *selection) scanCandidates(end int) (best *candidate, pass int) {
 }
 
 func (e *selection) isExcluded(c *candidate) bool {
-	return slices.Contains(e.tried, c.node) || c.node.Full(e.connectionLimit) || e.skipOutliers && c.isSuspectedOutlier()
+	return slices.Contains(e.tried, c.node) || c.node.Full(e.connectionLimit)
+}
+
+// isSkippedOutlier is separate from isExcluded so that the compiler can inline both.
+func (e *selection) isSkippedOutlier(c *candidate) bool {
+	return e.skipOutliers && c.isSuspectedOutlier()
 }
 
 // passOf returns the pass in which c is eligible, or passCount if there is none.
 func (e *selection) passOf(c *candidate) int {
-	class := c.class()
+	class := c.node.class()
 	if class >= classOut || c.status > disabled {
 		return passCount
 	}
@@ -165,7 +170,7 @@ func (e *selection) passOf(c *candidate) int {
 	default:
 		pass = passLast
 	}
-	if class&classSuspect != 0 {
+	if class&classSuspect != 0 || e.failsCheck(c) {
 		pass += passSuspects
 	}
 	return pass

@@ -126,7 +126,7 @@ func (e *selection) drawByWeight(selected *candidate, pass int, now int64) *cand
 // with their current weights in percent. It returns nil if there are none.
 func (t *Table) SlowStart(r fsm.JVMRoute, now int64) (percent map[string]int) {
 	w, ok := t.nodes.get(string(r))
-	if !ok || !t.refinesSelection || w.node.class() != classUp {
+	if !ok || !t.hasApplications || w.node.class() != classUp {
 		return nil
 	}
 	for i := range w.entries {

@@ -43,7 +43,9 @@ type Table struct {
 	weighted      bool // a worker has a weight override
 	maxWeight     int  // the highest weight override, in percent
 
-	refinesSelection bool // an application has slow_start or least_requests
+	// hasApplications is false if shared.applications is empty. Selection then does not read the
+	// Contexts of the candidates, each of which would cost a cache miss.
+	hasApplications bool
 
 	maintenance maintenance
 	expected    expectedApps

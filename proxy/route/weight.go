@@ -6,25 +6,31 @@ import (
 	"github.com/quorate/quorate/fsm"
 )
 
-// applyWeight copies the weight override of n from the state. A worker has at most one turn in each
-// round, so a weight above 100% is implemented by scaling all other workers down.
-func (b *builder) applyWeight(n *Node) {
-	weight := int32(b.state.WeightOf(fsm.JVMRoute(n.Route)))
-	if n.weight.Swap(weight) != weight {
-		previous := b.maxWeight
-		b.weighted, b.maxWeight = false, 0
-		for _, i := range b.state.Intents() {
-			b.weighted = b.weighted || i.Weight != fsm.Weight{}
-			b.maxWeight = max(b.maxWeight, i.Weight.Percent)
-		}
-		if b.maxWeight != previous {
-			b.nodes.each(func(_ string, w *worker) { w.node.setMaxWeight(b.maxWeight) })
-		}
+// applyWeight copies the weight override of n from the state. The old argument is the node that had
+// the route before, which can be n.
+func (b *builder) applyWeight(n, old *Node) {
+	previous, weight := old.Weight(), b.state.WeightOf(fsm.JVMRoute(n.Route))
+	n.weight.Store(int32(weight))
+	if weight != previous {
+		b.rescaleWeights()
 	}
-	n.setMaxWeight(b.maxWeight)
 }
 
-func (n *Node) setMaxWeight(percent int) { n.update(func() { n.maxWeight = percent }) }
+// rescaleWeights updates the table after a weight override has been added, changed or removed. A
+// worker has at most one turn in each round, so a weight above 100% is implemented by scaling all
+// other workers down.
+func (b *builder) rescaleWeights() {
+	previous := b.maxWeight
+	b.weighted, b.maxWeight = false, 0
+	b.nodes.each(func(_ string, w *worker) {
+		if weight := w.node.Weight(); weight != fsm.DefaultWeight {
+			b.weighted, b.maxWeight = true, max(b.maxWeight, weight)
+		}
+	})
+	if b.maxWeight != previous {
+		b.nodes.each(func(_ string, w *worker) { w.node.update(func() { w.node.maxWeight = b.maxWeight }) })
+	}
+}
 
 // Weight returns the weight in percent that an operator has set for the worker.
 func (n *Node) Weight() int { return int(n.weight.Load()) }

@@ -48,3 +48,21 @@ func TestWeightScalesShare(t *testing.T) {
 		}
 	}
 }
+
+// A high weight scales the other workers down, which makes selection slower, so its effect must not
+// outlast its worker.
+func TestDeletedWorkerNoLongerScalesOthers(t *testing.T) {
+	w := newFixture()
+	w.start(t, 1, "localhost", 100, "/shop")
+	w.start(t, 2, "localhost", 100, "/shop")
+	w.apply(t, fsm.Command{Op: fsm.OpWeight, Origin: fsm.FromOperator, By: "ops", Route: "w2", Load: fsm.MaxWeight})
+	w.apply(t, fsm.Command{Op: fsm.OpDrop, Origin: fsm.FromOperator, Route: "w2"})
+	w.now += 3_600_000
+	w.apply(t, fsm.Command{Op: fsm.OpTick})
+	if w.state.Node("w2") != nil {
+		t.Fatal("w2 has not been deleted")
+	}
+	if step := w.table.Node("w1").rank.step(); step != fullStep || w.table.weighted {
+		t.Errorf("w1 has step %d, want %d; weighted is %t", step, fullStep, w.table.weighted)
+	}
+}
