@@ -129,6 +129,21 @@ func (s *State) Application(path Path, aliases []string, balancer string) *Appli
 
 var defaultApplication Application
 
+// Matches reports whether a virtual host with the given aliases in the given balancer can serve the
+// hosts of a. Unlike State.Application, it ignores more specific elements, and the alias "*" matches
+// every host.
+func (a *Application) Matches(aliases []string, balancer string) bool {
+	if a.Balancer != "" && a.Balancer != balancer {
+		return false
+	}
+	return len(a.Hosts) == 0 || slices.ContainsFunc(aliases, func(alias string) bool {
+		alias = Lower(alias)
+		return alias == "*" || slices.ContainsFunc(a.Hosts, func(host string) bool {
+			return host == alias || strings.HasPrefix(host, "*.") && strings.HasSuffix(alias, host[1:])
+		})
+	})
+}
+
 // An applicationIndex maps a context path and then a host, or "" for all hosts, to positions in
 // Settings.Applications.
 type applicationIndex = tree[*tree[[]int]]

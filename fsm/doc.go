@@ -47,6 +47,8 @@
 //	settings.go, rules.go    the field tables of the shared settings and rules
 //	limits.go                command validation
 //	over_limit.go            aliases and contexts that exceed a limit
+//	applications.go          the settings of individual applications
 //	outages.go               applications that lost their last worker
+//	weight.go, slow_start.go weight overrides; the ramps of contexts that begin to serve
 //	snapshot.go, *codec.go   the encoding of snapshots, entries and records
 package fsm

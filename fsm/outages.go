@@ -3,7 +3,6 @@ package fsm
 import (
 	"cmp"
 	"slices"
-	"strings"
 )
 
 // An Outage records that an application lost its last worker through a failure. It lasts until a
@@ -92,6 +91,9 @@ func (t applier) startOutages(list []*Outage) {
 			return old.Balancer == o.Balancer && t.overlaps(old, o.Aliases)
 		})
 	})
+	if len(list) == 0 {
+		return
+	}
 	for _, o := range list {
 		t.addOutageEvent(OpOutage.String(), o, o.Worker, "last worker "+o.Cause)
 	}
@@ -241,18 +243,4 @@ func (o *Outage) read(r *reader) {
 	if r.err == nil && len(o.Aliases) == 0 {
 		r.err = errNotCanonical
 	}
-}
-
-// Matches reports whether the item applies to a virtual host with the given aliases in the given
-// balancer, regardless of more specific items. The alias "*" matches every host.
-func (a *Application) Matches(aliases []string, balancer string) bool {
-	if a.Balancer != "" && a.Balancer != balancer {
-		return false
-	}
-	return len(a.Hosts) == 0 || slices.ContainsFunc(aliases, func(alias string) bool {
-		alias = Lower(alias)
-		return alias == "*" || slices.ContainsFunc(a.Hosts, func(host string) bool {
-			return host == alias || strings.HasPrefix(host, "*.") && strings.HasSuffix(alias, host[1:])
-		})
-	})
 }

@@ -126,6 +126,17 @@ func TestOutagesSurviveSnapshotRestoreAndPseudonyms(t *testing.T) {
 	}
 }
 
+func TestPseudonymizedLogRestoresTheSameOutage(t *testing.T) {
+	backup, before := runOutageScript(t, raisedState(t, 4), "UP w1 a /shop; EXPIRE w1"), raisedState(t, 4)
+	names := Names(func(_, name string) string { return strings.Repeat("x", len(name)) })
+	e := Entry{Schema: 4, Time: backup.Time(), Commands: before.Toward(backup)}
+	after, _ := mustApply(t, before, e)
+	replayed, _ := mustApply(t, before.Renamed(names), e.Renamed(names))
+	if got, want := fmt.Sprint(*replayed.Outages()[0]), fmt.Sprint(*after.Renamed(names).Outages()[0]); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 func TestOldestOutagesAreDeleted(t *testing.T) {
 	for name, c := range map[string]struct {
 		alias string

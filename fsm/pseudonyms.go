@@ -86,7 +86,10 @@ func (c Command) withPseudonyms(n Names) Command {
 		c.Config = &config
 	}
 	c.Aliases, c.Contexts, c.Gone = n.renameHosts(c.Aliases), mapSlice(c.Contexts, n.renamePath), mapSlice(c.Gone, n.renameRoute)
-	c.By, c.Reason = n("user", c.By), n("reason", c.Reason)
+	c.By = n("user", c.By)
+	if c.Op != OpOutage { // its reason is an Outage.Cause, which contains no names
+		c.Reason = n("reason", c.Reason)
+	}
 	c.Alias, c.Context, c.Page = n.renameHost(c.Alias), n.renamePath(c.Context), n("page", c.Page)
 	if c.Op == OpAssign {
 		c.ReplicaID = n("lb", c.ReplicaID)

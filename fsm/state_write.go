@@ -197,10 +197,12 @@ func (s *State) appendOutage(o *Outage) {
 }
 
 func (s *State) dropOutages(list []*Outage) {
-	s.outages = slices.DeleteFunc(slices.Clone(s.outages), func(o *Outage) bool { return slices.Contains(list, o) })
+	dropped := make(map[*Outage]bool, len(list))
 	for _, o := range list {
+		dropped[o] = true
 		s.sum = s.sum.sub(s.digest(kindOutage, "", o.write))
 	}
+	s.outages = slices.DeleteFunc(slices.Clone(s.outages), func(o *Outage) bool { return dropped[o] })
 }
 
 func (s *State) putTombstone(m *domainTombstone) {
