@@ -86,7 +86,7 @@ func (p *Proxy) appendForward(x *exchange, to []byte, d *route.Decision, k *ajpE
 	if x.sessionRoute != "" {
 		f.Attribute(ajp.AttrRoute, x.sessionRoute)
 	}
-	if s := x.peer.TLS; s != nil && !o.Behind { // behind a proxy, the TLS session is not the client's
+	if s := x.peer.TLS; s != nil && x.peerIsClient() {
 		if s.Certificate != "" {
 			f.Attribute(ajp.AttrCertificate, s.Certificate)
 		}

@@ -311,7 +311,7 @@ func (x *exchange) fillRouteFacts() {
 	f, tls := &x.facts, x.peer.TLS
 	f.Prefer, f.MaxConnections = x.pinned.lastWorker(), x.tuning.upstream.MaxConnections
 	f.Method, f.Client, f.Port, f.HTTPS = x.method, x.origin.Addr, x.l.port, x.origin.HTTPS
-	f.Certificate = tls != nil && tls.Certificate != "" && !x.origin.Behind // behind a proxy, the certificate is not the client's
+	f.Certificate = tls != nil && tls.Certificate != "" && x.peerIsClient()
 	x.scratch = x.facts.Reuse(bytesconv.UnsafeString(x.req.Host.Of(x.clientBuf)), x.cookies, x.scratch)
 }
 

@@ -41,7 +41,7 @@ func (p *Proxy) appendRequest(x *exchange, to []byte, d *route.Decision, u *upst
 		to = http1.AppendField(to, "Cookie", []byte(line))
 		lines++
 	}
-	if t := x.peer.TLS; t != nil && t.HeaderLines > 0 && x.describesOwnTLS() {
+	if t := x.peer.TLS; t != nil && t.HeaderLines > 0 && x.peerIsClient() {
 		to = append(to, t.Headers...)
 		lines += t.HeaderLines
 	}
@@ -157,11 +157,10 @@ func (x *exchange) shouldForward(f *http1.Field, strip bool) bool {
 
 func (x *exchange) trustsCertHeaders() bool { return x.peer.Trusted && x.tuning.TrustClientCertHeaders }
 
-// describesOwnTLS reports whether the worker should learn about this replica's TLS connection. It
-// should not if the peer is a proxy, whose certificate is not the client's.
-func (x *exchange) describesOwnTLS() bool {
-	return !x.origin.Behind && !(x.trustsCertHeaders() && x.findHeader(http1.ClientCert) != nil)
-}
+// peerIsClient reports whether the TLS session and certificate of the connection are the client's,
+// and not a front-end load balancer's. A load balancer that is trusted to set the certificate headers
+// sends none for an anonymous client, so their absence does not make it the client.
+func (x *exchange) peerIsClient() bool { return !x.origin.Behind && !x.trustsCertHeaders() }
 
 // rewriteResponse applies header rules to the response r, which was parsed from b, and maps the
 // addresses of the worker u to public ones. It returns the buffer that r now refers to. u is nil

@@ -114,6 +114,26 @@ func TestClientCertificateIsPassedToHTTPWorkers(t *testing.T) {
 	}
 }
 
+func TestLoadBalancerCertificateIsNotPassedForAnonymousClient(t *testing.T) {
+	ca := testcert.New("ca")
+	r, address, client := runTLS(t, func(c *Config) {
+		l := &c.Listeners[1]
+		l.TLS.ClientAuth, l.ClientCAs, l.ClientCertHeaders = tls.RequestClientCert, ca.Pool, "rfc9440"
+		c.TrustedProxies, c.TrustClientCertHeaders = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}, true
+	})
+	w := startWorker(t, respondWithName("w1"))
+	r.register("w1", w)
+	client.Transport.(*http.Transport).TLSClientConfig.Certificates = []tls.Certificate{ca.Issue("front-end").TLS}
+	resp, err := client.Get("https://" + address + "/")
+	if err != nil {
+		t.Fatal(err)
+	}
+	resp.Body.Close()
+	if got := w.requests()[0].header("Client-Cert"); got != "" {
+		t.Errorf("the worker received the load balancer's certificate: %s", got)
+	}
+}
+
 func TestClientCertificateHeadersNeedExplicitTrust(t *testing.T) {
 	for _, c := range []struct{ proxy, setting, underscores bool }{{false, true, true}, {true, false, true}, {true, true, false}} {
 		r := startProxy(t, func(conf *Config) {
