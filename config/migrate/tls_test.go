@@ -35,6 +35,12 @@ func TestSSLDirectivesAreConverted(t *testing.T) {
 	}
 }
 
+func TestManagedDomainIsReportedAsManual(t *testing.T) {
+	if r := convertText(t, "MDomain shop.example.com\n"+inTLSHost("")); r.Count(Manual) != 1 || !reportMentions(r, "quorate has no ACME client") {
+		t.Error(r.Report(true))
+	}
+}
+
 func TestEncryptedKeyGetsPasswordFile(t *testing.T) {
 	for key, want := range map[string]bool{"-----BEGIN ENCRYPTED PRIVATE KEY-----": true, "-----BEGIN PRIVATE KEY-----": false} {
 		r := fakeFiles{"h": inTLSHost("SSLPassPhraseDialog exec:/bin/pass"), "/etc/a.key": key}.convert(t, Options{Secrets: "/etc/quorate"}, "h")

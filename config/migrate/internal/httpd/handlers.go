@@ -219,6 +219,7 @@ func unknownReason(d *source.Directive) string {
 		{"expires", "set the header with response_headers in a rule"},
 		{"substitute", "quorate does not modify request or response bodies"},
 		{"ssl", "quorate has no such TLS setting"},
+		{"md", "quorate has no ACME client: obtain the certificates with a tool such as certbot, and set cert_file and key_file"},
 	} {
 		if strings.HasPrefix(strings.ToLower(d.Name), family[0]) {
 			return family[1]
