@@ -149,25 +149,25 @@ func (c *certificates) loadNew(files tlsFiles) error {
 // certificate and its key separately.
 func (c *certificates) reload(settle bool) {
 	some := false
-	tell := func(file string, news bool, err error, more ...any) {
+	report := func(file string, changed bool, err error, more ...any) {
 		switch {
 		case err != nil:
 			c.log.Error("certificate not reloaded", "file", file, "error", err, "advice", "the previous certificate remains in use")
-		case news:
+		case changed:
 			some = true
 			c.log.Info("certificate reloaded", append([]any{"file", file}, more...)...)
 		}
 	}
 	for _, p := range c.pairs {
 		if p.hasChanged(settle) {
-			news, err := p.load()
-			tell(p.files[0], news, err, "not_after", p.cert.Leaf.NotAfter.UTC())
+			changed, err := p.load()
+			report(p.files[0], changed, err, "not_after", p.cert.Leaf.NotAfter.UTC())
 		}
 	}
 	for _, a := range c.clientTrusts {
 		if a.hasChanged(settle) {
-			news, err := a.load()
-			tell(a.files[0], news, err, "crls", len(a.CRLs))
+			changed, err := a.load()
+			report(a.files[0], changed, err, "crls", len(a.CRLs))
 		}
 	}
 	if some {
@@ -178,7 +178,7 @@ func (c *certificates) reload(settle bool) {
 // rebuild regenerates the configuration of every listener from the loaded files, and drops the
 // files that are no longer used.
 func (c *certificates) rebuild() {
-	usedPairs, usedAuthorities := map[config.Certificate]bool{}, map[clientca.Source]bool{}
+	usedPairs, usedTrusts := map[config.Certificate]bool{}, map[clientca.Source]bool{}
 	for _, l := range c.listeners {
 		t, index := l.base.Clone(), certificateIndex{}
 		t.GetCertificate = index.get
@@ -188,12 +188,12 @@ func (c *certificates) rebuild() {
 		}
 		if l.files.verifiesClients() {
 			c.clientTrusts[l.files.clients].applyTo(t)
-			usedAuthorities[l.files.clients] = true
+			usedTrusts[l.files.clients] = true
 		}
 		l.current.Store(t)
 	}
 	maps.DeleteFunc(c.pairs, func(k config.Certificate, _ *keyPair) bool { return !usedPairs[k] })
-	maps.DeleteFunc(c.clientTrusts, func(s clientca.Source, _ *clientTrust) bool { return !usedAuthorities[s] })
+	maps.DeleteFunc(c.clientTrusts, func(s clientca.Source, _ *clientTrust) bool { return !usedTrusts[s] })
 	crls := c.crlsByFile()
 	c.crls.Store(&crls)
 	notAfter := maps.Clone(c.otherExpiry)
@@ -204,14 +204,14 @@ func (c *certificates) rebuild() {
 }
 
 // load reads the key pair and reports whether the certificate has changed.
-func (p *keyPair) load() (news bool, err error) {
+func (p *keyPair) load() (changed bool, err error) {
 	cert, err := p.source.Files().Load()
 	if err != nil {
 		return false, err
 	}
-	news = !slices.EqualFunc(cert.Certificate, p.cert.Certificate, bytes.Equal)
+	changed = !slices.EqualFunc(cert.Certificate, p.cert.Certificate, bytes.Equal)
 	p.cert = cert
-	return news, nil
+	return changed, nil
 }
 
 // watchedFiles detects changes to a set of related files.

@@ -27,13 +27,13 @@ func (a *clientTrust) hasChanged(settle bool) bool {
 }
 
 // load reads the files and reports whether the CAs or CRLs have changed.
-func (a *clientTrust) load() (news bool, err error) {
+func (a *clientTrust) load() (changed bool, err error) {
 	trust, err := a.source.Load()
 	if err != nil {
 		return false, err
 	}
-	news, a.Trust = !trust.Equal(a.Trust), trust
-	return news, nil
+	changed, a.Trust = !trust.Equal(a.Trust), trust
+	return changed, nil
 }
 
 // applyTo makes t verify client certificates against the current CAs and CRLs. Unlike
