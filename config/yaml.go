@@ -2,6 +2,7 @@ package config
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -71,7 +72,7 @@ func (l *loader) decodeDocument(root reflect.Value, top *yaml.Node, only string)
 		top.Content = sectionOf(top.Content, only)
 	}
 	if l.withinLimits(top) {
-		l.decodeNode(root, "", top)
+		l.decodeNode(root, "", "", top)
 	}
 }
 
@@ -198,8 +199,8 @@ func isNull(n *yaml.Node) bool {
 }
 
 // decodeNode decodes n into v, the section, list or scalar at path. The position of an alias is
-// where it is used, not where it is defined.
-func (l *loader) decodeNode(v reflect.Value, path string, n *yaml.Node) {
+// where it is used, not where it is defined. The tag is that of the key.
+func (l *loader) decodeNode(v reflect.Value, path string, tag reflect.StructTag, n *yaml.Node) {
 	at := l.lineOf(n)
 	n = resolveAlias(n)
 	fail := func(rule string) { l.fail(at, path, at.text, rule, "") }
@@ -218,7 +219,7 @@ func (l *loader) decodeNode(v reflect.Value, path string, n *yaml.Node) {
 		case isNull(n):
 			// A section without a value is valid: all of its keys may be commented out.
 		case n.Kind == yaml.ScalarNode && found:
-			l.decodeNode(v.FieldByIndex(short.index), path, n)
+			l.decodeNode(v.FieldByIndex(short.index), path, short.tag, n)
 		case missingSpaceError(t, n.Value) != "":
 			fail(missingSpaceError(t, n.Value))
 		default:
@@ -246,7 +247,7 @@ func (l *loader) decodeNode(v reflect.Value, path string, n *yaml.Node) {
 			fail(or(errList))
 			return
 		}
-		l.decodeList(v, path, n)
+		l.decodeList(v, path, tag, n)
 	case t.Kind() == reflect.Map:
 		if n.Kind != yaml.MappingNode {
 			fail("must be a map of names to values")
@@ -274,7 +275,9 @@ func (l *loader) decodeNode(v reflect.Value, path string, n *yaml.Node) {
 	case n.Kind != yaml.ScalarNode:
 		fail("must be a single value")
 	default:
-		if err := parseText(v, n.Value); err != nil {
+		if err := parseText(v, n.Value); err == errInt {
+			fail(or(mustBe("an integer from " + cmp.Or(tag.Get("min"), "0") + " to " + cmp.Or(tag.Get("max"), "2147483647"))))
+		} else if err != nil {
 			fail(or(err))
 		}
 	}
@@ -303,7 +306,7 @@ func (l *loader) decodeSection(v reflect.Value, path string, n *yaml.Node) {
 			}
 			continue
 		}
-		l.decodeNode(v.FieldByIndex(f.index), key, value)
+		l.decodeNode(v.FieldByIndex(f.index), key, f.tag, value)
 		if o := l.cfg.positions.get(key); o != nil && value.Line != name.Line {
 			o.place, o.order = at.place, at.order // use the key's position, even if the value starts on a later line
 		}
@@ -311,7 +314,7 @@ func (l *loader) decodeSection(v reflect.Value, path string, n *yaml.Node) {
 }
 
 // decodeList decodes a sequence, replacing any existing items.
-func (l *loader) decodeList(v reflect.Value, path string, n *yaml.Node) {
+func (l *loader) decodeList(v reflect.Value, path string, tag reflect.StructTag, n *yaml.Node) {
 	v.SetZero()
 	if isObjects(v.Type()) && !l.admitSections(path, n) {
 		return
@@ -322,7 +325,7 @@ func (l *loader) decodeList(v reflect.Value, path string, n *yaml.Node) {
 			setDefaults(e)
 			l.cfg.positions.set(indexPath(path, i), l.lineOf(item))
 		}
-		l.decodeNode(e, indexPath(path, i), item)
+		l.decodeNode(e, indexPath(path, i), tag, item)
 		v.Set(reflect.Append(v, e))
 	}
 }

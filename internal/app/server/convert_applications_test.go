@@ -60,6 +60,9 @@ func TestInvalidApplications(t *testing.T) {
 		"{context: /a, health_check: {path: /a, interval: 0s}}":     "must be at least 100ms",
 		"{context: /a, health_check: {path: /a, expect: []}}":       "must not be empty",
 		"{context: /a, health_check: {path: /a, expect: [200, 9]}}": "expect[1]",
+		"{context: /a, health_check: {path: /a, expect: [2xx]}}":    "must be an integer from 200 to 599",
+		"{context: /a, health_check: {path: /a, port: -1}}":         "must be auto or an integer from 1 to 65535",
+		"{context: /a, health_check: {path: /a, fall: -1}}":         "must be an integer from 1 to",
 	} {
 		if _, err := config.LoadShared("q.yaml", []byte("shared: {applications: ["+items+"]}")); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", items, err, want)
