@@ -37,7 +37,7 @@ type Operations struct {
 	// Unmet lists what the rules require but this replica does not provide, such as a listener
 	// port.
 	Unmet func(*fsm.Settings) []string
-	// Doubts returns warnings about probably unintended effects of the rules after the commands
+	// Doubts returns warnings about probably unintended effects of the settings after the commands
 	// have been applied.
 	Doubts func(*fsm.State, []fsm.Command) []string
 	// Backup returns a function that writes the latest state. Without a quorum it writes the local

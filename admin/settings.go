@@ -19,7 +19,7 @@ type Settings struct {
 	// Unmet lists what the new rules require but the responding replica does not provide, such as a
 	// listener port.
 	Unmet []string `json:"unmet"`
-	// Doubts lists probably unintended effects of the resulting rules on the cluster's workers.
+	// Doubts lists probably unintended effects of the resulting settings on the cluster's workers.
 	Doubts []string `json:"doubts"`
 	// Unconfirmed lists the replicas that are not known to have applied the change and may still
 	// use the old settings.

@@ -143,7 +143,7 @@ var kinds = []Kind{
 	{WorkerOutlier, Warning, false,
 		"An application's error rate on one worker is much higher than on its other workers.",
 		"Read the application's log on that worker.",
-		"An ejected worker returns automatically. Without `outlier_detection` in `shared.applications`, take the worker out with `quorate drain NAME`.", "health-checks.md#outlier-detection"},
+		"An ejected worker returns automatically. Ejection requires `outlier_detection` in `shared.applications` and affects only new sessions. To move existing sessions too, run `quorate hold NAME --context PATH`.", "health-checks.md#outlier-detection"},
 	{FloatingIPConflict, Error, false,
 		"A host other than the holder uses a floating IP address. Replicas do not take an address that is in use.",
 		"Remove the address from the other host, and stop any keepalived that manages it.",
