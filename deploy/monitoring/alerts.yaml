@@ -283,7 +283,7 @@ groups:
           summary: "{{ $labels.instance }}: the certificate revocation list {{ $labels.file }} has expired"
           description: >-
             All client certificates of its CA are rejected, unless `client_crl_allow_expired` is set. Replace the file
-            with the CA's current list. The replica reloads it within two seconds.
+            with the CA's current list. The replica reloads it within two seconds, which `quorate status` confirms.
 
       - alert: QuorateClocksApart
         expr: max by (job, peer) (abs(quorate_replica_clock_skew_seconds)) > 1
