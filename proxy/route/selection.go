@@ -126,7 +126,12 @@ func (e *selection) scanCandidates(end int) (best *candidate, pass int) {
 				if at > pass || at >= end || e.isExcluded(c) || e.isSkippedOutlier(c) {
 					continue
 				}
-				score := order.score(c)
+				var score uint64
+				if order.method == methodRendezvous && !order.weighted {
+					score = rendezvousScore(order.sessionHash, c) // inlined, unlike order.score
+				} else {
+					score = order.score(c)
+				}
 				if at < pass || score < bestScore || score == bestScore && order.winsTie(c, best) {
 					best, pass, bestScore = c, at, score
 				}
@@ -154,6 +159,9 @@ func (e *selection) passOf(c *candidate) int {
 	if class >= classOut || c.status > disabled {
 		return passCount
 	}
+	if e.failsCheck(c) {
+		class |= classSuspect
+	}
 	var pass int
 	inDomain := e.domain != "" && c.node.domain() == e.domain
 	switch ready := class&classStandby == 0; {
@@ -170,7 +178,7 @@ func (e *selection) passOf(c *candidate) int {
 	default:
 		pass = passLast
 	}
-	if class&classSuspect != 0 || e.failsCheck(c) {
+	if class&classSuspect != 0 {
 		pass += passSuspects
 	}
 	return pass
