@@ -238,6 +238,9 @@ func (a *Agent) release(ip *address, d decision, now time.Time) {
 		}
 	}
 	ip.holds, ip.handedTo, ip.released = false, d.successor, now
+	if ip.problem != nil {
+		ip.handedTo = "" // the successor must probe, because this host may now have the address permanently
+	}
 	a.cfg.Log.Info("floating IP released", "address", ip.addr, "to", d.successor, "reason", d.reason)
 }
 

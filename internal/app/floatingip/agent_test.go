@@ -164,7 +164,7 @@ func TestAddressOwnership(t *testing.T) {
 			clear(lb1.expiry)
 			lb1.permanent = []netip.Prefix{netip.PrefixFrom(address4, 32)}
 		})
-		time.Sleep(time.Second)
+		s.expect(10*time.Second, lb1) // no other replica takes an address that is in use
 		if status := lb1.agent.Status().Addresses[0]; status.Holds || !strings.Contains(status.Problem, "already configured") {
 			t.Errorf("%+v", status)
 		}

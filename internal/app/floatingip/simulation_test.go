@@ -138,9 +138,16 @@ func (h *host) pause(d time.Duration) {
 	close(resume)
 }
 
-func (h *host) String() string              { return h.name }
-func (h *host) connected() bool             { return h.running && !h.linkDown && !h.cutOff }
-func (h *host) responds(ip netip.Addr) bool { return !h.linkDown && time.Now().Before(h.expiry[ip]) }
+func (h *host) String() string  { return h.name }
+func (h *host) connected() bool { return h.running && !h.linkDown && !h.cutOff }
+
+func (h *host) responds(ip netip.Addr) bool {
+	return !h.linkDown && (time.Now().Before(h.expiry[ip]) || h.hasPermanently(ip))
+}
+
+func (h *host) hasPermanently(ip netip.Addr) bool {
+	return slices.ContainsFunc(h.permanent, func(p netip.Prefix) bool { return p.Addr() == ip })
+}
 
 func (h *host) hasLeader() bool {
 	return h.connected() && slices.ContainsFunc(h.s.hosts, func(o *host) bool { return o != h && o.connected() })
@@ -211,7 +218,7 @@ func (h *host) close()                      {}
 
 func (h *host) setExpiry(ip netip.Addr, expiry time.Time) error {
 	h.s.do(func() {
-		if slices.ContainsFunc(h.permanent, func(p netip.Prefix) bool { return p.Addr() == ip }) {
+		if h.hasPermanently(ip) {
 			h.s.t.Errorf("%s changes its permanent address %s", h, ip)
 		}
 		if h.running {
