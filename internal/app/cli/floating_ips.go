@@ -102,6 +102,8 @@ replica with the fewest addresses.`,
 				_, err = g.stdout.Write(raw)
 			case move.From == move.To:
 				_, err = fmt.Fprintf(g.stdout, "%s already holds %s.\n", move.To, move.Address)
+			case timeout <= 0:
+				_, err = fmt.Fprintf(g.stdout, "%s is moving to %s.\n", move.Address, move.To)
 			default:
 				_, err = fmt.Fprintf(g.stdout, "%s moved to %s after %s.\n", move.Address, move.To, textfmt.Duration(time.Since(began)))
 			}

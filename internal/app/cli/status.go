@@ -120,7 +120,9 @@ func printStatus(w io.Writer, s *admin.Status, now time.Time, c textfmt.Colour) 
 		textfmt.Plural(cmp.Or(s.Workers.Applications, s.Workers.Contexts), "context", "contexts"))
 	if l := s.LastChange; l != nil {
 		what := strings.TrimSpace(textfmt.Short(l.Route) + " " + l.Detail)
-		if l.Op != "STATUS" {
+		if l.Op == "ASSIGN" {
+			what = "floating IP " + l.Detail
+		} else if l.Op != "STATUS" {
 			what = strings.Join(textfmt.NonEmpty(l.Op, textfmt.Short(l.Route), textfmt.Short(l.Context)), " ")
 		}
 		line += fmt.Sprintf(" Last change %s ago: %s.", textfmt.Duration(now.Sub(l.Time)), what)
