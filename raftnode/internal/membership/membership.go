@@ -56,7 +56,7 @@ type Member struct {
 
 	// These fields are set only if an orchestrator runs the replicas.
 	Slot      string // the member's name, under which the orchestrator runs one replica at a time
-	Transient bool   // the orchestrator may stop the member for good
+	Transient bool   // the orchestrator may stop the member permanently
 }
 
 // A Change is a single-server membership change.
