@@ -241,8 +241,10 @@ func reportFaults(t *testing.T, results []faultResult) {
 			own, other := summarizeFault(results, byQuorate, fault.name, family), summarizeFault(results, byKeepalived, fault.name, family)
 			for i, s := range []faultSummary{own, other} {
 				yield := "-"
-				if fault.yield > 0 {
-					yield = strings.ReplaceAll(s.yield.String(), neverYields.String(), "never")
+				if s.yield.median == neverYields {
+					yield = "never"
+				} else if fault.yield > 0 {
+					yield = s.yield.String()
 				}
 				if s.runs > 0 {
 					fmt.Fprintf(table, "%s\t%s\t%s\t%d\t%s\t%s\t%s\t%s\n", fault.name, familyName, addressManagers[i], s.runs, s.failed, s.outage, s.slowest, yield)
