@@ -50,7 +50,7 @@ func listCommand(_ context.Context, args []string, stdout, stderr io.Writer) int
 		}
 		fmt.Fprintln(stdout, t.title)
 		for _, r := range t.rows {
-			fmt.Fprintf(stdout, "  %-16s %s\n", r[0], r[1])
+			fmt.Fprintf(stdout, "  %-18s %s\n", r[0], r[1])
 		}
 	}
 	return 0

@@ -66,6 +66,7 @@ var Checks = []Check{
 	{"requests", "no request fails on a running replica, even during a graceful shutdown", checkRequests},
 	{"leaderless", "no request fails because there is no leader", checkLeaderless},
 	{"recovery", "a leader is elected within 5 s of each fault, and replicas converge within 10 s at the end", checkRecovery},
+	{"floating-ips", "a floating IP address never has no reachable holder for more than 5 s, or several holders for more than 2 s", checkFloatingIPs},
 	{"resources", "replicas leak no memory, goroutines, file descriptors or disk space", checkResources},
 	{"enough", "every fault type took effect, and the run had enough operations", checkCoverage},
 }

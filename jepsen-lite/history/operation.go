@@ -44,6 +44,9 @@ const (
 	Recovery Kind = "recovery"
 	// Leader is a period in which the replicas reported o.Who as their leader.
 	Leader Kind = "leader"
+	// Holders is a period in which the running replicas in o.Saw, separated by spaces, had the
+	// floating IP address o.What. o.Via is the holder that clients reached, or "" if there was none.
+	Holders Kind = "holders"
 	// Identity records that the replica o.Who started with the ID o.ID in the cluster o.Saw. o.What
 	// is the state of its disk: EmptyDisk, OldDisk, or "" if the data was intact.
 	Identity Kind = "identity"
@@ -133,7 +136,7 @@ type Operation struct {
 // validate returns an error if o cannot have been written by a Writer.
 func (o *Operation) validate() error {
 	switch o.Kind {
-	case Message, Request, Arrival, Look, Reach, Order, Fault, Down, Cut, Recovery, Leader, Identity, Late, Measure, End:
+	case Message, Request, Arrival, Look, Reach, Order, Fault, Down, Cut, Recovery, Leader, Holders, Identity, Late, Measure, End:
 	default:
 		return fmt.Errorf("unknown operation kind %q", o.Kind)
 	}

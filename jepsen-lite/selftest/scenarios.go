@@ -50,4 +50,5 @@ var scenarios = []scenario{
 	{planted.BlamedWorker, "reach", localArgs("5s", "transfer")},
 	{planted.PostAgain, "posts", localArgs("2s", "drop-posts")},
 	{planted.PlaceholderCommit, "states", simArgs("20s", "divergent-tail")},
+	{planted.TwoHolders, "floating-ips", simArgs("20s", "cut-holder,transfer")},
 }

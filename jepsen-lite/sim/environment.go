@@ -13,6 +13,8 @@ type environment struct {
 	fsync     time.Duration // disk write latency
 	snapshots uint64        // log entries between snapshots; low, so that replicas restart from a snapshot
 	trailing  uint64        // entries retained after a snapshot
+
+	floatingIPs bool // the cluster has floating IP addresses
 }
 
 func (c *config) chooseEnvironment(faults []string) environment {
@@ -22,6 +24,8 @@ func (c *config) chooseEnvironment(faults []string) environment {
 		fsync:     []time.Duration{100 * time.Microsecond, defaultLatency, defaultLatency, 20 * time.Millisecond}[rng.IntN(4)],
 		snapshots: uint64(10 + rng.IntN(90)),
 		trailing:  300,
+
+		floatingIPs: includesFloatingFault(faults),
 	}
 	// With few trailing entries, a replica that was down needs a snapshot to catch up. Runs with
 	// power cuts keep many trailing entries, however: archives are rarely synced, and the entries

@@ -23,7 +23,7 @@ type Fault struct {
 }
 
 // Faults lists all fault types.
-var Faults = slices.Concat(processFaults, networkFaults, rpcFaults, diskFaults, memberFaults, workerFaults)
+var Faults = slices.Concat(processFaults, networkFaults, rpcFaults, diskFaults, memberFaults, workerFaults, floatingFaults)
 
 // faultsNamed returns the faults in a comma-separated list of names, or all faults if the list is
 // empty.

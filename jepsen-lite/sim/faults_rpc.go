@@ -147,7 +147,7 @@ func (sr *simRunner) divergentTail(ctx context.Context) (string, error) {
 // changeSettings commits a settings change through a replica, in order to add one command to the
 // log.
 func (sr *simRunner) changeSettings(ctx context.Context, r *Replica) {
-	s := fsm.DefaultSettings()
+	s := sr.baseSettings()
 	s.MaxAliases = r.Node().State().State.Settings().MaxAliases + 1
 	sr.sendOperatorCommand(ctx, r, "settings", fsm.Command{Op: fsm.OpSettings, Settings: &s})
 }

@@ -26,7 +26,7 @@ func (sr *simRunner) runOperator(ctx context.Context) {
 		c := fsm.Command{Route: fsm.JVMRoute(who)}
 		switch rng.IntN(6) {
 		case 0:
-			s := fsm.DefaultSettings()
+			s := sr.baseSettings()
 			s.MaxAliases += rng.IntN(20)
 			order("settings", fsm.Command{Op: fsm.OpSettings, Settings: &s})
 			continue

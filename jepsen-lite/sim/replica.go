@@ -1,6 +1,6 @@
 // Package sim runs replicas in one process and in virtual time, on a simulated network and
 // simulated disks into which it injects faults. It uses the production code of raftnode, gossip,
-// mcmp, fsm and proxy/route.
+// mcmp, fsm, floatingip and proxy/route.
 //
 //	workers ──► mcmp ──► raftnode ──► Disk
 //	clients ──► router ◄─────┘
@@ -17,6 +17,7 @@ import (
 	"log/slog"
 	"sync/atomic"
 
+	"github.com/quorate/quorate/internal/app/floatingip"
 	"github.com/quorate/quorate/jepsen-lite/sim/memnet"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -36,7 +37,8 @@ type ReplicaConfig struct {
 	Others  []string // hosts of the other replicas
 	Secret  raftnode.Secret
 	Network *memnet.Network
-	Log     *slog.Logger // by default, log output is discarded
+	Segment *floatingip.SimulatedSegment // carries ARP and NDP; by default, the replica has its own
+	Log     *slog.Logger                 // by default, log output is discarded
 
 	SnapshotThreshold uint64 // entries between snapshots; default 8192
 	TrailingLogs      uint64 // entries retained after a snapshot; default 100000
@@ -50,6 +52,8 @@ type Replica struct {
 	ReplicaConfig
 	Disk *Disk
 
+	segmentHost *floatingip.SimulatedHost
+
 	process atomic.Pointer[process]   // the most recent process; nil before the first Start
 	loss    atomic.Pointer[rpcFilter] // decides which outgoing Raft RPCs are lost; nil if none are
 }
@@ -59,7 +63,10 @@ func NewReplica(c ReplicaConfig) *Replica {
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
-	return &Replica{ReplicaConfig: c, Disk: &Disk{dir: c.Dir, latency: defaultLatency}}
+	if c.Segment == nil {
+		c.Segment = new(floatingip.SimulatedSegment)
+	}
+	return &Replica{ReplicaConfig: c, segmentHost: c.Segment.AddHost(), Disk: &Disk{dir: c.Dir, latency: defaultLatency}}
 }
 
 // Start starts a new process for the replica and returns once it is listening.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/gossip"
+	"github.com/quorate/quorate/internal/app/floatingip"
 	"github.com/quorate/quorate/internal/app/wiring"
 	"github.com/quorate/quorate/jepsen-lite/sim/memnet"
 	"github.com/quorate/quorate/mcmp"
@@ -25,6 +26,9 @@ type process struct {
 	mcmp   *mcmp.Server
 	router *router
 
+	host     *floatingip.SimulatedHost
+	floating *floatingip.Agent
+
 	endMCMP context.CancelFunc
 	end     context.CancelCauseFunc // cancels all components
 	ended   chan struct{}           // closed when all components have exited
@@ -34,7 +38,7 @@ type process struct {
 
 // startProcess opens all components and runs them.
 func (r *Replica) startProcess() (*process, error) {
-	p := &process{net: r.Network.Process(r.Host), ended: make(chan struct{})}
+	p := &process{net: r.Network.Process(r.Host), host: r.segmentHost, ended: make(chan struct{})}
 	p.disk = &logFile{disk: r.Disk, crash: func() { p.kill(errStuck) }, dead: make(chan struct{})}
 	if err := p.openComponents(r); err != nil {
 		p.net.Kill()
@@ -70,6 +74,7 @@ func (p *process) openComponents(r *Replica) (err error) {
 		TrailingLogs:      r.TrailingLogs,
 		Hints:             p.hints,
 		Report:            p.report,
+		Floating:          p.receiveFloatingStatus,
 		OnApply:           func(a raftnode.Applied, e fsm.Entry, results []fsm.Result) { p.router.apply(a, e, results) },
 		OnReset:           func(a raftnode.Applied) { p.router.reset(a) },
 		Log:               r.Log,
@@ -80,6 +85,7 @@ func (p *process) openComponents(r *Replica) (err error) {
 	if err != nil {
 		return err
 	}
+	p.openFloatingIPs(r)
 	p.router = newRouter(p.net, p.node.State().State)
 	p.gossip, err = gossip.Open(gossip.Config{
 		ID:             p.node.ID(),
@@ -154,6 +160,7 @@ func (p *process) run() {
 	}
 	part("replica", ctx, p.node.Run)
 	part("gossip", ctx, p.gossip.Run)
+	part("floating IPs", ctx, p.floating.Run)
 	part("mcmp", serving, p.mcmp.Run)
 	go func() {
 		parts.Wait()
@@ -165,6 +172,7 @@ func (p *process) run() {
 // stop shuts the components down in the same order as internal/app/server.
 func (p *process) stop() {
 	p.setExitReason(nil)
+	p.floating.HandOver(context.Background())
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	_ = p.node.HandOver(ctx) // if the transfer fails, the others hold an election
@@ -180,6 +188,7 @@ func (p *process) stop() {
 func (p *process) kill(why error) {
 	p.setExitReason(why)
 	p.net.Kill()
+	p.host.Kill()
 	p.disk.detach()
 	p.end(raftnode.ErrKilled)
 }

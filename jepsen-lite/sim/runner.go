@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/internal/app/floatingip"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/jepsen-lite/internal/runner"
@@ -47,6 +48,7 @@ type simRunner struct {
 	config
 	env        environment
 	net        *memnet.Network
+	segment    floatingip.SimulatedSegment
 	record     *history.Writer
 	secret     raftnode.Secret
 	replicas   []*Replica
@@ -139,6 +141,11 @@ func (sr *simRunner) start(ctx context.Context) error {
 	if err := sr.poll(ctx, stepTimeout, sr.checkLeader); err != nil {
 		return err
 	}
+	if sr.env.floatingIPs {
+		if err := sr.startFloatingIPs(ctx); err != nil {
+			return err
+		}
+	}
 	for i := range workers {
 		w, err := sr.startWorker(fmt.Sprintf("w%d", i+1), fmt.Sprintf("10.0.1.%d:8080", i+1))
 		if err != nil {
@@ -185,7 +192,7 @@ func (sr *simRunner) newReplica(number int) (*Replica, error) {
 	}
 	r := NewReplica(ReplicaConfig{
 		Name: name, Host: replicaHost(number), Dir: filepath.Join(sr.dir, name), Others: others,
-		Secret: sr.secret, Network: sr.net, Log: slog.New(slog.NewTextHandler(log, nil)),
+		Secret: sr.secret, Network: sr.net, Segment: &sr.segment, Log: slog.New(slog.NewTextHandler(log, nil)),
 		SnapshotThreshold: sr.env.snapshots, TrailingLogs: sr.env.trailing,
 	})
 	r.Disk.Slow(sr.env.fsync)

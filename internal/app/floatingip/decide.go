@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/planted"
 )
 
 const (
@@ -157,6 +158,9 @@ func decide(v view, load map[string]int) decision {
 }
 
 func decideAsHolder(v view, load map[string]int) decision {
+	if planted.TwoHolders.On() {
+		return decision{}
+	}
 	outranks := func(c candidate) bool { return c.holds && !c.silent && c.claim.beats(v.self.claim) }
 	if v.rival != nil && v.rival.beats(v.self.claim) || slices.ContainsFunc(v.peers, outranks) {
 		return decision{action: actionRelease, reason: "another replica holds the address and takes precedence"}

@@ -26,6 +26,7 @@ const (
 	BlamedWorker      Bug = "blamed-worker"
 	PostAgain         Bug = "post-again"
 	PlaceholderCommit Bug = "placeholder-commit"
+	TwoHolders        Bug = "two-holders"
 )
 
 // Texts describes each bug, in the order in which the self-test runs them.
@@ -47,4 +48,5 @@ var Texts = []struct {
 	{BlamedWorker, "a worker is marked unreachable when a client aborts a request"},
 	{PostAgain, "a POST that may have reached a worker is retried on another"},
 	{PlaceholderCommit, "after a snapshot install, a follower commits a placeholder and skips the real entry"},
+	{TwoHolders, "the holder of a floating IP address does not yield to another holder"},
 }

@@ -1,0 +1,57 @@
+package check
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/jepsen-lite/history"
+)
+
+const (
+	// MaxWithoutHolder is how long clients can reach no holder of a floating IP address. The limit
+	// includes the 3 s in which the address of a hung holder expires.
+	MaxWithoutHolder = 5 * time.Second
+	// maxSeveralHolders is how long connected replicas can hold the same address.
+	maxSeveralHolders = 2 * time.Second
+)
+
+// checkFloatingIPs verifies that every floating IP address returns to exactly one reachable holder
+// in time. Adjacent periods are merged, so a change of holders does not restart a limit.
+func checkFloatingIPs(f *analysis) Verdict {
+	vacant, shared := map[string][]span{}, map[string][]span{}
+	checked := 0
+	for i := range f.Operations {
+		o := &f.Operations[i]
+		if o.Kind != history.Holders {
+			continue
+		}
+		checked++
+		if o.Via == "" {
+			vacant[o.What] = append(vacant[o.What], spanOf(o))
+		}
+		if len(strings.Fields(o.Saw)) > 1 {
+			shared[o.What] = append(shared[o.What], spanOf(o))
+		}
+	}
+	var findings []string
+	checkLimit := func(periods map[string][]span, limit time.Duration, condition string) (longest time.Duration) {
+		for _, address := range slices.Sorted(maps.Keys(periods)) {
+			for _, s := range union(periods[address]) {
+				length := s.to.Sub(s.from)
+				longest = max(longest, length)
+				if length > limit {
+					findings = append(findings, fmt.Sprintf("%s had %s for %.2f s (limit %.0f s), starting at %s",
+						address, condition, length.Seconds(), limit.Seconds(), s.from.Format("15:04:05.000")))
+				}
+			}
+		}
+		return longest
+	}
+	gap := checkLimit(vacant, MaxWithoutHolder, "no reachable holder")
+	overlap := checkLimit(shared, maxSeveralHolders, "several holders")
+	what := fmt.Sprintf("periods; at most %.2f s without a holder and %.2f s with several", gap.Seconds(), overlap.Seconds())
+	return newVerdict(checked, what, findings).orLeftOut("the run had no floating IP address; only `sim` with a fault that targets a holder has one")
+}
