@@ -19,7 +19,8 @@ const (
 )
 
 // checkFloatingIPs verifies that every floating IP address returns to exactly one reachable holder
-// in time. Adjacent periods are merged, so a change of holders does not restart a limit.
+// in time. Adjacent periods are merged, so a change of holders does not restart a limit. Periods in
+// which no replica was running do not count.
 func checkFloatingIPs(f *analysis) Verdict {
 	vacant, shared := map[string][]span{}, map[string][]span{}
 	checked := 0
@@ -29,7 +30,7 @@ func checkFloatingIPs(f *analysis) Verdict {
 			continue
 		}
 		checked++
-		if o.Via == "" {
+		if o.Via == "" && o.Note != history.AllDown {
 			vacant[o.What] = append(vacant[o.What], spanOf(o))
 		}
 		if len(strings.Fields(o.Saw)) > 1 {

@@ -30,6 +30,9 @@ func TestFloatingIPs(t *testing.T) {
 	for _, x := range []checkerCase{
 		{name: "short gaps and overlaps", build: addresses([]period{{5, "", ""}, one, {2, "lb1 lb2", "lb2"}, one, {5, "", ""}, one})},
 		{name: "consecutive gaps of different addresses", build: addresses([]period{{4, "", ""}, one}, []period{{4, "lb2", "lb2"}, {4, "", ""}, one})},
+		{name: "no replica runs", build: func(s *runBuilder) {
+			s.addSince(10, history.Operation{Kind: history.Holders, What: "192.0.2.10", Note: history.AllDown})
+		}},
 		{name: "two lasting holders", finding: "192.0.2.10 had several holders for 3.00 s", build: addresses([]period{one, {3, "lb1 lb2", "lb2"}})},
 		{name: "changing pairs of holders", finding: "several holders for 4.00 s", build: addresses([]period{{2, "lb1 lb2", "lb2"}, {2, "lb2 lb3", "lb3"}, one})},
 		{name: "long gap", finding: "2001:db8::10 had no reachable holder for 6.00 s", build: addresses([]period{one}, []period{one, {6, "", ""}, one})},

@@ -78,6 +78,10 @@ const (
 // which the replica first completes its in-flight requests.
 const InOrder = "in order"
 
+// AllDown is the value of Operation.Note that marks a Holders operation in which no replica was
+// running.
+const AllDown = "all replicas are down"
+
 // OfLeader is the value of Operation.What that marks a Late operation as a query that involved the
 // leader. Such a query can be slow even on an idle host.
 const OfLeader = "of the leader"

@@ -112,7 +112,10 @@ func (sr *simRunner) watchHolders(address string) {
 		if reached != nil {
 			next.Via = reached.Name
 		}
-		if period.Ended = next.Began; next.Saw != period.Saw || next.Via != period.Via {
+		if len(sr.runningReplicas()) == 0 {
+			next.Note = history.AllDown
+		}
+		if period.Ended = next.Began; next.Saw != period.Saw || next.Via != period.Via || next.Note != period.Note {
 			sr.record.Add(period)
 			period, period.Ended = next, next.Began
 		}
