@@ -42,6 +42,7 @@ func toDER(text []byte) []byte {
 // version1CRL returns a list without version and extensions, as openssl ca writes it by default.
 func version1CRL(ca testcert.Certificate, serial *big.Int) []byte {
 	algorithm := pkix.AlgorithmIdentifier{Algorithm: asn1.ObjectIdentifier{1, 2, 840, 10045, 4, 3, 2}}
+	//lint:ignore SA1019 x509.CreateRevocationList cannot write version 1 lists
 	tbs := pkix.TBSCertificateList{Signature: algorithm, Issuer: ca.TLS.Leaf.Subject.ToRDNSequence(), ThisUpdate: time.Now().UTC(), NextUpdate: soon.UTC(),
 		RevokedCertificates: []pkix.RevokedCertificate{{SerialNumber: serial, RevocationTime: time.Now().UTC()}}}
 	signed, _ := asn1.Marshal(tbs)
