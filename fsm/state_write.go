@@ -197,12 +197,13 @@ func (s *State) appendOutage(o *Outage) {
 }
 
 func (s *State) dropOutages(list []*Outage) {
-	dropped := make(map[*Outage]bool, len(list))
+	kept := slices.Clone(s.outages)
 	for _, o := range list {
-		dropped[o] = true
+		first, _ := slices.BinarySearchFunc(s.outages, o.Path, func(o *Outage, p Path) int { return cmp.Compare(o.Path, p) })
+		kept[first+slices.Index(s.outages[first:], o)] = nil
 		s.sum = s.sum.sub(s.digest(kindOutage, "", o.write))
 	}
-	s.outages = slices.DeleteFunc(slices.Clone(s.outages), func(o *Outage) bool { return dropped[o] })
+	s.outages = slices.DeleteFunc(kept, func(o *Outage) bool { return o == nil })
 }
 
 func (s *State) putTombstone(m *domainTombstone) {
