@@ -4,14 +4,13 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"net/netip"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
 // NewMetricsListener returns a Server for l that serves GET /metrics without authentication, and
-// nothing of the admin API. Of c, it uses only Name, Cluster, Allowed, Metrics and Log.
+// nothing of the admin API. Of c, it uses only Name, Cluster, Metrics and Log.
 func NewMetricsListener(l net.Listener, c Config) *Server {
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
@@ -23,15 +22,7 @@ func NewMetricsListener(l net.Listener, c Config) *Server {
 		MaxRequestsInFlight: maxScrapes,
 	}))
 	s.http = &http.Server{
-		Handler: s.detectLoop(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			source, _ := netip.ParseAddrPort(r.RemoteAddr)
-			if client := source.Addr().Unmap().WithZone(""); !inNetworks(c.Allowed, client) {
-				http.Error(w, client.String()+" is not allowed by metrics.allowed_cidrs", http.StatusForbidden)
-				return
-			}
-			router.ServeHTTP(w, r)
-		})),
-
+		Handler:                      s.detectLoop(router),
 		DisableGeneralOptionsHandler: true, // detectLoop handles OPTIONS *
 		ReadTimeout:                  10 * time.Second,
 		WriteTimeout:                 30 * time.Second,

@@ -442,10 +442,9 @@ type AccessLog struct {
 
 // Metrics configures the Prometheus endpoint.
 type Metrics struct {
-	Enabled      bool                 `key:"enabled" default:"true" doc:"Serve /metrics on the admin port"`
-	Address      string               `key:"address" also:"port|listen|bind" rule:"address_or_none" doc:"Listen address of an additional port that serves only /metrics, over plain HTTP and without a token. Disabled by default"`
-	AllowedCIDRs Auto[[]netip.Prefix] `key:"allowed_cidrs" doc:"Networks that can connect to metrics.address. Loopback is always allowed. auto: any network"`
-	PerWorker    bool                 `key:"per_worker" default:"true" doc:"Include per-worker metrics"`
+	Enabled   bool   `key:"enabled" default:"true" doc:"Serve /metrics on the admin port"`
+	Address   string `key:"address" also:"port|listen|bind" rule:"address_or_none" doc:"Listen address of an additional port that serves only /metrics, over plain HTTP and without a token. Disabled by default"`
+	PerWorker bool   `key:"per_worker" default:"true" doc:"Include per-worker metrics"`
 }
 
 // Standalone reports whether the replica is a single-node cluster. Such a replica has no cluster

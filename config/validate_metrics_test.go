@@ -10,7 +10,6 @@ func TestInvalidMetricsListener(t *testing.T) {
 		"metrics.address=9100":                        "must be HOST:PORT",
 		"metrics.address=:7302":                       "uses the same address as admin.address",
 		"metrics.address=:7303 metrics.enabled=false": "requires metrics.enabled",
-		"metrics.allowed_cidrs=10.0.0.0/8":            "requires metrics.address",
 	} {
 		if _, err := Load(Source{Set: strings.Fields(set)}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", set, err, want)

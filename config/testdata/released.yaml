@@ -87,4 +87,4 @@ admin:                            # status, metrics, API, console
 archive: {max_age: 7d, max_bytes: 1GiB}
 log: {level: info, format: auto, output: stderr}         # auto = text on a terminal, else json
 access_log: {enabled: true, format: auto, output: stdout, fields: [], sample: 1.0}
-metrics: {enabled: true, address: "", allowed_cidrs: auto, per_worker: true}
+metrics: {enabled: true, address: "", per_worker: true}

@@ -1,8 +1,6 @@
 package server
 
 import (
-	"slices"
-
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/app/hostenv"
 )
@@ -20,7 +18,6 @@ func (s *Server) openMetricsListener() error {
 	s.metricsListener = admin.NewMetricsListener(l, admin.Config{
 		Name:    s.cfg.Replica.Name,
 		Cluster: s.replica.ClusterID,
-		Allowed: slices.Concat(c.AllowedCIDRs.Or(everywhere), loopback),
 		Metrics: s.registry,
 		Log:     s.log,
 	})
