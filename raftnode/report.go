@@ -45,7 +45,7 @@ type Report struct {
 	Moved     *Moved    `json:"moved,omitempty"`    // the last leadership transfer requested through this replica
 	Resigned  bool      `json:"resigned,omitempty"` // the replica declines leadership
 	Stopping  bool      `json:"stopping,omitempty"`
-	Leaving   bool      `json:"leaving,omitempty"`      // the replica asks the leader to remove it
+	Leaving   bool      `json:"leaving,omitempty"`      // the replica requests its removal from the leader
 	Role      string    `json:"role"`                   // leader, follower, candidate, non-voter
 	LeadsFor  int64     `json:"leads_for_ms,omitempty"` // time since its election; set by the leader only
 	Trouble   []Problem `json:"trouble,omitempty"`      // problems that only this replica can observe, such as disk errors

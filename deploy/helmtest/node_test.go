@@ -148,7 +148,7 @@ func TestCustomValues(t *testing.T) {
 		t.Errorf("after the rollout: %+v, want cluster %s with 5 voters", s.Cluster, cluster)
 	}
 
-	// Two of five voters stop at once.
+	// Two of five voters stop simultaneously.
 	run(t, "helm upgrade quorate ../helm --reuse-values --set replicas=3,config.shared.voters=3")
 	run(t, "kubectl rollout status statefulset/quorate --timeout 3m")
 	run(t, "kubectl exec quorate-0 -- quorate config apply /etc/quorate/config/quorate.yaml")

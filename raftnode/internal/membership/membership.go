@@ -52,7 +52,7 @@ type Member struct {
 	Barred      bool          // its ID is banned, so its removal has started
 	Unreachable time.Duration // how long it has been unreachable; 0 if it is reachable
 	UpToDate    time.Duration // how long it has been reachable and caught up; 0 if it is not
-	Leaving     bool          // it is shutting down and asks to be removed
+	Leaving     bool          // it is shutting down and requests its removal
 
 	// These fields are set only if an orchestrator runs the replicas.
 	Slot      string // the member's name, under which the orchestrator runs one replica at a time
