@@ -186,7 +186,7 @@ func (m *raftFSM) Apply(l *raft.Log) any {
 		m.halt(err)
 		return err
 	}
-	m.committed.Store(&now)
+	m.commit(&now)
 	if m.cfg.OnCommit != nil {
 		m.cfg.OnCommit(was, now, e, results)
 	}
@@ -198,7 +198,7 @@ func (m *raftFSM) Apply(l *raft.Log) any {
 			m.cfg.OnApply(now, e, results)
 		}
 	}
-	m.markApplied(now)
+	m.markApplied(now.Index)
 	return results
 }
 
@@ -237,7 +237,7 @@ func (m *raftFSM) Restore(r io.ReadCloser) error {
 	}
 	m.restores.Add(1)
 	m.saved.Store(now.Index)
-	m.committed.Store(&now)
+	m.commit(&now)
 	if m.cfg.OnRestore != nil {
 		m.cfg.OnRestore(now)
 	}
@@ -246,7 +246,7 @@ func (m *raftFSM) Restore(r io.ReadCloser) error {
 	} else {
 		m.publishReset(now)
 	}
-	m.markApplied(now)
+	m.markApplied(now.Index)
 	return nil
 }
 
@@ -283,17 +283,24 @@ func (m *raftFSM) publishReset(a Applied) {
 	}
 }
 
-// markApplied records the hash of the applied state and wakes the goroutines that wait for its
-// index.
-func (m *raftFSM) markApplied(a Applied) {
+// commit replaces the committed state. It records the hash first, so that HashAt knows the index of
+// every state that Committed has returned.
+func (m *raftFSM) commit(a *Applied) {
 	hash := a.State.Hash()
 	m.mu.Lock()
-	defer m.mu.Unlock()
 	slot := &m.hashes[a.Index%hashHistorySize]
 	slot.index, slot.hash = a.Index, hash
-	m.done = a.Index
+	m.mu.Unlock()
+	m.committed.Store(a)
+}
+
+// markApplied wakes the goroutines that wait for index or an earlier one.
+func (m *raftFSM) markApplied(index uint64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.done = index
 	m.waiters = slices.DeleteFunc(m.waiters, func(w waiter) bool {
-		if w.index > a.Index {
+		if w.index > index {
 			return false
 		}
 		close(w.done)

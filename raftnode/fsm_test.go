@@ -85,6 +85,27 @@ func TestFSMAppliesEntries(t *testing.T) {
 	}
 }
 
+// A report would mistake a visible state without a recorded hash for the boot state.
+func TestHashIsRecordedBeforeStateIsVisible(t *testing.T) {
+	var m *raftFSM
+	checked := 0
+	check := func(a Applied) {
+		checked++
+		if h, ok := m.HashAt(a.Index); !ok || h != a.State.Hash() {
+			t.Errorf("the state at index %d is visible, but its hash is not recorded", a.Index)
+		}
+	}
+	m = newRaftFSM(fsmConfig{
+		OnCommit:  func(_, now Applied, _ fsm.Entry, _ []fsm.Result) { check(now) },
+		OnRestore: check,
+	})
+	m.Apply(commandEntry(t, 2))
+	restore(t, m, stateAfter(t, 2, 3))
+	if checked != 2 {
+		t.Errorf("checked %d states, want 2", checked)
+	}
+}
+
 func TestFSMKeepsRecentHashes(t *testing.T) {
 	m := newRaftFSM(fsmConfig{})
 	tick := func(i uint64) *raft.Log {
