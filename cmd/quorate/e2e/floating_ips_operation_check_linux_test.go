@@ -177,3 +177,36 @@ func TestCheckFloatingIPProblems(t *testing.T) {
 		t.Error("lb2 deleted its permanent address")
 	}
 }
+
+// A host that forwards packets, as Docker hosts do, must not remember the previous holder. Otherwise the
+// two hosts would pass a SYN back and forth during the next move, and the client would get an ICMP error.
+func TestCheckFloatingIPMovesBetweenForwardingHosts(t *testing.T) {
+	if !runInNamespaces(t) {
+		return
+	}
+	c := startSharedAddressCluster(t, byQuorate)
+	for _, r := range c.Replicas {
+		c.ip("netns exec %s sysctl -q -w net.ipv4.ip_forward=1 net.ipv6.conf.all.forwarding=1", r.Name)
+	}
+	holder := c.settle()
+	next := (holder + 1) % 3
+	stats := c.observe(func() {
+		for range 10 {
+			for _, address := range sharedAddresses {
+				// This is the entry that a host has after it has forwarded a packet to the holder.
+				mac := strings.Fields(c.ip("-n %s -brief link show eth0", c.Replicas[holder].Name))[2]
+				c.ip("-n %s neigh replace %s dev eth0 lladdr %s nud stale", c.Replicas[next].Name, address, mac)
+				c.mustRunCLI(holder, "floating-ips", "move", address, c.Replicas[next].Name)
+				if entry := c.ip("-n %s neigh show %s", c.Replicas[next].Name, address); strings.Contains(entry, mac) {
+					t.Errorf("the new holder still has a neighbor entry for the previous one: %s", entry)
+				}
+			}
+			holder, next = next, holder
+		}
+	})
+	for family, clients := range stats {
+		if clients.Failed > 0 {
+			t.Errorf("%s: %d of %d requests failed, for example: %s", addressFamilies[family], clients.Failed, clients.Requests, clients.FirstError)
+		}
+	}
+}

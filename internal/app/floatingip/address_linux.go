@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
@@ -80,6 +81,11 @@ func floatingAddr(l link, ip netip.Addr) *netlink.Addr {
 func (n *linuxNetwork) add(l link, ip netip.Addr) error {
 	if err := netlink.AddrReplace(nil, floatingAddr(l, ip)); err != nil {
 		return fmt.Errorf("add the address to %s: %w", l.name, explainPrivileges(err))
+	}
+	if !slices.Contains(l.floating, ip) {
+		// The kernel keeps its neighbor entry for the previous holder, if it has one. During the next
+		// move, two hosts that forward packets would pass a client's SYN back and forth until it expires.
+		_ = netlink.NeighDel(&netlink.Neigh{LinkIndex: l.index, IP: ip.AsSlice()})
 	}
 	return nil
 }
