@@ -127,15 +127,15 @@ func TestNewValidatesConfig(t *testing.T) {
 		want   string
 	}{
 		"good":         {func(*Config) {}, ""},
-		"wildcard":     {func(c *Config) { c.Address = "0.0.0.0:6666" }, "advertise 0.0.0.0:6666: workers cannot connect to a wildcard address"},
-		"wildcard6":    {func(c *Config) { c.Address = "[::]:6666" }, "advertise [::]:6666: workers cannot connect to a wildcard address"},
-		"no host":      {func(c *Config) { c.Address = ":6666" }, "advertise :6666: workers cannot connect to a wildcard address"},
+		"wildcard":     {func(c *Config) { c.Address = "0.0.0.0:6666" }, ""},
+		"wildcard6":    {func(c *Config) { c.Address = "[::]:6666" }, ""},
+		"no host":      {func(c *Config) { c.Address = ":6666" }, ""},
 		"no port":      {func(c *Config) { c.Address = "10.0.0.5" }, `advertise "10.0.0.5": must be HOST:PORT`},
 		"no group":     {func(c *Config) { c.Group = netip.MustParseAddrPort("10.0.0.1:23364") }, "advertise to 10.0.0.1:23364: not a multicast group"},
 		"mapped":       {func(c *Config) { c.Group = netip.MustParseAddrPort("[::ffff:224.0.1.105]:23364") }, "advertise to [::ffff:224.0.1.105]:23364: not a multicast group"},
 		"no pause":     {func(c *Config) { c.Interval = 0 }, "advertise every 0s: the interval must be positive"},
 		"key":          {func(c *Config) { c.Key, c.Keyed = []byte("schlüssel"), true }, "the key must be ASCII: workers replace non-ASCII characters"},
-		"wildcard4in6": {func(c *Config) { c.Address = "[::ffff:0.0.0.0]:6666" }, "advertise [::ffff:0.0.0.0]:6666: workers cannot connect to a wildcard address"},
+		"wildcard4in6": {func(c *Config) { c.Address = "[::ffff:0.0.0.0]:6666" }, ""},
 	} {
 		conf := good
 		c.change(&conf)
@@ -194,9 +194,13 @@ func receivePackets(t *testing.T, group string, key string, s *Sender) (packets 
 // status 403 and 410. This test uses only IPv4, because IPv6 has no multicast route on loopback;
 // the end-to-end tests cover IPv6.
 func TestSenderAnnouncesUntilShutdown(t *testing.T) {
-	for _, c := range []struct{ group, key string }{{"239.255.77.1:23364", ""}, {"239.255.77.2:23364", "s3cret"}} {
+	for _, c := range []struct{ group, key, listener string }{
+		{"239.255.77.1:23364", "", "127.0.0.1:6666"},
+		{"239.255.77.2:23364", "s3cret", "127.0.0.1:6666"},
+		{"239.255.77.11:23364", "s3cret", "[::]:6666"}, // the interface's address replaces the wildcard
+	} {
 		s, err := New(Config{Group: netip.MustParseAddrPort(c.group), TTL: 1, Interval: 20 * time.Millisecond, Interfaces: []string{"lo"},
-			Address: "127.0.0.1:6666", Protocol: "http", Host: "lb1", Key: []byte(c.key), Keyed: c.key != ""})
+			Address: c.listener, Protocol: "http", Host: "lb1", Key: []byte(c.key), Keyed: c.key != ""})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -286,5 +290,34 @@ func TestListenNowhere(t *testing.T) {
 	cancel()
 	if err := Listen(ctx, netip.MustParseAddrPort("239.255.77.5:23364"), "lo", nil); !errors.Is(err, context.Canceled) {
 		t.Error(err)
+	}
+}
+
+func TestFloatingAddressIsNotAdvertised(t *testing.T) {
+	s, err := New(Config{Group: netip.MustParseAddrPort("239.255.77.12:23364"), Interval: time.Second, Interfaces: []string{"lo"},
+		Address: ":6666", Floating: func(netip.Addr) bool { return true }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.announce(200)
+	if got := s.interfaces[0].lastError; s.Sent() != 0 || s.Failed() != 1 || !strings.Contains(got, "set mcmp.advertise.address") {
+		t.Errorf("%d sent, %d failed: %s", s.Sent(), s.Failed(), got)
+	}
+}
+
+func TestDescribes(t *testing.T) {
+	for _, c := range []struct {
+		advertised, listener string
+		want                 bool
+	}{
+		{"lb1.example:6666", "lb1.example:6666", true},
+		{"110.0.0.1:6666", "10.0.0.1:6666", false},
+		{"127.0.0.1:6666", "[::]:6666", true},
+		{"127.0.0.1:6667", "[::]:6666", false},
+		{"203.0.113.77:6666", "0.0.0.0:6666", false},
+	} {
+		if got := Describes(c.advertised, c.listener); got != c.want {
+			t.Errorf("Describes(%s, %s) = %v", c.advertised, c.listener, got)
+		}
 	}
 }

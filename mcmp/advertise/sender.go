@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -22,28 +23,34 @@ type Config struct {
 	TTL        int            // maximum number of hops
 	Interval   time.Duration
 	Interfaces []string // interfaces to send on; default: the one with Address's IP, or else the system's choice
-	Address    string   // host:port of the MCMP listener, as workers reach it
+	Address    string   // host:port of the MCMP listener, as workers reach it; a wildcard host stands for the sending interface's address
 	Protocol   string   // http or https
 	Host       string   // name of this host
 	Key        []byte
 	Keyed      bool // whether Key is set; distinguishes an empty key from no key
 	Log        *slog.Logger
+
+	// Floating, if set, reports whether an address can move to another host. Such an address is not
+	// advertised for a wildcard listener.
+	Floating func(netip.Addr) bool
 }
 
 // Sender advertises one MCMP listener.
 type Sender struct {
-	cfg        Config
-	salt       atomic.Pointer[[16]byte]
-	packet     Packet // this field and the next are used only by Run
-	interfaces []*outInterface
-	sent       atomic.Uint64
-	failed     atomic.Uint64
+	cfg          Config
+	salt         atomic.Pointer[[16]byte]
+	wildcardPort uint16 // the listener's port if it has a wildcard address, or else 0
+	packet       Packet // this field and the next are used only by Run
+	interfaces   []*outInterface
+	sent         atomic.Uint64
+	failed       atomic.Uint64
 }
 
 // outInterface is a network interface on which advertisements are sent.
 type outInterface struct {
 	name      string // "" lets the system choose
 	conn      net.PacketConn
+	address   string // the address last advertised for a wildcard listener
 	lastError string // the last error logged; "" while sending succeeds
 	backoff   int    // advertisements to skip after the next failure
 	skip      int    // advertisements still to be skipped
@@ -52,15 +59,13 @@ type outInterface struct {
 // New validates c and returns a Sender. The sockets are opened by Run.
 func New(c Config) (*Sender, error) {
 	host, port, err := net.SplitHostPort(c.Address)
-	if err != nil || port == "" || port == "0" {
+	portNumber, _ := strconv.ParseUint(port, 10, 16)
+	if err != nil || portNumber == 0 {
 		return nil, fmt.Errorf("advertise %q: must be HOST:PORT", c.Address)
 	}
 	ip, err := netip.ParseAddr(host)
 	ip = ip.Unmap()
-	switch {
-	case host == "" || err == nil && ip.IsUnspecified():
-		return nil, fmt.Errorf("advertise %s: workers cannot connect to a wildcard address", c.Address)
-	case err == nil:
+	if err == nil {
 		host = ip.WithZone("").String()
 	}
 	if !c.Group.Addr().IsMulticast() || c.Group.Addr().Is4In6() {
@@ -76,6 +81,9 @@ func New(c Config) (*Sender, error) {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
 	s := &Sender{cfg: c}
+	if isWildcard(host) {
+		s.wildcardPort = uint16(portNumber)
+	}
 	s.SetKey(c.Key, c.Keyed)
 	id := uuid.NewString()
 	s.packet = Packet{Server: id, Address: net.JoinHostPort(host, port), URL: "/" + id, Protocol: c.Protocol, Host: c.Host}
@@ -93,26 +101,6 @@ func New(c Config) (*Sender, error) {
 func (s *Sender) SetKey(key []byte, given bool) {
 	salt := Salt(key, given)
 	s.salt.Store(&salt)
-}
-
-// interfaceWithAddress returns the name of the interface that has ip, or "" if there is none.
-func interfaceWithAddress(ip netip.Addr) string {
-	all, err := net.Interfaces()
-	if err != nil {
-		return ""
-	}
-	for _, i := range all {
-		addrs, err := i.Addrs()
-		if err != nil {
-			continue
-		}
-		for _, a := range addrs {
-			if p, err := netip.ParsePrefix(a.String()); err == nil && p.Addr().WithZone("") == ip.WithZone("") {
-				return i.Name
-			}
-		}
-	}
-	return ""
 }
 
 // Sent and Failed return the numbers of datagrams that were sent and that could not be sent.
@@ -151,7 +139,6 @@ func (s *Sender) announce(status int) {
 	if status != http.StatusOK {
 		p.Address = "" // keeps new workers from registering with a replica that is stopping
 	}
-	b := p.Append(nil, *s.salt.Load())
 	for _, way := range s.interfaces {
 		if status != http.StatusOK && way.lastError != "" {
 			continue // skip a failing interface: its workers may never have learned the address
@@ -160,7 +147,7 @@ func (s *Sender) announce(status int) {
 			way.skip--
 			continue
 		}
-		err := s.send(way, b)
+		err := s.send(way, p)
 		text := ""
 		if err != nil {
 			s.failed.Add(1)
@@ -183,13 +170,28 @@ func (s *Sender) announce(status int) {
 	}
 }
 
-func (s *Sender) send(way *outInterface, b []byte) error {
+func (s *Sender) send(way *outInterface, p Packet) error {
+	if s.wildcardPort != 0 && p.Address != "" {
+		// Choose the address every time, because the network may be configured after startup.
+		ip, err := s.chooseAddress(way.name)
+		if err != nil {
+			return err
+		}
+		if p.Address = netip.AddrPortFrom(ip, s.wildcardPort).String(); p.Address != way.address {
+			if way.address != "" { // workers ignore the address of a server that they already know
+				s.packet.Server = uuid.NewString()
+				p.Server = s.packet.Server
+			}
+			way.address = p.Address
+			s.cfg.Log.Info("advertised address chosen", "interface", interfaceWithAddress(ip), "address", p.Address)
+		}
+	}
 	if way.conn == nil {
 		if err := s.openSocket(way); err != nil {
 			return err
 		}
 	}
-	_, err := way.conn.WriteTo(b, net.UDPAddrFromAddrPort(s.cfg.Group))
+	_, err := way.conn.WriteTo(p.Append(nil, *s.salt.Load()), net.UDPAddrFromAddrPort(s.cfg.Group))
 	var op *net.OpError
 	if errors.As(err, &op) {
 		return op.Err // unwrap to drop the local port, so that a repeated error is logged only once

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"strings"
 	"testing"
 	"time"
 
@@ -20,7 +21,7 @@ import (
 )
 
 // Advertisements reach another host over IPv4 and IPv6, both through a configured interface and
-// through the interface of the advertised address. The hosts are two network namespaces connected
+// through the interface of the advertised address or, for a wildcard listener, of the route. The hosts are two network namespaces connected
 // by a veth pair.
 func TestCheckAdvertiseBetweenMachines(t *testing.T) {
 	here, there := fmt.Sprintf("qa%d", os.Getpid()), fmt.Sprintf("qb%d", os.Getpid())
@@ -40,6 +41,9 @@ func TestCheckAdvertiseBetweenMachines(t *testing.T) {
 		ip("-n", ns, "addr", "add", fmt.Sprintf("fd77::%d/64", i+1), "dev", "wire0", "nodad")
 		ip("-n", ns, "link", "set", "wire0", "up")
 	}
+	const floating = "fd77::99" // the kernel lists and prefers the newest IPv6 address
+	ip("-n", here, "addr", "add", floating+"/64", "dev", "wire0", "nodad")
+	ip("-n", here, "route", "add", "default", "dev", "wire0")
 	for _, c := range []struct {
 		name, group, address string
 		interfaces           []string
@@ -48,16 +52,25 @@ func TestCheckAdvertiseBetweenMachines(t *testing.T) {
 		{"IPv4, interface of the address", "224.0.1.105:23364", "10.77.0.1:6666", nil},
 		{"IPv6, interface named", "[ff05::4d]:23364", "[fd77::1]:6666", []string{"wire0"}},
 		{"IPv6, interface of the address", "[ff05::4d]:23364", "[fd77::1]:6666", nil},
+		{"IPv4, wildcard, interface named", "224.0.1.105:23364", "10.77.0.1:6666", []string{"wire0"}},
+		{"IPv4, wildcard, interface of the route", "224.0.1.105:23364", "10.77.0.1:6666", nil},
+		{"IPv6, wildcard, interface named", "[ff05::4d]:23364", "[fd77::1]:6666", []string{"wire0"}},
+		{"IPv6, wildcard, interface of the route", "[ff05::4d]:23364", "[fd77::1]:6666", nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), e2ekit.Timeout)
 			defer cancel()
 			group := netip.MustParseAddrPort(c.group)
+			listener := c.address
+			if strings.Contains(c.name, "wildcard") {
+				listener = "[::]:6666"
+			}
 			var sender *advertise.Sender
 			sent := runInNetns(t, here, func() error {
 				var err error
 				sender, err = advertise.New(advertise.Config{Group: group, TTL: 1, Interval: 50 * time.Millisecond, Interfaces: c.interfaces,
-					Address: c.address, Protocol: "http", Host: "lb1", Key: []byte("k"), Keyed: true})
+					Floating: func(ip netip.Addr) bool { return ip.String() == floating },
+					Address:  listener, Protocol: "http", Host: "lb1", Key: []byte("k"), Keyed: true})
 				if err != nil {
 					return err
 				}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/quorate/quorate/mcmp/advertise"
@@ -24,6 +25,9 @@ func (s *Server) openAdvertise() error {
 		Protocol:   "http",
 		Host:       s.cfg.Replica.Name,
 		Log:        s.log,
+		Floating: func(ip netip.Addr) bool {
+			return slices.Contains(s.replica.State().State.Settings().FloatingIPs, ip.String())
+		},
 	}
 	if s.cfg.MCMP.Listeners[0].TLS != nil {
 		c.Protocol = "https"

@@ -218,7 +218,11 @@ func (x *doctorReport) checkAdvertising(ctx context.Context, conf *config.Config
 	}
 	err = advertise.Listen(ctx, group, device, func(b []byte) bool {
 		address, err := finder.Hear(b)
-		return err == nil && strings.HasSuffix(address, own)
+		if err != nil || !advertise.Describes(address, own) {
+			return false
+		}
+		own = address
+		return true
 	})
 	if err != nil {
 		x.warn("advertising", "no advertisement for %s was received on %s within %s; workers on other hosts may still receive it", own, group, textfmt.Duration(wait))
