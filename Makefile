@@ -53,7 +53,7 @@ smoke: build    ## Run jepsen-lite fault injection for about four minutes
 E2E             = ./cmd/quorate/e2e
 PROXY           = ./proxy ./proxy/corpus
 PROXY_INTEROP   = Tomcat|AJP|OriginTomcat|PathsAtTomcat
-PROXY_PROTOCOLS = HTTP2|H2Spec|GoAccess
+PROXY_PROTOCOLS = HTTP2|H2Spec|GoAccess|AccessLog
 CHECK           = go test -p 1 -tags check -count=1 -timeout 30m -parallel 4 -v
 
 check: build compile ## Run compile, smoke, brief fuzzing and the check-* suites (needs Debian and root)

@@ -115,7 +115,7 @@ type Advertise struct {
 	Interval        time.Duration `key:"interval" default:"10s" min:"100ms" doc:"Time between advertisements"`
 	TTL             int           `key:"ttl" default:"10" max:"255" doc:"Multicast time to live, in hops"`
 	Interfaces      []string      `key:"interfaces" rule:"given" doc:"Network interfaces to send from. Defaults to the interface with the advertised address"`
-	Address         string        `key:"address" doc:"HOST or HOST:PORT to advertise. Required if the listener has a wildcard address"`
+	Address         string        `key:"address" doc:"HOST or HOST:PORT to advertise. Defaults to the listener's address or, if that is a wildcard, to the address of the sending interface"`
 	SecurityKeyFile string        `key:"security_key_file" file:"secret" reload:"yes" doc:"The workers' security key, used to sign advertisements"`
 }
 
@@ -379,6 +379,11 @@ type Rule struct {
 	ResponseHeaders   HeaderChanges       `key:"response_headers" doc:"Changes to the response headers"`
 	ErrorPages        map[string]string   `key:"error_pages" names:"error_status" rule:"page" doc:"Bodies of the error responses that quorate generates, by status, such as 503: Back soon. Can contain variables"`
 	ErrorPageFiles    map[string]string   `key:"error_page_files" names:"error_status" file:"page" into:"error_pages" doc:"Like error_pages, but from files. Their contents are read with the configuration and replicated"`
+
+	ReplaceWorkerErrors []string          `key:"replace_worker_errors" also:"proxy_error_override|proxy_intercept_errors" rule:"worker_error" doc:"Statuses of worker responses whose body is replaced with the error page"`
+	AJPAttributes       map[string]string `key:"ajp_attributes" rule:"header_value" doc:"Request attributes for AJP workers. Values can contain variables. An empty value is not sent"`
+	EncodedSlash        string            `key:"encoded_slash" also:"allow_encoded_slashes" oneof:"reject|keep|decode" doc:"Overrides traffic.path.encoded_slash"`
+	UpgradeProtocols    []string          `key:"upgrade_protocols" also:"upgrade" rule:"upgrade" doc:"Overrides upstream.upgrade.protocols. none: no upgrades"`
 }
 
 // HeaderChanges lists a rule's changes to headers. For rule precedence, each header name is a
@@ -387,6 +392,15 @@ type HeaderChanges struct {
 	Set    map[string]string `key:"set" rule:"header_value" doc:"Headers to set, replacing existing values. Values can contain variables"`
 	Add    map[string]string `key:"add" rule:"header_value" doc:"Headers to add, keeping existing values. Values can contain variables"`
 	Remove []string          `key:"remove" doc:"Headers to remove"`
+	Edit   []HeaderEdit      `key:"edit" doc:"Replacements in the values of existing headers, applied in order. Only for response_headers"`
+}
+
+// A HeaderEdit changes the value of each header with the given name by pattern.
+type HeaderEdit struct {
+	Name        string `key:"name" also:"header" doc:"Header name"`
+	Regex       string `key:"regex" also:"pattern" rule:"verbatim" doc:"Regular expression (RE2) to search for in each value"`
+	Replacement string `key:"replacement" also:"replace|value" rule:"verbatim" doc:"Replacement for the match. Can contain $0 to $9, ${name} and variables"`
+	All         bool   `key:"all" default:"false" doc:"Replace all matches instead of the first"`
 }
 
 // Admin configures the admin port.
@@ -434,7 +448,7 @@ type Log struct {
 // requests are always logged.
 type AccessLog struct {
 	Enabled bool     `key:"enabled" default:"true" doc:"Write the access log"`
-	Format  string   `key:"format" default:"auto" oneof:"auto|text|json|common|combined|vhost_combined" doc:"auto: text on a terminal, otherwise json. common, combined and vhost_combined are the httpd formats"`
+	Format  string   `key:"format" default:"auto" also:"log_format|pattern" rule:"log_format" doc:"auto: text on a terminal, otherwise json. The other formats are those of httpd's LogFormat"`
 	Output  string   `key:"output" also:"file|path" default:"stdout" rule:"given" doc:"stdout, stderr or a file path"`
 	Fields  []string `key:"fields" oneof:"user_agent|referer|user|forwarded_for|server_name|tls_version|tls_cipher" doc:"Additional fields for the json and text formats"`
 	Sample  Share    `key:"sample" default:"1.0" doc:"Fraction of requests to log. Failed requests are always logged"`

@@ -60,11 +60,8 @@ func (l *loader) checkOutputs() {
 	if c.AccessLog.Enabled {
 		l.checkLogOutput("access_log.output", c.AccessLog.Output)
 	}
-	switch format := c.AccessLog.Format; format {
-	case "common", "combined", "vhost_combined":
-		if len(c.AccessLog.Fields) > 0 {
-			l.addError("access_log.fields", "applies only to the json and text formats: the fields of "+format+" are fixed", "")
-		}
+	if format := c.AccessLog.Format; !isStructuredLog(format) && len(c.AccessLog.Fields) > 0 && !l.hasError("access_log.format") {
+		l.addError("access_log.fields", "applies only to the json and text formats: the fields of "+format+" are fixed", "")
 	}
 }
 

@@ -22,6 +22,9 @@ var ruleKeySpecs = []struct {
 	{"rewrite_response", func(r *Rule) bool { return r.RewriteResponse.Given }, anyRule},
 	{"body_bytes", func(r *Rule) bool { return r.BodyBytes.Given }, anyRule},
 	{"response_timeout", func(r *Rule) bool { return r.ResponseTimeout.Given }, anyRule},
+	{"replace_worker_errors", func(r *Rule) bool { return len(r.ReplaceWorkerErrors) > 0 }, anyRule},
+	{"encoded_slash", func(r *Rule) bool { return r.EncodedSlash != "" }, func(*Rule) bool { return false }},
+	{"upgrade_protocols", func(r *Rule) bool { return len(r.UpgradeProtocols) > 0 }, anyRule},
 }
 
 func anyRule(*Rule) bool { return true }
@@ -48,6 +51,9 @@ func (r *Rule) keysSet() (list []ruleKey) {
 	for _, status := range slices.Sorted(maps.Keys(r.ErrorPages)) {
 		list = append(list, ruleKey{"error_pages." + status, "error_pages." + status})
 	}
+	for _, name := range slices.Sorted(maps.Keys(r.AJPAttributes)) {
+		list = append(list, ruleKey{"ajp_attributes " + name, "ajp_attributes." + name})
+	}
 	list = append(list, r.RequestHeaders.keysSet("request_headers")...)
 	return append(list, r.ResponseHeaders.keysSet("response_headers")...)
 }
@@ -59,6 +65,9 @@ func (c *HeaderChanges) keysSet(path string) (list []ruleKey) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Add)) {
 		add(name, ".add."+name)
+	}
+	for i, edit := range c.Edit {
+		add(edit.Name, indexPath(".edit", i)+".name")
 	}
 	for i, name := range c.Remove {
 		add(name, indexPath(".remove", i))
@@ -74,5 +83,5 @@ func (r *Rule) needsWorker(key string) bool {
 			return spec.needsWorker(r)
 		}
 	}
-	return strings.HasPrefix(key, "request_headers ")
+	return strings.HasPrefix(key, "request_headers ") || strings.HasPrefix(key, "ajp_attributes ")
 }

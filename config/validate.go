@@ -62,6 +62,9 @@ func (l *loader) checkNames(x leaf, rule string) {
 	}
 }
 
+// verbatimRules are the string formats in which quotes and surrounding whitespace can be intentional.
+var verbatimRules = []string{"page", "header_value", "verbatim", "log_format"}
+
 // checkTags validates one value against the tags of its key.
 func (l *loader) checkTags(path string, v reflect.Value, tag reflect.StructTag) {
 	if allowed, found := tag.Lookup("oneof"); found {
@@ -88,7 +91,7 @@ func (l *loader) checkTags(path string, v reflect.Value, tag reflect.StructTag) 
 			l.addError(path, broken, bracketAdvice(rule, v.String()))
 		}
 	}
-	if v.Kind() == reflect.String && tag.Get("rule") != "page" && tag.Get("rule") != "header_value" {
+	if v.Kind() == reflect.String && !slices.Contains(verbatimRules, tag.Get("rule")) {
 		if broken := checkStrayChars(v.String()); broken != "" {
 			l.addError(path, broken, "")
 		}
@@ -205,8 +208,6 @@ func (l *loader) checkAdvertise(m *MCMP) {
 	case !a.Enabled:
 	case len(m.Listeners) == 0:
 		l.addError("mcmp.advertise.enabled", "there is no MCMP listener to advertise", "")
-	case isWildcard(hostOf(m.Listeners[0].Address)):
-		l.addError("mcmp.advertise.enabled", "mcmp.listeners[0] has a wildcard address, which cannot be advertised", "set mcmp.advertise.address")
 	case isLoopback(hostOf(m.Listeners[0].Address)):
 		l.warn("mcmp.advertise.enabled", "mcmp.listeners[0] has a loopback address, so only workers on this host can reach it")
 	}

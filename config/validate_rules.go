@@ -59,6 +59,7 @@ func (l *loader) checkRule(path string, r *Rule) {
 	l.rejectEmptyList(path+".clients", len(r.Clients))
 	l.checkHeaders(path+".request_headers", &r.RequestHeaders, ruletext.CheckRequestHeader)
 	l.checkHeaders(path+".response_headers", &r.ResponseHeaders, ruletext.CheckResponseHeader)
+	l.checkForwardingKeys(path, r)
 	l.warnOfLiteralPatterns(path, r)
 	if len(r.keysSet()) == 0 && !l.hasError(path) {
 		l.addError(path, "the rule has no effect", "it has only match conditions; add an action or a setting such as allow_clients")

@@ -11,6 +11,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/quorate/quorate/internal/base/logformat"
 	"github.com/quorate/quorate/internal/ruletext"
 	"golang.org/x/net/idna"
 )
@@ -105,6 +106,15 @@ func checkText(rule, s string) string {
 		return ""
 	case "error_status":
 		ok, must = errorStatus.MatchString(s), "must be a status from 400 to 599"
+	case "log_format":
+		if _, err := logformat.Parse(s); err != nil && !isStructuredLog(s) {
+			return err.Error()
+		}
+		return ""
+	case "worker_error":
+		ok, must = errorStatus.MatchString(s) || s == "all" || s == "none", "must be all, none or a status from 400 to 599"
+	case "verbatim":
+		ok, must = len(s) <= maxHeader, "must be at most 8 KiB"
 	case "page":
 		ok, must = isPage(s), "must be UTF-8 text of at most 64 KiB"
 		if err := ruletext.CheckPage(s); ok && err != nil {
@@ -127,6 +137,11 @@ func checkText(rule, s string) string {
 		return ""
 	}
 	return must
+}
+
+// isStructuredLog reports whether an access log format is one of quorate's own, and not httpd's.
+func isStructuredLog(format string) bool {
+	return format == "auto" || format == "text" || format == "json"
 }
 
 // isConnector reports whether s is a valid URL for a worker's HTTP connector.

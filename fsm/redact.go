@@ -6,8 +6,8 @@ import (
 )
 
 // The history must not contain secrets. They can occur in two places: the user info in a rule's
-// target (https://user:password@host/ becomes https://*@host/), and a request header that a rule
-// sets, such as Authorization (its value becomes *). Apply does not interpret either, so a redacted
+// target (https://user:password@host/ becomes https://*@host/), and a request header or AJP
+// attribute that a rule sets, such as Authorization (its value becomes *). Apply does not interpret either, so a redacted
 // entry has the same effect on a redacted state as the original entry had on the original state.
 
 // Redacted returns e with its secrets masked.
@@ -41,7 +41,8 @@ func (s *State) Redacted() *State {
 func (s *Settings) hasSecret() bool {
 	for i := range s.Rules {
 		r := &s.Rules[i]
-		if maskUserInfo(r.To) != r.To || slices.ContainsFunc(r.RequestHeaders.Set, Header.hasSecret) || slices.ContainsFunc(r.RequestHeaders.Add, Header.hasSecret) {
+		if maskUserInfo(r.To) != r.To || slices.ContainsFunc(r.RequestHeaders.Set, Header.hasSecret) || slices.ContainsFunc(r.RequestHeaders.Add, Header.hasSecret) ||
+			slices.ContainsFunc(r.AJPAttributes, Header.hasSecret) {
 			return true
 		}
 	}
@@ -57,7 +58,7 @@ func (s *Settings) Redacted() *Settings {
 	for i := range c.Rules {
 		r := &c.Rules[i]
 		r.To = maskUserInfo(r.To)
-		for _, list := range [][]Header{r.RequestHeaders.Set, r.RequestHeaders.Add} {
+		for _, list := range [][]Header{r.RequestHeaders.Set, r.RequestHeaders.Add, r.AJPAttributes} {
 			for k := range list {
 				if list[k].hasSecret() {
 					list[k].Value = "*"

@@ -37,6 +37,11 @@ type Rule struct {
 	ErrorPages        []ErrorPage
 
 	RewriteResponse *bool // whether URLs and cookie paths in responses are rewritten; nil if not set
+
+	ReplaceWorkerErrors []string // statuses of worker responses that get an error page, or "all" or "none"
+	AJPAttributes       []Header // request attributes for AJP workers
+	EncodedSlash        string   // "reject", "keep" or "decode"
+	UpgradeProtocols    []string // protocols that clients can upgrade to, or "*" or "none"
 }
 
 // HeaderChanges lists a rule's changes to the request or response headers. For rule precedence,
@@ -44,6 +49,13 @@ type Rule struct {
 type HeaderChanges struct {
 	Set, Add []Header
 	Remove   []string
+	Edit     []HeaderEdit // only for response headers; requires schema version 4
+}
+
+// A HeaderEdit replaces the first match of Regex, or all matches, in each header with the given name.
+type HeaderEdit struct {
+	Name, Regex, Replacement string
+	All                      bool
 }
 
 // A Header is one header field. Value can contain variables such as $client_ip.
@@ -95,6 +107,12 @@ var policyFields = fieldTable[Rule]{
 	newField("error_pages", func(r *Rule) *[]ErrorPage { return &r.ErrorPages }, listCodec(pageFields), nil, pageFields.checkAll),
 	sinceSchema(4, fieldTable[Rule]{
 		newField("rewrite_response", func(r *Rule) **bool { return &r.RewriteResponse }, autoBoolCodec, nil, nil),
+		newField("response_headers.edit", func(r *Rule) *[]HeaderEdit { return &r.ResponseHeaders.Edit }, listCodec(editFields), nil, editFields.checkAll),
+		newField("replace_worker_errors", func(r *Rule) *[]string { return &r.ReplaceWorkerErrors }, stringsCodec, nil, nil),
+		newField("ajp_attributes", func(r *Rule) *[]Header { return &r.AJPAttributes }, headersCodec, nil, headerFields.checkAll),
+		newField("encoded_slash", func(r *Rule) *string { return &r.EncodedSlash }, stringCodec, "",
+			validator("a rule's encoded_slash must be reject, keep or decode", oneOf("", "reject", "keep", "decode"))),
+		newField("upgrade_protocols", func(r *Rule) *[]string { return &r.UpgradeProtocols }, stringsCodec, nil, nil),
 	}),
 }
 
@@ -103,6 +121,13 @@ const badHeader = "a header has bad value"
 var headerFields = fieldTable[Header]{
 	newField("name", func(h *Header) *string { return &h.Name }, stringCodec.withRename(Names.renameHeader), "", validator(badHeader, isHeaderName)),
 	newField("value", func(h *Header) *string { return &h.Value }, textCodec, "", validator(badHeader, isHeaderValue)),
+}
+
+var editFields = fieldTable[HeaderEdit]{
+	newField("name", func(e *HeaderEdit) *string { return &e.Name }, stringCodec.withRename(Names.renameHeader), "", validator(badHeader, isHeaderName)),
+	newField("regex", func(e *HeaderEdit) *string { return &e.Regex }, textCodec, "", nil),
+	newField("replacement", func(e *HeaderEdit) *string { return &e.Replacement }, textCodec, "", validator(badHeader, isHeaderValue)),
+	newField("all", func(e *HeaderEdit) *bool { return &e.All }, boolCodec, false, nil),
 }
 
 var pageFields = fieldTable[ErrorPage]{

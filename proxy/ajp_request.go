@@ -100,6 +100,7 @@ func (p *Proxy) appendForward(x *exchange, to []byte, d *route.Decision, k *ajpE
 	if here := k.localAddr(x.peer.Local.Addr()); here != "" {
 		f.RequestAttribute(ajp.LocalAddr, here)
 	}
+	k.addRuleAttributes()
 	to, err := f.End(x.tuning.upstream.AJP.packetSize())
 	if limit := x.tuning.Limits.Headers; err == nil && limit > 0 && lines > limit {
 		err = errManyFields
@@ -122,6 +123,16 @@ func (k *ajpExchange) addRuleHeaders() {
 			for _, text := range h.Lines {
 				k.request.Header(h.Name, bytesconv.UnsafeString(text.Append(k.in[:0], &v)))
 			}
+		}
+	}
+}
+
+// addRuleAttributes appends the request attributes that rules set, except those with an empty value.
+func (k *ajpExchange) addRuleAttributes() {
+	for name, text := range k.x.matched.AJPAttributes() {
+		v := k.x.templateValues()
+		if value := text.Append(k.in[:0], &v); len(value) > 0 {
+			k.request.RequestAttribute(name, bytesconv.UnsafeString(value))
 		}
 	}
 }

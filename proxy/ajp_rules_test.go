@@ -279,7 +279,9 @@ func TestAJPWrongSecretIsReported(t *testing.T) {
 	if err := r.Check(t.Context(), "w1"); err != nil {
 		t.Error(err)
 	}
-	testenv.Eventually(t, "it is shown", func() bool { return why() == "responds to every request with 403: check the AJP secret" })
+	testenv.Eventually(t, "it is shown", func() bool {
+		return why() == "responds to every request with 403: check the AJP secret and allowedRequestAttributesPattern"
+	})
 	w.setHandler(wants("s3cret"))
 	r.get("/").want(t, 200, "")
 	testenv.Eventually(t, "it is not shown any more", func() bool { return why() == "accepts new sessions" })

@@ -65,6 +65,7 @@ type exchange struct {
 	setCookie      []byte        // quorate's own session cookie, to add to the response
 	idBytes        [ulid.EncodedSize]byte
 	logRecord      accesslog.Record
+	loggedHeaders  []byte // the response headers, if the access log needs them
 }
 
 // requestState holds the values that belong to a single request. reset replaces it in one
@@ -78,29 +79,30 @@ type requestState struct {
 	upgrade   string // the protocol to upgrade to; "" for an ordinary request
 	id        string
 
-	start        time.Time     // when the request headers were complete
-	ended        time.Time     // when the response was complete
-	connecting   time.Duration // time spent dialling; negative if there was no dial
-	firstByte    time.Duration // time to the first response byte; negative until then
-	deadline     time.Time     // when max_request_time expires; zero if unlimited
-	balancer     string        // the name of the selected balancer, or noBalancer
-	worker       string
-	context      string
-	unserved     string // the matching context, if it had no available worker and is not in maintenance mode
-	sessionRoute string // the route in the session ID
-	index        uint64 // the Raft log index of the routing table
-	status       int    // as sent to the client; 0 until the response starts
-	sent         int64  // response body bytes sent
-	page         string // a maintenance page that overrides the error page
-	failedOver   bool   // the session failed over to another worker
-	closing      bool   // close the client connection after this exchange
-	lingering    bool   // the client may still be sending, so a lingering close is needed
-	broken       bool   // the client connection is unusable
-	tunnelled    bool   // the exchange was upgraded to a tunnel
-	streaming    bool   // the worker's connection is detached from its pool; see beginStream
-	continueSent bool   // quorate has sent 100 Continue
-	closedBy     string
-	cause        error // why the request failed, for the access log
+	start           time.Time     // when the request headers were complete
+	ended           time.Time     // when the response was complete
+	connecting      time.Duration // time spent dialling; negative if there was no dial
+	firstByte       time.Duration // time to the first response byte; negative until then
+	deadline        time.Time     // when max_request_time expires; zero if unlimited
+	balancer        string        // the name of the selected balancer, or noBalancer
+	worker          string
+	context         string
+	unserved        string // the matching context, if it had no available worker and is not in maintenance mode
+	sessionRoute    string // the route in the session ID
+	index           uint64 // the Raft log index of the routing table
+	status          int    // as sent to the client; 0 until the response starts
+	sent            int64  // response body bytes sent
+	sentHeaderBytes int    // the size of the encoded response headers
+	page            string // a maintenance page that overrides the error page
+	failedOver      bool   // the session failed over to another worker
+	closing         bool   // close the client connection after this exchange
+	lingering       bool   // the client may still be sending, so a lingering close is needed
+	broken          bool   // the client connection is unusable
+	tunnelled       bool   // the exchange was upgraded to a tunnel
+	streaming       bool   // the worker's connection is detached from its pool; see beginStream
+	continueSent    bool   // quorate has sent 100 Continue
+	closedBy        string
+	cause           error // why the request failed, for the access log
 
 	retries         int            // retries that count towards Maxattempts
 	attempts        int            // all attempts, for the access log

@@ -50,8 +50,7 @@ func (c *Config) Inspect(t *route.Table, facts route.Request, host, target strin
 		in.Status, in.Reason = status, cause.Error()
 	}
 
-	var why route.Reason
-	x.facts.Path, why = route.ParsePath(target, c.Path)
+	_, why := t.ParseTarget(&x.facts, &x.matched, target, c.Path, nil)
 	_, bad := x.req.Parse(x.clientBuf, http1.Limits{Line: c.Limits.RequestLineBytes, Header: c.Limits.HeaderBytes})
 	switch {
 	case bad != nil && (why == route.None || bad.Status != http.StatusBadRequest):

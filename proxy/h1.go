@@ -127,6 +127,7 @@ func (h *h1) writeHeaders(r *http1.Response, b []byte, length int64, none bool) 
 		out = append(out, "Connection: keep-alive\r\n"...)
 	}
 	x.out = append(out, "\r\n"...)
+	x.recordResponseHeaders(r, b, length)
 	h.headersBuffered = true
 	return nil
 }
@@ -138,6 +139,7 @@ func (h *h1) switchProtocols(r *http1.Response, b []byte) (tunnelEnd, wire.Socke
 	out, _ = http1.AppendAnswerFields(out, r, b)
 	out = append(out, "Connection: Upgrade\r\nUpgrade: "...)
 	x.out = append(append(out, r.Upgrade.Of(b)...), "\r\n\r\n"...)
+	x.recordResponseHeaders(r, b, -1)
 	return h.conn, h.conn.Socket()
 }
 

@@ -167,6 +167,7 @@ func (h *h2) encodeHeaders(status int, r *http1.Response, b []byte, length int64
 		}
 	}
 	x.out = head.End(out)
+	x.recordResponseHeaders(r, b, length)
 	h.headerLen, h.remaining = len(x.out), length
 }
 

@@ -3,13 +3,12 @@ package proxy
 import (
 	"errors"
 	"os"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/proxy/http2"
+	"github.com/quorate/quorate/proxy/route"
 )
 
 // An h2Conn is an HTTP/2 client connection. One goroutine reads its frames, and each request runs
@@ -67,7 +66,7 @@ func (c *clientConn) startH2(first []byte) bool {
 		Over:        c.conn.Wake,
 		Streams:     p.cfg.MaxStreams,
 		HeaderBytes: c.tuning.Limits.HeaderBytes,
-		WebSockets:  slices.ContainsFunc(p.currentUpstream().Upgrade.Protocols, func(s string) bool { return s == "*" || strings.EqualFold(s, "websocket") }),
+		WebSockets:  route.AllowsUpgrade(p.currentUpstream().Upgrade.Protocols, "websocket") || p.Table().RulesAllowWebSockets(),
 	})
 	c.requests = 0 // serveRequest counted the HTTP/2 preface as a request
 	p.h2Clients.Add(1)

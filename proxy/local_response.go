@@ -34,6 +34,13 @@ func (x *exchange) writeLocalResponse(status int, sentence string, closing bool,
 	if x.cause != nil {
 		x.reportRestriction(x.restrictionOfCause(status), "")
 	}
+	text, kind := x.localBody(status, sentence)
+	x.writeResponse(status, text, closing, append(extra, "Content-Type: "+kind)...)
+}
+
+// localBody returns the body of a local response and its content type: the error page or the default
+// text, or JSON if the client prefers it.
+func (x *exchange) localBody(status int, sentence string) (text, contentType string) {
 	a := answer.Answer{Status: status, Sentence: sentence, Page: x.page, Values: x.templateValues()}
 	if a.Page == "" {
 		a.Page, _ = x.matched.ErrorPage(status)
@@ -41,8 +48,7 @@ func (x *exchange) writeLocalResponse(status int, sentence string, closing bool,
 	for f, at := x.nextHeader("Accept", 0); f != nil; f, at = x.nextHeader("Accept", at) {
 		a.Wants.Add(bytesconv.UnsafeString(f.Value.Of(x.clientBuf)))
 	}
-	text, kind := a.Body()
-	x.writeResponse(status, text, closing, append(extra, "Content-Type: "+kind)...)
+	return a.Body()
 }
 
 // writePlainText sends a local response with text as its body, without content negotiation.

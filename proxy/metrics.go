@@ -243,6 +243,7 @@ func (p *Proxy) writeAccessLog(x *exchange, status int, took time.Duration) {
 	if t := x.peer.TLS; t != nil {
 		r.ServerName, r.TLSVersion, r.TLSCipher = t.ServerName, t.Version, t.Cipher
 	}
+	x.addHTTPDFields(r)
 	p.cfg.AccessLog.Write(r)
 	*r = accesslog.Record{}
 }

@@ -52,11 +52,14 @@ func (p *Proxy) relayResponse(x *exchange, w *roundTrip, k *ajpExchange) (reusab
 	if p.keepAliveDisabled(x.peer.Socket) {
 		x.closing = true
 	}
+	x.status = r.Status
+	w.used = w.headerLen
+	if r.Status >= 400 && x.matched.ReplacesWorkerError(r.Status) {
+		return p.replaceWorkerError(x, w, k)
+	}
 	if kind != http1.NoBody && kind != http1.ByLength && isEventStream(r, x.upstreamBuf) {
 		x.beginStream()
 	}
-	x.status = r.Status
-	w.used = w.headerLen
 	if err := x.downstream.writeHeaders(r, x.rewriteResponse(r, x.upstreamBuf, w.u), said, none); err != nil {
 		return p.abortResponse(x, "client", err)
 	}

@@ -23,9 +23,12 @@ const (
 	unrestricted restriction = iota
 	restrictMethod
 	restrictEncodedSlash
+	restrictRuleSlash
+	restrictAmbiguousSlash
 	restrictDotSegment
 	restrictEmptySegment
 	restrictUpgrade
+	restrictRuleUpgrade
 	restrictConnector
 	restrictUnderscore
 	restrictUntrusted
@@ -53,9 +56,12 @@ const (
 var restrictions = [restrictionCount]struct{ setting, effect string }{
 	restrictMethod:         {"traffic.disallowed_methods", "the request is refused because its method is disallowed"},
 	restrictEncodedSlash:   {"traffic.path.encoded_slash", "the request is refused because its path contains %2F; to allow it, change this setting to keep or decode"},
+	restrictRuleSlash:      {"shared.rules[].encoded_slash", "the request is refused because its path contains %2F"},
+	restrictAmbiguousSlash: {"shared.rules[].encoded_slash", "the request is refused because its path would match other rules if %2F were decoded"},
 	restrictDotSegment:     {"traffic.path.dot_segments", "the request is refused because its path has a . or .. segment; decode resolves it"},
 	restrictEmptySegment:   {"traffic.path.merge_slashes", "the request is refused because // makes its path ambiguous; to merge the slashes, change this setting to true"},
 	restrictUpgrade:        {"upstream.upgrade.protocols", "the connection is not upgraded because this setting does not list the requested protocol"},
+	restrictRuleUpgrade:    {"shared.rules[].upgrade_protocols", "the connection is not upgraded because the matching rule does not list the requested protocol"},
 	restrictConnector:      {"upstream.upgrade.connectors", "the connection is not upgraded because the worker uses AJP and has no HTTP connector listed"},
 	restrictUnderscore:     {"traffic.underscores_in_headers", "a header is dropped because its name contains an underscore; to forward it, change this setting to true"},
 	restrictUntrusted:      {"traffic.trusted_proxies", "a forwarding header is dropped because its sender is not a trusted proxy"},
@@ -195,6 +201,10 @@ func (x *exchange) reportRefusedPath(why route.Reason) {
 	switch {
 	case why == route.SlashEscaped:
 		x.reportRestriction(restrictEncodedSlash, "")
+	case why == route.SlashRejected:
+		x.reportRestriction(restrictRuleSlash, "")
+	case why == route.SlashAmbiguous:
+		x.reportRestriction(restrictAmbiguousSlash, "")
 	case why == route.DotSegment && !x.p.cfg.Path.ResolveDots:
 		x.reportRestriction(restrictDotSegment, "")
 	case why == route.EmptySegment:

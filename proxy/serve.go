@@ -259,12 +259,13 @@ func (p *Proxy) handleLocally(x *exchange) bool {
 // matchRules parses the request target and finds the matching rules. It returns the reason for
 // refusing the path, or route.None.
 func (p *Proxy) matchRules(x *exchange, target string) (why route.Reason) {
-	if x.scratch, why = x.facts.Path.Parse(target, p.cfg.Path, x.scratch[:0]); why != route.None {
+	x.scratch = x.scratch[:0]
+	x.fillRouteFacts()
+	index, t := p.index.Load(), p.table.Load()
+	if x.scratch, why = t.ParseTarget(&x.facts, &x.matched, target, p.cfg.Path, x.scratch); why != route.None {
 		return why
 	}
-	x.fillRouteFacts()
-	index := p.index.Load()
-	if p.table.Load().Match(&x.facts, &x.matched); x.matched.Any() {
+	if t.Match(&x.facts, &x.matched); x.matched.Any() {
 		x.index = index
 	}
 	return route.None

@@ -11,12 +11,13 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/proxy/wire"
 )
 
 // allowedUpgrade returns the protocol to which the request may upgrade, or "" to treat it as an
-// ordinary request. An upgrade requires HTTP/1.1, no body, and a protocol listed in
-// upstream.upgrade.protocols. h2c, HTTP and TLS are never allowed.
+// ordinary request. An upgrade requires HTTP/1.1, no body, and a protocol listed in a rule's
+// upgrade_protocols, or else in upstream.upgrade.protocols. h2c, HTTP and TLS are never allowed.
 func (p *Proxy) allowedUpgrade(x *exchange) string {
 	r := &x.req
 	if r.Upgrade.Len() == 0 || r.UpgradeBad || r.Length != 0 || r.Minor == 0 {
@@ -32,12 +33,14 @@ func (p *Proxy) allowedUpgrade(x *exchange) string {
 	if strings.EqualFold(name, "h2c") || strings.EqualFold(name, "http") || strings.EqualFold(name, "tls") {
 		return ""
 	}
-	for _, allowed := range x.tuning.upstream.Upgrade.Protocols {
-		if allowed == "*" || strings.EqualFold(allowed, token) {
-			return token
-		}
+	allowed, refusal := x.tuning.upstream.Upgrade.Protocols, restrictUpgrade
+	if protocols, ok := x.matched.UpgradeProtocols(); ok {
+		allowed, refusal = protocols, restrictRuleUpgrade
 	}
-	x.reportRestriction(restrictUpgrade, token)
+	if route.AllowsUpgrade(allowed, token) {
+		return token
+	}
+	x.reportRestriction(refusal, token)
 	return ""
 }
 

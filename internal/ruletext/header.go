@@ -47,8 +47,8 @@ const reservedPrefix = "Quorate-"
 
 // ParseValue is like Parse for a header value. It rejects control characters and trims whitespace.
 func ParseValue(s string) (Text, error) {
-	if strings.ContainsFunc(s, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }) {
-		return nil, errors.New("a header value must be a single line without control characters")
+	if hasControlChars(s) {
+		return nil, errControlChars
 	}
 	return Parse(strings.Trim(s, " \t"))
 }

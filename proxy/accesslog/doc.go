@@ -36,7 +36,8 @@
 //
 // # httpd
 //
-// The formats common, combined and vhost_combined are for tools that parse Apache httpd's logs:
+// The formats common, combined and vhost_combined, and any format string that package
+// internal/base/logformat accepts, are for tools that parse Apache httpd's logs:
 //
 //	10.0.0.7 - - [24/Nov/2026:21:09:40 +0000] "GET /cart?id=1 HTTP/1.1" 200 14512 "https://shop.example/" "Mozilla/5.0"
 //

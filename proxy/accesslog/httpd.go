@@ -1,44 +1,6 @@
 package accesslog
 
-import (
-	"strconv"
-	"strings"
-	"time"
-)
-
-// formatHTTPD formats r as httpd's mod_log_config does:
-//
-//	common          %h %l %u %t "%r" %>s %b
-//	combined        common, then "%{Referer}i" "%{User-agent}i"
-//	vhost_combined  %v:%p, then combined
-//
-// %u is the user that httpd itself authenticated. quorate authenticates no users, so it is always a
-// hyphen.
-func (n *formatter) formatHTTPD(r *Record, format string) {
-	b := n.b[:0]
-	if format == "vhost_combined" {
-		host := r.Host
-		if colon := strings.LastIndexByte(host, ':'); colon > strings.LastIndexByte(host, ']') {
-			host = host[:colon]
-		}
-		b = append(appendItem(b, host), ':')
-		b = append(appendItem(b, r.Listener[strings.LastIndexByte(r.Listener, ':')+1:]), ' ')
-	}
-	b = append(appendItem(b, r.Client), " - - ["...)
-	b = n.appendSecond(b, r.Time, time.Local, "02/Jan/2006:15:04:05 -0700")
-	b = append(appendRequestLine(append(b, `] "`...), r), `" `...)
-	b = append(strconv.AppendInt(b, int64(r.Status), 10), ' ')
-	if r.BytesOut > 0 {
-		b = strconv.AppendInt(b, r.BytesOut, 10)
-	} else {
-		b = append(b, '-')
-	}
-	if format != "common" {
-		b = appendItem(append(b, ` "`...), r.Referer)
-		b = append(appendItem(append(b, `" "`...), r.UserAgent), '"')
-	}
-	n.b = append(b, '\n')
-}
+import "strings"
 
 // appendRequestLine appends the request line. For an unparsable request it appends the raw bytes up
 // to the end of the line or the first NUL, where httpd's C string would end.

@@ -3,11 +3,17 @@ package accesslog
 import (
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/logformat"
 )
 
 func inFormat(r Record, format string) string {
 	var n formatter
-	n.formatHTTPD(&r, format)
+	items, err := logformat.Parse(format)
+	if err != nil {
+		return err.Error()
+	}
+	n.formatHTTPD(&r, items)
 	return string(n.b)
 }
 

@@ -7,9 +7,11 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/logformat"
 	"github.com/quorate/quorate/internal/base/logwriter"
 	"golang.org/x/term"
 )
@@ -26,8 +28,8 @@ type Config struct {
 	Output string
 	// Writer, if set, replaces Output. It is never closed or reopened.
 	Writer io.Writer
-	// Format is "json", "text", or one of httpd's "common", "combined" and "vhost_combined". "auto"
-	// and "" select text on a terminal and JSON otherwise.
+	// Format is "json", "text", one of httpd's "common", "combined" and "vhost_combined", or a format
+	// string in httpd's syntax. "auto" and "" select text on a terminal and JSON otherwise.
 	Format string
 	// Fields names the optional fields to add to the JSON and text formats, such as "user_agent".
 	Fields []string
@@ -39,11 +41,13 @@ type Config struct {
 
 // A Log accepts records from any goroutine, and writes them while Run is running.
 type Log struct {
-	format     string // Config.Format, with "auto" resolved
-	fields     []optionalField
-	sample     float64
-	formatters sync.Pool // reusable *formatter values
-	out        *logwriter.Writer
+	format          string           // Config.Format, with "auto" resolved
+	items           []logformat.Item // the parsed format; nil for JSON and text
+	responseHeaders bool             // the format logs response headers
+	fields          []optionalField
+	sample          float64
+	formatters      sync.Pool // reusable *formatter values
+	out             *logwriter.Writer
 }
 
 // Open validates c and opens the output. An error names the configuration key at fault.
@@ -59,12 +63,14 @@ func Open(c Config) (*Log, error) {
 	}
 	switch c.Format {
 	case "", "auto", "text", "json":
-	case "common", "combined", "vhost_combined":
+	default:
+		if l.items, err = logformat.Parse(c.Format); err != nil {
+			return nil, fmt.Errorf("access_log.format: %s: %w", c.Format, err)
+		}
 		if len(c.Fields) > 0 {
 			return nil, fmt.Errorf("access_log.fields: cannot be used with the format %s, which has fixed fields", c.Format)
 		}
-	default:
-		return nil, fmt.Errorf("access_log.format: %s: must be auto, text, json, common, combined or vhost_combined", c.Format)
+		l.responseHeaders = slices.ContainsFunc(l.items, func(item logformat.Item) bool { return item.Field == logformat.ResponseHeader })
 	}
 	l.out, err = logwriter.Open(logwriter.Config{Name: "access log", Output: c.Output, Writer: c.Writer, Collect: flushAfter, Log: c.Log})
 	if err != nil {
@@ -91,6 +97,9 @@ func isTerminal(w io.Writer) (yes bool) {
 	return yes
 }
 
+// NeedsResponseHeaders reports whether the format uses Record.ResponseHeaders.
+func (l *Log) NeedsResponseHeaders() bool { return l.responseHeaders }
+
 // Write queues a line for r unless sampling skips it. The line is dropped if the buffer is full or
 // Run has returned. Write never blocks on the output, and does not allocate in steady state.
 func (l *Log) Write(r *Record) {
@@ -106,7 +115,7 @@ func (l *Log) Write(r *Record) {
 	case "text":
 		n.formatText(r, l.fields)
 	default:
-		n.formatHTTPD(r, l.format)
+		n.formatHTTPD(r, l.items)
 	}
 	l.out.Write(n.b)
 	if cap(n.b) <= maxPooledLine {

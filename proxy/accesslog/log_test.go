@@ -62,7 +62,7 @@ func TestOpenErrors(t *testing.T) {
 	}{
 		{Config{Output: "stdout", Sample: 1, Fields: []string{"user_agent", "cookie"}}, "access_log.fields: cookie: must be one of user_agent, referer, user, forwarded_for, server_name, tls_version, tls_cipher"},
 		{Config{Output: "stdout", Sample: 1.5}, "access_log.sample: 1.5: must be between 0 and 1"},
-		{Config{Output: "stdout", Format: "httpd"}, "access_log.format: httpd: must be auto, text, json, common, combined or vhost_combined"},
+		{Config{Output: "stdout", Format: "httpd"}, "access_log.format: httpd: must be auto, text, json, common, combined, vhost_combined or a format with httpd's % directives"},
 		{Config{Output: "stdout", Format: "combined", Fields: []string{"referer"}}, "access_log.fields: cannot be used with the format combined, which has fixed fields"},
 		{Config{Output: missing}, "access_log.output: open " + missing + ": no such file or directory"},
 	} {

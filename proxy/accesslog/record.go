@@ -1,6 +1,9 @@
 package accesslog
 
-import "time"
+import (
+	"net/netip"
+	"time"
+)
 
 // A Record describes a completed request. Its strings can alias buffers that are reused, because
 // Log.Write does not retain them.
@@ -24,6 +27,14 @@ type Record struct {
 	Unread                            string // the raw bytes of an unparsable request
 	Authorization, ForwardedFor       string // request header values; only the user name in Authorization is logged
 	ServerName, TLSVersion, TLSCipher string // TLS details of the client connection
+	User                              string // the user that quorate authenticated
+
+	// The remaining fields are used only by formats in httpd's syntax.
+	RequestHeaders, ResponseHeaders string // header lines in HTTP/1.1 syntax; see Log.NeedsResponseHeaders
+	HeaderBytesIn, HeaderBytesOut   int64
+	Peer, Local                     netip.Addr // the ends of the client connection
+	PeerPort                        uint16
+	Aborted, KeepAlive              bool // the response is incomplete; the connection stays open
 }
 
 // failed reports whether the request failed, which exempts it from sampling.
@@ -32,10 +43,11 @@ func (r *Record) failed() bool { return r.Status >= 500 || r.Error != "" }
 // A formatter holds the buffers for formatting one record at a time. It caches the formatted time,
 // so it must always be used with the same format.
 type formatter struct {
-	b      []byte
-	second int64  // the Unix time that the stamp field represents
-	stamp  []byte // the cached timestamp, such as "2026-11-24T21:09:40"
-	login  []byte // scratch space for basicAuthUser
+	b       []byte
+	second  int64  // the Unix time that the stamp field represents
+	stamp   []byte // the cached timestamp, such as "2026-11-24T21:09:40"
+	login   []byte // scratch space for basicAuthUser
+	scratch []byte // scratch space for the decoded path
 }
 
 // appendSecond appends t, truncated to seconds. The text is cached for later records in the same

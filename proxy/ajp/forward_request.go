@@ -165,7 +165,7 @@ func (f *Forward) KeySize(bits int) {
 	f.b = append(f.b, attrKeySize, byte(bits>>8), byte(bits))
 }
 
-// RequestAttribute appends a named request attribute. name is RemotePort, LocalAddr or SSLProtocol.
+// RequestAttribute appends a named request attribute. The name must never come from a client.
 func (f *Forward) RequestAttribute(name, value string) {
 	f.endHeaders()
 	f.b = append(f.b, attrRequest)

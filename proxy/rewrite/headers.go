@@ -17,6 +17,8 @@ type Header struct {
 	Name  string
 	Drop  bool            // remove the existing lines
 	Lines []ruletext.Text // values to add
+
+	edits []*ruletext.HeaderEdit // changes to the existing lines of a response
 }
 
 // Headers lists the changes to one header section. Each name occurs at most once.
@@ -31,7 +33,7 @@ func ForRequests(c *fsm.HeaderChanges) Headers {
 
 // ForAnswers compiles a rule's response_headers, like ForRequests.
 func ForAnswers(c *fsm.HeaderChanges) Headers {
-	return compileChanges(c, ruletext.CheckResponseHeader)
+	return compileChanges(c, ruletext.CheckResponseHeader).withEdits(c.Edit)
 }
 
 func compileChanges(c *fsm.HeaderChanges, check func(change, name string) error) (all Headers) {

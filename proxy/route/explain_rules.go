@@ -29,6 +29,7 @@ func (m *Matched) appliedKeys(r *rule) (list []string) {
 	}
 	if !answers {
 		list = append(list, appliedHeaders("request_headers", m.Request, r.request)...)
+		list = append(list, m.appliedAttributes(r)...)
 	}
 	list = append(list, appliedHeaders("response_headers", m.Response, r.response)...)
 	for i, p := range r.ErrorPages {

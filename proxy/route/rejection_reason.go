@@ -33,6 +33,9 @@ const (
 	NoCertificate // a rule requires a client certificate
 
 	OnHold // the application is drained or held on all workers
+
+	SlashRejected  // %2F, if a rule sets encoded_slash to reject; results in status 400
+	SlashAmbiguous // %2F, if decoding it would change the matching rules; results in status 400
 )
 
 var reasons = [...]string{
@@ -50,6 +53,9 @@ var reasons = [...]string{
 	NoWorker:     "no available worker",
 	Forced:       "session failover not allowed",
 	OnHold:       "application out of service",
+
+	SlashRejected:  "encoded slash rejected by a rule",
+	SlashAmbiguous: "encoded slash changes the matching rules",
 }
 
 // ruleReasons holds the text of each Reason that a rule causes. %s stands for the rule.

@@ -33,8 +33,8 @@ func NewFacts(host string, path Path, cookies []string) Request {
 	return f
 }
 
-// Reuse resets f for another request without allocating. f.Path must already have been set with
-// Path.Parse. If the host has to be normalized, the result is appended to scratch, and the extended
+// Reuse resets f for another request without allocating. It leaves f.Path unchanged.
+// If the host has to be normalized, the result is appended to scratch, and the extended
 // slice is returned.
 //
 // f and the decisions made with it are valid until scratch or the memory of the host, cookies or

@@ -11,6 +11,9 @@ type ruleHosts struct {
 	names   map[string]*ruleHost // keyed by normalized host name
 	longest int                  // length of the longest wildcard name
 	rest    rulePaths            // rules for all hosts, or for hosts that no rule lists
+
+	setEncodedSlash bool // at least one rule sets encoded_slash
+	allowWebSockets bool // the upgrade_protocols of at least one rule include WebSockets
 }
 
 // A ruleHost holds the rules for one host name.
@@ -24,6 +27,8 @@ type ruleHost struct {
 func newRuleHosts(rules []rule) (x ruleHosts) {
 	for i := range rules {
 		r := &rules[i]
+		x.setEncodedSlash = x.setEncodedSlash || r.EncodedSlash != ""
+		x.allowWebSockets = x.allowWebSockets || AllowsUpgrade(r.UpgradeProtocols, "websocket")
 		if len(r.hosts) == 0 || r.otherHosts {
 			x.rest.add(r)
 		}

@@ -22,6 +22,9 @@ const (
 	keyRewriteResponse
 	keyBodyBytes
 	keyResponseTimeout
+	keyReplaceWorkerErrors
+	keyEncodedSlash
+	keyUpgradeProtocols
 	keyCount
 )
 
@@ -63,6 +66,18 @@ var ruleKeys = [keyCount]struct {
 	keyBodyBytes: {
 		isSet:    func(r *fsm.Rule) bool { return r.BodyBytes != nil },
 		describe: func(r *rule) string { return "body_bytes " + strconv.FormatInt(*r.BodyBytes, 10) },
+	},
+	keyReplaceWorkerErrors: {
+		isSet:    func(r *fsm.Rule) bool { return len(r.ReplaceWorkerErrors) > 0 },
+		describe: func(r *rule) string { return "replace_worker_errors " + strings.Join(r.ReplaceWorkerErrors, " ") },
+	},
+	keyEncodedSlash: {
+		isSet:    func(r *fsm.Rule) bool { return r.EncodedSlash != "" },
+		describe: func(r *rule) string { return "encoded_slash " + r.EncodedSlash },
+	},
+	keyUpgradeProtocols: {
+		isSet:    func(r *fsm.Rule) bool { return len(r.UpgradeProtocols) > 0 },
+		describe: func(r *rule) string { return "upgrade_protocols " + strings.Join(r.UpgradeProtocols, " ") },
 	},
 	keyResponseTimeout: {
 		isSet: func(r *fsm.Rule) bool { return r.ResponseTimeout > 0 },

@@ -18,7 +18,7 @@ type rule struct {
 	pathPrefix       string // copy of Rule.PathPrefix, placed in the first cache line
 	number           int    // index in shared.rules
 	keys             keySet // the keys that the rule sets
-	hasNamedKeys     bool   // sets headers or error pages, where each name or status is a separate key
+	hasNamedKeys     bool   // sets headers, AJP attributes or error pages, where each name or status is a separate key
 	hasExtraMatchers bool   // matches on more than hosts and path_prefix
 
 	fsm.Rule
@@ -35,6 +35,7 @@ type rule struct {
 	escaped     string // the replacement field, percent-encoded
 
 	request, response rewrite.Headers
+	attributes        []ajpAttribute
 }
 
 func newRule(number int, r fsm.Rule) rule {
@@ -50,6 +51,7 @@ func newRule(number int, r fsm.Rule) rule {
 		replacement:      strings.TrimSuffix(r.ReplacePrefix, "/"),
 		request:          rewrite.ForRequests(&r.RequestHeaders),
 		response:         rewrite.ForAnswers(&r.ResponseHeaders),
+		attributes:       compileAJPAttributes(r.AJPAttributes),
 	}
 	c.public, c.escaped = (&url.URL{Path: c.prefix}).EscapedPath(), (&url.URL{Path: c.replacement}).EscapedPath()
 	for _, h := range r.Hosts {
@@ -64,7 +66,7 @@ func newRule(number int, r fsm.Rule) rule {
 			c.keys |= 1 << k
 		}
 	}
-	c.hasNamedKeys = len(c.request)+len(c.response)+len(r.ErrorPages) > 0
+	c.hasNamedKeys = len(c.request)+len(c.response)+len(c.attributes)+len(r.ErrorPages) > 0
 	return c
 }
 

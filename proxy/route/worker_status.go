@@ -69,7 +69,7 @@ func (n *Node) statusAndReason(now int64) (status, why string) {
 	case n.suspect:
 		return StatusSuspect, cmp.Or(n.suspectReason, "this replica cannot connect")
 	case n.deniesAll():
-		return statusForLoad(n.load), "responds to every request with 403: check the AJP secret"
+		return statusForLoad(n.load), "responds to every request with 403: check the AJP secret and allowedRequestAttributesPattern"
 	case n.enabled == 0:
 		return statusForLoad(n.load), "no enabled application"
 	case n.slow:

@@ -38,8 +38,7 @@ func Explain(t *route.Table, index uint64, now time.Time, q admin.WhyRequest, se
 	why := admin.Why{Index: index, At: TimeOf(t.State())}
 	why.Steps = []admin.Step{{Step: "at", Detail: fmt.Sprintf("%d, %s", index, why.At)}}
 	target, headers, cookies := requestOf(&q)
-	path, _ := route.ParsePath(target, settings.Path) // ignore the error; Inspect reports an invalid path below
-	facts := route.NewFacts(q.Host, path, cookies)
+	facts := route.NewFacts(q.Host, route.Path{}, cookies)
 	facts.Method, facts.HTTPS, facts.Port, facts.Certificate = cmp.Or(q.Method, http.MethodGet), q.Scheme != "http", PortOf(&q), q.Certificate
 	if facts.Client = q.Client; !facts.Client.IsValid() {
 		facts.Client = netip.AddrFrom4([4]byte{127, 0, 0, 1})
@@ -53,6 +52,7 @@ func Explain(t *route.Table, index uint64, now time.Time, q admin.WhyRequest, se
 		why.Steps = append(why.Steps, admin.Step{Step: "answer", Detail: fmt.Sprintf("%d, %s", in.Status, in.Reason)})
 		return why
 	}
+	t.ParseTarget(&facts, new(route.Matched), target, settings.Path, nil) // Inspect has reported an invalid path
 	x := route.Explain(t, &facts)
 	for _, s := range x.Steps {
 		why.Steps = append(why.Steps, admin.Step{Step: s.Step, Detail: s.Detail})

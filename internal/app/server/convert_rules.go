@@ -26,6 +26,9 @@ func ruleInLog(r config.Rule) fsm.Rule {
 		ResponseTimeout:   r.ResponseTimeout.Or(0).Milliseconds(),
 		RequestHeaders:    headerChangesInLog(r.RequestHeaders),
 		ResponseHeaders:   headerChangesInLog(r.ResponseHeaders),
+
+		ReplaceWorkerErrors: r.ReplaceWorkerErrors, EncodedSlash: r.EncodedSlash, UpgradeProtocols: r.UpgradeProtocols,
+		AJPAttributes: headersInLog(r.AJPAttributes),
 	}
 	for _, network := range r.Clients {
 		log.Clients = append(log.Clients, network.String())
@@ -50,6 +53,9 @@ func ruleInFile(r fsm.Rule) config.Rule {
 		BodyBytes:         ptrToAuto((*config.Size)(r.BodyBytes)),
 		RequestHeaders:    headerChangesInFile(r.RequestHeaders),
 		ResponseHeaders:   headerChangesInFile(r.ResponseHeaders),
+
+		ReplaceWorkerErrors: r.ReplaceWorkerErrors, EncodedSlash: r.EncodedSlash, UpgradeProtocols: r.UpgradeProtocols,
+		AJPAttributes: headersInFile(r.AJPAttributes),
 	}
 	if r.ResponseTimeout > 0 {
 		file.ResponseTimeout = config.Auto[time.Duration]{Given: true, Value: time.Duration(r.ResponseTimeout) * time.Millisecond}
@@ -68,25 +74,35 @@ func ruleInFile(r fsm.Rule) config.Rule {
 }
 
 func headerChangesInLog(c config.HeaderChanges) fsm.HeaderChanges {
-	list := func(values map[string]string) (headers []fsm.Header) {
-		for _, name := range slices.Sorted(maps.Keys(values)) {
-			headers = append(headers, fsm.Header{Name: name, Value: values[name]})
-		}
-		return headers
+	log := fsm.HeaderChanges{Set: headersInLog(c.Set), Add: headersInLog(c.Add), Remove: c.Remove}
+	for _, edit := range c.Edit {
+		log.Edit = append(log.Edit, fsm.HeaderEdit(edit))
 	}
-	return fsm.HeaderChanges{Set: list(c.Set), Add: list(c.Add), Remove: c.Remove}
+	return log
 }
 
 func headerChangesInFile(c fsm.HeaderChanges) config.HeaderChanges {
-	values := func(headers []fsm.Header) map[string]string {
-		if len(headers) == 0 {
-			return nil
-		}
-		all := make(map[string]string, len(headers))
-		for _, h := range headers {
-			all[h.Name] = h.Value
-		}
-		return all
+	file := config.HeaderChanges{Set: headersInFile(c.Set), Add: headersInFile(c.Add), Remove: c.Remove}
+	for _, edit := range c.Edit {
+		file.Edit = append(file.Edit, config.HeaderEdit(edit))
 	}
-	return config.HeaderChanges{Set: values(c.Set), Add: values(c.Add), Remove: c.Remove}
+	return file
+}
+
+func headersInLog(values map[string]string) (headers []fsm.Header) {
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		headers = append(headers, fsm.Header{Name: name, Value: values[name]})
+	}
+	return headers
+}
+
+func headersInFile(headers []fsm.Header) map[string]string {
+	if len(headers) == 0 {
+		return nil
+	}
+	values := make(map[string]string, len(headers))
+	for _, h := range headers {
+		values[h.Name] = h.Value
+	}
+	return values
 }

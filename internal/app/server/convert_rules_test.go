@@ -35,8 +35,13 @@ var ruleKeySamples = map[string]struct{ rule, explained string }{
 	"body_bytes":         {"body_bytes: 512", "body_bytes 512"},
 	"response_timeout":   {"response_timeout: 5s", "response_timeout 5s"},
 	"request_headers":    {"request_headers: {set: {X-A: a}, add: {X-B: b}, remove: [X-C]}", "request_headers X-A"},
-	"response_headers":   {"response_headers: {set: {X-A: a}, add: {X-B: b}, remove: [X-C]}", "response_headers X-A"},
+	"response_headers":   {"response_headers: {set: {X-A: a}, add: {X-B: b}, remove: [X-C], edit: [{name: X-D, regex: a, replacement: b, all: true}]}", "response_headers X-A"},
 	"error_pages":        {"error_pages: {503: Back soon}", "error_pages 503"},
+
+	"replace_worker_errors": {"replace_worker_errors: [404, 500]", "replace_worker_errors 404 500"},
+	"ajp_attributes":        {"ajp_attributes: {app.tenant: $host}", "ajp_attributes app.tenant"},
+	"encoded_slash":         {"encoded_slash: keep", "encoded_slash keep"},
+	"upgrade_protocols":     {"upgrade_protocols: [jboss-remoting]", "upgrade_protocols jboss-remoting"},
 }
 
 // Every rule key must be listed in three key tables and handled by ruleInLog and ruleInFile. If it

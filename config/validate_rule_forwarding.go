@@ -1,0 +1,67 @@
+package config
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/internal/ruletext"
+)
+
+// checkForwardingKeys validates the keys of a rule that adjust the exchange with the worker.
+func (l *loader) checkForwardingKeys(path string, r *Rule) {
+	if len(r.RequestHeaders.Edit) > 0 {
+		l.addError(path+".request_headers.edit", "is supported only in response_headers", "")
+	}
+	for i, edit := range r.ResponseHeaders.Edit {
+		l.checkHeaderEdit(indexPath(path+".response_headers.edit", i), edit, &r.ResponseHeaders)
+	}
+	l.checkKeywordList(path+".replace_worker_errors", r.ReplaceWorkerErrors, "all", "none")
+	l.checkKeywordList(path+".upgrade_protocols", r.UpgradeProtocols, "none")
+	l.checkAJPAttributes(path+".ajp_attributes", r.AJPAttributes)
+}
+
+func (l *loader) checkHeaderEdit(path string, edit HeaderEdit, changes *HeaderChanges) {
+	sameName := func(name string) bool { return strings.EqualFold(name, edit.Name) }
+	if err := ruletext.CheckResponseHeader(ruletext.Edit, edit.Name); err != nil {
+		l.addError(path+".name", err.Error(), "")
+	} else if slices.ContainsFunc(slices.AppendSeq(slices.Clone(changes.Remove), maps.Keys(changes.Set)), sameName) {
+		l.addError(path+".name", "is also listed under set or remove, which leaves nothing to edit", "")
+	}
+	if edit.Regex == "" {
+		l.addError(path+".regex", "is required", "use ^ to prepend the replacement, or $ to append it")
+	} else if pattern, err := regexp.Compile(edit.Regex); err != nil {
+		l.addError(path+".regex", "must be a regular expression in RE2 syntax", strings.TrimPrefix(err.Error(), "error parsing regexp: "))
+	} else if _, err := ruletext.ParseHeaderEdit(pattern, edit.Replacement, edit.All); err != nil {
+		l.addError(path+".replacement", err.Error(), "")
+	}
+}
+
+// checkKeywordList rejects a list that is explicitly empty, or that combines one of the keywords
+// with other values.
+func (l *loader) checkKeywordList(path string, list []string, keywords ...string) {
+	if len(list) == 0 && l.cfg.positions.contains(path) && !l.hasError(path) {
+		l.addError(path, "must not be empty", "use [none] to turn the setting off for these requests")
+	}
+	for _, keyword := range keywords {
+		if len(list) > 1 && slices.Contains(list, keyword) {
+			l.addError(path, keyword+" cannot be combined with other values", "")
+		}
+	}
+}
+
+func (l *loader) checkAJPAttributes(path string, attributes map[string]string) {
+	const encodingBytes = 7 // the attribute code, two lengths and two terminators
+	size := 0
+	for _, name := range slices.Sorted(maps.Keys(attributes)) {
+		if err := ruletext.CheckAJPAttribute(name); err != nil {
+			l.addError(joinPath(path, name), err.Error(), "")
+		}
+		size += len(name) + len(attributes[name]) + encodingBytes
+	}
+	if limit := int(l.cfg.Upstream.AJP.MaxPacketBytes); size > limit/2 {
+		l.warn(path, fmt.Sprintf("take %d of the %d bytes of upstream.ajp.max_packet_bytes; a request that does not fit gets 431", size, limit))
+	}
+}
