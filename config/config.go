@@ -133,6 +133,8 @@ type Traffic struct {
 	Path                   PathRules         `key:"path" doc:"Handling of ambiguous request paths"`
 	DisallowedMethods      []string          `key:"disallowed_methods" default:"TRACE" rule:"token" doc:"Methods that are rejected with 405. CONNECT is always rejected"`
 	Underscores            bool              `key:"underscores_in_headers" default:"false" doc:"Forward headers with an underscore in their name. Some workers mistake Content_Length for Content-Length"`
+	AllowedDirectories     []string          `key:"allowed_directories" rule:"given" reload:"yes" doc:"Directories under which the static file roots and htpasswd files of rules must lie. Empty: rules cannot use local files"`
+	Compression            Compression       `key:"compression" doc:"Compression of responses, for rules with compress: true"`
 }
 
 // TrafficListener is one listener for client traffic. It uses TLS if TLS is not nil. Protocols
@@ -351,16 +353,19 @@ type Affinity struct {
 // A Rule consists of matchers, which must all match a request, and keys that specify how the
 // request is handled. Each key is taken from the first matching rule that sets it.
 //
-// Action, Balancer, Status, To and KeepPath together form one key. Status defaults to 404 for
-// reject and 302 for redirect, and is unused for route.
+// Action, Balancer, Status, To, KeepPath, Root, Index and Fallback together form one key. Status
+// defaults to 404 for reject and 302 for redirect, and is unused for route.
 type Rule struct {
 	Hosts      []string `key:"hosts" also:"host|server_name|domains" rule:"any_host" doc:"Match these hosts. *.example.org matches subdomains; * matches hosts that no other rule for the port lists. Omit to match all"`
 	PathPrefix string   `key:"path_prefix" also:"prefix|location" default:"/" rule:"path_prefix" doc:"Match paths with this prefix, in whole segments. With a trailing *, /old* also matches /older"`
-	Action     string   `key:"action" oneof:"route|reject|redirect" doc:"Forward, reject or redirect the request. Optional if the rule has another effect"`
-	Balancer   string   `key:"balancer" rule:"balancer_or_none" doc:"For route: use only the workers of this balancer"`
+	Action     string   `key:"action" oneof:"route|reject|redirect|files" doc:"Forward, reject or redirect the request, or serve static files. Optional if the rule has another effect"`
+	Balancer   string   `key:"balancer" rule:"balancer_or_none" doc:"For route, and for files with fallback: workers: use only the workers of this balancer"`
 	Status     int      `key:"status" default:"404" doc:"For reject: 400 to 599. For redirect: 301, 302 (the default), 303, 307 or 308"`
 	To         string   `key:"to" also:"url|target" rule:"target" doc:"For redirect: the target"`
 	KeepPath   bool     `key:"keep_path" default:"false" doc:"For redirect: append the query and the path after path_prefix to the target"`
+	Root       string   `key:"root" also:"document_root|directory|alias" doc:"For files: the directory to serve. It must lie under traffic.allowed_directories on each replica"`
+	Index      string   `key:"index" also:"directory_index" doc:"For files: the file that is served for a directory. Omit for index.html"`
+	Fallback   string   `key:"fallback" also:"try_files|fallback_resource" doc:"For files: what serves a request that has no file. workers, or a path below root such as /index.html. Omit for 404"`
 
 	Path    string         `key:"path" rule:"whole_path" doc:"Match this exact path"`
 	Ports   []int          `key:"ports" also:"port|listeners" min:"1" max:"65535" doc:"Match these listener ports. Omit to match all"`
@@ -373,6 +378,7 @@ type Rule struct {
 	RedirectToHTTPS   Auto[bool]          `key:"redirect_to_https" doc:"Redirect plain HTTP requests to HTTPS. auto: not set by this rule"`
 	ReplacePrefix     string              `key:"replace_prefix" also:"strip_prefix|rewrite" rule:"replacement" doc:"Replacement for path_prefix in the forwarded path. / strips the prefix"`
 	RewriteResponse   Auto[bool]          `key:"rewrite_response" also:"proxy_redirect|proxy_pass_reverse" doc:"Rewrite Location, Content-Location and cookie paths to match replace_prefix. auto: not set by this rule; true if no rule sets it"`
+	Compress          Auto[bool]          `key:"compress" also:"gzip|compression|encode" doc:"Compress suitable responses with gzip or zstd. auto: not set by this rule; false if no rule sets it"`
 	BodyBytes         Auto[Size]          `key:"body_bytes" also:"max_body_size|client_max_body_size" doc:"Overrides traffic.limits.body_bytes. 0: no limit. auto: not set by this rule"`
 	ResponseTimeout   Auto[time.Duration] `key:"response_timeout" also:"timeout|read_timeout" min:"1ms" doc:"Overrides upstream.response_timeout. auto: not set by this rule"`
 	RequestHeaders    HeaderChanges       `key:"request_headers" doc:"Changes to the request headers"`

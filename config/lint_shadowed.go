@@ -41,7 +41,7 @@ func (l *loader) warnOfShadowedKeys() {
 			}
 			return true
 		})
-		if s.Action == "route" {
+		if s.Action == "route" || s.Action == "files" {
 			routes.add(s)
 		}
 		if len(open) > 0 { // skip a rule whose keys are all shadowed: it cannot shadow anything new
@@ -59,8 +59,8 @@ const (
 	maxIndexedRules = 100 // maximum number of rules indexed per host and path
 )
 
-// routeActions holds the rules whose action is "route". A request that such a rule matches never
-// reaches the reject or redirect action of a later rule.
+// routeActions holds the rules whose action is "route" or "files". A request that such a rule
+// matches never reaches the reject or redirect action of a later rule.
 type routeActions struct {
 	first []*scope
 	more  int // index of the first rule that was left out because the list above is full, or 0

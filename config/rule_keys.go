@@ -20,6 +20,7 @@ var ruleKeySpecs = []struct {
 	{"redirect_to_https", func(r *Rule) bool { return r.RedirectToHTTPS.Given }, (*Rule).redirectsToHTTPS},
 	{"replace_prefix", func(r *Rule) bool { return r.ReplacePrefix != "" }, anyRule},
 	{"rewrite_response", func(r *Rule) bool { return r.RewriteResponse.Given }, anyRule},
+	{"compress", func(r *Rule) bool { return r.Compress.Given }, anyRule},
 	{"body_bytes", func(r *Rule) bool { return r.BodyBytes.Given }, anyRule},
 	{"response_timeout", func(r *Rule) bool { return r.ResponseTimeout.Given }, anyRule},
 	{"replace_worker_errors", func(r *Rule) bool { return len(r.ReplaceWorkerErrors) > 0 }, anyRule},

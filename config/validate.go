@@ -19,6 +19,7 @@ func (l *loader) validate(root reflect.Value) {
 	l.checkAdmin()
 	l.checkMetrics()
 	l.checkTraffic()
+	l.checkFileSettings()
 	l.checkUpstream()
 	l.checkRules()
 	l.checkApplications()

@@ -30,6 +30,7 @@ func (l *loader) checkRules() {
 
 func (l *loader) checkRule(path string, r *Rule) {
 	l.checkAction(path, r)
+	l.checkFilesAction(path, r)
 	if must := cmp.Or(checkWildcard("path_prefix", r.PathPrefix), checkPathCanMatch(r.PathPrefix)); must != "" && !l.hasError(path+".path_prefix") {
 		if r.setsOnlyAction() { // only a warning, because the first release accepted such a rule
 			l.warn(path+".path_prefix", must)
@@ -68,7 +69,9 @@ func (l *loader) checkRule(path string, r *Rule) {
 
 // setsOnlyAction reports whether action is the rule's only key, as in all rules of the first
 // release.
-func (r *Rule) setsOnlyAction() bool { return r.Action != "" && len(r.keysSet()) == 1 }
+func (r *Rule) setsOnlyAction() bool {
+	return r.Action != "" && r.Action != "files" && len(r.keysSet()) == 1
+}
 
 // rejectEmptyList rejects an explicitly empty matcher list. It would match everything, although its
 // author, or the template that generated it, probably meant it to match nothing.
@@ -82,7 +85,7 @@ func (l *loader) rejectEmptyList(path string, items int) {
 func (l *loader) checkAction(path string, r *Rule) {
 	status := path + ".status"
 	switch r.Action {
-	case "", "route":
+	case "", "route", "files":
 		if l.cfg.positions.contains(status) && r.Status != 404 {
 			l.addError(status, "requires action: reject or redirect", "")
 		}
@@ -104,7 +107,7 @@ func (l *loader) checkAction(path string, r *Rule) {
 	if r.Action != "redirect" && r.KeepPath {
 		l.addError(path+".keep_path", "requires action: redirect", "")
 	}
-	if r.Action != "route" && r.Balancer != "" {
+	if r.Action != "route" && r.Fallback != "workers" && r.Balancer != "" {
 		l.addError(path+".balancer", "requires action: route", "")
 	}
 }
@@ -161,6 +164,9 @@ func (c *Config) eachUnmet(rules []Rule, found func(key, value, what string)) {
 		if r.ClientCertificate == "required" && !asks {
 			asks = true // suppress the same warning for later rules
 			found(path+".client_certificate", r.ClientCertificate, "no traffic listener requests client certificates; set tls.client_auth: request on a listener")
+		}
+		if r.Action == "files" && !c.allowsDirectory(r.Root) {
+			found(path+".root", r.Root, "is not under traffic.allowed_directories, so no file is served; add the directory there")
 		}
 		for k, port := range r.Ports {
 			if !known[port] && !known[0] {

@@ -14,7 +14,7 @@ import (
 type Rule struct {
 	Hosts      []string
 	PathPrefix string
-	Action     string // route, reject or redirect; "" if the rule only sets other keys
+	Action     string // route, reject, redirect or files; "" if the rule only sets other keys
 	Balancer   string
 	Status     int
 	To         string
@@ -37,6 +37,11 @@ type Rule struct {
 	ErrorPages        []ErrorPage
 
 	RewriteResponse *bool // whether URLs and cookie paths in responses are rewritten; nil if not set
+
+	Root     string // for the action files: the directory on each replica
+	Index    string // for the action files: the file that is served for a directory; "" for the default
+	Fallback string // for the action files: "workers", a path below Root, or ""
+	Compress *bool  // nil if not set
 
 	ReplaceWorkerErrors []string // statuses of worker responses that get an error page, or "all" or "none"
 	AJPAttributes       []Header // request attributes for AJP workers
@@ -72,7 +77,7 @@ type ErrorPage struct {
 var ruleFields = fieldTable[Rule]{
 	newField("hosts", func(r *Rule) *[]string { return &r.Hosts }, hostsCodec, nil, nil),
 	newField("path_prefix", func(r *Rule) *string { return &r.PathPrefix }, pathCodec, "", nil),
-	newField("action", func(r *Rule) *string { return &r.Action }, stringCodec, "", validator(badAction, oneOf("", "route", "reject", "redirect"))),
+	newField("action", func(r *Rule) *string { return &r.Action }, stringCodec, "", validator(badAction, oneOf("", "route", "reject", "redirect", "files"))),
 	newField("balancer", func(r *Rule) *string { return &r.Balancer }, balancerCodec, "", nil),
 	newField("status", func(r *Rule) *int { return &r.Status }, intCodec, 0, nil),
 	newField("to", func(r *Rule) *string { return &r.To }, targetCodec, "", nil),
@@ -107,6 +112,10 @@ var policyFields = fieldTable[Rule]{
 	newField("error_pages", func(r *Rule) *[]ErrorPage { return &r.ErrorPages }, listCodec(pageFields), nil, pageFields.checkAll),
 	sinceSchema(4, fieldTable[Rule]{
 		newField("rewrite_response", func(r *Rule) **bool { return &r.RewriteResponse }, autoBoolCodec, nil, nil),
+		newField("root", func(r *Rule) *string { return &r.Root }, pathCodec, "", nil),
+		newField("index", func(r *Rule) *string { return &r.Index }, pathCodec, "", nil),
+		newField("fallback", func(r *Rule) *string { return &r.Fallback }, fallbackCodec, "", nil),
+		newField("compress", func(r *Rule) **bool { return &r.Compress }, autoBoolCodec, nil, nil),
 		newField("response_headers.edit", func(r *Rule) *[]HeaderEdit { return &r.ResponseHeaders.Edit }, listCodec(editFields), nil, editFields.checkAll),
 		newField("replace_worker_errors", func(r *Rule) *[]string { return &r.ReplaceWorkerErrors }, stringsCodec, nil, nil),
 		newField("ajp_attributes", func(r *Rule) *[]Header { return &r.AJPAttributes }, headersCodec, nil, headerFields.checkAll),
@@ -160,6 +169,12 @@ var (
 	headersCodec     = listCodec(headerFields)
 	headerNamesCodec = stringsCodec.withRename(func(n Names, list []string) []string { return mapSlice(list, n.renameHeader) })
 	textCodec        = stringCodec.withRename(func(n Names, v string) string { return n("text", v) })
+	fallbackCodec    = stringCodec.withRename(func(n Names, v string) string {
+		if v == "workers" {
+			return v
+		}
+		return pathCodec.rename(n, v)
+	})
 )
 
 func isPort(v int) bool { return v >= 1 && v <= 65535 }
@@ -198,7 +213,8 @@ func checkRules(rules []Rule, version uint16) string {
 		if why := unsupportedRuleField(rules, i, version); why != "" {
 			return why
 		}
-		if r.Action == "" && policyFields.same(r, silent) {
+		// Without a root, files is an unknown action, as it is in the schema versions before 4.
+		if r.Action == "" && policyFields.same(r, silent) || r.Action == "files" && r.Root == "" {
 			return badAction
 		}
 		if mess := ruleFields.check(r); mess != "" {

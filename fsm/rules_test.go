@@ -76,6 +76,8 @@ func TestNewRulesWaitForAllReplicas(t *testing.T) {
 func TestSchema4KeysRequireAllReplicasUpgraded(t *testing.T) {
 	for key, set := range map[string]func(*Settings){
 		"shared.rules[0].rewrite_response": func(s *Settings) { s.Rules = []Rule{{PathPrefix: "/", RewriteResponse: new(bool)}} },
+		"shared.rules[0].root":             func(s *Settings) { s.Rules = []Rule{{PathPrefix: "/", Action: "files", Root: "/srv"}} },
+		"shared.rules[0].compress":         func(s *Settings) { s.Rules = []Rule{{PathPrefix: "/", Compress: new(bool)}} },
 		"shared.affinity.same_site":        func(s *Settings) { s.Affinity.SameSite = "lax" },
 		"shared.affinity.secure":           func(s *Settings) { s.Affinity.Secure = new(bool) },
 	} {

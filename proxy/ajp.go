@@ -321,7 +321,11 @@ func (k *ajpExchange) nextEvent() (ajp.Event, []byte, int, error) {
 			return event, nil, 0, k.connErr
 		}
 		if k.x.status != 0 { // flush to the client before blocking
-			if err := k.x.downstream.write(nil, true); err != nil {
+			err := k.x.writeBody(nil, true)
+			if err == nil && k.stream.Owes() { // the wait is for the client, so readFromWorker cannot flush
+				err = k.x.flushCompressed()
+			}
+			if err != nil {
 				return event, nil, 0, clientError{err}
 			}
 		}
@@ -344,8 +348,7 @@ func (k *ajpExchange) read() error {
 		if x.eventStreamMustClose() {
 			return errStreamClosed
 		}
-		x.setUpstreamDeadline(k.c, now, since.Add(k.timeout))
-		n, err := k.c.Read(k.in[k.n:])
+		n, err := x.readFromWorker(k.c, k.in[k.n:], now, since.Add(k.timeout))
 		switch {
 		case n > 0:
 			k.n += n
@@ -443,13 +446,13 @@ func (p *Proxy) relayPackets(x *exchange, k *ajpExchange, length int64, none boo
 			if length >= 0 && left != 0 {
 				return p.abortResponse(x, "worker", errTruncated)
 			}
-			if err := x.downstream.end(nil); err != nil {
+			if err := x.endBody(nil); err != nil {
 				return p.abortResponse(x, "client", err)
 			}
 			return true
 		}
 	}
-	if err := x.downstream.end(nil); err != nil {
+	if err := x.endBody(nil); err != nil {
 		return p.abortResponse(x, "client", err)
 	}
 	return false
@@ -463,6 +466,9 @@ const directWriteSize = 8 << 10
 // split or bypass x.out, so that x.out never grows.
 func (k *ajpExchange) writeToClient(from, to int, known bool) error {
 	x, piece := k.x, k.in[from:to]
+	if x.compression.stream != nil {
+		return x.writeBody(piece, false)
+	}
 	if known && len(piece) > directWriteSize {
 		if waits := len(x.out); x.downstream == &x.h1 && waits <= from {
 			piece = k.in[from-waits : to]

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/allowdir"
 	"github.com/quorate/quorate/proxy/accesslog"
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/health"
@@ -40,6 +41,9 @@ type Config struct {
 	DisallowedMethods []string // methods that are refused with 405; CONNECT is always refused
 
 	Upstream Upstream // the initial values; Proxy.SetUpstream replaces them
+
+	Files       *allowdir.Policy // the local files to which rules can refer; nil allows none
+	Compression Compression
 
 	Alive func() // called once a second unless the data path is deadlocked; optional
 

@@ -60,9 +60,10 @@ type exchange struct {
 	buffers        *ioBuffers    // the pooled memory behind upstreamBuf and out
 	matched        route.Matched // the rules that match the request
 	rewritten      []byte        // the response headers after rewriting
-	cookies        []string      // storage for facts.Cookies
-	scratch        []byte        // storage for strings in the facts field that cannot point into clientBuf
-	setCookie      []byte        // quorate's own session cookie, to add to the response
+	compression    compressedResponse
+	cookies        []string // storage for facts.Cookies
+	scratch        []byte   // storage for strings in the facts field that cannot point into clientBuf
+	setCookie      []byte   // quorate's own session cookie, to add to the response
 	idBytes        [ulid.EncodedSize]byte
 	logRecord      accesslog.Record
 	loggedHeaders  []byte // the response headers, if the access log needs them
@@ -186,6 +187,7 @@ func (p *Proxy) putExchange(x *exchange) {
 // reset prepares x for the next request on its connection. It preserves clientBuf, which can
 // already hold a pipelined request.
 func (x *exchange) reset() {
+	x.stopCompressing()
 	x.releaseBuffers()
 	x.releaseSlowUpload()
 	x.requestState = requestState{connecting: -1, firstByte: -1, balancer: noBalancer}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/internal/files"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -16,6 +17,8 @@ type Inspection struct {
 	Restrictions []Restriction
 	Status       int    // the status of the refusal; 0 if the request proceeds to routing
 	Reason       string // the reason for the refusal
+
+	Files *FileInspection // set if the action is files and the files of a replica were examined
 }
 
 // Settings returns the configuration in effect.
@@ -74,6 +77,9 @@ func (c *Config) Inspect(t *route.Table, facts route.Request, host, target strin
 	if limit := x.matched.BodyBytes(c.Limits.BodyBytes); limit > 0 && x.req.Length > limit {
 		refuse(http.StatusRequestEntityTooLarge, errBodyTooLarge)
 		return in
+	}
+	if x.matched.ServesFiles() && c.Files != nil {
+		in.Files = x.inspectFiles(t, files.NewStore(c.Files))
 	}
 	d := route.Explain(t, &routed).Decision
 	if d.Node == nil {

@@ -64,8 +64,14 @@ const (
 	countSent
 	countRetries
 	countMoved
-	countClass // the first of six counters, indexed by status class
-	counters   = countClass + len(codes)
+	countGzip
+	countZstd
+	countCompressionSkipped
+	countCompressionInput
+	countCompressionOutput
+	countClass                               // the first of six counters, indexed by status class
+	countFileClass = countClass + len(codes) // the same for static files
+	counters       = countFileClass + len(codes)
 )
 
 // stats holds the metrics of a Proxy.
@@ -288,6 +294,7 @@ var (
 // Describe implements prometheus.Collector.
 func (p *Proxy) Describe(ch chan<- *prometheus.Desc) {
 	p.stats.local.Describe(ch)
+	describeContentMetrics(ch)
 	for _, d := range []*prometheus.Desc{descRequests, descDuration, descContext, descAppRequests, descAppDuration, descRetries, descMoved, descInFlight, descUpgraded,
 		descClients, descReceived, descSent, descNoAccept, descHandshakeFailures} {
 		ch <- d
@@ -304,6 +311,7 @@ func (p *Proxy) Describe(ch chan<- *prometheus.Desc) {
 func (p *Proxy) Collect(ch chan<- prometheus.Metric) {
 	s := p.stats
 	s.local.Collect(ch)
+	p.collectContentMetrics(ch)
 	send := func(d *prometheus.Desc, kind prometheus.ValueType, v float64, labels ...string) {
 		ch <- prometheus.MustNewConstMetric(d, kind, v, labels...)
 	}

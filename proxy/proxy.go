@@ -14,10 +14,13 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/allowdir"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/proxy/goroutines"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/internal/apphealth"
+	"github.com/quorate/quorate/proxy/internal/compress"
+	"github.com/quorate/quorate/proxy/internal/files"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -45,6 +48,10 @@ type Proxy struct {
 	restrictions restrictionReports
 	date         atomic.Pointer[cachedDate]
 	httpsPort    string // the port of the first TLS listener
+
+	files         *files.Store
+	unusableRoots atomic.Pointer[[]UnusableRoot]
+	compressor    *compress.Compressor
 
 	clients           atomic.Int64   // open client connections
 	h2Clients         atomic.Int64   // open HTTP/2 client connections
@@ -93,6 +100,9 @@ func New(c Config) (*Proxy, error) {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
+	if c.Files == nil {
+		c.Files = new(allowdir.Policy)
+	}
 	u, err := newUpstreamSettings(c.Upstream)
 	if err != nil {
 		return nil, err
@@ -106,6 +116,8 @@ func New(c Config) (*Proxy, error) {
 		parkAfter:      parkAfter,
 		targetsByRoute: map[fsm.JVMRoute]*target{},
 		goroutines:     goroutines.New(),
+		files:          files.NewStore(c.Files),
+		compressor:     compress.New(c.Compression),
 	}
 	p.lifetime, p.stop = context.WithCancel(context.Background())
 	p.health, err = health.New(p.lifetime, health.Config{
@@ -166,6 +178,7 @@ func (p *Proxy) Run(ctx context.Context) error {
 	p.health.Start()
 	p.background.Go(func() { p.runMaintenance(ctx) })
 	p.background.Go(func() { p.applications.Run(ctx) })
+	p.background.Go(func() { p.watchRoots(ctx) })
 
 	var err error
 	select {

@@ -60,7 +60,7 @@ func (p *Proxy) relayResponse(x *exchange, w *roundTrip, k *ajpExchange) (reusab
 	if kind != http1.NoBody && kind != http1.ByLength && isEventStream(r, x.upstreamBuf) {
 		x.beginStream()
 	}
-	if err := x.downstream.writeHeaders(r, x.rewriteResponse(r, x.upstreamBuf, w.u), said, none); err != nil {
+	if err := x.writeHeaders(x.rewriteResponse(r, x.upstreamBuf, w.u), said, none); err != nil {
 		return p.abortResponse(x, "client", err)
 	}
 	if k != nil {
@@ -74,7 +74,7 @@ func (p *Proxy) relayResponse(x *exchange, w *roundTrip, k *ajpExchange) (reusab
 	case http1.UntilClose:
 		return p.relayUntilClose(x, w)
 	}
-	if err := x.downstream.end(nil); err != nil {
+	if err := x.endBody(nil); err != nil {
 		return p.abortResponse(x, "client", err)
 	}
 	return true
@@ -89,12 +89,12 @@ func (p *Proxy) relayResponse(x *exchange, w *roundTrip, k *ajpExchange) (reusab
 func (p *Proxy) abortResponse(x *exchange, by string, err error) bool {
 	if err == errStreamClosed {
 		x.closedBy, x.closing = "quorate", true
-		if err = x.downstream.end(nil); err == nil {
+		if err = x.endBody(nil); err == nil {
 			return false
 		}
 		by = "client"
 	}
-	if by == "worker" && x.downstream.withdraw() {
+	if unsent := x.stopCompressing(); by == "worker" && (unsent || x.downstream.withdraw()) {
 		x.status, x.sent = 0, 0
 		x.recordFailure(attemptError{kind: failedResponse, err: err})
 		return false
@@ -131,14 +131,14 @@ func (p *Proxy) relayFixedLength(x *exchange, w *roundTrip, left int64) bool {
 	w.used += first
 	left -= int64(first)
 	x.sent += int64(first)
-	if err := x.downstream.write(x.upstreamBuf[w.headerLen:w.used], left > 0); err != nil {
+	if err := x.writeBody(x.upstreamBuf[w.headerLen:w.used], left > 0); err != nil {
 		return p.abortResponse(x, "client", err)
 	}
 	if left == 0 {
 		if x.upstreamBufLen > w.used {
 			p.logExcessBody(x, w.u)
 		}
-		if err := x.downstream.end(nil); err != nil {
+		if err := x.endBody(nil); err != nil {
 			return p.abortResponse(x, "client", err)
 		}
 		return true
@@ -162,11 +162,11 @@ func (p *Proxy) relayFixedLength(x *exchange, w *roundTrip, left int64) bool {
 		}
 		left -= int64(n)
 		x.sent += int64(n)
-		if err := x.downstream.write(buf[:n], true); err != nil {
+		if err := x.writeBody(buf[:n], true); err != nil {
 			return p.abortResponse(x, "client", err)
 		}
 	}
-	if err := x.downstream.end(nil); err != nil {
+	if err := x.endBody(nil); err != nil {
 		return p.abortResponse(x, "client", err)
 	}
 	return true
@@ -176,7 +176,7 @@ func (p *Proxy) relayFixedLength(x *exchange, w *roundTrip, left int64) bool {
 // support that. On an error, it has already aborted the response.
 func (p *Proxy) spliceResponse(x *exchange, w *roundTrip, n int64) (moved int64, ok bool, err error) {
 	to := x.downstream.spliceConn()
-	if to == nil || w.c.TLS() != nil {
+	if to == nil || w.c.TLS() != nil || x.compression.stream != nil {
 		return 0, false, nil
 	}
 	since := time.Now()
@@ -226,8 +226,7 @@ func (p *Proxy) readResponseBody(x *exchange, w *roundTrip, buf []byte) (int, er
 		if x.eventStreamMustClose() {
 			return 0, errStreamClosed
 		}
-		x.setUpstreamDeadline(w.c, now, since.Add(w.timeout))
-		n, err := w.c.Read(buf)
+		n, err := x.readFromWorker(w.c, buf, now, since.Add(w.timeout))
 		switch {
 		case n > 0:
 			return n, nil
@@ -297,11 +296,11 @@ func (p *Proxy) relayChunks(x *exchange, w *roundTrip) bool {
 		x.sent += int64(wrote)
 		piece := x.upstreamBuf[w.used : w.used+wrote]
 		w.used += took
-		if err := x.downstream.write(piece, !done); err != nil {
+		if err := x.writeBody(piece, !done); err != nil {
 			return p.abortResponse(x, "client", err)
 		}
 		if done {
-			if err := x.downstream.end(chunks); err != nil {
+			if err := x.endBody(chunks); err != nil {
 				return p.abortResponse(x, "client", err)
 			}
 			return true
@@ -321,13 +320,13 @@ func (p *Proxy) relayChunks(x *exchange, w *roundTrip) bool {
 // relayUntilClose relays a body that is delimited by closing the connection.
 func (p *Proxy) relayUntilClose(x *exchange, w *roundTrip) bool {
 	x.sent += int64(x.upstreamBufLen - w.headerLen)
-	if err := x.downstream.write(x.upstreamBuf[w.headerLen:x.upstreamBufLen], true); err != nil {
+	if err := x.writeBody(x.upstreamBuf[w.headerLen:x.upstreamBufLen], true); err != nil {
 		return p.abortResponse(x, "client", err)
 	}
 	for {
 		n, err := p.readResponseBody(x, w, x.upstreamBuf)
 		if err == errTruncated { // EOF is the normal end of this kind of body (with TLS, after close_notify)
-			if err := x.downstream.end(nil); err != nil {
+			if err := x.endBody(nil); err != nil {
 				p.abortResponse(x, "client", err)
 			}
 			return false
@@ -336,7 +335,7 @@ func (p *Proxy) relayUntilClose(x *exchange, w *roundTrip) bool {
 			return p.abortResponse(x, closerOf(err), err)
 		}
 		x.sent += int64(n)
-		if err := x.downstream.write(x.upstreamBuf[:n], true); err != nil {
+		if err := x.writeBody(x.upstreamBuf[:n], true); err != nil {
 			return p.abortResponse(x, "client", err)
 		}
 	}

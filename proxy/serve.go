@@ -25,6 +25,9 @@ func (p *Proxy) serveExchange(x *exchange) {
 		p.writeBodyError(x, err)
 		return
 	}
+	if x.matched.ServesFiles() && p.serveFiles(x) {
+		return
+	}
 	x.facts.PartialBody = x.body.present && !x.body.complete
 	var d route.Decision
 	for {

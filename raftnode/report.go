@@ -25,6 +25,8 @@ type Report struct {
 
 	Saturated []SaturatedPool `json:"saturated,omitempty"` // connection pools of this replica that are full
 
+	Roots []UnusableRoot `json:"roots,omitempty"` // roots from which this replica cannot serve static files
+
 	Unhealthy []Unhealthy `json:"unhealthy,omitempty"` // applications that this replica has found unhealthy on a worker
 
 	Certificates map[string]time.Time `json:"certificates,omitempty"` // expiry times of certificates that expire soon, by file
@@ -106,6 +108,13 @@ type Refused struct {
 	Worker string `json:"worker"` // display name
 	Source string `json:"source"`
 	Why    string `json:"why"`
+	Age    int64  `json:"age_ms"`
+}
+
+// UnusableRoot is the root directory of a rule that is missing or not allowed on a replica.
+type UnusableRoot struct {
+	Root   string `json:"root"`
+	Reason string `json:"reason"`
 	Age    int64  `json:"age_ms"`
 }
 

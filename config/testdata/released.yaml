@@ -42,6 +42,8 @@ traffic:                          # your users
   path: {encoded_slash: reject, dot_segments: reject, merge_slashes: false}    # encoded_slash reject|keep|decode; dot_segments reject|decode
   disallowed_methods: [TRACE]
   underscores_in_headers: false
+  allowed_directories: []
+  compression: {min_bytes: 1KiB, media_types: auto, gzip_level: 5, max_concurrent: 1024}
 
 upstream:                         # how workers are spoken to; auto = what the worker's CONFIG says
   connect_timeout: 3s             # or ping, if that is smaller

@@ -115,7 +115,7 @@ func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 		if tr != nil {
 			tr.addRules(m)
 		}
-		if d.byRules(f, m) {
+		if d.byRules(f, m) || d.byFiles(m) {
 			return
 		}
 	}

@@ -34,6 +34,8 @@ const (
 
 	OnHold // the application is drained or held on all workers
 
+	FromFiles // a rule serves static files; the status depends on the files of the replica
+
 	SlashRejected  // %2F, if a rule sets encoded_slash to reject; results in status 400
 	SlashAmbiguous // %2F, if decoding it would change the matching rules; results in status 400
 )
@@ -53,6 +55,7 @@ var reasons = [...]string{
 	NoWorker:     "no available worker",
 	Forced:       "session failover not allowed",
 	OnHold:       "application out of service",
+	FromFiles:    "static files",
 
 	SlashRejected:  "encoded slash rejected by a rule",
 	SlashAmbiguous: "encoded slash changes the matching rules",
@@ -65,6 +68,7 @@ var ruleReasons = [len(reasons)]string{
 	ToHTTPS:       "redirected to https by %s",
 	NotAllowed:    "client not allowed by %s",
 	NoCertificate: "no client certificate, which %s requires",
+	FromFiles:     "if the file exists: static files of %s",
 }
 
 func (r Reason) String() string {

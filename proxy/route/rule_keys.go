@@ -20,6 +20,7 @@ const (
 	keyRedirectToHTTPS
 	keyReplacePrefix
 	keyRewriteResponse
+	keyCompress
 	keyBodyBytes
 	keyResponseTimeout
 	keyReplaceWorkerErrors
@@ -63,6 +64,10 @@ var ruleKeys = [keyCount]struct {
 		isSet:    func(r *fsm.Rule) bool { return r.RewriteResponse != nil },
 		describe: func(r *rule) string { return "rewrite_response " + strconv.FormatBool(*r.RewriteResponse) },
 	},
+	keyCompress: {
+		isSet:    func(r *fsm.Rule) bool { return r.Compress != nil },
+		describe: func(r *rule) string { return "compress " + strconv.FormatBool(*r.Compress) },
+	},
 	keyBodyBytes: {
 		isSet:    func(r *fsm.Rule) bool { return r.BodyBytes != nil },
 		describe: func(r *rule) string { return "body_bytes " + strconv.FormatInt(*r.BodyBytes, 10) },
@@ -91,6 +96,8 @@ func (r *rule) describeAction() string {
 	switch {
 	case r.Action == "route" && r.balancer != "":
 		return "only balancer " + r.balancer
+	case r.Action == "files":
+		return r.describeFiles()
 	case r.Action == "redirect":
 		return "redirect to " + r.To
 	}

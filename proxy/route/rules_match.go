@@ -154,7 +154,7 @@ func (m *Matched) requiredBalancer() string {
 // respondsLocally reports whether the action is a rejection or a redirect.
 func (m *Matched) respondsLocally() bool {
 	r := m.ruleForKey[keyAction]
-	return r != nil && r.Action != "route"
+	return r != nil && r.Action != "route" && r.Action != "files"
 }
 
 // ByRules reports whether the rules alone determine the response, and if so fills in d. This lets

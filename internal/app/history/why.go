@@ -57,6 +57,17 @@ func Explain(t *route.Table, index uint64, now time.Time, q admin.WhyRequest, se
 	for _, s := range x.Steps {
 		why.Steps = append(why.Steps, admin.Step{Step: s.Step, Detail: s.Detail})
 	}
+	if f := in.Files; f != nil {
+		afterRules := len(why.Steps)
+		for why.Steps[afterRules-1].Step != "rule" && afterRules > 1 {
+			afterRules--
+		}
+		why.Steps = slices.Insert(why.Steps, afterRules, admin.Step{Step: "file", Detail: f.Detail})
+		if f.Status != 0 {
+			why.Status, why.Steps = &f.Status, append(why.Steps[:afterRules+1], admin.Step{Step: "answer", Detail: fmt.Sprintf("%d, %s", f.Status, f.Outcome)})
+			return why
+		}
+	}
 	for _, c := range x.Candidates(now.UnixMilli()) {
 		c.Why = c.Reason
 		correct(&c)

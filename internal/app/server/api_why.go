@@ -70,6 +70,7 @@ func (s *Server) handleWhy(q admin.WhyRequest) (admin.Why, error) {
 	if err != nil {
 		return admin.Why{}, err
 	}
+	settings.Files = nil // the history does not record files
 	why := history.ExplainPast(p.table, p.Index, p.Instant, q, settings, p.reached)
 	for _, d := range p.Warnings {
 		why.Steps = slices.Insert(why.Steps, 1, admin.Step{Step: "dates", Detail: d})

@@ -27,6 +27,7 @@ func (s *Server) peerReport() raftnode.Report {
 		Heard:        wiring.Heard(s.mcmp.Heard()),
 		Refused:      s.recentRefusals(),
 		Saturated:    s.saturatedPools(),
+		Roots:        s.unusableRoots(),
 		Unhealthy:    unhealthyContexts(s.proxy),
 		Moved:        s.lastTransfer.Load(),
 	}

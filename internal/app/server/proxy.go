@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/app/hostenv"
+	"github.com/quorate/quorate/internal/base/allowdir"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/accesslog"
 )
@@ -40,11 +41,14 @@ func (s *Server) openTraffic() error {
 		Path:              PathOptions(s.cfg),
 		DisallowedMethods: t.DisallowedMethods,
 		Underscores:       t.Underscores,
+		Files:             new(allowdir.Policy),
+		Compression:       proxyCompression(t.Compression),
 		Alive:             s.supervisor.Alive(),
 		AccessLog:         s.access,
 		PerWorkerMetrics:  s.cfg.Metrics.PerWorker,
 		Log:               s.log,
 	}
+	configureFiles(pc.Files, s.cfg, s.cfg)
 	var err error
 	if pc.Upstream, err = proxyUpstream(s.cfg); err != nil {
 		return err

@@ -29,6 +29,7 @@ const (
 	OverLimit          = "over_limit"
 	WorkerRefused      = "worker_refused"
 	PoolSaturated      = "pool_saturated"
+	RootUnusable       = "root_unusable"
 	AllChecksFailing   = "all_health_checks_failing"
 	HealthCheckFailing = "health_check_failing"
 	WorkerOutlier      = "worker_outlier"
@@ -157,6 +158,9 @@ var kinds = []Kind{
 	{PoolSaturated, Warning, false,
 		"A worker's connection pool was full in the last 10 seconds. New sessions prefer other workers. Other requests queue for up to `upstream.connect_timeout`, then receive 503.",
 		"Find out why the worker responds slowly, add workers, or raise `upstream.pool.max_connections`.", "", ""},
+	{RootUnusable, Warning, false,
+		"The `root` of a rule is missing, unreadable or not allowed on a replica, so that replica serves no static files from it.",
+		"Deploy the files on that replica, or add the directory to its `traffic.allowed_directories` and reload.", "", "static-files.md#allowed-directories"},
 	{PutBack, Warning, false,
 		"In the last hour, a replica restarted from an outdated data directory and had to catch up.",
 		"Never restore a data directory: acknowledged changes can be lost if another replica is down. Use an empty directory instead.", "", "cluster.md#replacing-a-host"},

@@ -1,0 +1,162 @@
+package proxy
+
+import (
+	"errors"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/internal/files"
+)
+
+var errFileTruncated = errors.New("the file could not be read to its end")
+
+// conditionHeaders are the request headers on which the response for a file depends.
+var conditionHeaders = []string{"If-None-Match", "If-Modified-Since", "If-Match", "If-Unmodified-Since", "Range", "If-Range"}
+
+// sendFile responds with a file. Package net/http evaluates conditions and ranges.
+func (p *Proxy) sendFile(x *exchange, f *files.File) {
+	var conditions http.Header
+	for _, name := range conditionHeaders {
+		for h, at := x.nextHeader(name, 0); h != nil; h, at = x.nextHeader(name, at) {
+			if conditions == nil {
+				conditions = http.Header{}
+			}
+			value := bytesconv.UnsafeString(h.Value.Of(x.clientBuf))
+			if earlier := conditions.Get(name); earlier != "" {
+				value = earlier + ", " + value
+			}
+			conditions.Set(name, value)
+		}
+	}
+	if x.method == "HEAD" {
+		delete(conditions, "Range") // ranges are defined only for GET (RFC 9110, section 14.2)
+	}
+	var err error
+	if len(conditions) == 0 {
+		err = x.writeWholeFile(f)
+	} else {
+		w := &fileWriter{x: x, header: http.Header{"Content-Type": {f.Type}, "Etag": {f.ETag}}}
+		http.ServeContent(w, &http.Request{Method: x.method, Header: conditions}, "", f.Info.ModTime(), f.Reader())
+		if err = w.err; w.refused {
+			return
+		}
+	}
+	if err == nil {
+		err = x.endBody(nil)
+	}
+	switch err {
+	case nil:
+	case errFileTruncated, errRequestTimeout:
+		p.abortResponse(x, "quorate", err)
+	default:
+		p.abortResponse(x, "client", err)
+	}
+}
+
+func (x *exchange) writeWholeFile(f *files.File) error {
+	err := x.writeFileHeaders(200, f.Headers, f.Info.Size())
+	switch {
+	case err != nil || x.method == "HEAD":
+		return err
+	case f.Content != nil:
+		return x.writeFileData(f.Content)
+	}
+	return x.copyFileData(f.Reader(), f.Info.Size())
+}
+
+// writeFileHeaders starts a response with the given header lines. The length is -1 for a 304.
+func (x *exchange) writeFileHeaders(status int, lines string, length int64) error {
+	x.acquireBuffers()
+	if !x.discardBody() {
+		x.closing, x.lingering = true, true
+	}
+	head := http1.AppendUint(append(x.upstreamBuf[:0], "HTTP/1.1 "...), uint64(status))
+	head = append(append(append(head, ' '), http1.StatusText(status)...), "\r\n"...)
+	head = append(append(head, lines...), "\r\n"...)
+	x.resp.Reset()
+	if n, err := x.resp.Parse(head, http1.Limits{}); err != nil || n == 0 {
+		panic("quorate generated a malformed response: " + string(head))
+	}
+	x.status = status
+	return x.writeHeaders(x.rewriteResponse(&x.resp, head, nil), length, x.method == "HEAD" || status == 304)
+}
+
+// writeFileData sends part of a file. A short part shares one write with the headers.
+func (x *exchange) writeFileData(b []byte) error {
+	if len(b) > bufferSize && x.compression.stream == nil {
+		if err := x.downstream.write(nil, true); err != nil {
+			return err
+		}
+	}
+	x.sent += int64(len(b))
+	return x.writeBody(b, false)
+}
+
+// copyFileData sends the next n bytes of r.
+func (x *exchange) copyFileData(r io.Reader, n int64) error {
+	buf := bigBuffers.Get().(*[bigBuffer]byte)
+	defer bigBuffers.Put(buf)
+	for ; n > 0; n -= bigBuffer {
+		part := buf[:min(n, bigBuffer)]
+		if _, err := io.ReadFull(r, part); err != nil {
+			return errFileTruncated
+		}
+		if !x.deadline.IsZero() && time.Now().After(x.deadline) {
+			return errRequestTimeout
+		}
+		if err := x.writeFileData(part); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// A fileWriter is the http.ResponseWriter for http.ServeContent.
+type fileWriter struct {
+	x       *exchange
+	header  http.Header
+	length  int64 // of the body
+	refused bool  // an error response was sent instead of the file
+	err     error
+}
+
+func (w *fileWriter) Header() http.Header { return w.header }
+
+func (w *fileWriter) WriteHeader(status int) {
+	if w.refused = status >= 400; w.refused {
+		var extra []string
+		if size := w.header.Get("Content-Range"); size != "" {
+			extra = append(extra, "Content-Range: "+size)
+		}
+		w.x.writeLocalResponse(status, "", false, extra...)
+		return
+	}
+	var err error
+	if w.length, err = strconv.ParseInt(w.header.Get("Content-Length"), 10, 64); err != nil {
+		w.length = -1
+	}
+	var lines strings.Builder
+	w.header.WriteSubset(&lines, map[string]bool{"Content-Length": true})
+	w.err = w.x.writeFileHeaders(status, strings.Replace(lines.String(), "Etag:", "ETag:", 1), w.length)
+}
+
+// Write sends part of the body, unless WriteHeader has sent quorate's own error page.
+func (w *fileWriter) Write(b []byte) (int, error) {
+	if !w.refused && w.err == nil {
+		w.err = w.x.writeFileData(b)
+	}
+	return len(b), w.err
+}
+
+// ReadFrom sends the body.
+func (w *fileWriter) ReadFrom(r io.Reader) (int64, error) {
+	if w.err == nil {
+		w.err = w.x.copyFileData(r, w.length)
+	}
+	return w.length, w.err
+}

@@ -1,0 +1,255 @@
+package proxy
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"mime"
+	"mime/multipart"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/allowdir"
+	"github.com/quorate/quorate/internal/testutil/testenv"
+)
+
+// A fileRig is a proxy that can serve files under the subdirectory www of a temporary directory.
+type fileRig struct {
+	*ruleRig
+	dir string
+}
+
+// startFiles creates the named files, each of which contains "file " and its name.
+func startFiles(t *testing.T, change func(*Config), names ...string) *fileRig {
+	r := &fileRig{dir: t.TempDir()}
+	policy := new(allowdir.Policy)
+	policy.Configure(allowdir.Config{Allowed: []string{r.path("www")}})
+	r.ruleRig = &ruleRig{rig: runH2(t, func(c *Config) {
+		if c.Files, c.Compression = policy, testCompression; change != nil {
+			change(c)
+		}
+	})}
+	for _, name := range names {
+		r.write(name, "file "+name)
+	}
+	return r
+}
+
+func (r *fileRig) path(name string) string { return filepath.Join(r.dir, name) }
+
+func (r *fileRig) write(name, content string) {
+	r.t.Helper()
+	if err := errors.Join(os.MkdirAll(filepath.Dir(r.path(name)), 0o755), os.WriteFile(r.path(name), []byte(content), 0o644)); err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+func (r *fileRig) symlink(target, name string) {
+	os.Remove(r.path(name))
+	if err := os.Symlink(target, r.path(name)); err != nil {
+		r.t.Skip("cannot create symbolic links:", err)
+	}
+}
+
+// rule returns a rule that serves root under a prefix, which it strips.
+func (r *fileRig) rule(prefix, root, fallback string) fsm.Rule {
+	rule := fsm.Rule{PathPrefix: prefix, Action: "files", Root: r.path(root), Fallback: fallback}
+	if prefix != "/" {
+		rule.ReplacePrefix = "/"
+	}
+	return rule
+}
+
+// wantResponses compares the status and the Location or the body of a 200 for each target.
+func (r *fileRig) wantResponses(want map[string]string) {
+	r.t.Helper()
+	for target, want := range want {
+		a := r.get(target)
+		got := strings.TrimSpace(fmt.Sprint(a.StatusCode, " ", a.Header.Get("Location")))
+		if a.StatusCode == 200 {
+			got = a.text
+		}
+		if got != want {
+			r.t.Errorf("%s: got %q, want %q", target, got, want)
+		}
+	}
+}
+
+func TestFilesMapPathsToNames(t *testing.T) {
+	r := startFiles(t, nil, "www/index.html", "www/a b.txt", "www/größe.txt", "www/docs/index.html", "www/bare/a", "www/evil.example/index.html",
+		"www/.env", "www/.git/config", "www/.well-known/security.txt", "www/.well-known/.hidden", "other/a")
+	custom := r.rule("/custom", "www", "")
+	custom.Index = "a"
+	r.setRules(custom, r.rule("/static", "www", ""), r.rule("/other", "other", ""), r.rule("/missing", "www/missing", ""), r.rule("/", "www", ""))
+	r.wantResponses(map[string]string{
+		"/":                           "file www/index.html",
+		"/a%20b.txt;jsessionid=1?x":   "file www/a b.txt",
+		"/static/gr%C3%B6%C3%9Fe.txt": "file www/größe.txt",
+		"/static/docs/":               "file www/docs/index.html",
+		"/static//docs//index.html":   "file www/docs/index.html",
+		"/custom/bare/":               "file www/bare/a",
+		"/.well-known/security.txt":   "file www/.well-known/security.txt",
+		"/static":                     "301 /static/",
+		"/static/docs?a=b":            "301 /static/docs/?a=b",
+		"//evil.example":              "301 /evil.example/",
+		"/;x/evil.example":            "301 /evil.example/",
+		"/bare":                       "404",
+		"/bare/":                      "404",
+		"/index.html/":                "404",
+		"/.env":                       "404",
+		"/%2egit/config":              "404",
+		"/.well-known/.hidden":        "404",
+		"/other/a":                    "404",
+		"/missing/a":                  "404",
+		"/static/../other/a":          "400",
+	})
+	testenv.Eventually(t, "both roots are reported", func() bool { return len(r.UnusableRoots()) == 2 })
+	r.write("www/missing/a", "deployed")
+	r.wantResponses(map[string]string{"/missing/a": "deployed"})
+	testenv.Eventually(t, "one root is left", func() bool { return len(r.UnusableRoots()) == 1 })
+	if u := r.UnusableRoots()[0]; u.Root != r.path("other") || u.Reason != allowdir.ErrNotAllowed.Error() || strings.Count(r.logs.String(), "cannot serve static files") != 2 {
+		t.Errorf("%+v\n%s", u, r.logs)
+	}
+}
+
+func TestFileFallbacks(t *testing.T) {
+	r := startFiles(t, nil, "www/index.html", "www/a.css", "www/.env")
+	w := startWorker(t, func(c net.Conn, q *receivedRequest) bool {
+		text := q.line + q.body
+		return respondWith(fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", len(text), text))(c, q)
+	})
+	r.register("w", w)
+	r.setRules(r.rule("/app", "www", "/index.html"), r.rule("/broken", "www", "/none.html"), r.rule("/none", "www/none", "workers"), r.rule("/", "www", "workers"))
+	r.wantResponses(map[string]string{
+		"/app/a.css":    "file www/a.css",
+		"/app/orders/7": "file www/index.html",
+		"/app/.env":     "file www/index.html",
+		"/broken/x":     "404",
+		"/a.css":        "file www/a.css",
+		"/b.jsp?x":      "GET /b.jsp?x HTTP/1.1",
+		"/none/a.css":   "GET /a.css HTTP/1.1",
+	})
+	r.do("POST /a.css HTTP/1.1\r\nHost: localhost\r\nContent-Length: 4\r\n\r\nbody").want(t, 200, "POST /a.css HTTP/1.1body")
+	if a := r.do("DELETE /app/a.css HTTP/1.1\r\nHost: localhost\r\n\r\n"); a.StatusCode != 405 || a.Header.Get("Allow") != "GET, HEAD" {
+		t.Errorf("DELETE: %s %v", a.Status, a.Header)
+	}
+}
+
+func TestIndexAndFallbackPassTheAccessRules(t *testing.T) {
+	r := startFiles(t, nil, "www/index.html", "www/docs/index.html")
+	r.setRules(
+		fsm.Rule{Path: "/a/docs/index.html", AllowClients: []string{"none"}},
+		fsm.Rule{Path: "/b/index.html", Action: "reject", Status: 410},
+		fsm.Rule{Path: "/index.html", Action: "reject"}, // not the public path of any of these files
+		r.rule("/a", "www", "/index.html"), r.rule("/b", "www", "/index.html"))
+	r.wantResponses(map[string]string{"/a/docs/": "403", "/a/docs//": "403", "/a/x": "file www/index.html", "/b/": "410", "/b/x": "410", "/b/docs/": "file www/docs/index.html"})
+}
+
+func TestChangedFilesAreServedImmediately(t *testing.T) {
+	r := startFiles(t, nil, "www/v1/a", "www/v2/a", "other/a")
+	r.setRules(r.rule("/", "www/current", ""))
+	for _, step := range []struct {
+		change func()
+		want   string
+	}{
+		{func() { r.symlink("v1", "www/current") }, "file www/v1/a"},
+		{func() { r.symlink("../other", "www/current") }, "404"},
+		{func() { r.symlink(r.path("www/v2"), "www/current") }, "file www/v2/a"},
+		{func() { r.write("www/v2/a", "new") }, "new"},
+		{func() { r.cfg.Files.Hide(r.path("www/v2/a")) }, "404"},
+	} {
+		step.change()
+		r.wantResponses(map[string]string{"/a": step.want, "/a?again": step.want})
+	}
+}
+
+func TestConditionalAndRangeRequestsForFiles(t *testing.T) {
+	r := startFiles(t, nil)
+	rule := r.rule("/", "www", "")
+	rule.ResponseHeaders.Set, rule.ErrorPages = headerPairs("Cache-Control", "max-age=60"), []fsm.ErrorPage{{Status: 404, Text: "gone"}, {Status: 416, Text: "too far"}}
+	r.setRules(rule, compressAll)
+	r.peer = dialH2(t, r.addr, nil)
+	r.write("www/empty", "")
+	r.get("/none").want(t, 404, "gone")
+	r.wantResponses(map[string]string{"/empty": ""})
+	for _, size := range []int{1000, 40_000, 200_000} { // in one write, in two, and streamed from disk
+		content := numberedText(size)
+		r.write("www/a.CSS", content)
+		c := dial(t, r.addr) // a wrong length would also break the next response on this connection
+		do := func(method string, lines ...string) *clientResponse {
+			c.send(method + " /a.CSS HTTP/1.1\r\nHost: localhost\r\n" + strings.Join(append(lines, ""), "\r\n") + "\r\n")
+			return c.read(method)
+		}
+		whole := do("GET")
+		tag, date := whole.Header.Get("ETag"), whole.Header.Get("Last-Modified")
+		if h := whole.Header; whole.text != content || h.Get("Content-Type") != "text/css" || h.Get("Accept-Ranges") != "bytes" || h.Get("Cache-Control") != "max-age=60" {
+			t.Fatalf("%d bytes: %v", size, h)
+		}
+		if a := do("HEAD", "Range: bytes=0-1"); a.StatusCode != 200 || a.ContentLength != int64(size) || a.Header.Get("ETag") != tag {
+			t.Errorf("HEAD: %s %v", a.Status, a.Header)
+		}
+		for _, x := range []struct {
+			lines      string
+			status     int
+			body, etag string
+		}{
+			{"If-None-Match: \"x\"\r\nIf-None-Match: " + tag, 304, "", tag},
+			{"If-None-Match: \"x\"\r\nIf-Modified-Since: " + date, 200, content, tag},
+			{"If-Modified-Since: " + date, 304, "", tag},
+			{"If-Match: \"x\"", 412, "", ""},
+			{"Range: bytes=5-", 206, content[5:], tag},
+			{"Range: bytes=-300\r\nAccept-Encoding: gzip\r\nIf-Range: " + tag, 206, content[size-300:], tag},
+			{"Range: bytes=0-1\r\nIf-Range: W/" + tag, 200, content, tag},
+			{"Range: bytes=900000-", 416, "too far", ""},
+			{"Accept-Encoding: gzip", 200, content, "W/" + tag},
+			{"Accept-Encoding: zstd\r\nIf-None-Match: \"x\"", 200, content, "W/" + tag},
+			{"Accept-Encoding: gzip\r\nIf-None-Match: W/" + tag, 304, "", "W/" + tag},
+			{"Accept-Encoding: gzip\r\nIf-None-Match: " + tag, 304, "", tag},
+		} {
+			a := do("GET", x.lines)
+			body := decompress(t, a.Header.Get("Content-Encoding"), a.text)
+			if a.StatusCode != x.status || x.status != 412 && body != x.body || a.Header.Get("ETag") != x.etag ||
+				(a.Header.Get("Vary") != "") != (x.status == 200 || x.status == 304) || (a.Header.Get("Content-Range") != "") != (x.status == 206 || x.status == 416) {
+				t.Errorf("%d bytes, %q: %s, %d bytes, %v", size, x.lines, a.Status, len(body), a.Header)
+			}
+		}
+		if h := do("HEAD", "Accept-Encoding: gzip").Header; h.Get("Content-Encoding") != "gzip" || h.Get("Content-Length") != "" || h.Get("ETag") != "W/"+tag {
+			t.Errorf("compressed HEAD: %v", h)
+		}
+
+		a := do("GET", "Range: bytes=0-4,10-")
+		_, parameters, _ := mime.ParseMediaType(a.Header.Get("Content-Type"))
+		parts := multipart.NewReader(strings.NewReader(a.text), parameters["boundary"])
+		for _, want := range []string{content[:5], content[10:]} {
+			part, err := parts.NextPart()
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got, _ := io.ReadAll(part); string(got) != want {
+				t.Errorf("a part has %d bytes, want %d", len(got), len(want))
+			}
+		}
+
+		var s observation
+		if s.byHTTP2(r.ruleRig, "GET", "/a.CSS", "", nil); s.body != content || s.responseHeader("ETag") != tag {
+			t.Errorf("HTTP/2: status %d, %d of %d bytes", s.status, len(s.body), size)
+		}
+		if s.byHTTP2(r.ruleRig, "GET", "/a.CSS", "", []string{"if-none-match: " + tag}); s.status != 304 {
+			t.Errorf("HTTP/2: status %d, want 304", s.status)
+		}
+	}
+}
+
+// The body of a GET must not be read as the next request.
+func TestFileRequestWithABody(t *testing.T) {
+	r := startFiles(t, nil, "www/a", "www/b")
+	r.setRules(r.rule("/", "www", ""))
+	c, inner := dial(t, r.addr), "GET /b HTTP/1.1\r\nHost: localhost\r\n\r\n"
+	c.send(fmt.Sprintf("GET /a HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%sGET /a HTTP/1.1\r\nHost: localhost\r\n\r\n", len(inner), inner))
+	c.read("GET").want(t, 200, "file www/a")
+	c.read("GET").want(t, 200, "file www/a")
+}

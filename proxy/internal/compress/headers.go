@@ -1,0 +1,133 @@
+package compress
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/proxy/http1"
+)
+
+// Headers are the headers of a response, and the buffer to which their spans refer. The methods that
+// change them append to Buffer.
+type Headers struct {
+	*http1.Response
+	Buffer []byte
+}
+
+func (h *Headers) value(f *http1.Field) string { return bytesconv.UnsafeString(f.Value.Of(h.Buffer)) }
+
+func (h *Headers) isNamed(f *http1.Field, name string) bool {
+	return f.Name.Len() == len(name) && !f.Listed && strings.EqualFold(bytesconv.UnsafeString(f.Name.Of(h.Buffer)), name)
+}
+
+// find returns the first header with the given name, or nil.
+func (h *Headers) find(name string) *http1.Field {
+	for i := range h.Fields {
+		if f := &h.Fields[i]; h.isNamed(f, name) {
+			return f
+		}
+	}
+	return nil
+}
+
+// lists reports whether a header with the given name lists token.
+func (h *Headers) lists(name, token string) bool {
+	for i := range h.Fields {
+		if f := &h.Fields[i]; h.isNamed(f, name) && ListContains(h.value(f), token) {
+			return true
+		}
+	}
+	return false
+}
+
+// ListContains reports whether a comma-separated header value contains token, ignoring case.
+func ListContains(value, token string) bool {
+	for item := range strings.SplitSeq(value, ",") {
+		if strings.EqualFold(strings.TrimSpace(item), token) {
+			return true
+		}
+	}
+	return false
+}
+
+// exactBodyHeaders describe the bytes of the body, so they would be wrong after compression.
+var exactBodyHeaders = []string{"Content-Encoding", "Content-Range", "Content-Digest", "Repr-Digest", "Digest", "Content-MD5"}
+
+// IsSuitable reports whether a response is compressed for clients that accept it. The length is -1 if
+// unknown. A 304 response is suitable unless it shows that the full response is not.
+func (s *Settings) IsSuitable(h *Headers, length int64) bool {
+	if h.Status >= 204 && h.Status <= 206 || length >= 0 && length < max(1, s.MinBytes) && h.Status != 304 || h.lists("Cache-Control", "no-transform") {
+		return false
+	}
+	for _, name := range exactBodyHeaders {
+		if h.find(name) != nil || length < 0 && h.lists("Trailer", name) {
+			return false
+		}
+	}
+	f := h.find("Content-Type")
+	if f == nil {
+		return h.Status == 304
+	}
+	mediaType, _, _ := strings.Cut(h.value(f), ";")
+	mediaType = strings.ToLower(strings.TrimSpace(mediaType))
+	return mediaType != "text/event-stream" && slices.ContainsFunc(s.MediaTypes, func(pattern string) bool {
+		prefix, suffix, wildcard := strings.Cut(pattern, "*")
+		return pattern == mediaType || wildcard && strings.HasPrefix(mediaType, prefix) && strings.HasSuffix(mediaType, suffix)
+	})
+}
+
+func (h *Headers) appendText(parts ...string) http1.Span {
+	start := len(h.Buffer)
+	for _, text := range parts {
+		h.Buffer = append(h.Buffer, text...)
+	}
+	return http1.Span{Start: uint32(start), End: uint32(len(h.Buffer))}
+}
+
+func (h *Headers) add(name, value string) {
+	h.Fields = append(h.Fields, http1.Field{Name: h.appendText(name), Value: h.appendText(value)})
+}
+
+// AddVary tells caches that the response depends on Accept-Encoding.
+func (h *Headers) AddVary() {
+	switch f := h.find("Vary"); {
+	case f == nil:
+		h.add("Vary", "Accept-Encoding")
+	case !h.lists("Vary", "Accept-Encoding") && !h.lists("Vary", "*"):
+		f.Value = h.appendText(h.value(f), ", Accept-Encoding")
+	}
+}
+
+// SetCoding describes a compressed body. Ranges of it cannot be requested.
+func (h *Headers) SetCoding(c Coding) {
+	h.Fields = slices.DeleteFunc(h.Fields, func(f http1.Field) bool { return h.isNamed(&f, "Accept-Ranges") })
+	h.add("Content-Encoding", c.String())
+	h.WeakenETag()
+}
+
+// ETag returns the entity tag, or "".
+func (h *Headers) ETag() string {
+	if f := h.find("ETag"); f != nil {
+		return h.value(f)
+	}
+	return ""
+}
+
+// WeakenETag makes the entity tag weak, because a strong tag promises identical bytes. If-None-Match
+// uses the weak comparison (RFC 9110, section 13.1.2), so the origin still recognizes the tag.
+func (h *Headers) WeakenETag() {
+	if f := h.find("ETag"); f != nil && !strings.HasPrefix(h.value(f), "W/") {
+		f.Value = h.appendText("W/", h.value(f))
+	}
+}
+
+// CopyTo makes h refer to a copy of its text in the given buffer, so that h can be changed and
+// outlives the original.
+func (h *Headers) CopyTo(buffer []byte) {
+	end := max(h.Reason.End, h.Upgrade.End)
+	for i := range h.Fields {
+		end = max(end, h.Fields[i].Value.End)
+	}
+	h.Buffer = append(buffer[:0], h.Buffer[:end]...)
+}

@@ -1,0 +1,177 @@
+// Package files finds the local files that rules with `action: files` serve.
+package files
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"os"
+	"strings"
+	"sync"
+
+	"github.com/cespare/xxhash/v2"
+	"github.com/quorate/quorate/internal/base/allowdir"
+)
+
+const (
+	maxSmallFile  = 64 << 10 // larger files are streamed from disk
+	maxCacheBytes = 16 << 20
+	entryOverhead = 1 << 10 // the approximate size of a cache entry without its names and content
+)
+
+var (
+	// ErrRead wraps an error in reading a file that could be opened.
+	ErrRead = errors.New("cannot read the file")
+
+	errDotFile = errors.New("names that start with a dot are not served")
+)
+
+// A File is a regular file that may be sent to clients.
+type File struct {
+	Name    string // the root and the name, joined
+	Info    fs.FileInfo
+	Type    string // the media type
+	ETag    string
+	Headers string // the header lines of a 200 response, except Content-Length
+	Content []byte // the content of a small file; nil for a large one
+
+	open *os.File // nil for a small file
+}
+
+// Reader returns a reader of the content.
+func (f *File) Reader() io.ReadSeeker {
+	if f.open == nil {
+		return bytes.NewReader(f.Content)
+	}
+	return io.NewSectionReader(f.open, 0, f.Info.Size())
+}
+
+// Close releases the file.
+func (f *File) Close() {
+	if f.open != nil {
+		f.open.Close()
+	}
+}
+
+// A Store opens files under the roots that a policy allows.
+//
+// Opening a file safely takes some twenty system calls, so the Store keeps small files in memory
+// until the next call of Expire. It uses such a copy only after one stat call has shown that the
+// name still leads to the same, unchanged file.
+type Store struct {
+	policy *allowdir.Policy
+
+	mu    sync.RWMutex
+	cache map[cacheKey]*File
+	bytes int
+}
+
+// A cacheKey identifies a file. With an empty name, it records that the root is usable.
+type cacheKey struct {
+	generation uint64 // of the policy
+	root, name string
+}
+
+// NewStore returns an empty Store.
+func NewStore(policy *allowdir.Policy) *Store { return &Store{policy: policy} }
+
+// Expire empties the cache. Call it about once a second.
+func (s *Store) Expire() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.cache, s.bytes = nil, 0
+}
+
+func (s *Store) cached(key cacheKey) *File {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.cache[key]
+}
+
+func (s *Store) remember(key cacheKey, f *File) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	size := entryOverhead + len(f.Name) + len(key.name) + len(f.Content)
+	if s.bytes+size > maxCacheBytes {
+		return
+	}
+	if s.cache == nil {
+		s.cache = map[cacheKey]*File{}
+	}
+	key.name = strings.Clone(key.name) // the name can point into a request buffer
+	s.cache[key] = f
+	s.bytes += size
+}
+
+// Open opens the file for a decoded request path, which starts with a slash. The caller must close it.
+func (s *Store) Open(root, path string) (*File, error) {
+	if isDotPath(path) {
+		return nil, errDotFile
+	}
+	key := cacheKey{s.policy.Generation(), root, path}
+	if f := s.cached(key); f != nil {
+		if now, err := os.Stat(f.Name); err == nil && isUnchanged(f.Info, now) {
+			return f, nil
+		}
+	}
+	if rootKey := (cacheKey{key.generation, root, ""}); s.cached(rootKey) == nil {
+		if err := s.policy.CheckRoot(root); err != nil {
+			return nil, err
+		}
+		s.remember(rootKey, new(File))
+	}
+	// With `fallback: workers`, most paths have no file, so detect that with a single system call.
+	name := strings.TrimRight(root, `/\`) + path
+	if _, err := os.Lstat(name); errors.Is(err, fs.ErrNotExist) {
+		return nil, fs.ErrNotExist
+	}
+	open, info, err := s.policy.OpenInRoot(root, path[1:])
+	if err != nil {
+		return nil, err
+	}
+	f, err := newFile(name, open, info)
+	if err == nil && f.open == nil {
+		s.remember(key, f)
+	}
+	return f, err
+}
+
+// newFile describes an open file. It reads and closes a small file, and derives its entity tag from
+// the content, so that replicas agree on the tag even if their copies have different dates.
+func newFile(name string, open *os.File, info fs.FileInfo) (*File, error) {
+	f := &File{Name: name, Info: info, Type: mediaTypeOf(name)}
+	version := uint64(info.ModTime().UnixNano())
+	if info.Size() > maxSmallFile {
+		f.open = open
+	} else {
+		defer open.Close()
+		f.Content = make([]byte, info.Size())
+		if _, err := io.ReadFull(open, f.Content); err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrRead, err)
+		}
+		version = xxhash.Sum64(f.Content)
+	}
+	f.ETag = fmt.Sprintf(`"%x-%x"`, version, info.Size())
+	f.Headers = "Accept-Ranges: bytes\r\nContent-Type: " + f.Type + "\r\nETag: " + f.ETag + "\r\n"
+	if info.ModTime().Unix() != 0 { // like http.ServeContent, treat the epoch as an unknown date
+		f.Headers += "Last-Modified: " + info.ModTime().UTC().Format(http.TimeFormat) + "\r\n"
+	}
+	return f, nil
+}
+
+func isUnchanged(a, b fs.FileInfo) bool {
+	return a.Size() == b.Size() && a.Mode() == b.Mode() && a.ModTime().Equal(b.ModTime()) && os.SameFile(a, b)
+}
+
+// isDotPath reports whether a segment of path starts with a dot, other than .well-known (RFC 8615).
+func isDotPath(path string) bool {
+	for segment := range strings.SplitSeq(path, "/") {
+		if strings.HasPrefix(segment, ".") && segment != ".well-known" {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,35 @@
+package proxy
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/quorate/quorate/proxy/internal/compress"
+)
+
+// The metrics of static files and compression.
+var (
+	descFileResponses      = newDesc("file_responses_total", "Responses of rules that serve static files.", "code")
+	descUnusableRoots      = newDesc("file_roots_unusable", "Roots of rules that are missing or not allowed on this replica, up to 10.")
+	descCompressed         = newDesc("compression_responses_total", "Responses that the replica compressed.", "encoding")
+	descCompressionSkipped = newDesc("compression_skipped_total", "Responses sent uncompressed because traffic.compression.max_concurrent was reached.")
+	descCompressionInput   = newDesc("compression_input_bytes_total", "Body bytes before compression.")
+	descCompressionOutput  = newDesc("compression_output_bytes_total", "Body bytes after compression.")
+)
+
+func describeContentMetrics(ch chan<- *prometheus.Desc) {
+	for _, d := range []*prometheus.Desc{descFileResponses, descUnusableRoots, descCompressed, descCompressionSkipped, descCompressionInput, descCompressionOutput} {
+		ch <- d
+	}
+}
+
+func (p *Proxy) collectContentMetrics(ch chan<- prometheus.Metric) {
+	counts := p.stats.counts
+	for class := 2; class < len(codes); class++ {
+		ch <- counts.Metric(countFileClass+class, descFileResponses, prometheus.CounterValue, codes[class])
+	}
+	ch <- prometheus.MustNewConstMetric(descUnusableRoots, prometheus.GaugeValue, float64(len(p.UnusableRoots())))
+	ch <- counts.Metric(countGzip, descCompressed, prometheus.CounterValue, compress.Gzip.String())
+	ch <- counts.Metric(countZstd, descCompressed, prometheus.CounterValue, compress.Zstd.String())
+	ch <- counts.Metric(countCompressionSkipped, descCompressionSkipped, prometheus.CounterValue)
+	ch <- counts.Metric(countCompressionInput, descCompressionInput, prometheus.CounterValue)
+	ch <- counts.Metric(countCompressionOutput, descCompressionOutput, prometheus.CounterValue)
+}
