@@ -395,7 +395,7 @@ func (c *Conn) handleSettings(f *frame) *connError {
 	c.gotSettings = true
 	initial := c.initialWindow
 	for ; len(b) > 0; b = b[6:] {
-		value := int(binary.BigEndian.Uint32(b[2:]))
+		value := binary.BigEndian.Uint32(b[2:])
 		switch binary.BigEndian.Uint16(b) {
 		case settingTableSize:
 			c.tableShrunk = c.tableShrunk || value < tableSize
@@ -411,12 +411,12 @@ func (c *Conn) handleSettings(f *frame) *connError {
 			if value > maxWindow {
 				return errWindow
 			}
-			initial = value
+			initial = int(value)
 		}
 	}
 	if initial != c.initialWindow {
 		for _, s := range c.streams {
-			if s.window += initial - c.initialWindow; s.window > maxWindow {
+			if !growWindow(&s.window, initial-c.initialWindow) {
 				return errWindow
 			}
 		}
@@ -463,7 +463,7 @@ func (c *Conn) handleWindowUpdate(f *frame) *connError {
 		if more == 0 {
 			return errStreamID
 		}
-		if c.window += more; c.window > maxWindow {
+		if !growWindow(&c.window, more) {
 			return errWindow
 		}
 		c.giveTurn()
@@ -477,13 +477,22 @@ func (c *Conn) handleWindowUpdate(f *frame) *connError {
 	case more == 0:
 		return c.failStream(f.stream, s, ProtocolError)
 	case s == nil:
-	case s.window+more > maxWindow:
+	case !growWindow(&s.window, more):
 		return c.failStream(f.stream, s, FlowControlError)
 	default:
-		s.window += more
 		c.giveTurn()
 	}
 	return c.countWindowUpdate()
+}
+
+// growWindow adds delta to a send window, unless the result would exceed maxWindow. The sum can
+// overflow an int on 32-bit platforms.
+func growWindow(window *int, delta int) bool {
+	if int64(*window)+int64(delta) > maxWindow {
+		return false
+	}
+	*window += delta
+	return true
 }
 
 // handlePriority validates a PRIORITY frame and otherwise ignores it, because RFC 7540 priorities
