@@ -8,6 +8,8 @@ import (
 	"os"
 	"reflect"
 	"slices"
+
+	"github.com/quorate/quorate/internal/base/fsutil"
 )
 
 // Source specifies the inputs of a configuration. In order of increasing precedence, they are the
@@ -27,6 +29,7 @@ func Load(s Source) (*Config, error) {
 	l := newLoader(s.File)
 	root := reflect.ValueOf(l.cfg).Elem()
 	setDefaults(root)
+	l.cfg.Replica.DataDir = fsutil.DefaultDataDir()
 	if s.File == "" {
 		l.cfg.Replica.DataDir = dataDirWithoutFile
 	} else if err := l.decodeFile(root, s.File); err != nil {

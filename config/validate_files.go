@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/internal/base/textfile"
 )
 
@@ -44,10 +45,12 @@ func (l *loader) checkFile(path, name, kind string) {
 		if len(bytes.TrimSpace(text)) == 0 {
 			l.addError(path, "is empty", "")
 		}
-		if info.Mode().Perm()&0o002 != 0 {
-			l.addError(path, "is world-writable", "run: chmod 600 "+name)
-		} else if info.Mode().Perm()&0o004 != 0 {
-			l.warn(path, "is world-readable; run: chmod 600 "+name)
+		if mode, err := fsutil.Permissions(name); err != nil {
+			l.addError(path, unwrapPathError(err).Error(), "")
+		} else if mode&0o002 != 0 {
+			l.addError(path, "is world-writable", "run: "+fsutil.RestrictCommand(name))
+		} else if mode&0o004 != 0 {
+			l.warn(path, "is world-readable; run: "+fsutil.RestrictCommand(name))
 		}
 	}
 }

@@ -1,13 +1,13 @@
 package proxy
 
 import (
-	"errors"
 	"io"
 	"net/netip"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
@@ -44,7 +44,7 @@ func TestDrainAddress(t *testing.T) {
 		t.Error("keep-alive is still disabled")
 	}
 	r.EndAddressDrain(ip, true)
-	if _, err := later.r.ReadByte(); !errors.Is(err, syscall.ECONNRESET) {
+	if _, err := later.r.ReadByte(); !oserr.Is(err, syscall.ECONNRESET) {
 		t.Errorf("remaining connection: %v, want a reset", err)
 	}
 }

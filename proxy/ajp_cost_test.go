@@ -11,11 +11,11 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // BenchmarkAJPCost compares the proxy's CPU time per request for AJP and HTTP. The clients and the
@@ -110,9 +110,7 @@ func measureCost(t testing.TB, carrier string, size, answers, packet, requests i
 
 // costSoFar returns what this process has consumed since it started.
 func costSoFar() resourceCost {
-	var u syscall.Rusage
-	syscall.Getrusage(syscall.RUSAGE_SELF, &u)
-	s := resourceCost{cpu: time.Duration(u.Utime.Nano() + u.Stime.Nano()).Seconds()}
+	s := resourceCost{cpu: testenv.CPUTime().Seconds()}
 	text, _ := os.ReadFile("/proc/self/io") // Linux only
 	for line := range strings.Lines(string(text)) {
 		var n float64

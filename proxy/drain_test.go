@@ -3,7 +3,6 @@ package proxy
 import (
 	"bufio"
 	"context"
-	"errors"
 	"io"
 	"net"
 	"net/http"
@@ -15,6 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
@@ -85,10 +85,10 @@ func drainUnderLoad(t *testing.T, clients int) int64 {
 		wg.Go(func() {
 			for {
 				c, err := net.Dial("tcp", r.addr)
-				if errors.Is(err, syscall.ECONNREFUSED) {
+				if oserr.Is(err, syscall.ECONNREFUSED) {
 					return // the listener has closed
 				}
-				if errors.Is(err, syscall.ECONNRESET) { // the listener closed during the TCP handshake
+				if oserr.Is(err, syscall.ECONNRESET) { // the listener closed during the TCP handshake
 					resets.Add(1)
 					return
 				}
@@ -116,7 +116,7 @@ func drainUnderLoad(t *testing.T, clients int) int64 {
 					}
 				}
 				c.Close()
-				if errors.Is(err, syscall.ECONNRESET) && in.Buffered() == 0 {
+				if oserr.Is(err, syscall.ECONNRESET) && in.Buffered() == 0 {
 					// The connection entered the accept queue between the last check and the close
 					// of the listener.
 					resets.Add(1)
@@ -172,7 +172,7 @@ func TestDrainDeadline(t *testing.T) {
 	if err := <-ended; err == nil || !strings.Contains(err.Error(), "2 requests in flight") {
 		t.Errorf("Drain: %v", err)
 	}
-	if _, err := io.ReadAll(tunnel.r); err != nil && !errors.Is(err, syscall.ECONNRESET) {
+	if _, err := io.ReadAll(tunnel.r); err != nil && !oserr.Is(err, syscall.ECONNRESET) {
 		t.Error(err)
 	}
 	if b, err := io.ReadAll(slow.r); err == nil && strings.HasSuffix(string(b), "0\r\n\r\n") {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/planted"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/http1"
@@ -355,7 +356,7 @@ func closedWithUnreadData(c *workerConn, err error) bool {
 		c.SetReadDeadline(time.Now().Add(minPollInterval))
 		_, err = c.NetConn().Read(make([]byte, 1))
 	}
-	return errors.Is(err, syscall.ECONNRESET)
+	return oserr.Is(err, syscall.ECONNRESET)
 }
 
 // closedBeforeResponse returns the error for a connection that failed before any response byte.

@@ -23,7 +23,7 @@ func listenSmall(t *testing.T) net.Listener {
 	conf := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
 		return c.Control(func(fd uintptr) {
 			for _, option := range []int{syscall.SO_SNDBUF, syscall.SO_RCVBUF} {
-				failed = errors.Join(failed, syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, option, 16<<10))
+				failed = errors.Join(failed, syscall.SetsockoptInt(testenv.Socket(fd), syscall.SOL_SOCKET, option, 16<<10))
 			}
 		})
 	}}

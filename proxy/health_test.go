@@ -3,7 +3,6 @@ package proxy
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"net"
 	"strings"
 	"syscall"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/testutil/testcert"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
@@ -95,7 +95,7 @@ func TestHealthChecksTrackWorker(t *testing.T) {
 	}
 	w.kill()
 	testenv.Eventually(t, "w1 is suspect", func() bool { ok, _ := r.Reachable("w1"); return !ok })
-	if ok, err := r.Reachable("w1"); ok || !errors.Is(err, syscall.ECONNREFUSED) {
+	if ok, err := r.Reachable("w1"); ok || !oserr.Is(err, syscall.ECONNREFUSED) {
 		t.Errorf("%v %v", ok, err)
 	}
 	if list := r.Unreachable(); len(list) != 1 || list[0] != "w1" || r.ReachableSince("w1").IsZero() {

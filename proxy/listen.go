@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/proxy/wire"
 )
@@ -273,9 +274,9 @@ func (l *listener) accept() (wire.Socket, error) {
 			return c, nil
 		case errors.Is(err, os.ErrDeadlineExceeded):
 			quiet = closing
-		case !errors.As(err, new(syscall.Errno)) || isOneOf(err, syscall.EBADF, syscall.EINVAL, syscall.ENOTSOCK):
+		case !errors.As(err, new(syscall.Errno)) || oserr.Is(err, syscall.EBADF, syscall.EINVAL, syscall.ENOTSOCK):
 			return nil, err // the listener itself is unusable
-		case failed < maxFailedAccepts && !isOneOf(err, syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM):
+		case failed < maxFailedAccepts && !oserr.Is(err, syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM):
 			// Retry immediately: accept(2) also returns errors that affect only the new connection,
 			// such as EHOSTUNREACH.
 			failed++
@@ -287,11 +288,6 @@ func (l *listener) accept() (wire.Socket, error) {
 			}
 		}
 	}
-}
-
-func isOneOf(err error, list ...syscall.Errno) bool {
-	var no syscall.Errno
-	return errors.As(err, &no) && slices.Contains(list, no)
 }
 
 // errFilesScarce means that a client was refused to preserve the last free file descriptors.

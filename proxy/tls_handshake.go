@@ -14,6 +14,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/quorate/quorate/internal/base/clientca"
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/proxy/answer"
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/http1"
@@ -61,7 +62,7 @@ var handshakeReasons = [...]struct {
 	match func(error) bool
 }{
 	{reasonClosed, func(err error) bool {
-		return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || isOneOf(err, syscall.ECONNRESET, syscall.EPIPE)
+		return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || oserr.Is(err, syscall.ECONNRESET, syscall.EPIPE)
 	}},
 	{"timeout", func(err error) bool { return errors.Is(err, os.ErrDeadlineExceeded) }},
 	{"client_alert", func(err error) bool {

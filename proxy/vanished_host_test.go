@@ -22,7 +22,7 @@ func fullQueue(t *testing.T) *worker {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if e := raw.Control(func(fd uintptr) { err = syscall.Listen(int(fd), 0) }); err != nil || e != nil {
+	if e := raw.Control(func(fd uintptr) { err = syscall.Listen(testenv.Socket(fd), 0) }); err != nil || e != nil {
 		t.Fatal(err, e)
 	}
 	for range 8 {

@@ -2,7 +2,6 @@ package raftnode
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -11,9 +10,10 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/fsutil"
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/syncutil"
-	"github.com/quorate/quorate/raftnode/internal/fsutil"
 )
 
 const (
@@ -95,7 +95,7 @@ func (b *ballast) adjustToFreeSpace(free uint64, refused bool) {
 
 // isNoSpace reports whether err means that the disk is full or the disk quota is exhausted.
 func isNoSpace(err error) bool {
-	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+	return oserr.Is(err, syscall.ENOSPC, syscall.EDQUOT)
 }
 
 // errIfFull returns an error that wraps ErrUnwritable if the disk is full.

@@ -7,11 +7,11 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // BenchmarkPropose measures up to 256 concurrent load factor updates on the leader of three
@@ -36,7 +36,7 @@ func benchmarkPropose(b *testing.B, forward bool) {
 			syncs := syncsPerSecond(b, filepath.Join(c.dir, "sync"))
 			var next atomic.Int64
 			var all sync.WaitGroup
-			used := cpuTime(b)
+			used := testenv.CPUTime()
 			b.ResetTimer()
 			for i := range callers {
 				all.Go(func() {
@@ -53,18 +53,9 @@ func benchmarkPropose(b *testing.B, forward bool) {
 			perSecond := float64(b.N) / b.Elapsed().Seconds()
 			b.ReportMetric(perSecond, "commands/s")
 			b.ReportMetric(perSecond/syncs, "commands/fdatasync")
-			b.ReportMetric(float64((cpuTime(b)-used).Nanoseconds())/float64(b.N), "cpu-ns/op")
+			b.ReportMetric(float64((testenv.CPUTime()-used).Nanoseconds())/float64(b.N), "cpu-ns/op")
 		})
 	}
-}
-
-// cpuTime returns the CPU time of this process, which runs all three replicas.
-func cpuTime(b *testing.B) time.Duration {
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		b.Fatal(err)
-	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
 func syncsPerSecond(b *testing.B, path string) float64 {

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/raftnode/internal/logstore"
 )
@@ -32,7 +33,7 @@ func (c *Config) resetAdvice() string {
 // withAdvice adds recovery instructions to a startup error. It returns err unchanged if another
 // process has locked the data directory or a newer binary wrote the log.
 func (c *Config) withAdvice(err error) error {
-	errno, isErrno := errors.AsType[syscall.Errno](err)
+	errno, isErrno := oserr.Errno(err)
 	switch {
 	case errors.Is(err, logstore.ErrInUse), errors.Is(err, fsm.ErrSchema):
 		return err

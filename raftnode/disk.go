@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/syncutil"
 )
@@ -146,7 +147,7 @@ func (r *Replica) diskProblems() []Problem {
 	list := r.ballast.problems(r.cfg.Name)
 	if err := r.store.Unwritten(); err != nil && !isNoSpace(err) {
 		why := err
-		if errno, ok := errors.AsType[syscall.Errno](err); ok {
+		if errno, ok := oserr.Errno(err); ok {
 			why = errno
 		}
 		list = append(list, Problem{Code: problem.DiskFails, Replica: r.cfg.Name, Detail: fmt.Sprintf("%s cannot be written: %v", r.cfg.Dir, why)})

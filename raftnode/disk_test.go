@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
@@ -205,7 +206,7 @@ func TestUnreadableAtStart(t *testing.T) {
 		switch {
 		case fails == 2 && err == nil:
 			_ = r.Close()
-		case fails == 2 || !errors.Is(err, syscall.EIO) || errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "log.db: input/output error: the disk is failing; ") || strings.Contains(err.Error(), "mv "):
+		case fails == 2 || !oserr.Is(err, syscall.EIO) || errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "log.db: input/output error: the disk is failing; ") || strings.Contains(err.Error(), "mv "):
 			t.Errorf("after %d errors: %v", tries.Load(), err)
 		}
 	}

@@ -15,8 +15,9 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/quorate/quorate/internal/base/fsutil"
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/planted"
-	"github.com/quorate/quorate/raftnode/internal/fsutil"
 	"github.com/quorate/quorate/raftnode/internal/logstore"
 )
 
@@ -73,7 +74,7 @@ type dataDir struct {
 // openDataDir creates dir if necessary, locks it and reads replica.json. If that file does not
 // exist, it generates a new identity, which recordVersion later writes.
 func openDataDir(dir string, now time.Time) (*dataDir, error) {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := fsutil.MkdirPrivate(dir); err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
 	lock, readOnly, err := lockDir(dir)
@@ -160,21 +161,7 @@ func (h *dataDir) writeIdentity(is identity) error {
 	if err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(h.dir, "replica-*.tmp")
-	if err != nil {
-		return fmt.Errorf("write %s: %w", h.identityPath(), err)
-	}
-	defer os.Remove(f.Name())
-	_, err = f.Write(append(b, '\n'))
-	if err == nil {
-		err = f.Sync()
-	}
-	if e := f.Close(); err == nil {
-		err = e
-	}
-	if err == nil {
-		err = os.Rename(f.Name(), h.identityPath())
-	}
+	err = fsutil.WriteAtomically(h.identityPath(), append(b, '\n'))
 	if err == nil {
 		err = fsutil.SyncDir(h.dir)
 	}
@@ -191,18 +178,18 @@ func (h *dataDir) close() error { return h.lock.Close() }
 func lockDir(dir string) (f *os.File, readOnly bool, err error) {
 	path := filepath.Join(dir, "lock")
 	f, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
-	if errors.Is(err, syscall.EROFS) {
-		if existing, openErr := os.Open(path); openErr == nil { // flock needs no write access
+	if oserr.Is(err, syscall.EROFS) {
+		if existing, openErr := os.Open(path); openErr == nil { // the lock needs no write access
 			f, readOnly, err = existing, true, nil
 		}
 	}
 	if err != nil {
 		return nil, false, fmt.Errorf("data directory: %w", err)
 	}
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+	if err := fsutil.TryLock(f); err != nil {
 		holder, _ := os.ReadFile(path)
 		_ = f.Close()
-		if errors.Is(err, syscall.EWOULDBLOCK) {
+		if errors.Is(err, fsutil.ErrLocked) {
 			return nil, false, fmt.Errorf("%s: %w by process %s", dir, logstore.ErrInUse, strings.TrimSpace(string(holder)))
 		}
 		return nil, false, fmt.Errorf("lock %s: %w", path, err)

@@ -15,8 +15,9 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/fsutil"
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/syncutil"
-	"github.com/quorate/quorate/raftnode/internal/fsutil"
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )
 
@@ -33,7 +34,7 @@ const rejoinWait = 5 * time.Second
 // isDamage reports whether err is a loss of data that rejoining can fix. Read errors may be
 // transient, so the caller first retries them for readRetryPeriod.
 func isDamage(err error) bool {
-	return errors.Is(err, ErrDamaged) || errors.Is(err, fsm.ErrChecksum) || errors.Is(err, ErrLostLog) || errors.Is(err, syscall.EIO)
+	return errors.Is(err, ErrDamaged) || errors.Is(err, fsm.ErrChecksum) || errors.Is(err, ErrLostLog) || oserr.Is(err, syscall.EIO)
 }
 
 // readRetryPeriod is how long a replica retries reading its log at startup.
@@ -65,7 +66,7 @@ func (r *Replica) rejoinWithNewID(damage error) error {
 		return err
 	}
 	what := "log damaged"
-	if errors.Is(damage, syscall.EIO) {
+	if oserr.Is(damage, syscall.EIO) {
 		what = "log unreadable"
 	}
 	r.log.Warn(what+": beginning anew, refilled from the others", "error", damage, "moved_to", aside, "leader", leader, "id", r.id, "was", was)

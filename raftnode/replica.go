@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/raftnode/internal/logstore"
 	"github.com/quorate/quorate/raftnode/internal/transport"
@@ -116,10 +117,10 @@ func (r *Replica) open(now time.Time) error {
 		return err
 	}
 	boot, err := r.loadStore()
-	if errors.Is(err, syscall.EIO) {
+	if oserr.Is(err, syscall.EIO) {
 		r.log.Warn("disk fails", "error", err, "retry", readRetryPeriod)
 	}
-	for errors.Is(err, syscall.EIO) && time.Since(now) < readRetryPeriod {
+	for oserr.Is(err, syscall.EIO) && time.Since(now) < readRetryPeriod {
 		time.Sleep(readRetryPeriod / 10)
 		boot, err = r.loadStore()
 	}

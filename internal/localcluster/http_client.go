@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/oserr"
 )
 
 // responseTimeout is how long a client waits for a response.
@@ -56,8 +58,8 @@ func (u *User) dial(got *Seen) error {
 			u.Adopt(conn)
 			return nil
 		}
-		reset := errors.Is(err, syscall.ECONNRESET)
-		if !u.cfg.Move || !reset && !errors.Is(err, syscall.ECONNREFUSED) || tries == 2*len(u.cfg.Targets) {
+		reset := oserr.Is(err, syscall.ECONNRESET)
+		if !u.cfg.Move || !reset && !oserr.Is(err, syscall.ECONNREFUSED) || tries == 2*len(u.cfg.Targets) {
 			return err
 		}
 		if reset {

@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/oserr"
 )
 
 // connect returns the two ends of a connection between a and b through n.
@@ -80,7 +82,7 @@ func TestNetworkReset(t *testing.T) {
 		n.Set(func(w Way) Trouble { return Trouble{Reset: map[bool]int{true: 3}[w.From == from]} })
 		ends := map[string][]net.Conn{"a": {a, b}, "b": {b, a}}[from]
 		got, err := transmit(t, ends[0], ends[1], "hello!")
-		if got != "hel" || !errors.Is(err, syscall.ECONNRESET) {
+		if got != "hel" || !oserr.Is(err, syscall.ECONNRESET) {
 			t.Errorf("from %s: the reader got %q, %v, want 3 bytes and a reset", from, got, err)
 		}
 		ends[0].SetReadDeadline(time.Now().Add(time.Minute))

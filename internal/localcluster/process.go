@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"syscall"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/childproc"
@@ -39,8 +38,7 @@ func Start(cmd *exec.Cmd, log string) (*Process, error) {
 	go func() {
 		defer close(p.ended)
 		cmd.Wait()
-		// Kill the rest of the group. Its ID is not reused while the group has members.
-		syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
+		childproc.KillGroup(cmd.Process)
 	}()
 	return p, nil
 }
@@ -75,23 +73,37 @@ func (p *Process) Signal(s os.Signal) error { return p.cmd.Process.Signal(s) }
 // Kill sends SIGKILL and waits for the process to exit. It succeeds if the process has already
 // exited.
 func (p *Process) Kill() error {
-	if err := p.Signal(os.Kill); err != nil && !errors.Is(err, os.ErrProcessDone) {
+	if err := p.Signal(os.Kill); err != nil && !p.hasExited(err) {
 		return fmt.Errorf("kill process %d: %w", p.PID(), err)
 	}
 	<-p.ended
 	return nil
 }
 
+// hasExited reports whether a signal failed with err because the process had already exited. Windows
+// has no distinct error for that, so hasExited also waits briefly for the exit.
+func (p *Process) hasExited(err error) bool {
+	if errors.Is(err, os.ErrProcessDone) {
+		return true
+	}
+	select {
+	case <-p.ended:
+		return true
+	case <-time.After(time.Second):
+		return false
+	}
+}
+
 // Freeze suspends the process with SIGSTOP. Its connections stay open, but it does not respond.
-func (p *Process) Freeze() error { return p.Signal(syscall.SIGSTOP) }
+func (p *Process) Freeze() error { return childproc.Suspend(p.cmd.Process) }
 
 // Thaw resumes a frozen process.
-func (p *Process) Thaw() error { return p.Signal(syscall.SIGCONT) }
+func (p *Process) Thaw() error { return childproc.Resume(p.cmd.Process) }
 
 // Stop sends SIGTERM, and kills the process if it is still running after limit. It returns an error
 // if the process had to be killed or its exit code is not 0.
 func (p *Process) Stop(limit time.Duration) error {
-	if err := p.Signal(syscall.SIGTERM); err != nil && !errors.Is(err, os.ErrProcessDone) {
+	if err := childproc.Terminate(p.cmd.Process); err != nil && !p.hasExited(err) {
 		return fmt.Errorf("stop process %d: %w", p.PID(), err)
 	}
 	select {

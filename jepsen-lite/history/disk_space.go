@@ -5,7 +5,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
+
+	"github.com/quorate/quorate/internal/base/fsutil"
 )
 
 // diskFullMarker is the name of an empty file that marks the results disk as full. The marker is
@@ -13,11 +14,7 @@ import (
 const diskFullMarker = "disk-full"
 
 // Free returns the number of bytes available on the file system of dir.
-func Free(dir string) (uint64, error) {
-	var s syscall.Statfs_t
-	err := syscall.Statfs(dir, &s)
-	return uint64(s.Bavail) * uint64(s.Bsize), err
-}
+func Free(dir string) (uint64, error) { return fsutil.Free(dir) }
 
 // SetFull marks the results disk of dir as full. The replicas' data and their responses are
 // unreliable from then on.

@@ -39,7 +39,7 @@ func runWithCluster(t *testing.T, f func(tc *testCluster)) {
 	}
 	t.Cleanup(remove)
 	var virtual time.Duration
-	began, used := time.Now(), cpuTime(t)
+	began, used := time.Now(), testenv.CPUTime()
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		defer time.Sleep(time.Minute) // some memberlist goroutines exit only on a timer
@@ -59,17 +59,9 @@ func runWithCluster(t *testing.T, f func(tc *testCluster)) {
 		f(tc)
 		virtual = time.Since(began)
 	})
-	used = cpuTime(t) - used
+	used = testenv.CPUTime() - used
 	t.Logf("figure: %s of the cluster took %s, and %s of a processor: virtual ÷ processor time is %.0f",
 		virtual.Round(time.Millisecond), time.Since(began).Round(time.Millisecond), used.Round(time.Millisecond), float64(virtual)/float64(used))
-}
-
-func cpuTime(t *testing.T) time.Duration {
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		t.Fatal(err)
-	}
-	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
 func (tc *testCluster) start(r *Replica) {

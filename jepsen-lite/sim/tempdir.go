@@ -4,7 +4,9 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"syscall"
+	"runtime"
+
+	"github.com/quorate/quorate/internal/base/fsutil"
 )
 
 // tempDirPrefix starts the name of every directory that MemoryDir creates.
@@ -14,6 +16,10 @@ const tempDirPrefix = "quorate-sim-data-"
 // The directory is in memory if possible, because fsync on a real disk would dominate the
 // simulation's run time. MemoryDir also removes the directories that killed processes left behind.
 func MemoryDir() (dir string, remove func(), err error) {
+	if runtime.GOOS == "windows" { // directories cannot be locked, so leftovers cannot be recognized
+		dir, err = os.MkdirTemp("", tempDirPrefix)
+		return dir, func() { os.RemoveAll(dir) }, err
+	}
 	if dir, remove, err = tempDirIn("/dev/shm"); err != nil {
 		dir, remove, err = tempDirIn(os.TempDir())
 	}
@@ -23,7 +29,7 @@ func MemoryDir() (dir string, remove func(), err error) {
 func tempDirIn(parent string) (dir string, remove func(), err error) {
 	old, _ := filepath.Glob(filepath.Join(parent, tempDirPrefix+"*"))
 	for _, dir := range old {
-		if unlock, err := lockDir(dir, syscall.LOCK_NB); err == nil {
+		if unlock, err := lockDir(dir); err == nil {
 			os.RemoveAll(dir)
 			unlock()
 		}
@@ -32,9 +38,9 @@ func tempDirIn(parent string) (dir string, remove func(), err error) {
 		if dir, err = os.MkdirTemp(parent, tempDirPrefix); err != nil {
 			return "", nil, err
 		}
-		unlock, err := lockDir(dir, 0)
-		if errors.Is(err, os.ErrNotExist) {
-			continue // another process just removed the new directory, mistaking it for a leftover
+		unlock, err := lockDir(dir)
+		if errors.Is(err, os.ErrNotExist) || errors.Is(err, fsutil.ErrLocked) {
+			continue // another process is removing the new directory, mistaking it for a leftover
 		}
 		if err != nil {
 			return "", nil, errors.Join(err, os.Remove(dir))
@@ -44,12 +50,12 @@ func tempDirIn(parent string) (dir string, remove func(), err error) {
 }
 
 // lockDir locks a directory until unlock is called or the process exits.
-func lockDir(dir string, how int) (unlock func(), err error) {
+func lockDir(dir string) (unlock func(), err error) {
 	f, err := os.Open(dir)
 	if err != nil {
 		return nil, err
 	}
-	if err = syscall.Flock(int(f.Fd()), syscall.LOCK_EX|how); err == nil {
+	if err = fsutil.TryLock(f); err == nil {
 		_, err = os.Stat(dir)
 	}
 	if err != nil {

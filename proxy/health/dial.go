@@ -2,10 +2,11 @@ package health
 
 import (
 	"context"
-	"errors"
 	"net"
 	"syscall"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/oserr"
 )
 
 // attemptDelay is how long a dial waits for one address before it also tries the next (RFC 8305,
@@ -55,7 +56,7 @@ func dialFirst(ctx context.Context, addresses []string, dial func(context.Contex
 				cancel()
 			case r.err == nil:
 				r.conn.Close()
-			case first == nil && (err == nil || errors.Is(err, syscall.EADDRNOTAVAIL)):
+			case first == nil && (err == nil || oserr.Is(err, syscall.EADDRNOTAVAIL)):
 				err = r.err // the first error, unless it only means that this host lacks the address family
 			}
 		}

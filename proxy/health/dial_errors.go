@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+
+	"github.com/quorate/quorate/internal/base/oserr"
 )
 
 // Reason classifies a failed dial.
@@ -23,13 +25,12 @@ const (
 
 // ReasonOf classifies a dial error.
 func ReasonOf(err error) Reason {
-	var number syscall.Errno
 	var timeout net.Error
 	var dns *net.DNSError
 	if errors.Is(err, context.Canceled) {
 		return Local
 	}
-	if errors.As(err, &number) {
+	if number, ok := oserr.Errno(err); ok {
 		switch number {
 		case syscall.EMFILE, syscall.ENFILE, syscall.EADDRNOTAVAIL, syscall.ENOBUFS, syscall.ENOMEM, syscall.EACCES, syscall.EPERM:
 			return Local
@@ -42,7 +43,7 @@ func ReasonOf(err error) Reason {
 		return Refused
 	case errors.As(err, &dns):
 		return Late // a DNS server problem: treat it as a timeout, which triggers a probe
-	case errors.As(err, &timeout) && timeout.Timeout():
+	case errors.As(err, &timeout) && timeout.Timeout(), oserr.Is(err, syscall.ETIMEDOUT):
 		return Late
 	}
 	return Broken
@@ -107,11 +108,11 @@ func CauseWithoutAddress(err error) string {
 
 func causeOf(err error) (address, cause string) {
 	var op *net.OpError
-	var number syscall.Errno
+	number, isSystem := oserr.Errno(err)
 	switch {
 	case errors.Is(err, context.DeadlineExceeded) || os.IsTimeout(err):
 		return "", "timeout"
-	case errors.As(err, &op) && op.Addr != nil && errors.As(err, &number):
+	case errors.As(err, &op) && op.Addr != nil && isSystem:
 		return op.Addr.String(), number.Error()
 	}
 	return "", err.Error()

@@ -3,7 +3,6 @@ package pool
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -11,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/proxy/wire"
 )
 
@@ -140,7 +140,7 @@ func (p *Pool) connectTCP(ctx context.Context, to destination) (*wire.Conn, int,
 		p.skip(to.list[n])
 		// Report the first error, unless it only means that this host lacks the address family
 		// (localhost often also resolves to ::1), which is not the worker's fault.
-		if failed == nil || errors.Is(failed, syscall.EADDRNOTAVAIL) {
+		if failed == nil || oserr.Is(failed, syscall.EADDRNOTAVAIL) {
 			failed = err
 		}
 		if ctx.Err() != nil {

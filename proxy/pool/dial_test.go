@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
@@ -18,7 +19,7 @@ func TestRefusedConnectionIsDialError(t *testing.T) {
 	w.listener.Close()
 	p := newPool(t, Config{Address: w.address()})
 	_, err := p.Open(nil, nil)
-	if d := isDialError(t, err); d.Handshake || !errors.Is(err, syscall.ECONNREFUSED) {
+	if d := isDialError(t, err); d.Handshake || !oserr.Is(err, syscall.ECONNREFUSED) {
 		t.Errorf("got %v", err)
 	}
 	if want := "dial tcp " + w.address() + ": connect: connection refused"; err.Error() != want {
@@ -43,20 +44,10 @@ func TestBadAddress(t *testing.T) {
 func TestNoDescriptorLeft(t *testing.T) {
 	w := newWorker(t, "127.0.0.1:0", nil)
 	p := newPool(t, Config{Address: w.address()})
-	var before syscall.Rlimit
-	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &before); err != nil {
-		t.Fatal(err)
-	}
-	none := before
-	none.Cur = 3
-	if err := syscall.Setrlimit(syscall.RLIMIT_NOFILE, &none); err != nil {
-		t.Fatal(err)
-	}
+	restore := testenv.LimitOpenFiles(t, 3)
 	_, err := p.Open(nil, nil)
-	if err := syscall.Setrlimit(syscall.RLIMIT_NOFILE, &before); err != nil {
-		t.Fatal(err)
-	}
-	if isDialError(t, err); !errors.Is(err, syscall.EMFILE) {
+	restore()
+	if isDialError(t, err); !oserr.Is(err, syscall.EMFILE) {
 		t.Fatalf("got %v", err)
 	}
 	wantStats(t, p, Stats{})
@@ -147,27 +138,14 @@ func TestTicketsAreNotUnexpectedBytes(t *testing.T) {
 	p := newPool(t, Config{Address: w.address(), TLS: client, MaxIdle: -1})
 	c := open(t, p)
 	p.Put(c, -1)
-	testenv.Eventually(t, "tickets arrived", func() bool { return unreadBytes(t, c) > 0 })
+	if err := c.Wait(); err != nil { // until the tickets have arrived
+		t.Fatal(err)
+	}
 	p.Sweep(time.Now())
 	if p.Get() != c {
 		t.Fatal("closed for its tickets")
 	}
 	echoByte(t, c, "1")
-}
-
-// unreadBytes returns the number of bytes in c's socket receive buffer.
-func unreadBytes(t *testing.T, c *Conn) (n int) {
-	t.Helper()
-	raw, err := c.TCP().SyscallConn()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := raw.Control(func(fd uintptr) {
-		n, _, err = syscall.Recvfrom(int(fd), make([]byte, 1), syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
-	}); err != nil {
-		t.Fatal(err)
-	}
-	return n
 }
 
 func TestDialErrorUnwraps(t *testing.T) {

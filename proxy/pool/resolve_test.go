@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/oserr"
 )
 
 // fakeResolver returns preset lookup results and counts the queries.
@@ -153,7 +155,7 @@ func TestAddressIsKeptWhileReachable(t *testing.T) {
 	}
 	two.listener.Close()
 	_, err := p.Open(nil, nil)
-	if isDialError(t, err); !errors.Is(err, syscall.ECONNREFUSED) {
+	if isDialError(t, err); !oserr.Is(err, syscall.ECONNREFUSED) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -172,7 +174,7 @@ func TestErrorOfTheUsableAddress(t *testing.T) {
 		}
 		return nil
 	}
-	if _, err := p.Open(nil, nil); !errors.Is(err, syscall.ECONNREFUSED) {
+	if _, err := p.Open(nil, nil); !oserr.Is(err, syscall.ECONNREFUSED) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -227,7 +229,7 @@ func TestFailedDialTriggersEarlyLookup(t *testing.T) {
 	n := &fakeResolver{}
 	n.set(nil, "127.0.0.2")
 	p := newPool(t, Config{Address: "worker:" + w.port(), Lookup: n.lookup})
-	if _, err := p.Open(nil, nil); !errors.Is(err, syscall.ECONNREFUSED) {
+	if _, err := p.Open(nil, nil); !oserr.Is(err, syscall.ECONNREFUSED) {
 		t.Fatalf("got %v", err)
 	}
 	n.set(nil, "127.0.0.1")

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // sizes are realistic numbers of workers. Each worker has 50 contexts, and each context is on at
@@ -20,15 +20,8 @@ const perWorker = 50
 // reportCPU starts measuring CPU time, which is more stable than wall time on a busy host. The
 // returned function reports the CPU time used per operation.
 func reportCPU(b *testing.B) func() {
-	used := func() int64 {
-		var u syscall.Rusage
-		if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-			b.Fatal(err)
-		}
-		return u.Utime.Nano() + u.Stime.Nano()
-	}
-	start := used()
-	return func() { b.ReportMetric(float64(used()-start)/float64(b.N), "cpu-ns/op") }
+	start := testenv.CPUTime()
+	return func() { b.ReportMetric(float64(testenv.CPUTime()-start)/float64(b.N), "cpu-ns/op") }
 }
 
 // fleetFixture registers n workers in one entry.

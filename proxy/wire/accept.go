@@ -3,6 +3,7 @@ package wire
 import (
 	"errors"
 	"net"
+	"syscall"
 	"time"
 )
 
@@ -26,4 +27,15 @@ func setDeadline(l net.Listener, t time.Time) error {
 		return errors.New("the listener does not support deadlines")
 	}
 	return d.SetDeadline(t)
+}
+
+// Queued is like Acceptor.Queued, for a listener that has no Acceptor.
+func Queued(l *net.TCPListener) bool {
+	raw, err := l.SyscallConn()
+	return err == nil && hasQueuedConn(raw)
+}
+
+func hasQueuedConn(raw syscall.RawConn) (yes bool) {
+	err := raw.Control(func(fd uintptr) { yes = isReadable(fd) })
+	return err == nil && yes
 }

@@ -136,17 +136,6 @@ func (a *Acceptor) SetDeadline(t time.Time) error {
 // Queued reports, without blocking, whether a connection is waiting in the accept queue.
 func (a *Acceptor) Queued() bool { return a.file != nil && hasQueuedConn(a.raw) }
 
-// Queued is like Acceptor.Queued, for a listener that has no Acceptor.
-func Queued(l *net.TCPListener) bool {
-	raw, err := l.SyscallConn()
-	return err == nil && hasQueuedConn(raw)
-}
-
-func hasQueuedConn(raw syscall.RawConn) (yes bool) {
-	err := raw.Control(func(fd uintptr) { yes = pollNow(fd, unix.POLLIN) })
-	return err == nil && yes
-}
-
 // Shorten reduces the listen backlog to one connection. While the queue is full, the kernel drops
 // further SYNs, and their clients retransmit after a second instead of being reset when the
 // listener closes.

@@ -20,11 +20,11 @@ func (a *Acceptor) AcceptTCP() (Socket, error) { return acceptFrom(a.Listener) }
 // SetDeadline sets the deadline for AcceptTCP.
 func (a *Acceptor) SetDeadline(t time.Time) error { return setDeadline(a.Listener, t) }
 
-// Queued always returns false on this platform.
-func (a *Acceptor) Queued() bool { return false }
-
-// Queued always returns false on this platform.
-func Queued(*net.TCPListener) bool { return false }
+// Queued reports, without blocking, whether a connection is waiting in the accept queue.
+func (a *Acceptor) Queued() bool {
+	tcp, ok := a.Listener.(*net.TCPListener)
+	return ok && Queued(tcp)
+}
 
 // Shorten does nothing on this platform.
 func (a *Acceptor) Shorten() {}

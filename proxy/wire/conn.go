@@ -27,6 +27,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/oserr"
 )
 
 // ErrStale is returned by WriteRead if the peer has closed the connection or sent unexpected data.
@@ -99,7 +101,7 @@ func (c *Conn) Orphaned() bool {
 	from := c.tcp.LocalAddr().(*net.TCPAddr)
 	try, err := net.ListenUDP("udp", &net.UDPAddr{IP: from.IP, Zone: from.Zone}) // only checks that the address can be bound; nothing is sent
 	if err != nil {
-		return errors.Is(err, syscall.EADDRNOTAVAIL)
+		return oserr.Is(err, syscall.EADDRNOTAVAIL)
 	}
 	try.Close()
 	return false

@@ -14,6 +14,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
@@ -70,7 +71,7 @@ func TestResetIsNotSeenAsEOF(t *testing.T) {
 			t.Fatal(err)
 		}
 		p.SetReadDeadline(time.Now().Add(testTimeout))
-		if _, err := p.Read(make([]byte, 9)); !errors.Is(err, syscall.ECONNRESET) {
+		if _, err := p.Read(make([]byte, 9)); !oserr.Is(err, syscall.ECONNRESET) {
 			t.Fatal(err)
 		}
 	})

@@ -1,6 +1,6 @@
 package wire
 
-import "syscall"
+import "github.com/quorate/quorate/internal/base/fsutil"
 
 // reservedDescriptors is the number of file descriptors withheld from client traffic, for the admin
 // API, log files and other replicas. At most a sixteenth of the limit is reserved.
@@ -27,11 +27,11 @@ func (f *Files) Scarce(c *Conn) bool {
 		return false
 	}
 	if fd > f.highest || f.left == 0 {
-		var limit syscall.Rlimit
-		if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) != nil {
+		limit, err := fsutil.OpenFileLimit()
+		if err != nil {
 			return false
 		}
-		f.firstReserved = limit.Cur - min(reservedDescriptors, limit.Cur/16)
+		f.firstReserved = limit - min(reservedDescriptors, limit/16)
 		f.highest, f.left = max(f.highest, fd), limitRefreshInterval
 	}
 	f.left--

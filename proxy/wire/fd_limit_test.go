@@ -1,15 +1,13 @@
 package wire
 
 import (
-	"syscall"
 	"testing"
+
+	"github.com/quorate/quorate/internal/base/fsutil"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestLastDescriptorsAreReserved(t *testing.T) {
-	var before syscall.Rlimit
-	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &before); err != nil {
-		t.Fatal(err)
-	}
 	// Open enough connections to use up any free low descriptor numbers, so that new descriptors
 	// are higher than all open ones.
 	var conns []*Conn
@@ -25,18 +23,15 @@ func TestLastDescriptorsAreReserved(t *testing.T) {
 		}
 		most = max(most, numbers[i])
 	}
-	limit := before
-	limit.Cur = most + 1 // lower the limit until no descriptor is free
-	if err := syscall.Setrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
-		t.Fatal(err)
-	}
-	defer syscall.Setrlimit(syscall.RLIMIT_NOFILE, &before)
+	limit := most + 1 // lower the limit until no descriptor is free
+	restore := testenv.LimitOpenFiles(t, int(limit))
+	defer restore()
 	scarce := 0
 	var files Files
 	for i, c := range conns {
-		want := numbers[i] >= limit.Cur-limit.Cur/16
+		want := numbers[i] >= limit-limit/16
 		if got := files.Scarce(c); got != want {
-			t.Errorf("descriptor %d of %d: scarce %v, want %v", numbers[i], limit.Cur, got, want)
+			t.Errorf("descriptor %d of %d: scarce %v, want %v", numbers[i], limit, got, want)
 		}
 		if want {
 			scarce++
@@ -45,14 +40,13 @@ func TestLastDescriptorsAreReserved(t *testing.T) {
 	if scarce == 0 || scarce == len(conns) {
 		t.Errorf("%d of %d are scarce", scarce, len(conns))
 	}
-	if err := syscall.Setrlimit(syscall.RLIMIT_NOFILE, &before); err != nil {
-		t.Fatal(err)
-	}
+	restore()
+	before := must(fsutil.OpenFileLimit())
 	last := conns[len(conns)-1]
 	for range limitRefreshInterval {
 		files.Scarce(last) // enough calls to force a refresh of the limit
 	}
-	if files.Scarce(last) && before.Cur > 2*most {
-		t.Errorf("descriptor %d of %d is scarce", numbers[len(conns)-1], before.Cur)
+	if files.Scarce(last) && before > 2*most {
+		t.Errorf("descriptor %d of %d is scarce", numbers[len(conns)-1], before)
 	}
 }

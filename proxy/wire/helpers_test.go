@@ -12,6 +12,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -210,5 +211,7 @@ func expectRead(t testing.TB, c *Conn, want string) {
 
 // smallWrites limits the size of the socket's send buffer.
 func smallWrites(c *Conn, bytes int) {
-	c.raw.Control(func(fd uintptr) { syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_SNDBUF, bytes) })
+	c.raw.Control(func(fd uintptr) {
+		syscall.SetsockoptInt(testenv.Socket(fd), syscall.SOL_SOCKET, syscall.SO_SNDBUF, bytes)
+	})
 }

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/oserr"
 )
 
 // maxSplices limits the number of concurrent splices. By default, all pipes of a Unix user share 64
@@ -109,5 +111,5 @@ func isWriteSideError(dst *Conn, err error) bool {
 		defer dst.mu.Unlock()
 		return dst.interrupted || !dst.writeUntil.IsZero() && !time.Now().Before(dst.writeUntil)
 	}
-	return errors.Is(err, syscall.EPIPE) || dst.isFullyClosed()
+	return oserr.Is(err, syscall.EPIPE) || dst.isFullyClosed()
 }

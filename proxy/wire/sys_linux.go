@@ -1,7 +1,6 @@
 package wire
 
 import (
-	"fmt"
 	"syscall"
 	"unsafe"
 
@@ -48,13 +47,16 @@ func socketIO(call, fd uintptr, b []byte) (int, error) {
 
 // hasNothingToRead reports whether neither data nor EOF is pending on fd.
 func hasNothingToRead(fd uintptr) bool {
-	_, err := discardReceived(fd, 1, unix.MSG_PEEK)
+	_, err := receiveTruncated(fd, 1, unix.MSG_PEEK)
 	return err == syscall.EAGAIN
 }
 
-// discardReceived discards received bytes, up to the given maximum. If flags contains MSG_PEEK, it
+// discardReceived discards some of the received bytes, and returns their number.
+func discardReceived(fd uintptr) (int, error) { return receiveTruncated(fd, maxWriteChunk, 0) }
+
+// receiveTruncated discards received bytes, up to the given maximum. If flags contains MSG_PEEK, it
 // only counts them. It needs no buffer, because it passes MSG_TRUNC; see tcp(7).
-func discardReceived(fd uintptr, most, flags int) (int, error) {
+func receiveTruncated(fd uintptr, most, flags int) (int, error) {
 	for {
 		n, _, e := syscall.RawSyscall6(unix.SYS_RECVFROM, fd, 0, uintptr(most),
 			uintptr(flags)|unix.MSG_TRUNC|unix.MSG_DONTWAIT, 0, 0)
@@ -78,16 +80,6 @@ func hungUp(fd uintptr) bool { return pollNow(fd, unix.POLLRDHUP|unix.POLLHUP|un
 // for a half-closed connection.
 func isHungUpBothWays(fd uintptr) bool { return pollNow(fd, unix.POLLHUP|unix.POLLERR) }
 
-func pollNow(fd uintptr, events int16) bool {
-	for {
-		p := [1]unix.PollFd{{Fd: int32(fd), Events: events}}
-		n, err := unix.Poll(p[:], 0)
-		if err != unix.EINTR {
-			return err != nil || n > 0 && p[0].Revents&events != 0
-		}
-	}
-}
-
 // bytesAcked returns tcpi_bytes_acked, or 0 if it is unavailable. A valid result is at least 1, for
 // the SYN.
 func bytesAcked(fd uintptr) uint64 {
@@ -96,8 +88,4 @@ func bytesAcked(fd uintptr) uint64 {
 		return 0
 	}
 	return info.Bytes_acked
-}
-
-func (c *Conn) wrapError(what string, err error) error {
-	return fmt.Errorf("%s %s: %w", what, c.tcp.RemoteAddr(), err)
 }

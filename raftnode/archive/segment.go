@@ -17,6 +17,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/fsutil"
 )
 
 // The first line of a segment is "quorate archive 1 NAME", with the name of the replica that wrote it.
@@ -85,7 +86,7 @@ type Gap struct {
 
 // open returns a reader of the segment's bytes, and the file to close.
 func (s *segment) open() (*os.File, *io.SectionReader, error) {
-	f, err := os.Open(s.path)
+	f, err := fsutil.Open(s.path)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/fsutil"
 )
 
 const (
@@ -57,7 +58,7 @@ type segmentWriter struct {
 
 // createSegment creates a segment that starts with the state at index. term is 0 if it is unknown.
 func createSegment(path, replica string, z *zstd.Encoder, index, term uint64, state *fsm.State) (*segmentWriter, error) {
-	f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)
+	f, err := fsutil.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, err
 	}
@@ -85,7 +86,7 @@ func createSegment(path, replica string, z *zstd.Encoder, index, term uint64, st
 // reopenSegment opens an existing segment for appending, and truncates it after its last complete
 // block.
 func reopenSegment(s *segment, z *zstd.Encoder) (*segmentWriter, error) {
-	f, err := os.OpenFile(s.path, os.O_RDWR, 0)
+	f, err := fsutil.OpenFile(s.path, os.O_RDWR, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -199,9 +200,9 @@ func (o *segmentWriter) finish(d *zstd.Decoder) (*segment, error) {
 	if err == nil {
 		err = errors.Join(joined.flush(), joined.f.Sync())
 	}
-	err = errors.Join(err, joined.f.Close())
+	err = errors.Join(err, joined.f.Close(), o.f.Close())
 	if err == nil {
-		err = os.Rename(joined.path, o.path)
+		err = fsutil.Replace(joined.path, o.path)
 	}
 	if err != nil {
 		return &o.segment, errors.Join(err, os.Remove(joined.path))

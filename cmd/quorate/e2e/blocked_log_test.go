@@ -1,3 +1,5 @@
+//go:build unix
+
 package e2e
 
 import (
@@ -12,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // logPipe is a named pipe that replaces a replica's log file. Nothing reads from the pipe until the
@@ -25,9 +28,7 @@ type logPipe struct {
 // ends, the pipe is replaced with a regular file that holds its content.
 func newLogPipe(t *testing.T, r *localcluster.Replica) *logPipe {
 	t.Helper()
-	if err := syscall.Mkfifo(r.Log, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.Mkfifo(t, r.Log)
 	reader, err := os.OpenFile(r.Log, os.O_RDONLY|syscall.O_NONBLOCK, 0) // without O_NONBLOCK, open waits for a writer
 	if err != nil {
 		t.Fatal(err)
@@ -188,4 +189,17 @@ func TestFatalErrorExitsDespiteBlockedLog(t *testing.T) {
 	if code := r.Process().State().ExitCode(); code == 0 {
 		t.Error("exit code 0")
 	}
+}
+
+func TestSIGUSR1ReopensLogs(t *testing.T) {
+	t.Parallel()
+	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1})
+	c.StartAll()
+	file := c.Replicas[0].AccessLog
+	c.Must(os.Rename(file, file+".1"))
+	signalReplica(c, syscall.SIGUSR1)
+	e2ekit.WaitFor(t, e2ekit.Timeout, "the new access log", func() error {
+		_, err := os.Stat(file)
+		return err
+	})
 }

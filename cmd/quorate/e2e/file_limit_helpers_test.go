@@ -1,18 +1,19 @@
 package e2e
 
 import (
-	"syscall"
 	"testing"
+
+	"github.com/quorate/quorate/internal/base/fsutil"
 )
 
 // openFileLimit returns the open-file limit that child processes inherit.
 func openFileLimit(t testing.TB) int {
 	t.Helper()
-	var limit syscall.Rlimit
-	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
+	limit, err := fsutil.OpenFileLimit()
+	if err != nil {
 		t.Fatal(err)
 	}
-	return int(min(limit.Cur, 1<<31-1))
+	return int(min(limit, 1<<31-1))
 }
 
 // connectionsFor returns the number of client connections that a replica accepts with the given

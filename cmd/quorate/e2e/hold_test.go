@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
@@ -30,7 +29,7 @@ func TestHoldWarnsAboutUnconfirmedReplica(t *testing.T) {
 	}
 	says("w1 held: it receives no new requests, 0 requests in flight.\nTo release: quorate release w1\n", "", "hold", "w1")
 	says("w1 released: accepts new sessions.\n", "", "release", "w1")
-	if err := c.Replicas[frozen].Process().Signal(syscall.SIGSTOP); err != nil {
+	if err := c.Replicas[frozen].Process().Freeze(); err != nil {
 		t.Fatal(err)
 	}
 	warning := "quorate: warning: not confirmed by " + name + ": requests for w1 that arrive there may still be routed as before\n"
@@ -49,7 +48,7 @@ func TestHoldWarnsAboutUnconfirmedReplica(t *testing.T) {
 			t.Errorf("%s: exit %d, %q, want %q", args, code, said, warning)
 		}
 	}
-	if err := c.Replicas[frozen].Process().Signal(syscall.SIGCONT); err != nil {
+	if err := c.Replicas[frozen].Process().Thaw(); err != nil {
 		t.Fatal(err)
 	}
 	c.AwaitHealthy(0, 1, 2)

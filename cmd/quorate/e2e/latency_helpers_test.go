@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // This file holds the helpers for tests with misbehaving clients and workers: origin, a worker with
@@ -141,7 +142,7 @@ func (o *origin) becomeBlackHole(t testing.TB) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if e := raw.Control(func(fd uintptr) { err = syscall.Listen(int(fd), 0) }); err != nil || e != nil {
+	if e := raw.Control(func(fd uintptr) { err = syscall.Listen(testenv.Socket(fd), 0) }); err != nil || e != nil {
 		t.Fatal(err, e)
 	}
 	for n := range 8 {

@@ -182,7 +182,7 @@ func TestTrafficSettingsApplyAtStartAndReload(t *testing.T) {
 	if err := os.Rename(file, file+".1"); err != nil {
 		t.Fatal(err)
 	}
-	signalReplica(c, syscall.SIGUSR1)
+	c.RunCLI(0, "reload", "--logs")
 	e2ekit.WaitFor(t, e2ekit.Timeout, "the new access log", func() error {
 		sendRaw(t, c.Replicas[0].Traffic, "GET /shop/rotated HTTP/1.1\r\nHost: shop.example\r\nConnection: close\r\n\r\n")
 		_, err := os.Stat(file)

@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // Clients that send or read very slowly do not delay other clients.
@@ -166,8 +167,8 @@ func (s *slowClients) connect(n int, kinds ...int) {
 // small receive buffer.
 func limitSocket(_, _ string, raw syscall.RawConn) (err error) {
 	e := raw.Control(func(fd uintptr) {
-		if err = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_MAXSEG, 1400); err == nil {
-			err = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVBUF, 4<<10)
+		if err = syscall.SetsockoptInt(testenv.Socket(fd), syscall.IPPROTO_TCP, syscall.TCP_MAXSEG, 1400); err == nil {
+			err = syscall.SetsockoptInt(testenv.Socket(fd), syscall.SOL_SOCKET, syscall.SO_RCVBUF, 4<<10)
 		}
 	})
 	return cmp.Or(err, e)

@@ -4,16 +4,14 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strconv"
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/raftnode"
 	"github.com/spf13/cobra"
@@ -76,8 +74,8 @@ the cluster membership. It is verified before it overwrites an existing file.`,
 			if err != nil {
 				return fmt.Errorf("backup: %s: %w", client.addr, err)
 			}
-			if err := replaceFile(args[0], b); err != nil {
-				return fmt.Errorf("backup: %w", err)
+			if err := fsutil.WriteAtomically(args[0], b); err != nil {
+				return fmt.Errorf("backup: %w", withMkdirHint(err, args[0]))
 			}
 			has := summarizeBackup(applied, len(b))
 			if len(b) > admin.MaxBackupBytes {
@@ -111,22 +109,4 @@ func (c *apiClient) fetchBackup(ctx context.Context) (b []byte, age time.Duratio
 	}
 	seconds, _ := strconv.Atoi(resp.Header.Get("Age")) // a missing header means 0
 	return b, time.Duration(seconds) * time.Second, err
-}
-
-// replaceFile atomically writes a file that only its owner can read. On error, an existing file is
-// left unchanged.
-func replaceFile(name string, b []byte) error {
-	f, err := os.CreateTemp(filepath.Dir(name), "."+filepath.Base(name)+".*")
-	if err != nil {
-		return withMkdirHint(err, name)
-	}
-	defer os.Remove(f.Name()) // no-op after a successful rename
-	_, err = f.Write(b)
-	if err == nil {
-		err = f.Sync()
-	}
-	if err := errors.Join(err, f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), name)
 }

@@ -14,11 +14,13 @@ import (
 	"net/url"
 	"os"
 	account "os/user"
+	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/textfile"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
@@ -245,7 +247,7 @@ func (c *apiClient) lostResponseReason(err error) string {
 	var timeout net.Error
 	switch {
 	case errors.As(err, &op) && op.Op == "dial":
-	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
+	case errors.Is(err, io.EOF), oserr.Is(err, syscall.ECONNRESET):
 		return "the connection closed without a response"
 	case errors.As(err, &timeout) && timeout.Timeout():
 		return "no response within " + textfmt.Duration(c.http.Timeout)
@@ -262,9 +264,9 @@ func (c *apiClient) connectionError(err error) error {
 	switch {
 	case errors.Is(err, context.Canceled):
 		return context.Canceled
-	case errors.Is(err, syscall.ECONNREFUSED) && c.portless:
+	case oserr.Is(err, syscall.ECONNREFUSED) && c.portless:
 		return textfmt.WithHint(fmt.Errorf("%s: %w", c.addr, syscall.ECONNREFUSED), hintAdminPort)
-	case errors.Is(err, syscall.ECONNREFUSED):
+	case oserr.Is(err, syscall.ECONNREFUSED):
 		return textfmt.WithHint(fmt.Errorf("%s: %w", c.addr, syscall.ECONNREFUSED),
 			"Is quorate running here? "+hintOtherReplica)
 	case errors.Is(err, http.ErrSchemeMismatch):
@@ -309,6 +311,9 @@ func operatorName() string {
 
 // userName returns the name of the user that this process runs as.
 func userName() string {
+	if u, err := account.Current(); runtime.GOOS == "windows" && err == nil { // Windows has no user IDs
+		return u.Username
+	}
 	if u, err := account.LookupId(strconv.Itoa(os.Getuid())); err == nil {
 		return u.Username
 	}

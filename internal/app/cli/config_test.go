@@ -7,18 +7,16 @@ import (
 	"os"
 	"reflect"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestCommandsBlockedOnFileCanBeInterrupted(t *testing.T) {
 	t.Chdir(t.TempDir())
-	if err := syscall.Mkfifo("pipe", 0o600); err != nil {
-		t.Skip(err)
-	}
+	testenv.Mkfifo(t, "pipe")
 	for _, args := range []string{"config apply pipe", "config check pipe", "config print --effective --config pipe", "migrate pipe"} {
 		ctx, cancel := context.WithCancel(t.Context())
 		root := rootCommand(&globals{stdout: &bytes.Buffer{}, stderr: &bytes.Buffer{}})

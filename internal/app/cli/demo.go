@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/internal/localcluster"
@@ -79,7 +80,7 @@ func (d *demo) run(ctx context.Context) error {
 		defer os.RemoveAll(d.dir)
 	} else if d.dir, err = filepath.Abs(d.dir); err != nil {
 		return err
-	} else if err = os.MkdirAll(d.dir, 0o700); err != nil {
+	} else if err = fsutil.MkdirPrivate(d.dir); err != nil {
 		return err
 	}
 	d.cluster, err = localcluster.New(localcluster.Config{

@@ -3,16 +3,16 @@ package cli
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"strings"
 	"syscall"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/app/server"
+	"github.com/quorate/quorate/internal/base/fsutil"
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
 )
@@ -72,7 +72,7 @@ func (g *globals) runChecks(ctx context.Context) ([]admin.Finding, error) {
 	}
 	defer p.End()
 	raw, err := client.get(ctx, "/api/v1/doctor")
-	if !errors.Is(err, syscall.ECONNREFUSED) {
+	if !oserr.Is(err, syscall.ECONNREFUSED) {
 		var all admin.Findings
 		if err == nil {
 			err = json.Unmarshal(raw, &all)
@@ -101,7 +101,7 @@ func (g *globals) fetchBundle(ctx context.Context, file string) error {
 	if err != nil {
 		return fmt.Errorf("bundle: %w", err)
 	}
-	if err := os.WriteFile(file, raw, 0o600); err != nil {
+	if err := fsutil.WritePrivate(file, raw); err != nil {
 		return withMkdirHint(fmt.Errorf("bundle: %w", err), file)
 	}
 	fmt.Fprintf(g.stderr, "%s written, %s. Review it before sharing: it contains names, addresses and the cluster state.\n", file, textfmt.Size(int64(len(raw))))

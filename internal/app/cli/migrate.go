@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/config/migrate"
 	"github.com/quorate/quorate/internal/app/server"
+	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/internal/base/textfile"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
@@ -47,7 +48,7 @@ marked "open now" first: their access restrictions could not be converted.`,
 				return server.ConfigError{Err: err}
 			}
 			if len(r.Secrets) > 0 {
-				if err := os.MkdirAll(dir, 0o700); err != nil {
+				if err := fsutil.MkdirPrivate(dir); err != nil {
 					return err
 				}
 			}
@@ -100,7 +101,7 @@ func parseEnvFlags(given []string) (map[string]string, error) {
 // writeSecretFile creates a file that only its owner can read. If the file already exists, it must
 // have the same contents.
 func writeSecretFile(name string, text []byte) error {
-	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	f, err := fsutil.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if errors.Is(err, os.ErrExist) {
 		old, err := os.ReadFile(name)
 		if err == nil && !bytes.Equal(old, text) {

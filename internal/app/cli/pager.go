@@ -3,7 +3,6 @@ package cli
 import (
 	"bytes"
 	"cmp"
-	"errors"
 	"io"
 	"os"
 	"os/exec"
@@ -13,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -36,7 +36,7 @@ func (g *globals) withPager(follow bool, print func(io.Writer) error) error {
 	p := &pager{terminal: f, program: program, height: height}
 	err = print(&textfmt.Stream{Writer: p})
 	p.close()
-	if errors.Is(err, syscall.EPIPE) { // the user quit the pager early
+	if oserr.Is(err, syscall.EPIPE) { // the user quit the pager early
 		return nil
 	}
 	return err

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/raftnode/archive"
 )
@@ -101,7 +102,7 @@ func (r *replay) defaultDir() (string, error) {
 	return c.Replica.DataDir, nil
 }
 
-const packagedDir = "/var/lib/quorate"
+var packagedDir = fsutil.DefaultDataDir()
 
 func replayInfoCommand(r *replay) *cobra.Command {
 	c := &cobra.Command{

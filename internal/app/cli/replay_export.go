@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/raftnode/archive"
 	"github.com/spf13/cobra"
 )
@@ -27,7 +28,7 @@ operators, and any recorded reasons.`,
 			if err != nil {
 				return err
 			}
-			f, err := os.OpenFile(args[0], os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+			f, err := fsutil.OpenFile(args[0], os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 			if err != nil {
 				return withMkdirHint(fmt.Errorf("export: %w", err), args[0])
 			}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/raftnode"
 	"github.com/spf13/cobra"
 )
@@ -25,7 +26,7 @@ Warning: anyone who has the secret can join the cluster.`,
 				_, err := fmt.Fprintln(g.stdout, raftnode.NewSecret().Text())
 				return err
 			}
-			f, err := os.OpenFile(out, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+			f, err := fsutil.OpenFile(out, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 			if os.IsExist(err) {
 				if info, err := os.Stat(out); err == nil && info.IsDir() {
 					return usageError{fmt.Errorf("--out: %s is a directory; specify a file", out)}

@@ -3,12 +3,13 @@ package floatingip
 import (
 	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/oserr"
 )
 
 const (
@@ -119,7 +120,7 @@ func (a *Agent) exchangeWith(ctx context.Context, id string) {
 	}
 	a.peers.update(id, func(p *peer) {
 		p.calls = max(0, p.calls-1)
-		if errors.Is(err, syscall.ECONNREFUSED) && !p.exited {
+		if oserr.Is(err, syscall.ECONNREFUSED) && !p.exited {
 			p.exited = true
 			a.wakeUp()
 		}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -20,7 +21,7 @@ import (
 // starts to receive connections when the address moves here.
 func Listen(address, key string, log *slog.Logger) (net.Listener, error) {
 	l, err := Bind(address, key, nil)
-	if !errors.Is(err, syscall.EADDRNOTAVAIL) {
+	if !oserr.Is(err, syscall.EADDRNOTAVAIL) {
 		return l, err
 	}
 	if l, free := Bind(address, key, freeBind); free == nil {
@@ -67,11 +68,11 @@ func ExplainListen(err error, key, address string) error {
 	}
 	err = fmt.Errorf("listen %s (%s): %w", address, key, cause)
 	switch {
-	case errors.Is(err, syscall.EADDRINUSE) && strings.HasPrefix(key, "traffic"):
+	case oserr.Is(err, syscall.EADDRINUSE) && strings.HasPrefix(key, "traffic"):
 		return textfmt.WithHint(err, "Tomcat and WildFly also use port 8080 by default. Set another address in traffic.listeners")
-	case errors.Is(err, syscall.EADDRINUSE):
+	case oserr.Is(err, syscall.EADDRINUSE):
 		return textfmt.WithHint(err, "Check whether quorate is already running on this host, or set another address")
-	case errors.Is(err, syscall.EACCES):
+	case oserr.Is(err, syscall.EACCES):
 		return textfmt.WithHint(err, "Ports below 1024 require root or CAP_NET_BIND_SERVICE")
 	}
 	return err

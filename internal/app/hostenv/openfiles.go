@@ -4,7 +4,8 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
-	"syscall"
+
+	"github.com/quorate/quorate/internal/base/fsutil"
 )
 
 // reservedFiles is the number of file descriptors reserved for everything except client traffic:
@@ -24,11 +25,11 @@ func ConnectionsFor(files uint64) int {
 // OpenFiles returns the open file limit of this process. The Go runtime raises the soft limit to
 // the hard limit at startup, and restores it for child processes.
 func OpenFiles() (uint64, error) {
-	var limit syscall.Rlimit
-	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
+	limit, err := fsutil.OpenFileLimit()
+	if err != nil {
 		return 0, fmt.Errorf("read the open file limit: %w", err)
 	}
-	return uint64(limit.Cur), nil
+	return limit, nil
 }
 
 // Connections returns the effective client connection limit: traffic.limits.connections, or less if

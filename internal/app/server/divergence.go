@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/raftnode"
 )
 
@@ -40,7 +41,7 @@ func (s *Server) stopRegistrations(running *taskGroup, o raftnode.Divergence) {
 }
 
 func (s *Server) writeBundleFile(file string) error {
-	f, err := os.OpenFile(file, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	f, err := fsutil.OpenFile(file, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}

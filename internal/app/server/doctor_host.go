@@ -16,6 +16,8 @@ import (
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/gossip"
 	"github.com/quorate/quorate/internal/app/hostenv"
+	"github.com/quorate/quorate/internal/base/fsutil"
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
@@ -60,13 +62,13 @@ func (x *doctorReport) checkDataDir(dir string) {
 		took = append(took, time.Since(start))
 	}
 	slices.Sort(took)
-	var disk syscall.Statfs_t
-	if err := syscall.Statfs(dir, &disk); err != nil {
+	free, err := fsutil.Free(dir)
+	if err != nil {
 		x.fail(what, "%v", err)
 		return
 	}
-	free, sync := int64(disk.Bavail)*int64(disk.Bsize), took[len(took)/2]
-	measured := fmt.Sprintf("writable, %s free, fsync %.1fms", textfmt.Size(free), float64(sync.Microseconds())/1000)
+	sync := took[len(took)/2]
+	measured := fmt.Sprintf("writable, %s free, fsync %.1fms", textfmt.Size(int64(free)), float64(sync.Microseconds())/1000)
 	switch {
 	case free < 1<<30:
 		x.warn(what, "%s: the Raft log and the archive may need more than 1 GiB", measured)
@@ -154,7 +156,7 @@ func (x *doctorReport) checkPorts(conf *config.Config) {
 	}
 	for _, key := range slices.Sorted(maps.Keys(addresses)) {
 		l, err := hostenv.Bind(addresses[key], key, nil)
-		if errors.Is(err, syscall.EADDRNOTAVAIL) {
+		if oserr.Is(err, syscall.EADDRNOTAVAIL) {
 			x.warn("port", "%s (%s) is not currently assigned to this host", addresses[key], key)
 			continue
 		}

@@ -3,12 +3,9 @@ package server
 import (
 	"context"
 	"errors"
-	"io/fs"
-	"os"
-	"path/filepath"
-	"syscall"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -33,7 +30,7 @@ func OpenSurvivor(o Options) (*Survivor, error) {
 // Operators run recovery as root, but the service runs as its own user.
 func (v *Survivor) Close() error {
 	v.s.close()
-	return keepOwner(v.s.cfg.Replica.DataDir)
+	return fsutil.InheritOwner(v.s.cfg.Replica.DataDir)
 }
 
 // Survey searches for the other members through gossip and at their last known addresses. It fails
@@ -61,17 +58,3 @@ func (v *Survivor) Survey(ctx context.Context, waiting func(left time.Duration))
 // Recover forms a new cluster with this replica's state and with this replica as the only member.
 // It returns the new cluster ID.
 func (v *Survivor) Recover() (string, error) { return v.s.replica.Recover() }
-
-func keepOwner(dir string) error {
-	info, err := os.Stat(dir)
-	if err != nil || os.Geteuid() != 0 {
-		return err
-	}
-	owner := info.Sys().(*syscall.Stat_t)
-	return filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		return os.Lchown(path, int(owner.Uid), int(owner.Gid))
-	})
-}

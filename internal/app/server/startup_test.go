@@ -5,7 +5,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"syscall"
 	"testing"
 	"time"
 
@@ -18,9 +17,7 @@ func TestStopWhileOpening(t *testing.T) {
 	testenv.SkipIfShort(t)
 	dir := t.TempDir()
 	hangs := filepath.Join(dir, "replica.json") // reading a FIFO blocks until a writer opens it
-	if err := syscall.Mkfifo(hangs, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	testenv.Mkfifo(t, hangs)
 	conf, err := config.Load(config.Source{Set: []string{"replica.name=lb1", "replica.data_dir=" + dir,
 		"traffic.listeners=127.0.0.1:0", "mcmp.listeners=127.0.0.1:0", "admin.address=127.0.0.1:0", "access_log.enabled=false"}})
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/planted"
 	"github.com/quorate/quorate/mcmp"
 	"github.com/quorate/quorate/raftnode"
@@ -28,7 +29,7 @@ func (c Cluster) Propose(ctx context.Context, cmd fsm.Command) (fsm.Result, erro
 	// A replica that cannot write its log falls behind, just like a partitioned one.
 	if errors.Is(err, raftnode.ErrUnwritable) {
 		mess := "GENERAL: The log of this replica cannot be written"
-		if errors.Is(err, syscall.ENOSPC) {
+		if oserr.Is(err, syscall.ENOSPC) {
 			mess = "GENERAL: The disk of this replica is full"
 		}
 		return res, fmt.Errorf("%w: %w", mcmp.ErrNoLeader, &mcmp.Error{Type: "GENERAL", Mess: mess})

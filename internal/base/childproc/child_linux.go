@@ -1,4 +1,3 @@
-// Package childproc provides the attributes for child processes that must not outlive their parent.
 package childproc
 
 import "syscall"

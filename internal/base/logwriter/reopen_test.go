@@ -3,7 +3,6 @@ package logwriter
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -173,6 +171,7 @@ func TestReopenWithinLine(t *testing.T) {
 // Opening the new file blocks, as with a FIFO that has no reader. The old file stays in use until
 // the new one is open.
 func TestReopenHangs(t *testing.T) {
+	testenv.SkipOnWindows(t, "named pipes in the file system")
 	testenv.SkipIfShort(t)
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "test.log")
@@ -180,9 +179,10 @@ func TestReopenHangs(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- w.Run(ctx) }()
-	if err := errors.Join(os.Rename(path, path+".1"), syscall.Mkfifo(path, 0o600)); err != nil {
+	if err := os.Rename(path, path+".1"); err != nil {
 		t.Fatal(err)
 	}
+	testenv.Mkfifo(t, path)
 	if err := w.Reopen(); err == nil || !strings.HasSuffix(err.Error(), "could not be opened within 2s") {
 		t.Errorf("%v", err)
 	}

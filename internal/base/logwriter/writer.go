@@ -20,6 +20,9 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/fsutil"
+	"github.com/quorate/quorate/internal/base/oserr"
 )
 
 const (
@@ -114,7 +117,7 @@ func openOutput(c Config) (io.Writer, error) {
 	if err == nil {
 		return f, nil
 	}
-	if _, missing := os.Stat(c.Output); missing != nil || !errors.Is(err, syscall.EROFS) {
+	if _, missing := os.Stat(c.Output); missing != nil || !oserr.Is(err, syscall.EROFS) {
 		return nil, err
 	}
 	fmt.Fprintf(os.Stderr, "warning: the %s cannot be written: %v\n", c.Name, err)
@@ -135,7 +138,7 @@ func (path unopenedFile) Write(b []byte) (int, error) {
 }
 
 func openFile(path string) (*os.File, error) {
-	return os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o640)
+	return fsutil.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o640)
 }
 
 // sharesPipe reports whether w is standard output or standard error and the two streams go to the

@@ -14,11 +14,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"syscall"
 	"testing"
 
 	"go.uber.org/goleak"
 
+	"github.com/quorate/quorate/internal/base/childproc"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
@@ -57,7 +57,7 @@ func buildBinary() (remove func(), err error) {
 		return nil, err
 	}
 	cleaner := exec.Command("sh", "-c", `read -r _; rm -rf "$0"`, dir)
-	cleaner.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // a separate process group, so that Ctrl-C does not kill the shell
+	cleaner.SysProcAttr = childproc.Detached() // a separate process group, so that Ctrl-C does not kill the shell
 	end, err := cleaner.StdinPipe()
 	if err == nil {
 		err = cleaner.Start()

@@ -10,7 +10,7 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 
-	"github.com/quorate/quorate/raftnode/internal/fsutil"
+	"github.com/quorate/quorate/internal/base/fsutil"
 )
 
 // bbolt never shrinks its file, so log.db keeps its peak size after a burst of entries or a
@@ -61,10 +61,10 @@ func compactFile(path string, used int64, spare uint64) (err error) {
 	if err == nil {
 		err = to.Sync()
 	}
-	if err = errors.Join(err, to.Close()); err != nil {
+	if err = errors.Join(err, to.Close(), from.Close()); err != nil { // Windows cannot replace a mapped file
 		return err
 	}
-	if err := os.Rename(next, path); err != nil {
+	if err := fsutil.Replace(next, path); err != nil {
 		return err
 	}
 	return fsutil.SyncDir(filepath.Dir(path))

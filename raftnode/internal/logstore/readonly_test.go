@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/quorate/quorate/internal/base/oserr"
 )
 
 // contentsOf returns all files and directories below dir.
@@ -63,7 +65,7 @@ func TestOpenReadOnly(t *testing.T) {
 			if got := formatLog(t, s); got != c.want {
 				t.Errorf("the log is %q, want %q", got, c.want)
 			}
-			if err := s.Unwritten(); !errors.Is(err, ErrUnwritable) || !errors.Is(err, syscall.EROFS) {
+			if err := s.Unwritten(); !errors.Is(err, ErrUnwritable) || !oserr.Is(err, syscall.EROFS) {
 				t.Errorf("Unwritten returns %v", err)
 			}
 			if err := s.Close(); err != nil {

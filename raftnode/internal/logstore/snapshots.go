@@ -5,13 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"syscall"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"github.com/quorate/quorate/internal/base/fsutil"
+	"github.com/quorate/quorate/internal/base/oserr"
 )
 
 // snapshotStore adds a metadata checksum to Raft's file snapshot store. Raft's own checksum covers
@@ -56,7 +61,7 @@ func (s *snapshotStore) findDamaged() ([]badSnapshot, error) {
 			continue
 		}
 		err := s.verifySnapshot(d.Name())
-		if errno, system := errors.AsType[syscall.Errno](err); system && errno != syscall.ENOENT {
+		if errno, system := oserr.Errno(err); system && errno != syscall.ENOENT {
 			return nil, err
 		}
 		if err != nil {
@@ -111,6 +116,21 @@ func (s *snapshotStore) metaChecksum(id string) (string, error) {
 	return fmt.Sprintf("%08x\n", crc32.Checksum(b, castagnoli)), err
 }
 
+// Open implements raft.SnapshotStore. It reopens the data with fsutil.Open, so that on Windows Raft
+// can delete an old snapshot that is still being sent to a follower.
+func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+	meta, verified, err := s.SnapshotStore.Open(id)
+	if err != nil {
+		return nil, nil, err
+	}
+	defer verified.Close()
+	f, err := fsutil.Open(filepath.Join(s.dir, id, "state.bin"))
+	if err != nil {
+		return nil, nil, err
+	}
+	return meta, f, nil
+}
+
 // Create implements raft.SnapshotStore.
 func (s *snapshotStore) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration, at uint64, t raft.Transport) (raft.SnapshotSink, error) {
 	sink, err := s.SnapshotStore.Create(v, index, term, c, at, t)
@@ -136,6 +156,9 @@ func (k *snapshotSink) Close() error {
 	}
 	// Ignore errors: the snapshot is valid without the additional checksum.
 	_ = os.WriteFile(k.store.sumFile(k.ID()), []byte(sum), 0o600)
+	if runtime.GOOS == "windows" { // Raft syncs the directory only on the other platforms
+		return fsutil.SyncDir(k.store.dir)
+	}
 	return nil
 }
 

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io/fs"
 	"math"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -17,6 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 	bbolterrors "go.etcd.io/bbolt/errors"
 
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
@@ -288,7 +288,7 @@ func (s *Store) appendEntries(logs []*raft.Log) (truncation, error) {
 func extractErrno(err error) error {
 	for _, errno := range []syscall.Errno{syscall.ENOSPC, syscall.EDQUOT, syscall.EROFS, syscall.EIO, syscall.ESTALE, syscall.ENXIO,
 		syscall.ENODEV, syscall.EFBIG, syscall.ENOMEM, syscall.ETIMEDOUT, syscall.EACCES, syscall.EPERM} {
-		if strings.Contains(err.Error(), errno.Error()) {
+		if oserr.InText(err.Error(), errno) {
 			return errno
 		}
 	}

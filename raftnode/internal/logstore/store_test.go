@@ -11,6 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 	"pgregory.net/rapid"
 )
@@ -484,7 +485,7 @@ func TestStoreReportsFailedAppend(t *testing.T) {
 			t.Errorf("disk full %v: append gives %v", full, err)
 		}
 		told := s.Unwritten()
-		if errors.Is(told, ErrUnwritable) != full || errors.Is(told, syscall.ENOSPC) != full {
+		if errors.Is(told, ErrUnwritable) != full || oserr.Is(told, syscall.ENOSPC) != full {
 			t.Errorf("disk full %v: told %v", full, told)
 		}
 	}

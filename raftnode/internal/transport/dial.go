@@ -7,8 +7,9 @@ import (
 	"net"
 	"os"
 	"slices"
-	"syscall"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/oserr"
 )
 
 // dialID connects to the replica with the given ID. It tries the address from Config.Lookup, then
@@ -72,7 +73,7 @@ type DialError struct {
 // Error returns a short message such as "10.0.0.13:7300: connection refused".
 func (e *DialError) Error() string {
 	why := e.cause.Error()
-	if errno, ok := errors.AsType[syscall.Errno](e.cause); ok {
+	if errno, ok := oserr.Errno(e.cause); ok {
 		why = errno.Error()
 	}
 	if timeout, ok := errors.AsType[net.Error](e.cause); errors.Is(e.cause, os.ErrDeadlineExceeded) || ok && timeout.Timeout() {

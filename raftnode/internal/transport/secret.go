@@ -11,6 +11,7 @@ import (
 	"io"
 	"os"
 
+	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/internal/base/textfile"
 )
 
@@ -83,19 +84,18 @@ func ReadSecretFile(path string) (all []Secret, warning string, err error) {
 		return nil, "", fmt.Errorf("secret file: %w", err)
 	}
 	defer f.Close()
-	info, err := f.Stat()
+	mode, err := fsutil.Permissions(path)
 	if err != nil {
 		return nil, "", fmt.Errorf("secret file: %w", err)
 	}
 	invalid := func(err error) error {
 		return fmt.Errorf("secret file %w", &textfile.ContentError{Path: path, Err: err})
 	}
-	mode := info.Mode().Perm()
 	if mode&0o022 != 0 {
-		return nil, "", invalid(fmt.Errorf("mode %04o: writable by other users; run chmod 0600", mode))
+		return nil, "", invalid(fmt.Errorf("mode %04o: writable by other users; run %s", mode, fsutil.RestrictCommand(path)))
 	}
 	if mode&0o044 != 0 {
-		warning = fmt.Sprintf("secret file %s: mode %04o: readable by other users; run chmod 0600", path, mode)
+		warning = fmt.Sprintf("secret file %s: mode %04o: readable by other users; run %s", path, mode, fsutil.RestrictCommand(path))
 	}
 	b, err := io.ReadAll(io.LimitReader(f, 64<<10))
 	if err != nil {

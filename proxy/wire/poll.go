@@ -1,16 +1,15 @@
 package wire
 
 import (
+	"fmt"
 	"io"
-	"os"
 	"syscall"
-	"time"
 )
 
 // ioState holds the arguments and results of the current read and write. The poller callbacks are
 // bound once and communicate through it, to avoid allocating a closure per call.
 type ioState struct {
-	onRead, onWrite     func(uintptr) bool
+	onRead              func(uintptr) bool
 	onIdleCheck, onPoll func(uintptr)
 
 	// State of the current read.
@@ -20,17 +19,14 @@ type ioState struct {
 	n     int
 	err   error
 
-	// State of the current write.
-	left     []byte
-	writeErr error
+	left []byte // the part of the current write that has not been sent
+	writeState
 
 	fd          int32   // the socket's descriptor; valid only while nonBlocking is set
 	nonBlocking bool    // set during onRead and onIdleCheck, where socket reads must not block
 	op          readOp  // what onRead does next
 	quiet       bool    // result of onIdleCheck: neither data nor EOF has arrived
 	one         [1]byte // buffer for the one-byte read that isQuiet attempts on a TLS connection
-	armed       bool    // the current write has set a deadline
-	moved       bool    // the write has made progress since that deadline was set
 }
 
 type readOp uint8
@@ -44,7 +40,8 @@ const (
 )
 
 func (e *ioState) bind(c *Conn) {
-	e.onRead, e.onWrite = c.onRead, c.onWrite
+	e.onRead = c.onRead
+	e.bindWrite(c)
 	e.onIdleCheck, e.onPoll = c.onIdleCheck, c.onPoll
 }
 
@@ -118,7 +115,7 @@ func (c *Conn) onRead(fd uintptr) bool {
 	case opReadResponse:
 		e.n, e.err = c.tryRead(fd, e.in)
 	case opDiscard:
-		e.n, e.err = discardReceived(fd, maxWriteChunk, 0)
+		e.n, e.err = discardReceived(fd)
 		c.bytesRead.Add(uint64(e.n))
 	}
 	if e.err == syscall.EAGAIN {
@@ -155,26 +152,6 @@ func (c *Conn) isQuiet(fd uintptr) bool {
 	return err == syscall.EAGAIN && !c.records.inRecord()
 }
 
-// writeRequest writes b directly to fd, which nearly always succeeds in one call. It falls back to
-// a blocking write for any remainder.
-func (c *Conn) writeRequest(fd uintptr, b []byte) (int, error) {
-	if c.tls != nil {
-		return c.Write(b)
-	}
-	n, err := write(fd, b)
-	if n > 0 {
-		c.written.Add(uint64(n))
-	}
-	if err == nil && n == len(b) {
-		return n, nil
-	}
-	if err != nil && err != syscall.EAGAIN {
-		return 0, c.wrapError("write to", err)
-	}
-	more, err := c.write(b[n:])
-	return n + more, err
-}
-
 // readRaw reads from the socket, below the TLS layer.
 func (c *Conn) readRaw(b []byte) (int, error) {
 	if !c.state.nonBlocking {
@@ -194,53 +171,6 @@ func (c *Conn) readRawNonBlocking(fd uintptr, b []byte) (int, error) {
 		return 0, io.EOF
 	}
 	return n, nil
-}
-
-// write writes all of b to the socket, below the TLS layer.
-func (c *Conn) write(b []byte) (int, error) {
-	if len(b) == 0 {
-		return 0, nil
-	}
-	e := &c.state
-	e.left, e.writeErr = b, nil
-	err := c.raw.Write(e.onWrite)
-	if err == nil {
-		err = e.writeErr
-	}
-	n := len(b) - len(e.left)
-	e.left, e.writeErr = nil, nil
-	if e.armed {
-		e.armed = false
-		_ = c.armWrite(time.Time{}) // fails only if the connection is closed
-	}
-	return n, unwrapDeadline(err)
-}
-
-func (c *Conn) onWrite(fd uintptr) bool {
-	e := &c.state
-	for len(e.left) > 0 {
-		n, err := write(fd, e.left[:min(len(e.left), maxWriteChunk)])
-		if n > 0 {
-			c.written.Add(uint64(n))
-			e.left = e.left[n:]
-			e.moved = true
-			continue
-		}
-		if err != syscall.EAGAIN {
-			e.writeErr = c.wrapError("write to", err)
-			return true
-		}
-		if c.closing.Load() {
-			e.writeErr = os.ErrDeadlineExceeded
-			return true
-		}
-		if c.writeTimeout > 0 && (e.moved || !e.armed) {
-			e.armed, e.moved = true, false
-			_ = c.armWrite(time.Now().Add(c.writeTimeout)) // fails only if the connection is closed
-		}
-		return false
-	}
-	return true
 }
 
 // Stale reports whether an idle connection has been closed or has unread data, in the kernel or
@@ -289,4 +219,8 @@ func (c *Conn) discardOnce() error {
 		return io.EOF
 	}
 	return unwrapDeadline(err)
+}
+
+func (c *Conn) wrapError(what string, err error) error {
+	return fmt.Errorf("%s %s: %w", what, c.tcp.RemoteAddr(), err)
 }

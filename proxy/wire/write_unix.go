@@ -1,0 +1,86 @@
+//go:build unix
+
+package wire
+
+import (
+	"os"
+	"syscall"
+	"time"
+)
+
+// writeState holds the state of the current write.
+type writeState struct {
+	onWrite  func(uintptr) bool
+	writeErr error
+	armed    bool // the write has set a deadline
+	moved    bool // the write has made progress since that deadline was set
+}
+
+func (e *writeState) bindWrite(c *Conn) { e.onWrite = c.onWrite }
+
+// writeRequest writes b directly to fd, which nearly always succeeds in one call. It falls back to
+// a blocking write for any remainder.
+func (c *Conn) writeRequest(fd uintptr, b []byte) (int, error) {
+	if c.tls != nil {
+		return c.Write(b)
+	}
+	n, err := write(fd, b)
+	if n > 0 {
+		c.written.Add(uint64(n))
+	}
+	if err == nil && n == len(b) {
+		return n, nil
+	}
+	if err != nil && err != syscall.EAGAIN {
+		return 0, c.wrapError("write to", err)
+	}
+	more, err := c.write(b[n:])
+	return n + more, err
+}
+
+// write writes all of b to the socket, below the TLS layer.
+func (c *Conn) write(b []byte) (int, error) {
+	if len(b) == 0 {
+		return 0, nil
+	}
+	e := &c.state
+	e.left, e.writeErr = b, nil
+	err := c.raw.Write(e.onWrite)
+	if err == nil {
+		err = e.writeErr
+	}
+	n := len(b) - len(e.left)
+	e.left, e.writeErr = nil, nil
+	if e.armed {
+		e.armed = false
+		_ = c.armWrite(time.Time{}) // fails only if the connection is closed
+	}
+	return n, unwrapDeadline(err)
+}
+
+func (c *Conn) onWrite(fd uintptr) bool {
+	e := &c.state
+	for len(e.left) > 0 {
+		n, err := write(fd, e.left[:min(len(e.left), maxWriteChunk)])
+		if n > 0 {
+			c.written.Add(uint64(n))
+			e.left = e.left[n:]
+			e.moved = true
+			continue
+		}
+		if err != syscall.EAGAIN {
+			e.writeErr = c.wrapError("write to", err)
+			return true
+		}
+		if c.closing.Load() {
+			e.writeErr = os.ErrDeadlineExceeded
+			return true
+		}
+		if c.writeTimeout > 0 && (e.moved || !e.armed) {
+			e.armed, e.moved = true, false
+			_ = c.armWrite(time.Now().Add(c.writeTimeout)) // fails only if the connection is closed
+		}
+		return false
+	}
+	return true
+}
