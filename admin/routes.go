@@ -71,6 +71,8 @@ func (s *Server) routeTable() []route {
 		{pattern: "DELETE /api/v1/replicas/{replica}", role: roleAdmin, maxBody: maxSmallBody, handler: s.handleRemoveReplica},
 		{pattern: "POST /api/v1/transfer", role: roleAdmin, query: parameters{"to": textParameter}, maxBody: maxSmallBody, handler: s.handleTransfer},
 		{pattern: "POST /api/v1/floating-ips/{address}/move", role: roleAdmin, query: parameters{"to": textParameter}, maxBody: maxSmallBody, handler: s.handleMoveFloatingIP},
+		{pattern: "POST /api/v1/reload", role: roleAdmin, maxBody: maxSmallBody, handler: s.handleReload},
+		{pattern: "POST /api/v1/logs/reopen", role: roleAdmin, maxBody: maxSmallBody, handler: s.handleReopenLogs},
 		{pattern: "POST /api/v1/init", role: roleAdmin, maxBody: maxSmallBody, handler: s.handleInit},
 	}
 	if s.cfg.Metrics != nil {

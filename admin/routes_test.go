@@ -45,6 +45,8 @@ func startFullServer(t *testing.T, change func(*Config)) *fullServer {
 		c.Doctor = func(context.Context) []Finding { return nil }
 		c.Bundle = func(context.Context, io.Writer) error { return nil }
 		c.Form = func(context.Context) (string, error) { s.changes.Add(1); return "", nil }
+		c.Reload = func(context.Context) (ReloadResult, error) { s.changes.Add(1); return ReloadResult{}, nil }
+		c.ReopenLogs = func(context.Context) error { s.changes.Add(1); return nil }
 		c.Members.Remove = func(_ context.Context, name string) (Removed, error) {
 			s.changes.Add(1)
 			return Removed{Name: name}, nil
@@ -158,6 +160,8 @@ var expectedRoles = map[string]struct{ role, dryRun string }{
 	"POST /api/v1/transfer":                    {"admin", ""},
 	"GET /api/v1/floating-ips":                 {"view", ""},
 	"POST /api/v1/floating-ips/{address}/move": {"admin", ""},
+	"POST /api/v1/reload":                      {"admin", ""},
+	"POST /api/v1/logs/reopen":                 {"admin", ""},
 	"POST /api/v1/init":                        {"admin", ""},
 }
 

@@ -61,6 +61,10 @@ type Config struct {
 	Settings  func(moment string) (SharedKeys, error)            // optional; an empty moment argument means now
 	Events    func(context.Context, Since) (iter.Seq[Event], error)
 
+	// Reload and ReopenLogs implement quorate reload. They can be nil.
+	Reload     func(context.Context) (ReloadResult, error)
+	ReopenLogs func(context.Context) error
+
 	// NotJoined returns the reasons why a rolling restart must not continue past this ready replica. It can be nil.
 	NotJoined func(context.Context) []string
 

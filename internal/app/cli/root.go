@@ -78,6 +78,7 @@ the replicas share the registrations through Raft.`,
 		replayCommand(g),
 
 		configCommand(g),
+		reloadCommand(g),
 		tokenCommand(g),
 		backupCommand(g),
 		restoreCommand(g),

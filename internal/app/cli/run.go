@@ -11,6 +11,7 @@ import (
 	"runtime/debug"
 	"syscall"
 
+	"github.com/quorate/quorate/internal/app/hostenv"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -21,14 +22,16 @@ func Main(linkedVersion, linkedRevision string) int {
 	if info, ok := debug.ReadBuildInfo(); ok && version == "dev" {
 		version, revision = versionFromBuildInfo(info)
 	}
-	return run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
+	return hostenv.RunMain(func(ctx context.Context) int {
+		return runContext(ctx, os.Args[1:], os.Stdin, os.Stdout, os.Stderr)
+	})
 }
 
-// run executes a command line and returns its exit code: 0 for success, 1 for failure, 2 for
+// runContext executes a command line and returns its exit code: 0 for success, 1 for failure, 2 for
 // invalid usage or configuration, 3 if the command completed but found problems, and 130 if it was
 // interrupted.
-func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+func runContext(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	// Escape control characters, so that names from workers and operators cannot control the
 	// terminal.

@@ -23,7 +23,8 @@ func serveCommand(g *globals) *cobra.Command {
 ./quorate-data.
 
 SIGTERM or Ctrl-C starts a graceful shutdown; a second signal stops the replica
-immediately. SIGHUP reloads the configuration, and SIGUSR1 reopens log files.`,
+immediately. SIGHUP reloads the configuration, and SIGUSR1 reopens log files.
+"quorate reload" does the same on all platforms.`,
 		Example: `  quorate serve
   quorate serve --config /etc/quorate/quorate.yaml
   quorate serve --set traffic.listeners=:8000`,

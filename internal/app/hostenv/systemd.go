@@ -10,14 +10,12 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
-// Supervisor reports the state of this process to systemd through sd_notify(3). The methods of a
-// nil Supervisor do nothing.
+// Supervisor reports the state of this process to systemd through sd_notify(3), or to the service
+// control manager of Windows. The methods of a nil Supervisor do nothing.
 type Supervisor struct {
-	conn     *net.UnixConn
+	send     func(assignments []string) error
 	watchdog bool        // systemd restarts the process unless it receives WATCHDOG=1 regularly
 	failing  atomic.Bool // the last notification failed
 	log      *slog.Logger
@@ -27,6 +25,9 @@ type Supervisor struct {
 // child processes cannot use the socket. It returns nil if there is no socket or the connection
 // fails; the replica runs either way.
 func OpenSupervisor(log *slog.Logger) *Supervisor {
+	if send := nativeSupervisor(); send != nil {
+		return &Supervisor{send: send, log: log}
+	}
 	socket, pid := os.Getenv("NOTIFY_SOCKET"), os.Getenv("WATCHDOG_PID")
 	v := &Supervisor{log: log, watchdog: os.Getenv("WATCHDOG_USEC") != "" && (pid == "" || pid == strconv.Itoa(os.Getpid()))}
 	for _, name := range []string{"NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID"} {
@@ -35,10 +36,15 @@ func OpenSupervisor(log *slog.Logger) *Supervisor {
 	if socket == "" {
 		return nil
 	}
-	var err error
-	if v.conn, err = net.DialUnix("unixgram", nil, &net.UnixAddr{Name: socket, Net: "unixgram"}); err != nil { // a leading "@" denotes an abstract socket
+	conn, err := net.DialUnix("unixgram", nil, &net.UnixAddr{Name: socket, Net: "unixgram"}) // a leading "@" denotes an abstract socket
+	if err != nil {
 		log.Warn("cannot connect to the service manager", "notify_socket", socket, "error", err)
 		return nil
+	}
+	v.send = func(assignments []string) error {
+		conn.SetWriteDeadline(time.Now().Add(5 * time.Second))
+		_, err := conn.Write([]byte(strings.Join(assignments, "\n")))
+		return err
 	}
 	return v
 }
@@ -49,8 +55,7 @@ func (v *Supervisor) Tell(assignments ...string) {
 	if v == nil {
 		return
 	}
-	v.conn.SetWriteDeadline(time.Now().Add(5 * time.Second))
-	_, err := v.conn.Write([]byte(strings.Join(assignments, "\n")))
+	err := v.send(assignments)
 	if was := v.failing.Swap(err != nil); err != nil && !was {
 		v.log.Warn("cannot notify the service manager", "what", assignments[0], "error", err)
 	}
@@ -68,9 +73,7 @@ func (v *Supervisor) Alive() func() {
 // Reloading reports the start of a reload. The caller must call the returned function when the
 // reload is complete.
 func (v *Supervisor) Reloading() (over func()) {
-	var now unix.Timespec
-	_ = unix.ClockGettime(unix.CLOCK_MONOTONIC, &now) // fails only for an unknown clock
-	v.Tell("RELOADING=1", fmt.Sprintf("MONOTONIC_USEC=%d", now.Nano()/1000))
+	v.Tell("RELOADING=1", fmt.Sprintf("MONOTONIC_USEC=%d", monotonicMicroseconds()))
 	return func() { v.Tell("READY=1") }
 }
 

@@ -40,6 +40,8 @@ func (s *Server) openAdmin() error {
 		Form:        s.replica.Init,
 		Doctor:      s.runDoctor,
 		Bundle:      s.writeBundle,
+		Reload:      s.reloader.Reload,
+		ReopenLogs:  s.reloader.ReopenLogs,
 		Members:     o.membership(),
 		Operate:     o.operations(),
 		Manager:     s.managerConfig(),

@@ -10,13 +10,13 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/proxy"
@@ -94,7 +94,7 @@ func explainProposeError(err error) error {
 		return rewordedError{"the leader did not respond in time, and nothing was changed. Run `quorate status` for details", err}
 	case errors.Is(err, raftnode.ErrUnwritable):
 		why := "disk error"
-		if no, ok := errors.AsType[syscall.Errno](err); ok {
+		if no, ok := oserr.Errno(err); ok {
 			why = no.Error()
 		}
 		return rewordedError{"nothing was changed because this replica cannot write to its disk: " + why + ". Run `quorate status` to see the affected directory and how to fix it", err}
@@ -262,6 +262,9 @@ func (o operator) mergeSettings(section []byte, now *fsm.Settings) (*fsm.Setting
 	}
 	next := settingsOf(want, want.Voters.Value)
 	if len(next.FloatingIPs) > 0 {
+		if err := requireFloatingIPSupport(next.FloatingIPs, held.FloatingIPs); err != nil {
+			return nil, nil, err
+		}
 		if err := rejectClusterAddresses(next.FloatingIPs, o.replica.Members()); err != nil {
 			return nil, nil, err
 		}

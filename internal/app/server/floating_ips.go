@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"runtime"
 	"slices"
 	"time"
 
@@ -24,6 +25,9 @@ type floatingIPs struct {
 
 // openFloatingIPs creates the agent. The traffic and MCMP listeners must be open.
 func (s *Server) openFloatingIPs() error {
+	if err := requireFloatingIPSupport(s.cfg.Shared.FloatingIPs, nil); err != nil {
+		return ConfigError{err}
+	}
 	s.floating.Agent = floatingip.New(floatingip.Config{
 		Name:         s.cfg.Replica.Name,
 		Interface:    s.cfg.Replica.FloatingIPInterface.Or(""),
@@ -63,6 +67,19 @@ func (s *Server) receiveFloatingStatus(peerID string, body json.RawMessage) (any
 		return nil, err
 	}
 	return s.floating.Receive(peerID, status), nil
+}
+
+// requireFloatingIPSupport rejects new floating IP addresses unless this replica runs on Linux. The
+// current addresses are accepted, because the Linux replicas of a mixed cluster can hold them.
+func requireFloatingIPSupport(wanted, current []string) error {
+	for i, address := range wanted {
+		if runtime.GOOS != "linux" && !slices.Contains(current, address) {
+			key := fmt.Sprintf("shared.floating_ips[%d]", i)
+			return admin.InvalidRequestError{Field: key,
+				Err: fmt.Errorf("%s: %s: floating IP addresses require Linux, but this replica runs on %s: remove the setting", key, address, runtime.GOOS)}
+		}
+	}
+	return nil
 }
 
 // rejectClusterAddresses returns an error if a floating IP address is the cluster address of a member.

@@ -7,10 +7,11 @@ import (
 	"os/signal"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
+	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/app/hostenv"
 )
 
 // certCheckInterval is how often certificate files are checked for changes.
@@ -23,12 +24,13 @@ const certCheckInterval = time.Second
 //	SIGUSR1        reopens the log files
 //	automatically  certificates whose files have changed
 //
-// Changes to other keys are logged and take effect at the next restart. docs/configuration.md marks
-// the keys that SIGHUP reloads.
+// The admin API offers the same operations as the signals. Changes to other keys are logged and take
+// effect at the next restart. docs/configuration.md marks the reloadable keys.
 type reloader struct {
 	s         *Server
 	load      func() (*config.Config, error)
 	hup, usr1 chan os.Signal
+	requests  chan func() // operations from the admin API, which Run executes
 
 	// The following fields are used only by Run.
 	running *config.Config    // the configuration in effect
@@ -40,11 +42,10 @@ type reloader struct {
 func newReloader(s *Server, load func() (*config.Config, error)) *reloader {
 	r := &reloader{
 		s: s, load: load,
-		hup: make(chan os.Signal, 1), usr1: make(chan os.Signal, 1),
+		hup: make(chan os.Signal, 1), usr1: make(chan os.Signal, 1), requests: make(chan func()),
 		running: s.cfg, digests: fileDigests(s.cfg),
 	}
-	signal.Notify(r.hup, syscall.SIGHUP)
-	signal.Notify(r.usr1, syscall.SIGUSR1)
+	hostenv.NotifyReload(r.hup, r.usr1)
 	return r
 }
 
@@ -66,6 +67,8 @@ func (r *reloader) Run(ctx context.Context) error {
 			r.reload()
 		case <-r.usr1:
 			r.reopenLogs()
+		case operation := <-r.requests:
+			operation()
 		case <-tick.C:
 			r.s.certificates.reload(true)
 			r.s.certificates.tickets.Rotate()
@@ -73,16 +76,41 @@ func (r *reloader) Run(ctx context.Context) error {
 	}
 }
 
-// reload handles SIGHUP.
-func (r *reloader) reload() {
+// Reload reloads the configuration and waits for the result.
+func (r *reloader) Reload(ctx context.Context) (result admin.ReloadResult, err error) {
+	err = r.execute(ctx, func() (err error) {
+		result, err = r.reload()
+		return err
+	})
+	return result, err
+}
+
+// ReopenLogs reopens the log files and waits for the result.
+func (r *reloader) ReopenLogs(ctx context.Context) error { return r.execute(ctx, r.reopenLogs) }
+
+// execute runs an operation on the goroutine of Run. Canceling ctx has no effect once it has started.
+func (r *reloader) execute(ctx context.Context, operation func() error) error {
+	done := make(chan error, 1)
+	select {
+	case r.requests <- func() { done <- operation() }:
+		return <-done
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// reload reloads the configuration and logs the result.
+func (r *reloader) reload() (admin.ReloadResult, error) {
 	defer r.s.supervisor.Reloading()()
 	changed, restart, err := r.applyConfig()
 	if err != nil {
 		r.s.log.Error("configuration not reloaded", "errors", strings.Split(err.Error(), "\n"))
-		return
+		return admin.ReloadResult{}, err
 	}
-	r.s.log.Info("configuration reloaded", "changed", append([]string{}, changed...), "needs_restart", append([]string{}, restart...))
+	result := admin.ReloadResult{Changed: append([]string{}, changed...), NeedsRestart: append([]string{}, restart...)}
+	r.s.log.Info("configuration reloaded", "changed", result.Changed, "needs_restart", result.NeedsRestart)
 	r.s.warnIgnoredSharedKeys()
+	return result, nil
 }
 
 // applyConfig loads the configuration and applies the reloadable keys. It returns the keys that
@@ -221,8 +249,8 @@ func replaceFileName(file *string, by string) {
 	}
 }
 
-// reopenLogs handles SIGUSR1.
-func (r *reloader) reopenLogs() {
+// reopenLogs reopens the log files and logs the result.
+func (r *reloader) reopenLogs() error {
 	err := r.s.options.Logs.Reopen()
 	if err != nil {
 		r.s.log.Error("failed to reopen a log file", "output", r.running.Log.Output, "error", err)
@@ -236,4 +264,5 @@ func (r *reloader) reopenLogs() {
 	if err == nil {
 		r.s.log.Info("logs reopened", "log", r.running.Log.Output, "access_log", r.running.AccessLog.Output)
 	}
+	return err
 }

@@ -80,6 +80,7 @@ type Server struct {
 
 	floating     floatingIPs
 	certificates *certificates
+	reloader     *reloader
 	supervisor   *hostenv.Supervisor // nil without a service manager
 
 	addresses      admin.Addresses // listen addresses, except the cluster and gossip ones; see listenAddresses
@@ -113,8 +114,8 @@ func New(o Options) *Server {
 // Run opens and runs all components, and shuts down gracefully when ctx is canceled. A further
 // SIGINT or SIGTERM during the shutdown terminates the process immediately.
 func (s *Server) Run(ctx context.Context) error {
-	reload := newReloader(s, s.options.Reload)
-	defer reload.close()
+	s.reloader = newReloader(s, s.options.Reload)
+	defer s.reloader.close()
 	// Redirect the standard logger, because net/http's Transport reports unsolicited responses only
 	// there.
 	stdlog.SetFlags(0)
@@ -151,7 +152,7 @@ func (s *Server) Run(ctx context.Context) error {
 	if s.adverts != nil {
 		running.run("advertise", s.adverts.Run)
 	}
-	running.run("reload", reload.Run)
+	running.run("reload", s.reloader.Run)
 	if s.gossip != nil {
 		running.run("gossip", s.gossip.Run)
 	}

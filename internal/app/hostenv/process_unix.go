@@ -1,0 +1,33 @@
+//go:build unix
+
+package hostenv
+
+import (
+	"context"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// RunMain calls the main function of the process and returns its exit code. On Windows, it first
+// connects to the service control manager or sets up the console.
+func RunMain(main func(context.Context) int) int { return main(context.Background()) }
+
+// NotifyReload relays the system's requests to reload the configuration (SIGHUP) and to reopen the
+// log files (SIGUSR1), until signal.Stop is called.
+func NotifyReload(reload, reopenLogs chan<- os.Signal) {
+	signal.Notify(reload, syscall.SIGHUP)
+	signal.Notify(reopenLogs, syscall.SIGUSR1)
+}
+
+// nativeSupervisor returns nil, because systemd is found through NOTIFY_SOCKET.
+func nativeSupervisor() func(assignments []string) error { return nil }
+
+// monotonicMicroseconds reads the clock that systemd uses.
+func monotonicMicroseconds() int64 {
+	var now unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_MONOTONIC, &now) // fails only for an unknown clock
+	return now.Nano() / 1000
+}

@@ -1,0 +1,78 @@
+package hostenv
+
+import (
+	"context"
+	"fmt"
+	"os"
+
+	"golang.org/x/sys/windows"
+	"golang.org/x/sys/windows/svc"
+
+	"github.com/quorate/quorate/internal/base/fsutil"
+)
+
+// currentService is nil unless the service control manager has started this process.
+var currentService *service
+
+// RunMain calls the main function of the process and returns its exit code. In a service, a request
+// to stop cancels the context.
+func RunMain(main func(context.Context) int) int {
+	if isService, _ := svc.IsWindowsService(); !isService {
+		defer enableEscapeSequences(os.Stdout)()
+		defer enableEscapeSequences(os.Stderr)()
+		return main(context.Background())
+	}
+	currentService = newService(func(ctx context.Context) int {
+		if enterServiceDir() != nil {
+			return 1 // there is no log to write the error to
+		}
+		return main(ctx)
+	})
+	if err := svc.Run(fsutil.ServiceName, currentService); err != nil {
+		fmt.Fprintln(os.Stderr, "quorate: connect to the service control manager:", err)
+		return 1
+	}
+	return currentService.exitCode
+}
+
+// enterServiceDir makes the service's directory the working directory, instead of System32. A service
+// has no standard output or standard error, so they and any crash report go to service.log there.
+func enterServiceDir() error {
+	if err := fsutil.MkdirPrivate(fsutil.ServiceDir()); err != nil {
+		return err
+	}
+	if err := os.Chdir(fsutil.ServiceDir()); err != nil {
+		return err
+	}
+	log, err := fsutil.OpenFile("service.log", os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o640)
+	if err != nil {
+		return err
+	}
+	os.Stdout, os.Stderr = log, log
+	return windows.SetStdHandle(windows.STD_ERROR_HANDLE, windows.Handle(log.Fd()))
+}
+
+// enableEscapeSequences makes a console interpret colors and cursor movement, until restore is called.
+func enableEscapeSequences(f *os.File) (restore func()) {
+	var mode uint32
+	console := windows.Handle(f.Fd())
+	if windows.GetConsoleMode(console, &mode) != nil {
+		return func() {}
+	}
+	_ = windows.SetConsoleMode(console, mode|windows.ENABLE_VIRTUAL_TERMINAL_PROCESSING)
+	return func() { _ = windows.SetConsoleMode(console, mode) }
+}
+
+// NotifyReload does nothing, because Windows has no such signals. Operators run `quorate reload`.
+func NotifyReload(_, _ chan<- os.Signal) {}
+
+// nativeSupervisor returns the function that reports to the service control manager, or nil.
+func nativeSupervisor() func(assignments []string) error {
+	if currentService == nil {
+		return nil
+	}
+	return currentService.notify
+}
+
+// monotonicMicroseconds returns 0, because only systemd needs the value.
+func monotonicMicroseconds() int64 { return 0 }
