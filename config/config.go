@@ -44,6 +44,9 @@ type Config struct {
 	// form "FILE:LINE: key: value: problem".
 	Warnings []string
 
+	// Notes lists the checks that patterns in the rules prevent, one line each.
+	Notes []string
+
 	file      string // path of the configuration file, or "" if no file was read
 	positions *positionTree
 }
@@ -356,12 +359,12 @@ type Affinity struct {
 // Action, Balancer, Status, To, KeepPath, Root, Index and Fallback together form one key. Status
 // defaults to 404 for reject and 302 for redirect, and is unused for route.
 type Rule struct {
-	Hosts      []string `key:"hosts" also:"host|server_name|domains" rule:"any_host" doc:"Match these hosts. *.example.org matches subdomains; * matches hosts that no other rule for the port lists. Omit to match all"`
+	Hosts      []string `key:"hosts" also:"host|server_name|domains" rule:"any_host" doc:"Match these hosts. *.example.org matches subdomains; * and ? are wildcards elsewhere in a name, as in www.*; * alone matches hosts that no other rule for the port lists. Omit to match all"`
 	PathPrefix string   `key:"path_prefix" also:"prefix|location" default:"/" rule:"path_prefix" doc:"Match paths with this prefix, in whole segments. With a trailing *, /old* also matches /older"`
 	Action     string   `key:"action" oneof:"route|reject|redirect|files" doc:"Forward, reject or redirect the request, or serve static files. Optional if the rule has another effect"`
 	Balancer   string   `key:"balancer" rule:"balancer_or_none" doc:"For route, and for files with fallback: workers: use only the workers of this balancer"`
 	Status     int      `key:"status" default:"404" doc:"For reject: 400 to 599. For redirect: 301, 302 (the default), 303, 307 or 308"`
-	To         string   `key:"to" also:"url|target" rule:"target" doc:"For redirect: the target"`
+	To         string   `key:"to" also:"url|target" rule:"target" doc:"For redirect: the target. In a rule with path_regex or when, it can contain captures and variables"`
 	KeepPath   bool     `key:"keep_path" default:"false" doc:"For redirect: append the query and the path after path_prefix to the target"`
 	Root       string   `key:"root" also:"document_root|directory|alias" doc:"For files: the directory to serve. It must lie under traffic.allowed_directories on each replica"`
 	Index      string   `key:"index" also:"directory_index" doc:"For files: the file that is served for a directory. Omit for index.html"`
@@ -372,6 +375,11 @@ type Rule struct {
 	Methods []string       `key:"methods" also:"method" rule:"method" doc:"Match these methods. Omit to match all"`
 	Clients []netip.Prefix `key:"clients" also:"client|client_ip|remote_ip|source" doc:"Match these client networks. Omit to match all"`
 	Scheme  string         `key:"scheme" also:"protocol" oneof:"http|https" doc:"Match the scheme that the client used. Omit to match both"`
+
+	PathRegex    string       `key:"path_regex" also:"regex|path_regexp|pattern" rule:"verbatim" doc:"Match paths with this regular expression (RE2). It is unanchored unless it has ^ and $"`
+	When         []Condition  `key:"when" also:"conditions|if" doc:"Match requests that satisfy all of these conditions"`
+	RewritePath  string       `key:"rewrite_path" doc:"Replacement for the whole forwarded path. It can contain captures, such as $1"`
+	RewriteQuery Auto[string] `key:"rewrite_query" doc:"Replacement for the forwarded query string. It can contain captures, and $query for the original. An empty value removes the query. auto: not set by this rule"`
 
 	AllowClients      []string            `key:"allow_clients" also:"allow|allowed_cidrs|allow_from" rule:"allowed" doc:"Clients that are allowed access. Others get 403"`
 	ClientCertificate string              `key:"client_certificate" also:"client_auth" oneof:"required|none" doc:"required: clients without a valid certificate get 403 (the listener must set tls.client_auth); none: overrides a later rule that requires one"`

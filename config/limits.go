@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/quorate/quorate/internal/ruletext"
 	"go.yaml.in/yaml/v3"
 )
 
@@ -21,7 +22,12 @@ const (
 const maxErrors = 20_000
 
 // expansion is the size of a configuration with its aliases expanded.
-type expansion struct{ items, keys, bytes, sections int }
+type expansion struct {
+	items, keys, bytes, sections int
+
+	instructions int                 // the total size of the rules' patterns
+	patterns     []*ruletext.Pattern // keeps these patterns compiled until all checks have run
+}
 
 // exceeded describes the limit that is exceeded, or returns "".
 func (e *expansion) exceeded() string {

@@ -6,6 +6,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/internal/ruletext"
 )
 
 // The warnings in this file concern rules that are valid but probably do not do what was intended.
@@ -19,13 +22,13 @@ var (
 // that quorate takes literally.
 func (l *loader) warnOfLiteralPatterns(path string, r *Rule) {
 	if found := pattern.FindString(r.PathPrefix); found != "" {
-		l.warn(path+".path_prefix", "patterns are not supported: "+found+" is matched literally")
+		l.warn(path+".path_prefix", found+" is matched literally; for a pattern, use path_regex")
 	}
 	if found := pattern.FindString(r.Path); found != "" {
-		l.warn(path+".path", "patterns are not supported: "+found+" is matched literally")
+		l.warn(path+".path", found+" is matched literally; for a pattern, use path_regex")
 	}
-	if found := variable.FindString(r.To); found != "" {
-		l.warn(path+".to", "variables are not supported: "+found+" is sent to clients literally; to redirect within the same host, specify only a path")
+	if found := variable.FindString(r.To); found != "" && !r.hasPatterns() {
+		l.warn(path+".to", found+" is sent to clients literally, because the rule has neither path_regex nor when; to redirect within the same host, specify only a path")
 	}
 }
 
@@ -45,7 +48,7 @@ func (l *loader) warnOfUnprotectedParents() {
 	}
 	for i, r := range rules {
 		itself, inside := strings.CutSuffix(strings.TrimSuffix(r.PathPrefix, "*"), "/")
-		if !inside || itself == "" || r.Path != "" || !r.restrictsAccess() {
+		if !inside || itself == "" || r.Path != "" || r.PathRegex != "" || !r.restrictsAccess() {
 			continue
 		}
 		if r.Path, r.PathPrefix = itself, itself; len(closing.covering(newScope(&r, i))) > 0 {
@@ -74,9 +77,12 @@ func (l *loader) warnOfRedirectLoops() {
 			continue
 		}
 		at, away := rules[i].sampleRequest(secure), false
+		if rules[i].PathRegex != "" && !rules[i].expandsTarget() { // no path is known to match, so try the target
+			at, away = newScope(&rules[i], i).followRedirect(at)
+		}
 		for hop := range longest {
 			by := acting.covering(newScope(&at, 0))
-			if len(by) == 0 || by[0].Action != "redirect" || hop == 0 && by[0].index != i {
+			if len(by) == 0 || by[0].Action != "redirect" || by[0].expandsTarget() || hop == 0 && by[0].index != i {
 				break
 			}
 			if away && len(by[0].hosts) == 0 || at.Scheme == "https" && !secure {
@@ -91,6 +97,41 @@ func (l *loader) warnOfRedirectLoops() {
 			at, away = by[0].followRedirect(at)
 		}
 	}
+}
+
+// noteUncheckedPatterns lists the rules for which the other checks are incomplete, because they do
+// not compare patterns or expand captures.
+func (l *loader) noteUncheckedPatterns() {
+	var shadowing, looping, bypassable []string
+	rules, lastWithKey := l.cfg.Shared.Rules, map[string]int{}
+	for i := range rules {
+		for _, k := range rules[i].keysSet() {
+			lastWithKey[k.key] = i
+		}
+	}
+	for i := range rules {
+		r, name := &rules[i], indexPath("shared.rules", i)
+		if !r.hasPatterns() && !slices.ContainsFunc(r.Hosts, ruletext.IsHostPattern) {
+			continue
+		}
+		if r.respondsLocally() && i < len(rules)-1 || slices.ContainsFunc(r.keysSet(), func(k ruleKey) bool { return lastWithKey[k.key] > i }) {
+			shadowing = append(shadowing, name)
+		}
+		if r.Action == "redirect" && (r.expandsTarget() || len(r.When) > 0) {
+			looping = append(looping, name)
+		}
+		if r.restrictsAccess() && r.hasPatterns() {
+			bypassable = append(bypassable, name)
+		}
+	}
+	note := func(names []string, what string) {
+		if len(names) > 0 {
+			l.cfg.Notes = append(l.cfg.Notes, textfmt.Some(names, 5)+": patterns or conditions prevent a complete check for "+what+"; test with `quorate why`")
+		}
+	}
+	note(shadowing, "later rules that are shadowed")
+	note(looping, "redirect loops")
+	note(bypassable, "paths or host names that bypass the restriction")
 }
 
 // sampleRequest returns a request that r matches, represented as a rule.

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -115,10 +116,17 @@ type scope struct {
 	index int
 	hosts []string // the rule's hosts, in lower case
 	keys  []ruleKey
+
+	regexPrefix string // the literal start of an anchored path_regex, followed by "*"; or ""
 }
 
 func newScope(r *Rule, index int) *scope {
 	s := &scope{Rule: r, index: index, keys: r.keysSet()}
+	if r.PathRegex != "" {
+		if p, err := ruletext.CompilePattern(r.PathRegex); err == nil && len(p.Prefix) > len(r.PathPrefix) {
+			s.regexPrefix = p.Prefix + "*"
+		}
+	}
 	for _, h := range r.Hosts {
 		s.hosts = append(s.hosts, strings.ToLower(h))
 	}
@@ -129,13 +137,8 @@ func (s *scope) has(key string) bool {
 	return slices.ContainsFunc(s.keys, func(k ruleKey) bool { return k.key == key })
 }
 
-// pathOrPrefix returns the rule's exact path, or else its path prefix.
-func (s *scope) pathOrPrefix() string {
-	if s.Path != "" {
-		return s.Path
-	}
-	return s.PathPrefix
-}
+// pathOrPrefix returns the rule's exact path, or else a path_prefix that matches all of its paths.
+func (s *scope) pathOrPrefix() string { return cmp.Or(s.Path, s.regexPrefix, s.PathPrefix) }
 
 // indexKeys returns the keys under which the rule is indexed.
 func (s *scope) indexKeys() (list []scopeKey) {
@@ -149,6 +152,9 @@ func (s *scope) indexKeys() (list []scopeKey) {
 		return []scopeKey{{"", path}}
 	}
 	for _, h := range s.hosts {
+		if ruletext.IsHostPattern(h) {
+			h = "" // a pattern can match any host
+		}
 		list = append(list, scopeKey{h, path})
 	}
 	return list
@@ -185,7 +191,7 @@ func (s *scope) enclosingKeys() (list []scopeKey) {
 // covers reports whether s matches every request that o matches.
 func (s *scope) covers(o *scope) bool {
 	return (s.Path == "" || s.Path == o.Path) && ruletext.Within(o.pathOrPrefix(), s.PathPrefix) &&
-		(s.Scheme == "" || s.Scheme == o.Scheme) &&
+		(s.Scheme == "" || s.Scheme == o.Scheme) && s.coversPatterns(o.Rule) &&
 		coversAll(s.Ports, o.Ports, func(a, b int) bool { return a == b }) &&
 		coversAll(s.Methods, o.Methods, func(a, b string) bool { return a == b }) &&
 		coversAll(s.Clients, o.Clients, func(a, b netip.Prefix) bool { return a.Bits() <= b.Bits() && a.Contains(b.Addr()) }) &&
@@ -197,7 +203,9 @@ func (s *scope) mayOverlap(o *scope) bool {
 	a, b := strings.TrimSuffix(s.pathOrPrefix(), "*"), strings.TrimSuffix(o.pathOrPrefix(), "*")
 	return (strings.HasPrefix(a, b) || strings.HasPrefix(b, a)) &&
 		(len(s.hosts) == 0 || len(o.hosts) == 0 || slices.ContainsFunc(s.hosts, func(h string) bool {
-			return h == "*" || slices.ContainsFunc(o.hosts, func(k string) bool { return k == "*" || coversHost(h, k) || coversHost(k, h) })
+			return h == "*" || slices.ContainsFunc(o.hosts, func(k string) bool {
+				return k == "*" || coversHost(h, k) || coversHost(k, h) || mayShareHost(h, k) || mayShareHost(k, h)
+			})
 		}))
 }
 
@@ -212,8 +220,16 @@ func coversAll[T any](outer, inner []T, in func(outer, inner T) bool) bool {
 	})
 }
 
-// coversHost reports whether the host pattern a matches every name that b matches.
+// mayShareHost reports whether a is a host pattern that might match a name that b matches.
+func mayShareHost(a, b string) bool {
+	return ruletext.IsHostPattern(a) && strings.ContainsAny(b, "*?")
+}
+
+// coversHost reports whether the item a of `hosts` is certain to match every name that b matches.
 func coversHost(a, b string) bool {
+	if ruletext.IsHostPattern(a) {
+		return a == b || !strings.ContainsAny(b, "*?") && ruletext.MatchHost(a, b)
+	}
 	domain, wild := strings.CutPrefix(a, "*")
 	return a == b || wild && domain != "" && strings.HasSuffix(b, domain) && len(b) > len(domain)
 }

@@ -19,6 +19,8 @@ var ruleKeySpecs = []struct {
 	{"client_certificate", func(r *Rule) bool { return r.ClientCertificate != "" }, anyRule},
 	{"redirect_to_https", func(r *Rule) bool { return r.RedirectToHTTPS.Given }, (*Rule).redirectsToHTTPS},
 	{"replace_prefix", func(r *Rule) bool { return r.ReplacePrefix != "" }, anyRule},
+	{"rewrite_path", func(r *Rule) bool { return r.RewritePath != "" }, anyRule},
+	{"rewrite_query", func(r *Rule) bool { return r.RewriteQuery.Given }, anyRule},
 	{"rewrite_response", func(r *Rule) bool { return r.RewriteResponse.Given }, anyRule},
 	{"compress", func(r *Rule) bool { return r.Compress.Given }, anyRule},
 	{"body_bytes", func(r *Rule) bool { return r.BodyBytes.Given }, anyRule},
@@ -42,11 +44,20 @@ type ruleKey struct {
 	path string // configuration path relative to the rule
 }
 
+// precedenceKey returns the key under which a setting competes with those of other rules. A path is
+// changed only once, so rewrite_path and replace_prefix count as one key.
+func precedenceKey(setting string) string {
+	if setting == "rewrite_path" {
+		return "replace_prefix"
+	}
+	return setting
+}
+
 // keysSet lists the keys that the rule sets.
 func (r *Rule) keysSet() (list []ruleKey) {
 	for _, spec := range ruleKeySpecs {
 		if spec.isSet(r) {
-			list = append(list, ruleKey{spec.name, spec.name})
+			list = append(list, ruleKey{precedenceKey(spec.name), spec.name})
 		}
 	}
 	for _, status := range slices.Sorted(maps.Keys(r.ErrorPages)) {

@@ -23,6 +23,7 @@ func (l *loader) checkRules() {
 	l.warnOfShadowedKeys()
 	l.warnOfUnprotectedParents()
 	l.warnOfRedirectLoops()
+	l.noteUncheckedPatterns()
 	if !l.cfg.isForCluster() {
 		l.cfg.eachUnmet(rules, func(key, _, what string) { l.warn(key, what) })
 	}
@@ -31,6 +32,7 @@ func (l *loader) checkRules() {
 func (l *loader) checkRule(path string, r *Rule) {
 	l.checkAction(path, r)
 	l.checkFilesAction(path, r)
+	l.checkPatterns(path, r)
 	if must := cmp.Or(checkWildcard("path_prefix", r.PathPrefix), checkPathCanMatch(r.PathPrefix)); must != "" && !l.hasError(path+".path_prefix") {
 		if r.setsOnlyAction() { // only a warning, because the first release accepted such a rule
 			l.warn(path+".path_prefix", must)
@@ -70,7 +72,7 @@ func (l *loader) checkRule(path string, r *Rule) {
 // setsOnlyAction reports whether action is the rule's only key, as in all rules of the first
 // release.
 func (r *Rule) setsOnlyAction() bool {
-	return r.Action != "" && r.Action != "files" && len(r.keysSet()) == 1
+	return r.Action != "" && r.Action != "files" && len(r.keysSet()) == 1 && !r.hasPatterns()
 }
 
 // rejectEmptyList rejects an explicitly empty matcher list. It would match everything, although its

@@ -294,12 +294,12 @@ func TestRulesWithoutListener(t *testing.T) {
 func TestSuspiciousRulesCauseWarning(t *testing.T) {
 	const circle = ": causes a redirect loop back to this rule"
 	for rules, want := range map[string]string{
-		"[{path: '/id/[0-9]+', action: reject}]":                                       "shared.rules[0].path: /id/[0-9]+: patterns are not supported: [0-9] is matched literally",
-		"[{path_prefix: '/shop/{id}', action: reject}]":                                "shared.rules[0].path_prefix: /shop/{id}: patterns are not supported: {id} is matched literally",
+		"[{path: '/id/[0-9]+', action: reject}]":                                       "shared.rules[0].path: /id/[0-9]+: [0-9] is matched literally; for a pattern, use path_regex",
+		"[{path_prefix: '/shop/{id}', action: reject}]":                                "shared.rules[0].path_prefix: /shop/{id}: {id} is matched literally; for a pattern, use path_regex",
 		"[{path_prefix: /a%20b, action: reject}]":                                      "shared.rules[0].path_prefix: /a%20b: must be written without percent-encoding: /a b",
 		"[{path_prefix: /a/../b, action: reject}]":                                     "shared.rules[0].path_prefix: /a/../b: must not contain // or dot segments, because such a path never matches a request",
 		"[{path_prefix: /a%2fb, action: reject}]":                                      "",
-		"[{path: /a, action: redirect, to: 'https://$host/x'}]":                        "shared.rules[0].to: https://$host/x: variables are not supported: $host is sent to clients literally; to redirect within the same host, specify only a path",
+		"[{path: /a, action: redirect, to: 'https://$host/x'}]":                        "shared.rules[0].to: https://$host/x: $host is sent to clients literally, because the rule has neither path_regex nor when; to redirect within the same host, specify only a path",
 		"[{path: /a, action: redirect, to: '/b?price=5$'}]":                            "",
 		"[{path: /a, action: redirect, to: '/b?c#d'}]":                                 "",
 		"[{path_prefix: /shop/b/*, allow_clients: [none]}]":                            "shared.rules[0].path_prefix: /shop/b/*: does not protect /shop/b itself; use /shop/b, which also covers all paths below it",

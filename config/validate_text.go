@@ -92,7 +92,7 @@ func checkText(rule, s string) string {
 	case "rule_host":
 		ok, must = isRuleHost(s), "must be a host name or *.DOMAIN, without a port"
 	case "any_host":
-		ok, must = s == "*" || isRuleHost(s), "must be a host name, *.DOMAIN or *, without a port"
+		ok, must = s == "*" || isRuleHost(s) || isHostPattern(s), "must be a host name, *.DOMAIN, a pattern such as www.*, or *, without a port"
 	case "allowed":
 		_, network := parsePrefix(s)
 		ok, must = network || s == "all" || s == "none", "must be all, none or a network such as 10.0.0.0/8"
@@ -128,8 +128,7 @@ func checkText(rule, s string) string {
 	case "own_cookie":
 		ok, must = s == "" || tokenForm.MatchString(s), "must be a cookie name"
 	case "target":
-		path, fragment, _ := strings.Cut(s, "#")
-		ok, must = s == "" || isPath(strings.Replace(path, "?", "", 1)) && isVisibleASCII(fragment) || isURL(s), "must be a URL or a path that starts with /"
+		ok, must = s == "" || isTarget(s) || strings.Contains(s, "$"), mustBeTarget // see checkRedirectTarget
 	default:
 		panic("config: no rule " + rule)
 	}
@@ -142,6 +141,14 @@ func checkText(rule, s string) string {
 // isStructuredLog reports whether an access log format is one of quorate's own, and not httpd's.
 func isStructuredLog(format string) bool {
 	return format == "auto" || format == "text" || format == "json"
+}
+
+const mustBeTarget = "must be a URL or a path that starts with /"
+
+// isTarget reports whether s is a valid target of a redirect.
+func isTarget(s string) bool {
+	path, fragment, _ := strings.Cut(s, "#")
+	return isPath(strings.Replace(path, "?", "", 1)) && isVisibleASCII(fragment) || isURL(s)
 }
 
 // isConnector reports whether s is a valid URL for a worker's HTTP connector.

@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// The history must not contain secrets. They can occur in two places: the user info in a rule's
-// target (https://user:password@host/ becomes https://*@host/), and a request header or AJP
-// attribute that a rule sets, such as Authorization (its value becomes *). Apply does not interpret either, so a redacted
-// entry has the same effect on a redacted state as the original entry had on the original state.
+// The history must not contain secrets. They can occur in the user info of a rule's target
+// (https://user:password@host/ becomes https://*@host/), and in a value that a rule sets or tests,
+// such as that of Authorization (it becomes *). Apply does not interpret these, so a redacted entry
+// has the same effect on a redacted state as the original entry had on the original state.
 
 // Redacted returns e with its secrets masked.
 func (e Entry) Redacted() Entry {
@@ -41,6 +41,9 @@ func (s *State) Redacted() *State {
 func (s *Settings) hasSecret() bool {
 	for i := range s.Rules {
 		r := &s.Rules[i]
+		if slices.ContainsFunc(r.When, func(c Condition) bool { return c != c.Redacted() }) {
+			return true
+		}
 		if maskUserInfo(r.To) != r.To || slices.ContainsFunc(r.RequestHeaders.Set, Header.hasSecret) || slices.ContainsFunc(r.RequestHeaders.Add, Header.hasSecret) ||
 			slices.ContainsFunc(r.AJPAttributes, Header.hasSecret) {
 			return true
@@ -57,7 +60,7 @@ func (s *Settings) Redacted() *Settings {
 	c := s.clone()
 	for i := range c.Rules {
 		r := &c.Rules[i]
-		r.To = maskUserInfo(r.To)
+		r.To, r.When = maskUserInfo(r.To), mapSlice(r.When, Condition.Redacted)
 		for _, list := range [][]Header{r.RequestHeaders.Set, r.RequestHeaders.Add, r.AJPAttributes} {
 			for k := range list {
 				if list[k].hasSecret() {

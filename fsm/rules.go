@@ -10,7 +10,7 @@ import (
 // matching request is handled. Each key is taken from the first matching rule that sets it.
 //
 // The first six fields exist in every schema version. The others require schema version 3, and
-// RewriteResponse version 4.
+// RewriteResponse and the fields after it version 4.
 type Rule struct {
 	Hosts      []string
 	PathPrefix string
@@ -42,6 +42,12 @@ type Rule struct {
 	Index    string // for the action files: the file that is served for a directory; "" for the default
 	Fallback string // for the action files: "workers", a path below Root, or ""
 	Compress *bool  // nil if not set
+
+	HostPatterns bool        // Hosts has a pattern such as www.*, which older versions would take literally
+	PathRegex    string      // matches the decoded path
+	When         []Condition // matches requests that satisfy all conditions
+	RewritePath  string      // template of the forwarded path
+	RewriteQuery *string     // template of the forwarded query; nil if not set
 
 	ReplaceWorkerErrors []string // statuses of worker responses that get an error page, or "all" or "none"
 	AJPAttributes       []Header // request attributes for AJP workers
@@ -116,6 +122,11 @@ var policyFields = fieldTable[Rule]{
 		newField("index", func(r *Rule) *string { return &r.Index }, pathCodec, "", nil),
 		newField("fallback", func(r *Rule) *string { return &r.Fallback }, fallbackCodec, "", nil),
 		newField("compress", func(r *Rule) **bool { return &r.Compress }, autoBoolCodec, nil, nil),
+		newField("hosts pattern", func(r *Rule) *bool { return &r.HostPatterns }, boolCodec, false, nil),
+		newField("path_regex", func(r *Rule) *string { return &r.PathRegex }, textCodec, "", nil),
+		newField("when", func(r *Rule) *[]Condition { return &r.When }, listCodec(conditionFields), nil, conditionFields.checkAll),
+		newField("rewrite_path", func(r *Rule) *string { return &r.RewritePath }, targetCodec, "", nil),
+		newField("rewrite_query", func(r *Rule) **string { return &r.RewriteQuery }, optionalTextCodec, nil, nil),
 		newField("response_headers.edit", func(r *Rule) *[]HeaderEdit { return &r.ResponseHeaders.Edit }, listCodec(editFields), nil, editFields.checkAll),
 		newField("replace_worker_errors", func(r *Rule) *[]string { return &r.ReplaceWorkerErrors }, stringsCodec, nil, nil),
 		newField("ajp_attributes", func(r *Rule) *[]Header { return &r.AJPAttributes }, headersCodec, nil, headerFields.checkAll),

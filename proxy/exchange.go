@@ -315,6 +315,7 @@ func (x *exchange) fillRouteFacts() {
 	f, tls := &x.facts, x.peer.TLS
 	f.Prefer, f.MaxConnections = x.pinned.lastWorker(), x.tuning.upstream.MaxConnections
 	f.Method, f.Client, f.Port, f.HTTPS = x.method, x.origin.Addr, x.l.port, x.origin.HTTPS
+	f.Headers, f.PublicHost = x, x.origin.Host
 	f.Certificate = tls != nil && tls.Certificate != "" && x.peerIsClient()
 	x.scratch = x.facts.Reuse(bytesconv.UnsafeString(x.req.Host.Of(x.clientBuf)), x.cookies, x.scratch)
 }

@@ -18,7 +18,8 @@ type Inspection struct {
 	Status       int    // the status of the refusal; 0 if the request proceeds to routing
 	Reason       string // the reason for the refusal
 
-	Files *FileInspection // set if the action is files and the files of a replica were examined
+	Files   *FileInspection // set if the action is files and the files of a replica were examined
+	Headers route.Headers   // the parsed request headers, for the conditions of rules
 }
 
 // Settings returns the configuration in effect.
@@ -53,8 +54,9 @@ func (c *Config) Inspect(t *route.Table, facts route.Request, host, target strin
 		in.Status, in.Reason = status, cause.Error()
 	}
 
-	_, why := t.ParseTarget(&x.facts, &x.matched, target, c.Path, nil)
 	_, bad := x.req.Parse(x.clientBuf, http1.Limits{Line: c.Limits.RequestLineBytes, Header: c.Limits.HeaderBytes})
+	x.facts.Headers, in.Headers = x, x
+	_, why := t.ParseTarget(&x.facts, &x.matched, target, c.Path, nil)
 	switch {
 	case bad != nil && (why == route.None || bad.Status != http.StatusBadRequest):
 		refuse(bad.Status, bad)

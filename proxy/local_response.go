@@ -164,6 +164,8 @@ func (p *Proxy) writeDecision(x *exchange, d *route.Decision) {
 	case route.EmptySegment:
 		x.reportRefusedPath(d.Why)
 		p.badRequest(x)
+	case route.BadRewrite:
+		p.badRequest(x)
 	case route.NoContext:
 		if p.cfg.Learning != nil && p.cfg.Learning() {
 			p.stats.countLocalResponse(localUnavailable)

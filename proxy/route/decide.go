@@ -113,7 +113,9 @@ func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 	}
 	if m != nil {
 		if tr != nil {
+			tr.addUnmetConditions(t)
 			tr.addRules(m)
+			tr.addRewrite(f, m)
 		}
 		if d.byRules(f, m) || d.byFiles(m) {
 			return

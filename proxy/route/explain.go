@@ -26,7 +26,7 @@ type Explanation struct {
 
 // Explain makes the same decision as Decide and describes each step. It updates no counters.
 func Explain(t *Table, f *Request) Explanation {
-	tr := &trace{}
+	tr := &trace{request: *f}
 	var d Decision
 	d.decide(t, f, tr)
 	return Explanation{Decision: d, Steps: tr.steps, Outcome: d.describeOutcome(), group: tr.group, filter: tr.filter}
@@ -57,6 +57,8 @@ func (d *Decision) Failover() string {
 
 // A trace collects the steps of one decision.
 type trace struct {
+	request Request // before any rule has rewritten it
+
 	steps  []Step
 	group  *pathGroup
 	filter contextFilter

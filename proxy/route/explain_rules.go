@@ -14,6 +14,7 @@ func (tr *trace) addRules(m *Matched) {
 	for _, r := range m.effective {
 		if does := m.appliedKeys(r); len(does) > 0 {
 			tr.add("rule", "%s for %s: %s", r.name(), r.describeMatchers(), strings.Join(does, ", "))
+			tr.addCaptures(r)
 		}
 	}
 }
@@ -57,6 +58,7 @@ func (r *rule) describeMatchers() string {
 	for _, h := range r.hosts {
 		hosts = append(hosts, displayAlias(h))
 	}
+	hosts = append(hosts, r.hostPatterns...)
 	if r.otherHosts {
 		hosts = append(hosts, "other hosts")
 	}
@@ -74,7 +76,7 @@ func (r *rule) describeMatchers() string {
 		words = append(words, "over "+r.Scheme)
 	}
 	if words = textfmt.NonEmpty(words...); len(words) == 0 {
-		return "all requests"
+		return "all requests" + r.describePatterns()
 	}
-	return strings.Join(words, " ")
+	return strings.Join(words, " ") + r.describePatterns()
 }

@@ -34,7 +34,8 @@ const (
 
 	OnHold // the application is drained or held on all workers
 
-	FromFiles // a rule serves static files; the status depends on the files of the replica
+	FromFiles  // a rule serves static files; the status depends on the files of the replica
+	BadRewrite // a rule's captures result in an invalid path or redirect target
 
 	SlashRejected  // %2F, if a rule sets encoded_slash to reject; results in status 400
 	SlashAmbiguous // %2F, if decoding it would change the matching rules; results in status 400
@@ -69,6 +70,7 @@ var ruleReasons = [len(reasons)]string{
 	NotAllowed:    "client not allowed by %s",
 	NoCertificate: "no client certificate, which %s requires",
 	FromFiles:     "if the file exists: static files of %s",
+	BadRewrite:    "%s produces an invalid path or URL for this request",
 }
 
 func (r Reason) String() string {

@@ -19,6 +19,10 @@ type Request struct {
 	HTTPS       bool // the client used HTTPS
 	Certificate bool // the client presented a valid certificate
 
+	Headers    Headers // nil if the request has none
+	PublicHost string  // the host as the client or a trusted proxy wrote it, for $host; it can have a port
+	disputed   bool    // a rule matches only some values of a repeated header, cookie or parameter
+
 	host     string // the request's host, normalized by normalizeHost
 	tried    []*Node
 	narrowed *pathGroup // scratch memory for Table.narrowToHost

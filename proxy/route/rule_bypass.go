@@ -41,7 +41,7 @@ func (t *Table) Openings() (list []RuleBypass) {
 	for i := range t.rules {
 		r := &t.rules[i]
 		key, stranger := r.blockingKey()
-		if key == "" || len(r.hosts) == 0 || r.otherHosts {
+		if key == "" || !r.listsHosts() || r.otherHosts {
 			continue
 		}
 		for path := range r.coveredPaths(contexts) {
@@ -66,7 +66,7 @@ func (r *rule) blockingKey() (key string, stranger netip.Addr) {
 		addresses = []netip.Addr{r.clients[0].Addr()}
 	}
 	switch {
-	case r.Action == "reject" && (len(r.clients) > 0 || r.Path != "" || strings.Trim(r.pathPrefix, "/*") != ""):
+	case r.Action == "reject" && (len(r.clients) > 0 || r.Path != "" || strings.Trim(r.commonPrefix(), "/") != ""):
 		return "action", addresses[0]
 	case r.keys&(1<<keyAllowClients) != 0:
 		if i := slices.IndexFunc(addresses, func(a netip.Addr) bool { return !containsAddr(r.allowed, a) }); i >= 0 {
@@ -81,8 +81,8 @@ func (r *rule) blockingKey() (key string, stranger netip.Addr) {
 // coveredPaths yields the rule's own path and the context paths below it.
 func (r *rule) coveredPaths(contexts []string) func(yield func(string) bool) {
 	return func(yield func(string) bool) {
-		begin := strings.TrimSuffix(r.pathPrefix, "*")
-		if !yield(cmp.Or(r.Path, begin, "/")) || r.Path != "" {
+		begin := r.commonPrefix()
+		if !yield(cmp.Or(begin, "/")) || r.Path != "" {
 			return
 		}
 		at, _ := slices.BinarySearch(contexts, begin)
@@ -98,10 +98,7 @@ func (r *rule) coveredPaths(contexts []string) func(yield func(string) bool) {
 // blocks at path. The stranger argument is the address of a blocked client. findBypass tries the
 // names in the others argument and the aliases of the application's workers.
 func (t *Table) findBypass(r *rule, stranger netip.Addr, path string, others []string) (host string, open bool) {
-	own := r.hosts[0]
-	if strings.HasPrefix(own, ".") {
-		own = "a" + own
-	}
+	own := ruletext.SampleHost(displayAlias(slices.Concat(r.hosts, r.hostPatterns)[0]))
 	here := t.probeRoute(r, stranger, own, path)
 	if here.refusedBy != r || here.group == nil {
 		return "", false
@@ -117,7 +114,7 @@ func (t *Table) findBypass(r *rule, stranger netip.Addr, path string, others []s
 		}
 	}
 	for _, name := range names {
-		if strings.HasPrefix(name, ".") || name == "*" || name != "" && matchesHost(r.hosts, name) {
+		if strings.HasPrefix(name, ".") || name == "*" || name != "" && r.listsHost(name) {
 			continue
 		}
 		if there := t.probeRoute(r, stranger, name, path); there.refusedBy == nil && there.group == here.group &&

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/internal/ruletext"
 )
 
 // ruleHosts indexes rules by host and path, so that a request does not pay for the rules of other hosts and paths.
@@ -12,8 +14,16 @@ type ruleHosts struct {
 	longest int                  // length of the longest wildcard name
 	rest    rulePaths            // rules for all hosts, or for hosts that no rule lists
 
+	patterns []patternHost // tested one by one
+
 	setEncodedSlash bool // at least one rule sets encoded_slash
 	allowWebSockets bool // the upgrade_protocols of at least one rule include WebSockets
+}
+
+// A patternHost holds the rules for one host pattern.
+type patternHost struct {
+	pattern string
+	*ruleHost
 }
 
 // A ruleHost holds the rules for one host name.
@@ -24,13 +34,29 @@ type ruleHost struct {
 	outer    *ruleHost // the rules for the most specific enclosing wildcard, or nil
 }
 
+func (h *ruleHost) add(r *rule) {
+	h.paths.add(r)
+	h.allPorts, h.ports = h.allPorts || len(r.Ports) == 0, append(h.ports, r.Ports...)
+}
+
+// hasPort reports whether one of the host's rules applies to a listener port.
+func (h *ruleHost) hasPort(port int) bool { return h.allPorts || slices.Contains(h.ports, port) }
+
 func newRuleHosts(rules []rule) (x ruleHosts) {
+	byPattern := map[string]*ruleHost{}
 	for i := range rules {
 		r := &rules[i]
 		x.setEncodedSlash = x.setEncodedSlash || r.EncodedSlash != ""
 		x.allowWebSockets = x.allowWebSockets || AllowsUpgrade(r.UpgradeProtocols, "websocket")
-		if len(r.hosts) == 0 || r.otherHosts {
+		if !r.listsHosts() || r.otherHosts {
 			x.rest.add(r)
+		}
+		for _, pattern := range r.hostPatterns {
+			if byPattern[pattern] == nil {
+				byPattern[pattern] = &ruleHost{}
+				x.patterns = append(x.patterns, patternHost{pattern, byPattern[pattern]})
+			}
+			byPattern[pattern].add(r)
 		}
 		for _, name := range r.hosts {
 			h := x.names[name]
@@ -41,8 +67,7 @@ func newRuleHosts(rules []rule) (x ruleHosts) {
 				}
 				x.names[name] = h
 			}
-			h.paths.add(r)
-			h.allPorts, h.ports = h.allPorts || len(r.Ports) == 0, append(h.ports, r.Ports...)
+			h.add(r)
 			if strings.HasPrefix(name, ".") {
 				x.longest = max(x.longest, len(name))
 			}
@@ -82,7 +107,13 @@ func (x *ruleHosts) lookupWildcard(host string, from int) *ruleHost {
 func (t *Table) matchingRules(f *Request, path string, list []*rule) []*rule {
 	named := false
 	for h := t.ruleHosts.lookup(f.host); h != nil; h = h.outer {
-		if h.allPorts || slices.Contains(h.ports, f.Port) {
+		if h.hasPort(f.Port) {
+			named = true
+			list = h.paths.appendMatching(list, f, path, false)
+		}
+	}
+	for _, h := range t.ruleHosts.patterns {
+		if h.hasPort(f.Port) && ruletext.MatchHost(h.pattern, f.host) {
 			named = true
 			list = h.paths.appendMatching(list, f, path, false)
 		}
@@ -104,8 +135,17 @@ type rulePaths struct {
 	children []*rulePaths
 }
 
+// commonPrefix returns a prefix of all paths that the rule matches.
+func (r *rule) commonPrefix() string {
+	prefix := cmp.Or(r.Path, strings.TrimSuffix(r.pathPrefix, "*"))
+	if r.pathRegex != nil && len(r.pathRegex.Prefix) > len(prefix) {
+		return r.pathRegex.Prefix
+	}
+	return prefix
+}
+
 func (n *rulePaths) add(r *rule) {
-	for key := cmp.Or(r.Path, strings.TrimSuffix(r.pathPrefix, "*")); key != ""; key = key[len(n.label):] {
+	for key := r.commonPrefix(); key != ""; key = key[len(n.label):] {
 		i := strings.IndexByte(n.initials, key[0])
 		if i < 0 {
 			i = len(n.children)

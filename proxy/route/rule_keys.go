@@ -18,7 +18,8 @@ const (
 	keyAllowClients
 	keyClientCertificate
 	keyRedirectToHTTPS
-	keyReplacePrefix
+	keyReplacePrefix // also rewrite_path, because a path is changed only once
+	keyRewriteQuery
 	keyRewriteResponse
 	keyCompress
 	keyBodyBytes
@@ -57,8 +58,19 @@ var ruleKeys = [keyCount]struct {
 	},
 	keyReplacePrefix: {
 		// A prefix with "*" cannot be replaced; package config rejects that combination.
-		isSet:    func(r *fsm.Rule) bool { return r.ReplacePrefix != "" && !strings.HasSuffix(r.PathPrefix, "*") },
-		describe: func(r *rule) string { return "replace_prefix " + r.ReplacePrefix },
+		isSet: func(r *fsm.Rule) bool {
+			return r.RewritePath != "" || r.ReplacePrefix != "" && !strings.HasSuffix(r.PathPrefix, "*")
+		},
+		describe: func(r *rule) string {
+			if r.RewritePath != "" {
+				return "rewrite_path " + r.RewritePath
+			}
+			return "replace_prefix " + r.ReplacePrefix
+		},
+	},
+	keyRewriteQuery: {
+		isSet:    func(r *fsm.Rule) bool { return r.RewriteQuery != nil },
+		describe: func(r *rule) string { return "rewrite_query " + strconv.Quote(*r.RewriteQuery) },
 	},
 	keyRewriteResponse: {
 		isSet:    func(r *fsm.Rule) bool { return r.RewriteResponse != nil },

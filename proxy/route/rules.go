@@ -22,12 +22,14 @@ type rule struct {
 	hasExtraMatchers bool   // matches on more than hosts and path_prefix
 
 	fsm.Rule
+	rulePatterns
 
-	hosts      []string // Rule.Hosts in normalized form, without "*"
-	otherHosts bool     // Rule.Hosts contains "*", so the rule also matches hosts that no rule lists
-	clients    []netip.Prefix
-	allowed    []netip.Prefix
-	balancer   string
+	hostPatterns []string // the patterns in Rule.Hosts, in normalized form
+	hosts        []string // Rule.Hosts in normalized form, without "*" and patterns
+	otherHosts   bool     // Rule.Hosts contains "*", so the rule also matches hosts that no rule lists
+	clients      []netip.Prefix
+	allowed      []netip.Prefix
+	balancer     string
 
 	prefix      string // the part of the path that replace_prefix replaces and keep_path omits
 	public      string // the prefix field, percent-encoded
@@ -39,11 +41,16 @@ type rule struct {
 }
 
 func newRule(number int, r fsm.Rule) rule {
+	patterns, err := compilePatterns(&r)
+	if err != nil {
+		return newRule(number, failClosed(&r))
+	}
 	c := rule{
 		Rule:             r,
+		rulePatterns:     patterns,
 		pathPrefix:       r.PathPrefix,
 		number:           number,
-		hasExtraMatchers: r.Path != "" || r.Scheme != "" || len(r.Ports)+len(r.Methods)+len(r.Clients) > 0,
+		hasExtraMatchers: r.Path != "" || r.PathRegex != "" || r.Scheme != "" || len(r.Ports)+len(r.Methods)+len(r.Clients)+len(r.When) > 0,
 		clients:          parseNetworks(r.Clients),
 		allowed:          parseNetworks(r.AllowClients),
 		balancer:         fsm.Lower(r.Balancer),
@@ -57,6 +64,8 @@ func newRule(number int, r fsm.Rule) rule {
 	for _, h := range r.Hosts {
 		if h == "*" {
 			c.otherHosts = true
+		} else if ruletext.IsHostPattern(h) {
+			c.hostPatterns = append(c.hostPatterns, strings.ToLower(strings.TrimSuffix(h, ".")))
 		} else {
 			c.hosts = append(c.hosts, normalizeAlias(h))
 		}
@@ -100,7 +109,8 @@ func (r *rule) matchesExtra(f *Request, path string) bool {
 	return (r.Path == "" || r.Path == path) &&
 		(len(r.Methods) == 0 || slices.Contains(r.Methods, f.Method)) &&
 		(r.Scheme == "" || (r.Scheme == "https") == f.HTTPS) &&
-		(len(r.Clients) == 0 || containsAddr(r.clients, f.Client))
+		(len(r.Clients) == 0 || containsAddr(r.clients, f.Client)) &&
+		(r.capturing == nil || r.matchesPatterns(f, path))
 }
 
 // matchesPort reports whether the rule applies to a listener port.

@@ -1,7 +1,6 @@
 package route
 
 import (
-	"cmp"
 	"math/bits"
 	"net/http"
 	"slices"
@@ -21,7 +20,11 @@ type Matched struct {
 	effective  []*rule         // the matching rules that earlier rules do not fully shadow, in configuration order
 	ambiguous  bool            // the path would match different rules without its empty segments
 
-	other []*rule // scratch memory for the rules that match the path without its empty segments
+	table      *Table  // the table that matched; nil if no rule applies
+	guards     []guard // further rules whose access keys apply; see accessKeys
+	badRewrite *rule   // the rule whose rewrite_path or rewrite_query has an invalid result, or nil
+
+	other []*rule // scratch memory for the rules that match another form of the path
 	path  []byte  // scratch memory for the rewritten path
 }
 
@@ -36,11 +39,16 @@ func (t *Table) Match(f *Request, m *Matched) {
 	if len(t.rules) == 0 {
 		return
 	}
+	f.disputed = false
 	m.effective = dropShadowed(t.matchingRules(f, f.Path.Match, m.effective))
 	if f.Path.Collapsed != "" {
 		m.other = dropShadowed(t.matchingRules(f, f.Path.Collapsed, m.other))
 		m.ambiguous = !slices.Equal(m.effective, m.other)
 	}
+	if len(m.effective) == 0 {
+		return
+	}
+	m.table = t
 	var has keySet
 	for _, r := range m.effective {
 		for left := r.keys &^ has; left != 0; left &= left - 1 {
@@ -49,9 +57,24 @@ func (t *Table) Match(f *Request, m *Matched) {
 		has |= r.keys
 		m.Request, m.Response = m.Request.With(r.request), m.Response.With(r.response)
 	}
-	if r := m.ruleForKey[keyReplacePrefix]; r != nil && !m.ambiguous && !m.respondsLocally() {
-		m.path = f.Path.replacePrefix(r, m.path[:0])
+	if m.ambiguous || m.respondsLocally() {
+		return
 	}
+	if f.disputed {
+		m.guardPath(f, &f.Path)
+	}
+	if m.rewrites() {
+		m.rewrite(f)
+	}
+	if r := m.ruleForKey[keyReplacePrefix]; r != nil && r.RewritePath == "" {
+		m.path = f.Path.replacePrefix(r, m.path)
+	}
+}
+
+// rewrites reports whether rewrite_path or rewrite_query applies to the request.
+func (m *Matched) rewrites() bool {
+	r := m.ruleForKey[keyReplacePrefix]
+	return r != nil && r.RewritePath != "" || m.ruleForKey[keyRewriteQuery] != nil
 }
 
 // dropShadowed removes the rules whose keys are all set by earlier rules.
@@ -73,9 +96,10 @@ func (m *Matched) Reset() {
 	if len(m.effective)+len(m.other) > 0 {
 		clear(m.effective)
 		clear(m.other)
+		clear(m.guards)
 		clear(m.Request)
 		clear(m.Response)
-		*m = Matched{Request: m.Request[:0], Response: m.Response[:0], effective: m.effective[:0], other: m.other[:0], path: m.path}
+		*m = Matched{Request: m.Request[:0], Response: m.Response[:0], effective: m.effective[:0], other: m.other[:0], guards: m.guards[:0], path: m.path[:0]}
 	}
 }
 
@@ -109,7 +133,7 @@ func (m *Matched) SaysHTTPS() bool { return m.ruleForKey[keyRedirectToHTTPS] != 
 // replaced, and also if the rule matches one exact path, because the worker's other URLs are then
 // unaffected.
 func (m *Matched) Replaced() (public, worker string) {
-	if r := m.ruleForKey[keyReplacePrefix]; r != nil && r.Path == "" {
+	if r := m.ruleForKey[keyReplacePrefix]; r != nil && r.Path == "" && r.RewritePath == "" {
 		return r.public, r.escaped
 	}
 	return "", ""
@@ -169,22 +193,17 @@ func (d *Decision) ByRules(f *Request) bool {
 }
 
 func (d *Decision) byRules(f *Request, m *Matched) bool {
-	https, allow, certificate := m.ruleForKey[keyRedirectToHTTPS], m.ruleForKey[keyAllowClients], m.ruleForKey[keyClientCertificate]
+	https := m.ruleForKey[keyRedirectToHTTPS]
 	switch action := m.ruleForKey[keyAction]; {
 	case m.respondsLocally() && action.Action == "reject":
-		d.byRule(action, Rejected, cmp.Or(action.Status, http.StatusNotFound))
+		d.reject(action)
 	case m.respondsLocally():
-		d.byRule(action, Redirected, http.StatusFound)
-		if action.Status >= 300 && action.Status <= 399 {
-			d.Status = action.Status
-		}
-		d.Location = action.redirectLocation(&f.Path)
+		d.redirect(action, f)
 	case https != nil && *https.RedirectToHTTPS && !f.HTTPS:
 		d.byRule(https, ToHTTPS, http.StatusPermanentRedirect)
-	case allow != nil && !containsAddr(allow.allowed, f.Client):
-		d.byRule(allow, NotAllowed, http.StatusForbidden)
-	case certificate != nil && certificate.ClientCertificate == "required" && !f.Certificate:
-		d.byRule(certificate, NoCertificate, http.StatusForbidden)
+	case d.byAccessKeys(f, m):
+	case m.badRewrite != nil:
+		d.byRule(m.badRewrite, BadRewrite, http.StatusBadRequest)
 	}
 	return d.Why != None
 }
@@ -194,12 +213,25 @@ func (d *Decision) byRule(r *rule, why Reason, status int) {
 	d.respondLocally(why, status)
 }
 
-// redirectLocation returns the target of the rule's redirect for p.
-func (r *rule) redirectLocation(p *Path) string {
-	if !r.KeepPath {
-		return r.To
+func (d *Decision) redirect(r *rule, f *Request) {
+	to, ok := r.expandRedirect(f)
+	if !ok {
+		d.byRule(r, BadRewrite, http.StatusBadRequest)
+		return
 	}
-	to, end := r.To, ""
+	d.byRule(r, Redirected, http.StatusFound)
+	if r.Status >= 300 && r.Status <= 399 {
+		d.Status = r.Status
+	}
+	d.Location = r.redirectLocation(to, &f.Path)
+}
+
+// redirectLocation applies keep_path to the expanded target of the rule's redirect.
+func (r *rule) redirectLocation(to string, p *Path) string {
+	if !r.KeepPath {
+		return to
+	}
+	end := ""
 	if i := strings.IndexAny(to, "?#"); i >= 0 {
 		to, end = to[:i], to[i:]
 	}

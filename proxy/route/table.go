@@ -37,7 +37,7 @@ type Table struct {
 	balancers     []*Balancer // in order of creation
 	rules         []rule
 	ruleHosts     ruleHosts
-	replacesPaths bool // a rule has replace_prefix
+	replacesPaths bool // a rule has replace_prefix or rewrite_path
 	useAlias      aliasMode
 	roundRobin    *roundRobinState
 	weighted      bool // a worker has a weight override

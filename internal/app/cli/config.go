@@ -43,6 +43,9 @@ func configCommand(g *globals) *cobra.Command {
 				return server.ConfigError{Err: unprefixedError{err}}
 			}
 			fmt.Fprintf(g.stdout, "%s: valid, %s\n", filepath.Base(g.file), textfmt.Plural(conf.KeysSet(), "setting", "settings"))
+			for _, note := range conf.Notes {
+				fmt.Fprintln(g.stdout, "note: "+note)
+			}
 			would := g.previewApply(cmd.Context(), g.file, conf)
 			for _, what := range would.Doubts {
 				g.printWarning(what)

@@ -43,6 +43,7 @@ func Explain(t *route.Table, index uint64, now time.Time, q admin.WhyRequest, se
 	if facts.Client = q.Client; !facts.Client.IsValid() {
 		facts.Client = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 	}
+	facts.PublicHost = q.Host
 	in := settings.Inspect(t, facts, q.Host, target, headers)
 	for _, r := range in.Restrictions {
 		why.Steps = append(why.Steps, admin.Step{Step: "setting", Setting: r.Setting, Detail: r.String()})
@@ -52,6 +53,7 @@ func Explain(t *route.Table, index uint64, now time.Time, q admin.WhyRequest, se
 		why.Steps = append(why.Steps, admin.Step{Step: "answer", Detail: fmt.Sprintf("%d, %s", in.Status, in.Reason)})
 		return why
 	}
+	facts.Headers = in.Headers
 	t.ParseTarget(&facts, new(route.Matched), target, settings.Path, nil) // Inspect has reported an invalid path
 	x := route.Explain(t, &facts)
 	for _, s := range x.Steps {

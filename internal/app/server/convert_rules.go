@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/ruletext"
 )
 
 // ruleInLog converts a configured rule to its replicated form. Maps become sorted lists, so that
@@ -31,6 +32,11 @@ func ruleInLog(r config.Rule) fsm.Rule {
 
 		ReplaceWorkerErrors: r.ReplaceWorkerErrors, EncodedSlash: r.EncodedSlash, UpgradeProtocols: r.UpgradeProtocols,
 		AJPAttributes: headersInLog(r.AJPAttributes),
+	}
+	log.HostPatterns = slices.ContainsFunc(r.Hosts, ruletext.IsHostPattern)
+	log.PathRegex, log.RewritePath, log.RewriteQuery = r.PathRegex, r.RewritePath, autoToPtr(r.RewriteQuery)
+	for _, c := range r.When {
+		log.When = append(log.When, fsm.Condition(c))
 	}
 	for _, network := range r.Clients {
 		log.Clients = append(log.Clients, network.String())
@@ -60,6 +66,10 @@ func ruleInFile(r fsm.Rule) config.Rule {
 
 		ReplaceWorkerErrors: r.ReplaceWorkerErrors, EncodedSlash: r.EncodedSlash, UpgradeProtocols: r.UpgradeProtocols,
 		AJPAttributes: headersInFile(r.AJPAttributes),
+	}
+	file.PathRegex, file.RewritePath, file.RewriteQuery = r.PathRegex, r.RewritePath, ptrToAuto(r.RewriteQuery)
+	for _, c := range r.When {
+		file.When = append(file.When, config.Condition(c))
 	}
 	if r.ResponseTimeout > 0 {
 		file.ResponseTimeout = config.Auto[time.Duration]{Given: true, Value: time.Duration(r.ResponseTimeout) * time.Millisecond}

@@ -15,7 +15,11 @@ import (
 // ruleKeySamples has, for each key of config.Rule, a rule that uses the key and matches
 // GET http://a.example:8080/ from any client, and the text that Explain must show for it.
 var ruleKeySamples = map[string]struct{ rule, explained string }{
-	"hosts":              {"hosts: [a.example], action: reject", "a.example"},
+	"hosts":              {"hosts: [a.example, www.*], action: reject", "a.example, www.*"},
+	"path_regex":         {"path_regex: ^/$, action: reject", "the path matches ^/$"},
+	"when":               {"when: [{cookie: beta, not: true}, {field: method, equals: GET}], action: reject", "cookie beta is absent"},
+	"rewrite_path":       {"rewrite_path: /v2", "rewrite_path /v2"},
+	"rewrite_query":      {"rewrite_query: ''", `rewrite_query ""`},
 	"path_prefix":        {"path_prefix: /*, action: reject", "/*"},
 	"path":               {"path: /, action: reject", "exact path"},
 	"ports":              {"ports: [8080], action: reject", "port 8080"},

@@ -1,0 +1,71 @@
+package fsm
+
+import "strings"
+
+// A Condition is an item of a rule's `when`. Exactly one of Header, Cookie, Query and Field names
+// its subject. Without Equals and Regex, the condition holds if the subject is present.
+type Condition struct {
+	Header string
+	Cookie string
+	Query  string // a query parameter
+	Field  string // host, path, query or method
+	Equals string
+	Regex  string
+	Not    bool
+}
+
+// Redacted returns c with equals: * in place of an operand that is probably a secret, such as the
+// value of X-Api-Key. A pattern with a named group is kept, because the rule's templates need it.
+func (c Condition) Redacted() Condition {
+	hasNamedGroup := strings.Contains(c.Regex, "(?P<") || strings.Contains(c.Regex, "(?<")
+	if (Header{c.Header + c.Cookie + c.Query, c.Equals + c.Regex}).hasSecret() && !hasNamedGroup {
+		c.Equals, c.Regex = "*", ""
+	}
+	return c
+}
+
+// Patterns are not compiled here, because the result of applying a command must not depend on the
+// version of package regexp.
+var conditionFields = fieldTable[Condition]{
+	newField("header", func(c *Condition) *string { return &c.Header }, stringCodec.withRename(Names.renameHeader), "", nil),
+	newField("cookie", func(c *Condition) *string { return &c.Cookie }, textCodec, "", nil),
+	newField("query", func(c *Condition) *string { return &c.Query }, textCodec, "", nil),
+	newField("field", func(c *Condition) *string { return &c.Field }, stringCodec, "",
+		validator("a condition's field must be host, path, query or method", oneOf("", "host", "path", "query", "method"))),
+	newField("equals", func(c *Condition) *string { return &c.Equals }, textCodec, "", nil),
+	newField("regex", func(c *Condition) *string { return &c.Regex }, textCodec, "", nil),
+	newField("not", func(c *Condition) *bool { return &c.Not }, boolCodec, false, nil),
+}
+
+// optionalTextCodec is the codec of a text for which "" differs from not being set. The text is
+// encoded as a list of at most one item.
+var optionalTextCodec = fieldCodec[*string]{
+	write: func(w *writer, text *string) {
+		if text == nil {
+			w.array(0)
+			return
+		}
+		w.array(1)
+		w.str(*text)
+	},
+	read: func(r *reader) *string {
+		if !r.arrayWithOptional(0) {
+			return nil
+		}
+		return new(r.str())
+	},
+	same:  func(a, b *string) bool { return a == b || a != nil && b != nil && *a == *b },
+	clone: clonePtr[string],
+	size: func(text *string) int {
+		if text == nil {
+			return 0
+		}
+		return len(*text)
+	},
+	rename: func(n Names, text *string) *string {
+		if text == nil {
+			return nil
+		}
+		return new(n("text", *text))
+	},
+}
