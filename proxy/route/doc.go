@@ -16,6 +16,9 @@
 //	decide.go          the steps of a decision
 //	rule_keys.go       the table of rule keys
 //	rules_match.go     which rules apply to a request
+//	rule_conditions.go path_regex and the conditions of `when`
+//	rule_rewrite.go    captures in rewritten paths, queries and redirect targets
+//	rule_access.go     which rules can deny a request
 //	selection.go       which workers are eligible, in order of preference
 //	balancing.go       the choice between round_robin.go and rendezvous.go
 //	weight.go          weight overrides, which slow_start.go and least_requests.go build on
