@@ -236,6 +236,9 @@ func (l *epollLoad) pollOnce(wait time.Duration, must bool) error {
 // sendRequest sends the request of c, connecting first if necessary.
 func (l *epollLoad) sendRequest(c *client, due time.Time) error {
 	c.due, c.sent, c.busy = due, 0, true
+	if l.Gzip && c.response.gzip == nil {
+		c.response.gzip = new(gzipChecker)
+	}
 	c.response.reset(l.want)
 	c.echoed = 0
 	if c.fd < 0 {

@@ -26,6 +26,7 @@ type Job struct {
 	Method  string
 	Path    string
 	Body    int      // size of the request body in bytes
+	Gzip    bool     // request and require gzip; only for the kind "http"
 	Hosts   []string // Host headers, assigned to connections in turn; default localhost
 	Cookies []string // optional session cookies; every second connection sends one
 	CA      []byte   // for TLS, the only accepted certificate, in DER
@@ -73,6 +74,10 @@ func wantBody(path string) []byte {
 		return pattern(bodyKB)
 	case path100KB:
 		return pattern(body100KB)
+	case pathStatic:
+		return htmlPage(bodyStatic)
+	case pathPage:
+		return htmlPage(bodyPage)
 	case pathSink:
 		return []byte(sinkResponse)
 	}
@@ -115,6 +120,9 @@ func (j *Job) headerFields(i int) []field {
 		{"User-Agent", "Mozilla/5.0 (X11; Linux x86_64) quorate-bench"},
 		{"Accept", "text/html,application/xhtml+xml;q=0.9,*/*;q=0.8"},
 		{"Accept-Language", "en"},
+	}
+	if j.Gzip {
+		fields = append(fields, field{"Accept-Encoding", "gzip"})
 	}
 	if c := j.cookieFor(i); c != "" {
 		fields = append(fields, field{"Cookie", c})

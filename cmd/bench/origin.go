@@ -77,6 +77,7 @@ type workerServer struct {
 	name            string
 	packet          int // AJP packet size in bytes, or 0 for HTTP
 	kb, kb100, sink []byte
+	page            []byte
 	none            []byte // the empty response to OPTIONS, HEAD and health checks
 	upload          []byte
 	delay           atomic.Int64 // response delay in nanoseconds
@@ -86,6 +87,7 @@ func newWorkerServer(name string, packet int) *workerServer {
 	s := &workerServer{name: name, packet: packet, upload: pattern(postBody)}
 	s.kb = s.buildResponse("text/html;charset=UTF-8", wantBody(pathKB))
 	s.kb100 = s.buildResponse("application/octet-stream", wantBody(path100KB))
+	s.page = s.buildResponse("text/html;charset=UTF-8", wantBody(pathPage))
 	s.sink = s.buildResponse("text/plain", wantBody(pathSink))
 	s.none = s.buildResponse("text/plain", nil)
 	return s
@@ -190,6 +192,8 @@ func (s *workerServer) responseToGet(target string, head []byte) ([]byte, error)
 		return s.kb, nil
 	case target == path100KB:
 		return s.kb100, nil
+	case target == pathPage:
+		return s.page, nil
 	case target == pathHead:
 		return s.buildResponse("text/plain", head), nil
 	case target == pathLogin:

@@ -36,6 +36,8 @@ type setup struct {
 	Table       bool     // the Groups field holds the large table of 1,000 workers
 	Packet      int      // AJP packet size in bytes, or 0 for HTTP workers
 	Hosts       []string // virtual hosts, each with its own rules
+	Static      bool     // serve pathStatic from a file
+	Gzip        bool     // compress responses at level 5
 	Register    bool     // workers register over MCMP
 	Modules     []module // httpd modules to load
 }
@@ -145,6 +147,11 @@ func (p *peer) writeConfig(s *setup) error {
 	}
 	if s.Table {
 		if err := os.WriteFile(s.Dir+"/contexts.map", contextMap(s.Groups), 0o644); err != nil {
+			return err
+		}
+	}
+	if s.Static {
+		if err := writeStaticFile(s.Dir); err != nil {
 			return err
 		}
 	}

@@ -19,10 +19,12 @@ type responseChecker struct {
 	got    int  // body bytes received so far
 	close  bool // the proxy will close the connection
 	slow   bool // the response came from the slow worker
+
+	gzip *gzipChecker // set if the body must be compressed; it can then be chunked
 }
 
 func (a *responseChecker) reset(want []byte) {
-	*a = responseChecker{want: want, head: a.head[:0]}
+	*a = responseChecker{want: want, head: a.head[:0], gzip: a.gzip}
 }
 
 // hasStarted reports whether any byte of the response has arrived.
@@ -52,6 +54,9 @@ func (a *responseChecker) feed(b []byte, slowName string) (done bool, err error)
 		}
 		a.inBody = true
 		b = head[end+4:]
+	}
+	if a.gzip != nil {
+		return a.gzip.feed(b, a.want)
 	}
 	rest := a.want[a.got:]
 	if len(b) > len(rest) {
@@ -107,7 +112,9 @@ func (a *responseChecker) parseHeaders(h []byte, slowName string) error {
 			}
 		}
 	}
-	if length != len(a.want) {
+	if a.gzip != nil {
+		a.gzip.length, a.gzip.body = length, a.gzip.body[:0]
+	} else if length != len(a.want) {
 		return fmt.Errorf("Content-Length is %d, want %d", length, len(a.want))
 	}
 	return nil

@@ -96,6 +96,7 @@ func (b *bench) runScenario(ctx context.Context, s series, sc *scenario) (out *O
 		Cert: b.cert.cert, Key: b.cert.key, PEM: b.cert.both,
 		Threads: s.threads, Connections: b.files/2 - 1500, Files: b.files,
 		Groups: groupsOf(workers, sc.table), Table: sc.table, Packet: sc.packet, Hosts: sc.job.Hosts,
+		Static: sc.job.Path == pathStatic, Gzip: sc.job.Gzip,
 	}
 	for _, p := range b.peers {
 		if !sc.includesPeer(p.name) {

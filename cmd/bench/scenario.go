@@ -24,15 +24,16 @@ type scenario struct {
 }
 
 const (
-	everywhere = "haproxy nginx httpd mod_proxy_cluster quorate"
-	withAJP    = "httpd quorate"
-	withRules  = "haproxy nginx quorate"
-	slowWorker = "w4"
-	slowDelay  = 20 * time.Millisecond
-	openRate   = 4000
-	idleCount  = 10000
-	idleHold   = 150 * time.Second
-	hostCount  = 20
+	everywhere  = "haproxy nginx httpd mod_proxy_cluster quorate"
+	withAJP     = "httpd quorate"
+	withRules   = "haproxy nginx quorate"
+	withContent = "nginx quorate"
+	slowWorker  = "w4"
+	slowDelay   = 20 * time.Millisecond
+	openRate    = 4000
+	idleCount   = 10000
+	idleHold    = 150 * time.Second
+	hostCount   = 20
 )
 
 // hostNames returns the virtual hosts that have rules. HAProxy's backends have the same names.
@@ -51,6 +52,8 @@ func (s *scenario) includesPeer(name string) bool {
 		all = withAJP
 	case len(s.job.Hosts) > 0:
 		all = withRules
+	case s.job.Gzip || s.job.Path == pathStatic:
+		all = withContent
 	}
 	return name == against || slices.Contains(strings.Fields(all+" "+s.peers), name)
 }
@@ -82,6 +85,8 @@ func allScenarios() []*scenario {
 		{name: "table", title: "GET 1 KB, 1,000 workers × 50 contexts registered", job: get(64), table: true},
 		{name: "rules", title: "GET 1 KB, 20 hosts × 5 rules, 64 clients",
 			job: with(get(64), func(j *Job) { j.Path, j.Hosts = pathShopKB, hostNames() })},
+		{name: "static", title: "Static 10 KB file, 64 clients", job: with(get(64), func(j *Job) { j.Path = pathStatic })},
+		{name: "gzip", title: "gzip level 5 of a 50 KB page, 64 clients", job: with(get(64), func(j *Job) { j.Path, j.Gzip = pathPage, true })},
 		{name: "tls", title: "TLS, GET 1 KB, 64 clients", tls: true, job: with(get(64), secure)},
 		{name: "tls-connect", title: "TLS, GET 1 KB, full handshake per request", tls: true,
 			job: with(get(64), func(j *Job) { j.Kind, j.NewConn = "tls", true })},
@@ -141,6 +146,8 @@ func allGoals() []goal {
 		{"open4000", cpu, "haproxy", 1.15},
 		{"open4000", p99, "haproxy", 1.2},
 		{"rules", cpu, "haproxy", 1.0},
+		{"static", cpu, "nginx", 1.3},
+		{"gzip", cpu, "nginx", 1.0},
 		{"slow", p99, "haproxy", 1.2},
 		{"slow", others, "haproxy", 1.2},
 		{"tls", cpu, "nginx", 1.15},

@@ -8,6 +8,13 @@ traffic:
     - address: 127.0.0.1:{{.PortTLS}}
       tls: {cert_file: {{.Cert}}, key_file: {{.Key}}}
   timeouts: {idle: 400s}
+{{- if .Static}}
+  allowed_directories: [{{.Dir}}/www]
+shared: {rules: [{path_prefix: /static, action: files, root: {{.Dir}}/www}]}
+{{- else if .Gzip}}
+  compression: {gzip_level: 5}
+shared: {rules: [{compress: true}]}
+{{- end}}
 {{- if .Packet}}
 upstream: {ajp: {max_packet_bytes: {{.Packet}}}}
 {{- end}}
