@@ -215,6 +215,7 @@ type Timeouts struct {
 // TrafficLimits limits client connections and request sizes.
 type TrafficLimits struct {
 	Connections           int  `key:"connections" default:"20000" reload:"yes" doc:"Maximum number of client connections on all listeners. Additional clients get 503"`
+	ConnectionsPerClient  int  `key:"connections_per_client" default:"0" reload:"yes" doc:"Maximum number of connections from one IPv4 address or IPv6 /64 network, except trusted proxies. Additional connections get 429"`
 	HeaderBytes           Size `key:"header_bytes" default:"32KiB" reload:"yes" doc:"Maximum size of the request headers (431 if exceeded)"`
 	Headers               int  `key:"headers" default:"100" reload:"yes" doc:"Maximum number of headers in the forwarded request (431 if exceeded). Tomcat accepts 100"`
 	RequestLineBytes      Size `key:"request_line_bytes" default:"8KiB" reload:"yes" doc:"Maximum size of the request line (414 if exceeded)"`
@@ -383,6 +384,8 @@ type Rule struct {
 
 	AllowClients      []string            `key:"allow_clients" also:"allow|allowed_cidrs|allow_from" rule:"allowed" doc:"Clients that are allowed access. Others get 403"`
 	ClientCertificate string              `key:"client_certificate" also:"client_auth" oneof:"required|none" doc:"required: clients without a valid certificate get 403 (the listener must set tls.client_auth); none: overrides a later rule that requires one"`
+	Auth              *RuleAuth           `key:"auth" also:"authentication|basic_auth|forward_auth" doc:"Require clients to authenticate"`
+	RateLimit         *RuleRateLimit      `key:"rate_limit" also:"ratelimit|limit_req" doc:"Limit the request rate of each client, on each replica. Further requests get 429"`
 	RedirectToHTTPS   Auto[bool]          `key:"redirect_to_https" doc:"Redirect plain HTTP requests to HTTPS. auto: not set by this rule"`
 	ReplacePrefix     string              `key:"replace_prefix" also:"strip_prefix|rewrite" rule:"replacement" doc:"Replacement for path_prefix in the forwarded path. / strips the prefix"`
 	RewriteResponse   Auto[bool]          `key:"rewrite_response" also:"proxy_redirect|proxy_pass_reverse" doc:"Rewrite Location, Content-Location and cookie paths to match replace_prefix. auto: not set by this rule; true if no rule sets it"`

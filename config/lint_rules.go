@@ -34,7 +34,7 @@ func (l *loader) warnOfLiteralPatterns(path string, r *Rule) {
 
 // restrictsAccess reports whether the rule denies access to some or all clients.
 func (r *Rule) restrictsAccess() bool {
-	return r.Action == "reject" || r.ClientCertificate == "required" || len(r.AllowClients) > 0 && r.AllowClients[0] != "all"
+	return r.Action == "reject" || r.ClientCertificate == "required" || r.requiresLogin() || len(r.AllowClients) > 0 && r.AllowClients[0] != "all"
 }
 
 // warnOfUnprotectedParents warns about rules that restrict everything below a path, but not the

@@ -17,6 +17,8 @@ var ruleKeySpecs = []struct {
 	{"action", func(r *Rule) bool { return r.Action != "" }, func(*Rule) bool { return false }},
 	{"allow_clients", func(r *Rule) bool { return len(r.AllowClients) > 0 }, anyRule},
 	{"client_certificate", func(r *Rule) bool { return r.ClientCertificate != "" }, anyRule},
+	{"rate_limit", func(r *Rule) bool { return r.RateLimit != nil }, anyRule},
+	{"auth", func(r *Rule) bool { return r.Auth != nil }, anyRule},
 	{"redirect_to_https", func(r *Rule) bool { return r.RedirectToHTTPS.Given }, (*Rule).redirectsToHTTPS},
 	{"replace_prefix", func(r *Rule) bool { return r.ReplacePrefix != "" }, anyRule},
 	{"rewrite_path", func(r *Rule) bool { return r.RewritePath != "" }, anyRule},

@@ -63,6 +63,8 @@ func (l *loader) checkRule(path string, r *Rule) {
 	l.checkHeaders(path+".request_headers", &r.RequestHeaders, ruletext.CheckRequestHeader)
 	l.checkHeaders(path+".response_headers", &r.ResponseHeaders, ruletext.CheckResponseHeader)
 	l.checkForwardingKeys(path, r)
+	l.checkAuth(path+".auth", r.Auth)
+	l.checkRateLimit(path+".rate_limit", r.RateLimit)
 	l.warnOfLiteralPatterns(path, r)
 	if len(r.keysSet()) == 0 && !l.hasError(path) {
 		l.addError(path, "the rule has no effect", "it has only match conditions; add an action or a setting such as allow_clients")
@@ -169,6 +171,11 @@ func (c *Config) eachUnmet(rules []Rule, found func(key, value, what string)) {
 		}
 		if r.Action == "files" && !c.allowsDirectory(r.Root) {
 			found(path+".root", r.Root, "is not under traffic.allowed_directories, so no file is served; add the directory there")
+		}
+		if a := r.Auth; a != nil && a.File != "" && !c.allowsDirectory(a.File) {
+			found(path+".auth.file", a.File, authFileNotAllowed)
+		} else if a != nil && a.CAFile != "" && !c.allowsDirectory(a.CAFile) {
+			found(path+".auth.ca_file", a.CAFile, authFileNotAllowed)
 		}
 		for k, port := range r.Ports {
 			if !known[port] && !known[0] {

@@ -38,6 +38,9 @@ type Rule struct {
 
 	RewriteResponse *bool // whether URLs and cookie paths in responses are rewritten; nil if not set
 
+	Auth      Auth
+	RateLimit RateLimit
+
 	Root     string // for the action files: the directory on each replica
 	Index    string // for the action files: the file that is served for a directory; "" for the default
 	Fallback string // for the action files: "workers", a path below Root, or ""
@@ -118,6 +121,7 @@ var policyFields = fieldTable[Rule]{
 	newField("error_pages", func(r *Rule) *[]ErrorPage { return &r.ErrorPages }, listCodec(pageFields), nil, pageFields.checkAll),
 	sinceSchema(4, fieldTable[Rule]{
 		newField("rewrite_response", func(r *Rule) **bool { return &r.RewriteResponse }, autoBoolCodec, nil, nil),
+		{group: authFields},
 		newField("root", func(r *Rule) *string { return &r.Root }, pathCodec, "", nil),
 		newField("index", func(r *Rule) *string { return &r.Index }, pathCodec, "", nil),
 		newField("fallback", func(r *Rule) *string { return &r.Fallback }, fallbackCodec, "", nil),

@@ -80,6 +80,10 @@ func (p *Proxy) appendForward(x *exchange, to []byte, d *route.Decision, k *ajpE
 	if s := x.tuning.upstream.AJP.Secret; s != "" {
 		f.Attribute(ajp.AttrSecret, s)
 	}
+	if x.user != "" {
+		f.Attribute(ajp.AttrRemoteUser, x.user)
+		f.Attribute(ajp.AttrAuthType, x.authType)
+	}
 	if asked {
 		f.Attribute(ajp.AttrQuery, query)
 	}

@@ -176,6 +176,9 @@ func (x *exchange) decodeChunks() error {
 		}
 		return errBodyMalformed
 	}
+	if done {
+		x.dropIdentityTrailers()
+	}
 	if b.limit > 0 && b.total > b.limit {
 		return errBodyTooLarge
 	}

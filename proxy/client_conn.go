@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/proxy/goroutines"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/http2"
+	"github.com/quorate/quorate/proxy/internal/ratelimit"
 	"github.com/quorate/quorate/proxy/wire"
 )
 
@@ -39,6 +40,7 @@ type clientConn struct {
 
 	acceptedInDrain bool                   // accepted during a graceful shutdown
 	overLimit       bool                   // over the connection limit; it is refused and closed
+	admission       ratelimit.Admission    // how the connection is counted for its client; Dropped if it is not
 	h2              atomic.Pointer[h2Conn] // nil for HTTP/1
 }
 
@@ -325,6 +327,9 @@ func (c *clientConn) setUp() bool {
 		}
 	}
 	c.setPeer(h, t)
+	if !c.admitClient() {
+		return false
+	}
 	if l.tls == nil {
 		if len(rest) > 0 {
 			x := l.p.getExchange()
@@ -371,7 +376,7 @@ func (c *clientConn) setPeer(h wire.ProxyHeader, t *Tuning) {
 
 var errTooManyConns = errors.New("the number of connections exceeds traffic.limits.connections")
 
-// refuseOverLimit responds with 503 to a connection that exceeds the connection limit.
+// refuseOverLimit responds to a connection that exceeds the total limit or its client's limit.
 func (c *clientConn) refuseOverLimit(x *exchange) {
 	x.start = time.Now()
 	c.l.p.stats.counts.Add(x.shard, countInFlight, 1)
@@ -382,6 +387,9 @@ func (c *clientConn) refuseOverLimit(x *exchange) {
 	}
 	x.identifyRequest()
 	x.lingering = true
-	x.cause = errTooManyConns
-	x.writeLocalResponse(503, "Too many connections.", true, "Retry-After: 1")
+	status := 503
+	if x.cause = errTooManyConns; c.admission == ratelimit.Refused {
+		status, x.cause = 429, errTooManyClientConns
+	}
+	x.writeLocalResponse(status, "Too many connections.", true, "Retry-After: 1")
 }

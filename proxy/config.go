@@ -107,6 +107,7 @@ type Timeouts struct {
 // Limits holds the limits on clients.
 type Limits struct {
 	Connections           int   // total for all listeners; further connections get 503 and are closed
+	ConnectionsPerClient  int   // further connections of a client get 429 and are closed
 	HeaderBytes           int   // larger request headers get 431
 	Headers               int   // header lines as sent to the worker, including Host; more get 431
 	RequestLineBytes      int   // a longer request line gets 414

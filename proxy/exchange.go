@@ -79,6 +79,7 @@ type requestState struct {
 	method    string
 	upgrade   string // the protocol to upgrade to; "" for an ordinary request
 	id        string
+	authState
 
 	start           time.Time     // when the request headers were complete
 	ended           time.Time     // when the response was complete

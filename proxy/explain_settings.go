@@ -56,6 +56,9 @@ func (c *Config) Inspect(t *route.Table, facts route.Request, host, target strin
 
 	_, bad := x.req.Parse(x.clientBuf, http1.Limits{Line: c.Limits.RequestLineBytes, Header: c.Limits.HeaderBytes})
 	x.facts.Headers, in.Headers = x, x
+	if x.identityHeaders = t.IdentityHeaders(); bad == nil {
+		x.dropIdentityHeaders()
+	}
 	_, why := t.ParseTarget(&x.facts, &x.matched, target, c.Path, nil)
 	switch {
 	case bad != nil && (why == route.None || bad.Status != http.StatusBadRequest):
@@ -81,7 +84,7 @@ func (c *Config) Inspect(t *route.Table, facts route.Request, host, target strin
 		return in
 	}
 	if x.matched.ServesFiles() && c.Files != nil {
-		in.Files = x.inspectFiles(t, files.NewStore(c.Files))
+		in.Files = x.inspectFiles(files.NewStore(c.Files))
 	}
 	d := route.Explain(t, &routed).Decision
 	if d.Node == nil {

@@ -40,8 +40,9 @@ func (p *Proxy) serveFiles(x *exchange) bool {
 		defer l.file.Close()
 	}
 	switch {
-	case l.indirect && d.DeniesFile(p.Table(), &x.facts, x.matched.PublicPath(l.path)):
+	case l.indirect && d.DeniesPath(&x.facts, x.matched.PublicPath(l.path)):
 		p.writeDecision(x, &d)
+	case l.indirect && p.refuseByAuth(x):
 	case l.status == 200:
 		p.sendFile(x, l.file)
 	case l.status == 301:
@@ -131,7 +132,7 @@ type FileInspection struct {
 }
 
 // inspectFiles looks up the file for a request without sending it.
-func (x *exchange) inspectFiles(t *route.Table, store *files.Store) *FileInspection {
+func (x *exchange) inspectFiles(store *files.Store) *FileInspection {
 	var d route.Decision
 	if d.BeforeFiles(&x.facts) {
 		return nil
@@ -149,7 +150,7 @@ func (x *exchange) inspectFiles(t *route.Table, store *files.Store) *FileInspect
 	default:
 		in.Detail = fmt.Sprintf("%s in %s: %v", l.path, root, l.err)
 	}
-	if l.indirect && d.DeniesFile(t, &x.facts, x.matched.PublicPath(l.path)) {
+	if l.indirect && d.DeniesPath(&x.facts, x.matched.PublicPath(l.path)) {
 		in.Status, in.Outcome = d.Status, d.Cause()
 	} else if l.status == 301 {
 		in.Outcome = "redirect to " + x.directoryLocation()

@@ -117,6 +117,7 @@ func (h *h2) parseTrailers() error {
 	case bad != nil || !done || took != len(section):
 		return errBodyMalformed
 	}
+	h.x.dropIdentityTrailers()
 	return io.EOF
 }
 

@@ -208,6 +208,7 @@ func (l *listener) removeConn(c *clientConn) {
 	l.open.Add(-1)
 	l.p.clients.Add(-1)
 	if c != nil {
+		c.releaseClient()
 		if c.acceptedInDrain {
 			l.p.acceptedInDrain.Add(-1)
 		}

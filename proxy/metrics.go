@@ -49,6 +49,9 @@ const (
 	localTimeout       = "timeout"
 	localConnectFailed = "connect_failed"
 	localLoop          = "loop"
+	localRateLimit     = "rate_limit"
+	localAuthDenied    = "auth_denied"
+	localAuthFailed    = "auth_failed"
 )
 
 var codes = [6]string{1: "1xx", "2xx", "3xx", "4xx", "5xx"}
@@ -133,7 +136,7 @@ func newStats() *stats {
 	}
 	s.counts = tally.NewGroup(s.shards, counters)
 	s.hour = hour.New(s.shards, time.Now())
-	for _, r := range []string{localNoContext, localUnavailable, localBadRequest, localLimit, localTimeout, localConnectFailed, localLoop} {
+	for _, r := range []string{localNoContext, localUnavailable, localBadRequest, localLimit, localTimeout, localConnectFailed, localLoop, localRateLimit, localAuthDenied, localAuthFailed} {
 		s.local.WithLabelValues(r)
 	}
 	return s
@@ -223,6 +226,7 @@ func (p *Proxy) writeAccessLog(x *exchange, status int, took time.Duration) {
 		ClosedBy:     x.closedBy,
 		Index:        x.index,
 		RequestID:    x.id,
+		User:         x.user,
 	}
 	if x.balancer != noBalancer {
 		r.Balancer = x.balancer

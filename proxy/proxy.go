@@ -19,6 +19,7 @@ import (
 	"github.com/quorate/quorate/proxy/goroutines"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/internal/apphealth"
+	"github.com/quorate/quorate/proxy/internal/auth"
 	"github.com/quorate/quorate/proxy/internal/compress"
 	"github.com/quorate/quorate/proxy/internal/files"
 	"github.com/quorate/quorate/proxy/route"
@@ -46,6 +47,8 @@ type Proxy struct {
 	applications *apphealth.Monitor
 	tunnels      tunnelSet
 	restrictions restrictionReports
+	auth         *auth.Authenticator
+	limits       clientLimits
 	date         atomic.Pointer[cachedDate]
 	httpsPort    string // the port of the first TLS listener
 
@@ -137,6 +140,7 @@ func New(c Config) (*Proxy, error) {
 		return nil, err
 	}
 	p.applications = p.newApplicationMonitor()
+	p.auth = auth.New(c.Files, c.Log)
 	p.exchanges.New = func() any { return p.newExchange() }
 	p.ajpExchanges.New = func() any { return new(ajpExchange) }
 	c.Tuning.upstream = u
@@ -178,6 +182,7 @@ func (p *Proxy) Run(ctx context.Context) error {
 	p.health.Start()
 	p.background.Go(func() { p.runMaintenance(ctx) })
 	p.background.Go(func() { p.applications.Run(ctx) })
+	p.background.Go(func() { p.auth.Run(ctx) })
 	p.background.Go(func() { p.watchRoots(ctx) })
 
 	var err error

@@ -93,6 +93,7 @@ func (p *Proxy) publishTable(t *route.Table, routes []fsm.JVMRoute) {
 	for _, r := range routes { // update the targets first, so that every node of the published table has one
 		p.updateTarget(r, t.Node(string(r)))
 	}
+	p.auth.SetRules(t.State().Settings())
 	p.table.Store(t)
 	p.refreshHostNames(routes)
 	p.changed.broadcast()

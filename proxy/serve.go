@@ -241,13 +241,16 @@ func (p *Proxy) handleLocally(x *exchange) bool {
 		x.cause = errors.New(why.String())
 		x.reportRefusedPath(why)
 		p.badRequest(x)
-	case x.matched.Any() && p.respondByRules(x):
+	case x.matched.Any() && (p.respondByRules(x) || p.refuseByRateLimit(x)):
 	default:
 		// If rules set X-Forwarded-Proto, -Host or -Port, use those values in the other forwarding
 		// headers too.
 		if to := x.matched.Request; len(to) > 0 {
 			v := x.templateValues()
 			x.origin.Tell(to.Value("X-Forwarded-Proto", &v), to.Value("X-Forwarded-Host", &v), to.Value("X-Forwarded-Port", &v))
+		}
+		if x.matched.Any() && p.refuseByAuth(x) {
+			return true
 		}
 		x.upgrade = p.allowedUpgrade(x)
 		if x.upgrade != "" || x.downstream != &x.h2 || x.req.Upgrade.Len() == 0 {
@@ -265,8 +268,14 @@ func (p *Proxy) matchRules(x *exchange, target string) (why route.Reason) {
 	x.scratch = x.scratch[:0]
 	x.fillRouteFacts()
 	index, t := p.index.Load(), p.table.Load()
+	if x.identityHeaders = t.IdentityHeaders(); x.identityHeaders != nil {
+		x.dropIdentityHeaders()
+	}
 	if x.scratch, why = t.ParseTarget(&x.facts, &x.matched, target, p.cfg.Path, x.scratch); why != route.None {
 		return why
+	}
+	if x.identityHeaders != nil {
+		x.publicPath = x.facts.Path
 	}
 	if t.Match(&x.facts, &x.matched); x.matched.Any() {
 		x.index = index

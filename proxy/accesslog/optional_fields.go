@@ -1,6 +1,7 @@
 package accesslog
 
 import (
+	"cmp"
 	"encoding/base64"
 	"fmt"
 	"slices"
@@ -20,7 +21,7 @@ type optionalField struct {
 var optionalFields = []optionalField{
 	{"user_agent", `user agent "`, func(_ *formatter, r *Record) string { return r.UserAgent }},
 	{"referer", `referer "`, func(_ *formatter, r *Record) string { return r.Referer }},
-	{"user", `user "`, (*formatter).basicAuthUser},
+	{"user", `user "`, func(n *formatter, r *Record) string { return cmp.Or(r.User, n.basicAuthUser(r)) }},
 	{"forwarded_for", `forwarded for "`, func(_ *formatter, r *Record) string { return r.ForwardedFor }},
 	{"server_name", `server name "`, func(_ *formatter, r *Record) string { return r.ServerName }},
 	{"tls_version", `TLS version "`, func(_ *formatter, r *Record) string { return r.TLSVersion }},

@@ -83,6 +83,7 @@ func (b *builder) applySettings() {
 		b.rules = append(b.rules, newRule(i, r))
 	}
 	b.ruleHosts = newRuleHosts(b.rules)
+	b.identityHeaders = identityHeadersOf(b.rules)
 	b.replacesPaths = slices.ContainsFunc(b.settings.Rules, func(r fsm.Rule) bool { return r.ReplacePrefix != "" || r.RewritePath != "" })
 	for _, x := range b.state.Balancers() {
 		b.updateBalancer(x.Name)

@@ -13,7 +13,7 @@ import (
 //   - A rule matches only some values of a repeated header, cookie or query parameter.
 //
 // To add an access key, list it here and test it for every rule that Matched.accessRules yields.
-const accessKeys keySet = 1<<keyAction | 1<<keyAllowClients | 1<<keyClientCertificate
+const accessKeys keySet = 1<<keyAction | 1<<keyAllowClients | 1<<keyClientCertificate | 1<<keyAuth
 
 // A guard is a further rule whose access keys a request must pass.
 type guard struct {

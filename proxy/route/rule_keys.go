@@ -17,6 +17,8 @@ const (
 	keyAction ruleKey = iota
 	keyAllowClients
 	keyClientCertificate
+	keyRateLimit
+	keyAuth
 	keyRedirectToHTTPS
 	keyReplacePrefix // also rewrite_path, because a path is changed only once
 	keyRewriteQuery
@@ -51,6 +53,14 @@ var ruleKeys = [keyCount]struct {
 	keyClientCertificate: {
 		isSet:    func(r *fsm.Rule) bool { return r.ClientCertificate != "" },
 		describe: func(r *rule) string { return "client_certificate " + r.ClientCertificate },
+	},
+	keyRateLimit: {
+		isSet:    func(r *fsm.Rule) bool { return r.RateLimit.Per > 0 },
+		describe: (*rule).describeRateLimit,
+	},
+	keyAuth: {
+		isSet:    func(r *fsm.Rule) bool { return r.Auth.Type != "" },
+		describe: (*rule).describeAuth,
 	},
 	keyRedirectToHTTPS: {
 		isSet:    func(r *fsm.Rule) bool { return r.RedirectToHTTPS != nil },

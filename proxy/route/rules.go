@@ -30,6 +30,8 @@ type rule struct {
 	clients      []netip.Prefix
 	allowed      []netip.Prefix
 	balancer     string
+	auth         *Auth
+	rateLimit    *RateLimit
 
 	prefix      string // the part of the path that replace_prefix replaces and keep_path omits
 	public      string // the prefix field, percent-encoded
@@ -75,6 +77,7 @@ func newRule(number int, r fsm.Rule) rule {
 			c.keys |= 1 << k
 		}
 	}
+	c.auth, c.rateLimit = newAuth(&c), newRateLimit(&c)
 	c.hasNamedKeys = len(c.request)+len(c.response)+len(c.attributes)+len(r.ErrorPages) > 0
 	return c
 }

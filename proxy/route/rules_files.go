@@ -89,12 +89,3 @@ func (t *Table) Roots() (list []string) {
 	slices.Sort(list)
 	return slices.Compact(list)
 }
-
-// DeniesFile reports whether the rules for the path p deny the request, and if so fills in d.
-func (d *Decision) DeniesFile(t *Table, f *Request, p Path) bool {
-	own := *f
-	own.Path = p
-	t.Match(&own, new(Matched))
-	*d = Decision{}
-	return d.byRules(&own, own.matched) && d.Status >= 400
-}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/proxy/rewrite"
 )
 
 // Options holds the inputs of a table that are not part of the state.
@@ -34,14 +35,15 @@ type Table struct {
 	sets           counterMap          // number of vhosts per alias set key
 	recent         *aliasSet           // the most recently created alias set
 
-	balancers     []*Balancer // in order of creation
-	rules         []rule
-	ruleHosts     ruleHosts
-	replacesPaths bool // a rule has replace_prefix or rewrite_path
-	useAlias      aliasMode
-	roundRobin    *roundRobinState
-	weighted      bool // a worker has a weight override
-	maxWeight     int  // the highest weight override, in percent
+	balancers       []*Balancer // in order of creation
+	rules           []rule
+	identityHeaders rewrite.Headers
+	ruleHosts       ruleHosts
+	replacesPaths   bool // a rule has replace_prefix or rewrite_path
+	useAlias        aliasMode
+	roundRobin      *roundRobinState
+	weighted        bool // a worker has a weight override
+	maxWeight       int  // the highest weight override, in percent
 
 	// hasApplications is false if shared.applications is empty. Selection then does not read the
 	// Contexts of the candidates, each of which would cost a cache miss.

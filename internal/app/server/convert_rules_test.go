@@ -33,6 +33,8 @@ var ruleKeySamples = map[string]struct{ rule, explained string }{
 	"keep_path":          {"action: redirect, to: 'https://b.example/x', keep_path: true", "to https://b.example/x/"},
 	"allow_clients":      {"allow_clients: [all]", "allow_clients all"},
 	"client_certificate": {"client_certificate: none", "client_certificate none"},
+	"auth":               {"auth: {type: basic, file: /etc/users, realm: A, users: [alice], user_header: X-U}", "auth basic (401 without the password of alice in /etc/users)"},
+	"rate_limit":         {"rate_limit: {requests: 5, per: 1m, burst: 9, header: X-K}", "rate_limit 5 per 1m for each X-K (429 after a burst of 9)"},
 	"redirect_to_https":  {"redirect_to_https: false", "redirect_to_https false"},
 	"replace_prefix":     {"replace_prefix: /v2", "replace_prefix /v2"},
 	"rewrite_response":   {"rewrite_response: false", "rewrite_response false"},

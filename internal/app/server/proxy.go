@@ -105,6 +105,7 @@ func proxyTuning(t config.Traffic, log *slog.Logger) proxy.Tuning {
 		MaxSlowUploads:         t.MaxSlowUploads,
 		Limits: proxy.Limits{
 			Connections:           hostenv.Connections(t.Limits.Connections, log),
+			ConnectionsPerClient:  t.Limits.ConnectionsPerClient,
 			HeaderBytes:           int(t.Limits.HeaderBytes),
 			Headers:               t.Limits.Headers,
 			RequestLineBytes:      int(t.Limits.RequestLineBytes),

@@ -18,6 +18,8 @@ const (
 	// Passed is added to every request to a worker. It contains the Name of the cluster, "-", and a
 	// 16-digit hash of the request and the worker. Each pass through the cluster adds another line.
 	Passed = "Quorate-Passed"
+	// Auth is sent with every request to an authentication service. A request that has it never causes another.
+	Auth = "Quorate-Auth"
 )
 
 // Status is the status code of the response to a request that has looped.

@@ -1,0 +1,302 @@
+package proxy
+
+import (
+	"crypto/tls"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"log"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/allowdir"
+	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/proxy/accesslog"
+	"github.com/quorate/quorate/proxy/ajp"
+)
+
+const secretHash = "{SHA}5en6G6MezRroT3XKqkdPOmY/BfQ=" // the hash of "secret"
+
+func basicLogin(credentials string) string {
+	return "authorization: Basic " + base64.StdEncoding.EncodeToString([]byte(credentials))
+}
+
+// allowedFile writes a file into a new directory, which becomes the only allowed one.
+func (r *rig) allowedFile(text string) string {
+	dir := r.t.TempDir()
+	r.cfg.Files.Configure(allowdir.Config{Allowed: []string{dir}})
+	name := filepath.Join(dir, "file")
+	r.rewriteFile(name, text)
+	return name
+}
+
+// rewriteFile replaces a file atomically and makes the proxy read it.
+func (r *rig) rewriteFile(name, text string) {
+	if os.WriteFile(name+".new", []byte(text), 0o600) != nil || os.Rename(name+".new", name) != nil {
+		r.t.Fatal("cannot write", name)
+	}
+	r.auth.Reload()
+}
+
+func (r *rig) basicAuth(users ...string) fsm.Auth {
+	return fsm.Auth{Type: "basic", File: r.allowedFile("alice:" + secretHash + "\nbob:" + secretHash + "\n"), Users: users}
+}
+
+func (r *rig) wantAuthProblem(want string) {
+	r.t.Helper()
+	if list := r.AuthProblems(); (want == "") != (len(list) == 0) || !strings.Contains(fmt.Sprint(list), want) {
+		r.t.Errorf("problems: %v, want %q", list, want)
+	}
+}
+
+func forwardAuth(service *worker, identityHeaders ...string) fsm.Auth {
+	return fsm.Auth{Type: "forward", URL: "http://" + service.addr + "/check?a=1", IdentityHeaders: identityHeaders, Timeout: patience.Milliseconds()}
+}
+
+func serviceResponse(status, body string, lines ...string) func(net.Conn, *receivedRequest) bool {
+	return respondWith(fmt.Sprintf("HTTP/1.1 %s\r\n%sContent-Length: %d\r\n\r\n%s", status, strings.Join(append(lines, ""), "\r\n"), len(body), body))
+}
+
+func TestBasicAuth(t *testing.T) {
+	r := startRules(t, nil)
+	a := r.basicAuth("alice")
+	a.Realm = `The "admin" area`
+	r.setRules(fsm.Rule{PathPrefix: "/admin/health", Auth: fsm.Auth{Type: "none"}}, fsm.Rule{PathPrefix: "/admin", Auth: a})
+	for _, s := range r.requestAllWays("POST", "/admin", "body", basicLogin("alice:secret"), "x-forwarded-user: root") {
+		if s.status != 200 || s.header("X-Forwarded-User") != "alice" {
+			t.Fatalf("%s: status %d, or the worker did not receive the user", s.way, s.status)
+		}
+	}
+	if got := r.ajp.requests()[0].Attributes; got[ajp.AttrRemoteUser] != "alice" || got[ajp.AttrAuthType] != "Basic" {
+		t.Errorf("AJP attributes: %v", got)
+	}
+	for _, lines := range [][]string{nil, {basicLogin("alice:wrong")}, {basicLogin("alice:")}, {basicLogin("alice")}, {basicLogin("bob:secret")},
+		{basicLogin("eve:secret")}, {"authorization: Basic !"}, {"authorization: Bearer YWxpY2U6c2VjcmV0"}, {basicLogin("alice:secret"), basicLogin("root:x")}} {
+		for _, s := range r.requestAllWays("POST", "/admin/x", "body", lines...) {
+			if got := s.responseHeader("WWW-Authenticate"); s.status != 401 || s.target != "" || got != `Basic realm="The \"admin\" area", charset="UTF-8"` {
+				t.Errorf("%s with %q: status %d, challenge %s, forwarded as %q", s.way, lines, s.status, got, s.target)
+			}
+		}
+	}
+	for target, status := range map[string]int{"/admin/health": 200, "/%61dmin": 401, "/admin;x/y": 401, "/admin//x": 401, "//admin": 400, "/admin//health": 401} {
+		if got := r.get(target).StatusCode; got != status {
+			t.Errorf("%s: status %d, want %d", target, got, status)
+		}
+	}
+	r.requestAllWays("GET", "/admin/health", "", basicLogin("alice:secret"))
+	if got := r.ajp.requests(); got[len(got)-1].Attributes[ajp.AttrRemoteUser] != "" {
+		t.Error("an exempt request has a user")
+	}
+}
+
+func TestBasicAuthFollowsTheFileAndFailsClosed(t *testing.T) {
+	r := startRules(t, nil)
+	a := r.basicAuth()
+	r.setRules(fsm.Rule{Auth: a})
+	expect := func(user string, status int, problem string) {
+		t.Helper()
+		r.get("/", basicLogin(user+":secret")).want(t, status, "")
+		r.wantAuthProblem(problem)
+	}
+	expect("alice", 200, "")
+	r.rewriteFile(a.File, "alice:"+strings.Replace(secretHash, "5", "6", 1)+"\nbob:"+secretHash+"\n")
+	expect("alice", 401, "")
+	r.rewriteFile(a.File, "alice:secret\nbob:"+secretHash)
+	expect("bob", 200, "shared.rules[0].auth.file: "+a.File+": line 1 is ignored")
+	if _, _, err := r.cfg.Files.OpenInRoot(filepath.Dir(a.File), filepath.Base(a.File)); err != allowdir.ErrProtected {
+		t.Errorf("opening the password file as a static file: %v", err)
+	}
+
+	r.cfg.Files.Configure(allowdir.Config{})
+	r.auth.Reload()
+	expect("bob", 503, "traffic.allowed_directories")
+	r.cfg.Files.Configure(allowdir.Config{Allowed: []string{filepath.Dir(a.File)}})
+	r.rewriteFile(a.File, "bob:"+secretHash)
+	expect("bob", 200, "")
+
+	testenv.Eventually(t, "the file is removed", func() bool { return os.Remove(a.File) == nil }) // Windows refuses while it is being read
+	testenv.Eventually(t, "the missing file is reported", func() bool { return len(r.AuthProblems()) == 1 })
+	expect("bob", 503, a.File)
+	r.setRules()
+	expect("bob", 200, "")
+}
+
+func TestAuthOrderAndAccessLog(t *testing.T) {
+	lines := &logBuffer{}
+	access, err := accesslog.Open(accesslog.Config{Writer: lines, Sample: 1, Format: "json", Fields: []string{"user"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	written := make(chan error, 1)
+	go func() { written <- access.Run(t.Context()) }()
+	t.Cleanup(func() { <-written })
+	r := startProxy(t, func(c *Config) { c.AccessLog = access })
+	r.register("w1", startWorker(t, respondWithName("w1")))
+	service := startWorker(t, serviceResponse("200 OK", "", "X-Token: t", "X-Username: carol"))
+	r.setRules(fsm.Rule{PathPrefix: "/denied", AllowClients: []string{"none"}},
+		fsm.Rule{PathPrefix: "/sso", Auth: forwardAuth(service, "X-Token", "X-Username"), RateLimit: perDay(0, "")},
+		fsm.Rule{Auth: r.basicAuth(), RateLimit: perDay(2, "")})
+	r.get("/sso").want(t, 200, "")
+	r.get("/denied").want(t, 403, "")
+	r.get("/", basicLogin("alice:secret")).want(t, 200, "")
+	r.get("/", basicLogin("bob:wrong")).want(t, 401, "")
+	r.get("/", basicLogin("alice:secret")).want(t, 429, "")
+	for _, want := range []string{`"user":"alice"`, `"user":"carol"`, "shared.rules[2].auth: wrong user name or password", "rate limit of shared.rules[2] exceeded"} {
+		testenv.Eventually(t, "the access log has "+want, func() bool { return strings.Contains(lines.String(), want) })
+	}
+}
+
+func TestAuthPrecedesContinueAndUpgrade(t *testing.T) {
+	r, w := startTunnels(t, nil, greetAndEcho)
+	r.setRules(fsm.Rule{Auth: r.basicAuth()})
+	r.do("PUT / HTTP/1.1\r\nHost: localhost\r\nExpect: 100-continue\r\nContent-Length: 100000\r\n\r\n").want(t, 401, "")
+	r.do(askWebSocket).want(t, 401, "")
+
+	service := startWorker(t, serviceResponse("200 OK", "", "Remote-User: alice"))
+	r.setRules(fsm.Rule{Auth: forwardAuth(service, "Remote-User")})
+	c := dial(t, r.addr)
+	c.send(askWebSocket)
+	if response, err := http.ReadResponse(c.r, nil); err != nil || response.StatusCode != 101 {
+		t.Fatal(response, err)
+	}
+	if got := w.requests(); len(got) != 1 || got[0].header("Remote-User") != "alice" || service.requests()[0].header("Upgrade") != "" {
+		t.Errorf("the worker received %v, and the service %v", got, service.requests()[0])
+	}
+}
+
+func TestForwardAuthGrants(t *testing.T) {
+	service := startWorker(t, serviceResponse("202 Accepted", "ok", "Remote-User: $host", "Remote-Groups: a", "Remote-Groups: b", "X-Other: 1", "Set-Cookie: s=new"))
+	r := startRules(t, nil, fsm.Rule{PathPrefix: "/app", ReplacePrefix: "/inner", RequestHeaders: fsm.HeaderChanges{Remove: []string{"remote-user"}},
+		Auth: forwardAuth(service, "Remote-Groups", "Remote-User", "Remote-Email", "Authorization")})
+	for _, s := range r.requestAllWays("POST", "/app/%61;p=1/b%20c?q=%2F", "body", "remote-email: forged", "authorization: Bearer t", "if-none-match: *") {
+		if s.status != 200 || s.responseHeader("Set-Cookie") != "s=new" {
+			t.Fatalf("%s: status %d, Set-Cookie %q", s.way, s.status, s.responseHeader("Set-Cookie"))
+		}
+		for name, want := range map[string]string{"Remote-User": "$host", "Remote-Groups": "a|b", "Remote-Email": "", "X-Other": "", "Authorization": ""} {
+			if got := s.header(name); got != want {
+				t.Errorf("%s: the worker received %s: %q, want %q", s.way, name, got, want)
+			}
+		}
+	}
+	if got := r.ajp.requests()[0].Attributes; got[ajp.AttrRemoteUser] != "$host" || got[ajp.AttrAuthType] != "Forward" {
+		t.Errorf("AJP attributes: %v", got)
+	}
+	q := service.requests()[0]
+	if q.line != "GET /check?a=1 HTTP/1.1" || q.body != "" || r.web.requests()[0].body != "body" {
+		t.Errorf("the service received %s with the body %q", q.line, q.body)
+	}
+	for name, want := range map[string]string{"X-Forwarded-Method": "POST", "X-Forwarded-Uri": "/app/a/b%20c?q=%2F", "X-Forwarded-Host": "localhost", "X-Forwarded-Proto": "http",
+		"X-Forwarded-For": "127.0.0.1", "Cookie": "JSESSIONID=1.web", "Authorization": "Bearer t", "Remote-Email": "", "If-None-Match": "", "Content-Length": ""} {
+		if got := q.header(name); got != want {
+			t.Errorf("the service received %s: %q, want %q", name, got, want)
+		}
+	}
+	if !slices.ContainsFunc(service.requests(), func(q *receivedRequest) bool { return q.nth > 1 }) {
+		t.Error("no connection to the service was reused")
+	}
+	if s := r.requestAllWays("GET", "/public", "", "authorization: Bearer t")[0]; s.header("Authorization") != "Bearer t" || s.responseHeader("Set-Cookie") != "" {
+		t.Error("authentication has affected a request for another path")
+	}
+}
+
+func TestIdentityHeadersCannotBeForged(t *testing.T) {
+	r := startProxy(t, func(c *Config) { trustLoopback(c); c.Underscores = true })
+	w, service := startWorker(t, respondWithName("w1")), startWorker(t, serviceResponse("200 OK", "", "Remote-User: alice"))
+	r.register("w1", w)
+	r.setRules(fsm.Rule{PathPrefix: "/app", Auth: forwardAuth(service, "Remote-User", "X-Forwarded-Email")})
+	forged := "Remote-User: forged\r\nREMOTE_USER: forged\r\nx-forwarded-email: forged\r\nX_Forwarded-Email: forged\r\n"
+	for target, user := range map[string]string{"/app": "alice", "/public": ""} {
+		for _, size := range []int{1, 3 * bufferSize} { // a buffered and a streamed body
+			r.do(fmt.Sprintf("POST %s HTTP/1.1\r\nHost: localhost\r\nConnection: Remote-User\r\n%sTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n%sX-Sum: 1\r\n\r\n",
+				target, forged, size, strings.Repeat("x", size), forged)).want(t, 200, "")
+			q := w.requests()[len(w.requests())-1]
+			if strings.Contains(q.head, "forged") || q.trailer != "X-Sum: 1\n" || q.header("Remote-User") != user {
+				t.Errorf("%s: the worker received\n%s%s", target, q.head, q.trailer)
+			}
+		}
+	}
+	r.get("/app", "X-Forwarded-Uri: /forged", "X_Forwarded_Method: forged", "X-Original-URL: /forged", "X-Forwarded-For: unknown").want(t, 200, "")
+	for _, q := range service.requests() {
+		if strings.Contains(q.head, "forged") || q.header("X-Forwarded-Method") == "GET" && q.header("X-Forwarded-For") != "unknown" {
+			t.Errorf("the service received\n%s", q.head)
+		}
+	}
+}
+
+func TestForwardAuthRelaysDenials(t *testing.T) {
+	r := startRules(t, nil)
+	page := strings.Repeat("log in ", 5000)
+	for _, status := range []int{302, 401, 403} {
+		r.setRules(fsm.Rule{Auth: forwardAuth(startWorker(t, serviceResponse(fmt.Sprint(status, " No"), page, "Location: /login", "Set-Cookie: csrf=1", "WWW-Authenticate: Bearer")))})
+		r.peer = dialH2(t, r.addr, nil)
+		for _, s := range r.requestAllWays("POST", "/", "body") {
+			if h := s.responseHeader; s.status != status || s.target != "" || s.body != page || h("Location")+h("Set-Cookie")+h("WWW-Authenticate") != "/logincsrf=1Bearer" {
+				t.Errorf("%s: status %d, want %d with the service's headers and body; forwarded as %q", s.way, s.status, status, s.target)
+			}
+		}
+	}
+	a := forwardAuth(startWorker(t, serviceResponse("401 No", "no", "Set-Cookie: s=; Max-Age=0")))
+	a.SignInURL = "/start?rd=$uri&url=$url"
+	r.setRules(fsm.Rule{Auth: a})
+	if got := r.get("//a?b=1&c"); got.StatusCode != 302 || got.Header.Get("Set-Cookie") == "" ||
+		got.Header.Get("Location") != "/start?rd=%2Fa%3Fb%3D1%26c&url=http%3A%2F%2Flocalhost%2Fa%3Fb%3D1%26c" {
+		t.Errorf("%s %v", got.Status, got.Header)
+	}
+	r.get("/", "Accept: application/json").want(t, 401, "no")
+	r.do("POST / HTTP/1.1\r\nHost: localhost\r\n\r\n").want(t, 401, "no")
+	r.wantAuthProblem("")
+}
+
+func TestForwardAuthFailsClosed(t *testing.T) {
+	r := startRules(t, nil)
+	for problem, handler := range map[string]func(net.Conn, *receivedRequest) bool{
+		"status 500":              serviceResponse("500 Error", ""),
+		"status 304":              serviceResponse("304 Not Modified", ""),
+		"auth.url":                func(net.Conn, *receivedRequest) bool { return false },
+		"malformed HTTP":          respondWith("garbage\r\n\r\n"),
+		"malformed":               serviceResponse("401 No", "", "Bad Name: 1"),
+		"256 KiB":                 serviceResponse("403 No", strings.Repeat("x", 300<<10)),
+		"no response within 20ms": func(c net.Conn, _ *receivedRequest) bool { io.Copy(io.Discard, c); return false },
+	} {
+		a := forwardAuth(startWorker(t, handler))
+		if strings.Contains(problem, "20ms") {
+			a.Timeout = 20
+		}
+		r.setRules(fsm.Rule{Auth: a})
+		r.get("/").want(t, 503, "Authentication is temporarily unavailable")
+		r.wantAuthProblem(problem)
+	}
+	r.setRules(fsm.Rule{Auth: fsm.Auth{Type: "forward", URL: "http://" + r.addr + "/loop", Timeout: time.Hour.Milliseconds()}})
+	r.get("/").want(t, 503, "")
+	if n := len(r.web.requests()) + len(r.ajp.requests()); n != 0 || strings.Count(r.logs.String(), "authentication service failed") != 1 {
+		t.Errorf("%d requests were forwarded; log:\n%s", n, r.logs)
+	}
+}
+
+func TestForwardAuthOverTLS(t *testing.T) {
+	service := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	certificate := testcert.New("127.0.0.1")
+	service.TLS, service.Config.ErrorLog = &tls.Config{Certificates: []tls.Certificate{certificate.TLS}}, log.New(io.Discard, "", 0)
+	service.StartTLS()
+	defer service.Close()
+	r := startRules(t, nil)
+	a := fsm.Auth{Type: "forward", URL: service.URL, CAFile: r.allowedFile("text"), Timeout: patience.Milliseconds()}
+	r.setRules(fsm.Rule{Auth: a})
+	r.get("/").want(t, 503, "")
+	r.wantAuthProblem("contains no PEM certificate")
+	r.rewriteFile(a.CAFile, string(testcert.New("other").CertPEM()))
+	r.get("/").want(t, 503, "")
+	r.wantAuthProblem("unknown authority")
+	r.rewriteFile(a.CAFile, string(certificate.CertPEM()))
+	r.get("/").want(t, 200, "")
+	r.wantAuthProblem("")
+}
