@@ -3,7 +3,6 @@ package config
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -32,10 +31,10 @@ func (l *loader) checkHeaderEdit(path string, edit HeaderEdit, changes *HeaderCh
 	}
 	if edit.Regex == "" {
 		l.addError(path+".regex", "is required", "use ^ to prepend the replacement, or $ to append it")
-	} else if pattern, err := regexp.Compile(edit.Regex); err != nil {
-		l.addError(path+".regex", "must be a regular expression in RE2 syntax", strings.TrimPrefix(err.Error(), "error parsing regexp: "))
-	} else if _, err := ruletext.ParseHeaderEdit(pattern, edit.Replacement, edit.All); err != nil {
-		l.addError(path+".replacement", err.Error(), "")
+	} else if pattern := l.compilePattern(path+".regex", edit.Regex); pattern != nil {
+		if _, err := ruletext.ParseHeaderEdit(pattern, edit.Replacement, edit.All); err != nil {
+			l.addError(path+".replacement", err.Error(), "")
+		}
 	}
 }
 

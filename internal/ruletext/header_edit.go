@@ -18,7 +18,7 @@ const maxEditedBytes = 64 << 10
 
 // A HeaderEdit replaces the matches of a pattern in a header value.
 type HeaderEdit struct {
-	pattern     *regexp.Regexp
+	pattern     *Pattern
 	replacement []replacementPart
 	maxMatches  int // negative: no limit
 }
@@ -34,7 +34,7 @@ var groupReference = regexp.MustCompile(`\$(\$|[0-9]|\{\w+\})`)
 
 // ParseHeaderEdit returns an edit that replaces the first match of pattern, or all matches. In
 // addition to the variables of Parse, the replacement can contain $0 to $9 and ${name}.
-func ParseHeaderEdit(pattern *regexp.Regexp, replacement string, all bool) (*HeaderEdit, error) {
+func ParseHeaderEdit(pattern *Pattern, replacement string, all bool) (*HeaderEdit, error) {
 	if hasControlChars(replacement) {
 		return nil, errControlChars
 	}

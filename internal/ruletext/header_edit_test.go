@@ -1,7 +1,6 @@
 package ruletext
 
 import (
-	"regexp"
 	"strings"
 	"testing"
 )
@@ -19,7 +18,11 @@ func TestHeaderEdit(t *testing.T) {
 		{`(\w)=(?P<value>\w)(;)?`, "${value}$1x$3 $$1 $0@$host", false, "<k=v>", "<vkx $1 k=v@h>"},
 		{"a", long, true, long, long}, // the result would be too large
 	} {
-		e, err := ParseHeaderEdit(regexp.MustCompile(c.pattern), c.replacement, c.all)
+		pattern, err := CompilePattern(c.pattern)
+		if err != nil {
+			t.Fatal(err)
+		}
+		e, err := ParseHeaderEdit(pattern, c.replacement, c.all)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -32,7 +35,7 @@ func TestHeaderEdit(t *testing.T) {
 func FuzzHeaderEdit(f *testing.F) {
 	f.Add(`(a)|(?P<b>b)`, "$1${b}$$2$host${2}", "abc")
 	f.Fuzz(func(t *testing.T, pattern, replacement, value string) {
-		re, err := regexp.Compile(pattern)
+		re, err := CompilePattern(pattern)
 		if err != nil || hasControlChars(value) {
 			return
 		}

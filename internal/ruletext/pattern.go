@@ -27,6 +27,12 @@ type Pattern struct {
 	Prefix string // the text with which every matching input starts; "" if the pattern has no ^
 }
 
+// dotMatchesAll is the flag with which every pattern is compiled.
+const dotMatchesAll = "(?s)"
+
+// String returns the pattern as it was written.
+func (p *Pattern) String() string { return strings.TrimPrefix(p.Regexp.String(), dotMatchesAll) }
+
 // compiled maps the text of each pattern that is in use to a weak.Pointer[Pattern], so that
 // routing tables share their patterns instead of compiling them again.
 var compiled sync.Map
@@ -68,7 +74,7 @@ func newPattern(text string) (*Pattern, error) {
 	if p.Size > MaxPatternSize {
 		return nil, fmt.Errorf("is too complex: it compiles to %d instructions, and the limit is %d; use + or * instead of large repetition counts", p.Size, MaxPatternSize)
 	}
-	if p.Regexp, err = regexp.Compile("(?s)" + text); err != nil {
+	if p.Regexp, err = regexp.Compile(dotMatchesAll + text); err != nil {
 		return nil, describeSyntaxError(err)
 	}
 	return p, nil

@@ -2,7 +2,6 @@ package rewrite
 
 import (
 	"bytes"
-	"regexp"
 	"strings"
 
 	"github.com/quorate/quorate/fsm"
@@ -14,7 +13,7 @@ import (
 // withEdits compiles edits and adds them to the changes. Like compileChanges, it skips invalid ones.
 func (all Headers) withEdits(edits []fsm.HeaderEdit) Headers {
 	for _, e := range edits {
-		pattern, err := regexp.Compile(e.Regex)
+		pattern, err := ruletext.CompilePattern(e.Regex)
 		if err != nil || ruletext.CheckResponseHeader(ruletext.Edit, e.Name) != nil {
 			continue
 		}

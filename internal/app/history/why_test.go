@@ -55,6 +55,7 @@ func TestExplainAppliesRules(t *testing.T) {
 		{PathPrefix: "/safe", RedirectToHTTPS: &yes},
 		{Ports: []int{8080}, Action: "reject", Status: 410},
 		{Ports: []int{80}, Methods: []string{"POST"}, Action: "reject", Status: 405},
+		{PathRegex: "^/go/(.*)", When: []fsm.Condition{{Header: "X-Beta", Equals: "1"}, {Cookie: "a"}}, RewritePath: "/$1"},
 	}
 	state, results, err := fsm.Apply(fsm.New(), fsm.Entry{Schema: fsm.SchemaVersion, Time: 1000, Commands: []fsm.Command{
 		{Op: fsm.OpSchema, Version: fsm.SchemaVersion}, {Op: fsm.OpSettings, Origin: fsm.FromOperator, By: "ops", Settings: &s}}})
@@ -75,6 +76,8 @@ func TestExplainAppliesRules(t *testing.T) {
 		{admin.WhyRequest{Host: "localhost:8080", Port: 81}, 404},
 		{admin.WhyRequest{Scheme: "http", Method: "POST"}, 405},
 		{admin.WhyRequest{Scheme: "http"}, 404},
+		{admin.WhyRequest{Path: "/go/admin", Headers: []string{"x-beta: 1"}, Cookies: []string{"a=b"}}, 403},
+		{admin.WhyRequest{Path: "/go/admin", Headers: []string{"x-beta: 2"}, Cookies: []string{"a=b"}}, 404},
 	} {
 		why := ExplainPast(proxy.TableOf(state), 7, time.UnixMilli(1000), c.q, &proxy.Config{}, NotKnown)
 		if why.Status == nil || *why.Status != c.want {
