@@ -157,6 +157,8 @@ func (s *State) applyCommand(c *Command, r *Result) {
 		t.applyBar()
 	case OpAssign:
 		t.applyAssign()
+	case OpACME:
+		t.applyACME()
 	case OpTick: // nothing to do: applyInPlace has already advanced the time and deleted expired records
 	}
 }

@@ -47,6 +47,7 @@ func (t applier) adoptSettings(s *Settings) {
 	if len(t.Settings().Differences(s)) == 0 {
 		return
 	}
+	old := t.Settings()
 	t.putSettings(s.clone())
 	t.r.Changed, t.r.Settings = true, true
 	t.expire(t.r) // with a shorter delay, some records may already be due for deletion
@@ -57,6 +58,7 @@ func (t applier) adoptSettings(s *Settings) {
 		t.endServedOutages(n) // use_alias determines which workers can substitute for a lost one
 	}
 	t.trimFloatingHolders()
+	t.adaptACMERecords(old.ACME)
 }
 
 // applySchema raises the schema version of the state. The version is never lowered.

@@ -47,6 +47,7 @@ const (
 	OpWeight                 // an operator overrides the weight of a worker: Load as the percentage, By, Reason; requires schema version 4
 	OpForget                 // an operator ends an Outage: Context, optional Alias, By, Reason; requires schema version 4
 	OpOutage                 // a restore recreates an Outage: Context, Aliases, Route, Config.Balancer, Load (the Status), Reason (the Cause)
+	OpACME                   // stores an ACMERecord: ACME, Reason; requires schema version 4
 )
 
 // A Command is a worker's message, an operator's request or an action of the cluster, in canonical
@@ -76,6 +77,7 @@ type Command struct {
 	Settings  *Settings
 	Version   uint16
 	ReplicaID string
+	ACME      *ACMERecord
 }
 
 // NodeConfig holds the CONFIG parameters of a node and its balancer, with defaults for omitted

@@ -136,6 +136,8 @@ func (c *Command) unsupportedField(version uint16) string {
 		return "the page of an application is new: upgrade all replicas first"
 	case c.Op == OpAssign && version < 4:
 		return needsUpgrade("floating_ips")
+	case c.Op == OpACME && version < 4:
+		return needsUpgrade("acme")
 	case c.Op == OpWeight && version < 4:
 		return "weight overrides are new: upgrade all replicas first"
 	case c.Settings != nil:
@@ -165,7 +167,9 @@ func (s *State) NotYet(c *Command) string {
 }
 
 func (c *Command) write(w *writer) {
-	w.arrayWithOptional(20, c.Page != "")
+	// The optional last element is the record of an OpACME, or the page of any other command.
+	more := c.Op == OpACME && c.ACME != nil || c.Op != OpACME && c.Page != ""
+	w.arrayWithOptional(20, more)
 	w.id(c.ID)
 	w.int(int64(c.Origin))
 	w.str(c.Replica)
@@ -194,7 +198,9 @@ func (c *Command) write(w *writer) {
 	}
 	w.int(int64(c.Version))
 	w.str(c.ReplicaID)
-	if c.Page != "" {
+	if more && c.Op == OpACME {
+		c.ACME.write(w)
+	} else if more {
 		w.str(c.Page)
 	}
 }
@@ -227,7 +233,10 @@ func (c *Command) read(r *reader) {
 	}
 	c.Version = uint16(r.boundedInt(1<<16 - 1))
 	c.ReplicaID = r.str()
-	if more {
+	if more && c.Op == OpACME {
+		c.ACME = new(ACMERecord)
+		c.ACME.read(r)
+	} else if more {
 		c.Page = r.str()
 	}
 }

@@ -3,7 +3,6 @@ package fsm
 import (
 	"cmp"
 	"slices"
-	"strings"
 )
 
 // MaxFloatingIPs is the maximum number of addresses in shared.floating_ips.
@@ -101,17 +100,4 @@ func readFloatingHolders(list *[]FloatingIP, r *reader) {
 		r.array(4)
 		return FloatingIP{Address: r.str(), Holder: r.str(), Generation: int(r.int()), Since: r.int()}
 	})
-}
-
-var floatingIPsCodec = hostsCodec.withText(func(list []string) string { return "[" + strings.Join(list, " ") + "]" })
-
-// isFloatingIPList reports whether list is a valid value of shared.floating_ips. It does not parse
-// the addresses, because a pseudonymized log has other names in their place.
-func isFloatingIPList(list []string) bool {
-	for i, address := range list {
-		if i >= MaxFloatingIPs || address == "" || !isShortName(address) || !isInfoSafe(address) || slices.Contains(list[:i], address) {
-			return false
-		}
-	}
-	return true
 }

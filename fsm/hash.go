@@ -54,6 +54,7 @@ const (
 	kindOutcome   = 'd'
 	kindOutage    = 'o'
 	kindFloating  = 'f'
+	kindACME      = 'e'
 )
 
 // A record is a value together with its digest, which is cached so that it can be subtracted from
@@ -135,6 +136,9 @@ func (s *State) eachRecord(visit func(kind byte, key string, value func(*writer)
 	}
 	for _, o := range s.outages {
 		visit(kindOutage, "", o.write)
+	}
+	for _, r := range s.acme.list {
+		visit(kindACME, r.Host, r.write)
 	}
 	for o := range s.dedupe.all() {
 		visit(kindOutcome, string(o.ID[:]), o.write)

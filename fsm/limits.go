@@ -42,7 +42,7 @@ const (
 func (s *State) validateCommand(c *Command) string {
 	limit := s.lengthLimits()
 	switch {
-	case c.Op < OpConfig || c.Op > OpOutage || c.Op > OpBar && c.Op != OpWeight && s.Schema() < 4:
+	case c.Op < OpConfig || c.Op > OpACME || c.Op > OpBar && c.Op != OpWeight && s.Schema() < 4:
 		return "Unknown operation"
 	case commandSize(c) > limit.command:
 		return "The command is too large"
@@ -81,6 +81,11 @@ func (s *State) validateCommand(c *Command) string {
 		return c.Settings.check(s.Schema())
 	case OpForget, OpOutage:
 		return s.checkOutageCommand(c)
+	case OpACME:
+		if c.ACME == nil {
+			return "No ACME record"
+		}
+		return ""
 	case OpTick:
 		return ""
 	}
@@ -232,7 +237,7 @@ func hasControlChars(s string) bool {
 
 // commandSize estimates the encoded size of c. The estimate is the same on all replicas.
 func commandSize(c *Command) int {
-	n := 0
+	n := c.ACME.Size()
 	for _, s := range []string{c.Replica, c.Source, string(c.Route), c.By, c.Reason, c.Alias, string(c.Context), c.ClusterID, c.ReplicaID, c.Page} {
 		n += len(s)
 	}

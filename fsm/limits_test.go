@@ -29,7 +29,7 @@ func TestInvalidCommandsAreRejected(t *testing.T) {
 	}{
 		{"", config(func(c *NodeConfig) {})},
 		{"Unknown operation", Command{}},
-		{"Unknown operation", Command{Op: OpOutage + 1}},
+		{"Unknown operation", Command{Op: OpACME + 1}},
 		{"JVMRoute can't be empty", Command{Op: OpStatus}},
 		{"JVMRoute field too big", Command{Op: OpStatus, Route: JVMRoute(long(64))}},
 		{`Can't read node with "` + long(63) + `" JVMRoute`, Command{Op: OpStatus, Route: JVMRoute(long(63))}},

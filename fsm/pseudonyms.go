@@ -87,12 +87,15 @@ func (c Command) withPseudonyms(n Names) Command {
 	}
 	c.Aliases, c.Contexts, c.Gone = n.renameHosts(c.Aliases), mapSlice(c.Contexts, n.renamePath), mapSlice(c.Gone, n.renameRoute)
 	c.By = n("user", c.By)
-	if c.Op != OpOutage { // its reason is an Outage.Cause, which contains no names
+	if c.Op != OpOutage && c.Op != OpACME { // their reasons are fixed phrases without names
 		c.Reason = n("reason", c.Reason)
 	}
 	c.Alias, c.Context, c.Page = n.renameHost(c.Alias), n.renamePath(c.Context), n("page", c.Page)
 	if c.Op == OpAssign {
 		c.ReplicaID = n("lb", c.ReplicaID)
+	}
+	if c.ACME != nil {
+		c.ACME = c.ACME.withPseudonyms(n)
 	}
 	if c.Settings != nil {
 		settings := c.Settings.withPseudonyms(n)
@@ -136,6 +139,9 @@ func (s *State) Renamed(n Names) *State {
 		f.Address, f.Holder = n.renameHost(f.Address), n("lb", f.Holder)
 		return f
 	}))
+	for _, r := range s.acme.list {
+		c.putACMERecord(r.withPseudonyms(n))
+	}
 	for r := range s.tombstones.all() {
 		c.putTombstone(&domainTombstone{n.renameRoute(r.value.Route), n("d", r.value.Domain), r.value.Since})
 	}

@@ -10,31 +10,35 @@ import (
 // such as that of Authorization (it becomes *). Apply does not interpret these, so a redacted entry
 // has the same effect on a redacted state as the original entry had on the original state.
 
-// Redacted returns e with its secrets masked.
+// Redacted returns e with its secrets and encrypted private keys masked.
 func (e Entry) Redacted() Entry {
-	for i := range e.Commands {
-		if s := e.Commands[i].Settings; s != nil && s.hasSecret() {
-			e.Commands = slices.Clone(e.Commands)
-			for j := i; j < len(e.Commands); j++ {
-				if s := e.Commands[j].Settings; s != nil {
-					e.Commands[j].Settings = s.Redacted()
-				}
-			}
-			return e
-		}
+	if !slices.ContainsFunc(e.Commands, func(c Command) bool { return c.ACME != nil || c.Settings != nil && c.Settings.hasSecret() }) {
+		return e
 	}
+	e.Commands = mapSlice(e.Commands, func(c Command) Command {
+		if c.Settings != nil {
+			c.Settings = c.Settings.Redacted()
+		}
+		if c.ACME != nil {
+			c.ACME = c.ACME.redacted()
+		}
+		return c
+	})
 	return e
 }
 
-// Redacted returns s with its secrets masked. If s has any secrets, the result has a different
-// hash.
+// Redacted returns s with its secrets and encrypted private keys masked. If s has any, the result
+// has a different hash.
 func (s *State) Redacted() *State {
-	if s.redactedSettings == nil {
+	if s.redactedSettings == nil && len(s.acme.list) == 0 {
 		return s
 	}
 	next := *s
-	next.sum = s.sum.sub(s.settings.sum).add(s.redactedSettings.sum)
-	next.settings, next.redactedSettings = *s.redactedSettings, nil
+	next.useACMERecords(s.redactedACME)
+	if s.redactedSettings != nil {
+		next.sum = next.sum.sub(s.settings.sum).add(s.redactedSettings.sum)
+		next.settings, next.redactedSettings = *s.redactedSettings, nil
+	}
 	return &next
 }
 

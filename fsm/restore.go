@@ -27,6 +27,7 @@ func (s *State) TowardBeside(backup *State, lives func(JVMRoute) bool) []Command
 	r.restoreHolds(true)
 	r.restoreAppHolds()
 	r.restoreOutages()
+	r.restoreACME()
 	return r.out
 }
 

@@ -3,6 +3,7 @@ package fsm
 import (
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // The shared settings are the `shared` keys of the configuration. They are replicated through the
@@ -33,6 +34,7 @@ type Settings struct {
 	Rules             []Rule
 	Applications      []Application // requires schema version 4
 	FloatingIPs       []string      // in canonical form; requires schema version 4
+	ACME              ACMESettings  // requires schema version 4
 }
 
 // Affinity is shared.affinity. Nil pointers and empty names mean auto.
@@ -83,8 +85,9 @@ var settingsFields = fieldTable[Settings]{
 			validator("affinity.same_site must be strict, lax or none", oneOf("", "strict", "lax", "none"))),
 		newField("affinity.secure", func(s *Settings) **bool { return &s.Affinity.Secure }, autoBoolCodec, nil, nil),
 		newField("applications", func(s *Settings) *[]Application { return &s.Applications }, applicationsCodec, nil, checkApplications),
-		newField("floating_ips", func(s *Settings) *[]string { return &s.FloatingIPs }, floatingIPsCodec, nil,
-			validator("floating_ips has bad value", isFloatingIPList)),
+		newField("floating_ips", func(s *Settings) *[]string { return &s.FloatingIPs }, hostsCodec, nil,
+			validator("floating_ips has bad value", func(list []string) bool { return isNameSet(list, MaxFloatingIPs) })),
+		{group: acmeSettingsFields},
 	}),
 }
 
@@ -135,12 +138,15 @@ func (s *Settings) check(version uint16) string {
 	if key := settingsFields.unsupportedField(s, version); key != "" {
 		return needsUpgrade(key)
 	}
+	if len(s.ACME.Hosts) > 0 && !s.ACME.AcceptTerms {
+		return "shared.acme.hosts requires shared.acme.accept_terms: true"
+	}
 	return checkRules(s.Rules, version)
 }
 
-// Size estimates the encoded size of the rules and applications.
+// Size estimates the encoded size of the rules, applications and ACME settings.
 func (s *Settings) Size() int {
-	return rulesCodec.size(s.Rules) + applicationsCodec.size(s.Applications)
+	return rulesCodec.size(s.Rules) + applicationsCodec.size(s.Applications) + acmeSettingsFields.size(s)
 }
 
 // Differences describes each key below `shared` that differs between s and b, for example as
@@ -176,6 +182,17 @@ func oneOf[T comparable](list ...T) func(T) bool {
 func notNegative[T int | int64](v T) bool { return v >= 0 }
 func isHTTPStatus(v int) bool             { return v >= 100 && v <= 599 }
 func isShortName(v string) bool           { return len(v) <= maxName }
+
+// isNameSet reports whether list has at most limit names, all different. It does not parse the
+// names, because a pseudonymized log has others in their place.
+func isNameSet(list []string, limit int) bool {
+	for i, name := range list {
+		if i >= limit || name == "" || !isShortName(name) || !isInfoSafe(name) || slices.Contains(list[:i], name) {
+			return false
+		}
+	}
+	return true
+}
 
 // withText returns a copy of k that uses the given function to format values.
 func (k fieldCodec[T]) withText(text func(T) string) fieldCodec[T] {
@@ -258,6 +275,7 @@ var (
 	stringsCodec = fieldCodec[[]string]{
 		write: writeStrings[string],
 		read:  readStrings[string],
+		text:  func(list []string) string { return "[" + strings.Join(list, " ") + "]" },
 		same:  slices.Equal[[]string],
 		clone: slices.Clone[[]string],
 		size: func(list []string) (n int) {

@@ -114,7 +114,7 @@ func TestEverySettingIsInTheTable(t *testing.T) {
 // no names.
 func TestEveryNameInSettingsIsReplaced(t *testing.T) {
 	kept := []string{
-		"Settings.UseAlias", "Settings.Affinity.Mode", "Settings.Affinity.Delimiter", "Settings.Affinity.Cookie",
+		"Settings.UseAlias", "Settings.ACME.Challenges", "Settings.Affinity.Mode", "Settings.Affinity.Delimiter", "Settings.Affinity.Cookie",
 		"Settings.Affinity.PathParam", "Settings.Affinity.SameSite", "Settings.Rules.Action", "Settings.Rules.Ports", "Settings.Rules.Methods",
 		"Settings.Rules.Scheme", "Settings.Rules.ClientCertificate", "Settings.Applications.HealthCheck.Expect",
 	}

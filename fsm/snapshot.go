@@ -158,6 +158,8 @@ func (s *State) readRecord(kind byte, value []byte) error {
 		return decodeRecord(value, readFloatingHolders, func(list *[]FloatingIP) { s.putFloatingHolders(*list) })
 	case kindOutage:
 		return decodeRecord(value, (*Outage).read, s.appendOutage)
+	case kindACME:
+		return decodeRecord(value, (*ACMERecord).read, s.putACMERecord)
 	case kindOutcome:
 		return decodeRecord(value, (*outcome).read, s.putOutcome)
 	}

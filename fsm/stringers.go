@@ -41,6 +41,8 @@ func (o Op) String() string {
 		return "FORGET-APP"
 	case OpOutage:
 		return "OUTAGE"
+	case OpACME:
+		return "ACME"
 	case OpBar:
 		return "BAR"
 	case OpAssign:

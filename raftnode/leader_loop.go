@@ -414,7 +414,7 @@ func (l *leadership) committedState() *fsm.State { return l.r.fsm.Committed().St
 // estimateSize returns the approximate encoded size of c in bytes. It overestimates typical
 // commands.
 func estimateSize(c *fsm.Command) int {
-	n := 256 + len(c.Source) + len(c.Replica) + len(c.Route) + len(c.Reason) + len(c.By) + len(c.Page)
+	n := 256 + len(c.Source) + len(c.Replica) + len(c.Route) + len(c.Reason) + len(c.By) + len(c.Page) + c.ACME.Size()
 	for _, a := range c.Aliases {
 		n += len(a) + 5
 	}
