@@ -32,6 +32,9 @@ func startFullServer(t *testing.T, change func(*Config)) *fullServer {
 	s := &fullServer{cluster: newFakeCluster(t)}
 	s.cluster.mustApply(t, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion})
 	s.cluster.mustApply(t, fsm.Command{Op: fsm.OpOutage, Context: "/gone", Aliases: []string{"localhost"}, Config: &fsm.NodeConfig{}, Load: int(fsm.Enabled)})
+	settings := fsm.DefaultSettings()
+	settings.ACME = fsm.ACMESettings{Hosts: []string{"shop.example"}, AcceptTerms: true}
+	s.cluster.mustApply(t, fsm.Command{Op: fsm.OpSettings, Settings: &settings})
 	s.Server = runServer(t, func(c *Config) {
 		s.cluster.wireOperations(c)
 		c.Manager = s.cluster.managerConfig()
@@ -107,7 +110,7 @@ func (s *fullServer) request(t *testing.T, method, target, body string, header .
 
 // exampleRequest returns a valid request for a route pattern.
 func exampleRequest(pattern string) (method, target, body string) {
-	method, target, _ = strings.Cut(strings.NewReplacer("{route}", "app-1", "{replica}", "lb2", "{address}", "2001:db8::a", "{intent}", "hold", "{$}", "").Replace(pattern), " ")
+	method, target, _ = strings.Cut(strings.NewReplacer("{route}", "app-1", "{replica}", "lb2", "{address}", "2001:db8::a", "{host}", "shop.example", "{intent}", "hold", "{$}", "").Replace(pattern), " ")
 	switch target {
 	case "/api/v1/contexts/hold":
 		body = `{"context": "/shop"}`
@@ -140,6 +143,8 @@ var expectedRoles = map[string]struct{ role, dryRun string }{
 	"GET /api/v1/workers/{route}/drain":        {"view", ""},
 	"GET /api/v1/contexts/drain":               {"view", ""},
 	"GET /api/v1/traffic":                      {"view", ""},
+	"GET /api/v1/certificates":                 {"view", ""},
+	"POST /api/v1/certificates/{host}/renew":   {"admin", ""},
 	"GET /api/v1/why":                          {"view", ""},
 	"GET /api/v1/events":                       {"view", ""},
 	"GET /api/v1/history":                      {"view", ""},

@@ -20,7 +20,8 @@ type Status struct {
 	Workers    WorkerSums `json:"workers"`
 	Traffic    Traffic    `json:"traffic"`
 
-	FloatingIPs []FloatingIP `json:"floating_ips,omitempty"`
+	FloatingIPs  []FloatingIP  `json:"floating_ips,omitempty"`
+	Certificates []Certificate `json:"certificates,omitempty"`
 
 	At    *Moment  `json:"at,omitempty"`    // set for a historical status
 	Notes []string `json:"notes,omitempty"` // caveats about a historical status

@@ -34,6 +34,7 @@ type Config struct {
 	Traffic   Traffic   `key:"traffic" doc:"Client connections and requests"`
 	Upstream  Upstream  `key:"upstream" doc:"Connections and requests to workers"`
 	Shared    Shared    `key:"shared" doc:"Settings that are replicated to all replicas. The values in the file are used only when the cluster is formed; change them later with quorate config apply"`
+	ACME      ACME      `key:"acme" doc:"Local files for automatic certificates. The host names are in shared.acme"`
 	Admin     Admin     `key:"admin" doc:"Admin API, metrics endpoint and web console"`
 	Archive   Archive   `key:"archive" doc:"Retention of the history that quorate events and quorate replay show"`
 	Log       Log       `key:"log" doc:"Process log"`
@@ -183,6 +184,7 @@ type TLS struct {
 type TrafficTLS struct {
 	TLS
 	Certificates      []Certificate `key:"certificates" reload:"yes" doc:"Additional certificates, selected by SNI"`
+	ACME              bool          `key:"acme" default:"false" doc:"Serve the certificates of shared.acme.hosts. The listener then needs no cert_file"`
 	ClientCertHeaders string        `key:"client_cert_headers" default:"none" oneof:"none|rfc9440|rfc9440_chain|ssl" doc:"Headers that pass the client certificate to HTTP workers. rfc9440: Client-Cert; rfc9440_chain: also Client-Cert-Chain; ssl: SSL_CLIENT_CERT, for Tomcat's SSLValve and Undertow"`
 	SessionTickets    bool          `key:"session_tickets" default:"true" doc:"Allow clients to resume TLS sessions, on any replica"`
 }
@@ -329,6 +331,7 @@ type Shared struct {
 	MaxAttempts           Auto[int]           `key:"max_attempts" doc:"Maximum number of retries per request if upstream.retry.max is auto. auto: the workers' Maxattempts setting"`
 	WaitWorker            Auto[time.Duration] `key:"wait_worker" doc:"How long a request waits for an available worker, in whole seconds. auto: the workers' WaitWorker setting"`
 	FloatingIPs           []string            `key:"floating_ips" also:"virtual_ips|vips|floating_ip" doc:"IP addresses that the cluster keeps on one healthy replica each. Requires Linux and one layer-2 network"`
+	ACME                  SharedACME          `key:"acme" doc:"Automatic certificates from an ACME certificate authority (CA), such as Let's Encrypt"`
 	Rules                 []Rule              `key:"rules" brief:"yes" doc:"Routing, access control and header rules, evaluated in order. Each setting is taken from the first matching rule that defines it"`
 	Applications          []Application       `key:"applications" also:"apps|contexts" brief:"yes" doc:"Settings of individual applications. If several items match a context, the most specific one applies"`
 	Workers               []Worker            `key:"workers" doc:"Static workers: backends that do not register through MCMP"`

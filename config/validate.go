@@ -25,6 +25,7 @@ func (l *loader) validate(root reflect.Value) {
 	l.checkApplications()
 	l.checkWorkers()
 	l.checkFloatingIPs()
+	l.checkACME()
 	l.checkAddresses()
 	l.checkOutputs()
 }

@@ -30,6 +30,9 @@ type Config struct {
 	// ReadyPolled is called with the address of the peer for every request for ReadyPath. It can be nil.
 	ReadyPolled func(source netip.Addr)
 
+	// KeyAuthorization returns the response to the pending ACME challenge with a token, or "". It can be nil.
+	KeyAuthorization func(token string) string
+
 	// LastReplica reports whether no other replica can take this one's traffic. Drain then keeps accepting
 	// connections while it waits for in-flight requests. nil means false.
 	LastReplica func() bool

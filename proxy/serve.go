@@ -218,7 +218,7 @@ func isIdempotent(method string) bool {
 func (p *Proxy) handleLocally(x *exchange) bool {
 	target := bytesconv.UnsafeString(x.req.Target.Of(x.clientBuf))
 	path, _, _ := strings.Cut(target, "?")
-	if p.handleOwnHealthCheck(x) {
+	if p.handleOwnHealthCheck(x) || p.handleACMEChallenge(x, path) {
 		return true
 	}
 	why := p.matchRules(x, target)

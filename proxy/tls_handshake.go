@@ -39,6 +39,9 @@ func (c *clientConn) handshake(rest []byte, deadline time.Time) bool {
 	}
 	c.conn.SetDeadline(time.Time{})
 	state := t.ConnectionState()
+	if state.NegotiatedProtocol == acmeTLSProtocol { // this handshake has skipped client authentication, so it must carry no requests
+		return false
+	}
 	if l.clientCA != nil {
 		c.peer.Invalid = forwarded.VerifyClient(&state, l.clientCA())
 		if c.peer.Invalid == nil && l.checkClient != nil {
@@ -84,6 +87,7 @@ var handshakeReasons = [...]struct {
 	{"cipher_suite", errorContains("no cipher suite supported")},
 	{"curve", errorContains("no key exchanges supported")},
 	{"alpn", errorContains("unsupported application protocols")},
+	{"no_certificate", errorContains("no certificates configured")},
 	{"other", func(error) bool { return true }},
 }
 

@@ -34,6 +34,8 @@ type Report struct {
 
 	TicketKeys string `json:"ticket_keys,omitempty"` // digest of the replica's TicketKeys
 
+	ACME ACMEReport `json:"acme,omitzero"`
+
 	ID        string    `json:"id"`
 	Name      string    `json:"name"`
 	ClusterID string    `json:"cluster_id"` // empty if it belongs to no cluster
@@ -58,6 +60,12 @@ type Report struct {
 	AppliedIndex uint64 `json:"applied_index"`
 	StateHash    string `json:"state_hash"`
 	Boot         bool   `json:"boot,omitempty"`
+}
+
+// ACMEReport describes what a replica can contribute to automatic certificates.
+type ACMEReport struct {
+	SecretIDs  []string `json:"secret_ids,omitempty"` // the secrets with which it can decrypt private keys
+	Challenges []string `json:"challenges,omitempty"` // the challenge types that its listeners are set up for
 }
 
 // Moved records a leadership transfer that an operator requested.

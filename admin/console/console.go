@@ -85,6 +85,7 @@ func (c *Console) pageTable() []page {
 		{"worker", "/workers/{route}", "Worker", "workers", c.loadWorker},
 		{"applications", "/applications", "Applications", "applications", c.loadApplications},
 		{"floating_ips", "/floating-ips", "Floating IPs", "floating_ips", c.loadFloatingIPs},
+		{"certificates", "/certificates", "Certificates", "certificates", c.loadCertificates},
 		{"why", "/why", "Trace request", "why", c.loadWhy},
 		{"history", "/time", "History", "history", c.loadHistory},
 		{"compare", "/compare", "Compare", "history", c.loadCompare},

@@ -76,6 +76,9 @@ shared:                           # the same on all replicas: held in the log. R
   workers: []
   applications: []
   floating_ips: []
+  acme: {hosts: [], email: "", accept_terms: false, directory: auto, profile: "", challenges: auto, eab_key_id: ""}
+
+acme: {ca_file: "", eab_key_file: "", key_file: ""}
 
 admin:                            # status, metrics, API, console
   address: 127.0.0.1:7302

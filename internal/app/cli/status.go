@@ -122,7 +122,7 @@ func printStatus(w io.Writer, s *admin.Status, now time.Time, c textfmt.Colour) 
 		what := strings.TrimSpace(textfmt.Short(l.Route) + " " + l.Detail)
 		if l.Op == "ASSIGN" {
 			what = "floating IP " + l.Detail
-		} else if l.Op != "STATUS" {
+		} else if l.Op != "STATUS" && l.Op != "ACME" {
 			what = strings.Join(textfmt.NonEmpty(l.Op, textfmt.Short(l.Route), textfmt.Short(l.Context)), " ")
 		}
 		line += fmt.Sprintf(" Last change %s ago: %s.", textfmt.Duration(now.Sub(l.Time)), what)
@@ -153,6 +153,7 @@ func printStatus(w io.Writer, s *admin.Status, now time.Time, c textfmt.Colour) 
 		fmt.Fprintln(w)
 		printFloatingIPs(w, s.FloatingIPs, false)
 	}
+	printACMESummary(w, s.Certificates, now)
 }
 
 // printAdvice prints the remedy for a problem code. The led argument is true if the cluster has a

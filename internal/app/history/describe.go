@@ -16,7 +16,7 @@ var verbs = map[string]string{
 	"EXPIRE": "removed", "EVICT": "removed", "FORGET": "forgotten", "MISSING": "exceeded a limit",
 	"OUTAGE": "outage started", "RECOVER": "outage ended", "FORGET-APP": "outage forgotten",
 	"FORM": "cluster formed", "SETTINGS": "shared settings changed", "SCHEMA": "log schema upgraded",
-	"BAR": "removed from the cluster", "CLOCK": "clock adjusted", Gap: "history missing", "ASSIGN": "floating IP moved",
+	"BAR": "removed from the cluster", "CLOCK": "clock adjusted", Gap: "history missing", "ASSIGN": "floating IP moved", "ACME": "ACME",
 	"START": "started", "LEADER": "became leader", "TRANSFER": "received leadership", "LOST": "became unreachable", "BACK": "became reachable",
 	"FAILING": "failed the health check of", "OUTLIER": "became an outlier for", "EJECTED": "ejected from", "CLEARED": "no longer unhealthy for",
 }

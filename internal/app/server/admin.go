@@ -17,7 +17,7 @@ import (
 func (s *Server) openAdmin() error {
 	a := s.cfg.Admin
 	o := operator{replica: s.replica, name: s.cfg.Replica.Name, standalone: s.cfg.Standalone(), started: s.start, read: s.cluster.Read, reachabilityTest: s.workers.reachabilityTest,
-		proxy: s.proxy, latestCfg: s.latestCfg.Load, lastTransfer: &s.lastTransfer}
+		proxy: s.proxy, latestCfg: s.latestCfg.Load, lastTransfer: &s.lastTransfer, acme: s.acme.store}
 	s.trafficHistory = s.newTrafficHandler()
 	ac := admin.Config{
 		Address:     a.Address,

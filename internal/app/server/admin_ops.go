@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/autotls"
 	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/syncutil"
@@ -35,6 +36,7 @@ type operator struct {
 	proxy            *proxy.Proxy
 	latestCfg        func() *config.Config // the most recently loaded configuration
 	lastTransfer     *atomic.Pointer[raftnode.Moved]
+	acme             *autotls.Store
 }
 
 // operations returns the callbacks for workers, settings, backup and restore.
@@ -269,6 +271,9 @@ func (o operator) mergeSettings(section []byte, now *fsm.Settings) (*fsm.Setting
 			return nil, nil, err
 		}
 	}
+	if err := checkACMESettings(next.ACME, o.acme); err != nil {
+		return nil, nil, err
+	}
 	var changes []admin.SettingChange
 	for _, d := range settingsDifferences(now, next) {
 		changes = append(changes, admin.SettingChange{Key: d.Key, From: d.A, To: d.B})
@@ -298,7 +303,7 @@ func (o operator) restore(ctx context.Context, backup io.Reader, by, source stri
 		return admin.Restored{}, admin.InvalidRequestError{Err: errors.New("the backup contains static workers, which require this version of quorate on all replicas: complete the upgrade first")}
 	}
 	cmds := now.TowardBeside(old.State, o.reachabilityTest())
-	out := admin.Restored{Changes: describeRestore(now, cmds)}
+	out := admin.Restored{Changes: append(describeRestore(now, cmds), describeRestoredACME(cmds, o.acme)...)}
 	if dry || len(cmds) == 0 {
 		return out, nil
 	}

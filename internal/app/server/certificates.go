@@ -3,6 +3,7 @@ package server
 import (
 	"bytes"
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/app/autotls"
 	"github.com/quorate/quorate/internal/app/tickets"
 	"github.com/quorate/quorate/internal/base/clientca"
 )
@@ -31,9 +33,9 @@ type certificates struct {
 	listeners    map[string]*listenerTLS // by configuration key
 	tickets      *tickets.Keyring        // for traffic listeners
 
-	otherExpiry map[string]time.Time                     // expiry of non-listener certificates, by file
-	notAfter    atomic.Pointer[map[string]time.Time]     // expiry of all certificates in use, by file
-	crls        atomic.Pointer[map[string]*clientca.CRL] // see crlsByFile
+	otherLeaves map[string]*x509.Certificate                 // non-listener certificates, by file
+	leaves      atomic.Pointer[map[string]*x509.Certificate] // all certificates in use, by file
+	crls        atomic.Pointer[map[string]*clientca.CRL]     // see crlsByFile
 }
 
 // keyPair is a certificate chain and its private key.
@@ -55,7 +57,8 @@ func (f tlsFiles) verifiesClients() bool { return f.clients.CAFile != "" || f.cl
 // listenerTLS is the TLS configuration of one listener.
 type listenerTLS struct {
 	files   tlsFiles
-	base    *tls.Config // settings that do not come from files
+	base    *tls.Config    // settings that do not come from files
+	acme    *autotls.Store // nil unless the listener has tls.acme
 	current atomic.Pointer[tls.Config]
 }
 
@@ -66,7 +69,7 @@ func newCertificates(log *slog.Logger) *certificates {
 		clientTrusts: map[clientca.Source]*clientTrust{},
 		tickets:      tickets.NewKeyring(),
 		listeners:    map[string]*listenerTLS{},
-		otherExpiry:  map[string]time.Time{},
+		otherLeaves:  map[string]*x509.Certificate{},
 	}
 }
 
@@ -81,8 +84,18 @@ func (c *certificates) addListener(key string, files tlsFiles, base *tls.Config)
 	c.listeners[key] = l
 	c.rebuild()
 	out := base.Clone()
-	out.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) { return l.current.Load(), nil }
+	out.GetConfigForClient = l.configFor
 	return out, nil
+}
+
+// configFor implements tls.Config.GetConfigForClient.
+func (l *listenerTLS) configFor(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+	if l.acme != nil {
+		if challenge, err := l.acme.ChallengeConfig(hello); challenge != nil || err != nil {
+			return challenge, err
+		}
+	}
+	return l.current.Load(), nil
 }
 
 // listenerTLS returns the TLS configuration for the listener whose tls section has the given key.
@@ -96,7 +109,7 @@ func (c *certificates) trackExpiry(k config.Certificate) error {
 	if err != nil {
 		return err
 	}
-	c.otherExpiry[k.CertFile] = cert.Leaf.NotAfter
+	c.otherLeaves[k.CertFile] = cert.Leaf
 	c.rebuild()
 	return nil
 }
@@ -181,7 +194,7 @@ func (c *certificates) rebuild() {
 	usedPairs, usedTrusts := map[config.Certificate]bool{}, map[clientca.Source]bool{}
 	for _, l := range c.listeners {
 		t, index := l.base.Clone(), certificateIndex{}
-		t.GetCertificate = index.get
+		t.GetCertificate = func(hello *tls.ClientHelloInfo) (*tls.Certificate, error) { return l.selectCertificate(index, hello) }
 		for _, k := range l.files.pairs {
 			index.add(c.pairs[k].cert)
 			usedPairs[k] = true
@@ -196,11 +209,11 @@ func (c *certificates) rebuild() {
 	maps.DeleteFunc(c.clientTrusts, func(s clientca.Source, _ *clientTrust) bool { return !usedTrusts[s] })
 	crls := c.crlsByFile()
 	c.crls.Store(&crls)
-	notAfter := maps.Clone(c.otherExpiry)
+	leaves := maps.Clone(c.otherLeaves)
 	for k, p := range c.pairs {
-		notAfter[k.CertFile] = p.cert.Leaf.NotAfter
+		leaves[k.CertFile] = p.cert.Leaf
 	}
-	c.notAfter.Store(&notAfter)
+	c.leaves.Store(&leaves)
 }
 
 // load reads the key pair and reports whether the certificate has changed.
@@ -261,7 +274,16 @@ func (c *certificates) expiringSoon(now time.Time) map[string]time.Time {
 
 // expiryTimes returns the expiry time of every certificate in use, by file.
 func (c *certificates) expiryTimes() map[string]time.Time {
-	if all := c.notAfter.Load(); all != nil {
+	times := map[string]time.Time{}
+	for file, leaf := range c.currentLeaves() {
+		times[file] = leaf.NotAfter
+	}
+	return times
+}
+
+// currentLeaves returns every certificate in use, by file. It is safe for concurrent use.
+func (c *certificates) currentLeaves() map[string]*x509.Certificate {
+	if all := c.leaves.Load(); all != nil {
 		return *all
 	}
 	return nil

@@ -32,6 +32,7 @@ func settingsOf(h config.Shared, voters int) *fsm.Settings {
 		Deterministic:     h.Failover == "deterministic",
 		MaxAttempts:       autoToPtr(h.MaxAttempts),
 		FloatingIPs:       append([]string(nil), h.FloatingIPs...),
+		ACME:              acmeInLog(h.ACME),
 		Affinity: fsm.Affinity{
 			Mode:      h.Affinity.Mode,
 			Delimiter: h.Affinity.Delimiter,
@@ -75,6 +76,7 @@ func sharedOf(s *fsm.Settings) config.Shared {
 		Failover:              "load_balanced",
 		MaxAttempts:           ptrToAuto(s.MaxAttempts),
 		FloatingIPs:           s.FloatingIPs,
+		ACME:                  acmeInFile(s.ACME),
 		Affinity: config.Affinity{
 			Mode:          s.Affinity.Mode,
 			Delimiter:     s.Affinity.Delimiter,

@@ -39,6 +39,7 @@ func (s *Server) runDoctor(ctx context.Context) []admin.Finding {
 		func(x *doctorReport) { x.checkListeners(s.addresses.Traffic) },
 		func(x *doctorReport) { x.checkCluster(s.handleStatus()) },
 		func(x *doctorReport) { x.checkFloatingIPs(s.currentStatus()) },
+		func(x *doctorReport) { x.checkACME(s.currentStatus()) },
 		func(x *doctorReport) {
 			x.checkReplicas(ctx, s.replica.Members(), s.gossip, s.handleStatus().Cluster.Leader != "")
 		},

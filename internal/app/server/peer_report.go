@@ -24,6 +24,7 @@ func (s *Server) peerReport() raftnode.Report {
 		Shared:       s.sharedKeyDrift(),
 		Certificates: s.certificates.expiringSoon(time.Now()),
 		CRLs:         s.certificates.overdueCRLs(time.Now()),
+		ACME:         s.acmeReport(),
 		Heard:        wiring.Heard(s.mcmp.Heard()),
 		Refused:      s.recentRefusals(),
 		Saturated:    s.saturatedPools(),

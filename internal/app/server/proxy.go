@@ -34,6 +34,7 @@ func (s *Server) openTraffic() error {
 		ReadyPath:         t.ReadyPath,
 		NotReady:          s.notReady,
 		ReadyPolled:       s.readinessPolled,
+		KeyAuthorization:  s.acme.store.KeyAuthorization,
 		LastReplica:       s.isLastReplica,
 		Learning:          func() bool { return !s.hasState.Load() },
 		Tuning:            proxyTuning(t, s.log),

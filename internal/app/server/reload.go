@@ -137,6 +137,13 @@ func (r *reloader) applyConfig() (changed, restart []string, err error) {
 			return nil, nil, fmt.Errorf("cluster.secret_file: %w", err)
 		}
 	}
+	keyring, err := acmeKeyring(next)
+	if err == nil {
+		err = r.s.acme.store.CheckKeyring(keyring)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
 	if err := r.s.certificates.setFiles(listenerFiles(next)); err != nil {
 		return nil, nil, err
 	}
@@ -154,6 +161,9 @@ func (r *reloader) applyConfig() (changed, restart []string, err error) {
 		r.digests[key] = held[key]
 		changed = appendUnique(changed, key)
 	}
+	if !slices.Equal(keyring.IDs(), r.s.acme.store.Keyring().IDs()) {
+		r.s.acme.store.SetKeyring(keyring)
+	}
 	if err := t.applyTo(r.s); err != nil {
 		return nil, nil, err
 	}
@@ -164,7 +174,7 @@ func (r *reloader) applyConfig() (changed, restart []string, err error) {
 	if err := r.s.useUpstream(next, upstream); err != nil {
 		return nil, nil, err
 	}
-	for _, key := range upstreamFileKeys {
+	for _, key := range slices.Concat(upstreamFileKeys, acmeFileKeys) {
 		if held[key] != r.digests[key] {
 			r.digests[key] = held[key]
 			changed = appendUnique(changed, key)
@@ -191,7 +201,7 @@ func appendUnique(keys []string, key string) []string {
 // restart.
 func mergeReloadable(running, conf *config.Config) *config.Config {
 	next := *running
-	next.Log.Level, next.Upstream = conf.Log.Level, conf.Upstream
+	next.Log.Level, next.Upstream, next.ACME = conf.Log.Level, conf.Upstream, conf.ACME
 	t, u := &next.Traffic, conf.Traffic
 	t.TrustedProxies, t.Timeouts, t.BodyMinRate, t.Limits = u.TrustedProxies, u.Timeouts, u.BodyMinRate, u.Limits
 	t.MaxSlowUploads, t.TrustClientCertHeaders = u.MaxSlowUploads, u.TrustClientCertHeaders

@@ -40,9 +40,10 @@ var (
 	credentialKeys = []string{"cluster.secret_file", "cluster.tls.cert_file", "cluster.tls.key_file", "cluster.tls.chain_file", "cluster.tls.ca_file",
 		"mcmp.tokens_file", "mcmp.advertise.security_key_file", "admin.tokens_file"}
 	upstreamFileKeys = []string{"upstream.ajp.secret_file", "upstream.tls.ca_file", "upstream.tls.cert_file", "upstream.tls.key_file", "upstream.tls.chain_file"}
+	acmeFileKeys     = []string{"acme.ca_file", "acme.eab_key_file", "acme.key_file"}
 )
 
-// fileDigests returns the SHA-256 digests of the files of credentialKeys and upstreamFileKeys, by key.
+// fileDigests returns the SHA-256 digests of the files that a reload compares, by key.
 func fileDigests(c *config.Config) map[string]string {
 	all := map[string]string{}
 	for key, file := range map[string]string{
@@ -59,6 +60,9 @@ func fileDigests(c *config.Config) map[string]string {
 		"upstream.tls.cert_file":           c.Upstream.TLS.CertFile,
 		"upstream.tls.key_file":            c.Upstream.TLS.KeyFile,
 		"upstream.tls.chain_file":          c.Upstream.TLS.ChainFile,
+		"acme.ca_file":                     c.ACME.CAFile,
+		"acme.eab_key_file":                c.ACME.EABKeyFile,
+		"acme.key_file":                    c.ACME.KeyFile,
 	} {
 		if file == "" {
 			continue

@@ -26,6 +26,8 @@ func CheckFiles(c *config.Config) error {
 	}
 	_, err := clusterSecrets(c)
 	check(err)
+	_, err = acmeKeyring(c)
+	check(err)
 	_, err = mcmpTokens(c)
 	check(err)
 	_, err = advertiseKey(c)
@@ -66,7 +68,11 @@ func readKeyFile[T any](key, file string, read func(file string) (T, error)) (T,
 
 // clusterSecrets reads cluster.secret_file. It returns nil if the key is not set.
 func clusterSecrets(c *config.Config) ([]raftnode.Secret, error) {
-	return readKeyFile("cluster.secret_file", c.Cluster.SecretFile, func(file string) ([]raftnode.Secret, error) {
+	return readSecretsFile("cluster.secret_file", c.Cluster.SecretFile)
+}
+
+func readSecretsFile(key, file string) ([]raftnode.Secret, error) {
+	return readKeyFile(key, file, func(file string) ([]raftnode.Secret, error) {
 		secrets, _, err := raftnode.ReadSecretFile(file) // package config has already warned about unsafe file permissions
 		return secrets, err
 	})

@@ -79,6 +79,7 @@ type Server struct {
 	metricsListener *admin.Server // nil unless metrics.address is set
 
 	floating     floatingIPs
+	acme         automaticTLS
 	certificates *certificates
 	reloader     *reloader
 	supervisor   *hostenv.Supervisor // nil without a service manager
@@ -145,6 +146,7 @@ func (s *Server) Run(ctx context.Context) error {
 	running.run("traffic", s.proxy.Run)
 	running.run("mcmp", s.mcmp.Run)
 	running.run("floating IPs", s.floating.Run)
+	running.run("ACME", s.acme.manager.Run)
 	running.run("admin", s.admin.Run)
 	if s.metricsListener != nil {
 		running.run("metrics", s.metricsListener.Run)
@@ -216,7 +218,7 @@ func (s *Server) openOrAbort(ctx context.Context) error {
 // open binds all addresses and opens all files, but does not serve yet. The proxy has a routing
 // table before its listeners accept connections.
 func (s *Server) open() error {
-	for _, open := range []func() error{s.openReplica, s.openAccessLog, s.openTraffic, s.openMCMP, s.openFloatingIPs, s.openAdvertise, s.openAdmin, s.openMetricsListener} {
+	for _, open := range []func() error{s.openReplica, s.openACME, s.openAccessLog, s.openTraffic, s.openMCMP, s.openFloatingIPs, s.openAdvertise, s.openAdmin, s.openMetricsListener} {
 		if err := open(); err != nil {
 			return err
 		}

@@ -101,6 +101,7 @@ func (s *Server) currentStatus() admin.Status {
 		out.Problems = append(applicationProblems(state, standings, unhealthy, &out.Workers), out.Problems...)
 	}
 	s.floating.addTo(&out, state)
+	s.addCertificates(&out, state, members)
 	out.Cluster.FailureTolerance = max(0, k.Tolerance-countUnwritableVoters(&out))
 	out.Cluster.Healthy = k.ClusterID != "" && k.Leader != "" && !slices.ContainsFunc(out.Problems, degradesCluster)
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/autotls"
 	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/proxy/route"
@@ -30,6 +31,7 @@ func (s *Server) statusAt(moment string) (admin.Status, error) {
 	workers := workerStatusesAt(p)
 	sumWorkers(workers, &out.Workers)
 	out.FloatingIPs = history.FloatingIPsOf(p.State)
+	out.Certificates = history.CertificatesOf(p.State, time.UnixMilli(p.State.Time()), autotls.ParseLeaf)
 	d := countDeployed(p.table.Nodes(), nil)
 	out.Workers.Contexts, out.Workers.Applications = d.contexts, d.applications
 	out.Workers.Holds = append(history.ApplicationsOf(p.State), workerIntents(p.State)...)

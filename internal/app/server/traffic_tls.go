@@ -45,6 +45,9 @@ func (s *Server) setTrafficTLS(out *proxy.Listener, key string, l config.Traffic
 	if out.TLS, err = s.listenerTLS(key, base); err != nil {
 		return err
 	}
+	if t.ACME {
+		s.certificates.listeners[key].acme = s.acme.store
+	}
 	if current := &s.certificates.listeners[key].current; t.ClientAuth == "request" {
 		out.ClientCAs = func() *x509.CertPool { return current.Load().ClientCAs }
 		out.CheckClient = func(state tls.ConnectionState) error { return current.Load().VerifyConnection(state) }

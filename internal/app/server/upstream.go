@@ -2,9 +2,9 @@ package server
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"maps"
-	"time"
 
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/base/textfile"
@@ -72,10 +72,10 @@ func (s *Server) useUpstream(c *config.Config, u proxy.Upstream) error {
 	s.replica.SetExpireAfter(c.Upstream.Health.RemoveAfter)
 
 	// Replaced certificates must no longer cause expiry warnings.
-	expiry := s.certificates.otherExpiry
-	maps.DeleteFunc(expiry, func(file string, _ time.Time) bool { return file != c.Cluster.TLS.CertFile })
+	leaves := s.certificates.otherLeaves
+	maps.DeleteFunc(leaves, func(file string, _ *x509.Certificate) bool { return file != c.Cluster.TLS.CertFile })
 	for _, cert := range u.TLS.Certificates {
-		expiry[c.Upstream.TLS.CertFile] = cert.Leaf.NotAfter
+		leaves[c.Upstream.TLS.CertFile] = cert.Leaf
 	}
 	s.certificates.rebuild()
 	return nil

@@ -42,6 +42,9 @@ const (
 	FloatingIPUnusable   = "floating_ip_unusable"
 	FloatingIPConflict   = "floating_ip_conflict"
 	FloatingIPWorker     = "floating_ip_worker"
+
+	ACMENoCertificate  = "acme_no_certificate"
+	ACMERenewalFailing = "acme_renewal_failing"
 )
 
 // Severity determines how `quorate doctor` reports a problem.
@@ -128,6 +131,10 @@ var kinds = []Kind{
 	{CertificateExpires, Error, false,
 		"A certificate has expired or expires within two weeks.",
 		"Renew the certificate. The replica reloads the file within two seconds.", "", ""},
+	{ACMENoCertificate, Error, false,
+		"A host in `shared.acme.hosts` has no valid certificate, or a replica cannot serve it. Clients get a TLS error, unless a certificate from a file covers the host.",
+		"Correct the reported cause. The leader retries automatically.",
+		"To retry now, run `quorate certificates renew HOST`.", "acme.md#troubleshooting"},
 	{CRLExpires, Error, false,
 		"A certificate revocation list (CRL) has expired or is about to. By default, all client certificates of its CA are rejected once it has expired.",
 		"Replace the file with the CA's current CRL. The replica reloads it within two seconds.",
@@ -138,6 +145,10 @@ var kinds = []Kind{
 	{WorkerRefused, Error, false,
 		"A worker's message was rejected in the last 10 minutes, and the worker has not registered since. The worker or one of its applications receives no requests.",
 		"Correct the worker's configuration and restart the worker. Workers do not retry after a SYNTAX error.", "", "troubleshooting.md#a-worker-does-not-register-or-is-unreachable"},
+	{ACMERenewalFailing, Warning, false,
+		"The last attempt to renew an ACME certificate failed. The replicas keep serving the current certificate.",
+		"Correct the reported cause before the certificate expires. The leader retries automatically.",
+		"To retry now, run `quorate certificates renew HOST`.", "acme.md#troubleshooting"},
 	{HealthCheckFailing, Warning, false,
 		"An application fails its health check on a worker. Its requests go to workers that pass the check, if there are any.",
 		"Read the application's log on that worker. The worker returns automatically when the check passes.", "", "health-checks.md#application-health-checks"},

@@ -1,0 +1,65 @@
+package autotls
+
+import (
+	"crypto/x509"
+	"math/rand/v2"
+	"time"
+
+	"github.com/mholt/acmez/v3/acme"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+const (
+	minBackoff = 5 * time.Second
+	maxBackoff = time.Hour
+
+	// The interval between requests for renewal information, and the bounds on what the CA can ask for.
+	defaultCheckInterval = 6 * time.Hour
+	minCheckInterval     = time.Minute
+	maxCheckInterval     = 24 * time.Hour
+)
+
+// backoff returns the wait after the given number of consecutive failures: 5s, 20s, 80s and so on
+// up to an hour, plus up to 25% jitter.
+func backoff(failures int) time.Duration {
+	wait := min(minBackoff<<(2*min(failures-1, 8)), maxBackoff)
+	return wait + rand.N(wait/4)
+}
+
+// scheduleFirstRenewal sets the times for a certificate that has just been issued. They are never
+// immediate, so wrong renewal information or a wrong clock cannot cause a stream of orders.
+func scheduleFirstRenewal(r *fsm.ACMERecord, leaf *x509.Certificate, info acme.RenewalInfo, now time.Time) {
+	r.RenewAt = afterSixths(leaf, 4)
+	applyRenewalInfo(r, leaf, info, now)
+	earliest := now.Add(min(leaf.NotAfter.Sub(now)/4, time.Hour)).UnixMilli()
+	r.RenewAt, r.CheckAt = max(r.RenewAt, earliest), max(r.CheckAt, earliest)
+}
+
+// applyRenewalInfo moves the renewal time into the CA's suggested window, if there is one, and
+// schedules the next check. To leave time for retries, it avoids the last third of the certificate's
+// lifetime if the window allows that, and the last sixth in any case.
+func applyRenewalInfo(r *fsm.ACMERecord, leaf *x509.Certificate, info acme.RenewalInfo, now time.Time) {
+	interval := defaultCheckInterval
+	if info.RetryAfter != nil {
+		interval = min(max(info.RetryAfter.Sub(now), minCheckInterval), maxCheckInterval)
+	}
+	r.CheckAt = now.Add(interval).UnixMilli()
+	if !info.HasWindow() {
+		return
+	}
+	start, latest := info.SuggestedWindow.Start.UnixMilli(), afterSixths(leaf, 4)
+	if start >= latest {
+		latest = afterSixths(leaf, 5)
+	}
+	end := min(info.SuggestedWindow.End.UnixMilli(), latest)
+	if start = min(start, end); r.RenewAt < start || r.RenewAt >= end {
+		r.RenewAt = start + rand.Int64N(end-start+1)
+	}
+}
+
+// afterSixths returns the time, in Unix ms, at which n sixths of a certificate's lifetime have passed.
+func afterSixths(leaf *x509.Certificate, n int64) int64 {
+	start := leaf.NotBefore.UnixMilli()
+	return start + (leaf.NotAfter.UnixMilli()-start)/6*n
+}

@@ -1,0 +1,66 @@
+package autotls
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"time"
+)
+
+const (
+	requestTimeout   = 30 * time.Second
+	maxResponseBytes = 256 << 10
+	maxRetryAfter    = 7 * 24 * time.Hour // the longest rate limit of public CAs
+)
+
+// A caTransport carries the requests of one task, and honors Retry-After. The ACME client does not
+// expose that header, and retries some failures after a fixed short delay.
+type caTransport struct {
+	base       *http.Transport
+	retryAfter time.Time // from the last response
+	refusal    error     // set if that response was a failure; returned for requests until retryAfter
+}
+
+func newCATransport(roots *x509.CertPool) *caTransport {
+	return &caTransport{base: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: &tls.Config{RootCAs: roots}}}
+}
+
+func (t *caTransport) client() *http.Client {
+	return &http.Client{Transport: t, Timeout: requestTimeout}
+}
+
+// remainingWait returns how much longer the CA has asked to wait. It is negative if there is no need.
+func (t *caTransport) remainingWait() time.Duration { return time.Until(t.retryAfter) }
+
+// RoundTrip implements http.RoundTripper.
+func (t *caTransport) RoundTrip(request *http.Request) (*http.Response, error) {
+	if request.URL.Scheme != "https" {
+		return nil, errors.New("the CA referred to a URL without HTTPS")
+	}
+	if t.refusal != nil && t.remainingWait() > 0 {
+		return nil, t.refusal
+	}
+	response, err := t.base.RoundTrip(request)
+	if err != nil {
+		return nil, err
+	}
+	now := time.Now()
+	t.retryAfter, t.refusal = now.Add(parseRetryAfter(response.Header.Get("Retry-After"), now)), nil
+	if response.StatusCode == http.StatusTooManyRequests || response.StatusCode >= 500 {
+		t.refusal = fmt.Errorf("it responded with status %d and asked to retry later", response.StatusCode)
+	}
+	response.Body = http.MaxBytesReader(nil, response.Body, maxResponseBytes)
+	return response, nil
+}
+
+// parseRetryAfter returns the wait that a Retry-After header specifies, or 0 if it is invalid.
+func parseRetryAfter(value string, now time.Time) time.Duration {
+	if seconds, err := strconv.ParseUint(value, 10, 64); err == nil {
+		return time.Duration(min(seconds, uint64(maxRetryAfter/time.Second))) * time.Second
+	}
+	date, _ := http.ParseTime(value)
+	return min(max(date.Sub(now), 0), maxRetryAfter)
+}

@@ -1,0 +1,112 @@
+package cli
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/spf13/cobra"
+)
+
+func certificatesCommand(g *globals) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "certificates",
+		Short: "List the TLS certificates and their expiry, or renew one",
+		Long: `The list has the cluster's ACME certificates with their last errors, and the
+certificates that the queried replica has loaded from files.`,
+		GroupID: groupInspect,
+		Example: "  quorate certificates\n  quorate certificates renew shop.example.org",
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			s, _, err := fetchStatus(cmd.Context(), g, 0)
+			switch {
+			case err != nil:
+			case g.output == "json":
+				err = json.NewEncoder(g.stdout).Encode(admin.Certificates{Certificates: append([]admin.Certificate{}, s.Certificates...)})
+			case len(s.Certificates) == 0:
+				fmt.Fprintln(g.stdout, "No certificates. Set shared.acme.hosts, or cert_file on a listener.")
+			default:
+				printCertificates(g.stdout, s.Certificates, time.Now())
+				printCertificateErrors(g.stdout, s.Certificates)
+			}
+			return err
+		},
+	}
+	g.addClientFlags(c)
+	c.AddCommand(renewCertificateCommand(g))
+	return c
+}
+
+func printCertificates(w io.Writer, list []admin.Certificate, now time.Time) {
+	t := textfmt.Table{Head: []string{"CERTIFICATE", "STATE", "EXPIRES", "RENEWAL", "SOURCE"}}
+	for _, c := range list {
+		expires, renewal := "-", "-"
+		if c.NotAfter != nil && c.NotAfter.Before(now) {
+			expires = textfmt.Duration(now.Sub(*c.NotAfter)) + " ago"
+		} else if c.NotAfter != nil {
+			expires = "in " + textfmt.Duration(c.NotAfter.Sub(now))
+		}
+		if next := cmp.Or(c.RetryAt, c.RenewAt); next != nil && next.After(now) {
+			renewal = "in " + textfmt.Duration(next.Sub(now))
+		} else if c.Source == admin.CertificateFromACME {
+			renewal = "now"
+		}
+		t.Add(textfmt.Some(c.Names, 2), c.State, expires, renewal, cmp.Or(c.File, "ACME"))
+	}
+	t.Print(w)
+}
+
+func printCertificateErrors(w io.Writer, list []admin.Certificate) {
+	for _, c := range list {
+		if c.Error != "" {
+			note := fmt.Sprintf("%s, after %s: %s", c.Names[0], textfmt.Plural(c.Failures, "failed attempt", "failed attempts"), c.Error)
+			fmt.Fprintln(w, "- "+strings.Join(textfmt.Wrap(note, 78), "\n  "))
+		}
+	}
+}
+
+// printACMESummary prints the first ACME certificates for `quorate status`, whose problems include
+// the errors.
+func printACMESummary(w io.Writer, all []admin.Certificate, now time.Time) {
+	const limit = 10
+	list := slices.DeleteFunc(slices.Clone(all), func(c admin.Certificate) bool { return c.Source != admin.CertificateFromACME })
+	if len(list) == 0 {
+		return
+	}
+	fmt.Fprintln(w)
+	printCertificates(w, list[:min(len(list), limit)], now)
+	if len(list) > limit {
+		fmt.Fprintf(w, "Run `quorate certificates` to see %d more.\n", len(list)-limit)
+	}
+}
+
+func renewCertificateCommand(g *globals) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "renew HOST",
+		Short: "Order a new ACME certificate for a host now",
+		Long: `Use it to retry without waiting for the backoff, or to replace a private key.
+Each order counts against the CA's rate limits.`,
+		Example: "  quorate certificates renew shop.example.org",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			var renewal admin.CertificateRenewal
+			raw, err := g.changeMembers(cmd.Context(), "certificates renew", "", "POST", admin.URLFor("/api/v1/certificates/{host}/renew", args[0], nil), "", &renewal)
+			switch {
+			case err != nil:
+			case g.output == "json":
+				_, err = g.stdout.Write(raw)
+			default:
+				_, err = fmt.Fprintf(g.stdout, "Ordering a certificate for %s.\nRun `quorate certificates` to see the result.\n", renewal.Host)
+			}
+			return err
+		},
+	}
+	g.addClientFlags(c)
+	return c
+}

@@ -1,0 +1,56 @@
+package history
+
+import (
+	"cmp"
+	"crypto/x509"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+)
+
+// CertificatesOf describes the certificates of shared.acme.hosts at the given time. The parse
+// function returns the certificate in a record, or nil.
+func CertificatesOf(s *fsm.State, now time.Time, parse func(fsm.ACMERecord) *x509.Certificate) (list []admin.Certificate) {
+	account := s.ACMERecord("")
+	for _, host := range s.Settings().ACME.Hosts {
+		r := s.ACMERecord(host)
+		c := admin.Certificate{Names: []string{host}, Source: admin.CertificateFromACME, RenewAt: optionalTime(r.RenewAt)}
+		SetCertificateDetails(&c, parse(r))
+		failed := r
+		if account.Failures > 0 { // no host can be renewed without the account
+			failed = account
+			failed.Error = "account registration failed: " + account.Error
+		}
+		c.Failures, c.Error, c.FailingSince, c.RetryAt = failed.Failures, failed.Error, optionalTime(failed.FailingSince), optionalTime(failed.RetryAt)
+		switch {
+		case c.NotAfter != nil && now.After(*c.NotAfter):
+			c.State = admin.CertificateExpired
+		case c.Failures > 0:
+			c.State = admin.CertificateFailing
+		case r.Chain == "":
+			c.State = admin.CertificatePending
+		case r.OrderKey != "" || r.RenewAt <= now.UnixMilli():
+			c.State = admin.CertificateRenewing
+		default:
+			c.State = admin.CertificateValid
+		}
+		list = append(list, c)
+	}
+	return list
+}
+
+// SetCertificateDetails sets the fields of c that come from the certificate itself, which can be nil.
+func SetCertificateDetails(c *admin.Certificate, leaf *x509.Certificate) {
+	if leaf != nil {
+		c.Issuer = cmp.Or(leaf.Issuer.CommonName, leaf.Issuer.String())
+		c.Serial, c.NotAfter = leaf.SerialNumber.Text(16), new(leaf.NotAfter.UTC())
+	}
+}
+
+func optionalTime(unixMilli int64) *time.Time {
+	if unixMilli == 0 {
+		return nil
+	}
+	return new(time.UnixMilli(unixMilli).UTC())
+}

@@ -1,0 +1,140 @@
+package server
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/autotls"
+	"github.com/quorate/quorate/internal/base/textfile"
+	"github.com/quorate/quorate/raftnode"
+)
+
+// automaticTLS holds the components that obtain and serve ACME certificates.
+type automaticTLS struct {
+	store   *autotls.Store
+	manager *autotls.Manager
+
+	problemStarts problemStarts
+}
+
+// openACME creates the components. The replica must be open.
+func (s *Server) openACME() error {
+	keyring, err := acmeKeyring(s.cfg)
+	if err != nil {
+		return err
+	}
+	s.acme.store = autotls.NewStore(func() *fsm.State { return s.replica.State().State })
+	s.acme.store.SetKeyring(keyring)
+	s.acme.manager = autotls.NewManager(autotls.Config{
+		Store:       s.acme.store,
+		UserAgent:   "quorate/" + s.options.Version,
+		Log:         s.log,
+		WhileLeader: s.replica.WhileLeader,
+		Read:        s.replica.Read,
+		Propose: func(ctx context.Context, c fsm.Command) (fsm.Result, uint64, error) {
+			c.Origin, c.Replica, c.Source = fsm.FromSystem, s.cfg.Replica.Name, "system"
+			return s.replica.Propose(ctx, c)
+		},
+		Peers: s.acmePeers,
+		RootCAs: func() (*x509.CertPool, error) {
+			return readKeyFile("acme.ca_file", s.latestCfg.Load().ACME.CAFile, textfile.Pool)
+		},
+		EABKey: func() (string, error) {
+			files := s.latestCfg.Load().ACME
+			if files.EABKeyFile == "" {
+				return "", errors.New("shared.acme.eab_key_id requires acme.eab_key_file on " + s.cfg.Replica.Name)
+			}
+			return readKeyFile("acme.eab_key_file", files.EABKeyFile, func(string) (string, error) { return files.EABKey() })
+		},
+	})
+	return nil
+}
+
+// acmeKeyring returns the keyring for the cluster secrets, followed by those in acme.key_file.
+func acmeKeyring(c *config.Config) (*autotls.Keyring, error) {
+	cluster, err := clusterSecrets(c)
+	if err != nil {
+		return nil, err
+	}
+	own, err := readSecretsFile("acme.key_file", c.ACME.KeyFile)
+	var secrets [][32]byte
+	for _, secret := range append(cluster, own...) {
+		secrets = append(secrets, secret)
+	}
+	return autotls.NewKeyring(secrets...), err
+}
+
+// acmeReport returns this replica's part of the reports that acmePeers reads.
+func (s *Server) acmeReport() raftnode.ACMEReport {
+	report := raftnode.ACMEReport{SecretIDs: s.acme.store.Keyring().IDs()}
+	if slices.ContainsFunc(s.cfg.Traffic.Listeners, func(l config.TrafficListener) bool { return l.TLS == nil }) {
+		report.Challenges = append(report.Challenges, autotls.HTTP01)
+	}
+	if s.cfg.ServesACME() {
+		report.Challenges = append(report.Challenges, autotls.TLSALPN01)
+	}
+	return report
+}
+
+func (s *Server) acmePeers(ctx context.Context, refresh bool) (peers []autotls.Peer) {
+	if refresh {
+		s.replica.Ask(ctx)
+	}
+	for _, m := range s.replica.Members() {
+		if m.Reachable {
+			peers = append(peers, autotls.Peer{Name: m.Name, AppliedIndex: m.Report.AppliedIndex, SecretIDs: m.Report.ACME.SecretIDs, Challenges: m.Report.ACME.Challenges})
+		}
+	}
+	return peers
+}
+
+// selectCertificate implements tls.Config.GetCertificate. A host's ACME certificate takes precedence
+// over the listener's files, which remain a fallback while it is missing, expired or unsupported by
+// the client.
+func (l *listenerTLS) selectCertificate(files certificateIndex, hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+	if l.acme == nil {
+		return files.get(hello)
+	}
+	cert := l.acme.Certificate(fsm.Lower(hello.ServerName))
+	switch {
+	case len(files) > 0 && (cert == nil || time.Now().After(cert.Leaf.NotAfter) || hello.SupportsCertificate(cert) != nil):
+		return files.get(hello)
+	case cert == nil:
+		return l.acme.Default(), nil // if this is nil, crypto/tls sends the alert unrecognized_name
+	}
+	return cert, nil
+}
+
+// checkACMESettings returns an error if this replica could not store the keys for the given hosts.
+func checkACMESettings(next fsm.ACMESettings, store *autotls.Store) error {
+	if len(next.Hosts) == 0 || len(store.Keyring().IDs()) > 0 {
+		return nil
+	}
+	return admin.InvalidRequestError{Field: "shared.acme.hosts",
+		Err: errors.New("shared.acme.hosts: requires cluster.secret_file or acme.key_file on the replicas, to encrypt the private keys")}
+}
+
+// describeRestoredACME describes the account and the certificates among the commands of a restore.
+func describeRestoredACME(cmds []fsm.Command, store *autotls.Store) (lines []string) {
+	for _, c := range cmds {
+		if c.Op != fsm.OpACME {
+			continue
+		}
+		line, consequence := "+ certificate of "+c.ACME.Host, "ordered"
+		if c.ACME.Host == "" {
+			line, consequence = "+ ACME account", "registered"
+		}
+		if !store.Keyring().Has(c.ACME.Key) {
+			line += ": its key is encrypted with another secret, so it will be " + consequence + " again"
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}

@@ -1,0 +1,141 @@
+package server
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/autotls"
+	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/raftnode"
+)
+
+// addCertificates adds the certificates, and the problems of those from ACME, to a status.
+func (s *Server) addCertificates(out *admin.Status, state *fsm.State, members []raftnode.Member) {
+	now := time.Now()
+	automatic := history.CertificatesOf(state, now, s.acme.store.Leaf)
+	out.Certificates = append(automatic, s.certificates.describeFiles(now)...)
+	out.Problems = append(out.Problems, orderProblems(automatic, now)...)
+	out.Problems = append(out.Problems, s.acme.problemStarts.stamp(servingProblems(state, members), now)...)
+}
+
+// describeFiles lists the certificates that have been loaded from files.
+func (c *certificates) describeFiles(now time.Time) (list []admin.Certificate) {
+	leaves := c.currentLeaves()
+	for _, file := range slices.Sorted(maps.Keys(leaves)) {
+		leaf := leaves[file]
+		x := admin.Certificate{Names: slices.Clone(leaf.DNSNames), Source: admin.CertificateFromFile, File: file, State: admin.CertificateValid}
+		for _, ip := range leaf.IPAddresses {
+			x.Names = append(x.Names, ip.String())
+		}
+		if len(x.Names) == 0 {
+			x.Names = []string{leaf.Subject.String()}
+		}
+		if left := leaf.NotAfter.Sub(now); left < 0 {
+			x.State = admin.CertificateExpired
+		} else if left < expiryWarning {
+			x.State = admin.CertificateExpiring
+		}
+		history.SetCertificateDetails(&x, leaf)
+		list = append(list, x)
+	}
+	return list
+}
+
+// maxCertificateProblems limits the problems of one code, because a CA outage affects every host.
+const maxCertificateProblems = 10
+
+// orderProblems reports the hosts whose certificate could not be obtained or has expired.
+func orderProblems(list []admin.Certificate, now time.Time) []admin.Problem {
+	var missing, failing []admin.Problem
+	for _, c := range list {
+		if c.State != admin.CertificateFailing && c.State != admin.CertificateExpired {
+			continue
+		}
+		p := admin.Problem{Code: problem.ACMENoCertificate, Detail: c.Names[0] + " has no certificate"}
+		if c.NotAfter != nil {
+			p.Detail, p.Since = "the certificate of "+c.Names[0]+" "+describeExpiry(*c.NotAfter, now), *c.NotAfter
+		}
+		if c.FailingSince != nil {
+			p.Detail, p.Since = p.Detail+": "+c.Error, *c.FailingSince
+		}
+		if c.RetryAt != nil && c.RetryAt.After(now) {
+			p.Detail += "; next attempt in " + textfmt.Duration(c.RetryAt.Sub(now))
+		}
+		if c.NotAfter != nil && c.State == admin.CertificateFailing {
+			p.Code = problem.ACMERenewalFailing
+			failing = append(failing, p)
+		} else {
+			missing = append(missing, p)
+		}
+	}
+	return slices.Concat(missing[:min(len(missing), maxCertificateProblems)], failing[:min(len(failing), maxCertificateProblems)])
+}
+
+// servingProblems reports what keeps the replicas from serving the stored certificates.
+func servingProblems(state *fsm.State, members []raftnode.Member) (problems []admin.Problem) {
+	if len(state.Settings().ACME.Hosts) == 0 {
+		return nil
+	}
+	served := false
+	for _, m := range members {
+		serves := slices.Contains(m.Report.ACME.Challenges, autotls.TLSALPN01)
+		served = served || serves || !m.Reachable
+		var hosts []string
+		for _, r := range state.ACMERecords() {
+			if serves && m.Reachable && r.Chain != "" && !slices.Contains(m.Report.ACME.SecretIDs, autotls.SecretID(r.Key)) {
+				hosts = append(hosts, r.Host)
+			}
+		}
+		if len(hosts) > 0 {
+			problems = append(problems, admin.Problem{Code: problem.ACMENoCertificate, Replica: m.Name,
+				Detail: "lacks the secret that encrypts the private key of " + textfmt.Some(hosts, 3)})
+		}
+	}
+	if !served {
+		problems = append(problems, admin.Problem{Code: problem.ACMENoCertificate, Detail: "no traffic listener has tls.acme: true, so the certificates of shared.acme.hosts are not served"})
+	}
+	return problems
+}
+
+// checkACME reports the certificates without problems. checkCluster reports the others.
+func (x *doctorReport) checkACME(status admin.Status) {
+	for _, c := range status.Certificates {
+		if c.Source == admin.CertificateFromACME && c.NotAfter != nil && (c.State == admin.CertificateValid || c.State == admin.CertificateRenewing) {
+			x.ok("certificate "+c.Names[0], "%s; renewed automatically", describeExpiry(*c.NotAfter, time.Now()))
+		}
+	}
+}
+
+// acmeMetrics exports the state of the ACME certificates.
+type acmeMetrics struct{ s *Server }
+
+var (
+	acmeExpiryDesc = prometheus.NewDesc("quorate_acme_certificate_expiry_timestamp_seconds",
+		"Expiry time of a host's ACME certificate, as a Unix timestamp.", []string{"host"}, nil)
+	acmeFailuresDesc = prometheus.NewDesc("quorate_acme_consecutive_failures",
+		"Consecutive failed attempts to obtain a host's ACME certificate.", []string{"host"}, nil)
+	acmeOrdersDesc = prometheus.NewDesc("quorate_acme_orders_total", "ACME orders that this replica has created.", nil, nil)
+)
+
+func (acmeMetrics) Describe(ch chan<- *prometheus.Desc) {
+	ch <- acmeExpiryDesc
+	ch <- acmeFailuresDesc
+	ch <- acmeOrdersDesc
+}
+
+func (m acmeMetrics) Collect(ch chan<- prometheus.Metric) {
+	for _, c := range history.CertificatesOf(m.s.replica.State().State, time.Now(), m.s.acme.store.Leaf) {
+		if c.NotAfter != nil {
+			ch <- prometheus.MustNewConstMetric(acmeExpiryDesc, prometheus.GaugeValue, float64(c.NotAfter.Unix()), c.Names[0])
+		}
+		ch <- prometheus.MustNewConstMetric(acmeFailuresDesc, prometheus.GaugeValue, float64(c.Failures), c.Names[0])
+	}
+	ch <- prometheus.MustNewConstMetric(acmeOrdersDesc, prometheus.CounterValue, float64(m.s.acme.manager.Orders()))
+}
