@@ -137,6 +137,9 @@ func (y *whyPage) splitSteps() {
 	}
 }
 
+// ServesFile reports whether the response is a static file.
+func (y *whyPage) ServesFile() bool { return y.Answer.Status != nil && *y.Answer.Status == 200 }
+
 // Unknown reports whether no worker has an application for the path.
 func (y *whyPage) Unknown() bool { return y.Answer != nil && y.Answer.NoContext }
 
@@ -216,6 +219,6 @@ func (q *request) Schemes() []string { return []string{"http", "https"} }
 func (q *request) Step(step string) string { return cmp.Or(stepTitles[step], step) }
 
 var stepTitles = map[string]string{
-	"setting": "Setting", "rule": "Rule", "host": "Host", "context": "Application", "session": "Session", "route": "Session route", "domain": "Failover domain",
+	"setting": "Setting", "rule": "Rule", "file": "Static file", "host": "Host", "context": "Application", "session": "Session", "route": "Session route", "domain": "Failover domain",
 	"choose": "Worker selection", "hold": "Maintenance", "reach": "Reachability at that time", "dates": "Dates",
 }
