@@ -130,6 +130,29 @@ func TestBasicAuthFollowsTheFileAndFailsClosed(t *testing.T) {
 	expect("bob", 200, "")
 }
 
+func TestAuthProtectsRewrittenPathsAndIndexFiles(t *testing.T) {
+	r := startRules(t, nil)
+	a := r.basicAuth("alice")
+	root := filepath.Dir(a.File)
+	r.rewriteFile(filepath.Join(root, "index.html"), "index")
+	r.setRules(
+		fsm.Rule{PathRegex: "^/open/(.*)", RewritePath: "/$1", Auth: fsm.Auth{Type: "none"}},
+		fsm.Rule{PathPrefix: "/admin", Auth: a},
+		fsm.Rule{Path: "/docs/index.html", Auth: a},
+		fsm.Rule{PathPrefix: "/docs", ReplacePrefix: "/", Action: "files", Root: root, Fallback: "/index.html"})
+	r.get("/open/public").want(t, 200, "ok")
+	for target, body := range map[string]string{"/open/admin/x": "ok", "/docs/": "index", "/docs/missing": "index"} {
+		r.get(target).want(t, 401, "")
+		r.get(target, basicLogin("bob:secret")).want(t, 401, "")
+		r.get(target, basicLogin("alice:secret")).want(t, 200, body)
+	}
+	// The body has been decoded by the time the index file is found. The next request must still be intact.
+	c := dial(t, r.addr)
+	c.send("GET /docs/ HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n0\r\n\r\n")
+	c.read("GET").want(t, 401, "")
+	c.get().want(t, 200, "ok")
+}
+
 func TestAuthOrderAndAccessLog(t *testing.T) {
 	lines := &logBuffer{}
 	access, err := accesslog.Open(accesslog.Config{Writer: lines, Sample: 1, Format: "json", Fields: []string{"user"}})
@@ -209,7 +232,7 @@ func TestForwardAuthGrants(t *testing.T) {
 }
 
 func TestIdentityHeadersCannotBeForged(t *testing.T) {
-	r := startProxy(t, func(c *Config) { trustLoopback(c); c.Underscores = true })
+	r := runH2(t, func(c *Config) { trustLoopback(c); c.Underscores = true })
 	w, service := startWorker(t, respondWithName("w1")), startWorker(t, serviceResponse("200 OK", "", "Remote-User: alice"))
 	r.register("w1", w)
 	r.setRules(fsm.Rule{PathPrefix: "/app", Auth: forwardAuth(service, "Remote-User", "X-Forwarded-Email")})
@@ -223,6 +246,12 @@ func TestIdentityHeadersCannotBeForged(t *testing.T) {
 				t.Errorf("%s: the worker received\n%s%s", target, q.head, q.trailer)
 			}
 		}
+	}
+	peer := dialH2(t, r.addr, nil)
+	peer.Request(1, false, "POST", "/public")
+	peer.SendHeaders(1, true, "remote-user: forged", "x-sum: 2")
+	if peer.WaitResponse(1); w.requests()[4].trailer != "X-Sum: 2\n" {
+		t.Errorf("HTTP/2 trailers: %s", w.requests()[4].trailer)
 	}
 	r.get("/app", "X-Forwarded-Uri: /forged", "X_Forwarded_Method: forged", "X-Original-URL: /forged", "X-Forwarded-For: unknown").want(t, 200, "")
 	for _, q := range service.requests() {

@@ -182,7 +182,9 @@ func (p *Proxy) Run(ctx context.Context) error {
 	p.health.Start()
 	p.background.Go(func() { p.runMaintenance(ctx) })
 	p.background.Go(func() { p.applications.Run(ctx) })
-	p.background.Go(func() { p.auth.Run(ctx) })
+	if len(p.listeners) > 0 { // a witness needs no password files
+		p.background.Go(func() { p.auth.Run(ctx) })
+	}
 	p.background.Go(func() { p.watchRoots(ctx) })
 
 	var err error

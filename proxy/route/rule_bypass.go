@@ -75,6 +75,9 @@ func (r *rule) blockingKey() (key string, stranger netip.Addr) {
 	case r.ClientCertificate == "required":
 		return "client_certificate", addresses[0]
 	}
+	if r.auth != nil {
+		return "auth", addresses[0]
+	}
 	return "", stranger
 }
 
@@ -144,7 +147,9 @@ func (t *Table) probeRoute(r *rule, client netip.Addr, host, path string) (a pro
 	var d Decision
 	t.Match(&f, &m)
 	d.byRules(&f, &m)
-	a.refusedBy = d.rule
+	if a.refusedBy = d.rule; d.rule == nil && m.Auth(0) != nil {
+		a.refusedBy = m.ruleForKey[keyAuth]
+	}
 	a.group = t.findGroup(&a.filter, host, f.Path.Match, m.requiredBalancer()).flattened()
 	return a
 }

@@ -2,6 +2,7 @@ package server
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
@@ -35,6 +36,15 @@ func TestRuleWarningsDependOnWorkers(t *testing.T) {
 	want[0] = `shared.rules[0].allow_clients restricts /manager for admin.example, but the path is still reachable through any host name that no rule lists. Add a rule with hosts: ["*"] to cover those names`
 	if got := settingsWarnings(mustApply(t, s, change), nil); !slices.Equal(got, want[:1]) {
 		t.Errorf("%q, want %q", got, want[:1])
+	}
+	login := fsm.Auth{Type: "basic", File: "/users"}
+	next.Rules = []fsm.Rule{{Hosts: []string{"admin.example"}, PathPrefix: "/manager", Auth: login}}
+	if got := settingsWarnings(s, []fsm.Command{change}); len(got) != 1 || !strings.HasPrefix(got[0], "shared.rules[0].auth restricts /manager") {
+		t.Errorf("with auth for one host: %q", got)
+	}
+	next.Rules = append(next.Rules, fsm.Rule{Auth: login})
+	if got := settingsWarnings(s, []fsm.Command{change}); len(got) != 0 {
+		t.Errorf("with auth for all hosts: %q", got)
 	}
 }
 

@@ -84,20 +84,14 @@ func (a *Authenticator) Run(ctx context.Context) {
 	for syncutil.Sleep(ctx, time.Second) == nil {
 		a.Reload()
 	}
-	a.transports.reload(nil)
+	a.transports.reload(func() map[string]bool { return nil })
 	a.transport.CloseIdleConnections()
 }
 
 // Reload reads the files of the current rules, and forgets other files and expired failures.
 func (a *Authenticator) Reload() {
-	passwords, cas := map[string]bool{}, map[string]bool{}
-	for rules, i := a.rules.Load().Rules, 0; i < len(rules); i++ {
-		passwords[rules[i].Auth.File], cas[rules[i].Auth.CAFile] = true, true
-	}
-	delete(passwords, "")
-	delete(cas, "")
-	a.passwords.reload(passwords)
-	a.transports.reload(cas)
+	a.passwords.reload(a.filesOf(func(r *fsm.Auth) string { return r.File }))
+	a.transports.reload(a.filesOf(func(r *fsm.Auth) string { return r.CAFile }))
 	for url, f := range a.failures.Range {
 		if time.Since(f.(*failure).last) > failureLifetime {
 			a.failures.CompareAndDelete(url, f)
@@ -105,10 +99,24 @@ func (a *Authenticator) Reload() {
 	}
 }
 
+// filesOf returns a function that lists the values of one field in the current rules.
+func (a *Authenticator) filesOf(field func(*fsm.Auth) string) func() map[string]bool {
+	return func() map[string]bool {
+		names, rules := map[string]bool{}, a.rules.Load().Rules
+		for i := range rules {
+			if name := field(&rules[i].Auth); name != "" {
+				names[name] = true
+			}
+		}
+		return names
+	}
+}
+
 // Problems lists the current problems, each with the first rule that it affects. It does no I/O.
 func (a *Authenticator) Problems() (list []Problem) {
 	var seen []string
-	for rules, i := a.rules.Load().Rules, 0; i < len(rules); i++ {
+	rules := a.rules.Load().Rules
+	for i := range rules {
 		add := func(key, value string, f *failure) {
 			if f != nil && !slices.Contains(seen, value) {
 				seen = append(seen, value)

@@ -56,13 +56,14 @@ func (c *fileCache[T]) failure(name string) *failure {
 	return nil
 }
 
-// reload reads the named files and forgets all others.
-func (c *fileCache[T]) reload(names map[string]bool) {
-	for name := range names {
+// reload reads the files that are in use and forgets all others.
+func (c *fileCache[T]) reload(inUse func() map[string]bool) {
+	for name := range inUse() {
 		c.load(name)
 	}
 	c.loading.Lock()
 	defer c.loading.Unlock()
+	names := inUse() // the rules may have changed while the files were being read
 	for name, f := range c.files.Range {
 		if !names[name.(string)] {
 			c.files.Delete(name)

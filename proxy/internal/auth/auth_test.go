@@ -1,0 +1,41 @@
+package auth
+
+import (
+	"encoding/base64"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/allowdir"
+)
+
+func TestKnownPasswordsDoNotWaitForHashing(t *testing.T) {
+	dir, policy := t.TempDir(), new(allowdir.Policy)
+	policy.Configure(allowdir.Config{Allowed: []string{dir}})
+	rule := fsm.Auth{Type: "basic", File: filepath.Join(dir, "users")}
+	if err := os.WriteFile(rule.File, []byte("alice:{SHA}5en6G6MezRroT3XKqkdPOmY/BfQ="), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		a := New(policy, slog.New(slog.DiscardHandler))
+		a.SetRules(&fsm.Settings{Rules: []fsm.Rule{{Auth: rule}}})
+		expect := func(credentials string, want error) {
+			t.Helper()
+			if _, err := a.Basic(t.Context(), &rule, "basic  "+base64.StdEncoding.EncodeToString([]byte(credentials))); err != want {
+				t.Errorf("%s: %v, want %v", credentials, err, want)
+			}
+		}
+		expect("alice:secret", nil)
+		expect("alice:wrong", ErrDenied)
+		for range cap(a.hashing) {
+			a.hashing <- struct{}{}
+		}
+		a.Reload() // an unchanged file keeps its cache
+		expect("alice:secret", nil)
+		expect("alice:wrong", ErrBusy)
+		expect("unknown:wrong", ErrBusy)
+	})
+}
