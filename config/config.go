@@ -412,7 +412,7 @@ type HeaderChanges struct {
 	Set    map[string]string `key:"set" rule:"header_value" doc:"Headers to set, replacing existing values. Values can contain variables"`
 	Add    map[string]string `key:"add" rule:"header_value" doc:"Headers to add, keeping existing values. Values can contain variables"`
 	Remove []string          `key:"remove" doc:"Headers to remove"`
-	Edit   []HeaderEdit      `key:"edit" doc:"Replacements in the values of existing headers, applied in order. Only for response_headers"`
+	Edit   []HeaderEdit      `key:"edit" doc:"Replacements in the values of existing headers, applied in order"`
 }
 
 // A HeaderEdit changes the value of each header with the given name by pattern.

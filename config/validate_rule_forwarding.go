@@ -11,20 +11,20 @@ import (
 
 // checkForwardingKeys validates the keys of a rule that adjust the exchange with the worker.
 func (l *loader) checkForwardingKeys(path string, r *Rule) {
-	if len(r.RequestHeaders.Edit) > 0 {
-		l.addError(path+".request_headers.edit", "is supported only in response_headers", "")
+	for i, edit := range r.RequestHeaders.Edit {
+		l.checkHeaderEdit(indexPath(path+".request_headers.edit", i), edit, &r.RequestHeaders, ruletext.CheckRequestHeader)
 	}
 	for i, edit := range r.ResponseHeaders.Edit {
-		l.checkHeaderEdit(indexPath(path+".response_headers.edit", i), edit, &r.ResponseHeaders)
+		l.checkHeaderEdit(indexPath(path+".response_headers.edit", i), edit, &r.ResponseHeaders, ruletext.CheckResponseHeader)
 	}
 	l.checkKeywordList(path+".replace_worker_errors", r.ReplaceWorkerErrors, "all", "none")
 	l.checkKeywordList(path+".upgrade_protocols", r.UpgradeProtocols, "none")
 	l.checkAJPAttributes(path+".ajp_attributes", r.AJPAttributes)
 }
 
-func (l *loader) checkHeaderEdit(path string, edit HeaderEdit, changes *HeaderChanges) {
+func (l *loader) checkHeaderEdit(path string, edit HeaderEdit, changes *HeaderChanges, checkName func(change, name string) error) {
 	sameName := func(name string) bool { return strings.EqualFold(name, edit.Name) }
-	if err := ruletext.CheckResponseHeader(ruletext.Edit, edit.Name); err != nil {
+	if err := checkName(ruletext.Edit, edit.Name); err != nil {
 		l.addError(path+".name", err.Error(), "")
 	} else if slices.ContainsFunc(slices.AppendSeq(slices.Clone(changes.Remove), maps.Keys(changes.Set)), sameName) {
 		l.addError(path+".name", "is also listed under set or remove, which leaves nothing to edit", "")

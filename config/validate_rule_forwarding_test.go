@@ -17,7 +17,7 @@ func TestForwardingKeysAreValidated(t *testing.T) {
 		edit(`name: A, regex: a, replacement: $user`):                     "unknown variable $user",
 		edit(`name: A, regex: a, replacement: "\r\nB: b"`):                "without control characters",
 		"response_headers: {remove: [a], edit: [{name: A, regex: a}]}":    "leaves nothing to edit",
-		"request_headers: {edit: [{name: A, regex: a}]}":                  "only in response_headers",
+		"request_headers: {edit: [{name: Host, regex: a}]}":               "the Host header can be set",
 		"replace_worker_errors: [404, 500]":                               "",
 		"replace_worker_errors: [302]":                                    "must be all, none or a status from 400 to 599",
 		"replace_worker_errors: [all, 404]":                               "all cannot be combined",

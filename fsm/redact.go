@@ -49,7 +49,7 @@ func (s *Settings) hasSecret() bool {
 			return true
 		}
 		if maskUserInfo(r.To) != r.To || slices.ContainsFunc(r.RequestHeaders.Set, Header.hasSecret) || slices.ContainsFunc(r.RequestHeaders.Add, Header.hasSecret) ||
-			slices.ContainsFunc(r.AJPAttributes, Header.hasSecret) {
+			slices.ContainsFunc(r.AJPAttributes, Header.hasSecret) || slices.ContainsFunc(r.RequestHeaders.Edit, HeaderEdit.hasSecret) {
 			return true
 		}
 	}
@@ -65,6 +65,11 @@ func (s *Settings) Redacted() *Settings {
 	for i := range c.Rules {
 		r := &c.Rules[i]
 		r.To, r.When = maskUserInfo(r.To), mapSlice(r.When, Condition.Redacted)
+		for k, edit := range r.RequestHeaders.Edit {
+			if edit.hasSecret() {
+				r.RequestHeaders.Edit[k].Replacement = "*"
+			}
+		}
 		for _, list := range [][]Header{r.RequestHeaders.Set, r.RequestHeaders.Add, r.AJPAttributes} {
 			for k := range list {
 				if list[k].hasSecret() {
@@ -85,6 +90,8 @@ func (h Header) hasSecret() bool {
 	return slices.ContainsFunc([]string{"auth", "cookie", "credential", "key", "pass", "secret", "token"},
 		func(word string) bool { return strings.Contains(name, word) })
 }
+
+func (e HeaderEdit) hasSecret() bool { return Header{e.Name, e.Replacement}.hasSecret() }
 
 // maskUserInfo replaces the user info of a URL with "*". The result is never longer than url, so it
 // cannot exceed a limit.

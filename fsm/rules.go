@@ -63,7 +63,7 @@ type Rule struct {
 type HeaderChanges struct {
 	Set, Add []Header
 	Remove   []string
-	Edit     []HeaderEdit // only for response headers; requires schema version 4
+	Edit     []HeaderEdit // requires schema version 4
 }
 
 // A HeaderEdit replaces the first match of Regex, or all matches, in each header with the given name.
@@ -131,6 +131,7 @@ var policyFields = fieldTable[Rule]{
 		newField("when", func(r *Rule) *[]Condition { return &r.When }, listCodec(conditionFields), nil, conditionFields.checkAll),
 		newField("rewrite_path", func(r *Rule) *string { return &r.RewritePath }, targetCodec, "", nil),
 		newField("rewrite_query", func(r *Rule) **string { return &r.RewriteQuery }, optionalTextCodec, nil, nil),
+		newField("request_headers.edit", func(r *Rule) *[]HeaderEdit { return &r.RequestHeaders.Edit }, listCodec(editFields), nil, editFields.checkAll),
 		newField("response_headers.edit", func(r *Rule) *[]HeaderEdit { return &r.ResponseHeaders.Edit }, listCodec(editFields), nil, editFields.checkAll),
 		newField("replace_worker_errors", func(r *Rule) *[]string { return &r.ReplaceWorkerErrors }, stringsCodec, nil, nil),
 		newField("ajp_attributes", func(r *Rule) *[]Header { return &r.AJPAttributes }, headersCodec, nil, headerFields.checkAll),

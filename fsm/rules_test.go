@@ -255,6 +255,18 @@ func TestRuleSecretsAreRedacted(t *testing.T) {
 	}
 }
 
+func TestAttributeAndEditSecretsAreRedacted(t *testing.T) {
+	for _, r := range []Rule{
+		{AJPAttributes: []Header{{"app.token", "geheim"}}},
+		{RequestHeaders: HeaderChanges{Edit: []HeaderEdit{{Name: "Authorization", Regex: ".*", Replacement: "geheim"}}}},
+	} {
+		s := &Settings{Rules: []Rule{r}}
+		if got := fmt.Sprint(s.Redacted().Rules); strings.Contains(got, "geheim") || !strings.Contains(fmt.Sprint(s.Rules), "geheim") {
+			t.Errorf("%v is redacted as %s", s.Rules, got)
+		}
+	}
+}
+
 // The history event identifies the rules that changed.
 func TestRuleChangesAreDescribed(t *testing.T) {
 	rules := func(paths ...Path) (list []Rule) {

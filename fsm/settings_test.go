@@ -117,6 +117,7 @@ func TestEveryNameInSettingsIsReplaced(t *testing.T) {
 		"Settings.UseAlias", "Settings.ACME.Challenges", "Settings.Affinity.Mode", "Settings.Affinity.Delimiter", "Settings.Affinity.Cookie",
 		"Settings.Affinity.PathParam", "Settings.Affinity.SameSite", "Settings.Rules.Action", "Settings.Rules.Ports", "Settings.Rules.Methods",
 		"Settings.Rules.Scheme", "Settings.Rules.ClientCertificate", "Settings.Applications.HealthCheck.Expect",
+		"Settings.Rules.ReplaceWorkerErrors", "Settings.Rules.EncodedSlash", "Settings.Rules.UpgradeProtocols",
 	}
 	other := func(kind, old string) string {
 		if old == "" {

@@ -112,9 +112,12 @@ func (p *Proxy) appendForward(x *exchange, to []byte, d *route.Decision, k *ajpE
 	return to, err
 }
 
-// addHeader appends a header, unless a rule replaces or removes it.
+// addHeader appends a header with the edits of rules, unless a rule replaces or removes it.
 func (k *ajpExchange) addHeader(name, value string) {
-	if !k.x.matched.Request.Drops(name) {
+	if changes := k.x.matched.Request; len(changes) > 0 && changes.Edits(name) {
+		v := k.x.templateValues()
+		k.request.Header(name, bytesconv.UnsafeString(changes.AppendEdited(k.in[:0], name, value, &v)))
+	} else if !changes.Drops(name) {
 		k.request.Header(name, value)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/testutil/javatest"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
@@ -54,6 +55,11 @@ func TestCheckAJPTomcat(t *testing.T) {
 	r := startProxy(t, func(c *Config) { c.Upstream.ResponseTimeout = 3 * time.Second })
 	r.register("w1", at(open), isAJP)
 	abortExchanges(t, r)
+	r.setRules(fsm.Rule{PathPrefix: "/unlisted", AJPAttributes: headerPairs("unlisted", "1")}, fsm.Rule{AJPAttributes: headerPairs("tenant", "$host")})
+	if got := r.get("/").reportedFacts()["tenant"]; got != "localhost" {
+		t.Errorf("the application sees the attribute as %q", got)
+	}
+	r.get("/unlisted").want(t, 403, "") // allowedRequestAttributesPattern does not match
 	r.stop()
 
 	for _, wrong := range []string{"", "wrong"} {

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"slices"
@@ -9,7 +10,11 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/proxy/accesslog"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
+	"github.com/quorate/quorate/proxy/route"
+	"golang.org/x/net/http2"
 )
 
 func TestResponseHeaderEdits(t *testing.T) {
@@ -30,6 +35,16 @@ func TestResponseHeaderEdits(t *testing.T) {
 		got := r.get("/api/x", "Cookie: JSESSIONID=1."+route).Header.Values("Set-Cookie")
 		if want := []string{"a=1; Domain=localhost; Secure", "b=2; Secure"}; !slices.Equal(got, want) {
 			t.Errorf("%s: Set-Cookie: %q, want %q", route, got, want)
+		}
+	}
+}
+
+func TestRequestHeaderEdits(t *testing.T) {
+	r := startRules(t, nil, fsm.Rule{RequestHeaders: fsm.HeaderChanges{Remove: []string{"X-Gone"}, Add: headerPairs("Destination", "https://added"),
+		Edit: []fsm.HeaderEdit{{Name: "Destination", Regex: "^https://[^/]*", Replacement: "$scheme://$host.internal"}}}})
+	for _, s := range r.requestAllWays("MOVE", "/a", "", "destination: https://a/1", "x-gone: 1", "x-kept: 2", "destination: /2") {
+		if got := s.header("Destination") + " " + s.header("X-Gone") + s.header("X-Kept"); got != "http://localhost.internal/1|/2|https://added 2" {
+			t.Errorf("%s: %s", s.way, got)
 		}
 	}
 }
@@ -183,6 +198,64 @@ func TestUpgradeProtocolsByRule(t *testing.T) {
 				t.Errorf("%s to %s: %s, want %d", request, route, a.Status, want)
 			}
 			c.Close()
+		}
+	}
+}
+
+// An HTTP/2 client sends an extended CONNECT only if the connection's settings announce it.
+func TestRuleEnablesWebSocketsOverHTTP2(t *testing.T) {
+	r := runH2(t, func(c *Config) { c.Upstream.Upgrade.Protocols = nil })
+	for protocol, want := range map[string]bool{"jboss-remoting": false, "websocket": true} {
+		r.setRules(fsm.Rule{PathPrefix: "/ws", UpgradeProtocols: []string{protocol}})
+		peer := dialH2(t, r.addr, nil)
+		peer.Wait("the server's settings", func() bool { return len(peer.Settings) > 0 })
+		if got := slices.Contains(peer.Settings, http2.Setting{ID: http2.SettingEnableConnectProtocol, Val: 1}); got != want {
+			t.Errorf("a rule allows %s: extended CONNECT is announced: %v", protocol, got)
+		}
+	}
+}
+
+func TestInspectReportsRuleRestrictions(t *testing.T) {
+	r := startProxy(t, nil)
+	r.setRules(fsm.Rule{PathPrefix: "/app", EncodedSlash: "keep", UpgradeProtocols: []string{"none"}}, fsm.Rule{EncodedSlash: "reject"})
+	for target, want := range map[string]string{
+		"/app/a%2Fb":   "0 shared.rules[].upgrade_protocols",
+		"/app/..%2Fb":  "400 shared.rules[].encoded_slash",
+		"/other/a%2Fb": "400 shared.rules[].encoded_slash",
+	} {
+		facts := route.NewFacts("localhost", route.Path{}, nil)
+		facts.Method = "GET"
+		in := r.Settings().Inspect(r.Table(), facts, "localhost", target, []string{"Connection: upgrade", "Upgrade: websocket"})
+		if len(in.Restrictions) != 1 || fmt.Sprint(in.Status, " ", in.Restrictions[0].Setting) != want {
+			t.Errorf("%s: %d %v, want %s", target, in.Status, in.Restrictions, want)
+		}
+	}
+}
+
+func TestAccessLogFormatSeesHeaders(t *testing.T) {
+	lines := new(logBuffer)
+	access, err := accesslog.Open(accesslog.Config{Writer: lines, Sample: 1, Format: `%H %{BALANCER_WORKER_ROUTE}e %{X-In}i %{JSESSIONID}C %{X-Out}o %{Content-Length}o %{c}a`})
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	written := make(chan error, 1)
+	go func() { written <- access.Run(ctx) }()
+	defer func() { cancel(); <-written }()
+	r := &ruleRig{rig: runH2(t, func(c *Config) { c.AccessLog = access })}
+	body := strings.Repeat("x", 3*bufferSize) // overwrites the buffer that held the response headers
+	r.web = startWorker(t, respondWith(fmt.Sprintf("HTTP/1.1 200 OK\r\nX-Out: o\r\nTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n", len(body), body)))
+	r.ajp = startAJP(t, ajpRespondWith(ajptest.Head(200, "X-Out", "o", "Content-Length", "2"), ajptest.Body("ok"), ajptest.End))
+	r.register("web", r.web)
+	r.register("ajp", r.ajp.worker, isAJP)
+	r.peer = dialH2(t, r.addr, nil)
+	r.requestAllWays("GET", "/", "", "x-in: i")
+	testenv.Eventually(t, "four lines", func() bool { return strings.Count(lines.String(), "\n") >= 4 })
+	for _, version := range []string{"HTTP/1.1", "HTTP/2.0"} {
+		for _, rest := range []string{" web i 1.web o - 127.0.0.1\n", " ajp i 1.ajp o 2 127.0.0.1\n"} {
+			if !strings.Contains(lines.String(), version+rest) {
+				t.Errorf("no line %q in:\n%s", version+rest, lines)
+			}
 		}
 	}
 }

@@ -2,19 +2,19 @@ package rewrite
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/internal/ruletext"
-	"github.com/quorate/quorate/proxy/http1"
 )
 
 // withEdits compiles edits and adds them to the changes. Like compileChanges, it skips invalid ones.
-func (all Headers) withEdits(edits []fsm.HeaderEdit) Headers {
+func (all Headers) withEdits(edits []fsm.HeaderEdit, check func(change, name string) error) Headers {
 	for _, e := range edits {
 		pattern, err := ruletext.CompilePattern(e.Regex)
-		if err != nil || ruletext.CheckResponseHeader(ruletext.Edit, e.Name) != nil {
+		if err != nil || check(ruletext.Edit, e.Name) != nil {
 			continue
 		}
 		edit, err := ruletext.ParseHeaderEdit(pattern, e.Replacement, e.All)
@@ -31,20 +31,41 @@ func (all Headers) withEdits(edits []fsm.HeaderEdit) Headers {
 	return all
 }
 
-// applyEdits applies the edits for the named header to one value in buf, in order. It appends the
-// results to buf, and returns the extended buffer and the span of the final value.
-func (all Headers) applyEdits(name string, buf []byte, value http1.Span, v *ruletext.Values) ([]byte, http1.Span) {
-	for _, h := range all {
-		if len(h.edits) == 0 || !strings.EqualFold(h.Name, name) {
-			continue
-		}
-		for _, edit := range h.edits {
-			start := len(buf)
-			buf = edit.Append(buf, bytesconv.UnsafeString(value.Of(buf)), v)
-			// HTTP/2 forbids whitespace at either end of a value.
-			buf = append(buf[:start], bytes.Trim(buf[start:], " \t")...)
-			value = newSpan(start, len(buf))
+// Edits reports whether the values of the named header are edited.
+func (all Headers) Edits(name string) bool {
+	return slices.ContainsFunc(all, func(h *Header) bool { return len(h.edits) > 0 && strings.EqualFold(h.Name, name) }) && !all.Drops(name)
+}
+
+// AppendEdited applies the edits for the named header to one value, in order, and appends the result
+// to the given buffer. Edits must have returned true for the name.
+func (all Headers) AppendEdited(to []byte, name, value string, v *ruletext.Values) []byte {
+	start := len(to)
+	to = append(to, value...)
+	for _, edit := range all.find(name).edits {
+		end := len(to)
+		to = edit.Append(to, bytesconv.UnsafeString(to[start:]), v)
+		to = append(to[:start], bytes.Trim(to[end:], " \t")...) // HTTP/2 forbids whitespace at either end
+	}
+	return to
+}
+
+// appendEditedLines appends an edited copy of each header line in head[from:] that has edits.
+func (all Headers) appendEditedLines(head []byte, from int, v *ruletext.Values) []byte {
+	if !slices.ContainsFunc(all, func(h *Header) bool { return len(h.edits) > 0 }) {
+		return head
+	}
+	for line := range bytes.Lines(head[from:]) {
+		if name := lineName(line); all.Edits(name) {
+			value := bytesconv.UnsafeString(bytes.Trim(line[len(name)+1:], " \t\r\n"))
+			head = append(append(head, name...), ": "...)
+			head = append(all.AppendEdited(head, name, value, v), "\r\n"...)
 		}
 	}
-	return buf, value
+	return head
+}
+
+// lineName returns the name in a header line.
+func lineName(line []byte) string {
+	name, _, _ := strings.Cut(bytesconv.UnsafeString(line), ":")
+	return name
 }

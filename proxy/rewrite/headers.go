@@ -18,7 +18,7 @@ type Header struct {
 	Drop  bool            // remove the existing lines
 	Lines []ruletext.Text // values to add
 
-	edits []*ruletext.HeaderEdit // changes to the existing lines of a response
+	edits []*ruletext.HeaderEdit // changes to the existing lines
 }
 
 // Headers lists the changes to one header section. Each name occurs at most once.
@@ -33,7 +33,7 @@ func ForRequests(c *fsm.HeaderChanges) Headers {
 
 // ForAnswers compiles a rule's response_headers, like ForRequests.
 func ForAnswers(c *fsm.HeaderChanges) Headers {
-	return compileChanges(c, ruletext.CheckResponseHeader).withEdits(c.Edit)
+	return compileChanges(c, ruletext.CheckResponseHeader)
 }
 
 func compileChanges(c *fsm.HeaderChanges, check func(change, name string) error) (all Headers) {
@@ -62,7 +62,7 @@ func compileChanges(c *fsm.HeaderChanges, check func(change, name string) error)
 	for _, h := range c.Add {
 		change(ruletext.Add, h.Name, h)
 	}
-	return all
+	return all.withEdits(c.Edit, check)
 }
 
 func (all Headers) find(name string) *Header {
@@ -151,6 +151,9 @@ func (all Headers) Request(head []byte, from, lines int, v *ruletext.Values) ([]
 	if len(all) == 0 {
 		return head, lines
 	}
+	// Edited lines are appended first, because they can grow. Their originals are then dropped.
+	end := len(head)
+	head = all.appendEditedLines(head, from, v)
 	to := from // end of the retained lines
 	for next := from; next < len(head); {
 		line := head[next:]
@@ -158,6 +161,7 @@ func (all Headers) Request(head []byte, from, lines int, v *ruletext.Values) ([]
 		switch {
 		case all.dropsLine(line):
 			lines--
+		case next < end && end < len(head) && all.Edits(lineName(line)):
 		case to == next:
 			to += len(line)
 		default:

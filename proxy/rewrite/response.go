@@ -36,7 +36,11 @@ func (a *Answer) Head(r *http1.Response, b, to []byte, v *ruletext.Values) []byt
 			to = a.Back.appendCookie(to, bytesconv.UnsafeString(f.Value.Of(b)))
 			f.Value = newSpan(start, len(to))
 		}
-		to, f.Value = a.Headers.applyEdits(name, to, f.Value, v)
+		if a.Headers.Edits(name) {
+			start = len(to)
+			to = a.Headers.AppendEdited(to, name, bytesconv.UnsafeString(f.Value.Of(to)), v)
+			f.Value = newSpan(start, len(to))
+		}
 		fields = append(fields, f)
 	}
 	for _, h := range a.Headers {

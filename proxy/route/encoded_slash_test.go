@@ -59,6 +59,21 @@ func TestParseTargetAppliesSlashRules(t *testing.T) {
 	}
 }
 
+func TestKeptSlashInRewrittenPathIsGuarded(t *testing.T) {
+	table := tableWithSlashRules(t,
+		fsm.Rule{PathPrefix: "/app/admin", Action: "reject"},
+		fsm.Rule{PathRegex: "^/public/x(.*)", RewritePath: "/app/$1", EncodedSlash: "keep"})
+	for target, want := range map[string]Reason{"/public/xa%2Fb": NoContext, "/public/xadmin%2Fb": Rejected, "/public/x..%2Fb": BadRewrite} {
+		var f Request
+		if _, why := table.ParseTarget(&f, new(Matched), target, PathOptions{}, nil); why != None {
+			t.Fatalf("%s: %s", target, why)
+		}
+		if got := Decide(table, &f).Why; got != want {
+			t.Errorf("%s: %s, want %s", target, got, want)
+		}
+	}
+}
+
 // No forwarded path denotes a denied one, even for a worker that decodes and normalizes everything.
 func TestSlashRulesDoNotBypassAccessRules(t *testing.T) {
 	pieces := []string{"/", "/", "%2F", "%2f", "app", "admin", "%61dmin", "secret", "..", "%2e%2E", ".", ";p", "x"}

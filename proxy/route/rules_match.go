@@ -66,6 +66,9 @@ func (t *Table) Match(f *Request, m *Matched) {
 	if m.rewrites() {
 		m.rewrite(f)
 	}
+	if m.ruleForKey[keyEncodedSlash] != nil {
+		m.guardDecodedPath(f)
+	}
 	if r := m.ruleForKey[keyReplacePrefix]; r != nil && r.RewritePath == "" {
 		m.path = f.Path.replacePrefix(r, m.path)
 	}

@@ -44,7 +44,7 @@ var ruleKeySamples = map[string]struct{ rule, explained string }{
 	"compress":           {"compress: true", "compress true"},
 	"body_bytes":         {"body_bytes: 512", "body_bytes 512"},
 	"response_timeout":   {"response_timeout: 5s", "response_timeout 5s"},
-	"request_headers":    {"request_headers: {set: {X-A: a}, add: {X-B: b}, remove: [X-C]}", "request_headers X-A"},
+	"request_headers":    {"request_headers: {set: {X-A: a}, add: {X-B: b}, remove: [X-C], edit: [{name: X-D, regex: a}]}", "request_headers X-A"},
 	"response_headers":   {"response_headers: {set: {X-A: a}, add: {X-B: b}, remove: [X-C], edit: [{name: X-D, regex: a, replacement: b, all: true}]}", "response_headers X-A"},
 	"error_pages":        {"error_pages: {503: Back soon}", "error_pages 503"},
 

@@ -28,6 +28,7 @@ public final class Ajp {
         tomcat.setBaseDir(Files.createTempDirectory("quorate-ajp").toString());
         Connector open = connector("AJP/1.3");
         open.setProperty("secretRequired", "false");
+        open.setProperty("allowedRequestAttributesPattern", "tenant");
         Connector closed = connector("AJP/1.3");
         closed.setProperty("secret", args[0]);
         closed.setProperty("packetSize", "65536");
@@ -142,6 +143,7 @@ public final class Ajp {
             line(s, "remote", q.getRemoteAddr() + " " + q.getRemotePort());
             line(s, "server", q.getServerName() + " " + q.getServerPort());
             line(s, "local", q.getLocalAddr() + " " + q.getLocalPort());
+            line(s, "tenant", String.valueOf(q.getAttribute("tenant")));
             line(s, "cipher", String.valueOf(q.getAttribute("jakarta.servlet.request.cipher_suite")));
             line(s, "bits", String.valueOf(q.getAttribute("jakarta.servlet.request.key_size")));
             line(s, "tls", String.valueOf(q.getAttribute("org.apache.tomcat.util.net.secure_protocol_version")));
