@@ -65,7 +65,7 @@ check-tomcat:   ## Test registration, sticky sessions and failover with one real
 	.ci/install java
 	$(CHECK) -run '^TestCheckTomcat$$' $(E2E)/interop
 
-check-interop:  ## Test with real Tomcat, WildFly, httpd and mod_jk
+check-interop:  ## Test with real Tomcat, WildFly, httpd, mod_jk and oauth2-proxy
 	.ci/install check
 	$(CHECK) -run '^TestCheck' $(E2E)/interop
 	$(CHECK) -run '^TestCheck($(PROXY_INTEROP))' $(PROXY)

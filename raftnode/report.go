@@ -27,6 +27,8 @@ type Report struct {
 
 	Roots []UnusableRoot `json:"roots,omitempty"` // roots from which this replica cannot serve static files
 
+	AuthFailures []AuthFailure `json:"auth_failures,omitempty"` // files and services that keep clients from authenticating
+
 	Unhealthy []Unhealthy `json:"unhealthy,omitempty"` // applications that this replica has found unhealthy on a worker
 
 	Certificates map[string]time.Time `json:"certificates,omitempty"` // expiry times of certificates that expire soon, by file
@@ -117,6 +119,12 @@ type Refused struct {
 	Source string `json:"source"`
 	Why    string `json:"why"`
 	Age    int64  `json:"age_ms"`
+}
+
+// AuthFailure describes a password file or an authentication service that fails on a replica.
+type AuthFailure struct {
+	Detail string `json:"detail"`
+	Age    int64  `json:"age_ms"` // how long it has been failing
 }
 
 // UnusableRoot is the root directory of a rule that is missing or not allowed on a replica.

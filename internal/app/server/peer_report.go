@@ -29,6 +29,7 @@ func (s *Server) peerReport() raftnode.Report {
 		Refused:      s.recentRefusals(),
 		Saturated:    s.saturatedPools(),
 		Roots:        s.unusableRoots(),
+		AuthFailures: s.authFailures(),
 		Unhealthy:    unhealthyContexts(s.proxy),
 		Moved:        s.lastTransfer.Load(),
 	}

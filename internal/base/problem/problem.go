@@ -30,6 +30,7 @@ const (
 	WorkerRefused      = "worker_refused"
 	PoolSaturated      = "pool_saturated"
 	RootUnusable       = "root_unusable"
+	AuthFailing        = "auth_failing"
 	AllChecksFailing   = "all_health_checks_failing"
 	HealthCheckFailing = "health_check_failing"
 	WorkerOutlier      = "worker_outlier"
@@ -172,6 +173,9 @@ var kinds = []Kind{
 	{RootUnusable, Warning, false,
 		"The `root` of a rule is missing, unreadable or not allowed on a replica, so that replica serves no static files from it.",
 		"Deploy the files on that replica, or add the directory to its `traffic.allowed_directories` and reload.", "", "static-files.md#allowed-directories"},
+	{AuthFailing, Warning, false,
+		"A replica cannot use the password file or CA file of a rule, or the rule's authentication service failed in the last minute, so clients get 503. If only some lines of a password file are invalid, only those users cannot log in.",
+		"Correct the file on that replica and check its `traffic.allowed_directories`, or restore the service. No reload is needed for a changed file.", "", "authentication.md"},
 	{PutBack, Warning, false,
 		"In the last hour, a replica restarted from an outdated data directory and had to catch up.",
 		"Never restore a data directory: acknowledged changes can be lost if another replica is down. Use an empty directory instead.", "", "cluster.md#replacing-a-host"},
