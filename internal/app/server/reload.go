@@ -171,6 +171,7 @@ func (r *reloader) applyConfig() (changed, restart []string, err error) {
 		return nil, nil, err
 	}
 	r.s.proxy.Tune(proxyTuning(next.Traffic, r.s.log))
+	configureFiles(r.s.proxy.Settings().Files, next, conf)
 	if err := r.s.useUpstream(next, upstream); err != nil {
 		return nil, nil, err
 	}
@@ -205,6 +206,7 @@ func mergeReloadable(running, conf *config.Config) *config.Config {
 	t, u := &next.Traffic, conf.Traffic
 	t.TrustedProxies, t.Timeouts, t.BodyMinRate, t.Limits = u.TrustedProxies, u.Timeouts, u.BodyMinRate, u.Limits
 	t.MaxSlowUploads, t.TrustClientCertHeaders = u.MaxSlowUploads, u.TrustClientCertHeaders
+	t.AllowedDirectories = u.AllowedDirectories
 	replaceFileName(&next.Cluster.SecretFile, conf.Cluster.SecretFile)
 	if next.Cluster.TLS.CertFile != "" && conf.Cluster.TLS.CertFile != "" {
 		next.Cluster.TLS = conf.Cluster.TLS
