@@ -24,7 +24,7 @@ func loadRuleLines(t *testing.T, rules ...string) *Config {
 func TestPatternRulesSurvivePrinting(t *testing.T) {
 	c := loadRuleLines(t,
 		`hosts: ["www.*", "shop-?.example.org"], path_regex: '^/old/(.*)\.do$', rewrite_path: '/new/${lang}/$1', rewrite_query: 'lang=${lang}&$query',
-		when: [{header: X-A, equals: auto, not: true}, {cookie: beta}, {query: lang, regex: '^(?P<lang>de|fr)$'}]`,
+		when: [{header: X-A, equals: auto, not: true}, {header: Accept, equals: "*"}, {cookie: beta}, {query: lang, regex: '^(?P<lang>de|fr)$'}]`,
 		`path_prefix: /a, rewrite_query: ""`,
 		`when: [{field: host, regex: '^www\.(?P<site>.+)$'}], action: redirect, to: '$scheme://${site}/', keep_path: true`)
 	if query := c.Shared.Rules[1].RewriteQuery; !query.Given || len(c.Warnings) > 0 {
@@ -56,6 +56,7 @@ func TestPatternErrors(t *testing.T) {
 		`when: [{field: host}], action: reject`:                                   "requires equals or regex",
 		`when: [{field: host, equals: A.example}], action: reject`:                "must be in lower case",
 		`when: [{query: a, regex: '[', not: true}], action: reject`:               "when[0].regex",
+		`when: [{header: X-Api-Key, equals: "*"}], action: route`:                 "restore the secret",
 		`rewrite_path: /$1`:                                                       "$1 requires path_regex",
 		`rewrite_path: new`:                                                       "must be a path that starts with /",
 		`rewrite_path: "/a?b"`:                                                    "rewrite_query",
