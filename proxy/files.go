@@ -24,11 +24,16 @@ type fileLookup struct {
 }
 
 // serveFiles responds to a request whose action is files. It returns false if the request must be
-// forwarded to a worker instead.
+// forwarded to a worker instead. No part of the body must have been read yet.
 func (p *Proxy) serveFiles(x *exchange) bool {
+	x.initBody()
 	var d route.Decision
 	if d.BeforeFiles(&x.facts) {
 		p.writeDecision(x, &d)
+		return true
+	}
+	if x.body.limit > 0 && x.req.Length > x.body.limit {
+		p.writeBodyError(x, errBodyTooLarge)
 		return true
 	}
 	l := x.lookUpFile(p.files)
@@ -106,7 +111,7 @@ func statusOfFileError(err error) int {
 		return 200
 	case ok && temporary.Temporary(), errors.Is(err, files.ErrRead):
 		return 503
-	case errors.Is(err, fs.ErrPermission):
+	case errors.Is(err, fs.ErrPermission) && !errors.As(err, new(*allowdir.RootError)):
 		return 403
 	}
 	return 404

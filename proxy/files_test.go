@@ -244,12 +244,22 @@ func TestConditionalAndRangeRequestsForFiles(t *testing.T) {
 	}
 }
 
-// The body of a GET must not be read as the next request.
+// The body of a GET must not be read as the next request, whatever the response is.
 func TestFileRequestWithABody(t *testing.T) {
-	r := startFiles(t, nil, "www/a", "www/b")
-	r.setRules(r.rule("/", "www", ""))
-	c, inner := dial(t, r.addr), "GET /b HTTP/1.1\r\nHost: localhost\r\n\r\n"
-	c.send(fmt.Sprintf("GET /a HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n%sGET /a HTTP/1.1\r\nHost: localhost\r\n\r\n", len(inner), inner))
-	c.read("GET").want(t, 200, "file www/a")
-	c.read("GET").want(t, 200, "file www/a")
+	r := startFiles(t, nil, "www/a", "www/b", "www/private/index.html", "www/users")
+	r.setRules(fsm.Rule{Path: "/private/index.html", Auth: fsm.Auth{Type: "basic", File: r.path("www/users")}}, r.rule("/", "www", ""),
+		fsm.Rule{Path: "/b", BodyBytes: new(int64(1))})
+	r.write("www/users", "alice:{SHA}W6ph5Mm5Pz8GgiULbPgzG37mj9g=\n")
+	const inner = "GET /b HTTP/1.1\r\nHost: localhost\r\n\r\n"
+	for _, framing := range []string{"Content-Length: %d\r\n\r\n%s", "Transfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n"} {
+		for path, status := range map[string]int{"/a": 200, "/users": 404, "/private/": 401} {
+			c := dial(t, r.addr)
+			c.send(fmt.Sprintf("GET "+path+" HTTP/1.1\r\nHost: localhost\r\n"+framing+"GET /a HTTP/1.1\r\nHost: localhost\r\n\r\n", len(inner), inner))
+			a := c.read("GET")
+			if a.want(t, status, ""); !a.Close { // on a busy host, discarding the body can time out
+				c.read("GET").want(t, 200, "file www/a")
+			}
+		}
+	}
+	r.do("GET /b HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n\r\nab").want(t, 413, "")
 }

@@ -21,11 +21,11 @@ func (p *Proxy) serveExchange(x *exchange) {
 	if p.handleLocally(x) {
 		return
 	}
-	if err := x.prefetchBody(); err != nil {
-		p.writeBodyError(x, err)
+	if x.matched.ServesFiles() && p.serveFiles(x) {
 		return
 	}
-	if x.matched.ServesFiles() && p.serveFiles(x) {
+	if err := x.prefetchBody(); err != nil {
+		p.writeBodyError(x, err)
 		return
 	}
 	x.facts.PartialBody = x.body.present && !x.body.complete
