@@ -11,7 +11,7 @@ import (
 // inVirtualHost returns a configuration with the directives inside a virtual host. An earlier line
 // causes an unrelated manual step, so that tests can check the order of the report.
 func inVirtualHost(directives string) string {
-	return "Listen 80\nProxyVia On\nJkWorkerProperty worker.app.port=8009\n<VirtualHost *:80>\nServerName a.example\n" + directives + "\nJkMount /* app\n</VirtualHost>\n"
+	return "Listen 80\nProxySourceAddress 10.0.0.9\nJkWorkerProperty worker.app.port=8009\n<VirtualHost *:80>\nServerName a.example\n" + directives + "\nJkMount /* app\n</VirtualHost>\n"
 }
 
 // expectWidensFirst checks that both the short and the verbose report list the directive first,
@@ -28,29 +28,28 @@ func expectWidensFirst(t *testing.T, r *Result, directive string) {
 
 func TestLostRestrictionsComeFirst(t *testing.T) {
 	for text, directive := range map[string]string{
-		`ProxyPassMatch \.bak$ !`:                      "ProxyPassMatch",
-		"ProxyPassMatch (?i)^/admin !":                 "ProxyPassMatch",
-		`RedirectMatch 404 \.git`:                      "RedirectMatch",
-		"JkUnMount /*/admin app":                       "JkUnMount",
+		`ProxyPassMatch (?<!x)\.bak$ !`:                "ProxyPassMatch",
+		"ProxyPassMatch ;jsessionid !":                 "ProxyPassMatch",
+		`RedirectMatch 404 (.)\1`:                      "RedirectMatch",
 		"SetEnvIf Remote_Addr ^192 no-jk":              "SetEnvIf",
 		"SetEnvIfExpr true no-proxy=1":                 "SetEnvIfExpr",
-		"BrowserMatch bot no-jk":                       "BrowserMatch",
+		"BrowserMatch bot(?=x) no-jk":                  "BrowserMatch",
 		"RemoteIPHeader X-Real-IP":                     "RemoteIPHeader",
 		"<Proxy */admin*>\nRequire local\n</Proxy>":    "Proxy",
 		"<Proxy http://b>\nAllowMethods GET\n</Proxy>": "AllowMethods",
 		"<Proxy balancer://b>\nRedirect 403\n</Proxy>": "Redirect",
 		"<Proxy http://b>\n<If \"! -R '10.0.0.0/8'\">\nRequire all denied\n</If>\n</Proxy>": "If",
 		"AuthType shibboleth": "AuthType",
-		"RewriteEngine On\nRewriteCond %{HTTP_COOKIE} !sso\nRewriteRule ^/a /login [R]": "RewriteRule",
-		"SecRuleEngine On":                                          "SecRuleEngine",
-		"SSLStrictSNIVHostCheck on":                                 "SSLStrictSNIVHostCheck",
-		"JkOptions +RejectUnsafeURI":                                "JkOptions",
-		"RewriteEngine On\nRewriteRule ^/a - [E=no-jk:1]":           "RewriteRule",
-		"RewriteEngine On\nRewriteRule \\.bak$ - [G]":               "RewriteRule",
-		"<LocationMatch \\.bak$>\nProxyPass !\n</LocationMatch>":    "LocationMatch",
-		"<LocationMatch \\.bak$>\nRedirect 404\n</LocationMatch>":   "LocationMatch",
-		"<LocationMatch \\.bak$>\nSetEnv no-jk 1\n</LocationMatch>": "LocationMatch",
-		"</VirtualHost>\n<VirtualHost intranet.example:80>":         "VirtualHost",
+		"RewriteEngine On\nRewriteCond %{REMOTE_USER} !sso\nRewriteRule ^/a /login [R]": "RewriteRule",
+		"SecRuleEngine On":                                                "SecRuleEngine",
+		"SSLStrictSNIVHostCheck on":                                       "SSLStrictSNIVHostCheck",
+		"JkOptions +RejectUnsafeURI":                                      "JkOptions",
+		"RewriteEngine On\nRewriteRule ^/a - [E=no-jk:1]":                 "RewriteRule",
+		"RewriteEngine On\nRewriteRule (?<!x)\\.bak$ - [G]":               "RewriteRule",
+		"<LocationMatch (?<!x)\\.bak$>\nProxyPass !\n</LocationMatch>":    "LocationMatch",
+		"<LocationMatch (?<!x)\\.bak$>\nRedirect 404\n</LocationMatch>":   "LocationMatch",
+		"<LocationMatch (?<!x)\\.bak$>\nSetEnv no-jk 1\n</LocationMatch>": "LocationMatch",
+		"</VirtualHost>\n<VirtualHost intranet.example:80>":               "VirtualHost",
 		"<Location /a>\nSetHandler proxy:http://10.0.0.1\n</Location>\n<Directory /var/www>\nRequire local\n</Directory>": "Require",
 	} {
 		expectWidensFirst(t, convertText(t, inVirtualHost(text)), directive)
@@ -60,7 +59,7 @@ func TestLostRestrictionsComeFirst(t *testing.T) {
 // A directive is reported as not needed only if it is known to have no effect on proxied requests.
 func TestOnlyHarmlessDirectivesAreDismissed(t *testing.T) {
 	for text, manual := range map[string]bool{
-		"SetEnv AJP_portal portal": true, "SetEnvIf Host a JK_WORKER_NAME=b": true, "PassEnv AJP_zone": true, "SetEnv proxy-chain-auth 1": true,
+		"SetEnvIf Host (.*) AJP_portal=$1": true, "SetEnvIf Host a JK_WORKER_NAME=b": true, "PassEnv AJP_zone": true, "SetEnv proxy-chain-auth 1": true,
 		"AddDefaultCharset UTF-8": true, "ForceType text/plain": true, "AddHandler jakarta-servlet .jsp": true, "SetOutputFilter INCLUDES": true,
 		"AuthBasicFake a b": true, "IndexAnything On": true, "UseCanonicalName On": true, "SSLOptions +FakeBasicAuth": true,
 		"HttpProtocolOptions RegisteredMethods": true, "RequestHeader unset Upgrade": true, "RemoteIPHeader X-Forwarded-For": true,

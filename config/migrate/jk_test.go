@@ -100,7 +100,7 @@ func TestJKReportListsEveryProperty(t *testing.T) {
 	if strings.Contains(report, "swordfish") || strings.Contains(string(r.Document), "swordfish") || len(r.Secrets) != 1 {
 		t.Errorf("%q\n%s%s", r.Secrets, report, r.Document)
 	}
-	if !reportMentions(r, "JkMount /*.jsp lb", "!") || !reportMentions(r, "JkEnvVar", "!") {
+	if !reportMentions(r, "JkMount /*.jsp lb", "~") || !reportMentions(r, "JkEnvVar", "!") {
 		t.Errorf("%s", report)
 	}
 }
@@ -169,7 +169,10 @@ func TestJKMountsBecomeRules(t *testing.T) {
 		{"no-jk in a Location", "<Location /manager>\nSetEnv no-jk 1\n</Location>\nJkMount /* lb", "{path_prefix: /manager, action: reject}\n" + all, ""},
 		{"redirects take precedence", "JkMount /* lb\nRedirectMatch 403 ^/manager\nRedirectMatch ^/$ /shop/",
 			"{path_prefix: /manager*, action: reject, status: 403}\n{path: /, action: redirect, to: /shop/, keep_path: true}\n" + all, ""},
-		{"a refusal by a pattern", "JkMount /* lb\nRedirectMatch 404 ^/a/.*/b", "{path_prefix: /a/, action: reject}\n" + all, "RedirectMatch"},
+		{"a refusal by a pattern", "JkMount /* lb\nRedirectMatch 404 ^/a/.*/b", "{path_prefix: /a/, path_regex: ^/a/.*/b, action: reject}\n" + all, ""},
+		{"wildcards", "JkMount /*.jsp lb\nJkMount /a/* lb\nJkUnMount /*.css lb",
+			`{path_regex: ^/.*\.css$, action: reject}` + "\n{path_prefix: /a/, action: route, balancer: lb}\n" + `{path_regex: ^/.*\.jsp$, action: route, balancer: lb}` + "\n" + none, ""},
+		{"attributes", "JkMount /* lb\nJkEnvVar ZONE eu\nJkEnvVar REMOTE_ADDR\nJkEnvVar SSL_CLIENT_S_DN", "{action: route, balancer: lb, ajp_attributes: {ZONE: eu, REMOTE_ADDR: $client_ip}}", "JkEnvVar"},
 		{"mod_proxy leaves an exclusion to mod_jk", "ProxyPass /a !\nJkMount /* lb", "{path_prefix: /a, action: route, balancer: lb}\n" + all, ""},
 		{"the handler of mod_jk", "JkMount /* lb\n<Location /a>\nSetHandler jakarta-servlet\n</Location>", "{path_prefix: /a, action: reject}\n" + all, "SetHandler"},
 		{"an undefined worker", "JkMount /* other", "{action: route, balancer: other}", "JkMount"},

@@ -83,63 +83,69 @@ func TestDirectivesBecomeRules(t *testing.T) {
 		{"excluded and redirected", "ProxyPass /old !\nRedirect /old/a https://a.example/b\nRedirect gone /old",
 			"{path_prefix: /old/a, action: redirect, to: https://a.example/b, keep_path: true}\n{path_prefix: /old, action: reject, status: 410}\n" + rest, ""},
 		{"a pattern", `ProxyPassMatch "^/old/(.*)$" "balancer://two/new/$1"`, "{path_prefix: /old/, action: route, balancer: two, replace_prefix: /new/, rewrite_response: false}\n" + rest, ""},
-		{"a pattern for whole paths", `ProxyPassMatch ^/(a|b)(/.*)?$ balancer://two`, "{path_prefix: /a, action: route, balancer: two}\n{path_prefix: /b, action: route, balancer: two}\n" + rest, ""},
-		{"a pattern that no rule has", `ProxyPassMatch \.gif$ !`, rest, "ProxyPassMatch"},
-		{"an exclusion by a pattern", "ProxyPassMatch ^/api/[^/]+/purge !", "{path_prefix: /api/, action: reject}\n" + rest, "ProxyPassMatch"},
+		{"a pattern for whole paths", `ProxyPassMatch ^/(a|b)(/.*)?$ balancer://two`, "{path_regex: ^/(a|b)(/.*)?$, action: route, balancer: two}\n" + rest, ""},
+		{"an exclusion by a suffix", `ProxyPassMatch \.gif$ !`, "{path_regex: \\.gif$, action: reject}\n" + rest, ""},
+		{"an exclusion by a pattern", "ProxyPassMatch ^/api/[^/]+/purge !", "{path_prefix: /api/, path_regex: ^/api/[^/]+/purge, action: reject}\n" + rest, ""},
 		{"an exclusion with a tilde", "ProxyPass ~ ^/adm !", "{path_prefix: /adm*, action: reject}\n" + rest, ""},
 		{"a pattern that ends within a segment", "ProxyPassMatch ^/rep(.*)$ balancer://two/rep$1", "{path_prefix: /rep*, action: route, balancer: two}\n" + rest, ""},
 		{"the same in a RewriteRule", "RewriteEngine On\nRewriteRule ^/rep(.*)$ balancer://two/rep$1 [P]", "{path_prefix: /rep*, action: route, balancer: two}\n" + rest, ""},
-		{"the same with another path", "ProxyPassMatch ^/rep(.*)$ balancer://two/x$1", "{path_prefix: /rep, action: route, balancer: two, replace_prefix: /x, rewrite_response: false}\n" + rest, "ProxyPassMatch"},
+		{"the same with another path", "ProxyPassMatch ^/rep(.*)$ balancer://two/x$1",
+			"{path_regex: ^/rep(.*)$, action: route, balancer: two, rewrite_path: /x$1, rewrite_response: false}\n" + rest, ""},
 		{"RewriteEngine Off in a Directory", "RewriteEngine On\nRewriteRule ^/a$ - [F]\n<Directory /x>\nRewriteEngine Off\n</Directory>", "{path: /a, action: reject, status: 403}\n" + rest, ""},
 		{"a Location refuses what a RewriteRule forwards", "RewriteEngine On\nRewriteRule ^/(.*)$ balancer://one/$1 [P]\n<Location /a>\nRewriteRule ^ - [F]\n</Location>", "{path_prefix: /a, action: reject, status: 403}\n" + rest, ""},
-		{"a 404 by a pattern", "RewriteEngine On\nRewriteRule ^/a/.*/b - [R=404]", "{path_prefix: /a/, action: reject}\n" + rest, "RewriteRule"},
+		{"a 404 by a pattern", "RewriteEngine On\nRewriteRule ^/a/.*/b - [R=404]", "{path_prefix: /a/, path_regex: ^/a/.*/b, action: reject}\n" + rest, ""},
 		{"another protocol", "ProxyPass /php fcgi://127.0.0.1:9000/", "{path_prefix: /php, action: reject}\n" + rest, "ProxyPass"},
 		{"in a Location", "<Location /a>\nProxyPass balancer://two/a\n</Location>\n<Location /a/b>\nProxyPass !\n</Location>",
 			"{path_prefix: /a/b, action: reject}\n{path_prefix: /a, action: route, balancer: two}\n" + rest, ""},
 		{"a later Location for more", "<Location /a>\nProxyPass !\n</Location>\n<Location />\nProxyPass balancer://two/\n</Location>", "{action: route, balancer: two}", ""},
 
 		{"a redirect that ProxyPass hides", "Redirect /old https://new.example/", rest, ""},
-		{"a redirect of a Location", "<Location /old>\nRedirect permanent https://new.example/x\n</Location>", "{path_prefix: /old, action: redirect, status: 301, to: https://new.example/x}\n" + rest, ""},
-		{"rewrite: to https", "RewriteEngine On\nRewriteCond %{HTTPS} off\nRewriteRule ^(.*)$ https://%{HTTP_HOST}%{REQUEST_URI} [R=301,L]", "{redirect_to_https: true, action: route, balancer: one}", ""},
+		{"a redirect of a Location", "<Location /old>\nRedirect permanent https://new.example/x\n</Location>",
+			"{path_prefix: /old, path_regex: ^/old(/|$), action: redirect, status: 301, to: https://new.example/x?$query}\n" + rest, ""},
+		{"rewrite: to https", "RewriteEngine On\nRewriteCond %{HTTPS} off\nRewriteRule ^(.*)$ https://%{HTTP_HOST}%{REQUEST_URI} [R=301,L]",
+			"{path_regex: ^/, action: redirect, status: 301, to: https://$host/, keep_path: true}", ""},
 		{"rewrite: to https, with an exception", "RewriteEngine On\nRewriteCond %{REQUEST_URI} !^/.well-known/acme-challenge/\nRewriteRule ^ https://%{SERVER_NAME}%{REQUEST_URI} [R=permanent,L]",
-			"{path_prefix: /.well-known/acme-challenge/, redirect_to_https: false, action: route, balancer: one}\n{redirect_to_https: true, action: route, balancer: one}", ""},
+			"{path_regex: ^/, when: [{field: path, regex: ^/.well-known/acme-challenge/, not: true}], action: redirect, status: 301, to: https://$host/, keep_path: true}\n" + rest, ""},
 		{"rewrite: bare name", "RewriteEngine On\nRewriteCond %{HTTP_HOST} ^www\\.(.*)$ [NC]\nRewriteRule ^/?(.*)$ http://%1/$1 [R=301,L]",
-			"{hosts: [www.a.example], action: redirect, status: 301, to: http://a.example/, keep_path: true}\n" + rest, ""},
+			"{when: [{field: host, regex: (?i)^www\\.(?P<match_1>.*)$}], action: redirect, status: 301, to: http://${match_1}/, keep_path: true}\n" + rest, ""},
 		{"rewrite: www", "RewriteEngine On\nRewriteCond %{HTTP_HOST} !^www\\. [NC]\nRewriteRule ^(.*)$ http://www.%{HTTP_HOST}$1 [R=301,L]",
-			"{hosts: [a.example], action: redirect, status: 301, to: http://www.a.example/, keep_path: true}\n" + rest, ""},
+			"{path_regex: ^/, when: [{field: host, regex: (?i)^www\\., not: true}], action: redirect, status: 301, to: http://www.$host/, keep_path: true}\n" + rest, ""},
 		{"rewrite: the root", "RewriteEngine On\nRewriteRule ^/?$ /app/ [R,L]", "{path: /, action: redirect, to: /app/, keep_path: true}\n" + rest, ""},
-		{"rewrite: forbidden", "RewriteEngine On\nRewriteRule ^/(admin|internal)(/|$) - [F]", "{path_prefix: /admin, action: reject, status: 403}\n{path_prefix: /internal, action: reject, status: 403}\n" + rest, ""},
+		{"rewrite: forbidden", "RewriteEngine On\nRewriteRule ^/(admin|internal)(/|$) - [F]", "{path_regex: ^/(admin|internal)(/|$), action: reject, status: 403}\n" + rest, ""},
 		{"rewrite: forbidden to others", "RewriteEngine On\nRewriteCond %{REMOTE_ADDR} !^10\\.1\\.\nRewriteRule ^/admin(/|$) - [F]",
 			"{path_prefix: /admin, clients: [10.1.0.0/16], action: route, balancer: one}\n{path_prefix: /admin, action: reject, status: 403}\n" + rest, ""},
-		{"rewrite: forbidden methods", "RewriteEngine On\nRewriteCond %{REQUEST_METHOD} ^(TRACE|TRACK)\nRewriteRule .* - [F]", "{methods: [TRACE TRACK], action: reject, status: 403}\n" + rest, ""},
-		{"rewrite: forbidden on a condition that no rule has", "RewriteEngine On\nRewriteCond %{HTTP_COOKIE} !token\nRewriteRule ^/admin(/|$) - [F]", "{path_prefix: /admin, action: reject, status: 403}\n" + rest, "RewriteCond RewriteRule"},
+		{"rewrite: forbidden methods", "RewriteEngine On\nRewriteCond %{REQUEST_METHOD} ^(TRACE|TRACK)\nRewriteRule .* - [F]",
+			"{when: [{field: method, regex: ^(TRACE|TRACK)}], action: reject, status: 403}\n" + rest, ""},
+		{"rewrite: forbidden without a cookie", "RewriteEngine On\nRewriteCond %{HTTP_COOKIE} !token\nRewriteRule ^/admin(/|$) - [F]",
+			"{path_prefix: /admin, when: [{header: Cookie, regex: token, not: true}], action: reject, status: 403}\n" + rest, ""},
 		{"rewrite: proxy", "RewriteEngine On\nRewriteRule ^/api/(.*)$ balancer://two/v2/$1 [P,L]", "{path_prefix: /api/, action: route, balancer: two, replace_prefix: /v2/, rewrite_response: false}\n" + rest, ""},
 		{"rewrite: queries", "RewriteEngine On\nRewriteRule ^/r1 http://x.example/r1 [R=307]\nRewriteRule ^/r2$ http://x.example/r2? [R]\n" +
 			"RewriteRule ^/r3/(.*)$ http://x.example/$1 [R,QSD]\nRewriteRule ^/r4$ /login?a=b [R]\nRewriteRule ^/r5$ http://x.example/r5 [R]",
-			"{path_prefix: /r1*, action: redirect, status: 307, to: http://x.example/r1}\n{path: /r2, action: redirect, to: http://x.example/r2}\n" +
-				"{path_prefix: /r3/, action: redirect, to: http://x.example/?, keep_path: true}\n{path: /r4, action: redirect, to: /login?a=b}\n" +
-				"{path: /r5, action: redirect, to: http://x.example/r5, keep_path: true}\n" + rest, ""},
-		{"rewrite: a part of the path in the query", "RewriteEngine On\nRewriteRule ^/r3/?(.*)$ http://x.example/r3?p=$1 [R]", rest, "RewriteRule"},
+			"{path_prefix: /r1*, path_regex: ^/r1, action: redirect, status: 307, to: http://x.example/r1?$query}\n{path: /r2, action: redirect, to: http://x.example/r2}\n{path_prefix: /r3/, action: redirect, to: http://x.example/?, keep_path: true}\n{path: /r4, action: redirect, to: /login?a=b}\n{path: /r5, action: redirect, to: http://x.example/r5, keep_path: true}\n" + rest, ""},
+		{"rewrite: a part of the path in the query", "RewriteEngine On\nRewriteRule ^/r3/?(.*)$ http://x.example/r3?p=$1 [R]",
+			"{path_regex: ^/r3/?(.*)$, action: redirect, to: http://x.example/r3?p=$1}\n" + rest, ""},
 		{"rewrite: a pattern without a slash", "RewriteEngine On\nRewriteRule ^/start\\.html(.*)$ http://x.example/new.html$1 [R]\nRewriteRule ^/docs/?(.*)$ http://x.example/help/$1 [R]",
-			"{path_prefix: /start.html, action: redirect, to: http://x.example/new.html, keep_path: true}\n" +
-				"{path_prefix: /docs, action: redirect, to: http://x.example/help/, keep_path: true}\n" + rest, ""},
-		{"rewrite: two queries", "RewriteEngine On\nRewriteRule ^/a$ /login?from=/a [R,QSA]", "{path: /a, action: redirect, to: /login?from=/a}\n" + rest, "RewriteRule"},
-		{"rewrite: a part of the path behind #", "RewriteEngine On\nRewriteRule ^/a/(.*)$ http://x.example/b#$1 [R,NE]", rest, "RewriteRule"},
+			"{path_regex: ^/start\\.html(.*)$, action: redirect, to: http://x.example/new.html$1?$query}\n{path_regex: ^/docs/?(.*)$, action: redirect, to: http://x.example/help/$1?$query}\n" + rest, ""},
+		{"rewrite: two queries", "RewriteEngine On\nRewriteRule ^/a$ /login?from=/a [R,QSA]", "{path: /a, path_regex: ^/a$, action: redirect, to: /login?from=/a&$query}\n" + rest, ""},
+		{"rewrite: a part of the path behind #", "RewriteEngine On\nRewriteRule ^/a/(.*)$ http://x.example/b#$1 [R,NE]",
+			"{path_prefix: /a/, path_regex: ^/a/(.*)$, action: redirect, to: http://x.example/b?$query#$1}\n" + rest, ""},
 		{"rewrite: by cPanel", "RewriteEngine On\nRewriteCond %{HTTP_HOST} ^a\\.example$ [OR]\nRewriteCond %{HTTP_HOST} ^www\\.a\\.example$\n" +
 			`RewriteRule ^\/?(.*)$ "https\:\/\/new\.example\/$1" [R=301,L]`,
-			"{hosts: [a.example www.a.example], action: redirect, status: 301, to: https://new.example/, keep_path: true}\n" + rest, ""},
+			"{when: [{field: host, regex: ^a\\.example$}], action: redirect, status: 301, to: https://new.example/, keep_path: true}\n{when: [{field: host, regex: ^www\\.a\\.example$}], action: redirect, status: 301, to: https://new.example/, keep_path: true}\n" + rest, ""},
 		{"rewrite: off", "RewriteRule ^/admin - [F]", rest, ""},
-		{"rewrite: another path", "RewriteEngine On\nRewriteRule ^/a/(.*)$ /b/$1 [PT]", rest, "RewriteRule"},
+		{"rewrite: another path", "RewriteEngine On\nRewriteRule ^/a/(.*)$ /b/$1 [PT]",
+			"{path_prefix: /a/, path_regex: ^/a/(.*)$, action: route, balancer: one, rewrite_path: /b/$1, rewrite_response: false}\n" + rest, ""},
 
 		{"rewrite: exceptions", "RewriteEngine On\nRewriteRule ^/pub(/|$) - [L]\nRewriteCond %{REMOTE_ADDR} =10.0.0.1\nRewriteRule ^ - [END]\nRewriteRule ^ - [F]",
 			"{path_prefix: /pub, action: route, balancer: one}\n{clients: [10.0.0.1/32], action: route, balancer: one}\n{action: reject, status: 403}", ""},
 		{"rewrite: an exception for https", "RewriteEngine On\nRewriteRule ^/.well-known/ - [L]\nRewriteRule ^ https://%{HTTP_HOST}%{REQUEST_URI} [R,L]",
-			"{path_prefix: /.well-known/, redirect_to_https: false, action: route, balancer: one}\n{redirect_to_https: true, action: route, balancer: one}", ""},
+			"{path_regex: ^/, when: [{field: path, regex: ^/.well-known/}], action: route, balancer: one}\n{path_regex: ^/, action: redirect, to: https://$host/, keep_path: true}", ""},
 		{"rewrite: an exception does not open a Location", "RewriteEngine On\nRewriteRule ^/a - [L]\nRewriteRule ^/b - [F]\n<Location /a>\nRewriteRule ^ - [F]\n</Location>",
 			"{path_prefix: /b*, action: reject, status: 403}\n{path_prefix: /a, action: reject, status: 403}\n" + rest, ""},
-		{"rewrite: an exception that no rule has", "RewriteEngine On\nRewriteCond %{HTTP_COOKIE} x\nRewriteRule ^ - [L]\nRewriteRule ^ - [F]", "{action: reject, status: 403}", "RewriteCond RewriteRule"},
+		{"rewrite: an exception for a cookie", "RewriteEngine On\nRewriteCond %{HTTP_COOKIE} x\nRewriteRule ^ - [L]\nRewriteRule ^ - [F]",
+			"{when: [{header: Cookie, regex: x}], action: route, balancer: one}\n{action: reject, status: 403}", ""},
 		{"rewrite: an exception below a path that changes", "ProxyPass /a balancer://two/x\nRewriteEngine On\nRewriteCond %{REQUEST_URI} !^/a/b\nRewriteRule ^/a - [F]",
-			"{path_prefix: /a/b, action: route, balancer: two, replace_prefix: /x/b, rewrite_response: false}\n{path_prefix: /a*, action: reject, status: 403}\n" + rest, ""},
+			"{path_prefix: /a*, when: [{field: path, regex: ^/a/b, not: true}], action: reject, status: 403}\n{path_prefix: /a, action: route, balancer: two, replace_prefix: /x, rewrite_response: false}\n" + rest, ""},
 		{"rewrite: nothing follows", "RewriteEngine On\nRewriteRule ^ - [E=a:b,L]", rest, ""},
 		{"rewrite: a page of httpd", "RewriteEngine On\nRewriteRule ^/health$ - [R=200,L]", rest, "RewriteRule"},
 		{"rewrite: closed by a file", "RewriteEngine On\nRewriteCond %{DOCUMENT_ROOT}/closed -f\nRewriteRule !^/closed - [R=503,L]", rest, "RewriteCond RewriteRule"},
@@ -159,7 +165,7 @@ func TestDirectivesBecomeRules(t *testing.T) {
 		{"AuthMerging", "<Location />\nRequire ip 10.0.0.0/8\n</Location>\n<Location /a>\nAuthMerging And\nRequire method GET\n</Location>\n<Location /b>\nAuthMerging Or\nRequire ip 11.0.0.0/8\n</Location>",
 			rest + "\n{path_prefix: /b, allow_clients: [10.0.0.0/8 11.0.0.0/8]}\n{path_prefix: /a, methods: [GET HEAD], allow_clients: [10.0.0.0/8]}\n{path_prefix: /a, allow_clients: [none]}\n{allow_clients: [10.0.0.0/8]}", ""},
 		{"in any case", "<LocationMatch (?i)^/adm>\nRequire all denied\n</LocationMatch>\nRewriteEngine On\nRewriteRule ^/x$ - [F,NC]",
-			"{path: /x, action: reject, status: 403}\n" + rest + "\n{path_prefix: /adm*, allow_clients: [none]}", "LocationMatch RewriteRule"},
+			"{path_regex: (?i)^/x$, action: reject, status: 403}\n" + rest + "\n{path_regex: (?i)^/adm, allow_clients: [none]}", ""},
 		{"a Proxy section for a part", "ProxyPass /x http://10.0.0.9/y\n<Proxy http://10.0.0.9/y/In*>\nRequire ip 10.0.0.0/8\n</Proxy>",
 			"{path_prefix: /x, action: route, balancer: 10.0.0.9, replace_prefix: /y, rewrite_response: false}\n" + rest + "\n{path_prefix: /x/In*, allow_clients: [10.0.0.0/8]}", ""},
 		{"a Limit beside Order", "<Location /a>\n<LimitExcept GET>\nRequire all denied\n</LimitExcept>\n</Location>\n<Location />\nOrder allow,deny\nAllow from all\n</Location>",
@@ -182,34 +188,38 @@ func TestDirectivesBecomeRules(t *testing.T) {
 		{"a Proxy section is not for paths that lead elsewhere", "ProxyPass /x http://10.0.0.9/\n<Proxy http://10.0.0.9>\nRequire all denied\n</Proxy>\n<Proxy balancer://one>\nRequire all granted\n</Proxy>",
 			"{path_prefix: /x, action: route, balancer: 10.0.0.9, replace_prefix: /, rewrite_response: false, allow_clients: [none]}\n" + rest, ""},
 		{"an If counts last", "<If \"%{HTTP_HOST} == 'www.a.example'\">\nRequire all denied\n</If>\n<Location />\nRequire all granted\n</Location>",
-			rest + "\n{hosts: [www.a.example], allow_clients: [none]}", ""},
+			rest + "\n{when: [{field: host, regex: ^www\\.a\\.example$}], allow_clients: [none]}", ""},
 		{"an If for all others", "<If \"%{REQUEST_URI} !~ m#^/pub(/|$)#\">\nRequire ip 10.0.0.0/8\n</If>",
-			rest + "\n{path_prefix: /pub, allow_clients: [all]}\n{allow_clients: [10.0.0.0/8]}", ""},
+			rest + "\n{when: [{field: path, regex: ^/pub(/|$), not: true}], allow_clients: [10.0.0.0/8]}", ""},
 		{"a dot for any character", "<LocationMatch ^/v./in>\nRequire all denied\n</LocationMatch>\nRewriteEngine On\nRewriteRule ^/r/20../raw - [F]",
-			"{path_prefix: /r/20*, action: reject, status: 403}\n" + rest + "\n{path_prefix: /v*, allow_clients: [none]}", "LocationMatch RewriteRule"},
-		{"a dot in a name", "<LocationMatch ^/login.php$>\nRequire all denied\n</LocationMatch>", rest + "\n{path: /login.php, allow_clients: [none]}", ""},
+			"{path_prefix: /r/, path_regex: ^/r/20../raw, action: reject, status: 403}\n" + rest + "\n{path_regex: ^/v./in, allow_clients: [none]}", ""},
+		{"a dot in a name", "<LocationMatch ^/login.php$>\nRequire all denied\n</LocationMatch>", rest + "\n{path_regex: ^/login.php$, allow_clients: [none]}", ""},
 		{"a star in a Location stands for no slash", "<Location />\nRequire ip 10.0.0.0/8\n</Location>\n<Location /pub*>\nRequire all granted\n</Location>\n<Location /in*>\nRequire all denied\n</Location>",
-			rest + "\n{path_prefix: /in*, allow_clients: [none]}\n{allow_clients: [10.0.0.0/8]}", "Location Location"},
+			rest + "\n{path_regex: ^/in[^/]*$, allow_clients: [none]}\n{path_regex: ^/pub[^/]*$, allow_clients: [all]}\n{allow_clients: [10.0.0.0/8]}", ""},
 		{"all but some paths", "<LocationMatch ^/(?!pub(/|$))>\nRequire ip 10.0.0.0/8\n</LocationMatch>",
-			rest + "\n{path_prefix: /pub, allow_clients: [all]}\n{allow_clients: [10.0.0.0/8]}", ""},
-		{"rewrite: all but some paths", "RewriteEngine On\nRewriteRule !^/pub(/|$) - [F]", "{path_prefix: /pub, action: route, balancer: one}\n{action: reject, status: 403}", ""},
-		{"rewrite: all but a pattern", "RewriteEngine On\nRewriteCond %{REQUEST_URI} !^/a/.*/x\nRewriteRule ^ - [F]", "{action: reject, status: 403}", "RewriteCond RewriteRule"},
-		{"rewrite: a condition that is a pattern", "RewriteEngine On\nRewriteCond %{REQUEST_URI} ^/a/.*/x\nRewriteRule ^ - [F]", "{path_prefix: /a/, action: reject, status: 403}\n" + rest, "RewriteCond RewriteRule"},
+			rest + "\n{when: [{field: path, regex: ^/(?:pub(/|$)), not: true}], allow_clients: [10.0.0.0/8]}", ""},
+		{"rewrite: all but some paths", "RewriteEngine On\nRewriteRule !^/pub(/|$) - [F]", "{when: [{field: path, regex: ^/pub(/|$), not: true}], action: reject, status: 403}\n" + rest, ""},
+		{"rewrite: all but a pattern", "RewriteEngine On\nRewriteCond %{REQUEST_URI} !^/a/.*/x\nRewriteRule ^ - [F]",
+			"{when: [{field: path, regex: ^/a/.*/x, not: true}], action: reject, status: 403}\n" + rest, ""},
+		{"rewrite: a condition that is a pattern", "RewriteEngine On\nRewriteCond %{REQUEST_URI} ^/a/.*/x\nRewriteRule ^ - [F]",
+			"{path_prefix: /a/, path_regex: ^/a/.*/x, action: reject, status: 403}\n" + rest, ""},
 		{"rewrite: a pattern that is looked for within paths", "RewriteEngine On\nRewriteRule /adm - [F,NC]\nRewriteCond %{REQUEST_URI} /old\nRewriteRule ^ - [F]",
-			"{path_prefix: /adm*, action: reject, status: 403}\n{path_prefix: /old*, action: reject, status: 403}\n" + rest, "RewriteRule RewriteRule RewriteCond"},
-		{"something must follow", "<LocationMatch ^/a/.+>\nRequire all denied\n</LocationMatch>", rest + "\n{path: /a/, allow_clients: [all]}\n{path_prefix: /a/, allow_clients: [none]}", ""},
+			"{path_regex: (?i)/adm, action: reject, status: 403}\n{path_regex: /old, action: reject, status: 403}\n" + rest, ""},
+		{"something must follow", "<LocationMatch ^/a/.+>\nRequire all denied\n</LocationMatch>", rest + "\n{path_prefix: /a/, path_regex: ^/a/.+, allow_clients: [none]}", ""},
 		{"rewrite: a begin of addresses", "RewriteEngine On\nRewriteCond %{REMOTE_ADDR} ^10\\.0\\.0\\.25\nRewriteRule ^/a$ - [F]",
 			"{path: /a, clients: [10.0.0.25/32 10.0.0.250/31 10.0.0.252/30], action: reject, status: 403}\n" + rest, ""},
-		{"rewrite: a begin of methods", "RewriteEngine On\nRewriteCond %{REQUEST_METHOD} ^PU\nRewriteRule ^/a$ - [F]", "{path: /a, methods: [PUT PURGE], action: reject, status: 403}\n" + rest, ""},
+		{"rewrite: a begin of methods", "RewriteEngine On\nRewriteCond %{REQUEST_METHOD} ^PU\nRewriteRule ^/a$ - [F]",
+			"{path: /a, when: [{field: method, regex: ^PU}], action: reject, status: 403}\n" + rest, ""},
 		{"rewrite: the file is the path", "RewriteEngine On\nRewriteCond %{REQUEST_FILENAME} ^/x$\nRewriteRule ^ - [F]", "{path: /x, action: reject, status: 403}\n" + rest, ""},
-		{"rewrite: names that no host has", "RewriteEngine On\nRewriteCond %{HTTP_HOST} ^www\nRewriteRule ^ - [F]", "{hosts: [www.a.example], action: reject, status: 403}\n" + rest, "RewriteRule RewriteCond"},
+		{"rewrite: names that no host has", "RewriteEngine On\nRewriteCond %{HTTP_HOST} ^www\nRewriteRule ^ - [F]", "{when: [{field: host, regex: ^www}], action: reject, status: 403}\n" + rest, ""},
 		{"rewrite: another path that is closed", "RewriteEngine On\nRewriteRule ^/in(.*)$ /secure/in$1 [PT]\n<Location /secure>\nRequire ip 10.0.0.0/8\n</Location>\n<Location /secure/in/x>\nRequire all denied\n</Location>",
-			rest + "\n{path_prefix: /secure/in/x, allow_clients: [none]}\n{path_prefix: /secure, allow_clients: [10.0.0.0/8]}\n{path_prefix: /in/x, allow_clients: [none]}\n{path_prefix: /in*, allow_clients: [10.0.0.0/8]}", "RewriteRule"},
+			"{path_regex: ^/in(.*)$, action: route, balancer: one, rewrite_path: /secure/in$1, rewrite_response: false}\n" + rest + "\n{path_prefix: /secure/in/x, allow_clients: [none]}\n{path_prefix: /secure, allow_clients: [10.0.0.0/8]}", ""},
 		{"not a network", "<Location /admin>\n<RequireAll>\nRequire ip 10.1.0.0/16\nRequire not ip 10.1.9.0/24\n</RequireAll>\n</Location>",
 			rest + "\n{path_prefix: /admin, clients: [10.1.9.0/24], allow_clients: [none]}\n{path_prefix: /admin, allow_clients: [10.1.0.0/16]}", ""},
 		{"none of them", "<Location /a>\n<RequireAll>\nRequire all granted\n<RequireNone>\nRequire ip 10.1.0.0/16\n</RequireNone>\n</RequireAll>\n</Location>",
 			rest + "\n{path_prefix: /a, clients: [10.1.0.0/16], allow_clients: [none]}", ""},
-		{"a password", "<Location /staff>\nAuthType Basic\nAuthName who\nAuthUserFile /etc/users\nRequire valid-user\n</Location>", rest + "\n{path_prefix: /staff, allow_clients: [none]}", "Require"},
+		{"a password", "<Location /staff>\nAuthType Basic\nAuthName who\nAuthUserFile /etc/users\nRequire valid-user\n</Location>",
+			rest + "\n{path_prefix: /staff, auth: {type: basic, file: /etc/users, realm: who}}", ""},
 		{"a password or a network", "<Location /staff>\nAuthType Basic\nRequire valid-user\nOrder deny,allow\nDeny from all\nAllow from 10.0.0.0/8\nSatisfy any\n</Location>",
 			rest + "\n{path_prefix: /staff, allow_clients: [10.0.0.0/8]}", "Require"},
 		{"methods", "<Location /dav>\n<LimitExcept GET>\nRequire ip 10.0.0.0/8\n</LimitExcept>\n</Location>",
@@ -217,10 +227,10 @@ func TestDirectivesBecomeRules(t *testing.T) {
 		{"a begin of a name", "<LocationMatch ^/adm>\nRequire all denied\n</LocationMatch>", rest + "\n{path_prefix: /adm*, allow_clients: [none]}", ""},
 		{"a method", "<Location /a>\n<RequireAll>\nRequire method GET\nRequire ip 10.0.0.0/8\n</RequireAll>\n</Location>",
 			rest + "\n{path_prefix: /a, methods: [GET HEAD], allow_clients: [10.0.0.0/8]}\n{path_prefix: /a, allow_clients: [none]}", ""},
-		{"a pattern that is looked for within paths", "<LocationMatch /(adm|console)>\nRequire all denied\n</LocationMatch>",
-			rest + "\n{path_prefix: /adm*, allow_clients: [none]}\n{path_prefix: /console*, allow_clients: [none]}", "LocationMatch"},
+		{"a pattern that is looked for within paths", "<LocationMatch /(adm|console)>\nRequire all denied\n</LocationMatch>", rest + "\n{path_regex: /(adm|console), allow_clients: [none]}", ""},
 		{"AllowMethods", "<Location />\nAllowMethods GET\n</Location>", "{methods: [GET HEAD], action: route, balancer: one}\n{action: reject, status: 405}", ""},
-		{"If", "<If \"%{HTTP_HOST} == 'www.a.example'\">\nRequire all denied\n</If>", rest + "\n{hosts: [www.a.example], allow_clients: [none]}", ""},
+		{"If", "<If \"%{HTTP_HOST} == 'www.a.example'\">\nRequire all denied\n</If>",
+			rest + "\n{when: [{field: host, regex: ^www\\.a\\.example$}], allow_clients: [none]}", ""},
 		{"local files", "DocumentRoot /var/www\n<Directory />\nRequire all denied\n</Directory>\n<FilesMatch \\.ht>\nRequire all denied\n</FilesMatch>\nAlias /icons/ /usr/share/icons/", rest, ""},
 
 		{"headers", "Header always set X-Frame-Options DENY\nHeader unset Server\nHeader add Vary Cookie\nRequestHeader set X-Real-IP %{REMOTE_ADDR}s\nRequestHeader unset Accept-Encoding",
@@ -229,10 +239,17 @@ func TestDirectivesBecomeRules(t *testing.T) {
 			rest + "\n{path_prefix: /a, response_headers: {set: {X-A: 1}, add: {X-A: 2}, remove: [X-B]}}\n{response_headers: {set: {X-A: 1, X-B: 1}}}", ""},
 		{"a header for https", "Header set Strict-Transport-Security max-age=1 env=HTTPS", rest, ""},
 		{"a header on a condition", "Header set X-A 1 env=known", rest, "Header"},
-		{"a header that is edited", "Header edit Set-Cookie ^(.*)$ $1;Secure", rest, "Header"},
+		{"an unsupported pattern in a restriction", "<LocationMatch ^/a/(?=b)>\nRequire all denied\n</LocationMatch>", rest + "\n{path_prefix: /a/, allow_clients: [none]}", "LocationMatch"},
+		{"an unsupported pattern does not grant access", "<Location />\nRequire all denied\n</Location>\n<LocationMatch ^/a/(?=b)>\nRequire all granted\n</LocationMatch>",
+			"{action: route, balancer: one, allow_clients: [none]}", "LocationMatch Require"},
+		{"a group in the worker's address", "ProxyPassMatch ^/n([0-9])/ http://node$1/", "{path_regex: ^/n([0-9])/, action: reject}\n" + rest, "ProxyPassMatch"},
+		{"a redirected path stays restricted as the target of a rewrite", "RewriteEngine On\nRewriteRule ^/b$ /a [R,L]\nRewriteRule ^/a$ /b [PT]\n<Location /b>\nRequire local\n</Location>",
+			"{path: /b, action: redirect, to: /a, keep_path: true}\n{path: /a, action: route, balancer: one, rewrite_path: /b, rewrite_response: false}\n" + rest + "\n{path_prefix: /b, allow_clients: [127.0.0.0/8 ::1/128]}", ""},
+		{"a header that is edited", "Header edit Set-Cookie ^(.*)$ $1;Secure",
+			"{action: route, balancer: one, response_headers: {edit: [{name: Set-Cookie, regex: ^(.*)$, replacement: $1;Secure}]}}", ""},
 		{"a header that only httpd can fill", "RequestHeader set X-Client %{SSL_CLIENT_S_DN}s", "{action: route, balancer: one, request_headers: {remove: [X-Client]}}", "RequestHeader"},
 		{"headers that workers trust", "RequestHeader edit X-Role admin user\nRequestHeader set X-Inner yes env=inner\nRequestHeader edit Cookie a b\nRequestHeader setifempty X-Lang de",
-			"{action: route, balancer: one, request_headers: {remove: [X-Role X-Inner]}}", "RequestHeader RequestHeader RequestHeader RequestHeader"},
+			"{action: route, balancer: one, request_headers: {remove: [X-Role X-Inner]}}\n{when: [{header: X-Lang, not: true}], request_headers: {set: {X-Lang: de}}}", "RequestHeader RequestHeader RequestHeader"},
 		{"built in", "RequestHeader set X-Forwarded-For %{REMOTE_ADDR}s\nRequestHeader unset Proxy early", rest, ""},
 		{"https told", "RequestHeader set X-Forwarded-Proto https", "{action: route, balancer: one, request_headers: {set: {X-Forwarded-Proto: https}}}", ""},
 
@@ -267,14 +284,14 @@ func TestRulesAreScopedToHostsAndPorts(t *testing.T) {
 		{"ports", "Listen 8081\nListen 8082\n" + strings.Replace(b, "80", "8081", 1) + strings.Replace(strings.Replace(b, "80", "8082", 1), "one", "two", 1),
 			"{ports: [8081], action: route, balancer: one}\n{ports: [8082], action: route, balancer: two}"},
 		{"both families", "Listen 0.0.0.0:80\nListen [::]:80\n" + b, "{action: route, balancer: one}"},
-		{"a host without a ProxyPass", "Listen 80\n" + b + "<VirtualHost *:80>\nServerName files.example\nDocumentRoot /var/www\n</VirtualHost>\n",
+		{"a host without a ProxyPass", "Listen 80\n" + b + "<VirtualHost *:80>\nServerName files.example\n</VirtualHost>\n",
 			"{hosts: [b.example *], action: route, balancer: one}\n{hosts: [files.example], action: reject}"},
 		{"what the main server says", "Listen 80\nHeader set X-A 1\n" + a + b, `{hosts: [a.example *], path_prefix: /admin, action: reject}
 {hosts: [a.example *], action: route, balancer: one}
 {hosts: [b.example], action: route, balancer: one}
 {response_headers: {set: {X-A: 1}}}`},
 		{"a rule for http on a port without TLS", "Listen 80\n" + strings.Replace(b, "ProxyPass", "RewriteEngine On\nRewriteCond %{HTTPS} off\nRewriteRule ^ https://%{HTTP_HOST}%{REQUEST_URI} [R]\nProxyPass", 1),
-			"{redirect_to_https: true, action: route, balancer: one}"},
+			"{path_regex: ^/, action: redirect, to: https://$host/, keep_path: true}"},
 		{"refusals in the main server's Locations", "Listen 80\n<Location /m>\nAllowMethods GET\n</Location>\n<Location /a>\nRewriteEngine On\nRewriteRule ^ - [F]\n</Location>\n" + b,
 			"{path_prefix: /m, methods: [GET HEAD], action: route, balancer: one}\n{path_prefix: /m, action: reject, status: 405}\n{path_prefix: /a, action: reject, status: 403}\n{action: route, balancer: one}"},
 		{"ProxyPassInherit Off", "Listen 80\nProxyPassInherit Off\nProxyPass /x balancer://two/x\n" + strings.Replace(b, "ProxyPass", "ProxyPassInherit Off\nProxyPass", 1), "{action: route, balancer: one}"},
@@ -303,9 +320,10 @@ func TestWildcardAliasDoesNotCaptureOtherHosts(t *testing.T) {
 		{"of another port", "Listen 80\nListen 81\n" + host("81", "www.shop.example *.shop.example", "two") + host("81", "b.example", "three") + host("80", "www.shop.example", "one") + host("80", "api.shop.example", "four"),
 			"{hosts: [www.shop.example *.shop.example *], ports: [81], action: route, balancer: two}\n{hosts: [b.example], ports: [81], action: route, balancer: three}\n" +
 				"{hosts: [www.shop.example], ports: [80], action: route, balancer: one}\n{hosts: [api.shop.example], ports: [80], action: route, balancer: four}\n" +
-				"{hosts: [*.shop.example b.example *], ports: [80], action: route, balancer: one}"},
+				"{hosts: [*.shop.example b.example *], ports: [80], when: [{field: host, regex: ^(www\\.shop\\.example|api\\.shop\\.example)$, not: true}], action: route, balancer: one}"},
 		{"of a host with the same rules", "Listen 80\n" + host("80", "a.example", "one") + host("80", "api.shop.example", "two") + host("80", "*.shop.example", "one"),
-			"{hosts: [a.example], action: route, balancer: one}\n{hosts: [api.shop.example], action: route, balancer: two}\n{hosts: [*.shop.example *], action: route, balancer: one}"},
+			"{hosts: [a.example *], action: route, balancer: one}\n{hosts: [api.shop.example], action: route, balancer: two}\n" +
+				"{hosts: [*.shop.example], when: [{field: host, regex: ^(api\\.shop\\.example)$, not: true}], action: route, balancer: one}"},
 	} {
 		r := convertText(t, c.text)
 		if got := listItems(t, r, "shared.rules"); got != c.want {
@@ -314,31 +332,17 @@ func TestWildcardAliasDoesNotCaptureOtherHosts(t *testing.T) {
 	}
 }
 
-// The replace_prefix of a *.DOMAIN virtual host must not change the paths of an earlier virtual host in that domain.
-func TestWildcardHostDoesNotReplacePathsOfEarlierHosts(t *testing.T) {
+// The settings of a wildcard virtual host must not apply to an earlier host whose name it matches.
+func TestWildcardHostExcludesEarlierHosts(t *testing.T) {
 	host := func(name, directives string) string {
 		return "<VirtualHost *:80>\nServerAlias " + name + "\n" + directives + "\n</VirtualHost>\n"
 	}
-	for _, c := range []struct{ name, earlier, wildcard, want, manual string }{
-		{name: "all paths", earlier: "ProxyPass / balancer://api/", wildcard: "ProxyPass / balancer://shop/tenant/",
-			want: "{hosts: [api.shop.example], action: route, balancer: api, replace_prefix: /, rewrite_response: true}"},
-		{name: "a part of the paths", earlier: "ProxyPass / balancer://api/", wildcard: "ProxyPass /a balancer://shop/b",
-			want: "{hosts: [api.shop.example], action: route, balancer: api, replace_prefix: /, rewrite_response: true}"},
-		{name: "a prefix", earlier: "ProxyPass /v1 balancer://api/v1", wildcard: "ProxyPass / balancer://shop/tenant/",
-			want: "{hosts: [api.shop.example], path_prefix: /v1, action: route, balancer: api, replace_prefix: /v1, rewrite_response: true}"},
-		{name: "a prefix that ends within a segment", earlier: "ProxyPassMatch ^/rep(.*)$ balancer://api/rep$1", wildcard: "ProxyPass / balancer://shop/tenant/",
-			want: "{hosts: [api.shop.example], path_prefix: /rep, action: route, balancer: api, replace_prefix: /rep, rewrite_response: true}", manual: "ProxyPassMatch"},
-		{name: "other paths", earlier: "ProxyPass /v1 balancer://api/v1", wildcard: "ProxyPass /a balancer://shop/b",
-			want: "{hosts: [api.shop.example], path_prefix: /v1, action: route, balancer: api, rewrite_response: true}"},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			r := convertText(t, "Listen 80\n"+host("www.example", "ProxyPass / balancer://www/")+host("api.shop.example", c.earlier)+host("*.shop.example", c.wildcard))
-			got := listItems(t, r, "shared.rules")
-			const outside = "{hosts: [www.example *], action: route, balancer: www, rewrite_response: true}\n"
-			if !strings.HasPrefix(got, outside+c.want+"\n") || manualSteps(r) != c.manual {
-				t.Errorf("rules:\n%s\nwant them to start with\n%s%s\nmanual steps: %q, want %q", got, outside, c.want, manualSteps(r), c.manual)
-			}
-		})
+	for _, pattern := range []string{"*.shop.example", "api.*", "ap?.shop.example"} {
+		r := convertText(t, "Listen 80\n"+host("www.example", "ProxyPass / balancer://www/")+host("api.shop.example", "ProxyPass / balancer://api/")+host(pattern, "ProxyPass / balancer://shop/\nHeader set A b"))
+		want := "\n{hosts: [" + pattern + `], when: [{field: host, regex: ^(api\.shop\.example)$, not: true}], action: route, balancer: shop, response_headers: {set: {A: b}}}`
+		if got := listItems(t, r, "shared.rules"); !strings.HasSuffix(got, want) || manualSteps(r) != "" {
+			t.Errorf("rules:\n%s\nwant them to end with%s\n%s", got, want, r.Report(false))
+		}
 	}
 }
 
@@ -422,61 +426,45 @@ func TestFrontEndLoadBalancerIsDetected(t *testing.T) {
 	}
 }
 
-// Once the front-end load balancer is trusted, a RewriteCond on X-Forwarded-Proto is converted, as
-// the report promises.
+// A RewriteCond on X-Forwarded-Proto tests the scheme if the front-end load balancer is trusted, and
+// otherwise the header.
 func TestRedirectBehindProxy(t *testing.T) {
 	const host = "Listen 80\n<VirtualHost *:80>\nRewriteEngine On\nRewriteCond %{HTTP:X-Forwarded-Proto} !https\nRewriteRule ^ https://%{HTTP_HOST}%{REQUEST_URI} [R=301,L]\nProxyPass / http://10.0.0.1/\n</VirtualHost>\n"
-	if r := convertText(t, host); manualSteps(r) != "RewriteCond RewriteRule" || !strings.Contains(unwrappedReport(r, false), "with RemoteIPInternalProxy and convert again") {
-		t.Error(r.Report(false))
-	}
-	r := convertText(t, "RemoteIPHeader X-Forwarded-For\nRemoteIPInternalProxy 10.0.0.0/8\n"+host)
-	if got := listItems(t, r, "shared.rules"); manualSteps(r) != "" || !strings.Contains(got, "redirect_to_https: true") {
-		t.Errorf("%s\n%s", got, r.Report(false))
+	for trust, want := range map[string]string{
+		"": "when: [{header: X-Forwarded-Proto, regex: https, not: true}], action: redirect",
+		"RemoteIPHeader X-Forwarded-For\nRemoteIPInternalProxy 10.0.0.0/8\n": "{scheme: http, path_regex: ^/, action: redirect",
+	} {
+		r := convertText(t, trust+host)
+		if got := listItems(t, r, "shared.rules"); manualSteps(r) != "" || !strings.Contains(got, want) {
+			t.Errorf("%s\nwant %s\n%s", got, want, r.Report(false))
+		}
 	}
 }
 
 // quorate rewrites the worker's address and the replaced prefix in responses. Any other
-// ProxyPassReverse mapping is a manual step.
-func TestUnsupportedReverseMappingsAreManualSteps(t *testing.T) {
-	for _, c := range []struct{ text, manual string }{
-		{"ProxyPassReverse /new http://10.0.0.1:80/app\nProxyPassReverseCookiePath /app /new\nProxyPassReverseCookiePath /app/x /new/x\nProxyPassReverse / http://a.example/", ""},
-		{"ProxyPreserveHost On\nProxyPassReverse /new http://10.0.0.1/app", ""},
-		{"ProxyPassReverse /new http://internal.name:8080/app", "ProxyPassReverse"},
-		{"ProxyPassReverse /local http://127.0.0.1:9000/", ""},
-		{"ProxyPassReverseCookiePath /other /new", "ProxyPassReverseCookiePath"},
-		{"ProxyPassReverseCookiePath / /local", "ProxyPassReverseCookiePath"},
-		{"<Location /new>\nProxyPassReverse http://10.0.0.1/app\nProxyPassReverse http://10.0.0.9/app\n</Location>", "ProxyPassReverse"},
-		{"SSLEngine on\nSSLCertificateFile /etc/a.pem\nProxyPassReverse / http://a.example/", "ProxyPassReverse"},
+// ProxyPassReverse mapping becomes a header edit.
+func TestOtherReverseMappingsBecomeEdits(t *testing.T) {
+	for text, want := range map[string]string{
+		"ProxyPassReverse /new http://10.0.0.1:80/app\nProxyPassReverseCookiePath /app /new\nProxyPassReverseCookiePath /app/x /new/x\nProxyPassReverse / http://a.example/": "",
+		"ProxyPassReverse /local http://127.0.0.1:9000/":                                    "",
+		"ProxyPassReverse /new http://internal.name:8080/app":                               `regex: ^(?:http://internal\.name:8080/app), replacement: /new}`,
+		"ProxyPassReverseCookiePath /other /new":                                            "/other[^;]*, replacement: $1/new}",
+		"ProxyPassReverseCookieDomain inner a.example":                                      "inner[^;]*, replacement: $1a.example}",
+		"<Location /new>\nProxyPassReverse http://10.0.0.9/app\n</Location>":                `regex: ^(?:http://10\.0\.0\.9/app), replacement: /new}`,
+		"SSLEngine on\nSSLCertificateFile /etc/a.pem\nProxyPassReverse / http://a.example/": `regex: ^(?:http://a\.example/), replacement: /}`,
 	} {
-		r := convertText(t, "Listen 80\n<VirtualHost *:80>\nServerName a.example\nProxyPass /new http://10.0.0.1/app\nProxyPass /local http://localhost:9000/\n"+c.text+"\n</VirtualHost>\n")
-		if got := manualSteps(r); got != c.manual {
-			t.Errorf("%s\nby hand: %q, want %q\n%s", c.text, got, c.manual, r.Report(true))
+		r := convertText(t, "Listen 80\n<VirtualHost *:80>\nServerName a.example\nProxyPass /new http://10.0.0.1/app\nProxyPass /local http://localhost:9000/\n"+text+"\n</VirtualHost>\n")
+		if got := listItems(t, r, "shared.rules"); manualSteps(r) != "" || !strings.Contains(got, want) || strings.Contains(got, "edit") != (want != "") {
+			t.Errorf("%s:\n%s\nwant %q\n%s", text, got, want, r.Report(false))
 		}
 	}
 }
 
-// quorate routes WebSocket requests like other requests for the same path. If httpd sent them to a
-// different address, the report must list a manual step.
-func TestSeparateWebSocketTargetIsReported(t *testing.T) {
-	for to, manual := range map[string]string{"http://10.0.0.1:9002/": "", "http://10.0.0.1:9003/": "RewriteCond RewriteRule", "ajp://10.0.0.1:8009/": "RewriteCond RewriteRule"} {
-		r := convertText(t, "Listen 80\n<VirtualHost *:80>\nRewriteEngine On\nRewriteCond %{HTTP:Upgrade} websocket [NC]\nRewriteRule ^/?(.*) ws://10.0.0.1:9002/$1 [P,L]\nProxyPass / "+to+"\n</VirtualHost>\n")
-		if got := manualSteps(r); got != manual {
-			t.Errorf("%s: by hand %q\n%s", to, got, r.Report(true))
-		}
-	}
-}
-
-// A proxy rule in a <Directory> must be a manual step, unless a ProxyPass takes precedence for all
-// paths.
-func TestProxyRuleInDirectoryIsReported(t *testing.T) {
-	const folder = "<Directory /srv/www>\nAllowOverride All\nOptions None\nRewriteEngine On\nRewriteRule ^app/(.*)$ http://10.0.0.2/app/$1 [P,L]\nRewriteRule ^ index.php [L]\n" +
-		"<FilesMatch \\.php$>\nSetHandler proxy:unix:/run/php.sock|fcgi://localhost/\n</FilesMatch>\n</Directory>\n"
-	for path, manual := range map[string]string{"/api": "RewriteRule", "/": ""} {
-		r := convertText(t, "Listen 80\n<VirtualHost *:80>\nDocumentRoot /srv/www\n"+folder+"ProxyPass "+path+" http://10.0.0.1"+path+"\n</VirtualHost>\n")
-		report := unwrappedReport(r, false)
-		if got := manualSteps(r); got != manual || strings.Contains(report, ".htaccess files in /srv/www.") != (manual != "") {
-			t.Errorf("%s: by hand %q\n%s", path, got, report)
-		}
+func TestWebSocketRequestsGetTheirOwnRoute(t *testing.T) {
+	r := convertText(t, "Listen 80\nRewriteEngine On\nRewriteCond %{HTTP:Upgrade} websocket [NC]\nRewriteRule ^/?(.*) ws://a:9002/$1 [P,L]\nProxyPass / ajp://a/\n")
+	const want = "{when: [{header: Upgrade, regex: (?i)websocket}], action: route, balancer: a-9002, rewrite_response: false}\n{action: route, balancer: a}"
+	if got := listItems(t, r, "shared.rules"); got != want || manualSteps(r) != "" || strings.Contains(string(r.Document), "protocols") {
+		t.Errorf("rules:\n%s\nwant\n%s\n%s", got, want, r.Document)
 	}
 }
 

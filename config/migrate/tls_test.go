@@ -19,9 +19,9 @@ func TestSSLDirectivesAreConverted(t *testing.T) {
 		"SSLVerifyDepth 0":                                                       "client_ca_dir: /etc/cas, client_verify_depth: 0",
 		"SSLCARevocationFile /etc/a.crl\nSSLCARevocationCheck chain":             "client_crl_file: /etc/a.crl",
 		"SSLCARevocationPath /etc/crls":                                          "client_crl_dir: /etc/crls",
-		"SSLCARevocationFile /etc/a.crl\nSSLCARevocationCheck none":              "client_ca_dir: /etc/cas}",
+		"SSLCARevocationFile /etc/a.crl\nSSLCARevocationCheck none":              "client_ca_dir: /etc/cas, client_verify_depth: 1}",
 		"SSLSessionTickets off":                                                  "session_tickets: false",
-		"SSLCipherSuite HIGH:!aNULL:!MD5:!RSA:@STRENGTH":                         "client_ca_dir: /etc/cas}",
+		"SSLCipherSuite HIGH:!aNULL:!MD5:!RSA:@STRENGTH":                         "client_ca_dir: /etc/cas, client_verify_depth: 1}",
 		"SSLCipherSuite EECDH+AESGCM:EDH+AESGCM":                                 "cipher_suites: [" + gcm + "]",
 		"SSLCipherSuite SSL !SHA1:ALL:-CHACHA20:+CHACHA20":                       "cipher_suites: [" + gcm + "]",
 		"SSLCipherSuite DHE-RSA-AES128-GCM-SHA256:ECDHE-ECDSA-CHACHA20-POLY1305": "cipher_suites: [ECDHE-ECDSA-CHACHA20-POLY1305]",
@@ -35,8 +35,33 @@ func TestSSLDirectivesAreConverted(t *testing.T) {
 	}
 }
 
-func TestManagedDomainIsReportedAsManual(t *testing.T) {
-	if r := convertText(t, "MDomain shop.example.com\n"+inTLSHost("")); r.Count(Manual) != 1 || !reportMentions(r, "quorate has no ACME client") {
+func TestManagedDomainBecomesACME(t *testing.T) {
+	r := convertText(t, `Listen 80
+Listen 443
+MDomain shop.example.com *.shop.example.com
+MDCertificateAgreement accepted
+MDContactEmail ops@example.com
+MDCertificateAuthority https://ca.example/directory
+MDCAChallenges dns-01 tls-alpn-01
+MDExternalAccountBinding kid-1 c3dvcmRmaXNo
+MDRequireHttps permanent
+MDStoreDir /var/md
+<VirtualHost *:80>
+ServerName shop.example.com
+</VirtualHost>
+<VirtualHost *:443>
+ServerName shop.example.com
+ServerAlias www.example.com
+SSLEngine on
+</VirtualHost>
+`)
+	for _, want := range []string{"hosts: [shop.example.com, www.example.com]", "accept_terms: true", "ops@example.com", "https://ca.example/directory", "challenges: [tls-alpn-01]",
+		"eab_key_id: kid-1", "eab_key_file: /etc/quorate/acme-eab-key", "key_file: /etc/quorate/acme-key", "acme: true", "redirect_to_https: true", "max-age=15768000"} {
+		if !strings.Contains(string(r.Document), want) {
+			t.Errorf("the configuration lacks %q:\n%s", want, r.Document)
+		}
+	}
+	if manualSteps(r) != "MDomain MDomain" || !reportMentions(r, "wildcard names") || !reportMentions(r, "quorate secret --out") || strings.Contains(r.Report(true), "c3dvcmRmaXNo") {
 		t.Error(r.Report(true))
 	}
 }

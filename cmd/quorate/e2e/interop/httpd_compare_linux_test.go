@@ -19,7 +19,7 @@ import (
 // Sends the same requests to Debian's httpd and to quorate, which runs the configuration that
 // `quorate migrate` generates from httpd's. Clients must get the same responses and workers the
 // same requests, unless the migration report mentions the difference. A request that httpd refuses
-// must never reach a worker.
+// must never reach a worker, and one that httpd denies must never get a file.
 //
 // Each directory in testdata/httpd is one configuration:
 //
@@ -191,7 +191,7 @@ func compareServers(t *testing.T, folder string) (sum comparison) {
 // compareResponses reports the unexpected differences between the two responses to a request.
 func (s *site) compareResponses(r *testRequest, httpd, quorate *outcome, sum *comparison) {
 	differences := httpd.differences(r, quorate)
-	opened := httpd.refused() && quorate.worker != ""
+	opened := httpd.refused() && (quorate.worker != "" || httpd.facts["status"] != "404" && strings.HasPrefix(quorate.facts["status"], "2"))
 	if opened {
 		differences = []string{"httpd refuses it, quorate lets it through"}
 	}

@@ -3,6 +3,7 @@
 package interop
 
 import (
+	"compress/gzip"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -234,7 +235,13 @@ func (s *server) send(r *testRequest, cookies []*http.Cookie) (*http.Response, s
 		return nil, "", err
 	}
 	defer resp.Body.Close()
-	page, err := io.ReadAll(resp.Body)
+	var body io.Reader = resp.Body
+	if resp.Header.Get("Content-Encoding") == "gzip" && r.Method != http.MethodHead {
+		if body, err = gzip.NewReader(body); err != nil {
+			return nil, "", err
+		}
+	}
+	page, err := io.ReadAll(body)
 	return resp, string(page), err
 }
 
@@ -313,7 +320,7 @@ func (s *server) parseOutcome(r *testRequest, resp *http.Response, page string) 
 	}
 	for name, values := range resp.Header {
 		if !slices.Contains(ignoredResponseHeaders, name) && (a.worker != "" || !slices.Contains(ignoredLocalPageHeaders, name)) {
-			a.facts["header "+name] = strings.Join(values, " | ")
+			a.facts["header "+name] = strings.Join(values, ", ")
 		}
 	}
 	if to, err := resp.Location(); err == nil { // a relative and an absolute URL are equivalent
@@ -347,7 +354,7 @@ func decodeUnreserved(text string) string {
 }
 
 // addedByQuorate lists the request headers that only quorate adds.
-var addedByQuorate = []string{"worker got X-Request-Id", "worker got Quorate-Passed", "worker got X-Forwarded-Proto", "worker got X-Forwarded-Port"}
+var addedByQuorate = []string{"worker got X-Request-Id", "worker got Quorate-Passed", "worker got X-Forwarded-Proto", "worker got X-Forwarded-Port", "worker got X-Forwarded-User"}
 
 // differences lists how quorate's outcome for r differs from httpd's outcome, which is the
 // receiver. If the status differs, or only one server forwarded the request, the resulting further
@@ -378,8 +385,9 @@ func (a *outcome) differences(r *testRequest, quorate *outcome) (list []string) 
 		switch {
 		case h == q:
 		case name == "page" && a.defaultPage:
+		case name == "header Www-Authenticate" && q == h+`, charset="UTF-8"`:
 		case h == "" && slices.Contains(addedByQuorate, name):
-		case h == "" && own && a.facts["status"] >= "400" && strings.HasPrefix(name, "header "): // httpd's Header directive skips httpd's own errors unless it has "always"
+		case h == "" && own && a.facts["status"] >= "300" && strings.HasPrefix(name, "header "): // httpd's Header directive skips httpd's own errors and redirects unless it has "always"
 		case name == "header Location" && strings.HasPrefix(h, "http://127.0.0.1:"): // httpd redirects to a worker's address, which no client can reach
 		default:
 			list = append(list, fmt.Sprintf("%s: httpd %.200q, quorate %.200q", name, h, q))

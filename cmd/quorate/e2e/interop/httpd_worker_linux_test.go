@@ -28,8 +28,8 @@ const echoHeader = "X-Received"
 // receivedRequest is a request as a worker received it.
 type receivedRequest struct {
 	Worker, Method, Path, Host string
-	Client                     string // the client address, for AJP only
-	Headers                    http.Header
+	Client                     string      // the client address, for AJP only
+	Headers                    http.Header // for AJP, also the request attributes as Attribute-NAME
 	Body                       int
 }
 
@@ -41,7 +41,7 @@ func (r *receivedRequest) text() string {
 }
 
 // echoWorker serves HTTP, HTTPS and AJP on a single port. Query parameters select the response:
-// status=503, location=/next, cookie=NAME=VALUE or session.
+// status=503, location=/next, cookie=NAME=VALUE, repeat=200 (lines in the page) or session.
 type echoWorker struct {
 	t     *testing.T
 	name  string
@@ -157,6 +157,11 @@ func (e *echoWorker) serveAJP(c net.Conn, in *bufio.Reader) {
 		for _, h := range q.Headers {
 			r.Headers.Add(h.Name, h.Value)
 		}
+		for _, a := range q.Extra {
+			if !strings.HasPrefix(a.Name, "AJP_") && !strings.HasPrefix(a.Name, "JK_") { // these describe the connection
+				r.Headers.Add("Attribute-"+a.Name, a.Value)
+			}
+		}
 		status, lines, page := e.buildResponse(r)
 		text := ajptest.Head(status, lines...)
 		if page != "" {
@@ -176,11 +181,12 @@ func (e *echoWorker) buildResponse(r *receivedRequest) (status int, lines []stri
 	if err != nil {
 		panic(err) // cannot happen: r holds only strings and an integer
 	}
-	page = strings.Repeat("A page of "+strings.TrimRight(e.name, "0123456789")+".\n", 20)
-	status = http.StatusOK
-	lines = []string{"Content-Type", "text/plain", "Content-Length", strconv.Itoa(len(page)), "Server", "Echo", "X-Powered-By", "Servlet", echoHeader, string(text)}
 	_, query, _ := strings.Cut(r.Path, "?")
 	asked, _ := url.ParseQuery(query)
+	repeat, _ := strconv.Atoi(asked.Get("repeat"))
+	page = strings.Repeat("A page of "+strings.TrimRight(e.name, "0123456789")+".\n", max(repeat, 20))
+	status = http.StatusOK
+	lines = []string{"Content-Type", "text/plain", "Content-Length", strconv.Itoa(len(page)), "Server", "Echo", "X-Powered-By", "Servlet", echoHeader, string(text)}
 	if n, err := strconv.Atoi(asked.Get("status")); err == nil {
 		status = n
 	}

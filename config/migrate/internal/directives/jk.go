@@ -2,10 +2,11 @@ package directives
 
 import (
 	"cmp"
-	"regexp"
+	"math"
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/config/migrate/internal/regex"
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
@@ -102,7 +103,7 @@ func (h *jkHost) extractDirectives(section *source.Directive) {
 			}
 			return false
 		}
-		if !strings.HasPrefix(strings.ToLower(d.Name), "jk") {
+		if !strings.HasPrefix(strings.ToLower(d.Name), "jk") || d.Is("JkEnvVar") {
 			return false
 		}
 		if (d.Is("JkMount") || d.Is("JkUnMount")) && len(d.Args) == 1 && section.Is("Location") {
@@ -163,10 +164,8 @@ func (j *jkConverter) applyDirectives(h *jkHost, main, given bool) error {
 			}
 		case "jkworkerproperty":
 			j.workers.readProperties(d.File, []source.Line{{Number: d.Line, Text: strings.Join(d.Args, " ")}})
-		case "jkenvvar":
-			j.b.Note(d, result.Manual, "", "httpd's environment variables are not sent to workers")
 		case "jkautoalias":
-			j.b.Note(d, result.Manual, "", "quorate serves no files, so the workers must serve the static files of their applications")
+			j.b.Note(d, result.Manual, "", "add a rule with action: files for the static files, and one that rejects WEB-INF and META-INF")
 		case "jkoptions":
 			j.reportOptions(d)
 		default:
@@ -231,20 +230,35 @@ type proxyPass struct {
 	below   bool
 	both    bool // matches the path itself and everything below it
 	partial bool // the prefix can end within a segment, as in /shop*
+	glob    bool // the path has wildcards before its end, as in /*.jsp
 }
 
-// toProxyPass converts the pattern of a mount. It returns false if the pattern has a wildcard
-// before its end.
-func (m mount) toProxyPass() (p proxyPass, ok bool) {
-	p = proxyPass{mount: m}
+// toProxyPass converts the pattern of a mount.
+func (m mount) toProxyPass() proxyPass {
+	p := proxyPass{mount: m}
 	if m.pattern == "*" {
 		m.pattern = "/*"
 	}
 	if p.path, p.below = strings.CutSuffix(m.pattern, "/*"); !p.below {
 		p.path, p.partial = strings.CutSuffix(m.pattern, "*")
 	}
+	if strings.ContainsAny(p.path, "*?") {
+		return proxyPass{mount: m, path: m.pattern, glob: true}
+	}
 	p.both = p.path == ""
-	return p, strings.HasPrefix(m.pattern, "/") && !strings.ContainsAny(p.path, "*?")
+	return p
+}
+
+// depth returns the first sort key: mod_jk prefers the pattern with the most slashes. An exclusion
+// with wildcards precedes all mounts.
+func (p proxyPass) depth() int {
+	switch {
+	case p.glob && p.unmount:
+		return math.MaxInt32
+	case p.glob || p.partial:
+		return strings.Count(p.path, "/")
+	}
+	return strings.Count(p.path, "/") + 1
 }
 
 // rank returns the sort key for mounts with the same path: exclusions first, and patterns such as
@@ -264,15 +278,13 @@ func (p proxyPass) rank() int {
 func (j *jkConverter) addProxyPasses(h *jkHost) {
 	var all, unmounted []proxyPass
 	for _, m := range h.mounts {
-		p, ok := m.toProxyPass()
+		p := m.toProxyPass()
 		if m.extensions != "" {
 			j.b.Note(m.d, result.Manual, "shared.rules", "the rule extensions "+m.extensions+" are not converted")
 		}
 		switch {
-		case !ok && m.unmount:
-			j.b.Note(m.d, result.Manual, "shared.rules", result.RestrictionLost+"workers now receive these requests, because rules match only path prefixes")
-		case !ok:
-			j.b.Note(m.d, result.Manual, "shared.rules", "not forwarded, because rules match only path prefixes: mount each application by its path, as in JkMount /shop/* "+m.worker)
+		case strings.IndexAny(m.pattern, "/*?") != 0:
+			j.b.Note(m.d, result.Manual, "shared.rules", "the pattern must start with / or *")
 		case j.workers.typeOf(m.worker) == "status": // the path of the status page is not forwarded
 			j.b.Note(m.d, result.Needless, "", "use quorate workers instead of the mod_jk status page")
 			j.b.Warn(result.StatusPagesRemoved)
@@ -293,7 +305,7 @@ func (j *jkConverter) addProxyPasses(h *jkHost) {
 		return dead
 	})
 	slices.SortStableFunc(all, func(a, b proxyPass) int {
-		return cmp.Or(len(b.path)-len(a.path), strings.Compare(a.path, b.path), a.rank()-b.rank())
+		return cmp.Or(b.depth()-a.depth(), len(b.path)-len(a.path), strings.Compare(a.path, b.path), a.rank()-b.rank())
 	})
 	var some []proxyPass // merged mounts: /shop and /shop/* become one ProxyPass
 	for _, p := range all {
@@ -331,7 +343,7 @@ func (p proxyPass) toDirective() *source.Directive {
 		if !p.unmount {
 			to = "balancer://" + p.worker
 		}
-		if d.Args = []string{"^" + regexp.QuoteMeta(p.path), to}; !p.partial {
+		if d.Args = []string{"^" + regex.FromGlob(p.path, "."), to}; !p.partial {
 			d.Args[0] += "$"
 		}
 		return d

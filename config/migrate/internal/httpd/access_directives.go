@@ -12,7 +12,7 @@ import (
 )
 
 // This file converts the access control directives. A condition that quorate cannot evaluate, such
-// as a password check, is treated as never satisfied, so that a restricted area stays restricted.
+// as a hostname, is treated as never satisfied, so that a restricted area stays restricted.
 
 // accessKey returns the configuration key that controls access in scope s.
 func (w *walker) accessKey(s scope) string {
@@ -52,11 +52,13 @@ func handleRequire(w *walker, d *source.Directive, s scope) {
 	if not {
 		args = args[1:]
 	}
-	clients, problem := parseAuthzProvider(args)
+	clients, problem := w.parseAuthzProvider(args, s)
 	in := s.requireContainer()
 	in.children = append(in.children, &requirement{clients: &clients, limit: s.limit, not: not})
 	key := w.accessKey(s)
 	switch {
+	case clients.users != nil:
+		w.deferred = append(w.deferred, func() { w.reportRequireUser(d, s) })
 	case problem != "" && not:
 		w.conv.Note(d, result.Manual, key, problem+"; all clients are denied, including those that other directives in this section allow")
 	case problem != "" && len(clients.from) == 0:
@@ -72,6 +74,43 @@ func handleRequire(w *walker, d *source.Directive, s scope) {
 	}
 }
 
+// reportRequireUser adds the report entry for a Require that needs an authenticated user.
+func (w *walker) reportRequireUser(d *source.Directive, s scope) {
+	auth := s.accessConfig().auth
+	if len(s.section.where) > 0 {
+		auth = auth.over(authOf(w.server.sectionsInMergeOrder(s.host), &accessRequest{area: &s.section.where[0]}))
+	}
+	switch key := w.accessKey(s); {
+	case s.inManagerPage || s.host.isMCMPOnly() || s.inMCMPDirectory:
+		w.conv.Note(d, result.Manual, key, "this listener does not check the passwords of an AuthUserFile; until you replace it, this directive allows no client")
+	case !auth.isBasic():
+		w.conv.Note(d, result.Manual, "shared.rules[].auth", "only AuthType Basic with an AuthUserFile is converted: use forward authentication; until then, this directive allows no client")
+	default:
+		w.conv.Note(d, result.Converted, "shared.rules[].auth", "")
+	}
+}
+
+// handleAuthSetting converts AuthType, AuthName, AuthUserFile and AuthBasicProvider.
+func handleAuthSetting(w *walker, d *source.Directive, s scope) {
+	auth, value := &s.accessConfig().auth, strings.ToLower(strings.Join(d.Args, " "))
+	switch {
+	case d.Is("AuthName"):
+		auth.realm = d.Arg(0)
+	case d.Is("AuthBasicProvider"):
+		auth.provider = value
+	case d.Is("AuthUserFile"):
+		auth.file = w.conv.files.FullName(d.Arg(0))
+		w.conv.Note(d, result.Converted, "shared.rules[].auth", "copy this file to every replica")
+		return
+	default:
+		if auth.kind = value; !source.OneOf(value, "none basic digest form") {
+			w.conv.Note(d, result.Manual, "", result.RestrictionLost+"paths without a Require are unprotected, and clients can send the headers that the module removed or set: use forward authentication")
+			return
+		}
+	}
+	w.conv.Note(d, result.Needless, "", "see Require")
+}
+
 // matchesAll reports whether the filter matches every request.
 func (w *clientFilter) matchesAll() bool {
 	return w.from.IsAll() && w.methods == nil && !w.tls && !w.cert
@@ -79,7 +118,7 @@ func (w *clientFilter) matchesAll() bool {
 
 // parseAuthzProvider parses the arguments of a Require. It returns the clients that satisfy the
 // authorization provider, and a description of anything that quorate cannot evaluate.
-func parseAuthzProvider(args []string) (clientFilter, string) {
+func (w *walker) parseAuthzProvider(args []string, s scope) (clientFilter, string) {
 	if len(args) == 0 {
 		return unknownClients, "Require has no arguments"
 	}
@@ -106,10 +145,22 @@ func parseAuthzProvider(args []string) (clientFilter, string) {
 		return clientFilter{from: ipset.AllAddresses, methods: withHead(values)}, ""
 	case "host", "forward-dns":
 		return unknownClients, "hostnames are not resolved: use IP addresses or networks"
-	case "user", "valid-user", "group", "file-owner", "file-group", "dbm-group", "dbd-group":
-		return unknownClients, "quorate does not authenticate users: move authentication into the application, then remove the rule"
+	case "valid-user":
+		return clientFilter{users: []string{anyUser}}, ""
+	case "user":
+		return clientFilter{users: append([]string(nil), values...)}, ""
+	case "group", "file-owner", "file-group", "dbm-group", "dbd-group":
+		return unknownClients, "quorate has no groups: list the users with Require user and convert again"
+	case "env":
+		if when, ok := w.server.matchVariables(s.host, values...); ok {
+			return clientFilter{when: when}, ""
+		}
+	case "expr":
+		if when, ok := w.server.matchExpression(s.host, strings.Join(values, " ")); ok {
+			return clientFilter{when: when}, ""
+		}
 	}
-	return unknownClients, "rules can restrict access by client network or client certificate, but not by this condition"
+	return unknownClients, "rules cannot match on this condition"
 }
 
 // withHead adds HEAD to a method list that contains GET, and vice versa, because httpd treats the
@@ -146,14 +197,21 @@ func handleAllowDeny(w *walker, d *source.Directive, s scope) {
 	}
 	clients, invalid := allClients, ""
 	if len(words) != 1 || !strings.EqualFold(words[0], "all") {
-		clients, invalid = parseNetworks(words)
+		var when []match
+		clients, invalid = parseNetworks(slices.DeleteFunc(slices.Clone(words), func(word string) bool {
+			name, isVariable := strings.CutPrefix(word, "env=")
+			some, ok := w.server.matchVariables(s.host, name)
+			when = append(when, some...)
+			return isVariable && ok
+		}))
+		clients.when = when
 	}
 	s.addCompatDirective(d, compatDirective{clients: clients})
 	switch {
 	case invalid != "" && d.Is("Deny"):
-		w.conv.Note(d, result.Manual, key, fmt.Sprintf("%s: hostnames are not resolved, so all clients are denied: use IP addresses or networks", invalid))
+		w.conv.Note(d, result.Manual, key, fmt.Sprintf("%s cannot be evaluated, so all clients are denied: use IP addresses or networks", invalid))
 	case invalid != "":
-		w.conv.Note(d, result.Manual, key, fmt.Sprintf("%s: hostnames are not resolved: use IP addresses or networks", invalid))
+		w.conv.Note(d, result.Manual, key, fmt.Sprintf("%s cannot be evaluated: use IP addresses or networks", invalid))
 	case d.Is("Deny") || !clients.from.IsAll():
 		w.conv.Note(d, result.Converted, key, "")
 	case s.host.mcmp && !s.inManagerPage:
@@ -170,7 +228,7 @@ func (s scope) addCompatDirective(d *source.Directive, r compatDirective) {
 	// Merge consecutive Allow or Deny directives: real configurations have thousands of them.
 	if n := len(a.compat); n > 0 && r.value == "" && a.compat[n-1].name == r.name && a.compat[n-1].limit == r.limit {
 		last := &a.compat[n-1].clients
-		last.from, last.unknown = last.from.Union(r.clients.from), last.unknown || r.clients.unknown
+		last.from, last.when, last.unknown = last.from.Union(r.clients.from), append(last.when, r.clients.when...), last.unknown || r.clients.unknown
 		return
 	}
 	a.compat = append(a.compat, r)

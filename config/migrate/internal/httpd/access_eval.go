@@ -1,6 +1,7 @@
 package httpd
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 
@@ -19,10 +20,25 @@ import (
 
 // accessRequest holds the properties of a request that access control depends on.
 type accessRequest struct {
+	area   *match
 	from   netip.Prefix
+	user   string // the authenticated user, anyUser, or "" if the client sent no password
 	method string // "" stands for any method that no directive mentions
 	tls    bool
 	cert   bool // the client presented a valid certificate
+}
+
+// anyUser stands for the users that no directive names. A user name cannot contain a colon.
+const anyUser = ":"
+
+// matches reports whether m matches the request. m must either contain the request's area or be
+// disjoint from it.
+func (v *accessRequest) matches(m match) bool {
+	if m.methods != nil && !slices.Contains(m.methods, v.method) || m.clients != nil && !m.clients.Contains(v.from) {
+		return false
+	}
+	m.methods, m.clients = nil, nil
+	return m.covers(v.area)
 }
 
 // clientFilter describes the requests that a Require, Allow or Deny matches.
@@ -30,7 +46,9 @@ type clientFilter struct {
 	from      ipset.Set
 	methods   []string // nil matches all methods
 	tls, cert bool
-	unknown   bool // the directive has a condition that quorate cannot evaluate, such as a password check
+	when      []match  // requests that match in addition, from a variable or an expression
+	users     []string // authenticated users that match in addition; anyUser stands for all
+	unknown   bool     // the directive has a condition that quorate cannot evaluate, such as a hostname
 }
 
 var (
@@ -43,7 +61,10 @@ var (
 // returns the assumed argument.
 func (w *clientFilter) matches(v *accessRequest, assumed bool) bool {
 	known := w.from.Contains(v.from) && (w.methods == nil || slices.Contains(w.methods, v.method)) && (v.tls || !w.tls) && (v.cert || !w.cert)
-	return known || w.unknown && assumed
+	if w.users != nil && v.user != "" {
+		return w.users[0] == anyUser || slices.Contains(w.users, v.user)
+	}
+	return known || slices.ContainsFunc(w.when, v.matches) || (w.unknown || w.users != nil) && assumed
 }
 
 // methodLimit is a <Limit> or <LimitExcept> section. A nil methodLimit applies to all methods.
@@ -154,8 +175,35 @@ type accessConfig struct {
 	require             *requirement
 	merging             string // argument of AuthMerging, in lower case
 	compat              []compatDirective
+	auth                authConfig
 	tls                 bool // the section has SSLRequireSSL
 	hasUnknownCondition bool // the section has a condition that quorate cannot evaluate
+}
+
+// authConfig holds the arguments of the authentication directives.
+type authConfig struct{ kind, provider, realm, file string }
+
+// over returns the configuration that results if a follows the given one in the merge order.
+func (a authConfig) over(b authConfig) authConfig {
+	return authConfig{cmp.Or(a.kind, b.kind), cmp.Or(a.provider, b.provider), cmp.Or(a.realm, b.realm), cmp.Or(a.file, b.file)}
+}
+
+// isBasic reports whether httpd checks passwords as quorate's Basic authentication does.
+func (a authConfig) isBasic() bool {
+	return a.kind == "basic" && a.file != "" && cmp.Or(a.provider, "file") == "file"
+}
+
+// filters returns the client filters of the section's directives and their <Limit> sections.
+func (a *accessConfig) filters() (all []*clientFilter, limits []*methodLimit) {
+	for i, r := range a.compat {
+		all, limits = append(all, &a.compat[i].clients), append(limits, r.limit)
+	}
+	for open := []*requirement{a.require}; a.require != nil && len(open) > 0; open = slices.Concat(open[0].children, open[1:]) {
+		if r := open[0]; r.clients != nil {
+			all, limits = append(all, r.clients), append(limits, r.limit)
+		}
+	}
+	return all, limits
 }
 
 // mergeRequire merges the section's requirement with that of the preceding sections, according to
@@ -182,13 +230,12 @@ type mergedAccess struct {
 	hasUnknownCondition bool
 }
 
-// mergeAccess merges the access directives of the sections that apply to the request v in the given
-// area.
-func mergeAccess(sections []*section, where *match, v *accessRequest) mergedAccess {
+// mergeAccess merges the access directives of the sections that apply to the request v.
+func mergeAccess(sections []*section, v *accessRequest) mergedAccess {
 	c := mergedAccess{require: []*requirement{nil}, compat: [][]compatDirective{nil}}
 	for _, s := range sections {
 		a := s.access
-		if a == nil || !s.appliesTo(where, v) {
+		if a == nil || !s.appliesTo(v) {
 			continue
 		}
 		var require []*requirement

@@ -16,6 +16,7 @@ import (
 // sections can treat differently.
 type clientClasses struct {
 	methods []string       // the last element, "", stands for all other methods
+	users   []string       // the first element is anyUser; empty if no directive requires a user
 	clients []netip.Prefix // sorted so that a network precedes its subnets
 	parent  []int          // for each network, the index of the smallest enclosing network, or -1
 }
@@ -24,41 +25,24 @@ func classifyClients(sections []*section) *clientClasses {
 	k := &clientClasses{}
 	clients := slices.Clone(ipset.AllAddresses)
 	note := func(methods []string, from ipset.Set) {
-		for _, m := range methods {
-			if !slices.Contains(k.methods, m) {
-				k.methods = append(k.methods, m)
-			}
-		}
+		k.methods = appendNew(k.methods, methods...)
 		clients = append(clients, from...)
-	}
-	limited := func(l *methodLimit) {
-		if l != nil {
-			note(l.methods, nil)
-		}
-	}
-	var required func(*requirement)
-	required = func(r *requirement) {
-		limited(r.limit)
-		if r.clients != nil {
-			note(r.clients.methods, r.clients.from)
-		}
-		for _, s := range r.children {
-			required(s)
-		}
 	}
 	for _, s := range sections {
 		if s.access == nil {
 			continue
 		}
-		for _, m := range s.allMatches() {
+		for _, m := range s.accessMatches() {
 			note(m.methods, m.clients)
 		}
-		for _, r := range s.access.compat {
-			limited(r.limit)
-			note(nil, r.clients.from)
-		}
-		if s.access.require != nil {
-			required(s.access.require)
+		filters, limits := s.access.filters()
+		for i, f := range filters {
+			if limits[i] != nil {
+				note(limits[i].methods, nil)
+			}
+			if note(f.methods, f.from); f.users != nil {
+				k.users = appendNew(appendNew(k.users, anyUser), f.users...)
+			}
 		}
 	}
 	k.methods = append(k.methods, "")
@@ -74,6 +58,16 @@ func classifyClients(sections []*section) *clientClasses {
 	return k
 }
 
+// appendNew appends the values that the list does not contain yet.
+func appendNew(list []string, values ...string) []string {
+	for _, v := range values {
+		if !slices.Contains(list, v) {
+			list = append(list, v)
+		}
+	}
+	return list
+}
+
 // allowedClients records which client networks httpd allows to access an area with one HTTP method,
 // and whether they need a client certificate.
 type allowedClients struct {
@@ -81,13 +75,19 @@ type allowedClients struct {
 	// A subnet with its own entry overrides the enclosing network.
 	verdicts string
 	cert     bool // a client certificate is required
+
+	// The remaining fields are set if some of the allowed networks need a password.
+	auth      authConfig
+	anonymous string // the verdicts for clients without a password
+	users     string // the allowed users, separated by newlines; "" allows every user
+	uneven    bool   // httpd also allowed other users, but only from some of the networks
 }
 
 // evaluateMethod determines which client networks can access an area with the method and scheme of
 // the request v. Only the networks in the named argument are evaluated; each other network inherits
 // the result of its enclosing network. If all networks are denied, the evaluation is repeated with
 // a client certificate.
-func (k *clientClasses) evaluateMethod(sections []*section, named []netip.Prefix, where *match, v accessRequest) (g allowedClients) {
+func (k *clientClasses) evaluateMethod(sections []*section, named []netip.Prefix, v accessRequest) (g allowedClients) {
 	in := make([]byte, len(k.clients))
 	for i, c := range k.clients {
 		if _, is := slices.BinarySearchFunc(named, c, ipset.Compare); !is {
@@ -96,17 +96,54 @@ func (k *clientClasses) evaluateMethod(sections []*section, named []netip.Prefix
 		}
 		v.from = c
 		in[i] = '-'
-		if checks := mergeAccess(sections, where, &v); checks.allows(&v) {
+		if checks := mergeAccess(sections, &v); checks.allows(&v) {
 			in[i] = '+'
 		}
 	}
 	if !v.cert && !slices.Contains(in, '+') {
 		v.cert = true
-		g = k.evaluateMethod(sections, named, where, v)
+		g = k.evaluateMethod(sections, named, v)
 		g.cert = strings.Contains(g.verdicts, "+")
 		return g
 	}
 	return allowedClients{verdicts: string(in)}
+}
+
+// evaluateUsers extends evaluateMethod to clients with a password. A rule has one list of users, so
+// the result lists the users that are allowed from the most networks.
+func (k *clientClasses) evaluateUsers(sections []*section, named []netip.Prefix, v accessRequest) allowedClients {
+	anonymous, auth := k.evaluateMethod(sections, named, v), authOf(sections, &v)
+	best, results := anonymous, map[allowedClients][]string{}
+	for _, v.user = range k.users {
+		g := k.evaluateMethod(sections, named, v)
+		if results[g] = append(results[g], v.user); strings.Count(g.verdicts, "+") > strings.Count(best.verdicts, "+") {
+			best = g
+		}
+	}
+	if best == anonymous || !auth.isBasic() {
+		return anonymous
+	}
+	users := results[best]
+	delete(results, anonymous)
+	if users[0] == anyUser && len(users) < len(k.users) { // rules cannot exclude individual users
+		anonymous.uneven = true
+		return anonymous
+	}
+	best.auth, best.anonymous, best.uneven, best.cert = auth, anonymous.verdicts, len(results) > 1, best.cert || anonymous.cert
+	if users[0] != anyUser {
+		best.users = strings.Join(users, "\n")
+	}
+	return best
+}
+
+// authOf merges the authentication directives that apply to a request.
+func authOf(sections []*section, v *accessRequest) (auth authConfig) {
+	for _, s := range sections {
+		if s.access != nil && s.appliesTo(v) {
+			auth = s.access.auth.over(auth)
+		}
+	}
+	return auth
 }
 
 // nestingLevels groups networks by alternating result: level 0 holds the allowed networks, level 1
@@ -134,9 +171,9 @@ func (k *clientClasses) nestingLevels(g allowedClients) []ipset.Set {
 func allowedNetworks(sections []*section, where *match) (from ipset.Set, alone bool) {
 	k := classifyClients(sections)
 	a := area{match: *where}
-	k.evaluateArea(sections, nil, &a)
+	k.evaluateArea(sections, &a)
 	all := slices.Concat(a.plain, a.secure)
-	alone = !slices.ContainsFunc(all, func(g allowedClients) bool { return g != all[0] || g.cert })
+	alone = !slices.ContainsFunc(all, func(g allowedClients) bool { return g != all[0] || g.cert || g.anonymous != "" })
 	return k.networksOf(a.secure[len(a.secure)-1]), alone
 }
 
@@ -167,77 +204,57 @@ func (a *area) sameAccess(b *area) bool {
 
 // isUnrestricted reports whether the area allows all clients.
 func (a *area) isUnrestricted() bool {
-	return !slices.ContainsFunc(slices.Concat(a.plain, a.secure), func(g allowedClients) bool { return g.cert || strings.Contains(g.verdicts, "-") })
+	return !slices.ContainsFunc(slices.Concat(a.plain, a.secure), func(g allowedClients) bool { return g.cert || strings.Contains(g.verdicts+g.anonymous, "-") })
 }
 
-// areasOf splits the requests into areas, based on the sections and on the RewriteRules with the PT
-// flag. An area precedes any area that contains it.
-func areasOf(sections []*section, passthroughs []passthrough) (all []area) {
-	add := func(m match, from string) {
-		at := slices.IndexFunc(all, func(a area) bool { return a.covers(&m) })
-		if at < 0 {
-			at = len(all)
-		} else if m.covers(&all[at].match) {
-			return // the area is already listed
-		}
-		all = slices.Insert(all, at, area{match: m, from: from})
-	}
+// accessLayers returns the layers of the sections with access directives.
+func accessLayers(sections []*section) (all []layer) {
+	const require, compat, cumulative = 1, 2, 4
+	bit := func(value int, set bool) int { return map[bool]int{true: value}[set] }
 	for _, s := range slices.Backward(sections) {
-		if s.access == nil {
+		a := s.access
+		if a == nil {
 			continue
 		}
-		for _, m := range s.allMatches() {
+		sets := bit(require, a.require != nil || a.merging != "") | bit(compat, a.compat != nil) | bit(cumulative, a.tls || a.hasUnknownCondition || a.auth != authConfig{})
+		fixes := bit(require, a.require != nil && a.merging == "") | sets&compat
+		matches := s.accessMatches()
+		for i, m := range matches {
+			certain := i >= len(matches)-len(s.where) && m.methods == nil && m.clients == nil && s.overrides == nil && !s.loose
 			m.methods, m.clients = nil, nil
-			for _, a := range slices.Clone(all) {
-				if both, ok := a.intersect(m); ok && !a.covers(&m) && !m.covers(&a.match) {
-					add(both, s.from)
-				}
-			}
-			add(m, s.from)
+			all = append(all, layer{m, s.from, sets, bit(fixes, certain)})
 		}
-	}
-	for _, t := range passthroughs {
-		for _, a := range slices.Clone(all) {
-			if m, ok := t.mapToSource(a.match); ok {
-				add(m, a.from)
-			}
-		}
-		add(t.from, t.line)
 	}
 	return all
 }
 
 // evaluateArea determines which clients can access the area, and stores the result in a.plain and
 // a.secure.
-func (k *clientClasses) evaluateArea(sections []*section, passthroughs []passthrough, a *area) {
-	var here []*section
-	for _, s := range sections {
-		if s.access != nil && slices.ContainsFunc(s.allMatches(), func(m match) bool { return m.coversArea(&a.match) }) {
-			here = append(here, s)
-		}
-	}
+func (k *clientClasses) evaluateArea(sections []*section, a *area) {
+	here := slices.DeleteFunc(slices.Clone(sections), func(s *section) bool { return s.access == nil || !slices.ContainsFunc(s.where, a.overlaps) })
 	named := classifyClients(here).clients
 	for _, m := range k.methods {
-		a.plain = append(a.plain, k.evaluateMethod(here, named, &a.match, accessRequest{method: m}))
-		a.secure = append(a.secure, k.evaluateMethod(here, named, &a.match, accessRequest{method: m, tls: true}))
-	}
-	for _, t := range passthroughs {
-		if t.from.covers(&a.match) {
-			other := area{match: t.mapToTarget(a.match)}
-			k.evaluateArea(sections, nil, &other)
-			a.intersectAccess(&other)
-		}
+		a.plain = append(a.plain, k.evaluateUsers(here, named, accessRequest{area: &a.match, method: m}))
+		a.secure = append(a.secure, k.evaluateUsers(here, named, accessRequest{area: &a.match, method: m, tls: true}))
 	}
 }
 
 // accessRules returns the access rules of a virtual host. An area gets no rule if its enclosing
 // area allows the same clients.
-func accessRules(sections []*section, passthroughs []passthrough) (all []rule) {
+func accessRules(sections []*section) (all []rule) {
 	k := classifyClients(sections)
+	layers := accessLayers(sections)
+	areas, ok := areasOf(layers)
+	if !ok {
+		r := ruleWith(layers[0].from, everything, "allow_clients", "none")
+		r.problem = "all clients of this virtual host are denied, because " + noteTooManyAreas
+		return []rule{r}
+	}
 	var kept []area
-	for _, a := range slices.Backward(areasOf(sections, passthroughs)) {
-		k.evaluateArea(sections, passthroughs, &a)
-		around := slices.IndexFunc(kept, func(o area) bool { _, both := o.intersect(a.match); return both })
+	for _, l := range slices.Backward(areas) {
+		a := area{match: l.match, from: l.from}
+		k.evaluateArea(sections, &a)
+		around := slices.IndexFunc(kept, func(o area) bool { return o.overlaps(a.match) })
 		if around < 0 && a.isUnrestricted() || around >= 0 && kept[around].covers(&a.match) && a.sameAccess(&kept[around]) {
 			continue
 		}
@@ -297,9 +314,26 @@ func (k *clientClasses) allowRules(from string, where match, g allowedClients) (
 	case levels[0].IsAll():
 		clients = []string{"all"}
 	}
-	r := rule{from: from, match: where, key: "allow_clients"}
-	for _, c := range clients {
-		r.values = append(r.values, ruleValue{keys: []string{r.key}, value: c, item: true})
+	r := rule{from: from, match: where, key: "allow_clients", values: listValues(clients, "allow_clients")}
+	if g.uneven {
+		r.problem = "some users are now denied, because a rule has one list of allowed users for all networks"
+	}
+	return append(append(all, r), k.authRules(from, where, g)...)
+}
+
+// authRules returns rules that require a password from the clients in g that need one.
+func (k *clientClasses) authRules(from string, where match, g allowedClients) (all []rule) {
+	none := ruleWith(from, where, keyAuth, "none")
+	if g.anonymous == "" {
+		return []rule{none}
+	}
+	if none.clients = k.networksOf(allowedClients{verdicts: g.anonymous}); len(none.clients) > 0 {
+		all = append(all, none)
+	}
+	r := ruleWith(from, where, keyAuth, "basic")
+	r.values = append(r.values, ruleValue{keys: []string{keyAuth, "file"}, value: g.auth.file}, ruleValue{keys: []string{keyAuth, "realm"}, value: g.auth.realm, quoted: true})
+	if g.users != "" {
+		r.values = append(r.values, listValues(strings.Split(g.users, "\n"), keyAuth, "users")...)
 	}
 	return append(all, r)
 }

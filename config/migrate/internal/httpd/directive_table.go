@@ -36,7 +36,7 @@ func directiveHandlers() map[string]handler {
 		"allowdisplay":  notNeeded("the manager page always shows all information"),
 		"reducedisplay": notNeeded("the manager page always shows all information"),
 		"enablewstunnel": serverOnly(func(w *walker, d *source.Directive, _ scope) {
-			w.allowUpgrades(d, []string{"websocket"})
+			w.allowUpgrades(d, "websocket")
 			w.conv.Note(d, result.Copied, "upstream.upgrade.protocols", "")
 		}),
 		"wsupgradeheader": serverOnly(handleWSUpgradeHeader),
@@ -171,6 +171,8 @@ func directiveHandlers() map[string]handler {
 		"rewritebase":               notNeeded("see RewriteRule"),
 		"rewriteoptions":            handleRewriteOptions,
 		"documentroot":              handleDocumentRoot,
+		"directoryindex":            handleDirectoryIndex,
+		"fallbackresource":          handleFallbackResource,
 		"alias":                     handleAlias,
 		"aliasmatch":                handleAlias,
 		"scriptalias":               handleAlias,
@@ -191,10 +193,24 @@ func directiveHandlers() map[string]handler {
 		// mod_env, mod_setenvif
 		"setenv": handleSetEnv, "passenv": handleSetEnv, "setenvif": handleSetEnv, "setenvifnocase": handleSetEnv,
 		"setenvifexpr": handleSetEnv, "browsermatch": handleSetEnv, "browsermatchnocase": handleSetEnv,
+		"jkenvvar": handleJkEnvVar,
+
+		// mod_md
+		"mdomain":                  handleMDomain,
+		"mdmember":                 handleMDomain,
+		"mdmembers":                notNeededWith("auto", "all names of a virtual host with a managed name get a certificate: edit shared.acme.hosts"),
+		"mdcertificateagreement":   handleMDCertificateAgreement,
+		"mdcontactemail":           acmeHandler("email", nil),
+		"mdprofile":                acmeHandler("profile", nil),
+		"mdcertificateauthority":   acmeHandler("directory", map[string]string{"letsencrypt": "auto", "letsencrypt-test": "https://acme-staging-v02.api.letsencrypt.org/directory"}),
+		"mdcachallenges":           handleMDCAChallenges,
+		"mdexternalaccountbinding": handleMDExternalAccountBinding,
+		"mdrequirehttps":           handleMDRequireHTTPS,
+		"mdrenewmode":              notNeededWith("auto always", "quorate always renews the certificates"),
 
 		// access control
-		"authtype": notNeededWith("None Basic Digest Form", result.RestrictionLost+"quorate does not authenticate users, so paths without a Require are unprotected, and clients can send the headers that the module removed or set"),
-		"require":  handleRequire, "allow": handleAllowDeny, "deny": handleAllowDeny, "order": handleOrder, "satisfy": handleSatisfy, "authmerging": handleAuthMerging,
+		"authtype": handleAuthSetting, "authname": handleAuthSetting, "authuserfile": handleAuthSetting, "authbasicprovider": handleAuthSetting,
+		"require": handleRequire, "allow": handleAllowDeny, "deny": handleAllowDeny, "order": handleOrder, "satisfy": handleSatisfy, "authmerging": handleAuthMerging,
 
 		// mod_proxy
 		"proxyrequests":                notNeeded("quorate is not a forward proxy"),
@@ -204,7 +220,7 @@ func directiveHandlers() map[string]handler {
 		"proxyset":                     handleProxySet,
 		"proxypassreverse":             handleProxyPassReverse,
 		"proxypassreversecookiepath":   handleProxyPassReverse,
-		"proxypassreversecookiedomain": unsupported("cookie domains are not rewritten: configure the application to omit the Domain attribute"),
+		"proxypassreversecookiedomain": handleProxyPassReverse,
 		"proxypreservehost":            handleProxyPreserveHost,
 		"proxytimeout":                 handleProxyTimeout,
 		"proxyiobuffersize": valueHandler(result.Converted, "upstream.ajp.max_packet_bytes", func(d *source.Directive) (string, string, bool) {
@@ -218,21 +234,15 @@ func directiveHandlers() map[string]handler {
 		"proxyreceivebuffersize": notNeeded(""),
 		"proxysourceaddress":     unsupported("the operating system chooses the source address"),
 		"proxyaddheaders":        flagHandler(result.Converted, "upstream.forwarded.x_forwarded", "true", "false"),
-		"proxyvia": func(w *walker, d *source.Directive, _ scope) {
-			if isOff(d.Arg(0)) {
-				w.conv.Note(d, result.Needless, "", "quorate does not add a Via header")
-				return
-			}
-			w.conv.Note(d, result.Manual, "", "quorate does not add a Via header")
-		},
-		"proxymaxforwards":   notNeeded(""),
-		"proxyerroroverride": unsupported("error responses from workers are forwarded unchanged"),
-		"proxybadheader":     notNeededWith("IsError", "a malformed response header always results in 502"),
-		"proxystatus":        notNeeded("use quorate workers instead"),
-		"proxy100continue":   notNeeded("Expect: 100-continue is always forwarded"),
-		"balancerpersist":    notNeeded("the state is always persisted"),
-		"balancerinherit":    notNeeded("all listeners share one routing table"),
-		"balancergrowth":     notNeeded("worker slots are not preallocated"),
+		"proxyvia":               handleProxyVia,
+		"proxymaxforwards":       notNeeded(""),
+		"proxyerroroverride":     handleProxyErrorOverride,
+		"proxybadheader":         notNeededWith("IsError", "a malformed response header always results in 502"),
+		"proxystatus":            notNeeded("use quorate workers instead"),
+		"proxy100continue":       notNeeded("Expect: 100-continue is always forwarded"),
+		"balancerpersist":        notNeeded("the state is always persisted"),
+		"balancerinherit":        notNeeded("all listeners share one routing table"),
+		"balancergrowth":         notNeeded("worker slots are not preallocated"),
 		"proxypassinherit": func(w *walker, d *source.Directive, s scope) {
 			s.host.ownProxiesOnly = isOff(d.Arg(0))
 			w.conv.Note(d, result.Converted, "shared.rules", "")
@@ -306,23 +316,25 @@ func directiveHandlers() map[string]handler {
 	// These directives need no conversion: they have no effect on proxied requests, or the report
 	// entry of another directive covers their effect.
 	for why, all := range map[string]string{
-		"see Require": `AuthName AuthUserFile AuthGroupFile AuthBasicProvider AuthBasicAuthoritative AuthDigestProvider AuthDigestDomain AuthDBMUserFile
+		"see Require": `AuthGroupFile AuthBasicAuthoritative AuthDigestProvider AuthDigestDomain AuthDBMUserFile
 			AuthDBMGroupFile AuthDBMType AuthLDAPURL AuthLDAPBindDN AuthLDAPBindPassword AuthLDAPGroupAttribute AuthLDAPGroupAttributeIsDN AuthzSendForbiddenOnFailure`,
 		"see the compression filter": `DeflateBufferSize DeflateCompressionLevel DeflateFilterNote DeflateMemLevel DeflateWindowSize BrotliCompressionQuality
 			BrotliCompressionWindow BrotliFilterNote`,
 		"applies only to local files": `IndexOptions IndexIgnore IndexIgnoreReset IndexOrderDefault IndexStyleSheet IndexHeadInsert AddIcon AddIconByEncoding AddIconByType
 			AddAlt AddAltByEncoding AddAltByType UserDir Dav DavLockDB DavMinTimeout DavDepthInfinity`,
-		"OCSP stapling is not supported": `SSLStaplingResponderTimeout SSLStaplingReturnResponderErrors SSLStaplingStandardCacheTimeout SSLStaplingErrorCacheTimeout
+		"quorate chooses the keys, stores the certificates and schedules their renewal": `MDStoreDir MDStoreLocks MDPrivateKeys MDRenewWindow MDWarnWindow MDRetryDelay MDCheckInterval
+			MDCertificateProtocol MDServerStatus MDCertificateStatus MDPortMap`,
+		"OCSP stapling is not supported": `MDStapling MDStapleOthers SSLStaplingResponderTimeout SSLStaplingReturnResponderErrors SSLStaplingStandardCacheTimeout SSLStaplingErrorCacheTimeout
 			SSLStaplingFakeTryLater SSLStaplingForceURL SSLStaplingResponseMaxAge SSLStaplingResponseTimeSkew`,
 		"quorate limits connections and has no process or thread settings": `MaxRequestWorkers MaxClients ThreadsPerChild ThreadLimit ServerLimit StartServers MinSpareThreads MaxSpareThreads
 			MinSpareServers MaxSpareServers MaxConnectionsPerChild MaxRequestsPerChild AsyncRequestWorkerFactor ThreadStackSize MaxMemFree`,
 		"": `ListenBacklog AcceptFilter AcceptMutex PidFile ScoreBoardFile CoreDumpDirectory User Group ServerAdmin ServerSignature ServerTokens
 			HostnameLookups EnableSendfile EnableMMAP TypesConfig AddType AddCharset AddEncoding AddLanguage MIMEMagicFile DefaultType
-			ExtendedStatus ContentDigest FileETag AllowOverride Options DirectoryIndex DirectorySlash FallbackResource
+			ExtendedStatus ContentDigest FileETag AllowOverride Options DirectorySlash
 			DefaultRuntimeDir AccessFileName DefaultIcon ReadmeName HeaderName RemoveType RemoveHandler RemoveEncoding RemoveCharset RemoveLanguage
 			RemoveOutputFilter RemoveInputFilter AddDescription XBitHack SSIErrorMsg SSITimeFormat MultiviewsMatch CacheNegotiatedDocs ModMimeUsePathInfo AcceptPathInfo
 			ScriptSock ScriptLog CGIDScriptTimeout CGIPassAuth EnableExceptionHook SeeRequestTail ErrorLogFormat BufferedLogs CheckSpelling CheckCaseOnly QualifyRedirectURL
-			LimitInternalRecursion LimitXMLRequestBody RLimitCPU RLimitMEM RLimitNPROC SendBufferSize ReceiveBufferSize SSLInsecureRenegotiation SSLCompression UseCanonicalPhysicalPort SSLRandomSeed
+			LimitInternalRecursion LimitXMLRequestBody RLimitCPU RLimitMEM RLimitNPROC SendBufferSize ReceiveBufferSize SSLRenegBufferSize SSLInsecureRenegotiation SSLCompression UseCanonicalPhysicalPort SSLRandomSeed
 			SSLCryptoDevice H2Push H2Direct H2Upgrade H2MinWorkers H2MaxWorkers RegisterHttpMethod LanguagePriority ForceLanguagePriority`,
 	} {
 		for name := range strings.FieldsSeq(all) {

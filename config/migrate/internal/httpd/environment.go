@@ -1,7 +1,9 @@
 package httpd
 
 import (
+	"cmp"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/config/migrate/internal/result"
@@ -9,7 +11,7 @@ import (
 )
 
 // This file handles request environment variables. A user-defined variable has an effect only
-// through the directives that read it, and those are reported separately. httpd and its proxy
+// through the directives that read it, which match on the conditions of its setters. httpd and its proxy
 // modules also read some variables directly.
 
 var (
@@ -39,8 +41,6 @@ func lostEffect(assignments []string) (effect string) {
 		switch name := variableName(a); {
 		case excludesFromProxy(a):
 			return result.RestrictionLost + name + " prevented these requests from reaching the workers: add a rule with action: reject"
-		case strings.HasPrefix(name, "AJP_"):
-			effect = "AJP workers no longer receive the request attribute " + strings.TrimPrefix(name, "AJP_") + ": send it as a header with request_headers in a rule"
 		case reservedVariable.MatchString(name) && !tuningVariable.MatchString(name):
 			effect = name + " changed how httpd forwarded requests, and quorate has no such variable"
 		}
@@ -67,34 +67,137 @@ func assignmentsOf(d *source.Directive) []string {
 	return d.Args[min(skip, len(d.Args)):]
 }
 
-// handleSetEnv converts SetEnv, SetEnvIf and similar directives. Setting no-jk for a list of paths
-// becomes a rule.
-func handleSetEnv(w *walker, d *source.Directive, s scope) {
-	all := assignmentsOf(d)
-	if paths := unmountedPaths(d, s); len(all) == 1 && variableName(all[0]) == "no-jk" && paths != nil {
-		for _, m := range paths {
-			s.host.unmounted = append(s.host.unmounted, rule{from: d.Where(), match: m, key: keyAction, act: &action{kind: "reject", afterAccessCheck: true}})
-		}
-		w.conv.Note(d, result.Converted, "shared.rules", "these requests receive 404 instead of being forwarded by a JkMount")
-		return
-	}
-	if effect := lostEffect(all); effect != "" {
-		w.conv.Note(d, result.Manual, "", effect)
-		return
-	}
-	w.conv.Note(d, result.Needless, "", "quorate has no request environment variables: see the directives that read this variable")
+// setter is a directive that sets or unsets a variable.
+type setter struct {
+	d     *source.Directive
+	host  *host
+	plain bool // the directive is outside all sections and does not unset the variable
 }
 
-// unmountedPaths returns the requests for which a directive sets its variable, or nil if no rule can select them.
-func unmountedPaths(d *source.Directive, s scope) []match {
-	if d.Is("SetEnv") && s.inLocation {
-		return s.section.where
+// conditionOf returns the requests for which SetEnvIf or a similar directive makes its assignments.
+func (s *server) conditionOf(d *source.Directive, h *host) (list []match, ok bool) {
+	c := condition{variable: strings.ToUpper(d.Arg(0)), pattern: d.Arg(1), noCase: strings.HasSuffix(strings.ToLower(d.Name), "nocase")}
+	switch {
+	case d.Is("SetEnvIfExpr"):
+		return s.matchExpression(h, d.Arg(0))
+	case d.Is("BrowserMatch"), d.Is("BrowserMatchNoCase"):
+		c.variable, c.pattern = "HTTP:USER-AGENT", d.Arg(0)
+	case !d.Is("SetEnvIf") && !d.Is("SetEnvIfNoCase") || s.setters[strings.ToLower(d.Arg(0))] != nil:
+		return nil, false
+	case headerName.MatchString(c.variable):
+		c.variable = "HTTP:" + c.variable
+	case !source.OneOf(c.variable, "Request_URI Request_Method Remote_Addr"):
+		return nil, false
 	}
-	if !d.Is("SetEnvIf") || s.inLocation || !strings.EqualFold(d.Arg(0), "Request_URI") || strings.Contains(d.Arg(1), "(?i)") {
-		return nil
+	list, why := s.matchCondition(h, &c)
+	return list, why == ""
+}
+
+var headerName = regexp.MustCompile(`^[A-Z0-9-]+$`)
+
+// matchVariables returns the requests for which one of the variables is set, or unset if its name
+// starts with "!". It returns false unless plain conditions determine the variables.
+func (s *server) matchVariables(h *host, names ...string) (all []match, ok bool) {
+	for _, name := range names {
+		name, not := strings.CutPrefix(strings.ToLower(name), "!")
+		var list []match
+		if name == "https" {
+			list = []match{{prefix: "/", scheme: "https"}}
+		} else if s.setters[name] == nil { // a module might set it
+			return nil, false
+		}
+		for _, by := range s.setters[name] {
+			if by.host != h && by.host != s.main && h != s.main {
+				continue
+			}
+			some, ok := s.conditionOf(by.d, by.host)
+			if !ok || !by.plain || by.host != h && by.host != s.main {
+				return nil, false
+			}
+			list = appendAlternatives(list, some)
+		}
+		if not {
+			if list, ok = negate(list...); !ok {
+				return nil, false
+			}
+		}
+		all = append(all, list...)
 	}
-	if p, ok := readPattern(d.Arg(1)); ok && p.except == nil {
-		return p.matches()
+	return all, true
+}
+
+// appendAlternatives appends matches to a list, and joins successive patterns for the same header.
+func appendAlternatives(list, more []match) []match {
+	for _, m := range more {
+		if n := len(list) - 1; n >= 0 && len(m.when) == 1 && len(list[n].when) == 1 && m.prefix+list[n].prefix == "//" {
+			a, b := list[n].when[0], m.when[0]
+			if a.regex += ")|(?:" + b.regex; a.kind == "header" && a.name == b.name && !a.not && !b.not && len(a.regex) < 1000 && list[n].covers(&match{prefix: "/", when: list[n].when}) {
+				list[n] = matchWhen(predicate{kind: a.kind, name: a.name, regex: "(?:" + a.regex + ")"})
+				continue
+			}
+		}
+		list = append(list, m)
 	}
-	return nil
+	return list
+}
+
+// handleSetEnv converts SetEnv, SetEnvIf and similar directives.
+func handleSetEnv(w *walker, d *source.Directive, s scope) {
+	when, known := w.server.conditionOf(d, s.host)
+	if d.Is("SetEnv") {
+		when, known = []match{everything}, true
+	}
+	kind, note := result.Needless, "quorate has no request environment variables: see the directives that read this variable"
+	for _, a := range assignmentsOf(d) {
+		name, value, assigned := strings.Cut(a, "=")
+		if d.Is("SetEnv") {
+			value, assigned = d.Arg(1), true
+		}
+		attribute, isAttribute := strings.CutPrefix(name, "AJP_")
+		isAttribute = isAttribute || slices.Contains(w.server.jkVariables, name)
+		switch requests := intersectAll(s.section.where, when); {
+		case isAttribute && (!known || strings.Contains(value, "$") || w.conv.IsSecret(name, value)):
+			w.conv.Note(d, result.Manual, "shared.rules[].ajp_attributes", "AJP workers no longer receive the request attribute "+attribute+", because its value is computed or secret")
+			return
+		case isAttribute:
+			for _, m := range when {
+				s.section.others = append(s.section.others, attributeRule(d, m, attribute, map[bool]string{true: value, false: "1"}[assigned]))
+			}
+			kind, note = result.Converted, "sent to AJP workers as a request attribute"
+		case known && name == "no-jk" && (s.inLocation || !d.Is("SetEnv")) && s.directory == nil:
+			for _, m := range requests {
+				s.host.unmounted = append(s.host.unmounted, rule{from: d.Where(), match: m, key: keyAction, act: &action{kind: "decline"}})
+			}
+			kind, note = result.Converted, "no JkMount forwards these requests"
+		case known && name == "no-gzip" && !slices.ContainsFunc(w.server.setters[name], func(by setter) bool { return slices.Contains(by.d.Args, "!no-gzip") }):
+			for _, m := range requests {
+				s.host.exemptions = append(s.host.exemptions, ruleWith(d.Where(), m, "compress", "false"))
+			}
+		case lostEffect([]string{a}) != "":
+			w.conv.Note(d, result.Manual, "", lostEffect([]string{a}))
+			return
+		}
+	}
+	w.conv.Note(d, kind, map[result.Kind]string{result.Converted: "shared.rules"}[kind], note)
+}
+
+// attributeRule returns a rule that sends a request attribute to AJP workers.
+func attributeRule(d *source.Directive, m match, name, value string) rule {
+	return rule{from: d.Where(), match: m, key: "ajp_attributes " + name, values: []ruleValue{{keys: []string{"ajp_attributes", name}, value: value, quoted: true}}}
+}
+
+// handleJkEnvVar converts the default value of a variable that mod_jk forwards. handleSetEnv
+// converts the other values.
+func handleJkEnvVar(w *walker, d *source.Directive, s scope) {
+	name := d.Arg(0)
+	value := cmp.Or(map[string]string{"REMOTE_ADDR": "$client_ip", "UNIQUE_ID": "$request_id"}[name], strings.ReplaceAll(d.Arg(1), "$", "$$"))
+	setters := w.server.setters[strings.ToLower(name)]
+	if value == "" && setters == nil || reservedVariable.MatchString(name) || w.conv.IsSecret(name, value) || slices.ContainsFunc(setters, func(by setter) bool { return by.d.Is("RewriteRule") }) {
+		w.conv.Note(d, result.Manual, "shared.rules[].ajp_attributes", "AJP workers no longer receive this request attribute, because its value is computed or secret")
+		return
+	}
+	if value != "" {
+		s.host.top.others = slices.Insert(s.host.top.others, 0, attributeRule(d, everything, name, value))
+	}
+	w.conv.Note(d, result.Converted, "shared.rules[].ajp_attributes", "")
 }

@@ -1,7 +1,6 @@
 package httpd
 
 import (
-	"net"
 	"slices"
 	"strings"
 
@@ -19,7 +18,7 @@ func (c *converter) finalize(s *server) {
 	if s.useAlias == nil {
 		c.Doc.Set("shared.use_alias", "false", "UseAlias defaults to Off in httpd")
 	}
-	if s.tunnels == nil {
+	if s.upgrades == nil {
 		c.Doc.List("upstream.upgrade.protocols", nil, "httpd does not proxy WebSockets without EnableWsTunnel")
 		c.Hint("WebSockets are disabled, as they were in httpd: remove upstream.upgrade.protocols to enable them")
 	}
@@ -47,7 +46,6 @@ func (c *converter) finalize(s *server) {
 			c.Hint(advice)
 		}
 	}
-	c.checkAdvertiseAddress(s)
 	if s.secret == "" && (s.cluster || s.hasWorkerWithScheme("ajp")) {
 		c.Hint("no AJP secret is configured: set the same secret on the workers and in upstream.ajp.secret_file")
 	}
@@ -58,23 +56,6 @@ func (s *server) hasWorkerWithScheme(scheme string) bool {
 	return slices.ContainsFunc(s.balancers, func(p *balancer) bool {
 		return slices.ContainsFunc(p.members, func(m *member) bool { return strings.HasPrefix(m.url, scheme+"://") })
 	})
-}
-
-// checkAdvertiseAddress disables advertisements if the MCMP listener has a wildcard address.
-// Workers cannot connect to such an address, so quorate would reject the configuration.
-func (c *converter) checkAdvertiseAddress(s *server) {
-	on, listeners := c.Doc.Get("mcmp.advertise.enabled"), c.Doc.Get("mcmp.listeners")
-	if on == nil || c.Doc.Get("mcmp.advertise.address") != nil {
-		return
-	}
-	if listeners != nil {
-		h, _, _ := net.SplitHostPort(result.Child(listeners.Content[0], "address").Value)
-		if h != "" && h != "0.0.0.0" && h != "::" {
-			return
-		}
-	}
-	c.Note(s.advertise, result.Manual, "mcmp.advertise.enabled", "disabled, because the MCMP listener has no specific address to advertise: set mcmp.advertise.address, then set enabled to true")
-	c.Doc.Remove("mcmp.advertise.enabled")
 }
 
 // reportCreateBalancers adds the report entry for CreateBalancers.

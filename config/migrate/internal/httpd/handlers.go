@@ -22,6 +22,7 @@ type scope struct {
 	inManagerPage   bool         // inside the <Location> of the manager page
 	inMCMPDirectory bool         // inside a <Directory> that restricts MCMP
 	balancer        *balancer    // set inside <Proxy balancer://NAME>
+	directory       *fileSection // set inside a <Directory> or <Files> whose files are served
 	limit           *methodLimit // set inside <Limit> and <LimitExcept>
 	require         *requirement // set inside an authorization container such as <RequireAll>
 }
@@ -32,8 +33,9 @@ type walker struct {
 	server   *server
 	handlers map[string]handler // keyed by lower-case directive name
 
-	conditions []condition // RewriteCond directives for the next RewriteRule
-	deferred   []func()    // steps that run after all directives have been visited
+	conditions     []condition // RewriteCond directives for the next RewriteRule
+	deferred       []func()    // steps that run after all directives have been visited
+	afterListeners []func()    // steps that need to know which hosts serve clients
 }
 
 // A handler converts one directive. It adds at least one entry to the report.
@@ -211,7 +213,7 @@ var accessModule = regexp.MustCompile(`(?i)^(auth|anonymous|sec[a-z]|mellon|shib
 // always a manual step.
 func unknownReason(d *source.Directive) string {
 	if accessModule.MatchString(d.Name) {
-		return result.RestrictionLost + "quorate does not authenticate or filter requests as this module did; they are forwarded unless a Require denies them"
+		return result.RestrictionLost + "requests are forwarded unless a Require denies them: replace this module with forward authentication or a rule"
 	}
 	for _, family := range [][2]string{
 		{"rewrite", "quorate has no rewrite maps"},
@@ -219,7 +221,7 @@ func unknownReason(d *source.Directive) string {
 		{"expires", "set the header with response_headers in a rule"},
 		{"substitute", "quorate does not modify request or response bodies"},
 		{"ssl", "quorate has no such TLS setting"},
-		{"md", "quorate has no ACME client: obtain the certificates with a tool such as certbot, and set cert_file and key_file"},
+		{"md", "shared.acme has no such setting"},
 	} {
 		if strings.HasPrefix(strings.ToLower(d.Name), family[0]) {
 			return family[1]

@@ -1,7 +1,6 @@
 package httpd
 
 import (
-	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,102 +17,76 @@ import (
 // headerChange is a Header or RequestHeader directive.
 type headerChange struct {
 	from   string
-	action string // "set", "add" or "remove"
+	action string // "set", "add", "remove" or "edit"
 	name   string
 	value  string
-	scheme string // if not empty, the change applies only to this scheme
+	regex  string // for an edit
+	all    bool   // the edit replaces every match
+	when   match  // the requests to which the change applies
 }
 
 // headerRules returns the header rules of a virtual host.
 func headerRules(sections []*section) (all []rule) {
-	for i := len(sections); i > 0; i-- {
-		all = append(all, lastSectionHeaderRules("request_headers", sections[:i], func(s *section) []headerChange { return s.request })...)
-		all = append(all, lastSectionHeaderRules("response_headers", sections[:i], func(s *section) []headerChange { return s.response })...)
-	}
-	return all
-}
-
-// lastSectionHeaderRules returns rules for the headers that are changed by the last section in the
-// list.
-func lastSectionHeaderRules(key string, sections []*section, of func(*section) []headerChange) (all []rule) {
-	last := sections[len(sections)-1]
-	var seen []string
-	for _, c := range of(last) {
-		if name := strings.ToLower(c.name); !slices.Contains(seen, name) {
-			seen = append(seen, name)
-			for _, m := range last.where {
-				all = append(all, mergedHeaderRules(key, c, sections, m, of)...)
-			}
-		}
-	}
-	return all
-}
-
-// mergedHeaderRules returns rules for the combined effect of all sections on the header c.name,
-// limited to the requests that the where argument matches.
-func mergedHeaderRules(key string, c headerChange, sections []*section, where match, of func(*section) []headerChange) []rule {
-	var lines []headerChange
-	byScheme := false
+	var keys []string
+	changes := map[string][]headerChange{} // by rule key, in the order in which httpd applies them
 	for _, s := range sections {
-		if !s.covers(&where) {
-			continue
-		}
-		for _, l := range of(s) {
-			if strings.EqualFold(l.name, c.name) {
-				lines = append(lines, l)
-				byScheme = byScheme || l.scheme != ""
+		for i, c := range slices.Concat(s.request, s.response) {
+			key := map[bool]string{true: "request_headers ", false: "response_headers "}[i < len(s.request)] + strings.ToLower(c.name)
+			for _, c.when = range intersectAll(s.where, []match{c.when}) {
+				keys, changes[key] = appendNew(keys, key), append(changes[key], c)
 			}
 		}
 	}
-	made := func(m match) rule {
-		return rule{from: c.from, match: m, key: key + " " + strings.ToLower(c.name), values: combineHeaderChanges(key, lines, m.scheme)}
-	}
-	if !byScheme || where.scheme != "" {
-		return []rule{made(where)}
-	}
-	var both []rule
-	for _, scheme := range []string{"https", "http"} {
-		m := where
-		m.scheme = scheme
-		if r := made(m); len(r.values) > 0 {
-			both = append(both, r)
+	for _, key := range keys {
+		var layers []layer
+		for _, c := range slices.Backward(changes[key]) {
+			layers = append(layers, layer{c.when, c.from, 1, map[string]int{"set": 1, "remove": 1}[c.action]})
+		}
+		areas, ok := areasOf(layers)
+		if !ok {
+			areas = layers
+		}
+		for _, a := range areas {
+			r := rule{from: a.from, match: a.match, key: key, problem: map[bool]string{false: noteTooManyAreas}[ok]}
+			r.combineHeaderChanges(slices.DeleteFunc(slices.Clone(changes[key]), func(c headerChange) bool { return !c.when.covers(&a.match) }))
+			all = append(all, r)
 		}
 	}
-	return both
+	return all
 }
 
-// combineHeaderChanges combines successive changes to the same header into the values of a single
-// rule.
-func combineHeaderChanges(key string, lines []headerChange, scheme string) []ruleValue {
+// combineHeaderChanges sets the values of r to the combined effect of changes to one header.
+func (r *rule) combineHeaderChanges(lines []headerChange) {
+	key, _, _ := strings.Cut(r.key, " ")
 	var values []string
+	var edits []ruleValue
 	dropped := false
 	for _, l := range lines {
-		if l.scheme != "" && l.scheme != scheme {
-			continue
-		}
 		switch l.action {
 		case "add":
 			values = append(values, l.value)
-			continue
-		case "set":
-			values = []string{l.value}
+		case "edit":
+			edit := []any{"name", l.name, "regex", l.regex, "replacement", l.value, "all", map[bool]string{true: "true"}[l.all]}
+			if values != nil {
+				r.problem = "the values that rules set or add are not edited: write them in their final form"
+			}
+			if !dropped && !slices.ContainsFunc(edits, func(v ruleValue) bool { return slices.Equal(v.fields, edit) }) {
+				edits = append(edits, ruleValue{keys: []string{key, "edit"}, item: true, fields: edit})
+			}
 		default:
-			values = nil
+			dropped, edits, values = true, nil, map[string][]string{"set": {l.value}}[l.action]
 		}
-		dropped = true
 	}
 	name := lines[0].name
-	var parts []ruleValue
-	switch {
+	switch r.values = edits; {
 	case dropped && values == nil:
-		return []ruleValue{{keys: []string{key, "remove"}, value: name, item: true}}
+		r.values = listValues([]string{name}, key, "remove")
 	case dropped:
-		parts, values = append(parts, ruleValue{keys: []string{key, "set", name}, value: values[0], quoted: true}), values[1:]
+		r.values, values = []ruleValue{{keys: []string{key, "set", name}, value: values[0], quoted: true}}, values[1:]
 	}
 	if len(values) > 0 {
-		parts = append(parts, ruleValue{keys: []string{key, "add", name}, value: strings.Join(values, ", "), quoted: true})
+		r.values = append(r.values, ruleValue{keys: []string{key, "add", name}, value: strings.Join(values, ", "), quoted: true})
 	}
-	return parts
 }
 
 // handleHeader converts Header and RequestHeader.
@@ -154,28 +127,38 @@ func handleHeader(w *walker, d *source.Directive, s scope) {
 		case needed: // removing a header such as Cookie would break the application
 			why += "; a header of this name from the client is forwarded unchanged"
 		default: // workers trust the value that httpd set, so clients must not be able to supply it
-			*list = append(*list, headerChange{from: d.Where(), action: "remove", name: name})
+			*list = append(*list, headerChange{from: d.Where(), action: "remove", name: name, when: everything})
 			why += "; a header of this name from the client is removed"
 		}
 		w.conv.Note(d, result.Manual, key, why)
 	}
-	action, known := map[string]string{"set": "set", "add": "add", "append": "add", "merge": "add", "unset": "remove"}[how]
-	if !known {
-		reportManual("rules can set, add and remove headers, but do not support " + how)
+	actions := map[string]string{"set": "set", "add": "add", "append": "add", "merge": "add", "unset": "remove", "edit": "edit", "edit*": "edit"}
+	c, when := headerChange{from: d.Where(), action: actions[how], name: name, all: how == "edit*"}, []match{everything}
+	switch {
+	case how == "setifempty" && d.Is("RequestHeader"):
+		c.action, when = "set", []match{matchWhen(predicate{kind: "header", name: name, not: true})}
+	case c.action == "" || c.action == "edit" && (d.Is("RequestHeader") || len(options) == 0):
+		reportManual("rules do not support " + how + " for these headers")
 		return
-	}
-	c := headerChange{from: d.Where(), action: action, name: name}
-	for _, o := range options {
-		if strings.EqualFold(o, "early") {
-			continue
-		}
-		scheme, ok := schemeOf(o)
-		if !ok {
-			reportManual(o + ": rules cannot match on this condition")
+	case c.action == "edit":
+		if c.regex, value, options = value, options[0], options[1:]; checkRegex(c.regex) != "" {
+			reportManual(checkRegex(c.regex))
 			return
 		}
-		c.scheme = scheme
 	}
+	for _, o := range options {
+		some, ok := []match{everything}, strings.EqualFold(o, "early")
+		if variable, is := strings.CutPrefix(o, "env="); is {
+			some, ok = w.server.matchVariables(s.host, variable)
+		} else if expression, is := strings.CutPrefix(o, "expr="); is {
+			some, ok = w.server.matchExpression(s.host, expression)
+		}
+		if when = intersectAll(when, some); !ok || len(when) > 1 && (c.action == "add" || c.action == "edit") {
+			reportManual(o + ": " + cannotMatch + "this condition")
+			return
+		}
+	}
+	action := c.action
 	if how != "unset" && w.conv.IsSecret(name, value) {
 		reportManual("the value looks like a secret: add it manually if it is acceptable that all replicas and backups store it")
 		return
@@ -188,7 +171,7 @@ func handleHeader(w *walker, d *source.Directive, s scope) {
 		reportManual("the value contains an unresolved variable")
 		return
 	}
-	values, ok := headerValues(value)
+	values, ok := headerValues(value, action == "edit")
 	if !ok {
 		reportManual("only the variables $client_ip, $scheme, $host and $request_id are supported")
 		return
@@ -202,8 +185,10 @@ func handleHeader(w *walker, d *source.Directive, s scope) {
 		return
 	}
 	for _, v := range values {
-		c.value, c.scheme = v.value, cmp.Or(v.scheme, c.scheme)
-		*list = append(*list, c)
+		for _, c.when = range intersectAll(when, []match{v.when}) {
+			c.value = v.value
+			*list = append(*list, c)
+		}
 	}
 	w.conv.Note(d, result.Converted, key, "")
 }
@@ -211,15 +196,20 @@ func handleHeader(w *walker, d *source.Directive, s scope) {
 // headerVariable matches a format specifier or variable in a header value.
 var headerVariable = regexp.MustCompile(`%\{([^}]*)\}([a-z])?|%%|%[a-z]`)
 
+var escapedGroup = regexp.MustCompile(`\$\$([0-9])`)
+
 // headerValues translates the variables in a header value. A value that contains %{HTTPS} yields
 // one result for https and one for http. ok is false if a variable is not supported.
-func headerValues(text string) (values []headerChange, ok bool) {
+func headerValues(text string, isEdit bool) (values []headerChange, ok bool) {
+	if text = strings.ReplaceAll(strings.TrimPrefix(text, "expr="), "$", "$$"); isEdit {
+		text = escapedGroup.ReplaceAllString(text, "$$$1")
+	}
 	known := map[string]string{"remote_addr": "$client_ip", "request_scheme": "$scheme", "http_host": "$host", "server_name": "$host",
 		"unique_id": "$request_id"}
 	for _, scheme := range []string{"https", "http"} {
 		byScheme := false
 		ok = true
-		value := headerVariable.ReplaceAllStringFunc(strings.ReplaceAll(strings.TrimPrefix(text, "expr="), "$", "$$"), func(v string) string {
+		value := headerVariable.ReplaceAllStringFunc(text, func(v string) string {
 			name, _, _ := strings.Cut(strings.TrimPrefix(v, "%{"), "}")
 			switch name = strings.ToLower(name); {
 			case v == "%%":
@@ -233,27 +223,11 @@ func headerValues(text string) (values []headerChange, ok bool) {
 			return to
 		})
 		if !byScheme {
-			return []headerChange{{value: value}}, ok
+			return []headerChange{{value: value, when: everything}}, ok
 		}
-		values = append(values, headerChange{value: value, scheme: scheme})
+		values = append(values, headerChange{value: value, when: match{prefix: "/", scheme: scheme}})
 	}
 	return values, ok
-}
-
-// schemeOf returns the scheme that a header condition such as env=HTTPS selects.
-func schemeOf(option string) (scheme string, ok bool) {
-	text := strings.ToLower(strings.Map(func(r rune) rune {
-		if strings.ContainsRune(` '"`, r) {
-			return -1
-		}
-		return r
-	}, option))
-	scheme, ok = map[string]string{
-		"env=https": "https", "env=!https": "http",
-		"expr=%{https}==on": "https", "expr=%{https}!=on": "http", "expr=%{https}==off": "http", "expr=%{https}!=off": "https",
-		"expr=%{request_scheme}==https": "https", "expr=%{request_scheme}==http": "http",
-	}[text]
-	return scheme, ok
 }
 
 // routeCookie matches a Set-Cookie value that stores the worker's route, as in the
@@ -286,4 +260,31 @@ func (w *walker) isBuiltInHeader(d *source.Directive, how, name, value string, s
 		return "quorate always removes this header", how == "unset"
 	}
 	return "", false
+}
+
+// handleAddDefaultCharset reports AddDefaultCharset, which httpd also applies to the responses of
+// workers.
+func handleAddDefaultCharset(w *walker, d *source.Directive, s scope) {
+	const effect = "text/html and text/plain responses without a charset no longer have one added: set the charset in the application"
+	switch {
+	case isOff(d.Arg(0)):
+		w.conv.Note(d, result.Needless, "", "")
+	case s.section == w.server.main.top && strings.EqualFold(d.Arg(0), "UTF-8"): // part of Red Hat's default configuration
+		w.conv.Note(d, result.Converted, "", "see the warning about the charset")
+		w.conv.Warn("%s: %s", d.Where(), effect)
+	default:
+		w.conv.Note(d, result.Manual, "", effect)
+	}
+}
+
+// handleProxyVia converts ProxyVia.
+func handleProxyVia(w *walker, d *source.Directive, s scope) {
+	switch {
+	case strings.EqualFold(d.Arg(0), "Block"):
+		s.section.request = append(s.section.request, headerChange{from: d.Where(), action: "remove", name: "Via", when: everything})
+	case !isOff(d.Arg(0)):
+		via := headerChange{from: d.Where(), action: "add", name: "Via", value: "1.1 $host", when: everything}
+		s.section.request, s.section.response = append(s.section.request, via), append(s.section.response, via)
+	}
+	w.conv.Note(d, result.Converted, "shared.rules", "")
 }

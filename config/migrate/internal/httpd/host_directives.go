@@ -16,7 +16,7 @@ import (
 func handleServerName(w *walker, d *source.Directive, s scope) {
 	for _, n := range d.Args {
 		if !isHostName(bareName(n)) {
-			w.conv.Note(d, result.Manual, "shared.rules[].hosts", n+": only hostnames and wildcards of the form *.DOMAIN are supported")
+			w.conv.Note(d, result.Manual, "shared.rules[].hosts", n+": not a valid hostname or host pattern")
 			return
 		}
 	}
@@ -195,25 +195,38 @@ func handleProxyPreserveHost(w *walker, d *source.Directive, s scope) {
 	w.conv.Note(d, result.Copied, "upstream.http.preserve_host", "")
 }
 
-// handleAllowEncodedSlashes sets quorate's global setting only if all virtual hosts that forward
-// requests use the same value. Otherwise the strict default stays in effect.
+var slashPolicies = map[string]string{"on": "decode", "off": "reject", "nodecode": "keep"}
+
 func handleAllowEncodedSlashes(w *walker, d *source.Directive, s scope) {
-	value, known := map[string]string{"on": "decode", "off": "reject", "nodecode": "keep"}[strings.ToLower(d.Arg(0))]
-	if !known {
+	if slashPolicies[strings.ToLower(d.Arg(0))] == "" {
 		w.invalidValue(d, "On, Off or NoDecode")
 		return
 	}
-	s.host.encodedSlashes = value
-	w.deferred = append(w.deferred, func() {
-		const key = "traffic.path.encoded_slash"
-		for _, h := range w.server.hosts {
-			if !h.mcmp && cmp.Or(h.encodedSlashes, "reject") != value && h.forwardsRequests(w.server) { // virtual hosts do not inherit this directive
-				w.conv.Note(d, result.Manual, key, "omitted: quorate has one global setting, and the virtual hosts use different values")
-				return
+	s.host.encodedSlashes = d
+	w.conv.Note(d, result.Converted, "traffic.path.encoded_slash", "virtual hosts do not inherit this directive; if they differ, rules set encoded_slash")
+}
+
+// writeEncodedSlash sets the global policy for encoded slashes if all hosts that forward requests
+// agree on it. Otherwise each host with a policy gets a rule.
+func (c *converter) writeEncodedSlash(s *server) {
+	var policies []string
+	var with []*host
+	for _, p := range s.ports {
+		for _, h := range p.hosts {
+			if d := h.encodedSlashes; d != nil {
+				with, policies = append(with, h), appendNew(policies, slashPolicies[strings.ToLower(d.Arg(0))])
+			} else if h.forwardsRequests(s) {
+				policies = appendNew(policies, "reject")
 			}
 		}
-		w.conv.Note(d, result.Converted, key, w.setGlobal(d, s, key, value))
-	})
+	}
+	for _, h := range with {
+		if d := h.encodedSlashes; len(policies) == 1 {
+			c.Set(d, "traffic.path.encoded_slash", policies[0])
+		} else {
+			h.always = append(h.always, ruleWith(d.Where(), everything, "encoded_slash", slashPolicies[strings.ToLower(d.Arg(0))]))
+		}
+	}
 }
 
 // handleAllowMethods adds rules that reject all unlisted methods with 405.
@@ -250,7 +263,7 @@ func (c *converter) writePreserveHost(s *server) {
 	c.Hint("workers receive their own address in the Host header, as they did from httpd: remove upstream.http.preserve_host to forward the client's Host header")
 	for _, h := range keep {
 		if !slices.ContainsFunc(h.top.request, func(r headerChange) bool { return strings.EqualFold(r.name, "Host") }) {
-			h.top.request = append(h.top.request, headerChange{from: "ProxyPreserveHost On", action: "set", name: "Host", value: "$host"})
+			h.top.request = append(h.top.request, headerChange{from: "ProxyPreserveHost On", action: "set", name: "Host", value: "$host", when: everything})
 		}
 	}
 }
@@ -258,17 +271,5 @@ func (c *converter) writePreserveHost(s *server) {
 // forwardsRequests reports whether a virtual host sends any request to workers. It returns false
 // for a host that redirects everything to https, for example.
 func (h *host) forwardsRequests(s *server) bool {
-	for _, r := range s.actionRules(h) {
-		all := len(r.except) == 0 && r.covers(&match{prefix: "/", scheme: "http"})
-		switch {
-		case r.key == keyToHTTPS && all && h.tls.on == nil:
-			return false
-		case r.act == nil:
-		case r.act.kind != "route" && all:
-			return false
-		case r.act.kind == "route" && (s.cluster || !r.isNeutral()):
-			return true
-		}
-	}
-	return s.cluster
+	return slices.ContainsFunc(s.reachableActions(h), func(r rule) bool { return r.act.kind == "route" && (s.cluster || !r.isNeutral()) })
 }

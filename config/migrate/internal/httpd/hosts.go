@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
+	"github.com/quorate/quorate/internal/ruletext"
 )
 
 // host is a virtual host or the main server.
@@ -20,16 +21,15 @@ type host struct {
 	mcmpDirective  *source.Directive // EnableMCMPReceive
 	hasProxyPass   bool              // the host has a ProxyPass, so it serves client traffic
 	tls            tlsConfig
-	proto          []string // arguments of Protocols
-	proxyProtocol  bool     // RemoteIPProxyProtocol
-	rewriteEngine  string   // argument of RewriteEngine
-	sectionEngine  bool     // a nested section has RewriteEngine On
-	inheritsFirst  bool     // RewriteOptions InheritBefore
-	ownProxiesOnly bool     // ProxyPassInherit Off
-	inherits       bool     // RewriteOptions Inherit
-	preserveHost   string   // argument of ProxyPreserveHost
-	documentRoot   string
-	encodedSlashes string // converted argument of AllowEncodedSlashes
+	proto          []string          // arguments of Protocols
+	proxyProtocol  bool              // RemoteIPProxyProtocol
+	rewriteEngine  string            // argument of RewriteEngine
+	sectionEngine  bool              // a nested section has RewriteEngine On
+	inheritsFirst  bool              // RewriteOptions InheritBefore
+	ownProxiesOnly bool              // ProxyPassInherit Off
+	inherits       bool              // RewriteOptions Inherit
+	preserveHost   string            // argument of ProxyPreserveHost
+	encodedSlashes *source.Directive // AllowEncodedSlashes
 
 	top               *section           // directives outside any nested section
 	locations         []*section         // <Location>, <LocationMatch> and <If> sections
@@ -41,7 +41,10 @@ type host struct {
 	unmounted         []rule             // rules from the no-jk variable
 	directories       []*section         // <Directory> and <Files> sections that can restrict MCMP
 	rewriteExempt     []match            // requests that are exempt from all later RewriteRules
-	passthroughs      []passthrough      // RewriteRules with the PT flag
+	fileSections      []fileSection      // <Directory> and <Files> sections whose files are served
+	documents         *rule              // from DocumentRoot
+	aliases           []rule             // from Alias
+	exemptions        []rule             // from the no-gzip variable
 	lastRule          *source.Directive  // the last RewriteRule
 	proxies           []rule             // rules from mod_proxy
 	redirects         []rule             // rules from mod_alias
@@ -54,44 +57,54 @@ type server struct {
 	main           *host
 	hosts          []*host
 	hostOf         map[*source.Directive]*host // keyed by <VirtualHost> section
-	hostsByName    map[string][]*host
 	listens        []*source.Directive
 	assumedListens bool    // the input has no Listen for clients, so assumeListens supplied the ports
 	ports          []*port // ports for client traffic
 	balancers      []*balancer
 
 	mcmpHosts      []mcmpHost
-	narrowedRoutes []rule            // routes whose prefix was narrowed from /shop* to /shop, for the report
 	handlerProxies []*host           // hosts that forward with SetHandler
 	frontEnd       *source.Directive // the first directive that implies a front-end load balancer
 
-	fileAliases       []alias
+	setters           map[string][]setter // the directives that set each request variable
+	jkVariables       []string            // the variables that JkEnvVar forwards
+	scripts           []string            // patterns for the file extensions that have a handler
+	managedNames      []string            // from MDomain
+	replacesErrors    bool                // some ProxyErrorOverride is on
 	reverseDirectives []reverseDirective
-	htaccessDirs      []string // directories in which httpd reads .htaccess files
 
-	createBalancers                          *source.Directive
-	tunnels, useAlias, timeout, proxyTimeout *source.Directive
-	keepAliveOff                             *source.Directive
-	hasManagerPage                           bool
-	secret                                   string     // the AJP secret
-	managers                                 []*section // <Location> sections of the manager page
-	mcmpLacksCA                              bool       // workers need a client certificate, but no CA is configured
-	trusted                                  []string
-	trustedAt                                *source.Directive
-	verify, verifyName                       *source.Directive
-	advertise                                *source.Directive
-	globals                                  map[string]*source.Directive
-	cluster                                  bool     // workers register with mod_cluster
-	routeCookies                             []string // session cookies that a Header directive sets
-	appCookie                                string   // value for shared.affinity.cookie
-	defaultBalancer                          string   // argument of ManagerBalancerName
-	logs                                     logConfig
+	createBalancers                 *source.Directive
+	useAlias, timeout, proxyTimeout *source.Directive
+	keepAliveOff                    *source.Directive
+	upgrades                        []string // the protocols to which requests can upgrade
+	advertiseOff                    bool
+	hasManagerPage                  bool
+	secret                          string     // the AJP secret
+	managers                        []*section // <Location> sections of the manager page
+	mcmpLacksCA                     bool       // workers need a client certificate, but no CA is configured
+	trusted                         []string
+	trustedAt                       *source.Directive
+	verify, verifyName              *source.Directive
+	globals                         map[string]*source.Directive
+	cluster                         bool     // workers register with mod_cluster
+	routeCookies                    []string // session cookies that a Header directive sets
+	appCookie                       string   // value for shared.affinity.cookie
+	defaultBalancer                 string   // argument of ManagerBalancerName
+	logs                            logConfig
 }
 
 // scanHost records the role and the names of a virtual host before its directives are converted.
 func (s *server) scanHost(h *host, body []*source.Directive, nested bool) {
 	for _, d := range body {
+		for _, a := range assignmentsOf(d) {
+			name := strings.ToLower(strings.TrimPrefix(variableName(a), "!"))
+			s.setters[name] = append(s.setters[name], setter{d, h, !nested && !strings.HasPrefix(a, "!")})
+		}
 		switch {
+		case d.Is("JkEnvVar"):
+			s.jkVariables = append(s.jkVariables, d.Arg(0))
+		case d.Is("ProxyErrorOverride") && isOn(d.Arg(0)):
+			s.replacesErrors = true
 		case d.Section && !d.Is("VirtualHost"):
 			s.scanHost(h, d.Body, true)
 		case d.Is("EnableMCMPReceive"), d.Is("EnableMCPMReceive"):
@@ -123,28 +136,6 @@ func bareName(n string) string {
 		n = h
 	}
 	return strings.ToLower(n)
-}
-
-// adoptName adds a hostname to h.names if httpd would send the requests for that hostname to h:
-// either h has a matching *.DOMAIN alias, or h is the default host of its address and no other host
-// on that address has the name.
-func (s *server) adoptName(h *host, name string) {
-	if !isHostName(name) || slices.Contains(h.names, name) {
-		return
-	}
-	if slices.ContainsFunc(h.names, func(n string) bool { return strings.HasPrefix(n, "*") && strings.HasSuffix(name, n[1:]) }) {
-		h.names = append(h.names, name)
-		return
-	}
-	shares := func(o *host) bool {
-		return !o.mcmp && slices.ContainsFunc(o.addrs, func(a string) bool { return slices.Contains(h.addrs, a) })
-	}
-	if slices.ContainsFunc(s.hostsByName[name], shares) {
-		return
-	}
-	if first := slices.IndexFunc(s.hosts, shares); h == s.main || first >= 0 && s.hosts[first] == h {
-		h.names = append(h.names, name)
-	}
 }
 
 // listener is a Listen directive and the virtual hosts that serve its address.
@@ -463,9 +454,9 @@ func addressMatchScore(listener, text string) int {
 	return n
 }
 
-// isHostName reports whether n is valid in the hosts list of a rule: a hostname or *.DOMAIN.
+// isHostName reports whether n is valid in the hosts list of a rule: a hostname or a pattern.
 func isHostName(n string) bool {
-	return len(n) <= 253 && hostName.MatchString(n) && (isIP(n) || strings.Trim(n, "*.0123456789") != "")
+	return len(n) <= 253 && hostName.MatchString(ruletext.SampleHost(n)) && (isIP(n) || strings.Trim(n, "*?.0123456789") != "")
 }
 
-var hostName = regexp.MustCompile(`^(\*\.)?([A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?(\.|$))+$`)
+var hostName = regexp.MustCompile(`^([A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?(\.|$))+$`)

@@ -7,7 +7,9 @@
 //	hosts.go            which virtual host serves which address
 //	listen.go           the Listen directives that a partial configuration implies
 //	mcmp.go             which workers can register
-//	rules.go            the rule type and its set operations
+//	match.go            sets of requests; pattern.go and rewritecond.go derive them from patterns
+//	rules.go            the rule type and operations on lists of rules
+//	local_files.go      DocumentRoot and Alias; directories.go converts <Directory> and <Files>
 //	routing.go          ProxyPass, Redirect and SetHandler; rewrite.go converts mod_rewrite
 //	access_eval.go      httpd's access control; access_rules.go turns it into rules
 //	vhost_rules.go      merges and writes the rules of all virtual hosts
@@ -34,16 +36,13 @@ type converter struct {
 // Convert converts the directives in tree and adds the settings and report entries to b.
 func Convert(b *result.Builder, files *source.Tree, tree *source.Directive) error {
 	c := &converter{Builder: b, files: files}
-	s := &server{main: &host{top: newSection(nil, match{prefix: "/"})}, hostOf: map[*source.Directive]*host{}, hostsByName: map[string][]*host{}, globals: map[string]*source.Directive{}}
+	s := &server{main: &host{top: newSection(nil, match{prefix: "/"})}, hostOf: map[*source.Directive]*host{}, setters: map[string][]setter{}, globals: map[string]*source.Directive{}}
 	for _, d := range tree.Body {
 		if d.Section && d.Is("VirtualHost") {
 			h := &host{d: d, addrs: d.Args, top: newSection(d, match{prefix: "/"})}
 			s.hosts = append(s.hosts, h)
 			s.hostOf[d] = h
 			s.scanHost(h, d.Body, false)
-			for _, n := range h.names {
-				s.hostsByName[n] = append(s.hostsByName[n], h)
-			}
 		}
 	}
 	s.scanHost(s.main, tree.Body, false)
@@ -60,22 +59,30 @@ func Convert(b *result.Builder, files *source.Tree, tree *source.Directive) erro
 	if len(tree.Body) > 0 {
 		c.assumeListens(s, tree.Body[0])
 	}
-	for _, do := range w.deferred {
-		do()
-	}
+	w.runDeferred()
 	if n := c.Doc.Get("shared.default_balancer"); n != nil {
 		s.defaultBalancer = n.Value
 	}
 	c.writeListeners(s)
 	c.writeWorkers(s)
+	for len(w.afterListeners) > 0 {
+		w.deferred, w.afterListeners = w.afterListeners, nil
+		w.runDeferred()
+	}
+	c.convertReverseDirectives(s)
 	c.writePreserveHost(s)
+	c.writeEncodedSlash(s)
 	c.writeRules(s)
-	c.reportNarrowedRoutes(s)
-	c.reportReverseDirectives(s)
-	c.reportLocalFiles(s)
 	c.writeAccessLog(s)
 	c.finalize(s)
 	return nil
+}
+
+// runDeferred runs the deferred steps, including those that they add.
+func (w *walker) runDeferred() {
+	for ; len(w.deferred) > 0; w.deferred = w.deferred[1:] {
+		w.deferred[0]()
+	}
 }
 
 // HasDirectives reports whether body contains anything that looks like an httpd directive: a

@@ -3,275 +3,260 @@ package httpd
 import (
 	"cmp"
 	"path"
+	"regexp"
 	"slices"
-	"strconv"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
 	"github.com/quorate/quorate/internal/ruletext"
 )
 
-// This file handles the content that httpd served itself: local files and error pages.
+// This file converts the directives that map URL paths to local files.
 
-// alias maps a URL path to a file or directory on the httpd server.
-type alias struct {
-	d    *source.Directive
-	host *host
-	from string
-	to   string
+const noteScripts = "quorate runs no scripts: add a web server for CGI and PHP as a static worker"
+
+func handleDocumentRoot(w *walker, d *source.Directive, s scope) {
+	s.host.documents = &rule{from: d.Where(), match: everything, key: keyAction, act: &action{kind: "files", root: path.Clean(w.conv.files.FullName(d.Arg(0)))}}
+	w.reportFiles(d, s, result.Converted, "")
 }
 
-// localStatuses are the statuses of the responses that quorate generates itself.
-var localStatuses = []int{400, 403, 404, 405, 408, 413, 414, 417, 431, 500, 501, 502, 503, 504, 505, 508}
+// documentRule returns the rule for the requests that httpd leaves to the DocumentRoot.
+func (s *server) documentRule(h *host) rule {
+	return *cmp.Or(h.documents, s.main.documents, &rule{match: everything, key: keyAction, act: &action{kind: "reject", afterAccessCheck: true}})
+}
 
-const maxErrorPageBytes = 64 << 10
+// stockAliases are the aliases in the default configurations of Linux distributions.
+var stockAliases = []string{"/icons", "/error", "/manual", "/cgi-bin", "/javascript", "/.noindex.html", "/icons/small", "/poweredby.png", "/system_noindex_logo.png"}
 
-// handleErrorDocument converts ErrorDocument. A local URL path is resolved only after all
-// directives have been visited, because Alias and DocumentRoot can come later.
-func handleErrorDocument(w *walker, d *source.Directive, s scope) {
-	const key = "shared.rules[].error_pages"
-	status, page := d.Arg(0), strings.Join(d.Args[min(1, len(d.Args)):], " ")
-	n, err := strconv.Atoi(status)
-	add := func(at, text string) {
-		s.section.others = append(s.section.others, rule{from: d.Where(), match: match{prefix: "/"}, key: "error_pages " + status,
-			values: []ruleValue{{keys: []string{at, status}, value: text, quoted: at == "error_pages"}}})
-		w.conv.Note(d, result.Converted, "shared.rules[]."+at, "")
+// handleAlias converts Alias, ScriptAlias and their variants with a pattern.
+func handleAlias(w *walker, d *source.Directive, s scope) {
+	stock := slices.Contains(stockAliases, strings.TrimRight(d.Arg(0), "/")) && (strings.HasPrefix(d.Arg(1), "/usr/") || strings.HasPrefix(d.Arg(1), "/var/www/"))
+	if stock && s.host == w.server.main || s.host.isMCMPOnly() || strings.HasPrefix(d.Arg(0), "^/manual") {
+		w.conv.Note(d, result.Needless, "", "part of httpd's default configuration")
+		return
 	}
+	p, file, keep, problem := pattern{match: match{prefix: d.Arg(0)}}, d.Arg(1), true, ""
+	if strings.HasSuffix(strings.ToLower(d.Name), "match") {
+		p, problem = readPattern(d.Arg(0))
+		file, keep = p.mapPrefix(p.toTemplate(file, nil), p.match)
+	} else if path.Ext(file) != "" && path.Ext(p.prefix) != "" {
+		p.match, keep = match{path: p.prefix}, false
+	}
+	r := rule{from: d.Where(), match: p.match, key: keyAction, act: &action{kind: "reject", afterAccessCheck: true}}
 	switch {
-	case err != nil || page == "":
-		w.invalidValue(d, "a status code followed by a page")
-	case !slices.Contains(localStatuses, n):
-		w.conv.Note(d, result.Needless, "", "quorate never generates this status, and error pages from workers are forwarded unchanged")
-	case strings.EqualFold(page, "default"), page == "/.noindex.html":
-		w.conv.Note(d, result.Needless, "", "")
-	case strings.Contains(page, "%{") || strings.Contains(page, "${"):
-		w.conv.Note(d, result.Manual, key, "only the variables $client_ip, $scheme, $host and $request_id are supported")
-	case strings.Contains(page, "://") && !strings.Contains(page, " "):
-		w.conv.Note(d, result.Manual, key, "httpd redirected to this URL, but quorate can only serve a text or a file as an error page")
-	case strings.HasPrefix(page, "/") && !strings.Contains(page, " "):
-		w.deferred = append(w.deferred, func() {
-			name := w.server.fileOf(s.host, page)
-			text, err := w.conv.files.ReadFile(w.conv.files.FullName(name))
-			switch {
-			case name == "":
-				w.conv.Note(d, result.Manual, key, "the file cannot be located, because no DocumentRoot is set")
-			case err != nil:
-				w.conv.Note(d, result.Manual, "shared.rules[].error_page_files", name+": "+source.Cause(err).Error())
-			case len(text) > maxErrorPageBytes || !utf8.Valid(text) || strings.Contains(string(text), "<!--#"):
-				w.conv.Note(d, result.Manual, "shared.rules[].error_page_files", name+": must be UTF-8 text of at most 64 KiB, without server-side includes")
-			case strings.Contains(string(text), "$"): // an unescaped $ would start a variable
-				add("error_pages", strings.ReplaceAll(string(text), "$", "$$"))
-			default:
-				add("error_page_files", w.conv.files.FullName(name))
-			}
-		})
+	case len(d.Args) < 2 || problem != "" || p.matches() == nil:
+		w.conv.Note(d, result.Manual, "shared.rules", cmp.Or(problem, "move the directive out of the section, with a URL path, and convert again"))
+		return
+	case strings.HasPrefix(strings.ToLower(d.Name), "script"):
+		problem = noteScripts
 	default:
-		add("error_pages", strings.ReplaceAll(page, "$", "$$"))
+		problem = r.setFiles(w.conv.files.FullName(file), keep)
 	}
+	s.host.aliases = append(s.host.aliases, r)
+	w.reportFiles(d, s, map[bool]result.Kind{true: result.Converted, false: result.Manual}[problem == ""], problem)
 }
 
-// fileOf returns the local file to which a virtual host maps a URL path, or "" if it is unknown.
-func (s *server) fileOf(h *host, page string) string {
-	for _, of := range []*host{h, s.main} {
-		for _, a := range s.fileAliases {
-			if a.host == of && ruletext.Within(page, a.from) {
-				return path.Join(a.to, pathAfterPrefix(page, a.from))
-			}
-		}
-	}
-	if root := cmp.Or(h.documentRoot, s.main.documentRoot); root != "" {
-		return path.Join(root, page)
+// setFiles makes r serve one file or, if keep is true, the files below a directory.
+func (r *rule) setFiles(name string, keep bool) (problem string) {
+	switch {
+	case strings.Contains(name, "$"):
+		return "file names are converted only if a directory replaces a path prefix: write a rule with rewrite_path and action: files"
+	case keep:
+		r.match, r.act = r.inWholeSegments(), &action{kind: "files", root: path.Clean(name), replace: "/"}
+	case r.path != "":
+		r.act = &action{kind: "files", root: path.Dir(name), replace: name[strings.LastIndex(name, "/"):]}
+	default:
+		r.act = &action{kind: "files", root: path.Dir(name), path: name[strings.LastIndex(name, "/"):]}
 	}
 	return ""
 }
 
-func handleDocumentRoot(w *walker, d *source.Directive, s scope) {
-	s.host.documentRoot = d.Arg(0)
-	w.conv.Note(d, result.Needless, "", "quorate serves no files")
+// localName returns the file or directory to which a files rule maps r.base().
+func (r *rule) localName() string {
+	return path.Join(r.act.root, cmp.Or(r.act.path, r.act.replace, r.base()))
 }
 
-func handleAlias(w *walker, d *source.Directive, s scope) {
-	if len(d.Args) < 2 || d.Is("AliasMatch") || d.Is("ScriptAliasMatch") {
-		w.conv.Note(d, result.Needless, "", "applies only to local files")
-		return
-	}
-	w.server.fileAliases = append(w.server.fileAliases, alias{d: d, host: s.host, from: d.Arg(0), to: d.Arg(1)})
-}
-
-// stockAliases are the aliases in the default configurations of Linux distributions.
-var stockAliases = []string{"/icons", "/error", "/manual", "/cgi-bin", "/javascript", "/.noindex.html", "/icons/small"}
-
-// reportLocalFiles reports the local files that httpd served and that quorate will not serve.
-func (c *converter) reportLocalFiles(s *server) {
-	for _, a := range s.fileAliases {
-		served := !slices.Contains(stockAliases, strings.TrimRight(a.from, "/")) && !a.host.mcmp
-		if served {
-			for _, r := range s.rulesOf(a.host) {
-				if r.key == keyAction && r.covers(&match{prefix: a.from}) {
-					served = r.act.kind == "reject"
-					break
-				}
-			}
-		}
-		if served {
-			c.Note(a.d, result.Manual, "", "quorate serves no files: serve these from a worker or a separate web server")
-			continue
-		}
-		c.Note(a.d, result.Needless, "", "applies only to local files")
-	}
-	var roots []string
-	for _, h := range s.hosts {
-		if h.documentRoot == "" || h.mcmp || h.d == nil {
-			continue
-		}
-		for _, r := range s.rulesOf(h) {
-			if r.key == keyAction && r.act.kind == "reject" && (r.act.status == "" || r.act.status == "404") {
-				roots = append(roots, h.documentRoot)
-				break
-			}
+// fileOf returns the local file to which a virtual host maps a URL path, or "" if it is unknown.
+func (s *server) fileOf(h *host, page string) string {
+	for _, r := range slices.Concat(h.aliases, s.main.aliases, []rule{s.documentRule(h)}) {
+		if r, ok := r.narrowTo(match{path: page}); ok && r.act.kind == "files" {
+			return r.localName()
 		}
 	}
-	slices.Sort(roots)
-	if roots = slices.Compact(roots); len(roots) > 3 {
-		roots = append(roots[:3], "…")
-	}
-	if len(s.htaccessDirs) > 0 {
-		c.Warn("httpd read .htaccess files in %s. Their redirects, [P] rules and access restrictions are not converted: move them into the virtual host and convert again", abbreviateList(s.htaccessDirs))
-	}
-	if len(roots) > 0 {
-		c.Warn("quorate serves no files: serve the contents of %s from a worker or a separate web server", strings.Join(roots, ", "))
-	}
+	return ""
 }
 
-// convertDirectory adds the report entries for a file system section such as <Directory>. Redirects
-// and proxy rules in the section affect clients, so they are manual steps, unless a ProxyPass takes
-// precedence for all paths.
-func (w *walker) convertDirectory(d *source.Directive, s scope) {
-	w.conv.Note(d, result.Needless, "", "applies only to local files")
-	for _, in := range d.Body {
-		switch {
-		case in.Section:
-			w.convertDirectory(in, s)
-			continue
-		// Ignore "deny all", which every distribution sets for the file system root.
-		case limitsAccess(in) && !deniesEverybody(in):
-			w.deferred = append(w.deferred, func() {
-				if slices.ContainsFunc(w.server.handlerProxies, func(h *host) bool { return h == s.host || h == w.server.main || s.host == w.server.main }) {
-					w.conv.Note(in, result.Manual, "shared.rules", result.RestrictionLost+"httpd also enforces this <"+d.Name+"> restriction on requests proxied with SetHandler; move the directive into a <Location> and convert again")
-					return
-				}
-				w.conv.Note(in, result.Needless, "", "applies only to local files")
-			})
-			continue
-		case redirectsOrProxies(in):
-			w.deferred = append(w.deferred, func() {
-				if w.servesFiles(s) {
-					w.conv.Note(in, result.Manual, "shared.rules", "not converted inside a file system section: move it into the virtual host, using the URL path, and convert again")
-					return
-				}
-				w.conv.Note(in, result.Needless, "", "a ProxyPass takes precedence for these paths")
-			})
-			continue
-		case in.Is("AllowOverride") && !strings.EqualFold(in.Arg(0), "None"):
-			w.deferred = append(w.deferred, func() {
-				if w.servesFiles(s) && w.server.servesDirectory(d.Arg(0)) && !slices.Contains(w.server.htaccessDirs, d.Arg(0)) {
-					w.server.htaccessDirs = append(w.server.htaccessDirs, d.Arg(0))
-				}
-			})
+// reachableActions returns the action rules of a host without those that earlier rules shadow.
+func (s *server) reachableActions(h *host) (all []rule) {
+	for _, r := range s.actionRules(h) {
+		requests := r.match
+		if h.tls.on == nil && len(s.trusted) == 0 {
+			requests.scheme = "http"
 		}
-		w.conv.Note(in, result.Needless, "", "applies only to local files")
-	}
-}
-
-// deniesEverybody reports whether a directive is "Require all denied" or "Deny from all".
-func deniesEverybody(d *source.Directive) bool {
-	return d.Is("Require") && strings.EqualFold(d.Arg(1), "denied") || d.Is("Deny") && strings.EqualFold(d.Arg(1), "all")
-}
-
-// servesDirectory reports whether dir overlaps a DocumentRoot or the target of an Alias.
-func (s *server) servesDirectory(dir string) bool {
-	has := func(root string) bool {
-		return root != "" && (ruletext.Within(root, dir) || ruletext.Within(dir, root))
-	}
-	return has(s.main.documentRoot) || slices.ContainsFunc(s.hosts, func(h *host) bool { return has(h.documentRoot) }) ||
-		slices.ContainsFunc(s.fileAliases, func(a alias) bool { return has(a.to) })
-}
-
-// redirectsOrProxies reports whether a directive in a file system section redirects requests or
-// forwards them to a worker.
-func redirectsOrProxies(d *source.Directive) bool {
-	switch {
-	case d.Is("RewriteRule"):
-		f := readFlags(d.Arg(2))
-		return f.proxy || strings.HasPrefix(f.status, "3") || strings.Contains(d.Arg(1), "://")
-	case d.Is("SetHandler"), d.Is("AddHandler"):
-		return forwardingHandler(d.Arg(0))
-	}
-	return d.Is("Redirect") || d.Is("RedirectMatch") || d.Is("RedirectPermanent") || d.Is("RedirectTemp")
-}
-
-// forwardingHandler reports whether a handler sends requests to workers. PHP does not count as a worker.
-func forwardingHandler(name string) bool {
-	return strings.EqualFold(name, "jakarta-servlet") || strings.HasPrefix(name, "proxy:") && !strings.Contains(name, "fcgi:")
-}
-
-func handleAddHandler(w *walker, d *source.Directive, _ scope) {
-	if forwardingHandler(d.Arg(0)) {
-		w.conv.Note(d, result.Manual, "shared.rules", "not forwarded: rules match path prefixes, not file extensions")
-		return
-	}
-	w.conv.Note(d, result.Needless, "", "")
-}
-
-// handleAddDefaultCharset reports AddDefaultCharset, which httpd also applies to the responses of
-// workers.
-func handleAddDefaultCharset(w *walker, d *source.Directive, s scope) {
-	const effect = "text/html and text/plain responses without a charset no longer have one added: set the charset in the application"
-	switch {
-	case isOff(d.Arg(0)):
-		w.conv.Note(d, result.Needless, "", "")
-	case s.section == w.server.main.top && strings.EqualFold(d.Arg(0), "UTF-8"): // part of Red Hat's default configuration
-		w.conv.Note(d, result.Converted, "", "see the warning about the charset")
-		w.conv.Warn("%s: %s", d.Where(), effect)
-	default:
-		w.conv.Note(d, result.Manual, "", effect)
-	}
-}
-
-// servesFiles reports whether any virtual host in scope s has paths that no ProxyPass forwards.
-func (w *walker) servesFiles(s scope) bool {
-	hosts := []*host{s.host}
-	if s.host == w.server.main && len(w.server.hosts) > 0 {
-		hosts = w.server.hosts
-	}
-	return slices.ContainsFunc(hosts, func(h *host) bool {
-		for _, r := range w.server.proxiesOf(h) {
-			if r.act.kind == "decline" || r.covers(&match{prefix: "/"}) {
-				return !h.isMCMPOnly() && r.act.kind != "route"
-			}
+		if !slices.ContainsFunc(all, func(o rule) bool { return o.covers(&requests) }) {
+			all = append(all, r)
 		}
-		return !h.isMCMPOnly()
+	}
+	return all
+}
+
+// anyHost reports whether the test holds for a host that serves clients and inherits from h.
+func (s *server) anyHost(h *host, test func(*host) bool) bool {
+	return slices.ContainsFunc(s.ports, func(p *port) bool {
+		return slices.ContainsFunc(p.hosts, func(o *host) bool { return (o == h || h == s.main) && test(o) })
 	})
 }
 
-// handleOutputFilter reports SetOutputFilter and the related directives.
-func handleOutputFilter(w *walker, d *source.Directive, _ scope) {
-	all := strings.ToUpper(strings.Join(d.Args, " "))
-	switch {
-	case strings.Contains(all, "DEFLATE"), strings.Contains(all, "BROTLI"), strings.Contains(all, "COMPRESS"):
-		w.conv.Warn("responses are no longer compressed: enable compression on the workers")
-		w.conv.Note(d, result.Needless, "", "see the warning about compression")
-	case d.Is("AddOutputFilter") && strings.HasPrefix(all, "INCLUDES"):
-		w.conv.Note(d, result.Needless, "", "applies only to local files")
-	default:
-		w.conv.Note(d, result.Manual, "", "quorate does not modify request or response bodies")
+// reportFiles adds the report entry for a directive that maps paths to files, unless other
+// directives take precedence for all those paths.
+func (w *walker) reportFiles(d *source.Directive, s scope, kind result.Kind, note string) {
+	w.afterListeners = append(w.afterListeners, func() {
+		switch {
+		case w.server.anyHost(s.host, func(h *host) bool {
+			return slices.ContainsFunc(w.server.reachableActions(h), func(r rule) bool { return r.from == d.Where() })
+		}):
+			w.conv.Note(d, kind, "shared.rules", note)
+			return
+		case d.Is("DocumentRoot") && w.server.cluster && s.host != w.server.main && !s.host.mcmp:
+			w.conv.Warn("%s: paths without a registered application receive 404 instead of a file: add rules with action: files for them", d.Where())
+		}
+		w.conv.Note(d, result.Needless, "", "no request reaches these files")
+	})
+}
+
+func handleDirectoryIndex(w *walker, d *source.Directive, s scope) {
+	if i := slices.IndexFunc(d.Args, func(name string) bool { return staticIndex.MatchString(name) }); i >= 0 && s.section.index == "" {
+		s.section.index = d.Args[i]
+	}
+	w.conv.Note(d, result.Needless, "", "the first static file in the list becomes the index of rules with action: files")
+}
+
+var staticIndex = regexp.MustCompile(`^\w[\w.-]*\.(x?html?|txt|json|xml)$`)
+
+func handleFallbackResource(w *walker, d *source.Directive, s scope) {
+	s.section.fallback = d
+	w.conv.Note(d, result.Converted, "shared.rules[].fallback", "")
+}
+
+// isFileFallback reports whether a RewriteRule replaces all missing files with one file.
+func isFileFallback(d *source.Directive, conditions []condition) bool {
+	f := readFlags(d.Arg(2))
+	return len(conditions) > 0 && f.status == "" && !f.proxy && anyPath.MatchString(d.Arg(0)) && !strings.ContainsAny(d.Arg(1), "$%:?") && d.Arg(1) != "-" &&
+		!slices.ContainsFunc(conditions, func(c condition) bool { return c.variable != requestedFile || !c.not || c.or })
+}
+
+// handleAddHandler records the extensions of scripts, whose source code must not be served.
+func handleAddHandler(w *walker, d *source.Directive, _ scope) {
+	for _, extension := range d.Args[min(1, len(d.Args)):] {
+		if !source.OneOf(d.Arg(0), "type-map default-handler") {
+			w.server.scripts = appendNew(w.server.scripts, regexp.QuoteMeta(strings.TrimPrefix(extension, ".")))
+		}
+	}
+	if forwardingHandler(d.Arg(0)) {
+		w.conv.Note(d, result.Manual, "shared.rules", "not forwarded: replace this directive with JkMount or ProxyPassMatch and convert again")
+		return
+	}
+	w.conv.Note(d, result.Needless, "", "quorate does not serve files with these extensions")
+}
+
+// completeFileRules gives each files rule the index and fallback of its sections, and precedes it
+// with a rule that rejects scripts.
+func (s *server) completeFileRules(actions []rule, sections []*section) (all []rule) {
+	scripts := pathPredicate(`(?i)\.(` + strings.Join(appendNew([]string{`php\d?`, "phtml", "phar"}, s.scripts...), "|") + `)(\.|$)`)
+	for _, r := range actions {
+		if r.act.kind != "files" {
+			all = append(all, r)
+			continue
+		}
+		isScript := regexp.MustCompile(scripts.regex).MatchString
+		script := r
+		if script.act = (&action{kind: "reject"}); r.path+r.act.path == "" {
+			script.match, _ = r.intersect(matchWhen(scripts))
+		}
+		if r.path+r.act.path == "" || isScript(r.localName()) {
+			all = append(all, script)
+		}
+		var parts []match
+		for _, in := range slices.Backward(sections) {
+			if in.index != "" || in.fallback != nil {
+				parts = append(parts, in.where...)
+			}
+		}
+		for _, m := range append(parts, everything) {
+			part, ok := r.narrowTo(m)
+			if m.covers(&r.match) {
+				part, ok = r, true
+			}
+			if ok {
+				part.setIndexAndFallback(&r, sections, isScript)
+				all = append(all, part)
+			}
+		}
+	}
+	return all
+}
+
+// setIndexAndFallback applies the sections that cover r, which is a part of the rule whole.
+func (r *rule) setIndexAndFallback(whole *rule, sections []*section, isScript func(string) bool) {
+	a, page := *r.act, ""
+	for _, in := range sections {
+		if !in.covers(&r.match) {
+			continue
+		}
+		if a.index = cmp.Or(in.index, a.index); in.fallback != nil {
+			page = in.fallback.Arg(map[bool]int{true: 1}[in.fallback.Is("RewriteRule")])
+		}
+	}
+	if r.act = &a; page == "" || strings.EqualFold(page, "disabled") || r.path+a.path != "" {
+		return
+	}
+	if !strings.HasPrefix(page, "/") {
+		page = path.Join(r.base(), page)
+	}
+	// The page can lie outside the rule's own paths if a ProxyPass exclusion has narrowed them.
+	if file := path.Join(whole.localName(), pathAfterPrefix(page, whole.base())); whole.act.replace == "" && !isScript(page) {
+		a.fallback = page
+	} else if ruletext.Within(page, whole.base()) && !isScript(page) {
+		a.fallback = strings.TrimPrefix(file, a.root)
+	} else {
+		r.problem = "missing files receive 404, because the fallback " + page + " is not a static file in this directory"
 	}
 }
 
-// isFileDirective reports whether a directive affects only local files.
-func isFileDirective(d *source.Directive) bool {
-	return source.OneOf(d.Name, `Options AllowOverride DirectoryIndex DirectorySlash IndexOptions FallbackResource AddType AddCharset AddEncoding
-		AddLanguage LanguagePriority ForceLanguagePriority`) || d.Is("SSLOptions") && strings.HasSuffix(strings.Join(d.Args, " "), "StdEnvVars") && len(d.Args) == 1
+// writeAllowedDirectories lists the directories that the rules read from.
+func (c *converter) writeAllowedDirectories(rules []rule) {
+	var all []string
+	for _, r := range rules {
+		if r.act != nil && r.act.root != "" {
+			all = appendNew(all, r.act.root)
+			c.Warn("copy the directories in traffic.allowed_directories to every replica. Unlike httpd, quorate serves no scripts, directory listings or dot files, " +
+				"accepts only GET and HEAD, applies a fallback to every missing file, has built-in media types, does not negotiate content, and follows exactly those symbolic links that stay inside the root")
+		} else if r.key == keyAuth && !r.isNeutral() {
+			all = appendNew(all, path.Dir(r.values[1].value))
+			c.Warn("anyone who can change the rules can publish the files in traffic.allowed_directories: keep htpasswd files in a directory of their own")
+		}
+	}
+	if all = slices.DeleteFunc(all, func(dir string) bool { return !path.IsAbs(dir) }); len(all) > 0 {
+		c.Doc.List("traffic.allowed_directories", all, "the directories that the rules refer to")
+	}
 }
+
+// handleOutputFilter converts SetOutputFilter and the related directives.
+func handleOutputFilter(w *walker, d *source.Directive, s scope) {
+	switch filters := strings.Join(d.Args, " "); {
+	case otherFilter.MatchString(filters) && d.Is("AddOutputFilter"):
+		w.conv.Note(d, result.Needless, "", "applies only to local files, which are served unchanged")
+	case otherFilter.MatchString(filters) || !compressionFilter.MatchString(filters):
+		w.conv.Note(d, result.Manual, "", "quorate does not modify request or response bodies")
+	default:
+		s.section.others = append(s.section.others, ruleWith(d.Where(), everything, "compress", "true"))
+		w.conv.Note(d, result.Converted, "shared.rules[].compress", "")
+		w.conv.Warn("traffic.compression, not httpd's list of types, determines which responses are compressed")
+	}
+}
+
+var (
+	compressionFilter = regexp.MustCompile(`(?i)deflate|brotli|compress|gzip`)
+	otherFilter       = regexp.MustCompile(`(?i)includes|substitute|proxy-html|sed\b|rate_limit`)
+)

@@ -83,7 +83,7 @@ const (
 	combinedFormat = commonFormat + ` "%{referer}i" "%{user-agent}i"`
 )
 
-// formatName returns quorate's name for a log format, or "" if quorate has no equivalent.
+// formatName returns quorate's name for a log format, or else its format string.
 func (l *logConfig) formatName(format string) string {
 	name := strings.ToLower(format)
 	if text, named := l.formats[format]; named {
@@ -99,17 +99,17 @@ func (l *logConfig) formatName(format string) string {
 	case "%v:%p " + combinedFormat:
 		return "vhost_combined"
 	}
-	return ""
+	return format
 }
 
-// writeAccessLog sets the access log format to the first format that quorate supports. It prefers
-// common and combined, because Debian adds a vhost_combined log for all virtual hosts that have no
-// log of their own.
+// writeAccessLog sets the access log format to the first format that quorate supports. It avoids
+// vhost_combined, which Debian adds for all virtual hosts that have no log of their own.
 func (c *converter) writeAccessLog(s *server) {
-	l := &s.logs
-	first := slices.IndexFunc(l.all, func(a accessLog) bool { return slices.Contains([]string{"common", "combined"}, l.formatName(a.format)) })
-	if first < 0 {
-		first = slices.IndexFunc(l.all, func(a accessLog) bool { return l.formatName(a.format) != "" })
+	l, first := &s.logs, -1
+	for i, a := range l.all {
+		if name := l.formatName(a.format); (first < 0 || l.formatName(l.all[first].format) == "vhost_combined") && c.ValidateValue("access_log.format", name) == "" {
+			first = i
+		}
 	}
 	for i, a := range l.all {
 		note := "logs go to standard output (the systemd journal); for a file, set access_log.output to /var/log/quorate/access.log"
@@ -123,29 +123,7 @@ func (c *converter) writeAccessLog(s *server) {
 		case first >= 0:
 			c.Note(a.d, result.Converted, "access_log", "all virtual hosts share one access log: see "+l.all[first].d.Where())
 		default:
-			text := a.format
-			if named := l.formats[a.format]; named != "" {
-				text = named
-			}
-			c.Note(a.d, result.Manual, "access_log.format", "custom log formats are not supported: switch your log parsers to combined, common or json. "+formatHint(text))
+			c.Note(a.d, result.Manual, "access_log.format", c.ValidateValue("access_log.format", name))
 		}
 	}
-}
-
-// formatHint returns advice that lists the json log fields corresponding to the specifiers in
-// format.
-func formatHint(format string) string {
-	hints := []struct{ old, now string }{{"BALANCER_WORKER_ROUTE", "worker"}, {"BALANCER_SESSION_ROUTE", "route_wanted"}, {"BALANCER_NAME", "balancer"},
-		{"BALANCER_ROUTE_CHANGED", "route_changed"}, {"%D", "duration"}, {"%T", "duration"}, {"%h", "client"}, {"%a", "client"}, {"%r", "method, path, query, protocol"},
-		{"%>s", "status"}, {"%b", "bytes_out"}, {"%O", "bytes_out"}, {"%I", "bytes_in"}, {"User-agent", "user_agent"}, {"Referer", "referer"}}
-	var found []string
-	for _, h := range hints {
-		if strings.Contains(strings.ToLower(format), strings.ToLower(h.old)) && !slices.Contains(found, h.now) {
-			found = append(found, h.now)
-		}
-	}
-	if found == nil {
-		return "The json format writes one line per request"
-	}
-	return "The corresponding json fields are " + strings.Join(found, ", ")
 }

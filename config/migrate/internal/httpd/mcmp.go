@@ -71,7 +71,7 @@ func mcmpNetworks(sections []*section, h *host, certified bool) ipset.Set {
 	k := classifyClients(sections)
 	from := ipset.AllAddresses
 	for _, method := range mcmpMethods {
-		g := k.evaluateMethod(sections, k.clients, &match{path: "/"}, accessRequest{method: method, tls: h.tls.on != nil})
+		g := k.evaluateMethod(sections, k.clients, accessRequest{area: &match{path: "/"}, method: method, tls: h.tls.on != nil})
 		if g.cert && !certified {
 			return nil
 		}
@@ -142,7 +142,7 @@ func (c *converter) writeRegistrationAccess(s *server) {
 		}
 		for _, refusal := range s.rewritesOf(r.host) {
 			_, applies := refusal.intersect(match{path: "/", methods: mcmpMethods})
-			if applies && refusal.act != nil && refusal.act.kind == "reject" {
+			if applies && refusal.act.kind == "reject" {
 				c.MarkManual(refusal.from, unrestrictedPort)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -49,13 +50,10 @@ func sizeHandler(path string, times, minimum int) handler {
 	})
 }
 
-func (w *walker) allowUpgrades(d *source.Directive, protocols []string) {
-	w.server.tunnels = d
-	if len(protocols) == 1 && protocols[0] == "websocket" {
-		w.conv.Doc.Remove("upstream.upgrade.protocols")
-		return
+func (w *walker) allowUpgrades(d *source.Directive, protocols ...string) {
+	if w.server.upgrades = appendNew(w.server.upgrades, protocols...); !slices.Equal(w.server.upgrades, []string{"websocket"}) {
+		w.conv.Doc.List("upstream.upgrade.protocols", w.server.upgrades, d.Where())
 	}
-	w.conv.Doc.List("upstream.upgrade.protocols", protocols, d.Where())
 }
 
 func handleWSUpgradeHeader(w *walker, d *source.Directive, _ scope) {
@@ -64,9 +62,9 @@ func handleWSUpgradeHeader(w *walker, d *source.Directive, _ scope) {
 		w.invalidValue(d, "a protocol name")
 		return
 	case "*", "ANY", "NONE":
-		w.allowUpgrades(d, []string{"*"})
+		w.allowUpgrades(d, "*")
 	default:
-		w.allowUpgrades(d, strings.FieldsFunc(d.Arg(0), func(r rune) bool { return r == ',' || r == ' ' }))
+		w.allowUpgrades(d, strings.FieldsFunc(d.Arg(0), func(r rune) bool { return r == ',' || r == ' ' })...)
 	}
 	w.conv.Note(d, result.Converted, "upstream.upgrade.protocols", "")
 }
@@ -130,7 +128,7 @@ func handleHealthCheckTemplate(w *walker, d *source.Directive, s scope) {
 
 func handleServerAdvertise(w *walker, d *source.Directive, s scope) {
 	if isOff(d.Arg(0)) {
-		w.server.advertise = d
+		w.server.advertiseOff = true
 		w.conv.Doc.Remove("mcmp.advertise.enabled")
 		w.conv.Note(d, result.Converted, "mcmp.advertise.enabled", "")
 		return
@@ -148,11 +146,9 @@ func handleServerAdvertise(w *walker, d *source.Directive, s scope) {
 // enableAdvertising turns advertisements on. httpd advertises if any mod_advertise directive is
 // present, unless ServerAdvertise is Off.
 func (w *walker) enableAdvertising(d *source.Directive) {
-	if a := w.server.advertise; a != nil && a.Is("ServerAdvertise") && isOff(a.Arg(0)) {
-		return
+	if !w.server.advertiseOff {
+		w.conv.Set(d, "mcmp.advertise.enabled", "true")
 	}
-	w.server.advertise = d
-	w.conv.Set(d, "mcmp.advertise.enabled", "true")
 }
 
 func handleAdvertiseGroup(w *walker, d *source.Directive, s scope) {

@@ -1,221 +1,261 @@
 package httpd
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/config/migrate/internal/regex"
+	"github.com/quorate/quorate/config/migrate/internal/result"
+	"github.com/quorate/quorate/internal/ruletext"
 )
 
-// pattern is a regular expression for URL paths, reduced to what rules can express.
+// pattern is a regular expression for URL paths. Its match has no predicates if a path or a prefix
+// is equivalent.
 type pattern struct {
-	paths       []string // alternative paths or prefixes; the prefix "/old/" does not match /old
-	exact       bool     // the paths must match exactly
-	partial     bool     // a prefix can end within a segment: "/adm" also matches /admin
-	needsSuffix bool     // at least one character must follow: "^/a/.+" does not match /a/
-	except      []match  // requests that negative lookaheads exclude
-	re          *regexp.Regexp
+	match
+	re *ruletext.Pattern // nil if there is no regular expression with groups to refer to
 }
 
-// readPattern parses a regular expression. It returns false if no list of paths is equivalent.
-func readPattern(text string) (p pattern, ok bool) {
-	text, noCase := strings.CutPrefix(text, "(?i)")
-	if text == "." || text == "^." {
-		text = ".*"
-	}
-	text, p.except = cutLookaheads(text)
-	text = regex.LiteralDots(text, regex.InPaths)
-	if noCase {
-		text = "(?i)" + text
-	}
-	var err error
-	if p.re, err = regexp.Compile(text); err != nil {
-		return p, false
-	}
-	begin, rest, anchored := regex.SplitPrefixes(text)
-	var s strings.Builder // the expression after the literal prefix, in canonical form
-	for _, part := range rest {
-		regex.WriteCanonical(&s, part)
-	}
-	ok = p.parseTail(&s) && p.parsePrefixes(begin, anchored)
-	return p, ok
-}
+const literalText = `(?:[\w/~-]|\\[^\w;])*`
 
-// readRulePattern parses the pattern of a RewriteRule, in which a leading "!" negates the match.
-// The noCase argument is the NC flag. If the denies argument is true, the RewriteRule denies
-// access, so a pattern that quorate's rules cannot express is widened, and the returned caveat
-// describes the difference.
-func readRulePattern(text string, noCase, denies bool) (p pattern, caveat string, ok bool) {
-	text, not := strings.CutPrefix(text, "!")
-	if noCase {
-		text = "(?i)" + text
-	}
-	p, ok = readPattern(text)
-	if not {
-		ok = ok && p.except == nil && !p.needsSuffix
-		p = pattern{paths: []string{"/"}, except: p.matches()}
-	}
-	switch {
-	case ok || !denies:
-		return p, "", ok
-	case not:
-		return pattern{paths: []string{"/"}}, noteWidened, true
-	}
-	return widenPattern(text)
-}
+var (
+	anyPath       = regexp.MustCompile(`^\^?(/\??)?(\(?\.\*\)?\$?)?$|^\^?\(?\.[+?]?\)?$|^\^?\(?(\.\+|/\.\*)\)?\$?$|^\$$`)
+	prefixPattern = regexp.MustCompile(`^\^(/` + literalText + `)(?:(\$)|(\((?:\?:)?(?:/\.\*\)\?\$|(?:/\|\$|\$\|/)\)(?:\(?\.\*\)?\$?)?))|(?:\.\*|\(\.\*\))\$?|)$`)
+	literalStart  = regexp.MustCompile(`^\^(/` + literalText + `)([?*{]?)`)
+	// fixedStart matches the text before a lookahead whose position in the path is fixed.
+	fixedStart     = regexp.MustCompile(`^(\(\?i\))?\^(/\?)?(?:\(\?:|\(|` + literalText + `)*$`)
+	characterClass = regexp.MustCompile(`\[[^\]]*\]`)
+	unescape       = strings.NewReplacer(`\\`, `\`, `\`, "")
+)
 
-// widenPattern approximates an unsupported pattern by its literal prefixes, so that an access
-// restriction can still be applied. The returned caveat describes how the restricted paths differ
-// from httpd's.
-func widenPattern(text string) (p pattern, caveat string, ok bool) {
-	caveat = noteWidened
-	if strings.HasPrefix(strings.TrimPrefix(text, "(?i)"), "/") {
-		text, caveat = strings.Replace(text, "/", "^/", 1), noteAnchored
-		if p, ok = readPattern(text); ok && p.except == nil {
-			return p, caveat, true
+// readPattern parses a regular expression for paths. If rules cannot express it, problem is the
+// reason, and the pattern matches all paths with the same literal prefix.
+func readPattern(text string) (p pattern, problem string) {
+	rest, excluded := cutLookaheads(text)
+	all := append([]predicate{pathPredicate(rest)}, excluded...)
+	for _, one := range all {
+		problem = cmp.Or(problem, checkRegex(one.regex))
+	}
+	if strings.Contains(characterClass.ReplaceAllString(text, ""), ";") {
+		problem = "rules match the path without its ;parameters"
+	}
+	if problem != "" {
+		if p.prefix = cmp.Or(literalPrefix(text), "/"); !strings.HasSuffix(p.prefix, "/") {
+			p.prefix += "*"
 		}
+		return p, problem
 	}
-	begin := literalPrefixes(text)
-	return pattern{paths: begin, partial: true}, caveat, begin != nil
+	p.re, _ = ruletext.CompilePattern(rest) // checkRegex has compiled it
+	switch m := prefixPattern.FindStringSubmatch(withRootSlash(rest)); {
+	case anyPath.MatchString(rest):
+		p.match = matchWhen(excluded...)
+	case m == nil || strings.Contains(m[1], "*") || strings.Contains(m[1], "//") || m[3] != "" && strings.HasSuffix(m[1], "/"):
+		p.match = match{prefix: directoryOf(literalPrefix(rest)), when: all}
+	case m[2] != "":
+		p.match = match{path: unescape.Replace(m[1]), when: excluded}
+	case m[3] != "" || strings.HasSuffix(m[1], "/"):
+		p.match = match{prefix: unescape.Replace(m[1]), when: excluded}
+	default:
+		p.match = match{prefix: unescape.Replace(m[1]) + "*", when: excluded}
+	}
+	return p, ""
 }
 
-// literalPrefixes returns prefixes such that every matching path starts with one of them. It
-// returns nil if nothing more specific than "/" is known.
-func literalPrefixes(text string) []string {
-	begin, _, anchored := regex.SplitPrefixes(regex.LiteralDots(text, regex.InPaths))
-	if !anchored || slices.ContainsFunc(begin, func(s string) bool { return len(s) < 2 || s[0] != '/' }) {
+// matches returns the pattern's match as a list. The list is empty if the pattern is anchored at
+// something other than a slash, which is common in rules that were copied from an .htaccess file.
+func (p *pattern) matches() []match {
+	if p.re != nil && p.re.Prefix != "" && p.re.Prefix[0] != '/' {
 		return nil
 	}
-	slices.Sort(begin)
-	return slices.Compact(begin)
+	return []match{p.match}
 }
 
-// parseTail interprets the part of a pattern that follows its literal prefix. It reports whether
-// that part is supported.
-func (p *pattern) parseTail(s *strings.Builder) bool {
-	text, ended := strings.CutSuffix(s.String(), "$")
-	switch text {
-	case "":
-		p.exact, p.partial = ended, !ended
-	case "+", "(+)":
-		p.partial, p.needsSuffix = true, true
-	case "*", "(*)", "(.)?":
-		p.partial = true
-	case "(/*)?":
-		p.partial = !ended
-	case "(/|$)", "($|/)", "(/|$)*", "($|/)*", "(/*|$)", "($|/*)", "(/|$)(*)", "($|/)(*)":
-	default:
-		return false
+// checkRegex returns why a rule cannot use a regular expression, or "".
+func checkRegex(text string) string {
+	if _, err := ruletext.CompilePattern(text); err != nil {
+		return "the pattern " + err.Error()
 	}
-	return true
+	return ""
 }
 
-// parsePrefixes sets p.paths from the literal prefixes of a pattern. It reports whether they are
-// usable as paths.
-func (p *pattern) parsePrefixes(all []string, anchored bool) bool {
-	if slices.Contains(all, "") && !p.exact { // a pattern such as "^/?(.*)" matches every path
-		p.paths, p.partial, p.needsSuffix = []string{"/"}, false, false
-		return true
+// describeWidened returns the report note for a restriction whose pattern is unsupported, and
+// reports whether the restriction can be applied to the pattern's prefix instead.
+func (p *pattern) describeWidened(problem string) (note string, ok bool) {
+	if p.prefix == "/" {
+		return result.RestrictionLost + problem, false
 	}
-	part := p.partial
-	p.partial = false
-	for _, s := range all {
+	return "the restriction now applies to all paths with the same prefix: " + problem, true
+}
+
+// withRootSlash drops the ? from a leading ^/?, because every path starts with a slash.
+func withRootSlash(text string) string {
+	text = strings.ReplaceAll(text, `\/`, "/")
+	if rest, ok := strings.CutPrefix(text, "^/?"); ok && !strings.HasPrefix(rest, "/") {
+		return "^/" + rest
+	}
+	return text
+}
+
+// literalPrefix returns a text that all paths that match a pattern start with, or "".
+func literalPrefix(text string) string {
+	m := literalStart.FindStringSubmatch(text)
+	if _, alternates := regex.Groups(text); m == nil || alternates {
+		return ""
+	}
+	prefix, _, _ := strings.Cut(unescape.Replace(m[1]), "*")
+	return prefix[:len(prefix)-len(m[2])] // a quantifier makes the last character optional
+}
+
+// cutLookaheads replaces the negative lookaheads at a fixed position, as in ^/(?!static/), with
+// negated predicates. RE2 has no lookaheads, so a pattern that keeps one does not compile.
+func cutLookaheads(text string) (rest string, excluded []predicate) {
+	groups, alternates := regex.Groups(text)
+	at := slices.IndexFunc(groups, func(g [2]int) bool { return strings.HasPrefix(text[g[0]:], "(?!") && text[g[1]] == ')' })
+	if at < 0 || alternates || !fixedStart.MatchString(text[:groups[at][0]]) {
+		return text, nil
+	}
+	from, to := groups[at][0], groups[at][1]
+	flags, start, _ := strings.Cut(withRootSlash(text[:from]), "^")
+	start = strings.NewReplacer(`\(`, `\(`, "(?:", "", "(", "").Replace(start)
+	for _, g := range groups[:at] {
+		if _, alternates := regex.Groups(text[g[0]+1 : g[1]]); g[1] > to && (text[to+1:] == ".)*$" || text[to+1:] == ".)+$") {
+			start += ".*" // ((?!x).)*$ tests every position
+		} else if g[1] > to && (alternates || strings.IndexAny(text[g[1]+1:], "?*+{") == 0) {
+			return text, nil
+		}
+	}
+	rest, excluded = cutLookaheads(text[:from] + text[to+1:])
+	return rest, append(excluded, pathPredicate(flags+"^"+start+"(?:"+text[from+3:to]+")").negated())
+}
+
+// capturingGroups returns the offsets of the parentheses of each capturing group.
+func capturingGroups(text string) [][2]int {
+	groups, _ := regex.Groups(text)
+	return slices.DeleteFunc(groups, func(g [2]int) bool {
+		return strings.HasPrefix(text[g[0]:], "(?") && !strings.HasPrefix(text[g[0]:], "(?<") && !strings.HasPrefix(text[g[0]:], "(?P<")
+	})
+}
+
+// The targets in this file use quorate's template syntax, and wholePath for the request path.
+const wholePath = "${match_path}"
+
+// backreference also matches $$, so that $$1 is not mistaken for a reference.
+var backreference = regexp.MustCompile(`\$[$0-9]`)
+
+// replaceGroups replaces each backreference with that element of groups.
+func replaceGroups(template string, groups []string) string {
+	return backreference.ReplaceAllStringFunc(template, func(g string) string {
+		if g == "$$" {
+			return g
+		} else if n := int(g[1] - '0'); n < len(groups) {
+			return groups[n]
+		}
+		return ""
+	})
+}
+
+func (p *pattern) text() string { return strings.TrimPrefix(p.re.String(), "(?s)") }
+
+// startsWithSlash reports whether a template starts with a reference to text that starts a path.
+func (p *pattern) startsWithSlash(template string) bool {
+	if p.re == nil || len(template) < 2 {
+		return strings.HasPrefix(template, wholePath)
+	}
+	text, n := p.text(), int(template[1]-'1')
+	groups := capturingGroups(text)
+	return strings.HasPrefix(template, wholePath) || template[1] == '0' ||
+		n >= 0 && n < len(groups) && (strings.Trim(text[:groups[n][0]], "^(?i)") == "" || strings.HasPrefix(text[groups[n][0]:], "(/"))
+}
+
+// restoreWholePath replaces backreferences that add up to the request path with wholePath, as for
+// the pattern ^/(a|b)/(.*)$ and the target http://app/$1/$2.
+func (p *pattern) restoreWholePath(target string) string {
+	text := p.text()
+	body, anchored := strings.CutPrefix(strings.TrimPrefix(text, "(?i)"), "^")
+	body, ended := strings.CutSuffix(body, "$")
+	groups := []string{body}
+	for _, g := range capturingGroups(text) {
+		groups = append(groups, text[g[0]:g[1]+1])
+	}
+	plain := strings.NewReplacer(`\`, "", ")?", ")")
+	start, same := strings.CutSuffix(plain.Replace(replaceGroups(target, groups)), plain.Replace(body))
+	if same && strings.HasPrefix(target, start) && (anchored || strings.HasPrefix(body, "(.*")) && (ended || strings.HasSuffix(body, ".*)")) {
+		return start + wholePath
+	}
+	return target
+}
+
+// mapPrefix tries to express a target without a query as a fixed text, for the requests in m. If
+// keep is true, the part of the request path after m.base() must be appended to that text. If
+// neither form is equivalent, it returns the target unchanged.
+func (p *pattern) mapPrefix(target string, m match) (to string, keep bool) {
+	const marker = "\x01" // stands for the rest of the path
+	template := target
+	if p.re != nil && m.path == "" && p.when != nil && !p.when[0].not {
+		if template = p.restoreWholePath(target); replaceGroups(template, nil) != template {
+			return target, false
+		}
+	}
+	expand := func(path string) string {
+		var groups []string
+		if path = strings.ReplaceAll(path, "$", "\x02"); p.re != nil {
+			groups = p.re.FindStringSubmatch(path)
+		}
+		return strings.ReplaceAll(strings.ReplaceAll(replaceGroups(template, groups), wholePath, path), "\x02", "$$")
+	}
+	if m.path != "" {
+		return expand(m.path), false
+	}
+	sample, partial := strings.CutSuffix(m.prefix, "*")
+	if !partial {
+		sample = strings.TrimSuffix(sample, "/") + "/"
+	}
+	sample += marker
+	to, keep = strings.CutSuffix(expand(sample), pathAfterPrefix(sample, m.base()))
+	switch {
+	case !keep && replaceGroups(template, nil) == template && !strings.Contains(to, marker):
+		return to, false
+	case !keep || strings.ContainsAny(to, marker+"#"):
+	case strings.HasSuffix(m.base(), "/") || expand(m.base()) == to+"/":
+		return to + "/", true
+	case expand(m.base()) == to:
+		return to, true
+	}
+	return target, false
+}
+
+// withCaptures adds the predicates whose groups the templates refer to.
+func (p *pattern) withCaptures(m match, templates string) match {
+	if strings.Contains(templates, wholePath) {
+		m.when = append(slices.Clip(m.when), predicate{kind: "field", name: "path", regex: "(?P<match_path>.*)", captures: true})
+	}
+	if p.re != nil && replaceGroups(templates, nil) != templates {
+		own := predicate{kind: "field", name: "path", regex: p.text(), captures: true}
+		m.when = append([]predicate{own}, slices.DeleteFunc(slices.Clone(m.when), func(o predicate) bool { return o == pathPredicate(own.regex) })...)
+		if m.path == "" && m.prefix == p.prefix {
+			m.prefix = m.base()
+		}
+	}
+	return m
+}
+
+// targetSyntax matches what has a special meaning in a target, for httpd or for quorate.
+var targetSyntax = regexp.MustCompile(`\\.|\$[0-9]?|%[0-9]|%\{[^}]*\}`)
+
+// toTemplate converts the target of a directive to quorate's template syntax. References to groups
+// that the pattern lacks become empty. The variable function converts %N and %{NAME}.
+func (p *pattern) toTemplate(target string, variable func(string) string) string {
+	return targetSyntax.ReplaceAllStringFunc(target, func(s string) string {
 		switch {
-		case s == "": // a path is never empty
-			continue
-		case s[0] != '/' || !anchored && s != "/":
-			return false
-		case !p.exact && len(s) > 1 && slices.Contains(all, strings.TrimSuffix(s, "/")) && strings.HasSuffix(s, "/"):
-			continue // in "/old/?(.*)", the prefix /old already covers /old/
-		case !strings.HasSuffix(s, "/"):
-			p.partial = p.partial || part
-		}
-		if !slices.Contains(p.paths, s) {
-			p.paths = append(p.paths, s)
-		}
-	}
-	return len(p.paths) > 0
-}
-
-// matches returns one match for each path of the pattern.
-func (p *pattern) matches() []match {
-	var all []match
-	for _, s := range p.paths {
-		m := match{prefix: s}
-		switch {
-		case p.exact:
-			m = match{path: s}
-		case p.partial && !strings.HasSuffix(s, "/"):
-			m.prefix += "*"
-		}
-		all = append(all, m)
-	}
-	return all
-}
-
-// restMarker is a placeholder for the part of a path after the prefix. Supported patterns do not
-// depend on the content of that part.
-const restMarker = "\x01"
-
-// expand substitutes the backreferences in a template such as https://new.example/$1, for requests
-// to the path or prefix of the given match. The keep result reports whether the rest of the request
-// path must be appended to the expanded template. The ok result is false if the template depends on
-// the request in any other way.
-func (p *pattern) expand(template string, at match) (to string, keep, ok bool) {
-	sample := at.path
-	if sample == "" {
-		sample = strings.TrimRight(strings.TrimSuffix(at.prefix, "*"), "/") + "/" + restMarker
-	}
-	template = strings.ReplaceAll(template, "%{REQUEST_URI}", sample)
-	if p.re != nil {
-		groups := p.re.FindStringSubmatch(sample)
-		template = backreference.ReplaceAllStringFunc(template, func(g string) string {
-			if n := int(g[1] - '0'); n < len(groups) {
-				return groups[n]
-			}
+		case s[0] == '%' && variable != nil:
+			return variable(s)
+		case s[0] != '$' || len(s) == 1 || p.re == nil && variable == nil:
+			return strings.ReplaceAll(strings.TrimPrefix(s, `\`), "$", "$$")
+		case p.re == nil || int(s[1]-'0') > p.re.NumSubexp():
 			return ""
-		})
-	}
-	address, query, own := strings.Cut(template, "?")
-	if to, keep = strings.CutSuffix(address, restMarker); own {
-		to += "?" + query
-	}
-	return to, keep, !strings.Contains(to, restMarker) && !strings.Contains(to, "$") && !strings.Contains(to, "%{")
-}
-
-var backreference = regexp.MustCompile(`\$[0-9]`)
-
-// cutLookaheads removes the negative lookaheads "(?!...)" from a pattern and returns the paths that
-// they exclude.
-func cutLookaheads(text string) (rest string, not []match) {
-	for {
-		before, after, ok := strings.Cut(text, "(?!")
-		if !ok || before != "" && before[0] != '^' {
-			return text, not
 		}
-		depth, end := 1, -1
-		for i := range len(after) {
-			switch {
-			case i > 0 && after[i-1] == '\\':
-			case after[i] == '(':
-				depth++
-			case after[i] == ')':
-				depth--
-			}
-			if depth == 0 {
-				end = i
-				break
-			}
-		}
-		if end < 0 {
-			return text, not
-		}
-		inner, known := readPattern("^" + strings.TrimPrefix(before, "^") + "(?:" + after[:end] + ")")
-		if !known {
-			return text, not // keep the unsupported lookahead, so that compiling the pattern fails
-		}
-		not = append(not, inner.matches()...)
-		text = before + after[end+1:]
-	}
+		return s
+	})
 }

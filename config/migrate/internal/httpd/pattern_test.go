@@ -1,75 +1,90 @@
 package httpd
 
 import (
-	"fmt"
+	"math/rand/v2"
+	"regexp"
+	"strings"
 	"testing"
 )
 
-func TestPatternIsConvertedToPaths(t *testing.T) {
-	for text, want := range map[string]string{
-		"^(.*)$": "[/]", ".*": "[/]", "^": "[/]", "^/": "[/]", ".": "[/]", "^/?(.*)": "[/]", "^/(.*)$": "[/]", ".?": "[/]",
-		"^/$": "[/] whole", "^/?$": "[/] whole", "^/+$": "[/] whole", "^/a$": "[/a] whole", "^/a/?$": "[/a/ /a] whole", `^/a\.html$`: "[/a.html] whole",
-		"^/a/(.*)$": "[/a/]", "^/a(/.*)?$": "[/a]", "^/a(/|$)": "[/a]", "^/a(/|$)(.*)": "[/a]", "^/a(?:/.*)?$": "[/a]",
-		"^/a": "[/a] part", "^/a(.*)$": "[/a] part", "^/a/?(.*)$": "[/a] part", "^/.well-known/": "[/.well-known/]",
-		"^/(a|b)/": "[/a/ /b/]", "^/(adm|app)(/|$)": "[/adm /app]", "^/v[12]/(.*)": "[/v1/ /v2/]",
-		"^(?!/.well-known/acme-challenge/).*": "[/] but /.well-known/acme-challenge/", "^/(?!a|b)(.*)$": "[/] but /a* /b*",
-		"^/a.php": "[/a.php] part", "^/a.(gif|png)$": "[/a.gif /a.png] whole", "^/v[0-9]/": "[/v0/ /v1/ /v2/ /v3/ /v4/ /v5/ /v6/ /v7/ /v8/ /v9/]",
-		"(?i)^/Ab$": "[/ab /Ab] whole", "^/v./in": "no", "^/20../raw": "no", "^/a.": "no", "^/adm.n": "no",
-		"^/a/(?!b(/|$))": "[/a/] but /a/b", "^/a(/(?!b).*)": "no", "^/(?!in$)": "[/] but /in",
-		"^$": "no", `\.php$`: "no", "^/a[0-9]+": "no", "^/a(": "no", "/a/(.*)": "no", "^/(?=a)": "no", "^/[^/]+/x": "no",
-	} {
-		p, ok := readPattern(text)
-		got := fmt.Sprint(p.paths)
-		for _, f := range []struct {
-			is   bool
-			text string
-		}{{p.exact, " whole"}, {p.partial, " part"}, {p.except != nil, " but"}} {
-			if f.is {
-				got += f.text
+func (m match) String() string {
+	text := m.prefix
+	if m.path != "" {
+		text = "=" + m.path
+	}
+	for _, p := range m.when {
+		text += map[bool]string{true: " not ", false: " and "}[p.not] + p.regex
+	}
+	return text
+}
+
+var patternCases = map[string]string{
+	"^(.*)$": "/", ".*": "/", "^": "/", "^/": "/", ".": "/", "^/?(.*)": "/", "^/(.*)$": "/", ".?": "/", "^(/.*)$": "/",
+	"^/$": "=/", "^/?$": "=/", "^/a$": "=/a", `^\/a\.b$`: "=/a.b", "^/a/(.*)$": "/a/", "^/a(/.*)?$": "/a", "^/a(/|$)": "/a", "^/a(?:/|$)(.*)": "/a",
+	"^/a": "/a*", "^/a(.*)$": "/a*",
+	"^/a/?$": "/ and ^/a/?$", "^/a/b+": "/a/ and ^/a/b+", "^/a/|^/b/": "/ and ^/a/|^/b/", "(?i)^/a/": "/ and (?i)^/a/", `\.b$`: `/ and \.b$`, "^/(.+)": "/ and ^/(.+)",
+	"^/(?!a|b)(.*)$": "/ not ^/(?:a|b)", "^/a/(?!b)(?!c)": "/a/ not ^/a/(?:c) not ^/a/(?:b)", "^((?!/a).)*$": "/ and ^(.)*$ not ^.*(?:/a)",
+	"^/a/(?=b)": "unsupported /a/", "^/ab?(?<!c)": "unsupported /a*", "^/.*(?!a)": "unsupported /", "^/(x|(?!a)b)": "unsupported /", "^/((?!a)b)?c": "unsupported /",
+	"^/a(": "unsupported /a*", "^/a;b": "unsupported /a*", `(a)\1`: "unsupported /",
+}
+
+func TestReadPattern(t *testing.T) {
+	for text, want := range patternCases {
+		p, problem := readPattern(text)
+		if got := map[bool]string{true: "unsupported "}[problem != ""] + p.match.String(); got != want {
+			t.Errorf("%s: %s, want %s", text, got, want)
+		}
+	}
+}
+
+// A pattern without lookaheads matches the same paths after the conversion, and a target that is
+// reduced to a prefix yields the same URL.
+func TestSimplifiedPatternsAreEquivalent(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	for text := range patternCases {
+		re, err := regexp.Compile(text)
+		p, problem := readPattern(text)
+		if err != nil || problem != "" {
+			continue
+		}
+		for range 300 {
+			path := ""
+			for range 1 + random.IntN(3) {
+				path += "/" + []string{"a", "b", "ab", "A", "a.b", ""}[random.IntN(6)]
+			}
+			if strings.Contains(path, "//") {
+				continue
+			}
+			if got := p.overlaps(match{path: path}); got != re.MatchString(path) {
+				t.Fatalf("%s matches %s: %t", text, path, got)
+			} else if !got {
+				continue
+			}
+			for _, target := range []string{"/x/$1", "/x$1", "/a$1", "/a/$1", "$0", "/x" + wholePath, "/x"} {
+				want := strings.ReplaceAll(replaceGroups(target, re.FindStringSubmatch(path)), wholePath, path)
+				got, keep := p.mapPrefix(target, p.match)
+				if rest := pathAfterPrefix(path, p.base()); keep && rest != "" {
+					got = strings.TrimSuffix(got, "/") + rest
+				}
+				if got != target && got != want && got != strings.Replace(want, "//", "/", 1) {
+					t.Fatalf("%s with the target %s maps %s to %s, want %s", text, target, path, got, want)
+				}
 			}
 		}
-		for _, m := range p.except {
-			got += " " + m.prefix + m.path
-		}
-		if !ok {
-			got = "no"
-		}
-		if got != want {
-			t.Errorf("%s: %s, want %s", text, got, want)
-		}
 	}
 }
 
-// A pattern that rules cannot express still yields prefixes under which access can be denied.
-func TestLiteralPrefixesOfUnsupportedPatterns(t *testing.T) {
-	for text, want := range map[string]string{
-		"^/v./in": "[/v]", "^/(a|b)/.*/x$": "[/a/ /b/]", "(?i)^/Ad.*/x$": "[/Ad /ad]", "^/adm.n": "[/adm]", "^/.*/x": "[]", `\.git`: "[]", "^/(?=a)": "[]", "^/a|^/b/.*x": "[]",
-	} {
-		if got := literalPrefixes(text); fmt.Sprint(got) != want {
-			t.Errorf("%s: %s, want %s", text, got, want)
-		}
+func FuzzReadPattern(f *testing.F) {
+	for text := range patternCases {
+		f.Add(text, "/x/$1")
 	}
-}
-
-func TestExpandFillsBackreferences(t *testing.T) {
-	for _, c := range []struct{ pattern, template, want string }{
-		{"^/old/(.*)$", "http://h/new/$1", "http://h/new/ and the rest"}, {"^/old(/.*)?$", "http://h/new$1", "http://h/new/ and the rest"},
-		{"^/(shop|cart)(/.*)?$", "http://h/$1$2", "http://h/shop/ and the rest"}, {"^/a$", "http://h/b", "http://h/b"}, {"^/a$", "http://h$0", "http://h/a"},
-		{"^/a/", "http://h%{REQUEST_URI}", "http://h/a/ and the rest"}, {"^(.*)$", "http://h$1?x=$1", "no"}, {"^/a/(.*)$", "http://h/$1?x=y", "http://h/?x=y and the rest"}, {"^/a", "http://h/%{ENV:X}", "no"},
-	} {
-		p, ok := readPattern(c.pattern)
-		if !ok {
-			t.Fatal(c.pattern)
+	f.Fuzz(func(t *testing.T, text, target string) {
+		p, _ := readPattern(text)
+		if !strings.HasPrefix(p.base(), "/") {
+			t.Errorf("%q yields the prefix %q", text, p.base())
 		}
-		to, keep, ok := p.expand(c.template, p.matches()[0])
-		if keep {
-			to += " and the rest"
-		}
-		if !ok {
-			to = "no"
-		}
-		if to != c.want {
-			t.Errorf("%s, %s: %s, want %s", c.pattern, c.template, to, c.want)
-		}
-	}
+		target = p.toTemplate(target, nil)
+		p.startsWithSlash(target)
+		p.mapPrefix(target, p.match)
+	})
 }

@@ -1,8 +1,10 @@
 package httpd
 
 import (
+	"cmp"
 	"net"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -11,9 +13,9 @@ import (
 	"github.com/quorate/quorate/internal/ruletext"
 )
 
-// This file converts ProxyPassReverse and ProxyPassReverseCookiePath. quorate automatically
-// rewrites the worker's own address and the replaced path prefix in responses. Any other mapping is
-// reported as a manual step.
+// This file converts ProxyPassReverse and its variants for cookies. quorate automatically
+// rewrites the worker's own address and the replaced path prefix in responses. Any other mapping
+// becomes an edit of the response header.
 
 // reverseDirective holds a ProxyPassReverse or ProxyPassReverseCookiePath until all rules are
 // known.
@@ -29,7 +31,9 @@ func handleProxyPassReverse(w *walker, d *source.Directive, s scope) {
 		r.in = s.section
 	}
 	w.server.reverseDirectives = append(w.server.reverseDirectives, r)
-	s.host.reverseDirectives = append(s.host.reverseDirectives, r)
+	if !d.Is("ProxyPassReverseCookieDomain") {
+		s.host.reverseDirectives = append(s.host.reverseDirectives, r)
+	}
 }
 
 // rewritesResponses reports whether quorate should rewrite the responses of a route. httpd rewrites
@@ -47,7 +51,7 @@ func (s *server) rewritesResponses(h *host, route *rule, replaces bool) bool {
 
 // appliesTo reports whether the directive is meant for the responses of a route.
 func (r reverseDirective) appliesTo(route *rule, replaces bool) bool {
-	if r.in != nil && len(r.in.narrowTo(route.match)) == 0 {
+	if r.in != nil && !slices.ContainsFunc(r.in.where, route.overlaps) {
 		return false
 	}
 	prefix := strings.TrimRight(route.path+route.prefix, "/*")
@@ -94,47 +98,66 @@ func protectRewriting(all []rule) {
 	}
 }
 
-// reportReverseDirectives adds the report entries for ProxyPassReverse and
-// ProxyPassReverseCookiePath.
-func (c *converter) reportReverseDirectives(s *server) {
+// convertReverseDirectives adds the header edits for the mappings that quorate does not reverse
+// automatically, and the report entries.
+func (c *converter) convertReverseDirectives(s *server) {
 	for _, r := range s.reverseDirectives {
-		why := ""
-		if r.d.Is("ProxyPassReverse") {
-			why = s.checkReverseURL(r.host, r.d.Args)
-		} else {
-			why = s.checkReverseCookiePath(r.host, r.d.Arg(0), r.d.Arg(1))
+		in, from, to := cmp.Or(r.in, r.host.top), r.d.Arg(0), r.d.Arg(1)
+		edit, when := headerChange{from: r.d.Where(), action: "edit", name: "Set-Cookie"}, []match{everything}
+		switch {
+		case r.d.Is("ProxyPassReverse"):
+			if from, to = to, from; r.in != nil && len(r.in.where) > 0 && (len(r.d.Args) == 1 || r.in.pattern.re == nil) {
+				from, to = r.d.Arg(len(r.d.Args)-1), r.in.where[0].base()
+			}
+			if strings.HasSuffix(to, "/") && !strings.HasSuffix(from, "/") {
+				from += "/"
+			}
+			edit.name, edit.regex, edit.value = "Location", s.urlPattern(from), strings.ReplaceAll(to, "$", "$$")
+			if s.reversesURL(r.host, from) {
+				when = nil
+				for _, route := range s.actionRules(r.host) {
+					if route.act.kind == "route" && route.act.path != "" { // quorate does not reverse a rewrite_path
+						when = append(when, route.match)
+					}
+				}
+			}
+		case r.d.Is("ProxyPassReverseCookieDomain"):
+			edit.regex, edit.value = `(?i)(;\s*domain=)`+regexp.QuoteMeta(from)+"[^;]*", "$1"+strings.ReplaceAll(to, "$", "$$")
+		case !s.reversesCookiePath(r.host, from, to):
+			edit.regex, edit.value = `(;\s*(?i:path)=)`+regexp.QuoteMeta(from)+"[^;]*", "$1"+strings.ReplaceAll(to, "$", "$$")
 		}
-		if why != "" {
-			c.Note(r.d, result.Manual, "", why)
+		if edit.regex == "" || when == nil {
+			c.Note(r.d, result.Converted, "shared.rules[].rewrite_response", "Location headers and cookie paths are rewritten")
 			continue
 		}
-		c.Note(r.d, result.Converted, "shared.rules[].rewrite_response", "Location headers and cookie paths are rewritten")
+		for _, edit.when = range when {
+			in.response = slices.Insert(in.response, 0, edit)
+		}
+		c.Note(r.d, result.Converted, "shared.rules[].response_headers", "")
 	}
 }
 
-// checkReverseURL returns "" if quorate handles redirects to the URL of a ProxyPassReverse.
-// Otherwise it returns a note for the report.
-func (s *server) checkReverseURL(h *host, args []string) string {
-	to := ""
-	for _, a := range args {
-		if strings.Contains(a, "://") {
-			to = a
+// urlPattern returns a regular expression for the URLs that start with a worker's or balancer's URL.
+func (s *server) urlPattern(text string) string {
+	all := []string{regexp.QuoteMeta(text)}
+	for _, p := range s.balancers {
+		if rest, ok := strings.CutPrefix(text, "balancer://"+p.name); ok {
+			for _, m := range p.members {
+				all = append(all, regexp.QuoteMeta(m.url+strings.TrimRight(p.base, "/")+rest))
+			}
 		}
 	}
-	u, err := url.Parse(to)
+	return "^(?:" + strings.Join(all[min(1, len(all)-1):], "|") + ")"
+}
+
+// reversesURL reports whether rewrite_response handles redirects to a worker's URL.
+func (s *server) reversesURL(h *host, worker string) bool {
+	u, err := url.Parse(worker)
 	if err != nil || u.Host == "" || s.cluster || strings.EqualFold(u.Scheme, "balancer") {
-		return "" // registered workers can have addresses that the configuration does not list
+		return true // registered workers can have addresses that the configuration does not list
 	}
-	if slices.ContainsFunc(s.balancers, func(p *balancer) bool { return p.hasURL(to) }) {
-		return ""
-	}
-	if slices.Contains(h.names, strings.ToLower(u.Hostname())) {
-		if h.tls.on != nil && strings.EqualFold(u.Scheme, "http") {
-			return "redirects to http are not rewritten to https: make the application honor X-Forwarded-Proto"
-		}
-		return ""
-	}
-	return "worker redirects to this address reach clients unchanged: make the application use its public URL"
+	return slices.ContainsFunc(s.balancers, func(p *balancer) bool { return p.hasURL(worker) }) ||
+		slices.Contains(h.names, strings.ToLower(u.Hostname())) && (h.tls.on == nil || !strings.EqualFold(u.Scheme, "http"))
 }
 
 // canonicalAddress returns the HOST:PORT of u, with all loopback addresses replaced by localhost.
@@ -149,32 +172,16 @@ func canonicalAddress(u *url.URL) string {
 	return net.JoinHostPort(host, port)
 }
 
-// checkReverseCookiePath returns "" if quorate automatically performs the cookie path mapping of a
-// ProxyPassReverseCookiePath. Otherwise it returns a note for the report.
-func (s *server) checkReverseCookiePath(h *host, from, to string) string {
+// reversesCookiePath reports whether quorate maps a cookie path without an edit.
+func (s *server) reversesCookiePath(h *host, from, to string) bool {
 	from, to = strings.TrimRight(from, "/"), strings.TrimRight(to, "/")
-	if from == to {
-		return ""
-	}
-	hosts := []*host{h}
-	if h == s.main {
-		hosts = append(hosts, s.hosts...)
-	}
-	for _, h := range hosts {
-		for _, r := range s.rulesOf(h) {
-			if r.act == nil || r.act.replace == "" {
-				continue
+	return from == to || from != "" && s.anyHost(h, func(h *host) bool {
+		return slices.ContainsFunc(s.actionRules(h), func(r rule) bool {
+			if r.act.replace == "" {
+				return false
 			}
-			public, worker := strings.TrimRight(r.prefix, "/"), strings.TrimRight(r.act.replace, "/")
-			deeper, below := strings.CutPrefix(from, worker)
-			switch {
-			case !below || public+deeper != to:
-			case from == "":
-				return "cookies with Path=/ are left unchanged, except for the session cookie"
-			default:
-				return ""
-			}
-		}
-	}
-	return "cookie paths are rewritten only to reverse the replace_prefix of a rule"
+			deeper, below := strings.CutPrefix(from, strings.TrimRight(r.act.replace, "/"))
+			return below && strings.TrimRight(r.prefix, "/")+deeper == to
+		})
+	})
 }

@@ -4,12 +4,10 @@ import (
 	"cmp"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
-	"github.com/quorate/quorate/internal/ruletext"
 )
 
 // rewriteFlags holds the RewriteRule flags that affect the conversion.
@@ -64,8 +62,8 @@ func readFlags(text string) (f rewriteFlags) {
 	return f
 }
 
-// handleRewriteRule defers the conversion of a RewriteRule, because its conditions depend on the
-// names of all virtual hosts.
+// handleRewriteRule defers the conversion of a RewriteRule, because its conditions can depend on
+// later directives.
 func handleRewriteRule(w *walker, d *source.Directive, s scope) {
 	conditions := w.conditions
 	w.conditions = nil
@@ -133,132 +131,122 @@ func (w *walker) convertRewrite(d *source.Directive, s scope, conditions []condi
 	if !s.rewriteEngineOn(w.server.main) {
 		return result.Needless, "", "RewriteEngine is off here"
 	}
-	f := readFlags(d.Arg(2))
-	sub := redundantBackslash.ReplaceAllString(d.Arg(1), "$1")
-	external := strings.HasPrefix(strings.ToLower(sub), "http://") || strings.HasPrefix(strings.ToLower(sub), "https://")
-	if f.status == "" && !f.proxy && external {
+	f, sub := readFlags(d.Arg(2)), d.Arg(1)
+	if f.status == "" && !f.proxy && absoluteURL.MatchString(sub) {
 		f.status = "302"
 	}
+	f.last = f.last || s.host.lastRule == d
 	passes := f.status == "" && !f.proxy && sub == "-"
 	if passes && f.unsupported == "" && (!f.last || s.host.lastRule == d) {
 		return result.Needless, "", "this rule only sets variables"
 	}
-	if !f.deniesAccess() && slices.ContainsFunc(conditions, func(c condition) bool { return c.variable == fixedFile }) {
-		return result.Manual, key, "quorate cannot make a rule depend on whether a file exists: for maintenance mode, use `quorate hold --context / --page FILE` instead"
+	if isFileFallback(d, conditions) {
+		s.section.fallback = d
+		return result.Converted, "shared.rules[].fallback", ""
 	}
-	if f.proxy && slices.ContainsFunc(conditions, func(c condition) bool { return c.variable == "HTTP:UPGRADE" && !c.not }) {
-		w.allowUpgrades(d, []string{"websocket"})
-		if problem := w.checkWebSocketTarget(d, s, sub); problem != "" {
-			return result.Manual, "upstream.upgrade", problem
-		}
-		return result.Converted, "upstream.upgrade.protocols", "WebSocket requests are routed like other requests for the same path"
+	if n := len(conditions) - 1; n >= 0 && conditionReference.MatchString(sub) {
+		conditions[n].captures = !conditions[n].not && !slices.ContainsFunc(conditions, func(c condition) bool { return c.or })
 	}
-	p, patternCaveat, ok := readRulePattern(d.Arg(0), f.noCase, f.deniesAccess() && !s.inLocation)
-	for i := range conditions {
-		conditions[i].denies = f.deniesAccess()
-	}
-	areas := p.matches()
-	if s.inLocation {
-		ok = ok && slices.Contains(p.paths, "/") && !p.exact
-		areas = s.section.where
-	}
-	sub = trimSameHost(sub, s.host)
-	matched, caveat, why := w.server.matchConditions(s.host, conditions, hostVariable.MatchString(sub) && !isHTTPSRedirect(sub) || strings.Contains(sub, "%1"))
+	p, areas, problem := matchRulePattern(d.Arg(0), f.noCase, s)
+	matched, excluded, why := w.server.matchConditions(s.host, conditions)
 	switch {
 	case f.unsupported != "":
 		why = "the flag " + f.unsupported + " is not supported: rules cannot be chained, skipped or repeated"
-	case !ok && f.deniesAccess():
-		return result.Manual, key, result.RestrictionLost + notePatternUnsupported
-	case !ok:
-		return result.Manual, key, notePatternUnsupported
-	case passes && (s.inLocation || p.except != nil || slices.ContainsFunc(matched, func(x conditionMatch) bool { return x.except != nil })):
+	case problem != "":
+		why = problem
+	case passes && (s.inLocation || excluded != nil):
 		why = "this exception cannot be expressed as a rule, so the following RewriteRules also apply to these requests"
-	case f.status == "" && !f.proxy && !passes:
-		if why = "internal rewrites are not converted: set replace_prefix on the rule for this path"; f.passthrough && !s.inLocation {
-			why += ". The access restrictions of the target path also apply to this path"
-			s.host.addPassthrough(d, &p, sub)
-		}
 	}
 	if why != "" {
 		if !f.deniesAccess() {
 			return result.Manual, key, why
 		}
-		if slices.ContainsFunc(areas, func(m match) bool { return m.path == "" && m.prefix == "/" }) {
+		if slices.ContainsFunc(areas, func(m match) bool { return m.covers(&everything) }) {
 			return result.Manual, key, result.RestrictionLost + why
 		}
-		matched = []conditionMatch{{match: match{prefix: "/"}}}
-		why = "all requests for these paths are denied: " + why
+		matched, why = []match{everything}, "all requests for these paths are denied: "+why
 	}
+	areas = intersectAll(areas, matched)
+	if passes {
+		s.host.rewriteExempt = append(s.host.rewriteExempt, areas...)
+		return result.Converted, key, ""
+	}
+	if !s.inLocation { // httpd evaluates the RewriteRules inside a <Location> in a later phase
+		excluded = append(excluded, s.host.rewriteExempt...)
+	}
+	to := p.toTemplate(sub, func(v string) string { return rewriteVariable(v, conditions) })
 	var found []rule
-	for _, x := range matched {
-		for _, area := range areas {
-			m, ok := area.intersect(x.match)
-			if !ok {
-				continue
-			}
-			r := rule{from: d.Where(), match: m, except: slices.Concat(p.except, x.except)}
-			if passes {
-				found = append(found, r)
-				s.host.rewriteExempt = append(s.host.rewriteExempt, m)
-				continue
-			}
-			// Exemptions do not apply to RewriteRules inside a <Location>, which httpd evaluates in
-			// a later phase.
-			if !s.inLocation {
-				r.except = append(r.except, s.host.rewriteExempt...)
-			}
-			if problem := w.setRewriteAction(&r, d, sub, f, &p, &x); problem != "" {
-				return result.Manual, key, problem
-			}
-			if i := slices.IndexFunc(found, r.differsOnlyInHosts); i >= 0 {
-				found[i].hosts = append(found[i].hosts, r.hosts...)
-				continue
-			}
-			found = append(found, r)
-			// Also add a no-op route for http, so that a later redirect or reject rule does not
-			// take precedence over the redirect to https.
-			if r.key == keyToHTTPS {
-				r.key, r.scheme, r.values, r.act = keyAction, "http", nil, &action{kind: "route"}
-				found = append(found, r)
-			}
+	for _, m := range areas {
+		r := rule{from: d.Where(), match: m, key: keyAction, except: excluded}
+		if problem := w.setRewriteAction(&r, d, s, &f, &p, to); problem != "" {
+			return result.Manual, key, problem
 		}
+		found = append(found, r)
 	}
-	switch {
-	case passes:
-	case s.section != s.host.top && f.deniesAccess():
+	if s.section != s.host.top && f.deniesAccess() {
 		s.host.refusals = append(s.host.refusals, found...)
-	default:
+	} else {
 		s.host.rewriteRules = append(s.host.rewriteRules, found...)
+	}
+	if f.proxy && slices.ContainsFunc(conditions, func(c condition) bool { return c.variable == "HTTP:UPGRADE" && !c.not }) {
+		w.allowUpgrades(d, "websocket")
 	}
 	switch {
 	case why != "":
 		return result.Manual, key, why
-	case f.deniesAccess() && caveat+patternCaveat != "":
-		return result.Manual, key, cmp.Or(caveat, patternCaveat)
 	case len(found) == 0:
-		return result.Needless, "", "no request can match the conditions"
-	case f.deniesAccess() && (f.noCase && strings.Trim(d.Arg(0), "^.*$/") != "" || slices.ContainsFunc(conditions, func(c condition) bool { return c.noCase && c.variable == "REQUEST_URI" })):
-		return result.Manual, key, noteCaseSensitive
-	case f.appendQuery && strings.HasPrefix(f.status, "3") && strings.Contains(sub, "?") && !strings.Contains(sub, "?%{QUERY_STRING}"):
-		return result.Manual, key, "the client's query string is dropped: a redirect can keep it or set its own, but cannot combine the two"
-	case s.section != s.host.top && !f.deniesAccess() && !passes && s.host == w.server.main && len(w.server.hosts) > 0:
+		return result.Needless, "", "no request can match this rule"
+	case s.section != s.host.top && !f.deniesAccess() && s.host == w.server.main && len(w.server.hosts) > 0:
 		return result.Manual, key, "httpd also applied this section to the virtual hosts: copy the section into each virtual host and convert again"
-	case found[0].key == keyToHTTPS:
-		w.conv.Warn("redirects from http to https use status 308, whereas httpd used 301 or 302")
+	case strings.Contains(to, "$host") && !isSubset(w.server.portsOf(s.host), []string{"80", "443"}):
+		w.conv.Warn("$host in a redirect target has no port, unlike %%{HTTP_HOST}: %s", d.Where())
 	}
 	return result.Converted, key, ""
 }
 
-// redundantBackslash matches a backslash before a character that needs no escaping. cPanel
-// generates targets such as https\:\/\/a.example.
-var redundantBackslash = regexp.MustCompile(`\\([^$%\\])`)
+var (
+	absoluteURL        = regexp.MustCompile(`(?i)^(https?|%\{REQUEST_SCHEME\})\\?:\\?/`)
+	conditionReference = regexp.MustCompile(`(^|[^\\])%[1-9]`)
+)
 
-const keyToHTTPS = "redirect_to_https"
+// matchRulePattern returns the requests that the pattern of a RewriteRule matches. If the pattern is
+// unsupported, it returns the reason and a superset of the requests.
+func matchRulePattern(text string, noCase bool, s scope) (p pattern, areas []match, problem string) {
+	text, not := strings.CutPrefix(text, "!")
+	if noCase && !anyPath.MatchString(text) {
+		text = "(?i)" + text
+	}
+	p, problem = readPattern(text)
+	switch {
+	case s.inLocation && (not || !p.covers(&everything)):
+		return pattern{}, s.section.where, "inside a section, httpd matches this pattern against a file name: move the rule into the virtual host and convert again"
+	case s.inLocation:
+		return p, s.section.where, problem
+	case not && problem != "":
+		return pattern{}, []match{everything}, problem
+	case not:
+		areas, _ = negate(p.matches()...) // cannot fail for paths
+		return pattern{}, areas, ""
+	}
+	return p, p.matches(), problem
+}
 
-// setRewriteAction sets the action of r to the effect of a RewriteRule. If rules cannot express
-// that effect, it returns the reason.
-func (w *walker) setRewriteAction(r *rule, d *source.Directive, sub string, f rewriteFlags, p *pattern, x *conditionMatch) (problem string) {
-	r.key = keyAction
+// rewriteVariable converts %{NAME} or %N in a substitution. The result starts with %{ if rules have
+// no equivalent.
+func rewriteVariable(text string, conditions []condition) string {
+	if len(text) > 2 {
+		return cmp.Or(map[string]string{"%{HTTP_HOST}": "$host", "%{HTTP:HOST}": "$host", "%{SERVER_NAME}": "$host", "%{REQUEST_SCHEME}": "$scheme",
+			"%{REQUEST_URI}": wholePath, "%{QUERY_STRING}": "$query"}[strings.ToUpper(text)], text)
+	}
+	if n := len(conditions) - 1; n >= 0 && conditions[n].captures {
+		return "${match_" + text[1:] + "}"
+	}
+	return "%{" + text + "}"
+}
+
+// setRewriteAction sets the action of r to the effect of a RewriteRule with the given target. If
+// rules cannot express that effect, it returns the reason.
+func (w *walker) setRewriteAction(r *rule, d *source.Directive, s scope, f *rewriteFlags, p *pattern, to string) (problem string) {
 	if f.status != "" && f.status[0] != '3' {
 		if f.status < "400" || f.status > "599" {
 			return "rules cannot respond with this status. For the health check of a front-end load balancer, use traffic.ready_path"
@@ -266,105 +254,71 @@ func (w *walker) setRewriteAction(r *rule, d *source.Directive, sub string, f re
 		r.act = &action{kind: "reject", status: f.status}
 		return ""
 	}
-	to, keep, ok := expandSubstitution(sub, p, r, x)
-	if f.discardQuery && !strings.Contains(to, "?") {
-		to += "?"
+	if strings.Contains(to, "%{") || strings.Contains(to, "$${") {
+		return "rules have no equivalent of a variable or map in this target"
 	}
-	if !ok && f.status != "" && isHTTPSRedirect(sub) && r.scheme != "https" && (strings.HasSuffix(sub, "}") || r.path == "" && ruletext.Within("/", r.prefix)) {
-		r.key, r.scheme, r.values = keyToHTTPS, "", ruleWith("", match{}, keyToHTTPS, "true").values
-		return ""
+	address, query, own := strings.Cut(strings.TrimSuffix(to, "?$query"), "?")
+	if own && f.appendQuery && !f.discardQuery {
+		query = strings.TrimPrefix(query+"&$query", "&")
 	}
+	if own || f.discardQuery {
+		query = "?" + query
+	}
+	mapped, keep := p.mapPrefix(address, r.match)
 	switch {
-	case !ok:
-		return "a rule can only use a fixed target, optionally followed by the rest of the path"
 	case f.proxy:
-		t, problem := w.parseTarget(d, to)
-		if problem != "" {
+		if _, problem = w.setMappedRoute(r, d, p, address); problem != "" {
 			return problem
 		}
-		if !keep && r.path == "" {
-			return "rules can forward the path unchanged or replace its prefix, but cannot map many paths to one"
+	case f.status != "":
+		return r.setRedirect(p, f.status, address+query, false)
+	case s.inLocation || !f.last || !strings.HasPrefix(mapped, "/"):
+		return "an internal rewrite is converted only outside sections, with an absolute path and the flag L, END or PT"
+	case f.passthrough:
+		if keep {
+			mapped = address
 		}
-		w.setRoute(r, t, "")
-	case !isRedirectTarget(withRootPath(to)) || !isRedirectStatus(f.status):
-		return "the redirect target or status is not supported"
+		r.match, r.act = p.withCaptures(r.match, mapped), &action{kind: "route", passthrough: true, path: mapped}
+	case w.server.documentRule(s.host).act.root == "" || s.host.mounts != nil || w.server.cluster:
+		return "without the flag PT, the target is a local file: add the flag if a worker serves it, and convert again"
 	default:
-		w.setRedirect(r, f.status, withRootPath(to), keep)
+		return r.setFiles(w.server.documentRule(s.host).act.root+mapped, keep)
 	}
+	r.match, r.act.query = p.withCaptures(r.match, query), query
 	return ""
 }
 
-// hostVariable matches the variables that hold the requested hostname. With UseCanonicalName Off,
-// SERVER_NAME equals HTTP_HOST.
-var hostVariable = regexp.MustCompile(`(?i)%\{(HTTP_HOST|SERVER_NAME)\}`)
-
-// isHTTPSRedirect reports whether a substitution is the request URL with the scheme https.
-func isHTTPSRedirect(sub string) bool {
-	rest, ok := strings.CutPrefix(hostVariable.ReplaceAllString(strings.TrimSuffix(sub, "?%{QUERY_STRING}"), "HOST"), "https://HOST")
-	return ok && slices.Contains([]string{"%{REQUEST_URI}", "$1", "/$1"}, strings.TrimPrefix(rest, ":443"))
-}
-
-// trimSameHost reduces a substitution to its path if it has the same scheme and host as the
-// request.
-func trimSameHost(sub string, h *host) string {
-	scheme := "http://HOST/"
-	if h.tls.on != nil {
-		scheme = "https://HOST/"
-	}
-	if rest, ok := strings.CutPrefix(hostVariable.ReplaceAllString(sub, "HOST"), scheme); ok {
-		return "/" + rest
-	}
-	return sub
-}
-
-// differsOnlyInHosts reports whether two rules are equal except for their hostnames.
-func (r *rule) differsOnlyInHosts(o rule) bool {
-	a, b := r.match, o.match
-	a.hosts, b.hosts = nil, nil
-	return len(r.hosts) > 0 && len(o.hosts) > 0 && r.key == o.key && r.act != nil && o.act != nil && *r.act == *o.act && a.covers(&b) && b.covers(&a) &&
-		len(r.except) == 0 && len(o.except) == 0
-}
-
-// expandSubstitution returns the target of a RewriteRule for the requests that r matches. The keep
-// result reports whether the rest of the request path is appended to the target.
-func expandSubstitution(sub string, p *pattern, r *rule, x *conditionMatch) (to string, keep, ok bool) {
-	sub = strings.TrimSuffix(sub, "?%{QUERY_STRING}")
-	if len(r.hosts) == 1 {
-		sub = hostVariable.ReplaceAllString(sub, r.hosts[0])
-	}
-	for i := 1; i < len(x.groups) && i < 10; i++ {
-		sub = strings.ReplaceAll(sub, "%"+strconv.Itoa(i), x.groups[i])
-	}
-	return p.expandTarget(sub, r.match)
-}
-
-// checkWebSocketTarget returns a note for the report if httpd sent WebSocket requests to a
-// different address than other requests, and "" otherwise.
-func (w *walker) checkWebSocketTarget(d *source.Directive, s scope, to string) string {
-	if i := strings.IndexAny(to, "$%"); i >= 0 {
-		to = to[:i]
-	}
-	sockets, problem := parseMember(d, to)
-	if problem != "" {
-		return "" // the target is a balancer
-	}
-	lists := [][]rule{w.server.proxiesOf(s.host), s.host.mounts}
-	for _, in := range slices.Concat(w.server.main.locations, s.host.locations) {
-		lists = append(lists, in.actions)
-	}
-	why := "WebSocket requests went to a different address, but quorate routes them like other requests for the same path: give them their own path and add a rule for it"
-	for _, r := range slices.Concat(lists...) {
-		if r.act == nil || r.act.target == nil {
+// resolvePassthroughs gives each RewriteRule with the PT flag the action that the other rules have
+// for its target. If that takes more than one rule, the requests are rejected.
+func (s *server) resolvePassthroughs(h *host, rewrites, others []rule) []rule {
+	for i, r := range rewrites {
+		if !r.act.passthrough {
 			continue
 		}
-		for _, m := range r.act.target.balancer.members {
-			if m.url == sockets.url {
-				return ""
-			}
-			if strings.HasPrefix(m.url, "ajp:") {
-				why = "add the WebSocket address to upstream.upgrade.connectors"
-			}
+		target := r.act.rewrittenPaths()
+		next := others[slices.IndexFunc(others, func(o rule) bool { return o.overlaps(target) })] // the last rule matches everything
+		covered := next.covers(&target)
+		next, _ = next.narrowTo(target)
+		a := *next.act
+		switch {
+		case !covered || a.path != "" || a.kind == "redirect" || a.kind == "files" && target.path == "":
+			r.problem = "these requests now receive 404, because no single ProxyPass, JkMount or Alias handles the rewritten paths: use the P flag"
+		case slices.ContainsFunc(slices.Concat(s.main.locations, h.locations), func(in *section) bool {
+			// quorate applies the access rules of the rewritten path, unless the path changes again.
+			matters := in.request != nil || in.response != nil || in.others != nil || in.access != nil && a.replace != ""
+			return matters && slices.ContainsFunc(in.where, target.overlaps) && !in.covers(&r.match)
+		}):
+			r.problem = "these requests now receive 404, because a section configures the rewritten paths: copy it for the original paths, and use the P flag"
+		case a.replace == "" || target.path != "":
+			a.path, a.replace = cmp.Or(a.replace, r.act.path), ""
+		default:
+			a.path, a.replace = strings.TrimSuffix(a.replace, "/")+pathAfterPrefix(r.act.path, target.prefix), ""
 		}
+		if a.query, a.rewrite = r.act.query, map[string]string{"route": "false"}[a.kind]; r.problem != "" || !a.forwards() {
+			a = action{kind: "reject"}
+		}
+		r.act = &a
+		rewrites[i] = r
 	}
-	return why
+	return rewrites
 }

@@ -2,8 +2,6 @@ package httpd
 
 import (
 	"cmp"
-	"net/url"
-	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,32 +15,25 @@ import (
 // handleProxyPass converts ProxyPass and ProxyPassMatch.
 func handleProxyPass(w *walker, d *source.Directive, s scope) {
 	const key = "shared.rules"
-	where, p, args := s.section.where, &pattern{}, d.Args
+	where, p, args, caveat := s.section.where, s.section.pattern, d.Args, ""
 	isRegex := d.Is("ProxyPassMatch")
 	if d.Arg(0) == "~" {
 		isRegex, args = true, args[1:]
 	}
-	caveat := ""
 	if !s.inLocation {
 		if len(args) < 2 {
 			w.invalidValue(d, "a path followed by a target URL")
 			return
 		}
-		from := args[0]
-		args = args[1:]
-		where = []match{{prefix: from}}
-		if isRegex {
-			known, ok := readPattern(from)
-			ok = ok && len(known.except) == 0
-			if args[0] == "!" {
-				known, caveat, ok = readDenyPattern(from, ok)
-			}
-			if !ok {
-				w.conv.Note(d, result.Manual, key, cmp.Or(caveat, notePatternUnsupported))
-				return
-			}
-			p, where = &known, known.matches()
+		ok := true
+		if p = (pattern{match: match{prefix: args[0]}}); isRegex {
+			p, caveat, ok = readActionPattern(args[0], args[1] == "!")
 		}
+		if !ok {
+			w.conv.Note(d, result.Manual, key, caveat)
+			return
+		}
+		where, args = p.matches(), args[1:]
 	}
 	if len(args) == 0 {
 		w.invalidValue(d, "a target URL")
@@ -62,24 +53,21 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) {
 		for _, m := range where {
 			add(m, action{kind: "decline"})
 		}
-		w.noteRule(d, "these paths receive 404, unless a Redirect matches", caveat)
+		w.noteRule(d, "these paths are not forwarded", caveat)
 		return
 	}
 	var t *target
 	var notes []string
-	problem := ""
+	problem, to := "", p.toTemplate(args[0], nil)
+	if p.re != nil && !strings.Contains(args[0], "$") { // for a regex without backreferences, httpd appends the whole request path
+		to = strings.TrimRight(to, "/") + wholePath
+	}
 	for _, m := range where {
-		to, more := args[0], ""
-		if strings.Contains(to, "$") {
-			keep, ok := false, false
-			if to, keep, ok = p.expandTarget(to, m); !ok || !keep && m.path == "" {
-				problem = "rules can forward the path unchanged or replace its prefix, but cannot rewrite it in other ways"
-			}
-		} else if isRegex || s.section.isRegex { // for a regex without backreferences, httpd appends the whole request path
-			more = m.path + strings.TrimSuffix(m.prefix, "*")
-		}
-		if problem == "" {
-			t, problem = w.parseTarget(d, to)
+		r := rule{from: d.Where(), match: m, key: keyAction}
+		if p.re != nil {
+			t, problem = w.setMappedRoute(&r, d, &p, to)
+		} else if t, problem = w.parseTarget(d, args[0]); problem == "" {
+			r.act = t.route()
 		}
 		if problem != "" {
 			add(m, action{kind: "reject"})
@@ -88,8 +76,6 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) {
 		if from := m.prefix; strings.HasSuffix(from, "/") && p.re == nil && t.path != "" && !strings.HasSuffix(t.path, "/") {
 			notes = append(notes, "the trailing slashes differ: httpd mapped "+from+"x to "+t.path+"x, which is rarely intended; quorate maps it to "+t.path+"/x")
 		}
-		r := rule{from: d.Where(), match: m, key: keyAction}
-		w.setRoute(&r, t, more)
 		*list = append(*list, r)
 	}
 	switch {
@@ -98,27 +84,22 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) {
 	case notes != nil:
 		w.applyProxyParams(t, d, args[1:], s)
 		w.conv.Note(d, result.Manual, key, notes[0])
-	case t == nil: // the enclosing section matches no request
+	case t == nil: // no request matches
 		w.conv.Note(d, result.Needless, "", "")
 	default:
 		w.conv.Note(d, result.Converted, key, strings.Join(w.applyProxyParams(t, d, args[1:], s), "; "))
 	}
 }
 
-// readDenyPattern parses a pattern whose paths must not reach a worker. If rules cannot express the
-// pattern exactly, all paths with the same prefix are denied instead, and the returned caveat
-// describes the difference. It returns false if the pattern has no usable prefix.
-func readDenyPattern(text string, exact bool) (p pattern, caveat string, ok bool) {
-	if p, ok = readPattern(text); !exact {
-		p, caveat, ok = widenPattern(text)
+// readActionPattern parses the pattern of a directive, and reports whether a rule can be written.
+// If the directive denies access and its pattern is unsupported, the rule applies to all paths with
+// the same prefix. The note describes any problem.
+func readActionPattern(text string, denies bool) (p pattern, note string, ok bool) {
+	if p, note = readPattern(text); note == "" || !denies {
+		return p, note, note == ""
 	}
-	switch {
-	case !ok:
-		caveat = result.RestrictionLost + notePatternUnsupported
-	case strings.Contains(text, "(?i)"):
-		caveat = noteCaseSensitive
-	}
-	return p, caveat, ok
+	note, ok = p.describeWidened(note)
+	return p, note, ok
 }
 
 // noteRule reports a directive as converted to a rule, or as a manual step if caveat is not empty.
@@ -130,48 +111,31 @@ func (w *walker) noteRule(d *source.Directive, note, caveat string) {
 	w.conv.Note(d, result.Converted, "shared.rules", note)
 }
 
-// setRoute makes r forward to the target t, appending the more argument to the target's path. A
-// prefix that ends within a path segment, such as /shop*, is kept only if the path stays the same,
-// because replace_prefix works on whole segments.
-func (w *walker) setRoute(r *rule, t *target, more string) {
-	t = t.withSubpath(more)
-	r.act = &action{kind: "route", target: t}
-	begin, partial := strings.CutSuffix(r.prefix, "*")
-	switch {
-	case !partial:
-	case strings.HasSuffix(begin, "/"):
-		r.prefix = begin
-	case strings.TrimRight(t.path, "/") == begin || t.path == "" && len(t.balancer.members) == 0:
-		r.act.partial = true
-		t.balancer.paths = append(t.balancer.paths, path.Dir(begin))
-	default:
-		w.server.toWholeSegments(r)
+// setMappedRoute makes r forward to a URL that can refer to the groups of a pattern.
+func (w *walker) setMappedRoute(r *rule, d *source.Directive, p *pattern, url string) (t *target, problem string) {
+	url, keep := p.mapPrefix(url, r.match)
+	fixed, _, dynamic := strings.Cut(url, "$")
+	if dynamic && strings.Count(fixed, "/") < 3 && !p.startsWithSlash(url[len(fixed):]) {
+		fixed = url // the reference is part of the address
 	}
+	if t, problem = w.parseTarget(d, fixed); problem != "" {
+		return nil, problem
+	}
+	if dynamic || !keep && r.path == "" {
+		if strings.Count(fixed, "/") < 3 && dynamic {
+			t.path = ""
+		}
+		t.template, t.path = cmp.Or(t.path+url[len(fixed):], "/"), directoryOf(t.path)
+		r.match = p.withCaptures(r.match, t.template)
+	}
+	r.act = t.route()
+	return t, ""
 }
 
-// toWholeSegments narrows the prefix of a route from /shop* to /shop, and remembers that for the report.
-func (s *server) toWholeSegments(r *rule) {
-	r.prefix = strings.TrimSuffix(r.prefix, "*")
-	s.narrowedRoutes = append(s.narrowedRoutes, *r)
-}
-
-// reportNarrowedRoutes reports a manual step for each route whose prefix was narrowed by
-// toWholeSegments.
-func (c *converter) reportNarrowedRoutes(s *server) {
-	for _, r := range s.narrowedRoutes {
-		c.MarkManual(r.from, "matches "+r.prefix+" and the paths below it, but no longer "+r.prefix+"x, because replace_prefix needs whole path segments: add rules for the other paths")
-	}
-}
-
-// withSubpath returns a copy of t with the given suffix appended to its path, and adds the
-// resulting path to the balancer's paths.
-func (t *target) withSubpath(more string) *target {
-	u := *t
-	if more != "" {
-		u.path = strings.TrimRight(u.path, "/") + more
-	}
-	u.balancer.paths = append(u.balancer.paths, cmp.Or(u.path, "/"))
-	return &u
+// route returns the action that forwards to t, and adds the path of t to its balancer's paths.
+func (t *target) route() *action {
+	t.balancer.paths = append(t.balancer.paths, cmp.Or(t.path, "/"))
+	return &action{kind: "route", target: t}
 }
 
 // applyProxyParams applies the parameters of a ProxyPass to its balancer or its single worker, and
@@ -198,22 +162,18 @@ func handleRedirect(w *walker, d *source.Directive, s scope) {
 			status, args = known, args[1:]
 		}
 	}
-	where, p := s.section.where, &pattern{}
-	away, all, caveat := status[0] == '3', false, ""
+	where, p := s.section.where, pattern{}
+	away, keep, caveat := status[0] == '3', false, ""
 	if len(args) > 1 || !away && len(args) == 1 { // the directive has a URL path argument
-		where, all = []match{{prefix: args[0]}}, true
-		if d.Is("RedirectMatch") {
-			known, ok := readPattern(args[0])
-			if status >= "400" {
-				known, caveat, ok = readDenyPattern(args[0], ok)
-			}
-			if !ok {
-				w.deferred = append(w.deferred, func() { w.reportUnconvertedRedirect(d, s, cmp.Or(caveat, notePatternUnsupported)) })
-				return
-			}
-			p, where, all = &known, known.matches(), false
+		ok := true
+		if p, keep = (pattern{match: match{prefix: args[0]}}), !d.Is("RedirectMatch"); !keep {
+			p, caveat, ok = readActionPattern(args[0], status >= "400")
 		}
-		args = args[1:]
+		if !ok {
+			w.deferred = append(w.deferred, func() { w.reportUnconvertedRedirect(d, s, caveat) })
+			return
+		}
+		where, args = p.matches(), args[1:]
 	}
 	if away && len(args) == 0 {
 		w.invalidValue(d, "a target URL")
@@ -224,14 +184,12 @@ func handleRedirect(w *walker, d *source.Directive, s scope) {
 		list = &s.section.actions
 	}
 	for _, m := range where {
-		r := rule{from: d.Where(), match: m, key: keyAction, act: &action{kind: "reject", status: status}, except: p.except}
+		r := rule{from: d.Where(), match: m, key: keyAction, act: &action{kind: "reject", status: status}}
 		if away {
-			to, keep, ok := p.expandTarget(args[0], m)
-			if to = withRootPath(to); !ok || !isRedirectTarget(to) || !isRedirectStatus(status) {
-				w.conv.Note(d, result.Manual, key, "a rule can only use a fixed target, optionally followed by the rest of the path")
+			if problem := r.setRedirect(&p, status, p.toTemplate(args[0], nil), keep); problem != "" {
+				w.conv.Note(d, result.Manual, key, problem)
 				return
 			}
-			w.setRedirect(&r, status, to, all || keep)
 		}
 		*list = append(*list, r)
 	}
@@ -242,73 +200,57 @@ func handleRedirect(w *walker, d *source.Directive, s scope) {
 	w.conv.Note(d, result.Converted, key, "")
 }
 
-// expandTarget is like expand, but does not add a trailing slash that httpd would not add: with the
-// pattern "^/a(.*)$" and the target /b$1, /a maps to /b and not to /b/.
-func (p *pattern) expandTarget(template string, m match) (to string, keep, ok bool) {
-	to, keep, ok = p.expand(template, m)
-	if strings.Contains(to, "#") && keep {
-		return to, keep, false // a rule cannot append the rest of the path to a fragment
+// setRedirect makes r a redirect to a template, or returns why that is impossible. If keep is true,
+// the rest of the request path is appended. The request's query is kept unless the target has a ?.
+func (r *rule) setRedirect(p *pattern, status, to string, keep bool) (problem string) {
+	if !isRedirectStatus(status) || strings.Contains(to, "%{") {
+		return "rules do not support this status or the variables in this target"
 	}
-	begin := strings.TrimSuffix(m.prefix, "*")
-	if !keep || begin == "" || strings.HasSuffix(begin, "/") {
-		return to, keep, ok
+	to, query, own := strings.Cut(to, "?")
+	if !keep {
+		to, keep = p.mapPrefix(to, r.match)
 	}
-	address, query, own := strings.Cut(to, "?")
-	one, _, _ := p.expand(template, match{path: begin})
-	if one, _, _ = strings.Cut(one, "?"); one+"/" == address {
-		to = one
-		if own {
-			to += "?" + query
-		}
+	if to = withRootPath(to); keep {
+		r.match = r.inWholeSegments()
 	}
-	return to, keep, ok
-}
-
-// setRedirect makes r a redirect. If the keep argument is true, the rest of the request path is
-// appended to the target, which requires a prefix of whole path segments.
-func (w *walker) setRedirect(r *rule, status, to string, keep bool) {
-	address, query, own := strings.Cut(to, "?")
-	keep = keep || r.path != "" && !own
+	address, fragment, hasFragment := strings.Cut(to, "#")
 	switch {
-	case keep:
-		begin, part := strings.CutSuffix(r.prefix, "*")
-		if r.prefix = begin; part && path.Ext(begin) == "" {
-			w.conv.Warn("a redirect that keeps the rest of the path matches %s and the paths below it, but no longer %s.html: %s", begin, begin, r.from)
-		}
-	case own && query == "":
-		to = address
-	case !own:
-		w.conv.Warn("a redirect from a path prefix to a fixed URL drops the query string: %s", r.from)
+	case own && (keep || query != ""):
+		to += "?" + query
+	case own || keep:
+	case hasFragment:
+		to = address + "?$query#" + fragment
+	case r.path != "":
+		keep = true
+	default:
+		to += "?$query"
+	}
+	if r.match = p.withCaptures(r.match, to); strings.Contains(to, "$") && !slices.ContainsFunc(r.when, func(p predicate) bool { return p.captures }) {
+		own := r.asPredicate() // only rules with a pattern expand their target
+		own.captures = true
+		r.when = append(slices.Clip(r.when), own)
 	}
 	r.act = &action{kind: "redirect", status: status, to: to, keep: keep}
+	return ""
 }
 
 // reportUnconvertedRedirect reports a RedirectMatch that rules cannot express. The directive is
 // reported as not needed if a ProxyPass takes precedence for all paths, which is the usual case.
 func (w *walker) reportUnconvertedRedirect(d *source.Directive, s scope, why string) {
-	if s.inLocation || w.servesFiles(s) {
+	if s.inLocation || !slices.ContainsFunc(w.server.proxiesOf(s.host), func(r rule) bool { return r.covers(&everything) }) ||
+		slices.ContainsFunc(w.server.proxiesOf(s.host), func(r rule) bool { return r.act.kind == "decline" }) {
 		w.conv.Note(d, result.Manual, "shared.rules", why)
 		return
 	}
 	w.conv.Note(d, result.Needless, "", "a ProxyPass takes precedence for these paths")
 }
 
-// withRootPath appends "/" to a URL that has neither a path nor a query.
+// withRootPath appends "/" to a URL that has no path.
 func withRootPath(to string) string {
-	if _, rest, ok := strings.Cut(to, "://"); ok && rest != "" && !strings.ContainsAny(rest, "/?") {
+	if _, rest, ok := strings.Cut(to, "://"); ok && rest != "" && !strings.Contains(rest, "/") && !strings.Contains(rest, wholePath) && replaceGroups(rest, nil) == rest {
 		return to + "/"
 	}
 	return to
-}
-
-// isRedirectTarget reports whether a string is valid as the redirect target of a rule: an absolute
-// path, or an http or https URL.
-func isRedirectTarget(to string) bool {
-	u, err := url.Parse(to)
-	if err != nil || u.User != nil || strings.ContainsFunc(to, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return false
-	}
-	return (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" || strings.HasPrefix(to, "/") && !strings.ContainsAny(strings.Replace(to, "?", "", 1), `?#\`)
 }
 
 // isRedirectStatus reports whether rules support status for redirects.
@@ -386,7 +328,7 @@ func (s *server) rewritesOf(h *host) []rule {
 			all = slices.Concat(all, s.main.rewriteRules)
 		}
 	}
-	at := slices.IndexFunc(all, func(r rule) bool { return r.act != nil && r.act.target != nil })
+	at := slices.IndexFunc(all, func(r rule) bool { return r.act.forwards() })
 	if at < 0 {
 		at = len(all)
 	}
@@ -401,60 +343,85 @@ func (s *server) actionRules(h *host) []rule {
 	if h == s.main {
 		owners = owners[:1]
 	}
-	var located, later, unmounted []rule
+	var located, redirects, unmounted, aliases []rule
 	for _, of := range owners {
 		for _, in := range slices.Backward(of.locations) {
 			located = append(located, in.actions...)
 		}
-		later, unmounted = append(later, of.redirects...), append(unmounted, of.unmounted...)
-	}
-	missing := &action{kind: "reject", afterAccessCheck: true}
-	if h.mounts != nil {
-		later = append(later, unmounted...)
-	}
-	for _, r := range s.resolveTargets(h, h.mounts) {
-		if r.act.kind == "decline" {
-			r.act = missing
+		redirects, aliases = append(redirects, of.redirects...), append(aliases, of.aliases...)
+		if h.mounts != nil {
+			unmounted = append(unmounted, of.unmounted...)
 		}
-		later = append(later, r)
 	}
-	nowhere := rule{match: match{prefix: "/"}, key: keyAction, act: missing}
-	all := s.rewritesOf(h)
-	for _, r := range append(located, s.proxiesOf(h)...) {
-		if r.act == nil || r.act.kind != "decline" {
+	documents := s.documentRule(h)
+	mounts := replaceDeclined(s.resolveTargets(h, slices.Concat(unmounted, h.mounts)), append(slices.Clip(aliases), documents))
+	later := slices.Concat(redirects, mounts, aliases)
+	proxies := replaceDeclined(s.resolveTargets(h, slices.Concat(located, s.proxiesOf(h))), append(slices.Clip(later), documents))
+	others := slices.Concat(proxies, later, []rule{s.defaultRule(h)})
+	return expandExceptions(s.applyAccessToNotFound(h, append(s.resolvePassthroughs(h, s.resolveTargets(h, s.rewritesOf(h)), others), others...)))
+}
+
+// replaceDeclined replaces each rule that declines its requests with the rules that handle them instead.
+func replaceDeclined(rules, instead []rule) (all []rule) {
+	for _, r := range rules {
+		if r.act.kind != "decline" {
 			all = append(all, r)
 			continue
 		}
-		for _, l := range append(later[:len(later):len(later)], nowhere) {
+		for _, l := range instead {
 			if n, ok := l.narrowTo(r.match); ok {
-				if l.from == "" {
-					n.from = r.from
-				}
+				n.from = cmp.Or(l.from, r.from)
 				all = append(all, n)
 			}
 		}
 	}
-	return s.resolveTargets(h, s.applyAccessToNotFound(h, append(append(all, later...), s.defaultRule(h))))
+	return all
 }
 
 // resolveTargets returns a copy of rules in which each target is replaced by a balancer and a
-// replacement prefix.
+// replacement prefix or path.
 func (s *server) resolveTargets(h *host, rules []rule) []rule {
 	rules = slices.Clone(rules)
 	for i, r := range rules {
-		if r.act == nil || r.act.target == nil {
+		if r.act.target == nil {
 			continue
 		}
-		a := action{kind: "route", partial: r.act.partial}
-		a.balancer, a.replace = r.act.target.resolve(r.path + strings.TrimSuffix(r.prefix, "*"))
-		if !s.rewritesResponses(h, &r, a.replace != "") {
+		t, a := r.act.target, action{kind: "route", query: r.act.query}
+		if a.balancer, a.replace = t.resolve(r.base()); t.template != "" {
+			a.replace, a.path = "", strings.TrimRight(t.balancer.base, "/")+t.template
+		} else if a.replace != "" {
+			rules[i].match = r.inWholeSegments()
+		}
+		if a.path != "" || !s.rewritesResponses(h, &r, a.replace != "") {
 			a.rewrite = "false"
 		}
-		if rules[i].act = &a; a.partial && a.replace != "" {
-			s.toWholeSegments(&rules[i])
-		}
+		rules[i].act = &a
 	}
 	return rules
+}
+
+// admitRewrittenPaths keeps the final rule that rejects all other paths from also rejecting the
+// results of rewrite_path. Clients that request such a path directly reach no worker.
+func admitRewrittenPaths(all []rule) []rule {
+	last := len(all) - 1
+	if all[last].act.kind != "reject" {
+		return all
+	}
+	for _, r := range slices.Clone(all) {
+		if r.act.path != "" && !slices.ContainsFunc(all[:last], func(o rule) bool { m := r.act.rewrittenPaths(); return o.act.forwards() && o.covers(&m) }) {
+			all = slices.Insert(all, last, rule{from: r.from + ": admits the rewritten path; this balancer has no workers", match: r.act.rewrittenPaths(), key: keyAction,
+				act: &action{kind: "route", balancer: "none"}})
+		}
+	}
+	return all
+}
+
+// rewrittenPaths returns a match for the results of the action's rewrite_path.
+func (a *action) rewrittenPaths() match {
+	if fixed, _, dynamic := strings.Cut(a.path, "$"); dynamic {
+		return match{prefix: directoryOf(fixed)}
+	}
+	return match{path: a.path}
 }
 
 // applyAccessToNotFound splits rules that respond with 404, so that denied clients receive 403
@@ -462,7 +429,7 @@ func (s *server) resolveTargets(h *host, rules []rule) []rule {
 func (s *server) applyAccessToNotFound(h *host, all []rule) (out []rule) {
 	sections := s.sectionsInMergeOrder(h)
 	for _, r := range all {
-		if r.act == nil || !r.act.afterAccessCheck {
+		if !r.act.afterAccessCheck {
 			out = append(out, r)
 			continue
 		}
@@ -488,15 +455,16 @@ func (s *server) defaultRule(h *host) rule {
 	leads := func(p *balancer) bool { return len(p.paths) > 0 }
 	switch {
 	case s.createBalancers != nil && s.createBalancers.Arg(0) == "1":
-		r.act.kind, r.act.afterAccessCheck, r.from = "reject", true, s.createBalancers.Where()+": paths without a ProxyPass are not routed"
-	case !s.cluster && slices.ContainsFunc(s.balancers, leads):
-		r.act.kind, r.act.afterAccessCheck = "reject", true
-		if h.d != nil {
+		r = s.documentRule(h)
+		r.from = cmp.Or(r.from, s.createBalancers.Where()+": paths without a ProxyPass are not routed")
+	case !s.cluster && (slices.ContainsFunc(s.balancers, leads) || h.documents != nil):
+		if r = s.documentRule(h); h.d != nil && r.from == "" {
 			r.from = h.d.Where() + ": this virtual host forwarded no other paths"
 		}
 	case s.cluster && h != s.main && len(h.proxies)+len(h.mounts) == 0 && slices.ContainsFunc(s.hosts, func(o *host) bool { return o.hasProxyPass }) &&
 		(s.createBalancers == nil || s.createBalancers.Arg(0) != "0"):
-		r.act.kind, r.act.afterAccessCheck, r.from = "reject", true, h.d.Where()+": mod_cluster created no balancer for this virtual host, because it has no ProxyPass"
+		r = s.documentRule(h)
+		r.from = cmp.Or(r.from, h.d.Where()+": mod_cluster created no balancer for this virtual host, because it has no ProxyPass")
 	case s.cluster && slices.ContainsFunc(s.balancers, func(p *balancer) bool { return leads(p) && len(p.members) > 0 }):
 		r.act.balancer = cmp.Or(s.defaultBalancer, "mycluster") // use only mod_cluster's balancer, so that static workers do not get these requests
 	}

@@ -17,13 +17,15 @@ type section struct {
 	overrides   []matchRegion // for access control, these take precedence over the where field
 	loose       bool          // the section matches more requests than in httpd, so it can restrict access but not grant it
 	conditional bool          // an <If>, which httpd merges last
-	isRegex     bool          // a <LocationMatch> or <Location ~>
+	pattern     pattern       // of a <LocationMatch> or a <Location> with wildcards
 	proxy       string        // URL of a <Proxy> section; resolveProxySections derives the matching requests from it
 	access      *accessConfig
-	request     []headerChange // RequestHeader
-	response    []headerChange // Header
-	others      []rule         // rules for all remaining settings, in file order
-	actions     []rule         // Redirect, ProxyPass and SetHandler in a Location
+	request     []headerChange    // RequestHeader
+	response    []headerChange    // Header
+	others      []rule            // rules for all remaining settings, in file order
+	actions     []rule            // Redirect, ProxyPass and SetHandler in a Location
+	index       string            // from DirectoryIndex
+	fallback    *source.Directive // FallbackResource or an equivalent RewriteRule
 }
 
 // matchRegion includes requests in a section or excludes them from it. The first region that
@@ -46,27 +48,27 @@ func (s *section) covers(where *match) bool {
 	return slices.ContainsFunc(s.where, func(m match) bool { return m.covers(where) })
 }
 
-// allMatches returns the matches of both s.where and s.overrides.
-func (s *section) allMatches() []match {
-	all := slices.Clone(s.where)
+// accessMatches returns all matches that the access directives of the section distinguish. The
+// elements of s.where come last.
+func (s *section) accessMatches() (all []match) {
 	for _, p := range s.overrides {
 		all = append(all, p.match)
 	}
-	return all
+	filters, _ := s.access.filters()
+	for _, f := range filters {
+		all = append(all, intersectAll(s.where, f.when)...)
+	}
+	return append(all, s.where...)
 }
 
-// appliesTo reports whether the access directives of the section apply to the request v in the
-// given area. Each match of the section must either contain that area or be disjoint from it.
-func (s *section) appliesTo(where *match, v *accessRequest) bool {
-	has := func(m match) bool {
-		return (m.methods == nil || slices.Contains(m.methods, v.method)) && (m.clients == nil || m.clients.Contains(v.from)) && m.coversArea(where)
-	}
+// appliesTo reports whether the access directives of the section apply to the request v.
+func (s *section) appliesTo(v *accessRequest) bool {
 	for _, p := range s.overrides {
-		if has(p.match) {
+		if v.matches(p.match) {
 			return !p.excluded
 		}
 	}
-	return slices.ContainsFunc(s.where, has)
+	return slices.ContainsFunc(s.where, v.matches)
 }
 
 // sectionsInMergeOrder returns the sections that apply to a host, in httpd's merge order.
@@ -96,9 +98,6 @@ func (s *server) resolveProxySections(h, of *host) (all []*section) {
 		here := *in
 		var routed []matchRegion
 		for _, r := range s.routingRules(h) {
-			if r.act == nil {
-				continue
-			}
 			if r.act.target != nil {
 				if m, ok := r.act.target.matchProxySection(in.proxy, r.match); ok {
 					here.where = append(here.where, m)
@@ -148,7 +147,13 @@ func (s *server) rulesOf(h *host) []rule {
 		return h.rules
 	}
 	sections := s.sectionsInMergeOrder(h)
-	all := slices.Concat(s.actionRules(h), accessRules(sections, h.passthroughs), headerRules(sections), h.always)
+	sections = slices.Insert(sections, slices.Index(sections, h.top)+1, s.resolveFileSections(h)...)
+	actions := admitRewrittenPaths(s.completeFileRules(s.actionRules(h), sections))
+	all := slices.Concat(actions, accessRules(sections), headerRules(sections), h.always)
+	if h != s.main {
+		all = append(all, s.main.exemptions...)
+	}
+	all = append(all, h.exemptions...)
 	for _, in := range slices.Backward(sections) {
 		for _, r := range slices.Backward(in.others) {
 			for _, m := range in.where {
@@ -158,8 +163,8 @@ func (s *server) rulesOf(h *host) []rule {
 			}
 		}
 	}
-	h.rules = pruneRules(expandExceptions(all))
-	s.keepPaths(h.rules)
+	h.rules = pruneRules(all)
+	keepPaths(h.rules)
 	return h.rules
 }
 
@@ -182,6 +187,9 @@ func (w *walker) convertSection(d *source.Directive, s scope) error {
 		return err
 	case "location", "locationmatch", "if", "proxymatch", "proxy":
 		return w.convertMatchingSection(d, s)
+	case "mdomain", "mdomainset":
+		handleMDomain(w, d, s)
+		return w.convertAll(d.Body, s)
 	case "requireall", "requireany", "requirenone":
 		inner := &requirement{all: name == "requireall", not: name == "requirenone"}
 		in := s.requireContainer()
@@ -194,7 +202,7 @@ func (w *walker) convertSection(d *source.Directive, s scope) error {
 		w.conv.Note(d, result.Needless, "", "see the enclosed directives")
 		return w.convertAll(d.Body, s)
 	case "directory", "directorymatch", "files", "filesmatch":
-		if w.server.cluster {
+		if w.server.cluster && s.directory == nil {
 			if converted, err := w.convertMCMPDirectory(d, s); converted {
 				return err
 			}
@@ -215,9 +223,9 @@ func (w *walker) convertSection(d *source.Directive, s scope) error {
 // <Proxy>, <If> and their variants.
 func (w *walker) convertMatchingSection(d *source.Directive, s scope) error {
 	limits := slices.ContainsFunc(d.Body, limitsAccess)
-	p, why := w.matchSection(d, s, limits)
-	if why != "" {
-		if limits {
+	matched, why := w.matchSection(d, s)
+	if matched == nil {
+		if limits && !strings.Contains(why, result.RestrictionLost) {
 			why = result.RestrictionLost + why
 		}
 		w.conv.Note(d, w.unconvertedKind(d.Body), "shared.rules", why)
@@ -226,10 +234,8 @@ func (w *walker) convertMatchingSection(d *source.Directive, s scope) error {
 		})
 		return nil
 	}
-	s.section = &p.section
-	s.section.from, s.section.isRegex, s.section.conditional = d.Where(), d.Is("LocationMatch") || d.Arg(0) == "~", d.Is("If")
-	if p.caveat != "" {
-		w.conv.Note(d, result.Manual, "shared.rules", p.caveat)
+	if s.section = matched; why != "" {
+		w.conv.Note(d, result.Manual, "shared.rules", why)
 	} else {
 		w.conv.Note(d, result.Needless, "", "see the enclosed directives")
 	}
@@ -243,7 +249,7 @@ func (w *walker) convertMatchingSection(d *source.Directive, s scope) error {
 	if s.inLocation {
 		s.host.locations = append(s.host.locations, s.section)
 	} else {
-		if !strings.HasPrefix(d.Arg(0), "*") {
+		if d.Is("Proxy") && !strings.HasPrefix(d.Arg(0), "*") {
 			s.section.proxy, s.section.where = proxyURL(d.Arg(0)), nil
 			if scheme, rest, _ := strings.Cut(s.section.proxy, "://"); workerSchemes[scheme] != "" && workerSchemes[scheme] != scheme {
 				// ws:// and h2:// routes are converted to HTTP routes, so the section matches more
@@ -258,9 +264,9 @@ func (w *walker) convertMatchingSection(d *source.Directive, s scope) error {
 	}
 	body, skipped, reason := d.Body, *d, ""
 	switch {
-	case p.accessOnly:
+	case why != "" || matched.overrides != nil:
 		body, skipped.Body = partitionDirectives(d.Body, isAccessDirective)
-		reason = "inside <" + d.Name + ">, whose pattern cannot be expressed as a rule"
+		reason = "inside <" + d.Name + ">, whose condition cannot be expressed as a rule"
 	case s.section.proxy != "":
 		skipped.Body, body = partitionDirectives(d.Body, needsPaths)
 		reason = "not converted inside <Proxy URL>: move it to a <Location> and convert again"
@@ -343,7 +349,7 @@ func limitsAccess(d *source.Directive) bool {
 // even if its section has to be widened to more paths than in httpd.
 func isAccessDirective(d *source.Directive) bool {
 	return slices.Contains([]string{"require", "requireall", "requireany", "requirenone", "order", "allow", "deny", "satisfy", "authmerging",
-		"limit", "limitexcept", "sslrequire", "sslrequiressl"}, strings.ToLower(d.Name)) || d.Is("SSLVerifyClient") && limitsAccess(d)
+		"authtype", "authname", "authuserfile", "authbasicprovider", "limit", "limitexcept", "sslrequire", "sslrequiressl"}, strings.ToLower(d.Name)) || d.Is("SSLVerifyClient") && limitsAccess(d)
 }
 
 // unconvertedKind returns Needless if all directives in body affect only local files, and Manual

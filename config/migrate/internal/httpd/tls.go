@@ -17,6 +17,7 @@ type tlsConfig struct {
 	certs          []string
 	keys           []string
 	chain          string
+	managed        bool              // mod_md supplies the certificate
 	passPhrase     *source.Directive // SSLPassPhraseDialog
 	clientAuth     string            // host-level SSLVerifyClient, as a client_auth value
 	locationVerify *source.Directive // an SSLVerifyClient that requests a certificate inside a <Location>
@@ -85,8 +86,13 @@ func (c *converter) listenerTLS(s *server, hosts []*host, key string, users bool
 		return nil
 	}
 	var certs []keyPair
+	acme := ""
 	for _, h := range hosts {
 		own := h.tls
+		if own.managed && users {
+			acme = "true"
+			continue
+		}
 		if len(own.certs) == 0 {
 			own = s.main.tls
 		}
@@ -101,7 +107,9 @@ func (c *converter) listenerTLS(s *server, hosts []*host, key string, users bool
 			}
 		}
 	}
-	if len(certs) == 0 {
+	if len(certs) == 0 && acme != "" {
+		certs = []keyPair{{}}
+	} else if len(certs) == 0 {
 		c.Note(first.tls.on, result.Manual, key, "the listener was omitted, because it has no SSLCertificateFile: add it manually with cert_file and key_file")
 		return nil
 	}
@@ -125,7 +133,7 @@ func (c *converter) listenerTLS(s *server, hosts []*host, key string, users bool
 	if minimum == "1.2" {
 		minimum = ""
 	}
-	return certs[0].object(slices.Concat([]any{"client_auth", auth, "client_ca_file", ca, "client_ca_dir", caDir},
+	return certs[0].object(slices.Concat([]any{"acme", acme, "client_auth", auth, "client_ca_file", ca, "client_ca_dir", caDir},
 		c.listenerOptions(s, hosts, key, auth != "", users), []any{"min_version", minimum, "certificates", more})...)
 }
 

@@ -61,7 +61,7 @@ func (c *converter) listenerOptions(s *server, hosts []*host, section string, ve
 		}
 	}
 	if verifiesClients {
-		add("client_verify_depth")
+		pairs = append(pairs, "client_verify_depth", cmp.Or(c.listenerOption(s, hosts, section, "client_verify_depth"), "1")) // httpd's default
 		if slices.ContainsFunc(hosts, func(h *host) bool { return !strings.EqualFold(cmp.Or(h.tls.crlCheck, s.main.tls.crlCheck), "none") }) {
 			add("client_crl_file", "client_crl_dir")
 		}

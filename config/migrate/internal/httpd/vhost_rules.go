@@ -1,11 +1,14 @@
 package httpd
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/config/migrate/internal/regex"
 	"github.com/quorate/quorate/config/migrate/internal/result"
+	"github.com/quorate/quorate/internal/ruletext"
 	"go.yaml.in/yaml/v3"
 )
 
@@ -18,7 +21,7 @@ type port struct {
 	tls       bool
 	hosts     []*host
 	owners    map[string]int // maps each hostname to the index of the first virtual host that has it
-	wild      []string       // wildcard names of the form *.DOMAIN
+	wild      []string       // names with wildcards
 }
 
 // addPort records the virtual hosts that serve an address, and returns their port. It reuses an
@@ -45,13 +48,12 @@ type site struct {
 	ports       []string
 	names       []string // nil matches all names
 	rules       []rule
-	fingerprint string // equal for sites with equal rules
-	index       int    // position in the list of all sites
+	fingerprint string   // equal for sites with equal rules
+	excluded    []string // names of other sites that a pattern in names also matches
 }
 
 // buildSites returns the sites of all virtual hosts. The fallback sites, which serve the hostnames
-// that no virtual host on a port has, come last. Otherwise a *.DOMAIN alias from another port could
-// capture hostnames that this port defines.
+// that no virtual host on a port has, come last.
 func (s *server) buildSites() (all []*site) {
 	known := map[string]bool{} // the hostnames on all ports
 	for _, p := range s.ports {
@@ -72,11 +74,12 @@ func (s *server) buildSites() (all []*site) {
 			if text == "" {
 				text = fingerprintRules(s.rulesOf(h))
 			}
-			if i := slices.IndexFunc(list, func(x *site) bool { return slices.Equal(x.names, names) && (x.names == nil) == (names == nil) }); i >= 0 {
+			excluded := p.capturedNames(h, names)
+			if i := slices.IndexFunc(list, func(x *site) bool { return slices.Equal(x.names, names) && slices.Equal(x.excluded, excluded) }); i >= 0 {
 				list[i].ports = append(list[i].ports, p.number)
 				return list
 			}
-			return append(list, &site{ports: []string{p.number}, names: names, rules: s.rulesOf(h), fingerprint: text})
+			return append(list, &site{ports: []string{p.number}, names: names, excluded: excluded, rules: s.rulesOf(h), fingerprint: text})
 		}
 		for _, p := range s.ports {
 			switch {
@@ -106,6 +109,27 @@ func (p *port) namesOf(h *host) []string {
 	return names
 }
 
+// capturedNames returns the names for which httpd prefers another host on this port, although one
+// of the given patterns of h might match them. Rules for h must not apply to those names.
+func (p *port) capturedNames(h *host, patterns []string) (names []string) {
+	for _, w := range patterns {
+		if w == "*" || !strings.ContainsAny(w, "*?") {
+			continue
+		}
+		for _, other := range p.hosts {
+			if other == h && slices.Contains(h.names, w) {
+				break
+			}
+			for _, n := range p.namesOf(other) {
+				if ruletext.MatchHost(w, n) || strings.ContainsAny(n, "*?") && (ruletext.IsHostPattern(w) || ruletext.IsHostPattern(n)) {
+					names = append(names, n)
+				}
+			}
+		}
+	}
+	return appendNew(nil, names...)
+}
+
 // unownedNames returns "*" plus the known hostnames that no virtual host on this port has. Those
 // hostnames must be listed explicitly, because "*" does not match a hostname that appears in a rule
 // for another port.
@@ -128,7 +152,7 @@ func (p *port) ownerOf(name string) *host {
 				if _, taken := p.owners[n]; taken {
 					continue
 				}
-				if p.owners[n] = i; strings.HasPrefix(n, "*") {
+				if p.owners[n] = i; strings.ContainsAny(n, "*?") {
 					p.wild = append(p.wild, n)
 				}
 			}
@@ -136,7 +160,7 @@ func (p *port) ownerOf(name string) *host {
 	}
 	first, ok := p.owners[name]
 	for _, w := range p.wild {
-		if i := p.owners[w]; (!ok || i < first) && strings.HasSuffix(name, w[1:]) {
+		if i := p.owners[w]; (!ok || i < first) && ruletext.MatchHost(w, name) {
 			first, ok = i, true
 		}
 	}
@@ -164,18 +188,14 @@ func fingerprintRules(rules []rule) string {
 func (s *server) mergeSites(all []*site) []*site {
 	byNames := map[string]*site{}
 	var some []*site
-	o := domainIndex{}
-	for i, x := range all {
-		x.index = i
-		key := fmt.Sprint(x.ports, x.fingerprint)
-		if old := byNames[key]; old != nil && x.names != nil && old.names != nil && o.canMoveUp(x, old.index) {
+	for _, x := range all {
+		key := fmt.Sprint(x.ports, x.excluded, x.fingerprint)
+		if old := byNames[key]; old != nil && x.names != nil && old.names != nil && x.excluded == nil {
 			old.names = append(old.names, x.names...)
-			o.add(x, old.index)
 			continue
 		}
 		byNames[key] = x
 		some = append(some, x)
-		o.add(x, i)
 	}
 	alone := map[string]int{} // number of sites on each port
 	for _, x := range some {
@@ -187,10 +207,10 @@ func (s *server) mergeSites(all []*site) []*site {
 	var left []*site
 	for _, x := range some {
 		if !slices.ContainsFunc(x.ports, func(p string) bool { return alone[p] > 1 }) {
-			x.names = nil
+			x.names, x.excluded = nil, nil
 		}
-		key := fmt.Sprintf("%q %t %s", x.names, x.names == nil, x.fingerprint)
-		if old := byPorts[key]; old != nil && o.canMoveUp(x, old.index) {
+		key := fmt.Sprintf("%q %q %s", x.names, x.excluded, x.fingerprint)
+		if old := byPorts[key]; old != nil {
 			old.ports = append(old.ports, x.ports...)
 			continue
 		}
@@ -200,77 +220,9 @@ func (s *server) mergeSites(all []*site) []*site {
 	return left
 }
 
-// domainIndex maps a port and a domain to the index of the last site that has a name in that
-// domain.
-type domainIndex map[[2]string]int
-
-func (o domainIndex) add(x *site, place int) {
-	for _, p := range x.ports {
-		for _, n := range x.names {
-			for _, domain, ok := strings.Cut(n, "."); ok; _, domain, ok = strings.Cut(domain, ".") {
-				o[[2]string{p, domain}] = max(place, o[[2]string{p, domain}])
-			}
-		}
-	}
-}
-
-// canMoveUp reports whether the site x can move to the given earlier index without its *.DOMAIN
-// names capturing the hostnames of a site that it would move past.
-func (o domainIndex) canMoveUp(x *site, place int) bool {
-	for _, n := range x.names {
-		domain, wide := strings.CutPrefix(n, "*.")
-		if wide && slices.ContainsFunc(x.ports, func(p string) bool { at := o[[2]string{p, domain}]; return at > place && at < x.index }) {
-			return false
-		}
-	}
-	return true
-}
-
-// shieldFromWildcards keeps the rules of a *.DOMAIN site from applying to earlier sites in that
-// domain, by adding no-op rules to the earlier sites. It returns the settings that have no no-op
-// value and therefore still leak into those sites.
-func (s *server) shieldFromWildcards(sites []*site) (leaks []string) {
-	for i, wide := range sites {
-		for _, w := range wide.names {
-			if len(w) < 2 || w[0] != '*' {
-				continue
-			}
-			for _, x := range sites[:i] {
-				beside := slices.ContainsFunc(x.ports, func(p string) bool { return slices.Contains(wide.ports, p) })
-				if !beside || !slices.ContainsFunc(x.names, func(n string) bool { return strings.HasSuffix(n, w[1:]) }) {
-					continue
-				}
-				for _, r := range wide.rules {
-					if r.key == keyAction || slices.ContainsFunc(x.rules, func(o rule) bool { return o.key == r.key && o.covers(&r.match) }) {
-						continue
-					}
-					if neutralValues[r.key] == "" {
-						leaks = append(leaks, r.key)
-						continue
-					}
-					n, _ := r.neutralRule().narrowTo(r.match)
-					x.rules = append(slices.Clone(x.rules), n)
-				}
-				// Keep the routes of x from inheriting a replace_prefix from the routes of the
-				// wildcard site.
-				both := slices.Concat(x.rules, wide.rules)
-				s.keepPaths(both)
-				x.rules = both[:len(x.rules)]
-				x.fingerprint = fingerprintRules(x.rules)
-			}
-		}
-	}
-	slices.Sort(leaks)
-	return slices.Compact(leaks)
-}
-
 // writeRules writes the rules of all hosts that serve client traffic.
 func (c *converter) writeRules(s *server) {
-	all := s.buildSites()
-	if leaks := s.shieldFromWildcards(all); leaks != nil {
-		c.Warn("the settings of a *.DOMAIN virtual host for %s also apply to other virtual hosts in that domain", strings.Join(leaks, ", "))
-	}
-	sites := s.mergeSites(all)
+	sites := s.mergeSites(s.buildSites())
 	if len(sites) == 0 {
 		return
 	}
@@ -278,7 +230,6 @@ func (c *converter) writeRules(s *server) {
 	var list []rule
 	for _, x := range sites {
 		var here []rule
-		first := len(list)
 		for i, r := range x.rules {
 			if _, all := common[r.key]; all {
 				continue
@@ -286,20 +237,14 @@ func (c *converter) writeRules(s *server) {
 			if more := func(o rule) bool { return o.key == keyAction }; len(sites) == 1 && more(r) && r.isNeutral() && !slices.ContainsFunc(x.rules[i+1:], more) {
 				continue // omit a final no-op route, because routing by context is the default
 			}
-			if !s.restrictToPorts(&r, x.ports) {
-				continue
-			}
-			if i := slices.IndexFunc(here, func(o rule) bool { return o.key == r.key && o.covers(&r.match) }); i >= 0 {
-				// An earlier rule shadows r, as an http-only rule does on a port without TLS. If
-				// the earlier rule is a no-op route for the same requests, give it the action of r.
-				if here[i].act != nil && here[i].isNeutral() && r.act.kind == "route" && r.covers(&here[i].match) {
-					here[i].act, list[first+i].act = r.act, r.act
-				}
+			// An earlier rule can now shadow r, as an http-only rule does on a port without TLS.
+			if !s.restrictToPorts(&r, x.ports) || slices.ContainsFunc(here, func(o rule) bool { return o.key == r.key && o.covers(&r.match) }) {
 				continue
 			}
 			here = append(here, r)
-			if r.hosts == nil {
-				r.hosts = x.names
+			r.hosts = x.names
+			for names := range slices.Chunk(x.excluded, 25) { // limits the length of each pattern
+				r.when = append(slices.Clip(r.when), predicate{kind: "field", name: "host", not: true, regex: "^(" + strings.ReplaceAll(regex.FromGlob(strings.Join(names, " "), "."), " ", "|") + ")$"})
 			}
 			list = append(list, r)
 		}
@@ -311,9 +256,16 @@ func (c *converter) writeRules(s *server) {
 	}
 	protectRewriting(list)
 	w := ruleWriter{c: c, last: map[string]int{}}
-	for _, r := range c.validRules(list) {
-		w.add(r)
+	list = c.validRules(list)
+	for _, r := range list {
+		if w.add(r); r.problem != "" {
+			c.MarkManual(r.from, r.problem)
+		}
+		if r.act != nil && r.act.path != "" {
+			c.Warn("a path from rewrite_path must pass the access and reject rules for both the original and the new path, so quorate can deny requests that httpd allowed")
+		}
 	}
+	c.writeAllowedDirectories(list)
 	w.write()
 	if w.ports {
 		for _, l := range c.Doc.Get("traffic.listeners").Content {
@@ -358,7 +310,7 @@ func commonKeys(sites []*site) map[string]string {
 	for i, x := range sites {
 		keys := map[string]string{}
 		for _, r := range x.rules {
-			if r.key != keyAction && r.hosts == nil {
+			if r.key != keyAction {
 				keys[r.key] += fingerprintRules([]rule{r})
 			} else {
 				keys[r.key] = "\x00" + keys[r.key]
@@ -390,7 +342,7 @@ func (s *server) restrictToPorts(r *rule, ports []string) bool {
 			if !isSubset(ports, all) {
 				continue
 			}
-			if r.scheme != "" && r.scheme != scheme || r.key == keyToHTTPS && scheme == "https" {
+			if r.scheme != "" && r.scheme != scheme {
 				return false
 			}
 			if r.scheme = ""; len(ports) == len(s.ports) {
@@ -475,7 +427,19 @@ func (r *rule) matchNode() *yaml.Node {
 	if r.clients != nil {
 		clients = r.clients.Strings()
 	}
-	return result.Object("hosts", r.hosts, "ports", r.ports, "scheme", r.scheme, "path", r.path, "path_prefix", prefix, "methods", r.methods, "clients", clients)
+	var pathRegex string
+	var when *yaml.Node
+	for _, p := range r.when {
+		if p.isPath() && !p.not && pathRegex == "" {
+			pathRegex = p.regex
+			continue
+		}
+		item := result.Object(p.kind, p.name, "regex", p.regex, "not", map[bool]string{true: "true"}[p.not])
+		item.Style, when = yaml.FlowStyle, cmp.Or(when, &yaml.Node{Kind: yaml.SequenceNode})
+		when.Content = append(when.Content, item)
+	}
+	return result.Object("hosts", r.hosts, "ports", r.ports, "scheme", r.scheme, "path", r.path, "path_prefix", prefix, "path_regex", pathRegex,
+		"methods", r.methods, "clients", clients, "when", when)
 }
 
 // ruleValues returns the YAML values that express the action.
@@ -495,7 +459,16 @@ func (a *action) ruleValues() []ruleValue {
 		add("keep_path", "true")
 	}
 	add("replace_prefix", a.replace)
+	add("rewrite_path", a.path)
+	if a.query != "" {
+		all = append(all, ruleValue{keys: []string{"rewrite_query"}, value: a.query[1:]})
+	}
 	add("rewrite_response", a.rewrite)
+	add("root", a.root)
+	if a.index != "index.html" {
+		add("index", a.index)
+	}
+	add("fallback", a.fallback)
 	return all
 }
 
@@ -518,6 +491,8 @@ func (p *ruleValue) addTo(at *yaml.Node) {
 	}
 	value := result.Scalar(p.value)
 	switch {
+	case p.fields != nil:
+		value = result.Object(p.fields...)
 	case strings.Contains(p.value, "\n"):
 		value.Style = yaml.LiteralStyle
 	case p.quoted:

@@ -49,6 +49,7 @@ type member struct {
 type target struct {
 	balancer *balancer
 	path     string // "" if the URL has no path
+	template string // if not empty, the rewrite_path, whose results lie below path
 }
 
 // resolve returns the balancer and replace_prefix values for a route from the given path prefix to
@@ -86,12 +87,12 @@ func (t *target) matchProxySection(url string, requests match) (match, bool) {
 	to = strings.TrimRight(to+t.path, "/")
 	rest, deeper := strings.CutPrefix(url, to)
 	switch {
-	case strings.HasPrefix(to+"/", url):
+	case strings.HasPrefix(to+"/", url), deeper && t.template != "":
 		return requests, true
 	case !deeper || requests.path != "":
 		return requests, false
 	}
-	return requests.intersect(match{prefix: strings.TrimRight(strings.TrimSuffix(requests.prefix, "*"), "/") + rest + "*"})
+	return requests.intersect(match{prefix: strings.TrimRight(requests.base(), "/") + rest + "*"})
 }
 
 const maxBalancerName = 39
@@ -161,7 +162,7 @@ func (w *walker) parseTarget(d *source.Directive, to string) (t *target, problem
 // allowWebSocketScheme enables WebSocket upgrades if scheme is ws or wss.
 func (w *walker) allowWebSocketScheme(d *source.Directive, scheme string) {
 	if strings.HasPrefix(strings.ToLower(scheme), "ws") {
-		w.allowUpgrades(d, []string{"websocket"})
+		w.allowUpgrades(d, "websocket")
 	}
 }
 
@@ -258,8 +259,8 @@ func (w *walker) applyMemberParams(m *member, params []string, s scope) {
 		case "secret":
 			w.setAJPSecret(m.d, v)
 		case "upgrade":
-			if strings.EqualFold(v, "websocket") || strings.EqualFold(v, "ANY") {
-				w.allowUpgrades(m.d, []string{map[bool]string{true: "*", false: "websocket"}[strings.EqualFold(v, "ANY")]})
+			if !strings.EqualFold(v, "NONE") {
+				w.allowUpgrades(m.d, strings.Replace(strings.ToLower(v), "any", "*", 1))
 			}
 		case "nocanon":
 			w.conv.Warn("nocanon: quorate merges // in a path into /. If the workers need // (Nexus does, for URLs inside paths), set traffic.path.merge_slashes to false: %s", m.d.Where())

@@ -67,7 +67,7 @@ func (b *Builder) InvalidItems(list string, items []*yaml.Node) map[int]bool {
 func restrictsAccess(item *yaml.Node) bool {
 	has := func(key, value string) bool { n := Child(item, key); return n != nil && n.Value == value }
 	allow := Child(item, "allow_clients")
-	return has("action", "reject") || has("client_certificate", "required") || allow != nil && allow.Content[0].Value != "all"
+	return has("action", "reject") || has("client_certificate", "required") || Child(item, "auth") != nil || allow != nil && allow.Content[0].Value != "all"
 }
 
 // MarkManual turns the report entries at the given FILE:LINE into manual steps with the given

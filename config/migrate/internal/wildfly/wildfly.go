@@ -528,10 +528,6 @@ func (w *converter) convertAdvertiseBinding(e *element, d *source.Directive) {
 	if b.groupPort != "" {
 		w.b.Set(d, "mcmp.advertise.port", b.groupPort)
 	}
-	if m, err := w.findSocketBinding(e.get("management-socket-binding")); err == nil && m.host == "" {
-		w.b.Note(d, result.Manual, "mcmp.advertise", "disabled, because the MCMP listener has no specific address to advertise: set mcmp.advertise.address, then set enabled to true")
-		return
-	}
 	if e.get("advertise-frequency") != "0" {
 		w.b.Set(d, "mcmp.advertise.enabled", "true")
 	}

@@ -17,9 +17,6 @@ traffic:
   timeouts:
     header: 40s # mods-enabled/reqtimeout.conf:1
   body_min_rate: 1000B/s # mods-enabled/reqtimeout.conf:1
-  path:
-    encoded_slash: keep # sites-enabled/000-users.conf:4
-    dot_segments: decode # httpd resolves /../ in paths
   listeners:
     # ports.conf:1
     - address: ":80"
@@ -27,6 +24,9 @@ traffic:
     # ports.conf:3
     - address: ":443"
       proxy_protocol: true
+  path:
+    encoded_slash: keep # sites-enabled/000-users.conf:4
+    dot_segments: decode # httpd resolves /../ in paths
   underscores_in_headers: true # httpd forwards headers with underscores in their names
   trusted_proxies: [10.0.0.0/8, 192.0.2.1/32] # mods-enabled/remoteip.conf:3
 upstream:
@@ -38,3 +38,5 @@ upstream:
     protocols: [] # httpd does not proxy WebSockets without EnableWsTunnel
 shared:
   use_alias: false # UseAlias defaults to Off in httpd
+access_log:
+  format: "%h %D %{BALANCER_WORKER_ROUTE}e \"%r\" %>s %O \"%{Referer}i\"" # httpd.conf:12

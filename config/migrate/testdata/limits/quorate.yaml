@@ -54,6 +54,15 @@ shared:
     # httpd.conf:52
     - path_prefix: /admin
       allow_clients: [none]
+    # httpd.conf:31, httpd.conf:46, httpd.conf:33
+    - request_headers:
+        add:
+          Via: "1.1 $host"
+      response_headers:
+        add:
+          Via: "1.1 $host"
+      compress: true
+      replace_worker_errors: [all]
   use_alias: false # UseAlias defaults to Off in httpd
 access_log:
   format: common # httpd.conf:51

@@ -23,6 +23,7 @@ traffic:
       tls:
         cert_file: /etc/ssl/shop.pem
         key_file: /etc/ssl/shop.key
+  allowed_directories: [/var/www/html] # the directories that the rules refer to
   path:
     merge_slashes: true # MergeSlashes defaults to On in httpd
     dot_segments: decode # httpd resolves /../ in paths
@@ -38,10 +39,16 @@ shared:
   rules:
     - scheme: http
       action: route
-    # httpd.conf:12
+    # httpd.conf:6
     - scheme: https
       path_prefix: /static
+      path_regex: '(?i)\.(php\d?|phtml|phar)(\.|$)'
       action: reject
+    # httpd.conf:6
+    - scheme: https
+      path_prefix: /static
+      action: files
+      root: /var/www/html
     # httpd.conf:13
     - scheme: https
       path_prefix: /shop

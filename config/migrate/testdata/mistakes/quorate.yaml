@@ -34,7 +34,8 @@ shared:
     - path_prefix: "/a*"
       allow_clients: [none]
     # httpd.conf:25
-    - hosts: [x]
+    - when:
+        - {field: host, regex: "^x$"}
       response_headers:
         set:
           X-Y: "z"

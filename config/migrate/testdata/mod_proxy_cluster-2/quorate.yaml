@@ -39,7 +39,7 @@ upstream:
     fails: 3 # httpd.conf:22
     path: /health # httpd.conf:22
   upgrade:
-    protocols: ["*"] # httpd.conf:27
+    protocols: [websocket, "*"] # httpd.conf:27
   ajp:
     secret_file: /etc/quorate/ajp-secret # httpd.conf:28
   http:

@@ -17,6 +17,7 @@ traffic:
   listeners:
     # httpd.conf:2
     - address: ":80"
+  allowed_directories: [/var/www/a] # the directories that the rules refer to
   path:
     merge_slashes: true # MergeSlashes defaults to On in httpd
     dot_segments: decode # httpd resolves /../ in paths
@@ -40,37 +41,83 @@ shared:
       contexts: [/plain]
       balancer: 10.0.0.9-8080
   rules:
-    # httpd.conf:25
+    # httpd.conf:10
     - hosts: [a.example.com, www.a.example.com, "*"]
       path_prefix: /api/internal
+      path_regex: '(?i)\.(php\d?|phtml|phar)(\.|$)'
       action: reject
+    # httpd.conf:10
+    - hosts: [a.example.com, www.a.example.com, "*"]
+      path_prefix: /api/internal
+      action: files
+      root: /var/www/a
     # httpd.conf:22
     - hosts: [a.example.com, www.a.example.com, "*"]
       path_prefix: /api
       action: route
       balancer: clusterb
-    # httpd.conf:15
+      rewrite_response: true
+    # httpd.conf:10
     - hosts: [a.example.com, www.a.example.com, "*"]
       path_prefix: /static
+      path_regex: '(?i)\.(php\d?|phtml|phar)(\.|$)'
       action: reject
-    # httpd.conf:16
+    # httpd.conf:10
+    - hosts: [a.example.com, www.a.example.com, "*"]
+      path_prefix: /static
+      action: files
+      root: /var/www/a
+    # httpd.conf:10
     - hosts: [a.example.com, www.a.example.com, "*"]
       path_prefix: /images/
+      path_regex: '(?i)\.(php\d?|phtml|phar)(\.|$)'
       action: reject
+    # httpd.conf:10
+    - hosts: [a.example.com, www.a.example.com, "*"]
+      path_prefix: /images/
+      action: files
+      root: /var/www/a
+    # httpd.conf:10
+    - hosts: [a.example.com, www.a.example.com, "*"]
+      path_regex: '\.(gif|png)$'
+      when:
+        - {field: path, regex: '(?i)\.(php\d?|phtml|phar)(\.|$)'}
+      action: reject
+    # httpd.conf:10
+    - hosts: [a.example.com, www.a.example.com, "*"]
+      path_regex: '\.(gif|png)$'
+      action: files
+      replace_prefix: /
+      root: /var/www/a
     # httpd.conf:18
     - hosts: [a.example.com, www.a.example.com, "*"]
       path_prefix: /shop
       action: route
       balancer: clustera
+      rewrite_response: true
     # httpd.conf:19
     - hosts: [a.example.com, www.a.example.com, "*"]
       path_prefix: /old
       action: route
       balancer: clustera
       replace_prefix: /new
-    # httpd.conf:4: paths without a ProxyPass are not routed
+      rewrite_response: true
+    # httpd.conf:10
     - hosts: [a.example.com, www.a.example.com, "*"]
+      path_regex: '(?i)\.(php\d?|phtml|phar)(\.|$)'
       action: reject
+    # httpd.conf:10
+    - hosts: [a.example.com, www.a.example.com, "*"]
+      action: files
+      root: /var/www/a
+    # httpd.conf:35
+    - hosts: [b.example.com]
+      path_prefix: /legacy/
+      path_regex: "^/legacy/(.*)$"
+      action: route
+      balancer: clusterb
+      rewrite_path: "/new/$1"
+      rewrite_response: false
     # httpd.conf:32, httpd.conf:37, httpd.conf:38, …
     - hosts: [b.example.com]
       action: route

@@ -17,6 +17,7 @@ mcmp:
         key_file: /etc/pki/mcmp.key
         client_auth: require
         client_ca_file: /etc/pki/workers-ca.pem
+        client_verify_depth: 1
   allowed_cidrs: [0.0.0.0/0, "::/0"] # httpd.conf:51
 traffic:
   listeners:

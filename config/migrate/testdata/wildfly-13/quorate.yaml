@@ -13,6 +13,8 @@ mcmp:
     # standalone.xml:11
     - address: ":8090"
   allowed_cidrs: [0.0.0.0/0, "::/0"] # WildFly allowed any address: list the networks of the workers
+  advertise:
+    enabled: true # standalone.xml:11
 traffic:
   path:
     encoded_slash: keep # Undertow forwards %2F unchanged

@@ -1,7 +1,6 @@
 about: Require env
+whole: true
 requests:
   - {url: "http://app.example/", status: 200}
   - {url: "http://app.example/partners", status: 403}
   - {url: "http://app.example/partners", headers: {X-Partner-Key: "4711"}, status: 200}
-differences:
-  - {of: ".", report: "^! Require not env bad_bot"}

@@ -3,4 +3,4 @@ requests:
   - {url: "http://app.example/", headers: {Accept-Encoding: gzip}, status: 200}
   - {url: "http://app.example/", status: 200}
 differences:
-  - {of: "Accept-Encoding: gzip|Vary", report: "no longer compressed"}
+  - {of: "Content-Encoding|Vary", report: "^traffic.compression"}

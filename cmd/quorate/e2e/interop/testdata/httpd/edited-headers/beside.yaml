@@ -5,4 +5,3 @@ requests:
 differences:
   - {of: "X-Robots-Tag", report: "^! Header setifempty"}
   - {of: "Accept-Language: httpd", report: "^! RequestHeader edit"}
-  - {of: "Location: httpd", report: "^! Header .*edit"}

@@ -5,4 +5,5 @@ requests:
   - {url: "http://other.example/", status: 503}
   - {url: "http://shop.example/missing?status=404", status: 404}
 differences:
-  - {of: "/errors", report: "quorate serves no files"}
+  - {of: "quorate \"405\"", report: "accepts only GET and HEAD"}
+  - {of: "httpd \"301\", quorate \"404\"", report: "directory listings"}

@@ -1,4 +1,5 @@
 about: Redirect and RedirectMatch of single paths
+whole: true
 requests:
   - {url: "http://shop.example/old-shop/cart?x=1", status: 301}
   - {url: "http://shop.example/old-shopping", status: 404}
@@ -12,5 +13,3 @@ requests:
   - {url: "http://late.example/old/a", status: 200}
   - {url: "http://late.example/older/a", status: 301}
   - {url: "http://late.example/oldest/a", status: 301}
-differences:
-  - {of: "/blog/.*Location", report: "drops the query string"}

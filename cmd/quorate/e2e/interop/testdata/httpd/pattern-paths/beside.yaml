@@ -1,4 +1,5 @@
 about: ProxyPassMatch, from a mere prefix to a real pattern
+whole: true
 requests:
   - {url: "http://app.example/old/page?x=1", status: 200}
   - {url: "http://app.example/shop", status: 200}
@@ -7,5 +8,3 @@ requests:
   - {url: "http://app.example/de/news", status: 200}
   - {url: "http://app.example/app/x", status: 200}
   - {url: "http://app.example/other", status: 404}
-differences:
-  - {of: "/de/news", report: "^! ProxyPassMatch .*news"}

@@ -1,4 +1,5 @@
 about: sections with patterns, which are closed where in doubt
+whole: true
 requests:
   - {url: "http://app.example/api/v1/internal/x", status: 403}
   - {url: "http://app.example/api/v1/shop", status: 200}
@@ -10,7 +11,3 @@ requests:
   - {url: "http://inner.example/public", status: 200}
   - {url: "http://inner.example/static/a", status: 200}
   - {url: "http://inner.example/static/private/a", status: 403}
-differences:
-  - {of: "/api/v", report: "^! LocationMatch .*all paths with the same prefix"}
-  - {of: "/report/20", report: "^! RewriteRule .*all paths with the same prefix"}
-  - {of: "/pub", report: "^! Location /pub.*all paths with the same prefix"}

@@ -1,0 +1,58 @@
+package migrate
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// Each case adds directives to a virtual host that serves files and forwards /api.
+func TestLocalFilesBecomeRules(t *testing.T) {
+	const (
+		api     = "{path_prefix: /api, action: route, balancer: one}\n"
+		scripts = `path_regex: (?i)\.(php\d?|phtml|phar)(\.|$), action: reject}` + "\n"
+		files   = api + "{" + scripts + "{action: files, root: /srv/www"
+		notAPI  = "when: [{field: path, regex: ^/api(/|$), not: true}], "
+	)
+	for _, c := range []struct{ name, text, want, manual string }{
+		{"stock sections", "<Directory />\nRequire all denied\n</Directory>\n<Directory /srv>\nRequire all granted\n</Directory>\n<Files .ht*>\nRequire all denied\n</Files>\n" +
+			"<Directory /home/*/public_html>\nAllowOverride All\n</Directory>", files + "}", ""},
+		{"index and fallback", "DirectoryIndex index.php start.html\nFallbackResource /start.html", files + ", index: start.html, fallback: /start.html}", ""},
+		{"a script as the fallback", "FallbackResource /index.php", files + "}", "DocumentRoot"},
+		{"a denied root", "<Directory />\nRequire all denied\n</Directory>", files + "}\n{" + notAPI + "allow_clients: [none]}", ""},
+		{"a restricted directory", "<Directory /srv/www/office>\nRequire ip 10.0.0.0/8\n</Directory>", files + "}\n{path_prefix: /office, allow_clients: [10.0.0.0/8]}", ""},
+		{"restricted names", "<FilesMatch \\.html$>\nRequire all denied\n</FilesMatch>", files + `}` + "\n" + `{path_regex: (?:\.html$)[^/]*$, ` + notAPI + "allow_clients: [none]}", ""},
+		{"a directory with wildcards", "<Directory /srv/www/*/private>\nRequire all denied\n</Directory>", files + "}\n{" + notAPI + "allow_clients: [none]}", "Directory"},
+		{".htaccess", "<Directory /srv/www/blog>\nAllowOverride All\n</Directory>", files + "}\n{path_prefix: /blog, allow_clients: [none]}", "AllowOverride"},
+		{"a denial by mod_rewrite", "<Directory /srv/www/a>\nRewriteEngine On\nRewriteRule ^secret - [F]\n</Directory>", files + "}\n{path_prefix: /a, allow_clients: [none]}", "RewriteRule"},
+		{"a shadowed directory", "Alias /api/x /opt/x\n<Directory /opt/x>\nAllowOverride All\n</Directory>", files + "}", ""},
+		{"CGI", "ScriptAlias /bin/ /srv/www/bin/", strings.Replace(files, api, api+"{path_prefix: /bin/, action: reject}\n", 1) + "}", "ScriptAlias"},
+		{"an alias of a denied file", "Alias /a.txt /opt/a.sql\n<Files *.sql>\nRequire all denied\n</Files>", "{path: /a.txt, action: files, replace_prefix: /a.sql, root: /opt, allow_clients: [none]}", ""},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r := convertText(t, "Listen 80\n<VirtualHost *:80>\nDocumentRoot /srv/www\nProxyPass /api balancer://one/api\n"+c.text+"\n</VirtualHost>\n")
+			if got := listItems(t, r, "shared.rules"); got != c.want && !strings.Contains(got, "\n"+c.want+"\n") || manualSteps(r) != c.manual {
+				t.Errorf("rules:\n%s\nwant\n%s\nmanual steps %q, want %q\n%s", got, c.want, manualSteps(r), c.manual, r.Report(false))
+			}
+			if !strings.Contains(listItems(t, r, "traffic.allowed_directories"), "/srv/www") {
+				t.Errorf("the root is not an allowed directory:\n%s", r.Document)
+			}
+		})
+	}
+}
+
+// Sections that override each other need one rule each. If they accumulate, the number of
+// combinations is exponential, and the conversion denies access instead.
+func TestOverlappingPatternsAreBounded(t *testing.T) {
+	for merging, manual := range map[string]string{"": "", "AuthMerging And\n": "LocationMatch"} {
+		text := "Listen 80\nProxyPass / balancer://one/\n"
+		for i := range 30 {
+			text += fmt.Sprintf("<LocationMatch x%d>\n%sRequire ip 10.0.0.%d\n</LocationMatch>\n", i, merging, i)
+		}
+		r := convertText(t, text)
+		rules := listItems(t, r, "shared.rules")
+		if manualSteps(r) != manual || manual == "" && strings.Count(rules, "allow_clients") != 30 || manual != "" && rules != "{action: route, balancer: one, allow_clients: [none]}" {
+			t.Errorf("%s\n%s", rules, r.Report(false))
+		}
+	}
+}

@@ -1,0 +1,92 @@
+package httpd
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/config/migrate/internal/result"
+	"github.com/quorate/quorate/config/migrate/internal/source"
+)
+
+// This file converts the directives of mod_md.
+
+// handleMDomain converts MDomain, MDMember and the arguments of <MDomainSet>. Unless httpd was told
+// otherwise, all names of a virtual host with a managed name are managed, too.
+func handleMDomain(w *walker, d *source.Directive, _ scope) {
+	w.deferred = append(w.deferred, func() {
+		names := slices.DeleteFunc(strings.Fields(strings.ToLower(strings.Join(d.Args, " "))), func(n string) bool { return n == "auto" || n == "manual" })
+		for _, h := range w.server.hosts {
+			if slices.ContainsFunc(h.names, func(n string) bool { return slices.Contains(names, n) }) {
+				if h.tls.managed = len(h.tls.certs) == 0; !slices.Contains(d.Args, "manual") {
+					names = appendNew(names, h.names...)
+				}
+			}
+		}
+		plain := slices.DeleteFunc(slices.Clone(names), func(n string) bool { return strings.ContainsAny(n, "*?") })
+		if len(plain) < len(names) {
+			w.conv.Note(d, result.Manual, "shared.acme.hosts", "wildcard names were omitted, because they require the DNS-01 challenge")
+		}
+		if w.server.managedNames = appendNew(w.server.managedNames, plain...); len(plain) == 0 {
+			return
+		}
+		file := w.conv.SecretPath("acme-key")
+		w.conv.Doc.List("shared.acme.hosts", w.server.managedNames, d.Where())
+		w.conv.Doc.Set("acme.key_file", file, "encrypts the private keys")
+		w.conv.Note(d, result.Manual, "shared.acme.hosts", "quorate orders new certificates; generate the key that protects them: quorate secret --out "+file)
+		if w.conv.Doc.Get("shared.acme.accept_terms") == nil {
+			w.conv.Note(d, result.Manual, "shared.acme.accept_terms", "read the CA's terms of service, then set this to true")
+		}
+	})
+}
+
+// acmeHandler returns a handler that copies its argument to a key of shared.acme. The aliases map
+// httpd's keywords to quorate's values.
+func acmeHandler(key string, aliases map[string]string) handler {
+	return valueHandler(result.Converted, "shared.acme."+key, func(d *source.Directive) (string, string, bool) {
+		return cmp.Or(aliases[strings.ToLower(d.Arg(0))], d.Arg(0)), "", true
+	})
+}
+
+func handleMDCertificateAgreement(w *walker, d *source.Directive, _ scope) {
+	w.conv.Set(d, "shared.acme.accept_terms", "true")
+	w.conv.Note(d, result.Converted, "shared.acme.accept_terms", "")
+}
+
+func handleMDCAChallenges(w *walker, d *source.Directive, _ scope) {
+	supported := slices.DeleteFunc(appendNew(nil, d.Args...), func(c string) bool { return c != "http-01" && c != "tls-alpn-01" })
+	if len(supported) == 0 {
+		w.conv.Note(d, result.Manual, "shared.acme.challenges", "quorate supports only http-01 and tls-alpn-01")
+		return
+	}
+	w.conv.Doc.List("shared.acme.challenges", supported, d.Where())
+	w.conv.Note(d, result.Converted, "shared.acme.challenges", "")
+}
+
+func handleMDExternalAccountBinding(w *walker, d *source.Directive, _ scope) {
+	if len(d.Args) != 2 {
+		w.conv.Note(d, result.Manual, "shared.acme.eab_key_id", "set the key ID here, and write the MAC key to acme.eab_key_file")
+		return
+	}
+	w.conv.Doc.Set("shared.acme.eab_key_id", d.Arg(0), d.Where())
+	w.conv.Secret(d, "acme.eab_key_file", "acme-eab-key", d.Arg(1))
+}
+
+func handleMDRequireHTTPS(w *walker, d *source.Directive, _ scope) {
+	if isOff(d.Arg(0)) {
+		w.conv.Note(d, result.Needless, "", "")
+		return
+	}
+	w.afterListeners = append(w.afterListeners, func() {
+		for _, h := range w.server.hosts {
+			if !slices.ContainsFunc(h.names, func(n string) bool { return slices.Contains(w.server.managedNames, n) }) {
+				continue
+			}
+			h.always = append(h.always, ruleWith(d.Where(), everything, "redirect_to_https", "true"))
+			if strings.EqualFold(d.Arg(0), "permanent") && h.tls.on != nil {
+				h.top.response = slices.Insert(h.top.response, 0, headerChange{from: d.Where(), action: "set", name: "Strict-Transport-Security", value: "max-age=15768000", when: everything})
+			}
+		}
+	})
+	w.conv.Note(d, result.Converted, "shared.rules[].redirect_to_https", "the status is 308")
+}

@@ -1,0 +1,195 @@
+package httpd
+
+import (
+	"cmp"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/config/migrate/internal/regex"
+	"github.com/quorate/quorate/config/migrate/internal/result"
+	"github.com/quorate/quorate/config/migrate/internal/source"
+	"github.com/quorate/quorate/internal/ruletext"
+)
+
+// This file converts <Directory>, <Files> and their variants, which apply only to local files.
+
+// fileSection is a section that matches file names. Its where field stays empty.
+type fileSection struct {
+	*section
+	dir   string      // the directory that contains the files
+	names []predicate // patterns for the rest of the file name
+	order int         // httpd merges sections in ascending order
+}
+
+// anyDirectory matches the start of a pattern that does not depend on the leading directories.
+var anyDirectory = regexp.MustCompile(`^\^?/?\(?\.\*/?\)?`)
+
+// narrowTo returns the section d, which is nested in f. If the pattern of d is unsupported, the
+// result matches more files and can only restrict access.
+func (f fileSection) narrowTo(d *source.Directive, files *source.Tree) (_ fileSection, problem string) {
+	text, isRegex := d.Arg(len(d.Args)-1), d.Arg(0) == "~" || strings.HasSuffix(strings.ToLower(d.Name), "match")
+	f.section = &section{from: d.Where(), loose: f.section != nil && f.loose}
+	switch isFiles := strings.HasPrefix(strings.ToLower(d.Name), "files"); {
+	case isFiles && isRegex:
+		text, f.order = "(?:"+strings.NewReplacer(`[^`, `[^`, `\^`, `\^`, "^", "/").Replace(text)+")[^/]*$", 2000
+	case isFiles:
+		text, f.order = "/"+regex.FromGlob(text, "[^/]")+"$", 2000
+	case !isRegex && !strings.ContainsAny(strings.TrimSuffix(text, "/*"), "*?["):
+		f.dir = path.Clean(files.FullName(cmp.Or(strings.TrimSuffix(text, "/*"), "/")))
+		f.order = len(f.dir)
+		return f, ""
+	case isRegex && !strings.HasPrefix(anyDirectory.ReplaceAllString(text, ""), "^"):
+		text, f.order = anyDirectory.ReplaceAllString(text, ""), 1000
+	default:
+		problem, f.order, f.dir = "name each directory in a section of its own", 1000, directoryOf(literalPrefix(text))
+		if !isRegex {
+			f.dir = directoryOf(text[:strings.IndexAny(text, "*?[")])
+		}
+	}
+	if problem = cmp.Or(problem, checkRegex(text)); problem == "" {
+		f.names = append(slices.Clip(f.names), pathPredicate(text))
+	}
+	f.loose = f.loose || problem != ""
+	return f, problem
+}
+
+// requestsOf returns the requests for which a files rule serves a file that the section matches.
+func (f *fileSection) requestsOf(r *rule) (m match, ok bool) {
+	local, single := r.localName(), r.path+r.act.path != ""
+	if m, ok = r.match, ruletext.Within(local, f.dir); !ok && !single && ruletext.Within(f.dir, local) {
+		m, ok = r.intersect(match{prefix: path.Join(r.base(), pathAfterPrefix(f.dir, local))})
+	}
+	for _, p := range f.names {
+		if regexp.MustCompile(p.regex).MatchString(local + map[bool]string{false: "/"}[single]) {
+			continue
+		}
+		var possible bool
+		m, possible = m.intersect(matchWhen(p))
+		ok = ok && possible && !single
+	}
+	return m, ok
+}
+
+// resolve returns the section with the requests that it matches, given the actions of a host.
+func (f *fileSection) resolve(actions []rule) *section {
+	in := *f.section
+	for i, r := range actions {
+		if r.act.kind != "files" {
+			continue
+		}
+		m, ok := f.requestsOf(&r)
+		for _, earlier := range actions[:i] {
+			if rest, _ := negate(earlier.match); ok && earlier.act.forwards() && len(rest) == 1 && m.overlaps(earlier.match) {
+				m, ok = m.intersect(rest[0])
+			}
+		}
+		if ok {
+			in.where = append(in.where, m)
+		}
+	}
+	return &in
+}
+
+// resolveFileSections returns the file system sections that apply to a host, in merge order.
+func (s *server) resolveFileSections(h *host) (all []*section) {
+	sections := slices.Clone(s.main.fileSections)
+	if h != s.main {
+		sections = append(sections, h.fileSections...)
+	}
+	if len(sections) == 0 {
+		return nil
+	}
+	slices.SortStableFunc(sections, func(a, b fileSection) int { return a.order - b.order })
+	actions := s.reachableActions(h)
+	for _, f := range sections {
+		all = append(all, f.resolve(actions))
+	}
+	return all
+}
+
+// convertDirectory converts a file system section once the rules that serve files are known.
+func (w *walker) convertDirectory(d *source.Directive, s scope) {
+	parent := cmp.Or(s.directory, &fileSection{dir: "/"})
+	w.afterListeners = append(w.afterListeners, func() {
+		f, problem := parent.narrowTo(d, w.conv.files)
+		if source.OneOf(d.Arg(len(d.Args)-1), `.ht* ^\.ht ^\.ht.* .htaccess .htpasswd`) || // quorate never serves dot files
+			!w.server.anyHost(s.host, func(h *host) bool { return f.resolve(w.server.reachableActions(h)).where != nil }) {
+			w.reportUnusedDirectory(d, s)
+			return
+		}
+		s.host.fileSections = append(s.host.fileSections, f)
+		s.directory, s.section, s.inLocation = &f, f.section, true
+		if problem != "" && !slices.ContainsFunc(d.Body, func(in *source.Directive) bool { return !isFileDirective(in) }) {
+			problem = ""
+		}
+		w.noteRule(d, "see the enclosed directives", problem)
+		for _, in := range d.Body {
+			w.convertInDirectory(in, s)
+		}
+		w.discardConditions()
+	})
+}
+
+// convertInDirectory converts a directive in a section whose files are served.
+func (w *walker) convertInDirectory(d *source.Directive, s scope) {
+	why := "not converted inside a file system section: move it into the virtual host, using the URL path, and convert again"
+	switch {
+	case d.Is("AllowOverride") && !strings.EqualFold(d.Arg(0), "None"):
+		why = ".htaccess files are not read: move their directives into this section, set AllowOverride None and convert again"
+	case d.Is("SetHandler") && !strings.EqualFold(d.Arg(0), "None") && !forwardingHandler(d.Arg(0)):
+		why = noteScripts
+	case d.Is("RewriteRule") && (isFileFallback(d, w.conditions) || d.Arg(1) == "-" && readFlags(d.Arg(2)).status == ""):
+		if d.Arg(1) != "-" {
+			s.section.fallback = d
+		}
+		for _, c := range append(w.conditions, condition{d: d}) {
+			w.conv.Note(c.d, result.Converted, "shared.rules[].fallback", "")
+		}
+		w.conditions = nil
+		return
+	case !needsPaths(d) && !source.OneOf(d.Name, "RewriteRule SetHandler SSLVerifyClient Else ElseIf") && (!s.section.loose || d.Section || isAccessDirective(d) || isFileDirective(d)):
+		_ = w.convertAll([]*source.Directive{d}, s) // fails only for ProxyRequests, which httpd does not accept here
+		return
+	}
+	if limitsAccess(d) || d.Is("AllowOverride") || d.Is("SetHandler") {
+		s.accessConfig().hasUnknownCondition = true
+		why += "; until then, access to these files is denied"
+	}
+	w.discardConditions()
+	w.conv.Note(d, result.Manual, "shared.rules", why)
+	w.reportUnconverted(d, func(*source.Directive) (result.Kind, string) { return result.Manual, "inside <" + d.Name + ">" })
+}
+
+// reportUnusedDirectory adds the report entries for a section whose files are not served.
+func (w *walker) reportUnusedDirectory(d *source.Directive, s scope) {
+	w.conv.Note(d, result.Needless, "", "no request reaches these files")
+	w.reportUnconverted(d, func(in *source.Directive) (result.Kind, string) {
+		// Ignore "deny all", which every distribution sets for the file system root.
+		if !in.Section && limitsAccess(in) && !deniesEverybody(in) &&
+			slices.ContainsFunc(w.server.handlerProxies, func(h *host) bool { return h == s.host || h == w.server.main || s.host == w.server.main }) {
+			return result.Manual, result.RestrictionLost + "httpd also enforces this <" + d.Name + "> restriction on requests proxied with SetHandler; move the directive into a <Location> and convert again"
+		}
+		if in.Is("SetHandler") && forwardingHandler(in.Arg(0)) {
+			return result.Manual, "not forwarded: replace this section with JkMount or ProxyPassMatch and convert again"
+		}
+		return result.Needless, "no request reaches these files"
+	})
+}
+
+// deniesEverybody reports whether a directive is "Require all denied" or "Deny from all".
+func deniesEverybody(d *source.Directive) bool {
+	return d.Is("Require") && strings.EqualFold(d.Arg(1), "denied") || d.Is("Deny") && strings.EqualFold(d.Arg(1), "all")
+}
+
+// forwardingHandler reports whether a handler sends requests to workers. PHP does not count as a worker.
+func forwardingHandler(name string) bool {
+	return strings.EqualFold(name, "jakarta-servlet") || strings.HasPrefix(name, "proxy:") && !strings.Contains(name, "fcgi:")
+}
+
+// isFileDirective reports whether a directive affects only local files.
+func isFileDirective(d *source.Directive) bool {
+	return source.OneOf(d.Name, `Options AllowOverride DirectoryIndex DirectorySlash IndexOptions FallbackResource AddType AddCharset AddEncoding
+		AddLanguage LanguagePriority ForceLanguagePriority`) || d.Is("SSLOptions") && strings.HasSuffix(strings.Join(d.Args, " "), "StdEnvVars") && len(d.Args) == 1
+}
