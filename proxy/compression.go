@@ -30,7 +30,7 @@ type compressedResponse struct {
 }
 
 // writeHeaders, writeBody and endBody send the response in x.resp from a worker or a file. They are
-// like the corresponding methods of downstream, but compress the response if a rule says so.
+// like the corresponding methods of downstream, but compress the response if a rule enables it.
 func (x *exchange) writeHeaders(b []byte, length int64, none bool) error {
 	if !x.matched.Compresses() {
 		return x.downstream.writeHeaders(&x.resp, b, length, none)

@@ -15,6 +15,8 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
+	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/route"
 )
 
 var testCompression = Compression{MinBytes: 100, MediaTypes: []string{"text/*", "*+json"}}
@@ -224,3 +226,33 @@ func TestCompressionOfATruncatedResponse(t *testing.T) {
 	}
 	testenv.Eventually(t, "the stream is released", func() bool { return r.compressor.NewStream() != nil })
 }
+
+func TestCompressionAllocatesNothing(t *testing.T) {
+	if testenv.Race {
+		t.Skip("sync.Pool drops items under the race detector")
+	}
+	r := startCompressing(t, 0)
+	x, body := r.newExchange(), []byte(numberedText(5000))
+	x.clientBuf = []byte("GET / HTTP/1.1\r\nHost: a\r\nAccept-Encoding: gzip;q=0.9, br\r\n\r\n")
+	x.req.Parse(x.clientBuf, http1.Limits{})
+	x.facts.Path, _ = route.ParsePath("/", route.PathOptions{})
+	r.Table().Match(&x.facts, &x.matched)
+	x.downstream = discardingClient{}
+	head := []byte("HTTP/1.1 200 OK\r\nContent-Type: text/html\r\nETag: \"1\"\r\n\r\n")
+	allocations := testing.AllocsPerRun(100, func() {
+		x.resp.Reset()
+		x.resp.Parse(head, http1.Limits{})
+		x.writeHeaders(head, -1, false)
+		x.writeBody(body, true)
+		x.endBody(nil)
+	})
+	if allocations > 0 || x.sent == 0 || x.sent >= int64(len(body)) {
+		t.Errorf("%v allocations, %d bytes sent", allocations, x.sent)
+	}
+}
+
+type discardingClient struct{ downstream }
+
+func (discardingClient) writeHeaders(*http1.Response, []byte, int64, bool) error { return nil }
+func (discardingClient) write([]byte, bool) error                                { return nil }
+func (discardingClient) end(*http1.Chunked) error                                { return nil }

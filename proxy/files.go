@@ -99,8 +99,8 @@ func (x *exchange) lookUpFile(store *files.Store) (l fileLookup) {
 	return l
 }
 
-// statusOfFileError returns 404 for every name that cannot be served, so that a client cannot tell
-// a protected file from a missing one.
+// statusOfFileError returns 404 for every name that cannot be served, so that a client cannot
+// distinguish a protected file from a missing one.
 func statusOfFileError(err error) int {
 	temporary, ok := errors.AsType[interface {
 		error

@@ -42,7 +42,7 @@ func disguisePath(random *rand.Rand, path string) string {
 	return b.String() + rarely("/", "/.", "//", "?", "?/../a", "%3f")
 }
 
-// Only the files with "public" in their name may ever be served, whatever traffic.path says.
+// Only the files with "public" in their name may ever be served, with any traffic.path settings.
 func TestNoPathEscapesARootOrBypassesADenyRule(t *testing.T) {
 	paths := []string{"/public/a.txt", "/public/", "/public", "/admin/a.txt", "/admin/", "/admin", "/denied.txt", "/closed/", "/closed/index.html", "/a.bak",
 		"/.env", "/.git/config", "/key.pem", "/link.pem", "/../sibling/a.txt", "/../../outside.txt", "/up/sibling/a.txt", "/out"}

@@ -89,7 +89,7 @@ func (h *Headers) add(name, value string) {
 	h.Fields = append(h.Fields, http1.Field{Name: h.appendText(name), Value: h.appendText(value)})
 }
 
-// AddVary tells caches that the response depends on Accept-Encoding.
+// AddVary declares that the response depends on Accept-Encoding.
 func (h *Headers) AddVary() {
 	switch f := h.find("Vary"); {
 	case f == nil:
