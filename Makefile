@@ -12,7 +12,7 @@ DIST       ?= dist
 PLATFORMS  ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 
 .PHONY: help build demo test test-short check soak lint compile fuzz smoke bench profile package image clean \
-	check-tomcat check-interop check-console check-protocols check-packaging check-cluster check-floating-ips check-kubernetes
+	check-tomcat check-interop check-console check-protocols check-packaging check-cluster check-floating-ips check-acme check-kubernetes
 
 .DEFAULT_GOAL := build
 
@@ -91,6 +91,9 @@ check-floating-ips: ## Compare floating IPs with keepalived under faults, RUNS (
 	.ci/install front-ends
 	QUORATE_RUNS=$(RUNS) $(CHECK) -parallel 7 -run '^TestCheck(FloatingIPsAgainstKeepalived|HAProxyInFront)$$' $(E2E)
 	$(CHECK) -run '^TestCheckFloatingIP(Move|Lifetime|Problems)' $(E2E)
+
+check-acme:     ## Renew 60-second certificates for ten minutes while leaders are killed
+	go test -tags soak -count=1 -timeout 30m -v -run '^TestSoakACME' $(E2E)
 
 check-kubernetes: build ## Test the Helm chart on a disposable Kubernetes node (needs root; not part of make check)
 	.ci/install kubernetes

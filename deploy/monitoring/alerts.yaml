@@ -216,7 +216,7 @@ groups:
       - alert: QuorateProblem
         # Covers the problem codes without an alert of their own. worker_refused clears after only 10 minutes.
         expr: >-
-          max by (job, code) (quorate_problems{code!~"worker_outlier|health_check_failing|all_health_checks_failing|no_usable_worker|floating_ip_unassigned|floating_ip_conflict|no_leader|replica_unreachable|lagging|few_voters|state_differs|versions_differ|disk_full|disk_slow|disk_fails|certificate_expires|clock_skew"}) > 0
+          max by (job, code) (quorate_problems{code!~"worker_outlier|health_check_failing|all_health_checks_failing|no_usable_worker|floating_ip_unassigned|floating_ip_conflict|no_leader|replica_unreachable|lagging|few_voters|state_differs|versions_differ|disk_full|disk_slow|disk_fails|certificate_expires|acme_no_certificate|acme_renewal_failing|clock_skew"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -275,6 +275,25 @@ groups:
           description: >-
             TLS connections will fail when the certificate expires. Renew it and replace the file now. The replica
             reloads a listener certificate within two seconds, and `quorate doctor` shows the new expiration date.
+
+      - alert: QuorateACMEFailing
+        expr: max by (job, host) (quorate_acme_consecutive_failures) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: the certificate of {{ $labels.host }} cannot be obtained"
+          description: >-
+            `quorate certificates` shows the last error and when the current certificate expires. The leader keeps
+            retrying.
+
+      - alert: QuorateACMENoCertificate
+        expr: max by (job) (quorate_problems{code="acme_no_certificate"}) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }}: an ACME certificate is missing or has expired"
+          description: >-
+            Clients of that host get a TLS error. `quorate status` shows the host and the cause.
 
       - alert: QuorateCRLExpired
         expr: quorate_crl_expiry_timestamp_seconds < time()

@@ -315,6 +315,19 @@ tests:
           - {labels: '{alertname="QuorateCertificateEnds", severity="warning"}', value: 2}
           - {labels: '{alertname="QuorateCertificateEnds", severity="critical"}', value: 1}
 
+  - name: one ACME host has no certificate, and another recovers
+    interval: 1m
+    input_series:
+      - {series: 'quorate_acme_consecutive_failures{job="quorate", instance="lb1:7302", host="a.example"}', values: 1+0x40}
+      - {series: 'quorate_acme_consecutive_failures{job="quorate", instance="lb1:7302", host="b.example"}', values: 1+0x10 0+0x30}
+      - {series: 'quorate_problems{job="quorate", instance="lb1:7302", code="acme_no_certificate"}', values: 1+0x40}
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 35m
+        exp_samples:
+          - {labels: '{alertname="QuorateACMEFailing", severity="warning"}', value: 1}
+          - {labels: '{alertname="QuorateACMENoCertificate", severity="critical"}', value: 1}
+
   - name: one floating IP address has no holder, and another has two
     interval: 1m
     input_series:

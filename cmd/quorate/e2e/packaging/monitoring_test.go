@@ -26,7 +26,7 @@ var emptyWhenHealthy = map[string]bool{"Active problems": true}
 
 // optionalPanels holds the dashboard panels for features that the test's cluster does not use.
 var optionalPanels = map[string]bool{"Failing health checks and outliers": true, "Floating IP holders": true, "Certificate expiry": true,
-	"TLS handshake failures": true}
+	"TLS handshake failures": true, "ACME failures": true}
 
 // failureAlerts are the alerts that become pending when a replica and the only worker of an
 // application are killed.
