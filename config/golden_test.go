@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/internal/testutil/golden"
 	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // chdirToFixtures changes to a temporary directory with a secret, a certificate, its key and the
@@ -32,9 +33,7 @@ func writeTestFile(t testing.TB, name, text string, mode os.FileMode) {
 	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Chmod(name, mode); err != nil {
-		t.Fatal(err)
-	}
+	testenv.Chmod(t, name, mode)
 }
 
 func readTestFile(t testing.TB, name string) []byte {

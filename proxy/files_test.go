@@ -50,7 +50,7 @@ func (r *fileRig) write(name, content string) {
 
 func (r *fileRig) symlink(target, name string) {
 	os.Remove(r.path(name))
-	if err := os.Symlink(target, r.path(name)); err != nil {
+	if err := testenv.Symlink(target, r.path(name)); err != nil {
 		r.t.Skip("cannot create symbolic links:", err)
 	}
 }

@@ -89,7 +89,7 @@ func wantBody(path string) []byte {
 func pattern(n int) []byte {
 	b := make([]byte, 0, n+16)
 	for i := 0; len(b) < n; i++ {
-		b = fmt.Appendf(b, "%07x-", i*2654435761&0xfffffff)
+		b = fmt.Appendf(b, "%07x-", uint32(i)*2654435761&0xfffffff)
 	}
 	return b[:n]
 }

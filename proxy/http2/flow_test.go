@@ -67,7 +67,7 @@ func TestWindowsTooLarge(t *testing.T) {
 			p.send()
 		}, "away after 1 FLOW_CONTROL_ERROR", true},
 		"setting": {func(p *testClient) {
-			p.frames.WriteSettings(streamWindow(maxWindow + 1))
+			p.frames.WriteSettings(streamWindow(uint32(maxWindow + 1)))
 			p.send()
 		}, "away after 1 FLOW_CONTROL_ERROR", true},
 	} {

@@ -141,7 +141,7 @@ func (p *testClient) cancel(id uint32) {
 }
 
 // streamWindow returns a SETTINGS_INITIAL_WINDOW_SIZE setting.
-func streamWindow(size int) http2.Setting {
+func streamWindow[T int | uint32](size T) http2.Setting {
 	return http2.Setting{ID: http2.SettingInitialWindowSize, Val: uint32(size)}
 }
 

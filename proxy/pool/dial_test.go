@@ -22,7 +22,7 @@ func TestRefusedConnectionIsDialError(t *testing.T) {
 	if d := isDialError(t, err); d.Handshake || !oserr.Is(err, syscall.ECONNREFUSED) {
 		t.Errorf("got %v", err)
 	}
-	if want := "dial tcp " + w.address() + ": connect: connection refused"; err.Error() != want {
+	if _, want := net.Dial("tcp", w.address()); want == nil || err.Error() != want.Error() {
 		t.Errorf("got %q, want %q", err, want)
 	}
 	wantStats(t, p, Stats{})

@@ -1,6 +1,7 @@
 package pool
 
 import (
+	"math"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -82,7 +83,7 @@ func TestIdleLimitFollowsKeepAliveTimeout(t *testing.T) {
 		{"one second", 0, 0, []int{1}, 500 * time.Millisecond},
 		{"said once", 0, 0, []int{20, never, never}, 18 * time.Second},
 		{"said anew", 0, 0, []int{20, 6, never}, 4 * time.Second},
-		{"for ever", 0, 0, []int{1 << 60}, (1<<20 - 2) * time.Second},
+		{"for ever", 0, 0, []int{math.MaxInt}, (1<<20 - 2) * time.Second},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			w := newWorker(t, "127.0.0.1:0", nil)

@@ -66,6 +66,7 @@ func TestCloseWrite(t *testing.T) {
 }
 
 func TestResetIsNotSeenAsEOF(t *testing.T) {
+	testenv.SkipWithoutReset(t)
 	forEachTransport(t, func(t *testing.T, c *Conn, p stream, tcp *net.TCPConn) {
 		if err := c.Reset(); err != nil {
 			t.Fatal(err)

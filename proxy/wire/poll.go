@@ -50,7 +50,7 @@ func (e *ioState) bind(c *Conn) {
 func (c *Conn) ReadIdle(b Buffers) (n int, err error) {
 	e := &c.state
 	e.op, e.idle = opReadIdle, b
-	err = c.raw.Read(e.onRead)
+	err = c.runRead()
 	n = e.n
 	if err == nil {
 		err = e.err
@@ -63,7 +63,7 @@ func (c *Conn) ReadIdle(b Buffers) (n int, err error) {
 // waiting goroutine's stack does not need to grow.
 func (c *Conn) Wait() error {
 	c.state.op = opPeek
-	return unwrapDeadline(c.raw.Read(c.state.onRead))
+	return unwrapDeadline(c.runRead())
 }
 
 // WriteRead sends a request to a worker: it checks that the connection is not stale, writes out,
@@ -77,7 +77,7 @@ func (c *Conn) Wait() error {
 func (c *Conn) WriteRead(out, in []byte) (wrote, n int, err error) {
 	e := &c.state
 	e.op, e.left, e.in = opSendRequest, out, in
-	err = c.raw.Read(e.onRead)
+	err = c.runRead()
 	wrote, n = e.wrote, e.n
 	if err == nil {
 		err = e.err
@@ -209,7 +209,7 @@ func (c *Conn) isFullyClosed() (yes bool) {
 func (c *Conn) discardOnce() error {
 	e := &c.state
 	e.op = opDiscard
-	err := c.raw.Read(e.onRead)
+	err := c.runRead()
 	n := e.n
 	if err == nil {
 		err = e.err

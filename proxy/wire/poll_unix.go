@@ -4,6 +4,9 @@ package wire
 
 import "golang.org/x/sys/unix"
 
+// runRead calls onRead, and again after each event until it returns true or the read deadline passes.
+func (c *Conn) runRead() error { return c.raw.Read(c.state.onRead) }
+
 // isReadable reports whether a read or an accept would return without blocking.
 func isReadable(fd uintptr) bool { return pollNow(fd, unix.POLLIN) }
 

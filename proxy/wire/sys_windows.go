@@ -1,7 +1,9 @@
 package wire
 
 import (
+	"os"
 	"syscall"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/windows"
@@ -28,6 +30,18 @@ func pendingEvents(fd uintptr) int16 {
 		return pollError
 	}
 	return p.revents
+}
+
+// runRead calls onRead, and again after each event until it returns true or the read deadline passes.
+// On Windows, the poller does not check the deadline before the first call.
+func (c *Conn) runRead() error {
+	c.mu.Lock()
+	expired := c.interrupted || c.woken || !c.readUntil.IsZero() && !time.Now().Before(c.readUntil)
+	c.mu.Unlock()
+	if expired {
+		return os.ErrDeadlineExceeded
+	}
+	return c.raw.Read(c.state.onRead)
 }
 
 // read receives data that has already arrived, or returns EAGAIN.

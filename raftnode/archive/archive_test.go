@@ -184,6 +184,7 @@ func TestRetentionDeletesOldSegments(t *testing.T) {
 	c := Config{Dir: t.TempDir(), Replica: "lb1"}
 	h := newHistory()
 	w := New(c)
+	defer w.close()
 	for range 5 {
 		for range 100 {
 			w.Append(h.next(nthCommand(h.count)))

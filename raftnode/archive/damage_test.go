@@ -260,9 +260,10 @@ func TestRefillFails(t *testing.T) {
 	h.generate(&log, 150)
 	gap.To = h.last
 	w := New(c)
+	defer w.close()
 	w.loadExisting()
-	if err := os.Symlink("nowhere", filepath.Join(c.Dir, "000000000002.seg")); err != nil { // occupy the next segment's file name, so that creating it fails
-		t.Fatal(err)
+	if err := testenv.Symlink("nowhere", filepath.Join(c.Dir, "000000000002.seg")); err != nil { // occupy the next segment's file name, so that creating it fails
+		t.Skip("cannot create symbolic links:", err)
 	}
 	if last, err := w.fillGap(t.Context(), gap); err == nil || last != gap.From-1 {
 		t.Errorf("filled up to %d, %v", last, err)
@@ -300,6 +301,7 @@ func TestUnreadableSegmentBecomesGap(t *testing.T) {
 	}
 	c.Missing = missingFrom(log)
 	w = New(c)
+	defer w.close()
 	w.loadExisting()
 	gaps, _ := w.Gaps()
 	if len(gaps) != 1 {

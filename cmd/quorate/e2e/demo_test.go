@@ -147,7 +147,7 @@ func TestDemoSurvivesPrintedCommandsAndCleansUp(t *testing.T) {
 		t.Errorf("%s errors of %s requests", sum[2], sum[1])
 	}
 	for _, pid := range pids {
-		if err := syscall.Kill(pid, 0); err == nil {
+		if p, err := os.FindProcess(pid); err == nil && p.Signal(syscall.Signal(0)) == nil {
 			t.Errorf("process %d is left", pid)
 		}
 	}

@@ -166,8 +166,9 @@ func (s *slowClients) connect(n int, kinds ...int) {
 // limitSocket makes a loopback connection resemble a real network, with 1,400-byte segments and a
 // small receive buffer.
 func limitSocket(_, _ string, raw syscall.RawConn) (err error) {
+	const maxSegment = 2 // TCP_MAXSEG, which package syscall does not define for Windows
 	e := raw.Control(func(fd uintptr) {
-		if err = syscall.SetsockoptInt(testenv.Socket(fd), syscall.IPPROTO_TCP, syscall.TCP_MAXSEG, 1400); err == nil {
+		if err = syscall.SetsockoptInt(testenv.Socket(fd), syscall.IPPROTO_TCP, maxSegment, 1400); err == nil {
 			err = syscall.SetsockoptInt(testenv.Socket(fd), syscall.SOL_SOCKET, syscall.SO_RCVBUF, 4<<10)
 		}
 	})

@@ -9,10 +9,12 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history/historytest"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // If the archive exists but is unreadable, the error explains which user can read it.
 func TestReplayExplainsPermissionError(t *testing.T) {
+	testenv.SkipOnWindows(t, "mode bits")
 	archive := historytest.Sample(t)
 	data := filepath.Join(t.TempDir(), "lb1")
 	if err := os.CopyFS(filepath.Join(data, "archive"), os.DirFS(archive)); err != nil {

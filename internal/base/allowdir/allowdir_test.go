@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // A tree is a temporary directory whose subdirectory www is allowed. Each file contains its own name.
@@ -91,17 +93,17 @@ func TestRootMustLieUnderAnAllowedDirectory(t *testing.T) {
 	if err := x.CheckRoot(x.path("www") + "/../other"); !errors.Is(err, ErrNotAllowed) {
 		t.Errorf("a root with ..: %v", err)
 	}
-	x.link(os.Symlink, x.path("other"), "www/out")
+	x.link(testenv.Symlink, x.path("other"), "www/out")
 	x.wantRefused("www/out", "a", ErrNotAllowed)
 }
 
 func TestLinksCannotLeaveTheRoot(t *testing.T) {
 	x := newTree(t, "www/site/a", "www/private/b", "other/c")
-	x.link(os.Symlink, "a", "www/site/inside")
-	x.link(os.Symlink, "../private/b", "www/site/sibling")
-	x.link(os.Symlink, "../../other", "www/site/directory")
-	x.link(os.Symlink, x.path("other/c"), "www/site/absolute")
-	x.link(os.Symlink, "loop", "www/site/loop")
+	x.link(testenv.Symlink, "a", "www/site/inside")
+	x.link(testenv.Symlink, "../private/b", "www/site/sibling")
+	x.link(testenv.Symlink, "../../other", "www/site/directory")
+	x.link(testenv.Symlink, x.path("other/c"), "www/site/absolute")
+	x.link(testenv.Symlink, "loop", "www/site/loop")
 	x.wantServed("www/site", "inside", "www/site/a")
 	for _, name := range []string{"sibling", "directory/c", "absolute", "loop", "../private/b", "/a", "a/", `..\private\b`, "a\x00"} {
 		x.wantRefused("www/site", name, nil)
@@ -112,7 +114,7 @@ func TestSwappedRootLinkTakesEffectImmediately(t *testing.T) {
 	x := newTree(t, "www/v1/a", "www/v2/a", "other/a")
 	for _, release := range []string{"www/v1", "www/v2", "other"} {
 		os.Remove(x.path("www/current"))
-		x.link(os.Symlink, x.path(release), "www/current")
+		x.link(testenv.Symlink, x.path(release), "www/current")
 		if release == "other" {
 			x.wantRefused("www/current", "a", ErrNotAllowed)
 		} else {
@@ -123,7 +125,7 @@ func TestSwappedRootLinkTakesEffectImmediately(t *testing.T) {
 
 func TestProtectedFilesAreRefusedUnderAnyName(t *testing.T) {
 	x := newTree(t, "www/site/a", "www/site/key", "www/site/users", "www/state/data/raft/log", "etc/secret")
-	x.link(os.Symlink, "key", "www/site/symlink")
+	x.link(testenv.Symlink, "key", "www/site/symlink")
 	x.link(os.Link, x.path("etc/secret"), "www/site/hardlink")
 	x.link(os.Link, x.path("www/state/data/raft/log"), "www/site/log")
 	x.Configure(Config{Allowed: []string{x.path("www")}, DataDir: x.path("www/state/data"), Protected: []string{x.path("www/site/key"), x.path("etc/secret")}})

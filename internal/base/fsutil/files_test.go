@@ -78,6 +78,8 @@ func TestPermissions(t *testing.T) {
 			t.Errorf("%s: mode %v (%v), want no access for others", private, mode, err)
 		}
 	}
+	name = filepath.Join(dir, "file")
+	must(t, WritePrivate(name, nil))
 	for _, want := range []fs.FileMode{0o644, 0o666, 0o600} {
 		testenv.Chmod(t, name, want)
 		if mode, err := Permissions(name); err != nil || mode != want {

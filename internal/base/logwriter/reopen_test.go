@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
@@ -108,9 +109,8 @@ func TestReopenIdle(t *testing.T) {
 			}
 			checkSequence(t, string(b), n)
 		}
-		info, err := os.Stat(path)
-		if err != nil || info.Mode().Perm()&0o137 != 0 {
-			t.Errorf("mode %v, %v", info.Mode(), err)
+		if mode, err := fsutil.Permissions(path); err != nil || mode&0o137 != 0 {
+			t.Errorf("mode %v, %v", mode, err)
 		}
 	})
 }

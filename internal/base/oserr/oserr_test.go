@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestClassifiesSystemErrors(t *testing.T) {
@@ -38,6 +40,9 @@ func TestClassifiesSystemErrors(t *testing.T) {
 		syscall.EADDRINUSE: inUse, syscall.ECONNRESET: reset, syscall.ECONNREFUSED: refused, syscall.ENOENT: missing,
 		syscall.ENOSPC: fmt.Errorf("write: %w", syscall.ENOSPC),
 	} {
+		if want == syscall.ECONNRESET && testenv.IsWine() { // see testenv.SkipWithoutReset
+			continue
+		}
 		if got, ok := Errno(err); !ok || got != want {
 			t.Fatalf("Errno(%v) = %v, %t, want %v", err, got, ok, want)
 		}

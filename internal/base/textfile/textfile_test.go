@@ -79,7 +79,7 @@ func TestInvalidFilesAreRejected(t *testing.T) {
 	if _, err := Text(write(t, "a", "\xff\xfea\x00")); !errors.Is(err, ErrUTF16) {
 		t.Errorf("UTF-16: %v", err)
 	}
-	if _, err := Read(write(t, "a", strings.Repeat("a", 2<<20+1)), 2<<20); err == nil || !strings.HasSuffix(err.Error(), "/a: larger than 2 MiB") {
+	if _, err := Read(write(t, "a", strings.Repeat("a", 2<<20+1)), 2<<20); err == nil || !strings.HasSuffix(err.Error(), filepath.FromSlash("/a: larger than 2 MiB")) {
 		t.Errorf("a long file: %v", err)
 	}
 	if b, err := Read(write(t, "a", strings.Repeat("a", 2<<20)), 2<<20); len(b) != 2<<20 || err != nil {

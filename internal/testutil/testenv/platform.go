@@ -1,6 +1,8 @@
 package testenv
 
 import (
+	"errors"
+	"os"
 	"runtime"
 	"testing"
 )
@@ -19,4 +21,20 @@ func SkipUnlessLinux(t testing.TB, feature string) {
 	if runtime.GOOS != "linux" {
 		t.Skip("only Linux has " + feature)
 	}
+}
+
+// SkipWithoutReset skips a test that closes a connection with RST. Wine ignores SO_LINGER and sends FIN.
+func SkipWithoutReset(t testing.TB) {
+	t.Helper()
+	if IsWine() {
+		t.Skip("Wine cannot close a connection with RST")
+	}
+}
+
+// Symlink is like os.Symlink, but also fails under Wine, which reports success without creating the link.
+func Symlink(target, name string) error {
+	if IsWine() {
+		return errors.ErrUnsupported
+	}
+	return os.Symlink(target, name)
 }

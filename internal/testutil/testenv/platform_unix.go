@@ -59,3 +59,9 @@ func LimitOpenFiles(t testing.TB, files int) (restore func()) {
 
 // assign sets a field of syscall.Rlimit, whose type depends on the platform.
 func assign[T int64 | uint64](field *T, value int) { *field = T(value) }
+
+// PeakMemory returns the maximum resident set size of a process that has exited, in KiB on Linux.
+func PeakMemory(p *os.ProcessState) int64 { return int64(p.SysUsage().(*syscall.Rusage).Maxrss) }
+
+// IsWine reports whether this process runs under Wine.
+func IsWine() bool { return false }

@@ -2,6 +2,7 @@ package testenv
 
 import (
 	"io/fs"
+	"os"
 	"syscall"
 	"testing"
 	"time"
@@ -52,4 +53,12 @@ func CPUTime() time.Duration {
 func LimitOpenFiles(t testing.TB, _ int) (restore func()) {
 	SkipOnWindows(t, "open file limit")
 	return nil
+}
+
+// PeakMemory returns 0, because Windows does not report it for a process that has exited.
+func PeakMemory(*os.ProcessState) int64 { return 0 }
+
+// IsWine reports whether this process runs under Wine.
+func IsWine() bool {
+	return windows.NewLazySystemDLL("ntdll.dll").NewProc("wine_get_version").Find() == nil
 }

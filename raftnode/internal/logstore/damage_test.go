@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/hashicorp/go-hclog"
@@ -87,7 +86,7 @@ func TestEndlessPage(t *testing.T) {
 		if cmd.Run() != nil {
 			found++
 		}
-		if peak := cmd.ProcessState.SysUsage().(*syscall.Rusage).Maxrss; runtime.GOOS == "linux" && peak > 1<<20 {
+		if peak := testenv.PeakMemory(cmd.ProcessState); runtime.GOOS == "linux" && peak > 1<<20 {
 			t.Errorf("page %d: the check took %d MiB", at/size, peak>>10)
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestSecretDerivesTheSameEverywhere(t *testing.T) {
@@ -119,9 +121,7 @@ func TestReadSecretFile(t *testing.T) {
 			if err := os.WriteFile(path, []byte(s.Text()+"\n"), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			if err := os.Chmod(path, c.mode); err != nil {
-				t.Fatal(err)
-			}
+			testenv.Chmod(t, path, c.mode)
 			got, warning, err := ReadSecretFile(path)
 			if c.refusal != "" {
 				if err == nil || !strings.Contains(err.Error(), c.refusal) {
