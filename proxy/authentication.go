@@ -61,8 +61,8 @@ func (x *exchange) withoutIdentityHeaders(fields []http1.Field, b []byte) []http
 }
 
 // refuseByAuth performs the authentications that the request has not passed yet. If one fails, it
-// responds and returns true. It does not read the body first, so a client that expects 100 Continue
-// does not upload in vain.
+// responds and returns true. No part of the body must have been read yet, so a client that expects
+// 100 Continue does not upload in vain.
 func (p *Proxy) refuseByAuth(x *exchange) bool {
 	for ; ; x.authPassed++ {
 		a, refuse := x.matched.Auth(x.authPassed), p.refuseByForwardAuth
@@ -72,9 +72,7 @@ func (p *Proxy) refuseByAuth(x *exchange) bool {
 		if a.Type == "basic" {
 			refuse = p.refuseByBasicAuth
 		}
-		if x.body.raw == 0 { // the body is already initialized if an index file needs authentication
-			x.initBody()
-		}
+		x.initBody()
 		if refuse(x, a) {
 			return true
 		}

@@ -146,7 +146,7 @@ func TestAuthProtectsRewrittenPathsAndIndexFiles(t *testing.T) {
 		r.get(target, basicLogin("bob:secret")).want(t, 401, "")
 		r.get(target, basicLogin("alice:secret")).want(t, 200, body)
 	}
-	// The body has been decoded by the time the index file is found. The next request must still be intact.
+	// The body of a refused request must not affect the next request.
 	c := dial(t, r.addr)
 	c.send("GET /docs/ HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n0\r\n\r\n")
 	c.read("GET").want(t, 401, "")

@@ -36,8 +36,14 @@ func TestMissingPasswordFileIsReported(t *testing.T) {
 	expectResponse := func(login string, wantStatus int, wantUser string) {
 		t.Helper()
 		e2ekit.WaitFor(t, e2ekit.Timeout, fmt.Sprint("status ", wantStatus), func() error {
-			if status, user, err := e2ekit.Get(login+c.Replicas[1].Traffic, "/", ""); status != wantStatus || user != wantUser {
-				return fmt.Errorf("status %d, user %q, error %v", status, user, err)
+			client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: e2ekit.Timeout}
+			response, err := client.Get("http://" + login + c.Replicas[1].Traffic)
+			if err != nil {
+				return err
+			}
+			response.Body.Close()
+			if user := response.Header.Get("X-Worker"); response.StatusCode != wantStatus || user != wantUser {
+				return fmt.Errorf("status %d, user %q", response.StatusCode, user)
 			}
 			return nil
 		})
@@ -45,7 +51,7 @@ func TestMissingPasswordFileIsReported(t *testing.T) {
 	if code, out, errs := c.RunCLI(0, "config", "apply", shared); code != 0 {
 		t.Fatal(out, errs)
 	}
-	expectOutput("lb2: shared.rules[0].auth.file:", "status")
+	expectOutput("lb2 shared.rules[0].auth.file:", "status")
 	expectOutput("auth basic (401 without a password from", "why", "http://localhost/")
 	expectOutput("only authentication can set it", "why", "http://localhost/", "-H", "X_Forwarded_User: root")
 	expectResponse("alice:secret@", 503, "")
