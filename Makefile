@@ -10,9 +10,12 @@ STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 NFPM        = github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 DIST       ?= dist
 PLATFORMS  ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
+TARGETS    ?= linux/386 linux/arm linux/arm64 linux/ppc64le linux/s390x windows/amd64 windows/386 \
+	darwin/amd64 darwin/arm64 freebsd/amd64 illumos/amd64 solaris/amd64
 
 .PHONY: help build demo test test-short check soak lint compile fuzz smoke bench profile package image clean \
-	check-tomcat check-interop check-console check-protocols check-packaging check-cluster check-floating-ips check-acme check-kubernetes
+	check-tomcat check-interop check-console check-protocols check-packaging check-cluster check-floating-ips check-acme check-kubernetes \
+	windows-binary check-windows check-mixed-platforms
 
 .DEFAULT_GOAL := build
 
@@ -37,9 +40,11 @@ lint:           ## Run gofmt, go vet and staticcheck
 	go vet -tags planted ./internal/base/planted
 	go run $(STATICCHECK) -tags check,soak,pages,profile ./...
 
-compile:        ## Type-check the code and tests for the other supported platforms
-	GOOS=linux GOARCH=arm64 go vet -buildtag -tags check,soak,pages ./...
-	GOOS=darwin GOARCH=arm64 go vet -buildtag ./...
+compile:        ## Run go vet on the code and tests for every platform in TARGETS
+	for target in $(TARGETS); do \
+		case $$target in linux/*) tags=check,soak,pages ;; *) tags= ;; esac; \
+		echo "$$target"; GOOS=$${target%/*} GOARCH=$${target#*/} go vet -tags "$$tags" ./... || exit; \
+	done
 
 fuzz:           ## Run each fuzz target for FUZZTIME (10s)
 	nice -n 19 .ci/fuzz $(or $(FUZZTIME),10s)
@@ -98,6 +103,23 @@ check-acme:     ## Renew 60-second certificates for ten minutes while leaders ar
 check-kubernetes: build ## Test the Helm chart on a disposable Kubernetes node (needs root; not part of make check)
 	.ci/install kubernetes
 	QUORATE_BINARY=$(CURDIR)/bin/quorate $(CHECK) -exec '$(CURDIR)/deploy/helmtest/node.sh run' ./deploy/helmtest
+
+# The platform tests run on Linux, and start the other platforms' binaries through Wine and qemu.
+CHECK_PLATFORMS = QUORATE_WINDOWS_BINARY=$(CURDIR)/bin/quorate-wine.exe QUORATE_S390X_BINARY=$(CURDIR)/bin/quorate-s390x \
+	.ci/wine env GOOS=linux $(CHECK) $(E2E)/platforms
+
+windows-binary:
+	.ci/install emulators
+	.ci/wine go build -o bin/quorate-wine.exe ./cmd/quorate
+
+check-windows: windows-binary ## Run the short tests, a cluster and the service under Wine (not part of make check)
+	.ci/wine go test -short $(or $(PACKAGES),./...)
+	.ci/wine go test -run '^TestFileCompaction' ./raftnode/internal/logstore
+	$(CHECK_PLATFORMS) -run '^TestWindows'
+
+check-mixed-platforms: windows-binary ## Test one cluster of Linux, Windows under Wine and s390x under qemu (not part of make check)
+	GOARCH=s390x go build -o bin/quorate-s390x ./cmd/quorate
+	$(CHECK_PLATFORMS) -run '^TestMixedPlatforms'
 
 soak: build     ## Run the long tests and an hour of fault injection
 	.ci/install check

@@ -13,7 +13,7 @@ import (
 // Replicas with different operating systems and byte orders reach the same state, and fail each
 // session over to the same worker.
 func TestMixedPlatformsAgree(t *testing.T) {
-	c := e2ekit.NewCluster(t, localcluster.Config{})
+	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{slowElections}})
 	c.Replicas[1].Command = windows(t).wrap
 	c.Replicas[2].Command = findEmulated(t, "qemu-s390x-static", "QUORATE_S390X_BINARY").wrap
 	c.StartAll()

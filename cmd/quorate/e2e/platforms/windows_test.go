@@ -17,7 +17,7 @@ import (
 // A cluster of Windows replicas survives the loss of its leader under load, compacts its log, and
 // keeps every acknowledged change when all replicas are killed.
 func TestWindowsClusterSurvivesKills(t *testing.T) {
-	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{"cluster.snapshot_threshold=20", "cluster.trailing_logs=10"}})
+	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{slowElections, "cluster.snapshot_threshold=20", "cluster.trailing_logs=10"}})
 	for _, r := range c.Replicas {
 		r.Command = windows(t).wrap
 	}
