@@ -50,7 +50,7 @@ func (c *Config) OwnFiles() []string {
 func (l *loader) checkFileSettings() {
 	t := &l.cfg.Traffic
 	for i, dir := range t.AllowedDirectories {
-		if path := indexPath("traffic.allowed_directories", i); l.checkLiteralPath(path, dir) && !filepath.IsAbs(dir) {
+		if path := indexPath("traffic.allowed_directories", i); l.checkLiteralPath(path, dir) && !filepath.IsAbs(dir) && !strings.HasPrefix(dir, "/") { // on Windows, a path on the current drive
 			l.addError(path, "must be an absolute path", "")
 		}
 	}

@@ -102,6 +102,7 @@ func TestEffectiveGolden(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	c.Replica.DataDir = "/var/lib/quorate" // the default depends on the platform
 	var b bytes.Buffer
 	if err := c.Effective(&b); err != nil {
 		t.Fatal(err)

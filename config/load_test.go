@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/fsutil"
 )
 
 // valuesOnly returns c without its source information and warnings.
@@ -139,7 +141,7 @@ func TestDerivedDefaults(t *testing.T) {
 		t.Fatal(err)
 	}
 	file, none := mustLoad(t, Source{File: "q.yaml"}), mustLoad(t, Source{})
-	if file.Replica.DataDir != "/var/lib/quorate" || none.Replica.DataDir != "./quorate-data" {
+	if file.Replica.DataDir != fsutil.DefaultDataDir() || none.Replica.DataDir != "./quorate-data" {
 		t.Errorf("data_dir %s with a file, %s without", file.Replica.DataDir, none.Replica.DataDir)
 	}
 	if file.Replica.Name != host {
@@ -343,11 +345,11 @@ func TestSecretModes(t *testing.T) {
 		t.Errorf("0600: %q", c.Warnings)
 	}
 	writeTestFile(t, "s", "secret\n", 0o644)
-	if c, want := mustLoad(t, Source{Set: set}), []string{"--set: cluster.secret_file: s: is world-readable; run: chmod 600 s"}; !slices.Equal(c.Warnings, want) {
+	if c, want := mustLoad(t, Source{Set: set}), []string{"--set: cluster.secret_file: s: is world-readable; run: " + fsutil.RestrictCommand("s")}; !slices.Equal(c.Warnings, want) {
 		t.Errorf("0644: %q, want %q", c.Warnings, want)
 	}
 	writeTestFile(t, "s", "secret\n", 0o622)
-	want := "--set: cluster.secret_file: s: is world-writable\n  run: chmod 600 s\nconfiguration: 1 error"
+	want := "--set: cluster.secret_file: s: is world-writable\n  run: " + fsutil.RestrictCommand("s") + "\nconfiguration: 1 error"
 	if _, err := Load(Source{Set: set}); err == nil || err.Error() != want {
 		t.Errorf("0622: %v, want %s", err, want)
 	}

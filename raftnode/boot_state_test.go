@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -283,7 +284,7 @@ func TestBootDamagedSnapshot(t *testing.T) {
 // Every kind of corruption produces an error with recovery advice. Other errors do not include that
 // advice.
 func TestCorruptionErrorsIncludeAdvice(t *testing.T) {
-	const empty = "-damaged` and restart the replica"
+	const empty = "` and restart the replica"
 	entry := func(data []byte) func(t *testing.T, dir string) {
 		return func(t *testing.T, dir string) {
 			s := openStore(t, dir)
@@ -327,7 +328,7 @@ func TestCorruptionErrorsIncludeAdvice(t *testing.T) {
 		{"replica.json", file("replica.json", "{", 0o600), several, "replica.json: ", "(quorate replicas remove)"},
 		{"the id", file("replica.json", `{"id":"x"}`, 0o600), alone, "replica.json: id ", "reapply shared settings and holds"},
 		{"a newer schema", entry(unread), several, "version", ""},
-		{"a file for a folder", file("raft", "", 0o600), several, "not a directory", ""},
+		{"a file for a folder", file("raft", "", 0o600), several, syscall.ENOTDIR.Error(), ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			c.config.Dir = t.TempDir()

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -66,7 +68,7 @@ func TestOpenErrors(t *testing.T) {
 		{Config{Output: "stdout", Format: "combined", Fields: []string{"referer"}}, "access_log.fields: cannot be used with the format combined, which has fixed fields"},
 		{Config{Output: missing}, "access_log.output: open " + missing + ": no such file or directory"},
 	} {
-		if _, err := Open(c.c); err == nil || err.Error() != c.want {
+		if _, err := Open(c.c); err == nil || testenv.WithUnixErrors(err.Error()) != c.want {
 			t.Errorf("%v, want %s", err, c.want)
 		}
 	}

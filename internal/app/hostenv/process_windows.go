@@ -2,7 +2,6 @@ package hostenv
 
 import (
 	"context"
-	"fmt"
 	"os"
 
 	"golang.org/x/sys/windows"
@@ -17,22 +16,25 @@ var currentService *service
 // RunMain calls the main function of the process and returns its exit code. In a service, a request
 // to stop cancels the context.
 func RunMain(main func(context.Context) int) int {
-	if isService, _ := svc.IsWindowsService(); !isService {
-		defer enableEscapeSequences(os.Stdout)()
-		defer enableEscapeSequences(os.Stderr)()
-		return main(context.Background())
-	}
-	currentService = newService(func(ctx context.Context) int {
-		if enterServiceDir() != nil {
-			return 1 // there is no log to write the error to
+	var session uint32
+	if windows.ProcessIdToSessionId(uint32(os.Getpid()), &session) == nil && session == 0 {
+		// Services run in session 0, but so do their children and remote shells. Only the service
+		// control manager can tell them apart.
+		var s *service
+		s = newService(func(ctx context.Context) int {
+			currentService = s
+			if enterServiceDir() != nil {
+				return 1 // there is no log to write the error to
+			}
+			return main(ctx)
+		})
+		if svc.Run(fsutil.ServiceName, s) == nil {
+			return s.exitCode
 		}
-		return main(ctx)
-	})
-	if err := svc.Run(fsutil.ServiceName, currentService); err != nil {
-		fmt.Fprintln(os.Stderr, "quorate: connect to the service control manager:", err)
-		return 1
 	}
-	return currentService.exitCode
+	defer enableEscapeSequences(os.Stdout)()
+	defer enableEscapeSequences(os.Stderr)()
+	return main(context.Background())
 }
 
 // enterServiceDir makes the service's directory the working directory, instead of System32. A service

@@ -33,7 +33,6 @@ var posixEquivalents = map[syscall.Errno]syscall.Errno{
 	windows.WSAEINVAL:                 syscall.EINVAL,
 	windows.WSAENOTSOCK:               syscall.ENOTSOCK,
 
-	windows.ERROR_PATH_NOT_FOUND:       syscall.ENOENT,
 	windows.ERROR_ACCESS_DENIED:        syscall.EACCES,
 	windows.ERROR_TOO_MANY_OPEN_FILES:  syscall.EMFILE,
 	windows.ERROR_NOT_ENOUGH_MEMORY:    syscall.ENOMEM,

@@ -34,7 +34,7 @@ func TestClassifiesSystemErrors(t *testing.T) {
 	_, reset := client.Read(make([]byte, 1))
 	l.Close()
 	_, refused := net.Dial("tcp", l.Addr().String())
-	_, missing := os.Open(filepath.Join(t.TempDir(), "no", "file"))
+	_, missing := os.Open(filepath.Join(t.TempDir(), "missing"))
 
 	for want, err := range map[syscall.Errno]error{
 		syscall.EADDRINUSE: inUse, syscall.ECONNRESET: reset, syscall.ECONNREFUSED: refused, syscall.ENOENT: missing,

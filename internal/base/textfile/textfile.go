@@ -10,9 +10,10 @@ import (
 	"io"
 	"io/fs"
 	"iter"
-	"os"
 	"strings"
 	"unicode"
+
+	"github.com/quorate/quorate/internal/base/fsutil"
 )
 
 // MaxSize is the default maximum file size in bytes.
@@ -24,7 +25,7 @@ var ErrUTF16 = errors.New("is encoded in UTF-16: save it as UTF-8")
 // Read returns the unmodified contents of a file. If the file is larger than limit bytes, Read
 // stops reading and returns an error.
 func Read(name string, limit int64) ([]byte, error) {
-	f, err := os.Open(name)
+	f, err := fsutil.Open(name)
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write golden files anew")
@@ -48,7 +50,7 @@ func File(t testing.TB, file, got string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got != string(want) {
+	if got = testenv.WithUnixErrors(got); got != string(want) {
 		t.Errorf("%s is other text. If the new one is right, run the test with -rewrite.\n got:\n%s\nwant:\n%s", file, got, want)
 	}
 }

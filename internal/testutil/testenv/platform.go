@@ -4,6 +4,8 @@ import (
 	"errors"
 	"os"
 	"runtime"
+	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -37,4 +39,13 @@ func Symlink(target, name string) error {
 		return errors.ErrUnsupported
 	}
 	return os.Symlink(target, name)
+}
+
+// WithUnixErrors replaces this platform's messages for a missing file or directory with that of Unix.
+func WithUnixErrors(text string) string {
+	if runtime.GOOS != "windows" {
+		return text
+	}
+	const missing = "no such file or directory"
+	return strings.NewReplacer(syscall.ENOENT.Error(), missing, syscall.ENOTDIR.Error(), missing).Replace(text)
 }
