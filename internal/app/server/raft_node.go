@@ -57,6 +57,9 @@ func (s *Server) openReplica() error {
 			return err
 		}
 		keys = gossipKeys(secrets)
+		if len(secrets) > 0 {
+			s.certificates.tickets.Bind(secrets[0])
+		}
 		if c.Cluster.TLS.CertFile == "" {
 			rc.Secrets = secrets
 		} else if rc.Credentials, err = clusterCredentials(c.Cluster.TLS); err != nil {

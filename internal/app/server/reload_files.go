@@ -133,6 +133,7 @@ func (t *credentials) applyTo(s *Server) error {
 		if err := s.replica.UseSecrets(t.secrets); err != nil {
 			return err
 		}
+		s.certificates.tickets.Bind(t.secrets[0])
 		if err := s.gossip.UseKeys(gossipKeys(t.secrets)); err != nil {
 			return err
 		}

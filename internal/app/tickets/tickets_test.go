@@ -89,3 +89,16 @@ func FuzzImportAndUnwrap(f *testing.F) {
 		}
 	})
 }
+
+func TestKeysAreUselessWithoutCurrentClusterSecret(t *testing.T) {
+	a, b, resumes := NewKeyring(), NewKeyring(), newClient(t)
+	a.Import(b.Export())
+	b.Import(a.Export())
+	resumes(b, "")
+	if a.Bind([32]byte{1}); resumes(a, "") || resumes(b, "") {
+		t.Error("a ticket resumed with another cluster secret")
+	}
+	if b.Bind([32]byte{1}); resumes(a, "") || !resumes(b, "") {
+		t.Error("after the rotation, only new tickets must resume")
+	}
+}
