@@ -85,10 +85,9 @@ func boolOr(query url.Values, name string, fallback bool) bool {
 // slash.
 const namePlaceholder = "-"
 
-// nameWildcard returns "route", "replica" or "address" if the pattern contains that wildcard, and ""
-// otherwise.
+// nameWildcard returns the wildcard of a pattern that stands for a name, or "" if there is none.
 func nameWildcard(pattern string) string {
-	for _, wildcard := range []string{"route", "replica", "address"} {
+	for _, wildcard := range []string{"route", "replica", "address", "host"} {
 		if strings.Contains(pattern, "{"+wildcard+"}") {
 			return wildcard
 		}
@@ -96,7 +95,7 @@ func nameWildcard(pattern string) string {
 	return ""
 }
 
-// URLFor returns the URL reference for a path in which {route}, {replica} or {address} stands for a name.
+// URLFor returns the URL reference for a path in which a wildcard such as {route} stands for a name.
 // It works for every name.
 func URLFor(pattern, name string, query url.Values) string {
 	wildcard, segment := nameWildcard(pattern), url.PathEscape(name)

@@ -80,6 +80,9 @@ func (t *task) recordFailure(ctx context.Context, cause error) error {
 	r.Failures++
 	r.FailingSince = cmp.Or(r.FailingSince, now.UnixMilli())
 	wait := max(backoff(r.Failures), t.transport.remainingWait())
+	if problemType(cause) == "" && t.transport.refusal != nil { // the response has no problem document to quote
+		cause = &url.Error{Err: t.transport.refusal}
+	}
 	r.RetryAt, r.Error = now.Add(wait).UnixMilli(), describeError(cause)
 	if _, err := t.save(ctx, "attempt failed"); err != nil {
 		return err

@@ -50,7 +50,7 @@ func (t *caTransport) RoundTrip(request *http.Request) (*http.Response, error) {
 	now := time.Now()
 	t.retryAfter, t.refusal = now.Add(parseRetryAfter(response.Header.Get("Retry-After"), now)), nil
 	if response.StatusCode == http.StatusTooManyRequests || response.StatusCode >= 500 {
-		t.refusal = fmt.Errorf("it responded with status %d and asked to retry later", response.StatusCode)
+		t.refusal = fmt.Errorf("the server responded with status %d (%s)", response.StatusCode, http.StatusText(response.StatusCode))
 	}
 	response.Body = http.MaxBytesReader(nil, response.Body, maxResponseBytes)
 	return response, nil

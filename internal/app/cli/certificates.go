@@ -95,14 +95,18 @@ Each order counts against the CA's rate limits.`,
 		Example: "  quorate certificates renew shop.example.org",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			var renewal admin.CertificateRenewal
-			raw, err := g.changeMembers(cmd.Context(), "certificates renew", "", "POST", admin.URLFor("/api/v1/certificates/{host}/renew", args[0], nil), "", &renewal)
+			client, err := g.newClient()
+			if err != nil {
+				return err
+			}
+			raw, err := client.do(cmd.Context(), "POST", admin.URLFor("/api/v1/certificates/{host}/renew", args[0], nil), nil)
 			switch {
 			case err != nil:
+				err = fmt.Errorf("certificates renew: %w", err)
 			case g.output == "json":
 				_, err = g.stdout.Write(raw)
 			default:
-				_, err = fmt.Fprintf(g.stdout, "Ordering a certificate for %s.\nRun `quorate certificates` to see the result.\n", renewal.Host)
+				_, err = fmt.Fprintf(g.stdout, "Ordering a certificate for %s.\nRun `quorate certificates` to see the result.\n", args[0])
 			}
 			return err
 		},
