@@ -1,0 +1,141 @@
+package e2e
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"net"
+	"os/exec"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/acmetest"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+const acmeHost = "shop.example.test"
+
+// An acmeCluster is a cluster whose replicas have a second listener with tls.acme, and receive the
+// validation requests of a CA in turn.
+type acmeCluster struct {
+	*e2ekit.Cluster
+	ca     *acmetest.CA
+	secure []string // addresses of the TLS listeners
+}
+
+// acmeSettings returns the shared settings that order a certificate for acmeHost.
+func acmeSettings(ca *acmetest.CA, more ...string) []string {
+	return append([]string{"shared.acme.directory=" + ca.Directory, "shared.acme.hosts=" + acmeHost,
+		"shared.acme.email=ops@example.test", "shared.acme.accept_terms=true"}, more...)
+}
+
+func startACMECluster(t *testing.T, ca *acmetest.CA, replicas int, set ...string) *acmeCluster {
+	t.Helper()
+	c := &acmeCluster{ca: ca, Cluster: e2ekit.NewCluster(t, localcluster.Config{Replicas: replicas, Set: append(set, "acme.ca_file="+ca.CAFile)})}
+	if replicas == 1 { // a standalone replica has no cluster secret
+		c.Set = append(c.Set, "acme.key_file="+c.Secret)
+	}
+	for _, r := range c.Replicas {
+		address := e2ekit.FreeAddress(t)
+		c.secure = append(c.secure, address)
+		r.Command = func(cmd *exec.Cmd) {
+			cmd.Args = append(cmd.Args, "--set", "traffic.listeners[1].address="+address, "--set", "traffic.listeners[1].tls.acme=true")
+		}
+	}
+	plain, _ := c.Addresses()
+	ca.HTTP.SetTargets(plain...)
+	ca.TLS.SetTargets(c.secure...)
+	c.StartAll()
+	c.awaitLogLines("log version raised", 1, 0)
+	return c
+}
+
+// served returns the verified certificate that replica i presents for acmeHost.
+func (c *acmeCluster) served(i int) (*x509.Certificate, error) {
+	conn, err := tls.DialWithDialer(&net.Dialer{Timeout: e2ekit.Timeout}, "tcp", c.secure[i], &tls.Config{ServerName: acmeHost, RootCAs: c.ca.Roots})
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	return conn.ConnectionState().PeerCertificates[0], nil
+}
+
+// awaitCertificate waits until all running replicas serve the same certificate, other than the old
+// one, which can be nil.
+func (c *acmeCluster) awaitCertificate(old *x509.Certificate) (cert *x509.Certificate) {
+	c.T.Helper()
+	e2ekit.WaitFor(c.T, e2ekit.Timeout, "a new certificate on all replicas", func() error {
+		cert = nil
+		for i, r := range c.Replicas {
+			if !r.Running() {
+				continue
+			}
+			got, err := c.served(i)
+			if err != nil {
+				return err
+			}
+			if got.Equal(old) || cert != nil && !got.Equal(cert) {
+				return fmt.Errorf("%s serves the serial number %x", r.Name, got.SerialNumber)
+			}
+			cert = got
+		}
+		return nil
+	})
+	return cert
+}
+
+// checkServes fails the test unless replica i serves the given certificate.
+func (c *acmeCluster) checkServes(i int, want *x509.Certificate) {
+	c.T.Helper()
+	if got, err := c.served(i); err != nil || !got.Equal(want) {
+		c.T.Errorf("%s does not serve the certificate %x: %v", c.Replicas[i].Name, want.SerialNumber, err)
+	}
+}
+
+// awaitError waits until the first replica reports an error with the given text for acmeHost.
+func (c *acmeCluster) awaitError(text string) (cert admin.Certificate) {
+	c.T.Helper()
+	e2ekit.WaitFor(c.T, e2ekit.Timeout, "the error "+text, func() error {
+		if cert = c.Status(0).Certificates[0]; !strings.Contains(cert.Error, text) {
+			return fmt.Errorf("%+v", cert)
+		}
+		return nil
+	})
+	return cert
+}
+
+// mustRun runs a command against the first replica, and checks that its output, with any line
+// breaks removed, contains the wanted text.
+func (c *acmeCluster) mustRun(want string, args ...string) {
+	c.T.Helper()
+	if code, out, errors := c.RunCLI(0, args...); code != 0 || !strings.Contains(strings.Join(strings.Fields(out+errors), " "), want) {
+		c.T.Fatalf("%v: exit code %d, want %q in:\n%s%s", args, code, want, out, errors)
+	}
+}
+
+// reload sends SIGHUP to replica i, and returns the next log line with the given message.
+func (c *acmeCluster) reload(i int, message string) map[string]any {
+	c.T.Helper()
+	before := len(c.LogLines(i, message))
+	c.Must(c.Replicas[i].Process().Signal(syscall.SIGHUP))
+	c.awaitLogLines(message, before+1, i)
+	return c.LogLines(i, message)[before]
+}
+
+// awaitLogLines waits until the given replicas have logged a message n times in total.
+func (c *acmeCluster) awaitLogLines(message string, n int, replicas ...int) {
+	c.T.Helper()
+	e2ekit.WaitFor(c.T, e2ekit.Timeout, message, func() error {
+		count := 0
+		for _, i := range replicas {
+			count += len(c.LogLines(i, message))
+		}
+		if count < n {
+			return fmt.Errorf("logged %d of %d times", count, n)
+		}
+		return nil
+	})
+}

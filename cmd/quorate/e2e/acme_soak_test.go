@@ -1,0 +1,86 @@
+//go:build soak
+
+package e2e
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/testutil/acmetest"
+)
+
+// The leader is killed at random times, and at random requests of its orders. Clients verify every
+// certificate, so an expired one fails the handshake.
+func TestSoakACMERenewsWhileLeadersAreKilled(t *testing.T) {
+	ca := acmetest.Start(t, acmetest.Options{Validity: time.Minute})
+	c := startACMECluster(t, ca, 3, acmeSettings(ca)...)
+	c.awaitCertificate(nil)
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+	var clients sync.WaitGroup
+	defer clients.Wait()
+	defer cancel()
+
+	var handshakes atomic.Int64
+	var serials sync.Map
+	var killings [3]atomic.Int64 // odd while the replica is being killed
+	for i := range c.Replicas {
+		clients.Go(func() {
+			for syncutil.Sleep(ctx, 50*time.Millisecond) == nil {
+				before := killings[i].Load()
+				cert, err := c.served(i)
+				if err == nil {
+					handshakes.Add(1)
+					serials.Store(cert.SerialNumber.String(), true)
+				} else if before%2 == 0 && before == killings[i].Load() && !errors.Is(err, syscall.ECONNREFUSED) {
+					t.Errorf("%s at %s: %v", c.Replicas[i].Name, time.Now().Format(time.TimeOnly), err)
+				}
+			}
+		})
+	}
+
+	duringOrder := make(chan struct{})
+	ca.Intercept(func(_ http.ResponseWriter, r *http.Request) bool {
+		if r.Method == http.MethodPost && rand.N(10) == 0 {
+			select {
+			case duringOrder <- struct{}{}:
+			default: // the previous victim is still restarting
+			}
+		}
+		return false
+	})
+	kills, killsDuringOrders := 0, 0
+	for ctx.Err() == nil {
+		i := c.LeaderIndex()
+		select {
+		case <-ctx.Done():
+			continue
+		case <-duringOrder:
+			killsDuringOrders++
+		case <-time.After(5*time.Second + rand.N(35*time.Second)):
+		}
+		killings[i].Add(1)
+		c.KillReplica(i)
+		killings[i].Add(1)
+		kills++
+		c.StartReplica(i)
+		c.AwaitHealthy(0, 1, 2)
+	}
+	clients.Wait()
+	certificates := 0
+	for range serials.Range {
+		certificates++
+	}
+	extra := int(ca.Orders.Load()) - certificates
+	t.Logf("figure: %d handshakes, %d certificates, %d extra orders, %d leaders killed (%d during orders)", handshakes.Load(), certificates, extra, kills, killsDuringOrders)
+	if extra > kills || killsDuringOrders == 0 || certificates < 10 {
+		t.Error("want at most one extra order per kill, a kill during an order, and at least 10 certificates")
+	}
+}

@@ -1,0 +1,235 @@
+package e2e
+
+import (
+	"crypto/tls"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/testutil/acmetest"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/raftnode"
+)
+
+// Pebble validates a challenge three times, so each replica responds to it once. Neither a redirect
+// nor a rule gets in the way.
+func TestACMENewClusterSharesOneOrder(t *testing.T) {
+	t.Parallel()
+	ca := acmetest.Start(t, acmetest.Options{})
+	began := time.Now()
+	c := startACMECluster(t, ca, 3, acmeSettings(ca, "traffic.listeners[0].redirect_to_https=true", "shared.rules[0].action=reject")...)
+	cert := c.awaitCertificate(nil)
+	t.Logf("figure: three new replicas serve the same certificate %s after their start, with %d order", time.Since(began).Round(time.Millisecond), ca.Orders.Load())
+	if ca.Orders.Load() != 1 || len(ca.HTTP.Counts()) != 3 {
+		t.Errorf("%d orders, validated at %v", ca.Orders.Load(), ca.HTTP.Counts())
+	}
+	c.mustRun(acmeHost+" valid in 89d", "certificates")
+	c.mustRun(acmeHost+" valid in 89d", "status")
+	c.mustRun(acmeHost+": certificate issued", "events")
+	if got := c.Metric(1, "quorate_acme_certificate_expiry_timestamp_seconds", acmeHost); int64(got) != cert.NotAfter.Unix() {
+		t.Errorf("the metric has the expiry time %f, want %d", got, cert.NotAfter.Unix())
+	}
+	if status, _, err := e2ekit.Get(c.Replicas[0].Traffic, "/.well-known/acme-challenge/unknown", ""); status != http.StatusPermanentRedirect {
+		t.Errorf("a request with an unknown token got %d, %v", status, err)
+	}
+	if code, _, errors := c.RunCLI(0, "certificates", "renew", "other.example.test"); code == 0 || !strings.Contains(errors, "other.example.test is not in shared.acme.hosts") {
+		t.Errorf("renewing an unlisted host: exit code %d, %s", code, errors)
+	}
+
+	// A replica serves the certificate from its own data directory, without a quorum.
+	for i := range c.Replicas {
+		c.KillReplica(i)
+	}
+	c.StartReplica(0)
+	if !c.awaitCertificate(nil).Equal(cert) {
+		t.Error("the replica serves another certificate after its restart")
+	}
+}
+
+// The CA has no client certificate, so the validation must bypass client_auth, but must not open a
+// way around it.
+func TestACMEWithTLSALPNAndExternalAccountBinding(t *testing.T) {
+	t.Parallel()
+	ca, dir := acmetest.Start(t, acmetest.Options{RequireEAB: true}), t.TempDir()
+	clientCA, _, err := testcert.New("clients").Write(dir, "clients")
+	if err != nil {
+		t.Fatal(err)
+	}
+	keyFile := filepath.Join(dir, "eab")
+	if err := os.WriteFile(keyFile, []byte(acmetest.EABKey+"==\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	validate := make(chan struct{})
+	ca.Intercept(func(_ http.ResponseWriter, r *http.Request) bool {
+		if strings.HasPrefix(r.URL.Path, acmetest.ChallengePath) {
+			select {
+			case <-validate:
+			case <-t.Context().Done():
+			}
+		}
+		return false
+	})
+	c := startACMECluster(t, ca, 3, acmeSettings(ca, "shared.acme.challenges=tls-alpn-01", "shared.acme.eab_key_id="+acmetest.EABKeyID, "acme.eab_key_file="+keyFile,
+		"traffic.listeners[1].tls.client_auth=require", "traffic.listeners[1].tls.client_ca_file="+clientCA)...)
+	var conn *tls.Conn
+	e2ekit.WaitFor(t, e2ekit.Timeout, "the challenge", func() (err error) {
+		conn, err = tls.Dial("tcp", c.secure[0], &tls.Config{ServerName: acmeHost, NextProtos: []string{"acme-tls/1"}, InsecureSkipVerify: true})
+		return err
+	})
+	defer conn.Close()
+	io.WriteString(conn, "GET / HTTP/1.1\r\nHost: "+acmeHost+"\r\nConnection: close\r\n\r\n")
+	if response, _ := io.ReadAll(conn); len(response) > 0 {
+		t.Errorf("a validation connection served a request: %q", response)
+	}
+	close(validate)
+	c.awaitCertificate(nil) // with TLS 1.3, the client completes the handshake before it is rejected
+	if ca.Orders.Load() != 1 || len(ca.TLS.Counts()) != 3 || len(ca.HTTP.Counts()) != 0 {
+		t.Errorf("%d orders, validated at %v and %v", ca.Orders.Load(), ca.TLS.Counts(), ca.HTTP.Counts())
+	}
+}
+
+// The leader is killed before the validation, and its successor before it downloads the certificate.
+func TestACMENewLeaderResumesOrder(t *testing.T) {
+	t.Parallel()
+	ca := acmetest.Start(t, acmetest.Options{})
+	var blocked atomic.Value // the path prefix whose requests never reach the CA
+	blocked.Store(acmetest.ChallengePath)
+	arrived := make(chan string, 100)
+	ca.Intercept(func(_ http.ResponseWriter, r *http.Request) bool {
+		prefix := blocked.Load().(string)
+		if !strings.HasPrefix(r.URL.Path, prefix) {
+			return false
+		}
+		arrived <- prefix
+		io.Copy(io.Discard, r.Body) // net/http detects a closed connection only after the body
+		<-r.Context().Done()
+		return true
+	})
+	c := startACMECluster(t, ca, 3, acmeSettings(ca)...)
+	for _, next := range []string{acmetest.CertPath, "none"} {
+		for prefix := ""; prefix != blocked.Load(); {
+			select {
+			case prefix = <-arrived:
+			case <-time.After(e2ekit.Timeout):
+				t.Fatalf("no request for %s", blocked.Load())
+			}
+		}
+		leader := c.LeaderIndex()
+		c.KillReplica(leader)
+		blocked.Store(next)
+		if next != "none" {
+			c.StartReplica(leader)
+			c.AwaitHealthy(0, 1, 2)
+		}
+	}
+	c.awaitCertificate(nil)
+	if ca.Orders.Load() != 1 {
+		t.Errorf("%d orders", ca.Orders.Load())
+	}
+}
+
+func TestACMEBacksOffWhileCAFails(t *testing.T) {
+	t.Parallel()
+	ca := acmetest.Start(t, acmetest.Options{})
+	c := startACMECluster(t, ca, 1, acmeSettings(ca)...)
+	cert := c.awaitCertificate(nil)
+
+	ca.Intercept(func(http.ResponseWriter, *http.Request) bool { panic(http.ErrAbortHandler) })
+	c.mustRun("Ordering", "certificates", "renew", acmeHost)
+	down := c.awaitError("request to the CA failed")
+	c.checkServes(0, cert)
+	if down.State != "failing" || down.RetryAt.Sub(*down.FailingSince) < 5*time.Second {
+		t.Errorf("while the CA is down: %+v", down)
+	}
+
+	ca.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+		if r.URL.Path == acmetest.NewOrderPath {
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.Header().Set("Retry-After", "7200")
+			w.WriteHeader(http.StatusTooManyRequests)
+			io.WriteString(w, `{"type": "urn:ietf:params:acme:error:rateLimited", "detail": "too many certificates"}`)
+		}
+		return r.URL.Path == acmetest.NewOrderPath
+	})
+	limited := c.awaitError("rateLimited: too many certificates")
+	if time.Until(*limited.RetryAt) < 110*time.Minute {
+		t.Errorf("Retry-After was ignored: %+v", limited)
+	}
+
+	// Re-encrypting the keys shows that the restarted replica has looked for work.
+	requests := ca.Requests.Load()
+	c.KillReplica(0)
+	old, err := os.ReadFile(c.Secret)
+	c.Must(err)
+	c.WriteFile(c.Secret, raftnode.NewSecret().Text()+"\n"+string(old))
+	c.StartAll()
+	c.awaitLogLines("private keys re-encrypted", 1, 0)
+	c.checkServes(0, cert)
+	c.mustRun("rateLimited: too many certificates; next attempt in 1h5", "status")
+	c.mustRun("rateLimited: too many certificates", "certificates")
+	if got := c.Status(0).Certificates[0]; !got.RetryAt.Equal(*limited.RetryAt) || ca.Requests.Load() != requests {
+		t.Errorf("after the restart: %d requests, %+v", ca.Requests.Load()-requests, got)
+	}
+	if got := c.Metric(0, "quorate_problems", "acme_renewal_failing"); got != 1 {
+		t.Errorf("%v problems", got)
+	}
+
+	ca.Intercept(nil)
+	c.mustRun("Ordering", "certificates", "renew", acmeHost)
+	c.awaitCertificate(cert)
+	if got := c.Status(0).Certificates[0]; got.State != "valid" || got.Error != "" {
+		t.Errorf("after the renewal: %+v", got)
+	}
+}
+
+func TestACMETriesOtherChallengeAfterFailure(t *testing.T) {
+	t.Parallel()
+	ca := acmetest.Start(t, acmetest.Options{})
+	ca.Intercept(func(http.ResponseWriter, *http.Request) bool {
+		ca.HTTP.SetTargets() // port 80 is unreachable
+		return false
+	})
+	c := startACMECluster(t, ca, 1, acmeSettings(ca)...)
+	c.awaitCertificate(nil)
+	failures := c.LogLines(0, "ACME attempt failed")
+	if len(failures) != 1 || !strings.HasPrefix(failures[0]["error"].(string), "http-01 validation failed: connection: ") || ca.Orders.Load() != 2 {
+		t.Errorf("%d orders, with the failures %v", ca.Orders.Load(), failures)
+	}
+}
+
+func TestACMEListenerFallsBackToFiles(t *testing.T) {
+	t.Parallel()
+	ca := acmetest.Start(t, acmetest.Options{})
+	certFile, keyFile := e2ekit.WriteCertificate(t, acmeHost, "other.example.test")
+	c := startACMECluster(t, ca, 1, "traffic.listeners[1].tls.cert_file="+certFile, "traffic.listeners[1].tls.key_file="+keyFile,
+		"shared.acme.directory="+ca.Directory)
+	servesFile := func(name string) bool {
+		conn, err := tls.Dial("tcp", c.secure[0], &tls.Config{ServerName: name, InsecureSkipVerify: true})
+		c.Must(err)
+		defer conn.Close()
+		return len(conn.ConnectionState().PeerCertificates[0].DNSNames) == 2
+	}
+	if !servesFile(acmeHost) || ca.Requests.Load() > 0 {
+		t.Errorf("without hosts: %d requests to the CA, or the file is not served", ca.Requests.Load())
+	}
+	shared := filepath.Join(c.Dir, "shared.yaml")
+	c.WriteFile(shared, "shared: {acme: {hosts: ["+acmeHost+"], accept_terms: true}}")
+	c.mustRun("shared.acme.hosts", "config", "apply", shared)
+	c.awaitCertificate(nil)
+	if servesFile(strings.ToUpper(acmeHost)) || !servesFile("other.example.test") {
+		t.Error("want the ACME certificate for its host, and the file for other names")
+	}
+	c.mustRun(acmeHost+", other.example.test expiring", "certificates")
+
+	c.WriteFile(shared, "shared: {acme: {hosts: []}}")
+	c.mustRun("shared.acme.hosts", "config", "apply", shared)
+	if !servesFile(acmeHost) {
+		t.Error("the certificate of a removed host is still served")
+	}
+}

@@ -1,0 +1,55 @@
+package config
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestACMEValidation(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if err := os.Mkdir("data", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{"key", "data/key"} {
+		writeTestFile(t, name, "not base64!\n", 0o600)
+	}
+	writeTestFile(t, "q.yaml", `
+replica: {data_dir: data}
+traffic: {listeners: [{address: ":443", tls: {acme: true}}]}
+acme: {key_file: key}
+shared: {acme: {hosts: [Shop.Example., bücher.example], accept_terms: true}}
+`, 0o600)
+	if got := mustLoad(t, Source{File: "q.yaml"}).Shared.ACME.Hosts; !slices.Equal(got, []string{"shop.example", "xn--bcher-kva.example"}) {
+		t.Errorf("hosts %q", got)
+	}
+	for set, want := range map[string]string{
+		"shared.acme.hosts=*.example.org":            "must not be a wildcard",
+		"shared.acme.hosts=192.0.2.1":                "must be a DNS name",
+		"shared.acme.hosts=https://a.example":        "must be a DNS name",
+		"shared.acme.hosts=a.example:443":            "must be a DNS name",
+		"shared.acme.hosts=a..example":               "must be a DNS name",
+		"shared.acme.hosts=a.example,A.example":      "is the same name as shared.acme.hosts[0]",
+		"shared.acme.accept_terms=false":             "requires shared.acme.accept_terms: true",
+		"shared.acme.email=Ops <ops@example.org>":    "must be one e-mail address",
+		"shared.acme.directory=http://ca.example/":   "https:// URL",
+		"shared.acme.challenges=dns-01":              "must be http-01 or tls-alpn-01",
+		"shared.acme.challenges=http-01,http-01":     "once each",
+		"shared.acme.eab_key_id=1":                   "requires acme.eab_key_file",
+		"acme.eab_key_file=key":                      "in base64url",
+		"acme.key_file=":                             "is required to encrypt",
+		"acme.key_file=data/key":                     "is inside replica.data_dir",
+		"traffic.listeners[0].tls.acme=false":        "is required",
+		"traffic.listeners[0].tls.chain_file=q.yaml": "requires cert_file",
+	} {
+		if _, err := Load(Source{File: "q.yaml", Set: []string{set}}); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: %v, want %q", set, err, want)
+		}
+	}
+	// The cluster may have accepted the terms already.
+	if _, err := LoadSent("body", []byte("shared: {acme: {hosts: [a.example]}}")); err != nil {
+		t.Error(err)
+	}
+}
