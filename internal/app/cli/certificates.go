@@ -92,7 +92,7 @@ func renewCertificateCommand(g *globals) *cobra.Command {
 		Short: "Order a new ACME certificate for a host now",
 		Long: `Use it to retry without waiting for the backoff, or to replace a private key.
 Each order counts against the CA's rate limits.`,
-		Example: "  quorate certificates renew shop.example.org",
+		Example: "  quorate certificates renew shop.example.org\n  quorate certificates renew shop.example.org --output json",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			client, err := g.newClient()
