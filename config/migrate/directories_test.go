@@ -41,6 +41,16 @@ func TestLocalFilesBecomeRules(t *testing.T) {
 	}
 }
 
+// Without a ServerRoot, relative file names cannot be converted. The requests must not reach a worker.
+func TestRelativeFileNamesFailClosed(t *testing.T) {
+	r := fakeFiles{"httpd.conf": "Listen 80\nAlias /a.txt a.txt\nProxyPass /a.txt !\nProxyPass / balancer://one/\n" +
+		"<Location /b>\nAuthType Basic\nAuthName B\nAuthUserFile users\nRequire valid-user\n</Location>\n"}.convert(t, Options{}, "httpd.conf")
+	const want = "{path: /a.txt, action: reject}\n{path_prefix: /a.txt, action: reject}\n{action: route, balancer: one}\n{path_prefix: /b, allow_clients: [none]}"
+	if got := listItems(t, r, "shared.rules"); got != want || manualSteps(r) != "Alias Require" {
+		t.Errorf("rules:\n%s\nwant\n%s\n%s", got, want, r.Report(false))
+	}
+}
+
 // Sections that override each other need one rule each. If they accumulate, the number of
 // combinations is exponential, and the conversion denies access instead.
 func TestOverlappingPatternsAreBounded(t *testing.T) {

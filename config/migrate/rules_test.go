@@ -154,7 +154,7 @@ func TestDirectivesBecomeRules(t *testing.T) {
 		{"closed since 2.4", "<Location /internal>\nRequire all denied\n</Location>", rest + "\n{path_prefix: /internal, allow_clients: [none]}", ""},
 		{"blanks and other letters", "<Location /größe>\nRequire all denied\n</Location>\n<Location \"/s p\">\nRequire all denied\n</Location>\nProxyPass \"/a b\" balancer://two/",
 			"{path_prefix: /a b, action: route, balancer: two, replace_prefix: /, rewrite_response: false}\n" + rest + "\n{path_prefix: /s p, allow_clients: [none]}\n{path_prefix: /größe, allow_clients: [none]}", ""},
-		{"a status that no rule has", "<Location /x>\nRedirect 200\n</Location>", rest, "Redirect"},
+		{"a status that no rule has", "<Location /x>\nRedirect 200\n</Location>", "{path_prefix: /x, action: reject}\n" + rest, "Redirect"},
 		{"for a network", "<Location /admin>\nRequire ip 10.1 192.0.2.7\n</Location>", rest + "\n{path_prefix: /admin, allow_clients: [10.1.0.0/16 192.0.2.7/32]}", ""},
 		{"for a network, before 2.4", "<Location /admin>\nOrder deny,allow\nDeny from all\nAllow from 10.1.0.0/255.255.0.0 127.0.0.1\n</Location>",
 			rest + "\n{path_prefix: /admin, allow_clients: [10.1.0.0/16 127.0.0.1/32]}", ""},

@@ -59,8 +59,6 @@ func AddJK(b *result.Builder, files *source.Tree, server *source.Directive, work
 		if h != main && (h.copies || main.copies) {
 			h.mounts = append(h.mounts, main.mounts...)
 		}
-	}
-	for _, h := range hosts {
 		j.addProxyPasses(h)
 	}
 	j.addBalancers(server)
@@ -264,19 +262,16 @@ func (p proxyPass) depth() int {
 // rank returns the sort key for mounts with the same path: exclusions first, and patterns such as
 // /shop* last.
 func (p proxyPass) rank() int {
-	switch {
-	case p.unmount && !p.partial:
-		return 0
-	case !p.partial:
-		return 1
+	if p.partial {
+		return 2
 	}
-	return 2
+	return map[bool]int{false: 1}[p.unmount]
 }
 
 // addProxyPasses adds a ProxyPass to the host for each mount. The longest path comes first, as in
 // mod_jk.
 func (j *jkConverter) addProxyPasses(h *jkHost) {
-	var all, unmounted []proxyPass
+	var all []proxyPass
 	for _, m := range h.mounts {
 		p := m.toProxyPass()
 		if m.extensions != "" {
@@ -290,15 +285,15 @@ func (j *jkConverter) addProxyPasses(h *jkHost) {
 			j.b.Warn(result.StatusPagesRemoved)
 			p.unmount = true
 			all = append(all, p)
-		case m.unmount:
-			unmounted = append(unmounted, p)
-			all = append(all, p)
 		default:
 			all = append(all, p)
 		}
 	}
+	listed := slices.Clone(all)
 	all = slices.DeleteFunc(all, func(p proxyPass) bool { // a JkUnMount takes precedence even over a longer JkMount
-		dead := !p.unmount && slices.ContainsFunc(unmounted, func(u proxyPass) bool { return slices.Contains([]string{p.worker, "*"}, u.worker) && u.covers(p) })
+		dead := !p.unmount && slices.ContainsFunc(listed, func(u proxyPass) bool {
+			return u.unmount && slices.Contains([]string{p.worker, "*"}, u.worker) && u.covers(p)
+		})
 		if dead {
 			j.b.Note(p.d, result.Needless, "", "a JkUnMount excludes this path")
 		}

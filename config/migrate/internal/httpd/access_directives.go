@@ -46,7 +46,7 @@ func (s scope) requireContainer() *requirement {
 	return a.require
 }
 
-func handleRequire(w *walker, d *source.Directive, s scope) {
+func handleRequire(w *walker, d *source.Directive, s scope) outcome {
 	args := d.Args
 	not := strings.EqualFold(d.Arg(0), "not")
 	if not {
@@ -58,40 +58,45 @@ func handleRequire(w *walker, d *source.Directive, s scope) {
 	key := w.accessKey(s)
 	switch {
 	case clients.users != nil:
-		w.deferred = append(w.deferred, func() { w.reportRequireUser(d, s) })
+		return w.later(d, func() outcome { return w.requireUserOutcome(s) })
 	case problem != "" && not:
-		w.conv.Note(d, result.Manual, key, problem+"; all clients are denied, including those that other directives in this section allow")
+		return manual(key, problem+"; all clients are denied, including those that other directives in this section allow")
 	case problem != "" && len(clients.from) == 0:
-		w.conv.Note(d, result.Manual, key, problem+"; until then, this directive allows no client")
+		return manual(key, problem+"; until then, this directive allows no client")
 	case problem != "":
-		w.conv.Note(d, result.Manual, key, problem)
-	case not || !clients.matchesAll():
-		w.conv.Note(d, result.Converted, key, "")
-	case s.host.mcmp && !s.inManagerPage:
-		w.conv.Note(d, result.Manual, key, "any address can register a worker: list the networks of the workers")
-	default:
-		w.conv.Note(d, result.Needless, "", "")
+		return manual(key, problem)
 	}
+	return accessOutcome(key, s, not || !clients.from.IsAll() || clients.methods != nil || clients.tls || clients.cert)
 }
 
-// reportRequireUser adds the report entry for a Require that needs an authenticated user.
-func (w *walker) reportRequireUser(d *source.Directive, s scope) {
+// accessOutcome returns the report entry for a Require, Allow or Deny that quorate can evaluate.
+func accessOutcome(key string, s scope, restricts bool) outcome {
+	if restricts {
+		return converted(key, "")
+	} else if s.host.mcmp && !s.inManagerPage {
+		return manual(key, "any address can register a worker: list the networks of the workers")
+	}
+	return needless("")
+}
+
+// requireUserOutcome returns the report entry for a Require that needs an authenticated user.
+func (w *walker) requireUserOutcome(s scope) outcome {
 	auth := s.accessConfig().auth
 	if len(s.section.where) > 0 {
 		auth = auth.over(authOf(w.server.sectionsInMergeOrder(s.host), &accessRequest{area: &s.section.where[0]}))
 	}
 	switch key := w.accessKey(s); {
 	case s.inManagerPage || s.host.isMCMPOnly() || s.inMCMPDirectory:
-		w.conv.Note(d, result.Manual, key, "this listener does not check the passwords of an AuthUserFile; until you replace it, this directive allows no client")
+		return manual(key, "this listener does not check the passwords of an AuthUserFile; until you replace it, this directive allows no client")
 	case !auth.isBasic():
-		w.conv.Note(d, result.Manual, "shared.rules[].auth", "only AuthType Basic with an AuthUserFile is converted: use forward authentication; until then, this directive allows no client")
+		return manual("shared.rules[].auth", "only AuthType Basic with an AuthName and the absolute path of an AuthUserFile is converted: otherwise use forward authentication; until then, this directive allows no client")
 	default:
-		w.conv.Note(d, result.Converted, "shared.rules[].auth", "")
+		return converted("shared.rules[].auth", "")
 	}
 }
 
 // handleAuthSetting converts AuthType, AuthName, AuthUserFile and AuthBasicProvider.
-func handleAuthSetting(w *walker, d *source.Directive, s scope) {
+func handleAuthSetting(w *walker, d *source.Directive, s scope) outcome {
 	auth, value := &s.accessConfig().auth, strings.ToLower(strings.Join(d.Args, " "))
 	switch {
 	case d.Is("AuthName"):
@@ -100,20 +105,13 @@ func handleAuthSetting(w *walker, d *source.Directive, s scope) {
 		auth.provider = value
 	case d.Is("AuthUserFile"):
 		auth.file = w.conv.files.FullName(d.Arg(0))
-		w.conv.Note(d, result.Converted, "shared.rules[].auth", "copy this file to every replica")
-		return
+		return converted("shared.rules[].auth", "copy this file to every replica")
 	default:
 		if auth.kind = value; !source.OneOf(value, "none basic digest form") {
-			w.conv.Note(d, result.Manual, "", result.RestrictionLost+"paths without a Require are unprotected, and clients can send the headers that the module removed or set: use forward authentication")
-			return
+			return manual("", result.RestrictionLost+"paths without a Require are unprotected, and clients can send the headers that the module removed or set: use forward authentication")
 		}
 	}
-	w.conv.Note(d, result.Needless, "", "see Require")
-}
-
-// matchesAll reports whether the filter matches every request.
-func (w *clientFilter) matchesAll() bool {
-	return w.from.IsAll() && w.methods == nil && !w.tls && !w.cert
+	return needless("see Require")
 }
 
 // parseAuthzProvider parses the arguments of a Require. It returns the clients that satisfy the
@@ -166,10 +164,8 @@ func (w *walker) parseAuthzProvider(args []string, s scope) (clientFilter, strin
 // withHead adds HEAD to a method list that contains GET, and vice versa, because httpd treats the
 // two as one method.
 func withHead(methods []string) []string {
-	for _, both := range [][]string{{"GET", "HEAD"}, {"HEAD", "GET"}} {
-		if slices.Contains(methods, both[0]) && !slices.Contains(methods, both[1]) {
-			return append(slices.Clone(methods), both[1])
-		}
+	if slices.Contains(methods, "GET") || slices.Contains(methods, "HEAD") {
+		return appendNew(slices.Clone(methods), "GET", "HEAD")
 	}
 	return methods
 }
@@ -189,7 +185,7 @@ func parseNetworks(words []string) (w clientFilter, invalid string) {
 }
 
 // handleAllowDeny converts Allow and Deny.
-func handleAllowDeny(w *walker, d *source.Directive, s scope) {
+func handleAllowDeny(w *walker, d *source.Directive, s scope) outcome {
 	key := w.accessKey(s)
 	words := d.Args
 	if strings.EqualFold(d.Arg(0), "from") {
@@ -209,16 +205,11 @@ func handleAllowDeny(w *walker, d *source.Directive, s scope) {
 	s.addCompatDirective(d, compatDirective{clients: clients})
 	switch {
 	case invalid != "" && d.Is("Deny"):
-		w.conv.Note(d, result.Manual, key, fmt.Sprintf("%s cannot be evaluated, so all clients are denied: use IP addresses or networks", invalid))
+		return manual(key, fmt.Sprintf("%s cannot be evaluated, so all clients are denied: use IP addresses or networks", invalid))
 	case invalid != "":
-		w.conv.Note(d, result.Manual, key, fmt.Sprintf("%s cannot be evaluated: use IP addresses or networks", invalid))
-	case d.Is("Deny") || !clients.from.IsAll():
-		w.conv.Note(d, result.Converted, key, "")
-	case s.host.mcmp && !s.inManagerPage:
-		w.conv.Note(d, result.Manual, key, "any address can register a worker: list the networks of the workers")
-	default:
-		w.conv.Note(d, result.Needless, "", "")
+		return manual(key, fmt.Sprintf("%s cannot be evaluated: use IP addresses or networks", invalid))
 	}
+	return accessOutcome(key, s, d.Is("Deny") || !clients.from.IsAll())
 }
 
 // addCompatDirective adds a mod_access_compat directive to the current section.
@@ -234,27 +225,27 @@ func (s scope) addCompatDirective(d *source.Directive, r compatDirective) {
 	a.compat = append(a.compat, r)
 }
 
-func handleOrder(w *walker, d *source.Directive, s scope) {
+func handleOrder(w *walker, d *source.Directive, s scope) outcome {
 	s.addCompatDirective(d, compatDirective{value: strings.ToLower(strings.Join(d.Args, ""))})
-	w.conv.Note(d, result.Needless, "", "see Allow and Deny")
+	return needless("see Allow and Deny")
 }
 
-func handleAuthMerging(w *walker, d *source.Directive, s scope) {
+func handleAuthMerging(w *walker, d *source.Directive, s scope) outcome {
 	s.accessConfig().merging = strings.ToLower(d.Arg(0))
-	w.conv.Note(d, result.Needless, "", "see Require")
+	return needless("see Require")
 }
 
-func handleSatisfy(w *walker, d *source.Directive, s scope) {
+func handleSatisfy(w *walker, d *source.Directive, s scope) outcome {
 	s.addCompatDirective(d, compatDirective{value: strings.ToLower(d.Arg(0))})
-	w.conv.Note(d, result.Needless, "", "see Require and Allow")
+	return needless("see Require and Allow")
 }
 
-func handleSSLRequireSSL(w *walker, d *source.Directive, s scope) {
+func handleSSLRequireSSL(w *walker, d *source.Directive, s scope) outcome {
 	s.accessConfig().tls = true
-	w.conv.Note(d, result.Converted, w.accessKey(s), "requests without TLS receive 403")
+	return converted(w.accessKey(s), "requests without TLS receive 403")
 }
 
-func handleSSLRequire(w *walker, d *source.Directive, s scope) {
+func handleSSLRequire(w *walker, d *source.Directive, s scope) outcome {
 	s.accessConfig().hasUnknownCondition = true
-	w.conv.Note(d, result.Manual, w.accessKey(s), "all clients are denied, because rules cannot evaluate this expression; they can restrict access by client network or client certificate")
+	return manual(w.accessKey(s), "all clients are denied, because rules cannot evaluate this expression; they can restrict access by client network or client certificate")
 }

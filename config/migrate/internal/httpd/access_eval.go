@@ -3,6 +3,8 @@ package httpd
 import (
 	"cmp"
 	"net/netip"
+	"path"
+	"path/filepath"
 	"slices"
 
 	"github.com/quorate/quorate/config/migrate/internal/ipset"
@@ -190,7 +192,7 @@ func (a authConfig) over(b authConfig) authConfig {
 
 // isBasic reports whether httpd checks passwords as quorate's Basic authentication does.
 func (a authConfig) isBasic() bool {
-	return a.kind == "basic" && a.file != "" && cmp.Or(a.provider, "file") == "file"
+	return a.kind == "basic" && a.realm != "" && (path.IsAbs(a.file) || filepath.IsAbs(a.file)) && cmp.Or(a.provider, "file") == "file"
 }
 
 // filters returns the client filters of the section's directives and their <Limit> sections.

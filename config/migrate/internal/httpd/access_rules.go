@@ -170,7 +170,7 @@ func (k *clientClasses) nestingLevels(g allowedClients) []ipset.Set {
 // access depends only on the network, and not on the method, scheme or client certificate.
 func allowedNetworks(sections []*section, where *match) (from ipset.Set, alone bool) {
 	k := classifyClients(sections)
-	a := area{match: *where}
+	a := area{layer: layer{match: *where}}
 	k.evaluateArea(sections, &a)
 	all := slices.Concat(a.plain, a.secure)
 	alone = !slices.ContainsFunc(all, func(g allowedClients) bool { return g != all[0] || g.cert || g.anonymous != "" })
@@ -192,14 +192,8 @@ func (k *clientClasses) networksOf(g allowedClients) (from ipset.Set) {
 // area is a set of requests and the clients that can access it. In a list, an earlier area takes
 // precedence where two overlap.
 type area struct {
-	match
-	from          string           // FILE:LINE of the directive that defines the area
+	layer
 	plain, secure []allowedClients // allowed clients over http and over https, one element per entry of clientClasses.methods
-}
-
-// sameAccess reports whether both areas allow the same clients.
-func (a *area) sameAccess(b *area) bool {
-	return slices.Equal(a.plain, b.plain) && slices.Equal(a.secure, b.secure)
 }
 
 // isUnrestricted reports whether the area allows all clients.
@@ -252,10 +246,10 @@ func accessRules(sections []*section) (all []rule) {
 	}
 	var kept []area
 	for _, l := range slices.Backward(areas) {
-		a := area{match: l.match, from: l.from}
+		a := area{layer: l}
 		k.evaluateArea(sections, &a)
 		around := slices.IndexFunc(kept, func(o area) bool { return o.overlaps(a.match) })
-		if around < 0 && a.isUnrestricted() || around >= 0 && kept[around].covers(&a.match) && a.sameAccess(&kept[around]) {
+		if around < 0 && a.isUnrestricted() || around >= 0 && kept[around].covers(&a.match) && slices.Equal(a.plain, kept[around].plain) && slices.Equal(a.secure, kept[around].secure) {
 			continue
 		}
 		kept = slices.Insert(kept, 0, a)
@@ -265,13 +259,10 @@ func accessRules(sections []*section) (all []rule) {
 			all = append(all, k.areaRules(a.from, a.match, a.secure)...)
 			continue
 		}
-		for _, by := range []struct {
-			scheme  string
-			clients []allowedClients
-		}{{"http", a.plain}, {"https", a.secure}} {
-			if where := a.match; where.scheme == "" || where.scheme == by.scheme {
-				where.scheme = by.scheme
-				all = append(all, k.areaRules(a.from, where, by.clients)...)
+		for i, scheme := range []string{"http", "https"} {
+			if where := a.match; where.scheme == "" || where.scheme == scheme {
+				where.scheme = scheme
+				all = append(all, k.areaRules(a.from, where, [][]allowedClients{a.plain, a.secure}[i])...)
 			}
 		}
 	}
@@ -308,11 +299,8 @@ func (k *clientClasses) allowRules(from string, where match, g allowedClients) (
 		all = append(all, ruleWith(from, some, "allow_clients", []string{"all", "none"}[i%2]))
 	}
 	clients := levels[0].Strings()
-	switch {
-	case levels[0] == nil:
-		clients = []string{"none"}
-	case levels[0].IsAll():
-		clients = []string{"all"}
+	if levels[0] == nil || levels[0].IsAll() {
+		clients = []string{map[bool]string{true: "none", false: "all"}[levels[0] == nil]}
 	}
 	r := rule{from: from, match: where, key: "allow_clients", values: listValues(clients, "allow_clients")}
 	if g.uneven {

@@ -13,8 +13,8 @@ import (
 
 // handleMDomain converts MDomain, MDMember and the arguments of <MDomainSet>. Unless httpd was told
 // otherwise, all names of a virtual host with a managed name are managed, too.
-func handleMDomain(w *walker, d *source.Directive, _ scope) {
-	w.deferred = append(w.deferred, func() {
+func handleMDomain(w *walker, d *source.Directive, _ scope) outcome {
+	return w.later(d, func() outcome {
 		names := slices.DeleteFunc(strings.Fields(strings.ToLower(strings.Join(d.Args, " "))), func(n string) bool { return n == "auto" || n == "manual" })
 		for _, h := range w.server.hosts {
 			if slices.ContainsFunc(h.names, func(n string) bool { return slices.Contains(names, n) }) {
@@ -28,15 +28,15 @@ func handleMDomain(w *walker, d *source.Directive, _ scope) {
 			w.conv.Note(d, result.Manual, "shared.acme.hosts", "wildcard names were omitted, because they require the DNS-01 challenge")
 		}
 		if w.server.managedNames = appendNew(w.server.managedNames, plain...); len(plain) == 0 {
-			return
+			return manual("shared.acme.hosts", "no name remains")
 		}
 		file := w.conv.SecretPath("acme-key")
 		w.conv.Doc.List("shared.acme.hosts", w.server.managedNames, d.Where())
 		w.conv.Doc.Set("acme.key_file", file, "encrypts the private keys")
-		w.conv.Note(d, result.Manual, "shared.acme.hosts", "quorate orders new certificates; generate the key that protects them: quorate secret --out "+file)
 		if w.conv.Doc.Get("shared.acme.accept_terms") == nil {
 			w.conv.Note(d, result.Manual, "shared.acme.accept_terms", "read the CA's terms of service, then set this to true")
 		}
+		return manual("shared.acme.hosts", "quorate orders new certificates; generate the key that protects them: quorate secret --out "+file)
 	})
 }
 
@@ -48,34 +48,32 @@ func acmeHandler(key string, aliases map[string]string) handler {
 	})
 }
 
-func handleMDCertificateAgreement(w *walker, d *source.Directive, _ scope) {
+func handleMDCertificateAgreement(w *walker, d *source.Directive, _ scope) outcome {
 	w.conv.Set(d, "shared.acme.accept_terms", "true")
-	w.conv.Note(d, result.Converted, "shared.acme.accept_terms", "")
+	return converted("shared.acme.accept_terms", "")
 }
 
-func handleMDCAChallenges(w *walker, d *source.Directive, _ scope) {
+func handleMDCAChallenges(w *walker, d *source.Directive, _ scope) outcome {
 	supported := slices.DeleteFunc(appendNew(nil, d.Args...), func(c string) bool { return c != "http-01" && c != "tls-alpn-01" })
 	if len(supported) == 0 {
-		w.conv.Note(d, result.Manual, "shared.acme.challenges", "quorate supports only http-01 and tls-alpn-01")
-		return
+		return manual("shared.acme.challenges", "quorate supports only http-01 and tls-alpn-01")
 	}
 	w.conv.Doc.List("shared.acme.challenges", supported, d.Where())
-	w.conv.Note(d, result.Converted, "shared.acme.challenges", "")
+	return converted("shared.acme.challenges", "")
 }
 
-func handleMDExternalAccountBinding(w *walker, d *source.Directive, _ scope) {
+func handleMDExternalAccountBinding(w *walker, d *source.Directive, _ scope) outcome {
 	if len(d.Args) != 2 {
-		w.conv.Note(d, result.Manual, "shared.acme.eab_key_id", "set the key ID here, and write the MAC key to acme.eab_key_file")
-		return
+		return manual("shared.acme.eab_key_id", "set the key ID here, and write the MAC key to acme.eab_key_file")
 	}
 	w.conv.Doc.Set("shared.acme.eab_key_id", d.Arg(0), d.Where())
 	w.conv.Secret(d, "acme.eab_key_file", "acme-eab-key", d.Arg(1))
+	return reportedElsewhere
 }
 
-func handleMDRequireHTTPS(w *walker, d *source.Directive, _ scope) {
+func handleMDRequireHTTPS(w *walker, d *source.Directive, _ scope) outcome {
 	if isOff(d.Arg(0)) {
-		w.conv.Note(d, result.Needless, "", "")
-		return
+		return needless("")
 	}
 	w.afterListeners = append(w.afterListeners, func() {
 		for _, h := range w.server.hosts {
@@ -88,5 +86,5 @@ func handleMDRequireHTTPS(w *walker, d *source.Directive, _ scope) {
 			}
 		}
 	})
-	w.conv.Note(d, result.Converted, "shared.rules[].redirect_to_https", "the status is 308")
+	return converted("shared.rules[].redirect_to_https", "the status is 308")
 }

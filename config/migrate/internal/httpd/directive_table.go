@@ -26,22 +26,20 @@ func directiveHandlers() map[string]handler {
 		"mutex":             notNeeded(""),
 		"maxmcmpmesssize":   serverOnly(upperLimitHandler("mcmp.max_message_bytes", 1<<20)),
 		"managerbalancername": valueHandler(result.Copied, "shared.default_balancer", func(d *source.Directive) (string, string, bool) {
-			if d.Arg(0) == "" {
-				return "", "must be a balancer name", false
-			}
-			return strings.ToLower(d.Arg(0)), "", true
+			return strings.ToLower(d.Arg(0)), map[string]string{"": "must be a balancer name"}[d.Arg(0)], d.Arg(0) != ""
 		}),
 		"checknonce":    flagHandler(result.Copied, "admin.manager.check_nonce", "true", "false"),
 		"allowcmd":      flagHandler(result.Copied, "admin.manager.allow_cmd", "true", "false"),
 		"allowdisplay":  notNeeded("the manager page always shows all information"),
 		"reducedisplay": notNeeded("the manager page always shows all information"),
-		"enablewstunnel": serverOnly(func(w *walker, d *source.Directive, _ scope) {
+		"enablewstunnel": serverOnly(func(w *walker, d *source.Directive, _ scope) outcome {
 			w.allowUpgrades(d, "websocket")
-			w.conv.Note(d, result.Copied, "upstream.upgrade.protocols", "")
+			return outcome{result.Copied, "upstream.upgrade.protocols", ""}
 		}),
 		"wsupgradeheader": serverOnly(handleWSUpgradeHeader),
-		"ajpsecret": serverOnly(func(w *walker, d *source.Directive, _ scope) {
+		"ajpsecret": serverOnly(func(w *walker, d *source.Directive, _ scope) outcome {
 			w.setAJPSecret(d, d.Arg(0))
+			return reportedElsewhere
 		}),
 		"responsefieldsize": serverOnly(valueHandler(result.Converted, "upstream.http.max_response_header_bytes", func(d *source.Directive) (string, string, bool) {
 			n, note, ok := parseNumber(d, 0, maxNumber)
@@ -53,37 +51,18 @@ func directiveHandlers() map[string]handler {
 		"sethandler": handleSetHandler,
 
 		// mod_proxy_cluster
-		"createbalancers": func(w *walker, d *source.Directive, _ scope) {
-			w.server.createBalancers = d // reported later by reportCreateBalancers
-		},
-		"usealias": func(w *walker, d *source.Directive, s scope) {
-			v, ok := map[bool]string{true: "true"}[isOn(d.Arg(0))]
-			if !ok && !isOff(d.Arg(0)) {
-				w.invalidValue(d, "On or Off")
-				return
-			}
-			w.server.useAlias = d
-			w.conv.Note(d, result.Copied, "shared.use_alias", w.setGlobal(d, s, "shared.use_alias", cmp.Or(v, "false")))
-		},
+		"createbalancers":   handleCreateBalancers,
+		"usealias":          flagHandler(result.Copied, "shared.use_alias", "true", "false"),
 		"lbstatusrecaltime": handleLBStatusRecalTime,
 		"waitbeforeremove":  durationHandler(result.Copied, "shared.remove_delay", 10*time.Second),
-		"enableoptions": func(w *walker, d *source.Directive, s scope) {
+		"enableoptions": func(w *walker, d *source.Directive, s scope) outcome {
 			if !isOff(d.Arg(0)) {
-				w.conv.Note(d, result.Converted, "upstream.health.probe", "the default, auto, also uses OPTIONS requests")
-				return
+				return converted("upstream.health.probe", "the default, auto, also uses OPTIONS requests")
 			}
 			w.setGlobal(d, s, "upstream.health.probe", "tcp")
-			w.conv.Note(d, result.Manual, "upstream.health.probe", "set to tcp, whereas httpd performed no health check with this value")
+			return manual("upstream.health.probe", "set to tcp, whereas httpd performed no health check with this value")
 		},
-		"deterministicfailover": valueHandler(result.Converted, "shared.failover", func(d *source.Directive) (string, string, bool) {
-			switch {
-			case isOn(d.Arg(0)):
-				return "deterministic", "", true
-			case isOff(d.Arg(0)):
-				return "load_balanced", "", true
-			}
-			return "", "must be On or Off", false
-		}),
+		"deterministicfailover":         flagHandler(result.Converted, "shared.failover", "deterministic", "load_balanced"),
 		"cachesharefor":                 notNeeded("the routing table is replaced atomically"),
 		"modproxyclusterhctemplate":     handleHealthCheckTemplate,
 		"modproxyclusterthreadcount":    notNeeded(""),
@@ -97,23 +76,25 @@ func directiveHandlers() map[string]handler {
 		"advertisebindaddress":          handleAdvertiseBindAddress,
 
 		// core, MPMs and other modules that configure virtual hosts
-		"listen":           func(w *walker, d *source.Directive, _ scope) { w.server.listens = append(w.server.listens, d) },
+		"listen": func(w *walker, d *source.Directive, _ scope) outcome {
+			w.server.listens = append(w.server.listens, d)
+			return reportedElsewhere
+		},
 		"servername":       handleServerName,
 		"serveralias":      handleServerName,
 		"keepalive":        byHostRole(handleKeepAlive, notNeeded("MCMP connections are always kept alive")),
 		"keepalivetimeout": byHostRole(durationHandler(result.Converted, "traffic.timeouts.idle", 0), handleMCMPKeepAliveTimeout),
 		"maxkeepaliverequests": byHostRole(countHandler(result.Converted, "traffic.limits.requests_per_connection", 0),
 			notNeeded("MCMP connections have no request limit")),
-		"timeout": byHostRole(func(w *walker, d *source.Directive, s scope) {
+		"timeout": byHostRole(func(w *walker, d *source.Directive, s scope) outcome {
 			w.server.timeout = d
 			t, ok := parseDuration(d.Arg(0))
 			if !ok {
-				w.invalidValue(d, "a duration")
-				return
+				return invalid("a duration")
 			}
 			note := w.setGlobal(d, s, "traffic.timeouts.body", result.Seconds(t))
 			w.setGlobal(d, s, "traffic.timeouts.write", result.Seconds(t))
-			w.conv.Note(d, result.Converted, "traffic.timeouts.body, .write", note)
+			return converted("traffic.timeouts.body, .write", note)
 		}, notNeeded("MCMP uses mcmp.idle_timeout and mcmp.reply_budget")),
 		"requestreadtimeout": byHostRole(handleRequestReadTimeout, notNeeded("MCMP listeners use the settings in the mcmp section")),
 		"limitrequestline":   byHostRole(sizeHandler("traffic.limits.request_line_bytes", 1, 0), notNeeded("MCMP uses mcmp.max_message_bytes")),
@@ -121,19 +102,18 @@ func directiveHandlers() map[string]handler {
 			notNeeded("MCMP uses mcmp.max_message_bytes")),
 		"limitrequestfields": byHostRole(countHandler(result.Converted, "traffic.limits.headers", 0), notNeeded("")),
 		"limitrequestbody":   byHostRole(handleLimitRequestBody, notNeeded("")),
-		"protocols": func(w *walker, d *source.Directive, s scope) {
-			s.host.proto = d.Args
-			w.conv.Note(d, result.Converted, "traffic.listeners[].protocols", "")
+		"protocols": func(w *walker, d *source.Directive, s scope) outcome {
+			s.host.proto = strings.Join(d.Args, " ")
+			return converted("traffic.listeners[].protocols", "")
 		},
 		"h2maxsessionstreams": countHandler(result.Copied, "traffic.http2.max_concurrent_streams", 1),
 		"h2windowsize":        notNeeded("the window is fixed at 64 KiB per stream and 256 KiB per connection"),
 		"h2maxdataframelen":   notNeeded(""),
-		"gracefulshutdowntimeout": func(w *walker, d *source.Directive, s scope) {
+		"gracefulshutdowntimeout": func(w *walker, d *source.Directive, s scope) outcome {
 			if d.Arg(0) == "0" {
-				w.conv.Note(d, result.Converted, "replica.drain_timeout", "0 means no limit in httpd; quorate's default was kept")
-				return
+				return converted("replica.drain_timeout", "0 means no limit in httpd; quorate's default was kept")
 			}
-			durationHandler(result.Converted, "replica.drain_timeout", time.Second)(w, d, s)
+			return durationHandler(result.Converted, "replica.drain_timeout", time.Second)(w, d, s)
 		},
 		"namevirtualhost":     notNeeded("httpd 2.4 also ignores this directive"),
 		"usecanonicalname":    notNeededWith("Off", "redirects and AJP workers use the Host header of the request"),
@@ -141,13 +121,12 @@ func directiveHandlers() map[string]handler {
 		"allowmethods":        handleAllowMethods,
 		"mergeslashes":        flagHandler(result.Converted, "traffic.path.merge_slashes", "true", "false"),
 		"httpprotocoloptions": notNeededWith("Strict LenientMethods Allow0.9 Require1.0", "quorate always parses strictly and accepts any method: see traffic.disallowed_methods"),
-		"traceenable": func(w *walker, d *source.Directive, s scope) {
+		"traceenable": func(w *walker, d *source.Directive, s scope) outcome {
 			if isOff(d.Arg(0)) {
-				w.conv.Note(d, result.Needless, "", "TRACE is rejected by default")
-				return
+				return needless("TRACE is rejected by default")
 			}
 			w.conv.Doc.List("traffic.disallowed_methods", nil, d.Where())
-			w.conv.Note(d, result.Converted, "traffic.disallowed_methods", "")
+			return converted("traffic.disallowed_methods", "")
 		},
 		"errordocument":             byHostRole(handleErrorDocument, notNeeded("")),
 		"remoteipheader":            handleRemoteIPHeader,
@@ -243,75 +222,57 @@ func directiveHandlers() map[string]handler {
 		"balancerpersist":        notNeeded("the state is always persisted"),
 		"balancerinherit":        notNeeded("all listeners share one routing table"),
 		"balancergrowth":         notNeeded("worker slots are not preallocated"),
-		"proxypassinherit": func(w *walker, d *source.Directive, s scope) {
+		"proxypassinherit": func(w *walker, d *source.Directive, s scope) outcome {
 			s.host.ownProxiesOnly = isOff(d.Arg(0))
-			w.conv.Note(d, result.Converted, "shared.rules", "")
+			return converted("shared.rules", "")
 		},
 
 		// mod_ssl
-		"sslengine": handleSSLEngine,
-		"sslcertificatefile": func(w *walker, d *source.Directive, s scope) {
-			s.host.tls.certs = append(s.host.tls.certs, w.conv.files.FullName(d.Arg(0)))
-			w.conv.Note(d, result.Converted, tlsPath(s), "")
-		},
-		"sslcertificatekeyfile": func(w *walker, d *source.Directive, s scope) {
-			s.host.tls.keys = append(s.host.tls.keys, w.conv.files.FullName(d.Arg(0)))
-			w.conv.Note(d, result.Converted, tlsPath(s), "")
-		},
-		"sslcertificatechainfile": func(w *walker, d *source.Directive, s scope) {
-			s.host.tls.chain = w.conv.files.FullName(d.Arg(0))
-			w.conv.Note(d, result.Converted, tlsPath(s)+".chain_file", "")
-		},
-		"sslpassphrasedialog": handleSSLPassPhraseDialog,
-		"sslprotocol": func(w *walker, d *source.Directive, s scope) {
-			w.convertMinTLSVersion(d, &s.host.tls.min, tlsPath(s)+".min_version")
-		},
-		"sslciphersuite":      handleSSLCipherSuite,
-		"sslopensslconfcmd":   handleSSLOpenSSLConfCmd,
-		"sslhonorcipherorder": notNeeded("the cipher suite order is fixed"),
-		"sslverifyclient":     handleSSLVerifyClient,
-		"sslrequiressl":       handleSSLRequireSSL,
-		"sslrequire":          handleSSLRequire,
-		"sslverifydepth":      handleSSLVerifyDepth,
-		"sslcacertificatefile": func(w *walker, d *source.Directive, s scope) {
-			s.host.tls.ca = w.conv.files.FullName(d.Arg(0))
-			w.conv.Note(d, result.Converted, tlsPath(s)+".client_ca_file", "")
-		},
+		"sslengine":          handleSSLEngine,
+		"sslcertificatefile": handleSSLFile, "sslcertificatekeyfile": handleSSLFile, "sslcertificatechainfile": handleSSLFile, "sslcacertificatefile": handleSSLFile,
+		"sslpassphrasedialog":  handleSSLPassPhraseDialog,
+		"sslprotocol":          handleSSLProtocol,
+		"sslciphersuite":       handleSSLCipherSuite,
+		"sslopensslconfcmd":    handleSSLOpenSSLConfCmd,
+		"sslhonorcipherorder":  notNeeded("the cipher suite order is fixed"),
+		"sslverifyclient":      handleSSLVerifyClient,
+		"sslrequiressl":        handleSSLRequireSSL,
+		"sslrequire":           handleSSLRequire,
+		"sslverifydepth":       handleSSLVerifyDepth,
 		"sslcacertificatepath": tlsFileHandler("client_ca_dir"),
 		"sslcarevocationfile":  tlsFileHandler("client_crl_file"),
 		"sslcarevocationpath":  tlsFileHandler("client_crl_dir"),
 		"sslcarevocationcheck": handleSSLCARevocationCheck,
 		"ssloptions": notNeededWith("StdEnvVars +StdEnvVars -StdEnvVars ExportCertData +ExportCertData -ExportCertData StrictRequire +StrictRequire "+
 			"OptRenegotiate +OptRenegotiate -OptRenegotiate -FakeBasicAuth", "workers receive no credentials derived from the client certificate"),
-		"sslstrictsnivhostcheck":  notNeededWith("Off", result.RestrictionLost+"clients without SNI receive the first certificate and are routed by their Host header"),
-		"sslsessioncache":         notNeeded("TLS sessions are resumed with session tickets"),
-		"sslsessioncachetimeout":  notNeeded("TLS sessions are resumed with session tickets"),
-		"sslsessiontickets":       handleSSLSessionTickets,
-		"sslusestapling":          notNeeded("OCSP stapling is not supported"),
-		"sslstaplingcache":        notNeeded("OCSP stapling is not supported"),
-		"sslfips":                 notNeededWith("Off", "start quorate with GODEBUG=fips140=on"),
-		"sslproxyengine":          notNeeded("TLS to workers is always available"),
-		"sslproxyverify":          func(w *walker, d *source.Directive, _ scope) { w.server.verify = d },
-		"sslproxycheckpeername":   handleSSLProxyCheckPeerName,
-		"sslproxycheckpeercn":     handleSSLProxyCheckPeerName,
-		"sslproxycheckpeerexpire": notNeeded("expired certificates are always rejected"),
-		"sslproxyverifydepth":     unsupported("certificate chains of any length are accepted"),
-		"sslproxycacertificatefile": func(w *walker, d *source.Directive, s scope) {
-			w.conv.Note(d, result.Converted, "upstream.tls.ca_file", w.setGlobal(d, s, "upstream.tls.ca_file", w.conv.files.FullName(d.Arg(0))))
+		"sslstrictsnivhostcheck": notNeededWith("Off", result.RestrictionLost+"clients without SNI receive the first certificate and are routed by their Host header"),
+		"sslsessioncache":        notNeeded("TLS sessions are resumed with session tickets"),
+		"sslsessioncachetimeout": notNeeded("TLS sessions are resumed with session tickets"),
+		"sslsessiontickets":      handleSSLSessionTickets,
+		"sslusestapling":         notNeeded("OCSP stapling is not supported"),
+		"sslstaplingcache":       notNeeded("OCSP stapling is not supported"),
+		"sslfips":                notNeededWith("Off", "start quorate with GODEBUG=fips140=on"),
+		"sslproxyengine":         notNeeded("TLS to workers is always available"),
+		"sslproxyverify": func(w *walker, d *source.Directive, _ scope) outcome {
+			w.server.verify = d
+			return converted("upstream.tls.verify", "")
 		},
+		"sslproxycheckpeername":     handleSSLProxyCheckPeerName,
+		"sslproxycheckpeercn":       handleSSLProxyCheckPeerName,
+		"sslproxycheckpeerexpire":   notNeeded("expired certificates are always rejected"),
+		"sslproxyverifydepth":       unsupported("certificate chains of any length are accepted"),
+		"sslproxycacertificatefile": fileHandler("upstream.tls.ca_file"),
 		"sslproxycacertificatepath": unsupported("concatenate the CA certificates into one file and set upstream.tls.ca_file"),
 		"sslproxycarevocationfile":  unsupported("worker certificates are not checked for revocation"),
 		"sslproxycarevocationpath":  unsupported("worker certificates are not checked for revocation"),
-		"sslproxymachinecertificatefile": func(w *walker, d *source.Directive, s scope) {
+		"sslproxymachinecertificatefile": func(w *walker, d *source.Directive, s scope) outcome {
 			w.setGlobal(d, s, "upstream.tls.cert_file", w.conv.files.FullName(d.Arg(0)))
 			w.setGlobal(d, s, "upstream.tls.key_file", w.conv.files.FullName(d.Arg(0)))
-			w.conv.Note(d, result.Converted, "upstream.tls.cert_file, .key_file", "one file can contain both the certificate and the key")
+			return converted("upstream.tls.cert_file, .key_file", "one file can contain both the certificate and the key")
 		},
-		"sslproxymachinecertificatechainfile": func(w *walker, d *source.Directive, s scope) {
-			w.conv.Note(d, result.Converted, "upstream.tls.chain_file", w.setGlobal(d, s, "upstream.tls.chain_file", w.conv.files.FullName(d.Arg(0))))
-		},
-		"sslproxyprotocol":    func(w *walker, d *source.Directive, s scope) { w.convertSSLProxyProtocol(d, s) },
-		"sslproxyciphersuite": notNeeded("quorate uses Go's TLS 1.2 cipher suites"),
+		"sslproxymachinecertificatechainfile": fileHandler("upstream.tls.chain_file"),
+		"sslproxyprotocol":                    handleSSLProtocol,
+		"sslproxyciphersuite":                 notNeeded("quorate uses Go's TLS 1.2 cipher suites"),
 	}
 	// These directives need no conversion: they have no effect on proxied requests, or the report
 	// entry of another directive covers their effect.

@@ -94,10 +94,7 @@ func (f *fileSection) resolve(actions []rule) *section {
 
 // resolveFileSections returns the file system sections that apply to a host, in merge order.
 func (s *server) resolveFileSections(h *host) (all []*section) {
-	sections := slices.Clone(s.main.fileSections)
-	if h != s.main {
-		sections = append(sections, h.fileSections...)
-	}
+	sections := inherited(s, h, func(o *host) []fileSection { return o.fileSections })
 	if len(sections) == 0 {
 		return nil
 	}
@@ -121,10 +118,10 @@ func (w *walker) convertDirectory(d *source.Directive, s scope) {
 		}
 		s.host.fileSections = append(s.host.fileSections, f)
 		s.directory, s.section, s.inLocation = &f, f.section, true
-		if problem != "" && !slices.ContainsFunc(d.Body, func(in *source.Directive) bool { return !isFileDirective(in) }) {
+		if unconvertedKind(d.Body...) == result.Needless {
 			problem = ""
 		}
-		w.noteRule(d, "see the enclosed directives", problem)
+		w.conv.report(d, ruleOutcome("see the enclosed directives", problem))
 		for _, in := range d.Body {
 			w.convertInDirectory(in, s)
 		}
@@ -159,22 +156,22 @@ func (w *walker) convertInDirectory(d *source.Directive, s scope) {
 	}
 	w.discardConditions()
 	w.conv.Note(d, result.Manual, "shared.rules", why)
-	w.reportUnconverted(d, func(*source.Directive) (result.Kind, string) { return result.Manual, "inside <" + d.Name + ">" })
+	w.reportUnconverted(d, func(*source.Directive) outcome { return manual("", "inside <"+d.Name+">") })
 }
 
 // reportUnusedDirectory adds the report entries for a section whose files are not served.
 func (w *walker) reportUnusedDirectory(d *source.Directive, s scope) {
 	w.conv.Note(d, result.Needless, "", "no request reaches these files")
-	w.reportUnconverted(d, func(in *source.Directive) (result.Kind, string) {
+	w.reportUnconverted(d, func(in *source.Directive) outcome {
 		// Ignore "deny all", which every distribution sets for the file system root.
 		if !in.Section && limitsAccess(in) && !deniesEverybody(in) &&
 			slices.ContainsFunc(w.server.handlerProxies, func(h *host) bool { return h == s.host || h == w.server.main || s.host == w.server.main }) {
-			return result.Manual, result.RestrictionLost + "httpd also enforces this <" + d.Name + "> restriction on requests proxied with SetHandler; move the directive into a <Location> and convert again"
+			return manual("", result.RestrictionLost+"httpd also enforces this <"+d.Name+"> restriction on requests proxied with SetHandler; move the directive into a <Location> and convert again")
 		}
 		if in.Is("SetHandler") && forwardingHandler(in.Arg(0)) {
-			return result.Manual, "not forwarded: replace this section with JkMount or ProxyPassMatch and convert again"
+			return manual("", "not forwarded: replace this section with JkMount or ProxyPassMatch and convert again")
 		}
-		return result.Needless, "no request reaches these files"
+		return needless("no request reaches these files")
 	})
 }
 

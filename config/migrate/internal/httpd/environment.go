@@ -142,7 +142,7 @@ func appendAlternatives(list, more []match) []match {
 }
 
 // handleSetEnv converts SetEnv, SetEnvIf and similar directives.
-func handleSetEnv(w *walker, d *source.Directive, s scope) {
+func handleSetEnv(w *walker, d *source.Directive, s scope) outcome {
 	when, known := w.server.conditionOf(d, s.host)
 	if d.Is("SetEnv") {
 		when, known = []match{everything}, true
@@ -157,8 +157,7 @@ func handleSetEnv(w *walker, d *source.Directive, s scope) {
 		isAttribute = isAttribute || slices.Contains(w.server.jkVariables, name)
 		switch requests := intersectAll(s.section.where, when); {
 		case isAttribute && (!known || strings.Contains(value, "$") || w.conv.IsSecret(name, value)):
-			w.conv.Note(d, result.Manual, "shared.rules[].ajp_attributes", "AJP workers no longer receive the request attribute "+attribute+", because its value is computed or secret")
-			return
+			return manual("shared.rules[].ajp_attributes", "AJP workers no longer receive the request attribute "+attribute+", because its value is computed or secret")
 		case isAttribute:
 			for _, m := range when {
 				s.section.others = append(s.section.others, attributeRule(d, m, attribute, map[bool]string{true: value, false: "1"}[assigned]))
@@ -174,11 +173,10 @@ func handleSetEnv(w *walker, d *source.Directive, s scope) {
 				s.host.exemptions = append(s.host.exemptions, ruleWith(d.Where(), m, "compress", "false"))
 			}
 		case lostEffect([]string{a}) != "":
-			w.conv.Note(d, result.Manual, "", lostEffect([]string{a}))
-			return
+			return manual("", lostEffect([]string{a}))
 		}
 	}
-	w.conv.Note(d, kind, map[result.Kind]string{result.Converted: "shared.rules"}[kind], note)
+	return outcome{kind, map[result.Kind]string{result.Converted: "shared.rules"}[kind], note}
 }
 
 // attributeRule returns a rule that sends a request attribute to AJP workers.
@@ -188,16 +186,15 @@ func attributeRule(d *source.Directive, m match, name, value string) rule {
 
 // handleJkEnvVar converts the default value of a variable that mod_jk forwards. handleSetEnv
 // converts the other values.
-func handleJkEnvVar(w *walker, d *source.Directive, s scope) {
+func handleJkEnvVar(w *walker, d *source.Directive, s scope) outcome {
 	name := d.Arg(0)
 	value := cmp.Or(map[string]string{"REMOTE_ADDR": "$client_ip", "UNIQUE_ID": "$request_id"}[name], strings.ReplaceAll(d.Arg(1), "$", "$$"))
 	setters := w.server.setters[strings.ToLower(name)]
 	if value == "" && setters == nil || reservedVariable.MatchString(name) || w.conv.IsSecret(name, value) || slices.ContainsFunc(setters, func(by setter) bool { return by.d.Is("RewriteRule") }) {
-		w.conv.Note(d, result.Manual, "shared.rules[].ajp_attributes", "AJP workers no longer receive this request attribute, because its value is computed or secret")
-		return
+		return manual("shared.rules[].ajp_attributes", "AJP workers no longer receive this request attribute, because its value is computed or secret")
 	}
 	if value != "" {
 		s.host.top.others = slices.Insert(s.host.top.others, 0, attributeRule(d, everything, name, value))
 	}
-	w.conv.Note(d, result.Converted, "shared.rules[].ajp_attributes", "")
+	return converted("shared.rules[].ajp_attributes", "")
 }

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
 
@@ -17,50 +16,50 @@ const maxErrorPageBytes = 64 << 10
 
 // handleErrorDocument converts ErrorDocument. A local URL path is resolved only after all
 // directives have been visited, because Alias and DocumentRoot can come later.
-func handleErrorDocument(w *walker, d *source.Directive, s scope) {
+func handleErrorDocument(w *walker, d *source.Directive, s scope) outcome {
 	const key = "shared.rules[].error_pages"
 	status, page := d.Arg(0), strings.Join(d.Args[min(1, len(d.Args)):], " ")
 	n, err := strconv.Atoi(status)
-	add := func(at, text string) {
+	add := func(at, text string) outcome {
 		s.section.others = append(s.section.others, rule{from: d.Where(), match: match{prefix: "/"}, key: "error_pages " + status,
 			values: []ruleValue{{keys: []string{at, status}, value: text, quoted: at == "error_pages"}}})
-		w.conv.Note(d, result.Converted, "shared.rules[]."+at, "")
+		return converted("shared.rules[]."+at, "")
 	}
 	switch {
 	case err != nil || page == "":
-		w.invalidValue(d, "a status code followed by a page")
+		return invalid("a status code followed by a page")
 	case !slices.Contains(localStatuses, n) && (!w.server.replacesErrors || n < 400):
-		w.conv.Note(d, result.Needless, "", "quorate never generates this status, and error pages from workers are forwarded unchanged")
+		return needless("quorate never generates this status, and error pages from workers are forwarded unchanged")
 	case strings.EqualFold(page, "default"), page == "/.noindex.html":
-		w.conv.Note(d, result.Needless, "", "")
+		return needless("")
 	case strings.Contains(page, "%{") || strings.Contains(page, "${"):
-		w.conv.Note(d, result.Manual, key, "only the variables $client_ip, $scheme, $host and $request_id are supported")
+		return manual(key, "only the variables $client_ip, $scheme, $host and $request_id are supported")
 	case strings.Contains(page, "://") && !strings.Contains(page, " "):
-		w.conv.Note(d, result.Manual, key, "httpd redirected to this URL, but quorate can only serve a text or a file as an error page")
+		return manual(key, "httpd redirected to this URL, but quorate can only serve a text or a file as an error page")
 	case strings.HasPrefix(page, "/") && !strings.Contains(page, " "):
-		w.deferred = append(w.deferred, func() {
+		return w.later(d, func() outcome {
 			name := w.server.fileOf(s.host, page)
 			text, err := w.conv.files.ReadFile(w.conv.files.FullName(name))
 			switch {
 			case name == "":
-				w.conv.Note(d, result.Manual, key, "the file cannot be located, because no DocumentRoot is set")
+				return manual(key, "the file cannot be located, because no DocumentRoot is set")
 			case err != nil:
-				w.conv.Note(d, result.Manual, "shared.rules[].error_page_files", name+": "+source.Cause(err).Error())
+				return manual("shared.rules[].error_page_files", name+": "+source.Cause(err).Error())
 			case len(text) > maxErrorPageBytes || !utf8.Valid(text) || strings.Contains(string(text), "<!--#"):
-				w.conv.Note(d, result.Manual, "shared.rules[].error_page_files", name+": must be UTF-8 text of at most 64 KiB, without server-side includes")
+				return manual("shared.rules[].error_page_files", name+": must be UTF-8 text of at most 64 KiB, without server-side includes")
 			case strings.Contains(string(text), "$"): // an unescaped $ would start a variable
-				add("error_pages", strings.ReplaceAll(string(text), "$", "$$"))
+				return add("error_pages", strings.ReplaceAll(string(text), "$", "$$"))
 			default:
-				add("error_page_files", w.conv.files.FullName(name))
+				return add("error_page_files", w.conv.files.FullName(name))
 			}
 		})
 	default:
-		add("error_pages", strings.ReplaceAll(page, "$", "$$"))
+		return add("error_pages", strings.ReplaceAll(page, "$", "$$"))
 	}
 }
 
 // handleProxyErrorOverride converts ProxyErrorOverride, which can list the statuses after On.
-func handleProxyErrorOverride(w *walker, d *source.Directive, s scope) {
+func handleProxyErrorOverride(w *walker, d *source.Directive, s scope) outcome {
 	r := ruleWith(d.Where(), everything, keyReplaceErrors, map[bool]string{true: "all", false: "none"}[isOn(d.Arg(0))])
 	if len(d.Args) > 1 {
 		r.values = listValues(d.Args[1:], keyReplaceErrors)
@@ -68,5 +67,5 @@ func handleProxyErrorOverride(w *walker, d *source.Directive, s scope) {
 	if s.section.others = append(s.section.others, r); !r.isNeutral() {
 		w.conv.Warn("an error page that replaces a worker's response keeps the worker's other headers")
 	}
-	w.conv.Note(d, result.Converted, "shared.rules[]."+keyReplaceErrors, "")
+	return converted("shared.rules[]."+keyReplaceErrors, "")
 }

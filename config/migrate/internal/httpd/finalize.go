@@ -11,11 +11,10 @@ import (
 // finalize writes the settings that depend on several directives, and the httpd defaults that
 // differ from quorate's.
 func (c *converter) finalize(s *server) {
-	c.reportCreateBalancers(s)
 	c.writeRegistrationAccess(s)
 	c.writeManagerAccess(s)
 	c.writeUpstreamTLS(s)
-	if s.useAlias == nil {
+	if s.globals["shared.use_alias"] == nil {
 		c.Doc.Set("shared.use_alias", "false", "UseAlias defaults to Off in httpd")
 	}
 	if s.upgrades == nil {
@@ -58,22 +57,6 @@ func (s *server) hasWorkerWithScheme(scheme string) bool {
 	})
 }
 
-// reportCreateBalancers adds the report entry for CreateBalancers.
-func (c *converter) reportCreateBalancers(s *server) {
-	if d := s.createBalancers; d != nil {
-		switch d.Arg(0) {
-		case "0":
-			c.Note(d, result.Needless, "", "every virtual host routes requests")
-		case "2":
-			c.Note(d, result.Needless, "", "virtual hosts with a ProxyPass route requests; if none has one, all of them do")
-		case "1":
-			c.Note(d, result.Converted, "shared.rules", "only paths with a ProxyPass are routed")
-		default:
-			c.Note(d, result.Manual, "", "must be 0, 1 or 2")
-		}
-	}
-}
-
 // writeManagerAccess converts the access restrictions of the manager page to admin.allowed_cidrs.
 func (c *converter) writeManagerAccess(s *server) {
 	at := ""
@@ -101,14 +84,9 @@ func (c *converter) writeUpstreamTLS(s *server) {
 			how = "ca"
 		}
 	}
-	switch {
-	case verify == nil:
-		c.Doc.Set("upstream.tls.verify", "none", "SSLProxyVerify defaults to none in httpd")
-	case how == "none":
-		c.Note(verify, result.Converted, "upstream.tls.verify", "")
-		c.Doc.Set("upstream.tls.verify", "none", verify.Where())
-	default:
-		c.Note(verify, result.Converted, "upstream.tls.verify", "")
+	if verify == nil {
+		c.Doc.Set("upstream.tls.verify", how, "SSLProxyVerify defaults to none in httpd")
+	} else {
 		c.Set(verify, "upstream.tls.verify", how)
 	}
 	const unverified = "certificates of https workers are NOT verified, as in httpd: set upstream.tls.verify to full and set upstream.tls.ca_file"

@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // scope describes the sections that enclose a directive.
@@ -38,8 +39,34 @@ type walker struct {
 	afterListeners []func()    // steps that need to know which hosts serve clients
 }
 
-// A handler converts one directive. It adds at least one entry to the report.
-type handler func(w *walker, d *source.Directive, s scope)
+// A handler converts one directive and returns its report entry.
+type handler func(w *walker, d *source.Directive, s scope) outcome
+
+// outcome is the content of a report entry.
+type outcome struct {
+	kind       result.Kind
+	path, note string
+}
+
+// reportedElsewhere is the outcome of a handler that adds the report entry itself or leaves it to a later step.
+var reportedElsewhere outcome
+
+func converted(path, note string) outcome { return outcome{result.Converted, path, note} }
+func manual(path, note string) outcome    { return outcome{result.Manual, path, note} }
+func needless(note string) outcome        { return outcome{result.Needless, "", note} }
+
+// later runs a step after all directives have been visited, and reports its outcome.
+func (w *walker) later(d *source.Directive, step func() outcome) outcome {
+	w.deferred = append(w.deferred, func() { w.conv.report(d, step()) })
+	return reportedElsewhere
+}
+
+// report adds the report entry of a directive.
+func (c *converter) report(d *source.Directive, o outcome) {
+	if o != reportedElsewhere {
+		c.Note(d, o.kind, o.path, o.note)
+	}
+}
 
 func (w *walker) convertAll(body []*source.Directive, s scope) error {
 	for _, d := range body {
@@ -59,7 +86,7 @@ func (w *walker) convertAll(body []*source.Directive, s scope) error {
 		if !known {
 			h = unsupported(unknownReason(d))
 		}
-		h(w, d, s)
+		w.conv.report(d, h(w, d, s))
 	}
 	return nil
 }
@@ -82,49 +109,39 @@ func isOff(s string) bool { return slices.Contains([]string{"off", "no", "0"}, s
 
 // notNeeded returns a handler that reports a directive as not needed.
 func notNeeded(why string) handler {
-	return func(w *walker, d *source.Directive, _ scope) { w.conv.Note(d, result.Needless, "", why) }
+	return func(w *walker, d *source.Directive, _ scope) outcome { return needless(why) }
 }
 
 // notNeededWith returns a handler that reports a directive as not needed if every argument is in
 // the space-separated list of harmless values. Otherwise the handler reports a manual step with the
 // given reason.
 func notNeededWith(harmless, why string) handler {
-	return func(w *walker, d *source.Directive, _ scope) {
+	return func(w *walker, d *source.Directive, _ scope) outcome {
 		if slices.ContainsFunc(d.Args, func(arg string) bool { return !source.OneOf(arg, harmless) }) {
-			w.conv.Note(d, result.Manual, "", why)
-			return
+			return manual("", why)
 		}
-		w.conv.Note(d, result.Needless, "", "")
+		return needless("")
 	}
 }
 
 // unsupported returns a handler that reports a directive as a manual step.
 func unsupported(why string) handler {
-	return func(w *walker, d *source.Directive, _ scope) { w.conv.Note(d, result.Manual, "", why) }
+	return func(w *walker, d *source.Directive, _ scope) outcome { return manual("", why) }
 }
 
-// invalidValue reports an argument that httpd would also reject.
-func (w *walker) invalidValue(d *source.Directive, must string) {
-	w.conv.Note(d, result.Manual, "", "must be "+must)
-}
+// invalid is the outcome for an argument that httpd would also reject.
+func invalid(must string) outcome { return manual("", "must be "+must) }
 
 // valueHandler returns a handler that converts a directive with the given function and writes the
 // result to the configuration key at path. For an invalid argument, the function must return false
 // and a note that describes the valid values.
 func valueHandler(kind result.Kind, path string, to func(d *source.Directive) (value, note string, ok bool)) handler {
-	return func(w *walker, d *source.Directive, s scope) {
+	return func(w *walker, d *source.Directive, s scope) outcome {
 		v, note, ok := to(d)
 		if !ok {
-			w.conv.Note(d, result.Manual, path, note)
-			return
+			return manual(path, note)
 		}
-		if other := w.setGlobal(d, s, path, v); other != "" {
-			if note != "" {
-				note += "; "
-			}
-			note += other
-		}
-		w.conv.Note(d, kind, path, note)
+		return outcome{kind, path, strings.Join(textfmt.NonEmpty(note, w.setGlobal(d, s, path, v)), "; ")}
 	}
 }
 
@@ -183,26 +200,31 @@ func flagHandler(kind result.Kind, path, whenOn, whenOff string) handler {
 	})
 }
 
+// fileHandler returns a handler that copies a file name.
+func fileHandler(path string) handler {
+	return func(w *walker, d *source.Directive, s scope) outcome {
+		return converted(path, w.setGlobal(d, s, path, w.conv.files.FullName(d.Arg(0))))
+	}
+}
+
 // byHostRole returns a handler that delegates to one of two handlers: the second in virtual hosts
 // that receive only MCMP, and the first everywhere else.
 func byHostRole(h, workers handler) handler {
-	return func(w *walker, d *source.Directive, s scope) {
+	return func(w *walker, d *source.Directive, s scope) outcome {
 		if s.host.isMCMPOnly() {
-			workers(w, d, s)
-			return
+			return workers(w, d, s)
 		}
-		h(w, d, s)
+		return h(w, d, s)
 	}
 }
 
 // serverOnly wraps h to reject the directive inside <VirtualHost>, as httpd does.
 func serverOnly(h handler) handler {
-	return func(w *walker, d *source.Directive, s scope) {
+	return func(w *walker, d *source.Directive, s scope) outcome {
 		if s.host != w.server.main {
-			w.conv.Note(d, result.Manual, "", "httpd accepts this directive only outside <VirtualHost>")
-			return
+			return manual("", "httpd accepts this directive only outside <VirtualHost>")
 		}
-		h(w, d, s)
+		return h(w, d, s)
 	}
 }
 

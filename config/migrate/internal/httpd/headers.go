@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
 	"github.com/quorate/quorate/internal/ruletext"
 )
@@ -90,7 +89,7 @@ func (r *rule) combineHeaderChanges(lines []headerChange) {
 }
 
 // handleHeader converts Header and RequestHeader.
-func handleHeader(w *walker, d *source.Directive, s scope) {
+func handleHeader(w *walker, d *source.Directive, s scope) outcome {
 	key, list := "shared.rules[].response_headers", &s.section.response
 	if d.Is("RequestHeader") {
 		key, list = "shared.rules[].request_headers", &s.section.request
@@ -100,26 +99,23 @@ func handleHeader(w *walker, d *source.Directive, s scope) {
 		args = args[1:]
 	}
 	if len(args) < 2 {
-		w.invalidValue(d, "an action followed by a header name")
-		return
+		return invalid("an action followed by a header name")
 	}
 	how, name := strings.ToLower(args[0]), strings.TrimSuffix(args[1], ":")
 	value, options := "", args[2:]
 	if how != "unset" && len(options) > 0 {
 		value, options = options[0], options[1:]
 	}
-	if w.convertCertHeader(d, s, name, value) {
-		return
-	}
-	if note, ok := w.isBuiltInHeader(d, how, name, value, s); ok {
-		w.conv.Note(d, result.Needless, "", note)
-		return
+	if o, ok := w.convertCertHeader(d, s, name, value); ok {
+		return o
+	} else if note, ok := w.isBuiltInHeader(d, how, name, value, s); ok {
+		return needless(note)
 	}
 	check := ruletext.CheckResponseHeader
 	if d.Is("RequestHeader") {
 		check = ruletext.CheckRequestHeader
 	}
-	reportManual := func(why string) {
+	unconverted := func(why string) outcome {
 		_, own := w.isBuiltInHeader(d, "unset", name, "", s)
 		needed := how == "setifempty" || strings.EqualFold(name, "Cookie") || check("remove", name) != nil
 		switch {
@@ -130,7 +126,7 @@ func handleHeader(w *walker, d *source.Directive, s scope) {
 			*list = append(*list, headerChange{from: d.Where(), action: "remove", name: name, when: everything})
 			why += "; a header of this name from the client is removed"
 		}
-		w.conv.Note(d, result.Manual, key, why)
+		return manual(key, why)
 	}
 	actions := map[string]string{"set": "set", "add": "add", "append": "add", "merge": "add", "unset": "remove", "edit": "edit", "edit*": "edit"}
 	c, when := headerChange{from: d.Where(), action: actions[how], name: name, all: how == "edit*"}, []match{everything}
@@ -138,12 +134,10 @@ func handleHeader(w *walker, d *source.Directive, s scope) {
 	case how == "setifempty" && d.Is("RequestHeader"):
 		c.action, when = "set", []match{matchWhen(predicate{kind: "header", name: name, not: true})}
 	case c.action == "" || c.action == "edit" && (d.Is("RequestHeader") || len(options) == 0):
-		reportManual("rules do not support " + how + " for these headers")
-		return
+		return unconverted("rules do not support " + how + " for these headers")
 	case c.action == "edit":
 		if c.regex, value, options = value, options[0], options[1:]; checkRegex(c.regex) != "" {
-			reportManual(checkRegex(c.regex))
-			return
+			return unconverted(checkRegex(c.regex))
 		}
 	}
 	for _, o := range options {
@@ -154,35 +148,28 @@ func handleHeader(w *walker, d *source.Directive, s scope) {
 			some, ok = w.server.matchExpression(s.host, expression)
 		}
 		if when = intersectAll(when, some); !ok || len(when) > 1 && (c.action == "add" || c.action == "edit") {
-			reportManual(o + ": " + cannotMatch + "this condition")
-			return
+			return unconverted(o + ": " + cannotMatch + "this condition")
 		}
 	}
 	action := c.action
 	if how != "unset" && w.conv.IsSecret(name, value) {
-		reportManual("the value looks like a secret: add it manually if it is acceptable that all replicas and backups store it")
-		return
+		return unconverted("the value looks like a secret: add it manually if it is acceptable that all replicas and backups store it")
 	}
 	if action == "add" && strings.EqualFold(name, "Set-Cookie") && slices.ContainsFunc(*list, func(o headerChange) bool { return o.action == "add" && strings.EqualFold(o.name, name) }) {
-		w.conv.Note(d, result.Manual, key, "a rule can add only one cookie")
-		return
+		return manual(key, "a rule can add only one cookie")
 	}
 	if strings.Contains(value, "${") {
-		reportManual("the value contains an unresolved variable")
-		return
+		return unconverted("the value contains an unresolved variable")
 	}
 	values, ok := headerValues(value, action == "edit")
 	if !ok {
-		reportManual("only the variables $client_ip, $scheme, $host and $request_id are supported")
-		return
+		return unconverted("only the variables $client_ip, $scheme, $host and $request_id are supported")
 	}
 	if err := check(action, name); err != nil {
-		kind := result.Manual
 		if source.OneOf(name, "Connection Keep-Alive Transfer-Encoding Content-Length") {
-			kind = result.Needless
+			return needless(err.Error())
 		}
-		w.conv.Note(d, kind, "", err.Error())
-		return
+		return manual("", err.Error())
 	}
 	for _, v := range values {
 		for _, c.when = range intersectAll(when, []match{v.when}) {
@@ -190,7 +177,7 @@ func handleHeader(w *walker, d *source.Directive, s scope) {
 			*list = append(*list, c)
 		}
 	}
-	w.conv.Note(d, result.Converted, key, "")
+	return converted(key, "")
 }
 
 // headerVariable matches a format specifier or variable in a header value.
@@ -245,40 +232,34 @@ func (w *walker) isBuiltInHeader(d *source.Directive, how, name, value string, s
 		return "", false
 	}
 	value = strings.ToLower(value)
-	switch strings.ToLower(name) {
-	case "x-real-ip":
-		return "quorate manages this header automatically", how == "unset"
-	case "x-forwarded-for":
-		return "quorate manages this header automatically", how == "unset" || strings.Contains(value, "remote_addr")
-	case "x-forwarded-host", "x-forwarded-server":
-		return "quorate manages this header automatically", how == "unset" || strings.Contains(value, "http_host") || strings.Contains(value, "server_name")
-	case "x-forwarded-proto":
-		return "quorate manages this header automatically", how == "unset" || strings.Contains(value, "request_scheme") || s.host.tls.on != nil && value == "https"
-	case "x-forwarded-port":
-		return "quorate manages this header automatically", how == "unset" || strings.Contains(value, "server_port")
-	case "proxy": // the header that the httpoxy vulnerability exploits
+	if strings.EqualFold(name, "Proxy") { // the header that the httpoxy vulnerability exploits
 		return "quorate always removes this header", how == "unset"
 	}
-	return "", false
+	host := strings.Contains(value, "http_host") || strings.Contains(value, "server_name")
+	same, managed := map[string]bool{
+		"x-real-ip": false, "x-forwarded-for": strings.Contains(value, "remote_addr"), "x-forwarded-host": host, "x-forwarded-server": host,
+		"x-forwarded-proto": strings.Contains(value, "request_scheme") || s.host.tls.on != nil && value == "https", "x-forwarded-port": strings.Contains(value, "server_port"),
+	}[strings.ToLower(name)]
+	return "quorate manages this header automatically", same || managed && how == "unset"
 }
 
 // handleAddDefaultCharset reports AddDefaultCharset, which httpd also applies to the responses of
 // workers.
-func handleAddDefaultCharset(w *walker, d *source.Directive, s scope) {
+func handleAddDefaultCharset(w *walker, d *source.Directive, s scope) outcome {
 	const effect = "text/html and text/plain responses without a charset no longer have one added: set the charset in the application"
 	switch {
 	case isOff(d.Arg(0)):
-		w.conv.Note(d, result.Needless, "", "")
+		return needless("")
 	case s.section == w.server.main.top && strings.EqualFold(d.Arg(0), "UTF-8"): // part of Red Hat's default configuration
-		w.conv.Note(d, result.Converted, "", "see the warning about the charset")
 		w.conv.Warn("%s: %s", d.Where(), effect)
+		return converted("", "see the warning about the charset")
 	default:
-		w.conv.Note(d, result.Manual, "", effect)
+		return manual("", effect)
 	}
 }
 
 // handleProxyVia converts ProxyVia.
-func handleProxyVia(w *walker, d *source.Directive, s scope) {
+func handleProxyVia(w *walker, d *source.Directive, s scope) outcome {
 	switch {
 	case strings.EqualFold(d.Arg(0), "Block"):
 		s.section.request = append(s.section.request, headerChange{from: d.Where(), action: "remove", name: "Via", when: everything})
@@ -286,5 +267,5 @@ func handleProxyVia(w *walker, d *source.Directive, s scope) {
 		via := headerChange{from: d.Where(), action: "add", name: "Via", value: "1.1 $host", when: everything}
 		s.section.request, s.section.response = append(s.section.request, via), append(s.section.response, via)
 	}
-	w.conv.Note(d, result.Converted, "shared.rules", "")
+	return converted("shared.rules", "")
 }

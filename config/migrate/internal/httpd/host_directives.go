@@ -13,49 +13,39 @@ import (
 
 // This file converts the directives of virtual hosts: names, timeouts, limits and mod_remoteip.
 
-func handleServerName(w *walker, d *source.Directive, s scope) {
+func handleServerName(w *walker, d *source.Directive, s scope) outcome {
 	for _, n := range d.Args {
 		if !isHostName(bareName(n)) {
-			w.conv.Note(d, result.Manual, "shared.rules[].hosts", n+": not a valid hostname or host pattern")
-			return
+			return manual("shared.rules[].hosts", n+": not a valid hostname or host pattern")
 		}
 	}
 	if s.host.mcmp || s.host == w.server.main {
-		w.conv.Note(d, result.Needless, "", "")
-		return
+		return needless("")
 	}
-	w.conv.Note(d, result.Converted, "shared.rules[].hosts", "")
+	return converted("shared.rules[].hosts", "")
 }
 
-func handleKeepAlive(w *walker, d *source.Directive, s scope) {
+func handleKeepAlive(w *walker, d *source.Directive, s scope) outcome {
 	if !isOff(d.Arg(0)) {
-		w.conv.Note(d, result.Needless, "", "")
-		return
+		return needless("")
 	}
 	w.server.keepAliveOff = d
-	w.conv.Note(d, result.Converted, "traffic.limits.requests_per_connection", "")
+	return converted("traffic.limits.requests_per_connection", "")
 }
 
-func handleMCMPKeepAliveTimeout(w *walker, d *source.Directive, s scope) {
+func handleMCMPKeepAliveTimeout(w *walker, d *source.Directive, s scope) outcome {
 	t, ok := parseDuration(d.Arg(0))
 	if !ok {
-		w.invalidValue(d, "a duration")
-		return
+		return invalid("a duration")
 	}
-	note := ""
-	if t < time.Minute {
-		t, note = time.Minute, "raised to 60s, because workers keep their MCMP connection open"
-	}
-	if other := w.setGlobal(d, s, "mcmp.idle_timeout", result.Seconds(t)); other != "" {
-		note = other
-	}
-	w.conv.Note(d, result.Converted, "mcmp.idle_timeout", note)
+	note := map[bool]string{true: "raised to 60s, because workers keep their MCMP connection open"}[t < time.Minute]
+	return converted("mcmp.idle_timeout", cmp.Or(w.setGlobal(d, s, "mcmp.idle_timeout", result.Seconds(max(t, time.Minute))), note))
 }
 
 // handleRequestReadTimeout converts arguments such as "header=20-40,MinRate=500
 // body=20,MinRate=500". With MinRate, httpd extends the body timeout as data arrives, so it becomes
 // a minimum rate rather than an idle timeout.
-func handleRequestReadTimeout(w *walker, d *source.Directive, s scope) {
+func handleRequestReadTimeout(w *walker, d *source.Directive, s scope) outcome {
 	note, kind := "", result.Converted
 	for _, arg := range d.Args {
 		stage, rest, _ := strings.Cut(strings.ToLower(arg), "=")
@@ -77,25 +67,22 @@ func handleRequestReadTimeout(w *walker, d *source.Directive, s scope) {
 			w.setGlobal(d, s, "traffic.timeouts.body", result.Seconds(t))
 		}
 	}
-	w.conv.Note(d, kind, "traffic.timeouts, traffic.body_min_rate", note)
+	return outcome{kind, "traffic.timeouts, traffic.body_min_rate", note}
 }
 
 // mod_remoteip
 
-func handleRemoteIPHeader(w *walker, d *source.Directive, _ scope) {
+func handleRemoteIPHeader(w *walker, d *source.Directive, _ scope) outcome {
 	if strings.EqualFold(d.Arg(0), "X-Forwarded-For") {
-		w.deferred = append(w.deferred, func() {
+		return w.later(d, func() outcome {
 			if len(w.server.trusted) == 0 {
-				w.conv.Note(d, result.Manual, "traffic.trusted_proxies", "list the networks of the front-end load balancer; until then, access rules see its address instead of the client's")
-				return
+				return manual("traffic.trusted_proxies", "list the networks of the front-end load balancer; until then, access rules see its address instead of the client's")
 			}
-			w.conv.Note(d, result.Converted, "traffic.trusted_proxies", "X-Forwarded-For is accepted from trusted proxies")
 			w.conv.Warn("workers also receive the addresses of trusted proxies in X-Forwarded-For, after the client's address")
+			return converted("traffic.trusted_proxies", "X-Forwarded-For is accepted from trusted proxies")
 		})
-		return
 	}
-	w.conv.Note(d, result.Manual, "traffic.trusted_proxies", result.RestrictionLost+"quorate reads the client address from X-Forwarded-For, not from this header. "+
-		"Configure the front-end load balancer to set X-Forwarded-For; until then, access rules see its address or one that the client chose")
+	return manual("traffic.trusted_proxies", result.RestrictionLost+"quorate reads the client address from X-Forwarded-For, not from this header. "+"Configure the front-end load balancer to set X-Forwarded-For; until then, access rules see its address or one that the client chose")
 }
 
 // impliesFrontEnd reports whether a directive suggests that httpd runs behind another proxy: the
@@ -109,101 +96,91 @@ func impliesFrontEnd(d *source.Directive, h *host) bool {
 	return strings.Contains(args, "x-forwarded-")
 }
 
-func handleRemoteIPProxy(w *walker, d *source.Directive, _ scope) {
+func handleRemoteIPProxy(w *walker, d *source.Directive, _ scope) outcome {
 	var bad []string
 	for _, a := range d.Args {
-		if p, ok := ipset.ParseCIDR(a); ok {
-			if !slices.Contains(w.server.trusted, p) {
-				w.server.trusted = append(w.server.trusted, p)
-			}
+		if n, ok := ipset.Parse(a); ok {
+			w.server.trusted = appendNew(w.server.trusted, n.Strings()...)
 		} else {
 			bad = append(bad, a)
 		}
 	}
 	w.server.trustedAt = d
 	if len(bad) > 0 {
-		w.conv.Note(d, result.Manual, "traffic.trusted_proxies", strings.Join(bad, " ")+": hostnames are not resolved: use IP addresses or networks")
-		return
+		return manual("traffic.trusted_proxies", strings.Join(bad, " ")+": hostnames are not resolved: use IP addresses or networks")
 	}
-	w.conv.Note(d, result.Converted, "traffic.trusted_proxies", "")
+	return converted("traffic.trusted_proxies", "")
 }
 
 // handleRemoteIPProxyList reads trusted proxies from a file of networks or hostnames, in which #
 // starts a comment.
-func handleRemoteIPProxyList(w *walker, d *source.Directive, s scope) {
+func handleRemoteIPProxyList(w *walker, d *source.Directive, s scope) outcome {
 	name := w.conv.files.FullName(d.Arg(0))
 	text, err := w.conv.files.ReadFile(name)
 	if err != nil {
-		w.conv.Note(d, result.Manual, "traffic.trusted_proxies", name+": "+source.Cause(err).Error())
-		return
+		return manual("traffic.trusted_proxies", name+": "+source.Cause(err).Error())
 	}
 	all := &source.Directive{File: d.File, Line: d.Line, Name: d.Name}
 	for l := range strings.Lines(string(text)) {
 		l, _, _ = strings.Cut(l, "#")
 		all.Args = append(all.Args, strings.Fields(l)...)
 	}
-	handleRemoteIPProxy(w, all, s)
+	return handleRemoteIPProxy(w, all, s)
 }
 
-func handleRemoteIPProxyProtocol(w *walker, d *source.Directive, s scope) {
+func handleRemoteIPProxyProtocol(w *walker, d *source.Directive, s scope) outcome {
 	s.host.proxyProtocol = isOn(d.Arg(0))
-	w.conv.Note(d, result.Converted, "traffic.listeners[].proxy_protocol", "accepted only from traffic.trusted_proxies")
+	return converted("traffic.listeners[].proxy_protocol", "accepted only from traffic.trusted_proxies")
 }
 
 // handleLimitRequestBody sets the global body limit if the directive is in the main server. In a
 // virtual host or <Location>, it adds a rule.
-func handleLimitRequestBody(w *walker, d *source.Directive, s scope) {
+func handleLimitRequestBody(w *walker, d *source.Directive, s scope) outcome {
 	n, problem, ok := parseNumber(d, 0, maxNumber)
 	if !ok {
-		w.conv.Note(d, result.Manual, "traffic.limits.body_bytes", problem)
-		return
+		return manual("traffic.limits.body_bytes", problem)
 	}
 	w.conv.Warn("request body limits now apply to all requests, whereas httpd ignores LimitRequestBody for paths that ProxyPass forwards")
 	if s.host == w.server.main && !s.inLocation {
-		w.conv.Note(d, result.Converted, "traffic.limits.body_bytes", w.setGlobal(d, s, "traffic.limits.body_bytes", result.Size(int64(n))))
-		return
+		return converted("traffic.limits.body_bytes", w.setGlobal(d, s, "traffic.limits.body_bytes", result.Size(int64(n))))
 	}
 	s.section.others = append(s.section.others, ruleWith(d.Where(), match{prefix: "/"}, "body_bytes", result.Size(int64(n))))
-	w.conv.Note(d, result.Converted, "shared.rules[].body_bytes", "")
+	return converted("shared.rules[].body_bytes", "")
 }
 
 // handleProxyTimeout converts ProxyTimeout, which httpd applies to workers that have no timeout
 // parameter.
-func handleProxyTimeout(w *walker, d *source.Directive, s scope) {
+func handleProxyTimeout(w *walker, d *source.Directive, s scope) outcome {
 	t, ok := parseDuration(d.Arg(0))
 	if !ok || t == 0 {
-		w.invalidValue(d, "a duration")
-		return
+		return invalid("a duration")
 	}
 	if s.host == w.server.main && !s.inLocation {
 		w.server.proxyTimeout = d
-		w.conv.Note(d, result.Converted, "upstream.response_timeout_default", w.setGlobal(d, s, "upstream.response_timeout_default", result.Seconds(t)))
-		return
+		return converted("upstream.response_timeout_default", w.setGlobal(d, s, "upstream.response_timeout_default", result.Seconds(t)))
 	}
 	s.section.others = append(s.section.others, ruleWith(d.Where(), match{prefix: "/"}, "response_timeout", result.Seconds(t)))
-	w.conv.Note(d, result.Converted, "shared.rules[].response_timeout", "also overrides the timeout of individual workers")
+	return converted("shared.rules[].response_timeout", "also overrides the timeout of individual workers")
 }
 
 // handleProxyPreserveHost records the value for writePreserveHost, which compares all virtual
 // hosts.
-func handleProxyPreserveHost(w *walker, d *source.Directive, s scope) {
+func handleProxyPreserveHost(w *walker, d *source.Directive, s scope) outcome {
 	if !isOn(d.Arg(0)) && !isOff(d.Arg(0)) {
-		w.invalidValue(d, "On or Off")
-		return
+		return invalid("On or Off")
 	}
 	s.host.preserveHost = d.Arg(0)
-	w.conv.Note(d, result.Copied, "upstream.http.preserve_host", "")
+	return outcome{result.Copied, "upstream.http.preserve_host", ""}
 }
 
 var slashPolicies = map[string]string{"on": "decode", "off": "reject", "nodecode": "keep"}
 
-func handleAllowEncodedSlashes(w *walker, d *source.Directive, s scope) {
+func handleAllowEncodedSlashes(w *walker, d *source.Directive, s scope) outcome {
 	if slashPolicies[strings.ToLower(d.Arg(0))] == "" {
-		w.invalidValue(d, "On, Off or NoDecode")
-		return
+		return invalid("On, Off or NoDecode")
 	}
 	s.host.encodedSlashes = d
-	w.conv.Note(d, result.Converted, "traffic.path.encoded_slash", "virtual hosts do not inherit this directive; if they differ, rules set encoded_slash")
+	return converted("traffic.path.encoded_slash", "virtual hosts do not inherit this directive; if they differ, rules set encoded_slash")
 }
 
 // writeEncodedSlash sets the global policy for encoded slashes if all hosts that forward requests
@@ -230,16 +207,15 @@ func (c *converter) writeEncodedSlash(s *server) {
 }
 
 // handleAllowMethods adds rules that reject all unlisted methods with 405.
-func handleAllowMethods(w *walker, d *source.Directive, s scope) {
+func handleAllowMethods(w *walker, d *source.Directive, s scope) outcome {
 	if strings.EqualFold(d.Arg(0), "reset") {
-		w.conv.Note(d, result.Needless, "", "")
-		return
+		return needless("")
 	}
 	for _, m := range s.section.where {
 		s.host.refusals = append(s.host.refusals, rule{from: d.Where(), match: m, key: keyAction, act: &action{kind: "reject", status: "405"},
 			except: []match{{prefix: "/", methods: withHead(d.Args)}}})
 	}
-	w.conv.Note(d, result.Converted, "shared.rules[].methods", "")
+	return converted("shared.rules[].methods", "")
 }
 
 // writePreserveHost decides which Host header workers receive. If the virtual hosts differ, the

@@ -21,7 +21,7 @@ type host struct {
 	mcmpDirective  *source.Directive // EnableMCMPReceive
 	hasProxyPass   bool              // the host has a ProxyPass, so it serves client traffic
 	tls            tlsConfig
-	proto          []string          // arguments of Protocols
+	proto          string            // arguments of Protocols
 	proxyProtocol  bool              // RemoteIPProxyProtocol
 	rewriteEngine  string            // argument of RewriteEngine
 	sectionEngine  bool              // a nested section has RewriteEngine On
@@ -73,24 +73,24 @@ type server struct {
 	replacesErrors    bool                // some ProxyErrorOverride is on
 	reverseDirectives []reverseDirective
 
-	createBalancers                 *source.Directive
-	useAlias, timeout, proxyTimeout *source.Directive
-	keepAliveOff                    *source.Directive
-	upgrades                        []string // the protocols to which requests can upgrade
-	advertiseOff                    bool
-	hasManagerPage                  bool
-	secret                          string     // the AJP secret
-	managers                        []*section // <Location> sections of the manager page
-	mcmpLacksCA                     bool       // workers need a client certificate, but no CA is configured
-	trusted                         []string
-	trustedAt                       *source.Directive
-	verify, verifyName              *source.Directive
-	globals                         map[string]*source.Directive
-	cluster                         bool     // workers register with mod_cluster
-	routeCookies                    []string // session cookies that a Header directive sets
-	appCookie                       string   // value for shared.affinity.cookie
-	defaultBalancer                 string   // argument of ManagerBalancerName
-	logs                            logConfig
+	createBalancers       *source.Directive
+	timeout, proxyTimeout *source.Directive
+	keepAliveOff          *source.Directive
+	upgrades              []string // the protocols to which requests can upgrade
+	advertiseOff          bool
+	secret                string     // the AJP secret
+	managers              []*section // <Location> sections of the manager page
+	mcmpLacksCA           bool       // workers need a client certificate, but no CA is configured
+	trusted               []string
+	trustedAt             *source.Directive
+	verify, verifyName    *source.Directive
+	globals               map[string]*source.Directive
+	cluster               bool                // workers register with mod_cluster
+	routeCookies          []string            // session cookies that a Header directive sets
+	appCookie             string              // value for shared.affinity.cookie
+	defaultBalancer       string              // argument of ManagerBalancerName
+	logFormats            map[string]string   // LogFormat strings by nickname
+	accessLogs            []*source.Directive // CustomLog and TransferLog
 }
 
 // scanHost records the role and the names of a virtual host before its directives are converted.
@@ -119,12 +119,20 @@ func (s *server) scanHost(h *host, body []*source.Directive, nested bool) {
 			h.tls.engine = d
 		case d.Is("ServerName"), d.Is("ServerAlias"):
 			for _, n := range d.Args {
-				if n = bareName(n); isHostName(n) && !slices.Contains(h.names, n) {
-					h.names = append(h.names, n)
+				if n = bareName(n); isHostName(n) {
+					h.names = appendNew(h.names, n)
 				}
 			}
 		}
 	}
+}
+
+// inherited returns the elements of the main server, followed by those of h if that is a virtual host.
+func inherited[T any](s *server, h *host, of func(*host) []T) []T {
+	if h == s.main {
+		return slices.Clone(of(h))
+	}
+	return slices.Concat(of(s.main), of(h))
 }
 
 // bareName returns the lower-case hostname in a ServerName argument, without scheme and port.
@@ -318,12 +326,7 @@ func (s *server) hostsAt(address string) (hosts []*host) {
 
 // assignMainServer assigns the main server to the listeners that match no virtual host.
 func (s *server) assignMainServer(all []*listener) {
-	var mine []*listener
-	for _, x := range all {
-		if len(x.trafficHosts) == 0 && len(x.mcmpHosts) == 0 {
-			mine = append(mine, x)
-		}
-	}
+	mine := slices.DeleteFunc(slices.Clone(all), func(x *listener) bool { return len(x.trafficHosts)+len(x.mcmpHosts) > 0 })
 	usual := slices.IndexFunc(mine, func(x *listener) bool { return portOf(x.address) == result.DefaultMCMPPort })
 	for i, x := range mine {
 		if s.main.mcmp && i == max(usual, 0) {
@@ -344,13 +347,12 @@ func (c *converter) writeListeners(s *server) {
 		if len(x.mcmpHosts) > 0 {
 			h := x.mcmpHosts[0]
 			for _, h := range x.mcmpHosts {
-				s.mcmpHosts = append(s.mcmpHosts, mcmpHost{h, x.address})
+				s.mcmpHosts, reported[h] = append(s.mcmpHosts, mcmpHost{h, x.address}), true
 			}
 			if len(x.trafficHosts) == 0 && apart {
 				c.Note(x.d, result.Converted, "mcmp.listeners", "")
 				c.writeMCMPListener(s, x.d, x.address, h)
 				for _, h := range x.mcmpHosts {
-					reported[h] = true
 					c.Note(h.mcmpDirective, result.Converted, "mcmp.listeners", "this listener accepts only MCMP, whereas httpd also served clients on it")
 				}
 				continue
@@ -361,7 +363,6 @@ func (c *converter) writeListeners(s *server) {
 				c.writeMCMPListener(s, x.d, moved, h)
 			}
 			for _, h := range x.mcmpHosts {
-				reported[h] = true
 				c.Note(h.mcmpDirective, result.Manual, "mcmp.listeners", "clients keep this port, and MCMP moves to port "+portOf(moved)+": update the proxyList of each worker")
 				if !slices.Contains(x.trafficHosts, h) {
 					x.trafficHosts = append(x.trafficHosts, h)

@@ -3,7 +3,6 @@
 //
 //	directive_table.go  the handler of each directive; handlers.go calls them
 //	sections.go         <Location>, <Proxy>, <Limit> and their merge order
-//	section_match.go    which requests a section matches
 //	hosts.go            which virtual host serves which address
 //	listen.go           the Listen directives that a partial configuration implies
 //	mcmp.go             which workers can register
@@ -36,7 +35,8 @@ type converter struct {
 // Convert converts the directives in tree and adds the settings and report entries to b.
 func Convert(b *result.Builder, files *source.Tree, tree *source.Directive) error {
 	c := &converter{Builder: b, files: files}
-	s := &server{main: &host{top: newSection(nil, match{prefix: "/"})}, hostOf: map[*source.Directive]*host{}, setters: map[string][]setter{}, globals: map[string]*source.Directive{}}
+	s := &server{main: &host{top: &section{where: []match{everything}}}, hostOf: map[*source.Directive]*host{},
+		logFormats: map[string]string{}, setters: map[string][]setter{}, globals: map[string]*source.Directive{}}
 	for _, d := range tree.Body {
 		if d.Section && d.Is("VirtualHost") {
 			h := &host{d: d, addrs: d.Args, top: newSection(d, match{prefix: "/"})}

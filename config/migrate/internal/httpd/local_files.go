@@ -3,6 +3,7 @@ package httpd
 import (
 	"cmp"
 	"path"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -16,9 +17,9 @@ import (
 
 const noteScripts = "quorate runs no scripts: add a web server for CGI and PHP as a static worker"
 
-func handleDocumentRoot(w *walker, d *source.Directive, s scope) {
+func handleDocumentRoot(w *walker, d *source.Directive, s scope) outcome {
 	s.host.documents = &rule{from: d.Where(), match: everything, key: keyAction, act: &action{kind: "files", root: path.Clean(w.conv.files.FullName(d.Arg(0)))}}
-	w.reportFiles(d, s, result.Converted, "")
+	return w.reportFiles(d, s, "")
 }
 
 // documentRule returns the rule for the requests that httpd leaves to the DocumentRoot.
@@ -30,11 +31,10 @@ func (s *server) documentRule(h *host) rule {
 var stockAliases = []string{"/icons", "/error", "/manual", "/cgi-bin", "/javascript", "/.noindex.html", "/icons/small", "/poweredby.png", "/system_noindex_logo.png"}
 
 // handleAlias converts Alias, ScriptAlias and their variants with a pattern.
-func handleAlias(w *walker, d *source.Directive, s scope) {
+func handleAlias(w *walker, d *source.Directive, s scope) outcome {
 	stock := slices.Contains(stockAliases, strings.TrimRight(d.Arg(0), "/")) && (strings.HasPrefix(d.Arg(1), "/usr/") || strings.HasPrefix(d.Arg(1), "/var/www/"))
 	if stock && s.host == w.server.main || s.host.isMCMPOnly() || strings.HasPrefix(d.Arg(0), "^/manual") {
-		w.conv.Note(d, result.Needless, "", "part of httpd's default configuration")
-		return
+		return needless("part of httpd's default configuration")
 	}
 	p, file, keep, problem := pattern{match: match{prefix: d.Arg(0)}}, d.Arg(1), true, ""
 	if strings.HasSuffix(strings.ToLower(d.Name), "match") {
@@ -46,15 +46,14 @@ func handleAlias(w *walker, d *source.Directive, s scope) {
 	r := rule{from: d.Where(), match: p.match, key: keyAction, act: &action{kind: "reject", afterAccessCheck: true}}
 	switch {
 	case len(d.Args) < 2 || problem != "" || p.matches() == nil:
-		w.conv.Note(d, result.Manual, "shared.rules", cmp.Or(problem, "move the directive out of the section, with a URL path, and convert again"))
-		return
+		return manual("shared.rules", cmp.Or(problem, "move the directive out of the section, with a URL path, and convert again"))
 	case strings.HasPrefix(strings.ToLower(d.Name), "script"):
 		problem = noteScripts
 	default:
 		problem = r.setFiles(w.conv.files.FullName(file), keep)
 	}
 	s.host.aliases = append(s.host.aliases, r)
-	w.reportFiles(d, s, map[bool]result.Kind{true: result.Converted, false: result.Manual}[problem == ""], problem)
+	return w.reportFiles(d, s, problem)
 }
 
 // setFiles makes r serve one file or, if keep is true, the files below a directory.
@@ -65,9 +64,9 @@ func (r *rule) setFiles(name string, keep bool) (problem string) {
 	case keep:
 		r.match, r.act = r.inWholeSegments(), &action{kind: "files", root: path.Clean(name), replace: "/"}
 	case r.path != "":
-		r.act = &action{kind: "files", root: path.Dir(name), replace: name[strings.LastIndex(name, "/"):]}
+		r.act = &action{kind: "files", root: path.Dir(name), replace: "/" + name[strings.LastIndex(name, "/")+1:]}
 	default:
-		r.act = &action{kind: "files", root: path.Dir(name), path: name[strings.LastIndex(name, "/"):]}
+		r.act = &action{kind: "files", root: path.Dir(name), path: "/" + name[strings.LastIndex(name, "/")+1:]}
 	}
 	return ""
 }
@@ -110,33 +109,34 @@ func (s *server) anyHost(h *host, test func(*host) bool) bool {
 
 // reportFiles adds the report entry for a directive that maps paths to files, unless other
 // directives take precedence for all those paths.
-func (w *walker) reportFiles(d *source.Directive, s scope, kind result.Kind, note string) {
+func (w *walker) reportFiles(d *source.Directive, s scope, problem string) outcome {
 	w.afterListeners = append(w.afterListeners, func() {
 		switch {
 		case w.server.anyHost(s.host, func(h *host) bool {
 			return slices.ContainsFunc(w.server.reachableActions(h), func(r rule) bool { return r.from == d.Where() })
 		}):
-			w.conv.Note(d, kind, "shared.rules", note)
+			w.conv.report(d, ruleOutcome("", problem))
 			return
 		case d.Is("DocumentRoot") && w.server.cluster && s.host != w.server.main && !s.host.mcmp:
 			w.conv.Warn("%s: paths without a registered application receive 404 instead of a file: add rules with action: files for them", d.Where())
 		}
 		w.conv.Note(d, result.Needless, "", "no request reaches these files")
 	})
+	return reportedElsewhere
 }
 
-func handleDirectoryIndex(w *walker, d *source.Directive, s scope) {
+func handleDirectoryIndex(w *walker, d *source.Directive, s scope) outcome {
 	if i := slices.IndexFunc(d.Args, func(name string) bool { return staticIndex.MatchString(name) }); i >= 0 && s.section.index == "" {
 		s.section.index = d.Args[i]
 	}
-	w.conv.Note(d, result.Needless, "", "the first static file in the list becomes the index of rules with action: files")
+	return needless("the first static file in the list becomes the index of rules with action: files")
 }
 
 var staticIndex = regexp.MustCompile(`^\w[\w.-]*\.(x?html?|txt|json|xml)$`)
 
-func handleFallbackResource(w *walker, d *source.Directive, s scope) {
+func handleFallbackResource(w *walker, d *source.Directive, s scope) outcome {
 	s.section.fallback = d
-	w.conv.Note(d, result.Converted, "shared.rules[].fallback", "")
+	return converted("shared.rules[].fallback", "")
 }
 
 // isFileFallback reports whether a RewriteRule replaces all missing files with one file.
@@ -147,17 +147,16 @@ func isFileFallback(d *source.Directive, conditions []condition) bool {
 }
 
 // handleAddHandler records the extensions of scripts, whose source code must not be served.
-func handleAddHandler(w *walker, d *source.Directive, _ scope) {
+func handleAddHandler(w *walker, d *source.Directive, _ scope) outcome {
 	for _, extension := range d.Args[min(1, len(d.Args)):] {
 		if !source.OneOf(d.Arg(0), "type-map default-handler") {
 			w.server.scripts = appendNew(w.server.scripts, regexp.QuoteMeta(strings.TrimPrefix(extension, ".")))
 		}
 	}
 	if forwardingHandler(d.Arg(0)) {
-		w.conv.Note(d, result.Manual, "shared.rules", "not forwarded: replace this directive with JkMount or ProxyPassMatch and convert again")
-		return
+		return manual("shared.rules", "not forwarded: replace this directive with JkMount or ProxyPassMatch and convert again")
 	}
-	w.conv.Note(d, result.Needless, "", "quorate does not serve files with these extensions")
+	return needless("quorate does not serve files with these extensions")
 }
 
 // completeFileRules gives each files rule the index and fallback of its sections, and precedes it
@@ -237,22 +236,22 @@ func (c *converter) writeAllowedDirectories(rules []rule) {
 			c.Warn("anyone who can change the rules can publish the files in traffic.allowed_directories: keep htpasswd files in a directory of their own")
 		}
 	}
-	if all = slices.DeleteFunc(all, func(dir string) bool { return !path.IsAbs(dir) }); len(all) > 0 {
+	if all = slices.DeleteFunc(all, func(dir string) bool { return !filepath.IsAbs(dir) }); len(all) > 0 {
 		c.Doc.List("traffic.allowed_directories", all, "the directories that the rules refer to")
 	}
 }
 
 // handleOutputFilter converts SetOutputFilter and the related directives.
-func handleOutputFilter(w *walker, d *source.Directive, s scope) {
+func handleOutputFilter(w *walker, d *source.Directive, s scope) outcome {
 	switch filters := strings.Join(d.Args, " "); {
 	case otherFilter.MatchString(filters) && d.Is("AddOutputFilter"):
-		w.conv.Note(d, result.Needless, "", "applies only to local files, which are served unchanged")
+		return needless("applies only to local files, which are served unchanged")
 	case otherFilter.MatchString(filters) || !compressionFilter.MatchString(filters):
-		w.conv.Note(d, result.Manual, "", "quorate does not modify request or response bodies")
+		return manual("", "quorate does not modify request or response bodies")
 	default:
 		s.section.others = append(s.section.others, ruleWith(d.Where(), everything, "compress", "true"))
-		w.conv.Note(d, result.Converted, "shared.rules[].compress", "")
 		w.conv.Warn("traffic.compression, not httpd's list of types, determines which responses are compressed")
+		return converted("shared.rules[].compress", "")
 	}
 }
 

@@ -50,17 +50,9 @@ func (w *walker) convertMCMPDirectory(d *source.Directive, s scope) (bool, error
 
 // registrationSections returns the sections that restrict MCMP on a host, in the order in which httpd merges them.
 func (s *server) registrationSections(h *host) []*section {
-	directories := s.main.directories
-	if h != s.main {
-		directories = slices.Concat(directories, h.directories)
-	}
+	directories := inherited(s, h, func(o *host) []*section { return o.directories })
 	all := slices.DeleteFunc(s.sectionsInMergeOrder(h), func(in *section) bool { return in.proxy != "" }) // <Proxy URL> sections never match MCMP messages
-	at := slices.IndexFunc(all, func(in *section) bool {
-		return slices.Contains(h.locations, in) || slices.Contains(s.main.locations, in)
-	})
-	if at < 0 {
-		at = len(all)
-	}
+	at := len(all) - len(inherited(s, h, func(o *host) []*section { return o.locations }))
 	return slices.Concat(all[:at], directories, all[at:])
 }
 

@@ -17,9 +17,23 @@ import (
 
 // handleEnableMCMPReceive adds a report entry only for a duplicate EnableMCMPReceive.
 // writeListeners adds the entry for the directive that takes effect.
-func handleEnableMCMPReceive(w *walker, d *source.Directive, s scope) {
+func handleEnableMCMPReceive(w *walker, d *source.Directive, s scope) outcome {
 	if s.host.mcmpDirective != d {
-		w.conv.Note(d, result.Needless, "", "duplicate directive")
+		return needless("duplicate directive")
+	}
+	return reportedElsewhere
+}
+
+func handleCreateBalancers(w *walker, d *source.Directive, _ scope) outcome {
+	switch w.server.createBalancers = d; d.Arg(0) {
+	case "0":
+		return needless("every virtual host routes requests")
+	case "1":
+		return converted("shared.rules", "only paths with a ProxyPass are routed")
+	case "2":
+		return needless("virtual hosts with a ProxyPass route requests; if none has one, all of them do")
+	default:
+		return invalid("0, 1 or 2")
 	}
 }
 
@@ -27,15 +41,15 @@ func handleEnableMCMPReceive(w *walker, d *source.Directive, s scope) {
 // which is quorate's default. httpd's limits are totals over all workers, and quorate's are only
 // upper bounds, so nothing is gained by lowering them.
 func upperLimitHandler(path string, minimum int) handler {
-	return func(w *walker, d *source.Directive, s scope) {
+	return func(w *walker, d *source.Directive, s scope) outcome {
 		n, note, ok := parseNumber(d, 1, maxNumber)
 		switch {
 		case !ok:
-			w.conv.Note(d, result.Manual, path, note)
+			return manual(path, note)
 		case n <= minimum:
-			w.conv.Note(d, result.Converted, path, fmt.Sprintf("the default of %d is sufficient", minimum))
+			return converted(path, fmt.Sprintf("the default of %d is sufficient", minimum))
 		default:
-			w.conv.Note(d, result.Converted, path, w.setGlobal(d, s, path, strconv.Itoa(n)))
+			return converted(path, w.setGlobal(d, s, path, strconv.Itoa(n)))
 		}
 	}
 }
@@ -56,29 +70,27 @@ func (w *walker) allowUpgrades(d *source.Directive, protocols ...string) {
 	}
 }
 
-func handleWSUpgradeHeader(w *walker, d *source.Directive, _ scope) {
+func handleWSUpgradeHeader(w *walker, d *source.Directive, _ scope) outcome {
 	switch strings.ToUpper(d.Arg(0)) {
 	case "":
-		w.invalidValue(d, "a protocol name")
-		return
+		return invalid("a protocol name")
 	case "*", "ANY", "NONE":
 		w.allowUpgrades(d, "*")
 	default:
 		w.allowUpgrades(d, strings.FieldsFunc(d.Arg(0), func(r rune) bool { return r == ',' || r == ' ' })...)
 	}
-	w.conv.Note(d, result.Converted, "upstream.upgrade.protocols", "")
+	return converted("upstream.upgrade.protocols", "")
 }
 
-func handleLBStatusRecalTime(w *walker, d *source.Directive, s scope) {
+func handleLBStatusRecalTime(w *walker, d *source.Directive, s scope) outcome {
 	t, ok := parseDuration(d.Arg(0))
 	if !ok {
-		w.invalidValue(d, "a number of seconds")
-		return
+		return invalid("a number of seconds")
 	}
 	t = max(t, time.Second)
 	note := w.setGlobal(d, s, "upstream.health.interval", result.Seconds(t))
 	w.setGlobal(d, s, "upstream.health.remove_after", result.Seconds(60*t))
-	w.conv.Note(d, result.Copied, "upstream.health.interval, .remove_after", note)
+	return outcome{result.Copied, "upstream.health.interval, .remove_after", note}
 }
 
 func parseErrorStatus(d *source.Directive) (string, string, bool) {
@@ -86,7 +98,7 @@ func parseErrorStatus(d *source.Directive) (string, string, bool) {
 	return strconv.Itoa(n), note, ok
 }
 
-func handleHealthCheckTemplate(w *walker, d *source.Directive, s scope) {
+func handleHealthCheckTemplate(w *walker, d *source.Directive, s scope) outcome {
 	note, kind := "", result.Converted
 	complain := func(format string, args ...any) {
 		kind, note = result.Manual, strings.TrimPrefix(note+"; "+fmt.Sprintf(format, args...), "; ")
@@ -121,17 +133,16 @@ func handleHealthCheckTemplate(w *walker, d *source.Directive, s scope) {
 			complain("%s: health checks have no such setting", arg)
 		}
 	}
-	w.conv.Note(d, kind, "upstream.health", note)
+	return outcome{kind, "upstream.health", note}
 }
 
 // mod_advertise
 
-func handleServerAdvertise(w *walker, d *source.Directive, s scope) {
+func handleServerAdvertise(w *walker, d *source.Directive, s scope) outcome {
 	if isOff(d.Arg(0)) {
 		w.server.advertiseOff = true
 		w.conv.Doc.Remove("mcmp.advertise.enabled")
-		w.conv.Note(d, result.Converted, "mcmp.advertise.enabled", "")
-		return
+		return converted("mcmp.advertise.enabled", "")
 	}
 	w.enableAdvertising(d)
 	if to := d.Arg(1); to != "" {
@@ -140,7 +151,7 @@ func handleServerAdvertise(w *walker, d *source.Directive, s scope) {
 		}
 		w.setGlobal(d, s, "mcmp.advertise.address", to)
 	}
-	w.conv.Note(d, result.Converted, "mcmp.advertise.enabled", "")
+	return converted("mcmp.advertise.enabled", "")
 }
 
 // enableAdvertising turns advertisements on. httpd advertises if any mod_advertise directive is
@@ -151,49 +162,47 @@ func (w *walker) enableAdvertising(d *source.Directive) {
 	}
 }
 
-func handleAdvertiseGroup(w *walker, d *source.Directive, s scope) {
+func handleAdvertiseGroup(w *walker, d *source.Directive, s scope) outcome {
 	group, port := d.Arg(0), ""
 	if h, p, err := net.SplitHostPort(group); err == nil {
 		group, port = h, p
 	}
 	if !isIP(group) {
-		w.invalidValue(d, "an IP address with an optional port")
-		return
+		return invalid("an IP address with an optional port")
 	}
 	w.enableAdvertising(d)
 	note := w.setGlobal(d, s, "mcmp.advertise.group", group)
 	if port != "" {
 		w.setGlobal(d, s, "mcmp.advertise.port", port)
 	}
-	w.conv.Note(d, result.Converted, "mcmp.advertise.group, .port", note)
+	return converted("mcmp.advertise.group, .port", note)
 }
 
 // handleAdvertiseFrequency converts an interval of the form "s", "s.ms" or "s,ms". The part after
 // the separator is a number of milliseconds, not a decimal fraction.
-func handleAdvertiseFrequency(w *walker, d *source.Directive, s scope) {
+func handleAdvertiseFrequency(w *walker, d *source.Directive, s scope) outcome {
 	whole, ms, _ := strings.Cut(strings.Replace(d.Arg(0), ",", ".", 1), ".")
 	a, err := strconv.Atoi(whole)
 	b, berr := strconv.Atoi(cmp.Or(ms, "0"))
 	if err != nil || berr != nil || a < 0 || b < 0 || a+b == 0 {
-		w.invalidValue(d, "a number of seconds, optionally followed by a dot and milliseconds")
-		return
+		return invalid("a number of seconds, optionally followed by a dot and milliseconds")
 	}
 	w.enableAdvertising(d)
 	note := w.setGlobal(d, s, "mcmp.advertise.interval", result.Seconds(time.Duration(a)*time.Second+time.Duration(b)*time.Millisecond))
-	w.conv.Note(d, result.Converted, "mcmp.advertise.interval", note)
+	return converted("mcmp.advertise.interval", note)
 }
 
-func handleAdvertiseSecurityKey(w *walker, d *source.Directive, _ scope) {
+func handleAdvertiseSecurityKey(w *walker, d *source.Directive, _ scope) outcome {
 	w.enableAdvertising(d)
 	w.conv.Secret(d, "mcmp.advertise.security_key_file", "advertise-key", d.Arg(0))
+	return reportedElsewhere
 }
 
-func handleAdvertiseBindAddress(w *walker, d *source.Directive, _ scope) {
+func handleAdvertiseBindAddress(w *walker, d *source.Directive, _ scope) outcome {
 	w.enableAdvertising(d)
 	port := portOf(d.Arg(0))
 	if port != "" && port != "23364" {
-		w.conv.Note(d, result.Manual, "", "quorate sends advertisements from an ephemeral port")
-		return
+		return manual("", "quorate sends advertisements from an ephemeral port")
 	}
-	w.conv.Note(d, result.Needless, "", "mcmp.advertise.interfaces selects the interfaces for advertisements")
+	return needless("mcmp.advertise.interfaces selects the interfaces for advertisements")
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/config/migrate/internal/regex"
-	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/internal/ruletext"
 )
 
@@ -78,15 +77,6 @@ func checkRegex(text string) string {
 		return "the pattern " + err.Error()
 	}
 	return ""
-}
-
-// describeWidened returns the report note for a restriction whose pattern is unsupported, and
-// reports whether the restriction can be applied to the pattern's prefix instead.
-func (p *pattern) describeWidened(problem string) (note string, ok bool) {
-	if p.prefix == "/" {
-		return result.RestrictionLost + problem, false
-	}
-	return "the restriction now applies to all paths with the same prefix: " + problem, true
 }
 
 // withRootSlash drops the ? from a leading ^/?, because every path starts with a slash.

@@ -25,7 +25,7 @@ type reverseDirective struct {
 	in   *section // the Location that contains it, or nil
 }
 
-func handleProxyPassReverse(w *walker, d *source.Directive, s scope) {
+func handleProxyPassReverse(w *walker, d *source.Directive, s scope) outcome {
 	r := reverseDirective{d: d, host: s.host}
 	if s.inLocation {
 		r.in = s.section
@@ -34,6 +34,7 @@ func handleProxyPassReverse(w *walker, d *source.Directive, s scope) {
 	if !d.Is("ProxyPassReverseCookieDomain") {
 		s.host.reverseDirectives = append(s.host.reverseDirectives, r)
 	}
+	return reportedElsewhere
 }
 
 // rewritesResponses reports whether quorate should rewrite the responses of a route. httpd rewrites
@@ -78,24 +79,6 @@ func (p *balancer) hasURL(text string) bool {
 		own, err := url.Parse(m.url)
 		return err == nil && canonicalAddress(own) == canonicalAddress(u)
 	})
-}
-
-// protectRewriting explicitly sets "rewrite_response: true" on each route that precedes a route
-// with "rewrite_response: false". Each setting is taken from the first matching rule that defines
-// it, so the earlier route would otherwise inherit false.
-func protectRewriting(all []rule) {
-	disabledLater := false
-	for i, r := range slices.Backward(all) {
-		switch {
-		case r.act == nil || r.act.balancer == "":
-		case r.act.rewrite == "false":
-			disabledLater = true
-		case disabledLater:
-			explicit := *r.act
-			explicit.rewrite = "true"
-			all[i].act = &explicit
-		}
-	}
 }
 
 // convertReverseDirectives adds the header edits for the mappings that quorate does not reverse

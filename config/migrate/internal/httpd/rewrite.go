@@ -64,22 +64,22 @@ func readFlags(text string) (f rewriteFlags) {
 
 // handleRewriteRule defers the conversion of a RewriteRule, because its conditions can depend on
 // later directives.
-func handleRewriteRule(w *walker, d *source.Directive, s scope) {
+func handleRewriteRule(w *walker, d *source.Directive, s scope) outcome {
 	conditions := w.conditions
 	w.conditions = nil
 	s.host.lastRule = d
-	w.deferred = append(w.deferred, func() {
-		kind, path, note := w.convertRewrite(d, s, conditions)
+	return w.later(d, func() outcome {
+		o := w.convertRewrite(d, s, conditions)
 		if lost := lostFlags(d); lost != "" && s.rewriteEngineOn(w.server.main) {
-			kind, note = result.Manual, strings.TrimSuffix(lost+"; "+note, "; ")
+			o = manual(o.path, strings.TrimSuffix(lost+"; "+o.note, "; "))
 		}
-		if kind == result.Manual && !strings.Contains(note, result.RestrictionLost) && divertsSomeClients(d, conditions) {
-			note = result.RestrictionLost + "clients that this rule redirected now reach the workers; " + note
+		if o.kind == result.Manual && !strings.Contains(o.note, result.RestrictionLost) && divertsSomeClients(d, conditions) {
+			o.note = result.RestrictionLost + "clients that this rule redirected now reach the workers; " + o.note
 		}
-		w.conv.Note(d, kind, path, note)
 		for _, c := range conditions {
-			w.conv.Note(c.d, kind, path, map[bool]string{true: "see the RewriteRule that follows"}[kind != result.Needless])
+			w.conv.Note(c.d, o.kind, o.path, map[bool]string{true: "see the RewriteRule that follows"}[o.kind != result.Needless])
 		}
+		return o
 	})
 }
 
@@ -113,10 +113,10 @@ func (w *walker) discardConditions() {
 }
 
 // handleRewriteOptions records whether a virtual host inherits the RewriteRules of the main server.
-func handleRewriteOptions(w *walker, d *source.Directive, s scope) {
+func handleRewriteOptions(w *walker, d *source.Directive, s scope) outcome {
 	s.host.inherits = s.host.inherits || slices.ContainsFunc(d.Args, func(o string) bool { return strings.HasPrefix(strings.ToLower(o), "inherit") })
 	s.host.inheritsFirst = s.host.inheritsFirst || slices.ContainsFunc(d.Args, func(o string) bool { return source.OneOf(o, "InheritBefore InheritDownBefore") })
-	w.conv.Note(d, result.Needless, "", "see RewriteRule")
+	return needless("see RewriteRule")
 }
 
 // rewriteEngineOn reports whether RewriteEngine is on in scope s. A nested section can inherit the
@@ -126,10 +126,10 @@ func (s scope) rewriteEngineOn(main *host) bool {
 }
 
 // convertRewrite adds the rules for a RewriteRule and returns the contents of its report entry.
-func (w *walker) convertRewrite(d *source.Directive, s scope, conditions []condition) (kind result.Kind, path, note string) {
+func (w *walker) convertRewrite(d *source.Directive, s scope, conditions []condition) outcome {
 	const key = "shared.rules"
 	if !s.rewriteEngineOn(w.server.main) {
-		return result.Needless, "", "RewriteEngine is off here"
+		return needless("RewriteEngine is off here")
 	}
 	f, sub := readFlags(d.Arg(2)), d.Arg(1)
 	if f.status == "" && !f.proxy && absoluteURL.MatchString(sub) {
@@ -138,11 +138,11 @@ func (w *walker) convertRewrite(d *source.Directive, s scope, conditions []condi
 	f.last = f.last || s.host.lastRule == d
 	passes := f.status == "" && !f.proxy && sub == "-"
 	if passes && f.unsupported == "" && (!f.last || s.host.lastRule == d) {
-		return result.Needless, "", "this rule only sets variables"
+		return needless("this rule only sets variables")
 	}
 	if isFileFallback(d, conditions) {
 		s.section.fallback = d
-		return result.Converted, "shared.rules[].fallback", ""
+		return converted("shared.rules[].fallback", "")
 	}
 	if n := len(conditions) - 1; n >= 0 && conditionReference.MatchString(sub) {
 		conditions[n].captures = !conditions[n].not && !slices.ContainsFunc(conditions, func(c condition) bool { return c.or })
@@ -159,17 +159,17 @@ func (w *walker) convertRewrite(d *source.Directive, s scope, conditions []condi
 	}
 	if why != "" {
 		if !f.deniesAccess() {
-			return result.Manual, key, why
+			return manual(key, why)
 		}
 		if slices.ContainsFunc(areas, func(m match) bool { return m.covers(&everything) }) {
-			return result.Manual, key, result.RestrictionLost + why
+			return manual(key, result.RestrictionLost+why)
 		}
 		matched, why = []match{everything}, "all requests for these paths are denied: "+why
 	}
 	areas = intersectAll(areas, matched)
 	if passes {
 		s.host.rewriteExempt = append(s.host.rewriteExempt, areas...)
-		return result.Converted, key, ""
+		return converted(key, "")
 	}
 	if !s.inLocation { // httpd evaluates the RewriteRules inside a <Location> in a later phase
 		excluded = append(excluded, s.host.rewriteExempt...)
@@ -179,7 +179,7 @@ func (w *walker) convertRewrite(d *source.Directive, s scope, conditions []condi
 	for _, m := range areas {
 		r := rule{from: d.Where(), match: m, key: keyAction, except: excluded}
 		if problem := w.setRewriteAction(&r, d, s, &f, &p, to); problem != "" {
-			return result.Manual, key, problem
+			return manual(key, problem)
 		}
 		found = append(found, r)
 	}
@@ -193,15 +193,15 @@ func (w *walker) convertRewrite(d *source.Directive, s scope, conditions []condi
 	}
 	switch {
 	case why != "":
-		return result.Manual, key, why
+		return manual(key, why)
 	case len(found) == 0:
-		return result.Needless, "", "no request can match this rule"
+		return needless("no request can match this rule")
 	case s.section != s.host.top && !f.deniesAccess() && s.host == w.server.main && len(w.server.hosts) > 0:
-		return result.Manual, key, "httpd also applied this section to the virtual hosts: copy the section into each virtual host and convert again"
+		return manual(key, "httpd also applied this section to the virtual hosts: copy the section into each virtual host and convert again")
 	case strings.Contains(to, "$host") && !isSubset(w.server.portsOf(s.host), []string{"80", "443"}):
 		w.conv.Warn("$host in a redirect target has no port, unlike %%{HTTP_HOST}: %s", d.Where())
 	}
-	return result.Converted, key, ""
+	return converted(key, "")
 }
 
 var (
@@ -303,7 +303,7 @@ func (s *server) resolvePassthroughs(h *host, rewrites, others []rule) []rule {
 		switch {
 		case !covered || a.path != "" || a.kind == "redirect" || a.kind == "files" && target.path == "":
 			r.problem = "these requests now receive 404, because no single ProxyPass, JkMount or Alias handles the rewritten paths: use the P flag"
-		case slices.ContainsFunc(slices.Concat(s.main.locations, h.locations), func(in *section) bool {
+		case slices.ContainsFunc(s.sectionsInMergeOrder(h), func(in *section) bool {
 			// quorate applies the access rules of the rewritten path, unless the path changes again.
 			matters := in.request != nil || in.response != nil || in.others != nil || in.access != nil && a.replace != ""
 			return matters && slices.ContainsFunc(in.where, target.overlaps) && !in.covers(&r.match)

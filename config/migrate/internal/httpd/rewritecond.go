@@ -207,18 +207,16 @@ func networkOf(c *condition) (n ipset.Set, ok bool) {
 }
 
 // handleRewriteCond stores a RewriteCond for the next RewriteRule.
-func handleRewriteCond(w *walker, d *source.Directive, s scope) {
-	text := d.Arg(0)
-	if strings.EqualFold(text, "expr") {
-		c, ok := readExpression(d.Arg(1))
-		if !ok {
-			c.variable = "this condition"
-		}
-		c.d = d
-		w.conditions = append(w.conditions, c.withFlags(d.Arg(2)))
-		return
+func handleRewriteCond(w *walker, d *source.Directive, s scope) outcome {
+	w.conditions = append(w.conditions, readRewriteCond(d, s).withFlags(d))
+	return reportedElsewhere
+}
+
+func readRewriteCond(d *source.Directive, s scope) condition {
+	c, text := condition{variable: "this condition"}, d.Arg(0)
+	if known, ok := readExpression(d.Arg(1)); ok && strings.EqualFold(text, "expr") {
+		return known
 	}
-	c := condition{d: d, variable: "this condition"}
 	if m := serverVariable.FindStringSubmatch(text); m != nil {
 		c.variable = strings.ToUpper(m[1])
 	}
@@ -239,7 +237,7 @@ func handleRewriteCond(w *walker, d *source.Directive, s scope) {
 	if c.equal && c.pattern == `""` {
 		c.pattern = ""
 	}
-	w.conditions = append(w.conditions, c.withFlags(d.Arg(2)))
+	return c
 }
 
 var (
@@ -247,11 +245,11 @@ var (
 	orderComparison = regexp.MustCompile(`^([<>]|-(eq|ne|lt|le|gt|ge)\b)`)
 )
 
-// withFlags returns c with the OR and NC flags applied.
-func (c condition) withFlags(flags string) condition {
-	for f := range strings.SplitSeq(strings.ToUpper(strings.Trim(flags, "[]")), ",") {
-		c.or = c.or || slices.Contains([]string{"OR", "ORNEXT"}, strings.TrimSpace(f))
-		c.noCase = c.noCase || slices.Contains([]string{"NC", "NOCASE"}, strings.TrimSpace(f))
+// withFlags returns c with its directive and the OR and NC flags.
+func (c condition) withFlags(d *source.Directive) condition {
+	c.d = d
+	for f := range strings.SplitSeq(strings.ToUpper(strings.Trim(d.Arg(2), "[]")), ",") {
+		c.or, c.noCase = c.or || source.OneOf(strings.TrimSpace(f), "OR ORNEXT"), c.noCase || source.OneOf(strings.TrimSpace(f), "NC NOCASE")
 	}
 	return c
 }

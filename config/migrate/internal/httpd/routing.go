@@ -13,7 +13,7 @@ import (
 // This file converts the directives that route a request: ProxyPass, Redirect and SetHandler.
 
 // handleProxyPass converts ProxyPass and ProxyPassMatch.
-func handleProxyPass(w *walker, d *source.Directive, s scope) {
+func handleProxyPass(w *walker, d *source.Directive, s scope) outcome {
 	const key = "shared.rules"
 	where, p, args, caveat := s.section.where, s.section.pattern, d.Args, ""
 	isRegex := d.Is("ProxyPassMatch")
@@ -22,22 +22,19 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) {
 	}
 	if !s.inLocation {
 		if len(args) < 2 {
-			w.invalidValue(d, "a path followed by a target URL")
-			return
+			return invalid("a path followed by a target URL")
 		}
 		ok := true
 		if p = (pattern{match: match{prefix: args[0]}}); isRegex {
 			p, caveat, ok = readActionPattern(args[0], args[1] == "!")
 		}
 		if !ok {
-			w.conv.Note(d, result.Manual, key, caveat)
-			return
+			return manual(key, caveat)
 		}
 		where, args = p.matches(), args[1:]
 	}
 	if len(args) == 0 {
-		w.invalidValue(d, "a target URL")
-		return
+		return invalid("a target URL")
 	}
 	list := &s.host.proxies
 	switch {
@@ -53,8 +50,7 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) {
 		for _, m := range where {
 			add(m, action{kind: "decline"})
 		}
-		w.noteRule(d, "these paths are not forwarded", caveat)
-		return
+		return ruleOutcome("these paths are not forwarded", caveat)
 	}
 	var t *target
 	var notes []string
@@ -80,14 +76,14 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) {
 	}
 	switch {
 	case problem != "":
-		w.conv.Note(d, result.Manual, key, "these requests now receive 404: "+problem)
+		return manual(key, "these requests now receive 404: "+problem)
 	case notes != nil:
 		w.applyProxyParams(t, d, args[1:], s)
-		w.conv.Note(d, result.Manual, key, notes[0])
+		return manual(key, notes[0])
 	case t == nil: // no request matches
-		w.conv.Note(d, result.Needless, "", "")
+		return needless("")
 	default:
-		w.conv.Note(d, result.Converted, key, strings.Join(w.applyProxyParams(t, d, args[1:], s), "; "))
+		return converted(key, strings.Join(w.applyProxyParams(t, d, args[1:], s), "; "))
 	}
 }
 
@@ -98,17 +94,18 @@ func readActionPattern(text string, denies bool) (p pattern, note string, ok boo
 	if p, note = readPattern(text); note == "" || !denies {
 		return p, note, note == ""
 	}
-	note, ok = p.describeWidened(note)
-	return p, note, ok
+	if p.prefix == "/" {
+		return p, result.RestrictionLost + note, false
+	}
+	return p, "the restriction now applies to all paths with the same prefix: " + note, true
 }
 
-// noteRule reports a directive as converted to a rule, or as a manual step if caveat is not empty.
-func (w *walker) noteRule(d *source.Directive, note, caveat string) {
+// ruleOutcome reports a directive as converted to a rule, or as a manual step if caveat is not empty.
+func ruleOutcome(note, caveat string) outcome {
 	if caveat != "" {
-		w.conv.Note(d, result.Manual, "shared.rules", caveat)
-		return
+		return manual("shared.rules", caveat)
 	}
-	w.conv.Note(d, result.Converted, "shared.rules", note)
+	return converted("shared.rules", note)
 }
 
 // setMappedRoute makes r forward to a URL that can refer to the groups of a pattern.
@@ -151,7 +148,7 @@ func (w *walker) applyProxyParams(t *target, d *source.Directive, params []strin
 }
 
 // handleRedirect converts Redirect, RedirectPermanent, RedirectTemp and RedirectMatch.
-func handleRedirect(w *walker, d *source.Directive, s scope) {
+func handleRedirect(w *walker, d *source.Directive, s scope) outcome {
 	const key = "shared.rules"
 	status, args := "302", d.Args
 	if d.Is("RedirectPermanent") {
@@ -170,14 +167,12 @@ func handleRedirect(w *walker, d *source.Directive, s scope) {
 			p, caveat, ok = readActionPattern(args[0], status >= "400")
 		}
 		if !ok {
-			w.deferred = append(w.deferred, func() { w.reportUnconvertedRedirect(d, s, caveat) })
-			return
+			return w.reportUnconvertedRedirect(d, s, caveat)
 		}
 		where, args = p.matches(), args[1:]
 	}
 	if away && len(args) == 0 {
-		w.invalidValue(d, "a target URL")
-		return
+		return invalid("a target URL")
 	}
 	list := &s.host.redirects
 	if s.inLocation {
@@ -187,23 +182,21 @@ func handleRedirect(w *walker, d *source.Directive, s scope) {
 		r := rule{from: d.Where(), match: m, key: keyAction, act: &action{kind: "reject", status: status}}
 		if away {
 			if problem := r.setRedirect(&p, status, p.toTemplate(args[0], nil), keep); problem != "" {
-				w.conv.Note(d, result.Manual, key, problem)
-				return
+				return manual(key, problem)
 			}
 		}
 		*list = append(*list, r)
 	}
 	if caveat != "" {
-		w.deferred = append(w.deferred, func() { w.reportUnconvertedRedirect(d, s, caveat) })
-		return
+		return w.reportUnconvertedRedirect(d, s, caveat)
 	}
-	w.conv.Note(d, result.Converted, key, "")
+	return converted(key, "")
 }
 
 // setRedirect makes r a redirect to a template, or returns why that is impossible. If keep is true,
 // the rest of the request path is appended. The request's query is kept unless the target has a ?.
 func (r *rule) setRedirect(p *pattern, status, to string, keep bool) (problem string) {
-	if !isRedirectStatus(status) || strings.Contains(to, "%{") {
+	if !source.OneOf(status, "301 302 303 307 308") || strings.Contains(to, "%{") {
 		return "rules do not support this status or the variables in this target"
 	}
 	to, query, own := strings.Cut(to, "?")
@@ -236,13 +229,14 @@ func (r *rule) setRedirect(p *pattern, status, to string, keep bool) (problem st
 
 // reportUnconvertedRedirect reports a RedirectMatch that rules cannot express. The directive is
 // reported as not needed if a ProxyPass takes precedence for all paths, which is the usual case.
-func (w *walker) reportUnconvertedRedirect(d *source.Directive, s scope, why string) {
-	if s.inLocation || !slices.ContainsFunc(w.server.proxiesOf(s.host), func(r rule) bool { return r.covers(&everything) }) ||
-		slices.ContainsFunc(w.server.proxiesOf(s.host), func(r rule) bool { return r.act.kind == "decline" }) {
-		w.conv.Note(d, result.Manual, "shared.rules", why)
-		return
-	}
-	w.conv.Note(d, result.Needless, "", "a ProxyPass takes precedence for these paths")
+func (w *walker) reportUnconvertedRedirect(d *source.Directive, s scope, why string) outcome {
+	return w.later(d, func() outcome {
+		proxies := w.server.proxiesOf(s.host)
+		if at := slices.IndexFunc(proxies, func(r rule) bool { return r.act.kind == "decline" || r.covers(&everything) }); s.inLocation || at < 0 || proxies[at].act.kind == "decline" {
+			return manual("shared.rules", why)
+		}
+		return needless("a ProxyPass takes precedence for these paths")
+	})
 }
 
 // withRootPath appends "/" to a URL that has no path.
@@ -251,11 +245,6 @@ func withRootPath(to string) string {
 		return to + "/"
 	}
 	return to
-}
-
-// isRedirectStatus reports whether rules support status for redirects.
-func isRedirectStatus(status string) bool {
-	return slices.Contains([]string{"301", "302", "303", "307", "308"}, status)
 }
 
 // parseStatus parses the status argument of Redirect or the value of the R flag of a RewriteRule.
@@ -269,20 +258,17 @@ func parseStatus(word string) (string, bool) {
 
 // handleSetHandler converts SetHandler. With any handler other than a proxy handler, httpd
 // generated the response itself, so quorate rejects those requests.
-func handleSetHandler(w *walker, d *source.Directive, s scope) {
+func handleSetHandler(w *walker, d *source.Directive, s scope) outcome {
 	to, proxied := strings.CutPrefix(d.Arg(0), "proxy:")
 	manager := strings.EqualFold(d.Arg(0), "mod_cluster-manager")
 	switch {
 	case proxied && s.inLocation:
 		w.server.handlerProxies = append(w.server.handlerProxies, s.host)
-		handleProxyPass(w, &source.Directive{File: d.File, Line: d.Line, Name: "ProxyPass", Args: []string{to}, From: d}, s)
-		return
+		return handleProxyPass(w, &source.Directive{File: d.File, Line: d.Line, Name: "ProxyPass", Args: []string{to}, From: d}, s)
 	case strings.EqualFold(d.Arg(0), "none"):
-		w.conv.Note(d, result.Needless, "", "")
-		return
+		return needless("")
 	case !s.inLocation && !manager:
-		w.conv.Note(d, result.Manual, "", "an httpd module handled these requests")
-		return
+		return manual("", "an httpd module handled these requests")
 	}
 	if s.inLocation {
 		for _, m := range s.section.where {
@@ -290,18 +276,16 @@ func handleSetHandler(w *walker, d *source.Directive, s scope) {
 		}
 	}
 	if manager {
-		w.server.hasManagerPage = true
-		w.conv.Note(d, result.Converted, "admin.manager.enabled", "served on admin.address at /mod_cluster-manager")
-		return
+		return converted("admin.manager.enabled", "served on admin.address at /mod_cluster-manager")
 	}
 	switch {
 	case source.OneOf(d.Arg(0), "server-status server-info balancer-manager ldap-status md-status http2-status"):
 		w.conv.Warn(result.StatusPagesRemoved)
-		w.conv.Note(d, result.Needless, "", "use quorate status, quorate workers and the metrics instead")
+		return needless("use quorate status, quorate workers and the metrics instead")
 	case forwardingHandler(d.Arg(0)):
-		w.conv.Note(d, result.Manual, "shared.rules", "these requests now receive 404: replace this directive with JkMount PATH|/* WORKER and convert again")
+		return manual("shared.rules", "these requests now receive 404: replace this directive with JkMount PATH|/* WORKER and convert again")
 	default:
-		w.conv.Note(d, result.Manual, "shared.rules", "these requests now receive 404: an httpd module handled them")
+		return manual("shared.rules", "these requests now receive 404: an httpd module handled them")
 	}
 }
 
@@ -339,10 +323,7 @@ func (s *server) rewritesOf(h *host) []rule {
 // precedence: mod_rewrite, <Location> sections, mod_proxy, mod_alias, mod_jk and finally local
 // files.
 func (s *server) actionRules(h *host) []rule {
-	owners := []*host{h, s.main}
-	if h == s.main {
-		owners = owners[:1]
-	}
+	owners := slices.Compact([]*host{h, s.main})
 	var located, redirects, unmounted, aliases []rule
 	for _, of := range owners {
 		for _, in := range slices.Backward(of.locations) {

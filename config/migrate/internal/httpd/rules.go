@@ -160,31 +160,19 @@ func pruneRules(all []rule) []rule {
 	return kept
 }
 
-// isHandledLocally reports whether quorate redirects or rejects every request that r matches.
-// Access control is irrelevant for such requests.
+// isHandledLocally reports whether quorate redirects or rejects every request that r matches, so
+// that access control is irrelevant for them. A rewritten path could still reach those paths.
 func isHandledLocally(all []rule, r *rule) bool {
-	if slices.ContainsFunc(all, func(a rule) bool { return a.act != nil && a.act.path != "" }) {
-		return false // a rewritten path can still reach them
-	}
-	for _, a := range all {
-		if a.key != keyAction {
-			continue
-		}
-		if a.act.forwards() && a.overlaps(r.match) {
-			return false
-		}
-		if a.covers(&r.match) {
-			return true
-		}
-	}
-	return false
+	at := slices.IndexFunc(all, func(a rule) bool {
+		return a.act != nil && (a.covers(&r.match) || a.act.forwards() && a.overlaps(r.match))
+	})
+	return at >= 0 && !all[at].act.forwards() && !slices.ContainsFunc(all, func(a rule) bool { return a.act != nil && a.act.path != "" })
 }
 
-// keepPaths makes a route or files rule preserve the path and query explicitly if it overlaps a
-// later rule that changes them. Each setting is taken from the first matching rule that defines it,
-// so the rule would otherwise inherit the later value.
+// keepPaths makes a route or files rule state the defaults for the path, the query and rewrite_response
+// if it overlaps a later rule that changes them. It would otherwise inherit the later values.
 func keepPaths(all []rule) {
-	var paths, queries []match
+	var paths, queries, unrewritten []match
 	for i, r := range slices.Backward(all) {
 		if !r.act.forwards() {
 			continue
@@ -199,6 +187,11 @@ func keepPaths(all []rule) {
 			queries = append(queries, r.match)
 		} else if slices.ContainsFunc(queries, r.overlaps) {
 			same.query = "?$query"
+		}
+		if same.rewrite == "false" {
+			unrewritten = append(unrewritten, r.match)
+		} else if same.balancer != "" && slices.ContainsFunc(unrewritten, r.overlaps) {
+			same.rewrite = "true"
 		}
 		all[i].act = &same
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/config/migrate/internal/regex"
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
@@ -36,11 +37,7 @@ type matchRegion struct {
 }
 
 func newSection(d *source.Directive, where ...match) *section {
-	s := &section{where: where}
-	if d != nil {
-		s.from = d.Where()
-	}
-	return s
+	return &section{from: d.Where(), where: where}
 }
 
 // covers reports whether the section applies to every request that the given match selects.
@@ -73,21 +70,16 @@ func (s *section) appliesTo(v *accessRequest) bool {
 
 // sectionsInMergeOrder returns the sections that apply to a host, in httpd's merge order.
 func (s *server) sectionsInMergeOrder(h *host) []*section {
-	var all []*section
-	if h == s.main {
-		all = slices.Concat([]*section{h.top}, s.resolveProxySections(h, h), h.locations)
-	} else {
-		all = slices.Concat([]*section{s.main.top, h.top}, s.resolveProxySections(h, s.main), s.resolveProxySections(h, h), s.main.locations, h.locations)
-	}
+	all := slices.Concat(inherited(s, h, func(o *host) []*section { return []*section{o.top} }), s.resolveProxySections(h), inherited(s, h, func(o *host) []*section { return o.locations }))
 	last := map[bool]int{true: 1}
 	slices.SortStableFunc(all, func(a, b *section) int { return last[a.conditional] - last[b.conditional] })
 	return all
 }
 
-// resolveProxySections returns copies of the <Proxy> sections in of.proxySections, each limited to
-// the paths that the host h forwards to the section's URL.
-func (s *server) resolveProxySections(h, of *host) (all []*section) {
-	for _, in := range of.proxySections {
+// resolveProxySections returns copies of the <Proxy> sections of a host, each limited to
+// the paths that it forwards to the section's URL.
+func (s *server) resolveProxySections(h *host) (all []*section) {
+	for _, in := range inherited(s, h, func(o *host) []*section { return o.proxySections }) {
 		if in.proxy == "" { // <Proxy *>
 			all = append(all, in)
 			continue
@@ -125,10 +117,8 @@ func (s *server) registeredPaths(url string) (m match, ok bool) {
 	if !s.cluster || !isBalancer || len(s.balancerNamed(name).members) > 0 {
 		return m, false
 	}
-	if _, path, _ := strings.Cut(name, "/"); path != "" {
-		return match{prefix: "/" + path + "*"}, true
-	}
-	return match{prefix: "/"}, true
+	_, path, _ := strings.Cut(name, "/")
+	return match{prefix: "/" + strings.TrimPrefix(path+"*", "*")}, true
 }
 
 // routingRules returns the rules of a host that can forward to workers, in httpd's order of
@@ -149,11 +139,7 @@ func (s *server) rulesOf(h *host) []rule {
 	sections := s.sectionsInMergeOrder(h)
 	sections = slices.Insert(sections, slices.Index(sections, h.top)+1, s.resolveFileSections(h)...)
 	actions := admitRewrittenPaths(s.completeFileRules(s.actionRules(h), sections))
-	all := slices.Concat(actions, accessRules(sections), headerRules(sections), h.always)
-	if h != s.main {
-		all = append(all, s.main.exemptions...)
-	}
-	all = append(all, h.exemptions...)
+	all := slices.Concat(actions, accessRules(sections), headerRules(sections), h.always, inherited(s, h, func(o *host) []rule { return o.exemptions }))
 	for _, in := range slices.Backward(sections) {
 		for _, r := range slices.Backward(in.others) {
 			for _, m := range in.where {
@@ -188,7 +174,7 @@ func (w *walker) convertSection(d *source.Directive, s scope) error {
 	case "location", "locationmatch", "if", "proxymatch", "proxy":
 		return w.convertMatchingSection(d, s)
 	case "mdomain", "mdomainset":
-		handleMDomain(w, d, s)
+		w.conv.report(d, handleMDomain(w, d, s))
 		return w.convertAll(d.Body, s)
 	case "requireall", "requireany", "requirenone":
 		inner := &requirement{all: name == "requireall", not: name == "requirenone"}
@@ -215,7 +201,7 @@ func (w *walker) convertSection(d *source.Directive, s scope) error {
 		why = result.RestrictionLost + why
 	}
 	w.conv.Note(d, result.Manual, "", why)
-	w.reportUnconverted(d, func(*source.Directive) (result.Kind, string) { return result.Manual, "inside <" + d.Name + ">" })
+	w.reportUnconverted(d, func(*source.Directive) outcome { return manual("", "inside <"+d.Name+">") })
 	return nil
 }
 
@@ -228,9 +214,9 @@ func (w *walker) convertMatchingSection(d *source.Directive, s scope) error {
 		if limits && !strings.Contains(why, result.RestrictionLost) {
 			why = result.RestrictionLost + why
 		}
-		w.conv.Note(d, w.unconvertedKind(d.Body), "shared.rules", why)
-		w.reportUnconverted(d, func(in *source.Directive) (result.Kind, string) {
-			return w.unconvertedKind([]*source.Directive{in}), "inside <" + d.Name + ">"
+		w.conv.Note(d, unconvertedKind(d.Body...), "shared.rules", why)
+		w.reportUnconverted(d, func(in *source.Directive) outcome {
+			return outcome{unconvertedKind(in), "", "inside <" + d.Name + ">"}
 		})
 		return nil
 	}
@@ -262,7 +248,7 @@ func (w *walker) convertMatchingSection(d *source.Directive, s scope) error {
 	if name, ok := strings.CutPrefix(s.section.proxy, "balancer://"); ok {
 		s.balancer = w.server.balancerNamed(name)
 	}
-	body, skipped, reason := d.Body, *d, ""
+	body, skipped, reason := d.Body, source.Directive{}, ""
 	switch {
 	case why != "" || matched.overrides != nil:
 		body, skipped.Body = partitionDirectives(d.Body, isAccessDirective)
@@ -270,16 +256,53 @@ func (w *walker) convertMatchingSection(d *source.Directive, s scope) error {
 	case s.section.proxy != "":
 		skipped.Body, body = partitionDirectives(d.Body, needsPaths)
 		reason = "not converted inside <Proxy URL>: move it to a <Location> and convert again"
-	default:
-		skipped.Body = nil
 	}
-	w.reportUnconverted(&skipped, func(in *source.Directive) (result.Kind, string) {
+	w.reportUnconverted(&skipped, func(in *source.Directive) outcome {
 		if limitsAccess(in) {
-			return result.Manual, result.RestrictionLost + reason
+			return manual("", result.RestrictionLost+reason)
 		}
-		return w.unconvertedKind([]*source.Directive{in}), reason
+		return outcome{unconvertedKind(in), "", reason}
 	})
 	return w.convertAll(body, s)
+}
+
+// matchSection returns a section with the requests that a <Location>, <Proxy> or <If> matches. The
+// note describes how they differ from httpd's, or why the section is nil.
+func (w *walker) matchSection(d *source.Directive, s scope) (in *section, note string) {
+	text, isRegex := d.Arg(0), d.Is("LocationMatch") || d.Is("ProxyMatch")
+	if text == "~" && len(d.Args) > 1 {
+		text, isRegex = d.Args[1], true
+	}
+	switch {
+	case d.Is("If"):
+		all, ok := readConditions(strings.Join(d.Args, " "))
+		list, excluded, why := w.server.matchConditions(s.host, all)
+		if !ok || why != "" {
+			return nil, cannotMatch + "this condition"
+		}
+		in = newSection(d, intersectAll(s.section.where, list)...)
+		in.conditional, in.loose = true, s.section.loose
+		for _, m := range excluded {
+			in.overrides = append(in.overrides, matchRegion{match: m, excluded: true})
+		}
+		return in, ""
+	case d.Is("Proxy") && !isRegex && !strings.ContainsAny(strings.TrimRight(text, "*"), "*?"), d.Is("ProxyMatch") && anyPath.MatchString(text):
+		return newSection(d, everything), ""
+	case d.Is("Proxy"), d.Is("ProxyMatch"):
+		return nil, cannotMatch + "patterns for the worker's URL: use a <LocationMatch> and convert again"
+	case !isRegex:
+		if text = "/" + strings.TrimLeft(text, "/"); !strings.ContainsAny(text, "*?[") {
+			return newSection(d, match{prefix: text}), ""
+		}
+		text = "^" + regex.FromGlob(text, "[^/]") + "$"
+	}
+	p, note, ok := readActionPattern(text, limitsAccess(d))
+	if !ok {
+		return nil, note
+	}
+	in = newSection(d, p.matches()...)
+	in.pattern, in.loose = p, note != ""
+	return in, note
 }
 
 // needsPaths reports whether a directive can be converted only if the paths of its section are
@@ -305,11 +328,8 @@ func partitionDirectives(body []*source.Directive, is func(*source.Directive) bo
 // lower case.
 func proxyURL(text string) string {
 	scheme, rest, _ := strings.Cut(strings.TrimSuffix(text, "*"), "://")
-	host, path, deeper := strings.Cut(rest, "/")
-	if deeper {
-		path = "/" + path
-	}
-	return strings.ToLower(scheme+"://"+host) + path
+	host, _, _ := strings.Cut(rest, "/")
+	return strings.ToLower(scheme+"://"+host) + rest[len(host):]
 }
 
 // limitsAccess reports whether d, or a directive nested in it, keeps some requests from reaching
@@ -330,8 +350,7 @@ func limitsAccess(d *source.Directive) bool {
 	case "sslverifyclient":
 		return value == "require"
 	case "rewriterule":
-		f := readFlags(d.Arg(2))
-		if f.deniesAccess() {
+		if f := readFlags(d.Arg(2)); f.deniesAccess() {
 			return true
 		}
 	case "proxypass", "proxypassmatch":
@@ -354,7 +373,7 @@ func isAccessDirective(d *source.Directive) bool {
 
 // unconvertedKind returns Needless if all directives in body affect only local files, and Manual
 // otherwise.
-func (w *walker) unconvertedKind(body []*source.Directive) result.Kind {
+func unconvertedKind(body ...*source.Directive) result.Kind {
 	if slices.ContainsFunc(body, func(d *source.Directive) bool { return !isFileDirective(d) }) {
 		return result.Manual
 	}
@@ -363,10 +382,9 @@ func (w *walker) unconvertedKind(body []*source.Directive) result.Kind {
 
 // reportUnconverted adds a report entry for each directive nested in a section that is not
 // converted. The describe callback supplies the kind and note of each entry.
-func (w *walker) reportUnconverted(d *source.Directive, describe func(*source.Directive) (result.Kind, string)) {
+func (w *walker) reportUnconverted(d *source.Directive, describe func(*source.Directive) outcome) {
 	for _, in := range d.Body {
-		kind, why := describe(in)
-		w.conv.Note(in, kind, "", why)
+		w.conv.report(in, describe(in))
 		w.reportUnconverted(in, describe)
 	}
 }

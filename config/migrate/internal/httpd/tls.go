@@ -52,13 +52,7 @@ func (c *converter) writeTrafficListener(s *server, l *source.Directive, address
 	} else if strings.EqualFold(l.Arg(1), "https") {
 		c.Note(l, result.Manual, key, "the protocol is https, but no virtual host on this address has SSLEngine on")
 	}
-	protocols := s.main.proto
-	if first.proto != nil {
-		protocols = first.proto
-	}
-	h2 := slices.ContainsFunc(protocols, func(p string) bool {
-		return strings.EqualFold(p, "h2") && len(with) > 0 || strings.EqualFold(p, "h2c") && len(with) == 0
-	})
+	h2 := source.OneOf(map[bool]string{true: "h2", false: "h2c"}[len(with) > 0], cmp.Or(first.proto, s.main.proto))
 	var names []string
 	switch {
 	case h2 && len(with) == 0:
@@ -114,25 +108,20 @@ func (c *converter) listenerTLS(s *server, hosts []*host, key string, users bool
 		return nil
 	}
 	var more *yaml.Node
-	if len(certs) > 1 {
-		if users {
-			more = &yaml.Node{Kind: yaml.SequenceNode}
-			for _, p := range certs[1:] {
-				more.Content = append(more.Content, p.object())
-			}
-		} else {
-			c.Note(first.tls.on, result.Manual, key, "an MCMP listener has only one certificate, so the others were omitted")
-		}
+	if len(certs) > 1 && !users {
+		c.Note(first.tls.on, result.Manual, key, "an MCMP listener has only one certificate, so the others were omitted")
+		certs = certs[:1]
+	}
+	for _, p := range certs[1:] {
+		more = cmp.Or(more, &yaml.Node{Kind: yaml.SequenceNode})
+		more.Content = append(more.Content, p.object())
 	}
 	caDir := c.listenerOption(s, hosts, key, "client_ca_dir")
 	auth, ca := c.clientAuth(s, hosts, key, users, caDir != "")
 	if auth == "" {
 		caDir = ""
 	}
-	minimum := cmp.Or(first.tls.min, s.main.tls.min)
-	if minimum == "1.2" {
-		minimum = ""
-	}
+	minimum := strings.TrimPrefix(cmp.Or(first.tls.min, s.main.tls.min), "1.2") // omit the default
 	return certs[0].object(slices.Concat([]any{"acme", acme, "client_auth", auth, "client_ca_file", ca, "client_ca_dir", caDir},
 		c.listenerOptions(s, hosts, key, auth != "", users), []any{"min_version", minimum, "certificates", more})...)
 }
@@ -189,24 +178,21 @@ func tlsPath(s scope) string {
 	return "traffic.listeners[].tls"
 }
 
-func handleSSLEngine(w *walker, d *source.Directive, s scope) {
+func handleSSLEngine(w *walker, d *source.Directive, s scope) outcome {
 	if !isOn(d.Arg(0)) {
-		w.conv.Note(d, result.Needless, "", "")
-		return
+		return needless("")
 	}
-	w.conv.Note(d, result.Converted, tlsPath(s), "")
+	return converted(tlsPath(s), "")
 }
 
-func handleSSLVerifyClient(w *walker, d *source.Directive, s scope) {
+func handleSSLVerifyClient(w *walker, d *source.Directive, s scope) outcome {
 	how, known := map[string]string{"none": "none", "optional": "request", "require": "require"}[strings.ToLower(d.Arg(0))]
 	switch {
 	case !known:
-		w.conv.Note(d, result.Manual, tlsPath(s)+".client_auth", "this mode is not supported: quorate always verifies a certificate that a client presents")
-		return
+		return manual(tlsPath(s)+".client_auth", "this mode is not supported: quorate always verifies a certificate that a client presents")
 	case !s.inLocation:
 		s.host.tls.clientAuth = how
-		w.conv.Note(d, result.Converted, tlsPath(s)+".client_auth", "")
-		return
+		return converted(tlsPath(s)+".client_auth", "")
 	}
 	needs := "none"
 	if how != "none" {
@@ -216,17 +202,17 @@ func handleSSLVerifyClient(w *walker, d *source.Directive, s scope) {
 		needs = "required"
 	}
 	s.section.others = append(s.section.others, ruleWith(d.Where(), match{prefix: "/"}, "client_certificate", needs))
-	w.conv.Note(d, result.Converted, "shared.rules[].client_certificate", "")
+	return converted("shared.rules[].client_certificate", "")
 }
 
-func handleSSLProxyCheckPeerName(w *walker, d *source.Directive, _ scope) {
+func handleSSLProxyCheckPeerName(w *walker, d *source.Directive, _ scope) outcome {
 	w.server.verifyName = d
-	w.conv.Note(d, result.Converted, "upstream.tls.verify", "")
+	return converted("upstream.tls.verify", "")
 }
 
-// convertMinTLSVersion sets *minimum to the oldest TLS version that an SSLProtocol directive
-// enables, but no older than 1.2.
-func (w *walker) convertMinTLSVersion(d *source.Directive, minimum *string, path string) {
+// handleSSLProtocol converts SSLProtocol and SSLProxyProtocol to the oldest TLS version that they
+// enable, but no older than 1.2.
+func handleSSLProtocol(w *walker, d *source.Directive, s scope) outcome {
 	allowed := map[string]bool{}
 	all := []string{"tlsv1", "tlsv1.1", "tlsv1.2", "tlsv1.3"}
 	for _, a := range d.Args {
@@ -242,15 +228,27 @@ func (w *walker) convertMinTLSVersion(d *source.Directive, minimum *string, path
 	if allowed["tlsv1"] || allowed["tlsv1.1"] {
 		note = "quorate requires at least TLS 1.2"
 	}
-	*minimum = "1.3"
-	if allowed["tlsv1.2"] || note != "" {
-		*minimum = "1.2"
+	minimum := map[bool]string{true: "1.2", false: "1.3"}[allowed["tlsv1.2"] || note != ""]
+	if d.Is("SSLProxyProtocol") {
+		w.setGlobal(d, s, "upstream.tls.min_version", minimum)
+		return converted("upstream.tls.min_version", note)
 	}
-	w.conv.Note(d, result.Converted, path, note)
+	s.host.tls.min = minimum
+	return converted(tlsPath(s)+".min_version", note)
 }
 
-func (w *walker) convertSSLProxyProtocol(d *source.Directive, s scope) {
-	minimum := ""
-	w.convertMinTLSVersion(d, &minimum, "upstream.tls.min_version")
-	w.setGlobal(d, s, "upstream.tls.min_version", minimum)
+// handleSSLFile converts the directives that name a certificate, key, chain or CA file.
+func handleSSLFile(w *walker, d *source.Directive, s scope) outcome {
+	t, name, key := &s.host.tls, w.conv.files.FullName(d.Arg(0)), ""
+	switch strings.ToLower(d.Name) {
+	case "sslcertificatefile":
+		t.certs = append(t.certs, name)
+	case "sslcertificatekeyfile":
+		t.keys = append(t.keys, name)
+	case "sslcertificatechainfile":
+		t.chain, key = name, ".chain_file"
+	default:
+		t.ca, key = name, ".client_ca_file"
+	}
+	return converted(tlsPath(s)+key, "")
 }

@@ -21,7 +21,7 @@ type tlsOption struct {
 }
 
 // setTLSOption records the value of a key in the tls section of the host's listeners.
-func (w *walker) setTLSOption(d *source.Directive, s scope, key, value, note string) {
+func (w *walker) setTLSOption(d *source.Directive, s scope, key, value, note string) outcome {
 	if s.host.tls.options == nil {
 		s.host.tls.options = map[string]tlsOption{}
 	}
@@ -29,7 +29,7 @@ func (w *walker) setTLSOption(d *source.Directive, s scope, key, value, note str
 		note = strings.TrimPrefix(note+"; applies to the whole listener", "; ")
 	}
 	s.host.tls.options[key] = tlsOption{d, value}
-	w.conv.Note(d, result.Converted, tlsPath(s)+"."+key, note)
+	return converted(tlsPath(s)+"."+key, note)
 }
 
 // tlsOption returns the option of a host, which inherits it from the main server.
@@ -82,63 +82,62 @@ func (c *converter) listenerOptions(s *server, hosts []*host, section string, ve
 
 // tlsFileHandler returns a handler that copies the path of a file or directory.
 func tlsFileHandler(key string) handler {
-	return func(w *walker, d *source.Directive, s scope) {
-		w.setTLSOption(d, s, key, w.conv.files.FullName(d.Arg(0)), "")
+	return func(w *walker, d *source.Directive, s scope) outcome {
+		return w.setTLSOption(d, s, key, w.conv.files.FullName(d.Arg(0)), "")
 	}
 }
 
-func handleSSLCARevocationCheck(w *walker, d *source.Directive, s scope) {
+func handleSSLCARevocationCheck(w *walker, d *source.Directive, s scope) outcome {
 	if s.host.tls.crlCheck = d.Arg(0); strings.EqualFold(d.Arg(0), "none") {
-		w.conv.Note(d, result.Needless, "", "the revocation lists were omitted, because httpd does not use them")
-		return
+		return needless("the revocation lists were omitted, because httpd does not use them")
 	}
-	w.conv.Note(d, result.Converted, tlsPath(s)+".client_crl_file", "the whole chain is checked, and a CA without a list is accepted")
+	return converted(tlsPath(s)+".client_crl_file", "the whole chain is checked, and a CA without a list is accepted")
 }
 
-func handleSSLVerifyDepth(w *walker, d *source.Directive, s scope) {
-	if depth, note, ok := parseNumber(d, 0, maxNumber); ok {
-		w.setTLSOption(d, s, "client_verify_depth", strconv.Itoa(min(depth, 100)), "")
-	} else {
-		w.conv.Note(d, result.Manual, tlsPath(s)+".client_verify_depth", note)
+func handleSSLVerifyDepth(w *walker, d *source.Directive, s scope) outcome {
+	depth, note, ok := parseNumber(d, 0, maxNumber)
+	if !ok {
+		return manual(tlsPath(s)+".client_verify_depth", note)
 	}
+	return w.setTLSOption(d, s, "client_verify_depth", strconv.Itoa(min(depth, 100)), "")
 }
 
-func handleSSLSessionTickets(w *walker, d *source.Directive, s scope) {
+func handleSSLSessionTickets(w *walker, d *source.Directive, s scope) outcome {
 	switch {
 	case isOn(d.Arg(0)):
-		w.setTLSOption(d, s, "session_tickets", "", "")
+		return w.setTLSOption(d, s, "session_tickets", "", "")
 	case !isOff(d.Arg(0)):
-		w.invalidValue(d, "On or Off")
+		return invalid("On or Off")
 	case s.host.isMCMPOnly():
-		w.conv.Note(d, result.Needless, "", "the ticket keys of MCMP listeners rotate automatically")
+		return needless("the ticket keys of MCMP listeners rotate automatically")
 	default:
-		w.setTLSOption(d, s, "session_tickets", "false", "this disables resumption, because quorate has no session cache; its ticket keys rotate automatically, so consider removing the setting")
+		return w.setTLSOption(d, s, "session_tickets", "false", "this disables resumption, because quorate has no session cache; its ticket keys rotate automatically, so consider removing the setting")
 	}
 }
 
-func handleSSLCipherSuite(w *walker, d *source.Directive, s scope) {
+func handleSSLCipherSuite(w *walker, d *source.Directive, s scope) outcome {
 	switch {
 	case len(d.Args) == 0:
-		w.invalidValue(d, "a list of cipher suites")
+		return invalid("a list of cipher suites")
 	case len(d.Args) > 1 && strings.EqualFold(d.Arg(0), "TLSv1.3"):
-		w.conv.Note(d, result.Needless, "", "the cipher suites of TLS 1.3 are not configurable")
+		return needless("the cipher suites of TLS 1.3 are not configurable")
 	case s.inLocation:
-		w.conv.Note(d, result.Manual, tlsPath(s)+".cipher_suites", "quorate selects the cipher suite before it knows the path")
+		return manual(tlsPath(s)+".cipher_suites", "quorate selects the cipher suite before it knows the path")
 	default:
-		w.convertCipherList(d, s, d.Args[len(d.Args)-1])
+		return w.convertCipherList(d, s, d.Args[len(d.Args)-1])
 	}
 }
 
-func (w *walker) convertCipherList(d *source.Directive, s scope, list string) {
+func (w *walker) convertCipherList(d *source.Directive, s scope, list string) outcome {
 	switch suites := selectSuites(list); {
 	case strings.HasPrefix(list, "PROFILE="):
-		w.conv.Note(d, result.Needless, "", "quorate does not read the system's crypto policy; all its cipher suites have forward secrecy")
+		return needless("quorate does not read the system's crypto policy; all its cipher suites have forward secrecy")
 	case len(suites) == 0:
-		w.conv.Note(d, result.Manual, tlsPath(s)+".cipher_suites", "quorate supports none of these cipher suites, so its defaults apply")
+		return manual(tlsPath(s)+".cipher_suites", "quorate supports none of these cipher suites, so its defaults apply")
 	case len(suites) == len(tlspolicy.Suites):
-		w.setTLSOption(d, s, "cipher_suites", "", "allows all of quorate's cipher suites")
+		return w.setTLSOption(d, s, "cipher_suites", "", "allows all of quorate's cipher suites")
 	default:
-		w.setTLSOption(d, s, "cipher_suites", strings.Join(suites, " "), "only ECDHE suites are supported")
+		return w.setTLSOption(d, s, "cipher_suites", strings.Join(suites, " "), "only ECDHE suites are supported")
 	}
 }
 
@@ -185,7 +184,7 @@ func suiteMatches(s tlspolicy.Suite, term string) bool {
 	return false
 }
 
-func handleSSLOpenSSLConfCmd(w *walker, d *source.Directive, s scope) {
+func handleSSLOpenSSLConfCmd(w *walker, d *source.Directive, s scope) outcome {
 	switch {
 	case source.OneOf(d.Arg(0), "Curves Groups ECDHParameters"):
 		var names []string
@@ -195,38 +194,34 @@ func handleSSLOpenSSLConfCmd(w *walker, d *source.Directive, s scope) {
 			}
 		}
 		if len(names) == 0 && !source.OneOf(d.Arg(1), "Automatic auto DEFAULT") {
-			w.conv.Note(d, result.Manual, tlsPath(s)+".curves", "quorate supports none of these curves, so its defaults apply")
-			return
+			return manual(tlsPath(s)+".curves", "quorate supports none of these curves, so its defaults apply")
 		}
-		w.setTLSOption(d, s, "curves", strings.Join(names, " "), "")
+		return w.setTLSOption(d, s, "curves", strings.Join(names, " "), "")
 	case strings.EqualFold(d.Arg(0), "CipherString"):
-		w.convertCipherList(d, s, d.Arg(1))
+		return w.convertCipherList(d, s, d.Arg(1))
 	case strings.EqualFold(d.Arg(0), "DHParameters"):
-		w.conv.Note(d, result.Needless, "", "quorate has no DHE cipher suites")
+		return needless("quorate has no DHE cipher suites")
 	default:
-		w.conv.Note(d, result.Manual, "", unknownReason(d))
+		return manual("", unknownReason(d))
 	}
 }
 
 // convertCertHeader converts a RequestHeader directive that passes the client certificate to the
 // workers, or that protects those headers from forgery. It reports whether d is such a directive.
-func (w *walker) convertCertHeader(d *source.Directive, s scope, name, value string) bool {
+func (w *walker) convertCertHeader(d *source.Directive, s scope, name, value string) (outcome, bool) {
 	name = strings.ReplaceAll(strings.ToLower(name), "_", "-")
 	format := map[string]string{"ssl-client-cert": "ssl", "ssl-client-escaped-cert": "ssl", "client-cert": "rfc9440"}[name]
 	automatic := source.OneOf(name, "ssl-cipher ssl-cipher-usekeysize ssl-session-id")
 	switch {
 	case !d.Is("RequestHeader"):
-		return false
 	case format != "" && strings.Contains(value, "SSL_CLIENT_CERT"):
-		w.setTLSOption(d, s, "client_cert_headers", format, "")
+		return w.setTLSOption(d, s, "client_cert_headers", format, ""), true
 	case value == "" && (format != "" || automatic || strings.HasPrefix(name, "ssl-client-")):
-		w.conv.Note(d, result.Needless, "", "quorate removes this header from client requests")
+		return needless("quorate removes this header from client requests"), true
 	case automatic && strings.Contains(value, "%{SSL_"):
-		w.conv.Note(d, result.Needless, "", "client_cert_headers: ssl also sends the cipher suite and its key size; workers need no session ID")
-	default:
-		return false
+		return needless("client_cert_headers: ssl also sends the cipher suite and its key size; workers need no session ID"), true
 	}
-	return true
+	return outcome{}, false
 }
 
 // keyPair is a certificate of a virtual host.
@@ -252,7 +247,7 @@ func isPassPhraseProgram(d *source.Directive) bool {
 	return d != nil && !source.OneOf(path.Base(d.Arg(0)), "builtin httpd-ssl-pass-dialog ask-for-passphrase")
 }
 
-func handleSSLPassPhraseDialog(w *walker, d *source.Directive, s scope) {
+func handleSSLPassPhraseDialog(w *walker, d *source.Directive, s scope) outcome {
 	s.host.tls.passPhrase = d
-	w.conv.Note(d, result.Needless, "", "quorate reads the passphrase of an encrypted key from key_password_file")
+	return needless("quorate reads the passphrase of an encrypted key from key_password_file")
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/quorate/quorate/config/migrate/internal/regex"
@@ -100,13 +101,7 @@ func (s *server) buildSites() (all []*site) {
 
 // namesOf returns the hostnames of h for which httpd selects h on this port.
 func (p *port) namesOf(h *host) []string {
-	names := []string{}
-	for _, n := range h.names {
-		if p.ownerOf(n) == h {
-			names = append(names, n)
-		}
-	}
-	return names
+	return slices.DeleteFunc(append([]string{}, h.names...), func(n string) bool { return p.ownerOf(n) != h })
 }
 
 // capturedNames returns the names for which httpd prefers another host on this port, although one
@@ -254,8 +249,7 @@ func (c *converter) writeRules(s *server) {
 			list = append(list, r)
 		}
 	}
-	protectRewriting(list)
-	w := ruleWriter{c: c, last: map[string]int{}}
+	w := ruleWriter{c: c, at: map[string]int{}, last: map[string]int{}}
 	list = c.validRules(list)
 	for _, r := range list {
 		if w.add(r); r.problem != "" {
@@ -281,7 +275,7 @@ func (c *converter) writeRules(s *server) {
 }
 
 // validRules returns the rules that pass configuration validation. The others are reported as
-// manual steps.
+// manual steps, and an invalid action rejects its requests.
 func (c *converter) validRules(all []rule) (kept []rule) {
 	items := make([]*yaml.Node, len(all))
 	for i := range all {
@@ -293,7 +287,11 @@ func (c *converter) validRules(all []rule) (kept []rule) {
 	}
 	invalid := c.InvalidItems("rules", items)
 	for i, r := range all {
-		if !invalid[i] {
+		switch {
+		case !invalid[i]:
+			kept = append(kept, r)
+		case r.act != nil: // keep a later rule from forwarding these requests
+			r.act = &action{kind: "reject"}
 			kept = append(kept, r)
 		}
 	}
@@ -383,15 +381,12 @@ func (w *ruleWriter) add(r rule) {
 	if last, has := w.last[r.key]; !again || has && last >= i {
 		i = len(w.items)
 		w.items = append(w.items, &ruleItem{node: r.matchNode()})
-		if w.at == nil {
-			w.at = map[string]int{}
-		}
 		w.at[key] = i
 	}
 	w.last[r.key] = i
 	in := w.items[i]
-	if r.from != "" && !slices.Contains(in.from, r.from) {
-		in.from = append(in.from, r.from)
+	if r.from != "" {
+		in.from = appendNew(in.from, r.from)
 	}
 	r.addTo(in.node)
 }
@@ -419,10 +414,7 @@ func (r *rule) addTo(at *yaml.Node) {
 
 // matchNode returns a YAML mapping with the conditions of r, such as hosts and path_prefix.
 func (r *rule) matchNode() *yaml.Node {
-	prefix := r.prefix
-	if prefix == "/" {
-		prefix = ""
-	}
+	prefix := map[bool]string{true: r.prefix}[r.prefix != "/"]
 	var clients []string
 	if r.clients != nil {
 		clients = r.clients.Strings()
@@ -443,32 +435,17 @@ func (r *rule) matchNode() *yaml.Node {
 }
 
 // ruleValues returns the YAML values that express the action.
-func (a *action) ruleValues() []ruleValue {
-	all := []ruleValue{{keys: []string{"action"}, value: a.kind}}
-	add := func(key, value string) {
-		if value != "" {
-			all = append(all, ruleValue{keys: []string{key}, value: value})
+func (a *action) ruleValues() (all []ruleValue) {
+	defaults := map[string]string{"status": map[string]string{"reject": "404", "redirect": "302"}[a.kind], "keep_path": "false", "index": "index.html"}
+	for pair := range slices.Chunk([]string{"action", a.kind, "balancer", a.balancer, "status", a.status, "to", a.to, "keep_path", strconv.FormatBool(a.keep), "replace_prefix", a.replace,
+		"rewrite_path", a.path, "rewrite_response", a.rewrite, "root", a.root, "index", a.index, "fallback", a.fallback}, 2) {
+		if pair[1] != "" && pair[1] != defaults[pair[0]] {
+			all = append(all, ruleValue{keys: pair[:1], value: pair[1]})
 		}
 	}
-	add("balancer", a.balancer)
-	if a.status != map[string]string{"reject": "404", "redirect": "302"}[a.kind] { // omit the default status
-		add("status", a.status)
-	}
-	add("to", a.to)
-	if a.keep {
-		add("keep_path", "true")
-	}
-	add("replace_prefix", a.replace)
-	add("rewrite_path", a.path)
 	if a.query != "" {
 		all = append(all, ruleValue{keys: []string{"rewrite_query"}, value: a.query[1:]})
 	}
-	add("rewrite_response", a.rewrite)
-	add("root", a.root)
-	if a.index != "index.html" {
-		add("index", a.index)
-	}
-	add("fallback", a.fallback)
 	return all
 }
 

@@ -55,10 +55,7 @@ type target struct {
 // resolve returns the balancer and replace_prefix values for a route from the given path prefix to
 // t. The replace_prefix value is "" if the path stays the same.
 func (t *target) resolve(prefix string) (balancer, replace string) {
-	p := t.balancer
-	if p.duplicateOf != nil {
-		p = p.duplicateOf
-	}
+	p := cmp.Or(t.balancer.duplicateOf, t.balancer)
 	if len(p.members) == 0 && t.path == "" {
 		return p.configName(), "" // mod_cluster forwards the path unchanged
 	}
@@ -134,12 +131,8 @@ func (w *walker) parseTarget(d *source.Directive, to string) (t *target, problem
 	}
 	scheme, rest, _ := strings.Cut(to, "://")
 	if strings.EqualFold(scheme, "balancer") {
-		name, path, named := strings.Cut(rest, "/")
-		t = &target{balancer: w.server.balancerNamed(name)}
-		if named {
-			t.path = "/" + path
-		}
-		return t, ""
+		name, _, _ := strings.Cut(rest, "/")
+		return &target{balancer: w.server.balancerNamed(name), path: rest[len(name):]}, ""
 	}
 	m, problem := parseMember(d, to)
 	if problem != "" {
@@ -186,25 +179,24 @@ func parseMember(d *source.Directive, text string) (m *member, problem string) {
 	return &member{d: d, url: strings.ToLower(u.String()), path: "/" + path, loadFactor: 1}, ""
 }
 
-func handleBalancerMember(w *walker, d *source.Directive, s scope) {
+func handleBalancerMember(w *walker, d *source.Directive, s scope) outcome {
 	p, args := s.balancer, d.Args
 	if p == nil && len(args) > 1 {
 		name, _ := strings.CutPrefix(strings.ToLower(args[0]), "balancer://")
 		p, args = w.server.balancerNamed(name), args[1:]
 	}
 	if p == nil || len(args) == 0 {
-		w.invalidValue(d, "inside <Proxy balancer://NAME>")
-		return
+		return invalid("inside <Proxy balancer://NAME>")
 	}
 	m, problem := parseMember(d, args[0])
 	if problem != "" {
-		w.conv.Note(d, result.Manual, "shared.workers", problem)
-		return
+		return manual("shared.workers", problem)
 	}
 	w.allowWebSocketScheme(d, args[0])
 	w.checkParams(d, args[1:])
 	w.applyMemberParams(m, args[1:], s)
 	p.members, p.listed = append(p.members, m), true
+	return reportedElsewhere
 }
 
 // knownParams are the parameters of workers and balancers that are converted, or that only tune connections.
@@ -275,7 +267,8 @@ func (w *walker) applyMemberParams(m *member, params []string, s scope) {
 		}
 	}
 	if checks != nil {
-		handleHealthCheckTemplate(w, &source.Directive{File: m.d.File, Line: m.d.Line, Name: m.d.Name, Args: checks}, s)
+		d := &source.Directive{File: m.d.File, Line: m.d.Line, Name: m.d.Name, Args: checks}
+		w.conv.report(d, handleHealthCheckTemplate(w, d, s))
 	}
 }
 
@@ -296,17 +289,13 @@ func (w *walker) setAJPSecret(d *source.Directive, value string) {
 func (p *balancer) applyParams(d *source.Directive, params []string) (notes []string) {
 	for _, param := range params {
 		k, v, _ := strings.Cut(param, "=")
-		switch k = strings.ToLower(k); k {
-		case "stickysession", "nofailover", "maxattempts":
-			p.d = d
-		}
-		switch k {
+		switch strings.ToLower(k) {
 		case "stickysession":
-			p.sticky, _, _ = strings.Cut(v, "|")
+			p.d, p.sticky = d, strings.Split(v, "|")[0]
 		case "nofailover":
-			p.force = isOn(v)
+			p.d, p.force = d, isOn(v)
 		case "maxattempts":
-			p.attempts = v
+			p.d, p.attempts = d, v
 		case "failonstatus", "failontimeout":
 			notes = append(notes, param+": a response never marks a worker as failed; configure a health check with upstream.health.path")
 		case "lbmethod":
@@ -322,7 +311,7 @@ func (p *balancer) applyParams(d *source.Directive, params []string) (notes []st
 
 // handleProxySet converts a ProxySet that is inside a <Proxy> section or has the balancer as its
 // first argument.
-func handleProxySet(w *walker, d *source.Directive, s scope) {
+func handleProxySet(w *walker, d *source.Directive, s scope) outcome {
 	p, args := s.balancer, d.Args
 	if name, ok := strings.CutPrefix(strings.ToLower(d.Arg(0)), "balancer://"); ok {
 		p, args = w.server.balancerNamed(name), args[1:]
@@ -331,15 +320,13 @@ func handleProxySet(w *walker, d *source.Directive, s scope) {
 	if p == nil && s.section.proxy != "" { // <Proxy http://HOST>
 		if t, problem := w.parseTarget(d, s.section.proxy); problem == "" {
 			w.applyMemberParams(t.balancer.members[0], args, s)
-			w.conv.Note(d, result.Converted, "shared.workers", "")
-			return
+			return converted("shared.workers", "")
 		}
 	}
 	if p == nil {
-		w.invalidValue(d, "inside <Proxy balancer://NAME>")
-		return
+		return invalid("inside <Proxy balancer://NAME>")
 	}
-	w.conv.Note(d, result.Converted, "shared.workers", strings.Join(p.applyParams(d, args), "; "))
+	return converted("shared.workers", strings.Join(p.applyParams(d, args), "; "))
 }
 
 // writeWorkers writes the members of all used balancers to shared.workers, and resolves their base
@@ -367,9 +354,12 @@ func (c *converter) writeWorkers(s *server) {
 	}
 	s.findAppCookie(static)
 	names := map[string]string{}
-	var again []string
+	var again, listed []string
 	for _, p := range static {
 		cookie := c.writeAffinity(s, p)
+		if p.listed {
+			listed = append(listed, p.name)
+		}
 		if p.sticky != "" && slices.ContainsFunc(p.members, func(m *member) bool { return !m.disabled && names[m.route] != "" }) {
 			again = append(again, p.name)
 			// Another balancer already uses this route name, so the application's cookie would
@@ -400,12 +390,6 @@ func (c *converter) writeWorkers(s *server) {
 	if len(again) > 0 {
 		c.Warn("workers of %s have the same routes as other workers. quorate sets its own cookie to keep their sessions sticky, but current users will have to log in again once. "+
 			"To avoid that, first give these workers unique routes in Tomcat (jvmRoute) and in httpd, and convert again", abbreviateList(again))
-	}
-	var listed []string
-	for _, p := range static {
-		if p.listed {
-			listed = append(listed, p.name)
-		}
 	}
 	if len(listed) > 0 {
 		c.Warn("the workers of %s are static workers in shared.workers. To take one out of service, use quorate drain or quorate hold instead of httpd's balancer-manager", abbreviateList(listed))

@@ -168,12 +168,3 @@ func WithTextPrefix(text string) (n Set, ok bool) {
 	add(0, 256)
 	return n, ok && len(n) > 0
 }
-
-// ParseCIDR is like Parse, but requires a single network and returns it in CIDR notation.
-func ParseCIDR(s string) (string, bool) {
-	n, ok := Parse(s)
-	if !ok || len(n) != 1 {
-		return "", false
-	}
-	return n[0].String(), true
-}

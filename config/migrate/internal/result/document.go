@@ -99,17 +99,12 @@ func (d *Document) Remove(path string) {
 }
 
 func removeFrom(at *yaml.Node, keys []string) {
-	for i := 0; i < len(at.Content); i += 2 {
-		if at.Content[i].Value != keys[0] {
-			continue
-		}
-		if len(keys) > 1 {
-			removeFrom(at.Content[i+1], keys[1:])
-		}
-		if len(keys) == 1 || len(at.Content[i+1].Content) == 0 {
-			at.Content = slices.Delete(at.Content, i, i+2)
-		}
-		return
+	value := Child(at, keys[0])
+	if value != nil && len(keys) > 1 {
+		removeFrom(value, keys[1:])
+	}
+	if i := slices.Index(at.Content, value); i > 0 && (len(keys) == 1 || len(value.Content) == 0) {
+		at.Content = slices.Delete(at.Content, i-1, i+1)
 	}
 }
 
@@ -153,22 +148,19 @@ func Object(pairs ...any) *yaml.Node {
 		var v *yaml.Node
 		switch x := pairs[i+1].(type) {
 		case string:
-			if x == "" {
-				continue
+			if x != "" {
+				v = Scalar(x)
 			}
-			v = Scalar(x)
 		case []string:
-			if x == nil {
-				continue
+			if x != nil {
+				v = Flow(x)
 			}
-			v = Flow(x)
 		case *yaml.Node:
-			if x == nil {
-				continue
-			}
 			v = x
 		}
-		n.Content = append(n.Content, Scalar(pairs[i].(string)), v)
+		if v != nil {
+			n.Content = append(n.Content, Scalar(pairs[i].(string)), v)
+		}
 	}
 	return n
 }
@@ -242,12 +234,9 @@ func flatten(values map[string]string, path string, n *yaml.Node) {
 
 // equalValues reports whether two values are equal as strings or as durations, such as 60s and 1m.
 func equalValues(a, b string) bool {
-	if a == b {
-		return true
-	}
 	x, xerr := time.ParseDuration(a)
 	y, yerr := time.ParseDuration(b)
-	return xerr == nil && yerr == nil && x == y
+	return a == b || xerr == nil && yerr == nil && x == y
 }
 
 // Seconds formats a duration for the configuration, in whole seconds if possible and otherwise in

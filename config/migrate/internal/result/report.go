@@ -28,7 +28,11 @@ const (
 func (r *Result) Report(all bool) string {
 	var b strings.Builder
 	if all {
-		writeRows(&b, oneRowPerItem(r.Items))
+		var rows []row
+		for _, item := range r.Items {
+			rows = append(rows, row{Item: item})
+		}
+		writeRows(&b, rows)
 		writeRemarks(&b, "warning: ", r.Warnings)
 		writeRemarks(&b, "hint: ", r.Hints)
 	} else {
@@ -88,14 +92,6 @@ func width(s string) int { return utf8.RuneCountInString(s) }
 type row struct {
 	Item
 	more int // number of further directives with the same note
-}
-
-func oneRowPerItem(items []Item) []row {
-	rows := make([]row, len(items))
-	for i, item := range items {
-		rows[i].Item = item
-	}
-	return rows
 }
 
 // groupedRows merges items that have the same note and sorts the rows by importance. Manual steps

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -22,14 +23,10 @@ func (b *Builder) dropInvalidItems(list string) {
 	if at == nil {
 		return
 	}
-	var kept []*yaml.Node
-	invalid := b.InvalidItems(list, at.Content)
-	for i, item := range at.Content {
-		if !invalid[i] {
-			kept = append(kept, item)
-		}
+	for i := range b.InvalidItems(list, at.Content) {
+		at.Content[i] = nil
 	}
-	if at.Content = kept; kept == nil {
+	if at.Content = slices.DeleteFunc(at.Content, func(n *yaml.Node) bool { return n == nil }); len(at.Content) == 0 {
 		b.Doc.Remove("shared." + list)
 	}
 }

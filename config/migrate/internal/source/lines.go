@@ -32,7 +32,7 @@ func (d *Directive) Is(name string) bool { return strings.EqualFold(d.Name, name
 
 // Arg returns argument n, counted from 0, or "" if there is none.
 func (d *Directive) Arg(n int) string {
-	if n < len(d.Args) {
+	if n >= 0 && n < len(d.Args) {
 		return d.Args[n]
 	}
 	return ""

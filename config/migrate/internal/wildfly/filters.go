@@ -1,6 +1,7 @@
 package wildfly
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -53,11 +54,7 @@ var (
 func (w *converter) convertFilterRef(ref *element) (all []restriction) {
 	var filter *element
 	for _, group := range w.root.find("filters") {
-		for _, f := range group.children {
-			if f.get("name") == ref.get("name") {
-				filter = f
-			}
-		}
+		filter = cmp.Or(first(group.children, func(f *element) bool { return f.get("name") == ref.get("name") }), filter)
 	}
 	for _, a := range ref.attrs {
 		if a.name != "name" {
@@ -65,11 +62,8 @@ func (w *converter) convertFilterRef(ref *element) (all []restriction) {
 		}
 	}
 	switch {
-	case filter != nil && filter.name == "custom-filter" && restrictingClass.MatchString(filter.get("class-name")):
-		w.b.Note(w.directiveFor(ref, "name"), result.Manual, "shared.rules", result.RestrictionLost+filter.get("class-name")+" is not converted: write a rule with allow_clients")
-		return nil
-	case filter != nil && restrictingClass.MatchString(filter.name): // such as basic-auth
-		w.b.Note(w.directiveFor(ref, "name"), result.Manual, "shared.rules", result.RestrictionLost+filter.name+" is not converted: write a rule with allow_clients")
+	case filter != nil && restrictingClass.MatchString(cmp.Or(filter.get("class-name"), filter.name)): // such as basic-auth
+		w.b.Note(w.directiveFor(ref, "name"), result.Manual, "shared.rules", result.RestrictionLost+cmp.Or(filter.get("class-name"), filter.name)+" is not converted: write a rule with allow_clients")
 		return nil
 	case filter == nil || filter.name != "expression-filter":
 		w.b.Note(w.directiveFor(ref, "name"), result.Manual, "", noteFilterSkipped)
@@ -187,7 +181,7 @@ func networksOf(name, arguments string) (from ipset.Set, ok bool) {
 // reportFilter adds the report entries for the definition of a filter. If the filter is in use,
 // convertFilterRef adds the entry for its expression.
 func (w *converter) reportFilter(f *element) {
-	used := slices.ContainsFunc(w.root.find("filter-ref"), func(r *element) bool { return r.get("name") == f.get("name") })
+	used := w.root.named("filter-ref", f.get("name")) != nil
 	why := "see the filter's expression"
 	if !used {
 		why = "no host uses this filter"

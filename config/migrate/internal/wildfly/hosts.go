@@ -14,12 +14,7 @@ import (
 // they match all other names.
 func (w *converter) convertHosts(server *element) {
 	first := cmp.Or(server.get("default-host"), "default-host")
-	var hosts []*element
-	for _, e := range server.children {
-		if e.name == "host" {
-			hosts = append(hosts, e)
-		}
-	}
+	hosts := slices.DeleteFunc(slices.Clone(server.children), func(e *element) bool { return e.name != "host" })
 	slices.SortStableFunc(hosts, func(a, b *element) int {
 		last := map[bool]int{true: 1}
 		return last[a.get("name") == first] - last[b.get("name") == first]
@@ -67,7 +62,7 @@ func (w *converter) convertHost(e *element) (paths []string, refused []restricti
 		d := w.directiveFor(in, "name")
 		switch in.name {
 		case "filter-ref":
-			ours := slices.ContainsFunc(w.root.find("mod-cluster"), func(f *element) bool { return f.get("name") == in.get("name") })
+			ours := w.root.named("mod-cluster", in.get("name")) != nil
 			predicate := in.get("predicate")
 			some, known := pathsOf(predicate)
 			switch {
@@ -87,7 +82,7 @@ func (w *converter) convertHost(e *element) (paths []string, refused []restricti
 				w.b.Note(d, result.Manual, "shared.workers", "a reverse-proxy handler: add its backends as static workers, with this path as their context: "+strings.Join(to, ", "))
 				continue
 			}
-			w.b.Note(d, result.Manual, "", "quorate serves no files")
+			w.b.Note(d, result.Manual, "", "add a rule with action: files for the handler's directory")
 		case "access-log":
 			w.b.Note(w.directiveFor(in, ""), result.Converted, "access_log.enabled", "quorate uses its own log format")
 		case "http-invoker", "single-sign-on":
@@ -102,19 +97,12 @@ func (w *converter) convertHost(e *element) (paths []string, refused []restricti
 // reverseProxyTargets returns the backend URLs of the named reverse-proxy handler, or nil if there
 // is no such handler.
 func (w *converter) reverseProxyTargets(handler string) (to []string) {
-	for _, proxy := range w.root.find("reverse-proxy") {
-		if proxy.get("name") != handler {
-			continue
+	for _, h := range w.findNamed("reverse-proxy", handler).find("host") {
+		address := h.get("outbound-socket-binding")
+		if d := w.findNamed("outbound-socket-binding", address).child("remote-destination"); d != nil {
+			address = net.JoinHostPort(d.get("host"), d.get("port"))
 		}
-		for _, h := range proxy.find("host") {
-			address := h.get("outbound-socket-binding")
-			for _, b := range w.root.find("outbound-socket-binding") {
-				if d := b.child("remote-destination"); d != nil && b.get("name") == address {
-					address = net.JoinHostPort(d.get("host"), d.get("port"))
-				}
-			}
-			to = append(to, cmp.Or(h.get("scheme"), "http")+"://"+address+h.get("path"))
-		}
+		to = append(to, cmp.Or(h.get("scheme"), "http")+"://"+address+h.get("path"))
 	}
 	return to
 }

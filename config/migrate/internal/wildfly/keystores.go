@@ -15,12 +15,10 @@ func (w *converter) reportKeyStore(d *source.Directive, path string) {
 	w.b.Note(d, result.Manual, path, "set cert_file to the keystore and key_password_file to a file with its password; for a JKS keystore, `quorate config check` prints the keytool command that converts it")
 }
 
-// findNamed returns the Elytron resource of the given kind and name, or an empty element.
+// findNamed returns the resource of the given kind and name, or an empty element.
 func (w *converter) findNamed(kind, name string) *element {
-	for _, e := range w.root.find(kind) {
-		if name != "" && e.get("name") == name {
-			return e
-		}
+	if e := w.root.named(kind, name); e != nil && name != "" {
+		return e
 	}
 	return &element{values: w.root.values}
 }

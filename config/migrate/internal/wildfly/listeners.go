@@ -13,21 +13,17 @@ import (
 
 // convertServer converts the listeners and hosts of an Undertow server.
 func (w *converter) convertServer(e *element) {
-	managed := map[string]bool{}
-	for _, f := range w.root.find("mod-cluster") {
-		managed[f.get("management-socket-binding")] = true
-	}
 	for _, l := range e.children {
 		switch l.name {
 		case "http-listener", "https-listener":
-			if l.get("enabled") == "false" && !managed[l.get("socket-binding")] {
+			if l.get("enabled") == "false" && !w.isManagementListener(l) {
 				w.b.Note(w.directiveFor(l, ""), result.Needless, "", "the listener is disabled")
 				for _, a := range l.attrs {
 					w.b.Note(w.directiveFor(l, a.name), result.Needless, "", "the listener is disabled")
 				}
 				continue
 			}
-			if managed[l.get("socket-binding")] && !w.sharedPort {
+			if w.isManagementListener(l) && !w.sharedPort {
 				w.b.Note(w.directiveFor(l, "socket-binding"), result.Converted, "mcmp.listeners", "accepts only MCMP")
 				for _, a := range l.attrs {
 					switch {
@@ -48,12 +44,6 @@ func (w *converter) convertServer(e *element) {
 		}
 	}
 	w.convertHosts(e)
-}
-
-// listenerTimeouts maps listener attributes in milliseconds to configuration keys.
-var listenerTimeouts = map[string]string{
-	"no-request-timeout": "traffic.timeouts.idle", "request-parse-timeout": "traffic.timeouts.header",
-	"read-timeout": "traffic.timeouts.body", "write-timeout": "traffic.timeouts.write",
 }
 
 func (w *converter) convertListener(l *element) {
@@ -108,15 +98,6 @@ func (w *converter) convertListener(l *element) {
 				w.b.Set(d, "traffic.limits.header_bytes", result.Size(int64(n)))
 				w.b.Note(d, result.Converted, "traffic.limits.header_bytes", note)
 			}
-		case "max-headers":
-			w.b.Set(d, "traffic.limits.headers", value)
-			w.b.Note(d, result.Converted, "traffic.limits.headers", "Tomcat accepts 100 headers by default")
-		case "max-post-size":
-			w.b.Set(d, "traffic.limits.body_bytes", value)
-			w.b.Note(d, result.Converted, "traffic.limits.body_bytes", "")
-		case "max-connections":
-			w.b.Set(d, "traffic.limits.connections", value)
-			w.b.Note(d, result.Converted, "traffic.limits.connections", "")
 		case "disallowed-methods":
 			w.b.Doc.List("traffic.disallowed_methods", strings.Fields(value), d.Where())
 			w.b.Note(d, result.Converted, "traffic.disallowed_methods", "")
@@ -136,14 +117,11 @@ func (w *converter) convertListener(l *element) {
 			"ssl-session-cache-size", "ssl-session-timeout", "enabled":
 			w.b.Note(d, result.Needless, "", "")
 		default:
-			switch path, known := listenerTimeouts[a.name]; {
-			case known:
-				w.copyMillis(l, a.name, path)
-			case strings.HasPrefix(a.name, "http2-"):
+			if strings.HasPrefix(a.name, "http2-") {
 				w.b.Note(d, result.Needless, "", "")
-			default:
-				w.b.Note(d, result.Manual, "", "quorate migrate does not recognize this attribute")
+				continue
 			}
+			w.copyAttribute(l, a.name)
 		}
 	}
 	if !secure && l.get("enable-http2") == "true" {

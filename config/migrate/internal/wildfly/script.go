@@ -78,10 +78,7 @@ func (o operation) String() string {
 }
 
 func (o operation) param(name string) string {
-	if i := slices.IndexFunc(o.params, func(p attr) bool { return p.name == name }); i >= 0 {
-		return o.params[i].value
-	}
-	return ""
+	return first(o.params, func(p attr) bool { return p.name == name }).value
 }
 
 func parseOperation(s string, within []addressSegment) (op operation, err error) {
@@ -213,9 +210,7 @@ func (w *converter) elementAt(steps []addressSegment, at position) *element {
 		var next *element
 		switch n.kind {
 		case "subsystem":
-			if i := slices.IndexFunc(e.find(name), func(s *element) bool { return s.isSubsystem(called) }); i >= 0 {
-				next = e.find(name)[i]
-			}
+			next = first(e.find(name), func(s *element) bool { return s.isSubsystem(called) })
 		case "configuration": // configuration=filter corresponds to <filters>
 			name, called = n.name+"s", ""
 			next = e.child(name)
@@ -223,13 +218,9 @@ func (w *converter) elementAt(steps []addressSegment, at position) *element {
 			name, called = strings.Replace(n.name, "none", "no", 1)+"-affinity", ""
 			next = e.child(name)
 		case "interface", "socket-binding-group": // search all descendants, because these elements can be inside a container element
-			if i := slices.IndexFunc(e.find(name), func(s *element) bool { return s.get("name") == called }); i >= 0 {
-				next = e.find(name)[i]
-			}
+			next = e.named(name, called)
 		default:
-			if i := slices.IndexFunc(e.children, func(s *element) bool { return s.name == name && s.get("name") == called }); i >= 0 {
-				next = e.children[i]
-			}
+			next = first(e.children, func(s *element) bool { return s.name == name && s.get("name") == called })
 		}
 		if next == nil {
 			next = &element{position: at, name: name, values: w.values}

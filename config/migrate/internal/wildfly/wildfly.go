@@ -27,7 +27,6 @@ type converter struct {
 	values             *properties
 	root               *element        // a standalone server, or the server assembled from a domain
 	threads            int             // io-threads of the default I/O worker, or 0 if unknown
-	tlsBindings        map[string]bool // socket bindings that https listeners use
 	usedInterfaces     map[string]bool // interfaces whose address was written to the document
 	isBalancer         bool
 	sharedPort         bool // client traffic and MCMP use the same listener
@@ -64,7 +63,7 @@ func Convert(b *result.Builder, files, scripts []source.File, vars *source.Varia
 			values.given[name] = value
 		}
 	}
-	w := &converter{b: b, values: values, tlsBindings: map[string]bool{}, usedInterfaces: map[string]bool{}}
+	w := &converter{b: b, values: values, usedInterfaces: map[string]bool{}}
 	var err error
 	if w.root, err = w.selectServer(trees); err != nil {
 		return err
@@ -86,16 +85,9 @@ func Convert(b *result.Builder, files, scripts []source.File, vars *source.Varia
 func (w *converter) convert() {
 	b, root := w.b, w.root
 	w.isBalancer = len(root.find("mod-cluster")) > 0
-	for _, e := range root.find("worker") {
-		if n, err := strconv.Atoi(e.get("io-threads")); err == nil && e.get("name") == "default" {
-			w.threads = n
-		}
-	}
-	for _, e := range root.find("https-listener") {
-		w.tlsBindings[e.get("socket-binding")] = true
-	}
+	w.threads = numberOf(w.findNamed("worker", "default").get("io-threads"))
 	w.sharedPort = w.hasOnlyMCMPListeners()
-	w.convertSubsystems(root)
+	w.convertSubsystems(map[bool][]*element{true: {root}, false: root.children}[root.isSubsystem("undertow")]...)
 	if w.isBalancer && !w.hasTrafficListener {
 		b.Doc.List("traffic.listeners", nil, "no listener for client traffic was converted")
 		b.Warn("no listener for client traffic was converted: traffic.listeners is empty, so the replica is a witness and serves no traffic")
@@ -115,12 +107,13 @@ func (w *converter) convert() {
 // hasOnlyMCMPListeners reports whether every HTTP listener uses a management socket binding, so
 // that clients must share it with MCMP.
 func (w *converter) hasOnlyMCMPListeners() bool {
-	workers := map[string]bool{}
-	for _, f := range w.root.find("mod-cluster") {
-		workers[f.get("management-socket-binding")] = true
-	}
 	listeners := append(w.root.find("http-listener"), w.root.find("https-listener")...)
-	return len(listeners) > 0 && !slices.ContainsFunc(listeners, func(l *element) bool { return !workers[l.get("socket-binding")] })
+	return len(listeners) > 0 && !slices.ContainsFunc(listeners, func(l *element) bool { return !w.isManagementListener(l) })
+}
+
+// isManagementListener reports whether a listener receives MCMP.
+func (w *converter) isManagementListener(l *element) bool {
+	return slices.ContainsFunc(w.root.find("mod-cluster"), func(f *element) bool { return f.get("management-socket-binding") == l.get("socket-binding") })
 }
 
 // addressProperty matches the names of properties that hold an address or a port.
@@ -175,23 +168,17 @@ func (w *converter) directiveFor(e *element, name string) *source.Directive {
 	return d
 }
 
-func (w *converter) convertSubsystems(at *element) {
-	for _, e := range at.children {
+func (w *converter) convertSubsystems(all ...*element) {
+	for _, e := range all {
 		switch {
-		case e.isSubsystem("undertow") || at == w.root && w.root.isSubsystem("undertow"):
-			if w.root.isSubsystem("undertow") {
-				e = w.root
-			}
+		case e.isSubsystem("undertow"):
 			w.convertUndertow(e)
-			if e == w.root {
-				return
-			}
 		case e.isSubsystem("modcluster"):
 			w.reportWorkerSubsystem(e)
 		case e.name == "subsystem":
 			w.b.Note(w.directiveFor(e, ""), result.Needless, "", subsystemName(e.space)+": unrelated to load balancing")
 		default:
-			w.convertSubsystems(e)
+			w.convertSubsystems(e.children...)
 		}
 	}
 }
@@ -302,17 +289,50 @@ func (w *converter) intAttr(e *element, name string) (int, bool) {
 	return n, err == nil
 }
 
-// copyMillis copies an attribute in milliseconds to each of paths.
-func (w *converter) copyMillis(e *element, name string, paths ...string) {
-	n, ok := w.intAttr(e, name)
-	if !ok {
+// A copiedAttribute has a configuration key of its own.
+type copiedAttribute struct {
+	kind       result.Kind
+	path, note string
+	format     func(int) string // converts a number; nil copies the text
+}
+
+func millis(n int) string { return result.Seconds(time.Duration(n) * time.Millisecond) }
+
+// copiedAttributes lists such attributes of the mod-cluster filter and of listeners.
+var copiedAttributes = map[string]copiedAttribute{
+	"advertise-frequency":     {result.Copied, "mcmp.advertise.interval", "", millis},
+	"health-check-interval":   {result.Copied, "upstream.health.interval", "", millis},
+	"broken-node-timeout":     {result.Copied, "upstream.health.remove_after", "", millis},
+	"max-request-time":        {result.Copied, "upstream.max_request_time", "", millis},
+	"max-retries":             {result.Converted, "upstream.retry.max", "overrides the Maxattempts value that workers register", strconv.Itoa},
+	"connection-idle-timeout": {result.Copied, "upstream.pool.idle_timeout", "interpreted as seconds, as WildFly documents it", func(n int) string { return result.Seconds(time.Duration(n) * time.Second) }},
+	"use-alias":               {result.Copied, "shared.use_alias", "", nil},
+	"max-ajp-packet-size":     {result.Copied, "upstream.ajp.max_packet_bytes", "", func(n int) string { return result.Size(int64(n)) }},
+	"no-request-timeout":      {result.Copied, "traffic.timeouts.idle", "", millis},
+	"request-parse-timeout":   {result.Copied, "traffic.timeouts.header", "", millis},
+	"read-timeout":            {result.Copied, "traffic.timeouts.body", "", millis},
+	"write-timeout":           {result.Copied, "traffic.timeouts.write", "", millis},
+	"max-headers":             {result.Converted, "traffic.limits.headers", "Tomcat accepts 100 headers by default", nil},
+	"max-post-size":           {result.Converted, "traffic.limits.body_bytes", "", nil},
+	"max-connections":         {result.Converted, "traffic.limits.connections", "", nil},
+}
+
+// copyAttribute converts an attribute in copiedAttributes, and reports any other as unknown.
+func (w *converter) copyAttribute(e *element, name string) {
+	a, known := copiedAttributes[name]
+	d, value := w.directiveFor(e, name), e.get(name)
+	if !known {
+		w.b.Note(d, result.Manual, "", "quorate migrate does not recognize this attribute")
 		return
 	}
-	d := w.directiveFor(e, name)
-	for _, path := range paths {
-		w.b.Set(d, path, result.Seconds(time.Duration(max(n, 0))*time.Millisecond))
+	if a.format != nil {
+		n, ok := w.intAttr(e, name)
+		if value = a.format(max(n, 0)); !ok {
+			return
+		}
 	}
-	w.b.Note(d, result.Copied, strings.Join(paths, ", "), "")
+	w.b.Set(d, a.path, value)
+	w.b.Note(d, a.kind, a.path, a.note)
 }
 
 // convertModCluster converts the mod-cluster filter.
@@ -327,7 +347,7 @@ func (w *converter) convertModCluster(e *element) {
 			w.convertAdvertiseBinding(e, d)
 		case "advertise-frequency":
 			if n, ok := w.intAttr(e, a.name); ok && n > 0 {
-				w.copyMillis(e, a.name, "mcmp.advertise.interval")
+				w.copyAttribute(e, a.name)
 			} else if ok {
 				w.b.Note(d, result.Converted, "mcmp.advertise.enabled", "0 disables advertisements")
 			}
@@ -337,17 +357,6 @@ func (w *converter) convertModCluster(e *element) {
 			w.b.Secret(d, "mcmp.advertise.security_key_file", "advertise-key", e.get(a.name))
 		case "management-access-predicate":
 			w.convertManagementPredicate(e, d)
-		case "health-check-interval":
-			w.copyMillis(e, a.name, "upstream.health.interval")
-		case "broken-node-timeout":
-			w.copyMillis(e, a.name, "upstream.health.remove_after")
-		case "max-request-time":
-			w.copyMillis(e, a.name, "upstream.max_request_time")
-		case "max-retries":
-			if n, ok := w.intAttr(e, a.name); ok {
-				w.b.Set(d, "upstream.retry.max", strconv.Itoa(max(n, 0)))
-				w.b.Note(d, result.Converted, "upstream.retry.max", "overrides the Maxattempts value that workers register")
-			}
 		case "failover-strategy":
 			v := strings.ToLower(e.get(a.name))
 			if !slices.Contains([]string{"load_balanced", "deterministic"}, v) {
@@ -360,33 +369,18 @@ func (w *converter) convertModCluster(e *element) {
 			w.convertPerThread(e, d, "upstream.pool.max_connections", "0")
 		case "cached-connections-per-thread":
 			w.convertPerThread(e, d, "upstream.pool.max_idle", "")
-		case "connection-idle-timeout":
-			if n, ok := w.intAttr(e, a.name); ok {
-				w.b.Set(d, "upstream.pool.idle_timeout", result.Seconds(time.Duration(max(n, 0))*time.Second))
-				w.b.Note(d, result.Copied, "upstream.pool.idle_timeout", "interpreted as seconds, as WildFly documents it")
-			}
 		case "request-queue-size":
 			w.b.Note(d, result.Needless, "", "requests wait up to upstream.connect_timeout for a connection")
-		case "use-alias":
-			w.b.Set(d, "shared.use_alias", e.get(a.name))
-			w.b.Note(d, result.Copied, "shared.use_alias", "")
-		case "max-ajp-packet-size":
-			if n, ok := w.intAttr(e, a.name); ok {
-				w.b.Set(d, "upstream.ajp.max_packet_bytes", result.Size(int64(n)))
-				w.b.Note(d, result.Copied, "upstream.ajp.max_packet_bytes", "")
-			}
 		case "ssl-context", "security-realm":
 			w.reportKeyStore(d, "upstream.tls")
-		case "enable-http2":
-			w.b.Note(d, result.Needless, "", "quorate connects to workers with HTTP/1.1 or AJP")
 		case "worker":
 			w.b.Note(d, result.Needless, "", "")
 		default:
-			if strings.HasPrefix(a.name, "http2-") {
+			if strings.Contains(a.name, "http2") {
 				w.b.Note(d, result.Needless, "", "quorate connects to workers with HTTP/1.1 or AJP")
 				continue
 			}
-			w.b.Note(d, result.Manual, "", "quorate migrate does not recognize this attribute")
+			w.copyAttribute(e, a.name)
 		}
 	}
 	if e.get("use-alias") == "" {
@@ -497,7 +491,7 @@ func (w *converter) convertManagementBinding(e *element, d *source.Directive) {
 	}
 	address := net.JoinHostPort(b.host, strconv.Itoa(b.port))
 	w.b.Doc.Add("mcmp.listeners", result.Object("address", address), d.Where())
-	if w.tlsBindings[d.Args[0]] {
+	if slices.ContainsFunc(w.root.find("https-listener"), func(l *element) bool { return l.get("socket-binding") == d.Args[0] }) {
 		w.b.Note(d, result.Manual, "mcmp.listeners[].tls", result.RestrictionLost+"workers registered over TLS, but this listener has no TLS yet: add its certificate")
 		w.reportKeyStore(d, "mcmp.listeners[].tls")
 	}

@@ -38,10 +38,7 @@ func (e *element) get(name string) string { return e.values.resolve(e.attr(name)
 
 // attr returns the named attribute as written, or the zero attr.
 func (e *element) attr(name string) attr {
-	if i := slices.IndexFunc(e.attrs, func(a attr) bool { return a.name == name }); i >= 0 {
-		return e.attrs[i]
-	}
-	return attr{}
+	return first(e.attrs, func(a attr) bool { return a.name == name })
 }
 
 // set replaces an attribute, or adds it.
@@ -118,10 +115,20 @@ func (e *element) find(name string) []*element {
 
 // child returns the first child with the given name, or nil.
 func (e *element) child(name string) *element {
-	if i := slices.IndexFunc(e.children, func(c *element) bool { return c.name == name }); i >= 0 {
-		return e.children[i]
+	return first(e.children, func(c *element) bool { return c.name == name })
+}
+
+// named returns the first descendant of the given kind whose name attribute has the value, or nil.
+func (e *element) named(kind, value string) *element {
+	return first(e.find(kind), func(c *element) bool { return c.get("name") == value })
+}
+
+// first returns the first element that passes the test, or the zero value.
+func first[T any](list []T, test func(T) bool) (found T) {
+	if i := slices.IndexFunc(list, test); i >= 0 {
+		found = list[i]
 	}
-	return nil
+	return found
 }
 
 // isSubsystem reports whether e is the given subsystem, such as "undertow".

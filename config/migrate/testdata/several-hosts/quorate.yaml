@@ -56,7 +56,6 @@ shared:
       path_prefix: /api
       action: route
       balancer: clusterb
-      rewrite_response: true
     # httpd.conf:10
     - hosts: [a.example.com, www.a.example.com, "*"]
       path_prefix: /static
@@ -94,14 +93,12 @@ shared:
       path_prefix: /shop
       action: route
       balancer: clustera
-      rewrite_response: true
     # httpd.conf:19
     - hosts: [a.example.com, www.a.example.com, "*"]
       path_prefix: /old
       action: route
       balancer: clustera
       replace_prefix: /new
-      rewrite_response: true
     # httpd.conf:10
     - hosts: [a.example.com, www.a.example.com, "*"]
       path_regex: '(?i)\.(php\d?|phtml|phar)(\.|$)'
