@@ -245,6 +245,8 @@ func TestDirectivesBecomeRules(t *testing.T) {
 		{"a group in the worker's address", "ProxyPassMatch ^/n([0-9])/ http://node$1/", "{path_regex: ^/n([0-9])/, action: reject}\n" + rest, "ProxyPassMatch"},
 		{"a redirected path stays restricted as the target of a rewrite", "RewriteEngine On\nRewriteRule ^/b$ /a [R,L]\nRewriteRule ^/a$ /b [PT]\n<Location /b>\nRequire local\n</Location>",
 			"{path: /b, action: redirect, to: /a, keep_path: true}\n{path: /a, action: route, balancer: one, rewrite_path: /b, rewrite_response: false}\n" + rest + "\n{path_prefix: /b, allow_clients: [127.0.0.0/8 ::1/128]}", ""},
+		{"the last AuthMerging of the If sections applies to all of them", "<Location /a>\nRequire all denied\n</Location>\n<If \"%{HTTPS} == 'off'\">\nRequire all granted\n</If>\n<If \"%{HTTPS} == 'off'\">\nAuthMerging And\n</If>",
+			rest + "\n{path_prefix: /a, allow_clients: [none]}\n{allow_clients: [all]}", ""},
 		{"a header that is edited", "Header edit Set-Cookie ^(.*)$ $1;Secure",
 			"{action: route, balancer: one, response_headers: {edit: [{name: Set-Cookie, regex: ^(.*)$, replacement: $1;Secure}]}}", ""},
 		{"a header that only httpd can fill", "RequestHeader set X-Client %{SSL_CLIENT_S_DN}s", "{action: route, balancer: one, request_headers: {remove: [X-Client]}}", "RequestHeader"},

@@ -27,9 +27,7 @@ func (w *walker) accessKey(s scope) string {
 
 // accessConfig returns the access configuration of the current section, creating it if necessary.
 func (s scope) accessConfig() *accessConfig {
-	if s.section.access == nil {
-		s.section.access = &accessConfig{}
-	}
+	s.section.access = cmp.Or(s.section.access, &accessConfig{})
 	return s.section.access
 }
 
@@ -40,15 +38,12 @@ func (s scope) requireContainer() *requirement {
 		return s.require
 	}
 	a := s.accessConfig()
-	if a.require == nil {
-		a.require = &requirement{}
-	}
+	a.require = cmp.Or(a.require, &requirement{})
 	return a.require
 }
 
 func handleRequire(w *walker, d *source.Directive, s scope) outcome {
-	args := d.Args
-	not := strings.EqualFold(d.Arg(0), "not")
+	args, not := d.Args, strings.EqualFold(d.Arg(0), "not")
 	if not {
 		args = args[1:]
 	}
@@ -186,8 +181,7 @@ func parseNetworks(words []string) (w clientFilter, invalid string) {
 
 // handleAllowDeny converts Allow and Deny.
 func handleAllowDeny(w *walker, d *source.Directive, s scope) outcome {
-	key := w.accessKey(s)
-	words := d.Args
+	key, words := w.accessKey(s), d.Args
 	if strings.EqualFold(d.Arg(0), "from") {
 		words = d.Args[1:]
 	}

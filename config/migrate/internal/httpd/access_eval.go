@@ -222,11 +222,24 @@ func (a *accessConfig) mergeRequire(before *requirement) *requirement {
 	return &requirement{all: a.merging == "and", children: []*requirement{before, a.require}}
 }
 
+// requireState holds merged Require directives. httpd first merges the sections of one group, and
+// then merges the result with the preceding groups, using the group's last AuthMerging.
+type requireState struct {
+	before, own *requirement // of the preceding groups and of the current one
+	merging     string
+	group       int
+}
+
+// merged returns the requirement that is in effect, or nil if there is none.
+func (r requireState) merged() *requirement {
+	return (&accessConfig{require: r.own, merging: r.merging}).mergeRequire(r.before)
+}
+
 // mergedAccess is the merged access configuration for a request. If it is uncertain whether a
 // section applies, the require and compat fields hold both alternatives: one with that section and
 // one without it.
 type mergedAccess struct {
-	require             []*requirement // a nil element means that no Require applies
+	require             []requireState
 	compat              [][]compatDirective
 	tls                 bool
 	hasUnknownCondition bool
@@ -234,22 +247,27 @@ type mergedAccess struct {
 
 // mergeAccess merges the access directives of the sections that apply to the request v.
 func mergeAccess(sections []*section, v *accessRequest) mergedAccess {
-	c := mergedAccess{require: []*requirement{nil}, compat: [][]compatDirective{nil}}
+	c := mergedAccess{require: []requireState{{}}, compat: [][]compatDirective{nil}}
 	for _, s := range sections {
 		a := s.access
 		if a == nil || !s.appliesTo(v) {
 			continue
 		}
-		var require []*requirement
-		if s.loose {
-			require = slices.Clone(c.require)
+		earlier := c.require
+		if !s.loose {
+			c.require = nil
 		}
-		for _, r := range c.require {
-			if r = a.mergeRequire(r); !slices.Contains(require, r) {
-				require = append(require, r)
+		for _, r := range earlier {
+			if r.group != s.group {
+				r = requireState{before: r.merged(), group: s.group}
+			}
+			if a.require != nil || a.merging != "" {
+				r.own, r.merging = a.mergeRequire(r.own), a.merging
+			}
+			if !slices.Contains(c.require, r) {
+				c.require = append(c.require, r)
 			}
 		}
-		c.require = require
 		if a.compat != nil {
 			if !s.loose {
 				c.compat = nil
@@ -266,7 +284,7 @@ func (c *mergedAccess) allows(v *accessRequest) bool {
 	if c.hasUnknownCondition || c.tls && !v.tls {
 		return false
 	}
-	fulfilled := !slices.ContainsFunc(c.require, func(r *requirement) bool { return r != nil && r.evaluate(v, true, false) != granted })
+	fulfilled := !slices.ContainsFunc(c.require, func(r requireState) bool { return r.merged() != nil && r.merged().evaluate(v, true, false) != granted })
 	return !slices.ContainsFunc(c.compat, func(rules []compatDirective) bool {
 		in, either := evaluateCompat(rules, v)
 		return !(in && fulfilled || either && (in || fulfilled))

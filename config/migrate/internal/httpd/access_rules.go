@@ -205,13 +205,14 @@ func (a *area) isUnrestricted() bool {
 func accessLayers(sections []*section) (all []layer) {
 	const require, compat, cumulative = 1, 2, 4
 	bit := func(value int, set bool) int { return map[bool]int{true: value}[set] }
+	merges := slices.ContainsFunc(sections, func(s *section) bool { return s.access != nil && s.access.merging != "" })
 	for _, s := range slices.Backward(sections) {
 		a := s.access
 		if a == nil {
 			continue
 		}
 		sets := bit(require, a.require != nil || a.merging != "") | bit(compat, a.compat != nil) | bit(cumulative, a.tls || a.hasUnknownCondition || a.auth != authConfig{})
-		fixes := bit(require, a.require != nil && a.merging == "") | sets&compat
+		fixes := bit(require, a.require != nil && !merges) | sets&compat
 		matches := s.accessMatches()
 		for i, m := range matches {
 			certain := i >= len(matches)-len(s.where) && m.methods == nil && m.clients == nil && s.overrides == nil && !s.loose

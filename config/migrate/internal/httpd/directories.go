@@ -20,7 +20,7 @@ type fileSection struct {
 	*section
 	dir   string      // the directory that contains the files
 	names []predicate // patterns for the rest of the file name
-	order int         // httpd merges sections in ascending order
+	order int         // httpd merges the sections of a group in ascending order
 }
 
 // anyDirectory matches the start of a pattern that does not depend on the leading directories.
@@ -33,9 +33,9 @@ func (f fileSection) narrowTo(d *source.Directive, files *source.Tree) (_ fileSe
 	f.section = &section{from: d.Where(), loose: f.section != nil && f.loose}
 	switch isFiles := strings.HasPrefix(strings.ToLower(d.Name), "files"); {
 	case isFiles && isRegex:
-		text, f.order = "(?:"+strings.NewReplacer(`[^`, `[^`, `\^`, `\^`, "^", "/").Replace(text)+")[^/]*$", 2000
+		text, f.group = "(?:"+strings.NewReplacer(`[^`, `[^`, `\^`, `\^`, "^", "/").Replace(text)+")[^/]*$", groupFiles
 	case isFiles:
-		text, f.order = "/"+regex.FromGlob(text, "[^/]")+"$", 2000
+		text, f.group = "/"+regex.FromGlob(text, "[^/]")+"$", groupFiles
 	case !isRegex && !strings.ContainsAny(strings.TrimSuffix(text, "/*"), "*?["):
 		f.dir = path.Clean(files.FullName(cmp.Or(strings.TrimSuffix(text, "/*"), "/")))
 		f.order = len(f.dir)
@@ -95,13 +95,9 @@ func (f *fileSection) resolve(actions []rule) *section {
 // resolveFileSections returns the file system sections that apply to a host, in merge order.
 func (s *server) resolveFileSections(h *host) (all []*section) {
 	sections := inherited(s, h, func(o *host) []fileSection { return o.fileSections })
-	if len(sections) == 0 {
-		return nil
-	}
-	slices.SortStableFunc(sections, func(a, b fileSection) int { return a.order - b.order })
-	actions := s.reachableActions(h)
+	slices.SortStableFunc(sections, func(a, b fileSection) int { return cmp.Or(a.group-b.group, a.order-b.order) })
 	for _, f := range sections {
-		all = append(all, f.resolve(actions))
+		all = append(all, f.resolve(s.reachableActions(h)))
 	}
 	return all
 }

@@ -151,13 +151,10 @@ func (w *walker) applyProxyParams(t *target, d *source.Directive, params []strin
 func handleRedirect(w *walker, d *source.Directive, s scope) outcome {
 	const key = "shared.rules"
 	status, args := "302", d.Args
-	if d.Is("RedirectPermanent") {
+	if known, ok := parseStatus(d.Arg(0)); d.Is("RedirectPermanent") {
 		status = "301"
-	}
-	if len(args) > 0 && !d.Is("RedirectPermanent") && !d.Is("RedirectTemp") {
-		if known, ok := parseStatus(args[0]); ok {
-			status, args = known, args[1:]
-		}
+	} else if ok && !d.Is("RedirectTemp") {
+		status, args = known, args[1:]
 	}
 	where, p := s.section.where, pattern{}
 	away, keep, caveat := status[0] == '3', false, ""

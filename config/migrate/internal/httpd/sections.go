@@ -13,21 +13,24 @@ import (
 // a virtual host or the main server. httpd's merge order is the main server, the virtual host, and
 // then the <Location> sections of both in file order. Later sections take precedence.
 type section struct {
-	from        string // FILE:LINE of the section
-	where       []match
-	overrides   []matchRegion // for access control, these take precedence over the where field
-	loose       bool          // the section matches more requests than in httpd, so it can restrict access but not grant it
-	conditional bool          // an <If>, which httpd merges last
-	pattern     pattern       // of a <LocationMatch> or a <Location> with wildcards
-	proxy       string        // URL of a <Proxy> section; resolveProxySections derives the matching requests from it
-	access      *accessConfig
-	request     []headerChange    // RequestHeader
-	response    []headerChange    // Header
-	others      []rule            // rules for all remaining settings, in file order
-	actions     []rule            // Redirect, ProxyPass and SetHandler in a Location
-	index       string            // from DirectoryIndex
-	fallback    *source.Directive // FallbackResource or an equivalent RewriteRule
+	from      string // FILE:LINE of the section
+	where     []match
+	overrides []matchRegion // for access control, these take precedence over the where field
+	loose     bool          // the section matches more requests than in httpd, so it can restrict access but not grant it
+	group     int           // httpd merges the groups in ascending order
+	pattern   pattern       // of a <LocationMatch> or a <Location> with wildcards
+	proxy     string        // URL of a <Proxy> section; resolveProxySections derives the matching requests from it
+	access    *accessConfig
+	request   []headerChange    // RequestHeader
+	response  []headerChange    // Header
+	others    []rule            // rules for all remaining settings, in file order
+	actions   []rule            // Redirect, ProxyPass and SetHandler in a Location
+	index     string            // from DirectoryIndex
+	fallback  *source.Directive // FallbackResource or an equivalent RewriteRule
 }
+
+// The groups of sections other than <Directory> and <Proxy>.
+const groupFiles, groupLocation, groupIf = 1, 2, 3
 
 // matchRegion includes requests in a section or excludes them from it. The first region that
 // matches a request decides.
@@ -71,8 +74,7 @@ func (s *section) appliesTo(v *accessRequest) bool {
 // sectionsInMergeOrder returns the sections that apply to a host, in httpd's merge order.
 func (s *server) sectionsInMergeOrder(h *host) []*section {
 	all := slices.Concat(inherited(s, h, func(o *host) []*section { return []*section{o.top} }), s.resolveProxySections(h), inherited(s, h, func(o *host) []*section { return o.locations }))
-	last := map[bool]int{true: 1}
-	slices.SortStableFunc(all, func(a, b *section) int { return last[a.conditional] - last[b.conditional] })
+	slices.SortStableFunc(all, func(a, b *section) int { return a.group - b.group })
 	return all
 }
 
@@ -142,10 +144,8 @@ func (s *server) rulesOf(h *host) []rule {
 	all := slices.Concat(actions, accessRules(sections), headerRules(sections), h.always, inherited(s, h, func(o *host) []rule { return o.exemptions }))
 	for _, in := range slices.Backward(sections) {
 		for _, r := range slices.Backward(in.others) {
-			for _, m := range in.where {
-				if limited, ok := r.narrowTo(m); ok {
-					all = append(all, limited)
-				}
+			for _, r.match = range intersectAll([]match{r.match}, in.where) {
+				all = append(all, r)
 			}
 		}
 	}
@@ -233,7 +233,7 @@ func (w *walker) convertMatchingSection(d *source.Directive, s scope) error {
 		w.server.managers = append(w.server.managers, s.section)
 	}
 	if s.inLocation {
-		s.host.locations = append(s.host.locations, s.section)
+		s.section.group, s.host.locations = max(s.section.group, groupLocation), append(s.host.locations, s.section)
 	} else {
 		if d.Is("Proxy") && !strings.HasPrefix(d.Arg(0), "*") {
 			s.section.proxy, s.section.where = proxyURL(d.Arg(0)), nil
@@ -281,7 +281,7 @@ func (w *walker) matchSection(d *source.Directive, s scope) (in *section, note s
 			return nil, cannotMatch + "this condition"
 		}
 		in = newSection(d, intersectAll(s.section.where, list)...)
-		in.conditional, in.loose = true, s.section.loose
+		in.group, in.loose = groupIf, s.section.loose
 		for _, m := range excluded {
 			in.overrides = append(in.overrides, matchRegion{match: m, excluded: true})
 		}
@@ -367,8 +367,8 @@ func limitsAccess(d *source.Directive) bool {
 // isAccessDirective reports whether d is an access control directive. Such a directive is converted
 // even if its section has to be widened to more paths than in httpd.
 func isAccessDirective(d *source.Directive) bool {
-	return slices.Contains([]string{"require", "requireall", "requireany", "requirenone", "order", "allow", "deny", "satisfy", "authmerging",
-		"authtype", "authname", "authuserfile", "authbasicprovider", "limit", "limitexcept", "sslrequire", "sslrequiressl"}, strings.ToLower(d.Name)) || d.Is("SSLVerifyClient") && limitsAccess(d)
+	return source.OneOf(d.Name, `Require RequireAll RequireAny RequireNone Order Allow Deny Satisfy AuthMerging AuthType AuthName AuthUserFile AuthBasicProvider
+		Limit LimitExcept SSLRequire SSLRequireSSL`) || d.Is("SSLVerifyClient") && limitsAccess(d)
 }
 
 // unconvertedKind returns Needless if all directives in body affect only local files, and Manual
