@@ -25,11 +25,11 @@ func SkipUnlessLinux(t testing.TB, feature string) {
 	}
 }
 
-// SkipWithoutReset skips a test that closes a connection with RST. Wine ignores SO_LINGER and sends FIN.
+// SkipWithoutReset skips a test that must distinguish RST from FIN, which is unreliable under Wine.
 func SkipWithoutReset(t testing.TB) {
 	t.Helper()
 	if IsWine() {
-		t.Skip("Wine cannot close a connection with RST")
+		t.Skip("Wine reports a reset that arrives before the read as EOF")
 	}
 }
 
