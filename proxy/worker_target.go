@@ -146,9 +146,18 @@ func (p *Proxy) Counters(r fsm.JVMRoute) Counters {
 // Check runs a health check on a worker and records the result; see [health.Worker.Check]. It
 // returns an error if the worker is not registered.
 func (p *Proxy) Check(ctx context.Context, r fsm.JVMRoute) error {
+	return p.checkWith(ctx, r, (*health.Worker).Check)
+}
+
+// CheckAfterStatus is Check for a worker that has just sent an MCMP STATUS or PING message.
+func (p *Proxy) CheckAfterStatus(ctx context.Context, r fsm.JVMRoute) error {
+	return p.checkWith(ctx, r, (*health.Worker).CheckAfterStatus)
+}
+
+func (p *Proxy) checkWith(ctx context.Context, r fsm.JVMRoute, check func(*health.Worker, context.Context) error) error {
 	err := errNotRegistered
 	if t := p.targetOf(r); t != nil {
-		err = t.health.Check(ctx)
+		err = check(t.health, ctx)
 	}
 	if err != nil {
 		return fmt.Errorf("check %s: %w", r, err)

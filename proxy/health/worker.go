@@ -33,6 +33,7 @@ type Worker struct {
 	fails              int       // consecutive failed probes
 	err                error     // why the worker is suspect
 	since              time.Time // when the worker last became reachable or unreachable
+	restart            restartGate
 
 	cancel context.CancelFunc // stops the probe loop; nil if it is not running; guarded by Checker.mu
 }
@@ -116,6 +117,7 @@ func (w *Worker) recordResult(err error, limit int) {
 func (w *Worker) Suspect(err error) {
 	w.mu.Lock()
 	w.err = err
+	w.restart.recordFailure(err)
 	changed := w.node.Doubt(describeFailure(err), isResponseKind(err, replica))
 	var wrong *AnswerError
 	w.badResponse.Store(errors.As(err, &wrong))
@@ -128,13 +130,20 @@ func (w *Worker) Suspect(err error) {
 	}
 }
 
-// markReachable clears the suspect state.
+// markReachable clears the suspect state, unless the worker may still be starting.
 func (w *Worker) markReachable() {
 	w.mu.Lock()
+	now := w.checker.Now()
+	if !w.restart.admit(now) {
+		w.err = errAwaitingStatus
+		w.badResponse.Store(true)
+		w.node.Doubt(w.err.Error(), false)
+		w.mu.Unlock()
+		return
+	}
 	w.fails, w.err = 0, nil
 	w.badResponse.Store(false)
 	changed := w.node.Trust()
-	now := w.checker.Now()
 	after := now.Sub(w.since)
 	if changed {
 		w.since = now

@@ -26,7 +26,7 @@ func (s *Server) openMCMP() error {
 		Propose:      s.propose,
 		State:        s.cluster.State,
 		Read:         s.cluster.Read,
-		Check:        s.proxy.Check,
+		Check:        s.proxy.CheckAfterStatus,
 		CheckAddress: s.proxy.CheckAddress,
 		InFlight: func(ctx context.Context, r fsm.JVMRoute, p fsm.Path) int {
 			return s.cluster.InFlight(ctx, r, p, s.proxy.InFlight)
