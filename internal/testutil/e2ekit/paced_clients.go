@@ -25,11 +25,13 @@ type Crowd struct {
 	stop    chan struct{}
 	all     sync.WaitGroup
 
-	mu             sync.Mutex
-	dead           map[string]bool           // replicas that are expected to fail
-	refusingWorker string                    // the worker that may respond to its own sessions with 503
-	sessionWorkers map[*SessionClient]string // the worker of each client's session
-	total          CrowdStats
+	mu              sync.Mutex
+	dead            map[string]bool           // replicas that are expected to fail
+	refusingWorker  string                    // the worker that may respond to its own sessions with 503
+	allowErrorPages bool                      // see AllowErrorPages
+	allowedUntil    time.Time                 // the zero time if AllowErrorPages has not ended
+	sessionWorkers  map[*SessionClient]string // the worker of each client's session
+	total           CrowdStats
 }
 
 // CrowdStats summarizes the results of a Crowd.
@@ -39,7 +41,7 @@ type CrowdStats struct {
 	truncated int            // responses truncated by the death of a worker or replica
 	lostPosts int            // POSTs without a response, which must not be retried
 	retried   int            // requests retried at another replica
-	refused   int            // 503 responses from the worker passed to Allow503
+	refused   int            // responses permitted by Allow503 or AllowErrorPages
 	Moved     int            // sessions that were lost and restarted on another worker
 	workers   map[string]int // number of responses by worker
 	slowest   time.Duration
@@ -80,6 +82,25 @@ func (c *Crowd) Allow503(worker string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.refusingWorker = worker
+}
+
+// AllowErrorPages permits a worker's HTML error page with status 404 or 503 as the response to any
+// request that is sent before end is called. It does not permit quorate's own plain-text errors.
+func (c *Crowd) AllowErrorPages() (end func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.allowErrorPages, c.allowedUntil = true, time.Time{}
+	return func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.allowedUntil = time.Now()
+	}
+}
+
+// isAllowedErrorPage reports whether AllowErrorPages permits a response. c.mu must be held.
+func (c *Crowd) isAllowedErrorPage(a Response, sent time.Time) bool {
+	return c.allowErrorPages && (c.allowedUntil.IsZero() || sent.Before(c.allowedUntil)) &&
+		(a.Status == http.StatusNotFound || a.Status == http.StatusServiceUnavailable) && strings.HasPrefix(a.Body, "<")
 }
 
 func (c *Crowd) mayFail(target string) bool {
@@ -129,7 +150,7 @@ func (a CrowdStats) String() string {
 		{a.truncated, "answers begun and cut off"},
 		{a.lostPosts, "POSTs left without an answer, which nobody sends twice"},
 		{a.retried, "asked again at another replica"},
-		{a.refused, "refused by the worker that had asked for its sessions"},
+		{a.refused, "refused by a worker that had asked for them"},
 		{a.Moved, "sessions begun anew on another worker"},
 	} {
 		if n.n > 0 {
@@ -232,7 +253,7 @@ func (u *SessionClient) sendAndRecord(v Visit) {
 				t.lostPosts++
 			case err != nil:
 				fail(err.Error())
-			case c.refusingWorker != "" && u.refusedByWorker(v, a):
+			case c.refusingWorker != "" && u.refusedByWorker(v, a), c.isAllowedErrorPage(a, began):
 				t.refused++
 			case a.Status != http.StatusOK:
 				fail(fmt.Sprintf("%d %s", a.Status, a.Body))

@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -38,7 +37,7 @@ func TestSoakWildFly(t *testing.T) {
 }
 
 func testWildFly(t *testing.T, listener string) {
-	k := &wildflyScenario{Report: e2ekit.Report{T: t}}
+	k := &wildflyScenario{serverScenario: serverScenario{Report: e2ekit.Report{T: t}, faults: serverFaults{refusesSessions: true}}}
 	defer k.Print()
 	began := time.Now()
 	k.home = unpackWildFly(t)
@@ -100,16 +99,12 @@ func unpackWildFly(t *testing.T) string {
 // wildflyPorts maps listener names to ports.
 type wildflyPorts map[string]string
 
-// wildfly is a WildFly server process.
+// wildfly is a WildFly or JBoss AS server process.
 type wildfly struct {
-	t       *testing.T
-	name    string // the worker's route
-	home    string
-	ports   wildflyPorts
-	shop    string // path of the shop deployment; marker files add a suffix to it
-	cmd     *exec.Cmd
-	ended   chan error
-	logFile string // path of the server log
+	*serverProcess
+	home  string
+	ports wildflyPorts
+	shop  string // path of the shop deployment; marker files add a suffix to it
 }
 
 // startWildFly starts a server whose mod_cluster subsystem lists the replicas, and waits until the
@@ -136,21 +131,11 @@ func startWildFly(t *testing.T, home, name, listener string, mcmp []string, port
 	if err != nil {
 		t.Fatal(err)
 	}
-	var names, bindings []string
-	for i, addr := range mcmp {
-		host, port, err := net.SplitHostPort(addr)
-		if err != nil {
-			t.Fatal(err)
-		}
-		names = append(names, fmt.Sprintf("lb%d", i+1))
-		bindings = append(bindings, fmt.Sprintf(`<outbound-socket-binding name=%q><remote-destination host=%q port=%q/></outbound-socket-binding>`, names[i], host, port))
-	}
-	changed := string(text)
-	for _, r := range [][2]string{
+	names, bindings := outboundBindings("lb", mcmp)
+	changed := replaceOnce(t, string(text), [][2]string{
 		{`<proxy name="default" advertise-socket="modcluster" listener="ajp">`,
-			fmt.Sprintf(`<proxy name="default" advertise="false" listener=%q stop-context-timeout="3" proxies=%q>`, listener, strings.Join(names, " "))},
-		{`<outbound-socket-binding name="mail-smtp">`,
-			strings.Join(bindings, "") + `<outbound-socket-binding name="mail-smtp">`},
+			fmt.Sprintf(`<proxy name="default" advertise="false" listener=%q stop-context-timeout="3" proxies=%q>`, listener, names)},
+		bindings,
 		// AJP transmits the client address itself. The HTTP listeners must be told to read it from
 		// the X-Forwarded headers.
 		{`<http-listener name="default"`, `<http-listener name="default" proxy-address-forwarding="true" certificate-forwarding="true"`},
@@ -159,45 +144,58 @@ func startWildFly(t *testing.T, home, name, listener string, mcmp []string, port
 		// The default load metric is the host's CPU load, so a busy host would get hardly any
 		// sessions.
 		{`<load-metric type="cpu"/>`, `<load-metric type="heap"/>`},
-	} {
-		if strings.Count(changed, r[0]) != 1 {
-			t.Fatalf("%s has no %s", file, r[0])
-		}
-		changed = strings.Replace(changed, r[0], r[1], 1)
-	}
+	}...)
 	if err := os.WriteFile(file, []byte(changed), 0o644); err != nil {
 		t.Fatal(err)
 	}
 
-	w := &wildfly{
-		t:       t,
-		name:    name,
-		home:    home,
-		ports:   ports,
-		shop:    filepath.Join(home, "standalone", "deployments", "shop.war"),
-		ended:   make(chan error, 1),
-		logFile: filepath.Join(home, "standalone", "log", "server.log"),
-	}
-	os.Remove(w.shop + ".deployed") // remove the marker left by the previous start
-	w.writeMarker(".dodeploy")
-	args := []string{filepath.Join(home, "bin", "standalone.sh"), "-c", "standalone-ha.xml",
-		"-Djboss.bind.address=127.0.0.1", "-Djboss.bind.address.management=127.0.0.1", "-Djboss.node.name=" + name}
+	args := []string{"-c", "standalone-ha.xml"}
 	for p, port := range ports {
 		args = append(args, fmt.Sprintf("-Djboss.%s.port=%s", p, port))
 	}
-	w.cmd = exec.Command("bash", args...)
-	w.cmd.Env = append(os.Environ(), "JAVA_OPTS=-Xms64m -Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Djava.net.preferIPv4Stack=true")
-	w.cmd.SysProcAttr = childproc.Attributes() // one process group for the script and its JVM
-	if err := w.cmd.Start(); err != nil {
-		t.Fatal(err)
+	w := launchWildFly(t, home, name, nil, args...)
+	w.ports = ports
+	return w
+}
+
+// outboundBindings returns the space-separated names of one outbound socket binding for each
+// address, and the replacement that adds the bindings to a server configuration.
+func outboundBindings(prefix string, addresses []string) (names string, replacement [2]string) {
+	const existing = `<outbound-socket-binding name="mail-smtp">`
+	bindings := ""
+	for i, addr := range addresses {
+		host, port, _ := net.SplitHostPort(addr)
+		name := fmt.Sprint(prefix, i+1)
+		names += " " + name
+		bindings += fmt.Sprintf(`<outbound-socket-binding name=%q><remote-destination host=%q port=%q/></outbound-socket-binding>`, name, host, port)
 	}
-	go func() { w.ended <- w.cmd.Wait() }()
-	t.Cleanup(func() {
-		w.kill()
-		if text, err := os.ReadFile(w.logFile); err == nil && t.Failed() {
-			t.Logf("%s:\n%s", name, e2ekit.Tail(text, 60))
+	return strings.TrimSpace(names), [2]string{existing, bindings + existing}
+}
+
+// replaceOnce applies replacements, each a pair of old and new text. The old text must occur exactly
+// once.
+func replaceOnce(t *testing.T, text string, replacements ...[2]string) string {
+	t.Helper()
+	for _, r := range replacements {
+		if n := strings.Count(text, r[0]); n != 1 {
+			t.Fatalf("%s occurs %d times, want once", r[0], n)
 		}
-	})
+		text = strings.Replace(text, r[0], r[1], 1)
+	}
+	return text
+}
+
+// launchWildFly starts a configured server with additional environment variables and arguments, and
+// waits until the shop application is deployed.
+func launchWildFly(t *testing.T, home, name string, env []string, args ...string) *wildfly {
+	t.Helper()
+	w := &wildfly{serverProcess: &serverProcess{t: t}, home: home, shop: filepath.Join(home, "standalone", "deployments", "shop.war")}
+	os.Remove(w.shop + ".deployed") // remove the marker left by the previous start
+	w.writeMarker(".dodeploy")
+	cmd := exec.Command("bash", append([]string{filepath.Join(home, "bin", "standalone.sh"),
+		"-Djboss.bind.address=127.0.0.1", "-Djboss.bind.address.management=127.0.0.1", "-Djboss.node.name=" + name}, args...)...)
+	cmd.Env = slices.Concat(os.Environ(), env, []string{"JAVA_OPTS=" + serverJVMOptions})
+	w.serverProcess = startServerProcess(t, name, cmd)
 	w.waitMarker(".deployed")
 	return w
 }
@@ -217,6 +215,7 @@ func (w *wildfly) waitMarker(suffix string) {
 		if _, err := os.Stat(w.shop + ".failed"); err == nil {
 			w.t.Fatal("the deployment failed")
 		}
+		w.mustRun()
 		_, err := os.Stat(w.shop + suffix)
 		return err
 	})
@@ -259,35 +258,6 @@ func (w *wildfly) reload() {
 		}
 		return nil
 	})
-}
-
-// kill sends SIGKILL to the script and the server.
-func (w *wildfly) kill() { syscall.Kill(-w.cmd.Process.Pid, syscall.SIGKILL) }
-
-// stop sends SIGTERM to the server, which is a child of the script, and waits for it to exit.
-func (w *wildfly) stop() error {
-	script := w.cmd.Process.Pid
-	children, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/children", script, script))
-	if err != nil {
-		return err
-	}
-	var java int
-	if _, err := fmt.Sscan(string(children), &java); err != nil {
-		return fmt.Errorf("children of %d: %q: %w", script, children, err)
-	}
-	if err := syscall.Kill(java, syscall.SIGTERM); err != nil {
-		return err
-	}
-	select {
-	case err := <-w.ended:
-		var exit *exec.ExitError
-		if errors.As(err, &exit) && exit.ExitCode() == 128+int(syscall.SIGTERM) {
-			return nil // the JVM exits with this code after SIGTERM, even on a graceful shutdown
-		}
-		return err
-	case <-time.After(e2ekit.Timeout):
-		return errors.New("still runs")
-	}
 }
 
 // buildWar compiles source into dir and deploys the contents of dir as a WAR file.

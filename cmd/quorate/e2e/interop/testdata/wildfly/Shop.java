@@ -4,10 +4,13 @@ import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import jakarta.servlet.http.HttpSession;
 import java.io.IOException;
-import java.io.OutputStream;
+import java.io.InputStream;
 import java.util.concurrent.TimeUnit;
 
-/** Says what the Tomcat worker says at the same path. */
+/**
+ * Responds like the embedded Tomcat worker. The servlet also runs on the oldest servers, so it uses
+ * only Java 7 and, apart from the annotation, Servlet 2.5.
+ */
 @WebServlet("/*")
 public class Shop extends HttpServlet {
     @Override
@@ -16,22 +19,28 @@ public class Shop extends HttpServlet {
         response.setHeader("X-Worker", System.getProperty("jboss.node.name"));
         String text = "shop";
         switch (String.valueOf(request.getPathInfo())) {
-            case "/session" -> {
+            case "/session":
                 HttpSession session = request.getSession();
                 Integer count = (Integer) session.getAttribute("count");
                 session.setAttribute("count", count == null ? 1 : count + 1);
                 text = "session " + session.getId() + " count " + session.getAttribute("count");
-            }
-            case "/slow" -> {
+                break;
+            case "/slow":
                 try {
                     TimeUnit.MILLISECONDS.sleep(Long.parseLong(request.getParameter("ms")));
                 } catch (InterruptedException e) {
                     throw new IOException(e);
                 }
                 text = "slow";
-            }
-            case "/echo" -> text = "bytes " + request.getInputStream().transferTo(OutputStream.nullOutputStream());
-            default -> { }
+                break;
+            case "/echo":
+                int length = 0;
+                for (InputStream body = request.getInputStream(); body.read() >= 0; ) {
+                    length++;
+                }
+                text = "bytes " + length;
+                break;
+            default:
         }
         response.getWriter().println(text);
     }

@@ -1,0 +1,4 @@
+/** The remote interface of CounterBean. */
+public interface Counter {
+    int next();
+}
