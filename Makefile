@@ -14,7 +14,7 @@ TARGETS    ?= linux/386 linux/arm linux/arm64 linux/ppc64le linux/s390x windows/
 	darwin/amd64 darwin/arm64 freebsd/amd64 illumos/amd64 solaris/amd64
 
 .PHONY: help build demo test test-short check soak lint compile fuzz smoke bench profile package image clean \
-	check-tomcat check-interop check-console check-protocols check-packaging check-cluster check-floating-ips check-acme check-kubernetes \
+	check-tomcat check-interop check-older-servers check-console check-protocols check-packaging check-cluster check-floating-ips check-acme check-kubernetes \
 	windows-binary check-windows check-mixed-platforms
 
 .DEFAULT_GOAL := build
@@ -59,12 +59,13 @@ E2E             = ./cmd/quorate/e2e
 PROXY           = ./proxy ./proxy/corpus
 PROXY_INTEROP   = Tomcat|AJP|OriginTomcat|PathsAtTomcat
 PROXY_PROTOCOLS = HTTP2|H2Spec|GoAccess|AccessLog
+OLDER_SERVERS   = ^TestCheckOlderServers
 CHECK           = go test -p 1 -tags check -count=1 -timeout 30m -parallel 4 -v
 
 check: build compile ## Run compile, smoke, brief fuzzing and the check-* suites (needs Debian and root)
 	.ci/install check
 	$(MAKE) -j 2 smoke fuzz FUZZTIME=$(or $(FUZZTIME),3s)
-	$(CHECK) -run '^TestCheck' $(E2E)/... $(PROXY)
+	$(CHECK) -run '^TestCheck' -skip '$(OLDER_SERVERS)' $(E2E)/... $(PROXY)
 
 check-tomcat:   ## Test registration, sticky sessions and failover with one real Tomcat
 	.ci/install java
@@ -72,8 +73,12 @@ check-tomcat:   ## Test registration, sticky sessions and failover with one real
 
 check-interop:  ## Test with real Tomcat, WildFly, httpd, mod_jk and oauth2-proxy
 	.ci/install check
-	$(CHECK) -run '^TestCheck' $(E2E)/interop
+	$(CHECK) -run '^TestCheck' -skip '$(OLDER_SERVERS)' $(E2E)/interop
 	$(CHECK) -run '^TestCheck($(PROXY_INTEROP))' $(PROXY)
+
+check-older-servers: ## Test with Tomcat 6 to 8.5, JBoss AS 7, WildFly 8 and 10 (needs micromamba; not part of make check)
+	.ci/install older-servers
+	$(CHECK) -parallel 2 -run '$(OLDER_SERVERS)' $(E2E)/interop
 
 check-console:  ## Test the web console in Chromium
 	.ci/install check
