@@ -9,14 +9,15 @@
 
 # This stage takes the version from git or from --build-arg VERSION, then removes .git. The build stage
 # therefore stays cached until the sources or the version change.
-FROM golang:1.26 AS source
+FROM --platform=${BUILDPLATFORM:-linux} golang:1.26 AS source
 ARG VERSION
 WORKDIR /src
 COPY . .
 RUN echo "-X main.version=${VERSION:-$(git describe --tags --always --dirty || echo dev)}" >/version && \
     echo "-X main.revision=$(git rev-parse --short HEAD)" >>/version && rm -rf .git
 
-FROM golang:1.26 AS build
+# For another architecture, this stage cross-compiles instead of running under emulation.
+FROM --platform=${BUILDPLATFORM:-linux} golang:1.26 AS build
 ARG GOPROXY
 ARG PGO=auto
 ENV CGO_ENABLED=0 GOFLAGS="-trimpath -buildvcs=false"
@@ -25,7 +26,8 @@ COPY go.mod go.sum ./
 RUN go mod download
 COPY --from=source /version /version
 COPY --from=source /src .
-RUN go build -pgo=$PGO -ldflags "-s -w $(cat /version)" -o /out/bin/quorate ./cmd/quorate && mkdir -p /out/lib/quorate /out/run/quorate
+ARG TARGETARCH
+RUN GOARCH=$TARGETARCH go build -pgo=$PGO -ldflags "-s -w $(cat /version)" -o /out/bin/quorate ./cmd/quorate && mkdir -p /out/lib/quorate /out/run/quorate
 
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/

@@ -5,15 +5,14 @@ export GOFLAGS := $(GOFLAGS) -buildvcs=false -trimpath -pgo=off
 PGO ?= auto
 export CGO_ENABLED := $(if $(RACE),1,0)
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
-LDFLAGS  = -s -w -X main.version=$(VERSION) -X main.revision=$(shell git rev-parse --short HEAD 2>/dev/null)
+LDFLAGS  = -s -w -X main.version=$(VERSION) -X main.revision=$(shell git rev-parse --short=8 HEAD 2>/dev/null)
 STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
-NFPM        = github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
+ACTIONLINT  = github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 DIST       ?= dist
-PLATFORMS  ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 TARGETS    ?= linux/386 linux/arm linux/arm64 linux/ppc64le linux/s390x windows/amd64 windows/386 \
 	darwin/amd64 darwin/arm64 freebsd/amd64 illumos/amd64 solaris/amd64
 
-.PHONY: help build demo test test-short check soak lint compile fuzz smoke bench profile package image clean \
+.PHONY: help build demo test test-short check soak lint compile fuzz smoke bench profile release package image clean \
 	check-tomcat check-interop check-older-servers check-console check-protocols check-packaging check-cluster check-floating-ips check-acme check-kubernetes \
 	windows-binary check-windows check-mixed-platforms
 
@@ -34,11 +33,12 @@ test:           ## Run all tests that need only Go; RACE=1 adds the race detecto
 test-short:     ## Run the fast tests, in under a minute with a warm build cache
 	go test -short $(or $(PACKAGES),./...)
 
-lint:           ## Run gofmt, go vet and staticcheck
+lint:           ## Run gofmt, go vet, staticcheck and actionlint
 	@files=$$(gofmt -l $$(git ls-files '*.go')); test -z "$$files" || { echo "gofmt would change:"; echo "$$files"; exit 1; }
 	go vet -tags check,soak,pages,profile ./...
 	go vet -tags planted ./internal/base/planted
 	go run $(STATICCHECK) -tags check,soak,pages,profile ./...
+	go run $(ACTIONLINT)
 
 compile:        ## Run go vet on the code and tests for every platform in TARGETS
 	for target in $(TARGETS); do \
@@ -143,8 +143,12 @@ profile:        ## Record cmd/quorate/default.pgo for profile-guided optimizatio
 	go run ./cmd/bench -profile bin/profile
 	cp bin/profile/default.pgo cmd/quorate/default.pgo
 
-package:        ## Write tar.gz, deb and rpm packages to dist/ (PLATFORMS=linux/amd64 selects one platform)
-	VERSION='$(VERSION)' LDFLAGS='$(LDFLAGS)' NFPM=$(NFPM) PGO=$(PGO) DIST='$(DIST)' .ci/package $(PLATFORMS)
+release: PLATFORMS ?= linux/amd64 $(filter-out windows/386,$(TARGETS))
+package: PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
+release:        ## Write archives, deb and rpm packages, SBOMs and checksums for all platforms to dist/
+package:        ## The same for 64-bit Linux and macOS only (PLATFORMS=linux/amd64 selects one platform)
+release package:
+	VERSION='$(VERSION)' LDFLAGS='$(LDFLAGS)' PGO=$(PGO) DIST='$(DIST)' .ci/release $(PLATFORMS)
 
 image:          ## Build the container image; GOPROXY selects a module proxy
 	docker build --build-arg VERSION=$(VERSION) $(if $(GOPROXY),--build-arg GOPROXY=$(GOPROXY)) -t quorate .

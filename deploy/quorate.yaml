@@ -37,7 +37,7 @@ traffic:
 #  secret_file: /etc/quorate/secret
 
 # By default, the process log and the access log go to the journal: `journalctl -u quorate`.
-# If you log to files, reopen them after rotation: systemctl kill --signal=USR1 quorate
+# The packages configure logrotate for /var/log/quorate/*.log.
 #log:
 #  output: /var/log/quorate/quorate.log
 #access_log:

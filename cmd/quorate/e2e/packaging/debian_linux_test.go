@@ -43,7 +43,7 @@ func bootstrapDebian(t *testing.T) (dir string) {
 		t.Fatal(err)
 	}
 	dir = newRootDir(t)
-	args := []string{"--variant=minbase", "--include=systemd", strings.TrimSpace(string(release)), dir}
+	args := []string{"--variant=minbase", "--include=systemd,logrotate", strings.TrimSpace(string(release)), dir}
 	if site, _, ok := strings.Cut(string(sites), "\n"); ok {
 		args = append(args, site)
 	}

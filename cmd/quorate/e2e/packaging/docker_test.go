@@ -154,7 +154,7 @@ func ensureBuilderImage(t *testing.T) (name string, made bool) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	from := regexp.MustCompile(`(?m)^FROM (\S+) AS build$`).FindSubmatch(text)
+	from := regexp.MustCompile(`(?m)^FROM .* (\S+) AS build$`).FindSubmatch(text)
 	if from == nil {
 		t.Fatal("Dockerfile: no builder stage")
 	}

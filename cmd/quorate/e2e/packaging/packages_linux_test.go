@@ -59,12 +59,7 @@ func TestCheckPackagesInstallAndUninstall(t *testing.T) {
 func makePackages(t *testing.T, version string) map[string]string {
 	t.Helper()
 	dir := t.TempDir()
-	cmd := exec.Command("make", "package", "VERSION="+version, "DIST="+dir, "PLATFORMS=linux/"+runtime.GOARCH)
-	cmd.Dir = e2ekit.Root
-	cmd.Env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "MAKE") || strings.HasPrefix(v, "MFLAGS=") })
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("make package: %v\n%s", err, e2ekit.Tail(out, 30))
-	}
+	runMake(t, e2ekit.Root, "", "package", "VERSION="+version, "DIST="+dir, "PLATFORMS=linux/"+runtime.GOARCH)
 	sums, err := os.ReadFile(filepath.Join(dir, "SHA256SUMS"))
 	if err != nil {
 		t.Fatal(err)
@@ -110,6 +105,7 @@ func testDeb(d *debian, old, next string) {
 	d.run("echo '# changed by the operator' >>/etc/quorate/quorate.yaml")
 	u.reload()
 	u.stop()
+	d.run("cd /var/log/quorate && echo line >access.log && chown quorate access.log && logrotate --force --state /dev/null /etc/logrotate.d/quorate && rm access.log.1")
 
 	d.run("apt-get install -y " + d.copyIn(next))
 	if out := d.run("tail -1 /etc/quorate/quorate.yaml"); out != "# changed by the operator\n" {
@@ -121,7 +117,7 @@ func testDeb(d *debian, old, next string) {
 	u.stop()
 
 	d.run("apt-get remove -y quorate")
-	kept := regexp.MustCompile(`^(/var/lib/quorate|/var/log/quorate|/etc/quorate|/etc/quorate/quorate.yaml|passwd quorate|group quorate)$|^/var/lib/quorate/`)
+	kept := regexp.MustCompile(`^(/var/lib/quorate|/var/log/quorate|/etc/quorate|/etc/quorate/quorate.yaml|/etc/logrotate.d/quorate|passwd quorate|group quorate)$|^/var/lib/quorate/`)
 	for _, name := range diffSnapshots(before, d.snapshot()) {
 		if !kept.MatchString(name) {
 			t.Errorf("after apt-get remove: %s", name)
