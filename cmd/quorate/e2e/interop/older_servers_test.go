@@ -54,7 +54,8 @@ var olderServers = []olderServer{
 		faults: serverFaults{enablesEarly: true}},
 	{name: "jboss7-client1.2", home: "jboss-as-7.1.1.Final", jdk: "jdk7", configure: configureJBoss7,
 		faults: serverFaults{disablesLate: true}},
-	{name: "wildfly8-client1.3", home: "wildfly-8.2.1.Final", jdk: "jdk8", configure: configureWildFly8},
+	{name: "wildfly8-client1.3", home: "wildfly-8.2.1.Final", jdk: "jdk8", configure: configureWildFly8,
+		faults: serverFaults{disablesLate: true}},
 	{name: "wildfly10-client1.3", home: "wildfly-10.1.0.Final", jdk: "jdk8", configure: configureWildFly10},
 }
 
