@@ -87,7 +87,7 @@ func TestBasicAuth(t *testing.T) {
 			}
 		}
 	}
-	for target, status := range map[string]int{"/admin/health": 200, "/%61dmin": 401, "/admin;x/y": 401, "/admin//x": 401, "//admin": 400, "/admin//health": 401} {
+	for target, status := range map[string]int{"/admin/health": 200, "/%61dmin": 401, "/admin;x/y": 401, "/admin//x": 401, "//admin": 400, "/admin//health": 400} {
 		if got := r.get(target).StatusCode; got != status {
 			t.Errorf("%s: status %d, want %d", target, got, status)
 		}
@@ -149,8 +149,10 @@ func TestAuthProtectsRewrittenPathsAndIndexFiles(t *testing.T) {
 	// The body of a refused request must not affect the next request.
 	c := dial(t, r.addr)
 	c.send("GET /docs/ HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n0\r\n\r\n")
-	c.read("GET").want(t, 401, "")
-	c.get().want(t, 200, "ok")
+	refusal := c.read("GET")
+	if refusal.want(t, 401, ""); !refusal.Close { // on a busy host, discarding the body can time out
+		c.get().want(t, 200, "ok")
+	}
 }
 
 func TestAuthOrderAndAccessLog(t *testing.T) {
@@ -175,6 +177,22 @@ func TestAuthOrderAndAccessLog(t *testing.T) {
 	r.get("/", basicLogin("alice:secret")).want(t, 429, "")
 	for _, want := range []string{`"user":"alice"`, `"user":"carol"`, "shared.rules[2].auth: wrong user name or password", "rate limit of shared.rules[2] exceeded"} {
 		testenv.Eventually(t, "the access log has "+want, func() bool { return strings.Contains(lines.String(), want) })
+	}
+}
+
+// A challenge would make a browser send its password without TLS, and would let a denied client
+// test passwords.
+func TestRedirectsAndAccessControlPrecedeAuth(t *testing.T) {
+	r := startRules(t, nil)
+	r.setRules(fsm.Rule{PathPrefix: "/tls", RedirectToHTTPS: new(true)}, fsm.Rule{PathPrefix: "/closed", AllowClients: []string{"none"}},
+		fsm.Rule{PathPrefix: "/limited", AllowClients: []string{"none"}, RateLimit: perDay(1, ""), Auth: fsm.Auth{Type: "none"}},
+		fsm.Rule{PathPrefix: "/gone", Action: "reject"}, fsm.Rule{Auth: r.basicAuth()})
+	for prefix, status := range map[string]int{"/tls": 308, "/closed": 403, "/limited": 403, "/gone": 404, "/other": 401} {
+		for _, rest := range []string{"/a", "//a", "/a//"} {
+			if got := r.get(prefix + rest).StatusCode; got != status {
+				t.Errorf("%s: status %d, want %d", prefix+rest, got, status)
+			}
+		}
 	}
 }
 

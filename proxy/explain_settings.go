@@ -75,7 +75,8 @@ func (c *Config) Inspect(t *route.Table, facts route.Request, host, target strin
 	}
 	routed := x.facts
 	t.Match(&x.facts, &x.matched)
-	if new(route.Decision).ByRules(&x.facts) {
+	if d := new(route.Decision); d.ByRules(&x.facts) {
+		x.reportRefusedPath(d.Why)
 		return in
 	}
 	upgrade := p.allowedUpgrade(x)

@@ -27,11 +27,6 @@ type fileLookup struct {
 // forwarded to a worker instead. No part of the body must have been read yet.
 func (p *Proxy) serveFiles(x *exchange) bool {
 	x.initBody()
-	var d route.Decision
-	if d.BeforeFiles(&x.facts) {
-		p.writeDecision(x, &d)
-		return true
-	}
 	if x.body.limit > 0 && x.req.Length > x.body.limit {
 		p.writeBodyError(x, errBodyTooLarge)
 		return true
@@ -44,6 +39,7 @@ func (p *Proxy) serveFiles(x *exchange) bool {
 	if l.file != nil {
 		defer l.file.Close()
 	}
+	var d route.Decision
 	switch {
 	case l.indirect && d.DeniesPath(&x.facts, x.matched.PublicPath(l.path)):
 		p.writeDecision(x, &d)
@@ -138,10 +134,6 @@ type FileInspection struct {
 
 // inspectFiles looks up the file for a request without sending it.
 func (x *exchange) inspectFiles(store *files.Store) *FileInspection {
-	var d route.Decision
-	if d.BeforeFiles(&x.facts) {
-		return nil
-	}
 	l, root := x.lookUpFile(store), x.matched.Files().Root
 	in := &FileInspection{Status: l.status, Outcome: "no file is served"}
 	switch {
@@ -155,7 +147,7 @@ func (x *exchange) inspectFiles(store *files.Store) *FileInspection {
 	default:
 		in.Detail = fmt.Sprintf("%s in %s: %v", l.path, root, l.err)
 	}
-	if l.indirect && d.DeniesPath(&x.facts, x.matched.PublicPath(l.path)) {
+	if d := new(route.Decision); l.indirect && d.DeniesPath(&x.facts, x.matched.PublicPath(l.path)) {
 		in.Status, in.Outcome = d.Status, d.Cause()
 	} else if l.status == 301 {
 		in.Outcome = "redirect to " + x.directoryLocation()

@@ -1,7 +1,6 @@
 package route
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 )
@@ -58,21 +57,6 @@ func (t *Table) ParseTarget(f *Request, m *Matched, target string, o PathOptions
 	}
 	o.EncodedSlash = policy
 	return f.Path.Parse(target, o, scratch)
-}
-
-// guardDecodedPath applies the access keys of the path that a worker would serve if it decoded the
-// %2F that a rule keeps. ParseTarget has checked only the client's path, not a rewritten one.
-func (m *Matched) guardDecodedPath(f *Request) {
-	if !hasEncodedSlash(f.Path.Target) {
-		return
-	}
-	var decoded Path
-	var why Reason
-	if m.path, why = decoded.Parse(f.Path.Target, PathOptions{EncodedSlash: SlashDecode}, m.path); why != None {
-		m.badRewrite = cmp.Or(m.ruleForKey[keyReplacePrefix], m.ruleForKey[keyEncodedSlash])
-		return
-	}
-	m.guardPath(f, &decoded)
 }
 
 // slashPolicy returns the encoded_slash of the first rule that sets it, or else the default.

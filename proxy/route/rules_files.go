@@ -59,17 +59,6 @@ func (m *Matched) PublicPath(path string) Path {
 	return Path{Match: path, Target: path, sent: len(path)}
 }
 
-// BeforeFiles is like ByRules for a request that is served from files. It also judges a path with
-// empty segments, because such a request does not reach Decide.
-func (d *Decision) BeforeFiles(f *Request) bool {
-	*d = Decision{}
-	if f.matched.ambiguous {
-		d.respondLocally(EmptySegment, http.StatusBadRequest)
-		return true
-	}
-	return d.byRules(f, f.matched)
-}
-
 // byFiles reports whether the request is served from files and never forwarded, and if so fills in d.
 func (d *Decision) byFiles(m *Matched) bool {
 	if !m.ServesFiles() || m.Files().ToWorkers {

@@ -66,9 +66,6 @@ func (t *Table) Match(f *Request, m *Matched) {
 	if m.rewrites() {
 		m.rewrite(f)
 	}
-	if m.ruleForKey[keyEncodedSlash] != nil {
-		m.guardDecodedPath(f)
-	}
 	if r := m.ruleForKey[keyReplacePrefix]; r != nil && r.RewritePath == "" {
 		m.path = f.Path.replacePrefix(r, m.path)
 	}
@@ -185,14 +182,25 @@ func (m *Matched) respondsLocally() bool {
 }
 
 // ByRules reports whether the rules alone determine the response, and if so fills in d. This lets
-// the proxy respond before it reads the request body. Match must have been called. ByRules returns
-// false for a path with empty segments, which only Decide can judge.
+// the proxy respond before it reads the request body. Match must have been called. ByRules leaves a
+// path with empty segments to Decide, which also examines the contexts, unless a rule acts on the
+// request before Decide is called.
 func (d *Decision) ByRules(f *Request) bool {
-	if len(f.matched.effective) == 0 || f.Path.Collapsed != "" {
+	m := f.matched
+	if len(m.effective) == 0 || f.Path.Collapsed != "" && !m.actsBeforeDecide() {
 		return false
 	}
 	*d = Decision{}
-	return d.byRules(f, f.matched)
+	if m.ambiguous {
+		d.respondLocally(EmptySegment, http.StatusBadRequest)
+		return true
+	}
+	return d.byRules(f, m)
+}
+
+// actsBeforeDecide reports whether the request is rate-limited, authenticated or served from files.
+func (m *Matched) actsBeforeDecide() bool {
+	return m.RateLimit() != nil || m.Auth(0) != nil || m.ServesFiles()
 }
 
 func (d *Decision) byRules(f *Request, m *Matched) bool {
