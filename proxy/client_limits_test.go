@@ -51,6 +51,16 @@ func TestRateLimitRespondsWith429(t *testing.T) {
 	expect("/api/a", 200)
 }
 
+func TestRulesThatDifferOnlyInASecretHaveSeparateLimits(t *testing.T) {
+	forKey := func(key string) fsm.Rule {
+		return fsm.Rule{When: []fsm.Condition{{Header: "X-Api-Key", Equals: key}}, RateLimit: perDay(1, "")}
+	}
+	r := startRules(t, nil, forKey("a"), forKey("b"))
+	r.get("/", "X-Api-Key: a").want(t, 200, "")
+	r.get("/", "X-Api-Key: b").want(t, 200, "")
+	r.get("/", "X-Api-Key: a").want(t, 429, "")
+}
+
 func TestRateLimitKeys(t *testing.T) {
 	for name, c := range map[string]struct {
 		configure func(*Config)

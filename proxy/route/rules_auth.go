@@ -107,7 +107,7 @@ func newRateLimit(r *rule) *RateLimit {
 	}
 	return &RateLimit{
 		Limit: ratelimit.Limit{
-			ID:       xxhash.Sum64String(fmt.Sprintln(r.describeMatchers(), l)),
+			ID:       xxhash.Sum64String(fmt.Sprintln(r.describeMatchers(), r.When, l)), // the description omits secrets
 			Interval: time.Duration(l.Per) * time.Millisecond / time.Duration(l.Requests),
 			Burst:    cmp.Or(l.Burst, l.Requests),
 		},
