@@ -48,15 +48,18 @@ type Policy struct {
 
 	mu     sync.Mutex
 	cfg    Config
-	hidden []string  // files that Open can read, but that OpenInRoot refuses
-	latest *snapshot // nil after a change
+	hidden []string // files that Open can read, but that OpenInRoot refuses
+
+	// The snapshot has its own mutex, so that a blocked file system cannot block Configure or Hide.
+	examining sync.Mutex
+	latest    *snapshot
 }
 
 // Configure replaces the configuration.
 func (p *Policy) Configure(c Config) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.cfg, p.latest = c, nil
+	p.cfg = c
 	p.generation.Add(1)
 }
 
@@ -66,7 +69,7 @@ func (p *Policy) Hide(name string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !slices.Contains(p.hidden, name) {
-		p.hidden, p.latest = append(p.hidden, name), nil
+		p.hidden = append(p.hidden, name)
 		p.generation.Add(1)
 	}
 }

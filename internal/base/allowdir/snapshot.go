@@ -16,6 +16,7 @@ const maxSnapshotAge = time.Second
 // also recognizes hard links, bind mounts and other spellings of a name.
 type snapshot struct {
 	taken       time.Time
+	generation  uint64        // of the Policy
 	allowed     []string      // as configured, and with symbolic links resolved
 	dataDir     fs.FileInfo   // nil if it does not exist
 	dataParents []fs.FileInfo // the data directory and the directories that contain it
@@ -43,10 +44,14 @@ func (p *protectedFile) is(file, dir fs.FileInfo) bool {
 }
 
 func (p *Policy) snapshot() *snapshot {
+	p.examining.Lock()
+	defer p.examining.Unlock()
 	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.latest == nil || time.Since(p.latest.taken) >= maxSnapshotAge {
-		p.latest = takeSnapshot(p.cfg, p.hidden)
+	cfg, hidden, generation := p.cfg, p.hidden, p.Generation()
+	p.mu.Unlock()
+	if p.latest == nil || p.latest.generation != generation || time.Since(p.latest.taken) >= maxSnapshotAge {
+		p.latest = takeSnapshot(cfg, hidden)
+		p.latest.generation = generation
 	}
 	return p.latest
 }
