@@ -25,9 +25,7 @@ type Report struct {
 
 	Saturated []SaturatedPool `json:"saturated,omitempty"` // connection pools of this replica that are full
 
-	Roots []UnusableRoot `json:"roots,omitempty"` // roots from which this replica cannot serve static files
-
-	AuthFailures []AuthFailure `json:"auth_failures,omitempty"` // files and services that keep clients from authenticating
+	RuleFailures []RuleFailure `json:"rule_failures,omitempty"` // files and services of rules that this replica cannot use
 
 	Unhealthy []Unhealthy `json:"unhealthy,omitempty"` // applications that this replica has found unhealthy on a worker
 
@@ -121,17 +119,12 @@ type Refused struct {
 	Age    int64  `json:"age_ms"`
 }
 
-// AuthFailure describes a password file or an authentication service that fails on a replica.
-type AuthFailure struct {
+// RuleFailure describes a root directory, password file or authentication service that a replica
+// cannot use.
+type RuleFailure struct {
+	Code   string `json:"code"` // the problem code
 	Detail string `json:"detail"`
 	Age    int64  `json:"age_ms"` // how long it has been failing
-}
-
-// UnusableRoot is the root directory of a rule that is missing or not allowed on a replica.
-type UnusableRoot struct {
-	Root   string `json:"root"`
-	Reason string `json:"reason"`
-	Age    int64  `json:"age_ms"`
 }
 
 // SaturatedPool is a replica's connection pool for one worker that has reached its limit.

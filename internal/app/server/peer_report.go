@@ -28,8 +28,7 @@ func (s *Server) peerReport() raftnode.Report {
 		Heard:        wiring.Heard(s.mcmp.Heard()),
 		Refused:      s.recentRefusals(),
 		Saturated:    s.saturatedPools(),
-		Roots:        s.unusableRoots(),
-		AuthFailures: s.authFailures(),
+		RuleFailures: s.ruleFailures(),
 		Unhealthy:    unhealthyContexts(s.proxy),
 		Moved:        s.lastTransfer.Load(),
 	}
