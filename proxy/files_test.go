@@ -246,10 +246,10 @@ func TestConditionalAndRangeRequestsForFiles(t *testing.T) {
 
 // The body of a GET must not be read as the next request, whatever the response is.
 func TestFileRequestWithABody(t *testing.T) {
-	r := startFiles(t, nil, "www/a", "www/b", "www/private/index.html", "www/users")
+	r := startFiles(t, nil, "www/a", "www/b", "www/private/index.html")
+	r.write("www/users", "alice:{SHA}W6ph5Mm5Pz8GgiULbPgzG37mj9g=\n")
 	r.setRules(fsm.Rule{Path: "/private/index.html", Auth: fsm.Auth{Type: "basic", File: r.path("www/users")}}, r.rule("/", "www", ""),
 		fsm.Rule{Path: "/b", BodyBytes: new(int64(1))})
-	r.write("www/users", "alice:{SHA}W6ph5Mm5Pz8GgiULbPgzG37mj9g=\n")
 	const inner = "GET /b HTTP/1.1\r\nHost: localhost\r\n\r\n"
 	for _, framing := range []string{"Content-Length: %d\r\n\r\n%s", "Transfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n"} {
 		for path, status := range map[string]int{"/a": 200, "/users": 404, "/private/": 401} {

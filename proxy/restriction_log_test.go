@@ -107,7 +107,8 @@ func TestEveryRestrictionNamesADocumentedKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	for r := unrestricted + 1; r < restrictionCount; r++ {
-		if is := restrictions[r]; is.effect == "" || !strings.Contains(string(reference), "| `"+is.setting+"` |") {
+		is := restrictions[r]
+		if is.effect == "" || !strings.Contains(string(reference), "| `"+is.setting+"` |") && !strings.Contains(string(reference), "### "+is.setting+"\n") {
 			t.Errorf("restriction %d: %+v", r, is)
 		}
 	}

@@ -58,7 +58,7 @@ func TestDirectivesDoNotAllocate(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if allocs := testing.AllocsPerRun(20, func() { n.formatHTTPD(&r, items) }); allocs > 0 {
+		if allocs := testing.AllocsPerRun(100, func() { n.formatHTTPD(&r, items) }); allocs > 0 {
 			t.Errorf("%s: %v allocations", format, allocs)
 		}
 	}

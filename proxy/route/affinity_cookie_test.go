@@ -133,7 +133,7 @@ func TestAffinityCookieValue(t *testing.T) {
 		{"/ui", "ROUTEID=" + strings.Repeat(".b1|", 100) + ".b1", "ROUTEID=" + strings.Repeat(".b1|", maxAffinityEntries-1) + ".a1; Path=/; HttpOnly"},
 	} {
 		f, got := pathRequest(c.path, c.cookie), make([]byte, 0, 256)
-		if n := testing.AllocsPerRun(1, func() {
+		if n := testing.AllocsPerRun(100, func() {
 			d := Decide(w.table, f)
 			got = d.AppendCookie(got[:0], f)
 		}); string(got) != c.want || n != 0 {

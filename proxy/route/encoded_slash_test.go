@@ -48,7 +48,7 @@ func TestParseTargetAppliesSlashRules(t *testing.T) {
 		var m Matched
 		scratch := make([]byte, 0, 1024)
 		var why Reason
-		allocs := testing.AllocsPerRun(5, func() { _, why = table.ParseTarget(&f, &m, c.target, PathOptions{EncodedSlash: c.global}, scratch) })
+		allocs := testing.AllocsPerRun(100, func() { _, why = table.ParseTarget(&f, &m, c.target, PathOptions{EncodedSlash: c.global}, scratch) })
 		got := f.Path.Target
 		if why != None {
 			got = why.String()

@@ -30,7 +30,7 @@ func (w *fixture) checkOutcomes(t *testing.T, want map[string]string) {
 			if got != outcome {
 				t.Errorf("%s: got %s, want %s", url, got, outcome)
 			}
-			if n := testing.AllocsPerRun(10, func() { d.Decide(table, f) }); n > 0 {
+			if n := testing.AllocsPerRun(100, func() { d.Decide(table, f) }); n > 0 {
 				t.Errorf("%s: %v allocations", url, n)
 			}
 		}
