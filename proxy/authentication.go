@@ -13,7 +13,6 @@ import (
 	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/internal/base/loopdetect"
 	"github.com/quorate/quorate/internal/ruletext"
-	"github.com/quorate/quorate/proxy/answer"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/internal/auth"
 	"github.com/quorate/quorate/proxy/rewrite"
@@ -201,10 +200,7 @@ func (x *exchange) relayDenial(a *route.Auth, r *auth.Response) {
 // canFollowSignIn reports whether the request may be a browser's navigation. Other clients need the
 // 401, because they cannot use a login page.
 func (x *exchange) canFollowSignIn() bool {
-	var wants answer.Wants
-	for f, at := x.nextHeader("Accept", 0); f != nil; f, at = x.nextHeader("Accept", at) {
-		wants.Add(bytesconv.UnsafeString(f.Value.Of(x.clientBuf)))
-	}
+	wants := x.acceptedTypes()
 	return x.req.Upgrade.Len() == 0 && !wants.JSON() && (x.method == "GET" || x.method == "HEAD")
 }
 

@@ -388,7 +388,8 @@ func (c *clientConn) refuseOverLimit(x *exchange) {
 	x.identifyRequest()
 	x.lingering = true
 	status := 503
-	if x.cause = errTooManyConns; c.admission == ratelimit.Refused {
+	x.cause = errTooManyConns
+	if c.admission == ratelimit.Refused {
 		status, x.cause = 429, errTooManyClientConns
 	}
 	x.writeLocalResponse(status, "Too many connections.", true, "Retry-After: 1")

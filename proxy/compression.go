@@ -65,13 +65,13 @@ func (x *exchange) writeHeaders(b []byte, length int64, none bool) error {
 }
 
 func (x *exchange) acceptedCodings() (a compress.Accepted) {
-	for f, at := x.nextHeader("Cache-Control", 0); f != nil; f, at = x.nextHeader("Cache-Control", at) {
-		if compress.ListContains(bytesconv.UnsafeString(f.Value.Of(x.clientBuf)), "no-transform") {
+	for value := range x.headerValues("Cache-Control") {
+		if compress.ListContains(value, "no-transform") {
 			return a
 		}
 	}
-	for f, at := x.nextHeader("Accept-Encoding", 0); f != nil; f, at = x.nextHeader("Accept-Encoding", at) {
-		a.Add(bytesconv.UnsafeString(f.Value.Of(x.clientBuf)))
+	for value := range x.headerValues("Accept-Encoding") {
+		a.Add(value)
 	}
 	return a
 }

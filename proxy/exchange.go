@@ -197,7 +197,7 @@ func (x *exchange) reset() {
 	x.matched.Reset()
 	x.h1.http10 = false
 	clear(x.cookies)
-	x.cookies, x.setCookie = x.cookies[:0], x.setCookie[:0]
+	x.cookies, x.setCookie, x.loggedHeaders = x.cookies[:0], x.setCookie[:0], x.loggedHeaders[:0]
 }
 
 // ioBuffers are held from the first attempt to the end of the response. They are pooled separately

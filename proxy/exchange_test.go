@@ -14,7 +14,7 @@ func TestExchangeFieldsOutsideRequestStateAreListed(t *testing.T) {
 	const (
 		setAtCreation    = "p shard gone goneWhileDialling runPump "
 		setByConnection  = "tuning l downstream h1 h2 peer pinned clientBuf clientBufLen "
-		emptiedByReset   = "requestState req body matched cookies setCookie upstreamBuf upstreamBufLen out buffers compression "
+		emptiedByReset   = "requestState req body matched cookies setCookie upstreamBuf upstreamBufLen out buffers compression loggedHeaders "
 		writtenBeforeUse = "pump resp chunks rewritten scratch idBytes logRecord"
 	)
 	listed := strings.Fields(setAtCreation + setByConnection + emptiedByReset + writtenBeforeUse)

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/internal/files"
 )
@@ -22,11 +21,10 @@ var conditionHeaders = []string{"If-None-Match", "If-Modified-Since", "If-Match"
 func (p *Proxy) sendFile(x *exchange, f *files.File) {
 	var conditions http.Header
 	for _, name := range conditionHeaders {
-		for h, at := x.nextHeader(name, 0); h != nil; h, at = x.nextHeader(name, at) {
+		for value := range x.headerValues(name) {
 			if conditions == nil {
 				conditions = http.Header{}
 			}
-			value := bytesconv.UnsafeString(h.Value.Of(x.clientBuf))
 			if earlier := conditions.Get(name); earlier != "" {
 				value = earlier + ", " + value
 			}

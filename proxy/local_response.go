@@ -41,12 +41,9 @@ func (x *exchange) writeLocalResponse(status int, sentence string, closing bool,
 // localBody returns the body of a local response and its content type: the error page or the default
 // text, or JSON if the client prefers it.
 func (x *exchange) localBody(status int, sentence string) (text, contentType string) {
-	a := answer.Answer{Status: status, Sentence: sentence, Page: x.page, Values: x.templateValues()}
+	a := answer.Answer{Status: status, Sentence: sentence, Page: x.page, Values: x.templateValues(), Wants: x.acceptedTypes()}
 	if a.Page == "" {
 		a.Page, _ = x.matched.ErrorPage(status)
-	}
-	for f, at := x.nextHeader("Accept", 0); f != nil; f, at = x.nextHeader("Accept", at) {
-		a.Wants.Add(bytesconv.UnsafeString(f.Value.Of(x.clientBuf)))
 	}
 	return a.Body()
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/internal/base/loopdetect"
-	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -35,19 +34,6 @@ func (p *Proxy) clusterName() string {
 		return *name
 	}
 	return ""
-}
-
-// nextHeader searches the request headers for the given name, starting at the given index. It
-// returns the first match or nil, and the index at which to continue. It finds only names that are
-// classified as http1.Other.
-func (x *exchange) nextHeader(name string, at int) (*http1.Field, int) {
-	for ; at < len(x.req.Fields); at++ {
-		f := &x.req.Fields[at]
-		if f.ID == http1.Other && f.Name.Len() == len(name) && strings.EqualFold(bytesconv.UnsafeString(f.Name.Of(x.clientBuf)), name) {
-			return f, at + 1
-		}
-	}
-	return nil, at
 }
 
 // isOwnHealthCheck reports whether the request is a health check from a replica of this cluster.

@@ -182,10 +182,10 @@ func (p *Proxy) Run(ctx context.Context) error {
 	p.health.Start()
 	p.background.Go(func() { p.runMaintenance(ctx) })
 	p.background.Go(func() { p.applications.Run(ctx) })
-	if len(p.listeners) > 0 { // a witness needs no password files
+	if len(p.listeners) > 0 { // a witness needs neither password files nor roots
 		p.background.Go(func() { p.auth.Run(ctx) })
+		p.background.Go(func() { p.watchRoots(ctx) })
 	}
-	p.background.Go(func() { p.watchRoots(ctx) })
 
 	var err error
 	select {

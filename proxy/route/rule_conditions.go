@@ -11,9 +11,9 @@ import (
 
 // Headers gives the conditions of rules access to the request headers as the client sent them.
 type Headers interface {
-	// NextHeader returns the first value of the named header at or after position at, and the
+	// HeaderValue returns the first value of the named header at or after position at, and the
 	// position at which to continue. That position is 0 if there is no such value.
-	NextHeader(name string, at int) (value string, next int)
+	HeaderValue(name string, at int) (value string, next int)
 }
 
 // A condition is a compiled item of a rule's `when`.
@@ -112,7 +112,7 @@ func (c *condition) accepts(value string) bool {
 func (c *condition) eachValue(f *Request, path string, visit func(string)) {
 	switch {
 	case c.Header != "" && f.Headers != nil:
-		for value, at := f.Headers.NextHeader(c.Header, 0); at > 0; value, at = f.Headers.NextHeader(c.Header, at) {
+		for value, at := f.Headers.HeaderValue(c.Header, 0); at > 0; value, at = f.Headers.HeaderValue(c.Header, at) {
 			visit(value)
 		}
 	case c.Cookie != "":

@@ -13,7 +13,7 @@ import (
 // headerLines implements Headers for lines of the form "Name: value".
 type headerLines []string
 
-func (h headerLines) NextHeader(name string, at int) (string, int) {
+func (h headerLines) HeaderValue(name string, at int) (string, int) {
 	for ; at < len(h); at++ {
 		if n, value, _ := strings.Cut(h[at], ": "); strings.EqualFold(n, name) {
 			return value, at + 1

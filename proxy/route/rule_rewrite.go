@@ -57,7 +57,7 @@ func (m *Matched) rewrite(f *Request) {
 	var p Path
 	why := BadTarget
 	if len(b) <= maxExpandedBytes {
-		// Dot segments are rejected whatever traffic.path says, because a capture must not leave
+		// Dot segments are rejected regardless of traffic.path, because a capture must not leave
 		// the directory that the template names. A %2F can only be one that the client was allowed
 		// to send. Empty segments are kept only if the client's path has them.
 		m.path, why = p.Parse(bytesconv.UnsafeString(b), PathOptions{EncodedSlash: SlashKeep, MergeSlashes: f.Path.Collapsed == ""}, b)
@@ -88,7 +88,7 @@ func (r *rule) expandRedirect(f *Request) (string, bool) {
 		ok = ok && why == None
 	}
 	if r.KeepPath && r.redirect.Suffix.Sample() == "?" {
-		b = append(b, '?') // tells keep_path to drop the request's query
+		b = append(b, '?') // makes keep_path drop the request's query
 	} else {
 		b = e.appendQuery(b, len(b), r.redirect.Suffix)
 	}
