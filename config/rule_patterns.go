@@ -100,8 +100,8 @@ func (l *loader) checkCondition(path string, c *Condition) {
 		l.addError(path, "must have exactly one of header, cookie, query and field", "")
 	case c.Equals != "" && c.Regex != "":
 		l.addError(path+".regex", "cannot be combined with equals", "")
-	case c.isMasked():
-		l.addError(path+".equals", "is the mask that `quorate config print` shows instead of a secret", `restore the secret; to match a literal *, use regex: '^\*$'`)
+	case c.Equals == "*" && fsm.IsSecretName(c.Header+c.Cookie+c.Query):
+		l.addError(path+".equals", maskedSecret, `restore the secret; to match a literal *, use regex: '^\*$'`)
 	case c.Field != "" && c.Equals == "" && c.Regex == "":
 		l.addError(path+".field", "requires equals or regex", "")
 	case c.Field == "host" && c.Equals != strings.ToLower(c.Equals):
@@ -111,14 +111,6 @@ func (l *loader) checkCondition(path string, c *Condition) {
 	case strings.ContainsAny(c.Cookie, "=; "):
 		l.addError(path+".cookie", "must be a cookie name", "put the value into equals")
 	}
-}
-
-// isMasked reports whether the condition's operand is the mask of a secret. Applying a printed
-// configuration with such a condition would make * the secret.
-func (c *Condition) isMasked() bool {
-	secret := fsm.Condition(*c)
-	secret.Equals = "secret"
-	return secret.Redacted() != secret && secret.Redacted() == fsm.Condition(*c)
 }
 
 func (l *loader) checkTemplates(path string, r *Rule, patterns ruletext.Patterns) {

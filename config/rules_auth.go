@@ -1,7 +1,9 @@
 package config
 
 import (
+	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -73,6 +75,8 @@ func (l *loader) checkAuth(at string, a *RuleAuth) {
 	}
 	if a.URL != "" && !isURL(a.URL) {
 		l.addError(at+".url", "must be an http or https URL without a user name or password", "")
+	} else if a.URL != "" && !hasValidPort(a.URL) {
+		l.addError(at+".url", "must have a port from 1 to 65535", "")
 	} else if a.CAFile != "" && !strings.HasPrefix(strings.ToLower(a.URL), "https:") {
 		l.addError(at+".ca_file", "requires an https url", "")
 	}
@@ -91,6 +95,13 @@ func (l *loader) checkAuth(at string, a *RuleAuth) {
 	} else if strings.EqualFold(a.UserHeader, "Authorization") {
 		l.addError(at+".user_header", "must not be Authorization, which carries credentials", "")
 	}
+}
+
+// hasValidPort reports whether a URL that isURL accepts has either no port or a usable one.
+func hasValidPort(rawURL string) bool {
+	u, _ := url.Parse(rawURL)
+	port, err := strconv.ParseUint(u.Port(), 10, 16)
+	return u.Port() == "" || err == nil && port > 0
 }
 
 // checkReplicaFile validates the name of a file that each replica reads locally.

@@ -22,6 +22,7 @@ func TestAuthAndRateLimitValidation(t *testing.T) {
 		"auth: {type: forward}":                           "is required for type: forward",
 		"auth: {type: basic, file: users}":                "absolute path",
 		"auth: {type: none, user_header: A}":              "requires type: basic or forward",
+		"auth: {type: forward, url: 'http://a:99999/'}":   "port from 1 to 65535",
 		"auth: {type: forward, url: /auth}":               "http or https URL",
 		"auth: {type: forward, url: 'http://u:p@a/'}":     "without a user name",
 		basic + ", users: []}":                            "must not be empty",

@@ -63,6 +63,7 @@ func (l *loader) checkRule(path string, r *Rule) {
 	l.checkHeaders(path+".request_headers", &r.RequestHeaders, ruletext.CheckRequestHeader)
 	l.checkHeaders(path+".response_headers", &r.ResponseHeaders, ruletext.CheckResponseHeader)
 	l.checkForwardingKeys(path, r)
+	l.checkMaskedSecrets(path, r)
 	l.checkAuth(path+".auth", r.Auth)
 	l.checkRateLimit(path+".rate_limit", r.RateLimit)
 	l.warnOfLiteralPatterns(path, r)

@@ -48,6 +48,9 @@ func (s *Settings) hasSecret() bool {
 		if slices.ContainsFunc(r.When, func(c Condition) bool { return c != c.Redacted() }) {
 			return true
 		}
+		if r.RewriteQuery != nil && MaskQuery(*r.RewriteQuery) != *r.RewriteQuery {
+			return true
+		}
 		if maskUserInfo(r.To) != r.To || slices.ContainsFunc(r.RequestHeaders.Set, Header.hasSecret) || slices.ContainsFunc(r.RequestHeaders.Add, Header.hasSecret) ||
 			slices.ContainsFunc(r.AJPAttributes, Header.hasSecret) || slices.ContainsFunc(r.RequestHeaders.Edit, HeaderEdit.hasSecret) {
 			return true
@@ -65,6 +68,9 @@ func (s *Settings) Redacted() *Settings {
 	for i := range c.Rules {
 		r := &c.Rules[i]
 		r.To, r.When = maskUserInfo(r.To), mapSlice(r.When, Condition.Redacted)
+		if r.RewriteQuery != nil {
+			r.RewriteQuery = new(MaskQuery(*r.RewriteQuery))
+		}
 		for k, edit := range r.RequestHeaders.Edit {
 			if edit.hasSecret() {
 				r.RequestHeaders.Edit[k].Replacement = "*"
@@ -82,16 +88,31 @@ func (s *Settings) Redacted() *Settings {
 }
 
 // hasSecret guesses from the header's name whether its value is an unmasked secret.
-func (h Header) hasSecret() bool {
-	if h.Value == "" || h.Value == "*" {
-		return false
-	}
-	name := Lower(h.Name)
+func (h Header) hasSecret() bool { return h.Value != "" && h.Value != "*" && IsSecretName(h.Name) }
+
+// IsSecretName guesses from the name of a header, cookie, attribute or parameter whether its value
+// is a secret.
+func IsSecretName(name string) bool {
+	name = Lower(name)
 	return slices.ContainsFunc([]string{"auth", "cookie", "credential", "key", "pass", "secret", "token"},
 		func(word string) bool { return strings.Contains(name, word) })
 }
 
 func (e HeaderEdit) hasSecret() bool { return Header{e.Name, e.Replacement}.hasSecret() }
+
+// MaskQuery replaces the values of the parameters whose names suggest a secret with "*". It keeps a
+// value that starts with a capture or variable, because that value comes from the request.
+func MaskQuery(query string) string {
+	parameters := strings.Split(query, "&")
+	for i, p := range parameters {
+		name, value, _ := strings.Cut(p, "=")
+		isReference := strings.HasPrefix(value, "$") && !strings.HasPrefix(value, "$$")
+		if (Header{name, value}).hasSecret() && !isReference {
+			parameters[i] = name + "=*"
+		}
+	}
+	return strings.Join(parameters, "&")
+}
 
 // maskUserInfo replaces the user info of a URL with "*". The result is never longer than url, so it
 // cannot exceed a limit.

@@ -267,6 +267,19 @@ func TestAttributeAndEditSecretsAreRedacted(t *testing.T) {
 	}
 }
 
+func TestQuerySecretsAreRedacted(t *testing.T) {
+	for query, want := range map[string]string{
+		"id=$1&API_KEY=hunter2&$query": "id=$1&API_KEY=*&$query",
+		"token=$$1&password=a=b":       "token=*&password=*",
+		"key=$1&token=&secret&id=7":    "key=$1&token=&secret&id=7",
+	} {
+		s := &Settings{Rules: []Rule{{RewriteQuery: new(query)}}}
+		if got := *s.Redacted().Rules[0].RewriteQuery; got != want || *s.Rules[0].RewriteQuery != query {
+			t.Errorf("%s is redacted as %s, want %s", query, got, want)
+		}
+	}
+}
+
 // The history event identifies the rules that changed.
 func TestRuleChangesAreDescribed(t *testing.T) {
 	rules := func(paths ...Path) (list []Rule) {

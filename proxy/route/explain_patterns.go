@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/quorate/quorate/fsm"
 )
 
 // maxUnmetSteps is the maximum number of rules for which Explain reports a condition that fails.
@@ -53,7 +55,11 @@ func (tr *trace) addCaptures(r *rule) {
 // access keys apply. f is the request after the rewrite.
 func (tr *trace) addRewrite(f *Request, m *Matched) {
 	if m.rewrites() && m.badRewrite == nil && !m.respondsLocally() {
-		tr.add("rule", "%s is rewritten to %s", tr.request.Path.Target, f.Path.Target)
+		target := f.Path.Target
+		if path, query, ok := strings.Cut(target, "?"); ok {
+			target = path + "?" + fsm.MaskQuery(query)
+		}
+		tr.add("rule", "%s is rewritten to %s", tr.request.Path.Target, target)
 	}
 	for _, g := range m.guards {
 		var does []string

@@ -80,7 +80,7 @@ var ruleKeys = [keyCount]struct {
 	},
 	keyRewriteQuery: {
 		isSet:    func(r *fsm.Rule) bool { return r.RewriteQuery != nil },
-		describe: func(r *rule) string { return "rewrite_query " + strconv.Quote(*r.RewriteQuery) },
+		describe: func(r *rule) string { return "rewrite_query " + strconv.Quote(fsm.MaskQuery(*r.RewriteQuery)) },
 	},
 	keyRewriteResponse: {
 		isSet:    func(r *fsm.Rule) bool { return r.RewriteResponse != nil },
