@@ -196,7 +196,8 @@ output names that setting.`,
 				return fmt.Errorf("%s/api/v1/why: %w", client.addr, err)
 			}
 			printWhy(g.stdout, &why, g.timeZone())
-			if why.Status != nil && *why.Status == http.StatusNotFound {
+			isForFile := slices.ContainsFunc(why.Steps, func(s admin.Step) bool { return s.Step == "file" })
+			if why.Status != nil && *why.Status == http.StatusNotFound && !isForFile {
 				fmt.Fprintln(g.stderr, "To list the deployed applications: quorate contexts")
 			}
 			if release, ok := releaseFor(&why); ok && q.At == "" {
