@@ -80,6 +80,9 @@ func (l *loader) checkAuth(at string, a *RuleAuth) {
 	} else if a.CAFile != "" && !strings.HasPrefix(strings.ToLower(a.URL), "https:") {
 		l.addError(at+".ca_file", "requires an https url", "")
 	}
+	if strings.Contains(a.SignInURL, "$") && !isTarget(a.SignInURL) { // checkText skips a target with variables
+		l.addError(at+".sign_in_url", mustBeTarget, "")
+	}
 	for _, name := range variable.FindAllString(a.SignInURL, -1) {
 		if name != "$uri" && name != "$url" {
 			l.addError(at+".sign_in_url", "has the unknown variable "+name, "use $uri or $url")

@@ -32,6 +32,8 @@ func TestAuthAndRateLimitValidation(t *testing.T) {
 		forward + ", users: [a]}":                         "requires type: basic",
 		forward + ", ca_file: /ca.pem}":                   "requires an https url",
 		forward + ", sign_in_url: '/a?b=$host'}":          "unknown variable $host",
+		forward + ", sign_in_url: 'login?b=$uri'}":        "must be a URL or a path",
+		forward + ", sign_in_url: '/log in?b=$uri'}":      "must be a URL or a path",
 		forward + ", identity_headers: [cookie]}":         "cannot be an identity header",
 		forward + ", identity_headers: [Content_Length]}": "framing header",
 		forward + ", identity_headers: ['X-Auth-*']}":     "patterns are not supported",
