@@ -127,10 +127,11 @@ func TestHealthChecksTrackWorker(t *testing.T) {
 func TestBusyWithoutHandshake(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
+	const connectTimeout = 3 * time.Second // also limits the TCP handshakes, which must succeed on a busy host
 	cert := testcert.New("127.0.0.1")
 	r := startProxy(t, func(c *Config) {
-		c.Upstream.ConnectTimeout = 400 * time.Millisecond
-		c.Upstream.Health = Health{Interval: time.Hour}
+		c.Upstream.ConnectTimeout = connectTimeout
+		c.Upstream.Health = Health{Interval: time.Hour, Timeout: time.Hour}
 		c.Upstream.TLS.RootCAs = cert.Pool()
 	})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -142,7 +143,7 @@ func TestBusyWithoutHandshake(t *testing.T) {
 		func(n *fsm.NodeConfig) { n.Type = "https" })
 	r.register("w2", startWorker(t, respondWithName("w2")))
 	r.get("/").want(t, 200, "w2")
-	time.AfterFunc(time.Second, func() { close(busy) }) // the worker starts accepting during the proxy's third dial
+	time.AfterFunc(connectTimeout*7/6, func() { close(busy) }) // the worker starts accepting after the first dial has timed out
 	r.get("/", "Cookie: JSESSIONID=x.w1").want(t, 200, "w1")
 }
 

@@ -163,8 +163,8 @@ func (c *Checker) probeTimeout(config *fsm.NodeConfig) time.Duration {
 // A dial timeout alone does not prove that the host is down, and probing such a host takes a full
 // timeout as well. If the probe started only after the dial had failed, requests would be routed to
 // the worker for that much longer. SlowDial therefore starts the probe early and gives it the
-// dial's remaining time. The probe only connects, because a worker that is too busy to respond is
-// still reachable.
+// dial's remaining time, but at least a third of the timeout, so that a late start cannot make it
+// fail. The probe only connects, because a worker that is too busy to respond is still reachable.
 func (w *Worker) SlowDial(since time.Time) {
 	config := &w.node.Record().Config
 	limit := w.checker.ConnectTimeout(config)
@@ -177,7 +177,7 @@ func (w *Worker) SlowDial(since time.Time) {
 		return // another request has already started a probe
 	}
 	w.checker.goProbe(func() {
-		ctx, cancel := context.WithTimeout(w.checker.ctx, limit-waited)
+		ctx, cancel := context.WithTimeout(w.checker.ctx, max(limit-waited, limit/3))
 		defer cancel()
 		c, err := dialHost(ctx, Address(config.Host, config.Port))
 		if err != nil {
