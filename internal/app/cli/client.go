@@ -311,8 +311,10 @@ func operatorName() string {
 
 // userName returns the name of the user that this process runs as.
 func userName() string {
-	if u, err := account.Current(); runtime.GOOS == "windows" && err == nil { // Windows has no user IDs
-		return u.Username
+	if runtime.GOOS == "windows" { // Windows has no user IDs
+		if u, err := account.Current(); err == nil {
+			return u.Username
+		}
 	}
 	if u, err := account.LookupId(strconv.Itoa(os.Getuid())); err == nil {
 		return u.Username

@@ -116,12 +116,12 @@ func (s *snapshotStore) metaChecksum(id string) (string, error) {
 	return fmt.Sprintf("%08x\n", crc32.Checksum(b, castagnoli)), err
 }
 
-// Open implements raft.SnapshotStore. It reopens the data with fsutil.Open, so that on Windows Raft
+// Open implements raft.SnapshotStore. On Windows, it reopens the data with fsutil.Open, so that Raft
 // can delete an old snapshot that is still being sent to a follower.
 func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	meta, verified, err := s.SnapshotStore.Open(id)
-	if err != nil {
-		return nil, nil, err
+	if err != nil || runtime.GOOS != "windows" {
+		return meta, verified, err
 	}
 	defer verified.Close()
 	f, err := fsutil.Open(filepath.Join(s.dir, id, "state.bin"))
