@@ -75,6 +75,9 @@ func (s *Server) handleRenewCertificate(w http.ResponseWriter, r *http.Request) 
 	}
 	record, account := state.ACMERecord(renewal.Host), state.ACMERecord("")
 	record.RenewAt, record.RetryAt = 0, 0
+	if record.Failures > 0 { // the pending order may be the cause
+		record.ClearOrder()
+	}
 	commands := []fsm.Command{record.WriteCommand("renewal requested")}
 	if account.RetryAt != 0 {
 		account.RetryAt = 0

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"crypto/tls"
+	"errors"
 	"io"
 	"net/http"
 	"os"
@@ -38,8 +39,8 @@ func TestACMENewClusterSharesOneOrder(t *testing.T) {
 	if status, _, err := e2ekit.Get(c.Replicas[0].Traffic, "/.well-known/acme-challenge/unknown", ""); status != http.StatusPermanentRedirect {
 		t.Errorf("a request with an unknown token got %d, %v", status, err)
 	}
-	if code, _, errors := c.RunCLI(0, "certificates", "renew", "other.example.test"); code == 0 || !strings.Contains(errors, "other.example.test is not in shared.acme.hosts") {
-		t.Errorf("renewing an unlisted host: exit code %d, %s", code, errors)
+	if code, _, stderr := c.RunCLI(0, "certificates", "renew", "other.example.test"); code == 0 || !strings.Contains(stderr, "other.example.test is not in shared.acme.hosts") {
+		t.Errorf("renewing an unlisted host: exit code %d, %s", code, stderr)
 	}
 
 	// A replica serves the certificate from its own data directory, without a quorum.
@@ -112,7 +113,8 @@ func TestACMENewLeaderResumesOrder(t *testing.T) {
 		return true
 	})
 	c := startACMECluster(t, ca, 3, acmeSettings(ca)...)
-	for _, next := range []string{acmetest.CertPath, "none"} {
+	awaitBlockedRequest := func() {
+		t.Helper()
 		for prefix := ""; prefix != blocked.Load(); {
 			select {
 			case prefix = <-arrived:
@@ -120,14 +122,18 @@ func TestACMENewLeaderResumesOrder(t *testing.T) {
 				t.Fatalf("no request for %s", blocked.Load())
 			}
 		}
-		leader := c.LeaderIndex()
-		c.KillReplica(leader)
-		blocked.Store(next)
-		if next != "none" {
-			c.StartReplica(leader)
-			c.AwaitHealthy(0, 1, 2)
-		}
 	}
+	awaitBlockedRequest()
+	first := c.LeaderIndex()
+	blocked.Store(acmetest.CertPath)
+	c.KillReplica(first)
+
+	awaitBlockedRequest()
+	c.StartReplica(first) // only now, so that no validation reaches a replica that is starting
+	c.AwaitHealthy(0, 1, 2)
+	second := c.LeaderIndex()
+	blocked.Store("none")
+	c.KillReplica(second)
 	c.awaitCertificate(nil)
 	if ca.Orders.Load() != 1 {
 		t.Errorf("%d orders", ca.Orders.Load())
@@ -186,6 +192,28 @@ func TestACMEBacksOffWhileCAFails(t *testing.T) {
 	if got := c.Status(0).Certificates[0]; got.State != "valid" || got.Error != "" {
 		t.Errorf("after the renewal: %+v", got)
 	}
+}
+
+// Without a problem document, quorate cannot tell that an order will never succeed, and keeps resuming it.
+func TestACMERenewDiscardsFailingOrder(t *testing.T) {
+	t.Parallel()
+	ca := acmetest.Start(t, acmetest.Options{})
+	ca.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+		broken := ca.Orders.Load() == 1 && strings.HasPrefix(r.URL.Path, acmetest.FinalizePath)
+		if broken {
+			http.NotFound(w, r)
+		}
+		return broken
+	})
+	c := startACMECluster(t, ca, 1, acmeSettings(ca)...)
+	c.awaitError("HTTP 404")
+	e2ekit.WaitFor(t, e2ekit.Timeout, "a renewal that does not conflict with a retry", func() error {
+		if code, _, stderr := c.RunCLI(0, "certificates", "renew", acmeHost); code != 0 {
+			return errors.New(stderr)
+		}
+		return nil
+	})
+	c.awaitCertificate(nil)
 }
 
 func TestACMETriesOtherChallengeAfterFailure(t *testing.T) {

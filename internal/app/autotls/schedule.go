@@ -14,7 +14,7 @@ const (
 	minBackoff = 5 * time.Second
 	maxBackoff = time.Hour
 
-	// The interval between requests for renewal information, and the bounds on what the CA can ask for.
+	// The interval between requests for renewal information, and the bounds on the CA's Retry-After.
 	defaultCheckInterval = 6 * time.Hour
 	minCheckInterval     = time.Minute
 	maxCheckInterval     = 24 * time.Hour

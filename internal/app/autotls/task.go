@@ -147,13 +147,16 @@ func (t *task) register(ctx context.Context) (err error) {
 	if t.settings.Email != "" {
 		account.Contact = []string{"mailto:" + t.settings.Email}
 	}
-	event := "registered"
+	event := "" // none if this only verifies the account after a failure
 	if r.AccountURL != "" {
-		event = "contact address changed"
+		if r.Email != t.settings.Email {
+			event = "contact address changed"
+		}
 		if _, err = t.client.UpdateAccount(ctx, account); problemType(err) == acme.ProblemTypeAccountDoesNotExist {
 			r.AccountURL = ""
 		}
 	} else {
+		event = "registered"
 		r.AccountURL, err = t.createAccount(ctx, account)
 	}
 	if err != nil {

@@ -32,7 +32,7 @@ func (t *caTransport) client() *http.Client {
 	return &http.Client{Transport: t, Timeout: requestTimeout}
 }
 
-// remainingWait returns how much longer the CA has asked to wait. It is negative if there is no need.
+// remainingWait returns the time until the last Retry-After elapses, which can be negative.
 func (t *caTransport) remainingWait() time.Duration { return time.Until(t.retryAfter) }
 
 // RoundTrip implements http.RoundTripper.

@@ -11,8 +11,8 @@ import (
 
 // This file converts the directives of mod_md.
 
-// handleMDomain converts MDomain, MDMember and the arguments of <MDomainSet>. Unless httpd was told
-// otherwise, all names of a virtual host with a managed name are managed, too.
+// handleMDomain converts MDomain, MDMember and the arguments of <MDomainSet>. By default, httpd also
+// manages the other names of a virtual host that has a managed name.
 func handleMDomain(w *walker, d *source.Directive, _ scope) outcome {
 	return w.later(d, func() outcome {
 		names := slices.DeleteFunc(strings.Fields(strings.ToLower(strings.Join(d.Args, " "))), func(n string) bool { return n == "auto" || n == "manual" })
