@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -110,15 +109,19 @@ func (p *Proxy) refuseByForwardAuth(x *exchange, a *route.Auth) bool {
 		p.writeAuthError(x, a, errAuthLoop)
 		return true
 	}
-	r, err := p.auth.Forward(p.lifetime, &a.Auth, x.subrequestHeaders())
-	if err != nil {
-		p.writeAuthError(x, a, err)
-		return true
-	}
-	if r.Status >= 300 {
-		p.stats.countLocalResponse(localAuthDenied)
-		x.relayDenial(a, r)
-		return true
+	var r *auth.Response
+	for _, uri := range x.matched.AuthURIs(&x.publicPath, &x.facts.Path) {
+		var err error
+		if r, err = p.auth.Forward(p.lifetime, &a.Auth, x.subrequestHeaders(uri)); err != nil {
+			p.writeAuthError(x, a, err)
+			return true
+		}
+		if r.Status >= 300 {
+			p.stats.countLocalResponse(localAuthDenied)
+			x.relayDenial(a, r)
+			return true
+		}
+		x.relayCookies(r.Header["Set-Cookie"])
 	}
 	for _, name := range a.IdentityHeaders {
 		x.setIdentityHeader(name, r.Header.Values(name)...)
@@ -126,10 +129,23 @@ func (p *Proxy) refuseByForwardAuth(x *exchange, a *route.Auth) bool {
 	if user := r.Header.Get(a.UserHeader); user != "" {
 		x.user, x.authType = user, "Forward"
 	}
-	if cookies := r.Header["Set-Cookie"]; len(cookies) > 0 { // the service has refreshed its session
-		x.matched.Response = append(x.matched.Response, &rewrite.Header{Name: "Set-Cookie", Lines: ruletext.Literals(cookies)})
-	}
 	return false
+}
+
+// relayCookies adds the cookies of a service that has refreshed its session to the response. Rules
+// edit them like the cookies of the service's other responses.
+func (x *exchange) relayCookies(cookies []string) {
+	const name = "Set-Cookie"
+	if len(cookies) == 0 {
+		return
+	}
+	if changes := x.matched.Response; changes.Edits(name) {
+		v := x.templateValues()
+		for i, cookie := range cookies {
+			cookies[i] = string(changes.AppendEdited(nil, name, cookie, &v))
+		}
+	}
+	x.matched.Response = append(x.matched.Response, &rewrite.Header{Name: name, Lines: ruletext.Literals(cookies)})
 }
 
 // setIdentityHeader sets a header of the forwarded request. It takes precedence over
@@ -148,7 +164,7 @@ var withheldFromService = []string{"x-forwarded-", "x-original-", "x-rewrite-url
 
 // subrequestHeaders returns the headers of the request to an authentication service. They are
 // copies, because net/http can still use them after a timeout.
-func (x *exchange) subrequestHeaders() http.Header {
+func (x *exchange) subrequestHeaders(uri string) http.Header {
 	h, o := http.Header{}, &x.origin
 	for i := range x.req.Fields {
 		f := &x.req.Fields[i]
@@ -162,9 +178,6 @@ func (x *exchange) subrequestHeaders() http.Header {
 	if o.Addr.IsValid() {
 		client = o.Address
 	}
-	// Send the path as the worker will interpret it. /admin;x/y or /%61dmin would bypass the service's policies.
-	path := url.URL{Path: cmp.Or(x.publicPath.Collapsed, x.publicPath.Match)}
-	uri := route.Escape(path.EscapedPath() + x.publicPath.Query())
 	for name, value := range map[string]string{"X-Forwarded-Method": x.method, "X-Forwarded-Proto": o.Scheme(), "X-Forwarded-Host": o.Host,
 		"X-Forwarded-Uri": uri, "X-Forwarded-For": client, "X-Real-Ip": client, "X-Request-Id": x.id, loopdetect.Auth: "1"} {
 		h.Set(name, strings.Clone(value))

@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/accesslog"
 	"github.com/quorate/quorate/proxy/ajp"
+	"github.com/quorate/quorate/proxy/route"
 )
 
 const secretHash = "{SHA}5en6G6MezRroT3XKqkdPOmY/BfQ=" // the hash of "secret"
@@ -146,6 +147,13 @@ func TestAuthProtectsRewrittenPathsAndIndexFiles(t *testing.T) {
 		r.get(target, basicLogin("bob:secret")).want(t, 401, "")
 		r.get(target, basicLogin("alice:secret")).want(t, 200, body)
 	}
+	for _, target := range []string{"/docs/", "/docs/index.html", "/docs/missing"} {
+		facts := route.NewFacts("localhost", route.Path{}, nil)
+		facts.Method = "GET"
+		if in := r.Settings().Inspect(r.Table(), facts, "localhost", target, nil); !strings.HasSuffix(in.Files.Outcome, "only after authentication by shared.rules[2]") {
+			t.Errorf("why %s: %s", target, in.Files.Outcome)
+		}
+	}
 	// The body of a refused request must not affect the next request.
 	c := dial(t, r.addr)
 	c.send("GET /docs/ HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n0\r\n\r\n")
@@ -246,6 +254,41 @@ func TestForwardAuthGrants(t *testing.T) {
 	}
 	if s := r.requestAllWays("GET", "/public", "", "authorization: Bearer t")[0]; s.header("Authorization") != "Bearer t" || s.responseHeader("Set-Cookie") != "" {
 		t.Error("authentication has affected a request for another path")
+	}
+}
+
+func TestForwardAuthCookiesAreEdited(t *testing.T) {
+	secure := fsm.HeaderChanges{Edit: []fsm.HeaderEdit{{Name: "Set-Cookie", Regex: "$", Replacement: "; Secure"}}}
+	for _, status := range []string{"200 OK", "401 Unauthorized"} {
+		service := startWorker(t, serviceResponse(status, "", "Set-Cookie: s=new"))
+		r := startRules(t, nil, fsm.Rule{Auth: forwardAuth(service), ResponseHeaders: secure})
+		for _, s := range r.requestAllWays("GET", "/", "") {
+			if got := s.responseHeader("Set-Cookie"); got != "s=new; Secure" {
+				t.Errorf("%s after %s: Set-Cookie %q", s.way, status, got)
+			}
+		}
+	}
+}
+
+// A service with its own path policies must see every path that the request can reach.
+func TestForwardAuthSeesRewrittenAndDecodedPaths(t *testing.T) {
+	service := startWorker(t, func(c net.Conn, q *receivedRequest) bool {
+		if uri := q.header("X-Forwarded-Uri"); strings.HasPrefix(uri, "/admin/") || strings.HasPrefix(uri, "/go/closed") {
+			return serviceResponse("403 Forbidden", "")(c, q)
+		}
+		return serviceResponse("200 OK", "")(c, q)
+	})
+	r := startRules(t, nil, fsm.Rule{PathRegex: "^/go/(.*)", RewritePath: "/$1"}, fsm.Rule{EncodedSlash: "keep", Auth: forwardAuth(service)})
+	r.get("/open").want(t, 200, "ok")
+	if n := len(service.requests()); n != 1 {
+		t.Errorf("%d subrequests for an ordinary request, want 1", n)
+	}
+	for target, status := range map[string]int{
+		"/go/open": 200, "/open%2Fx": 200, "/go/closed": 403, "/go/admin/x": 403, "/admin%2Fx": 403, "/go/admin%2fx": 403,
+	} {
+		if got := r.get(target).StatusCode; got != status {
+			t.Errorf("%s: status %d, want %d", target, got, status)
+		}
 	}
 }
 

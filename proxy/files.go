@@ -149,8 +149,13 @@ func (x *exchange) inspectFiles(store *files.Store) *FileInspection {
 	}
 	if d := new(route.Decision); l.indirect && d.DeniesPath(&x.facts, x.matched.PublicPath(l.path)) {
 		in.Status, in.Outcome = d.Status, d.Cause()
-	} else if l.status == 301 {
+		return in
+	}
+	if l.status == 301 {
 		in.Outcome = "redirect to " + x.directoryLocation()
+	}
+	for n := 0; x.matched.Auth(n) != nil; n++ {
+		in.Outcome += ", only after authentication by " + x.matched.Auth(n).Rule
 	}
 	return in
 }

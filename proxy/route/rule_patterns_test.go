@@ -293,3 +293,14 @@ func TestAnchoredPatternsAreIndexed(t *testing.T) {
 		t.Errorf("a request that no rule concerns allocates %v times", allocations)
 	}
 }
+
+func TestExplainMasksQuerySecrets(t *testing.T) {
+	f, _ := requestWithHeaders("/a?b=1")
+	var got string
+	for _, s := range Explain(tableWithRules(t, fsm.Rule{RewriteQuery: new("api_key=hunter2&$query")}), f).Steps {
+		got += s.Detail + "\n"
+	}
+	if strings.Contains(got, "hunter2") || !strings.Contains(got, "is rewritten to /a?api_key=*&b=1") {
+		t.Errorf("got:\n%s", got)
+	}
+}

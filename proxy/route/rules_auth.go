@@ -3,6 +3,7 @@ package route
 import (
 	"cmp"
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -88,6 +89,29 @@ func (m *Matched) Auth(n int) *Auth {
 		}
 	}
 	return nil
+}
+
+// AuthURIs returns the targets for which an authentication service must grant access: the original
+// one and, after rewrite_path, the rewritten one. Each path is in the form in which a worker
+// interprets it, because /admin;x/y or /%61dmin would bypass the service's policies. A worker might
+// or might not decode a %2F, so such a path is listed in both forms.
+func (m *Matched) AuthURIs(original, forwarded *Path) []string {
+	uris := appendAuthURIs(nil, original)
+	if r := m.ruleForKey[keyReplacePrefix]; r != nil && r.RewritePath != "" {
+		uris = appendAuthURIs(uris, forwarded)
+	}
+	return slices.Compact(uris)
+}
+
+func appendAuthURIs(uris []string, p *Path) []string {
+	path := url.URL{Path: cmp.Or(p.Collapsed, p.Match)}
+	uris = append(uris, Escape(path.EscapedPath()+p.Query()))
+	if hasEncodedSlash(p.Target) {
+		if decoded, why := ParsePath(p.Target, PathOptions{EncodedSlash: SlashDecode, ResolveDots: true}); why == None {
+			return appendAuthURIs(uris, &decoded)
+		}
+	}
+	return uris
 }
 
 // A RateLimit is the compiled rate_limit key of a rule.
