@@ -3,6 +3,8 @@ package hostenv
 import (
 	"context"
 	"os"
+	"strings"
+	"unsafe"
 
 	"golang.org/x/sys/windows"
 	"golang.org/x/sys/windows/svc"
@@ -16,25 +18,39 @@ var currentService *service
 // RunMain calls the main function of the process and returns its exit code. In a service, a request
 // to stop cancels the context.
 func RunMain(main func(context.Context) int) int {
-	var session uint32
-	if windows.ProcessIdToSessionId(uint32(os.Getpid()), &session) == nil && session == 0 {
-		// Services run in session 0, but so do their children and remote shells. Only the service
-		// control manager can tell them apart.
-		var s *service
-		s = newService(func(ctx context.Context) int {
-			currentService = s
-			if enterServiceDir() != nil {
-				return 1 // there is no log to write the error to
-			}
-			return main(ctx)
-		})
-		if svc.Run(fsutil.ServiceName, s) == nil {
-			return s.exitCode
+	if !strings.EqualFold(parentProgram(), "services.exe") {
+		defer enableEscapeSequences(os.Stdout)()
+		defer enableEscapeSequences(os.Stderr)()
+		return main(context.Background())
+	}
+	currentService = newService(func(ctx context.Context) int {
+		if enterServiceDir() != nil {
+			return 1 // there is no log to write the error to
+		}
+		return main(ctx)
+	})
+	if svc.Run(fsutil.ServiceName, currentService) != nil {
+		return 1
+	}
+	return currentService.exitCode
+}
+
+// parentProgram returns the file name of the parent process, or "". svc.IsWindowsService also requires
+// the parent to be in session 0, which is not the case under Wine.
+func parentProgram() string {
+	snapshot, err := windows.CreateToolhelp32Snapshot(windows.TH32CS_SNAPPROCESS, 0)
+	if err != nil {
+		return ""
+	}
+	defer windows.CloseHandle(snapshot)
+	parent := uint32(os.Getppid())
+	p := windows.ProcessEntry32{Size: uint32(unsafe.Sizeof(windows.ProcessEntry32{}))}
+	for err := windows.Process32First(snapshot, &p); err == nil; err = windows.Process32Next(snapshot, &p) {
+		if p.ProcessID == parent {
+			return windows.UTF16ToString(p.ExeFile[:])
 		}
 	}
-	defer enableEscapeSequences(os.Stdout)()
-	defer enableEscapeSequences(os.Stderr)()
-	return main(context.Background())
+	return ""
 }
 
 // enterServiceDir makes the service's directory the working directory, instead of System32. A service

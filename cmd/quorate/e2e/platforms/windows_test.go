@@ -17,7 +17,7 @@ import (
 // A cluster of Windows replicas survives the loss of its leader under load, compacts its log, and
 // keeps every acknowledged change when all replicas are killed.
 func TestWindowsClusterSurvivesKills(t *testing.T) {
-	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{slowElections, "cluster.snapshot_threshold=20", "cluster.trailing_logs=10"}})
+	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{slowElections, "cluster.snapshot_threshold=4", "cluster.trailing_logs=2"}})
 	for _, r := range c.Replicas {
 		r.Command = windows(t).wrap
 	}
@@ -40,14 +40,14 @@ func TestWindowsClusterSurvivesKills(t *testing.T) {
 		}
 	}
 	clients := e2ekit.StartClients(t, localcluster.UsersConfig{Targets: survivors, Rate: 300, Path: "/shop/", Session: true})
-	deploy(20)
+	deploy(10)
 	e2ekit.WaitRequests(t, clients, 500)
 	behind := c.Status(leader).Replica.LastIndex
 	c.KillReplica(leader)
 	e2ekit.WaitFor(t, e2ekit.Timeout, "the survivors to compact the entries that the killed replica needs", func() error {
 		deploy(1)
 		for i, r := range c.Replicas {
-			if i != leader && c.Status(i).Replica.FirstIndex <= behind+20 {
+			if i != leader && c.Status(i).Replica.FirstIndex <= behind+3 {
 				return fmt.Errorf("%s still has them", r.Name)
 			}
 		}
