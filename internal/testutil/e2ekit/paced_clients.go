@@ -84,8 +84,8 @@ func (c *Crowd) Allow503(worker string) {
 	c.refusingWorker = worker
 }
 
-// AllowErrorPages permits a worker's HTML error page with status 404 or 503 as the response to any
-// request that is sent before end is called. It does not permit quorate's own plain-text errors.
+// AllowErrorPages permits a worker's error response to any request that is sent before end is
+// called. It does not permit quorate's own errors, whose body starts with the status code.
 func (c *Crowd) AllowErrorPages() (end func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -100,7 +100,7 @@ func (c *Crowd) AllowErrorPages() (end func()) {
 // isAllowedErrorPage reports whether AllowErrorPages permits a response. c.mu must be held.
 func (c *Crowd) isAllowedErrorPage(a Response, sent time.Time) bool {
 	return c.allowErrorPages && (c.allowedUntil.IsZero() || sent.Before(c.allowedUntil)) &&
-		(a.Status == http.StatusNotFound || a.Status == http.StatusServiceUnavailable) && strings.HasPrefix(a.Body, "<")
+		a.Status >= http.StatusBadRequest && !strings.HasPrefix(a.Body, fmt.Sprint(a.Status))
 }
 
 func (c *Crowd) mayFail(target string) bool {

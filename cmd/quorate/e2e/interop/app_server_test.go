@@ -122,7 +122,7 @@ func (p *serverProcess) stop() error {
 // asks for them. No load balancer can avoid these failures, so they are counted separately.
 type serverFaults struct {
 	enablesEarly    bool // on deployment, it sends ENABLE-APP first, and responds with 404 until that is complete
-	disablesLate    bool // on shutdown, it responds with 503 or 404 before it has sent DISABLE-APP and STOP-APP
+	disablesLate    bool // on shutdown, it responds with errors before it has sent DISABLE-APP and STOP-APP
 	omitsStop       bool // it stops an application after DISABLE-APP, without sending STOP-APP
 	refusesSessions bool // on shutdown, it responds to its own sessions with 503; see wildflyScenario
 }

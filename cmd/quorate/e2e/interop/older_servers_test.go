@@ -263,7 +263,15 @@ func (s olderServer) installTomcat(t *testing.T, connector, shop string, mcmp []
 	deployed := filepath.Join(base, "webapps", "shop")
 	writeWar(t, deployed+".war", shop)
 	return func() appServer {
-		return &standaloneTomcat{startServerProcess(t, "older", exec.Command(olderPath(t, s.jdk, "bin", "java"), args...)), shop, deployed}
+		p := startServerProcess(t, "older", exec.Command(olderPath(t, s.jdk, "bin", "java"), args...))
+		e2ekit.WaitFor(t, 5*e2ekit.Timeout, "Tomcat to start", func() error {
+			p.mustRun()
+			if !strings.Contains(readText(t, p.logFile), "Server startup in") {
+				return errors.New("still starting")
+			}
+			return nil
+		})
+		return &standaloneTomcat{p, shop, deployed}
 	}
 }
 
