@@ -39,6 +39,7 @@ func TestReleasedKeys(t *testing.T) {
 	chdirToFixtures(t)
 	writeTestFile(t, "empty.yaml", "", 0o644)
 	want := mustLoad(t, Source{File: "empty.yaml"})
+	want.Replica.DataDir = "/var/lib/quorate" // the default differs on Windows
 	// These defaults have been raised since the release, so expect the old values that
 	// released.yaml sets.
 	want.MCMP.MaxMessageBytes, want.Shared.Limits.AliasesPerWorker, want.Shared.Limits.ContextsPerWorker = 64<<10, 100, 500
@@ -68,6 +69,7 @@ func TestStarterFileHasDefaults(t *testing.T) {
 	whole := regexp.MustCompile(`(?m)^( +)#([a-z0-9_]+:)`).ReplaceAllString(Starter(), "$1$2")
 	writeTestFile(t, "whole.yaml", whole, 0o644)
 	c = mustLoad(t, Source{File: "whole.yaml"})
+	want.Replica.DataDir = "/var/lib/quorate" // the default differs on Windows
 	if !reflect.DeepEqual(valuesOnly(c), valuesOnly(want)) {
 		t.Errorf("uncommented:\n%+v\nwant\n%+v", valuesOnly(c), valuesOnly(want))
 	}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/allowdir"
+	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/internal/testutil/testcert"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/accesslog"
@@ -42,8 +43,8 @@ func (r *rig) allowedFile(text string) string {
 
 // rewriteFile replaces a file atomically and makes the proxy read it.
 func (r *rig) rewriteFile(name, text string) {
-	if os.WriteFile(name+".new", []byte(text), 0o600) != nil || os.Rename(name+".new", name) != nil {
-		r.t.Fatal("cannot write", name)
+	if err := fsutil.WriteAtomically(name, []byte(text)); err != nil {
+		r.t.Fatal(err)
 	}
 	r.auth.Reload()
 }

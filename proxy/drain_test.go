@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -63,7 +64,7 @@ func TestDrainUnderLoadLosesNoRequest(t *testing.T) {
 	// the kernel then resets the connections that arrive in the meantime.
 	const clients, attempts = 24, 4
 	for range attempts {
-		if drainUnderLoad(t, clients) <= clients/4 {
+		if drainUnderLoad(t, clients) <= clients/4 || runtime.GOOS != "linux" { // only Linux can shorten the backlog first
 			return
 		}
 	}

@@ -14,6 +14,7 @@ import (
 // keepSocket holds the listener's socket open, as systemd does.
 func keepSocket(t *testing.T, c *Config) (kept *os.File) {
 	t.Helper()
+	testenv.SkipOnWindows(t, "socket activation")
 	l := &c.Listeners[0]
 	kept, err := l.Listener.(*net.TCPListener).File()
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 	"unicode/utf8"
@@ -20,6 +21,7 @@ import (
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
+	"github.com/quorate/quorate/internal/base/textfile"
 	"github.com/quorate/quorate/internal/testutil/golden"
 	"github.com/quorate/quorate/internal/testutil/testcert"
 	"go.yaml.in/yaml/v3"
@@ -32,7 +34,7 @@ func (f dirFiles) path(name string) string {
 	return filepath.Join(string(f), name)
 }
 
-func (f dirFiles) ReadFile(name string) ([]byte, error) { return os.ReadFile(f.path(name)) }
+func (f dirFiles) ReadFile(name string) ([]byte, error) { return textfile.Read(f.path(name), 1<<30) }
 
 func (f dirFiles) Glob(pattern string) ([]string, error) {
 	names, err := filepath.Glob(f.path(pattern))
@@ -331,7 +333,7 @@ func TestErrorsReportLocationAndCause(t *testing.T) {
 			t.Errorf("%s: %v, want %s", name, err, c.want)
 		}
 	}
-	if _, err := Convert(dirFiles(t.TempDir()), []string{"gone.conf"}, Options{}); err == nil || err.Error() != "gone.conf: no such file or directory" {
+	if _, err := Convert(dirFiles(t.TempDir()), []string{"gone.conf"}, Options{}); err == nil || err.Error() != "gone.conf: "+syscall.ENOENT.Error() {
 		t.Errorf("no file: %v", err)
 	}
 	if _, err := Convert(dirFiles(t.TempDir()), []string{"."}, Options{}); err == nil || err.Error() != ".: is a directory that contains neither httpd.conf nor apache2.conf. "+source.SupportedInputs {

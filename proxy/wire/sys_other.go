@@ -26,7 +26,7 @@ func socketIO(call func(int, []byte) (int, error), fd uintptr, b []byte) (int, e
 func hasNothingToRead(fd uintptr) bool { return !pollNow(fd, unix.POLLIN|unix.POLLHUP|unix.POLLERR) }
 
 // discardReceived discards some of the received bytes, and returns their number.
-func discardReceived(fd uintptr) (int, error) { return read(fd, make([]byte, 4096)) }
+func discardReceived(fd uintptr) (int, error) { return read(fd, make([]byte, 32<<10)) }
 
 // hungUp reports whether the peer has sent FIN or RST. It does not detect a FIN that follows unread
 // data.

@@ -67,7 +67,7 @@ func isReadable(fd uintptr) bool { return pendingEvents(fd)&pollReadable != 0 }
 func hasNothingToRead(fd uintptr) bool { return pendingEvents(fd) == 0 }
 
 // discardReceived discards some of the received bytes, and returns their number.
-func discardReceived(fd uintptr) (int, error) { return read(fd, make([]byte, 4096)) }
+func discardReceived(fd uintptr) (int, error) { return read(fd, make([]byte, 32<<10)) }
 
 // hungUp reports whether the peer has sent FIN or RST.
 func hungUp(fd uintptr) bool { return pendingEvents(fd)&(pollHangUp|pollError) != 0 }

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/internal/app/history/historytest"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
 )
@@ -171,7 +172,7 @@ func TestHoldValidatesArguments(t *testing.T) {
 		{[]string{"hold", "--context", "/shop", "--page", page}, "unknown variable $nobody"},
 	} {
 		var out bytes.Buffer
-		if code := run(append(c.args, "--addr", "127.0.0.1:1"), nil, &out, &out); code != 2 || !strings.Contains(out.String(), c.want) {
+		if code := run(append(c.args, "--addr", "127.0.0.1:1"), nil, &out, &out); code != 2 || !strings.Contains(testenv.WithUnixErrors(out.String()), c.want) {
 			t.Errorf("%q: exit %d, %s\nwant %s", c.args, code, &out, c.want)
 		}
 	}

@@ -6,9 +6,11 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestUnreadableFileGetsPermissionAdvice(t *testing.T) {
+	testenv.SkipOnWindows(t, "chown")
 	file := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(file, nil, 0); err != nil {
 		t.Fatal(err)
