@@ -86,7 +86,7 @@ func TestEveryBlockCanBeDecoded(t *testing.T) {
 
 // This is the bound that the manual states for slow clients.
 func TestWaitingStreamsStayWithinTheMemoryBound(t *testing.T) {
-	const streams, bytesPerStream, bytesPerEncoders = 200, 136 << 10, 4 << 20
+	const streams, bytesPerStream, bytesPerEncoders = 200, 136 << 10, 3 << 20
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // the pools keep encoders for each CPU that the test happens to run on
 	heap := func() int64 {
 		var m runtime.MemStats
