@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -108,8 +109,14 @@ func (s Source) Load() (*Trust, error) {
 	return t, nil
 }
 
+const noCRL = "contains no certificate revocation list (CRL) in PEM or DER format"
+
+// crlExtension matches .crl and the extensions of the links that openssl rehash creates for CRLs.
+var crlExtension = regexp.MustCompile(`^\.(crl|r\d+)$`)
+
 // readPath reads a file or a directory, which must contain a certificate if cas is true, and a CRL
-// otherwise. An empty CRL directory would silently disable revocation.
+// otherwise. An empty CRL directory would silently disable revocation. So would a failed download
+// that leaves an empty file or an error page, so files that are named like a CRL are never ignored.
 func (t *Trust) readPath(path string, isDir, cas bool) (err error) {
 	files := []string{path}
 	if isDir {
@@ -119,14 +126,19 @@ func (t *Trust) readPath(path string, isDir, cas bool) (err error) {
 	}
 	before := len(t.CRLs)
 	for _, file := range files {
+		crls, digest := len(t.CRLs), t.digest
 		if err := t.readFile(file, cas); err != nil {
 			return err
+		}
+		ext := strings.ToLower(filepath.Ext(file))
+		if crlExtension.MatchString(ext) && len(t.CRLs) == crls || !cas && (ext == ".pem" || ext == ".der") && t.digest == digest {
+			return &textfile.PEMError{File: file, Problem: noCRL, Advice: "download it again, or remove the file"}
 		}
 	}
 	if cas && len(t.cas) == 0 {
 		return &textfile.PEMError{File: path, Problem: "contains no certificate"}
 	} else if !cas && len(t.CRLs) == before {
-		return &textfile.PEMError{File: path, Problem: "contains no certificate revocation list (CRL) in PEM or DER format"}
+		return &textfile.PEMError{File: path, Problem: noCRL}
 	}
 	return nil
 }

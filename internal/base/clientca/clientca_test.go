@@ -119,6 +119,28 @@ func TestLoadRejectsUnusableLists(t *testing.T) {
 	}
 }
 
+// Ignoring the result of a failed download would make the CA's revoked certificates valid again.
+func TestDirectoryWithFailedDownload(t *testing.T) {
+	ca := testcert.New("ca")
+	for _, content := range []string{"", "<html>Not Found</html>", "\x30\x82"} {
+		for name, want := range map[string]struct{ inCRLDir, inCADir bool }{
+			"sub.crl": {true, true}, "SUB.CRL": {true, true}, "5ed36f99.r0": {true, true},
+			"sub.crl.pem": {true, false}, "sub.der": {true, false}, "README": {}, "sub.crl_url": {},
+		} {
+			dir := filepath.Dir(writeFiles(t, ca.CertPEM(), ca.CRL(soon)))
+			file := filepath.Join(dir, name)
+			if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			for source, rejected := range map[Source]bool{{CRLDir: dir}: want.inCRLDir, {CADir: dir}: want.inCADir} {
+				if _, err := source.Load(); (err != nil) != rejected || rejected && !strings.HasPrefix(err.Error(), file+": "+noCRL) {
+					t.Errorf("%s with %q in %+v: %v", name, content, source, err)
+				}
+			}
+		}
+	}
+}
+
 // The signature covers the whole list, so verifying it in each handshake would take linear time.
 func TestLargeListIsVerifiedOnce(t *testing.T) {
 	root := testcert.New("root")
