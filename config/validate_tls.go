@@ -2,6 +2,7 @@ package config
 
 import (
 	"crypto/ecdsa"
+	"crypto/elliptic"
 	"crypto/rsa"
 	"crypto/x509"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -80,7 +82,27 @@ func (l *loader) checkPair(path string, c Certificate) *x509.Certificate {
 	if k, ok := pair.PrivateKey.(*rsa.PrivateKey); ok && k.N.BitLen() < 1024 { // crypto/rsa refuses to sign with a key this short
 		l.warn(keyPath, fmt.Sprintf("the RSA key has only %d bits, so every handshake with it fails: use at least 2048 bits", k.N.BitLen()))
 	}
+	if len(pair.Certificate) > 1 && !textfile.IssuedBy(pair.Leaf, pair.Leaf) {
+		// Load has sorted the chain, so the issuer is second if it is present.
+		if next, err := x509.ParseCertificate(pair.Certificate[1]); err == nil && !textfile.IssuedBy(pair.Leaf, next) {
+			if c.ChainFile != "" {
+				certPath = path + ".chain_file"
+			}
+			l.warn(certPath, fmt.Sprintf("lacks the certificate of the issuer %q, so clients may be unable to verify the chain", pair.Leaf.Issuer))
+		}
+	}
 	return pair.Leaf
+}
+
+// acmeLeaf stands for the certificates of shared.acme.hosts in the checks of cipher suites and curves.
+var acmeLeaf = &x509.Certificate{PublicKeyAlgorithm: x509.ECDSA, PublicKey: &ecdsa.PublicKey{Curve: elliptic.P256()}}
+
+// describeSubject returns the owner of a certificate for a message.
+func describeSubject(c *x509.Certificate) string {
+	if c == acmeLeaf {
+		return "each ACME host"
+	}
+	return strconv.Quote(c.Subject.String())
 }
 
 // rejectKeyPairOptions adds an error for each option that is set in a section without a certificate.
@@ -102,6 +124,9 @@ func (l *loader) checkTrafficTLS(path string, x TrafficListener) {
 	}
 	for i, c := range t.Certificates {
 		leaves = append(leaves, l.checkPair(indexPath(path+".certificates", i), c))
+	}
+	if t.ACME {
+		leaves = append(leaves, acmeLeaf)
 	}
 	l.checkListenerTLS(path, &t.TLS, slices.Contains(x.ALPN(), "h2"), leaves...)
 	if t.ClientCertHeaders != "none" && t.ClientAuth == "none" {
@@ -193,7 +218,7 @@ func (l *loader) checkCipherSuites(path string, t *TLS, http2 bool, leaves []*x5
 				return s.NeedsRSA() == (c.PublicKeyAlgorithm == x509.RSA) && (!http2 || s.AllowsHTTP2())
 			}
 			if !slices.ContainsFunc(suites, fits) {
-				l.warn(path, fmt.Sprintf("lists no usable suite for the %s certificate of %q, so TLS 1.2 clients cannot use it", c.PublicKeyAlgorithm, c.Subject))
+				l.warn(path, fmt.Sprintf("lists no usable suite for the %s certificate of %s, so TLS 1.2 clients cannot use it", c.PublicKeyAlgorithm, describeSubject(c)))
 			}
 		}
 	}
@@ -221,7 +246,7 @@ func (l *loader) checkCurves(path string, t *TLS, leaves []*x509.Certificate) {
 	}
 	for _, c := range leaves {
 		if key, ok := c.PublicKey.(*ecdsa.PublicKey); ok && !slices.Contains(classic, key.Params().Name) {
-			l.warn(path, fmt.Sprintf("lacks %s, the curve of the certificate of %q, so TLS 1.2 clients may receive another certificate", key.Params().Name, c.Subject))
+			l.warn(path, fmt.Sprintf("lacks %s, the curve of the certificate of %s, so TLS 1.2 clients may receive another certificate", key.Params().Name, describeSubject(c)))
 		}
 	}
 }
