@@ -4,7 +4,10 @@ import (
 	"context"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
+
+	"golang.org/x/net/idna"
 
 	"github.com/quorate/quorate/fsm"
 )
@@ -67,7 +70,10 @@ func (s *Server) handleRenewCertificate(w http.ResponseWriter, r *http.Request) 
 	if !ok {
 		return
 	}
-	renewal := CertificateRenewal{Host: fsm.Lower(r.PathValue("host"))}
+	renewal := CertificateRenewal{Host: r.PathValue("host")}
+	if name, err := idna.Lookup.ToASCII(strings.TrimSuffix(renewal.Host, ".")); err == nil {
+		renewal.Host = name // the form in which shared.acme.hosts is stored
+	}
 	if !slices.Contains(state.Settings().ACME.Hosts, renewal.Host) {
 		writeJSON(w, http.StatusNotFound, map[string]string{"error": "not changed", "detail": renewal.Host + " is not in shared.acme.hosts",
 			"hint": "Run `quorate certificates` to see the hosts"})

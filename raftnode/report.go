@@ -25,7 +25,7 @@ type Report struct {
 
 	Saturated []SaturatedPool `json:"saturated,omitempty"` // connection pools of this replica that are full
 
-	RuleFailures []RuleFailure `json:"rule_failures,omitempty"` // files and services of rules that this replica cannot use
+	LocalFailures []LocalFailure `json:"local_failures,omitempty"` // files and services that this replica cannot use
 
 	Unhealthy []Unhealthy `json:"unhealthy,omitempty"` // applications that this replica has found unhealthy on a worker
 
@@ -119,9 +119,8 @@ type Refused struct {
 	Age    int64  `json:"age_ms"`
 }
 
-// RuleFailure describes a root directory, password file or authentication service that a replica
-// cannot use.
-type RuleFailure struct {
+// LocalFailure describes a directory, file or authentication service that a replica cannot use.
+type LocalFailure struct {
 	Code   string `json:"code"` // the problem code
 	Detail string `json:"detail"`
 	Age    int64  `json:"age_ms"` // how long it has been failing

@@ -39,7 +39,7 @@ func TestACMENewClusterSharesOneOrder(t *testing.T) {
 	if status, _, err := e2ekit.Get(c.Replicas[0].Traffic, "/.well-known/acme-challenge/unknown", ""); status != http.StatusPermanentRedirect {
 		t.Errorf("a request with an unknown token got %d, %v", status, err)
 	}
-	if code, _, stderr := c.RunCLI(0, "certificates", "renew", "other.example.test"); code == 0 || !strings.Contains(stderr, "other.example.test is not in shared.acme.hosts") {
+	if code, _, stderr := c.RunCLI(0, "certificates", "renew", "bücher.test"); code == 0 || !strings.Contains(stderr, "xn--bcher-kva.test is not in shared.acme.hosts") {
 		t.Errorf("renewing an unlisted host: exit code %d, %s", code, stderr)
 	}
 
@@ -147,7 +147,7 @@ func TestACMEBacksOffWhileCAFails(t *testing.T) {
 	cert := c.awaitCertificate(nil)
 
 	ca.Intercept(func(http.ResponseWriter, *http.Request) bool { panic(http.ErrAbortHandler) })
-	c.mustRun("Ordering", "certificates", "renew", acmeHost)
+	c.mustRun("Ordering", "certificates", "renew", strings.ToUpper(acmeHost)+".")
 	down := c.awaitError("request to the CA failed")
 	c.checkServes(0, cert)
 	if down.State != "failing" || down.RetryAt.Sub(*down.FailingSince) < 5*time.Second {

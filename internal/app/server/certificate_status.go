@@ -22,7 +22,22 @@ func (s *Server) addCertificates(out *admin.Status, state *fsm.State, members []
 	automatic := history.CertificatesOf(state, now, s.acme.store.Leaf)
 	out.Certificates = append(automatic, s.certificates.describeFiles(now)...)
 	out.Problems = append(out.Problems, orderProblems(automatic, now)...)
-	out.Problems = append(out.Problems, s.acme.problemStarts.stamp(servingProblems(state, members), now)...)
+	out.Problems = append(out.Problems, s.acme.problemStarts.stamp(append(servingProblems(state, members), s.emptyListenerProblems(state)...), now)...)
+}
+
+// emptyListenerProblems reports this replica's listeners that depend on ACME while there are no hosts.
+// Hosts that are only in the configuration file are about to be applied, or are reported as drift.
+func (s *Server) emptyListenerProblems(state *fsm.State) (problems []admin.Problem) {
+	if state.ClusterID() == "" || len(state.Settings().ACME.Hosts) > 0 || len(s.latestCfg.Load().Shared.ACME.Hosts) > 0 {
+		return nil
+	}
+	for _, l := range s.cfg.Traffic.Listeners {
+		if t := l.TLS; t != nil && t.ACME && t.CertFile == "" && len(t.Certificates) == 0 {
+			problems = append(problems, admin.Problem{Code: problem.ACMENoCertificate, Replica: s.cfg.Replica.Name,
+				Detail: "has no certificate for " + l.Address + ": set shared.acme.hosts with quorate config apply"})
+		}
+	}
+	return problems
 }
 
 // describeFiles lists the certificates that have been loaded from files.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"os"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -36,6 +35,7 @@ type certificates struct {
 	otherLeaves map[string]*x509.Certificate                 // non-listener certificates, by file
 	leaves      atomic.Pointer[map[string]*x509.Certificate] // all certificates in use, by file
 	crls        atomic.Pointer[map[string]*clientca.CRL]     // see crlsByFile
+	failures    atomic.Pointer[[]watchedFiles]               // those whose latest version could not be loaded
 }
 
 // keyPair is a certificate chain and its private key.
@@ -147,7 +147,7 @@ func (c *certificates) loadNew(files tlsFiles) error {
 		c.pairs[k] = p
 	}
 	if files.verifiesClients() && c.clientTrusts[files.clients] == nil {
-		a := &clientTrust{source: files.clients}
+		a := &clientTrust{watchedFiles: watchedFiles{files: files.clients.Files()}, source: files.clients}
 		a.hasChanged(false)
 		if _, err := a.load(); err != nil {
 			return err
@@ -162,30 +162,42 @@ func (c *certificates) loadNew(files tlsFiles) error {
 // certificate and its key separately.
 func (c *certificates) reload(settle bool) {
 	some := false
-	report := func(file string, changed bool, err error, more ...any) {
+	var failures []watchedFiles
+	report := func(w watchedFiles, changed bool, err error, more ...any) {
 		switch {
 		case err != nil:
-			c.log.Error("certificate not reloaded", "file", file, "error", err, "advice", "the previous certificate remains in use")
+			c.log.Error("certificate not reloaded", "file", w.files[0], "error", err, "advice", "the previous certificate remains in use")
 		case changed:
 			some = true
-			c.log.Info("certificate reloaded", append([]any{"file", file}, more...)...)
+			c.log.Info("certificate reloaded", append([]any{"file", w.files[0]}, more...)...)
+		}
+		if w.failure != nil {
+			failures = append(failures, w)
 		}
 	}
 	for _, p := range c.pairs {
-		if p.hasChanged(settle) {
-			changed, err := p.load()
-			report(p.files[0], changed, err, "not_after", p.cert.Leaf.NotAfter.UTC())
-		}
+		changed, err := p.reload(settle, p.load)
+		report(p.watchedFiles, changed, err, "not_after", p.cert.Leaf.NotAfter.UTC())
 	}
 	for _, a := range c.clientTrusts {
-		if a.hasChanged(settle) {
-			changed, err := a.load()
-			report(a.files[0], changed, err, "crls", len(a.CRLs))
-		}
+		a.files = a.source.Files() // the directories can have new files
+		changed, err := a.reload(settle, a.load)
+		report(a.watchedFiles, changed, err, "crls", len(a.CRLs))
 	}
+	slices.SortFunc(failures, func(a, b watchedFiles) int { return slices.Compare(a.files, b.files) })
+	c.failures.Store(&failures)
 	if some {
 		c.rebuild()
 	}
+}
+
+// reloadFailures returns the files that the last call of reload left unloaded. It is safe for
+// concurrent use.
+func (c *certificates) reloadFailures() []watchedFiles {
+	if all := c.failures.Load(); all != nil {
+		return *all
+	}
+	return nil
 }
 
 // rebuild regenerates the configuration of every listener from the loaded files, and drops the
@@ -225,36 +237,6 @@ func (p *keyPair) load() (changed bool, err error) {
 	changed = !slices.EqualFunc(cert.Certificate, p.cert.Certificate, bytes.Equal)
 	p.cert = cert
 	return changed, nil
-}
-
-// watchedFiles detects changes to a set of related files.
-type watchedFiles struct {
-	files      []string
-	used, seen []os.FileInfo // file metadata at the last load and at the last check; nil for a missing file
-}
-
-// hasChanged reports whether the files have changed since they were last loaded, in which case the
-// caller must load them. If the "settle" argument is true, it also requires that they have not
-// changed since the previous call.
-func (w *watchedFiles) hasChanged(settle bool) bool {
-	now := make([]os.FileInfo, len(w.files))
-	for i, f := range w.files {
-		now[i], _ = os.Stat(f) // nil if missing; loading reports the error
-	}
-	before := w.seen
-	w.seen = now
-	if slices.EqualFunc(now, w.used, sameFile) || settle && !slices.EqualFunc(now, before, sameFile) {
-		return false
-	}
-	w.used = now
-	return true
-}
-
-func sameFile(a, b os.FileInfo) bool {
-	if a == nil || b == nil {
-		return a == b
-	}
-	return os.SameFile(a, b) && a.Size() == b.Size() && a.ModTime().Equal(b.ModTime())
 }
 
 // expiryWarning is how long before its expiry a certificate is reported as a problem. Automatic

@@ -20,12 +20,6 @@ type clientTrust struct {
 	*clientca.Trust
 }
 
-// hasChanged is like watchedFiles.hasChanged, but also notices new files in the directories.
-func (a *clientTrust) hasChanged(settle bool) bool {
-	a.files = a.source.Files()
-	return a.watchedFiles.hasChanged(settle)
-}
-
 // load reads the files and reports whether the CAs or CRLs have changed.
 func (a *clientTrust) load() (changed bool, err error) {
 	trust, err := a.source.Load()

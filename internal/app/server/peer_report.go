@@ -17,20 +17,20 @@ func (s *Server) peerReport() raftnode.Report {
 	unchecked := s.proxy.Unchecked() // call before Unreachable, or a worker whose first check fails in between would appear in neither list
 	unreachable := s.proxy.Unreachable()
 	r := raftnode.Report{
-		Ready:        len(s.notReady()) == 0,
-		Addresses:    raftnode.Addresses(s.listenAddresses()),
-		Unreachable:  unreachable,
-		Unchecked:    unchecked,
-		Shared:       s.sharedKeyDrift(),
-		Certificates: s.certificates.expiringSoon(time.Now()),
-		CRLs:         s.certificates.overdueCRLs(time.Now()),
-		ACME:         s.acmeReport(),
-		Heard:        wiring.Heard(s.mcmp.Heard()),
-		Refused:      s.recentRefusals(),
-		Saturated:    s.saturatedPools(),
-		RuleFailures: s.ruleFailures(),
-		Unhealthy:    unhealthyContexts(s.proxy),
-		Moved:        s.lastTransfer.Load(),
+		Ready:         len(s.notReady()) == 0,
+		Addresses:     raftnode.Addresses(s.listenAddresses()),
+		Unreachable:   unreachable,
+		Unchecked:     unchecked,
+		Shared:        s.sharedKeyDrift(),
+		Certificates:  s.certificates.expiringSoon(time.Now()),
+		CRLs:          s.certificates.overdueCRLs(time.Now()),
+		ACME:          s.acmeReport(),
+		Heard:         wiring.Heard(s.mcmp.Heard()),
+		Refused:       s.recentRefusals(),
+		Saturated:     s.saturatedPools(),
+		LocalFailures: s.localFailures(),
+		Unhealthy:     unhealthyContexts(s.proxy),
+		Moved:         s.lastTransfer.Load(),
 	}
 	for _, w := range unreachable {
 		if since := s.proxy.ReachableSince(w); !since.IsZero() {

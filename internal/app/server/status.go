@@ -76,7 +76,7 @@ func (s *Server) currentStatus() admin.Status {
 		out.Replicas = append(out.Replicas, memberOf(m, out.Replica))
 	}
 	for _, p := range slices.Concat(s.membershipProblems(), s.driftProblems(members), expiryProblems(members, time.Now()), crlProblems(members, time.Now()), overLimitProblems(s.replica.State().State), refusalProblems(members, time.Now()),
-		saturationProblems(members, time.Now()), ruleFailureProblems(members, time.Now())) {
+		saturationProblems(members, time.Now()), localFailureProblems(members, time.Now())) {
 		if p.Code == problem.Lagging && slices.ContainsFunc(out.Replicas, func(r admin.Replica) bool { return r.Name == p.Replica && r.Reachable && !r.Ready }) {
 			p.Detail += ", not ready"
 		}

@@ -25,6 +25,7 @@ const (
 	VersionsDiffer     = "versions_differ"
 	CertificateExpires = "certificate_expires"
 	CRLExpires         = "crl_expires"
+	TLSFileUnusable    = "tls_file_unusable"
 	ArchiveGap         = "archive_gap"
 	OverLimit          = "over_limit"
 	WorkerRefused      = "worker_refused"
@@ -176,6 +177,9 @@ var kinds = []Kind{
 	{AuthFailing, Warning, false,
 		"A replica cannot use the password file or CA file of a rule, or the rule's authentication service failed in the last minute, so clients get 503. If only some lines of a password file are invalid, only those users cannot log in.",
 		"Correct the file on that replica and check its `traffic.allowed_directories`, or restore the service. No reload is needed for a changed file.", "", "authentication.md"},
+	{TLSFileUnusable, Warning, false,
+		"A listener's certificate, key, CA or CRL file has changed and cannot be loaded. The replica keeps using the previous contents, but cannot start with these files.",
+		"Correct the file or its permissions. The replica reloads it within two seconds.", "", "tls.md#certificate-renewal"},
 	{PutBack, Warning, false,
 		"In the last hour, a replica restarted from an outdated data directory and had to catch up.",
 		"Never restore a data directory: acknowledged changes can be lost if another replica is down. Use an empty directory instead.", "", "cluster.md#replacing-a-host"},

@@ -10,11 +10,11 @@ import (
 // maxAuthFailures is how many authentication failures each replica reports.
 const maxAuthFailures = 10
 
-// ruleFailures lists this replica's unusable roots, password files and authentication services for
-// its report.
-func (s *Server) ruleFailures() (list []raftnode.RuleFailure) {
+// localFailures lists this replica's unusable roots, password files, authentication services and TLS
+// files for its report.
+func (s *Server) localFailures() (list []raftnode.LocalFailure) {
 	add := func(code, detail string, since time.Time) {
-		list = append(list, raftnode.RuleFailure{Code: code, Detail: detail, Age: time.Since(since).Milliseconds()})
+		list = append(list, raftnode.LocalFailure{Code: code, Detail: detail, Age: time.Since(since).Milliseconds()})
 	}
 	for _, r := range s.proxy.UnusableRoots() {
 		add(problem.RootUnusable, "cannot serve static files from "+r.Root+": "+r.Reason, r.Since)
@@ -23,16 +23,19 @@ func (s *Server) ruleFailures() (list []raftnode.RuleFailure) {
 	for _, p := range all[:min(len(all), maxAuthFailures)] {
 		add(problem.AuthFailing, p.Detail, p.Since)
 	}
+	for _, w := range s.certificates.reloadFailures() {
+		add(problem.TLSFileUnusable, "cannot reload a TLS file: "+w.failure.Error(), w.failingSince)
+	}
 	return list
 }
 
-// ruleFailureProblems returns a problem for each rule failure of each reachable replica.
-func ruleFailureProblems(members []raftnode.Member, now time.Time) (problems []raftnode.Problem) {
+// localFailureProblems returns a problem for each local failure of each reachable replica.
+func localFailureProblems(members []raftnode.Member, now time.Time) (problems []raftnode.Problem) {
 	for _, m := range members {
 		if !m.Reachable {
 			continue
 		}
-		for _, f := range m.Report.RuleFailures {
+		for _, f := range m.Report.LocalFailures {
 			since := now.Add(-m.ReportAge - time.Duration(f.Age)*time.Millisecond)
 			problems = append(problems, raftnode.Problem{Code: f.Code, Replica: m.Name, Detail: f.Detail, Since: since})
 		}
