@@ -17,7 +17,7 @@ import (
 // peer.
 func TestDoctorReportsCertificateOnce(t *testing.T) {
 	var x doctorReport
-	x.checkExpiry(map[string]time.Time{"own.pem": time.Now().Add(50 * time.Hour)}, x.fail)
+	x.checkExpiry(map[string]time.Time{"own.pem": time.Now().Add(50*time.Hour - time.Minute)}, x.fail)
 	x.checkCluster(admin.Status{Cluster: admin.Cluster{ID: "c", Leader: "lb1"}, Replica: admin.Self{Name: "lb1"}, Problems: []admin.Problem{
 		{Code: problem.CertificateExpires, Replica: "lb1", Detail: "certificate own.pem expires in 2d"},
 		{Code: problem.CertificateExpires, Replica: "lb2", Detail: "certificate other.pem expires in 3d"},
