@@ -124,3 +124,28 @@ func TestTransportSendsNothingBeforeRetryAfter(t *testing.T) {
 		t.Errorf("%d requests, a wait of %s, and the error %v", requests.Load(), transport.remainingWait(), err)
 	}
 }
+
+func TestWrongDirectoryURLNamesTheSetting(t *testing.T) {
+	ca := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case "/page":
+			w.Write([]byte("<html>Welcome</html>"))
+		case "/outage":
+			w.Header().Set("Retry-After", "60")
+			w.WriteHeader(http.StatusServiceUnavailable)
+		default:
+			http.NotFound(w, r)
+		}
+	}))
+	defer ca.Close()
+	roots := x509.NewCertPool()
+	roots.AddCert(ca.Certificate())
+	for path, want := range map[string]bool{"/page": true, "/missing": true, "/outage": false} {
+		transport := newCATransport(roots)
+		attempt := task{transport: transport, client: &acme.Client{Directory: ca.URL + path, HTTPClient: transport.client()}}
+		if _, err := attempt.directory(t.Context()); err == nil || strings.Contains(describeError(err), "check shared.acme.directory") != want {
+			t.Errorf("%s: %v", path, err)
+		}
+		transport.base.CloseIdleConnections()
+	}
+}

@@ -73,7 +73,7 @@ func (t *task) createOrder(ctx context.Context, account acme.Account) (order acm
 		return order, err
 	}
 	request := acme.Order{Identifiers: []acme.Identifier{dnsIdentifier(r.Host)}, Profile: t.settings.Profile}
-	directory, err := t.client.GetDirectory(ctx)
+	directory, err := t.directory(ctx)
 	if err != nil {
 		return order, err
 	}

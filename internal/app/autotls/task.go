@@ -97,6 +97,16 @@ func (t *task) recordFailure(ctx context.Context, cause error) error {
 	return err
 }
 
+// directory returns the CA's directory. If the server is working but responds with something else,
+// the error points to the setting.
+func (t *task) directory(ctx context.Context) (acme.Directory, error) {
+	directory, err := t.client.GetDirectory(ctx)
+	if err != nil && t.transport.refusal == nil && !errors.As(err, new(*url.Error)) {
+		err = fmt.Errorf("%s returned no ACME directory, so check shared.acme.directory: %s", t.client.Directory, describeError(err))
+	}
+	return directory, err
+}
+
 // problemType returns the type of the CA's error response, or "" for any other error.
 func problemType(err error) string {
 	problem, _ := errors.AsType[acme.Problem](err)
@@ -169,7 +179,7 @@ func (t *task) register(ctx context.Context) (err error) {
 }
 
 func (t *task) createAccount(ctx context.Context, account acme.Account) (location string, err error) {
-	directory, err := t.client.GetDirectory(ctx)
+	directory, err := t.directory(ctx)
 	if err != nil {
 		return "", err
 	}
