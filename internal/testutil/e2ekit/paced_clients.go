@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -28,6 +29,7 @@ type Crowd struct {
 	mu              sync.Mutex
 	dead            map[string]bool           // replicas that are expected to fail
 	refusingWorker  string                    // the worker that may respond to its own sessions with 503
+	allowResets     bool                      // see AllowResets
 	allowErrorPages bool                      // see AllowErrorPages
 	allowedUntil    time.Time                 // the zero time if AllowErrorPages has not ended
 	sessionWorkers  map[*SessionClient]string // the worker of each client's session
@@ -82,6 +84,14 @@ func (c *Crowd) Allow503(worker string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.refusingWorker = worker
+}
+
+// AllowResets counts connection resets as truncated responses from now on. quorate resets the
+// connection if a worker dies after a part of its response has been forwarded.
+func (c *Crowd) AllowResets() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.allowResets = true
 }
 
 // AllowErrorPages permits a worker's error response to any request that is sent before end is
@@ -247,7 +257,7 @@ func (u *SessionClient) sendAndRecord(v Visit) {
 					v.Method, v.Path, target, u.cookie, time.Since(began).Round(time.Millisecond), what))
 			}
 			switch {
-			case err != nil && begun && (dying || v.StreamedLines > 0):
+			case err != nil && begun && (dying || v.StreamedLines > 0), c.allowResets && errors.Is(err, syscall.ECONNRESET):
 				t.truncated++
 			case err != nil && dying, a.Status == http.StatusBadGateway && v.Method == http.MethodPost:
 				t.lostPosts++

@@ -184,6 +184,7 @@ func (k *serverScenario) checkRedeploy(name string, w appServer) {
 // Only requests that are in flight around the kill may be lost.
 func (k *serverScenario) checkKill(name, how string, w appServer, restart func() appServer) {
 	users := k.startCrowd(w)
+	users.AllowResets()
 	w.kill()
 	users.WaitRequests(k.T, 50)
 	k.AddStats(name+": kill -9", users.Stop(), true)

@@ -64,7 +64,8 @@ var olderServers = []olderServer{
 // gracefully, while a current Tomcat serves the same application.
 //
 // No avoidable request may fail. Only two kinds of failure are unavoidable:
-//   - The server is killed after it may have received a POST, which must not be retried.
+//   - The server is killed after it may have received a POST, which must not be retried, or
+//     after a part of its response has been forwarded.
 //   - The server itself refuses a request that its last MCMP message asks for; see serverFaults.
 func TestCheckOlderServers(t *testing.T) {
 	t.Parallel() // safe in parallel: measures no timings
