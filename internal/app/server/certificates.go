@@ -171,7 +171,8 @@ func (c *certificates) reload(settle bool) {
 			some = true
 			c.log.Info("certificate reloaded", append([]any{"file", w.files[0]}, more...)...)
 		}
-		if w.failure != nil {
+		// Several key pairs can share the file at fault.
+		if w.failure != nil && !slices.ContainsFunc(failures, func(f watchedFiles) bool { return f.failure.Error() == w.failure.Error() }) {
 			failures = append(failures, w)
 		}
 	}

@@ -25,7 +25,9 @@ func TestUnreadableFileIsRetried(t *testing.T) {
 func TestReloadFailureLastsUntilCorrected(t *testing.T) {
 	s := newCertFixture(t)
 	k := s.writeCert("a", "a.example")
-	s.serve(tlsFiles{pairs: []config.Certificate{k}}, &tls.Config{})
+	sharing := k
+	sharing.ChainFile = k.CertFile
+	s.serve(tlsFiles{pairs: []config.Certificate{k, sharing}}, &tls.Config{})
 	s.replaceFile(k.CertFile, "")
 	for range 2 {
 		s.reload(false)
