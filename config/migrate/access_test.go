@@ -28,9 +28,8 @@ func expectWidensFirst(t *testing.T, r *Result, directive string) {
 
 func TestLostRestrictionsComeFirst(t *testing.T) {
 	for text, directive := range map[string]string{
-		`ProxyPassMatch (?<!x)\.bak$ !`:                "ProxyPassMatch",
 		"ProxyPassMatch ;jsessionid !":                 "ProxyPassMatch",
-		`RedirectMatch 404 (.)\1`:                      "RedirectMatch",
+		`RedirectMatch 404 ;x`:                         "RedirectMatch",
 		"SetEnvIf Remote_Addr ^192 no-jk":              "SetEnvIf",
 		"SetEnvIfExpr true no-proxy=1":                 "SetEnvIfExpr",
 		"BrowserMatch bot(?=x) no-jk":                  "BrowserMatch",
@@ -41,15 +40,15 @@ func TestLostRestrictionsComeFirst(t *testing.T) {
 		"<Proxy http://b>\n<If \"! -R '10.0.0.0/8'\">\nRequire all denied\n</If>\n</Proxy>": "If",
 		"AuthType shibboleth": "AuthType",
 		"RewriteEngine On\nRewriteCond %{REMOTE_USER} !sso\nRewriteRule ^/a /login [R]": "RewriteRule",
-		"SecRuleEngine On":                                                "SecRuleEngine",
-		"SSLStrictSNIVHostCheck on":                                       "SSLStrictSNIVHostCheck",
-		"JkOptions +RejectUnsafeURI":                                      "JkOptions",
-		"RewriteEngine On\nRewriteRule ^/a - [E=no-jk:1]":                 "RewriteRule",
-		"RewriteEngine On\nRewriteRule (?<!x)\\.bak$ - [G]":               "RewriteRule",
-		"<LocationMatch (?<!x)\\.bak$>\nProxyPass !\n</LocationMatch>":    "LocationMatch",
-		"<LocationMatch (?<!x)\\.bak$>\nRedirect 404\n</LocationMatch>":   "LocationMatch",
-		"<LocationMatch (?<!x)\\.bak$>\nSetEnv no-jk 1\n</LocationMatch>": "LocationMatch",
-		"</VirtualHost>\n<VirtualHost intranet.example:80>":               "VirtualHost",
+		"SecRuleEngine On":                                     "SecRuleEngine",
+		"SSLStrictSNIVHostCheck on":                            "SSLStrictSNIVHostCheck",
+		"JkOptions +RejectUnsafeURI":                           "JkOptions",
+		"RewriteEngine On\nRewriteRule ^/a - [E=no-jk:1]":      "RewriteRule",
+		"RewriteEngine On\nRewriteRule ;x - [G]":               "RewriteRule",
+		"<LocationMatch ;x>\nProxyPass !\n</LocationMatch>":    "LocationMatch",
+		"<LocationMatch ;x>\nRedirect 404\n</LocationMatch>":   "LocationMatch",
+		"<LocationMatch ;x>\nSetEnv no-jk 1\n</LocationMatch>": "LocationMatch",
+		"</VirtualHost>\n<VirtualHost intranet.example:80>":    "VirtualHost",
 		"<Location /a>\nSetHandler proxy:http://10.0.0.1\n</Location>\n<Directory /var/www>\nRequire local\n</Directory>": "Require",
 	} {
 		expectWidensFirst(t, convertText(t, inVirtualHost(text)), directive)

@@ -50,7 +50,7 @@ func (w *jkWorkers) readProperties(file string, all []source.Line) {
 		}
 		w.all[name] = property{d, value}
 		if !strings.HasPrefix(name, "worker.") {
-			w.vars.Set(name, value)
+			w.vars.Values[name] = value
 		}
 	}
 }

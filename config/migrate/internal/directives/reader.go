@@ -207,12 +207,12 @@ func (r *reader) addDirective(into, d *source.Directive, depth int) error {
 	case "define":
 		r.flags[d.Arg(0)] = true
 		if len(d.Args) > 1 {
-			r.vars.Set(d.Arg(0), d.Arg(1))
+			r.vars.Values[d.Arg(0)] = d.Arg(1)
 		}
 		r.b.Note(d, result.Needless, "", "the value was substituted where it is used")
 	case "undefine":
 		delete(r.flags, d.Arg(0))
-		r.vars.Remove(d.Arg(0))
+		delete(r.vars.Values, d.Arg(0))
 		r.b.Note(d, result.Needless, "", "")
 	case "serverroot":
 		note := ""

@@ -219,19 +219,15 @@ func (s scope) addCompatDirective(d *source.Directive, r compatDirective) {
 	a.compat = append(a.compat, r)
 }
 
-func handleOrder(w *walker, d *source.Directive, s scope) outcome {
+// handleCompatMode converts Order and Satisfy.
+func handleCompatMode(w *walker, d *source.Directive, s scope) outcome {
 	s.addCompatDirective(d, compatDirective{value: strings.ToLower(strings.Join(d.Args, ""))})
-	return needless("see Allow and Deny")
+	return needless("see Require, Allow and Deny")
 }
 
 func handleAuthMerging(w *walker, d *source.Directive, s scope) outcome {
 	s.accessConfig().merging = strings.ToLower(d.Arg(0))
 	return needless("see Require")
-}
-
-func handleSatisfy(w *walker, d *source.Directive, s scope) outcome {
-	s.addCompatDirective(d, compatDirective{value: strings.ToLower(d.Arg(0))})
-	return needless("see Require and Allow")
 }
 
 func handleSSLRequireSSL(w *walker, d *source.Directive, s scope) outcome {

@@ -305,7 +305,7 @@ func (k *clientClasses) allowRules(from string, where match, g allowedClients) (
 	}
 	r := rule{from: from, match: where, key: "allow_clients", values: listValues(clients, "allow_clients")}
 	if g.uneven {
-		r.problem = "some users are now denied, because a rule has one list of allowed users for all networks"
+		r.problem = "some or all users are now denied, because a rule has one list of allowed users for all networks"
 	}
 	return append(append(all, r), k.authRules(from, where, g)...)
 }

@@ -189,7 +189,7 @@ func directiveHandlers() map[string]handler {
 
 		// access control
 		"authtype": handleAuthSetting, "authname": handleAuthSetting, "authuserfile": handleAuthSetting, "authbasicprovider": handleAuthSetting,
-		"require": handleRequire, "allow": handleAllowDeny, "deny": handleAllowDeny, "order": handleOrder, "satisfy": handleSatisfy, "authmerging": handleAuthMerging,
+		"require": handleRequire, "allow": handleAllowDeny, "deny": handleAllowDeny, "order": handleCompatMode, "satisfy": handleCompatMode, "authmerging": handleAuthMerging,
 
 		// mod_proxy
 		"proxyrequests":                notNeeded("quorate is not a forward proxy"),

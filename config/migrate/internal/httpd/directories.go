@@ -18,40 +18,37 @@ import (
 // fileSection is a section that matches file names. Its where field stays empty.
 type fileSection struct {
 	*section
-	dir   string      // the directory that contains the files
-	names []predicate // patterns for the rest of the file name
-	order int         // httpd merges the sections of a group in ascending order
+	dir   string   // the directory that contains the files
+	paths []string // patterns for the whole file name
+	names []string // patterns for its last segment
+	order int      // httpd merges the sections of a group in ascending order
 }
-
-// anyDirectory matches the start of a pattern that does not depend on the leading directories.
-var anyDirectory = regexp.MustCompile(`^\^?/?\(?\.\*/?\)?`)
 
 // narrowTo returns the section d, which is nested in f. If the pattern of d is unsupported, the
 // result matches more files and can only restrict access.
 func (f fileSection) narrowTo(d *source.Directive, files *source.Tree) (_ fileSection, problem string) {
 	text, isRegex := d.Arg(len(d.Args)-1), d.Arg(0) == "~" || strings.HasSuffix(strings.ToLower(d.Name), "match")
-	f.section = &section{from: d.Where(), loose: f.section != nil && f.loose}
-	switch isFiles := strings.HasPrefix(strings.ToLower(d.Name), "files"); {
-	case isFiles && isRegex:
-		text, f.group = "(?:"+strings.NewReplacer(`[^`, `[^`, `\^`, `\^`, "^", "/").Replace(text)+")[^/]*$", groupFiles
-	case isFiles:
-		text, f.group = "/"+regex.FromGlob(text, "[^/]")+"$", groupFiles
-	case !isRegex && !strings.ContainsAny(strings.TrimSuffix(text, "/*"), "*?["):
-		f.dir = path.Clean(files.FullName(cmp.Or(strings.TrimSuffix(text, "/*"), "/")))
-		f.order = len(f.dir)
-		return f, ""
-	case isRegex && !strings.HasPrefix(anyDirectory.ReplaceAllString(text, ""), "^"):
-		text, f.order = anyDirectory.ReplaceAllString(text, ""), 1000
-	default:
-		problem, f.order, f.dir = "name each directory in a section of its own", 1000, directoryOf(literalPrefix(text))
-		if !isRegex {
-			f.dir = directoryOf(text[:strings.IndexAny(text, "*?[")])
+	isFiles := strings.HasPrefix(strings.ToLower(d.Name), "files")
+	if isRegex && checkRegex(text) != "" {
+		problem = "restrictions in this section now apply to more files: " + checkRegex(text)
+		if text = regex.Widen(text); checkRegex(text) != "" {
+			text = ".*"
 		}
 	}
-	if problem = cmp.Or(problem, checkRegex(text)); problem == "" {
-		f.names = append(slices.Clip(f.names), pathPredicate(text))
+	f.section = &section{from: d.Where(), loose: problem != "" || f.section != nil && f.loose}
+	depth := strings.Count(strings.TrimSuffix(path.Clean(files.FullName(text)), "/"), "/")
+	switch dir := path.Clean(files.FullName(cmp.Or(strings.TrimSuffix(text, "/*"), "/"))); {
+	case isFiles && isRegex:
+		f.names, f.group = append(slices.Clip(f.names), regex.InLastSegment(text)), groupFiles
+	case isFiles:
+		f.names, f.group = append(slices.Clip(f.names), "/"+regex.FromGlob(text, "[^/]")+"$"), groupFiles
+	case isRegex:
+		f.paths, f.order = []string{text}, 1000
+	case strings.ContainsAny(dir, "*?["):
+		f.paths, f.order = []string{"^" + regex.FromGlob(dir, "[^/]") + "(/|$)"}, depth
+	default:
+		f.dir, f.order = dir, depth
 	}
-	f.loose = f.loose || problem != ""
 	return f, problem
 }
 
@@ -61,15 +58,34 @@ func (f *fileSection) requestsOf(r *rule) (m match, ok bool) {
 	if m, ok = r.match, ruletext.Within(local, f.dir); !ok && !single && ruletext.Within(f.dir, local) {
 		m, ok = r.intersect(match{prefix: path.Join(r.base(), pathAfterPrefix(f.dir, local))})
 	}
-	for _, p := range f.names {
-		if regexp.MustCompile(p.regex).MatchString(local + map[bool]string{false: "/"}[single]) {
-			continue
+	for i, text := range slices.Concat(f.paths, f.names) {
+		more, possible := matchWhen(pathPredicate(text)), true
+		if single {
+			more = everything
+			possible, _ = regexp.MatchString(text, local)
+		} else if i < len(f.paths) {
+			more, possible = matchBelow(text, strings.TrimSuffix(local, "/")+"/", strings.TrimSuffix(r.base(), "/")+"/")
 		}
-		var possible bool
-		m, possible = m.intersect(matchWhen(p))
-		ok = ok && possible && !single
+		if ok = ok && possible; ok {
+			m, ok = m.intersect(more)
+		}
 	}
 	return m, ok
+}
+
+// matchBelow translates a pattern for file names to URL paths, given that base maps to dir.
+func matchBelow(text, dir, base string) (m match, possible bool) {
+	rests := regex.Remainders(text, dir)
+	_, alternates := regex.Groups(text)
+	switch anchored := strings.HasPrefix(text, "^") && !alternates; {
+	case slices.Contains(rests, ""):
+		return everything, true
+	case !anchored && slices.Equal(rests, regex.Remainders(text, base)):
+		return matchWhen(pathPredicate(text)), true
+	case !anchored:
+		rests = append(rests, ".*(?:"+text+")")
+	}
+	return matchWhen(pathPredicate("^" + regexp.QuoteMeta(base) + "(?:" + strings.Join(rests, "|") + ")")), len(rests) > 0
 }
 
 // resolve returns the section with the requests that it matches, given the actions of a host.
@@ -146,7 +162,7 @@ func (w *walker) convertInDirectory(d *source.Directive, s scope) {
 		_ = w.convertAll([]*source.Directive{d}, s) // fails only for ProxyRequests, which httpd does not accept here
 		return
 	}
-	if limitsAccess(d) || d.Is("AllowOverride") || d.Is("SetHandler") {
+	if limitsAccess(d) || source.OneOf(d.Name, "AllowOverride SetHandler RewriteRule Redirect RedirectMatch RedirectPermanent RedirectTemp") {
 		s.accessConfig().hasUnknownCondition = true
 		why += "; until then, access to these files is denied"
 	}

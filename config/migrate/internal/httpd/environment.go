@@ -27,12 +27,7 @@ func excludesFromProxy(assignment string) bool {
 }
 
 // variableName returns the name in NAME, NAME=VALUE or NAME:VALUE.
-func variableName(assignment string) string {
-	if i := strings.IndexAny(assignment, "=:"); i >= 0 {
-		return assignment[:i]
-	}
-	return assignment
-}
+func variableName(text string) string { return text[:strings.IndexAny(text+"=", "=:")] }
 
 // lostEffect describes the effect of the variable assignments on proxied requests, which the
 // conversion loses. It returns "" if they have no effect.

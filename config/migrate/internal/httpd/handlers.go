@@ -190,10 +190,9 @@ func parseDuration(s string) (time.Duration, bool) {
 // flagHandler returns a handler that maps On to whenOn and Off to whenOff.
 func flagHandler(kind result.Kind, path, whenOn, whenOff string) handler {
 	return valueHandler(kind, path, func(d *source.Directive) (string, string, bool) {
-		switch {
-		case isOn(d.Arg(0)):
+		if isOn(d.Arg(0)) {
 			return whenOn, "", true
-		case isOff(d.Arg(0)):
+		} else if isOff(d.Arg(0)) {
 			return whenOff, "", true
 		}
 		return "", "must be On or Off", false

@@ -133,7 +133,7 @@ func handleHeader(w *walker, d *source.Directive, s scope) outcome {
 	switch {
 	case how == "setifempty" && d.Is("RequestHeader"):
 		c.action, when = "set", []match{matchWhen(predicate{kind: "header", name: name, not: true})}
-	case c.action == "" || c.action == "edit" && (d.Is("RequestHeader") || len(options) == 0):
+	case c.action == "" || c.action == "edit" && len(options) == 0:
 		return unconverted("rules do not support " + how + " for these headers")
 	case c.action == "edit":
 		if c.regex, value, options = value, options[0], options[1:]; checkRegex(c.regex) != "" {
@@ -151,21 +151,20 @@ func handleHeader(w *walker, d *source.Directive, s scope) outcome {
 			return unconverted(o + ": " + cannotMatch + "this condition")
 		}
 	}
-	action := c.action
 	if how != "unset" && w.conv.IsSecret(name, value) {
 		return unconverted("the value looks like a secret: add it manually if it is acceptable that all replicas and backups store it")
 	}
-	if action == "add" && strings.EqualFold(name, "Set-Cookie") && slices.ContainsFunc(*list, func(o headerChange) bool { return o.action == "add" && strings.EqualFold(o.name, name) }) {
+	if c.action == "add" && strings.EqualFold(name, "Set-Cookie") && slices.ContainsFunc(*list, func(o headerChange) bool { return o.action == "add" && strings.EqualFold(o.name, name) }) {
 		return manual(key, "a rule can add only one cookie")
 	}
 	if strings.Contains(value, "${") {
 		return unconverted("the value contains an unresolved variable")
 	}
-	values, ok := headerValues(value, action == "edit")
+	values, ok := headerValues(value, c.action == "edit")
 	if !ok {
 		return unconverted("only the variables $client_ip, $scheme, $host and $request_id are supported")
 	}
-	if err := check(action, name); err != nil {
+	if err := check(c.action, name); err != nil {
 		if source.OneOf(name, "Connection Keep-Alive Transfer-Encoding Content-Length") {
 			return needless(err.Error())
 		}

@@ -445,14 +445,8 @@ func addressMatchScore(listener, text string) int {
 	if address != "" && !strings.EqualFold(address, lh) || port != "*" && port != lp {
 		return 0
 	}
-	n := 1
-	if port != "*" {
-		n++
-	}
-	if address != "" {
-		n += 2
-	}
-	return n
+	scores := map[bool]int{true: 1}
+	return 1 + scores[port != "*"] + 2*scores[address != ""]
 }
 
 // isHostName reports whether n is valid in the hosts list of a rule: a hostname or a pattern.

@@ -30,6 +30,9 @@ func (s *server) documentRule(h *host) rule {
 // stockAliases are the aliases in the default configurations of Linux distributions.
 var stockAliases = []string{"/icons", "/error", "/manual", "/cgi-bin", "/javascript", "/.noindex.html", "/icons/small", "/poweredby.png", "/system_noindex_logo.png"}
 
+// hasExtension matches robots.txt, but not the directories .well-known and v1.0.
+var hasExtension = regexp.MustCompile(`[^/]\.[a-zA-Z]\w*$`)
+
 // handleAlias converts Alias, ScriptAlias and their variants with a pattern.
 func handleAlias(w *walker, d *source.Directive, s scope) outcome {
 	stock := slices.Contains(stockAliases, strings.TrimRight(d.Arg(0), "/")) && (strings.HasPrefix(d.Arg(1), "/usr/") || strings.HasPrefix(d.Arg(1), "/var/www/"))
@@ -40,7 +43,7 @@ func handleAlias(w *walker, d *source.Directive, s scope) outcome {
 	if strings.HasSuffix(strings.ToLower(d.Name), "match") {
 		p, problem = readPattern(d.Arg(0))
 		file, keep = p.mapPrefix(p.toTemplate(file, nil), p.match)
-	} else if path.Ext(file) != "" && path.Ext(p.prefix) != "" {
+	} else if hasExtension.MatchString(file) && hasExtension.MatchString(p.prefix) {
 		p.match, keep = match{path: p.prefix}, false
 	}
 	r := rule{from: d.Where(), match: p.match, key: keyAction, act: &action{kind: "reject", afterAccessCheck: true}}
@@ -230,7 +233,7 @@ func (c *converter) writeAllowedDirectories(rules []rule) {
 		if r.act != nil && r.act.root != "" {
 			all = appendNew(all, r.act.root)
 			c.Warn("copy the directories in traffic.allowed_directories to every replica. Unlike httpd, quorate serves no scripts, directory listings or dot files, " +
-				"accepts only GET and HEAD, applies a fallback to every missing file, has built-in media types, does not negotiate content, and follows exactly those symbolic links that stay inside the root")
+				"accepts only GET and HEAD, ignores ;parameters in file names, always has a directory index, applies a fallback to every missing file, has built-in media types, does not negotiate content, and follows only symbolic links that stay inside the root, regardless of Options")
 		} else if r.key == keyAuth && !r.isNeutral() {
 			all = appendNew(all, path.Dir(r.values[1].value))
 			c.Warn("anyone who can change the rules can publish the files in traffic.allowed_directories: keep htpasswd files in a directory of their own")

@@ -30,7 +30,7 @@ var (
 )
 
 // readPattern parses a regular expression for paths. If rules cannot express it, problem is the
-// reason, and the pattern matches all paths with the same literal prefix.
+// reason, and the pattern matches a superset of the paths.
 func readPattern(text string) (p pattern, problem string) {
 	rest, excluded := cutLookaheads(text)
 	all := append([]predicate{pathPredicate(rest)}, excluded...)
@@ -39,6 +39,8 @@ func readPattern(text string) (p pattern, problem string) {
 	}
 	if strings.Contains(characterClass.ReplaceAllString(text, ""), ";") {
 		problem = "rules match the path without its ;parameters"
+	} else if wider := regex.Widen(text); problem != "" && len(literalPrefix(text)) <= 1 && checkRegex(wider) == "" {
+		p.when = []predicate{pathPredicate(wider)}
 	}
 	if problem != "" {
 		if p.prefix = cmp.Or(literalPrefix(text), "/"); !strings.HasSuffix(p.prefix, "/") {
@@ -146,14 +148,12 @@ func replaceGroups(template string, groups []string) string {
 	})
 }
 
-func (p *pattern) text() string { return strings.TrimPrefix(p.re.String(), "(?s)") }
-
 // startsWithSlash reports whether a template starts with a reference to text that starts a path.
 func (p *pattern) startsWithSlash(template string) bool {
 	if p.re == nil || len(template) < 2 {
 		return strings.HasPrefix(template, wholePath)
 	}
-	text, n := p.text(), int(template[1]-'1')
+	text, n := p.re.String(), int(template[1]-'1')
 	groups := capturingGroups(text)
 	return strings.HasPrefix(template, wholePath) || template[1] == '0' ||
 		n >= 0 && n < len(groups) && (strings.Trim(text[:groups[n][0]], "^(?i)") == "" || strings.HasPrefix(text[groups[n][0]:], "(/"))
@@ -162,7 +162,7 @@ func (p *pattern) startsWithSlash(template string) bool {
 // restoreWholePath replaces backreferences that add up to the request path with wholePath, as for
 // the pattern ^/(a|b)/(.*)$ and the target http://app/$1/$2.
 func (p *pattern) restoreWholePath(target string) string {
-	text := p.text()
+	text := p.re.String()
 	body, anchored := strings.CutPrefix(strings.TrimPrefix(text, "(?i)"), "^")
 	body, ended := strings.CutSuffix(body, "$")
 	groups := []string{body}
@@ -222,7 +222,7 @@ func (p *pattern) withCaptures(m match, templates string) match {
 		m.when = append(slices.Clip(m.when), predicate{kind: "field", name: "path", regex: "(?P<match_path>.*)", captures: true})
 	}
 	if p.re != nil && replaceGroups(templates, nil) != templates {
-		own := predicate{kind: "field", name: "path", regex: p.text(), captures: true}
+		own := predicate{kind: "field", name: "path", regex: p.re.String(), captures: true}
 		m.when = append([]predicate{own}, slices.DeleteFunc(slices.Clone(m.when), func(o predicate) bool { return o == pathPredicate(own.regex) })...)
 		if m.path == "" && m.prefix == p.prefix {
 			m.prefix = m.base()

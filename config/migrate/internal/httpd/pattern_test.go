@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/quorate/quorate/config/migrate/internal/regex"
 )
 
 func (m match) String() string {
@@ -24,8 +26,8 @@ var patternCases = map[string]string{
 	"^/a": "/a*", "^/a(.*)$": "/a*",
 	"^/a/?$": "/ and ^/a/?$", "^/a/b+": "/a/ and ^/a/b+", "^/a/|^/b/": "/ and ^/a/|^/b/", "(?i)^/a/": "/ and (?i)^/a/", `\.b$`: `/ and \.b$`, "^/(.+)": "/ and ^/(.+)",
 	"^/(?!a|b)(.*)$": "/ not ^/(?:a|b)", "^/a/(?!b)(?!c)": "/a/ not ^/a/(?:c) not ^/a/(?:b)", "^((?!/a).)*$": "/ and ^(.)*$ not ^.*(?:/a)",
-	"^/a/(?=b)": "unsupported /a/", "^/ab?(?<!c)": "unsupported /a*", "^/.*(?!a)": "unsupported /", "^/(x|(?!a)b)": "unsupported /", "^/((?!a)b)?c": "unsupported /",
-	"^/a(": "unsupported /a*", "^/a;b": "unsupported /a*", `(a)\1`: "unsupported /",
+	"^/a/(?=b)": "unsupported /a/", "^/ab?(?<!c)": "unsupported /a*", "^/.*(?!a)": "unsupported / and ^/.*", "^/(x|(?!a)b)": "unsupported / and ^/(x|b)", "^/((?!a)b)?c": "unsupported / and ^/(b)?c",
+	"^/a(": "unsupported /a*", "^/a;b": "unsupported /a*", `(a)\1`: "unsupported / and (a)(?:.*)", `(?>a++)[*+]`: "unsupported / and (?:a+)[*+]",
 }
 
 func TestReadPattern(t *testing.T) {
@@ -74,6 +76,33 @@ func TestSimplifiedPatternsAreEquivalent(t *testing.T) {
 	}
 }
 
+// A pattern for file names matches a file exactly if its translation matches the file's URL path.
+func TestFilePatternsAreEquivalent(t *testing.T) {
+	random := rand.New(rand.NewPCG(3, 4))
+	pick := func(n int, from ...string) (text string) {
+		for range 1 + random.IntN(n) {
+			text += from[random.IntN(len(from))]
+		}
+		return text
+	}
+	for range 200 {
+		text := pick(1, "", "^", "(?i)", "b|") + pick(4, "/", "a", "B", "/a", ".*", ".", "[^-b]+", `\S`, "(/a|b/)", "(a/)*", "(ab?){2}", `\b`) + pick(1, "", "$")
+		dir, base, re := pick(3, "/a", "/b", "/ab")+"/", pick(1, "/", "/a/", "/b/a/"), regexp.MustCompile(text)
+		below, possible := matchBelow(text, dir, base)
+		named := regexp.MustCompile(regex.InLastSegment(text))
+		for range 5 {
+			name := pick(3, "a", "b")
+			rest := pick(1, "", "a/", "b/a/") + name
+			if got := possible && below.overlaps(match{path: base + rest}); got != re.MatchString(dir+rest) {
+				t.Fatalf("%s with %s at %s yields %s, which matches %s: %t", text, dir, base, below, rest, got)
+			}
+			if got := named.MatchString(base + rest); got != re.MatchString(name) && !strings.Contains(text, "/") {
+				t.Fatalf("%s yields %s, which matches %s: %t", text, named, base+rest, got)
+			}
+		}
+	}
+}
+
 func FuzzReadPattern(f *testing.F) {
 	for text := range patternCases {
 		f.Add(text, "/x/$1")
@@ -82,6 +111,9 @@ func FuzzReadPattern(f *testing.F) {
 		p, _ := readPattern(text)
 		if !strings.HasPrefix(p.base(), "/") {
 			t.Errorf("%q yields the prefix %q", text, p.base())
+		}
+		if checkRegex(text) == "" {
+			matchBelow(text, "/srv/www/", "/")
 		}
 		target = p.toTemplate(target, nil)
 		p.startsWithSlash(target)

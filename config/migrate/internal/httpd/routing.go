@@ -48,7 +48,7 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) outcome {
 	}
 	if args[0] == "!" {
 		for _, m := range where {
-			add(m, action{kind: "decline"})
+			add(m, action{kind: map[bool]string{true: "decline", false: "reject"}[caveat == ""]}) // do not serve files that a worker hid
 		}
 		return ruleOutcome("these paths are not forwarded", caveat)
 	}
@@ -88,16 +88,16 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) outcome {
 }
 
 // readActionPattern parses the pattern of a directive, and reports whether a rule can be written.
-// If the directive denies access and its pattern is unsupported, the rule applies to all paths with
-// the same prefix. The note describes any problem.
+// If the directive denies access and its pattern is unsupported, the rule applies to a superset of
+// the paths. The note describes any problem.
 func readActionPattern(text string, denies bool) (p pattern, note string, ok bool) {
 	if p, note = readPattern(text); note == "" || !denies {
 		return p, note, note == ""
 	}
-	if p.prefix == "/" {
+	if p.covers(&everything) {
 		return p, result.RestrictionLost + note, false
 	}
-	return p, "the restriction now applies to all paths with the same prefix: " + note, true
+	return p, "the restriction now applies to more paths: " + note, true
 }
 
 // ruleOutcome reports a directive as converted to a rule, or as a manual step if caveat is not empty.

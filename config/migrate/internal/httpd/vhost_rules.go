@@ -3,6 +3,7 @@ package httpd
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -128,14 +129,8 @@ func (p *port) capturedNames(h *host, patterns []string) (names []string) {
 // unownedNames returns "*" plus the known hostnames that no virtual host on this port has. Those
 // hostnames must be listed explicitly, because "*" does not match a hostname that appears in a rule
 // for another port.
-func (p *port) unownedNames(known map[string]bool) (names []string) {
-	for n := range known {
-		if p.ownerOf(n) == nil {
-			names = append(names, n)
-		}
-	}
-	slices.Sort(names)
-	return append(names, "*")
+func (p *port) unownedNames(known map[string]bool) []string {
+	return append(slices.DeleteFunc(slices.Sorted(maps.Keys(known)), func(n string) bool { return p.ownerOf(n) != nil }), "*")
 }
 
 // ownerOf returns the first host on the port that matches name, exactly or by wildcard, or nil.
@@ -310,15 +305,13 @@ func commonKeys(sites []*site) map[string]string {
 		for _, r := range x.rules {
 			if r.key != keyAction {
 				keys[r.key] += fingerprintRules([]rule{r})
-			} else {
-				keys[r.key] = "\x00" + keys[r.key]
 			}
 		}
 		if i == 0 {
 			common = keys
 		}
 		for k, text := range common {
-			if keys[k] != text || text[0] == 0 {
+			if keys[k] != text {
 				delete(common, k)
 			}
 		}
@@ -393,11 +386,10 @@ func (w *ruleWriter) add(r rule) {
 
 func (w *ruleWriter) write() {
 	for _, in := range w.items {
-		from := in.from
-		if len(from) > 3 {
-			from = append(slices.Clone(from[:3]), "…")
+		if len(in.from) > 3 {
+			in.from = append(in.from[:3], "…")
 		}
-		w.c.Doc.Add("shared.rules", in.node, strings.Join(from, ", "))
+		w.c.Doc.Add("shared.rules", in.node, strings.Join(in.from, ", "))
 	}
 }
 
@@ -451,21 +443,6 @@ func (a *action) ruleValues() (all []ruleValue) {
 
 // addTo adds the value to the given YAML mapping, creating intermediate keys as needed.
 func (p *ruleValue) addTo(at *yaml.Node) {
-	keys := p.keys
-	if !p.item {
-		keys = keys[:len(keys)-1]
-	}
-	for i, k := range keys {
-		next := result.Child(at, k)
-		if next == nil {
-			next = &yaml.Node{Kind: yaml.MappingNode}
-			if p.item && i == len(keys)-1 {
-				next = result.Flow(nil)
-			}
-			at.Content = append(at.Content, result.Scalar(k), next)
-		}
-		at = next
-	}
 	value := result.Scalar(p.value)
 	switch {
 	case p.fields != nil:
@@ -475,8 +452,8 @@ func (p *ruleValue) addTo(at *yaml.Node) {
 	case p.quoted:
 		value.Style = yaml.DoubleQuotedStyle
 	}
-	if !p.item {
-		at.Content = append(at.Content, result.Scalar(p.keys[len(p.keys)-1]))
+	if at = result.Descend(at, p.keys); p.item {
+		value = &yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle, Content: append(at.Content, value)}
 	}
-	at.Content = append(at.Content, value)
+	*at = *value
 }

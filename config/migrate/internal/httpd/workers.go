@@ -367,10 +367,7 @@ func (c *converter) writeWorkers(s *server) {
 			cookie = cmp.Or(cookie, ownSessionCookie)
 		}
 		contexts := p.contextPaths()
-		maximum := 0.0
-		for _, m := range p.members {
-			maximum = max(maximum, m.loadFactor)
-		}
+		maximum := slices.MaxFunc(p.members, func(a, b *member) int { return cmp.Compare(a.loadFactor, b.loadFactor) }).loadFactor
 		for _, m := range p.members {
 			if m.disabled {
 				continue

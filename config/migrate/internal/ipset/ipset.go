@@ -47,19 +47,10 @@ func (n Set) Union(m Set) Set {
 
 // Intersect returns the addresses that are in both n and m.
 func (n Set) Intersect(m Set) Set {
-	var both Set
-	for _, a := range n {
-		for _, b := range m {
-			switch {
-			case !a.Overlaps(b):
-			case a.Bits() > b.Bits():
-				both = append(both, a)
-			default:
-				both = append(both, b)
-			}
-		}
+	within := func(some, other Set) Set {
+		return slices.DeleteFunc(slices.Clone(some), func(p netip.Prefix) bool { return !other.Contains(p) })
 	}
-	return Set(nil).Union(both)
+	return within(n, m).Union(within(m, n))
 }
 
 // Subtract returns the addresses of n that are not in m.

@@ -2,8 +2,10 @@
 package regex
 
 import (
+	"cmp"
 	"regexp"
 	"regexp/syntax"
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -42,8 +44,86 @@ func Groups(text string) (groups [][2]int, alternates bool) {
 	return groups, alternates
 }
 
-// token matches an escape sequence, a character class, a parenthesis or a vertical bar.
-var token = regexp.MustCompile(`\\.|\[\^?\]?(\[:\w+:\]|\\.|[^\]])*\]|[()|]`)
+// token matches an escape sequence, a character class, the start of an atomic group, a possessive
+// quantifier, or one of the characters ( ) | . and ^.
+var token = regexp.MustCompile(`\\.|\[\^?\]?(\[:\w+:\]|\\.|[^\]])*\]|\(\?>|[*+?}]\+|[()|.^]`)
+
+var lookaround, backreference = regexp.MustCompile(`^\(\?<?[=!]`), regexp.MustCompile(`^\\[1-9]`)
+
+// Widen replaces the PCRE features that RE2 lacks, so that the result matches at least the same texts.
+func Widen(text string) string {
+	groups, _ := Groups(text)
+	if at := slices.IndexFunc(groups, func(g [2]int) bool { return lookaround.MatchString(text[g[0]:]) }); at >= 0 {
+		return Widen(text[:groups[at][0]] + text[groups[at][1]+1:])
+	}
+	return token.ReplaceAllStringFunc(text, func(t string) string {
+		return cmp.Or(map[string]string{"(?>": "(?:", "*+": "*", "++": "+", "?+": "?", "}+": "}"}[t], backreference.ReplaceAllString(t, "(?:.*)"))
+	})
+}
+
+var negatedClass = regexp.MustCompile(`^\[\^[\]-]?`)
+
+// InLastSegment converts a pattern for a file name to a pattern for the paths that end in that name.
+func InLastSegment(text string) string {
+	text = token.ReplaceAllStringFunc(text, func(t string) string {
+		return cmp.Or(map[string]string{"^": "/", ".": "[^/]", `\S`: `[^\s/]`, `\W`: `[^\w/]`, `\D`: `[^\d/]`}[t], negatedClass.ReplaceAllString(t, "$0/"))
+	})
+	if _, alternates := Groups(text); alternates || !strings.HasSuffix(text, "$") || strings.HasSuffix(text, `\$`) {
+		return "(?:" + text + ")[^/]*$"
+	}
+	return text
+}
+
+// Remainders returns the patterns for the text that must follow the prefix to complete a match that
+// starts within the prefix. They include "" if the prefix contains a complete match.
+func Remainders(text, prefix string) (all []string) {
+	prefix, seen := strings.ToValidUTF8(prefix, "?"), map[[3]any]bool{}
+	var walk func(at int, todo []*syntax.Regexp)
+	walk = func(at int, todo []*syntax.Regexp) {
+		rest := (&syntax.Regexp{Op: syntax.OpConcat, Sub: todo}).String()
+		state := [3]any{at, len(todo), rest}
+		if seen[state] {
+			return
+		}
+		seen[state] = true
+		try := func(first ...*syntax.Regexp) { walk(at, slices.Concat(first, todo[1:])) }
+		if len(todo) == 0 || at == len(prefix) {
+			all = append(all, defaultFlags.Replace(rest))
+			return
+		}
+		switch re := todo[0]; {
+		case re.Op == syntax.OpConcat || re.Op == syntax.OpCapture:
+			try(re.Sub...)
+		case re.Op == syntax.OpAlternate:
+			for _, sub := range re.Sub {
+				try(sub)
+			}
+		case re.Op == syntax.OpLiteral && len(re.Rune) > 1:
+			try(&syntax.Regexp{Op: re.Op, Flags: re.Flags, Rune: re.Rune[:1]}, &syntax.Regexp{Op: re.Op, Flags: re.Flags, Rune: re.Rune[1:]})
+		case re.Op == syntax.OpPlus:
+			try(re.Sub[0], &syntax.Regexp{Op: syntax.OpStar, Sub: re.Sub})
+		case re.Op == syntax.OpStar:
+			try()
+			try(re.Sub[0], re)
+		case re.Op == syntax.OpQuest:
+			try()
+			try(re.Sub[0])
+		default: // one character or an assertion
+			if m := regexp.MustCompile("^" + regexp.QuoteMeta(prefix[:at]) + re.String()).FindStringIndex(prefix); m != nil {
+				walk(m[1], todo[1:])
+			}
+		}
+	}
+	if re, err := syntax.Parse(text, syntax.Perl|syntax.DotNL); err == nil {
+		for at := range prefix {
+			walk(at, []*syntax.Regexp{re.Simplify()})
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(all)))
+}
+
+// defaultFlags removes the flags with which rules compile every pattern anyway.
+var defaultFlags = strings.NewReplacer("(?-m:$)", "$", "(?s:", "(?:", "(?-m:", "(?:", "(?s-m:", "(?:")
 
 // FromGlob converts a wildcard pattern to an unanchored regular expression. The wildcards * and ?
 // stand for characters that match the second argument.
@@ -86,7 +166,13 @@ func enumerateStrings(re *syntax.Regexp) []string {
 			if more == nil || len(all)*len(more) > maxStrings {
 				return nil
 			}
-			all = crossJoin(all, more)
+			var joined []string
+			for _, begin := range all {
+				for _, end := range more {
+					joined = append(joined, begin+end)
+				}
+			}
+			all = joined
 		}
 		return all
 	case syntax.OpAlternate:
@@ -101,14 +187,4 @@ func enumerateStrings(re *syntax.Regexp) []string {
 		return all
 	}
 	return nil
-}
-
-func crossJoin(begins, ends []string) []string {
-	all := make([]string, 0, len(begins)*len(ends))
-	for _, b := range begins {
-		for _, e := range ends {
-			all = append(all, b+e)
-		}
-	}
-	return all
 }

@@ -177,14 +177,9 @@ func (b *Builder) Result() (*Result, error) {
 	for i := range b.warnings {
 		b.warnings[i] = without(b.warnings[i])
 	}
+	rank := map[bool]int{true: -1}
 	slices.SortStableFunc(b.Items, func(x, y Item) int {
-		if x.widensAccess() != y.widensAccess() {
-			if x.widensAccess() {
-				return -1
-			}
-			return 1
-		}
-		return cmp.Or(cmp.Compare(b.order[x.File], b.order[y.File]), cmp.Compare(x.Line, y.Line))
+		return cmp.Or(rank[x.widensAccess()]-rank[y.widensAccess()], b.order[x.File]-b.order[y.File], x.Line-y.Line)
 	})
 	// Use empty slices so that the JSON output has [] instead of null.
 	return &Result{Document: text, Items: append([]Item{}, b.Items...), Warnings: append([]string{}, b.warnings...),

@@ -74,23 +74,19 @@ func Flow(values []string) *yaml.Node {
 }
 
 func (d *Document) put(path string, value *yaml.Node, comment string) {
-	at := d.root
-	keys := strings.Split(path, ".")
-	for _, key := range keys[:len(keys)-1] {
-		next := Child(at, key)
-		if next == nil {
-			next = &yaml.Node{Kind: yaml.MappingNode}
-			at.Content = append(at.Content, Scalar(key), next)
-		}
-		at = next
-	}
 	value.LineComment = comment
-	last := keys[len(keys)-1]
-	if old := Child(at, last); old != nil {
-		*old = *value
-		return
+	*Descend(d.root, strings.Split(path, ".")) = *value
+}
+
+// Descend returns the value at a path of keys. It adds an empty mapping for each missing key.
+func Descend(at *yaml.Node, keys []string) *yaml.Node {
+	for _, key := range keys {
+		if Child(at, key) == nil {
+			at.Content = append(at.Content, Scalar(key), &yaml.Node{Kind: yaml.MappingNode})
+		}
+		at = Child(at, key)
 	}
-	at.Content = append(at.Content, Scalar(last), value)
+	return at
 }
 
 // Remove removes a key, and any sections that become empty as a result.
@@ -131,12 +127,8 @@ func Child(at *yaml.Node, key string) *yaml.Node {
 
 // Add appends a YAML mapping, such as one built by Object, to the list at path.
 func (d *Document) Add(path string, object *yaml.Node, comment string) {
-	list := d.Get(path)
-	if list == nil {
-		list = &yaml.Node{Kind: yaml.SequenceNode}
-		d.put(path, list, "")
-	}
-	object.HeadComment = comment
+	list := Descend(d.root, strings.Split(path, "."))
+	list.Kind, object.HeadComment = yaml.SequenceNode, comment
 	list.Content = append(list.Content, object)
 }
 

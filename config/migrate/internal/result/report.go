@@ -5,8 +5,11 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"sort"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // Report texts that several packages use.
@@ -37,10 +40,7 @@ func (r *Result) Report(all bool) string {
 		writeRemarks(&b, "hint: ", r.Hints)
 	} else {
 		rows := groupedRows(r.Items)
-		left := slices.IndexFunc(rows, func(row row) bool { return row.Kind != Manual })
-		if left < 0 {
-			left = len(rows)
-		}
+		left := sort.Search(len(rows), func(i int) bool { return rows[i].Kind != Manual })
 		writeRows(&b, rows[:left])
 		others := slices.DeleteFunc(slices.Clone(r.Warnings), accessWarning.MatchString)
 		writeRemarks(&b, "warning: ", slices.DeleteFunc(slices.Clone(r.Warnings), func(w string) bool { return !accessWarning.MatchString(w) }))
@@ -181,18 +181,6 @@ func (r row) directiveText() string {
 }
 
 func outcomeText(i Item) string {
-	is := i.Path
-	switch {
-	case is != "":
-	case i.Kind == Manual:
-		is = "no equivalent"
-	case i.Kind == Needless:
-		is = "not needed"
-	default:
-		return i.Note
-	}
-	if i.Note != "" {
-		is += ": " + i.Note
-	}
-	return is
+	target := cmp.Or(i.Path, map[Kind]string{Manual: "no equivalent", Needless: "not needed"}[i.Kind])
+	return strings.Join(textfmt.NonEmpty(target, i.Note), ": ")
 }

@@ -58,7 +58,7 @@ func Lines(text []byte) []Line {
 	var all []Line
 	var whole strings.Builder
 	begun, number := 0, 0
-	for raw := range strings.SplitSeq(string(text), "\n") {
+	for raw := range strings.SplitSeq(string(text)+"\n", "\n") {
 		number++
 		raw = strings.TrimSuffix(raw, "\r")
 		if begun == 0 {
@@ -75,19 +75,15 @@ func Lines(text []byte) []Line {
 		whole.Reset()
 		begun = 0
 	}
-	if s := strings.TrimSpace(whole.String()); s != "" && s[0] != '#' {
-		all = append(all, Line{begun, s})
-	}
 	return all
 }
 
 // FirstWord returns the first word of a line. Error messages quote only this word, because the rest
 // of the line can contain secrets.
 func FirstWord(text string) string {
-	if i := strings.IndexAny(text, " \t"); i >= 0 {
-		return text[:i]
-	}
-	return text
+	word, _, _ := strings.Cut(text, " ")
+	word, _, _ = strings.Cut(word, "\t")
+	return word
 }
 
 // Words splits a line as httpd does. Whitespace separates words, single or double quotes group
@@ -110,11 +106,8 @@ func Words(s string) (all []string, closed bool) {
 			all, s = append(all, b.String()), s[i+1:]
 			continue
 		}
-		end := strings.IndexAny(s, " \t")
-		if end < 0 {
-			end = len(s)
-		}
-		all, s = append(all, s[:end]), s[end:]
+		word := FirstWord(s)
+		all, s = append(all, word), s[len(word):]
 	}
 	return all, true
 }

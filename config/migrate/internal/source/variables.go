@@ -3,6 +3,7 @@ package source
 import (
 	"fmt"
 	"maps"
+	"os"
 	"path"
 	"slices"
 	"strings"
@@ -51,10 +52,6 @@ func (v *Variables) ReadDebianEnvvars(files *Tree) {
 func (v *Variables) Clone() *Variables {
 	return &Variables{Values: maps.Clone(v.Values), Defines: v.Defines, DefinesKnown: v.DefinesKnown}
 }
-
-// Set and Remove implement Define and UnDefine.
-func (v *Variables) Set(name, value string) { v.Values[name] = value }
-func (v *Variables) Remove(name string)     { delete(v.Values, name) }
 
 // Substitute replaces each ${NAME} with its value. Names without a value are left in place and also
 // returned as a list. That list omits names with a colon, which are RewriteMap lookups.
@@ -112,22 +109,12 @@ func (v *Variables) readShellScript(text []byte) {
 // expandShell substitutes $NAME and ${NAME} as a shell does. It returns false for other forms of
 // expansion.
 func (v *Variables) expandShell(s string) (string, bool) {
-	var b strings.Builder
-	for {
-		before, rest, ok := strings.Cut(s, "$")
-		b.WriteString(before)
-		if !ok {
-			return b.String(), b.Len() <= MaxLine
-		}
-		name := rest[:len(rest)-len(strings.TrimLeft(rest, identifierChars))]
-		s = rest[len(name):]
-		if inner, braced := strings.CutPrefix(rest, "{"); braced {
-			if name, s, ok = strings.Cut(inner, "}"); !ok || strings.Trim(name, identifierChars) != "" {
-				return "", false
-			}
-		}
-		b.WriteString(v.Values[name])
-	}
+	plain := true
+	s = os.Expand(s, func(name string) string {
+		plain = plain && strings.Trim(name, identifierChars) == ""
+		return v.Values[name]
+	})
+	return s, plain && len(s) <= MaxLine
 }
 
 const identifierChars = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_0123456789"

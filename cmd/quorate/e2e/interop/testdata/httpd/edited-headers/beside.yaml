@@ -4,4 +4,3 @@ requests:
   - {url: "http://app.example/a?location=/b", status: 302}
 differences:
   - {of: "X-Robots-Tag", report: "^! Header setifempty"}
-  - {of: "Accept-Language: httpd", report: "^! RequestHeader edit"}
