@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/internal/testutil/golden"
 	"github.com/quorate/quorate/internal/testutil/testcert"
 	"github.com/quorate/quorate/internal/testutil/testenv"
@@ -110,7 +112,10 @@ func TestEffectiveGolden(t *testing.T) {
 	golden.File(t, effective, b.String())
 }
 
-func TestStarterGolden(t *testing.T) { golden.File(t, "testdata/starter.want", Starter()) }
+func TestStarterGolden(t *testing.T) {
+	dataDir := formatFlow(reflect.ValueOf(fsutil.DefaultDataDir())) // depends on the platform
+	golden.File(t, "testdata/starter.want", strings.Replace(Starter(), dataDir, "/var/lib/quorate", 1))
+}
 
 // Regenerate the page with `go test ./config -rewrite`.
 func TestReferencePage(t *testing.T) { golden.File(t, "../docs/configuration.md", Reference()) }

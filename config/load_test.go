@@ -69,7 +69,6 @@ func TestStarterFileHasDefaults(t *testing.T) {
 	whole := regexp.MustCompile(`(?m)^( +)#([a-z0-9_]+:)`).ReplaceAllString(Starter(), "$1$2")
 	writeTestFile(t, "whole.yaml", whole, 0o644)
 	c = mustLoad(t, Source{File: "whole.yaml"})
-	want.Replica.DataDir = "/var/lib/quorate" // the default differs on Windows
 	if !reflect.DeepEqual(valuesOnly(c), valuesOnly(want)) {
 		t.Errorf("uncommented:\n%+v\nwant\n%+v", valuesOnly(c), valuesOnly(want))
 	}

@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/internal/base/fsutil"
 )
 
 const (
@@ -25,6 +27,7 @@ func Starter() string {
 	var b strings.Builder
 	b.WriteString(starterHead)
 	root := newSection(reflect.TypeFor[Config]())
+	root.Addr().Interface().(*Config).Replica.DataDir = fsutil.DefaultDataDir()
 	for _, f := range fieldsOf(root.Type()) {
 		b.WriteByte('\n')
 		writeWithDoc(&b, f.name+":", f.tag.Get("doc"), "")
