@@ -19,7 +19,7 @@ import (
 
 // resetAdvice returns instructions for starting over with an empty data directory.
 func (c *Config) resetAdvice() string {
-	empty := fmt.Sprintf("run `%s` and restart the replica", textfmt.Command("mv").Operands(c.Dir, filepath.Clean(c.Dir)+"-damaged"))
+	empty := fmt.Sprintf("run `%s` and restart the replica", textfmt.MoveCommand(c.Dir, filepath.Clean(c.Dir)+"-damaged"))
 	switch {
 	case c.Listen == "":
 		return empty + ". Workers re-register automatically, but you must reapply shared settings and holds"

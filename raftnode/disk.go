@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime"
 	"syscall"
 	"time"
 
@@ -29,11 +30,15 @@ var errDiskHangs = errors.New("the disk hangs or returns errors")
 // adviceForErrno returns advice for the operator about a disk error, or "" if the error is
 // self-explanatory.
 func adviceForErrno(errno syscall.Errno) string {
+	systemLog, makeWritable := "dmesg", "remount it read-write"
+	if runtime.GOOS == "windows" {
+		systemLog, makeWritable = "the System event log", "make the volume writable"
+	}
 	switch errno {
 	case syscall.EIO, syscall.ENXIO, syscall.ENODEV, syscall.ESTALE, syscall.ETIMEDOUT:
-		return "the disk is failing; check dmesg for the cause"
+		return "the disk is failing; check " + systemLog + " for the cause"
 	case syscall.EROFS:
-		return "the file system is read-only, usually because of a disk error: check dmesg, then remount it read-write"
+		return "the file system is read-only, usually because of a disk error: check " + systemLog + ", then " + makeWritable
 	case syscall.EACCES, syscall.EPERM:
 		return "the files must be owned by the user that runs the service"
 	case syscall.ENOSPC, syscall.EDQUOT:

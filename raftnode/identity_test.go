@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
@@ -63,7 +64,7 @@ func TestIdentityIsGone(t *testing.T) {
 	}
 	for range 2 { // try twice, to check that the failed start did not create replica.json
 		_, err := Open(r.cfg)
-		if !errors.Is(err, ErrLostIdentity) || !strings.Contains(err.Error(), "restore replica.json, or run `mv ") {
+		if !errors.Is(err, ErrLostIdentity) || !strings.Contains(err.Error(), "restore replica.json, or run `"+textfmt.MoveCommand(r.cfg.Dir, r.cfg.Dir+"-damaged")) {
 			t.Errorf("opened without replica.json: %v", err)
 		}
 	}

@@ -2,6 +2,7 @@ package textfmt
 
 import (
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
 	"unicode"
@@ -71,6 +72,15 @@ func (c CommandLine) Parts() (before, flags, after string) {
 func (c CommandLine) String() string {
 	before, flags, after := c.Parts()
 	return before + flags + after
+}
+
+// MoveCommand returns the command that renames a file or directory on this host. On Windows, it is for
+// the Command Prompt, which needs double quotes. A Windows path cannot contain that character.
+func MoveCommand(from, to string) string {
+	if runtime.GOOS == "windows" {
+		return `move "` + from + `" "` + to + `"`
+	}
+	return Command("mv").Operands(from, to).String()
 }
 
 // Word quotes one argument so that a shell passes it on unchanged. Characters that a Stream would replace with an
