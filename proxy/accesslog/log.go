@@ -127,6 +127,13 @@ func (l *Log) Write(r *Record) {
 // delays it by at most 5 s. It returns an error if the final flush fails.
 func (l *Log) Run(ctx context.Context) error { return l.out.Run(ctx) }
 
+// Close closes the output of a Log that was never run.
+func (l *Log) Close() {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	_ = l.Run(ctx) // no line has been written, so none can be lost
+}
+
 // Dropped returns the number of lines that were discarded.
 func (l *Log) Dropped() uint64 { return l.out.Dropped() }
 

@@ -237,6 +237,9 @@ func (s *Server) close() {
 	if s.replica != nil {
 		s.replica.Close()
 	}
+	if s.access != nil {
+		s.access.Close()
+	}
 }
 
 // listenAddresses returns the addresses of this replica. The advertised cluster addresses can
