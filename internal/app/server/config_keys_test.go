@@ -129,6 +129,7 @@ func TestReloadTags(t *testing.T) {
 func TestSharedKeysRoundTrip(t *testing.T) {
 	base := func(change string) config.Shared {
 		c, err := config.Load(config.Source{Set: []string{"shared.rules[0].action=redirect", "shared.rules[0].to=/x",
+			"shared.rules[0].auth.type=none", "shared.rules[0].rate_limit.requests=1",
 			"shared.applications[0].context=/x", "shared.applications[0].health_check.path=/x/ready"}})
 		if err != nil {
 			t.Fatal(err)
