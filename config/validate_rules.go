@@ -22,6 +22,7 @@ func (l *loader) checkRules() {
 	}
 	l.warnOfShadowedKeys()
 	l.warnOfUnprotectedParents()
+	l.warnOfFileBypasses()
 	l.warnOfRedirectLoops()
 	l.noteUncheckedPatterns()
 	if !l.cfg.isForCluster() {

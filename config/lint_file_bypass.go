@@ -1,0 +1,154 @@
+package config
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/internal/ruletext"
+)
+
+// maxFileProbes limits the number of simulated requests, so that the check stays fast with
+// thousands of rules.
+const maxFileProbes = 20_000
+
+// A fileBypassCheck finds restricted static files that are also served without a restriction.
+type fileBypassCheck struct {
+	rules  scopeIndex // the rules with an action or an access key
+	files  []*scope   // the rules whose action is files
+	probes int
+}
+
+// warnOfFileBypasses warns about restricted files that clients can still request through an
+// overlapping root or under another host name.
+func (l *loader) warnOfFileBypasses() {
+	rules, c, found := l.cfg.Shared.Rules, fileBypassCheck{rules: scopeIndex{}}, 0
+	if !slices.ContainsFunc(rules, func(r Rule) bool { return r.Action == "files" }) {
+		return
+	}
+	var restricting []*scope
+	for i := range rules {
+		s := newScope(&rules[i], i)
+		if s.Action != "" || s.Auth != nil || s.ClientCertificate != "" || len(s.AllowClients) > 0 {
+			c.rules.add(s)
+		}
+		if s.Action == "files" && s.RewritePath == "" && len(c.files) < maxIndexedRules {
+			c.files = append(c.files, s)
+		}
+		// Rejecting a whole host retires the name, and is not access control.
+		if s.restrictsAccess() && (s.Action != "reject" || s.firstPath() != "/" || len(s.Clients) > 0) {
+			restricting = append(restricting, s)
+		}
+	}
+	for _, r := range restricting {
+		if text := c.describeBypass(r); text != "" && found < maxWarnings {
+			found++
+			key := ".path_prefix"
+			if r.Path != "" {
+				key = ".path"
+			}
+			l.warn(indexPath("shared.rules", r.index)+key, text)
+		}
+	}
+}
+
+// describeBypass describes one way around the restriction of rule r, or returns "".
+func (c *fileBypassCheck) describeBypass(r *scope) string {
+	for _, own := range c.files {
+		start := deeperPath(r.firstPath(), own.firstPath())
+		if start == "" || c.probes > maxFileProbes || !r.mayOverlap(own) {
+			continue
+		}
+		for _, other := range c.files {
+			file := deeperPath(own.fileAt(start), other.fileAt(other.firstPath()))
+			if file == "" || c.findHost(r, own, file, r) == "" {
+				continue
+			}
+			if host := c.findHost(r, other, file, nil); host != "" {
+				text := "restricts " + file + ", but " + indexPath("shared.rules", other.index) + " serves it without a restriction as " + other.pathOf(file)
+				if host != "*" {
+					text += " on " + host
+				} else if len(r.hosts) > 0 {
+					text += " on other hosts"
+				}
+				return text + "; restrict that path too, or move the files to a separate root"
+			}
+		}
+	}
+	return ""
+}
+
+// findHost returns a host on which the rule server provides the file and the rule restriction
+// restricts it, or "" if there is none. A nil restriction stands for unrestricted access. The
+// simulated request otherwise resembles one that r matches.
+func (c *fileBypassCheck) findHost(r, server *scope, file string, restriction *scope) string {
+	request := r.sampleRequest(true)
+	request.Path, request.Methods, request.Scheme = server.pathOf(file), []string{"GET"}, cmp.Or(server.Scheme, request.Scheme)
+	if len(server.Ports) > 0 && (restriction == nil || len(r.Ports) == 0) {
+		request.Ports = server.Ports[:1]
+	}
+	for _, host := range slices.Concat(server.hosts, r.hosts, []string{"*"}) {
+		if c.probes++; c.probes > maxFileProbes {
+			break
+		}
+		request.Hosts = []string{host}
+		if s, by := decidingRules(c.rules.covering(newScope(&request, 0))); s == server && by == restriction {
+			return host
+		}
+	}
+	return ""
+}
+
+// decidingRules returns, of the rules that match a request, the first with an action other than
+// reject, and the first whose restriction no earlier rule overrides. Either can be nil.
+func decidingRules(matching []*scope) (server, restriction *scope) {
+	var first Rule // the first value of each access key
+	for _, s := range matching {
+		first.Action, first.Auth = cmp.Or(first.Action, s.Action), cmp.Or(first.Auth, s.Auth)
+		first.ClientCertificate = cmp.Or(first.ClientCertificate, s.ClientCertificate)
+		if len(first.AllowClients) == 0 {
+			first.AllowClients = s.AllowClients
+		}
+		if restriction == nil && first.restrictsAccess() {
+			restriction = s
+		}
+		if server == nil && s.Action != "" && s.Action != "reject" {
+			server = s
+		}
+	}
+	return server, restriction
+}
+
+// deeperPath returns the path that lies within the other, or "" if neither does.
+func deeperPath(a, b string) string {
+	switch {
+	case ruletext.Within(a, b):
+		return a
+	case ruletext.Within(b, a):
+		return b
+	}
+	return ""
+}
+
+// firstPath returns the shortest path that the rule can match.
+func (s *scope) firstPath() string { return strings.TrimSuffix(s.pathOrPrefix(), "*") }
+
+// fileAt returns the name of the file that a files rule serves for a request path.
+func (s *scope) fileAt(requested string) string {
+	below := requested
+	if s.ReplacePrefix != "" {
+		below = s.ReplacePrefix + "/" + strings.TrimPrefix(requested, s.PathPrefix)
+	}
+	file := path.Join(strings.ReplaceAll(s.Root, `\`, "/"), below)
+	if strings.HasSuffix(requested, "/") {
+		return strings.TrimSuffix(file, "/") + "/"
+	}
+	return file
+}
+
+// pathOf is the inverse of fileAt.
+func (s *scope) pathOf(file string) string {
+	start := s.firstPath()
+	return strings.TrimSuffix(start, "/") + strings.TrimPrefix(file, strings.TrimSuffix(s.fileAt(start), "/"))
+}
