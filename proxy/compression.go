@@ -43,7 +43,7 @@ func (x *exchange) writeHeaders(b []byte, length int64, none bool) error {
 	h.AddVary()
 	c.accepted = x.acceptedCodings()
 	switch coding := c.accepted.Choose(length >= 0 && length <= compress.BlockSize); {
-	case coding == compress.Identity:
+	case coding == compress.Identity, x.resp.Status == 206:
 	case x.resp.Status == 304:
 		// A cache updates only the stored response with the same tag (RFC 9111, section 4.3.4).
 		if x.holdsWeakTag(h.ETag()) {

@@ -2,6 +2,7 @@ package compress
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/quorate/quorate/internal/base/bytesconv"
@@ -52,12 +53,18 @@ func ListContains(value, token string) bool {
 }
 
 // exactBodyHeaders describe the bytes of the body, so they would be wrong after compression.
-var exactBodyHeaders = []string{"Content-Encoding", "Content-Range", "Content-Digest", "Repr-Digest", "Digest", "Content-MD5"}
+var exactBodyHeaders = []string{"Content-Encoding", "Content-Digest", "Repr-Digest", "Digest", "Content-MD5"}
 
 // IsSuitable reports whether a response is compressed for clients that accept it. The length is -1 if
-// unknown. A 304 response is suitable unless it shows that the full response is not.
+// unknown. A 206 or 304 response is suitable unless it shows that the full response is not. It is
+// never compressed itself, but needs the same Vary header (RFC 9110, sections 15.3.7 and 15.4.5).
 func (s *Settings) IsSuitable(h *Headers, length int64) bool {
-	if h.Status >= 204 && h.Status <= 206 || length >= 0 && length < max(1, s.MinBytes) && h.Status != 304 || h.lists("Cache-Control", "no-transform") {
+	if h.Status == 206 {
+		length = h.completeLength()
+	} else if h.find("Content-Range") != nil {
+		return false
+	}
+	if h.Status == 204 || h.Status == 205 || length >= 0 && length < max(1, s.MinBytes) && h.Status != 304 || h.lists("Cache-Control", "no-transform") {
 		return false
 	}
 	for _, name := range exactBodyHeaders {
@@ -67,14 +74,28 @@ func (s *Settings) IsSuitable(h *Headers, length int64) bool {
 	}
 	f := h.find("Content-Type")
 	if f == nil {
-		return h.Status == 304
+		return h.Status == 206 || h.Status == 304
 	}
 	mediaType, _, _ := strings.Cut(h.value(f), ";")
 	mediaType = strings.ToLower(strings.TrimSpace(mediaType))
+	if h.Status == 206 && mediaType == "multipart/byteranges" {
+		return true // only the body shows the media type
+	}
 	return mediaType != "text/event-stream" && slices.ContainsFunc(s.MediaTypes, func(pattern string) bool {
 		prefix, suffix, wildcard := strings.Cut(pattern, "*")
 		return pattern == mediaType || wildcard && strings.HasPrefix(mediaType, prefix) && strings.HasSuffix(mediaType, suffix)
 	})
+}
+
+// completeLength returns the length of the full response according to Content-Range, or -1.
+func (h *Headers) completeLength() int64 {
+	if f := h.find("Content-Range"); f != nil {
+		_, text, _ := strings.Cut(h.value(f), "/")
+		if length, err := strconv.ParseInt(text, 10, 64); err == nil {
+			return length
+		}
+	}
+	return -1
 }
 
 func (h *Headers) appendText(parts ...string) http1.Span {
