@@ -35,10 +35,17 @@ func (l *loader) checkMaskedSecrets(path string, r *Rule) {
 			report(indexPath(path+".request_headers.edit", i) + ".replacement")
 		}
 	}
-	for parameter := range strings.SplitSeq(r.RewriteQuery.Value, "&") {
-		if name, masked := strings.CutSuffix(parameter, "=*"); masked && fsm.IsSecretName(name) {
-			report(path + ".rewrite_query")
-			break
+	checkQuery := func(key, query string) {
+		for parameter := range strings.SplitSeq(query, "&") {
+			if name, masked := strings.CutSuffix(parameter, "=*"); masked && fsm.IsSecretName(name) {
+				report(path + key)
+				return
+			}
 		}
+	}
+	checkQuery(".rewrite_query", r.RewriteQuery.Value)
+	if r.Auth != nil {
+		_, query, _ := strings.Cut(r.Auth.URL, "?")
+		checkQuery(".auth.url", query)
 	}
 }

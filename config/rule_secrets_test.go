@@ -12,6 +12,7 @@ func TestMaskedSecretsCannotBeApplied(t *testing.T) {
 		`request_headers: {edit: [{name: Cookie, regex: a, replacement: "*"}]}`: "request_headers.edit[0].replacement",
 		`ajp_attributes: {app.token: "*"}`:                                      "ajp_attributes.app.token",
 		`rewrite_query: "a=1&api_key=*&$query"`:                                 "rewrite_query",
+		`auth: {type: forward, url: "http://a/?token=*"}`:                       "auth.url",
 	} {
 		text, key := []byte(rulesText(rule)), "shared.rules[0]."+key
 		if _, err := LoadSent("body", text); err == nil || !strings.Contains(err.Error(), key) || !strings.Contains(err.Error(), maskedSecret) {

@@ -48,7 +48,7 @@ func (s *Settings) hasSecret() bool {
 		if slices.ContainsFunc(r.When, func(c Condition) bool { return c != c.Redacted() }) {
 			return true
 		}
-		if r.RewriteQuery != nil && MaskQuery(*r.RewriteQuery) != *r.RewriteQuery {
+		if r.RewriteQuery != nil && MaskQuery(*r.RewriteQuery) != *r.RewriteQuery || MaskURLQuery(r.Auth.URL) != r.Auth.URL {
 			return true
 		}
 		if maskUserInfo(r.To) != r.To || slices.ContainsFunc(r.RequestHeaders.Set, Header.hasSecret) || slices.ContainsFunc(r.RequestHeaders.Add, Header.hasSecret) ||
@@ -68,6 +68,7 @@ func (s *Settings) Redacted() *Settings {
 	for i := range c.Rules {
 		r := &c.Rules[i]
 		r.To, r.When = maskUserInfo(r.To), mapSlice(r.When, Condition.Redacted)
+		r.Auth.URL = MaskURLQuery(r.Auth.URL)
 		if r.RewriteQuery != nil {
 			r.RewriteQuery = new(MaskQuery(*r.RewriteQuery))
 		}
@@ -102,11 +103,21 @@ func (e HeaderEdit) hasSecret() bool { return Header{e.Name, e.Replacement}.hasS
 
 // MaskQuery replaces the values of the parameters whose names suggest a secret with "*". It keeps a
 // value that starts with a capture or variable, because that value comes from the request.
-func MaskQuery(query string) string {
+func MaskQuery(query string) string { return maskParameters(query, true) }
+
+// MaskURLQuery is like MaskQuery for the query of a URL that cannot contain variables.
+func MaskURLQuery(url string) string {
+	if base, query, ok := strings.Cut(url, "?"); ok {
+		return base + "?" + maskParameters(query, false)
+	}
+	return url
+}
+
+func maskParameters(query string, keepReferences bool) string {
 	parameters := strings.Split(query, "&")
 	for i, p := range parameters {
 		name, value, _ := strings.Cut(p, "=")
-		isReference := strings.HasPrefix(value, "$") && !strings.HasPrefix(value, "$$")
+		isReference := keepReferences && strings.HasPrefix(value, "$") && !strings.HasPrefix(value, "$$")
 		if (Header{name, value}).hasSecret() && !isReference {
 			parameters[i] = name + "=*"
 		}

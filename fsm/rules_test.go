@@ -280,6 +280,14 @@ func TestQuerySecretsAreRedacted(t *testing.T) {
 	}
 }
 
+func TestAuthURLSecretsAreRedacted(t *testing.T) {
+	const url, want = "http://auth/key=a?app=1&api_key=$x", "http://auth/key=a?app=1&api_key=*"
+	s := &Settings{Rules: []Rule{{Auth: Auth{Type: "forward", URL: url}}}}
+	if got := s.Redacted().Rules[0].Auth.URL; got != want || s.Rules[0].Auth.URL != url {
+		t.Errorf("got %s, want %s and an unchanged original", got, want)
+	}
+}
+
 // The history event identifies the rules that changed.
 func TestRuleChangesAreDescribed(t *testing.T) {
 	rules := func(paths ...Path) (list []Rule) {

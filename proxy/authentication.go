@@ -63,18 +63,41 @@ func (x *exchange) withoutIdentityHeaders(fields []http1.Field, b []byte) []http
 // 100 Continue does not upload in vain.
 func (p *Proxy) refuseByAuth(x *exchange) bool {
 	for ; ; x.authPassed++ {
-		a, refuse := x.matched.Auth(x.authPassed), p.refuseByForwardAuth
+		a := x.matched.Auth(x.authPassed)
 		if a == nil {
 			return false
 		}
-		if a.Type == "basic" {
-			refuse = p.refuseByBasicAuth
-		}
 		x.initBody()
-		if refuse(x, a) {
+		if a.Type == "basic" {
+			if p.refuseByBasicAuth(x, a) {
+				return true
+			}
+		} else if p.refuseByForwardAuth(x, a, x.matched.AuthURIs(&x.publicPath, &x.facts.Path)...) {
 			return true
 		}
 	}
+}
+
+// refuseFileByAuth is like refuseByAuth for an index file or a fallback. Every authentication
+// service must also grant that file's own path, even if it has already granted the requested one.
+func (p *Proxy) refuseFileByAuth(x *exchange, file route.Path) bool {
+	if p.refuseByAuth(x) {
+		return true
+	}
+	for n := range x.authPassed {
+		if a := x.matched.Auth(n); a.Type != "basic" && p.refuseByForwardAuth(x, a, route.AuthURI(file.Match, x.publicPath.Query())) {
+			return true
+		}
+	}
+	return false
+}
+
+// describeAuth returns a clause for `quorate why` that lists the required authentications, or "".
+func (x *exchange) describeAuth() (clause string) {
+	for n := 0; x.matched.Auth(n) != nil; n++ {
+		clause += ", only after authentication by " + x.matched.Auth(n).Rule
+	}
+	return clause
 }
 
 func (p *Proxy) refuseByBasicAuth(x *exchange, a *route.Auth) bool {
@@ -104,13 +127,13 @@ func (p *Proxy) refuseByBasicAuth(x *exchange, a *route.Auth) bool {
 
 var errAuthLoop = errors.New("the url leads back to the load balancer, at a path that requires forward authentication")
 
-func (p *Proxy) refuseByForwardAuth(x *exchange, a *route.Auth) bool {
+func (p *Proxy) refuseByForwardAuth(x *exchange, a *route.Auth, uris ...string) bool {
 	if f, _ := x.nextHeader(loopdetect.Auth, 0); f != nil {
 		p.writeAuthError(x, a, errAuthLoop)
 		return true
 	}
 	var r *auth.Response
-	for _, uri := range x.matched.AuthURIs(&x.publicPath, &x.facts.Path) {
+	for _, uri := range uris {
 		var err error
 		if r, err = p.auth.Forward(p.lifetime, &a.Auth, x.subrequestHeaders(uri)); err != nil {
 			p.writeAuthError(x, a, err)

@@ -293,6 +293,40 @@ func TestForwardAuthSeesRewrittenAndDecodedPaths(t *testing.T) {
 	}
 }
 
+func TestForwardAuthSeesIndexAndFallbackFiles(t *testing.T) {
+	service := startWorker(t, func(c net.Conn, q *receivedRequest) bool {
+		if q.header("X-Forwarded-Uri") == "/private/index.html?a=1" {
+			return serviceResponse("403 Forbidden", "")(c, q)
+		}
+		return serviceResponse("200 OK", "")(c, q)
+	})
+	r := startRules(t, nil)
+	root := filepath.Dir(r.basicAuth().File)
+	r.rewriteFile(filepath.Join(root, "index.html"), "index")
+	files := fsm.Rule{PathPrefix: "/private", ReplacePrefix: "/", Action: "files", Root: root, Fallback: "/index.html"}
+	for _, protected := range []fsm.Rule{{Auth: forwardAuth(service)}, {Path: "/private/index.html", Auth: forwardAuth(service)}} {
+		r.setRules(protected, files)
+		for _, path := range []string{"/private/index.html", "/private/", "/private/missing"} {
+			r.get(path+"?a=1").want(t, 403, "")
+			r.get(path+"?a=2").want(t, 200, "index")
+		}
+	}
+}
+
+func TestAuthURLSecretsAreNotReported(t *testing.T) {
+	a := forwardAuth(startWorker(t, serviceResponse("500 Internal Server Error", "")))
+	a.URL += "&token=hunter2"
+	r := startRules(t, nil, fsm.Rule{Auth: a})
+	r.get("/").want(t, 503, "")
+	testenv.Eventually(t, "the failure is reported", func() bool { return len(r.AuthProblems()) == 1 })
+	facts := route.NewFacts("localhost", route.Path{Match: "/", Target: "/"}, nil)
+	for _, text := range []string{fmt.Sprint(r.AuthProblems()), fmt.Sprint(route.Explain(r.Table(), &facts).Steps)} {
+		if !strings.Contains(text, "&token=*") || strings.Contains(text, "hunter2") {
+			t.Errorf("the token is not masked: %s", text)
+		}
+	}
+}
+
 func TestIdentityHeadersCannotBeForged(t *testing.T) {
 	r := runH2(t, func(c *Config) { trustLoopback(c); c.Underscores = true })
 	w, service := startWorker(t, respondWithName("w1")), startWorker(t, serviceResponse("200 OK", "", "Remote-User: alice"))

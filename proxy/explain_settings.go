@@ -20,6 +20,9 @@ type Inspection struct {
 
 	Files   *FileInspection // set if the action is files and the files of a replica were examined
 	Headers route.Headers   // the parsed request headers, for the conditions of rules
+
+	// AuthClause lists the required authentications, for appending to the outcome. It can be empty.
+	AuthClause string
 }
 
 // Settings returns the configuration in effect.
@@ -79,6 +82,7 @@ func (c *Config) Inspect(t *route.Table, facts route.Request, host, target strin
 		x.reportRefusedPath(d.Why)
 		return in
 	}
+	in.AuthClause = x.describeAuth()
 	upgrade := p.allowedUpgrade(x)
 	if limit := x.matched.BodyBytes(c.Limits.BodyBytes); limit > 0 && x.req.Length > limit {
 		refuse(http.StatusRequestEntityTooLarge, errBodyTooLarge)

@@ -43,7 +43,7 @@ func (p *Proxy) serveFiles(x *exchange) bool {
 	switch {
 	case l.indirect && d.DeniesPath(&x.facts, x.matched.PublicPath(l.path)):
 		p.writeDecision(x, &d)
-	case l.indirect && p.refuseByAuth(x):
+	case l.indirect && p.refuseFileByAuth(x, x.matched.PublicPath(l.path)):
 	case l.status == 200:
 		p.sendFile(x, l.file)
 	case l.status == 301:
@@ -154,8 +154,6 @@ func (x *exchange) inspectFiles(store *files.Store) *FileInspection {
 	if l.status == 301 {
 		in.Outcome = "redirect to " + x.directoryLocation()
 	}
-	for n := 0; x.matched.Auth(n) != nil; n++ {
-		in.Outcome += ", only after authentication by " + x.matched.Auth(n).Rule
-	}
+	in.Outcome += x.describeAuth()
 	return in
 }

@@ -47,7 +47,7 @@ func newAuth(r *rule) *Auth {
 func (r *rule) describeAuth() string {
 	switch a := &r.Auth; {
 	case a.Type == "forward":
-		return "auth forward (only if " + a.URL + " grants access)"
+		return "auth forward (only if " + fsm.MaskURLQuery(a.URL) + " grants access)"
 	case a.Type == "basic" && len(a.Users) > 0:
 		return "auth basic (401 without the password of " + textfmt.Some(a.Users, 3) + " in " + a.File + ")"
 	case a.Type == "basic":
@@ -103,9 +103,11 @@ func (m *Matched) AuthURIs(original, forwarded *Path) []string {
 	return slices.Compact(uris)
 }
 
+// AuthURI encodes a decoded path and appends the query, which includes its question mark.
+func AuthURI(path, query string) string { return Escape((&url.URL{Path: path}).EscapedPath() + query) }
+
 func appendAuthURIs(uris []string, p *Path) []string {
-	path := url.URL{Path: cmp.Or(p.Collapsed, p.Match)}
-	uris = append(uris, Escape(path.EscapedPath()+p.Query()))
+	uris = append(uris, AuthURI(cmp.Or(p.Collapsed, p.Match), p.Query()))
 	if hasEncodedSlash(p.Target) {
 		if decoded, why := ParsePath(p.Target, PathOptions{EncodedSlash: SlashDecode, ResolveDots: true}); why == None {
 			return appendAuthURIs(uris, &decoded)

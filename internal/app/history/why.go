@@ -97,7 +97,7 @@ func Explain(t *route.Table, index uint64, now time.Time, q admin.WhyRequest, se
 	if why.Problem != "" {
 		answer += ", but it " + why.Problem + ": " + why.Consequence
 	}
-	why.Steps = append(why.Steps, admin.Step{Step: "answer", Detail: answer})
+	why.Steps = append(why.Steps, admin.Step{Step: "answer", Detail: answer + in.AuthClause})
 	return why
 }
 

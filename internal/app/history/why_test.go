@@ -85,3 +85,29 @@ func TestExplainAppliesRules(t *testing.T) {
 		}
 	}
 }
+
+func TestExplainReportsAuthentication(t *testing.T) {
+	settings := *fsm.New().Settings()
+	settings.Rules = []fsm.Rule{
+		{PathPrefix: "/shop/open", Auth: fsm.Auth{Type: "none"}},
+		{PathPrefix: "/shop/closed", Action: "reject", Status: 403},
+		{PathPrefix: "/shop", Auth: fsm.Auth{Type: "basic", File: "/etc/users"}},
+	}
+	state, results, err := fsm.Apply(fsm.New(), fsm.Entry{Schema: fsm.SchemaVersion, Time: 1000, Commands: []fsm.Command{
+		{Op: fsm.OpSchema, Version: fsm.SchemaVersion},
+		{Op: fsm.OpSettings, Origin: fsm.FromOperator, By: "ops", Settings: &settings},
+		{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: "w1", Config: &fsm.NodeConfig{Balancer: "mycluster", Type: "http", Host: "10.0.1.21", Port: 8080, MaxAttempts: 1}},
+		{Op: fsm.OpEnable, Origin: fsm.FromWorker, Route: "w1", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/shop"}},
+		{Op: fsm.OpStatus, Origin: fsm.FromWorker, Route: "w1", Load: 100},
+	}})
+	if err != nil || len(state.Settings().Rules) == 0 {
+		t.Fatal(err, results)
+	}
+	for path, want := range map[string]bool{"/shop/a": true, "/shop/open": false, "/shop/closed": false} {
+		why := ExplainPast(proxy.TableOf(state), 7, time.UnixMilli(1000), admin.WhyRequest{Path: path}, &proxy.Config{}, NotKnown)
+		got := why.Steps[len(why.Steps)-1].Detail
+		if strings.Contains(got, "authentication") != want || want && got != "w1, only after authentication by shared.rules[2]" {
+			t.Errorf("%s: %q", path, got)
+		}
+	}
+}

@@ -126,7 +126,7 @@ func (a *Authenticator) Problems() (list []Problem) {
 		if r := &rules[i].Auth; r.Type != "" {
 			add("file", r.File, a.passwords.failure(r.File))
 			add("ca_file", r.CAFile, a.transports.failure(r.CAFile))
-			add("url", r.URL, a.serviceFailure(r.URL))
+			add("url", fsm.MaskURLQuery(r.URL), a.serviceFailure(r.URL))
 		}
 	}
 	return list

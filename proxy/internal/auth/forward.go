@@ -64,7 +64,7 @@ func (a *Authenticator) Forward(ctx context.Context, rule *fsm.Auth, header http
 	switch previous := a.serviceFailure(rule.URL); {
 	case err != nil && ctx.Err() == nil:
 		a.failures.Store(rule.URL, previous.followedBy(err))
-		a.logFailure.Do(func() { a.log.Warn("authentication service failed", "url", rule.URL, "error", err) })
+		a.logFailure.Do(func() { a.log.Warn("authentication service failed", "url", fsm.MaskURLQuery(rule.URL), "error", err) })
 	case err == nil && previous != nil:
 		a.failures.Delete(rule.URL)
 	}
