@@ -239,7 +239,7 @@ func (c *converter) writeAllowedDirectories(rules []rule) {
 			c.Warn("anyone who can change the rules can publish the files in traffic.allowed_directories: keep htpasswd files in a directory of their own")
 		}
 	}
-	if all = slices.DeleteFunc(all, func(dir string) bool { return !filepath.IsAbs(dir) }); len(all) > 0 {
+	if all = slices.DeleteFunc(all, func(dir string) bool { return !path.IsAbs(dir) && !filepath.IsAbs(dir) }); len(all) > 0 {
 		c.Doc.List("traffic.allowed_directories", all, "the directories that the rules refer to")
 	}
 }
