@@ -70,7 +70,7 @@ func TestPackagedConfiguration(t *testing.T) {
 	unit := readFile(t, "quorate.service")
 	for _, file := range []string{conf.Log.Output, conf.AccessLog.Output} {
 		folder := regexp.MustCompile(`(?m)^LogsDirectory=(.*)$`).FindStringSubmatch(unit)
-		if folder == nil || filepath.Dir(file) != "/var/log/"+folder[1] {
+		if folder == nil || filepath.ToSlash(filepath.Dir(file)) != "/var/log/"+folder[1] {
 			t.Errorf("the unit does not let the service write to %s", file)
 		}
 	}

@@ -87,6 +87,7 @@ func TestFormatAuto(t *testing.T) {
 	if l := openLog(t, Config{Writer: w, Format: "text"}); l.format != "text" {
 		t.Error("json where text was asked for")
 	}
+	testenv.SkipOnWindows(t, "/dev/ptmx")
 	terminal, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
 	if err != nil {
 		t.Skip("no terminal:", err)

@@ -167,12 +167,14 @@ func TestNeedsTLS(t *testing.T) {
 func TestUnresponsiveWorkerBecomesSuspect(t *testing.T) {
 	for _, scheme := range []string{"http", "https", "ajp"} {
 		t.Run(scheme, func(t *testing.T) {
+			t.Parallel()
 			l, err := net.Listen("tcp", "127.0.0.1:0") // the kernel completes the handshake, but nothing responds
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer l.Close()
-			w := register(t, newChecker(t, Settings{Timeout: 30 * time.Millisecond}), scheme, l.Addr().String())
+			// The timeout also limits the connection attempt, which must succeed even on a busy host.
+			w := register(t, newChecker(t, Settings{Timeout: 500 * time.Millisecond}), scheme, l.Addr().String())
 			if w.Checked() || !w.SilentSince().IsZero() {
 				t.Errorf("before a probe: checked %t, silent since %v", w.Checked(), w.SilentSince())
 			}
