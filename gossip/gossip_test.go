@@ -11,12 +11,14 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/memberlist"
 	"go.uber.org/goleak"
 
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
@@ -131,8 +133,10 @@ func TestSilentSeeds(t *testing.T) {
 	start(t, b)
 	a := openMember(t, "a", withSeeds(b.Addr(), free))
 	start(t, a)
-	want := []SilentSeed{{Addr: free, Why: "connection refused"}}
-	testenv.Eventually(t, "the silent seed", func() bool { return slices.Equal(a.SilentSeeds(), want) })
+	testenv.Eventually(t, "the silent seed", func() bool {
+		silent := a.SilentSeeds()
+		return len(silent) == 1 && silent[0].Addr == free && oserr.InText(silent[0].Why, syscall.ECONNREFUSED) && !strings.Contains(silent[0].Why, ":")
+	})
 	start(t, openMember(t, "c", func(c *Config) { c.Bind = free }))
 	testenv.Eventually(t, "no silent seed", func() bool { return len(a.SilentSeeds()) == 0 })
 }
@@ -257,6 +261,10 @@ func TestOpenRejectsInvalidConfig(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer taken.Close()
+	_, inUse := net.Listen("tcp", taken.Addr().String()) // the message depends on the platform
+	if !oserr.Is(inUse, syscall.EADDRINUSE) {
+		t.Fatalf("listening twice on one address: %v", inUse)
+	}
 	for _, c := range []struct {
 		name   string
 		change func(*Config)
@@ -264,7 +272,7 @@ func TestOpenRejectsInvalidConfig(t *testing.T) {
 	}{
 		{"no id", func(c *Config) { c.ID = "" }, "1 to 255 bytes"},
 		{"short key", func(c *Config) { c.Keys = [][]byte{key(1), {1}} }, "key 2 has 1 bytes"},
-		{"port taken", func(c *Config) { c.Bind = taken.Addr().String() }, "address already in use"},
+		{"port taken", func(c *Config) { c.Bind = taken.Addr().String() }, inUse.Error()},
 		{"long field", func(c *Config) { c.Name = strings.Repeat("n", 256) }, "name has 256 bytes"},
 		{"long record", func(c *Config) { c.Name, c.ClusterAddress = strings.Repeat("n", 255), strings.Repeat("a", 255) }, "the maximum is 512"},
 	} {
