@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/jepsen-lite/local"
 )
 
@@ -36,6 +37,7 @@ func TestCheckOfShortOrMissingRunIsInconclusive(t *testing.T) {
 
 // The results directory has a copy of the tested binary, which later builds do not affect.
 func TestProgramIsKept(t *testing.T) {
+	testenv.SkipOnWindows(t, "executable shell scripts")
 	built := filepath.Join(t.TempDir(), "quorate")
 	write := func(version string) {
 		if err := os.WriteFile(built, []byte("#!/bin/sh\necho quorate "+version+"\n"), 0o755); err != nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/oserr"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // connect returns the two ends of a connection between a and b through n.
@@ -76,6 +77,7 @@ func TestNetworkDelay(t *testing.T) {
 }
 
 func TestNetworkReset(t *testing.T) {
+	testenv.SkipWithoutReset(t)
 	for _, from := range []string{"a", "b"} {
 		n := NewNetwork()
 		a, b := connect(t, n)

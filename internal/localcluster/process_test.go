@@ -6,12 +6,15 @@ import (
 	"net"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -19,6 +22,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // startShell starts a shell script, which must print "ready".
 func startShell(t *testing.T, script string) *Process {
 	t.Helper()
+	testenv.SkipOnWindows(t, "POSIX shell and signals")
 	p, err := Start(exec.Command("sh", "-c", script), filepath.Join(t.TempDir(), "log"))
 	if err != nil {
 		t.Fatal(err)
@@ -105,12 +109,16 @@ func TestWaitReturnsLastCheckError(t *testing.T) {
 }
 
 func TestAwaitFailsWhenProcessExits(t *testing.T) {
-	p, err := Start(exec.Command("sh", "-c", "echo it is broken; exit 1"), filepath.Join(t.TempDir(), "log"))
+	cmd := exec.Command("sh", "-c", "echo it is broken; exit 1")
+	if runtime.GOOS == "windows" {
+		cmd = exec.Command("cmd", "/c", "echo it is broken")
+	}
+	p, err := Start(cmd, filepath.Join(t.TempDir(), "log"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	err = p.Await(t.Context(), "an answer", func() error { return errors.New("none yet") })
-	if err == nil || !strings.HasSuffix(err.Error(), "exited: it is broken") {
+	if err == nil || !strings.HasSuffix(strings.TrimSpace(err.Error()), "exited: it is broken") {
 		t.Errorf("%v", err)
 	}
 }

@@ -4,10 +4,13 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
 // Only the directories that killed processes left behind are removed.
 func TestLeftoverDirectoriesAreRemoved(t *testing.T) {
+	testenv.SkipOnWindows(t, "directory locks")
 	parent := t.TempDir()
 	left := filepath.Join(parent, tempDirPrefix+"1")
 	if err := os.MkdirAll(filepath.Join(left, "7", "lb1"), 0o700); err != nil {
