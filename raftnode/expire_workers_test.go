@@ -56,25 +56,28 @@ func TestUnreachableWorkerExpires(t *testing.T) {
 			{Origin: fsm.FromSystem, Op: fsm.OpStatus, Route: "fixed", Load: 60},
 		}
 	})
-	trio := []*testReplica{c.start("lb1"), c.start("lb2"), c.start("lb3", func(c *Config) {
+	// Two replicas reach w2, so that every quorum includes one of them even if a report is late.
+	reachesW2 := func(c *Config) {
 		c.Report = func() Report { return Report{Unreachable: []fsm.JVMRoute{"w1", "fixed"}} }
-	})}
+	}
+	trio := []*testReplica{c.start("lb1"), c.start("lb2", reachesW2), c.start("lb3", reachesW2)}
 	c.awaitReady(trio...)
 	eventually(t, "the fixed worker is there", func() bool { return loadOf(trio[2], "fixed") == 60 })
-	register(t, trio[0], "w1")
-	register(t, trio[0], "w2")
-	eventually(t, "w1 is expired", func() bool { return loadOf(trio[2], "w1") == -2 })
+	register(t, trio[0], "w2") // first, so that a replica that has applied w1's expiry also has w2
+	mustPropose(t, trio[0], configCommand("w1"))
+	isExpiry := func(e fsm.Event) bool { return e.Op == "EXPIRE" && e.Route == "w1" && e.Detail == "unreachable for 1s" }
 	for _, r := range trio {
+		eventually(t, "w1 expires on "+r.name, func() bool { return slices.ContainsFunc(r.events(), isExpiry) })
+		if loadOf(r, "w1") != -2 {
+			t.Errorf("%s still has w1", r.name)
+		}
 		if loadOf(r, "w2") != 50 {
-			t.Errorf("%s has expired w2, which lb3 reaches", r.name)
+			t.Errorf("%s has expired w2, which two replicas reach", r.name)
 		}
 		if loadOf(r, "fixed") != 60 {
 			t.Errorf("%s has expired a fixed worker", r.name)
 		}
 	}
-	eventually(t, "the history says so", func() bool {
-		return slices.ContainsFunc(trio[0].events(), func(e fsm.Event) bool { return e.Op == "EXPIRE" && e.Route == "w1" && e.Detail == "unreachable for 1s" })
-	})
 }
 
 func (r *testReplica) events() (list []fsm.Event) {
