@@ -97,18 +97,24 @@ func TestWindowsService(t *testing.T) {
 	config := strings.ReplaceAll(string(text), c.Dir, "Z:"+c.Dir) // Wine's drive for the root directory
 	config = strings.Replace(config, fmt.Sprintf("  data_dir: %q\n", "Z:"+r.Dir), "", 1)
 	c.WriteFile(r.File, config)
-	serviceDir := filepath.Join(os.Getenv("WINEPREFIX"), "drive_c", "ProgramData", "quorate")
-	r.Log = filepath.Join(serviceDir, "service.log")
+	// Depending on the state of its registry at boot, Wine sets a service's %ProgramData% to the Public profile.
+	drive := filepath.Join(os.Getenv("WINEPREFIX"), "drive_c")
+	serviceDir, publicDir := filepath.Join(drive, "ProgramData", "quorate"), filepath.Join(drive, "users", "Public", "quorate")
 	remove := func() {
 		sc("stop", "quorate")
 		sc("delete", "quorate")
 	}
 	remove()
 	c.Must(os.RemoveAll(serviceDir))
+	c.Must(os.RemoveAll(publicDir))
 	t.Cleanup(remove)
 	sc("create", "quorate", "binPath=", fmt.Sprintf(`Z:%s serve --config Z:%s`, strings.ReplaceAll(quorate.binary, "/", `\`), r.File))
 	started := sc("start", "quorate")
 	e2ekit.WaitFor(t, e2ekit.Timeout, "the service to start: "+started, func() error { return c.CheckReady(0) })
+	if _, err := os.Stat(publicDir); err == nil {
+		serviceDir = publicDir
+	}
+	r.Log = filepath.Join(serviceDir, "service.log")
 	_, err = os.Stat(filepath.Join(serviceDir, "data", "replica.json"))
 	c.Must(err)
 
@@ -118,7 +124,7 @@ func TestWindowsService(t *testing.T) {
 			t.Errorf("%v: exit %d, want %d and %q:\n%s", args, code, wantCode, want, out)
 		}
 	}
-	expect(1, "in use", "serve", "--config", r.File)
+	expect(1, "in use", "serve", "--config", r.File, "--set", "replica.data_dir=Z:"+filepath.Join(serviceDir, "data"))
 	expect(2, "floating IP addresses require Linux", "serve", "--set", "shared.floating_ips=192.0.2.10", "--set", "replica.data_dir="+t.TempDir(),
 		"--set", "traffic.listeners=127.0.0.1:0", "--set", "mcmp.listeners=127.0.0.1:0", "--set", "admin.address=127.0.0.1:0")
 	c.WriteFile(r.File, strings.Replace(config, "log:\n", "log:\n  level: debug\n", 1))
