@@ -60,6 +60,18 @@ func (s *State) substitutes(o *Outage, n *Node, v *VHost) bool {
 	return status != 0 && status <= o.Status && o.concerns(n) && s.overlaps(o, v.Aliases)
 }
 
+// hasSubstitute reports whether one of the nodes has the outage's application.
+func (s *State) hasSubstitute(o *Outage, nodes []*Node) bool {
+	for _, n := range nodes {
+		for i := range n.VHosts {
+			if s.substitutes(o, n, &n.VHosts[i]) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // removeFailed removes a worker that has failed, and records an outage for each of its applications
 // that no other worker has.
 func (t applier) removeFailed(n *Node, cause string) {
@@ -80,14 +92,7 @@ func (t applier) startOutages(list []*Outage) {
 	}
 	nodes := t.Nodes()
 	list = slices.DeleteFunc(list, func(o *Outage) bool {
-		for _, n := range nodes {
-			for i := range n.VHosts {
-				if t.substitutes(o, n, &n.VHosts[i]) {
-					return true
-				}
-			}
-		}
-		return slices.ContainsFunc(t.OutagesAt(o.Path), func(old *Outage) bool {
+		return t.hasSubstitute(o, nodes) || slices.ContainsFunc(t.OutagesAt(o.Path), func(old *Outage) bool {
 			return old.Balancer == o.Balancer && t.overlaps(old, o.Aliases)
 		})
 	})
@@ -185,13 +190,16 @@ func (t applier) addOutageEvent(op string, o *Outage, worker JVMRoute, detail st
 	t.addEvent(Event{Op: op, Route: worker, Context: o.Path, Alias: o.Aliases[0], Detail: detail})
 }
 
-// restoreOutages adds the commands that make the outages match the backup.
+// restoreOutages adds the commands that make the outages match the backup, except for applications
+// that a running worker has.
 func (r *restorePlan) restoreOutages() {
 	if r.current.Schema() < 4 {
 		return
 	}
+	running := slices.DeleteFunc(slices.Clone(r.current.Nodes()), func(n *Node) bool { return !r.keepsRegistration(n.Route) })
+	wanted := State{outages: slices.DeleteFunc(slices.Clone(r.backup.outages), func(o *Outage) bool { return r.backup.hasSubstitute(o, running) })}
 	differs := func(p Path) bool {
-		return !slices.EqualFunc(r.current.OutagesAt(p), r.backup.OutagesAt(p), func(a, b *Outage) bool {
+		return !slices.EqualFunc(r.current.OutagesAt(p), wanted.OutagesAt(p), func(a, b *Outage) bool {
 			return a.Balancer == b.Balancer && a.Status == b.Status && slices.Equal(a.Aliases, b.Aliases)
 		})
 	}
@@ -200,7 +208,7 @@ func (r *restorePlan) restoreOutages() {
 			r.add(Command{Op: OpForget, Context: o.Path, Reason: "restore"})
 		}
 	}
-	for _, o := range r.backup.outages {
+	for _, o := range wanted.outages {
 		if differs(o.Path) {
 			r.add(Command{Op: OpOutage, Route: o.Worker, Context: o.Path, Aliases: o.Aliases, Config: &NodeConfig{Balancer: o.Balancer}, Load: int(o.Status), Reason: o.Cause})
 		}
