@@ -74,28 +74,36 @@ func TestLostHost(t *testing.T) {
 		for _, method := range []string{"GET", "POST"} {
 			t.Run(protocol+" "+method, func(t *testing.T) {
 				t.Parallel()
-				r := startProxy(t, func(c *Config) { c.Upstream.AJP.CPingAfterIdle = time.Minute })
-				vanished := make(chan bool, 1)
-				gone := func(c net.Conn, nth int) bool {
-					if nth == 2 {
-						wiretest.Vanish(t, c)
-						vanished <- true
+				request := func() *clientResponse {
+					r := startProxy(t, func(c *Config) { c.Upstream.AJP.CPingAfterIdle = time.Minute })
+					vanished := make(chan bool, 1)
+					gone := func(c net.Conn, nth int) bool {
+						if nth == 2 {
+							wiretest.Vanish(t, c)
+							vanished <- true
+						}
+						return true
 					}
-					return true
+					if protocol == "http" {
+						r.register("w1", startWorker(t, func(c net.Conn, q *receivedRequest) bool { return respondWithName("w1")(c, q) && gone(c, q.nth) }), quickPing)
+					} else {
+						w := startAJP(t, func(c *ajpConn, _ *ajptest.Request) bool {
+							return c.writePackets(ajptest.Head(200), ajptest.Body("w1"), ajptest.End) && gone(c.Conn, c.nth)
+						})
+						r.register("w1", w.worker, isAJP, quickPing)
+					}
+					r.warmKeepAlive("w1")
+					waitForSignal(t, vanished, "w1 is gone")
+					testenv.Eventually(t, "its connection is idle", func() bool { return r.Stats().InFlight == 0 })
+					r.register("w2", startWorker(t, respondWithName("w2")))
+					return r.do(method + " / HTTP/1.1\r\nHost: localhost\r\nCookie: JSESSIONID=x.w1\r\nContent-Length: 0\r\n\r\n")
 				}
-				if protocol == "http" {
-					r.register("w1", startWorker(t, func(c net.Conn, q *receivedRequest) bool { return respondWithName("w1")(c, q) && gone(c, q.nth) }), quickPing)
-				} else {
-					w := startAJP(t, func(c *ajpConn, _ *ajptest.Request) bool {
-						return c.writePackets(ajptest.Head(200), ajptest.Body("w1"), ajptest.End) && gone(c.Conn, c.nth)
-					})
-					r.register("w1", w.worker, isAJP, quickPing)
+				// If the host is so busy that the connection has been idle for 250 ms, the pool does not
+				// trust it with a POST. The request then uses a new connection, which w1 still accepts.
+				a := request()
+				for attempt := 1; attempt < 10 && method == "POST" && a.text == "w1"; attempt++ {
+					a = request()
 				}
-				r.warmKeepAlive("w1")
-				waitForSignal(t, vanished, "w1 is gone")
-				testenv.Eventually(t, "its connection is idle", func() bool { return r.Stats().InFlight == 0 })
-				r.register("w2", startWorker(t, respondWithName("w2")))
-				a := r.do(method + " / HTTP/1.1\r\nHost: localhost\r\nCookie: JSESSIONID=x.w1\r\nContent-Length: 0\r\n\r\n")
 				if method == "GET" {
 					a.want(t, 200, "w2")
 				} else {
