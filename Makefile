@@ -3,6 +3,8 @@
 # A PGO profile recompiles every package, so only release binaries use it.
 export GOFLAGS := $(GOFLAGS) -buildvcs=false -trimpath -pgo=off
 PGO ?= auto
+# Property tests use a fixed seed, so that a run can be repeated. RAPID_SEED=0 selects a random one.
+export RAPID_SEED ?= 1
 export CGO_ENABLED := $(if $(RACE),1,0)
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 LDFLAGS  = -s -w -X main.version=$(VERSION) -X main.revision=$(shell git rev-parse --short=8 HEAD 2>/dev/null)
@@ -132,6 +134,7 @@ soak: build     ## Run the long tests and an hour of fault injection
 	for piece in 1 2 3; do bin/jepsen-lite run --for 20m --program bin/quorate || exit; done
 	bin/jepsen-lite sim --seeds 2000
 	$(MAKE) test RACE=1 PACKAGES=$(E2E)
+	RAPID_SEED=0 go test -short -count=3 ./...
 	go test -p 1 -tags soak -count=1 -timeout 90m -v -run '^TestSoak' $(E2E)/... ./proxy ./raftnode/... ./jepsen-lite/...
 
 bench: build    ## Benchmark against other proxies (BENCH=-short for a quick run), then run the Go benchmarks

@@ -157,11 +157,11 @@ func (a CrowdStats) String() string {
 		n    int
 		what string
 	}{
-		{a.truncated, "answers begun and cut off"},
-		{a.lostPosts, "POSTs left without an answer, which nobody sends twice"},
+		{a.truncated, "truncated responses"},
+		{a.lostPosts, "POSTs without a response, which cannot be retried"},
 		{a.retried, "asked again at another replica"},
-		{a.refused, "refused by a worker that had asked for them"},
-		{a.Moved, "sessions begun anew on another worker"},
+		{a.refused, "errors of a worker that had enabled the application"},
+		{a.Moved, "sessions that failed over"},
 	} {
 		if n.n > 0 {
 			text += fmt.Sprintf("; %s: %d", n.what, n.n)
