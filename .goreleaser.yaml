@@ -61,7 +61,7 @@ nfpms:
       - {src: "{{ .Env.STAGE }}/THIRD-PARTY-NOTICES.txt", dst: /usr/share/doc/quorate/THIRD-PARTY-NOTICES.txt}
       - {src: "{{ .Env.STAGE }}/LICENSE", dst: /usr/share/doc/quorate/LICENSE, type: license, packager: rpm}
       - {src: "{{ .Env.STAGE }}/LICENSE", dst: /usr/share/doc/quorate/LICENSE, packager: deb}
-      - {src: LICENSE, dst: /usr/share/doc/quorate/copyright, type: symlink, packager: deb}
+      - {src: LICENSE, dst: /usr/share/doc/quorate/copyright, type: symlink, packager: deb, file_info: {mode: 0777}}
     scripts:
       preinstall: deploy/package/preinstall
       postinstall: deploy/package/postinstall
