@@ -11,7 +11,7 @@ import (
 // parent.
 func Detached() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
 
-// Terminate asks a child to shut down gracefully.
+// Terminate starts the graceful shutdown of a child process.
 func Terminate(p *os.Process) error { return p.Signal(syscall.SIGTERM) }
 
 // Suspend pauses a child until Resume is called.
