@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/quorate/quorate/internal/base/childproc"
 	"github.com/quorate/quorate/jepsen-lite/local"
 )
 
@@ -47,7 +48,7 @@ func createResultsDir(c *local.Config) (err error) {
 }
 
 func installBinary(ctx context.Context, c *local.Config, stdout io.Writer) error {
-	name, place := c.Program, filepath.Join(c.Dir, "quorate")
+	name, place := c.Program, childproc.BinaryPath(c.Dir, "quorate")
 	if c.Program == "" {
 		fmt.Fprintln(stdout, "building quorate; the first build can take a few minutes")
 		out, err := exec.CommandContext(ctx, "go", "build", "-buildvcs=auto", "-o", place, "github.com/quorate/quorate/cmd/quorate").CombinedOutput()

@@ -7,8 +7,9 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
+
+	"github.com/quorate/quorate/internal/base/childproc"
 )
 
 func requireOldVersion(c Config) error {
@@ -55,7 +56,7 @@ func (l *localRunner) buildOld(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("--old: git archive %s: %w", l.Old, err)
 	}
-	program := filepath.Join(l.Dir, "quorate-old")
+	program := childproc.BinaryPath(l.Dir, "quorate-old")
 	unpack := exec.CommandContext(ctx, "tar", "-x", "-C", dir)
 	unpack.Stdin = bytes.NewReader(sources)
 	build := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags=-X main.version="+l.Old, "-o", program, "./cmd/quorate")

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/childproc"
 	"github.com/quorate/quorate/jepsen-lite/check"
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
@@ -57,7 +58,7 @@ func Of(r *check.Run, verdicts []check.Verdict) *Report {
 // Write writes both report files to the results directory dir and returns the path of the HTML
 // page.
 func (p *Report) Write(dir string) (page string, err error) {
-	if _, err := os.Stat(filepath.Join(dir, "quorate")); err != nil { // a simulation saves no quorate binary, so the commands must use the one in PATH
+	if _, err := os.Stat(childproc.BinaryPath(dir, "quorate")); err != nil { // a simulation saves no quorate binary, so the commands must use the one in PATH
 		for _, w := range p.Windows {
 			for i := range w.Commands {
 				w.Commands[i].Line = strings.TrimPrefix(w.Commands[i].Line, "./")
