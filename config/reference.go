@@ -48,7 +48,7 @@ Docker ` + "`--env-file`" + `: Docker keeps the quotation marks, and quorate rej
 
 ## Reloading
 
-` + "`systemctl reload quorate`" + ` or SIGHUP applies changes to the settings marked *Reloadable* and rereads their files. Other
+` + "`quorate reload`" + ` or SIGHUP applies changes to the settings marked *Reloadable* and rereads their files. Other
 settings outside ` + "`shared`" + ` require a restart, as does setting a file for the first time or unsetting it. Listener
 certificates are reloaded automatically when their files change.
 

@@ -48,7 +48,7 @@ static workers that it does not list are removed.`,
 				g.printWarning(e.String())
 			}
 			if !conf.Given("shared") {
-				g.printWarning(args[0] + " contains no shared settings, so there is nothing to apply. A replica reads its other settings at startup, and reloads some on SIGHUP")
+				g.printWarning(args[0] + " contains no shared settings, so there is nothing to apply. A replica reads its other settings at startup, and \"quorate reload\" applies some of them")
 			}
 			client, err := g.newClient()
 			if err != nil {

@@ -72,7 +72,7 @@ func (d *demo) exampleCommands(program string) [][]string {
 			[]string{"Drain a worker, then return it to service:", quorate("drain", "w1", "--idle", "5s"), quorate("release", "w1")})
 	}
 	if leader := d.cluster.Named(*d.leader.Load()); leader != nil && d.replicas > 1 {
-		all = append(all, []string{"Kill the leader. Its connections break; the demo's clients retry elsewhere:", fmt.Sprintf("kill -9 %d", leader.PID())})
+		all = append(all, []string{"Kill the leader. Its connections break; the demo's clients retry elsewhere:", textfmt.KillCommand(leader.PID())})
 	}
 	return append(all, []string{"List the history from a replica's data directory:", textfmt.Command(program, "replay", "log").Flag("--dir", first.Dir).String()})
 }

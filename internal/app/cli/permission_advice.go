@@ -69,5 +69,5 @@ func withMkdirHint(err error, file string) error {
 	if _, missing := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) || !errors.Is(missing, fs.ErrNotExist) {
 		return err
 	}
-	return textfmt.WithHint(err, fmt.Sprintf("Create the directory first: `%s`", textfmt.Command("mkdir", "-p").Operands(dir)))
+	return textfmt.WithHint(err, fmt.Sprintf("Create the directory first: `%s`", textfmt.MkdirCommand(dir)))
 }

@@ -19,6 +19,6 @@ func rejectRequestID(arg string) error {
 	at := ulid.Time(id.Time())
 	return usageError{textfmt.WithHint(
 		fmt.Errorf("%s is the ID of a request made at %s, not a URL", arg, textfmt.Time(at, time.UTC)),
-		fmt.Sprintf("To see where the request was routed, search the access log:\njournalctl -u quorate | grep %s\nIf access_log.output is a file: grep %s FILE\n"+
-			"httpd log formats such as combined omit the ID, so search by time: grep %s FILE", arg, arg, at.Local().Format("02/Jan/2006:15:04:05")))}
+		fmt.Sprintf("To see where the request was routed, search the access log (access_log.output) for this ID.\nUnder systemd: journalctl -u quorate | grep %s\n"+
+			"httpd log formats such as combined omit the ID, so search for the time instead: %s", arg, at.Local().Format("02/Jan/2006:15:04:05")))}
 }

@@ -19,9 +19,9 @@ func tokenCommand(g *globals) *cobra.Command {
 		Short:   "Generate a token for the admin API and web console",
 		GroupID: groupMaintain,
 		Long: `Prints the token, which is not stored, and a line with its hash. Add that line
-to admin.tokens_file and send SIGHUP. The "view" role is read-only, "drain" can
-also drain, hold and release workers, and "admin" has full access. The history
-attributes changes to NAME.`,
+to admin.tokens_file and reload the replica. The "view" role is read-only,
+"drain" can also drain, hold and release workers, and "admin" has full access.
+The history attributes changes to NAME.`,
 		Example: `  quorate token ops --role drain
   quorate token ci --role view -o json`,
 		Args: cobra.ExactArgs(1),

@@ -18,7 +18,7 @@ func TestWhyExplainsRequestID(t *testing.T) {
 	if code := run([]string{"why", id}, nil, &said, &said); code != 2 {
 		t.Errorf("exit %d", code)
 	}
-	for _, want := range []string{"is the ID of a request", "| grep " + id, "such as combined omit the ID, so search by time: grep 24/Dec/2026:05:20:11 FILE"} {
+	for _, want := range []string{"is the ID of a request", "| grep " + id, "such as combined omit the ID, so search for the time instead: 24/Dec/2026:05:20:11"} {
 		if !strings.Contains(said.String(), want) {
 			t.Errorf("%s\nlacks %s", &said, want)
 		}

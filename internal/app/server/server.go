@@ -39,7 +39,7 @@ import (
 type Options struct {
 	Config     *config.Config
 	ConfigFile string                         // path from which Config was loaded
-	Reload     func() (*config.Config, error) // reloads the configuration on SIGHUP
+	Reload     func() (*config.Config, error) // rereads the configuration for a reload
 	Logs       *logging.Log
 
 	Version, Revision string

@@ -108,7 +108,7 @@ var kinds = []Kind{
 		"Free disk space. The replica resumes when 24 MiB is free.", "", "troubleshooting.md#disk-full-slow-or-failing"},
 	{DiskFails, Error, true,
 		"A replica cannot write to its data directory. It serves traffic from its last known state and rejects registrations.",
-		"Check `dmesg` for disk errors. If the file system is read-only, stop the replica, repair and remount the file system, and start the replica.", "", "troubleshooting.md#disk-full-slow-or-failing"},
+		"Check the system log for disk errors (`dmesg` on Linux, the System event log on Windows). If the file system is read-only, stop the replica, repair the file system and make it writable, then start the replica.", "", "troubleshooting.md#disk-full-slow-or-failing"},
 	{DiskSlow, Error, true,
 		"A write to a replica's data directory has taken over 5 seconds. The cluster continues without the replica, which exits after 30 seconds.",
 		"Check the disk and other processes that write to it.", "", "troubleshooting.md#disk-full-slow-or-failing"},

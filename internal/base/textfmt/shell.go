@@ -83,6 +83,22 @@ func MoveCommand(from, to string) string {
 	return Command("mv").Operands(from, to).String()
 }
 
+// MkdirCommand returns the command that creates a directory and its parents on this host.
+func MkdirCommand(dir string) string {
+	if runtime.GOOS == "windows" {
+		return `mkdir "` + dir + `"`
+	}
+	return Command("mkdir", "-p").Operands(dir).String()
+}
+
+// KillCommand returns the command that kills a process on this host.
+func KillCommand(pid int) string {
+	if runtime.GOOS == "windows" {
+		return fmt.Sprint("taskkill /f /pid ", pid)
+	}
+	return fmt.Sprint("kill -9 ", pid)
+}
+
 // Word quotes one argument so that a shell passes it on unchanged. Characters that a Stream would replace with an
 // escape sequence are produced by printf, so the result is still correct after it has been printed.
 func Word(s string) string {
