@@ -16,7 +16,8 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-go@v5
         with:
-          go-version-file: go.mod
+          go-version: "1.26"
+          check-latest: true
       - run: make lint compile test-short
       - run: go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./...
 
@@ -29,5 +30,6 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-go@v5
         with:
-          go-version-file: go.mod
+          go-version: "1.26"
+          check-latest: true
       - run: sudo --preserve-env env "PATH=$PATH" .ci/run

@@ -1,5 +1,6 @@
 # Publishes a release and a container image for every tag such as v1.2.3. The signatures are keyless:
 # Sigstore records that this workflow made them. docs/install.md explains how to verify them.
+# The jobs use the latest patch release of Go, because the minimum version in go.mod lacks security fixes.
 name: Release
 
 on:
@@ -21,7 +22,8 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v5
         with:
-          go-version-file: go.mod
+          go-version: "1.26"
+          check-latest: true
       - run: sudo --preserve-env env "PATH=$PATH" .ci/run
 
   files:
@@ -38,7 +40,8 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v5
         with:
-          go-version-file: go.mod
+          go-version: "1.26"
+          check-latest: true
           cache: false # a release does not trust a cache that other workflows can write
       - uses: sigstore/cosign-installer@v4.0.0
       - run: make release VERSION="$GITHUB_REF_NAME"
