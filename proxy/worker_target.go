@@ -177,12 +177,15 @@ func (p *Proxy) NeedsTLS(ctx context.Context, host string, port int) bool {
 	return p.health.NeedsTLS(ctx, host, port)
 }
 
+// ErrNotRegistered means that the current routing table has no worker with the given route.
+var ErrNotRegistered = errors.New("not registered")
+
 // Reachable reports whether this replica currently considers a worker reachable. If not, the error
 // gives the reason. An unknown worker is unreachable.
 func (p *Proxy) Reachable(r fsm.JVMRoute) (bool, error) {
 	t := p.targetOf(r)
 	if t == nil {
-		return false, fmt.Errorf("%s is not registered", r)
+		return false, fmt.Errorf("%s is %w", r, ErrNotRegistered)
 	}
 	return t.health.Reachable()
 }

@@ -199,7 +199,11 @@ func (w workerView) reachableByReplica(r fsm.JVMRoute, members []raftnode.Member
 			if !w.proxy.Checked(r) {
 				unchecked = append(unchecked, m.Name)
 			}
-			by[m.Name], _ = w.proxy.Reachable(r)
+			// The caller's state can be older or newer than the routing table. A worker that the table
+			// lacks was removed or added a moment ago, which says nothing about its reachability.
+			if ok, err := w.proxy.Reachable(r); !errors.Is(err, proxy.ErrNotRegistered) {
+				by[m.Name] = ok
+			}
 		case m.Reachable:
 			by[m.Name] = !slices.Contains(m.Report.Unreachable, r)
 			if slices.Contains(m.Report.Unchecked, r) {

@@ -31,6 +31,27 @@ func TestUncheckedReplicaIsIgnored(t *testing.T) {
 	}
 }
 
+// A worker can be removed between reading the state and asking the proxy about the worker.
+func TestWorkerMissingFromRoutingTableIsNotUnreachable(t *testing.T) {
+	state, _, err := fsm.Apply(fsm.New(), fsm.Entry{Schema: 1, Time: time.Now().UnixMilli(), Commands: []fsm.Command{
+		{Op: fsm.OpConfig, Route: "w1", Config: &fsm.NodeConfig{Balancer: "mycluster", Type: "http", Host: "127.0.0.1", Port: 8080}},
+		{Op: fsm.OpStatus, Route: "w1", Load: 50},
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := proxy.New(proxy.Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := workerView{proxy: p, contexts: new(atomic.Pointer[contextCache])}
+	members := []raftnode.Member{{Name: "lb1", Self: true}, {Name: "lb2", Reachable: true}}
+	got := w.listFor(raftnode.Applied{Index: 1, State: state}, members, time.Now()).Workers[0].Reachable
+	if want := map[string]bool{"lb2": true}; !maps.Equal(got, want) {
+		t.Errorf("reachable = %v, want %v", got, want)
+	}
+}
+
 // BenchmarkWorkers measures building the worker list, which an open console page requests once per
 // second.
 func BenchmarkWorkers(b *testing.B) {
