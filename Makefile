@@ -14,7 +14,7 @@ DIST       ?= dist
 TARGETS    ?= linux/386 linux/arm linux/arm64 linux/ppc64le linux/s390x windows/amd64 windows/386 \
 	darwin/amd64 darwin/arm64 freebsd/amd64 illumos/amd64 solaris/amd64
 
-.PHONY: help build demo test test-short check soak lint compile fuzz smoke bench profile release package image clean \
+.PHONY: help build demo test test-short check soak lint compile fuzz smoke bench microbench profile release package image clean \
 	check-tomcat check-interop check-older-servers check-console check-protocols check-packaging check-cluster check-floating-ips check-acme check-kubernetes \
 	windows-binary check-windows check-mixed-platforms
 
@@ -137,10 +137,12 @@ soak: build     ## Run the long tests and an hour of fault injection
 	RAPID_SEED=0 go test -short -count=3 ./...
 	go test -p 1 -tags soak -count=1 -timeout 90m -v -run '^TestSoak' $(E2E)/... ./proxy ./raftnode/... ./jepsen-lite/...
 
-bench: build    ## Benchmark against other proxies (BENCH=-short for a quick run), then run the Go benchmarks
+bench: build    ## Benchmark against other proxies and update docs/performance.md (BENCH=-short for a quick run)
 	.ci/install bench
-	go run ./cmd/bench -proxy-binary bin/quorate $(or $(BENCH),-out docs -json bin/performance.json); code=$$?; \
-	go test -run '^$$' -bench . -benchmem ./fsm ./proxy/... ./raftnode && exit $$code
+	go run ./cmd/bench -proxy-binary bin/quorate $(or $(BENCH),-out docs -json bin/performance.json)
+
+microbench:     ## Run the Go benchmarks
+	go test -run '^$$' -bench . -benchmem ./fsm ./proxy/... ./raftnode
 
 profile:        ## Record cmd/quorate/default.pgo for profile-guided optimization, before a release
 	go run ./cmd/bench -profile bin/profile

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -22,15 +23,15 @@ func TestFlagsSelectScenariosAndPeers(t *testing.T) {
 		want  string // the selected scenarios, peers and series, separated by spaces
 	}{
 		{args: "-scenarios tls,get1k -peers quorate,nginx -pinned no", want: "get1k,tls nginx,quorate unpinned"},
-		{args: "-short", want: "get1k,get100k,post10k,connect haproxy,nginx,quorate pinned"},
-		{args: "-short -pinned both -scenarios h2", want: "h2 haproxy,nginx,quorate pinned,unpinned"},
+		{args: "-short -peers floor,quorate", want: "get1k,get100k,post10k,connect floor,quorate pinned"},
+		{args: "-short -pinned both -scenarios idle-h2 -peers quorate", want: "idle-h2 quorate pinned,unpinned"},
 		{args: "-profile x -scenarios h2", want: "h2 quorate pinned"},
 		{args: "-against x -scenarios h2 -peers quorate -pinned yes", want: "h2 against,quorate pinned"},
 		{args: "-profile x -against x", wrong: "cannot be combined"},
 		{args: "-scenarios get2k", wrong: `unknown scenario "get2k"`},
 		{args: "-peers varnish", wrong: `unknown peer "varnish"`},
 		{args: "-pinned maybe", wrong: "yes, no or both"},
-		{args: "-rounds 0", wrong: "-rounds must be at least 1"},
+		{args: "-rounds 0", wrong: "must be at least 1"},
 		{args: "get1k", wrong: "unexpected arguments"},
 	} {
 		var b bench
@@ -52,14 +53,24 @@ func TestFlagsSelectScenariosAndPeers(t *testing.T) {
 }
 
 func TestGoalsReferToExistingScenariosAndPeers(t *testing.T) {
-	for _, g := range allGoals() {
-		s, err := selectByName("scenario", g.scenario, allScenarios(), func(s *scenario) string { return s.name })
+	for name, list := range goals {
+		s, err := selectByName("scenario", name, allScenarios(), func(s *scenario) string { return s.name })
 		if err != nil {
-			t.Error(err)
-			continue
+			t.Fatal(err)
 		}
-		if g.over != "" && !s[0].includesPeer(g.over) {
-			t.Errorf("%s: %s takes no part", g.scenario, g.over)
+		for _, g := range list {
+			measured := slices.ContainsFunc(allPeers(), func(p *peer) bool { return p.name == g.over && s[0].includesPeer(p) })
+			if g.over != "" && g.over != bestPeer && !measured {
+				t.Errorf("%s: %s is not measured", name, g.over)
+			}
+		}
+	}
+}
+
+func TestOnlyOtherProxiesMayLoseLogLines(t *testing.T) {
+	for name, want := range map[string]int{"haproxy": 9900, "quorate": 10000, against: 10000} {
+		if got := (&peer{name: name}).minLogLines(10000); got != want {
+			t.Errorf("%s must log %d of 10000 requests, want %d", name, got, want)
 		}
 	}
 }
@@ -67,7 +78,7 @@ func TestGoalsReferToExistingScenariosAndPeers(t *testing.T) {
 func TestConfigurationsRenderForAllPeers(t *testing.T) {
 	var workers []worker
 	for i := range 1000 {
-		workers = append(workers, worker{fmt.Sprintf("w%d", i+1), fmt.Sprintf("127.10.%d.%d:80", i/250, i%250)})
+		workers = append(workers, worker{Name: fmt.Sprintf("w%d", i+1), Address: fmt.Sprintf("127.10.%d.%d:80", i/250, i%250)})
 	}
 	for _, table := range []bool{false, true} {
 		groups := groupsOf(workers, table)
@@ -96,7 +107,7 @@ func TestConfigurationsRenderForAllPeers(t *testing.T) {
 			if !p.register {
 				want = append(want, groups[len(groups)-1].Workers[0].Address)
 			}
-			if strings.Contains(withRules, p.name) {
+			if !p.slow {
 				want = append(want, "shop19.example")
 			}
 			if p.name == "caddy" {
@@ -115,7 +126,7 @@ func TestConfigurationsRenderForAllPeers(t *testing.T) {
 func TestConfigurationsAJP(t *testing.T) {
 	var workers []worker
 	for i := range 4 {
-		workers = append(workers, worker{fmt.Sprintf("w%d", i+1), fmt.Sprintf("127.0.0.1:%d", 2001+i)})
+		workers = append(workers, worker{Name: fmt.Sprintf("w%d", i+1), Address: fmt.Sprintf("127.0.0.1:%d", 2001+i)})
 	}
 	scenarios, err := selectByName("scenario", "ajp-get100k", allScenarios(), func(s *scenario) string { return s.name })
 	if err != nil {
@@ -126,11 +137,11 @@ func TestConfigurationsAJP(t *testing.T) {
 		"quorate": {"max_packet_bytes: 65536"},
 	}
 	for _, p := range allPeers() {
-		if p.name == against {
+		if p.name == against || p.name == floor {
 			continue
 		}
-		if scenarios[0].includesPeer(p.name) != (wants[p.name] != nil) {
-			t.Errorf("%s takes part: %t", p.name, scenarios[0].includesPeer(p.name))
+		if scenarios[0].includesPeer(p) != (wants[p.name] != nil) {
+			t.Errorf("%s takes part: %t", p.name, scenarios[0].includesPeer(p))
 		}
 		for _, packet := range []int{0, 64 << 10} {
 			s := &setup{Dir: t.TempDir(), Groups: groupsOf(workers, false), Packet: packet, Register: p.register}

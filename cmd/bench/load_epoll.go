@@ -25,7 +25,6 @@ type client struct {
 	writing  bool // the socket is also registered for EPOLLOUT
 	response responseChecker
 	echoed   int // for WebSocket, bytes of the echoed frame received so far
-	idle     bool
 }
 
 // epollLoad generates load from one thread with one epoll set, so that no goroutine scheduling or
@@ -34,7 +33,7 @@ type epollLoad struct {
 	*Job
 	to      unix.SockaddrInet4
 	epoll   int
-	clients []*client // idle clients come first
+	clients []*client
 	// free holds the clients without a request in flight, longest waiting first. It is used only at
 	// a fixed request rate.
 	free    []*client
@@ -47,8 +46,7 @@ type epollLoad struct {
 	responses int
 	start     time.Time
 	sent      int // at a fixed rate, the number of requests sent since start
-	all       []int64
-	others    []int64
+	latencies []int64
 	counting  bool
 }
 
@@ -75,35 +73,21 @@ func loadRaw(j *Job) (Result, error) {
 		}
 		unix.Close(l.epoll)
 	}()
-	l.all = make([]int64, 0, int(float64(j.Rate)*j.Measure.Seconds()*1.1)+1)
-	l.others = make([]int64, 0, cap(l.all))
+	l.latencies = make([]int64, 0, int(float64(j.Rate)*j.Measure.Seconds()*1.1)+1)
 	if err := l.connectAll(); err != nil {
 		return Result{}, err
 	}
 	return l.run()
 }
 
-// connectAll connects all clients. Each idle client also sends its only request.
+// connectAll connects all clients.
 func (l *epollLoad) connectAll() error {
 	l.sending = true
-	for i := range l.Idle {
-		c := &client{number: i, fd: -1, request: l.request(i), idle: true}
-		l.clients = append(l.clients, c)
-		if err := l.sendRequest(c, time.Now()); err != nil {
-			return err
-		}
-		// Connect a few at a time, so that the listen backlog does not overflow.
-		for l.responses <= i-64 || i == l.Idle-1 && l.responses <= i {
-			if err := l.pollOnce(time.Second, true); err != nil {
-				return fmt.Errorf("idle connection %d: %w", i, err)
-			}
-		}
-	}
 	for i := range l.Clients {
-		c := &client{number: l.Idle + i, fd: -1, request: l.request(i)}
+		c := &client{number: i, fd: -1, request: l.request(i)}
 		l.clients = append(l.clients, c)
-		if l.Kind == "websocket" {
-			if err := l.upgradeWebSocket(c, i); err != nil {
+		if l.Path == pathEcho {
+			if err := l.upgradeWebSocket(c); err != nil {
 				return fmt.Errorf("upgrade: %w", err)
 			}
 		}
@@ -118,7 +102,7 @@ func (l *epollLoad) connectAll() error {
 func (l *epollLoad) run() (r Result, err error) {
 	l.start = time.Now()
 	if l.Rate == 0 {
-		for _, c := range l.clients[l.Idle:] {
+		for _, c := range l.clients {
 			if err := l.sendRequest(c, l.start); err != nil {
 				return r, err
 			}
@@ -127,7 +111,7 @@ func (l *epollLoad) run() (r Result, err error) {
 	if err := l.runUntil(l.start.Add(l.Warm)); err != nil {
 		return r, err
 	}
-	m, err := startMeter(l.PID)
+	m, err := l.startMeter()
 	if err != nil {
 		return r, err
 	}
@@ -142,8 +126,8 @@ func (l *epollLoad) run() (r Result, err error) {
 	r.Requests = l.responses - before
 	l.counting = false
 	l.sending = false
-	patience := l.drainTimeout()
-	for end := time.Now().Add(patience); ; {
+	timeout := l.drainTimeout()
+	for end := time.Now().Add(timeout); ; {
 		left := 0
 		for _, c := range l.clients {
 			if c.busy {
@@ -154,14 +138,14 @@ func (l *epollLoad) run() (r Result, err error) {
 			break
 		}
 		if time.Now().After(end) {
-			return r, fmt.Errorf("%d of %d clients: no response for %s", left, l.Clients, patience)
+			return r, fmt.Errorf("%d of %d clients: no response for %s", left, l.Clients, timeout)
 		}
-		if err := l.pollOnce(100*time.Millisecond, false); err != nil {
+		if err := l.pollOnce(100 * time.Millisecond); err != nil {
 			return r, err
 		}
 	}
 	r.Total = l.responses
-	r.All, r.Others = quantiles(l.all), quantiles(l.others)
+	r.Latency = quantiles(l.latencies)
 	if r.Requests == 0 {
 		return r, fmt.Errorf("no responses during the measurement (%d before it, %d after it)", before, l.responses-before)
 	}
@@ -182,7 +166,7 @@ func (l *epollLoad) runUntil(end time.Time) error {
 			}
 			wait = min(wait, next)
 		}
-		if err := l.pollOnce(wait, false); err != nil {
+		if err := l.pollOnce(wait); err != nil {
 			return err
 		}
 	}
@@ -206,16 +190,12 @@ func (l *epollLoad) sendDue(now time.Time) (time.Duration, error) {
 	return time.Second, nil
 }
 
-// pollOnce waits for epoll events, at most for the given duration, and handles them. If the must
-// argument is true, a timeout without events is an error.
-func (l *epollLoad) pollOnce(wait time.Duration, must bool) error {
+// pollOnce waits for epoll events, at most for the given duration, and handles them.
+func (l *epollLoad) pollOnce(wait time.Duration) error {
 	var events [256]unix.EpollEvent
 	n, err := epollWait(l.epoll, events[:], wait)
 	if err != nil {
 		return fmt.Errorf("epoll: %w", err)
-	}
-	if n == 0 && must {
-		return fmt.Errorf("no response for %s", wait)
 	}
 	for _, e := range events[:n] {
 		c := l.clients[e.Fd]
@@ -352,8 +332,8 @@ func (l *epollLoad) consume(c *client, b []byte) (done bool, err error) {
 	if c.sent < len(c.request) {
 		return false, fmt.Errorf("response arrived before the request was sent: %q", truncate(b))
 	}
-	if l.Kind != "websocket" {
-		return c.response.feed(b, l.Slow)
+	if l.Path != pathEcho {
+		return c.response.feed(b)
 	}
 	if len(b) > len(l.frame)-c.echoed || !bytes.Equal(b, l.frame[c.echoed:c.echoed+len(b)]) {
 		return false, fmt.Errorf("wrong frame: %q", truncate(b))
@@ -365,7 +345,7 @@ func (l *epollLoad) consume(c *client, b []byte) (done bool, err error) {
 // handleEOF handles a connection that the proxy closed, which is allowed only after a complete
 // response.
 func (l *epollLoad) handleEOF(c *client) error {
-	if c.busy && (!c.response.inBody || c.response.got < len(l.want) || l.Kind == "websocket") {
+	if c.busy && (!c.response.inBody || c.response.got < len(l.want) || l.Path == pathEcho) {
 		return fmt.Errorf("closed after %d bytes of the body (response started: %t)", c.response.got, c.response.hasStarted())
 	}
 	if !c.busy {
@@ -383,17 +363,13 @@ func (l *epollLoad) finishRequest(c *client) error {
 	c.busy = false
 	l.responses++
 	switch {
-	case c.idle || !l.sending:
+	case !l.sending:
 		return nil
 	case l.Rate == 0:
 		return l.sendRequest(c, time.Time{})
 	}
 	if l.counting {
-		took := time.Since(c.due).Nanoseconds()
-		l.all = append(l.all, took)
-		if !c.response.slow {
-			l.others = append(l.others, took)
-		}
+		l.latencies = append(l.latencies, time.Since(c.due).Nanoseconds())
 	}
 	l.free = append(l.free, c)
 	_, err := l.sendDue(time.Now())

@@ -14,13 +14,15 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/childproc"
+	"github.com/quorate/quorate/internal/localcluster"
 )
 
 // Job describes the load to generate against one proxy. A child process reads the Job as JSON from
 // standard input and writes a Result to standard output.
 type Job struct {
-	Kind    string // "http", "websocket", "tls", "h2", "idle", "idletls" or "idleh2"
+	Kind    string // "http", "tls" or "h2"
 	Address string // the proxy's host:port
+	Worker  string // a worker's host:port, through which idle loads control the workers
 	PID     int    // the proxy's process, whose CPU time is read before and after the measurement
 
 	Method  string
@@ -31,30 +33,31 @@ type Job struct {
 	Cookies []string // optional session cookies; every second connection sends one
 	CA      []byte   // for TLS, the only accepted certificate, in DER
 
-	Clients int           // number of active connections; for the idle* kinds, of concurrent connects
-	Idle    int           // number of connections that send one request and then stay open
+	Clients int           // number of active connections; for an idle load, of concurrent connects
+	Idle    int           // if positive, the load consists of this many idle connections
 	NewConn bool          // use a new connection for every request
 	Rate    int           // total requests per second; if 0, each client sends as soon as it has a response
 	Streams int           // for h2, requests in flight per connection
-	Warm    time.Duration // warm-up before the measurement
+	Warm    time.Duration // warm-up or settling time before the measurement
 	Measure time.Duration
-	Hold    time.Duration // for the idle* kinds, the delay between the last request and measuring memory
-	// Patience is how long to wait for the last responses after the load ends. The default is 5 s.
-	Patience time.Duration
-	Slow     string // name of the slow worker, whose responses are excluded from Result.Others
+	// DrainTimeout limits the wait for the last responses and for disconnects. The default is 5 s.
+	DrainTimeout time.Duration
+
+	processes []localcluster.Stat // the proxy's processes
 }
 
 // Result is the outcome of a Job. Err is empty only if every response was correct.
 type Result struct {
-	Err      string
-	Requests int     // correct responses during the measurement
+	Err      string  `json:",omitempty"`
+	Requests int     // correct responses during the measurement, or idle connections
 	Seconds  float64 // duration of the measurement
 	CPU      float64 // user and system CPU seconds of all proxy processes during the measurement
 	RSS      int64   // resident bytes of all proxy processes at the end of the measurement
-	Before   int64   // for the idle* kinds, resident bytes before the first connection
-	Total    int     // correct responses including warm-up; the access log must list them all
-	All      Latency // latency from each request's due time; set only if Job.Rate > 0
-	Others   Latency // like the All field, but without the responses of the worker Job.Slow
+	Total    int     // correct responses that the access log must list, including the warm-up
+
+	Latency    Latency       `json:",omitzero"`  // from each request's due time; set only if Job.Rate > 0
+	Before     int64         `json:",omitempty"` // resident bytes before the idle connections were opened
+	Disconnect time.Duration `json:",omitempty"` // until the workers had seen all client disconnects
 }
 
 // Latency holds percentiles in microseconds.
@@ -65,6 +68,8 @@ const (
 	body100KB = 100 * 1024
 	frameSize = 128 // size of a WebSocket message in bytes
 	closeWait = 5 * time.Second
+	// streamTimeout limits each step of an idle load, in which thousands of connections compete.
+	streamTimeout = 20 * time.Second
 )
 
 // wantBody returns the body with which the origin responds to path.
@@ -101,6 +106,9 @@ func (j *Job) request(i int) []byte {
 	for _, f := range j.headerFields(i) {
 		fmt.Fprintf(&b, "%s: %s\r\n", f.name, f.value)
 	}
+	if j.Path == pathEcho {
+		fmt.Fprintf(&b, "Upgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Key: %s\r\nSec-WebSocket-Version: 13\r\n", websocketKey)
+	}
 	if j.NewConn {
 		b.WriteString("Connection: close\r\n")
 	}
@@ -109,7 +117,9 @@ func (j *Job) request(i int) []byte {
 	return b.Bytes()
 }
 
-func (j *Job) drainTimeout() time.Duration { return cmp.Or(j.Patience, closeWait) }
+func (j *Job) usesTLS() bool { return j.Kind != "http" }
+
+func (j *Job) drainTimeout() time.Duration { return cmp.Or(j.DrainTimeout, closeWait) }
 
 // field is a request header field.
 type field struct{ name, value string }
@@ -153,7 +163,7 @@ func (b *bench) runJob(ctx context.Context, j Job, cpus string) Result {
 	if err != nil {
 		return Result{Err: err.Error()}
 	}
-	limit := j.Warm + j.Measure + j.Hold + 30*time.Second + time.Duration(j.Idle)*20*time.Millisecond
+	limit := j.Warm + j.Measure + 30*time.Second + time.Duration(j.Idle)*20*time.Millisecond
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	argv := onCPUs(cpus, b.self, "load")
@@ -192,38 +202,43 @@ func loadMain() int {
 	return 0
 }
 
-func (j *Job) run() (Result, error) {
+func (j *Job) run() (_ Result, err error) {
+	// Listing the processes takes milliseconds, which must not stall a running load.
+	if j.processes, err = localcluster.Tree(j.PID); err != nil {
+		return Result{}, err
+	}
+	if j.Idle > 0 {
+		return loadIdle(j)
+	}
 	switch j.Kind {
-	case "http", "websocket":
+	case "http":
 		return loadRaw(j)
 	case "tls":
 		return loadTLS(j)
 	case "h2":
 		return loadH2(j)
-	case "idle", "idletls", "idleh2":
-		return loadIdle(j)
 	}
 	return Result{}, fmt.Errorf("unknown load type %q", j.Kind)
 }
 
 // meter reads the proxy's CPU time at the start and the end of a measurement.
 type meter struct {
-	pid   int
+	job   *Job
 	cpu   float64
 	start time.Time
 }
 
-func startMeter(pid int) (meter, error) {
-	cpu, err := treeCPU(pid)
-	return meter{pid, cpu, time.Now()}, err
+func (j *Job) startMeter() (meter, error) {
+	cpu, err := preciseCPU(j.processes)
+	return meter{j, cpu, time.Now()}, err
 }
 
 func (m *meter) stop(r *Result) error {
-	cpu, err := treeCPU(m.pid)
+	cpu, err := preciseCPU(m.job.processes)
 	if err != nil {
 		return err
 	}
 	r.CPU, r.Seconds = cpu-m.cpu, time.Since(m.start).Seconds()
-	r.RSS, err = treeRSS(m.pid)
+	r.RSS, err = treeRSS(m.job.PID)
 	return err
 }

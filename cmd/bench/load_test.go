@@ -20,6 +20,9 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	if len(os.Args) > 1 && os.Args[1] == floor {
+		os.Exit(run(os.Args[1:]))
+	}
 	goleak.VerifyTestMain(m)
 }
 
@@ -50,9 +53,9 @@ func startOrigins(t *testing.T) (plain, secure, h2 string, cert certificate) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	plain = listen(t, func(l net.Listener) { serveWorker(l, newWorkerServer("w1", 0)) })
+	plain = listen(t, func(l net.Listener) { serveWorker(l, newWorkerServer("w1", 0, new(streamSet))) })
 	conf := &tls.Config{Certificates: []tls.Certificate{pair}}
-	secure = listen(t, func(l net.Listener) { serveWorker(tls.NewListener(l, conf), newWorkerServer("w1", 0)) })
+	secure = listen(t, func(l net.Listener) { serveWorker(tls.NewListener(l, conf), newWorkerServer("w1", 0, new(streamSet))) })
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if body, err := io.ReadAll(r.Body); err == nil && (len(body) == 0 || bytes.Equal(body, pattern(postBody))) {
 			w.Write(wantBody(r.URL.Path))
@@ -72,9 +75,8 @@ func TestEveryLoadKindWorksWithoutProxy(t *testing.T) {
 		"100 KB":     {Kind: "http", Path: path100KB},
 		"upload":     {Kind: "http", Method: "POST", Path: pathSink, Body: postBody},
 		"connect":    {Kind: "http", Path: pathKB, NewConn: true},
-		"idle too":   {Kind: "http", Path: pathKB, Idle: 100},
-		"rate":       {Kind: "http", Path: pathKB, Rate: 500, Slow: "w1"},
-		"websocket":  {Kind: "websocket"},
+		"rate":       {Kind: "http", Path: pathKB, Rate: 500},
+		"websocket":  {Kind: "http", Path: pathEcho},
 		"TLS":        {Kind: "tls", Path: pathKB, Address: secure},
 		"handshakes": {Kind: "tls", Path: pathKB, Address: secure, NewConn: true},
 		"HTTP/2":     {Kind: "h2", Path: pathKB, Address: h2, Streams: 2},
@@ -99,18 +101,80 @@ func TestEveryLoadKindWorksWithoutProxy(t *testing.T) {
 			if r.Err != "" || r.Requests == 0 || r.Total < r.Requests || r.Seconds < 0.2 || r.RSS == 0 {
 				t.Fatalf("%+v", r)
 			}
-			if j.Rate > 0 && (r.All.P50 <= 0 || r.All.P99 < r.All.P50 || r.Others.P99 != 0) {
-				t.Errorf("latency %+v, of other workers %+v", r.All, r.Others)
+			if j.Rate > 0 && (r.Latency.P50 <= 0 || r.Latency.P99 < r.Latency.P50) {
+				t.Errorf("latency %+v", r.Latency)
 			}
 		})
 	}
-	for kind, address := range map[string]string{"idle": plain, "idletls": secure, "idleh2": h2} {
+	for kind, address := range map[string]string{"http": plain, "tls": secure, "h2": h2} {
 		j := Job{Kind: kind, Address: address, PID: os.Getpid(), Method: http.MethodGet, Path: pathKB, CA: cert.der,
-			Clients: 4, Idle: 20, Hold: 10 * time.Millisecond}
+			Clients: 4, Idle: 20, Measure: 10 * time.Millisecond}
 		if r := runLoad(t, &j); r.Err != "" || r.Requests != 20 || r.Total != 40 || r.Before == 0 {
 			t.Errorf("%s: %+v", kind, r)
 		}
 	}
+}
+
+// An idle load passes if the proxy relays everything. It fails if the proxy drops later data from
+// the workers, or keeps a worker connection open after its client has disconnected.
+func TestIdleLoadDetectsBrokenStreams(t *testing.T) {
+	for _, path := range []string{pathEcho, pathEvents, pathPoll} {
+		for _, fault := range []string{"", "after being idle", "disconnected"} {
+			t.Run(path+" "+fault, func(t *testing.T) {
+				worker := listen(t, func(l net.Listener) { serveWorker(l, newWorkerServer("w1", 0, new(streamSet))) })
+				j := Job{Kind: "http", Worker: worker, PID: os.Getpid(), Method: http.MethodGet, Path: path,
+					Clients: 2, Idle: 6, DrainTimeout: streamTimeout}
+				if fault == "disconnected" {
+					j.DrainTimeout = 10 * time.Millisecond
+				}
+				j.Address = startFaultyRelay(t, &j, fault)
+				r := runLoad(t, &j)
+				if fault == "" && (r.Err != "" || r.Requests != j.Idle || r.Before == 0 || r.Disconnect <= 0) || !strings.Contains(r.Err, fault) {
+					t.Errorf("%+v", r)
+				}
+			})
+		}
+	}
+}
+
+// startFaultyRelay relays the connections of an idle load to its worker. The fault applies to the
+// connections after the warm-up.
+func startFaultyRelay(t *testing.T, j *Job, fault string) (address string) {
+	// A healthy stream carries this many bytes before it becomes idle.
+	_, echo := echoFrames()
+	beforeIdle := map[string]int{pathEcho: len(upgradeResponse(websocketKey)) + len(echo), pathEvents: len(eventStreamStart)}[j.Path]
+	return listen(t, func(l net.Listener) {
+		var group sync.WaitGroup
+		defer group.Wait()
+		for n := 0; ; n++ {
+			client, err := l.Accept()
+			if err != nil {
+				return
+			}
+			defer client.Close()
+			worker, err := net.Dial("tcp", j.Worker)
+			if err != nil {
+				t.Error(err)
+				return
+			}
+			defer worker.Close()
+			faulty := n >= j.Clients
+			group.Go(func() {
+				io.Copy(worker, client)
+				if !faulty || fault != "disconnected" {
+					worker.Close()
+				}
+			})
+			group.Go(func() {
+				if faulty && fault == "after being idle" {
+					io.CopyN(client, worker, int64(beforeIdle))
+					worker.Read(make([]byte, 1))
+					client.Close()
+				}
+				io.Copy(client, worker)
+			})
+		}
+	})
 }
 
 // runLoad runs j on its own thread, as the child process does.
@@ -131,7 +195,7 @@ func runLoad(t *testing.T, j *Job) (r Result) {
 // A load fails if any response is invalid.
 func TestInvalidResponseFailsLoad(t *testing.T) {
 	testenv.SkipIfShort(t)
-	right := string(newWorkerServer("w1", 0).kb)
+	right := string(newWorkerServer("w1", 0, new(streamSet)).kb)
 	late := 300 * time.Millisecond
 	for name, c := range map[string]struct {
 		answer string // the response to every request
@@ -172,7 +236,7 @@ func TestInvalidResponseFailsLoad(t *testing.T) {
 				}
 			})
 			j := Job{Kind: "http", Address: address, PID: os.Getpid(), Method: http.MethodGet, Path: pathKB,
-				Clients: 1, Measure: late, Patience: late}
+				Clients: 1, Measure: late, DrainTimeout: late}
 			if c.idle {
 				// Send one request per second, so that the connection is idle when the server
 				// closes it. The load then fails long before the minute is over.
@@ -202,7 +266,7 @@ func TestInvalidHTTP2ResponseFailsLoad(t *testing.T) {
 		server := &http.Server{Handler: http.HandlerFunc(answer)}
 		address := listen(t, func(l net.Listener) { server.ServeTLS(l, cert.cert, cert.key) })
 		j := Job{Kind: "h2", Address: address, PID: os.Getpid(), Method: http.MethodGet, Path: pathKB, CA: cert.der,
-			Clients: 1, Streams: 2, Measure: 200 * time.Millisecond, Patience: 200 * time.Millisecond}
+			Clients: 1, Streams: 2, Measure: 200 * time.Millisecond, DrainTimeout: 200 * time.Millisecond}
 		if r := runLoad(t, &j); !strings.Contains(r.Err, says) {
 			t.Errorf("%q, not %q", r.Err, says)
 		}
@@ -211,7 +275,7 @@ func TestInvalidHTTP2ResponseFailsLoad(t *testing.T) {
 }
 
 func TestWorkerRejectsCorruptUpload(t *testing.T) {
-	address := listen(t, func(l net.Listener) { serveWorker(l, newWorkerServer("w1", 0)) })
+	address := listen(t, func(l net.Listener) { serveWorker(l, newWorkerServer("w1", 0, new(streamSet))) })
 	conn, err := net.Dial("tcp", address)
 	if err != nil {
 		t.Fatal(err)

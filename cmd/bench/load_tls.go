@@ -102,7 +102,7 @@ func (c *loadState) measure(r *Result, failed <-chan error) error {
 	if err := wait(c.Warm); err != nil {
 		return err
 	}
-	m, err := startMeter(c.PID)
+	m, err := c.startMeter()
 	if err != nil {
 		return err
 	}
@@ -120,7 +120,7 @@ func loadTLS(j *Job) (Result, error) {
 	conf := clientTLS(j.CA, "http/1.1")
 	want := wantBody(j.Path)
 	conns := make([]*tls.Conn, j.Clients)
-	answers := make([]responseChecker, j.Clients)
+	checkers := make([]responseChecker, j.Clients)
 	buffers := make([][]byte, j.Clients)
 	requests := make([][]byte, j.Clients)
 	for i := range j.Clients {
@@ -132,7 +132,7 @@ func loadTLS(j *Job) (Result, error) {
 				return err
 			}
 		}
-		a := &answers[i]
+		a := &checkers[i]
 		a.reset(want)
 		if err := roundTrip(conns[i], requests[i], a, buffers[i]); err != nil {
 			return err
@@ -160,7 +160,7 @@ func roundTrip(conn net.Conn, request []byte, a *responseChecker, buffer []byte)
 	for {
 		n, err := conn.Read(buffer)
 		if n > 0 {
-			done, bad := a.feed(buffer[:n], "")
+			done, bad := a.feed(buffer[:n])
 			if bad != nil || done {
 				return bad
 			}

@@ -43,21 +43,22 @@ func websocketFrame(payload, mask []byte) []byte {
 	return b
 }
 
+// echoFrames returns the frame that a client sends, and the echo that it expects.
+func echoFrames() (sent, echo []byte) {
+	message := pattern(frameSize)
+	return websocketFrame(message, []byte{0x3b, 0xa4, 0x71, 0xe5}), websocketFrame(message, nil)
+}
+
 // upgradeWebSocket performs the WebSocket handshake on c. From then on, c sends a WebSocket frame
 // instead of an HTTP request, and expects an echo of the frame's message.
-func (l *epollLoad) upgradeWebSocket(c *client, i int) error {
+func (l *epollLoad) upgradeWebSocket(c *client) error {
 	if err := l.connect(c); err != nil {
 		return err
-	}
-	head := fmt.Sprintf("GET %s HTTP/1.1\r\nHost: localhost\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"+
-		"Sec-WebSocket-Key: %s\r\nSec-WebSocket-Version: 13\r\n", pathEcho, websocketKey)
-	if cookie := l.cookieFor(i); cookie != "" {
-		head += "Cookie: " + cookie + "\r\n"
 	}
 	if err := awaitFD(c.fd, unix.POLLOUT); err != nil {
 		return err
 	}
-	if n, err := unix.Write(c.fd, []byte(head+"\r\n")); err != nil || n < len(head)+2 {
+	if n, err := unix.Write(c.fd, c.request); err != nil || n < len(c.request) {
 		return fmt.Errorf("wrote %d bytes: %w", n, err)
 	}
 	var got []byte
@@ -75,8 +76,7 @@ func (l *epollLoad) upgradeWebSocket(c *client, i int) error {
 		!bytes.Contains(got, []byte(": "+acceptKey(websocketKey)+"\r\n")) {
 		return fmt.Errorf("unexpected response %q", truncate(got))
 	}
-	message := pattern(frameSize)
-	c.request, l.frame = websocketFrame(message, []byte{0x3b, 0xa4, 0x71, 0xe5}), websocketFrame(message, nil)
+	c.request, l.frame = echoFrames()
 	return l.setInterest(c, unix.EPOLL_CTL_MOD, false)
 }
 

@@ -1,25 +1,15 @@
 //go:build linux
 
-// Bench compares quorate with HAProxy, nginx, Apache httpd, Caddy and a bare httputil.ReverseProxy.
-// The proxies run in a production-like configuration, with an access log, X-Forwarded-For, sticky
-// sessions and health checks, as an unprivileged user.
+// Bench compares quorate with HAProxy, nginx, Apache httpd, Caddy and a minimal relay, the floor.
+// docs/performance.md describes the method.
 //
-//	go run ./cmd/bench                               everything, about an hour
+//	go run ./cmd/bench                               the published run, under 20 minutes
 //	go run ./cmd/bench -short                        a quick run, about a minute
-//	go run ./cmd/bench -scenarios get1k,tls -peers haproxy,nginx,quorate
-//	go run ./cmd/bench -scenarios ajp-get1k,ajp-post10k,ajp-get100k
+//	go run ./cmd/bench -scenarios get1k,tls -peers floor,haproxy,quorate
 //	go run ./cmd/bench -against bin/before           also measure another build of quorate
 //	go run ./cmd/bench -profile bin/profile          a CPU profile of quorate per scenario
-//	go run ./cmd/bench -out docs                     also write the tables and the chart
-//
-// A run measures each scenario in two series. In the pinned series, the proxy has one thread on CPU
-// 0, and the workers and the load generator share CPU 1. In the unpinned series, all processes
-// share all CPUs. During a scenario, all proxies keep running and receive the load in turn (A B C A
-// B C). Ratios are computed within each round, and the median over the rounds is reported.
-//
-// Memory is measured with 10,000 connections, or as many as the open file limit allows. Every
-// response is verified byte by byte, and one incorrect response invalidates the proxy's result for
-// the scenario.
+//	go run ./cmd/bench -json run.json                also save the results
+//	go run ./cmd/bench -from run.json -out docs      write the tables and the chart from saved results
 //
 // All traffic stays on loopback, and Bench stops every process that it starts.
 package main
@@ -44,20 +34,22 @@ import (
 
 // options holds the parsed flags.
 type options struct {
-	scenarios []*scenario
-	peers     []*peer
-	series    []series
-	rounds    int
-	duration  time.Duration
-	short     bool
-	rerun     bool
-	to        string    // optional directory for performance.svg and the tables of performance.md
-	json      string    // optional file for the results of every round
-	keep      bool      // keep the results of other scenarios in the JSON file
-	binary    string    // the quorate binary; if empty, it is built from ./cmd/quorate
-	against   string    // optional second quorate binary to compare with
-	profiles  *profiles // nil unless profiling
-	files     int       // the open file limit, determined at startup
+	scenarios   []*scenario
+	peers       []*peer
+	series      []series
+	rounds      int // 0 for each scenario's default
+	duration    time.Duration
+	short       bool
+	connections int           // number of idle connections
+	settle      time.Duration // delay before idle connections are measured
+	from        string        // optional file with results to report instead of measuring
+	docs        string        // optional directory for performance.svg and the tables of performance.md
+	json        string        // optional file for the results of every round
+	keep        bool          // keep the results of other scenarios in the JSON file
+	binary      string        // the quorate binary; if empty, it is built from ./cmd/quorate
+	against     string        // optional second quorate binary to compare with
+	profiles    *profiles     // nil unless profiling
+	files       int           // the open file limit, determined at startup
 }
 
 func main() { os.Exit(run(os.Args[1:])) }
@@ -71,8 +63,8 @@ func run(args []string) int {
 			return loadMain()
 		case "origin":
 			return originMain(args[1:])
-		case "reverseproxy":
-			return reverseProxyMain(args[1:])
+		case floor:
+			return floorMain(args[1:])
 		}
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -95,23 +87,14 @@ func run(args []string) int {
 	return code
 }
 
-// runAll performs a complete run, from preparation to the report.
+// runAll measures or loads the results, and reports them.
 func (b *bench) runAll(ctx context.Context) (code int, err error) {
-	lock, err := acquireHostLock(ctx, filepath.Join(os.TempDir(), "quorate-bench.lock"), b.out)
+	if b.from == "" {
+		err = b.measure(ctx)
+	} else if err = b.report.readJSON(b.from); err == nil {
+		b.report.print(b.out)
+	}
 	if err != nil {
-		return 1, err
-	}
-	defer lock.Close()
-	if b.dir, err = os.MkdirTemp("", "quorate-bench-"); err != nil {
-		return 1, err
-	}
-	defer os.RemoveAll(b.dir)
-	if err := b.prepare(ctx); err != nil {
-		return 1, err
-	}
-	b.report.initFrom(b)
-	b.report.printHeader(b.out)
-	if err := b.run(ctx); err != nil {
 		return 1, err
 	}
 	if b.profiles != nil {
@@ -121,23 +104,38 @@ func (b *bench) runAll(ctx context.Context) (code int, err error) {
 		return 0, b.profiles.write()
 	}
 	b.report.printSummary(b.out)
-	code = b.report.exitCode()
+	if b.docs != "" {
+		if err := b.report.writeDocs(b.docs); err != nil {
+			return 1, err
+		}
+	}
+	return b.report.exitCode(), nil
+}
+
+// measure runs the benchmark in a temporary directory.
+func (b *bench) measure(ctx context.Context) error {
+	lock, err := acquireHostLock(ctx, filepath.Join(os.TempDir(), "quorate-bench.lock"), b.out)
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	if b.dir, err = os.MkdirTemp("", "quorate-bench-"); err != nil {
+		return err
+	}
+	defer os.RemoveAll(b.dir)
+	b.report = Report{Started: time.Now().UTC(), Machine: describeHost(), Short: b.short, Versions: make(map[string]string)}
 	if b.keep {
-		if err := b.report.mergeEarlier(b.json); err != nil {
-			return 1, err
+		if err := b.report.readJSON(b.json); err != nil && !errors.Is(err, os.ErrNotExist) {
+			return err
 		}
+		b.report.Short = b.report.Short || b.short
 	}
-	if b.json != "" {
-		if err := b.report.writeJSON(b.json); err != nil {
-			return 1, err
-		}
+	if err := b.prepare(ctx); err != nil {
+		return err
 	}
-	if b.to != "" {
-		if err := b.report.writeDocs(b.to); err != nil {
-			return 1, err
-		}
-	}
-	return code, nil
+	b.report.printHeader(b.out)
+	defer func(start time.Time) { fmt.Fprintf(b.out, "\nmeasured for %s\n", time.Since(start).Round(time.Second)) }(time.Now())
+	return b.run(ctx)
 }
 
 // acquireHostLock waits until no other benchmark is running on this host. Closing the file releases
@@ -147,7 +145,7 @@ func acquireHostLock(ctx context.Context, name string, out io.Writer) (*os.File,
 	if err != nil {
 		return nil, err
 	}
-	for said := false; ; said = true {
+	for reported := false; ; reported = true {
 		err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 		if err == nil {
 			return f, nil
@@ -156,7 +154,7 @@ func acquireHostLock(ctx context.Context, name string, out io.Writer) (*os.File,
 			f.Close()
 			return nil, fmt.Errorf("lock %s: %w", name, err)
 		}
-		if !said {
+		if !reported {
 			fmt.Fprintln(out, "waiting for another benchmark run to finish")
 		}
 		if err := syncutil.Sleep(ctx, time.Second); err != nil {
@@ -169,15 +167,17 @@ func acquireHostLock(ctx context.Context, name string, out io.Writer) (*os.File,
 func (b *bench) parseFlags(args []string, errs io.Writer) error {
 	f := flag.NewFlagSet("bench", flag.ContinueOnError)
 	f.SetOutput(errs)
-	scenarios := f.String("scenarios", "", "comma-separated scenarios to run (default all): "+namesOf(allScenarios(), func(s *scenario) string { return s.name }))
+	scenarios := f.String("scenarios", "", "comma-separated scenarios to run (default all except h2-streams, idle-tls and idle-h2): "+namesOf(allScenarios(), func(s *scenario) string { return s.name }))
 	peers := f.String("peers", "", "comma-separated proxies to measure (default all installed): "+namesOf(allPeers(), func(p *peer) string { return p.name }))
-	pinned := f.String("pinned", "both", "CPU pinning: yes (the proxy has one dedicated CPU), no (all processes share all CPUs) or both")
-	f.IntVar(&b.rounds, "rounds", 5, "rounds per scenario; latency scenarios run at least 9")
-	f.DurationVar(&b.duration, "duration", 2*time.Second, "measurement time per proxy and round")
-	f.BoolVar(&b.short, "short", false, "quick, approximate run: 3 pinned rounds of 1 s, with only the GET, POST and connection scenarios unless -scenarios is set")
-	f.BoolVar(&b.rerun, "rerun", true, "repeat a scenario once if it misses a goal")
-	f.StringVar(&b.to, "out", "", "`directory` in which to write performance.svg and update the tables in performance.md")
-	f.StringVar(&b.json, "json", "", "write the results of every round to this `file`")
+	pinning := f.String("pinned", "both", "CPU pinning: yes (the proxy has one dedicated CPU), no (all processes share all CPUs) or both (unpinned only for the main scenarios)")
+	f.IntVar(&b.rounds, "rounds", 0, "rounds per scenario (default: depends on the scenario)")
+	f.DurationVar(&b.duration, "duration", 400*time.Millisecond, "measurement time per proxy and round")
+	f.IntVar(&b.connections, "connections", idleCount, "connections in the idle scenarios, as far as the open file limit allows")
+	f.DurationVar(&b.settle, "settle", 2*time.Second, "delay between opening the idle connections and measuring them")
+	f.BoolVar(&b.short, "short", false, "quick, approximate run: 5 pinned rounds, 2,000 idle connections, and only the GET, POST and connection scenarios unless -scenarios is set")
+	f.StringVar(&b.from, "from", "", "report the results in this `file`, written by -json, instead of measuring")
+	f.StringVar(&b.docs, "out", "", "`directory` in which to write performance.svg and update the tables in performance.md")
+	f.StringVar(&b.json, "json", "", "save the results of every round to this `file` after each scenario")
 	f.BoolVar(&b.keep, "keep", false, "keep the results of other scenarios in the -json file, and include them in -out")
 	f.StringVar(&b.binary, "proxy-binary", "", "quorate binary to measure (default: build ./cmd/quorate)")
 	f.StringVar(&b.against, "against", "", "second quorate `binary` to measure as a baseline")
@@ -209,18 +209,16 @@ func (b *bench) parseFlags(args []string, errs io.Writer) error {
 		preset("rounds", "1")
 		preset("duration", "10s")
 		preset("pinned", "yes")
-		preset("rerun", "false")
 	}
 	if b.short {
 		preset("scenarios", "get1k,get100k,post10k,connect")
-		preset("peers", "haproxy,nginx,quorate")
-		preset("rounds", "3")
-		preset("duration", "1s")
+		preset("peers", "floor,haproxy,nginx,nginx-current,quorate")
+		preset("rounds", "5")
+		preset("connections", "2000")
 		preset("pinned", "yes")
-		preset("rerun", "false")
 	}
-	if b.rounds < 1 || b.duration < 100*time.Millisecond {
-		return errors.New("-rounds must be at least 1 and -duration at least 100ms")
+	if set["rounds"] && b.rounds < 1 || b.connections < 1 || b.duration < 100*time.Millisecond {
+		return errors.New("-rounds and -connections must be at least 1 and -duration at least 100ms")
 	}
 	if b.against != "" && *peers != "" && !strings.Contains(*peers, against) {
 		*peers += "," + against
@@ -229,6 +227,7 @@ func (b *bench) parseFlags(args []string, errs io.Writer) error {
 	if b.scenarios, err = selectByName("scenario", *scenarios, allScenarios(), func(s *scenario) string { return s.name }); err != nil {
 		return err
 	}
+	b.scenarios = slices.DeleteFunc(b.scenarios, func(s *scenario) bool { return s.optional && *scenarios == "" })
 	if b.peers, err = selectByName("peer", *peers, allPeers(), func(p *peer) string { return p.name }); err != nil {
 		return err
 	}
@@ -242,9 +241,9 @@ func (b *bench) parseFlags(args []string, errs io.Writer) error {
 		_, err := os.Stat(p.optional)
 		return err != nil
 	})
-	bound := series{"pinned", "0", "1", 1}
-	free := series{"unpinned", "", "", runtime.NumCPU()}
-	switch *pinned {
+	bound := series{pinned, "0", "1", 1}
+	free := series{unpinned, "", "", runtime.NumCPU()}
+	switch *pinning {
 	case "yes":
 		b.series = []series{bound}
 	case "no":
@@ -252,7 +251,7 @@ func (b *bench) parseFlags(args []string, errs io.Writer) error {
 	case "both":
 		b.series = []series{bound, free}
 	default:
-		return fmt.Errorf("-pinned %s: must be yes, no or both", *pinned)
+		return fmt.Errorf("-pinned %s: must be yes, no or both", *pinning)
 	}
 	return nil
 }

@@ -12,8 +12,6 @@ import (
 	"net"
 	"os"
 	"strconv"
-	"strings"
-	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -23,12 +21,15 @@ const (
 	contextReal = "/app"
 	pathKB      = contextReal + "/1k"
 	path100KB   = contextReal + "/100k"
-	pathSink    = contextReal + "/sink"  // accepts an upload of postBody bytes
-	pathEcho    = contextReal + "/echo"  // WebSocket echo
-	pathLogin   = contextReal + "/login" // starts a session on this worker
-	pathHead    = contextReal + "/head"  // echoes the request headers
-	pathShopKB  = "/shop/1k"             // rewritten to pathKB by the rules of each virtual host
-	pathDelay   = "/delay/"              // followed by a duration; sent directly to a worker to delay its later responses
+	pathSink    = contextReal + "/sink"   // accepts an upload of postBody bytes
+	pathEcho    = contextReal + "/echo"   // WebSocket echo
+	pathLogin   = contextReal + "/login"  // starts a session on this worker
+	pathHead    = contextReal + "/head"   // echoes the request headers
+	pathShopKB  = "/shop/1k"              // rewritten to pathKB by the rules of each virtual host
+	pathEvents  = contextReal + "/events" // an event stream
+	pathPoll    = contextReal + "/poll"   // a long poll
+	pathStreams = "/streams"              // sent directly to a worker; returns the number of open streams
+	pathNotify  = "/notify"               // sent directly to a worker; sends the next event or response on all streams
 
 	postBody     = 10 * 1024
 	sinkResponse = "10240 bytes, all right\n"
@@ -37,6 +38,7 @@ const (
 // worker is one backend.
 type worker struct {
 	Name, Address string
+	HTTPAddress   string // differs from Address for an AJP worker, which the floor reaches over HTTP
 }
 
 // originMain is the main function of the child process that runs all workers. Four workers listen
@@ -51,25 +53,40 @@ func originMain(args []string) int {
 		packet, _ = strconv.Atoi(args[1])
 	}
 	var workers []worker
+	streams := new(streamSet)
 	for i := range count + more {
 		host := "127.0.0.1"
 		if i >= count {
 			host = fmt.Sprintf("127.10.%d.%d", i/250, 1+i%250)
 		}
-		l, err := net.Listen("tcp", host+":0")
+		w := worker{Name: fmt.Sprintf("w%d", i+1)}
+		var err error
+		w.HTTPAddress, err = startWorker(host, newWorkerServer(w.Name, 0, streams))
+		w.Address = w.HTTPAddress
+		if err == nil && packet > 0 {
+			w.Address, err = startWorker(host, newWorkerServer(w.Name, packet, streams))
+		}
 		if err != nil {
 			fmt.Fprintln(os.Stderr, "listen:", err)
 			return 1
 		}
-		w := worker{fmt.Sprintf("w%d", i+1), l.Addr().String()}
 		workers = append(workers, w)
-		go serveWorker(l, newWorkerServer(w.Name, packet))
 	}
 	if err := json.NewEncoder(os.Stdout).Encode(workers); err != nil {
 		return 1
 	}
 	io.Copy(io.Discard, os.Stdin)
 	return 0
+}
+
+// startWorker serves s on a free port of host, and returns the address.
+func startWorker(host string, s *workerServer) (string, error) {
+	l, err := net.Listen("tcp", host+":0")
+	if err != nil {
+		return "", err
+	}
+	go serveWorker(l, s)
+	return l.Addr().String(), nil
 }
 
 // workerServer serves one worker's precomputed responses.
@@ -80,11 +97,11 @@ type workerServer struct {
 	page            []byte
 	none            []byte // the empty response to OPTIONS, HEAD and health checks
 	upload          []byte
-	delay           atomic.Int64 // response delay in nanoseconds
+	streams         *streamSet
 }
 
-func newWorkerServer(name string, packet int) *workerServer {
-	s := &workerServer{name: name, packet: packet, upload: pattern(postBody)}
+func newWorkerServer(name string, packet int, streams *streamSet) *workerServer {
+	s := &workerServer{name: name, packet: packet, upload: pattern(postBody), streams: streams}
 	s.kb = s.buildResponse("text/html;charset=UTF-8", wantBody(pathKB))
 	s.kb100 = s.buildResponse("application/octet-stream", wantBody(path100KB))
 	s.page = s.buildResponse("text/html;charset=UTF-8", wantBody(pathPage))
@@ -164,17 +181,18 @@ func (s *workerServer) serveHTTP(c net.Conn) error {
 		switch {
 		case target == pathEcho:
 			return s.echoWebSocket(c, head, rest)
+		case target == pathEvents:
+			return s.streams.hold(c, eventStreamStart, eventChunk)
+		case target == pathPoll:
+			return s.streams.hold(c, "", longPollResponse)
 		case target == pathSink && method == "POST":
 			if rest, err = s.readUpload(c, head, rest); err != nil {
 				return err
 			}
 			out = s.sink
 		case method == "GET":
-			if out, err = s.responseToGet(target, head); err != nil {
-				return err
-			}
+			out = s.responseToGet(target, head)
 		}
-		s.applyDelay(target)
 		if _, err := c.Write(out); err != nil {
 			return err
 		}
@@ -186,33 +204,24 @@ func (s *workerServer) serveHTTP(c net.Conn) error {
 }
 
 // responseToGet returns the response to a GET request with the given header section.
-func (s *workerServer) responseToGet(target string, head []byte) ([]byte, error) {
-	switch {
-	case target == pathKB:
-		return s.kb, nil
-	case target == path100KB:
-		return s.kb100, nil
-	case target == pathPage:
-		return s.page, nil
-	case target == pathHead:
-		return s.buildResponse("text/plain", head), nil
-	case target == pathLogin:
-		return s.buildResponse("text/plain", []byte(s.name), "Set-Cookie", "JSESSIONID=0123456789ABCDEF0123456789ABCDEF."+s.name+"; Path=/; HttpOnly"), nil
-	case strings.HasPrefix(target, pathDelay):
-		d, err := time.ParseDuration(target[len(pathDelay):])
-		if err != nil {
-			return nil, err
-		}
-		s.delay.Store(int64(d))
+func (s *workerServer) responseToGet(target string, head []byte) []byte {
+	switch target {
+	case pathKB:
+		return s.kb
+	case path100KB:
+		return s.kb100
+	case pathPage:
+		return s.page
+	case pathHead:
+		return s.buildResponse("text/plain", head)
+	case pathLogin:
+		return s.buildResponse("text/plain", []byte(s.name), "Set-Cookie", "JSESSIONID=0123456789ABCDEF0123456789ABCDEF."+s.name+"; Path=/; HttpOnly")
+	case pathStreams:
+		return s.buildResponse("text/plain", []byte(strconv.Itoa(s.streams.count())))
+	case pathNotify:
+		s.streams.notify()
 	}
-	return s.none, nil
-}
-
-// applyDelay sleeps for the worker's configured delay if target is under contextReal.
-func (s *workerServer) applyDelay(target string) {
-	if d := time.Duration(s.delay.Load()); d > 0 && strings.HasPrefix(target, contextReal) {
-		time.Sleep(d)
-	}
+	return s.none
 }
 
 func requestLine(head []byte) (method, target string, ok bool) {
@@ -262,11 +271,11 @@ func (s *workerServer) echoWebSocket(c net.Conn, head, rest []byte) error {
 		return errors.New("upgrade request without Sec-WebSocket-Key")
 	}
 	key, _, _ := bytes.Cut(head[i+21:], []byte("\r\n"))
-	if _, err := fmt.Fprintf(c, "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: %s\r\n\r\n",
-		acceptKey(string(key))); err != nil {
+	if _, err := io.WriteString(c, upgradeResponse(string(key))); err != nil {
 		return err
 	}
-	b := make([]byte, 16<<10)
+	defer s.streams.add(c, "")()
+	b := make([]byte, 1<<10)
 	have := copy(b, rest)
 	for {
 		payload, size := unmaskFrame(b[:have])
@@ -283,6 +292,10 @@ func (s *workerServer) echoWebSocket(c net.Conn, head, rest []byte) error {
 		}
 		have = copy(b, b[size:have])
 	}
+}
+
+func upgradeResponse(key string) string {
+	return "HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nSec-WebSocket-Accept: " + acceptKey(key) + "\r\n\r\n"
 }
 
 // unmaskFrame decodes the first WebSocket frame in b in place. size is 0 if the frame is

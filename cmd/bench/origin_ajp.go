@@ -85,11 +85,8 @@ func (s *workerServer) serveAJP(c net.Conn) error {
 			}
 			out = s.sink
 		case method == "GET":
-			if out, err = s.responseToGet(target, fmt.Appendf(nil, "%s %s\r\n%s: %s\r\n", method, target, ajpClient, client)); err != nil {
-				return err
-			}
+			out = s.responseToGet(target, fmt.Appendf(nil, "%s %s\r\n%s: %s\r\n", method, target, ajpClient, client))
 		}
-		s.applyDelay(target)
 		if _, err := c.Write(out); err != nil {
 			return err
 		}

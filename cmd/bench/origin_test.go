@@ -34,7 +34,7 @@ func ajpBody(data []byte) string {
 
 func dialAJP(t *testing.T, packet int) (net.Conn, *bufio.Reader) {
 	t.Helper()
-	address := listen(t, func(l net.Listener) { serveWorker(l, newWorkerServer("w1", packet)) })
+	address := listen(t, func(l net.Listener) { serveWorker(l, newWorkerServer("w1", packet, new(streamSet))) })
 	conn, err := net.Dial("tcp", address)
 	if err != nil {
 		t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 	"io"
 	"math"
 	"slices"
+	"strconv"
 	"text/tabwriter"
 )
 
@@ -14,12 +15,11 @@ import (
 type Outcome struct {
 	Scenario string
 	Title    string
+	Kind     string
 	Series   string
 	Err      string  `json:",omitempty"` // an error that invalidates the results of all proxies
-	Again    bool    `json:",omitempty"` // this is the second attempt, after a goal was missed
 	Others   float64 // fraction of the CPUs that other programs used during the scenario
 	Cells    []*Cell
-	Verdicts []Verdict
 }
 
 // maxOtherCPU is the fraction of the CPUs that other programs can use without distorting the
@@ -31,19 +31,6 @@ type Cell struct {
 	Peer   string
 	Err    string `json:",omitempty"` // describes an incorrect or missing response, which invalidates Rounds
 	Rounds []Result
-}
-
-// Verdict is a goal and the measured value.
-type Verdict struct {
-	Figure string  // the metric, such as "CPU" or "p99"
-	Over   string  // the proxy that the goal is relative to, or "" for an absolute goal
-	Most   float64 // the goal's upper limit
-	Got    float64 // the measured value, or 0 if it could not be measured
-	Met    bool
-}
-
-func missedGoal(o *Outcome) bool {
-	return slices.ContainsFunc(o.Verdicts, func(v Verdict) bool { return !v.Met })
 }
 
 // hasFailure reports whether the scenario or any of its cells failed.
@@ -60,59 +47,104 @@ func (o *Outcome) cellOf(peer string) *Cell {
 	return o.Cells[i]
 }
 
-// medianOf returns the median of a metric over the cell's rounds, and whether there are valid
-// rounds.
-func (c *Cell) medianOf(f figure) (float64, bool) {
-	if c == nil || c.Err != "" || len(c.Rounds) == 0 {
-		return 0, false
+// values returns a proxy's value of m in each round, or nil if the proxy has no valid results.
+func (o *Outcome) values(peer string, m *metric) (values []float64) {
+	if c := o.cellOf(peer); c != nil && c.Err == "" && o.Err == "" {
+		for _, r := range c.Rounds {
+			values = append(values, m.of(r))
+		}
 	}
-	var values []float64
-	for _, r := range c.Rounds {
-		values = append(values, f.of(r))
-	}
-	return median(values), true
+	return values
 }
 
-// medianRatio compares two proxies by the metric f. For each round it divides the first proxy's
-// value by the second's, and returns the median of these ratios.
-func (o *Outcome) medianRatio(peer, over string, f figure) (float64, bool) {
-	a, b := o.cellOf(peer), o.cellOf(over)
-	_, okA := a.medianOf(f)
-	_, okB := b.medianOf(f)
-	if o.Err != "" || !okA || !okB {
-		return 0, false
-	}
-	var values []float64
-	for i := range min(len(a.Rounds), len(b.Rounds)) {
-		values = append(values, f.of(a.Rounds[i])/f.of(b.Rounds[i]))
-	}
-	got := median(values)
-	return got, !math.IsNaN(got) && !math.IsInf(got, 0)
+// estimate is the median of a series of rounds.
+type estimate struct {
+	value  float64
+	margin float64 // half the width of the 95% confidence interval
+	rounds int     // 0 if there is no value
 }
 
-// evaluateGoals compares the results with the goals. It skips goals that are relative to a proxy
-// that was not measured.
-func (o *Outcome) evaluateGoals() {
-	o.Verdicts = nil
-	if o.cellOf("quorate") == nil {
-		return
+// estimateOf sorts values in place. The confidence interval comes from order statistics, so it
+// assumes no particular distribution. Up to eight values, it is their whole range.
+func estimateOf(values []float64) estimate {
+	n := len(values)
+	if n == 0 {
+		return estimate{}
 	}
-	for _, g := range allGoals() {
-		if g.scenario != o.Scenario || g.over != "" && o.cellOf(g.over) == nil {
-			continue
-		}
-		v := Verdict{Figure: g.figure.title, Over: g.over, Most: g.limit}
-		var ok bool
-		if g.over == "" {
-			v.Got, ok = o.cellOf("quorate").medianOf(g.figure)
-			ok = ok && o.Err == ""
-		} else {
-			v.Got, ok = o.medianRatio("quorate", g.over, g.figure)
-		}
-		v.Met = ok && v.Got <= v.Most
-		o.Verdicts = append(o.Verdicts, v)
-	}
+	value := median(values)
+	outside := max(0, int((float64(n)-1.96*math.Sqrt(float64(n))-1)/2))
+	return estimate{value, (values[n-1-outside] - values[outside]) / 2, n}
 }
+
+// format formats the value without its margin.
+func (e estimate) format(decimals int) string {
+	if e.rounds == 0 {
+		return "–"
+	}
+	return strconv.FormatFloat(e.value, 'f', decimals, 64)
+}
+
+// formatRatio formats the value with its margin, if there is one.
+func (e estimate) formatRatio() string {
+	if e.rounds < 2 {
+		return e.format(2)
+	}
+	return fmt.Sprintf("%.2f ± %.2f", e.value, e.margin)
+}
+
+func (o *Outcome) medianOf(peer string, m *metric) estimate { return estimateOf(o.values(peer, m)) }
+
+// ratio divides one proxy's value of m by another's within each round, because the host's speed
+// changes between rounds.
+func (o *Outcome) ratio(peer, over string, m *metric) estimate {
+	if over == bestPeer {
+		over = o.bestPeer(m)
+	}
+	a, b := o.values(peer, m), o.values(over, m)
+	var ratios []float64
+	for i := range min(len(a), len(b)) {
+		if b[i] > 0 {
+			ratios = append(ratios, a[i]/b[i])
+		}
+	}
+	return estimateOf(ratios)
+}
+
+// bestPeer returns the other proxy to which quorate has the highest ratio of m, or "" if there is
+// none.
+func (o *Outcome) bestPeer(m *metric) (best string) {
+	highest := math.Inf(-1)
+	for _, c := range o.Cells {
+		if e := o.ratio("quorate", c.Peer, m); isCompetitor(c.Peer) && e.rounds > 0 && e.value > highest {
+			best, highest = c.Peer, e.value
+		}
+	}
+	return best
+}
+
+// verdict is a goal and the measured value.
+type verdict struct {
+	goal
+	got estimate
+}
+
+func (v verdict) missed() bool { return v.got.value > v.limit }
+
+// verdicts compares the results with those goals for which the necessary proxies have results.
+func (o *Outcome) verdicts() (verdicts []verdict) {
+	for _, g := range goals[o.Scenario] {
+		got := o.medianOf("quorate", g.metric)
+		if g.over != "" {
+			got = o.ratio("quorate", g.over, g.metric)
+		}
+		if got.rounds > 0 && o.Series == pinned {
+			verdicts = append(verdicts, verdict{g, got})
+		}
+	}
+	return verdicts
+}
+
+func missedGoal(o *Outcome) bool { return slices.ContainsFunc(o.verdicts(), verdict.missed) }
 
 // print writes the scenario's table.
 func (o *Outcome) print(w io.Writer) {
@@ -122,103 +154,33 @@ func (o *Outcome) print(w io.Writer) {
 	if o.Others > maxOtherCPU {
 		fmt.Fprintf(w, "other processes used %.0f%% of the CPUs, so these results are approximate\n", o.Others*100)
 	}
+	metrics := []*metric{cpu, throughput, rss}
+	switch o.Kind {
+	case kindLatency:
+		metrics = []*metric{cpu, p50, p99, p999, rss}
+	case kindIdle:
+		metrics = []*metric{idleMemory, idleCPU, disconnect, idleConns, rss}
+	}
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
-	latency, memory := false, false
+	fmt.Fprintf(t, "proxy\t%s\t÷ floor\tquorate ÷ proxy\t", metrics[0].title)
+	for _, m := range metrics[1:] {
+		fmt.Fprintf(t, "%s\t", m.title)
+	}
 	for _, c := range o.Cells {
-		for _, r := range c.Rounds {
-			latency = latency || r.All.P99 > 0
-			memory = memory || r.Before > 0
+		m := metrics[0]
+		fmt.Fprintf(t, "\n%s\t%s\t%s\t%s\t", c.Peer, o.medianOf(c.Peer, m).format(m.decimals),
+			o.ratio(c.Peer, floor, m).format(2), o.ratio("quorate", c.Peer, m).formatRatio())
+		for _, m := range metrics[1:] {
+			fmt.Fprintf(t, "%s\t", o.medianOf(c.Peer, m).format(m.decimals))
 		}
 	}
-	head := "PROXY\tCPU s/10,000\t÷ haproxy\tREQUESTS/s\tRSS\t"
-	switch {
-	case memory:
-		head = "PROXY\tCONNECTIONS\tRSS BEFORE\tAFTER\tBYTES EACH\t"
-	case latency:
-		head += "p50 µs\tp99 µs\tp99.9 µs\tOTHERS' p99\t÷ haproxy: p99\t"
-	}
-	fmt.Fprintln(t, head)
-	for _, c := range o.Cells {
-		fmt.Fprintf(t, "%s\t", c.Peer)
-		put := func(f figure, format string, scale float64) {
-			if v, ok := c.medianOf(f); ok {
-				fmt.Fprintf(t, format+"\t", v*scale)
-			} else {
-				fmt.Fprint(t, "-\t")
-			}
-		}
-		over := func(f figure) {
-			if v, ok := o.medianRatio(c.Peer, "haproxy", f); ok {
-				fmt.Fprintf(t, "%.2f\t", v)
-			} else {
-				fmt.Fprint(t, "-\t")
-			}
-		}
-		if memory {
-			put(count, "%.0f", 1)
-			put(before, "%.1f MiB", 1.0/(1<<20))
-			put(rss, "%.1f MiB", 1.0/(1<<20))
-			put(idle, "%.0f", 1)
-			fmt.Fprintln(t)
-			continue
-		}
-		put(cpu, "%.3f", 1)
-		over(cpu)
-		put(rate, "%.0f", 1)
-		put(rss, "%.1f MiB", 1.0/(1<<20))
-		if latency {
-			put(p50, "%.0f", 1)
-			put(p99, "%.0f", 1)
-			put(p999, "%.0f", 1)
-			put(others, "%.0f", 1)
-			over(p99)
-		}
-		fmt.Fprintln(t)
-	}
+	fmt.Fprintln(t)
 	t.Flush()
 	for _, c := range o.Cells {
 		if c.Err != "" {
 			fmt.Fprintf(w, "FAILED: %s: %s\n", c.Peer, c.Err)
 		}
 	}
-	for _, v := range o.Verdicts {
-		fmt.Fprintln(w, v)
-	}
-}
-
-func (v Verdict) String() string {
-	word := "met"
-	if !v.Met {
-		word = "MISSED"
-	}
-	return fmt.Sprintf("goal: quorate's %s <= %s: %s, %s", v.metricLabel(), v.formatValue(v.Most), v.formatResult(), word)
-}
-
-// metricLabel describes what the goal measures.
-func (v Verdict) metricLabel() string {
-	if v.Over == "" {
-		return v.Figure
-	}
-	return v.Figure + " ÷ " + v.Over
-}
-
-func (v Verdict) formatValue(x float64) string {
-	switch {
-	case x == 0:
-		return "-"
-	case v.Over == "":
-		return fmt.Sprintf("%.0f", x)
-	}
-	return fmt.Sprintf("%.2f", x)
-}
-
-// formatResult formats the measured value, with an extra digit if it narrowly misses the goal.
-func (v Verdict) formatResult() string {
-	text := v.formatValue(v.Got)
-	if !v.Met && text == v.formatValue(v.Most) {
-		return fmt.Sprintf("%.3f", v.Got)
-	}
-	return text
 }
 
 // median returns the median of values, which it sorts in place.

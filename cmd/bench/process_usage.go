@@ -17,6 +17,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/childproc"
 	"github.com/quorate/quorate/internal/localcluster"
+	"golang.org/x/sys/unix"
 )
 
 const ticksPerSecond = 100 // USER_HZ, the unit of CPU time in /proc
@@ -72,6 +73,20 @@ func treeCPU(pid int) (float64, error) {
 		sum += s.CPU
 	}
 	return sum.Seconds(), err
+}
+
+// preciseCPU returns the CPU seconds that the given running processes have used. It reads their CPU
+// clocks, because /proc has a resolution of only 10 ms.
+func preciseCPU(processes []localcluster.Stat) (seconds float64, err error) {
+	for _, p := range processes {
+		var t unix.Timespec
+		clock := int32(^p.PID<<3 | 2) // as returned by clock_getcpuclockid(3)
+		if err := unix.ClockGettime(clock, &t); err != nil {
+			return 0, fmt.Errorf("CPU time of process %d: %w", p.PID, err)
+		}
+		seconds += time.Duration(t.Nano()).Seconds()
+	}
+	return seconds, nil
 }
 
 // hostCPUSeconds returns the total time for which all CPUs have been busy, including time stolen by

@@ -29,9 +29,9 @@ type scenarioProfile struct {
 }
 
 // startProfile starts a CPU profile of r and returns a function that waits for it. It does nothing
-// if p is nil or the scenario measures memory.
+// if p is nil or the scenario has only idle connections.
 func (p *profiles) startProfile(ctx context.Context, sc *scenario, r *proxyProcess, d time.Duration) func() error {
-	if p == nil || sc.memory {
+	if p == nil || sc.kind() == kindIdle {
 		return func() error { return nil }
 	}
 	done := make(chan error, 1)

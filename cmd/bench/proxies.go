@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"text/template"
 )
@@ -38,6 +37,8 @@ type setup struct {
 	Hosts       []string // virtual hosts, each with its own rules
 	Static      bool     // serve pathStatic from a file
 	Gzip        bool     // compress responses at level 5
+	Idle        bool     // the load is thousands of idle connections
+	LargeBody   bool     // responses are larger than the proxies' default buffers
 	Register    bool     // workers register over MCMP
 	Modules     []module // httpd modules to load
 }
@@ -55,18 +56,35 @@ type module struct{ Name, File string }
 type peer struct {
 	name     string
 	title    string
-	program  string   // binary name, looked up in PATH and sbin; empty if the benchmark provides the binary
+	program  string   // path, or name in PATH or sbin; empty if the benchmark provides the binary
 	version  []string // arguments that print the version
 	conf     string   // template file in conf/
 	args     func(s *setup) []string
 	register bool
-	bare     bool   // the proxy has no access log and no sticky sessions
+	slow     bool   // far from the best, so a few rounds of the main scenarios suffice
 	optional string // if set, the path of a file that must exist for the proxy to be measured
 	modules  []string
 }
 
-// against is the peer name of the second quorate build, which the -against flag specifies.
-const against = "against"
+const (
+	floor   = "floor"   // the minimal relay, which is the reference for all proxies
+	against = "against" // the second quorate build, which the -against flag specifies
+)
+
+// currentNginx is where .ci/install puts conda-forge's nginx.
+const currentNginx = "/opt/nginx/sbin/nginx"
+
+// isCompetitor reports whether the named peer is a proxy other than quorate.
+func isCompetitor(name string) bool { return name != floor && name != against && name != "quorate" }
+
+// minLogLines returns how many of the given requests the access log must list. Other proxies may
+// lose 1%: HAProxy drops a line when two threads log concurrently.
+func (p *peer) minLogLines(requests int) int {
+	if isCompetitor(p.name) {
+		return requests - requests/100
+	}
+	return requests
+}
 
 const httpdModules = "/usr/lib/apache2/modules/"
 
@@ -74,33 +92,35 @@ func defaultModules() []string {
 	return []string{"mpm_event", "authz_core", "ssl", "socache_shmcb", "http2", "slotmem_shm", "proxy", "proxy_http", "proxy_wstunnel"}
 }
 
-// allPeers returns all proxies. The tables show results relative to the first one.
+// allPeers returns all proxies, in the order of the table columns.
 func allPeers() []*peer {
 	httpd := func(s *setup) []string { return []string{"-D", "FOREGROUND", "-f", s.Dir + "/httpd.conf"} }
 	quorate := func(s *setup) []string { return []string{"serve", "--config", s.Dir + "/quorate.yaml"} }
+	nginx := func(s *setup) []string {
+		return []string{"-p", s.Dir, "-e", s.Dir + "/error.log", "-c", s.Dir + "/nginx.conf"}
+	}
 	return []*peer{
-		{name: "haproxy", title: "HAProxy", program: "haproxy", version: []string{"-v"}, conf: "haproxy.cfg",
-			args: func(s *setup) []string { return []string{"-db", "-f", s.Dir + "/haproxy.cfg"} }},
-		{name: "nginx", title: "nginx", program: "nginx", version: []string{"-v"}, conf: "nginx.conf",
+		{name: floor, title: "Floor",
 			args: func(s *setup) []string {
-				return []string{"-p", s.Dir, "-e", s.Dir + "/error.log", "-c", s.Dir + "/nginx.conf"}
-			}},
-		{name: "httpd", title: "Apache httpd", program: "apache2", version: []string{"-v"}, conf: "httpd.conf", args: httpd,
-			modules: append(defaultModules(), "proxy_balancer", "lbmethod_byrequests", "proxy_hcheck")},
-		{name: "mod_proxy_cluster", title: "mod_proxy_cluster", program: "apache2", version: []string{"-v"}, conf: "httpd.conf", args: httpd,
-			register: true, optional: httpdModules + "mod_proxy_cluster.so",
-			modules: append(defaultModules(), "proxy_hcheck", "manager", "proxy_cluster")},
-		{name: "caddy", title: "Caddy", program: "caddy", version: []string{"version"}, conf: "Caddyfile",
-			args: func(s *setup) []string {
-				return []string{"run", "--adapter", "caddyfile", "--config", s.Dir + "/Caddyfile"}
-			}},
-		{name: "reverseproxy", title: "ReverseProxy", bare: true,
-			args: func(s *setup) []string {
-				args := []string{"reverseproxy", "127.0.0.1:" + strconv.Itoa(s.Port)}
+				args := []string{floor, loopbackAddress(s.Port)}
 				for _, w := range s.Groups[0].Workers {
-					args = append(args, w.Address)
+					args = append(args, w.HTTPAddress)
 				}
 				return args
+			}},
+		{name: "haproxy", title: "HAProxy", program: "haproxy", version: []string{"-v"}, conf: "haproxy.cfg",
+			args: func(s *setup) []string { return []string{"-db", "-f", s.Dir + "/haproxy.cfg"} }},
+		{name: "nginx", title: "nginx", program: "nginx", version: []string{"-v"}, conf: "nginx.conf", args: nginx},
+		{name: "nginx-current", title: "nginx", program: currentNginx, version: []string{"-v"}, conf: "nginx.conf", args: nginx,
+			optional: currentNginx},
+		{name: "httpd", title: "httpd", program: "apache2", version: []string{"-v"}, conf: "httpd.conf", args: httpd, slow: true,
+			modules: append(defaultModules(), "proxy_balancer", "lbmethod_byrequests", "proxy_hcheck")},
+		{name: "mod_proxy_cluster", title: "mod_proxy_cluster", program: "apache2", version: []string{"-v"}, conf: "httpd.conf", args: httpd, slow: true,
+			register: true, optional: httpdModules + "mod_proxy_cluster.so",
+			modules: append(defaultModules(), "proxy_hcheck", "manager", "proxy_cluster")},
+		{name: "caddy", title: "Caddy", program: "caddy", version: []string{"version"}, conf: "Caddyfile", slow: true,
+			args: func(s *setup) []string {
+				return []string{"run", "--adapter", "caddyfile", "--config", s.Dir + "/Caddyfile"}
 			}},
 		{name: against, title: "quorate (baseline)", version: []string{"version"}, conf: "quorate.yaml", register: true, args: quorate},
 		{name: "quorate", title: "quorate", version: []string{"version"}, conf: "quorate.yaml", register: true, args: quorate},
@@ -121,7 +141,7 @@ func findProgram(program string) (string, error) {
 	return "", fmt.Errorf("%s is not installed; run .ci/install bench", program)
 }
 
-var aVersion = regexp.MustCompile(`\d+\.\d+[0-9A-Za-z.+~-]*|\bdev\b|\b[0-9a-f]{7,}\b`)
+var versionPattern = regexp.MustCompile(`\d+\.\d+[0-9A-Za-z.+~-]*|\bdev\b|\b[0-9a-f]{7,}\b`)
 
 // versionOf runs program with args and extracts the version number from its output.
 func versionOf(program string, args []string) (string, error) {
@@ -130,7 +150,7 @@ func versionOf(program string, args []string) (string, error) {
 		return "", fmt.Errorf("%s %s: %w: %s", program, strings.Join(args, " "), err, outputTail(out))
 	}
 	line, _, _ := bytes.Cut(out, []byte("\n"))
-	if v := aVersion.Find(line); v != nil {
+	if v := versionPattern.Find(line); v != nil {
 		return string(v), nil
 	}
 	return strings.TrimSpace(string(line)), nil

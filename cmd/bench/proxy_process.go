@@ -102,6 +102,9 @@ func (b *bench) startProxy(ctx context.Context, p *peer, s setup, cpus string) (
 	return r, r.checkBehavior(ctx)
 }
 
+// address returns the address of the proxy's HTTP listener.
+func (r *proxyProcess) address() string { return loopbackAddress(r.setup.Port) }
+
 // awaitListener waits until port accepts connections.
 func (r *proxyProcess) awaitListener(ctx context.Context, port int) error {
 	return r.process.Await(ctx, "a listener on "+loopbackAddress(port), func() error {
@@ -122,7 +125,7 @@ func (r *proxyProcess) stop() error {
 	if r.failed != nil {
 		return fmt.Errorf("%s: %w", r.peer.name, r.failed)
 	}
-	if r.peer.bare || r.wantLogLines == 0 {
+	if r.peer.name == floor || r.wantLogLines == 0 {
 		return nil
 	}
 	name := r.setup.Dir + "/access.log"
@@ -133,7 +136,7 @@ func (r *proxyProcess) stop() error {
 	if err != nil {
 		return fmt.Errorf("%s: access log: %w", r.peer.name, err)
 	}
-	if lines < r.wantLogLines {
+	if lines < r.peer.minLogLines(r.wantLogLines) {
 		return fmt.Errorf("%s: %d lines in the access log after %d requests", r.peer.name, lines, r.wantLogLines)
 	}
 	return nil
@@ -162,7 +165,7 @@ func countLines(name string) (n int, err error) {
 // client's address and keeps sessions sticky. It collects a session cookie for each worker.
 func (r *proxyProcess) checkBehavior(ctx context.Context) error {
 	err := r.process.Await(ctx, "a correct response to a GET request", func() error {
-		_, body, err := getOK(ctx, r.setup.Port, pathKB, "")
+		_, body, err := getOK(ctx, r.address(), pathKB, "")
 		if err == nil && !bytes.Equal(body, wantBody(pathKB)) {
 			err = fmt.Errorf("unexpected response %q", truncate(body))
 		}
@@ -176,7 +179,10 @@ func (r *proxyProcess) checkBehavior(ctx context.Context) error {
 			return err
 		}
 	}
-	_, head, err := getOK(ctx, r.setup.Port, pathHead, "")
+	if r.peer.name == floor {
+		return nil
+	}
+	_, head, err := getOK(ctx, r.address(), pathHead, "")
 	if err != nil {
 		return err
 	}
@@ -192,12 +198,9 @@ func (r *proxyProcess) checkBehavior(ctx context.Context) error {
 			return fmt.Errorf("rules of %s: %w", host, err)
 		}
 	}
-	if r.peer.bare {
-		return nil
-	}
 	sessions := make(map[string]string)
 	for range 400 {
-		resp, name, err := getOK(ctx, r.setup.Port, pathLogin, "")
+		resp, name, err := getOK(ctx, r.address(), pathLogin, "")
 		if err != nil {
 			return err
 		}
@@ -216,7 +219,7 @@ func (r *proxyProcess) checkBehavior(ctx context.Context) error {
 	for name, cookie := range sessions {
 		r.cookies = append(r.cookies, cookie)
 		for range 5 {
-			resp, _, err := getOK(ctx, r.setup.Port, pathKB, cookie)
+			resp, _, err := getOK(ctx, r.address(), pathKB, cookie)
 			if err != nil {
 				return err
 			}
@@ -232,7 +235,7 @@ func (r *proxyProcess) checkBehavior(ctx context.Context) error {
 // checkRules verifies that every rule of a virtual host takes effect.
 func (r *proxyProcess) checkRules(ctx context.Context, host string) error {
 	sent := http.Header{"X-Tenant": {"another"}, "X-Debug": {"1"}}
-	resp, head, err := doRequest(ctx, r.setup.Port, host, "/shop/head", sent)
+	resp, head, err := doRequest(ctx, r.address(), host, "/shop/head", sent)
 	if err != nil {
 		return err
 	}
@@ -245,13 +248,13 @@ func (r *proxyProcess) checkRules(ctx context.Context, host string) error {
 	if want := fmt.Sprintf("%s [%s] [] [max-age=31536000] [DENY] []", pathHead, host); got != want {
 		return fmt.Errorf("got %s, want %s", got, want)
 	}
-	if resp, _, err = doRequest(ctx, r.setup.Port, host, "/shop/admin/head", nil); err != nil {
+	if resp, _, err = doRequest(ctx, r.address(), host, "/shop/admin/head", nil); err != nil {
 		return err
 	}
 	if resp.StatusCode != http.StatusForbidden {
 		return fmt.Errorf("path restricted to other networks: unexpected response %s", resp.Status)
 	}
-	if resp, _, err = doRequest(ctx, r.setup.Port, host, "/old/1k", nil); err != nil {
+	if resp, _, err = doRequest(ctx, r.address(), host, "/old/1k", nil); err != nil {
 		return err
 	}
 	if to := resp.Header.Get("Location"); resp.StatusCode != http.StatusMovedPermanently || !strings.HasSuffix(to, pathShopKB) {
@@ -261,12 +264,12 @@ func (r *proxyProcess) checkRules(ctx context.Context, host string) error {
 }
 
 // getOK sends a GET request for localhost and returns an error unless the status is 200.
-func getOK(ctx context.Context, port int, path, cookie string) (*http.Response, []byte, error) {
+func getOK(ctx context.Context, address, path, cookie string) (*http.Response, []byte, error) {
 	head := make(http.Header)
 	if cookie != "" {
 		head.Set("Cookie", cookie)
 	}
-	resp, body, err := doRequest(ctx, port, "localhost", path, head)
+	resp, body, err := doRequest(ctx, address, "localhost", path, head)
 	if err == nil && resp.StatusCode != http.StatusOK {
 		err = fmt.Errorf("GET %s: unexpected response %s %q", path, resp.Status, truncate(body))
 	}
@@ -274,10 +277,10 @@ func getOK(ctx context.Context, port int, path, cookie string) (*http.Response, 
 }
 
 // doRequest sends one request on a new connection.
-func doRequest(ctx context.Context, port int, host, path string, head http.Header) (*http.Response, []byte, error) {
+func doRequest(ctx context.Context, address, host, path string, head http.Header) (*http.Response, []byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+loopbackAddress(port)+path, nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+path, nil)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -48,43 +48,56 @@ func sampleOutcome() *Outcome {
 		}
 		return c
 	}
-	return &Outcome{Scenario: "get1k", Title: "GET 1 KB <64>", Series: "pinned", Cells: []*Cell{
-		cell("haproxy", 0.2, 0.4, 0.8), cell("httpd", 1, 2, 4), cell("quorate", 0.24, 0.44, 0.8)}}
+	return &Outcome{Scenario: "get1k", Kind: kindThroughput, Series: pinned, Title: "GET 1 KB <64>", Cells: []*Cell{
+		cell(floor, 0.1, 0.2, 0.4), cell("haproxy", 0.3, 0.6, 1.2), cell("nginx", 0.2, 0.4, 0.8), cell("httpd", 1, 2),
+		cell("quorate", 0.24, 0.44, 0.8)}}
 }
 
 // Ratios are computed within a round, because a slow host slows all proxies down.
-func TestRatioIsComputedWithinRound(t *testing.T) {
+func TestRatioToBestPeerIsComputedWithinRound(t *testing.T) {
 	o := sampleOutcome()
-	if got, ok := o.medianRatio("quorate", "haproxy", cpu); !ok || math.Abs(got-1.1) > 1e-9 {
-		t.Errorf("%v, %t", got, ok)
+	if got := o.ratio("quorate", bestPeer, cpu).formatRatio(); got != "1.10 ± 0.10" {
+		t.Errorf("ratio to nginx: %s", got)
 	}
-	o.Cells[0].Err = "round 2: wrong body"
-	if got, ok := o.medianRatio("quorate", "haproxy", cpu); ok {
-		t.Errorf("ratio to a cell that failed: %v", got)
+	o.cellOf("nginx").Err = "round 2: wrong body"
+	if got := o.bestPeer(cpu); got != "haproxy" {
+		t.Errorf("the best peer after nginx failed is %q", got)
+	}
+}
+
+// The 95% confidence interval of the median of n values lies between the ranks that the binomial
+// distribution gives.
+func TestMarginUsesOrderStatistics(t *testing.T) {
+	for n, lowestRank := range map[int]int{1: 1, 7: 1, 9: 2, 15: 4, 35: 12, 100: 40} {
+		var values []float64
+		for i := range n {
+			values = append(values, float64(n-i))
+		}
+		if got, want := estimateOf(values).margin, float64(n+1-2*lowestRank)/2; got != want {
+			t.Errorf("%d values: margin %v, want %v", n, got, want)
+		}
 	}
 }
 
 func TestMissedGoalSetsExitCode(t *testing.T) {
 	o := sampleOutcome()
-	o.evaluateGoals()
-	if len(o.Verdicts) != 2 || o.Verdicts[0].Met || !o.Verdicts[1].Met { // the CPU goals are 0.85 times haproxy's and 0.25 times httpd's
-		t.Errorf("%v", o.Verdicts)
-	}
 	r := &Report{Outcomes: []*Outcome{o}}
-	if r.exitCode() != 3 {
-		t.Errorf("a missed goal ends with %d", r.exitCode())
+	if got := r.exitCode(); got != 3 {
+		t.Errorf("exit code %d for a missed goal", got)
 	}
-	o.Cells[2].Err = "wrong"
-	o.evaluateGoals()
-	if len(o.Verdicts) != 2 || o.Verdicts[0].Met || o.Verdicts[1].Met || r.exitCode() != 1 {
-		t.Errorf("a failed cell: %v, code %d", o.Verdicts, r.exitCode())
+	o.cellOf("nginx").Rounds = o.cellOf("haproxy").Rounds
+	if got := r.exitCode(); got != 0 {
+		t.Errorf("exit code %d although the goal is met", got)
+	}
+	o.cellOf("quorate").Err = "wrong body"
+	if got := r.exitCode(); got != 1 {
+		t.Errorf("exit code %d for a failed measurement", got)
 	}
 }
 
 func TestChartIsWellFormedSVG(t *testing.T) {
 	o := sampleOutcome()
-	o.evaluateGoals()
-	r := &Report{Started: time.Unix(0, 0).UTC(), Rounds: 3, Outcomes: []*Outcome{o}}
+	r := &Report{Started: time.Unix(0, 0).UTC(), Outcomes: []*Outcome{o}}
 	picture := r.renderSVG()
 	for d := xml.NewDecoder(bytes.NewReader(picture)); ; {
 		_, err := d.Token()
@@ -95,7 +108,7 @@ func TestChartIsWellFormedSVG(t *testing.T) {
 			t.Fatalf("%v in %s", err, picture)
 		}
 	}
-	for _, want := range []string{"GET 1 KB &lt;64&gt;", ">1.10<", ">1.00 = 40 µs<", ">Apache httpd<"} {
+	for _, want := range []string{"GET 1 KB &lt;64&gt;", ">2.20<", ">1.00 = 20 µs<", ">httpd<"} {
 		if !strings.Contains(string(picture), want) {
 			t.Errorf("no %s in the picture", want)
 		}
@@ -107,20 +120,25 @@ func TestChartIsWellFormedSVG(t *testing.T) {
 
 func TestMarkdownReplacesOldTables(t *testing.T) {
 	o := sampleOutcome()
-	o.evaluateGoals()
-	r := &Report{Rounds: 3, Outcomes: []*Outcome{o}, Versions: map[string]string{"haproxy": "2.6"}}
+	idle := &Outcome{Scenario: "idle-poll", Title: "Long poll", Kind: kindIdle, Series: pinned, Cells: []*Cell{
+		{Peer: "haproxy", Rounds: []Result{{Requests: 8000, Seconds: 2, Before: 1 << 20, RSS: 1<<20 + 8000*4096, Disconnect: time.Millisecond}}},
+		{Peer: "nginx", Err: "closed"},
+		{Peer: "quorate", Rounds: []Result{{Requests: 8000, Seconds: 2, CPU: 0.01, RSS: 8000 * 6144, Disconnect: 7 * time.Millisecond}}}}}
+	r := &Report{Outcomes: []*Outcome{o, idle}, Versions: map[string]string{"haproxy": "2.6.12"}}
 	page, err := replaceFigures([]byte("before\n"+beginFigures+"old\n"+endFigures+"\nafter\n"), r.markdown())
 	if err != nil {
 		t.Fatal(err)
 	}
 	text := string(page)
 	for _, want := range []string{"before\n<!-- bench -->\n", "<!-- /bench -->\nafter\n", "HAProxy 2.6",
-		"| GET 1 KB <64> | 40.0 | 200.0 (5.00) | 44.0 (1.10) | 10000 | 1 |"} {
+		"| Scenario | Floor | HAProxy 2.6 | nginx | httpd | quorate | quorate ÷ best peer |",
+		"| GET 1 KB <64> | 20.0 | 60.0 (3.00) | 40.0 (2.00) | 150.0 (10.00) | 44.0 (2.20) | 1.10 ± 0.10 |",
+		"with 8,000 connections", "| Long poll | 4.0 | **failed** | 6.0 | 1.50 | 1.50 |", "| Long poll | 0.00 / 1 | **failed** | 0.50 / 7 |"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("no %q in\n%s", want, text)
 		}
 	}
-	for _, unwanted := range []string{"goal", "missed", "0.85", "Latency in", "idle connection"} {
+	for _, unwanted := range []string{"goal", "missed", "Latency", "pinning"} {
 		if strings.Contains(text, unwanted) {
 			t.Errorf("the page shows a goal or an empty table: %q in\n%s", unwanted, text)
 		}
@@ -133,41 +151,24 @@ func TestMarkdownReplacesOldTables(t *testing.T) {
 	}
 }
 
-// A scenario that is measured again replaces its old results, and the other results are kept.
-func TestMergeKeepsOtherScenarios(t *testing.T) {
-	outcome := func(name string, peers ...string) *Outcome {
-		o := &Outcome{Scenario: name, Series: "pinned"}
-		for _, p := range peers {
-			o.Cells = append(o.Cells, &Cell{Peer: p})
-		}
-		return o
-	}
-	name := t.TempDir() + "/old.json"
-	if err := new(Report).mergeEarlier(name); err != nil {
-		t.Errorf("the first run: %v", err)
-	}
-	old := &Report{Rounds: 9, Duration: time.Second, Versions: map[string]string{"caddy": "2.6", "quorate": "1"}, Outcomes: []*Outcome{outcome("get1k", "caddy"), outcome("h2", "caddy"), outcome("websocket")}}
-	if err := old.writeJSON(name); err != nil {
+// Saved results give the same page, and a scenario that is measured again replaces only its own
+// results.
+func TestSavedResultsCanBeReportedAndUpdated(t *testing.T) {
+	name := t.TempDir() + "/results.json"
+	saved := &Report{Outcomes: []*Outcome{sampleOutcome(), {Scenario: "h2", Series: pinned}}}
+	if err := saved.writeJSON(name); err != nil {
 		t.Fatal(err)
 	}
-	r := &Report{Rounds: 5, Duration: 2 * time.Second, Versions: map[string]string{"quorate": "2"}, Outcomes: []*Outcome{outcome("h2", "nginx")}}
-	if err := r.mergeEarlier(name); err != nil {
+	var r Report
+	if err := r.readJSON(name); err != nil {
 		t.Fatal(err)
 	}
-	got := namesOf(r.Outcomes, func(o *Outcome) string { return o.Scenario })
-	if got != "get1k,h2,websocket" || r.Outcomes[1].Cells[0].Peer != "nginx" || r.Versions["quorate"] != "2" || r.Versions["caddy"] != "2.6" {
-		t.Errorf("%s, %v", got, r.Versions)
+	if !bytes.Equal(r.markdown(), saved.markdown()) {
+		t.Errorf("after loading:\n%s\nwant:\n%s", r.markdown(), saved.markdown())
 	}
-	if r.Rounds != 5 || r.Duration != time.Second {
-		t.Errorf("%d rounds of %s, want what all have at least", r.Rounds, r.Duration)
-	}
-}
-
-func TestNarrowMissShowsExtraDigit(t *testing.T) {
-	for got, want := range map[float64]string{0.854: "0.854", 0.92: "0.92"} {
-		v := Verdict{Figure: "CPU", Over: "haproxy", Most: 0.85, Got: got}
-		if text := v.formatResult(); text != want {
-			t.Errorf("%s, want %s", text, want)
-		}
+	r.record(&Outcome{Scenario: "h2", Series: pinned, Title: "repeated"})
+	r.record(&Outcome{Scenario: "h2", Series: unpinned, Title: "added"})
+	if got := namesOf(r.Outcomes, func(o *Outcome) string { return o.Title }); got != "GET 1 KB <64>,repeated,added" {
+		t.Error(got)
 	}
 }

@@ -18,7 +18,6 @@ type responseChecker struct {
 	inBody bool
 	got    int  // body bytes received so far
 	close  bool // the proxy will close the connection
-	slow   bool // the response came from the slow worker
 
 	gzip *gzipChecker // set if the body must be compressed; it can then be chunked
 }
@@ -32,7 +31,7 @@ func (a *responseChecker) hasStarted() bool { return a.inBody || len(a.head) > 0
 
 // feed consumes received data and reports whether the response is complete. Data beyond the end of
 // the response is an error.
-func (a *responseChecker) feed(b []byte, slowName string) (done bool, err error) {
+func (a *responseChecker) feed(b []byte) (done bool, err error) {
 	if !a.inBody {
 		head := b
 		if len(a.head) > 0 {
@@ -49,7 +48,7 @@ func (a *responseChecker) feed(b []byte, slowName string) (done bool, err error)
 			}
 			return false, nil
 		}
-		if err := a.parseHeaders(head[:end+2], slowName); err != nil {
+		if err := a.parseHeaders(head[:end+2]); err != nil {
 			return false, err
 		}
 		a.inBody = true
@@ -72,11 +71,10 @@ func (a *responseChecker) feed(b []byte, slowName string) (done bool, err error)
 var (
 	nameLength     = []byte("content-length")
 	nameConnection = []byte("connection")
-	nameWorker     = []byte("x-worker")
 	wordClose      = []byte("close")
 )
 
-func (a *responseChecker) parseHeaders(h []byte, slowName string) error {
+func (a *responseChecker) parseHeaders(h []byte) error {
 	if !bytes.HasPrefix(h, []byte("HTTP/1.1 200 ")) {
 		return fmt.Errorf("unexpected response %q", truncate(h))
 	}
@@ -105,10 +103,6 @@ func (a *responseChecker) parseHeaders(h []byte, slowName string) error {
 		case len(nameConnection):
 			if bytes.EqualFold(name, nameConnection) && bytes.EqualFold(value, wordClose) {
 				a.close = true
-			}
-		case len(nameWorker):
-			if slowName != "" && bytes.EqualFold(name, nameWorker) && string(value) == slowName {
-				a.slow = true
 			}
 		}
 	}

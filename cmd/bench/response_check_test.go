@@ -12,13 +12,13 @@ func TestResponseCheckerHandlesSplitAndInvalidInput(t *testing.T) {
 	right := "HTTP/1.1 200 OK\r\nX-Worker: w4\r\ncontent-length: 10\r\nConnection: close\r\n\r\n" + want
 	for cut := range right {
 		a := &responseChecker{want: []byte(want)}
-		first, err := a.feed([]byte(right[:cut]), "w4")
+		first, err := a.feed([]byte(right[:cut]))
 		if err != nil || first {
 			t.Fatalf("%q: done %t, %v", right[:cut], first, err)
 		}
-		done, err := a.feed([]byte(right[cut:]), "w4")
-		if err != nil || !done || !a.close || !a.slow {
-			t.Fatalf("cut at %d: done %t, close %t, slow %t, %v", cut, done, a.close, a.slow, err)
+		done, err := a.feed([]byte(right[cut:]))
+		if err != nil || !done || !a.close {
+			t.Fatalf("cut at %d: done %t, close %t, %v", cut, done, a.close, err)
 		}
 	}
 	for name, wrong := range map[string]string{
@@ -34,7 +34,7 @@ func TestResponseCheckerHandlesSplitAndInvalidInput(t *testing.T) {
 		"an endless head": "HTTP/1.1 200 OK\r\nX: " + strings.Repeat("x", maxHeaderBytes),
 	} {
 		a := &responseChecker{want: []byte(want)}
-		if done, err := a.feed([]byte(wrong), ""); err == nil {
+		if done, err := a.feed([]byte(wrong)); err == nil {
 			t.Errorf("%s: taken, done %t", name, done)
 		}
 	}
@@ -45,10 +45,10 @@ func TestResponseCheckerIsReusable(t *testing.T) {
 	a := new(responseChecker)
 	for range 3 {
 		a.reset([]byte(body))
-		if done, err := a.feed([]byte(head[:20]), ""); done || err != nil {
+		if done, err := a.feed([]byte(head[:20])); done || err != nil {
 			t.Fatal(done, err)
 		}
-		if done, err := a.feed([]byte(head[20:]+body), ""); !done || err != nil {
+		if done, err := a.feed([]byte(head[20:] + body)); !done || err != nil {
 			t.Fatal(done, err)
 		}
 	}

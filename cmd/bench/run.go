@@ -4,6 +4,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,7 +15,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"strconv"
-	"sync"
 	"syscall"
 	"time"
 
@@ -41,44 +41,62 @@ type series struct {
 	threads int
 }
 
-// run measures the selected scenarios in the selected series.
+const (
+	pinned   = "pinned"
+	unpinned = "unpinned"
+)
+
+// run measures the selected scenarios, and saves the results after each one.
 func (b *bench) run(ctx context.Context) error {
 	for _, s := range b.series {
 		for _, sc := range b.scenarios {
-			if sc.memory && s != b.series[0] {
-				continue // measure memory only once, because CPU pinning does not affect it
+			if s != b.series[0] && !sc.main {
+				continue
 			}
+			out := b.runScenario(ctx, s, sc)
 			if err := ctx.Err(); err != nil {
 				return err
 			}
-			out := b.runScenario(ctx, s, sc)
-			if missedGoal(out) && b.rerun && ctx.Err() == nil {
-				fmt.Fprintln(b.out, "a goal was missed; repeating the scenario")
-				out = b.runScenario(ctx, s, sc)
-				out.Again = true
+			out.print(b.out)
+			b.report.record(out)
+			if b.json != "" {
+				if err := b.report.writeJSON(b.json); err != nil {
+					return err
+				}
 			}
-			b.report.Outcomes = append(b.report.Outcomes, out)
 		}
 	}
-	return ctx.Err()
+	return nil
+}
+
+// roundsFor returns how often a proxy is measured in a scenario, which may be never.
+func (b *bench) roundsFor(s series, sc *scenario, p *peer) int {
+	slow := p.slow && sc.packet == 0 // for AJP, httpd is the best peer
+	switch {
+	case !sc.includesPeer(p), slow && s != b.series[0]:
+		return 0
+	case sc.kind() == kindIdle:
+		return 1 // only a fresh process shows how much memory the connections add
+	case slow:
+		return min(slowPeerRounds, cmp.Or(b.rounds, slowPeerRounds))
+	case s != b.series[0]:
+		return cmp.Or(b.rounds, defaultRounds)
+	}
+	return cmp.Or(b.rounds, sc.rounds, defaultRounds)
 }
 
 // runScenario measures all proxies in turn, round by round.
 func (b *bench) runScenario(ctx context.Context, s series, sc *scenario) (out *Outcome) {
-	out = &Outcome{Scenario: sc.name, Title: sc.title, Series: s.name}
+	out = &Outcome{Scenario: sc.name, Title: sc.title, Kind: sc.kind(), Series: s.name}
 	fmt.Fprintf(b.out, "\n%s (%s)\n", sc.title, s.name)
-	defer func() {
-		out.evaluateGoals()
-		out.print(b.out)
-	}()
 	origin, workers, err := b.startOrigin(s, sc)
 	if err != nil {
 		out.Err = err.Error()
 		return out
 	}
 	defer func() {
-		if said := origin.stop(); said != "" && ctx.Err() == nil {
-			out.Err = "the workers reported: " + said
+		if output := origin.stop(); output != "" && ctx.Err() == nil {
+			out.Err = "the workers reported: " + output
 		}
 	}()
 	var proxies []*proxyProcess
@@ -97,14 +115,18 @@ func (b *bench) runScenario(ctx context.Context, s series, sc *scenario) (out *O
 		Threads: s.threads, Connections: b.files/2 - 1500, Files: b.files,
 		Groups: groupsOf(workers, sc.table), Table: sc.table, Packet: sc.packet, Hosts: sc.job.Hosts,
 		Static: sc.job.Path == pathStatic, Gzip: sc.job.Gzip,
+		Idle: sc.kind() == kindIdle, LargeBody: len(wantBody(sc.job.Path)) >= bodyPage,
 	}
+	rounds := 0
 	for _, p := range b.peers {
-		if !sc.includesPeer(p.name) {
+		n := b.roundsFor(s, sc, p)
+		if n == 0 {
 			continue
 		}
+		rounds = max(rounds, n)
 		cell := &Cell{Peer: p.name}
 		r, err := b.startProxy(ctx, p, set, s.proxy)
-		if err == nil && sc.tls {
+		if err == nil && sc.job.usesTLS() {
 			err = r.checkResumption(ctx, b.cert.der)
 		}
 		if err != nil {
@@ -112,33 +134,13 @@ func (b *bench) runScenario(ctx context.Context, s series, sc *scenario) (out *O
 		}
 		proxies, out.Cells = append(proxies, r), append(out.Cells, cell)
 	}
-	if sc.slow {
-		// Set the delay only now, so that it does not slow down the startup checks.
-		if err := setWorkerDelay(ctx, workers[3], slowDelay); err != nil {
-			out.Err = err.Error()
-			return out
-		}
-	}
 	others := measureOtherCPU()
 	defer func() { out.Others = others() }()
-	if sc.memory {
-		var group sync.WaitGroup
-		for i, r := range proxies {
-			if out.Cells[i].Err == "" {
-				group.Go(func() { b.measureRound(ctx, s, sc, r, out.Cells[i]) })
-			}
-		}
-		group.Wait()
-		return out
-	}
-	rounds := b.rounds
-	if !b.short {
-		rounds = max(rounds, sc.rounds)
-	}
-	for range rounds {
-		for i, r := range proxies {
-			if out.Cells[i].Err == "" && ctx.Err() == nil {
-				b.measureRound(ctx, s, sc, r, out.Cells[i])
+	for round := range rounds {
+		for turn := range proxies {
+			i := (round + turn) % len(proxies) // rotate the order, so that no proxy is always first
+			if out.Cells[i].Err == "" && ctx.Err() == nil && round < b.roundsFor(s, sc, proxies[i].peer) {
+				b.measureRound(ctx, s, sc, proxies[i], out.Cells[i])
 			}
 		}
 	}
@@ -149,21 +151,17 @@ func (b *bench) runScenario(ctx context.Context, s series, sc *scenario) (out *O
 func (b *bench) measureRound(ctx context.Context, s series, sc *scenario, r *proxyProcess, cell *Cell) {
 	j := sc.job
 	j.PID, j.Cookies, j.CA = r.process.PID(), r.cookies, b.cert.der
-	j.Address = loopbackAddress(r.setup.Port)
-	if sc.tls {
+	j.Address, j.Worker = r.address(), r.setup.Groups[0].Workers[0].HTTPAddress
+	if sc.job.usesTLS() {
 		j.Address = loopbackAddress(r.setup.PortTLS)
 	}
-	j.Warm, j.Measure = b.duration/5, b.duration
-	if j.Rate > 0 {
-		j.Measure *= 2 // measure longer, so that the 10 ms resolution of CPU time is negligible
-	}
-	if sc.memory {
-		j.Measure = 0
-		if b.short {
-			j.Hold, j.Idle = 5*time.Second, 2000
-		}
-		// Stay within the open file limit. A proxy may need two descriptors per connection.
-		j.Idle = min(j.Idle, r.setup.Connections-500)
+	j.Warm, j.Measure = b.duration/4, b.duration
+	switch sc.kind() {
+	case kindLatency:
+		j.Measure *= 2 // p99 needs more samples than an average
+	case kindIdle:
+		j.Warm, j.Measure = b.settle, idleWindow
+		j.Idle = min(b.connections, r.setup.Connections-2*j.Clients) // stay within the open file limit
 	}
 	profiled := b.profiles.startProfile(ctx, sc, r, j.Measure)
 	res := b.runJob(ctx, j, s.load)
@@ -173,7 +171,7 @@ func (b *bench) measureRound(ctx context.Context, s series, sc *scenario, r *pro
 	if res.Err == "" && ctx.Err() != nil {
 		res.Err = ctx.Err().Error()
 	}
-	if j.Kind != "websocket" {
+	if j.Path != pathEcho {
 		r.wantLogLines += res.Total
 	}
 	if res.Err != "" {
@@ -181,16 +179,6 @@ func (b *bench) measureRound(ctx context.Context, s series, sc *scenario, r *pro
 		return
 	}
 	cell.Rounds = append(cell.Rounds, res)
-}
-
-// setWorkerDelay delays all later responses of w by d.
-func setWorkerDelay(ctx context.Context, w worker, d time.Duration) error {
-	var port int
-	if _, err := fmt.Sscanf(w.Address, "127.0.0.1:%d", &port); err != nil {
-		return err
-	}
-	_, _, err := getOK(ctx, port, pathDelay+d.String(), "")
-	return err
 }
 
 // origin is the child process that runs the workers.
@@ -270,7 +258,6 @@ func (b *bench) prepare(ctx context.Context) (err error) {
 	}
 	b.files = raiseFileLimit()
 	b.programs = make(map[string]string)
-	b.report.Versions = make(map[string]string)
 	var missing []error
 	for _, p := range b.peers {
 		program := b.self
@@ -292,7 +279,7 @@ func (b *bench) prepare(ctx context.Context) (err error) {
 		}
 		b.programs[p.name] = program
 	}
-	if len(b.series) > 0 && b.series[0].proxy != "" || len(b.series) > 1 {
+	if b.series[0].name == pinned {
 		if _, err := findProgram("taskset"); err != nil {
 			missing = append(missing, err)
 		}

@@ -4,37 +4,49 @@ package main
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 )
 
 // scenario is one traffic pattern.
 type scenario struct {
-	name   string
-	title  string
-	job    Job
-	peers  string // proxies to measure in addition to the default ones
-	table  bool   // register 1,000 workers with 50 contexts each
-	tls    bool
-	packet int  // AJP packet size in bytes, or 0 for HTTP workers
-	slow   bool // the last worker responds slowly
-	rounds int  // minimum number of rounds
-	memory bool // measure memory, for all proxies concurrently and without rounds
+	name     string
+	title    string
+	job      Job
+	table    bool // register 1,000 workers with 50 contexts each
+	packet   int  // AJP packet size in bytes, or 0 for HTTP workers
+	rounds   int  // 0 for defaultRounds
+	main     bool // also measure the slow peers and the unpinned series
+	optional bool // run only if selected by name
 }
 
 const (
-	everywhere  = "haproxy nginx httpd mod_proxy_cluster quorate"
-	withAJP     = "httpd quorate"
-	withRules   = "haproxy nginx quorate"
-	withContent = "nginx quorate"
-	slowWorker  = "w4"
-	slowDelay   = 20 * time.Millisecond
-	openRate    = 4000
-	idleCount   = 10000
-	idleHold    = 150 * time.Second
-	hostCount   = 20
+	// The numbers of rounds keep a complete run under 20 minutes.
+	preciseRounds  = 35
+	defaultRounds  = 7
+	slowPeerRounds = 5
+
+	idleCount  = 8000
+	idleWindow = 3 * time.Second // how long the CPU time of idle connections is measured
+	hostCount  = 20
 )
+
+// The kinds of scenario, which determine the metrics.
+const (
+	kindThroughput = "throughput" // each client sends its next request immediately
+	kindLatency    = "latency"    // requests are sent at a fixed rate
+	kindIdle       = "idle"
+)
+
+func (s *scenario) kind() string {
+	switch {
+	case s.job.Idle > 0:
+		return kindIdle
+	case s.job.Rate > 0:
+		return kindLatency
+	}
+	return kindThroughput
+}
 
 // hostNames returns the virtual hosts that have rules. HAProxy's backends have the same names.
 func hostNames() (names []string) {
@@ -44,133 +56,118 @@ func hostNames() (names []string) {
 	return names
 }
 
-// includesPeer reports whether the named proxy is measured in the scenario.
-func (s *scenario) includesPeer(name string) bool {
-	all := everywhere
+// includesPeer reports whether a proxy is measured in the scenario.
+func (s *scenario) includesPeer(p *peer) bool {
+	content := s.job.Gzip || s.job.Path == pathStatic
 	switch {
+	case p.name == floor:
+		return !s.job.usesTLS() && !content && len(s.job.Hosts) == 0 && s.kind() != kindIdle
+	case !isCompetitor(p.name):
+		return true
 	case s.packet > 0:
-		all = withAJP
-	case len(s.job.Hosts) > 0:
-		all = withRules
-	case s.job.Gzip || s.job.Path == pathStatic:
-		all = withContent
+		return p.name == "httpd"
+	case content:
+		return strings.HasPrefix(p.name, "nginx")
 	}
-	return name == against || slices.Contains(strings.Fields(all+" "+s.peers), name)
+	return !p.slow || s.main
 }
 
 func allScenarios() []*scenario {
-	get := func(clients int) Job { return Job{Kind: "http", Method: "GET", Path: pathKB, Clients: clients} }
 	with := func(j Job, change func(*Job)) Job {
 		change(&j)
 		return j
 	}
-	big := func(j *Job) { j.Path = path100KB }
-	open := func(j *Job) { j.Rate = openRate }
+	get := func(path string) Job { return Job{Kind: "http", Method: "GET", Path: path, Clients: 64} }
+	idle := func(kind, path string) Job { return with(get(path), func(j *Job) { j.Kind, j.Idle = kind, idleCount }) }
+	small, large := get(pathKB), get(path100KB)
+	post := with(get(pathSink), func(j *Job) { j.Method, j.Body = "POST", postBody })
+	connect := with(small, func(j *Job) { j.NewConn = true })
 	secure := func(j *Job) { j.Kind = "tls" }
-	h2 := func(connections, streams int) Job {
-		return Job{Kind: "h2", Method: "GET", Path: pathKB, Clients: connections, Streams: streams}
-	}
-	upload := func(j *Job) { j.Method, j.Path, j.Body = "POST", pathSink, postBody }
-	post := with(get(64), upload)
+	h2 := func(j *Job) { j.Kind, j.Clients, j.Streams = "h2", 16, 4 }
 	return []*scenario{
-		{name: "get1k", title: "GET 1 KB, 64 clients", job: get(64), peers: "caddy reverseproxy"},
-		{name: "get100k", title: "GET 100 KB, 64 clients", job: with(get(64), big), peers: "caddy reverseproxy"},
-		{name: "get100k-256", title: "GET 100 KB, 256 clients", job: with(get(256), big), peers: "caddy reverseproxy"},
-		{name: "post10k", title: "POST 10 KB, 64 clients", job: post},
-		{name: "connect", title: "GET 1 KB, no keep-alive", job: with(get(64), func(j *Job) { j.NewConn = true }), peers: "caddy"},
-		{name: "idle1000", title: "GET 1 KB, 64 active and 1,000 idle clients", job: with(get(64), func(j *Job) { j.Idle = 1000 })},
-		{name: "open4000", title: "GET 1 KB, 4,000 requests/s", job: with(get(64), open), rounds: 9},
-		{name: "slow", title: "4,000 requests/s, one of four workers takes 20 ms", slow: true, rounds: 9,
-			job: with(get(256), func(j *Job) { j.Rate, j.Slow = openRate, slowWorker })},
-		{name: "table", title: "GET 1 KB, 1,000 workers × 50 contexts registered", job: get(64), table: true},
-		{name: "rules", title: "GET 1 KB, 20 hosts × 5 rules, 64 clients",
-			job: with(get(64), func(j *Job) { j.Path, j.Hosts = pathShopKB, hostNames() })},
-		{name: "static", title: "Static 10 KB file, 64 clients", job: with(get(64), func(j *Job) { j.Path = pathStatic })},
-		{name: "gzip", title: "gzip level 5 of a 50 KB page, 64 clients", job: with(get(64), func(j *Job) { j.Path, j.Gzip = pathPage, true })},
-		{name: "tls", title: "TLS, GET 1 KB, 64 clients", tls: true, job: with(get(64), secure)},
-		{name: "tls-connect", title: "TLS, GET 1 KB, full handshake per request", tls: true,
-			job: with(get(64), func(j *Job) { j.Kind, j.NewConn = "tls", true })},
-		{name: "h2", title: "HTTP/2, GET 1 KB, 16 connections × 4 streams", tls: true, job: h2(16, 4)},
-		{name: "h2-get100k", title: "HTTP/2, GET 100 KB, 16 connections × 4 streams", tls: true, job: with(h2(16, 4), big)},
-		{name: "h2-post10k", title: "HTTP/2, POST 10 KB, 16 connections × 4 streams", tls: true, job: with(h2(16, 4), upload)},
-		{name: "h2-streams", title: "HTTP/2, GET 1 KB, 100 streams on one connection", tls: true, job: h2(1, 100)},
-		{name: "websocket", title: "WebSocket echo, 64 connections", job: with(get(64), func(j *Job) { j.Kind = "websocket" })},
-		{name: "ajp-get1k", title: "AJP, GET 1 KB, 64 clients", job: get(64), packet: 8 << 10},
-		{name: "ajp-post10k", title: "AJP, POST 10 KB, 64 clients", job: post, packet: 8 << 10},
-		{name: "ajp-get100k", title: "AJP, GET 100 KB, 64 KiB packets, 64 clients", job: with(get(64), big), packet: 64 << 10},
-		{name: "memory", title: "10,000 idle connections", memory: true,
-			job: Job{Kind: "idle", Method: "GET", Path: pathKB, Clients: 64, Idle: idleCount, Hold: idleHold}},
-		{name: "memory-tls", title: "10,000 idle connections, TLS", memory: true, tls: true,
-			job: Job{Kind: "idletls", Method: "GET", Path: pathKB, Clients: 64, Idle: idleCount, Hold: idleHold}},
-		{name: "memory-h2", title: "10,000 idle connections, HTTP/2", memory: true, tls: true,
-			job: Job{Kind: "idleh2", Method: "GET", Path: pathKB, Clients: 64, Idle: idleCount, Hold: idleHold}},
+		{name: "get1k", title: "GET 1 KB", job: small, main: true, rounds: preciseRounds},
+		{name: "get100k", title: "GET 100 KB", job: large, main: true},
+		{name: "post10k", title: "POST 10 KB", job: post, main: true, rounds: preciseRounds},
+		{name: "connect", title: "GET 1 KB, a connection per request", job: connect, main: true, rounds: preciseRounds},
+		{name: "websocket", title: "WebSocket echo", job: get(pathEcho), main: true, rounds: preciseRounds},
+		{name: "open4000", title: "GET 1 KB, 4,000 requests/s", job: with(small, func(j *Job) { j.Rate = 4000 }), main: true, rounds: preciseRounds},
+		{name: "get1k-256", title: "GET 1 KB, 256 clients", job: with(small, func(j *Job) { j.Clients = 256 })},
+		{name: "table", title: "GET 1 KB, 1,000 workers × 50 contexts", job: small, table: true},
+		{name: "rules", title: "GET 1 KB, 20 hosts × 5 rules", job: with(get(pathShopKB), func(j *Job) { j.Hosts = hostNames() })},
+		{name: "static", title: "Static 10 KB file", job: get(pathStatic)},
+		{name: "gzip", title: "gzip level 5 of a 50 KB page", job: with(get(pathPage), func(j *Job) { j.Gzip = true })},
+		{name: "tls", title: "TLS, GET 1 KB", job: with(small, secure)},
+		{name: "tls-connect", title: "TLS, a full handshake per request", job: with(connect, secure)},
+		{name: "h2", title: "HTTP/2, GET 1 KB", job: with(small, h2)},
+		{name: "h2-get100k", title: "HTTP/2, GET 100 KB", job: with(large, h2)},
+		{name: "h2-post10k", title: "HTTP/2, POST 10 KB", job: with(post, h2)},
+		{name: "h2-streams", title: "HTTP/2, 100 streams on one connection", optional: true,
+			job: with(small, func(j *Job) { j.Kind, j.Clients, j.Streams = "h2", 1, 100 })},
+		{name: "ajp-get1k", title: "AJP, GET 1 KB", job: small, packet: 8 << 10},
+		{name: "ajp-get100k", title: "AJP, GET 100 KB", job: large, packet: 64 << 10, rounds: preciseRounds},
+		{name: "ajp-post10k", title: "AJP, POST 10 KB", job: post, packet: 8 << 10},
+		{name: "idle-websocket", title: "Idle WebSocket", job: idle("http", pathEcho)},
+		{name: "idle-events", title: "Idle event stream", job: idle("http", pathEvents)},
+		{name: "idle-poll", title: "Long poll", job: idle("http", pathPoll)},
+		{name: "idle-http", title: "Idle keep-alive connection", job: idle("http", pathKB)},
+		{name: "idle-tls", title: "Idle TLS connection", job: idle("tls", pathKB), optional: true},
+		{name: "idle-h2", title: "Idle HTTP/2 connection", job: idle("h2", pathKB), optional: true},
 	}
 }
 
-// figure is a metric that is computed from a Result.
-type figure struct {
-	name, title string
-	of          func(Result) float64
+// metric is a value that is computed from a Result. Except for throughput, lower is better.
+type metric struct {
+	title    string
+	decimals int
+	of       func(Result) float64
 }
 
 var (
-	cpu    = figure{"cpu", "CPU", func(r Result) float64 { return r.CPU / float64(r.Requests) * 10000 }}
-	rate   = figure{"rate", "requests/s", func(r Result) float64 { return float64(r.Requests) / r.Seconds }}
-	p50    = figure{"p50", "p50", func(r Result) float64 { return r.All.P50 }}
-	p99    = figure{"p99", "p99", func(r Result) float64 { return r.All.P99 }}
-	p999   = figure{"p999", "p99.9", func(r Result) float64 { return r.All.P999 }}
-	others = figure{"p99-others", "p99 of the other workers", func(r Result) float64 { return r.Others.P99 }}
-	rss    = figure{"rss", "RSS", func(r Result) float64 { return float64(r.RSS) }}
-	count  = figure{"count", "connections", func(r Result) float64 { return float64(r.Requests) }}
-	before = figure{"before", "RSS before", func(r Result) float64 { return float64(r.Before) }}
-	idle   = figure{"idle", "bytes per idle connection", func(r Result) float64 { return float64(r.RSS-r.Before) / float64(r.Requests) }}
+	cpu        = &metric{"CPU µs", 1, func(r Result) float64 { return r.CPU / float64(r.Requests) * 1e6 }}
+	throughput = &metric{"requests/s", 0, func(r Result) float64 { return float64(r.Requests) / r.Seconds }}
+	rss        = &metric{"RSS MiB", 0, func(r Result) float64 { return float64(r.RSS) / (1 << 20) }}
+	p50        = &metric{"p50 µs", 0, func(r Result) float64 { return r.Latency.P50 }}
+	p99        = &metric{"p99 µs", 0, func(r Result) float64 { return r.Latency.P99 }}
+	p999       = &metric{"p99.9 µs", 0, func(r Result) float64 { return r.Latency.P999 }}
+	idleConns  = &metric{"connections", 0, func(r Result) float64 { return float64(r.Requests) }}
+	idleMemory = &metric{"KiB each", 1, func(r Result) float64 { return float64(r.RSS-r.Before) / float64(r.Requests) / 1024 }}
+	idleCPU    = &metric{"CPU % of a core", 2, func(r Result) float64 { return r.CPU / r.Seconds * 100 }}
+	disconnect = &metric{"disconnect ms", 0, func(r Result) float64 { return r.Disconnect.Seconds() * 1000 }}
 )
 
-// goal is an upper limit on one of quorate's metrics. If the "over" field names another proxy, the
-// limit is a ratio to that proxy's value in the same round. Otherwise the limit is absolute.
+// bestPeer stands for the other proxy against which quorate does worst in a scenario.
+const bestPeer = "best peer"
+
+// goal is an upper limit on one of quorate's metrics in the pinned series.
 type goal struct {
-	scenario string
-	figure   figure
-	over     string
-	limit    float64
+	metric *metric
+	over   string // the peer to which the limit is a ratio, or "" for an absolute limit
+	limit  float64
 }
 
-func allGoals() []goal {
-	goals := []goal{
-		{"get1k", cpu, "haproxy", 0.85},
-		{"get100k", cpu, "haproxy", 0.75},
-		{"get100k-256", cpu, "haproxy", 1.0},
-		{"post10k", cpu, "haproxy", 0.85},
-		{"connect", cpu, "haproxy", 1.0},
-		{"idle1000", cpu, "haproxy", 1.0},
-		{"open4000", cpu, "haproxy", 1.15},
-		{"open4000", p99, "haproxy", 1.2},
-		{"rules", cpu, "haproxy", 1.0},
-		{"static", cpu, "nginx", 1.3},
-		{"gzip", cpu, "nginx", 1.0},
-		{"slow", p99, "haproxy", 1.2},
-		{"slow", others, "haproxy", 1.2},
-		{"tls", cpu, "nginx", 1.15},
-		{"tls-connect", cpu, "nginx", 2.0},
-		{"h2", cpu, "haproxy", 1.0},
-		{"h2-get100k", cpu, "haproxy", 1.0},
-		{"h2-post10k", cpu, "haproxy", 1.0},
-		{"h2-streams", cpu, "haproxy", 1.0},
-		{"websocket", cpu, "haproxy", 1.2},
-		{"memory", idle, "", 5 * 1024},
-		{"memory-tls", idle, "", 16 * 1024},
-		{"memory-h2", idle, "", 16 * 1024},
-	}
-	for _, s := range []string{"get1k", "get100k", "get100k-256", "post10k", "idle1000", "open4000"} {
-		goals = append(goals, goal{s, cpu, "httpd", 0.25})
-	}
-	goals = append(goals, goal{"connect", cpu, "httpd", 0.6})
-	for _, s := range []string{"get1k", "get100k", "get100k-256"} {
-		goals = append(goals, goal{s, cpu, "caddy", 0.25})
-	}
-	goals = append(goals, goal{"connect", cpu, "caddy", 0.6})
-	for _, s := range []string{"ajp-get1k", "ajp-post10k", "ajp-get100k"} {
-		goals = append(goals, goal{s, cpu, "httpd", 0.3})
-	}
-	return goals
+var streamGoals = []goal{{idleMemory, "haproxy", 2}, {idleCPU, "", 1}, {disconnect, "", 1000}}
+
+// goals holds the goals by scenario name.
+var goals = map[string][]goal{
+	"get1k":          {{cpu, bestPeer, 0.9}},
+	"get100k":        {{cpu, bestPeer, 1}},
+	"post10k":        {{cpu, bestPeer, 0.9}},
+	"connect":        {{cpu, bestPeer, 0.9}},
+	"websocket":      {{cpu, bestPeer, 1}},
+	"open4000":       {{cpu, "haproxy", 1.15}, {p99, "haproxy", 1}},
+	"rules":          {{cpu, "haproxy", 1}},
+	"static":         {{cpu, bestPeer, 1.3}},
+	"gzip":           {{cpu, bestPeer, 1}},
+	"tls":            {{cpu, bestPeer, 1.15}},
+	"tls-connect":    {{cpu, bestPeer, 2}},
+	"h2":             {{cpu, "haproxy", 1}},
+	"h2-get100k":     {{cpu, "haproxy", 1}},
+	"h2-post10k":     {{cpu, "haproxy", 1}},
+	"h2-streams":     {{cpu, "haproxy", 1}},
+	"ajp-get1k":      {{cpu, "httpd", 0.35}},
+	"ajp-get100k":    {{cpu, "httpd", 0.35}},
+	"ajp-post10k":    {{cpu, "httpd", 0.35}},
+	"idle-websocket": streamGoals,
+	"idle-events":    streamGoals,
+	"idle-poll":      streamGoals,
 }

@@ -6,24 +6,23 @@ import (
 	"bytes"
 	"fmt"
 	"html"
-	"strings"
 )
 
-// The image has two columns of small bar charts, one per scenario. Each shows the cost of every
-// proxy relative to HAProxy.
+// The image has two columns of small bar charts, one per main scenario. Each shows the CPU time of
+// every proxy relative to the floor.
 const (
-	picWidth    = 920
+	picWidth    = 760
 	picMargin   = 24
 	picGap      = 36
 	picColumn   = (picWidth - 2*picMargin - picGap) / 2
 	picLabels   = 96 // width of the names to the left of the bars
-	picNumbers  = 40 // width of the numbers to the right of the bars
+	picNumbers  = 48 // width of the numbers to the right of the bars
 	picBar      = 11
 	picRow      = 16
 	picHead     = 26 // height of a chart's title
 	picFoot     = 18 // space below a chart
-	picMaxRatio = 6.0
-	picTop      = 92
+	picMaxRatio = 4.0
+	picTop      = 76
 )
 
 // chart is the bar chart of one scenario.
@@ -35,44 +34,27 @@ type chart struct {
 type bar struct {
 	name  string
 	value float64
-	unit  string // on HAProxy's bar only: the absolute value that a ratio of 1 stands for
+	unit  string // on the floor's bar only: the absolute value that a ratio of 1 stands for
 	ours  bool
 }
 
-// ratioCharts returns a chart of the ratios for each scenario of the first series.
+// ratioCharts returns a chart for each main scenario of the pinned series.
 func (r *Report) ratioCharts() (charts []chart) {
-	names := r.seriesNames()
-	if len(names) == 0 {
-		return nil
-	}
-	for _, o := range r.Outcomes {
-		if o.Series != names[0] || hasMemory(o) {
-			continue
-		}
-		figures := []figure{cpu}
-		if hasLatency(o) {
-			figures = append(figures, p99)
-		}
-		for _, f := range figures {
-			c := chart{title: f.title + ": " + o.Title}
-			for _, p := range allPeers() {
-				v, ok := o.medianRatio(p.name, "haproxy", f)
-				if !ok {
-					continue
-				}
-				b := bar{name: p.title, value: v, ours: p.name == "quorate"}
-				if p.name == "haproxy" {
-					one, _ := o.cellOf(p.name).medianOf(f)
-					if f.name == cpu.name {
-						one *= 100 // convert seconds per 10,000 requests to µs per request
-					}
-					b.unit = fmt.Sprintf("%.0f µs", one)
-				}
-				c.bars = append(c.bars, b)
+	for _, o := range r.selectOutcomes(func(o *Outcome, s *scenario) bool { return o.Series == pinned && s.main }) {
+		c := chart{title: o.Title}
+		for _, p := range allPeers() {
+			ratio := o.ratio(p.name, floor, cpu)
+			if ratio.rounds == 0 {
+				continue
 			}
-			if len(c.bars) > 1 {
-				charts = append(charts, c)
+			b := bar{name: r.titleOf(p), value: ratio.value, ours: p.name == "quorate"}
+			if p.name == floor {
+				b.unit = o.medianOf(floor, cpu).format(0) + " µs"
 			}
+			c.bars = append(c.bars, b)
+		}
+		if len(c.bars) > 1 {
+			charts = append(charts, c)
 		}
 	}
 	return charts
@@ -108,13 +90,12 @@ func (r *Report) renderSVG() []byte {
 	}
 	height := picTop + max(left, total-left) + picMargin
 	var b bytes.Buffer
-	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %d %d" role="img" aria-label="CPU time and latency of quorate compared with other proxies">`,
+	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %d %d" role="img" aria-label="CPU time of quorate compared with other proxies">`,
 		picWidth, height, picWidth, height)
 	fmt.Fprintf(&b, "\n<style>%s</style>\n", picStyle)
 	fmt.Fprintf(&b, `<rect class="ground" width="%d" height="%d" rx="8"/>`+"\n", picWidth, height)
-	drawText(&b, picMargin, 36, "title", "CPU time and latency relative to HAProxy (lower is better)")
-	series := strings.Join(r.seriesNames()[:min(1, len(r.seriesNames()))], "")
-	drawText(&b, picMargin, 56, "text", fmt.Sprintf("Proxy CPU time per request and p99 latency; %s, median of at least %s, %s", series, formatRounds(r.Rounds), r.Started.Format("2006-01-02")))
+	drawText(&b, picMargin, 36, "title", "CPU time per request relative to the floor (lower is better)")
+	drawText(&b, picMargin, 56, "text", "The floor is a relay that makes only the unavoidable system calls. One core per proxy, "+r.Started.Format("2006-01-02")+".")
 	y := picTop
 	for i, c := range charts {
 		x := picMargin
@@ -164,11 +145,4 @@ func (c chart) draw(b *bytes.Buffer, x, y int) {
 
 func drawText(b *bytes.Buffer, x, y int, class, s string) {
 	fmt.Fprintf(b, `<text class="%s" x="%d" y="%d">%s</text>`+"\n", class, x, y, html.EscapeString(s))
-}
-
-func formatRounds(n int) string {
-	if n == 1 {
-		return "1 round"
-	}
-	return fmt.Sprintf("%d rounds", n)
 }

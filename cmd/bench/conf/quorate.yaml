@@ -17,6 +17,8 @@ shared: {rules: [{compress: true}]}
 {{- end}}
 {{- if .Packet}}
 upstream: {ajp: {max_packet_bytes: {{.Packet}}}}
+{{- else if .Idle}}
+upstream: {response_timeout: 400s, pool: {max_connections: 0}}
 {{- end}}
 admin: {address: 127.0.0.1:{{.PortAdmin}}}
 log: {level: info, format: json, output: stderr}
