@@ -1,4 +1,4 @@
-replica: {name: bench, data_dir: {{.Dir}}/data}
+replica: {name: bench, data_dir: {{.Dir}}/data, ready_delay: 0s}
 mcmp:
   listeners: [127.0.0.1:{{.PortMCMP}}]
   rate: {per_source: 10000/s, burst: 10000}
