@@ -430,6 +430,7 @@ func (p *Proxy) relayPackets(x *exchange, k *ajpExchange, length int64, none boo
 		switch event {
 		case ajp.Data:
 			from := k.at - len(piece)
+			piece = k.joinBodyPackets(piece)
 			n := int(min(left, int64(len(piece))))
 			left -= int64(n)
 			x.sent += int64(n)
@@ -456,6 +457,20 @@ func (p *Proxy) relayPackets(x *exchange, k *ajpExchange, length int64, none boo
 		return p.abortResponse(x, "client", err)
 	}
 	return false
+}
+
+// joinBodyPackets extends piece, the body data that nextEvent has just returned, by the data of the
+// body packets that were received directly after it, so that one write can send them all.
+func (k *ajpExchange) joinBodyPackets(piece []byte) []byte {
+	for {
+		ahead := k.stream
+		event, next, _, took, err := ahead.Next(k.in[k.at:k.n])
+		if err != nil || event != ajp.Data {
+			return piece
+		}
+		k.stream, k.at = ahead, k.at+took
+		piece = append(piece, next...) // stays within k.in, and overwrites only bytes that were parsed
+	}
 }
 
 // directWriteSize is the size above which data is written immediately instead of being buffered.

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/proxy/ajp"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
@@ -34,5 +35,35 @@ func TestAJPGet(t *testing.T) {
 	}
 	if len(q.Headers) != 3 || q.Header("Host") != "localhost" || q.Header("Cookie") != "JSESSIONID=abc.w1" || q.Header("X-Request-Id") == "" {
 		t.Errorf("%+v", q.Headers)
+	}
+}
+
+// Body packets that were received together become one piece, wherever the first read ends, and the
+// events after them are preserved.
+func TestAJPBodyPacketsAreJoined(t *testing.T) {
+	response := ajptest.Head(200) + ajptest.Body("one") + ajptest.Body("two") + ajptest.Body("three") + ajptest.End
+	for received := range len(response) + 1 {
+		k := ajpExchange{in: []byte(response), n: received}
+		var body string
+		pieces := 0
+		for event := ajp.More; event != ajp.End; {
+			var piece []byte
+			var took int
+			var err error
+			if event, piece, _, took, err = k.stream.Next(k.in[k.at:k.n]); err != nil {
+				t.Fatalf("first read of %d bytes: %v", received, err)
+			}
+			k.at += took
+			switch event {
+			case ajp.More:
+				k.n = len(response)
+			case ajp.Data:
+				body += string(k.joinBodyPackets(piece))
+				pieces++
+			}
+		}
+		if body != "onetwothree" || pieces > 2 {
+			t.Errorf("first read of %d bytes: got %q in %d pieces, want onetwothree in at most one per read", received, body, pieces)
+		}
 	}
 }
