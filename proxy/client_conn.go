@@ -192,7 +192,7 @@ func (c *clientConn) serveRequest() bool {
 		return c.finishLastRequest(x, true)
 	}
 	x.h1.http10 = x.req.Minor == 0
-	x.closing = x.req.Close || x.h1.http10 && !x.req.KeepAlive
+	x.closing = x.h1.lastRequest()
 	if limit := x.tuning.Limits.RequestsPerConnection; limit > 0 && c.requests >= limit {
 		x.closing = true
 	}

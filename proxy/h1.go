@@ -175,8 +175,19 @@ func (h *h1) end(c *http1.Chunked) error {
 	if h.chunked {
 		h.x.out = appendTrailers(h.x.out, c)
 	}
-	return h.flush()
+	if !h.lastRequest() || h.x.body.present {
+		return h.flush()
+	}
+	// The client has nothing more to send, so the connection is closed next. Let the FIN share the
+	// response's last TCP segment.
+	h.headersBuffered = false
+	_, err := h.conn.WriteMore(h.x.out)
+	h.x.out = h.x.out[:0]
+	return err
 }
+
+// lastRequest reports whether the client has declared that it sends no further request.
+func (h *h1) lastRequest() bool { return h.x.req.Close || h.http10 && !h.x.req.KeepAlive }
 
 func (h *h1) flush() error {
 	if len(h.x.out) == 0 {

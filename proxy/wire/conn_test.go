@@ -65,6 +65,18 @@ func TestCloseWrite(t *testing.T) {
 	})
 }
 
+func TestCloseSendsWhatWriteMoreHeldBack(t *testing.T) {
+	forEachTransport(t, func(t *testing.T, c *Conn, p stream, _ *net.TCPConn) {
+		if n, err := c.WriteMore([]byte("bye")); n != 3 || err != nil {
+			t.Fatal(n, err)
+		}
+		c.Close()
+		if got, err := io.ReadAll(p); string(got) != "bye" || err != nil {
+			t.Fatalf("the peer read %q, %v; want bye and EOF", got, err)
+		}
+	})
+}
+
 func TestResetIsNotSeenAsEOF(t *testing.T) {
 	testenv.SkipWithoutReset(t)
 	forEachTransport(t, func(t *testing.T, c *Conn, p stream, tcp *net.TCPConn) {

@@ -10,9 +10,15 @@ import (
 // The system calls in this file never block, because the descriptors are non-blocking. Those on the
 // request path use package syscall, which has less overhead than package unix.
 
-func read(fd uintptr, b []byte) (int, error) { return socketIO(unix.SYS_RECVFROM, fd, b) }
+func read(fd uintptr, b []byte) (int, error) { return socketIO(unix.SYS_RECVFROM, fd, b, 0) }
 
-func write(fd uintptr, b []byte) (int, error) { return socketIO(unix.SYS_SENDTO, fd, b) }
+func write(fd uintptr, b []byte) (int, error) { return socketIO(unix.SYS_SENDTO, fd, b, 0) }
+
+// writeMore is like write, but the kernel holds back a final partial segment until the next write or
+// the FIN.
+func writeMore(fd uintptr, b []byte) (int, error) {
+	return socketIO(unix.SYS_SENDTO, fd, b, unix.MSG_MORE)
+}
 
 // maxRawSyscallSize is the largest transfer that is made without notifying the scheduler.
 const maxRawSyscallSize = 64 << 10
@@ -23,7 +29,7 @@ const maxRawSyscallSize = 64 << 10
 // that lasts 20 µs, such as a write to a local peer, the runtime's monitor thread (sysmon) hands
 // the goroutine's processor (P) to another thread. It then keeps waking every 20 µs to find the
 // next such call.
-func socketIO(call, fd uintptr, b []byte) (int, error) {
+func socketIO(call, fd uintptr, b []byte, flags uintptr) (int, error) {
 	if len(b) == 0 {
 		return 0, nil
 	}
@@ -32,7 +38,7 @@ func socketIO(call, fd uintptr, b []byte) (int, error) {
 		do = syscall.RawSyscall6
 	}
 	for {
-		n, _, e := do(call, fd, uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)), 0, 0, 0)
+		n, _, e := do(call, fd, uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)), flags, 0, 0)
 		switch e {
 		case 0:
 			return int(n), nil

@@ -14,6 +14,9 @@ func read(fd uintptr, b []byte) (int, error) { return socketIO(syscall.Read, fd,
 
 func write(fd uintptr, b []byte) (int, error) { return socketIO(syscall.Write, fd, b) }
 
+// writeMore is the same as write, because only Linux has MSG_MORE.
+func writeMore(fd uintptr, b []byte) (int, error) { return write(fd, b) }
+
 func socketIO(call func(int, []byte) (int, error), fd uintptr, b []byte) (int, error) {
 	for {
 		if n, err := call(int(fd), b); err != syscall.EINTR {

@@ -12,6 +12,7 @@ import (
 type writeState struct {
 	onWrite  func(uintptr) bool
 	writeErr error
+	more     bool // set during WriteMore
 	armed    bool // the write has set a deadline
 	moved    bool // the write has made progress since that deadline was set
 }
@@ -38,6 +39,18 @@ func (c *Conn) writeRequest(fd uintptr, b []byte) (int, error) {
 	return n + more, err
 }
 
+// WriteMore is like Write, for a caller that writes again or closes the connection immediately
+// afterwards. On Linux and without TLS, the end of b then shares a TCP segment with what follows.
+func (c *Conn) WriteMore(b []byte) (int, error) {
+	if c.tls != nil {
+		return c.Write(b)
+	}
+	c.state.more = true
+	n, err := c.write(b)
+	c.state.more = false
+	return n, err
+}
+
 // write writes all of b to the socket, below the TLS layer.
 func (c *Conn) write(b []byte) (int, error) {
 	if len(b) == 0 {
@@ -61,7 +74,13 @@ func (c *Conn) write(b []byte) (int, error) {
 func (c *Conn) onWrite(fd uintptr) bool {
 	e := &c.state
 	for len(e.left) > 0 {
-		n, err := write(fd, e.left[:min(len(e.left), maxWriteChunk)])
+		var n int
+		var err error
+		if chunk := e.left[:min(len(e.left), maxWriteChunk)]; e.more {
+			n, err = writeMore(fd, chunk)
+		} else {
+			n, err = write(fd, chunk)
+		}
 		if n > 0 {
 			c.written.Add(uint64(n))
 			e.left = e.left[n:]

@@ -19,6 +19,9 @@ func (*writeState) bindWrite(*Conn) {}
 
 func (c *Conn) writeRequest(_ uintptr, b []byte) (int, error) { return c.Write(b) }
 
+// WriteMore is the same as Write on Windows.
+func (c *Conn) WriteMore(b []byte) (int, error) { return c.Write(b) }
+
 // write writes all of b to the socket, below the TLS layer.
 func (c *Conn) write(b []byte) (n int, err error) {
 	timeout := c.writeTimeout
