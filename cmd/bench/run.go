@@ -78,9 +78,9 @@ func (b *bench) roundsFor(s series, sc *scenario, p *peer) int {
 	case sc.kind() == kindIdle:
 		return 1 // only a fresh process shows how much memory the connections add
 	case slow:
-		return min(slowPeerRounds, cmp.Or(b.rounds, slowPeerRounds))
+		return min(briefRounds, cmp.Or(b.rounds, briefRounds))
 	case s != b.series[0]:
-		return cmp.Or(b.rounds, defaultRounds)
+		return cmp.Or(b.rounds, briefRounds)
 	}
 	return cmp.Or(b.rounds, sc.rounds, defaultRounds)
 }

@@ -22,9 +22,9 @@ type scenario struct {
 
 const (
 	// The numbers of rounds keep a complete run under 20 minutes.
-	preciseRounds  = 35
-	defaultRounds  = 7
-	slowPeerRounds = 5
+	preciseRounds = 35
+	defaultRounds = 7
+	briefRounds   = 5 // for slow peers and the unpinned series
 
 	idleCount  = 8000
 	idleWindow = 3 * time.Second // how long the CPU time of idle connections is measured
@@ -104,7 +104,7 @@ func allScenarios() []*scenario {
 		{name: "h2-streams", title: "HTTP/2, 100 streams on one connection", optional: true,
 			job: with(small, func(j *Job) { j.Kind, j.Clients, j.Streams = "h2", 1, 100 })},
 		{name: "ajp-get1k", title: "AJP, GET 1 KB", job: small, packet: 8 << 10},
-		{name: "ajp-get100k", title: "AJP, GET 100 KB", job: large, packet: 64 << 10, rounds: preciseRounds},
+		{name: "ajp-get100k", title: "AJP, GET 100 KB", job: large, packet: 64 << 10, rounds: preciseRounds / 2},
 		{name: "ajp-post10k", title: "AJP, POST 10 KB", job: post, packet: 8 << 10},
 		{name: "idle-websocket", title: "Idle WebSocket", job: idle("http", pathEcho)},
 		{name: "idle-events", title: "Idle event stream", job: idle("http", pathEvents)},
