@@ -188,9 +188,12 @@ func (t applier) saveNode(n *Node) {
 	t.r.nodeChanged(n.Route)
 }
 
+// nodeChanged adds a route to r.Nodes. One command or expiry can change every node, so only the last
+// routes are checked for a duplicate.
 func (r *Result) nodeChanged(route JVMRoute) {
+	const checked = 16
 	r.Changed = true
-	if !slices.Contains(r.Nodes, route) {
+	if !slices.Contains(r.Nodes[max(0, len(r.Nodes)-checked):], route) {
 		r.Nodes = append(r.Nodes, route)
 	}
 }

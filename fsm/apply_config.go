@@ -104,7 +104,7 @@ func (t applier) staticConflict(old *Node, cfg *NodeConfig) string {
 	if _, taken := t.byAddress.get(cfg.address()); taken && cfg.Fixed {
 		return mess
 	}
-	if _, taken := t.byAddress.firstWithPrefix(cfg.address() + staticKeySeparator); taken && !cfg.Fixed {
+	if _, taken := t.byAddress.firstWithPrefix(cfg.address() + keySeparator); taken && !cfg.Fixed {
 		return mess + " as a fixed worker"
 	}
 	return ""

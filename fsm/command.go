@@ -130,7 +130,8 @@ type Result struct {
 	Changed bool   // a record other than the dedupe window changed
 
 	// Nodes and Balancers list the records that changed, so that the routing table can be updated
-	// incrementally. A listed record that is no longer in the state was deleted.
+	// incrementally. A listed record that is no longer in the state was deleted. A long list can
+	// contain duplicates.
 	Nodes     []JVMRoute
 	Balancers []string
 	Settings  bool

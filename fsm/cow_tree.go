@@ -54,9 +54,13 @@ func (t *tree[T]) freeze() {
 }
 
 // all yields the values in key order. The tree must not be modified during the iteration.
-func (t *tree[T]) all() iter.Seq[T] {
+func (t *tree[T]) all() iter.Seq[T] { return t.withPrefix("") }
+
+// withPrefix is like all, for the keys that start with prefix.
+func (t *tree[T]) withPrefix(prefix string) iter.Seq[T] {
 	return func(yield func(T) bool) {
 		it := t.rootNode().Iterator()
+		it.SeekPrefix([]byte(prefix))
 		for _, v, ok := it.Next(); ok && yield(v); _, v, ok = it.Next() {
 		}
 	}
@@ -64,10 +68,10 @@ func (t *tree[T]) all() iter.Seq[T] {
 
 // firstWithPrefix returns the first value whose key starts with prefix, if there is one.
 func (t *tree[T]) firstWithPrefix(prefix string) (v T, ok bool) {
-	it := t.rootNode().Iterator()
-	it.SeekPrefix([]byte(prefix))
-	_, v, ok = it.Next()
-	return v, ok
+	for v := range t.withPrefix(prefix) {
+		return v, true
+	}
+	return v, false
 }
 
 // A timeIndex orders names by time, so that expire visits only the records that are due.

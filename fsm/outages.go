@@ -16,6 +16,17 @@ type Outage struct {
 	Status   Status   // the context's status on that worker; a worker with a stricter status is no substitute
 	Cause    string   // how the worker was removed, without any names, such as "expired"
 	Since    int64    // leader time of the removal
+
+	hosts nameMask // the mask of Aliases
+}
+
+// size returns the total length of the outage's names.
+func (o *Outage) size() int {
+	size := len(o.Path) + len(o.Balancer) + len(o.Worker)
+	for _, alias := range o.Aliases {
+		size += len(alias)
+	}
+	return size
 }
 
 // Limits on the recorded outages. The oldest outages are deleted first.
@@ -30,12 +41,31 @@ func (s *State) Outages() []*Outage { return s.outages }
 
 // OutagesAt returns the outages of the applications with the context path p.
 func (s *State) OutagesAt(p Path) []*Outage {
-	first, _ := slices.BinarySearchFunc(s.outages, p, func(o *Outage, p Path) int { return cmp.Compare(o.Path, p) })
-	end := first
-	for end < len(s.outages) && s.outages[end].Path == p {
-		end++
-	}
+	first, end := outageRange(s.outages, p)
 	return s.outages[first:end:end]
+}
+
+// outageRange returns the bounds of the outages at p in a sorted list.
+func outageRange(list []*Outage, p Path) (first, end int) {
+	first, _ = slices.BinarySearchFunc(list, p, func(o *Outage, p Path) int { return cmp.Compare(o.Path, p) })
+	end, _ = slices.BinarySearchFunc(list, p, func(o *Outage, p Path) int { return cmp.Or(cmp.Compare(o.Path, p), -1) })
+	return first, end
+}
+
+// overlappingOutages returns the outages at p of the hosts that a virtual host with the given aliases
+// serves.
+func (s *State) overlappingOutages(p Path, aliases []string) (list []*Outage) {
+	candidates := s.OutagesAt(p)
+	if len(candidates) == 0 {
+		return nil
+	}
+	hosts := s.hostMask(aliases)
+	for _, o := range candidates {
+		if o.hosts&hosts != 0 && s.overlaps(o, aliases) {
+			list = append(list, o)
+		}
+	}
+	return list
 }
 
 // HasAlias reports whether the outage affects the given host name. "" matches every outage.
@@ -60,13 +90,22 @@ func (s *State) substitutes(o *Outage, n *Node, v *VHost) bool {
 	return status != 0 && status <= o.Status && o.concerns(n) && s.overlaps(o, v.Aliases)
 }
 
-// hasSubstitute reports whether one of the nodes has the outage's application.
-func (s *State) hasSubstitute(o *Outage, nodes []*Node) bool {
-	for _, n := range nodes {
-		for i := range n.VHosts {
-			if s.substitutes(o, n, &n.VHosts[i]) {
-				return true
-			}
+// isSubstitute reports whether n has the outage's application.
+func (s *State) isSubstitute(o *Outage, n *Node) bool {
+	for i := range n.VHosts {
+		if s.substitutes(o, n, &n.VHosts[i]) {
+			return true
+		}
+	}
+	return false
+}
+
+// hasSubstitute reports whether any node has the outage's application. s must not be frozen.
+func (s *State) hasSubstitute(o *Outage) bool {
+	path, hosts := maskOf(string(o.Path)), s.hostMask(o.Aliases)
+	for _, m := range s.nodeMasks() {
+		if m.paths&path != 0 && m.hosts&hosts != 0 && s.isSubstitute(o, m.node) && s.Node(m.node.Route) == m.node {
+			return true
 		}
 	}
 	return false
@@ -79,7 +118,7 @@ func (t applier) removeFailed(n *Node, cause string) {
 	var lost []*Outage
 	for _, v := range n.VHosts {
 		for _, c := range v.Contexts {
-			lost = append(lost, &Outage{c.Path, n.Config.Balancer, v.Aliases, n.Route, c.Status, cause, t.timestamp()})
+			lost = append(lost, &Outage{Path: c.Path, Balancer: n.Config.Balancer, Aliases: v.Aliases, Worker: n.Route, Status: c.Status, Cause: cause, Since: t.timestamp()})
 		}
 	}
 	t.startOutages(lost)
@@ -90,11 +129,8 @@ func (t applier) startOutages(list []*Outage) {
 	if t.Schema() < 4 {
 		return
 	}
-	nodes := t.Nodes()
 	list = slices.DeleteFunc(list, func(o *Outage) bool {
-		return t.hasSubstitute(o, nodes) || slices.ContainsFunc(t.OutagesAt(o.Path), func(old *Outage) bool {
-			return old.Balancer == o.Balancer && t.overlaps(old, o.Aliases)
-		})
+		return t.hasSubstitute(o) || slices.ContainsFunc(t.overlappingOutages(o.Path, o.Aliases), func(old *Outage) bool { return old.Balancer == o.Balancer })
 	})
 	if len(list) == 0 {
 		return
@@ -108,15 +144,14 @@ func (t applier) startOutages(list []*Outage) {
 
 // trimOutages deletes the oldest outages that exceed the limits.
 func (t applier) trimOutages() {
+	if len(t.outages) <= MaxOutages && t.outageBytes <= maxOutageBytes {
+		return
+	}
 	byAge := slices.Clone(t.outages)
 	slices.SortStableFunc(byAge, func(a, b *Outage) int { return cmp.Compare(b.Since, a.Since) })
 	size := 0
 	for i, o := range byAge {
-		size += len(o.Path) + len(o.Balancer) + len(o.Worker)
-		for _, alias := range o.Aliases {
-			size += len(alias)
-		}
-		if i == MaxOutages || size > maxOutageBytes {
+		if size += o.size(); i == MaxOutages || size > maxOutageBytes {
 			t.endOutages(byAge[i:], OpForget.String(), "", "too many outages")
 			return
 		}
@@ -132,7 +167,7 @@ func (t applier) endServedOutages(n *Node) {
 		v := &n.VHosts[i]
 		var served []*Outage
 		for _, c := range v.Contexts {
-			for _, o := range t.OutagesAt(c.Path) {
+			for _, o := range t.overlappingOutages(c.Path, v.Aliases) {
 				if t.substitutes(o, n, v) {
 					served = append(served, o)
 				}
@@ -145,9 +180,7 @@ func (t applier) endServedOutages(n *Node) {
 // endUndeployedOutages ends the outages of the applications that n has just undeployed.
 func (t applier) endUndeployedOutages(n *Node, paths []Path) {
 	for _, p := range paths {
-		undeployed := slices.DeleteFunc(slices.Clone(t.OutagesAt(p)), func(o *Outage) bool {
-			return !o.concerns(n) || !t.overlaps(o, t.c.Aliases)
-		})
+		undeployed := slices.DeleteFunc(t.overlappingOutages(p, t.c.Aliases), func(o *Outage) bool { return !o.concerns(n) })
 		t.endOutages(undeployed, OpForget.String(), n.Route, "undeployed")
 	}
 }
@@ -161,7 +194,7 @@ func (t applier) applyForget() {
 // applyOutage applies OpOutage.
 func (t applier) applyOutage() {
 	c := t.c
-	t.startOutages([]*Outage{{c.Context, c.Config.Balancer, slices.Clone(c.Aliases), c.Route, Status(c.Load), c.Reason, t.timestamp()}})
+	t.startOutages([]*Outage{{Path: c.Context, Balancer: c.Config.Balancer, Aliases: slices.Clone(c.Aliases), Worker: c.Route, Status: Status(c.Load), Cause: c.Reason, Since: t.timestamp()}})
 }
 
 // checkOutageCommand returns the reason why an OpForget or OpOutage is invalid, or "".
@@ -197,7 +230,9 @@ func (r *restorePlan) restoreOutages() {
 		return
 	}
 	running := slices.DeleteFunc(slices.Clone(r.current.Nodes()), func(n *Node) bool { return !r.keepsRegistration(n.Route) })
-	wanted := State{outages: slices.DeleteFunc(slices.Clone(r.backup.outages), func(o *Outage) bool { return r.backup.hasSubstitute(o, running) })}
+	wanted := State{outages: slices.DeleteFunc(slices.Clone(r.backup.outages), func(o *Outage) bool {
+		return slices.ContainsFunc(running, func(n *Node) bool { return r.backup.isSubstitute(o, n) })
+	})}
 	differs := func(p Path) bool {
 		return !slices.EqualFunc(r.current.OutagesAt(p), wanted.OutagesAt(p), func(a, b *Outage) bool {
 			return a.Balancer == b.Balancer && a.Status == b.Status && slices.Equal(a.Aliases, b.Aliases)

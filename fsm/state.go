@@ -37,6 +37,7 @@ type State struct {
 	// snapshots.
 	byNumber         tree[JVMRoute] // number → route
 	byAddress        tree[JVMRoute] // host:port → route, excluding removed nodes
+	byOrigin         tree[JVMRoute] // source address or host, followed by the route → route
 	members          tree[int]      // balancer → number of nodes, including removed ones
 	removed          timeIndex      // routes by time of removal
 	lingering        timeIndex      // routes by the earliest expiry of a lingering context
@@ -44,6 +45,9 @@ type State struct {
 	orphanedIntents  timeIndex      // routes that have an Intent but no node, by Intent.Left
 
 	applications applicationIndex // shared.applications by context path and host
+
+	outageBytes int        // total size of the outages
+	masks       []nodeMask // see nodeMasks; nil in any state visible to readers
 }
 
 // cluster is the record that holds the cluster-wide identifiers and counters.
@@ -98,6 +102,7 @@ func emptyState() *State {
 		barred:           newTree[record[string]](),
 		byNumber:         newTree[JVMRoute](),
 		byAddress:        newTree[JVMRoute](),
+		byOrigin:         newTree[JVMRoute](),
 		members:          newTree[int](),
 		removed:          timeIndex{newTree[string]()},
 		lingering:        timeIndex{newTree[string]()},
@@ -115,12 +120,14 @@ func (s *State) freeze() *State {
 	s.barred.freeze()
 	s.byNumber.freeze()
 	s.byAddress.freeze()
+	s.byOrigin.freeze()
 	s.members.freeze()
 	s.removed.freeze()
 	s.lingering.freeze()
 	s.tombstonesByTime.freeze()
 	s.orphanedIntents.freeze()
 	s.dedupe.freeze()
+	s.masks = nil
 	return s
 }
 

@@ -48,6 +48,9 @@ func dropRecord[T any](s *State, t *tree[record[T]], key string) {
 
 func (s *State) putNode(n *Node) {
 	key := string(n.Route)
+	if len(n.VHosts) > 0 {
+		s.masks = nil
+	}
 	s.indexNode(n.Route, s.Node(n.Route), n)
 	putRecord(s, &s.nodes, key, record[Node]{n, s.digest(kindNode, key, s.nodeEncoder(n))})
 }
@@ -73,6 +76,9 @@ func (s *State) indexNode(r JVMRoute, was, is *Node) {
 		if is != nil {
 			s.byNumber.put(numberKey(is.Number), r)
 		}
+	}
+	if was == nil || is == nil || was.Source != is.Source || was.Config.Host != is.Config.Host {
+		s.indexOrigins(r, was, is)
 	}
 	if was != nil && is != nil && was.Config == is.Config && was.Removed == is.Removed {
 		// Only the load factor or the contexts changed, so only the index of lingering contexts can
@@ -117,14 +123,15 @@ func (n *Node) liveAddress() string {
 	case n == nil || n.Removed != 0:
 		return ""
 	case n.Config.Fixed:
-		return n.Config.address() + staticKeySeparator + string(n.Route)
+		return n.Config.address() + keySeparator + string(n.Route)
 	}
 	return n.Config.address()
 }
 
-// staticKeySeparator separates the address from the route in the byAddress key of a static worker,
-// because several static workers can share an address. It cannot occur in an address.
-const staticKeySeparator = "\n"
+// keySeparator separates an address from a route in an index key, for example in the byAddress key
+// of a static worker, because several static workers can share an address. It cannot occur in an
+// address.
+const keySeparator = "\n"
 
 func (n *Node) removedAt() int64 {
 	if n == nil {
@@ -178,29 +185,36 @@ func (s *State) putApps(list []AppHold) {
 	s.sum = s.sum.add(s.apps.sum)
 }
 
-// putOutages adds outages to a copy of the list, which earlier states share.
+// putOutages adds outages to a copy of the list, which earlier states share. Outages with the same
+// path stay in the order in which they were added.
 func (s *State) putOutages(list []*Outage) {
 	if len(list) == 0 {
 		return
 	}
-	s.outages = slices.Clip(s.outages)
-	for _, o := range list {
+	old := s.outages
+	s.outages = make([]*Outage, 0, len(old)+len(list))
+	for _, o := range slices.SortedStableFunc(slices.Values(list), func(a, b *Outage) int { return cmp.Compare(a.Path, b.Path) }) {
+		_, end := outageRange(old, o.Path)
+		s.outages, old = append(s.outages, old[:end]...), old[end:]
 		s.appendOutage(o)
 	}
-	slices.SortStableFunc(s.outages, func(a, b *Outage) int { return cmp.Compare(a.Path, b.Path) })
+	s.outages = append(s.outages, old...)
 }
 
 // appendOutage adds an outage in place. The caller must keep the list sorted.
 func (s *State) appendOutage(o *Outage) {
+	o.hosts = maskOfAliases(o.Aliases)
 	s.outages = append(s.outages, o)
+	s.outageBytes += o.size()
 	s.sum = s.sum.add(s.digest(kindOutage, "", o.write))
 }
 
 func (s *State) dropOutages(list []*Outage) {
 	kept := slices.Clone(s.outages)
 	for _, o := range list {
-		first, _ := slices.BinarySearchFunc(s.outages, o.Path, func(o *Outage, p Path) int { return cmp.Compare(o.Path, p) })
+		first, _ := outageRange(s.outages, o.Path)
 		kept[first+slices.Index(s.outages[first:], o)] = nil
+		s.outageBytes -= o.size()
 		s.sum = s.sum.sub(s.digest(kindOutage, "", o.write))
 	}
 	s.outages = slices.DeleteFunc(kept, func(o *Outage) bool { return o == nil })

@@ -1,0 +1,67 @@
+package fsm
+
+import "slices"
+
+// When thousands of workers fail together, each removal searches all workers for a substitute and all
+// outages for a duplicate. Masks let these searches skip most candidates with one instruction.
+
+// A nameMask is a Bloom filter with one bit for each name. Two sets of names can intersect only if
+// their masks do.
+type nameMask uint64
+
+const allNames = ^nameMask(0)
+
+// maskOf hashes a name with FNV-1a, ignoring case.
+func maskOf(name string) nameMask {
+	hash := uint32(2166136261)
+	for i := range len(name) {
+		hash = (hash ^ uint32(name[i]|0x20)) * 16777619
+	}
+	return 1 << ((hash ^ hash>>16) % 64)
+}
+
+func maskOfAliases(aliases []string) (mask nameMask) {
+	if len(aliases) == 0 || slices.Contains(aliases, "*") {
+		return allNames
+	}
+	for i := 0; i < len(aliases) && mask != allNames; i++ {
+		mask |= maskOf(aliases[i])
+	}
+	return mask
+}
+
+// hostMask returns the mask of the hosts that a virtual host with the given aliases serves.
+func (s *State) hostMask(aliases []string) nameMask {
+	if s.Settings().UseAlias == "false" {
+		return allNames
+	}
+	return maskOfAliases(aliases)
+}
+
+// A nodeMask summarizes the contexts and aliases of a node.
+type nodeMask struct {
+	paths, hosts nameMask
+	node         *Node
+}
+
+// nodeMasks returns the masks of all nodes that have contexts. They are cached until a node with
+// contexts is stored or s is frozen, so they can include nodes that have been removed since.
+func (s *State) nodeMasks() []nodeMask {
+	if s.masks != nil {
+		return s.masks
+	}
+	s.masks = make([]nodeMask, 0, s.WorkerCount())
+	for r := range s.nodes.all() {
+		m := nodeMask{node: r.value}
+		for _, v := range r.value.VHosts {
+			m.hosts |= maskOfAliases(v.Aliases)
+			for i := range v.Contexts {
+				m.paths |= maskOf(string(v.Contexts[i].Path))
+			}
+		}
+		if m.paths != 0 {
+			s.masks = append(s.masks, m)
+		}
+	}
+	return s.masks
+}
