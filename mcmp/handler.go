@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -170,14 +171,10 @@ func (s *Server) replaceableNodes(c fsm.Command) []fsm.JVMRoute {
 // conflictingNodes returns the registered nodes that conflict with the CONFIG command c: the same
 // JVMRoute at another address or with another type, or another JVMRoute at the same address.
 func conflictingNodes(st *fsm.State, c fsm.Command) (list []*fsm.Node) {
-	wanted := addressOf(c.Config)
-	for _, n := range st.Nodes() {
-		address := addressOf(&n.Config) == wanted
-		moved := n.Route == c.Route && !(address && n.Config.Type == c.Config.Type)
-		taken := n.Route != c.Route && address
-		if n.Removed == 0 && (moved || taken) {
-			list = append(list, n)
-		}
+	list = st.NodesAt(c.Config.Host, c.Config.Port)
+	list = slices.DeleteFunc(list, func(n *fsm.Node) bool { return n.Route == c.Route })
+	if n := liveNode(st, c.Route); n != nil && (addressOf(&n.Config) != addressOf(c.Config) || n.Config.Type != c.Config.Type) {
+		list = append(list, n)
 	}
 	return list
 }

@@ -22,9 +22,11 @@ const xmlHeader = "<?xml version=\"1.0\" standalone=\"yes\" ?>\n"
 // infoFilter).
 func (s *Server) handleInfo(ctx context.Context, asXML bool, worker string) reply {
 	st, rep := s.readState(ctx)
-	nodes := infoNodes(st)
+	var nodes []*fsm.Node
 	if worker != "" {
-		nodes = s.infoFilter.nodesAt(worker, nodes)
+		nodes = withoutPartialVHosts(s.infoFilter.nodesFor(worker, st))
+	} else {
+		nodes = infoNodes(st)
 	}
 	if rep.xml = asXML; asXML {
 		rep.setBody(infoXML(nodes, s.cfg.Counters))
@@ -39,12 +41,13 @@ func liveNodes(st *fsm.State) []*fsm.Node {
 	return slices.DeleteFunc(st.Nodes(), func(n *fsm.Node) bool { return n.Removed != 0 })
 }
 
-// infoNodes returns the nodes as INFO lists them. It omits virtual hosts that are incomplete
-// because they exceed a limit. If INFO listed an incomplete set of aliases, the worker would remove
-// itself and register again after every INFO. With the virtual host omitted, the worker only
-// enables its contexts again.
-func infoNodes(st *fsm.State) []*fsm.Node {
-	nodes := liveNodes(st)
+// infoNodes returns all nodes as INFO lists them.
+func infoNodes(st *fsm.State) []*fsm.Node { return withoutPartialVHosts(liveNodes(st)) }
+
+// withoutPartialVHosts omits the virtual hosts that are incomplete because they exceed a limit. If
+// INFO listed an incomplete set of aliases, the worker would remove itself and register again after
+// every INFO. With the virtual host omitted, the worker only enables its contexts again.
+func withoutPartialVHosts(nodes []*fsm.Node) []*fsm.Node {
 	partial := func(v fsm.VHost) bool { return v.Partial }
 	for i, n := range nodes {
 		if slices.ContainsFunc(n.VHosts, partial) {

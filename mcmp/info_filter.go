@@ -20,31 +20,33 @@ const workerAgent = "ClusterListener/"
 // INFO reply includes that worker.
 type infoFilter struct {
 	mu      sync.Mutex
-	learned map[fsm.JVMRoute]string // source addresses learned from rejected CONFIGs; guarded by mu
-	partial map[string]bool         // addresses whose last INFO reply was filtered; guarded by mu
+	learned map[string][]fsm.JVMRoute // routes of rejected CONFIGs, by source address; guarded by mu
+	partial map[string]bool           // addresses whose last INFO reply was filtered; guarded by mu
 }
+
+// maxUnfilteredWorkers is the largest number of workers that an unknown address receives in full.
+// Every new worker has such an address, so the total size of these replies grows quadratically.
+const maxUnfilteredWorkers = 1000
 
 func newInfoFilter() *infoFilter {
-	return &infoFilter{learned: map[fsm.JVMRoute]string{}, partial: map[string]bool{}}
+	return &infoFilter{learned: map[string][]fsm.JVMRoute{}, partial: map[string]bool{}}
 }
 
-// nodesAt returns the nodes associated with source. If there are none it returns all nodes, because
-// a worker may have moved to that address.
-func (h *infoFilter) nodesAt(source string, nodes []*fsm.Node) []*fsm.Node {
+// nodesFor returns the nodes associated with source. If there are none and the cluster is small, it
+// returns all nodes, which saves a worker that has moved to that address one rejected CONFIG.
+func (h *infoFilter) nodesFor(source string, st *fsm.State) []*fsm.Node {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	there := slices.DeleteFunc(slices.Clone(nodes), func(n *fsm.Node) bool { return !h.sendsFrom(source, n) })
-	if len(there) == 0 || len(there) == len(nodes) {
-		delete(h.partial, source)
-		return nodes
+	nodes := st.NodesFrom(source, h.learned[source]...)
+	if len(nodes) == 0 && st.WorkerCount() <= maxUnfilteredWorkers {
+		nodes = liveNodes(st)
 	}
-	h.partial[source] = true
-	return there
-}
-
-// sendsFrom reports whether n's worker is known to send messages from source. h.mu must be held.
-func (h *infoFilter) sendsFrom(source string, n *fsm.Node) bool {
-	return n.Source == source || strings.Trim(n.Config.Host, "[]") == source || h.learned[n.Route] == source
+	if len(nodes) == st.WorkerCount() {
+		delete(h.partial, source)
+	} else {
+		h.partial[source] = true
+	}
+	return nodes
 }
 
 // wasOmitted reports whether the last INFO reply to source omitted n. If so, it associates n with
@@ -52,9 +54,9 @@ func (h *infoFilter) sendsFrom(source string, n *fsm.Node) bool {
 func (h *infoFilter) wasOmitted(source string, n *fsm.Node) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if !h.partial[source] || h.sendsFrom(source, n) {
+	if !h.partial[source] || n.Source == source || strings.Trim(n.Config.Host, "[]") == source || slices.Contains(h.learned[source], n.Route) {
 		return false
 	}
-	h.learned[n.Route] = source
+	h.learned[source] = append(h.learned[source], n.Route)
 	return true
 }

@@ -32,6 +32,8 @@ type lastSeenTracker struct {
 	mu     sync.Mutex
 	routes map[fsm.JVMRoute]statusTimes  // guarded by mu
 	claims map[fsm.JVMRoute]addressClaim // guarded by mu; includes workers that are not registered
+
+	claimants map[string]fsm.JVMRoute // guarded by mu; the last worker that claimed an address from that address
 }
 
 type statusTimes struct {
@@ -44,14 +46,13 @@ type statusTimes struct {
 // STATUS, or for claimTTL, which covers several retries of a rejected worker.
 type addressClaim struct {
 	address string
-	itself  bool // the CONFIG was sent from the address that it claims
 	at      time.Time
 }
 
 const claimTTL = 3 * defaultPeriod
 
 func newLastSeenTracker(start time.Time) *lastSeenTracker {
-	return &lastSeenTracker{start: start, routes: map[fsm.JVMRoute]statusTimes{}, claims: map[fsm.JVMRoute]addressClaim{}}
+	return &lastSeenTracker{start: start, routes: map[fsm.JVMRoute]statusTimes{}, claims: map[fsm.JVMRoute]addressClaim{}, claimants: map[string]fsm.JVMRoute{}}
 }
 
 // recordMessage records a STATUS or CONFIG from a worker. A worker repeats a message if the reply
@@ -81,7 +82,11 @@ func (h *lastSeenTracker) recordClaim(c fsm.Command, now time.Time) {
 	itself, _ := isFromWorkerAddress(c)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.claims[c.Route] = addressClaim{addressOf(c.Config), itself, now}
+	address := addressOf(c.Config)
+	h.claims[c.Route] = addressClaim{address, now}
+	if itself {
+		h.claimants[address] = c.Route
+	}
 }
 
 // hasMoved reports whether n's worker has left its registered address: it has claimed another
@@ -91,17 +96,10 @@ func (h *lastSeenTracker) recordClaim(c fsm.Command, now time.Time) {
 func (h *lastSeenTracker) hasMoved(n *fsm.Node, now time.Time) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	here, elsewhere, taken := addressOf(&n.Config), false, false
-	for r, c := range h.claims {
-		switch {
-		case now.Sub(c.at) > claimTTL:
-		case r == n.Route:
-			elsewhere = c.address != here
-		case c.address == here && c.itself:
-			taken = true
-		}
-	}
-	return elsewhere && taken
+	here := addressOf(&n.Config)
+	claimant, claimed := h.claimants[here]
+	own, other := h.claims[n.Route], h.claims[claimant]
+	return claimed && own.address != here && other.address == here && now.Sub(own.at) <= claimTTL && now.Sub(other.at) <= claimTTL
 }
 
 // addressOf returns a node's host:port, normalized for comparison.
@@ -116,6 +114,7 @@ func (h *lastSeenTracker) pruneAndList(keep func(fsm.JVMRoute) bool, now time.Ti
 	defer h.mu.Unlock()
 	maps.DeleteFunc(h.routes, func(r fsm.JVMRoute, _ statusTimes) bool { return !keep(r) })
 	maps.DeleteFunc(h.claims, func(_ fsm.JVMRoute, c addressClaim) bool { return now.Sub(c.at) > claimTTL })
+	maps.DeleteFunc(h.claimants, func(address string, r fsm.JVMRoute) bool { return h.claims[r].address != address })
 	all := make(map[fsm.JVMRoute]Heard, len(h.routes))
 	for r, s := range h.routes {
 		all[r] = s.toHeard(now)
@@ -148,6 +147,15 @@ func (h *lastSeenTracker) forRoute(r fsm.JVMRoute, now time.Time) Heard {
 func (s *Server) Heard() map[fsm.JVMRoute]Heard {
 	st := s.cfg.State()
 	return s.lastSeen.pruneAndList(func(r fsm.JVMRoute) bool { return liveNode(st, r) != nil }, time.Now())
+}
+
+// HeardFrom is like Heard, for one worker. It returns false if the worker has sent no message.
+func (s *Server) HeardFrom(r fsm.JVMRoute) (Heard, bool) {
+	h := s.lastSeen
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	times, ok := h.routes[r]
+	return times.toHeard(time.Now()), ok
 }
 
 // Silent reports whether this replica has received no STATUS from the route for 1.5 times its

@@ -2,6 +2,7 @@ package mcmp
 
 import (
 	"context"
+	"maps"
 	"net/netip"
 	"sync"
 	"time"
@@ -63,8 +64,9 @@ func (l *sourceLimiter) forSource(source netip.Addr) *rate.Limiter {
 type logThrottle struct {
 	period time.Duration
 
-	mu   sync.Mutex
-	seen map[string]time.Time // guarded by mu
+	mu    sync.Mutex
+	seen  map[string]time.Time // guarded by mu
+	swept time.Time            // when expired keys were last deleted; guarded by mu
 }
 
 func newLogThrottle(period time.Duration) *logThrottle {
@@ -79,15 +81,12 @@ func (o *logThrottle) shouldLog(key string) bool {
 	if t, ok := o.seen[key]; ok && !old(t) {
 		return false
 	}
+	if len(o.seen) >= maxSources && now.Sub(o.swept) >= time.Second { // a sweep visits every key, so limit its frequency
+		o.swept = now
+		maps.DeleteFunc(o.seen, func(_ string, t time.Time) bool { return old(t) })
+	}
 	if len(o.seen) >= maxSources {
-		for k, t := range o.seen {
-			if old(t) {
-				delete(o.seen, k)
-			}
-		}
-		if len(o.seen) >= maxSources {
-			return false
-		}
+		return false
 	}
 	o.seen[key] = now
 	return true

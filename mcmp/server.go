@@ -1,6 +1,7 @@
 package mcmp
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"crypto/tls"
@@ -47,7 +48,7 @@ type Config struct {
 	ReplyBudget    time.Duration // maximum time to reply to a complete message; default 5 s
 	Rate           float64       // messages per second per source; default 100, negative for no limit
 	Burst          int           // burst size of the rate limit; default 400
-	MaxConnections int           // total over all listeners; default 4096
+	MaxConnections int           // total over all listeners; default 4096 plus one per registered worker
 
 	Name    string        // name of this replica
 	Cluster func() string // returns the cluster ID; if nil or "", loop detection is disabled
@@ -92,6 +93,10 @@ type Config struct {
 	// committed, even if the message changed nothing and produced no log entry.
 	Agreed func(r fsm.JVMRoute)
 }
+
+// baseConnections is the default connection limit while no worker is registered. Each worker keeps
+// its connection open, so each raises the limit by one.
+const baseConnections = 4096
 
 // readTimeout limits the time from the first to the last byte of a request.
 const readTimeout = 20 * time.Second
@@ -144,7 +149,6 @@ func New(c Config) (*Server, error) {
 	setDefault(&c.ReplyBudget, 5*time.Second)
 	setDefault(&c.Rate, 100)
 	setDefault(&c.Burst, 400)
-	setDefault(&c.MaxConnections, 4096)
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
@@ -158,7 +162,7 @@ func New(c Config) (*Server, error) {
 		infoFilter:         newInfoFilter(),
 		metrics:            newMetrics(),
 		largeMessages:      make(chan struct{}, maxLong),
-		lingering:          make(chan struct{}, max(1, c.MaxConnections/10)),
+		lingering:          make(chan struct{}, max(1, cmp.Or(c.MaxConnections, baseConnections)/10)),
 		conns:              map[*conn]struct{}{},
 	}
 	s.setTokens(c.Tokens)
@@ -258,15 +262,16 @@ func endAccept(l net.Listener) {
 // startConn serves a new connection, or closes it if MaxConnections has been reached.
 func (s *Server) startConn(ctx context.Context, l Listener, nc net.Conn, conns *sync.WaitGroup) {
 	c := newConn(s, l, nc)
+	limit := cmp.Or(s.cfg.MaxConnections, baseConnections+s.cfg.State().WorkerCount())
 	s.mu.Lock()
-	full := len(s.conns) >= s.cfg.MaxConnections
+	full := len(s.conns) >= limit
 	if !full {
 		s.conns[c] = struct{}{}
 	}
 	s.mu.Unlock()
 	if full {
 		nc.Close()
-		s.logRefusal(ctx, c.source, "", "", "connections", fmt.Errorf("the limit of %d open connections has been reached", s.cfg.MaxConnections))
+		s.logRefusal(ctx, c.source, "", "", "connections", fmt.Errorf("the limit of %d open connections has been reached", limit))
 		return
 	}
 	conns.Go(func() {

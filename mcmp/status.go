@@ -3,7 +3,6 @@ package mcmp
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
@@ -116,8 +115,8 @@ func (s *Server) handlePing(ctx context.Context, p Ping) (reply, error) {
 
 // httpNode returns the http or https node with the given address, or nil.
 func httpNode(st *fsm.State, host string, port int) *fsm.Node {
-	for _, n := range st.Nodes() {
-		if n.Removed == 0 && n.Config.Type != "ajp" && n.Config.Port == port && strings.EqualFold(n.Config.Host, host) {
+	for _, n := range st.NodesAt(host, port) {
+		if n.Config.Type != "ajp" {
 			return n
 		}
 	}
