@@ -52,6 +52,10 @@ type Config struct {
 	Hints  func() []Hint // returns the replicas discovered by gossip; optional
 	Report func() Report // returns the traffic and worker fields of this replica's report; optional
 
+	// WorkerReport returns the InFlight, Heard and Unreachable fields of Report for one worker and
+	// one of its contexts. The default is the whole report.
+	WorkerReport func(fsm.JVMRoute, fsm.Path) Report
+
 	Traffic func() any // returns the last hour's traffic, served to peers as JSON; optional
 
 	TicketKeys TicketKeys // shared with the other replicas; optional
@@ -134,6 +138,10 @@ func (c *Config) validateAndSetDefaults() error {
 	}
 	if c.Report == nil {
 		c.Report = func() Report { return Report{} }
+	}
+	if c.WorkerReport == nil {
+		report := c.Report
+		c.WorkerReport = func(fsm.JVMRoute, fsm.Path) Report { return report() }
 	}
 	if c.Traffic == nil {
 		c.Traffic = func() any { return nil }

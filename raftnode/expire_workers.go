@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -24,24 +25,28 @@ func (l *leadership) expireWorkers(now time.Time) {
 	reports := l.r.workerReports(now)
 	unreachable, lost := unreachableWorkers(reports, 0), unreachableWorkers(reports, after)
 	since := make(map[fsm.JVMRoute]time.Time)
-	for _, n := range l.committedState().Nodes() {
-		if n.Removed != 0 || n.Config.Fixed || !slices.Contains(unreachable, n.Route) {
+	var expired []fsm.Command
+	for _, route := range unreachable {
+		if n := l.committedState().Node(route); n == nil || n.Removed != 0 || n.Config.Fixed {
 			continue
 		}
-		since[n.Route] = now
-		if first, ok := l.unreachableSince[n.Route]; ok {
-			since[n.Route] = first
+		since[route] = now
+		if first, ok := l.unreachableSince[route]; ok {
+			since[route] = first
 		}
-		if now.Sub(since[n.Route]) < after || l.r.pauses.awakeFor() < after || !slices.Contains(lost, n.Route) {
+		if _, isLost := slices.BinarySearch(lost, route); !isLost || now.Sub(since[route]) < after || l.r.pauses.awakeFor() < after {
 			continue
 		}
 		cmd := l.r.systemCommand(fsm.OpExpire)
-		cmd.Route, cmd.Reason = n.Route, "unreachable for "+formatDuration(after)
-		if _, _, err := l.propose(l.ctx, cmd, false); err != nil && l.ctx.Err() == nil {
-			l.r.log.Debug("failed to remove an expired worker", "worker", string(n.Route), "error", err)
-		}
+		cmd.Route, cmd.Reason = route, "unreachable for "+formatDuration(after)
+		expired = append(expired, cmd)
 	}
 	l.unreachableSince = since
+	for batch := range slices.Chunk(expired, maxCommands) {
+		if a := l.awaitResult(l.enqueueProposal(l.ctx, batch, false)); a.err != nil && l.ctx.Err() == nil {
+			l.r.log.Debug("failed to remove expired workers", "worker", string(batch[0].Route), "count", len(batch), "error", a.err)
+		}
+	}
 }
 
 // workerReports returns the reports of all reachable members, including this replica, with the
@@ -66,19 +71,23 @@ func (r *Replica) workerReports(now time.Time) []Report {
 }
 
 // unreachableWorkers returns the workers that every report lists as unreachable and from which no
-// replica has received a STATUS message within the given duration.
+// replica has received a STATUS message within the given duration. The result is sorted.
 func unreachableWorkers(reports []Report, after time.Duration) []fsm.JVMRoute {
-	if len(reports) == 0 {
-		return nil
+	votes := map[fsm.JVMRoute]int{}
+	for _, r := range reports {
+		for _, route := range r.Unreachable {
+			votes[route]++
+		}
 	}
-	lost := slices.Clone(reports[0].Unreachable)
-	return slices.DeleteFunc(lost, func(w fsm.JVMRoute) bool {
-		return slices.ContainsFunc(reports, func(r Report) bool {
-			return !slices.Contains(r.Unreachable, w) || slices.ContainsFunc(r.Heard, func(h Heard) bool {
-				return h.Route == w && h.Age < after.Milliseconds()
-			})
-		})
-	})
+	for _, r := range reports {
+		for _, h := range r.Heard {
+			if h.Age < after.Milliseconds() {
+				delete(votes, h.Route)
+			}
+		}
+	}
+	maps.DeleteFunc(votes, func(_ fsm.JVMRoute, n int) bool { return n < len(reports) })
+	return slices.Sorted(maps.Keys(votes))
 }
 
 // formatDuration formats d without trailing zero units: "5m" instead of "5m0s".

@@ -134,6 +134,7 @@ func (rs *peerTable) getOrCreateLocked(id string) *peerState {
 // is the earliest time at which the report can have been created. An inbound report does not prove
 // that the peer is reachable from here; only recordSuccess and recordFailure update reachability.
 func (rs *peerTable) recordReport(rep Report, made, now time.Time) {
+	rep = rep.sorted()
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	c := rs.getOrCreateLocked(rep.ID)

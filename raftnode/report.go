@@ -1,6 +1,8 @@
 package raftnode
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
@@ -60,6 +62,39 @@ type Report struct {
 	AppliedIndex uint64 `json:"applied_index"`
 	StateHash    string `json:"state_hash"`
 	Boot         bool   `json:"boot,omitempty"`
+}
+
+// sorted returns r with sorted copies of the lists that its lookup methods search. The report of a
+// Member is always sorted.
+func (r Report) sorted() Report {
+	r.Unreachable = slices.Sorted(slices.Values(r.Unreachable))
+	r.Unchecked = slices.Sorted(slices.Values(r.Unchecked))
+	r.Draining = slices.SortedFunc(slices.Values(r.Draining), compareDraining)
+	return r
+}
+
+func compareDraining(a, b Draining) int {
+	return cmp.Or(cmp.Compare(a.Route, b.Route), cmp.Compare(a.Context, b.Context))
+}
+
+// IsUnreachable reports whether Unreachable, which must be sorted, lists the worker.
+func (r *Report) IsUnreachable(route fsm.JVMRoute) bool {
+	_, found := slices.BinarySearch(r.Unreachable, route)
+	return found
+}
+
+// IsUnchecked reports whether Unchecked, which must be sorted, lists the worker.
+func (r *Report) IsUnchecked(route fsm.JVMRoute) bool {
+	_, found := slices.BinarySearch(r.Unchecked, route)
+	return found
+}
+
+// DrainingOf returns the element of Draining, which must be sorted, for a worker and context, or nil.
+func (r *Report) DrainingOf(route fsm.JVMRoute, p fsm.Path) *Draining {
+	if i, found := slices.BinarySearchFunc(r.Draining, Draining{Route: route, Context: p}, compareDraining); found {
+		return &r.Draining[i]
+	}
+	return nil
 }
 
 // ACMEReport describes what a replica can contribute to automatic certificates.

@@ -49,8 +49,8 @@ const reportTimeout = time.Second
 // as its failure.
 const minResponseWait = 250 * time.Millisecond
 
-// AskPresent is like Ask, but skips the peers whose last exchange failed, so that MCMP messages do
-// not each wait for a timeout. The periodic Ask detects a recovered peer within a second.
+// AskPresent is like Ask, but skips the peers whose last exchange failed, so that the caller does
+// not wait for a timeout. The periodic Ask detects a recovered peer within a second.
 func (r *Replica) AskPresent(ctx context.Context) {
 	r.exchangeWithAll(ctx, slices.DeleteFunc(r.peerIDs(), r.peers.lastCallFailed))
 }
@@ -82,15 +82,22 @@ func (r *Replica) exchangeWith(ctx context.Context, id string, mine Report) {
 		r.syncTicketKeys(ctx, theirs)
 	case err == nil:
 		r.peers.recordFailure(id, r.peers.addressOf(id)+": responded with replica ID "+theirs.ID, now)
-	case errors.Is(ctx.Err(), context.Canceled), ctx.Err() != nil && now.Sub(asked) < minResponseWait:
-		// This replica is stopping or the caller ran out of time, which is not the peer's fault.
 	default:
-		r.peers.recordFailure(id, r.whyUnreachable(id, err), now)
-		r.handleRefusal(id, err)
+		r.recordCallError(ctx, id, asked, err)
 	}
 	if err == nil {
 		r.leader.recordSuccess(id)
 	}
+}
+
+// recordCallError records the failure of a call that began at the given time, unless this replica is
+// stopping or the caller ran out of time, which is not the peer's fault.
+func (r *Replica) recordCallError(ctx context.Context, id string, asked time.Time, err error) {
+	if errors.Is(ctx.Err(), context.Canceled) || ctx.Err() != nil && time.Since(asked) < minResponseWait {
+		return
+	}
+	r.peers.recordFailure(id, r.whyUnreachable(id, err), time.Now())
+	r.handleRefusal(id, err)
 }
 
 // callEach sends the same request to the given peers concurrently and returns the responses by ID.

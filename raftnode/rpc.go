@@ -24,6 +24,7 @@ import (
 //	/v1/remove     leader        member ID          success or refusal
 //	/v1/transfer   leader        member ID or ""    success or refusal
 //	/v1/report     any replica   caller's Report    callee's Report
+//	/v1/worker     any replica   route and context  the part of the callee's Report about them
 //	/v1/hash       any replica   index              state hash at that index
 //	/v1/promise    non-member    Promise            {} or status 409
 //	/v1/history    any replica   index range        archived entries in that range
@@ -76,6 +77,7 @@ func (r *Replica) rpcHandler() http.Handler {
 		}
 		return r.localReport(), nil
 	}))
+	mux.HandleFunc("POST /v1/worker", jsonHandler(func(_ string, q workerQuery) (Report, error) { return r.cfg.WorkerReport(q.Route, q.Context), nil }))
 	mux.HandleFunc("POST /v1/hash", jsonHandler(func(_ string, q hashRequest) (hashResponse, error) { return r.hashAt(q), nil }))
 	mux.HandleFunc("POST /v1/promise", jsonHandler(func(caller string, p Promise) (struct{}, error) {
 		return struct{}{}, r.bootstrapper.handlePromise(caller, p)

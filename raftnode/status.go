@@ -112,7 +112,7 @@ func (r *Replica) currentRole(voter bool) string {
 
 // localReport returns the report that this replica sends to its peers.
 func (r *Replica) localReport() Report {
-	rep := r.cfg.Report()
+	rep := r.cfg.Report().sorted()
 	if r.cfg.TicketKeys != nil {
 		rep.TicketKeys = r.cfg.TicketKeys.Digest()
 	}
@@ -141,12 +141,18 @@ func (r *Replica) localReport() Report {
 }
 
 // Members returns all members of the cluster, including this replica, sorted by name.
-func (r *Replica) Members() []Member {
+func (r *Replica) Members() []Member { return r.members(true) }
+
+// members can omit this replica, whose report takes time proportional to the number of workers.
+func (r *Replica) members(withSelf bool) []Member {
 	now := time.Now()
 	leader := r.leader.currentView().id
 	var list []Member
 	for _, s := range r.servers() {
 		id := string(s.ID)
+		if id == r.id && !withSelf {
+			continue
+		}
 		m := Member{ID: id, Name: r.peers.nameOf(id), Address: r.peers.addressOf(id), Voter: s.Suffrage == raft.Voter, LastContact: -1}
 		if id == r.id {
 			m.Self, m.Reachable, m.LastContact = true, true, 0

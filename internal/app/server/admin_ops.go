@@ -197,12 +197,10 @@ func (o operator) drainStatus(ctx context.Context, r fsm.JVMRoute, p fsm.Path) (
 // as idle since then, so a crashed or partitioned replica delays the drain by at most the idle
 // time.
 func addDraining(d *admin.Drain, members []raftnode.Member, index uint64, running time.Duration) {
-	drains := func(m raftnode.Member) int {
-		return slices.IndexFunc(m.Report.Draining, func(x raftnode.Draining) bool {
-			return string(x.Route) == d.Route && string(x.Context) == d.Context
-		})
+	drains := func(m raftnode.Member) *raftnode.Draining {
+		return m.Report.DrainingOf(fsm.JVMRoute(d.Route), fsm.Path(d.Context))
 	}
-	here := slices.ContainsFunc(members, func(m raftnode.Member) bool { return m.Self && drains(m) >= 0 })
+	here := slices.ContainsFunc(members, func(m raftnode.Member) bool { return m.Self && drains(m) != nil })
 	idle := time.Duration(1<<63 - 1)
 	for _, m := range members {
 		if !m.Reachable {
@@ -215,16 +213,15 @@ func addDraining(d *admin.Drain, members []raftnode.Member, index uint64, runnin
 			}
 			continue
 		}
-		at := drains(m)
-		if m.Report.AppliedIndex < index || (at < 0) == here {
+		x := drains(m)
+		if m.Report.AppliedIndex < index || (x == nil) == here {
 			d.Unconfirmed = append(d.Unconfirmed, m.Name)
 		}
-		if at < 0 {
+		if x == nil {
 			// The member has not applied the command yet and may still send new sessions.
 			idle = 0
 			continue
 		}
-		x := m.Report.Draining[at]
 		d.InFlight += x.Requests
 		idle = min(idle, time.Duration(x.Idle)*time.Millisecond)
 	}

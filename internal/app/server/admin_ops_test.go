@@ -58,8 +58,8 @@ func TestDescribeDrainCoversAllReplicas(t *testing.T) {
 func TestDrainedOnAllReplicas(t *testing.T) {
 	says := func(name string, requests int, idle time.Duration) raftnode.Member {
 		return raftnode.Member{Name: name, Self: name == "lb1", Reachable: true, Report: raftnode.Report{AppliedIndex: 9, Draining: []raftnode.Draining{
-			{Route: "w1", Context: "/shop", Requests: 7, Idle: 0},
 			{Route: "w1", Requests: requests, Idle: idle.Milliseconds()},
+			{Route: "w1", Context: "/shop", Requests: 7, Idle: 0},
 		}}}
 	}
 	stuck := says("lb2", 0, time.Hour) // lb2 has applied the drain but not the later hold

@@ -33,12 +33,10 @@ func drainSessions(t *route.Table, r fsm.JVMRoute, p fsm.Path, members []raftnod
 	var all sessioncount.Sample
 	complete := 0
 	for _, m := range members {
-		for _, d := range m.Report.Draining {
-			if m.Reachable && d.Route == r && d.Context == p && d.Sessions != nil {
-				all = all.Union(d.Sessions.Sample)
-				if d.Sessions.Complete {
-					complete++
-				}
+		if d := m.Report.DrainingOf(r, p); m.Reachable && d != nil && d.Sessions != nil {
+			all = all.Union(d.Sessions.Sample)
+			if d.Sessions.Complete {
+				complete++
 			}
 		}
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/wiring"
+	"github.com/quorate/quorate/mcmp"
 	"github.com/quorate/quorate/raftnode"
 )
 
@@ -44,6 +45,18 @@ func (s *Server) peerReport() raftnode.Report {
 		r.InFlight = append(r.InFlight, raftnode.InFlight{Route: f.Route, Context: f.Path, Requests: f.Requests})
 	}
 	r.Draining = s.drainingReport()
+	return r
+}
+
+// workerReport returns the part of peerReport that a peer needs to handle a worker's message.
+func (s *Server) workerReport(route fsm.JVMRoute, p fsm.Path) (r raftnode.Report) {
+	r.InFlight = []raftnode.InFlight{{Route: route, Context: p, Requests: s.proxy.InFlight(route, p)}}
+	if h, ok := s.mcmp.HeardFrom(route); ok {
+		r.Heard = wiring.Heard(map[fsm.JVMRoute]mcmp.Heard{route: h})
+	}
+	if n := s.proxy.Table().Node(string(route)); n != nil && n.Suspect() {
+		r.Unreachable = []fsm.JVMRoute{route}
+	}
 	return r
 }
 

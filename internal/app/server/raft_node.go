@@ -35,6 +35,7 @@ func (s *Server) openReplica() error {
 		ArchiveBytes:      int64(c.Archive.MaxBytes),
 		Hints:             s.gossipHints,
 		Report:            s.peerReport,
+		WorkerReport:      s.workerReport,
 		Traffic:           func() any { return s.proxy.Hour() },
 		TicketKeys:        s.certificates.tickets,
 		Floating:          s.receiveFloatingStatus,

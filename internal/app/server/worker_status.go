@@ -205,8 +205,8 @@ func (w workerView) reachableByReplica(r fsm.JVMRoute, members []raftnode.Member
 				by[m.Name] = ok
 			}
 		case m.Reachable:
-			by[m.Name] = !slices.Contains(m.Report.Unreachable, r)
-			if slices.Contains(m.Report.Unchecked, r) {
+			by[m.Name] = !m.Report.IsUnreachable(r)
+			if m.Report.IsUnchecked(r) {
 				unchecked = append(unchecked, m.Name)
 			}
 		}

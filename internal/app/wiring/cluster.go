@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"syscall"
 	"time"
 
@@ -61,10 +60,10 @@ func (c Cluster) InFlight(ctx context.Context, r fsm.JVMRoute, p fsm.Path, own f
 	ctx, cancel := context.WithTimeout(ctx, 300*time.Millisecond)
 	defer cancel()
 	asked := time.Now()
-	c.AskPresent(ctx)
+	peers := c.AskAbout(ctx, r, p)
 	sum := own(r, p)
 	if !planted.OwnRequests.On() {
-		sum += peerInFlight(c.Members(), r, p, time.Since(asked))
+		sum += peerInFlight(peers, r, p, time.Since(asked))
 	}
 	return sum
 }
@@ -98,10 +97,10 @@ func peerInFlight(members []raftnode.Member, r fsm.JVMRoute, p fsm.Path, asked t
 func (c Cluster) Gone(r fsm.JVMRoute, silent, reached func(fsm.JVMRoute) bool) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), 300*time.Millisecond)
 	defer cancel()
-	c.AskPresent(ctx)
+	peers := c.AskAbout(ctx, r, "")
 	isSilent, isReached := silent(r), reached(r)
-	for _, m := range c.Members() {
-		if m.Self || !m.Reachable {
+	for _, m := range peers {
+		if !m.Reachable {
 			continue
 		}
 		for _, h := range m.Report.Heard {
@@ -113,7 +112,7 @@ func (c Cluster) Gone(r fsm.JVMRoute, silent, reached func(fsm.JVMRoute) bool) b
 				isSilent = false
 			}
 		}
-		isReached = isReached || !slices.Contains(m.Report.Unreachable, r)
+		isReached = isReached || !m.Report.IsUnreachable(r)
 	}
 	return isSilent || !isReached
 }

@@ -1,0 +1,56 @@
+package raftnode
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/raftnode/internal/transport"
+)
+
+// A workerQuery requests the part of a Report that concerns one worker and one of its contexts.
+type workerQuery struct {
+	Route   fsm.JVMRoute `json:"route"`
+	Context fsm.Path     `json:"context"`
+}
+
+// AskAbout returns the other members with current reports on a worker and its context p. Those reports
+// have only the fields of Config.WorkerReport, so the cost does not depend on the number of workers. A
+// member that does not respond keeps its last periodic report. Like AskPresent, it skips the peers
+// whose last exchange failed.
+func (r *Replica) AskAbout(ctx context.Context, route fsm.JVMRoute, p fsm.Path) []Member {
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+	defer cancel()
+	members := r.members(false)
+	var wg sync.WaitGroup
+	for i := range members {
+		if m := &members[i]; !r.peers.lastCallFailed(m.ID) {
+			wg.Go(func() { *m = r.askMember(ctx, *m, workerQuery{route, p}) })
+		}
+	}
+	wg.Wait()
+	return members
+}
+
+func (r *Replica) askMember(ctx context.Context, m Member, q workerQuery) Member {
+	var report Report
+	asked := time.Now()
+	err := r.callPeer(ctx, m.ID, "/v1/worker", q, &report)
+	if err == nil {
+		m.Reachable, m.Report, m.ReportAge = true, report.sorted(), time.Since(asked)
+		return m
+	}
+	if _, olderVersion := errors.AsType[*transport.AnswerError](err); olderVersion {
+		r.exchangeWith(ctx, m.ID, r.localReport())
+	} else {
+		r.recordCallError(ctx, m.ID, asked, err)
+	}
+	members := r.members(false)
+	if i := slices.IndexFunc(members, func(x Member) bool { return x.ID == m.ID }); i >= 0 {
+		return members[i]
+	}
+	return m
+}
