@@ -38,6 +38,7 @@ type Proxy struct {
 	changed      broadcaster            // fires when the table changes or a worker becomes reachable
 	targets      sync.Map               // *route.Node → *target
 	unchecked    sync.Map               // the subset of targets whose first health check may not have completed; see Unchecked
+	staleDNS     atomic.Bool            // a worker has registered by host name since the last sweepTargets
 	tuning       atomic.Pointer[Tuning]
 	listeners    []*listener
 	stats        *stats
@@ -312,13 +313,7 @@ func (p *Proxy) runMaintenance(ctx context.Context) {
 		}
 		now := time.Now()
 		p.stats.hour.Tick(now, now.Sub(p.born))
-		p.targets.Range(func(_, t any) bool {
-			if u := t.(*target).current.Load(); u != nil {
-				u.closeExpired(now)
-			}
-			p.checkSaturation(t.(*target), now)
-			return true
-		})
+		p.sweepTargets(now)
 	}
 }
 

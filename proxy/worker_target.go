@@ -80,10 +80,9 @@ func (p *Proxy) replaceUpstream(t *target, config fsm.NodeConfig) *upstream {
 }
 
 // refreshHostNames re-resolves the host names of the routes that have just registered, because
-// those workers may have moved. It then marks the other workers' addresses as doubtful, because a
-// new worker may have taken over one of them. p.mu must be held.
+// those workers may have moved. A new worker may also have taken over another worker's address, so
+// the next sweep marks all addresses as doubtful. p.mu must be held.
 func (p *Proxy) refreshHostNames(routes []fsm.JVMRoute) {
-	doubt := false
 	for _, r := range routes {
 		t := p.targetsByRoute[r]
 		if t == nil {
@@ -93,13 +92,24 @@ func (p *Proxy) refreshHostNames(routes []fsm.JVMRoute) {
 		if record.Since == t.registered || !record.Config.Named() {
 			continue
 		}
-		t.registered, doubt = record.Since, true
+		t.registered = record.Since
 		t.eachPool((*pool.Pool).Registered)
+		p.staleDNS.Store(true)
 	}
-	if doubt {
-		for _, t := range p.targetsByRoute {
+}
+
+// sweepTargets does the periodic work for each worker.
+func (p *Proxy) sweepTargets(now time.Time) {
+	doubt := p.staleDNS.Swap(false)
+	for _, value := range p.targets.Range {
+		t := value.(*target)
+		if doubt {
 			t.eachPool((*pool.Pool).Doubt)
 		}
+		if u := t.current.Load(); u != nil {
+			u.closeExpired(now)
+		}
+		p.checkSaturation(t, now)
 	}
 }
 

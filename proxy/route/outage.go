@@ -77,6 +77,13 @@ func (e *expectedApps) isEmpty() bool { return len(e.outages)+len(e.required) ==
 func (t *Table) missingApp(f *Request, g *pathGroup, balancer string) *expectedApp {
 	path := f.Path.Match[:min(len(f.Path.Match), fsm.MaxContext+1)]
 	for {
+		// If workers serve the host, only a longer path can take precedence. Stopping here keeps
+		// their requests fast while thousands of other hosts have an outage at the same path.
+		if g != nil && len(path) <= len(g.path) {
+			if _, known := t.aliasForHost(f.host); known {
+				return nil
+			}
+		}
 		for _, list := range [...][]*expectedApp{t.expected.outages, t.expected.required} {
 			i, _ := slices.BinarySearchFunc(list, path, func(a *expectedApp, path string) int { return strings.Compare(a.path, path) })
 			for ; i < len(list) && list[i].path == path; i++ {
