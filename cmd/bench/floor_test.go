@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"runtime"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -41,6 +42,9 @@ func TestFloorRelaysLoadsAndReusesWorkerConnections(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// Linux kills the child when the thread that started it exits, and each load ends its own thread.
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
 	relay := &proxyProcess{setup: setup{Port: port}}
 	relay.process, err = startProcess(t.TempDir(), nil, []string{"GOMAXPROCS=1"}, []string{self, floor, relay.address(), worker})
 	if err != nil {
