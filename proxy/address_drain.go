@@ -63,7 +63,7 @@ func (p *Proxy) DrainAddress(ip netip.Addr, streamsBefore time.Time) {
 	}
 	drain.streamsBefore = streamsBefore
 	p.addressDrains.update(func(m map[netip.Addr]addressDrain) { m[ip] = drain })
-	p.closeDueTunnels()
+	p.closeDueStreams()
 	graceOver, cutoff := time.Since(drain.began) >= addressIdleGrace, time.Since(p.born)-addressIdleGrace
 	for _, l := range p.listeners {
 		l.interrupt(func(c *clientConn) bool {

@@ -18,17 +18,25 @@ import (
 // HTTP/1.1, so the rest of the package handles both protocols alike. In AJP the worker requests
 // each part of the body, so one goroutine both sends and receives, and no bodyPump is needed.
 type ajpExchange struct {
-	roundTrip
-	stream        ajp.Stream
+	*roundTrip
 	request       ajp.Forward
 	in            []byte // bytes received from the worker
 	at, n         int    // in[at:n] holds the received bytes that have not been parsed yet
 	out           []byte // the buffer for one request body packet
-	requested     int    // the most body bytes that the worker will accept in the next packet
-	begun         bool   // part of the response has arrived; GET_BODY_CHUNK does not count
 	connErr       error  // a connection error, reported once the buffered bytes are consumed
-	bodyWithheld  bool   // the worker requests a body that the client will not send
 	lastLocalAddr localAddrCache
+}
+
+// ajpState is the part of a roundTrip that only AJP uses. Unlike the ajpExchange, it is kept while the
+// request is parked.
+type ajpState struct {
+	stream       ajp.Stream
+	requested    int  // the most body bytes that the worker will accept in the next packet
+	dropped      int  // response body bytes that were discarded
+	begun        bool // part of the response has arrived; GET_BODY_CHUNK does not count
+	bodyWithheld bool // the worker requests a body that the client will not send
+	hasLength    bool // the response has a Content-Length
+	noBody       bool // the client receives no body
 }
 
 // headerRoom is the space reserved in front of the first response bytes. The client's response
@@ -44,14 +52,13 @@ var (
 	errNoBytes = errors.New("no request body data received yet")
 )
 
-// getAJPExchange returns a pooled ajpExchange, initialized for a request on c.
-func (p *Proxy) getAJPExchange(x *exchange, u *upstream, c *workerConn) *ajpExchange {
+// getAJPExchange returns a pooled ajpExchange, for the round trip x.trip.
+func (p *Proxy) getAJPExchange(x *exchange) *ajpExchange {
 	k := p.ajpExchanges.Get().(*ajpExchange)
 	if size := x.tuning.upstream.AJP.packetSize(); len(k.out) != size { // k is new, or the setting has changed
 		k.in, k.out = make([]byte, headerRoom+max(2*size, bufferSize)), make([]byte, size)
 	}
-	k.roundTrip = roundTrip{x: x, u: u, c: c, timeout: x.matched.ResponseTimeout(u.timeout)}
-	k.at, k.n, k.requested, k.begun, k.connErr, k.bodyWithheld = 0, 0, 0, false, nil, false
+	k.roundTrip, k.at, k.n = &x.trip, 0, 0
 	return k
 }
 
@@ -62,7 +69,7 @@ func (p *Proxy) putAJPExchange(k *ajpExchange) {
 		x.downstream.resume()
 		x.polling = false
 	}
-	k.roundTrip, k.connErr = roundTrip{}, nil
+	k.roundTrip, k.connErr = nil, nil
 	if most := headerRoom + max(2*len(k.out), bufferSize); len(k.in) > most {
 		k.in = make([]byte, most)
 	}
@@ -70,14 +77,15 @@ func (p *Proxy) putAJPExchange(k *ajpExchange) {
 }
 
 // sendAJP is the counterpart of sendOnConn for an AJP worker.
-func (p *Proxy) sendAJP(x *exchange, d *route.Decision, t *target, u *upstream, c *workerConn) *attemptError {
-	k := p.getAJPExchange(x, u, c)
+func (p *Proxy) sendAJP(x *exchange) *attemptError {
+	k := p.getAJPExchange(x)
 	defer p.putAJPExchange(k)
+	d, c := &x.attempt.decision, k.c
 	out, err := p.appendForward(x, x.out[:0], d, k)
 	x.out = out
 	if err != nil {
 		x.releaseConn(true, -1) // nothing was written, so the connection is reusable
-		p.log.Info("request too large for ajp", "request", x.id, "worker", t.node.Route, "error", err.Error())
+		p.log.Info("request too large for ajp", "request", x.id, "worker", d.Node.Route, "error", err.Error())
 		return x.recordFailure(attemptError{kind: failedLimit, err: err})
 	}
 	c.SetWriteTimeout(k.timeout)
@@ -87,24 +95,7 @@ func (p *Proxy) sendAJP(x *exchange, d *route.Decision, t *target, u *upstream, 
 			return f
 		}
 	}
-	if f := k.sendRequest(); f != nil {
-		x.releaseConn(false, 0)
-		return f
-	}
-	c.Private = c.Private || x.resp.Login
-	t.health.Answered()
-	d.Record(x.resp.Status >= 500)
-	t.hour.Answered(statusClass(x.resp.Status), d.Session)
-	x.recordSession(d)
-	x.failedOver = x.failedOver || d.Changed
-	reusable := p.relayResponse(x, &k.roundTrip, k)
-	t.responses.Add(1)
-	x.ended = x.now()
-	t.duration.Add(int64(x.ended.Sub(k.began)))
-	t.hour.Completed(x.resp.Status, x.ended.Sub(k.began))
-	t.node.Denies(x.resp.Status == 403 && k.stream.Refuses())
-	x.releaseConn(reusable && k.stream.Reusable() && k.at == k.n && !k.bodyWithheld, -1)
-	return x.withdrawnError()
+	return p.handleResponse(x, k, k.sendRequest())
 }
 
 // ping sends CPING and waits for CPONG. A timeout means that the worker is overloaded rather than
@@ -198,9 +189,7 @@ func (k *ajpExchange) sendRequest() *attemptError {
 			k.stream.Sent(first)
 		}
 		if err != nil { // the first poll interval passed without data from the worker
-			if err := k.checkAbort(time.Now(), k.began, k.timeout); err != nil {
-				return k.classifyError(err)
-			}
+			k.since, k.quiet = k.began, true
 		}
 	}
 	return k.readResponse()
@@ -264,7 +253,7 @@ func (k *ajpExchange) classifyError(err error) *attemptError {
 	switch err {
 	case errBodyTooLarge, errBodyTimeout, errBodyMalformed, errTrailers:
 		return k.x.recordFailure(attemptError{kind: failedBody, err: err})
-	case errClientGone, errResponseTimeout, errRequestTimeout:
+	case errClientGone, errResponseTimeout, errRequestTimeout, errParking:
 		return k.classifyWaitError(err)
 	}
 	if k.responseStarted() || err == errAborted {
@@ -342,26 +331,13 @@ func (k *ajpExchange) nextEvent() (ajp.Event, []byte, int, error) {
 
 // read waits for data from the worker, and checks for timeouts and client disconnects meanwhile.
 func (k *ajpExchange) read() error {
-	x, since := k.x, time.Now()
 	k.makeRoom()
-	for now := since; ; now = time.Now() {
-		if x.eventStreamMustClose() {
-			return errStreamClosed
-		}
-		n, err := x.readFromWorker(k.c, k.in[k.n:], now, since.Add(k.timeout))
-		switch {
-		case n > 0:
-			k.n += n
-			return nil
-		case err == io.EOF && k.responseStarted():
-			return errTruncated
-		case !errors.Is(err, os.ErrDeadlineExceeded):
-			return err
-		}
-		if err := k.checkAbort(time.Now(), since, k.timeout); err != nil {
-			return err
-		}
+	n, err := k.roundTrip.read(k.in[k.n:], k.at == k.n)
+	k.n += n
+	if err == errTruncated && !k.responseStarted() {
+		return io.EOF
 	}
+	return err
 }
 
 // makeRoom ensures that k.in has space for at least one more byte, and for all of a partly received
@@ -405,23 +381,27 @@ func (k *ajpExchange) pollWorker() {
 // A clientError wraps an error on the client connection.
 type clientError struct{ error }
 
-// relayPackets relays the body of the AJP response in x.resp, and reports whether the worker
-// connection is reusable. The length argument is the declared body length, or -1 if unknown; bytes
-// beyond it are discarded. If the none argument is true, the client receives no body.
-func (p *Proxy) relayPackets(x *exchange, k *ajpExchange, length int64, none bool) bool {
-	left, dropped := length, 0
+// expectBody prepares for relayPackets. The length argument is the declared body length, or -1 if
+// unknown; bytes beyond it are discarded. If the none argument is true, the client receives no body.
+func (k *ajpExchange) expectBody(length int64, none bool) {
+	k.left, k.hasLength, k.noBody = length, length >= 0, none
 	switch {
 	case none:
-		left = 0
+		k.left = 0
 	case length < 0:
-		left = math.MaxInt64
+		k.left = math.MaxInt64
 	}
-	for dropped <= maxDiscardBytes {
+}
+
+// relayPackets relays the body of the AJP response in x.resp, and reports whether the worker
+// connection is reusable.
+func (p *Proxy) relayPackets(x *exchange, k *ajpExchange) bool {
+	for k.dropped <= maxDiscardBytes {
 		event, piece, _, err := k.nextEvent()
 		if gone, ok := err.(clientError); ok {
 			return p.abortResponse(x, "client", gone.error)
 		}
-		if err != nil && left == 0 {
+		if err != nil && err != errParking && k.left == 0 {
 			break // the client already has the complete body
 		}
 		if err != nil {
@@ -431,20 +411,20 @@ func (p *Proxy) relayPackets(x *exchange, k *ajpExchange, length int64, none boo
 		case ajp.Data:
 			from := k.at - len(piece)
 			piece = k.joinBodyPackets(piece)
-			n := int(min(left, int64(len(piece))))
-			left -= int64(n)
+			n := int(min(k.left, int64(len(piece))))
+			k.left -= int64(n)
 			x.sent += int64(n)
-			if err := k.writeToClient(from, from+n, length >= 0); err != nil {
+			if err := k.writeToClient(from, from+n, k.hasLength); err != nil {
 				return p.abortResponse(x, "client", err)
 			}
 			if n < len(piece) {
-				dropped += len(piece) - n
-				if !none {
+				k.dropped += len(piece) - n
+				if !k.noBody {
 					p.logExcessBody(x, k.u)
 				}
 			}
 		case ajp.End:
-			if length >= 0 && left != 0 {
+			if k.hasLength && k.left != 0 {
 				return p.abortResponse(x, "worker", errTruncated)
 			}
 			if err := x.endBody(nil); err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/proxy/goroutines"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/http2"
+	"github.com/quorate/quorate/proxy/internal/parking"
 	"github.com/quorate/quorate/proxy/internal/ratelimit"
 	"github.com/quorate/quorate/proxy/wire"
 )
@@ -31,6 +32,7 @@ type clientConn struct {
 	pinned    pinnedConns
 	noData    bool // the last read found no data in the socket or in the TLS buffer
 	turn      goroutines.Turn
+	spot      parking.Spot
 	idleSince time.Time     // when the last request completed
 	idle      atomic.Bool   // no request has started, so the connection can be closed
 	in, out   atomic.Uint64 // bytes already added to the metrics
@@ -44,47 +46,51 @@ type clientConn struct {
 	h2              atomic.Pointer[h2Conn] // nil for HTTP/1
 }
 
-// parkAfter is the idle time after which a connection is parked, that is, handed to a new goroutine
-// to wait on. Parking happens between parkAfter and twice that.
-//
-// It saves memory. Serving a request grows a stack to 4 KB or more, and the runtime halves a stack
-// only if less than a quarter of it is in use, which the waiting frames exceed. A new goroutine
-// waits in 2 KB. Parking costs about 25 µs, mostly for the wake-up, so busy connections should be
-// spared. But it must not happen much later either: a burst of clients that then go idle would hold
-// many large stacks at the same time, and the runtime is slow to return that memory.
+// parkAfter is the idle time after which a keep-alive connection is parked, which frees its goroutine.
+// Parking happens between parkAfter and twice that. It costs several system calls, so busy
+// connections are spared. But it must not happen much later either: a burst of clients that then go
+// idle would hold many stacks at the same time.
 const parkAfter = time.Second
 
 // serve handles requests until the connection ends, and then closes it. It returns early if it
-// parks the connection (see parkAfter). The rested argument is true if the connection is resuming
-// from being parked because data has arrived.
+// parks the connection (see parkAfter) or a request. The rested argument is true if the connection
+// has just been resumed.
 func (c *clientConn) serve(rested bool) {
 	for ; ; rested = false {
 		if h := c.h2.Load(); h != nil {
-			h.serve(rested)
+			h.serve()
 			return
 		}
 		begun, idles := c.awaitRequest(rested)
-		if idles {
-			c.l.p.serving.Add(1)
-			go c.parkIdle()
+		switch {
+		case idles:
+			c.park(c.idleSince, c.l.p.tuning.Load().Timeouts.Idle)
 			return
-		}
-		if !begun || !c.serveRequest() {
+		case !begun:
 			c.close()
+			return
+		case !c.serveRequest():
 			return
 		}
 	}
 }
 
-// parkIdle waits for the next request, up to the idle timeout, and then resumes serving.
-func (c *clientConn) parkIdle() {
-	defer c.l.p.serving.Done()
-	c.setIdleDeadline(c.l.p.tuning.Load())
-	if c.conn.Wait() != nil {
-		c.close()
-		return
+// park makes serve resume when the client sends data, or shortly after a timeout that started at the
+// given time. A timeout of 0 means none.
+func (c *clientConn) park(since time.Time, timeout time.Duration) {
+	wait := parking.Wait{Input: c.conn}
+	if timeout > 0 {
+		wait.Until = since.Add(timeout + timeout/16)
 	}
-	c.serve(true)
+	c.l.p.parking.Park(&c.spot, (*parkedConn)(c), wait)
+}
+
+// A parkedConn is the goroutines.Job that resumes an idle connection.
+type parkedConn clientConn
+
+func (c *parkedConn) Run() {
+	c.spot.Leave()
+	(*clientConn)(c).serve(true)
 }
 
 // Take implements wire.Buffers. It acquires an exchange only when there is data to read.
@@ -164,7 +170,8 @@ func (c *clientConn) setIdleDeadline(t *Tuning) {
 	}
 }
 
-// serveRequest reads one request and responds to it. It reports whether the connection stays open.
+// serveRequest reads one request and responds to it. It reports whether the caller should serve the
+// next request, which is false if the connection was closed or the request was parked.
 func (c *clientConn) serveRequest() bool {
 	x, p := c.x, c.l.p
 	c.requests++
@@ -173,7 +180,7 @@ func (c *clientConn) serveRequest() bool {
 		c.peer.Trusted = t.trusts(c.peer.Addr)
 	}
 	x.tuning, x.peer, x.l, x.pinned = c.tuning, &c.peer, c.l, &c.pinned
-	x.h1.conn, x.downstream = c.conn, &x.h1
+	x.h1.client, x.h1.conn, x.downstream = c, c.conn, &x.h1
 	x.h1.chunked, x.h1.noBody = false, false
 	switch {
 	case c.overLimit && c.l.h2c && http2.IsPreface(x.clientBuf[:x.clientBufLen]):
@@ -200,6 +207,16 @@ func (c *clientConn) serveRequest() bool {
 		x.closing = true
 	}
 	p.handleRequest(x)
+	return c.afterRequest(x)
+}
+
+// afterRequest parks the request if it is waiting. Otherwise it closes the connection, or prepares it
+// for the next request. Its result is that of serveRequest.
+func (c *clientConn) afterRequest(x *exchange) bool {
+	if x.isParking() {
+		x.park()
+		return false
+	}
 	c.idleSince = x.ended
 	c.countBytes(x.shard)
 	if x.tunnelled || x.broken {
@@ -214,17 +231,18 @@ func (c *clientConn) serveRequest() bool {
 	rest := copy(x.clientBuf, x.clientBuf[x.body.raw:x.clientBufLen])
 	if rest == 0 {
 		c.x = nil
-		p.putExchange(x)
+		x.p.putExchange(x)
 		return true
 	}
 	x.reset()
 	x.clientBufLen = rest
+	x.restoreClientBuf()
 	return true
 }
 
-// finishLastRequest releases x after the connection's last request. If the orderly argument is
-// true, it performs a lingering close where needed, so that the client can read the response. It
-// always returns false, which makes serve close the connection.
+// finishLastRequest releases x after the connection's last request, and closes the connection. If the
+// orderly argument is true, it performs a lingering close where needed, so that the client can read
+// the response. It always returns false.
 func (c *clientConn) finishLastRequest(x *exchange, orderly bool) bool {
 	linger := x.lingering
 	orderly = orderly && !x.broken && !x.tunnelled
@@ -233,6 +251,7 @@ func (c *clientConn) finishLastRequest(x *exchange, orderly bool) bool {
 	if orderly {
 		c.l.lingerIf(c.conn, linger)
 	}
+	c.close()
 	return false
 }
 

@@ -187,9 +187,10 @@ func (x *exchange) stopCompressing() (unsent bool) {
 	return unsent
 }
 
-// readFromWorker reads response data until the deadline or the next poll interval. If the worker
+// readFromWorker is readInterval for the response body. If the worker
 // pauses, it first sends the output that compression holds back.
-func (x *exchange) readFromWorker(c *workerConn, to []byte, now, deadline time.Time) (int, error) {
+func (w *roundTrip) readFromWorker(to []byte, now time.Time) (int, error) {
+	x, c := w.x, w.c
 	if due := x.compression.flushAt; !due.IsZero() {
 		if now.Before(due) {
 			x.setUpstreamDeadline(c, now, due)
@@ -202,6 +203,5 @@ func (x *exchange) readFromWorker(c *workerConn, to []byte, now, deadline time.T
 		}
 		now = time.Now()
 	}
-	x.setUpstreamDeadline(c, now, deadline)
-	return c.Read(to)
+	return w.readInterval(to, now, w.since.Add(w.timeout))
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/internal/parking"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/proxy/wire"
 )
@@ -48,7 +49,9 @@ type exchange struct {
 	// Memory that is reused across requests. Each field is emptied by reset or overwritten before
 	// use.
 	clientBuf      []byte // the request headers, followed by buffered body bytes
+	smallBuf       []byte // the memory of clientBuf while the request is parked
 	clientBufLen   int    // the number of valid bytes in clientBuf
+	spot           parking.Spot
 	req            http1.Request
 	body           requestBody
 	pump           bodyPump
@@ -120,6 +123,11 @@ type requestState struct {
 	bodyWaitDeadline time.Time   // when the current wait for the body times out; zero if unlimited
 	upstreamConn     *workerConn // the worker connection in use
 	upstream         *upstream
+
+	attempt  attempt   // the current attempt on a worker
+	trip     roundTrip // that attempt's current use of a connection
+	tunnel   *tunnel
+	resumeAt resumePoint
 }
 
 // noBalancer is the metric label for requests that were not assigned to a balancer.
@@ -136,6 +144,8 @@ type downstream interface {
 	resume()
 	// disconnected reports, without blocking, whether the client has disconnected.
 	disconnected() bool
+	// source returns the connection or stream that a parked request watches for a disconnect.
+	source() parking.Source
 	// writeInformational sends the 1xx response r, which was parsed from b.
 	writeInformational(r *http1.Response, b []byte) error
 	// writeHeaders starts the response r, which was parsed from b. The length argument is the body
@@ -159,7 +169,7 @@ type downstream interface {
 }
 
 func (p *Proxy) newExchange() *exchange {
-	x := &exchange{p: p, clientBuf: make([]byte, bufferSize), shard: p.stats.nextShard()}
+	x := &exchange{p: p, shard: p.stats.nextShard()}
 	x.h1.x = x
 	x.pump.x = x
 	x.pump.done = make(chan struct{}, 1)
@@ -171,16 +181,20 @@ func (p *Proxy) newExchange() *exchange {
 }
 
 // getExchange returns an empty exchange from the pool.
-func (p *Proxy) getExchange() *exchange { return p.exchanges.Get().(*exchange) }
+func (p *Proxy) getExchange() *exchange {
+	x := p.exchanges.Get().(*exchange)
+	x.restoreClientBuf()
+	return x
+}
 
 // putExchange resets x and returns it to the pool. No references to x or its buffers may remain.
 func (p *Proxy) putExchange(x *exchange) {
 	x.reset()
 	x.clientBufLen = 0
 	x.downstream, x.peer, x.l, x.pinned = nil, nil, nil, nil
-	x.h1.conn, x.h2 = nil, h2{}
+	x.h1.client, x.h1.conn, x.h2 = nil, nil, h2{}
 	if len(x.clientBuf) > bufferSize {
-		x.clientBuf = make([]byte, bufferSize)
+		x.clientBuf = nil
 	}
 	p.exchanges.Put(x)
 }
@@ -202,17 +216,20 @@ func (x *exchange) reset() {
 
 // ioBuffers are held from the first attempt to the end of the response. They are pooled separately
 // from exchanges, so that a client that sends its request slowly does not tie them up.
-type ioBuffers struct{ up, out []byte }
+type ioBuffers struct {
+	up, out []byte
+	fields  []http1.Field // the memory of exchange.resp.Fields
+}
 
 var ioBufferPool = sync.Pool{New: func() any {
-	return &ioBuffers{make([]byte, bufferSize), make([]byte, 0, bufferSize+4<<10)}
+	return &ioBuffers{up: make([]byte, bufferSize), out: make([]byte, 0, bufferSize+4<<10)}
 }}
 
 // acquireBuffers sets up upstreamBuf and out, unless x already has them.
 func (x *exchange) acquireBuffers() {
 	if x.upstreamBuf == nil {
 		x.buffers = ioBufferPool.Get().(*ioBuffers)
-		x.upstreamBuf, x.out = x.buffers.up, x.buffers.out[:0]
+		x.upstreamBuf, x.out, x.resp.Fields = x.buffers.up, x.buffers.out[:0], x.buffers.fields[:0]
 	}
 }
 
@@ -224,19 +241,27 @@ func (x *exchange) releaseBuffers() {
 	if cap(x.out) <= 2*bufferSize {
 		b.out = x.out[:0]
 	}
+	b.fields, x.resp.Fields = x.resp.Fields, nil
 	x.upstreamBuf, x.out, x.upstreamBufLen, x.buffers = nil, nil, 0, nil
 	ioBufferPool.Put(b)
 }
 
 // handleRequest serves a request whose headers have been parsed, and records it in the metrics and
-// the access log.
+// the access log. If x.isParking() is true afterwards, the request is incomplete, and the caller must
+// park it.
 func (p *Proxy) handleRequest(x *exchange) {
 	p.stats.counts.Add(x.shard, countInFlight, 1)
-	defer p.finishRequest(x)
+	defer p.finishUnlessParking(x)
 	defer p.recoverPanic(x)
 	x.method = bytesconv.UnsafeString(x.req.Method.Of(x.clientBuf))
 	x.identifyRequest()
 	p.serveExchange(x)
+}
+
+func (p *Proxy) finishUnlessParking(x *exchange) {
+	if !x.isParking() {
+		p.finishRequest(x)
+	}
 }
 
 // recoverPanic confines a panic, which is always a bug in quorate, to its request. It responds with
@@ -247,8 +272,10 @@ func (p *Proxy) recoverPanic(x *exchange) {
 		return
 	}
 	p.log.Error("request panicked", "request", x.id, "panic", e, "stack", string(debug.Stack()))
+	x.resumeAt = notParked
 	x.stopPump()
 	x.releaseConn(false, 0)
+	x.attempt.end()
 	if x.status == 0 {
 		x.writeLocalResponse(500, "An internal error occurred in the load balancer.", true)
 		return

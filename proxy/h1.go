@@ -7,12 +7,14 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/internal/parking"
 	"github.com/quorate/quorate/proxy/wire"
 )
 
 // h1 implements downstream for an HTTP/1 connection.
 type h1 struct {
 	x               *exchange
+	client          *clientConn
 	conn            *wire.Conn
 	chunked         bool // the response uses chunked encoding
 	noBody          bool // the response has no body
@@ -76,6 +78,8 @@ func (h *h1) resume() {
 }
 
 func (h *h1) disconnected() bool { return h.conn.Gone() }
+
+func (h *h1) source() parking.Source { return h.conn }
 
 func (h *h1) spliceConn() *wire.Conn {
 	if h.conn.TLS() != nil {

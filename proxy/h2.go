@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/http2"
+	"github.com/quorate/quorate/proxy/internal/parking"
 	"github.com/quorate/quorate/proxy/wire"
 )
 
@@ -24,19 +25,31 @@ type h2 struct {
 	remaining int64 // response body bytes still to send; -1 if unknown
 	noBody    bool  // the response has no body
 	ended     bool
+	resetCode http2.Code // NoError unless the request is malformed
 }
 
-// Run implements goroutines.Job. It serves one HTTP/2 request and releases x.
+// Run implements goroutines.Job. It serves one HTTP/2 request.
 func (x *exchange) Run() {
-	h, why := &x.h2, http2.NoError
+	h := &x.h2
 	if bad := h.parseRequest(); bad != nil {
 		x.p.refuseHeaders(x, bad)
 		if bad.Status == 400 {
-			why = http2.ProtocolError
+			h.resetCode = http2.ProtocolError
 		}
 	} else {
 		x.start = time.Now()
 		x.p.handleRequest(x)
+	}
+	h.afterRequest()
+}
+
+// afterRequest parks the request if it is waiting. Otherwise it releases the exchange and closes the
+// stream.
+func (h *h2) afterRequest() {
+	x, why := h.x, h.resetCode
+	if x.isParking() {
+		x.park()
+		return
 	}
 	h.c.countBytes(x.shard)
 	s, p := h.s, x.p
@@ -124,6 +137,7 @@ func (h *h2) parseTrailers() error {
 func (h *h2) interrupt()             { h.s.Interrupt() }
 func (h *h2) resume()                { h.s.Resume() }
 func (h *h2) disconnected() bool     { return h.s.Gone() }
+func (h *h2) source() parking.Source { return h.s }
 func (h *h2) spliceConn() *wire.Conn { return nil }
 
 func (h *h2) writeInformational(r *http1.Response, b []byte) error {

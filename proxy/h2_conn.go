@@ -94,9 +94,8 @@ func (l *listener) sendGoAway() {
 
 // serve reads frames until the connection ends, and then closes it. It returns early if it parks
 // the connection (see parkAfter).
-func (h *h2Conn) serve(rested bool) {
-	c := h.c
-	for ; ; rested = false {
+func (h *h2Conn) serve() {
+	for {
 		if h.n > 0 {
 			receive := h.Receive
 			if !h.since.IsZero() && time.Since(h.since) > slowFrameAfter {
@@ -120,13 +119,11 @@ func (h *h2Conn) serve(rested bool) {
 		} else if h.since.IsZero() {
 			h.since = time.Now()
 		}
-		ended, rests := h.awaitData(rested)
+		ended, rests := h.awaitData()
 		switch {
 		case rests:
 			since, limit, _ := h.currentTimeout(time.Now())
-			h.setDeadline(since, limit)
-			c.l.p.serving.Add(1)
-			go h.parkIdle()
+			h.c.park(since, limit)
 			return
 		case ended:
 			return
@@ -136,7 +133,7 @@ func (h *h2Conn) serve(rested bool) {
 
 // awaitData reads more input. It returns ended = true if it closed the connection instead, or rests
 // = true if the connection is idle and should be parked.
-func (h *h2Conn) awaitData(rested bool) (ended, rests bool) {
+func (h *h2Conn) awaitData() (ended, rests bool) {
 	c := h.c
 	p := c.l.p
 	for {
@@ -152,7 +149,7 @@ func (h *h2Conn) awaitData(rested bool) (ended, rests bool) {
 			h.close(true)
 			return true, false
 		}
-		rests = h.n == 0 && !rested && (limit <= 0 || left > 2*p.parkAfter)
+		rests = h.n == 0 && (limit <= 0 || left > 2*p.parkAfter)
 		if rests {
 			c.conn.Arm(now, p.parkAfter, 2*p.parkAfter)
 		} else {
@@ -178,7 +175,6 @@ func (h *h2Conn) awaitData(rested bool) (ended, rests bool) {
 		if rests && h.noData && !h.Done() {
 			return false, true
 		}
-		rested = false
 	}
 }
 
@@ -207,14 +203,6 @@ func (h *h2Conn) setDeadline(since time.Time, limit time.Duration) {
 	} else {
 		h.c.conn.SetReadDeadline(time.Time{})
 	}
-}
-
-// parkIdle waits for the next frame and then resumes serving. It does nothing before the wait, to
-// keep its stack minimal.
-func (h *h2Conn) parkIdle() {
-	defer h.c.l.p.serving.Done()
-	_ = h.c.conn.Wait() // any error recurs on the next read, where serve handles it
-	h.serve(true)
 }
 
 // floodCloseDelay is how long the connection of a flooding client stays open without being read.

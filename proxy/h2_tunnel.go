@@ -26,7 +26,8 @@ func (h *h2) switchProtocols(r *http1.Response, b []byte) (tunnelEnd, wire.Socke
 	return &h2TunnelEnd{h2: h}, h.c.conn.Socket()
 }
 
-func (s *h2TunnelEnd) ReadIdle(b wire.Buffers) (int, error) {
+// ReadEach returns after one read, which needs no system call anyway.
+func (s *h2TunnelEnd) ReadEach(b wire.Consumer) (int, error) {
 	if err := s.s.Await(s.until); err != nil {
 		return 0, err
 	}
@@ -44,9 +45,13 @@ func (s *h2TunnelEnd) Write(b []byte) (int, error) {
 	return len(b), s.flush(b, false)
 }
 
-func (s *h2TunnelEnd) CloseWrite() error         { return s.flush(nil, true) }
-func (s *h2TunnelEnd) Interrupt()                { s.s.Interrupt() }
-func (s *h2TunnelEnd) Lost(d time.Duration) bool { return s.c.conn.Lost(d) }
+func (s *h2TunnelEnd) TryRead(b []byte) (int, error) { return s.s.Read(b, time.Now()) }
+func (s *h2TunnelEnd) TryWrite([]byte) int           { return 0 }
+func (s *h2TunnelEnd) Notify(f func())               { s.s.Notify(f) }
+func (s *h2TunnelEnd) Unacknowledged() bool          { return s.c.conn.Unacknowledged() }
+func (s *h2TunnelEnd) CloseWrite() error             { return s.flush(nil, true) }
+func (s *h2TunnelEnd) Interrupt()                    { s.s.Interrupt() }
+func (s *h2TunnelEnd) Lost(d time.Duration) bool     { return s.c.conn.Lost(d) }
 
 func (s *h2TunnelEnd) SetReadDeadline(t time.Time) error {
 	s.until = t

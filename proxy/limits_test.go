@@ -1,12 +1,10 @@
 package proxy
 
 import (
-	"bytes"
 	"fmt"
 	"io"
 	"net"
 	"net/netip"
-	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -159,17 +157,15 @@ func TestParkedConnectionIsServed(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
 	const idle = 300 * time.Millisecond
-	r := startProxy(t, func(c *Config) { c.Timeouts.Idle = idle })
+	r := startProxy(t, nil)
 	r.register("w1", startWorker(t, respondWithName("w1")))
 	c := dial(t, r.addr)
-	resting := func() bool {
-		buf := make([]byte, 1<<20)
-		return bytes.Contains(buf[:runtime.Stack(buf, true)], []byte("(*clientConn).parkIdle("))
-	}
+	resting := func() bool { return r.parkedJobs() == 1 }
 	for range 3 {
 		c.get().want(t, 200, "w1")
 		testenv.Eventually(t, "the connection is parked", resting)
 	}
+	r.Tune(Tuning{Timeouts: Timeouts{Header: patience, Body: patience, Write: patience, Idle: idle}})
 	c.get().want(t, 200, "w1")
 	began := time.Now()
 	if b, err := io.ReadAll(c.r); err != nil || len(b) > 0 {

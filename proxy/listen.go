@@ -180,14 +180,12 @@ func (l *listener) admitConn(tcp wire.Socket) {
 	l.mu.Lock()
 	l.clients[c] = struct{}{}
 	l.mu.Unlock()
-	p.serving.Add(1)
 	p.goroutines.Serve(c)
 }
 
 // Run implements goroutines.Job. It serves the connection until it closes or is parked (see
 // parkAfter).
 func (c *clientConn) Run() {
-	defer c.l.p.serving.Done()
 	if c.setUp() {
 		c.serve(false)
 	} else {

@@ -2,8 +2,8 @@ package proxy
 
 import (
 	"errors"
-	"net/netip"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/bytesconv"
@@ -34,56 +34,107 @@ func isEventStream(r *http1.Response, b []byte) bool {
 	return false
 }
 
-// beginStream frees the pool slot of the worker's connection for other requests.
+// A streamSet holds the requests whose response is a tunnel or an event stream.
+type streamSet struct {
+	mu   sync.Mutex
+	open map[*exchange]struct{}
+
+	checkMu sync.Mutex // acquired after mu
+	toCheck []*tunnel  // see checkTunnels
+}
+
+// each calls f for every stream. The stream's request keeps running, so f can read only x.start,
+// x.peer.Socket and x.tunnel.
+func (s *streamSet) each(f func(x *exchange)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for x := range s.open {
+		f(x)
+	}
+}
+
+// beginStream registers a stream, and frees the pool slot of the worker's connection for other
+// requests.
 func (x *exchange) beginStream() {
 	x.streaming = true
 	x.upstream.node.AddStreams(1)
 	x.upstream.pool.Detach(x.upstreamConn)
+	if x.tunnel != nil {
+		x.p.stats.upgraded.Add(1)
+	}
+	s := &x.p.streams
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.open[x] = struct{}{}
 }
 
-// endStream ends the stream count that beginStream started. Call it before the worker's connection
-// is released.
+// endStream undoes beginStream. Call it before the worker's connection is released.
 func (x *exchange) endStream() {
-	if x.streaming {
-		x.streaming = false
-		x.upstream.node.AddStreams(-1)
+	if !x.streaming {
+		return
+	}
+	x.streaming = false
+	x.upstream.node.AddStreams(-1)
+	s := &x.p.streams
+	s.mu.Lock()
+	delete(s.open, x)
+	s.mu.Unlock()
+	if x.tunnel != nil {
+		x.p.stats.upgraded.Add(-1)
+		s.checkMu.Lock()
+		defer s.checkMu.Unlock()
+		x.tunnel.ended = true
 	}
 }
 
 // closeStreams closes the tunnels and event streams whose requests started before cutoff, which is
-// measured from the Proxy's creation (p.born). An event stream closes the next time it calls
-// eventStreamMustClose.
+// measured from the Proxy's creation (p.born).
 func (p *Proxy) closeStreams(cutoff time.Duration) {
 	p.streamCutoff.Store(int64(cutoff))
-	p.closeDueTunnels()
+	p.closeDueStreams()
 }
 
-func (p *Proxy) closeDueTunnels() {
-	p.tunnels.mu.Lock()
-	defer p.tunnels.mu.Unlock()
-	for t := range p.tunnels.open {
-		if p.streamMustClose(t.started, t.local) {
-			t.goAway()
+func (p *Proxy) closeDueStreams() {
+	p.streams.each(func(x *exchange) {
+		switch {
+		case !p.streamMustClose(x):
+		case x.tunnel != nil:
+			x.tunnel.goAway()
+		default:
+			x.spot.Wake() // the request then calls eventStreamMustClose
 		}
-	}
+	})
 }
 
-func (p *Proxy) streamMustClose(started time.Time, local netip.Addr) bool {
-	drain, _ := p.addressDrains.get(local)
-	return int64(started.Sub(p.born)) < p.streamCutoff.Load() || started.Before(drain.streamsBefore)
+// abortTunnels aborts every open tunnel.
+func (p *Proxy) abortTunnels() {
+	p.streams.each(func(x *exchange) {
+		if x.tunnel != nil {
+			x.tunnel.abort()
+		}
+	})
+}
+
+func (p *Proxy) streamMustClose(x *exchange) bool {
+	drain, _ := p.addressDrains.get(x.peer.Socket)
+	return int64(x.start.Sub(p.born)) < p.streamCutoff.Load() || x.start.Before(drain.streamsBefore)
 }
 
 // eventStreamMustClose reports whether the response is an event stream that a shutdown has to close. That
 // applies only to GET: an EventSource discards an incomplete event and reconnects, whereas a stream in
 // response to a POST is a finite result that the client cannot resume.
 func (x *exchange) eventStreamMustClose() bool {
-	return x.streaming && x.method == "GET" && x.p.streamMustClose(x.start, x.peer.Socket)
+	return x.streaming && x.method == "GET" && x.p.streamMustClose(x)
 }
 
 // goAway starts closing the tunnel. Any goroutine can call it.
 func (t *tunnel) goAway() {
-	if t.deadline.CompareAndSwap(0, int64(time.Since(t.p.born)+tunnelGrace)) && t.frames != nil {
-		t.worker.Wake() // wake the goroutine that reads from the worker, so that it calls sendClose
+	if !t.deadline.CompareAndSwap(0, int64(time.Since(t.p.born)+tunnelGrace)) {
+		return
+	}
+	t.scheduleChecks()
+	if t.frames != nil {
+		t.worker.Wake() // wake the direction that reads from the worker, so that it calls sendClose
 	}
 }
 
@@ -94,7 +145,7 @@ func (t *tunnel) isOverdue() bool {
 }
 
 // sendClose sends the client a Close frame if the worker's output is at a frame boundary. The client's
-// Close frame in reply is forwarded, so the worker also sees a normal closing handshake. The goroutine
+// Close frame in reply is forwarded, so the worker also sees a normal closing handshake. The direction
 // that reads from the worker calls it before each read after goAway. It returns false if the tunnel is broken.
 func (t *tunnel) sendClose() bool {
 	// Resume undoes the Wake from goAway. It would also undo a concurrent abort, so check for an

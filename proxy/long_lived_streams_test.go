@@ -204,12 +204,9 @@ func TestDrainClosesWebSocketAtFrameBoundary(t *testing.T) {
 			expectBytes(t, client.r, slices.Concat(first, frame[:c.sentBefore]))
 			drained := startDrain(t, r)
 			testenv.Eventually(t, "the tunnel is told to close", func() bool {
-				r.tunnels.mu.Lock()
-				defer r.tunnels.mu.Unlock()
-				for tunnel := range r.tunnels.open {
-					return tunnel.goingAway()
-				}
-				return false
+				told := false
+				r.streams.each(func(x *exchange) { told = x.tunnel.goingAway() })
+				return told
 			})
 			resume <- true
 			expectBytes(t, client.r, slices.Concat(frame[c.sentBefore:], goingAwayFrame))

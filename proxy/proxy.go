@@ -7,8 +7,6 @@ import (
 	"log/slog"
 	"math"
 	"net/netip"
-	"runtime"
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,6 +20,7 @@ import (
 	"github.com/quorate/quorate/proxy/internal/auth"
 	"github.com/quorate/quorate/proxy/internal/compress"
 	"github.com/quorate/quorate/proxy/internal/files"
+	"github.com/quorate/quorate/proxy/internal/parking"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -46,7 +45,7 @@ type Proxy struct {
 	ajpExchanges sync.Pool // reusable *ajpExchange values
 	health       *health.Checker
 	applications *apphealth.Monitor
-	tunnels      tunnelSet
+	streams      streamSet
 	restrictions restrictionReports
 	auth         *auth.Authenticator
 	limits       clientLimits
@@ -57,10 +56,10 @@ type Proxy struct {
 	unusableRoots atomic.Pointer[[]UnusableRoot]
 	compressor    *compress.Compressor
 
-	clients           atomic.Int64   // open client connections
-	h2Clients         atomic.Int64   // open HTTP/2 client connections
-	serving           sync.WaitGroup // the goroutines that serve client connections
+	clients           atomic.Int64 // open client connections
+	h2Clients         atomic.Int64 // open HTTP/2 client connections
 	goroutines        *goroutines.Pool
+	parking           *parking.Lot
 	slowUploads       atomic.Int64 // request bodies that are exempt from the minimum rate
 	lingering         atomic.Int64 // connections in a lingering close
 	acceptErrorLogged atomic.Int64 // when an accept error was last logged, in Unix seconds
@@ -123,6 +122,8 @@ func New(c Config) (*Proxy, error) {
 		files:          files.NewStore(c.Files),
 		compressor:     compress.New(c.Compression),
 	}
+	p.parking = parking.New(p.goroutines)
+	p.streams.open = map[*exchange]struct{}{}
 	p.lifetime, p.stop = context.WithCancel(context.Background())
 	p.health, err = health.New(p.lifetime, health.Config{
 		Settings:        u.Health,
@@ -168,6 +169,10 @@ func (p *Proxy) Tune(t Tuning) {
 func (p *Proxy) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	if err := p.parking.Start(); err != nil {
+		p.log.Warn("idle connections will be polled, which costs CPU time and memory", "error", err)
+	}
+	defer p.parking.Stop()
 	failed := make(chan error, 2*len(p.listeners))
 	for _, l := range p.listeners {
 		if err := l.prepareAccept(); err != nil {
@@ -199,9 +204,8 @@ func (p *Proxy) Run(ctx context.Context) error {
 	p.abortAll()
 	p.background.Wait()
 	p.abortAll() // abort again, to close connections accepted since the first call
-	p.serving.Wait()
-	p.goroutines.End()
 	p.pollUntil(context.Background(), func() bool { return p.stats.inFlight() == 0 && p.clients.Load() == 0 })
+	p.goroutines.End()
 	p.health.Wait()
 	p.targets.Range(func(_, t any) bool {
 		t.(*target).retire()
@@ -288,69 +292,33 @@ func (p *Proxy) abortAll() {
 		l.Close()
 		l.interrupt(claimAny)
 	}
-	p.tunnels.abortAll()
+	p.abortTunnels()
 }
 
 func (p *Proxy) isAborting() bool { return p.aborting.Load() }
 
 // runMaintenance does the periodic work once a second until ctx is done. It signals the watchdog,
 // closes expired worker connections and dead tunnels, closes listeners that their owner has closed,
-// and advances the retry budgets and the traffic history.
+// releases memory after a burst, and advances the retry budgets and the traffic history.
 func (p *Proxy) runMaintenance(ctx context.Context) {
-	var s stackShrinker
+	var bursts burstDetector
 	for syncutil.Sleep(ctx, time.Second) == nil {
 		p.signalAlive()
-		s.tick(p)
+		if bursts.ended(p.parking.Turnover(), time.Now()) {
+			bursts.releaseMemory()
+		}
 		for _, l := range p.listeners {
 			if l.queue != nil && l.queue.Abandoned() {
 				l.Close()
 			}
 		}
 		p.goroutines.Shrink()
-		p.tunnels.abortDead(p.tuning.Load().Timeouts.Write)
+		p.streams.checkTunnels(p.tuning.Load().Timeouts.Write)
 		for _, b := range p.stats.balancers.snapshot() {
 			b.budget.Tick()
 		}
 		now := time.Now()
 		p.stats.hour.Tick(now, now.Sub(p.born))
 		p.sweepTargets(now)
-	}
-}
-
-// A stackShrinker forces garbage collections when many connections are idle. Their stacks grew
-// during their last request, and only a collection shrinks a stack, by half each time. A process
-// that does not allocate would otherwise collect only every two minutes.
-type stackShrinker struct {
-	requests uint64
-	seconds  int
-	left     int // how many more collections can still shrink the stacks
-}
-
-const (
-	shrinkClients = 500 // the minimum number of clients that justifies a collection
-	shrinkSeconds = 30
-	shrinkRounds  = 3    // three halvings shrink a stack from 16 KiB to 2 KiB
-	shrinkIdle    = 3000 // the process counts as idle with at most this many requests per shrinkSeconds
-)
-
-// tick forces a garbage collection if one is due. Call it once a second.
-func (s *stackShrinker) tick(p *Proxy) {
-	if s.seconds++; s.seconds < shrinkSeconds {
-		return
-	}
-	s.seconds = 0
-	n := p.Stats().Requests
-	busy := n-s.requests > shrinkIdle
-	if n != s.requests {
-		s.requests, s.left = n, shrinkRounds
-	}
-	if s.left == 0 || p.clients.Load() < shrinkClients {
-		return
-	}
-	s.left--
-	if busy {
-		runtime.GC()
-	} else {
-		debug.FreeOSMemory() // also releases the memory of the last burst of requests
 	}
 }

@@ -63,12 +63,26 @@ func (p *Proxy) relayResponse(x *exchange, w *roundTrip, k *ajpExchange) (reusab
 	if err := x.writeHeaders(x.rewriteResponse(r, x.upstreamBuf, w.u), said, none); err != nil {
 		return p.abortResponse(x, "client", err)
 	}
-	if k != nil {
-		return p.relayPackets(x, k, said, none || r.Status == 205)
+	switch {
+	case k != nil:
+		k.expectBody(said, none || r.Status == 205)
+	case kind == http1.ByChunks:
+		x.chunks.Reset(w.u.maxHeaderBytes)
+	default:
+		w.left = length
 	}
-	switch kind {
+	return p.relayBody(x, w, k)
+}
+
+// relayBody relays the response body, or the remainder of it after the request was parked. It reports
+// whether the worker connection is reusable.
+func (p *Proxy) relayBody(x *exchange, w *roundTrip, k *ajpExchange) bool {
+	if k != nil {
+		return p.relayPackets(x, k)
+	}
+	switch kind, _ := x.resp.Body(); kind {
 	case http1.ByLength:
-		return p.relayFixedLength(x, w, length)
+		return p.relayFixedLength(x, w)
 	case http1.ByChunks:
 		return p.relayChunks(x, w)
 	case http1.UntilClose:
@@ -85,8 +99,11 @@ func (p *Proxy) relayResponse(x *exchange, w *roundTrip, k *ajpExchange) (reusab
 //
 // An event stream that is closed for a shutdown ends normally. If the worker failed before the
 // client received anything, the response is withdrawn and the attempt fails, so that the client
-// gets an error response.
+// gets an error response. errParking ends nothing.
 func (p *Proxy) abortResponse(x *exchange, by string, err error) bool {
+	if err == errParking {
+		return false
+	}
 	if err == errStreamClosed {
 		x.closedBy, x.closing = "quorate", true
 		if err = x.endBody(nil); err == nil {
@@ -124,17 +141,17 @@ func (p *Proxy) logExcessBody(x *exchange, u *upstream) {
 	}
 }
 
-// relayFixedLength relays a response body of the given length, and reports whether the worker
+// relayFixedLength relays the remaining w.left bytes of a response body, and reports whether the worker
 // connection is reusable.
-func (p *Proxy) relayFixedLength(x *exchange, w *roundTrip, left int64) bool {
-	first := int(min(left, int64(x.upstreamBufLen-w.headerLen)))
+func (p *Proxy) relayFixedLength(x *exchange, w *roundTrip) bool {
+	first := int(min(w.left, int64(x.upstreamBufLen-w.headerLen)))
 	w.used += first
-	left -= int64(first)
+	w.left -= int64(first)
 	x.sent += int64(first)
-	if err := x.writeBody(x.upstreamBuf[w.headerLen:w.used], left > 0); err != nil {
+	if err := x.writeBody(x.upstreamBuf[w.headerLen:w.used], w.left > 0); err != nil {
 		return p.abortResponse(x, "client", err)
 	}
-	if left == 0 {
+	if w.left == 0 {
 		if x.upstreamBufLen > w.used {
 			p.logExcessBody(x, w.u)
 		}
@@ -145,22 +162,22 @@ func (p *Proxy) relayFixedLength(x *exchange, w *roundTrip, left int64) bool {
 	}
 	buf := bigBuffers.Get().(*[bigBuffer]byte)
 	defer bigBuffers.Put(buf)
-	for left > 0 {
-		if left >= minSplice {
-			n, ok, err := p.spliceResponse(x, w, min(left, maxSplice))
+	for w.left > 0 {
+		if w.left >= minSplice && !w.quiet {
+			n, ok, err := p.spliceResponse(x, w, min(w.left, maxSplice))
 			if ok {
-				left -= n
+				w.left -= n
 				if err != nil {
 					return false
 				}
 				continue
 			}
 		}
-		n, err := p.readResponseBody(x, w, buf[:min(left, bigBuffer)])
+		n, err := w.read(buf[:min(w.left, bigBuffer)], true)
 		if err != nil {
 			return p.abortResponse(x, closerOf(err), err)
 		}
-		left -= int64(n)
+		w.left -= int64(n)
 		x.sent += int64(n)
 		if err := x.writeBody(buf[:n], true); err != nil {
 			return p.abortResponse(x, "client", err)
@@ -206,36 +223,50 @@ func (p *Proxy) spliceResponse(x *exchange, w *roundTrip, n int64) (moved int64,
 			p.abortResponse(x, "worker", err)
 			return moved, true, err
 		default:
-			if err := p.checkBodyProgress(x, w, since); err != nil {
+			if err := w.checkBodyProgress(since); err != nil {
 				p.abortResponse(x, closerOf(err), err)
 				return moved, true, err
+			}
+			if time.Since(since) >= minPollInterval { // let read park the request
+				w.since, w.quiet = since, true
+				return moved, true, nil
 			}
 		}
 	}
 	return moved, true, nil
 }
 
-// readResponseBody reads from the worker, and checks for timeouts and client disconnects while it
-// waits. It returns errTruncated at EOF.
-func (p *Proxy) readResponseBody(x *exchange, w *roundTrip, buf []byte) (int, error) {
-	since := time.Now()
-	for now := since; ; now = time.Now() {
+// read waits for data from the worker, and checks for timeouts and client disconnects meanwhile. It
+// returns errTruncated at EOF. If mayPark is true, because the caller has no data buffered, it returns
+// errParking instead of waiting longer than a poll interval.
+func (w *roundTrip) read(to []byte, mayPark bool) (int, error) {
+	x, now := w.x, time.Now()
+	if w.since.IsZero() {
+		w.since = now
+	}
+	for ; ; now = time.Now() {
 		if !x.deadline.IsZero() && !now.Before(x.deadline) {
 			return 0, errRequestTimeout
 		}
 		if x.eventStreamMustClose() {
 			return 0, errStreamClosed
 		}
-		n, err := x.readFromWorker(w.c, buf, now, since.Add(w.timeout))
+		n, err := w.readFromWorker(to, now)
 		switch {
 		case n > 0:
+			// After a heartbeat, the next wait will probably be long too.
+			w.since, w.quiet = time.Time{}, w.quiet && now.Sub(w.since) >= minPollInterval
 			return n, nil
 		case err == io.EOF:
 			return 0, errTruncated
 		case !errors.Is(err, os.ErrDeadlineExceeded):
 			return 0, err
 		}
-		if err := p.checkBodyProgress(x, w, since); err != nil {
+		w.quiet = false
+		if err = w.checkBodyProgress(w.since); err == nil && mayPark {
+			err = w.tryParking()
+		}
+		if err != nil {
 			return 0, err
 		}
 	}
@@ -243,8 +274,8 @@ func (p *Proxy) readResponseBody(x *exchange, w *roundTrip, buf []byte) (int, er
 
 // checkBodyProgress runs after each poll interval without response body data. It returns an error
 // if the wait should end.
-func (p *Proxy) checkBodyProgress(x *exchange, w *roundTrip, since time.Time) error {
-	now, m := time.Now(), &x.pump
+func (w *roundTrip) checkBodyProgress(since time.Time) error {
+	now, m := time.Now(), &w.x.pump
 	if m.conn != nil && m.ended.Load() && m.clientErr != nil {
 		if m.clientErr == errClientGone {
 			return errClientGone
@@ -287,7 +318,6 @@ func closerOf(err error) string {
 // relayChunks relays a chunked body. The data of each read is forwarded as one chunk.
 func (p *Proxy) relayChunks(x *exchange, w *roundTrip) bool {
 	chunks := &x.chunks
-	chunks.Reset(w.u.maxHeaderBytes)
 	for {
 		wrote, took, done, err := chunks.Decode(x.upstreamBuf[w.used:w.used], x.upstreamBuf[w.used:x.upstreamBufLen])
 		if err != nil {
@@ -309,7 +339,7 @@ func (p *Proxy) relayChunks(x *exchange, w *roundTrip) bool {
 			continue
 		}
 		x.upstreamBufLen, w.used = 0, 0
-		n, failed := p.readResponseBody(x, w, x.upstreamBuf)
+		n, failed := w.read(x.upstreamBuf, true)
 		if failed != nil {
 			return p.abortResponse(x, closerOf(failed), failed)
 		}
@@ -324,7 +354,7 @@ func (p *Proxy) relayUntilClose(x *exchange, w *roundTrip) bool {
 		return p.abortResponse(x, "client", err)
 	}
 	for {
-		n, err := p.readResponseBody(x, w, x.upstreamBuf)
+		n, err := w.read(x.upstreamBuf, true)
 		if err == errTruncated { // EOF is the normal end of this kind of body (with TLS, after close_notify)
 			if err := x.endBody(nil); err != nil {
 				p.abortResponse(x, "client", err)

@@ -29,55 +29,88 @@ func (p *Proxy) serveExchange(x *exchange) {
 		return
 	}
 	x.facts.PartialBody = x.body.present && !x.body.complete
-	var d route.Decision
-	for {
-		p.selectWorker(x, &d)
-		if d.Node == nil {
-			if d.Why != route.OnHold {
-				x.unserved = d.Path
-			}
-			p.writeDecision(x, &d)
-			return
-		}
-		if p.isLoop(x, &d) {
-			d.End()
-			p.refuseLoop(x, &d)
-			return
-		}
-		f := p.attemptWorker(x, &d)
-		if f == nil {
-			return // a response was sent, or aborted partway
-		}
-		if !p.shouldRetry(x, &d, f) {
-			p.writeAttemptError(x, f)
-			return
-		}
-		x.facts.Avoid(d.Node)
+	p.tryWorkers(x)
+}
+
+// An attempt is the state of a request on the selected worker.
+type attempt struct {
+	decision route.Decision
+	inFlight bool // the request is counted as in flight on the worker
+	target   *target
+
+	// See Proxy.forward for the use of these fields.
+	since      time.Time // connections that were dialled before this time are old
+	closed     int       // the number of new connections that turned out to be closed
+	repeatable bool      // the request may be resent even if the worker may have processed it
+	once       bool      // the request needs a connection that the worker is not about to close
+}
+
+// end ends the in-flight count that selectWorker started.
+func (a *attempt) end() {
+	if a.inFlight {
+		a.inFlight = false
+		a.decision.End()
 	}
 }
 
-// attemptWorker forwards the request to the worker of d, and ends the in-flight count that
-// selectWorker started.
-func (p *Proxy) attemptWorker(x *exchange, d *route.Decision) *attemptError {
-	defer d.End()
+// tryWorkers makes attempts until the client has been sent a response or the request is parking.
+func (p *Proxy) tryWorkers(x *exchange) {
+	for p.beginAttempt(x) && p.endAttempt(x, p.forward(x)) {
+	}
+}
+
+// beginAttempt selects a worker. If there is none to use, it responds and returns false.
+func (p *Proxy) beginAttempt(x *exchange) bool {
+	d := &x.attempt.decision
+	p.selectWorker(x, d)
+	if d.Node == nil {
+		if d.Why != route.OnHold {
+			x.unserved = d.Path
+		}
+		p.writeDecision(x, d)
+		return false
+	}
+	x.attempt.inFlight = true
+	if p.isLoop(x, d) {
+		x.attempt.end()
+		p.refuseLoop(x, d)
+		return false
+	}
 	x.worker, x.context = d.Node.Route, string(d.Context.Path)
 	x.setCookie = d.AppendCookie(x.setCookie[:0], &x.facts)
-	f := p.forward(x, d)
+	return true
+}
+
+// endAttempt records the result f of forward, and reports whether to try another worker. If not, it
+// responds to a failure.
+func (p *Proxy) endAttempt(x *exchange, f *attemptError) (retry bool) {
+	if x.isParking() {
+		return false
+	}
+	d := &x.attempt.decision
 	x.setCookie = x.setCookie[:0]
 	switch {
-	case f != nil && (f.kind == failedDial || f.kind == failedFull):
-		return f // the worker never saw the request
-	case f != nil:
+	case f == nil: // a response was sent, or aborted partway
+		if x.ended.IsZero() { // a tunnel has not recorded its end time yet
+			x.ended = time.Now()
+		}
+		d.Context.Ended(x.ended.Sub(p.born))
+	case f.kind != failedDial && f.kind != failedFull: // otherwise the worker never saw the request
 		if f.isWorkerFault() {
 			d.Record(true)
 		}
 		d.Context.Ended(time.Since(p.born))
-		return f
-	case x.ended.IsZero(): // a tunnel has not recorded its end time yet
-		x.ended = time.Now()
 	}
-	d.Context.Ended(x.ended.Sub(p.born))
-	return nil
+	x.attempt.end()
+	if f == nil {
+		return false
+	}
+	if !p.shouldRetry(x, d, f) {
+		p.writeAttemptError(x, f)
+		return false
+	}
+	x.facts.Avoid(d.Node)
+	return true
 }
 
 // selectWorker routes the request into d and counts it as in flight on the selected worker. If no

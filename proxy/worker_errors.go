@@ -29,7 +29,8 @@ func (p *Proxy) replaceWorkerError(x *exchange, w *roundTrip, k *ajpExchange) (r
 		err = x.downstream.write([]byte(page), true)
 	}
 	if err == nil && k != nil {
-		return p.relayPackets(x, k, -1, true)
+		k.expectBody(-1, true)
+		return p.relayPackets(x, k)
 	}
 	if err == nil {
 		err = x.downstream.end(nil)

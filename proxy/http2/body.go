@@ -80,17 +80,21 @@ func putBodyBuffer(b []byte) {
 // A notifier wakes a single waiting goroutine. If none is waiting, the next wait returns
 // immediately.
 type notifier struct {
-	ch    chan struct{}
-	timer *time.Timer
+	ch       chan struct{}
+	timer    *time.Timer
+	callback func() // see Stream.Notify; guarded by Conn.mu
 }
 
 func newNotifier() notifier {
 	t := time.NewTimer(time.Hour)
 	t.Stop()
-	return notifier{make(chan struct{}, 1), t}
+	return notifier{ch: make(chan struct{}, 1), timer: t}
 }
 
 func (b *notifier) notify() {
+	if b.callback != nil {
+		b.callback()
+	}
 	select {
 	case b.ch <- struct{}{}:
 	default:

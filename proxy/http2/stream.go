@@ -83,6 +83,17 @@ func (s *Stream) Gone() bool {
 	return s.aborted
 }
 
+// Notify sets a function that is called whenever the result of Read or Gone may have changed, for a
+// reader that waits outside of Read; nil removes it, which must precede Close. f is called
+// immediately for a change that no Read has seen yet. f must not block or use s.
+func (s *Stream) Notify(f func()) {
+	s.conn.mu.Lock()
+	defer s.conn.mu.Unlock()
+	if s.readable.callback = f; f != nil && (s.aborted || len(s.readable.ch) > 0) {
+		f()
+	}
+}
+
 // Read reads from the request body, and returns io.EOF at its end. The until argument is the
 // deadline, or the zero time for none. Read returns os.ErrDeadlineExceeded if no data arrives by
 // then.

@@ -64,6 +64,7 @@ type Conn struct {
 	interrupted bool // set by Interrupt, which fails reads and writes; guarded by mu
 	woken       bool // set by Wake, which fails only reads; guarded by mu
 	records     recordTracker
+	notify      func()     // see Notify; guarded by mu
 	mu          sync.Mutex // guards the deadlines in the runtime's poller
 	// readUntil is the read deadline. Only the reading goroutine sets it, while holding mu, so that
 	// goroutine can read it without the lock.
@@ -129,6 +130,9 @@ func (c *Conn) TLS() *tls.Conn { return c.tls }
 // Socket returns the underlying socket.
 func (c *Conn) Socket() Socket { return c.tcp }
 
+// Control calls f with the socket's descriptor, or returns an error if the socket is closed.
+func (c *Conn) Control(f func(fd uintptr)) error { return c.raw.Control(f) }
+
 // TCP returns the underlying socket, or nil if it is not a *net.TCPConn.
 func (c *Conn) TCP() *net.TCPConn {
 	tcp, _ := c.tcp.(*net.TCPConn)
@@ -183,6 +187,7 @@ func (c *Conn) CloseWrite() error {
 // Close closes the connection. With TLS it first sends close_notify, if that is possible without
 // blocking.
 func (c *Conn) Close() error {
+	defer c.notifyClosed()
 	c.closing.Store(true)
 	if c.tls != nil {
 		return c.tls.Close()
@@ -193,6 +198,7 @@ func (c *Conn) Close() error {
 // Reset closes the connection with RST, so that the peer does not mistake a truncated message for a
 // complete one.
 func (c *Conn) Reset() error {
+	defer c.notifyClosed()
 	_ = c.tcp.SetLinger(0) // if this fails, Close also fails and reports the error
 	return c.tcp.Close()
 }

@@ -10,6 +10,28 @@ import (
 type peerLiveness struct {
 	checked     uint64    // Conn.written at the last time when the peer had acknowledged all data
 	silentSince time.Time // when the peer stopped sending ACKs; zero while it is responsive
+	query       *tcpQuery // allocated on first use
+}
+
+// A tcpQuery reads the part of TCP_INFO that Lost needs, without allocating.
+type tcpQuery struct {
+	run        func(fd uintptr)
+	unanswered uint8         // retransmissions and probes since the last ACK
+	pending    bool          // data is unsent or unacknowledged
+	lastAck    time.Duration // the time since the last ACK
+}
+
+func (q *tcpQuery) read(fd uintptr) {
+	if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
+		q.unanswered, q.pending = info.Retransmits+info.Probes, info.Unacked > 0 || info.Notsent_bytes > 0
+		q.lastAck = time.Duration(info.Last_ack_recv) * time.Millisecond
+	}
+}
+
+// Unacknowledged reports whether Lost has to be called again, because it has not yet seen the peer
+// acknowledge everything that was written. Only the goroutine that calls Lost may call it.
+func (c *Conn) Unacknowledged() bool {
+	return !c.liveness.silentSince.IsZero() || c.liveness.checked != c.written.Load()
 }
 
 // minRetransmits is the number of unanswered retransmissions or probes after which a peer is
@@ -25,25 +47,26 @@ const minRetransmits = 2
 // local address has been removed from this host, Lost returns true without waiting for the time
 // limit.
 func (c *Conn) Lost(limit time.Duration) bool {
-	p, written := &c.liveness, c.written.Load()
-	if p.silentSince.IsZero() && p.checked == written {
+	if !c.Unacknowledged() {
 		return false
 	}
-	var info *unix.TCPInfo
-	if err := c.raw.Control(func(fd uintptr) {
-		info, _ = unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
-	}); err != nil || info == nil {
-		return false // the socket is closed, or TCP_INFO is unavailable
+	p, written := &c.liveness, c.written.Load()
+	if p.query == nil {
+		p.query = new(tcpQuery)
+		p.query.run = p.query.read
 	}
-	if info.Retransmits+info.Probes < minRetransmits {
+	q := p.query
+	*q = tcpQuery{run: q.run}
+	_ = c.raw.Control(q.run) // nothing is pending if the socket is closed or TCP_INFO is unavailable
+	if q.unanswered < minRetransmits {
 		p.silentSince = time.Time{}
-		if info.Unacked == 0 && info.Notsent_bytes == 0 {
+		if !q.pending {
 			p.checked = written
 		}
 		return false
 	}
 	now := time.Now()
-	heard := now.Add(-time.Duration(info.Last_ack_recv) * time.Millisecond)
+	heard := now.Add(-q.lastAck)
 	switch {
 	case p.silentSince.IsZero():
 		// Measure the silence from now. The last ACK may be old merely because the connection was

@@ -57,6 +57,7 @@ func (c *Conn) Interrupt() {
 	defer c.mu.Unlock()
 	c.interrupted = true
 	_ = c.tcp.SetDeadline(expiredDeadline) // fails only on a closed connection, whose I/O is already unblocked
+	c.callNotify()
 }
 
 // Wake is like Interrupt, but affects only reads.
@@ -65,6 +66,31 @@ func (c *Conn) Wake() {
 	defer c.mu.Unlock()
 	c.woken = true
 	_ = c.tcp.SetReadDeadline(expiredDeadline) // fails only if the connection is closed
+	c.callNotify()
+}
+
+// Notify sets a function that Interrupt, Wake, Close and Reset call, for a reader that waits outside
+// of a read; nil removes it. If reads are already interrupted, f is called immediately. f must not
+// block or use c.
+func (c *Conn) Notify(f func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.notify = f; c.interrupted || c.woken {
+		c.callNotify()
+	}
+}
+
+func (c *Conn) notifyClosed() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.callNotify()
+}
+
+// callNotify calls the function set by Notify. c.mu must be held.
+func (c *Conn) callNotify() {
+	if c.notify != nil {
+		c.notify()
+	}
 }
 
 // Resume undoes Interrupt and Wake, and restores the most recently set deadlines.

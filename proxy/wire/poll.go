@@ -9,30 +9,34 @@ import (
 // ioState holds the arguments and results of the current read and write. The poller callbacks are
 // bound once and communicate through it, to avoid allocating a closure per call.
 type ioState struct {
-	onRead              func(uintptr) bool
-	onIdleCheck, onPoll func(uintptr)
+	onRead                func(uintptr) bool
+	onIdleCheck, onPoll   func(uintptr)
+	onTryRead, onTryWrite func(uintptr) // bound on first use
 
 	// State of the current read.
-	in    []byte  // WriteRead's buffer for the response
-	idle  Buffers // ReadIdle's source of buffers
-	wrote int     // bytes that WriteRead has written
-	n     int
-	err   error
+	in       []byte   // WriteRead's buffer for the response
+	idle     Buffers  // ReadIdle's source of buffers
+	consumer Consumer // ReadEach's consumer
+	wrote    int      // bytes that WriteRead has written
+	n        int
+	err      error
 
 	left []byte // the part of the current write that has not been sent
 	writeState
 
-	fd          int32   // the socket's descriptor; valid only while nonBlocking is set
-	nonBlocking bool    // set during onRead and onIdleCheck, where socket reads must not block
-	op          readOp  // what onRead does next
-	quiet       bool    // result of onIdleCheck: neither data nor EOF has arrived
-	one         [1]byte // buffer for the one-byte read that isQuiet attempts on a TLS connection
+	fd           int32   // the socket's descriptor; valid only while nonBlocking is set
+	nonBlocking  bool    // set during onRead and onIdleCheck, where socket reads must not block
+	op           readOp  // what onRead does next
+	quiet        bool    // result of onIdleCheck: neither data nor EOF has arrived
+	one          [1]byte // buffer for the one-byte read that isQuiet attempts on a TLS connection
+	inqRequested bool    // tryReadAll has set TCP_INQ
 }
 
 type readOp uint8
 
 const (
 	opReadIdle     readOp = iota // used by ReadIdle
+	opReadEach                   // used by ReadEach
 	opPeek                       // used by Wait
 	opSendRequest                // used by WriteRead, until the request is written
 	opReadResponse               // used by WriteRead, after the request is written
@@ -47,9 +51,11 @@ func (e *ioState) bind(c *Conn) {
 
 // ReadIdle waits for data without holding a buffer. It takes a buffer from b for each read attempt,
 // and returns the buffer if the attempt finds nothing. The caller owns the buffer only if n > 0.
-func (c *Conn) ReadIdle(b Buffers) (n int, err error) {
+func (c *Conn) ReadIdle(b Buffers) (n int, err error) { return c.readIdle(opReadIdle, b) }
+
+func (c *Conn) readIdle(op readOp, b Buffers) (n int, err error) {
 	e := &c.state
-	e.op, e.idle = opReadIdle, b
+	e.op, e.idle = op, b
 	err = c.runRead()
 	n = e.n
 	if err == nil {
@@ -100,6 +106,8 @@ func (c *Conn) onRead(fd uintptr) bool {
 		if e.n == 0 {
 			e.idle.Give()
 		}
+	case opReadEach:
+		return c.onReadEach(fd)
 	case opPeek:
 		return !hasNothingToRead(fd)
 	case opSendRequest:

@@ -13,3 +13,6 @@ type peerLiveness struct{}
 
 // Lost always returns false on this platform.
 func (c *Conn) Lost(time.Duration) bool { return false }
+
+// Unacknowledged always returns false on this platform.
+func (c *Conn) Unacknowledged() bool { return false }

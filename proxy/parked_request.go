@@ -1,0 +1,140 @@
+package proxy
+
+import (
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/proxy/internal/parking"
+)
+
+// A resumePoint is where a parked request continues. See "Waiting" in the package documentation.
+type resumePoint uint8
+
+const (
+	notParked resumePoint = iota
+	atResponseHeaders
+	atResponseBody
+	atTunnelEnd
+)
+
+// errParking ends a wait for the worker, so that the request can be parked. It is not a failure.
+var errParking = errors.New("the wait continues without a goroutine")
+
+// isParking reports whether the request is about to be parked. Every function on the stack must then
+// return without releasing anything, and the outermost one calls park.
+func (x *exchange) isParking() bool { return x.resumeAt != notParked }
+
+// tryParking is called after the worker has been silent for a poll interval, with no data from it
+// buffered. It returns errParking, or nil if an upload is running, in which case the caller keeps
+// polling.
+func (w *roundTrip) tryParking() error {
+	x := w.x
+	if m := &x.pump; m.conn != nil {
+		if !m.ended.Load() || m.clientErr != nil || m.workerErr != nil {
+			return nil
+		}
+		x.stopPump()
+	}
+	if x.resumeAt = atResponseBody; x.status == 0 {
+		x.resumeAt = atResponseHeaders
+	}
+	return errParking
+}
+
+// park gives up the request's buffers and makes it resume after the next event. The caller must not
+// use x or the client connection afterwards.
+func (x *exchange) park() {
+	var wait parking.Wait
+	if w := &x.trip; x.resumeAt != atTunnelEnd { // a tunnel wakes its request when it ends
+		x.releaseBuffers()
+		w.headerLen, w.used = 0, 0
+		x.shrinkClientBuf()
+		wait = parking.Wait{Input: w.c.Conn, Peer: x.downstream.source(), Until: parking.Earliest(w.since.Add(w.timeout), x.deadline)}
+		if w.c.Unacknowledged() {
+			wait.Until = parking.Earliest(wait.Until, time.Now().Add(maxPollInterval))
+		}
+	}
+	x.p.parking.Park(&x.spot, (*parkedRequest)(x), wait)
+}
+
+// A parkedRequest is the goroutines.Job that resumes an exchange.
+type parkedRequest exchange
+
+func (r *parkedRequest) Run() {
+	x := (*exchange)(r)
+	x.p.resumeRequest(x)
+	if x.downstream == &x.h2 {
+		x.h2.afterRequest()
+	} else if c := x.h1.client; c.afterRequest(x) {
+		c.serve(false)
+	}
+}
+
+// resumeRequest is the counterpart of handleRequest for a parked request.
+func (p *Proxy) resumeRequest(x *exchange) {
+	defer p.finishUnlessParking(x)
+	defer p.recoverPanic(x)
+	f := p.resumeRoundTrip(x)
+	if x.shouldResend(f) {
+		f = p.sendToWorker(x, x.trip.u)
+	}
+	if p.endAttempt(x, f) {
+		p.tryWorkers(x)
+	}
+}
+
+// resumeRoundTrip continues sendOnConn from the point at which the request was parked.
+func (p *Proxy) resumeRoundTrip(x *exchange) *attemptError {
+	at, w := x.resumeAt, &x.trip
+	x.resumeAt, w.quiet = notParked, true
+	if at == atTunnelEnd {
+		x.awaitTunnelEnd()
+		return nil
+	}
+	x.acquireBuffers()
+	var k *ajpExchange
+	if w.u.ajp {
+		k = p.getAJPExchange(x)
+		defer p.putAJPExchange(k)
+	}
+	switch {
+	case at == atResponseBody:
+		return p.completeResponse(x, k, p.relayBody(x, w, k))
+	case k != nil:
+		return p.handleResponse(x, k, k.readResponse())
+	}
+	return p.handleResponse(x, nil, w.readResponse())
+}
+
+var clientBuffers = sync.Pool{New: func() any { return new([bufferSize]byte) }}
+
+// shrinkClientBuf replaces clientBuf with a copy of what is still needed: the request headers, for
+// retries and the access log, and any pipelined requests. It does nothing while the body is needed.
+func (x *exchange) shrinkClientBuf() {
+	b, old := &x.body, x.clientBuf
+	size := x.headerLen + x.clientBufLen - b.raw
+	if size >= bufferSize || len(old) < bufferSize || !b.complete || b.taken && b.start < b.end {
+		return
+	}
+	if cap(x.smallBuf) < size || cap(x.smallBuf) > 2*size {
+		x.smallBuf = make([]byte, size)
+	}
+	small := append(append(x.smallBuf[:0], old[:x.headerLen]...), old[b.raw:x.clientBufLen]...)
+	bytesconv.Rebase(x, old, small)
+	x.clientBuf, x.clientBufLen = small, size
+	b.start, b.end, b.raw, b.taken = x.headerLen, x.headerLen, x.headerLen, true
+	if len(old) == bufferSize {
+		clientBuffers.Put((*[bufferSize]byte)(old))
+	}
+}
+
+// restoreClientBuf undoes shrinkClientBuf before the exchange is used for another request.
+func (x *exchange) restoreClientBuf() {
+	if len(x.clientBuf) < bufferSize {
+		small := x.clientBuf[:x.clientBufLen]
+		x.clientBuf = clientBuffers.Get().(*[bufferSize]byte)[:]
+		copy(x.clientBuf, small)
+	}
+}
