@@ -14,8 +14,9 @@ builds:
     binary: bin/quorate
     targets: [] # .ci/release inserts the Makefile's PLATFORMS
 
+# File names avoid the "~" of a prerelease version, because GitHub would rename the files that SHA256SUMS lists.
 archives:
-  - name_template: &name "quorate-{{ .Version }}-{{ .Os }}-{{ .Arch }}"
+  - name_template: &name 'quorate-{{ replace .Version "~" "-" }}-{{ .Os }}-{{ .Arch }}'
     wrap_in_directory: *name
     format_overrides: [{goos: windows, formats: [zip]}]
     builds_info: {owner: root, group: root, mode: 0755, mtime: "{{ .Env.SOURCE_DATE }}"}
@@ -24,7 +25,7 @@ archives:
 
 nfpms:
   - formats: [deb, rpm]
-    file_name_template: "{{ .ConventionalFileName }}"
+    file_name_template: '{{ replace .ConventionalFileName "~" "-" }}'
     mtime: "{{ .Env.SOURCE_DATE }}"
     bindir: /usr # the binary's name includes bin/
     section: net
@@ -75,7 +76,7 @@ nfpms:
 
 sboms:
   - artifacts: binary
-    documents: ["quorate-{{ .Version }}-{{ .Os }}-{{ .Arch }}.cdx.json"]
+    documents: ['quorate-{{ replace .Version "~" "-" }}-{{ .Os }}-{{ .Arch }}.cdx.json']
     cmd: cyclonedx-gomod
     args: [bin, -json, -std, -noserial, -notimestamp, -version, "{{ .Env.VERSION }}", -output, $document, $artifact]
 

@@ -59,7 +59,8 @@ func TestCheckPackagesInstallAndUninstall(t *testing.T) {
 func makePackages(t *testing.T, version string) map[string]string {
 	t.Helper()
 	dir := t.TempDir()
-	runMake(t, e2ekit.Root, "", "package", "VERSION="+version, "DIST="+dir, "PLATFORMS=linux/"+runtime.GOARCH)
+	runMake(t, e2ekit.Root, "", "package", "VERSION="+version, "DIST="+dir, "PLATFORMS=linux/"+runtime.GOARCH,
+		"PGO=off") // PGO would recompile every package
 	sums, err := os.ReadFile(filepath.Join(dir, "SHA256SUMS"))
 	if err != nil {
 		t.Fatal(err)
@@ -73,6 +74,9 @@ func makePackages(t *testing.T, version string) map[string]string {
 		}
 		if fmt.Sprintf("%x", sha256.Sum256(b)) != sum {
 			t.Errorf("%s does not have the checksum of SHA256SUMS", name)
+		}
+		if strings.Contains(name, "~") {
+			t.Errorf("GitHub would rename %s, which breaks the verification of its checksum", name)
 		}
 		for _, format := range []string{"deb", "rpm", "tar.gz"} {
 			if strings.HasSuffix(name, "."+format) {
