@@ -17,7 +17,7 @@ import (
 
 // syntaxFixes recognise common mistakes for which the YAML package's messages are unhelpful. Each
 // function returns the corrected line and a description of the mistake.
-var syntaxFixes = []func(line string) (mended, say string){codeFence, tabInLine, otherCharacter, unquotedValue, afterColon, withoutColon, textWithColon, textInBraces}
+var syntaxFixes = []func(line string) (mended, say string){codeFence, tabInLine, otherCharacter, unquotedValue, afterColon, withoutColon, textWithColon, textInBraces, backslashInQuotes}
 
 var (
 	// needsQuotes matches values that must be quoted: [::1]:80, or a value that starts with a YAML
@@ -27,6 +27,7 @@ var (
 	onlyName    = regexp.MustCompile(`^(\s*(?:- )?[a-z][a-z0-9_]*)\s*$`)
 	keyForm     = regexp.MustCompile(`^[a-z][a-z0-9_]*$`)
 	inBraces    = regexp.MustCompile(`([{,] *[\w.-]+: +)([^"'\[{,}\s][^,}]*)`)
+	backslashed = regexp.MustCompile(`"([^"']*\\[^"']*)"`)
 )
 
 // diagnoseSyntax looks for a known mistake whose correction removes or changes the YAML error. It
@@ -142,6 +143,15 @@ func textInBraces(line string) (mended, say string) {
 		return m[1] + strconv.Quote(value)
 	})
 	return mended, say
+}
+
+// backslashInQuotes puts a value such as a Windows path or a regular expression in single quotes.
+func backslashInQuotes(line string) (mended, say string) {
+	m := backslashed.FindStringSubmatch(line)
+	if m == nil {
+		return line, ""
+	}
+	return backslashed.ReplaceAllString(line, "'$1'"), "a backslash starts an escape sequence in double quotes, so use single quotes: '" + m[1] + "'"
 }
 
 // asciiEquivalent returns the ASCII character that r resembles, -1 if r is invisible, or else r.

@@ -22,6 +22,7 @@ func TestYAMLMistakesAreDescribed(t *testing.T) {
 	chdirToFixtures(t)
 	const (
 		tab   = "invalid YAML: the line is indented with a tab: YAML requires spaces"
+		slash = "1: invalid YAML: a backslash starts an escape sequence in double quotes, so use single quotes: "
 		utf16 = "1: invalid YAML: the file is encoded in UTF-16: save it as UTF-8"
 		blank = "\n  contains the whitespace character U+00A0: replace it with a regular space"
 	)
@@ -52,6 +53,12 @@ func TestYAMLMistakesAreDescribed(t *testing.T) {
 		"shared:\n  default_balancer: @x\n":                    `2: invalid YAML: the value must be quoted: "@x"`,
 		"shared:\n  default_balancer: %x\n":                    `2: invalid YAML: the value must be quoted: "%x"`,
 		"shared:\n  default_balancer: `x\n":                    "2: invalid YAML: the value must be quoted: \"`x\"",
+
+		// Backslashes in double quotes.
+		`replica: {data_dir: "C:\Users\x"}`:         slash + `'C:\Users\x'`,
+		`log: {level: "info", output: "D:\logs\q"}`: slash + `'D:\logs\q'`,
+		`replica: {data_dir: "C:\temp\"}`:           slash + `'C:\temp\'`,
+		`shared: {rules: [{path_regex: "\.jsp$"}]}`: slash + `'\.jsp$'`,
 
 		// Strings that contain YAML indicators.
 		"shared:\n  rules: [{action: redirect, to: https://a.example/b?c=d}]\n": `2: invalid YAML: the value must be quoted: "https://a.example/b?c=d"`,
