@@ -192,7 +192,9 @@ func launchWildFly(t *testing.T, home, name string, env []string, args ...string
 	w := &wildfly{serverProcess: &serverProcess{t: t}, home: home, shop: filepath.Join(home, "standalone", "deployments", "shop.war")}
 	os.Remove(w.shop + ".deployed") // remove the marker left by the previous start
 	w.writeMarker(".dodeploy")
-	cmd := exec.Command("bash", append([]string{filepath.Join(home, "bin", "standalone.sh"),
+	// If the test binary dies, only the shell receives SIGTERM, so it passes the signal on to its process group.
+	const script = `trap 'trap "" TERM; kill 0' EXIT; . "$0"`
+	cmd := exec.Command("bash", append([]string{"-c", script, filepath.Join(home, "bin", "standalone.sh"),
 		"-Djboss.bind.address=127.0.0.1", "-Djboss.bind.address.management=127.0.0.1", "-Djboss.node.name=" + name}, args...)...)
 	cmd.Env = slices.Concat(os.Environ(), env, []string{"JAVA_OPTS=" + serverJVMOptions})
 	w.serverProcess = startServerProcess(t, name, cmd)
