@@ -77,8 +77,15 @@ nfpms:
 sboms:
   - artifacts: binary
     documents: ['quorate-{{ replace .Version "~" "-" }}-{{ .Os }}-{{ .Arch }}.cdx.json']
-    cmd: cyclonedx-gomod
-    args: [bin, -json, -std, -noserial, -notimestamp, -version, "{{ .Env.VERSION }}", -output, $document, $artifact]
+    # sed removes the hashes of the generator's own binary, which depend on the host that built it.
+    cmd: bash
+    args:
+      - -o
+      - pipefail
+      - -c
+      - >-
+        cyclonedx-gomod bin -json -std -noserial -notimestamp -version "{{ .Env.VERSION }}" "$artifact" |
+        sed '/"tools":/,/"externalReferences":/{/"hashes":/,/],/d;}' >"$document"
 
 checksum:
   name_template: SHA256SUMS

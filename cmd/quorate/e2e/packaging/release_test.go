@@ -54,6 +54,7 @@ func TestCheckReleaseIsReproducible(t *testing.T) {
 	}
 	for platform := range strings.FieldsSeq(platforms) {
 		var sbom struct {
+			Metadata   struct{ Tools []struct{ Hashes []any } }
 			Components []struct{ Name, Version string }
 		}
 		text, err := os.ReadFile(filepath.Join(dist, "quorate-0.9.0-"+strings.Replace(platform, "/", "-", 1)+".cdx.json"))
@@ -62,6 +63,9 @@ func TestCheckReleaseIsReproducible(t *testing.T) {
 		}
 		if err := json.Unmarshal(text, &sbom); err != nil || !strings.Contains(string(text), "github.com/hashicorp/raft") {
 			t.Fatalf("%s: the SBOM is invalid (%v) or does not list Raft", platform, err)
+		}
+		if tools := sbom.Metadata.Tools; len(tools) != 1 || len(tools[0].Hashes) > 0 {
+			t.Errorf("%s: the SBOM lists the tools %v, want one without hashes, which differ between hosts", platform, tools)
 		}
 		for _, c := range sbom.Components {
 			if c.Name != "std" && !strings.Contains(string(notices), "\n"+c.Name+"@"+c.Version+": ") {
