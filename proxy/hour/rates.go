@@ -25,7 +25,7 @@ func bucketOf(took time.Duration) int {
 // lowerBound returns the lower bound of a bucket in seconds, which is also the upper bound of the
 // previous bucket.
 func lowerBound(bucket int) float64 {
-	return float64(unit*(4+bucket%4)<<(bucket/4)) / float64(time.Second)
+	return float64(int64(unit*(4+bucket%4))<<(bucket/4)) / float64(time.Second)
 }
 
 // A Rate summarizes the traffic of one 15-second step.

@@ -169,8 +169,8 @@ func (s *headerParser) lineEnd(b []byte, i int) (int, *Error) {
 
 // limitBuffer truncates b to at most start+limit bytes.
 func limitBuffer(b []byte, start, limit int) []byte {
-	if limit <= 0 || limit > math.MaxInt32 {
-		limit = math.MaxInt32 // keeps offsets within the range of a Span
+	if limit <= 0 || limit > math.MaxInt32-start {
+		limit = math.MaxInt32 - start // keeps offsets within the range of a Span and of a 32-bit int
 	}
 	return b[:min(len(b), start+limit)]
 }
