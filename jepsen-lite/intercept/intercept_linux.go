@@ -1,6 +1,7 @@
 package intercept
 
 import (
+	"debug/elf"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -48,6 +49,9 @@ func Wrap(cmd *exec.Cmd, rules []Rule, answer func(*Call) Answer) error {
 // wrap makes cmd start through the launcher, and passes the seccomp notification descriptor to the
 // serve function.
 func wrap(cmd *exec.Cmd, rules []Rule, serve func(fd int)) error {
+	if err := checkArchitecture(cmd.Path); err != nil {
+		return err
+	}
 	pair, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return err
@@ -75,6 +79,26 @@ func wrap(cmd *exec.Cmd, rules []Rule, serve func(fd int)) error {
 		}
 	}()
 	return nil
+}
+
+// checkArchitecture rejects a program of another architecture, such as an amd64 binary when this
+// one is built for 386. Its system calls have other numbers, so the rules would select the wrong ones.
+func checkArchitecture(program string) error {
+	own, target := machineOf("/proc/self/exe"), machineOf(program)
+	if own != target && own != elf.EM_NONE && target != elf.EM_NONE {
+		return fmt.Errorf("cannot intercept the system calls of %s: it is built for %s, and this binary for %s", program, target, own)
+	}
+	return nil
+}
+
+// machineOf returns the architecture of a program, or EM_NONE if it is not a readable ELF file.
+func machineOf(program string) elf.Machine {
+	f, err := elf.Open(program)
+	if err != nil {
+		return elf.EM_NONE
+	}
+	defer f.Close()
+	return f.Machine
 }
 
 // receiveFD waits for the launcher to send the notification descriptor.

@@ -1,6 +1,8 @@
 package intercept
 
 import (
+	"debug/elf"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"os"
@@ -13,8 +15,15 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Each kind of Answer has its documented effect on a process that writes to a file.
+// Each kind of Answer has its documented effect on a process that writes to a file. The test
+// re-executes itself as that process, because the host's programs can have another architecture.
 func TestAnswerControlsSystemCall(t *testing.T) {
+	if os.Getenv("WRITE_TEXT") != "" {
+		if _, err := fmt.Println("text"); err != nil {
+			fmt.Fprintln(os.Stderr, err)
+		}
+		unix.Exit(0) // the testing package must not add its own output
+	}
 	if err := Available(); err != nil {
 		t.Skip(err)
 	}
@@ -24,7 +33,7 @@ func TestAnswerControlsSystemCall(t *testing.T) {
 		answer          func() Answer
 	}{
 		{"the kernel does it", "text\n", "", func() Answer { return Answer{} }},
-		{"it fails", "", "No space left on device", func() Answer { return Answer{Errno: unix.ENOSPC} }},
+		{"it fails", "", "no space left on device", func() Answer { return Answer{Errno: unix.ENOSPC} }},
 		{"it hangs", "text\n", "", func() Answer { time.Sleep(lasts); return Answer{} }},
 	} {
 		t.Run(test.name, func(t *testing.T) {
@@ -34,7 +43,8 @@ func TestAnswerControlsSystemCall(t *testing.T) {
 			}
 			defer file.Close()
 			var says strings.Builder
-			cmd := exec.Command("/bin/echo", "text")
+			cmd := exec.Command("/proc/self/exe", "-test.run", "^TestAnswerControlsSystemCall$")
+			cmd.Env = append(os.Environ(), "WRITE_TEXT=1")
 			cmd.Stdout, cmd.Stderr = file, &says
 			began := time.Now()
 			err = Wrap(cmd, []Rule{{Number: Write}}, func(c *Call) Answer {
@@ -46,7 +56,9 @@ func TestAnswerControlsSystemCall(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			_ = cmd.Run() // ignore the exit status: echo fails when its write is made to fail
+			if err := cmd.Run(); err != nil {
+				t.Fatal(err)
+			}
 			took := time.Since(began)
 			text, err := os.ReadFile(file.Name())
 			if err != nil || string(text) != test.has || !strings.Contains(says.String(), test.says) {
@@ -56,6 +68,20 @@ func TestAnswerControlsSystemCall(t *testing.T) {
 				t.Errorf("it took %s, want %s", took, lasts)
 			}
 		})
+	}
+}
+
+func TestProgramOfAnotherArchitectureIsRejected(t *testing.T) {
+	header, err := binary.Append(nil, binary.LittleEndian, elf.Header64{
+		Ident:   [16]byte{0x7f, 'E', 'L', 'F', byte(elf.ELFCLASS64), byte(elf.ELFDATA2LSB), byte(elf.EV_CURRENT)},
+		Machine: uint16(elf.EM_IA_64), Version: uint32(elf.EV_CURRENT),
+	})
+	program := filepath.Join(t.TempDir(), "program")
+	if err := errors.Join(err, os.WriteFile(program, header, 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	if err := Wrap(exec.Command(program), []Rule{{Number: Write}}, nil); err == nil || !strings.Contains(err.Error(), "it is built for EM_IA_64") {
+		t.Errorf("got %v, want an error that names the architecture", err)
 	}
 }
 
