@@ -28,7 +28,7 @@ type clientConn struct {
 	x         *exchange // the current request; nil while the connection is idle
 	tuning    *Tuning   // the settings from which peer.Trusted was computed
 	peer      forwarded.Peer
-	requests  int
+	requests  int64
 	pinned    pinnedConns
 	noData    bool // the last read found no data in the socket or in the TLS buffer
 	turn      goroutines.Turn
@@ -200,7 +200,7 @@ func (c *clientConn) serveRequest() bool {
 	}
 	x.h1.http10 = x.req.Minor == 0
 	x.closing = x.h1.lastRequest()
-	if limit := x.tuning.Limits.RequestsPerConnection; limit > 0 && c.requests >= limit {
+	if limit := x.tuning.Limits.RequestsPerConnection; limit > 0 && c.requests >= int64(limit) {
 		x.closing = true
 	}
 	if p.keepAliveDisabled(c.local) {

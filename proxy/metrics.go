@@ -143,7 +143,7 @@ func newStats() *stats {
 }
 
 // nextShard assigns shards in round-robin order.
-func (s *stats) nextShard() int { return int(s.next.Add(1)) % s.shards }
+func (s *stats) nextShard() int { return int(s.next.Add(1) % uint32(s.shards)) }
 
 func (s *stats) inFlight() int64 { return s.counts.Value(countInFlight) }
 

@@ -26,6 +26,7 @@ func newUpstreamSettings(u Upstream) (*upstreamSettings, error) {
 	if u.MaxResponseHeaderBytes <= 0 {
 		u.MaxResponseHeaderBytes = 64 << 10
 	}
+	u.MaxResponseHeaderBytes = min(u.MaxResponseHeaderBytes, 1<<30) // leaves room for sums in a 32-bit int
 	switch u.TLS.Verify {
 	case "", "full", "ca", "none":
 	default:

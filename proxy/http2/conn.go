@@ -60,7 +60,7 @@ type Conn struct {
 	windowGrowth        int // bytes by which all streams' receive windows have grown in total
 	waiting             []*Stream
 	turn                *Stream // the waiting stream chosen to send next
-	turns               int     // how often giveTurn has chosen a stream
+	turns               uint    // how often giveTurn has chosen a stream
 	output              *output
 	writing             bool
 	broken              bool // a write has failed
@@ -69,7 +69,7 @@ type Conn struct {
 	shutdown            shutdownState
 	shutdownStart       time.Time // when the first GOAWAY was queued
 	idleSince           time.Time // when the last stream ended
-	sent                int       // total DATA bytes sent
+	sent                int64     // total DATA bytes sent
 	floodBudget         int       // unproductive frames still allowed; see chargeFloodBudget
 	floodRefilled       time.Time // when floodBudget was last refilled by the passage of time
 
@@ -106,6 +106,10 @@ const (
 	settingNoPriorities    = 9 // SETTINGS_NO_RFC7540_PRIORITIES
 )
 
+// maxHeaderBytes caps Config.HeaderBytes, so that it fits into a SETTINGS value, and twice the limit
+// into a 32-bit int.
+const maxHeaderBytes = 512 << 20
+
 // New returns a Conn and sends the server connection preface.
 func New(c Config) *Conn {
 	now := time.Now()
@@ -126,9 +130,10 @@ func New(c Config) *Conn {
 		set(settingStreams, c.Streams)
 	}
 	if c.HeaderBytes > 0 {
+		n.cfg.HeaderBytes = min(c.HeaderBytes, maxHeaderBytes)
 		// HTTP/2 counts entryOverhead extra bytes per field against this limit, so add an allowance
 		// for 100 fields.
-		set(settingHeaderBytes, c.HeaderBytes+entryOverhead*100)
+		set(settingHeaderBytes, n.cfg.HeaderBytes+entryOverhead*100)
 	} else {
 		n.cfg.HeaderBytes = 1 << 20 // without a limit, a small HPACK block could expand to fill the memory
 	}

@@ -64,7 +64,7 @@ func (c *Conn) countWindowUpdate() *connError {
 func (c *Conn) chargeFloodBudget() *connError {
 	if c.floodBudget == 0 {
 		now := time.Now()
-		c.floodBudget = min(baseFloodBudget, floodRefillPerSecond*int(now.Sub(c.floodRefilled)/time.Second))
+		c.floodBudget = int(min(baseFloodBudget, floodRefillPerSecond*int64(now.Sub(c.floodRefilled)/time.Second)))
 		c.floodRefilled = now
 	}
 	if c.floodBudget == 0 {

@@ -190,7 +190,7 @@ func (s *Stream) Send(head, data []byte, end bool, patience time.Duration) error
 			}
 			c.window -= n
 			s.window -= n
-			c.sent += n
+			c.sent += int64(n)
 			if n == len(data) || n >= minCreditedWrite {
 				c.countSent(n)
 			}

@@ -27,6 +27,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"net/netip"
 	"slices"
@@ -248,7 +249,7 @@ func (p *Pool) Put(c *Conn, keepAlive int) {
 	c.markReleased()
 	c.Account()
 	c.Reused = true
-	c.Exchanges++
+	c.Exchanges = min(c.Exchanges+1, math.MaxInt-1) // a 32-bit count must not wrap or reach keepAliveModel's "no limit"
 	if keepAlive >= 0 {
 		c.maxIdleTime, c.timeoutAdvertised = p.idleLimit(keepAlive), true
 	}
