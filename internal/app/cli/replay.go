@@ -136,7 +136,7 @@ func (r *replay) printInfo(a *archive.Reader) error {
 		}
 		misdated := make([]misdatedInfo, 0, len(ranges))
 		for _, m := range ranges {
-			misdated = append(misdated, misdatedInfo{m.From, m.To, int(m.By.Seconds())})
+			misdated = append(misdated, misdatedInfo{m.From, m.To, int64(m.By.Seconds())})
 		}
 		return json.NewEncoder(r.stdout).Encode(map[string]any{"replicas": out, "misdated": misdated})
 	}
@@ -180,7 +180,7 @@ type replicaInfo struct {
 type misdatedInfo struct {
 	From  uint64 `json:"from"`
 	To    uint64 `json:"to"`
-	Ahead int    `json:"ahead_seconds"`
+	Ahead int64  `json:"ahead_seconds"`
 }
 
 type gapInfo struct {

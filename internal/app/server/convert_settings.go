@@ -2,6 +2,7 @@ package server
 
 import (
 	"crypto/tls"
+	"math"
 	"net/netip"
 	"strconv"
 	"time"
@@ -15,6 +16,10 @@ var (
 	loopback   = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}
 	everywhere = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
 )
+
+// clampInt32 converts a non-negative setting to an int that has the same value on 32-bit and 64-bit
+// replicas.
+func clampInt32[T ~int64](v T) int { return int(min(v, math.MaxInt32)) }
 
 // settingsOf converts the shared section of the configuration to the replicated settings.
 func settingsOf(h config.Shared, voters int) *fsm.Settings {
@@ -49,7 +54,7 @@ func settingsOf(h config.Shared, voters int) *fsm.Settings {
 		s.UseAlias = strconv.FormatBool(h.UseAlias.Value)
 	}
 	if h.WaitWorker.Given {
-		seconds := int(h.WaitWorker.Value.Seconds())
+		seconds := clampInt32(h.WaitWorker.Value / time.Second)
 		s.WaitWorker = &seconds
 	}
 	for _, r := range h.Rules {

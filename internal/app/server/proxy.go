@@ -107,9 +107,9 @@ func proxyTuning(t config.Traffic, log *slog.Logger) proxy.Tuning {
 		Limits: proxy.Limits{
 			Connections:           hostenv.Connections(t.Limits.Connections, log),
 			ConnectionsPerClient:  t.Limits.ConnectionsPerClient,
-			HeaderBytes:           int(t.Limits.HeaderBytes),
+			HeaderBytes:           clampInt32(t.Limits.HeaderBytes),
 			Headers:               t.Limits.Headers,
-			RequestLineBytes:      int(t.Limits.RequestLineBytes),
+			RequestLineBytes:      clampInt32(t.Limits.RequestLineBytes),
 			BodyBytes:             int64(t.Limits.BodyBytes),
 			RequestsPerConnection: t.Limits.RequestsPerConnection,
 		},

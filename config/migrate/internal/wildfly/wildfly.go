@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"net"
 	"regexp"
 	"slices"
@@ -414,7 +415,7 @@ func (w *converter) convertPerThread(e *element, d *source.Directive, path, unkn
 	switch {
 	case !ok:
 	case w.threads > 0:
-		w.b.Set(d, path, strconv.Itoa(n*w.threads))
+		w.b.Set(d, path, strconv.FormatInt(min(int64(n)*int64(w.threads), math.MaxInt32), 10))
 		w.b.Note(d, result.Converted, path, fmt.Sprintf("WildFly's value is per I/O thread and quorate's is a total, so it was multiplied by %d threads", w.threads))
 	case unknown != "":
 		w.b.Set(d, path, unknown)
