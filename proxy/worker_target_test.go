@@ -43,8 +43,8 @@ func TestNamesAreLookedUpAtRegistration(t *testing.T) {
 	apply(fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion}, config("shop"), config("admin"))
 	pools := []*upstream{p.upstream(p.targetOf("shop")), p.upstream(p.targetOf("admin"))}
 	sweep := func(after time.Duration) {
+		p.sweepTargets(time.Now().Add(after))
 		for _, u := range pools {
-			u.closeExpired(time.Now().Add(after))
 			u.wait()
 		}
 	}
