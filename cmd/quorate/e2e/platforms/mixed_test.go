@@ -16,6 +16,19 @@ func TestMixedPlatformsAgree(t *testing.T) {
 	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{slowElections}})
 	c.Replicas[1].Command = windows(t).wrap
 	c.Replicas[2].Command = findEmulated(t, "qemu-s390x-static", "QUORATE_S390X_BINARY").wrap
+	checkAgreement(t, c)
+}
+
+// The same holds for a 32-bit replica among 64-bit ones. An amd64 kernel needs no emulator for it.
+func TestMixedWordSizesAgree(t *testing.T) {
+	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{slowElections}})
+	c.Replicas[1].Command = findEmulated(t, "env", "QUORATE_386_BINARY").wrap
+	checkAgreement(t, c)
+}
+
+// checkAgreement starts the cluster, registers workers through all replicas, and compares the
+// replicas' state hashes and failover choices.
+func checkAgreement(t *testing.T, c *e2ekit.Cluster) {
 	c.StartAll()
 	var routes []string
 	for k, port := range e2ekit.StartStubWorkers(t, 6) {
