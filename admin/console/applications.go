@@ -82,9 +82,13 @@ func (c *Console) loadApplications(q *request) (any, error) {
 	})
 	slices.SortStableFunc(all, worstFirst)
 	p.Lines, p.Pager = paginate(q, all, maxApplicationRows)
-	p.Fleets = slices.DeleteFunc(fleets, func(f *fleet) bool {
-		return !slices.ContainsFunc(p.Lines, func(a *application) bool { return a.On(f) != nil })
-	})
+	listed := map[*fleet]bool{}
+	for _, a := range p.Lines {
+		for _, cell := range a.cells {
+			listed[cell.fleet] = true
+		}
+	}
+	p.Fleets = slices.DeleteFunc(fleets, func(f *fleet) bool { return !listed[f] })
 	if len(p.Fleets) == 1 {
 		p.Fleets = nil // a single fleet's column would duplicate the "All workers" column
 	}
@@ -109,15 +113,20 @@ func applicationsOn(fleets []*fleet, list *admin.Workers, recent admin.RecentTra
 	for _, f := range fleets {
 		size += len(f.Workers[0].Contexts)
 	}
+	// There can be tens of thousands of applications, so they share a few allocations.
+	all = make([]*application, 0, size)
+	memory, cells := make([]application, size), make([]fleetCell, size)
 	known := make(map[appKey]*application, size)
-	hosts := make(map[string]int, size) // number of virtual hosts per path
+	oneVHost := len(list.Outages)+len(list.Shortages) == 0
 	for _, f := range fleets {
 		for at, c := range workerApps(f.Workers[0]) {
 			a := known[at]
-			if a == nil {
-				a = &application{Context: c, key: at}
+			if i := len(all); a == nil {
+				a = &memory[i]
+				a.Context, a.key, a.cells = c, at, cells[i:i:i+1]
 				known[at] = a
 				all = append(all, a)
+				oneVHost = oneVHost && at.hosts == all[0].key.hosts
 			}
 			takes := f.Usable - f.off[at]
 			a.cells = append(a.cells, fleetCell{f, takes})
@@ -126,16 +135,30 @@ func applicationsOn(fleets []*fleet, list *admin.Workers, recent admin.RecentTra
 		}
 	}
 	all = appendMissing(all, list)
-	for _, a := range all {
-		hosts[a.Path]++
+	if !oneVHost {
+		addDistinguishingAliases(all)
 	}
 	for _, a := range all {
-		if hosts[a.Path] > 1 && len(a.Aliases) > 0 {
-			a.Alias = a.Aliases[0]
-		}
 		a.assess(list, &recent)
 	}
 	return all
+}
+
+// addDistinguishingAliases sets Alias in the applications that share their path with another one.
+func addDistinguishingAliases(all []*application) {
+	first := make(map[string]*application, len(all))
+	for _, a := range all {
+		other := first[a.Path]
+		if other == nil {
+			first[a.Path] = a
+			continue
+		}
+		for _, x := range []*application{a, other} {
+			if len(x.Aliases) > 0 {
+				x.Alias = x.Aliases[0]
+			}
+		}
+	}
 }
 
 // worstFirst orders applications by state. Within a state, those with traffic precede idle ones.

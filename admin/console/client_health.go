@@ -2,6 +2,8 @@ package console
 
 import (
 	"slices"
+	"sync"
+	"time"
 
 	"github.com/quorate/quorate/admin"
 )
@@ -15,6 +17,29 @@ type clientHealth struct {
 	Recent         admin.Rate
 	Grid           []*application // worst first; can be truncated
 	Total, Healthy int            // numbers of applications
+}
+
+// clientHealthCache shares the summary of a worker list between requests for up to a second. A browser
+// requests the overview and then, immediately, its live updates.
+type clientHealthCache struct {
+	mu      sync.Mutex
+	first   *admin.Worker // identifies the list, which is never modified
+	expires time.Time
+	summary clientHealth
+}
+
+func (c *clientHealthCache) get(list *admin.Workers, recent admin.RecentTraffic) clientHealth {
+	var first *admin.Worker
+	if len(list.Workers) > 0 {
+		first = &list.Workers[0]
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if first == nil || first != c.first || !time.Now().Before(c.expires) {
+		c.first, c.expires = first, time.Now().Add(time.Second)
+		c.summary = newClientHealth(applicationsOn(groupIntoFleets(list.Workers), list, recent), recent.All)
+	}
+	return c.summary
 }
 
 // newClientHealth summarizes the applications. There can be tens of thousands, so it selects the worst
@@ -32,6 +57,9 @@ func newClientHealth(apps []*application, recent admin.Rate) clientHealth {
 			i, _ := slices.BinarySearchFunc(h.Grid, a, worstFirst)
 			h.Grid = slices.Insert(h.Grid, i, a)[:min(len(h.Grid)+1, maxGridTiles)]
 		}
+	}
+	for i, a := range h.Grid {
+		h.Grid[i] = new(*a) // a copy, so that a cached summary does not retain all applications
 	}
 	for state, text := range [...]string{appDown: "down", appFailing: "failing", appDegraded: "degraded", appClosed: "in maintenance mode"} {
 		switch n := len(names[state]); {

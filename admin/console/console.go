@@ -104,6 +104,7 @@ type Console struct {
 	menu      []page
 	templates map[string]*template.Template // keyed by page name; the key "" is the error page
 	assets    map[string]asset
+	clients   clientHealthCache
 }
 
 // asset is a static file. Its URL includes its version, so browsers can cache it indefinitely.

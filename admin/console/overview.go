@@ -64,8 +64,7 @@ func (c *Console) loadOverview(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	recent := q.Recent()
-	o.Clients = newClientHealth(applicationsOn(groupIntoFleets(list.Workers), &list, recent), recent.All)
+	o.Clients = c.clients.get(&list, q.Recent())
 	if q.At == "" && s.Cluster.ID != "" && s.Workers.Total == 0 && o.Clients.Total == 0 {
 		o.First = q.newOnboarding(&s)
 	}

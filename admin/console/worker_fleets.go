@@ -19,11 +19,8 @@ type fleet struct {
 	notes map[appKey][]workerNote
 }
 
-// appKey identifies an application by its path and a hash of its virtual host's aliases.
-type appKey struct {
-	path  string
-	hosts uint64
-}
+// appKey identifies an application by the hashes of its path and of its virtual host's aliases.
+type appKey struct{ path, hosts uint64 }
 
 // fleetKey identifies the balancer and the set of applications of a worker. It is equal for all
 // workers of a fleet.
@@ -46,7 +43,7 @@ func workerApps(w *admin.Worker) iter.Seq2[appKey, *admin.Context] {
 					hosts += maphash.String(seed, name) << 1
 				}
 			}
-			if !yield(appKey{c.Path, hosts}, c) {
+			if !yield(appKey{maphash.String(seed, c.Path), hosts}, c) {
 				return
 			}
 		}
@@ -56,7 +53,7 @@ func workerApps(w *admin.Worker) iter.Seq2[appKey, *admin.Context] {
 func fleetKeyOf(w *admin.Worker) fleetKey {
 	s := fleetKey{balancer: w.Balancer}
 	for at := range workerApps(w) {
-		s.sum += maphash.String(seed, at.path) * at.hosts
+		s.sum += at.path * at.hosts
 	}
 	return s
 }

@@ -87,7 +87,14 @@ func (c *eventCache) catchUp() {
 		c.to = base
 		records, _, _ = c.entries.recordsAfter(base)
 	}
-	for i := range records {
+	first, count := newestThatFit(records)
+	if first > 0 { // the earlier events would be evicted immediately
+		skipped := &records[first-1]
+		c.recentEvents = recentEvents{after: skipped.Index, since: time.UnixMilli(skipped.Entry.Time).UTC(), to: skipped.Index}
+		c.pieces = maxPieces
+	}
+	c.events = slices.Grow(c.events, count)
+	for i := first; i < len(records); i++ {
 		if r := &records[i]; r.Did(history.Notable) {
 			c.events = append(c.events, notableEvents(r)...)
 		}
@@ -101,6 +108,26 @@ func (c *eventCache) catchUp() {
 		c.events, c.after, c.since, c.whole = slices.Clone(c.events[over:]), last.Index, last.Time, false
 		c.pieces = maxPieces // the cache is full, so stop reading backwards
 	}
+}
+
+// newestThatFit returns the start of the longest suffix of records whose notable events fit into the
+// cache, and the number of those events.
+func newestThatFit(records []archive.Record) (first, count int) {
+	for first = len(records); first > 0; first-- {
+		more := 0
+		for _, result := range records[first-1].Results {
+			for _, e := range result.Events {
+				if history.Notable(e) {
+					more++
+				}
+			}
+		}
+		if count+more > maxCachedEvents {
+			break
+		}
+		count += more
+	}
+	return first, count
 }
 
 // readBack prepends older events from the archive.
