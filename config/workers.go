@@ -133,10 +133,48 @@ func (l *loader) checkAffinityCookie() {
 	}
 }
 
+// A backendIndex finds canonical workers by their URL together with a context path or a host. The
+// name "" stands for all hosts.
+type backendIndex map[backendKey][]*Worker
+
+type backendKey struct{ url, name string }
+
+func (x backendIndex) add(w *Worker) {
+	names := slices.Concat(w.Contexts, w.Hosts)
+	if len(w.Hosts) == 0 {
+		names = append(names, "")
+	}
+	for _, name := range names {
+		x[backendKey{w.URL, name}] = append(x[backendKey{w.URL, name}], w)
+	}
+}
+
+// findShared returns a worker with which w shares an application, or nil. Such a worker has one of the
+// contexts of w, and also one of its hosts, so it is enough to search the smaller of those two sets.
+func (x backendIndex) findShared(w *Worker) *Worker {
+	count := func(names []string) (n int) {
+		for _, name := range names {
+			n += len(x[backendKey{w.URL, name}])
+		}
+		return n
+	}
+	names := w.Contexts
+	if hosts := append([]string{""}, w.Hosts...); len(w.Hosts) > 0 && count(hosts) < count(names) {
+		names = hosts
+	}
+	for _, name := range names {
+		candidates := x[backendKey{w.URL, name}]
+		if i := slices.IndexFunc(candidates, w.Shares); i >= 0 {
+			return candidates[i]
+		}
+	}
+	return nil
+}
+
 // checkWorkers validates the static workers against each other.
 func (l *loader) checkWorkers() {
 	l.checkAffinityCookie()
-	names, cookies, at := map[string]string{}, map[string]string{}, map[string][]Worker{}
+	names, cookies, earlier := map[string]string{}, map[string]string{}, backendIndex{}
 	for i, w := range l.cfg.Shared.Workers {
 		path := indexPath("shared.workers", i)
 		if first, taken := names[w.Name]; taken {
@@ -144,11 +182,11 @@ func (l *loader) checkWorkers() {
 		}
 		names[w.Name] = path
 		if !l.hasError(path) {
-			same := w.Canonical("")
-			if k := slices.IndexFunc(at[same.URL], func(o Worker) bool { return same.Shares(&o) }); k >= 0 {
-				l.warn(path+".url", "is also the address of "+at[same.URL][k].Name+", so this backend receives the requests of both workers")
+			canonical := w.Canonical("")
+			if other := earlier.findShared(&canonical); other != nil {
+				l.warn(path+".url", "is also the address of "+other.Name+", so this backend receives the requests of both workers")
 			}
-			at[same.URL] = append(at[same.URL], same)
+			earlier.add(&canonical)
 		}
 		l.rejectEmptyList(path+".hosts", len(w.Hosts))
 		if len(w.Contexts) == 0 && !l.hasError(path+".contexts") {
