@@ -117,9 +117,9 @@ func (w *peerMonitor) checkPeerStates(now time.Time) {
 			w.target = max(w.target, index)
 		}
 	}
-	mine := r.localReport()
-	w.noteBehind(mine.AppliedIndex < target, now)
-	reached(mine.AppliedIndex, mine.Boot)
+	mine := r.State()
+	w.noteBehind(mine.Index < target, now)
+	reached(mine.Index, r.isBootState(mine))
 	for _, c := range r.peers.snapshotAll() {
 		if _, member := w.members[c.id]; !member || c.report.ID == "" {
 			continue

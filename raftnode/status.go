@@ -117,7 +117,6 @@ func (r *Replica) localReport() Report {
 		rep.TicketKeys = r.cfg.TicketKeys.Digest()
 	}
 	a := r.State()
-	hash, ok := r.fsm.HashAt(a.Index)
 	is := r.dataDir.identity()
 	rep.ID, rep.Name, rep.ClusterID, rep.Promise = r.id, r.cfg.Name, is.ClusterID, is.Promise
 	rep.Expect, rep.Version, rep.Schema = r.cfg.BootstrapExpect, r.cfg.Version, fsm.SchemaVersion
@@ -127,7 +126,7 @@ func (r *Replica) localReport() Report {
 			rep.Secrets = append(rep.Secrets, s.String())
 		}
 	}
-	rep.AppliedIndex, rep.StateHash, rep.Boot = a.Index, a.State.Hash().String(), a.Index != 0 && !(ok && hash == a.State.Hash())
+	rep.AppliedIndex, rep.StateHash, rep.Boot = a.Index, a.State.Hash().String(), r.isBootState(a)
 	rep.Addresses.Cluster = r.Address()
 	rep.Trouble, rep.Leaving = r.diskProblems(), r.leaving.Load()
 	voter := slices.ContainsFunc(r.servers(), func(s raft.Server) bool {
@@ -138,6 +137,12 @@ func (r *Replica) localReport() Report {
 		rep.LeadsFor = time.Since(since).Milliseconds()
 	}
 	return rep
+}
+
+// isBootState reports whether a may contain uncommitted entries; see Report.Boot.
+func (r *Replica) isBootState(a Applied) bool {
+	hash, ok := r.fsm.HashAt(a.Index)
+	return a.Index != 0 && !(ok && hash == a.State.Hash())
 }
 
 // Members returns all members of the cluster, including this replica, sorted by name.

@@ -30,6 +30,9 @@ func dialHost(ctx context.Context, address string) (net.Conn, error) {
 // dialFirst dials the addresses in order, with overlapping attempts, and returns the first
 // connection that is established.
 func dialFirst(ctx context.Context, addresses []string, dial func(context.Context, string) (net.Conn, error)) (first net.Conn, err error) {
+	if len(addresses) == 1 {
+		return dial(ctx, addresses[0])
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type result struct {
