@@ -68,7 +68,6 @@ type exchange struct {
 	scratch        []byte   // storage for strings in the facts field that cannot point into clientBuf
 	setCookie      []byte   // quorate's own session cookie, to add to the response
 	idBytes        [ulid.EncodedSize]byte
-	logRecord      accesslog.Record
 	loggedHeaders  []byte // the response headers, if the access log needs them
 }
 
@@ -219,6 +218,8 @@ func (x *exchange) reset() {
 type ioBuffers struct {
 	up, out []byte
 	fields  []http1.Field // the memory of exchange.resp.Fields
+
+	logRecord accesslog.Record // kept here, because it is large and a parked request does not need it
 }
 
 var ioBufferPool = sync.Pool{New: func() any {

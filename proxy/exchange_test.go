@@ -15,7 +15,7 @@ func TestExchangeFieldsOutsideRequestStateAreListed(t *testing.T) {
 		setAtCreation    = "p shard gone goneWhileDialling runPump "
 		setByConnection  = "tuning l downstream h1 h2 peer pinned clientBuf clientBufLen "
 		emptiedByReset   = "requestState req body matched cookies setCookie upstreamBuf upstreamBufLen out buffers compression loggedHeaders "
-		writtenBeforeUse = "smallBuf spot pump resp chunks rewritten scratch idBytes logRecord"
+		writtenBeforeUse = "smallBuf spot pump resp chunks rewritten scratch idBytes"
 	)
 	listed := strings.Fields(setAtCreation + setByConnection + emptiedByReset + writtenBeforeUse)
 	typ := reflect.TypeFor[exchange]()

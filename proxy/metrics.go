@@ -203,7 +203,8 @@ func (p *Proxy) finishRequest(x *exchange) {
 
 // writeAccessLog writes the exchange to the access log.
 func (p *Proxy) writeAccessLog(x *exchange, status int, took time.Duration) {
-	r := &x.logRecord
+	x.acquireBuffers()
+	r := &x.buffers.logRecord
 	*r = accesslog.Record{
 		Time:         x.start,
 		Listener:     x.l.label,

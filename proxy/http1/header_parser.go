@@ -191,7 +191,7 @@ func resetFields(f []Field) []Field {
 func nextFieldSlot(list *[]Field) *Field {
 	n := len(*list)
 	if n == cap(*list) {
-		*list = slices.Grow(*list, max(32, n))
+		*list = slices.Grow(*list, max(16, n))
 	}
 	return &(*list)[:n+1][n]
 }
