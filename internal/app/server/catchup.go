@@ -51,7 +51,7 @@ func (s *Server) runCatchUp(ctx context.Context) error {
 	close(s.catchUp.done)
 	s.catchUp.mu.Unlock()
 	s.warnIgnoredSharedKeys()
-	for syncutil.Sleep(ctx, 50*time.Millisecond) == nil {
+	for syncutil.Sleep(ctx, 250*time.Millisecond) == nil {
 		if n := s.replica.Pauses(); n != int(s.handledPauses.Load()) {
 			if err := s.awaitCatchUp(ctx, func() bool {
 				s.replica.Ask(ctx) // peer reports from before the pause are stale
