@@ -173,7 +173,7 @@ func (b *bench) parseFlags(args []string, errs io.Writer) error {
 	f.IntVar(&b.rounds, "rounds", 0, "rounds per scenario (default: depends on the scenario)")
 	f.DurationVar(&b.duration, "duration", 400*time.Millisecond, "measurement time per proxy and round")
 	f.IntVar(&b.connections, "connections", idleCount, "connections in the idle scenarios, as far as the open file limit allows")
-	f.DurationVar(&b.settle, "settle", 2*time.Second, "delay between opening the idle connections and measuring them")
+	f.DurationVar(&b.settle, "settle", 5*time.Second, "delay between opening the idle connections and measuring them")
 	f.BoolVar(&b.short, "short", false, "quick, approximate run: 5 pinned rounds, 2,000 idle connections, and only the GET, POST and connection scenarios unless -scenarios is set")
 	f.StringVar(&b.from, "from", "", "report the results in this `file`, written by -json, instead of measuring")
 	f.StringVar(&b.docs, "out", "", "`directory` in which to write performance.svg and update the tables in performance.md")
