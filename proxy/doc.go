@@ -7,8 +7,8 @@
 //
 // Read the files in this order: listen.go and client_conn.go (a connection), exchange.go (one
 // request, whose client side is in h1.go or h2.go), serve.go (worker selection and retries),
-// forward.go (one attempt on one worker; ajp.go for AJP), relay.go (the response) and tunnel.go
-// (after a 101 response).
+// forward.go and round_trip.go (one attempt on one worker; ajp.go for AJP), relay.go (the response),
+// tunnel.go (after a 101 response) and parked_request.go (long waits).
 //
 // Requests are routed by an immutable table behind an atomic pointer (routing_table.go). Each replica
 // checks the workers' health itself (package health): a refused connection marks a worker
@@ -19,15 +19,27 @@
 // In steady state a request allocates nothing. Exchanges and their buffers are pooled, and strings
 // such as the method, the path and the request ID alias those buffers. This imposes four rules:
 //
-//   - A string derived from an exchange is valid only until the exchange is reset. Clone it to keep
-//     it.
+//   - A string derived from an exchange is valid only until the exchange is reset or parked. Clone
+//     it to keep it. Parking updates only the strings that are stored in the exchange itself.
 //   - The request headers stay at the start of exchange.clientBuf for the whole request, because
 //     retries and the access log need them. Only the space after them is reused for the body.
 //   - exchange.upstreamBuf and exchange.out are overwritten by each attempt, by the response body
 //     and by local responses. The fields of exchange.resp are offsets into upstreamBuf, so they are
 //     valid only until the body is relayed.
-//   - An exchange belongs to one goroutine. The exception is the bodyPump, which must be stopped
+//   - An exchange belongs to one goroutine at a time. The exception is the bodyPump, which must be stopped
 //     before a buffer or connection is released.
+//
+// # Waiting
+//
+// A request whose worker has been silent for one poll interval is parked (package parking). The read
+// returns errParking, every caller returns without releasing anything, and exchange.park gives up the
+// buffers. Data, a disconnect, a deadline or a shutdown then resumes the request on another goroutine,
+// at its resumePoint. State that must survive a wait therefore belongs in exchange.attempt or
+// exchange.trip, and its cleanup must not be deferred.
+//
+// Each direction of a tunnel, and each idle client connection, is parked on its own. The remaining
+// waits keep their goroutine and poll, because they have short timeouts or are limited in number:
+// for a worker or a pooled connection, during an upload, and inside a header section or AJP packet.
 //
 // # Retries
 //

@@ -29,6 +29,14 @@ func TestExchangeFieldsOutsideRequestStateAreListed(t *testing.T) {
 	}
 }
 
+// The exchange is about half of the memory of a parked request. The limit is a size class of the
+// allocator, less the header that it adds.
+func TestExchangeFitsSizeClass(t *testing.T) {
+	if size := reflect.TypeFor[exchange]().Size(); size > 3456-8 {
+		t.Errorf("an exchange has %d bytes: move what a parked request does not need to ioBuffers", size)
+	}
+}
+
 func TestExchangeResetClearsRequestValues(t *testing.T) {
 	p := &Proxy{stats: newStats()}
 	x, fresh := p.newExchange(), p.newExchange()

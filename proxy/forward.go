@@ -117,7 +117,7 @@ func (p *Proxy) sendToWorker(x *exchange, u *upstream) *attemptError {
 }
 
 // shouldResend reports whether to send the request to the same worker again after the result f of
-// sendOnConn, and tells the pool about a closed connection.
+// sendOnConn, and reports a closed connection to the pool.
 func (x *exchange) shouldResend(f *attemptError) bool {
 	if f == nil {
 		return false

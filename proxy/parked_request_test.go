@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -74,16 +75,16 @@ func (q *heldRequest) endStream() { q.send("0\r\n\r\n", ajptest.End) }
 
 const longPoll = "GET /poll HTTP/1.1\r\nHost: localhost\r\n\r\n"
 
-// inParallel runs f in a parallel subtest for each case.
+// inParallel runs f in a subtest for each case. The cases mostly wait, so they all run at the same
+// time, regardless of -parallel.
 func inParallel(t *testing.T, cases []string, f func(t *testing.T, name string)) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
+	var all sync.WaitGroup
 	for _, name := range cases {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			f(t, name)
-		})
+		all.Go(func() { t.Run(name, func(t *testing.T) { f(t, name) }) })
 	}
+	all.Wait()
 }
 
 var workerProtocols = []string{"http", "ajp"}
@@ -184,70 +185,70 @@ func TestParkedRequestWaitsForDisconnect(t *testing.T) {
 	for _, client := range []string{"plain", "pipelining", "tls", "h2"} {
 		cases = append(cases, client+" http poll", client+" http stream", client+" ajp poll", client+" ajp stream")
 	}
-	inParallel(t, []string{"all"}, func(t *testing.T, _ string) {
-		type waiting struct {
-			r          *rig
-			q          *heldRequest
-			jobs       int
-			disconnect func()
-			resumed    int64
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	type waiting struct {
+		r          *rig
+		q          *heldRequest
+		jobs       int
+		disconnect func()
+		resumed    int64
+	}
+	all := map[string]*waiting{}
+	for _, name := range append(cases, "plain http tunnel", "tls http tunnel") {
+		words := strings.Fields(name)
+		r, secure, client := runTLS(t, func(c *Config) { c.Upstream.Upgrade.Protocols = []string{"websocket"} })
+		held, w, request := holdRequests(r, words[1]), &waiting{r: r, jobs: 1}, longPoll
+		conf := client.Transport.(*http.Transport).TLSClientConfig.Clone()
+		conf.ServerName = "127.0.0.1"
+		if words[2] == "tunnel" {
+			request, w.jobs = askWebSocket, 3 // the request and both directions
 		}
-		all := map[string]*waiting{}
-		for _, name := range append(cases, "plain http tunnel", "tls http tunnel") {
-			words := strings.Fields(name)
-			r, secure, client := runTLS(t, func(c *Config) { c.Upstream.Upgrade.Protocols = []string{"websocket"} })
-			held, w, request := holdRequests(r, words[1]), &waiting{r: r, jobs: 1}, longPoll
-			conf := client.Transport.(*http.Transport).TLSClientConfig.Clone()
-			conf.ServerName = "127.0.0.1"
-			if words[2] == "tunnel" {
-				request, w.jobs = askWebSocket, 3 // the request and both directions
-			}
-			var c net.Conn
-			switch words[0] {
-			case "h2":
-				h := dialH2(t, secure, conf)
-				h.Request(1, true, "GET", "/poll")
-				w.jobs, w.disconnect = 2, func() { h.Cancel(1) } // the request and the connection
-			case "tls":
-				c = tls.Client(dial(t, secure), conf)
-			default:
-				c = dial(t, r.addr)
-			}
-			if c != nil {
-				io.WriteString(c, request)
-				w.disconnect = func() { c.Close() }
-			}
-			w.q, all[name] = <-held, w
-			if words[0] == "pipelining" {
-				io.WriteString(c, longPoll)
-			}
-			if words[2] == "stream" {
-				w.q.beginStream()
-				w.q.event("one")
-			} else if words[2] == "tunnel" {
-				io.WriteString(w.q, switched)
+		var c net.Conn
+		switch words[0] {
+		case "h2":
+			h := dialH2(t, secure, conf)
+			h.Request(1, true, "GET", "/poll")
+			w.jobs, w.disconnect = 2, func() { h.Cancel(1) } // the request and the connection
+		case "tls":
+			c = tls.Client(dial(t, secure), conf)
+		default:
+			c = dial(t, r.addr)
+		}
+		if c != nil {
+			io.WriteString(c, request)
+			w.disconnect = func() { c.Close() }
+		}
+		w.q, all[name] = <-held, w
+		if words[0] == "pipelining" {
+			io.WriteString(c, longPoll)
+		}
+		if words[2] == "stream" {
+			w.q.beginStream()
+			w.q.event("one")
+		} else if words[2] == "tunnel" {
+			io.WriteString(w.q, switched)
+		}
+	}
+	// An event that was in transit can still resume a job once, so wait for a period without any.
+	testenv.Eventually(t, "nothing is resumed for two poll intervals", func() bool {
+		for _, w := range all {
+			w.r.awaitParked(w.jobs)
+			_, w.resumed = w.r.parking.Stats()
+		}
+		time.Sleep(2 * maxPollInterval)
+		for _, w := range all {
+			if _, resumed := w.r.parking.Stats(); resumed != w.resumed {
+				return false
 			}
 		}
-		// An event that was in transit can still resume a job once, so wait for a period without any.
-		testenv.Eventually(t, "nothing is resumed for two poll intervals", func() bool {
-			for _, w := range all {
-				w.r.awaitParked(w.jobs)
-				_, w.resumed = w.r.parking.Stats()
-			}
-			time.Sleep(2 * maxPollInterval)
-			for _, w := range all {
-				if _, resumed := w.r.parking.Stats(); resumed != w.resumed {
-					return false
-				}
-			}
-			return true
-		})
-		for name, w := range all {
-			w.disconnect()
-			waitForSignal(t, w.q.closed, name+": the worker's connection is closed")
-			testenv.Eventually(t, name+": the request has ended", func() bool { return w.r.Stats().InFlight == 0 })
-		}
+		return true
 	})
+	for name, w := range all {
+		w.disconnect()
+		waitForSignal(t, w.q.closed, name+": the worker's connection is closed")
+		testenv.Eventually(t, name+": the request has ended", func() bool { return w.r.Stats().InFlight == 0 })
+	}
 }
 
 func TestParkedRequestTimesOut(t *testing.T) {
@@ -369,6 +370,18 @@ func TestPanicAfterParkingIsConfined(t *testing.T) {
 	testenv.Eventually(t, "the request has ended", func() bool { return r.Stats().InFlight == 0 })
 	if !strings.Contains(r.logs.String(), "request panicked") {
 		t.Errorf("the panic was not logged: %s", r.logs)
+	}
+}
+
+type panickingEnd struct{ tunnelEnd }
+
+func (panickingEnd) TryRead([]byte) (int, error) { panic("planted") }
+
+func TestPanicInTunnelIsConfined(t *testing.T) {
+	r := startProxy(t, nil)
+	d := tunnelDirection{t: &tunnel{p: r.Proxy}, from: panickingEnd{}, quiet: true}
+	if err := d.copy(); err != errAborted || !strings.Contains(r.logs.String(), "request panicked") {
+		t.Errorf("got %v, and logged %s", err, r.logs)
 	}
 }
 

@@ -53,6 +53,18 @@ func TestDataPathDoesNotAllocate(t *testing.T) {
 				l.Give()
 			}
 		},
+		"Write, Lost, ReadEach, TryRead": func(c *Conn) func() {
+			to := &funcConsumer{consume: func([]byte) int { return 0 }}
+			return func() {
+				c.Write(to.b[c.TryWrite(to.b[:]):])
+				c.Lost(time.Hour)
+				if n, err := c.ReadEach(to); n != len(to.b) || err != nil {
+					t.Error(n, err)
+				}
+				to.Give()
+				c.TryRead(to.b[:])
+			}
+		},
 		"Arm, anew each time": func(c *Conn) func() {
 			now := time.Now()
 			return func() {

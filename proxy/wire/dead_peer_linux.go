@@ -2,6 +2,7 @@ package wire
 
 import (
 	"time"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -22,7 +23,10 @@ type tcpQuery struct {
 }
 
 func (q *tcpQuery) read(fd uintptr) {
-	if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
+	var info unix.TCPInfo
+	size := uint32(unix.SizeofTCPInfo)
+	if _, _, e := unix.RawSyscall6(unix.SYS_GETSOCKOPT, fd, unix.IPPROTO_TCP, unix.TCP_INFO,
+		uintptr(unsafe.Pointer(&info)), uintptr(unsafe.Pointer(&size)), 0); e == 0 {
 		q.unanswered, q.pending = info.Retransmits+info.Probes, info.Unacked > 0 || info.Notsent_bytes > 0
 		q.lastAck = time.Duration(info.Last_ack_recv) * time.Millisecond
 	}
