@@ -177,8 +177,10 @@ func TestTrieBehavesLikeMap(t *testing.T) {
 
 // Keys with identical hashes share a slot.
 func TestTrieCollisions(t *testing.T) {
-	end := string(binary.LittleEndian.AppendUint64(nil, seeds[1])) // this key suffix cancels the seed in hashOf, so all keys that end with it collide
-	key := func(name string) string { return "twin" + name + end }
+	// This key suffix cancels the seed in hashOf, so all keys that end with it collide. Go 1.26 cannot
+	// compile AppendUint64 of a global variable for s390x.
+	end, _ := binary.Append(nil, binary.LittleEndian, seeds[1])
+	key := func(name string) string { return "twin" + name + string(end) }
 	if hashOf(key("a")) != hashOf(key("b")) {
 		t.Fatal("these were meant to collide")
 	}
