@@ -16,12 +16,12 @@ TARGETS    ?= linux/386 linux/arm linux/arm64 linux/ppc64le linux/s390x windows/
 
 .PHONY: help build demo test test-short check soak lint compile fuzz smoke bench microbench profile release package image clean \
 	check-tomcat check-interop check-older-servers check-console check-protocols check-packaging check-cluster check-floating-ips check-acme check-kubernetes \
-	windows-binary check-windows check-mixed-platforms
+	windows-binary check-windows check-mixed-platforms check-386
 
 .DEFAULT_GOAL := build
 
 help:           ## List the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "%-18s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 build:          ## Build the static binary bin/quorate
 	go build -v -pgo=$(PGO) -ldflags '$(LDFLAGS)' -o bin/quorate ./cmd/quorate
@@ -64,7 +64,7 @@ PROXY_PROTOCOLS = HTTP2|H2Spec|GoAccess|AccessLog
 OLDER_SERVERS   = ^TestCheckOlderServers
 CHECK           = go test -p 1 -tags check -count=1 -timeout 30m -parallel 4 -v
 
-check: build compile ## Run compile, smoke, brief fuzzing and the check-* suites (needs Debian and root)
+check: build compile check-386 ## Run compile, smoke, brief fuzzing and the check-* suites (needs Debian and root)
 	.ci/install check
 	$(MAKE) -j 2 smoke fuzz FUZZTIME=$(or $(FUZZTIME),3s)
 	$(CHECK) -run '^TestCheck' -skip '$(OLDER_SERVERS)' $(E2E)/... $(PROXY)
@@ -127,6 +127,11 @@ check-windows: windows-binary ## Run the short tests, a cluster and the service 
 check-mixed-platforms: windows-binary ## Test one cluster of Linux, Windows under Wine and s390x under qemu (not part of make check)
 	GOARCH=s390x go build -o bin/quorate-s390x ./cmd/quorate
 	$(CHECK_PLATFORMS) -run '^TestMixedPlatforms'
+
+check-386:      ## Run the short tests as 32-bit code, and a cluster of 32-bit and 64-bit replicas (needs an amd64 kernel)
+	GOARCH=386 go test -short $(or $(PACKAGES),./...)
+	GOARCH=386 go build -o bin/quorate-386 ./cmd/quorate
+	QUORATE_386_BINARY=$(CURDIR)/bin/quorate-386 $(CHECK) -run '^TestMixedWordSizes' $(E2E)/platforms
 
 soak: build     ## Run the long tests and an hour of fault injection
 	.ci/install check
