@@ -89,3 +89,15 @@ func TestCheckUpgradeFromRelease(t *testing.T) {
 		}
 	}
 }
+
+// Released replicas cannot report on a single worker, so a newer replica requests their whole reports.
+func TestCheckStopAppCountsRequestsOnReleasedReplicas(t *testing.T) {
+	t.Parallel()
+	old := releasedBinary(t)
+	c := e2ekit.NewCluster(t, localcluster.Config{})
+	for _, r := range c.Replicas[1:] {
+		r.Command = func(cmd *exec.Cmd) { cmd.Path = old }
+	}
+	c.StartAll()
+	testStopAppCount(t, c)
+}
