@@ -5,6 +5,8 @@ package e2e
 import (
 	"flag"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -196,9 +198,20 @@ func (m *costMeter) measurePages(paths ...string) {
 		var used time.Duration
 		for range repetitions {
 			time.Sleep(1100 * time.Millisecond)
-			used += m.cpuTimeOf(func() { m.Must(m.Replicas[0].Order(m.t.Context(), "GET", path, "")) })
+			used += m.cpuTimeOf(func() { m.get(path) })
 		}
 		m.record("GET "+path, used/repetitions)
+	}
+}
+
+// get requests a page without a timeout, because a large page can take long on a busy host.
+func (m *costMeter) get(path string) {
+	defer http.DefaultClient.CloseIdleConnections()
+	response, err := http.Get("http://" + m.Replicas[0].Admin + path)
+	m.Must(err)
+	defer response.Body.Close()
+	if _, err := io.Copy(io.Discard, response.Body); err != nil || response.StatusCode != http.StatusOK {
+		m.t.Fatalf("GET %s: %s, %v", path, response.Status, err)
 	}
 }
 
