@@ -25,6 +25,9 @@ type ajpExchange struct {
 	out           []byte // the buffer for one request body packet
 	connErr       error  // a connection error, reported once the buffered bytes are consumed
 	lastLocalAddr localAddrCache
+
+	big   *[bigBuffer]byte // the pooled buffer that replaces in for a large response, or nil
+	small []byte           // the buffer that it replaces
 }
 
 // ajpState is the part of a roundTrip that only AJP uses. Unlike the ajpExchange, it is kept while the
@@ -70,6 +73,10 @@ func (p *Proxy) putAJPExchange(k *ajpExchange) {
 		x.polling = false
 	}
 	k.roundTrip, k.connErr = nil, nil
+	if k.big != nil {
+		bigBuffers.Put(k.big)
+		k.in, k.big, k.small = k.small, nil, nil
+	}
 	if most := headerRoom + max(2*len(k.out), bufferSize); len(k.in) > most {
 		k.in = make([]byte, most)
 	}
@@ -345,7 +352,10 @@ func (k *ajpExchange) read() error {
 func (k *ajpExchange) makeRoom() {
 	rest := k.in[k.at:k.n]
 	need := k.stream.Need(rest)
-	if len(rest) > 0 && k.at+max(need, len(rest)+1) <= len(k.in) {
+	if k.n == len(k.in) && k.n < bigBuffer && need <= bigBuffer { // the last read filled the buffer, so use fewer, larger reads
+		k.small, k.big = k.in, bigBuffers.Get().(*[bigBuffer]byte)
+		k.in = k.big[:]
+	} else if len(rest) > 0 && k.at+max(need, len(rest)+1) <= len(k.in) {
 		return
 	}
 	if need > len(k.in) {
@@ -475,6 +485,7 @@ func (k *ajpExchange) writeToClient(from, to int, known bool) error {
 		return x.downstream.write(piece, false)
 	}
 	for len(piece) > directWriteSize {
+		x.moreFollows = true
 		if err := x.downstream.write(piece[:directWriteSize], true); err != nil {
 			return err
 		}

@@ -105,6 +105,7 @@ type requestState struct {
 	tunnelled       bool   // the exchange was upgraded to a tunnel
 	streaming       bool   // the worker's connection is detached from its pool; see beginStream
 	continueSent    bool   // quorate has sent 100 Continue
+	moreFollows     bool   // the next write to the client is immediately followed by more output or the FIN; see wire.Conn.WriteMore
 	closedBy        string
 	cause           error // why the request failed, for the access log
 

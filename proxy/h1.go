@@ -163,9 +163,7 @@ func (h *h1) write(b []byte, more bool) error {
 		x.out = append(x.out, b...)
 		x.out = append(x.out, "\r\n"...)
 	case len(x.out) == 0:
-		h.headersBuffered = false
-		_, err := h.conn.Write(b)
-		return err
+		return h.send(b)
 	default:
 		x.out = append(x.out, b...)
 	}
@@ -179,15 +177,8 @@ func (h *h1) end(c *http1.Chunked) error {
 	if h.chunked {
 		h.x.out = appendTrailers(h.x.out, c)
 	}
-	if !h.lastRequest() || h.x.body.present {
-		return h.flush()
-	}
-	// The client has nothing more to send, so the connection is closed next. Let the FIN share the
-	// response's last TCP segment.
-	h.headersBuffered = false
-	_, err := h.conn.WriteMore(h.x.out)
-	h.x.out = h.x.out[:0]
-	return err
+	h.x.moreFollows = h.lastRequest() && !h.x.body.present // the client sends nothing more, so the FIN is next
+	return h.flush()
 }
 
 // lastRequest reports whether the client has declared that it sends no further request.
@@ -197,9 +188,18 @@ func (h *h1) flush() error {
 	if len(h.x.out) == 0 {
 		return nil
 	}
-	h.headersBuffered = false
-	_, err := h.conn.Write(h.x.out)
+	err := h.send(h.x.out)
 	h.x.out = h.x.out[:0]
+	return err
+}
+
+func (h *h1) send(b []byte) (err error) {
+	if h.x.moreFollows {
+		_, err = h.conn.WriteMore(b)
+	} else {
+		_, err = h.conn.Write(b)
+	}
+	h.x.moreFollows, h.headersBuffered = false, false
 	return err
 }
 

@@ -148,6 +148,7 @@ func (p *Proxy) relayFixedLength(x *exchange, w *roundTrip) bool {
 	w.used += first
 	w.left -= int64(first)
 	x.sent += int64(first)
+	x.moreFollows = w.left >= minSplice && first > 0 && w.canSplice() && w.c.Stale() // the next part of the body has already arrived
 	if err := x.writeBody(x.upstreamBuf[w.headerLen:w.used], w.left > 0); err != nil {
 		return p.abortResponse(x, "client", err)
 	}
@@ -189,14 +190,18 @@ func (p *Proxy) relayFixedLength(x *exchange, w *roundTrip) bool {
 	return true
 }
 
+// canSplice reports whether the response body passes unchanged between two plain TCP connections.
+func (w *roundTrip) canSplice() bool {
+	return w.x.downstream.spliceConn() != nil && w.c.TLS() == nil && w.x.compression.stream == nil
+}
+
 // spliceResponse moves up to n body bytes with splice(2). ok is false if the connections do not
 // support that. On an error, it has already aborted the response.
 func (p *Proxy) spliceResponse(x *exchange, w *roundTrip, n int64) (moved int64, ok bool, err error) {
-	to := x.downstream.spliceConn()
-	if to == nil || w.c.TLS() != nil || x.compression.stream != nil {
+	if !w.canSplice() {
 		return 0, false, nil
 	}
-	since := time.Now()
+	to, since := x.downstream.spliceConn(), time.Now()
 	for moved < n {
 		x.setUpstreamDeadline(w.c, time.Now(), since.Add(w.timeout))
 		k, ok, fromClient, err := w.c.Splice(to, n-moved)
