@@ -40,7 +40,9 @@ type streamSet struct {
 	open map[*exchange]struct{}
 
 	checkMu sync.Mutex // acquired after mu
-	toCheck []*tunnel  // see checkTunnels
+	toCheck []*tunnel  // tunnels that checkTunnels has not seen yet
+
+	checking []*tunnel // used only by checkTunnels
 }
 
 // each calls f for every stream. The stream's request keeps running, so f can read only x.start,
@@ -81,8 +83,8 @@ func (x *exchange) endStream() {
 	s.mu.Unlock()
 	if x.tunnel != nil {
 		x.p.stats.upgraded.Add(-1)
-		s.checkMu.Lock()
-		defer s.checkMu.Unlock()
+		x.tunnel.mu.Lock()
+		defer x.tunnel.mu.Unlock()
 		x.tunnel.ended = true
 	}
 }

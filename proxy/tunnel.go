@@ -3,6 +3,7 @@ package proxy
 import (
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -135,7 +136,9 @@ type tunnel struct {
 	lastActivity atomic.Int64  // when data last arrived, in nanoseconds since Proxy.born
 	checks       atomic.Int32  // how many more times checkTunnels has to check this tunnel
 	aborted      atomic.Bool
-	ended        bool // the connections must no longer be used; guarded by streamSet.checkMu
+
+	mu    sync.Mutex
+	ended bool // check must no longer use the connections
 }
 
 // abort interrupts both directions.
@@ -181,18 +184,27 @@ func (t *tunnel) scheduleChecks() {
 // unreachable, which TCP keep-alive does not detect while data is unacknowledged. It also aborts
 // tunnels that are still open at the deadline set by goAway. Idle tunnels cost nothing here.
 func (s *streamSet) checkTunnels(clientTimeout time.Duration) {
+	// Do not hold the lock during the system calls, because every tunnel with new data would wait for it.
 	s.checkMu.Lock()
-	defer s.checkMu.Unlock()
-	s.toCheck = slices.DeleteFunc(s.toCheck, func(t *tunnel) bool {
-		switch {
-		case t.ended:
-			return true
-		case t.isOverdue() || t.worker.Lost(t.hostTimeout) || clientTimeout > 0 && t.client.Lost(clientTimeout):
-			t.abort()
-			return true
-		case t.goingAway() || t.worker.Unacknowledged() || clientTimeout > 0 && t.client.Unacknowledged():
-			return false
-		}
-		return t.checks.Add(-1) == 0
-	})
+	s.checking = append(s.checking, s.toCheck...)
+	clear(s.toCheck)
+	s.toCheck = s.toCheck[:0]
+	s.checkMu.Unlock()
+	s.checking = slices.DeleteFunc(s.checking, func(t *tunnel) bool { return !t.check(clientTimeout) })
+}
+
+// check aborts t if necessary, and reports whether it has to be checked again.
+func (t *tunnel) check(clientTimeout time.Duration) (again bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	switch {
+	case t.ended:
+		return false
+	case t.isOverdue() || t.worker.Lost(t.hostTimeout) || clientTimeout > 0 && t.client.Lost(clientTimeout):
+		t.abort()
+		return false
+	case t.goingAway() || t.worker.Unacknowledged() || clientTimeout > 0 && t.client.Unacknowledged():
+		return true
+	}
+	return t.checks.Add(-1) > 0
 }
