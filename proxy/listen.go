@@ -342,22 +342,21 @@ func (l *listener) Close() error {
 // input for a while. Closing with unread input would reset the connection, and the client could
 // lose the response (RFC 9112, section 9.6).
 func (l *listener) lingerIf(c *wire.Conn, linger bool) {
-	if linger {
-		l.p.withLingerSlot(func() { c.Linger(l.p.linger, min(l.p.linger, lingerIdleTimeout)) })
+	if linger && !l.p.withLingerSlot(func() { c.Linger(l.p.linger, min(l.p.linger, lingerIdleTimeout)) }) {
+		_ = c.CloseWrite() // sends what WriteMore has held back, which the reset would discard
 	}
 }
 
-// withLingerSlot calls the wait function, which delays closing a connection. It skips the call if
-// too many connections are already lingering or the proxy is aborting.
-func (p *Proxy) withLingerSlot(wait func()) {
-	if p.isAborting() {
-		return
+// withLingerSlot calls the wait function, which delays closing a connection. It skips the call and
+// returns false if too many connections are already lingering or the proxy is aborting.
+func (p *Proxy) withLingerSlot(wait func()) bool {
+	limit, now := int64(p.tuning.Load().Limits.Connections), p.lingering.Add(1)
+	defer p.lingering.Add(-1)
+	if p.isAborting() || limit > 0 && now > max(limit/10, 16) {
+		return false
 	}
-	limit := int64(p.tuning.Load().Limits.Connections)
-	if now := p.lingering.Add(1); limit == 0 || now <= max(limit/10, 16) {
-		wait()
-	}
-	p.lingering.Add(-1)
+	wait()
+	return true
 }
 
 const (
