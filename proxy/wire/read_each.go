@@ -34,7 +34,8 @@ type Consumer interface {
 }
 
 // ReadEach is like ReadIdle, but offers the data of each read to the consumer, and continues for as
-// long as all of it is consumed. The remainder is returned at the start of the buffer.
+// long as all of it is consumed. The remainder is returned at the start of the buffer. If data never
+// pauses, some reads are returned without being offered.
 //
 // All reads belong to one operation of the runtime's poller, so no event is lost between them. Where
 // the kernel reports that a read has emptied the socket, ReadEach can therefore wait for the next
@@ -46,16 +47,21 @@ func (c *Conn) ReadEach(to Consumer) (n int, err error) {
 	return n, err
 }
 
+// maxReadsWithoutWait limits the reads between two waits in ReadEach. The poller checks for a deadline,
+// Interrupt and Close only before an operation and during a wait, and Close blocks until then.
+const maxReadsWithoutWait = 64
+
 // onReadEach is the part of onRead for ReadEach.
 func (c *Conn) onReadEach(fd uintptr) (done bool) {
 	e := &c.state
-	for {
+	for reads := 1; ; reads++ {
 		b := e.consumer.Take()
 		n, emptied, err := c.tryReadAll(fd, b)
-		if n > 0 {
-			if e.n = copy(b, b[e.consumer.Consume(b[:n]):n]); e.n > 0 {
-				return true
-			}
+		if e.n = n; n > 0 && reads < maxReadsWithoutWait {
+			e.n = copy(b, b[e.consumer.Consume(b[:n]):n])
+		}
+		if e.n > 0 {
+			return true
 		}
 		e.consumer.Give()
 		switch {

@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"runtime"
+	"strings"
 	"testing"
 	"time"
 
@@ -58,6 +59,30 @@ func TestReadEach(t *testing.T) {
 		}
 		if n, err := c.ReadEach(to); n != 0 || err != io.EOF || to.held.Load() != 0 {
 			t.Errorf("got %d, %v, holding %d buffers", n, err, to.held.Load())
+		}
+	})
+}
+
+// An Interrupt takes effect even if the socket never becomes empty.
+func TestReadEachIsInterruptedWhileDataFlows(t *testing.T) {
+	forEachTransport(t, func(t *testing.T, c *Conn, p stream, _ *net.TCPConn) {
+		c.SetReadDeadline(time.Now().Add(testTimeout))
+		to := new(funcConsumer)
+		piece := string(to.b[:])
+		to.consume = func(b []byte) int {
+			c.Interrupt()
+			if to.reads < 10*maxReadsWithoutWait {
+				peerWrite(t, p, piece)
+			}
+			return len(b)
+		}
+		peerWrite(t, p, strings.Repeat(piece, 10))
+		_, err := c.ReadEach(to)
+		if err == nil {
+			_, err = c.ReadEach(to)
+		}
+		if err != os.ErrDeadlineExceeded || to.reads > 2*maxReadsWithoutWait {
+			t.Errorf("got %v after %d reads", err, to.reads)
 		}
 	})
 }
