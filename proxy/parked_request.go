@@ -123,6 +123,7 @@ func (x *exchange) shrinkClientBuf() {
 	}
 	small := append(append(x.smallBuf[:0], old[:x.headerLen]...), old[b.raw:x.clientBufLen]...)
 	bytesconv.Rebase(x, old, small)
+	clear(old[:x.clientBufLen]) // a string that Rebase has missed then fails every test, not only under load
 	x.clientBuf, x.clientBufLen = small, size
 	b.start, b.end, b.raw, b.taken = x.headerLen, x.headerLen, x.headerLen, true
 	if len(old) == bufferSize {

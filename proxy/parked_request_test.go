@@ -264,7 +264,8 @@ func TestParkedRequestTimesOut(t *testing.T) {
 		})
 		held := holdRequests(r, protocol)
 		stream := dial(t, r.addr)
-		stream.send(longPoll)
+		// On a busy host, this request can time out before its response begins, and must then close too.
+		stream.send("GET /poll HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
 		(<-held).beginStream()
 		began := time.Now()
 		r.get("/poll").want(t, 504, msgTimeout)
