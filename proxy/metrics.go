@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 	"github.com/quorate/quorate/proxy/budget"
 	"github.com/quorate/quorate/proxy/hour"
 	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/proxy/tally"
 )
 
@@ -346,7 +348,10 @@ func (p *Proxy) Collect(ch chan<- prometheus.Metric) {
 	if !p.cfg.PerWorkerMetrics {
 		return
 	}
-	for _, n := range p.table.Load().Nodes() {
+	// The registry sorts each metric family by its labels, which is fastest if it is already sorted.
+	nodes := p.table.Load().Nodes()
+	slices.SortFunc(nodes, func(a, b *route.Node) int { return strings.Compare(a.Route, b.Route) })
+	for _, n := range nodes {
 		t, w := p.target(n), tally.Label(n.Route)
 		up := 0.0
 		if n.Usable() {
