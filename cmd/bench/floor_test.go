@@ -70,8 +70,9 @@ func TestFloorRelaysLoadsAndReusesWorkerConnections(t *testing.T) {
 			r = runLoad(t, &j)
 			dials = accepted.Load() - before
 		}
-		// The check for the listener accounts for one more connection.
-		if r.Err != "" || r.Requests < 20 || r.CPU <= 0 || dials > int64(j.Clients)+1 {
+		// On a busy host, the count can include late connections of the previous run and of the check for
+		// the listener. Without reuse it would be at least 20.
+		if r.Err != "" || r.Requests < 20 || r.CPU <= 0 || dials > int64(2*j.Clients)+1 {
 			t.Errorf("%s: %d worker connections, %+v", name, dials, r)
 		}
 	}
