@@ -205,6 +205,9 @@ func (p *Proxy) finishRequest(x *exchange) {
 
 // writeAccessLog writes the exchange to the access log.
 func (p *Proxy) writeAccessLog(x *exchange, status int, took time.Duration) {
+	if x.closedBy == "client" && p.isAborting() { // abortAll has closed the client's connection
+		x.closedBy, x.cause = "quorate", errAborted
+	}
 	x.acquireBuffers()
 	r := &x.buffers.logRecord
 	*r = accesslog.Record{
