@@ -342,8 +342,8 @@ func (l *listener) Close() error {
 // input for a while. Closing with unread input would reset the connection, and the client could
 // lose the response (RFC 9112, section 9.6).
 func (l *listener) lingerIf(c *wire.Conn, linger bool) {
-	if linger && !l.p.withLingerSlot(func() { c.Linger(l.p.linger, min(l.p.linger, lingerIdleTimeout)) }) {
-		_ = c.CloseWrite() // sends what WriteMore has held back, which the reset would discard
+	if !linger || !l.p.withLingerSlot(func() { c.Linger(l.p.linger, min(l.p.linger, lingerIdleTimeout)) }) {
+		_ = c.CloseWrite() // sends what WriteMore has held back, which a reset would discard
 	}
 }
 

@@ -161,7 +161,12 @@ func (a *lazyConn) Close() error {
 
 // CloseWrite sends FIN.
 func (a *lazyConn) CloseWrite() error {
-	return a.controlFD(func(fd int) error { return unix.Shutdown(fd, unix.SHUT_WR) })
+	return a.controlFD(func(fd int) error {
+		if _, _, e := unix.RawSyscall(unix.SYS_SHUTDOWN, uintptr(fd), unix.SHUT_WR, 0); e != 0 { // see socketIO
+			return e
+		}
+		return nil
+	})
 }
 
 // SetLinger behaves like net.TCPConn.SetLinger.
