@@ -4,7 +4,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -110,9 +109,7 @@ func TestQueueTimeout(t *testing.T) {
 	if s, n := metrics["quorate_worker_pool_saturated{worker=w1}"], metrics["quorate_worker_pool_timeouts_total{worker=w1}"]; s != 1 || n != 2 {
 		t.Errorf("saturated %v with %v timeouts, want 1 with 2", s, n)
 	}
-	if n := strings.Count(r.logs.String(), "upstream.pool.max_connections"); n != 1 {
-		t.Errorf("the setting was logged %d times, want once:\n%s", n, r.logs)
-	}
+	r.wantLoggedOnce(t, "upstream.pool.max_connections")
 }
 
 func TestPoolStaysSaturatedAfterTheRequestCompletes(t *testing.T) {

@@ -38,9 +38,7 @@ func TestRateLimitRespondsWith429(t *testing.T) {
 	expect("/api/b", 429)
 	expect("/api/health", 200)
 	expect("/other", 200)
-	if logs := r.logs.String(); strings.Count(logs, "shared.rules[].rate_limit") != 1 {
-		t.Errorf("want one log line about the limit:\n%s", logs)
-	}
+	r.wantLoggedOnce(t, "shared.rules[].rate_limit")
 
 	r.setRules(fsm.Rule{PathPrefix: "/a", Action: "reject"}, fsm.Rule{PathPrefix: "/b", RateLimit: limited.RateLimit}, limited)
 	r.Reset(1, r.state)

@@ -107,15 +107,8 @@ func TestHealthChecksTrackWorker(t *testing.T) {
 	}
 	startWorkerOn(t, l, respondWith("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"))
 	testenv.Eventually(t, "w1 is back", func() bool { ok, _ := r.Reachable("w1"); return ok })
-	text := r.logs.String()
-	for _, want := range []string{
-		`level=WARN msg="worker unreachable" worker=w1 address=http://` + w.addr + ` error=`,
-		`level=INFO msg="worker reachable" worker=w1 address=http://` + w.addr + ` after=`,
-	} {
-		if strings.Count(text, want) != 1 {
-			t.Errorf("want one line with %s in\n%s", want, text)
-		}
-	}
+	r.wantLoggedOnce(t, `level=WARN msg="worker unreachable" worker=w1 address=http://`+w.addr+` error=`)
+	r.wantLoggedOnce(t, `level=INFO msg="worker reachable" worker=w1 address=http://`+w.addr+` after=`)
 	r.apply(fsm.Command{Op: fsm.OpRemove, Route: "w1", Whole: true})
 	if p := r.targetOf("w1"); p != nil {
 		t.Error("still followed")

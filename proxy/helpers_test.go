@@ -458,3 +458,13 @@ func (c *rawClient) getRepeatedly(n int) string {
 	}
 	return ""
 }
+
+// wantLoggedOnce waits until the process log contains text, because a line can be written after its
+// cause has become visible. It then checks that the text occurs only once.
+func (r *rig) wantLoggedOnce(t testing.TB, text string) {
+	t.Helper()
+	testenv.Eventually(t, "a log line with "+text, func() bool { return strings.Contains(r.logs.String(), text) })
+	if logs := r.logs.String(); strings.Count(logs, text) != 1 {
+		t.Errorf("want one line with %s in\n%s", text, logs)
+	}
+}

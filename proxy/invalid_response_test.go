@@ -70,9 +70,7 @@ func TestExcessResponseBodyIsTruncated(t *testing.T) {
 			if n := byAJP.connections(); c.connections == 1 && n != 1 || c.connections > 1 && n < 2 {
 				t.Errorf("%s: %d connections", name, n)
 			}
-			if n := strings.Count(r.logs.String(), "exceeded its Content-Length"); n != 1 {
-				t.Errorf("%s: the log says it %d times", name, n)
-			}
+			r.wantLoggedOnce(t, "exceeded its Content-Length")
 			r.stop()
 		}
 	})

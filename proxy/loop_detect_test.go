@@ -59,7 +59,8 @@ func TestWorkerIsReplica(t *testing.T) {
 				t.Errorf("%s: %s", status, why)
 			}
 			r.get("/").want(t, 503, msgNoWorker)
-			if text := r.logs.String(); !strings.Contains(text, `msg="worker unreachable" worker=w1`) || !strings.Contains(text, want) {
+			r.wantLoggedOnce(t, `msg="worker unreachable" worker=w1`)
+			if text := r.logs.String(); !strings.Contains(text, want) {
 				t.Error(text)
 			}
 			r.apply(fsm.Command{Op: fsm.OpRemove, Route: "w1", Whole: true}) // the worker then registers its correct address
@@ -171,9 +172,7 @@ func TestProxyLoopIsRefused(t *testing.T) {
 			if n := len(w.requests()); answer.StatusCode != 508 || answer.ProtoMajor != 2 || n != 2*c.most {
 				t.Errorf("HTTP/%d: %d, %d requests", answer.ProtoMajor, answer.StatusCode, n)
 			}
-			if n := strings.Count(r.logs.String(), "request goes in a circle"); n != 1 {
-				t.Errorf("%d lines in the log", n)
-			}
+			r.wantLoggedOnce(t, "request goes in a circle")
 		})
 	}
 }
