@@ -16,7 +16,7 @@ TARGETS    ?= linux/386 linux/arm linux/arm64 linux/ppc64le linux/s390x windows/
 
 .PHONY: help build demo test test-short check soak lint compile fuzz smoke bench microbench profile release package image clean \
 	check-tomcat check-interop check-older-servers check-console check-protocols check-packaging check-cluster check-floating-ips check-acme check-kubernetes \
-	windows-binary check-windows check-mixed-platforms check-386
+	windows-binary check-windows check-mixed-platforms check-scale check-386
 
 .DEFAULT_GOAL := build
 
@@ -133,6 +133,10 @@ check-386:      ## Run the short tests as 32-bit code, and a cluster of 32-bit a
 	GOARCH=386 go build -o bin/quorate-386 ./cmd/quorate
 	QUORATE_386_BINARY=$(CURDIR)/bin/quorate-386 $(CHECK) -run '^TestMixedWordSizes' $(E2E)/platforms
 
+# ISOLATED runs a command in a new network namespace. Thousands of connections per second would fill the
+# host's connection tracking table, and the kernel would then drop packets.
+ISOLATED = unshare --net sh -c 'ip link set lo up && exec "$$@"' sh
+
 soak: build     ## Run the long tests and an hour of fault injection
 	.ci/install check
 	go build -o bin/jepsen-lite ./jepsen-lite
@@ -140,11 +144,16 @@ soak: build     ## Run the long tests and an hour of fault injection
 	bin/jepsen-lite sim --seeds 2000
 	$(MAKE) test RACE=1 PACKAGES=$(E2E)
 	RAPID_SEED=0 go test -short -count=3 ./...
-	go test -p 1 -tags soak -count=1 -timeout 90m -v -run '^TestSoak' $(E2E)/... ./proxy ./raftnode/... ./jepsen-lite/...
+	go test -p 1 -tags soak -count=1 -timeout 90m -v -run '^TestSoak' -skip '^TestSoakScale' $(E2E)/... ./proxy ./raftnode/... ./jepsen-lite/...
+	$(MAKE) check-scale
+
+check-scale:    ## Compare the CPU time per worker and per rule at 1,000 and 10,000 (needs root and an idle machine)
+	$(ISOLATED) go test -tags soak -count=1 -timeout 60m -v -run '^TestSoakScale' $(E2E)
 
 bench: build    ## Benchmark against other proxies and update docs/performance.md (BENCH=-short for a quick run)
 	.ci/install bench
-	go run ./cmd/bench -proxy-binary bin/quorate $(or $(BENCH),-out docs -json bin/performance.json)
+	go build -o bin/bench ./cmd/bench
+	$(ISOLATED) bin/bench -proxy-binary bin/quorate $(or $(BENCH),-out docs -json bin/performance.json)
 
 microbench:     ## Run the Go benchmarks
 	go test -run '^$$' -bench . -benchmem ./fsm ./proxy/... ./raftnode
