@@ -98,7 +98,8 @@ func TestAuthErrorsNameTheSetting(t *testing.T) {
 		`{"reason":"` + strings.Repeat("x", 1025) + `"}`:   "the reason is 1025 bytes long; the limit is 1024 bytes",
 		`{"reason":"` + strings.Repeat("x", 64<<10) + `"}`: "the request body exceeds this endpoint's limit of 64 KiB",
 	} {
-		if code, got := sendChange(t, "POST", url, body, "X-Quorate-Request", "1"); code != 400 || got["detail"] != want {
+		// With Expect, the client does not send a body that the server rejects unread, which would cause a reset.
+		if code, got := sendChange(t, "POST", url, body, "X-Quorate-Request", "1", "Expect", "100-continue"); code != 400 || got["detail"] != want {
 			t.Errorf("%d %v, want %s", code, got, want)
 		}
 	}
