@@ -348,11 +348,12 @@ func (k *ajpExchange) read() error {
 }
 
 // makeRoom ensures that k.in has space for at least one more byte, and for all of a partly received
-// packet. A worker may send packets larger than the configured size.
+// packet. A worker may send packets larger than the configured size. If the last read filled the
+// buffer, makeRoom switches to a larger one, so that the rest of the response needs fewer reads.
 func (k *ajpExchange) makeRoom() {
 	rest := k.in[k.at:k.n]
 	need := k.stream.Need(rest)
-	if k.n == len(k.in) && k.n < bigBuffer && need <= bigBuffer { // the last read filled the buffer, so use fewer, larger reads
+	if k.n == len(k.in) && k.n < bigBuffer && need <= bigBuffer {
 		k.small, k.big = k.in, bigBuffers.Get().(*[bigBuffer]byte)
 		k.in = k.big[:]
 	} else if len(rest) > 0 && k.at+max(need, len(rest)+1) <= len(k.in) {

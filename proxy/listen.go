@@ -340,7 +340,7 @@ func (l *listener) Close() error {
 
 // lingerIf performs a lingering close if the linger argument is true: it discards the client's
 // input for a while. Closing with unread input would reset the connection, and the client could
-// lose the response (RFC 9112, section 9.6).
+// lose the response (RFC 9112, section 9.6). Without lingering, it only half-closes the connection.
 func (l *listener) lingerIf(c *wire.Conn, linger bool) {
 	if !linger || !l.p.withLingerSlot(func() { c.Linger(l.p.linger, min(l.p.linger, lingerIdleTimeout)) }) {
 		_ = c.CloseWrite() // sends what WriteMore has held back, which a reset would discard

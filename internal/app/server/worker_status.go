@@ -200,7 +200,7 @@ func (w workerView) reachableByReplica(r fsm.JVMRoute, members []raftnode.Member
 				unchecked = append(unchecked, m.Name)
 			}
 			// The caller's state can be older or newer than the routing table. A worker that the table
-			// lacks was removed or added a moment ago, which says nothing about its reachability.
+			// lacks was removed or added a moment ago, so its reachability is unknown.
 			if ok, err := w.proxy.Reachable(r); !errors.Is(err, proxy.ErrNotRegistered) {
 				by[m.Name] = ok
 			}
