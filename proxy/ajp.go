@@ -3,7 +3,6 @@ package proxy
 import (
 	"errors"
 	"io"
-	"math"
 	"os"
 	"time"
 
@@ -25,9 +24,9 @@ type ajpExchange struct {
 	out           []byte // the buffer for one request body packet
 	connErr       error  // a connection error, reported once the buffered bytes are consumed
 	lastLocalAddr localAddrCache
+	gap           [ajp.MaxGap]byte // the bytes between the data of two spliced packets
 
-	big   *[bigBuffer]byte // the pooled buffer that replaces in for a large response, or nil
-	small []byte           // the buffer that it replaces
+	big *[bigBuffer]byte // the pooled buffer that replaces in for a large response, or nil
 }
 
 // ajpState is the part of a roundTrip that only AJP uses. Unlike the ajpExchange, it is kept while the
@@ -59,10 +58,27 @@ var (
 func (p *Proxy) getAJPExchange(x *exchange) *ajpExchange {
 	k := p.ajpExchanges.Get().(*ajpExchange)
 	if size := x.tuning.upstream.AJP.packetSize(); len(k.out) != size { // k is new, or the setting has changed
-		k.in, k.out = make([]byte, headerRoom+max(2*size, bufferSize)), make([]byte, size)
+		k.out = make([]byte, size)
 	}
 	k.roundTrip, k.at, k.n = &x.trip, 0, 0
+	k.Take()
 	return k
+}
+
+// Take and Give implement wire.Buffers for the start of the response.
+func (k *ajpExchange) Take() []byte {
+	k.x.acquireBuffers()
+	b := k.x.buffers
+	if b.ajp == nil {
+		b.ajp = make([]byte, headerRoom+bufferSize)
+	}
+	k.in = b.ajp
+	return k.in[headerRoom:]
+}
+
+func (k *ajpExchange) Give() {
+	k.x.releaseBuffers()
+	k.in = nil
 }
 
 // putAJPExchange returns k to the pool. No references to its buffers may remain.
@@ -72,13 +88,10 @@ func (p *Proxy) putAJPExchange(k *ajpExchange) {
 		x.downstream.resume()
 		x.polling = false
 	}
-	k.roundTrip, k.connErr = nil, nil
+	k.roundTrip, k.connErr, k.in = nil, nil, nil
 	if k.big != nil {
 		bigBuffers.Put(k.big)
-		k.in, k.big, k.small = k.small, nil, nil
-	}
-	if most := headerRoom + max(2*len(k.out), bufferSize); len(k.in) > most {
-		k.in = make([]byte, most)
+		k.big = nil
 	}
 	p.ajpExchanges.Put(k)
 }
@@ -178,25 +191,14 @@ func (k *ajpExchange) sendRequest() *attemptError {
 			return k.closedBeforeResponse(err, false)
 		}
 	} else {
-		var wrote, n int
-		var err error
-		for now := k.began; ; now = time.Now() {
-			x.setUpstreamDeadline(c, now, k.began.Add(k.timeout))
-			wrote, n, err = c.WriteRead(x.out, k.in[headerRoom:])
-			if wrote > 0 || err != os.ErrDeadlineExceeded || x.p.isAborting() || now.Sub(k.began) > k.timeout {
-				break
-			}
-		}
-		if f := k.checkWrite(wrote, n, err); f != nil {
+		n, f := k.writeAndAwait(k)
+		if f != nil {
 			return f
 		}
 		k.at, k.n = headerRoom, headerRoom+n
 		if first > 0 {
 			b.start, b.taken = b.start+first, true
 			k.stream.Sent(first)
-		}
-		if err != nil { // the first poll interval passed without data from the worker
-			k.since, k.quiet = k.began, true
 		}
 	}
 	return k.readResponse()
@@ -354,7 +356,7 @@ func (k *ajpExchange) makeRoom() {
 	rest := k.in[k.at:k.n]
 	need := k.stream.Need(rest)
 	if k.n == len(k.in) && k.n < bigBuffer && need <= bigBuffer {
-		k.small, k.big = k.in, bigBuffers.Get().(*[bigBuffer]byte)
+		k.big = bigBuffers.Get().(*[bigBuffer]byte)
 		k.in = k.big[:]
 	} else if len(rest) > 0 && k.at+max(need, len(rest)+1) <= len(k.in) {
 		return
@@ -387,120 +389,4 @@ func (k *ajpExchange) pollWorker() {
 	default:
 		k.connErr = err
 	}
-}
-
-// A clientError wraps an error on the client connection.
-type clientError struct{ error }
-
-// expectBody prepares for relayPackets. The length argument is the declared body length, or -1 if
-// unknown; bytes beyond it are discarded. If the none argument is true, the client receives no body.
-func (k *ajpExchange) expectBody(length int64, none bool) {
-	k.left, k.hasLength, k.noBody = length, length >= 0, none
-	switch {
-	case none:
-		k.left = 0
-	case length < 0:
-		k.left = math.MaxInt64
-	}
-}
-
-// relayPackets relays the body of the AJP response in x.resp, and reports whether the worker
-// connection is reusable.
-func (p *Proxy) relayPackets(x *exchange, k *ajpExchange) bool {
-	for k.dropped <= maxDiscardBytes {
-		event, piece, _, err := k.nextEvent()
-		if gone, ok := err.(clientError); ok {
-			return p.abortResponse(x, "client", gone.error)
-		}
-		if err != nil && err != errParking && k.left == 0 {
-			break // the client already has the complete body
-		}
-		if err != nil {
-			return p.abortResponse(x, k.closerOf(err), err)
-		}
-		switch event {
-		case ajp.Data:
-			from := k.at - len(piece)
-			piece = k.joinBodyPackets(piece)
-			n := int(min(k.left, int64(len(piece))))
-			k.left -= int64(n)
-			x.sent += int64(n)
-			if err := k.writeToClient(from, from+n, k.hasLength); err != nil {
-				return p.abortResponse(x, "client", err)
-			}
-			if n < len(piece) {
-				k.dropped += len(piece) - n
-				if !k.noBody {
-					p.logExcessBody(x, k.u)
-				}
-			}
-		case ajp.End:
-			if k.hasLength && k.left != 0 {
-				return p.abortResponse(x, "worker", errTruncated)
-			}
-			if err := x.endBody(nil); err != nil {
-				return p.abortResponse(x, "client", err)
-			}
-			return true
-		}
-	}
-	if err := x.endBody(nil); err != nil {
-		return p.abortResponse(x, "client", err)
-	}
-	return false
-}
-
-// joinBodyPackets extends piece, the body data that nextEvent has just returned, by the data of the
-// body packets that were received directly after it, so that one write can send them all.
-func (k *ajpExchange) joinBodyPackets(piece []byte) []byte {
-	for {
-		ahead := k.stream
-		event, next, _, took, err := ahead.Next(k.in[k.at:k.n])
-		if err != nil || event != ajp.Data {
-			return piece
-		}
-		k.stream, k.at = ahead, k.at+took
-		piece = append(piece, next...) // stays within k.in, and overwrites only bytes that were parsed
-	}
-}
-
-// directWriteSize is the size above which data is written immediately instead of being buffered.
-const directWriteSize = 8 << 10
-
-// writeToClient sends k.in[from:to] to the client. The known argument is true if the response has a
-// Content-Length. Small packets that arrived together are coalesced in x.out. Large packets are
-// split or bypass x.out, so that x.out never grows.
-func (k *ajpExchange) writeToClient(from, to int, known bool) error {
-	x, piece := k.x, k.in[from:to]
-	if x.compression.stream != nil {
-		return x.writeBody(piece, false)
-	}
-	if known && len(piece) > directWriteSize {
-		if waits := len(x.out); x.downstream == &x.h1 && waits <= from {
-			piece = k.in[from-waits : to]
-			copy(piece, x.out)
-			x.out = x.out[:0]
-		} else if err := x.downstream.write(nil, true); err != nil {
-			return err
-		}
-		return x.downstream.write(piece, false)
-	}
-	for len(piece) > directWriteSize {
-		x.moreFollows = true
-		if err := x.downstream.write(piece[:directWriteSize], true); err != nil {
-			return err
-		}
-		piece = piece[directWriteSize:]
-	}
-	return x.downstream.write(piece, len(x.out) > directWriteSize)
-}
-
-// closerOf returns the party that the access log blames for err. Unlike the package-level closerOf,
-// it attributes request body errors to the client.
-func (k *ajpExchange) closerOf(err error) string {
-	switch err {
-	case errBodyTooLarge, errBodyTimeout, errBodyMalformed, errTrailers:
-		return "client"
-	}
-	return closerOf(err)
 }

@@ -25,7 +25,8 @@
 //     retries and the access log need them. Only the space after them is reused for the body.
 //   - exchange.upstreamBuf and exchange.out are overwritten by each attempt, by the response body
 //     and by local responses. The fields of exchange.resp are offsets into upstreamBuf, so they are
-//     valid only until the body is relayed.
+//     valid only until the body is relayed. Both buffers are returned to their pool while the request
+//     waits for its response.
 //   - An exchange belongs to one goroutine at a time. The exception is the bodyPump, which must be stopped
 //     before a buffer or connection is released.
 //

@@ -214,10 +214,11 @@ func (x *exchange) reset() {
 	x.cookies, x.setCookie, x.loggedHeaders = x.cookies[:0], x.setCookie[:0], x.loggedHeaders[:0]
 }
 
-// ioBuffers are held from the first attempt to the end of the response. They are pooled separately
-// from exchanges, so that a client that sends its request slowly does not tie them up.
+// ioBuffers are held while a request is written and while its response is relayed. They are pooled
+// separately from exchanges, so that a slow client or worker does not tie them up.
 type ioBuffers struct {
 	up, out []byte
+	ajp     []byte        // the memory of ajpExchange.in; allocated on first use
 	fields  []http1.Field // the memory of exchange.resp.Fields
 
 	logRecord accesslog.Record // kept here, because it is large and a parked request does not need it
@@ -234,6 +235,14 @@ func (x *exchange) acquireBuffers() {
 		x.upstreamBuf, x.out, x.resp.Fields = x.buffers.up, x.buffers.out[:0], x.buffers.fields[:0]
 	}
 }
+
+// Take and Give implement wire.Buffers for the response of an HTTP worker.
+func (x *exchange) Take() []byte {
+	x.acquireBuffers()
+	return x.upstreamBuf
+}
+
+func (x *exchange) Give() { x.releaseBuffers() }
 
 func (x *exchange) releaseBuffers() {
 	if x.upstreamBuf == nil {

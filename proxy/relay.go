@@ -10,13 +10,8 @@ import (
 	"github.com/quorate/quorate/proxy/http1"
 )
 
-// Long bodies are moved with splice(2) if both connections are plain TCP, in pieces of at most
-// maxSplice so that deadlines advance with the transfer. All other bodies are copied.
-const (
-	minSplice = 32 << 10
-	maxSplice = 1 << 20
-	bigBuffer = 64 << 10
-)
+// bigBuffer is the size of a read from a worker if a long body must be copied.
+const bigBuffer = 64 << 10
 
 var bigBuffers = sync.Pool{New: func() any { return new([bigBuffer]byte) }}
 
@@ -148,14 +143,13 @@ func (p *Proxy) relayFixedLength(x *exchange, w *roundTrip) bool {
 	w.used += first
 	w.left -= int64(first)
 	x.sent += int64(first)
-	x.moreFollows = w.left >= minSplice && first > 0 && w.canSplice() && w.c.Stale() // the next part of the body has already arrived
-	if err := x.writeBody(x.upstreamBuf[w.headerLen:w.used], w.left > 0); err != nil {
+	if x.upstreamBufLen > w.used {
+		p.logExcessBody(x, w.u)
+	}
+	if err := w.writeAndSplice(x.upstreamBuf[w.headerLen:w.used]); err != nil {
 		return p.abortResponse(x, "client", err)
 	}
 	if w.left == 0 {
-		if x.upstreamBufLen > w.used {
-			p.logExcessBody(x, w.u)
-		}
 		if err := x.endBody(nil); err != nil {
 			return p.abortResponse(x, "client", err)
 		}
@@ -188,57 +182,6 @@ func (p *Proxy) relayFixedLength(x *exchange, w *roundTrip) bool {
 		return p.abortResponse(x, "client", err)
 	}
 	return true
-}
-
-// canSplice reports whether the response body passes unchanged between two plain TCP connections.
-func (w *roundTrip) canSplice() bool {
-	return w.x.downstream.spliceConn() != nil && w.c.TLS() == nil && w.x.compression.stream == nil
-}
-
-// spliceResponse moves up to n body bytes with splice(2). ok is false if the connections do not
-// support that. On an error, it has already aborted the response.
-func (p *Proxy) spliceResponse(x *exchange, w *roundTrip, n int64) (moved int64, ok bool, err error) {
-	if !w.canSplice() {
-		return 0, false, nil
-	}
-	to, since := x.downstream.spliceConn(), time.Now()
-	for moved < n {
-		x.setUpstreamDeadline(w.c, time.Now(), since.Add(w.timeout))
-		k, ok, fromClient, err := w.c.Splice(to, n-moved)
-		if !ok {
-			return moved, moved > 0, nil
-		}
-		moved += k
-		x.sent += k
-		if k > 0 {
-			since = time.Now()
-		}
-		switch {
-		case err == nil && k == 0:
-			p.abortResponse(x, "worker", errTruncated)
-			return moved, true, errTruncated
-		case err == nil && !x.deadline.IsZero() && !time.Now().Before(x.deadline):
-			p.abortResponse(x, closerOf(errRequestTimeout), errRequestTimeout)
-			return moved, true, errRequestTimeout
-		case err == nil:
-		case fromClient:
-			p.abortResponse(x, "client", err)
-			return moved, true, err
-		case !errors.Is(err, os.ErrDeadlineExceeded):
-			p.abortResponse(x, "worker", err)
-			return moved, true, err
-		default:
-			if err := w.checkBodyProgress(since); err != nil {
-				p.abortResponse(x, closerOf(err), err)
-				return moved, true, err
-			}
-			if time.Since(since) >= minPollInterval { // let read park the request
-				w.since, w.quiet = since, true
-				return moved, true, nil
-			}
-		}
-	}
-	return moved, true, nil
 }
 
 // read waits for data from the worker, and checks for timeouts and client disconnects meanwhile. It

@@ -42,20 +42,10 @@ func (w *roundTrip) sendRequest() *attemptError {
 	expecting := x.expectsContinue()
 	w.began = x.now()
 	var n int
-	var err error
 	if b.isBuffered() {
 		x.out = x.appendBufferedBody(x.out)
-		var wrote int
-		for now := w.began; ; now = time.Now() {
-			x.setUpstreamDeadline(c, now, w.began.Add(w.timeout))
-			wrote, n, err = c.WriteRead(x.out, x.upstreamBuf)
-			// Try again if the deadline expired before anything was written, which can happen on a
-			// busy host.
-			if wrote > 0 || err != os.ErrDeadlineExceeded || w.x.p.isAborting() || now.Sub(w.began) > w.timeout {
-				break
-			}
-		}
-		if f := w.checkWrite(wrote, n, err); f != nil {
+		var f *attemptError
+		if n, f = w.writeAndAwait(x); f != nil {
 			return f
 		}
 	} else {
@@ -77,23 +67,42 @@ func (w *roundTrip) sendRequest() *attemptError {
 		}
 	}
 	x.upstreamBufLen = n
-	w.since, w.expecting, w.quiet = w.began, expecting, err != nil
+	w.since, w.expecting = w.began, expecting
 	return w.readResponse()
 }
 
-// checkWrite classifies the result of WriteRead. It returns nil if the response has started or can
-// still arrive.
-func (w *roundTrip) checkWrite(wrote, n int, err error) *attemptError {
-	sent := wrote == len(w.x.out)
-	switch {
-	case n > 0 || err == nil || sent && errors.Is(err, os.ErrDeadlineExceeded):
-		return nil
-	case wrote == 0: // nothing was sent, for example because the connection was stale (wire.ErrStale)
-		return w.notSent(err)
-	case sent && (err == io.EOF || err == io.ErrUnexpectedEOF) && closedBeforeArrival(w.c):
-		return w.notSent(errClosedBeforeResponse)
+// writeAndAwait sends x.out, and reads the start of the response into a buffer from b. It returns 0
+// and no error if the worker is silent for a poll interval.
+//
+// The request holds no I/O buffers while it waits. All requests therefore use the same few buffers in
+// turn, which stay in the CPU's cache.
+func (w *roundTrip) writeAndAwait(b wire.Buffers) (n int, f *attemptError) {
+	x, size := w.x, len(w.x.out)
+	var wrote int
+	var err error
+	for now := w.began; ; now = time.Now() {
+		x.setUpstreamDeadline(w.c, now, w.began.Add(w.timeout))
+		wrote, n, err = w.c.WriteReadIdle(x.out, b)
+		// Try again if the deadline expired before anything was written, which can happen on a busy
+		// host.
+		if wrote > 0 || err != os.ErrDeadlineExceeded || x.p.isAborting() || now.Sub(w.began) > w.timeout {
+			break
+		}
 	}
-	return w.closedBeforeResponse(err, !w.x.body.present)
+	if n > 0 {
+		return n, nil
+	}
+	b.Take()
+	switch sent := wrote == size; {
+	case sent && errors.Is(err, os.ErrDeadlineExceeded):
+		w.since, w.quiet = w.began, true
+		return 0, nil
+	case wrote == 0: // nothing was sent, for example because the connection was stale (wire.ErrStale)
+		return 0, w.notSent(err)
+	case sent && (err == io.EOF || err == io.ErrUnexpectedEOF) && closedBeforeArrival(w.c):
+		return 0, w.notSent(errClosedBeforeResponse)
+	}
+	return 0, w.closedBeforeResponse(err, !x.body.present)
 }
 
 // notSent returns the error for a connection that closed before the worker received any of the

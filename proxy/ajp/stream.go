@@ -215,6 +215,19 @@ func (s *Stream) Next(b []byte) (event Event, piece []byte, n, took int, err err
 	}
 }
 
+// Unread returns the number of data bytes of the current body packet that Next has not yet seen.
+func (s *Stream) Unread() int { return s.left }
+
+// Skip records that n of the Unread bytes were consumed without Next.
+func (s *Stream) Skip(n int) { s.left -= n }
+
+// MaxGap is the largest result of Gap.
+const MaxGap = 1 + packetHeaderLen + 3
+
+// Gap returns the number of bytes between the data of the current body packet and that of a body
+// packet that follows it.
+func (s *Stream) Gap() int { return s.tail + packetHeaderLen + 3 }
+
 // Need returns the number of bytes required to parse the packet at the start of b. It returns 0 if
 // that is not yet known, or if the packet is body data, which is parsed incrementally.
 func (s *Stream) Need(b []byte) int {

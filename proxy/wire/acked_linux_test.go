@@ -28,7 +28,10 @@ func TestAckedShowsWhetherRequestArrived(t *testing.T) {
 		p.Close()
 		testenv.Eventually(t, "FIN", c.Gone)
 		c.Write([]byte(request)) // simulates a request that races with the FIN
-		testenv.Eventually(t, "RST", c.isFullyClosed)
+		testenv.Eventually(t, "RST", func() (reset bool) {
+			_ = c.Control(func(fd uintptr) { reset = pollNow(fd, syscall.EPOLLHUP) })
+			return reset
+		})
 		if n, err := c.Read(make([]byte, 9)); n != 0 || err != io.EOF {
 			t.Fatal(n, err, "want EOF, even behind the RST")
 		}

@@ -69,9 +69,8 @@ type Conn struct {
 	// readUntil is the read deadline. Only the reading goroutine sets it, while holding mu, so that
 	// goroutine can read it without the lock.
 	readUntil    time.Time
-	writeUntil   time.Time         // write deadline; guarded by mu
-	writeTimeout time.Duration     // timeout for a write that makes no progress; 0 means no limit
-	limited      *io.LimitedReader // reused by Splice, to avoid an allocation per call
+	writeUntil   time.Time     // write deadline; guarded by mu
+	writeTimeout time.Duration // timeout for a write that makes no progress; 0 means no limit
 	state        ioState
 	liveness     peerLiveness
 }

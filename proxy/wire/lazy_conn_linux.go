@@ -130,7 +130,7 @@ func (a *lazyConn) Write(b []byte) (int, error) {
 	return f.Write(b)
 }
 
-// ReadFrom implements io.ReaderFrom. It uses splice(2) if r is a worker connection.
+// ReadFrom implements io.ReaderFrom.
 func (a *lazyConn) ReadFrom(r io.Reader) (int64, error) {
 	f, err := a.registerWithPoller()
 	if err != nil {

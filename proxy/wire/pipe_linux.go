@@ -1,98 +1,146 @@
 package wire
 
 import (
+	"io"
+	"runtime"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"golang.org/x/sys/unix"
 )
 
-// pipe splices data from a client connection to a worker connection inside the kernel. Package net
-// can splice only from its own connection types, which excludes lazyConn.
-type pipe struct {
-	ends    [2]int // read end, write end
-	maxFill int    // maximum number of bytes that the next onRead moves into the pipe
-	filled  int    // bytes currently in the pipe
-	err     error
+const (
+	// maxSplices limits the number of pipes in use. By default, all pipes of a Unix user share 64 MiB.
+	// Beyond that, new pipes shrink to 8 KiB, and splicing is slower than copying.
+	maxSplices = 32
+	// pipeSize is the requested capacity of a pipe. The kernel may grant less.
+	pipeSize = 1 << 20
+)
 
-	fill, drain func(uintptr) bool // onRead and onWrite, stored once to avoid allocating a closure per call
+var (
+	// splices counts the pipes in use. It is global because the kernel limits pipe memory per user.
+	splices atomic.Int32
+	// pipes holds empty pipes. The garbage collector closes those that it removes.
+	pipes sync.Pool
+)
+
+// A Pipe moves data from one connection to another inside the kernel, with splice(2).
+type Pipe struct {
+	from, to *Conn
+	ends     [2]int // read end, write end
+	filled   int    // bytes in the pipe
+	cleanup  runtime.Cleanup
+
+	// Arguments and results of the callbacks, which are bound once to avoid allocating closures.
+	most, added     int
+	err             error
+	onRead, onWrite func(uintptr) bool
+	onTryRead       func(uintptr)
 }
 
-// pipeSize is the requested pipe capacity. The kernel may grant less.
-const pipeSize = 1 << 20
-
-// pipes recycles pipe structs. A pooled struct holds no open descriptors.
-var pipes = sync.Pool{New: func() any {
-	p := new(pipe)
-	p.fill, p.drain = p.onRead, p.onWrite
-	return p
-}}
-
-// openPipe returns an open pipe, or nil if none can be created.
-func openPipe() *pipe {
-	p := pipes.Get().(*pipe)
-	if unix.Pipe2(p.ends[:], unix.O_CLOEXEC|unix.O_NONBLOCK) != nil {
-		pipes.Put(p)
+// OpenPipe returns an empty Pipe, or nil if the caller must copy the data instead: with TLS, on other
+// systems than Linux, or if too many pipes are in use.
+func OpenPipe(from, to *Conn) *Pipe {
+	if from.tls != nil || to.tls != nil {
 		return nil
 	}
-	_, _ = unix.FcntlInt(uintptr(p.ends[0]), unix.F_SETPIPE_SZ, pipeSize) // best effort: a pipe of the default size also works
+	if splices.Add(1) > maxSplices {
+		splices.Add(-1)
+		return nil
+	}
+	p, ok := pipes.Get().(*Pipe)
+	if !ok {
+		p = new(Pipe)
+		if unix.Pipe2(p.ends[:], unix.O_CLOEXEC|unix.O_NONBLOCK) != nil {
+			splices.Add(-1)
+			return nil
+		}
+		_, _ = unix.FcntlInt(uintptr(p.ends[0]), unix.F_SETPIPE_SZ, pipeSize) // a pipe of the default size also works
+		p.cleanup = runtime.AddCleanup(p, closeEnds, p.ends)
+		p.onRead, p.onWrite, p.onTryRead = p.spliceIn, p.spliceOut, func(fd uintptr) { p.spliceIn(fd) }
+	}
+	p.from, p.to = from, to
 	return p
 }
 
-// close closes the pipe, discarding its contents, and returns p to the pool.
-func (p *pipe) close() {
-	_ = unix.Close(p.ends[0]) // there is no way to handle an error here
-	_ = unix.Close(p.ends[1])
-	p.filled, p.err = 0, nil
-	pipes.Put(p)
+func closeEnds(ends [2]int) {
+	_ = unix.Close(ends[0]) // there is no way to handle an error here
+	_ = unix.Close(ends[1])
 }
 
-// onRead fills the empty pipe. It runs inside the poller's read operation on the client connection.
-func (p *pipe) onRead(fd uintptr) bool {
-	p.filled, p.err = splice(int(fd), p.ends[1], p.maxFill)
+// Close releases p and discards its contents.
+func (p *Pipe) Close() {
+	p.from, p.to, p.err = nil, nil, nil
+	if p.filled == 0 {
+		pipes.Put(p)
+	} else {
+		p.cleanup.Stop()
+		closeEnds(p.ends)
+	}
+	splices.Add(-1)
+}
+
+// Len returns the number of bytes in p.
+func (p *Pipe) Len() int { return p.filled }
+
+// TryFill adds up to n bytes that have already arrived, and returns their number. It does not block,
+// and leaves it to the next read to find that the connection has ended.
+func (p *Pipe) TryFill(n int64) int {
+	p.most, p.added = int(min(n, MaxPipeFill)), 0
+	_ = p.from.raw.Control(p.onTryRead)
+	return p.added
+}
+
+// fill waits for data and adds up to n bytes. p must be empty, because splice(2) returns the same
+// error for a full pipe as for an empty socket.
+func (p *Pipe) fill(n int64) error {
+	p.most = int(min(n, MaxPipeFill))
+	switch err := p.from.raw.Read(p.onRead); {
+	case err != nil:
+		return unwrapDeadline(err)
+	case p.err != nil:
+		return p.from.wrapError("read from", p.err)
+	case p.added == 0:
+		return io.EOF
+	}
+	return nil
+}
+
+func (p *Pipe) spliceIn(fd uintptr) (done bool) {
+	p.added, p.err = splice(fd, uintptr(p.ends[1]), p.most)
+	p.filled += p.added
+	p.from.bytesRead.Add(uint64(p.added))
 	return p.err != syscall.EAGAIN
 }
 
-// onWrite drains the pipe. It runs inside the poller's write operation on the worker connection.
-func (p *pipe) onWrite(fd uintptr) bool {
+// Drain writes the contents of p. It times out like Conn.Write.
+func (p *Pipe) Drain() error {
+	if p.filled == 0 {
+		return nil
+	}
+	return p.to.runWrite(p.onWrite)
+}
+
+func (p *Pipe) spliceOut(fd uintptr) (done bool) {
 	for p.filled > 0 {
-		n, err := splice(p.ends[0], int(fd), p.filled)
-		p.filled -= n
-		if p.err = err; err != nil {
-			return err != syscall.EAGAIN
+		n, err := splice(uintptr(p.ends[0]), fd, p.filled)
+		if n == 0 {
+			return p.to.writeStopped(err)
 		}
+		p.filled -= n
+		p.to.writeAdvanced(n)
 	}
 	return true
 }
 
-// splice calls splice(2) without blocking, and retries on EINTR.
-func splice(from, to, most int) (int, error) {
+// splice calls splice(2) without blocking. The call copies nothing, so it is short enough to bypass the
+// scheduler; see socketIO.
+func splice(from, to uintptr, most int) (int, error) {
 	for {
-		n, err := unix.Splice(from, nil, to, nil, most, unix.SPLICE_F_MOVE|unix.SPLICE_F_NONBLOCK)
-		if err != unix.EINTR {
-			return int(max(n, 0)), err
+		n, _, e := syscall.RawSyscall6(unix.SYS_SPLICE, from, 0, to, 0, uintptr(most), unix.SPLICE_F_MOVE|unix.SPLICE_F_NONBLOCK)
+		if e != unix.EINTR {
+			return syscallResult(n, e)
 		}
 	}
-}
-
-// move transfers n bytes between two connections, or fewer if the source reaches EOF.
-func (p *pipe) move(to, from *Conn, n int64) (moved int64, err error) {
-	for moved < n {
-		p.maxFill = int(min(n-moved, pipeSize))
-		if err = from.raw.Read(p.fill); err == nil {
-			err = p.err
-		}
-		if err != nil || p.filled == 0 {
-			return moved, err
-		}
-		k := p.filled
-		if err = to.raw.Write(p.drain); err == nil {
-			err = p.err
-		}
-		moved += int64(k - p.filled)
-		if err != nil {
-			return moved, err
-		}
-	}
-	return moved, nil
 }

@@ -2,10 +2,14 @@
 
 package wire
 
-type pipe struct{}
+// A Pipe moves data inside the kernel, which only Linux supports.
+type Pipe struct{}
 
-func openPipe() *pipe { return nil }
+// OpenPipe returns nil, so the methods of Pipe are never called.
+func OpenPipe(from, to *Conn) *Pipe { return nil }
 
-func (*pipe) close() {}
-
-func (*pipe) move(to, from *Conn, n int64) (int64, error) { return 0, nil }
+func (*Pipe) Close()            {}
+func (*Pipe) Len() int          { return 0 }
+func (*Pipe) TryFill(int64) int { return 0 }
+func (*Pipe) fill(int64) error  { return nil }
+func (*Pipe) Drain() error      { return nil }

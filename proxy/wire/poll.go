@@ -14,10 +14,10 @@ type ioState struct {
 	onTryRead, onTryWrite func(uintptr) // bound on first use
 
 	// State of the current read.
-	in       []byte   // WriteRead's buffer for the response
-	idle     Buffers  // ReadIdle's source of buffers
-	consumer Consumer // ReadEach's consumer
-	wrote    int      // bytes that WriteRead has written
+	in       fixedBuffer // the buffer of WriteRead and TryRead
+	idle     Buffers     // the source of buffers
+	consumer Consumer    // ReadEach's consumer
+	wrote    int         // bytes that WriteRead has written
 	n        int
 	err      error
 
@@ -35,12 +35,11 @@ type ioState struct {
 type readOp uint8
 
 const (
-	opReadIdle     readOp = iota // used by ReadIdle
-	opReadEach                   // used by ReadEach
-	opPeek                       // used by Wait
-	opSendRequest                // used by WriteRead, until the request is written
-	opReadResponse               // used by WriteRead, after the request is written
-	opDiscard                    // used by Linger
+	opReadIdle    readOp = iota // used by ReadIdle
+	opReadEach                  // used by ReadEach
+	opPeek                      // used by Wait
+	opSendRequest               // used by WriteReadIdle, which continues with opReadIdle
+	opDiscard                   // used by Linger
 )
 
 func (e *ioState) bind(c *Conn) {
@@ -81,19 +80,29 @@ func (c *Conn) Wait() error {
 //	os.ErrDeadlineExceeded      with wrote == len(out), continue with Read
 //	other                       the first read failed; io.EOF if the peer closed
 func (c *Conn) WriteRead(out, in []byte) (wrote, n int, err error) {
-	e := &c.state
-	e.op, e.left, e.in = opSendRequest, out, in
-	err = c.runRead()
-	wrote, n = e.wrote, e.n
-	if err == nil {
-		err = e.err
-	}
-	if e.op == opSendRequest {
-		e.left = nil // onRead never ran, for example because the deadline had already passed
-	}
-	e.in, e.wrote, e.n, e.err = nil, 0, 0, nil
-	return wrote, n, unwrapDeadline(err)
+	c.state.in = in
+	wrote, n, err = c.WriteReadIdle(out, &c.state.in)
+	c.state.in = nil
+	return wrote, n, err
 }
+
+// WriteReadIdle is like WriteRead, but waits like ReadIdle. It calls b.Give as soon as all of out has
+// been written, so out can be a buffer from b.
+func (c *Conn) WriteReadIdle(out []byte, b Buffers) (wrote, n int, err error) {
+	e := &c.state
+	e.left, e.wrote = out, 0
+	n, err = c.readIdle(opSendRequest, b)
+	if e.op == opSendRequest {
+		e.left = nil // onRead may not have run, for example because the deadline had already passed
+	}
+	return e.wrote, n, err
+}
+
+// A fixedBuffer implements Buffers with a single buffer.
+type fixedBuffer []byte
+
+func (b *fixedBuffer) Take() []byte { return *b }
+func (b *fixedBuffer) Give()        {}
 
 // onRead is the callback of the poller's read operation. It returns false to be called again after
 // the next event.
@@ -117,11 +126,12 @@ func (c *Conn) onRead(fd uintptr) bool {
 			e.err = ErrStale
 			return true
 		}
-		e.wrote, e.err = c.writeRequest(fd, out)
-		e.op = opReadResponse
-		return e.err != nil
-	case opReadResponse:
-		e.n, e.err = c.tryRead(fd, e.in)
+		if e.wrote, e.err = c.writeRequest(fd, out); e.err != nil {
+			return true
+		}
+		e.op = opReadIdle
+		e.idle.Give()
+		return false
 	case opDiscard:
 		e.n, e.err = discardReceived(fd)
 		c.bytesRead.Add(uint64(e.n))
@@ -205,12 +215,6 @@ func (c *Conn) onPoll(fd uintptr) { c.gone.Store(hungUp(fd)) }
 func (c *Conn) Acked() (acked uint64, ok bool) {
 	err := c.raw.Control(func(fd uintptr) { acked = bytesAcked(fd) })
 	return acked, err == nil && acked > 0
-}
-
-// isFullyClosed reports whether the connection is closed in both directions.
-func (c *Conn) isFullyClosed() (yes bool) {
-	err := c.raw.Control(func(fd uintptr) { yes = isHungUpBothWays(fd) })
-	return err != nil || yes
 }
 
 // discardOnce waits for data and discards it. It returns io.EOF if the peer has closed.

@@ -46,7 +46,7 @@ func TestSpliceMovesExactLength(t *testing.T) { bothWays(t, spliceWhole) }
 
 func spliceWhole(t *testing.T, newRelay func(testing.TB) relay) {
 	r := newRelay(t)
-	body := bytes.Repeat([]byte("0123456789"), 500_000) // much larger than spliceStep, so the splice takes several steps
+	body := bytes.Repeat([]byte("0123456789"), 500_000) // much larger than MaxPipeFill, so the splice takes several steps
 	var wg sync.WaitGroup
 	wg.Go(func() { r.worker.Write(body); r.worker.Write([]byte("the next answer")) })
 	got := make(chan []byte, 1)
@@ -222,28 +222,13 @@ func spliceBreaks(t *testing.T, newRelay func(testing.TB) relay) {
 	})
 }
 
-// A slow client receives everything, even if the transfer takes longer than the write timeout. Time
-// spent waiting for the worker does not count towards that timeout.
+// A slow client receives everything, even if the transfer takes longer than the write timeout.
 func TestSpliceRearms(t *testing.T) { bothWays(t, spliceRearms) }
 
 func spliceRearms(t *testing.T, newRelay func(testing.TB) relay) {
 	r := newRelay(t)
 	r.to.SetWriteTimeout(time.Hour)
 	var wg sync.WaitGroup
-	wg.Go(func() { r.worker.Write(make([]byte, 64<<20)) })
-	wg.Go(func() { r.from.Splice(r.to, -1) })
-	testenv.Eventually(t, "a deadline", func() bool { return !writeUntil(r.to).IsZero() })
-	if writeUntil(r.to).Before(r.from.readUntil.Add(time.Hour)) {
-		t.Error("a write might begin late, and have less than its time")
-	}
-	r.from.Interrupt()
-	r.worker.Close()
-	r.to.Reset()
-	wg.Wait()
-
-	r = newRelay(t)
-	r.from.SetReadDeadline(time.Time{})
-	r.to.SetWriteTimeout(time.Hour)
 	wg.Go(func() { r.worker.Write(make([]byte, 64<<20)) })
 	wg.Go(func() { r.from.Splice(r.to, -1) })
 	r.client.SetReadDeadline(time.Now().Add(testTimeout))

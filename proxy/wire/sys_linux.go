@@ -39,16 +39,20 @@ func socketIO(call, fd uintptr, b []byte, flags uintptr) (int, error) {
 	}
 	for {
 		n, _, e := do(call, fd, uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)), flags, 0, 0)
-		switch e {
-		case 0:
-			return int(n), nil
-		case unix.EINTR:
-		case unix.EAGAIN:
-			return 0, syscall.EAGAIN // return the constant, because converting the variable e to error could allocate
-		default:
-			return 0, e
+		if e != unix.EINTR {
+			return syscallResult(n, e)
 		}
 	}
+}
+
+func syscallResult(n uintptr, e syscall.Errno) (int, error) {
+	switch e {
+	case 0:
+		return int(n), nil
+	case unix.EAGAIN:
+		return 0, syscall.EAGAIN // return the constant, because converting the variable e to error could allocate
+	}
+	return 0, e
 }
 
 // hasNothingToRead reports whether neither data nor EOF is pending on fd.
@@ -66,14 +70,8 @@ func receiveTruncated(fd uintptr, most, flags int) (int, error) {
 	for {
 		n, _, e := syscall.RawSyscall6(unix.SYS_RECVFROM, fd, 0, uintptr(most),
 			uintptr(flags)|unix.MSG_TRUNC|unix.MSG_DONTWAIT, 0, 0)
-		switch e {
-		case 0:
-			return int(n), nil
-		case unix.EINTR:
-		case unix.EAGAIN:
-			return 0, syscall.EAGAIN // return the constant, because converting the variable e to error could allocate
-		default:
-			return 0, e
+		if e != unix.EINTR {
+			return syscallResult(n, e)
 		}
 	}
 }
@@ -81,10 +79,6 @@ func receiveTruncated(fd uintptr, most, flags int) (int, error) {
 // hungUp reports whether the peer has sent FIN or RST. Unlike a peek, it also detects a FIN that
 // follows unread data.
 func hungUp(fd uintptr) bool { return pollNow(fd, unix.POLLRDHUP|unix.POLLHUP|unix.POLLERR) }
-
-// isHungUpBothWays reports whether the connection was reset or both sides have closed. It is false
-// for a half-closed connection.
-func isHungUpBothWays(fd uintptr) bool { return pollNow(fd, unix.POLLHUP|unix.POLLERR) }
 
 // bytesAcked returns tcpi_bytes_acked, or 0 if it is unavailable. A valid result is at least 1, for
 // the SYN.

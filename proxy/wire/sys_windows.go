@@ -71,6 +71,3 @@ func discardReceived(fd uintptr) (int, error) { return read(fd, make([]byte, 32<
 
 // hungUp reports whether the peer has sent FIN or RST.
 func hungUp(fd uintptr) bool { return pendingEvents(fd)&(pollHangUp|pollError) != 0 }
-
-// isHungUpBothWays reports whether the connection was reset.
-func isHungUpBothWays(fd uintptr) bool { return pendingEvents(fd)&pollError != 0 }

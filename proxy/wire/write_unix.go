@@ -57,21 +57,30 @@ func (c *Conn) write(b []byte) (int, error) {
 		return 0, nil
 	}
 	e := &c.state
-	e.left, e.writeErr = b, nil
-	err := c.raw.Write(e.onWrite)
+	e.left = b
+	err := c.runWrite(e.onWrite)
+	n := len(b) - len(e.left)
+	e.left = nil
+	return n, err
+}
+
+// runWrite calls onWrite, and again whenever the socket has become writable, until it returns true or
+// the write times out. onWrite reports to writeAdvanced and writeStopped.
+func (c *Conn) runWrite(onWrite func(uintptr) bool) error {
+	e := &c.state
+	err := c.raw.Write(onWrite)
 	if err == nil {
 		err = e.writeErr
 	}
-	n := len(b) - len(e.left)
-	e.left, e.writeErr = nil, nil
+	e.writeErr = nil
 	if e.armed {
 		e.armed = false
 		_ = c.armWrite(time.Time{}) // fails only if the connection is closed
 	}
-	return n, unwrapDeadline(err)
+	return unwrapDeadline(err)
 }
 
-func (c *Conn) onWrite(fd uintptr) bool {
+func (c *Conn) onWrite(fd uintptr) (done bool) {
 	e := &c.state
 	for len(e.left) > 0 {
 		var n int
@@ -81,25 +90,32 @@ func (c *Conn) onWrite(fd uintptr) bool {
 		} else {
 			n, err = write(fd, chunk)
 		}
-		if n > 0 {
-			c.written.Add(uint64(n))
-			e.left = e.left[n:]
-			e.moved = true
-			continue
+		if n <= 0 {
+			return c.writeStopped(err)
 		}
-		if err != syscall.EAGAIN {
-			e.writeErr = c.wrapError("write to", err)
-			return true
-		}
-		if c.closing.Load() {
-			e.writeErr = os.ErrDeadlineExceeded
-			return true
-		}
-		if c.writeTimeout > 0 && (e.moved || !e.armed) {
-			e.armed, e.moved = true, false
-			_ = c.armWrite(time.Now().Add(c.writeTimeout)) // fails only if the connection is closed
-		}
-		return false
+		e.left = e.left[n:]
+		c.writeAdvanced(n)
 	}
 	return true
+}
+
+func (c *Conn) writeAdvanced(n int) {
+	c.written.Add(uint64(n))
+	c.state.moved = true
+}
+
+// writeStopped handles a system call that wrote nothing. It returns false if the write should wait for
+// the socket.
+func (c *Conn) writeStopped(err error) (done bool) {
+	e := &c.state
+	switch {
+	case err != syscall.EAGAIN:
+		e.writeErr = c.wrapError("write to", err)
+	case c.closing.Load():
+		e.writeErr = os.ErrDeadlineExceeded
+	case c.writeTimeout > 0 && (e.moved || !e.armed):
+		e.armed, e.moved = true, false
+		_ = c.armWrite(time.Now().Add(c.writeTimeout)) // fails only if the connection is closed
+	}
+	return e.writeErr != nil
 }

@@ -1,0 +1,161 @@
+package proxy
+
+import (
+	"math"
+
+	"github.com/quorate/quorate/proxy/ajp"
+	"github.com/quorate/quorate/proxy/wire"
+)
+
+// A clientError wraps an error on the client connection.
+type clientError struct{ error }
+
+// expectBody prepares for relayPackets. The length argument is the declared body length, or -1 if
+// unknown; bytes beyond it are discarded. If the none argument is true, the client receives no body.
+func (k *ajpExchange) expectBody(length int64, none bool) {
+	k.left, k.hasLength, k.noBody = length, length >= 0, none
+	switch {
+	case none:
+		k.left = 0
+	case length < 0:
+		k.left = math.MaxInt64
+	}
+}
+
+// relayPackets relays the body of the AJP response in x.resp, and reports whether the worker
+// connection is reusable.
+func (p *Proxy) relayPackets(x *exchange, k *ajpExchange) bool {
+	for k.dropped <= maxDiscardBytes {
+		event, piece, _, err := k.nextEvent()
+		if gone, ok := err.(clientError); ok {
+			return p.abortResponse(x, "client", gone.error)
+		}
+		if err != nil && err != errParking && k.left == 0 {
+			break // the client already has the complete body
+		}
+		if err != nil {
+			return p.abortResponse(x, k.closerOf(err), err)
+		}
+		switch event {
+		case ajp.Data:
+			from := k.at - len(piece)
+			piece = k.joinBodyPackets(piece)
+			n := int(min(k.left, int64(len(piece))))
+			k.left -= int64(n)
+			x.sent += int64(n)
+			if err := k.writeAndSplice(from, from+n); err != nil {
+				return p.abortResponse(x, "client", err)
+			}
+			if n < len(piece) {
+				k.dropped += len(piece) - n
+				if !k.noBody {
+					p.logExcessBody(x, k.u)
+				}
+			}
+		case ajp.End:
+			if k.hasLength && k.left != 0 {
+				return p.abortResponse(x, "worker", errTruncated)
+			}
+			if err := x.endBody(nil); err != nil {
+				return p.abortResponse(x, "client", err)
+			}
+			return true
+		}
+	}
+	if err := x.endBody(nil); err != nil {
+		return p.abortResponse(x, "client", err)
+	}
+	return false
+}
+
+// joinBodyPackets extends piece, the body data that nextEvent has just returned, by the data of the
+// body packets that were received directly after it, so that one write can send them all.
+func (k *ajpExchange) joinBodyPackets(piece []byte) []byte {
+	for {
+		ahead := k.stream
+		event, next, _, took, err := ahead.Next(k.in[k.at:k.n])
+		if err != nil || event != ajp.Data {
+			return piece
+		}
+		k.stream, k.at = ahead, k.at+took
+		piece = append(piece, next...) // stays within k.in, and overwrites only bytes that were parsed
+	}
+}
+
+// writeAndSplice sends k.in[from:to] to the client. If much of the current packet is still unread, it
+// also sends the body data that has arrived since, without copying it.
+func (k *ajpExchange) writeAndSplice(from, to int) error {
+	var pipe *wire.Pipe
+	if k.hasLength && !k.stream.Owes() && k.connErr == nil {
+		pipe = k.openPipe(min(k.left, int64(k.stream.Unread())))
+	}
+	if pipe == nil {
+		return k.writeToClient(from, to)
+	}
+	defer pipe.Close()
+	next := k.fillWithPackets(pipe)
+	k.x.moreFollows = pipe.Len() > 0
+	if err := k.writeToClient(from, to); err != nil {
+		return err
+	}
+	k.at, k.n = 0, copy(k.in, next)
+	return k.x.drainPipe(pipe)
+}
+
+// fillWithPackets adds the data of consecutive large body packets to pipe, as far as they have
+// arrived. It reads only the bytes between them, and returns those that it has read but not parsed.
+func (k *ajpExchange) fillWithPackets(pipe *wire.Pipe) (next []byte) {
+	for {
+		k.stream.Skip(k.fillPipe(pipe, min(k.left, int64(k.stream.Unread()))))
+		if k.stream.Unread() > 0 {
+			return nil
+		}
+		n, _ := k.c.TryRead(k.gap[:k.stream.Gap()]) // the next read finds out if the connection has ended
+		ahead := k.stream
+		event, _, _, took, err := ahead.Next(k.gap[:n])
+		if err != nil || event != ajp.More || took < n || ahead.Unread() <= directWriteSize || k.left == 0 || pipe.Len() >= wire.MaxPipeFill {
+			return k.gap[:n]
+		}
+		k.stream = ahead
+	}
+}
+
+// directWriteSize is the size above which data is written immediately instead of being buffered.
+const directWriteSize = 8 << 10
+
+// writeToClient sends k.in[from:to] to the client. Small packets that arrived together are coalesced
+// in x.out. Large packets are split or bypass x.out, so that x.out never grows.
+func (k *ajpExchange) writeToClient(from, to int) error {
+	x, piece := k.x, k.in[from:to]
+	if x.compression.stream != nil {
+		return x.writeBody(piece, false)
+	}
+	if k.hasLength && len(piece) > directWriteSize {
+		if waits := len(x.out); x.downstream == &x.h1 && waits <= from {
+			piece = k.in[from-waits : to]
+			copy(piece, x.out)
+			x.out = x.out[:0]
+		} else if err := x.downstream.write(nil, true); err != nil {
+			return err
+		}
+		return x.downstream.write(piece, false)
+	}
+	for len(piece) > directWriteSize {
+		x.moreFollows = true
+		if err := x.downstream.write(piece[:directWriteSize], true); err != nil {
+			return err
+		}
+		piece = piece[directWriteSize:]
+	}
+	return x.downstream.write(piece, len(x.out) > directWriteSize)
+}
+
+// closerOf returns the party that the access log blames for err. Unlike the package-level closerOf,
+// it attributes request body errors to the client.
+func (k *ajpExchange) closerOf(err error) string {
+	switch err {
+	case errBodyTooLarge, errBodyTimeout, errBodyMalformed, errTrailers:
+		return "client"
+	}
+	return closerOf(err)
+}
