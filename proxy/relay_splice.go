@@ -21,8 +21,9 @@ func (w *roundTrip) canSplice() bool {
 }
 
 // openPipe returns a pipe for the next n bytes of the response body, or nil if they should be copied.
+// After a pause, the data must go through read, which restarts the response timeout.
 func (w *roundTrip) openPipe(n int64) *wire.Pipe {
-	if n < minSplice || !w.canSplice() {
+	if n < minSplice || w.quiet || !w.canSplice() {
 		return nil
 	}
 	return wire.OpenPipe(w.c.Conn, w.x.downstream.spliceConn())
@@ -45,8 +46,8 @@ func (x *exchange) drainPipe(pipe *wire.Pipe) error {
 	return pipe.Drain()
 }
 
-// writeAndSplice sends the start of a body with a known length. If much of the body is still unread, it
-// also sends what has arrived since, without copying it.
+// writeAndSplice sends the start of a body with a known length. If at least minSplice bytes remain, it
+// also splices the data that has already arrived.
 func (w *roundTrip) writeAndSplice(start []byte) error {
 	x, pipe := w.x, w.openPipe(w.left)
 	if pipe == nil {

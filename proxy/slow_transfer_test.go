@@ -181,3 +181,24 @@ func TestHalfClosedClientGetsResponse(t *testing.T) {
 	c.Conn.(*net.TCPConn).CloseWrite()
 	c.read("GET").want(t, 503, "")
 }
+
+// The response timeout limits each pause in a long body, not their sum.
+func TestPausesInLongBodyDoNotAddUp(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	const pauses, part = 7, 100
+	body := numberedText(4 * minSplice)
+	r := startProxy(t, func(c *Config) { c.Upstream.ResponseTimeout = 3 * time.Second })
+	r.register("w1", startWorker(t, func(c net.Conn, _ *receivedRequest) bool {
+		fmt.Fprintf(c, "HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n", len(body))
+		for i := range pauses {
+			io.WriteString(c, body[i*part:(i+1)*part])
+			time.Sleep(800 * time.Millisecond)
+		}
+		io.WriteString(c, body[pauses*part:])
+		return true
+	}))
+	if a := r.get("/"); a.err != nil || a.text != body {
+		t.Errorf("received %d of %d bytes: %v", len(a.text), len(body), a.err)
+	}
+}
