@@ -82,8 +82,8 @@ func (k *ajpExchange) joinBodyPackets(piece []byte) []byte {
 	}
 }
 
-// writeAndSplice sends k.in[from:to] to the client. If much of the current packet is still unread, it
-// also sends the body data that has arrived since, without copying it.
+// writeAndSplice sends k.in[from:to] to the client. If at least minSplice bytes of the current packet
+// remain, it also splices the data that has already arrived.
 func (k *ajpExchange) writeAndSplice(from, to int) error {
 	var pipe *wire.Pipe
 	if k.hasLength && !k.stream.Owes() && k.connErr == nil {
@@ -102,18 +102,19 @@ func (k *ajpExchange) writeAndSplice(from, to int) error {
 	return k.x.drainPipe(pipe)
 }
 
-// fillWithPackets adds the data of consecutive large body packets to pipe, as far as they have
-// arrived. It reads only the bytes between them, and returns those that it has read but not parsed.
+// fillWithPackets adds the data that has already arrived for consecutive large body packets to pipe. It
+// reads only the packet framing into memory, and returns any framing bytes that it has not parsed.
 func (k *ajpExchange) fillWithPackets(pipe *wire.Pipe) (next []byte) {
 	for {
 		k.stream.Skip(k.fillPipe(pipe, min(k.left, int64(k.stream.Unread()))))
 		if k.stream.Unread() > 0 {
 			return nil
 		}
-		n, _ := k.c.TryRead(k.gap[:k.stream.Gap()]) // the next read finds out if the connection has ended
+		n, _ := k.c.TryRead(k.gap[:k.stream.Gap()]) // the next read detects a closed connection
 		ahead := k.stream
 		event, _, _, took, err := ahead.Next(k.gap[:n])
-		if err != nil || event != ajp.More || took < n || ahead.Unread() <= directWriteSize || k.left == 0 || pipe.Len() >= wire.MaxPipeFill {
+		isLargePacket := err == nil && event == ajp.More && took == n && ahead.Unread() > directWriteSize
+		if !isLargePacket || k.left == 0 || pipe.Len() >= wire.MaxPipeFill {
 			return k.gap[:n]
 		}
 		k.stream = ahead

@@ -3,13 +3,13 @@ package proxy
 import (
 	"errors"
 	"io"
-	"os"
 	"runtime"
 	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/wire"
 )
 
 // Errors from reading a request body.
@@ -399,7 +399,7 @@ func (m *bodyPump) sendBody() (fault, failed error) {
 	for {
 		if !b.chunked && b.start == b.end && b.remaining >= minSplice {
 			if handled, fault, failed := m.spliceBody(); handled {
-				if fault != nil || failed != nil || b.complete {
+				if fault != nil || failed != nil {
 					return fault, failed
 				}
 				continue
@@ -484,46 +484,35 @@ func appendTrailers(to []byte, c *http1.Chunked) []byte {
 	return append(to, "\r\n"...)
 }
 
-// spliceBody moves part of a long body with splice(2). The handled result is false if the
-// connections do not support splicing. fault is an error on the client's side, and failed is an
-// error on the worker's side.
+// spliceBody waits for the next part of a long body and moves it with splice(2). The handled result is
+// false if the connections do not support splicing. fault is an error on the client's side, and failed
+// is an error on the worker's side.
 func (m *bodyPump) spliceBody() (handled bool, fault, failed error) {
 	x, b := m.x, &m.x.body
 	from := x.downstream.spliceConn()
 	if from == nil {
 		return false, nil, nil
 	}
-	now := time.Now()
-	from.SetReadDeadline(x.bodyDeadline(now))
-	// Do not splice the end of the body. The copying code sends it, because that code sets
-	// m.finalWrite before it writes the last byte.
-	n, ok, workers, err := from.Splice(m.conn.Conn, min(b.remaining-minSplice/2, maxSplice))
-	if !ok {
+	pipe := wire.OpenPipe(from, m.conn.Conn)
+	if pipe == nil {
 		return false, nil, nil
 	}
-	// Count the time against the client only if no more of its data is pending. Otherwise the
-	// worker was the bottleneck.
-	if !from.Stale() {
-		b.waited += time.Since(now)
+	defer pipe.Close()
+	x.startBodyWait()
+	from.SetReadDeadline(x.bodyWaitDeadline)
+	// Do not splice the end of the body. The copying code sends it, because that code sets
+	// m.finalWrite before it writes the last byte.
+	if err := pipe.Fill(b.remaining - minSplice/2); err != nil {
+		fault = x.h1.classifyReadError(err)
 	}
+	b.waited += time.Since(b.waitStart)
 	b.taken = true
-	b.remaining -= n
-	b.total += n
-	b.complete = b.remaining == 0
-	b.lost = err != nil
+	b.remaining -= int64(pipe.Len())
+	b.total += int64(pipe.Len())
+	failed = pipe.Drain()
+	b.lost = fault != nil || failed != nil
 	m.progress.Store(time.Now().UnixNano())
-	switch {
-	case err == nil && n > 0:
-		return true, nil, nil
-	case workers:
-		return true, nil, err
-	case n > 0 && errors.Is(err, os.ErrDeadlineExceeded) && !x.h1.stopped.Load():
-		// The client is slow but still sending. No bytes remain in the pipe, so continue with a new
-		// deadline.
-		b.lost = false
-		return true, nil, nil
-	}
-	return true, x.h1.classifyReadError(err), nil
+	return true, fault, failed
 }
 
 // appendBufferedBody appends the decoded bytes, framed for the worker.

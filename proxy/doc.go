@@ -7,8 +7,8 @@
 //
 // Read the files in this order: listen.go and client_conn.go (a connection), exchange.go (one
 // request, whose client side is in h1.go or h2.go), serve.go (worker selection and retries),
-// forward.go and round_trip.go (one attempt on one worker; ajp.go for AJP), relay.go (the response),
-// tunnel.go (after a 101 response) and parked_request.go (long waits).
+// forward.go and round_trip.go (one attempt on one worker; ajp.go for AJP), relay.go (the response;
+// relay_splice.go for long bodies), tunnel.go (after a 101 response) and parked_request.go (long waits).
 //
 // Requests are routed by an immutable table behind an atomic pointer (routing_table.go). Each replica
 // checks the workers' health itself (package health): a refused connection marks a worker
@@ -25,8 +25,8 @@
 //     retries and the access log need them. Only the space after them is reused for the body.
 //   - exchange.upstreamBuf and exchange.out are overwritten by each attempt, by the response body
 //     and by local responses. The fields of exchange.resp are offsets into upstreamBuf, so they are
-//     valid only until the body is relayed. Both buffers are returned to their pool while the request
-//     waits for its response.
+//     valid only until the body is relayed. Unless the request body is being streamed, both buffers
+//     and ajpExchange.in are returned to their pool while the request waits for its response.
 //   - An exchange belongs to one goroutine at a time. The exception is the bodyPump, which must be stopped
 //     before a buffer or connection is released.
 //

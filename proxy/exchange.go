@@ -215,7 +215,7 @@ func (x *exchange) reset() {
 }
 
 // ioBuffers are held while a request is written and while its response is relayed. They are pooled
-// separately from exchanges, so that a slow client or worker does not tie them up.
+// separately from exchanges, so that a request that is waiting does not tie them up.
 type ioBuffers struct {
 	up, out []byte
 	ajp     []byte        // the memory of ajpExchange.in; allocated on first use

@@ -2,7 +2,8 @@
 // updates its deadlines, holds no buffer while idle, detects whether the peer has closed an idle
 // connection, and counts all raw bytes. The package is independent of HTTP.
 //
-// Sending a request to a worker is a single call, in which the goroutine blocks once:
+// Sending a request to a worker is a single call of WriteRead or WriteReadIdle, in which the goroutine
+// blocks once:
 //
 //	WriteRead   check for FIN, RST or stray data ──► ErrStale, nothing was written
 //	            write the request
@@ -75,7 +76,8 @@ type Conn struct {
 	liveness     peerLiveness
 }
 
-// Buffers lends a buffer to ReadIdle for as long as it needs one.
+// Buffers lends a buffer to ReadIdle for as long as it needs one. WriteReadIdle also calls Give after
+// its write, without a preceding Take.
 type Buffers interface {
 	Take() []byte // called before each read attempt; must not return an empty buffer
 	Give()        // returns the buffer if the read attempt found no data

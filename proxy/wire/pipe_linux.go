@@ -21,7 +21,7 @@ const (
 var (
 	// splices counts the pipes in use. It is global because the kernel limits pipe memory per user.
 	splices atomic.Int32
-	// pipes holds empty pipes. The garbage collector closes those that it removes.
+	// pipes holds empty pipes. A pipe that the pool drops is closed by its cleanup function.
 	pipes sync.Pool
 )
 
@@ -39,8 +39,8 @@ type Pipe struct {
 	onTryRead       func(uintptr)
 }
 
-// OpenPipe returns an empty Pipe, or nil if the caller must copy the data instead: with TLS, on other
-// systems than Linux, or if too many pipes are in use.
+// OpenPipe returns an empty Pipe, or nil if the caller must copy the data instead: with TLS, on systems
+// other than Linux, or if too many pipes are in use.
 func OpenPipe(from, to *Conn) *Pipe {
 	if from.tls != nil || to.tls != nil {
 		return nil
@@ -84,17 +84,17 @@ func (p *Pipe) Close() {
 // Len returns the number of bytes in p.
 func (p *Pipe) Len() int { return p.filled }
 
-// TryFill adds up to n bytes that have already arrived, and returns their number. It does not block,
-// and leaves it to the next read to find that the connection has ended.
+// TryFill adds up to n bytes that have already arrived, and returns their number. It does not block
+// or report errors. The next read detects a closed connection, and reports even a reset as EOF.
 func (p *Pipe) TryFill(n int64) int {
 	p.most, p.added = int(min(n, MaxPipeFill)), 0
 	_ = p.from.raw.Control(p.onTryRead)
 	return p.added
 }
 
-// fill waits for data and adds up to n bytes. p must be empty, because splice(2) returns the same
-// error for a full pipe as for an empty socket.
-func (p *Pipe) fill(n int64) error {
+// Fill waits for data like Conn.Read, and adds up to n bytes. p must be empty, because splice(2) returns
+// the same error for a full pipe as for an empty socket.
+func (p *Pipe) Fill(n int64) error {
 	p.most = int(min(n, MaxPipeFill))
 	switch err := p.from.raw.Read(p.onRead); {
 	case err != nil:

@@ -11,5 +11,5 @@ func OpenPipe(from, to *Conn) *Pipe { return nil }
 func (*Pipe) Close()            {}
 func (*Pipe) Len() int          { return 0 }
 func (*Pipe) TryFill(int64) int { return 0 }
-func (*Pipe) fill(int64) error  { return nil }
+func (*Pipe) Fill(int64) error  { return nil }
 func (*Pipe) Drain() error      { return nil }

@@ -15,7 +15,7 @@ type ioState struct {
 
 	// State of the current read.
 	in       fixedBuffer // the buffer of WriteRead and TryRead
-	idle     Buffers     // the source of buffers
+	idle     Buffers     // supplies the buffer for ReadIdle and WriteReadIdle
 	consumer Consumer    // ReadEach's consumer
 	wrote    int         // bytes that WriteRead has written
 	n        int

@@ -5,7 +5,7 @@ import (
 	"math"
 )
 
-// MaxPipeFill is the most that one call adds to a Pipe. Larger steps are no faster.
+// MaxPipeFill is the maximum number of bytes that one call adds to a Pipe. Larger steps are no faster.
 const MaxPipeFill = 256 << 10
 
 // Splice moves n bytes from c to dst inside the kernel, or everything up to EOF if n is negative. A
@@ -27,7 +27,7 @@ func (c *Conn) Splice(dst *Conn, n int64) (moved int64, ok, fromDst bool, err er
 		n = math.MaxInt64
 	}
 	for moved < n {
-		if err := p.fill(n - moved); err == io.EOF {
+		if err := p.Fill(n - moved); err == io.EOF {
 			break
 		} else if err != nil {
 			return moved, true, false, err

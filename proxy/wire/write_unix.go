@@ -65,7 +65,8 @@ func (c *Conn) write(b []byte) (int, error) {
 }
 
 // runWrite calls onWrite, and again whenever the socket has become writable, until it returns true or
-// the write times out. onWrite reports to writeAdvanced and writeStopped.
+// the write times out. onWrite must call writeAdvanced after progress, and writeStopped when it writes
+// nothing.
 func (c *Conn) runWrite(onWrite func(uintptr) bool) error {
 	e := &c.state
 	err := c.raw.Write(onWrite)
