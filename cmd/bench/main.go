@@ -3,7 +3,7 @@
 // Bench compares quorate with HAProxy, nginx, Apache httpd, Caddy and a minimal relay, the floor.
 // docs/performance.md describes the method.
 //
-//	go run ./cmd/bench                               the published run, under 20 minutes
+//	go run ./cmd/bench                               the published run, under 25 minutes
 //	go run ./cmd/bench -short                        a quick run, about a minute
 //	go run ./cmd/bench -scenarios get1k,tls -peers floor,haproxy,quorate
 //	go run ./cmd/bench -against bin/before           also measure another build of quorate

@@ -21,7 +21,8 @@ type scenario struct {
 }
 
 const (
-	// The numbers of rounds keep a complete run under 20 minutes.
+	// The numbers of rounds keep a complete run under 25 minutes.
+	latencyRounds = 80 // p99 varies much more between rounds than CPU time does
 	preciseRounds = 35
 	defaultRounds = 7
 	briefRounds   = 5 // for slow peers and the unpinned series
@@ -90,7 +91,7 @@ func allScenarios() []*scenario {
 		{name: "post10k", title: "POST 10 KB", job: post, main: true, rounds: preciseRounds},
 		{name: "connect", title: "GET 1 KB, a connection per request", job: connect, main: true, rounds: preciseRounds},
 		{name: "websocket", title: "WebSocket echo", job: get(pathEcho), main: true, rounds: preciseRounds},
-		{name: "open4000", title: "GET 1 KB, 4,000 requests/s", job: with(small, func(j *Job) { j.Rate = 4000 }), main: true, rounds: preciseRounds},
+		{name: "open4000", title: "GET 1 KB, 4,000 requests/s", job: with(small, func(j *Job) { j.Rate = 4000 }), main: true, rounds: latencyRounds},
 		{name: "get1k-256", title: "GET 1 KB, 256 clients", job: with(small, func(j *Job) { j.Clients = 256 })},
 		{name: "table", title: "GET 1 KB, 1,000 workers × 50 contexts", job: small, table: true},
 		{name: "rules", title: "GET 1 KB, 20 hosts × 5 rules", job: with(get(pathShopKB), func(j *Job) { j.Hosts = hostNames() })},
