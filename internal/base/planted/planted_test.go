@@ -14,7 +14,7 @@ import (
 func TestUsualProgramHasNone(t *testing.T) {
 	testenv.SkipIfShort(t)
 	program := filepath.Join(t.TempDir(), "quorate")
-	build := exec.Command("go", "build", "-o", program, "github.com/quorate/quorate/cmd/quorate")
+	build := exec.Command("go", "build", "-pgo=off", "-o", program, "github.com/quorate/quorate/cmd/quorate")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0") // as make build does
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("go build: %v\n%s", err, out)

@@ -71,7 +71,7 @@ func buildBinary() (remove func(), err error) {
 		cleaner.Wait()
 	}
 	Binary = filepath.Join(dir, "quorate")
-	args := []string{"build", "-buildvcs=false", "-ldflags", "-s -w", "-o", Binary}
+	args := []string{"build", "-buildvcs=false", "-pgo=off", "-ldflags", "-s -w", "-o", Binary}
 	if testenv.Race {
 		args = append(args, "-race")
 	}
