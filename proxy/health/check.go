@@ -42,15 +42,10 @@ func (w *Worker) Check(ctx context.Context) error {
 // that case the worker counts as reachable if it has accepted the connection. The limit argument is
 // the number of consecutive failures that make the worker suspect.
 func (w *Worker) runOrJoinProbe(ctx context.Context, limit int) error {
-	w.mu.Lock()
-	run := w.probe
-	if run == nil {
-		run = &probeRun{began: time.Now(), limit: limit, done: make(chan struct{})}
-		w.probe = run
+	run, isNew := w.joinProbe(limit)
+	if isNew {
 		w.checker.goProbe(func() { w.runProbe(run) })
 	}
-	run.limit = min(run.limit, limit)
-	w.mu.Unlock()
 	select {
 	case <-run.done:
 		return run.err
@@ -66,9 +61,21 @@ func (w *Worker) runOrJoinProbe(ctx context.Context, limit int) error {
 	return err
 }
 
+// joinProbe returns the running probe, or a new one that the caller must pass to runProbe.
+func (w *Worker) joinProbe(limit int) (run *probeRun, isNew bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if isNew = w.probe == nil; isNew {
+		w.probe = &probeRun{began: time.Now(), limit: limit, done: make(chan struct{})}
+	}
+	w.probe.limit = min(w.probe.limit, limit)
+	return w.probe, isNew
+}
+
 // runProbe probes the worker and records the result.
 func (w *Worker) runProbe(run *probeRun) {
 	defer close(run.done)
+	defer w.restartInterval()
 	defer w.checked.Store(true) // deferred, so that Checked is true only once the result is recorded
 	c, config := w.checker, w.node.Record().Config
 	ctx, cancel := context.WithTimeout(c.ctx, c.probeTimeout(&config))

@@ -54,7 +54,7 @@ type Checker struct {
 	live      atomic.Pointer[liveSettings]
 	ctx       context.Context // parent context of all probes
 	slowAfter time.Duration   // response time above which a worker is marked as slow
-	loops     sync.WaitGroup
+	epoch     time.Time       // the origin of the time slots; see Checker.untilSlot
 
 	mu      sync.Mutex
 	watched map[*Worker]bool
@@ -66,32 +66,11 @@ type Checker struct {
 // New returns a Checker that is not yet started. Cancelling the life context aborts all of its
 // probes.
 func New(life context.Context, c Config) (*Checker, error) {
-	checker := &Checker{Config: c, ctx: life, slowAfter: slowAfter, watched: map[*Worker]bool{}}
+	checker := &Checker{Config: c, ctx: life, slowAfter: slowAfter, epoch: time.Now(), watched: map[*Worker]bool{}}
 	if err := checker.Reconfigure(c.Settings, c.PreserveHost); err != nil {
 		return nil, err
 	}
 	return checker, nil
-}
-
-// Start starts the periodic probes of the watched workers.
-func (c *Checker) Start() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.started = true
-	for w := range c.watched {
-		w.startProbing()
-	}
-}
-
-// Stop stops the periodic probes and waits for their loops to exit.
-func (c *Checker) Stop() {
-	c.mu.Lock()
-	c.started = false
-	for w := range c.watched {
-		w.stopProbing()
-	}
-	c.mu.Unlock()
-	c.loops.Wait()
 }
 
 // goProbe runs probe in a goroutine that Wait tracks.

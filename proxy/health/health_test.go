@@ -246,7 +246,7 @@ func TestWorkerIsProbedUntilRetired(t *testing.T) {
 		t.Errorf("reachable %t: %v, since %v", ok, err, w.Since())
 	}
 	w.Retire()
-	c.loops.Wait()
+	c.Wait()
 }
 
 // Requests whose dials time out share one probe, and the worker becomes suspect only if that probe

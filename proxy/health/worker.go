@@ -1,14 +1,11 @@
 package health
 
 import (
-	"context"
 	"errors"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -35,63 +32,11 @@ type Worker struct {
 	since              time.Time // when the worker last became reachable or unreachable
 	restart            restartGate
 
-	cancel context.CancelFunc // stops the probe loop; nil if it is not running; guarded by Checker.mu
+	timer *time.Timer // starts the next periodic probe; nil if there is none; guarded by Checker.mu
 }
 
 // Worker returns a new, empty health state for n.
 func (c *Checker) Worker(n *route.Node) *Worker { return &Worker{checker: c, node: n} }
-
-// Watch enables periodic probes of the worker until Retire is called.
-func (w *Worker) Watch() {
-	w.checker.mu.Lock()
-	defer w.checker.mu.Unlock()
-	w.checker.watched[w] = true
-	if w.checker.started {
-		w.startProbing()
-	}
-}
-
-// Retire stops the periodic probes. Call it when the node is no longer in any routing table.
-func (w *Worker) Retire() {
-	w.retired.Store(true)
-	w.checker.mu.Lock()
-	defer w.checker.mu.Unlock()
-	delete(w.checker.watched, w)
-	w.stopProbing()
-}
-
-// startProbing starts the worker's probe loop. Checker.mu must be held.
-func (w *Worker) startProbing() {
-	c, s := w.checker, w.checker.settings()
-	if s.Probe == "none" {
-		return
-	}
-	ctx, cancel := context.WithCancel(c.ctx)
-	w.cancel = cancel
-	c.loops.Go(func() {
-		for wait := time.Duration(rand.Int64N(int64(s.Interval))); syncutil.Sleep(ctx, wait) == nil; wait = withJitter(s.Interval) {
-			if !c.Carries(w.node.Record().Config.Type) {
-				// A worker of this type gets no traffic and needs no periodic probe. It is still
-				// probed whenever it sends a STATUS message.
-				continue
-			}
-			w.runOrJoinProbe(ctx, s.Fails)
-		}
-	})
-}
-
-// stopProbing stops the worker's probe loop. Checker.mu must be held.
-func (w *Worker) stopProbing() {
-	if w.cancel != nil {
-		w.cancel()
-		w.cancel = nil
-	}
-}
-
-// withJitter returns d with a random variation of ±20%.
-func withJitter(d time.Duration) time.Duration {
-	return time.Duration(float64(d) * (0.8 + 0.4*rand.Float64()))
-}
 
 // recordResult updates the worker's state with the result of a probe, ignoring errors caused by
 // this host. The worker becomes suspect when the number of consecutive failures reaches the limit
