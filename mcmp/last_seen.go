@@ -30,6 +30,7 @@ type lastSeenTracker struct {
 	start time.Time // when this replica started
 
 	mu     sync.Mutex
+	pruned time.Time                     // guarded by mu
 	routes map[fsm.JVMRoute]statusTimes  // guarded by mu
 	claims map[fsm.JVMRoute]addressClaim // guarded by mu; includes workers that are not registered
 
@@ -107,14 +108,24 @@ func addressOf(c *fsm.NodeConfig) string {
 	return strings.ToLower(c.Host) + ":" + strconv.Itoa(c.Port)
 }
 
-// pruneAndList deletes expired claims and the routes that the keep function rejects, and returns
-// the remaining routes.
-func (h *lastSeenTracker) pruneAndList(keep func(fsm.JVMRoute) bool, now time.Time) map[fsm.JVMRoute]Heard {
+// prune deletes expired claims and the routes that the keep function rejects, unless it has done so
+// within the last minAge.
+func (h *lastSeenTracker) prune(keep func(fsm.JVMRoute) bool, now time.Time, minAge time.Duration) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if minAge > 0 && now.Sub(h.pruned) < minAge {
+		return
+	}
+	h.pruned = now
 	maps.DeleteFunc(h.routes, func(r fsm.JVMRoute, _ statusTimes) bool { return !keep(r) })
 	maps.DeleteFunc(h.claims, func(_ fsm.JVMRoute, c addressClaim) bool { return now.Sub(c.at) > claimTTL })
 	maps.DeleteFunc(h.claimants, func(address string, r fsm.JVMRoute) bool { return h.claims[r].address != address })
+}
+
+// list returns when each route was last seen.
+func (h *lastSeenTracker) list(now time.Time) map[fsm.JVMRoute]Heard {
+	h.mu.Lock()
+	defer h.mu.Unlock()
 	all := make(map[fsm.JVMRoute]Heard, len(h.routes))
 	for r, s := range h.routes {
 		all[r] = s.toHeard(now)
@@ -145,8 +156,14 @@ func (h *lastSeenTracker) forRoute(r fsm.JVMRoute, now time.Time) Heard {
 
 // Heard returns when this replica last received a message from each registered worker.
 func (s *Server) Heard() map[fsm.JVMRoute]Heard {
+	s.pruneLastSeen(0)
+	return s.lastSeen.list(time.Now())
+}
+
+// pruneLastSeen forgets the workers that are no longer registered; see lastSeenTracker.prune.
+func (s *Server) pruneLastSeen(minAge time.Duration) {
 	st := s.cfg.State()
-	return s.lastSeen.pruneAndList(func(r fsm.JVMRoute) bool { return liveNode(st, r) != nil }, time.Now())
+	s.lastSeen.prune(func(r fsm.JVMRoute) bool { return liveNode(st, r) != nil }, time.Now(), minAge)
 }
 
 // HeardFrom is like Heard, for one worker. It returns false if the worker has sent no message.

@@ -36,7 +36,9 @@ func TestSilenceIsMeasuredInStatusPeriods(t *testing.T) {
 			t.Error("not silent after 1.5 periods")
 		}
 		h.recordMessage("gone", true, time.Now())
-		all := h.pruneAndList(func(r fsm.JVMRoute) bool { return r == "w1" }, time.Now())
+		h.prune(func(r fsm.JVMRoute) bool { return r == "w1" }, time.Now(), 0)
+		h.prune(func(fsm.JVMRoute) bool { return false }, time.Now(), time.Second) // not yet due
+		all := h.list(time.Now())
 		if len(all) != 1 || len(h.routes) != 1 {
 			t.Errorf("%v", all)
 		}

@@ -148,7 +148,10 @@ func (r *Replica) isBootState(a Applied) bool {
 // Members returns all members of the cluster, including this replica, sorted by name.
 func (r *Replica) Members() []Member { return r.members(true) }
 
-// members can omit this replica, whose report takes time proportional to the number of workers.
+// Peers is like Members, but omits this replica, whose report takes time proportional to the number
+// of workers.
+func (r *Replica) Peers() []Member { return r.members(false) }
+
 func (r *Replica) members(withSelf bool) []Member {
 	now := time.Now()
 	leader := r.leader.currentView().id

@@ -24,7 +24,7 @@ type workerQuery struct {
 func (r *Replica) AskAbout(ctx context.Context, route fsm.JVMRoute, p fsm.Path) []Member {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	members := r.members(false)
+	members := r.Peers()
 	var wg sync.WaitGroup
 	for i := range members {
 		if m := &members[i]; !r.peers.lastCallFailed(m.ID) {
@@ -48,7 +48,7 @@ func (r *Replica) askMember(ctx context.Context, m Member, q workerQuery) Member
 	} else {
 		r.recordCallError(ctx, m.ID, asked, err)
 	}
-	members := r.members(false)
+	members := r.Peers()
 	if i := slices.IndexFunc(members, func(x Member) bool { return x.ID == m.ID }); i >= 0 {
 		return members[i]
 	}

@@ -29,8 +29,8 @@ type View struct {
 	Index        uint64 // index of the applied state
 	Leader       string // name of the leader; empty if there is none
 	Term         uint64
-	LeaderSince  time.Time // when the leader was elected; zero if unknown
-	Members      []raftnode.Member
+	LeaderSince  time.Time                    // when the leader was elected; zero if unknown
+	Members      []raftnode.Member            // for this replica, only Self and Report.Moved are used
 	Unreachable  []fsm.JVMRoute               // workers that are unreachable from this replica
 	Unhealthy    []raftnode.Unhealthy         // applications that this replica has found unhealthy
 	Cause        func(fsm.JVMRoute) string    // returns why a worker is unreachable

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/admin"
@@ -39,15 +40,17 @@ func (s *Server) resolveMoment(moment string) (admin.Moment, error) {
 
 // recordObservations passes this replica's current view to the event log. It is called every
 // second.
-func (s *Server) recordObservations(members []raftnode.Member) {
+func (s *Server) recordObservations(peers []raftnode.Member, unreachable []fsm.JVMRoute) {
 	now := s.replica.Status()
 	state := s.replica.State().State
 	if now.AppliedIndex == 0 {
 		return // no cluster yet
 	}
+	self := raftnode.Member{Self: true, Report: raftnode.Report{Moved: s.lastTransfer.Load()}}
 	s.eventLog.Observe(&eventlog.View{
-		At: time.Now(), Started: s.start, Version: s.options.Version, Index: now.AppliedIndex, Leader: now.LeaderName, Term: now.Term, LeaderSince: now.LeaderSince, Members: members,
-		Unreachable: s.proxy.Unreachable(),
+		At: time.Now(), Started: s.start, Version: s.options.Version, Index: now.AppliedIndex, Leader: now.LeaderName, Term: now.Term, LeaderSince: now.LeaderSince,
+		Members:     append(slices.Clip(peers), self),
+		Unreachable: unreachable,
 		Unhealthy:   unhealthyContexts(s.proxy),
 		Cause: func(r fsm.JVMRoute) string {
 			_, err := s.proxy.Reachable(r)

@@ -52,10 +52,10 @@ func (s *Server) watchReadiness(ctx context.Context) error {
 	case <-ctx.Done():
 	}
 	for reaches := time.Now(); syncutil.Sleep(ctx, time.Second) == nil; {
-		members := s.replica.Members()
-		s.recordObservations(members)
-		s.setBehind(s.replica.Lags() && peerHasNewerState(s.replica.State().Index, members))
-		if !isCutOff(len(s.proxy.Unreachable()), len(s.proxy.Table().Nodes()), members) {
+		peers, unreachable := s.replica.Peers(), s.proxy.Unreachable()
+		s.recordObservations(peers, unreachable)
+		s.setBehind(s.replica.Lags() && peerHasNewerState(s.replica.State().Index, peers))
+		if len(unreachable) == 0 || !isCutOff(len(unreachable), len(s.proxy.Table().Nodes()), peers) {
 			reaches = time.Now()
 		}
 		s.setCutOff(time.Since(reaches) >= cutOffAfter)
