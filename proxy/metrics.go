@@ -354,8 +354,10 @@ func (p *Proxy) Collect(ch chan<- prometheus.Metric) {
 	// The registry sorts each metric family by its labels, which is fastest if it is already sorted.
 	nodes := p.table.Load().Nodes()
 	slices.SortFunc(nodes, func(a, b *route.Node) int { return strings.Compare(a.Route, b.Route) })
-	for _, n := range nodes {
+	targets := make([]*target, len(nodes))
+	for i, n := range nodes {
 		t, w := p.target(n), tally.Label(n.Route)
+		targets[i] = t
 		up := 0.0
 		if n.Usable() {
 			up = 1
@@ -372,11 +374,13 @@ func (p *Proxy) Collect(ch chan<- prometheus.Metric) {
 		send(descSaturated, prometheus.GaugeValue, saturated, w)
 		send(descPoolTimeouts, prometheus.CounterValue, float64(t.saturation.timeouts.Load()), w)
 		send(descSelected, prometheus.CounterValue, float64(n.Elected()), w)
-		for class := 1; class < len(codes); class++ {
+		ch <- prometheus.MustNewConstSummary(descWorkerTimes, t.responses.Load(), time.Duration(t.duration.Load()).Seconds(), nil, w)
+	}
+	for class := 1; class < len(codes); class++ { // the label "code" sorts before "worker"
+		for _, t := range targets {
 			if k := t.hour.Answers(class); k > 0 || class >= 2 {
-				send(descWorker, prometheus.CounterValue, float64(k), w, codes[class])
+				send(descWorker, prometheus.CounterValue, float64(k), tally.Label(t.node.Route), codes[class])
 			}
 		}
-		ch <- prometheus.MustNewConstSummary(descWorkerTimes, t.responses.Load(), time.Duration(t.duration.Load()).Seconds(), nil, w)
 	}
 }
