@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -142,6 +143,42 @@ func (a *Application) Matches(aliases []string, balancer string) bool {
 			return host == alias || strings.HasPrefix(host, "*.") && strings.HasSuffix(alias, host[1:])
 		})
 	})
+}
+
+// MatchingApplications yields the position of each element of shared.applications that has the path
+// and for which Application.Matches is true, in no particular order and possibly more than once. It
+// does not visit the elements of other hosts.
+func (s *State) MatchingApplications(path Path, aliases []string, balancer string) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		hosts, ok := s.applications.get(string(path))
+		if !ok {
+			return
+		}
+		list, more := s.Settings().Applications, true
+		visit := func(positions []int, _ bool) {
+			for _, i := range positions {
+				if more && (list[i].Balancer == "" || list[i].Balancer == balancer) {
+					more = yield(i)
+				}
+			}
+		}
+		if slices.Contains(aliases, "*") {
+			for positions := range hosts.all() {
+				visit(positions, true)
+			}
+			return
+		}
+		visit(hosts.get(""))
+		for _, alias := range aliases {
+			alias = Lower(alias)
+			visit(hosts.get(alias))
+			for dot := range len(alias) {
+				if alias[dot] == '.' {
+					visit(hosts.get("*" + alias[dot:]))
+				}
+			}
+		}
+	}
 }
 
 // An applicationIndex maps a context path and then a host, or "" for all hosts, to positions in

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"maps"
 	"strings"
 	"testing"
 )
@@ -32,9 +33,22 @@ func TestApplicationLookup(t *testing.T) {
 		{"/shop/cart", "localhost", "green", 0},
 		{"/wiki", "wiki.example", "green", 7},
 		{"/wiki", "localhost", "green", 0},
+		{"/shop", "localhost *", "green", 1},
 	} {
 		if got := s.Application(Path(c.path), strings.Fields(c.aliases), c.balancer); got.MinWorkers != c.want {
 			t.Errorf("%+v: got %+v", c, got)
+		}
+		got, want := map[int]bool{}, map[int]bool{}
+		for i := range s.MatchingApplications(Path(c.path), strings.Fields(c.aliases), c.balancer) {
+			got[i] = true
+		}
+		for i, a := range settings.Applications {
+			if a.Context == c.path && a.Matches(strings.Fields(c.aliases), c.balancer) {
+				want[i] = true
+			}
+		}
+		if !maps.Equal(got, want) {
+			t.Errorf("%+v: the matching elements are %v, want %v", c, got, want)
 		}
 	}
 }

@@ -36,11 +36,6 @@ func (a *application) assess(list *admin.Workers, recent *admin.RecentTraffic) {
 			break
 		}
 	}
-	for i := range list.Shortages {
-		if s := &list.Shortages[i]; a.isCoveredBy(s) {
-			a.Shortage = s
-		}
-	}
 	a.notes = a.workerNotes()
 	switch {
 	case a.Closed != nil && (a.Takes == 0 || a.Closed.Alias == ""):
@@ -65,30 +60,6 @@ func (a *application) hasErrors() bool {
 	return errorClass(a.Recent.Rate) != "" && (a.Alias == "" || slices.ContainsFunc(a.cells, func(c fleetCell) bool {
 		return slices.ContainsFunc(c.Workers, func(w *admin.Worker) bool { return slices.Contains(a.Recent.Failing, w.Route) })
 	}))
-}
-
-// isCoveredBy reports whether the shortage concerns this application.
-func (a *application) isCoveredBy(s *admin.Shortage) bool {
-	hasHost := func(host string) bool {
-		return slices.ContainsFunc(a.Aliases, func(alias string) bool { return strings.EqualFold(alias, host) })
-	}
-	inBalancer := func(c fleetCell) bool { return strings.EqualFold(c.Workers[0].Balancer, s.Balancer) }
-	return s.Context == a.Path && (len(s.Hosts) == 0 || slices.ContainsFunc(s.Hosts, hasHost)) &&
-		(s.Balancer == "" || len(a.cells) == 0 || slices.ContainsFunc(a.cells, inBalancer))
-}
-
-// appendMissing appends the applications that have no worker, but are expected to have one.
-func appendMissing(all []*application, list *admin.Workers) []*application {
-	for i := range list.Outages {
-		o := &list.Outages[i]
-		all = append(all, &application{Context: &admin.Context{Path: o.Context, Aliases: o.Aliases, More: o.More}, Outage: o})
-	}
-	for i := range list.Shortages {
-		if s := &list.Shortages[i]; s.Available == 0 && !slices.ContainsFunc(all, func(a *application) bool { return a.isCoveredBy(s) }) {
-			all = append(all, &application{Context: &admin.Context{Path: s.Context, Aliases: s.Hosts}})
-		}
-	}
-	return all
 }
 
 // A workerNote explains why a worker does not receive its full share of an application's new sessions,

@@ -134,7 +134,7 @@ func applicationsOn(fleets []*fleet, list *admin.Workers, recent admin.RecentTra
 			a.Takes += takes
 		}
 	}
-	all = appendMissing(all, list)
+	all = withShortages(all, list)
 	if !oneVHost {
 		addDistinguishingAliases(all)
 	}

@@ -16,32 +16,39 @@ import (
 // withOutages adds the outages and shortages of list to the matching rows, and adds a row for each
 // application that has no worker.
 func withOutages(rows []*contextRow, list *admin.Workers) []*contextRow {
-	addRow := func(path, balancer string, c admin.Context) *contextRow {
-		row := &contextRow{Path: path, Aliases: append([]string{}, c.Aliases...), More: c.More, Balancer: balancer, Workers: []contextWorker{}, hosts: c.Hosts()}
-		rows = append(rows, row)
-		return row
+	type pathOnHost struct{ path, host string } // host is in lower case, or "" for any host
+	index := map[pathOnHost][]*contextRow{}
+	addToIndex := func(r *contextRow) {
+		for _, host := range append([]string{""}, r.Aliases...) {
+			at := pathOnHost{r.Path, strings.ToLower(host)}
+			index[at] = append(index[at], r)
+		}
 	}
-	find := func(path, balancer string, hosts []string) *contextRow {
+	if len(list.Outages)+len(list.Shortages) > 0 {
 		for _, r := range rows {
-			if r.Path == path && (balancer == "" || r.Balancer == balancer) && (len(hosts) == 0 || slices.ContainsFunc(r.Aliases, func(a string) bool { return strings.EqualFold(a, hosts[0]) })) {
+			addToIndex(r)
+		}
+	}
+	rowFor := func(path, balancer string, c admin.Context) *contextRow {
+		at := pathOnHost{path: path}
+		if len(c.Aliases) > 0 {
+			at.host = strings.ToLower(c.Aliases[0])
+		}
+		for _, r := range index[at] {
+			if balancer == "" || r.Balancer == balancer {
 				return r
 			}
 		}
-		return nil
+		row := &contextRow{Path: path, Aliases: append([]string{}, c.Aliases...), More: c.More, Balancer: balancer, Workers: []contextWorker{}, hosts: c.Hosts()}
+		rows = append(rows, row)
+		addToIndex(row)
+		return row
 	}
 	for i, o := range list.Outages {
-		row := find(o.Context, o.Balancer, o.Aliases)
-		if row == nil {
-			row = addRow(o.Context, o.Balancer, admin.Context{Aliases: o.Aliases, More: o.More})
-		}
-		row.Outage = &list.Outages[i]
+		rowFor(o.Context, o.Balancer, admin.Context{Aliases: o.Aliases, More: o.More}).Outage = &list.Outages[i]
 	}
 	for i, s := range list.Shortages {
-		row := find(s.Context, s.Balancer, s.Hosts)
-		if row == nil {
-			row = addRow(s.Context, s.Balancer, admin.Context{Aliases: s.Hosts})
-		}
-		row.Shortage = &list.Shortages[i]
+		rowFor(s.Context, s.Balancer, admin.Context{Aliases: s.Hosts}).Shortage = &list.Shortages[i]
 	}
 	slices.SortStableFunc(rows, func(a, b *contextRow) int { return textfmt.Natural(a.Path, b.Path) })
 	return rows

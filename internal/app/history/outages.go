@@ -29,14 +29,7 @@ func OutagesOf(s *fsm.State) (list []admin.Outage) {
 // min_workers. The callback reports whether a worker's enabled context receives new sessions.
 func ShortagesOf(s *fsm.State, isAvailable func(n *fsm.Node, vhost int, c *fsm.Context) bool) (list []admin.Shortage) {
 	items := s.Settings().Applications
-	byPath := map[fsm.Path][]int{}
-	for i := range items {
-		if items[i].MinWorkers > 0 {
-			path := fsm.Path(items[i].Context)
-			byPath[path] = append(byPath[path], i)
-		}
-	}
-	if len(byPath) == 0 {
+	if !slices.ContainsFunc(items, func(a fsm.Application) bool { return a.MinWorkers > 0 }) {
 		return nil
 	}
 	available := make([]int, len(items))
@@ -45,8 +38,8 @@ func ShortagesOf(s *fsm.State, isAvailable func(n *fsm.Node, vhost int, c *fsm.C
 		for _, v := range n.VHosts {
 			for k := range v.Contexts {
 				c := &v.Contexts[k]
-				for _, i := range byPath[c.Path] {
-					if counted[i] != n && n.Effective(c) == fsm.EffEnabled && items[i].Matches(v.Aliases, n.Config.Balancer) && isAvailable(n, v.ID, c) {
+				for i := range s.MatchingApplications(c.Path, v.Aliases, n.Config.Balancer) {
+					if available[i] < items[i].MinWorkers && counted[i] != n && n.Effective(c) == fsm.EffEnabled && isAvailable(n, v.ID, c) {
 						counted[i] = n
 						available[i]++
 					}

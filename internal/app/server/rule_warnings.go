@@ -27,19 +27,14 @@ func settingsWarnings(s *fsm.State, commands []fsm.Command) []string {
 // indicates a typing error. It reports nothing until the first application is deployed.
 func applicationWarnings(s *fsm.State) (list []string) {
 	items := s.Settings().Applications
-	byPath := map[fsm.Path][]int{}
-	for i := range items {
-		path := fsm.Path(items[i].Context)
-		byPath[path] = append(byPath[path], i)
-	}
 	deployed, matched := map[fsm.Path]bool{}, make([]bool, len(items))
 	for _, n := range s.Nodes() {
 		for _, v := range n.VHosts {
 			for k := range v.Contexts {
 				path := v.Contexts[k].Path
 				deployed[path] = true
-				for _, i := range byPath[path] {
-					matched[i] = matched[i] || items[i].Matches(v.Aliases, n.Config.Balancer)
+				for i := range s.MatchingApplications(path, v.Aliases, n.Config.Balancer) {
+					matched[i] = true
 				}
 			}
 		}

@@ -1,0 +1,74 @@
+package console
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/admin"
+)
+
+// withShortages sets the shortage of each application, and appends the applications that have no
+// worker, but are expected to have one.
+func withShortages(all []*application, list *admin.Workers) []*application {
+	for i := range list.Outages {
+		o := &list.Outages[i]
+		all = append(all, &application{Context: &admin.Context{Path: o.Context, Aliases: o.Aliases, More: o.More}, Outage: o})
+	}
+	if len(list.Shortages) == 0 {
+		return all
+	}
+	index := indexShortages(list.Shortages)
+	for _, a := range all {
+		index.assign(a)
+	}
+	for i, s := range list.Shortages {
+		if s.Available == 0 && !index.assigned[i] {
+			a := &application{Context: &admin.Context{Path: s.Context, Aliases: s.Hosts}}
+			index.assign(a)
+			all = append(all, a)
+		}
+	}
+	return all
+}
+
+// A shortageIndex finds the shortages of an application among thousands with the same path.
+type shortageIndex struct {
+	list      []admin.Shortage
+	positions map[pathOnHost][]int
+	assigned  []bool // by position: the shortage concerns an application that was passed to assign
+}
+
+// A pathOnHost is a context path and a host name in lower case, or "" for all hosts.
+type pathOnHost struct{ path, host string }
+
+func indexShortages(list []admin.Shortage) shortageIndex {
+	x := shortageIndex{list, make(map[pathOnHost][]int, len(list)), make([]bool, len(list))}
+	for i, s := range list {
+		hosts := s.Hosts
+		if len(hosts) == 0 {
+			hosts = []string{""}
+		}
+		for _, host := range hosts {
+			at := pathOnHost{s.Context, strings.ToLower(host)}
+			x.positions[at] = append(x.positions[at], i)
+		}
+	}
+	return x
+}
+
+// assign sets a.Shortage to the last shortage that concerns a.
+func (x shortageIndex) assign(a *application) {
+	last := -1
+	for _, host := range append([]string{""}, a.Aliases...) {
+		for _, i := range x.positions[pathOnHost{a.Path, strings.ToLower(host)}] {
+			balancer := x.list[i].Balancer
+			inBalancer := func(c fleetCell) bool { return strings.EqualFold(c.Workers[0].Balancer, balancer) }
+			if balancer == "" || len(a.cells) == 0 || slices.ContainsFunc(a.cells, inBalancer) {
+				x.assigned[i], last = true, max(last, i)
+			}
+		}
+	}
+	if last >= 0 {
+		a.Shortage = &x.list[last]
+	}
+}
