@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"maps"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -14,7 +13,6 @@ import (
 	"github.com/quorate/quorate/proxy/budget"
 	"github.com/quorate/quorate/proxy/hour"
 	"github.com/quorate/quorate/proxy/http1"
-	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/proxy/tally"
 )
 
@@ -348,39 +346,7 @@ func (p *Proxy) Collect(ch chan<- prometheus.Metric) {
 		send(descClients, prometheus.GaugeValue, float64(l.open.Load()), l.label)
 		l.collectHandshakeFailures(ch)
 	}
-	if !p.cfg.PerWorkerMetrics {
-		return
-	}
-	// The registry sorts each metric family by its labels, which is fastest if it is already sorted.
-	nodes := p.table.Load().Nodes()
-	slices.SortFunc(nodes, func(a, b *route.Node) int { return strings.Compare(a.Route, b.Route) })
-	targets := make([]*target, len(nodes))
-	for i, n := range nodes {
-		t, w := p.target(n), tally.Label(n.Route)
-		targets[i] = t
-		up := 0.0
-		if n.Usable() {
-			up = 1
-		}
-		send(descUp, prometheus.GaugeValue, up, w)
-		send(descLoad, prometheus.GaugeValue, float64(n.Load()), w)
-		send(descWeight, prometheus.GaugeValue, float64(n.Weight())/100, w)
-		send(descWorkerNow, prometheus.GaugeValue, float64(n.InFlight()), w)
-		send(descNoConnect, prometheus.CounterValue, float64(t.health.ConnectFailures()), w)
-		saturated := 0.0
-		if !p.checkSaturation(t, time.Now()).IsZero() {
-			saturated = 1
-		}
-		send(descSaturated, prometheus.GaugeValue, saturated, w)
-		send(descPoolTimeouts, prometheus.CounterValue, float64(t.saturation.timeouts.Load()), w)
-		send(descSelected, prometheus.CounterValue, float64(n.Elected()), w)
-		ch <- prometheus.MustNewConstSummary(descWorkerTimes, t.responses.Load(), time.Duration(t.duration.Load()).Seconds(), nil, w)
-	}
-	for class := 1; class < len(codes); class++ { // the label "code" sorts before "worker"
-		for _, t := range targets {
-			if k := t.hour.Answers(class); k > 0 || class >= 2 {
-				send(descWorker, prometheus.CounterValue, float64(k), tally.Label(t.node.Route), codes[class])
-			}
-		}
+	if p.cfg.PerWorkerMetrics {
+		p.collectWorkerMetrics(ch)
 	}
 }

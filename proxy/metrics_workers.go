@@ -1,0 +1,80 @@
+package proxy
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/proxy/tally"
+)
+
+// collectWorkerMetrics sends one metric family after the other, each in the order of its labels. The
+// registry then has nothing to sort, and reads memory sequentially when it encodes the families.
+func (p *Proxy) collectWorkerMetrics(ch chan<- prometheus.Metric) {
+	nodes := p.table.Load().Nodes()
+	slices.SortFunc(nodes, func(a, b *route.Node) int { return strings.Compare(a.Route, b.Route) })
+	samples := make([]workerSample, len(nodes))
+	for i, n := range nodes {
+		samples[i] = p.sampleWorker(n)
+	}
+	for k, d := range workerGauges {
+		for i := range samples {
+			ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, samples[i].gauges[k], samples[i].label)
+		}
+	}
+	for k, d := range workerCounters {
+		for i := range samples {
+			ch <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(samples[i].counters[k]), samples[i].label)
+		}
+	}
+	for class := 1; class < len(codes); class++ { // the label "code" sorts before "worker"
+		for i := range samples {
+			if s := &samples[i]; s.byClass[class] > 0 || class >= 2 {
+				ch <- prometheus.MustNewConstMetric(descWorker, prometheus.CounterValue, s.byClass[class], s.label, codes[class])
+			}
+		}
+	}
+	for i := range samples {
+		s := &samples[i]
+		ch <- prometheus.MustNewConstSummary(descWorkerTimes, s.responses, s.duration.Seconds(), nil, s.label)
+	}
+}
+
+var (
+	workerGauges   = [...]*prometheus.Desc{descUp, descLoad, descWeight, descWorkerNow, descSaturated}
+	workerCounters = [...]*prometheus.Desc{descNoConnect, descPoolTimeouts, descSelected}
+)
+
+// A workerSample holds the values of one worker's metrics.
+type workerSample struct {
+	label     string
+	gauges    [len(workerGauges)]float64
+	counters  [len(workerCounters)]uint64
+	byClass   [len(codes)]float64 // responses by status class
+	responses uint64
+	duration  time.Duration
+}
+
+func (p *Proxy) sampleWorker(n *route.Node) workerSample {
+	t, up, saturated := p.target(n), 0.0, 0.0
+	if n.Usable() {
+		up = 1
+	}
+	if !p.checkSaturation(t, time.Now()).IsZero() {
+		saturated = 1
+	}
+	s := workerSample{
+		label:     tally.Label(n.Route),
+		gauges:    [...]float64{up, float64(n.Load()), float64(n.Weight()) / 100, float64(n.InFlight()), saturated},
+		counters:  [...]uint64{t.health.ConnectFailures(), t.saturation.timeouts.Load(), n.Elected()},
+		responses: t.responses.Load(),
+		duration:  time.Duration(t.duration.Load()),
+	}
+	for class := 1; class < len(codes); class++ {
+		s.byClass[class] = float64(t.hour.Answers(class))
+	}
+	return s
+}
