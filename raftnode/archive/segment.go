@@ -269,30 +269,38 @@ func (k *block) searchRecords(in io.ReaderAt, z *zstd.Decoder, wanted func(fsm.E
 }
 
 // readState returns the snapshot at the start of the segment, and its term.
-func (s *segment) readState(z *zstd.Decoder) (*fsm.State, uint64, error) {
+func (s *segment) readState(z *zstd.Decoder) (state *fsm.State, term uint64, err error) {
+	err = s.withStateBlock(func(k *block, in io.ReaderAt) (err error) {
+		state, term, err = k.readState(in, z)
+		return err
+	})
+	return state, term, err
+}
+
+// withStateBlock calls read for the block that contains the segment's snapshot.
+func (s *segment) withStateBlock(read func(k *block, in io.ReaderAt) error) error {
 	f, in, err := s.open()
 	if err != nil {
-		return nil, 0, err
+		return err
 	}
 	defer f.Close()
 	_, begin, err := readTitle(in, in.Size())
 	if err != nil {
-		return nil, 0, s.wrapErr(err)
+		return s.wrapErr(err)
 	}
 	for k, err := range scanBlocks(in, in.Size(), begin) {
-		if err != nil {
-			return nil, 0, s.wrapErr(err)
-		}
-		if k.kind != kindState {
+		if err == nil && k.kind != kindState {
 			break
 		}
-		state, term, err := k.readState(in, z)
-		if err != nil {
-			return nil, 0, s.wrapErr(err)
+		if err == nil {
+			err = read(&k, in)
 		}
-		return state, term, nil
+		if err != nil {
+			return s.wrapErr(err)
+		}
+		return nil
 	}
-	return nil, 0, s.wrapErr(&corruptionError{err: errors.New("does not start with a state snapshot")})
+	return s.wrapErr(&corruptionError{err: errors.New("does not start with a state snapshot")})
 }
 
 func (k *block) readState(in io.ReaderAt, z *zstd.Decoder) (*fsm.State, uint64, error) {

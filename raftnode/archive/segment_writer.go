@@ -58,6 +58,16 @@ type segmentWriter struct {
 
 // createSegment creates a segment that starts with the state at index. term is 0 if it is unknown.
 func createSegment(path, replica string, z *zstd.Encoder, index, term uint64, state *fsm.State) (*segmentWriter, error) {
+	raw := bytes.NewBuffer(binary.AppendUvarint(nil, term))
+	if err := state.WriteSnapshot(raw); err != nil {
+		return nil, fmt.Errorf("%s: %w", filepath.Base(path), err)
+	}
+	k := block{kind: kindState, previous: index, first: index, last: index, from: state.Time(), to: state.Time()}
+	return createSegmentWith(path, replica, z, k, z.EncodeAll(raw.Bytes(), nil))
+}
+
+// createSegmentWith creates a segment that starts with the snapshot block k and its compressed payload.
+func createSegmentWith(path, replica string, z *zstd.Encoder, k block, payload []byte) (*segmentWriter, error) {
 	f, err := fsutil.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, err
@@ -65,17 +75,11 @@ func createSegment(path, replica string, z *zstd.Encoder, index, term uint64, st
 	o := &segmentWriter{segment: segment{path: path, name: filepath.Base(path), replica: replica}, f: f, z: z}
 	title := newTitle(replica)
 	o.end = blockEnd{at: int64(len(title)), check: crc32c(title)}
-	raw := bytes.NewBuffer(binary.AppendUvarint(nil, term))
-	err = state.WriteSnapshot(raw)
-	if err == nil {
-		k := block{kind: kindState, previous: index, first: index, last: index, from: state.Time(), to: state.Time()}
-		_, err = f.Write(title)
-		if err == nil {
-			err = o.writeBlock(&k, raw.Bytes())
-		}
-		if err == nil { // sync now, because later entries cannot be replayed if a power failure loses the snapshot
-			err = f.Sync()
-		}
+	if _, err = f.Write(title); err == nil {
+		err = o.appendBlock(&k, payload)
+	}
+	if err == nil { // sync now, because later entries cannot be replayed if a power failure loses the snapshot
+		err = f.Sync()
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: %w", o.name, err), f.Close(), os.Remove(path))
@@ -155,11 +159,17 @@ func (o *segmentWriter) flush() error {
 	return err
 }
 
-// writeBlock compresses and appends a block. If the write fails, it truncates the partial block.
+// writeBlock compresses and appends a block.
 func (o *segmentWriter) writeBlock(k *block, raw []byte) error {
 	o.packed = o.z.EncodeAll(raw, o.packed[:0])
+	return o.appendBlock(k, o.packed)
+}
+
+// appendBlock appends a block with a compressed payload. If the write fails, it truncates the partial
+// block.
+func (o *segmentWriter) appendBlock(k *block, payload []byte) error {
 	k.at, k.before = o.end.at, o.end.check
-	o.out = k.appendTo(o.out[:0], o.packed)
+	o.out = k.appendTo(o.out[:0], payload)
 	if _, err := o.f.Write(o.out); err != nil {
 		return errors.Join(fmt.Errorf("%s: %w", o.name, err), o.f.Truncate(o.end.at))
 	}
@@ -188,11 +198,14 @@ func (o *segmentWriter) finish(d *zstd.Decoder) (*segment, error) {
 	if err != nil || o.entries == 0 || len(o.blocks) < 2*(o.commands/blockCommands+2) {
 		return &o.segment, errors.Join(err, o.f.Sync())
 	}
-	state, term, err := o.readState(d)
-	if err != nil {
-		return &o.segment, err
-	}
-	joined, err := createSegment(o.path+".new", o.replica, o.z, o.base, term, state)
+	var joined *segmentWriter
+	err = o.withStateBlock(func(k *block, in io.ReaderAt) error {
+		payload, err := k.readPayload(in) // not decoded, because a large state takes long to rebuild
+		if err == nil {
+			joined, err = createSegmentWith(o.path+".new", o.replica, o.z, *k, payload)
+		}
+		return err
+	})
 	if err != nil {
 		return &o.segment, err
 	}
