@@ -109,11 +109,11 @@ func addressOf(c *fsm.NodeConfig) string {
 }
 
 // prune deletes expired claims and the routes that the keep function rejects, unless it has done so
-// within the last minAge.
-func (h *lastSeenTracker) prune(keep func(fsm.JVMRoute) bool, now time.Time, minAge time.Duration) {
+// within the last defaultPeriod.
+func (h *lastSeenTracker) prune(keep func(fsm.JVMRoute) bool, now time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if minAge > 0 && now.Sub(h.pruned) < minAge {
+	if now.Sub(h.pruned) < defaultPeriod {
 		return
 	}
 	h.pruned = now
@@ -154,16 +154,17 @@ func (h *lastSeenTracker) forRoute(r fsm.JVMRoute, now time.Time) Heard {
 	return s.toHeard(now)
 }
 
-// Heard returns when this replica last received a message from each registered worker.
+// Heard returns when this replica last received a message from each registered worker. A removed
+// worker can remain listed for 10 s.
 func (s *Server) Heard() map[fsm.JVMRoute]Heard {
-	s.pruneLastSeen(0)
+	s.pruneLastSeen()
 	return s.lastSeen.list(time.Now())
 }
 
 // pruneLastSeen forgets the workers that are no longer registered; see lastSeenTracker.prune.
-func (s *Server) pruneLastSeen(minAge time.Duration) {
+func (s *Server) pruneLastSeen() {
 	st := s.cfg.State()
-	s.lastSeen.prune(func(r fsm.JVMRoute) bool { return liveNode(st, r) != nil }, time.Now(), minAge)
+	s.lastSeen.prune(func(r fsm.JVMRoute) bool { return liveNode(st, r) != nil }, time.Now())
 }
 
 // HeardFrom is like Heard, for one worker. It returns false if the worker has sent no message.

@@ -36,8 +36,8 @@ func TestSilenceIsMeasuredInStatusPeriods(t *testing.T) {
 			t.Error("not silent after 1.5 periods")
 		}
 		h.recordMessage("gone", true, time.Now())
-		h.prune(func(r fsm.JVMRoute) bool { return r == "w1" }, time.Now(), 0)
-		h.prune(func(fsm.JVMRoute) bool { return false }, time.Now(), time.Second) // not yet due
+		h.prune(func(r fsm.JVMRoute) bool { return r == "w1" }, time.Now())
+		h.prune(func(fsm.JVMRoute) bool { return false }, time.Now()) // not yet due
 		all := h.list(time.Now())
 		if len(all) != 1 || len(h.routes) != 1 {
 			t.Errorf("%v", all)
@@ -54,6 +54,9 @@ func TestOnlyRegisteredWorkersAreTracked(t *testing.T) {
 		t.Errorf("%v", h)
 	}
 	r.roundTrip(t, "REMOVE-APP", "/*", "JVMRoute=w1")
+	r.server.lastSeen.mu.Lock()
+	r.server.lastSeen.pruned = time.Time{} // make the next pruning due
+	r.server.lastSeen.mu.Unlock()
 	if h := r.server.Heard(); len(h) != 1 || h["w2"].Period != defaultPeriod {
 		t.Errorf("%v", h)
 	}

@@ -79,12 +79,12 @@ func (r *Replica) Collect(ch chan<- prometheus.Metric) {
 	ch <- prometheus.MustNewConstMetric(m.snapshots, prometheus.CounterValue, float64(r.fsm.Restores()))
 	differs := false
 	names := make(map[string]bool) // avoid duplicate series, because two members can briefly share a name
-	for _, p := range r.Members() {
+	for _, p := range r.Peers() {
 		c, _ := r.peers.snapshotOf(p.ID)
 		if !c.differs.IsZero() {
 			differs = true
 		}
-		if !p.Self && !names[p.Name] {
+		if !names[p.Name] {
 			names[p.Name] = true
 			gauge(m.reachable, boolToFloat(p.Reachable), p.Name)
 			gauge(m.skew, c.skew.Seconds(), p.Name)
