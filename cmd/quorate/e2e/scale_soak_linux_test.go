@@ -63,36 +63,56 @@ func TestSoakScaleRules(t *testing.T) {
 		"all shadowed": "{path_prefix: /shop, response_headers: {set: {X-Rule: r%d}}}",
 	} {
 		t.Run(name, func(t *testing.T) {
-			compareCosts(t, "rule", func(m *costMeter) { measureSharedList(m, "rules", rule) })
+			compareCosts(t, "rule", func(m *costMeter) { measureSharedLists(m, sharedList{"rules", rule}) })
 		})
 	}
 }
 
 func TestSoakScaleStaticWorkers(t *testing.T) {
-	const worker = "{name: s%[1]d, url: 'http://WORKER', hosts: [site%[1]d.example.org], contexts: [/]}"
-	compareCosts(t, "worker", func(m *costMeter) { measureSharedList(m, "workers", worker) })
+	compareCosts(t, "worker", func(m *costMeter) { measureSharedLists(m, sharedList{"workers", staticWorker}) })
 }
 
-// measureSharedList measures a list in the shared section, whose items are generated from a format
-// string. The word WORKER stands for the address of a web server.
-func measureSharedList(m *costMeter, key, format string) {
+// Each host has one worker and needs two, so all of them are reported.
+func TestSoakScaleMinWorkers(t *testing.T) {
+	const application = "{context: /, hosts: [site%d.example.org], min_workers: 2}"
+	compareCosts(t, "host", func(m *costMeter) {
+		measureSharedLists(m, sharedList{"workers", staticWorker}, sharedList{"applications", application})
+	})
+}
+
+const staticWorker = "{name: s%[1]d, url: 'http://WORKER', hosts: [site%[1]d.example.org], contexts: [/]}"
+
+// A sharedList is a list in the shared section, whose items are generated from a format string. The
+// word WORKER stands for the address of a web server.
+type sharedList struct{ key, format string }
+
+func measureSharedLists(m *costMeter, lists ...sharedList) {
 	m.start(localcluster.Config{Replicas: 1, Set: []string{"shared.limits.workers=0", noPeriodicChecks}})
 	m.StartWorker("w1", "/")
-	format = strings.ReplaceAll(format, "WORKER", fmt.Sprint("127.0.0.1:", e2ekit.StartStubWorkers(m.t, 1)[0]))
-	var text strings.Builder
-	fmt.Fprintf(&text, "shared:\n  limits: {workers: 0}\n  %s:\n", key)
-	for i := range m.size {
-		fmt.Fprintf(&text, "    - "+format+"\n", i)
+	address := fmt.Sprint("127.0.0.1:", e2ekit.StartStubWorkers(m.t, 1)[0])
+	var text, emptyText strings.Builder
+	for _, list := range lists {
+		fmt.Fprintf(&emptyText, "  %s: []\n", list.key)
+		fmt.Fprintf(&text, "  %s:\n", list.key)
+		for i := range m.size {
+			fmt.Fprintf(&text, "    - "+strings.ReplaceAll(list.format, "WORKER", address)+"\n", i)
+		}
 	}
 	r, full, empty := m.Replicas[0], filepath.Join(m.Dir, "full.yaml"), filepath.Join(m.Dir, "empty.yaml")
-	m.WriteFile(full, text.String())
-	m.WriteFile(empty, "shared:\n  "+key+": []\n")
+	m.WriteFile(full, "shared:\n  limits: {workers: 0}\n"+text.String())
+	m.WriteFile(empty, "shared:\n"+emptyText.String())
 
 	m.measureRepeated("config check", func() { m.command("config", "check", full) })
 	m.measure("config apply", func() { m.command("config", "apply", full, "--addr", r.Admin) })
 	m.measureRepeated("config apply, unchanged", func() { m.command("config", "apply", full, "--addr", r.Admin) })
 	m.measureRepeated("why", func() { m.command("why", "http://localhost/x", "--addr", r.Admin) })
-	m.measurePages("/metrics", "/settings")
+	m.measureMetrics()
+	m.measurePages("/settings")
+	if lists[0].key == "workers" {
+		m.measureRepeated("quorate status", func() { m.command("status", "--addr", r.Admin) })
+		m.measureRepeated("quorate contexts", func() { m.command("contexts", "--addr", r.Admin) })
+		m.measurePages("/", "/applications")
+	}
 	m.measureRestart()
 	m.measureReplay()
 	m.measure("config apply, empty list", func() { m.command("config", "apply", empty, "--addr", r.Admin) })
@@ -191,17 +211,35 @@ func (m *costMeter) command(args ...string) string {
 	return string(out)
 }
 
-// measurePages measures GET requests to the admin port. The console caches its data for a second, so
-// the requests are further apart than that.
+// measurePages measures GET requests for console pages. The console caches its data for a second, so
+// the requests are further apart than that. At either size, about one request in four triggers a
+// garbage collection, which doubles its cost. Only the cheaper half of the requests is counted, so that
+// the ratio does not depend on where the collections fall.
 func (m *costMeter) measurePages(paths ...string) {
 	for _, path := range paths {
-		var used time.Duration
-		for range repetitions {
+		var samples [8]time.Duration
+		for i := range samples {
 			time.Sleep(1100 * time.Millisecond)
-			used += m.cpuTimeOf(func() { m.get(path) })
+			samples[i] = m.cpuTimeOf(func() { m.get(path) })
 		}
-		m.record("GET "+path, used/repetitions)
+		slices.Sort(samples[:])
+		m.record("GET "+path, (samples[0]+samples[1]+samples[2]+samples[3])/4)
 	}
+}
+
+// measureEqualWork repeats an operation so that both sizes process the same number of items. A single
+// run at the smaller size is too short to include its share of the garbage collections.
+func (m *costMeter) measureEqualWork(operation string, runsAtLargeSize int, run func()) {
+	runs := runsAtLargeSize * *scaleLarge / m.size
+	m.record(operation, m.cpuTimeOf(func() {
+		for range runs {
+			run()
+		}
+	})/time.Duration(runs))
+}
+
+func (m *costMeter) measureMetrics() {
+	m.measureEqualWork("GET /metrics", repetitions, func() { m.get("/metrics") })
 }
 
 // get requests a page without a timeout, because a large page can take long on a busy host.

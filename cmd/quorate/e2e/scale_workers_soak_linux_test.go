@@ -46,14 +46,14 @@ func (s workerScenario) runLifeCycle(m *costMeter) {
 	f.awaitWorkers(m.size)
 	m.measureIdle()
 	m.measureRestart()
-	m.measure("STATUS, unchanged", func() { f.send("STATUS /") })
-	f.load = 50
-	m.measure("STATUS, new load factor", func() { f.send("STATUS /") })
+	m.measureEqualWork("STATUS, unchanged", 1, func() { f.send("STATUS /") })
+	m.measureEqualWork("STATUS, new load factor", 1, func() { f.load = f.load%100 + 1; f.send("STATUS /") })
 	m.measure("INFO and CONFIG, unchanged", func() { f.send("INFO /", "CONFIG /") })
 	m.measureRepeated("quorate status", func() { m.command("status", "--addr", admin) })
 	m.measureRepeated("quorate workers", func() { m.command("workers", "--addr", admin) })
 	m.measureRepeated("quorate contexts", func() { m.command("contexts", "--addr", admin) })
-	m.measurePages("/metrics", "/", "/workers", "/workers?by=context", "/workers/w7", "/applications", "/time", "/mod_cluster-manager")
+	m.measureMetrics()
+	m.measurePages("/", "/workers", "/workers?by=context", "/workers/w7", "/applications", "/time", "/mod_cluster-manager")
 	m.measureReplay()
 
 	m.measure("graceful shutdown", func() { f.send("DISABLE-APP /", "STOP-APP /", "REMOVE-APP /", "REMOVE-APP /*") })
@@ -85,7 +85,6 @@ func (s workerScenario) runLifeCycle(m *costMeter) {
 type scaleFleet struct {
 	workerScenario
 	m    *costMeter
-	port uint16
 	load int
 	stop func()
 }
@@ -95,6 +94,9 @@ func startScaleFleet(m *costMeter, s workerScenario) *scaleFleet {
 	f.listen()
 	return f
 }
+
+// scaleWorkerPort is outside the ephemeral range, in which the workers' own connections could occupy it.
+const scaleWorkerPort = 8080
 
 func scaleWorkerIP(worker int) netip.Addr {
 	return netip.AddrFrom4([4]byte{127, 77, byte(worker / 250), byte(1 + worker%250)})
@@ -109,9 +111,8 @@ func (f *scaleFleet) listen() {
 	}
 	f.m.t.Cleanup(f.stop)
 	for worker := range f.m.size {
-		l, err := net.Listen("tcp", netip.AddrPortFrom(scaleWorkerIP(worker), f.port).String())
+		l, err := net.Listen("tcp", netip.AddrPortFrom(scaleWorkerIP(worker), scaleWorkerPort).String())
 		f.m.Must(err)
-		f.port = l.Addr().(*net.TCPAddr).AddrPort().Port()
 		group.Go(func() { server.Serve(l) })
 	}
 }
@@ -162,7 +163,7 @@ func (f *scaleFleet) body(worker int, message string) string {
 	case message == "INFO /":
 		return ""
 	case message == "CONFIG /":
-		return fmt.Sprintf("%s&Host=%s&Port=%d&Type=http", route, scaleWorkerIP(worker), f.port)
+		return fmt.Sprintf("%s&Host=%s&Port=%d&Type=http", route, scaleWorkerIP(worker), scaleWorkerPort)
 	case message == "STATUS /":
 		return fmt.Sprintf("%s&Load=%d", route, f.load)
 	case strings.HasSuffix(message, "*"):
