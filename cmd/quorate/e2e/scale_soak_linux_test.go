@@ -119,18 +119,21 @@ func measureSharedLists(m *costMeter, lists ...sharedList) {
 }
 
 // compareCosts runs a scenario at both sizes and compares the CPU time per item of each operation.
+// The smaller size runs before and after the larger one, and its results are averaged, because its
+// operations are short and the speed of a virtual machine drifts.
 func compareCosts(t *testing.T, item string, scenario func(*costMeter)) {
-	meters := [2]*costMeter{{size: *scaleSmall}, {size: *scaleLarge}}
+	meters := [...]*costMeter{{size: *scaleSmall}, {size: *scaleLarge}, {size: *scaleSmall}}
 	for _, m := range meters {
 		if !t.Run(fmt.Sprint(m.size), func(t *testing.T) { m.t = t; scenario(m) }) {
 			return
 		}
 	}
-	small, large := meters[0], meters[1]
-	t.Logf("figure: %-34s %9d %9d  ratio", "CPU µs per "+item, small.size, large.size)
-	for i, c := range small.costs[:min(len(small.costs), len(large.costs))] {
-		ratio := large.costs[i].micros / c.micros
-		t.Logf("figure: %-34s %9.1f %9.1f  %5.2f", c.operation, c.micros, large.costs[i].micros, ratio)
+	before, large, after := meters[0].costs, meters[1].costs, meters[2].costs
+	t.Logf("figure: %-34s %9d %9d  ratio", "CPU µs per "+item, *scaleSmall, *scaleLarge)
+	for i, c := range large[:min(len(before), len(large), len(after))] {
+		small := (before[i].micros + after[i].micros) / 2
+		ratio := c.micros / small
+		t.Logf("figure: %-34s %9.1f %9.1f  %5.2f", c.operation, small, c.micros, ratio)
 		if ratio > maxCostRatio {
 			t.Errorf("%s: the CPU time per %s grows by a factor of %.2f, want at most %.1f", c.operation, item, ratio, maxCostRatio)
 		}
