@@ -21,7 +21,9 @@ func (s *Server) registerMetrics() {
 	ready := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_ready", Help: "1 if this replica is ready to receive traffic."},
 		func() float64 { return oneIf(len(s.notReady()) == 0) })
 	differs := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_config_differs", Help: "Shared settings whose value in a configuration file differs from the cluster's value, across all replicas."},
-		func() float64 { return float64(len(s.driftProblems(append(s.replica.Peers(), raftnode.Member{Self: true})))) })
+		func() float64 {
+			return float64(len(s.driftProblems(append(s.replica.Peers(), raftnode.Member{Self: true}))))
+		})
 	s.registry.MustRegister(build, ready, differs, s.certificates, workerGauges{s.workers}, problemGauges{s}, s.replica, s.proxy,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	if s.cfg.Metrics.PerWorker {
