@@ -53,7 +53,8 @@ func (w *Worker) Retire() {
 // must be held.
 func (w *Worker) startProbing() {
 	if s := w.checker.settings(); s.Probe != "none" {
-		w.timer = time.AfterFunc(w.checker.untilSlot(rand.N(s.Interval)), w.probeOnSchedule)
+		delay := rand.N(s.Interval) + s.Interval/slotsPerInterval // round up, so that the probe does not start immediately
+		w.timer = time.AfterFunc(w.checker.untilSlot(delay), w.probeOnSchedule)
 	}
 }
 

@@ -44,7 +44,7 @@ func TestPeriodicProbesStartInTimeSlots(t *testing.T) {
 		w, probes := watchOnFakeClock(t)
 		time.Sleep(100 * testInterval)
 		times := probes()
-		if len(times) < 80 || times[0].Sub(began) >= testInterval {
+		if len(times) < 80 || !times[0].After(began) || times[0].Sub(began) > testInterval {
 			t.Fatalf("probes at %v", times)
 		}
 		for i, at := range times[1:] {
