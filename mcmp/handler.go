@@ -90,9 +90,11 @@ func resolveWildcardHost(host string, source netip.Addr) string {
 // mod_cluster client, which sends INFO before it registers.
 func (s *Server) handleChange(ctx context.Context, c fsm.Command, worker bool) (reply, error) {
 	if c.Op == fsm.OpConfig {
-		s.pruneLastSeen() // a standalone replica may never call Heard
+		s.pruneLastSeen() // Heard also prunes, but a standalone replica may never call it
 		s.lastSeen.recordClaim(c, time.Now())
-		if n := liveNode(s.cfg.State(), c.Route); worker && n != nil && s.infoFilter.wasOmitted(c.Source, n) {
+		if n := liveNode(s.cfg.State(), c.Route); n == nil {
+			s.lastSeen.forget(c.Route)
+		} else if worker && s.infoFilter.wasOmitted(c.Source, n) {
 			return reply{}, newError(typeGeneral, "INFO did not have this worker, ask again")
 		}
 		c.Gone = s.replaceableNodes(c)

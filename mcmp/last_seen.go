@@ -78,6 +78,14 @@ func (h *lastSeenTracker) recordMessage(r fsm.JVMRoute, status bool, now time.Ti
 	h.routes[r] = s
 }
 
+// forget deletes the times of a worker that is not registered, so that its downtime does not count as a
+// STATUS interval.
+func (h *lastSeenTracker) forget(r fsm.JVMRoute) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	delete(h.routes, r)
+}
+
 // recordClaim records the address that a CONFIG claims.
 func (h *lastSeenTracker) recordClaim(c fsm.Command, now time.Time) {
 	itself, _ := isFromWorkerAddress(c)
@@ -154,8 +162,8 @@ func (h *lastSeenTracker) forRoute(r fsm.JVMRoute, now time.Time) Heard {
 	return s.toHeard(now)
 }
 
-// Heard returns when this replica last received a message from each registered worker. A removed
-// worker can remain listed for 10 s.
+// Heard returns when this replica last received a message from each registered worker. Removed
+// workers are pruned at most once every 10 s.
 func (s *Server) Heard() map[fsm.JVMRoute]Heard {
 	s.pruneLastSeen()
 	return s.lastSeen.list(time.Now())

@@ -112,3 +112,15 @@ func TestAddressIsKept(t *testing.T) {
 		})
 	}
 }
+
+func TestRegisteringAgainResetsStatusPeriod(t *testing.T) {
+	r := newTestServer(t, nil)
+	r.register(t, "w1", 8080)
+	r.server.lastSeen.recordMessage("w1", true, time.Now())
+	r.server.lastSeen.recordMessage("w1", true, time.Now().Add(time.Minute))
+	r.roundTrip(t, "REMOVE-APP", "/*", "JVMRoute=w1")
+	r.register(t, "w1", 8080)
+	if h, _ := r.server.HeardFrom("w1"); h.Period != defaultPeriod {
+		t.Errorf("got a period of %s, want %s", h.Period, defaultPeriod)
+	}
+}
