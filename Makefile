@@ -148,7 +148,7 @@ soak: build     ## Run the long tests and an hour of fault injection
 	$(MAKE) check-scale
 
 check-scale:    ## Compare the CPU time per worker and per rule at 1,000 and 10,000 (needs root and an idle machine)
-	$(ISOLATED) go test -tags soak -count=1 -timeout 60m -v -run '^TestSoakScale' $(E2E)
+	$(ISOLATED) go test -tags soak -count=1 -timeout 120m -v -run '^TestSoakScale' $(E2E)
 
 bench: build    ## Benchmark against other proxies and update docs/performance.md (BENCH=-short for a quick run)
 	.ci/install bench

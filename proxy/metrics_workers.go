@@ -11,7 +11,7 @@ import (
 	"github.com/quorate/quorate/proxy/tally"
 )
 
-// collectWorkerMetrics sends one metric family after the other, each in the order of its labels. The
+// collectWorkerMetrics sends the metric families one at a time, each sorted by its labels. The
 // registry then has nothing to sort, and reads memory sequentially when it encodes the families.
 func (p *Proxy) collectWorkerMetrics(ch chan<- prometheus.Metric) {
 	nodes := p.table.Load().Nodes()

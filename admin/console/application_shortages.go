@@ -7,8 +7,8 @@ import (
 	"github.com/quorate/quorate/admin"
 )
 
-// withShortages sets the shortage of each application, and appends the applications that have no
-// worker, but are expected to have one.
+// withShortages sets the shortage of each application, and appends the applications that are expected
+// to have a worker but have none.
 func withShortages(all []*application, list *admin.Workers) []*application {
 	for i := range list.Outages {
 		o := &list.Outages[i]
@@ -35,7 +35,7 @@ func withShortages(all []*application, list *admin.Workers) []*application {
 type shortageIndex struct {
 	list      []admin.Shortage
 	positions map[pathOnHost][]int
-	assigned  []bool // by position: the shortage concerns an application that was passed to assign
+	assigned  []bool // by position: the shortage applies to an application that was passed to assign
 }
 
 // A pathOnHost is a context path and a host name in lower case, or "" for all hosts.
@@ -56,7 +56,7 @@ func indexShortages(list []admin.Shortage) shortageIndex {
 	return x
 }
 
-// assign sets a.Shortage to the last shortage that concerns a.
+// assign sets a.Shortage to the last shortage that applies to a.
 func (x shortageIndex) assign(a *application) {
 	last := -1
 	for _, host := range append([]string{""}, a.Aliases...) {

@@ -200,7 +200,7 @@ func (o *segmentWriter) finish(d *zstd.Decoder) (*segment, error) {
 	}
 	var joined *segmentWriter
 	err = o.withStateBlock(func(k *block, in io.ReaderAt) error {
-		payload, err := k.readPayload(in) // not decoded, because a large state takes long to rebuild
+		payload, err := k.readPayload(in) // not decoded, because rebuilding a large state is slow
 		if err == nil {
 			joined, err = createSegmentWith(o.path+".new", o.replica, o.z, *k, payload)
 		}

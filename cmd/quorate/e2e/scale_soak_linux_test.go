@@ -108,6 +108,11 @@ func measureSharedLists(m *costMeter, lists ...sharedList) {
 	m.measureRepeated("why", func() { m.command("why", "http://localhost/x", "--addr", r.Admin) })
 	m.measureMetrics()
 	m.measurePages("/settings")
+	if lists[len(lists)-1].key == "applications" {
+		if got := strings.Count(m.command("contexts", "-o", "json", "--addr", r.Admin), `"min_workers"`); got != m.size {
+			m.t.Errorf("got %d shortages, want %d", got, m.size)
+		}
+	}
 	if lists[0].key == "workers" {
 		m.measureRepeated("quorate status", func() { m.command("status", "--addr", r.Admin) })
 		m.measureRepeated("quorate contexts", func() { m.command("contexts", "--addr", r.Admin) })
@@ -215,9 +220,9 @@ func (m *costMeter) command(args ...string) string {
 }
 
 // measurePages measures GET requests for console pages. The console caches its data for a second, so
-// the requests are further apart than that. At either size, about one request in four triggers a
-// garbage collection, which doubles its cost. Only the cheaper half of the requests is counted, so that
-// the ratio does not depend on where the collections fall.
+// the requests are further apart than that. At either size, some requests trigger a garbage
+// collection or rebuild the traffic history. Only the cheaper half of the requests is counted, so that
+// the ratio does not depend on where those fall.
 func (m *costMeter) measurePages(paths ...string) {
 	for _, path := range paths {
 		var samples [8]time.Duration
@@ -228,6 +233,17 @@ func (m *costMeter) measurePages(paths ...string) {
 		slices.Sort(samples[:])
 		m.record("GET "+path, (samples[0]+samples[1]+samples[2]+samples[3])/4)
 	}
+}
+
+// measureTrafficHistory measures what the console pages take from a five-second cache.
+func (m *costMeter) measureTrafficHistory() {
+	const path = "/api/v1/traffic"
+	var used time.Duration
+	for range repetitions {
+		time.Sleep(5100 * time.Millisecond)
+		used += m.cpuTimeOf(func() { m.get(path) })
+	}
+	m.record("GET "+path, used/repetitions)
 }
 
 // measureEqualWork repeats an operation so that both sizes process the same number of items. A single

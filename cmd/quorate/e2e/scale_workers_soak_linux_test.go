@@ -54,6 +54,7 @@ func (s workerScenario) runLifeCycle(m *costMeter) {
 	m.measureRepeated("quorate contexts", func() { m.command("contexts", "--addr", admin) })
 	m.measureMetrics()
 	m.measurePages("/", "/workers", "/workers?by=context", "/workers/w7", "/applications", "/time", "/mod_cluster-manager")
+	m.measureTrafficHistory()
 	m.measureReplay()
 
 	m.measure("graceful shutdown", func() { f.send("DISABLE-APP /", "STOP-APP /", "REMOVE-APP /", "REMOVE-APP /*") })
@@ -95,7 +96,7 @@ func startScaleFleet(m *costMeter, s workerScenario) *scaleFleet {
 	return f
 }
 
-// scaleWorkerPort is outside the ephemeral range, in which the workers' own connections could occupy it.
+// scaleWorkerPort is outside the ephemeral port range, so that no outgoing connection can occupy it.
 const scaleWorkerPort = 8080
 
 func scaleWorkerIP(worker int) netip.Addr {
