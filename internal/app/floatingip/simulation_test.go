@@ -11,6 +11,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
@@ -84,6 +85,7 @@ func (s *simulation) holders(ip netip.Addr) (list []*host) {
 func (s *simulation) holderAfter(d time.Duration, ip netip.Addr) *host {
 	s.t.Helper()
 	time.Sleep(d)
+	synctest.Wait() // finish the steps of this instant, so that the test's next change does not fall inside one
 	list := s.holders(ip)
 	if len(list) != 1 {
 		s.t.Fatalf("%s has the holders %v after %s", ip, list, d)
