@@ -1,6 +1,6 @@
 # Run `make help` for the targets. `make test` needs only Go; the check targets install what they need (Debian).
 # All targets use the same flags, so that they share the build cache. Only the race detector needs cgo.
-# A PGO profile recompiles every package, so only release binaries use it.
+# The PGO profile recompiles every package, so only `make build` and the releases use it.
 export GOFLAGS := $(GOFLAGS) -buildvcs=false -trimpath -pgo=off
 PGO ?= auto
 # Property tests use a fixed seed, so that a run can be repeated. RAPID_SEED=0 selects a random one.
