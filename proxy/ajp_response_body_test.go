@@ -43,7 +43,7 @@ func TestAJPLargePackets(t *testing.T) {
 		w.setHandler(func(c *ajpConn, _ *ajptest.Request) bool {
 			for i, to := range pauses[1:] {
 				c.Write(response[pauses[i]:to])
-				time.Sleep(time.Millisecond)
+				time.Sleep(time.Millisecond) // usually splits the reads here; the result must be the same either way
 			}
 			return true
 		})

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/proxy/http1"
 )
 
-// bigBuffer is the size of a read from a worker if a long body must be copied.
+// bigBuffer is the buffer size for copying a long request or response body.
 const bigBuffer = 64 << 10
 
 var bigBuffers = sync.Pool{New: func() any { return new([bigBuffer]byte) }}

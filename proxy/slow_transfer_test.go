@@ -193,7 +193,7 @@ func TestPausesInLongBodyDoNotAddUp(t *testing.T) {
 		fmt.Fprintf(c, "HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n", len(body))
 		for i := range pauses {
 			io.WriteString(c, body[i*part:(i+1)*part])
-			time.Sleep(800 * time.Millisecond)
+			time.Sleep(800 * time.Millisecond) // longer than maxPollInterval, so that the request is parked
 		}
 		io.WriteString(c, body[pauses*part:])
 		return true
