@@ -11,6 +11,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -73,7 +74,7 @@ func logToRecord() []Entry {
 		add(e)
 	}
 	add(Entry{Schema: 1, Time: now - 10_000, Commands: []Command{{Op: OpHold, Route: "w9", By: "ops"}}}) // an entry with an earlier time, to cover rewinding the clock
-	for _, commands := range featureCommands() {
+	for _, commands := range slices.Concat(featureCommands(), schema4Commands()) {
 		add(Entry{Schema: SchemaVersion, Time: now + 1, Commands: commands})
 	}
 	return log
@@ -104,6 +105,38 @@ func featureCommands() [][]Command {
 	}
 }
 
+// schema4Commands is like featureCommands, for the features of schema version 4.
+func schema4Commands() [][]Command {
+	pattern := patternRule()
+	pattern.Action = "route"
+	settings := setRulesCommand(fullRule(), Rule{PathPrefix: "/assets", Action: "files", Root: "/srv", Compress: new(true)}, pattern)
+	s := settings.Settings
+	s.Affinity.SameSite, s.Affinity.Secure = "lax", new(true)
+	s.FloatingIPs = []string{"192.0.2.10"}
+	s.ACME = ACMESettings{Hosts: []string{"a.example"}, Email: "ops@example.org", AcceptTerms: true}
+	s.Applications = []Application{{Context: "/shop", MinWorkers: 1, OutlierDetection: true, SlowStart: 30_000, LeastRequests: true, SessionTimeout: 60_000,
+		HealthCheck: HealthCheck{Path: "/shop/ready", Interval: 1000, Timeout: 500, Rise: 2, Fall: 3, Expect: []int{204}}}}
+	up := func(route JVMRoute, balancer string, contexts ...Path) []Command {
+		return []Command{
+			{Op: OpConfig, Origin: FromWorker, Route: route, Config: &NodeConfig{Balancer: balancer, Domain: "east", Type: "ajp", Host: string(route), Port: 8009, Cookie: "JSESSIONID"}},
+			{Op: OpEnable, Origin: FromWorker, Route: route, Aliases: []string{"a.example"}, Contexts: contexts},
+			{Op: OpStatus, Origin: FromWorker, Route: route, Load: 80},
+		}
+	}
+	return [][]Command{
+		{settings},
+		up("v1", "blue", "/shop"), up("v2", "green", "/shop", "/wiki", "/blog"), up("v3", "red", "/news"),
+		{{Op: OpWeight, Origin: FromOperator, By: "ops", Route: "v1", Load: 10}},
+		{{Op: OpRemove, Origin: FromWorker, Route: "v3", Whole: true}},
+		up("v3", "red", "/news"),
+		{{Op: OpExpire, Origin: FromSystem, Route: "v2", Reason: "unreachable"}},
+		{{Op: OpForget, Origin: FromOperator, By: "ops", Context: "/blog"}},
+		{{Op: OpOutage, Origin: FromOperator, Route: "v4", Context: "/mail", Aliases: []string{"a.example"}, Config: &NodeConfig{Balancer: "blue"}, Load: int(Enabled), Reason: "expired"}},
+		{FloatingIP{Address: "192.0.2.10"}.AssignCommand("r1")},
+		{fullACMERecord("").WriteCommand(""), fullACMERecord("a.example").WriteCommand("certificate issued")},
+	}
+}
+
 // This binary computes the same states from a log as the binary that recorded it. Replicas
 // therefore agree during a rolling upgrade, while the state has the schema version of the oldest
 // binary.
@@ -126,23 +159,30 @@ func TestRecordedLogs(t *testing.T) {
 	}
 }
 
-// A replica that is upgraded reads the snapshots of schema version 3 and writes the same bytes, so it can exchange
-// snapshots with replicas that are not upgraded yet.
-func TestRecordedSchema3Snapshot(t *testing.T) {
-	recorded, err := os.ReadFile("testdata/schema3.snapshot")
-	if err != nil {
-		t.Fatal(err)
-	}
-	restored, err := ReadSnapshot(bytes.NewReader(recorded))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if n := restored.Node("s1"); restored.Schema() != 3 || n == nil || !n.Config.Fixed || len(restored.AppHolds()) < 2 || len(restored.Settings().Rules) != 2 {
-		t.Fatalf("the snapshot lacks features of schema version 3:\n%s", printState(restored))
-	}
-	for name, s := range map[string]*State{"restored": restored, "replayed": replayLog(t, "testdata/schema3.log.gz")} {
-		if !bytes.Equal(snapshotBytes(t, s), recorded) {
-			t.Errorf("the snapshot of the %s state differs from the recorded snapshot", name)
+// A replica that is upgraded reads the snapshots of the released schema versions and writes the same
+// bytes, so it can exchange snapshots with replicas that are not upgraded yet.
+func TestRecordedSnapshots(t *testing.T) {
+	for version, hasFeatures := range map[uint16]func(*State) bool{
+		3: func(s *State) bool { return len(s.Settings().Rules) == 2 },
+		4: func(s *State) bool {
+			return len(s.Settings().Applications) == 1 && len(s.ACMERecords()) == 2 && s.FloatingIPs()[0].Generation == 1 && len(s.Outages()) >= 3
+		},
+	} {
+		recorded, err := os.ReadFile(fmt.Sprintf("testdata/schema%d.snapshot", version))
+		if err != nil {
+			t.Fatal(err)
+		}
+		restored, err := ReadSnapshot(bytes.NewReader(recorded))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if n := restored.Node("s1"); restored.Schema() != version || n == nil || !n.Config.Fixed || len(restored.AppHolds()) < 2 || !hasFeatures(restored) {
+			t.Fatalf("the snapshot lacks features of schema version %d:\n%s", version, printState(restored))
+		}
+		for name, s := range map[string]*State{"restored": restored, "replayed": replayLog(t, fmt.Sprintf("testdata/schema%d.log.gz", version))} {
+			if !bytes.Equal(snapshotBytes(t, s), recorded) {
+				t.Errorf("version %d: the snapshot of the %s state differs from the recorded snapshot", version, name)
+			}
 		}
 	}
 }
