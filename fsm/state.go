@@ -8,7 +8,7 @@ import (
 // SchemaVersion is the newest version of entries and snapshots that this binary can read and write.
 // A state's own version, State.Schema, stays lower until all replicas support this one. Any change
 // in the behaviour of Apply must be conditional on State.Schema; see the package documentation.
-const SchemaVersion uint16 = 4
+const SchemaVersion uint16 = 5
 
 // A State is the result of applying a prefix of the log. It is immutable: Apply returns a new State
 // that shares the unchanged records with the old one, so readers can retain it and need no lock.
