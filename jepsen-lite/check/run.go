@@ -25,6 +25,8 @@ type Run struct {
 	Copies     []Copy
 	Common     int                  // number of entries that are in more than one archive
 	Differ     []archive.Difference // the common entries after which the replicas' states differ
+	Logs       int                  // number of process logs
+	Panics     []Panic              // the panics in those logs
 	Full       bool                 // the results disk was full, so the archives were not loaded
 }
 
@@ -62,6 +64,9 @@ func Load(dir string) (*Run, error) {
 	}
 	if missing != nil {
 		return nil, fmt.Errorf("%s has no data for %s", dir, strings.Join(missing, ", "))
+	}
+	if r.Logs, r.Panics, err = loadPanics(dir); err != nil {
+		return nil, err
 	}
 	var places []string
 	words := interner{}

@@ -22,6 +22,7 @@ type About struct {
 	For      time.Duration `json:"for_ns"`
 	Replicas int           `json:"replicas"`
 	Faults   []string      `json:"faults"`
+	Features []string      `json:"features,omitempty"` // the enabled features of the workload
 	LeftOut  []string      `json:"left_out,omitempty"` // skipped faults, each with the reason
 	Began    time.Time     `json:"began"`
 	Repeat   string        `json:"repeat"`            // the command that repeats the run

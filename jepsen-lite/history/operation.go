@@ -56,6 +56,16 @@ const (
 	// Measure records the resource use of the replica o.Who in o.Values. o.What is the constant
 	// Before or After.
 	Measure Kind = "measure"
+	// Survey records where the replica o.Via sent the new sessions of the client o.Who in a steady
+	// state. o.What holds the method and path. o.Want lists the healthy workers that must share the
+	// sessions, and o.Saw the answers: workers, or status codes if no worker responded successfully.
+	// Both are sorted and separated by spaces. The operation spans all attempts to get o.Want.
+	Survey Kind = "survey"
+	// Report compares what the replica o.Via reported in a steady state with what clients got.
+	// o.Who is the report (StatusReport or WhyReport), o.What its subject, and o.Claim its content.
+	// o.Saw lists the real answers, separated by spaces, and must include o.Claim. The operation
+	// spans all attempts to get an agreement.
+	Report Kind = "report"
 	// End is the last operation of a run that was not interrupted.
 	End Kind = "end"
 )
@@ -72,6 +82,18 @@ const (
 	LeaderAgain  = "a leader"      // all running replicas report the same leader
 	EqualAgain   = "equal indexes" // all replicas have applied the same entries
 	WorkersAgain = "all workers"   // every replica lists every running worker and can reach it
+)
+
+// Values of Operation.Who in a Report operation.
+const (
+	StatusReport = "status" // the subject is an application, and the answers are Available or Unavailable
+	WhyReport    = "why"    // the subject is a request, and the answers are as in a Survey operation
+)
+
+// The answers in a Report operation for StatusReport.
+const (
+	Available   = "available"
+	Unavailable = "unavailable"
 )
 
 // InOrder is the value of Operation.What that marks a Down operation as a graceful shutdown, in
@@ -129,6 +151,8 @@ type Operation struct {
 	Worker  string    `json:"worker,omitempty"`  // the worker that served the request
 	Session string    `json:"session,omitempty"` // the request's session ID, with the worker's name after the dot
 	Saw     string    `json:"saw,omitempty"`     // the result of a read, or the in-flight count in a STOP-APP reply
+	Want    string    `json:"want,omitempty"`    // the right value of Saw in a Survey operation
+	Claim   string    `json:"claim,omitempty"`   // what the replica stated in a Report operation
 	Began   time.Time `json:"began"`
 	Ended   time.Time `json:"ended"`
 	Outcome Outcome   `json:"outcome,omitempty"`
@@ -140,7 +164,7 @@ type Operation struct {
 // validate returns an error if o cannot have been written by a Writer.
 func (o *Operation) validate() error {
 	switch o.Kind {
-	case Message, Request, Arrival, Look, Reach, Order, Fault, Down, Cut, Recovery, Leader, Holders, Identity, Late, Measure, End:
+	case Message, Request, Arrival, Look, Reach, Order, Fault, Down, Cut, Recovery, Leader, Holders, Identity, Late, Measure, Survey, Report, End:
 	default:
 		return fmt.Errorf("unknown operation kind %q", o.Kind)
 	}

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	_ "embed"
 	"html/template"
 	"io"
@@ -102,6 +103,7 @@ func (p *Report) summarize(reasons int) (head, lead string) {
 func (p *Report) runFacts() []fact {
 	list := []fact{
 		{"Seed", strconv.FormatUint(p.Seed, 10)},
+		{"Features", cmp.Or(strings.Join(p.Features, ", "), "none")},
 		{"Version", p.Version},
 		{"Started", p.Line.Began.UTC().Format("2006-01-02 15:04:05") + " UTC"},
 		{"Duration", textfmt.Duration(p.Line.Lasted)},
