@@ -23,6 +23,7 @@ var (
 	ErrNotRegular = errors.New("is not a regular file")
 
 	errOverlapsData = errors.New("contains the data directory or lies within it")
+	errLeavesRoot   = errors.New("a symbolic link leads out of the root")
 )
 
 // A RootError reports that a root cannot be used, whichever file is requested.
@@ -85,16 +86,20 @@ func (p *Policy) Open(name string) (*os.File, fs.FileInfo, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	defer base.Close()
-	if within(parentsOf(filepath.Join(base.Name(), rest)), s.dataDir) {
+	if within(parentsOf(filepath.Join(base, rest)), s.dataDir) {
 		return nil, nil, ErrProtected
 	}
-	return openRegular(base, rest, s.protected)
+	dir, err := openDirectory(base, ".")
+	if err != nil {
+		return nil, nil, withoutPath(err)
+	}
+	defer dir.Close()
+	return openRegular(dir, rest, s.protected)
 }
 
 // CheckRoot returns a *RootError if no file can be served from the directory.
 func (p *Policy) CheckRoot(root string) error {
-	dir, err := p.snapshot().openRoot(root)
+	dir, _, err := p.snapshot().openRoot(root)
 	if err != nil {
 		return err
 	}
@@ -102,14 +107,14 @@ func (p *Policy) CheckRoot(root string) error {
 }
 
 // OpenInRoot opens a regular file to send it to a client. The name is relative to root and separated
-// by slashes; "." is the root itself. Symbolic links in the name are followed only if they are relative
-// and stay within the root. If the root is at fault, the error is a *RootError.
+// by slashes; "." is the root itself. Symbolic links in the name are followed only if each of them
+// leads to a place within the root. If the root is at fault, the error is a *RootError.
 //
 // Only the exact spelling of a name is accepted, because access rules compare paths byte by byte. On
 // a file system that ignores case, /ADMIN would otherwise bypass a rule for /admin.
 func (p *Policy) OpenInRoot(root, name string) (*os.File, fs.FileInfo, error) {
 	s := p.snapshot()
-	dir, err := s.openRoot(root)
+	dir, root, err := s.openRoot(root)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -117,76 +122,48 @@ func (p *Policy) OpenInRoot(root, name string) (*os.File, fs.FileInfo, error) {
 	if !isPlainName(name, onWindows) {
 		return nil, nil, fs.ErrNotExist
 	}
-	f, info, err := openRegular(dir, filepath.FromSlash(name), s.unservable)
-	if (err == nil || err == ErrDirectory) && !isSpelledExactly(dir.FS(), name) {
-		if f != nil {
-			f.Close()
-		}
+	target, info, err := followLinks(root, name)
+	switch {
+	case err != nil:
+		return nil, nil, withoutPath(err)
+	case !isSpelledExactly(rawFS(root), name):
 		return nil, nil, fs.ErrNotExist
+	case info.IsDir(): // opening it would require permission to list it
+		return nil, nil, ErrDirectory
 	}
-	return f, info, err
+	return openRegular(dir, target, s.unservable)
 }
 
-// resolve follows the symbolic links of an absolute path. It returns the allowed directory that
-// contains the result, and the rest of the path. Opening the rest through that directory cannot
-// leave it, even if a link has been replaced in the meantime.
-func (s *snapshot) resolve(name string) (base *os.Root, rest string, err error) {
-	// Check the name as written first, so that errors do not reveal which other paths exist.
-	name = filepath.Clean(name)
-	if _, _, ok := cutDirectory(s.allowed, name); !ok {
-		return nil, "", ErrNotAllowed
-	}
-	if name, err = filepath.EvalSymlinks(name); err != nil {
-		return nil, "", withoutPath(err)
-	}
-	dir, rest, ok := cutDirectory(s.allowed, name)
-	if !ok {
-		return nil, "", ErrNotAllowed
-	}
-	base, err = os.OpenRoot(dir)
-	return base, rest, withoutPath(err)
-}
-
-// cutDirectory returns the first of dirs that contains name, and name relative to that directory.
-func cutDirectory(dirs []string, name string) (dir, rest string, ok bool) {
-	for _, dir := range dirs {
-		if rest, err := filepath.Rel(dir, name); err == nil && filepath.IsLocal(rest) {
-			return dir, rest, true
-		}
-	}
-	return "", "", false
-}
-
-func (s *snapshot) openRoot(root string) (*os.Root, error) {
+// openRoot opens a root, and also returns its path without symbolic links.
+func (s *snapshot) openRoot(root string) (*directory, string, error) {
 	base, rest, err := s.resolve(root)
 	if err != nil {
-		return nil, &RootError{root, err}
+		return nil, "", &RootError{root, err}
 	}
-	defer base.Close()
-	// The final "." makes the open fail instead of blocking if the root is a FIFO.
-	dir, err := base.OpenRoot(rest + string(filepath.Separator) + ".")
+	dir, err := openDirectory(base, rest)
 	if err != nil {
-		return nil, &RootError{root, withoutPath(err)}
+		return nil, "", &RootError{root, withoutPath(err)}
 	}
-	info, err := dir.Stat(".")
-	if err == nil && (within(s.dataParents, info) || within(s.cachedParents(filepath.Join(base.Name(), rest)), s.dataDir)) {
+	resolved := filepath.Join(base, rest)
+	info, err := dir.stat()
+	if err == nil && (within(s.dataParents, info) || within(s.cachedParents(resolved), s.dataDir)) {
 		err = errOverlapsData
 	}
 	if err != nil {
 		dir.Close()
-		return nil, &RootError{root, withoutPath(err)}
+		return nil, "", &RootError{root, withoutPath(err)}
 	}
-	return dir, nil
+	return dir, resolved, nil
 }
 
 // openRegular opens a regular file in dir, unless it is one of the refused files. It examines the
 // open file, so the file cannot be replaced after the check.
-func openRegular(dir *os.Root, name string, refused []protectedFile) (*os.File, fs.FileInfo, error) {
-	dirInfo, err := dir.Stat(".")
+func openRegular(dir *directory, name string, refused []protectedFile) (*os.File, fs.FileInfo, error) {
+	dirInfo, err := dir.stat()
 	if err != nil {
 		return nil, nil, withoutPath(err)
 	}
-	f, err := dir.OpenFile(name, openFlags, 0)
+	f, err := dir.openFile(name)
 	if err != nil {
 		return nil, nil, withoutPath(err)
 	}

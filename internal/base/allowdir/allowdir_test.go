@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+	"testing/synctest"
 
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
@@ -104,8 +105,9 @@ func TestLinksCannotLeaveTheRoot(t *testing.T) {
 	x.link(testenv.Symlink, "../../other", "www/site/directory")
 	x.link(testenv.Symlink, x.path("other/c"), "www/site/absolute")
 	x.link(testenv.Symlink, "loop", "www/site/loop")
+	x.link(testenv.Symlink, "..", "www/site/up")
 	x.wantServed("www/site", "inside", "www/site/a")
-	for _, name := range []string{"sibling", "directory/c", "absolute", "loop", "../private/b", "/a", "a/", `..\private\b`, "a\x00"} {
+	for _, name := range []string{"up/site/a", "sibling", "directory/c", "absolute", "loop", "../private/b", "/a", "a/", `..\private\b`, "a\x00"} {
 		x.wantRefused("www/site", name, nil)
 	}
 }
@@ -121,6 +123,36 @@ func TestSwappedRootLinkTakesEffectImmediately(t *testing.T) {
 			x.wantServed("www/current", "a", release+"/a")
 		}
 	}
+}
+
+func TestAbsoluteLinksWithinTheRootAreFollowed(t *testing.T) {
+	x := newTree(t, "www/v1/images/a")
+	x.link(testenv.Symlink, "v1", "www/current")
+	x.link(testenv.Symlink, x.path("www/v1/images/a"), "www/v1/file")
+	x.link(testenv.Symlink, x.path("www/current/images"), "www/v1/directory")
+	x.wantServed("www/current", "file", "www/v1/images/a")
+	x.wantServed("www/current", "directory/a", "www/v1/images/a")
+	x.wantRefused("www/current", "directory", ErrDirectory)
+}
+
+func TestSwappedAllowedDirectoryTakesEffectImmediately(t *testing.T) {
+	x := newTree(t, "v1/a", "v1/users", "v2/a", "v2/users")
+	x.Configure(Config{Allowed: []string{x.path("current")}})
+	x.Hide(x.path("current/users"))
+	synctest.Test(t, func(t *testing.T) { // the snapshot does not age
+		x.t = t
+		for _, release := range [][2]string{{"v1", "v2"}, {"v2", "v1"}} {
+			active, inactive := release[0], release[1]
+			os.Remove(x.path("current"))
+			x.link(testenv.Symlink, x.path(active), "current")
+			x.wantServed("current", "a", active+"/a")
+			x.wantRefused("current", "users", ErrProtected)
+			x.wantRefused(inactive, "a", ErrNotAllowed)
+			if got, err := contents(x.Open(x.path("current/users"))); got != active+"/users" {
+				t.Errorf("Open in %s: %q, %v", active, got, err)
+			}
+		}
+	})
 }
 
 func TestProtectedFilesAreRefusedUnderAnyName(t *testing.T) {
@@ -176,5 +208,11 @@ func TestOtherSpellingsAreRefused(t *testing.T) {
 		if got := isSpelledExactly(dir, name); got != want {
 			t.Errorf("%s: got %v, want %v", name, got, want)
 		}
+	}
+}
+
+func TestOtherCaseKeepsTheBytesOfOtherEncodings(t *testing.T) {
+	if got := otherCase("Gr\xf6\xdfe-1.txt"); got != "gR\xf6\xdfE-1.TXT" {
+		t.Errorf("got %q", got)
 	}
 }

@@ -17,7 +17,7 @@ const maxSnapshotAge = time.Second
 type snapshot struct {
 	taken       time.Time
 	generation  uint64        // of the Policy
-	allowed     []string      // as configured, and with symbolic links resolved
+	allowed     []string      // as configured
 	dataDir     fs.FileInfo   // nil if it does not exist
 	dataParents []fs.FileInfo // the data directory and the directories that contain it
 	protected   []protectedFile
@@ -31,12 +31,13 @@ type protectedFile struct {
 	name    string
 	info    fs.FileInfo   // nil if the file did not exist
 	parents []fs.FileInfo // the directories that contain the name or the target of its link
+	movable bool          // swapping a link can make the name lead to a directory that is not in parents
 }
 
-// is reports whether a file that was found under dir is the protected file. If dir contains the
-// protected file, the snapshot is not relied on, because the file may just have been replaced.
+// is reports whether a file that was found under dir is the protected file. If dir might contain
+// the protected file, the snapshot is not relied on, because the file may just have been replaced.
 func (p *protectedFile) is(file, dir fs.FileInfo) bool {
-	if !os.SameFile(p.info, file) && !within(p.parents, dir) {
+	if !p.movable && !os.SameFile(p.info, file) && !within(p.parents, dir) {
 		return false
 	}
 	current, err := os.Stat(p.name)
@@ -57,12 +58,9 @@ func (p *Policy) snapshot() *snapshot {
 }
 
 func takeSnapshot(c Config, hidden []string) *snapshot {
-	s := &snapshot{taken: time.Now()}
+	s := &snapshot{taken: time.Now(), allowed: c.Allowed}
 	if len(c.Allowed) == 0 {
 		return s
-	}
-	for _, dir := range c.Allowed {
-		s.allowed = append(s.allowed, dir, realPath(dir))
 	}
 	for _, name := range c.Protected {
 		s.protected = append(s.protected, s.identify(name))
@@ -88,7 +86,14 @@ func takeSnapshot(c Config, hidden []string) *snapshot {
 
 func (s *snapshot) identify(name string) protectedFile {
 	info, _ := os.Stat(name)
-	return protectedFile{name, info, slices.Concat(s.cachedParents(realPath(filepath.Dir(name))), s.cachedParents(filepath.Dir(realPath(name))))}
+	absolute, _ := filepath.Abs(name)
+	target := realPath(name)
+	return protectedFile{
+		name:    name,
+		info:    info,
+		parents: slices.Concat(s.cachedParents(realPath(filepath.Dir(name))), s.cachedParents(filepath.Dir(target))),
+		movable: info == nil || target != absolute,
+	}
 }
 
 // cachedParents is like parentsOf, but examines each path only once.
@@ -113,15 +118,4 @@ func parentsOf(name string) (list []fs.FileInfo) {
 // within reports whether dir is one of the parents of a path.
 func within(parents []fs.FileInfo, dir fs.FileInfo) bool {
 	return slices.ContainsFunc(parents, func(p fs.FileInfo) bool { return os.SameFile(p, dir) })
-}
-
-// realPath returns the absolute path without symbolic links, as far as it can be determined.
-func realPath(name string) string {
-	if absolute, err := filepath.Abs(name); err == nil {
-		name = absolute
-	}
-	if resolved, err := filepath.EvalSymlinks(name); err == nil {
-		return resolved
-	}
-	return name
 }

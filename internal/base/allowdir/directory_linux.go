@@ -1,0 +1,63 @@
+package allowdir
+
+import (
+	"io/fs"
+	"os"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// A directory is an open directory through which no file outside it can be opened. It follows no
+// symbolic links. Unlike os.Root, it needs no permission to list the directories on the way.
+type directory struct{ *os.File }
+
+const searchFlags = unix.O_PATH | unix.O_DIRECTORY
+
+// openDirectory opens the directory at a local path below base.
+func openDirectory(base, rest string) (*directory, error) {
+	parent, err := openAt(unix.AT_FDCWD, base, searchFlags)
+	if err != nil {
+		return nil, err
+	}
+	defer unix.Close(parent)
+	// The final "." fails if the directory cannot be searched.
+	f, err := openBelow(parent, rest+"/.", searchFlags)
+	if err != nil {
+		return nil, err
+	}
+	return &directory{f}, nil
+}
+
+func (d *directory) stat() (fs.FileInfo, error) { return d.Stat() }
+
+// openFile opens the file at a local path for reading.
+func (d *directory) openFile(name string) (*os.File, error) {
+	return openBelow(int(d.Fd()), name, openFlags)
+}
+
+// openBelow opens a path without ".." one segment at a time, and fails at a symbolic link.
+func openBelow(dir int, name string, flags int) (*os.File, error) {
+	segment, rest, more := strings.Cut(name, "/")
+	if !more {
+		fd, err := openAt(dir, segment, flags|unix.O_NOFOLLOW)
+		if err != nil {
+			return nil, err
+		}
+		return os.NewFile(uintptr(fd), segment), nil
+	}
+	next, err := openAt(dir, segment, searchFlags|unix.O_NOFOLLOW)
+	if err != nil {
+		return nil, err
+	}
+	defer unix.Close(next)
+	return openBelow(next, rest, flags)
+}
+
+func openAt(dir int, name string, flags int) (int, error) {
+	for {
+		if fd, err := unix.Openat(dir, name, flags|unix.O_CLOEXEC, 0); err != unix.EINTR {
+			return fd, err
+		}
+	}
+}
