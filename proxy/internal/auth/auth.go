@@ -47,7 +47,7 @@ type Problem struct {
 func New(policy *allowdir.Policy, log *slog.Logger) *Authenticator {
 	a := &Authenticator{
 		log:        log,
-		passwords:  fileCache[htpasswd.File]{policy: policy, log: log, parse: htpasswd.Parse},
+		passwords:  fileCache[htpasswd.File]{policy: policy, log: log, parse: htpasswd.Parse, inherit: (*htpasswd.File).Inherit},
 		transports: fileCache[http.Transport]{policy: policy, log: log, parse: transportForCAs, discard: (*http.Transport).CloseIdleConnections},
 		transport:  newTransport(nil),
 		hashing:    make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -16,9 +17,7 @@ func TestKnownPasswordsDoNotWaitForHashing(t *testing.T) {
 	dir, policy := t.TempDir(), new(allowdir.Policy)
 	policy.Configure(allowdir.Config{Allowed: []string{dir}})
 	rule := fsm.Auth{Type: "basic", File: filepath.Join(dir, "users")}
-	if err := os.WriteFile(rule.File, []byte("alice:{SHA}5en6G6MezRroT3XKqkdPOmY/BfQ="), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	const alice, bob = "alice:{SHA}5en6G6MezRroT3XKqkdPOmY/BfQ=\n", "bob:{SHA}5en6G6MezRroT3XKqkdPOmY/BfQ=\n"
 	synctest.Test(t, func(t *testing.T) {
 		a := New(policy, slog.New(slog.DiscardHandler))
 		a.SetRules(&fsm.Settings{Rules: []fsm.Rule{{Auth: rule}}})
@@ -28,6 +27,13 @@ func TestKnownPasswordsDoNotWaitForHashing(t *testing.T) {
 				t.Errorf("%s: %v, want %v", credentials, err, want)
 			}
 		}
+		write := func(text string) {
+			if err := os.WriteFile(rule.File, []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			a.Reload()
+		}
+		write(alice)
 		expect("alice:secret", nil)
 		expect("alice:wrong", ErrDenied)
 		for range cap(a.hashing) {
@@ -37,5 +43,14 @@ func TestKnownPasswordsDoNotWaitForHashing(t *testing.T) {
 		expect("alice:secret", nil)
 		expect("alice:wrong", ErrBusy)
 		expect("unknown:wrong", ErrBusy)
+
+		write(bob + alice)
+		expect("alice:secret", nil)
+		expect("bob:secret", ErrBusy)
+		write("") // htpasswd truncates the file before it writes it
+		write(alice)
+		expect("alice:secret", nil)
+		write(strings.Replace(alice, "5", "6", 1))
+		expect("alice:secret", ErrBusy)
 	})
 }

@@ -2,6 +2,7 @@ package auth
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"log/slog"
@@ -18,8 +19,9 @@ const maxFileSize = 8 << 20
 type fileCache[T any] struct {
 	policy  *allowdir.Policy
 	log     *slog.Logger
-	parse   func([]byte) (*T, error) // can return both a value and an error if a part is usable
-	discard func(*T)                 // releases a value that is no longer current; optional
+	parse   func([]byte) (*T, error)  // can return both a value and an error if a part is usable
+	inherit func(current, earlier *T) // passes state on to a new value; optional
+	discard func(*T)                  // releases a value that is no longer current; optional
 
 	loading sync.Mutex // serializes changes of the files field
 	files   sync.Map   // name → *cachedFile[T]
@@ -28,6 +30,7 @@ type fileCache[T any] struct {
 type cachedFile[T any] struct {
 	text    []byte
 	value   *T       // nil if the file is unusable
+	latest  *T       // the last usable value, which outlasts an editor's truncation of the file
 	failure *failure // nil if the whole file is valid
 }
 
@@ -86,6 +89,10 @@ func (c *fileCache[T]) load(name string) *cachedFile[T] {
 		}
 		f.value, err = c.parse(f.text)
 	}
+	if c.inherit != nil && f.value != nil && old.latest != nil {
+		c.inherit(f.value, old.latest)
+	}
+	f.latest = cmp.Or(f.value, old.latest)
 	if err != nil {
 		if old.failure == nil || old.failure.err.Error() != err.Error() {
 			c.log.Warn("authentication file has an error", "file", name, "error", err)

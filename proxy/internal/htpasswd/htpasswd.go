@@ -25,8 +25,9 @@ type File struct {
 }
 
 type user struct {
+	hash     string
 	matches  func(password string) bool
-	verified atomic.Pointer[[sha256.Size]byte] // the fingerprint of the last correct password
+	verified *atomic.Pointer[[sha256.Size]byte] // the fingerprint of the last correct password
 }
 
 var (
@@ -55,7 +56,7 @@ func Parse(text []byte) (*File, error) {
 			lineErr = errors.New("expected user:hash")
 		}
 		if lineErr == nil {
-			f.users[name] = &user{matches: matches}
+			f.users[name] = &user{hash, matches, new(atomic.Pointer[[sha256.Size]byte])}
 			f.list = append(f.list, f.users[name])
 		} else if invalid++; invalid == 1 {
 			err = fmt.Errorf("line %d is ignored: %w", n, lineErr)
@@ -71,6 +72,16 @@ func Parse(text []byte) (*File, error) {
 		err = errors.New("contains no users")
 	}
 	return nil, err
+}
+
+// Inherit makes f share the verified passwords of an earlier version of the file, for the users
+// whose hash is unchanged. It must be called before f is used.
+func (f *File) Inherit(earlier *File) {
+	for name, u := range f.users {
+		if old := earlier.users[name]; old != nil && old.hash == u.hash {
+			u.verified = old.verified
+		}
+	}
 }
 
 // Cached reports whether Verify has already accepted the password. It takes very little CPU time.
