@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/internal/base/loopdetect"
+	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/internal/auth"
@@ -25,6 +26,7 @@ type authState struct {
 	authPassed      int             // how many authentications have succeeded
 	user            string          // the authenticated user; "" if there is none
 	authType        string          // how the user was authenticated, for AJP
+	refreshedCookie *string         // the Cookie header after the changes of authentication services; nil if there are none
 }
 
 // AuthProblem describes a file or service that keeps clients from authenticating.
@@ -135,7 +137,8 @@ func (p *Proxy) refuseByForwardAuth(x *exchange, a *route.Auth, uris ...string) 
 	var r *auth.Response
 	for _, uri := range uris {
 		var err error
-		if r, err = p.auth.Forward(p.lifetime, &a.Auth, x.subrequestHeaders(uri)); err != nil {
+		header := x.subrequestHeaders(uri)
+		if r, err = p.auth.Forward(p.lifetime, &a.Auth, header); err != nil {
 			p.writeAuthError(x, a, err)
 			return true
 		}
@@ -144,7 +147,11 @@ func (p *Proxy) refuseByForwardAuth(x *exchange, a *route.Auth, uris ...string) 
 			x.relayDenial(a, r)
 			return true
 		}
-		x.relayCookies(r.Header["Set-Cookie"])
+		if cookies := r.Header["Set-Cookie"]; len(cookies) > 0 {
+			// A service that has refreshed a session may refuse the old cookie from now on.
+			x.refreshedCookie = new(auth.UpdateCookies(header["Cookie"], cookies))
+			x.relayCookies(cookies)
+		}
 	}
 	for _, name := range a.IdentityHeaders {
 		x.setIdentityHeader(name, r.Header.Values(name)...)
@@ -159,9 +166,6 @@ func (p *Proxy) refuseByForwardAuth(x *exchange, a *route.Auth, uris ...string) 
 // edit them like the cookies of the service's other responses.
 func (x *exchange) relayCookies(cookies []string) {
 	const name = "Set-Cookie"
-	if len(cookies) == 0 {
-		return
-	}
 	if changes := x.matched.Response; changes.Edits(name) {
 		v := x.templateValues()
 		for i, cookie := range cookies {
@@ -197,6 +201,9 @@ func (x *exchange) subrequestHeaders(uri string) http.Header {
 			h.Add(name, string(f.Value.Of(x.clientBuf)))
 		}
 	}
+	if x.refreshedCookie != nil {
+		h["Cookie"] = textfmt.NonEmpty(*x.refreshedCookie)
+	}
 	client := "unknown" // a hidden client must not gain the rights of the proxy that hides it
 	if o.Addr.IsValid() {
 		client = o.Address
@@ -211,6 +218,7 @@ func (x *exchange) subrequestHeaders(uri string) http.Header {
 // relayDenial sends a service's denial or redirect to the client, or redirects a browser to the
 // sign-in page.
 func (x *exchange) relayDenial(a *route.Auth, r *auth.Response) {
+	x.matched.DropLifetimeChanges() // a cached redirect to the sign-in page would outlive the login
 	var lines []string
 	signIn := r.Status == 401 && a.SignInURL != "" && x.canFollowSignIn()
 	for _, name := range slices.Sorted(maps.Keys(r.Header)) {

@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -310,6 +311,39 @@ func TestForwardAuthSeesIndexAndFallbackFiles(t *testing.T) {
 			r.get(path+"?a=1").want(t, 403, "")
 			r.get(path+"?a=2").want(t, 200, "index")
 		}
+	}
+}
+
+func TestLaterSubrequestsCarryTheRefreshedCookie(t *testing.T) {
+	var redeemed sync.Map
+	service := startWorker(t, func(c net.Conn, q *receivedRequest) bool {
+		cookie := q.header("Cookie")
+		if cookie == "a=1; s=new" {
+			return serviceResponse("200 OK", "")(c, q)
+		}
+		if _, again := redeemed.LoadOrStore(cookie, true); again {
+			return serviceResponse("401 No", "")(c, q)
+		}
+		return serviceResponse("200 OK", "", "Set-Cookie: s=new; Path=/")(c, q)
+	})
+	r := startFiles(t, nil, "www/index.html", "www/a.js")
+	r.setRules(fsm.Rule{Auth: forwardAuth(service)}, fsm.Rule{PathRegex: "^/v1/(.*)", RewritePath: "/$1"}, r.rule("/", "www", "/index.html"))
+	for i, path := range []string{"/a.js", "/", "/orders/7", "/v1/a.js", "/v1/"} {
+		a := r.get(path, fmt.Sprint("Cookie: a=1; s=due", i))
+		if got := a.Header["Set-Cookie"]; a.StatusCode != 200 || !slices.Equal(got, []string{"s=new; Path=/"}) {
+			t.Errorf("%s: %s, Set-Cookie %q", path, a.Status, got)
+		}
+	}
+}
+
+func TestEncodedSemicolonsStayEncoded(t *testing.T) {
+	service := startWorker(t, serviceResponse("200 OK", ""))
+	r := startProxy(t, nil)
+	r.register("w", startWorker(t, serviceResponse("302 Found", "", "Location: /inner/next")))
+	r.setRules(fsm.Rule{PathPrefix: "/a;b", ReplacePrefix: "/inner", Auth: forwardAuth(service)})
+	location := r.get("/a%3Bb/c;p=1").Header.Get("Location")
+	if uri := service.requests()[0].header("X-Forwarded-Uri"); uri != "/a%3Bb/c" || location != "/a%3Bb/next" {
+		t.Errorf("the service received %s, and the client was redirected to %s", uri, location)
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/url"
 	"strings"
 
 	"github.com/quorate/quorate/internal/base/allowdir"
@@ -122,7 +121,7 @@ func (x *exchange) directoryLocation() string {
 	if path == "" || strings.HasSuffix(path, "/") {
 		return ""
 	}
-	return (&url.URL{Path: path}).EscapedPath() + "/" + requested.Query()
+	return route.EncodePath(path) + "/" + requested.Query()
 }
 
 // A FileInspection describes how a request with `action: files` would be served.

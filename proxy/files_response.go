@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/internal/compress"
 	"github.com/quorate/quorate/proxy/internal/files"
 )
 
@@ -31,14 +31,17 @@ func (p *Proxy) sendFile(x *exchange, f *files.File) {
 			conditions.Set(name, value)
 		}
 	}
-	if x.method == "HEAD" {
-		delete(conditions, "Range") // ranges are defined only for GET (RFC 9110, section 14.2)
+	// Ranges are defined only for GET (RFC 9110, section 14.2).
+	if ranges := files.NormalizeRange(conditions.Get("Range"), f.Info.Size()); ranges != "" && x.method == "GET" {
+		conditions.Set("Range", ranges)
+	} else {
+		delete(conditions, "Range")
 	}
 	var err error
 	if len(conditions) == 0 {
 		err = x.writeWholeFile(f)
 	} else {
-		w := &fileWriter{x: x, header: http.Header{"Content-Type": {f.Type}, "Etag": {f.ETag}}}
+		w := &fileWriter{x: x, file: f, header: http.Header{"Content-Type": {f.Type}, "Etag": {f.ETag}}}
 		http.ServeContent(w, &http.Request{Method: x.method, Header: conditions}, "", f.Info.ModTime(), f.Reader())
 		if err = w.err; w.refused {
 			return
@@ -57,7 +60,7 @@ func (p *Proxy) sendFile(x *exchange, f *files.File) {
 }
 
 func (x *exchange) writeWholeFile(f *files.File) error {
-	err := x.writeFileHeaders(200, f.Headers, f.Info.Size())
+	err := x.writeFileHeaders(f, 200, f.Headers, f.Info.Size())
 	switch {
 	case err != nil || x.method == "HEAD":
 		return err
@@ -67,21 +70,23 @@ func (x *exchange) writeWholeFile(f *files.File) error {
 	return x.copyFileData(f.Reader(), f.Info.Size())
 }
 
-// writeFileHeaders starts a response with the given header lines. The length is -1 for a 304.
-func (x *exchange) writeFileHeaders(status int, lines string, length int64) error {
+// writeFileHeaders starts a response for f with the given header lines. The length is -1 for a 304.
+func (x *exchange) writeFileHeaders(f *files.File, status int, lines string, length int64) error {
 	x.acquireBuffers()
 	if !x.discardBody() {
 		x.closing, x.lingering = true, true
 	}
-	head := http1.AppendUint(append(x.upstreamBuf[:0], "HTTP/1.1 "...), uint64(status))
-	head = append(append(append(head, ' '), http1.StatusText(status)...), "\r\n"...)
-	head = append(append(head, lines...), "\r\n"...)
-	x.resp.Reset()
-	if n, err := x.resp.Parse(head, http1.Limits{}); err != nil || n == 0 {
-		panic("quorate generated a malformed response: " + string(head))
-	}
 	x.status = status
-	return x.writeHeaders(x.rewriteResponse(&x.resp, head, nil), length, x.method == "HEAD" || status == 304)
+	none := x.method == "HEAD" || status == 304
+	// A 206 or 304 needs the ETag and Vary of the 200, but its own headers may not show whether that
+	// response is compressed.
+	if status != 200 && x.matched.Compresses() {
+		whole := compress.Headers{Response: &x.resp, Buffer: x.buildResponse(200, f.Headers)}
+		if !x.p.compressor.IsSuitable(&whole, f.Info.Size()) {
+			return x.downstream.writeHeaders(&x.resp, x.buildResponse(status, lines), length, none)
+		}
+	}
+	return x.writeHeaders(x.buildResponse(status, lines), length, none)
 }
 
 // writeFileData sends part of a file. A short part shares one write with the headers.
@@ -117,6 +122,7 @@ func (x *exchange) copyFileData(r io.Reader, n int64) error {
 // A fileWriter is the http.ResponseWriter for http.ServeContent.
 type fileWriter struct {
 	x       *exchange
+	file    *files.File
 	header  http.Header
 	length  int64 // of the body
 	refused bool  // an error response was sent instead of the file
@@ -138,9 +144,12 @@ func (w *fileWriter) WriteHeader(status int) {
 	if w.length, err = strconv.ParseInt(w.header.Get("Content-Length"), 10, 64); err != nil {
 		w.length = -1
 	}
+	if w.file.Coding != "" && status != 304 { // set late, because ServeContent would omit the length
+		w.header.Set("Content-Encoding", w.file.Coding)
+	}
 	var lines strings.Builder
 	w.header.WriteSubset(&lines, map[string]bool{"Content-Length": true})
-	w.err = w.x.writeFileHeaders(status, strings.Replace(lines.String(), "Etag:", "ETag:", 1), w.length)
+	w.err = w.x.writeFileHeaders(w.file, status, strings.Replace(lines.String(), "Etag:", "ETag:", 1), w.length)
 }
 
 // Write sends part of the body, unless WriteHeader has sent quorate's own error page.

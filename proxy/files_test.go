@@ -81,7 +81,7 @@ func (r *fileRig) wantResponses(want map[string]string) {
 
 func TestFilesMapPathsToNames(t *testing.T) {
 	r := startFiles(t, nil, "www/index.html", "www/a b.txt", "www/größe.txt", "www/docs/index.html", "www/bare/a", "www/evil.example/index.html",
-		"www/.env", "www/.git/config", "www/.well-known/security.txt", "www/.well-known/.hidden", "other/a")
+		"www/a; b/index.html", "www/.env", "www/.git/config", "www/.well-known/security.txt", "www/.well-known/.hidden", "other/a")
 	custom := r.rule("/custom", "www", "")
 	custom.Index = "a"
 	r.setRules(custom, r.rule("/static", "www", ""), r.rule("/other", "other", ""), r.rule("/missing", "www/missing", ""), r.rule("/", "www", ""))
@@ -95,6 +95,8 @@ func TestFilesMapPathsToNames(t *testing.T) {
 		"/.well-known/security.txt":   "file www/.well-known/security.txt",
 		"/static":                     "301 /static/",
 		"/static/docs?a=b":            "301 /static/docs/?a=b",
+		"/a%3B%20b;p=1":               "301 /a%3B%20b/",
+		"/a%3B%20b/":                  "file www/a; b/index.html",
 		"//evil.example":              "301 /evil.example/",
 		"/;x/evil.example":            "301 /evil.example/",
 		"/bare":                       "404",
@@ -205,6 +207,9 @@ func TestConditionalAndRangeRequestsForFiles(t *testing.T) {
 			{"Range: bytes=-300\r\nAccept-Encoding: gzip\r\nIf-Range: " + tag, 206, content[size-300:], tag},
 			{"Range: bytes=0-1\r\nIf-Range: W/" + tag, 200, content, tag},
 			{"Range: bytes=900000-", 416, "too far", ""},
+			{"Range: bytes=-0", 416, "too far", ""},
+			{"Range: Bytes=-0, 5-", 206, content[5:], tag},
+			{"Range: items=0-24", 200, content, tag},
 			{"Accept-Encoding: gzip", 200, content, "W/" + tag},
 			{"Accept-Encoding: zstd\r\nIf-None-Match: \"x\"", 200, content, "W/" + tag},
 			{"Accept-Encoding: gzip\r\nIf-None-Match: W/" + tag, 304, "", "W/" + tag},
@@ -240,6 +245,69 @@ func TestConditionalAndRangeRequestsForFiles(t *testing.T) {
 		}
 		if s.byHTTP2(r.ruleRig, "GET", "/a.CSS", "", []string{"if-none-match: " + tag}); s.status != 304 {
 			t.Errorf("HTTP/2: status %d, want 304", s.status)
+		}
+	}
+}
+
+func TestPartialAndNotModifiedFilesHaveTheTagAndVaryOfTheWhole(t *testing.T) {
+	r := startFiles(t, nil)
+	r.setRules(fsm.Rule{Path: "/typed.bin", ResponseHeaders: fsm.HeaderChanges{Set: headerPairs("Content-Type", "text/plain")}}, r.rule("/", "www", ""), compressAll)
+	for name, size := range map[string]int{"a.png": 5000, "a.svgz": 5000, "a.css": 5000, "short.css": 10, "typed.bin": 5000} {
+		r.write("www/"+name, numberedText(size))
+		whole := r.get("/"+name, "Accept-Encoding: gzip").Header
+		h := r.get("/"+name, "Accept-Encoding: gzip", "If-Modified-Since: "+whole.Get("Last-Modified"))
+		if h.StatusCode != 304 || h.Header.Get("ETag") != whole.Get("ETag") || h.Header.Get("Vary") != whole.Get("Vary") {
+			t.Errorf("%s: %s %v, but the whole file has %v", name, h.Status, h.Header, whole)
+		}
+		if h = r.get("/"+name, "Accept-Encoding: gzip", "Range: bytes=0-1,4-5"); h.StatusCode != 206 || h.Header.Get("Vary") != whole.Get("Vary") {
+			t.Errorf("%s: %s %v, but the whole file has %v", name, h.Status, h.Header, whole)
+		}
+	}
+}
+
+func TestMediaTypesOfFiles(t *testing.T) {
+	r := startFiles(t, nil)
+	r.setRules(r.rule("/", "www", ""))
+	for name, want := range map[string]string{"a.svgz": "image/svg+xml gzip", "a.gz": "application/gzip ", "a.m4v": "video/mp4 ",
+		"a.apk": "application/vnd.android.package-archive ", "a.crt": "application/x-x509-ca-cert ", "a.wsdl": "application/wsdl+xml "} {
+		r.write("www/"+name, "content")
+		for _, condition := range []string{"Accept: */*", `If-None-Match: "x"`} {
+			a := r.get("/"+name, condition)
+			if got := a.Header.Get("Content-Type") + " " + a.Header.Get("Content-Encoding"); got != want || a.text != "content" {
+				t.Errorf("%s with %s: %q, want %q; body %q", name, condition, got, want, a.text)
+			}
+		}
+	}
+}
+
+func TestContentHeadersOfRulesDoNotApplyToLocalResponses(t *testing.T) {
+	r := startFiles(t, nil, "www/a.js", "www/docs/index.html")
+	r.register("w", startWorker(t, serviceResponse("500 Error", "trace")))
+	login := forwardAuth(startWorker(t, serviceResponse("401 No", "")))
+	login.SignInURL = "/login"
+	json := fsm.HeaderChanges{Set: headerPairs("Content-Type", "application/json")}
+	assets := r.rule("/", "www", "")
+	assets.ErrorPages = []fsm.ErrorPage{{Status: 404, Text: "missing"}}
+	assets.ResponseHeaders.Set = headerPairs("cache-control", "max-age=60", "Content-Encoding", "br", "Content-Type", "text/javascript", "X-Frame-Options", "DENY")
+	r.setRules(
+		fsm.Rule{Path: "/gone", Action: "reject", Status: 410, ResponseHeaders: fsm.HeaderChanges{Set: headerPairs("Cache-Control", "max-age=5")}},
+		fsm.Rule{Path: "/api", AllowClients: []string{"none"}, ErrorPages: []fsm.ErrorPage{{Status: 403, Text: "{}"}}, ResponseHeaders: json},
+		fsm.Rule{Path: "/private", Auth: login},
+		fsm.Rule{Path: "/worker", Action: "route", ReplaceWorkerErrors: []string{"all"}},
+		assets)
+	for path, want := range map[string]string{
+		"/a.js":    "200 max-age=60 br text/javascript",
+		"/b.js":    "404 no-store  text/plain",
+		"/worker":  "500 no-store  text/plain",
+		"/private": "302 no-store  text/plain",
+		"/docs":    "301 max-age=60  text/plain",
+		"/gone":    "410 max-age=5  text/plain",
+		"/api":     "403 no-store  application/json",
+	} {
+		a := r.get(path)
+		got := fmt.Sprintf("%d %s %s %s", a.StatusCode, strings.Join(a.Header["Cache-Control"], ","), a.Header.Get("Content-Encoding"), a.Header.Get("Content-Type"))
+		if !strings.HasPrefix(got, want) || a.Header.Get("X-Frame-Options") != "DENY" {
+			t.Errorf("%s: got %q, want %q; %v", path, got, want, a.Header)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
@@ -57,8 +58,7 @@ func (x *exchange) writePlainText(status int, text string, closing bool, extra .
 }
 
 // writeResponse sends a local response. The extra header lines must include Content-Type if there
-// is a body. It builds and parses HTTP/1.1 headers, so that the response takes the same code path
-// as a worker's response.
+// is a body.
 func (x *exchange) writeResponse(status int, text string, closing bool, extra ...string) {
 	x.acquireBuffers()
 	if x.body.present {
@@ -68,21 +68,11 @@ func (x *exchange) writeResponse(status int, text string, closing bool, extra ..
 	}
 	x.closing = x.closing || closing
 	x.closedBy = "quorate"
-	head := append(x.upstreamBuf[:0], "HTTP/1.1 "...)
-	head = http1.AppendUint(head, uint64(status))
-	head = append(append(append(head, ' '), http1.StatusText(status)...), "\r\n"...)
-	head = append(head, "Cache-Control: no-store\r\n"...)
-	for _, line := range extra {
-		head = append(append(head, line...), "\r\n"...)
-	}
-	head = append(head, "\r\n"...)
-	x.resp.Reset()
-	if n, err := x.resp.Parse(head, http1.Limits{}); err != nil || n == 0 {
-		panic("quorate generated a malformed response: " + string(head))
-	}
 	x.status = status
+	x.matched.DropContentChanges(status)
+	lines := "Cache-Control: no-store\r\n" + strings.Join(append(extra, ""), "\r\n")
 	none := x.method == "HEAD"
-	err := x.downstream.writeHeaders(&x.resp, x.rewriteResponse(&x.resp, head, nil), int64(len(text)), none)
+	err := x.downstream.writeHeaders(&x.resp, x.buildResponse(status, lines), int64(len(text)), none)
 	if err == nil && !none {
 		x.sent = int64(len(text))
 		err = x.downstream.write([]byte(text), false)
@@ -93,6 +83,20 @@ func (x *exchange) writeResponse(status int, text string, closing bool, extra ..
 	if err != nil {
 		x.broken, x.closedBy, x.cause = true, "client", err
 	}
+}
+
+// buildResponse fills x.resp with a status and complete header lines, applies the rules, and returns
+// the buffer that x.resp refers to. It builds and parses HTTP/1.1 headers, so that the response takes
+// the same code path as a worker's response.
+func (x *exchange) buildResponse(status int, lines string) []byte {
+	head := http1.AppendUint(append(x.upstreamBuf[:0], "HTTP/1.1 "...), uint64(status))
+	head = append(append(append(head, ' '), http1.StatusText(status)...), "\r\n"...)
+	head = append(append(head, lines...), "\r\n"...)
+	x.resp.Reset()
+	if n, err := x.resp.Parse(head, http1.Limits{}); err != nil || n == 0 {
+		panic("quorate generated a malformed response: " + string(head))
+	}
+	return x.rewriteResponse(&x.resp, head, nil)
 }
 
 // refuseHeaders responds to a request whose headers are malformed, too large or timed out. An

@@ -21,6 +21,7 @@ func (p *Proxy) replaceWorkerError(x *exchange, w *roundTrip, k *ajpExchange) (r
 		Set:    []fsm.Header{{Name: "Content-Type", Value: contentType}, {Name: "Cache-Control", Value: "no-store"}},
 	})}
 	head := changes.Head(r, x.upstreamBuf, nil, &v)
+	x.matched.DropContentChanges(r.Status)
 	if x.method != "HEAD" {
 		x.sent = int64(len(page))
 	}

@@ -1,6 +1,17 @@
 package route
 
-import "github.com/quorate/quorate/internal/base/bytesconv"
+import (
+	"net/url"
+	"strings"
+
+	"github.com/quorate/quorate/internal/base/bytesconv"
+)
+
+// EncodePath percent-encodes a decoded path, so that ParsePath decodes the result to the same path.
+// That includes semicolons, which would otherwise start path parameters.
+func EncodePath(path string) string {
+	return strings.ReplaceAll((&url.URL{Path: path}).EscapedPath(), ";", "%3B")
+}
 
 // Escape percent-encodes the bytes of a request target that some servers reject. In the path, these
 // are the bytes that RFC 3986 does not allow there, such as "|" and "[". In the query, only

@@ -62,7 +62,7 @@ func newRule(number int, r fsm.Rule) rule {
 		response:         rewrite.ForAnswers(&r.ResponseHeaders),
 		attributes:       compileAJPAttributes(r.AJPAttributes),
 	}
-	c.public, c.escaped = (&url.URL{Path: c.prefix}).EscapedPath(), (&url.URL{Path: c.replacement}).EscapedPath()
+	c.public, c.escaped = EncodePath(c.prefix), (&url.URL{Path: c.replacement}).EscapedPath()
 	for _, h := range r.Hosts {
 		if h == "*" {
 			c.otherHosts = true

@@ -3,7 +3,6 @@ package route
 import (
 	"cmp"
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -104,7 +103,7 @@ func (m *Matched) AuthURIs(original, forwarded *Path) []string {
 }
 
 // AuthURI encodes a decoded path and appends the query, which includes its question mark.
-func AuthURI(path, query string) string { return Escape((&url.URL{Path: path}).EscapedPath() + query) }
+func AuthURI(path, query string) string { return Escape(EncodePath(path) + query) }
 
 func appendAuthURIs(uris []string, p *Path) []string {
 	uris = append(uris, AuthURI(cmp.Or(p.Collapsed, p.Match), p.Query()))

@@ -15,6 +15,15 @@ func mediaTypeOf(name string) string {
 	return "application/octet-stream"
 }
 
+// contentCodingOf returns the coding that the media type of a file name does not imply, or "".
+// Browsers display a compressed SVG file only if the response declares its coding.
+func contentCodingOf(name string) string {
+	if strings.EqualFold(path.Ext(name), ".svgz") {
+		return "gzip"
+	}
+	return ""
+}
+
 // mediaTypes maps extensions to media types. HTML and CSS have no charset parameter, because it would
 // override the encoding that the document declares.
 var mediaTypes = map[string]string{
@@ -36,6 +45,7 @@ var mediaTypes = map[string]string{
 	".rss":         "application/rss+xml",
 	".wasm":        "application/wasm",
 	".webmanifest": "application/manifest+json",
+	".wsdl":        "application/wsdl+xml",
 	".xhtml":       "application/xhtml+xml",
 	".xml":         "application/xml",
 	".xsd":         "application/xml",
@@ -54,6 +64,7 @@ var mediaTypes = map[string]string{
 	".jxl":  "image/jxl",
 	".png":  "image/png",
 	".svg":  "image/svg+xml",
+	".svgz": "image/svg+xml",
 	".tif":  "image/tiff",
 	".tiff": "image/tiff",
 	".webp": "image/webp",
@@ -67,6 +78,7 @@ var mediaTypes = map[string]string{
 	".flac": "audio/flac",
 	".m3u8": "application/vnd.apple.mpegurl",
 	".m4a":  "audio/mp4",
+	".m4v":  "video/mp4",
 	".mov":  "video/quicktime",
 	".mp3":  "audio/mpeg",
 	".mp4":  "video/mp4",
@@ -90,8 +102,10 @@ var mediaTypes = map[string]string{
 	".xls":  "application/vnd.ms-excel",
 	".xlsx": "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
 
+	".apk":  "application/vnd.android.package-archive",
 	".cer":  "application/pkix-cert",
 	".crl":  "application/pkix-crl",
+	".crt":  "application/x-x509-ca-cert",
 	".gz":   "application/gzip",
 	".jar":  "application/java-archive",
 	".jnlp": "application/x-java-jnlp-file",

@@ -34,6 +34,7 @@ type File struct {
 	Name    string // the root and the name, joined
 	Info    fs.FileInfo
 	Type    string // the media type
+	Coding  string // the content coding in which the file is stored, or ""
 	ETag    string
 	Headers string // the header lines of a 200 response, except Content-Length
 	Content []byte // the content of a small file; nil for a large one
@@ -142,7 +143,7 @@ func (s *Store) Open(root, path string) (*File, error) {
 // newFile describes an open file. It reads and closes a small file, and derives its entity tag from
 // the content, so that replicas agree on the tag even if their copies have different dates.
 func newFile(name string, open *os.File, info fs.FileInfo) (*File, error) {
-	f := &File{Name: name, Info: info, Type: mediaTypeOf(name)}
+	f := &File{Name: name, Info: info, Type: mediaTypeOf(name), Coding: contentCodingOf(name)}
 	version := uint64(info.ModTime().UnixNano())
 	if info.Size() > maxSmallFile {
 		f.open = open
@@ -156,6 +157,9 @@ func newFile(name string, open *os.File, info fs.FileInfo) (*File, error) {
 	}
 	f.ETag = fmt.Sprintf(`"%x-%x"`, version, info.Size())
 	f.Headers = "Accept-Ranges: bytes\r\nContent-Type: " + f.Type + "\r\nETag: " + f.ETag + "\r\n"
+	if f.Coding != "" {
+		f.Headers += "Content-Encoding: " + f.Coding + "\r\n"
+	}
 	if info.ModTime().Unix() != 0 { // like http.ServeContent, treat the epoch as an unknown date
 		f.Headers += "Last-Modified: " + info.ModTime().UTC().Format(http.TimeFormat) + "\r\n"
 	}
