@@ -24,6 +24,8 @@ func (c Compression) Patterns() []string {
 
 var (
 	mediaTypePattern = regexp.MustCompile(`^([a-z0-9.+-]+/[a-z0-9.+_-]+|[a-z0-9./+_-]*\*[a-z0-9.+_-]*)$`)
+	// fileList finds a file name that a separator and more text follow, as in nginx's index and try_files.
+	fileList = regexp.MustCompile(`\.[A-Za-z0-9]+[ ,]+(=|.*\.[A-Za-z0-9])`)
 	// absolutePath matches the absolute paths of all platforms, because a rule can be written on a
 	// host other than the replicas.
 	absolutePath = regexp.MustCompile(`^(/|[A-Za-z]:[/\\]|\\\\)`)
@@ -78,9 +80,13 @@ func (l *loader) checkFilesAction(path string, r *Rule) {
 	}
 	if r.Index != "" && (strings.Contains(r.Index, "/") || !isServablePath("/"+r.Index)) {
 		l.addError(path+".index", "must be a file name such as index.html, without a slash or a leading dot", "")
+	} else if fileList.MatchString(r.Index) { // only a warning, because a file can have such a name
+		l.warn(path+".index", "is taken as the name of one file; index cannot list alternatives")
 	}
 	if r.Fallback != "" && r.Fallback != "workers" && !isServablePath(r.Fallback) {
 		l.addError(path+".fallback", "must be workers, or the path of a file below the root, such as /index.html", "")
+	} else if fileList.MatchString(r.Fallback) {
+		l.warn(path+".fallback", "is taken as the path of one file; fallback cannot list alternatives")
 	}
 }
 

@@ -49,14 +49,14 @@ func (l *loader) checkPatterns(path string, r *Rule) {
 		l.addError(path+".when", fmt.Sprintf("must have at most %d conditions", maxConditions), "")
 		return
 	}
-	patterns := ruletext.Patterns{{Pattern: l.compilePattern(path+".path_regex", r.PathRegex), Source: ruletext.FromPath}}
+	patterns := ruletext.Patterns{{Pattern: l.compilePattern(path+".path_regex", r.PathRegex, true), Source: ruletext.FromPath}}
 	if p := patterns[0].Pattern; p != nil && p.Prefix != "" && p.Prefix[0] != '/' {
 		l.addError(path+".path_regex", "never matches, because a path starts with /", "start the pattern with ^/")
 	}
 	for i := range r.When {
 		at, c := indexPath(path+".when", i), &r.When[i]
 		l.checkCondition(at, c)
-		p := ruletext.SourcedPattern{Pattern: l.compilePattern(at+".regex", c.Regex), Source: ruletext.SourceOfField(c.Field)}
+		p := ruletext.SourcedPattern{Pattern: l.compilePattern(at+".regex", c.Regex, c.Field == "path"), Source: ruletext.SourceOfField(c.Field)}
 		if c.Not {
 			p.Pattern = nil
 		}
@@ -68,7 +68,8 @@ func (l *loader) checkPatterns(path string, r *Rule) {
 }
 
 // compilePattern compiles the pattern at path. It returns nil if the text is empty or invalid.
-func (l *loader) compilePattern(path, text string) *ruletext.Pattern {
+// If onPath is true, the pattern is applied to request paths.
+func (l *loader) compilePattern(path, text string, onPath bool) *ruletext.Pattern {
 	if text == "" || l.size.instructions > maxTotalPatternSize {
 		return nil
 	}
@@ -77,6 +78,7 @@ func (l *loader) compilePattern(path, text string) *ruletext.Pattern {
 		l.addError(path, err.Error(), "")
 		return nil
 	}
+	l.warnOfDeadPattern(path, text, onPath)
 	l.size.patterns = append(l.size.patterns, p)
 	if l.size.instructions += p.Size; l.size.instructions > maxTotalPatternSize {
 		l.addError(path, fmt.Sprintf("the patterns of all rules together exceed the limit of %d instructions", maxTotalPatternSize), "use path or path_prefix where no pattern is needed")
@@ -94,6 +96,7 @@ func (l *loader) rejectEmptyText(path, text, advice string) {
 func (l *loader) checkCondition(path string, c *Condition) {
 	l.rejectEmptyText(path+".equals", c.Equals, "to match an empty value, use regex: '^$'")
 	l.rejectEmptyText(path+".regex", c.Regex, "to match an empty value, use '^$'")
+	l.warnOfTypographicQuotes(path+".equals", c.Equals)
 	switch {
 	case l.hasError(path):
 	case len(textfmt.NonEmpty(c.Header, c.Cookie, c.Query, c.Field)) != 1:
@@ -145,10 +148,7 @@ func checkRedirectTarget(r *Rule, patterns ruletext.Patterns) string {
 		}
 		sample = redirect.Sample()
 	}
-	if !isTarget(sample) {
-		return mustBeTarget
-	}
-	return ""
+	return checkTarget(r.To, sample)
 }
 
 // checkRewritePath returns why the rule's rewrite_path is invalid, or "".

@@ -68,6 +68,10 @@ func TestPatternErrors(t *testing.T) {
 		`path_regex: (.*), action: redirect, to: "https://$1/"`:                   "any site",
 		`path_regex: (.*), action: redirect, to: "a/$1"`:                          "must be a URL or a path",
 		`path_regex: (.*), action: redirect, to: "/../$1"`:                        "dot segments",
+		`action: redirect, to: /größe`:                                            "non-ASCII characters: write /gr%C3%B6%C3%9Fe",
+		`action: redirect, to: "https://bücher.example:8443/a b"`:                 "write https://xn--bcher-kva.example:8443/a%20b",
+		`path_regex: (.*), action: redirect, to: "/größe/$1"`:                     "write /gr%C3%B6%C3%9Fe/$1",
+		`action: redirect, to: größe`:                                             "must be a URL or a path",
 		`action: redirect, to: "$1"`:                                              "must be a URL or a path",
 		`when: [{query: a, regex: "(?P<a>.)", not: true}], rewrite_path: "/${a}"`: "without not: true",
 	} {

@@ -73,15 +73,15 @@ func (l *loader) checkAuth(at string, a *RuleAuth) {
 	if i := slices.Index(a.Users, "valid-user"); i >= 0 {
 		l.warn(indexPath(at+".users", i), "is taken as a user name; omit users to allow all users in the file")
 	}
-	if a.URL != "" && !isURL(a.URL) {
-		l.addError(at+".url", "must be an http or https URL without a user name or password", "")
-	} else if a.URL != "" && !hasValidPort(a.URL) {
-		l.addError(at+".url", "must have a port from 1 to 65535", "")
+	if must := checkServiceURL(a.URL); a.URL != "" && must != "" {
+		l.addError(at+".url", must, "")
 	} else if a.CAFile != "" && !strings.HasPrefix(strings.ToLower(a.URL), "https:") {
 		l.addError(at+".ca_file", "requires an https url", "")
+	} else if found := variable.FindString(a.URL); found != "" {
+		l.warn(at+".url", found+" is sent literally; "+serviceLearnsRequest)
 	}
-	if strings.Contains(a.SignInURL, "$") && !isTarget(a.SignInURL) { // checkText skips a target with variables
-		l.addError(at+".sign_in_url", mustBeTarget, "")
+	if must := checkTarget(a.SignInURL, a.SignInURL); must != "" && strings.Contains(a.SignInURL, "$") { // checkText skips a target with variables
+		l.addError(at+".sign_in_url", must, "")
 	}
 	for _, name := range variable.FindAllString(a.SignInURL, -1) {
 		if name != "$uri" && name != "$url" {
@@ -100,11 +100,24 @@ func (l *loader) checkAuth(at string, a *RuleAuth) {
 	}
 }
 
-// hasValidPort reports whether a URL that isURL accepts has either no port or a usable one.
-func hasValidPort(rawURL string) bool {
-	u, _ := url.Parse(rawURL)
-	port, err := strconv.ParseUint(u.Port(), 10, 16)
-	return u.Port() == "" || err == nil && port > 0
+const serviceLearnsRequest = "the service finds the requested host and path in X-Forwarded-Host and X-Forwarded-Uri"
+
+// checkServiceURL returns why s is not the URL of an authentication service, or "".
+func checkServiceURL(s string) string {
+	if m := urlHost.FindStringSubmatch(s); m != nil && strings.Contains(m[2], "$") {
+		return "must have a fixed host, because variables are not expanded; " + serviceLearnsRequest
+	}
+	if !isURL(encodeURL(s)) {
+		return "must be an http or https URL without a user name or password"
+	}
+	if !isURL(s) {
+		return mustBeEncoded + encodeURL(s)
+	}
+	u, _ := url.Parse(s)
+	if port, err := strconv.ParseUint(u.Port(), 10, 16); u.Port() != "" && (err != nil || port == 0) {
+		return "must have a port from 1 to 65535"
+	}
+	return ""
 }
 
 // checkReplicaFile validates the name of a file that each replica reads locally.

@@ -31,7 +31,7 @@ func (l *loader) checkHeaderEdit(path string, edit HeaderEdit, changes *HeaderCh
 	}
 	if edit.Regex == "" {
 		l.addError(path+".regex", "is required", "use ^ to prepend the replacement, or $ to append it")
-	} else if pattern := l.compilePattern(path+".regex", edit.Regex); pattern != nil {
+	} else if pattern := l.compilePattern(path+".regex", edit.Regex, false); pattern != nil {
 		if _, err := ruletext.ParseHeaderEdit(pattern, edit.Replacement, edit.All); err != nil {
 			l.addError(path+".replacement", err.Error(), "")
 		}

@@ -2,6 +2,7 @@ package config
 
 import (
 	"cmp"
+	"fmt"
 	"net"
 	"net/netip"
 	"net/url"
@@ -128,12 +129,18 @@ func checkText(rule, s string) string {
 	case "own_cookie":
 		ok, must = s == "" || tokenForm.MatchString(s), "must be a cookie name"
 	case "target":
-		ok, must = s == "" || isTarget(s) || strings.Contains(s, "$"), mustBeTarget // see checkRedirectTarget
+		if s == "" || strings.Contains(s, "$") { // see checkRedirectTarget
+			return ""
+		}
+		return checkTarget(s, s)
 	default:
 		panic("config: no rule " + rule)
 	}
 	if ok {
 		return ""
+	}
+	if encoded := encodeURL(s); strings.HasSuffix(rule, "_path") && encoded != s && checkText(rule, encoded) == "" {
+		return mustBeEncoded + encoded
 	}
 	return must
 }
@@ -143,7 +150,44 @@ func isStructuredLog(format string) bool {
 	return format == "auto" || format == "text" || format == "json"
 }
 
-const mustBeTarget = "must be a URL or a path that starts with /"
+const mustBeEncoded = "must not contain spaces or non-ASCII characters: write "
+
+// checkTarget returns why the target of a redirect is invalid, or "". The sample is the target with
+// its variables expanded.
+func checkTarget(target, sample string) string {
+	switch {
+	case isTarget(sample):
+		return ""
+	case isTarget(encodeURL(sample)):
+		return mustBeEncoded + encodeURL(target)
+	}
+	return "must be a URL or a path that starts with /"
+}
+
+// urlHost matches the start of a URL up to the end of its host name.
+var urlHost = regexp.MustCompile(`^([^/:]+://)([^/?#:]*)`)
+
+// encodeURL returns a URL or a path with its host name in Punycode, and with other spaces and
+// non-ASCII characters percent-encoded.
+func encodeURL(s string) string {
+	var b strings.Builder
+	if m := urlHost.FindStringSubmatch(s); m != nil {
+		host, err := idna.Lookup.ToASCII(m[2])
+		if err != nil || isVisibleASCII(m[2]) {
+			host = m[2]
+		}
+		b.WriteString(m[1] + host)
+		s = s[len(m[0]):]
+	}
+	for _, c := range []byte(s) {
+		if c == ' ' || c >= utf8.RuneSelf {
+			fmt.Fprintf(&b, "%%%02X", c)
+		} else {
+			b.WriteByte(c)
+		}
+	}
+	return b.String()
+}
 
 // isTarget reports whether s is a valid target of a redirect.
 func isTarget(s string) bool {
