@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/quorate/quorate/internal/base/panics"
 )
 
 // NewMetricsListener returns a Server for l that serves GET /metrics without authentication, and
@@ -22,7 +24,7 @@ func NewMetricsListener(l net.Listener, c Config) *Server {
 		MaxRequestsInFlight: maxScrapes,
 	}))
 	s.http = &http.Server{
-		Handler:                      s.detectLoop(router),
+		Handler:                      panics.Handler(c.Log, panics.Admin, s.detectLoop(router)),
 		DisableGeneralOptionsHandler: true, // detectLoop handles OPTIONS *
 		ReadTimeout:                  10 * time.Second,
 		WriteTimeout:                 30 * time.Second,

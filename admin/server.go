@@ -24,6 +24,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/quorate/quorate/internal/base/loopdetect"
+	"github.com/quorate/quorate/internal/base/panics"
 	"github.com/quorate/quorate/internal/base/textfile"
 )
 
@@ -142,7 +143,7 @@ func Open(c Config) (*Server, error) {
 		s.tokens.Store(&c.Tokens)
 	}
 	s.http = &http.Server{
-		Handler: s.detectLoop(s.restrictNetworks(s.cancelOnRevoke(s.newRouter(s.routeTable())))),
+		Handler: panics.Handler(c.Log, panics.Admin, s.detectLoop(s.restrictNetworks(s.cancelOnRevoke(s.newRouter(s.routeTable()))))),
 
 		DisableGeneralOptionsHandler: true, // detectLoop handles OPTIONS *
 		TLSConfig:                    c.TLS,

@@ -16,9 +16,11 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
+
+	"github.com/quorate/quorate/internal/testutil/panictest"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { goleak.VerifyTestMain(panictest.Guard(m)) }
 
 // startServer starts a server on a free loopback port and returns its base URL.
 func startServer(t *testing.T, change func(*Config)) string {

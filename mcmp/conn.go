@@ -12,13 +12,13 @@ import (
 	"net/http"
 	"net/netip"
 	"os"
-	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/loopdetect"
+	"github.com/quorate/quorate/internal/base/panics"
 	"github.com/quorate/quorate/proxy/http1"
 )
 
@@ -161,7 +161,7 @@ func (c *conn) buildReply(ctx context.Context, req *request) (rep reply) {
 	}
 	defer func() {
 		if p := recover(); p != nil {
-			c.server.log.ErrorContext(ctx, "message panicked", "source", c.source.String(), "command", method, "panic", fmt.Sprint(p), "stack", string(debug.Stack()))
+			panics.Report(c.server.log, panics.MCMP, p, "source", c.source.String(), "command", method)
 			rep = refusalReply(newError(typeGeneral, "Internal error"))
 			rep.close = true
 		}

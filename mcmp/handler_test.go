@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/panictest"
 )
 
 // register registers a worker with one context and a load factor.
@@ -406,7 +407,7 @@ func TestWildcardHostUsesSourceAddress(t *testing.T) {
 
 func TestPanicAffectsOnlyOneMessage(t *testing.T) {
 	r := newTestServer(t, func(r *testServer, _ *Config) {
-		r.propose = func(context.Context, fsm.Command) (fsm.Result, error) { panic("bug") }
+		r.propose = func(context.Context, fsm.Command) (fsm.Result, error) { panic(panictest.Provoked) }
 	})
 	if a := r.roundTrip(t, "CONFIG", "/", "JVMRoute=w1"); a.String() != "500 GENERAL: Internal error" || !a.close {
 		t.Error(a)

@@ -17,9 +17,10 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/panictest"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { goleak.VerifyTestMain(panictest.Guard(m)) }
 
 // testServer is a Server without a cluster. Propose applies commands immediately, and the test
 // supplies the results that would come from the cluster and the proxy.

@@ -76,9 +76,6 @@ func TestHostileRegistrationsAreContained(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if n := r.logs.count("message panicked"); n != 0 {
-		t.Errorf("%d panics", n)
-	}
 	t.Logf("%d hostile registrations in %d families", sent, families)
 }
 

@@ -3,12 +3,12 @@ package proxy
 import (
 	"encoding/binary"
 	"math/rand/v2"
-	"runtime/debug"
 	"sync"
 	"time"
 
 	"github.com/oklog/ulid/v2"
 	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/internal/base/panics"
 	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/proxy/accesslog"
 	"github.com/quorate/quorate/proxy/forwarded"
@@ -282,7 +282,7 @@ func (p *Proxy) recoverPanic(x *exchange) {
 	if e == nil {
 		return
 	}
-	p.log.Error("request panicked", "request", x.id, "panic", e, "stack", string(debug.Stack()))
+	panics.Report(p.log, panics.Proxy, e, "request", x.id)
 	x.resumeAt = notParked
 	x.stopPump()
 	x.releaseConn(false, 0)

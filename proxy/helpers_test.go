@@ -17,11 +17,12 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/panictest"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 	"go.uber.org/goleak"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { goleak.VerifyTestMain(panictest.Guard(m)) }
 
 // patience is the timeout for expected events. It is generous, because the host may be busy.
 const patience = 20 * time.Second

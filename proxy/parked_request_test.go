@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/panictest"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
@@ -359,7 +360,7 @@ func TestDrainWaitsForParkedRequest(t *testing.T) {
 func TestPanicAfterParkingIsConfined(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
-	r := startProxy(t, func(c *Config) { c.Learning = func() bool { panic("planted") } })
+	r := startProxy(t, func(c *Config) { c.Learning = func() bool { panic(panictest.Provoked) } })
 	held := holdRequests(r, "http")
 	c := dial(t, r.addr)
 	c.send(longPoll)
@@ -376,7 +377,7 @@ func TestPanicAfterParkingIsConfined(t *testing.T) {
 
 type panickingEnd struct{ tunnelEnd }
 
-func (panickingEnd) TryRead([]byte) (int, error) { panic("planted") }
+func (panickingEnd) TryRead([]byte) (int, error) { panic(panictest.Provoked) }
 
 func TestPanicInTunnelIsConfined(t *testing.T) {
 	r := startProxy(t, nil)

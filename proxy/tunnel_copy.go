@@ -4,9 +4,9 @@ import (
 	"errors"
 	"io"
 	"os"
-	"runtime/debug"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/panics"
 	"github.com/quorate/quorate/proxy/internal/parking"
 	"github.com/quorate/quorate/proxy/wire"
 )
@@ -47,7 +47,7 @@ func (d *tunnelDirection) copy() (err error) {
 	t := d.t
 	defer func() {
 		if e := recover(); e != nil {
-			t.p.log.Error("request panicked", "request", t.requestID, "panic", e, "stack", string(debug.Stack()))
+			panics.Report(t.p.log, panics.Proxy, e, "request", t.requestID)
 			err = errAborted
 		}
 	}()

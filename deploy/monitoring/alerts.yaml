@@ -63,6 +63,15 @@ groups:
             The replica has probably run out of file descriptors or memory. `quorate doctor` reports how many file
             descriptors it needs; raise LimitNOFILE in the systemd unit accordingly.
 
+      - alert: QuoratePanics
+        expr: sum by (job, instance, component) (increase(quorate_panics_total[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: a request panicked in the component {{ $labels.component }}"
+          description: >-
+            The request failed because of a bug in quorate. Search the replica's process log for `panicked`, and report
+            the bug with the logged stack trace.
+
   - name: quorate-workers
     rules:
       - alert: QuorateWorkerOut
@@ -216,7 +225,7 @@ groups:
       - alert: QuorateProblem
         # Covers the problem codes without an alert of their own. worker_refused clears after only 10 minutes.
         expr: >-
-          max by (job, code) (quorate_problems{code!~"worker_outlier|health_check_failing|all_health_checks_failing|no_usable_worker|floating_ip_unassigned|floating_ip_conflict|no_leader|replica_unreachable|lagging|few_voters|state_differs|versions_differ|disk_full|disk_slow|disk_fails|certificate_expires|acme_no_certificate|acme_renewal_failing|clock_skew"}) > 0
+          max by (job, code) (quorate_problems{code!~"worker_outlier|health_check_failing|all_health_checks_failing|no_usable_worker|floating_ip_unassigned|floating_ip_conflict|no_leader|replica_unreachable|lagging|few_voters|state_differs|versions_differ|disk_full|disk_slow|disk_fails|certificate_expires|acme_no_certificate|acme_renewal_failing|clock_skew|request_panicked"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -39,6 +39,7 @@ tests:
       - {series: 'quorate_application_requests_total{job="quorate", instance="lb1:7302", context="/shop", code="2xx"}', values: 0+6000x120}
       - {series: 'quorate_application_requests_total{job="quorate", instance="lb1:7302", context="/shop", code="5xx"}', values: 0+6x120}
       - {series: 'quorate_accept_failures_total{job="quorate", instance="lb1:7302"}', values: 7+0x120}
+      - {series: 'quorate_panics_total{job="quorate", instance="lb1:7302", component="proxy"}', values: 7+0x120}
       - {series: 'quorate_log_dropped_total{job="quorate", instance="lb1:7302"}', values: 7+0x120}
       - {series: 'quorate_access_log_dropped_total{job="quorate", instance="lb1:7302"}', values: 7+0x120}
       - {series: 'quorate_data_free_bytes{job="quorate", instance="lb1:7302"}', values: 9000000000+0x120}
@@ -157,6 +158,20 @@ tests:
         eval_time: 20m
         exp_samples:
           - {labels: '{alertname="QuorateClientsRefused", severity="critical"}', value: 1}
+
+  - name: one request panics
+    interval: 1m
+    input_series:
+      - {series: 'quorate_panics_total{job="quorate", instance="lb1:7302", component="proxy"}', values: 0+0x10 1+0x30}
+      - {series: 'quorate_problems{job="quorate", instance="lb1:7302", code="request_panicked"}', values: 0+0x10 1+0x30}
+    promql_expr_test:
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="QuoratePanics", severity="warning"}', value: 1}
+      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples: []
 
   - name: a worker is unreachable
     interval: 1m

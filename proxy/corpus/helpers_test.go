@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/panictest"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
 	"go.uber.org/goleak"
@@ -25,7 +26,7 @@ func TestMain(m *testing.M) {
 	if flag.Lookup("test.parallel").Value.String() == strconv.Itoa(runtime.GOMAXPROCS(0)) {
 		flag.Set("test.parallel", "32") // the cases mostly wait on I/O
 	}
-	goleak.VerifyTestMain(m)
+	goleak.VerifyTestMain(panictest.Guard(m))
 }
 
 // requireLinux skips the test on other systems.

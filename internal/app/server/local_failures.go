@@ -11,7 +11,7 @@ import (
 const maxAuthFailures = 10
 
 // localFailures lists this replica's unusable roots, password files, authentication services and TLS
-// files for its report.
+// files, and its recent panics, for its report.
 func (s *Server) localFailures() (list []raftnode.LocalFailure) {
 	add := func(code, detail string, since time.Time) {
 		list = append(list, raftnode.LocalFailure{Code: code, Detail: detail, Age: time.Since(since).Milliseconds()})
@@ -26,7 +26,7 @@ func (s *Server) localFailures() (list []raftnode.LocalFailure) {
 	for _, w := range s.certificates.reloadFailures() {
 		add(problem.TLSFileUnusable, "cannot reload a TLS file: "+w.failure.Error(), w.failingSince)
 	}
-	return list
+	return append(list, recentPanics()...)
 }
 
 // localFailureProblems returns a problem for each local failure of each reachable replica.

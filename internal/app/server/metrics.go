@@ -29,7 +29,7 @@ func (s *Server) registerMetrics() {
 	if s.cfg.Metrics.PerWorker {
 		s.registry.MustRegister(healthGauges{s.proxy})
 	}
-	s.registry.MustRegister(&s.floating, acmeMetrics{s})
+	s.registry.MustRegister(&s.floating, acmeMetrics{s}, panicCounters{})
 	s.registry.MustRegister(s.mcmp.Collectors()...)
 	s.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "quorate_log_dropped_total",
 		Help: "Process log lines that were dropped."}, func() float64 { return float64(s.options.Logs.Dropped()) }))

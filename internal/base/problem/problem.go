@@ -29,6 +29,7 @@ const (
 	ArchiveGap         = "archive_gap"
 	OverLimit          = "over_limit"
 	WorkerRefused      = "worker_refused"
+	RequestPanicked    = "request_panicked"
 	PoolSaturated      = "pool_saturated"
 	RootUnusable       = "root_unusable"
 	AuthFailing        = "auth_failing"
@@ -147,6 +148,9 @@ var kinds = []Kind{
 	{WorkerRefused, Error, false,
 		"A worker's message was rejected in the last 10 minutes, and the worker has not registered since. The worker or one of its applications receives no requests.",
 		"Correct the worker's configuration and restart the worker. Workers do not retry after a SYNTAX error.", "", "troubleshooting.md#a-worker-does-not-register-or-is-unreachable"},
+	{RequestPanicked, Error, false,
+		"In the last hour, a request or MCMP message failed because of a bug in quorate. The replica keeps serving other requests.",
+		"Search that replica's process log for `panicked`, and report the bug with the logged stack trace. No restart is needed.", "", ""},
 	{ACMERenewalFailing, Warning, false,
 		"The last attempt to renew an ACME certificate failed. The replicas keep serving the current certificate.",
 		"Correct the reported cause before the certificate expires. The leader retries automatically.",

@@ -24,7 +24,7 @@ import (
 type Cluster struct {
 	*localcluster.Cluster
 	T             testing.TB
-	ExpectedError string // text of an ERROR log line that the test provokes on purpose
+	ExpectedError string // text of an ERROR log line that the test provokes on purpose; it never excuses a panic
 }
 
 // StartCluster starts three replicas and waits until they are healthy.
@@ -124,7 +124,7 @@ func (c *Cluster) cleanup() {
 			c.T.Error(err)
 		}
 		for _, line := range lines {
-			if c.ExpectedError == "" || !strings.Contains(line, c.ExpectedError) {
+			if isPanic(line) || c.ExpectedError == "" || !strings.Contains(line, c.ExpectedError) {
 				c.T.Errorf("%s: %s", r.Name, line)
 			}
 		}

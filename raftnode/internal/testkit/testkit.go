@@ -14,6 +14,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/quorate/quorate/internal/testutil/panictest"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
@@ -61,7 +62,7 @@ func Main(m *testing.M, commands map[string]func(args []string) error) {
 	if given := flag.Lookup("test.parallel"); given.Value.String() == given.DefValue && runtime.GOMAXPROCS(0) < 6 {
 		_ = flag.Set("test.parallel", strconv.Itoa(parallel))
 	}
-	goleak.VerifyTestMain(m)
+	goleak.VerifyTestMain(panictest.Guard(m))
 }
 
 // Child returns a subprocess that runs one of the commands passed to Main, for code that may crash

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/panics"
 )
 
 const (
@@ -111,7 +113,7 @@ func (l *Port) newServer() *http.Server {
 			PingTimeout:          pingTimeout,
 			WriteByteTimeout:     pingAfter + pingTimeout,
 		},
-		Handler: http.HandlerFunc(l.serveRPC),
+		Handler: panics.Handler(l.log, panics.Cluster, http.HandlerFunc(l.serveRPC)),
 		ConnContext: func(ctx context.Context, conn net.Conn) context.Context {
 			return context.WithValue(ctx, callerKey{}, conn.(*tls.Conn).NetConn().(*connection).hello)
 		},

@@ -229,12 +229,8 @@ func (s *site) startQuorate() (*server, []string, error) {
 	for _, set := range sets {
 		args = append(args, "--set", set)
 	}
-	p, err := localcluster.Start(exec.Command(e2ekit.Binary, args...), root+"/quorate.log")
-	s.must(err)
+	p := e2ekit.StartServer(s.t, root+"/quorate.log", args...)
 	s.t.Cleanup(func() {
-		if err := p.Kill(); err != nil {
-			s.t.Error(err)
-		}
 		localcluster.CloseIdle()
 		if text, err := os.ReadFile(file); s.t.Failed() && err == nil {
 			s.t.Logf("quorate.yaml:\n%s", text)

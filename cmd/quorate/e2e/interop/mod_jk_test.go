@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -43,12 +42,8 @@ func TestCheckFromModJK(t *testing.T) {
 	}
 
 	replica := &localcluster.Replica{Admin: e2ekit.FreeAddress(t)}
-	p, err := localcluster.Start(exec.Command(e2ekit.Binary, "serve", "--config", file, "--set", "replica.name=lb1", "--set", "replica.data_dir="+dir+"/data",
-		"--set", "admin.address="+replica.Admin, "--set", "mcmp.listeners="+e2ekit.FreeAddress(t), "--set", "log.output=stderr"), dir+"/log")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = p.Kill() })
+	p := e2ekit.StartServer(t, dir+"/log", "serve", "--config", file, "--set", "replica.name=lb1", "--set", "replica.data_dir="+dir+"/data",
+		"--set", "admin.address="+replica.Admin, "--set", "mcmp.listeners="+e2ekit.FreeAddress(t), "--set", "log.output=stderr")
 	ctx, cancel := e2ekit.TimeoutContext()
 	defer cancel()
 	err = p.Await(ctx, "workers", func() error {

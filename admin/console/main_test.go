@@ -1,0 +1,10 @@
+package console
+
+import (
+	"os"
+	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/panictest"
+)
+
+func TestMain(m *testing.M) { os.Exit(panictest.Guard(m).Run()) }
