@@ -70,7 +70,7 @@ groups:
           summary: "{{ $labels.instance }}: a request panicked in the component {{ $labels.component }}"
           description: >-
             The request failed because of a bug in quorate. Search the replica's process log for `panicked`, and report
-            the bug with the logged stack trace.
+            the bug with the logged stack trace and the output of `quorate version`.
 
   - name: quorate-workers
     rules:

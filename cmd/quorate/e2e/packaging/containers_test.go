@@ -123,6 +123,11 @@ func TestCheckContainersFormCluster(t *testing.T) {
 	began = time.Now()
 	p.mustCompose("stop")
 	rows.Add("docker-compose stop", "%s: %s", textfmt.Seconds(time.Since(began)), p.checkGracefulExit(append(replicas, "w1", "w2", "w3", "w4")))
+	logs, err := p.compose("logs", "--no-color")
+	if err != nil {
+		t.Error(err)
+	}
+	e2ekit.FailOnPanic(t, logs)
 	p.mustCompose("down", "-v")
 	label := "label=com.docker.compose.project=" + p.name
 	for what, list := range map[string][]string{
