@@ -212,6 +212,8 @@ type Timeouts struct {
 	Body   time.Duration `key:"body" default:"60s" reload:"yes" doc:"Maximum pause while receiving a request body"`
 	Write  time.Duration `key:"write" default:"60s" reload:"yes" doc:"Maximum time for a client to read each 1 MB of a response"`
 	Idle   time.Duration `key:"idle" default:"75s" reload:"yes" doc:"Keep-alive timeout between requests. Set it above that of a front-end load balancer (often 60s)"`
+
+	HalfClosed time.Duration `key:"half_closed" default:"0s" reload:"yes" doc:"How long a request waits for response data after an HTTP/1 client has closed its sending side. 0: the client counts as disconnected"`
 }
 
 // TrafficLimits limits client connections and request sizes.
@@ -296,6 +298,8 @@ type Upgrade struct {
 	Protocols   []string          `key:"protocols" default:"websocket" rule:"upgrade" reload:"yes" doc:"Protocols that clients can upgrade to. *: any"`
 	IdleTimeout time.Duration     `key:"idle_timeout" default:"0s" reload:"yes" doc:"Idle time after which an upgraded connection is closed. 0: never"`
 	Connectors  map[string]string `key:"connectors" rule:"connector" reload:"yes" doc:"HTTP connectors that handle upgrades for AJP workers, by route, such as app-1: http://10.0.1.21:8080"`
+
+	HalfClosedTimeout time.Duration `key:"half_closed_timeout" default:"60s" reload:"yes" doc:"Idle time after which an upgraded connection is closed once one end has closed its sending side. 0: never"`
 }
 
 // Health configures active health checks of workers.

@@ -105,6 +105,10 @@ type Timeouts struct {
 	Body   time.Duration // the longest pause between two reads of a request body
 	Write  time.Duration // time allowed for each write of up to 1 MB to the client
 	Idle   time.Duration // the longest pause between two requests
+
+	// HalfClosed is the longest wait for response data after an HTTP/1 client has closed its sending
+	// side. With 0, such a client counts as disconnected.
+	HalfClosed time.Duration
 }
 
 // Limits holds the limits on clients.
@@ -162,6 +166,8 @@ type UpstreamTLS struct {
 type Upgrade struct {
 	Protocols   []string      // allowed Upgrade values; "*" allows all but h2c, HTTP and TLS
 	IdleTimeout time.Duration // closes a tunnel without traffic in either direction; 0 disables it
+	// HalfClosedTimeout closes a tunnel without traffic after one direction has ended; 0 disables it.
+	HalfClosedTimeout time.Duration
 	// Connectors maps the JVMRoute of an AJP worker to the address that receives its upgrade
 	// requests: http://host:port or https://host:port.
 	Connectors map[string]string

@@ -109,6 +109,9 @@ type requestState struct {
 	closedBy        string
 	cause           error // why the request failed, for the access log
 
+	halfClosedSince time.Time // when the wait for more response data for a half-closed client began; zero for other clients
+	halfClosedSent  int64     // the value of the sent field at that time
+
 	retries         int            // retries that count towards Maxattempts
 	attempts        int            // all attempts, for the access log
 	failedDials     int            // failed dials, which do not count as retries

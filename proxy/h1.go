@@ -77,7 +77,21 @@ func (h *h1) resume() {
 	}
 }
 
-func (h *h1) disconnected() bool { return h.conn.Gone() }
+// disconnected cannot tell a client that has left from one that has closed only its sending side,
+// because both send FIN. Timeouts.HalfClosed decides how long to assume that the client still reads.
+func (h *h1) disconnected() bool {
+	if !h.conn.Gone() {
+		return false
+	}
+	x, limit := h.x, h.x.tuning.Timeouts.HalfClosed
+	if limit <= 0 || h.conn.Broken() {
+		return true
+	}
+	if x.halfClosedSince.IsZero() || x.halfClosedSent != x.sent {
+		x.halfClosedSince, x.halfClosedSent = time.Now(), x.sent
+	}
+	return time.Since(x.halfClosedSince) >= limit
+}
 
 func (h *h1) source() parking.Source { return h.conn }
 

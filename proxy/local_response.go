@@ -60,6 +60,10 @@ func (x *exchange) writePlainText(status int, text string, closing bool, extra .
 // writeResponse sends a local response. The extra header lines must include Content-Type if there
 // is a body.
 func (x *exchange) writeResponse(status int, text string, closing bool, extra ...string) {
+	if x.p.isAborting() { // abortAll closes the client's connection, so no status may be recorded as sent
+		x.abandonRequest()
+		return
+	}
 	x.acquireBuffers()
 	if x.body.present {
 		if closing && !x.body.complete || !x.discardBody() {
@@ -257,7 +261,7 @@ func (p *Proxy) writeBodyError(x *exchange, err error) {
 	}
 }
 
-// abandonRequest ends the exchange without a response, because the client has disconnected.
+// abandonRequest ends the exchange without a response, because the client's connection has ended.
 func (x *exchange) abandonRequest() {
 	x.closedBy, x.broken, x.closing = "client", true, true
 	x.downstream.abort()

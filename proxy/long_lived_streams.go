@@ -112,7 +112,7 @@ func (p *Proxy) closeDueStreams() {
 func (p *Proxy) abortTunnels() {
 	p.streams.each(func(x *exchange) {
 		if x.tunnel != nil {
-			x.tunnel.abort()
+			x.tunnel.abort(errTunnelShutdown)
 		}
 	})
 }
@@ -153,7 +153,7 @@ func (t *tunnel) sendClose() bool {
 	// Resume undoes the Wake from goAway. It would also undo a concurrent abort, so check for an
 	// abort afterwards.
 	t.worker.Resume()
-	if t.aborted.Load() {
+	if t.isAborted() {
 		return false
 	}
 	if !t.frames.atBoundary() || t.frames.closed {

@@ -52,7 +52,10 @@ func (x *exchange) park() {
 		w.headerLen, w.used = 0, 0
 		x.shrinkClientBuf()
 		wait = parking.Wait{Input: w.c.Conn, Peer: x.downstream.source(), Until: parking.Earliest(w.since.Add(w.timeout), x.deadline)}
-		if w.c.Unacknowledged() {
+		if !x.halfClosedSince.IsZero() {
+			wait.Peer = nil // the FIN would end every wait immediately, so the client is polled instead
+		}
+		if wait.Peer == nil || w.c.Unacknowledged() {
 			wait.Until = parking.Earliest(wait.Until, time.Now().Add(maxPollInterval))
 		}
 	}

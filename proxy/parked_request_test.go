@@ -382,7 +382,7 @@ func (panickingEnd) TryRead([]byte) (int, error) { panic(panictest.Provoked) }
 func TestPanicInTunnelIsConfined(t *testing.T) {
 	r := startProxy(t, nil)
 	d := tunnelDirection{t: &tunnel{p: r.Proxy}, from: panickingEnd{}, quiet: true}
-	if err := d.copy(); err != errAborted || !strings.Contains(r.logs.String(), "request panicked") {
+	if err := d.copy(); err != errTunnelPanicked || !strings.Contains(r.logs.String(), "request panicked") {
 		t.Errorf("got %v, and logged %s", err, r.logs)
 	}
 }

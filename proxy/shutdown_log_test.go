@@ -35,5 +35,8 @@ func TestShutdownDeadlineIsLoggedAsTheCause(t *testing.T) {
 		if line := lines.String(); !strings.Contains(line, `"closed_by":"quorate"`) || !strings.Contains(line, errAborted.Error()) {
 			t.Errorf("access log: %s", line)
 		}
+		if sent := map[string]string{"headers": `"status":499,`, "body": `"status":200,`}[awaited]; !strings.Contains(lines.String(), sent) {
+			t.Errorf("the access log lacks %s: %s", sent, lines)
+		}
 	})
 }

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -43,14 +44,16 @@ func (p *Proxy) allowedUpgrade(x *exchange) string {
 }
 
 // runTunnel starts copying bytes in both directions after a 101 response, and parks the request. The
-// tunnel lasts until both ends have closed, either end fails, upstream.upgrade.idle_timeout expires,
+// tunnel lasts until both ends have closed, either end fails, a timeout of upstream.upgrade expires,
 // or this replica shuts down. The request counts as in flight until then.
 func (p *Proxy) runTunnel(x *exchange, w *roundTrip) {
 	x.spot.Leave() // the tunnel watches the connections from now on
 	x.tunnelled, x.closing = true, true
 	client, tcp := x.downstream.switchProtocols(&x.resp, x.rewriteResponse(&x.resp, x.upstreamBuf, w.u))
 	tcp.SetKeepAlive(true) // detects a client that has vanished
-	t := &tunnel{p: p, request: &x.spot, client: client, worker: w.c.Conn, idle: x.tuning.upstream.Upgrade.IdleTimeout, hostTimeout: w.u.hostTimeout}
+	settings := &x.tuning.upstream.Upgrade
+	t := &tunnel{p: p, request: &x.spot, client: client, worker: w.c.Conn,
+		idle: settings.IdleTimeout, halfClosedTimeout: settings.HalfClosedTimeout, hostTimeout: w.u.hostTimeout}
 	first := x.upstreamBuf[w.headerLen:x.upstreamBufLen]
 	if strings.EqualFold(x.upgrade, "websocket") {
 		t.frames = new(frameScanner)
@@ -63,6 +66,7 @@ func (p *Proxy) runTunnel(x *exchange, w *roundTrip) {
 	if _, err := client.Write(x.out); err != nil {
 		x.closedBy, x.cause = "client", err
 	} else if behind := x.clientBuf[x.body.raw:x.clientBufLen]; len(behind) > 0 { // sent without waiting for the 101 response
+		x.body.total += int64(len(behind))
 		if _, err := w.c.Write(behind); err != nil {
 			x.closedBy, x.cause = "worker", err
 		}
@@ -79,8 +83,8 @@ func (p *Proxy) runTunnel(x *exchange, w *roundTrip) {
 	}
 	t.requestID = x.id
 	t.recordActivity()
-	t.toWorker = tunnelDirection{t: t, from: client, to: t.worker}
-	t.toClient = tunnelDirection{t: t, from: t.worker, to: client, frames: t.frames}
+	t.toWorker = tunnelDirection{t: t, from: client, to: t.worker, sender: "client", receiver: "worker"}
+	t.toClient = tunnelDirection{t: t, from: t.worker, to: client, sender: "worker", receiver: "client", frames: t.frames}
 	t.copying.Store(2)
 	p.goroutines.Serve(&t.toWorker)
 	p.goroutines.Serve(&t.toClient)
@@ -95,8 +99,11 @@ func (x *exchange) awaitTunnelEnd() {
 		return
 	}
 	x.sent += t.toClient.moved
-	if t.goingAway() {
+	x.body.total += t.toWorker.moved
+	if why := t.aborted.Load(); t.goingAway() {
 		x.closedBy = "quorate"
+	} else if why != nil {
+		x.closedBy, x.cause = why.by, why.err
 	}
 	x.releaseConn(false, 0)
 }
@@ -131,27 +138,60 @@ type tunnel struct {
 	// deadline is when checkTunnels aborts a tunnel that is closing, in nanoseconds since Proxy.born.
 	// It is 0 until goAway is called.
 	deadline     atomic.Int64
-	idle         time.Duration // the idle timeout; 0 disables it
-	hostTimeout  time.Duration // see upstream.hostTimeout
-	lastActivity atomic.Int64  // when data last arrived, in nanoseconds since Proxy.born
-	checks       atomic.Int32  // how many more times checkTunnels has to check this tunnel
-	aborted      atomic.Bool
+	idle         time.Duration               // the idle timeout; 0 disables it
+	hostTimeout  time.Duration               // see upstream.hostTimeout
+	lastActivity atomic.Int64                // when data last arrived, in nanoseconds since Proxy.born
+	checks       atomic.Int32                // how many more times checkTunnels has to check this tunnel
+	aborted      atomic.Pointer[tunnelError] // the first reason to abort; nil if there was none
+
+	halfClosed        atomic.Bool   // a direction has ended with EOF
+	halfClosedTimeout time.Duration // the idle timeout from then on; 0 disables it
 
 	mu    sync.Mutex
 	ended bool // check must no longer use the connections
 }
 
-// abort interrupts both directions.
-func (t *tunnel) abort() {
-	t.aborted.Store(true)
+// A tunnelError is a reason to abort a tunnel, with the party that the access log attributes it to.
+type tunnelError struct {
+	by  string
+	err error
+}
+
+func (e *tunnelError) Error() string { return e.err.Error() }
+
+var (
+	errTunnelShutdown   = &tunnelError{"quorate", errAborted}
+	errTunnelPanicked   = &tunnelError{"quorate", errors.New("internal error")}
+	errTunnelIdle       = &tunnelError{"quorate", errors.New("no traffic for upstream.upgrade.idle_timeout")}
+	errTunnelHalfClosed = &tunnelError{"quorate", errors.New("no traffic for upstream.upgrade.half_closed_timeout")}
+	errTunnelClientLost = &tunnelError{"client", errors.New("the client's host is unreachable")}
+	errTunnelWorkerLost = &tunnelError{"worker", errHostUnreachable}
+)
+
+// abort interrupts both directions. Only the first reason is kept, because the later ones follow from it.
+func (t *tunnel) abort(why *tunnelError) {
+	t.aborted.CompareAndSwap(nil, why)
 	t.client.Interrupt()
 	t.worker.Interrupt()
 }
 
+func (t *tunnel) isAborted() bool { return t.aborted.Load() != nil }
+
+// halfClose records that a direction has ended with EOF, and reports whether it is the first.
+func (t *tunnel) halfClose() (first bool) {
+	t.lastActivity.Store(int64(time.Since(t.p.born))) // before the flag, so that check never sees an older time
+	first = !t.halfClosed.Swap(true)
+	t.scheduleChecks()
+	return first
+}
+
+// halfClosedTimeoutRuns reports whether the tunnel is aborted if it stays idle for halfClosedTimeout.
+func (t *tunnel) halfClosedTimeoutRuns() bool { return t.halfClosedTimeout > 0 && t.halfClosed.Load() }
+
 // recordActivity is called before data is forwarded. It restarts the idle timeout, and makes sure that
 // the data will be acknowledged.
 func (t *tunnel) recordActivity() {
-	if t.idle > 0 {
+	if t.idle > 0 || t.halfClosed.Load() {
 		t.lastActivity.Store(int64(time.Since(t.p.born)))
 	}
 	t.scheduleChecks()
@@ -182,7 +222,8 @@ func (t *tunnel) scheduleChecks() {
 
 // checkTunnels is called once a second. It aborts the tunnels whose client or worker host has become
 // unreachable, which TCP keep-alive does not detect while data is unacknowledged. It also aborts
-// tunnels that are still open at the deadline set by goAway. Idle tunnels cost nothing here.
+// tunnels that are still open at the deadline set by goAway, and half-closed tunnels that are idle.
+// Other idle tunnels cost nothing here.
 func (s *streamSet) checkTunnels(clientTimeout time.Duration) {
 	// Do not hold the lock during the system calls, because every tunnel with new data would wait for it.
 	s.checkMu.Lock()
@@ -199,12 +240,18 @@ func (t *tunnel) check(clientTimeout time.Duration) (again bool) {
 	defer t.mu.Unlock()
 	switch {
 	case t.ended:
-		return false
-	case t.isOverdue() || t.worker.Lost(t.hostTimeout) || clientTimeout > 0 && t.client.Lost(clientTimeout):
-		t.abort()
-		return false
-	case t.goingAway() || t.worker.Unacknowledged() || clientTimeout > 0 && t.client.Unacknowledged():
+	case t.isOverdue():
+		t.abort(errTunnelShutdown)
+	case t.worker.Lost(t.hostTimeout):
+		t.abort(errTunnelWorkerLost)
+	case clientTimeout > 0 && t.client.Lost(clientTimeout):
+		t.abort(errTunnelClientLost)
+	case t.halfClosedTimeoutRuns() && time.Since(t.p.born)-time.Duration(t.lastActivity.Load()) >= t.halfClosedTimeout:
+		t.abort(errTunnelHalfClosed)
+	case t.goingAway() || t.halfClosedTimeoutRuns() || t.worker.Unacknowledged() || clientTimeout > 0 && t.client.Unacknowledged():
 		return true
+	default:
+		return t.checks.Add(-1) > 0
 	}
-	return t.checks.Add(-1) > 0
+	return false
 }

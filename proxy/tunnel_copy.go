@@ -15,13 +15,14 @@ import (
 // is flowing, and is parked otherwise.
 type tunnelDirection struct {
 	pooledBuffer
-	t        *tunnel
-	from, to tunnelEnd
-	frames   *frameScanner // nil except for the direction from a WebSocket worker to its client
-	moved    int64
-	spot     parking.Spot
-	quiet    bool      // messages are rare, so the direction is parked after each one
-	lastRead time.Time // when the last such message arrived
+	t                *tunnel
+	from, to         tunnelEnd
+	sender, receiver string        // the parties at those ends, as the access log names them
+	frames           *frameScanner // nil except for the direction from a WebSocket worker to its client
+	moved            int64
+	spot             parking.Spot
+	quiet            bool      // messages are rare, so the direction is parked after each one
+	lastRead         time.Time // when the last such message arrived
 }
 
 // Run implements goroutines.Job. It propagates EOF as a half-close, and aborts the tunnel on any
@@ -34,8 +35,12 @@ func (d *tunnelDirection) Run() {
 		return
 	}
 	d.spot.Leave()
-	if err != io.EOF || d.to.CloseWrite() != nil {
-		t.abort()
+	if why, ok := err.(*tunnelError); ok {
+		t.abort(why)
+	} else if err != io.EOF {
+		t.abort(&tunnelError{d.sender, err})
+	} else if first, err := t.halfClose(), d.to.CloseWrite(); first && err != nil { // after both EOFs, nothing is left to abort
+		t.abort(&tunnelError{d.receiver, err})
 	}
 	if t.copying.Add(-1) == 0 {
 		t.request.Wake()
@@ -43,18 +48,19 @@ func (d *tunnelDirection) Run() {
 }
 
 // copy moves data until it pauses, in which case the result is errParking, or until EOF or an error.
+// An error that is not a *tunnelError comes from the sender.
 func (d *tunnelDirection) copy() (err error) {
 	t := d.t
 	defer func() {
 		if e := recover(); e != nil {
 			panics.Report(t.p.log, panics.Proxy, e, "request", t.requestID)
-			err = errAborted
+			err = errTunnelPanicked
 		}
 	}()
 	movedBefore := d.startInterval()
 	for {
-		if t.aborted.Load() || d.frames != nil && t.goingAway() && !t.sendClose() {
-			return errAborted
+		if t.isAborted() || d.frames != nil && t.goingAway() && !t.sendClose() {
+			return errTunnelShutdown
 		}
 		n, err := d.read()
 		switch {
@@ -62,8 +68,10 @@ func (d *tunnelDirection) copy() (err error) {
 			if err := d.forward(n); err != nil {
 				return err
 			}
-		case !errors.Is(err, os.ErrDeadlineExceeded) || t.idleTimedOut():
+		case !errors.Is(err, os.ErrDeadlineExceeded):
 			return err
+		case t.idleTimedOut():
+			return errTunnelIdle
 		case d.quiet:
 			return errParking
 		default:
@@ -102,7 +110,7 @@ func (d *tunnelDirection) read() (int, error) {
 // without blocking.
 func (d *tunnelDirection) Consume(b []byte) int {
 	t := d.t
-	if len(b) == bufferSize || t.goingAway() || t.aborted.Load() {
+	if len(b) == bufferSize || t.goingAway() || t.isAborted() {
 		return 0
 	}
 	t.recordActivity()
@@ -126,10 +134,13 @@ func (d *tunnelDirection) forward(n int) (err error) {
 		_, err = d.to.Write(d.buf.up[:n])
 	}
 	d.Give()
-	if err == nil && full { // a full buffer suggests a bulk transfer that is worth splicing
-		err = d.splice()
+	switch {
+	case err != nil:
+		return &tunnelError{d.receiver, err}
+	case full: // a full buffer suggests a bulk transfer that is worth splicing
+		return d.splice()
 	}
-	return err
+	return nil
 }
 
 // splice moves data with splice(2). It returns nil if the caller should resume copying, because
@@ -159,8 +170,10 @@ func (d *tunnelDirection) splice() error {
 			d.t.recordActivity()
 		}
 		switch {
-		case lost || d.t.aborted.Load(): // if bytes in the pipe were lost, the stream cannot continue
-			return errAborted
+		case lost: // the bytes in the pipe could not be written, so the stream cannot continue
+			return &tunnelError{d.receiver, err}
+		case d.t.isAborted():
+			return d.t.aborted.Load()
 		case !ok || errors.Is(err, os.ErrDeadlineExceeded):
 			return nil // release the pipe for other connections
 		case err != nil:

@@ -34,7 +34,7 @@ traffic:                          # your users
   ready_path: ""                  # e.g. /.ready: readiness, answered here, for a VIP or cloud balancer
   trusted_proxies: []             # CIDRs whose X-Forwarded-* and PROXY headers are believed
   trust_client_cert_headers: false
-  timeouts: {header: 20s, body: 60s, write: 60s, idle: 75s}    # write per 1 MB of progress; idle above the 60s of balancers in front
+  timeouts: {header: 20s, body: 60s, write: 60s, idle: 75s, half_closed: 0s}    # write per 1 MB of progress; idle above the 60s of balancers in front
   body_min_rate: 500B/s
   max_slow_uploads: 32
   limits: {connections: 20000, connections_per_client: 0, header_bytes: 32KiB, headers: 100, request_line_bytes: 8KiB, body_bytes: 0, requests_per_connection: 0}
@@ -55,7 +55,7 @@ upstream:                         # how workers are spoken to; auto = what the w
   http: {preserve_host: true, max_response_header_bytes: 64KiB}
   ajp: {max_packet_bytes: 8KiB, secret_file: "", cping_after_idle: 1s}
   tls: {verify: full, ca_file: "", cert_file: "", key_file: "", chain_file: "", key_password_file: "", key_alias: "", server_name: auto, min_version: "1.2"}    # full|ca|none
-  upgrade: {protocols: [websocket], idle_timeout: 0s, connectors: {}}    # connectors: worker: http://host:port, for ajp workers
+  upgrade: {protocols: [websocket], idle_timeout: 0s, half_closed_timeout: 60s, connectors: {}}    # connectors: worker: http://host:port, for ajp workers
   health: {probe: auto, path: "*", host: auto, interval: 5s, timeout: auto, fails: 1, remove_after: 5m}    # probe auto|options|get|head|tcp|none
   forwarded: {x_forwarded: true, forwarded: false}
 

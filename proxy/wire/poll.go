@@ -209,6 +209,13 @@ func (c *Conn) Gone() bool {
 
 func (c *Conn) onPoll(fd uintptr) { c.gone.Store(hungUp(fd)) }
 
+// Broken reports whether the connection has been reset or closed. Unlike Gone, it is false if the
+// peer has only sent FIN, and may still be reading.
+func (c *Conn) Broken() (broken bool) {
+	err := c.raw.Control(func(fd uintptr) { broken = wasReset(fd) })
+	return err != nil || broken
+}
+
 // Acked returns the number of bytes that the peer's kernel has acknowledged on a dialled
 // connection. The value is tcpi_bytes_acked, which counts the SYN as one byte. ok is false if the
 // value is unavailable. Call Acked before Close.

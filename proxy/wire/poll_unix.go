@@ -20,3 +20,10 @@ func pollNow(fd uintptr, events int16) bool {
 		}
 	}
 }
+
+// wasReset reports whether the peer has sent RST. A socket then has no peer address. Poll events are
+// no substitute, because some systems also report POLLHUP after a FIN.
+func wasReset(fd uintptr) bool {
+	_, err := unix.Getpeername(int(fd))
+	return err != nil
+}

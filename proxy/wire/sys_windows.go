@@ -69,5 +69,8 @@ func hasNothingToRead(fd uintptr) bool { return pendingEvents(fd) == 0 }
 // discardReceived discards some of the received bytes, and returns their number.
 func discardReceived(fd uintptr) (int, error) { return read(fd, make([]byte, 32<<10)) }
 
+// wasReset reports whether the peer has sent RST.
+func wasReset(fd uintptr) bool { return pendingEvents(fd)&pollError != 0 }
+
 // hungUp reports whether the peer has sent FIN or RST.
 func hungUp(fd uintptr) bool { return pendingEvents(fd)&(pollHangUp|pollError) != 0 }

@@ -101,7 +101,7 @@ func proxyTuning(t config.Traffic, log *slog.Logger) proxy.Tuning {
 	return proxy.Tuning{
 		TrustedProxies:         t.TrustedProxies,
 		TrustClientCertHeaders: t.TrustClientCertHeaders,
-		Timeouts:               proxy.Timeouts{Header: t.Timeouts.Header, Body: t.Timeouts.Body, Write: t.Timeouts.Write, Idle: t.Timeouts.Idle},
+		Timeouts:               proxy.Timeouts{Header: t.Timeouts.Header, Body: t.Timeouts.Body, Write: t.Timeouts.Write, Idle: t.Timeouts.Idle, HalfClosed: t.Timeouts.HalfClosed},
 		BodyMinRate:            int64(t.BodyMinRate),
 		MaxSlowUploads:         t.MaxSlowUploads,
 		Limits: proxy.Limits{

@@ -27,7 +27,7 @@ func proxyUpstream(c *config.Config) (proxy.Upstream, error) {
 		PreserveHost:           u.HTTP.PreserveHost,
 		MaxResponseHeaderBytes: int64(u.HTTP.MaxResponseHeaderBytes),
 		AJP:                    proxy.AJP{MaxPacketBytes: int(u.AJP.MaxPacketBytes), CPingAfterIdle: u.AJP.CPingAfterIdle},
-		Upgrade:                proxy.Upgrade{Protocols: u.Upgrade.Protocols, IdleTimeout: u.Upgrade.IdleTimeout, Connectors: u.Upgrade.Connectors},
+		Upgrade:                proxy.Upgrade{Protocols: u.Upgrade.Protocols, IdleTimeout: u.Upgrade.IdleTimeout, HalfClosedTimeout: u.Upgrade.HalfClosedTimeout, Connectors: u.Upgrade.Connectors},
 		Health: proxy.Health{Probe: u.Health.Probe, Path: u.Health.Path, Host: u.Health.Host.Or(""), Interval: u.Health.Interval,
 			Timeout: u.Health.Timeout.Or(0), Fails: u.Health.Fails},
 		XForwarded: u.Forwarded.XForwarded,

@@ -88,7 +88,7 @@ type Spot struct {
 
 // Park makes job run again after the first of the events in w. That can happen before Park returns,
 // so the caller must not use the job's state afterwards. The sources must be the same in every call
-// until Leave.
+// until Leave, except that later calls can omit the Peer.
 func (l *Lot) Park(s *Spot, job goroutines.Job, w Wait) {
 	l.waiting.Add(1)
 	if s.lot == nil {
