@@ -3,6 +3,7 @@
 package clientca
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"crypto/x509"
 	"errors"
@@ -227,10 +228,11 @@ func (t *Trust) checkChain(chain []*x509.Certificate, now time.Time) error {
 		chain = append(slices.Clip(chain), parent)
 	}
 	for i, issuer := range chain[1:] {
-		for _, l := range t.byIssuer[issuer.Subject.String()] {
-			if err := l.check(chain[i], issuer, !t.source.AcceptExpired && l.Expired(now)); err != nil {
-				return err
-			}
+		if bytes.Equal(chain[i].RawSubjectPublicKeyInfo, issuer.RawSubjectPublicKeyInfo) && chain[i].IsCA {
+			continue // two editions of one root certificate
+		}
+		if err := t.checkRevocation(chain[i], issuer, now); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -79,7 +79,7 @@ func TestCheck(t *testing.T) {
 		"revoked intermediate":    {Source{CRLDir: dir([]byte("README"), root.CRL(soon, sub.Serial()))}, ErrRevoked},
 		"revoked trusted CA":      {Source{CADir: dir(sub.TLS.Leaf.Raw), CRLFile: file(root.CRL(soon, sub.Serial()))}, ErrRevoked},
 		"CRL in the CA file":      {Source{CAFile: file(root.CertPEM(), root.CRL(soon, sub.Serial()))}, ErrRevoked},
-		"CA with the same name":   {Source{CADir: dir(namesake.CertPEM()), CRLFile: file(namesake.CRL(past, sub.Serial()))}, nil},
+		"CA with the same name":   {Source{CADir: dir(namesake.CertPEM()), CRLFile: file(root.CRL(soon), namesake.CRL(past))}, nil},
 		"expired":                 {Source{CRLFile: file(sub.CRL(past))}, ErrUnusableCRL},
 		"expired, but used":       {Source{CRLFile: file(sub.CRL(past)), AcceptExpired: true}, nil},
 		"expired and revoked":     {Source{CRLFile: file(sub.CRL(past, leaf.Serial())), AcceptExpired: true}, ErrRevoked},
@@ -166,8 +166,14 @@ func FuzzParseCRL(f *testing.F) {
 	ca := testcert.New("ca")
 	f.Add(toDER(ca.CRL(soon, big.NewInt(1))))
 	f.Add(version1CRL(ca, big.NewInt(1)))
+	f.Add(crlWith(ca, soon, issuingPoint(scope{Point: pointAt("http://ca.example/1.crl")})))
 	f.Fuzz(func(t *testing.T, der []byte) {
-		if l, err := parseCRL("file", der); err == nil && l.isSignedBy(ca.TLS.Leaf) && !bytes.Contains(der, ca.TLS.Leaf.RawSubject) {
+		l, err := parseCRL("file", der)
+		if err != nil {
+			return
+		}
+		l.scope.reasonsFor(ca.TLS.Leaf)
+		if l.isSignedBy(ca.TLS.Leaf) && !bytes.Contains(der, ca.TLS.Leaf.RawSubject) {
 			t.Error("a list of another issuer has a valid signature")
 		}
 	})

@@ -19,7 +19,9 @@ type CRL struct {
 
 	thisUpdate time.Time
 	keyID      []byte // the authority key identifier, if any
-	scope      []byte // the issuing distribution point, if the CA partitions its list
+	scope      scope
+	rawScope   []byte
+	perKey     bool // the CA publishes a separate list for each of its keys
 	serials    map[string]struct{}
 
 	signer   *x509.Certificate             // the configured CA that signed the list, or nil
@@ -49,7 +51,12 @@ func parseCRL(file string, der []byte) (*CRL, error) {
 			asn1.Unmarshal(e.Value, &authority)
 			l.keyID = authority.KeyID
 		case id == "2.5.29.28":
-			l.scope = e.Value
+			if _, err := asn1.Unmarshal(e.Value, &l.scope); err != nil {
+				return nil, &textfile.PEMError{File: file, Problem: "contains a CRL with an invalid issuing distribution point"}
+			}
+			l.rawScope = e.Value
+		case id == "1.3.6.1.4.1.311.21.1": // the CA version of Active Directory Certificate Services
+			l.perKey = true
 		case id == "2.5.29.27":
 			return nil, &textfile.PEMError{File: file, Problem: "contains a delta CRL, which is not supported", Advice: "use the CA's complete CRL"}
 		case e.Critical:
@@ -88,12 +95,6 @@ func (l *CRL) isSignedBy(ca *x509.Certificate) bool {
 	return signed.(bool)
 }
 
-// claimsKeyOf reports whether the list may be meant for this CA, and not for one with the same name
-// and another key.
-func (l *CRL) claimsKeyOf(ca *x509.Certificate) bool {
-	return len(l.keyID) == 0 || len(ca.SubjectKeyId) == 0 || bytes.Equal(l.keyID, ca.SubjectKeyId)
-}
-
 // findSigner verifies the signature if the list's issuer has the name of one of the CAs.
 func (l *CRL) findSigner(cas []*x509.Certificate) (err error) {
 	for _, ca := range cas {
@@ -110,26 +111,54 @@ func (l *CRL) findSigner(cas []*x509.Certificate) (err error) {
 	return err
 }
 
-// isSupersededBy reports whether other is a later edition of the same list.
+// isSupersededBy reports whether other is a later edition of the same list. A list of another key
+// never is, because it may omit the certificates of this key. If the signer is unknown, only the
+// optional key identifiers can tell the keys apart; a wrong guess leaves a key without a list, so
+// its certificates are rejected.
 func (l *CRL) isSupersededBy(other *CRL) bool {
-	return other.thisUpdate.After(l.thisUpdate) && other.Issuer == l.Issuer && other.signer == l.signer &&
-		bytes.Equal(other.keyID, l.keyID) && bytes.Equal(other.scope, l.scope)
+	sameKey := other.signer == l.signer && (l.Verified() || len(l.keyID) == 0 || len(other.keyID) == 0 || bytes.Equal(other.keyID, l.keyID))
+	return sameKey && other.thisUpdate.After(l.thisUpdate) && other.Issuer == l.Issuer && bytes.Equal(other.rawScope, l.rawScope)
 }
 
-// check returns an error if the list revokes the certificate, or cannot vouch for it. The issuer has
-// the same name as the list's issuer.
-func (l *CRL) check(cert, issuer *x509.Certificate, expired bool) error {
-	if !l.isSignedBy(issuer) {
-		if l.Verified() || !l.claimsKeyOf(issuer) {
-			return nil
+// checkRevocation returns nil if the issuer has no lists, or if none of them revokes the certificate
+// and the current ones cover it.
+//
+// A CA is identified by its name, and keeps its serial numbers unique when it gets a new key. Some
+// CAs then sign one list for all certificates with the new key, and others keep one list per key.
+// A revocation therefore counts in any list, but the lists of the CA's other keys vouch for a
+// certificate only if the key that issued it has none.
+func (t *Trust) checkRevocation(cert, issuer *x509.Certificate, now time.Time) error {
+	lists := t.byIssuer[issuer.Subject.String()]
+	if len(lists) == 0 {
+		return nil
+	}
+	serial, hasOwnList := cert.SerialNumber.Text(16), false
+	for _, l := range lists {
+		if _, revoked := l.serials[serial]; revoked {
+			return fmt.Errorf("certificate %q (serial number %X) %w", cert.Subject, cert.SerialNumber, ErrRevoked)
 		}
-		return fmt.Errorf("certificate %q %w: the CRL in %s has an invalid signature", cert.Subject, ErrUnusableCRL, l.File)
+		hasOwnList = hasOwnList || l.isSignedBy(issuer)
 	}
-	if _, revoked := l.serials[cert.SerialNumber.Text(16)]; revoked {
-		return fmt.Errorf("certificate %q (serial number %X) %w", cert.Subject, cert.SerialNumber, ErrRevoked)
+	var covered reasonSet
+	var problem string
+	for _, l := range lists {
+		switch reasons := l.scope.reasonsFor(cert); {
+		case reasons == 0:
+		case !l.isSignedBy(issuer) && (hasOwnList || l.perKey || !l.Verified()):
+			if !hasOwnList {
+				problem = "the CRL in " + l.File + " is not signed by the key that issued it; add that key's CRL, or the CA certificate that signs this one"
+			}
+		case l.Expired(now) && !t.source.AcceptExpired:
+			problem = "the CRL in " + l.File + " has expired"
+		default:
+			covered |= reasons
+		}
 	}
-	if expired {
-		return fmt.Errorf("certificate %q %w: the CRL in %s has expired", cert.Subject, ErrUnusableCRL, l.File)
+	if covered == allReasons {
+		return nil
 	}
-	return nil
+	if problem == "" {
+		problem = fmt.Sprintf("no CRL of %q covers it; add the lists of its distribution points %q", lists[0].Issuer, cert.CRLDistributionPoints)
+	}
+	return fmt.Errorf("certificate %q %w: %s", cert.Subject, ErrUnusableCRL, problem)
 }
