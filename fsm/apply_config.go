@@ -178,6 +178,8 @@ func (t applier) updateBalancer(cfg NodeConfig) bool {
 		if b == *old {
 			return false
 		}
+	} else if m, ok := t.tombstones.get(string(t.c.Route)); ok && m.value.Balancer == b.Name {
+		b.Number = m.value.BalancerNumber
 	} else {
 		c := *t.cluster.value
 		b.Number = c.NextBalancer

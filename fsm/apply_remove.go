@@ -54,7 +54,11 @@ func (t applier) markRemoved(n *Node, linger bool) {
 	}
 	t.saveNode(&next)
 	if !n.Config.Fixed {
-		t.putTombstone(&domainTombstone{Route: n.Route, Domain: n.Config.Domain, Since: next.Removed})
+		m := &domainTombstone{Route: n.Route, Domain: n.Config.Domain, Since: next.Removed}
+		if t.Schema() >= 5 {
+			m.Balancer, m.BalancerNumber = n.Config.Balancer, t.Balancer(n.Config.Balancer).Number
+		}
+		t.putTombstone(m)
 		t.trimTombstones(t.r)
 	}
 	t.trimRemoved(t.r)

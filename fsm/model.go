@@ -79,7 +79,7 @@ type Linger struct {
 // node.
 type Balancer struct {
 	Name        string
-	Number      int64 // order of creation
+	Number      int64 // order of creation; see domainTombstone
 	Sticky      bool
 	StickyForce bool
 	StickyDrop  bool

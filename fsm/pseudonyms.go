@@ -143,7 +143,8 @@ func (s *State) Renamed(n Names) *State {
 		c.putACMERecord(r.withPseudonyms(n))
 	}
 	for r := range s.tombstones.all() {
-		c.putTombstone(&domainTombstone{n.renameRoute(r.value.Route), n("d", r.value.Domain), r.value.Since})
+		m := r.value
+		c.putTombstone(&domainTombstone{n.renameRoute(m.Route), n("d", m.Domain), m.Since, n("b", m.Balancer), m.BalancerNumber})
 	}
 	for r := range s.barred.all() {
 		c.putBarred(*r.value)

@@ -324,17 +324,30 @@ func readApps(list *[]AppHold, r *reader) {
 }
 
 func (m *domainTombstone) write(w *writer) {
-	w.array(3)
+	if m.Balancer == "" {
+		w.array(3)
+	} else {
+		w.array(4)
+	}
 	w.str(string(m.Route))
 	w.str(m.Domain)
 	w.int(m.Since)
+	if m.Balancer != "" {
+		w.array(2)
+		w.str(m.Balancer)
+		w.int(m.BalancerNumber)
+	}
 }
 
 func (m *domainTombstone) read(r *reader) {
-	r.array(3)
+	hasBalancer := r.arrayWithOptional(3)
 	m.Route = JVMRoute(r.str())
 	m.Domain = r.str()
 	m.Since = r.int()
+	if hasBalancer {
+		r.array(2)
+		m.Balancer, m.BalancerNumber = r.str(), r.int()
+	}
 }
 
 func (o *outcome) write(w *writer) {

@@ -76,11 +76,15 @@ type ContextHold struct {
 }
 
 // A domainTombstone records the domain of a removed node, so that its sessions can fail over within
-// that domain.
+// that domain. From schema version 5 on it also records the node's balancer, which keeps its place
+// in the order of creation if all of its workers restart.
 type domainTombstone struct {
 	Route  JVMRoute
 	Domain string
 	Since  int64
+
+	Balancer       string
+	BalancerNumber int64
 }
 
 // New returns the state before the first entry.
