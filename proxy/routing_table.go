@@ -67,7 +67,7 @@ func (p *Proxy) Apply(index uint64, s *fsm.State, results []fsm.Result) {
 }
 
 // Override applies a command to this replica's routing table only. It is used when the cluster
-// could not commit the command, so that a stopping worker gets no more requests even without a
+// could not commit the command, so that a worker can stop and start even without a
 // leader. The override lasts until a log entry for the same worker is applied or Proxy.Agreed is
 // called.
 func (p *Proxy) Override(c fsm.Command) {

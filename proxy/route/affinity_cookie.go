@@ -109,16 +109,6 @@ func (f *Request) affinityEntries(name string, memory *[maxAffinityEntries]strin
 	return memory[:n]
 }
 
-// isForeignEntry reports whether the current entry of the affinity cookie belongs to another application: its worker
-// is registered, but does not have the request's context in this balancer. Such an entry is not a session here.
-func (e *selection) isForeignEntry() bool {
-	if e.node != nil {
-		return e.nodeContext == nil && !e.hasNonEnabledContext(e.node)
-	}
-	w, ok := e.table.nodes.get(e.session.route)
-	return ok && w.balancer != nil
-}
-
 // clientHash replaces the session ID as the rendezvous hash key when the session is identified only
 // by the affinity cookie, whose value is the same for all clients of a worker. Hashing the client's
 // address and cookies distinguishes clients, yet sends concurrent requests from one browser to the
@@ -135,9 +125,34 @@ func (f *Request) clientHash() uint64 {
 // AppendCookie appends the value of a Set-Cookie header if the response of d.Node must set the affinity cookie,
 // because the client's cookie does not select this worker. Entries of other applications are kept.
 func (d *Decision) AppendCookie(to []byte, f *Request) []byte {
+	to, _ = d.appendCookie(to, f)
+	return to
+}
+
+// AppendCookies is like AppendCookie, but can append two values, and ends each with a line feed.
+//
+// The cookie's path changes with the rules and the worker's contexts. A browser keeps a cookie for
+// each path and sends the one with the longer path first (RFC 6265, section 5.4). A cookie for "/"
+// that replaces an entry therefore comes with a value that deletes the cookie for the context's path.
+func (d *Decision) AppendCookies(to []byte, f *Request) []byte {
+	start := len(to)
+	to, replaces := d.appendCookie(to, f)
+	if len(to) == start {
+		return to
+	}
+	to = append(to, '\n')
+	if narrow := d.contextCookiePath(); replaces && narrow != d.cookiePath() {
+		to = append(append(append(to, d.Policy.OwnCookie...), "=; Max-Age=0; Path="...), narrow...)
+		to = append(d.Policy.appendCookieAttributes(to, f.HTTPS), '\n')
+	}
+	return to
+}
+
+// appendCookie implements AppendCookie, and also reports whether the cookie replaces one of the request's.
+func (d *Decision) appendCookie(to []byte, f *Request) (_ []byte, replaces bool) {
 	name, route := d.Policy.OwnCookie, d.Node.Route
 	if name == "" || !d.Policy.Sticky {
-		return to
+		return to, false
 	}
 	var memory [maxAffinityEntries]string
 	entries := f.affinityEntries(name, &memory)
@@ -145,7 +160,7 @@ func (d *Decision) AppendCookie(to []byte, f *Request) []byte {
 	for _, entry := range entries {
 		_, other, _ := strings.Cut(entry, ".")
 		if other == route && !outdated {
-			return to
+			return to, false
 		}
 		switch w, ok := d.table.nodes.get(other); {
 		case !ok || w.balancer == nil:
@@ -158,10 +173,10 @@ func (d *Decision) AppendCookie(to []byte, f *Request) []byte {
 		}
 	}
 	if len(kept) == len(entries) && affinityCookieOf(d.Node.Record()) == "" {
-		return to // this worker uses no affinity cookie, and no entry needs to be dropped
+		return to, false // this worker uses no affinity cookie, and no entry needs to be dropped
 	}
 	if strings.ContainsAny(route, "; \t") || strings.Contains(route, entrySeparator) {
-		return to // the route contains characters that would break the cookie's syntax
+		return to, false // the route contains characters that would break the cookie's syntax
 	}
 	to = append(append(to, name...), '=')
 	for _, entry := range kept[max(0, len(kept)+1-maxAffinityEntries):] {
@@ -170,7 +185,7 @@ func (d *Decision) AppendCookie(to []byte, f *Request) []byte {
 	}
 	to = append(append(to, '.'), route...)
 	to = append(append(to, "; Path="...), d.cookiePath()...)
-	return d.Policy.appendCookieAttributes(to, f.HTTPS)
+	return d.Policy.appendCookieAttributes(to, f.HTTPS), len(entries) > 0
 }
 
 // competesWith reports whether worker w could serve the request in place of d.Node, regardless of
@@ -192,13 +207,21 @@ func (d *Decision) competesWith(w *worker, f *Request) bool {
 // separate, and concurrent first requests to them cannot overwrite each other's entries.
 func (d *Decision) cookiePath() string {
 	w, ok := d.table.nodes.get(d.Node.Route)
-	if !ok || d.table.replacesPaths || rewrite.IsHostCookie(d.Policy.OwnCookie) || strings.ContainsAny(d.Path, "; \t") {
+	if !ok || d.table.replacesPaths {
 		return "/"
 	}
 	for i := range w.entries {
 		if string(w.entries[i].id.path) != d.Path {
 			return "/"
 		}
+	}
+	return d.contextCookiePath()
+}
+
+// contextCookiePath returns the context's path, or "/" if the cookie cannot have that path.
+func (d *Decision) contextCookiePath() string {
+	if rewrite.IsHostCookie(d.Policy.OwnCookie) || strings.ContainsAny(d.Path, "; \t") {
+		return "/"
 	}
 	return Escape(d.Path)
 }

@@ -36,6 +36,7 @@ type ordering struct {
 	cursor      cursor // for methodRoundRobin
 	sessionHash uint64 // for methodRendezvous
 	weighted    bool   // for methodRendezvous
+	rampTime    int64  // for methodRendezvous; 0 if slow start does not apply
 }
 
 func (e *selection) newOrdering() ordering {
@@ -44,7 +45,10 @@ func (e *selection) newOrdering() ordering {
 	case methodRoundRobin:
 		o.cursor = e.loadCursor()
 	case methodRendezvous:
-		o.sessionHash, o.weighted = e.rendezvousKey(), e.table.weighted
+		if e.foreign {
+			o.rampTime = e.table.roundRobin.rampTime()
+		}
+		o.sessionHash, o.weighted = e.rendezvousKey(), e.table.weighted || o.rampTime != 0
 	}
 	return o
 }
@@ -53,7 +57,7 @@ func (e *selection) newOrdering() ordering {
 func (o *ordering) score(c *candidate) uint64 {
 	if o.method == methodRendezvous {
 		if o.weighted {
-			return weightedRendezvousScore(o.sessionHash, c)
+			return weightedRendezvousScore(o.sessionHash, c, o.rampTime)
 		}
 		return rendezvousScore(o.sessionHash, c)
 	}

@@ -10,7 +10,7 @@ import (
 
 // Compile builds the routing table for a state.
 func Compile(s *fsm.State, o Options) *Table {
-	t := &Table{options: o, roundRobin: new(roundRobinState)}
+	t := &Table{options: o, roundRobin: new(roundRobinState), requestEnds: new(requestEnds)}
 	b := builder{Table: t, cow: new(cowToken)}
 	b.state, b.maintenance = s, t.maintenance.updatedFor(s)
 	b.expected.updateOutages(s)
@@ -47,7 +47,7 @@ func (t *Table) Update(s *fsm.State, nodes []fsm.JVMRoute, balancers []string, s
 
 // WithNode returns a table in which n, an uncommitted node from fsm.Preview, overrides the
 // committed node until an Update lists its route. A replica without a leader uses WithNode to
-// honour a worker's new load factor or its request for less traffic.
+// honour a worker's messages.
 func (t *Table) WithNode(n *fsm.Node) *Table {
 	b := t.newBuilder()
 	b.setNode(n.Route, n)
@@ -83,6 +83,7 @@ func (b *builder) applySettings() {
 		b.rules = append(b.rules, newRule(i, r))
 	}
 	b.ruleHosts = newRuleHosts(b.rules)
+	b.ruleBalancers = newRuleBalancers(b.rules, b.settings.DefaultBalancer)
 	b.identityHeaders = identityHeadersOf(b.rules)
 	b.replacesPaths = slices.ContainsFunc(b.settings.Rules, func(r fsm.Rule) bool { return r.ReplacePrefix != "" || r.RewritePath != "" })
 	for _, x := range b.state.Balancers() {
@@ -143,7 +144,7 @@ func (b *builder) setNode(r fsm.JVMRoute, n *fsm.Node) {
 	next := &worker{}
 	switch {
 	case !had:
-		next.node = newNode(n, b.roundRobin, newRouteCounters())
+		next.node = newNode(n, b.roundRobin, newRouteCounters(r, b.requestEnds))
 		old = &worker{node: next.node}
 	case old.node.Number != n.Number:
 		next.node = newNode(n, b.roundRobin, old.node.counters)
@@ -165,7 +166,9 @@ func (b *builder) setNode(r fsm.JVMRoute, n *fsm.Node) {
 	}
 	node := next.node
 	node.record.Store(n)
-	node.balancer.Store(next.balancer)
+	if next.balancer != nil {
+		node.balancer.Store(next.balancer)
+	}
 	b.applyWeight(node, old.node)
 	node.applyRamps(n)
 	node.update(func() {

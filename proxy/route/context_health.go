@@ -30,7 +30,8 @@ func (h *Health) BlocksNewSessions() bool { return h != nil && h.State != Health
 
 // contextHealth is the part of a Context that connects requests with the health monitor.
 type contextHealth struct {
-	health atomic.Pointer[Health]
+	health  atomic.Pointer[Health]
+	checked atomic.Bool
 	// Outcomes of the requests that can take part in an experiment, and of all others.
 	newSessions, others outlier.Counter
 }
@@ -61,8 +62,59 @@ func (d *Decision) Record(failed bool) {
 	}
 }
 
-// failsCheck reports whether c fails the health check of its application.
-func (e *selection) failsCheck(c *candidate) bool { return e.table.hasApplications && c.failsCheck() }
+// SetChecked records whether the application's health check has a result for the context.
+func (c *Context) SetChecked(on bool) { c.checked.Store(on) }
+
+// AwaitsCheck reports whether the application has a health check without a result for the context.
+func (c *Context) AwaitsCheck() bool {
+	return !c.checked.Load() && c.Application().HealthCheck.Path != ""
+}
+
+// A checkVerdict summarizes an application's health check on the reachable workers that accept new
+// sessions.
+type checkVerdict uint8
+
+const (
+	verdictUnknown   checkVerdict = iota
+	verdictNoWorkers              // there is no such worker
+	verdictNonePass               // the check cannot tell the workers apart, so it is ignored
+	verdictSomePass
+)
+
+func (e *selection) verdict() checkVerdict {
+	if e.checks != verdictUnknown {
+		return e.checks
+	}
+	e.checks = verdictNoWorkers
+	for i := range e.hostGroups {
+		p := &e.hostGroups[i]
+		if !e.filter.admits(p) {
+			continue
+		}
+		for j := range p.enabled {
+			switch c := &p.enabled[j]; {
+			case c.node.class() > classStandby:
+			case c.failsCheck() || c.context.AwaitsCheck():
+				e.checks = verdictNonePass
+			default:
+				e.checks = verdictSomePass
+				return e.checks
+			}
+		}
+	}
+	return e.checks
+}
+
+// failsCheck reports whether c loses its sessions because it fails the health check of its application.
+func (e *selection) failsCheck(c *candidate) bool {
+	return e.table.hasApplications && c.failsCheck() && e.verdict() != verdictNonePass
+}
+
+// isExcludedByCheck reports whether c receives no new sessions because it fails the health check of
+// its application, or has not passed it yet.
+func (e *selection) isExcludedByCheck(c *candidate) bool {
+	return e.table.hasApplications && (e.failsCheck(c) || c.context.AwaitsCheck() && e.verdict() == verdictSomePass)
+}
 
 func (c *candidate) failsCheck() bool {
 	h := c.context.Health()

@@ -35,8 +35,8 @@ type Decision struct {
 	Changed bool   // the session fails over to Node
 	Strip   bool   // the session ID must not be forwarded; see StripSession
 
-	// newSession is set for the first attempt of a complete request without a session ID. The client
-	// cannot make the outcome of such a request depend on the worker, so it can eject an outlier.
+	// newSession is set for the first attempt of a complete request without a session of its own. The
+	// client cannot make the outcome of such a request depend on the worker, so it can eject an outlier.
 	newSession bool
 	recorded   bool           // Record has been called
 	group      *outlier.Group // the side of an outlier's experiment that the request is on, or nil
@@ -76,7 +76,7 @@ func (d *Decision) End() {
 //
 //  1. Rules can reject or redirect the request, or restrict it to one balancer; see Table.Match.
 //  2. The longest context that matches the path is chosen, unless it is held on all workers.
-//  3. The balancer is that of the session's worker, or else of the earliest registered worker.
+//  3. The balancer is that of the session's worker, or else the default; see balancer_choice.go.
 //  4. The session's worker is selected if it can accept the request.
 //  5. For a request without a session, Request.Prefer is selected if it can accept the request.
 //  6. Otherwise a balancing method selects among the eligible workers; see selection.go.
@@ -153,7 +153,9 @@ func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 		return
 	}
 	if !ok {
-		if tr != nil {
+		if tr != nil && e.reservedBy != nil {
+			tr.add("balancer", "only %s can serve %s, and %s reserves it for other clients", e.reservedBy.balancer, g.path, e.reservedBy.name())
+		} else if tr != nil {
 			tr.addUnavailable(g, &e)
 		}
 		d.respondLocally(Unavailable, cmp.Or(t.settings.UnavailableStatus, http.StatusServiceUnavailable))
@@ -177,12 +179,15 @@ func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 		if e.session.fromAffinity {
 			e.clientHash = f.clientHash()
 		}
+		// A foreign session still fails over deterministically, because the application may just have
+		// been undeployed from its worker. For slow start and outlier detection, it is a new session.
+		e.foreign = t.hasApplications && e.session.route != "" && e.isForeignSession()
 		best, d.Why = e.failOver()
 		if t.hasApplications {
 			best = e.refine(best)
 		}
 		best = e.skipFull(best, f.MaxConnections)
-		d.newSession = e.session.id == "" && len(f.tried) == 0 && !f.PartialBody
+		d.newSession = (e.session.id == "" || e.foreign) && len(f.tried) == 0 && !f.PartialBody
 		if t.hasApplications && best != nil && best != e.lastResort {
 			best = d.divertFromOutlier(&e, best, tr)
 		}
@@ -225,53 +230,6 @@ func (t *Table) rulesFor(f *Request) (*Request, *Matched) {
 	return &own, own.matched
 }
 
-// chooseBalancer chooses among the balancers that have a context that can accept the request, fills
-// in e, and reports whether it found a balancer. In order of preference, it takes the oldest
-// balancer in which the session's worker can accept the request, the oldest balancer that contains
-// the session's worker, or the balancer with the earliest registered worker.
-func (t *Table) chooseBalancer(e *selection, f *Request, g *pathGroup) bool {
-	b := g.hostGroups[0].balancer
-	if b != g.hostGroups[len(g.hostGroups)-1].balancer {
-		return t.chooseAmongBalancers(e, f, g)
-	}
-	if e.balancer != b {
-		// The balancer that decide set in advance is not the group's balancer, which has been
-		// deleted. Start again with the group's balancer.
-		if e.balancer != nil {
-			*e = selection{table: t, tried: e.tried, filter: e.filter}
-		}
-		e.setBalancer(f, b)
-	}
-	e.hostGroups = g.hostGroups
-	e.chooseSession(f)
-	return e.nodeContext != nil || e.anyEligible()
-}
-
-// chooseAmongBalancers implements chooseBalancer for a group with several balancers.
-func (t *Table) chooseAmongBalancers(e *selection, f *Request, g *pathGroup) (ok bool) {
-	first, named := int64(0), false
-	for rest := g.hostGroups; len(rest) > 0; {
-		n := 1
-		for n < len(rest) && rest[n].balancer == rest[0].balancer {
-			n++
-		}
-		x := selection{table: t, tried: e.tried, filter: e.filter, hostGroups: rest[:n]}
-		x.setBalancer(f, rest[0].balancer)
-		x.chooseSession(f)
-		rest = rest[n:]
-		switch key, eligible := x.firstEligible(); {
-		case eligible && x.own != nil:
-			*e = x
-			return true
-		case eligible && !named && (x.isMember || !ok || key < first):
-			*e, ok, first, named = x, true, key, x.isMember
-		case !ok && e.session.id == "":
-			e.session = x.session // keep the session, so that the Decision reports it even if no balancer is chosen
-		}
-	}
-	return ok
-}
-
 // setBalancer sets the balancer of e, which must have none yet, and reads the session ID using that
 // balancer's cookie and path parameter names.
 func (e *selection) setBalancer(f *Request, b *Balancer) {
@@ -296,7 +254,7 @@ func (e *selection) chooseSession(f *Request) {
 	if e.node != nil {
 		e.nodeContext = e.candidateOf(e.node)
 	}
-	for e.session.fromAffinity && e.isForeignEntry() {
+	for e.session.fromAffinity && e.isForeignSession() {
 		e.session, e.sessionRoute = session{affinitySeen: e.session.affinitySeen}, sessionRoute{}
 		e.readSession(f)
 		e.nodeContext = e.candidateOf(e.node)
@@ -315,10 +273,20 @@ func (e *selection) tryLaterSessions(f *Request) {
 		}
 		x.nodeContext = x.candidateOf(x.node)
 		x.findOwn()
-		if s := x.matchLevel(); s > best && !(x.session.fromAffinity && x.isForeignEntry()) {
+		if s := x.matchLevel(); s > best && !(x.session.fromAffinity && x.isForeignSession()) {
 			*e, best = x, s
 		}
 	}
+}
+
+// isForeignSession reports whether the current session ID or entry of the affinity cookie belongs to
+// another application: its worker is registered, but does not have the request's context in this balancer.
+func (e *selection) isForeignSession() bool {
+	if e.node != nil {
+		return e.nodeContext == nil && !e.hasNonEnabledContext(e.node)
+	}
+	w, ok := e.table.nodes.get(e.session.route)
+	return ok && w.balancer != nil
 }
 
 // How well a session ID matches the request's context, from worst to best.
@@ -351,51 +319,6 @@ func (e *selection) hasNonEnabledContext(n *Node) bool {
 		if at, _ := searchKey(p.notEnabled, n.Number<<keyShift); e.filter.admits(p) && at < len(p.notEnabled) && p.notEnabled[at].node == n {
 			return true
 		}
-	}
-	return false
-}
-
-func (e *selection) anyEligible() bool {
-	for i := range e.hostGroups {
-		p := &e.hostGroups[i]
-		if e.filter.admits(p) && (len(p.enabled) > 0 || p.disabledCount > 0 && e.session.id != "") {
-			return true
-		}
-	}
-	_, ok := e.firstEligible()
-	return ok
-}
-
-// firstEligible returns the lowest key among the contexts that can accept the request.
-func (e *selection) firstEligible() (key int64, ok bool) {
-	for i := range e.hostGroups {
-		p := &e.hostGroups[i]
-		if !e.filter.admits(p) {
-			continue
-		}
-		for _, list := range p.candidateLists() {
-			for j := range list {
-				if c := &list[j]; e.isEligible(c) && (!ok || c.key < key) {
-					key, ok = c.key, true
-					break // the list is sorted by key, so no later candidate can have a lower key
-				}
-			}
-		}
-	}
-	return key, ok
-}
-
-// isEligible reports whether the status of a context lets it accept the request. An enabled context
-// accepts every request, a disabled one accepts requests with a session, and a lingering one
-// accepts the sessions of its own worker. Domains are handled by passOf.
-func (e *selection) isEligible(c *candidate) bool {
-	switch c.status {
-	case enabled:
-		return true
-	case disabled:
-		return e.session.id != ""
-	case lingering:
-		return e.node == c.node
 	}
 	return false
 }

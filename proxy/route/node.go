@@ -22,7 +22,7 @@ type Node struct {
 	roundRobin *roundRobinState
 	weight     atomic.Int32 // the weight override in percent; see weight.go
 	record     atomic.Pointer[fsm.Node]
-	balancer   atomic.Pointer[Balancer]
+	balancer   atomic.Pointer[Balancer] // kept after a removal
 	inFlight   atomic.Int64
 	streams    atomic.Int64 // number of long-lived streams, which inFlight also counts; see AddStreams
 	elected    atomic.Uint64
@@ -61,7 +61,8 @@ func newNode(n *fsm.Node, s *roundRobinState, t *routeCounters) *Node {
 // Record returns the node's current record from the replicated state.
 func (n *Node) Record() *fsm.Node { return n.record.Load() }
 
-// SessionCookie returns the name of the session cookie of the worker's applications.
+// SessionCookie returns the name of the session cookie of the worker's applications. A request
+// uses Decision.Policy instead, which does not change while the request is in flight.
 func (n *Node) SessionCookie() string { return n.balancer.Load().Policy().Cookie }
 
 // Suspect reports whether this replica cannot reach the worker.
@@ -178,6 +179,9 @@ func (c *Context) Ended(at time.Duration) { c.ended.Store(int64(at)) }
 // requests. It outlives a registration, so requests from an earlier registration are still counted
 // after the worker registers again.
 type routeCounters struct {
+	route fsm.JVMRoute
+	ends  *requestEnds // shared by all routes
+
 	mu       sync.Mutex
 	contexts map[contextID]*Context
 	nodes    []*Node // the current registration, and earlier ones that may have in-flight requests
@@ -190,7 +194,18 @@ type contextID struct {
 	path  fsm.Path
 }
 
-func newRouteCounters() *routeCounters { return &routeCounters{contexts: make(map[contextID]*Context)} }
+func newRouteCounters(r fsm.JVMRoute, ends *requestEnds) *routeCounters {
+	return &routeCounters{route: r, ends: ends, contexts: make(map[contextID]*Context)}
+}
+
+// requestEnds remembers when the last requests of removed contexts ended, because a worker that
+// registers again can still have its sessions. Its size is fixed: contexts whose hashes collide share
+// the later time, which can only prolong a drain.
+type requestEnds [1024]atomic.Int64
+
+func (s *requestEnds) slot(r fsm.JVMRoute, p fsm.Path) *atomic.Int64 {
+	return &s[mix(xxhash.Sum64String(string(p)), xxhash.Sum64String(string(r)))%uint64(len(s))]
+}
 
 func (t *routeCounters) contextFor(p contextID) *Context {
 	t.mu.Lock()
@@ -198,6 +213,7 @@ func (t *routeCounters) contextFor(p contextID) *Context {
 	c := t.contexts[p]
 	if c == nil {
 		c = &Context{Path: p.path}
+		c.ended.Store(t.ends.slot(t.route, p.path).Load())
 		t.contexts[p] = c
 	}
 	return c
@@ -216,9 +232,15 @@ func (n *Node) isIdle() bool { return n.inFlight.Load() == 0 }
 func (t *routeCounters) dropContext(p contextID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if c := t.contexts[p]; c != nil && c.InFlight() == 0 {
+	c := t.contexts[p]
+	if c == nil {
+		return
+	}
+	if c.InFlight() == 0 {
 		delete(t.contexts, p)
 	}
+	last := t.ends.slot(t.route, p.path)
+	last.Store(max(last.Load(), c.ended.Load()))
 }
 
 // activity returns the number of in-flight requests at path, or at all paths if path is empty. It

@@ -24,6 +24,7 @@ type Request struct {
 	disputed   bool    // a rule matches only some values of a repeated header, cookie or parameter
 
 	host     string // the request's host, normalized by normalizeHost
+	rulePath string // Path.Match before any rule rewrote it
 	tried    []*Node
 	narrowed *pathGroup // scratch memory for Table.narrowToHost
 	matched  *Matched   // the rules that match the request; nil until Table.Match is called

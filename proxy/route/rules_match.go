@@ -39,7 +39,7 @@ func (t *Table) Match(f *Request, m *Matched) {
 	if len(t.rules) == 0 {
 		return
 	}
-	f.disputed = false
+	f.disputed, f.rulePath = false, f.Path.Match
 	m.effective = dropShadowed(t.matchingRules(f, f.Path.Match, m.effective))
 	if f.Path.Collapsed != "" {
 		m.other = dropShadowed(t.matchingRules(f, f.Path.Collapsed, m.other))

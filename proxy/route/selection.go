@@ -10,13 +10,17 @@ type selection struct {
 	hostGroups []hostGroup
 	balancer   *Balancer
 	policy     *Policy
+	reservedBy *rule // the rule that reserves the balancer for other clients, or nil
 
 	session    session
 	clientHash uint64 // hash key for a session identified by the affinity cookie; see Request.clientHash
+	foreign    bool   // the session belongs to another application; set only if the table has applications
 	sessionRoute
 
 	connectionLimit int  // workers that have reached this limit are skipped; set by skipFull
 	skipOutliers    bool // suspected outliers are skipped; set by divertFromOutlier
+
+	checks checkVerdict // computed on first use; see verdict
 
 	searched     bool         // failover looked for a worker; if it found none, the request can wait for WaitWorker
 	cursorUpdate cursorUpdate // the round-robin position after this selection
@@ -51,8 +55,8 @@ func (n *Node) domain() string { return n.record.Load().Config.Domain }
 // Workers in the session's domain with a positive load factor come first, then any worker with a
 // positive load factor, then standby workers (load factor 0), and finally disabled contexts, for
 // requests with a session. If this replica can reach none of them, the same passes are repeated for
-// unreachable workers, because one of them may have recovered. A worker that fails the
-// application's health check counts as unreachable.
+// unreachable workers, because one of them may have recovered. A worker that the
+// application's health check excludes counts as unreachable.
 const (
 	passDomain   = iota // the session's domain, load factor > 0; the context can be disabled
 	passEnabled         // enabled, load factor > 0
@@ -103,7 +107,7 @@ func (e *selection) failOverWithinDomain() (*candidate, Reason) {
 // candidate of the first pass that has a candidate, and that pass. If there is no candidate, it
 // returns nil and passCount. The balancing method orders the candidates within a pass.
 func (e *selection) selectWorker(end int) (best *candidate, pass int) {
-	if best := e.selectFast(); best != nil && !e.failsCheck(best) {
+	if best := e.selectFast(); best != nil && !e.isExcludedByCheck(best) {
 		return best, passEnabled
 	}
 	return e.scanCandidates(end)
@@ -159,7 +163,7 @@ func (e *selection) passOf(c *candidate) int {
 	if class >= classOut || c.status > disabled {
 		return passCount
 	}
-	if e.failsCheck(c) {
+	if e.isExcludedByCheck(c) {
 		class |= classSuspect
 	}
 	var pass int

@@ -39,9 +39,11 @@ type Table struct {
 	rules           []rule
 	identityHeaders rewrite.Headers
 	ruleHosts       ruleHosts
+	ruleBalancers   ruleBalancers
 	replacesPaths   bool // a rule has replace_prefix or rewrite_path
 	useAlias        aliasMode
 	roundRobin      *roundRobinState
+	requestEnds     *requestEnds
 	weighted        bool // a worker has a weight override
 	maxWeight       int  // the highest weight override, in percent
 
@@ -87,6 +89,15 @@ func (t *Table) State() *fsm.State { return t.state }
 func (t *Table) Node(route string) *Node {
 	if w, ok := t.nodes.get(route); ok && w.node.class()&classRemoved == 0 {
 		return w.node
+	}
+	return nil
+}
+
+// Record returns the record by which the table routes to a worker, or nil if the worker is unknown
+// or removed. Unlike the record in State, it includes overrides from WithNode.
+func (t *Table) Record(r fsm.JVMRoute) *fsm.Node {
+	if n := t.Node(string(r)); n != nil {
+		return n.Record()
 	}
 	return nil
 }

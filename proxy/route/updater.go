@@ -53,8 +53,13 @@ func (u *Updater) Override(t *Table, c fsm.Command) (*Table, []fsm.JVMRoute) {
 	if !ok {
 		before = t.State()
 	}
+	returns := ok && c.Op == fsm.OpConfig && before.Node(c.Route).Removed != 0
+	if returns {
+		// The worker keeps its committed registration, because only the cluster can number a new one.
+		before = withoutContexts(t.State(), c.Route)
+	}
 	after, result := fsm.Preview(before, c)
-	if result.Code != fsm.OK || !result.Changed {
+	if result.Code != fsm.OK || !result.Changed && !returns {
 		return nil, nil
 	}
 	n := after.Node(c.Route)
@@ -66,6 +71,18 @@ func (u *Updater) Override(t *Table, c fsm.Command) (*Table, []fsm.JVMRoute) {
 	}
 	u.overrides[c.Route] = after
 	return t.WithNode(n), []fsm.JVMRoute{c.Route}
+}
+
+// withoutContexts returns s as if a registered worker had undeployed all of its applications.
+func withoutContexts(s *fsm.State, r fsm.JVMRoute) *fsm.State {
+	for _, v := range s.Node(r).VHosts {
+		c := fsm.Command{Op: fsm.OpRemove, Origin: fsm.FromWorker, Route: r, Aliases: v.Aliases[:1]}
+		for _, x := range v.Contexts {
+			c.Contexts = append(c.Contexts, x.Path)
+		}
+		s, _ = fsm.Preview(s, c)
+	}
+	return s
 }
 
 // Agreed returns a table without the overrides of one worker. Call it once that worker's commands

@@ -3,10 +3,12 @@ package server
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
 )
 
@@ -19,7 +21,8 @@ const catchUpTimeout = 3 * time.Second
 // which must not be used for routing. Until then the replica routes with the state it had at
 // shutdown, or not at all if its data directory is empty.
 type catchUpState struct {
-	done chan struct{} // closed once the routing table follows the log
+	done     chan struct{} // closed once the routing table follows the log
+	checking atomic.Bool   // the first application health checks after the catch-up are running
 
 	mu     sync.Mutex // held while the table is updated
 	routed uint64     // index of the state from which the table was built
@@ -48,9 +51,11 @@ func (s *Server) runCatchUp(ctx context.Context) error {
 	s.catchUp.mu.Lock()
 	s.rebuildTable(s.replica.State())
 	s.hasState.Store(true)
+	s.catchUp.checking.Store(awaitsChecks(s.proxy.Table()))
 	close(s.catchUp.done)
 	s.catchUp.mu.Unlock()
 	s.warnIgnoredSharedKeys()
+	s.awaitFirstChecks(ctx)
 	for syncutil.Sleep(ctx, 250*time.Millisecond) == nil {
 		if n := s.replica.Pauses(); n != int(s.handledPauses.Load()) {
 			if err := s.awaitCatchUp(ctx, func() bool {
@@ -63,6 +68,28 @@ func (s *Server) runCatchUp(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// firstChecksTimeout is how long a replica that has caught up waits for the first results of the
+// application health checks before it becomes ready without them.
+const firstChecksTimeout = 10 * time.Second
+
+// awaitFirstChecks keeps this replica from becoming ready until it knows which applications are broken.
+func (s *Server) awaitFirstChecks(ctx context.Context) {
+	defer s.catchUp.checking.Store(false)
+	ctx, cancel := context.WithTimeout(ctx, firstChecksTimeout)
+	defer cancel()
+	for awaitsChecks(s.proxy.Table()) && syncutil.Sleep(ctx, 50*time.Millisecond) == nil {
+	}
+}
+
+func awaitsChecks(t *route.Table) bool {
+	for d := range t.Deployments() {
+		if d.Context.AwaitsCheck() {
+			return true
+		}
+	}
+	return false
 }
 
 // awaitCatchUp blocks until this replica has applied everything committed before the call, or until

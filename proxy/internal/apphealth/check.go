@@ -56,15 +56,18 @@ func (m *Monitor) configureCheck(ctx context.Context, x *member, settings *fsm.H
 	x.check.stop()
 	if settings.Path == "" {
 		x.check = healthCheck{settings: settings}
+		x.Context.SetChecked(false)
 		return
 	}
 	ctx, x.check.cancel = context.WithCancel(ctx)
 	x.check.streak = 0
 	d := x.Deployment
 	m.checks.Go(func() {
-		// Jitter keeps the probes of different workers and replicas from synchronizing.
+		// The first probe runs immediately, because the context gets no new sessions until it passes.
+		// Jitter then keeps the probes of different workers and replicas from synchronizing.
 		interval := time.Duration(settings.Interval) * time.Millisecond
-		for wait := rand.N(min(interval, time.Second)); syncutil.Sleep(ctx, wait) == nil; wait = interval - interval/20 + rand.N(interval/10) {
+		m.probe(ctx, x, &d, settings)
+		for wait := interval - rand.N(interval/2); syncutil.Sleep(ctx, wait) == nil; wait = interval - interval/20 + rand.N(interval/10) {
 			m.probe(ctx, x, &d, settings)
 		}
 	})

@@ -60,8 +60,9 @@ func (m *Monitor) Findings() []Finding {
 // Run monitors the deployments until ctx is done and all probes have ended.
 func (m *Monitor) Run(ctx context.Context) {
 	m.members, m.probeSlots = map[*route.Context]*member{}, make(chan struct{}, maxConcurrentProbes)
-	for syncutil.Sleep(ctx, time.Second) == nil {
+	for ctx.Err() == nil {
 		m.tick(ctx, time.Now())
+		syncutil.Sleep(ctx, time.Second)
 	}
 	m.checks.Wait()
 }
@@ -111,11 +112,14 @@ func (m *Monitor) observe(ctx context.Context, d route.Deployment, now time.Time
 	}
 	others, newSessions := d.Context.TakeOutcomes()
 	check := &d.Context.Application().HealthCheck
-	if others.Requests+newSessions.Requests == 0 && check.Path == "" && (x == nil || x.tracker.Idle() && d.Context.Health() == nil) {
+	if others.Requests+newSessions.Requests == 0 && check.Path == "" && d.Context.Health() == nil && (x == nil || x.tracker.Idle()) {
 		return
 	}
 	if x == nil {
 		x = new(member)
+		if h := d.Context.Health(); h != nil { // see remove
+			x.check = healthCheck{probed: true, failure: h.Reason}
+		}
 		m.members[d.Context] = x
 	}
 	x.Deployment, x.seen = d, now
@@ -124,9 +128,14 @@ func (m *Monitor) observe(ctx context.Context, d route.Deployment, now time.Time
 	m.configureCheck(ctx, x, check)
 }
 
+// remove stops monitoring x. If it returns, for example after a hold, it must pass its health check
+// again. A failure stays on the context, so that it then needs as many successes as without the break.
 func (m *Monitor) remove(x *member) {
 	x.check.stop()
-	x.Context.SetHealth(nil)
+	x.Context.SetChecked(false)
+	if x.check.failure == "" {
+		x.Context.SetHealth(nil)
+	}
 	delete(m.members, x.Context)
 }
 
@@ -174,18 +183,15 @@ func groupByApplication(members []*member, byHost bool) (groups [][]*member) {
 // evaluate compares the workers of one application. At most half of the available ones are ejected.
 func evaluate(peers []*member, now time.Time) {
 	var trackers []*outlier.Tracker
-	available, passing := 0, 0
+	available := 0
 	for _, x := range peers {
 		trackers = append(trackers, &x.tracker)
-		if x.check.failure == "" && x.Enabled {
-			passing++
-			if x.Node.Usable() {
-				available++
-			}
+		if x.check.failure == "" && x.Enabled && x.Node.Usable() {
+			available++
 		}
 	}
 	for _, x := range peers {
-		x.allFailing = passing == 0 && x.Enabled
+		x.allFailing = available == 0 && x.Enabled && x.check.failure != ""
 	}
 	maxEjected := 0
 	if peers[0].Context.Application().OutlierDetection {
@@ -218,5 +224,6 @@ func (m *Monitor) publish(x *member, now time.Time) *route.Health {
 		x.Node.StartRamp(x.Context)
 	}
 	x.Context.SetHealth(h)
+	x.Context.SetChecked(x.check.probed)
 	return h
 }

@@ -1,0 +1,143 @@
+package route
+
+import (
+	"slices"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/ruletext"
+)
+
+// Several balancers can have the same application, for example in a production and a test version.
+// Unless a rule or a session selects one, the choice must not depend on which workers have
+// restarted last. It therefore uses only the rules and the order in which the balancers were created.
+
+// ruleBalancers holds the balancers that rules name. The value lists these rules if all of them are
+// conditional, and is empty otherwise.
+type ruleBalancers map[string][]*rule
+
+// newRuleBalancers indexes the rules by balancer. Workers join defaultBalancer unless they name
+// another, so that balancer is never reserved.
+func newRuleBalancers(rules []rule, defaultBalancer string) ruleBalancers {
+	named := ruleBalancers{}
+	for i := range rules {
+		r := &rules[i]
+		switch list, seen := named[r.balancer]; {
+		case r.balancer == "":
+		case len(r.When)+len(r.Clients) == 0 || r.balancer == fsm.Lower(defaultBalancer):
+			named[r.balancer] = nil
+		case !seen || len(list) > 0:
+			named[r.balancer] = append(list, r)
+		}
+	}
+	return named
+}
+
+// reservingRule returns the rule that reserves the balancer of e for other clients than the one of
+// f, or nil. Such a rule covers the request's host and path, but its conditions did not select the
+// request. A session that is already in the balancer can stay there.
+func (e *selection) reservingRule(f *Request) *rule {
+	if len(e.table.ruleBalancers) == 0 || e.filter.balancer != "" || e.isMember {
+		return nil
+	}
+	rules := e.table.ruleBalancers[e.balancer.Name]
+	if i := slices.IndexFunc(rules, func(r *rule) bool { return r.covers(f.host, f.rulePath) }); i >= 0 {
+		return rules[i]
+	}
+	return nil
+}
+
+// covers reports whether the rule matches some requests for a host and a path.
+func (r *rule) covers(host, path string) bool {
+	return ruletext.Within(path, r.pathPrefix) && (r.Path == "" || r.Path == path) &&
+		(!r.listsHosts() || r.otherHosts || r.listsHost(host)) && (r.pathRegex == nil || r.pathRegex.MatchString(path))
+}
+
+// chooseBalancer chooses among the balancers that have a context that can accept the request, fills
+// in e, and reports whether it found one. It takes the oldest balancer of the best balancerMatch.
+func (t *Table) chooseBalancer(e *selection, f *Request, g *pathGroup) bool {
+	b := g.hostGroups[0].balancer
+	if b != g.hostGroups[len(g.hostGroups)-1].balancer {
+		return t.chooseAmongBalancers(e, f, g)
+	}
+	if e.balancer != b {
+		// The balancer that decide set in advance is not the group's balancer, which has been
+		// deleted. Start again with the group's balancer.
+		if e.balancer != nil {
+			*e = selection{table: t, tried: e.tried, filter: e.filter}
+		}
+		e.setBalancer(f, b)
+	}
+	e.hostGroups = g.hostGroups
+	e.chooseSession(f)
+	e.reservedBy = e.reservingRule(f)
+	return e.reservedBy == nil && (e.nodeContext != nil || e.anyEligible())
+}
+
+// A balancerMatch is how well a balancer suits a request, from worst to best.
+type balancerMatch uint8
+
+const (
+	balancerIneligible balancerMatch = iota // it cannot accept the request, or is reserved
+	balancerNamed                           // a rule sends other requests to it
+	balancerUnnamed                         // no rule names it
+	balancerOfSession                       // it contains the session's worker
+	balancerSticky                          // the session's worker can accept the request
+)
+
+// chooseAmongBalancers implements chooseBalancer for a group with several balancers.
+func (t *Table) chooseAmongBalancers(e *selection, f *Request, g *pathGroup) bool {
+	best := balancerIneligible
+	for rest := g.hostGroups; len(rest) > 0 && best != balancerSticky; {
+		n := 1
+		for n < len(rest) && rest[n].balancer == rest[0].balancer {
+			n++
+		}
+		x := selection{table: t, tried: e.tried, filter: e.filter, hostGroups: rest[:n]}
+		x.setBalancer(f, rest[0].balancer)
+		x.chooseSession(f)
+		rest = rest[n:]
+		if match := x.matchBalancer(f); match > best {
+			*e, best = x, match
+		} else if best == balancerIneligible {
+			// Keep these, so that the Decision reports them even if no balancer is chosen.
+			if e.session.id == "" {
+				e.session = x.session
+			}
+			if x.reservedBy != nil {
+				e.reservedBy = x.reservedBy
+			}
+		}
+	}
+	return best != balancerIneligible
+}
+
+func (e *selection) matchBalancer(f *Request) balancerMatch {
+	if !e.anyEligible() {
+		return balancerIneligible
+	}
+	e.reservedBy = e.reservingRule(f)
+	switch _, named := e.table.ruleBalancers[e.balancer.Name]; {
+	case e.reservedBy != nil:
+		return balancerIneligible
+	case e.own != nil:
+		return balancerSticky
+	case e.isMember:
+		return balancerOfSession
+	case named:
+		return balancerNamed
+	}
+	return balancerUnnamed
+}
+
+// anyEligible reports whether the status of some context lets it accept the request. An enabled
+// context accepts every request, a disabled one accepts requests with a session, and a lingering one
+// accepts the sessions of its own worker. Domains are handled by passOf.
+func (e *selection) anyEligible() bool {
+	for i := range e.hostGroups {
+		p := &e.hostGroups[i]
+		if e.filter.admits(p) && (len(p.enabled) > 0 || p.disabledCount > 0 && e.session.id != "") {
+			return true
+		}
+	}
+	return e.candidateOf(e.node) != nil
+}
