@@ -1,6 +1,8 @@
 package proxy
 
 import (
+	"bytes"
+
 	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/accesslog"
 	"github.com/quorate/quorate/proxy/http1"
@@ -18,8 +20,8 @@ func (x *exchange) recordResponseHeaders(r *http1.Response, b []byte, length int
 	if !dated {
 		lines = http1.AppendField(lines, "Date", x.p.dateNow())
 	}
-	if len(x.setCookie) > 0 {
-		lines = http1.AppendField(lines, "Set-Cookie", x.setCookie)
+	for line := range bytes.Lines(x.setCookie) {
+		lines = http1.AppendField(lines, "Set-Cookie", line[:len(line)-1])
 	}
 	if length >= 0 {
 		lines = http1.AppendLength(lines, length)

@@ -66,7 +66,7 @@ type exchange struct {
 	compression    compressedResponse
 	cookies        []string // storage for facts.Cookies
 	scratch        []byte   // storage for strings in the facts field that cannot point into clientBuf
-	setCookie      []byte   // quorate's own session cookie, to add to the response
+	setCookie      []byte   // Set-Cookie values for quorate's own session cookie, one per line
 	idBytes        [ulid.EncodedSize]byte
 	loggedHeaders  []byte // the response headers, if the access log needs them
 }

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"bytes"
 	"errors"
 	"os"
 	"sync/atomic"
@@ -124,8 +125,8 @@ func (h *h1) writeHeaders(r *http1.Response, b []byte, length int64, none bool) 
 	if !dated {
 		out = http1.AppendField(out, "Date", x.p.dateNow())
 	}
-	if len(x.setCookie) > 0 {
-		out = http1.AppendField(out, "Set-Cookie", x.setCookie)
+	for line := range bytes.Lines(x.setCookie) {
+		out = http1.AppendField(out, "Set-Cookie", line[:len(line)-1])
 	}
 	switch {
 	case h.chunked:

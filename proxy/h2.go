@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"os"
@@ -169,8 +170,8 @@ func (h *h2) encodeHeaders(status int, r *http1.Response, b []byte, length int64
 	if !dated {
 		out = http2.AppendField(out, []byte("date"), x.p.dateNow())
 	}
-	if len(x.setCookie) > 0 {
-		out = http2.AppendField(out, []byte("set-cookie"), x.setCookie)
+	for line := range bytes.Lines(x.setCookie) {
+		out = http2.AppendField(out, []byte("set-cookie"), line[:len(line)-1])
 	}
 	if length >= 0 {
 		var digits [20]byte

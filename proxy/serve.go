@@ -77,7 +77,7 @@ func (p *Proxy) beginAttempt(x *exchange) bool {
 		return false
 	}
 	x.worker, x.context = d.Node.Route, string(d.Context.Path)
-	x.setCookie = d.AppendCookie(x.setCookie[:0], &x.facts)
+	x.setCookie = d.AppendCookies(x.setCookie[:0], &x.facts)
 	return true
 }
 
@@ -203,12 +203,20 @@ func (p *Proxy) shouldRetry(x *exchange, d *route.Decision, f *attemptError) boo
 	default:
 		return false
 	}
-	if x.retries >= p.maxRetries(x, d) || !p.stats.forBalancer(x.balancer).budget.Spend(x.tuning.upstream.Retry.Budget) {
+	if x.retries >= p.maxRetries(x, d) || !p.spendRetryBudget(x) {
 		return false
 	}
 	x.retries++
 	p.stats.counts.Add(x.shard, countRetries, 1)
 	return true
+}
+
+// spendRetryBudget reports whether the retry budget allows a retry. The budget keeps retries from
+// multiplying the load on workers that are failing under it. The requests of a worker that has
+// crashed are only moved, once, so they are exempt.
+func (p *Proxy) spendRetryBudget(x *exchange) bool {
+	worker := x.attempt.target.health
+	return worker.IsDown() || p.stats.forBalancer(x.balancer).budget.Spend(x.tuning.upstream.Retry.Budget) || worker.ConfirmDown()
 }
 
 // maxRetries returns how often a request may be retried.

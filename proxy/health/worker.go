@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/singleflight"
+
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -21,6 +23,7 @@ type Worker struct {
 	checked         atomic.Bool  // at least one probe has finished
 	confirmingDial  atomic.Bool  // a probe triggered by a failed dial is running
 	slowDialProbed  atomic.Int64 // when SlowDial last started a probe, in Unix ns
+	confirmDown     singleflight.Group
 
 	mu    sync.Mutex // guards the following fields
 	probe *probeRun  // the running probe, if any
