@@ -3,7 +3,6 @@ package mcmp
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net/netip"
@@ -99,10 +98,14 @@ func (s *Server) handleChange(ctx context.Context, c fsm.Command, worker bool) (
 		}
 		c.Gone = s.replaceableNodes(c)
 	}
+	var rep reply
 	if err := s.commit(ctx, c); err == nil {
-		s.cfg.Agreed(c.Route)
+		s.endOverride(c.Route)
 	} else if err = s.applyWithoutLeader(c, err); err != nil {
 		return reply{}, s.annotateConflict(c, err)
+	} else {
+		_, rep = s.readState(ctx) // marks the reply as one that no quorum has confirmed
+		rep.stale = true
 	}
 	switch {
 	case c.Op == fsm.OpConfig:
@@ -110,7 +113,7 @@ func (s *Server) handleChange(ctx context.Context, c fsm.Command, worker bool) (
 	case c.Op == fsm.OpStop && !c.Whole:
 		return s.stopAppReply(ctx, c), nil
 	}
-	return reply{}, nil
+	return rep, nil
 }
 
 // commit proposes c and returns nil once it has been applied on this replica. It returns an *Error
@@ -121,42 +124,6 @@ func (s *Server) commit(ctx context.Context, c fsm.Command) error {
 		return memError("%s", res.Mess)
 	}
 	return err
-}
-
-// applyWithoutLeader handles a command whose commit failed with err. DISABLE-APP, STOP-APP and
-// REMOVE-APP only take traffic away, which is safe without consensus, so this replica applies them
-// to its own routing table immediately. The error is still returned, so that the worker retries.
-// The result is nil only for a CONFIG that would change nothing.
-func (s *Server) applyWithoutLeader(c fsm.Command, err error) error {
-	var refused *Error
-	if errors.As(err, &refused) && !errors.Is(err, ErrNoLeader) {
-		return err
-	}
-	st := s.cfg.State()
-	switch c.Op {
-	case fsm.OpDisable, fsm.OpStop, fsm.OpRemove:
-		if liveNode(st, c.Route) != nil {
-			s.cfg.Override(c)
-		}
-	case fsm.OpConfig:
-		if errors.Is(err, ErrNoLeader) && isRepeatedConfig(st, c) {
-			if c.Config.Named() {
-				s.cfg.Override(c) // pass the CONFIG on anyway, because the host name may now resolve to another address
-			}
-			return nil
-		}
-	}
-	return err
-}
-
-// isRepeatedConfig reports whether a CONFIG changes nothing except the worker's registration time.
-func isRepeatedConfig(st *fsm.State, c fsm.Command) bool {
-	next, res := fsm.Preview(st, c)
-	if res.Code != fsm.OK || !res.Changed {
-		return res.Code == fsm.OK
-	}
-	n := liveNode(st, c.Route)
-	return n != nil && len(c.Contexts) == 0 && len(res.Balancers) == 0 && n.Config == next.Node(c.Route).Config
 }
 
 // replaceableNodes returns the conflicting nodes that c can replace because their workers have

@@ -301,10 +301,11 @@ func TestNoLeader(t *testing.T) {
 		{"STATUS", "/", "JVMRoute=w1&Load=-1", "200", "STATUS"},
 		{"STATUS", "/", "JVMRoute=w1", "200", ""},
 		{"STATUS", "/", "JVMRoute=nope&Load=7", "500 MEM: No leader", ""},
-		{"CONFIG", "/", "JVMRoute=w1&Host=127.0.0.1&Port=8080&Type=http", "200", ""},
+		{"CONFIG", "/", "JVMRoute=w1&Host=127.0.0.1&Port=8080&Type=http", "200", "CONFIG"},
 		{"CONFIG", "/", "JVMRoute=w1&Host=127.0.0.1&Port=8080&Type=http&ping=3", "500 MEM: No leader", ""},
 		{"CONFIG", "/", "JVMRoute=w2", "500 MEM: No leader", ""},
-		{"ENABLE-APP", "/", "JVMRoute=w1&Alias=localhost&Context=/shop", "500 MEM: No leader", ""},
+		{"ENABLE-APP", "/", "JVMRoute=w1&Alias=localhost&Context=/shop", "200", "ENABLE"},
+		{"ENABLE-APP", "/", "JVMRoute=w1&Alias=localhost&Context=/new", "500 MEM: No leader", "ENABLE"},
 		{"DISABLE-APP", "/", "JVMRoute=w1&Alias=localhost&Context=/shop", "500 MEM: No leader", "DISABLE"},
 		{"STOP-APP", "/", "JVMRoute=w1&Alias=localhost&Context=/shop", "500 MEM: No leader", "STOP"},
 		{"REMOVE-APP", "/*", "JVMRoute=w1", "500 MEM: No leader", "REMOVE"},
@@ -352,7 +353,7 @@ func TestOverrideEnds(t *testing.T) {
 	for _, c := range r.overrides {
 		got = append(got, fmt.Sprint(c.Op, " ", c.Load))
 	}
-	if want := []string{"STATUS 7", "STOP 0", "STATUS 50"}; !slices.Equal(got, want) || r.agreed != before+1 {
+	if want := []string{"STATUS 7", "STOP 0"}; !slices.Equal(got, want) || r.agreed != before+1 {
 		t.Errorf("overrides %v, want %v; agreed on %d messages, want 1", got, want, r.agreed-before)
 	}
 }

@@ -24,10 +24,14 @@ func (s *Server) handleInfo(ctx context.Context, asXML bool, worker string) repl
 	st, rep := s.readState(ctx)
 	var nodes []*fsm.Node
 	if worker != "" {
-		nodes = withoutPartialVHosts(s.infoFilter.nodesFor(worker, st))
+		nodes = s.infoFilter.nodesFor(worker, st)
 	} else {
-		nodes = infoNodes(st)
+		nodes = liveNodes(st)
 	}
+	if rep.stale {
+		nodes = s.withOverrides(nodes)
+	}
+	nodes = withoutPartialVHosts(nodes)
 	if rep.xml = asXML; asXML {
 		rep.setBody(infoXML(nodes, s.cfg.Counters))
 	} else {

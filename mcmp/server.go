@@ -84,14 +84,16 @@ type Config struct {
 	// Gone reports whether a worker is silent on every replica (see Server.Silent) or unreachable.
 	// Another worker can then take over its route and address.
 	Gone func(r fsm.JVMRoute) bool
-	// Override applies a command on this replica only. It is called for a DISABLE-APP, STOP-APP,
-	// REMOVE-APP or STATUS that could not be committed, and for a repeated CONFIG with a host name
-	// while there is no leader. The override lasts until the next log entry for the node is applied
-	// or Agreed is called.
+	// Override applies a command on this replica only. It is called for a *-APP or STATUS that could
+	// not be committed, and for a repeated CONFIG while there is no leader. The override lasts until
+	// the next log entry for the node is applied or Agreed is called.
 	Override func(c fsm.Command)
 	// Agreed clears the overrides for a node. It is called when a message from the worker has been
-	// committed, even if the message changed nothing and produced no log entry.
+	// committed, even if that produced no log entry, and when the overrides expire.
 	Agreed func(r fsm.JVMRoute)
+	// Routed returns a node with its overrides applied, or nil if it is unknown or removed. If Routed
+	// is nil, INFO does not show overrides.
+	Routed func(r fsm.JVMRoute) *fsm.Node
 }
 
 // baseConnections is the default connection limit while no worker is registered. Each worker keeps
@@ -119,11 +121,10 @@ type Server struct {
 	addressMismatchLog *logThrottle // throttles "worker address is not its source", by route and address
 	lastSeen           *lastSeenTracker
 	infoFilter         *infoFilter
+	overrides          *overrides
 	metrics            *metrics
 
 	refusals refusals
-
-	loadOverrides sync.Map // set of the fsm.JVMRoute values whose load factor is overridden locally
 
 	largeMessages chan struct{} // semaphore for large messages in progress
 	lingering     chan struct{} // semaphore for connections in lingerBeforeClose
@@ -152,6 +153,9 @@ func New(c Config) (*Server, error) {
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
+	if c.Routed == nil {
+		c.Routed = func(r fsm.JVMRoute) *fsm.Node { return liveNode(c.State(), r) }
+	}
 	s := &Server{
 		cfg:                c,
 		log:                c.Log,
@@ -160,6 +164,7 @@ func New(c Config) (*Server, error) {
 		addressMismatchLog: newLogThrottle(0),
 		lastSeen:           newLastSeenTracker(c.StartTime),
 		infoFilter:         newInfoFilter(),
+		overrides:          newOverrides(),
 		metrics:            newMetrics(),
 		largeMessages:      make(chan struct{}, maxLong),
 		lingering:          make(chan struct{}, max(1, cmp.Or(c.MaxConnections, baseConnections)/10)),
@@ -217,6 +222,10 @@ func (s *Server) Run(ctx context.Context) error {
 	g.Go(func() error {
 		<-ctx.Done()
 		s.closeIdleConns()
+		return nil
+	})
+	g.Go(func() error {
+		s.expireOverrides(ctx)
 		return nil
 	})
 	err := g.Wait()

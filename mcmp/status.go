@@ -50,17 +50,14 @@ func (s *Server) commitLoad(ctx context.Context, n *fsm.Node, m Message) error {
 		c.Load = n.Load // keep the current load factor, so that the command only clears Node.Resync
 	}
 	err := s.commit(ctx, c)
-	_, overridden := s.loadOverrides.Load(c.Route)
 	switch {
 	case errors.Is(err, ErrNoLeader) && n != nil:
 		if !m.NoLoad {
-			s.cfg.Override(c)
-			s.loadOverrides.Store(c.Route, true)
+			s.override(c)
 		}
 		return nil
-	case err == nil && overridden:
-		s.cfg.Override(c) // replace the stale override, even if the command produced no log entry
-		s.loadOverrides.Delete(c.Route)
+	case err == nil:
+		return s.reconcile(c)
 	}
 	return err
 }

@@ -40,6 +40,7 @@ func (s *Server) openMCMP() error {
 		},
 		Override: s.proxy.Override,
 		Agreed:   s.proxy.Agreed,
+		Routed:   func(r fsm.JVMRoute) *fsm.Node { return s.proxy.Table().Record(r) },
 	}
 	if mc.Rate == 0 {
 		mc.Rate = -1 // in package mcmp, a negative rate means no limit

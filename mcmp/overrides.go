@@ -1,0 +1,171 @@
+package mcmp
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/syncutil"
+)
+
+// A replica that cannot commit a worker's message applies it to its own routing table, as an
+// override. Three rules keep an override from outliving its cause:
+//
+//   - Without a quorum, INFO shows the override, so a worker that restarts corrects it.
+//   - It ends when a message from the worker is committed, and at the latest overrideLifetime after
+//     the quorum has returned.
+//   - A worker that was shown other contexts than the cluster has stored gets an error for its first
+//     committed STATUS, which makes it send them again.
+
+// overrideLifetime exceeds a worker's status interval of 10 s, after which it repeats a failed message.
+const overrideLifetime = 15 * time.Second
+
+// overrides tracks the workers whose messages were handled without a quorum.
+type overrides struct {
+	mu      sync.Mutex                 // also held while Config.Override or Config.Agreed is called
+	expires map[fsm.JVMRoute]time.Time // the workers that have an override
+	shown   map[fsm.JVMRoute]*fsm.Node // what each worker believes that the cluster has; nil if unregistered
+}
+
+func newOverrides() *overrides {
+	return &overrides{expires: map[fsm.JVMRoute]time.Time{}, shown: map[fsm.JVMRoute]*fsm.Node{}}
+}
+
+// applyWithoutLeader handles a CONFIG or *-APP command whose commit failed with err. The worker
+// starts or stops its application whether or not the cluster agrees, so this replica routes
+// accordingly. It still returns the error, so that the worker retries, unless the command only
+// repeats what the cluster has stored. An error would then make a starting worker withhold its other
+// applications and its load factor for a status interval.
+func (s *Server) applyWithoutLeader(c fsm.Command, err error) error {
+	leaderless := errors.Is(err, ErrNoLeader)
+	if _, refused := errors.AsType[*Error](err); refused && !leaderless {
+		return err
+	}
+	st := s.cfg.State()
+	repeated := leaderless && isRepeatedStart(st, c)
+	if liveNode(st, c.Route) == nil || c.Op == fsm.OpConfig && !repeated {
+		return err
+	}
+	s.override(c)
+	if !repeated {
+		return err
+	}
+	s.overrides.mu.Lock()
+	defer s.overrides.mu.Unlock()
+	s.overrides.shown[c.Route] = s.cfg.Routed(c.Route)
+	return nil
+}
+
+// isRepeatedStart reports whether c is a CONFIG or ENABLE-APP that changes nothing except the
+// worker's registration time.
+func isRepeatedStart(st *fsm.State, c fsm.Command) bool {
+	if c.Op != fsm.OpConfig && c.Op != fsm.OpEnable {
+		return false
+	}
+	next, res := fsm.Preview(st, c)
+	if res.Code != fsm.OK || !res.Changed {
+		return res.Code == fsm.OK
+	}
+	n := liveNode(st, c.Route)
+	return n != nil && c.Op == fsm.OpConfig && len(c.Contexts) == 0 && len(res.Balancers) == 0 && n.Config == next.Node(c.Route).Config
+}
+
+// override applies c to this replica's routing table.
+func (s *Server) override(c fsm.Command) {
+	s.overrides.mu.Lock()
+	defer s.overrides.mu.Unlock()
+	s.cfg.Override(c)
+	s.overrides.expires[c.Route] = time.Now().Add(overrideLifetime)
+}
+
+// endOverride makes this replica route to a worker according to the committed state.
+func (s *Server) endOverride(r fsm.JVMRoute) {
+	s.overrides.mu.Lock()
+	defer s.overrides.mu.Unlock()
+	s.endOverrideLocked(r)
+}
+
+func (s *Server) endOverrideLocked(r fsm.JVMRoute) {
+	if _, ok := s.overrides.expires[r]; ok {
+		s.cfg.Agreed(r)
+		delete(s.overrides.expires, r)
+	}
+}
+
+// withOverrides replaces the nodes that have an override with those in the routing table, for an
+// INFO reply that no quorum has confirmed. It modifies the list.
+func (s *Server) withOverrides(nodes []*fsm.Node) []*fsm.Node {
+	s.overrides.mu.Lock()
+	defer s.overrides.mu.Unlock()
+	for i, n := range nodes {
+		if _, ok := s.overrides.expires[n.Route]; ok {
+			nodes[i] = s.cfg.Routed(n.Route)
+			s.overrides.shown[n.Route] = nodes[i]
+		}
+	}
+	return slices.DeleteFunc(nodes, func(n *fsm.Node) bool { return n == nil })
+}
+
+// reconcile is called after the STATUS command c has been committed. It ends the worker's override,
+// or returns the error that makes the worker send its applications again.
+func (s *Server) reconcile(c fsm.Command) error {
+	s.overrides.mu.Lock()
+	defer s.overrides.mu.Unlock()
+	shown, wasShown := s.overrides.shown[c.Route]
+	delete(s.overrides.shown, c.Route)
+	if !wasShown || slices.Equal(listContexts(shown), listContexts(s.cfg.State().Node(c.Route))) {
+		s.endOverrideLocked(c.Route)
+		return nil
+	}
+	if _, ok := s.overrides.expires[c.Route]; ok {
+		s.cfg.Override(c) // the override lasts until the worker's CONFIG, but with the committed load factor
+	}
+	return memError(`Node with "%s" JVMRoute changed its contexts without a quorum`, c.Route)
+}
+
+// listContexts describes the contexts of n, which can be nil, in a form that ignores their order.
+func listContexts(n *fsm.Node) (list []string) {
+	if n == nil {
+		return nil
+	}
+	for _, v := range n.VHosts {
+		for _, c := range v.Contexts {
+			list = append(list, fmt.Sprintf("%d %q %s", len(v.Aliases), c.Path, c.Status))
+		}
+	}
+	slices.Sort(list)
+	return list
+}
+
+// expireOverrides ends the overrides of workers that send this replica no further message. It runs
+// until ctx is done.
+func (s *Server) expireOverrides(ctx context.Context) {
+	o := s.overrides
+	for syncutil.Sleep(ctx, time.Second) == nil {
+		o.mu.Lock()
+		for r := range o.shown {
+			if liveNode(s.cfg.State(), r) == nil {
+				delete(o.shown, r)
+			}
+		}
+		none := len(o.expires) == 0
+		o.mu.Unlock()
+		if none {
+			continue
+		}
+		_, rep := s.readState(ctx)
+		o.mu.Lock()
+		for r, at := range o.expires {
+			if rep.stale {
+				o.expires[r] = time.Now().Add(overrideLifetime)
+			} else if time.Now().After(at) {
+				s.endOverrideLocked(r)
+			}
+		}
+		o.mu.Unlock()
+	}
+}

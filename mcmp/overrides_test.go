@@ -1,0 +1,221 @@
+package mcmp
+
+import (
+	"bytes"
+	"context"
+	"net/netip"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/proxy/route"
+)
+
+// A minority is a replica that can lose its quorum. It runs in virtual time, with a real routing
+// table, and its worker w1 has the contexts /blog and /shop.
+type minority struct {
+	*Server
+	t *testing.T
+
+	mu      sync.Mutex
+	alone   bool
+	table   *route.Table
+	updater route.Updater
+}
+
+func runMinority(t *testing.T, test func(*minority)) {
+	synctest.Test(t, func(t *testing.T) {
+		m := &minority{t: t, table: route.Compile(newState(t), route.Options{})}
+		var err error
+		m.Server, err = New(Config{
+			Propose: func(_ context.Context, c fsm.Command) (fsm.Result, error) {
+				if m.isAlone() {
+					return fsm.Result{}, ErrNoLeader
+				}
+				return m.commitElsewhere(c), nil
+			},
+			State: func() *fsm.State { return m.currentTable().State() },
+			Read: func(context.Context) (*fsm.State, time.Duration, error) {
+				if m.isAlone() {
+					return m.currentTable().State(), time.Second, nil
+				}
+				return m.currentTable().State(), 0, nil
+			},
+			Check:        func(context.Context, fsm.JVMRoute) error { return nil },
+			CheckAddress: func(context.Context, string, string, int) error { return nil },
+			InFlight:     func(context.Context, fsm.JVMRoute, fsm.Path) int { return 0 },
+			Counters:     func(fsm.JVMRoute) Counters { return Counters{} },
+			Gone:         func(fsm.JVMRoute) bool { return false },
+			Override: func(c fsm.Command) {
+				m.update(func() (*route.Table, []fsm.JVMRoute) { return m.updater.Override(m.table, c) })
+			},
+			Agreed: func(r fsm.JVMRoute) {
+				m.update(func() (*route.Table, []fsm.JVMRoute) { return m.updater.Agreed(m.table, r) })
+			},
+			Routed: func(r fsm.JVMRoute) *fsm.Node { return m.currentTable().Record(r) },
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		go m.Run(t.Context())
+		m.reset("/blog", "/shop")
+		m.wantServed("/blog /shop")
+		m.setAlone(true)
+		test(m)
+	})
+}
+
+func (m *minority) update(next func() (*route.Table, []fsm.JVMRoute)) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if t, _ := next(); t != nil {
+		m.table = t
+	}
+}
+
+func (m *minority) currentTable() *route.Table {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.table
+}
+
+func (m *minority) isAlone() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.alone
+}
+
+func (m *minority) setAlone(on bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.alone = on
+}
+
+// commitElsewhere applies c as if another replica had committed it.
+func (m *minority) commitElsewhere(c fsm.Command) (result fsm.Result) {
+	m.update(func() (*route.Table, []fsm.JVMRoute) {
+		var s *fsm.State
+		s, result = fsm.Preview(m.table.State(), c)
+		return m.updater.Apply(m.table, s, []fsm.Result{result})
+	})
+	return result
+}
+
+// send returns the body of the reply to a message of w1, and whether the message succeeded.
+func (m *minority) send(method, target, fields string) (body string, ok bool) {
+	req := &request{path: target, body: []byte("JVMRoute=w1" + fields)}
+	if method == "INFO" {
+		req.body = nil
+	}
+	rep := m.handleMessage(m.t.Context(), netip.MustParseAddr("127.0.0.1"), method, req)
+	out := bytes.NewBuffer(rep.body)
+	if rep.stream != nil {
+		rep.stream(out)
+	}
+	return out.String(), rep.err == nil
+}
+
+// reset sends what the mod_cluster client sends after its start or an error, if the given contexts
+// are started and the others are stopped. It reports whether all messages succeeded.
+func (m *minority) reset(started ...string) bool {
+	info, _ := m.send("INFO", "/", "")
+	_, ok := m.send("CONFIG", "/", "&Host=127.0.0.1&Port=8080&Type=http")
+	for _, path := range []string{"/blog", "/shop"} {
+		runs, listed := strings.Contains(strings.Join(started, " "), path), strings.Contains(info, path+", Status: ENABLED")
+		if method := map[bool]string{true: "ENABLE-APP", false: "STOP-APP"}[runs]; ok && runs != listed {
+			_, ok = m.send(method, "/", "&Alias=localhost&Context="+path)
+		}
+	}
+	return ok && m.status()
+}
+
+func (m *minority) status() bool {
+	_, ok := m.send("STATUS", "/", "&Load=100")
+	return ok
+}
+
+func (m *minority) wantServed(want string) {
+	m.t.Helper()
+	var got []string
+	for _, target := range []string{"/blog", "/shop"} {
+		path, _ := route.ParsePath(target, route.PathOptions{})
+		if route.Decide(m.currentTable(), new(route.NewFacts("localhost", path, nil))).Node != nil {
+			got = append(got, target)
+		}
+	}
+	if got := strings.Join(got, " "); got != want {
+		m.t.Fatalf("the replica serves %q, want %q", got, want)
+	}
+}
+
+func TestWorkerRestartsWithoutQuorum(t *testing.T) {
+	for _, method := range []string{"DISABLE-APP", "STOP-APP", "REMOVE-APP"} {
+		t.Run(method, func(t *testing.T) {
+			runMinority(t, func(m *minority) {
+				m.send("STATUS", "/", "&Load=-1")
+				if _, ok := m.send(method, "/*", ""); ok {
+					m.t.Error("an uncommitted change was acknowledged")
+				}
+				time.Sleep(time.Hour)
+				m.wantServed("")
+				if !m.reset("/blog", "/shop") {
+					m.t.Error("the worker got an error although it repeated its registration")
+				}
+				m.wantServed("/blog /shop")
+				m.setAlone(false)
+				if !m.status() {
+					m.t.Error("the worker was asked for applications that the cluster has")
+				}
+				m.wantServed("/blog /shop")
+			})
+		})
+	}
+}
+
+func TestOverrideExpiresOnceQuorumReturns(t *testing.T) {
+	runMinority(t, func(m *minority) {
+		m.send("STOP-APP", "/*", "")
+		time.Sleep(time.Hour)
+		m.setAlone(false)
+		time.Sleep(10 * time.Second) // the worker may still repeat the message
+		m.wantServed("")
+		time.Sleep(10 * time.Second)
+		m.wantServed("/blog /shop")
+	})
+}
+
+// The worker no longer repeats a STOP-APP once INFO has shown it, so it must be asked for it.
+func TestStopWithoutQuorumIsCommittedLater(t *testing.T) {
+	runMinority(t, func(m *minority) {
+		if m.reset("/blog") || !m.reset("/blog") {
+			m.t.Error("want an error for the STOP-APP, and none once INFO shows it")
+		}
+		m.setAlone(false)
+		if m.status() {
+			m.t.Error("the worker was not asked for its applications")
+		}
+		m.wantServed("/blog")
+		if !m.reset("/blog") {
+			m.t.Error("the worker was asked twice")
+		}
+		time.Sleep(time.Hour)
+		m.wantServed("/blog")
+	})
+}
+
+// A STOP-APP that failed was committed after all, while this replica was cut off.
+func TestStartThatOnlyStaleStateConfirmedIsCommittedLater(t *testing.T) {
+	runMinority(t, func(m *minority) {
+		m.send("STOP-APP", "/*", "")
+		m.reset("/blog", "/shop")
+		m.setAlone(false)
+		m.commitElsewhere(fsm.Command{Op: fsm.OpStop, Origin: fsm.FromWorker, Route: "w1", Whole: true})
+		if m.status() || !m.reset("/blog", "/shop") {
+			m.t.Error("want one error, which makes the worker send its applications")
+		}
+		m.wantServed("/blog /shop")
+	})
+}
