@@ -103,7 +103,7 @@ func (s *Server) handleChangeSettings(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	// Only the admin role may learn the secrets in rules. For other roles, run the dry run against
+	// Only the admin role may learn the secrets in settings. For other roles, run the dry run against
 	// a state with the secrets masked; otherwise a "no change" result would confirm a guessed
 	// secret.
 	redact := dry && callerOf(r).role != roleAdmin
@@ -117,9 +117,11 @@ func (s *Server) handleChangeSettings(w http.ResponseWriter, r *http.Request) {
 	}
 	doubts := []string{}
 	if redacted := next.Redacted(); redact && redacted != next {
-		doubts = append(doubts, "the secrets in shared.rules were not compared: that requires the admin role")
-		if sameRules(st.Settings(), redacted) {
-			changes = slices.DeleteFunc(changes, changesRules)
+		for _, key := range next.ChangedKeys(redacted) {
+			doubts = append(doubts, "the secrets in "+key+" were not compared: that requires the admin role")
+			if !slices.Contains(st.Settings().ChangedKeys(redacted), key) {
+				changes = slices.DeleteFunc(changes, func(c SettingChange) bool { return strings.HasPrefix(c.Key, key) })
+			}
 		}
 	}
 	workers, more, err := s.cfg.Operate.Fixed.Arrange(text, st, next)
@@ -150,10 +152,6 @@ func (s *Server) handleChangeSettings(w http.ResponseWriter, r *http.Request) {
 }
 
 func changesRules(c SettingChange) bool { return strings.HasPrefix(c.Key, "shared.rules") }
-
-func sameRules(a, b *fsm.Settings) bool {
-	return len((&fsm.Settings{Rules: a.Rules}).Differences(&fsm.Settings{Rules: b.Rules})) == 0
-}
 
 // handleBackup serves GET /api/v1/backup. If no quorum has confirmed the state, the Age header
 // gives an upper bound on its age in seconds.

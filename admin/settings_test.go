@@ -11,23 +11,32 @@ import (
 // A user who may not read secrets cannot verify a guess with a dry run: the response is the same
 // for a right and a wrong secret.
 func TestDryRunDoesNotConfirmSecrets(t *testing.T) {
-	withRule := func(now *fsm.Settings, prefix, secret string) *fsm.Settings {
-		next := *now
-		next.Rules = []fsm.Rule{{PathPrefix: prefix}}
-		next.Rules[0].RequestHeaders.Set = []fsm.Header{{Name: "Authorization", Value: secret}}
+	for _, key := range []string{"shared.rules", "shared.applications"} {
+		t.Run(key, func(t *testing.T) { checkDryRunOfSecret(t, key) })
+	}
+}
+
+func checkDryRunOfSecret(t *testing.T, key string) {
+	withSecret := func(now *fsm.Settings, prefix, secret string) *fsm.Settings {
+		next, headers := *now, []fsm.Header{{Name: "Authorization", Value: secret}}
+		if key == "shared.rules" {
+			next.Rules = []fsm.Rule{{PathPrefix: prefix, RequestHeaders: fsm.HeaderChanges{Set: headers}}}
+		} else {
+			next.Applications = []fsm.Application{{Context: prefix, HealthCheck: fsm.HealthCheck{Headers: headers}}}
+		}
 		return &next
 	}
 	s := startFullServer(t, func(c *Config) {
 		withTokens(c)
 		c.Operate.Settle = func(body []byte, now *fsm.Settings) (next *fsm.Settings, changes []SettingChange, err error) {
 			prefix, secret, _ := strings.Cut(string(body), " ")
-			if next = withRule(now, prefix, secret); len(now.Differences(next)) > 0 {
-				changes = []SettingChange{{Key: "shared.rules"}}
+			if next = withSecret(now, prefix, secret); len(now.Differences(next)) > 0 {
+				changes = []SettingChange{{Key: key}}
 			}
 			return next, changes, nil
 		}
 	})
-	s.cluster.mustApply(t, fsm.Command{Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: withRule(s.cluster.state().Settings(), "/a", "right")})
+	s.cluster.mustApply(t, fsm.Command{Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: withSecret(s.cluster.state().Settings(), "/a", "right")})
 	dryRun := func(token, body string) (changes int, response string) {
 		code, got := sendChange(t, "POST", s.url+"/api/v1/settings?dry_run=true", body, "Authorization", "Bearer "+token)
 		if code != 200 {
@@ -37,7 +46,7 @@ func TestDryRunDoesNotConfirmSecrets(t *testing.T) {
 	}
 	for _, token := range []string{"view", "drain"} {
 		changes, right := dryRun(token, "/a right")
-		if _, wrong := dryRun(token, "/a wrong"); right != wrong || changes != 0 || !strings.Contains(right, "were not compared") {
+		if _, wrong := dryRun(token, "/a wrong"); right != wrong || changes != 0 || !strings.Contains(right, key+" were not compared") {
 			t.Errorf("%s: right guess %s, wrong guess %s", token, right, wrong)
 		}
 		if changes, _ := dryRun(token, "/b right"); changes != 1 {

@@ -25,14 +25,15 @@ type Application struct {
 
 // HealthCheck configures the active health check of one application.
 type HealthCheck struct {
-	Path     string        `key:"path" also:"uri|url" rule:"check_path" doc:"Path to request, including the context path. Can have a query"`
-	Port     Auto[int]     `key:"port" min:"1" max:"65535" doc:"Port to check, such as a management port. auto: the worker's port"`
-	Host     Auto[string]  `key:"host" rule:"server_name" doc:"Host header and TLS server name. auto: one of the worker's aliases, or else its address"`
-	Interval time.Duration `key:"interval" also:"inter" default:"5s" min:"100ms" doc:"Time between checks"`
-	Timeout  time.Duration `key:"timeout" default:"2s" min:"1ms" doc:"Timeout of one check"`
-	Rise     int           `key:"rise" also:"passes" default:"2" min:"1" doc:"Number of consecutive successful checks that return the application on a worker to service"`
-	Fall     int           `key:"fall" also:"fails" default:"3" min:"1" doc:"Number of consecutive failed checks that take the application on a worker out of service"`
-	Expect   []int         `key:"expect" also:"status" min:"200" max:"599" doc:"Status codes that count as success. Omit to accept 200 to 399"`
+	Path     string            `key:"path" also:"uri|url" rule:"check_path" doc:"Path to request, including the context path. Can have a query"`
+	Port     Auto[int]         `key:"port" min:"1" max:"65535" doc:"Port to check, such as a management port. auto: the worker's port"`
+	Host     Auto[string]      `key:"host" rule:"server_name" doc:"Host header and TLS server name. auto: one of the worker's aliases, or else its address"`
+	Headers  map[string]string `key:"headers" also:"request_headers" rule:"verbatim" doc:"Further request headers, such as X-Forwarded-Proto. Values cannot contain variables"`
+	Interval time.Duration     `key:"interval" also:"inter" default:"5s" min:"100ms" doc:"Time between checks"`
+	Timeout  time.Duration     `key:"timeout" default:"2s" min:"1ms" doc:"Timeout of one check"`
+	Rise     int               `key:"rise" also:"passes" default:"2" min:"1" doc:"Number of consecutive successful checks that return the application on a worker to service"`
+	Fall     int               `key:"fall" also:"fails" default:"3" min:"1" doc:"Number of consecutive failed checks that take the application on a worker out of service"`
+	Expect   []int             `key:"expect" also:"status" min:"200" max:"599" doc:"Status codes that count as success. Omit to accept 200 to 399"`
 }
 
 // checkApplications validates shared.applications, and normalizes its paths and hosts so that they
@@ -50,6 +51,10 @@ func (l *loader) checkApplications() {
 		l.rejectEmptyList(path+".hosts", len(a.Hosts))
 		if expect := path + ".health_check.expect"; l.cfg.positions.contains(expect) && a.HealthCheck != nil && len(a.HealthCheck.Expect) == 0 {
 			l.addError(expect, "must not be empty", "omit the setting to accept 200 to 399")
+		}
+		if h := a.HealthCheck; h != nil {
+			l.checkHealthHeaders(path+".health_check", h.Headers)
+			l.checkMaskedValues(path+".health_check.headers", h.Headers)
 		}
 		if len(a.Context) > fsm.MaxContext {
 			l.addError(path+".context", "must be at most "+strconv.Itoa(fsm.MaxContext)+" bytes", "")

@@ -307,6 +307,7 @@ type Health struct {
 	Probe       string              `key:"probe" default:"auto" oneof:"auto|options|get|head|tcp|none" reload:"yes" doc:"Type of health check. auto: options. AJP workers get CPING instead of an HTTP request"`
 	Path        string              `key:"path" default:"*" rule:"probe_path" reload:"yes" doc:"Path requested by get and head checks"`
 	Host        Auto[string]        `key:"host" rule:"server_name" reload:"yes" doc:"Host header and TLS server name of health checks. auto: one of the worker's aliases, or else its address"`
+	Headers     map[string]string   `key:"headers" also:"request_headers" rule:"verbatim" reload:"yes" doc:"Further headers of HTTP health checks, such as X-Forwarded-Proto. Values cannot contain variables"`
 	Interval    time.Duration       `key:"interval" default:"5s" reload:"yes" doc:"Time between health checks. 0: the default"`
 	Timeout     Auto[time.Duration] `key:"timeout" reload:"yes" doc:"Timeout of a health check. auto or 0: the worker's ping setting"`
 	Fails       int                 `key:"fails" default:"1" min:"1" reload:"yes" doc:"Number of consecutive failed checks that mark a worker unreachable"`

@@ -10,35 +10,39 @@ import (
 
 const maskedSecret = "is the mask that `quorate config print` shows instead of a secret"
 
-// checkMaskedSecrets reports values that were printed as a mask, because applying them would replace
-// the secrets. In a replica's own file they cause only a warning, so that the replica still starts.
+// reportMask reports a value that was printed as a mask, because applying it would replace the
+// secret. In a replica's own file it causes only a warning, so that the replica still starts.
+func (l *loader) reportMask(path string) {
+	if l.sent {
+		l.addError(path, maskedSecret, "restore the secret")
+	} else {
+		l.warn(path, maskedSecret+"; restore the secret")
+	}
+}
+
+// checkMaskedValues reports the masks in a map of headers or attributes.
+func (l *loader) checkMaskedValues(path string, values map[string]string) {
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		if values[name] == "*" && fsm.IsSecretName(name) {
+			l.reportMask(joinPath(path, name))
+		}
+	}
+}
+
+// checkMaskedSecrets reports the masks in a rule.
 func (l *loader) checkMaskedSecrets(path string, r *Rule) {
-	report := func(key string) {
-		if l.sent {
-			l.addError(key, maskedSecret, "restore the secret")
-		} else {
-			l.warn(key, maskedSecret+"; restore the secret")
-		}
-	}
-	checkValues := func(key string, values map[string]string) {
-		for _, name := range slices.Sorted(maps.Keys(values)) {
-			if values[name] == "*" && fsm.IsSecretName(name) {
-				report(joinPath(path+key, name))
-			}
-		}
-	}
-	checkValues(".request_headers.set", r.RequestHeaders.Set)
-	checkValues(".request_headers.add", r.RequestHeaders.Add)
-	checkValues(".ajp_attributes", r.AJPAttributes)
+	l.checkMaskedValues(path+".request_headers.set", r.RequestHeaders.Set)
+	l.checkMaskedValues(path+".request_headers.add", r.RequestHeaders.Add)
+	l.checkMaskedValues(path+".ajp_attributes", r.AJPAttributes)
 	for i, edit := range r.RequestHeaders.Edit {
 		if edit.Replacement == "*" && fsm.IsSecretName(edit.Name) {
-			report(indexPath(path+".request_headers.edit", i) + ".replacement")
+			l.reportMask(indexPath(path+".request_headers.edit", i) + ".replacement")
 		}
 	}
 	checkQuery := func(key, query string) {
 		for parameter := range strings.SplitSeq(query, "&") {
 			if name, masked := strings.CutSuffix(parameter, "=*"); masked && fsm.IsSecretName(name) {
-				report(path + key)
+				l.reportMask(path + key)
 				return
 			}
 		}

@@ -300,6 +300,7 @@ func (l *loader) checkTraffic() {
 }
 
 func (l *loader) checkUpstream() {
+	l.checkHealthHeaders("upstream.health", l.cfg.Upstream.Health.Headers)
 	t := &l.cfg.Upstream.TLS
 	if t.CertFile != "" || t.KeyFile != "" {
 		l.checkPair("upstream.tls", t.Pair())

@@ -33,6 +33,8 @@ type HealthCheck struct {
 	Rise     int   // number of consecutive successes after which a failing check passes
 	Fall     int   // number of consecutive failures after which a passing check fails
 	Expect   []int // status codes that count as success; empty means 200 to 399
+
+	Headers []Header // further request headers, whose values are literal; requires schema version 5
 }
 
 // MaxApplications is the maximum length of shared.applications.
@@ -61,6 +63,9 @@ var applicationFields = fieldTable[Application]{
 	newField("slow_start", func(a *Application) *int64 { return &a.SlowStart }, millisCodec, 0, validator(badApplication, notNegative[int64])),
 	newField("balancing", func(a *Application) *bool { return &a.LeastRequests }, boolCodec, false, nil),
 	newField("session_timeout", func(a *Application) *int64 { return &a.SessionTimeout }, millisCodec, 0, validator(badApplication, notNegative[int64])),
+	sinceSchema(5, fieldTable[Application]{
+		newField("health_check.headers", func(a *Application) *[]Header { return &a.HealthCheck.Headers }, headersCodec, nil, headerFields.checkAll),
+	}),
 }
 
 var applicationsCodec = listCodec(applicationFields)
@@ -76,6 +81,17 @@ func checkApplications(list []Application) string {
 		}
 	}
 	return applicationFields.checkAll(list)
+}
+
+// unsupportedApplicationField describes the first field in the list that the given schema version
+// cannot represent. It returns "" if there is none.
+func unsupportedApplicationField(list []Application, version uint16) string {
+	for i := range list {
+		if key := applicationFields.unsupportedField(&list[i], version); key != "" {
+			return needsUpgrade("applications[" + strconv.Itoa(i) + "]." + key)
+		}
+	}
+	return ""
 }
 
 // Application returns the settings of the context at path on a virtual host with the given aliases

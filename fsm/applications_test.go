@@ -67,3 +67,25 @@ func TestApplicationsRequireSchema4(t *testing.T) {
 		t.Error("a health check without an interval was accepted")
 	}
 }
+
+func TestHealthCheckHeadersRequireSchema5AndAreRedacted(t *testing.T) {
+	settings := DefaultSettings()
+	settings.Applications = []Application{{Context: "/a"}, {Context: "/b", HealthCheck: HealthCheck{Path: "/b", Interval: 1, Timeout: 1, Rise: 1, Fall: 1,
+		Headers: []Header{{"Authorization", "Bearer t"}, {"X-Forwarded-Proto", "https"}}}}}
+	if got, want := settings.check(4), "shared.applications[1].health_check.headers is new: upgrade all replicas first"; got != want {
+		t.Errorf("schema 4: %q, want %q", got, want)
+	}
+	if _, err := EncodeEntry(Entry{Schema: 4, Commands: []Command{{Op: OpSettings, Settings: &settings}}}); err == nil {
+		t.Error("an entry of schema 4 was encoded, although older replicas cannot read it")
+	}
+	if got := settings.check(5); got != "" {
+		t.Errorf("schema 5: %q", got)
+	}
+	masked, original := settings.Redacted().Applications[1].HealthCheck.Headers, settings.Applications[1].HealthCheck.Headers
+	if masked[0].Value != "*" || masked[1].Value != "https" || original[0].Value != "Bearer t" {
+		t.Errorf("redacted %v, original %v", masked, original)
+	}
+	if original[1].Value = "a\r\nb: c"; settings.check(5) == "" {
+		t.Error("a line break was accepted")
+	}
+}

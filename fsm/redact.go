@@ -6,9 +6,10 @@ import (
 )
 
 // The history must not contain secrets. They can occur in the user info of a rule's target
-// (https://user:password@host/ becomes https://*@host/), and in a value that a rule sets or tests,
-// such as that of Authorization (it becomes *). Apply does not interpret these, so a redacted entry
-// has the same effect on a redacted state as the original entry had on the original state.
+// (https://user:password@host/ becomes https://*@host/), and in a value that a rule sets or tests
+// or that a health check sends, such as that of Authorization (it becomes *). Apply does not
+// interpret these, so a redacted entry has the same effect on a redacted state as the original
+// entry had on the original state.
 
 // Redacted returns e with its secrets and encrypted private keys masked.
 func (e Entry) Redacted() Entry {
@@ -56,7 +57,7 @@ func (s *Settings) hasSecret() bool {
 			return true
 		}
 	}
-	return false
+	return slices.ContainsFunc(s.Applications, func(a Application) bool { return slices.ContainsFunc(a.HealthCheck.Headers, Header.hasSecret) })
 }
 
 // Redacted returns a copy of s with its secrets masked, or s itself if it has none.
@@ -77,15 +78,22 @@ func (s *Settings) Redacted() *Settings {
 				r.RequestHeaders.Edit[k].Replacement = "*"
 			}
 		}
-		for _, list := range [][]Header{r.RequestHeaders.Set, r.RequestHeaders.Add, r.AJPAttributes} {
-			for k := range list {
-				if list[k].hasSecret() {
-					list[k].Value = "*"
-				}
+		maskHeaders(r.RequestHeaders.Set, r.RequestHeaders.Add, r.AJPAttributes)
+	}
+	for i := range c.Applications {
+		maskHeaders(c.Applications[i].HealthCheck.Headers)
+	}
+	return &c
+}
+
+func maskHeaders(lists ...[]Header) {
+	for _, list := range lists {
+		for i := range list {
+			if list[i].hasSecret() {
+				list[i].Value = "*"
 			}
 		}
 	}
-	return &c
 }
 
 // hasSecret guesses from the header's name whether its value is an unmasked secret.

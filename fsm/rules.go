@@ -269,7 +269,7 @@ func (s *Settings) unsupportedField(version uint16) string {
 			return why
 		}
 	}
-	return ""
+	return unsupportedApplicationField(s.Applications, version)
 }
 
 // describeListChanges summarises the difference between a and b, for example as " (rules[2]:

@@ -138,6 +138,9 @@ func (s *Settings) check(version uint16) string {
 	if key := settingsFields.unsupportedField(s, version); key != "" {
 		return needsUpgrade(key)
 	}
+	if why := unsupportedApplicationField(s.Applications, version); why != "" {
+		return why
+	}
 	if len(s.ACME.Hosts) > 0 && !s.ACME.AcceptTerms {
 		return "shared.acme.hosts requires shared.acme.accept_terms: true"
 	}
@@ -162,6 +165,16 @@ func (s *Settings) Differences(b *Settings) (list []string) {
 		}
 	}
 	return list
+}
+
+// ChangedKeys lists the keys that differ between s and b, such as shared.rules.
+func (s *Settings) ChangedKeys(b *Settings) (keys []string) {
+	for l := range settingsFields.fields() {
+		if s != b && !l.same(s, b) {
+			keys = append(keys, "shared."+l.key)
+		}
+	}
+	return keys
 }
 
 // validator returns a function that checks a value with the given predicate. That function returns

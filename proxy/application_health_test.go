@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
+	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -114,4 +115,34 @@ func TestOnlyFaultyWorkersAreEjected(t *testing.T) {
 		}
 		return ejected == 2
 	})
+}
+
+func TestHealthChecksSendHeaders(t *testing.T) {
+	headers := headerPairs("X-Forwarded-Proto", "https", "user-agent", "probe $1")
+	r := startProxy(t, func(c *Config) {
+		c.Upstream.Health = Health{Probe: "get", Path: "/up", Headers: health.HeaderLines(headers)}
+	})
+	web, connector := startWorker(t, respondWithName("http")), startAJP(t, ajpRespondWith(ajptest.Head(200), ajptest.End))
+	r.register("http", web)
+	r.register("ajp", connector.worker, isAJP)
+	if err := r.Check(t.Context(), "http"); err != nil {
+		t.Fatal(err)
+	}
+	for d := range r.Table().Deployments() {
+		if err := r.applications.Probe(t.Context(), &d, &fsm.HealthCheck{Path: "/ready", Timeout: patience.Milliseconds(), Headers: headers}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	sent := map[string]string{}
+	for _, q := range web.requests() {
+		sent[q.target()] = q.header("X-Forwarded-Proto") + ", " + q.header("User-Agent")
+	}
+	if q := connector.requests()[0]; q.TLS {
+		sent["ajp"] = q.Header("X-Forwarded-Proto") + ", " + q.Header("User-Agent")
+	}
+	for _, check := range []string{"/up", "/ready", "ajp"} {
+		if got := sent[check]; got != "https, probe $1" {
+			t.Errorf("%s: the worker received %q", check, got)
+		}
+	}
 }

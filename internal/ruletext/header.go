@@ -33,7 +33,7 @@ func CheckResponseHeader(_, name string) error {
 	}
 	for _, own := range framingHeaders {
 		if strings.EqualFold(name, own) {
-			return fmt.Errorf("%s is a hop-by-hop or framing header, which rules cannot change", own)
+			return fmt.Errorf("%s is a hop-by-hop or framing header, which quorate sets itself", own)
 		}
 	}
 	if len(name) >= len(reservedPrefix) && strings.EqualFold(name[:len(reservedPrefix)], reservedPrefix) {

@@ -33,7 +33,7 @@ func (c *Checker) ProbeApplication(ctx context.Context, d *route.Deployment, che
 	timeout := time.Duration(check.Timeout) * time.Millisecond
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	status, err := c.get(ctx, to, check.Path, ajpSecret)
+	status, err := c.get(ctx, to, check, ajpSecret)
 	switch _, described := errors.AsType[*AnswerError](err); {
 	case err == nil && (slices.Contains(check.Expect, status) || len(check.Expect) == 0 && status < 400):
 		return nil
@@ -47,8 +47,8 @@ func (c *Checker) ProbeApplication(ctx context.Context, d *route.Deployment, che
 	return fmt.Errorf("GET %s on port %d: %s", check.Path, to.port, CauseWithoutAddress(err))
 }
 
-// get requests target from an endpoint and returns the status code of the response.
-func (c *Checker) get(ctx context.Context, to endpoint, target, ajpSecret string) (status int, err error) {
+// get sends the request of a check to an endpoint and returns the status code of the response.
+func (c *Checker) get(ctx context.Context, to endpoint, check *fsm.HealthCheck, ajpSecret string) (status int, err error) {
 	address := Address(to.host, to.port)
 	conn, err := dialProbe(ctx, address)
 	if err != nil {
@@ -57,7 +57,7 @@ func (c *Checker) get(ctx context.Context, to endpoint, target, ajpSecret string
 	defer conn.Close()
 	switch to.scheme {
 	case "ajp":
-		return getAJP(conn, cmp.Or(to.virtualHost, address), to.port, target, ajpSecret)
+		return getAJP(conn, cmp.Or(to.virtualHost, address), to.port, check, ajpSecret)
 	case "https":
 		secure := tls.Client(conn, c.tlsConfig(to))
 		if err := secure.HandshakeContext(ctx); err != nil {
@@ -65,17 +65,21 @@ func (c *Checker) get(ctx context.Context, to endpoint, target, ajpSecret string
 		}
 		conn = secure
 	}
-	return c.requestStatus(conn, "GET", target, address, to.virtualHost)
+	return c.requestStatus(conn, "GET", check.Path, address, to.virtualHost, HeaderLines(check.Headers))
 }
 
-// getAJP is like get, for an AJP connection.
-func getAJP(conn net.Conn, host string, port int, target, secret string) (status int, err error) {
-	path, query, hasQuery := strings.Cut(target, "?")
+// getAJP is like get, for an AJP connection. AJP workers take the scheme from a field of the request,
+// so X-Forwarded-Proto sets that field too.
+func getAJP(conn net.Conn, host string, port int, check *fsm.HealthCheck, secret string) (status int, err error) {
+	path, query, hasQuery := strings.Cut(check.Path, "?")
 	local, _, _ := net.SplitHostPort(conn.LocalAddr().String())
 	var f ajp.Forward
-	f.Begin(nil, &ajp.Start{Method: "GET", Path: path, RemoteAddr: local, ServerName: forwarded.HostOf(host), ServerPort: port})
+	f.Begin(nil, &ajp.Start{Method: "GET", Path: path, RemoteAddr: local, ServerName: forwarded.HostOf(host), ServerPort: port, TLS: declaresHTTPS(check.Headers)})
 	f.Header("Host", host)
-	f.Header("User-Agent", "quorate")
+	for line := range strings.Lines(withUserAgent(HeaderLines(check.Headers))) {
+		name, value, _ := strings.Cut(line, ":")
+		f.Header(name, strings.TrimSpace(value))
+	}
 	if secret != "" {
 		f.Attribute(ajp.AttrSecret, secret)
 	}

@@ -28,6 +28,7 @@ type Settings struct {
 	Probe    string        // probe type: auto (default), options, get, head, tcp or none
 	Path     string        // request path of get and head probes; "" and "*" mean "/"
 	Host     string        // Host header and TLS server name; default: a host that the worker serves, or its address
+	Headers  string        // further header lines of HTTP probes, as HeaderLines returns them
 	Interval time.Duration // time between probes; default 5 s
 	Timeout  time.Duration // probe timeout; default: the ping value that the worker registered
 	Fails    int           // consecutive failures that make a worker suspect; default 1
@@ -115,7 +116,7 @@ func (c *Checker) NeedsTLS(ctx context.Context, host string, port int) bool {
 	if err != nil {
 		return false
 	}
-	err = c.probeHTTP(conn, "options", address, "")
+	err = c.probeHTTP(conn, "options", address, "", "")
 	conn.Close()
 	if err == nil {
 		return false

@@ -110,10 +110,10 @@ func (c *Checker) probe(ctx context.Context, to endpoint, accepted *atomic.Bool)
 		if err = s.HandshakeContext(ctx); err != nil {
 			err = &handshakeError{fmt.Errorf("TLS handshake with %s: %w", address, ExplainTLS(err))}
 		} else {
-			err = c.probeHTTP(s, how, address, to.virtualHost)
+			err = c.probeHTTP(s, how, address, to.virtualHost, c.settings().Headers)
 		}
 	default:
-		err = c.probeHTTP(conn, how, address, to.virtualHost)
+		err = c.probeHTTP(conn, how, address, to.virtualHost, c.settings().Headers)
 	}
 	switch {
 	case errors.Is(ctx.Err(), context.Canceled):
@@ -153,7 +153,7 @@ func (c *Checker) detectReplica(ctx context.Context, address string, secure bool
 		// sent.
 		conn = tls.Client(conn, &tls.Config{InsecureSkipVerify: true})
 	}
-	if err := c.probeHTTP(conn, "options", address, ""); isResponseKind(err, replica) {
+	if err := c.probeHTTP(conn, "options", address, "", ""); isResponseKind(err, replica) {
 		return err
 	}
 	return nil
@@ -197,7 +197,7 @@ func probeAJP(c net.Conn) error {
 // worker is alive, except that 400 is returned as a malformed error for the caller to interpret.
 // For GET and HEAD the status must be 2xx or 3xx. A replica of this cluster identifies itself with
 // the loop detection response.
-func (c *Checker) probeHTTP(conn net.Conn, how, address, virtualHost string) error {
+func (c *Checker) probeHTTP(conn net.Conn, how, address, virtualHost, headers string) error {
 	method, path := "OPTIONS", "*"
 	if how == "get" || how == "head" {
 		method, path = strings.ToUpper(how), c.settings().Path
@@ -205,7 +205,7 @@ func (c *Checker) probeHTTP(conn net.Conn, how, address, virtualHost string) err
 			path = "/"
 		}
 	}
-	status, err := c.requestStatus(conn, method, path, address, virtualHost)
+	status, err := c.requestStatus(conn, method, path, address, virtualHost, headers)
 	if err != nil {
 		return err
 	}
@@ -225,13 +225,14 @@ func (c *Checker) probeHTTP(conn net.Conn, how, address, virtualHost string) err
 	return nil
 }
 
-// requestStatus sends one HTTP request and returns the status code of the final response.
-func (c *Checker) requestStatus(conn net.Conn, method, path, address, virtualHost string) (int, error) {
+// requestStatus sends one HTTP request and returns the status code of the final response. The
+// lines are further request headers.
+func (c *Checker) requestStatus(conn net.Conn, method, path, address, virtualHost, lines string) (int, error) {
 	who := "Connection: close\r\n"
 	if name := c.Cluster(); name != "" {
 		who = loopdetect.Check + ": " + name + "\r\nConnection: close, " + loopdetect.Check + "\r\n"
 	}
-	_, err := io.WriteString(conn, method+" "+path+" HTTP/1.1\r\nHost: "+cmp.Or(virtualHost, address)+"\r\nUser-Agent: quorate\r\n"+who+"\r\n")
+	_, err := io.WriteString(conn, method+" "+path+" HTTP/1.1\r\nHost: "+cmp.Or(virtualHost, address)+"\r\n"+withUserAgent(lines)+who+"\r\n")
 	if err != nil {
 		return 0, fmt.Errorf("%s %s: %w", method, path, err)
 	}

@@ -44,10 +44,11 @@ func describeSettings(state *fsm.State) []admin.SharedKey {
 	hidden := settings.Redacted()
 	shared := sharedOf(hidden)
 	shared.Workers = sortedWorkers(staticWorkers(state, settings.DefaultBalancer))
+	masked := settings.ChangedKeys(hidden)
 	var list []admin.SharedKey
 	for _, k := range shared.Keys() {
 		list = append(list, admin.SharedKey{Key: k.Name, Value: k.Value, Default: k.Default, Takes: k.Takes, Words: k.Words, Meaning: k.Doc,
-			List: k.List, Secrets: hidden != settings && k.Name == "shared.rules"}) // only rules can contain secrets
+			List: k.List, Secrets: slices.Contains(masked, k.Name)})
 	}
 	return list
 }

@@ -9,12 +9,14 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"path/filepath"
 	"runtime/pprof"
 	"time"
 
 	"github.com/prometheus/common/expfmt"
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 )
 
 // writeBundle writes a support bundle as a gzipped tar archive. It does not read key, token or
@@ -34,7 +36,7 @@ func (s *Server) writeBundle(ctx context.Context, w io.Writer) error {
 		write func(io.Writer) error
 	}{
 		{"version.txt", s.options.WriteVersion},
-		{"config.yaml", s.writeConfigWithoutRules},
+		{"config.yaml", s.writeConfigWithoutSecrets},
 		{"status.json", asJSON(func() any { return s.handleStatus() })},
 		{"workers.json", asJSON(func() any { return s.workers.list() })},
 		{"doctor.json", asJSON(func() any { return admin.Findings{Findings: s.runDoctor(ctx)} })},
@@ -61,11 +63,18 @@ func (s *Server) writeBundle(ctx context.Context, w io.Writer) error {
 	return zipped.Close()
 }
 
-// writeConfigWithoutRules writes the effective configuration without shared.rules, which can contain
-// secrets. The rules that are in effect are part of the state.
-func (s *Server) writeConfigWithoutRules(w io.Writer) error {
+// writeConfigWithoutSecrets writes the effective configuration without shared.rules, and with the
+// secrets in health check headers masked. The rules that are in effect are part of the state.
+func (s *Server) writeConfigWithoutSecrets(w io.Writer) error {
 	cfg := *s.latestCfg.Load()
 	cfg.Shared.Rules = nil
+	cfg.Shared.Applications = sharedOf(settingsOf(cfg.Shared, 1).Redacted()).Applications
+	cfg.Upstream.Health.Headers = maps.Clone(cfg.Upstream.Health.Headers)
+	for name := range cfg.Upstream.Health.Headers {
+		if fsm.IsSecretName(name) {
+			cfg.Upstream.Health.Headers[name] = "*"
+		}
+	}
 	fmt.Fprintln(w, "# shared.rules is omitted. state.snapshot has the rules in effect, with secrets masked.")
 	return cfg.Effective(w)
 }

@@ -21,7 +21,7 @@ func applicationInLog(a config.Application) fsm.Application {
 		log.HealthCheck = fsm.HealthCheck{
 			Path: h.Path, Port: h.Port.Or(0), Host: h.Host.Or(""),
 			Interval: h.Interval.Milliseconds(), Timeout: h.Timeout.Milliseconds(),
-			Rise: h.Rise, Fall: h.Fall, Expect: h.Expect,
+			Rise: h.Rise, Fall: h.Fall, Expect: h.Expect, Headers: headersInLog(h.Headers),
 		}
 	}
 	return log
@@ -47,7 +47,7 @@ func applicationInFile(a fsm.Application) config.Application {
 			Host:     config.Auto[string]{Given: h.Host != "", Value: h.Host},
 			Interval: time.Duration(h.Interval) * time.Millisecond,
 			Timeout:  time.Duration(h.Timeout) * time.Millisecond,
-			Rise:     h.Rise, Fall: h.Fall, Expect: h.Expect,
+			Rise:     h.Rise, Fall: h.Fall, Expect: h.Expect, Headers: headersInFile(h.Headers),
 		}
 	}
 	return file

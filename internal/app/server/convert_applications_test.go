@@ -16,7 +16,7 @@ func TestApplicationsReachTheLog(t *testing.T) {
       hosts: [Shop.Example., "*.bücher.example"]
       balancer: blue
       min_workers: 2
-      health_check: {path: "/shop/ready?full=1", port: 9000, host: shop.example, interval: 4s, timeout: 1s, rise: 4, fall: 5, expect: [200, 204]}
+      health_check: {path: "/shop/ready?full=1", port: 9000, host: shop.example, interval: 4s, timeout: 1s, rise: 4, fall: 5, expect: [200, 204], headers: {X-A: b}}
       outlier_detection: true
       slow_start: 30s
       balancing: least_requests
@@ -28,7 +28,8 @@ func TestApplicationsReachTheLog(t *testing.T) {
 	}
 	want := []fsm.Application{{
 		Context: "/shop", Hosts: []string{"shop.example", "*.xn--bcher-kva.example"}, Balancer: "blue", MinWorkers: 2,
-		HealthCheck:      fsm.HealthCheck{Path: "/shop/ready?full=1", Port: 9000, Host: "shop.example", Interval: 4000, Timeout: 1000, Rise: 4, Fall: 5, Expect: []int{200, 204}},
+		HealthCheck: fsm.HealthCheck{Path: "/shop/ready?full=1", Port: 9000, Host: "shop.example", Interval: 4000, Timeout: 1000, Rise: 4, Fall: 5, Expect: []int{200, 204},
+			Headers: []fsm.Header{{Name: "X-A", Value: "b"}}},
 		OutlierDetection: true, SlowStart: 30_000, LeastRequests: true, SessionTimeout: 1_800_000,
 	}, {
 		Context: "/", HealthCheck: fsm.HealthCheck{Path: "/ready", Interval: 5000, Timeout: 2000, Rise: 2, Fall: 3},
