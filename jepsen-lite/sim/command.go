@@ -23,6 +23,7 @@ type options struct {
 	first       uint64
 	length      time.Duration
 	faults      string // comma-separated names; empty for all faults
+	features    string // see feature.Select
 	dir         string // directory for the results of seeds that did not pass
 }
 
@@ -40,6 +41,7 @@ func Command(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	f.Uint64Var(&o.first, "seed", 0, "first seed (default: a new seed)")
 	f.DurationVar(&o.length, "for", 30*time.Second, "virtual time per seed, at least 20s")
 	f.StringVar(&o.faults, "faults", "", "comma-separated fault `NAMES` to choose from (default: all)")
+	f.StringVar(&o.features, "features", "", "comma-separated feature `NAMES`, all or none (default: chosen by each seed)")
 	f.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "number of seeds to run in parallel")
 	f.StringVar(&o.dir, "dir", "", "new or empty `DIR` for the results of seeds that did not hold (default: a temporary directory)")
 	if code, ok := f.Read(args, stdout, stderr); !ok {
@@ -52,6 +54,9 @@ func Command(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		return f.Wrong(stderr, "--for %s is too short for a conclusive run: use at least %s", o.length, minDuration)
 	}
 	if _, err := faultsNamed(o.faults); err != nil {
+		return f.Wrong(stderr, "%v", err)
+	}
+	if _, err := selectFeatures(o.features, o.first); err != nil {
 		return f.Wrong(stderr, "%v", err)
 	}
 	if o.first == 0 {

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
+	"slices"
 	"time"
 
 	"github.com/quorate/quorate/jepsen-lite/history"
@@ -106,8 +106,8 @@ func (sr *simRunner) cutWorkers(ctx context.Context) (string, error) {
 	for _, w := range sr.workers {
 		links = append(links, memnet.Between(r.Host, w.host(), 0)...)
 	}
-	for _, s := range sr.deployerServers {
-		links = append(links, memnet.Between(r.Host, s.listener.Addr().(*net.TCPAddr).IP.String(), 0)...)
+	for _, s := range slices.Concat(sr.deployerServers, sr.staticServers) {
+		links = append(links, memnet.Between(r.Host, s.address().IP.String(), 0)...)
 	}
 	return r.Name, sr.partitionAround(links, func() error { return sr.randomDelay(ctx, 500*time.Millisecond, 5*time.Second) }, history.Operation{Who: r.Name, Via: history.Workers})
 }

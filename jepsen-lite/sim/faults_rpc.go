@@ -147,9 +147,9 @@ func (sr *simRunner) divergentTail(ctx context.Context) (string, error) {
 // changeSettings commits a settings change through a replica, in order to add one command to the
 // log.
 func (sr *simRunner) changeSettings(ctx context.Context, r *Replica) {
-	s := sr.baseSettings()
+	s := sr.randomSettings(sr.rng)
 	s.MaxAliases = r.Node().State().State.Settings().MaxAliases + 1
-	sr.sendOperatorCommand(ctx, r, "settings", fsm.Command{Op: fsm.OpSettings, Settings: &s})
+	sr.sendOperatorCommand(ctx, r, "settings", fsm.Command{Op: fsm.OpSettings, Settings: s})
 }
 
 // growUncommittedTail makes the leader append at least n entries that no other replica receives. A

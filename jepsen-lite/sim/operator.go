@@ -1,60 +1,156 @@
 package sim
 
 import (
+	"bytes"
 	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/jepsen-lite/history"
+	"github.com/quorate/quorate/jepsen-lite/internal/feature"
+	"github.com/quorate/quorate/raftnode"
 )
 
-// runOperator simulates an operator until the workload stops. It takes at most one worker out of
-// service at a time.
+// operator is a simulated operator. It takes at most one registered worker out of service at a time,
+// and returns it to service in the same task.
+type operator struct {
+	*simRunner
+	rng *rand.Rand
+}
+
+// runOperator performs random tasks until the workload stops.
 func (sr *simRunner) runOperator(ctx context.Context) {
-	rng := sr.newRand("operator")
-	pause := func(least, most int) bool {
-		return sr.workload.Pause(time.Duration(least+rng.IntN(most-least))*time.Millisecond) && sr.awaitActive()
+	o := operator{sr, sr.newRand("operator")}
+	tasks := []func(context.Context, string){o.changeSettings, o.removeWorker, o.holdWorker, o.holdWorker, o.holdWorker, o.undoByRestore}
+	if sr.features.Has(feature.Weights) {
+		tasks = append(tasks, o.setWeight)
 	}
-	// order retries a command at random replicas until one accepts or rejects it.
-	order := func(what string, c fsm.Command) {
-		for sr.sendOperatorCommand(ctx, sr.randomReplica(rng), what, c) == history.Unknown && pause(50, 200) {
+	for o.pause(500, 2000) {
+		sr.operatorBusy <- struct{}{}
+		tasks[o.rng.IntN(len(tasks))](ctx, sr.workers[o.rng.IntN(len(sr.workers))].name)
+		<-sr.operatorBusy
+	}
+}
+
+// pause waits for a random number of milliseconds. It returns false if the workload stops first.
+func (o operator) pause(least, most int) bool {
+	return o.workload.Pause(time.Duration(least+o.rng.IntN(most-least))*time.Millisecond) && o.awaitActive()
+}
+
+// order retries a command at random replicas until one accepts or rejects it.
+func (o operator) order(ctx context.Context, what string, c fsm.Command) {
+	for o.sendOperatorCommand(ctx, o.randomReplica(o.rng), what, c) == history.Unknown && o.pause(50, 200) {
+	}
+}
+
+func (o operator) changeSettings(ctx context.Context, _ string) {
+	o.order(ctx, "settings", fsm.Command{Op: fsm.OpSettings, Settings: o.randomSettings(o.rng)})
+}
+
+func (o operator) removeWorker(ctx context.Context, who string) {
+	if !o.healing.Load() {
+		o.order(ctx, "remove "+who, fsm.Command{Op: fsm.OpDrop, Route: fsm.JVMRoute(who)})
+	}
+}
+
+func (o operator) setWeight(ctx context.Context, who string) {
+	percent := []int{50, fsm.DefaultWeight, 200}[o.rng.IntN(3)]
+	o.order(ctx, fmt.Sprint("weight ", who, " ", percent), fsm.Command{Op: fsm.OpWeight, Route: fsm.JVMRoute(who), Load: percent})
+}
+
+// holdWorker drains or holds a worker or one of its applications for a while.
+func (o operator) holdWorker(ctx context.Context, who string) {
+	c := fsm.Command{Op: []fsm.Op{fsm.OpDrain, fsm.OpHold}[o.rng.IntN(2)], Route: fsm.JVMRoute(who)}
+	if o.rng.IntN(4) == 0 {
+		c.Context = shopPath
+	}
+	on := strings.TrimSpace(who + " " + string(c.Context))
+	o.order(ctx, strings.ToLower(c.Op.String())+" "+on, c)
+	o.pause(500, 3000)
+	c.Op = fsm.OpRelease
+	o.order(ctx, "release "+on, c)
+}
+
+// undoByRestore takes a backup, makes changes, and restores the backup. Nothing else undoes the
+// changes, so the next inspection fails if the restore has missed one.
+func (o operator) undoByRestore(ctx context.Context, who string) {
+	var backup bytes.Buffer
+	r := o.randomReplica(o.rng)
+	if _, err := readState(ctx, r); err != nil || r.Node().State().Write(&backup) != nil {
+		return
+	}
+	o.changeSettings(ctx, who)
+	o.order(ctx, "hold "+who, fsm.Command{Op: fsm.OpHold, Route: fsm.JVMRoute(who)})
+	if len(o.staticServers) > 0 {
+		name := o.staticServers[o.rng.IntN(len(o.staticServers))].name
+		o.order(ctx, "remove "+name, fsm.Command{Op: fsm.OpDrop, Route: fsm.JVMRoute(name)})
+	}
+	for o.pause(200, 1000) && !o.restore(ctx, o.randomReplica(o.rng), who, backup.Bytes()) {
+	}
+}
+
+// restore restores a backup through r as the admin API does, and reports whether the task is over.
+// It waits for a moment at which all workers are running and registered, because a restore would
+// otherwise bring back a worker's former address, and only the worker's next restart corrects that.
+func (o operator) restore(ctx context.Context, r *Replica, held string, backup []byte) (over bool) {
+	now, err := readState(ctx, r)
+	if err != nil || o.workersRestart.Load() || slices.ContainsFunc(o.workers, func(w *worker) bool {
+		n := now.Node(fsm.JVMRoute(w.name))
+		return n == nil || n.Removed != 0
+	}) {
+		return false
+	}
+	op := history.Operation{Kind: history.Order, Who: "operator", Via: r.Name, What: "restore " + held, Began: time.Now(), Outcome: history.OK}
+	defer func() {
+		op.Ended = time.Now()
+		o.record.Add(op)
+	}()
+	old, err := raftnode.ReadApplied(bytes.NewReader(backup))
+	if err != nil {
+		op.Outcome, op.Note = history.Refused, err.Error()
+		return true
+	}
+	commands := now.TowardBeside(old.State, func(fsm.JVMRoute) bool { return true })
+	for i := range commands {
+		signAsOperator(&commands[i], r)
+	}
+	if len(commands) > 0 { // an earlier attempt with an unknown outcome may have succeeded
+		ctx, cancel := context.WithTimeout(ctx, orderTimeout)
+		defer cancel()
+		if _, err := r.Node().ProposeAll(ctx, commands); err != nil {
+			op.Outcome, op.Note = history.Unknown, err.Error()
 		}
 	}
-	for pause(500, 2000) {
-		who := sr.workers[rng.IntN(len(sr.workers))].name
-		c := fsm.Command{Route: fsm.JVMRoute(who)}
-		switch rng.IntN(6) {
-		case 0:
-			s := sr.baseSettings()
-			s.MaxAliases += rng.IntN(20)
-			order("settings", fsm.Command{Op: fsm.OpSettings, Settings: &s})
-			continue
-		case 1:
-			if c.Op = fsm.OpDrop; !sr.healing.Load() {
-				order("remove "+who, c)
-			}
-			continue
-		case 2:
-			c.Context = "/shop"
-		}
-		on := strings.TrimSpace(who + " " + string(c.Context))
-		if c.Op = fsm.OpDrain; rng.IntN(2) == 0 {
-			c.Op = fsm.OpHold
-		}
-		order(strings.ToLower(c.Op.String())+" "+on, c)
-		pause(500, 3000)
-		c.Op = fsm.OpRelease
-		order("release "+on, c)
+	return op.Outcome == history.OK
+}
+
+// orderTimeout is how long the operator waits for a replica.
+const orderTimeout = 5 * time.Second
+
+// readState returns the state of r once it has every acknowledged change.
+func readState(ctx context.Context, r *Replica) (*fsm.State, error) {
+	if !r.Runs() {
+		return nil, fmt.Errorf("%s is not running", r.Name)
 	}
+	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
+	defer cancel()
+	return r.Node().Read(ctx)
+}
+
+func signAsOperator(c *fsm.Command, via *Replica) {
+	c.Origin, c.Replica, c.Source, c.By = fsm.FromOperator, via.Name, "cli:operator", "operator"
 }
 
 // sendOperatorCommand proposes an operator command through r, records it and returns its outcome.
 func (sr *simRunner) sendOperatorCommand(ctx context.Context, r *Replica, what string, c fsm.Command) history.Outcome {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
 	defer cancel()
 	o := history.Operation{Kind: history.Order, Who: "operator", Via: r.Name, What: what, Began: time.Now(), Outcome: history.OK}
-	c.Origin, c.Replica, c.Source, c.By = fsm.FromOperator, r.Name, "cli:operator", "operator"
+	signAsOperator(&c, r)
 	if !r.Runs() {
 		return history.Unknown
 	}

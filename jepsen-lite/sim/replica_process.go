@@ -161,6 +161,7 @@ func (p *process) run() {
 	part("replica", ctx, p.node.Run)
 	part("gossip", ctx, p.gossip.Run)
 	part("floating IPs", ctx, p.floating.Run)
+	part("health checks", ctx, p.router.recheckSuspects)
 	part("mcmp", serving, p.mcmp.Run)
 	go func() {
 		parts.Wait()

@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/sim/memnet"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
@@ -15,6 +17,7 @@ import (
 // router maintains a replica's routing table, as package proxy does.
 type router struct {
 	net   *memnet.Process
+	born  time.Time
 	table atomic.Pointer[route.Table]
 
 	mu       sync.Mutex // serializes changes to table
@@ -22,7 +25,7 @@ type router struct {
 }
 
 func newRouter(net *memnet.Process, s *fsm.State) *router {
-	r := &router{net: net}
+	r := &router{net: net, born: time.Now()}
 	r.table.Store(route.Compile(s, route.Options{}))
 	return r
 }
@@ -62,6 +65,23 @@ func (r *router) checkWorker(ctx context.Context, worker string) error {
 	err := r.connect(ctx, c.Host, c.Port)
 	t.SetSuspect(n, err != nil)
 	return err
+}
+
+// recheckSuspects checks the unreachable workers every 5 s until ctx is done, as the proxy does. A
+// static worker sends no STATUS message that would cause a check.
+func (r *router) recheckSuspects(ctx context.Context) error {
+	for syncutil.Sleep(ctx, 5*time.Second) == nil {
+		var checks sync.WaitGroup
+		for _, n := range r.table.Load().NodesThat((*route.Node).Suspect) {
+			checks.Go(func() {
+				ctx, cancel := context.WithTimeout(ctx, time.Second)
+				defer cancel()
+				_ = r.checkWorker(ctx, n.Route) // the result is in the table
+			})
+		}
+		checks.Wait()
+	}
+	return nil
 }
 
 func (r *router) connect(ctx context.Context, host string, port int) error {

@@ -8,12 +8,14 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/internal/app/floatingip"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
+	"github.com/quorate/quorate/jepsen-lite/internal/feature"
 	"github.com/quorate/quorate/jepsen-lite/internal/runner"
 	"github.com/quorate/quorate/jepsen-lite/sim/memnet"
 	"github.com/quorate/quorate/raftnode"
@@ -22,7 +24,7 @@ import (
 // The size of the workload.
 const (
 	replicas    = 3
-	workers     = 3  // workers that behave like mod_cluster's Java client
+	workers     = 3  // production workers, which behave like mod_cluster's Java client
 	deployers   = 4  // workers that continually deploy and undeploy applications
 	clientCount = 12 // simulated HTTP clients
 	messageRate = 12 // MCMP messages per second, for all deployers together
@@ -31,15 +33,16 @@ const (
 )
 
 // expectedKinds lists the kinds of operations that every simulated history must contain.
-var expectedKinds = []history.Kind{history.Message, history.Request, history.Arrival, history.Look, history.Reach, history.Order, history.Leader, history.Fault, history.Recovery}
+var expectedKinds = []history.Kind{history.Message, history.Request, history.Arrival, history.Look, history.Reach, history.Order, history.Leader, history.Fault, history.Recovery, history.Survey, history.Report}
 
 // config holds the parameters of one seed.
 type config struct {
 	seed     uint64
 	length   time.Duration // duration of the simulation, in virtual time
 	faults   []Fault       // the faults to choose from
-	repeat   string        // the command that repeats the seed
-	dir      string        // results directory, which also holds the replicas' data
+	features feature.Set
+	repeat   string // the command that repeats the seed
+	dir      string // results directory, which also holds the replicas' data
 	progress func(at time.Duration)
 }
 
@@ -59,10 +62,13 @@ type simRunner struct {
 	nextDisk        map[string]string
 	workers         []*worker
 	deployerServers []*workerServer // the deployers' web servers
-	rng             *rand.Rand      // random source of the current fault
-	behindSchedule  bool            // the current fault was overdue, so do not wait for the workers after it
-	healing         atomic.Bool     // set while waiting for all workers to register; the operator must not remove any then
-	quiet           atomic.Bool     // deployers and the operator are paused, so that the log does not grow
+	staticServers   []*workerServer
+	operatorBusy    chan struct{} // full during an operator's task or an inspection; a mutex would stop the virtual clock
+	workersRestart  atomic.Bool   // a fault is restarting workers
+	rng             *rand.Rand    // random source of the current fault
+	behindSchedule  bool          // the current fault was overdue, so do not wait for the workers after it
+	healing         atomic.Bool   // set while waiting for all workers to register; the operator must not remove any then
+	quiet           atomic.Bool   // deployers and the operator are paused, so that the log does not grow
 	workload        *runner.Workload
 }
 
@@ -88,10 +94,11 @@ func run(c config) error {
 // shuts everything down gracefully.
 func (c config) simulate(faults []string, happen func(context.Context, *simRunner) error) (err error) {
 	env := c.chooseEnvironment(faults)
-	fmt.Fprintln(os.Stderr, env) // standard error goes to output.txt
-	sr := &simRunner{config: c, env: env, net: memnet.New(env.delay), secret: raftnode.NewSecret(), nextDisk: map[string]string{}, rng: c.newRand("fate"), workload: runner.NewWorkload()}
+	fmt.Fprintln(os.Stderr, env.String()+"; features:", c.features) // standard error goes to output.txt
+	sr := &simRunner{config: c, env: env, net: memnet.New(env.delay), secret: raftnode.NewSecret(), nextDisk: map[string]string{}, rng: c.newRand("fate"), workload: runner.NewWorkload(),
+		operatorBusy: make(chan struct{}, 1)}
 	sr.record, err = history.Create(c.dir, history.About{
-		Seed: c.seed, For: c.length, Replicas: replicas, Faults: faults, Began: time.Now(), Repeat: c.repeat, Makes: expectedKinds})
+		Seed: c.seed, For: c.length, Replicas: replicas, Faults: faults, Features: c.features, Began: time.Now(), Repeat: c.repeat, Makes: expectedKinds})
 	if err != nil {
 		return err
 	}
@@ -107,6 +114,7 @@ func (c config) simulate(faults []string, happen func(context.Context, *simRunne
 	if err := happen(ctx, sr); err != nil {
 		return err
 	}
+	sr.inspect(ctx)
 	sr.workload.Stop()
 	return sr.finish(ctx)
 }
@@ -146,8 +154,11 @@ func (sr *simRunner) start(ctx context.Context) error {
 			return err
 		}
 	}
-	for i := range workers {
-		w, err := sr.startWorker(fmt.Sprintf("w%d", i+1), fmt.Sprintf("10.0.1.%d:8080", i+1))
+	if err := sr.enableFeatures(ctx); err != nil {
+		return err
+	}
+	for _, cfg := range sr.workerConfigs() {
+		w, err := sr.startWorker(cfg)
 		if err != nil {
 			return err
 		}
@@ -214,7 +225,7 @@ func (sr *simRunner) killWorkers() {
 	for _, w := range sr.workers {
 		w.kill()
 	}
-	for _, s := range sr.deployerServers {
+	for _, s := range slices.Concat(sr.deployerServers, sr.staticServers) {
 		s.kill()
 	}
 }

@@ -29,11 +29,15 @@ func seedMain(args []string, stdout, stderr io.Writer) int {
 	flags.StringVar(&c.dir, "dir", "", "")
 	flags.StringVar(&c.repeat, "repeat", "", "")
 	names := flags.String("faults", "", "")
+	features := flags.String("features", "", "")
 	if flags.Parse(args) != nil {
 		return 2
 	}
 	var err error
-	if c.faults, err = faultsNamed(*names); err != nil {
+	if c.faults, err = faultsNamed(*names); err == nil {
+		c.features, err = selectFeatures(*features, c.seed)
+	}
+	if err != nil {
 		fmt.Fprintln(stderr, err)
 		return 2
 	}

@@ -94,7 +94,7 @@ func (o *options) runChild(ctx context.Context, r *result, dir, output string) e
 	}
 	defer out.Close()
 	cmd := exec.CommandContext(ctx, self, "sim", oneSeed,
-		"--seed", fmt.Sprint(r.Seed), "--for", o.length.String(), "--faults", o.faults, "--dir", dir, "--repeat", o.repeatCommand(r.Seed))
+		"--seed", fmt.Sprint(r.Seed), "--for", o.length.String(), "--faults", o.faults, "--features", o.features, "--dir", dir, "--repeat", o.repeatCommand(r.Seed))
 	cmd.Env = append(os.Environ(), "GOMAXPROCS=1", "GOGC=400", "GOTRACEBACK=all")
 	cmd.SysProcAttr = childproc.Attributes()
 	cmd.Stderr = out

@@ -111,5 +111,5 @@ func (s *summary) print(w io.Writer) {
 // repeatCommand returns the command line that runs a seed again.
 func (o *options) repeatCommand(seed uint64) string {
 	return textfmt.Command("go", "run", "./jepsen-lite", "sim", "--seeds", "1").Flag("--seed", fmt.Sprint(seed)).
-		Flag("--for", o.length.String()).Flag("--faults", o.faults).String()
+		Flag("--for", o.length.String()).Flag("--faults", o.faults).Flag("--features", o.features).String()
 }

@@ -54,6 +54,8 @@ func (sr *simRunner) startServer(name, address string) (*workerServer, error) {
 	return s, nil
 }
 
+func (s *workerServer) address() *net.TCPAddr { return s.listener.Addr().(*net.TCPAddr) }
+
 func (s *workerServer) handleConn(conn net.Conn) {
 	defer conn.Close()
 	text, err := bufio.NewReader(conn).ReadString('\n')

@@ -6,6 +6,7 @@ import (
 	"net"
 	"time"
 
+	"github.com/quorate/quorate/jepsen-lite/internal/feature"
 	"github.com/quorate/quorate/jepsen-lite/workload"
 	"github.com/quorate/quorate/mcmp/client"
 )
@@ -13,26 +14,54 @@ import (
 // statusPeriod is the interval between a worker's STATUS messages.
 const statusPeriod = time.Second
 
-// worker is a simulated worker that registers like mod_cluster's Java client.
-type worker struct {
-	name, address string
-	server        *workerServer
-	client        *client.Client
-	stop          context.CancelFunc
-	ended         chan struct{}
+// workerConfig is what a worker keeps when it restarts, unless a fault changes it.
+type workerConfig struct {
+	name, address    string
+	balancer, domain string
+	aliases          []string // in addition to localhost
+	contexts         []client.Context
+	load             func() int // nil for a constant load factor, which adds nothing to the Raft log
 }
 
-// startWorker starts a worker that serves /shop at an address.
-func (sr *simRunner) startWorker(name, address string) (*worker, error) {
-	s, err := sr.startServer(name, address)
+// workerConfigs returns the workers of this run, the production workers first.
+func (sr *simRunner) workerConfigs() (list []workerConfig) {
+	for i := range workers {
+		c := workerConfig{name: fmt.Sprintf("w%d", i+1), address: fmt.Sprintf("10.0.1.%d:8080", i+1), contexts: []client.Context{{Path: shopPath}, {Path: portalPath}}}
+		if sr.features.Has(feature.Domains) {
+			c.domain = []string{"east", "west"}[i%2]
+		}
+		if rng := sr.newRand("load " + c.name); rng.IntN(3) == 0 {
+			c.load = func() int { return 60 + 10*rng.IntN(5) }
+		}
+		list = append(list, c)
+	}
+	if sr.features.Has(feature.TwoBalancers) {
+		list = append(list, workerConfig{name: "t1", address: "10.0.1.100:8080", balancer: testBalancer, contexts: []client.Context{{Path: portalPath}}})
+	}
+	return list
+}
+
+// worker is a simulated worker that registers like mod_cluster's Java client.
+type worker struct {
+	workerConfig
+	server *workerServer
+	client *client.Client
+	stop   context.CancelFunc
+	ended  chan struct{}
+}
+
+func (sr *simRunner) startWorker(cfg workerConfig) (*worker, error) {
+	s, err := sr.startServer(cfg.name, cfg.address)
 	if err != nil {
 		return nil, err
 	}
-	w := &worker{name: name, address: address, server: s, ended: make(chan struct{})}
+	w := &worker{workerConfig: cfg, server: s, ended: make(chan struct{})}
 	c := client.Config{
-		Node:         nodeAt(name, address),
-		Hosts:        []client.Host{{Name: "localhost", Contexts: []client.Context{{Path: "/shop"}}}},
+		Node:         client.Node{Route: cfg.name, Host: s.address().IP.String(), Port: s.address().Port, Type: "http", Balancer: cfg.balancer, Domain: cfg.domain},
+		Hosts:        []client.Host{{Name: "localhost", Aliases: cfg.aliases, Contexts: cfg.contexts}},
+		Load:         cfg.load,
 		StatusPeriod: statusPeriod, SocketTimeout: 2 * time.Second,
+		StopTimeout: 200 * time.Millisecond, // short, so that slow requests outlast the registration
 		Dial: func(ctx context.Context, _, to string) (net.Conn, error) {
 			conn, err := s.process.Dial(ctx, to)
 			if err != nil {
@@ -57,16 +86,14 @@ func (sr *simRunner) startWorker(name, address string) (*worker, error) {
 	return w, nil
 }
 
-func nodeAt(name, address string) client.Node {
-	host, port, _ := net.SplitHostPort(address)
-	n := client.Node{Route: name, Host: host, Type: "http"}
-	fmt.Sscan(port, &n.Port)
-	return n
-}
+func (w *worker) host() string { return w.server.address().IP.String() }
 
-func (w *worker) host() string {
-	host, _, _ := net.SplitHostPort(w.address)
-	return host
+// unregister sends the messages of a graceful shutdown. The server keeps running.
+func (w *worker) unregister(ctx context.Context) {
+	w.stop() // a wait for the client's mutex would stop the virtual clock
+	<-w.ended
+	_ = w.client.Shutdown(ctx) // like WildFly, the worker exits whatever the replicas reply
+	w.client.Close()
 }
 
 // kill terminates the worker without unregistering it. It is idempotent.
@@ -112,7 +139,7 @@ func (sr *simRunner) runDeployer(ctx context.Context, i int, s *workerServer) {
 	for _, r := range sr.replicas {
 		d.Replicas = append(d.Replicas, workload.Replica{Name: r.Name, MCMP: r.MCMP()})
 	}
-	at := s.listener.Addr().(*net.TCPAddr)
+	at := s.address()
 	if !d.Register(ctx, at.IP.String(), at.Port) {
 		return
 	}

@@ -1,0 +1,105 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/jepsen-lite/history"
+	"github.com/quorate/quorate/jepsen-lite/internal/feature"
+)
+
+// The applications of the workers. The clients use only shopPath, whose workers are interchangeable,
+// as the checks of single requests assume. The features that distinguish between workers apply to
+// the other paths, which the inspections request.
+const (
+	shopPath   = "/shop"   // on the production workers
+	portalPath = "/portal" // also on the test worker and the first static worker
+	docsPath   = "/docs"   // only on the static workers
+)
+
+const (
+	testBalancer = "test"
+	testerCookie = "tester"
+)
+
+// proxyFeatures are implemented in the HTTP proxy, which the simulation does not include.
+var proxyFeatures = []string{feature.Compression, feature.HealthChecks, feature.OutlierDetection}
+
+// selectFeatures returns the features of a seed for the value of --features.
+func selectFeatures(text string, seed uint64) (feature.Set, error) {
+	set, err := feature.Select(text, seed)
+	needsProxy := func(name string) bool { return slices.Contains(proxyFeatures, name) }
+	if i := slices.IndexFunc(set, needsProxy); i >= 0 && text != "" && text != "all" {
+		err = fmt.Errorf("%s needs the HTTP proxy, so use jepsen-lite run", set[i])
+	}
+	if err != nil {
+		return nil, fmt.Errorf("--features: %w", err)
+	}
+	return slices.DeleteFunc(set, needsProxy), nil
+}
+
+// randomSettings returns shared settings with the features of this run. The values that vary have
+// no effect on which workers can serve a request.
+func (sr *simRunner) randomSettings(rng *rand.Rand) *fsm.Settings {
+	s := sr.baseSettings()
+	s.MaxAliases += rng.IntN(20)
+	if sr.features.Has(feature.Rules) {
+		release := fsm.HeaderChanges{Set: []fsm.Header{{Name: "X-Release", Value: fmt.Sprint(rng.IntN(10))}}}
+		s.Rules = append(s.Rules,
+			fsm.Rule{PathPrefix: "/private", Action: "reject", Status: 403},
+			fsm.Rule{PathPrefix: "/old", Action: "redirect", Status: 302, To: "/shop/"},
+			fsm.Rule{PathPrefix: "/store", ReplacePrefix: shopPath},
+			fsm.Rule{PathPrefix: shopPath, ResponseHeaders: release})
+	}
+	if sr.features.Has(feature.TwoBalancers) {
+		s.Rules = append(s.Rules, fsm.Rule{PathPrefix: portalPath, When: []fsm.Condition{{Cookie: testerCookie}}, Action: "route", Balancer: testBalancer})
+	}
+	if sr.features.Has(feature.SlowStart) {
+		for _, path := range []string{portalPath, shopPath} {
+			s.Applications = append(s.Applications, fsm.Application{Context: path, SlowStart: int64(1000 + rng.IntN(2000))})
+		}
+	}
+	return &s
+}
+
+// enableFeatures applies the settings of this run, and starts and registers its static workers.
+func (sr *simRunner) enableFeatures(ctx context.Context) error {
+	commands := []fsm.Command{{Op: fsm.OpSettings, Settings: sr.randomSettings(sr.rng)}}
+	if sr.features.Has(feature.StaticWorkers) {
+		for i, paths := range [][]fsm.Path{{docsPath, portalPath}, {docsPath}} {
+			s, err := sr.startServer(fmt.Sprintf("s%d", i+1), fmt.Sprintf("10.0.4.%d:8080", i+1))
+			if err != nil {
+				return err
+			}
+			sr.staticServers = append(sr.staticServers, s)
+			commands = append(commands, sr.staticRegistration(s, paths)...)
+		}
+	}
+	return sr.poll(ctx, stepTimeout, func() error { // a new cluster first has to activate the log schema
+		for _, c := range commands {
+			if sr.sendOperatorCommand(ctx, sr.replicas[0], "set-up", c) != history.OK {
+				return errors.New("the cluster does not accept the features " + sr.features.String())
+			}
+		}
+		return nil
+	})
+}
+
+// staticRegistration returns the commands of `quorate workers add`.
+func (sr *simRunner) staticRegistration(s *workerServer, paths []fsm.Path) []fsm.Command {
+	name, at := fsm.JVMRoute(s.name), s.address()
+	c := &fsm.NodeConfig{Fixed: true, Type: "http", Host: at.IP.String(), Port: at.Port,
+		Ping: 10_000, TTL: 60_000, Smax: -1, Sticky: true, PathParam: "jsessionid", MaxAttempts: 1}
+	if sr.features.Has(feature.AffinityCookies) {
+		c.Cookie = "WORKER"
+	}
+	return []fsm.Command{
+		{Op: fsm.OpConfig, Route: name, Config: c},
+		{Op: fsm.OpEnable, Route: name, Aliases: []string{"*"}, Contexts: paths},
+		{Op: fsm.OpStatus, Route: name, Load: 100},
+	}
+}
