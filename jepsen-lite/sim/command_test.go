@@ -75,7 +75,7 @@ func TestInterruptedRunCleansUp(t *testing.T) {
 }
 
 func TestInvalidArgumentsAreRejected(t *testing.T) {
-	for _, args := range [][]string{{"--seeds", "0"}, {"--faults", "rain"}, {"more"}, {"--for", "10s"}} {
+	for _, args := range [][]string{{"--seeds", "0"}, {"--faults", "rain"}, {"more"}, {"--features", "rain"}, {"--features", "rules,compression"}, {"--for", "10s"}} {
 		if code, said := runSimCommand(t, args...); code != 2 || said == "" {
 			t.Errorf("%q: exit code %d, %q", args, code, said)
 		}

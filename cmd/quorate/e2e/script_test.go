@@ -32,7 +32,7 @@ func TestCommandLineScripts(t *testing.T) {
 	if err := os.Symlink(e2ekit.Binary, filepath.Join(bin, "quorate")); err != nil {
 		t.Fatal(err)
 	}
-	testscript.Run(t, testscript.Params{
+	e2ekit.RunScripts(t, testscript.Params{
 		Dir:                filepath.Join("testdata", "script"),
 		UpdateScripts:      golden.Rewrite(),
 		RequireUniqueNames: true,
