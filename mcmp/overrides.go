@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/planted"
 	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
@@ -78,6 +79,12 @@ func isRepeatedStart(st *fsm.State, c fsm.Command) bool {
 func (s *Server) override(c fsm.Command) {
 	s.overrides.mu.Lock()
 	defer s.overrides.mu.Unlock()
+	if planted.LastingOverride.On() { // without a record, INFO omits the override and nothing ends it
+		if c.Op != fsm.OpConfig && c.Op != fsm.OpEnable {
+			s.cfg.Override(c)
+		}
+		return
+	}
 	s.cfg.Override(c)
 	s.overrides.expires[c.Route] = time.Now().Add(overrideLifetime)
 }
@@ -117,7 +124,7 @@ func (s *Server) reconcile(c fsm.Command) error {
 	defer s.overrides.mu.Unlock()
 	shown, wasShown := s.overrides.shown[c.Route]
 	delete(s.overrides.shown, c.Route)
-	if !wasShown || slices.Equal(listContexts(shown), listContexts(s.cfg.State().Node(c.Route))) {
+	if !wasShown || planted.LastingOverride.On() || slices.Equal(listContexts(shown), listContexts(s.cfg.State().Node(c.Route))) {
 		s.endOverrideLocked(c.Route)
 		return nil
 	}

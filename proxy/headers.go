@@ -174,7 +174,7 @@ func (x *exchange) rewriteResponse(r *http1.Response, b []byte, u *upstream) []b
 	v := x.templateValues()
 	a := rewrite.Answer{Headers: m.Response}
 	if u != nil && m.RewritesResponse() {
-		a.Back = rewrite.Back{Host: bytesconv.UnsafeString(x.req.Host.Of(x.clientBuf)), Scheme: x.origin.Scheme(), Asked: x.origin.Host, Session: x.attempt.decision.Policy.Cookie}
+		a.Back = rewrite.Back{Host: bytesconv.UnsafeString(x.req.Host.Of(x.clientBuf)), Scheme: x.origin.Scheme(), Asked: x.origin.Host, Session: x.attempt.decision.SessionCookie()}
 		a.Back.Sent = cmp.Or(m.Request.Value("Host", &v), x.hostFor(u))
 		a.Back.Public, a.Back.Worker = m.Replaced()
 		if a.Back.Public != a.Back.Worker {

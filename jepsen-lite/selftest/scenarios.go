@@ -51,4 +51,6 @@ var scenarios = []scenario{
 	{planted.PostAgain, "posts", localArgs("2s", "drop-posts")},
 	{planted.PlaceholderCommit, "states", simArgs("20s", "divergent-tail")},
 	{planted.TwoHolders, "floating-ips", simArgs("20s", "cut-holder,transfer")},
+	{planted.NilBalancer, "panics", simArgs("30s", "restart-workers,transfer")},
+	{planted.LastingOverride, "convergence", simArgs("30s", "restart-without-quorum,transfer")},
 }

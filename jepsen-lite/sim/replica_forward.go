@@ -104,7 +104,7 @@ func (r *router) attempt(d *route.Decision, facts *route.Request, matched *route
 	d.AppendCookie(nil, facts)
 	session, sent, err = r.roundTrip(d.Node, q)
 	if err == nil && matched.Any() && matched.RewritesResponse() {
-		d.Node.SessionCookie()
+		d.SessionCookie()
 	}
 	if sent {
 		d.Record(err != nil)

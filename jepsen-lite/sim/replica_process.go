@@ -127,6 +127,7 @@ func (p *process) openComponents(r *Replica) (err error) {
 		Counters: func(fsm.JVMRoute) mcmp.Counters { return mcmp.Counters{} },
 		Gone:     func(worker fsm.JVMRoute) bool { return cluster.Gone(worker, p.mcmp.Silent, p.router.isReachable) },
 		Override: p.router.override,
+		Routed:   func(worker fsm.JVMRoute) *fsm.Node { return p.router.table.Load().Record(worker) },
 		Agreed:   p.router.agreed,
 	})
 	return err

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/planted"
 )
 
 // Compile builds the routing table for a state.
@@ -166,7 +167,7 @@ func (b *builder) setNode(r fsm.JVMRoute, n *fsm.Node) {
 	}
 	node := next.node
 	node.record.Store(n)
-	if next.balancer != nil {
+	if next.balancer != nil || planted.NilBalancer.On() {
 		node.balancer.Store(next.balancer)
 	}
 	b.applyWeight(node, old.node)

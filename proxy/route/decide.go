@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/planted"
 	"github.com/quorate/quorate/proxy/internal/outlier"
 )
 
@@ -70,6 +71,15 @@ func (d *Decision) End() {
 	if d.group != nil && !d.recorded {
 		d.group.Abandon()
 	}
+}
+
+// SessionCookie returns the name of the session cookie at the time of the decision, even if the
+// worker has been removed since. d.Node must be set.
+func (d *Decision) SessionCookie() string {
+	if planted.NilBalancer.On() {
+		return d.Node.SessionCookie()
+	}
+	return d.Policy.Cookie
 }
 
 // Decide selects the worker for a request, in these steps:

@@ -62,7 +62,7 @@ func newNode(n *fsm.Node, s *roundRobinState, t *routeCounters) *Node {
 func (n *Node) Record() *fsm.Node { return n.record.Load() }
 
 // SessionCookie returns the name of the session cookie of the worker's applications. A request
-// uses Decision.Policy instead, which does not change while the request is in flight.
+// uses Decision.SessionCookie instead, which does not change while the request is in flight.
 func (n *Node) SessionCookie() string { return n.balancer.Load().Policy().Cookie }
 
 // Suspect reports whether this replica cannot reach the worker.

@@ -27,6 +27,8 @@ const (
 	PostAgain         Bug = "post-again"
 	PlaceholderCommit Bug = "placeholder-commit"
 	TwoHolders        Bug = "two-holders"
+	NilBalancer       Bug = "nil-balancer"
+	LastingOverride   Bug = "lasting-override"
 )
 
 // Texts describes each bug, in the order in which the self-test runs them.
@@ -49,4 +51,6 @@ var Texts = []struct {
 	{PostAgain, "a POST that may have reached a worker is retried on another"},
 	{PlaceholderCommit, "after a snapshot install, a follower commits a placeholder and skips the real entry"},
 	{TwoHolders, "the holder of a floating IP address does not yield to another holder"},
+	{NilBalancer, "a removed worker loses its balancer while a request still needs it, and the request panics"},
+	{LastingOverride, "a worker's stop during quorum loss is not shown in INFO and never ends, so one replica keeps refusing its requests"},
 }
