@@ -132,8 +132,7 @@ func (s *Server) handleIntent(w http.ResponseWriter, r *http.Request) {
 	if dry {
 		now := s.cfg.Operate.Drained(r.Context(), route, fsm.Path(q.Context))
 		if op != fsm.OpRelease {
-			list := s.cfg.Workers()
-			now.Unserved = list.Without(string(route), q.Context, q.Alias)
+			now.Unserved = s.unservedWithout(string(route), q.Context, q.Alias)
 		}
 		writeJSON(w, http.StatusOK, now)
 		return
@@ -284,8 +283,7 @@ func (s *Server) handleRemoveWorker(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if dry {
-		list := s.cfg.Workers()
-		writeJSON(w, http.StatusOK, Dropped{Route: string(route), Unconfirmed: []string{}, Unserved: list.Without(string(route), "", "")})
+		writeJSON(w, http.StatusOK, Dropped{Route: string(route), Unconfirmed: []string{}, Unserved: s.unservedWithout(string(route), "", "")})
 		return
 	}
 	if index, ok := s.proposeAll(ctx, w, r, who, reason, []fsm.Command{{Op: fsm.OpDrop, Route: route}}); ok {

@@ -5,9 +5,24 @@ import (
 	"strings"
 )
 
+// unservedWithout returns the applications that a dry run reports as unserved.
+func (s *Server) unservedWithout(route, path, alias string) []string {
+	if route == "" {
+		return nil // an application that is drained on all workers is unavailable on purpose
+	}
+	if s.cfg.UnservedWithout != nil {
+		return s.cfg.UnservedWithout(route, path, alias)
+	}
+	list := s.cfg.Workers()
+	return list.Without(route, path, alias)
+}
+
 // Without returns the applications that would be unavailable to new sessions without the given
 // worker, because no other worker serves them. If path or alias is not empty, only the matching
 // applications are considered.
+//
+// The result is an estimate, because the list lacks the rules. A replica uses its routing table
+// instead; see Config.UnservedWithout and Drain.Unserved.
 func (l *Workers) Without(route, path, alias string) (names []string) {
 	at := slices.IndexFunc(l.Workers, func(w Worker) bool { return w.Route == route })
 	if at < 0 {

@@ -22,6 +22,19 @@ type Outage struct {
 	Why      string    `json:"why"`    // for example "its last worker, app-1, expired"
 }
 
+// Unavailable is an application whose clients cannot start a session, although it is not in
+// maintenance mode.
+type Unavailable struct {
+	Context  string   `json:"context"`
+	Hosts    []string `json:"hosts"`              // examples of the affected hosts; can be empty
+	Partial  bool     `json:"partial,omitempty"`  // the path is served for other hosts, clients or replicas
+	Rule     string   `json:"rule,omitempty"`     // the rule that routes the affected requests to Balancer
+	Balancer string   `json:"balancer,omitempty"` // set only with Rule
+	Replica  string   `json:"replica,omitempty"`  // set if only this replica's clients are affected
+	Workers  []string `json:"workers"`            // the workers that have the application, or had it last
+	Why      string   `json:"why"`
+}
+
 // Shortage is an item of shared.applications that has fewer available workers than its min_workers.
 type Shortage struct {
 	Context    string   `json:"context"`

@@ -62,6 +62,10 @@ type Config struct {
 	Settings  func(moment string) (SharedKeys, error)            // optional; an empty moment argument means now
 	Events    func(context.Context, Since) (iter.Seq[Event], error)
 
+	// UnservedWithout returns the paths of the applications that would accept no new sessions if a worker
+	// were drained. A non-empty path or alias limits the drain. If it is nil, Workers.Without is used.
+	UnservedWithout func(worker, path, alias string) []string
+
 	// Reload and ReopenLogs implement quorate reload. They can be nil.
 	Reload     func(context.Context) (ReloadResult, error)
 	ReopenLogs func(context.Context) error

@@ -136,8 +136,9 @@ type WorkerSums struct {
 
 	Weights map[string]*Weight `json:"weights,omitempty"` // weight overrides, by route
 
-	Outages   []Outage   `json:"outages,omitempty"`
-	Shortages []Shortage `json:"shortages,omitempty"`
+	Outages     []Outage      `json:"outages,omitempty"`
+	Shortages   []Shortage    `json:"shortages,omitempty"`
+	Unavailable []Unavailable `json:"unavailable,omitempty"`
 }
 
 // WorkerTrouble is a worker that some replica cannot reach, or that is slow.
@@ -166,8 +167,9 @@ type Workers struct {
 	Refused      []RefusedWorker `json:"refused,omitempty"`
 	Applications []Intent        `json:"applications,omitempty"` // applications drained or held on all workers
 
-	Outages   []Outage   `json:"outages,omitempty"`
-	Shortages []Shortage `json:"shortages,omitempty"`
+	Outages     []Outage      `json:"outages,omitempty"`
+	Shortages   []Shortage    `json:"shortages,omitempty"`
+	Unavailable []Unavailable `json:"unavailable,omitempty"`
 
 	FloatingIPs []FloatingIP `json:"floating_ips,omitempty"` // set only by `quorate replay state`
 

@@ -71,7 +71,6 @@ func (c *Console) loadActionDialog(q *request) (any, error) {
 	list := c.Workers()
 	if i := slices.IndexFunc(list.Workers, func(w admin.Worker) bool { return w.Route == a.Worker }); i >= 0 {
 		a.Known = &list.Workers[i]
-		a.Without = list.Without(a.Worker, a.Context, a.Alias)
 	}
 	if a.Do == "forget" {
 		a.setForgetStage(list.Outages)
@@ -81,6 +80,13 @@ func (c *Console) loadActionDialog(q *request) (any, error) {
 		a.Now = c.Drained(q.Context(), a.Worker, a.Context)
 	}
 	a.setWorkerStage()
+	switch {
+	case a.Known == nil || !slices.Contains([]string{"drain", "hold", "remove"}, a.Do):
+	case c.UnservedWithout != nil:
+		a.Without = c.UnservedWithout(a.Worker, a.Context, a.Alias)
+	default:
+		a.Without = list.Without(a.Worker, a.Context, a.Alias)
+	}
 	return a, nil
 }
 

@@ -13,8 +13,8 @@ import (
 type appState int
 
 const (
-	appDown     appState = iota // no worker accepts new sessions
-	appFailing                  // many requests fail, or all workers fail the health check
+	appDown     appState = iota // its clients cannot start a session
+	appFailing                  // many requests fail, some clients are not served, or all workers fail the health check
 	appDegraded                 // some requests fail, or workers have failed or are missing
 	appClosed                   // an operator has drained or held the application on all workers
 	appHealthy
@@ -40,17 +40,22 @@ func (a *application) assess(list *admin.Workers, recent *admin.RecentTraffic) {
 	switch {
 	case a.Closed != nil && (a.Takes == 0 || a.Closed.Alias == ""):
 		a.State = appClosed
-	case a.Takes == 0 && a.hasNote(func(n workerNote) bool { return n.lastResort }):
-		a.State = appFailing
-	case a.Takes == 0:
+	case a.Unavailable != nil && (a.Takes == 0 && a.Unavailable.Replica == "" || !a.Unavailable.Partial):
 		a.State = appDown
+	case a.Unavailable != nil, a.usesLastResort():
+		a.State = appFailing
 	case a.hasErrors() && errorShare(a.Recent.Rate) >= failingErrorShare:
 		a.State = appFailing
-	case a.hasErrors() || a.Shortage != nil || a.hasNote(func(n workerNote) bool { return n.class == "bad" }):
+	case a.hasErrors() || a.Takes == 0 || a.Shortage != nil || a.hasNote(func(n workerNote) bool { return n.class == "bad" }):
 		a.State = appDegraded
 	default:
 		a.State = appHealthy
 	}
+}
+
+// usesLastResort reports whether the application is served only by unhealthy workers.
+func (a *application) usesLastResort() bool {
+	return a.Unavailable == nil && a.Takes == 0 && a.hasNote(func(n workerNote) bool { return n.lastResort })
 }
 
 // hasErrors reports whether a noticeable share of the application's requests fails. Traffic is
@@ -140,8 +145,13 @@ func (a *application) Reason() string {
 	if a.Shortage != nil {
 		parts = append(parts, a.Shortage.Why())
 	}
-	if a.State == appFailing && a.Takes == 0 {
+	switch u := a.Unavailable; {
+	case a.usesLastResort():
 		parts = append(parts, "traffic continues because no other worker is available")
+	case u == nil && a.Takes == 0:
+		parts = append(parts, "its clients are served by other workers or by rules")
+	case u != nil && (a.Takes > 0 || u.Replica != ""): // the notes on the workers do not explain it
+		parts = slices.Insert(parts, 0, describeUnavailable(u))
 	}
 	return strings.Join(parts, "; ")
 }

@@ -33,11 +33,12 @@ type application struct {
 	Alias          string // a host name to tell it apart; set only if other virtual hosts have the same path
 	Total, Takes   int    // number of workers that run the application, and of those accepting new sessions
 
-	State    appState
-	Recent   admin.RecentRate // the last minute's traffic to the path, on all virtual hosts
-	Closed   *admin.Intent    // the drain or hold on all workers; nil if there is none
-	Outage   *admin.Outage    // set if the application has lost its last worker
-	Shortage *admin.Shortage  // set if it has fewer workers than min_workers
+	State       appState
+	Recent      admin.RecentRate   // the last minute's traffic to the path, on all virtual hosts
+	Closed      *admin.Intent      // the drain or hold on all workers; nil if there is none
+	Outage      *admin.Outage      // set if the application has lost its last worker
+	Shortage    *admin.Shortage    // set if it has fewer workers than min_workers
+	Unavailable *admin.Unavailable // set if some or all of its clients are not served
 
 	notes []workerNote
 	key   appKey
@@ -138,7 +139,9 @@ func applicationsOn(fleets []*fleet, list *admin.Workers, recent admin.RecentTra
 	if !oneVHost {
 		addDistinguishingAliases(all)
 	}
+	unavailable := indexUnavailable(list.Unavailable)
 	for _, a := range all {
+		a.Unavailable = unavailable.find(a)
 		a.assess(list, &recent)
 	}
 	return all

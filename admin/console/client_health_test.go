@@ -27,6 +27,9 @@ func TestClientHealthNamesWorstApplicationAndReason(t *testing.T) {
 			{Route: "app-1", Status: "up", Usable: true, Contexts: []admin.Context{shop}},
 			{Route: "app-2", Status: c.second, Usable: c.second == "up", Contexts: []admin.Context{shop, news}},
 		}, Applications: []admin.Intent{{Context: c.closed, Hold: admin.Hold{By: "ops"}}}}
+		if c.second != "up" {
+			list.Unavailable = []admin.Unavailable{{Context: "/news", Workers: []string{"app-2"}}}
+		}
 		if c.second == "draining" {
 			list.Workers[1].Hold = &admin.Hold{Mode: "drain"}
 		}
@@ -35,6 +38,30 @@ func TestClientHealthNamesWorstApplicationAndReason(t *testing.T) {
 		h := newClientHealth(applicationsOn(groupIntoFleets(list.Workers), &list, recent), rate)
 		if got := strings.TrimSpace(h.Colour + " " + h.Word + ": " + h.Rest); got != c.headline || h.Grid[0].Reason() != c.reason {
 			t.Errorf("%s: got %q with the reason %q", c.name, got, h.Grid[0].Reason())
+		}
+	}
+}
+
+// The routing table decides whether clients are served, not the number of workers in a row.
+func TestApplicationStateFollowsAvailability(t *testing.T) {
+	const misrouted = "shared.rules[0] routes it to the balancer gren, which has no workers"
+	for name, c := range map[string]struct {
+		status      string
+		unavailable []admin.Unavailable
+		want        string
+	}{
+		"served by a static worker": {"draining", nil, "Degraded: w1 is draining; its clients are served by other workers or by rules"},
+		"misspelled balancer":       {"up", []admin.Unavailable{{Rule: "shared.rules[0]", Why: misrouted}}, "Down: " + misrouted},
+		"one replica":               {"up", []admin.Unavailable{{Replica: "lb2", Partial: true, Why: "w1 unreachable"}}, "Failing: not served by lb2: w1 unreachable"},
+	} {
+		list := admin.Workers{Unavailable: c.unavailable, Workers: []admin.Worker{
+			{Route: "w1", Status: c.status, Usable: c.status == "up", Contexts: []admin.Context{{Path: "/shop", Effective: enabled}}}}}
+		for i := range list.Unavailable {
+			list.Unavailable[i].Context, list.Unavailable[i].Workers = "/shop", []string{"w1"}
+		}
+		a := applicationsOn(groupIntoFleets(list.Workers), &list, admin.RecentTraffic{})[0]
+		if got := a.State.String() + ": " + a.Reason(); got != c.want {
+			t.Errorf("%s: %s", name, got)
 		}
 	}
 }
@@ -50,8 +77,10 @@ func TestPagesShowApplicationStates(t *testing.T) {
 	}
 	list := admin.Workers{
 		Workers:   []admin.Worker{worker("w1", "/shop", "ejected"), worker("w2", "/shop", ""), worker("w3", "/api", "failing"), worker("w4", "/wiki", "")},
-		Outages:   []admin.Outage{{Context: "/news", Why: "its last worker, w9, expired", Since: noon}},
+		Outages:   []admin.Outage{{Context: "/news", Worker: "w9", Why: "its last worker, w9, expired", Since: noon}},
 		Shortages: []admin.Shortage{{Context: "/shop", Available: 1, MinWorkers: 2}, {Context: "/pay", MinWorkers: 1}},
+
+		Unavailable: []admin.Unavailable{{Context: "/news", Workers: []string{"w9"}}, {Context: "/pay"}},
 	}
 	list.Workers[1].SlowStart, list.Workers[3].Weight = map[string]int{"/shop": 40}, &admin.Weight{Percent: 10, By: "ops"}
 	url := startConsole(t, func(c *Config) { c.Workers = func() admin.Workers { return list } }).URL

@@ -27,7 +27,7 @@ import (
 	"github.com/quorate/quorate/internal/base/webstyle"
 )
 
-// Config provides the data for the pages. All callbacks are required and must be safe for
+// Config provides the data for the pages. All callbacks are required unless noted otherwise, and must be safe for
 // concurrent use. They return an admin.InvalidRequestError if a parameter in the page's URL is
 // invalid.
 type Config struct {
@@ -62,6 +62,10 @@ type Config struct {
 	Drained   func(ctx context.Context, route, path string) admin.Drain
 	Events    func(context.Context, admin.Since) (iter.Seq[admin.Event], error)
 	Traffic   func(context.Context) admin.TrafficHistory
+
+	// UnservedWithout returns the paths of the applications that would accept no new sessions if a worker
+	// were drained. A non-empty path or alias limits the drain. If it is nil, admin.Workers.Without is used.
+	UnservedWithout func(worker, path, alias string) []string
 }
 
 // Registering describes how workers register with a replica.

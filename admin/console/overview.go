@@ -89,6 +89,7 @@ func (q *request) groupProblems(s *admin.Status) (list []problemGroup) {
 // helpPages maps problem codes to the pages that help to diagnose or fix them.
 var helpPages = map[string][]string{
 	problem.NoUsableWorker: {"/why", "/workers"},
+	problem.AliasUnserved:  {"/why", "/workers"},
 	problem.WorkerRefused:  {"/workers"},
 	problem.OverLimit:      {"/workers", "/settings"},
 	problem.ConfigDiffers:  {"/settings"},

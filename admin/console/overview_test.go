@@ -31,14 +31,16 @@ func TestOverviewShowsProblemsWithAdvice(t *testing.T) {
 	}
 }
 
-// The overview lists applications that all workers have disabled, although that is not a cluster
-// problem.
+// The overview lists applications that all workers have disabled.
 func TestOverviewListsDisabledApplications(t *testing.T) {
 	offers := func(route, shop, api string) admin.Worker {
 		return admin.Worker{Route: route, Contexts: []admin.Context{{Path: "/shop", Effective: shop}, {Path: "/api", Effective: api}}, Status: "up", Usable: api == enabled}
 	}
 	list := []admin.Worker{offers("app-1", "STOPPED", "DISABLED"), offers("app-2", "DISABLED", "ENABLED")}
-	url := startConsole(t, func(c *Config) { c.Workers = func() admin.Workers { return admin.Workers{Workers: list} } }).URL
+	down := []admin.Unavailable{{Context: "/shop", Workers: []string{"app-1", "app-2"}}}
+	url := startConsole(t, func(c *Config) {
+		c.Workers = func() admin.Workers { return admin.Workers{Workers: list, Unavailable: down} }
+	}).URL
 	assertPageContains(t, url+"/", "<bdi>/shop is down. </bdi>", "app-2 is disabled; app-1 is stopped")
 }
 

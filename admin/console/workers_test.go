@@ -36,8 +36,9 @@ func shopWorkers() admin.Workers {
 			worker("w10", "green", "up", "takes new sessions", true, stopped, on("/api")),
 			worker("w4", "green", "up", "takes new sessions", true, on("/api")),
 		},
-		Away:    []admin.Away{{Route: "w5", Hold: admin.Hold{Mode: "drain", By: "ops", Reason: "new disk", Since: since}}},
-		Refused: []admin.RefusedWorker{{Worker: "w6", Source: "10.0.0.6", Why: "another worker has its address", Since: since}},
+		Unavailable: []admin.Unavailable{{Context: "/shop", Hosts: hosts, Workers: []string{"w1", "w2", "w10"}}},
+		Away:        []admin.Away{{Route: "w5", Hold: admin.Hold{Mode: "drain", By: "ops", Reason: "new disk", Since: since}}},
+		Refused:     []admin.RefusedWorker{{Worker: "w6", Source: "10.0.0.6", Why: "another worker has its address", Since: since}},
 	}
 }
 

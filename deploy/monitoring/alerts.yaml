@@ -26,8 +26,8 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: an application has no available worker"
           description: >-
-            Requests to the application fail with 503. `quorate status` lists the application, and `quorate why /PATH`
-            shows why each of its workers is unavailable. If the application is permanently gone, run
+            Requests to the application fail with 503, or with 404 if a rule names the wrong balancer. `quorate status`
+            lists the application, and `quorate why /PATH` shows the cause. If the application is permanently gone, run
             `quorate contexts forget /PATH`.
 
       - alert: QuorateErrors

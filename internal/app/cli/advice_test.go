@@ -55,7 +55,12 @@ func startFakeReplica(t *testing.T, extra ...fsm.Command) (say func(args ...stri
 			answer = struct{}{}
 		default:
 			name := strings.Split(path, "/")[4]
-			answer = admin.Drain{Route: name, Idle: 90, Hold: history.HoldOf(state.Node(fsm.JVMRoute(name)).Hold)}
+			drain := admin.Drain{Route: name, Idle: 90, Hold: history.HoldOf(state.Node(fsm.JVMRoute(name)).Hold)}
+			if r.URL.Query().Has("dry_run") {
+				list := history.WorkersOf(table, 7, time.UnixMilli(1_000_000))
+				drain.Unserved = list.Without(name, "", "")
+			}
+			answer = drain
 		}
 		if err := json.NewEncoder(w).Encode(answer); err != nil {
 			t.Error(err)

@@ -181,11 +181,12 @@ func (i *holdTarget) warnIfLastWorker(ctx context.Context, g *globals, more stri
 	if err != nil {
 		return
 	}
-	var list admin.Workers
-	if _, err := client.getJSON(ctx, "/api/v1/workers", &list); err != nil {
-		return // skip the warning; the change itself has already succeeded
-	}
+	// Errors only skip the warning, because the change itself has already succeeded.
 	if i.worker == "" {
+		var list admin.Workers
+		if _, err := client.getJSON(ctx, "/api/v1/workers", &list); err != nil {
+			return
+		}
 		rows := applicationsOf(list.Workers)
 		if !slices.ContainsFunc(rows, func(x *contextRow) bool { return x.Path == i.Path }) {
 			fmt.Fprintf(g.stderr, "quorate: warning: no worker currently serves %s; %s\n", i.Path, admin.ThereAre("no application is deployed", pathsOf(rows)))
@@ -193,7 +194,13 @@ func (i *holdTarget) warnIfLastWorker(ctx context.Context, g *globals, more stri
 		i.warnIfUnknownAlias(g, list.Workers)
 		return
 	}
-	for _, path := range list.Without(i.worker, i.Path, i.Alias) {
+	var preview admin.Drain
+	dryRun := i.apiPath("drain", url.Values{"dry_run": {"true"}})
+	raw, err := client.sendJSON(ctx, "POST", dryRun, map[string]string{"context": i.Path, "alias": i.Alias})
+	if err != nil || client.decode(dryRun, raw, &preview) != nil {
+		return
+	}
+	for _, path := range preview.Unserved {
 		fmt.Fprintf(g.stderr, "quorate: warning: %s has no other available worker: new sessions will fail%s\n", path, more)
 	}
 }

@@ -46,7 +46,11 @@ func TestStandbyCountsAsAvailable(t *testing.T) {
 		}
 		replica := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.Method == "POST" {
-				_ = json.NewEncoder(w).Encode(admin.Drain{Route: "app-1"})
+				drain := admin.Drain{Route: "app-1"}
+				if workers := history.WorkersIn(state, 1, history.Moment{}); r.URL.Query().Has("dry_run") {
+					drain.Unserved = workers.Without("app-1", "", "")
+				}
+				_ = json.NewEncoder(w).Encode(drain)
 				return
 			}
 			_, _ = w.Write(list)

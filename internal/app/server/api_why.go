@@ -101,6 +101,8 @@ func (s *Server) workersAt(moment string) (admin.Workers, error) {
 	}
 	list := history.WorkersOf(p.table, p.Index, p.Instant)
 	list.At, list.Away = history.TimeOf(p.State), awayIntents(p.State)
+	a := newAvailability(p.table, workerStatusesAt(p), nil)
+	list.Unavailable = a.describe(a.unserved())
 	list.Notes = append(p.Warnings, p.reached)
 	return list, nil
 }

@@ -22,6 +22,12 @@ type deploymentKey struct {
 	first    *fsm.VHost
 }
 
+// appLocation identifies an application as clients address it.
+type appLocation struct {
+	balancer, aliases string
+	path              fsm.Path
+}
+
 // countDeployed counts the contexts and applications. It returns the previous result (the "last"
 // argument, which can be nil) if no deployment has changed since.
 func countDeployed(nodes []*route.Node, last *deployCounts) *deployCounts {

@@ -86,11 +86,9 @@ func (s *Server) currentStatus() admin.Status {
 	state := s.replica.State().State
 	out.Workers.Holds = append(history.ApplicationsOf(state), workerIntents(state)...)
 	out.Workers.Weights = history.WeightsOf(state)
-	var standings []workerStatus
-	nodes := s.proxy.Table().Nodes()
-	for _, n := range nodes {
-		standings = append(standings, s.workers.clusterStatus(n.Record(), members))
-	}
+	table := s.proxy.Table()
+	nodes := table.Nodes()
+	standings := s.workers.clusterStatuses(nodes, members)
 	unhealthy := mergeHealth(members, time.Now())
 	out.Problems = append(out.Problems, unhealthy.problems(standings)...)
 	sumWorkers(standings, &out.Workers)
@@ -98,7 +96,7 @@ func (s *Server) currentStatus() admin.Status {
 	s.deployCounts.Store(d)
 	out.Workers.Contexts, out.Workers.Applications = d.contexts, d.applications
 	if k.ClusterID != "" {
-		out.Problems = append(applicationProblems(state, standings, unhealthy, &out.Workers), out.Problems...)
+		out.Problems = append(newAvailability(table, standings, unhealthy).problems(&out.Workers), out.Problems...)
 	}
 	s.floating.addTo(&out, state)
 	s.addCertificates(&out, state, members)

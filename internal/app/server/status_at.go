@@ -36,7 +36,7 @@ func (s *Server) statusAt(moment string) (admin.Status, error) {
 	out.Workers.Contexts, out.Workers.Applications = d.contexts, d.applications
 	out.Workers.Holds = append(history.ApplicationsOf(p.State), workerIntents(p.State)...)
 	out.Workers.Weights = history.WeightsOf(p.State)
-	out.Problems = append(out.Problems, applicationProblems(p.State, workers, nil, &out.Workers)...)
+	out.Problems = append(out.Problems, newAvailability(p.table, workers, nil).problems(&out.Workers)...)
 	if leader, silent, known := s.eventLog.ReplicasAt(p.Instant); known {
 		fillHistoricalReplicas(&out, s.eventLog.MembersAt(s.replica.Members(), p.Instant), leader, silent)
 	} else {

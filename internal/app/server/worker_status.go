@@ -74,7 +74,8 @@ func (w workerView) listFor(a raftnode.Applied, members []raftnode.Member, now t
 	next := make(contextCache, len(last))
 	defer w.contexts.Store(&next)
 	unhealthy := mergeHealth(members, now)
-	out.Shortages = shortagesOf(a.State, unhealthy, func(n *fsm.Node) workerStatus { return w.clusterStatus(n, members) })
+	served := newAvailability(table, w.clusterStatuses(table.Nodes(), members), unhealthy)
+	out.Shortages, out.Unavailable = served.shortages(), served.describe(served.unserved())
 	for _, n := range a.State.Nodes() {
 		if n.Removed != 0 {
 			continue
@@ -93,6 +94,13 @@ func (w workerView) listFor(a raftnode.Applied, members []raftnode.Member, now t
 		out.Workers = append(out.Workers, x)
 	}
 	return out
+}
+
+// unservedWithout implements the preview of a drain; see availability.unservedWithout.
+func (w workerView) unservedWithout(worker, path, alias string) []string {
+	table, members := w.proxy.Table(), w.replica.Members()
+	a := newAvailability(table, w.clusterStatuses(table.Nodes(), members), mergeHealth(members, time.Now()))
+	return a.unservedWithout(fsm.JVMRoute(worker), fsm.Path(path), alias)
 }
 
 // awayIntents lists the drains and holds of workers that are not currently registered.
@@ -160,10 +168,20 @@ func (w workerView) statusAndReason(n *fsm.Node, members []raftnode.Member) (sta
 	return s.status, s.why
 }
 
+// clusterStatuses returns the clusterStatus of each node.
+func (w workerView) clusterStatuses(nodes []*route.Node, members []raftnode.Member) []workerStatus {
+	list := make([]workerStatus, len(nodes))
+	for i, n := range nodes {
+		list[i] = w.clusterStatus(n.Record(), members)
+	}
+	return list
+}
+
 // clusterStatus returns the status of a worker as seen by all replicas together.
 func (w workerView) clusterStatus(n *fsm.Node, members []raftnode.Member) workerStatus {
 	here := w.proxy.Table().Standing(n.Route, time.Now().UnixMilli())
-	status, why := w.mergeStatus(n, members, w.reachableByReplica(n.Route, members), here.Status, here.Reason)
+	reachable := w.reachableByReplica(n.Route, members)
+	status, why := w.mergeStatus(n, members, reachable, here.Status, here.Reason)
 	s := workerStatus{node: n, status: status, why: why, since: time.UnixMilli(n.Modified)}
 	s.usable = n.Hold.Mode == fsm.HoldNone && (status == route.StatusSuspect || status == here.Status && here.Usable)
 	switch status {
@@ -172,6 +190,11 @@ func (w workerView) clusterStatus(n *fsm.Node, members []raftnode.Member) worker
 	case route.StatusSuspect, statusUnreachable:
 		if longest, _ := unreachableFor(n.Route, members); longest > 0 {
 			s.since = time.Now().Add(-longest)
+		}
+	}
+	for _, m := range members {
+		if ok, known := reachable[m.Name]; status == route.StatusSuspect && known && !ok && m.Report.Ready && len(m.Report.Addresses.Traffic) > 0 {
+			s.cutOff = append(s.cutOff, m.Name)
 		}
 	}
 	return s

@@ -12,6 +12,7 @@ import (
 const (
 	NoUsableWorker     = "no_usable_worker"
 	FewWorkers         = "few_workers"
+	AliasUnserved      = "alias_unserved"
 	NoLeader           = "no_leader"
 	FewVoters          = "few_voters"
 	ReplicaUnreachable = "replica_unreachable"
@@ -76,9 +77,9 @@ type Kind struct {
 // kinds is ordered by decreasing severity.
 var kinds = []Kind{
 	{NoUsableWorker, Error, true,
-		"All workers of an application are down, unreachable, draining or on hold, or the application has lost its last worker. Clients receive 503.",
-		"Run `quorate contexts` to see why, and restart a failed worker.",
-		"Or end a drain or hold with `quorate release NAME`. If the application is permanently gone, run `quorate workers remove NAME` and `quorate contexts forget PATH`.", "troubleshooting.md#clients-get-503-or-404"},
+		"Clients of an application cannot start a session. They receive 503 if its workers are down, unreachable, draining or on hold, have stopped or disabled it, or have been lost. They receive 404 if a rule routes them to a balancer that does not have it.",
+		"Run `quorate why URL` to see the cause. Restart a failed worker or application.",
+		"Or end a drain or hold with `quorate release NAME`, or correct the rule. If the application is stopped on purpose, run `quorate hold --context PATH`. If it is permanently gone, run `quorate workers remove NAME` and `quorate contexts forget PATH`.", "troubleshooting.md#clients-get-503-or-404"},
 	{AllChecksFailing, Error, true,
 		"An application fails its health check on all of its workers. The check is ignored, and the workers keep receiving traffic.",
 		"Check what the workers have in common, such as a database, and whether `health_check` in `shared.applications` is correct.", "", "health-checks.md#application-health-checks"},
@@ -155,6 +156,10 @@ var kinds = []Kind{
 		"The last attempt to renew an ACME certificate failed. The replicas keep serving the current certificate.",
 		"Correct the reported cause before the certificate expires. The leader retries automatically.",
 		"To retry now, run `quorate certificates renew HOST`.", "acme.md#troubleshooting"},
+	{AliasUnserved, Warning, false,
+		"An application is served, but not under an alias that belongs to one unavailable worker, such as the name of its machine. Requests for that host name receive 503.",
+		"Restart the worker if clients use that name.",
+		"If the worker is permanently gone, run `quorate contexts forget PATH --alias NAME`.", "applications.md#availability"},
 	{HealthCheckFailing, Warning, false,
 		"An application fails its health check on a worker. Its requests go to workers that pass the check, if there are any.",
 		"Read the application's log on that worker. The worker returns automatically when the check passes.", "", "health-checks.md#application-health-checks"},

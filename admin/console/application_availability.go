@@ -1,0 +1,73 @@
+package console
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// An unavailableIndex finds the items of admin.Workers.Unavailable by context path and worker. The
+// worker is "" for an application that has none.
+type unavailableIndex map[string]map[string][]*admin.Unavailable
+
+func indexUnavailable(list []admin.Unavailable) unavailableIndex {
+	x := unavailableIndex{}
+	for i := range list {
+		u := &list[i]
+		if x[u.Context] == nil {
+			x[u.Context] = map[string][]*admin.Unavailable{}
+		}
+		workers := u.Workers
+		if len(workers) == 0 {
+			workers = []string{""}
+		}
+		for _, w := range workers {
+			x[u.Context][w] = append(x[u.Context][w], u)
+		}
+	}
+	return x
+}
+
+// find returns the first item that concerns a, or nil.
+func (x unavailableIndex) find(a *application) *admin.Unavailable {
+	byWorker := x[a.Path]
+	if byWorker == nil {
+		return nil
+	}
+	var items []*admin.Unavailable
+	if a.Outage != nil {
+		items = append(items, byWorker[a.Outage.Worker]...)
+	} else if len(a.cells) == 0 {
+		items = append(items, byWorker[""]...)
+	}
+	for _, cell := range a.cells {
+		for _, w := range cell.Workers {
+			items = append(items, byWorker[w.Route]...)
+		}
+	}
+	isAlias := func(host string) bool {
+		return slices.ContainsFunc(a.Aliases, func(alias string) bool { return strings.EqualFold(alias, host) })
+	}
+	for _, u := range items {
+		// A worker can have the path on another virtual host, which is served.
+		if a.Takes == 0 || a.Alias == "" || u.Rule != "" || len(u.Hosts) == 0 || slices.ContainsFunc(u.Hosts, isAlias) {
+			return u
+		}
+	}
+	return nil
+}
+
+// describeUnavailable explains which clients are not served, and why.
+func describeUnavailable(u *admin.Unavailable) string {
+	switch {
+	case u.Replica != "":
+		return "not served by " + u.Replica + ": " + u.Why
+	case u.Rule != "" && !strings.HasPrefix(u.Why, u.Rule):
+		return "not served in the balancer " + u.Balancer + ": " + u.Why
+	case u.Rule == "" && len(u.Hosts) > 0:
+		return "not served on " + textfmt.Some(u.Hosts, 2) + ": " + u.Why
+	}
+	return u.Why
+}

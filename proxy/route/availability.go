@@ -1,0 +1,287 @@
+package route
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+// Availability is found by routing sample requests with Decide, so it cannot disagree with what
+// clients experience. Only paths at which some workers are unavailable need samples.
+
+// An Unserved is an application whose clients cannot start a session.
+type Unserved struct {
+	Path  string
+	Hosts []string // the hosts of the samples that failed; empty for hosts that no worker has as an alias
+
+	// Partial is true if other samples for the path are served.
+	Partial bool
+	// Secondary is true if only names of a single worker are affected, and the application is served
+	// under the names that its clients probably use.
+	Secondary bool
+
+	Rule, Balancer string // the rule that restricts the requests to a balancer, if any, and that balancer
+	Misrouted      bool   // Balancer lacks the application, which the Deployments have
+
+	Outage      *fsm.Outage  // set if the application has lost its last worker
+	MinWorkers  int          // set if the application has this min_workers, and no worker has it
+	Deployments []Deployment // the contexts that match the requests, in any status
+}
+
+// Unserved lists the applications whose new sessions reach no available worker, sorted by path. It
+// omits applications that are drained or held on all workers, and those that rules hide from all
+// clients. The predicate reports whether an enabled context works; it lets the caller apply what other
+// replicas know. The cost is linear in the contexts and rules.
+func (t *Table) Unserved(isAvailable func(Deployment) bool) []Unserved {
+	s := survey{table: t, isAvailable: isAvailable, doubtful: map[string][]string{},
+		sites: map[string]site{}, hostClasses: map[string]hostClass{}, outcomes: map[sample]outcome{}, findings: map[findingKey]*Unserved{}, served: map[string]bool{}}
+	s.findDoubtfulPaths()
+	for _, path := range s.doubtful[""] {
+		s.checkPath(origin{}, path)
+	}
+	s.checkRules()
+	list := make([]Unserved, 0, len(s.order))
+	for _, u := range s.order {
+		u.Partial = s.served[u.Path]
+		list = append(list, *u)
+	}
+	slices.SortStableFunc(list, func(a, b Unserved) int { return cmp.Compare(a.Path, b.Path) })
+	return list
+}
+
+// A survey holds the state of one call of Table.Unserved.
+type survey struct {
+	table       *Table
+	isAvailable func(Deployment) bool
+	budget      int // remaining work for checkRules
+
+	doubtful map[string][]string       // by balancer, or "" for all: the sorted paths that need samples
+	expected map[string][]*expectedApp // by path
+	deployed map[string][]string       // like doubtful, but all paths; see deployedPaths
+
+	sites       map[string]site // by alias set key
+	hostClasses map[string]hostClass
+	outcomes    map[sample]outcome
+
+	findings map[findingKey]*Unserved
+	order    []*Unserved
+	served   map[string]bool // paths at which a sample was served
+}
+
+// A sample is a request without a session, after the rules have been applied.
+type sample struct {
+	host, path, balancer string
+}
+
+// An outcome is the result of routing a sample. It is the zero value if no worker is meant to serve it.
+type outcome struct {
+	served  bool
+	failure *Unserved
+}
+
+// A findingKey is equal for failed samples that match the same contexts or the same expected application.
+type findingKey struct {
+	first    *Context
+	count    int
+	missing  *expectedApp
+	balancer string // set if that balancer lacks the application
+}
+
+// findDoubtfulPaths finds the paths at which a request can fail. If every host group of a path serves
+// everyone, it does not matter which of them the selection chooses.
+func (s *survey) findDoubtfulPaths() {
+	add := func(balancer, path string) {
+		s.doubtful[""] = append(s.doubtful[""], path)
+		if balancer != "" {
+			s.doubtful[balancer] = append(s.doubtful[balancer], path)
+		}
+	}
+	s.table.paths.each(func(path string, g *pathGroup) {
+		groups := g.flattened().hostGroups
+		for i := range groups {
+			if p := &groups[i]; !s.servesEveryone(p) {
+				add(p.balancer.Name, path)
+			}
+		}
+	})
+	s.expected = map[string][]*expectedApp{}
+	for _, a := range slices.Concat(s.table.expected.outages, s.table.expected.required) {
+		s.expected[a.path] = append(s.expected[a.path], a)
+		add(a.balancer, a.path)
+	}
+	for balancer, paths := range s.doubtful {
+		slices.Sort(paths)
+		s.doubtful[balancer] = slices.Compact(paths)
+	}
+}
+
+// servesEveryone reports whether p has an available worker, and no rule reserves it for some clients.
+func (s *survey) servesEveryone(p *hostGroup) bool {
+	if len(s.table.ruleBalancers[p.balancer.Name]) > 0 {
+		return false
+	}
+	for i := range p.enabled {
+		if s.isAvailable(p.deployment(&p.enabled[i])) {
+			return true
+		}
+	}
+	return false
+}
+
+func (p *hostGroup) deployment(c *candidate) Deployment {
+	return Deployment{Node: c.node, Context: c.context, VHost: int(c.key & (1<<keyShift - 1)), Enabled: c.status == enabled, balancer: p.balancer, aliases: p.aliases}
+}
+
+// checkPath routes samples for a context path under the host names of every virtual host that has it
+// or is expected to have it.
+func (s *survey) checkPath(o origin, path string) {
+	if g, ok := s.table.paths.get(path); ok {
+		s.checkGroup(o, g, path)
+	}
+	for _, a := range s.expected[path] {
+		if a.outage != nil {
+			s.checkSite(o, s.siteOf(newAliases(a.outage.Aliases, false), string(a.outage.Worker), ""), path)
+		} else {
+			s.checkSite(o, site{public: s.representatives(a.hosts)}, path)
+		}
+	}
+}
+
+// checkGroup routes samples for a path under the host names of the virtual hosts of g.
+func (s *survey) checkGroup(o origin, g *pathGroup, path string) {
+	groups := g.flattened().hostGroups
+	if g.index != nil && !o.needsContext {
+		groups = s.doubtfulHostGroups(g)
+	}
+	for i := range groups {
+		p := &groups[i]
+		n := p.candidateAt(0).node
+		s.checkSite(o, s.siteOf(p.aliases, n.Route, n.Record().Config.Host), path)
+	}
+}
+
+// doubtfulHostGroups returns the host groups of a large group that need samples: those that do not
+// serve everyone, or all if one of those also receives the requests for other hosts.
+func (s *survey) doubtfulHostGroups(g *pathGroup) (list []hostGroup) {
+	all := g.flattened().hostGroups
+	for i := range all {
+		switch p := &all[i]; {
+		case s.servesEveryone(p):
+			s.served[g.path] = true
+		case p.aliases.matchesAll:
+			return all
+		default:
+			list = append(list, *p)
+		}
+	}
+	s.budget -= len(all) / contextsPerSample
+	return list
+}
+
+// check routes the request that clients of the origin send for a path. It returns the action that
+// applies to the request, which can be nil.
+func (s *survey) check(o origin, host, path string) (outcome, *rule) {
+	s.budget--
+	f, action, ok := s.table.sampleRequest(o.rule, host, path)
+	if !ok {
+		return outcome{}, nil
+	}
+	key := sample{f.host, f.Path.Match, f.matched.requiredBalancer()}
+	result, known := s.outcomes[key]
+	if !known {
+		result = s.route(&f)
+		s.outcomes[key] = result
+	}
+	if u := result.failure; u != nil && u.Misrouted && (!o.needsContext || action != o.rule) {
+		return outcome{}, nil // a rule can confine a host or some clients to the applications of one balancer
+	}
+	return result, action
+}
+
+// route makes the decision for f, and finds out whether the chosen balancer has an available worker.
+// The selected worker itself is not conclusive, because reachability is local to this replica.
+func (s *survey) route(f *Request) outcome {
+	t, balancer := s.table, f.matched.requiredBalancer()
+	d := Decide(t, f)
+	switch d.Why {
+	case None, NoWorker, Unavailable:
+	case NoContext:
+		if balancer == "" {
+			return outcome{}
+		}
+		g, deployments := s.matchContexts(f, "", nil)
+		return s.failure(findingKey{balancer: balancer}, g, deployments)
+	default:
+		return outcome{}
+	}
+	g, deployments := s.matchContexts(f, balancer, d.Balancer)
+	if d.Balancer == nil && d.Why == NoWorker {
+		if a := t.missingApp(f, g, balancer); a != nil {
+			key := findingKey{missing: a}
+			s.findings[key] = cmp.Or(s.findings[key], &Unserved{Path: a.path, Outage: a.outage, MinWorkers: a.required})
+			return outcome{failure: s.findings[key]}
+		}
+	}
+	if d.Balancer != nil && slices.ContainsFunc(deployments, func(x Deployment) bool { return x.Enabled && s.isAvailable(x) }) {
+		s.served[d.Path] = true
+		return outcome{served: true}
+	}
+	return s.failure(findingKey{}, g, deployments)
+}
+
+// matchContexts returns the group that matches f, and those of its contexts that the request's host
+// admits and that belong to the chosen balancer, if there is one. Undeployed contexts are omitted.
+func (s *survey) matchContexts(f *Request, required string, chosen *Balancer) (g *pathGroup, list []Deployment) {
+	var filter contextFilter
+	if g = s.table.findGroup(&filter, f.host, f.Path.Match, required); g == nil {
+		return nil, nil
+	}
+	if g.index != nil {
+		g = s.table.narrowToHost(g, &filter, f)
+	}
+	for i := range g.hostGroups {
+		p := &g.hostGroups[i]
+		if !filter.admits(p) || chosen != nil && p.balancer != chosen {
+			continue
+		}
+		for j := range len(p.enabled) + len(p.notEnabled) {
+			if c := p.candidateAt(j); !c.isUndeployed() {
+				list = append(list, p.deployment(c))
+			}
+		}
+	}
+	s.budget -= len(list) / contextsPerSample
+	return g, list
+}
+
+// isUndeployed reports whether c is a lingering context, which has the status stopped if its worker is
+// held; see builder.fillEntries.
+func (c *candidate) isUndeployed() bool { return c.key&(1<<(keyShift-1)) != 0 }
+
+// failure returns the outcome of a sample that none of the given contexts of g serves.
+func (s *survey) failure(key findingKey, g *pathGroup, deployments []Deployment) outcome {
+	if len(deployments) == 0 {
+		return outcome{}
+	}
+	key.first, key.count = deployments[0].Context, len(deployments)
+	if s.findings[key] == nil {
+		s.findings[key] = &Unserved{Path: g.path, Misrouted: key.balancer != "", Deployments: deployments}
+	}
+	return outcome{failure: s.findings[key]}
+}
+
+// report adds u to the result, as the failure of a sample with the given host and action.
+func (s *survey) report(u *Unserved, host string, action *rule, secondary bool) {
+	if u.Hosts == nil {
+		u.Hosts, u.Secondary = []string{}, secondary
+		if action != nil && action.balancer != "" {
+			u.Rule, u.Balancer = action.name(), action.balancer
+		}
+		s.order = append(s.order, u)
+	}
+	u.Secondary = u.Secondary && secondary
+	if name := displayAlias(host); host != anyHost && len(u.Hosts) < maxSampleHosts && !slices.Contains(u.Hosts, name) {
+		u.Hosts = append(u.Hosts, name)
+	}
+}

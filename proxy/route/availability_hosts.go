@@ -1,0 +1,127 @@
+package route
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/internal/ruletext"
+)
+
+// This file chooses the host names of the sample requests; see availability.go.
+
+const (
+	anyHost        = "*" // as a request's host, it stands for the hosts that no alias or rule lists
+	maxSampleHosts = 16  // per virtual host and per rule
+)
+
+// A site holds the normalized host names under which a virtual host is sampled.
+type site struct {
+	public  []string // the names that clients use
+	machine []string // set instead of public if all aliases are names of the worker's machine
+}
+
+// siteOf returns the site of a virtual host. The other arguments are the route and the address of one
+// of its workers. Default aliases and machine names count only if there is nothing better.
+func (s *survey) siteOf(a *aliasSet, route, address string) site {
+	x, known := s.sites[a.key]
+	if known {
+		return x
+	}
+	var public, machine []string
+	for _, name := range a.names {
+		switch {
+		case name == "localhost" || name == "default-host":
+		case isMachineName(name, route, address):
+			machine = append(machine, name)
+		default:
+			public = append(public, name)
+		}
+	}
+	switch {
+	case public != nil:
+		x.public = s.representatives(public)
+	case a.has("localhost"):
+		x.public = []string{"localhost"}
+	case machine != nil:
+		x.machine = s.representatives(machine)
+	default:
+		x.public = s.representatives(a.names)
+	}
+	s.sites[a.key] = x
+	return x
+}
+
+// isMachineName reports whether an alias appears to name a worker's machine rather than a site: it is
+// the worker's address, it starts with the worker's route, or it is a numbered name without a domain.
+func isMachineName(alias, route, address string) bool {
+	label, _, qualified := strings.Cut(alias, ".")
+	return alias == normalizeAlias(address) || strings.EqualFold(label, route) || strings.EqualFold(alias, route) ||
+		!qualified && strings.ContainsAny(alias, "0123456789")
+}
+
+// A hostClass is equal for host names that are routed in the same way.
+type hostClass struct {
+	aliasSets uint64 // sum of the hashes of the alias sets that contain the name
+	vhosts    int    // number of virtual hosts that have the name
+	rules     *ruleHost
+	patterns  uint64 // sum of the hashes of the rules' host patterns that match the name
+	held      bool   // an application is drained or held for this name
+}
+
+func (s *survey) classOf(name string) hostClass {
+	c, known := s.hostClasses[name]
+	if known {
+		return c
+	}
+	t := s.table
+	if sets, ok := t.aliases.get(name); ok {
+		sets.each(func(key string, _ struct{}) {
+			count, _ := t.sets.get(key)
+			c.aliasSets, c.vhosts = c.aliasSets+hashOf(key), c.vhosts+count
+		})
+	}
+	c.rules = t.ruleHosts.lookup(name)
+	for _, h := range t.ruleHosts.patterns {
+		if ruletext.MatchHost(h.pattern, name) {
+			c.patterns += hashOf(h.pattern)
+		}
+	}
+	c.held = slices.ContainsFunc(t.maintenance.list, func(h heldApp) bool { return matchesHost(h.hosts, name) })
+	s.hostClasses[name] = c
+	return c
+}
+
+// representatives returns one name of each class, so that the number of samples does not grow with the
+// product of aliases and contexts. No names stand for all hosts.
+func (s *survey) representatives(names []string) (list []string) {
+	if len(names) == 0 {
+		return []string{anyHost}
+	}
+	var classes []hostClass
+	for _, name := range names {
+		if c := s.classOf(name); len(list) < maxSampleHosts && !slices.Contains(classes, c) {
+			list, classes = append(list, name), append(classes, c)
+		}
+	}
+	return list
+}
+
+// checkSite routes samples for a path under the names of a site, and reports those that fail.
+func (s *survey) checkSite(o origin, x site, path string) {
+	names, served := x.public, false
+	if names == nil {
+		others, _ := s.check(o, anyHost, path)
+		names, served = x.machine, others.served
+	}
+	var results [maxSampleHosts]outcome
+	var actions [maxSampleHosts]*rule
+	for i, name := range names {
+		results[i], actions[i] = s.check(o, name, path)
+		served = served || results[i].served
+	}
+	for i, name := range names {
+		if u := results[i].failure; u != nil {
+			s.report(u, name, actions[i], served && (x.public == nil || !u.Misrouted && s.classOf(name).vhosts == 1))
+		}
+	}
+}

@@ -1,0 +1,245 @@
+package route
+
+import (
+	"cmp"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/internal/ruletext"
+)
+
+// This file creates the sample requests, including those that only some rule matches; see
+// availability.go.
+
+const (
+	// ruleSampleBudget bounds the samples for rules, whose number is otherwise the product of the rules
+	// and the unavailable applications. Each rule adds samplesPerRule to it.
+	ruleSampleBudget  = 5_000
+	samplesPerRule    = 5
+	contextsPerSample = 20 // the number of contexts that take as long to examine as one sample
+)
+
+// An origin stands for the clients that a rule matches. The zero value stands for ordinary clients.
+type origin struct {
+	rule         *rule
+	needsContext bool // it is a failure if the rule's balancer lacks the application
+}
+
+// checkRules routes samples for the rules that can take clients somewhere else than the samples of
+// ordinary clients go.
+func (s *survey) checkRules() {
+	s.budget = ruleSampleBudget
+	for i := range s.table.rules {
+		r := &s.table.rules[i]
+		s.budget = max(s.budget, 0) + samplesPerRule
+		if !r.forwards() || r.Action == "" && !r.replacesPath() && !r.listsHosts() {
+			continue
+		}
+		var hosts []string // nil if the rule matches the aliases of the workers
+		if !r.otherHosts {
+			hosts = slices.Clone(r.hosts)
+			for _, pattern := range r.hostPatterns {
+				hosts = append(hosts, ruletext.SampleHost(pattern))
+			}
+		}
+		if len(hosts) > 0 {
+			hosts = s.representatives(hosts)
+		}
+		if r.balancer != "" {
+			s.checkBalancer(r, hosts)
+		}
+		s.checkDoubtfulPaths(r, hosts)
+	}
+}
+
+// checkDoubtfulPaths routes samples for the doubtful paths that r covers, and for r's own path, which
+// can be inside an application.
+func (s *survey) checkDoubtfulPaths(r *rule, hosts []string) {
+	paths, prefix, o := s.doubtful[r.balancer], r.workerPrefix(), origin{rule: r}
+	if len(s.doubtful[""]) == 0 {
+		return
+	}
+	s.checkRulePath(o, hosts, prefix)
+	at, _ := slices.BinarySearch(paths, prefix)
+	for ; at < len(paths) && strings.HasPrefix(paths[at], prefix) && s.budget > 0; at++ {
+		if r.reaches(paths[at]) {
+			s.checkRulePath(o, hosts, paths[at])
+		}
+	}
+}
+
+// checkRulePath routes samples for a path under the given hosts or, if there are none, under the
+// aliases of the application that the path belongs to.
+func (s *survey) checkRulePath(o origin, hosts []string, path string) {
+	if len(hosts) > 0 {
+		s.checkSite(o, site{public: hosts}, path)
+		return
+	}
+	if _, deployed := s.table.paths.get(path); deployed || s.expected[path] != nil {
+		s.checkPath(o, path)
+	} else if g := s.table.longestMatch(path, &contextFilter{}); g != nil {
+		s.checkGroup(o, g, path)
+	}
+}
+
+// checkBalancer reports the application that r keeps its clients from, if r's balancer lacks the
+// application that r names, or has none that r covers.
+func (s *survey) checkBalancer(r *rule, hosts []string) {
+	o, prefix := origin{rule: r, needsContext: true}, r.workerPrefix()
+	if _, named := s.table.paths.get(prefix); named && prefix != "/" {
+		s.checkRulePath(o, hosts, prefix)
+		return
+	}
+	if len(hosts) == 0 {
+		if s.findCoveredPath(r, "", r.balancer) == "" {
+			if path := s.findCoveredPath(r, "", ""); path != "" {
+				s.checkRulePath(o, nil, path)
+			}
+		}
+	}
+	for _, host := range hosts {
+		if s.findCoveredPath(r, host, r.balancer) == "" {
+			if path := s.findCoveredPath(r, host, ""); path != "" {
+				s.checkRulePath(o, []string{host}, path)
+			}
+		}
+	}
+}
+
+// findCoveredPath returns the first path that r covers and that has a context for the host in the
+// balancer, or "". An empty host or balancer stands for all.
+func (s *survey) findCoveredPath(r *rule, host, balancer string) string {
+	hasContext := func(path string) bool {
+		if host == "" {
+			return s.table.longestMatch(path, &contextFilter{balancer: balancer}) != nil
+		}
+		return s.table.findGroup(&contextFilter{}, host, path, balancer) != nil
+	}
+	prefix := r.workerPrefix()
+	if hasContext(prefix) {
+		return prefix
+	}
+	paths := s.deployedPaths(balancer)
+	at, _ := slices.BinarySearch(paths, prefix)
+	for ; at < len(paths) && strings.HasPrefix(paths[at], prefix); at++ {
+		// Without a budget, assume a context: a sample for a path that has none is not reported.
+		if s.budget--; r.reaches(paths[at]) && hasContext(paths[at]) || s.budget <= 0 {
+			return paths[at]
+		}
+	}
+	return ""
+}
+
+// deployedPaths returns the sorted context paths of a balancer, or of all balancers for "".
+func (s *survey) deployedPaths(balancer string) []string {
+	if s.deployed == nil {
+		s.deployed = map[string][]string{}
+		s.table.paths.each(func(path string, g *pathGroup) {
+			s.deployed[""] = append(s.deployed[""], path)
+			groups := g.flattened().hostGroups
+			for i := range groups {
+				if b := groups[i].balancer; i == 0 || b != groups[i-1].balancer {
+					s.deployed[b.Name] = append(s.deployed[b.Name], path)
+				}
+			}
+		})
+		for _, paths := range s.deployed {
+			slices.Sort(paths)
+		}
+	}
+	return s.deployed[balancer]
+}
+
+// forwards reports whether the requests that r matches can reach a worker.
+func (r *rule) forwards() bool {
+	return r.Action == "" || r.Action == "route" || r.Action == "files" && r.files().ToWorkers
+}
+
+func (r *rule) replacesPath() bool { return r.keys&(1<<keyReplacePrefix) != 0 }
+
+// workerPrefix returns a prefix of the paths that r matches, after r has replaced or rewritten them.
+func (r *rule) workerPrefix() string {
+	prefix := r.commonPrefix()
+	if r.RewritePath != "" {
+		prefix, _, _ = strings.Cut(r.RewritePath, "$")
+	} else if r.replacesPath() {
+		prefix = r.replacement
+	}
+	return cmp.Or(strings.TrimSuffix(prefix, "/"), "/")
+}
+
+// reaches reports whether r can forward requests to a context path that starts with its workerPrefix.
+func (r *rule) reaches(path string) bool {
+	switch {
+	case r.Path != "":
+		return false
+	case r.RewritePath != "":
+		return true
+	case r.replacesPath():
+		return isWithinContext(path, r.workerPrefix())
+	}
+	return ruletext.Within(path, r.pathPrefix)
+}
+
+// sampleRequest returns a request for the application at path that r matches, or one from an ordinary
+// client if r is nil. Of the rules, it retains only the rewritten path and the action, because the
+// access keys admit some clients. ok is false if the request is not forwarded.
+func (t *Table) sampleRequest(r *rule, host, path string) (f Request, action *rule, ok bool) {
+	// PartialBody keeps the request out of the experiments of outlier detection.
+	f = Request{Method: http.MethodGet, Client: netip.AddrFrom4([4]byte{192, 0, 2, 1}), HTTPS: true, PartialBody: true, host: host}
+	// A path inside the application avoids the rules for its start page.
+	path = strings.TrimSuffix(path, "/") + "/-"
+	public := path
+	if r != nil {
+		public = r.adaptSample(&f, path)
+	}
+	if f.Path, ok = parseSamplePath(public); !ok {
+		return f, nil, false
+	}
+	m := new(Matched)
+	t.Match(&f, m)
+	action = m.ruleForKey[keyAction]
+	// The sample may not satisfy the patterns and conditions of r, and it may satisfy negated conditions
+	// of earlier rules that other clients do not.
+	if r != nil && r.Action != "" && (action == nil || action.number > r.number || len(action.When) > 0) {
+		action = r
+	}
+	if r != nil && r.replacesPath() {
+		f.Path, ok = parseSamplePath(path)
+	}
+	*m = Matched{}
+	m.ruleForKey[keyAction] = action
+	return f, action, ok && (action == nil || action.forwards())
+}
+
+// adaptSample makes f match r as far as possible, and returns the path that a client requests to reach
+// the given path on a worker.
+func (r *rule) adaptSample(f *Request, path string) (public string) {
+	f.HTTPS = r.Scheme != "http"
+	if len(r.Methods) > 0 {
+		f.Method = r.Methods[0]
+	}
+	if len(r.Ports) > 0 {
+		f.Port = r.Ports[0]
+	}
+	if len(r.clients) > 0 {
+		f.Client = r.clients[0].Addr()
+	}
+	switch {
+	case r.Path != "":
+		return r.Path
+	case r.RewritePath != "":
+		return strings.TrimSuffix(r.commonPrefix(), "/") + "/-"
+	case r.replacesPath():
+		return r.prefix + strings.TrimPrefix(path, r.replacement)
+	}
+	return path
+}
+
+func parseSamplePath(decoded string) (Path, bool) {
+	p, why := ParsePath((&url.URL{Path: decoded}).EscapedPath(), PathOptions{})
+	return p, why == None
+}

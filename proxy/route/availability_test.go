@@ -1,0 +1,72 @@
+package route
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+// Unserved lists a path exactly if a request for it, under a registered alias and with or without the
+// testers' cookie, reaches no working worker.
+func TestUnservedAgreesWithDecide(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		pick := func(options ...string) string { return rapid.SampledFrom(options).Draw(t, "option") }
+		w := newFixture()
+		aliasesAt := map[string][]string{}
+		for i := range rapid.IntRange(1, 5).Draw(t, "workers") {
+			name, alias, path := fmt.Sprint("w", i), pick("a.example", "b.example", "*.c.example", "*"), pick("/", "/shop", "/shop/api")
+			config := nodeConfig(8000 + i)
+			config.Balancer = pick("blue", "green")
+			op := rapid.SampledFrom([]fsm.Op{fsm.OpEnable, fsm.OpEnable, fsm.OpDisable, fsm.OpStop}).Draw(t, "status")
+			w.apply(t, fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: fsm.JVMRoute(name), Config: config},
+				appCommand(op, name, alias, path), statusCommand(name, rapid.SampledFrom([]int{100, 100, 0, -1}).Draw(t, "load")))
+			if rapid.IntRange(0, 4).Draw(t, "unreachable") == 0 {
+				w.table.Node(name).Doubt("refused", false)
+			}
+			aliasesAt[path] = append(aliasesAt[path], normalizeAlias(alias))
+		}
+		settings := fsm.DefaultSettings()
+		settings.UseAlias = pick("auto", "true", "false")
+		if rapid.Bool().Draw(t, "testers") {
+			settings.Rules = append(settings.Rules, fsm.Rule{When: []fsm.Condition{{Cookie: "beta"}}, Action: "route", Balancer: "green"})
+		}
+		if rapid.Bool().Draw(t, "pinned") {
+			settings.Rules = append(settings.Rules, fsm.Rule{PathPrefix: pick("", "/shop"), Action: "route", Balancer: pick("blue", "green")})
+		}
+		w.apply(t, fsm.Command{Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: &settings})
+
+		works := func(n *Node) bool { return n != nil && n.Usable() && !n.Suspect() }
+		failing := func(host, path string) (paths []string) {
+			for _, cookie := range []string{"", "beta=1"} {
+				f := pathRequest(path, cookie)
+				f.host = host
+				if d := Decide(w.table, f); d.Why != NoContext && !works(d.Node) {
+					paths = append(paths, d.Path)
+				}
+			}
+			return paths
+		}
+		var reported []string
+		for _, u := range w.table.Unserved(func(d Deployment) bool { return works(d.Node) }) {
+			if u.Misrouted {
+				continue
+			}
+			reported = append(reported, u.Path)
+			host := normalizeAlias(append(u.Hosts, "*")[0])
+			if !slices.ContainsFunc([]string{"/", "/shop", "/shop/api"}, func(path string) bool { return slices.Contains(failing(host, path), u.Path) }) {
+				t.Fatalf("%s on %q is reported, but it is served", u.Path, u.Hosts)
+			}
+		}
+		for path, aliases := range aliasesAt {
+			for _, host := range aliases {
+				if slices.Contains(failing(host, path), path) && !slices.Contains(reported, path) {
+					t.Fatalf("%s on %s is not served, but only %q are reported", path, host, reported)
+				}
+			}
+		}
+	})
+}
