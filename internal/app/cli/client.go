@@ -47,8 +47,8 @@ type apiClient struct {
 
 func (g *globals) newClient() (*apiClient, error) {
 	c := &apiClient{addr: g.addr, base: strings.TrimSuffix(g.addr, "/")}
-	conf := &tls.Config{}
-	secure := false
+	conf := &tls.Config{InsecureSkipVerify: g.noVerify}
+	secure := g.noVerify
 	if g.caFile != "" {
 		pool, err := textfile.Pool(g.caFile)
 		if err != nil {
@@ -90,7 +90,7 @@ func (g *globals) newClient() (*apiClient, error) {
 		c.addr = net.JoinHostPort(u.Hostname(), map[string]string{"http": "80", "https": "443"}[u.Scheme])
 		c.portless = true
 	}
-	if g.tokenFile != "" {
+	if g.tokenFile != "" && !g.noVerify { // an unverified server must not receive the token
 		if c.token, err = readToken(g.tokenFile); err != nil {
 			return nil, usageError{fmt.Errorf("--token-file: %w", err)}
 		}

@@ -27,6 +27,8 @@ type globals struct {
 	set  []string
 
 	addr, tokenFile, caFile, certFile, keyFile, keyPasswordFile string
+
+	noVerify bool // --no-verify of `quorate health`
 }
 
 // addConfigFlags adds the flags of commands that read a configuration.

@@ -38,6 +38,9 @@ readiness is enough.`,
 			if readyName != "" && !joined {
 				return usageError{errors.New("health: --ready-dns requires --joined")}
 			}
+			if g.noVerify && g.caFile != "" {
+				return usageError{errors.New("health: --no-verify and --ca-file cannot be combined")}
+			}
 			client, err := g.newClient()
 			if err != nil {
 				return err
@@ -76,6 +79,7 @@ readiness is enough.`,
 	c.Flags().BoolVar(&live, "live", false, "check liveness instead of readiness")
 	c.Flags().BoolVar(&joined, "joined", false, "also check that a rolling restart can continue")
 	c.Flags().StringVar(&readyName, "ready-dns", "", "DNS `NAME` that resolves to the replicas that receive traffic")
+	c.Flags().BoolVar(&g.noVerify, "no-verify", false, "use TLS without verifying the replica's certificate, and send no token")
 	g.addClientFlags(c)
 	return c
 }

@@ -4,7 +4,13 @@ import (
 	"context"
 	"encoding/binary"
 	"io"
+	"log"
 	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -41,6 +47,32 @@ func TestHasNoAddressNeedsConfirmation(t *testing.T) {
 	} {
 		if got := hasNoAddress(t.Context(), resolverWithCode(test.rcode), test.name); got != test.want {
 			t.Errorf("%s with response code %d: %v, want %v", test.name, test.rcode, got, test.want)
+		}
+	}
+}
+
+func TestHealthWithoutVerificationSendsNoToken(t *testing.T) {
+	replica := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if token := r.Header.Get("Authorization"); token != "" {
+			t.Errorf("the replica received %q", token)
+		}
+		io.WriteString(w, "ok\n")
+	}))
+	replica.Config.ErrorLog = log.New(io.Discard, "", 0)
+	replica.StartTLS()
+	defer replica.Close()
+	token := filepath.Join(t.TempDir(), "token")
+	if err := os.WriteFile(token, []byte("secret\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for want, args := range map[string][]string{
+		"ok\n":               {"--addr", replica.Listener.Addr().String(), "--no-verify", "--token-file", token},
+		"unknown authority":  {"--addr", replica.URL},
+		"cannot be combined": {"--addr", replica.URL, "--no-verify", "--ca-file", token},
+	} {
+		var out strings.Builder
+		if code := run(append([]string{"health"}, args...), nil, &out, &out); (code == 0) != (want == "ok\n") || !strings.Contains(out.String(), want) {
+			t.Errorf("%v: exit %d, %q, want %q", args, code, &out, want)
 		}
 	}
 }
