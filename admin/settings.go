@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 	"strconv"
@@ -59,6 +60,7 @@ type SharedKey struct {
 type Restored struct {
 	Index   uint64   `json:"index"`   // log index of the change; 0 if nothing was changed
 	Changes []string `json:"changes"` // one line per change: "+ app-3 …" (added), "~ app-1 …" (changed), "- app-9" (removed)
+	Skipped []string `json:"skipped"` // one line per part of the backup that cannot be restored, with the reason
 	// Unconfirmed has the same meaning as in Settings.
 	Unconfirmed []string `json:"unconfirmed"`
 }
@@ -178,11 +180,15 @@ func (s *Server) handleRestore(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), longCommandTimeout)
 	defer cancel()
 	out, err := s.cfg.Operate.Restore(ctx, r.Body, who, changeSource(r, who), isDryRun(r))
+	if no, ok := errors.AsType[*Refused](err); ok {
+		writeError(w, http.StatusConflict, "incomplete", no.Detail)
+		return
+	}
 	if err != nil {
 		writeQueryError(w, "not available", err)
 		return
 	}
-	out.Changes, out.Unconfirmed = append([]string{}, out.Changes...), []string{}
+	out.Changes, out.Skipped, out.Unconfirmed = append([]string{}, out.Changes...), append([]string{}, out.Skipped...), []string{}
 	if out.Index > 0 {
 		out.Unconfirmed = s.cfg.Operate.Unconfirmed(r.Context(), out.Index)
 	}

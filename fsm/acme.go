@@ -108,24 +108,6 @@ func (s *State) adaptACMERecords(old ACMESettings) {
 	}
 }
 
-// restoreACME adds the account and the certificates that the current state lacks. Existing ones are
-// kept, because they are at least as recent as those in the backup.
-func (r *restorePlan) restoreACME() {
-	current := r.current
-	if len(r.out) > 0 && r.out[0].Op == OpSettings { // the restored settings can delete or change records
-		current, _ = Preview(current, r.out[0])
-	}
-	for _, stored := range r.backup.ACMERecords() {
-		record, existing := *stored, current.ACMERecord(stored.Host)
-		if record.Key != "" && existing.Key == "" {
-			record.Revision = existing.Revision
-			record.ClearOrder()
-			record.ClearFailures()
-			r.add(record.WriteCommand("restored"))
-		}
-	}
-}
-
 // acmeRecords is an immutable list of records, sorted by host, with the sum of their digests.
 type acmeRecords struct {
 	list []*ACMERecord

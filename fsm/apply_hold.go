@@ -17,7 +17,7 @@ func (t applier) applyHold() {
 		return
 	}
 	n := t.liveNode()
-	if n == nil {
+	if n == nil && !t.isRestoring() {
 		t.rejectUnknownNode()
 		return
 	}
@@ -27,11 +27,11 @@ func (t applier) applyHold() {
 		at, ok := i.find(t.c.Alias, t.c.Context)
 		switch {
 		case ok:
-		case n.Context(t.c.Alias, t.c.Context) == nil && !n.hasLingering(t.c.Alias, t.c.Context):
+		case !t.isRestoring() && n.Context(t.c.Alias, t.c.Context) == nil && !n.hasLingering(t.c.Alias, t.c.Context):
 			t.reject("No context " + string(t.c.Context) + ` on "` + string(n.Route) + `"`)
 			return
 		case exceedsLimit(len(i.Contexts)+1, t.Settings().MaxContexts):
-			t.reject("Can't hold more contexts of \"" + string(n.Route) + `"`)
+			t.reject("Can't hold more contexts of \"" + string(t.c.Route) + `"`)
 			return
 		default:
 			i.Contexts = slices.Insert(i.Contexts, at, ContextHold{Alias: Lower(t.c.Alias), Path: t.c.Context})
@@ -90,7 +90,10 @@ func (t applier) applyRelease() {
 // cloneIntent returns a copy of the Intent of the command's worker, or an empty Intent.
 func (t applier) cloneIntent() *Intent {
 	old := t.Intent(t.c.Route)
-	if old == nil {
+	switch {
+	case old == nil && t.Node(t.c.Route) == nil:
+		return &Intent{Route: t.c.Route, Left: t.timestamp()}
+	case old == nil:
 		return &Intent{Route: t.c.Route}
 	}
 	i := *old

@@ -127,30 +127,3 @@ func findAppHold(list []AppHold, alias string, p Path) (int, bool) {
 		return cmp.Or(strings.Compare(string(a.Path), string(b.Path)), strings.Compare(a.Alias, b.Alias))
 	})
 }
-
-// restoreAppHolds adds the commands that make the application holds match the backup.
-func (r *restorePlan) restoreAppHolds() {
-	if r.current.Schema() < 3 {
-		return
-	}
-	of := func(list []AppHold, p Path) []AppHold {
-		return slices.DeleteFunc(slices.Clone(list), func(h AppHold) bool { return h.Path != p })
-	}
-	same := func(a, b AppHold) bool {
-		return a.Alias == b.Alias && a.Page == b.Page && a.Hold.Mode == b.Hold.Mode && a.Hold.By == b.Hold.By && a.Hold.Reason == b.Hold.Reason
-	}
-	now, then := r.current.AppHolds(), r.backup.AppHolds()
-	differs := func(p Path) bool { return !slices.EqualFunc(of(now, p), of(then, p), same) }
-	last := Path("")
-	for _, h := range now { // the holds are sorted by path, so each path is released only once
-		if h.Path != last && differs(h.Path) {
-			r.add(Command{Op: OpRelease, Context: h.Path})
-		}
-		last = h.Path
-	}
-	for _, h := range then {
-		if differs(h.Path) {
-			r.add(h.Hold.toCommand(Command{Alias: h.Alias, Context: h.Path, Page: h.Page}))
-		}
-	}
-}

@@ -10,6 +10,16 @@ func (t applier) applyStatus() {
 		return
 	}
 	next := *n
+	if t.isRestoring() && !n.Config.Fixed {
+		// The worker may be running with another address or other applications than in the backup.
+		// Its next STATUS is rejected, so that it registers again.
+		next.Resync = true
+		if detail := next.setLoad(t.c.Load); !n.Resync || t.c.Load != n.Load {
+			t.saveNode(&next)
+			t.addEvent(Event{Route: n.Route, Detail: detail})
+		}
+		return
+	}
 	if !n.Config.Fixed && (t.clearMissingThatFit(&next) || n.Resync) {
 		// Either the worker registered again without sending its applications, because a stale INFO
 		// reply still listed them, or some applications exceeded a limit and now fit. An error

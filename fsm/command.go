@@ -65,7 +65,7 @@ type Command struct {
 	Aliases  []string    // aliases from the message, with their original spelling and order
 	Contexts []Path      // context paths from the message, with their original spelling and order
 	Load     int         // load factor from STATUS: -1 out of service, 0 standby, 1 busy … 100 idle
-	Gone     []JVMRoute  // unresponsive or unreachable workers: CONFIG can take over their route or address, and OpDrop records their outages
+	Gone     []JVMRoute  // unresponsive or unreachable workers: CONFIG can take over their route or address, and OpDrop records their outages; see also applier.isRestoring
 
 	By      string // name of the operator
 	Reason  string

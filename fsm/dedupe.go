@@ -29,6 +29,16 @@ type outcome struct {
 	Time int64
 }
 
+// Rejection returns why a recent command was rejected, or "" if it was accepted. The boolean result is
+// false if the command is not in the dedupe window.
+func (s *State) Rejection(id CommandID) (reason string, known bool) {
+	o := s.dedupe.get(id)
+	if o == nil {
+		return "", false
+	}
+	return o.Mess, true
+}
+
 // A dedupeWindow holds outcomes, indexed by ID and queued in order of time. Every command passes
 // through it, and it is the largest part of a busy state, so it uses a cheaper structure than a
 // tree of records: outcomes are stored in hash buckets, IDs in a queue of chunks, and both in

@@ -50,5 +50,6 @@
 //	applications.go          the settings of individual applications
 //	outages.go               applications that lost their last worker
 //	weight.go, slow_start.go weight overrides; the ramps of contexts that begin to serve
+//	restore*.go              the plan for restoring a backup
 //	snapshot.go, *codec.go   the encoding of snapshots, entries and records
 package fsm

@@ -223,33 +223,6 @@ func (t applier) addOutageEvent(op string, o *Outage, worker JVMRoute, detail st
 	t.addEvent(Event{Op: op, Route: worker, Context: o.Path, Alias: o.Aliases[0], Detail: detail})
 }
 
-// restoreOutages adds the commands that make the outages match the backup, except for applications
-// that a running worker has.
-func (r *restorePlan) restoreOutages() {
-	if r.current.Schema() < 4 {
-		return
-	}
-	running := slices.DeleteFunc(slices.Clone(r.current.Nodes()), func(n *Node) bool { return !r.keepsRegistration(n.Route) })
-	wanted := State{outages: slices.DeleteFunc(slices.Clone(r.backup.outages), func(o *Outage) bool {
-		return slices.ContainsFunc(running, func(n *Node) bool { return r.backup.isSubstitute(o, n) })
-	})}
-	differs := func(p Path) bool {
-		return !slices.EqualFunc(r.current.OutagesAt(p), wanted.OutagesAt(p), func(a, b *Outage) bool {
-			return a.Balancer == b.Balancer && a.Status == b.Status && slices.Equal(a.Aliases, b.Aliases)
-		})
-	}
-	for i, o := range r.current.outages {
-		if (i == 0 || r.current.outages[i-1].Path != o.Path) && differs(o.Path) {
-			r.add(Command{Op: OpForget, Context: o.Path, Reason: "restore"})
-		}
-	}
-	for _, o := range wanted.outages {
-		if differs(o.Path) {
-			r.add(Command{Op: OpOutage, Route: o.Worker, Context: o.Path, Aliases: o.Aliases, Config: &NodeConfig{Balancer: o.Balancer}, Load: int(o.Status), Reason: o.Cause})
-		}
-	}
-}
-
 // editOutages returns modified copies of the outages.
 func (s *State) editOutages(edit func(*Outage)) []*Outage {
 	return mapSlice(s.outages, func(old *Outage) *Outage {

@@ -1,34 +1,62 @@
 package fsm
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
-// Toward returns the commands that change s to match the backup: the workers with their contexts,
-// the holds and the settings. They are ordinary commands intended for one entry, so every replica
-// applies them atomically and the history shows them.
+// A Restore is the plan for restoring a backup. Applying its commands to the state for which it was
+// planned has these effects:
 //
-// The cluster ID, the number of voters, the banned replicas, the schema version and the time are
-// not restored. A self-registered worker that is in both states keeps its current load factor.
+//   - Running workers keep their registrations, and their balancers keep their session settings,
+//     because both are more recent than the backup.
+//   - The other workers and balancers, the shared settings, and the drains, holds, weights and
+//     outages equal those of the backup, except for what Skipped lists. Timestamps are not restored,
+//     and a self-registered worker that is in both states keeps its load factor.
+//   - The cluster ID, the number of voters, the banned replicas, the schema version, the time and
+//     the remembered domains of absent workers do not change. ACME records are added if missing.
+type Restore struct {
+	Commands []Command // intended for one entry; the state accepts each of them
+	Changes  []string  // one line for each change, except for added ACME records
+	Skipped  []string  // one line for each part of the backup that cannot be restored, with the reason
+}
+
+// PlanRestore plans the restore of a backup into s. The isRunning callback reports whether a
+// registered worker is running.
+func (s *State) PlanRestore(backup *State, isRunning func(JVMRoute) bool) Restore {
+	scratch := *s
+	r := restorePlanner{state: &scratch, original: s, backup: backup, running: newTree[bool](), sessions: newTree[*Balancer](), holdErrors: newTree[string]()}
+	for _, b := range backup.Balancers() {
+		r.sessions.put(b.Name, b)
+	}
+	for _, n := range s.Nodes() {
+		if n.Removed == 0 && !n.Config.Fixed && isRunning(n.Route) {
+			r.running.put(string(n.Route), true)
+			r.sessions.put(n.Config.Balancer, s.Balancer(n.Config.Balancer))
+		}
+	}
+	r.restoreSettings()
+	r.dropWorkers()
+	// The holds of absent workers come first, because a placeholder needs room below the worker limit.
+	r.restoreIntents(func(route JVMRoute) bool { return backup.registeredNode(route) == nil })
+	r.registerWorkers()
+	r.restoreIntents(func(route JVMRoute) bool { return backup.registeredNode(route) != nil })
+	r.skipMissingIntents()
+	r.restoreAppHolds()
+	r.restoreOutages()
+	r.restoreACME()
+	r.Changes = describeChanges(s, r.state)
+	return r.Restore
+}
+
+// Toward returns the commands that restore a backup if no worker is running.
 func (s *State) Toward(backup *State) []Command {
 	return s.TowardBeside(backup, func(JVMRoute) bool { return false })
 }
 
-// TowardBeside is like Toward, but preserves the registrations of running workers, because their
-// own addresses and applications are more recent than the backup. The lives callback reports
-// whether a worker is running.
+// TowardBeside returns the commands of PlanRestore.
 func (s *State) TowardBeside(backup *State, lives func(JVMRoute) bool) []Command {
-	r := restorePlan{current: s, backup: backup, isRunning: lives}
-	r.restoreSettings()
-	r.releaseHolds()
-	r.dropWorkers()
-	// Restore the holds of absent workers first. Those workers are registered temporarily, which
-	// needs room below the worker limit.
-	r.restoreHolds(false)
-	r.registerWorkers()
-	r.restoreHolds(true)
-	r.restoreAppHolds()
-	r.restoreOutages()
-	r.restoreACME()
-	return r.out
+	return s.PlanRestore(backup, lives).Commands
 }
 
 // Holds returns the number of drained or held workers, registered or not, plus the number of
@@ -43,39 +71,64 @@ func (s *State) Holds() int {
 	return count
 }
 
-// Away is the name of a temporary balancer. Only a registered worker can be held, so a restore
-// briefly registers absent workers in this balancer to recreate their holds.
-const Away = "away"
-
-// A restorePlan collects the commands that turn the current state into the backup.
-type restorePlan struct {
-	current, backup *State
-	isRunning       func(JVMRoute) bool
-	out             []Command
+// isRestoring reports whether a restore has listed the command's own worker in Gone, because it may be
+// absent. A drain, hold or weight then needs neither a registered worker nor a deployed context, and
+// a STATUS sets Node.Resync.
+func (t applier) isRestoring() bool {
+	return t.Schema() >= 5 && t.c.Origin == FromOperator && slices.Contains(t.c.Gone, t.c.Route)
 }
 
-// keepsRegistration reports whether a worker is running and so keeps its current registration. This
-// never applies to a static worker.
-func (r *restorePlan) keepsRegistration(route JVMRoute) bool {
-	n := r.current.registeredNode(route)
-	return n != nil && !n.Config.Fixed && r.isRunning(route)
+// A restorePlanner applies each command to a copy of the state as it adds it to the plan. Every step
+// therefore sees the side effects of the earlier ones, and no rejection goes unnoticed.
+type restorePlanner struct {
+	Restore
+	state      *State // the result of the commands so far; not frozen
+	original   *State
+	backup     *State
+	running    tree[bool]      // by route
+	sessions   tree[*Balancer] // the session settings that each balancer must have in the end
+	holdErrors tree[string]    // by route: why a hold or a weight was rejected
 }
 
-// restorableNode returns the backup's node for route. It returns nil if there is none, if a running
-// worker now has its address, or if it is a static worker and the schema version does not support
-// those yet.
-func (r *restorePlan) restorableNode(route JVMRoute) *Node {
-	n := r.backup.registeredNode(route)
-	if n == nil || n.Config.Fixed && r.current.Schema() < 3 {
-		return nil
+// add adds commands to the plan, up to the first one that is rejected. It returns the reason for the
+// rejection, or "". Commands that change nothing are omitted.
+func (r *restorePlanner) add(cmds ...Command) (rejection string) {
+	for _, c := range cmds {
+		c.Origin = FromOperator
+		if why := r.state.NotYet(&c); why != "" {
+			return why
+		}
+		var result Result
+		if r.state.applyCommand(&c, &result); result.Code != OK {
+			return result.Mess
+		}
+		if result.Changed {
+			r.Commands = append(r.Commands, c)
+		}
 	}
-	if owner, taken := r.current.byAddress.get(n.Config.address()); taken && owner != route && r.keepsRegistration(owner) {
-		return nil
-	}
-	return n
+	return ""
 }
 
-func (r *restorePlan) add(c Command) { r.out = append(r.out, c) }
+// atomically runs a step, and takes back its commands if it returns a rejection.
+func (r *restorePlanner) atomically(step func() (rejection string)) (rejection string) {
+	before, count := *r.state.freeze(), len(r.Commands)
+	if rejection = step(); rejection != "" {
+		r.state, r.Commands = &before, r.Commands[:count]
+	}
+	return rejection
+}
+
+// skipIf records that a part of the backup is not restored, unless the reason is empty.
+func (r *restorePlanner) skipIf(what, reason string) {
+	if reason != "" {
+		r.Skipped = append(r.Skipped, what+": "+reason)
+	}
+}
+
+func (r *restorePlanner) isRunning(route JVMRoute) bool {
+	running, _ := r.running.get(string(route))
+	return running
+}
 
 func (s *State) registeredNode(r JVMRoute) *Node {
 	if n := s.Node(r); n != nil && n.Removed == 0 {
@@ -84,147 +137,159 @@ func (s *State) registeredNode(r JVMRoute) *Node {
 	return nil
 }
 
-func (r *restorePlan) restoreSettings() {
+func (r *restorePlanner) restoreSettings() {
 	want := r.backup.Settings().clone()
-	if r.backup.Schema() < 2 && r.current.Schema() >= 2 {
-		want = want.Raised(r.current.Settings())
+	if r.backup.Schema() < 2 && r.state.Schema() >= 2 {
+		want = want.Raised(r.state.Settings())
 	}
-	want.Voters = r.current.Settings().Voters
-	if len(r.current.Settings().Differences(&want)) > 0 {
-		r.add(Command{Op: OpSettings, Settings: &want})
-	}
+	want.Voters = r.state.Settings().Voters
+	r.skipIf("shared settings", r.add(Command{Op: OpSettings, Settings: &want}))
 }
 
-// releaseHolds releases the holds of every worker whose Intent differs from the backup.
-func (r *restorePlan) releaseHolds() {
-	for x := range r.current.intents.all() {
-		i := x.value
-		if sameIntent(i, r.backup.Intent(i.Route)) {
+// dropWorkers removes the workers that are not running and differ from the backup. The session
+// settings of a balancer count as part of its self-registered workers, because only their CONFIG
+// changes them.
+func (r *restorePlanner) dropWorkers() {
+	for _, n := range r.state.Nodes() {
+		if n.Removed != 0 || r.isRunning(n.Route) {
 			continue
 		}
-		for _, c := range i.Contexts {
-			r.add(Command{Op: OpRelease, Route: i.Route, Context: c.Path})
-		}
-		if i.Hold.Mode != HoldNone {
-			r.add(Command{Op: OpRelease, Route: i.Route})
-		}
-		if i.Weight != (Weight{}) {
-			r.add(Command{Op: OpWeight, Route: i.Route, Load: DefaultWeight})
+		want, _ := r.sessions.get(n.Config.Balancer)
+		if !sameWorker(n, r.backup.registeredNode(n.Route)) || !n.Config.Fixed && !sameSessions(want, r.state.Balancer(n.Config.Balancer)) {
+			r.skipIf("removal of "+string(n.Route), r.add(Command{Op: OpDrop, Route: n.Route, Reason: "restore"}))
 		}
 	}
 }
 
-// dropWorkers removes the workers that are absent from the backup or differ from it.
-func (r *restorePlan) dropWorkers() {
-	for _, n := range r.current.Nodes() {
-		if n.Removed == 0 && !r.keepsRegistration(n.Route) && !sameWorker(n, r.restorableNode(n.Route)) {
-			r.add(Command{Op: OpDrop, Route: n.Route, Reason: "restore"})
-		}
-	}
-}
-
-func (r *restorePlan) registerWorkers() {
-	for _, n := range r.backup.Nodes() {
-		is := r.current.registeredNode(n.Route)
-		if r.restorableNode(n.Route) == nil || r.keepsRegistration(n.Route) || sameWorker(is, n) {
+// registerWorkers registers the workers of the backup that are not registered. It creates missing
+// balancers in the backup's order, which decides the balancer that receives new sessions.
+func (r *restorePlanner) registerWorkers() {
+	nodes := r.backup.Nodes()
+	slices.SortStableFunc(nodes, func(a, b *Node) int {
+		return cmp.Compare(r.backup.Balancer(a.Config.Balancer).Number, r.backup.Balancer(b.Config.Balancer).Number)
+	})
+	for _, n := range nodes {
+		if n.Removed != 0 {
 			continue
 		}
-		config := n.Config
-		r.add(Command{Op: OpConfig, Route: n.Route, Config: &config, Gone: []JVMRoute{n.Route}, Source: n.Source, Replica: n.Replica})
-		for i := range n.VHosts {
-			for _, op := range []Op{OpEnable, OpDisable, OpStop} {
-				var paths []Path
-				for _, c := range n.VHosts[i].Contexts {
-					if c.Status == op.targetStatus() {
-						paths = append(paths, c.Path)
-					}
-				}
-				if paths != nil {
-					r.add(Command{Op: op, Route: n.Route, Aliases: slices.Clone(n.VHosts[i].Aliases), Contexts: paths})
-				}
+		what := "worker " + string(n.Route)
+		owner, _ := r.state.byAddress.get(n.Config.address())
+		switch is := r.state.registeredNode(n.Route); {
+		case is != nil && n.Config.Fixed && !is.Config.Fixed:
+			r.skipIf(what, "a running worker has registered with the name of this static worker")
+		case is != nil:
+		case r.isRunning(owner):
+			r.skipIf(what, "its address belongs to the running worker "+string(owner))
+		default:
+			r.skipIf(what, r.atomically(func() string { return r.register(n) }))
+			if is = r.state.registeredNode(n.Route); is != nil && len(is.Missing) > 0 {
+				r.skipIf(what, is.Missing[0].String())
 			}
 		}
-		if is == nil || is.New || n.Config.Fixed {
-			is = n
-		}
-		if !is.New {
-			r.add(Command{Op: OpStatus, Route: n.Route, Load: is.Load})
-		}
 	}
 }
 
-// restoreHolds recreates the backup's holds. If its argument is true, it handles the workers that
-// are registered after the restore; otherwise it handles the absent workers. An absent worker is
-// registered temporarily, because only a registered worker can be held.
-func (r *restorePlan) restoreHolds(there bool) {
-	port := 0
-	for x := range r.backup.intents.all() {
-		i := x.value
-		if (r.keepsRegistration(i.Route) || r.restorableNode(i.Route) != nil) != there || sameIntent(r.current.Intent(i.Route), i) {
-			continue
-		}
-		if !there {
-			port++
-			r.add(Command{Op: OpConfig, Route: i.Route, Config: &NodeConfig{Balancer: Away, Type: "http", Host: "away", Port: port}})
-		}
-		if i.Hold.Mode != HoldNone {
-			r.add(i.Hold.toCommand(Command{Route: i.Route}))
-		}
-		if w := i.Weight; w != (Weight{}) {
-			r.add(Command{Op: OpWeight, Route: i.Route, Load: w.Percent, By: w.By, Reason: w.Reason})
-		}
-		for _, c := range i.Contexts {
-			if !there {
-				r.add(Command{Op: OpStop, Route: i.Route, Aliases: []string{c.anyAlias()}, Contexts: []Path{c.Path}})
+// register adds the commands that register a worker of the backup.
+func (r *restorePlanner) register(n *Node) (rejection string) {
+	sessions, _ := r.sessions.get(n.Config.Balancer)
+	config := n.Config.withSessions(sessions)
+	cmds := []Command{
+		{Op: OpConfig, Route: n.Route, Config: &config, Source: n.Source, Replica: n.Replica},
+		{Op: OpStop, Route: n.Route, Whole: true}, // ends the lingering contexts of an earlier registration
+	}
+	for i := range n.VHosts {
+		for _, op := range []Op{OpEnable, OpDisable, OpStop} {
+			var paths []Path
+			for _, c := range n.VHosts[i].Contexts {
+				if c.Status == op.targetStatus() {
+					paths = append(paths, c.Path)
+				}
 			}
-			r.add(c.Hold.toCommand(Command{Route: i.Route, Alias: c.Alias, Context: c.Path}))
-		}
-		if !there {
-			r.add(Command{Op: OpDrop, Route: i.Route, Reason: "restore"})
+			if paths != nil {
+				cmds = append(cmds, Command{Op: op, Route: n.Route, Aliases: slices.Clone(n.VHosts[i].Aliases), Contexts: paths})
+			}
 		}
 	}
-}
-
-// anyAlias returns an alias under which the held context can be registered.
-func (c *ContextHold) anyAlias() string {
-	if c.Alias == "" {
-		return "localhost"
+	status := Command{Op: OpStatus, Route: n.Route, Load: n.Load}
+	if old := r.original.registeredNode(n.Route); old != nil && !old.New && !n.Config.Fixed {
+		status.Load = old.Load
 	}
-	return c.Alias
+	if rejection = r.add(cmds...); rejection != "" {
+		return rejection
+	}
+	switch {
+	case r.state.Schema() >= 5 && !n.Config.Fixed:
+		status.Gone = []JVMRoute{n.Route}
+	case r.state.Node(n.Route).Resync:
+		return "" // the worker has no applications, and the STATUS would be rejected
+	}
+	return r.add(status)
 }
 
-// toCommand returns a copy of c with Op, By and Reason set so that the command recreates the hold
-// h.
-func (h Hold) toCommand(c Command) Command {
-	c.Op, c.By, c.Reason = OpDrain, h.By, h.Reason
-	if h.Mode == HoldAll {
-		c.Op = OpHold
+// withSessions returns a copy of c with the session settings of a balancer. A static worker has no
+// such settings, and is returned unchanged.
+func (c NodeConfig) withSessions(b *Balancer) NodeConfig {
+	if !c.Fixed {
+		c.Sticky, c.StickyForce, c.StickyDrop = b.Sticky, b.StickyForce, b.StickyDrop
+		c.Cookie, c.PathParam, c.WaitWorker, c.MaxAttempts = b.Cookie, b.PathParam, b.WaitWorker, b.MaxAttempts
 	}
 	return c
 }
 
-// sameIntent reports whether two intents are equal apart from their timestamps.
-func sameIntent(a, b *Intent) bool {
-	if a == nil || b == nil {
-		return a == b
-	}
-	same := func(a, b Hold) bool { return a.Mode == b.Mode && a.By == b.By && a.Reason == b.Reason }
-	return a.Weight.equal(b.Weight) && same(a.Hold, b.Hold) && slices.EqualFunc(a.Contexts, b.Contexts, func(x, y ContextHold) bool {
-		return x.Alias == y.Alias && x.Path == y.Path && same(x.Hold, y.Hold)
-	})
+func sameSessions(a, b *Balancer) bool {
+	return NodeConfig{}.withSessions(a) == NodeConfig{}.withSessions(b)
 }
 
-// sameWorker reports whether two nodes have the same configuration, aliases and contexts. The load
-// factor is compared only for static workers, where it is configured rather than reported.
+// sameWorker reports whether two nodes have the same configuration, aliases and contexts. It ignores
+// the session settings, which belong to the balancer. The load factor is compared only for static
+// workers, where it is configured rather than reported.
 func sameWorker(a, b *Node) bool {
 	if a == nil || b == nil {
 		return a == b
 	}
-	return a.Config == b.Config && (!a.Config.Fixed || a.Load == b.Load) && slices.EqualFunc(a.VHosts, b.VHosts, func(v, w VHost) bool {
-		return slices.Equal(v.Aliases, w.Aliases) && slices.EqualFunc(v.Contexts, w.Contexts, func(x, y Context) bool {
-			return x.Path == y.Path && x.Status == y.Status
+	var none Balancer
+	return a.Config.withSessions(&none) == b.Config.withSessions(&none) && (!a.Config.Fixed || a.Load == b.Load) &&
+		slices.EqualFunc(a.VHosts, b.VHosts, func(v, w VHost) bool {
+			return slices.Equal(v.Aliases, w.Aliases) && slices.EqualFunc(v.Contexts, w.Contexts, func(x, y Context) bool {
+				return x.Path == y.Path && x.Status == y.Status
+			})
 		})
-	})
+}
+
+// restoreOutages makes the outages match the backup, except for applications that a worker has.
+func (r *restorePlanner) restoreOutages() {
+	wanted := State{outages: slices.DeleteFunc(slices.Clone(r.backup.outages), r.state.hasSubstitute)}
+	current := State{outages: r.state.outages}
+	differs := func(p Path) bool { return !slices.EqualFunc(current.OutagesAt(p), wanted.OutagesAt(p), sameOutage) }
+	for _, o := range current.outages {
+		if differs(o.Path) {
+			r.skipIf("end of the outage of "+string(o.Path), r.add(Command{Op: OpForget, Context: o.Path, Reason: "restore"}))
+		}
+	}
+	for _, o := range wanted.outages {
+		if differs(o.Path) {
+			c := Command{Op: OpOutage, Route: o.Worker, Context: o.Path, Aliases: o.Aliases, Config: &NodeConfig{Balancer: o.Balancer}, Load: int(o.Status), Reason: o.Cause}
+			r.skipIf("outage of "+string(o.Path), r.add(c))
+		}
+	}
+}
+
+func sameOutage(a, b *Outage) bool {
+	return a.Balancer == b.Balancer && a.Status == b.Status && slices.Equal(a.Aliases, b.Aliases)
+}
+
+// restoreACME adds the account and the certificates that the state lacks. Existing ones are kept,
+// because they are at least as recent as those in the backup.
+func (r *restorePlanner) restoreACME() {
+	for _, stored := range r.backup.ACMERecords() {
+		record, existing := *stored, r.state.ACMERecord(stored.Host)
+		if record.Key != "" && existing.Key == "" {
+			record.Revision = existing.Revision
+			record.ClearOrder()
+			record.ClearFailures()
+			r.skipIf(describeACMERecord(stored), r.add(record.WriteCommand("restored")))
+		}
+	}
 }
 
 // Parts splits commands into batches that each fit into an entry. There is usually only one batch.

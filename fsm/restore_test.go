@@ -4,60 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-
-	"pgregory.net/rapid"
 )
-
-// For any two states and any set of running workers, the commands from TowardBeside turn one state
-// into the other, and leave the cluster-specific records unchanged. A second call returns no
-// commands, except for holds on contexts that a worker no longer has.
-func TestRestoreReachesBackupState(t *testing.T) {
-	rapid.Check(t, func(r *rapid.T) {
-		then := someInitialState(r)
-		now := then
-		for _, s := range []**State{&then, &now} {
-			for _, e := range someEntries(r) {
-				for i := range e.Commands { // disable the limits, because names that exceed a limit cannot be restored
-					if c := &e.Commands[i]; c.Settings != nil {
-						c.Settings.MaxWorkers, c.Settings.MaxAliases, c.Settings.MaxContexts = 0, 0, 0
-					}
-				}
-				*s, _ = mustApply(t, *s, e)
-			}
-		}
-		// A backup can be restored fully only once the cluster has reached its schema version.
-		now, _ = mustApply(t, now, Entry{Schema: 1, Time: now.Time(), Commands: []Command{{Op: OpSchema, Version: max(then.Schema(), now.Schema())}}})
-		living := map[JVMRoute]bool{}
-		for _, n := range now.Nodes() {
-			living[n.Route] = rapid.Bool().Draw(r, "lives")
-		}
-		lives := func(r JVMRoute) bool { return living[r] }
-		cmds := now.TowardBeside(then, lives)
-		for i := range cmds {
-			cmds[i].Origin = FromOperator
-		}
-		next, _ := mustApply(t, now, Entry{Schema: 1, Time: now.Time(), Commands: cmds})
-		checkState(t, next)
-		if next.ClusterID() != now.ClusterID() || next.Settings().Voters != now.Settings().Voters || next.Barred("r1") != now.Barred("r1") {
-			r.Fatalf("the replicas' own has changed")
-		}
-		for _, c := range next.TowardBeside(then, lives) {
-			if holdsMissingContext(next, then.Intent(c.Route)) {
-				continue
-			}
-			r.Fatalf("left to do: %+v\nnow:\n%s\nthen:\n%s\nnext:\n%s", c, printState(now), printState(then), printState(next))
-		}
-	})
-}
-
-// holdsMissingContext reports whether i holds a context that its worker no longer has.
-func holdsMissingContext(s *State, i *Intent) bool {
-	if i == nil {
-		return false
-	}
-	n := s.registeredNode(i.Route)
-	return n != nil && slices.ContainsFunc(i.Contexts, func(c ContextHold) bool { return n.Context(c.Alias, c.Path) == nil })
-}
 
 // Running workers keep their current registration and receive the holds from the backup.
 func TestRestorePreservesRunningWorkers(t *testing.T) {
@@ -137,5 +84,129 @@ func TestLargeStateIsOneEntry(t *testing.T) {
 	}
 	if total != len(cmds) {
 		t.Errorf("%d commands in the parts, want %d", total, len(cmds))
+	}
+}
+
+// applyAccepted applies commands in one entry, and fails if any of them is rejected.
+func applyAccepted(t *testing.T, s *State, cmds ...Command) *State {
+	t.Helper()
+	next, results := mustApply(t, s, Entry{Schema: s.Schema(), Time: s.Time(), Commands: cmds})
+	for i := range cmds {
+		if results[i].Code != OK {
+			t.Fatalf("%+v: %s", cmds[i], results[i].Mess)
+		}
+	}
+	return next
+}
+
+func startWorker(route JVMRoute, domain, cookie string) []Command {
+	return []Command{
+		{Op: OpConfig, Origin: FromWorker, Route: route, Config: &NodeConfig{Type: "http", Host: string(route), Port: 8080, Domain: domain, Cookie: cookie}},
+		{Op: OpEnable, Origin: FromWorker, Route: route, Aliases: []string{"localhost"}, Contexts: []Path{"/app"}},
+		{Op: OpStatus, Origin: FromWorker, Route: route, Load: 50},
+	}
+}
+
+// forRecentSchemas runs a test with placeholders (schema version 4) and without them. The restore
+// callback treats all registered workers as running, and expects that nothing is skipped.
+func forRecentSchemas(t *testing.T, test func(t *testing.T, empty *State, restore func(now, backup *State, changes ...string) *State)) {
+	for _, version := range []uint16{4, SchemaVersion} {
+		t.Run(fmt.Sprint("schema", version), func(t *testing.T) {
+			test(t, raisedState(t, version), func(now, backup *State, changes ...string) *State {
+				t.Helper()
+				plan := now.PlanRestore(backup, func(JVMRoute) bool { return true })
+				if !slices.Equal(plan.Changes, changes) || len(plan.Skipped) > 0 {
+					t.Errorf("changes %q, want %q; skipped %q", plan.Changes, changes, plan.Skipped)
+				}
+				return applyAccepted(t, now, plan.Commands...)
+			})
+		})
+	}
+}
+
+func TestRestoreKeepsSessionCookieOfRunningWorkers(t *testing.T) {
+	forRecentSchemas(t, func(t *testing.T, empty *State, restore func(now, backup *State, changes ...string) *State) {
+		backup := applyAccepted(t, empty, startWorker("retired", "", "JSESSIONID")...)
+		now := applyAccepted(t, empty, startWorker("w1", "", "SHOPID")...)
+		if cookie := restore(now, backup, "+ retired  http://retired:8080").Balancer("mycluster").Cookie; cookie != "SHOPID" {
+			t.Errorf("the balancer's cookie is %s", cookie)
+		}
+	})
+}
+
+func TestRestoreHoldsContextDuringRedeployment(t *testing.T) {
+	forRecentSchemas(t, func(t *testing.T, empty *State, restore func(now, backup *State, changes ...string) *State) {
+		start := startWorker("w1", "", "")
+		running := applyAccepted(t, empty, start...)
+		backup := applyAccepted(t, running, Command{Op: OpHold, Route: "w1", Context: "/app"})
+		now := applyAccepted(t, running, Command{Op: OpRemove, Route: "w1", Aliases: []string{"localhost"}, Contexts: []Path{"/app"}})
+		deployed := applyAccepted(t, restore(now, backup, "~ w1  hold /app"), start[1])
+		if c := deployed.Node("w1").Context("", "/app"); c.Hold.Mode != HoldAll {
+			t.Errorf("after the deployment: %+v", c)
+		}
+	})
+}
+
+func TestRestoreKeepsDomainOfStoppedWorker(t *testing.T) {
+	forRecentSchemas(t, func(t *testing.T, empty *State, restore func(now, backup *State, changes ...string) *State) {
+		backup := applyAccepted(t, empty, append(startWorker("w1", "east", ""), Command{Op: OpHold, Route: "w1"}, Command{Op: OpRemove, Route: "w1", Whole: true})...)
+		now := applyAccepted(t, backup, Command{Op: OpRelease, Route: "w1"})
+		if domain, _ := restore(now, backup, "~ w1  hold").Remembered("w1"); domain != "east" {
+			t.Errorf("the remembered domain is %q", domain)
+		}
+	})
+}
+
+// A worker that is not registered during the restore may run at another address than in the backup.
+func TestRestoredWorkerIsAskedToRegisterAgain(t *testing.T) {
+	empty, start := raisedState(t, SchemaVersion), startWorker("w1", "", "")
+	restored := applyAccepted(t, empty, empty.Toward(applyAccepted(t, empty, start...))...)
+	asked, first := Preview(restored, start[2])
+	if _, second := Preview(asked, start[2]); restored.Node("w1").Load != 50 || first.Code != Mem || second.Code != OK {
+		t.Errorf("load %d, first STATUS %v, second STATUS %v", restored.Node("w1").Load, first.Code, second.Code)
+	}
+}
+
+func TestRestoreCreatesBalancersInOrder(t *testing.T) {
+	empty, production, test := raisedState(t, SchemaVersion), startWorker("w1", "", ""), startWorker("w2", "", "")
+	test[0].Config.Balancer = "test"
+	backup := applyAccepted(t, empty, slices.Concat(production, test, []Command{{Op: OpRemove, Route: "w1", Whole: true}}, production)...)
+	if first := applyAccepted(t, empty, empty.Toward(backup)...).Balancers()[0]; first.Name != "mycluster" {
+		t.Errorf("the first balancer is %s", first.Name)
+	}
+}
+
+func TestRestoreReportsWhatItSkips(t *testing.T) {
+	empty, oneWorker := raisedState(t, SchemaVersion), DefaultSettings()
+	oneWorker.MaxWorkers = 1
+	backup := applyAccepted(t, empty, append(startWorker("w1", "", ""), Command{Op: OpSettings, Settings: &oneWorker})...)
+	sameAddress := startWorker("w2", "", "")
+	sameAddress[0].Config.Host = "w1"
+	for want, start := range map[string][]Command{
+		"worker w1: its address belongs to the running worker w2":                  sameAddress,
+		"worker w1: Can't update or insert node: shared.limits.workers is reached": startWorker("w2", "", ""),
+	} {
+		if got := applyAccepted(t, empty, start...).PlanRestore(backup, func(JVMRoute) bool { return true }).Skipped; !slices.Equal(got, []string{want}) {
+			t.Errorf("skipped %q, want %q", got, want)
+		}
+	}
+}
+
+func TestRestorePreviewListsDeletedCertificates(t *testing.T) {
+	l := newACMELog(t)
+	l.apply(fullACMERecord("a.example").WriteCommand(""))
+	if changes := l.state.PlanRestore(raisedState(t, 4), nil).Changes; !slices.Contains(changes, "- certificate of a.example") {
+		t.Errorf("changes: %q", changes)
+	}
+}
+
+// Replicas with an older binary ignore Gone in these commands.
+func TestHoldOfAbsentWorkerRequiresSchema5(t *testing.T) {
+	for _, op := range []Op{OpDrain, OpHold, OpWeight} {
+		for version, want := range map[uint16]Code{4: Mem, 5: OK} {
+			if _, r := Preview(raisedState(t, version), Command{Op: op, Origin: FromOperator, Route: "w1", Gone: []JVMRoute{"w1"}}); r.Code != want {
+				t.Errorf("%v in version %d: %v", op, version, r.Code)
+			}
+		}
 	}
 }

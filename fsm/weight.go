@@ -36,7 +36,7 @@ func (t applier) applyWeight() {
 		want = Weight{Percent: t.c.Load, By: t.c.By, Reason: t.c.Reason, Since: t.timestamp()}
 	}
 	n, i := t.liveNode(), t.cloneIntent()
-	if n == nil && (want != Weight{} || t.Intent(t.c.Route) == nil) {
+	if n == nil && !t.isRestoring() && (want != Weight{} || t.Intent(t.c.Route) == nil) {
 		t.rejectUnknownNode()
 		return
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -23,9 +24,9 @@ func restoreCommand(g *globals) *cobra.Command {
 		Short:   "Replace the cluster state with a backup",
 		GroupID: groupMaintain,
 		Long: `Shows the changes and asks for confirmation. The membership, voter count and
-cluster ID are kept. Running workers that the backup lacks register again, and
-restored workers that no longer run are eventually removed. The maximum file
-size is ` + backupLimit + `.
+cluster ID are kept. Running workers keep their registrations, and restored
+workers that no longer run are eventually removed. Anything that cannot be
+restored is listed with the reason. The maximum file size is ` + backupLimit + `.
 
 Warning: changes to workers, holds and shared settings made since the backup are
 lost on all replicas. Run "quorate backup" first.`,
@@ -53,8 +54,11 @@ lost on all replicas. Run "quorate backup" first.`,
 			if err != nil {
 				return fmt.Errorf("restore: %w", err)
 			}
+			preview := restoreLines(would)
+			if len(preview) > 0 {
+				fmt.Fprintf(g.stderr, "%s: %s, %s ago\n%s\n", args[0], has, textfmt.Duration(time.Since(has.Time)), strings.Join(preview, "\n"))
+			}
 			if len(would.Changes) > 0 {
-				fmt.Fprintf(g.stderr, "%s: %s, %s ago\n%s\n", args[0], has, textfmt.Duration(time.Since(has.Time)), strings.Join(would.Changes, "\n"))
 				if !yes {
 					if err := g.confirm(cmd.Context(), "Restore this backup?"); err != nil {
 						return fmt.Errorf("restore: %w", err)
@@ -63,15 +67,22 @@ lost on all replicas. Run "quorate backup" first.`,
 				if raw, would, err = send(false); err != nil {
 					return fmt.Errorf("restore: %w", err)
 				}
+				if done := restoreLines(would); len(done) > 0 && !slices.Equal(done, preview) {
+					fmt.Fprintf(g.stderr, "The cluster has changed since the preview. The result is:\n%s\n", strings.Join(done, "\n"))
+				}
 			}
 			g.warnUnconfirmed(would.Unconfirmed)
+			skipped := ""
+			if n := len(would.Skipped); n > 0 {
+				skipped = fmt.Sprintf(" Not restored: %s.", textfmt.Plural(n, "item", "items"))
+			}
 			switch {
 			case g.output == "json":
 				_, err = g.stdout.Write(raw)
 			case would.Index == 0:
-				fmt.Fprintln(g.stdout, "No change.")
+				fmt.Fprintln(g.stdout, "No change."+skipped)
 			default:
-				fmt.Fprintf(g.stdout, "Restored at index %d: %s.\n", would.Index, textfmt.Plural(len(would.Changes), "change", "changes"))
+				fmt.Fprintf(g.stdout, "Restored at index %d: %s.%s\n", would.Index, textfmt.Plural(len(would.Changes), "change", "changes"), skipped)
 			}
 			return err
 		},
@@ -79,6 +90,15 @@ lost on all replicas. Run "quorate backup" first.`,
 	c.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt; required without a terminal")
 	g.addClientFlags(c)
 	return c
+}
+
+// restoreLines lists the changes of a restore, followed by what it skips.
+func restoreLines(r admin.Restored) []string {
+	lines := slices.Clone(r.Changes)
+	for _, s := range r.Skipped {
+		lines = append(lines, "! not restored: "+s)
+	}
+	return lines
 }
 
 // backupLimit is admin.MaxBackupBytes formatted for messages.

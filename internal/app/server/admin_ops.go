@@ -1,14 +1,11 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -19,7 +16,6 @@ import (
 	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/syncutil"
-	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -276,83 +272,4 @@ func (o operator) mergeSettings(section []byte, now *fsm.Settings) (*fsm.Setting
 		changes = append(changes, admin.SettingChange{Key: d.Key, From: d.A, To: d.B})
 	}
 	return next, changes, nil
-}
-
-// backup returns a function that writes the state, and an upper bound on the state's age, which is
-// 0 if a quorum has confirmed it.
-func (o operator) backup(ctx context.Context) (func(io.Writer) error, time.Duration, error) {
-	_, age, err := o.read(ctx) // this read brings the local state up to date with every acknowledged change
-	return o.replica.State().Write, age, err
-}
-
-// restore replaces the state with a backup by proposing ordinary commands, in one entry if they fit
-// (docs/decisions/0043-restore.md).
-func (o operator) restore(ctx context.Context, backup io.Reader, by, source string, dry bool) (admin.Restored, error) {
-	old, err := raftnode.ReadApplied(backup)
-	if err != nil {
-		return admin.Restored{}, admin.InvalidRequestError{Err: fmt.Errorf("not a backup: %w", err)}
-	}
-	now, _, err := o.read(ctx)
-	if err != nil {
-		return admin.Restored{}, err
-	}
-	if now.Schema() < 3 && len(staticWorkers(old.State, "")) > 0 {
-		return admin.Restored{}, admin.InvalidRequestError{Err: errors.New("the backup contains static workers, which require this version of quorate on all replicas: complete the upgrade first")}
-	}
-	cmds := now.TowardBeside(old.State, o.reachabilityTest())
-	out := admin.Restored{Changes: append(describeRestore(now, cmds), describeRestoredACME(cmds, o.acme)...)}
-	if dry || len(cmds) == 0 {
-		return out, nil
-	}
-	for i := range cmds {
-		c := &cmds[i]
-		c.Origin = fsm.FromOperator
-		c.Replica, c.Source, c.By = cmp.Or(c.Replica, o.name), cmp.Or(c.Source, source), cmp.Or(c.By, by)
-	}
-	for _, entry := range fsm.Parts(cmds) {
-		if out.Index, err = o.replica.ProposeAll(ctx, entry); err != nil {
-			return out, explainProposeError(err)
-		}
-	}
-	return out, nil
-}
-
-// describeRestore describes the commands of a restore, one line per change.
-func describeRestore(now *fsm.State, cmds []fsm.Command) (lines []string) {
-	dropped := map[fsm.JVMRoute]bool{}
-	for _, c := range cmds {
-		dropped[c.Route] = dropped[c.Route] || c.Op == fsm.OpDrop
-	}
-	for _, c := range cmds {
-		if c.Op == fsm.OpConfig && c.Config.Balancer != fsm.Away {
-			sign := "+"
-			if dropped[c.Route] {
-				sign = "~"
-			}
-			lines = append(lines, fmt.Sprintf("%s %s  %s", sign, c.Route, c.Config.URL()))
-			dropped[c.Route] = false
-		}
-	}
-	for _, c := range cmds {
-		what := strings.Join(textfmt.NonEmpty(strings.ToLower(c.Op.String()), string(c.Context), c.Reason), " ")
-		switch c.Op {
-		case fsm.OpSettings:
-			for _, d := range now.Settings().Differences(c.Settings) {
-				lines = append(lines, "~ shared."+d)
-			}
-		case fsm.OpForget:
-			lines = append(lines, "- outage of "+string(c.Context))
-		case fsm.OpOutage:
-			lines = append(lines, "+ outage of "+string(c.Context))
-		case fsm.OpDrop:
-			if dropped[c.Route] && now.Node(c.Route) != nil {
-				lines = append(lines, "- "+string(c.Route))
-			}
-		case fsm.OpWeight:
-			lines = append(lines, fmt.Sprintf("~ %s  weight %d%%", c.Route, c.Load))
-		case fsm.OpDrain, fsm.OpHold, fsm.OpRelease:
-			lines = append(lines, fmt.Sprintf("~ %s  %s", cmp.Or(string(c.Route), "all workers"), what))
-		}
-	}
-	return lines
 }

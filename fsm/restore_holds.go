@@ -1,0 +1,188 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Away is the balancer and the host name of a placeholder. Before schema version 5, only a registered
+// worker and a deployed context can be held, so a restore briefly registers those that are absent.
+const Away = "away"
+
+// intentCommands returns the commands that recreate the holds and the weight of i, which can be nil.
+func intentCommands(i *Intent) (cmds []Command) {
+	if i == nil {
+		return nil
+	}
+	if i.Hold.Mode != HoldNone {
+		cmds = append(cmds, i.Hold.toCommand(Command{Route: i.Route}))
+	}
+	if w := i.Weight; w != (Weight{}) {
+		cmds = append(cmds, Command{Op: OpWeight, Route: i.Route, Load: w.Percent, By: w.By, Reason: w.Reason})
+	}
+	for _, c := range i.Contexts {
+		cmds = append(cmds, c.Hold.toCommand(Command{Route: i.Route, Alias: c.Alias, Context: c.Path}))
+	}
+	return cmds
+}
+
+// appHoldCommands returns the commands that recreate the application holds of s.
+func (s *State) appHoldCommands() (cmds []Command) {
+	for _, h := range s.AppHolds() {
+		cmds = append(cmds, h.Hold.toCommand(Command{Alias: h.Alias, Context: h.Path, Page: h.Page}))
+	}
+	return cmds
+}
+
+// toCommand returns a copy of c with Op, By and Reason set so that the command recreates h.
+func (h Hold) toCommand(c Command) Command {
+	c.Op, c.By, c.Reason = OpDrain, h.By, h.Reason
+	if h.Mode == HoldAll {
+		c.Op = OpHold
+	}
+	return c
+}
+
+// diffHolds compares two results of intentCommands or of appHoldCommands. It returns the commands that
+// end what only the first has, and the commands of the second that the first lacks.
+func diffHolds(have, want []Command) (ended, missing []Command) {
+	target := func(c *Command) string {
+		if c.Op == OpWeight {
+			return "weight"
+		}
+		return string(c.Context) + keySeparator + c.Alias
+	}
+	unmatched := newTree[*Command]()
+	for i := range have {
+		unmatched.put(target(&have[i]), &have[i])
+	}
+	for _, c := range want {
+		old, _ := unmatched.get(target(&c))
+		if old == nil || old.Op != c.Op || old.Load != c.Load || old.By != c.By || old.Reason != c.Reason || old.Page != c.Page {
+			missing = append(missing, c)
+		}
+		unmatched.del(target(&c))
+	}
+	for c := range unmatched.all() {
+		end := Command{Op: OpRelease, Route: c.Route, Alias: c.Alias, Context: c.Context}
+		if c.Op == OpWeight {
+			end.Op, end.Load = OpWeight, DefaultWeight
+		}
+		ended = append(ended, end)
+	}
+	return ended, missing
+}
+
+// endHolds ends the holds and weights that are not wanted, and returns the commands for those that
+// are missing afterwards. The current callback returns the holds in the planner's state.
+func (r *restorePlanner) endHolds(current func() []Command, want []Command) (missing []Command) {
+	ended, _ := diffHolds(current(), want)
+	released := Path("")
+	for _, c := range ended {
+		// A release for one alias can affect others, or be rejected. Release the context for all
+		// aliases instead; the wanted holds then count as missing.
+		if c.Alias = ""; c.Context == "" || c.Context != released {
+			r.skipIf(describeHold(c), r.add(c))
+		}
+		released = c.Context
+	}
+	_, missing = diffHolds(current(), want)
+	return missing
+}
+
+// restoreIntents makes the holds and weights of the selected workers match the backup.
+func (r *restorePlanner) restoreIntents(selected func(JVMRoute) bool) {
+	var routes []JVMRoute
+	for _, i := range slices.Concat(r.state.Intents(), r.backup.Intents()) {
+		routes = append(routes, i.Route)
+	}
+	for _, route := range slices.Compact(slices.Sorted(slices.Values(routes))) {
+		if !selected(route) {
+			continue
+		}
+		current := func() []Command { return intentCommands(r.state.Intent(route)) }
+		if missing := r.endHolds(current, intentCommands(r.backup.Intent(route))); len(missing) > 0 {
+			r.holdErrors.put(string(route), r.addHolds(route, missing))
+		}
+	}
+}
+
+// addHolds adds as many of a worker's holds and weights as possible, and returns the first rejection.
+func (r *restorePlanner) addHolds(route JVMRoute, cmds []Command) (rejection string) {
+	if r.state.Schema() >= 5 {
+		for _, c := range cmds {
+			c.Gone = []JVMRoute{route}
+			rejection = cmp.Or(rejection, r.add(c))
+		}
+		return rejection
+	}
+	absent := r.state.registeredNode(route) == nil
+	if absent {
+		if rejection = r.add(r.placeholder(route)); rejection != "" {
+			return rejection
+		}
+	}
+	for _, c := range cmds {
+		why := r.add(c)
+		if why != "" && c.Context != "" {
+			why = r.atomically(func() string { return r.holdAbsentContext(c) })
+		}
+		rejection = cmp.Or(rejection, why)
+	}
+	if absent {
+		rejection = cmp.Or(rejection, r.add(Command{Op: OpDrop, Route: route, Reason: "restore"}))
+	}
+	return rejection
+}
+
+// placeholder returns a CONFIG for an absent worker whose removal leaves the same remembered domain.
+// If none is remembered, the placeholder is a static worker, which leaves no tombstone.
+func (r *restorePlanner) placeholder(route JVMRoute) Command {
+	domain, remembered := r.state.Remembered(route)
+	config := NodeConfig{Balancer: Away, Domain: domain, Type: "http", Host: Away, Port: 1, Fixed: !remembered && r.state.Schema() >= 3}
+	if b := r.state.Balancer(Away); b != nil {
+		config = config.withSessions(b)
+	}
+	return Command{Op: OpConfig, Route: route, Config: &config}
+}
+
+// holdAbsentContext deploys a context in the stopped state, holds it and undeploys it. It fails if
+// that leaves a trace in the registration of a running worker.
+func (r *restorePlanner) holdAbsentContext(hold Command) (rejection string) {
+	before := r.state.Node(hold.Route)
+	aliases, contexts := []string{cmp.Or(hold.Alias, Away)}, []Path{hold.Context}
+	if v := before.vhostFor(aliases); v != nil {
+		aliases = []string{v.Aliases[0]}
+	}
+	rejection = r.add(Command{Op: OpStop, Route: hold.Route, Aliases: aliases, Contexts: contexts}, hold,
+		Command{Op: OpRemove, Route: hold.Route, Aliases: aliases, Contexts: contexts})
+	after := r.state.Node(hold.Route)
+	sameLimits := slices.Equal(before.Missing, after.Missing) && slices.EqualFunc(before.VHosts, after.VHosts, func(v, w VHost) bool { return v.Partial == w.Partial })
+	if rejection != "" || !sameWorker(before, after) || r.isRunning(hold.Route) && (before.Resync != after.Resync || !sameLimits) {
+		return "the worker does not have this context now: upgrade all replicas, or restore again after the deployment"
+	}
+	return ""
+}
+
+// skipMissingIntents reports the holds and weights of the backup that the state lacks. One that was
+// accepted can be missing too, because the number of absent workers with an Intent is limited.
+func (r *restorePlanner) skipMissingIntents() {
+	for _, i := range r.backup.Intents() {
+		_, missing := diffHolds(intentCommands(r.state.Intent(i.Route)), intentCommands(i))
+		why, _ := r.holdErrors.get(string(i.Route))
+		for _, c := range missing {
+			r.skipIf(describeHold(c), cmp.Or(why, "shared.limits.workers is reached"))
+		}
+	}
+}
+
+// restoreAppHolds makes the application holds match the backup.
+func (r *restorePlanner) restoreAppHolds() {
+	for _, c := range r.endHolds(func() []Command { return r.state.appHoldCommands() }, r.backup.appHoldCommands()) {
+		if r.state.Schema() < 3 {
+			r.skipIf(describeHold(c), "holds on all workers are new: upgrade all replicas first")
+		} else {
+			r.skipIf(describeHold(c), r.add(c))
+		}
+	}
+}
