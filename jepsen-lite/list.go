@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/internal/base/planted"
 	"github.com/quorate/quorate/jepsen-lite/check"
 	"github.com/quorate/quorate/jepsen-lite/flags"
+	"github.com/quorate/quorate/jepsen-lite/internal/feature"
 	"github.com/quorate/quorate/jepsen-lite/local"
 	"github.com/quorate/quorate/jepsen-lite/sim"
 )
@@ -29,6 +30,10 @@ func listTables() []table {
 	for _, f := range sim.Faults {
 		simulated.rows = append(simulated.rows, [2]string{f.Name, f.Text})
 	}
+	features := table{title: "Features", head: [2]string{"Feature", "Workload"}}
+	for _, f := range feature.All {
+		features.rows = append(features.rows, [2]string{f.Name, f.Text})
+	}
 	checks := table{title: "Checks", head: [2]string{"Check", "Guarantee"}}
 	for _, c := range check.Checks {
 		checks.rows = append(checks.rows, [2]string{c.Name, c.Text})
@@ -37,7 +42,7 @@ func listTables() []table {
 	for _, b := range planted.Texts {
 		bugs.rows = append(bugs.rows, [2]string{string(b.Bug), b.Text})
 	}
-	return []table{faults, simulated, checks, bugs}
+	return []table{faults, simulated, features, checks, bugs}
 }
 
 func listCommand(_ context.Context, args []string, stdout, stderr io.Writer) int {

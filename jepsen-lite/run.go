@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/jepsen-lite/check"
 	"github.com/quorate/quorate/jepsen-lite/flags"
+	"github.com/quorate/quorate/jepsen-lite/internal/feature"
 	"github.com/quorate/quorate/jepsen-lite/local"
 )
 
@@ -34,7 +35,7 @@ func runLocalCluster(ctx context.Context, name string, args []string, stdout, st
 	f := flags.New(name)
 	usual, lasts := names, 10*time.Minute
 	if name == "smoke" {
-		usual, lasts = local.Short(), 210*time.Second
+		usual, lasts = local.Short(), 240*time.Second
 	}
 	c.For = lasts
 	f.Func("for", fmt.Sprintf("`DURATION` of fault injection, such as 90s (default %s)", textfmt.Duration(lasts)), func(s string) (err error) {
@@ -47,6 +48,7 @@ func runLocalCluster(ctx context.Context, name string, args []string, stdout, st
 	f.IntVar(&c.Replicas, "replicas", 3, "3, 5 or 7")
 	f.IntVar(&c.Workers, "workers", 3, "3 to 300")
 	faults := f.String("faults", "", "comma-separated fault `NAMES` from jepsen-lite list (default: all; smoke omits the slow ones)")
+	features := f.String("features", "", "comma-separated feature `NAMES` from jepsen-lite list, all or none (default: chosen by the seed; all for smoke, none with --old)")
 	f.StringVar(&c.Dir, "dir", "", "new or empty `DIR` for the results (default: a temporary directory)")
 	f.StringVar(&c.Program, "program", "", "quorate `BINARY` to test (default: build it from this module)")
 	f.StringVar(&c.Old, "old", "", "git `COMMIT` of an older version to run in a mixed-version cluster")
@@ -82,9 +84,19 @@ func runLocalCluster(ctx context.Context, name string, args []string, stdout, st
 	if c.Seed == 0 {
 		c.Seed = 1 + rand.Uint64N(1e9) // keep the seed short enough to type
 	}
-	c.Repeat = textfmt.Command("go", "run", "./jepsen-lite", "run").Flag("--seed", fmt.Sprint(c.Seed)).Flag("--for", c.For.String()).
-		Flag("--replicas", fmt.Sprint(c.Replicas)).Flag("--workers", fmt.Sprint(c.Workers)).
-		Flag("--faults", strings.Join(c.Faults, ",")).Flag("--old", c.Old).String()
+	switch {
+	case *features != "":
+	case c.Old != "":
+		*features = "none" // the old version may reject their settings
+	case name == "smoke":
+		*features = "all"
+	}
+	enabled, err := feature.Select(*features, c.Seed)
+	if err != nil {
+		return f.Wrong(stderr, "--features: %v", err)
+	}
+	c.Features = enabled
+	selected := strings.Join(c.Faults, ",")
 	c.Began = time.Now().UTC()
 	c.Faults, c.LeftOut = local.Possible(c)
 	if len(c.Faults) == 0 {
@@ -93,6 +105,15 @@ func runLocalCluster(ctx context.Context, name string, args []string, stdout, st
 	if err := prepareResultsDir(ctx, &c, stdout); err != nil {
 		return reportInconclusive(stdout, stderr, err)
 	}
+	if *features == "" {
+		// A seed can enable a feature that is newer than the binary.
+		var unknown []string
+		c.Features, unknown = local.KnownFeatures(ctx, c)
+		c.LeftOut = append(c.LeftOut, unknown...)
+	}
+	c.Repeat = textfmt.Command("go", "run", "./jepsen-lite", "run").Flag("--seed", fmt.Sprint(c.Seed)).Flag("--for", c.For.String()).
+		Flag("--replicas", fmt.Sprint(c.Replicas)).Flag("--workers", fmt.Sprint(c.Workers)).
+		Flag("--faults", selected).Flag("--features", feature.Set(c.Features).String()).Flag("--old", c.Old).String()
 	return recordAndCheck(ctx, c, stdout, stderr)
 }
 

@@ -37,14 +37,14 @@ func TestSoakRunDetectsTamperedHistory(t *testing.T) {
 	}
 	var kept []string
 	for line := range strings.Lines(string(text)) {
-		if !strings.Contains(line, `"ENABLE /app3-0"`) {
+		if !strings.Contains(line, `"ENABLE /webapp3-0"`) {
 			kept = append(kept, line)
 		}
 	}
 	if err := os.WriteFile(file, []byte(strings.Join(kept, "")), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if code, out, last := invoke(t, "check", dir); code != 1 || last != "violation" || !strings.Contains(out, "app3 ENABLE /app3-0") {
+	if code, out, last := invoke(t, "check", dir); code != 1 || last != "violation" || !strings.Contains(out, "webapp3 ENABLE /webapp3-0") {
 		t.Errorf("check after a message was removed: exit %d, want 1 and its name:\n%s", code, out)
 	}
 

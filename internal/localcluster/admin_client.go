@@ -73,6 +73,16 @@ func (r *Replica) JSON(ctx context.Context, path string, into any) error {
 	return json.NewDecoder(resp.Body).Decode(into)
 }
 
+// Backup returns the file that `quorate backup` writes.
+func (r *Replica) Backup(ctx context.Context) ([]byte, error) {
+	resp, err := r.get(ctx, "/api/v1/backup")
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	return io.ReadAll(resp.Body)
+}
+
 // Status returns the data that `quorate status` shows.
 func (r *Replica) Status(ctx context.Context) (*admin.Status, error) {
 	s := new(admin.Status)

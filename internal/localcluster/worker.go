@@ -29,6 +29,20 @@ type WorkerConfig struct {
 	// Arrived, if set, is called before each request is handled. The function that it returns is
 	// called afterwards.
 	Arrived func(*http.Request) (answered func())
+	// Intercept, if set, is called after Arrived, and reports whether it has responded.
+	Intercept func(http.ResponseWriter, *http.Request) bool
+	// Registration, if set, can change what the worker registers, such as its aliases.
+	Registration func(*client.Config)
+	// NewServer, if set, returns the server that replaces the HTTP server. That server must report
+	// its new and closed connections to connState.
+	NewServer func(h http.Handler, connState func(net.Conn, http.ConnState)) Server
+}
+
+// Server is the part of http.Server that a Worker uses.
+type Server interface {
+	Serve(net.Listener) error
+	Shutdown(context.Context) error
+	Close() error
 }
 
 // Worker is a web server that registers itself over MCMP, as Tomcat and WildFly do. See ServeHTTP
@@ -40,7 +54,7 @@ type Worker struct {
 	Load    atomic.Int64   // the load factor sent with each STATUS; initially 100
 	Served  atomic.Int64   // number of requests so far
 
-	server *http.Server
+	server Server
 	gate   freezeGate
 	stop   context.CancelFunc // stops the loop that Register started
 	group  sync.WaitGroup
@@ -84,6 +98,9 @@ func NewWorker(c WorkerConfig) (*Worker, error) {
 		Handler: w, ConnState: w.trackConn, ReadHeaderTimeout: 20 * time.Second,
 		ErrorLog: slog.NewLogLogger(slog.DiscardHandler, slog.LevelError),
 	}
+	if c.NewServer != nil {
+		w.server = c.NewServer(w, w.trackConn)
+	}
 	w.group.Go(func() { w.server.Serve(frozenListener{l, &w.gate}) })
 	return w, nil
 }
@@ -119,6 +136,9 @@ func (w *Worker) mcmpConfig() client.Config {
 		served.Contexts = append(served.Contexts, client.Context{Path: p})
 	}
 	c.Hosts = []client.Host{served}
+	if w.Registration != nil {
+		w.Registration(&c)
+	}
 	return c
 }
 

@@ -11,29 +11,27 @@ import (
 // analysis is a run together with the derived data that several checkers need.
 type analysis struct {
 	*Run
-	finished bool // the history has an End operation; see unfinishedVerdict
-	sent     map[messageKey]*attempts
-	faults   *faultPeriods
-	commits  *commitTimes
-	apps     map[string]map[string]statusHistory // status histories, by application and then by worker
-	arrivals map[string][]*history.Operation     // Arrival operations, by request ID
-	refused  map[[2]string][]*history.Operation  // unacknowledged messages, by replica and worker
+	finished  bool // the history has an End operation; see unfinishedVerdict
+	sent      map[messageKey]*attempts
+	faults    *faultPeriods
+	commits   *commitTimes
+	apps      map[string]map[string]statusHistory // status histories, by application and then by worker
+	weights   []weightChange
+	arrivals  map[string][]*history.Operation // Arrival operations, by request ID
+	overrides map[[2]string][]override        // possible local overrides, by replica and worker
 	// unsure holds each worker's operator commands and MCMP messages whose outcome is unknown. They
 	// may be in some replica's log.
 	unsure map[string][]*history.Operation
 }
 
 func analyze(r *Run) *analysis {
-	f := &analysis{Run: r, sent: map[messageKey]*attempts{}, arrivals: map[string][]*history.Operation{}, refused: map[[2]string][]*history.Operation{}, unsure: map[string][]*history.Operation{}}
+	f := &analysis{Run: r, sent: map[messageKey]*attempts{}, arrivals: map[string][]*history.Operation{}, unsure: map[string][]*history.Operation{}}
 	for i := range r.Operations {
 		switch o := &r.Operations[i]; o.Kind {
 		case history.End:
 			f.finished = true
 		case history.Message:
 			f.recordAttempt(o)
-			if o.Outcome != history.OK {
-				f.refused[[2]string{o.Via, o.Who}] = append(f.refused[[2]string{o.Via, o.Who}], o)
-			}
 			if o.Outcome == history.Unknown {
 				f.unsure[o.Who] = append(f.unsure[o.Who], o)
 			}
@@ -48,6 +46,8 @@ func analyze(r *Run) *analysis {
 	f.faults = newFaultPeriods(r)
 	f.commits = newCommitTimes(r, f.sent, f.faults)
 	f.apps = newStatusHistories(r, f.commits)
+	f.weights = findWeightChanges(r.Log)
+	f.overrides = f.findOverrides()
 	return f
 }
 

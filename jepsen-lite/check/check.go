@@ -61,6 +61,8 @@ var Checks = []Check{
 	{"drained", "the STOP-APP response counts the in-flight requests of all replicas", checkDrained},
 	{"sessions", "sessions stay sticky while their worker is available", checkSessions},
 	{"failover", "all replicas fail a session over to the same worker", checkFailover},
+	{"balancers", "a request reaches only the balancer that the rules select for it", checkBalancers},
+	{"health", "a worker whose application is known to fail gets no new sessions while another is available", checkHealth},
 	{"posts", "a POST is delivered at most once", checkAtMostOnce},
 	{"reach", "no replica reports a running worker as unreachable", checkReachability},
 	{"requests", "no request fails on a running replica, even during a graceful shutdown", checkRequests},

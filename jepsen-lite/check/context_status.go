@@ -12,8 +12,14 @@ type status struct {
 	// takes is the status that decides which requests the application accepts: ENABLED, DISABLED,
 	// STOPPED or NEW (see routingView). It is empty if the application is not deployed or the
 	// worker accepts no requests.
-	takes   string
-	standby bool // the load factor is 0
+	takes    string
+	standby  bool // the load factor is 0
+	balancer string
+}
+
+// mayServe reports whether the worker is in a balancer that may serve the request o.
+func (s status) mayServe(o *history.Operation) bool {
+	return o.Balancer == "" || o.Balancer == s.balancer
 }
 
 // statusChange is a status and the log entry that set it.
@@ -39,7 +45,7 @@ func newStatusHistories(r *Run, m *commitTimes) map[string]map[string]statusHist
 		if reg != nil {
 			for _, text := range reg.Contexts {
 				path, takes, _ := strings.Cut(text, " ")
-				next[path] = status{takes, reg.Load == 0}
+				next[path] = status{takes, reg.Load == 0, c.Balancer}
 			}
 		}
 		set := func(path string, is status) {

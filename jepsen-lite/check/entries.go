@@ -23,6 +23,7 @@ type Entry struct {
 type Command struct {
 	messageKey            // the worker, and the message text in the format of history.MessageText
 	Origin     fsm.Origin // the kind of sender
+	Op         fsm.Op
 	ID         fsm.CommandID
 	Changed    bool   // the command changed the state
 	Cluster    string // ID of the cluster that the command formed, if any
@@ -36,11 +37,12 @@ func (t messageKey) String() string { return t.Who + " " + t.What }
 
 // Change is the effect of a log entry on one worker.
 type Change struct {
-	Entry  uint64
-	Worker string
-	By     string // the entry's commands for this worker, as text
-	Shown  string // the registration as INFO shows it
-	Serves string // the registration as used for routing, including operator commands and the load factor
+	Entry    uint64
+	Worker   string
+	By       string // the entry's commands for this worker, as text
+	Shown    string // the registration as INFO shows it
+	Balancer string // the worker's balancer; empty if the worker is not registered
+	Serves   string // the registration as used for routing, including operator commands and the load factor
 }
 
 // interner stores one copy of each string to save memory. A long run repeats the same thousand
@@ -69,7 +71,7 @@ func (v interner) newEntry(rec *archive.Record) Entry {
 		}
 		e.Commands[i] = Command{
 			messageKey: messageKey{v.intern(string(c.Route)), v.intern(history.MessageText(c.Op.String(), c.Whole, contexts, c.Load))},
-			Origin:     c.Origin, ID: c.ID, Changed: rec.Results[i].Changed, Cluster: c.ClusterID,
+			Origin:     c.Origin, Op: c.Op, ID: c.ID, Changed: rec.Results[i].Changed, Cluster: c.ClusterID,
 		}
 	}
 	return e
@@ -111,6 +113,9 @@ func replay(records iter.Seq2[archive.Record, error], stateAt func(uint64) (*fsm
 		for _, route := range slices.Compact(routes) {
 			n := state.Node(route)
 			c := Change{Entry: rec.Index, Worker: words.intern(string(route)), By: words.intern(describeCommands(&entry, string(route))), Shown: words.intern(infoView(n)), Serves: words.intern(routingView(n))}
+			if n != nil && n.Removed == 0 {
+				c.Balancer = words.intern(n.Config.Balancer)
+			}
 			changes = append(changes, c)
 		}
 	}

@@ -3,6 +3,7 @@ package check
 import (
 	"sort"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
@@ -47,8 +48,8 @@ func checkFailover(f *analysis) Verdict {
 	return findings.verdict(compared, "session failovers compared between two replicas").orLeftOut("no session failed over on more than one replica")
 }
 
-// eras returns the sorted log positions at which the status of an application changed on any
-// worker. An era is the period between two such positions.
+// eras returns the sorted log positions at which the status of an application, or the weight,
+// changed on any of its workers. An era is the period between two such positions.
 func (f *analysis) eras(app string) []int {
 	all := []int{}
 	for _, standings := range f.apps[app] {
@@ -56,7 +57,29 @@ func (f *analysis) eras(app string) []int {
 			all = append(all, s.position)
 		}
 	}
+	for _, w := range f.weights {
+		if f.apps[app][w.worker] != nil {
+			all = append(all, w.position)
+		}
+	}
 	sort.Ints(all)
+	return all
+}
+
+// weightChange is a log entry that changed a worker's weight override.
+type weightChange struct {
+	worker   string
+	position int // position of the entry in the log
+}
+
+func findWeightChanges(log []Entry) (all []weightChange) {
+	for i := range log {
+		for _, c := range log[i].Commands {
+			if c.Op == fsm.OpWeight && c.Changed {
+				all = append(all, weightChange{c.Who, i})
+			}
+		}
+	}
 	return all
 }
 
@@ -68,10 +91,11 @@ func (f *analysis) eraOf(o *history.Operation, all []int) (int, bool) {
 }
 
 // otherWorkerSuspect reports whether the replica may have considered one of the failover candidates
-// unreachable.
+// unreachable or unhealthy, or may have had an override for one.
 func (f *analysis) otherWorkerSuspect(o *history.Operation, owner, app string) bool {
 	for worker := range f.apps[app] {
-		if worker != owner && f.faults.maySuspect(o.Via, worker, spanOf(o)) {
+		if worker != owner && (f.faults.mayAvoid(o.Via, worker, spanOf(o)) || f.mayAwaitCheck(o, worker, app) ||
+			f.mayHaveOverridden(o, worker, app) || f.mayHaveEnabled(o, worker, app)) {
 			return true
 		}
 	}

@@ -11,6 +11,7 @@ import (
 // during such a period is not a violation.
 type faultPeriods struct {
 	down   map[string]spans       // downtime, by replica or worker
+	sick   map[string]spans       // periods in which the application failed, by worker
 	stops  map[string][]time.Time // starts of graceful shutdowns, by replica
 	cuts   []history.Operation
 	unrest spans // faults that affected replicas, and the recovery periods after them
@@ -23,7 +24,7 @@ type faultPeriods struct {
 }
 
 func newFaultPeriods(r *Run) *faultPeriods {
-	t := &faultPeriods{down: map[string]spans{}, stops: map[string][]time.Time{}, late: map[string]spans{}, hit: map[string]spans{}, pairs: map[[2]string]spans{}}
+	t := &faultPeriods{down: map[string]spans{}, sick: map[string]spans{}, stops: map[string][]time.Time{}, late: map[string]spans{}, hit: map[string]spans{}, pairs: map[[2]string]spans{}}
 	down, hit, unrest := map[string][]span{}, map[string][]span{}, []span(nil)
 	var late []*history.Operation
 	for i := range r.Operations {
@@ -35,6 +36,8 @@ func newFaultPeriods(r *Run) *faultPeriods {
 			if o.What == history.InOrder {
 				t.stops[o.Who] = append(t.stops[o.Who], o.Began)
 			}
+		case history.Sick:
+			t.sick[o.Who] = union(append(t.sick[o.Who], spanOf(o)))
 		case history.Late:
 			if o.What == history.OfLeader {
 				continue
@@ -92,6 +95,12 @@ const probeDelay = 6 * time.Second
 func (t *faultPeriods) maySuspect(replica, worker string, s span) bool {
 	s = s.extendBack(probeDelay)
 	return t.late[""].overlaps(s) || t.late[replica].overlaps(s) || t.between(replica, worker, history.Workers).overlaps(s)
+}
+
+// mayAvoid reports whether a replica may have considered a worker unreachable or its application
+// unhealthy during the span s.
+func (t *faultPeriods) mayAvoid(replica, worker string, s span) bool {
+	return t.maySuspect(replica, worker, s) || t.sick[worker].overlaps(s)
 }
 
 // between returns the periods in which a replica could not communicate with another replica, a

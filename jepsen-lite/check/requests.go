@@ -62,12 +62,15 @@ func (f *analysis) isExcused(o *history.Operation) bool {
 	if o.Outcome == history.GaveUp || f.faults.between(o.Via, o.Who, history.Users).overlaps(now) {
 		return true
 	}
+	if o.Outcome == history.Refused && f.faults.sick[o.Worker].overlaps(now) {
+		return true // the error is the worker's own; checkHealth judges whether it was avoidable
+	}
 	app := f.applicationOf(o)
 	workers, usable, broken := f.apps[app], 0, 0
-	for worker, all := range workers {
+	for worker := range workers {
 		if f.faults.between(o.Via, worker, history.Workers).overlaps(now) {
 			broken++
-		} else if s := all.during(f.commits, o.Via, now); s != nil && s.takes == "ENABLED" && !f.mayHaveOverridden(o, worker, app) {
+		} else if f.acceptsNewSessions(o, now, worker, app) {
 			usable++
 		}
 	}
@@ -82,6 +85,13 @@ func (f *analysis) isExcused(o *history.Operation) bool {
 		return true
 	}
 	return broken > 1 // the single retry may have gone to another faulty worker
+}
+
+// acceptsNewSessions reports whether the request's replica certainly had the application enabled on
+// a worker, in a balancer that may serve the request.
+func (f *analysis) acceptsNewSessions(o *history.Operation, now span, worker, app string) bool {
+	s := f.apps[app][worker].during(f.commits, o.Via, now)
+	return s != nil && s.takes == "ENABLED" && s.mayServe(o) && !f.mayHaveOverridden(o, worker, app)
 }
 
 // shutdownGrace is how long a replica that shuts down gracefully waits for clients to read its

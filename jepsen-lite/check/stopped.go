@@ -25,7 +25,7 @@ func checkStopped(f *analysis) Verdict {
 			s := f.apps[app][worker].during(f.commits, o.Via, now)
 			// Skip uncertain cases. For example, a worker that restarted may have taken over
 			// another worker's address.
-			if s == nil || f.faults.down[worker].overlaps(now) || f.mayRouteByUncommitted(o, worker) {
+			if s == nil || f.faults.down[worker].overlaps(now) || f.mayRouteByUncommitted(o, worker) || f.mayHaveEnabled(o, worker, app) {
 				continue
 			}
 			checked++
@@ -72,6 +72,6 @@ func (f *analysis) routingSpan(o *history.Operation, worker string) span {
 // application, and the request's replica certainly knew that.
 func (f *analysis) isAvailable(o *history.Operation, now span, worker, app string) bool {
 	s := f.apps[app][worker].during(f.commits, o.Via, now)
-	return s != nil && (s.takes == "ENABLED" || s.takes == "DISABLED") &&
-		!f.faults.maySuspect(o.Via, worker, now) && !f.mayHaveOverridden(o, worker, app)
+	return s != nil && s.mayServe(o) && (s.takes == "ENABLED" || s.takes == "DISABLED") &&
+		!f.faults.mayAvoid(o.Via, worker, now) && !f.mayHaveOverridden(o, worker, app)
 }

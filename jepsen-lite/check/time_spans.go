@@ -45,6 +45,12 @@ func (all spans) overlaps(s span) bool {
 	return len(rest) > 0 && !rest[0].from.After(s.to)
 }
 
+// contains reports whether one of the intervals contains all of s.
+func (all spans) contains(s span) bool {
+	rest := all.after(s.to)
+	return len(rest) > 0 && !rest[0].from.After(s.from)
+}
+
 // quietPeriodEnd returns the end of the first period of the given length that starts at or after t
 // and overlaps none of the intervals.
 func (all spans) quietPeriodEnd(t time.Time, lasts time.Duration) time.Time {

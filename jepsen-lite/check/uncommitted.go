@@ -21,20 +21,60 @@ func (f *analysis) mayRouteByUncommitted(o *history.Operation, worker string) bo
 	return false
 }
 
-// mayHaveOverridden reports whether the replica may have taken an application out of service
-// locally during request o. Without a leader, a replica rejects a worker's messages, but it still
-// honors DISABLE, STOP and REMOVE until the worker's next message is committed.
-func (f *analysis) mayHaveOverridden(o *history.Operation, worker, app string) bool {
-	for _, m := range f.refused[[2]string{o.Via, worker}] {
-		op, paths, _ := strings.Cut(m.What, " ")
-		if op != "DISABLE" && op != "STOP" && op != "REMOVE" || m.Began.After(o.Ended) ||
-			paths != "*" && !slices.Contains(strings.Split(paths, ","), app) {
+// override is a period in which a replica may have routed according to a message that it could not
+// commit. Without a leader, a replica rejects a worker's messages, but it still applies them locally
+// until the worker has registered its state again.
+type override struct {
+	span
+	enables bool   // the message was ENABLE, and not DISABLE, STOP or REMOVE
+	paths   string // the applications, separated by commas, or "*" for all
+}
+
+// findOverrides returns the possible overrides, by replica and worker.
+func (f *analysis) findOverrides() map[[2]string][]override {
+	all := map[[2]string][]override{}
+	pending := map[[2]string]int{} // number of trailing overrides that last until the next STATUS
+	for i := range f.Operations {
+		m := &f.Operations[i]
+		if m.Kind != history.Message {
 			continue
 		}
-		acked := f.sent[messageKey{m.Who, m.What}].acked
-		if acked == nil || !f.commits.unrest.quietPeriodEnd(acked.Ended, heartbeat).Before(o.Began) {
-			return true
+		key := [2]string{m.Via, m.Who}
+		switch op, paths, _ := strings.Cut(m.What, " "); {
+		case m.Outcome != history.OK && op != "CONFIG" && op != "STATUS":
+			o := override{span{m.Began, never}, op == "ENABLE", paths}
+			if !m.Once {
+				pending[key]++
+			} else if acked := f.sent[messageKey{m.Who, m.What}].acked; acked != nil {
+				o.to = f.commits.unrest.quietPeriodEnd(acked.Ended, heartbeat)
+			}
+			all[key] = append(all[key], o)
+		case m.Outcome == history.OK && op == "STATUS" && !f.commits.unrest.overlaps(spanOf(m)):
+			// With a quorum, a replica acknowledges STATUS only if the worker has nothing to correct.
+			for k := len(all[key]) - pending[key]; k < len(all[key]); k++ {
+				all[key][k].to = m.Ended
+			}
+			pending[key] = 0
 		}
 	}
-	return false
+	return all
+}
+
+// mayHaveOverridden reports whether the replica may have taken an application out of service
+// locally during request o.
+func (f *analysis) mayHaveOverridden(o *history.Operation, worker, app string) bool {
+	return f.hasOverride(o, worker, app, false)
+}
+
+// mayHaveEnabled reports whether the replica may have put an application into service locally
+// during request o.
+func (f *analysis) mayHaveEnabled(o *history.Operation, worker, app string) bool {
+	return f.hasOverride(o, worker, app, true)
+}
+
+func (f *analysis) hasOverride(o *history.Operation, worker, app string, enables bool) bool {
+	return slices.ContainsFunc(f.overrides[[2]string{o.Via, worker}], func(x override) bool {
+		return x.enables == enables && !x.from.After(o.Ended) && !x.to.Before(o.Began) &&
+			(x.paths == "*" || slices.Contains(strings.Split(x.paths, ","), app))
+	})
 }

@@ -23,7 +23,7 @@ type About struct {
 	Replicas int           `json:"replicas"`
 	Faults   []string      `json:"faults"`
 	Features []string      `json:"features,omitempty"` // the enabled features of the workload
-	LeftOut  []string      `json:"left_out,omitempty"` // skipped faults, each with the reason
+	LeftOut  []string      `json:"left_out,omitempty"` // skipped faults and features, each with the reason
 	Began    time.Time     `json:"began"`
 	Repeat   string        `json:"repeat"`            // the command that repeats the run
 	Version  string        `json:"version,omitempty"` // quorate's version

@@ -39,6 +39,10 @@ const (
 	// Cut is a period in which traffic between o.Who and o.Via was blocked or delayed in at least
 	// one direction. See Operation.Concerns.
 	Cut Kind = "cut"
+	// Sick is a period in which the worker o.Who failed its application's health check or returned
+	// errors, until the replicas used it again. If o.What is Detected, the period is instead the
+	// part in which all replicas had reported that, and other workers were healthy.
+	Sick Kind = "sick"
 	// Recovery is the time that the cluster needed to reach the condition in o.What, such as
 	// LeaderAgain. The outcome is OK if the cluster reached it in time.
 	Recovery Kind = "recovery"
@@ -100,6 +104,10 @@ const (
 // which the replica first completes its in-flight requests.
 const InOrder = "in order"
 
+// Detected is the value of Operation.What that marks a Sick operation as a period in which the
+// worker must receive no new sessions.
+const Detected = "detected"
+
 // AllDown is the value of Operation.Note that marks a Holders operation in which no replica was
 // running.
 const AllDown = "all replicas are down"
@@ -142,21 +150,22 @@ const (
 
 // Operation is one line of the history.
 type Operation struct {
-	Kind    Kind      `json:"kind"`
-	Who     string    `json:"who,omitempty"`
-	What    string    `json:"what,omitempty"`
-	Via     string    `json:"via,omitempty"`
-	ID      string    `json:"id,omitempty"`
-	Once    bool      `json:"once,omitempty"`    // an exactly-once message: it changes the state and is not resent after its acknowledgement
-	Worker  string    `json:"worker,omitempty"`  // the worker that served the request
-	Session string    `json:"session,omitempty"` // the request's session ID, with the worker's name after the dot
-	Saw     string    `json:"saw,omitempty"`     // the result of a read, or the in-flight count in a STOP-APP reply
-	Want    string    `json:"want,omitempty"`    // the right value of Saw in a Survey operation
-	Claim   string    `json:"claim,omitempty"`   // what the replica stated in a Report operation
-	Began   time.Time `json:"began"`
-	Ended   time.Time `json:"ended"`
-	Outcome Outcome   `json:"outcome,omitempty"`
-	Note    string    `json:"note,omitempty"` // why the outcome is not OK
+	Kind     Kind      `json:"kind"`
+	Who      string    `json:"who,omitempty"`
+	What     string    `json:"what,omitempty"`
+	Via      string    `json:"via,omitempty"`
+	ID       string    `json:"id,omitempty"`
+	Once     bool      `json:"once,omitempty"`     // an exactly-once message: it changes the state and is not resent after its acknowledgement
+	Worker   string    `json:"worker,omitempty"`   // the worker that served the request
+	Session  string    `json:"session,omitempty"`  // the request's session ID, with the worker's name after the dot
+	Balancer string    `json:"balancer,omitempty"` // the only balancer that may serve the request; empty if any may
+	Saw      string    `json:"saw,omitempty"`      // the result of a read, or the in-flight count in a STOP-APP reply
+	Want     string    `json:"want,omitempty"`     // the right value of Saw in a Survey operation
+	Claim    string    `json:"claim,omitempty"`    // what the replica stated in a Report operation
+	Began    time.Time `json:"began"`
+	Ended    time.Time `json:"ended"`
+	Outcome  Outcome   `json:"outcome,omitempty"`
+	Note     string    `json:"note,omitempty"` // why the outcome is not OK
 
 	Values map[string]float64 `json:"values,omitempty"` // resource use; set only in Measure operations
 }
@@ -164,7 +173,7 @@ type Operation struct {
 // validate returns an error if o cannot have been written by a Writer.
 func (o *Operation) validate() error {
 	switch o.Kind {
-	case Message, Request, Arrival, Look, Reach, Order, Fault, Down, Cut, Recovery, Leader, Holders, Identity, Late, Measure, Survey, Report, End:
+	case Message, Request, Arrival, Look, Reach, Order, Fault, Down, Cut, Sick, Recovery, Leader, Holders, Identity, Late, Measure, Survey, Report, End:
 	default:
 		return fmt.Errorf("unknown operation kind %q", o.Kind)
 	}

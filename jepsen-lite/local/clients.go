@@ -1,58 +1,105 @@
 package local
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"net/http/cookiejar"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/jepsen-lite/history"
+	"github.com/quorate/quorate/jepsen-lite/internal/feature"
+)
+
+// site is an application as one kind of client addresses it.
+type site struct {
+	app, balancer string
+	optIn         string // the cookie that makes a rule select the balancer, if any
+	affinity      bool   // sessions rely on quorate's affinity cookie
+}
+
+func siteOf(w feature.Worker) site {
+	return site{w.App, cmp.Or(w.Balancer, feature.DefaultBalancer), w.OptIn, w.AffinityCookie != ""}
+}
+
+// sitesOf returns the distinct sites of the workers, in the order of the workers.
+func sitesOf(workers []feature.Worker) (sites []site) {
+	for _, w := range workers {
+		if !slices.Contains(sites, siteOf(w)) {
+			sites = append(sites, siteOf(w))
+		}
+	}
+	return sites
+}
+
+// target selects the site of a request.
+type target int
+
+const (
+	toShop     target = iota // the first site
+	toOther                  // one of the remaining sites
+	toDeployer               // an application of a deployer
 )
 
 // requestKind is a kind of request that clients send.
 type requestKind struct {
-	percent      int           // share of all requests, in percent
-	method, path string        // a path that does not start with /shop is relative to a deployer's application
+	percent      int // share of all requests, in percent
+	to           target
+	method, page string        // page is relative to the application
 	abortAfter   time.Duration // if nonzero, the client disconnects after this time
 	slow         bool          // the client reads the response slowly
 }
 
 var requestKinds = []requestKind{
-	{percent: 50, method: http.MethodGet, path: "/shop/"},
-	{percent: 20, method: http.MethodPost, path: "/shop/echo"},
-	{percent: 11, method: http.MethodGet, path: "/"},
-	{percent: 2, method: http.MethodGet, path: "/slow?for=1s"},
-	{percent: 5, method: http.MethodGet, path: "/shop/slow?for=300ms"},
-	{percent: 4, method: http.MethodGet, path: "/shop/?do=stream&for=200ms"},
-	{percent: 4, method: http.MethodGet, path: "/shop/slow?for=1s", abortAfter: 50 * time.Millisecond},
-	{percent: 2, method: http.MethodPost, path: "/shop/slow?for=1s", abortAfter: 50 * time.Millisecond},
-	{percent: 2, method: http.MethodGet, path: "/shop/big", slow: true},
+	{percent: 37, method: http.MethodGet, page: "/"},
+	{percent: 17, method: http.MethodPost, page: "/echo"},
+	{percent: 2, method: http.MethodPost, page: "/order"},
+	{percent: 2, method: http.MethodGet, page: "/text"},
+	{percent: 5, method: http.MethodGet, page: "/slow?for=300ms"},
+	{percent: 4, method: http.MethodGet, page: "/?do=stream&for=200ms"},
+	{percent: 4, method: http.MethodGet, page: "/slow?for=1s", abortAfter: 50 * time.Millisecond},
+	{percent: 2, method: http.MethodPost, page: "/slow?for=1s", abortAfter: 50 * time.Millisecond},
+	{percent: 2, method: http.MethodGet, page: "/big", slow: true},
+	{percent: 10, to: toOther, method: http.MethodGet, page: "/"},
+	{percent: 2, to: toOther, method: http.MethodPost, page: "/echo"},
+	{percent: 11, to: toDeployer, method: http.MethodGet, page: "/"},
+	{percent: 2, to: toDeployer, method: http.MethodGet, page: "/slow?for=1s"},
 }
 
-func (l *localRunner) randomRequestKind(rng *rand.Rand) requestKind {
-	w, roll := requestKinds[0], rng.IntN(100)
-	for i := 0; roll >= w.percent; i++ {
-		roll -= w.percent
-		w = requestKinds[i+1]
+// request is a request that a client is about to send.
+type request struct {
+	requestKind
+	site
+}
+
+func (l *localRunner) randomRequest(rng *rand.Rand) request {
+	kind, roll := requestKinds[0], rng.IntN(100)
+	for i := 0; roll >= kind.percent; i++ {
+		roll -= kind.percent
+		kind = requestKinds[i+1]
 	}
-	if !strings.HasPrefix(w.path, "/shop") {
+	switch kind.to {
+	case toOther:
+		return request{kind, l.sites[1+rng.IntN(len(l.sites)-1)]}
+	case toDeployer:
 		app, _ := l.deployerServers[rng.IntN(len(l.deployerServers))].app.Load().(string)
-		w.path = app + w.path
+		return request{kind, site{app: app}}
 	}
-	return w
+	return request{kind, l.sites[0]}
 }
 
 // responseTimeout is how long a client waits for a response.
 const responseTimeout = 30 * time.Second
 
 // httpClient is a simulated client with its connections and sessions. One in ten clients uses
-// HTTP/2, and one in four keeps no sessions.
+// HTTP/2, three in seven accept gzip, and one in four keeps no sessions.
 type httpClient struct {
 	name string
 	home *localcluster.Replica
@@ -61,9 +108,11 @@ type httpClient struct {
 	roams         bool
 	keepsSessions bool
 	client        *http.Client
-	// sessions holds the session IDs, keyed by the first path segment up to any "-". All
-	// applications of one deployer therefore share a session.
-	sessions map[string]string
+	// sessions holds the session IDs by site, without the part of the application's path after any
+	// "-". All applications of one deployer therefore share a session.
+	sessions map[site]string
+	// cookies holds the other cookies, as a browser stores them.
+	cookies http.CookieJar
 }
 
 func (l *localRunner) newClient(i int) *httpClient {
@@ -71,10 +120,12 @@ func (l *localRunner) newClient(i int) *httpClient {
 	speaks.SetHTTP1(i%10 != 9)
 	speaks.SetUnencryptedHTTP2(i%10 == 9)
 	name := fmt.Sprintf("user%d", i+1)
+	cookies, _ := cookiejar.New(nil) // never fails
 	return &httpClient{
-		name: name, home: l.replicas[i%len(l.replicas)], roams: i%5 == 0, keepsSessions: i%4 != 3, sessions: map[string]string{},
-		client: &http.Client{Timeout: responseTimeout, Transport: &http.Transport{
-			Protocols: speaks, DisableCompression: true,
+		name: name, home: l.replicas[i%len(l.replicas)], roams: i%5 == 0, keepsSessions: i%4 != 3,
+		sessions: map[site]string{}, cookies: cookies,
+		client: &http.Client{Timeout: responseTimeout, CheckRedirect: keepRedirect, Transport: &http.Transport{
+			Protocols: speaks, DisableCompression: i%7 > 2,
 			DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 				conn, err := new(net.Dialer).DialContext(ctx, network, address)
 				if err != nil {
@@ -94,6 +145,9 @@ func (l *localRunner) newClient(i int) *httpClient {
 	}
 }
 
+// keepRedirect makes an http.Client return a redirect instead of following it.
+func keepRedirect(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+
 // runClient runs the ith client until the workload stops.
 func (l *localRunner) runClient(i int) {
 	hc, rng := l.newClient(i), rand.New(rand.NewPCG(l.Seed, uint64(1000+i)))
@@ -106,7 +160,7 @@ func (l *localRunner) runClient(i int) {
 			due = now
 		}
 		due = due.Add(clientCount * time.Second / requestRate)
-		w, r := l.randomRequestKind(rng), hc.home
+		w, r := l.randomRequest(rng), hc.home
 		if hc.roams {
 			r = l.replicas[rng.IntN(len(l.replicas))]
 		}
@@ -124,17 +178,18 @@ func (l *localRunner) runClient(i int) {
 // doRequest performs one request and returns its operation. Like a browser, net/http retries a GET
 // if a keep-alive connection closes before the response starts (RFC 9112, section 9.3.1). It never
 // retries a POST.
-func (hc *httpClient) doRequest(r *localcluster.Replica, w requestKind, id string) history.Operation {
+func (hc *httpClient) doRequest(r *localcluster.Replica, w request, id string) history.Operation {
 	ctx := context.Background()
 	if w.abortAfter != 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, w.abortAfter)
 		defer cancel()
 	}
-	site, _, _ := strings.Cut(strings.Split(w.path, "/")[1], "-")
-	o := history.Operation{Kind: history.Request, Who: hc.name, Via: r.Name, ID: id, Session: hc.sessions[site], Began: time.Now(),
-		What: w.method + " " + w.path, Outcome: history.OK}
-	resp, text, err := hc.roundTrip(ctx, "http://"+r.Traffic+w.path, w, id, o.Session)
+	key := w.site
+	key.app, _, _ = strings.Cut(key.app, "-")
+	o := history.Operation{Kind: history.Request, Who: hc.name, Via: r.Name, ID: id, Session: hc.sessions[key], Balancer: w.balancer, Began: time.Now(),
+		What: w.method + " " + w.app + w.page, Outcome: history.OK}
+	resp, text, err := hc.roundTrip(ctx, "http://"+r.Traffic+w.app+w.page, w, id, o.Session)
 	o.Ended = time.Now()
 	// Do not reuse the connection after a slow read. The replica may have exited long ago while the
 	// client was still reading buffered data.
@@ -143,10 +198,8 @@ func (hc *httpClient) doRequest(r *localcluster.Replica, w requestKind, id strin
 	}
 	if resp != nil {
 		o.Worker = resp.Header.Get("X-Worker")
-		for _, c := range resp.Cookies() {
-			if hc.keepsSessions && !(hc.roams && o.Session != "") {
-				hc.sessions[site] = c.Value
-			}
+		if hc.keepsSessions {
+			hc.keepSession(key, resp)
 		}
 	}
 	switch {
@@ -156,13 +209,34 @@ func (hc *httpClient) doRequest(r *localcluster.Replica, w requestKind, id strin
 		o.Outcome, o.Note = history.Unknown, err.Error()
 	case resp.StatusCode >= 400:
 		o.Outcome, o.Note = history.Refused, fmt.Sprint(resp.StatusCode, " ", strings.Join(strings.Fields(text), " "))
+	case w.page == "/text" && text != pageText:
+		o.Outcome, o.Note = history.Refused, fmt.Sprintf("the body of %d bytes is not the one that the worker sent", len(text))
 	}
 	return o
 }
 
+const sessionCookie = "JSESSIONID"
+
+// keepSession updates the client's session and cookies after a response from a site.
+func (hc *httpClient) keepSession(s site, resp *http.Response) {
+	for _, c := range resp.Cookies() {
+		switch {
+		case c.Name != sessionCookie:
+			hc.cookies.SetCookies(resp.Request.URL, []*http.Cookie{c})
+		case !s.affinity && !(hc.roams && hc.sessions[s] != ""):
+			hc.sessions[s] = c.Value
+		}
+	}
+	// With an affinity cookie, the session is wherever the last response came from, whatever the
+	// cookies say. Its ID exists only in the history.
+	if worker := resp.Header.Get("X-Worker"); s.affinity && worker != "" {
+		hc.sessions[s] = hc.name + "." + worker
+	}
+}
+
 // roundTrip sends a request and reads the response. It returns the response even if reading the
 // body fails.
-func (hc *httpClient) roundTrip(ctx context.Context, url string, w requestKind, id, session string) (resp *http.Response, text string, err error) {
+func (hc *httpClient) roundTrip(ctx context.Context, url string, w request, id, session string) (resp *http.Response, text string, err error) {
 	var body io.Reader
 	if w.method == http.MethodPost {
 		body = strings.NewReader("hello")
@@ -172,8 +246,15 @@ func (hc *httpClient) roundTrip(ctx context.Context, url string, w requestKind, 
 		return nil, "", err
 	}
 	r.Header.Set("X-Id", id)
-	if session != "" {
-		r.AddCookie(&http.Cookie{Name: "JSESSIONID", Value: session})
+	r.Host = feature.Host
+	if w.optIn != "" {
+		r.Header.Set("Cookie", w.optIn)
+	}
+	if session != "" && !w.affinity {
+		r.AddCookie(&http.Cookie{Name: sessionCookie, Value: session})
+	}
+	for _, c := range hc.cookies.Cookies(r.URL) {
+		r.AddCookie(c)
 	}
 	if resp, err = hc.client.Do(r); err != nil {
 		return nil, "", err

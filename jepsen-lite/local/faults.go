@@ -28,7 +28,7 @@ type Fault struct {
 }
 
 // Faults lists all fault types.
-var Faults = slices.Concat(processFaults, networkFaults, diskFaults, memberFaults, workerFaults, userFaults)
+var Faults = slices.Concat(processFaults, networkFaults, diskFaults, memberFaults, workerFaults, lifecycleFaults, healthFaults, operatorFaults, userFaults)
 
 func faultNamed(name string) (Fault, bool) {
 	i := slices.IndexFunc(Faults, func(f Fault) bool { return f.Name == name })
@@ -41,7 +41,7 @@ func faultNamed(name string) (Fault, bool) {
 // slowFaults lists the faults that take more than a few seconds, usually because a replica has to
 // rejoin the cluster.
 var slowFaults = []string{"rolling-restart", "cut-gossip", "disk-full", "disk-fails", "disk-hangs", "disk-dies", "power-cut", "flipped-bits", "empty-disk", "old-disk", "clock-jumps",
-	"join", "remove-leader", "more-voters", "other-version"}
+	"join", "remove-leader", "more-voters", "other-version", "all-checks-fail", "worker-errors"}
 
 // Short returns the names of the faults that are fast enough to occur repeatedly in a run of a few
 // minutes.
@@ -66,6 +66,16 @@ func Possible(c Config) (can, leftOut []string) {
 		can = append(can, name)
 	}
 	return can, leftOut
+}
+
+// requireFeature returns a Fault.unsupported function for a fault that needs the named feature.
+func requireFeature(name string) func(Config) error {
+	return func(c Config) error {
+		if !slices.Contains(c.Features, name) {
+			return fmt.Errorf("requires the feature %s", name)
+		}
+		return nil
+	}
 }
 
 // stepTimeout limits a step that takes a few seconds on an idle host, such as stopping a replica.
@@ -94,6 +104,7 @@ func (l *localRunner) runFault(ctx context.Context, name string) error {
 	l.awaitRecovery(ctx, history.WorkersAgain+" after "+fault, 2*l.statusPeriod(), func(ctx context.Context) error {
 		return l.awaitRoutable(ctx, l.workers...)
 	})
+	l.inspectSteadyState(ctx)
 	return ctx.Err()
 }
 

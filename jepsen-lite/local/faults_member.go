@@ -147,6 +147,7 @@ func (l *localRunner) removeLeader(ctx context.Context) (string, error) {
 // newSecret rotates the cluster secret as docs/security.md describes: in three rounds, each of
 // which reloads every replica.
 func (l *localRunner) newSecret(ctx context.Context) (string, error) {
+	defer l.pauseOperator(ctx)() // its reloads would be mistaken for those below
 	old, err := os.ReadFile(l.cluster.Secret)
 	if err != nil {
 		return "all", err

@@ -38,15 +38,13 @@ func (l *localRunner) restartWorkers(ctx context.Context, at []int, address func
 		l.workers[i].Kill()
 	}
 	err := l.randomDelay(ctx)()
-	var back []*localcluster.Worker
+	var back []*worker
 	for k, i := range at {
 		if err != nil {
 			break
 		}
-		var w *localcluster.Worker
-		if w, err = l.newWorker(names[k], listen[k], "/shop"); err == nil {
-			w.Register()
-			l.workers[i] = w
+		var w *worker
+		if w, err = l.replaceWorker(l.workers[i], workerStart{listen: listen[k]}); err == nil {
 			back = append(back, w)
 		}
 	}
@@ -82,7 +80,7 @@ func (l *localRunner) freezeWorker(ctx context.Context) (string, error) {
 	w, began := l.workers[l.rng.IntN(len(l.workers))], time.Now()
 	lasts := time.Duration(100+l.rng.IntN(3900)) * time.Millisecond
 	w.Freeze()
-	err := checkUnresponsive(w, lasts)
+	err := checkUnresponsive(w.Worker, lasts)
 	w.Thaw()
 	if err == nil {
 		err = l.awaitRoutable(ctx, w)
@@ -135,7 +133,7 @@ func (l *localRunner) dropPosts(ctx context.Context) (string, error) {
 
 func (l *localRunner) removeWorker(ctx context.Context) (string, error) {
 	w := l.workers[l.rng.IntN(len(l.workers))]
-	if !l.sendOperatorCommand(ctx, l.rng, "remove "+w.Name, http.MethodDelete, "/api/v1/workers/"+w.Name, "") {
+	if !l.sendOrder(ctx, l.rng, removeOrder(w.Name)) {
 		return w.Name, errors.New("the command was not acknowledged")
 	}
 	return w.Name, l.awaitRoutable(ctx, w)

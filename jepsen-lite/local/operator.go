@@ -6,60 +6,183 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/jepsen-lite/history"
+	"github.com/quorate/quorate/jepsen-lite/internal/feature"
 )
 
-// runOperator simulates an operator until the workload stops. It briefly drains or holds one worker
-// at a time, and occasionally changes a setting.
+// operator is the state of the simulated operator.
+type operator struct {
+	addresses map[string]string // addresses of the static workers, by name
+
+	// mu is held during each action, and while the nemesis needs a steady state.
+	mu       sync.Mutex
+	settings *feature.Settings // the variant that was applied last
+	// repeat holds the orders that restore the steady state after an unacknowledged command. Such a
+	// command can still take effect until its fault is healed.
+	repeat []order
+}
+
+// operatorAction is something that the operator does at random times, also during faults. It leaves
+// all workers in service.
+type operatorAction struct {
+	feature string // the feature that the action requires, if any
+	share   int    // relative frequency
+	do      func(*localRunner, context.Context, *rand.Rand)
+}
+
+var operatorActions = []operatorAction{
+	{share: 3, do: (*localRunner).changeSettings},
+	{share: 2, do: suspendBriefly("drain", false)},
+	{share: 2, do: suspendBriefly("hold", false)},
+	{share: 2, do: suspendBriefly("hold", true)},
+	{share: 1, do: (*localRunner).changeWeight, feature: feature.Weights},
+	{share: 1, do: (*localRunner).reloadUnchanged},
+}
+
+// setUpOperator applies the first variant of the settings.
+func (l *localRunner) setUpOperator(ctx context.Context) error {
+	l.operator.addresses = map[string]string{}
+	for _, w := range l.allWorkers() {
+		if w.spec.Static {
+			l.operator.addresses[w.Name] = w.Address.String()
+		}
+	}
+	rng := rand.New(rand.NewPCG(l.Seed, 2001))
+	l.operator.settings = l.features.Settings(rng, l.Workers, l.operator.addresses)
+	return l.insist(ctx, rng, settingsOrder(l.operator.settings))
+}
+
+// runOperator simulates an operator until the workload stops.
 func (l *localRunner) runOperator(ctx context.Context) {
 	rng := rand.New(rand.NewPCG(l.Seed, 2000))
-	began := time.Now()
-	for n := 0; l.workload.AwaitDue(began, 2*n, 1); n++ {
-		route := fmt.Sprintf("w%d", 1+rng.IntN(l.Workers))
-		switch rng.IntN(4) {
-		case 0:
-			status := 404 + 6*rng.IntN(2)
-			l.sendOperatorCommand(ctx, rng, fmt.Sprintf("set shared.no_context_status=%d", status), http.MethodPost, "/api/v1/settings",
-				fmt.Sprintf(`{"shared": {"no_context_status": %d}}`, status))
-		case 1:
-			l.suspendBriefly(ctx, rng, "hold", route, "/shop")
-		case 2:
-			l.suspendBriefly(ctx, rng, "hold", route, "")
-		case 3:
-			l.suspendBriefly(ctx, rng, "drain", route, "")
+	var actions []operatorAction
+	for _, a := range operatorActions {
+		if a.feature == "" || l.features.Has(a.feature) {
+			actions = append(actions, slices.Repeat([]operatorAction{a}, a.share)...)
 		}
+	}
+	for pause := time.Duration(0); l.workload.Pause(pause); pause = 700 * time.Millisecond {
+		l.operator.mu.Lock()
+		actions[rng.IntN(len(actions))].do(l, ctx, rng)
+		l.operator.mu.Unlock()
 	}
 }
 
-// suspendBriefly drains or holds a worker, or one of its applications, and releases it shortly
-// afterwards.
-func (l *localRunner) suspendBriefly(ctx context.Context, rng *rand.Rand, intent, route, app string) {
-	body := fmt.Sprintf(`{"context": %q, "reason": "jepsen-lite"}`, app)
-	what := strings.TrimSpace(route + " " + app)
-	l.sendOperatorCommand(ctx, rng, intent+" "+what, http.MethodPost, "/api/v1/workers/"+route+"/"+intent, body)
-	syncutil.Sleep(ctx, time.Duration(200+rng.IntN(800))*time.Millisecond)
-	// Release the worker even if the command was not acknowledged, because it may have taken
-	// effect. The timeout lets the run end if the cluster never recovers.
+// pauseOperator waits for the operator's current action, and prevents further ones until the
+// returned function is called. No worker is drained or held then.
+func (l *localRunner) pauseOperator(ctx context.Context) (resume func()) {
+	l.operator.mu.Lock()
+	orders := l.operator.repeat
+	l.operator.repeat = nil
+	for _, o := range orders {
+		if o.path == settingsPath {
+			o = settingsOrder(l.operator.settings)
+		}
+		l.insist(ctx, rand.New(rand.NewPCG(l.Seed, 2002)), o)
+	}
+	return l.operator.mu.Unlock
+}
+
+// randomWorker returns the specification of a worker. Half of the time it is a worker of
+// feature.Shop.
+func (l *localRunner) randomWorker(rng *rand.Rand) feature.Worker {
+	list, others := l.features.Workers(l.Workers)
+	if rng.IntN(2) == 0 {
+		list = others
+	}
+	return list[rng.IntN(len(list))]
+}
+
+// changeSettings applies another variant of the shared settings.
+func (l *localRunner) changeSettings(ctx context.Context, rng *rand.Rand) {
+	l.operator.settings = l.features.Settings(rng, l.Workers, l.operator.addresses)
+	o := settingsOrder(l.operator.settings)
+	if !l.sendOrder(ctx, rng, o) {
+		l.operator.repeat = append(l.operator.repeat, o)
+	}
+}
+
+// suspendBriefly returns an action that drains or holds a worker, or only its application, and
+// releases it shortly afterwards.
+func suspendBriefly(intent string, onlyApp bool) func(*localRunner, context.Context, *rand.Rand) {
+	return func(l *localRunner, ctx context.Context, rng *rand.Rand) {
+		w, app := l.randomWorker(rng), ""
+		if onlyApp {
+			app = w.App
+		}
+		release := intentOrder("release", w.Name, app)
+		if !l.sendOrder(ctx, rng, intentOrder(intent, w.Name, app)) {
+			l.operator.repeat = append(l.operator.repeat, release)
+		}
+		syncutil.Sleep(ctx, time.Duration(200+rng.IntN(800))*time.Millisecond)
+		l.insist(ctx, rng, release)
+	}
+}
+
+// changeWeight overrides a worker's weight. No weight is so low that a survey could miss the worker.
+func (l *localRunner) changeWeight(ctx context.Context, rng *rand.Rand) {
+	route, percent := l.randomWorker(rng).Name, []int{50, 100, 200}[rng.IntN(3)]
+	l.sendOrder(ctx, rng, order{fmt.Sprintf("weight %s %d%%", route, percent), http.MethodPost, "/api/v1/workers/" + route + "/weight",
+		fmt.Sprintf(`{"percent": %d}`, percent)})
+}
+
+func (l *localRunner) reloadUnchanged(ctx context.Context, rng *rand.Rand) {
+	l.sendOrder(ctx, rng, reloadOrder)
+}
+
+// order is a request to the admin API, with its description for the history.
+type order struct{ what, method, path, body string }
+
+const settingsPath = "/api/v1/settings"
+
+var reloadOrder = order{what: "reload", method: http.MethodPost, path: "/api/v1/reload"}
+
+func settingsOrder(s *feature.Settings) order {
+	return order{"apply settings", http.MethodPost, settingsPath, s.YAML()}
+}
+
+// intentOrder returns the order to drain, hold or release a worker, or one of its applications.
+func intentOrder(intent, route, app string) order {
+	return order{strings.TrimSpace(intent + " " + route + " " + app), http.MethodPost, "/api/v1/workers/" + route + "/" + intent,
+		fmt.Sprintf(`{"context": %q, "reason": "jepsen-lite"}`, app)}
+}
+
+func removeOrder(route string) order {
+	return order{what: "remove " + route, method: http.MethodDelete, path: "/api/v1/workers/" + route}
+}
+
+// insist sends an order until it is acknowledged. Its timeout lets the run end if the cluster never
+// recovers.
+func (l *localRunner) insist(ctx context.Context, rng *rand.Rand, o order) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*stepTimeout)
 	defer cancel()
-	for !l.sendOperatorCommand(ctx, rng, "release "+what, http.MethodPost, "/api/v1/workers/"+route+"/release", body) {
+	for {
+		err := l.sendOrderTo(ctx, l.replicas[rng.IntN(len(l.replicas))], o)
+		if err == nil {
+			return nil
+		}
 		if syncutil.Sleep(ctx, 100*time.Millisecond) != nil {
-			return
+			return fmt.Errorf("%s: %w", o.what, err)
 		}
 	}
 }
 
-// sendOperatorCommand sends an admin request to a random replica, records it, and reports whether
-// it was acknowledged.
-func (l *localRunner) sendOperatorCommand(ctx context.Context, rng *rand.Rand, what, method, path, body string) bool {
-	r := l.replicas[rng.IntN(len(l.replicas))]
-	o := history.Operation{Kind: history.Order, Who: "operator", What: what, Via: r.Name, Began: time.Now(), Outcome: history.OK}
-	err := r.Order(ctx, method, path, body)
+// sendOrder sends an order to a random replica, and reports whether it was acknowledged.
+func (l *localRunner) sendOrder(ctx context.Context, rng *rand.Rand, o order) bool {
+	return l.sendOrderTo(ctx, l.replicas[rng.IntN(len(l.replicas))], o) == nil
+}
+
+// sendOrderTo sends an order to a replica and records it.
+func (l *localRunner) sendOrderTo(ctx context.Context, r *localcluster.Replica, x order) error {
+	o := history.Operation{Kind: history.Order, Who: "operator", What: x.what, Via: r.Name, Began: time.Now(), Outcome: history.OK}
+	err := r.Order(ctx, x.method, x.path, x.body)
 	if refused, said := errors.AsType[*localcluster.Refusal](err); said {
 		o.Outcome, o.Note = history.Refused, refused.Error()
 	} else if err != nil {
@@ -67,5 +190,5 @@ func (l *localRunner) sendOperatorCommand(ctx context.Context, rng *rand.Rand, w
 	}
 	o.Ended = time.Now()
 	l.record.Add(o)
-	return o.Outcome == history.OK
+	return err
 }

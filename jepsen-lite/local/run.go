@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/jepsen-lite/history"
+	"github.com/quorate/quorate/jepsen-lite/internal/feature"
 	"github.com/quorate/quorate/jepsen-lite/internal/runner"
 )
 
@@ -57,7 +58,14 @@ type localRunner struct {
 	guests        *localcluster.Cluster // replicas that join temporarily; nil until the first one joins
 	guestDowntime []history.Operation   // Down operations of the stopped guests, recorded once their end is known
 
-	workers         []*localcluster.Worker      // accessed only by the nemesis goroutine
+	features feature.Set
+	sites    []site // what clients request, apart from the deployers' applications
+	operator operator
+
+	// Only the nemesis goroutine accesses the next two fields after the start.
+	workers []*worker // the workers of feature.Shop in the default balancer, which most faults target
+	others  []*worker // the remaining workers, except for the deployers
+
 	dropping        atomic.Pointer[postDropper] // nil if no worker drops POST requests
 	deployerServers []*deployerServer           // the deployers' web servers
 	workload        *runner.Workload
@@ -66,17 +74,20 @@ type localRunner struct {
 // expectedKinds lists the kinds of operations that every history must contain, regardless of the
 // faults.
 var expectedKinds = []history.Kind{history.Message, history.Request, history.Arrival, history.Look, history.Reach, history.Order,
-	history.Recovery, history.Leader, history.Measure}
+	history.Recovery, history.Leader, history.Measure, history.Survey, history.Report}
 
 // Run performs a run and records its history in c.Dir. If the run cannot be completed, Run returns
 // an error and leaves the partial history.
 func Run(ctx context.Context, c Config) error {
-	return withFreeSpace(ctx, c.Dir, c.minFreeSpace(), func(ctx context.Context) error { return run(ctx, c) })
+	return withFreeSpace(ctx, c.Dir, c.minFreeSpace(), func(ctx context.Context) error {
+		return withCluster(ctx, c, (*localRunner).runWorkloadAndFaults)
+	})
 }
 
-func run(ctx context.Context, c Config) (err error) {
+// withCluster starts the replicas and workers, calls the test function, and stops them again.
+func withCluster(ctx context.Context, c Config, test func(*localRunner, context.Context) error) (err error) {
 	c.Makes = expectedKinds
-	l := &localRunner{Config: c, workload: runner.NewWorkload(), network: localcluster.NewNetwork()}
+	l := &localRunner{Config: c, features: c.Features, workload: runner.NewWorkload(), network: localcluster.NewNetwork()}
 	defer l.network.Close()
 	if l.record, err = history.Create(c.Dir, c.About); err != nil {
 		return err
@@ -105,10 +116,18 @@ func run(ctx context.Context, c Config) (err error) {
 	if err := l.startCluster(ctx); err != nil {
 		return err
 	}
+	if err := test(l, ctx); err != nil {
+		return err
+	}
+	return l.finish(ctx)
+}
+
+func (l *localRunner) runWorkloadAndFaults(ctx context.Context) error {
 	defer l.workload.Stop()
 	working, giveUp := context.WithCancel(ctx)
 	defer giveUp() // after an error, abort operations that might never complete
 	l.startWorkload(working)
+	l.inspectSteadyState(ctx)
 	if err := l.measureResources(ctx, history.Before); err != nil {
 		return err
 	}
@@ -121,7 +140,7 @@ func run(ctx context.Context, c Config) (err error) {
 		return err
 	}
 	l.workload.Stop()
-	return l.finish(ctx)
+	return nil
 }
 
 // startCluster starts the replicas and workers, and waits until every replica routes to the
@@ -137,26 +156,28 @@ func (l *localRunner) startCluster(ctx context.Context) error {
 			return err
 		}
 	}
-	for i := range l.Workers {
-		w, err := l.newWorker(fmt.Sprintf("w%d", i+1), "", "/shop")
-		if err != nil {
-			return err
-		}
-		w.Register()
-		l.workers = append(l.workers, w)
-	}
 	for i := range deployers {
-		w, err := l.newWorker(fmt.Sprintf("app%d", i+1), "", "/")
+		// The names sort after the other applications, because status names only the first few that
+		// are unavailable.
+		w, err := l.newWorker(feature.Worker{Name: fmt.Sprintf("webapp%d", i+1), App: "/"}, workerStart{})
 		if err != nil {
 			return err
 		}
-		l.deployerServers = append(l.deployerServers, &deployerServer{Worker: w})
+		l.deployerServers = append(l.deployerServers, &deployerServer{Worker: w.Worker})
 	}
-	return l.awaitRoutable(ctx, l.workers...)
+	shop, others := l.features.Workers(l.Workers)
+	l.sites = sitesOf(slices.Concat(shop, others))
+	if err := l.startWorkers(ctx, shop, &l.workers); err != nil {
+		return err
+	}
+	if err := l.startWorkers(ctx, others, &l.others); err != nil {
+		return err
+	}
+	return l.setUpOperator(ctx)
 }
 
 func (l *localRunner) killWorkers() {
-	for _, w := range l.workers {
+	for _, w := range l.allWorkers() {
 		w.Kill()
 	}
 	for _, s := range l.deployerServers {

@@ -1,16 +1,25 @@
 package local
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
+	"path"
+	"slices"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/jepsen-lite/history"
+	"github.com/quorate/quorate/jepsen-lite/internal/ajpserver"
+	"github.com/quorate/quorate/jepsen-lite/internal/feature"
 	"github.com/quorate/quorate/jepsen-lite/workload"
+	"github.com/quorate/quorate/mcmp/client"
 )
 
 // statusPeriod returns the interval between a worker's STATUS messages. It grows with the number of
@@ -19,23 +28,105 @@ func (l *localRunner) statusPeriod() time.Duration {
 	return max(1, time.Duration(l.Workers)/30) * time.Second
 }
 
-// newWorker starts a web server that can register like mod_cluster's Java client. An empty listen
-// address selects a free port.
-func (l *localRunner) newWorker(name, listen, app string) (*localcluster.Worker, error) {
-	if listen == "" {
-		var err error
-		if listen, err = localcluster.FreeAddress(0); err != nil {
+// worker is one incarnation of a worker.
+type worker struct {
+	*localcluster.Worker
+	spec  feature.Worker
+	alias string // the alias that the worker registers in addition to feature.Host
+
+	unready atomic.Bool // the health page fails
+	failing atomic.Bool // all other pages fail
+}
+
+// workerStart holds what can differ between the incarnations of a worker.
+type workerStart struct {
+	listen string // the listen address; default a free port
+	alias  string // default defaultAlias
+
+	// beforeStatus, if set, is called before each STATUS message and can delay it.
+	beforeStatus func()
+}
+
+// The aliases that a worker registers in addition to feature.Host. It has one of them at a time.
+const (
+	defaultAlias = "www.example"
+	otherAlias   = "new.example"
+)
+
+// stopTimeout is how long a worker that shuts down waits for its requests before it unregisters. It
+// is shorter than the slow requests, so that some of them outlive the registration.
+const stopTimeout = 100 * time.Millisecond
+
+func (l *localRunner) allWorkers() []*worker { return slices.Concat(l.workers, l.others) }
+
+// startWorkers starts the specified workers and appends them to the list. It waits until every
+// replica routes to those that register themselves.
+func (l *localRunner) startWorkers(ctx context.Context, specs []feature.Worker, list *[]*worker) error {
+	var registering []*worker
+	for _, spec := range specs {
+		w, err := l.newWorker(spec, workerStart{})
+		if err != nil {
+			return err
+		}
+		*list = append(*list, w)
+		if !spec.Static {
+			w.Register()
+			registering = append(registering, w)
+		}
+	}
+	return l.awaitRoutable(ctx, registering...)
+}
+
+// replaceWorker starts and registers a new incarnation of a worker that has stopped.
+func (l *localRunner) replaceWorker(old *worker, start workerStart) (*worker, error) {
+	start.alias = cmp.Or(start.alias, old.alias)
+	w, err := l.newWorker(old.spec, start)
+	if err != nil {
+		return nil, err
+	}
+	for _, list := range [][]*worker{l.workers, l.others} {
+		if i := slices.Index(list, old); i >= 0 {
+			list[i] = w
+		}
+	}
+	w.Register()
+	return w, nil
+}
+
+// newWorker starts a web server that can register like mod_cluster's Java client.
+func (l *localRunner) newWorker(spec feature.Worker, start workerStart) (w *worker, err error) {
+	if start.listen == "" {
+		if start.listen, err = localcluster.FreeAddress(0); err != nil {
 			return nil, err
 		}
 	}
+	name := spec.Name
+	w = &worker{spec: spec, alias: cmp.Or(start.alias, defaultAlias)}
 	var balancers []string
 	via := map[string]string{} // replica name by MCMP address
 	for _, r := range l.cluster.Replicas {
 		balancers = append(balancers, r.MCMP)
 		via[r.MCMP] = r.Name
 	}
-	return localcluster.NewWorker(localcluster.WorkerConfig{
-		Name: name, Network: l.network, Contexts: []string{app}, Listen: listen, Balancers: balancers, Period: l.statusPeriod(), Timeout: 2 * time.Second,
+	c := localcluster.WorkerConfig{
+		Name: name, Network: l.network, Contexts: []string{spec.App}, Listen: start.listen, Balancers: balancers, Period: l.statusPeriod(), Timeout: 2 * time.Second,
+		Intercept: w.servePage,
+		Registration: func(c *client.Config) {
+			c.Node.Type, c.Node.Balancer, c.Node.Domain = spec.Protocol(), spec.Balancer, spec.Domain
+			c.Hosts[0].Aliases = []string{w.alias}
+			c.StopTimeout = stopTimeout
+			reports := 0
+			c.Load = func() int {
+				if start.beforeStatus != nil {
+					start.beforeStatus()
+				}
+				if !spec.VaryingLoad {
+					return 100
+				}
+				reports++
+				return 100 - reports%5*10
+			}
+		},
 		Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 			conn, err := l.dialReplica(ctx, name, via[address], address)
 			if err != nil {
@@ -56,11 +147,52 @@ func (l *localRunner) newWorker(name, listen, app string) (*localcluster.Worker,
 				}
 			}
 		},
-	})
+	}
+	if spec.AJP {
+		c.NewServer = func(h http.Handler, connState func(net.Conn, http.ConnState)) localcluster.Server {
+			return ajpserver.New(h, connState)
+		}
+	}
+	w.Worker, err = localcluster.NewWorker(c)
+	return w, err
 }
 
+// servePage adds these pages to those of localcluster.Worker, and reports whether it has responded:
+//
+//	ready   the health page
+//	order   redirects after orderTime, as a form does
+//	text    returns text that is worth compressing
+func (w *worker) servePage(rw http.ResponseWriter, r *http.Request) bool {
+	switch page := path.Base(r.URL.Path); {
+	case page == "ready":
+		if w.unready.Load() {
+			syncutil.Sleep(r.Context(), 300*time.Millisecond) // as if it tried a database
+			rw.WriteHeader(http.StatusServiceUnavailable)
+		}
+	case w.failing.Load():
+		http.Error(rw, "the application has failed", http.StatusInternalServerError)
+	case page == "order":
+		if syncutil.Sleep(r.Context(), orderTime) == nil {
+			http.Redirect(rw, r, "http://"+r.Host+w.spec.App+"/orders/1", http.StatusSeeOther)
+		}
+	case page == "text":
+		rw.Header().Set("Content-Type", "text/plain")
+		io.WriteString(rw, pageText)
+	default:
+		return false
+	}
+	return true
+}
+
+// orderTime is the duration of the slowest request. It exceeds the time in which a worker
+// unregisters, which includes a wait of 250 ms at each replica.
+const orderTime = 1500 * time.Millisecond
+
+// pageText is the content of the page "text".
+var pageText = strings.Repeat("All replicas route alike.\n", 400)
+
 // checkRoutable returns nil if every running replica routes requests to all the given workers.
-func (l *localRunner) checkRoutable(ctx context.Context, workers ...*localcluster.Worker) error {
+func (l *localRunner) checkRoutable(ctx context.Context, workers ...*worker) error {
 	for _, r := range l.cluster.Running() {
 		list, err := r.Workers(ctx)
 		if err != nil {
@@ -90,7 +222,7 @@ func (l *localRunner) checkRoutable(ctx context.Context, workers ...*localcluste
 	return nil
 }
 
-func (l *localRunner) awaitRoutable(ctx context.Context, workers ...*localcluster.Worker) error {
+func (l *localRunner) awaitRoutable(ctx context.Context, workers ...*worker) error {
 	return localcluster.Wait(ctx, "the workers to be available on all replicas", func() error {
 		err := l.checkRoutable(ctx, workers...)
 		if err != nil { // poll less often with many workers, because listing them is expensive

@@ -110,7 +110,7 @@ func (p *Report) runFacts() []fact {
 		{"Replicas", strconv.Itoa(p.Replicas)},
 	}
 	for _, f := range p.LeftOut {
-		list = append(list, fact{"Skipped fault", f})
+		list = append(list, fact{"Skipped", f})
 	}
 	return slices.DeleteFunc(list, func(f fact) bool { return f.Text == "" })
 }

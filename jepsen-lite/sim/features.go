@@ -26,13 +26,15 @@ const (
 	testerCookie = "tester"
 )
 
-// proxyFeatures are implemented in the HTTP proxy, which the simulation does not include.
-var proxyFeatures = []string{feature.Compression, feature.HealthChecks, feature.OutlierDetection}
+// simulatedFeatures lists the features of the simulation. The others depend on the HTTP proxy, which
+// it does not include.
+var simulatedFeatures = feature.Set{feature.Rules, feature.StaticWorkers, feature.AffinityCookies, feature.TwoBalancers,
+	feature.Domains, feature.SlowStart, feature.Weights}
 
 // selectFeatures returns the features of a seed for the value of --features.
 func selectFeatures(text string, seed uint64) (feature.Set, error) {
 	set, err := feature.Select(text, seed)
-	needsProxy := func(name string) bool { return slices.Contains(proxyFeatures, name) }
+	needsProxy := func(name string) bool { return !simulatedFeatures.Has(name) }
 	if i := slices.IndexFunc(set, needsProxy); i >= 0 && text != "" && text != "all" {
 		err = fmt.Errorf("%s needs the HTTP proxy, so use jepsen-lite run", set[i])
 	}

@@ -123,6 +123,8 @@ func (d *Deployer) sendUntilAcked(ctx context.Context, op, path, body string) bo
 			o.Outcome, o.Note = history.Unknown, err.Error()
 		case a.Status != http.StatusOK:
 			o.Outcome, o.Note = history.Refused, a.String()
+		case a.Age != "" && op != "STATUS":
+			o.Outcome, o.Note = history.Unknown, "no quorum has confirmed the response"
 		case op == "STOP":
 			_, o.Saw, _ = strings.Cut(strings.TrimSpace(a.Body), "&Requests=")
 		}

@@ -21,25 +21,66 @@ const (
 	OutlierDetection = "outlier-detection"
 	SlowStart        = "slow-start"
 	Weights          = "weights"
+	Tuning           = "tuning"
+	CheckHeaders     = "check-headers"
 )
 
-// Feature is an optional part of the workload.
+// Feature is an optional part of the workload. A run with real processes derives its workers,
+// clients, settings and probes from the fields of the enabled features.
 type Feature struct {
 	Name, Text string
+
+	workers   []Worker               // additional workers
+	adjust    func(w *Worker, i int) // changes the ith worker of Shop
+	configure func(*Settings)        // adds to a new variant of the shared settings
 }
 
 // All lists the features. Append new ones, so that a seed keeps the features that it had.
 var All = []Feature{
-	{Name: Rules, Text: "rules change headers and paths, redirect and reject"},
-	{Name: Compression, Text: "a rule compresses responses"},
-	{Name: StaticWorkers, Text: "static workers serve an application beside registered ones"},
-	{Name: AffinityCookies, Text: "static workers rely on quorate's affinity cookie"},
-	{Name: TwoBalancers, Text: "a rule sends testers to a second balancer"},
-	{Name: Domains, Text: "the workers belong to two domains"},
-	{Name: HealthChecks, Text: "the applications have health checks"},
-	{Name: OutlierDetection, Text: "workers that return errors are ejected"},
-	{Name: SlowStart, Text: "a returning worker's share rises gradually"},
+	{Name: Rules, Text: "rules change headers and paths, redirect, reject and limit requests", configure: addRules},
+	{Name: Compression, Text: "a rule compresses responses", configure: func(s *Settings) {
+		s.rule("path_prefix: /shop, compress: %s", s.oneOf("true", "true", "false"))
+	}},
+	{Name: StaticWorkers, Text: "static workers serve an application beside a registered one", workers: []Worker{
+		{Name: "static1", App: API, Static: true},
+		{Name: "static2", App: API, Static: true, AJP: true, Domain: "legacy"},
+	}},
+	{Name: AffinityCookies, Text: "static workers rely on quorate's affinity cookie", workers: []Worker{
+		{Name: "docs1", App: "/docs", Balancer: "docs", Static: true, Host: Host, AffinityCookie: "ROUTEID"},
+		{Name: "docs2", App: "/docs", Balancer: "docs", Static: true, Host: Host, AffinityCookie: "ROUTEID"},
+	}},
+	{Name: TwoBalancers, Text: "a rule sends testers to a second balancer", workers: []Worker{
+		{Name: "beta1", App: Shop, Balancer: "beta", OptIn: "beta=1"},
+	}, configure: func(s *Settings) {
+		s.rule(`path_prefix: /shop, when: [{cookie: beta, equals: "1"}], action: route, balancer: beta`)
+		s.probe(Probe{Who: "new-tester", Path: "/shop/", Cookie: "beta=1; JSESSIONID=0.w1", ServedBy: "beta1"})
+	}},
+	{Name: Domains, Text: "the workers belong to two domains", adjust: func(w *Worker, i int) {
+		w.Domain = []string{"east", "east", "west"}[i%3]
+	}},
+	{Name: HealthChecks, Text: "an application has a health check", configure: func(s *Settings) {
+		s.application(Shop, "health_check: {path: /shop/ready, host: %s, interval: %s, timeout: %s, rise: %s, fall: 2, expect: [200]}",
+			Host, s.checkInterval(), s.oneOf("2s", "3s"), s.oneOf("1", "2"))
+	}},
+	{Name: OutlierDetection, Text: "workers that return errors are ejected", configure: func(s *Settings) {
+		s.application(Shop, "outlier_detection: true")
+	}},
+	{Name: SlowStart, Text: "a returning worker's share of new sessions rises gradually", configure: func(s *Settings) {
+		s.application(Shop, "slow_start: %s", s.oneOf("1s", "2s"))
+	}},
 	{Name: Weights, Text: "the operator overrides the weights of workers"},
+	{Name: Tuning, Text: "the operator changes limits, retries, session settings and the balancing algorithm", configure: addTuning},
+	{Name: CheckHeaders, Text: "a second application has a health check that sends a header", configure: func(s *Settings) {
+		s.application(API, "health_check: {path: /api/ready, interval: 500ms, headers: {X-Forwarded-Proto: %s}}", s.oneOf("http", "https"))
+	}},
+}
+
+// HasChecks reports whether any application has a health check.
+func (s Set) HasChecks() bool { return s.Has(HealthChecks) || s.Has(CheckHeaders) }
+
+// enabled returns the features in s.
+func (s Set) enabled() []Feature {
+	return slices.DeleteFunc(slices.Clone(All), func(f Feature) bool { return !s.Has(f.Name) })
 }
 
 // Set holds the names of the enabled features, in the order of All.

@@ -1,0 +1,55 @@
+package feature
+
+import "fmt"
+
+// The applications that exist with any set of features.
+const (
+	Shop = "/shop" // has most of the workers and receives most of the requests
+	API  = "/api"  // has one registered worker
+	Solo = "/solo" // has one worker in all
+)
+
+// Host is the host name that clients request and that every worker serves.
+const Host = "localhost"
+
+// DefaultBalancer is the balancer of a worker that names none.
+const DefaultBalancer = "mycluster"
+
+// Worker specifies a worker of the workload. Clients request every application of every balancer
+// that a worker is in.
+type Worker struct {
+	Name, App        string
+	Balancer, Domain string
+	OptIn            string // the cookie that makes a rule select Balancer, if any
+	AJP              bool
+	VaryingLoad      bool // each STATUS message changes the load factor
+
+	Static         bool
+	Host           string // the only host that a static worker serves, if any
+	AffinityCookie string // the session_cookie of a static worker, if any
+}
+
+// Protocol returns the protocol in which the worker receives requests.
+func (w Worker) Protocol() string {
+	if w.AJP {
+		return "ajp"
+	}
+	return "http"
+}
+
+// Workers returns n workers for Shop in the default balancer, and all other workers.
+func (s Set) Workers(n int) (shop, others []Worker) {
+	for i := range n {
+		shop = append(shop, Worker{Name: fmt.Sprintf("w%d", i+1), App: Shop, AJP: i%3 == 1, VaryingLoad: i%3 == 2})
+	}
+	others = []Worker{{Name: "api1", App: API}, {Name: "solo1", App: Solo}}
+	for _, f := range s.enabled() {
+		others = append(others, f.workers...)
+		for i := range shop {
+			if f.adjust != nil {
+				f.adjust(&shop[i], i)
+			}
+		}
+	}
+	return shop, others
+}

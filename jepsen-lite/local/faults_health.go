@@ -1,0 +1,124 @@
+package local
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/jepsen-lite/history"
+	"github.com/quorate/quorate/jepsen-lite/internal/feature"
+)
+
+// healthFaults break the application on workers that remain reachable.
+var healthFaults = []Fault{
+	{Name: "sick-worker", Text: "a worker's application and its health check fail, and the worker is held and released meanwhile",
+		inject: (*localRunner).sickenWorker, unsupported: requireFeature(feature.HealthChecks)},
+	{Name: "all-checks-fail", Text: "the health check fails on all workers, although the application works",
+		inject: (*localRunner).failAllChecks, unsupported: requireFeature(feature.HealthChecks)},
+	{Name: "worker-errors", Text: "a worker passes its health check, but responds with 500 until it is ejected",
+		inject: (*localRunner).ejectWorker, unsupported: requireFeature(feature.OutlierDetection)},
+}
+
+// whileSick pauses the operator and calls the function, which breaks the workers. It then repairs
+// them, and records them as sick until the replicas use them again.
+func (l *localRunner) whileSick(ctx context.Context, workers []*worker, f func() error) error {
+	defer l.pauseOperator(ctx)()
+	began := time.Now()
+	err := f()
+	for _, w := range workers {
+		w.unready.Store(false)
+		w.failing.Store(false)
+	}
+	err = errors.Join(err, l.awaitHealth(ctx, workers, "", nil))
+	for _, w := range workers {
+		l.record.Add(history.Operation{Kind: history.Sick, Who: w.Name, Began: began, Ended: time.Now()})
+	}
+	return err
+}
+
+// awaitHealth waits until all replicas observe a state of the workers' application, or until none
+// observes a problem if the state is "". It calls the optional function between its attempts.
+func (l *localRunner) awaitHealth(ctx context.Context, workers []*worker, state string, meanwhile func()) error {
+	return localcluster.Wait(ctx, fmt.Sprintf("the health state %q", state), func() error {
+		if meanwhile != nil {
+			meanwhile()
+		}
+		syncutil.Sleep(ctx, 100*time.Millisecond)
+		list, err := l.replicas[0].Workers(ctx)
+		if err != nil {
+			return err
+		}
+		observers := map[string]int{} // number of replicas that observe the state, by worker
+		for _, k := range list {
+			for _, c := range k.Contexts {
+				if c.Health == nil && state == "" {
+					observers[k.Route] = len(l.replicas)
+				} else if c.Health != nil && c.Health.State == state {
+					observers[k.Route] = len(c.Health.Replicas)
+				}
+			}
+		}
+		for _, w := range workers {
+			if n := observers[w.Name]; n < len(l.replicas) {
+				return fmt.Errorf("%d replicas report it for %s", n, w.Name)
+			}
+		}
+		return nil
+	})
+}
+
+func (l *localRunner) sickenWorker(ctx context.Context) (string, error) {
+	w := l.randomShopWorker()
+	return w.Name, l.whileSick(ctx, []*worker{w}, func() error {
+		w.unready.Store(true)
+		w.failing.Store(true)
+		if err := l.awaitHealth(ctx, []*worker{w}, "failing", nil); err != nil {
+			return err
+		}
+		detected := time.Now()
+		err := errors.Join(
+			l.insist(ctx, l.rng, intentOrder("hold", w.Name, "")),
+			syncutil.Sleep(ctx, reportDelay),
+			l.insist(ctx, l.rng, intentOrder("release", w.Name, "")))
+		l.inspectAfterDelay(ctx, w)
+		l.record.Add(history.Operation{Kind: history.Sick, Who: w.Name, What: history.Detected, Began: detected, Ended: time.Now()})
+		return err
+	})
+}
+
+func (l *localRunner) failAllChecks(ctx context.Context) (string, error) {
+	return "all workers", l.whileSick(ctx, l.workers, func() error {
+		for _, w := range l.workers {
+			w.unready.Store(true)
+		}
+		if err := l.awaitHealth(ctx, l.workers, "failing", nil); err != nil {
+			return err
+		}
+		l.inspect(ctx)
+		return nil
+	})
+}
+
+// ejectWorker makes a worker fail until every replica has ejected it. The replicas then send it
+// trial requests, so no inspection can expect it to be left out.
+func (l *localRunner) ejectWorker(ctx context.Context) (string, error) {
+	w := l.randomShopWorker()
+	return w.Name, l.whileSick(ctx, []*worker{w}, func() error {
+		w.failing.Store(true)
+		// An ejection takes many new sessions. Start more than the clients do, so that it happens on
+		// all replicas before the first trial fails and prolongs it.
+		return l.awaitHealth(ctx, []*worker{w}, "ejected", func() {
+			for _, r := range l.replicas {
+				u := localcluster.NewUser(r.Traffic)
+				for range 10 * len(l.workers) {
+					u.Send(http.MethodGet, "GET /shop/plain HTTP/1.1\r\nHost: "+feature.Host+"\r\n\r\n")
+				}
+				u.HangUp()
+			}
+		})
+	})
+}

@@ -1,0 +1,155 @@
+package local
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/jepsen-lite/internal/feature"
+	"github.com/quorate/quorate/jepsen-lite/workload"
+)
+
+// inspectSteadyState pauses the operator and inspects the replicas while all workers are healthy.
+func (l *localRunner) inspectSteadyState(ctx context.Context) {
+	defer l.pauseOperator(ctx)()
+	l.inspect(ctx)
+}
+
+// inspect records where the running replicas send requests and what they report, given that all but
+// the listed workers accept new sessions. The operator must be paused.
+func (l *localRunner) inspect(ctx context.Context, out ...*worker) {
+	l.runProbes(ctx, l.probes(out))
+}
+
+// reportDelay is how long the replicas need to exchange their observations and update their status.
+const reportDelay = 1500 * time.Millisecond
+
+// inspectAfterDelay is inspect for a state in which a wrong result would take a moment to appear.
+func (l *localRunner) inspectAfterDelay(ctx context.Context, out ...*worker) {
+	syncutil.Sleep(ctx, reportDelay)
+	l.inspect(ctx, out...)
+}
+
+// runProbes inspects each running replica with each of the probes.
+func (l *localRunner) runProbes(ctx context.Context, probes []workload.Probe) {
+	transport := &http.Transport{MaxIdleConnsPerHost: len(probes)}
+	defer transport.CloseIdleConnections()
+	client := &http.Client{Transport: transport, CheckRedirect: keepRedirect, Timeout: 5 * time.Second}
+	var all sync.WaitGroup
+	for _, r := range l.replicas {
+		for _, p := range probes {
+			if r.Running() {
+				all.Go(func() { workload.Inspect(ctx, l.record, r.Name, witness{r, client}, p) })
+			}
+		}
+	}
+	all.Wait()
+}
+
+// probes returns a probe for each site, each alias that only some workers of feature.Shop have, an
+// existing session and each probe of the settings. All workers except those in the out list are
+// expected to serve them.
+func (l *localRunner) probes(out []*worker) (probes []workload.Probe) {
+	healthy := slices.DeleteFunc(l.allWorkers(), func(w *worker) bool { return slices.Contains(out, w) })
+	workersOf := func(s site, alias string) (names []string) {
+		for _, w := range healthy {
+			if siteOf(w.spec) == s && (alias == "" || alias == w.alias) {
+				names = append(names, w.Name)
+			}
+		}
+		return names
+	}
+	add := func(p workload.Probe) {
+		if p.Who, p.Host = cmp.Or(p.Who, "visitor"), cmp.Or(p.Host, feature.Host); p.Want == nil {
+			p.Want = []string{strconv.Itoa(http.StatusServiceUnavailable)}
+		}
+		probes = append(probes, p)
+	}
+	for _, s := range l.sites {
+		p := workload.Probe{Path: s.app + "/", App: s.app, Want: workersOf(s, "")}
+		if s.optIn != "" {
+			p.Who, p.Cookie, p.App = "tester", s.optIn, "" // status describes the site of other clients
+		}
+		add(p)
+	}
+	shop := l.sites[0]
+	for _, alias := range []string{defaultAlias, otherAlias} {
+		if names := workersOf(shop, alias); names != nil && len(names) < len(workersOf(shop, "")) {
+			add(workload.Probe{Who: "visitor-of-" + alias, Host: alias, Path: shop.app + "/", Want: names})
+		}
+	}
+	for _, x := range append([]feature.Probe{{Path: shop.app + "/"}}, l.operator.settings.Probes...) {
+		p := workload.Probe{Who: x.Who, Path: x.Path, Cookie: x.Cookie}
+		switch names := workersOf(shop, ""); {
+		case x.Status != 0:
+			p.Want = []string{strconv.Itoa(x.Status)}
+		case x.ServedBy != "":
+			p.Want = []string{x.ServedBy}
+		case names != nil:
+			p.Who, p.Cookie, p.Want = "customer", sessionCookie+"=0."+names[0], names[:1]
+		}
+		add(p)
+	}
+	return probes
+}
+
+// witness is a workload.Witness for a replica's traffic and admin listeners.
+type witness struct {
+	replica *localcluster.Replica
+	client  *http.Client
+}
+
+func (w witness) Request(ctx context.Context, p workload.Probe) (string, error) {
+	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+w.replica.Traffic+p.Path, nil)
+	if err != nil {
+		return "", err
+	}
+	if r.Host = p.Host; p.Cookie != "" {
+		r.Header.Set("Cookie", p.Cookie)
+	}
+	resp, err := w.client.Do(r)
+	if err != nil {
+		return "", err
+	}
+	defer resp.Body.Close()
+	_, err = io.Copy(io.Discard, resp.Body)
+	if resp.StatusCode != http.StatusOK {
+		return strconv.Itoa(resp.StatusCode), err
+	}
+	return resp.Header.Get("X-Worker"), err
+}
+
+func (w witness) Why(ctx context.Context, p workload.Probe) (string, error) {
+	_, port, _ := strings.Cut(w.replica.Traffic, ":")
+	query := url.Values{"url": {"http://" + p.Host + ":" + port + p.Path}}
+	if p.Cookie != "" {
+		query["cookie"] = strings.Split(p.Cookie, "; ")
+	}
+	var why admin.Why
+	if err := w.replica.JSON(ctx, "/api/v1/why?"+query.Encode(), &why); err != nil {
+		return "", err
+	}
+	if why.Status != nil {
+		return strconv.Itoa(*why.Status), nil
+	}
+	return why.Worker, nil
+}
+
+func (w witness) ReportsUnavailable(ctx context.Context, app string) (bool, error) {
+	s, err := w.replica.Status(ctx)
+	return slices.ContainsFunc(s.Problems, func(p admin.Problem) bool {
+		words := strings.FieldsFunc(p.Detail, func(c rune) bool { return strings.ContainsRune(" ,:;", c) })
+		return p.Code == problem.NoUsableWorker && (p.Context == app || slices.Contains(words, app))
+	}), err
+}
