@@ -1,6 +1,7 @@
 package textfile
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -13,7 +14,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-// The files in keyDir were written by OpenSSL and keytool; see generate.sh there.
+// The files in keyDir were written by OpenSSL, keytool, NSS and Bouncy Castle; see generate.sh there.
 const keyDir, testPassword = "testdata/keys/", "correct horse"
 
 func readKeyFile(t testing.TB, names ...string) (text string) {
@@ -66,6 +67,11 @@ func TestEncryptedKeysAndKeystores(t *testing.T) {
 		{Cert: "keytool.p12", Alias: "other"}:       "other",
 		{Cert: "keytool-legacy.p12", Alias: "shop"}: "shop intermediate root",
 	}
+	for _, name := range []string{"nss", "bouncy-castle", "no-mac", "sha384-mac", "pbmac1", "des3", "rc2-128"} {
+		if name != "nss" || !testing.Short() { // NSS uses 600,000 iterations
+			cases[KeyPairFiles{Cert: name + ".p12"}] = "shop intermediate"
+		}
+	}
 	for _, name := range []string{"aes256", "aes128-sha1", "des3", "pbe-sha1-3des", "legacy"} {
 		cases[KeyPairFiles{Cert: "shop.pem", Key: "encrypted-" + name + ".pem"}] = "shop"
 	}
@@ -89,12 +95,30 @@ func TestEncryptedKeysAndKeystores(t *testing.T) {
 	wantChain(t, KeyPairFiles{Cert: keyDir + "no-password.p12", Alias: "shop"}, "shop intermediate")
 }
 
+func TestAliasSelectsCertificateOfSharedKey(t *testing.T) {
+	for _, file := range []string{"renewed.p12", "renewed-legacy.p12"} {
+		for alias, want := range map[string]string{"shop": "shop intermediate root", "renewed": "renewed"} {
+			wantChain(t, KeyPairFiles{Cert: keyDir + file, Alias: alias, Password: write(t, "password", testPassword)}, want)
+		}
+	}
+}
+
+func TestDamagedKeystoreIsRejected(t *testing.T) {
+	good := readKeyFile(t, "bouncy-castle.p12")
+	for _, text := range []string{good[:len(good)/2], good[:len(good)-1], strings.Replace(good, "\x00s\x00h\x00o\x00p", "\x00s\x00h\x00i\x00p", 1)} {
+		if _, err := (KeyPairFiles{Cert: write(t, "keystore", text), Password: write(t, "password", testPassword)}).Load(); err == nil {
+			t.Errorf("a damaged keystore of %d bytes was accepted", len(text))
+		}
+	}
+}
+
 func TestKeystoreErrorsNameTheRemedy(t *testing.T) {
 	for files, want := range map[KeyPairFiles]string{
 		{Cert: keyDir + "keytool.p12"}:                               `contains 2 private keys; set key_alias to one of ["shop" "other"]`,
 		{Cert: keyDir + "keytool.p12", Alias: "root"}:                `no private key with the alias "root"`,
 		{Cert: keyDir + "shop.pem", Alias: "shop"}:                   "key_alias does not apply",
 		{Cert: keyDir + "shop.pem"}:                                  "a key file is required",
+		{Cert: keyDir + "rc4.p12"}:                                   "the algorithm 1.2.840.113549.1.12.1.1 or its parameters are not supported; to convert it to PEM: openssl pkcs12 -legacy",
 		{Cert: keyDir + "openssl.p12", Key: keyDir + "shop-key.pem"}: "contains its own private key",
 		{Cert: keyDir + "shop.pem", Key: keyDir + "scrypt.pem"}:      "openssl pkey -aes256 -in testdata/keys/scrypt.pem",
 		{Cert: keyDir + "shop.jceks", Alias: "shop"}:                 "-srcstoretype JCEKS -destkeystore testdata/keys/shop.p12",
@@ -127,8 +151,6 @@ func TestSuggestedKeytoolCommandConvertsTheKeystore(t *testing.T) {
 	}
 }
 
-// FuzzKeyContainers covers the parsers of this package, without the library's key derivation for
-// keystores, whose cost the input controls.
 func FuzzKeyContainers(f *testing.F) {
 	files, _ := filepath.Glob(keyDir + "*.p[1e][2m]")
 	for _, file := range files {
@@ -138,15 +160,19 @@ func FuzzKeyContainers(f *testing.F) {
 		}
 		f.Add(data)
 	}
-	f.Fuzz(func(t *testing.T, der []byte) {
-		if plain, err := decryptPKCS8(der, testPassword); err == nil {
+	defer func(limit int) { maxIterations = limit }(maxIterations)
+	maxIterations = 10_000
+	f.Fuzz(func(t *testing.T, ber []byte) {
+		if plain, err := newPassphrase(testPassword).decryptPKCS8(ber); err == nil {
 			parseKey(plain)
 		}
-		keys, rest := splitKeystore(der)
-		for _, bag := range keys {
-			if again, _ := splitKeystore(packKeystore(append(rest, plainSafe(bag)), "")); len(again) > 1 || len(again) == 1 && again[0].alias() != bag.alias() {
-				t.Errorf("the repacked keystore has %d keys, or another key than %q", len(again), bag.alias())
+		if der, _, ok := convertBER(ber, maxBERDepth); ok {
+			if again, rest, _ := convertBER(der, maxBERDepth); !bytes.Equal(again, der) || len(rest) > 0 {
+				t.Errorf("%x was converted again, to %x", der, again)
 			}
+		}
+		if key, certs, err := newPEMFile("file", ber).keystoreEntry(password{"password", testPassword}, "shop"); err == nil && (key == nil || len(certs) == 0) {
+			t.Error("an entry lacks its key or certificate")
 		}
 	})
 }

@@ -1,5 +1,6 @@
 #!/bin/sh
-# Regenerates the test keys in this directory with OpenSSL 3 and keytool. They protect nothing.
+# Regenerates the test keys in this directory with OpenSSL 3.4, keytool, the NSS tools and Bouncy Castle
+# (BCPROV is the path of bcprov.jar). They protect nothing.
 set -eu
 cd "$(dirname "$0")"
 rm -f ./*.pem ./*.p12 ./*.jks ./*.jceks
@@ -31,3 +32,27 @@ keytool -J-Dkeystore.pkcs12.legacy -importkeystore -srckeystore keytool.p12 -src
 for type in jks jceks; do
 	keytool -importkeystore -srckeystore openssl.p12 -srcstorepass "$password" -destkeystore "shop.$type" -deststoretype $type -deststorepass "$password"
 done
+
+# Less common algorithms.
+pkcs12 no-mac -nomac -passout "pass:$password"
+pkcs12 sha384-mac -macalg sha384 -passout "pass:$password"
+pkcs12 pbmac1 -pbmac1_pbkdf2 -passout "pass:$password"
+pkcs12 des3 -keypbe des-ede3-cbc -certpbe des-ede3-cbc -passout "pass:$password"
+pkcs12 rc2-128 -legacy -certpbe PBE-SHA1-RC2-128 -passout "pass:$password"
+pkcs12 rc4 -legacy -certpbe PBE-SHA1-RC4-128 -passout "pass:$password"
+
+# A second certificate for the same key, under another alias.
+work=$(mktemp -d)
+openssl req -x509 -key shop-key.pem -days 36500 -subj /CN=renewed -out "$work/renewed.pem"
+openssl pkcs12 -export -name renewed -in "$work/renewed.pem" -inkey shop-key.pem -passout "pass:$password" -out "$work/entry.p12"
+cp keytool.p12 renewed.p12
+keytool -importkeystore -srckeystore "$work/entry.p12" -srcstorepass "$password" -destkeystore renewed.p12 -deststorepass "$password"
+keytool -J-Dkeystore.pkcs12.legacy -importkeystore -srckeystore renewed.p12 -srcstorepass "$password" -destkeystore renewed-legacy.p12 -deststorepass "$password"
+
+# BER with indefinite lengths.
+certutil -N -d "$work" --empty-password
+pk12util -i openssl.p12 -d "$work" -W "$password"
+pk12util -o nss.p12 -n shop -d "$work" -W "$password"
+keytool -importkeystore -srckeystore openssl.p12 -srcstorepass "$password" -destkeystore bouncy-castle.p12 -deststorepass "$password" \
+	-deststoretype PKCS12 -destprovidername BC -providerclass org.bouncycastle.jce.provider.BouncyCastleProvider -providerpath "$BCPROV"
+rm -r "$work"
