@@ -80,13 +80,14 @@ func (s *Server) handleRenewCertificate(w http.ResponseWriter, r *http.Request) 
 		return
 	}
 	record, account := state.ACMERecord(renewal.Host), state.ACMERecord("")
-	record.RenewAt, record.RetryAt = 0, 0
 	if record.Failures > 0 { // the pending order may be the cause
 		record.ClearOrder()
 	}
+	record.RenewAt = 0
+	record.ClearFailures()
 	commands := []fsm.Command{record.WriteCommand("renewal requested")}
-	if account.RetryAt != 0 {
-		account.RetryAt = 0
+	if account.Failures > 0 {
+		account.ClearFailures()
 		commands = append(commands, account.WriteCommand("retry requested"))
 	}
 	for _, c := range commands {
@@ -95,4 +96,26 @@ func (s *Server) handleRenewCertificate(w http.ResponseWriter, r *http.Request) 
 		}
 	}
 	writeJSON(w, http.StatusOK, renewal)
+}
+
+// handleRotateAccountKey makes the replacement of the ACME account's key due.
+func (s *Server) handleRotateAccountKey(w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := context.WithTimeout(r.Context(), commandTimeout)
+	defer cancel()
+	state, ok := s.readState(ctx, w)
+	if !ok {
+		return
+	}
+	account := state.ACMERecord("")
+	if account.AccountURL == "" {
+		writeJSON(w, http.StatusNotFound, map[string]string{"error": "not changed", "detail": "no ACME account is registered",
+			"hint": "Run `quorate certificates` to see the state of ACME"})
+		return
+	}
+	account.RenewAt = time.Now().UnixMilli()
+	account.ClearFailures()
+	c := account.WriteCommand("key rotation requested")
+	if index, ok := s.proposeAll(ctx, w, r, callerOf(r).name, c.Reason, []fsm.Command{c}); ok {
+		writeJSON(w, http.StatusOK, map[string]uint64{"index": index})
+	}
 }

@@ -73,6 +73,7 @@ func (s *Server) routeTable() []route {
 		{pattern: "POST /api/v1/transfer", role: roleAdmin, query: parameters{"to": textParameter}, maxBody: maxSmallBody, handler: s.handleTransfer},
 		{pattern: "POST /api/v1/floating-ips/{address}/move", role: roleAdmin, query: parameters{"to": textParameter}, maxBody: maxSmallBody, handler: s.handleMoveFloatingIP},
 		{pattern: "POST /api/v1/certificates/{host}/renew", role: roleAdmin, handler: s.handleRenewCertificate},
+		{pattern: "POST /api/v1/certificates/rotate-account-key", role: roleAdmin, handler: s.handleRotateAccountKey},
 		{pattern: "POST /api/v1/reload", role: roleAdmin, maxBody: maxSmallBody, handler: s.handleReload},
 		{pattern: "POST /api/v1/logs/reopen", role: roleAdmin, maxBody: maxSmallBody, handler: s.handleReopenLogs},
 		{pattern: "POST /api/v1/init", role: roleAdmin, maxBody: maxSmallBody, handler: s.handleInit},

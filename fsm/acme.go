@@ -32,11 +32,11 @@ type ACMERecord struct {
 
 	Chain     string // the certificate and its chain, in PEM format
 	Directory string // ACMESettings.Directory when the certificate was issued
-	RenewAt   int64
-	CheckAt   int64 // when to request renewal information
+	RenewAt   int64  // for the account: when a new key was requested, or 0
+	CheckAt   int64  // when to request renewal information
 
 	OrderURL         string
-	OrderKey         string // private key of the certificate being ordered
+	OrderKey         string // private key of the certificate being ordered, or the account's next key
 	Challenge        string // type of the pending challenge, or the type to try next
 	KeyAuthorization string // response to the pending challenge
 

@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"crypto/tls"
-	"errors"
 	"io"
 	"net/http"
 	"os"
@@ -194,26 +193,44 @@ func TestACMEBacksOffWhileCAFails(t *testing.T) {
 	}
 }
 
-// Without a problem document, quorate cannot tell that an order will never succeed, and keeps resuming it.
-func TestACMERenewDiscardsFailingOrder(t *testing.T) {
+// After a server error, quorate cannot tell that an order will never succeed, and keeps resuming it.
+func TestACMEOperatorRenewsFailingOrderAndRotatesAccountKey(t *testing.T) {
 	t.Parallel()
 	ca := acmetest.Start(t, acmetest.Options{})
 	ca.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
 		broken := ca.Orders.Load() == 1 && strings.HasPrefix(r.URL.Path, acmetest.FinalizePath)
 		if broken {
-			http.NotFound(w, r)
+			w.Header().Set("Retry-After", "3600")
+			w.WriteHeader(http.StatusInternalServerError)
 		}
 		return broken
 	})
 	c := startACMECluster(t, ca, 1, acmeSettings(ca)...)
-	c.awaitError("HTTP 404")
-	e2ekit.WaitFor(t, e2ekit.Timeout, "a renewal that does not conflict with a retry", func() error {
-		if code, _, stderr := c.RunCLI(0, "certificates", "renew", acmeHost); code != 0 {
-			return errors.New(stderr)
+	first := c.awaitError("status 500")
+	c.mustRun("Ordering", "certificates", "renew", acmeHost)
+	if got := c.Status(0).Certificates[0]; got.Failures > 0 {
+		t.Errorf("the failures of %+v are not reset: %+v", first, got)
+	}
+	cert := c.awaitCertificate(nil)
+
+	// A failed change to the account is reported by itself, and the account stays in use.
+	ca.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+		if r.URL.Path == acmetest.KeyChangePath {
+			acmetest.WriteProblem(w, http.StatusBadRequest, "badPublicKey", "no new keys today")
 		}
-		return nil
+		return r.URL.Path == acmetest.KeyChangePath
 	})
-	c.awaitCertificate(nil)
+	c.mustRun("Replacing", "certificates", "rotate-account-key")
+	c.awaitLogLines("ACME attempt failed", 2, 0)
+	for _, command := range []string{"status", "certificates"} {
+		c.mustRun("ACME account: replacing the account key failed: badPublicKey: no new keys today", command)
+	}
+	if got := c.Status(0).Certificates[0]; got.State != "valid" {
+		t.Errorf("while the account has an error: %+v", got)
+	}
+	ca.Intercept(nil)
+	c.awaitLogLines("ACME account key replaced", 1, 0)
+	c.checkServes(0, cert)
 }
 
 func TestACMETriesOtherChallengeAfterFailure(t *testing.T) {
@@ -254,6 +271,17 @@ func TestACMEListenerFallsBackToFiles(t *testing.T) {
 		t.Error("want the ACME certificate for its host, and the file for other names")
 	}
 	c.mustRun(acmeHost+", other.example.test expiring", "certificates")
+
+	// The CA ignores the query, which makes its directory look like that of a staging environment.
+	c.WriteFile(shared, "shared: {acme: {directory: '"+ca.Directory+"?staging'}}")
+	c.mustRun("shared.acme.directory", "config", "apply", shared)
+	c.awaitLogLines("certificate issued", 2, 0)
+	if !servesFile(acmeHost) {
+		t.Error("a staging certificate has replaced a valid file")
+	}
+	c.WriteFile(shared, "shared: {acme: {directory: '"+ca.Directory+"'}}")
+	c.mustRun("shared.acme.directory", "config", "apply", shared)
+	c.awaitCertificate(nil)
 
 	c.WriteFile(shared, "shared: {acme: {hosts: []}}")
 	c.mustRun("shared.acme.hosts", "config", "apply", shared)

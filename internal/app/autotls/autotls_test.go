@@ -48,6 +48,7 @@ func FuzzStoredAndReceivedText(f *testing.F) {
 	f.Add(keyring.IDs()[0] + ":AAAA")
 	f.Add("-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n")
 	f.Add("99999999999999999")
+	f.Add(`{"type": "t", "detail": "\u001b", "subproblems": [{"detail": "\n"}]}`)
 	f.Add("Sat, 26 Dec 2099 03:00:00 GMT")
 	f.Add(strings.Repeat("é\x1b\n", 500))
 	f.Fuzz(func(t *testing.T, text string) {
@@ -58,7 +59,7 @@ func FuzzStoredAndReceivedText(f *testing.F) {
 		if wait := parseRetryAfter(text, time.Now()); wait < 0 || wait > maxRetryAfter {
 			t.Errorf("Retry-After: %s", wait)
 		}
-		if line := describeError(acme.Problem{Detail: text}); len(line) > maxErrorLength+len("…") || strings.ContainsAny(line, "\x1b\n") {
+		if line := describeError(parseProblem(400, []byte(text))); len(line) > maxErrorLength+len("…") || strings.ContainsAny(line, "\x1b\n") {
 			t.Errorf("error text %q", line)
 		}
 	})
@@ -66,9 +67,27 @@ func FuzzStoredAndReceivedText(f *testing.F) {
 
 func TestBackoffGrowsToLimit(t *testing.T) {
 	for failures, want := range map[int]time.Duration{1: 5 * time.Second, 2: 20 * time.Second, 5: 1280 * time.Second, 6: time.Hour, 1000: time.Hour} {
-		if got := backoff(failures); got < want || got > want*5/4 {
+		if got := backoff(failures, maxBackoff); got < want || got > want*5/4 {
 			t.Errorf("%d failures: %s, want %s plus jitter", failures, got, want)
 		}
+	}
+}
+
+// Let's Encrypt forgives one failed validation per day, and pauses a name when 1,152 have accumulated.
+func TestFailingNameIsNeverPaused(t *testing.T) {
+	start, day := time.Unix(1_800_000_000, 0), 24*time.Hour
+	leaf, failures, beforeExpiry := &x509.Certificate{NotAfter: start.Add(30 * day)}, 0, 0
+	for now := start; now.Before(start.Add(1000 * day)); now = now.Add(backoff(failures, validationBackoffLimit(start, leaf, now))) {
+		failures++
+		if excess := failures - int(now.Sub(start)/day); excess > 100 {
+			t.Fatalf("%d failures after %s", failures, now.Sub(start))
+		}
+		if left := leaf.NotAfter.Sub(now); left > 0 && left < day {
+			beforeExpiry++
+		}
+	}
+	if beforeExpiry < 5 {
+		t.Errorf("%d attempts on the certificate's last day", beforeExpiry)
 	}
 }
 
@@ -90,8 +109,10 @@ func TestRenewalTime(t *testing.T) {
 			info.SuggestedWindow.Start, info.SuggestedWindow.End = day(c.start), day(c.end)
 		}
 		var r fsm.ACMERecord
-		scheduleFirstRenewal(&r, leaf, info, issued)
-		if got := time.UnixMilli(r.RenewAt); got.Before(day(c.earliest)) || got.After(day(c.latest)) {
+		scheduleFirstRenewal(&r, leaf, issued)
+		firstCheck := r.CheckAt
+		applyRenewalInfo(&r, leaf, info, time.UnixMilli(firstCheck))
+		if got := time.UnixMilli(max(r.RenewAt, firstCheck)); got.Before(day(c.earliest)) || got.After(day(c.latest)) {
 			t.Errorf("%s: renewal after %s", name, got.Sub(issued))
 		}
 	}
@@ -112,7 +133,7 @@ func TestTransportSendsNothingBeforeRetryAfter(t *testing.T) {
 		w.Header().Set("Content-Type", "application/problem+json")
 		w.Header().Set("Retry-After", time.Now().Add(time.Hour).UTC().Format(http.TimeFormat))
 		w.WriteHeader(http.StatusServiceUnavailable)
-		w.Write([]byte("{}"))
+		w.Write([]byte(`{"detail": "maintenance"}`))
 	}))
 	defer ca.Close()
 	roots := x509.NewCertPool()
@@ -120,7 +141,7 @@ func TestTransportSendsNothingBeforeRetryAfter(t *testing.T) {
 	transport := newCATransport(roots)
 	defer transport.base.CloseIdleConnections()
 	_, err := (&acme.Client{Directory: ca.URL, HTTPClient: transport.client()}).GetDirectory(t.Context())
-	if err == nil || !strings.Contains(describeError(err), "status 503") || requests.Load() != 1 || transport.remainingWait() < 50*time.Minute {
+	if err == nil || !strings.Contains(describeError(err), "status 503 (Service Unavailable): maintenance") || requests.Load() != 1 || transport.remainingWait() < 50*time.Minute {
 		t.Errorf("%d requests, a wait of %s, and the error %v", requests.Load(), transport.remainingWait(), err)
 	}
 }

@@ -8,25 +8,27 @@
 package autotls
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
-	"errors"
 	"log/slog"
 	"slices"
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
-const (
-	checkInterval       = time.Second
-	pauseAfterLogError  = 5 * time.Second // replaces the backoff if that cannot be stored
-	maxConcurrentOrders = 4
-)
+// timing holds the durations that tests shorten.
+type timing struct {
+	check          time.Duration // interval between checks for due work
+	attempt        time.Duration // an order that takes longer is resumed after the backoff
+	slowTask       time.Duration // after this time, a task makes room for the next one
+	challengeError time.Duration // how long the CA gets to recover from an error in an open challenge
+}
+
+var defaultTiming = timing{check: time.Second, attempt: 3 * time.Minute, slowTask: 10 * time.Second, challengeError: 15 * time.Second}
 
 // Config connects a Manager to its replica.
 type Config struct {
@@ -57,29 +59,23 @@ type Peer struct {
 // A Manager orders and renews the certificates while its replica is the leader.
 type Manager struct {
 	cfg    Config
+	timing timing
 	orders atomic.Int64
+
+	accountLostAt atomic.Int64 // when the account was replaced, in Unix seconds; 0 after an issuance
 }
 
 // NewManager returns a Manager. It does nothing until Run is called.
-func NewManager(cfg Config) *Manager { return &Manager{cfg: cfg} }
+func NewManager(cfg Config) *Manager { return &Manager{cfg: cfg, timing: defaultTiming} }
 
 // Orders returns the number of orders that this replica has created.
 func (m *Manager) Orders() int64 { return m.orders.Load() }
 
 // Run does the work as it becomes due, until ctx is canceled.
 func (m *Manager) Run(ctx context.Context) error {
-	for syncutil.Sleep(ctx, checkInterval) == nil {
+	for syncutil.Sleep(ctx, m.timing.check) == nil {
 		m.cfg.Store.forgetRemovedHosts()
-		if state := m.cfg.Store.state(); len(state.Settings().ACME.Hosts) == 0 && len(state.ACMERecords()) == 0 {
-			continue
-		}
-		m.cfg.WhileLeader(ctx, func(ctx context.Context) error {
-			if err := m.runRound(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, errOutdated) {
-				m.cfg.Log.Warn("ACME progress not stored", "error", err)
-				syncutil.Sleep(ctx, pauseAfterLogError)
-			}
-			return nil
-		})
+		m.cfg.WhileLeader(ctx, m.lead)
 	}
 	return ctx.Err()
 }
@@ -99,68 +95,45 @@ func (m *Manager) newRound(state *fsm.State, peers []Peer) *round {
 	return &round{m, state, state.Settings().ACME, peers, keyring, keyring.commonID(peers)}
 }
 
-// runRound does all work that is due. Failures of the CA are stored in the records, so the error
-// reports only failures to read or write the Raft log.
-func (m *Manager) runRound(ctx context.Context) error {
-	if !m.newRound(m.cfg.Store.state(), m.cfg.Peers(ctx, false)).hasWork() {
-		return nil
-	}
-	state, err := m.cfg.Read(ctx)
-	if err != nil {
-		return err
-	}
-	r := m.newRound(state, m.cfg.Peers(ctx, true))
-	if slices.ContainsFunc(state.ACMERecords(), r.needsReencryption) {
-		return r.reencrypt(ctx) // the next round continues with the rewritten records
-	}
-	if !r.hasWork() {
-		return nil
-	}
-	account := r.newTask(state.ACMERecord(""))
-	if r.needsRegistration() {
-		if err := account.run(ctx, account.register); err != nil || account.record.Failures > 0 {
-			return err
-		}
-	}
-	var tasks errgroup.Group
-	tasks.SetLimit(maxConcurrentOrders)
-	for _, record := range r.dueHosts() {
-		t := r.newTask(record)
-		t.accountRecord = account.record
-		step := t.checkRenewalInfo
-		if r.needsOrder(record) {
-			step = t.obtain
-		}
-		tasks.Go(func() error { return t.run(ctx, step) })
-	}
-	return tasks.Wait()
-}
-
-func (r *round) hasWork() bool {
-	return slices.ContainsFunc(r.state.ACMERecords(), r.needsReencryption) ||
-		isDue(r.state.ACMERecord("").RetryAt) && (r.needsRegistration() || len(r.dueHosts()) > 0)
-}
-
 func isDue(unixMilli int64) bool { return unixMilli <= time.Now().UnixMilli() }
 
 // dueHosts returns the records that need an order or renewal information, and are not backing off.
-func (r *round) dueHosts() (due []fsm.ACMERecord) {
+// Orders come first, starting with the hosts that have failed the least.
+func (r *round) dueHosts() []fsm.ACMERecord {
+	var orders, checks []fsm.ACMERecord
 	for _, host := range r.settings.Hosts {
-		if record := r.state.ACMERecord(host); isDue(record.RetryAt) && (r.needsOrder(record) || isDue(record.CheckAt) || record.Failures > 0) {
-			due = append(due, record)
+		switch record := r.state.ACMERecord(host); {
+		case !isDue(record.RetryAt):
+		case r.needsOrder(record):
+			orders = append(orders, record)
+		case isDue(record.CheckAt) || record.Failures > 0:
+			checks = append(checks, record)
 		}
 	}
-	return due
+	if !r.hasAccount() {
+		return checks
+	}
+	slices.SortStableFunc(orders, func(a, b fsm.ACMERecord) int { return cmp.Compare(a.Failures, b.Failures) })
+	return append(orders, checks...)
 }
 
 func (r *round) needsOrder(record fsm.ACMERecord) bool {
 	return !r.keyring.Has(record.Key) || record.OrderKey != "" || record.Directory != r.settings.Directory || isDue(record.RenewAt)
 }
 
-func (r *round) needsRegistration() bool {
+func (r *round) hasAccount() bool {
 	account := r.state.ACMERecord("")
-	return len(r.settings.Hosts) > 0 &&
-		(!r.keyring.Has(account.Key) || account.AccountURL == "" || account.Email != r.settings.Email || account.Failures > 0)
+	return account.AccountURL != "" && r.keyring.Has(account.Key)
+}
+
+func (r *round) needsAccountUpdate() bool {
+	account := r.state.ACMERecord("")
+	return account.RenewAt != 0 && r.hasAccount() ||
+		len(r.settings.Hosts) > 0 && (!r.hasAccount() || account.Email != r.settings.Email || account.Failures > 0)
+}
+
+func (r *round) hasKeysToReencrypt() bool {
+	return slices.ContainsFunc(r.state.ACMERecords(), r.needsReencryption)
 }
 
 func (r *round) needsReencryption(record *fsm.ACMERecord) bool {
@@ -177,7 +150,8 @@ func (r *round) reencrypt(ctx context.Context) error {
 		if !r.needsReencryption(record) {
 			continue
 		}
-		t := r.newTask(*record)
+		t := r.newTask(*record, nil)
+		t.lifetime = ctx
 		for _, encrypted := range []*string{&t.record.Key, &t.record.OrderKey} {
 			if !r.hasOtherSecret(*encrypted) {
 				continue
@@ -189,7 +163,7 @@ func (r *round) reencrypt(ctx context.Context) error {
 				return err
 			}
 		}
-		if _, err := t.save(ctx, "private key re-encrypted"); err != nil {
+		if err := t.save("private key re-encrypted"); err != nil {
 			return err
 		}
 	}

@@ -1,14 +1,13 @@
 package autotls
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/x509"
+	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
-	"slices"
 	"time"
 
 	"github.com/mholt/acmez/v3/acme"
@@ -17,32 +16,21 @@ import (
 )
 
 const (
-	orderPollInterval = 250 * time.Millisecond
-	peerPollInterval  = 50 * time.Millisecond
-	// maxPeerWait keeps a replica that is reachable but stuck from blocking renewals.
-	maxPeerWait = 30 * time.Second
+	minPollInterval = 250 * time.Millisecond
+	maxPollInterval = 4 * time.Second
+	// maxOrderOutage is how long a host can fail before an order that cannot be read is given up.
+	maxOrderOutage = 24 * time.Hour
 )
 
 // obtain resumes or creates an order for the task's host, and stores the certificate.
 func (t *task) obtain(ctx context.Context) error {
-	account, err := t.accountOf(t.accountRecord)
+	account, err := t.accountOf(t.state.ACMERecord(""))
 	if err != nil {
 		return err
 	}
-	order := acme.Order{Location: t.record.OrderURL}
-	if order.Location != "" && t.keyring.Has(t.record.OrderKey) {
-		order, err = t.client.GetOrder(ctx, account, order)
-	} else {
-		order, err = t.createOrder(ctx, account)
-	}
-	for err == nil && order.Status != acme.StatusValid {
-		if err = t.advance(ctx, account, &order); err == nil && order.Status != acme.StatusValid {
-			syncutil.Sleep(ctx, max(orderPollInterval, t.transport.remainingWait()))
-			order, err = t.client.GetOrder(ctx, account, order)
-		}
-	}
+	order, err := t.openOrder(ctx, account)
 	if err == nil {
-		err = t.download(ctx, account, order)
+		err = t.complete(ctx, account, order)
 	}
 	if isPermanent(err) {
 		t.record.ClearOrder()
@@ -50,11 +38,47 @@ func (t *task) obtain(ctx context.Context) error {
 	return err
 }
 
-// isPermanent reports whether the CA has rejected a request in a way that a retry cannot change.
-func isPermanent(err error) bool {
-	problem, ok := errors.AsType[acme.Problem](err)
-	return ok && problem.Status < 500 && problem.Status != http.StatusTooManyRequests &&
-		problem.Type != acme.ProblemTypeRateLimited && problem.Type != acme.ProblemTypeBadNonce
+// openOrder returns the pending order, or a new one if the CA has lost that or it has expired.
+func (t *task) openOrder(ctx context.Context, account acme.Account) (acme.Order, error) {
+	if r := &t.record; r.OrderURL != "" && t.keyring.Has(r.OrderKey) {
+		order, err := t.client.GetOrder(ctx, account, acme.Order{Location: r.OrderURL})
+		lost := isPermanent(err) || err != nil && r.Failures > 0 && time.Since(time.UnixMilli(r.FailingSince)) > maxOrderOutage
+		expired := err == nil && order.Status != acme.StatusValid && !order.Expires.IsZero() && time.Now().After(order.Expires)
+		if t.resumed = !lost && !expired; t.resumed {
+			return order, err
+		}
+	}
+	return t.createOrder(ctx, account)
+}
+
+// complete advances an order until its certificate is stored. If the time is up, the order stays in
+// the record for the next attempt.
+func (t *task) complete(ctx context.Context, account acme.Account, order acme.Order) error {
+	for polls := 0; order.Status != acme.StatusValid; polls++ {
+		if err := t.advance(ctx, account, &order); err != nil {
+			return err
+		}
+		if order.Status == acme.StatusValid || order.Status == acme.StatusInvalid {
+			continue
+		}
+		var err error
+		if t.awaitPoll(ctx, polls) {
+			order, err = t.client.GetOrder(ctx, account, order)
+		}
+		if ctx.Err() != nil {
+			return fmt.Errorf("the CA has not completed the order yet, and its status is %q", order.Status)
+		} else if err != nil {
+			return err
+		}
+	}
+	return t.download(ctx, account, order)
+}
+
+// awaitPoll waits before a poll that follows the given number of others, and at least for the CA's
+// Retry-After. It returns false if the attempt's time is up.
+func (t *task) awaitPoll(ctx context.Context, polls int) bool {
+	interval := min(minPollInterval<<min(polls/2, 8), maxPollInterval)
+	return syncutil.Sleep(ctx, max(interval, t.transport.remainingWait())) == nil
 }
 
 func (t *task) createOrder(ctx context.Context, account acme.Account) (order acme.Order, err error) {
@@ -69,7 +93,7 @@ func (t *task) createOrder(ctx context.Context, account acme.Account) (order acm
 		t.cfg.Log.Warn("ordering the certificate again", "host", r.Host, "reason", errUnknownSecret)
 	}
 	// This write also proves that the order can be stored, before it counts against a rate limit.
-	if _, err := t.save(ctx, event); err != nil {
+	if err := t.save(event); err != nil {
 		return order, err
 	}
 	request := acme.Order{Identifiers: []acme.Identifier{dnsIdentifier(r.Host)}, Profile: t.settings.Profile}
@@ -92,12 +116,11 @@ func (t *task) createOrder(ctx context.Context, account acme.Account) (order acm
 	}
 	t.orders.Add(1)
 	r.OrderURL = order.Location
-	_, err = t.save(ctx, "order created")
-	return order, err
+	return order, t.save("order created")
 }
 
 // advance does what the status of the order requires.
-func (t *task) advance(ctx context.Context, account acme.Account, order *acme.Order) (err error) {
+func (t *task) advance(ctx context.Context, account acme.Account, order *acme.Order) error {
 	switch order.Status {
 	case acme.StatusPending:
 		for _, url := range order.Authorizations {
@@ -113,12 +136,24 @@ func (t *task) advance(ctx context.Context, account acme.Account, order *acme.Or
 			return err
 		}
 		csr, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{DNSNames: []string{t.record.Host}}, key)
-		if err == nil {
-			*order, err = t.client.FinalizeOrder(ctx, account, *order, csr)
+		if err != nil {
+			return err
 		}
-		return err
+		body, err := t.post(ctx, account, order.Finalize, map[string]string{"csr": base64.RawURLEncoding.EncodeToString(csr)})
+		if problemType(err) == acme.ProblemTypeOrderNotReady { // a previous leader has finalized it
+			return nil
+		} else if err != nil {
+			return err
+		}
+		return json.Unmarshal(body, order)
 	case acme.StatusProcessing:
 		return nil
+	}
+	// A validation that failed between two attempts has its error in the authorization.
+	if t.resumed && len(order.Authorizations) > 0 {
+		if err := t.authorize(ctx, account, order.Authorizations[0]); errors.As(err, new(validationError)) || errors.As(err, new(logError)) {
+			return err
+		}
 	}
 	t.record.ClearOrder()
 	if order.Error != nil {
@@ -127,80 +162,13 @@ func (t *task) advance(ctx context.Context, account acme.Account, order *acme.Or
 	return fmt.Errorf("the order has the status %q", order.Status)
 }
 
-// authorize publishes the response to a challenge on all replicas, and has the CA validate it.
-func (t *task) authorize(ctx context.Context, account acme.Account, url string) error {
-	authz, err := t.client.GetAuthorization(ctx, account, url)
-	if err != nil || authz.Status == acme.StatusValid {
-		return err
-	}
-	r, candidates := &t.record, t.usableChallenges(authz.Challenges)
-	if len(candidates) == 0 {
-		r.ClearOrder()
-		return errors.New("no usable challenge type: check shared.acme.challenges, and that there is a traffic listener without TLS or one with tls.acme")
-	}
-	i := max(0, slices.IndexFunc(candidates, func(c acme.Challenge) bool { return c.Type == r.Challenge }))
-	challenge := candidates[i]
-	r.Challenge, r.KeyAuthorization = challenge.Type, challenge.KeyAuthorization
-	index, err := t.save(ctx, "")
-	if err != nil {
-		return err
-	}
-	if challenge.Status == acme.StatusPending {
-		t.awaitPeers(ctx, index)
-		// If a previous leader has started the validation, the CA can reject a second request.
-		if _, err = t.client.InitiateChallenge(ctx, account, challenge); err != nil && problemType(err) != acme.ProblemTypeMalformed {
-			return err
-		}
-	}
-	_, err = t.client.PollAuthorization(ctx, account, authz)
-	if problem, ok := errors.AsType[acme.Problem](err); ok && problem.Resource != nil { // the validation has failed
-		r.ClearOrder()
-		r.Challenge = candidates[(i+1)%len(candidates)].Type
-		return errors.New(challenge.Type + " validation failed: " + describeError(problem))
-	}
-	return err
-}
-
-// usableChallenges returns those of the offered challenges that may be used, in order of preference.
-func (t *task) usableChallenges(offered []acme.Challenge) (usable []acme.Challenge) {
-	types := t.settings.Challenges
-	if len(types) == 0 {
-		for _, p := range t.peers {
-			types = append(types, p.Challenges...)
-		}
-		slices.Sort(types)
-		types = slices.Compact(types)
-	}
-	for _, name := range types {
-		if i := slices.IndexFunc(offered, func(c acme.Challenge) bool { return c.Type == name }); i >= 0 {
-			usable = append(usable, offered[i])
-		}
-	}
-	return usable
-}
-
-// awaitPeers waits until every reachable replica that serves traffic has applied the entry at index.
-func (t *task) awaitPeers(ctx context.Context, index uint64) {
-	for deadline := time.Now().Add(maxPeerWait); ; {
-		peers := t.cfg.Peers(ctx, true)
-		i := slices.IndexFunc(peers, func(p Peer) bool { return len(p.Challenges) > 0 && p.AppliedIndex < index })
-		if i < 0 || syncutil.Sleep(ctx, peerPollInterval) != nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.cfg.Log.Warn("starting the ACME validation although a replica lags", "host", t.record.Host, "replica", peers[i].Name)
-			return
-		}
-	}
-}
-
 // download stores the certificate of a valid order.
 func (t *task) download(ctx context.Context, account acme.Account, order acme.Order) error {
-	chains, err := t.client.GetCertificateChain(ctx, account, order.Certificate)
+	body, err := t.post(ctx, account, order.Certificate, nil)
 	if err != nil {
 		return err
 	}
-	r, chain, key, now := &t.record, string(chains[0].ChainPEM), t.record.OrderKey, time.Now()
+	r, chain, key, now := &t.record, string(body), t.record.OrderKey, time.Now()
 	r.ClearOrder()
 	cert, err := loadKeyPair(t.keyring, r.Host, chain, key)
 	if err == nil && !now.Before(cert.Leaf.NotAfter) {
@@ -211,10 +179,11 @@ func (t *task) download(ctx context.Context, account acme.Account, order acme.Or
 	}
 	r.Chain, r.Key, r.Directory = chain, key, t.settings.Directory
 	r.ClearFailures()
-	scheduleFirstRenewal(r, cert.Leaf, *cmp.Or(chains[0].RenewalInfo, new(acme.RenewalInfo)), now)
-	if _, err := t.save(ctx, "certificate issued"); err != nil {
+	scheduleFirstRenewal(r, cert.Leaf, now)
+	if err := t.save("certificate issued"); err != nil {
 		return err
 	}
+	t.accountLostAt.Store(0)
 	t.cfg.Log.Info("certificate issued", "host", r.Host, "not_after", cert.Leaf.NotAfter.UTC(), "renew_at", time.UnixMilli(r.RenewAt).UTC())
 	return nil
 }
@@ -226,14 +195,16 @@ func (t *task) checkRenewalInfo(ctx context.Context) error {
 	if leaf == nil {
 		return errors.New("the stored certificate cannot be parsed")
 	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
 	info, err := t.client.GetRenewalInfo(ctx, leaf)
-	if err != nil && !errors.Is(err, acme.ErrUnsupported) && ctx.Err() == nil {
+	if err != nil && !errors.Is(err, acme.ErrUnsupported) && t.lifetime.Err() == nil {
 		t.cfg.Log.Info("ACME renewal information unavailable", "host", t.record.Host, "error", describeError(err))
 	}
-	now := time.Now()
-	applyRenewalInfo(&t.record, leaf, info, now)
-	t.record.CheckAt = max(t.record.CheckAt, now.Add(t.transport.remainingWait()).UnixMilli())
+	if err != nil && t.transport.remainingWait() > 0 {
+		info.RetryAfter = &t.transport.retryAfter
+	}
+	applyRenewalInfo(&t.record, leaf, info, time.Now())
 	t.record.ClearFailures()
-	_, err = t.save(ctx, "")
-	return err
+	return t.save("")
 }

@@ -11,8 +11,9 @@ import (
 )
 
 const (
-	minBackoff = 5 * time.Second
-	maxBackoff = time.Hour
+	minBackoff           = 5 * time.Second
+	maxBackoff           = time.Hour
+	maxValidationBackoff = 24 * time.Hour
 
 	// The interval between requests for renewal information, and the bounds on the CA's Retry-After.
 	defaultCheckInterval = 6 * time.Hour
@@ -21,19 +22,28 @@ const (
 )
 
 // backoff returns the wait after the given number of consecutive failures: 5s, 20s, 80s and so on
-// up to an hour, plus up to 25% jitter.
-func backoff(failures int) time.Duration {
-	wait := min(minBackoff<<(2*min(failures-1, 8)), maxBackoff)
+// up to the limit, plus up to 25% jitter.
+func backoff(failures int, limit time.Duration) time.Duration {
+	wait := min(minBackoff<<(2*min(failures-1, 8)), limit)
 	return wait + rand.N(wait/4)
+}
+
+// validationBackoffLimit returns the longest wait after a failed validation. It grows to a day,
+// because Let's Encrypt eventually pauses a name that fails more than once a day. It shrinks again
+// as the current certificate, which can be nil, approaches its expiry.
+func validationBackoffLimit(failingSince time.Time, leaf *x509.Certificate, now time.Time) time.Duration {
+	limit := min(now.Sub(failingSince)/4, maxValidationBackoff)
+	if leaf != nil && now.Before(leaf.NotAfter) {
+		limit = min(limit, leaf.NotAfter.Sub(now)/4)
+	}
+	return max(limit, maxBackoff)
 }
 
 // scheduleFirstRenewal sets the times for a certificate that has just been issued. They are never
 // immediate, so wrong renewal information or a wrong clock cannot cause a stream of orders.
-func scheduleFirstRenewal(r *fsm.ACMERecord, leaf *x509.Certificate, info acme.RenewalInfo, now time.Time) {
-	r.RenewAt = afterSixths(leaf, 4)
-	applyRenewalInfo(r, leaf, info, now)
-	earliest := now.Add(min(leaf.NotAfter.Sub(now)/4, time.Hour)).UnixMilli()
-	r.RenewAt, r.CheckAt = max(r.RenewAt, earliest), max(r.CheckAt, earliest)
+func scheduleFirstRenewal(r *fsm.ACMERecord, leaf *x509.Certificate, now time.Time) {
+	r.CheckAt = now.Add(min(leaf.NotAfter.Sub(now)/4, time.Hour)).UnixMilli()
+	r.RenewAt = max(afterSixths(leaf, 4), r.CheckAt)
 }
 
 // applyRenewalInfo moves the renewal time into the CA's suggested window, if there is one, and

@@ -72,6 +72,13 @@ func (s *Store) Certificate(host string) *tls.Certificate {
 	return s.load(s.state().ACMERecord(host)).serving
 }
 
+// IsStaging reports whether a host's certificate is from a CA's test environment, which clients do
+// not trust. ACME has no field for this, so it relies on the directory URLs that public CAs use.
+func (s *Store) IsStaging(host string) bool {
+	directory := s.state().ACMERecord(host).Directory
+	return strings.Contains(directory, "staging") || strings.Contains(directory, ".test-api.pki.goog/")
+}
+
 // Default returns the certificate of the first host that has one, or nil.
 func (s *Store) Default() *tls.Certificate {
 	for _, host := range s.state().Settings().ACME.Hosts {

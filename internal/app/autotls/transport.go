@@ -1,10 +1,12 @@
 package autotls
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/json"
 	"errors"
-	"fmt"
+	"io"
 	"net/http"
 	"strconv"
 	"time"
@@ -17,7 +19,8 @@ const (
 )
 
 // A caTransport carries the requests of one task, and honors Retry-After. The ACME client does not
-// expose that header, and retries some failures after a fixed short delay.
+// expose that header, and retries some failures after a fixed short delay. The transport also gives
+// every error response a problem document, which is optional for the CA but carries the status.
 type caTransport struct {
 	base       *http.Transport
 	retryAfter time.Time // from the last response
@@ -49,10 +52,19 @@ func (t *caTransport) RoundTrip(request *http.Request) (*http.Response, error) {
 	}
 	now := time.Now()
 	t.retryAfter, t.refusal = now.Add(parseRetryAfter(response.Header.Get("Retry-After"), now)), nil
-	if response.StatusCode == http.StatusTooManyRequests || response.StatusCode >= 500 {
-		t.refusal = fmt.Errorf("the server responded with status %d (%s)", response.StatusCode, http.StatusText(response.StatusCode))
-	}
 	response.Body = http.MaxBytesReader(nil, response.Body, maxResponseBytes)
+	if response.StatusCode < 400 {
+		return response, nil
+	}
+	body, _ := io.ReadAll(response.Body) // the status is enough if the body is incomplete
+	response.Body.Close()
+	problem := parseProblem(response.StatusCode, body)
+	if response.StatusCode == http.StatusTooManyRequests || response.StatusCode >= 500 {
+		t.refusal = problem
+	}
+	body, _ = json.Marshal(problem)
+	response.Header.Set("Content-Type", "application/problem+json")
+	response.Body, response.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
 	return response, nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
 )
@@ -33,13 +34,13 @@ certificates that the queried replica has loaded from files.`,
 				fmt.Fprintln(g.stdout, "No certificates. Set shared.acme.hosts, or cert_file on a listener.")
 			default:
 				printCertificates(g.stdout, s.Certificates, time.Now())
-				printCertificateErrors(g.stdout, s.Certificates)
+				printCertificateErrors(g.stdout, s.Certificates, s.Problems)
 			}
 			return err
 		},
 	}
 	g.addClientFlags(c)
-	c.AddCommand(renewCertificateCommand(g))
+	c.AddCommand(renewCertificateCommand(g), rotateAccountKeyCommand(g))
 	return c
 }
 
@@ -62,11 +63,16 @@ func printCertificates(w io.Writer, list []admin.Certificate, now time.Time) {
 	t.Print(w)
 }
 
-func printCertificateErrors(w io.Writer, list []admin.Certificate) {
+func printCertificateErrors(w io.Writer, list []admin.Certificate, problems []admin.Problem) {
+	printNote := func(note string) { fmt.Fprintln(w, "- "+strings.Join(textfmt.Wrap(note, 78), "\n  ")) }
 	for _, c := range list {
 		if c.Error != "" {
-			note := fmt.Sprintf("%s, after %s: %s", c.Names[0], textfmt.Plural(c.Failures, "failed attempt", "failed attempts"), c.Error)
-			fmt.Fprintln(w, "- "+strings.Join(textfmt.Wrap(note, 78), "\n  "))
+			printNote(fmt.Sprintf("%s, after %s: %s", c.Names[0], textfmt.Plural(c.Failures, "failed attempt", "failed attempts"), c.Error))
+		}
+	}
+	for _, p := range problems {
+		if p.Code == problem.ACMEAccountFailing {
+			printNote(p.Detail)
 		}
 	}
 }
@@ -95,22 +101,45 @@ Each order counts against the CA's rate limits.`,
 		Example: "  quorate certificates renew shop.example.org\n  quorate certificates renew shop.example.org --output json",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			client, err := g.newClient()
-			if err != nil {
-				return err
-			}
-			raw, err := client.do(cmd.Context(), "POST", admin.URLFor("/api/v1/certificates/{host}/renew", args[0], nil), nil)
-			switch {
-			case err != nil:
-				err = fmt.Errorf("certificates renew: %w", err)
-			case g.output == "json":
-				_, err = g.stdout.Write(raw)
-			default:
-				_, err = fmt.Fprintf(g.stdout, "Ordering a certificate for %s.\nRun `quorate certificates` to see the result.\n", args[0])
-			}
-			return err
+			return requestACMEWork(cmd, g, admin.URLFor("/api/v1/certificates/{host}/renew", args[0], nil),
+				"Ordering a certificate for "+args[0]+".\nRun `quorate certificates` to see the result.")
 		},
 	}
 	g.addClientFlags(c)
 	return c
+}
+
+func rotateAccountKeyCommand(g *globals) *cobra.Command {
+	c := &cobra.Command{
+		Use:   "rotate-account-key",
+		Short: "Replace the private key of the ACME account",
+		Long: `Use it if the key may have leaked. The CA then rejects the old key. The
+certificates and their keys stay the same.`,
+		Example: "  quorate certificates rotate-account-key\n  quorate certificates rotate-account-key --output json",
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return requestACMEWork(cmd, g, "/api/v1/certificates/rotate-account-key",
+				"Replacing the key of the ACME account.\nRun `quorate events` to see the result.")
+		},
+	}
+	g.addClientFlags(c)
+	return c
+}
+
+// requestACMEWork posts a request that the leader carries out later, and prints the confirmation.
+func requestACMEWork(cmd *cobra.Command, g *globals, url, confirmation string) error {
+	client, err := g.newClient()
+	if err != nil {
+		return err
+	}
+	raw, err := client.do(cmd.Context(), "POST", url, nil)
+	switch {
+	case err != nil:
+		err = fmt.Errorf("certificates %s: %w", cmd.Name(), err)
+	case g.output == "json":
+		_, err = g.stdout.Write(raw)
+	default:
+		_, err = fmt.Fprintln(g.stdout, confirmation)
+	}
+	return err
 }

@@ -18,7 +18,7 @@ func CertificatesOf(s *fsm.State, now time.Time, parse func(fsm.ACMERecord) *x50
 		c := admin.Certificate{Names: []string{host}, Source: admin.CertificateFromACME, RenewAt: optionalTime(r.RenewAt)}
 		SetCertificateDetails(&c, parse(r))
 		failed := r
-		if account.Failures > 0 { // no host can be renewed without the account
+		if account.Failures > 0 && account.AccountURL == "" { // no host can be renewed without the account
 			failed = account
 			failed.Error = "account registration failed: " + account.Error
 		}

@@ -97,17 +97,22 @@ func (s *Server) acmePeers(ctx context.Context, refresh bool) (peers []autotls.P
 
 // selectCertificate implements tls.Config.GetCertificate. A host's ACME certificate takes precedence
 // over the listener's files, which remain a fallback while it is missing, expired or unsupported by
-// the client.
+// the client. A staging certificate never replaces a valid file for the same host.
 func (l *listenerTLS) selectCertificate(files certificateIndex, hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	if l.acme == nil {
 		return files.get(hello)
 	}
-	cert := l.acme.Certificate(fsm.Lower(hello.ServerName))
+	host, now := fsm.Lower(hello.ServerName), time.Now()
+	cert := l.acme.Certificate(host)
 	switch {
-	case len(files) > 0 && (cert == nil || time.Now().After(cert.Leaf.NotAfter) || hello.SupportsCertificate(cert) != nil):
+	case len(files) > 0 && (cert == nil || now.After(cert.Leaf.NotAfter) || hello.SupportsCertificate(cert) != nil):
 		return files.get(hello)
 	case cert == nil:
 		return l.acme.Default(), nil // if this is nil, crypto/tls sends the alert unrecognized_name
+	case len(files) > 0 && l.acme.IsStaging(host):
+		if file, _ := files.get(hello); now.Before(file.Leaf.NotAfter) && file.Leaf.VerifyHostname(host) == nil {
+			return file, nil
+		}
 	}
 	return cert, nil
 }

@@ -21,7 +21,7 @@ func (s *Server) addCertificates(out *admin.Status, state *fsm.State, members []
 	now := time.Now()
 	automatic := history.CertificatesOf(state, now, s.acme.store.Leaf)
 	out.Certificates = append(automatic, s.certificates.describeFiles(now)...)
-	out.Problems = append(out.Problems, orderProblems(automatic, now)...)
+	out.Problems = slices.Concat(out.Problems, orderProblems(automatic, now), accountProblems(state.ACMERecord(""), now))
 	out.Problems = append(out.Problems, s.acme.problemStarts.stamp(append(servingProblems(state, members), s.emptyListenerProblems(state)...), now)...)
 }
 
@@ -80,8 +80,8 @@ func orderProblems(list []admin.Certificate, now time.Time) []admin.Problem {
 		if c.FailingSince != nil {
 			p.Detail, p.Since = p.Detail+": "+c.Error, *c.FailingSince
 		}
-		if c.RetryAt != nil && c.RetryAt.After(now) {
-			p.Detail += "; next attempt in " + textfmt.Duration(c.RetryAt.Sub(now))
+		if c.RetryAt != nil {
+			p.Detail += describeRetry(*c.RetryAt, now)
 		}
 		if c.NotAfter != nil && c.State == admin.CertificateFailing {
 			p.Code = problem.ACMERenewalFailing
@@ -91,6 +91,22 @@ func orderProblems(list []admin.Certificate, now time.Time) []admin.Problem {
 		}
 	}
 	return slices.Concat(missing[:min(len(missing), maxCertificateProblems)], failing[:min(len(failing), maxCertificateProblems)])
+}
+
+// accountProblems reports a failed change to the registered account, which does not affect the hosts.
+func accountProblems(account fsm.ACMERecord, now time.Time) []admin.Problem {
+	if account.Failures == 0 || account.AccountURL == "" {
+		return nil
+	}
+	return []admin.Problem{{Code: problem.ACMEAccountFailing, Since: time.UnixMilli(account.FailingSince).UTC(),
+		Detail: "ACME account: " + account.Error + describeRetry(time.UnixMilli(account.RetryAt), now)}}
+}
+
+func describeRetry(at, now time.Time) string {
+	if !at.After(now) {
+		return ""
+	}
+	return "; next attempt in " + textfmt.Duration(at.Sub(now))
 }
 
 // servingProblems reports what keeps the replicas from serving the stored certificates.

@@ -49,6 +49,7 @@ const (
 
 	ACMENoCertificate  = "acme_no_certificate"
 	ACMERenewalFailing = "acme_renewal_failing"
+	ACMEAccountFailing = "acme_account_failing"
 )
 
 // Severity determines how `quorate doctor` reports a problem.
@@ -160,6 +161,9 @@ var kinds = []Kind{
 		"An application is served, but not under an alias that belongs to one unavailable worker, such as the name of its machine. Requests for that host name receive 503.",
 		"Restart the worker if clients use that name.",
 		"If the worker is permanently gone, run `quorate contexts forget PATH --alias NAME`.", "applications.md#availability"},
+	{ACMEAccountFailing, Warning, false,
+		"The contact address or the key of the ACME account could not be changed. Certificates are still ordered and renewed.",
+		"Correct the reported cause, such as `shared.acme.email`. The leader retries automatically.", "", "acme.md#the-account"},
 	{HealthCheckFailing, Warning, false,
 		"An application fails its health check on a worker. Its requests go to workers that pass the check, if there are any.",
 		"Read the application's log on that worker. The worker returns automatically when the check passes.", "", "health-checks.md#application-health-checks"},

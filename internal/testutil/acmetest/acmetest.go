@@ -33,10 +33,14 @@ import (
 
 // Paths of Pebble's resources, or their prefixes.
 const (
-	NewOrderPath  = "/order-plz"
-	ChallengePath = "/chalZ/"
-	FinalizePath  = "/finalize-order/"
-	CertPath      = "/certZ/"
+	NewOrderPath    = "/order-plz"
+	ChallengePath   = "/chalZ/"
+	FinalizePath    = "/finalize-order/"
+	CertPath        = "/certZ/"
+	OrderPath       = "/my-order/"
+	AuthzPath       = "/authZ/"
+	KeyChangePath   = "/rollover-account-key"
+	RenewalInfoPath = "/draft-ietf-acme-ari-03/renewalInfo/"
 )
 
 // The credentials for external account binding.
@@ -62,6 +66,7 @@ type CA struct {
 	Requests, Orders atomic.Int64 // requests received, and orders created
 
 	intercept atomic.Pointer[func(http.ResponseWriter, *http.Request) bool]
+	pebble    http.Handler
 }
 
 // Intercept passes each request to f first. If f returns true, the request does not reach Pebble.
@@ -130,6 +135,7 @@ func (ca *CA) proxyTo(address string, transport http.RoundTripper) http.Handler 
 		}
 		return nil
 	}
+	ca.pebble = proxy
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ca.Requests.Add(1)
 		if f := ca.intercept.Load(); f == nil || *f == nil || !(*f)(w, r) {
