@@ -1,4 +1,4 @@
-# The image contains only the static binary and CA certificates. It has no shell.
+# The image contains only the static binary, CA certificates and licenses. It has no shell.
 # To use your own Go module proxy, pass --build-arg GOPROXY=https://proxy.example.
 #
 # This command runs a standalone replica with its data in a volume. Port 8080 is open to all clients.
@@ -27,14 +27,19 @@ RUN go mod download
 COPY --from=source /version /version
 COPY --from=source /src .
 ARG TARGETARCH
-RUN GOARCH=$TARGETARCH go build -pgo=$PGO -ldflags "-s -w $(cat /version)" -o /out/bin/quorate ./cmd/quorate && mkdir -p /out/lib/quorate /out/run/quorate
+RUN GOARCH=$TARGETARCH go build -pgo=$PGO -ldflags "-s -w $(cat /version)" -o /out/bin/quorate ./cmd/quorate
+RUN mkdir -p /out/doc /out/lib /out/run && mkdir -m 0770 /out/lib/quorate /out/run/quorate && \
+    bash .ci/notices linux/$TARGETARCH >/out/doc/THIRD-PARTY-NOTICES.txt && cat LICENSE >/out/doc/LICENSE
 
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
+COPY --from=build /usr/share/doc/ca-certificates/copyright /usr/share/doc/ca-certificates/
+COPY --from=build /out/doc /usr/share/doc/quorate
 COPY --from=build /out/bin/quorate /usr/bin/quorate
-# Named volumes inherit the owner of the directory on which they are mounted.
-COPY --from=build --chown=65532:65532 /out/lib/quorate /var/lib/quorate
-COPY --from=build --chown=65532:65532 /out/run/quorate /run/quorate
+# Named volumes inherit the owner and mode of the directory on which they are mounted. Group 0 can write, because
+# OpenShift runs containers with an arbitrary user ID in that group. COPY preserves only the modes below its source.
+COPY --from=build --chown=65532:0 /out/lib /var/lib
+COPY --from=build --chown=65532:0 /out/run /run
 USER 65532:65532
 # Without a configuration file, `serve` stores its data in ./quorate-data.
 WORKDIR /var/lib/quorate

@@ -61,7 +61,8 @@ func TestCheckContainersFormCluster(t *testing.T) {
 	rows.Add("docker-compose build", "%s (every service has this image)", textfmt.Seconds(time.Since(began)))
 	rows.Add("the image", "%s", inspectImage(t))
 	rows.Add("docker run quorate version", "%s", checkImageVersion(t))
-	rows.Add("docker run quorate", "%s", runStandalone(t))
+	rows.Add("docker run quorate", "%s", runStandalone(t, "65532:65532"))
+	rows.Add("docker run --user 1000680000:0", "%s", runStandalone(t, "1000680000:0"))
 	rows.Add("docker run as the Dockerfile says", "%s", runDocumentedCommand(t))
 
 	p.choosePorts()
@@ -153,7 +154,7 @@ func TestCheckContainersFormCluster(t *testing.T) {
 }
 
 // inspectImage checks the documented properties of the image: an unprivileged user, a single static
-// binary, and directories owned by that user.
+// binary, the licenses, and directories that this user and group 0 can write.
 func inspectImage(t *testing.T) string {
 	t.Helper()
 	if user := runDocker(t, "inspect", "-f", "{{.Config.User}}", "quorate"); user != "65532:65532" {
@@ -184,7 +185,7 @@ func inspectImage(t *testing.T) string {
 			t.Fatal(err)
 		}
 		if h.Typeflag == tar.TypeDir {
-			owned[h.Name] = h.Uid == 65532 && h.Gid == 65532
+			owned[h.Name] = h.Uid == 65532 && h.Gid == 0 && h.Mode&0o777 == 0o770
 			continue
 		}
 		if h.Size == 0 {
@@ -204,15 +205,16 @@ func inspectImage(t *testing.T) string {
 		t.Fatal(err)
 	}
 	slices.Sort(files)
-	if want := []string{"etc/ssl/certs/ca-certificates.crt", "usr/bin/quorate"}; !slices.Equal(files, want) {
+	if want := []string{"etc/ssl/certs/ca-certificates.crt", "usr/bin/quorate", "usr/share/doc/ca-certificates/copyright",
+		"usr/share/doc/quorate/LICENSE", "usr/share/doc/quorate/THIRD-PARTY-NOTICES.txt"}; !slices.Equal(files, want) {
 		t.Errorf("the image holds %v, want %v", files, want)
 	}
 	for _, dir := range []string{"var/lib/quorate/", "run/quorate/"} {
 		if !owned[dir] {
-			t.Errorf("%s does not belong to the image's user", dir)
+			t.Errorf("%s is not writable by the image's user and by group 0", dir)
 		}
 	}
-	return fmt.Sprintf("from scratch: %s; static binary of %.1f MiB; user 65532", strings.Join(files, " and "), float64(size)/(1<<20))
+	return fmt.Sprintf("from scratch: %s; static binary of %.1f MiB; user 65532", strings.Join(files, ", "), float64(size)/(1<<20))
 }
 
 // checkImageVersion checks that the binary in the image reports the repository's version, and
@@ -236,10 +238,10 @@ func checkImageVersion(t *testing.T) string {
 }
 
 // runStandalone starts the image without configuration and stops it again.
-func runStandalone(t *testing.T) string {
+func runStandalone(t *testing.T, user string) string {
 	t.Helper()
 	began := time.Now()
-	id := runDocker(t, "run", "-d", "quorate")
+	id := runDocker(t, "run", "-d", "--user", user, "quorate")
 	defer runDocker(t, "rm", "-f", "-v", id)
 	e2ekit.WaitFor(t, e2ekit.Timeout, "a replica of its own to be healthy", func() error {
 		out, err := exec.Command("docker", "exec", id, "quorate", "health").CombinedOutput()

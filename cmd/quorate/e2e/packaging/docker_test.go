@@ -206,14 +206,17 @@ func importBuilder(t *testing.T, name string) {
 		addCompiled(w, goEnv(t, "GOCACHE"), "compiled"),
 		addFile(w, "/bin/busybox", "bin/busybox"),
 		addFile(w, "/etc/ssl/certs/ca-certificates.crt", "etc/ssl/certs/ca-certificates.crt"),
+		addFile(w, "/usr/share/doc/ca-certificates/copyright", "usr/share/doc/ca-certificates/copyright"),
 		w.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: "tmp/", Mode: 0o1777}),
 	)
-	git, libraries := gitFiles(t)
-	err = errors.Join(err, addFile(w, git, "bin/git"))
-	for _, file := range libraries {
-		err = errors.Join(err, addFile(w, file, strings.TrimPrefix(file, "/")))
+	for _, name := range []string{"git", "bash"} {
+		program, libraries := programFiles(t, name)
+		err = errors.Join(err, addFile(w, program, "bin/"+name))
+		for _, file := range libraries {
+			err = errors.Join(err, addFile(w, file, strings.TrimPrefix(file, "/")))
+		}
 	}
-	for _, tool := range []string{"sh", "mkdir", "cat", "rm"} {
+	for _, tool := range []string{"sh", "mkdir", "cat", "rm", "dirname", "sort"} {
 		err = errors.Join(err, w.WriteHeader(&tar.Header{Typeflag: tar.TypeSymlink, Name: "bin/" + tool, Linkname: "busybox", Mode: 0o777}))
 	}
 	err = errors.Join(err, w.Close(), in.Close(), cmd.Wait())
@@ -222,18 +225,18 @@ func importBuilder(t *testing.T, name string) {
 	}
 }
 
-// gitFiles returns the paths of the git executable and its shared libraries.
-func gitFiles(t *testing.T) (git string, libraries []string) {
+// programFiles returns the paths of an executable and its shared libraries.
+func programFiles(t *testing.T, name string) (program string, libraries []string) {
 	t.Helper()
-	git, err := exec.LookPath("git")
+	program, err := exec.LookPath(name)
 	if err != nil {
 		t.Fatal(err)
 	}
-	out, err := exec.Command("ldd", git).Output()
+	out, err := exec.Command("ldd", program).Output()
 	if err != nil {
-		t.Fatalf("ldd %s: %v", git, err)
+		t.Fatalf("ldd %s: %v", program, err)
 	}
-	return git, regexp.MustCompile(`/\S+`).FindAllString(string(out), -1)
+	return program, regexp.MustCompile(`/\S+`).FindAllString(string(out), -1)
 }
 
 func goEnv(t *testing.T, key string) string {
