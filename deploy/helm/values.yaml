@@ -30,6 +30,15 @@ antiAffinity: preferred
 nodeSelector: {}
 tolerations: []
 podAnnotations: {}
+# An existing ServiceAccount. The pods never mount its token.
+serviceAccountName: ""
+# true lets the platform assign the user and group IDs instead of 65532. "auto" detects OpenShift.
+openShift: auto
+# Each key replaces the chart's default for that key, for the pod and for its container.
+podSecurityContext: {}
+securityContext: {}
+# Further arguments of `quorate health` in the probes, such as a client certificate for config.admin.tls.
+probeArgs: []
 # Must exceed replica.ready_delay plus replica.drain_timeout by 15 seconds.
 terminationGracePeriodSeconds: 90
 serviceMonitor:

@@ -45,11 +45,12 @@ func upgrade(t *testing.T, values string, replicas int) admin.Status {
 	return awaitHealthy(t, replicas)
 }
 
-func awaitHealthy(t *testing.T, replicas int) (s admin.Status) {
+// awaitHealthy waits for the rollout and for a healthy cluster. The flags are those of `quorate status`.
+func awaitHealthy(t *testing.T, replicas int, flags ...string) (s admin.Status) {
 	t.Helper()
 	run(t, "kubectl rollout status statefulset/quorate --timeout 3m")
 	e2ekit.WaitFor(t, 2*e2ekit.Timeout, "a healthy cluster", func() error {
-		out, err := try("kubectl exec quorate-0 -- quorate status -o json")
+		out, err := try("kubectl exec quorate-0 -- quorate status -o json %s", strings.Join(flags, " "))
 		if err == nil && (json.Unmarshal([]byte(out), &s) != nil || !s.Cluster.Healthy || len(s.Replicas) != replicas) {
 			err = fmt.Errorf("want %d replicas: %s", replicas, out)
 		}
@@ -95,18 +96,6 @@ func underLoad(t *testing.T, url, name string, step func(*testing.T)) {
 	})
 }
 
-func TestChartRenders(t *testing.T) {
-	run(t, "helm lint --strict ../helm")
-	if out := run(t, "helm template ../helm --set serviceMonitor.enabled=true,existingSecret=mine"); !strings.Contains(out, "kind: ServiceMonitor") || strings.Contains(out, "kind: Secret") {
-		t.Errorf("want a ServiceMonitor and no Secret:\n%s", out)
-	}
-	for _, values := range []string{"replicas=2", "replica=3", "image.tags=1", "recoverFrom=3", "recoverFrom=0,persistence.enabled=false"} {
-		if _, err := try("helm template ../helm --set %s", values); err == nil {
-			t.Errorf("%s was accepted", values)
-		}
-	}
-}
-
 // useNamespace switches to a new namespace that enforces the restricted Pod Security Standard.
 func useNamespace(t *testing.T, name string) {
 	if os.Getenv("QUORATE_TEST_NODE") == "" {
@@ -122,6 +111,47 @@ func useNamespace(t *testing.T, name string) {
 		}
 		run(t, "kubectl delete namespace %s", name)
 	})
+}
+
+// createAdminSecret creates the Secret of testdata/admin-tls.yaml, and returns the flags that a command
+// in a pod needs. The certificate is also the client certificate and its CA.
+func createAdminSecret(t *testing.T) (flags string) {
+	cert, key := e2ekit.WriteCertificate(t, "127.0.0.1")
+	run(t, "kubectl create secret tls admin --cert %s --key %s", cert, key)
+	return fmt.Sprintf("--ca-file %s.crt --cert-file %[1]s.crt --key-file %[1]s.key", "/etc/quorate/secrets/admin/tls")
+}
+
+// checkProcessIDs checks the user and group of all three replicas, which are visible from the node.
+func checkProcessIDs(t *testing.T, uid, gid int) {
+	t.Helper()
+	if pids := strings.Fields(run(t, "pgrep --euid %d --group %d --full ^/usr/bin/quorate.serve", uid, gid)); len(pids) != 3 {
+		t.Errorf("%d replicas run as %d:%d, want 3", len(pids), uid, gid)
+	}
+}
+
+func TestArbitraryUserWithMutualTLS(t *testing.T) {
+	useNamespace(t, "arbitrary")
+	flags := createAdminSecret(t)
+	run(t, "kubectl create serviceaccount proxy")
+	run(t, "helm install quorate ../helm --values testdata/arbitrary-user.yaml --values testdata/admin-tls.yaml --values testdata/client-auth.yaml "+
+		"--set image.repository=localhost/quorate,serviceAccountName=proxy")
+	awaitHealthy(t, 3, flags)
+	checkProcessIDs(t, 1000680000, 0)
+}
+
+// A rollout changes the user ID and the admin port of replicas that have data.
+func TestUpgradeToArbitraryUserWithTLS(t *testing.T) {
+	useNamespace(t, "converted")
+	flags := createAdminSecret(t)
+	run(t, "helm install quorate ../helm --set image.repository=localhost/quorate")
+	before := awaitHealthy(t, 3)
+	checkProcessIDs(t, 65532, 65532)
+	run(t, "helm upgrade quorate ../helm --reuse-values --values testdata/arbitrary-user.yaml --values testdata/admin-tls.yaml")
+	after := awaitHealthy(t, 3, flags)
+	checkProcessIDs(t, 1000680000, 0)
+	if after.Cluster.ID != before.Cluster.ID || after.Replica.ID != before.Replica.ID {
+		t.Errorf("replica %s of cluster %s became replica %s of cluster %s", before.Replica.ID, before.Cluster.ID, after.Replica.ID, after.Cluster.ID)
+	}
 }
 
 func TestCustomValues(t *testing.T) {

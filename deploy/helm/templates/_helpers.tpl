@@ -29,21 +29,53 @@ metrics:
 {{- end }}
 {{- end }}
 
+{{/* The URL of the admin port inside a pod. */}}
+{{- define "quorate.adminURL" -}}
+{{- $admin := .Values.config.admin | default dict -}}
+{{- $address := $admin.address | default "127.0.0.1:7302" | toString -}}
+{{ if ($admin.tls | default dict).cert_file }}https{{ else }}http{{ end }}://{{ regexReplaceAll `^(0\.0\.0\.0|\[::\])?:` $address "127.0.0.1:" }}
+{{- end }}
+
+{{/*
+The command of a probe, which connects to QUORATE_ADDR. It must not read the configuration file, because
+an upgrade changes that file in pods that still run with the old settings.
+*/}}
+{{- define "quorate.probe" -}}
+{{- $tls := (.Values.config.admin | default dict).tls | default dict -}}
+{{- $extra := .Values.probeArgs | default list -}}
+{{- if and (eq (toString $tls.client_auth) "require") (not (contains "--cert-file" (join " " $extra))) }}
+{{- fail "config.admin.tls.client_auth is require, so the probes need a client certificate: set probeArgs to [--cert-file, FILE, --key-file, FILE]" }}
+{{- end }}
+{{- if $tls.cert_file }}{{ $extra = prepend $extra "--no-verify" }}{{ end -}}
+{{ concat (list "/usr/bin/quorate" "health") .args $extra | toJson }}
+{{- end }}
+
+{{/*
+A security context: the first argument, with the keys of the second. The defaults are not in values.yaml,
+because `helm upgrade --reuse-values` ignores values that a newer chart adds.
+*/}}
+{{- define "quorate.securityContext" -}}
+{{- $context := first . -}}
+{{- range $key, $value := last . }}{{ $_ := set $context $key $value }}{{ end -}}
+{{ toJson $context }}
+{{- end }}
+
 {{/* The pod settings that the replicas and the recovery Job share. It ends inside the container. */}}
 {{- define "quorate.pod" -}}
 {{- $name := include "quorate.name" . -}}
+{{- $pod := dict "runAsNonRoot" true "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") -}}
+{{- $container := dict "allowPrivilegeEscalation" false "readOnlyRootFilesystem" true "capabilities" (dict "drop" (list "ALL")) -}}
+{{- $openShift := ternary .Values.openShift (.Capabilities.APIVersions.Has "security.openshift.io/v1") (kindIs "bool" .Values.openShift) -}}
+{{- if not $openShift }}{{ $pod = merge $pod (dict "runAsUser" 65532 "runAsGroup" 65532 "fsGroup" 65532) }}{{ end -}}
 automountServiceAccountToken: false
+{{- with .Values.serviceAccountName }}
+serviceAccountName: {{ quote . }}
+{{- end }}
 enableServiceLinks: false
 imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
 nodeSelector: {{ toJson .Values.nodeSelector }}
 tolerations: {{ toJson .Values.tolerations }}
-securityContext:
-  runAsNonRoot: true
-  runAsUser: 65532
-  runAsGroup: 65532
-  fsGroup: 65532
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile: {type: RuntimeDefault}
+securityContext: {{ include "quorate.securityContext" (list $pod .Values.podSecurityContext) }}
 volumes:
   - name: config
     configMap: {name: {{ $name }}}
@@ -65,10 +97,7 @@ containers:
     image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
     imagePullPolicy: {{ .Values.image.pullPolicy }}
     resources: {{ toJson .Values.resources }}
-    securityContext:
-      allowPrivilegeEscalation: false
-      readOnlyRootFilesystem: true
-      capabilities: {drop: [ALL]}
+    securityContext: {{ include "quorate.securityContext" (list $container .Values.securityContext) }}
     volumeMounts:
       - {name: data, mountPath: /var/lib/quorate}
       - {name: config, mountPath: /etc/quorate/config, readOnly: true}

@@ -11,6 +11,6 @@ spec:
   template:
     spec:
       restartPolicy: OnFailure
-      {{- include "quorate.pod" (dict "Values" .Values "Release" .Release "Chart" .Chart "claim" (print "data-" $pod)) | nindent 6 }}
+      {{- include "quorate.pod" (dict "Values" .Values "Release" .Release "Chart" .Chart "Capabilities" .Capabilities "claim" (print "data-" $pod)) | nindent 6 }}
           args: [recover, --yes, --config, /etc/quorate/config/quorate.yaml, --set, replica.name={{ $pod }}]
 {{- end }}

@@ -26,25 +26,29 @@ spec:
           {{- else }}
           preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, podAffinityTerm: {{ toJson $term }}}]
           {{- end }}
-      {{- include "quorate.pod" (dict "Values" .Values "Release" .Release "Chart" .Chart) | nindent 6 }}
+      {{- include "quorate.pod" (dict "Values" .Values "Release" .Release "Chart" .Chart "Capabilities" .Capabilities) | nindent 6 }}
           args: [serve, --config, /etc/quorate/config/quorate.yaml]
           env:
             - name: QUORATE_CLUSTER__ADVERTISE_ADDRESS
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: QUORATE_ADDR
+              value: {{ include "quorate.adminURL" . | quote }}
           # The startup probe holds a rollout until this replica has joined. It does not run again,
           # so a later loss of quorum does not remove the pod from the Services.
           startupProbe:
             exec:
-              command: [/usr/bin/quorate, health, --joined, --ready-dns, {{ $name }}-ready.{{ include "quorate.domain" . }}.]
+              command: {{ include "quorate.probe" (dict "Values" .Values "args" (list "--joined" "--ready-dns" (printf "%s-ready.%s." $name (include "quorate.domain" .)))) }}
             periodSeconds: 2
             timeoutSeconds: 5
             failureThreshold: 1800
           readinessProbe:
-            exec: {command: [/usr/bin/quorate, health]}
+            exec:
+              command: {{ include "quorate.probe" (dict "Values" .Values "args" (list)) }}
             periodSeconds: 3
             timeoutSeconds: 5
           livenessProbe:
-            exec: {command: [/usr/bin/quorate, health, --live]}
+            exec:
+              command: {{ include "quorate.probe" (dict "Values" .Values "args" (list "--live")) }}
             timeoutSeconds: 5
             failureThreshold: 6
   {{- if .Values.persistence.enabled }}

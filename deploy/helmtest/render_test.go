@@ -1,0 +1,82 @@
+//go:build check
+
+package helmtest
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+func TestChartRenders(t *testing.T) {
+	run(t, "helm lint --strict ../helm")
+	if out := run(t, "helm template ../helm --set serviceMonitor.enabled=true,existingSecret=mine"); !strings.Contains(out, "kind: ServiceMonitor") || strings.Contains(out, "kind: Secret") {
+		t.Errorf("want a ServiceMonitor and no Secret:\n%s", out)
+	}
+	for _, values := range []string{"replicas=2", "replica=3", "image.tags=1", "recoverFrom=3", "recoverFrom=0,persistence.enabled=false",
+		"openShift=yes", "podSecurityContext=1", "config.admin.tls.cert_file=/c,config.admin.tls.client_auth=require"} {
+		if _, err := try("helm template ../helm --set %s", values); err == nil {
+			t.Errorf("%s was accepted", values)
+		}
+	}
+}
+
+// The StatefulSet and the recovery Job get the same security settings.
+func TestSecuritySettings(t *testing.T) {
+	const (
+		fixedIDs   = `{"fsGroup":65532,"fsGroupChangePolicy":"OnRootMismatch","runAsGroup":65532,"runAsNonRoot":true,"runAsUser":65532,"seccompProfile":{"type":"RuntimeDefault"}}`
+		withoutIDs = `{"fsGroupChangePolicy":"OnRootMismatch","runAsNonRoot":true,"seccompProfile":{"type":"RuntimeDefault"}}`
+		openShift  = "--api-versions security.openshift.io/v1"
+	)
+	for flags, want := range map[string]string{
+		"":                                      fixedIDs,
+		openShift:                               withoutIDs,
+		openShift + " --set openShift=false":    fixedIDs,
+		"--set openShift=true":                  withoutIDs,
+		"--set podSecurityContext.runAsGroup=0": `"runAsGroup":0,"runAsNonRoot":true,"runAsUser":65532,`,
+		"--values testdata/arbitrary-user.yaml": `"readOnlyRootFilesystem":true,"runAsUser":1000680000}`,
+		"--set securityContext.readOnlyRootFilesystem=false": `{"allowPrivilegeEscalation":false,"capabilities":{"drop":["ALL"]},"readOnlyRootFilesystem":false}`,
+		"--set serviceAccountName=proxy":                     `serviceAccountName: "proxy"`,
+	} {
+		if out := run(t, "helm template ../helm --set recoverFrom=0 %s", flags); strings.Count(out, want) != 2 {
+			t.Errorf("with %q, want twice %s in:\n%s", flags, want, out)
+		}
+	}
+}
+
+func TestProbesFollowAdminSettings(t *testing.T) {
+	for values, url := range map[string]string{
+		"replicas=3":                          "http://127.0.0.1:7302",
+		"config.admin.address=:9000":          "http://127.0.0.1:9000",
+		"config.admin.address=0.0.0.0:9000":   "http://127.0.0.1:9000",
+		"config.admin.address=[::]:9000":      "http://127.0.0.1:9000",
+		"config.admin.address=[::1]:9000":     "http://[::1]:9000",
+		"config.admin.address=localhost:9000": "http://localhost:9000",
+		"config.admin.tls.cert_file=/c":       "https://127.0.0.1:7302",
+	} {
+		out, unverified := run(t, "helm template ../helm --set %s", values), 0
+		if strings.HasPrefix(url, "https") {
+			unverified = 3
+		}
+		if !strings.Contains(out, `value: "`+url+`"`) || strings.Count(out, "--no-verify") != unverified {
+			t.Errorf("with %s, want %s and %d probes with --no-verify in:\n%s", values, url, unverified, out)
+		}
+	}
+}
+
+// `helm upgrade --reuse-values` uses the defaults of the installed chart instead of values.yaml.
+func TestValuesOfFirstReleaseAreEnough(t *testing.T) {
+	chart := t.TempDir()
+	if err := os.CopyFS(chart, os.DirFS("../helm")); err != nil {
+		t.Fatal(err)
+	}
+	run(t, "cp testdata/values-0.1.0.yaml %s", filepath.Join(chart, "values.yaml"))
+	render := func(chart string) string {
+		return regexp.MustCompile(`(?m)^#.*\n`).ReplaceAllString(run(t, "helm template %s --set existingSecret=mine", chart), "")
+	}
+	if got, want := render(chart), render("../helm"); got != want {
+		t.Errorf("got:\n%s\nwant:\n%s", got, want)
+	}
+}
