@@ -75,10 +75,6 @@ func (sr *simRunner) runFault(ctx context.Context, f Fault) error {
 		sr.awaitRecovery(ctx, history.WorkersAgain+after, workersWithin, sr.allRegistered)
 		sr.healing.Store(false)
 	}
-	// Inspect now, because a later change of the same worker would repair a replica's wrong belief.
-	if slices.ContainsFunc(workerFaults, func(w Fault) bool { return w.Name == f.Name }) {
-		sr.inspect(ctx)
-	}
 	return nil
 }
 

@@ -16,9 +16,10 @@ import (
 // as the checks of single requests assume. The features that distinguish between workers apply to
 // the other paths, which the inspections request.
 const (
-	shopPath   = "/shop"   // on the production workers
-	portalPath = "/portal" // also on the test worker and the first static worker
-	docsPath   = "/docs"   // only on the static workers
+	shopPath    = "/shop"    // on the production workers
+	portalPath  = "/portal"  // also on the test worker and the first static worker
+	stoppedPath = "/stopped" // on the first production worker, which never starts it
+	docsPath    = "/docs"    // only on the static workers
 )
 
 const (

@@ -3,7 +3,7 @@ package sim
 import (
 	"context"
 	"errors"
-	"fmt"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// inspect records where every replica sends new sessions, and whether its explanations agree. No
+// inspect records where every replica sends new sessions, and whether its reports agree. No
 // fault may be in progress. The operator waits meanwhile, so that all workers are in service.
 func (sr *simRunner) inspect(ctx context.Context) {
 	sr.operatorBusy <- struct{}{}
@@ -42,9 +42,9 @@ func (sr *simRunner) probes() []workload.Probe {
 		static = append(static, s.name)
 	}
 	visit := func(path string, want ...string) workload.Probe {
-		return workload.Probe{Who: "visitor", Host: "localhost", Path: path + "/", Want: want}
+		return workload.Probe{Who: "visitor", Host: "localhost", Path: path + "/", Want: want, App: path}
 	}
-	list := []workload.Probe{visit(shopPath, production...)}
+	list := []workload.Probe{visit(shopPath, production...), visit(stoppedPath, "503")}
 	if static != nil {
 		list = append(list, visit(docsPath, static...), visit(portalPath, append(static[:1:1], production...)...))
 	} else {
@@ -54,7 +54,10 @@ func (sr *simRunner) probes() []workload.Probe {
 		list = append(list, workload.Probe{Who: "tester", Host: "localhost", Path: portalPath + "/", Cookie: testerCookie + "=yes", Want: test})
 	}
 	if sr.features.Has(feature.Rules) {
-		list = append(list, visit("/private", "403"), visit("/old", "302"), visit("/store", production...))
+		for _, p := range []workload.Probe{visit("/private", "403"), visit("/old", "302"), visit("/store", production...)} {
+			p.App = "" // these paths are not applications
+			list = append(list, p)
+		}
 	}
 	return list
 }
@@ -83,7 +86,9 @@ func (w witness) Why(_ context.Context, p workload.Probe) (string, error) {
 	return d.Node.Route, nil
 }
 
-// ReportsUnavailable is never called, because no probe names an application.
-func (w witness) ReportsUnavailable(context.Context, string) (bool, error) {
-	return false, fmt.Errorf("%s is simulated and has no status report", w.Name)
+// ReportsUnavailable queries the routing table as `quorate status` does, but only with this replica's
+// knowledge of the workers.
+func (w witness) ReportsUnavailable(_ context.Context, app string) (bool, error) {
+	unserved := w.process.Load().router.table.Load().Unserved(func(d route.Deployment) bool { return d.Node.Usable() })
+	return slices.ContainsFunc(unserved, func(u route.Unserved) bool { return u.Path == app }), nil
 }

@@ -94,8 +94,8 @@ func (o operator) undoByRestore(ctx context.Context, who string) {
 }
 
 // restore restores a backup through r as the admin API does, and reports whether the task is over.
-// It waits for a moment at which all workers are running and registered, because a restore would
-// otherwise bring back a worker's former address, and only the worker's next restart corrects that.
+// It waits for a moment at which all workers are running and registered. Otherwise it would bring
+// back a worker's former address, and fail requests at a time that no fault accounts for.
 func (o operator) restore(ctx context.Context, r *Replica, held string, backup []byte) (over bool) {
 	now, err := readState(ctx, r)
 	if err != nil || o.workersRestart.Load() || slices.ContainsFunc(o.workers, func(w *worker) bool {
@@ -114,7 +114,7 @@ func (o operator) restore(ctx context.Context, r *Replica, held string, backup [
 		op.Outcome, op.Note = history.Refused, err.Error()
 		return true
 	}
-	commands := now.TowardBeside(old.State, func(fsm.JVMRoute) bool { return true })
+	commands := now.PlanRestore(old.State, func(fsm.JVMRoute) bool { return true }).Commands
 	for i := range commands {
 		signAsOperator(&commands[i], r)
 	}

@@ -114,7 +114,6 @@ func (c config) simulate(faults []string, happen func(context.Context, *simRunne
 	if err := happen(ctx, sr); err != nil {
 		return err
 	}
-	sr.inspect(ctx)
 	sr.workload.Stop()
 	return sr.finish(ctx)
 }
@@ -250,6 +249,10 @@ func (sr *simRunner) runNemesis(ctx context.Context, plan []Fault) error {
 		syncutil.Sleep(ctx, time.Until(due)+time.Duration(500+sr.rng.IntN(1000))*time.Millisecond)
 		if err := sr.runFault(ctx, f); err != nil {
 			return err
+		}
+		// After a worker's fault, a later change of that worker would repair a replica's wrong belief.
+		if i == len(plan)-1 || slices.ContainsFunc(workerFaults, func(w Fault) bool { return w.Name == f.Name }) {
+			sr.inspect(ctx)
 		}
 	}
 	return syncutil.Sleep(ctx, time.Until(began.Add(sr.length)))

@@ -27,11 +27,20 @@ type workerConfig struct {
 func (sr *simRunner) workerConfigs() (list []workerConfig) {
 	for i := range workers {
 		c := workerConfig{name: fmt.Sprintf("w%d", i+1), address: fmt.Sprintf("10.0.1.%d:8080", i+1), contexts: []client.Context{{Path: shopPath}, {Path: portalPath}}}
+		if i == 0 {
+			c.contexts = append(c.contexts, client.Context{Path: stoppedPath, Stopped: true})
+		}
 		if sr.features.Has(feature.Domains) {
 			c.domain = []string{"east", "west"}[i%2]
 		}
 		if rng := sr.newRand("load " + c.name); rng.IntN(3) == 0 {
-			c.load = func() int { return 60 + 10*rng.IntN(5) }
+			load := 100
+			c.load = func() int {
+				if rng.IntN(4) == 0 {
+					load = 60 + 10*rng.IntN(5)
+				}
+				return load
+			}
 		}
 		list = append(list, c)
 	}
