@@ -33,7 +33,7 @@ func checkFloatingIPs(f *analysis) Verdict {
 		if o.Via == "" && o.Note != history.AllDown {
 			vacant[o.What] = append(vacant[o.What], spanOf(o))
 		}
-		if len(strings.Fields(o.Saw)) > 1 {
+		if len(strings.Fields(o.Saw)) > 1 && !f.isLeftoverOverlap(o) {
 			shared[o.What] = append(shared[o.What], spanOf(o))
 		}
 	}

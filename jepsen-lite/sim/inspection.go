@@ -87,8 +87,11 @@ func (w witness) Why(_ context.Context, p workload.Probe) (string, error) {
 }
 
 // ReportsUnavailable queries the routing table as `quorate status` does, but only with this replica's
-// knowledge of the workers.
+// knowledge of the workers. It ignores what concerns only other hosts than that of the probes: under
+// those, only a static worker matches, so testers get 404.
 func (w witness) ReportsUnavailable(_ context.Context, app string) (bool, error) {
 	unserved := w.process.Load().router.table.Load().Unserved(func(d route.Deployment) bool { return d.Node.Usable() })
-	return slices.ContainsFunc(unserved, func(u route.Unserved) bool { return u.Path == app }), nil
+	return slices.ContainsFunc(unserved, func(u route.Unserved) bool {
+		return u.Path == app && (!u.Partial || slices.Contains(u.Hosts, "localhost"))
+	}), nil
 }

@@ -36,7 +36,7 @@ func (sr *simRunner) workerConfigs() (list []workerConfig) {
 		if rng := sr.newRand("load " + c.name); rng.IntN(3) == 0 {
 			load := 100
 			c.load = func() int {
-				if rng.IntN(4) == 0 {
+				if rng.IntN(4) == 0 && !sr.quiet.Load() {
 					load = 60 + 10*rng.IntN(5)
 				}
 				return load
