@@ -10,7 +10,7 @@ import (
 
 // A Step is one line of an explanation: what was examined, and the result.
 type Step struct {
-	Step   string // what was examined: rule, host, context, session, route, domain or choose
+	Step   string // what was examined: rule, host, context, balancer, session, route, domain or choose
 	Detail string
 }
 
@@ -83,6 +83,10 @@ func (tr *trace) addContexts(t *Table, f *Request, s *contextFilter, g *pathGrou
 		}
 	} else if others := t.workersForOtherHosts(s, f.Path.Match); len(others) > 0 {
 		tr.add("host", "%q is not among the hosts served by %s", f.host, textfmt.Some(others, 3))
+	}
+	if g == nil && s.balancer != "" {
+		tr.add("context", "no context path in the balancer %s matches %s", s.balancer, f.Path.Match)
+		return
 	}
 	if g == nil {
 		tr.add("context", "no context path matches %s", f.Path.Match)
@@ -177,7 +181,9 @@ func (s contextStatus) String() string {
 	return "lingering"
 }
 
+// addSession records the choice of the balancer, and the session ID that its settings find.
 func (tr *trace) addSession(e *selection) {
+	tr.addBalancer(e)
 	name := e.policy.PathParam
 	switch {
 	case e.session.fromAffinity:
@@ -228,7 +234,7 @@ func (tr *trace) addSessionWorker(e *selection) {
 	case e.known:
 		tr.add("route", "%s was removed, but its domain is still known; %s", e.route, force)
 	default:
-		tr.add("route", "%s is not registered", e.session.route)
+		tr.add("route", "%s %s", e.session.route, e.whyUnknown())
 		return
 	}
 	if e.domain != "" {
