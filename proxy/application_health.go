@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"context"
+	"time"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy/internal/apphealth"
@@ -25,4 +26,14 @@ func (p *Proxy) newApplicationMonitor() *apphealth.Monitor {
 // do not, because they make the whole worker unreachable.
 func (f *attemptError) isWorkerFault() bool {
 	return f.kind == failedClosed || f.kind == failedResponse || f.kind == failedTimeout
+}
+
+// minAbandonedWait is how long a client must have waited for its departure to count against the worker.
+const minAbandonedWait = time.Second
+
+// isAbandoned reports whether the client gave up on a worker that had the whole request and sent no
+// response. That counts towards the worker's error rate, because the clients of a hung application
+// usually leave before the response timeout.
+func (x *exchange) isAbandoned(f *attemptError) bool {
+	return f.kind == failedClientGone && !x.facts.PartialBody && x.firstByte < 0 && !x.trip.began.IsZero() && time.Since(x.trip.began) >= minAbandonedWait
 }

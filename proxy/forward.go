@@ -221,6 +221,9 @@ func (p *Proxy) handleResponse(x *exchange, k *ajpExchange, f *attemptError) *at
 		if f.kind == failedClientGone && planted.BlamedWorker.On() {
 			t.health.Suspect(f.err)
 		}
+		if x.isAbandoned(f) {
+			d.Record(true)
+		}
 		x.stopPump()
 		x.releaseConn(false, 0)
 		return f
