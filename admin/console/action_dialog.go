@@ -81,7 +81,7 @@ func (c *Console) loadActionDialog(q *request) (any, error) {
 	}
 	a.setWorkerStage()
 	switch {
-	case a.Known == nil || !slices.Contains([]string{"drain", "hold", "remove"}, a.Do):
+	case a.Known == nil || a.Stage != "ask" || !slices.Contains([]string{"drain", "hold", "remove"}, a.Do):
 	case c.UnservedWithout != nil:
 		a.Without = c.UnservedWithout(a.Worker, a.Context, a.Alias)
 	default:
