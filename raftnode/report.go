@@ -34,6 +34,8 @@ type Report struct {
 	Certificates map[string]time.Time `json:"certificates,omitempty"` // expiry times of certificates that expire soon, by file
 	CRLs         map[string]time.Time `json:"crls,omitempty"`         // the same for certificate revocation lists
 
+	Local *Digests `json:"local,omitempty"` // local settings that should be equal on all replicas; nil in older versions
+
 	TicketKeys string `json:"ticket_keys,omitempty"` // digest of the replica's TicketKeys
 
 	ACME ACMEReport `json:"acme,omitzero"`
@@ -143,6 +145,13 @@ type Draining struct {
 type SeenSessions struct {
 	sessioncount.Sample
 	Complete bool `json:"complete"` // the replica has observed the whole timeout
+}
+
+// Digests allows replicas to compare values without revealing them. The digests are keyed with a
+// cluster secret, so nobody else can test a guess. Without a secret, they cover nothing confidential.
+type Digests struct {
+	Secret string            `json:"secret"` // fingerprint of that secret (Secret.String), or ""
+	ByKey  map[string]string `json:"by_key"` // by configuration key
 }
 
 // Refused describes a worker that may be out of service because a replica rejected one of its MCMP

@@ -23,6 +23,7 @@ func (s *Server) peerReport() raftnode.Report {
 		Unreachable:   unreachable,
 		Unchecked:     unchecked,
 		Shared:        s.sharedKeyDrift(),
+		Local:         s.localDigests.published.Load(),
 		Certificates:  s.certificates.expiringSoon(time.Now()),
 		CRLs:          s.certificates.overdueCRLs(time.Now()),
 		ACME:          s.acmeReport(),

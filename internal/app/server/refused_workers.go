@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -24,22 +25,24 @@ func (s *Server) recentRefusals() (list []raftnode.Refused) {
 }
 
 // refusalProblems returns a problem for each worker that any replica has rejected.
-func refusalProblems(members []raftnode.Member, now time.Time) (problems []raftnode.Problem) {
-	for _, r := range refusedWorkers(members, now) {
+func refusalProblems(s *fsm.State, members []raftnode.Member, now time.Time) (problems []raftnode.Problem) {
+	for _, r := range refusedWorkers(s, members, now) {
 		problems = append(problems, raftnode.Problem{Code: problem.WorkerRefused, Since: r.Since,
 			Detail: "worker " + cmp.Or(r.Worker, "without a name") + " from " + r.Source + " refused: " + r.Why})
 	}
 	return problems
 }
 
-// refusedWorkers lists the workers that any replica has rejected. Workers usually send the same
-// messages to all replicas, so duplicates are removed.
-func refusedWorkers(members []raftnode.Member, now time.Time) (list []admin.RefusedWorker) {
+// refusedWorkers lists the workers that a reachable replica has rejected, and that have not registered
+// since. Workers usually send the same messages to all replicas, so duplicates are removed.
+func refusedWorkers(s *fsm.State, members []raftnode.Member, now time.Time) (list []admin.RefusedWorker) {
 	var all []raftnode.Refused
 	for _, m := range members {
 		for _, r := range m.Report.Refused {
 			r.Age += m.ReportAge.Milliseconds()
-			all = append(all, r)
+			if m.Reachable && !hasRegisteredSince(s, r, now) {
+				all = append(all, r)
+			}
 		}
 	}
 	slices.SortStableFunc(all, func(a, b raftnode.Refused) int { return cmp.Compare(a.Age, b.Age) })
@@ -52,4 +55,11 @@ func refusedWorkers(members []raftnode.Member, now time.Time) (list []admin.Refu
 		}
 	}
 	return list
+}
+
+// hasRegisteredSince reports whether a rejected worker has since registered, possibly through another
+// replica. It allows for a second of clock skew, because a message can be rejected right after CONFIG.
+func hasRegisteredSince(s *fsm.State, r raftnode.Refused, now time.Time) bool {
+	n := s.Node(fsm.JVMRoute(r.Worker))
+	return n != nil && n.Removed == 0 && n.Source == r.Source && n.Since > now.Add(time.Second).UnixMilli()-r.Age
 }

@@ -45,6 +45,9 @@ func newReloader(s *Server, load func() (*config.Config, error)) *reloader {
 		hup: make(chan os.Signal, 1), usr1: make(chan os.Signal, 1), requests: make(chan func()),
 		running: s.cfg, digests: fileDigests(s.cfg),
 	}
+	if read, err := readCredentials(s.cfg, s.cfg); err == nil { // opening the components reports an error
+		s.localDigests.update(s.cfg, &read)
+	}
 	hostenv.NotifyReload(r.hup, r.usr1)
 	return r
 }
@@ -72,6 +75,7 @@ func (r *reloader) Run(ctx context.Context) error {
 		case <-tick.C:
 			r.s.certificates.reload(true)
 			r.s.certificates.tickets.Rotate()
+			r.s.configFile.refresh(r.s.options.ConfigFile, r.load, r.s.replica.State().State.Settings(), len(r.s.sharedKeyDrift()) > 0)
 		}
 	}
 }
@@ -183,6 +187,8 @@ func (r *reloader) applyConfig() (changed, restart []string, err error) {
 	}
 	r.running = next
 	r.s.latestCfg.Store(conf)
+	r.s.configFile.current.Store(conf)
+	r.s.localDigests.update(next, &t)
 	return changed, restart, nil
 }
 

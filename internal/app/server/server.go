@@ -59,6 +59,8 @@ type Server struct {
 	options       Options
 	cfg           *config.Config                // the configuration as loaded at startup
 	latestCfg     atomic.Pointer[config.Config] // the configuration as most recently loaded
+	configFile    configFile
+	localDigests  localDigests
 	settingsDrift atomic.Pointer[settingsDrift]
 	workerDrift   workerDrift
 	deployCounts  atomic.Pointer[deployCounts]
@@ -108,6 +110,7 @@ func New(o Options) *Server {
 		eventLog:     eventlog.New(o.Config.Replica.DataDir, o.Config.Replica.Name, o.Logs.Logger),
 		certificates: newCertificates(o.Logs.Logger), diverged: make(chan raftnode.Divergence, 1)}
 	s.latestCfg.Store(o.Config)
+	s.configFile.current.Store(o.Config)
 	s.catchUp.done = make(chan struct{})
 	return s
 }

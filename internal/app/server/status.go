@@ -71,19 +71,18 @@ func (s *Server) currentStatus() admin.Status {
 	if k.Waiting != nil {
 		out.Cluster.Forming = s.formingStatus(k.Waiting)
 	}
-	members := s.replica.Members()
+	members, state := s.replica.Members(), s.replica.State().State
 	for _, m := range members {
 		out.Replicas = append(out.Replicas, memberOf(m, out.Replica))
 	}
-	for _, p := range slices.Concat(s.membershipProblems(), s.driftProblems(members), expiryProblems(members, time.Now()), crlProblems(members, time.Now()), overLimitProblems(s.replica.State().State), refusalProblems(members, time.Now()),
-		saturationProblems(members, time.Now()), localFailureProblems(members, time.Now())) {
+	for _, p := range slices.Concat(s.membershipProblems(), s.driftProblems(members), expiryProblems(members, time.Now()), crlProblems(members, time.Now()), overLimitProblems(state), refusalProblems(state, members, time.Now()),
+		localDriftProblems(members), saturationProblems(members, time.Now()), localFailureProblems(members, time.Now())) {
 		if p.Code == problem.Lagging && slices.ContainsFunc(out.Replicas, func(r admin.Replica) bool { return r.Name == p.Replica && r.Reachable && !r.Ready }) {
 			p.Detail += ", not ready"
 		}
 		out.Problems = append(out.Problems, admin.Problem{Code: p.Code, Replica: p.Replica, Detail: p.Detail, Since: p.Since.UTC()})
 	}
 
-	state := s.replica.State().State
 	out.Workers.Holds = append(history.ApplicationsOf(state), workerIntents(state)...)
 	out.Workers.Weights = history.WeightsOf(state)
 	table := s.proxy.Table()
@@ -208,7 +207,7 @@ func (s *Server) sharedKeyDrift() map[string]string {
 	if s.replica.ClusterID() == "" {
 		return nil
 	}
-	conf, now := s.latestCfg.Load(), s.replica.State().State
+	conf, now := s.configFile.current.Load(), s.replica.State().State
 	keys := s.differentSettings(conf, now.Settings())
 	if others := s.workerDrift.differences(conf, now); len(others) > 0 {
 		keys = maps.Clone(keys)
@@ -240,13 +239,15 @@ func describeDrift(d config.Difference) string {
 	return fmt.Sprintf("%s in its file, %s in the cluster", here, there)
 }
 
-// driftProblems returns a problem for each shared key that differs on any replica.
+// driftProblems returns a problem for each shared key that differs on any reachable replica.
 func (s *Server) driftProblems(members []raftnode.Member) []raftnode.Problem {
 	var problems []raftnode.Problem
 	for _, m := range members {
 		keys, since := m.Report.Shared, m.Report.StartedAt
 		if m.Self {
 			keys, since = s.sharedKeyDrift(), s.start
+		} else if !m.Reachable {
+			continue
 		}
 		for _, key := range slices.Sorted(maps.Keys(keys)) {
 			problems = append(problems, raftnode.Problem{Code: problem.ConfigDiffers, Replica: m.Name, Detail: key + ": " + keys[key], Since: since})

@@ -63,7 +63,7 @@ func (w workerView) list() admin.Workers {
 // listFor is like list, with the given state and peer reports.
 func (w workerView) listFor(a raftnode.Applied, members []raftnode.Member, now time.Time) admin.Workers {
 	table := w.proxy.Table()
-	out := admin.Workers{Index: a.Index, Workers: []admin.Worker{}, Away: awayIntents(a.State), Refused: refusedWorkers(members, now), Applications: history.ApplicationsOf(a.State),
+	out := admin.Workers{Index: a.Index, Workers: []admin.Worker{}, Away: awayIntents(a.State), Refused: refusedWorkers(a.State, members, now), Applications: history.ApplicationsOf(a.State),
 		AnyHost: a.State.Settings().UseAlias == "false"}
 	out.AwayWeights = history.AwayWeightsOf(a.State)
 	out.Outages = history.OutagesOf(a.State)

@@ -23,6 +23,8 @@ const (
 	DiskSlow           = "disk_slow"
 	DiskFails          = "disk_fails"
 	ConfigDiffers      = "config_differs"
+	TokensDiffer       = "tokens_differ"
+	SettingsDiffer     = "settings_differ"
 	VersionsDiffer     = "versions_differ"
 	CertificateExpires = "certificate_expires"
 	CRLExpires         = "crl_expires"
@@ -196,6 +198,12 @@ var kinds = []Kind{
 	{PutBack, Warning, false,
 		"In the last hour, a replica restarted from an outdated data directory and had to catch up.",
 		"Never restore a data directory: acknowledged changes can be lost if another replica is down. Use an empty directory instead.", "", "cluster.md#replacing-a-host"},
+	{TokensDiffer, Warning, false,
+		"Replicas use different API tokens, worker tokens or AJP secrets, so a revoked token can still work on some of them. Replicas in one pair of brackets agree.",
+		"Copy the correct file to every replica, and run `quorate reload` on each.", "", "security.md"},
+	{SettingsDiffer, Warning, false,
+		"A local setting that affects how requests are handled differs between replicas. Replicas in one pair of brackets agree.",
+		"Compare `quorate config print --effective` on the replicas. Correct the files, then reload or restart.", "", "operations.md#local-settings"},
 	{VersionsDiffer, Warning, false,
 		"Replicas run different versions of quorate.",
 		"Complete the rolling upgrade on the remaining replicas.", "", "upgrades.md"},

@@ -1,0 +1,43 @@
+package server
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/fsm"
+)
+
+func TestDriftFollowsTheFileWithoutReload(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "quorate.yaml")
+	loads := 0
+	load := func() (*config.Config, error) { loads++; return config.Load(config.Source{File: path}) }
+	var s Server
+	cluster := fsm.DefaultSettings()
+	cluster.NoContextStatus = 410
+	driftAfter := func(text string) map[string]string {
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		for range 3 {
+			s.configFile.refresh(path, load, &cluster, false)
+		}
+		return s.differentSettings(s.configFile.current.Load(), &cluster)
+	}
+	if got := driftAfter("shared: {no_context_status: 404}"); got["shared.no_context_status"] != "404 in its file, 410 in the cluster" {
+		t.Errorf("before the edit: %v", got)
+	}
+	if got := driftAfter("shared: {no_context_status: 410} # edited"); len(got) > 0 {
+		t.Errorf("after the edit: %v", got)
+	}
+	if got := driftAfter("shared: {"); len(got) > 0 || loads != 3 {
+		t.Errorf("with an invalid file: %v, after %d loads", got, loads)
+	}
+	for range 2 {
+		s.configFile.refresh(path, load, new(cluster), false)
+	}
+	if s.configFile.refresh(path, load, &cluster, true); loads != 4 {
+		t.Errorf("%d loads, want one more after settings were applied that differ from the file", loads)
+	}
+}

@@ -1,0 +1,146 @@
+package server
+
+import (
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+
+	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/raftnode"
+)
+
+// Tokens and most settings are local to each replica, so a change can miss one. Replicas therefore
+// publish digests of the values in effect, and the status reports those that differ.
+
+// comparedSettings are the local keys and sections that decide how a request is handled. Addresses,
+// file names and capacity limits are omitted, because they can depend on the host.
+var comparedSettings = []string{
+	"traffic.trusted_proxies", "traffic.trust_client_cert_headers", "traffic.body_min_rate", "traffic.disallowed_methods",
+	"traffic.underscores_in_headers", "traffic.timeouts", "traffic.path",
+	"traffic.limits.header_bytes", "traffic.limits.headers", "traffic.limits.request_line_bytes", "traffic.limits.body_bytes",
+	"upstream.connect_timeout", "upstream.response_timeout", "upstream.response_timeout_default", "upstream.max_request_time",
+	"upstream.retry", "upstream.http", "upstream.ajp.max_packet_bytes", "upstream.tls.verify", "upstream.tls.server_name",
+	"upstream.tls.min_version", "upstream.upgrade", "upstream.health", "upstream.forwarded",
+}
+
+// The files whose contents are compared.
+const (
+	adminTokensKey = "admin.tokens_file"
+	mcmpTokensKey  = "mcmp.tokens_file"
+	ajpSecretKey   = "upstream.ajp.secret_file"
+)
+
+// healthHeadersKey is the only compared setting whose value can be confidential.
+const healthHeadersKey = "upstream.health.headers"
+
+// localDigests maintains the digests that this replica publishes.
+type localDigests struct {
+	secret    *raftnode.Secret  // the cluster secret in use, or nil
+	contents  map[string]string // the tokens and secrets in effect, by key
+	published atomic.Pointer[raftnode.Digests]
+}
+
+// update recomputes the digests for a configuration that has taken effect together with the given
+// credentials. It must not be called concurrently with itself.
+func (l *localDigests) update(cfg *config.Config, read *credentials) {
+	if l.contents == nil {
+		l.contents = map[string]string{adminTokensKey: "", mcmpTokensKey: ""}
+	}
+	if len(read.secrets) > 0 {
+		l.secret = &read.secrets[0]
+	}
+	if read.taken[adminTokensKey] {
+		var lines []string
+		for _, t := range read.admin {
+			lines = append(lines, t.Name+" "+t.Role+" "+l.ifKeyed(hex.EncodeToString(t.Hash[:])))
+		}
+		l.contents[adminTokensKey] = joinAsSet(lines)
+	}
+	if read.taken[mcmpTokensKey] {
+		tokens := joinAsSet(read.mcmp)
+		l.contents[mcmpTokensKey] = strconv.Itoa(strings.Count(tokens, "\n")+1) + " " + l.ifKeyed(tokens)
+	}
+	if secret, err := ajpSecret(cfg); err == nil {
+		l.contents[ajpSecretKey] = strconv.FormatBool(secret != "") + " " + l.ifKeyed(secret)
+	}
+	values := cfg.Values(comparedSettings...)
+	values[healthHeadersKey] = l.ifKeyed(values[healthHeadersKey])
+	maps.Copy(values, l.contents)
+	if len(cfg.Traffic.Listeners) == 0 {
+		maps.DeleteFunc(values, func(key, _ string) bool { return key != adminTokensKey && key != mcmpTokensKey })
+	}
+	if len(cfg.MCMP.Listeners) == 0 {
+		delete(values, mcmpTokensKey)
+	}
+	digests := raftnode.Digests{ByKey: values}
+	var macKey []byte
+	if l.secret != nil {
+		digests.Secret, macKey = l.secret.String(), l.secret[:]
+	}
+	for key, value := range values {
+		mac := hmac.New(sha256.New, macKey)
+		mac.Write([]byte("quorate local setting v1\x00" + key + "\x00" + value))
+		values[key] = hex.EncodeToString(mac.Sum(nil)[:8])
+	}
+	l.published.Store(&digests)
+}
+
+// ifKeyed returns a confidential value if the digests are keyed, and otherwise "". A cluster that uses
+// only cluster.tls has no secret, and an unkeyed digest would allow guesses to be tested.
+func (l *localDigests) ifKeyed(value string) string {
+	if l.secret == nil {
+		return ""
+	}
+	return value
+}
+
+// joinAsSet joins lines so that their order and repetitions do not matter.
+func joinAsSet(lines []string) string {
+	return strings.Join(slices.Compact(slices.Sorted(slices.Values(lines))), "\n")
+}
+
+// localDriftProblems returns a problem for each local setting or token file that differs between
+// reachable replicas. It compares only digests that were made with the same secret, and ignores
+// replicas that publish none for a key, such as older versions.
+func localDriftProblems(members []raftnode.Member) (problems []raftnode.Problem) {
+	type setting struct{ key, secret string }
+	replicas := map[setting]map[string][]string{} // by digest
+	for _, m := range members {
+		d := m.Report.Local
+		if d == nil || !m.Reachable {
+			continue
+		}
+		for key, digest := range d.ByKey {
+			s := setting{key, d.Secret}
+			if replicas[s] == nil {
+				replicas[s] = map[string][]string{}
+			}
+			replicas[s][digest] = append(replicas[s][digest], m.Name)
+		}
+	}
+	for s, byDigest := range replicas {
+		if len(byDigest) == 1 {
+			continue
+		}
+		var groups []string
+		for _, names := range byDigest {
+			slices.SortFunc(names, textfmt.Natural)
+			groups = append(groups, "["+strings.Join(names, ", ")+"]")
+		}
+		slices.SortFunc(groups, textfmt.Natural)
+		p := raftnode.Problem{Code: problem.SettingsDiffer, Detail: s.key + " differs between " + strings.Join(groups, " and ")}
+		if s.key == adminTokensKey || s.key == mcmpTokensKey || s.key == ajpSecretKey {
+			p.Code, p.Detail = problem.TokensDiffer, "the content of "+p.Detail
+		}
+		problems = append(problems, p)
+	}
+	slices.SortFunc(problems, func(a, b raftnode.Problem) int { return strings.Compare(a.Detail, b.Detail) })
+	return problems
+}
