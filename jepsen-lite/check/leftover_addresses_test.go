@@ -15,6 +15,7 @@ func TestOnlyAnExpiringAddressOfAReplicaWithoutDataMayOverlap(t *testing.T) {
 		want          Result
 	}{
 		{history.EmptyDisk, "lb1", 2500 * time.Millisecond, Held},
+		{history.OldDisk, "lb1", 3005 * time.Millisecond, Held},
 		{history.EmptyDisk, "lb1", 3500 * time.Millisecond, Violated},
 		{history.EmptyDisk, "lb2", 2500 * time.Millisecond, Violated},
 		{"", "lb1", 2500 * time.Millisecond, Violated},
