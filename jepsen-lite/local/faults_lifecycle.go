@@ -2,7 +2,6 @@ package local
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -18,7 +17,7 @@ import (
 // mod_cluster's Java client: DISABLE-APP, STOP-APP and REMOVE-APP, and after a start CONFIG and
 // whatever INFO shows to be missing.
 var lifecycleFaults = []Fault{
-	{Name: "restart-worker", Text: "a worker restarts gracefully, sometimes with another port or alias", inject: (*localRunner).restartOneWorker},
+	{Name: "restart-worker", Text: "a worker restarts gracefully, sometimes with another port or other aliases", inject: (*localRunner).restartOneWorker},
 	{Name: "restart-workers", Text: "all workers of an application restart gracefully at the same time", inject: (*localRunner).restartShop},
 	{Name: "restart-leaderless", Text: "two workers restart gracefully while a majority of the replicas is down", inject: (*localRunner).restartWithoutQuorum},
 	{Name: "stop-application", Text: "an application is stopped on all of its workers", inject: (*localRunner).stopApplication},
@@ -43,16 +42,14 @@ func shutDown(ctx context.Context, workers ...*worker) time.Time {
 }
 
 // randomStart returns how a worker starts again: usually unchanged, but sometimes on another port
-// or with its other alias.
+// or with other aliases.
 func (l *localRunner) randomStart(w *worker) workerStart {
 	start := sameStart(w)
 	switch l.rng.IntN(4) {
 	case 0:
 		start.listen = ""
 	case 1:
-		if start.alias = defaultAlias; w.alias == defaultAlias {
-			start.alias = otherAlias
-		}
+		start.otherAliases = true
 	}
 	return start
 }
@@ -139,14 +136,13 @@ func (l *localRunner) stopApplication(ctx context.Context) (string, error) {
 		workers = []*worker{l.registeredWorkerOf(feature.Solo)}
 	}
 	app := workers[0].spec.App
-	var errs []error
+	// The errors are ignored, because a worker repairs a failed message in its next status period.
 	for _, w := range workers {
-		_, err := w.MCMP.StopContext(ctx, "", app)
-		errs = append(errs, err)
+		w.MCMP.StopContext(ctx, "", app)
 	}
 	l.inspect(ctx, workers...)
 	for _, w := range workers {
-		errs = append(errs, w.MCMP.Deploy(ctx, "", app))
+		w.MCMP.Deploy(ctx, "", app)
 	}
-	return app, errors.Join(errs...)
+	return app, l.awaitRoutable(ctx, workers...)
 }

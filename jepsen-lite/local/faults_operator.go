@@ -85,7 +85,10 @@ func (l *localRunner) restoreDuringRedeployment(ctx context.Context) (who string
 		return w.Name, err
 	}
 	l.changeSettings(ctx, l.rng)
-	err = errors.Join(l.insist(ctx, l.rng, release), w.MCMP.Undeploy(ctx, "", feature.Shop), restore(), w.MCMP.Deploy(ctx, "", feature.Shop))
+	err = l.insist(ctx, l.rng, release)
+	w.MCMP.Undeploy(ctx, "", feature.Shop) // a worker repairs a failed message in its next status period
+	err = errors.Join(err, restore())
+	w.MCMP.Deploy(ctx, "", feature.Shop)
 	if err == nil {
 		l.inspectAfterDelay(ctx, w)
 	}

@@ -57,14 +57,13 @@ func (l *localRunner) runProbes(ctx context.Context, probes []workload.Probe) {
 	all.Wait()
 }
 
-// probes returns a probe for each site, each alias that only some workers of feature.Shop have, an
-// existing session and each probe of the settings. All workers except those in the out list are
-// expected to serve them.
+// probes returns a probe for each site, for the name of a machine, for an existing session and for
+// each probe of the settings. All workers except those in the out list are expected to serve them.
 func (l *localRunner) probes(out []*worker) (probes []workload.Probe) {
 	healthy := slices.DeleteFunc(l.allWorkers(), func(w *worker) bool { return slices.Contains(out, w) })
-	workersOf := func(s site, alias string) (names []string) {
+	workersOf := func(s site) (names []string) {
 		for _, w := range healthy {
-			if siteOf(w.spec) == s && (alias == "" || alias == w.alias) {
+			if siteOf(w.spec) == s {
 				names = append(names, w.Name)
 			}
 		}
@@ -77,21 +76,20 @@ func (l *localRunner) probes(out []*worker) (probes []workload.Probe) {
 		probes = append(probes, p)
 	}
 	for _, s := range l.sites {
-		p := workload.Probe{Path: s.app + "/", App: s.app, Want: workersOf(s, "")}
+		p := workload.Probe{Path: s.app + "/", App: s.app, Want: workersOf(s)}
 		if s.optIn != "" {
 			p.Who, p.Cookie, p.App = "tester", s.optIn, "" // status describes the site of other clients
 		}
 		add(p)
 	}
 	shop := l.sites[0]
-	for _, alias := range []string{defaultAlias, otherAlias} {
-		if names := workersOf(shop, alias); names != nil && len(names) < len(workersOf(shop, "")) {
-			add(workload.Probe{Who: "visitor-of-" + alias, Host: alias, Path: shop.app + "/", Want: names})
-		}
+	if i := slices.IndexFunc(healthy, func(w *worker) bool { return w.named }); i >= 0 {
+		w := healthy[i]
+		add(workload.Probe{Who: "visitor-of-" + w.machineName(), Host: w.machineName(), Path: w.spec.App + "/", Want: []string{w.Name}})
 	}
 	for _, x := range append([]feature.Probe{{Path: shop.app + "/"}}, l.operator.settings.Probes...) {
 		p := workload.Probe{Who: x.Who, Path: x.Path, Cookie: x.Cookie}
-		switch names := workersOf(shop, ""); {
+		switch names := workersOf(shop); {
 		case x.Status != 0:
 			p.Want = []string{strconv.Itoa(x.Status)}
 		case x.ServedBy != "":

@@ -159,7 +159,7 @@ func (l *localRunner) startCluster(ctx context.Context) error {
 	for i := range deployers {
 		// The names sort after the other applications, because status names only the first few that
 		// are unavailable.
-		w, err := l.newWorker(feature.Worker{Name: fmt.Sprintf("webapp%d", i+1), App: "/"}, workerStart{})
+		w, err := l.newWorker(feature.Worker{Name: fmt.Sprintf("webapp%d", i+1), App: "/"}, false, workerStart{})
 		if err != nil {
 			return err
 		}

@@ -1,7 +1,6 @@
 package local
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -32,7 +31,7 @@ func (l *localRunner) statusPeriod() time.Duration {
 type worker struct {
 	*localcluster.Worker
 	spec  feature.Worker
-	alias string // the alias that the worker registers in addition to feature.Host
+	named bool // the worker also registers the name of its machine as an alias
 
 	unready atomic.Bool // the health page fails
 	failing atomic.Bool // all other pages fail
@@ -40,18 +39,23 @@ type worker struct {
 
 // workerStart holds what can differ between the incarnations of a worker.
 type workerStart struct {
-	listen string // the listen address; default a free port
-	alias  string // default defaultAlias
+	listen       string // the listen address; default a free port
+	otherAliases bool   // add or drop the name of the machine
 
 	// beforeStatus, if set, is called before each STATUS message and can delay it.
 	beforeStatus func()
 }
 
-// The aliases that a worker registers in addition to feature.Host. It has one of them at a time.
-const (
-	defaultAlias = "www.example"
-	otherAlias   = "new.example"
-)
+// machineName returns the host name under which only this worker can be addressed.
+func (w *worker) machineName() string { return w.spec.Name + ".example" }
+
+// aliases returns the aliases that the worker registers in addition to feature.Host.
+func (w *worker) aliases() []string {
+	if w.named {
+		return []string{"www.example", w.machineName()}
+	}
+	return []string{"www.example"}
+}
 
 // stopTimeout is how long a worker that shuts down waits for its requests before it unregisters. It
 // is shorter than the slow requests, so that some of them outlive the registration.
@@ -64,7 +68,7 @@ func (l *localRunner) allWorkers() []*worker { return slices.Concat(l.workers, l
 func (l *localRunner) startWorkers(ctx context.Context, specs []feature.Worker, list *[]*worker) error {
 	var registering []*worker
 	for _, spec := range specs {
-		w, err := l.newWorker(spec, workerStart{})
+		w, err := l.newWorker(spec, false, workerStart{})
 		if err != nil {
 			return err
 		}
@@ -79,8 +83,7 @@ func (l *localRunner) startWorkers(ctx context.Context, specs []feature.Worker, 
 
 // replaceWorker starts and registers a new incarnation of a worker that has stopped.
 func (l *localRunner) replaceWorker(old *worker, start workerStart) (*worker, error) {
-	start.alias = cmp.Or(start.alias, old.alias)
-	w, err := l.newWorker(old.spec, start)
+	w, err := l.newWorker(old.spec, old.named != start.otherAliases, start)
 	if err != nil {
 		return nil, err
 	}
@@ -94,14 +97,14 @@ func (l *localRunner) replaceWorker(old *worker, start workerStart) (*worker, er
 }
 
 // newWorker starts a web server that can register like mod_cluster's Java client.
-func (l *localRunner) newWorker(spec feature.Worker, start workerStart) (w *worker, err error) {
+func (l *localRunner) newWorker(spec feature.Worker, named bool, start workerStart) (w *worker, err error) {
 	if start.listen == "" {
 		if start.listen, err = localcluster.FreeAddress(0); err != nil {
 			return nil, err
 		}
 	}
 	name := spec.Name
-	w = &worker{spec: spec, alias: cmp.Or(start.alias, defaultAlias)}
+	w = &worker{spec: spec, named: named}
 	var balancers []string
 	via := map[string]string{} // replica name by MCMP address
 	for _, r := range l.cluster.Replicas {
@@ -113,7 +116,7 @@ func (l *localRunner) newWorker(spec feature.Worker, start workerStart) (w *work
 		Intercept: w.servePage,
 		Registration: func(c *client.Config) {
 			c.Node.Type, c.Node.Balancer, c.Node.Domain = spec.Protocol(), spec.Balancer, spec.Domain
-			c.Hosts[0].Aliases = []string{w.alias}
+			c.Hosts[0].Aliases = w.aliases()
 			c.StopTimeout = stopTimeout
 			reports := 0
 			c.Load = func() int {
@@ -212,7 +215,7 @@ func (l *localRunner) checkRoutable(ctx context.Context, workers ...*worker) err
 				return fmt.Errorf("%s has %s at port %d instead of %d", r.Name, w.Name, k.Port, w.Address.Port)
 			case k.Load < 1:
 				return fmt.Errorf("%s has no load factor for %s", r.Name, w.Name)
-			case len(k.Contexts) != 1 || k.Contexts[0].Status != "ENABLED":
+			case len(k.Contexts) != 1 || k.Contexts[0].Status != "ENABLED" || slices.Contains(k.Contexts[0].Aliases, w.machineName()) != w.named:
 				return fmt.Errorf("%s has the applications %v of %s", r.Name, k.Contexts, w.Name)
 			case !k.Reachable[r.Name]:
 				return fmt.Errorf("%s cannot reach %s", r.Name, w.Name)

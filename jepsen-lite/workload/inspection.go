@@ -62,8 +62,13 @@ func Inspect(ctx context.Context, record *history.Writer, replica string, w Witn
 	}
 	var answers []string
 	want := slices.Sorted(slices.Values(p.Want))
+	least := 6*len(want) - 2 // number of requests in a series
 	observe(history.Operation{Kind: history.Survey, Who: p.Who, What: "GET " + p.Path, Want: strings.Join(want, " ")}, func(o *history.Operation) bool {
-		answers, o.Note = sampleAnswers(ctx, w, p)
+		answers, o.Note = sampleAnswers(ctx, w, p, least)
+		// A short series can miss a wrong worker by chance, and repeating it makes that likely.
+		if slices.ContainsFunc(answers, func(a string) bool { return !slices.Contains(want, a) }) {
+			least = 20 * len(want)
+		}
 		o.Saw = strings.Join(answers, " ")
 		return o.Saw == o.Want
 	})
@@ -94,11 +99,11 @@ func Inspect(ctx context.Context, record *history.Writer, replica string, w Witn
 const noAnswer = "nothing"
 
 // sampleAnswers returns the distinct answers to a series of requests in sorted order, and the last
-// error as text. The series ends with a wrong answer, or once every right one has occurred and a
-// further worker would have had its turn. Other clients advance the same round-robin position, so a
+// error as text. The series ends with a wrong answer, or once it has the least number of requests
+// and every right answer has occurred. Other clients advance the same round-robin position, so a
 // worker with a small share can take many requests to appear.
-func sampleAnswers(ctx context.Context, w Witness, p Probe) (answers []string, note string) {
-	least, most := 2*len(p.Want)+2, 40*len(p.Want)
+func sampleAnswers(ctx context.Context, w Witness, p Probe, least int) (answers []string, note string) {
+	most := 40 * len(p.Want)
 	seen := map[string]bool{}
 	for n := 0; n < least || n < most && len(seen) < len(p.Want); n++ {
 		answer, err := w.Request(ctx, p)

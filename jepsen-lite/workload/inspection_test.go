@@ -42,11 +42,12 @@ func TestInspectWaitsForConvergenceAndRecordsWhatStaysWrong(t *testing.T) {
 		right   bool
 		want    []string // the claim and the answers of each operation
 	}{
-		"late but in time": {scriptedWitness{answers: both, why: "w2"}, ConvergeWithin / 2, true, []string{"/w1 w2", "w2/w1 w2", "available/available"}},
-		"lasting 503":      {scriptedWitness{answers: both}, time.Hour, false, []string{"/503"}},
-		"worker left out":  {scriptedWitness{answers: both[:1]}, 0, false, []string{"/w1"}},
-		"further worker":   {scriptedWitness{answers: []string{"w3", "w1", "w2"}}, 0, false, []string{"/w1 w2 w3"}},
-		"false reports":    {scriptedWitness{answers: both, why: "404", unavailable: true}, 0, false, []string{"/w1 w2", "404/w1 w2", "unavailable/available"}},
+		"late but in time":    {scriptedWitness{answers: both, why: "w2"}, ConvergeWithin / 2, true, []string{"/w1 w2", "w2/w1 w2", "available/available"}},
+		"lasting 503":         {scriptedWitness{answers: both}, time.Hour, false, []string{"/503"}},
+		"worker left out":     {scriptedWitness{answers: both[:1]}, 0, false, []string{"/w1"}},
+		"further worker":      {scriptedWitness{answers: []string{"w3", "w1", "w2"}}, 0, false, []string{"/w1 w2 w3"}},
+		"rare further worker": {scriptedWitness{answers: append([]string{"w1", "w3"}, slices.Repeat(both, 12)...)}, 0, false, []string{"/w1 w2 w3"}},
+		"false reports":       {scriptedWitness{answers: both, why: "404", unavailable: true}, 0, false, []string{"/w1 w2", "404/w1 w2", "unavailable/available"}},
 	} {
 		dir := t.TempDir()
 		synctest.Test(t, func(t *testing.T) {
