@@ -27,7 +27,19 @@ func TestFloatingIPs(t *testing.T) {
 		}
 	}
 	one := period{10, "lb1", "lb1"}
+	// The gap lasts from the 5th to the 15th second.
+	gapAt := func(standby string, list ...period) func(*runBuilder) {
+		return func(s *runBuilder) {
+			s.history = append(s.history, history.Operation{Kind: history.StandbyGap, Who: standby, Began: s.clock.Add(5 * time.Second), Ended: s.clock.Add(15 * time.Second)})
+			addresses(list)(s)
+		}
+	}
+	const displaced = "the healthy holder lb1 lost 192.0.2.10"
 	for _, x := range []checkerCase{
+		{name: "holder stays during a standby's gap", build: gapAt("lb2", one, period{1, "lb1", ""}, one, period{10, "lb2", "lb2"})},
+		{name: "gap at the holder of this address", build: gapAt("lb1", one, period{10, "lb2", "lb2"})},
+		{name: "standby displaces the holder", finding: displaced, build: gapAt("lb2", one, period{10, "lb2", "lb2"})},
+		{name: "standby draws the holder's clients", finding: displaced, build: gapAt("lb2", one, period{1, "lb1 lb2", "lb2"}, one)},
 		{name: "short gaps and overlaps", build: addresses([]period{{5, "", ""}, one, {2, "lb1 lb2", "lb2"}, one, {5, "", ""}, one})},
 		{name: "consecutive gaps of different addresses", build: addresses([]period{{4, "", ""}, one}, []period{{4, "lb2", "lb2"}, {4, "", ""}, one})},
 		{name: "no replica runs", build: func(s *runBuilder) {

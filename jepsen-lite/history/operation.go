@@ -51,6 +51,9 @@ const (
 	// Holders is a period in which the running replicas in o.Saw, separated by spaces, had the
 	// floating IP address o.What. o.Via is the holder that clients reached, or "" if there was none.
 	Holders Kind = "holders"
+	// StandbyGap is a period in which the only fault was that the replica o.Who lost its network and
+	// regained it. The floating IP addresses of the other replicas must not move.
+	StandbyGap Kind = "standby gap"
 	// Identity records that the replica o.Who started with the ID o.ID in the cluster o.Saw. o.What
 	// is the state of its disk: EmptyDisk, OldDisk, or "" if the data was intact.
 	Identity Kind = "identity"
@@ -173,7 +176,7 @@ type Operation struct {
 // validate returns an error if o cannot have been written by a Writer.
 func (o *Operation) validate() error {
 	switch o.Kind {
-	case Message, Request, Arrival, Look, Reach, Order, Fault, Down, Cut, Sick, Recovery, Leader, Holders, Identity, Late, Measure, Survey, Report, End:
+	case Message, Request, Arrival, Look, Reach, Order, Fault, Down, Cut, Sick, Recovery, Leader, Holders, StandbyGap, Identity, Late, Measure, Survey, Report, End:
 	default:
 		return fmt.Errorf("unknown operation kind %q", o.Kind)
 	}
