@@ -157,6 +157,7 @@ func TestCheckFloatingIPProblems(t *testing.T) {
 		"192.0.2.12: the address is already configured on eth0": problem.FloatingIPUnusable,
 		"203.0.113.1: no interface has a subnet":                problem.FloatingIPUnusable,
 		"holds the floating IP 203.0.113.1":                     problem.FloatingIPUnassigned,
+		"192.0.2.12 in its host's own network configuration":    problem.FloatingIPConflict,
 		"192.0.2.11 is used by another host":                    problem.FloatingIPConflict,
 		"2001:db8::11 is used by another host":                  problem.FloatingIPConflict,
 	} {

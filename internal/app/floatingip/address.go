@@ -1,6 +1,7 @@
 package floatingip
 
 import (
+	"bytes"
 	"context"
 	"net"
 	"net/netip"
@@ -11,8 +12,6 @@ import (
 )
 
 const (
-	probesPerRound = 3                      // one per tick
-	probePause     = 400 * time.Millisecond // between rounds
 	// A new holder announces often until the address has expired on a crashed predecessor, whose
 	// host responds to ARP and NDP requests until then.
 	burstDuration    = lifetime + time.Second
@@ -20,8 +19,10 @@ const (
 	announceInterval = 2 * time.Second
 	startWait        = 2 * time.Second // how long the first assignment waits for other replicas
 	recordInterval   = 500 * time.Millisecond
-	retryAddAfter    = 5 * time.Second
-	conflictMemory   = 10 * time.Second // how long a holder reports that another host used the address
+	// confirmDelay is how long a new holder waits for a rival's response before it records itself.
+	confirmDelay   = 300 * time.Millisecond
+	retryAddAfter  = 5 * time.Second
+	conflictMemory = 10 * time.Second // how long a holder reports that another host used the address
 )
 
 // An address is an Agent's state for one floating IP address.
@@ -34,6 +35,7 @@ type address struct {
 	addFailed time.Time
 
 	claim    Claim
+	tenure   uint16 // the generation with which the log records, or will record, this holder
 	eligible bool
 	holds    bool
 	handedTo string
@@ -43,19 +45,24 @@ type address struct {
 	taken, renewed, announced, proposed, released time.Time
 	announceNow                                   bool
 
-	rival     *Claim
-	other     net.HardwareAddr // the last other host that used the address
-	otherSeen time.Time
-	conflict  bool
+	holder      knownHolder
+	linkWasDown bool // another replica may have taken the address unnoticed
+	reach       reach
+	inviting    bool
 
-	probe     probeResult // of the last complete round
-	evidence  probeResult // of the current round
-	probes    int         // sent in the current round
-	nextProbe time.Time
+	rival                   *Claim
+	other                   net.HardwareAddr // the last other host that used the address
+	otherID                 uint32           // the ID in its last claim, if any
+	otherSeen, otherClaimed time.Time
+	conflict                bool
 
-	starting                                stopwatch
-	started                                 bool
-	notReady, minority, deferred, contested stopwatch
+	probing  bool
+	probe    probeResult // of the last complete round, or a later response
+	response probeResult // the best one that the prober has not seen yet
+
+	starting                                        stopwatch
+	started                                         bool
+	notReady, minority, deferred, contested, backed stopwatch
 }
 
 // A stopwatch measures for how long a condition has been true without interruption.
@@ -72,19 +79,20 @@ func (s *stopwatch) update(condition bool, now time.Time) time.Duration {
 
 func (s *stopwatch) elapsed() time.Duration { return s.last.Sub(s.since) }
 
-// observe takes note of a packet from another host.
+// observe takes note of a packet which shows that another host has the address.
 func (ip *address) observe(p packet, now time.Time) {
-	// A holder responds to probes with its claim, and restores the caches that another host's packet
-	// may have changed.
-	ip.announceNow = ip.holds
-	if p.probe {
-		return
+	if !bytes.Equal(p.sender, ip.other) {
+		ip.otherID = 0
 	}
 	ip.other, ip.otherSeen = p.sender, now
-	ip.evidence = max(ip.evidence, probeAnswered)
-	ip.probe = max(ip.probe, probeAnswered)
+	result := probeAnswered
 	if p.claim != nil {
-		ip.rival, ip.evidence, ip.probe = p.claim, probeClaimed, probeClaimed
+		result, ip.rival, ip.otherID, ip.otherClaimed = probeClaimed, p.claim, p.claim.ID, now
+	}
+	ip.probe, ip.response = max(ip.probe, result), max(ip.response, result)
+	if ip.holder.id != 0 {
+		ip.holder.heard = now
+		ip.reach.suspectUntil, ip.reach.outvoted, ip.reach.disputed = time.Time{}, false, stopwatch{}
 	}
 }
 
@@ -93,15 +101,16 @@ func (a *Agent) viewOf(ip *address, cluster *Cluster, peers []peer, now time.Tim
 	ip.eligible = cluster.Ready && !a.stopping.Load() && ip.scanned && ip.problem == nil
 	ip.claim.ID, ip.claim.Quorum = a.id, now.Sub(a.lastLeader) < quorumGrace
 	if ip.holds && ip.record.Holder == a.cfg.Name {
-		ip.claim.Epoch = uint16(ip.record.Generation)
+		ip.tenure = uint16(ip.record.Generation)
+		ip.claim.Epoch = ip.tenure
 	}
 	v := view{
 		self:   candidate{name: a.cfg.Name, claim: ip.claim, eligible: ip.eligible, holds: ip.holds},
-		record: ip.record, rival: ip.rival, probe: ip.probe,
+		record: ip.record, tenure: ip.tenure, rival: ip.rival, probe: ip.probe,
 		broken: ip.problem != nil, stopping: a.stopping.Load(),
 		deferredFor: ip.deferred.elapsed(),
 	}
-	var eligiblePeers int
+	var eligiblePeers, heardSinceTaken int
 	var peerHolds, peerHasQuorum bool
 	for _, p := range peers {
 		s := p.status.Address(ip.record.Address)
@@ -109,7 +118,11 @@ func (a *Agent) viewOf(ip *address, cluster *Cluster, peers []peer, now time.Tim
 			v.holderGone = v.holderGone || s.Holds && p.exited && now.Sub(p.heard) < burstDuration
 			continue
 		}
-		v.peers = append(v.peers, candidate{p.status.Name, s.Claim, s.Eligible, s.Holds, now.Sub(p.heard) > silentAfter, s.HandedTo})
+		v.peers = append(v.peers, candidate{name: p.status.Name, claim: s.Claim, eligible: s.Eligible, holds: s.Holds,
+			silent: now.Sub(p.heard) > silentAfter, handedTo: s.HandedTo, hearsHolder: s.HearsHolder, missesHolder: s.MissesHolder})
+		if p.heard.After(ip.taken) {
+			heardSinceTaken++
+		}
 		peerHolds = peerHolds || s.Holds
 		if s.Eligible {
 			eligiblePeers++
@@ -126,16 +139,33 @@ func (a *Agent) viewOf(ip *address, cluster *Cluster, peers []peer, now time.Tim
 	if peerHolds || now.Sub(ip.released) > contactTimeout {
 		ip.handedTo = ""
 	}
-	// Packets from a previous holder are normal shortly after a move.
+	// A replica that was cut off when it took the address still knows a leader for a while, and its
+	// proposal would be committed after its return. It therefore waits until a majority has responded
+	// or the leader has outlasted any such doubt, and then gives the real holder time to object.
+	backed := ip.holds && cluster.HasLeader && (2*heardSinceTaken >= len(cluster.PeerIDs) || now.Sub(ip.taken) > burstDuration)
+	if backed && ip.backed.since.IsZero() && ip.record.Holder != a.cfg.Name {
+		ip.announceNow = true
+	}
+	v.confirmed = ip.backed.update(backed, now) >= confirmDelay
+	a.checkReach(ip, &v, peers, now)
+	a.checkConflict(ip, peers, peerHolds, now)
+	return v
+}
+
+// checkConflict determines whether a host outside the cluster uses the address. Two replicas that
+// hold it are not reported here: their status shows that, and only for as long as it lasts.
+func (a *Agent) checkConflict(ip *address, peers []peer, peerHolds bool, now time.Time) {
+	byPeer := ip.otherSeen.Sub(ip.otherClaimed) < burstDuration &&
+		slices.ContainsFunc(peers, func(p peer) bool { return claimID(p.status.Name) == ip.otherID })
 	// A replica without a quorum cannot distinguish the majority's holder from the holder of another cluster.
-	foreign := ip.probe == probeAnswered || ip.probe == probeClaimed && ip.claim.Quorum
+	foreign := !byPeer && (ip.probe == probeAnswered || ip.probe == probeClaimed && ip.claim.Quorum)
+	// Packets from a previous holder are normal shortly after a move.
 	conflict := ip.contested.update(!ip.holds && !peerHolds && foreign, now) > burstDuration ||
-		ip.holds && ip.otherSeen.Sub(ip.taken) > burstDuration && now.Sub(ip.otherSeen) < conflictMemory
+		ip.holds && !byPeer && ip.otherSeen.Sub(ip.taken) > burstDuration && now.Sub(ip.otherSeen) < conflictMemory
 	if conflict && !ip.conflict {
 		a.cfg.Log.Warn("floating IP used by another host", "address", ip.addr, "mac", ip.other.String())
 	}
 	ip.conflict = conflict
-	return v
 }
 
 // act carries out a decision.
@@ -144,10 +174,10 @@ func (a *Agent) act(ctx context.Context, ip *address, d decision, now time.Time)
 	if d.action != actionHandOver {
 		a.endHandover(ip)
 	}
-	switch d.action {
-	case actionProbe, actionDefer:
-		a.continueProbing(ip, now)
+	if ip.probing = d.action == actionProbe || d.action == actionDefer; ip.probing {
 		return
+	}
+	switch d.action {
 	case actionTake:
 		a.take(ip, d.reason, now)
 	case actionRecord:
@@ -167,27 +197,11 @@ func (a *Agent) act(ctx context.Context, ip *address, d decision, now time.Time)
 		}
 	case actionRelease:
 		a.release(ip, d, now)
+	case actionWithdraw:
+		a.release(ip, d, now)
+		ip.reach.suspectUntil = now.Add(quietAfter + 2*cutOffAfter) // until its own probes can tell
 	}
-	ip.probe, ip.probes, ip.nextProbe, ip.rival = probePending, 0, time.Time{}, nil
-	a.announce(ip, now)
-}
-
-// continueProbing sends the next probe when it is due, or completes the round.
-func (a *Agent) continueProbing(ip *address, now time.Time) {
-	switch {
-	case now.Before(ip.nextProbe):
-	case ip.probes == probesPerRound:
-		ip.probe, ip.probes, ip.nextProbe = ip.evidence, 0, now.Add(probePause)
-		a.wakeUp()
-	default:
-		if ip.probes == 0 {
-			ip.evidence = probeUnanswered
-		}
-		if a.net.send(ip.link, packet{ip: ip.addr, probe: true}) == nil {
-			ip.probes++
-		}
-		ip.nextProbe = time.Now().Add(tick) // not now, which is old if the process was paused
-	}
+	ip.probe, ip.response, ip.rival, ip.inviting = probePending, probePending, nil, false
 }
 
 func (a *Agent) take(ip *address, reason string, now time.Time) {
@@ -196,8 +210,10 @@ func (a *Agent) take(ip *address, reason string, now time.Time) {
 	}
 	ip.holds, ip.taken, ip.announceNow, ip.handedTo, ip.proposed = true, now, true, "", time.Time{}
 	ip.takes++
-	if ip.claim.Epoch = uint16(ip.record.Generation); ip.record.Holder != a.cfg.Name {
-		ip.claim.Epoch++
+	ip.holder, ip.linkWasDown, ip.reach, ip.announced = knownHolder{}, false, reach{}, time.Time{}
+	generation := uint16(ip.record.Generation)
+	if ip.tenure, ip.claim.Epoch = generation, generation; ip.record.Holder != a.cfg.Name {
+		ip.tenure, ip.claim.Epoch = generation+1, generation-1
 	}
 	a.cfg.Log.Info("floating IP acquired", "address", ip.addr, "interface", ip.link.name, "reason", reason)
 }
@@ -238,21 +254,8 @@ func (a *Agent) release(ip *address, d decision, now time.Time) {
 		}
 	}
 	ip.holds, ip.handedTo, ip.released = false, d.successor, now
-	if ip.problem != nil {
-		ip.handedTo = "" // the successor must probe, because this host may now have the address permanently
+	if IsConfiguredOnHost(errorText(ip.problem)) {
+		ip.handedTo = "" // this host still has the address
 	}
 	a.cfg.Log.Info("floating IP released", "address", ip.addr, "to", d.successor, "reason", d.reason)
-}
-
-func (a *Agent) announce(ip *address, now time.Time) {
-	interval := announceInterval
-	switch {
-	case ip.announceNow:
-		interval = tick / 2 // two holders must not provoke each other faster than that
-	case now.Sub(ip.taken) < burstDuration || now.Sub(ip.otherSeen) < burstDuration:
-		interval = burstInterval
-	}
-	if ip.holds && now.Sub(ip.announced) >= interval && a.net.send(ip.link, packet{ip: ip.addr, claim: &ip.claim}) == nil {
-		ip.announced, ip.announceNow = now, false
-	}
 }

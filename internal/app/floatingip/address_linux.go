@@ -14,10 +14,11 @@ import (
 type linuxNetwork struct {
 	listeners []net.Listener
 	sockets   map[socketKey]int // file descriptors for ARP and NDP
+	watches   map[socketKey]int // file descriptors for watchTraffic
 }
 
 func newNetwork(listeners []net.Listener) network {
-	return &linuxNetwork{listeners: listeners, sockets: map[socketKey]int{}}
+	return &linuxNetwork{listeners: listeners, sockets: map[socketKey]int{}, watches: map[socketKey]int{}}
 }
 
 func (n *linuxNetwork) links() ([]link, error) {

@@ -3,7 +3,6 @@ package floatingip
 import (
 	"context"
 	"errors"
-	"hash/fnv"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -70,6 +69,9 @@ type Agent struct {
 
 	// Only the goroutine of Run uses the remaining fields.
 	addresses  []*address
+	ports      map[int]*port // by link index
+	probers    map[probeGroup]*prober
+	macs       []net.HardwareAddr // of all links
 	scanned    time.Time
 	lastLeader time.Time
 	blocked    []netip.Addr // the argument of the last blockConnections call
@@ -81,9 +83,8 @@ func New(cfg Config) *Agent {
 }
 
 func newAgent(cfg Config, n network) *Agent {
-	h := fnv.New32a()
-	h.Write([]byte(cfg.Name))
-	a := &Agent{cfg: cfg, net: n, id: h.Sum32() & 0xffffff, wake: make(chan struct{}, 1), commands: make(chan fsm.Command, fsm.MaxFloatingIPs)}
+	a := &Agent{cfg: cfg, net: n, id: claimID(cfg.Name), wake: make(chan struct{}, 1), commands: make(chan fsm.Command, fsm.MaxFloatingIPs),
+		ports: map[int]*port{}, probers: map[probeGroup]*prober{}}
 	a.cluster.Store(&Cluster{})
 	a.status.Store(&Status{Name: cfg.Name, Run: time.Now().UnixNano()})
 	return a
@@ -97,7 +98,7 @@ func (a *Agent) Run(ctx context.Context) error {
 	a.tasks.Go(func() { a.pollCluster(ctx) })
 	a.tasks.Go(func() { a.recordHolders(ctx) })
 	for {
-		a.step(ctx, time.Now())
+		a.step(ctx)
 		var next <-chan time.Time
 		if len(a.addresses) > 0 {
 			next = time.After(tick)
@@ -156,7 +157,9 @@ func (a *Agent) recordHolders(ctx context.Context) {
 }
 
 // step observes, decides and acts once.
-func (a *Agent) step(ctx context.Context, now time.Time) {
+func (a *Agent) step(ctx context.Context) {
+	packets := a.net.receive()
+	now := time.Now()
 	cluster, stopping := a.cluster.Load(), a.stopping.Load()
 	if cluster.HasLeader {
 		a.lastLeader = now
@@ -168,11 +171,7 @@ func (a *Agent) step(ctx context.Context, now time.Time) {
 			a.renew(ip, now)
 		}
 	}
-	for _, p := range a.net.receive() {
-		if i := slices.IndexFunc(a.addresses, func(ip *address) bool { return ip.addr == p.ip }); i >= 0 {
-			a.addresses[i].observe(p, now)
-		}
-	}
+	a.receive(packets, now)
 	peers := a.peers.list()
 	views := make([]view, len(a.addresses))
 	for i, ip := range a.addresses {
@@ -181,6 +180,7 @@ func (a *Agent) step(ctx context.Context, now time.Time) {
 	for i, d := range decideAll(views) {
 		a.act(ctx, a.addresses[i], d, now)
 	}
+	a.transmit(now)
 	a.updateBlocked()
 	changed := a.publish(stopping)
 	if len(a.addresses) > 0 {
@@ -223,6 +223,12 @@ func (a *Agent) scan(now time.Time) bool {
 	if errors.Is(listErr, errLinksChanging) {
 		return false
 	}
+	a.macs = a.macs[:0]
+	for _, l := range links {
+		if l.mac != nil {
+			a.macs = append(a.macs, l.mac)
+		}
+	}
 	for _, ip := range a.addresses {
 		l, err := findLink(links, ip.addr, a.cfg.Interface)
 		switch {
@@ -249,13 +255,17 @@ func (a *Agent) scan(now time.Time) bool {
 }
 
 func (a *Agent) setProblem(ip *address, err error) {
+	a.logProblem(ip, ip.problem, err)
+	ip.problem = err
+}
+
+func (a *Agent) logProblem(ip *address, old, err error) {
 	switch {
-	case err != nil && errorText(err) != errorText(ip.problem):
+	case err != nil && errorText(err) != errorText(old):
 		a.cfg.Log.Warn("floating IP unusable", "address", ip.addr, "error", err)
-	case err == nil && ip.problem != nil:
+	case err == nil && old != nil:
 		a.cfg.Log.Info("floating IP usable again", "address", ip.addr, "interface", ip.link.name)
 	}
-	ip.problem = err
 }
 
 func errorText(err error) string {

@@ -8,6 +8,7 @@ package floatingip
 
 import (
 	"cmp"
+	"hash/fnv"
 	"slices"
 	"time"
 
@@ -29,9 +30,18 @@ const (
 // A Claim ranks the holders of one address. Each holder announces its claim, so both sides of a
 // conflict compare the same values and exactly one of them wins.
 type Claim struct {
-	Quorum bool   `json:"quorum"`
-	Epoch  uint16 `json:"epoch"` // the generation with which the log records, or will record, this holder
-	ID     uint32 `json:"id"`    // a 24-bit hash of the replica's name
+	Quorum bool `json:"quorum"`
+	// Epoch is the generation with which the log records this holder. Until it does, the epoch is lower
+	// than that of the recorded holder, which therefore keeps the address if it is still there.
+	Epoch uint16 `json:"epoch"`
+	ID    uint32 `json:"id"` // a 24-bit hash of the replica's name
+}
+
+// claimID returns the Claim.ID of a replica, which is neither 0 nor invitationID.
+func claimID(name string) uint32 {
+	h := fnv.New32a()
+	h.Write([]byte(name))
+	return min(max(h.Sum32()&0xffffff, 1), invitationID-1)
 }
 
 func (c Claim) beats(other Claim) bool {
@@ -52,6 +62,9 @@ type candidate struct {
 	holds    bool
 	silent   bool   // its status is overdue, although it is not yet considered down
 	handedTo string // the successor for which it has just released the address
+
+	// These fields are those of the type reach. A peer that is cut off is not eligible.
+	hearsHolder, missesHolder, cutOff bool
 }
 
 // A probeResult is the outcome of probing an address.
@@ -59,6 +72,7 @@ type probeResult int
 
 const (
 	probePending    probeResult = iota
+	probeIsolated               // no response, and no sign that the link works
 	probeUnanswered             // no host has the address
 	probeAnswered               // a host has the address, but no agent announces it
 	probeClaimed                // an agent announces the address
@@ -72,16 +86,21 @@ type view struct {
 	rival  *Claim // the claim that another holder has announced
 
 	// These fields apply to a holder.
-	broken      bool // the link is down, or the address cannot be configured
+	tenure      uint16        // the generation with which the log records, or will record, this holder
+	confirmed   bool          // the cluster is reachable, and no other holder has objected
+	unheardFor  time.Duration // how long its link has appeared cut off, while a standby's works
+	broken      bool          // the link is down, or the address cannot be configured
 	stopping    bool
 	notReadyFor time.Duration
 	minorityFor time.Duration // how long it has lacked a quorum that an eligible peer has
 
 	// These fields apply to other replicas.
-	probe       probeResult
-	holderGone  bool          // the holder's process has exited; its host responds until the address expires
-	starting    bool          // other replicas may still be starting, and should get their share
-	deferredFor time.Duration // how long the decision has been actionDefer
+	probe         probeResult
+	holderGone    bool          // the holder's process has exited; its host responds until the address expires
+	holderMayLive bool          // a holder was known, and has neither released the address nor exited
+	holderQuiet   bool          // the holder's announcements are overdue
+	starting      bool          // other replicas may still be starting, and should get their share
+	deferredFor   time.Duration // how long the decision has been actionDefer
 }
 
 type action int
@@ -94,6 +113,7 @@ const (
 	actionRecord          // keep the address, and record that in the log
 	actionHandOver        // drain the address, and then release it
 	actionRelease         // release the address immediately
+	actionWithdraw        // release the address immediately, and consider the link cut off
 )
 
 type decision struct {
@@ -127,25 +147,35 @@ func decide(v view, load map[string]int) decision {
 	if v.self.holds {
 		return decideAsHolder(v, load)
 	}
-	if !v.self.eligible || slices.ContainsFunc(v.peers, func(c candidate) bool { return c.holds && !c.silent }) {
+	if !v.self.eligible {
 		return decision{}
 	}
-	for _, c := range v.peers {
-		if c.handedTo == v.self.name && !c.silent {
-			return decision{actionTake, v.self.name, "handed over by " + c.name}
+	if v.anyPeer(func(c candidate) bool { return c.holds && !c.silent }) {
+		if v.holderQuiet { // the holder learns the result from this replica's status
+			return decision{action: actionProbe}
 		}
+		return decision{}
 	}
 	ranking := v.rank(v.all(), load)
 	d := decision{action: actionProbe, successor: ranking[0]}
+	for _, c := range v.peers {
+		switch {
+		case c.silent || c.handedTo == "":
+		case c.handedTo == v.self.name:
+			return decision{actionTake, v.self.name, "handed over by " + c.name}
+		default:
+			return decision{action: actionProbe, successor: c.handedTo}
+		}
+	}
 	switch {
-	case v.starting:
+	case v.starting || v.onlyOthersHearHolder():
 		return d
-	case v.probe == probeUnanswered:
+	case v.probe == probeUnanswered || v.probe == probeIsolated && !v.holderMayLive:
 		d.reason = "no host responds for the address"
 	case v.probe == probeAnswered && v.holderGone:
 		d.reason = "the holder has exited"
 	case v.probe == probeClaimed && v.self.claim.Quorum && v.rival != nil && !v.rival.Quorum &&
-		!slices.ContainsFunc(v.peers, func(c candidate) bool { return c.holds }):
+		!v.anyPeer(func(c candidate) bool { return c.holds }):
 		d.reason = "the holder is cut off from the cluster"
 	default:
 		return d
@@ -162,7 +192,7 @@ func decideAsHolder(v view, load map[string]int) decision {
 		return decision{}
 	}
 	outranks := func(c candidate) bool { return c.holds && !c.silent && c.claim.beats(v.self.claim) }
-	if v.rival != nil && v.rival.beats(v.self.claim) || slices.ContainsFunc(v.peers, outranks) {
+	if v.rival != nil && v.rival.beats(v.self.claim) || v.anyPeer(outranks) {
 		return decision{action: actionRelease, reason: "another replica holds the address and takes precedence"}
 	}
 	var next string
@@ -174,17 +204,19 @@ func decideAsHolder(v view, load map[string]int) decision {
 	case v.broken:
 		return decision{actionRelease, next, "the address is unusable on this host"}
 	case next == "": // an impaired holder is better than none
+	case v.unheardFor >= cutOffAfter:
+		return decision{actionWithdraw, next, "this replica is cut off from the address's network"}
 	case v.stopping:
 		return decision{actionHandOver, next, "this replica is stopping"}
 	case v.notReadyFor >= notReadyGrace:
 		return decision{actionHandOver, next, "this replica is not ready"}
 	case v.minorityFor >= minorityGrace:
 		return decision{actionHandOver, next, "this replica has no quorum"}
-	case next == v.record.Holder && int16(uint16(v.record.Generation)-v.self.claim.Epoch) >= 0:
+	case next == v.record.Holder && int16(uint16(v.record.Generation)-v.tenure) >= 0:
 		// The record is newer than this replica's tenure, so it does not name a previous holder.
 		return decision{actionHandOver, next, "the address was assigned to " + next}
 	}
-	if !recorded && v.self.claim.Quorum {
+	if !recorded && v.confirmed {
 		return decision{action: actionRecord}
 	}
 	return decision{}
@@ -197,6 +229,7 @@ func (v view) rank(candidates []candidate, load map[string]int) []string {
 	candidates = slices.DeleteFunc(slices.Clone(candidates), func(c candidate) bool { return !c.eligible || c.holds })
 	slices.SortFunc(candidates, func(a, b candidate) int {
 		return cmp.Or(
+			trueFirst(!a.cutOff, !b.cutOff),
 			trueFirst(a.claim.Quorum, b.claim.Quorum),
 			trueFirst(a.name == v.record.Holder, b.name == v.record.Holder),
 			cmp.Compare(load[a.name], load[b.name]),

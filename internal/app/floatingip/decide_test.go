@@ -12,7 +12,7 @@ import (
 
 // trioView returns the view of replica self in a healthy trio in which lb1 is the recorded holder.
 func trioView(self int) view {
-	v := view{record: fsm.FloatingIP{Holder: "lb1", Generation: 5}}
+	v := view{record: fsm.FloatingIP{Holder: "lb1", Generation: 5}, tenure: 5, confirmed: true, holderMayLive: true}
 	for i := 1; i <= 3; i++ {
 		c := candidate{name: fmt.Sprint("lb", i), claim: Claim{Quorum: true, Epoch: 5, ID: uint32(i)}, eligible: true, holds: i == 1}
 		if i == self {
@@ -48,12 +48,26 @@ func TestDecide(t *testing.T) {
 		{"move to an ineligible replica is canceled", 1, func(v *view) {
 			v.record, v.peers[1].eligible = fsm.FloatingIP{Holder: "lb3", Generation: 6}, false
 		}, actionRecord, ""},
+		{"unconfirmed holder is not recorded", 1, func(v *view) { v.record, v.confirmed = fsm.FloatingIP{Holder: "lb3", Generation: 4}, false }, actionNone, ""},
+		{"holder that nobody hears withdraws", 1, func(v *view) { v.unheardFor = cutOffAfter }, actionWithdraw, "lb2"},
+		{"holder ignores an invitation", 1, func(v *view) { v.self.claim.Quorum, v.rival = false, new(invitation(v.record)) }, actionNone, ""},
 		{"holder yields to a newer claim", 1, func(v *view) { v.rival = &Claim{Quorum: true, Epoch: 6} }, actionRelease, ""},
 		{"holder ignores a claim without quorum", 1, func(v *view) { v.rival = &Claim{Epoch: 6} }, actionNone, ""},
 
 		{"standby waits", 2, func(*view) {}, actionNone, ""},
 		{"recorded replica does not take the address back", 2, func(v *view) { v.record.Holder = "lb2" }, actionNone, ""},
 		{"silent holder is probed", 2, func(v *view) { v.peers[0].silent = true }, actionProbe, "lb2"},
+		{"quiet holder is probed, but not displaced", 2, func(v *view) { v.holderQuiet, v.probe = true, probeUnanswered }, actionProbe, ""},
+		{"isolated standby does not take", 2, func(v *view) { holderDown(v, probeIsolated) }, actionProbe, "lb2"},
+		{"vacant address is taken on a quiet network", 2, func(v *view) { holderDown(v, probeIsolated); v.holderMayLive = false }, actionTake, "lb2"},
+		{"standby that is cut off goes last", 2, func(v *view) { holderDown(v, probeUnanswered); v.self.cutOff = true }, actionDefer, "lb3"},
+		{"holder that another standby hears is not displaced", 2, func(v *view) {
+			holderDown(v, probeUnanswered)
+			v.holderQuiet, v.peers[0].hearsHolder = true, true
+		}, actionProbe, "lb2"},
+		{"another successor goes first", 2, func(v *view) {
+			v.peers[0].holds, v.peers[0].handedTo, v.probe = false, "lb3", probeUnanswered
+		}, actionProbe, "lb3"},
 		{"unanswered probe", 2, func(v *view) { holderDown(v, probeUnanswered) }, actionTake, "lb2"},
 		{"second candidate defers", 3, func(v *view) { holderDown(v, probeUnanswered) }, actionDefer, "lb2"},
 		{"second candidate steps in", 3, func(v *view) { holderDown(v, probeUnanswered); v.deferredFor = rankDelay }, actionTake, "lb3"},

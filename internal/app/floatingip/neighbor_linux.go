@@ -23,8 +23,11 @@ type socketKey struct {
 // maxPacketsPerRead limits the time that a flood of packets can take from the agent.
 const maxPacketsPerRead = 4096
 
-// protocolARP is the EtherType of ARP in network byte order.
-var protocolARP = binary.NativeEndian.Uint16([]byte{0x08, 0x06})
+var protocolARP = networkOrder(unix.ETH_P_ARP)
+
+func networkOrder(etherType uint16) uint16 {
+	return binary.NativeEndian.Uint16(binary.BigEndian.AppendUint16(nil, etherType))
+}
 
 func (n *linuxNetwork) open(l link, ip netip.Addr) error {
 	key := socketKey{l.index, ip.Is4()}
@@ -130,4 +133,5 @@ func (n *linuxNetwork) close() {
 		unix.Close(fd)
 	}
 	clear(n.sockets)
+	n.watchTraffic(nil)
 }

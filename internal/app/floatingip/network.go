@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -24,8 +25,11 @@ type network interface {
 	add(l link, ip netip.Addr) error
 	remove(l link, ip netip.Addr) error
 	send(l link, p packet) error
-	// receive returns the packets that have arrived from other hosts. It does not block.
+	// receive returns the packets that have arrived. It does not block.
 	receive() []packet
+	// watchTraffic watches the links with exactly these indexes, and returns those on which a unicast
+	// IP packet has arrived since the last call. It does not block.
+	watchTraffic(indexes []int) []int
 	// blockConnections makes the listeners ignore new connections to exactly these addresses.
 	blockConnections(ips []netip.Addr) error
 	// connections returns the remote addresses of the listeners' unfinished connections on ip.
@@ -43,6 +47,12 @@ type link struct {
 	floating []netip.Addr     // the addresses that have the form in which an Agent adds them
 }
 
+const alreadyConfigured = "the address is already configured on"
+
+// IsConfiguredOnHost reports whether an AddressStatus.Problem means that the replica's host has the
+// address in its own network configuration. The text is the same in all versions.
+func IsConfiguredOnHost(problem string) bool { return strings.HasPrefix(problem, alreadyConfigured) }
+
 // findLink returns the link for ip: the named one or, if name is empty, the one with the most
 // specific subnet that contains ip. The error explains why the host cannot hold ip.
 func findLink(links []link, ip netip.Addr, name string) (link, error) {
@@ -54,7 +64,7 @@ func findLink(links []link, ip netip.Addr, name string) (link, error) {
 		}
 		for _, p := range l.prefixes {
 			if p.Addr() == ip {
-				return link{}, fmt.Errorf("the address is already configured on %s: remove it there, or choose an unused address", l.name)
+				return link{}, fmt.Errorf("%s %s: remove it there, or choose an unused address", alreadyConfigured, l.name)
 			}
 			better := p.Bits() > subnet.Bits() || p.Bits() == subnet.Bits() && l.up && !found.up
 			if p.Contains(ip) && better && (name == "" || l.name == name) {

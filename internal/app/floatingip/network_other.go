@@ -18,4 +18,5 @@ func (unsupportedNetwork) links() ([]link, error) {
 }
 func (unsupportedNetwork) receive() []packet                   { return nil }
 func (unsupportedNetwork) blockConnections([]netip.Addr) error { return nil }
+func (unsupportedNetwork) watchTraffic([]int) []int            { return nil }
 func (unsupportedNetwork) close()                              {}

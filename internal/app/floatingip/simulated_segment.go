@@ -8,8 +8,8 @@ import (
 )
 
 // A SimulatedSegment is an in-memory layer-2 network, on which jepsen-lite runs agents in virtual
-// time. It models the addresses in each host's kernel, and the neighbor cache of one client. The
-// zero value is an empty segment.
+// time. It models the addresses in each host's kernel, and the neighbor cache of one client that
+// never stops sending. It carries no cluster traffic. The zero value is an empty segment.
 type SimulatedSegment struct {
 	mu    sync.Mutex // also guards the hosts and their processes
 	hosts []*SimulatedHost
@@ -135,7 +135,8 @@ func (p *simulatedProcess) send(l link, sent packet) error {
 			if other == h || other.isolated {
 				continue
 			}
-			if other.process != nil {
+			// An IPv6 probe goes to a multicast group that only the hosts with the address have joined.
+			if other.process != nil && (!received.probe || received.ip.Is4() || other.has(received.ip)) {
 				other.process.inbox = append(other.process.inbox, received)
 			}
 			if received.probe && other.has(received.ip) {
@@ -153,6 +154,18 @@ func (p *simulatedProcess) receive() (packets []packet) {
 	}
 	p.host.locked(func() { packets, p.inbox = p.inbox, nil })
 	return packets
+}
+
+// watchTraffic reports the client's packets, which go to the hosts in its neighbor cache.
+func (p *simulatedProcess) watchTraffic(indexes []int) (active []int) {
+	p.host.locked(func() {
+		for _, h := range p.host.segment.cache {
+			if h == p.host && !h.isolated {
+				active = indexes
+			}
+		}
+	})
+	return active
 }
 
 // The simulation has no sockets and no client connections.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"net/netip"
 	"slices"
@@ -26,18 +27,27 @@ type simulation struct {
 
 	mu      sync.Mutex // guards the records and the fields of the hosts
 	records []fsm.FloatingIP
-	foreign bool // a host without an agent has every address
+	foreign bool                 // a host without an agent has every address
+	hairpin bool                 // the switch returns broadcasts to their sender
+	idle    bool                 // the client sends nothing
+	cache   map[netip.Addr]*host // the client's neighbor cache
+	resets  int                  // how often the client was drawn from one host that has an address to another
 }
 
 // A host implements network for one replica.
 type host struct {
 	s     *simulation
 	name  string
+	mac   net.HardwareAddr
 	agent *Agent
 	stop  func()
 
 	running, linkDown, cutOff, notReady bool
 	carrier                             bool // the link appears to be up despite linkDown
+	offSegment                          bool // only the client network is lost, and the link stays up
+	mute                                bool // what it sends on the client network is lost
+	neighbor                            bool // a host on the same side of any fault sends it traffic
+	sent                                []time.Time
 	paused                              chan struct{}
 	permanent                           []netip.Prefix
 	expiry                              map[netip.Addr]time.Time
@@ -49,12 +59,12 @@ type host struct {
 }
 
 func startSimulation(t *testing.T, ips ...netip.Addr) *simulation {
-	s := &simulation{t: t}
+	s := &simulation{t: t, cache: map[netip.Addr]*host{}}
 	for _, ip := range ips {
 		s.records = append(s.records, fsm.FloatingIP{Address: ip.String()})
 	}
 	for i := range 3 {
-		s.hosts = append(s.hosts, &host{s: s, name: fmt.Sprint("lb", i+1), expiry: map[netip.Addr]time.Time{}})
+		s.hosts = append(s.hosts, &host{s: s, name: fmt.Sprint("lb", i+1), mac: net.HardwareAddr{2, 0, 0, 0, 1, byte(i)}, expiry: map[netip.Addr]time.Time{}})
 	}
 	for _, h := range s.hosts {
 		h.start()
@@ -143,8 +153,10 @@ func (h *host) pause(d time.Duration) {
 func (h *host) String() string  { return h.name }
 func (h *host) connected() bool { return h.running && !h.linkDown && !h.cutOff }
 
+func (h *host) onSegment() bool { return !h.linkDown && !h.offSegment }
+
 func (h *host) responds(ip netip.Addr) bool {
-	return !h.linkDown && (time.Now().Before(h.expiry[ip]) || h.hasPermanently(ip))
+	return h.onSegment() && !h.mute && (time.Now().Before(h.expiry[ip]) || h.hasPermanently(ip))
 }
 
 func (h *host) hasPermanently(ip netip.Addr) bool {
@@ -203,7 +215,7 @@ func (h *host) propose(_ context.Context, c fsm.Command) (err error) {
 }
 
 func (h *host) links() ([]link, error) {
-	l := link{index: 1, name: "eth0", mac: testMAC, prefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/24"), netip.MustParsePrefix("2001:db8::1/64")}}
+	l := link{index: 1, name: "eth0", mac: h.mac, prefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/24"), netip.MustParsePrefix("2001:db8::1/64")}}
 	h.s.do(func() {
 		l.up, l.prefixes = !h.linkDown || h.carrier, append(l.prefixes, h.permanent...)
 		for ip, expiry := range h.expiry {
@@ -234,21 +246,38 @@ func (h *host) add(_ link, ip netip.Addr) error    { return h.setExpiry(ip, time
 func (h *host) remove(_ link, ip netip.Addr) error { return h.setExpiry(ip, time.Time{}) }
 
 func (h *host) send(_ link, p packet) error {
-	if p.claim != nil {
-		p.claim = new(*p.claim)
-	}
+	p.sender = h.mac
 	h.s.do(func() {
+		if h.sent = append(h.sent, time.Now()); !h.running || !h.onSegment() || h.mute {
+			return
+		}
+		if old := h.s.cache[p.ip]; !p.probe {
+			if h.s.cache[p.ip] = h; old != nil && old != h && old.responds(p.ip) && h.responds(p.ip) {
+				h.s.resets++
+			}
+		} else if h.s.foreign {
+			h.inbox = append(h.inbox, packet{ip: p.ip, sender: testMAC})
+		}
 		for _, o := range h.s.hosts {
-			if o == h || !h.running || h.linkDown || o.linkDown {
+			if o == h && !h.s.hairpin || !o.onSegment() {
 				continue
 			}
 			o.inbox = append(o.inbox, p)
-			if p.probe && (o.responds(p.ip) || h.s.foreign) {
-				h.inbox = append(h.inbox, packet{ip: p.ip, sender: testMAC})
+			if p.probe && o.responds(p.ip) {
+				h.inbox = append(h.inbox, packet{ip: p.ip, sender: o.mac})
 			}
 		}
 	})
 	return nil
+}
+
+func (h *host) watchTraffic(indexes []int) (active []int) {
+	h.s.do(func() {
+		if h.neighbor || h.onSegment() && !h.s.idle && slices.Contains(slices.Collect(maps.Values(h.s.cache)), h) {
+			active = indexes
+		}
+	})
+	return active
 }
 
 func (h *host) receive() (packets []packet) {

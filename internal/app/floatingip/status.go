@@ -39,6 +39,10 @@ type AddressStatus struct {
 	Problem   string `json:"problem,omitempty"`   // why the address is unusable on this host
 	Conflict  string `json:"conflict,omitempty"`  // the MAC address of another host that uses the address
 	Takes     int    `json:"takes,omitempty"`     // how often this process has acquired the address
+
+	// A standby reports what it finds on the address's network. Earlier versions report neither.
+	HearsHolder  bool `json:"hears_holder,omitempty"`
+	MissesHolder bool `json:"misses_holder,omitempty"` // the standby's link works, but the holder does not respond on it
 }
 
 // Address returns the status for the given address, or the zero value if s has none.
@@ -85,8 +89,9 @@ func (a *Agent) publish(stopping bool) (changed bool) {
 	old := a.Status()
 	s := Status{Name: old.Name, Run: old.Run, Sequence: old.Sequence + 1, Stopping: stopping}
 	for _, ip := range a.addresses {
-		status := AddressStatus{Address: ip.record.Address, Interface: ip.link.name, Claim: ip.claim, Eligible: ip.eligible,
-			Holds: ip.holds, Draining: ip.handover != nil, HandedTo: ip.handedTo, Problem: errorText(ip.problem), Takes: ip.takes}
+		status := AddressStatus{Address: ip.record.Address, Interface: ip.link.name, Claim: ip.claim, Eligible: ip.eligible && !ip.reach.cutOff,
+			Holds: ip.holds, Draining: ip.handover != nil, HandedTo: ip.handedTo, Problem: errorText(cmp.Or(ip.problem, ip.reach.problem)), Takes: ip.takes,
+			HearsHolder: ip.reach.hearsHolder, MissesHolder: ip.reach.missesHolder}
 		if ip.conflict {
 			status.Conflict = cmp.Or(ip.other.String(), "unknown")
 		}

@@ -40,7 +40,7 @@ func describeFloatingIPs(state *fsm.State, statuses []floatingip.Status) []admin
 				f.Holder = replica.Name
 				holders++
 			}
-			moving, conflict = moving || s.Draining || s.HandedTo != "", conflict || s.Conflict != ""
+			moving, conflict = moving || s.Draining || s.HandedTo != "", conflict || s.Conflict != "" || floatingip.IsConfiguredOnHost(s.Problem)
 		}
 		switch {
 		case holders > 1 || conflict:
@@ -76,7 +76,9 @@ func floatingIPProblems(s *admin.Status, state *fsm.State) (problems []admin.Pro
 			if r.Problem != "" && servesTraffic(r.Name) {
 				report(problem.FloatingIPUnusable, r.Name, "cannot hold the floating IP "+f.Address+": "+r.Problem)
 			}
-			if r.Conflict != "" {
+			if floatingip.IsConfiguredOnHost(r.Problem) {
+				report(problem.FloatingIPConflict, r.Name, "has the floating IP "+f.Address+" in its host's own network configuration")
+			} else if r.Conflict != "" {
 				report(problem.FloatingIPConflict, "", "the floating IP "+f.Address+" is used by another host (MAC address "+r.Conflict+")")
 			} else if r.Holds && r.Name != f.Holder {
 				report(problem.FloatingIPConflict, r.Name, "holds the floating IP "+f.Address+", and so does "+f.Holder)

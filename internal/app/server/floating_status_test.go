@@ -41,6 +41,8 @@ func TestFloatingIPStatus(t *testing.T) {
 		{status{Holds: true}, status{Problem: "no listener"}, nil, "active"}, // lb2 is a witness
 		{status{Holds: true}, status{Holds: true}, nil, "conflict floating_ip_conflict"},
 		{status{Conflict: "02:01"}, status{Conflict: "02:01"}, nil, "conflict floating_ip_unassigned floating_ip_conflict"},
+		{status{Problem: "the address is already configured on eth0"}, status{}, nil, "conflict floating_ip_unassigned floating_ip_unusable floating_ip_conflict"},
+		{status{Holds: true}, status{Problem: "the address is already configured on lo"}, nil, "conflict floating_ip_conflict"},
 		{status{Holds: true}, status{}, []fsm.Command{worker}, "active floating_ip_worker"},
 	} {
 		state := floatingState(t, x.commands...)
