@@ -102,7 +102,8 @@ check-cluster:  ## Test mixed versions, network and disk faults, memory and requ
 check-floating-ips: ## Compare floating IPs with keepalived under faults, RUNS (2) times (needs root and an idle machine)
 	.ci/install front-ends
 	QUORATE_RUNS=$(RUNS) $(CHECK) -parallel 7 -run '^TestCheck(FloatingIPsAgainstKeepalived|HAProxyInFront)$$' $(E2E)
-	$(CHECK) -run '^TestCheckFloatingIP(Move|Lifetime|Problems)' $(E2E)
+	$(CHECK) -run '^TestCheckFloatingIP(Move|Lifetime|Problems|ClientNetwork)' $(E2E)
+	$(CHECK) -parallel 5 -run '^TestCheckFloatingIPStandbyGaps$$' $(E2E)
 
 check-acme:     ## Renew 60-second certificates for ten minutes while leaders are killed
 	go test -tags soak -count=1 -timeout 30m -v -run '^TestSoakACME' $(E2E)

@@ -71,7 +71,7 @@ var Checks = []Check{
 	{"convergence", "soon after a fault, every replica sends new sessions to every healthy worker, and to no other", checkSurveys},
 	{"reports", "in a steady state, status reports an application as unavailable exactly when its clients are not served, and why agrees with real requests", checkReports},
 	{"panics", "no log contains a panic", checkPanics},
-	{"floating-ips", "a floating IP address never has no reachable holder for more than 5 s, or several holders for more than 2 s", checkFloatingIPs},
+	{"floating-ips", "a floating IP address never has no reachable holder for more than 5 s, or several holders for more than 2 s, and a gap at a standby never moves it", checkFloatingIPs},
 	{"resources", "replicas leak no memory, goroutines, file descriptors or disk space", checkResources},
 	{"enough", "every fault type took effect, and the run had enough operations", checkCoverage},
 }

@@ -148,7 +148,7 @@ func TestCheckFloatingIPClientNetwork(t *testing.T) {
 	c.mustRunCLI(0, "config", "apply", file)
 
 	// await waits until both addresses are served, and the status reports exactly the given replicas.
-	await := func(cutOff ...string) (status admin.Status) {
+	await := func(cutOff ...string) (status *admin.Status) {
 		t.Helper()
 		e2ekit.WaitFor(t, e2ekit.Timeout, fmt.Sprint("service without ", cutOff), func() error {
 			for _, address := range addresses {

@@ -96,7 +96,7 @@ func newMachines(t *testing.T) *machines {
 		runCommand(t, "ip", args...)
 	}
 	ip("link", "set", "lo", "up")
-	ip("link", "add", "lan", "type", "bridge")
+	ip("link", "add", "lan", "address", "02:00:00:00:00:fe", "type", "bridge") // otherwise the MAC address changes with the ports
 	ip("addr", "add", "192.0.2.254/24", "dev", "lan")
 	ip("link", "set", "lan", "up")
 	c.Join = nil
