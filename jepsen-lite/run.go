@@ -35,7 +35,7 @@ func runLocalCluster(ctx context.Context, name string, args []string, stdout, st
 	f := flags.New(name)
 	usual, lasts := names, 10*time.Minute
 	if name == "smoke" {
-		usual, lasts = local.Short(), 240*time.Second
+		usual, lasts = local.Short(), 225*time.Second
 	}
 	c.For = lasts
 	f.Func("for", fmt.Sprintf("`DURATION` of fault injection, such as 90s (default %s)", textfmt.Duration(lasts)), func(s string) (err error) {
