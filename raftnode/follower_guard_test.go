@@ -202,6 +202,23 @@ func TestFollowerCommitsOnlyVerifiedEntries(t *testing.T) {
 	}
 }
 
+// Raft keeps the term of the follower's old last entry, 10, after a snapshot has replaced the log.
+func TestReplicationContinuesAfterSnapshotAtOldLastIndex(t *testing.T) {
+	for name, snapshots := range map[string][]uint64{"first snapshot": {10}, "second snapshot": {6, 10}} {
+		t.Run(name, func(t *testing.T) {
+			l := newScriptedLeader(t)
+			l.append(0, 10, 4)
+			l.newTerm(4)
+			l.addCommands(8)
+			for _, index := range snapshots {
+				l.snapshot(index)
+			}
+			l.append(10, 12, 12)
+			l.wantApplied(12)
+		})
+	}
+}
+
 func TestMatchingSnapshotKeepsLaterMembership(t *testing.T) {
 	l := newScriptedLeader(t)
 	l.addConfiguration("new")

@@ -72,8 +72,8 @@ type extent struct {
 	first, last uint64   // both 0 if the log is empty
 	base        position // the entry just before the log's first entry, if known
 	cachedLast  uint64   // the last index that Raft still has cached after the log was emptied
-	// cachedTerm is the term that Raft has cached for cachedLast. It is set only if the newest
-	// snapshot ends at that index with a different term.
+	// cachedTerm is the term that Raft has cached for cachedLast. It is set if a snapshot replaced the
+	// log, because that snapshot or a later one can end at the same index with a different term.
 	cachedTerm uint64
 }
 
@@ -415,10 +415,7 @@ func (s *Store) truncateTail(index uint64) (truncation, error) {
 // clearLog deletes all entries. The next append must follow the newest snapshot.
 func (s *Store) clearLog(newest position) (truncation, error) {
 	e := s.getExtent()
-	obsolete := uint64(0)
-	if e.last == newest.index { // a read error is ignored below, because the log is about to be deleted
-		obsolete, _ = s.termAt(e.last)
-	}
+	obsolete, _ := s.termAt(e.last) // a read error is ignored, because the log is about to be deleted
 	if err := s.resetMark(); err != nil {
 		return truncation{}, err
 	}
