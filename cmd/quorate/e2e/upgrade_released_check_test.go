@@ -13,19 +13,22 @@ import (
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
-// lastRelease is the commit of the newest release with log schema 3.
-const lastRelease = "f7d874a"
+// The commits of the releases with log schemas 3 and 4.
+const (
+	schema3Release = "f7d874a"
+	schema4Release = "aae61c32"
+)
 
-// releasedBinary returns the binary named by QUORATE_RELEASED, or else builds lastRelease from the
-// Git history.
-func releasedBinary(t *testing.T) string {
+// releasedBinary returns the binary named by QUORATE_RELEASED for schema3Release, or else builds the
+// commit from the Git history.
+func releasedBinary(t *testing.T, commit string) string {
 	t.Helper()
-	if binary := os.Getenv("QUORATE_RELEASED"); binary != "" {
+	if binary := os.Getenv("QUORATE_RELEASED"); binary != "" && commit == schema3Release {
 		return binary
 	}
 	dir := t.TempDir()
-	if out, err := exec.Command("git", "-C", e2ekit.Root, "archive", "-o", filepath.Join(dir, "source.tar"), lastRelease).CombinedOutput(); err != nil {
-		t.Skipf("commit %s is not available, and QUORATE_RELEASED is not set: %v: %s", lastRelease, err, out)
+	if out, err := exec.Command("git", "-C", e2ekit.Root, "archive", "-o", filepath.Join(dir, "source.tar"), commit).CombinedOutput(); err != nil {
+		t.Skipf("commit %s is not available: %v: %s", commit, err, out)
 	}
 	for _, args := range [][]string{{"tar", "xf", "source.tar"}, {"go", "build", "-buildvcs=false", "-o", "quorate", "./cmd/quorate"}} {
 		cmd := exec.Command(args[0], args[1:]...)
@@ -37,11 +40,11 @@ func releasedBinary(t *testing.T) string {
 	return filepath.Join(dir, "quorate")
 }
 
-// A rolling upgrade from the last release fails no request, and the settings and commands of log
+// A rolling upgrade from log schema 3 fails no request, and the settings and commands of log
 // schema 4 are refused with a reason until the last replica is upgraded.
 func TestCheckUpgradeFromRelease(t *testing.T) {
 	t.Parallel()
-	old := releasedBinary(t)
+	old := releasedBinary(t, schema3Release)
 	c := e2ekit.NewCluster(t, localcluster.Config{})
 	for _, r := range c.Replicas {
 		r.Command = func(cmd *exec.Cmd) { cmd.Path = old }
@@ -78,7 +81,7 @@ func TestCheckUpgradeFromRelease(t *testing.T) {
 	e2ekit.WaitRequests(t, clients, clients.SoFar()+400)
 
 	got := clients.End()
-	t.Logf("figure: upgrade from %s at 200 requests/s: %s, %d sessions moved", lastRelease, got, got.Switched)
+	t.Logf("figure: upgrade from %s at 200 requests/s: %s, %d sessions moved", schema3Release, got, got.Switched)
 	if len(got.Failed) > 0 || got.Switched > 0 {
 		t.Errorf("%d requests failed and %d sessions moved, want none", len(got.Failed), got.Switched)
 	}
@@ -90,10 +93,54 @@ func TestCheckUpgradeFromRelease(t *testing.T) {
 	}
 }
 
+// During a rolling upgrade from log schema 4, a worker restarts and a backup is restored at each step.
+// The replicas must compute the same state, although schema 5 records more about a removed worker.
+func TestCheckUpgradeFromSchema4(t *testing.T) {
+	t.Parallel()
+	old := releasedBinary(t, schema4Release)
+	c := e2ekit.NewCluster(t, localcluster.Config{})
+	for _, r := range c.Replicas {
+		r.Command = func(cmd *exec.Cmd) { cmd.Path = old }
+	}
+	c.StartAll()
+	c.StartWorker("w1", "/shop")
+	c.StartWorker("w2", "/shop")
+	targets, _ := c.Addresses()
+	clients := e2ekit.StartClients(t, localcluster.UsersConfig{Targets: targets, Rate: 200, Move: true, Session: true, Path: "/shop/"})
+	backup, file := filepath.Join(t.TempDir(), "backup"), filepath.Join(t.TempDir(), "shared.yaml")
+	c.WriteFile(file, "shared: {applications: [{context: /shop, health_check: {path: /shop/, headers: {X-Check: one}}}]}\n")
+	awaitCLI(t, c, "backup "+backup, 0)
+
+	for i, r := range c.Replicas {
+		if code, out, errs := c.RunCLI(0, "config", "apply", file); i > 0 && (code == 0 || !strings.Contains(errs, "upgrade")) {
+			t.Errorf("%d of 3 replicas are upgraded: exit code %d\n%s%s", i, code, out, errs)
+		}
+		r.Command = nil
+		c.StopReplica(i)
+		c.StartReplica(i)
+		c.AwaitHealthy(0, 1, 2)
+		if err := c.StartWorker("guest-"+r.Name, "/guest").Leave(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		awaitCLI(t, c, "restore "+backup+" --yes", 0)
+		e2ekit.WaitRequests(t, clients, clients.SoFar()+400)
+		checkSameState(c)
+	}
+	awaitCLI(t, c, "config apply "+file, 0)
+	e2ekit.WaitRequests(t, clients, clients.SoFar()+400)
+
+	got := clients.End()
+	t.Logf("figure: upgrade from %s at 200 requests/s: %s, %d sessions moved", schema4Release, got, got.Switched)
+	if len(got.Failed) > 0 || got.Switched > 0 {
+		t.Errorf("%d requests failed and %d sessions moved, want none", len(got.Failed), got.Switched)
+	}
+	checkSameState(c)
+}
+
 // Released replicas cannot report on a single worker, so a newer replica requests their whole reports.
 func TestCheckStopAppCountsRequestsOnReleasedReplicas(t *testing.T) {
 	t.Parallel()
-	old := releasedBinary(t)
+	old := releasedBinary(t, schema3Release)
 	c := e2ekit.NewCluster(t, localcluster.Config{})
 	for _, r := range c.Replicas[1:] {
 		r.Command = func(cmd *exec.Cmd) { cmd.Path = old }
