@@ -53,7 +53,7 @@ func (l *loader) checkApplications() {
 			l.addError(expect, "must not be empty", "omit the setting to accept 200 to 399")
 		}
 		if h := a.HealthCheck; h != nil {
-			l.checkHealthHeaders(path+".health_check", h.Headers)
+			l.checkHealthHeaders(path+".health_check.headers", path+".health_check.host", h.Headers)
 			l.checkMaskedValues(path+".health_check.headers", h.Headers)
 		}
 		if len(a.Context) > fsm.MaxContext {

@@ -252,6 +252,7 @@ type Upstream struct {
 	TLS             UpstreamTLS         `key:"tls" doc:"TLS to HTTPS workers"`
 	Upgrade         Upgrade             `key:"upgrade" doc:"WebSockets and other protocol upgrades"`
 	Health          Health              `key:"health" doc:"Active health checks of workers"`
+	HealthHeaders   map[string]string   `key:"health_headers" rule:"verbatim" reload:"yes" doc:"Further headers of HTTP health checks, such as X-Forwarded-Proto. Values cannot contain variables"` // not in Health, which must stay comparable
 	Forwarded       Forwarded           `key:"forwarded" doc:"Headers that pass client information to workers"`
 }
 
@@ -307,7 +308,6 @@ type Health struct {
 	Probe       string              `key:"probe" default:"auto" oneof:"auto|options|get|head|tcp|none" reload:"yes" doc:"Type of health check. auto: options. AJP workers get CPING instead of an HTTP request"`
 	Path        string              `key:"path" default:"*" rule:"probe_path" reload:"yes" doc:"Path requested by get and head checks"`
 	Host        Auto[string]        `key:"host" rule:"server_name" reload:"yes" doc:"Host header and TLS server name of health checks. auto: one of the worker's aliases, or else its address"`
-	Headers     map[string]string   `key:"headers" also:"request_headers" rule:"verbatim" reload:"yes" doc:"Further headers of HTTP health checks, such as X-Forwarded-Proto. Values cannot contain variables"`
 	Interval    time.Duration       `key:"interval" default:"5s" reload:"yes" doc:"Time between health checks. 0: the default"`
 	Timeout     Auto[time.Duration] `key:"timeout" reload:"yes" doc:"Timeout of a health check. auto or 0: the worker's ping setting"`
 	Fails       int                 `key:"fails" default:"1" min:"1" reload:"yes" doc:"Number of consecutive failed checks that mark a worker unreachable"`

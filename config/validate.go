@@ -300,7 +300,7 @@ func (l *loader) checkTraffic() {
 }
 
 func (l *loader) checkUpstream() {
-	l.checkHealthHeaders("upstream.health", l.cfg.Upstream.Health.Headers)
+	l.checkHealthHeaders("upstream.health_headers", "upstream.health.host", l.cfg.Upstream.HealthHeaders)
 	t := &l.cfg.Upstream.TLS
 	if t.CertFile != "" || t.KeyFile != "" {
 		l.checkPair("upstream.tls", t.Pair())

@@ -16,16 +16,16 @@ const maxHealthHeaders = 4 << 10
 // ruleVariable finds a variable that the header values of rules can contain.
 var ruleVariable = regexp.MustCompile(`\$\{?(client_ip|host|request_id|scheme)\b\}?`)
 
-// checkHealthHeaders validates the headers key of the health check at path.
-func (l *loader) checkHealthHeaders(path string, headers map[string]string) {
+// checkHealthHeaders validates the headers at path of a health check, whose Host header is set by hostKey.
+func (l *loader) checkHealthHeaders(path, hostKey string, headers map[string]string) {
 	size, seen := 0, map[string]bool{}
 	for _, name := range slices.Sorted(maps.Keys(headers)) {
-		at, lower, value := joinPath(path+".headers", name), strings.ToLower(name), headers[name]
+		at, lower, value := joinPath(path, name), strings.ToLower(name), headers[name]
 		switch err := ruletext.CheckRequestHeader(ruletext.Set, name); {
 		case err != nil:
 			l.addError(at, err.Error(), "")
 		case lower == "host":
-			l.addError(at, "has its own setting", "set "+path+".host")
+			l.addError(at, "has its own setting", "set "+hostKey)
 		case seen[lower]:
 			l.addError(at, "is set twice (header names are case-insensitive)", "")
 		case strings.ContainsFunc(value, func(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }):
@@ -38,6 +38,6 @@ func (l *loader) checkHealthHeaders(path string, headers map[string]string) {
 		size += len(name) + len(value) + len(": \r\n")
 	}
 	if size > maxHealthHeaders {
-		l.addError(path+".headers", "must be at most 4 KiB in total", "")
+		l.addError(path, "must be at most 4 KiB in total", "")
 	}
 }

@@ -20,14 +20,14 @@ func TestHealthCheckHeadersAreValidated(t *testing.T) {
 		"A: " + strings.Repeat("x", 5000): "at most 4 KiB",
 		"A: $host":                        "$host is sent literally",
 	} {
-		for _, format := range []string{"upstream: {health: {headers: {%s}}}", "shared: {applications: [{context: /, health_check: {path: /, headers: {%s}}}]}"} {
+		for _, format := range []string{"upstream: {health_headers: {%s}}", "shared: {applications: [{context: /, health_check: {path: /, headers: {%s}}}]}"} {
 			writeTestFile(t, "q.yaml", fmt.Sprintf(format, headers), 0o644)
 			c, err := Load(Source{File: "q.yaml"})
 			got := fmt.Sprint(err)
 			if err == nil {
 				got = strings.Join(c.Warnings, "\n")
 			}
-			if strings.Contains(got, ".headers") != (want != "") || !strings.Contains(got, want) {
+			if strings.Contains(got, "headers") != (want != "") || !strings.Contains(got, want) {
 				t.Errorf("%.80s: got %.200q, want %q", fmt.Sprintf(format, headers), got, want)
 			}
 		}

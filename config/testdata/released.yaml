@@ -56,7 +56,8 @@ upstream:                         # how workers are spoken to; auto = what the w
   ajp: {max_packet_bytes: 8KiB, secret_file: "", cping_after_idle: 1s}
   tls: {verify: full, ca_file: "", cert_file: "", key_file: "", chain_file: "", key_password_file: "", key_alias: "", server_name: auto, min_version: "1.2"}    # full|ca|none
   upgrade: {protocols: [websocket], idle_timeout: 0s, half_closed_timeout: 60s, connectors: {}}    # connectors: worker: http://host:port, for ajp workers
-  health: {probe: auto, path: "*", host: auto, headers: {}, interval: 5s, timeout: auto, fails: 1, remove_after: 5m}    # probe auto|options|get|head|tcp|none
+  health: {probe: auto, path: "*", host: auto, interval: 5s, timeout: auto, fails: 1, remove_after: 5m}    # probe auto|options|get|head|tcp|none
+  health_headers: {}
   forwarded: {x_forwarded: true, forwarded: false}
 
 shared:                           # the same on all replicas: held in the log. Read from the file when the cluster is formed, later by `config apply`

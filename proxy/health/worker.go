@@ -23,7 +23,7 @@ type Worker struct {
 	checked         atomic.Bool  // at least one probe has finished
 	confirmingDial  atomic.Bool  // a probe triggered by a failed dial is running
 	slowDialProbed  atomic.Int64 // when SlowDial last started a probe, in Unix ns
-	confirmDown     singleflight.Group
+	confirmDown     *singleflight.Group
 
 	mu    sync.Mutex // guards the following fields
 	probe *probeRun  // the running probe, if any
@@ -39,7 +39,9 @@ type Worker struct {
 }
 
 // Worker returns a new, empty health state for n.
-func (c *Checker) Worker(n *route.Node) *Worker { return &Worker{checker: c, node: n} }
+func (c *Checker) Worker(n *route.Node) *Worker {
+	return &Worker{checker: c, node: n, confirmDown: new(singleflight.Group)}
+}
 
 // recordResult updates the worker's state with the result of a probe, ignoring errors caused by
 // this host. The worker becomes suspect when the number of consecutive failures reaches the limit

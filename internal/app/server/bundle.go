@@ -69,10 +69,10 @@ func (s *Server) writeConfigWithoutSecrets(w io.Writer) error {
 	cfg := *s.latestCfg.Load()
 	cfg.Shared.Rules = nil
 	cfg.Shared.Applications = sharedOf(settingsOf(cfg.Shared, 1).Redacted()).Applications
-	cfg.Upstream.Health.Headers = maps.Clone(cfg.Upstream.Health.Headers)
-	for name := range cfg.Upstream.Health.Headers {
+	cfg.Upstream.HealthHeaders = maps.Clone(cfg.Upstream.HealthHeaders)
+	for name := range cfg.Upstream.HealthHeaders {
 		if fsm.IsSecretName(name) {
-			cfg.Upstream.Health.Headers[name] = "*"
+			cfg.Upstream.HealthHeaders[name] = "*"
 		}
 	}
 	fmt.Fprintln(w, "# shared.rules is omitted. state.snapshot has the rules in effect, with secrets masked.")

@@ -14,7 +14,7 @@ import (
 func TestSecretsInHealthCheckHeadersAreSentButNotShown(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "q.yaml")
 	if err := os.WriteFile(file, []byte(`
-upstream: {health: {headers: {X-Api-Key: hunter1, X-A: shown}}}
+upstream: {health_headers: {X-Api-Key: hunter1, X-A: shown}}
 shared: {applications: [{context: /, health_check: {path: /, headers: {Authorization: hunter2, X-B: shown}}}]}
 `), 0o600); err != nil {
 		t.Fatal(err)

@@ -38,7 +38,7 @@ const (
 )
 
 // healthHeadersKey is the only compared setting whose value can be confidential.
-const healthHeadersKey = "upstream.health.headers"
+const healthHeadersKey = "upstream.health_headers"
 
 // localDigests maintains the digests that this replica publishes.
 type localDigests struct {

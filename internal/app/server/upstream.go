@@ -30,7 +30,7 @@ func proxyUpstream(c *config.Config) (proxy.Upstream, error) {
 		AJP:                    proxy.AJP{MaxPacketBytes: int(u.AJP.MaxPacketBytes), CPingAfterIdle: u.AJP.CPingAfterIdle},
 		Upgrade:                proxy.Upgrade{Protocols: u.Upgrade.Protocols, IdleTimeout: u.Upgrade.IdleTimeout, HalfClosedTimeout: u.Upgrade.HalfClosedTimeout, Connectors: u.Upgrade.Connectors},
 		Health: proxy.Health{Probe: u.Health.Probe, Path: u.Health.Path, Host: u.Health.Host.Or(""), Interval: u.Health.Interval,
-			Timeout: u.Health.Timeout.Or(0), Fails: u.Health.Fails, Headers: health.HeaderLines(headersInLog(u.Health.Headers))},
+			Timeout: u.Health.Timeout.Or(0), Fails: u.Health.Fails, Headers: health.HeaderLines(headersInLog(u.HealthHeaders))},
 		XForwarded: u.Forwarded.XForwarded,
 		Forwarded:  u.Forwarded.Forwarded,
 	}
