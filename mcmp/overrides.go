@@ -110,11 +110,30 @@ func (s *Server) withOverrides(nodes []*fsm.Node) []*fsm.Node {
 	defer s.overrides.mu.Unlock()
 	for i, n := range nodes {
 		if _, ok := s.overrides.expires[n.Route]; ok {
-			nodes[i] = s.cfg.Routed(n.Route)
+			nodes[i] = withoutDisabledOverrides(s.cfg.Routed(n.Route), n)
 			s.overrides.shown[n.Route] = nodes[i]
 		}
 	}
 	return slices.DeleteFunc(nodes, func(n *fsm.Node) bool { return n == nil })
+}
+
+// withoutDisabledOverrides returns n, which can be nil, without the contexts that are disabled in n
+// but enabled in the committed node. After the error for DISABLE-APP, the worker has dropped the
+// STOP-APP that followed. It sends that for a context that INFO omits, but not for a disabled one.
+func withoutDisabledOverrides(n, committed *fsm.Node) *fsm.Node {
+	if n == nil {
+		return nil
+	}
+	shown := *n
+	shown.VHosts = slices.Clone(n.VHosts)
+	for i := range shown.VHosts {
+		v := &shown.VHosts[i]
+		v.Contexts = slices.DeleteFunc(slices.Clone(v.Contexts), func(c fsm.Context) bool {
+			stored := committed.Context(v.Aliases[0], c.Path)
+			return c.Status == fsm.Disabled && stored != nil && stored.Status == fsm.Enabled
+		})
+	}
+	return &shown
 }
 
 // reconcile is called after the STATUS command c has been committed. It ends the worker's override,

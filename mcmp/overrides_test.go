@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -124,9 +125,12 @@ func (m *minority) reset(started ...string) bool {
 	info, _ := m.send("INFO", "/", "")
 	_, ok := m.send("CONFIG", "/", "&Host=127.0.0.1&Port=8080&Type=http")
 	for _, path := range []string{"/blog", "/shop"} {
-		runs, listed := strings.Contains(strings.Join(started, " "), path), strings.Contains(info, path+", Status: ENABLED")
-		if method := map[bool]string{true: "ENABLE-APP", false: "STOP-APP"}[runs]; ok && runs != listed {
-			_, ok = m.send(method, "/", "&Alias=localhost&Context="+path)
+		runs, enabled := slices.Contains(started, path), strings.Contains(info, path+", Status: ENABLED")
+		switch app := "&Alias=localhost&Context=" + path; {
+		case ok && runs && !enabled:
+			_, ok = m.send("ENABLE-APP", "/", app)
+		case ok && !runs && (enabled || !strings.Contains(info, path)):
+			_, ok = m.send("STOP-APP", "/", app)
 		}
 	}
 	return ok && m.status()
@@ -173,6 +177,16 @@ func TestWorkerRestartsWithoutQuorum(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestStopThatFollowsFailedDisableIsRepeated(t *testing.T) {
+	runMinority(t, func(m *minority) {
+		m.send("DISABLE-APP", "/", "&Alias=localhost&Context=/shop")
+		m.reset("/blog")
+		if got := m.currentTable().Record("w1").Context("localhost", "/shop").Status; got != fsm.Stopped {
+			m.t.Errorf("/shop is %s", got)
+		}
+	})
 }
 
 func TestOverrideExpiresOnceQuorumReturns(t *testing.T) {
