@@ -27,6 +27,7 @@ func TestMembershipChangesLoseNoRequest(t *testing.T) {
 	c.StartWorker("w2", "/shop")
 	port := e2ekit.StartStubWorkers(t, 1)[0]
 	e2ekit.MustSendMCMP(t, c.Replicas[0].MCMP, "CONFIG", "/", e2ekit.ConfigBody("raw", port))
+	e2ekit.MustSendMCMP(t, c.Replicas[0].MCMP, "STATUS", "/", e2ekit.StatusBody("raw", 100))
 	stay := []string{c.Replicas[0].Traffic, c.Replicas[1].Traffic}
 	u := e2ekit.StartClients(t, localcluster.UsersConfig{Targets: stay, Rate: 200, Path: "/shop/", Session: true})
 	m := startMessageStream(t, c.Replicas[0].MCMP, c.Replicas[1].MCMP)
@@ -184,7 +185,7 @@ func startMessageStream(t testing.TB, balancers ...string) *messageStream {
 					return
 				case <-time.After(10 * time.Millisecond):
 				}
-				command := []string{"ENABLE-APP", "DISABLE-APP"}[n%2]
+				command := []string{"ENABLE-APP", "REMOVE-APP"}[n%2]
 				a, err := e2ekit.TrySendMCMP(addr, command, "/", e2ekit.AppBody("raw", fmt.Sprintf("/app%d", k)))
 				if err != nil || a.Status != 200 {
 					n-- // retry the same message, as a worker would

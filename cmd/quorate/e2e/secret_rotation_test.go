@@ -65,7 +65,7 @@ func TestSecretRotationKeepsClusterHealthy(t *testing.T) {
 		}
 		// Send a message through each replica to verify that its peers still trust it.
 		for _, r := range c.Replicas {
-			e2ekit.MustSendMCMP(t, r.MCMP, "DISABLE-APP", "/", "JVMRoute=w1&Alias=localhost&Context=%2Fold"+r.Name)
+			e2ekit.MustSendMCMP(t, r.MCMP, "ENABLE-APP", "/", "JVMRoute=w1&Alias=localhost&Context=%2Fvia"+r.Name)
 		}
 	}
 	got := u.End()
