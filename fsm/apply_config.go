@@ -178,8 +178,8 @@ func (t applier) updateBalancer(cfg NodeConfig) bool {
 		if b == *old {
 			return false
 		}
-	} else if m, ok := t.tombstones.get(string(t.c.Route)); ok && m.value.Balancer == b.Name {
-		b.Number = m.value.BalancerNumber
+	} else if number, ok := t.formerBalancerNumber(b.Name); ok {
+		b.Number = number
 	} else {
 		c := *t.cluster.value
 		b.Number = c.NextBalancer
@@ -189,6 +189,20 @@ func (t applier) updateBalancer(cfg NodeConfig) bool {
 	t.putBalancer(&b)
 	t.r.balancerChanged(b.Name)
 	return true
+}
+
+// formerBalancerNumber returns the number of a deleted balancer that a tombstone remembers. All such
+// tombstones agree, because the balancer gets that number whenever it is created.
+func (t applier) formerBalancerNumber(name string) (number int64, ok bool) {
+	if m, ok := t.tombstones.get(string(t.c.Route)); ok && m.value.Balancer == name { // avoids the scan
+		return m.value.BalancerNumber, true
+	}
+	for m := range t.tombstones.all() {
+		if m.value.Balancer == name {
+			return m.value.BalancerNumber, true
+		}
+	}
+	return 0, false
 }
 
 // Differences lists the CONFIG parameters that differ between a and b, for the history.

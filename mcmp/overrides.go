@@ -3,7 +3,6 @@ package mcmp
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -17,13 +16,10 @@ import (
 // override. Three rules keep an override from outliving its cause:
 //
 //   - Without a quorum, INFO shows the override, so a worker that restarts corrects it.
-//   - It ends when a message from the worker is committed, and at the latest overrideLifetime after
-//     the quorum has returned.
+//   - It ends when a message from the worker is committed, and at the latest one and a half
+//     status intervals after the quorum has returned.
 //   - A worker that was shown other contexts than the cluster has stored gets an error for its first
 //     committed STATUS, which makes it send them again.
-
-// overrideLifetime exceeds a worker's status interval of 10 s, after which it repeats a failed message.
-const overrideLifetime = 15 * time.Second
 
 // overrides tracks the workers whose messages were handled without a quorum.
 type overrides struct {
@@ -86,7 +82,13 @@ func (s *Server) override(c fsm.Command) {
 		return
 	}
 	s.cfg.Override(c)
-	s.overrides.expires[c.Route] = time.Now().Add(overrideLifetime)
+	s.overrides.expires[c.Route] = s.overrideExpiry(c.Route)
+}
+
+// overrideExpiry returns a time by which the worker has repeated a message that fails now.
+func (s *Server) overrideExpiry(r fsm.JVMRoute) time.Time {
+	now := time.Now()
+	return now.Add(max(s.lastSeen.forRoute(r, now).Period, defaultPeriod) * 3 / 2)
 }
 
 // endOverride makes this replica route to a worker according to the committed state.
@@ -153,14 +155,17 @@ func (s *Server) reconcile(c fsm.Command) error {
 	return memError(`Node with "%s" JVMRoute changed its contexts without a quorum`, c.Route)
 }
 
-// listContexts describes the contexts of n, which can be nil, in a form that ignores their order.
+// listContexts describes the aliases and contexts of n, which can be nil, regardless of their order.
 func listContexts(n *fsm.Node) (list []string) {
 	if n == nil {
 		return nil
 	}
 	for _, v := range n.VHosts {
+		for _, alias := range v.Aliases {
+			list = append(list, "alias "+fsm.Lower(alias))
+		}
 		for _, c := range v.Contexts {
-			list = append(list, fmt.Sprintf("%d %q %s", len(v.Aliases), c.Path, c.Status))
+			list = append(list, string(c.Path)+" "+c.Status.String())
 		}
 	}
 	slices.Sort(list)
@@ -187,7 +192,7 @@ func (s *Server) expireOverrides(ctx context.Context) {
 		o.mu.Lock()
 		for r, at := range o.expires {
 			if rep.stale {
-				o.expires[r] = time.Now().Add(overrideLifetime)
+				o.expires[r] = s.overrideExpiry(r)
 			} else if time.Now().After(at) {
 				s.endOverrideLocked(r)
 			}

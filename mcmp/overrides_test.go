@@ -189,6 +189,19 @@ func TestStopThatFollowsFailedDisableIsRepeated(t *testing.T) {
 	})
 }
 
+func TestAliasChangedWithoutQuorumIsCommittedLater(t *testing.T) {
+	runMinority(t, func(m *minority) {
+		m.send("REMOVE-APP", "/*", "")
+		m.send("CONFIG", "/", "&Host=127.0.0.1&Port=8080&Type=http")
+		m.send("ENABLE-APP", "/", "&Alias=other&Context=/blog,/shop")
+		m.send("INFO", "/", "")
+		m.setAlone(false)
+		if m.status() {
+			m.t.Error("the worker was not asked for its applications")
+		}
+	})
+}
+
 func TestOverrideExpiresOnceQuorumReturns(t *testing.T) {
 	runMinority(t, func(m *minority) {
 		m.send("STOP-APP", "/*", "")

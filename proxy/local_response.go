@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
@@ -74,9 +73,8 @@ func (x *exchange) writeResponse(status int, text string, closing bool, extra ..
 	x.closedBy = "quorate"
 	x.status = status
 	x.matched.DropContentChanges(status)
-	lines := "Cache-Control: no-store\r\n" + strings.Join(append(extra, ""), "\r\n")
 	none := x.method == "HEAD"
-	err := x.downstream.writeHeaders(&x.resp, x.buildResponse(status, lines), int64(len(text)), none)
+	err := x.downstream.writeHeaders(&x.resp, x.buildResponse(status, "Cache-Control: no-store\r\n", extra...), int64(len(text)), none)
 	if err == nil && !none {
 		x.sent = int64(len(text))
 		err = x.downstream.write([]byte(text), false)
@@ -89,13 +87,17 @@ func (x *exchange) writeResponse(status int, text string, closing bool, extra ..
 	}
 }
 
-// buildResponse fills x.resp with a status and complete header lines, applies the rules, and returns
-// the buffer that x.resp refers to. It builds and parses HTTP/1.1 headers, so that the response takes
-// the same code path as a worker's response.
-func (x *exchange) buildResponse(status int, lines string) []byte {
+// buildResponse fills x.resp with a status, complete header lines and extra lines without CRLF. It
+// applies the rules, and returns the buffer that x.resp refers to. It builds and parses HTTP/1.1
+// headers, so that the response takes the same code path as a worker's response.
+func (x *exchange) buildResponse(status int, lines string, extra ...string) []byte {
 	head := http1.AppendUint(append(x.upstreamBuf[:0], "HTTP/1.1 "...), uint64(status))
 	head = append(append(append(head, ' '), http1.StatusText(status)...), "\r\n"...)
-	head = append(append(head, lines...), "\r\n"...)
+	head = append(head, lines...)
+	for _, line := range extra {
+		head = append(append(head, line...), "\r\n"...)
+	}
+	head = append(head, "\r\n"...)
 	x.resp.Reset()
 	if n, err := x.resp.Parse(head, http1.Limits{}); err != nil || n == 0 {
 		panic("quorate generated a malformed response: " + string(head))

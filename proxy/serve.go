@@ -203,7 +203,7 @@ func (p *Proxy) shouldRetry(x *exchange, d *route.Decision, f *attemptError) boo
 	default:
 		return false
 	}
-	if x.retries >= p.maxRetries(x, d) || !p.spendRetryBudget(x) {
+	if x.retries >= p.maxRetries(x, d) || !p.spendRetryBudget(x, f) {
 		return false
 	}
 	x.retries++
@@ -214,9 +214,10 @@ func (p *Proxy) shouldRetry(x *exchange, d *route.Decision, f *attemptError) boo
 // spendRetryBudget reports whether the retry budget allows a retry. The budget keeps retries from
 // multiplying the load on workers that are failing under it. The requests of a worker that has
 // crashed are only moved, once, so they are exempt.
-func (p *Proxy) spendRetryBudget(x *exchange) bool {
+func (p *Proxy) spendRetryBudget(x *exchange, f *attemptError) bool {
 	worker := x.attempt.target.health
-	return worker.IsDown() || p.stats.forBalancer(x.balancer).budget.Spend(x.tuning.upstream.Retry.Budget) || worker.ConfirmDown()
+	return worker.IsDown() || p.stats.forBalancer(x.balancer).budget.Spend(x.tuning.upstream.Retry.Budget) ||
+		f.kind == failedClosed && worker.ConfirmDown()
 }
 
 // maxRetries returns how often a request may be retried.

@@ -60,7 +60,7 @@ type survey struct {
 	expected map[string][]*expectedApp // by path
 	deployed map[string][]string       // like doubtful, but all paths; see deployedPaths
 
-	sites       map[string]site // by alias set key
+	sites       map[string]site // by alias set key and route
 	hostClasses map[string]hostClass
 	outcomes    map[sample]outcome
 

@@ -23,7 +23,8 @@ type site struct {
 // siteOf returns the site of a virtual host. The other arguments are the route and the address of one
 // of its workers. Default aliases and machine names count only if there is nothing better.
 func (s *survey) siteOf(a *aliasSet, route, address string) site {
-	x, known := s.sites[a.key]
+	key := a.key + " " + route
+	x, known := s.sites[key]
 	if known {
 		return x
 	}
@@ -47,16 +48,16 @@ func (s *survey) siteOf(a *aliasSet, route, address string) site {
 	default:
 		x.public = s.representatives(a.names)
 	}
-	s.sites[a.key] = x
+	s.sites[key] = x
 	return x
 }
 
 // isMachineName reports whether an alias appears to name a worker's machine rather than a site: it is
-// the worker's address, it starts with the worker's route, or it is a numbered name without a domain.
+// the worker's address or route, or a numbered name that has no domain or starts with the route.
 func isMachineName(alias, route, address string) bool {
 	label, _, qualified := strings.Cut(alias, ".")
-	return alias == normalizeAlias(address) || strings.EqualFold(label, route) || strings.EqualFold(alias, route) ||
-		!qualified && strings.ContainsAny(alias, "0123456789")
+	return alias == normalizeAlias(address) || strings.EqualFold(alias, route) ||
+		strings.ContainsAny(label, "0123456789") && (!qualified || strings.EqualFold(label, route))
 }
 
 // A hostClass is equal for host names that are routed in the same way.

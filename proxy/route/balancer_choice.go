@@ -11,22 +11,30 @@ import (
 // Unless a rule or a session selects one, the choice must not depend on which workers have
 // restarted last. It therefore uses only the rules and the order in which the balancers were created.
 
-// ruleBalancers holds the balancers that rules name. The value lists these rules if all of them are
-// conditional, and is empty otherwise.
+// ruleBalancers holds the balancers that rules name. The value lists the rules that reserve the
+// balancer for some clients, and is empty if it is meant for everyone.
 type ruleBalancers map[string][]*rule
 
-// newRuleBalancers indexes the rules by balancer. Workers join defaultBalancer unless they name
-// another, so that balancer is never reserved.
+// newRuleBalancers indexes the rules by balancer. A balancer is meant for everyone if a rule selects it
+// by path alone, or if it is defaultBalancer, which workers join unless they name another.
 func newRuleBalancers(rules []rule, defaultBalancer string) ruleBalancers {
-	named := ruleBalancers{}
+	named, open := ruleBalancers{}, []string{fsm.Lower(defaultBalancer)}
 	for i := range rules {
 		r := &rules[i]
-		switch list, seen := named[r.balancer]; {
-		case r.balancer == "":
-		case len(r.When)+len(r.Clients) == 0 || r.balancer == fsm.Lower(defaultBalancer):
-			named[r.balancer] = nil
-		case !seen || len(list) > 0:
-			named[r.balancer] = append(list, r)
+		if r.balancer == "" {
+			continue
+		}
+		reserving := named[r.balancer]
+		if len(r.When)+len(r.Clients) > 0 {
+			reserving = append(reserving, r)
+		} else if len(r.Hosts)+len(r.Ports)+len(r.Methods)+len(r.Scheme) == 0 {
+			open = append(open, r.balancer)
+		}
+		named[r.balancer] = reserving
+	}
+	for _, name := range open {
+		if len(named[name]) > 0 {
+			named[name] = nil
 		}
 	}
 	return named

@@ -59,6 +59,8 @@ func TestDefaultBalancerSurvivesRestart(t *testing.T) {
 		"cookie":                {[]fsm.Rule{testers}, true, "503"},
 		"clients":               {[]fsm.Rule{{Clients: []string{"10.0.0.0/8"}, Action: "route", Balancer: "beta"}}, true, "503"},
 		"host":                  {[]fsm.Rule{{Hosts: []string{"beta.example"}, Action: "route", Balancer: "beta"}}, true, "test"},
+		"cookie and host":       {[]fsm.Rule{testers, {Hosts: []string{"beta.example"}, Action: "route", Balancer: "beta"}}, true, "503"},
+		"cookie and path":       {[]fsm.Rule{testers, {PathPrefix: "/other", Action: "route", Balancer: "beta"}}, true, "test"},
 		"cookie for other path": {[]fsm.Rule{elsewhere}, true, "test"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -72,9 +74,9 @@ func TestDefaultBalancerSurvivesRestart(t *testing.T) {
 			got := []string{w.outcome("/app")}
 			w.leave(t, "app")
 			got = append(got, w.outcome("/app"), w.outcome("/app", "JSESSIONID=1.test"))
-			w.join(t, "app", "production")
+			w.join(t, "next", "production")
 			got = append(got, w.outcome("/app"))
-			if got, want := strings.Join(got, " "), "app "+c.meanwhile+" test app"; got != want {
+			if got, want := strings.Join(got, " "), "app "+c.meanwhile+" test next"; got != want {
 				t.Errorf("before, during (without and with a session) and after the restart: %s, want %s", got, want)
 			}
 		})

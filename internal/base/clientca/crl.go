@@ -125,8 +125,8 @@ func (l *CRL) isSupersededBy(other *CRL) bool {
 //
 // A CA is identified by its name, and keeps its serial numbers unique when it gets a new key. Some
 // CAs then sign one list for all certificates with the new key, and others keep one list per key.
-// A revocation therefore counts in any list, but the lists of the CA's other keys vouch for a
-// certificate only if the key that issued it has none.
+// A revocation therefore counts in any list, but only the lists of the CA's later keys vouch for a
+// certificate, and only if the key that issued it has none.
 func (t *Trust) checkRevocation(cert, issuer *x509.Certificate, now time.Time) error {
 	lists := t.byIssuer[issuer.Subject.String()]
 	if len(lists) == 0 {
@@ -144,7 +144,7 @@ func (t *Trust) checkRevocation(cert, issuer *x509.Certificate, now time.Time) e
 	for _, l := range lists {
 		switch reasons := l.scope.reasonsFor(cert); {
 		case reasons == 0:
-		case !l.isSignedBy(issuer) && (hasOwnList || l.perKey || !l.Verified()):
+		case !l.isSignedBy(issuer) && (hasOwnList || l.perKey || !l.Verified() || l.signer.NotBefore.Before(issuer.NotBefore)):
 			if !hasOwnList {
 				problem = "the CRL in " + l.File + " is not signed by the key that issued it; add that key's CRL, or the CA certificate that signs this one"
 			}

@@ -77,6 +77,22 @@ func TestRevocationAfterCAGetsNewKey(t *testing.T) {
 	}
 }
 
+func TestListOfOldKeyDoesNotCoverNewKey(t *testing.T) {
+	root := testcert.New("root")
+	old, renewed := root.IssueCA("issuing"), root.IssueCA("issuing")
+	client := renewed.Issue("alice")
+	template := *old.TLS.Leaf
+	template.NotBefore = template.NotBefore.Add(-time.Hour)
+	der, err := x509.CreateCertificate(rand.Reader, &template, root.TLS.Leaf, template.PublicKey, root.TLS.PrivateKey)
+	if err != nil {
+		t.Fatal(err)
+	}
+	old.TLS.Leaf.Raw = der
+	if _, err := checkWith(t, []testcert.Certificate{root, old, renewed}, [][]byte{old.CRL(soon)}, client, renewed); !errors.Is(err, ErrUnusableCRL) {
+		t.Errorf("%v, want %v", err, ErrUnusableCRL)
+	}
+}
+
 func TestListWithExtensionsSupersedesVersion1(t *testing.T) {
 	root := testcert.New("root")
 	sub := root.IssueCA("sub")
