@@ -11,7 +11,7 @@ import (
 
 // Compile builds the routing table for a state.
 func Compile(s *fsm.State, o Options) *Table {
-	t := &Table{options: o, roundRobin: new(roundRobinState), requestEnds: new(requestEnds)}
+	t := &Table{options: o, roundRobin: new(roundRobinState), removed: new(removedContexts)}
 	b := builder{Table: t, cow: new(cowToken)}
 	b.state, b.maintenance = s, t.maintenance.updatedFor(s)
 	b.expected.updateOutages(s)
@@ -145,7 +145,7 @@ func (b *builder) setNode(r fsm.JVMRoute, n *fsm.Node) {
 	next := &worker{}
 	switch {
 	case !had:
-		next.node = newNode(n, b.roundRobin, newRouteCounters(r, b.requestEnds))
+		next.node = newNode(n, b.roundRobin, newRouteCounters(r, b.removed))
 		old = &worker{node: next.node}
 	case old.node.Number != n.Number:
 		next.node = newNode(n, b.roundRobin, old.node.counters)
@@ -304,7 +304,7 @@ func (b *builder) replaceEntries(old, next *worker) {
 		switch order := compareFirst(was, is); {
 		case order < 0:
 			b.removeEntry(old.balancer, &was[0])
-			was[0].node.counters.dropContext(was[0].id)
+			was[0].node.counters.dropContext(was[0].id, b.state.Time())
 			was = was[1:]
 		case order > 0:
 			is[0].context = is[0].node.counters.contextFor(is[0].id)

@@ -189,9 +189,9 @@ func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 		if e.session.fromAffinity {
 			e.clientHash = f.clientHash()
 		}
-		// A foreign session still fails over deterministically, because the application may just have
-		// been undeployed from its worker. For slow start and outlier detection, it is a new session.
-		e.foreign = t.hasApplications && e.session.route != "" && e.isForeignSession()
+		// For slow start and outlier detection, a foreign session is a new session. It is still placed
+		// deterministically, because the application may once have been deployed on its worker.
+		e.foreign = t.hasApplications && e.session.route != "" && e.isForeignSession() && !t.recentlyHad(e.wantedRoute(), g.path)
 		best, d.Why = e.failOver()
 		if t.hasApplications {
 			best = e.refine(best)

@@ -179,8 +179,8 @@ func (c *Context) Ended(at time.Duration) { c.ended.Store(int64(at)) }
 // requests. It outlives a registration, so requests from an earlier registration are still counted
 // after the worker registers again.
 type routeCounters struct {
-	route fsm.JVMRoute
-	ends  *requestEnds // shared by all routes
+	route   fsm.JVMRoute
+	removed *removedContexts
 
 	mu       sync.Mutex
 	contexts map[contextID]*Context
@@ -194,17 +194,8 @@ type contextID struct {
 	path  fsm.Path
 }
 
-func newRouteCounters(r fsm.JVMRoute, ends *requestEnds) *routeCounters {
-	return &routeCounters{route: r, ends: ends, contexts: make(map[contextID]*Context)}
-}
-
-// requestEnds remembers when the last requests of removed contexts ended, because a worker that
-// registers again can still have its sessions. Its size is fixed: contexts whose hashes collide share
-// the later time, which can only prolong a drain.
-type requestEnds [1024]atomic.Int64
-
-func (s *requestEnds) slot(r fsm.JVMRoute, p fsm.Path) *atomic.Int64 {
-	return &s[mix(xxhash.Sum64String(string(p)), xxhash.Sum64String(string(r)))%uint64(len(s))]
+func newRouteCounters(r fsm.JVMRoute, removed *removedContexts) *routeCounters {
+	return &routeCounters{route: r, removed: removed, contexts: make(map[contextID]*Context)}
 }
 
 func (t *routeCounters) contextFor(p contextID) *Context {
@@ -213,7 +204,7 @@ func (t *routeCounters) contextFor(p contextID) *Context {
 	c := t.contexts[p]
 	if c == nil {
 		c = &Context{Path: p.path}
-		c.ended.Store(t.ends.slot(t.route, p.path).Load())
+		c.ended.Store(t.removed.slot(t.route, p.path).ended.Load())
 		t.contexts[p] = c
 	}
 	return c
@@ -228,8 +219,9 @@ func (t *routeCounters) addRegistration(n *Node) {
 
 func (n *Node) isIdle() bool { return n.inFlight.Load() == 0 }
 
-// dropContext deletes the counter of a removed context, unless it has in-flight requests.
-func (t *routeCounters) dropContext(p contextID) {
+// dropContext deletes the counter of a removed context, unless it has in-flight requests. The now
+// argument is the leader time.
+func (t *routeCounters) dropContext(p contextID, now int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	c := t.contexts[p]
@@ -239,8 +231,9 @@ func (t *routeCounters) dropContext(p contextID) {
 	if c.InFlight() == 0 {
 		delete(t.contexts, p)
 	}
-	last := t.ends.slot(t.route, p.path)
-	last.Store(max(last.Load(), c.ended.Load()))
+	slot := t.removed.slot(t.route, p.path)
+	slot.ended.Store(max(slot.ended.Load(), c.ended.Load()))
+	slot.removed.Store(now)
 }
 
 // activity returns the number of in-flight requests at path, or at all paths if path is empty. It

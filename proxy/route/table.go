@@ -43,7 +43,7 @@ type Table struct {
 	replacesPaths   bool // a rule has replace_prefix or rewrite_path
 	useAlias        aliasMode
 	roundRobin      *roundRobinState
-	requestEnds     *requestEnds
+	removed         *removedContexts
 	weighted        bool // a worker has a weight override
 	maxWeight       int  // the highest weight override, in percent
 

@@ -2,6 +2,7 @@ package apphealth
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -118,6 +119,24 @@ func TestSlowStartAppliesToForeignSessions(t *testing.T) {
 		time.Sleep(time.Hour)
 		if count := r.portalTraffic(5); count["w3"] < 280 {
 			t.Errorf("after the slow start: %v", count)
+		}
+	})
+}
+
+// A worker that shuts down removes its contexts before it removes itself.
+func TestSlowStartDoesNotMoveSessionsOfUndeployedApplication(t *testing.T) {
+	run(t, 2, fsm.Application{SlowStart: 60_000}, func(r *rig) {
+		time.Sleep(time.Hour)
+		r.register("w3", "localhost")
+		targets := func(op fsm.Op) (list []string) {
+			r.apply(fsm.Command{Op: op, Route: "w1", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/shop"}})
+			for i := range 20 {
+				list = append(list, r.send(request("localhost", "/shop", fmt.Sprintf("JSESSIONID=%d.w1", i))))
+			}
+			return list
+		}
+		if stopped, removed := targets(fsm.OpStop), targets(fsm.OpRemove); !slices.Equal(stopped, removed) {
+			t.Errorf("the sessions moved from %v to %v", stopped, removed)
 		}
 	})
 }
