@@ -191,9 +191,12 @@ func (t applier) updateBalancer(cfg NodeConfig) bool {
 	return true
 }
 
-// formerBalancerNumber returns the number of a deleted balancer that a tombstone remembers. All such
-// tombstones agree, because the balancer gets that number whenever it is created.
+// formerBalancerNumber returns the number of a deleted balancer that a tombstone remembers. It
+// finds none for a restore, whose workers may be gone and must not take over from running ones.
 func (t applier) formerBalancerNumber(name string) (number int64, ok bool) {
+	if t.c.Origin == FromOperator {
+		return 0, false
+	}
 	if m, ok := t.tombstones.get(string(t.c.Route)); ok && m.value.Balancer == name { // avoids the scan
 		return m.value.BalancerNumber, true
 	}

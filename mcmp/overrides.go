@@ -138,14 +138,31 @@ func withoutDisabledOverrides(n, committed *fsm.Node) *fsm.Node {
 	return &shown
 }
 
-// reconcile is called after the STATUS command c has been committed. It ends the worker's override,
-// or returns the error that makes the worker send its applications again.
-func (s *Server) reconcile(c fsm.Command) error {
+// isTracked reports whether a message of the worker was handled without a quorum.
+func (o *overrides) isTracked(r fsm.JVMRoute) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	_, overridden := o.expires[r]
+	_, shown := o.shown[r]
+	return overridden || shown
+}
+
+// reconcile is called after the STATUS command c has succeeded. If there is a quorum, it ends the
+// worker's override, or returns the error that makes the worker send its applications again.
+func (s *Server) reconcile(ctx context.Context, c fsm.Command) error {
+	if !s.overrides.isTracked(c.Route) {
+		return nil
+	}
+	st, rep := s.readState(ctx)
+	if rep.stale { // a STATUS that changes nothing succeeds without a quorum
+		s.override(c)
+		return nil
+	}
 	s.overrides.mu.Lock()
 	defer s.overrides.mu.Unlock()
 	shown, wasShown := s.overrides.shown[c.Route]
 	delete(s.overrides.shown, c.Route)
-	if !wasShown || planted.LastingOverride.On() || slices.Equal(listContexts(shown), listContexts(s.cfg.State().Node(c.Route))) {
+	if !wasShown || planted.LastingOverride.On() || slices.Equal(listContexts(shown), listContexts(st.Node(c.Route))) {
 		s.endOverrideLocked(c.Route)
 		return nil
 	}

@@ -33,6 +33,9 @@ func runMinority(t *testing.T, test func(*minority)) {
 		var err error
 		m.Server, err = New(Config{
 			Propose: func(_ context.Context, c fsm.Command) (fsm.Result, error) {
+				if result, idle := fsm.Idle(m.currentTable().State(), c); idle && c.Op == fsm.OpStatus {
+					return result, nil // like raftnode.Replica.Propose
+				}
 				if m.isAlone() {
 					return fsm.Result{}, ErrNoLeader
 				}

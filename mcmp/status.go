@@ -57,7 +57,7 @@ func (s *Server) commitLoad(ctx context.Context, n *fsm.Node, m Message) error {
 		}
 		return nil
 	case err == nil:
-		return s.reconcile(c)
+		return s.reconcile(ctx, c)
 	}
 	return err
 }

@@ -83,6 +83,17 @@ func TestDefaultBalancerSurvivesRestart(t *testing.T) {
 	}
 }
 
+func TestRestoredBalancerDoesNotTakeOver(t *testing.T) {
+	w := newFixture()
+	w.join(t, "old", "blue")
+	backup := w.state
+	w.join(t, "new", "green")
+	w.leave(t, "old")
+	if w.apply(t, w.state.TowardBeside(backup, func(r fsm.JVMRoute) bool { return r == "new" })...); w.table.Node("old") == nil || w.outcome("/app") != "new" {
+		t.Errorf("the restored worker is %v, and requests reach %s", w.table.Node("old"), w.outcome("/app"))
+	}
+}
+
 func TestReservedBalancer(t *testing.T) {
 	w := newFixture()
 	w.join(t, "test", "beta")

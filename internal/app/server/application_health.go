@@ -134,7 +134,7 @@ func (c clusterHealth) problems(workers []workerStatus) (list []admin.Problem) {
 				allFailing[a] = true
 				all := p
 				all.Code, all.Summary = problem.AllChecksFailing, fmt.Sprintf("%s fails its health check on all workers", key.path)
-				all.Detail = all.Summary + ", so the check is ignored and traffic continues"
+				all.Detail = all.Summary + " that accept new sessions in the balancer " + a.balancer + ", so the check is ignored and traffic continues"
 				list = slices.Insert(list, 0, all)
 			}
 			list = append(list, p)

@@ -27,7 +27,7 @@ var comparedSettings = []string{
 	"traffic.limits.header_bytes", "traffic.limits.headers", "traffic.limits.request_line_bytes", "traffic.limits.body_bytes",
 	"upstream.connect_timeout", "upstream.response_timeout", "upstream.response_timeout_default", "upstream.max_request_time",
 	"upstream.retry", "upstream.http", "upstream.ajp.max_packet_bytes", "upstream.tls.verify", "upstream.tls.server_name",
-	"upstream.tls.min_version", "upstream.upgrade", "upstream.health", "upstream.forwarded",
+	"upstream.tls.min_version", "upstream.upgrade", "upstream.health", healthHeadersKey, "upstream.forwarded",
 }
 
 // The files whose contents are compared.

@@ -44,13 +44,14 @@ func TestDifferingTokensAndSettingsAreReported(t *testing.T) {
 		lb3  raftnode.Member
 		want string
 	}{
-		"same tokens":     {member("lb3", replica{tokens: "# operators\n" + ops}), ""},
-		"one more token":  {member("lb3", replica{tokens: ops + alice}), "tokens_differ: the content of admin.tokens_file differs between [lb1, lb2] and [lb3]"},
-		"another timeout": {member("lb3", replica{set: []string{"upstream.response_timeout=5s"}}), "settings_differ: upstream.response_timeout differs between [lb1, lb2] and [lb3]"},
-		"smaller host":    {member("lb3", replica{set: []string{"traffic.limits.connections=100"}}), ""},
-		"secret rotation": {member("lb3", replica{secret: raftnode.NewSecret()}), ""},
-		"older version":   {raftnode.Member{Name: "lb3", Reachable: true}, ""},
-		"crashed":         {crashed, ""},
+		"same tokens":         {member("lb3", replica{tokens: "# operators\n" + ops}), ""},
+		"one more token":      {member("lb3", replica{tokens: ops + alice}), "tokens_differ: the content of admin.tokens_file differs between [lb1, lb2] and [lb3]"},
+		"another timeout":     {member("lb3", replica{set: []string{"upstream.response_timeout=5s"}}), "settings_differ: upstream.response_timeout differs between [lb1, lb2] and [lb3]"},
+		"other check headers": {member("lb3", replica{set: []string{"upstream.health_headers.X-A=1"}}), "settings_differ: upstream.health_headers differs between [lb1, lb2] and [lb3]"},
+		"smaller host":        {member("lb3", replica{set: []string{"traffic.limits.connections=100"}}), ""},
+		"secret rotation":     {member("lb3", replica{secret: raftnode.NewSecret()}), ""},
+		"older version":       {raftnode.Member{Name: "lb3", Reachable: true}, ""},
+		"crashed":             {crashed, ""},
 	} {
 		var got string
 		for _, p := range localDriftProblems([]raftnode.Member{lb1, lb2, c.lb3}) {
@@ -70,7 +71,7 @@ func TestDifferingTokensAndSettingsAreReported(t *testing.T) {
 
 func TestComparedSettingsExist(t *testing.T) {
 	cfg := loadConfig(t)
-	for _, path := range append([]string{healthHeadersKey}, comparedSettings...) {
+	for _, path := range comparedSettings {
 		if len(cfg.Values(path)) == 0 {
 			t.Errorf("%s is not a setting", path)
 		}

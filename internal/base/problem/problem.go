@@ -203,7 +203,7 @@ var kinds = []Kind{
 		"Copy the correct file to every replica, and run `quorate reload` on each.", "", "security.md"},
 	{SettingsDiffer, Warning, false,
 		"A local setting that affects how requests are handled differs between replicas. Replicas in one pair of brackets agree.",
-		"Compare `quorate config print --effective` on the replicas. Correct the files, then reload or restart.", "", "operations.md#local-settings"},
+		"Compare `quorate config print --effective --config FILE` on the replicas. Correct the files, then reload or restart.", "", "operations.md#local-settings"},
 	{VersionsDiffer, Warning, false,
 		"Replicas run different versions of quorate.",
 		"Complete the rolling upgrade on the remaining replicas.", "", "upgrades.md"},
