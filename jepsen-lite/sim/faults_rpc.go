@@ -60,24 +60,26 @@ func (sr *simRunner) loseResponses(ctx context.Context) (string, error) {
 	}
 	defer sr.recordIsolated(r, time.Now())
 	id := r.Node().ID()
-	restore := filterRPCs(func(kind raftnode.RPCKind, to string, send func() error) error {
+	var healed, responded atomic.Bool
+	defer filterRPCs(func(kind raftnode.RPCKind, to string, send func() error) error {
 		err := send()
 		if err == nil && to == id && (kind == raftnode.RPCAppend || kind == raftnode.RPCSnapshot) {
-			return errLost
+			if !healed.Load() {
+				return errLost
+			}
+			responded.Store(true)
 		}
 		return err
-	}, sr.replicas...)
-	err = sr.randomDelay(ctx, time.Second, 5*time.Second)
-	restore()
-	if err != nil {
+	}, sr.replicas...)()
+	if err := sr.randomDelay(ctx, time.Second, 5*time.Second); err != nil {
 		return r.Name, err
 	}
-	// The leader's retry backoff has grown with every lost response. Wait until the follower
-	// receives a new entry, which is the only sign that the backoff has ended.
-	index := r.Node().State().Index
+	// The leader's retry backoff has grown with every lost response, and ends only once the leader
+	// receives one.
+	healed.Store(true)
 	return r.Name, sr.poll(ctx, stepTimeout, func() error {
-		if r.Node().State().Index == index {
-			return errors.New("the replica receives no entries")
+		if !responded.Load() {
+			return errors.New("the leader receives no response from the replica")
 		}
 		return sr.caughtUp()()
 	})
