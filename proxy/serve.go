@@ -217,7 +217,13 @@ func (p *Proxy) shouldRetry(x *exchange, d *route.Decision, f *attemptError) boo
 func (p *Proxy) spendRetryBudget(x *exchange, f *attemptError) bool {
 	worker := x.attempt.target.health
 	return worker.IsDown() || p.stats.forBalancer(x.balancer).budget.Spend(x.tuning.upstream.Retry.Budget) ||
-		f.kind == failedClosed && worker.ConfirmDown()
+		f.kind == failedClosed && p.hasOtherWorker(x) && worker.ConfirmDown()
+}
+
+// hasOtherWorker reports whether a retry would find a worker.
+func (p *Proxy) hasOtherWorker(x *exchange) bool {
+	x.facts.Avoid(x.attempt.decision.Node)
+	return route.Decide(p.table.Load(), &x.facts).Node != nil
 }
 
 // maxRetries returns how often a request may be retried.

@@ -54,6 +54,9 @@ func TestRetryBudgetExemptsCrashedWorker(t *testing.T) {
 				retried++
 			}
 		}
+		if extra := w.connections() - polls; extra > polls/4 {
+			t.Errorf("crash %t: %d further connections to the failing worker", crashes, extra)
+		}
 		if (retried == polls) != crashes || retried == 0 {
 			t.Errorf("crash %t: %d of %d requests were retried", crashes, retried, polls)
 		}

@@ -24,6 +24,7 @@ type Worker struct {
 	confirmingDial  atomic.Bool  // a probe triggered by a failed dial is running
 	slowDialProbed  atomic.Int64 // when SlowDial last started a probe, in Unix ns
 	confirmDown     *singleflight.Group
+	confirmedUp     time.Time // when ConfirmDown last connected; guarded by confirmDown
 
 	mu    sync.Mutex // guards the following fields
 	probe *probeRun  // the running probe, if any
