@@ -41,14 +41,14 @@ func newRuleBalancers(rules []rule, defaultBalancer string) ruleBalancers {
 }
 
 // reservingRule returns the rule that reserves the balancer of e for other clients than the one of
-// f, or nil. Such a rule covers the request's host and path, but its conditions did not select the
-// request. A session that is already in the balancer can stay there.
+// f, or nil. Such a rule covers the request's host, and its path before or after a rewrite, but did
+// not select the request. A session that is already in the balancer can stay there.
 func (e *selection) reservingRule(f *Request) *rule {
 	if len(e.table.ruleBalancers) == 0 || e.filter.balancer != "" || e.isMember {
 		return nil
 	}
 	rules := e.table.ruleBalancers[e.balancer.Name]
-	if i := slices.IndexFunc(rules, func(r *rule) bool { return r.covers(f.host, f.rulePath) }); i >= 0 {
+	if i := slices.IndexFunc(rules, func(r *rule) bool { return r.covers(f.host, f.rulePath) || r.covers(f.host, f.Path.Match) }); i >= 0 {
 		return rules[i]
 	}
 	return nil

@@ -94,6 +94,22 @@ func TestRestoredBalancerDoesNotTakeOver(t *testing.T) {
 	}
 }
 
+func TestRewrittenRequestDoesNotReachReservedBalancer(t *testing.T) {
+	for _, covered := range []string{"/public", "/app"} {
+		w := newFixture()
+		w.join(t, "test", "beta")
+		w.change(t, func(s *fsm.Settings) {
+			s.Rules = []fsm.Rule{
+				{PathPrefix: "/public", ReplacePrefix: "/app"},
+				{PathPrefix: covered, Clients: []string{"10.0.0.0/8"}, Action: "route", Balancer: "beta"},
+			}
+		})
+		if got := w.outcome("/public/cart"); got != "503" {
+			t.Errorf("with a rule for %s: %s, want 503", covered, got)
+		}
+	}
+}
+
 func TestReservedBalancer(t *testing.T) {
 	w := newFixture()
 	w.join(t, "test", "beta")
