@@ -12,7 +12,8 @@ import (
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
-// A WildFly shuts down and starts again while only one of the three replicas is running.
+// A WildFly shuts down and starts again while only one of the three replicas is running. That replica is
+// the leader, so it can append the DISABLE-APP of the shutdown and commit it once the quorum returns.
 func TestCheckWildFlyRestartsWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	report := e2ekit.Report{T: t}
@@ -35,23 +36,31 @@ func TestCheckWildFlyRestartsWithoutQuorum(t *testing.T) {
 	w := startWildFly(t, home, "wf", "ajp", mcmp, nil)
 	awaitServed(traffic...)
 
-	c.KillReplica(1)
-	c.KillReplica(2)
+	survivor := c.LeaderIndex()
+	others := []int{(survivor + 1) % 3, (survivor + 2) % 3}
+	for _, i := range others {
+		c.KillReplica(i)
+	}
 	if err := w.stop(); err != nil {
 		t.Fatal(err)
 	}
 	launched := time.Now()
 	startWildFly(t, home, "wf", "ajp", mcmp, w.ports)
 	deployed := time.Now()
-	awaitServed(traffic[0])
+	awaitServed(traffic[survivor])
 	report.Add("without a quorum", "served %s after its launch, %s after its deployment",
 		textfmt.Seconds(time.Since(launched)), textfmt.Seconds(time.Since(deployed)))
 
-	c.StartReplica(1)
-	c.StartReplica(2)
+	for _, i := range others {
+		c.StartReplica(i)
+	}
+	returned := time.Now()
 	c.AwaitHealthy(0, 1, 2)
+	awaitServed(traffic...)
+	report.Add("with a quorum", "served by all replicas %s after their start; %d DISABLE-APP committed",
+		textfmt.Seconds(time.Since(returned)), len(c.LogLines(survivor, "context disabled")))
 	// Cover two status intervals, and the time for which a replica keeps its local changes.
-	for returned := time.Now(); time.Since(returned) < 25*time.Second; time.Sleep(100 * time.Millisecond) {
+	for served := time.Now(); time.Since(served) < 25*time.Second; time.Sleep(100 * time.Millisecond) {
 		for _, address := range traffic {
 			if status, _, err := e2ekit.Get(address, "/shop/session", ""); status != http.StatusOK {
 				t.Fatalf("%s, %s after the quorum returned: status %d, %v", address, textfmt.Seconds(time.Since(returned)), status, err)
