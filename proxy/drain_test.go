@@ -4,9 +4,9 @@ import (
 	"bufio"
 	"context"
 	"io"
+	"math"
 	"net"
 	"net/http"
-	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -57,22 +57,41 @@ func TestDrainSilentClient(t *testing.T) {
 	}
 }
 
-// During a shutdown under load, every connected client gets a response, and the last response on
-// each connection has Connection: close.
-func TestDrainUnderLoadLosesNoRequest(t *testing.T) {
-	// On a busy host, the accept goroutine can be descheduled just before it closes the listener, and
-	// the kernel then resets the connections that arrive in the meantime.
-	const clients, attempts = 24, 4
-	for range attempts {
-		if drainUnderLoad(t, clients) <= clients/4 || runtime.GOOS != "linux" { // only Linux can shorten the backlog first
-			return
-		}
+// Connections that wait in the accept queue when a shutdown begins are served.
+func TestDrainServesQueuedConnections(t *testing.T) {
+	testenv.SkipUnlessLinux(t, "a way to read the length of the accept queue")
+	r := startProxy(t, nil)
+	r.idleGrace = patience // a long grace period costs no time: it ends when the last connection closes
+	r.register("w1", startWorker(t, respondWithName("w1")))
+	r.get("/", "Connection: close").want(t, 200, "w1") // proves that the proxy is accepting
+	l := r.listeners[0]
+	l.mu.Lock() // stops the accept goroutine after one connection
+	resumeAccepting := sync.OnceFunc(l.mu.Unlock)
+	defer resumeAccepting()
+	var clients []*rawClient
+	for range 24 {
+		c := dial(t, r.addr)
+		c.send("GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
+		clients = append(clients, c)
 	}
-	t.Errorf("more than a quarter of the clients were reset in each of %d attempts", attempts)
+	drained := make(chan error, 1)
+	go func() { drained <- r.Drain(t.Context()) }()
+	testenv.Eventually(t, "the listeners to start closing", r.closing.Load)
+	resumeAccepting()
+	for _, c := range clients {
+		c.read("GET").want(t, 200, "w1")
+		c.Close()
+	}
+	if err := <-drained; err != nil {
+		t.Error(err)
+	}
 }
 
-// drainUnderLoad drains a busy proxy and returns the number of unaccepted connections that were reset.
-func drainUnderLoad(t *testing.T, clients int) int64 {
+// During a shutdown under load, every request gets a response, and a client is told before its
+// connection closes. The exception is beyond the proxy's control: the kernel resets a connection
+// that arrives between the last look at the accept queue and the close of the listener. Such a
+// connection is new, has received nothing, and its request has reached no worker.
+func TestDrainUnderLoadLosesNoRequest(t *testing.T) {
 	r := startProxy(t, nil)
 	r.idleGrace = patience // a long grace period costs no time: it ends when the last connection closes
 	w := startWorker(t, func(c net.Conn, q *receivedRequest) bool {
@@ -80,66 +99,69 @@ func drainUnderLoad(t *testing.T, clients int) int64 {
 		return respondWithName("ok")(c, q)
 	})
 	r.register("w1", w)
-	var answers, errs, resets atomic.Int64
-	var wg sync.WaitGroup
-	for i := range clients {
-		wg.Go(func() {
-			for {
-				c, err := net.Dial("tcp", r.addr)
-				if oserr.Is(err, syscall.ECONNREFUSED) {
-					return // the listener has closed
-				}
-				if oserr.Is(err, syscall.ECONNRESET) { // the listener closed during the TCP handshake
-					resets.Add(1)
-					return
-				}
-				if err != nil {
-					errs.Add(1)
-					t.Error(err)
-					return
-				}
-				c.SetDeadline(time.Now().Add(patience))
-				in := bufio.NewReader(c)
-				for n := 0; ; n++ {
-					if _, err = io.WriteString(c, "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n"); err != nil {
-						break
-					}
-					var resp *http.Response
-					if resp, err = http.ReadResponse(in, nil); err != nil {
-						break
-					}
-					if _, err = io.ReadAll(resp.Body); err != nil {
-						break
-					}
-					answers.Add(1)
-					if resp.Close || i%2 == 0 && n == 3 { // half of the clients reconnect regularly
-						break
-					}
-				}
-				c.Close()
-				if oserr.Is(err, syscall.ECONNRESET) && in.Buffered() == 0 {
-					// The connection entered the accept queue between the last check and the close
-					// of the listener.
-					resets.Add(1)
-				} else if err != nil {
-					errs.Add(1)
-					t.Error(err)
-				}
+	var responses atomic.Int64
+	var drainStarted atomic.Bool
+	// useConnection sends up to limit requests on a new connection, and reports whether the listener
+	// may still be open.
+	useConnection := func(limit int) bool {
+		c, err := net.Dial("tcp", r.addr)
+		if err != nil {
+			if !drainStarted.Load() || !oserr.Is(err, syscall.ECONNREFUSED, syscall.ECONNRESET) {
+				t.Error(err)
+			}
+			return false
+		}
+		defer c.Close()
+		c.SetDeadline(time.Now().Add(patience))
+		in := bufio.NewReader(c)
+		for n := range limit {
+			_, err := io.WriteString(c, "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
+			arrivedInDrain := n == 0 && drainStarted.Load()
+			if err == nil {
+				_, err = in.Peek(1)
+			}
+			if arrivedInDrain && oserr.Is(err, syscall.ECONNRESET) {
+				return false
+			}
+			var resp *http.Response
+			if err == nil {
+				resp, err = http.ReadResponse(in, nil)
+			}
+			if err != nil {
+				t.Errorf("request %d of a connection was lost: %v", n+1, err)
+				return false
+			}
+			body, err := io.ReadAll(resp.Body)
+			(&clientResponse{resp, string(body), err}).want(t, 200, "ok")
+			responses.Add(1)
+			if resp.Close {
+				break
+			}
+		}
+		return true
+	}
+	var clients sync.WaitGroup
+	for i := range 24 {
+		limit := []int{4, math.MaxInt}[i%2] // half of the clients reconnect regularly
+		clients.Go(func() {
+			for useConnection(limit) {
 			}
 		})
 	}
-	testenv.Eventually(t, "traffic", func() bool { return answers.Load() > 200 })
+	testenv.Eventually(t, "traffic", func() bool { return responses.Load() > 200 })
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
+	drainStarted.Store(true)
 	if err := r.Drain(ctx); err != nil {
 		t.Error(err)
 	}
-	wg.Wait()
-	t.Logf("%d answers, %d errors, %d connections reset unaccepted", answers.Load(), errs.Load(), resets.Load())
-	if s := r.Stats(); s.InFlight != 0 || s.ClientConnections != 0 {
-		t.Errorf("left: %+v", s)
+	clients.Wait()
+	if forwarded := len(w.requests()); int64(forwarded) != responses.Load() {
+		t.Errorf("the worker got %d requests, but the clients got %d responses", forwarded, responses.Load())
 	}
-	return resets.Load()
+	if s := r.Stats(); s.InFlight != 0 || s.ClientConnections != 0 {
+		t.Errorf("requests or connections remain after the drain: %+v", s)
+	}
 }
 
 // Requests and tunnels that are still open at the drain deadline are aborted.
