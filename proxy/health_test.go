@@ -101,10 +101,12 @@ func TestHealthChecksTrackWorker(t *testing.T) {
 	if list := r.Unreachable(); len(list) != 1 || list[0] != "w1" || r.ReachableSince("w1").IsZero() {
 		t.Errorf("unreachable: %v since %v", list, r.ReachableSince("w1"))
 	}
-	l, err := net.Listen("tcp", w.addr)
-	if err != nil {
-		t.Skip("the port was taken meanwhile: ", err)
-	}
+	var l net.Listener
+	testenv.Eventually(t, "the worker's port to be free", func() bool { // another connection can borrow it
+		var err error
+		l, err = net.Listen("tcp", w.addr)
+		return err == nil
+	})
 	startWorkerOn(t, l, respondWith("HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n"))
 	testenv.Eventually(t, "w1 is back", func() bool { ok, _ := r.Reachable("w1"); return ok })
 	r.wantLoggedOnce(t, `level=WARN msg="worker unreachable" worker=w1 address=http://`+w.addr+` error=`)

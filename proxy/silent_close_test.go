@@ -82,35 +82,47 @@ func TestWorkerClosesInSilence(t *testing.T) {
 		{"http", "POST", 5, 1000, 2 * clients},
 	} {
 		t.Run(c.protocol+" "+c.method, func(t *testing.T) {
-			r := startProxy(t, trustAll)
-			w := silentCloser{last: c.last}
-			w.start(t, r, c.protocol)
-			request := c.method + " / HTTP/1.1\r\nHost: localhost\r\n"
-			if c.method == "POST" {
-				request += "Content-Length: 3\r\n\r\nabc"
-			} else {
-				request += "\r\n"
-			}
-			var failed atomic.Int64
-			var all sync.WaitGroup
-			for range clients {
-				user := dial(t, r.addr)
-				all.Go(func() {
-					for range c.requests / clients {
-						user.send(request)
-						if a := user.read(c.method); a.StatusCode != 200 {
-							failed.Add(1)
-						}
-					}
-				})
-			}
-			all.Wait()
-			if late := time.Duration(w.late.Load()); late > 200*time.Millisecond {
-				t.Skipf("this machine is too busy: the worker took %s to close a connection", late)
-			}
-			if n := failed.Load(); n > c.lost {
-				t.Errorf("%d of %d requests failed, at most %d may", n, c.requests, c.lost)
+			// The pool takes a close that comes 250 ms after a response for an idle timeout. If the host
+			// delays the worker that long, failed requests prove nothing, and the case is repeated.
+			for attempt := 1; ; attempt++ {
+				w := silentCloser{last: c.last}
+				failed := w.countFailures(t, c.protocol, c.method, clients, c.requests)
+				if failed <= c.lost {
+					return
+				}
+				if late := time.Duration(w.late.Load()); late <= 200*time.Millisecond || attempt == 10 {
+					t.Fatalf("%d of %d requests failed, at most %d may; the slowest close took %s", failed, c.requests, c.lost, late)
+				}
 			}
 		})
 	}
+}
+
+// countFailures sends requests to s through a new Proxy, and returns how many of them failed.
+func (s *silentCloser) countFailures(t *testing.T, protocol, method string, clients, requests int) int64 {
+	r := startProxy(t, trustAll)
+	defer r.stop()
+	s.start(t, r, protocol)
+	request := method + " / HTTP/1.1\r\nHost: localhost\r\n"
+	if method == "POST" {
+		request += "Content-Length: 3\r\n\r\nabc"
+	} else {
+		request += "\r\n"
+	}
+	var failed atomic.Int64
+	var all sync.WaitGroup
+	for range clients {
+		user := dial(t, r.addr)
+		all.Go(func() {
+			defer user.Close()
+			for range requests / clients {
+				user.send(request)
+				if a := user.read(method); a.StatusCode != 200 {
+					failed.Add(1)
+				}
+			}
+		})
+	}
+	all.Wait()
+	return failed.Load()
 }
