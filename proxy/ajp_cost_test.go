@@ -130,9 +130,9 @@ func runLoadProcess(t testing.TB) {
 	size, answers, packet, requests := number(2), number(3), number(4), number(5)
 	var w *worker
 	if f[0] == "ajp" {
-		w = startLeanAJP(t, size, answers, packet)
+		w = startLeanWorker(t, serveLeanAJP(size, answers, packet), nil)
 	} else {
-		w = startLeanHTTP(t, size, answers)
+		w = startLeanWorker(t, serveLeanHTTP(answers), nil)
 	}
 	fmt.Println(w.addr)
 	const clients = 4

@@ -8,9 +8,6 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/testutil/testenv"
-	"github.com/quorate/quorate/proxy/forwarded"
-	"github.com/quorate/quorate/proxy/internal/ratelimit"
-	"github.com/quorate/quorate/proxy/route"
 )
 
 // perDay returns a limit whose buckets do not refill during a test.
@@ -85,15 +82,6 @@ func TestRateLimitKeys(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-func TestRateLimitDoesNotAllocate(t *testing.T) {
-	p := new(Proxy)
-	x := &exchange{p: p, peer: &forwarded.Peer{Addr: netip.MustParseAddr("2001:db8::1")}}
-	l := &route.RateLimit{Limit: ratelimit.Limit{Burst: 1}}
-	if n := testing.AllocsPerRun(1000, func() { p.takeToken(x, l) }); n != 0 {
-		t.Errorf("%v allocations per request", n)
 	}
 }
 

@@ -232,9 +232,7 @@ func TestCompressionOfATruncatedResponse(t *testing.T) {
 }
 
 func TestCompressionAllocatesNothing(t *testing.T) {
-	if testenv.Race {
-		t.Skip("sync.Pool drops items under the race detector")
-	}
+	testenv.SkipIfRace(t)
 	r := startCompressing(t, 0)
 	x, body := r.newExchange(), []byte(numberedText(5000))
 	x.clientBuf = []byte("GET / HTTP/1.1\r\nHost: a\r\nAccept-Encoding: gzip;q=0.9, br\r\n\r\n")

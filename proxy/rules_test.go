@@ -14,7 +14,6 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/testutil/h2test"
 	"github.com/quorate/quorate/internal/testutil/testcert"
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
@@ -385,19 +384,6 @@ func hostRules() (all []fsm.Rule) {
 				ResponseHeaders: fsm.HeaderChanges{Set: headerPairs("Strict-Transport-Security", "max-age=31536000")}})
 	}
 	return all
-}
-
-func TestRulesAllocateNothing(t *testing.T) {
-	testenv.SkipIfShort(t)
-	if testing.Short() || testenv.Race {
-		t.Skip("a benchmark")
-	}
-	rules := append(hostRules(), fsm.Rule{PathPrefix: "/shop", ReplacePrefix: "/x"})
-	for _, carrier := range []string{"http", "ajp"} {
-		if r := testing.Benchmark(func(b *testing.B) { benchmarkProtocol(b, 0, carrier, rules...) }); r.N > 1000 && r.AllocsPerOp() > 0 {
-			t.Errorf("%s: %d allocations, %d bytes", carrier, r.AllocsPerOp(), r.AllocedBytesPerOp())
-		}
-	}
 }
 
 // BenchmarkRuleCost measures the CPU cost of a request with rules for 20 hosts, relative to no

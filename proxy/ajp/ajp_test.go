@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
@@ -375,12 +374,12 @@ func FuzzForward(f *testing.F) {
 	})
 }
 
-func BenchmarkForward(b *testing.B) {
+// forwardEncoder returns a function that encodes a typical request.
+func forwardEncoder(t testing.TB) func() {
 	var f Forward
 	buf := make([]byte, 0, MinPacket)
 	start := Start{Method: "GET", Path: "/app/catalogue/items", RemoteAddr: "192.0.2.10", ServerName: "shop.example.com", ServerPort: 443}
-	b.ReportAllocs()
-	for b.Loop() {
+	return func() {
 		f.Begin(buf, &start)
 		f.Header("Host", "shop.example.com")
 		f.Header("User-Agent", "Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0")
@@ -390,28 +389,27 @@ func BenchmarkForward(b *testing.B) {
 		f.Attribute(AttrQuery, "page=2&sort=price")
 		f.RequestNumber(RemotePort, 51234)
 		if _, err := f.End(MinPacket); err != nil {
-			b.Fatal(err)
+			t.Fatal(err)
 		}
 	}
 }
 
-func BenchmarkResponse(b *testing.B) {
+// responseDecoder returns a function that decodes a typical response.
+func responseDecoder(t testing.TB) func() {
 	in := []byte(ajptest.Head(200, "Content-Type", "text/html;charset=UTF-8", "Content-Length", "1024", "Set-Cookie", "JSESSIONID=0123456789ABCDEF.w1; Path=/app") +
 		ajptest.Body(strings.Repeat("x", 1024)) + ajptest.End)
 	head := make([]byte, 0, 4096)
 	var s Stream
-	b.SetBytes(int64(len(in)))
-	b.ReportAllocs()
-	for b.Loop() {
+	return func() {
 		s.Reset(false)
 		for at := 0; at < len(in); {
 			event, piece, _, took, err := s.Next(in[at:])
 			if err != nil {
-				b.Fatal(err)
+				t.Fatal(err)
 			}
 			if event == Headers {
 				if _, err := AppendFields(head, piece); err != nil {
-					b.Fatal(err)
+					t.Fatal(err)
 				}
 			}
 			at += took
@@ -419,11 +417,20 @@ func BenchmarkResponse(b *testing.B) {
 	}
 }
 
+func BenchmarkForward(b *testing.B)  { benchmark(b, forwardEncoder(b)) }
+func BenchmarkResponse(b *testing.B) { benchmark(b, responseDecoder(b)) }
+
+func benchmark(b *testing.B, run func()) {
+	b.ReportAllocs()
+	for b.Loop() {
+		run()
+	}
+}
+
 func TestEncodeAndDecodeDoNotAllocate(t *testing.T) {
-	testenv.SkipIfShort(t)
-	for name, run := range map[string]func(*testing.B){"forward": BenchmarkForward, "answer": BenchmarkResponse} {
-		if r := testing.Benchmark(run); r.AllocsPerOp() != 0 {
-			t.Errorf("%s: %d allocations", name, r.AllocsPerOp())
+	for name, run := range map[string]func(){"request": forwardEncoder(t), "response": responseDecoder(t)} {
+		if n := testing.AllocsPerRun(100, run); n != 0 {
+			t.Errorf("got %v allocations per %s, want 0", n, name)
 		}
 	}
 }

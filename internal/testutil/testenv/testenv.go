@@ -35,3 +35,11 @@ func SkipIfShort(t testing.TB) {
 		t.Skip("slow test; make test runs it")
 	}
 }
+
+// SkipIfRace skips a test that counts allocations, if the race detector is enabled.
+func SkipIfRace(t testing.TB) {
+	t.Helper()
+	if Race {
+		t.Skip("the race detector makes sync.Pool drop items")
+	}
+}
