@@ -46,7 +46,9 @@ type address struct {
 	announceNow                                   bool
 
 	holder      knownHolder
-	linkWasDown bool // another replica may have taken the address unnoticed
+	lastHolder  uint32 // the Claim.ID of the replica that was last seen to have the address
+	unrecorded  uint32 // that ID, if it is another replica that the log has not recorded yet
+	linkWasDown bool   // another replica may have taken the address unnoticed
 	reach       reach
 	inviting    bool
 
@@ -96,6 +98,10 @@ func (ip *address) observe(p packet, now time.Time) {
 	}
 }
 
+// maxRecordDelay is how long after a takeover the log can still commit the previous holder's record
+// of itself, for example because an election intervened.
+const maxRecordDelay = 10 * time.Second
+
 // viewOf updates the timers of ip, and returns the input for a decision.
 func (a *Agent) viewOf(ip *address, cluster *Cluster, peers []peer, now time.Time) view {
 	ip.eligible = cluster.Ready && !a.stopping.Load() && ip.scanned && ip.problem == nil
@@ -103,6 +109,12 @@ func (a *Agent) viewOf(ip *address, cluster *Cluster, peers []peer, now time.Tim
 	if ip.holds && ip.record.Holder == a.cfg.Name {
 		ip.tenure = uint16(ip.record.Generation)
 		ip.claim.Epoch = ip.tenure
+	}
+	if ip.unrecorded != 0 && ip.unrecorded == claimID(ip.record.Holder) {
+		ip.unrecorded = 0
+		if ip.holds && now.Sub(ip.taken) < maxRecordDelay { // the predecessor's own record, and not an assignment to it
+			ip.tenure = uint16(ip.record.Generation) + 1
+		}
 	}
 	v := view{
 		self:   candidate{name: a.cfg.Name, claim: ip.claim, eligible: ip.eligible, holds: ip.holds},
@@ -210,6 +222,7 @@ func (a *Agent) take(ip *address, reason string, now time.Time) {
 	}
 	ip.holds, ip.taken, ip.announceNow, ip.handedTo, ip.proposed = true, now, true, "", time.Time{}
 	ip.takes++
+	ip.lastHolder = a.id
 	ip.holder, ip.linkWasDown, ip.reach, ip.announced = knownHolder{}, false, reach{}, time.Time{}
 	generation := uint16(ip.record.Generation)
 	if ip.tenure, ip.claim.Epoch = generation, generation; ip.record.Holder != a.cfg.Name {

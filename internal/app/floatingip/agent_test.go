@@ -137,6 +137,35 @@ func TestPlannedMove(t *testing.T) {
 			}
 		})
 	})
+	// The record of lb2 is committed after lb2 has passed the address on.
+	for name, restartsFirst := range map[string]bool{"to a third replica": false, "back to the recorded holder": true} {
+		simulate(t, "is not caused by a late record after a move "+name, func(t *testing.T, s *simulation, lb1, lb2, lb3 *host) {
+			s.do(func() { s.stalled = true })
+			lb1.shutDown()
+			want := lb3
+			if restartsFirst {
+				lb1.start()
+				want = lb1
+			}
+			s.expect(2*time.Second, lb2)
+			lb2.shutDown()
+			lb2.start()
+			s.expect(2*time.Second, want)
+			assign(s, lb2)
+			s.expect(2*time.Second, want)
+			s.do(func() { s.stalled = false })
+			s.expect(2*time.Second, want)
+			s.expectRecord(want, 3)
+			assign(s, lb2)
+			s.expect(time.Second, lb2)
+		})
+	}
+	simulate(t, "can be reversed immediately", func(t *testing.T, s *simulation, lb1, lb2, _ *host) {
+		for _, to := range []*host{lb2, lb1, lb2, lb1} {
+			assign(s, to)
+			s.expect(500*time.Millisecond, to)
+		}
+	})
 	simulate(t, "rolling restart", func(t *testing.T, s *simulation, _, _, _ *host) {
 		for _, h := range s.hosts {
 			h.shutDown()

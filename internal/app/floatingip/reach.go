@@ -47,6 +47,9 @@ func (ip *address) noteHolder(id uint32, now time.Time) {
 	if ip.holder.id != id {
 		ip.holder = knownHolder{id: id, since: now}
 	}
+	if ip.lastHolder != id {
+		ip.lastHolder, ip.unrecorded = id, id
+	}
 	ip.holder.alive, ip.linkWasDown = now, false
 }
 

@@ -30,6 +30,7 @@ type simulation struct {
 	foreign bool                 // a host without an agent has every address
 	hairpin bool                 // the switch returns broadcasts to their sender
 	idle    bool                 // the client sends nothing
+	stalled bool                 // the log commits no proposal
 	cache   map[netip.Addr]*host // the client's neighbor cache
 	resets  int                  // how often the client was drawn from one host that has an address to another
 }
@@ -204,7 +205,7 @@ func (h *host) exchange(ctx context.Context, id string, own Status) (Status, err
 func (h *host) propose(_ context.Context, c fsm.Command) (err error) {
 	h.s.do(func() {
 		i := slices.IndexFunc(h.s.records, func(r fsm.FloatingIP) bool { return r.Address == c.Alias })
-		if !h.hasLeader() || i < 0 || h.s.records[i].Generation != c.Load {
+		if !h.hasLeader() || h.s.stalled || i < 0 || h.s.records[i].Generation != c.Load {
 			err = errors.New("rejected")
 			return
 		}
