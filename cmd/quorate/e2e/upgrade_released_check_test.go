@@ -40,11 +40,10 @@ func releasedBinary(t *testing.T, commit string) string {
 	return filepath.Join(dir, "quorate")
 }
 
-// A rolling upgrade from log schema 3 fails no request, and the settings and commands of log
-// schema 4 are refused with a reason until the last replica is upgraded.
-func TestCheckUpgradeFromRelease(t *testing.T) {
-	t.Parallel()
-	old := releasedBinary(t, schema3Release)
+// startReleasedCluster starts three replicas of a release, two workers, and clients with sessions.
+func startReleasedCluster(t *testing.T, commit string) (*e2ekit.Cluster, *localcluster.Users) {
+	t.Helper()
+	old := releasedBinary(t, commit)
 	c := e2ekit.NewCluster(t, localcluster.Config{})
 	for _, r := range c.Replicas {
 		r.Command = func(cmd *exec.Cmd) { cmd.Path = old }
@@ -53,35 +52,23 @@ func TestCheckUpgradeFromRelease(t *testing.T) {
 	c.StartWorker("w1", "/shop")
 	c.StartWorker("w2", "/shop")
 	targets, _ := c.Addresses()
-	clients := e2ekit.StartClients(t, localcluster.UsersConfig{Targets: targets, Rate: 200, Move: true, Session: true, Path: "/shop/"})
-	file := filepath.Join(t.TempDir(), "shared.yaml")
-	c.WriteFile(file, "shared:\n  applications:\n    - {context: /shop, min_workers: 2, outlier_detection: true, slow_start: 30s, balancing: least_requests}\n")
-	commands := []string{"config apply " + file, "workers weight w2 10%", "contexts forget /gone"}
+	return c, e2ekit.StartClients(t, localcluster.UsersConfig{Targets: targets, Rate: 200, Move: true, Session: true, Path: "/shop/"})
+}
 
-	for i, r := range c.Replicas {
-		e2ekit.WaitRequests(t, clients, clients.SoFar()+400)
-		for asked := range c.Replicas {
-			for _, command := range commands {
-				// A replica of the release does not know the settings and commands, so only the upgraded ones can give the reason.
-				code, out, errs := c.RunCLI(asked, strings.Fields(command)...)
-				if code == 0 || asked < i && !strings.Contains(errs, "upgrade") {
-					t.Errorf("%d of 3 replicas are upgraded; %s on %s: exit code %d\n%s%s", i, command, c.Replicas[asked].Name, code, out, errs)
-				}
-			}
-		}
-		r.Command = nil
-		c.StopReplica(i)
-		c.StartReplica(i)
-		c.AwaitHealthy(0, 1, 2)
-		checkSameState(c)
-	}
-	awaitCLI(t, c, commands[0], 0)
-	awaitCLI(t, c, commands[1], 0)
-	awaitCLI(t, c, commands[2], 1, "no application has an outage")
+// upgradeReplica restarts replica i with the binary under test.
+func upgradeReplica(c *e2ekit.Cluster, i int) {
+	c.Replicas[i].Command = nil
+	c.StopReplica(i)
+	c.StartReplica(i)
+	c.AwaitHealthy(0, 1, 2)
+}
+
+// checkUpgraded stops the clients, and checks that the upgrade affected neither them nor the state.
+func checkUpgraded(t *testing.T, c *e2ekit.Cluster, clients *localcluster.Users, commit string) {
+	t.Helper()
 	e2ekit.WaitRequests(t, clients, clients.SoFar()+400)
-
 	got := clients.End()
-	t.Logf("figure: upgrade from %s at 200 requests/s: %s, %d sessions moved", schema3Release, got, got.Switched)
+	t.Logf("figure: upgrade from %s at 200 requests/s: %s, %d sessions moved", commit, got, got.Switched)
 	if len(got.Failed) > 0 || got.Switched > 0 {
 		t.Errorf("%d requests failed and %d sessions moved, want none", len(got.Failed), got.Switched)
 	}
@@ -93,20 +80,40 @@ func TestCheckUpgradeFromRelease(t *testing.T) {
 	}
 }
 
+// A rolling upgrade from log schema 3 fails no request, and the settings and commands of log
+// schema 4 are refused with a reason until the last replica is upgraded.
+func TestCheckUpgradeFromRelease(t *testing.T) {
+	t.Parallel()
+	c, clients := startReleasedCluster(t, schema3Release)
+	file := filepath.Join(t.TempDir(), "shared.yaml")
+	c.WriteFile(file, "shared:\n  applications:\n    - {context: /shop, min_workers: 2, outlier_detection: true, slow_start: 30s, balancing: least_requests}\n")
+	commands := []string{"config apply " + file, "workers weight w2 10%", "contexts forget /gone"}
+
+	for i := range c.Replicas {
+		e2ekit.WaitRequests(t, clients, clients.SoFar()+400)
+		for asked := range c.Replicas {
+			for _, command := range commands {
+				// A replica of the release does not know the settings and commands, so only the upgraded ones can give the reason.
+				code, out, errs := c.RunCLI(asked, strings.Fields(command)...)
+				if code == 0 || asked < i && !strings.Contains(errs, "upgrade") {
+					t.Errorf("%d of 3 replicas are upgraded; %s on %s: exit code %d\n%s%s", i, command, c.Replicas[asked].Name, code, out, errs)
+				}
+			}
+		}
+		upgradeReplica(c, i)
+		checkSameState(c)
+	}
+	awaitCLI(t, c, commands[0], 0)
+	awaitCLI(t, c, commands[1], 0)
+	awaitCLI(t, c, commands[2], 1, "no application has an outage")
+	checkUpgraded(t, c, clients, schema3Release)
+}
+
 // During a rolling upgrade from log schema 4, a worker restarts and a backup is restored at each step.
 // The replicas must compute the same state, although schema 5 records more about a removed worker.
 func TestCheckUpgradeFromSchema4(t *testing.T) {
 	t.Parallel()
-	old := releasedBinary(t, schema4Release)
-	c := e2ekit.NewCluster(t, localcluster.Config{})
-	for _, r := range c.Replicas {
-		r.Command = func(cmd *exec.Cmd) { cmd.Path = old }
-	}
-	c.StartAll()
-	c.StartWorker("w1", "/shop")
-	c.StartWorker("w2", "/shop")
-	targets, _ := c.Addresses()
-	clients := e2ekit.StartClients(t, localcluster.UsersConfig{Targets: targets, Rate: 200, Move: true, Session: true, Path: "/shop/"})
+	c, clients := startReleasedCluster(t, schema4Release)
 	backup, file := filepath.Join(t.TempDir(), "backup"), filepath.Join(t.TempDir(), "shared.yaml")
 	c.WriteFile(file, "shared: {applications: [{context: /shop, health_check: {path: /shop/, headers: {X-Check: one}}}]}\n")
 	awaitCLI(t, c, "backup "+backup, 0)
@@ -115,10 +122,7 @@ func TestCheckUpgradeFromSchema4(t *testing.T) {
 		if code, out, errs := c.RunCLI(0, "config", "apply", file); i > 0 && (code == 0 || !strings.Contains(errs, "upgrade")) {
 			t.Errorf("%d of 3 replicas are upgraded: exit code %d\n%s%s", i, code, out, errs)
 		}
-		r.Command = nil
-		c.StopReplica(i)
-		c.StartReplica(i)
-		c.AwaitHealthy(0, 1, 2)
+		upgradeReplica(c, i)
 		if err := c.StartWorker("guest-"+r.Name, "/guest").Leave(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -127,14 +131,7 @@ func TestCheckUpgradeFromSchema4(t *testing.T) {
 		checkSameState(c)
 	}
 	awaitCLI(t, c, "config apply "+file, 0)
-	e2ekit.WaitRequests(t, clients, clients.SoFar()+400)
-
-	got := clients.End()
-	t.Logf("figure: upgrade from %s at 200 requests/s: %s, %d sessions moved", schema4Release, got, got.Switched)
-	if len(got.Failed) > 0 || got.Switched > 0 {
-		t.Errorf("%d requests failed and %d sessions moved, want none", len(got.Failed), got.Switched)
-	}
-	checkSameState(c)
+	checkUpgraded(t, c, clients, schema4Release)
 }
 
 // Released replicas cannot report on a single worker, so a newer replica requests their whole reports.
