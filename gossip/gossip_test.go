@@ -205,11 +205,9 @@ func TestReturnOnAnotherPort(t *testing.T) {
 	b := openMember(t, "b", withSeeds(a.Addr()))
 	kill := start(t, b)
 	testenv.Eventually(t, "a sees b", seesMembers(a, "a", "b"))
-	kill() // stop without calling Leave, to simulate kill -9
+	// Open the new port while the old one is taken, so that they differ.
 	again := openMember(t, "b", withSeeds(a.Addr()))
-	if again.Addr() == b.Addr() {
-		t.Skip("the kernel gave the same port again")
-	}
+	kill() // stop without calling Leave, to simulate kill -9
 	start(t, again)
 	testenv.Eventually(t, "a sees b at its new address", func() bool { return findMember(a, "b").Addr == again.Addr() })
 }

@@ -110,29 +110,43 @@ func TestRollbackIsReportedAndPreserved(t *testing.T) {
 	eventually(t, "the problem is gone with the folder", func() bool { return !hasProblem(trio[0], "changes_undone") })
 }
 
+// electReturningReplica returns a cluster in which lb1 has won the first election after its return,
+// although its peers have committed an entry without it. On a busy host, the peers can reach a
+// higher term or become candidates first. It then starts again with a new cluster.
+func electReturningReplica(t *testing.T) (*testCluster, []*testReplica) {
+	t.Helper()
+	const attempts = 10
+	for range attempts {
+		c := newTestCluster(t, nil)
+		trio, _ := restoreStaleCopy(t, c, 10)
+		mustPropose(t, trio[1], statusCommand("w1", 7))
+		if trio[1].raft.CurrentTerm() < trio[0].raft.CurrentTerm() {
+			trio[0] = c.start("lb1")
+			first := -1
+			eventually(t, "lb1 has a leader", func() bool {
+				first = slices.IndexFunc(trio[0].logs.all(), func(s string) bool { return strings.HasPrefix(s, "INFO leader elected") })
+				return first >= 0
+			})
+			if strings.Contains(trio[0].logs.all()[first], " leader=lb1 ") {
+				return c, trio
+			}
+		}
+		t.Log("lb1 did not win the election")
+		for _, r := range c.all() {
+			r.stop()
+			_ = c.awaitExit(r) // a later election can still make it exit with a rollback
+		}
+	}
+	t.Fatalf("lb1 won the election in none of %d attempts", attempts)
+	return nil, nil
+}
+
 // Here the returning replica has a higher term and becomes the leader, so the entries that its
 // peers acknowledged are rolled back. The peers have already applied them and must restart.
 func TestRollbackOfAppliedEntriesForcesRestart(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
-	c := newTestCluster(t, nil)
-	trio, _ := restoreStaleCopy(t, c, 10)
-	mustPropose(t, trio[1], statusCommand("w1", 7))
-	if trio[1].raft.CurrentTerm() >= trio[0].raft.CurrentTerm() {
-		t.Skip("the machine is busy: there were more than ten elections")
-	}
-	trio[0] = c.start("lb1")
-	first := ""
-	eventually(t, "lb1 has a leader", func() bool {
-		i := slices.IndexFunc(trio[0].logs.all(), func(s string) bool { return strings.HasPrefix(s, "INFO leader elected") })
-		if i >= 0 {
-			first = trio[0].logs.all()[i]
-		}
-		return i >= 0
-	})
-	if !strings.Contains(first, " leader=lb1 ") {
-		t.Skip("the machine is busy: lb1 was not the first candidate")
-	}
+	c, trio := electReturningReplica(t)
 	for i, r := range trio[1:] {
 		if err := c.awaitExit(r); err == nil || !strings.Contains(err.Error(), " were rolled back: the replica must restart to rebuild its state without them") {
 			t.Errorf("%s ended with %v", r.name, err)

@@ -79,13 +79,10 @@ func TestRaftFollowsAPeerToAnotherPort(t *testing.T) {
 	if _, err := appendTo(ta, "b", 1); err != nil {
 		t.Fatal(err)
 	}
-	b.stop()
-
+	// Open the new port while the old one is taken, so that they differ.
 	moved := startPort(t, "b", func(c *Config) { c.Lookup = lookupOf(a) })
+	b.stop()
 	raftOver(t, moved)
-	if moved.Addr().String() == where {
-		t.Skip("the kernel gave the same port again")
-	}
 	// Lookup still returns the old address of "b". When "b" calls "a", its Hello supplies the new
 	// address.
 	if _, err := moved.Call(t.Context(), "a", "GET", "/", nil); err != nil {
