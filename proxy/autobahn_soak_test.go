@@ -20,7 +20,7 @@ import (
 func TestSoakAutobahn(t *testing.T) {
 	wstest, err := exec.LookPath("wstest")
 	if err != nil {
-		t.Skip("no wstest: .ci/install check installs it where micromamba is")
+		t.Skip("wstest is not installed: .ci/install check installs it where micromamba is")
 	}
 	dir := t.TempDir()
 	start := func(args ...string) *exec.Cmd {

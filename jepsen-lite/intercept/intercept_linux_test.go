@@ -25,7 +25,7 @@ func TestAnswerControlsSystemCall(t *testing.T) {
 		unix.Exit(0) // the testing package must not add its own output
 	}
 	if err := Available(); err != nil {
-		t.Skip(err)
+		t.Skip("seccomp notifications are not available:", err)
 	}
 	const lasts = 200 * time.Millisecond
 	for _, test := range []struct {
@@ -96,7 +96,7 @@ func TestProcessSeesClockOffset(t *testing.T) {
 		return
 	}
 	if err := Available(); err != nil {
-		t.Skip(err)
+		t.Skip("seccomp notifications are not available:", err)
 	}
 	program, file := filepath.Join(t.TempDir(), "program"), filepath.Join(t.TempDir(), "clock")
 	cmd := exec.Command(program, "-test.run", "^TestProcessSeesClockOffset$")

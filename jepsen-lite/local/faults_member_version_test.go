@@ -8,7 +8,7 @@ import (
 
 func TestCommitResolvesRevision(t *testing.T) {
 	if _, err := exec.LookPath("git"); err != nil {
-		t.Skip(err)
+		t.Skip("git is not installed")
 	}
 	t.Chdir(t.TempDir())
 	if id, err := Commit("HEAD"); err == nil || !strings.Contains(err.Error(), "a clone of quorate") {

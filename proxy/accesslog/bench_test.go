@@ -28,9 +28,7 @@ func startLog(tb testing.TB, c Config) *Log {
 }
 
 func TestWriteAllocatesNothing(t *testing.T) {
-	if testenv.Race {
-		t.Skip("under the race detector sync.Pool forgets on purpose")
-	}
+	testenv.SkipIfRace(t)
 	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // a garbage collection would empty the pool
 	usual, failed := typicalRecord(), failedRecord()
 	failed.Authorization, failed.Target = "Basic "+strings.Repeat("b3Bz", 20), "/cart?\xff"

@@ -198,7 +198,7 @@ func FuzzLine(f *testing.F) {
 			Balancer: path, Context: host, Worker: worker, RouteWanted: method, RouteChanged: moved, Attempts: int(int32(attempts)), ClosedBy: client, Index: index, RequestID: query, Error: failure, UserAgent: agent, Referer: path,
 		}
 		if y := r.Time.UTC().Year(); y < 0 || y > 9999 {
-			t.Skip("RFC 3339 has no such year")
+			return // RFC 3339 has no such year
 		}
 		checkJSON(t, asJSON(r, commonFields), r)
 

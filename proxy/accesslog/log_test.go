@@ -90,7 +90,7 @@ func TestFormatAuto(t *testing.T) {
 	testenv.SkipOnWindows(t, "/dev/ptmx")
 	terminal, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
 	if err != nil {
-		t.Skip("no terminal:", err)
+		t.Skip("this machine has no pseudo-terminals:", err)
 	}
 	defer terminal.Close()
 	for format, text := range map[string]bool{"": true, "auto": true, "text": true, "json": false} {

@@ -105,7 +105,7 @@ func FuzzClientPrefix(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, prefix string) {
 		if !http1.ValidFieldValue(prefix) {
-			t.Skip()
+			return
 		}
 		checkPrefix(t, prefix)
 		for _, name := range []string{"Forwarded: ", "X-Forwarded-For: "} {

@@ -102,9 +102,7 @@ func TestDataPathDoesNotAllocate(t *testing.T) {
 		})
 	}
 	t.Run("Splice", func(t *testing.T) {
-		if testenv.Race {
-			t.Skip("with the race detector, sync.Pool drops pipes at random")
-		}
+		testenv.SkipIfRace(t)
 		r := newRelay(t)
 		const size = 100 << 10
 		body, in := make([]byte, size), make([]byte, size)

@@ -13,9 +13,7 @@ import (
 // Measures the allocations per request through runtime/metrics, with the access log and metrics
 // enabled. A short run can only show that most requests allocate nothing.
 func TestAllocationsPerRequest(t *testing.T) {
-	if testenv.Race {
-		t.Skip("with the race detector sync.Pool drops some of what it gets")
-	}
+	testenv.SkipIfRace(t)
 	testAllocations(t, 4000, 30, 0.5)
 }
 

@@ -14,8 +14,10 @@ func TestBlockConnections(t *testing.T) {
 	for _, host := range []string{"127.0.0.1", "::1"} {
 		t.Run(host, func(t *testing.T) {
 			l, err := config.Listen(t.Context(), "tcp", net.JoinHostPort(host, "0"))
-			if err != nil {
-				t.Skip(err)
+			if err != nil && host == "::1" {
+				t.Skip("this machine has no IPv6:", err)
+			} else if err != nil {
+				t.Fatal(err)
 			}
 			defer l.Close()
 			n, ip := newNetwork([]net.Listener{l}), netip.MustParseAddr(host)
