@@ -8,6 +8,9 @@ export RAPID_SEED ?= 1
 export CGO_ENABLED := $(if $(RACE),1,0)
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 LDFLAGS  = -s -w -X main.version=$(VERSION) -X main.revision=$(shell git rev-parse --short=8 HEAD 2>/dev/null)
+MAKEFLAGS += --no-print-directory
+# GOTEST is go test, but it lists skipped tests and fails on those without an accepted reason.
+GOTEST = go run ./internal/testutil/gotest
 STATICCHECK = honnef.co/go/tools/cmd/staticcheck@v0.8.2
 ACTIONLINT  = github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 DIST       ?= dist
@@ -16,7 +19,7 @@ TARGETS    ?= linux/386 linux/arm linux/arm64 linux/ppc64le linux/s390x windows/
 
 .PHONY: help build demo test test-short check soak lint compile fuzz smoke bench microbench profile release package image clean \
 	check-tomcat check-interop check-older-servers check-console check-protocols check-packaging check-cluster check-floating-ips check-acme check-kubernetes \
-	windows-binary check-windows check-mixed-platforms check-scale check-386
+	windows-binary check-windows check-mixed-platforms check-scale check-386 soak-faults soak-sim soak-race soak-random soak-tests
 
 .DEFAULT_GOAL := build
 
@@ -30,7 +33,7 @@ demo: build     ## Run three replicas, four workers and light traffic on this ho
 	bin/quorate demo
 
 test:           ## Run all tests that need only Go; RACE=1 adds the race detector (needs a C compiler)
-	go test $(if $(RACE),-race) -parallel 4 -timeout $(if $(RACE),20m,10m) $(or $(PACKAGES),./...)
+	$(GOTEST) $(if $(RACE),-race) -parallel 4 -timeout $(if $(RACE),20m,10m) $(or $(PACKAGES),./...)
 
 test-short:     ## Run the fast tests, in under a minute with a warm build cache
 	go test -short $(or $(PACKAGES),./...)
@@ -56,18 +59,22 @@ smoke: build    ## Run jepsen-lite fault injection for about four minutes
 	bin/jepsen-lite smoke --program bin/quorate
 
 # The slow suites are the TestCheck tests. End-to-end tests are selected by package, and those of the
-# proxy by name. check-cluster runs the proxy tests that no other suite selects, so none is left out.
+# proxy by name. Each suite is one command, so that a failure does not hide the tests after it.
 E2E             = ./cmd/quorate/e2e
 PROXY           = ./proxy ./proxy/corpus
-PROXY_INTEROP   = Tomcat|AJP|OriginTomcat|PathsAtTomcat
-PROXY_PROTOCOLS = HTTP2|H2Spec|GoAccess|AccessLog
+PROXY_PROTOCOLS = ^TestCheck(HTTP2|H2Spec|GoAccess|AccessLog|RateLimit)
 OLDER_SERVERS   = ^TestCheckOlderServers
-CHECK           = go test -p 1 -tags check -count=1 -timeout 30m -parallel 4 -v
+SOAK            = $(GOTEST) -p 1 -tags soak -count=1 -v
+CHECK           = $(GOTEST) -p 1 -tags check -count=1 -timeout 30m -parallel 4 -v
 
-check: build compile check-386 ## Run compile, smoke, brief fuzzing and the check-* suites (needs Debian and root)
+check: STEPS = compile check-386 smoke fuzz check-interop check-console check-protocols check-packaging check-cluster
+check: export FUZZTIME ?= 3s
+soak: STEPS = soak-faults soak-sim soak-race soak-random soak-tests check-scale
+check:          ## Run compile, smoke, brief fuzzing and the check-* suites (needs Debian and root); STEPS selects some
+soak:           ## Run the soak-* suites and check-scale (needs Debian and root); STEPS selects some
+check soak:
 	.ci/install check
-	$(MAKE) -j 2 smoke fuzz FUZZTIME=$(or $(FUZZTIME),3s)
-	$(CHECK) -run '^TestCheck' -skip '$(OLDER_SERVERS)' $(E2E)/... $(PROXY)
+	.ci/steps $(STEPS)
 
 check-tomcat:   ## Test registration, sticky sessions and failover with one real Tomcat
 	.ci/install java
@@ -75,8 +82,7 @@ check-tomcat:   ## Test registration, sticky sessions and failover with one real
 
 check-interop:  ## Test with real Tomcat, WildFly, httpd, mod_jk and oauth2-proxy
 	.ci/install check
-	$(CHECK) -run '^TestCheck' -skip '$(OLDER_SERVERS)' $(E2E)/interop
-	$(CHECK) -run '^TestCheck($(PROXY_INTEROP))' $(PROXY)
+	$(CHECK) -run '^TestCheck' -skip '$(OLDER_SERVERS)|$(PROXY_PROTOCOLS)' $(E2E)/interop $(PROXY)
 
 check-older-servers: ## Test with Tomcat 6 to 8.5, JBoss AS 7, WildFly 8 and 10 (needs micromamba; not part of make check)
 	.ci/install older-servers
@@ -86,9 +92,9 @@ check-console:  ## Test the web console in Chromium
 	.ci/install check
 	$(CHECK) -run '^TestCheck' $(E2E)/console
 
-check-protocols: ## Test with h2spec, HTTP/2 clients and access log parsers
+check-protocols: ## Test with h2spec, HTTP/2 clients, access log parsers and a million rate-limited clients
 	.ci/install check
-	$(CHECK) -run '^TestCheck($(PROXY_PROTOCOLS))' $(PROXY)
+	$(CHECK) -run '$(PROXY_PROTOCOLS)' $(PROXY)
 
 check-packaging: ## Test containers, Debian and RPM packages, systemd units, alerts and the dashboard
 	.ci/install check
@@ -96,8 +102,7 @@ check-packaging: ## Test containers, Debian and RPM packages, systemd units, ale
 
 check-cluster:  ## Test mixed versions, network and disk faults, memory and request cost
 	.ci/install check
-	$(CHECK) -run '^TestCheck' $(E2E)
-	$(CHECK) -run '^TestCheck' -skip '^TestCheck($(PROXY_INTEROP)|$(PROXY_PROTOCOLS))' $(PROXY)
+	$(CHECK) -run '^TestCheck' $(E2E) ./raftnode
 
 check-floating-ips: ## Compare floating IPs with keepalived under faults, RUNS (2) times (needs root and an idle machine)
 	.ci/install front-ends
@@ -106,7 +111,7 @@ check-floating-ips: ## Compare floating IPs with keepalived under faults, RUNS (
 	$(CHECK) -parallel 5 -run '^TestCheckFloatingIPStandbyGaps$$' $(E2E)
 
 check-acme:     ## Renew 60-second certificates for ten minutes while leaders are killed
-	go test -tags soak -count=1 -timeout 30m -v -run '^TestSoakACME' $(E2E)
+	$(SOAK) -timeout 30m -run '^TestSoakACME' $(E2E)
 
 check-kubernetes: build ## Test the Helm chart on a disposable Kubernetes node (needs root; not part of make check)
 	.ci/install kubernetes
@@ -138,18 +143,26 @@ check-386:      ## Run the short tests as 32-bit code, and a cluster of 32-bit a
 # host's connection tracking table, and the kernel would then drop packets.
 ISOLATED = unshare --net sh -c 'ip link set lo up && exec "$$@"' sh
 
-soak: build     ## Run the long tests and an hour of fault injection
-	.ci/install check
+soak-faults: build ## Run an hour of jepsen-lite fault injection
 	go build -o bin/jepsen-lite ./jepsen-lite
-	for piece in 1 2 3; do bin/jepsen-lite run --for 20m --program bin/quorate || exit; done
+	status=0; for piece in 1 2 3; do bin/jepsen-lite run --for 20m --program bin/quorate || status=1; done; exit $$status
+
+soak-sim:       ## Run the simulator with 2,000 seeds
+	go build -o bin/jepsen-lite ./jepsen-lite
 	bin/jepsen-lite sim --seeds 2000
+
+soak-race:      ## Run the end-to-end tests with the race detector
 	$(MAKE) test RACE=1 PACKAGES=$(E2E)
+
+soak-random:    ## Run the short tests three times with random seeds
 	RAPID_SEED=0 go test -short -count=3 ./...
-	go test -p 1 -tags soak -count=1 -timeout 90m -v -run '^TestSoak' -skip '^TestSoakScale' $(E2E)/... ./proxy ./raftnode/... ./jepsen-lite/...
-	$(MAKE) check-scale
+
+soak-tests:     ## Run the long tests
+	.ci/install check
+	$(SOAK) -timeout 90m -run '^TestSoak' -skip '^TestSoakScale' $(E2E)/... ./proxy ./raftnode/... ./jepsen-lite/...
 
 check-scale:    ## Compare the CPU time per worker and per rule at 1,000 and 10,000 (needs root and an idle machine)
-	$(ISOLATED) go test -tags soak -count=1 -timeout 120m -v -run '^TestSoakScale' $(E2E)
+	$(ISOLATED) $(SOAK) -timeout 120m -run '^TestSoakScale' $(E2E)
 
 bench: build    ## Benchmark against other proxies and update docs/performance.md (BENCH=-short for a quick run)
 	.ci/install bench
