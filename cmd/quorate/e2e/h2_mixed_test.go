@@ -155,11 +155,12 @@ func (m *mixedLoad) runH2Connection(home, k, n int, stop <-chan struct{}) {
 			for x := 0; sleepUnlessStopped(stop, rand.N(100*time.Millisecond)); x++ {
 				kind := h2Kinds[rand.IntN(len(h2Kinds))]
 				u.id = fmt.Sprintf("%s-%d-%d-%d", strings.ReplaceAll(kind.name, " ", ""), k, i, x)
+				phase := m.phase.Load()
 				err := kind.make(u)
 				if _, wrong := err.(wrongResponse); err != nil && err != errDisconnected && !wrong && home > 0 {
 					continue // the replica has just been killed
 				}
-				m.recordResult(kind.name, err)
+				m.recordResult(kind.name, phase, err)
 			}
 		})
 	}

@@ -106,7 +106,8 @@ func (m *mixedLoad) runClient(k int, stop <-chan struct{}) {
 		m.made++
 		u.id = fmt.Sprintf("%s-%d-%d-%d", strings.ReplaceAll(kind.name, " ", ""), k, n, m.made)
 		m.mu.Unlock()
-		m.recordResult(kind.name, kind.make(u))
+		phase := m.phase.Load()
+		m.recordResult(kind.name, phase, kind.make(u))
 		if !sleepUnlessStopped(stop, rand.N(8*time.Millisecond)) {
 			return
 		}

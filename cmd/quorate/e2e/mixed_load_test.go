@@ -16,6 +16,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -32,15 +33,18 @@ func TestMixedLoadGetsCorrectResponses(t *testing.T) { testMixedLoad(t, 2*time.S
 
 // mixedLoad holds the state of one mixed-load run.
 type mixedLoad struct {
-	t       *testing.T
-	c       *e2ekit.Cluster
-	plain   string // address of the plaintext listener
-	secure  string
-	dying   *origin // w3, the worker that is killed repeatedly
-	posts   *arrivalCounter
+	t      *testing.T
+	c      *e2ekit.Cluster
+	plain  string // address of the plaintext listener
+	secure string
+	dying  *origin // w3, the worker that is killed repeatedly
+	posts  *arrivalCounter
+	// phase increases before w3 dies and after it returns, so it is odd during an outage.
+	phase atomic.Int64
+
 	mu      sync.Mutex
 	wrong   []string // corrupted requests and responses
-	failed  []string // requests that unexpectedly got no response
+	failed  []string // requests that got no response
 	done    map[string]int
 	left    int // clients that disconnected on purpose
 	kills   int
@@ -188,6 +192,7 @@ func (m *mixedLoad) killWorkerRepeatedly(stop <-chan struct{}, every time.Durati
 	defer func() { m.dying = o }()
 	address := o.listener.Addr().String()
 	for sleepUnlessStopped(stop, every/2+rand.N(every)) {
+		m.phase.Add(1)
 		if rand.IntN(2) == 0 {
 			o.resetOnClose()
 		}
@@ -202,6 +207,7 @@ func (m *mixedLoad) killWorkerRepeatedly(stop <-chan struct{}, every time.Durati
 			return
 		}
 		o = serveOrigin(m.t, "w3", l, m.workerHandler(0))
+		m.phase.Add(1)
 	}
 }
 
@@ -313,8 +319,9 @@ func (m *mixedLoad) recordWrong(format string, args ...any) {
 	m.wrong = append(m.wrong, fmt.Sprintf(format, args...))
 }
 
-// recordResult counts the result of one request.
-func (m *mixedLoad) recordResult(kind string, err error) {
+// recordResult counts the result of a request that began in the given phase. Only a request that
+// overlaps an outage of w3 may fail.
+func (m *mixedLoad) recordResult(kind string, phase int64, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	var wrong wrongResponse
@@ -325,6 +332,8 @@ func (m *mixedLoad) recordResult(kind string, err error) {
 		m.left++
 	case errors.As(err, &wrong):
 		m.wrong = append(m.wrong, kind+" "+err.Error())
+	case phase%2 == 0 && phase == m.phase.Load():
+		m.wrong = append(m.wrong, kind+" failed while all workers were running: "+err.Error())
 	default:
 		m.failed = append(m.failed, kind+" "+err.Error())
 	}
