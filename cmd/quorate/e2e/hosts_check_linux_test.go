@@ -57,6 +57,8 @@ func outputInNamespaces(t *testing.T, timeout time.Duration) string {
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Errorf("%v (namespaces need root)", err)
+	} else if text := string(out); !strings.Contains(text, "--- PASS: "+t.Name()+" (") || strings.Contains(text, "--- SKIP") {
+		t.Error("the test was skipped or not selected in the child process")
 	}
 	return string(out)
 }
@@ -176,7 +178,7 @@ func newDisk(t *testing.T, dir string) *disk {
 func (d *disk) mount(t *testing.T) {
 	t.Helper()
 	if out, err := exec.Command("mount", "-o", "loop,errors=remount-ro", d.image, d.dir).CombinedOutput(); err != nil {
-		t.Skipf("no loop device here: %s", out)
+		t.Fatalf("cannot mount a loop device: %s", out)
 	}
 }
 
