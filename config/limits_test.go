@@ -78,8 +78,9 @@ func TestErrorListIsBounded(t *testing.T) {
 
 func TestKeyWithManyDots(t *testing.T) {
 	text := repeatedRule("{response_headers: {set: {? "+strings.Repeat("a.", 5000)+" : b}}}", "", 0)
-	if n := testing.AllocsPerRun(1, func() { LoadSent("q.yaml", text) }); n > 5000 {
-		t.Errorf("%.0f allocations", n)
+	var err error
+	if n := testing.AllocsPerRun(1, func() { _, err = LoadSent("q.yaml", text) }); n > 5000 || err != nil {
+		t.Errorf("got %.0f allocations and the error %.300v, want at most 5000 and no error", n, err)
 	}
 }
 

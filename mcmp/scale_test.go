@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
@@ -42,7 +43,10 @@ func TestMessagesDoNotListAllWorkers(t *testing.T) {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		for range runs {
-			r.server.handleMessage(t.Context(), netip.MustParseAddr(m.source), m.method, &request{body: []byte(m.body), worker: true, first: true})
+			got := r.server.handleMessage(t.Context(), netip.MustParseAddr(m.source), m.method, &request{body: []byte(m.body), worker: true, first: true})
+			if refused := strings.Contains(m.body, "=other&"); (got.err != nil) != refused { // its address belongs to w7
+				t.Fatalf("%s %s from %s: got error %v, want refused = %t", m.method, m.body, m.source, got.err, refused)
+			}
 		}
 		runtime.ReadMemStats(&after)
 		if bytes := (after.TotalAlloc - before.TotalAlloc) / runs; bytes > 4*workers {

@@ -23,8 +23,8 @@ import (
 func addCorpusSeeds(f *testing.F, command string) {
 	block := regexp.MustCompile(`(?m)^` + command + `.*\n(.*)\n----`)
 	files, err := filepath.Glob("testdata/corpus/*")
-	if err != nil {
-		f.Fatal(err)
+	if len(files) == 0 {
+		f.Fatal("found no corpus files:", err)
 	}
 	for _, path := range files {
 		text, err := os.ReadFile(path)

@@ -213,12 +213,20 @@ func typicalRules(hosts int) (all []fsm.Rule) {
 	return all
 }
 
+// wantWorker keeps an allocation test from passing because the request was refused early.
+func wantWorker(t *testing.T, d *Decision) {
+	if d.Node == nil {
+		t.Fatalf("no worker was selected: %s", d.Why)
+	}
+}
+
 func TestDecideDoesNotAllocate(t *testing.T) {
 	w := fleetFixture(t, 100)
 	for name, cookie := range map[string]func(int) string{"new": noSessionCookie, "sticky": stickyCookie, "failover": failoverCookie} {
 		for _, f := range fleetRequests(100, cookie)[:8] {
 			if n := testing.AllocsPerRun(100, func() {
 				d := Decide(w.table, f)
+				wantWorker(t, &d)
 				d.Begin()
 				d.End()
 			}); n != 0 {
@@ -230,7 +238,8 @@ func TestDecideDoesNotAllocate(t *testing.T) {
 	if n := testing.AllocsPerRun(100, func() {
 		path, _ := ParsePath("/app0-1/x.html;jsessionid=8F.w1?q", PathOptions{})
 		f := NewFacts("www.example.com:8080", path, cookies)
-		Decide(w.table, &f)
+		d := Decide(w.table, &f)
+		wantWorker(t, &d)
 	}); n != 0 {
 		t.Errorf("%v allocations to parse a target and decide", n)
 	}

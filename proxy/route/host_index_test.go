@@ -130,7 +130,7 @@ func TestCostIsIndependentOfOtherHosts(t *testing.T) {
 		w.start(t, 1, "*", 100, "/a") // a catch-all worker, so that each request has to merge two subgroups
 		f := pathRequest("/a")
 		f.Reuse("t7.example", nil, nil)
-		if n := testing.AllocsPerRun(100, func() { Decide(w.table, f) }); n != 0 {
+		if n := testing.AllocsPerRun(100, func() { d := Decide(w.table, f); wantWorker(t, &d) }); n != 0 {
 			t.Errorf("static %t: a decision allocates %v times", static, n)
 		}
 		if g, _ := w.table.paths.get("/a"); g.index.flat != nil || len(f.narrowed.hostGroups) != 2 {

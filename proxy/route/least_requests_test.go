@@ -99,7 +99,7 @@ func TestRefinedSelectionDoesNotAllocate(t *testing.T) {
 	}
 	beginRequests(w.table, 100)
 	f := pathRequest("/shop")
-	if n := testing.AllocsPerRun(100, func() { d := Decide(w.table, f); d.Begin() }); n != 0 {
+	if n := testing.AllocsPerRun(100, func() { d := Decide(w.table, f); wantWorker(t, &d); d.Begin() }); n != 0 {
 		t.Errorf("%v allocations per decision", n)
 	}
 }

@@ -153,6 +153,9 @@ func TestSuggestedKeytoolCommandConvertsTheKeystore(t *testing.T) {
 
 func FuzzKeyContainers(f *testing.F) {
 	files, _ := filepath.Glob(keyDir + "*.p[1e][2m]")
+	if len(files) == 0 {
+		f.Fatal("found no key files")
+	}
 	for _, file := range files {
 		data := []byte(readKeyFile(f, filepath.Base(file)))
 		if block, _ := pem.Decode(data); block != nil {
