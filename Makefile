@@ -17,7 +17,7 @@ DIST       ?= dist
 TARGETS    ?= linux/386 linux/arm linux/arm64 linux/ppc64le linux/s390x windows/amd64 windows/386 \
 	darwin/amd64 darwin/arm64 freebsd/amd64 illumos/amd64 solaris/amd64
 
-.PHONY: help build demo test test-short check soak lint compile fuzz smoke bench microbench profile release package image clean \
+.PHONY: help build demo test test-short check soak lint compile fuzz smoke cost bench microbench profile release package image clean \
 	check-tomcat check-interop check-older-servers check-console check-protocols check-packaging check-cluster check-floating-ips check-acme check-kubernetes \
 	windows-binary check-windows check-mixed-platforms check-scale check-386 soak-faults soak-sim soak-race soak-random soak-tests
 
@@ -100,7 +100,7 @@ check-packaging: ## Test containers, Debian and RPM packages, systemd units, ale
 	.ci/install check
 	$(CHECK) -run '^TestCheck' $(E2E)/packaging
 
-check-cluster:  ## Test mixed versions, network and disk faults, memory and request cost
+check-cluster:  ## Test mixed versions, network and disk faults, memory and allocations
 	.ci/install check
 	$(CHECK) -run '^TestCheck' $(E2E) ./raftnode
 
@@ -163,6 +163,10 @@ soak-tests:     ## Run the long tests
 
 check-scale:    ## Compare the CPU time per worker and per rule at 1,000 and 10,000 (needs root and an idle machine)
 	$(ISOLATED) $(SOAK) -timeout 120m -run '^TestSoakScale' $(E2E)
+
+cost:           ## Compare the instructions per request with the baseline; COST passes flags to cmd/bench
+	.ci/install cost
+	go run ./cmd/bench -cost cmd/bench/cost-baseline.json $(COST)
 
 bench: build    ## Benchmark against other proxies and update docs/performance.md (BENCH=-short for a quick run)
 	.ci/install bench

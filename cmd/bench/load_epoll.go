@@ -155,7 +155,7 @@ func (l *epollLoad) run() (r Result, err error) {
 func (l *epollLoad) runUntil(end time.Time) error {
 	for {
 		now := time.Now()
-		if !now.Before(end) {
+		if !now.Before(end) || l.reachedLimit(l.responses) {
 			return nil
 		}
 		wait := end.Sub(now)

@@ -296,10 +296,5 @@ func loadH2(j *Job) (Result, error) {
 			return Result{}, err
 		}
 	}
-	return c.run(func(i int) error {
-		return clients[i].runRequests(func() bool {
-			c.responses.Add(1)
-			return !c.over.Load()
-		})
-	})
+	return c.run(func(i int) error { return clients[i].runRequests(c.countResponse) })
 }

@@ -40,6 +40,7 @@ type Job struct {
 	Streams int           // for h2, requests in flight per connection
 	Warm    time.Duration // warm-up or settling time before the measurement
 	Measure time.Duration
+	Limit   int // if positive, the measurement ends early after this many responses in total
 	// DrainTimeout limits the wait for the last responses and for disconnects. The default is 5 s.
 	DrainTimeout time.Duration
 
@@ -118,6 +119,8 @@ func (j *Job) request(i int) []byte {
 }
 
 func (j *Job) usesTLS() bool { return j.Kind != "http" }
+
+func (j *Job) reachedLimit(responses int) bool { return j.Limit > 0 && responses >= j.Limit }
 
 func (j *Job) drainTimeout() time.Duration { return cmp.Or(j.DrainTimeout, closeWait) }
 

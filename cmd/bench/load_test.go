@@ -108,7 +108,11 @@ func TestEveryLoadKindWorksWithoutProxy(t *testing.T) {
 	}
 	for kind, address := range map[string]string{"http": plain, "tls": secure, "h2": h2} {
 		j := Job{Kind: kind, Address: address, PID: os.Getpid(), Method: http.MethodGet, Path: pathKB, CA: cert.der,
-			Clients: 4, Idle: 20, Measure: 10 * time.Millisecond}
+			Clients: 4, Streams: 1, Limit: 200, Measure: time.Hour}
+		if r := runLoad(t, &j); r.Err != "" || r.Total < 200 || r.Total > 200+2*j.Clients {
+			t.Errorf("%s with a limit of 200 responses: %+v", kind, r)
+		}
+		j.Limit, j.Idle, j.Measure = 0, 20, 10*time.Millisecond
 		if r := runLoad(t, &j); r.Err != "" || r.Requests != 20 || r.Total != 40 || r.Before == 0 {
 			t.Errorf("%s: %+v", kind, r)
 		}

@@ -61,6 +61,14 @@ type loadState struct {
 	dials     atomic.Uint32
 }
 
+// countResponse counts a correct response, and reports whether the load continues.
+func (c *loadState) countResponse() bool {
+	if c.reachedLimit(int(c.responses.Add(1))) {
+		c.over.Store(true)
+	}
+	return !c.over.Load()
+}
+
 // run calls the work function in a loop, in one goroutine per client, and returns the measurements.
 func (c *loadState) run(work func(i int) error) (r Result, err error) {
 	var group sync.WaitGroup
@@ -75,6 +83,10 @@ func (c *loadState) run(work func(i int) error) (r Result, err error) {
 			}
 		})
 	}
+	go func() {
+		group.Wait()
+		close(failed) // ends the measurement when the limit is reached
+	}()
 	err = c.measure(&r, failed)
 	c.over.Store(true)
 	group.Wait()
@@ -84,7 +96,7 @@ func (c *loadState) run(work func(i int) error) (r Result, err error) {
 		err = errors.Join(err, late)
 	default:
 	}
-	if err == nil && r.Requests == 0 {
+	if err == nil && r.Requests == 0 && !c.reachedLimit(r.Total) {
 		err = fmt.Errorf("no responses during the measurement (%d before or after it)", r.Total)
 	}
 	return r, err
@@ -144,7 +156,7 @@ func loadTLS(j *Job) (Result, error) {
 			conns[i].Close()
 			conns[i] = nil
 		}
-		c.responses.Add(1)
+		c.countResponse()
 		return nil
 	})
 }

@@ -8,6 +8,7 @@
 //	go run ./cmd/bench -scenarios get1k,tls -peers floor,haproxy,quorate
 //	go run ./cmd/bench -against bin/before           also measure another build of quorate
 //	go run ./cmd/bench -profile bin/profile          a CPU profile of quorate per scenario
+//	go run ./cmd/bench -cost baseline.json           count instructions per request, as make cost does
 //	go run ./cmd/bench -json run.json                also save the results
 //	go run ./cmd/bench -from run.json -out docs      write the tables and the chart from saved results
 //
@@ -49,6 +50,9 @@ type options struct {
 	binary      string        // the quorate binary; if empty, it is built from ./cmd/quorate
 	against     string        // optional second quorate binary to compare with
 	profiles    *profiles     // nil unless profiling
+	baseline    string        // if set, count instructions, and compare them with this file
+	record      bool          // write the baseline instead
+	functions   int           // rows in each list of instruction counts
 	files       int           // the open file limit, determined at startup
 }
 
@@ -97,6 +101,9 @@ func (b *bench) runAll(ctx context.Context) (code int, err error) {
 	if err != nil {
 		return 1, err
 	}
+	if b.baseline != "" {
+		return 0, nil
+	}
 	if b.profiles != nil {
 		if b.report.exitCode() == 1 {
 			return 1, errors.New("no PGO profile was written because a scenario failed")
@@ -132,6 +139,9 @@ func (b *bench) measure(ctx context.Context) error {
 	}
 	if err := b.prepare(ctx); err != nil {
 		return err
+	}
+	if b.baseline != "" {
+		return b.checkCost(ctx)
 	}
 	b.report.printHeader(b.out)
 	defer func(start time.Time) { fmt.Fprintf(b.out, "\nmeasured for %s\n", time.Since(start).Round(time.Second)) }(time.Now())
@@ -182,6 +192,9 @@ func (b *bench) parseFlags(args []string, errs io.Writer) error {
 	f.StringVar(&b.binary, "proxy-binary", "", "quorate binary to measure (default: build ./cmd/quorate)")
 	f.StringVar(&b.against, "against", "", "second quorate `binary` to measure as a baseline")
 	profile := f.String("profile", "", "run only quorate, and write a CPU profile per scenario and the merged default.pgo to this `directory`")
+	f.StringVar(&b.baseline, "cost", "", "count quorate's instructions per request with valgrind, and compare them with the baseline in this `file` (default scenarios: "+costScenarios+")")
+	f.BoolVar(&b.record, "record", false, "replace the -cost file with the results")
+	f.IntVar(&b.functions, "functions", 10, "rows in each list of packages or functions that -cost prints")
 	if err := f.Parse(args); err != nil {
 		return err
 	}
@@ -210,6 +223,16 @@ func (b *bench) parseFlags(args []string, errs io.Writer) error {
 		preset("duration", "10s")
 		preset("pinned", "yes")
 	}
+	if b.baseline != "" {
+		if b.profiles != nil || b.against != "" || b.from != "" || set["peers"] || b.functions < 0 {
+			return errors.New("-cost cannot be combined with -profile, -against, -from, -peers or a negative -functions")
+		}
+		preset("peers", "quorate")
+		preset("scenarios", costScenarios)
+		preset("pinned", "no")
+	} else if b.record {
+		return errors.New("-record requires -cost")
+	}
 	if b.short {
 		preset("scenarios", "get1k,get100k,post10k,connect")
 		preset("peers", "floor,haproxy,nginx,nginx-current,quorate")
@@ -228,6 +251,11 @@ func (b *bench) parseFlags(args []string, errs io.Writer) error {
 		return err
 	}
 	b.scenarios = slices.DeleteFunc(b.scenarios, func(s *scenario) bool { return s.optional && *scenarios == "" })
+	for _, s := range b.scenarios {
+		if b.baseline != "" && s.kind() != kindThroughput {
+			return fmt.Errorf("-cost cannot measure the %s scenario %s", s.kind(), s.name)
+		}
+	}
 	if b.peers, err = selectByName("peer", *peers, allPeers(), func(p *peer) string { return p.name }); err != nil {
 		return err
 	}

@@ -64,6 +64,8 @@ type peer struct {
 	slow     bool   // far from the best, so a few rounds of the main scenarios suffice
 	optional string // if set, the path of a file that must exist for the proxy to be measured
 	modules  []string
+	wrapper  []string // optional command that runs the program
+	instance string   // distinguishes the directories of processes that run at the same time
 }
 
 const (

@@ -38,7 +38,7 @@ type proxyProcess struct {
 // startProxy starts p. It returns once p routes to all workers and has passed the checks that apply
 // to every proxy.
 func (b *bench) startProxy(ctx context.Context, p *peer, s setup, cpus string) (_ *proxyProcess, err error) {
-	s.Dir = filepath.Join(b.dir, p.name+".run")
+	s.Dir = filepath.Join(b.dir, p.name+p.instance+".run")
 	if err := os.RemoveAll(s.Dir); err != nil {
 		return nil, err
 	}
@@ -64,7 +64,7 @@ func (b *bench) startProxy(ctx context.Context, p *peer, s setup, cpus string) (
 		env = append(env, "GOMAXPROCS=1")
 	}
 	r := &proxyProcess{peer: p, setup: s}
-	r.process, err = startProcess(s.Dir, b.user, env, onCPUs(cpus, append([]string{b.programs[p.name]}, p.args(&s)...)...))
+	r.process, err = startProcess(s.Dir, b.user, env, onCPUs(cpus, slices.Concat(p.wrapper, []string{b.programs[p.name]}, p.args(&s))...))
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +121,7 @@ func (r *proxyProcess) awaitListener(ctx context.Context, port int) error {
 func (r *proxyProcess) stop() error {
 	r.end()
 	r.ended.Wait()
-	_ = r.process.Stop(5 * time.Second) // ignore the exit code, which differs between proxies
+	_ = r.process.Stop(30 * time.Second) // ignore the exit code, which differs between proxies
 	if r.failed != nil {
 		return fmt.Errorf("%s: %w", r.peer.name, r.failed)
 	}

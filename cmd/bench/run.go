@@ -110,13 +110,7 @@ func (b *bench) runScenario(ctx context.Context, s series, sc *scenario) (out *O
 			}
 		}
 	}()
-	set := setup{
-		Cert: b.cert.cert, Key: b.cert.key, PEM: b.cert.both,
-		Threads: s.threads, Connections: b.files/2 - 1500, Files: b.files,
-		Groups: groupsOf(workers, sc.table), Table: sc.table, Packet: sc.packet, Hosts: sc.job.Hosts,
-		Static: sc.job.Path == pathStatic, Gzip: sc.job.Gzip,
-		Idle: sc.kind() == kindIdle, LargeBody: len(wantBody(sc.job.Path)) >= bodyPage,
-	}
+	set := b.setupFor(s, sc, workers)
 	rounds := 0
 	for _, p := range b.peers {
 		n := b.roundsFor(s, sc, p)
@@ -147,14 +141,31 @@ func (b *bench) runScenario(ctx context.Context, s series, sc *scenario) (out *O
 	return out
 }
 
-// measureRound runs one load on one proxy and adds the result to cell.
-func (b *bench) measureRound(ctx context.Context, s series, sc *scenario, r *proxyProcess, cell *Cell) {
+// setupFor returns the settings of a scenario that are the same for all proxies.
+func (b *bench) setupFor(s series, sc *scenario, workers []worker) setup {
+	return setup{
+		Cert: b.cert.cert, Key: b.cert.key, PEM: b.cert.both,
+		Threads: s.threads, Connections: b.files/2 - 1500, Files: b.files,
+		Groups: groupsOf(workers, sc.table), Table: sc.table, Packet: sc.packet, Hosts: sc.job.Hosts,
+		Static: sc.job.Path == pathStatic, Gzip: sc.job.Gzip,
+		Idle: sc.kind() == kindIdle, LargeBody: len(wantBody(sc.job.Path)) >= bodyPage,
+	}
+}
+
+// jobFor returns the load of a scenario for one proxy, without its duration.
+func (b *bench) jobFor(sc *scenario, r *proxyProcess) Job {
 	j := sc.job
 	j.PID, j.Cookies, j.CA = r.process.PID(), r.cookies, b.cert.der
 	j.Address, j.Worker = r.address(), r.setup.Groups[0].Workers[0].HTTPAddress
 	if sc.job.usesTLS() {
 		j.Address = loopbackAddress(r.setup.PortTLS)
 	}
+	return j
+}
+
+// measureRound runs one load on one proxy and adds the result to cell.
+func (b *bench) measureRound(ctx context.Context, s series, sc *scenario, r *proxyProcess, cell *Cell) {
+	j := b.jobFor(sc, r)
 	j.Warm, j.Measure = b.duration/4, b.duration
 	switch sc.kind() {
 	case kindLatency:
@@ -300,6 +311,10 @@ func (b *bench) installQuorate(ctx context.Context, path string) error {
 		args := []string{"build", "-trimpath", "-ldflags", "-s -w", "-o", path}
 		if b.profiles != nil {
 			args = append(args, "-tags", "profile", "-pgo=off") // the previous profile must not influence the next one
+		}
+		if b.baseline != "" {
+			// Keep the symbols. A profile names functions, so it would make a rename change the counts.
+			args = append(args, "-ldflags", "-w", "-pgo=off")
 		}
 		build := exec.CommandContext(ctx, "go", append(args, "./cmd/quorate")...)
 		build.Env = append(os.Environ(), "CGO_ENABLED=0")

@@ -1,0 +1,164 @@
+//go:build linux
+
+package main
+
+import (
+	"bytes"
+	"context"
+	"debug/buildinfo"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+)
+
+const (
+	costScenarios = "get1k,rules,h2,ajp-get1k"
+	costWarmUp    = 2000  // requests that both replicas serve
+	costRequests  = 30000 // additional requests of the second replica
+	costTimeout   = 5 * time.Minute
+	countsFile    = "cachegrind.out"
+)
+
+// cachegrind runs a Go program and counts its instructions. Preemption signals and threads that
+// look for work would make the count depend on timing. So would the garbage collector: one cycle
+// more or less changes the result by 3%.
+var cachegrind = []string{"env", "GODEBUG=asyncpreemptoff=1", "GOMAXPROCS=1", "GOGC=off",
+	"valgrind", "-q", "--tool=cachegrind", "--cache-sim=no", "--vgdb=no", "--cachegrind-out-file=" + countsFile}
+
+// checkCost counts the instructions per request in the selected scenarios, and compares them with
+// the baseline or records them as the baseline.
+func (b *bench) checkCost(ctx context.Context) error {
+	if _, err := exec.LookPath("valgrind"); err != nil {
+		return errors.New("valgrind is not installed; run .ci/install cost")
+	}
+	build, err := describeBuild(b.programs["quorate"])
+	if err != nil {
+		return err
+	}
+	got := costs{Version: b.report.Versions["quorate"], Build: build, Scenarios: make(map[string]cost)}
+	var baseline costs
+	if !b.record {
+		if baseline, err = readCosts(b.baseline); err != nil {
+			return err
+		}
+	}
+	for _, sc := range b.scenarios {
+		c, err := b.measureCost(ctx, sc)
+		if err != nil {
+			return fmt.Errorf("%s: %w", sc.name, err)
+		}
+		got.Scenarios[sc.name] = c
+		fmt.Fprintf(b.out, "%s: %s\n", sc.name, sc.title)
+		c.print(b.out, baseline.Scenarios[sc.name], b.functions)
+	}
+	if b.record {
+		return got.write(b.baseline)
+	}
+	return got.compare(b.out, baseline)
+}
+
+// measureCost runs two replicas under cachegrind, one of which serves costRequests more requests
+// than the other. They start and stop together, so the difference between their counts contains
+// neither startup and shutdown nor periodic work, however long the run takes.
+func (b *bench) measureCost(ctx context.Context, sc *scenario) (_ cost, err error) {
+	origin, workers, err := b.startOrigin(series{}, sc)
+	if err != nil {
+		return cost{}, err
+	}
+	defer func() {
+		if output := origin.stop(); output != "" {
+			err = errors.Join(err, errors.New("the workers reported: "+output))
+		}
+	}()
+	var replicas [2]*proxyProcess
+	forBoth := func(do func(i int) error) error {
+		var errs [2]error
+		var group sync.WaitGroup
+		for i := range replicas {
+			group.Go(func() { errs[i] = do(i) })
+		}
+		group.Wait()
+		return errors.Join(errs[:]...)
+	}
+	err = forBoth(func(i int) (err error) {
+		p := *b.peers[0]
+		p.instance, p.wrapper = strconv.Itoa(i), cachegrind
+		replicas[i], err = b.startProxy(ctx, &p, b.setupFor(series{}, sc, workers), "")
+		return err
+	})
+	var served [2]int
+	for i := 0; i < len(replicas) && err == nil; i++ {
+		j := b.jobFor(sc, replicas[i])
+		j.Limit, j.Measure, j.DrainTimeout = costWarmUp+i*costRequests, costTimeout, time.Minute
+		// With all clients, a slow run would add the cost of replacing idle goroutines, and of
+		// releasing memory after a burst of parked requests.
+		j.Clients = max(1, j.Clients/4)
+		res := b.runJob(ctx, j, "")
+		if res.Err != "" {
+			err = errors.New(res.Err)
+		}
+		served[i], replicas[i].wantLogLines = res.Total, res.Total
+	}
+	var counts [2]map[string]int64
+	err = errors.Join(err, forBoth(func(i int) error {
+		if replicas[i] == nil {
+			return nil
+		}
+		if err := replicas[i].stop(); err != nil {
+			return err
+		}
+		data, err := os.ReadFile(filepath.Join(replicas[i].setup.Dir, countsFile))
+		if err == nil {
+			counts[i], err = parseCounts(data)
+		}
+		return err
+	}))
+	if err != nil {
+		return cost{}, err
+	}
+	return costOf(counts[0], counts[1], served[1]-served[0]), nil
+}
+
+// parseCounts returns the instructions by function from cachegrind's output file.
+func parseCounts(data []byte) (map[string]int64, error) {
+	counts := make(map[string]int64)
+	var function string
+	var sum int64
+	for line := range bytes.Lines(data) {
+		text := strings.TrimSpace(string(line))
+		first, rest, _ := strings.Cut(text, " ")
+		n, err := strconv.ParseInt(rest, 10, 64)
+		if name, ok := strings.CutPrefix(text, "fn="); ok {
+			function = strings.ReplaceAll(name, "github.com/quorate/quorate/", "")
+		} else if first == "summary:" && n == sum && n > 0 {
+			return counts, nil
+		} else if err == nil { // a line number and its count
+			counts[function] += n
+			sum += n
+		}
+	}
+	return nil, fmt.Errorf("%s has no summary that matches its %d instructions", countsFile, sum)
+}
+
+// describeBuild returns the properties of a Go binary, apart from its source, that determine its
+// instructions.
+func describeBuild(program string) (string, error) {
+	info, err := buildinfo.ReadFile(program)
+	if err != nil {
+		return "", err
+	}
+	build := info.GoVersion
+	for _, s := range info.Settings {
+		switch s.Key {
+		case "GOARCH", "GOAMD64", "GOARM64", "GOEXPERIMENT", "-race", "-pgo":
+			build += " " + s.Key + "=" + filepath.Base(s.Value)
+		}
+	}
+	return build, nil
+}

@@ -1,0 +1,70 @@
+//go:build linux
+
+package main
+
+import (
+	"io"
+	"maps"
+	"strings"
+	"testing"
+)
+
+func TestCostIsTheDifferenceBetweenTwoRuns(t *testing.T) {
+	const header = "cmd: quorate serve\nevents: Ir\nfl=???\n"
+	short, err := parseCounts([]byte(header + "fn=main.main\n0 900\nfn=aeshashbody\n0 100\nsummary: 1000\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	const output = header + "fn=main.main\n0 900\nfn=aeshashbody\n0 300\n" +
+		"fn=github.com/quorate/quorate/proxy/http1.NameOf[go.shape.struct { a/b.C }]\n7 400\nfl=name.go\n8 100\nsummary: 1700\n"
+	long, err := parseCounts([]byte(output))
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := costOf(short, long, 10)
+	if want := map[string]int{"runtime": 20, "proxy/http1": 50}; got.Total != 70 || !maps.Equal(got.byPackage(), want) {
+		t.Errorf("got %d instructions in %v, want 70 in %v", got.Total, got.byPackage(), want)
+	}
+	var listing strings.Builder
+	got.print(&listing, cost{Total: 130, Functions: map[string]int{"proxy.removed": 60}}, 1)
+	if !strings.Contains(listing.String(), "largest changes\n       0      -60  proxy.removed\n\n") {
+		t.Errorf("the removed function is not the largest change:\n%s", &listing)
+	}
+	for _, damaged := range []string{"", output[:len(output)-14], strings.Replace(output, "0 300", "0 300 5", 1)} {
+		if _, err := parseCounts([]byte(damaged)); err == nil {
+			t.Errorf("parseCounts accepted %q", damaged)
+		}
+	}
+}
+
+func TestCostIsComparedWithTheBaseline(t *testing.T) {
+	baseline := costs{Build: "go1.26.8", Scenarios: map[string]cost{"get1k": {Total: 10000}}}
+	for _, c := range []struct {
+		build, scenario string
+		total           int
+		wantErr         string
+	}{
+		{"go1.26.8", "get1k", 5000, ""},
+		{"go1.26.8", "get1k", 10200, ""},
+		{"go1.26.8", "get1k", 10201, "get1k is 2.01% above the baseline"},
+		{"go1.26.8", "h2", 10000, "h2 has no baseline"},
+		{"go1.27.0", "get1k", 10000, `built with "go1.27.0", and the baseline's with "go1.26.8"`},
+	} {
+		err := costs{Build: c.build, Scenarios: map[string]cost{c.scenario: {Total: c.total}}}.compare(io.Discard, baseline)
+		if (err == nil) != (c.wantErr == "") || err != nil && !strings.Contains(err.Error(), c.wantErr) {
+			t.Errorf("%s with %d instructions: got the error %v, want %q", c.scenario, c.total, err, c.wantErr)
+		}
+	}
+}
+
+func TestBaselineCoversTheCostScenarios(t *testing.T) {
+	baseline, err := readCosts("cost-baseline.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name := range strings.SplitSeq(costScenarios, ",") {
+		if c := baseline.Scenarios[name]; c.byPackage()["proxy"] == 0 {
+			t.Errorf("the baseline lists no function of package proxy for %s; record it from a binary with symbols", name)
+		}
+	}
+}
