@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/app/autotls"
-	"github.com/quorate/quorate/internal/app/tickets"
+	"github.com/quorate/quorate/internal/app/tlstickets"
 	"github.com/quorate/quorate/internal/base/clientca"
 )
 
@@ -30,7 +30,7 @@ type certificates struct {
 	pairs        map[config.Certificate]*keyPair
 	clientTrusts map[clientca.Source]*clientTrust
 	listeners    map[string]*listenerTLS // by configuration key
-	tickets      *tickets.Keyring        // for traffic listeners
+	tickets      *tlstickets.Keyring     // for traffic listeners
 
 	otherLeaves map[string]*x509.Certificate                 // non-listener certificates, by file
 	leaves      atomic.Pointer[map[string]*x509.Certificate] // all certificates in use, by file
@@ -67,7 +67,7 @@ func newCertificates(log *slog.Logger) *certificates {
 		log:          log,
 		pairs:        map[config.Certificate]*keyPair{},
 		clientTrusts: map[clientca.Source]*clientTrust{},
-		tickets:      tickets.NewKeyring(),
+		tickets:      tlstickets.NewKeyring(),
 		listeners:    map[string]*listenerTLS{},
 		otherLeaves:  map[string]*x509.Certificate{},
 	}

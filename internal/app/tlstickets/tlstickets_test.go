@@ -1,4 +1,4 @@
-package tickets
+package tlstickets
 
 import (
 	"crypto/tls"

@@ -1,4 +1,4 @@
-// Package tickets encrypts TLS session tickets with keys that the replicas share, so that a session
+// Package tlstickets encrypts TLS session tickets with keys that the replicas share, so that a session
 // resumes on any replica.
 //
 // Each replica encrypts only with random keys that it has generated itself, and decrypts with the
@@ -6,7 +6,7 @@
 // sets of keys whenever the sets differ. Keys exist only in memory. They outlive the restart of a
 // replica because the others still have them. The cluster secret is mixed into each key, so keys
 // that were obtained with a leaked secret are useless once that secret has been rotated.
-package tickets
+package tlstickets
 
 import (
 	"cmp"
