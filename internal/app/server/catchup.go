@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
@@ -114,45 +113,4 @@ func (s *Server) awaitCatchUp(ctx context.Context, enough func() bool) error {
 // one-way firewall, where this replica hears from the leader but its own requests fail.
 func canSkipCatchUp(leader string, index uint64, members []raftnode.Member) bool {
 	return leader == "" || !peerHasNewerState(index, members)
-}
-
-// rebuildTable rebuilds the routing table for a state. If the state is unchanged, it keeps the
-// table, which preserves the worker messages that were applied locally without a leader.
-// s.catchUp.mu must be held.
-func (s *Server) rebuildTable(a raftnode.Applied) {
-	if s.proxy.Table().State().Hash() == a.State.Hash() {
-		s.proxy.Apply(a.Index, a.State, nil)
-	} else {
-		s.proxy.Reset(a.Index, a.State)
-	}
-	s.catchUp.routed = a.Index
-}
-
-// updateTable advances the routing table to the state after an entry. If results is nil, the state
-// was replaced by a snapshot and the table is rebuilt.
-func (s *Server) updateTable(a raftnode.Applied, results []fsm.Result) {
-	l := &s.catchUp
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	switch {
-	case !l.isDone():
-	case results == nil:
-		s.rebuildTable(a)
-	case a.Index > l.routed:
-		s.proxy.Apply(a.Index, a.State, results)
-		l.routed = a.Index
-	}
-}
-
-// propose commits a worker's command. It returns once this replica routes accordingly, or when ctx
-// is canceled.
-func (s *Server) propose(ctx context.Context, c fsm.Command) (fsm.Result, error) {
-	res, err := s.cluster.Propose(ctx, c)
-	if err == nil {
-		select {
-		case <-s.catchUp.done:
-		case <-ctx.Done():
-		}
-	}
-	return res, err
 }

@@ -73,3 +73,16 @@ func (s *Server) openMCMP() error {
 	s.mcmp, err = mcmp.New(mc)
 	return err
 }
+
+// propose commits a worker's command. It returns once this replica routes accordingly, or when ctx
+// is canceled.
+func (s *Server) propose(ctx context.Context, c fsm.Command) (fsm.Result, error) {
+	res, err := s.cluster.Propose(ctx, c)
+	if err == nil {
+		select {
+		case <-s.catchUp.done:
+		case <-ctx.Done():
+		}
+	}
+	return res, err
+}

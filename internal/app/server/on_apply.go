@@ -120,3 +120,31 @@ func logEvent(log *slog.Logger, a raftnode.Applied, c *fsm.Command, v fsm.Event)
 	}
 	log.Info(message, args...)
 }
+
+// updateTable advances the routing table to the state after an entry. If results is nil, the state
+// was replaced by a snapshot and the table is rebuilt.
+func (s *Server) updateTable(a raftnode.Applied, results []fsm.Result) {
+	l := &s.catchUp
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch {
+	case !l.isDone():
+	case results == nil:
+		s.rebuildTable(a)
+	case a.Index > l.routed:
+		s.proxy.Apply(a.Index, a.State, results)
+		l.routed = a.Index
+	}
+}
+
+// rebuildTable rebuilds the routing table for a state. If the state is unchanged, it keeps the
+// table, which preserves the worker messages that were applied locally without a leader.
+// s.catchUp.mu must be held.
+func (s *Server) rebuildTable(a raftnode.Applied) {
+	if s.proxy.Table().State().Hash() == a.State.Hash() {
+		s.proxy.Apply(a.Index, a.State, nil)
+	} else {
+		s.proxy.Reset(a.Index, a.State)
+	}
+	s.catchUp.routed = a.Index
+}
