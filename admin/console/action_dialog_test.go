@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/internal/app/history/historytest"
+	"github.com/quorate/quorate/internal/app/stateview"
 )
 
 // fakeCluster is an in-memory state, served by the console and API of one replica.
@@ -94,11 +95,11 @@ func (f *fakeCluster) drainStatus(route, path string) admin.Drain {
 	defer f.mu.Unlock()
 	d := admin.Drain{Route: route, Context: path, Idle: f.idle, Silent: []string{}, Unconfirmed: []string{}}
 	if i := f.state.Intent(fsm.JVMRoute(route)); i != nil {
-		d.Hold = history.HoldOf(i.Hold)
+		d.Hold = stateview.HoldOf(i.Hold)
 	}
 	for _, h := range f.state.AppHolds() {
 		if route == "" && string(h.Path) == path {
-			d.Hold = history.HoldOf(h.Hold)
+			d.Hold = stateview.HoldOf(h.Hold)
 		}
 	}
 	return d

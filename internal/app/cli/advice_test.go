@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/internal/app/history/historytest"
+	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
@@ -46,7 +47,7 @@ func startFakeReplica(t *testing.T, extra ...fsm.Command) (say func(args ...stri
 				Method: q.Get("method"), Headers: q["header"]},
 				&proxy.Config{DisallowedMethods: []string{"TRACE"}}, func(*route.Candidate) {})
 		case path == "/api/v1/workers":
-			list := history.WorkersOf(table, 7, time.UnixMilli(1_000_000))
+			list := stateview.WorkersOf(table, 7, time.UnixMilli(1_000_000))
 			list.Workers[0].Reachable = map[string]bool{"lb1": true}
 			answer = list
 		case strings.HasPrefix(path, "/api/v1/contexts/"):
@@ -55,9 +56,9 @@ func startFakeReplica(t *testing.T, extra ...fsm.Command) (say func(args ...stri
 			answer = struct{}{}
 		default:
 			name := strings.Split(path, "/")[4]
-			drain := admin.Drain{Route: name, Idle: 90, Hold: history.HoldOf(state.Node(fsm.JVMRoute(name)).Hold)}
+			drain := admin.Drain{Route: name, Idle: 90, Hold: stateview.HoldOf(state.Node(fsm.JVMRoute(name)).Hold)}
 			if r.URL.Query().Has("dry_run") {
-				list := history.WorkersOf(table, 7, time.UnixMilli(1_000_000))
+				list := stateview.WorkersOf(table, 7, time.UnixMilli(1_000_000))
 				drain.Unserved = list.Without(name, "", "")
 			}
 			answer = drain

@@ -10,9 +10,9 @@ import (
 	"github.com/expr-lang/expr"
 	"github.com/expr-lang/expr/file"
 	"github.com/expr-lang/expr/vm"
-
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/stateview"
 )
 
 // ConditionHelp summarizes the condition language. docs/replay.md has the full reference.
@@ -93,7 +93,7 @@ type stateCounts struct {
 
 func newStateCounts(s *fsm.State) *stateCounts {
 	c := &stateCounts{state: s, nodes: map[fsm.JVMRoute]*fsm.Node{}, usable: map[string]int{}}
-	for _, n := range liveNodes(s) {
+	for _, n := range stateview.LiveNodes(s) {
 		c.updateWorker(n.Route, n)
 	}
 	return c
@@ -108,7 +108,7 @@ func (c *stateCounts) applyEntry(replay *fsm.Replay, e fsm.Entry) error {
 	c.state = s
 	for i := range results {
 		for _, r := range results[i].Nodes {
-			c.updateWorker(r, liveNode(s, string(r)))
+			c.updateWorker(r, stateview.LiveNode(s, string(r)))
 		}
 	}
 	return nil
@@ -176,7 +176,7 @@ func countIfHeld(h fsm.Hold) int {
 }
 
 func workerIn(s *fsm.State, name string) conditionWorker {
-	n := liveNode(s, name)
+	n := stateview.LiveNode(s, name)
 	if n == nil {
 		return conditionWorker{Load: math.NaN()}
 	}
@@ -189,7 +189,7 @@ func workerIn(s *fsm.State, name string) conditionWorker {
 }
 
 func contextIn(s *fsm.State, worker, path string) conditionContext {
-	n := liveNode(s, worker)
+	n := stateview.LiveNode(s, worker)
 	if n == nil {
 		return conditionContext{}
 	}

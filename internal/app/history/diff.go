@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -56,7 +57,7 @@ func Changes(a, b *fsm.State) []Change {
 	list = append(list, applicationChanges(a.AppHolds(), b.AppHolds())...)
 	list = append(list, outageChanges(a, b)...)
 	var routes []string
-	for _, n := range append(liveNodes(a), liveNodes(b)...) {
+	for _, n := range append(stateview.LiveNodes(a), stateview.LiveNodes(b)...) {
 		routes = append(routes, string(n.Route))
 	}
 	slices.SortFunc(routes, textfmt.Natural)
@@ -64,7 +65,7 @@ func Changes(a, b *fsm.State) []Change {
 		if from, to := a.WeightOf(fsm.JVMRoute(r)), b.WeightOf(fsm.JVMRoute(r)); from != to {
 			list = append(list, Change{Change: "changed", Route: r, Detail: fmt.Sprintf("weight %d%% -> %d%%", from, to), ops: []string{"WEIGHT"}})
 		}
-		was, is := liveNode(a, r), liveNode(b, r)
+		was, is := stateview.LiveNode(a, r), stateview.LiveNode(b, r)
 		if was == is {
 			continue
 		}
@@ -193,4 +194,40 @@ func contextsOf(n *fsm.Node) map[contextKey]fsm.Context {
 		}
 	}
 	return all
+}
+
+// outageChanges lists the outages that started or ended between two states.
+func outageChanges(a, b *fsm.State) (list []Change) {
+	lacks := func(s *fsm.State, o *fsm.Outage) bool {
+		return !slices.ContainsFunc(s.OutagesAt(o.Path), func(x *fsm.Outage) bool {
+			return x.Balancer == o.Balancer && x.Worker == o.Worker && slices.Equal(x.Aliases, o.Aliases)
+		})
+	}
+	for _, o := range a.Outages() {
+		if lacks(b, o) {
+			list = append(list, Change{Change: "changed", Context: string(o.Path), Detail: "outage on " + o.Aliases[0] + " ended", ops: []string{"RECOVER", "FORGET-APP"}, anyWorker: true})
+		}
+	}
+	for _, o := range b.Outages() {
+		if lacks(a, o) {
+			list = append(list, Change{Change: "changed", Context: string(o.Path), Detail: "outage on " + o.Aliases[0] + " started", ops: []string{"OUTAGE"}, anyWorker: true})
+		}
+	}
+	return list
+}
+
+// floatingIPChanges lists the addresses whose holder differs between two states.
+func floatingIPChanges(a, b *fsm.State) (list []Change) {
+	before := a.FloatingIPs()
+	for _, f := range b.FloatingIPs() {
+		was := ""
+		if i := slices.IndexFunc(before, func(old fsm.FloatingIP) bool { return old.Address == f.Address }); i >= 0 {
+			was = before[i].Holder
+		}
+		if was != f.Holder {
+			detail := "floating IP " + f.Address + " " + cmp.Or(was, "(none)") + " -> " + cmp.Or(f.Holder, "(none)")
+			list = append(list, Change{Change: "changed", Detail: detail, ops: []string{"ASSIGN"}, address: f.Address})
+		}
+	}
+	return list
 }

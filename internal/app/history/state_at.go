@@ -10,7 +10,10 @@ import (
 	"math"
 	"time"
 
+	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/stateview"
+	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/raftnode/archive"
 )
 
@@ -46,4 +49,13 @@ func FirstIndex(r *archive.Reader) uint64 {
 		first = min(first, c.First)
 	}
 	return first
+}
+
+// WorkersIn lists the workers of a state in the format of GET /api/v1/workers, evaluated at m. The
+// zero Moment means the time of the state. Reachability and counters are omitted, because they are
+// not replicated.
+func WorkersIn(s *fsm.State, index uint64, m Moment) admin.Workers {
+	out := stateview.WorkersOf(proxy.TableOf(s), index, m.Instant(s))
+	out.FloatingIPs = stateview.FloatingIPsOf(s)
+	return out
 }

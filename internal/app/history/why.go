@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode/archive"
@@ -79,7 +80,7 @@ func Explain(t *route.Table, index uint64, now time.Time, q admin.WhyRequest, se
 	answer := x.Outcome
 	why.Context, why.NoContext = x.Decision.Path, x.Decision.Why == route.NoContext
 	if h := x.Decision.OnHold; h != nil {
-		why.Hold = &admin.Intent{Context: string(h.Path), Alias: h.Alias, Hold: *HoldOf(h.Hold)}
+		why.Hold = &admin.Intent{Context: string(h.Path), Alias: h.Alias, Hold: *stateview.HoldOf(h.Hold)}
 	}
 	switch n := x.Decision.Node; {
 	case n == nil:

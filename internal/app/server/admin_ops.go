@@ -13,7 +13,7 @@ import (
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/autotls"
-	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/proxy"
@@ -165,16 +165,16 @@ func (o operator) drainStatus(ctx context.Context, r fsm.JVMRoute, p fsm.Path) (
 	now := o.replica.State()
 	var hold *admin.Hold
 	if i := now.State.Intent(r); i != nil {
-		hold = history.HoldOf(i.Hold)
+		hold = stateview.HoldOf(i.Hold)
 		for _, c := range i.Contexts {
 			if p != "" && c.Path == p {
-				hold = history.HoldOf(c.Hold)
+				hold = stateview.HoldOf(c.Hold)
 			}
 		}
 	}
 	for _, h := range now.State.AppHolds() {
 		if r == "" && h.Path == p {
-			hold = history.HoldOf(h.Hold)
+			hold = stateview.HoldOf(h.Hold)
 		}
 	}
 	o.pollPeers(ctx, func(members []raftnode.Member) bool {

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/app/eventlog"
 	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
@@ -99,7 +100,7 @@ func (s *Server) workersAt(moment string) (admin.Workers, error) {
 	if err != nil {
 		return admin.Workers{}, err
 	}
-	list := history.WorkersOf(p.table, p.Index, p.Instant)
+	list := stateview.WorkersOf(p.table, p.Index, p.Instant)
 	list.At, list.Away = history.TimeOf(p.State), awayIntents(p.State)
 	a := newAvailability(p.table, workerStatusesAt(p), nil)
 	list.Unavailable = a.describe(a.unserved())

@@ -10,7 +10,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
@@ -118,7 +118,7 @@ func (a availability) unservedWithout(worker fsm.JVMRoute, path fsm.Path, alias 
 
 // shortages lists the applications that have fewer available workers than their min_workers.
 func (a availability) shortages() []admin.Shortage {
-	return history.ShortagesOf(a.table.State(), func(n *fsm.Node, vhost int, c *fsm.Context) bool {
+	return stateview.ShortagesOf(a.table.State(), func(n *fsm.Node, vhost int, c *fsm.Context) bool {
 		h := a.unhealthy[n.Route][vhostContext{vhost, c.Path}]
 		return a.isUsable(n.Route) && (h == nil || h.Available || h.allFailing)
 	})

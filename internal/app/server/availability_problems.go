@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
@@ -19,7 +19,7 @@ const maxUnavailable = 1000
 // problems reports the applications that have no available worker or too few, and lists them in sums.
 func (a availability) problems(sums *admin.WorkerSums) (list []admin.Problem) {
 	unserved := a.unserved()
-	sums.Outages, sums.Shortages, sums.Unavailable = history.OutagesOf(a.table.State()), a.shortages(), a.describe(unserved[:min(len(unserved), maxUnavailable)])
+	sums.Outages, sums.Shortages, sums.Unavailable = stateview.OutagesOf(a.table.State()), a.shortages(), a.describe(unserved[:min(len(unserved), maxUnavailable)])
 
 	// Applications with the same kind of cause share a problem, because one worker can have thousands.
 	type kind struct {

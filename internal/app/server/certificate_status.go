@@ -6,11 +6,10 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/autotls"
-	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/raftnode"
@@ -19,7 +18,7 @@ import (
 // addCertificates adds the certificates, and the problems of those from ACME, to a status.
 func (s *Server) addCertificates(out *admin.Status, state *fsm.State, members []raftnode.Member) {
 	now := time.Now()
-	automatic := history.CertificatesOf(state, now, s.acme.store.Leaf)
+	automatic := stateview.CertificatesOf(state, now, s.acme.store.Leaf)
 	out.Certificates = append(automatic, s.certificates.describeFiles(now)...)
 	out.Problems = slices.Concat(out.Problems, orderProblems(automatic, now), accountProblems(state.ACMERecord(""), now))
 	out.Problems = append(out.Problems, s.acme.problemStarts.stamp(append(servingProblems(state, members), s.emptyListenerProblems(state)...), now)...)
@@ -57,7 +56,7 @@ func (c *certificates) describeFiles(now time.Time) (list []admin.Certificate) {
 		} else if left < expiryWarning {
 			x.State = admin.CertificateExpiring
 		}
-		history.SetCertificateDetails(&x, leaf)
+		stateview.SetCertificateDetails(&x, leaf)
 		list = append(list, x)
 	}
 	return list
@@ -162,7 +161,7 @@ func (acmeMetrics) Describe(ch chan<- *prometheus.Desc) {
 }
 
 func (m acmeMetrics) Collect(ch chan<- prometheus.Metric) {
-	for _, c := range history.CertificatesOf(m.s.replica.State().State, time.Now(), m.s.acme.store.Leaf) {
+	for _, c := range stateview.CertificatesOf(m.s.replica.State().State, time.Now(), m.s.acme.store.Leaf) {
 		if c.NotAfter != nil {
 			ch <- prometheus.MustNewConstMetric(acmeExpiryDesc, prometheus.GaugeValue, float64(c.NotAfter.Unix()), c.Names[0])
 		}

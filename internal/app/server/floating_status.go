@@ -9,11 +9,10 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/floatingip"
-	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
@@ -27,7 +26,7 @@ func (f *floatingIPs) addTo(out *admin.Status, state *fsm.State) {
 
 // describeFloatingIPs combines the recorded holders with what the replicas report.
 func describeFloatingIPs(state *fsm.State, statuses []floatingip.Status) []admin.FloatingIP {
-	list := history.FloatingIPsOf(state)
+	list := stateview.FloatingIPsOf(state)
 	for i := range list {
 		f := &list[i]
 		f.Holder = ""

@@ -10,7 +10,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/app/statusline"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -83,8 +83,8 @@ func (s *Server) currentStatus() admin.Status {
 		out.Problems = append(out.Problems, admin.Problem{Code: p.Code, Replica: p.Replica, Detail: p.Detail, Since: p.Since.UTC()})
 	}
 
-	out.Workers.Holds = append(history.ApplicationsOf(state), workerIntents(state)...)
-	out.Workers.Weights = history.WeightsOf(state)
+	out.Workers.Holds = append(stateview.ApplicationsOf(state), workerIntents(state)...)
+	out.Workers.Weights = stateview.WeightsOf(state)
 	table := s.proxy.Table()
 	nodes := table.Nodes()
 	standings := s.workers.clusterStatuses(nodes, members)
@@ -260,7 +260,7 @@ func (s *Server) driftProblems(members []raftnode.Member) []raftnode.Problem {
 func overLimitProblems(st *fsm.State) (problems []raftnode.Problem) {
 	const limit = 10
 	for _, n := range st.Nodes() {
-		for _, m := range history.MissingOf(n) {
+		for _, m := range stateview.MissingOf(n) {
 			if len(problems) == limit {
 				return problems
 			}

@@ -7,7 +7,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/autotls"
-	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
@@ -30,12 +30,12 @@ func (s *Server) statusAt(moment string) (admin.Status, error) {
 	}
 	workers := workerStatusesAt(p)
 	sumWorkers(workers, &out.Workers)
-	out.FloatingIPs = history.FloatingIPsOf(p.State)
-	out.Certificates = history.CertificatesOf(p.State, time.UnixMilli(p.State.Time()), autotls.ParseLeaf)
+	out.FloatingIPs = stateview.FloatingIPsOf(p.State)
+	out.Certificates = stateview.CertificatesOf(p.State, time.UnixMilli(p.State.Time()), autotls.ParseLeaf)
 	d := countDeployed(p.table.Nodes(), nil)
 	out.Workers.Contexts, out.Workers.Applications = d.contexts, d.applications
-	out.Workers.Holds = append(history.ApplicationsOf(p.State), workerIntents(p.State)...)
-	out.Workers.Weights = history.WeightsOf(p.State)
+	out.Workers.Holds = append(stateview.ApplicationsOf(p.State), workerIntents(p.State)...)
+	out.Workers.Weights = stateview.WeightsOf(p.State)
 	out.Problems = append(out.Problems, newAvailability(p.table, workers, nil).problems(&out.Workers)...)
 	if leader, silent, known := s.eventLog.ReplicasAt(p.Instant); known {
 		fillHistoricalReplicas(&out, s.eventLog.MembersAt(s.replica.Members(), p.Instant), leader, silent)

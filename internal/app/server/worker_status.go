@@ -12,7 +12,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/health"
@@ -49,7 +49,7 @@ func (c contextCache) contextsOf(n *fsm.Node, next contextCache) []admin.Context
 	key := contextCacheKey{&n.VHosts[0], n.Hold.Mode}
 	list, known := c[key]
 	if !known {
-		list = history.ContextsOf(n)
+		list = stateview.ContextsOf(n)
 	}
 	next[key] = list
 	return list
@@ -63,10 +63,10 @@ func (w workerView) list() admin.Workers {
 // listFor is like list, with the given state and peer reports.
 func (w workerView) listFor(a raftnode.Applied, members []raftnode.Member, now time.Time) admin.Workers {
 	table := w.proxy.Table()
-	out := admin.Workers{Index: a.Index, Workers: []admin.Worker{}, Away: awayIntents(a.State), Refused: refusedWorkers(a.State, members, now), Applications: history.ApplicationsOf(a.State),
+	out := admin.Workers{Index: a.Index, Workers: []admin.Worker{}, Away: awayIntents(a.State), Refused: refusedWorkers(a.State, members, now), Applications: stateview.ApplicationsOf(a.State),
 		AnyHost: a.State.Settings().UseAlias == "false"}
-	out.AwayWeights = history.AwayWeightsOf(a.State)
-	out.Outages = history.OutagesOf(a.State)
+	out.AwayWeights = stateview.AwayWeightsOf(a.State)
+	out.Outages = stateview.OutagesOf(a.State)
 	var last contextCache
 	if p := w.contexts.Load(); p != nil {
 		last = *p
@@ -83,7 +83,7 @@ func (w workerView) listFor(a raftnode.Applied, members []raftnode.Member, now t
 		if routed := table.Node(string(n.Route)); routed != nil {
 			n = routed.Record() // the routing table's record can be newer than the state while there is no leader
 		}
-		x := history.WorkerWith(table, n, unhealthy.annotate(n, last.contextsOf(n, next)), now)
+		x := stateview.WorkerWith(table, n, unhealthy.annotate(n, last.contextsOf(n, next)), now)
 		x.Reachable = w.reachableByReplica(n.Route, members)
 		own := x.Status
 		if x.Hold != nil {
@@ -114,11 +114,11 @@ func awayIntents(s *fsm.State) []admin.Away {
 // workerIntents lists the drains and holds of individual workers and their contexts.
 func workerIntents(s *fsm.State) (list []admin.Intent) {
 	for _, i := range s.Intents() {
-		if h := history.HoldOf(i.Hold); h != nil {
+		if h := stateview.HoldOf(i.Hold); h != nil {
 			list = append(list, admin.Intent{Route: string(i.Route), Hold: *h})
 		}
 		for _, c := range i.Contexts {
-			if h := history.HoldOf(c.Hold); h != nil {
+			if h := stateview.HoldOf(c.Hold); h != nil {
 				list = append(list, admin.Intent{Route: string(i.Route), Context: string(c.Path), Hold: *h})
 			}
 		}

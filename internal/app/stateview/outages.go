@@ -1,4 +1,4 @@
-package history
+package stateview
 
 import (
 	"slices"
@@ -34,7 +34,7 @@ func ShortagesOf(s *fsm.State, isAvailable func(n *fsm.Node, vhost int, c *fsm.C
 	}
 	available := make([]int, len(items))
 	counted := make([]*fsm.Node, len(items)) // a worker counts once, even if several of its virtual hosts match
-	for _, n := range liveNodes(s) {
+	for _, n := range LiveNodes(s) {
 		for _, v := range n.VHosts {
 			for k := range v.Contexts {
 				c := &v.Contexts[k]
@@ -50,26 +50,6 @@ func ShortagesOf(s *fsm.State, isAvailable func(n *fsm.Node, vhost int, c *fsm.C
 	for i := range items {
 		if a := &items[i]; available[i] < a.MinWorkers {
 			list = append(list, admin.Shortage{Context: a.Context, Hosts: a.Hosts, Balancer: a.Balancer, Available: available[i], MinWorkers: a.MinWorkers})
-		}
-	}
-	return list
-}
-
-// outageChanges lists the outages that started or ended between two states.
-func outageChanges(a, b *fsm.State) (list []Change) {
-	lacks := func(s *fsm.State, o *fsm.Outage) bool {
-		return !slices.ContainsFunc(s.OutagesAt(o.Path), func(x *fsm.Outage) bool {
-			return x.Balancer == o.Balancer && x.Worker == o.Worker && slices.Equal(x.Aliases, o.Aliases)
-		})
-	}
-	for _, o := range a.Outages() {
-		if lacks(b, o) {
-			list = append(list, Change{Change: "changed", Context: string(o.Path), Detail: "outage on " + o.Aliases[0] + " ended", ops: []string{"RECOVER", "FORGET-APP"}, anyWorker: true})
-		}
-	}
-	for _, o := range b.Outages() {
-		if lacks(a, o) {
-			list = append(list, Change{Change: "changed", Context: string(o.Path), Detail: "outage on " + o.Aliases[0] + " started", ops: []string{"OUTAGE"}, anyWorker: true})
 		}
 	}
 	return list

@@ -1,4 +1,6 @@
-package history
+// Package stateview describes the workers, outages, certificates and floating IP addresses of a state
+// in the types of the admin API. The state can be the current one, or one from the history.
+package stateview
 
 import (
 	"maps"
@@ -7,27 +9,17 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// WorkersIn lists the workers of a state in the format of GET /api/v1/workers, evaluated at m. The
-// zero Moment means the time of the state. Reachability and counters are omitted, because they are
-// not replicated.
-func WorkersIn(s *fsm.State, index uint64, m Moment) admin.Workers {
-	out := WorkersOf(proxy.TableOf(s), index, m.Instant(s))
-	out.FloatingIPs = FloatingIPsOf(s)
-	return out
-}
-
-// WorkersOf is like WorkersIn, but takes a routing table, which can include reachability. The "at"
+// WorkersOf lists the workers of a routing table in the format of GET /api/v1/workers. The "at"
 // argument is the requested time, which can be later than the state's last change.
 func WorkersOf(table *route.Table, index uint64, at time.Time) admin.Workers {
 	s := table.State()
 	out := admin.Workers{Index: index, Workers: []admin.Worker{}, Applications: ApplicationsOf(s), AwayWeights: AwayWeightsOf(s)}
 	out.Outages = OutagesOf(s)
 	out.Shortages = ShortagesOf(s, func(n *fsm.Node, _ int, _ *fsm.Context) bool { return table.Standing(n.Route, at.UnixMilli()).Usable })
-	for _, n := range liveNodes(s) {
+	for _, n := range LiveNodes(s) {
 		w := WorkerOf(table, n, at)
 		w.Why = table.Standing(n.Route, at.UnixMilli()).Reason // use the reason without an in-flight count, which the archive does not record
 		out.Workers = append(out.Workers, w)
@@ -150,7 +142,7 @@ func WeightsOf(s *fsm.State) map[string]*admin.Weight {
 // AwayWeightsOf returns the weight overrides of the workers that are not registered, by route.
 func AwayWeightsOf(s *fsm.State) map[string]*admin.Weight {
 	weights := WeightsOf(s)
-	maps.DeleteFunc(weights, func(route string, _ *admin.Weight) bool { return liveNode(s, route) != nil })
+	maps.DeleteFunc(weights, func(route string, _ *admin.Weight) bool { return LiveNode(s, route) != nil })
 	return weights
 }
 
@@ -162,8 +154,8 @@ func ApplicationsOf(s *fsm.State) (list []admin.Intent) {
 	return list
 }
 
-// liveNodes returns the workers that have not been removed.
-func liveNodes(s *fsm.State) (live []*fsm.Node) {
+// LiveNodes returns the workers that have not been removed.
+func LiveNodes(s *fsm.State) (live []*fsm.Node) {
 	for _, n := range s.Nodes() {
 		if n.Removed == 0 {
 			live = append(live, n)
@@ -172,8 +164,8 @@ func liveNodes(s *fsm.State) (live []*fsm.Node) {
 	return live
 }
 
-// liveNode returns the named worker, or nil if it does not exist or has been removed.
-func liveNode(s *fsm.State, route string) *fsm.Node {
+// LiveNode returns the named worker, or nil if it does not exist or has been removed.
+func LiveNode(s *fsm.State, route string) *fsm.Node {
 	if n := s.Node(fsm.JVMRoute(route)); n != nil && n.Removed == 0 {
 		return n
 	}

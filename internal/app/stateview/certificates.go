@@ -1,4 +1,4 @@
-package history
+package stateview
 
 import (
 	"cmp"
