@@ -1,8 +1,8 @@
 package config
 
 import (
+	"github.com/quorate/quorate/internal/base/certfile"
 	"github.com/quorate/quorate/internal/base/clientca"
-	"github.com/quorate/quorate/internal/base/textfile"
 )
 
 // KeyPairOptions holds the optional keys that accompany cert_file and key_file.
@@ -34,8 +34,8 @@ func (t AdminTLS) Pair() Certificate { return Certificate{t.CertFile, t.KeyFile,
 func (t UpstreamTLS) Pair() Certificate { return Certificate{t.CertFile, t.KeyFile, t.KeyPairOptions} }
 
 // Files returns the loader of the certificate.
-func (c Certificate) Files() textfile.KeyPairFiles {
-	return textfile.KeyPairFiles{Cert: c.CertFile, Key: c.KeyFile, Chain: c.ChainFile, Password: c.KeyPasswordFile, Alias: c.KeyAlias}
+func (c Certificate) Files() certfile.KeyPairFiles {
+	return certfile.KeyPairFiles{Cert: c.CertFile, Key: c.KeyFile, Chain: c.ChainFile, Password: c.KeyPasswordFile, Alias: c.KeyAlias}
 }
 
 // Source returns the loader of the client CAs and CRLs, given the value of client_ca_file.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/internal/base/certfile"
 	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/internal/base/textfile"
 )
@@ -36,7 +37,7 @@ func (l *loader) checkFile(path, name, kind string) {
 	}
 	switch kind {
 	case "ca":
-		_, err := textfile.Pool(name)
+		_, err := certfile.Pool(name)
 		l.addPEMError(path, err)
 		if !strings.HasSuffix(path, ".client_ca_file") && bytes.Contains(text, []byte("BEGIN X509 CRL")) {
 			l.warn(path, "contains a CRL, which is ignored: revocation is checked only for client certificates")
@@ -129,10 +130,10 @@ func (l *loader) readPage(r *Rule, rule, status string) {
 	l.cfg.positions.set(joinPath(pages, status), at)
 }
 
-// addPEMError adds err, an error from package textfile, for the key at path. It does nothing if err
+// addPEMError adds err, an error from package certfile, for the key at path. It does nothing if err
 // is nil.
 func (l *loader) addPEMError(path string, err error) {
-	if bad, ok := errors.AsType[*textfile.PEMError](err); ok {
+	if bad, ok := errors.AsType[*certfile.PEMError](err); ok {
 		l.addError(path, bad.Problem, bad.Advice)
 	} else if err != nil {
 		l.addError(path, unwrapPathError(err).Error(), "")

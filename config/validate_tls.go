@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/textfile"
+	"github.com/quorate/quorate/internal/base/certfile"
 	"github.com/quorate/quorate/internal/base/tlspolicy"
 )
 
@@ -43,7 +43,7 @@ func keyOfFile(keys []fileKey, file string) (key, prefix string) {
 // addFileError adds an error from a loader for the key below path whose file is at fault.
 func (l *loader) addFileError(path string, keys []fileKey, err error) {
 	file, problem, advice := "", unwrapPathError(err).Error(), ""
-	if bad, ok := errors.AsType[*textfile.PEMError](err); ok {
+	if bad, ok := errors.AsType[*certfile.PEMError](err); ok {
 		file, problem, advice = bad.File, bad.Problem, bad.Advice
 	} else if bad, ok := errors.AsType[*fs.PathError](err); ok {
 		file = bad.Path
@@ -65,13 +65,13 @@ func (l *loader) checkPair(path string, c Certificate) *x509.Certificate {
 		return nil
 	case l.anyHasError(path, keys):
 		if !l.hasError(certPath) && c.KeyFile != "" && c.KeyFile != c.CertFile {
-			_, err := textfile.Pool(c.CertFile)
+			_, err := certfile.Pool(c.CertFile)
 			l.addPEMError(certPath, err)
 		}
 		return nil
 	}
 	pair, err := c.Files().Load()
-	if errors.Is(err, textfile.ErrNoKey) {
+	if errors.Is(err, certfile.ErrNoKey) {
 		l.addError(certPath, "requires key_file", "")
 	} else if err != nil {
 		l.addFileError(path, keys, err)
@@ -82,9 +82,9 @@ func (l *loader) checkPair(path string, c Certificate) *x509.Certificate {
 	if k, ok := pair.PrivateKey.(*rsa.PrivateKey); ok && k.N.BitLen() < 1024 { // crypto/rsa refuses to sign with a key this short
 		l.warn(keyPath, fmt.Sprintf("the RSA key has only %d bits, so every handshake with it fails: use at least 2048 bits", k.N.BitLen()))
 	}
-	if len(pair.Certificate) > 1 && !textfile.IssuedBy(pair.Leaf, pair.Leaf) {
+	if len(pair.Certificate) > 1 && !certfile.IssuedBy(pair.Leaf, pair.Leaf) {
 		// Load has sorted the chain, so the issuer is second if it is present.
-		if next, err := x509.ParseCertificate(pair.Certificate[1]); err == nil && !textfile.IssuedBy(pair.Leaf, next) {
+		if next, err := x509.ParseCertificate(pair.Certificate[1]); err == nil && !certfile.IssuedBy(pair.Leaf, next) {
 			if c.ChainFile != "" {
 				certPath = path + ".chain_file"
 			}

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/textfile"
+	"github.com/quorate/quorate/internal/base/certfile"
 	"github.com/quorate/quorate/internal/testutil/acmetest"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
@@ -58,7 +58,7 @@ func newTestLeader(t *testing.T) *testLeader {
 			return l.apply(func(*fsm.State) fsm.Command { return c }), 0, nil
 		},
 		Peers:   func(context.Context, bool) []Peer { return []Peer{{Challenges: []string{HTTP01, TLSALPN01}}} },
-		RootCAs: func() (*x509.CertPool, error) { return textfile.Pool(l.ca.CAFile) },
+		RootCAs: func() (*x509.CertPool, error) { return certfile.Pool(l.ca.CAFile) },
 	})
 	l.timing.check = 10 * time.Millisecond
 

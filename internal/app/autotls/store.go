@@ -13,9 +13,8 @@ import (
 
 	"github.com/mholt/acmez/v3"
 	"github.com/mholt/acmez/v3/acme"
-
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/textfile"
+	"github.com/quorate/quorate/internal/base/certfile"
 )
 
 // The challenge types.
@@ -130,7 +129,7 @@ func ParseLeaf(r fsm.ACMERecord) *x509.Certificate {
 }
 
 func parseChain(chain string) (cert *tls.Certificate, err error) {
-	blocks, complete := textfile.DecodePEM([]byte(chain))
+	blocks, complete := certfile.DecodePEM([]byte(chain))
 	if len(blocks) == 0 || !complete {
 		return nil, errors.New("the chain is not in PEM format")
 	}

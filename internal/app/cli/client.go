@@ -20,8 +20,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/certfile"
 	"github.com/quorate/quorate/internal/base/oserr"
-	"github.com/quorate/quorate/internal/base/textfile"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -50,18 +50,18 @@ func (g *globals) newClient() (*apiClient, error) {
 	conf := &tls.Config{InsecureSkipVerify: g.noVerify}
 	secure := g.noVerify
 	if g.caFile != "" {
-		pool, err := textfile.Pool(g.caFile)
+		pool, err := certfile.Pool(g.caFile)
 		if err != nil {
 			return nil, usageError{fmt.Errorf("--ca-file: %w", err)}
 		}
 		conf.RootCAs, secure = pool, true
 	}
 	if g.certFile != "" || g.keyFile != "" || g.keyPasswordFile != "" {
-		cert, err := textfile.KeyPairFiles{Cert: g.certFile, Key: g.keyFile, Password: g.keyPasswordFile}.Load()
+		cert, err := certfile.KeyPairFiles{Cert: g.certFile, Key: g.keyFile, Password: g.keyPasswordFile}.Load()
 		const together = "--cert-file and --key-file must be used together, unless --cert-file contains the key"
 		if g.certFile == "" {
 			return nil, usageError{errors.New(together)}
-		} else if _, explained := errors.AsType[*textfile.PEMError](err); err != nil && g.keyFile == "" && !explained {
+		} else if _, explained := errors.AsType[*certfile.PEMError](err); err != nil && g.keyFile == "" && !explained {
 			return nil, usageError{fmt.Errorf("%w; %s", err, together)}
 		} else if err != nil {
 			return nil, usageError{fmt.Errorf("--cert-file, --key-file: %w", err)}

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/autotls"
-	"github.com/quorate/quorate/internal/base/textfile"
+	"github.com/quorate/quorate/internal/base/certfile"
 	"github.com/quorate/quorate/raftnode"
 )
 
@@ -44,7 +44,7 @@ func (s *Server) openACME() error {
 		},
 		Peers: s.acmePeers,
 		RootCAs: func() (*x509.CertPool, error) {
-			return readKeyFile("acme.ca_file", s.latestCfg.Load().ACME.CAFile, textfile.Pool)
+			return readKeyFile("acme.ca_file", s.latestCfg.Load().ACME.CAFile, certfile.Pool)
 		},
 		EABKey: func() (string, error) {
 			files := s.latestCfg.Load().ACME

@@ -7,7 +7,7 @@ import (
 	"maps"
 
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/base/textfile"
+	"github.com/quorate/quorate/internal/base/certfile"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/health"
 )
@@ -51,7 +51,7 @@ func upstreamTLS(c config.UpstreamTLS) (proxy.UpstreamTLS, error) {
 	out := proxy.UpstreamTLS{Verify: c.Verify, ServerName: c.ServerName.Or(""), MinVersion: tlsVersion(c.MinVersion)}
 	var err error
 	if c.CAFile != "" {
-		if out.RootCAs, err = textfile.Pool(c.CAFile); err != nil {
+		if out.RootCAs, err = certfile.Pool(c.CAFile); err != nil {
 			return out, err
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/certfile"
 	"github.com/quorate/quorate/internal/base/textfile"
 )
 
@@ -71,11 +72,11 @@ type Trust struct {
 	digest   [sha256.Size]byte // of all CAs and CRLs
 }
 
-// Load reads the files. An error is a *textfile.PEMError or an *fs.PathError.
+// Load reads the files. An error is a *certfile.PEMError or an *fs.PathError.
 func (s Source) Load() (*Trust, error) {
 	t := &Trust{Pool: x509.NewCertPool(), source: s, parents: map[string]*x509.Certificate{}, byIssuer: map[string][]*CRL{}}
 	if s.CAFile != "" {
-		if _, err := textfile.Pool(s.CAFile); err != nil { // explains a file in the wrong format
+		if _, err := certfile.Pool(s.CAFile); err != nil { // explains a file in the wrong format
 			return nil, err
 		}
 		if err := t.readFile(s.CAFile, true); err != nil {
@@ -93,7 +94,7 @@ func (s Source) Load() (*Trust, error) {
 		}
 	}
 	for _, ca := range t.cas {
-		if i := slices.IndexFunc(t.cas, func(c *x509.Certificate) bool { return c != ca && textfile.IssuedBy(ca, c) }); i >= 0 {
+		if i := slices.IndexFunc(t.cas, func(c *x509.Certificate) bool { return c != ca && certfile.IssuedBy(ca, c) }); i >= 0 {
 			t.parents[string(ca.Raw)] = t.cas[i]
 		}
 	}
@@ -133,13 +134,13 @@ func (t *Trust) readPath(path string, isDir, cas bool) (err error) {
 		}
 		ext := strings.ToLower(filepath.Ext(file))
 		if crlExtension.MatchString(ext) && len(t.CRLs) == crls || !cas && (ext == ".pem" || ext == ".der") && t.digest == digest {
-			return &textfile.PEMError{File: file, Problem: noCRL, Advice: "download it again, or remove the file"}
+			return &certfile.PEMError{File: file, Problem: noCRL, Advice: "download it again, or remove the file"}
 		}
 	}
 	if cas && len(t.cas) == 0 {
-		return &textfile.PEMError{File: path, Problem: "contains no certificate"}
+		return &certfile.PEMError{File: path, Problem: "contains no certificate"}
 	} else if !cas && len(t.CRLs) == before {
-		return &textfile.PEMError{File: path, Problem: noCRL}
+		return &certfile.PEMError{File: path, Problem: noCRL}
 	}
 	return nil
 }
@@ -168,9 +169,9 @@ func (t *Trust) readFile(file string, cas bool) error {
 		_, err := x509.ParseCertificate(data)
 		return add(data, err != nil)
 	}
-	blocks, complete := textfile.DecodePEM(data)
+	blocks, complete := certfile.DecodePEM(data)
 	if !complete && (file != t.source.CAFile || strings.Contains(string(data), "X509 CRL")) {
-		return &textfile.PEMError{File: file, Problem: "contains a damaged PEM block", Advice: "check that the file is complete"}
+		return &certfile.PEMError{File: file, Problem: "contains a damaged PEM block", Advice: "check that the file is complete"}
 	}
 	for _, b := range blocks {
 		if isCRL := b.Type == "X509 CRL"; isCRL || b.Type == "CERTIFICATE" {

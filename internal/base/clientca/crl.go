@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/textfile"
+	"github.com/quorate/quorate/internal/base/certfile"
 )
 
 // CRL is a certificate revocation list (RFC 5280, section 5).
@@ -33,7 +33,7 @@ func parseCRL(file string, der []byte) (*CRL, error) {
 	//lint:ignore SA1019 ParseRevocationList rejects version 1 lists, which openssl ca writes by default.
 	list, err := x509.ParseDERCRL(der)
 	if err != nil {
-		return nil, &textfile.PEMError{File: file, Problem: "contains an invalid certificate revocation list (CRL)", Advice: "check that the file is complete"}
+		return nil, &certfile.PEMError{File: file, Problem: "contains an invalid certificate revocation list (CRL)", Advice: "check that the file is complete"}
 	}
 	tbs := &list.TBSCertList
 	var issuer pkix.Name
@@ -52,21 +52,21 @@ func parseCRL(file string, der []byte) (*CRL, error) {
 			l.keyID = authority.KeyID
 		case id == "2.5.29.28":
 			if _, err := asn1.Unmarshal(e.Value, &l.scope); err != nil {
-				return nil, &textfile.PEMError{File: file, Problem: "contains a CRL with an invalid issuing distribution point"}
+				return nil, &certfile.PEMError{File: file, Problem: "contains a CRL with an invalid issuing distribution point"}
 			}
 			l.rawScope = e.Value
 		case id == "1.3.6.1.4.1.311.21.1": // the CA version of Active Directory Certificate Services
 			l.perKey = true
 		case id == "2.5.29.27":
-			return nil, &textfile.PEMError{File: file, Problem: "contains a delta CRL, which is not supported", Advice: "use the CA's complete CRL"}
+			return nil, &certfile.PEMError{File: file, Problem: "contains a delta CRL, which is not supported", Advice: "use the CA's complete CRL"}
 		case e.Critical:
-			return nil, &textfile.PEMError{File: file, Problem: "contains a CRL with the unsupported critical extension " + id}
+			return nil, &certfile.PEMError{File: file, Problem: "contains a CRL with the unsupported critical extension " + id}
 		}
 	}
 	for _, entry := range tbs.RevokedCertificates {
 		for _, e := range entry.Extensions {
 			if e.Critical && e.Id.Equal(asn1.ObjectIdentifier{2, 5, 29, 29}) { // certificateIssuer
-				return nil, &textfile.PEMError{File: file, Problem: "contains an indirect CRL, which is not supported", Advice: "use the CRL that each CA signs itself"}
+				return nil, &certfile.PEMError{File: file, Problem: "contains an indirect CRL, which is not supported", Advice: "use the CRL that each CA signs itself"}
 			}
 		}
 		l.serials[entry.SerialNumber.Text(16)] = struct{}{}
@@ -105,7 +105,7 @@ func (l *CRL) findSigner(cas []*x509.Certificate) (err error) {
 			l.signer = ca
 			return nil
 		}
-		err = &textfile.PEMError{File: l.File, Problem: fmt.Sprintf("contains a CRL that is not signed by the configured CA %q", l.Issuer),
+		err = &certfile.PEMError{File: l.File, Problem: fmt.Sprintf("contains a CRL that is not signed by the configured CA %q", l.Issuer),
 			Advice: "download the CRL again, or add the CA's new certificate"}
 	}
 	return err

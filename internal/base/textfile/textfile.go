@@ -62,7 +62,7 @@ func Clean(text []byte) ([]byte, error) {
 // with #.
 func Lines(text []byte) iter.Seq2[int, string] {
 	return func(yield func(int, string) bool) {
-		for n, line := range splitLines(text) {
+		for n, line := range SplitLines(text) {
 			if line != "" && line[0] != '#' && !yield(n+1, line) {
 				return
 			}
@@ -74,7 +74,7 @@ func Lines(text []byte) iter.Seq2[int, string] {
 // content.
 func Line(text []byte) (string, error) {
 	var all, secrets []string
-	for _, line := range splitLines(text) {
+	for _, line := range SplitLines(text) {
 		if line == "" {
 			continue
 		}
@@ -94,9 +94,9 @@ func Line(text []byte) (string, error) {
 	return "", fmt.Errorf("contains %d lines, expected one", len(secrets))
 }
 
-// splitLines splits text into lines, and trims whitespace and invisible format characters from
+// SplitLines splits text into lines, and trims whitespace and invisible format characters from
 // each.
-func splitLines(text []byte) []string {
+func SplitLines(text []byte) []string {
 	lines := strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text)), "\n")
 	for i, line := range lines {
 		lines[i] = strings.TrimFunc(line, func(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) })

@@ -1,4 +1,4 @@
-package textfile
+package textfile_test
 
 import (
 	"errors"
@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/quorate/quorate/internal/base/certfile"
+	"github.com/quorate/quorate/internal/base/textfile"
 	"github.com/quorate/quorate/internal/testutil/testcert"
 )
 
@@ -34,19 +36,19 @@ func write(t *testing.T, name, text string) string {
 
 func TestLinesIgnoresEditorArtifacts(t *testing.T) {
 	for how, save := range saved {
-		text, err := Text(write(t, "tokens", save("# of the Tomcats\nfirst one\nsecond\n")))
+		text, err := textfile.Text(write(t, "tokens", save("# of the Tomcats\nfirst one\nsecond\n")))
 		if err != nil {
 			t.Errorf("%s: %v", how, err)
 		}
 		var got []string
-		for _, line := range Lines(text) {
+		for _, line := range textfile.Lines(text) {
 			got = append(got, line)
 		}
 		if want := []string{"first one", "second"}; !slices.Equal(got, want) {
 			t.Errorf("%s: %q, want %q", how, got, want)
 		}
 	}
-	for n, line := range Lines([]byte("#\n\na\n")) {
+	for n, line := range textfile.Lines([]byte("#\n\na\n")) {
 		if n != 3 || line != "a" {
 			t.Errorf("line %d is %q", n, line)
 		}
@@ -56,33 +58,33 @@ func TestLinesIgnoresEditorArtifacts(t *testing.T) {
 func TestLineReturnsSingleSecret(t *testing.T) {
 	for how, save := range saved {
 		for _, text := range []string{"swordfish\n", "# of the Tomcats\nswordfish\n", "swordfish\n# of the Tomcats\n"} {
-			got, err := Text(write(t, "secret", save(text)))
+			got, err := textfile.Text(write(t, "secret", save(text)))
 			if err != nil {
 				t.Errorf("%s: %v", how, err)
 			}
-			if line, err := Line(got); line != "swordfish" || err != nil {
+			if line, err := textfile.Line(got); line != "swordfish" || err != nil {
 				t.Errorf("%s: %q gives %q, %v", how, text, line, err)
 			}
 		}
 	}
-	if line, err := Line([]byte("#1 of all\n")); line != "#1 of all" || err != nil {
+	if line, err := textfile.Line([]byte("#1 of all\n")); line != "#1 of all" || err != nil {
 		t.Errorf("a secret that begins with #: %q, %v", line, err)
 	}
 	for text, want := range map[string]string{"": "contains no secret", "# a\n# b\n": "contains no secret", "a\nb\n": "contains 2 lines, expected one"} {
-		if _, err := Line([]byte(text)); err == nil || err.Error() != want {
+		if _, err := textfile.Line([]byte(text)); err == nil || err.Error() != want {
 			t.Errorf("%q: %v, want %s", text, err, want)
 		}
 	}
 }
 
 func TestInvalidFilesAreRejected(t *testing.T) {
-	if _, err := Text(write(t, "a", "\xff\xfea\x00")); !errors.Is(err, ErrUTF16) {
+	if _, err := textfile.Text(write(t, "a", "\xff\xfea\x00")); !errors.Is(err, textfile.ErrUTF16) {
 		t.Errorf("UTF-16: %v", err)
 	}
-	if _, err := Read(write(t, "a", strings.Repeat("a", 2<<20+1)), 2<<20); err == nil || !strings.HasSuffix(err.Error(), filepath.FromSlash("/a: larger than 2 MiB")) {
+	if _, err := textfile.Read(write(t, "a", strings.Repeat("a", 2<<20+1)), 2<<20); err == nil || !strings.HasSuffix(err.Error(), filepath.FromSlash("/a: larger than 2 MiB")) {
 		t.Errorf("a long file: %v", err)
 	}
-	if b, err := Read(write(t, "a", strings.Repeat("a", 2<<20)), 2<<20); len(b) != 2<<20 || err != nil {
+	if b, err := textfile.Read(write(t, "a", strings.Repeat("a", 2<<20)), 2<<20); len(b) != 2<<20 || err != nil {
 		t.Errorf("a file of the limit: %d bytes, %v", len(b), err)
 	}
 }
@@ -90,21 +92,21 @@ func TestInvalidFilesAreRejected(t *testing.T) {
 // A CA bundle yields the same, complete set of certificates regardless of how the file was saved.
 func TestCertificatesIgnoreEditorArtifacts(t *testing.T) {
 	first, second := testcert.New("one"), testcert.New("two")
-	want, err := Pool(write(t, "ca", string(first.CertPEM())+string(second.CertPEM())))
+	want, err := certfile.Pool(write(t, "ca", string(first.CertPEM())+string(second.CertPEM())))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for how, save := range saved {
 		cert := write(t, "cert.pem", save(string(first.CertPEM())+string(second.CertPEM())))
-		pair, err := Pair(cert, write(t, "key.pem", save(string(first.KeyPEM()))))
+		pair, err := certfile.Pair(cert, write(t, "key.pem", save(string(first.KeyPEM()))))
 		if err != nil || len(pair.Certificate) != 2 || pair.Leaf == nil {
 			t.Errorf("%s: %d certificates, %v", how, len(pair.Certificate), err)
 		}
-		if pool, err := Pool(cert); err != nil || !pool.Equal(want) {
+		if pool, err := certfile.Pool(cert); err != nil || !pool.Equal(want) {
 			t.Errorf("%s: an authority is missing, %v", how, err)
 		}
 	}
-	if _, err := Pool(write(t, "ca", "none")); err == nil || !strings.HasSuffix(err.Error(), "ca: contains no PEM certificate") {
+	if _, err := certfile.Pool(write(t, "ca", "none")); err == nil || !strings.HasSuffix(err.Error(), "ca: contains no PEM certificate") {
 		t.Errorf("no certificate: %v", err)
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/textfile"
+	"github.com/quorate/quorate/internal/base/certfile"
 )
 
 // Protocols on the cluster port, negotiated by ALPN.
@@ -70,7 +70,7 @@ func NewCredentials(id string, secrets []Secret) (*Credentials, error) {
 // cluster.tls settings). Validity is checked against the system clock. Any certificate from that CA
 // is accepted, so a peer's ID is taken from its Hello without verification.
 func LoadCredentials(certFile, keyFile, caFile string) (*Credentials, error) {
-	leaf, err := textfile.Pair(certFile, keyFile)
+	leaf, err := certfile.Pair(certFile, keyFile)
 	if err != nil {
 		return nil, fmt.Errorf("cluster certificate: %w", err)
 	}
@@ -79,7 +79,7 @@ func LoadCredentials(certFile, keyFile, caFile string) (*Credentials, error) {
 
 // CredentialsFor is like LoadCredentials, for a certificate that is already loaded.
 func CredentialsFor(leaf tls.Certificate, caFile string) (*Credentials, error) {
-	roots, err := textfile.Pool(caFile)
+	roots, err := certfile.Pool(caFile)
 	if err != nil {
 		return nil, fmt.Errorf("cluster CA: %w", err)
 	}

@@ -1,4 +1,4 @@
-package textfile
+package certfile
 
 import "encoding/asn1"
 

@@ -1,4 +1,6 @@
-package textfile
+// Package certfile reads certificates, private keys and PKCS#12 keystores. If a file has the wrong
+// content or format, the error explains how to convert it.
+package certfile
 
 import (
 	"bytes"
@@ -9,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/internal/base/textfile"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -60,7 +63,7 @@ type pemFile struct {
 }
 
 func readPEM(name string) (*pemFile, error) {
-	raw, err := Text(name)
+	raw, err := textfile.Text(name)
 	if err != nil {
 		return nil, err
 	}
@@ -68,7 +71,7 @@ func readPEM(name string) (*pemFile, error) {
 }
 
 func newPEMFile(name string, raw []byte) *pemFile {
-	return &pemFile{name: name, raw: raw, text: []byte(strings.Join(splitLines(raw), "\n"))}
+	return &pemFile{name: name, raw: raw, text: []byte(strings.Join(textfile.SplitLines(raw), "\n"))}
 }
 
 // command returns a shell command that consists of the given words, the file's name and further

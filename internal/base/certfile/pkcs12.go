@@ -1,4 +1,4 @@
-package textfile
+package certfile
 
 import (
 	"crypto/x509"

@@ -1,4 +1,4 @@
-package textfile
+package certfile
 
 import (
 	"bytes"
@@ -6,11 +6,21 @@ import (
 	"encoding/pem"
 	"errors"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/internal/testutil/testcert"
 )
+
+func write(t *testing.T, name, text string) string {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), name)
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return file
+}
 
 func pemBlock(kind string, headers map[string]string) string {
 	return string(pem.EncodeToMemory(&pem.Block{Type: kind, Headers: headers, Bytes: []byte("opaque")}))

@@ -1,4 +1,4 @@
-package textfile
+package certfile
 
 import (
 	"bytes"
@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+
+	"github.com/quorate/quorate/internal/base/textfile"
 )
 
 // KeyPairFiles lists the files that make up a certificate, its chain and its private key. Only Cert
@@ -158,7 +160,7 @@ func readPassword(file string) (password, error) {
 	if file == "" {
 		return password{}, nil
 	}
-	text, err := Text(file)
+	text, err := textfile.Text(file)
 	line, _, _ := bytes.Cut(text, []byte("\n"))
 	return password{file, string(bytes.TrimSuffix(line, []byte("\r")))}, err
 }
