@@ -1,7 +1,6 @@
 package http1
 
 import (
-	"net/http"
 	"strings"
 	"testing"
 	"unsafe"
@@ -250,13 +249,16 @@ func TestAppendFunctionsFormatOutput(t *testing.T) {
 	}
 }
 
-func TestStatusText(t *testing.T) {
-	for status := range 1000 {
-		got, want := StatusText(status), http.StatusText(status)
-		if status == 418 || strings.EqualFold(got, want) {
-			continue
+// RFC 9110 renamed these codes. The test fails if a new Go version follows it, which would change
+// quorate's responses.
+func TestStatusTextKeepsReleasedPhrases(t *testing.T) {
+	for status, want := range map[int]string{
+		413: "Request Entity Too Large", 414: "Request URI Too Long", 416: "Requested Range Not Satisfiable",
+		418: "I'm a teapot", 422: "Unprocessable Entity", 499: "",
+	} {
+		if got := StatusText(status); got != want {
+			t.Errorf("StatusText(%d) = %q, want %q", status, got, want)
 		}
-		t.Errorf("%d is %q, not %q", status, got, want)
 	}
 }
 
