@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"strings"
 
 	"github.com/quorate/quorate/internal/base/planted"
 	"github.com/quorate/quorate/jepsen-lite/check"
@@ -59,13 +58,4 @@ func listCommand(_ context.Context, args []string, stdout, stderr io.Writer) int
 		}
 	}
 	return 0
-}
-
-func (t table) markdown() string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "| %s | %s |\n|---|---|\n", t.head[0], t.head[1])
-	for _, r := range t.rows {
-		fmt.Fprintf(&b, "| `%s` | %s |\n", r[0], r[1])
-	}
-	return b.String()
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -18,4 +19,13 @@ func TestDocsContainListTables(t *testing.T) {
 		}
 		golden.Section(t, "../docs/jepsen-lite.md", "<!-- "+part.title+", from the code -->", part.markdown())
 	}
+}
+
+func (t table) markdown() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "| %s | %s |\n|---|---|\n", t.head[0], t.head[1])
+	for _, r := range t.rows {
+		fmt.Fprintf(&b, "| `%s` | %s |\n", r[0], r[1])
+	}
+	return b.String()
 }

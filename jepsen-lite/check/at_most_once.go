@@ -9,9 +9,8 @@ import (
 func checkAtMostOnce(f *analysis) Verdict {
 	sent := 0
 	var findings []string
-	for i := range f.Operations {
-		o := &f.Operations[i]
-		if o.Kind != history.Request || !isPost(o) {
+	for o := range f.operationsOf(history.Request) {
+		if !isPost(o) {
 			continue
 		}
 		sent++

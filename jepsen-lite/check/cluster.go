@@ -27,11 +27,7 @@ func checkCluster(f *analysis) Verdict {
 	}
 	owner, has := map[string]string{}, map[string]string{} // owner maps an ID to its replica; has maps a replica to its ID
 	belongs, starts := map[string]string{}, 0
-	for i := range f.Operations {
-		o := &f.Operations[i]
-		if o.Kind != history.Identity {
-			continue
-		}
+	for o := range f.operationsOf(history.Identity) {
 		starts++
 		at := o.Began.Format("15:04:05.000")
 		switch old := has[o.Who]; {

@@ -34,8 +34,8 @@ type commitTimes struct {
 func newCommitTimes(r *Run, sent map[messageKey]*attempts, t *faultPeriods) *commitTimes {
 	n := len(r.Log)
 	m := &commitTimes{log: r.Log, from: make([]time.Time, n), to: make([]time.Time, n), acked: map[string][]time.Time{}, lost: map[string][]span{}, unrest: t.unrest}
-	for i := range r.Operations {
-		if o := &r.Operations[i]; o.Kind == history.Identity && o.What != "" {
+	for o := range r.operationsOf(history.Identity) {
+		if o.What != "" {
 			since := time.Time{}
 			for _, d := range t.down[o.Who] {
 				if d.from.Before(o.Began) {

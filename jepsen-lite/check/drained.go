@@ -18,11 +18,7 @@ func checkDrained(f *analysis) Verdict {
 		arrival, request *history.Operation
 	}
 	visits, longest := map[place][]visit{}, time.Duration(0)
-	for i := range f.Operations {
-		o := &f.Operations[i]
-		if o.Kind != history.Request {
-			continue
-		}
+	for o := range f.operationsOf(history.Request) {
 		for _, a := range f.arrivals[o.ID] {
 			if a.Ended.After(a.Began) {
 				at := place{a.Who, f.applicationOf(o)}
@@ -36,11 +32,10 @@ func checkDrained(f *analysis) Verdict {
 	}
 	checked := 0
 	findings := f.newFindings()
-	for i := range f.Operations {
-		o := &f.Operations[i]
+	for o := range f.operationsOf(history.Message) {
 		app, isStop := strings.CutPrefix(o.What, "STOP ")
 		told, err := strconv.Atoi(o.Saw)
-		if o.Kind != history.Message || o.Outcome != history.OK || !isStop || err != nil {
+		if o.Outcome != history.OK || !isStop || err != nil {
 			continue
 		}
 		list, n, example := visits[place{o.Who, app}], 0, ""

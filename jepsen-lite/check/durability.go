@@ -16,10 +16,9 @@ func checkDurability(f *analysis) Verdict {
 		return unfinishedVerdict()
 	}
 	last := map[messageKey]*history.Operation{} // the last message, by worker and application
-	for i := range f.Operations {
-		o := &f.Operations[i]
+	for o := range f.operationsOf(history.Message) {
 		_, paths, _ := strings.Cut(o.What, " ")
-		if o.Kind != history.Message || !o.Once || paths == "" {
+		if !o.Once || paths == "" {
 			continue
 		}
 		for path := range strings.SplitSeq(paths, ",") {

@@ -20,10 +20,9 @@ func checkFailover(f *analysis) Verdict {
 	first, compared := map[choice]*history.Operation{}, 0
 	eras := map[string][]int{}
 	findings := f.newFindings()
-	for i := range f.Operations {
-		o := &f.Operations[i]
+	for o := range f.operationsOf(history.Request) {
 		owner := history.SessionWorker(o.Session)
-		if o.Kind != history.Request || o.Worker == "" || owner == "" || o.Worker == owner {
+		if o.Worker == "" || owner == "" || o.Worker == owner {
 			continue
 		}
 		app := f.applicationOf(o)

@@ -24,11 +24,7 @@ const (
 func checkFloatingIPs(f *analysis) Verdict {
 	vacant, shared := map[string][]span{}, map[string][]span{}
 	checked := 0
-	for i := range f.Operations {
-		o := &f.Operations[i]
-		if o.Kind != history.Holders {
-			continue
-		}
+	for o := range f.operationsOf(history.Holders) {
 		checked++
 		if o.Via == "" && o.Note != history.AllDown {
 			vacant[o.What] = append(vacant[o.What], spanOf(o))

@@ -28,10 +28,8 @@ func checkLinearizability(f *analysis) Verdict {
 	checked := 0
 	var findings []string
 	histories := map[string][]porcupine.Operation{}
-	for i := range f.Operations {
-		o := &f.Operations[i]
+	for o := range f.operationsOf(history.Look) {
 		switch {
-		case o.Kind != history.Look:
 		case o.Outcome == history.Refused:
 			findings = append(findings, fmt.Sprintf("cannot parse the response: %s", o))
 		case o.Outcome == history.OK:

@@ -24,10 +24,9 @@ func checkOperators(f *analysis) Verdict {
 	}
 	checked := 0
 	var findings []string
-	for i := range f.Operations {
-		o := &f.Operations[i]
+	for o := range f.operationsOf(history.Order) {
 		op, on, _ := strings.Cut(o.What, " ")
-		if o.Kind != history.Order || o.Outcome != history.OK || op != "drain" && op != "hold" {
+		if o.Outcome != history.OK || op != "drain" && op != "hold" {
 			continue
 		}
 		checked++

@@ -5,9 +5,8 @@ import "github.com/quorate/quorate/jepsen-lite/history"
 func checkReachability(f *analysis) Verdict {
 	checked := 0
 	findings := f.newFindings()
-	for i := range f.Operations {
-		o := &f.Operations[i]
-		if o.Kind != history.Reach || o.Outcome != history.OK || f.faults.maySuspect(o.Via, o.Who, spanOf(o)) {
+	for o := range f.operationsOf(history.Reach) {
+		if o.Outcome != history.OK || f.faults.maySuspect(o.Via, o.Who, spanOf(o)) {
 			continue
 		}
 		checked++

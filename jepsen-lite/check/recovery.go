@@ -7,11 +7,7 @@ import (
 func checkRecovery(f *analysis) Verdict {
 	checked := 0
 	findings := f.newFindings()
-	for i := range f.Operations {
-		o := &f.Operations[i]
-		if o.Kind != history.Recovery {
-			continue
-		}
+	for o := range f.operationsOf(history.Recovery) {
 		checked++
 		if o.Outcome != history.OK {
 			findings.add(o, 0, "not within %.0f s: %s", o.Ended.Sub(o.Began).Seconds(), o)

@@ -22,10 +22,8 @@ func checkLeaderless(f *analysis) Verdict {
 		return unfinishedVerdict()
 	}
 	var led []span
-	for i := range f.Operations {
-		if o := &f.Operations[i]; o.Kind == history.Leader {
-			led = append(led, spanOf(o))
-		}
+	for o := range f.operationsOf(history.Leader) {
+		led = append(led, spanOf(o))
 	}
 	without := union(led).gaps()
 	checked, findings := f.failedRequests(func(o *history.Operation) bool { return without.overlaps(span{o.Began, o.Began}) })
@@ -43,9 +41,8 @@ func checkLeaderless(f *analysis) Verdict {
 // excuses. It returns the number of requests checked, and a finding for each one that failed.
 func (f *analysis) failedRequests(want func(*history.Operation) bool) (checked int, findings *deadlineFindings) {
 	findings = f.newFindings()
-	for i := range f.Operations {
-		o := &f.Operations[i]
-		if o.Kind != history.Request || !want(o) || f.isExcused(o) {
+	for o := range f.operationsOf(history.Request) {
+		if !want(o) || f.isExcused(o) {
 			continue
 		}
 		checked++

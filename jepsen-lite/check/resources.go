@@ -23,10 +23,8 @@ func checkResources(f *analysis) Verdict {
 	before := map[string]map[string]float64{}
 	checked := 0
 	var findings []string
-	for i := range f.Operations {
-		o := &f.Operations[i]
+	for o := range f.operationsOf(history.Measure) {
 		switch {
-		case o.Kind != history.Measure:
 		case o.What == history.Before:
 			before[o.Who] = o.Values
 		case o.What == history.After && before[o.Who] != nil:

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"iter"
 	"os"
 	"path/filepath"
 	"slices"
@@ -152,4 +153,15 @@ func loadCopy(place, name string, words interner) (Copy, error) {
 		}
 	}
 	return c, nil
+}
+
+// operationsOf yields the operations of one kind, in order.
+func (r *Run) operationsOf(kind history.Kind) iter.Seq[*history.Operation] {
+	return func(yield func(*history.Operation) bool) {
+		for i := range r.Operations {
+			if o := &r.Operations[i]; o.Kind == kind && !yield(o) {
+				return
+			}
+		}
+	}
 }

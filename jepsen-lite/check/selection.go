@@ -12,9 +12,8 @@ import (
 func checkBalancers(f *analysis) Verdict {
 	checked := 0
 	findings := f.newFindings()
-	for i := range f.Operations {
-		o := &f.Operations[i]
-		if o.Kind != history.Request || o.Worker == "" || o.Balancer == "" {
+	for o := range f.operationsOf(history.Request) {
+		if o.Worker == "" || o.Balancer == "" {
 			continue
 		}
 		app := f.applicationOf(o)
@@ -35,16 +34,15 @@ func checkBalancers(f *analysis) Verdict {
 func checkHealth(f *analysis) Verdict {
 	detected := map[string]spans{}
 	var all []span
-	for i := range f.Operations {
-		if o := &f.Operations[i]; o.Kind == history.Sick && o.What == history.Detected {
+	for o := range f.operationsOf(history.Sick) {
+		if o.What == history.Detected {
 			detected[o.Who], all = union(append(detected[o.Who], spanOf(o))), append(all, spanOf(o))
 		}
 	}
 	periods, checked := union(all), 0
 	findings := f.newFindings()
-	for i := range f.Operations {
-		o := &f.Operations[i]
-		if o.Kind != history.Request || o.Worker == "" || o.Session != "" || !periods.contains(spanOf(o)) {
+	for o := range f.operationsOf(history.Request) {
+		if o.Worker == "" || o.Session != "" || !periods.contains(spanOf(o)) {
 			continue
 		}
 		checked++

@@ -8,10 +8,9 @@ func checkSessions(f *analysis) Verdict {
 	}
 	had, checked := 0, 0
 	findings := f.newFindings()
-	for i := range f.Operations {
-		o := &f.Operations[i]
+	for o := range f.operationsOf(history.Request) {
 		owner := history.SessionWorker(o.Session)
-		if o.Kind != history.Request || o.Worker == "" || owner == "" {
+		if o.Worker == "" || owner == "" {
 			continue
 		}
 		had++

@@ -11,11 +11,7 @@ import (
 func checkSurveys(f *analysis) Verdict {
 	checked := 0
 	findings := f.newFindings()
-	for i := range f.Operations {
-		o := &f.Operations[i]
-		if o.Kind != history.Survey {
-			continue
-		}
+	for o := range f.operationsOf(history.Survey) {
 		checked++
 		if o.Saw != o.Want {
 			findings.add(o, 0, "for %.0f s, new sessions got [%s] instead of [%s]: %s", o.Ended.Sub(o.Began).Seconds(), o.Saw, o.Want, o)
@@ -28,11 +24,7 @@ func checkSurveys(f *analysis) Verdict {
 func checkReports(f *analysis) Verdict {
 	checked := 0
 	findings := f.newFindings()
-	for i := range f.Operations {
-		o := &f.Operations[i]
-		if o.Kind != history.Report {
-			continue
-		}
+	for o := range f.operationsOf(history.Report) {
 		checked++
 		if !slices.Contains(strings.Fields(o.Saw), o.Claim) {
 			findings.add(o, 0, "for %.0f s, the report said %q, but clients got [%s]: %s", o.Ended.Sub(o.Began).Seconds(), o.Claim, o.Saw, o)

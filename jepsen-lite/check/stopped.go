@@ -14,11 +14,7 @@ func checkStopped(f *analysis) Verdict {
 	}
 	checked := 0
 	findings := f.newFindings()
-	for i := range f.Operations {
-		o := &f.Operations[i]
-		if o.Kind != history.Request {
-			continue
-		}
+	for o := range f.operationsOf(history.Request) {
 		app := f.applicationOf(o)
 		for _, worker := range f.workersReached(o) {
 			now := f.routingSpan(o, worker)

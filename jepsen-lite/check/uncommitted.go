@@ -34,11 +34,7 @@ type override struct {
 func (f *analysis) findOverrides() map[[2]string][]override {
 	all := map[[2]string][]override{}
 	pending := map[[2]string]int{} // number of trailing overrides that last until the next STATUS
-	for i := range f.Operations {
-		m := &f.Operations[i]
-		if m.Kind != history.Message {
-			continue
-		}
+	for m := range f.operationsOf(history.Message) {
 		key := [2]string{m.Via, m.Who}
 		switch op, paths, _ := strings.Cut(m.What, " "); {
 		case m.Outcome != history.OK && op != "CONFIG" && op != "STATUS":
