@@ -18,24 +18,13 @@ type managerError struct {
 	mess string // message without the type prefix
 }
 
-func (f *managerError) Error() string { return f.kind + ": " + sanitizeHeaderValue(f.mess) }
+func (f *managerError) Error() string { return f.kind + ": " + textfmt.HeaderValue(f.mess) }
 
 func syntaxError(format string, args ...any) *managerError {
 	return &managerError{"SYNTAX", fmt.Sprintf(format, args...)}
 }
 func memError(format string, args ...any) *managerError {
 	return &managerError{"MEM", fmt.Sprintf(format, args...)}
-}
-
-// sanitizeHeaderValue replaces control characters with spaces. It is needed because error messages
-// can quote the query.
-func sanitizeHeaderValue(s string) string {
-	return strings.Map(func(c rune) rune {
-		if c < ' ' || c == 0x7f {
-			return ' '
-		}
-		return c
-	}, s)
 }
 
 // roleFor returns the role that a command requires.

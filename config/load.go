@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/internal/base/fsutil"
+	"github.com/quorate/quorate/internal/base/oserr"
 )
 
 // Source specifies the inputs of a configuration. In order of increasing precedence, they are the
@@ -165,8 +166,5 @@ func unwrapPathError(err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return fs.ErrNotExist
 	}
-	if p, ok := errors.AsType[*fs.PathError](err); ok {
-		return p.Err
-	}
-	return err
+	return oserr.WithoutPath(err)
 }

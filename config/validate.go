@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/hostport"
 )
 
 // validate runs all checks on the configuration.
@@ -166,7 +168,7 @@ func (l *loader) checkCluster() {
 // checkReach rejects a loopback cluster address if cluster.join lists a remote replica.
 func (l *loader) checkReach() {
 	c := &l.cfg.Cluster
-	away := slices.IndexFunc(c.Join, func(seed string) bool { return !isLoopback(hostOf(seed)) })
+	away := slices.IndexFunc(c.Join, func(seed string) bool { return !isLoopback(hostport.Host(seed)) })
 	if away < 0 {
 		return
 	}
@@ -178,10 +180,10 @@ func (l *loader) checkReach() {
 		return
 	}
 	const advice = "set cluster.advertise_address, or listen on 0.0.0.0"
-	if isLoopback(hostOf(c.Address)) {
+	if isLoopback(hostport.Host(c.Address)) {
 		l.addError("cluster.address", rule, advice)
 	}
-	if isLoopback(hostOf(c.GossipAddress)) {
+	if isLoopback(hostport.Host(c.GossipAddress)) {
 		l.addError("cluster.gossip_address", rule, advice)
 	}
 }
@@ -199,7 +201,7 @@ func (l *loader) checkAdvertise(m *MCMP) {
 				return
 			}
 		}
-		if !isHost(host) || isWildcard(host) {
+		if !isHost(host) || hostport.IsWildcard(host) {
 			l.addError(path, "must be a HOST or HOST:PORT that workers can reach", bracketAdvice("address", a.Address))
 		} else if meant := withBrackets(a.Address); meant != "" {
 			l.warn(path, "is read as an IPv6 address without a port; to specify a port, write "+strconv.Quote(meant))
@@ -210,7 +212,7 @@ func (l *loader) checkAdvertise(m *MCMP) {
 	case !a.Enabled:
 	case len(m.Listeners) == 0:
 		l.addError("mcmp.advertise.enabled", "there is no MCMP listener to advertise", "")
-	case isLoopback(hostOf(m.Listeners[0].Address)):
+	case isLoopback(hostport.Host(m.Listeners[0].Address)):
 		l.warn("mcmp.advertise.enabled", "mcmp.listeners[0] has a loopback address, so only workers on this host can reach it")
 	}
 }
@@ -229,7 +231,7 @@ func (l *loader) checkMCMP() {
 			l.checkListenerTLS(path+".tls", x.TLS, false, l.checkPair(path+".tls", x.TLS.Pair()))
 			clientAuth = x.TLS.ClientAuth
 		}
-		if !isLoopback(hostOf(x.Address)) && !m.AllowedCIDRs.Given && clientAuth != "require" && m.TokensFile == "" {
+		if !isLoopback(hostport.Host(x.Address)) && !m.AllowedCIDRs.Given && clientAuth != "require" && m.TokensFile == "" {
 			l.addError(l.addressPath(path), "a non-loopback address requires access control", "set mcmp.allowed_cidrs, tls.client_auth: require or mcmp.tokens_file")
 		}
 	}
@@ -248,7 +250,7 @@ func (l *loader) checkAdmin() {
 		l.rejectKeyPairOptions("admin.tls", t.KeyPairOptions)
 		l.rejectClientKeys("admin.tls", t.ClientCAFile, t.ClientVerification, "requires cert_file and key_file")
 	}
-	if !isLoopback(hostOf(a.Address)) && !a.AllowedCIDRs.Given && a.TLS.ClientAuth != "require" && a.TokensFile == "" {
+	if !isLoopback(hostport.Host(a.Address)) && !a.AllowedCIDRs.Given && a.TLS.ClientAuth != "require" && a.TokensFile == "" {
 		l.addError("admin.address", "a non-loopback address requires access control", "set admin.allowed_cidrs, admin.tls.client_auth: require or admin.tokens_file")
 	}
 }
@@ -358,7 +360,7 @@ func addressesConflict(a, b string) bool {
 	}
 	nA, _ := strconv.Atoi(portA)
 	nB, _ := strconv.Atoi(portB)
-	return nA == nB && nA != 0 && (isWildcard(hostA) || isWildcard(hostB) || sameHost(hostA, hostB))
+	return nA == nB && nA != 0 && (hostport.IsWildcard(hostA) || hostport.IsWildcard(hostB) || sameHost(hostA, hostB))
 }
 
 // sameHost reports whether a and b denote the same host. IP addresses are compared by value and
@@ -370,17 +372,6 @@ func sameHost(a, b string) bool {
 		return ipA.Unmap() == ipB.Unmap()
 	}
 	return strings.EqualFold(a, b)
-}
-
-// hostOf returns the host of HOST:PORT, or "".
-func hostOf(address string) string {
-	host, _, _ := net.SplitHostPort(address)
-	return host
-}
-
-func isWildcard(host string) bool {
-	ip, err := netip.ParseAddr(host)
-	return host == "" || err == nil && ip.Unmap().IsUnspecified()
 }
 
 // isLoopback reports whether host is a loopback address or a localhost name. It does not resolve

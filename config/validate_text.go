@@ -12,6 +12,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/quorate/quorate/internal/base/hostport"
 	"github.com/quorate/quorate/internal/base/logformat"
 	"github.com/quorate/quorate/internal/ruletext"
 	"golang.org/x/net/idna"
@@ -53,7 +54,7 @@ func checkText(rule, s string) string {
 	case "remote":
 		ok, must = isAddress(s, false), "must be the HOST:PORT of another replica"
 	case "host":
-		ok, must = s == "" || isHost(s) && !isWildcard(s), "must be a reachable host name or IP address, without a port"
+		ok, must = s == "" || isHost(s) && !hostport.IsWildcard(s), "must be a reachable host name or IP address, without a port"
 	case "server_name":
 		ok, must = isHost(s), "must be auto or a host name"
 	case "group":
@@ -245,7 +246,7 @@ func isAddress(s string, listen bool) bool {
 	if listen {
 		return host == "" || isHost(host)
 	}
-	return n > 0 && isHost(host) && !isWildcard(host)
+	return n > 0 && isHost(host) && !hostport.IsWildcard(host)
 }
 
 // withBrackets returns [HOST]:PORT if s is an IPv6 address and a port without the brackets, or else

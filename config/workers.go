@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/hostport"
 )
 
 // A Worker is an item of shared.workers: a static worker, which does not register through MCMP.
@@ -109,7 +111,7 @@ func LoadWorker(item []byte) (Worker, error) {
 func checkWorkerURL(s string) string {
 	const must = "must be http://HOST:PORT, https://HOST:PORT or ajp://HOST:PORT"
 	u, err := url.Parse(s)
-	if err != nil || !isVisibleASCII(s) || defaultPorts[u.Scheme] == 0 || !isHost(u.Hostname()) || isWildcard(u.Hostname()) {
+	if err != nil || !isVisibleASCII(s) || defaultPorts[u.Scheme] == 0 || !isHost(u.Hostname()) || hostport.IsWildcard(u.Hostname()) {
 		return must
 	}
 	if port := u.Port(); port != "" {

@@ -4,7 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
+
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // Values of the Type header. After SYNTAX, the Java client stops sending until an operator resets
@@ -38,7 +39,7 @@ func (e *Error) Error() string { return e.Mess }
 // newError formats an Error. It replaces control characters, because the arguments can contain text
 // from a worker and Mess is sent as a header value.
 func newError(kind, format string, args ...any) *Error {
-	reason := replaceControlChars(fmt.Sprintf(format, args...))
+	reason := textfmt.HeaderValue(fmt.Sprintf(format, args...))
 	return &Error{Type: kind, Mess: kind + ": " + reason, reason: reason}
 }
 
@@ -71,14 +72,4 @@ func toProtocolError(err error) *Error {
 		return memError("This replica is stopping")
 	}
 	return memError("%s", err)
-}
-
-// replaceControlChars replaces control characters with spaces, so that s is a valid header value.
-func replaceControlChars(s string) string {
-	return strings.Map(func(r rune) rune {
-		if r < 0x20 || r == 0x7f {
-			return ' '
-		}
-		return r
-	}, s)
 }

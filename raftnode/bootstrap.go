@@ -11,10 +11,10 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/hashicorp/raft"
-
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/planted"
 	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 const (
@@ -96,9 +96,9 @@ func (f *bootstrapper) tryBootstrap(ctx context.Context) (have int, why string) 
 	promise := r.dataDir.identity().Promise
 	switch {
 	case promise != nil && len(promise.Replicas) == 1, promise == nil && r.cfg.BootstrapExpect == 1 && len(r.cfg.Join) == 0:
-		return 1, errorText(f.bootstrapAlone(promise))
+		return 1, textfmt.ErrorText(f.bootstrapAlone(promise))
 	case promise != nil && promise.Replicas[0] == r.id:
-		return f.countReachable(promise), errorText(f.bootstrapWithPeers(ctx, promise))
+		return f.countReachable(promise), textfmt.ErrorText(f.bootstrapWithPeers(ctx, promise))
 	case promise != nil:
 		return f.countReachable(promise), "promised: " + f.describeWait(promise)
 	}
@@ -106,7 +106,7 @@ func (f *bootstrapper) tryBootstrap(ctx context.Context) (have int, why string) 
 		return 1, "cluster " + id + " exists, but its leader has not added this replica yet"
 	}
 	if planted.TwoClusters.On() {
-		return 1, errorText(f.bootstrapAlone(nil))
+		return 1, textfmt.ErrorText(f.bootstrapAlone(nil))
 	}
 	if r.cfg.BootstrapExpect == 1 {
 		return 1, "none of the replicas found through cluster.join belongs to a cluster: run quorate init on one replica, or set cluster.bootstrap_expect to 3 on three replicas"
@@ -126,15 +126,7 @@ func (f *bootstrapper) tryBootstrap(ctx context.Context) (have int, why string) 
 	if err := f.storePromise(p); err != nil {
 		return have, err.Error()
 	}
-	return have, errorText(f.bootstrapWithPeers(ctx, p))
-}
-
-// errorText returns the message of an error, or "" for nil.
-func errorText(err error) string {
-	if err == nil {
-		return ""
-	}
-	return err.Error()
+	return have, textfmt.ErrorText(f.bootstrapWithPeers(ctx, p))
 }
 
 // selectCandidates chooses the replicas that will form the cluster. A replica is eligible if it is

@@ -3,10 +3,10 @@ package raftnode
 import (
 	"context"
 	"fmt"
-	"net"
 	"slices"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/hostport"
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )
 
@@ -60,7 +60,7 @@ func (r *Replica) Address() string {
 
 // Advertise changes the advertised address. host has the same format as Config.Advertise.
 func (r *Replica) Advertise(host string) {
-	at := advertisedAddress(r.port.Addr().String(), host)
+	at := hostport.Advertised(r.port.Addr().String(), host)
 	r.address.Store(&at)
 }
 
@@ -103,19 +103,6 @@ func (r *Replica) admitPeer(h transport.Hello) error {
 		return fmt.Errorf("replica.name: %s is %w (%s)", h.Name, ErrNameTaken, r.Address())
 	}
 	return nil
-}
-
-// advertisedAddress returns the host:port to advertise. If the configured value is empty or has no
-// port, the missing parts come from the listen address.
-func advertisedAddress(listening, advertise string) string {
-	if advertise == "" {
-		return listening
-	}
-	if _, _, err := net.SplitHostPort(advertise); err == nil {
-		return advertise
-	}
-	_, port, _ := net.SplitHostPort(listening)
-	return net.JoinHostPort(advertise, port)
 }
 
 // disconnectBanned closes the connections of the replicas that e bans. admitPeer keeps them from

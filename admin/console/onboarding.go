@@ -6,6 +6,7 @@ import (
 	"net/netip"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/hostport"
 )
 
 // onboarding holds the registration instructions that the overview shows until the first worker
@@ -30,7 +31,7 @@ func (q *request) newOnboarding(s *admin.Status) *onboarding {
 		host, number, _ := net.SplitHostPort(r.Addresses.MCMP[0])
 		ip, _ := netip.ParseAddr(host)
 		if ip.IsUnspecified() {
-			host = cmp.Or(hostOf(r.Addresses.Cluster), f.Host)
+			host = cmp.Or(hostport.Host(r.Addresses.Cluster), f.Host)
 		}
 		f.Local = f.Local && ip.IsLoopback()
 		f.Ports = append(f.Ports, hostPort{host, number})

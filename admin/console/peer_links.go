@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/hostport"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -54,14 +55,14 @@ func (q *request) Others() []peerLink {
 }
 
 func (q *request) peerLinks(s *admin.Status) (list []peerLink) {
-	here := hostOf(s.Replica.Addresses.Cluster)
+	here := hostport.Host(s.Replica.Addresses.Cluster)
 	for _, r := range sortedByName(s.Replicas) {
 		host, port, err := net.SplitHostPort(r.Addresses.Admin)
 		if r.ID == s.Replica.ID || !r.Reachable || err != nil {
 			continue
 		}
 		o := peerLink{id: r.ID, Name: r.Name}
-		machine := hostOf(r.Addresses.Cluster)
+		machine := hostport.Host(r.Addresses.Cluster)
 		switch ip, _ := netip.ParseAddr(host); {
 		case ip.IsUnspecified():
 			host = machine
@@ -91,9 +92,4 @@ func sortedByName(replicas []admin.Replica) []admin.Replica {
 		}
 		return textfmt.Natural(a.ID, b.ID)
 	})
-}
-
-func hostOf(address string) string {
-	host, _, _ := net.SplitHostPort(address)
-	return host
 }

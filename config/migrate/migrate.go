@@ -22,6 +22,7 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
 	"github.com/quorate/quorate/config/migrate/internal/wildfly"
+	"github.com/quorate/quorate/internal/base/oserr"
 )
 
 // The output of a conversion. Result.Document is the new configuration, and Result.Items has an
@@ -112,7 +113,7 @@ func readInput(t *source.Tree, name string) (f source.File, is format, err error
 		is, err = detectFormat(text)
 	}
 	if err != nil {
-		return f, is, &Error{File: name, Err: source.Cause(err)}
+		return f, is, &Error{File: name, Err: oserr.WithoutPath(err)}
 	}
 	return source.File{Name: name, Text: text}, is, nil
 }

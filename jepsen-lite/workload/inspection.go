@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
@@ -78,7 +79,7 @@ func Inspect(ctx context.Context, record *history.Writer, replica string, w Witn
 	observe(history.Operation{Kind: history.Report, Who: history.WhyReport, What: fmt.Sprintf("GET %s of a %s", p.Path, p.Who), Saw: strings.Join(answers, " ")}, func(o *history.Operation) bool {
 		var err error
 		o.Claim, err = w.Why(ctx, p)
-		o.Note = errorText(err)
+		o.Note = textfmt.ErrorText(err)
 		return slices.Contains(answers, o.Claim)
 	})
 	if p.App == "" {
@@ -87,7 +88,7 @@ func Inspect(ctx context.Context, record *history.Writer, replica string, w Witn
 	served := slices.ContainsFunc(answers, func(a string) bool { return !isStatusCode(a) })
 	observe(history.Operation{Kind: history.Report, Who: history.StatusReport, What: p.App, Saw: availability(served)}, func(o *history.Operation) bool {
 		unavailable, err := w.ReportsUnavailable(ctx, p.App)
-		if o.Claim, o.Note = availability(!unavailable), errorText(err); err != nil {
+		if o.Claim, o.Note = availability(!unavailable), textfmt.ErrorText(err); err != nil {
 			o.Claim = noAnswer
 		}
 		return o.Claim == o.Saw
@@ -124,11 +125,4 @@ func availability(available bool) string {
 		return history.Available
 	}
 	return history.Unavailable
-}
-
-func errorText(err error) string {
-	if err == nil {
-		return ""
-	}
-	return err.Error()
 }

@@ -6,6 +6,8 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+
+	"github.com/quorate/quorate/internal/base/hostport"
 )
 
 // chooseAddress returns the address to advertise for a wildcard listener on the named interface. If
@@ -64,10 +66,5 @@ func interfaceWithAddress(ip netip.Addr) string {
 func Describes(advertised, listener string) bool {
 	host, port, _ := net.SplitHostPort(listener)
 	at, err := netip.ParseAddrPort(advertised)
-	return advertised == listener || isWildcard(host) && err == nil && fmt.Sprint(at.Port()) == port && interfaceWithAddress(at.Addr()) != ""
-}
-
-func isWildcard(host string) bool {
-	ip, _ := netip.ParseAddr(host)
-	return host == "" || ip.Unmap().IsUnspecified()
+	return advertised == listener || hostport.IsWildcard(host) && err == nil && fmt.Sprint(at.Port()) == port && interfaceWithAddress(at.Addr()) != ""
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/quorate/quorate/internal/base/hostport"
 	"golang.org/x/net/ipv4"
 	"golang.org/x/net/ipv6"
 )
@@ -81,7 +82,7 @@ func New(c Config) (*Sender, error) {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
 	s := &Sender{cfg: c}
-	if isWildcard(host) {
+	if hostport.IsWildcard(host) {
 		s.wildcardPort = uint16(portNumber)
 	}
 	s.SetKey(c.Key, c.Keyed)

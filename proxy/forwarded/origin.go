@@ -126,8 +126,8 @@ func (o *Origin) ServerPort() int {
 func (o *Origin) applyProxyHeaders() {
 	direct := *o
 	h, wellFormed := o.parseForwarded()
-	o.setHost(unquote(h.host))
-	known := o.setScheme(unquote(h.scheme))
+	o.setHost(bytesconv.TrimQuotes(h.host))
+	known := o.setScheme(bytesconv.TrimQuotes(h.scheme))
 	f := *o // the origin according to the Forwarded header alone
 	*o = direct
 	hops := o.parseXForwardedFor()
@@ -249,7 +249,7 @@ func (o *Origin) parseForwarded() (found hop, wellFormed bool) {
 // splitAddress splits s into an address and its optional port. The result a is the parsed address;
 // it is the zero Addr if any part of s is malformed.
 func splitAddress(s string) (address, port string, a netip.Addr) {
-	address = unquote(s)
+	address = bytesconv.TrimQuotes(s)
 	if inner, bracketed := strings.CutPrefix(address, "["); bracketed {
 		var closed bool
 		address, port, closed = strings.Cut(inner, "]")

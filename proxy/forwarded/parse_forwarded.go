@@ -91,11 +91,3 @@ func valueStart(s string) int {
 func isEscaped(s string, i int) bool {
 	return (i-len(strings.TrimRight(s[:i], `\`)))%2 == 1
 }
-
-// unquote removes a pair of enclosing quotes. Escapes remain: no valid address, scheme or host needs them.
-func unquote(s string) string {
-	if len(s) >= 2 && s[0] == '"' && s[len(s)-1] == '"' {
-		return s[1 : len(s)-1]
-	}
-	return s
-}

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/cespare/xxhash/v2"
-
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/rewrite"
 )
 
@@ -94,7 +94,7 @@ func (f *Request) affinityEntries(name string, memory *[maxAffinityEntries]strin
 	n := 0
 	for _, line := range f.Cookies {
 		for _, start, end := findCookie(line, name, 0); end > start; _, start, end = findCookie(line, name, end) {
-			for value := trimQuotes(line[start:end]); value != ""; n++ {
+			for value := bytesconv.TrimQuotes(line[start:end]); value != ""; n++ {
 				if n == len(memory) {
 					return memory[:]
 				}

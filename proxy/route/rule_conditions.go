@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/internal/ruletext"
 )
 
@@ -119,7 +120,7 @@ func (c *condition) eachValue(f *Request, path string, visit func(string)) {
 		for _, line := range f.Cookies {
 			for pair := range strings.SplitSeq(line, ";") {
 				if name, value, _ := strings.Cut(pair, "="); strings.Trim(name, " \t") == c.Cookie {
-					visit(trimQuotes(strings.Trim(value, " \t")))
+					visit(bytesconv.TrimQuotes(strings.Trim(value, " \t")))
 				}
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/internal/base/sessioncount"
 )
 
@@ -28,7 +29,7 @@ func (p *Policy) SessionSetBy(setCookie string) string {
 	if strings.TrimSpace(name) != p.Cookie {
 		return ""
 	}
-	id, _, _ := strings.Cut(trimQuotes(strings.TrimSpace(value)), ".")
+	id, _, _ := strings.Cut(bytesconv.TrimQuotes(strings.TrimSpace(value)), ".")
 	return id
 }
 

@@ -1,6 +1,10 @@
 package route
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/quorate/quorate/internal/base/bytesconv"
+)
 
 // A session iterates over the session IDs of a request, using one balancer's cookie and path
 // parameter names. A request can have several IDs, because browsers also send the cookies of other
@@ -37,7 +41,7 @@ func (s *session) next(f *Request, p *Policy) bool {
 		if at := strings.IndexByte(line[s.from:], p.Cookie[0]); at >= 0 {
 			if _, start, end := findCookie(line, p.Cookie, s.from+at); end > start {
 				s.from = end
-				if s.setID(trimQuotes(line[start:end]), true) {
+				if s.setID(bytesconv.TrimQuotes(line[start:end]), true) {
 					return true
 				}
 				continue
@@ -70,13 +74,6 @@ func (s *session) setID(id string, cookie bool) bool {
 		s.base, s.route = id[:dot], id[dot+1:]
 	}
 	return true
-}
-
-func trimQuotes(v string) string {
-	if len(v) >= 2 && v[0] == '"' && v[len(v)-1] == '"' {
-		return v[1 : len(v)-1]
-	}
-	return v
 }
 
 // findCookie searches line[from:] for a cookie with the given name. The name must be at the start

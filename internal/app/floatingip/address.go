@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 const (
@@ -267,7 +268,7 @@ func (a *Agent) release(ip *address, d decision, now time.Time) {
 		}
 	}
 	ip.holds, ip.handedTo, ip.released = false, d.successor, now
-	if IsConfiguredOnHost(errorText(ip.problem)) {
+	if IsConfiguredOnHost(textfmt.ErrorText(ip.problem)) {
 		ip.handedTo = "" // this host still has the address
 	}
 	a.cfg.Log.Info("floating IP released", "address", ip.addr, "to", d.successor, "reason", d.reason)

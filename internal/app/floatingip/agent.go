@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 const (
@@ -261,16 +262,9 @@ func (a *Agent) setProblem(ip *address, err error) {
 
 func (a *Agent) logProblem(ip *address, old, err error) {
 	switch {
-	case err != nil && errorText(err) != errorText(old):
+	case err != nil && textfmt.ErrorText(err) != textfmt.ErrorText(old):
 		a.cfg.Log.Warn("floating IP unusable", "address", ip.addr, "error", err)
 	case err == nil && old != nil:
 		a.cfg.Log.Info("floating IP usable again", "address", ip.addr, "interface", ip.link.name)
 	}
-}
-
-func errorText(err error) string {
-	if err == nil {
-		return ""
-	}
-	return err.Error()
 }

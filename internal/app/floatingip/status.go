@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/oserr"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 const (
@@ -90,7 +91,7 @@ func (a *Agent) publish(stopping bool) (changed bool) {
 	s := Status{Name: old.Name, Run: old.Run, Sequence: old.Sequence + 1, Stopping: stopping}
 	for _, ip := range a.addresses {
 		status := AddressStatus{Address: ip.record.Address, Interface: ip.link.name, Claim: ip.claim, Eligible: ip.eligible && !ip.reach.cutOff,
-			Holds: ip.holds, Draining: ip.handover != nil, HandedTo: ip.handedTo, Problem: errorText(cmp.Or(ip.problem, ip.reach.problem)), Takes: ip.takes,
+			Holds: ip.holds, Draining: ip.handover != nil, HandedTo: ip.handedTo, Problem: textfmt.ErrorText(cmp.Or(ip.problem, ip.reach.problem)), Takes: ip.takes,
 			HearsHolder: ip.reach.hearsHolder, MissesHolder: ip.reach.missesHolder}
 		if ip.conflict {
 			status.Conflict = cmp.Or(ip.other.String(), "unknown")

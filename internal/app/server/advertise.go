@@ -2,11 +2,11 @@ package server
 
 import (
 	"fmt"
-	"net"
 	"net/netip"
 	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/quorate/quorate/internal/base/hostport"
 	"github.com/quorate/quorate/mcmp/advertise"
 )
 
@@ -21,7 +21,7 @@ func (s *Server) openAdvertise() error {
 		TTL:        a.TTL,
 		Interval:   a.Interval,
 		Interfaces: a.Interfaces,
-		Address:    advertisedAddress(a.Address, s.addresses.MCMP[0]),
+		Address:    hostport.Advertised(s.addresses.MCMP[0], a.Address),
 		Protocol:   "http",
 		Host:       s.cfg.Replica.Name,
 		Log:        s.log,
@@ -46,17 +46,4 @@ func (s *Server) openAdvertise() error {
 	counter("quorate_advertisements_sent_total", "Advertisement datagrams sent to workers.", s.adverts.Sent)
 	counter("quorate_advertisements_failed_total", "Advertisement datagrams that could not be sent.", s.adverts.Failed)
 	return nil
-}
-
-// advertisedAddress returns the address to advertise to workers. The "given" argument is the
-// configured address, which can be empty or lack a port, and "open" is the listener's address.
-func advertisedAddress(given, open string) string {
-	if given == "" {
-		return open
-	}
-	if _, _, err := net.SplitHostPort(given); err == nil {
-		return given
-	}
-	_, port, _ := net.SplitHostPort(open)
-	return net.JoinHostPort(given, port)
 }

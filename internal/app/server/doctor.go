@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/gossip"
 	"github.com/quorate/quorate/internal/app/statusline"
+	"github.com/quorate/quorate/internal/base/hostport"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/mcmp/advertise"
@@ -211,7 +212,7 @@ func (x *doctorReport) checkAdvertising(ctx context.Context, conf *config.Config
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	group := netip.AddrPortFrom(netip.MustParseAddr(a.Group), uint16(a.Port))
-	own := advertisedAddress(a.Address, mcmp[0])
+	own := hostport.Advertised(mcmp[0], a.Address)
 	finder := advertise.NewFinder(key, a.SecurityKeyFile != "")
 	device := ""
 	if len(a.Interfaces) > 0 {

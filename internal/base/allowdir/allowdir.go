@@ -13,6 +13,8 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+
+	"github.com/quorate/quorate/internal/base/oserr"
 )
 
 // The reasons why a path is refused.
@@ -91,7 +93,7 @@ func (p *Policy) Open(name string) (*os.File, fs.FileInfo, error) {
 	}
 	dir, err := openDirectory(base, ".")
 	if err != nil {
-		return nil, nil, withoutPath(err)
+		return nil, nil, oserr.WithoutPath(err)
 	}
 	defer dir.Close()
 	return openRegular(dir, rest, s.protected)
@@ -125,7 +127,7 @@ func (p *Policy) OpenInRoot(root, name string) (*os.File, fs.FileInfo, error) {
 	target, info, err := followLinks(root, name)
 	switch {
 	case err != nil:
-		return nil, nil, withoutPath(err)
+		return nil, nil, oserr.WithoutPath(err)
 	case !isSpelledExactly(rawFS(root), name):
 		return nil, nil, fs.ErrNotExist
 	case info.IsDir(): // opening it would require permission to list it
@@ -142,7 +144,7 @@ func (s *snapshot) openRoot(root string) (*directory, string, error) {
 	}
 	dir, err := openDirectory(base, rest)
 	if err != nil {
-		return nil, "", &RootError{root, withoutPath(err)}
+		return nil, "", &RootError{root, oserr.WithoutPath(err)}
 	}
 	resolved := filepath.Join(base, rest)
 	info, err := dir.stat()
@@ -151,7 +153,7 @@ func (s *snapshot) openRoot(root string) (*directory, string, error) {
 	}
 	if err != nil {
 		dir.Close()
-		return nil, "", &RootError{root, withoutPath(err)}
+		return nil, "", &RootError{root, oserr.WithoutPath(err)}
 	}
 	return dir, resolved, nil
 }
@@ -161,11 +163,11 @@ func (s *snapshot) openRoot(root string) (*directory, string, error) {
 func openRegular(dir *directory, name string, refused []protectedFile) (*os.File, fs.FileInfo, error) {
 	dirInfo, err := dir.stat()
 	if err != nil {
-		return nil, nil, withoutPath(err)
+		return nil, nil, oserr.WithoutPath(err)
 	}
 	f, err := dir.openFile(name)
 	if err != nil {
-		return nil, nil, withoutPath(err)
+		return nil, nil, oserr.WithoutPath(err)
 	}
 	info, err := f.Stat()
 	switch {
@@ -180,12 +182,5 @@ func openRegular(dir *directory, name string, refused []protectedFile) (*os.File
 		return f, info, nil
 	}
 	f.Close()
-	return nil, nil, withoutPath(err)
-}
-
-func withoutPath(err error) error {
-	if e, ok := errors.AsType[*fs.PathError](err); ok {
-		return e.Err
-	}
-	return err
+	return nil, nil, oserr.WithoutPath(err)
 }

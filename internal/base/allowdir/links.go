@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/quorate/quorate/internal/base/oserr"
 )
 
 // resolve follows the symbolic links of an absolute path. It returns the allowed directory that
@@ -23,7 +25,7 @@ func (s *snapshot) resolve(name string) (dir, rest string, err error) {
 		return "", "", ErrNotAllowed
 	}
 	if name, err = filepath.EvalSymlinks(filepath.Join(dir, rest)); err != nil {
-		return "", "", withoutPath(err)
+		return "", "", oserr.WithoutPath(err)
 	}
 	if dir, rest, ok = cutDirectory(name, dir); !ok {
 		if dir, rest, ok = cutDirectory(name, realPaths(s.allowed)...); !ok {

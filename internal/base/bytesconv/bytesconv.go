@@ -6,3 +6,11 @@ import "unsafe"
 // UnsafeString returns a string that shares its memory with b. The string is valid only until b is
 // modified or its buffer is reused, so a caller that keeps the string must clone it.
 func UnsafeString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
+
+// TrimQuotes removes a pair of enclosing double quotes. It does not interpret escapes.
+func TrimQuotes(s string) string {
+	if len(s) >= 2 && s[0] == '"' && s[len(s)-1] == '"' {
+		return s[1 : len(s)-1]
+	}
+	return s
+}

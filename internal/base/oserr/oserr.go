@@ -6,6 +6,7 @@ package oserr
 
 import (
 	"errors"
+	"io/fs"
 	"slices"
 	"strings"
 	"syscall"
@@ -50,4 +51,12 @@ func toPOSIX(errno syscall.Errno) syscall.Errno {
 		return posix
 	}
 	return errno
+}
+
+// WithoutPath returns the underlying error of an *fs.PathError, or err itself.
+func WithoutPath(err error) error {
+	if e, ok := errors.AsType[*fs.PathError](err); ok {
+		return e.Err
+	}
+	return err
 }

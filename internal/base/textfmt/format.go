@@ -171,3 +171,11 @@ func Some(names []string, limit int) string {
 
 // MayFail formats the failure tolerance: how many voters can fail before the quorum is lost.
 func MayFail(n int) string { return fmt.Sprintf("failure tolerance %d", n) }
+
+// ErrorText returns the message of err, or "" if err is nil.
+func ErrorText(err error) string {
+	if err == nil {
+		return ""
+	}
+	return err.Error()
+}

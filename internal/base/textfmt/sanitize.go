@@ -88,3 +88,13 @@ func File(stream any) (*os.File, bool) {
 	f, ok := stream.(*os.File)
 	return f, ok
 }
+
+// HeaderValue replaces control characters with spaces, so that s is a valid header value.
+func HeaderValue(s string) string {
+	return strings.Map(func(r rune) rune {
+		if r < 0x20 || r == 0x7f {
+			return ' '
+		}
+		return r
+	}, s)
+}

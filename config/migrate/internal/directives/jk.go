@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/regex"
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
+	"github.com/quorate/quorate/internal/base/oserr"
 )
 
 // AddJK replaces the mod_jk directives in server with equivalent mod_proxy_balancer directives:
@@ -150,7 +151,7 @@ func (j *jkConverter) applyDirectives(h *jkHost, main, given bool) error {
 			}
 			text, err := j.files.ReadFile(d.Arg(0))
 			if err != nil {
-				j.b.Note(d, result.Manual, "shared.workers", source.Cause(err).Error())
+				j.b.Note(d, result.Manual, "shared.workers", oserr.WithoutPath(err).Error())
 				continue
 			}
 			j.b.Note(d, result.Needless, "", "the file was read")

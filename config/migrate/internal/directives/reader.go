@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
+	"github.com/quorate/quorate/internal/base/oserr"
 )
 
 // reader reads httpd's files into one tree.
@@ -279,7 +280,7 @@ func (r *reader) includeFiles(into, d *source.Directive, names []string, depth i
 			continue
 		}
 		if err != nil {
-			return d.Errorf("%s %s: %w", d.Name, name, source.Cause(err))
+			return d.Errorf("%s %s: %w", d.Name, name, oserr.WithoutPath(err))
 		}
 		if err := r.readFile(into, name, text, depth+1); err != nil {
 			return err

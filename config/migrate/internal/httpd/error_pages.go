@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/quorate/quorate/config/migrate/internal/source"
+	"github.com/quorate/quorate/internal/base/oserr"
 )
 
 // localStatuses are the statuses of the responses that quorate generates itself.
@@ -44,7 +45,7 @@ func handleErrorDocument(w *walker, d *source.Directive, s scope) outcome {
 			case name == "":
 				return manual(key, "the file cannot be located, because no DocumentRoot is set")
 			case err != nil:
-				return manual("shared.rules[].error_page_files", name+": "+source.Cause(err).Error())
+				return manual("shared.rules[].error_page_files", name+": "+oserr.WithoutPath(err).Error())
 			case len(text) > maxErrorPageBytes || !utf8.Valid(text) || strings.Contains(string(text), "<!--#"):
 				return manual("shared.rules[].error_page_files", name+": must be UTF-8 text of at most 64 KiB, without server-side includes")
 			case strings.Contains(string(text), "$"): // an unescaped $ would start a variable

@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/ipset"
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
+	"github.com/quorate/quorate/internal/base/oserr"
 )
 
 // This file converts the directives of virtual hosts: names, timeouts, limits and mod_remoteip.
@@ -118,7 +119,7 @@ func handleRemoteIPProxyList(w *walker, d *source.Directive, s scope) outcome {
 	name := w.conv.files.FullName(d.Arg(0))
 	text, err := w.conv.files.ReadFile(name)
 	if err != nil {
-		return manual("traffic.trusted_proxies", name+": "+source.Cause(err).Error())
+		return manual("traffic.trusted_proxies", name+": "+oserr.WithoutPath(err).Error())
 	}
 	all := &source.Directive{File: d.File, Line: d.Line, Name: d.Name}
 	for l := range strings.Lines(string(text)) {

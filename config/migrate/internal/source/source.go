@@ -2,11 +2,7 @@
 // those in a directory copied from another host. It also splits lines and substitutes variables.
 package source
 
-import (
-	"errors"
-	"fmt"
-	"io/fs"
-)
+import "fmt"
 
 // SupportedInputs is appended to errors about unsupported input files.
 const SupportedInputs = "migrate reads httpd configurations (httpd.conf, apache2.conf or their directory), mod_jk configurations (workers.properties) and WildFly configurations (XML or a jboss-cli script)"
@@ -39,11 +35,3 @@ func (e *Error) Error() string {
 }
 
 func (e *Error) Unwrap() error { return e.Err }
-
-// Cause returns the underlying error of an *fs.PathError, or err itself.
-func Cause(err error) error {
-	if p, ok := errors.AsType[*fs.PathError](err); ok {
-		return p.Err
-	}
-	return err
-}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -26,7 +27,7 @@ func ReadVariables(files *Tree, env map[string]string, envFiles, defines []strin
 	for _, name := range envFiles {
 		text, err := files.Open(name)
 		if err != nil {
-			return nil, &Error{File: name, Err: Cause(err)}
+			return nil, &Error{File: name, Err: oserr.WithoutPath(err)}
 		}
 		v.readShellScript(text)
 	}
