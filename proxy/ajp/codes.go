@@ -1,6 +1,10 @@
 package ajp
 
-import "github.com/quorate/quorate/internal/base/bytesconv"
+import (
+	"slices"
+
+	"github.com/quorate/quorate/internal/base/bytesconv"
+)
 
 // Attribute codes of a FORWARD_REQUEST. Do not add others: a worker that does not know a code would
 // misread its value as further codes.
@@ -30,63 +34,17 @@ const (
 // sent in an attribute.
 const methodStored = 0xff
 
+// codedMethods lists the methods in the order of their codes, which start at 1.
+var codedMethods = []string{
+	"OPTIONS", "GET", "HEAD", "POST", "PUT", "DELETE", "TRACE", "PROPFIND", "PROPPATCH",
+	"MKCOL", "COPY", "MOVE", "LOCK", "UNLOCK", "ACL", "REPORT", "VERSION-CONTROL", "CHECKIN",
+	"CHECKOUT", "UNCHECKOUT", "SEARCH", "MKWORKSPACE", "UPDATE", "LABEL", "MERGE", "BASELINE-CONTROL", "MKACTIVITY",
+}
+
 // methodCode returns the code of an upper-case method, or methodStored if it has none.
 func methodCode(m string) byte {
-	switch m {
-	case "OPTIONS":
-		return 1
-	case "GET":
-		return 2
-	case "HEAD":
-		return 3
-	case "POST":
-		return 4
-	case "PUT":
-		return 5
-	case "DELETE":
-		return 6
-	case "TRACE":
-		return 7
-	case "PROPFIND":
-		return 8
-	case "PROPPATCH":
-		return 9
-	case "MKCOL":
-		return 10
-	case "COPY":
-		return 11
-	case "MOVE":
-		return 12
-	case "LOCK":
-		return 13
-	case "UNLOCK":
-		return 14
-	case "ACL":
-		return 15
-	case "REPORT":
-		return 16
-	case "VERSION-CONTROL":
-		return 17
-	case "CHECKIN":
-		return 18
-	case "CHECKOUT":
-		return 19
-	case "UNCHECKOUT":
-		return 20
-	case "SEARCH":
-		return 21
-	case "MKWORKSPACE":
-		return 22
-	case "UPDATE":
-		return 23
-	case "LABEL":
-		return 24
-	case "MERGE":
-		return 25
-	case "BASELINE-CONTROL":
-		return 26
-	case "MKACTIVITY":
-		return 27
+	if i := slices.Index(codedMethods, m); i >= 0 {
+		return byte(i + 1)
 	}
 	return methodStored
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/proxy/http1"
 )
 
 // Protocol errors of a worker. The connection cannot be reused after any of them.
@@ -273,7 +274,7 @@ func AppendFields(to, p []byte) ([]byte, error) {
 			if name, p, err = cutString(p); err != nil {
 				return to, err
 			}
-			if !isToken(name) {
+			if !http1.ValidFieldName(name) {
 				return to, errName
 			}
 			skip = bytesconv.EqualLower(name, "status") || bytesconv.EqualLower(name, "transfer-encoding")
@@ -314,17 +315,4 @@ func cutString(p []byte) (s, rest []byte, err error) {
 		return nil, nil, errString
 	}
 	return p[2 : n+2], p[n+3:], nil
-}
-
-func isToken(s []byte) bool {
-	for _, c := range s {
-		switch {
-		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9':
-		case c == '-', c == '_', c == '.', c == '!', c == '#', c == '$', c == '%', c == '&', c == '\'',
-			c == '*', c == '+', c == '^', c == '`', c == '|', c == '~':
-		default:
-			return false
-		}
-	}
-	return len(s) > 0
 }
