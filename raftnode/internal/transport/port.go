@@ -69,7 +69,7 @@ type Port struct {
 
 	listener net.Listener
 	stream   *streamLayer
-	api      *apiListener
+	api      *connQueue
 	server   *http.Server
 	client   *http.Transport
 
@@ -119,7 +119,7 @@ func Open(c Config) (*Port, error) {
 	}
 	l.creds.Store(c.Creds)
 	l.stream = newStreamLayer(l)
-	l.api = newAPIListener(listener.Addr())
+	l.api = newConnQueue(listener.Addr())
 	l.server = l.newServer()
 	l.client = l.newClient()
 	return l, nil

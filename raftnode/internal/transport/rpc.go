@@ -151,41 +151,42 @@ func (s serverLog) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// An apiListener passes connections that have completed the handshake to http.Server.
-type apiListener struct {
+// A connQueue passes connections that have completed the handshake to Raft or http.Server.
+type connQueue struct {
 	addr  net.Addr
 	conns chan net.Conn
 	done  chan struct{}
 	once  sync.Once
 }
 
-func newAPIListener(addr net.Addr) *apiListener {
-	return &apiListener{addr: addr, conns: make(chan net.Conn), done: make(chan struct{})}
+func newConnQueue(addr net.Addr) *connQueue {
+	return &connQueue{addr: addr, conns: make(chan net.Conn), done: make(chan struct{})}
 }
 
-func (a *apiListener) deliverConn(conn *tls.Conn) {
+// deliverConn passes a connection to Accept, or closes it if the queue is closed.
+func (q *connQueue) deliverConn(conn *tls.Conn) {
 	select {
-	case a.conns <- conn:
-	case <-a.done:
+	case q.conns <- conn:
+	case <-q.done:
 		conn.NetConn().Close()
 	}
 }
 
 // Accept implements net.Listener.
-func (a *apiListener) Accept() (net.Conn, error) {
+func (q *connQueue) Accept() (net.Conn, error) {
 	select {
-	case conn := <-a.conns:
+	case conn := <-q.conns:
 		return conn, nil
-	case <-a.done:
+	case <-q.done:
 		return nil, net.ErrClosed
 	}
 }
 
 // Close implements net.Listener.
-func (a *apiListener) Close() error {
-	a.once.Do(func() { close(a.done) })
+func (q *connQueue) Close() error {
+	q.once.Do(func() { close(q.done) })
 	return nil
 }
 
 // Addr implements net.Listener.
-func (a *apiListener) Addr() net.Addr { return a.addr }
+func (q *connQueue) Addr() net.Addr { return q.addr }

@@ -2,9 +2,7 @@ package transport
 
 import (
 	"context"
-	"crypto/tls"
 	"net"
-	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -14,50 +12,26 @@ import (
 // resolves on every dial, so a replica's address can change without a change to the Raft
 // configuration. See docs/decisions/0003-addresses-are-ids.md.
 type streamLayer struct {
-	port  *Port
-	conns chan net.Conn
-	done  chan struct{}
-	once  sync.Once
+	*connQueue // its address is this replica's ID
+	port       *Port
 }
 
 var _ raft.StreamLayer = (*streamLayer)(nil)
 
 func newStreamLayer(l *Port) *streamLayer {
-	return &streamLayer{port: l, conns: make(chan net.Conn), done: make(chan struct{})}
+	return &streamLayer{connQueue: newConnQueue(idAddr(l.id)), port: l}
 }
 
 // Raft returns the stream layer for raft.NetworkTransport. Closing it does not affect Call.
 func (l *Port) Raft() raft.StreamLayer { return l.stream }
 
-// deliverConn passes an accepted connection to Raft, or closes it if the stream layer is closed.
-func (s *streamLayer) deliverConn(conn *tls.Conn) {
-	select {
-	case s.conns <- conn:
-	case <-s.done:
-		conn.NetConn().Close()
-	}
-}
-
-// Accept implements net.Listener.
-func (s *streamLayer) Accept() (net.Conn, error) {
-	select {
-	case conn := <-s.conns:
-		return conn, nil
-	case <-s.done:
-		return nil, net.ErrClosed
-	}
-}
-
 // Close implements net.Listener. It also closes Raft's connections, because raft.NetworkTransport
 // does not close those that it has accepted.
 func (s *streamLayer) Close() error {
-	s.once.Do(func() { close(s.done) })
+	s.connQueue.Close()
 	s.port.peers.endRaft()
 	return nil
 }
-
-// Addr implements net.Listener. It returns this replica's ID.
-func (s *streamLayer) Addr() net.Addr { return idAddr(s.port.id) }
 
 // Dial implements raft.StreamLayer. The address argument is a replica ID.
 func (s *streamLayer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
