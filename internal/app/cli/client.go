@@ -134,13 +134,17 @@ func (c *apiClient) post(ctx context.Context, path string) ([]byte, error) {
 	return c.do(ctx, "POST", path, nil)
 }
 
-// sendJSON sends a request with the given value as its JSON body, and returns the response body.
-func (c *apiClient) sendJSON(ctx context.Context, method, path string, what any) ([]byte, error) {
+// sendJSON sends a request with the given value as its JSON body, and returns and decodes the
+// response body.
+func (c *apiClient) sendJSON(ctx context.Context, method, path string, what, into any) ([]byte, error) {
 	body, err := json.Marshal(what)
 	if err != nil {
 		return nil, err
 	}
-	return c.do(ctx, method, path, body)
+	if body, err = c.do(ctx, method, path, body); err == nil {
+		err = c.decode(path, body, into)
+	}
+	return body, err
 }
 
 func (c *apiClient) do(ctx context.Context, method, path string, send []byte) ([]byte, error) {

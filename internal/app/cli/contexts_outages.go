@@ -112,10 +112,7 @@ the next shorter context path.`,
 			target.Path = args[0]
 			const path = "/api/v1/contexts/forget"
 			var done admin.Forgotten
-			raw, err := client.sendJSON(cmd.Context(), "POST", path, &target)
-			if err == nil {
-				err = client.decode(path, raw, &done)
-			}
+			raw, err := client.sendJSON(cmd.Context(), "POST", path, &target, &done)
 			if err != nil {
 				return fmt.Errorf("forget: %w", err)
 			}

@@ -115,10 +115,7 @@ func (i *holdTarget) apiPath(op string, query url.Values) string {
 // replicas that have not confirmed it.
 func (i *holdTarget) send(ctx context.Context, g *globals, c *apiClient, op string) (raw []byte, d admin.Drain, err error) {
 	path := i.apiPath(op, nil)
-	if raw, err = c.sendJSON(ctx, "POST", path, i); err == nil {
-		err = c.decode(path, raw, &d)
-	}
-	if err != nil {
+	if raw, err = c.sendJSON(ctx, "POST", path, i, &d); err != nil {
 		return nil, d, fmt.Errorf("%s: %w", op, err)
 	}
 	i.warnUnconfirmed(g, d.Unconfirmed)
@@ -196,8 +193,7 @@ func (i *holdTarget) warnIfLastWorker(ctx context.Context, g *globals, more stri
 	}
 	var preview admin.Drain
 	dryRun := i.apiPath("drain", url.Values{"dry_run": {"true"}})
-	raw, err := client.sendJSON(ctx, "POST", dryRun, map[string]string{"context": i.Path, "alias": i.Alias})
-	if err != nil || client.decode(dryRun, raw, &preview) != nil {
+	if _, err := client.sendJSON(ctx, "POST", dryRun, map[string]string{"context": i.Path, "alias": i.Alias}, &preview); err != nil {
 		return
 	}
 	for _, path := range preview.Unserved {

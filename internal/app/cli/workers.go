@@ -147,11 +147,8 @@ worker registers again; use "quorate hold" to keep it out of service.`,
 				}
 			}
 			path := admin.URLFor(workerPattern, args[0], nil)
-			raw, err := client.sendJSON(cmd.Context(), "DELETE", path, map[string]string{"reason": reason})
 			var did admin.Dropped
-			if err == nil {
-				err = client.decode(path, raw, &did)
-			}
+			raw, err := client.sendJSON(cmd.Context(), "DELETE", path, map[string]string{"reason": reason}, &did)
 			if err != nil {
 				return fmt.Errorf("workers remove: %w", err)
 			}

@@ -38,11 +38,8 @@ The weight stays in effect even if the worker restarts.`,
 				return err
 			}
 			path := admin.URLFor(workerPattern+"/weight", args[0], nil)
-			raw, err := client.sendJSON(cmd.Context(), "POST", path, map[string]any{"percent": percent, "reason": reason})
 			var result admin.WeightResult
-			if err == nil {
-				err = client.decode(path, raw, &result)
-			}
+			raw, err := client.sendJSON(cmd.Context(), "POST", path, map[string]any{"percent": percent, "reason": reason}, &result)
 			if err != nil {
 				return fmt.Errorf("workers weight: %w", err)
 			}
