@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"strconv"
@@ -36,12 +37,8 @@ func appCommand(st *fsm.State, op fsm.Op, q *changeRequest) fsm.Command {
 	}
 	apps := st.AppHolds()
 	if i := slices.IndexFunc(apps, func(h fsm.AppHold) bool { return h.Path == c.Context && h.Alias == fsm.Lower(c.Alias) }); i >= 0 {
-		if q.Reason == "" {
-			q.Reason = apps[i].Hold.Reason
-		}
-		if q.Page == "" {
-			q.Page = apps[i].Page
-		}
+		q.Reason = cmp.Or(q.Reason, apps[i].Hold.Reason)
+		q.Page = cmp.Or(q.Page, apps[i].Page)
 	}
 	c.Page = q.Page
 	return c

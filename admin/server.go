@@ -16,13 +16,13 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/quorate/quorate/internal/base/loopdetect"
 	"github.com/quorate/quorate/internal/base/panics"
 	"github.com/quorate/quorate/internal/base/textfile"
@@ -238,12 +238,7 @@ func (s *Server) restrictNetworks(next http.Handler) http.Handler {
 }
 
 func inNetworks(networks []netip.Prefix, source netip.Addr) bool {
-	for _, n := range networks {
-		if n.Contains(source) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(networks, func(n netip.Prefix) bool { return n.Contains(source) })
 }
 
 func (s *Server) handleReady(w http.ResponseWriter, r *http.Request) {

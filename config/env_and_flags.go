@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strconv"
@@ -41,11 +42,7 @@ func (l *loader) applyEnv(root reflect.Value, env []string) {
 		byName[name] = variable{name, value, envKeyPath(words)}
 	}
 	// Apply the variables in key order: lists before their items, and items by index.
-	vars := make([]variable, 0, len(byName))
-	for _, v := range byName {
-		vars = append(vars, v)
-	}
-	slices.SortFunc(vars, func(a, b variable) int {
+	vars := slices.SortedFunc(maps.Values(byName), func(a, b variable) int {
 		if c := slices.CompareFunc(a.steps, b.steps, pathSegment.compare); c != 0 {
 			return c
 		}

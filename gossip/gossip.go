@@ -18,6 +18,7 @@ import (
 	"fmt"
 	"log"
 	"log/slog"
+	"maps"
 	"net"
 	"net/netip"
 	"slices"
@@ -26,7 +27,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
-
 	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
@@ -115,12 +115,8 @@ func Open(c Config) (*Gossip, error) {
 	if c.Network == nil {
 		c.Network = osNetwork{}
 	}
-	if c.probeInterval == 0 {
-		c.probeInterval = time.Second
-	}
-	if c.addressCheckInterval == 0 {
-		c.addressCheckInterval = 5 * time.Second
-	}
+	c.probeInterval = cmp.Or(c.probeInterval, time.Second)
+	c.addressCheckInterval = cmp.Or(c.addressCheckInterval, 5*time.Second)
 	if c.checkAddress == nil {
 		c.checkAddress = c.recheckAddress
 	}
@@ -289,12 +285,7 @@ func (g *Gossip) broadcastChanges(ctx context.Context) {
 func (g *Gossip) Members() []Member {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	all := make([]Member, 0, len(g.members))
-	for _, m := range g.members {
-		all = append(all, m)
-	}
-	slices.SortFunc(all, func(a, b Member) int { return cmp.Compare(a.ID, b.ID) })
-	return all
+	return slices.SortedFunc(maps.Values(g.members), func(a, b Member) int { return cmp.Compare(a.ID, b.ID) })
 }
 
 // SilentSeeds returns the entries of Config.Join for which the last join attempt failed. Attempts

@@ -248,18 +248,11 @@ func (c *conn) lingerBeforeClose() {
 	}
 	end := time.Now().Add(5 * time.Second)
 	for buf := make([]byte, 4096); ; {
-		c.SetReadDeadline(earliest(time.Now().Add(time.Second), end))
+		c.SetReadDeadline(time.Now().Add(min(time.Second, time.Until(end))))
 		if _, err := c.Read(buf); err != nil {
 			return
 		}
 	}
-}
-
-func earliest(a, b time.Time) time.Time {
-	if a.Before(b) {
-		return a
-	}
-	return b
 }
 
 // writeReply sends a reply, in a single write unless its body is streamed.

@@ -2,6 +2,7 @@ package mcmp
 
 import (
 	"bytes"
+	"encoding/hex"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -172,29 +173,18 @@ func unescape(b []byte) []byte {
 	}
 	out := make([]byte, 0, len(b))
 	for i := 0; i < len(b); i++ {
-		switch {
-		case b[i] == '+':
-			out = append(out, ' ')
-		case b[i] == '%' && i+2 < len(b) && unhex(b[i+1]) >= 0 && unhex(b[i+2]) >= 0:
-			out = append(out, byte(unhex(b[i+1])<<4|unhex(b[i+2])))
-			i += 2
-		default:
-			out = append(out, b[i])
+		c := b[i]
+		if c == '+' {
+			c = ' '
+		} else if c == '%' && i+2 < len(b) {
+			if decoded, err := hex.AppendDecode(out, b[i+1:i+3]); err == nil {
+				out, i = decoded, i+2
+				continue
+			}
 		}
+		out = append(out, c)
 	}
 	return out
-}
-
-func unhex(c byte) int {
-	switch {
-	case '0' <= c && c <= '9':
-		return int(c - '0')
-	case 'a' <= c && c <= 'f':
-		return int(c-'a') + 10
-	case 'A' <= c && c <= 'F':
-		return int(c-'A') + 10
-	}
-	return -1
 }
 
 // checkScalar validates a field that is not a list. It must not contain a comma, which would

@@ -14,9 +14,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/syncutil"
+	"golang.org/x/sync/errgroup"
 )
 
 // Listener is one address on which the Server accepts MCMP messages.
@@ -145,11 +145,11 @@ func New(c Config) (*Server, error) {
 			return nil, err
 		}
 	}
-	setDefault(&c.MaxMessage, 1<<20)
-	setDefault(&c.IdleTimeout, 5*time.Minute)
-	setDefault(&c.ReplyBudget, 5*time.Second)
-	setDefault(&c.Rate, 100)
-	setDefault(&c.Burst, 400)
+	c.MaxMessage = cmp.Or(c.MaxMessage, 1<<20)
+	c.IdleTimeout = cmp.Or(c.IdleTimeout, 5*time.Minute)
+	c.ReplyBudget = cmp.Or(c.ReplyBudget, 5*time.Second)
+	c.Rate = cmp.Or(c.Rate, 100)
+	c.Burst = cmp.Or(c.Burst, 400)
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
@@ -204,12 +204,6 @@ func checkAccessControl(l Listener, tokens []string) error {
 	return fmt.Errorf("mcmp: %s is not a loopback address, so it needs allowed networks, required client certificates or tokens", l.Addr())
 }
 
-func setDefault[T int | int64 | float64 | time.Duration](v *T, otherwise T) {
-	if *v == 0 {
-		*v = otherwise
-	}
-}
-
 // Run serves until ctx is done, and then shuts down gracefully: it closes idle connections, adds
 // Connection: close to the remaining replies, and returns after the last of them. It returns an
 // error if a listener fails.
@@ -252,10 +246,7 @@ func (s *Server) acceptLoop(ctx context.Context, l Listener, conns *sync.WaitGro
 		default: // out of descriptors, or the connection was reset while queued
 			pause = min(max(2*pause, 5*time.Millisecond), time.Second)
 			s.log.WarnContext(ctx, "accept failed", "listener", l.Addr().String(), "error", err)
-			select {
-			case <-time.After(pause):
-			case <-ctx.Done():
-			}
+			syncutil.Sleep(ctx, pause)
 		}
 	}
 }

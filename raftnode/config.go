@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -109,9 +110,7 @@ func (c *Config) validateAndSetDefaults() error {
 	case !slices.Contains([]int{0, 1, 3, 5, 7}, c.BootstrapExpect):
 		return fmt.Errorf("open replica: bootstrap_expect %d: must be 1, 3, 5 or 7", c.BootstrapExpect)
 	}
-	if c.Multiplier == 0 {
-		c.Multiplier = 1
-	}
+	c.Multiplier = cmp.Or(c.Multiplier, 1)
 	if c.BootstrapExpect == 0 || c.Listen == "" {
 		c.BootstrapExpect = 1
 	}
@@ -121,12 +120,8 @@ func (c *Config) validateAndSetDefaults() error {
 	if c.isTransient(c.Name) {
 		c.BootstrapExpect = 1 // with seeds, such a replica only joins an existing cluster
 	}
-	if c.SnapshotThreshold == 0 {
-		c.SnapshotThreshold = 8192
-	}
-	if c.TrailingLogs == 0 {
-		c.TrailingLogs = 100_000
-	}
+	c.SnapshotThreshold = cmp.Or(c.SnapshotThreshold, 8192)
+	c.TrailingLogs = cmp.Or(c.TrailingLogs, 100_000)
 	if c.patience == (membership.Patience{}) {
 		c.patience = membership.Usual
 	}

@@ -2,6 +2,7 @@ package raftnode
 
 import (
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -102,10 +103,6 @@ func (r *Replica) describeConnectionErrors(now time.Time) string {
 			lines[c.id] = r.peers.nameOf(c.id) + ": " + c.err
 		}
 	}
-	var list []string
-	for _, line := range lines {
-		list = append(list, line)
-	}
-	slices.Sort(list)
+	list := slices.Sorted(maps.Values(lines))
 	return strings.Join(list[:min(len(list), maxReasons)], "; ")
 }

@@ -99,12 +99,7 @@ func (s *search) matchesHost(c, before *admin.Context) bool {
 	if s.Path != "" || before != nil && sameHosts(c, before) {
 		return false
 	}
-	for _, alias := range c.Aliases {
-		if containsLower(alias, s.text) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(c.Aliases, func(alias string) bool { return containsLower(alias, s.text) })
 }
 
 // sameHosts reports whether two contexts of one worker are on the same virtual host, in which case

@@ -13,6 +13,7 @@
 package localcluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -51,12 +52,8 @@ type Cluster struct {
 // New writes the configuration files for a cluster, without starting it. It keeps an existing
 // secret in conf.Dir.
 func New(conf Config) (*Cluster, error) {
-	if conf.LogFormat == "" {
-		conf.LogFormat = "json"
-	}
-	if conf.Drain == 0 {
-		conf.Drain = 20 * time.Second
-	}
+	conf.LogFormat = cmp.Or(conf.LogFormat, "json")
+	conf.Drain = cmp.Or(conf.Drain, 20*time.Second)
 	c := &Cluster{Config: conf, Secret: filepath.Join(conf.Dir, "secret")}
 	if _, err := os.Stat(c.Secret); errors.Is(err, os.ErrNotExist) {
 		if err := os.WriteFile(c.Secret, []byte(raftnode.NewSecret().Text()+"\n"), 0o600); err != nil {

@@ -1,6 +1,7 @@
 package localcluster
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"sync"
@@ -92,9 +93,7 @@ type Users struct {
 
 // StartUsers starts clients that send requests until End is called.
 func StartUsers(c UsersConfig) *Users {
-	if c.Users == 0 {
-		c.Users = 20
-	}
+	c.Users = cmp.Or(c.Users, 20)
 	u := &Users{cfg: c, begin: time.Now(), stop: make(chan struct{}), sum: Seen{Workers: map[string]int{}}}
 	for k := range c.Users {
 		u.group.Go(func() { u.runClient(k) })

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/childproc"
+	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
 // Process is a child process. It does not outlive its parent.
@@ -155,10 +156,8 @@ func Wait(ctx context.Context, what string, check func() error) error {
 		if last == nil || ctx.Err() == nil { // prefer an earlier error to one that merely reports the end of ctx
 			last = err
 		}
-		select {
-		case <-ctx.Done():
+		if syncutil.Sleep(ctx, 5*time.Millisecond) != nil {
 			return fmt.Errorf("waited %s for %s: %w", time.Since(began).Round(time.Millisecond), what, last)
-		case <-time.After(5 * time.Millisecond):
 		}
 	}
 }

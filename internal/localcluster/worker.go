@@ -1,6 +1,7 @@
 package localcluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -69,9 +70,7 @@ func NewWorker(c WorkerConfig) (*Worker, error) {
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
-	if c.Period == 0 {
-		c.Period = 10 * time.Second
-	}
+	c.Period = cmp.Or(c.Period, 10*time.Second)
 	if c.Listen == "" {
 		c.Listen = ":0"
 		if len(c.Balancers) == 0 || isLocal(c.Balancers[0]) {

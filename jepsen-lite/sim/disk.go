@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -52,9 +53,7 @@ func (d *Disk) prepareDir() error {
 
 // Slow sets the write latency. Zero restores the default.
 func (d *Disk) Slow(latency time.Duration) {
-	if latency == 0 {
-		latency = defaultLatency
-	}
+	latency = cmp.Or(latency, defaultLatency)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.latency = latency

@@ -193,8 +193,7 @@ func (s *Sender) send(way *outInterface, p Packet) error {
 		}
 	}
 	_, err := way.conn.WriteTo(p.Append(nil, *s.salt.Load()), net.UDPAddrFromAddrPort(s.cfg.Group))
-	var op *net.OpError
-	if errors.As(err, &op) {
+	if op, ok := errors.AsType[*net.OpError](err); ok {
 		return op.Err // unwrap to drop the local port, so that a repeated error is logged only once
 	}
 	return err

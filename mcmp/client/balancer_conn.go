@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"fmt"
@@ -54,9 +55,7 @@ func newProxy(p Proxy, timeout time.Duration, dial func(context.Context, string,
 	}
 	if p.TLS != nil {
 		q.tls = p.TLS.Clone()
-		if q.tls.ServerName == "" {
-			q.tls.ServerName = host
-		}
+		q.tls.ServerName = cmp.Or(q.tls.ServerName, host)
 	}
 	return q, nil
 }

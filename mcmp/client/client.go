@@ -119,9 +119,7 @@ func New(c Config) (*Client, error) {
 	if len(c.Proxies) == 0 {
 		return nil, fmt.Errorf("worker %s: no load balancer to register with", c.Node.Route)
 	}
-	if c.Node.Type == "" {
-		c.Node.Type = "http"
-	}
+	c.Node.Type = cmp.Or(c.Node.Type, "http")
 	w := &Client{
 		route:            c.Node.Route,
 		load:             c.Load,

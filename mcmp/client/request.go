@@ -2,8 +2,9 @@ package client
 
 import (
 	"fmt"
+	"maps"
 	"net"
-	"sort"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -71,11 +72,7 @@ func (r request) String() string {
 // body encodes the fields with JVMRoute first and the rest sorted by name, like the Java client's
 // sorted map.
 func (r request) body() string {
-	names := make([]string, 0, len(r.fields))
-	for name := range r.fields {
-		names = append(names, name)
-	}
-	sort.Strings(names)
+	names := slices.Sorted(maps.Keys(r.fields))
 	var b strings.Builder
 	add := func(name, value string) {
 		if b.Len() > 0 {

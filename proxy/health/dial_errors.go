@@ -82,8 +82,7 @@ func ExplainTLS(err error) error {
 
 // describeFailure returns a short, human-readable form of an error from Worker.Reachable.
 func describeFailure(err error) string {
-	var wrong *AnswerError
-	if errors.As(err, &wrong) {
+	if wrong, ok := errors.AsType[*AnswerError](err); ok {
 		return wrong.Error()
 	}
 	return "this replica cannot connect (" + Cause(err) + ")"

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
 )
@@ -181,10 +182,8 @@ func (d *drainer) waitUntilDrained(ctx context.Context, raw []byte, now *admin.D
 			printed = true
 		}
 		p.Say("waiting for %s: %s, %s left", d, d.describeProgress(*now, err), textfmt.Duration(left))
-		select {
-		case <-ctx.Done():
+		if syncutil.Sleep(ctx, min(time.Second, left)) != nil {
 			return nil, textfmt.WithHint(fmt.Errorf("drain %s: %w", d, ctx.Err()), fmt.Sprintf("The drain continues until you run `%s`", d.releaseCommandLine()))
-		case <-time.After(min(time.Second, left)):
 		}
 		var next admin.Drain
 		if raw, err = d.client.getJSON(ctx, path, &next); err == nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/app/statusline"
 	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
 )
@@ -86,10 +87,8 @@ func fetchStatus(ctx context.Context, g *globals, wait time.Duration) (*admin.St
 			what = client.addr + " to respond"
 		}
 		p.Say("waiting for %s, %s left", what, textfmt.Duration(left))
-		select {
-		case <-ctx.Done():
-			return nil, nil, ctx.Err()
-		case <-time.After(min(200*time.Millisecond, left)):
+		if err := syncutil.Sleep(ctx, min(200*time.Millisecond, left)); err != nil {
+			return nil, nil, err
 		}
 	}
 }

@@ -3,6 +3,7 @@ package history
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -151,10 +152,7 @@ type contextKey struct {
 
 func contextChanges(a, b *fsm.Node) (list []Change) {
 	was, is := contextsOf(a), contextsOf(b)
-	places := make([]contextKey, 0, len(is))
-	for p := range is {
-		places = append(places, p)
-	}
+	places := slices.Collect(maps.Keys(is))
 	for p := range was {
 		if _, ok := is[p]; !ok {
 			places = append(places, p)

@@ -62,8 +62,7 @@ func ExplainListen(err error, key, address string) error {
 		return err
 	}
 	cause := op.Err
-	var call *os.SyscallError
-	if errors.As(err, &call) {
+	if call, ok := errors.AsType[*os.SyscallError](err); ok {
 		cause = call.Err
 	}
 	err = fmt.Errorf("listen %s (%s): %w", address, key, cause)

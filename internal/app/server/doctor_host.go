@@ -236,8 +236,7 @@ func (x *doctorReport) checkGossip(ctx context.Context, g *gossip.Gossip, addres
 func tryConnect(ctx context.Context, network, address string) error {
 	conn, err := (&net.Dialer{Timeout: 3 * time.Second}).DialContext(ctx, network, address)
 	if err != nil {
-		var op *net.OpError
-		if errors.As(err, &op) {
+		if op, ok := errors.AsType[*net.OpError](err); ok {
 			return op.Err
 		}
 		return err

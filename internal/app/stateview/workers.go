@@ -155,13 +155,8 @@ func ApplicationsOf(s *fsm.State) (list []admin.Intent) {
 }
 
 // LiveNodes returns the workers that have not been removed.
-func LiveNodes(s *fsm.State) (live []*fsm.Node) {
-	for _, n := range s.Nodes() {
-		if n.Removed == 0 {
-			live = append(live, n)
-		}
-	}
-	return live
+func LiveNodes(s *fsm.State) []*fsm.Node {
+	return slices.DeleteFunc(s.Nodes(), func(n *fsm.Node) bool { return n.Removed != 0 })
 }
 
 // LiveNode returns the named worker, or nil if it does not exist or has been removed.

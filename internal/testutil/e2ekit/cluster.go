@@ -1,6 +1,7 @@
 package e2ekit
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"fmt"
@@ -39,12 +40,8 @@ func StartCluster(t testing.TB) *Cluster {
 // three replicas and Binary. A single replica runs standalone.
 func NewCluster(t testing.TB, conf localcluster.Config) *Cluster {
 	t.Helper()
-	if conf.Replicas == 0 {
-		conf.Replicas = 3
-	}
-	if conf.Program == "" {
-		conf.Program = Binary
-	}
+	conf.Replicas = cmp.Or(conf.Replicas, 3)
+	conf.Program = cmp.Or(conf.Program, Binary)
 	conf.Dir = t.TempDir()
 	inner, err := localcluster.New(conf)
 	if err != nil {

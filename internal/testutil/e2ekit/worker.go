@@ -1,6 +1,7 @@
 package e2ekit
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,9 +64,7 @@ func (c *Cluster) CheckWorkerStatus(worker, status string) error {
 // NewWorker starts a worker without registering it. The status period defaults to one second.
 func NewWorker(t testing.TB, conf localcluster.WorkerConfig) *localcluster.Worker {
 	t.Helper()
-	if conf.Period == 0 {
-		conf.Period = time.Second
-	}
+	conf.Period = cmp.Or(conf.Period, time.Second)
 	w, err := localcluster.NewWorker(conf)
 	if err != nil {
 		t.Fatal(err)

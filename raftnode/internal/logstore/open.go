@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -12,11 +13,10 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
-	"go.etcd.io/bbolt"
-
 	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/internal/base/planted"
 	"github.com/quorate/quorate/internal/base/syncutil"
+	"go.etcd.io/bbolt"
 )
 
 // Config configures a Store. Only Dir is required.
@@ -67,12 +67,8 @@ type Disk interface {
 // moved aside. A log that contradicts the newest snapshot is emptied, because that results from a
 // crash between installing the snapshot and deleting the log.
 func Open(c Config) (*Store, error) {
-	if c.Retain == 0 {
-		c.Retain = 2
-	}
-	if c.Cache == 0 {
-		c.Cache = 512
-	}
+	c.Retain = cmp.Or(c.Retain, 2)
+	c.Cache = cmp.Or(c.Cache, 512)
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}
