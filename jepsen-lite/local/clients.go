@@ -137,7 +137,9 @@ func (l *localRunner) newClient(i int) *httpClient {
 					return nil, err
 				}
 				for _, c := range []*net.TCPConn{conn.(*net.TCPConn), mine} {
-					c.SetReadBuffer(16 << 10) // a small buffer, so that a slow reader exerts backpressure
+					// A fixed size, so that a slow reader exerts backpressure. A buffer that is smaller than
+					// a segment on loopback would stall TCP for seconds at a time.
+					c.SetReadBuffer(96 << 10)
 				}
 				return mine, nil
 			},
