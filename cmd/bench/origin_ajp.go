@@ -8,6 +8,9 @@ import (
 	"encoding/binary"
 	"fmt"
 	"net"
+	"slices"
+
+	"github.com/quorate/quorate/proxy/ajp/ajptest"
 )
 
 // The overhead of AJP body packets, including the four-byte packet header, and the maximum packet
@@ -22,41 +25,11 @@ const (
 // packet size requires, and END_RESPONSE. The variadic arguments are alternating header names and
 // values.
 func ajpResponse(packet int, body []byte, lines ...string) []byte {
-	head := []byte("\x04\x00\xc8\x00\x03200\x00")
-	head = binary.BigEndian.AppendUint16(head, uint16(len(lines)/2))
-	for i, s := range lines {
-		if code := ajpHeader(s); code != 0 && i%2 == 0 {
-			head = append(head, 0xa0, code)
-			continue
-		}
-		head = append(binary.BigEndian.AppendUint16(head, uint16(len(s))), s...)
-		head = append(head, 0)
+	out := []byte(ajptest.Head(200, lines...))
+	for chunk := range slices.Chunk(body, packet-ajpChunkRest) {
+		out = append(out, ajptest.Body(string(chunk))...)
 	}
-	out := appendAJP(nil, head)
-	for most := packet - ajpChunkRest; len(body) > 0; {
-		n := min(len(body), most)
-		chunk := append(binary.BigEndian.AppendUint16([]byte{3}, uint16(n)), body[:n]...)
-		out, body = appendAJP(out, append(chunk, 0)), body[n:]
-	}
-	return appendAJP(out, []byte{5, 1}) // END_RESPONSE with the reuse flag set
-}
-
-func ajpHeader(name string) byte {
-	switch name {
-	case "Content-Type":
-		return 1
-	case "Content-Length":
-		return 3
-	case "Date":
-		return 4
-	case "Set-Cookie":
-		return 7
-	}
-	return 0
-}
-
-func appendAJP(b, payload []byte) []byte {
-	return append(binary.BigEndian.AppendUint16(append(b, 'A', 'B'), uint16(len(payload))), payload...)
+	return append(out, ajptest.End...)
 }
 
 // serveAJP serves the requests on one connection.
@@ -68,7 +41,7 @@ func (s *workerServer) serveAJP(c net.Conn) error {
 			return err
 		}
 		if len(p) == 1 && p[0] == 10 { // CPING
-			if _, err := c.Write(appendAJP(nil, []byte{9})); err != nil {
+			if _, err := c.Write([]byte(ajptest.Pong)); err != nil {
 				return err
 			}
 			continue
@@ -144,8 +117,7 @@ func parseAJP(p []byte) (method, target, client string, ok bool) {
 func (s *workerServer) readUploadAJP(c net.Conn, r *bufio.Reader) error {
 	for got := 0; got < postBody; {
 		if got > 0 {
-			ask := binary.BigEndian.AppendUint16([]byte{6}, uint16(s.packet-ajpBodyHead))
-			if _, err := c.Write(appendAJP(nil, ask)); err != nil {
+			if _, err := c.Write([]byte(ajptest.Ask(s.packet - ajpBodyHead))); err != nil {
 				return err
 			}
 		}
