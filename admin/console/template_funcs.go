@@ -72,10 +72,7 @@ func formatNumber(n any) string {
 		}
 		s = strings.TrimSuffix(s, ".0")
 	}
-	for i := len(s) - 3; i > 0 && s[i-1] != '-'; i -= 3 {
-		s = s[:i] + "," + s[i:]
-	}
-	return s
+	return textfmt.GroupDigits(s)
 }
 
 // formatPlural formats a count with its noun, such as "1 worker" or "1,000 workers".

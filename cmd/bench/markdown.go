@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // sizingScenarios are the scenarios from which the sizing advice follows.
@@ -47,7 +49,7 @@ func (r *Report) markdown() []byte {
 		metrics: []*metric{p50, p99}, overFloor: true, over: []string{"haproxy", bestPeer},
 	}, {
 		heading: "Memory of idle connections",
-		caption: fmt.Sprintf("Resident memory per connection in KiB, with %s connections.", groupDigits(fmt.Sprintf("%.0f", connections))),
+		caption: fmt.Sprintf("Resident memory per connection in KiB, with %s connections.", textfmt.GroupDigits(fmt.Sprintf("%.0f", connections))),
 		rows:    func(o *Outcome, _ *scenario) bool { return o.Kind == kindIdle },
 		metrics: []*metric{idleMemory}, over: []string{"haproxy", bestPeer},
 	}, {
@@ -121,7 +123,7 @@ func (t table) formatCell(o *Outcome, peer string) string {
 	}
 	var values []string
 	for _, m := range t.metrics {
-		values = append(values, groupDigits(o.medianOf(peer, m).format(m.decimals)))
+		values = append(values, textfmt.GroupDigits(o.medianOf(peer, m).format(m.decimals)))
 	}
 	text := strings.Join(values, " / ")
 	if ratio := o.ratio(peer, floor, t.metrics[len(t.metrics)-1]); t.overFloor && peer != floor && ratio.rounds > 0 {
@@ -148,13 +150,4 @@ func (r *Report) titleOf(p *peer) string {
 		return p.title + " " + parts[0] + "." + parts[1]
 	}
 	return p.title
-}
-
-// groupDigits inserts thousands separators into a decimal number.
-func groupDigits(number string) string {
-	integer, _, _ := strings.Cut(number, ".")
-	for i := len(integer) - 3; i > 0 && number[i-1] != '-'; i -= 3 {
-		number = number[:i] + "," + number[i:]
-	}
-	return number
 }

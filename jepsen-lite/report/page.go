@@ -158,13 +158,7 @@ func formatLatency(d time.Duration) string {
 }
 
 // formatCount formats n with thousands separators, as in 50,211.
-func formatCount(n int) string {
-	s := strconv.Itoa(n)
-	for i := len(s) - 3; i > 0; i -= 3 {
-		s = s[:i] + "," + s[i:]
-	}
-	return s
-}
+func formatCount(n int) string { return textfmt.GroupDigits(strconv.Itoa(n)) }
 
 // plural formats a count and a noun whose plural ends in "s".
 func plural(n int, noun string) string {

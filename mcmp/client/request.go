@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -109,22 +110,9 @@ func (r request) encode(host, prefix string) []byte {
 
 // formEncode behaves like Java's URLEncoder: letters, digits and ".-*_" are kept, and a space
 // becomes "+". url.QueryEscape treats "*" and "~" differently.
-func formEncode(s string) string {
-	var b strings.Builder
-	for i := 0; i < len(s); i++ {
-		c := s[i]
-		switch {
-		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9',
-			c == '.', c == '-', c == '*', c == '_':
-			b.WriteByte(c)
-		case c == ' ':
-			b.WriteByte('+')
-		default:
-			fmt.Fprintf(&b, "%%%02X", c)
-		}
-	}
-	return b.String()
-}
+func formEncode(s string) string { return javaEscapes.Replace(url.QueryEscape(s)) }
+
+var javaEscapes = strings.NewReplacer("%2A", "*", "~", "%7E")
 
 // configMessage returns the CONFIG message for n.
 func (n Node) configMessage() request {

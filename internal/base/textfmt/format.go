@@ -179,3 +179,12 @@ func ErrorText(err error) string {
 	}
 	return err.Error()
 }
+
+// GroupDigits inserts thousands separators into a decimal number.
+func GroupDigits(number string) string {
+	integer, _, _ := strings.Cut(number, ".")
+	for i := len(integer) - 3; i > 0 && number[i-1] != '-'; i -= 3 {
+		number = number[:i] + "," + number[i:]
+	}
+	return number
+}
