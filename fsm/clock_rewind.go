@@ -42,7 +42,7 @@ func (s *State) rewindClock(now int64, r *Result) {
 	}
 	outages := s.editOutages(func(o *Outage) { clampTimes(now, &o.Since) })
 	s.dropOutages(s.outages)
-	s.putOutages(outages)
+	s.putOutages(outages...)
 	for m := range recordCopies(&s.tombstones) {
 		if clampTimes(now, &m.Since) {
 			s.putTombstone(&m)

@@ -3,13 +3,18 @@ package fsm
 import "slices"
 
 // When thousands of workers fail together, each removal searches all workers for a substitute and all
-// outages for a duplicate. Masks let these searches skip most candidates with one instruction.
+// outages for a duplicate. Masks let these searches skip most candidates without reading their records.
 
-// A nameMask is a Bloom filter with one bit for each name. Two sets of names can intersect only if
-// their masks do.
+// A nameMask is a pair of 32-bit Bloom filters, each with one bit for each name. Two different names
+// have intersecting masks once in 1,024 times.
 type nameMask uint64
 
 const allNames = ^nameMask(0)
+
+// intersects returns false only if the sets of names are disjoint.
+func (m nameMask) intersects(other nameMask) bool {
+	return uint32(m&other) != 0 && (m&other)>>32 != 0
+}
 
 // maskOf hashes a name with FNV-1a, ignoring case.
 func maskOf(name string) nameMask {
@@ -17,7 +22,8 @@ func maskOf(name string) nameMask {
 	for i := range len(name) {
 		hash = (hash ^ uint32(name[i]|0x20)) * 16777619
 	}
-	return 1 << ((hash ^ hash>>16) % 64)
+	hash *= 2654435761 // spreads the last bytes, in which names usually differ, to the high bits
+	return 1<<(hash>>27) | 1<<(32+hash>>22&31)
 }
 
 func maskOfAliases(aliases []string) (mask nameMask) {

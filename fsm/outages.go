@@ -16,8 +16,6 @@ type Outage struct {
 	Status   Status   // the context's status on that worker; a worker with a stricter status is no substitute
 	Cause    string   // how the worker was removed, without any names, such as "expired"
 	Since    int64    // leader time of the removal
-
-	hosts nameMask // the mask of Aliases
 }
 
 // size returns the total length of the outage's names.
@@ -55,14 +53,14 @@ func outageRange(list []*Outage, p Path) (first, end int) {
 // overlappingOutages returns the outages at p of the hosts that a virtual host with the given aliases
 // serves.
 func (s *State) overlappingOutages(p Path, aliases []string) (list []*Outage) {
-	candidates := s.OutagesAt(p)
-	if len(candidates) == 0 {
+	first, end := outageRange(s.outages, p)
+	if first == end {
 		return nil
 	}
 	hosts := s.hostMask(aliases)
-	for _, o := range candidates {
-		if o.hosts&hosts != 0 && s.overlaps(o, aliases) {
-			list = append(list, o)
+	for i, mask := range s.outageHosts[first:end] {
+		if mask.intersects(hosts) && s.overlaps(s.outages[first+i], aliases) {
+			list = append(list, s.outages[first+i])
 		}
 	}
 	return list
@@ -104,7 +102,7 @@ func (s *State) isSubstitute(o *Outage, n *Node) bool {
 func (s *State) hasSubstitute(o *Outage) bool {
 	path, hosts := maskOf(string(o.Path)), s.hostMask(o.Aliases)
 	for _, m := range s.nodeMasks() {
-		if m.paths&path != 0 && m.hosts&hosts != 0 && s.isSubstitute(o, m.node) && s.Node(m.node.Route) == m.node {
+		if m.hosts.intersects(hosts) && m.paths.intersects(path) && s.isSubstitute(o, m.node) && s.Node(m.node.Route) == m.node {
 			return true
 		}
 	}
@@ -138,7 +136,7 @@ func (t applier) startOutages(list []*Outage) {
 	for _, o := range list {
 		t.addOutageEvent(OpOutage.String(), o, o.Worker, "last worker "+o.Cause)
 	}
-	t.putOutages(list)
+	t.putOutages(list...)
 	t.trimOutages()
 }
 

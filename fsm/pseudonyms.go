@@ -134,7 +134,7 @@ func (s *State) Renamed(n Names) *State {
 	})
 	slices.SortFunc(apps, func(a, b AppHold) int { return cmp.Or(cmp.Compare(a.Path, b.Path), cmp.Compare(a.Alias, b.Alias)) })
 	c.putApps(apps)
-	c.putOutages(s.editOutages(n.renameOutage))
+	c.putOutages(s.editOutages(n.renameOutage)...)
 	c.putFloatingHolders(mapSlice(s.floatingHolders(), func(f FloatingIP) FloatingIP {
 		f.Address, f.Holder = n.renameHost(f.Address), n("lb", f.Holder)
 		return f

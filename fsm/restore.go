@@ -259,7 +259,7 @@ func sameWorker(a, b *Node) bool {
 // restoreOutages makes the outages match the backup, except for applications that a worker has.
 func (r *restorePlanner) restoreOutages() {
 	wanted := State{outages: slices.DeleteFunc(slices.Clone(r.backup.outages), r.state.hasSubstitute)}
-	current := State{outages: r.state.outages}
+	current := State{outages: slices.Clone(r.state.outages)}
 	differs := func(p Path) bool { return !slices.EqualFunc(current.OutagesAt(p), wanted.OutagesAt(p), sameOutage) }
 	for _, o := range current.outages {
 		if differs(o.Path) {

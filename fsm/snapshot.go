@@ -157,7 +157,7 @@ func (s *State) readRecord(kind byte, value []byte) error {
 	case kindFloating:
 		return decodeRecord(value, readFloatingHolders, func(list *[]FloatingIP) { s.putFloatingHolders(*list) })
 	case kindOutage:
-		return decodeRecord(value, (*Outage).read, s.appendOutage)
+		return decodeRecord(value, (*Outage).read, func(o *Outage) { s.putOutages(o) })
 	case kindACME:
 		return decodeRecord(value, (*ACMERecord).read, s.putACMERecord)
 	case kindOutcome:

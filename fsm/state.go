@@ -47,6 +47,8 @@ type State struct {
 	applications applicationIndex // shared.applications by context path and host
 
 	outageBytes int        // total size of the outages
+	outageHosts []nameMask // the mask of each outage's aliases, in the same order
+	ownsOutages bool       // see ownOutages; false in any state visible to readers
 	masks       []nodeMask // see nodeMasks; nil in any state visible to readers
 }
 
@@ -131,7 +133,7 @@ func (s *State) freeze() *State {
 	s.tombstonesByTime.freeze()
 	s.orphanedIntents.freeze()
 	s.dedupe.freeze()
-	s.masks = nil
+	s.masks, s.ownsOutages = nil, false
 	return s
 }
 

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"cmp"
 	"slices"
 )
 
@@ -185,39 +184,33 @@ func (s *State) putApps(list []AppHold) {
 	s.sum = s.sum.add(s.apps.sum)
 }
 
-// putOutages adds outages to a copy of the list, which earlier states share. Outages with the same
-// path stay in the order in which they were added.
-func (s *State) putOutages(list []*Outage) {
-	if len(list) == 0 {
-		return
+// ownOutages copies the list of outages, which earlier states share, at most once per entry.
+func (s *State) ownOutages() {
+	if !s.ownsOutages {
+		s.outages, s.outageHosts, s.ownsOutages = slices.Clone(s.outages), slices.Clone(s.outageHosts), true
 	}
-	old := s.outages
-	s.outages = make([]*Outage, 0, len(old)+len(list))
-	for _, o := range slices.SortedStableFunc(slices.Values(list), func(a, b *Outage) int { return cmp.Compare(a.Path, b.Path) }) {
-		_, end := outageRange(old, o.Path)
-		s.outages, old = append(s.outages, old[:end]...), old[end:]
-		s.appendOutage(o)
-	}
-	s.outages = append(s.outages, old...)
 }
 
-// appendOutage adds an outage in place. The caller must keep the list sorted.
-func (s *State) appendOutage(o *Outage) {
-	o.hosts = maskOfAliases(o.Aliases)
-	s.outages = append(s.outages, o)
-	s.outageBytes += o.size()
-	s.sum = s.sum.add(s.digest(kindOutage, "", o.write))
+// putOutages adds outages, each after the others with the same path.
+func (s *State) putOutages(list ...*Outage) {
+	for _, o := range list {
+		s.ownOutages()
+		_, at := outageRange(s.outages, o.Path)
+		s.outages, s.outageHosts = slices.Insert(s.outages, at, o), slices.Insert(s.outageHosts, at, maskOfAliases(o.Aliases))
+		s.outageBytes += o.size()
+		s.sum = s.sum.add(s.digest(kindOutage, "", o.write))
+	}
 }
 
 func (s *State) dropOutages(list []*Outage) {
-	kept := slices.Clone(s.outages)
-	for _, o := range list {
-		first, _ := outageRange(s.outages, o.Path)
-		kept[first+slices.Index(s.outages[first:], o)] = nil
+	for _, o := range slices.Backward(list) { // deleting from the end of a sorted list moves less
+		s.ownOutages()
+		at, _ := outageRange(s.outages, o.Path)
+		at += slices.Index(s.outages[at:], o)
+		s.outages, s.outageHosts = slices.Delete(s.outages, at, at+1), slices.Delete(s.outageHosts, at, at+1)
 		s.outageBytes -= o.size()
 		s.sum = s.sum.sub(s.digest(kindOutage, "", o.write))
 	}
-	s.outages = slices.DeleteFunc(kept, func(o *Outage) bool { return o == nil })
 }
 
 func (s *State) putTombstone(m *domainTombstone) {
