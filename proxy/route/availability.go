@@ -34,7 +34,7 @@ type Unserved struct {
 // clients. The predicate reports whether an enabled context works; it lets the caller apply what other
 // replicas know. The cost is linear in the contexts and rules.
 func (t *Table) Unserved(isAvailable func(Deployment) bool) []Unserved {
-	s := survey{table: t, isAvailable: isAvailable, doubtful: map[string][]string{},
+	s := survey{table: t, isAvailable: isAvailable, doubtful: map[string][]string{}, large: map[*pathGroup]largeGroup{},
 		sites: map[string]site{}, hostClasses: map[string]hostClass{}, outcomes: map[sample]outcome{}, findings: map[findingKey]*Unserved{}, served: map[string]bool{}}
 	s.findDoubtfulPaths()
 	for _, path := range s.doubtful[""] {
@@ -59,6 +59,7 @@ type survey struct {
 	doubtful map[string][]string       // by balancer, or "" for all: the sorted paths that need samples
 	expected map[string][]*expectedApp // by path
 	deployed map[string][]string       // like doubtful, but all paths; see deployedPaths
+	large    map[*pathGroup]largeGroup // the groups that have an index
 
 	sites       map[string]site // by alias set key and route
 	hostClasses map[string]hostClass
@@ -67,6 +68,12 @@ type survey struct {
 	findings map[findingKey]*Unserved
 	order    []*Unserved
 	served   map[string]bool // paths at which a sample was served
+}
+
+// A largeGroup summarizes a pathGroup that has an index.
+type largeGroup struct {
+	doubtful pathGroup // the host groups that do not serve everyone
+	size     int       // the number of all host groups
 }
 
 // A sample is a request without a session, after the rules have been applied.
@@ -98,11 +105,16 @@ func (s *survey) findDoubtfulPaths() {
 		}
 	}
 	s.table.paths.each(func(path string, g *pathGroup) {
-		groups := g.flattened().hostGroups
-		for i := range groups {
-			if p := &groups[i]; !s.servesEveryone(p) {
+		var l largeGroup
+		g.eachHostGroup(func(p *hostGroup) {
+			if l.size++; !s.servesEveryone(p) {
 				add(p.balancer.Name, path)
+				l.doubtful.hostGroups = append(l.doubtful.hostGroups, *p)
 			}
+		})
+		if g.index != nil {
+			l.doubtful.sort()
+			s.large[g] = l
 		}
 	})
 	s.expected = map[string][]*expectedApp{}
@@ -150,10 +162,7 @@ func (s *survey) checkPath(o origin, path string) {
 
 // checkGroup routes samples for a path under the host names of the virtual hosts of g.
 func (s *survey) checkGroup(o origin, g *pathGroup, path string) {
-	groups := g.flattened().hostGroups
-	if g.index != nil && !o.needsContext {
-		groups = s.doubtfulHostGroups(g)
-	}
+	groups := s.hostGroupsToSample(o, g)
 	for i := range groups {
 		p := &groups[i]
 		n := p.candidateAt(0).node
@@ -161,22 +170,17 @@ func (s *survey) checkGroup(o origin, g *pathGroup, path string) {
 	}
 }
 
-// doubtfulHostGroups returns the host groups of a large group that need samples: those that do not
-// serve everyone, or all if one of those also receives the requests for other hosts.
-func (s *survey) doubtfulHostGroups(g *pathGroup) (list []hostGroup) {
-	all := g.flattened().hostGroups
-	for i := range all {
-		switch p := &all[i]; {
-		case s.servesEveryone(p):
-			s.served[g.path] = true
-		case p.aliases.matchesAll:
-			return all
-		default:
-			list = append(list, *p)
-		}
+// hostGroupsToSample returns the host groups of g that need samples. In a large group, they are those
+// that do not serve everyone, unless one of those also receives the requests for other hosts.
+func (s *survey) hostGroupsToSample(o origin, g *pathGroup) []hostGroup {
+	l, isLarge := s.large[g]
+	doubtful := l.doubtful.hostGroups
+	if !isLarge || o.needsContext || slices.ContainsFunc(doubtful, func(p hostGroup) bool { return p.aliases.matchesAll }) {
+		return g.flattened().hostGroups
 	}
-	s.budget -= len(all) / contextsPerSample
-	return list
+	s.served[g.path] = s.served[g.path] || len(doubtful) < l.size
+	s.budget -= l.size / contextsPerSample
+	return doubtful
 }
 
 // check routes the request that clients of the origin send for a path. It returns the action that
@@ -210,19 +214,20 @@ func (s *survey) route(f *Request) outcome {
 		if balancer == "" {
 			return outcome{}
 		}
-		g, deployments := s.matchContexts(f, "", nil)
-		return s.failure(findingKey{balancer: balancer}, g, deployments)
+		g, filter := t.matchGroup(f, "")
+		return s.failure(findingKey{balancer: balancer}, g, s.listContexts(g, &filter, nil))
 	default:
 		return outcome{}
 	}
-	g, deployments := s.matchContexts(f, balancer, d.Balancer)
-	if d.Balancer == nil && d.Why == NoWorker {
+	g, filter := t.matchGroup(f, balancer)
+	if d.Balancer == nil && d.Why == NoWorker { // first, because a host without workers matches the contexts of all others
 		if a := t.missingApp(f, g, balancer); a != nil {
 			key := findingKey{missing: a}
 			s.findings[key] = cmp.Or(s.findings[key], &Unserved{Path: a.path, Outage: a.outage, MinWorkers: a.required})
 			return outcome{failure: s.findings[key]}
 		}
 	}
+	deployments := s.listContexts(g, &filter, d.Balancer)
 	if d.Balancer != nil && slices.ContainsFunc(deployments, func(x Deployment) bool { return x.Enabled && s.isAvailable(x) }) {
 		s.served[d.Path] = true
 		return outcome{served: true}
@@ -230,15 +235,19 @@ func (s *survey) route(f *Request) outcome {
 	return s.failure(findingKey{}, g, deployments)
 }
 
-// matchContexts returns the group that matches f, and those of its contexts that the request's host
-// admits and that belong to the chosen balancer, if there is one. Undeployed contexts are omitted.
-func (s *survey) matchContexts(f *Request, required string, chosen *Balancer) (g *pathGroup, list []Deployment) {
-	var filter contextFilter
-	if g = s.table.findGroup(&filter, f.host, f.Path.Match, required); g == nil {
-		return nil, nil
+// matchGroup returns the group that matches f, without an index, or nil.
+func (t *Table) matchGroup(f *Request, balancer string) (g *pathGroup, filter contextFilter) {
+	if g = t.findGroup(&filter, f.host, f.Path.Match, balancer); g != nil && g.index != nil {
+		g = t.narrowToHost(g, &filter, f)
 	}
-	if g.index != nil {
-		g = s.table.narrowToHost(g, &filter, f)
+	return g, filter
+}
+
+// listContexts returns the contexts of g that the filter admits and that belong to the chosen balancer,
+// if there is one. Undeployed contexts are omitted.
+func (s *survey) listContexts(g *pathGroup, filter *contextFilter, chosen *Balancer) (list []Deployment) {
+	if g == nil {
+		return nil
 	}
 	for i := range g.hostGroups {
 		p := &g.hostGroups[i]
@@ -252,7 +261,7 @@ func (s *survey) matchContexts(f *Request, required string, chosen *Balancer) (g
 		}
 	}
 	s.budget -= len(list) / contextsPerSample
-	return g, list
+	return list
 }
 
 // isUndeployed reports whether c is a lingering context, which has the status stopped if its worker is

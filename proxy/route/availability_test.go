@@ -2,6 +2,7 @@ package route
 
 import (
 	"fmt"
+	"runtime"
 	"slices"
 	"testing"
 
@@ -69,4 +70,54 @@ func TestUnservedAgreesWithDecide(t *testing.T) {
 			}
 		}
 	})
+}
+
+// sitesFixture registers n workers that serve /a, each under its own host name only.
+func sitesFixture(t *testing.T, n int) *fixture {
+	w := newFixture()
+	w.changeSettings(t, func(s *fsm.Settings) { s.MaxWorkers = n })
+	var commands []fsm.Command
+	for i := range n {
+		name := fmt.Sprint("w", i)
+		commands = append(commands, fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: fsm.JVMRoute(name), Config: nodeConfig(10_000 + i)},
+			appCommand(fsm.OpEnable, name, fmt.Sprintf("site%d.example.org", i), "/a"), statusCommand(name, 100))
+	}
+	w.apply(t, commands...)
+	return w
+}
+
+// A host that has lost its last worker matches the contexts of all other hosts, which must not be listed
+// for each outage.
+func TestUnservedIsLinearInOutages(t *testing.T) {
+	bytesPerWorker := func(n int) uint64 {
+		w := sitesFixture(t, n)
+		var expiries []fsm.Command
+		for i := range n / 2 {
+			expiries = append(expiries, fsm.Command{Op: fsm.OpExpire, Route: fsm.JVMRoute(fmt.Sprint("w", 2*i))})
+		}
+		w.apply(t, expiries...)
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		list := w.table.Unserved(func(Deployment) bool { return true })
+		runtime.ReadMemStats(&after)
+		if len(list) != n/2 || slices.ContainsFunc(list, func(u Unserved) bool { return u.Outage == nil || !slices.Equal(u.Hosts, u.Outage.Aliases) }) {
+			t.Fatalf("got %d findings, want one for the host of each of %d outages", len(list), n/2)
+		}
+		return (after.TotalAlloc - before.TotalAlloc) / uint64(n)
+	}
+	if few, many := bytesPerWorker(100), bytesPerWorker(1000); many > 2*few {
+		t.Errorf("Unserved allocates %d bytes per worker with 100 workers, and %d with 1,000", few, many)
+	}
+}
+
+// The hosts that are served are examined once, and are neither copied nor sorted.
+func TestUnservedVisitsWorkingHostsOnce(t *testing.T) {
+	w, calls := sitesFixture(t, 100), map[string]int{}
+	list := w.table.Unserved(func(d Deployment) bool { calls[d.Node.Route]++; return d.Node.Route != "w7" })
+	if len(list) != 1 || !list[0].Partial || !slices.Equal(list[0].Hosts, []string{"site7.example.org"}) {
+		t.Errorf("got %+v, want a partial failure for site7.example.org", list)
+	}
+	if g, _ := w.table.paths.get("/a"); calls["w8"] != 1 || g.index.flat != nil {
+		t.Errorf("a working context was examined %d times, and the group was flattened: %t", calls["w8"], g.index.flat != nil)
+	}
 }

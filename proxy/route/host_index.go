@@ -112,12 +112,21 @@ func (g *pathGroup) flattened() *pathGroup {
 	x := g.index
 	x.flatten.Do(func() {
 		x.flat = &pathGroup{path: g.path, hostGroups: make([]hostGroup, 0, x.exclusive.size+x.open.size)}
-		add := func(_ string, sub *pathGroup) { x.flat.hostGroups = append(x.flat.hostGroups, sub.hostGroups...) }
-		x.exclusive.each(add)
-		x.open.each(add)
+		g.eachHostGroup(func(p *hostGroup) { x.flat.hostGroups = append(x.flat.hostGroups, *p) })
 		x.flat.sort()
 	})
 	return x.flat
+}
+
+// eachHostGroup visits the host groups of g, in no particular order if g has an index.
+func (g *pathGroup) eachHostGroup(visit func(*hostGroup)) {
+	for i := range g.hostGroups {
+		visit(&g.hostGroups[i])
+	}
+	if x := g.index; x != nil {
+		x.exclusive.each(func(_ string, sub *pathGroup) { sub.eachHostGroup(visit) })
+		x.open.each(func(_ string, sub *pathGroup) { sub.eachHostGroup(visit) })
+	}
 }
 
 // lookupMemory is large enough for the subgroups of one host name plus those that serve all hosts.

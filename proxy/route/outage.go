@@ -2,6 +2,7 @@ package route
 
 import (
 	"cmp"
+	"math"
 	"net/http"
 	"slices"
 	"strings"
@@ -18,6 +19,7 @@ import (
 type expectedApp struct {
 	path     string
 	hosts    []string // normalized; empty means all hosts
+	hostBits uint64   // the hostBit of each host that the application can have
 	balancer string   // "" means all balancers
 	outage   *fsm.Outage
 	required int // min_workers; 0 for an outage
@@ -36,17 +38,19 @@ func (e *expectedApps) updateOutages(s *fsm.State) {
 	if len(now) == len(e.source) && unsafe.SliceData(now) == unsafe.SliceData(e.source) {
 		return
 	}
-	old := e.outages
+	// Comparing the lists of pointers avoids reading the unchanged outages.
+	old, compiled, at := e.source, e.outages, 0
 	e.source, e.outages = now, make([]*expectedApp, len(now))
 	for i, o := range now {
-		for len(old) > 0 && old[0].outage != o && old[0].path <= string(o.Path) {
-			old = old[1:]
+		for at < len(old) && old[at] != o && old[at].Path <= o.Path {
+			at++
 		}
-		if len(old) > 0 && old[0].outage == o {
-			e.outages[i], old = old[0], old[1:]
+		if at < len(old) && old[at] == o {
+			e.outages[i] = compiled[at]
+			at++
 			continue
 		}
-		e.outages[i] = &expectedApp{path: string(o.Path), hosts: normalizeAliases(o.Aliases), balancer: o.Balancer, outage: o}
+		e.outages[i] = newExpectedApp(expectedApp{path: string(o.Path), balancer: o.Balancer, outage: o}, o.Aliases)
 	}
 }
 
@@ -55,19 +59,28 @@ func (e *expectedApps) updateRequired(list []fsm.Application) {
 	e.required = nil
 	for i := range list {
 		if a := &list[i]; a.MinWorkers > 0 {
-			e.required = append(e.required, &expectedApp{path: a.Context, hosts: normalizeAliases(a.Hosts), balancer: a.Balancer, required: a.MinWorkers})
+			e.required = append(e.required, newExpectedApp(expectedApp{path: a.Context, balancer: a.Balancer, required: a.MinWorkers}, a.Hosts))
 		}
 	}
 	slices.SortStableFunc(e.required, func(a, b *expectedApp) int { return cmp.Compare(a.path, b.path) })
 }
 
-func normalizeAliases(aliases []string) []string {
-	names := make([]string, len(aliases))
+// newExpectedApp returns a with the given hosts.
+func newExpectedApp(a expectedApp, aliases []string) *expectedApp {
+	a.hosts = make([]string, len(aliases))
 	for i, alias := range aliases {
-		names[i] = normalizeAlias(alias)
+		a.hosts[i] = normalizeAlias(alias)
+		a.hostBits |= hostBit(a.hosts[i])
 	}
-	return names
+	if len(aliases) == 0 || slices.ContainsFunc(a.hosts, func(h string) bool { return h == "*" || strings.HasPrefix(h, ".") }) {
+		a.hostBits = math.MaxUint64
+	}
+	return &a
 }
+
+// hostBit hashes a host name to one bit. Thousands of hosts can have an outage at the same path, and
+// comparing bits is much faster than comparing their names.
+func hostBit(host string) uint64 { return 1 << (hashOf(host) % 64) }
 
 func (e *expectedApps) isEmpty() bool { return len(e.outages)+len(e.required) == 0 }
 
@@ -85,9 +98,17 @@ func (t *Table) missingApp(f *Request, g *pathGroup, balancer string) *expectedA
 			}
 		}
 		for _, list := range [...][]*expectedApp{t.expected.outages, t.expected.required} {
-			i, _ := slices.BinarySearchFunc(list, path, func(a *expectedApp, path string) int { return strings.Compare(a.path, path) })
-			for ; i < len(list) && list[i].path == path; i++ {
-				if a := list[i]; (balancer == "" || a.balancer == "" || a.balancer == balancer) && t.takesPrecedence(a, f.host, g) {
+			first, found := slices.BinarySearchFunc(list, path, func(a *expectedApp, path string) int { return strings.Compare(a.path, path) })
+			if !found {
+				continue
+			}
+			end, _ := slices.BinarySearchFunc(list, path, func(a *expectedApp, path string) int { return cmp.Or(strings.Compare(a.path, path), -1) })
+			bits := hostBit(f.host)
+			if _, known := t.aliasForHost(f.host); list[first].outage != nil && (g == nil || len(path) > len(g.path)) && t.ignoresHost(known) {
+				bits = math.MaxUint64
+			}
+			for _, a := range list[first:end] {
+				if a.hostBits&bits != 0 && (balancer == "" || a.balancer == "" || a.balancer == balancer) && t.takesPrecedence(a, f.host, g) {
 					return a
 				}
 			}
@@ -117,10 +138,17 @@ func (t *Table) takesPrecedence(a *expectedApp, host string, g *pathGroup) bool 
 	}
 	_, known := t.aliasForHost(host)
 	if !matchesHost(a.hosts, host) {
-		return longer && (t.useAlias == aliasAuto && !known || slices.Contains(a.hosts, "*"))
+		return longer && (t.ignoresHost(known) || slices.Contains(a.hosts, "*"))
 	}
 	// If the host disappeared with the last worker, g may be another host's application.
-	return longer || !known && !slices.ContainsFunc(g.hostGroups, func(p hostGroup) bool { return p.aliases.matchesAll })
+	_, hasCatchAll := t.aliases.get("*")
+	return longer || !known && !(hasCatchAll && slices.ContainsFunc(g.hostGroups, func(p hostGroup) bool { return p.aliases.matchesAll }))
+}
+
+// ignoresHost reports whether a request can go to a virtual host that lacks its host name. The argument
+// is true if some worker has that name.
+func (t *Table) ignoresHost(known bool) bool {
+	return t.useAlias == aliasNever || t.useAlias == aliasAuto && !known
 }
 
 // respondMissing sets d to the response for an expected application without workers.

@@ -69,8 +69,8 @@ func (a availability) unserved() (list []unservedApp) {
 	everywhere := map[string]bool{}
 	for _, replica := range slices.Sorted(maps.Keys(replicas)) {
 		for _, u := range a.table.Unserved(func(d route.Deployment) bool {
-			r := fsm.JVMRoute(d.Node.Route)
-			return a.isUsable(r) && !slices.Contains(a.workers[r].cutOff, replica)
+			w := a.workers[fsm.JVMRoute(d.Node.Route)]
+			return w != nil && w.usable && !slices.Contains(w.cutOff, replica)
 		}) {
 			key := u.Path + " " + u.Rule + " " + strings.Join(u.Hosts, " ")
 			if replica == "" {
