@@ -11,7 +11,7 @@ import (
 
 // Compile builds the routing table for a state.
 func Compile(s *fsm.State, o Options) *Table {
-	t := &Table{options: o, roundRobin: new(roundRobinState), removed: new(removedContexts)}
+	t := &Table{options: o, ordered: new(nodeList), roundRobin: new(roundRobinState), removed: new(removedContexts)}
 	b := builder{Table: t, cow: new(cowToken)}
 	b.state, b.maintenance = s, t.maintenance.updatedFor(s)
 	b.expected.updateOutages(s)
@@ -134,6 +134,7 @@ func (b *builder) setNode(r fsm.JVMRoute, n *fsm.Node) {
 		if had {
 			b.replaceEntries(old, &worker{node: old.node})
 			b.nodes.remove(b.cow, string(r))
+			b.ordered = new(nodeList)
 			old.node.update(old.node.markRemoved)
 			b.updateAffinityCookie(old, &worker{})
 			if old.node.Weight() != fsm.DefaultWeight {
@@ -145,10 +146,10 @@ func (b *builder) setNode(r fsm.JVMRoute, n *fsm.Node) {
 	next := &worker{}
 	switch {
 	case !had:
-		next.node = newNode(n, b.roundRobin, newRouteCounters(r, b.removed))
+		next.node, b.ordered = newNode(n, b.roundRobin, newRouteCounters(r, b.removed)), new(nodeList)
 		old = &worker{node: next.node}
 	case old.node.Number != n.Number:
-		next.node = newNode(n, b.roundRobin, old.node.counters)
+		next.node, b.ordered = newNode(n, b.roundRobin, old.node.counters), new(nodeList)
 		old.node.update(old.node.markRemoved)
 	default:
 		next.node = old.node

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
@@ -28,6 +29,7 @@ type Table struct {
 	paths          trie[*pathGroup]    // by context path
 	depths         []int32             // depths[i] is the number of context paths with i+1 segments; no trailing zeros
 	nodes          trie[*worker]       // by route; includes removed nodes until the state deletes them
+	ordered        *nodeList           // shared by the tables that have the same Nodes
 	aliases        trie[*aliasSetKeys] // for each host name, the alias sets that contain it
 	wildcardCount  int                 // number of wildcard names in all alias sets
 	exclusiveCount int                 // number of vhosts that serve only the hosts that they list
@@ -104,20 +106,30 @@ func (t *Table) Record(r fsm.JVMRoute) *fsm.Node {
 
 // Nodes returns all nodes that are not removed, in order of registration.
 func (t *Table) Nodes() []*Node {
-	return t.sortedNodes(make([]*Node, 0, t.nodes.size), func(*Node) bool { return true })
+	return t.appendNodes(make([]*Node, 0, t.nodes.size), func(*Node) bool { return true })
 }
 
-// NodesThat is like Nodes, but returns only the nodes that satisfy the predicate. It is faster than
-// filtering the result of Nodes, because it sorts only the matches.
-func (t *Table) NodesThat(is func(*Node) bool) []*Node { return t.sortedNodes(nil, is) }
+// NodesThat is like Nodes, but returns only the nodes that satisfy the predicate.
+func (t *Table) NodesThat(is func(*Node) bool) []*Node { return t.appendNodes(nil, is) }
 
-func (t *Table) sortedNodes(list []*Node, is func(*Node) bool) []*Node {
-	t.nodes.each(func(_ string, w *worker) {
-		if w.node.class()&classRemoved == 0 && is(w.node) {
-			list = append(list, w.node)
-		}
+// A nodeList holds the Nodes of Table.nodes in order of registration, and is built on first use. A
+// replica visits all nodes several times per second, and a list is much faster to walk than a trie.
+type nodeList struct {
+	build sync.Once
+	nodes []*Node
+}
+
+func (t *Table) appendNodes(list []*Node, is func(*Node) bool) []*Node {
+	all := t.ordered
+	all.build.Do(func() {
+		t.nodes.each(func(_ string, w *worker) { all.nodes = append(all.nodes, w.node) })
+		slices.SortFunc(all.nodes, func(a, b *Node) int { return cmp.Compare(a.Number, b.Number) })
 	})
-	slices.SortFunc(list, func(a, b *Node) int { return cmp.Compare(a.Number, b.Number) })
+	for _, n := range all.nodes {
+		if n.class()&classRemoved == 0 && is(n) {
+			list = append(list, n)
+		}
+	}
 	return list
 }
 

@@ -2,6 +2,7 @@ package route
 
 import (
 	"encoding/binary"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -262,4 +263,30 @@ func TestLingeringContextsShareAliases(t *testing.T) {
 	if d := Decide(w.table, pathRequest("/2", "JSESSIONID=1.w1")); d.Node == nil || d.Path != "/2" {
 		t.Errorf("%+v", d)
 	}
+}
+
+// Nodes follows every registration and deletion, and other updates do not make it sort the nodes again.
+func TestNodeListIsRebuiltOnlyForNewNodes(t *testing.T) {
+	w := newFixture()
+	want := func(step string, routes ...string) {
+		t.Helper()
+		var got []string
+		for _, n := range w.table.Nodes() {
+			got = append(got, n.Route)
+		}
+		if !slices.Equal(got, routes) {
+			t.Errorf("after %s: got nodes %q, want %q", step, got, routes)
+		}
+	}
+	w.start(t, 2, "a", 100, "/")
+	want("the first registration", "w2")
+	w.start(t, 1, "a", 100, "/")
+	want("the second registration", "w2", "w1")
+	list := w.table.ordered
+	w.apply(t, statusCommand("w1", 50), appCommand(fsm.OpEnable, "w1", "a", "/shop"), fsm.Command{Op: fsm.OpExpire, Route: "w2"})
+	if want("a removal", "w1"); w.table.ordered != list {
+		t.Error("the list was rebuilt for the same nodes")
+	}
+	w.start(t, 2, "a", 100, "/")
+	want("the return of a worker", "w1", "w2")
 }
