@@ -23,6 +23,7 @@ type peerState struct {
 	report       Report    // the most recent report
 	reported     time.Time // when that report was received
 	notBefore    time.Time // the earliest time at which that report can have been created
+	fetched      time.Time // when the peer last fetched the local report
 	down         bool      // whether the peer has been logged as unreachable
 
 	skew      time.Duration // how far the peer's clock is off, at least; positive if it is ahead

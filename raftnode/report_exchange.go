@@ -19,31 +19,41 @@ func (r *Replica) exchangeReports(ctx context.Context) {
 	w := &peerMonitor{r: r}
 	defer w.saveKnownPeers()
 	for {
-		began := time.Now()
-		r.Ask(ctx)
+		began, every, sendTo := time.Now(), reportInterval, r.lacksReport
+		select {
+		case <-r.bootstrapper.done:
+		default:
+			every, sendTo = bootstrapInterval, always
+		}
+		r.exchangeWithAll(ctx, r.peerIDs(), sendTo)
 		if ctx.Err() != nil {
 			return
 		}
 		w.update(time.Now())
-		every := time.Second
-		select {
-		case <-r.bootstrapper.done:
-		default:
-			every = bootstrapInterval
-		}
 		if syncutil.Sleep(ctx, every-time.Since(began)) != nil {
 			return
 		}
 	}
 }
 
+// lacksReport reports whether the periodic exchange must bring a peer this replica's report. Normally
+// it need not, because the peer fetches the report in its own exchange, and a report lists every worker.
+func (r *Replica) lacksReport(id string) bool {
+	c, _ := r.peers.snapshotOf(id)
+	return time.Since(c.fetched) > reportInterval*5/4
+}
+
+func always(string) bool { return true }
+
 // Ask exchanges reports with all known peers concurrently. It returns after at most a second, or
 // when ctx is done. Members then returns the new reports, and the previous report for any peer that
 // did not respond.
-func (r *Replica) Ask(ctx context.Context) { r.exchangeWithAll(ctx, r.peerIDs()) }
+func (r *Replica) Ask(ctx context.Context) { r.exchangeWithAll(ctx, r.peerIDs(), always) }
 
-// reportTimeout limits one round trip to a peer.
-const reportTimeout = time.Second
+const (
+	reportInterval = time.Second
+	reportTimeout  = time.Second // limits one round trip to a peer
+)
 
 // minResponseWait is the minimum time that a peer must have had to respond before a timeout counts
 // as its failure.
@@ -52,18 +62,21 @@ const minResponseWait = 250 * time.Millisecond
 // AskPresent is like Ask, but skips the peers whose last exchange failed, so that the caller does
 // not wait for a timeout. The periodic Ask detects a recovered peer within a second.
 func (r *Replica) AskPresent(ctx context.Context) {
-	r.exchangeWithAll(ctx, slices.DeleteFunc(r.peerIDs(), r.peers.lastCallFailed))
+	r.exchangeWithAll(ctx, slices.DeleteFunc(r.peerIDs(), r.peers.lastCallFailed), always)
 }
 
-func (r *Replica) exchangeWithAll(ctx context.Context, ids []string) {
-	if len(ids) == 0 {
-		return
-	}
+// exchangeWithAll fetches the reports of the given peers. Those that the predicate rejects receive an
+// empty report in return, which every version ignores.
+func (r *Replica) exchangeWithAll(ctx context.Context, ids []string, sendTo func(id string) bool) {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	mine := r.localReport()
+	full := sync.OnceValue(r.localReport)
 	var wg sync.WaitGroup
 	for _, id := range ids {
+		var mine Report
+		if sendTo(id) {
+			mine = full()
+		}
 		wg.Go(func() { r.exchangeWith(ctx, id, mine) })
 	}
 	wg.Wait()

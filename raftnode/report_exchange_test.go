@@ -5,6 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"runtime/debug"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -77,4 +80,33 @@ func TestTrafficOmitsUnavailablePeers(t *testing.T) {
 	eventually(t, "the older one asks both others", func() bool { return len(lb3.Traffic(t.Context())) == 2 })
 	c.stop(lb2)
 	eventually(t, "nobody answers", func() bool { return len(lb1.Traffic(t.Context())) == 0 })
+}
+
+// A report lists every worker, so the periodic exchange does not also send it to peers that fetch it.
+func TestReportIsNotSentToPeersThatFetchIt(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	var fetchesSinceSending atomic.Int64
+	c := newTestCluster(t, nil)
+	observed := c.start("lb1", func(c *Config) {
+		c.Report = func() Report {
+			if stack := string(debug.Stack()); strings.Contains(stack, "exchangeReports") {
+				fetchesSinceSending.Store(0)
+			} else if strings.Contains(stack, "rpcHandler") {
+				fetchesSinceSending.Add(1)
+			}
+			return Report{Ready: true}
+		}
+	})
+	peer := c.start("lb2")
+	c.awaitReady(observed, peer, c.start("lb3"))
+	eventually(t, "three rounds without sending the report", func() bool { return fetchesSinceSending.Load() >= 6 })
+
+	observed.exchangeWith(t.Context(), peer.ID(), Report{})
+	if known, _ := peer.peers.snapshotOf(observed.ID()); !known.report.Ready {
+		t.Errorf("the empty report has replaced the real one: %+v", known.report)
+	}
+
+	c.kill(peer)
+	eventually(t, "sending the report to a peer that no longer fetches it", func() bool { return fetchesSinceSending.Load() == 0 })
 }

@@ -71,10 +71,11 @@ func (r *Replica) rpcHandler() http.Handler {
 	mux.HandleFunc("POST /v1/remove", r.leaderHandler(operatorHandler((*leadership).removeMember)))
 	mux.HandleFunc("POST /v1/transfer", r.leaderHandler(operatorHandler((*leadership).transferTo)))
 	mux.HandleFunc("POST /v1/report", jsonHandler(func(caller string, theirs Report) (Report, error) {
+		now := time.Now()
 		if theirs.ID == caller {
-			now := time.Now()
 			r.peers.recordReport(theirs, now.Add(-reportTimeout), now)
 		}
+		r.peers.update(caller, func(c *peerState) { c.fetched = now })
 		return r.localReport(), nil
 	}))
 	mux.HandleFunc("POST /v1/worker", jsonHandler(func(_ string, q workerQuery) (Report, error) { return r.cfg.WorkerReport(q.Route, q.Context), nil }))
