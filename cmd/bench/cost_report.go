@@ -61,7 +61,7 @@ func (c cost) byPackage() map[string]int {
 		name, _, _ = strings.Cut(name, "[") // type arguments contain other packages
 		dir := name[:strings.LastIndexByte(name, '/')+1]
 		base, _, qualified := strings.Cut(name[len(dir):], ".")
-		if !qualified {
+		if !qualified && name != "???" { // cachegrind's name for code without symbols
 			base = "runtime" // assembly routines such as aeshashbody
 		}
 		packages[dir+base] += n

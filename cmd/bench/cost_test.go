@@ -25,6 +25,9 @@ func TestCostIsTheDifferenceBetweenTwoRuns(t *testing.T) {
 	if want := map[string]int{"runtime": 20, "proxy/http1": 50}; got.Total != 70 || !maps.Equal(got.byPackage(), want) {
 		t.Errorf("got %d instructions in %v, want 70 in %v", got.Total, got.byPackage(), want)
 	}
+	if stripped := (cost{Functions: map[string]int{"???": 70}}).byPackage(); stripped["???"] != 70 {
+		t.Errorf("code without symbols was attributed to %v", stripped)
+	}
 	var listing strings.Builder
 	got.print(&listing, cost{Total: 130, Functions: map[string]int{"proxy.removed": 60}}, 1)
 	if !strings.Contains(listing.String(), "largest changes\n       0      -60  proxy.removed\n\n") {
