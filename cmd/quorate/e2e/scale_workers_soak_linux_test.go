@@ -10,8 +10,9 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"strings"
+	"slices"
 	"sync"
+	"testing"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -20,122 +21,199 @@ import (
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
-// A workerScenario takes many workers through their life cycle.
-type workerScenario struct {
-	name     string
-	context  func(worker int) string
-	replicas int
-	senders  int // number of workers that send messages concurrently
+// noHealthChecks keeps health checks from adding to the cost of an operation. Their cost is measured by
+// TestSoakScaleWithHealthChecks.
+const noHealthChecks = "probe: none"
+
+var (
+	registration = []string{"CONFIG /", "ENABLE-APP /", "STATUS /"}
+	shutdown     = []string{"DISABLE-APP /", "STOP-APP /", "REMOVE-APP /", "REMOVE-APP /*"}
+)
+
+func ownContext(worker int) string { return fmt.Sprintf("/app%d", worker) }
+func sharedContext(int) string     { return "/shop" }
+
+func TestSoakScaleWorkers(t *testing.T) {
+	t.Run("own context", func(t *testing.T) { startScaleFleet(t, 1, noHealthChecks, ownContext).compareLifeCycle() })
+	t.Run("shared context", func(t *testing.T) { startScaleFleet(t, 1, noHealthChecks, sharedContext).compareLifeCycle() })
+	t.Run("three replicas", func(t *testing.T) { startScaleFleet(t, 3, noHealthChecks, ownContext).compareLifeCycle() })
 }
 
-// registerWithChecks measures the registration with the default health checks. The checks of the
-// workers that are already registered count towards it, so the result needs a quiet machine.
-func (s workerScenario) registerWithChecks(m *costMeter) {
-	m.start(localcluster.Config{Replicas: s.replicas, Set: []string{fmt.Sprintf("shared.limits.workers=%d", m.size)}})
-	f := startScaleFleet(m, s)
-	m.measure("registration", func() { f.send("CONFIG /", "ENABLE-APP /", "STATUS /") })
-	m.measureIdle()
+// This test has one replica, because three that check 10,000 workers need more than two cores.
+func TestSoakScaleWithHealthChecks(t *testing.T) {
+	f := startScaleFleet(t, 1, "", ownContext)
+	f.listen()
+	f.compareFirstRegistration()
 }
 
-func (s workerScenario) runLifeCycle(m *costMeter) {
-	m.start(localcluster.Config{Replicas: s.replicas, Set: []string{fmt.Sprintf("shared.limits.workers=%d", m.size), noPeriodicChecks}})
-	f := startScaleFleet(m, s)
-	admin := m.Replicas[0].Admin
+// A scaleFleet sends the messages of the workers of both clusters. Each worker has its own loopback
+// address and its own host name.
+type scaleFleet struct {
+	*scalePair
+	context func(worker int) string
+	load    int
+	sampled map[*scaleCluster]int // the number of scatteredWorkers that the last compareMessages has used
+}
 
-	m.measure("registration", func() { f.send("CONFIG /", "ENABLE-APP /", "STATUS /") })
-	f.awaitWorkers(m.size)
-	m.measureIdle()
-	m.measureRestart()
-	m.measureEqualWork("STATUS, unchanged", 1, func() { f.send("STATUS /") })
-	m.measureEqualWork("STATUS, new load factor", 1, func() { f.load = f.load%100 + 1; f.send("STATUS /") })
-	m.measure("INFO and CONFIG, unchanged", func() { f.send("INFO /", "CONFIG /") })
-	m.measureRepeated("quorate status", func() { m.command("status", "--addr", admin) })
-	m.measureRepeated("quorate workers", func() { m.command("workers", "--addr", admin) })
-	m.measureRepeated("quorate contexts", func() { m.command("contexts", "--addr", admin) })
-	m.measureMetrics()
-	m.measurePages("/", "/workers", "/workers?by=context", "/workers/w7", "/applications", "/time", "/mod_cluster-manager")
-	m.measureTrafficHistory()
-	m.measureReplay()
+func startScaleFleet(t *testing.T, replicas int, health string, context func(int) string) *scaleFleet {
+	return &scaleFleet{startScalePair(t, replicas, health), context, 100, map[*scaleCluster]int{}}
+}
 
-	m.measure("graceful shutdown", func() { f.send("DISABLE-APP /", "STOP-APP /", "REMOVE-APP /", "REMOVE-APP /*") })
-	f.awaitWorkers(0)
-	m.measure("registration after INFO", func() { f.send("INFO /", "CONFIG /", "ENABLE-APP /", "STATUS /") })
+func (f *scaleFleet) compareFirstRegistration() {
+	used := f.sendFromAll(registration, nil)
+	f.awaitWorkers(func(c *scaleCluster) int { return c.size })
+	f.compareIdle("idle, per second")
+	f.checkTransition("registration", used, maxTransitionRatio)
+}
 
-	f.stop()
-	m.restart("upstream.health.interval=20s")
-	e2ekit.WaitFor(m.t, e2ekit.Timeout, "all workers to be unreachable", func() error {
-		time.Sleep(time.Second)
-		for _, r := range m.Status(0).Replicas {
-			if r.UnreachableWorkers < m.size {
-				return fmt.Errorf("%s reports %d", r.Name, r.UnreachableWorkers)
+func (f *scaleFleet) compareLifeCycle() {
+	f.compareFirstRegistration()
+	f.compareMessages("STATUS, unchanged", concurrentSenders, "STATUS /")
+	f.compareMessages("STATUS, new load factor", concurrentSenders, newLoad)
+	f.compareMessages("INFO and CONFIG, unchanged", concurrentSenders, "INFO /", "CONFIG /")
+	f.compareMessages("redeployment, one at a time", 1, slices.Concat(shutdown, registration)...)
+	f.compareCommands("", "status", "workers", "contexts")
+	f.comparePages("/metrics", "/", "/workers", "/workers?by=context", "/workers/w7", "/applications", "/time", "/mod_cluster-manager")
+	f.compareTrafficHistory()
+	if len(f.clusters[0].Replicas) == 1 { // the archive does not depend on the number of replicas
+		f.compareReplay()
+	}
+
+	f.checkTransition("graceful shutdown", f.sendFromAll(shutdown, nil), maxTransitionRatio)
+	f.awaitWorkers(func(*scaleCluster) int { return 0 })
+	f.checkTransition("registration after shutdown", f.sendFromAll(registration, nil), maxTransitionRatio)
+
+	f.compareExpiry()
+	f.compareCommands(", all expired", "status")
+	f.compareMessages("registration after expiry, one at a time", 1, registration...)
+	f.each(func(c *scaleCluster) { f.send(c, scatteredWorkers(c, 0, f.sampled[c]), concurrentSenders, shutdown) })
+	used := f.sendFromAll(registration, func() { f.compareCommands(", half expired", "status") })
+	f.checkTransition("registration after expiry", used, maxTransitionRatio)
+	f.compareRestart()
+}
+
+// compareTrafficHistory checks what the console pages take from a five-second cache.
+func (f *scaleFleet) compareTrafficHistory() {
+	const path = "/api/v1/traffic"
+	uncached := scan
+	uncached.before = func(c *scaleCluster) {
+		if c == f.clusters[0] { // this wait serves both clusters
+			time.Sleep(5100 * time.Millisecond)
+		}
+	}
+	f.compare("GET "+path, uncached, func(c *scaleCluster) { c.get(path) })
+}
+
+// compareExpiry lets the replicas find that no worker is listening, and then remove the workers.
+func (f *scaleFleet) compareExpiry() {
+	f.each(func(c *scaleCluster) { c.setHealth("interval: 10s") })
+	f.each(func(c *scaleCluster) {
+		e2ekit.WaitFor(f.t, 2*e2ekit.Timeout, "all workers to be unreachable", func() error {
+			for _, r := range c.Status(0).Replicas {
+				if r.UnreachableWorkers < c.size {
+					time.Sleep(time.Second)
+					return fmt.Errorf("%s reports %d", r.Name, r.UnreachableWorkers)
+				}
+			}
+			return nil
+		})
+		c.setHealth("interval: 24h")
+	})
+	reachableIdle := [2]float64{f.clusters[0].idle, f.clusters[1].idle}
+	f.compareIdle("idle, per second, all unreachable")
+	f.compareCommands(", all unreachable", "status", "workers")
+
+	var used [2]usage
+	for i, c := range f.clusters {
+		last := 0 // workers expire in the order of their routes
+		for worker := range c.size {
+			if fmt.Sprint(worker) > fmt.Sprint(last) {
+				last = worker
 			}
 		}
-		return nil
+		used[i] = c.measure(func(*scaleCluster) {
+			c.setHealth("interval: 24h, remove_after: 1s")
+			e2ekit.WaitFor(f.t, 2*e2ekit.Timeout, "the last worker to expire", func() error {
+				time.Sleep(100 * time.Millisecond)
+				if _, rejected := errors.AsType[rejection](f.sendFrom(c, last, []string{"PING /"})); !rejected {
+					return errors.New("it is registered")
+				}
+				return nil
+			})
+		})
+	}
+	f.awaitWorkers(func(*scaleCluster) int { return 0 })
+	f.checkTransition("expiry", used, maxScanRatio)
+	f.each(func(c *scaleCluster) { c.setHealth(noHealthChecks) })
+	f.clusters[0].idle, f.clusters[1].idle = reachableIdle[0], reachableIdle[1]
+}
+
+// concurrentSenders is enough for the leader to commit commands in batches.
+const concurrentSenders = 16
+
+// compareMessages checks the messages of a few workers, whose number is the same in both clusters. With
+// one sender, each command has a log entry of its own. A run is short, so that some runs fall between
+// the periodic tasks of the replicas.
+func (f *scaleFleet) compareMessages(operation string, senders int, messages ...string) {
+	f.t.Helper()
+	s := sampling{limit: maxMessageRatio, samples: 30, items: 2*senders - 1}
+	clear(f.sampled)
+	f.compare(operation, s, func(c *scaleCluster) {
+		f.send(c, scatteredWorkers(c, f.sampled[c], s.items), senders, messages)
+		f.sampled[c] += s.items
 	})
-	m.measureRepeated("quorate status, all unreachable", func() { m.command("status", "--addr", admin) })
-	m.measureRepeated("quorate workers, all unreachable", func() { m.command("workers", "--addr", admin) })
-
-	m.restart("upstream.health.interval=20s", "upstream.health.remove_after=2s")
-	m.measure("expiry", func() { f.awaitWorkers(0) })
-	f.listen()
-	m.restart(noPeriodicChecks)
-	m.measure("registration after expiry", func() { f.send("CONFIG /", "ENABLE-APP /", "STATUS /") })
 }
 
-// A scaleFleet is a set of workers that share one web server. Each has its own loopback address.
-type scaleFleet struct {
-	workerScenario
-	m    *costMeter
-	load int
-	stop func()
-}
-
-func startScaleFleet(m *costMeter, s workerScenario) *scaleFleet {
-	f := &scaleFleet{workerScenario: s, m: m, load: 100}
-	f.listen()
-	return f
-}
-
-// scaleWorkerPort is outside the ephemeral port range, so that no outgoing connection can occupy it.
-const scaleWorkerPort = 8080
-
-func scaleWorkerIP(worker int) netip.Addr {
-	return netip.AddrFrom4([4]byte{127, 77, byte(worker / 250), byte(1 + worker%250)})
-}
-
-func (f *scaleFleet) listen() {
-	server := &http.Server{Handler: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
-	var group sync.WaitGroup
-	f.stop = func() {
-		server.Close()
-		group.Wait()
+// scatteredWorkers returns a part of a sequence that visits all workers in no particular order.
+func scatteredWorkers(c *scaleCluster, skip, count int) (workers []int) {
+	const prime = 7919
+	for i := range count {
+		workers = append(workers, (skip+i)*prime%c.size)
 	}
-	f.m.t.Cleanup(f.stop)
-	for worker := range f.m.size {
-		l, err := net.Listen("tcp", netip.AddrPortFrom(scaleWorkerIP(worker), scaleWorkerPort).String())
-		f.m.Must(err)
-		group.Go(func() { server.Serve(l) })
+	return workers
+}
+
+// sendFromAll makes all workers send the messages, a tenth of each cluster at a time. It calls halfway,
+// which can be nil, when half of them have done so.
+func (f *scaleFleet) sendFromAll(messages []string, halfway func()) (total [2]usage) {
+	const steps = 10
+	for step := range steps {
+		if step == steps/2 && halfway != nil {
+			halfway()
+		}
+		for i, c := range f.clusters {
+			workers := scatteredWorkers(c, c.size*step/steps, c.size*(step+1)/steps-c.size*step/steps)
+			used := c.measure(func(*scaleCluster) { f.send(c, workers, concurrentSenders, messages) })
+			total[i] = usage{total[i].cpu + used.cpu, total[i].elapsed + used.elapsed}
+		}
 	}
+	return total
 }
 
 // send makes each worker send the messages, given as method and target, on a connection from its own
 // address. A worker starts over after an error, which a busy host can cause.
-func (f *scaleFleet) send(messages ...string) {
+func (f *scaleFleet) send(c *scaleCluster, workers []int, senders int, messages []string) {
 	var group errgroup.Group
-	group.SetLimit(f.senders)
-	for worker := range f.m.size {
+	group.SetLimit(senders)
+	f.load = f.load%97 + 1
+	for _, worker := range workers {
 		group.Go(func() error {
 			ctx, cancel := e2ekit.TimeoutContext()
 			defer cancel()
-			return localcluster.Wait(ctx, "the messages to be accepted", func() error { return f.sendFrom(worker, messages) })
+			return localcluster.Wait(ctx, "the messages to be accepted", func() error { return f.sendFrom(c, worker, messages) })
 		})
 	}
-	f.m.Must(group.Wait())
+	c.Must(group.Wait())
 }
 
-func (f *scaleFleet) sendFrom(worker int, messages []string) error {
+// A rejection is the text of an MCMP error reply.
+type rejection string
+
+func (r rejection) Error() string { return string(r) }
+
+func (f *scaleFleet) sendFrom(c *scaleCluster, worker int, messages []string) error {
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: scaleWorkerIP(worker).AsSlice()}}
-	conn, err := dialer.Dial("tcp", f.m.Replicas[worker%f.replicas].MCMP)
+	conn, err := dialer.Dial("tcp", c.Replicas[worker%len(c.Replicas)].MCMP)
 	if err != nil {
 		return err
 	}
@@ -149,7 +227,7 @@ func (f *scaleFleet) sendFrom(worker int, messages []string) error {
 			_, err = io.Copy(io.Discard, reply.Body)
 		}
 		if err == nil && reply.StatusCode != http.StatusOK {
-			err = errors.New(reply.Header.Get("Mess"))
+			err = rejection(reply.Header.Get("Mess"))
 		}
 		if err != nil {
 			return fmt.Errorf("%s %s: %w", message, body, err)
@@ -158,29 +236,59 @@ func (f *scaleFleet) sendFrom(worker int, messages []string) error {
 	return nil
 }
 
+// newLoad is a STATUS whose load factor differs from that of earlier calls of send. The target has no
+// meaning to the replica.
+const newLoad = "STATUS /changed"
+
 func (f *scaleFleet) body(worker int, message string) string {
 	route := fmt.Sprintf("JVMRoute=w%d", worker)
-	switch {
-	case message == "INFO /":
+	switch message {
+	case "INFO /":
 		return ""
-	case message == "CONFIG /":
+	case "CONFIG /":
 		return fmt.Sprintf("%s&Host=%s&Port=%d&Type=http", route, scaleWorkerIP(worker), scaleWorkerPort)
-	case message == "STATUS /":
+	case "STATUS /":
+		return route + "&Load=100"
+	case newLoad:
 		return fmt.Sprintf("%s&Load=%d", route, f.load)
-	case strings.HasSuffix(message, "*"):
+	case "PING /", "REMOVE-APP /*":
 		return route
 	}
 	return fmt.Sprintf("%s&Alias=site%d.example.org&Context=%s", route, worker, f.context(worker))
 }
 
-// awaitWorkers waits until the given number of workers is registered. It polls rarely, because the
-// status itself takes CPU time.
-func (f *scaleFleet) awaitWorkers(want int) {
-	e2ekit.WaitFor(f.m.t, 5*e2ekit.Timeout, fmt.Sprintf("%d workers", want), func() error {
-		if got := f.m.Status(0).Workers.Total; got != want {
-			time.Sleep(2 * time.Second)
-			return fmt.Errorf("there are %d", got)
-		}
-		return nil
+// scaleWorkerPort is outside the ephemeral port range, so that no outgoing connection can occupy it.
+const scaleWorkerPort = 8080
+
+func scaleWorkerIP(worker int) netip.Addr {
+	return netip.AddrFrom4([4]byte{127, 77, byte(worker / 250), byte(1 + worker%250)})
+}
+
+// listen starts one web server on the addresses of all workers.
+func (f *scaleFleet) listen() {
+	server := &http.Server{Handler: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
+	var group sync.WaitGroup
+	f.t.Cleanup(func() {
+		server.Close()
+		group.Wait()
+	})
+	large := f.clusters[1]
+	for worker := range large.size {
+		l, err := net.Listen("tcp", netip.AddrPortFrom(scaleWorkerIP(worker), scaleWorkerPort).String())
+		large.Must(err)
+		group.Go(func() { server.Serve(l) })
+	}
+}
+
+// awaitWorkers waits until each cluster has the given number of workers.
+func (f *scaleFleet) awaitWorkers(want func(*scaleCluster) int) {
+	f.each(func(c *scaleCluster) {
+		e2ekit.WaitFor(f.t, e2ekit.Timeout, fmt.Sprintf("%d workers", want(c)), func() error {
+			if got := c.Status(0).Workers.Total; got != want(c) {
+				time.Sleep(time.Second) // the status itself takes CPU time
+				return fmt.Errorf("there are %d", got)
+			}
+			return nil
+		})
 	})
 }

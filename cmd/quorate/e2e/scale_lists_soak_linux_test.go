@@ -1,0 +1,90 @@
+//go:build soak
+
+package e2e
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+func TestSoakScaleRules(t *testing.T) {
+	for _, r := range []struct{ name, rule string }{
+		{"own host", "{hosts: [site%d.example.org], path_prefix: /admin, allow_clients: [10.0.0.0/8]}"},
+		{"own path", "{path: /old/page%[1]d, action: redirect, to: /new/page%[1]d}"},
+		{"own header", "{when: [{header: X-Tenant, equals: t%d}], action: reject}"},
+		{"all shadowed", "{path_prefix: /shop, response_headers: {set: {X-Rule: r%d}}}"},
+	} {
+		t.Run(r.name, func(t *testing.T) { compareSharedLists(t, sharedList{"rules", r.rule}) })
+	}
+}
+
+func TestSoakScaleStaticWorkers(t *testing.T) {
+	compareSharedLists(t, sharedList{"workers", staticWorker})
+}
+
+// Each host has one worker and needs two, so all of them are reported.
+func TestSoakScaleMinWorkers(t *testing.T) {
+	const application = "{context: /, hosts: [site%d.example.org], min_workers: 2}"
+	compareSharedLists(t, sharedList{"workers", staticWorker}, sharedList{"applications", application})
+}
+
+const staticWorker = "{name: s%[1]d, url: 'http://WORKER', hosts: [site%[1]d.example.org], contexts: [/]}"
+
+// A sharedList is a list in the shared section, whose items are generated from a format string. The
+// word WORKER stands for the address of a web server.
+type sharedList struct{ key, format string }
+
+func compareSharedLists(t *testing.T, lists ...sharedList) {
+	p := startScalePair(t, 1, noHealthChecks)
+	address := fmt.Sprint("127.0.0.1:", e2ekit.StartStubWorkers(t, 1)[0])
+	full := func(c *scaleCluster) string { return filepath.Join(c.Dir, "full.yaml") }
+	empty := func(c *scaleCluster) string { return filepath.Join(c.Dir, "empty.yaml") }
+	p.each(func(c *scaleCluster) {
+		c.StartWorker("w1", "/")
+		var text, emptyText strings.Builder
+		for _, list := range lists {
+			fmt.Fprintf(&emptyText, "  %s: []\n", list.key)
+			fmt.Fprintf(&text, "  %s:\n", list.key)
+			for i := range c.size {
+				fmt.Fprintf(&text, "    - "+strings.ReplaceAll(list.format, "WORKER", address)+"\n", i)
+			}
+		}
+		c.WriteFile(full(c), "shared:\n  limits: {workers: 0}\n"+text.String())
+		c.WriteFile(empty(c), "shared:\n"+emptyText.String())
+	})
+	applied := map[*scaleCluster]string{}
+	apply := func(c *scaleCluster, file string) { c.ask("config", "apply", file); applied[c] = file }
+	compareApply := func(operation string, from, to func(*scaleCluster) string) {
+		s := longScan
+		s.before = func(c *scaleCluster) {
+			if applied[c] != from(c) {
+				apply(c, from(c))
+			}
+		}
+		p.compare(operation, s, func(c *scaleCluster) { apply(c, to(c)) })
+	}
+
+	p.compare("quorate config check", longScan, func(c *scaleCluster) { c.command("config", "check", full(c)) })
+	compareApply("quorate config apply", empty, full)
+	compareApply("quorate config apply, unchanged", full, full)
+	p.compareCommands("", "why http://localhost/x", "status")
+	p.comparePages("/metrics", "/settings")
+	if lists[len(lists)-1].key == "applications" {
+		p.each(func(c *scaleCluster) {
+			if got := strings.Count(c.ask("contexts", "-o", "json"), `"min_workers"`); got != c.size {
+				t.Errorf("got %d shortages, want %d", got, c.size)
+			}
+		})
+	}
+	if lists[0].key == "workers" {
+		p.compareCommands("", "contexts")
+		p.comparePages("/", "/applications")
+	}
+	p.compareReplay()
+	p.compareRestart()
+	compareApply("quorate config apply, empty list", full, empty)
+}
