@@ -12,13 +12,13 @@ import (
 // was parsed from b. If the access log needs them, it keeps a copy, because the body overwrites b.
 // The length argument is the Content-Length, or -1.
 func (x *exchange) recordResponseHeaders(r *http1.Response, b []byte, length int64) {
-	x.sentHeaderBytes = len(x.out)
+	x.result.sentHeaderBytes = len(x.out)
 	if log := x.p.cfg.AccessLog; log == nil || !log.NeedsResponseHeaders() {
 		return
 	}
 	lines, dated := http1.AppendAnswerFields(x.loggedHeaders[:0], r, b)
 	if !dated {
-		lines = http1.AppendField(lines, "Date", x.p.dateNow())
+		lines = http1.AppendField(lines, "Date", dateNow())
 	}
 	for line := range bytes.Lines(x.setCookie) {
 		lines = http1.AppendField(lines, "Set-Cookie", line[:len(line)-1])
@@ -32,12 +32,12 @@ func (x *exchange) recordResponseHeaders(r *http1.Response, b []byte, length int
 // addHTTPDFields fills in the fields of r that only formats in httpd's syntax use.
 func (x *exchange) addHTTPDFields(r *accesslog.Record) {
 	r.Peer, r.PeerPort, r.Local = x.peer.Addr, x.peer.Port, x.peer.Local.Addr()
-	r.Aborted, r.KeepAlive = x.broken, !x.closing
-	r.HeaderBytesIn = int64(x.headerLen)
+	r.Aborted, r.KeepAlive = x.client.broken, !x.client.closing
+	r.HeaderBytesIn = int64(x.req.headerLen)
 	if fields := x.req.Fields; len(fields) > 0 {
-		r.RequestHeaders = bytesconv.UnsafeString(x.clientBuf[fields[0].Name.Start:fields[len(fields)-1].Value.End])
+		r.RequestHeaders = bytesconv.UnsafeString(x.req.buf[fields[0].Name.Start:fields[len(fields)-1].Value.End])
 	}
-	if x.status != 0 {
-		r.HeaderBytesOut, r.ResponseHeaders = int64(x.sentHeaderBytes), bytesconv.UnsafeString(x.loggedHeaders)
+	if x.result.status != 0 {
+		r.HeaderBytesOut, r.ResponseHeaders = int64(x.result.sentHeaderBytes), bytesconv.UnsafeString(x.loggedHeaders)
 	}
 }

@@ -12,14 +12,14 @@ const (
 // clients.
 func (p *Proxy) handleACMEChallenge(x *exchange, path string) bool {
 	token, ok := strings.CutPrefix(path, acmeChallengePath)
-	if !ok || p.cfg.KeyAuthorization == nil || x.method != "GET" && x.method != "HEAD" {
+	if !ok || p.cfg.KeyAuthorization == nil || x.req.method != "GET" && x.req.method != "HEAD" {
 		return false
 	}
 	response := p.cfg.KeyAuthorization(token)
 	if response == "" {
 		return false
 	}
-	x.initBody()
+	x.body.init()
 	x.writePlainText(200, response, false)
 	return true
 }

@@ -49,23 +49,23 @@ func (d *addressDrains) update(change func(map[netip.Addr]addressDrain)) {
 // keepAliveDisabled reports whether connections to a local address must close after their current
 // requests.
 func (p *Proxy) keepAliveDisabled(local netip.Addr) bool {
-	_, draining := p.addressDrains.get(local)
-	return draining || p.draining.Load()
+	_, draining := p.shutdown.addresses.get(local)
+	return draining || p.shutdown.draining.Load()
 }
 
 // DrainAddress disables keep-alive on a local address, and closes its idle connections and the
 // tunnels and event streams that started before the given time. New connections are still accepted.
 // Call it repeatedly until the connections have closed, and then call EndAddressDrain.
 func (p *Proxy) DrainAddress(ip netip.Addr, streamsBefore time.Time) {
-	drain, ok := p.addressDrains.get(ip)
+	drain, ok := p.shutdown.addresses.get(ip)
 	if !ok {
 		drain.began = time.Now()
 	}
 	drain.streamsBefore = streamsBefore
-	p.addressDrains.update(func(m map[netip.Addr]addressDrain) { m[ip] = drain })
+	p.shutdown.addresses.update(func(m map[netip.Addr]addressDrain) { m[ip] = drain })
 	p.closeDueStreams()
-	graceOver, cutoff := time.Since(drain.began) >= addressIdleGrace, time.Since(p.born)-addressIdleGrace
-	for _, l := range p.listeners {
+	graceOver, cutoff := time.Since(drain.began) >= addressIdleGrace, time.Since(p.started)-addressIdleGrace
+	for _, l := range p.clients.listeners {
 		l.interrupt(func(c *clientConn) bool {
 			if !c.arrivedOn(ip) {
 				return false
@@ -81,12 +81,12 @@ func (p *Proxy) DrainAddress(ip netip.Addr, streamsBefore time.Time) {
 // EndAddressDrain enables keep-alive on a local address again. If reset is true, it also resets the
 // connections on the address, so that their clients do not wait for a host that no longer has it.
 func (p *Proxy) EndAddressDrain(ip netip.Addr, reset bool) {
-	p.addressDrains.update(func(m map[netip.Addr]addressDrain) { delete(m, ip) })
+	p.shutdown.addresses.update(func(m map[netip.Addr]addressDrain) { delete(m, ip) })
 	if !reset {
 		return
 	}
 	var open []*clientConn
-	for _, l := range p.listeners {
+	for _, l := range p.clients.listeners {
 		l.interrupt(func(c *clientConn) bool {
 			if c.arrivedOn(ip) {
 				open = append(open, c)

@@ -83,10 +83,10 @@ func (k *ajpExchange) Give() {
 
 // putAJPExchange returns k to the pool. No references to its buffers may remain.
 func (p *Proxy) putAJPExchange(k *ajpExchange) {
-	if x := k.x; x.polling { // a pending read of the request body could still write to k's buffers
+	if x := k.x; x.body.polling { // a pending read of the request body could still write to k's buffers
 		x.downstream.interrupt()
 		x.downstream.resume()
-		x.polling = false
+		x.body.polling = false
 	}
 	k.roundTrip, k.connErr, k.in = nil, nil, nil
 	if k.big != nil {
@@ -105,7 +105,7 @@ func (p *Proxy) sendAJP(x *exchange) *attemptError {
 	x.out = out
 	if err != nil {
 		x.releaseConn(true, -1) // nothing was written, so the connection is reusable
-		p.log.Info("request too large for ajp", "request", x.id, "worker", d.Node.Route, "error", err.Error())
+		p.log.Info("request too large for ajp", "request", x.req.id, "worker", d.Node.Route, "error", err.Error())
 		return x.recordFailure(attemptError{kind: failedLimit, err: err})
 	}
 	c.SetWriteTimeout(k.timeout)
@@ -128,7 +128,7 @@ func (k *ajpExchange) ping(d *route.Decision) *attemptError {
 	x, c := k.x, k.c
 	limit := shorterTimeout(milliseconds(k.u.config.Ping), maxPingTimeout)
 	fresh := c.Exchanges == 0
-	own := fresh && x.sessionRoute != "" && x.sessionRoute == d.Node.Route
+	own := fresh && x.result.sessionRoute != "" && x.result.sessionRoute == d.Node.Route
 	if own {
 		limit = k.timeout
 	}
@@ -175,7 +175,7 @@ func (k *ajpExchange) sendRequest() *attemptError {
 	if k.stream.Due() {
 		first = min(b.end-b.start, len(k.out)-ajp.BodyHead)
 		if first > 0 {
-			x.out = ajp.AppendBody(x.out, x.clientBuf[b.start:b.start+first])
+			x.out = ajp.AppendBody(x.out, x.req.buf[b.start:b.start+first])
 		}
 	}
 	// The worker expects a first body packet, but the client has sent no body data yet. Send only
@@ -213,8 +213,8 @@ func (k *ajpExchange) readResponse() *attemptError {
 		if err != nil {
 			return k.classifyError(err)
 		}
-		if x.firstByte < 0 {
-			x.firstByte = time.Since(k.began)
+		if x.timing.firstByte < 0 {
+			x.timing.firstByte = time.Since(k.began)
 		}
 		if event != ajp.Headers {
 			continue
@@ -245,7 +245,7 @@ func (k *ajpExchange) readResponse() *attemptError {
 // the response headers until more data arrives. It also waits if the response has no body, because
 // an END_RESPONSE packet always follows.
 func (k *ajpExchange) awaitFirstBodyBytes() *attemptError {
-	if k.at < k.n || k.connErr != nil || k.stream.Owes() || k.x.uploading() {
+	if k.at < k.n || k.connErr != nil || k.stream.Owes() || k.x.pump.uploading() {
 		return nil
 	}
 	k.makeRoom()
@@ -288,7 +288,7 @@ func (k *ajpExchange) parseHeaders(payload []byte, status int) error {
 	head = append(head, "\r\n"...)
 	x.upstreamBuf, x.upstreamBufLen = head[:cap(head)], len(head)
 	x.resp.Reset()
-	x.resp.Head = x.method == "HEAD"
+	x.resp.Head = x.req.method == "HEAD"
 	n, bad := x.resp.Parse(head, http1.Limits{Header: k.u.maxHeaderBytes})
 	switch {
 	case bad != nil:
@@ -318,7 +318,7 @@ func (k *ajpExchange) nextEvent() (ajp.Event, []byte, int, error) {
 		case k.connErr != nil:
 			return event, nil, 0, k.connErr
 		}
-		if k.x.status != 0 { // flush to the client before blocking
+		if k.x.result.status != 0 { // flush to the client before blocking
 			err := k.x.writeBody(nil, true)
 			if err == nil && k.stream.Owes() { // the wait is for the client, so readFromWorker cannot flush
 				err = k.x.flushCompressed()

@@ -14,11 +14,11 @@ import (
 // the worker has sent meanwhile.
 func (k *ajpExchange) sendBodyPacket() error {
 	x := k.x
-	if x.expectsContinue() && !x.continueSent {
-		if x.status != 0 {
+	if x.body.expectsContinue() && !x.body.continueSent {
+		if x.result.status != 0 {
 			k.bodyWithheld = true // the client waits for 100 Continue, which cannot follow a final response
 		} else {
-			x.continueSent = true
+			x.body.continueSent = true
 			if x.sendContinue() != nil {
 				return errClientGone
 			}
@@ -84,15 +84,15 @@ func (k *ajpExchange) write(b []byte) (over, err error) {
 func (k *ajpExchange) pollBody(to []byte) (int, error) {
 	x := k.x
 	if x.body.start < x.body.end || x.body.complete {
-		return x.readBody(to)
+		return x.body.read(to)
 	}
-	if !x.polling {
-		x.polling = true
-		x.startBodyWait()
+	if !x.body.polling {
+		x.body.polling = true
+		x.body.startWait()
 	}
-	n, err := x.readBody(to)
+	n, err := x.body.read(to)
 	if err != errNoBytes {
-		x.polling = false
+		x.body.polling = false
 		x.body.waited += time.Since(x.body.waitStart)
 		return n, err
 	}

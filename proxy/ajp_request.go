@@ -30,13 +30,13 @@ func (a *AJP) packetSize() int {
 // headers as for HTTP, but AJP has dedicated fields for the client's address, scheme and port. It
 // returns an error if the request exceeds the packet size or the header limit.
 func (p *Proxy) appendForward(x *exchange, to []byte, d *route.Decision, k *ajpExchange) ([]byte, error) {
-	r, in, b, f := &x.req, x.clientBuf, &x.body, &k.request
+	r, in, b, f := &x.req, x.req.buf, &x.body, &k.request
 	target, stripped := upstreamTarget(x, d)
 	path, query, asked := strings.Cut(target, "?")
 	host := x.hostFor(k.u)
 	o := &x.origin
 	f.Begin(to, &ajp.Start{
-		Method:     x.method,
+		Method:     x.req.method,
 		Old:        r.Minor == 0,
 		Path:       path,
 		RemoteAddr: o.Address,
@@ -73,7 +73,7 @@ func (p *Proxy) appendForward(x *exchange, to []byte, d *route.Decision, k *ajpE
 		var b [loopdetect.PassedSize]byte
 		f.Header(loopdetect.Passed, bytesconv.UnsafeString(x.appendPassed(b[:0], d)))
 	}
-	k.addHeader("X-Request-Id", x.id)
+	k.addHeader("X-Request-Id", x.req.id)
 	k.addRuleHeaders()
 	lines := f.Headers()
 
@@ -87,8 +87,8 @@ func (p *Proxy) appendForward(x *exchange, to []byte, d *route.Decision, k *ajpE
 	if asked {
 		f.Attribute(ajp.AttrQuery, query)
 	}
-	if x.sessionRoute != "" {
-		f.Attribute(ajp.AttrRoute, x.sessionRoute)
+	if x.result.sessionRoute != "" {
+		f.Attribute(ajp.AttrRoute, x.result.sessionRoute)
 	}
 	if s := x.peer.TLS; s != nil && x.peerIsClient() {
 		if s.Certificate != "" {
@@ -154,18 +154,18 @@ func (x *exchange) passesToAJP(f *http1.Field) bool {
 // an HTTP worker would receive. AJP has equivalent fields, but a Tomcat valve may read the headers.
 func (k *ajpExchange) repeatForwarded() {
 	x, o := k.x, &k.x.origin
-	if x.findHeader(http1.XForwardedFor) != nil {
+	if x.req.findHeader(http1.XForwardedFor) != nil {
 		if list := o.AppendAddresses(k.in[:0]); len(list) > 0 {
 			k.addHeader("X-Forwarded-For", strings.TrimSuffix(bytesconv.UnsafeString(list), ", "))
 		}
 	}
-	if x.findHeader(http1.XForwardedHost) != nil {
+	if x.req.findHeader(http1.XForwardedHost) != nil {
 		k.addHeader("X-Forwarded-Host", o.Host)
 	}
-	if x.findHeader(http1.XForwardedProto) != nil {
+	if x.req.findHeader(http1.XForwardedProto) != nil {
 		k.addHeader("X-Forwarded-Proto", o.Scheme())
 	}
-	if x.findHeader(http1.XForwardedPort) != nil {
+	if x.req.findHeader(http1.XForwardedPort) != nil {
 		k.addHeader("X-Forwarded-Port", o.AskedPort)
 	}
 }

@@ -42,7 +42,7 @@ func (p *Proxy) relayPackets(x *exchange, k *ajpExchange) bool {
 			piece = k.joinBodyPackets(piece)
 			n := int(min(k.left, int64(len(piece))))
 			k.left -= int64(n)
-			x.sent += int64(n)
+			x.result.sent += int64(n)
 			if err := k.writeAndSplice(from, from+n); err != nil {
 				return p.abortResponse(x, "client", err)
 			}
@@ -94,7 +94,7 @@ func (k *ajpExchange) writeAndSplice(from, to int) error {
 	}
 	defer pipe.Close()
 	next := k.fillWithPackets(pipe)
-	k.x.moreFollows = pipe.Len() > 0
+	k.x.client.moreFollows = pipe.Len() > 0
 	if err := k.writeToClient(from, to); err != nil {
 		return err
 	}
@@ -142,7 +142,7 @@ func (k *ajpExchange) writeToClient(from, to int) error {
 		return x.downstream.write(piece, false)
 	}
 	for len(piece) > directWriteSize {
-		x.moreFollows = true
+		x.client.moreFollows = true
 		if err := x.downstream.write(piece[:directWriteSize], true); err != nil {
 			return err
 		}

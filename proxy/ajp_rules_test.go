@@ -242,7 +242,7 @@ func TestAJPStaleConnectionIsNotReused(t *testing.T) {
 			t.Fatalf("%s: %s %q", path, a.Status, a.text)
 		}
 		(<-idle)()
-		u := r.targetOf("w1").current.Load()
+		u := r.workers.targetOf("w1").current.Load()
 		testenv.Eventually(t, "it idles", func() bool { return u.pool.Stats().Idle == 1 })
 		c.send("POST /next HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n\r\nhi")
 		if a := c.read("POST"); a.text != "/next" {

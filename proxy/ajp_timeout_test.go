@@ -39,7 +39,7 @@ func TestAJPPingTimeoutTriesTwoConnections(t *testing.T) {
 		clients.Go(func() { r.get("/").want(t, 200, "") })
 	}
 	clients.Wait()
-	testenv.Eventually(t, "all connections idle", func() bool { return r.upstream(r.targetOf("w1")).pool.Stats().Idle == many })
+	testenv.Eventually(t, "all connections idle", func() bool { return r.workers.upstream(r.workers.targetOf("w1")).pool.Stats().Idle == many })
 	silent.Store(true)
 	began := time.Now()
 	r.get("/").want(t, 503, msgNoWorker)

@@ -1,12 +1,9 @@
 package proxy
 
 import (
-	"context"
 	"time"
 
-	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy/internal/apphealth"
-	"github.com/quorate/quorate/proxy/route"
 )
 
 // A HealthFinding is an application that is unhealthy on one worker.
@@ -14,13 +11,7 @@ type HealthFinding = apphealth.Finding
 
 // HealthFindings lists the applications that this replica has found unhealthy, sorted by path. The
 // result is up to a second old and must not be modified.
-func (p *Proxy) HealthFindings() []HealthFinding { return p.applications.Findings() }
-
-func (p *Proxy) newApplicationMonitor() *apphealth.Monitor {
-	return &apphealth.Monitor{Table: p.Table, Log: p.log, Probe: func(ctx context.Context, d *route.Deployment, check *fsm.HealthCheck) error {
-		return p.health.ProbeApplication(ctx, d, check, p.currentUpstream().AJP.Secret)
-	}}
-}
+func (p *Proxy) HealthFindings() []HealthFinding { return p.workers.applications.Findings() }
 
 // isWorkerFault reports whether the failure counts towards the worker's error rate. Connection failures
 // do not, because they make the whole worker unreachable.
@@ -35,5 +26,5 @@ const minAbandonedWait = time.Second
 // response. That counts towards the worker's error rate, because the clients of a hung application
 // usually leave before the response timeout.
 func (x *exchange) isAbandoned(f *attemptError) bool {
-	return f.kind == failedClientGone && !x.facts.PartialBody && x.firstByte < 0 && !x.trip.began.IsZero() && time.Since(x.trip.began) >= minAbandonedWait
+	return f.kind == failedClientGone && !x.facts.PartialBody && x.timing.firstByte < 0 && !x.trip.began.IsZero() && time.Since(x.trip.began) >= minAbandonedWait
 }

@@ -71,7 +71,7 @@ func TestApplicationProbe(t *testing.T) {
 			if c.check.Timeout == 0 {
 				c.check.Timeout = patience.Milliseconds()
 			}
-			if got := fmt.Sprint(r.applications.Probe(t.Context(), &d, &c.check)); !strings.Contains(got, c.want) {
+			if got := fmt.Sprint(r.workers.applications.Probe(t.Context(), &d, &c.check)); !strings.Contains(got, c.want) {
 				t.Errorf("%s, %+v: %s, want %s", d.Node.Route, c.check, got, c.want)
 			}
 		}
@@ -129,7 +129,7 @@ func TestHealthChecksSendHeaders(t *testing.T) {
 		t.Fatal(err)
 	}
 	for d := range r.Table().Deployments() {
-		if err := r.applications.Probe(t.Context(), &d, &fsm.HealthCheck{Path: "/ready", Timeout: patience.Milliseconds(), Headers: headers}); err != nil {
+		if err := r.workers.applications.Probe(t.Context(), &d, &fsm.HealthCheck{Path: "/ready", Timeout: patience.Milliseconds(), Headers: headers}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -38,7 +38,7 @@ func (p *Proxy) AuthProblems() []AuthProblem { return p.auth.Problems() }
 // dropIdentityHeaders removes forged identity headers. It must precede rule matching, so that the
 // conditions of rules do not see them either.
 func (x *exchange) dropIdentityHeaders() {
-	x.req.Fields = x.withoutIdentityHeaders(x.req.Fields, x.clientBuf)
+	x.req.Fields = x.withoutIdentityHeaders(x.req.Fields, x.req.buf)
 }
 
 // dropIdentityTrailers removes forged identity headers from the complete trailer section.
@@ -69,7 +69,7 @@ func (p *Proxy) refuseByAuth(x *exchange) bool {
 		if a == nil {
 			return false
 		}
-		x.initBody()
+		x.body.init()
 		if a.Type == "basic" {
 			if p.refuseByBasicAuth(x, a) {
 				return true
@@ -106,17 +106,17 @@ func (p *Proxy) refuseByBasicAuth(x *exchange, a *route.Auth) bool {
 	var credentials []string // several lines are malformed when joined; the worker might read the unverified one
 	for i := range x.req.Fields {
 		if f := &x.req.Fields[i]; f.ID == http1.Authorization {
-			credentials = append(credentials, bytesconv.UnsafeString(f.Value.Of(x.clientBuf)))
+			credentials = append(credentials, x.req.text(f.Value))
 		}
 	}
-	user, err := p.auth.Basic(p.lifetime, &a.Auth, strings.Join(credentials, ","))
+	user, err := p.auth.Basic(p.shutdown.lifetime, &a.Auth, strings.Join(credentials, ","))
 	switch {
 	case err == nil:
 		x.user, x.authType = user, "Basic"
 		x.setIdentityHeader(a.UserHeader, user)
 		return false
 	case errors.Is(err, auth.ErrDenied):
-		x.cause = fmt.Errorf("%s.auth: %w", a.Rule, err)
+		x.result.cause = fmt.Errorf("%s.auth: %w", a.Rule, err)
 		x.reportRestriction(restrictLogin, a.Rule)
 	case !errors.Is(err, auth.ErrNoCredentials):
 		p.writeAuthError(x, a, err)
@@ -130,7 +130,7 @@ func (p *Proxy) refuseByBasicAuth(x *exchange, a *route.Auth) bool {
 var errAuthLoop = errors.New("the url leads back to the load balancer, at a path that requires forward authentication")
 
 func (p *Proxy) refuseByForwardAuth(x *exchange, a *route.Auth, uris ...string) bool {
-	if f, _ := x.nextHeader(loopdetect.Auth, 0); f != nil {
+	if f, _ := x.req.nextHeader(loopdetect.Auth, 0); f != nil {
 		p.writeAuthError(x, a, errAuthLoop)
 		return true
 	}
@@ -138,7 +138,7 @@ func (p *Proxy) refuseByForwardAuth(x *exchange, a *route.Auth, uris ...string) 
 	for _, uri := range uris {
 		var err error
 		header := x.subrequestHeaders(uri)
-		if r, err = p.auth.Forward(p.lifetime, &a.Auth, header); err != nil {
+		if r, err = p.auth.Forward(p.shutdown.lifetime, &a.Auth, header); err != nil {
 			p.writeAuthError(x, a, err)
 			return true
 		}
@@ -195,10 +195,10 @@ func (x *exchange) subrequestHeaders(uri string) http.Header {
 	h, o := http.Header{}, &x.origin
 	for i := range x.req.Fields {
 		f := &x.req.Fields[i]
-		name := string(f.Name.Of(x.clientBuf))
+		name := string(f.Name.Of(x.req.buf))
 		lower := strings.ReplaceAll(strings.ToLower(name), "_", "-")
 		if x.shouldForward(f, false) && !slices.ContainsFunc(withheldFromService, func(prefix string) bool { return strings.HasPrefix(lower, prefix) }) {
-			h.Add(name, string(f.Value.Of(x.clientBuf)))
+			h.Add(name, string(f.Value.Of(x.req.buf)))
 		}
 	}
 	if x.refreshedCookie != nil {
@@ -208,8 +208,8 @@ func (x *exchange) subrequestHeaders(uri string) http.Header {
 	if o.Addr.IsValid() {
 		client = o.Address
 	}
-	for name, value := range map[string]string{"X-Forwarded-Method": x.method, "X-Forwarded-Proto": o.Scheme(), "X-Forwarded-Host": o.Host,
-		"X-Forwarded-Uri": uri, "X-Forwarded-For": client, "X-Real-Ip": client, "X-Request-Id": x.id, loopdetect.Auth: "1"} {
+	for name, value := range map[string]string{"X-Forwarded-Method": x.req.method, "X-Forwarded-Proto": o.Scheme(), "X-Forwarded-Host": o.Host,
+		"X-Forwarded-Uri": uri, "X-Forwarded-For": client, "X-Real-Ip": client, "X-Request-Id": x.req.id, loopdetect.Auth: "1"} {
 		h.Set(name, strings.Clone(value))
 	}
 	return h
@@ -236,7 +236,7 @@ func (x *exchange) relayDenial(a *route.Auth, r *auth.Response) {
 		return
 	}
 	if r.Status != 401 && r.Status >= 400 {
-		x.cause = fmt.Errorf("%s.auth: the service denied access", a.Rule)
+		x.result.cause = fmt.Errorf("%s.auth: the service denied access", a.Rule)
 	}
 	x.writeResponse(r.Status, string(r.Body), false, lines...)
 }
@@ -244,13 +244,13 @@ func (x *exchange) relayDenial(a *route.Auth, r *auth.Response) {
 // canFollowSignIn reports whether the request may be a browser's navigation. Other clients need the
 // 401, because they cannot use a login page.
 func (x *exchange) canFollowSignIn() bool {
-	wants := x.acceptedTypes()
-	return x.req.Upgrade.Len() == 0 && !wants.JSON() && (x.method == "GET" || x.method == "HEAD")
+	wants := x.req.acceptedTypes()
+	return x.req.Upgrade.Len() == 0 && !wants.JSON() && (x.req.method == "GET" || x.req.method == "HEAD")
 }
 
 // writeAuthError responds to a request that could not be authenticated through no fault of the client.
 func (p *Proxy) writeAuthError(x *exchange, a *route.Auth, err error) {
 	p.stats.countLocalResponse(localAuthFailed)
-	x.cause = fmt.Errorf("%s.auth: %v", a.Rule, err)
+	x.result.cause = fmt.Errorf("%s.auth: %v", a.Rule, err)
 	x.writeLocalResponse(503, "Authentication is temporarily unavailable.", false, "Retry-After: 1")
 }

@@ -56,7 +56,7 @@ func TestSoakAutobahn(t *testing.T) {
 	r.register("w1", &worker{addr: addr})
 
 	conf := fmt.Sprintf(`{"outdir": "reports", "cases": ["*"], "exclude-cases": ["12.*", "13.*"], "exclude-agent-cases": {},
-		"servers": [{"agent": "straight", "url": "ws://%s"}, {"agent": "quorate", "url": "ws://localhost:%d"}]}`, addr, r.listeners[0].Addr().(*net.TCPAddr).Port)
+		"servers": [{"agent": "straight", "url": "ws://%s"}, {"agent": "quorate", "url": "ws://localhost:%d"}]}`, addr, r.clients.listeners[0].Addr().(*net.TCPAddr).Port)
 	if err := os.WriteFile(filepath.Join(dir, "spec.json"), []byte(conf), 0o644); err != nil {
 		t.Fatal(err)
 	}

@@ -3,13 +3,9 @@ package proxy
 import (
 	"errors"
 	"io"
-	"runtime"
-	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/http1"
-	"github.com/quorate/quorate/proxy/wire"
 )
 
 // Errors from reading a request body.
@@ -31,17 +27,18 @@ const (
 )
 
 // requestBody is the state of an incoming request body. Decoded bytes wait in
-// exchange.clientBuf[start:end] until they are sent.
+// exchange.req.buf[start:end] until they are sent.
 //
 // A body that fits the buffer stays there and can be sent again on a retry. Once any byte has been
 // consumed (the taken field is set), the buffer can be overwritten, and the body is never sent a
 // second time.
 type requestBody struct {
+	x            *exchange
 	present      bool
 	chunked      bool  // the length is unknown, so the body is forwarded in chunks
 	chunkEncoded bool  // the client uses HTTP/1.1 chunked encoding
-	start, end   int   // clientBuf[start:end] is decoded but not consumed
-	raw          int   // clientBuf[raw:clientBufLen] is not decoded yet
+	start, end   int   // buf[start:end] is decoded but not consumed
+	raw          int   // buf[raw:buffered] is not decoded yet
 	remaining    int64 // bytes still to be received, if the length is known
 	total        int64 // bytes received
 	limit        int64 // the maximum body size in bytes; 0 means no limit
@@ -53,28 +50,31 @@ type requestBody struct {
 
 	// waited is the time spent waiting for the client. It excludes time in which the worker was not
 	// reading, because the client cannot send then.
-	waited    time.Duration
-	waitStart time.Time // the start of the current wait
-	slow      bool      // exempt from the minimum rate; see admitSlowUpload
+	waited       time.Duration
+	waitStart    time.Time // the start of the current wait
+	waitDeadline time.Time // when the current wait times out; zero if unlimited
+	polling      bool      // downstream.readBody gives up with errNoBytes after each poll interval
+	continueSent bool      // quorate has sent 100 Continue
+	slow         bool      // exempt from the minimum rate; see admitSlowUpload
 }
 
 // reset clears b, but keeps the memory for trailers.
 func (b *requestBody) reset() {
-	*b = requestBody{chunks: http1.Chunked{Fields: b.chunks.Fields[:0], Trailers: b.chunks.Trailers[:0]}}
+	*b = requestBody{x: b.x, chunks: http1.Chunked{Fields: b.chunks.Fields[:0], Trailers: b.chunks.Trailers[:0]}}
 }
 
 // isBuffered reports whether the whole body is in the buffer, so that it can be sent more than
 // once.
 func (b *requestBody) isBuffered() bool { return !b.present || b.complete && !b.taken }
 
-// decodedBody returns the decoded bytes that have not been consumed.
-func (x *exchange) decodedBody() []byte { return x.clientBuf[x.body.start:x.body.end] }
+// decoded returns the decoded bytes that have not been consumed.
+func (b *requestBody) decoded() []byte { return b.x.req.buf[b.start:b.end] }
 
-// initBody initializes x.body from the request headers and the bytes that arrived with them. It
+// init initializes b from the request headers and the bytes that arrived with them. It
 // does not read.
-func (x *exchange) initBody() {
-	b := &x.body
-	b.start, b.end, b.raw = x.headerLen, x.headerLen, x.headerLen
+func (b *requestBody) init() {
+	x := b.x
+	b.start, b.end, b.raw = x.req.headerLen, x.req.headerLen, x.req.headerLen
 	b.limit = x.matched.BodyBytes(x.tuning.Limits.BodyBytes)
 	if x.req.Length == 0 {
 		b.complete = true
@@ -86,38 +86,38 @@ func (x *exchange) initBody() {
 		b.chunks.Reset(x.tuning.Limits.HeaderBytes)
 		return
 	}
-	k := int(min(int64(x.clientBufLen-x.headerLen), x.req.Length))
-	b.end, b.raw, b.total = x.headerLen+k, x.headerLen+k, int64(k)
+	k := int(min(int64(x.req.buffered-x.req.headerLen), x.req.Length))
+	b.end, b.raw, b.total = x.req.headerLen+k, x.req.headerLen+k, int64(k)
 	b.remaining = x.req.Length - int64(k)
 	b.complete = b.remaining == 0
 }
 
-// prefetchBody reads the part of the body that is needed before a worker is selected. A body that
+// prefetch reads the part of the body that is needed before a worker is selected. A body that
 // fits the buffer is read completely, so that a slow upload does not occupy a worker. Of a chunked
 // body, only the bytes that arrived with the headers are decoded.
-func (x *exchange) prefetchBody() error {
-	x.initBody()
-	b := &x.body
+func (b *requestBody) prefetch() error {
+	x := b.x
+	b.init()
 	if !b.present {
 		return nil
 	}
 	if b.limit > 0 && x.req.Length > b.limit {
 		return errBodyTooLarge
 	}
-	if room := 4 << 10; len(x.clientBuf)-x.headerLen < room {
-		x.growClientBuf(x.headerLen + room)
+	if room := 4 << 10; len(x.req.buf)-x.req.headerLen < room {
+		x.req.grow(x.req.headerLen + room)
 	}
 	if b.chunkEncoded {
-		return x.decodeChunks()
+		return b.decodeChunks()
 	}
 	if b.chunked {
-		return x.readBufferedStream()
+		return b.readBufferedStream()
 	}
-	if x.req.Expect || b.remaining > int64(len(x.clientBuf)-b.end) {
+	if x.req.Expect || b.remaining > int64(len(x.req.buf)-b.end) {
 		return nil
 	}
 	for !b.complete {
-		k, err := x.readFromClient(x.clientBuf[b.end : b.end+int(b.remaining)])
+		k, err := b.readFromClient(x.req.buf[b.end : b.end+int(b.remaining)])
 		b.end += k
 		b.remaining -= int64(k)
 		b.total += int64(k)
@@ -125,7 +125,7 @@ func (x *exchange) prefetchBody() error {
 		if err != nil && !b.complete {
 			return err
 		}
-		b.raw, x.clientBufLen = b.end, b.end
+		b.raw, x.req.buffered = b.end, b.end
 	}
 	return nil
 }
@@ -133,20 +133,20 @@ func (x *exchange) prefetchBody() error {
 // readBufferedStream reads an HTTP/2 body of unknown length if all of it has arrived and fits the
 // buffer. The worker then receives it with a Content-Length, like a chunked body that arrived
 // together with the headers.
-func (x *exchange) readBufferedStream() error {
-	b := &x.body
+func (b *requestBody) readBufferedStream() error {
+	x := b.x
 	size, complete := x.h2.s.Buffered()
-	if !complete || size > len(x.clientBuf)-b.end {
+	if !complete || size > len(x.req.buf)-b.end {
 		return nil
 	}
 	if b.limit > 0 && int64(size) > b.limit {
 		return errBodyTooLarge
 	}
 	for !b.complete {
-		n, err := x.readFromClient(x.clientBuf[b.end:])
+		n, err := b.readFromClient(x.req.buf[b.end:])
 		b.end += n
 		b.total += int64(n)
-		b.raw, x.clientBufLen = b.end, b.end
+		b.raw, x.req.buffered = b.end, b.end
 		if b.complete = err == io.EOF; err != nil && !b.complete {
 			return err
 		}
@@ -154,18 +154,10 @@ func (x *exchange) readBufferedStream() error {
 	return nil
 }
 
-// growClientBuf enlarges clientBuf to at least size bytes. Strings that alias the old buffer stay
-// valid, because that buffer is never reused.
-func (x *exchange) growClientBuf(size int) {
-	grown := make([]byte, max(size, 2*len(x.clientBuf)))
-	copy(grown, x.clientBuf[:x.clientBufLen])
-	x.clientBuf = grown
-}
-
 // decodeChunks decodes the buffered chunks in place.
-func (x *exchange) decodeChunks() error {
-	b := &x.body
-	wrote, took, done, err := b.chunks.Decode(x.clientBuf[b.end:b.end], x.clientBuf[b.raw:x.clientBufLen])
+func (b *requestBody) decodeChunks() error {
+	x := b.x
+	wrote, took, done, err := b.chunks.Decode(x.req.buf[b.end:b.end], x.req.buf[b.raw:x.req.buffered])
 	b.end += wrote
 	b.raw += took
 	b.complete = done
@@ -185,14 +177,14 @@ func (x *exchange) decodeChunks() error {
 	return nil
 }
 
-// readBody reads the request body, first from the buffer and then from the client, and returns
+// read reads the request body, first from the buffer and then from the client, and returns
 // io.EOF at its end. Only one goroutine at a time may call it.
-func (x *exchange) readBody(to []byte) (int, error) {
-	b := &x.body
+func (b *requestBody) read(to []byte) (int, error) {
+	x := b.x
 	b.taken = true
 	for {
 		if b.start < b.end {
-			n := copy(to, x.clientBuf[b.start:b.end])
+			n := copy(to, x.req.buf[b.start:b.end])
 			b.start += n
 			return n, nil
 		}
@@ -203,7 +195,7 @@ func (x *exchange) readBody(to []byte) (int, error) {
 			if !b.chunked && int64(len(to)) > b.remaining {
 				to = to[:b.remaining]
 			}
-			n, err := x.readFromClient(to)
+			n, err := b.readFromClient(to)
 			b.total += int64(n)
 			if !b.chunked {
 				b.remaining -= int64(n)
@@ -220,16 +212,16 @@ func (x *exchange) readBody(to []byte) (int, error) {
 			return 0, err
 		}
 		// All decoded bytes are consumed, so the space after the headers can be reused.
-		if b.raw == x.clientBufLen {
-			b.raw, x.clientBufLen = x.headerLen, x.headerLen
-			n, err := x.readFromClient(x.clientBuf[x.clientBufLen:])
+		if b.raw == x.req.buffered {
+			b.raw, x.req.buffered = x.req.headerLen, x.req.headerLen
+			n, err := b.readFromClient(x.req.buf[x.req.buffered:])
 			if err != nil {
 				return 0, err
 			}
-			x.clientBufLen += n
+			x.req.buffered += n
 		}
-		b.start, b.end = x.headerLen, x.headerLen
-		if err := x.decodeChunks(); err != nil {
+		b.start, b.end = x.req.headerLen, x.req.headerLen
+		if err := b.decodeChunks(); err != nil {
 			return 0, err
 		}
 	}
@@ -237,24 +229,24 @@ func (x *exchange) readBody(to []byte) (int, error) {
 
 // readFromClient waits for body bytes from the client, subject to the body timeout and the minimum
 // rate.
-func (x *exchange) readFromClient(to []byte) (int, error) {
-	if !x.polling { // when polling, the caller measures the wait, which spans several calls
-		x.startBodyWait()
+func (b *requestBody) readFromClient(to []byte) (int, error) {
+	if !b.polling { // when polling, the caller measures the wait, which spans several calls
+		b.startWait()
 	}
-	n, err := x.downstream.readBody(to)
-	if err == errBodyTimeout && x.admitSlowUpload() {
-		n, err = x.downstream.readBody(to)
+	n, err := b.x.downstream.readBody(to)
+	if err == errBodyTimeout && b.admitSlowUpload() {
+		n, err = b.x.downstream.readBody(to)
 	}
-	if !x.polling {
-		x.body.waited += time.Since(x.body.waitStart)
+	if !b.polling {
+		b.waited += time.Since(b.waitStart)
 	}
 	return n, err
 }
 
-// discardBody consumes the remainder of an unneeded body if it is short and already available. It
+// discard consumes the remainder of an unneeded body if it is short and already available. It
 // reports whether the connection can be used for the next request.
-func (x *exchange) discardBody() bool {
-	b := &x.body
+func (b *requestBody) discard() bool {
+	x := b.x
 	switch {
 	case !b.present:
 		return true
@@ -278,7 +270,7 @@ func (x *exchange) discardBody() bool {
 	began := time.Now()
 	into := x.upstreamBuf
 	for read := 0; read <= maxDiscardBytes; {
-		n, err := x.readBody(into)
+		n, err := b.read(into)
 		read += n
 		if err == io.EOF {
 			return true
@@ -290,244 +282,21 @@ func (x *exchange) discardBody() bool {
 	return false
 }
 
-// A bodyPump streams a request body that does not fit the buffer to the worker, on its own
-// goroutine. Meanwhile the exchange's goroutine waits for the response and relays it.
-//
-// While the pump runs, it owns exchange.body and the part of clientBuf after the headers. The
-// exchange must call stopPump before it releases any buffer or connection.
-type bodyPump struct {
-	x          *exchange
-	conn       *workerConn   // nil if no pump is running
-	done       chan struct{} // receives one value when run returns
-	finalWrite atomic.Bool   // the final piece is being written
-	ended      atomic.Bool
-	progress   atomic.Int64 // the time of the last write, in Unix nanoseconds
-	clientErr  error        // the error from reading the client's body; valid once ended is true
-	workerErr  error        // the error from writing to the worker; valid once ended is true
-}
-
-// startPump starts streaming the rest of the body to c.
-func (x *exchange) startPump(c *workerConn) {
-	m := &x.pump
-	m.conn, m.clientErr, m.workerErr = c, nil, nil
-	m.finalWrite.Store(false)
-	m.ended.Store(false)
-	m.progress.Store(time.Now().UnixNano())
-	go x.runPump()
-}
-
-// stopPump interrupts the pump if it is still running, and waits for it to exit. It reports whether
-// the whole body was sent.
-func (x *exchange) stopPump() bool {
-	m := &x.pump
-	if m.conn == nil {
-		return x.body.complete
-	}
-	if !m.hasEnded() {
-		x.downstream.interrupt()
-		m.conn.Interrupt()
-	}
-	<-m.done
-	m.conn.Resume() // undo the interrupt: if the body was sent completely, the connection is still usable
-	m.conn = nil
-	x.downstream.resume()
-	x.body.truncated = m.clientErr != nil || m.workerErr != nil
-	return !x.body.truncated
-}
-
-// pumpWatchesClient reports whether the pump would notice a client disconnect, because it is
-// reading from the client or soon will be. A pump that is blocked writing to the worker would not
-// notice.
-func (x *exchange) pumpWatchesClient() bool {
-	m := &x.pump
-	return m.conn != nil && !m.ended.Load() && time.Now().UnixNano()-m.progress.Load() < int64(minPollInterval)
-}
-
-// uploading reports whether the body is being streamed or has not fully arrived.
-func (x *exchange) uploading() bool { return x.pump.conn != nil || x.body.present && !x.body.complete }
-
-// bodySent reports whether the whole body has been sent to the worker.
-func (x *exchange) bodySent() bool {
-	m := &x.pump
-	if m.conn == nil {
-		return x.body.complete
-	}
-	return m.hasEnded() && m.clientErr == nil && m.workerErr == nil
-}
-
-// maxFinalWriteWait is how long hasEnded waits for a pump that is writing its final piece.
-const maxFinalWriteWait = 100 * time.Millisecond
-
-// hasEnded reports whether the pump has finished. A worker can respond to the last byte before the
-// pump's goroutine is scheduled again, so hasEnded waits briefly if the final write has started.
-func (m *bodyPump) hasEnded() bool {
-	var began time.Time
-	for n := 0; !m.ended.Load(); n++ {
-		switch {
-		case !m.finalWrite.Load():
-			return false
-		case n < 50:
-			runtime.Gosched()
-			continue
-		case n == 50:
-			began = time.Now()
-		case time.Since(began) > maxFinalWriteWait:
-			return false
-		}
-		time.Sleep(50 * time.Microsecond)
-	}
-	return true
-}
-
-// run is the pump's goroutine.
-func (m *bodyPump) run() {
-	m.clientErr, m.workerErr = m.sendBody()
-	m.ended.Store(true)
-	if m.clientErr != nil {
-		m.conn.Interrupt() // unblocks the wait for the response
-	}
-	m.done <- struct{}{}
-}
-
-// chunkRoom is the space reserved in front of body data for the chunk-size line.
-const chunkRoom = 16
-
-func (m *bodyPump) sendBody() (fault, failed error) {
-	x, b := m.x, &m.x.body
-	buf := bigBuffers.Get().(*[bigBuffer]byte)
-	defer bigBuffers.Put(buf)
-	for {
-		if !b.chunked && b.start == b.end && b.remaining >= minSplice {
-			if handled, fault, failed := m.spliceBody(); handled {
-				if fault != nil || failed != nil {
-					return fault, failed
-				}
-				continue
-			}
-		}
-		n, err := x.readBody(buf[chunkRoom : len(buf)-2])
-		m.finalWrite.Store(b.complete && b.start == b.end)
-		if n > 0 {
-			piece := buf[chunkRoom : chunkRoom+n]
-			if b.chunked {
-				piece = frameChunk(buf[:], n)
-			}
-			if _, err := m.conn.Write(piece); err != nil {
-				return nil, err
-			}
-			m.progress.Store(time.Now().UnixNano())
-		}
-		if err == io.EOF {
-			if b.chunked {
-				_, err = m.conn.Write(x.appendLastChunk(buf[:0]))
-			} else {
-				err = nil
-			}
-			return nil, err
-		}
-		if err != nil {
-			return err, nil
-		}
-		if !b.chunked && b.complete && b.start == b.end {
-			return nil, nil
-		}
-	}
-}
-
-// frameChunk turns the n bytes at buf[chunkRoom:] into a chunk, in place, and returns the chunk.
-func frameChunk(buf []byte, n int) []byte {
-	var head [chunkRoom]byte
-	h := http1.AppendChunkHead(head[:0], n)
-	from := chunkRoom - len(h)
-	copy(buf[from:], h)
-	buf[chunkRoom+n], buf[chunkRoom+n+1] = '\r', '\n'
-	return buf[from : chunkRoom+n+2]
-}
-
-// hasTrailers reports whether c has trailers that may be forwarded. Forwarding them requires
-// chunked encoding.
-func hasTrailers(c *http1.Chunked) bool {
-	for i := range c.Fields {
-		if http1.TrailerAllowed(&c.Fields[i], c.Trailers) {
-			return true
-		}
-	}
-	return false
-}
-
-// appendTrailerHeader appends the Trailer header of a message that is forwarded in chunks. It also
-// returns the number of lines appended.
-func appendTrailerHeader(to []byte, fields []http1.Field, b []byte) ([]byte, int) {
-	var buf [128]byte
-	names := http1.AppendTrailerNames(buf[:0], fields, b)
-	if len(names) == 0 {
-		return to, 0
-	}
-	return http1.AppendField(to, "Trailer", names), 1
-}
-
-// appendLastChunk appends the last chunk of the request body and its forwardable trailers.
-func (x *exchange) appendLastChunk(to []byte) []byte {
-	return appendTrailers(to, &x.body.chunks)
-}
-
-// appendTrailers appends the last chunk and the forwardable trailers of c, which can be nil.
-func appendTrailers(to []byte, c *http1.Chunked) []byte {
-	to = append(to, "0\r\n"...)
-	if c != nil {
-		for i := range c.Fields {
-			if f := &c.Fields[i]; http1.TrailerAllowed(f, c.Trailers) {
-				to = http1.AppendField(to, bytesconv.UnsafeString(f.Name.Of(c.Trailers)), f.Value.Of(c.Trailers))
-			}
-		}
-	}
-	return append(to, "\r\n"...)
-}
-
-// spliceBody waits for the next part of a long body and moves it with splice(2). The handled result is
-// false if the connections do not support splicing. fault is an error on the client's side, and failed
-// is an error on the worker's side.
-func (m *bodyPump) spliceBody() (handled bool, fault, failed error) {
-	x, b := m.x, &m.x.body
-	from := x.downstream.spliceConn()
-	if from == nil {
-		return false, nil, nil
-	}
-	pipe := wire.OpenPipe(from, m.conn.Conn)
-	if pipe == nil {
-		return false, nil, nil
-	}
-	defer pipe.Close()
-	x.startBodyWait()
-	from.SetReadDeadline(x.bodyWaitDeadline)
-	// Do not splice the end of the body. The copying code sends it, because that code sets
-	// m.finalWrite before it writes the last byte.
-	if err := pipe.Fill(b.remaining - minSplice/2); err != nil {
-		fault = x.h1.classifyReadError(err)
-	}
-	b.waited += time.Since(b.waitStart)
-	b.taken = true
-	b.remaining -= int64(pipe.Len())
-	b.total += int64(pipe.Len())
-	failed = pipe.Drain()
-	b.lost = fault != nil || failed != nil
-	m.progress.Store(time.Now().UnixNano())
-	return true, fault, failed
-}
-
-// appendBufferedBody appends the decoded bytes, framed for the worker.
-func (x *exchange) appendBufferedBody(to []byte) []byte {
-	b := &x.body
+// appendBuffered appends the decoded bytes, framed for the worker.
+func (b *requestBody) appendBuffered(to []byte) []byte {
 	n := b.end - b.start
 	if !b.chunked || b.complete && !hasTrailers(&b.chunks) {
-		return append(to, x.decodedBody()...)
+		return append(to, b.decoded()...)
 	}
 	if n > 0 {
 		to = http1.AppendChunkHead(to, n)
-		to = append(append(to, x.decodedBody()...), "\r\n"...)
+		to = append(append(to, b.decoded()...), "\r\n"...)
 	}
 	if b.complete {
-		to = x.appendLastChunk(to)
+		to = appendTrailers(to, &b.chunks)
 	}
 	return to
 }
+
+// expectsContinue reports whether the client is waiting for 100 Continue before it sends its body.
+func (b *requestBody) expectsContinue() bool { return b.x.req.Expect && b.present && !b.complete }

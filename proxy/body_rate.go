@@ -5,14 +5,13 @@ import "time"
 // rateGrace is how long a body can be slower than traffic.body_min_rate.
 const rateGrace = 5 * time.Second
 
-// bodyDeadline returns the time by which more of the body must arrive, for a wait that began at the
+// deadline returns the time by which more of the body must arrive, for a wait that began at the
 // given time. The zero time means no limit.
-func (x *exchange) bodyDeadline(start time.Time) (deadline time.Time) {
-	b := &x.body
-	if d := x.tuning.Timeouts.Body; d > 0 {
+func (b *requestBody) deadline(start time.Time) (deadline time.Time) {
+	if d := b.x.tuning.Timeouts.Body; d > 0 {
 		deadline = start.Add(d)
 	}
-	if rate := x.tuning.BodyMinRate; rate > 0 && !b.slow {
+	if rate := b.x.tuning.BodyMinRate; rate > 0 && !b.slow {
 		due := start.Add(rateGrace + time.Duration(float64(b.total)/float64(rate)*float64(time.Second)) - b.waited)
 		if deadline.IsZero() || due.Before(deadline) {
 			deadline = due
@@ -21,10 +20,10 @@ func (x *exchange) bodyDeadline(start time.Time) (deadline time.Time) {
 	return deadline
 }
 
-// startBodyWait starts a wait for more of the body, which times out at x.bodyWaitDeadline.
-func (x *exchange) startBodyWait() {
-	x.body.waitStart = time.Now()
-	x.bodyWaitDeadline = x.bodyDeadline(x.body.waitStart)
+// startWait starts a wait for more of the body, which times out at b.waitDeadline.
+func (b *requestBody) startWait() {
+	b.waitStart = time.Now()
+	b.waitDeadline = b.deadline(b.waitStart)
 }
 
 // admitSlowUpload is called when a body falls below the minimum rate. It exempts the body from that
@@ -33,24 +32,25 @@ func (x *exchange) startBodyWait() {
 // A body of unknown length can be a mostly idle channel, such as that of the Jenkins CLI. A slow
 // POST attack looks the same but needs many requests, so only Tuning.MaxSlowUploads bodies are
 // exempt at a time.
-func (x *exchange) admitSlowUpload() bool {
-	b, timeout := &x.body, x.tuning.Timeouts.Body
+func (b *requestBody) admitSlowUpload() bool {
+	x := b.x
+	timeout := x.tuning.Timeouts.Body
 	if !b.chunked || b.slow || x.tuning.BodyMinRate <= 0 || timeout > 0 && time.Since(b.waitStart) >= timeout {
 		return false
 	}
-	if x.p.slowUploads.Add(1) > int64(x.tuning.MaxSlowUploads) {
-		x.p.slowUploads.Add(-1)
+	if x.p.limits.slowUploads.Add(1) > int64(x.tuning.MaxSlowUploads) {
+		x.p.limits.slowUploads.Add(-1)
 		return false
 	}
 	b.slow = true
-	x.bodyWaitDeadline = x.bodyDeadline(b.waitStart)
+	b.waitDeadline = b.deadline(b.waitStart)
 	return true
 }
 
 // releaseSlowUpload ends the body's exemption from the minimum rate, if it has one.
-func (x *exchange) releaseSlowUpload() {
-	if x.body.slow {
-		x.body.slow = false
-		x.p.slowUploads.Add(-1)
+func (b *requestBody) releaseSlowUpload() {
+	if b.slow {
+		b.slow = false
+		b.x.p.limits.slowUploads.Add(-1)
 	}
 }

@@ -38,7 +38,7 @@ func TestSlowUploadsOfUnknownLength(t *testing.T) {
 			h1.send(chunked)
 			h2.Request(1, false, "POST", "/")
 			sized.read("POST").want(t, 408, "")
-			testenv.Eventually(t, "both uploads are exempt", func() bool { return r.slowUploads.Load() == 2 })
+			testenv.Eventually(t, "both uploads are exempt", func() bool { return r.limits.slowUploads.Load() == 2 })
 			r.do(chunked).want(t, 408, "")
 
 			h1.send("1\r\nb\r\n0\r\n\r\n")
@@ -47,7 +47,7 @@ func TestSlowUploadsOfUnknownLength(t *testing.T) {
 			if a := h2.WaitResponse(1); a.Status != 200 || a.Body != "c" {
 				t.Errorf("HTTP/2: %+v", a)
 			}
-			testenv.Eventually(t, "the exemptions are released", func() bool { return r.slowUploads.Load() == 0 })
+			testenv.Eventually(t, "the exemptions are released", func() bool { return r.limits.slowUploads.Load() == 0 })
 		})
 		t.Run(protocol+" body timeout", func(t *testing.T) {
 			t.Parallel()

@@ -45,7 +45,7 @@ func (w *gatedWorker) occupy() *rawClient {
 
 func (r *rig) awaitQueued(name fsm.JVMRoute, n int) {
 	r.t.Helper()
-	testenv.Eventually(r.t, "requests queue", func() bool { return r.upstream(r.targetOf(name)).pool.Stats().Waiting == n })
+	testenv.Eventually(r.t, "requests queue", func() bool { return r.workers.upstream(r.workers.targetOf(name)).pool.Stats().Waiting == n })
 }
 
 func runWithPoolLimit(t *testing.T, limit int, queueTimeout time.Duration) *rig {
@@ -160,7 +160,7 @@ func TestSurplusConnectionsCloseAfterABurst(t *testing.T) {
 		c.read("GET").want(t, 200, "w1")
 	}
 	testenv.Eventually(t, "the requests complete", func() bool { return r.Stats().InFlight == 0 })
-	pool := r.upstream(r.targetOf("w1")).pool
+	pool := r.workers.upstream(r.workers.targetOf("w1")).pool
 	pool.Sweep(time.Now())
 	pool.Sweep(time.Now())
 	testenv.Eventually(t, "the surplus is closed", func() bool { return pool.Stats().Open <= defaultMaxIdle })
@@ -189,7 +189,7 @@ func TestStreamsDoNotUseUpThePool(t *testing.T) {
 				c.Close()
 			}
 			testenv.Eventually(t, "the streams close", func() bool { return r.Stats().InFlight == 0 })
-			if s := r.upstream(r.targetOf("w1")).pool.Stats(); s.Open != s.Idle || node.Full(1) {
+			if s := r.workers.upstream(r.workers.targetOf("w1")).pool.Stats(); s.Open != s.Idle || node.Full(1) {
 				t.Errorf("the pool's accounting is wrong afterwards: %+v", s)
 			}
 		})

@@ -34,7 +34,7 @@ func TestCheckAJPTomcat(t *testing.T) {
 	const secret = "s3cret of the check"
 	open, closed, _ := startAJPTomcat(t, secret)
 	at := func(addr string) *worker { return &worker{addr: addr} }
-	idle := func(r *rig) int { return r.upstream(r.targetOf("w1")).pool.Stats().Idle }
+	idle := func(r *rig) int { return r.workers.upstream(r.workers.targetOf("w1")).pool.Stats().Idle }
 
 	for _, s := range []struct {
 		addr string

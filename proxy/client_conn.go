@@ -38,7 +38,7 @@ type clientConn struct {
 	in, out   atomic.Uint64 // bytes already added to the metrics
 
 	local       netip.Addr   // the socket's local address; other goroutines use arrivedOn
-	established atomic.Int64 // when local was set, in nanoseconds since Proxy.born; 0 until then
+	established atomic.Int64 // when local was set, in nanoseconds since Proxy.started; 0 until then
 
 	acceptedInDrain bool                   // accepted during a graceful shutdown
 	overLimit       bool                   // over the connection limit; it is refused and closed
@@ -98,7 +98,7 @@ func (c *clientConn) Take() []byte {
 	if c.x == nil {
 		c.x = c.l.p.getExchange()
 	}
-	return c.x.clientBuf
+	return c.x.req.buf
 }
 
 // Give implements wire.Buffers. It releases the exchange if there was no data after all.
@@ -117,14 +117,14 @@ func (c *clientConn) awaitRequest(rested bool) (begun, idles bool) {
 	c.turn.Yield()
 	p := c.l.p
 	t := p.tuning.Load()
-	rests := !rested && c.requests > 0 && (t.Timeouts.Idle <= 0 || t.Timeouts.Idle > 2*p.parkAfter)
+	rests := !rested && c.requests > 0 && (t.Timeouts.Idle <= 0 || t.Timeouts.Idle > 2*p.clients.parkAfter)
 	if rests {
-		c.conn.Arm(c.idleSince, p.parkAfter, 2*p.parkAfter)
+		c.conn.Arm(c.idleSince, p.clients.parkAfter, 2*p.clients.parkAfter)
 	} else {
 		c.setIdleDeadline(t)
 	}
 	c.idle.Store(true)
-	if p.draining.Load() && p.graceOver.Load() || p.isAborting() {
+	if p.shutdown.draining.Load() && p.shutdown.graceOver.Load() || p.isAborting() {
 		return false, false
 	}
 	c.noData = false
@@ -136,7 +136,7 @@ func (c *clientConn) awaitRequest(rested bool) (begun, idles bool) {
 		}
 		// The deadline expired before the socket was read, so the connection may not be idle. Read
 		// again.
-		c.conn.Arm(time.Now(), p.parkAfter, 2*p.parkAfter)
+		c.conn.Arm(time.Now(), p.clients.parkAfter, 2*p.clients.parkAfter)
 		n, err = c.conn.ReadIdle(c)
 	}
 	if !c.idle.CompareAndSwap(true, false) && n > 0 {
@@ -150,7 +150,7 @@ func (c *clientConn) awaitRequest(rested bool) (begun, idles bool) {
 		}
 		return false, false
 	}
-	c.x.clientBufLen = n
+	c.x.req.buffered = n
 	return true, false
 }
 
@@ -183,7 +183,7 @@ func (c *clientConn) serveRequest() bool {
 	x.h1.client, x.h1.conn, x.downstream = c, c.conn, &x.h1
 	x.h1.chunked, x.h1.noBody = false, false
 	switch {
-	case c.overLimit && c.l.h2c && http2.IsPreface(x.clientBuf[:x.clientBufLen]):
+	case c.overLimit && c.l.h2c && http2.IsPreface(x.req.buf[:x.req.buffered]):
 		c.refuseH2()
 		return c.finishLastRequest(x, false)
 	case c.overLimit:
@@ -199,12 +199,12 @@ func (c *clientConn) serveRequest() bool {
 		return c.finishLastRequest(x, true)
 	}
 	x.h1.http10 = x.req.Minor == 0
-	x.closing = x.h1.lastRequest()
+	x.client.closing = x.h1.lastRequest()
 	if limit := x.tuning.Limits.RequestsPerConnection; limit > 0 && c.requests >= int64(limit) {
-		x.closing = true
+		x.client.closing = true
 	}
 	if p.keepAliveDisabled(c.local) {
-		x.closing = true
+		x.client.closing = true
 	}
 	p.handleRequest(x)
 	return c.afterRequest(x)
@@ -217,26 +217,26 @@ func (c *clientConn) afterRequest(x *exchange) bool {
 		x.park()
 		return false
 	}
-	c.idleSince = x.ended
+	c.idleSince = x.timing.ended
 	c.countBytes(x.shard)
-	if x.tunnelled || x.broken {
+	if x.client.tunnelled || x.client.broken {
 		return c.finishLastRequest(x, false)
 	}
-	if x.closing {
+	if x.client.closing {
 		// The client may still be sending, unless it declared this request its last and no further
 		// data has arrived.
-		x.lingering = x.lingering || !x.req.Close && !x.h1.http10 || x.clientBufLen > x.body.raw || c.conn.Stale()
+		x.client.lingering = x.client.lingering || !x.req.Close && !x.h1.http10 || x.req.buffered > x.body.raw || c.conn.Stale()
 		return c.finishLastRequest(x, true)
 	}
-	rest := copy(x.clientBuf, x.clientBuf[x.body.raw:x.clientBufLen])
+	rest := copy(x.req.buf, x.req.buf[x.body.raw:x.req.buffered])
 	if rest == 0 {
 		c.x = nil
 		x.p.putExchange(x)
 		return true
 	}
 	x.reset()
-	x.clientBufLen = rest
-	x.restoreClientBuf()
+	x.req.buffered = rest
+	x.req.restoreBuf()
 	return true
 }
 
@@ -244,8 +244,8 @@ func (c *clientConn) afterRequest(x *exchange) bool {
 // orderly argument is true, it performs a lingering close where needed, so that the client can read
 // the response. It always returns false.
 func (c *clientConn) finishLastRequest(x *exchange, orderly bool) bool {
-	linger := x.lingering
-	orderly = orderly && !x.broken && !x.tunnelled
+	linger := x.client.lingering
+	orderly = orderly && !x.client.broken && !x.client.tunnelled
 	c.x = nil
 	x.p.putExchange(x)
 	if orderly {
@@ -270,13 +270,13 @@ func (c *clientConn) readHeaders(x *exchange) bool {
 	p := c.l.p
 	limits := http1.Limits{Line: x.tuning.Limits.RequestLineBytes, Header: x.tuning.Limits.HeaderBytes}
 	for first := true; ; first = false {
-		if c.l.h2c && c.requests == 1 && http2.IsPreface(x.clientBuf[:x.clientBufLen]) {
-			if x.clientBufLen >= len(http2.Preface) {
-				c.startH2(x.clientBuf[:x.clientBufLen])
+		if c.l.h2c && c.requests == 1 && http2.IsPreface(x.req.buf[:x.req.buffered]) {
+			if x.req.buffered >= len(http2.Preface) {
+				c.startH2(x.req.buf[:x.req.buffered])
 				return false
 			}
 		} else {
-			n, bad := x.req.Parse(x.clientBuf[:x.clientBufLen], limits)
+			n, bad := x.req.Parse(x.req.buf[:x.req.buffered], limits)
 			// An HTTP/2-only listener refuses HTTP/1, except for quorate's own health check. That
 			// request is small, so incomplete headers (n == 0) are refused too.
 			if !c.l.h1 && (n == 0 || !x.isOwnHealthCheck()) {
@@ -287,13 +287,13 @@ func (c *clientConn) readHeaders(x *exchange) bool {
 				return false
 			}
 			if n > 0 {
-				x.headerLen = n
-				x.start = time.Now()
+				x.req.headerLen = n
+				x.timing.start = time.Now()
 				return true
 			}
 		}
-		if x.clientBufLen == len(x.clientBuf) {
-			x.growClientBuf(2 * x.clientBufLen)
+		if x.req.buffered == len(x.req.buf) {
+			x.req.grow(2 * x.req.buffered)
 		}
 		if first {
 			if d := x.tuning.Timeouts.Header; d > 0 {
@@ -302,17 +302,17 @@ func (c *clientConn) readHeaders(x *exchange) bool {
 				c.conn.SetReadDeadline(time.Time{})
 			}
 		}
-		k, err := c.conn.Read(x.clientBuf[x.clientBufLen:])
-		x.clientBufLen += k
+		k, err := c.conn.Read(x.req.buf[x.req.buffered:])
+		x.req.buffered += k
 		if k > 0 {
 			continue
 		}
 		if errors.Is(err, os.ErrDeadlineExceeded) && x.req.Started() && !p.isAborting() {
-			x.start = time.Now()
+			x.timing.start = time.Now()
 			p.refuseHeaders(x, errHeaderTimeout)
 			return false
 		}
-		x.broken = true
+		x.client.broken = true
 		return false
 	}
 }
@@ -352,7 +352,7 @@ func (c *clientConn) setUp() bool {
 	if l.tls == nil {
 		if len(rest) > 0 {
 			x := l.p.getExchange()
-			x.clientBufLen = copy(x.clientBuf, rest)
+			x.req.buffered = copy(x.req.buf, rest)
 			c.x = x
 		}
 		return true
@@ -378,7 +378,7 @@ func (c *clientConn) setPeer(h wire.ProxyHeader, t *Tuning) {
 		h.Client, h.Server = tcp.RemoteAddr().(*net.TCPAddr).AddrPort(), local
 	}
 	c.local = local.Addr().Unmap()
-	c.established.Store(max(1, int64(time.Since(c.l.p.born))))
+	c.established.Store(max(1, int64(time.Since(c.l.p.started))))
 	a := h.Client.Addr().Unmap().WithZone("")
 	c.peer = forwarded.Peer{
 		Addr:    a,
@@ -397,19 +397,19 @@ var errTooManyConns = errors.New("the number of connections exceeds traffic.limi
 
 // refuseOverLimit responds to a connection that exceeds the total limit or its client's limit.
 func (c *clientConn) refuseOverLimit(x *exchange) {
-	x.start = time.Now()
+	x.timing.start = time.Now()
 	c.l.p.stats.counts.Add(x.shard, countInFlight, 1)
 	defer c.l.p.finishRequest(x)
-	x.method = "GET"
-	if strings.HasPrefix(bytesconv.UnsafeString(x.clientBuf[:x.clientBufLen]), "HEAD ") {
-		x.method = "HEAD"
+	x.req.method = "GET"
+	if strings.HasPrefix(bytesconv.UnsafeString(x.req.buf[:x.req.buffered]), "HEAD ") {
+		x.req.method = "HEAD"
 	}
 	x.identifyRequest()
-	x.lingering = true
+	x.client.lingering = true
 	status := 503
-	x.cause = errTooManyConns
+	x.result.cause = errTooManyConns
 	if c.admission == ratelimit.Refused {
-		status, x.cause = 429, errTooManyClientConns
+		status, x.result.cause = 429, errTooManyClientConns
 	}
 	x.writeLocalResponse(status, "Too many connections.", true, "Retry-After: 1")
 }

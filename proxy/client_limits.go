@@ -5,9 +5,9 @@ import (
 	"errors"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/internal/ratelimit"
 	"github.com/quorate/quorate/proxy/route"
 )
@@ -17,6 +17,7 @@ type clientLimits struct {
 	// Clients can invent any number of header values, so those have a table of their own.
 	byAddress, byHeader ratelimit.Table
 	connections         ratelimit.Connections
+	slowUploads         atomic.Int64 // request bodies that are exempt from the minimum rate
 }
 
 // refuseByRateLimit responds with 429 to a request that exceeds its rate limit, and reports whether
@@ -32,20 +33,20 @@ func (p *Proxy) refuseByRateLimit(x *exchange) bool {
 	}
 	p.stats.countLocalResponse(localRateLimit)
 	x.reportRestriction(restrictRate, l.Rule)
-	x.cause = l.Exceeded
-	x.initBody()
+	x.result.cause = l.Exceeded
+	x.body.init()
 	x.writeLocalResponse(429, "Too many requests.", false, "Retry-After: "+strconv.Itoa(int((wait+time.Second-1)/time.Second)))
 	return true
 }
 
 // takeToken counts the request against l. It returns 0, or how long the client must wait.
 func (p *Proxy) takeToken(x *exchange, l *route.RateLimit) (wait time.Duration) {
-	now, counted := x.start.Sub(p.born), false
+	now, counted := x.timing.start.Sub(p.started), false
 	for i := 0; l.Header != "" && i < len(x.req.Fields); i++ {
 		// Count every line of a repeated header, because the worker can use any of them.
 		f := &x.req.Fields[i]
-		if f.Value.Len() > 0 && !f.Listed && strings.EqualFold(bytesconv.UnsafeString(f.Name.Of(x.clientBuf)), l.Header) {
-			if wait, counted = p.limits.byHeader.Take(l.Limit, f.Value.Of(x.clientBuf), now), true; wait > 0 {
+		if f.Value.Len() > 0 && !f.Listed && strings.EqualFold(x.req.text(f.Name), l.Header) {
+			if wait, counted = p.limits.byHeader.Take(l.Limit, f.Value.Of(x.req.buf), now), true; wait > 0 {
 				break
 			}
 		}

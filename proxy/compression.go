@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/internal/compress"
 )
@@ -65,12 +64,12 @@ func (x *exchange) writeHeaders(b []byte, length int64, none bool) error {
 }
 
 func (x *exchange) acceptedCodings() (a compress.Accepted) {
-	for value := range x.headerValues("Cache-Control") {
+	for value := range x.req.headerValues("Cache-Control") {
 		if compress.ListContains(value, "no-transform") {
 			return a
 		}
 	}
-	for value := range x.headerValues("Accept-Encoding") {
+	for value := range x.req.headerValues("Accept-Encoding") {
 		a.Add(value)
 	}
 	return a
@@ -79,11 +78,11 @@ func (x *exchange) acceptedCodings() (a compress.Accepted) {
 // holdsWeakTag reports whether the client may have cached the response with the weak form of tag.
 // That is so unless If-None-Match names only the strong form.
 func (x *exchange) holdsWeakTag(tag string) bool {
-	f, _ := x.nextHeader("If-None-Match", 0)
+	f, _ := x.req.nextHeader("If-None-Match", 0)
 	if f == nil {
 		return true
 	}
-	tags := bytesconv.UnsafeString(f.Value.Of(x.clientBuf))
+	tags := x.req.text(f.Value)
 	return !strings.Contains(tags, tag) || strings.Contains(tags, "W/"+tag)
 }
 
@@ -180,7 +179,7 @@ func (x *exchange) stopCompressing() (unsent bool) {
 	if c.stream == nil {
 		return false
 	}
-	unsent, x.sent = c.coding == compress.Identity && c.sent == 0, c.sent
+	unsent, x.result.sent = c.coding == compress.Identity && c.sent == 0, c.sent
 	x.p.stats.counts.Add(x.shard, countCompressionOutput, c.sent)
 	c.stream.Release()
 	*c = compressedResponse{headers: c.headers}

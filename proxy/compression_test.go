@@ -235,8 +235,8 @@ func TestCompressionAllocatesNothing(t *testing.T) {
 	testenv.SkipIfRace(t)
 	r := startCompressing(t, 0)
 	x, body := r.newExchange(), []byte(numberedText(5000))
-	x.clientBuf = []byte("GET / HTTP/1.1\r\nHost: a\r\nAccept-Encoding: gzip;q=0.9, br\r\n\r\n")
-	x.req.Parse(x.clientBuf, http1.Limits{})
+	x.req.buf = []byte("GET / HTTP/1.1\r\nHost: a\r\nAccept-Encoding: gzip;q=0.9, br\r\n\r\n")
+	x.req.Parse(x.req.buf, http1.Limits{})
 	x.facts.Path, _ = route.ParsePath("/", route.PathOptions{})
 	r.Table().Match(&x.facts, &x.matched)
 	x.downstream = discardingClient{}
@@ -248,8 +248,8 @@ func TestCompressionAllocatesNothing(t *testing.T) {
 		x.writeBody(body, true)
 		x.endBody(nil)
 	})
-	if allocations > 0 || x.sent == 0 || x.sent >= int64(len(body)) {
-		t.Errorf("%v allocations, %d bytes sent", allocations, x.sent)
+	if allocations > 0 || x.result.sent == 0 || x.result.sent >= int64(len(body)) {
+		t.Errorf("%v allocations, %d bytes sent", allocations, x.result.sent)
 	}
 }
 

@@ -158,7 +158,7 @@ type UpstreamTLS struct {
 	Verify       string         // "full" (the default), "ca" (skip the name check) or "none"
 	RootCAs      *x509.CertPool // if nil, the system's CAs
 	Certificates []tls.Certificate
-	ServerName   string // for SNI and verification; for the default, see serverName and workerTLS
+	ServerName   string // for SNI and verification; for the default, see serverName and forWorker
 	MinVersion   uint16 // default TLS 1.2
 }
 

@@ -125,7 +125,7 @@ func TestConnectionAuthIsPinnedToClient(t *testing.T) {
 			}
 			users.Wait()
 			for _, w := range []string{"w1", "w2"} {
-				pool := r.upstream(r.targetOf(fsm.JVMRoute(w))).pool
+				pool := r.workers.upstream(r.workers.targetOf(fsm.JVMRoute(w))).pool
 				testenv.Eventually(t, "all connections to "+w+" are closed", func() bool { return pool.Stats().Open == 0 })
 			}
 		})
@@ -195,6 +195,6 @@ func TestLoginOverHTTP2(t *testing.T) {
 			t.Errorf("%q: %s %q, want %q", c.credentials, a.Proto, text, c.want)
 		}
 	}
-	pool := r.upstream(r.targetOf("w1")).pool
+	pool := r.workers.upstream(r.workers.targetOf("w1")).pool
 	testenv.Eventually(t, "all connections to the worker are closed", func() bool { return pool.Stats().Open == 0 })
 }

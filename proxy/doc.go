@@ -21,7 +21,7 @@
 //
 //   - A string derived from an exchange is valid only until the exchange is reset or parked. Clone
 //     it to keep it. Parking updates only the strings that are stored in the exchange itself.
-//   - The request headers stay at the start of exchange.clientBuf for the whole request, because
+//   - The request headers stay at the start of exchange.req.buf for the whole request, because
 //     retries and the access log need them. Only the space after them is reused for the body.
 //   - exchange.upstreamBuf and exchange.out are overwritten by each attempt, by the response body
 //     and by local responses. The fields of exchange.resp are offsets into upstreamBuf, so they are

@@ -27,7 +27,7 @@ func TestListenerClosedByOwner(t *testing.T) {
 	r.register("w1", startWorker(t, respondWithName("w1")))
 	c := dial(t, r.addr)
 	c.get().want(t, 200, "w1")
-	if err := r.listeners[0].Listener.Close(); err != nil {
+	if err := r.clients.listeners[0].Listener.Close(); err != nil {
 		t.Fatal(err)
 	}
 	testenv.Eventually(t, "the port to be free", func() bool {
@@ -44,13 +44,13 @@ func TestListenerClosedByOwner(t *testing.T) {
 func TestDrainSilentClient(t *testing.T) {
 	testenv.SkipIfShort(t)
 	r := startProxy(t, nil)
-	r.idleGrace = patience // a long grace period costs no time: it ends when the last connection closes
+	r.shutdown.idleGrace = patience // a long grace period costs no time: it ends when the last connection closes
 	r.register("w1", startWorker(t, respondWithName("w1")))
 	r.get("/", "Connection: close").want(t, 200, "w1") // proves that the proxy is accepting
 	c := dial(t, r.addr)
 	drained := make(chan error, 1)
 	go func() { drained <- r.Drain(context.Background()) }()
-	testenv.Eventually(t, "the kernel to give the client away", func() bool { return r.acceptedInDrain.Load() == 1 })
+	testenv.Eventually(t, "the kernel to give the client away", func() bool { return r.clients.acceptedInDrain.Load() == 1 })
 	c.get().want(t, 200, "w1")
 	if err := <-drained; err != nil {
 		t.Error(err)
@@ -93,7 +93,7 @@ func TestDrainServesQueuedConnections(t *testing.T) {
 // connection is new, has received nothing, and its request has reached no worker.
 func TestDrainUnderLoadLosesNoRequest(t *testing.T) {
 	r := startProxy(t, nil)
-	r.idleGrace = patience // a long grace period costs no time: it ends when the last connection closes
+	r.shutdown.idleGrace = patience // a long grace period costs no time: it ends when the last connection closes
 	w := startWorker(t, func(c net.Conn, q *receivedRequest) bool {
 		time.Sleep(time.Millisecond)
 		return respondWithName("ok")(c, q)
@@ -207,7 +207,7 @@ func TestDrainDeadline(t *testing.T) {
 // A connection that is idle when the drain starts can send one more request.
 func TestDrainServesIdleConnectionOnce(t *testing.T) {
 	r := startProxy(t, nil)
-	r.idleGrace = patience
+	r.shutdown.idleGrace = patience
 	w := startWorker(t, respondWithName("w1"))
 	r.register("w1", w)
 	c := dial(t, r.addr)
@@ -216,7 +216,7 @@ func TestDrainServesIdleConnectionOnce(t *testing.T) {
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- r.Drain(t.Context()) }()
-	testenv.Eventually(t, "it drains", r.draining.Load)
+	testenv.Eventually(t, "it drains", r.shutdown.draining.Load)
 	a := c.get()
 	a.want(t, 200, "w1")
 	if !a.Close {

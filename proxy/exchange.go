@@ -1,13 +1,9 @@
 package proxy
 
 import (
-	"encoding/binary"
-	"math/rand/v2"
 	"sync"
 	"time"
 
-	"github.com/oklog/ulid/v2"
-	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/internal/base/panics"
 	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/proxy/accesslog"
@@ -26,7 +22,7 @@ const bufferSize = 16 << 10
 // An exchange is one client request and its response. Exchanges are pooled with their buffers, so
 // none is allocated in steady state.
 //
-// Strings that alias clientBuf or idBytes are valid only until reset, and must not be retained.
+// Strings that alias req.buf or idBytes are valid only until reset, and must not be retained.
 type exchange struct {
 	requestState
 
@@ -35,7 +31,6 @@ type exchange struct {
 	shard             int         // the index of the metrics shard that this exchange updates
 	gone              func() bool // reports a client disconnect or an abort; stored to avoid allocating a closure
 	goneWhileDialling func() bool // like the gone field, but also reports slow dials
-	runPump           func()      // pump.run, stored to avoid allocating a closure
 
 	// Set by the client connection before each request.
 	tuning     *Tuning // the settings in effect when the request arrived
@@ -48,11 +43,8 @@ type exchange struct {
 
 	// Memory that is reused across requests. Each field is emptied by reset or overwritten before
 	// use.
-	clientBuf      []byte // the request headers, followed by buffered body bytes
-	smallBuf       []byte // the memory of clientBuf while the request is parked
-	clientBufLen   int    // the number of valid bytes in clientBuf
 	spot           parking.Spot
-	req            http1.Request
+	req            request
 	body           requestBody
 	pump           bodyPump
 	upstreamBuf    []byte // bytes received from the worker
@@ -65,55 +57,26 @@ type exchange struct {
 	rewritten      []byte        // the response headers after rewriting
 	compression    compressedResponse
 	cookies        []string // storage for facts.Cookies
-	scratch        []byte   // storage for strings in the facts field that cannot point into clientBuf
+	scratch        []byte   // storage for strings in the facts field that cannot point into req.buf
 	setCookie      []byte   // Set-Cookie values for quorate's own session cookie, one per line
-	idBytes        [ulid.EncodedSize]byte
-	loggedHeaders  []byte // the response headers, if the access log needs them
+	loggedHeaders  []byte   // the response headers, if the access log needs them
 }
 
 // requestState holds the values that belong to a single request. reset replaces it in one
 // assignment, so nothing in it can leak into the next request. A new field belongs here unless it
 // has to keep memory across requests.
 type requestState struct {
-	headerLen int // the length of the request headers in clientBuf
-	origin    forwarded.Origin
-	facts     route.Request
-	method    string
-	upgrade   string // the protocol to upgrade to; "" for an ordinary request
-	id        string
+	origin  forwarded.Origin
+	facts   route.Request
+	upgrade string // the protocol to upgrade to; "" for an ordinary request
 	authState
-
-	start           time.Time     // when the request headers were complete
-	ended           time.Time     // when the response was complete
-	connecting      time.Duration // time spent dialling; negative if there was no dial
-	firstByte       time.Duration // time to the first response byte; negative until then
-	deadline        time.Time     // when max_request_time expires; zero if unlimited
-	balancer        string        // the name of the selected balancer, or noBalancer
-	worker          string
-	context         string
-	unserved        string // the matching context, if it had no available worker and is not in maintenance mode
-	sessionRoute    string // the route in the session ID
-	index           uint64 // the Raft log index of the routing table
-	status          int    // as sent to the client; 0 until the response starts
-	sent            int64  // response body bytes sent
-	sentHeaderBytes int    // the size of the encoded response headers
-	page            string // a maintenance page that overrides the error page
-	failedOver      bool   // the session failed over to another worker
-	closing         bool   // close the client connection after this exchange
-	lingering       bool   // the client may still be sending, so a lingering close is needed
-	broken          bool   // the client connection is unusable
-	tunnelled       bool   // the exchange was upgraded to a tunnel
-	streaming       bool   // the worker's connection is detached from its pool; see beginStream
-	continueSent    bool   // quorate has sent 100 Continue
-	moreFollows     bool   // the next write to the client is immediately followed by more output or the FIN; see wire.Conn.WriteMore
-	closedBy        string
-	cause           error // why the request failed, for the access log
-
-	halfClosedSince time.Time // when the wait for more response data for a half-closed client began; zero for other clients
-	halfClosedSent  int64     // the value of the sent field at that time
+	timing    timing
+	result    result
+	client    clientState
+	page      string // a maintenance page that overrides the error page
+	streaming bool   // the worker's connection is detached from its pool; see beginStream
 
 	retries         int            // retries that count towards Maxattempts
-	attempts        int            // all attempts, for the access log
 	failedDials     int            // failed dials, which do not count as retries
 	firstFailedDial time.Time      // the time of the first failed dial
 	dialling        *health.Worker // the worker most recently dialled
@@ -122,15 +85,57 @@ type requestState struct {
 	lastErr         *attemptError  // the previous attempt's error; points to errStorage
 	errStorage      attemptError   // avoids allocating an attemptError
 
-	polling          bool        // if true, downstream.readBody gives up with errNoBytes after each poll interval
-	bodyWaitDeadline time.Time   // when the current wait for the body times out; zero if unlimited
-	upstreamConn     *workerConn // the worker connection in use
-	upstream         *upstream
+	upstreamConn *workerConn // the worker connection in use
+	upstream     *upstream
 
 	attempt  attempt   // the current attempt on a worker
 	trip     roundTrip // that attempt's current use of a connection
 	tunnel   *tunnel
 	resumeAt resumePoint
+}
+
+// timing holds the times of a request.
+type timing struct {
+	start      time.Time     // when the request headers were complete
+	ended      time.Time     // when the response was complete
+	deadline   time.Time     // when max_request_time expires; zero if unlimited
+	connecting time.Duration // time spent dialling; negative if there was no dial
+	firstByte  time.Duration // time to the first response byte; negative until then
+}
+
+// now returns the current time at half the cost of time.Now, by reading only the monotonic clock.
+func (t *timing) now() time.Time { return t.start.Add(time.Since(t.start)) }
+
+// expired reports whether max_request_time has expired at the given time.
+func (t *timing) expired(now time.Time) bool { return !t.deadline.IsZero() && !now.Before(t.deadline) }
+
+// A result describes where a request was routed and how it ended.
+type result struct {
+	balancer        string // the name of the selected balancer, or noBalancer
+	worker          string
+	context         string
+	unserved        string // the matching context, if it had no available worker and is not in maintenance mode
+	sessionRoute    string // the route in the session ID
+	index           uint64 // the Raft log index of the routing table
+	attempts        int
+	failedOver      bool   // the session failed over to another worker
+	status          int    // as sent to the client; 0 until the response starts
+	sent            int64  // response body bytes sent
+	sentHeaderBytes int    // the size of the encoded response headers
+	closedBy        string // the party that ended the request, unless a worker's response completed
+	cause           error  // why the request failed
+}
+
+// clientState is what a request has done to its client's connection or stream.
+type clientState struct {
+	closing     bool // close the connection after this exchange
+	lingering   bool // the client may still be sending, so a lingering close is needed
+	broken      bool // the connection is unusable
+	tunnelled   bool // the exchange was upgraded to a tunnel
+	moreFollows bool // the next write is immediately followed by more output or the FIN; see wire.Conn.WriteMore
+
+	halfClosedSince time.Time // when the wait for more response data for a half-closed client began; zero for other clients
+	halfClosedSent  int64     // the value of result.sent at that time
 }
 
 // noBalancer is the metric label for requests that were not assigned to a balancer.
@@ -173,12 +178,11 @@ type downstream interface {
 
 func (p *Proxy) newExchange() *exchange {
 	x := &exchange{p: p, shard: p.stats.nextShard()}
-	x.h1.x = x
-	x.pump.x = x
+	x.h1.x, x.body.x, x.pump.x = x, x, x
 	x.pump.done = make(chan struct{}, 1)
 	x.gone = func() bool { return x.downstream.disconnected() || p.isAborting() }
 	x.goneWhileDialling = func() bool { x.dialling.SlowDial(x.dialStart); return x.gone() }
-	x.runPump = x.pump.run
+	x.pump.goRun = x.pump.run
 	x.reset()
 	return x
 }
@@ -186,30 +190,30 @@ func (p *Proxy) newExchange() *exchange {
 // getExchange returns an empty exchange from the pool.
 func (p *Proxy) getExchange() *exchange {
 	x := p.exchanges.Get().(*exchange)
-	x.restoreClientBuf()
+	x.req.restoreBuf()
 	return x
 }
 
 // putExchange resets x and returns it to the pool. No references to x or its buffers may remain.
 func (p *Proxy) putExchange(x *exchange) {
 	x.reset()
-	x.clientBufLen = 0
+	x.req.buffered = 0
 	x.downstream, x.peer, x.l, x.pinned = nil, nil, nil, nil
 	x.h1.client, x.h1.conn, x.h2 = nil, nil, h2{}
-	if len(x.clientBuf) > bufferSize {
-		x.clientBuf = nil
+	if len(x.req.buf) > bufferSize {
+		x.req.buf = nil
 	}
 	p.exchanges.Put(x)
 }
 
-// reset prepares x for the next request on its connection. It preserves clientBuf, which can
+// reset prepares x for the next request on its connection. It preserves req.buf, which can
 // already hold a pipelined request.
 func (x *exchange) reset() {
 	x.stopCompressing()
 	x.releaseBuffers()
-	x.releaseSlowUpload()
-	x.requestState = requestState{connecting: -1, firstByte: -1, balancer: noBalancer}
-	x.req.Reset()
+	x.body.releaseSlowUpload()
+	x.requestState = requestState{timing: timing{connecting: -1, firstByte: -1}, result: result{balancer: noBalancer}}
+	x.req.reset()
 	x.body.reset()
 	x.matched.Reset()
 	x.h1.http10 = false
@@ -267,7 +271,7 @@ func (p *Proxy) handleRequest(x *exchange) {
 	p.stats.counts.Add(x.shard, countInFlight, 1)
 	defer p.finishUnlessParking(x)
 	defer p.recoverPanic(x)
-	x.method = bytesconv.UnsafeString(x.req.Method.Of(x.clientBuf))
+	x.req.method = x.req.text(x.req.Method)
 	x.identifyRequest()
 	p.serveExchange(x)
 }
@@ -285,65 +289,23 @@ func (p *Proxy) recoverPanic(x *exchange) {
 	if e == nil {
 		return
 	}
-	panics.Report(p.log, panics.Proxy, e, "request", x.id)
+	panics.Report(p.log, panics.Proxy, e, "request", x.req.id)
 	x.resumeAt = notParked
-	x.stopPump()
+	x.pump.stop()
 	x.releaseConn(false, 0)
 	x.attempt.end()
-	if x.status == 0 {
+	if x.result.status == 0 {
 		x.writeLocalResponse(500, "An internal error occurred in the load balancer.", true)
 		return
 	}
-	x.closedBy = "quorate"
+	x.result.closedBy = "quorate"
 	x.downstream.abort()
 }
 
 // identifyRequest determines the originating client and assigns the request ID.
 func (x *exchange) identifyRequest() {
-	x.origin.Find(&x.req, x.clientBuf, x.peer, x.tuning.TrustedProxies)
-	x.assignID()
-}
-
-// assignID sets the request ID. It keeps a well-formed X-Request-Id from a trusted proxy, and
-// otherwise generates a ULID, which sorts by time.
-func (x *exchange) assignID() {
-	if x.peer.Trusted {
-		if f := x.findHeader(http1.XRequestID); f != nil {
-			if id := bytesconv.UnsafeString(f.Value.Of(x.clientBuf)); isValidRequestID(id) {
-				x.id = id
-				return
-			}
-		}
-	}
-	var id ulid.ULID
-	id.SetTime(ulid.Timestamp(x.start))
-	binary.BigEndian.PutUint64(id[6:], rand.Uint64())
-	binary.BigEndian.PutUint16(id[14:], uint16(rand.Uint32()))
-	id.MarshalTextTo(x.idBytes[:])
-	x.id = bytesconv.UnsafeString(x.idBytes[:])
-}
-
-func isValidRequestID(s string) bool {
-	for i := range len(s) {
-		if c := s[i]; !isAlnum(c) && c != '.' && c != '_' && c != '-' {
-			return false
-		}
-	}
-	return len(s) >= 1 && len(s) <= 64
-}
-
-func isAlnum(c byte) bool {
-	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9'
-}
-
-// findHeader returns the first request header with the given name, or nil.
-func (x *exchange) findHeader(id http1.Name) *http1.Field {
-	for i := range x.req.Fields {
-		if f := &x.req.Fields[i]; f.ID == id {
-			return f
-		}
-	}
-	return nil
+	x.origin.Find(&x.req.Request, x.req.buf, x.peer, x.tuning.TrustedProxies)
+	x.req.assignID(x.peer.Trusted, x.timing.start)
 }
 
 // fillRouteFacts copies the routing inputs other than the path (host, cookies, method, client
@@ -351,19 +313,19 @@ func (x *exchange) findHeader(id http1.Name) *http1.Field {
 func (x *exchange) fillRouteFacts() {
 	for i := range x.req.Fields {
 		if f := &x.req.Fields[i]; f.ID == http1.Cookie {
-			x.cookies = append(x.cookies, bytesconv.UnsafeString(f.Value.Of(x.clientBuf)))
+			x.cookies = append(x.cookies, x.req.text(f.Value))
 		}
 	}
 	f, tls := &x.facts, x.peer.TLS
 	f.Prefer, f.MaxConnections = x.pinned.lastWorker(), x.tuning.upstream.MaxConnections
-	f.Method, f.Client, f.Port, f.HTTPS = x.method, x.origin.Addr, x.l.port, x.origin.HTTPS
-	f.Headers, f.PublicHost = x, x.origin.Host
+	f.Method, f.Client, f.Port, f.HTTPS = x.req.method, x.origin.Addr, x.l.port, x.origin.HTTPS
+	f.Headers, f.PublicHost = &x.req, x.origin.Host
 	f.Certificate = tls != nil && tls.Certificate != "" && x.peerIsClient()
-	x.scratch = x.facts.Reuse(bytesconv.UnsafeString(x.req.Host.Of(x.clientBuf)), x.cookies, x.scratch)
+	x.scratch = x.facts.Reuse(x.req.host(), x.cookies, x.scratch)
 }
 
 // templateValues returns the values of the variables that rules can use.
 func (x *exchange) templateValues() ruletext.Values {
 	o := &x.origin
-	return ruletext.Values{ClientIP: o.Address, Scheme: o.Scheme(), Host: forwarded.HostOf(o.Host), RequestID: x.id}
+	return ruletext.Values{ClientIP: o.Address, Scheme: o.Scheme(), Host: forwarded.HostOf(o.Host), RequestID: x.req.id}
 }

@@ -12,10 +12,10 @@ import (
 // Adding such a field must therefore be a deliberate decision, recorded here.
 func TestExchangeFieldsOutsideRequestStateAreListed(t *testing.T) {
 	const (
-		setAtCreation    = "p shard gone goneWhileDialling runPump "
-		setByConnection  = "tuning l downstream h1 h2 peer pinned clientBuf clientBufLen "
+		setAtCreation    = "p shard gone goneWhileDialling "
+		setByConnection  = "tuning l downstream h1 h2 peer pinned "
 		emptiedByReset   = "requestState req body matched cookies setCookie upstreamBuf upstreamBufLen out buffers compression loggedHeaders "
-		writtenBeforeUse = "smallBuf spot pump resp chunks rewritten scratch idBytes"
+		writtenBeforeUse = "spot pump resp chunks rewritten scratch"
 	)
 	listed := strings.Fields(setAtCreation + setByConnection + emptiedByReset + writtenBeforeUse)
 	typ := reflect.TypeFor[exchange]()
@@ -42,7 +42,9 @@ func TestExchangeResetClearsRequestValues(t *testing.T) {
 	x, fresh := p.newExchange(), p.newExchange()
 	setNonZero(reflect.ValueOf(&x.requestState).Elem())
 	setNonZero(reflect.ValueOf(&x.body).Elem())
-	x.cause, x.cookies, x.setCookie = io.EOF, []string{"a=b"}, []byte("c=d")
+	x.body.x, fresh.body.x = nil, nil
+	x.body.slow = false
+	x.result.cause, x.cookies, x.setCookie = io.EOF, []string{"a=b"}, []byte("c=d")
 	x.acquireBuffers()
 	x.reset()
 

@@ -43,22 +43,22 @@ func (c *Config) Inspect(t *route.Table, facts route.Request, host, target strin
 			in.Restrictions = append(in.Restrictions, r)
 		}
 	}
-	x := &exchange{p: p, requestState: requestState{method: facts.Method, facts: facts}}
+	x := &exchange{p: p, req: request{method: facts.Method}, requestState: requestState{facts: facts}}
 	x.tuning = &Tuning{upstream: &upstreamSettings{Upstream: c.Upstream}}
 	x.peer = &forwarded.Peer{Trusted: c.trusts(facts.Client)}
-	x.clientBuf = []byte(facts.Method + " " + target + " HTTP/1.1\r\nHost: " + cmp.Or(host, "localhost") + "\r\n")
+	x.req.buf = []byte(facts.Method + " " + target + " HTTP/1.1\r\nHost: " + cmp.Or(host, "localhost") + "\r\n")
 	for _, line := range headers {
-		x.clientBuf = append(append(x.clientBuf, line...), "\r\n"...)
+		x.req.buf = append(append(x.req.buf, line...), "\r\n"...)
 	}
-	x.clientBuf = append(x.clientBuf, "\r\n"...)
+	x.req.buf = append(x.req.buf, "\r\n"...)
 	refuse := func(status int, cause error) {
-		x.cause = cause
+		x.result.cause = cause
 		x.reportRestriction(x.restrictionOfCause(status), "")
 		in.Status, in.Reason = status, cause.Error()
 	}
 
-	_, bad := x.req.Parse(x.clientBuf, http1.Limits{Line: c.Limits.RequestLineBytes, Header: c.Limits.HeaderBytes})
-	x.facts.Headers, in.Headers = x, x
+	_, bad := x.req.Parse(x.req.buf, http1.Limits{Line: c.Limits.RequestLineBytes, Header: c.Limits.HeaderBytes})
+	x.facts.Headers, in.Headers = &x.req, &x.req
 	if x.identityHeaders = t.IdentityHeaders(); bad == nil {
 		x.dropIdentityHeaders()
 	}
@@ -67,7 +67,7 @@ func (c *Config) Inspect(t *route.Table, facts route.Request, host, target strin
 	case bad != nil && (why == route.None || bad.Status != http.StatusBadRequest):
 		refuse(bad.Status, bad)
 		return in
-	case bad == nil && p.isDisallowedMethod(x.method):
+	case bad == nil && p.isDisallowedMethod(x.req.method):
 		x.reportRefusedMethod()
 		in.Status, in.Reason = http.StatusMethodNotAllowed, "method not allowed"
 		return in

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/internal/base/allowdir"
-	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/internal/files"
 	"github.com/quorate/quorate/proxy/route"
 )
@@ -25,16 +24,16 @@ type fileLookup struct {
 // serveFiles responds to a request whose action is files. It returns false if the request must be
 // forwarded to a worker instead. No part of the body must have been read yet.
 func (p *Proxy) serveFiles(x *exchange) bool {
-	x.initBody()
+	x.body.init()
 	if x.body.limit > 0 && x.req.Length > x.body.limit {
 		p.writeBodyError(x, errBodyTooLarge)
 		return true
 	}
-	l := x.lookUpFile(p.files)
+	l := x.lookUpFile(p.files.Store)
 	if l.status == 0 {
 		return false
 	}
-	defer func() { p.stats.counts.Add(x.shard, countFileClass+statusClass(x.status), 1) }()
+	defer func() { p.stats.counts.Add(x.shard, countFileClass+statusClass(x.result.status), 1) }()
 	if l.file != nil {
 		defer l.file.Close()
 	}
@@ -51,7 +50,7 @@ func (p *Proxy) serveFiles(x *exchange) bool {
 		x.writeLocalResponse(405, "This method is not allowed.", false, "Allow: GET, HEAD")
 	default:
 		if l.err != fs.ErrNotExist { // requests with a cause bypass access log sampling
-			x.cause = fmt.Errorf("static files: %w", l.err)
+			x.result.cause = fmt.Errorf("static files: %w", l.err)
 		}
 		x.writeLocalResponse(l.status, "", false)
 	}
@@ -65,7 +64,7 @@ func (x *exchange) lookUpFile(store *files.Store) (l fileLookup) {
 		l.file, l.err = store.Open(rule.Root, path)
 		l.path, l.indirect, l.status = path, indirect && l.err == nil, statusOfFileError(l.err)
 	}
-	if x.method != "GET" && x.method != "HEAD" {
+	if x.req.method != "GET" && x.req.method != "HEAD" {
 		if !rule.ToWorkers {
 			l.status = 405
 		}
@@ -116,7 +115,7 @@ func statusOfFileError(err error) int {
 // already ends in one. It is built from the decoded path without empty segments, so it cannot start
 // with two slashes or a backslash, which would lead to another host.
 func (x *exchange) directoryLocation() string {
-	requested, _ := route.ParsePath(bytesconv.UnsafeString(x.req.Target.Of(x.clientBuf)), x.p.cfg.Path)
+	requested, _ := route.ParsePath(x.req.target(), x.p.cfg.Path)
 	path := cmp.Or(requested.Collapsed, requested.Match)
 	if path == "" || strings.HasSuffix(path, "/") {
 		return ""

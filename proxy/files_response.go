@@ -21,7 +21,7 @@ var conditionHeaders = []string{"If-None-Match", "If-Modified-Since", "If-Match"
 func (p *Proxy) sendFile(x *exchange, f *files.File) {
 	var conditions http.Header
 	for _, name := range conditionHeaders {
-		for value := range x.headerValues(name) {
+		for value := range x.req.headerValues(name) {
 			if conditions == nil {
 				conditions = http.Header{}
 			}
@@ -32,7 +32,7 @@ func (p *Proxy) sendFile(x *exchange, f *files.File) {
 		}
 	}
 	// Ranges are defined only for GET (RFC 9110, section 14.2).
-	if ranges := files.NormalizeRange(conditions.Get("Range"), f.Info.Size()); ranges != "" && x.method == "GET" {
+	if ranges := files.NormalizeRange(conditions.Get("Range"), f.Info.Size()); ranges != "" && x.req.method == "GET" {
 		conditions.Set("Range", ranges)
 	} else {
 		delete(conditions, "Range")
@@ -42,7 +42,7 @@ func (p *Proxy) sendFile(x *exchange, f *files.File) {
 		err = x.writeWholeFile(f)
 	} else {
 		w := &fileWriter{x: x, file: f, header: http.Header{"Content-Type": {f.Type}, "Etag": {f.ETag}}}
-		http.ServeContent(w, &http.Request{Method: x.method, Header: conditions}, "", f.Info.ModTime(), f.Reader())
+		http.ServeContent(w, &http.Request{Method: x.req.method, Header: conditions}, "", f.Info.ModTime(), f.Reader())
 		if err = w.err; w.refused {
 			return
 		}
@@ -62,7 +62,7 @@ func (p *Proxy) sendFile(x *exchange, f *files.File) {
 func (x *exchange) writeWholeFile(f *files.File) error {
 	err := x.writeFileHeaders(f, 200, f.Headers, f.Info.Size())
 	switch {
-	case err != nil || x.method == "HEAD":
+	case err != nil || x.req.method == "HEAD":
 		return err
 	case f.Content != nil:
 		return x.writeFileData(f.Content)
@@ -73,11 +73,11 @@ func (x *exchange) writeWholeFile(f *files.File) error {
 // writeFileHeaders starts a response for f with the given header lines. The length is -1 for a 304.
 func (x *exchange) writeFileHeaders(f *files.File, status int, lines string, length int64) error {
 	x.acquireBuffers()
-	if !x.discardBody() {
-		x.closing, x.lingering = true, true
+	if !x.body.discard() {
+		x.client.closing, x.client.lingering = true, true
 	}
-	x.status = status
-	none := x.method == "HEAD" || status == 304
+	x.result.status = status
+	none := x.req.method == "HEAD" || status == 304
 	// A 206 or 304 needs the ETag and Vary of the 200, but its own headers may not show whether that
 	// response is compressed.
 	if status != 200 && x.matched.Compresses() {
@@ -96,7 +96,7 @@ func (x *exchange) writeFileData(b []byte) error {
 			return err
 		}
 	}
-	x.sent += int64(len(b))
+	x.result.sent += int64(len(b))
 	return x.writeBody(b, false)
 }
 
@@ -109,7 +109,7 @@ func (x *exchange) copyFileData(r io.Reader, n int64) error {
 		if _, err := io.ReadFull(r, part); err != nil {
 			return errFileTruncated
 		}
-		if !x.deadline.IsZero() && time.Now().After(x.deadline) {
+		if x.timing.expired(time.Now()) {
 			return errRequestTimeout
 		}
 		if err := x.writeFileData(part); err != nil {

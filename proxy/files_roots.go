@@ -4,11 +4,19 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/allowdir"
 	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/proxy/internal/files"
 )
+
+// A fileServer holds the state of the rules that serve static files.
+type fileServer struct {
+	*files.Store
+	unusableRoots atomic.Pointer[[]UnusableRoot]
+}
 
 // An UnusableRoot is the root of a rule from which this replica cannot serve files.
 type UnusableRoot struct {
@@ -21,7 +29,7 @@ const maxUnusableRoots = 10
 
 // UnusableRoots lists the roots that were missing or not allowed when they were last checked.
 func (p *Proxy) UnusableRoots() []UnusableRoot {
-	if list := p.unusableRoots.Load(); list != nil {
+	if list := p.files.unusableRoots.Load(); list != nil {
 		return *list
 	}
 	return nil
@@ -52,5 +60,5 @@ func (p *Proxy) checkRoots() {
 		}
 		list = append(list, u)
 	}
-	p.unusableRoots.Store(&list)
+	p.files.unusableRoots.Store(&list)
 }

@@ -79,10 +79,10 @@ type workerConn = pool.Conn
 // address has changed, which orphans its older connections.
 func (p *Proxy) forward(x *exchange) *attemptError {
 	a := &x.attempt
-	a.target = p.target(a.decision.Node)
+	a.target = p.workers.target(a.decision.Node)
 	u := p.upstreamFor(x, a.target)
-	x.attempts++
-	a.since, a.closed, a.repeatable = x.start, 0, p.isReplayable(x, &a.decision)
+	x.result.attempts++
+	a.since, a.closed, a.repeatable = x.timing.start, 0, p.isReplayable(x, &a.decision)
 	a.once = !a.repeatable && !u.ajp // for AJP, CPING checks the connection instead
 	return p.sendToWorker(x, u)
 }
@@ -108,7 +108,7 @@ func (p *Proxy) sendToWorker(x *exchange, u *upstream) *attemptError {
 			} else if err != nil {
 				return p.dialFailed(x, t, u, err)
 			}
-			x.connecting = max(0, x.connecting) + time.Since(began)
+			x.timing.connecting = max(0, x.timing.connecting) + time.Since(began)
 		}
 		if f := p.sendOnConn(x, u, c); !x.shouldResend(f) {
 			return f
@@ -133,7 +133,7 @@ func (x *exchange) shouldResend(f *attemptError) bool {
 	switch {
 	case crossed && a.repeatable:
 		a.repeatable, a.once = false, true
-		x.attempts++
+		x.result.attempts++
 		return true
 	case !f.unsent:
 		return false
@@ -150,11 +150,11 @@ func (x *exchange) shouldResend(f *attemptError) bool {
 // session. The request therefore waits for up to the response timeout.
 func (x *exchange) shouldRedial(d *route.Decision, u *upstream, err error) bool {
 	var dial *pool.DialError
-	if x.sessionRoute == "" || x.sessionRoute != d.Node.Route || !errors.As(err, &dial) || !dial.Handshake || health.ReasonOf(dial.Err) != health.Late {
+	if x.result.sessionRoute == "" || x.result.sessionRoute != d.Node.Route || !errors.As(err, &dial) || !dial.Handshake || health.ReasonOf(dial.Err) != health.Late {
 		return false
 	}
 	now := time.Now()
-	return now.Sub(x.start) < x.matched.ResponseTimeout(u.timeout) && (x.deadline.IsZero() || now.Before(x.deadline)) && !x.gone()
+	return now.Sub(x.timing.start) < x.matched.ResponseTimeout(u.timeout) && !x.timing.expired(now) && !x.gone()
 }
 
 // dialFailed converts an error from the pool into an attemptError, and reports it to the health
@@ -167,7 +167,7 @@ func (p *Proxy) dialFailed(x *exchange, t *target, u *upstream, err error) *atte
 		f.kind = failedClientGone
 	case errors.Is(err, pool.ErrFull):
 		f.kind = failedFull
-		p.poolTimedOut(t)
+		p.workers.poolTimedOut(t)
 	case errors.Is(err, pool.ErrClosed): // the worker has been removed
 		f.dial = health.Refused
 	case errors.As(err, &dial):
@@ -184,7 +184,7 @@ func (p *Proxy) dialFailed(x *exchange, t *target, u *upstream, err error) *atte
 
 func (x *exchange) recordFailure(f attemptError) *attemptError {
 	x.errStorage = f
-	x.p.log.Debug("attempt failed", "request", x.id, "error", f.err)
+	x.p.log.Debug("attempt failed", "request", x.req.id, "error", f.err)
 	return &x.errStorage
 }
 
@@ -224,7 +224,7 @@ func (p *Proxy) handleResponse(x *exchange, k *ajpExchange, f *attemptError) *at
 		if x.isAbandoned(f) {
 			d.Record(true)
 		}
-		x.stopPump()
+		x.pump.stop()
 		x.releaseConn(false, 0)
 		return f
 	}
@@ -234,7 +234,7 @@ func (p *Proxy) handleResponse(x *exchange, k *ajpExchange, f *attemptError) *at
 	d.Record(x.resp.Status >= 500)
 	t.hour.Answered(statusClass(x.resp.Status), d.Session)
 	x.recordSession(d)
-	x.failedOver = x.failedOver || d.Changed
+	x.result.failedOver = x.result.failedOver || d.Changed
 	if x.resp.Status == 101 {
 		p.runTunnel(x, w)
 		return nil
@@ -253,21 +253,18 @@ func (p *Proxy) completeResponse(x *exchange, k *ajpExchange, reusable bool) *at
 		reusable = reusable && k.stream.Reusable() && k.at == k.n && !k.bodyWithheld
 	} else {
 		if x.pump.conn != nil || x.body.present {
-			reusable = x.stopPump() && reusable
+			reusable = x.pump.stop() && reusable
 		}
 		reusable = reusable && !x.resp.Close && x.upstreamBufLen == w.used && (x.resp.Minor > 0 || x.resp.KeepAlive)
 		keepAlive = x.resp.KeepAliveTimeout
 	}
 	t.responses.Add(1)
-	x.ended = x.now()
-	t.duration.Add(int64(x.ended.Sub(w.began)))
-	t.hour.Completed(x.resp.Status, x.ended.Sub(w.began))
+	x.timing.ended = x.timing.now()
+	t.duration.Add(int64(x.timing.ended.Sub(w.began)))
+	t.hour.Completed(x.resp.Status, x.timing.ended.Sub(w.began))
 	x.releaseConn(reusable, keepAlive)
 	return x.withdrawnError()
 }
-
-// now returns the current time at half the cost of time.Now, by reading only the monotonic clock.
-func (x *exchange) now() time.Time { return x.start.Add(time.Since(x.start)) }
 
 // releaseConn returns the worker connection to its pool, or closes it if it is not reusable.
 // keepAlive is the worker's Keep-Alive timeout in seconds, or -1 if it sent none.

@@ -25,10 +25,10 @@ type h1 struct {
 }
 
 func (h *h1) readBody(to []byte) (int, error) {
-	if h.x.polling {
+	if h.x.body.polling {
 		return h.pollBody(to)
 	}
-	h.conn.SetReadDeadline(h.x.bodyWaitDeadline)
+	h.conn.SetReadDeadline(h.x.body.waitDeadline)
 	n, err := h.conn.Read(to)
 	if n > 0 {
 		return n, nil
@@ -39,7 +39,7 @@ func (h *h1) readBody(to []byte) (int, error) {
 // pollBody is like readBody, but returns errNoBytes after one poll interval so that the caller can
 // also check the worker.
 func (h *h1) pollBody(to []byte) (int, error) {
-	now, until := time.Now(), h.x.bodyWaitDeadline
+	now, until := time.Now(), h.x.body.waitDeadline
 	if until.IsZero() || until.Sub(now) > maxPollInterval {
 		h.conn.Arm(now, minPollInterval, maxPollInterval)
 	} else {
@@ -88,10 +88,10 @@ func (h *h1) disconnected() bool {
 	if limit <= 0 || h.conn.Broken() {
 		return true
 	}
-	if x.halfClosedSince.IsZero() || x.halfClosedSent != x.sent {
-		x.halfClosedSince, x.halfClosedSent = time.Now(), x.sent
+	if x.client.halfClosedSince.IsZero() || x.client.halfClosedSent != x.result.sent {
+		x.client.halfClosedSince, x.client.halfClosedSent = time.Now(), x.result.sent
 	}
-	return time.Since(x.halfClosedSince) >= limit
+	return time.Since(x.client.halfClosedSince) >= limit
 }
 
 func (h *h1) source() parking.Source { return h.conn }
@@ -118,12 +118,12 @@ func (h *h1) writeHeaders(r *http1.Response, b []byte, length int64, none bool) 
 	h.noBody = none
 	h.chunked = !none && length < 0 && !h.http10
 	if length < 0 && !none && h.http10 {
-		x.closing = true // HTTP/1.0 has no chunked encoding, so closing the connection ends the body
+		x.client.closing = true // HTTP/1.0 has no chunked encoding, so closing the connection ends the body
 	}
 	out := http1.AppendStatusLine(x.out[:0], r, b)
 	out, dated := http1.AppendAnswerFields(out, r, b)
 	if !dated {
-		out = http1.AppendField(out, "Date", x.p.dateNow())
+		out = http1.AppendField(out, "Date", dateNow())
 	}
 	for line := range bytes.Lines(x.setCookie) {
 		out = http1.AppendField(out, "Set-Cookie", line[:len(line)-1])
@@ -140,7 +140,7 @@ func (h *h1) writeHeaders(r *http1.Response, b []byte, length int64, none bool) 
 		out = append(append(out, r.Upgrade.Of(b)...), "\r\n"...)
 	}
 	switch {
-	case x.closing:
+	case x.client.closing:
 		out = append(out, "Connection: close\r\n"...)
 	case h.http10:
 		out = append(out, "Connection: keep-alive\r\n"...)
@@ -153,7 +153,7 @@ func (h *h1) writeHeaders(r *http1.Response, b []byte, length int64, none bool) 
 
 func (h *h1) switchProtocols(r *http1.Response, b []byte) (tunnelEnd, wire.Socket) {
 	x := h.x
-	x.status = 101
+	x.result.status = 101
 	out := http1.AppendStatusLine(x.out[:0], r, b)
 	out, _ = http1.AppendAnswerFields(out, r, b)
 	out = append(out, "Connection: Upgrade\r\nUpgrade: "...)
@@ -192,7 +192,7 @@ func (h *h1) end(c *http1.Chunked) error {
 	if h.chunked {
 		h.x.out = appendTrailers(h.x.out, c)
 	}
-	h.x.moreFollows = h.lastRequest() && !h.x.body.present // the client sends nothing more, so the FIN is next
+	h.x.client.moreFollows = h.lastRequest() && !h.x.body.present // the client sends nothing more, so the FIN is next
 	return h.flush()
 }
 
@@ -209,18 +209,18 @@ func (h *h1) flush() error {
 }
 
 func (h *h1) send(b []byte) (err error) {
-	if h.x.moreFollows {
+	if h.x.client.moreFollows {
 		_, err = h.conn.WriteMore(b)
 	} else {
 		_, err = h.conn.Write(b)
 	}
-	h.x.moreFollows, h.headersBuffered = false, false
+	h.x.client.moreFollows, h.headersBuffered = false, false
 	return err
 }
 
 // abort resets the connection, because a normal close would make a body without a length look
 // complete.
 func (h *h1) abort() {
-	h.x.broken = true
+	h.x.client.broken = true
 	h.conn.Reset()
 }

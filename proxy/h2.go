@@ -38,7 +38,7 @@ func (x *exchange) Run() {
 			h.resetCode = http2.ProtocolError
 		}
 	} else {
-		x.start = time.Now()
+		x.timing.start = time.Now()
 		x.p.handleRequest(x)
 	}
 	h.afterRequest()
@@ -56,7 +56,7 @@ func (h *h2) afterRequest() {
 	s, p := h.s, x.p
 	p.putExchange(x)
 	if why == http2.NoError {
-		s.Linger(p.linger, streamLingerIdle)
+		s.Linger(p.clients.linger, streamLingerIdle)
 	}
 	s.Close(why)
 }
@@ -74,29 +74,29 @@ var (
 // the same validation applies to both protocols.
 func (h *h2) parseRequest() *http1.Error {
 	x, head := h.x, h.s.Request
-	if len(head) > len(x.clientBuf) {
-		x.growClientBuf(len(head))
+	if len(head) > len(x.req.buf) {
+		x.req.grow(len(head))
 	}
-	x.clientBufLen = copy(x.clientBuf, head)
+	x.req.buffered = copy(x.req.buf, head)
 	limits := &x.tuning.Limits
-	n, bad := x.req.Parse(x.clientBuf[:x.clientBufLen], http1.Limits{Line: limits.RequestLineBytes, Header: limits.HeaderBytes})
+	n, bad := x.req.Parse(x.req.buf[:x.req.buffered], http1.Limits{Line: limits.RequestLineBytes, Header: limits.HeaderBytes})
 	switch {
 	case h.s.Bad != nil: // checked only after parsing, because the error response depends on whether the method is HEAD
 		return h.s.Bad
 	case bad != nil:
 		return bad
-	case n != x.clientBufLen:
+	case n != x.req.buffered:
 		return errNotRepresentable
 	case limits.Headers > 0 && len(x.req.Fields) > limits.Headers:
 		return errManyFields
 	}
-	x.headerLen = n
+	x.req.headerLen = n
 	return nil
 }
 
 func (h *h2) readBody(to []byte) (int, error) {
-	until, slice := h.x.bodyWaitDeadline, false
-	if h.x.polling {
+	until, slice := h.x.body.waitDeadline, false
+	if h.x.body.polling {
 		if most := time.Now().Add(minPollInterval); until.IsZero() || most.Before(until) {
 			until, slice = most, true
 		}
@@ -153,7 +153,7 @@ func (h *h2) writeHeaders(r *http1.Response, b []byte, length int64, none bool) 
 	status := r.Status
 	if status < 300 && h.x.req.Upgrade.Len() > 0 { // the client would take a 2xx for a successful upgrade (RFC 8441, section 5)
 		status = 501
-		h.x.status = status
+		h.x.result.status = status
 	}
 	h.encodeHeaders(status, r, b, length)
 	if h.noBody = none; none {
@@ -168,7 +168,7 @@ func (h *h2) encodeHeaders(status int, r *http1.Response, b []byte, length int64
 	head, out := h.s.Head(x.out[:0], status)
 	out, dated := http2.AppendFields(out, r, b)
 	if !dated {
-		out = http2.AppendField(out, []byte("date"), x.p.dateNow())
+		out = http2.AppendField(out, []byte("date"), dateNow())
 	}
 	for line := range bytes.Lines(x.setCookie) {
 		out = http2.AppendField(out, []byte("set-cookie"), line[:len(line)-1])
@@ -264,4 +264,4 @@ func (h *h2) flush(b []byte, end bool) error {
 
 // abort only marks the exchange as broken. Stream.Close later resets the stream, because its
 // response is incomplete.
-func (h *h2) abort() { h.x.broken = true }
+func (h *h2) abort() { h.x.client.broken = true }

@@ -69,7 +69,7 @@ func (c *clientConn) startH2(first []byte) bool {
 		WebSockets:  route.AllowsUpgrade(p.currentUpstream().Upgrade.Protocols, "websocket") || p.Table().RulesAllowWebSockets(),
 	})
 	c.requests = 0 // serveRequest counted the HTTP/2 preface as a request
-	p.h2Clients.Add(1)
+	p.clients.h2.Add(1)
 	c.h2.Store(h)
 	return true
 }
@@ -144,14 +144,14 @@ func (h *h2Conn) awaitData() (ended, rests bool) {
 		case p.isAborting():
 			h.close(false)
 			return true, false
-		case limit > 0 && left <= 0, idle && (h.Done() || p.draining.Load() && p.graceOver.Load()):
+		case limit > 0 && left <= 0, idle && (h.Done() || p.shutdown.draining.Load() && p.shutdown.graceOver.Load()):
 			h.Stop()
 			h.close(true)
 			return true, false
 		}
-		rests = h.n == 0 && (limit <= 0 || left > 2*p.parkAfter)
+		rests = h.n == 0 && (limit <= 0 || left > 2*p.clients.parkAfter)
 		if rests {
-			c.conn.Arm(now, p.parkAfter, 2*p.parkAfter)
+			c.conn.Arm(now, p.clients.parkAfter, 2*p.clients.parkAfter)
 		} else {
 			h.setDeadline(since, limit)
 		}
@@ -214,7 +214,7 @@ func (h *h2Conn) throttleFlood() {
 	if h.End() {
 		h.Give()
 		p := h.c.l.p
-		p.withLingerSlot(func() { _ = syncutil.Sleep(p.lifetime, floodCloseDelay) }) // returns early on abort
+		p.withLingerSlot(func() { _ = syncutil.Sleep(p.shutdown.lifetime, floodCloseDelay) }) // returns early on abort
 	}
 }
 
@@ -226,10 +226,10 @@ func (h *h2Conn) close(orderly bool) {
 	h.Give()
 	c.l.clearInterrupt(c) // cancel any wake-up that the http2.Config.Over callback left pending
 	if orderly && reached && c.conn.CloseWrite() == nil {
-		p.withLingerSlot(func() { c.conn.Finish(p.linger, maxBytesAfterClose) })
+		p.withLingerSlot(func() { c.conn.Finish(p.clients.linger, maxBytesAfterClose) })
 	}
 	c.close()
-	p.h2Clients.Add(-1)
+	p.clients.h2.Add(-1)
 }
 
 // startRequest runs the request of stream s on its own goroutine.

@@ -137,7 +137,7 @@ func TestHTTP2Floods(t *testing.T) {
 				c.Listeners[0].Listener.Close()
 				c.Listeners[0].Listener = listenSmall(t)
 			})
-			r.addr = r.listeners[0].label
+			r.addr = r.clients.listeners[0].label
 			r.register("w1", startWorker(t, func(c net.Conn, q *receivedRequest) bool {
 				if q.target() == "/ok" {
 					return respondWithName("w1")(c, q)

@@ -398,7 +398,7 @@ func TestHTTP2Drain(t *testing.T) {
 func TestHTTP2AfterDrain(t *testing.T) {
 	r := runH2(t, nil)
 	r.register("w1", startWorker(t, respondWithName("w1")))
-	r.draining.Store(true)
+	r.shutdown.draining.Store(true)
 	p := dialH2(t, r.addr, nil)
 	p.Request(1, true, "GET", "/")
 	if a := p.WaitResponse(1); a.Body != "w1" {
@@ -454,7 +454,7 @@ func TestPrefaceSelectsHTTP2(t *testing.T) {
 		}
 	})
 	r.register("w1", startWorker(t, respondWithName("w1")))
-	both, h1, h2 := r.addr, r.listeners[1].label, r.listeners[2].label
+	both, h1, h2 := r.addr, r.clients.listeners[1].label, r.clients.listeners[2].label
 
 	c := dial(t, both)
 	for i := range len(http2.ClientPreface) {
@@ -523,8 +523,8 @@ func TestALPNSelectsCommonProtocol(t *testing.T) {
 		{1, []string{"http/1.0"}, "http/1.0"}, {3, []string{"http/1.0"}, "-"},
 		{3, []string{"h2"}, "h2"}, {3, []string{"http/1.1"}, "closed"}, {3, nil, "closed"},
 	} {
-		name := fmt.Sprintf("%v offered to %v", c.offered, r.listeners[c.listener].tls.NextProtos)
-		conn, err := tls.Dial("tcp", r.listeners[c.listener].label, &tls.Config{RootCAs: cert.Pool(), NextProtos: c.offered})
+		name := fmt.Sprintf("%v offered to %v", c.offered, r.clients.listeners[c.listener].tls.NextProtos)
+		conn, err := tls.Dial("tcp", r.clients.listeners[c.listener].label, &tls.Config{RootCAs: cert.Pool(), NextProtos: c.offered})
 		if err != nil {
 			if c.agreed != "-" {
 				t.Errorf("%s: %v", name, err)

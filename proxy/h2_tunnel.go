@@ -16,7 +16,7 @@ type h2TunnelEnd struct {
 }
 
 func (h *h2) switchProtocols(r *http1.Response, b []byte) (tunnelEnd, wire.Socket) {
-	h.x.status = 200
+	h.x.result.status = 200
 	for i := range r.Fields {
 		if f := &r.Fields[i]; strings.EqualFold(bytesconv.UnsafeString(f.Name.Of(b)), "Sec-WebSocket-Accept") {
 			f.Listed = true // omit this header, because an HTTP/2 client sends no Sec-WebSocket-Key

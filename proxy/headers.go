@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/http1"
@@ -19,9 +19,9 @@ import (
 // generated ones: framing, Connection, TE, Expect, the forwarding headers and the request ID. The
 // client's own framing headers are never forwarded, which prevents request smuggling.
 func (p *Proxy) appendRequest(x *exchange, to []byte, d *route.Decision, u *upstream, c *workerConn) ([]byte, int) {
-	r, in, b := &x.req, x.clientBuf, &x.body
+	r, in, b := &x.req, x.req.buf, &x.body
 	target, stripped := upstreamTarget(x, d)
-	to = append(to, x.method...)
+	to = append(to, x.req.method...)
 	to = append(to, ' ')
 	to = append(to, target...)
 	to = append(to, " HTTP/1.1\r\n"...)
@@ -74,7 +74,7 @@ func (p *Proxy) appendRequest(x *exchange, to []byte, d *route.Decision, u *upst
 		to = append(to, "Connection: TE\r\nTE: trailers\r\n"...)
 		lines += 2
 	}
-	if x.expectsContinue() {
+	if x.body.expectsContinue() {
 		to = append(to, "Expect: 100-continue\r\n"...)
 		lines++
 	}
@@ -86,7 +86,7 @@ func (p *Proxy) appendRequest(x *exchange, to []byte, d *route.Decision, u *upst
 		to = x.origin.AppendForwarded(to)
 		lines++
 	}
-	to = http1.AppendField(to, "X-Request-Id", x.id)
+	to = http1.AppendField(to, "X-Request-Id", x.req.id)
 	lines++
 	if changes := x.matched.Request; len(changes) > 0 {
 		v := x.templateValues()
@@ -97,7 +97,7 @@ func (p *Proxy) appendRequest(x *exchange, to []byte, d *route.Decision, u *upst
 
 // hostFor returns the Host header for u, before rules are applied.
 func (x *exchange) hostFor(u *upstream) string {
-	if host := bytesconv.UnsafeString(x.req.Host.Of(x.clientBuf)); host != "" && (u.ajp || x.tuning.upstream.PreserveHost) {
+	if host := x.req.host(); host != "" && (u.ajp || x.tuning.upstream.PreserveHost) {
 		return host
 	}
 	return u.address
@@ -174,7 +174,7 @@ func (x *exchange) rewriteResponse(r *http1.Response, b []byte, u *upstream) []b
 	v := x.templateValues()
 	a := rewrite.Answer{Headers: m.Response}
 	if u != nil && m.RewritesResponse() {
-		a.Back = rewrite.Back{Host: bytesconv.UnsafeString(x.req.Host.Of(x.clientBuf)), Scheme: x.origin.Scheme(), Asked: x.origin.Host, Session: x.attempt.decision.SessionCookie()}
+		a.Back = rewrite.Back{Host: x.req.host(), Scheme: x.origin.Scheme(), Asked: x.origin.Host, Session: x.attempt.decision.SessionCookie()}
 		a.Back.Sent = cmp.Or(m.Request.Value("Host", &v), x.hostFor(u))
 		a.Back.Public, a.Back.Worker = m.Replaced()
 		if a.Back.Public != a.Back.Worker {
@@ -197,8 +197,8 @@ func (x *exchange) forwardedPrefix(v *ruletext.Values) string {
 	const name = "X-Forwarded-Prefix"
 	if x.peer.Trusted && !x.matched.Request.Drops(name) {
 		for i := range x.req.Fields {
-			if f := &x.req.Fields[i]; f.ID == http1.XForwardedOther && !f.Listed && strings.EqualFold(bytesconv.UnsafeString(f.Name.Of(x.clientBuf)), name) {
-				return bytesconv.UnsafeString(f.Value.Of(x.clientBuf))
+			if f := &x.req.Fields[i]; f.ID == http1.XForwardedOther && !f.Listed && strings.EqualFold(x.req.text(f.Name), name) {
+				return x.req.text(f.Value)
 			}
 		}
 	}
@@ -209,8 +209,8 @@ func (x *exchange) forwardedPrefix(v *ruletext.Values) string {
 // over HTTPS. A client that connected directly gets the port of the TLS listener. The port is "" if
 // it is the default.
 func (x *exchange) httpsAuthority() (host, port string) {
-	if x.origin.Direct() && x.p.httpsPort != "443" {
-		port = x.p.httpsPort
+	if x.origin.Direct() && x.p.clients.httpsPort != "443" {
+		port = x.p.clients.httpsPort
 	}
 	return forwarded.HostOf(x.origin.Host), port
 }
@@ -221,13 +221,15 @@ type cachedDate struct {
 	value  []byte
 }
 
+var lastDate atomic.Pointer[cachedDate]
+
 // dateNow returns the Date header value for a response that lacks one (RFC 9110, section 6.6.1).
-func (p *Proxy) dateNow() []byte {
+func dateNow() []byte {
 	now := time.Now()
-	d := p.date.Load()
+	d := lastDate.Load()
 	if second := now.Unix(); d == nil || d.second != second {
 		d = &cachedDate{second, []byte(now.UTC().Format(http.TimeFormat))}
-		p.date.Store(d)
+		lastDate.Store(d)
 	}
 	return d.value
 }

@@ -112,7 +112,7 @@ func TestHealthChecksTrackWorker(t *testing.T) {
 	r.wantLoggedOnce(t, `level=WARN msg="worker unreachable" worker=w1 address=http://`+w.addr+` error=`)
 	r.wantLoggedOnce(t, `level=INFO msg="worker reachable" worker=w1 address=http://`+w.addr+` after=`)
 	r.apply(fsm.Command{Op: fsm.OpRemove, Route: "w1", Whole: true})
-	if p := r.targetOf("w1"); p != nil {
+	if p := r.workers.targetOf("w1"); p != nil {
 		t.Error("still followed")
 	}
 }

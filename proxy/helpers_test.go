@@ -72,7 +72,7 @@ func startProxyWithLinger(t testing.TB, linger time.Duration, change func(*Confi
 	if r.Proxy, err = New(c); err != nil {
 		t.Fatal(err)
 	}
-	r.idleGrace, r.linger, r.parkAfter = 100*time.Millisecond, linger, 50*time.Millisecond
+	r.shutdown.idleGrace, r.clients.linger, r.clients.parkAfter = 100*time.Millisecond, linger, 50*time.Millisecond
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- r.Run(ctx) }()
@@ -145,7 +145,7 @@ func (r *rig) warmKeepAlive(name fsm.JVMRoute) {
 		if a := r.get("/"); a.StatusCode/100 != 2 {
 			r.t.Fatal(a.Status)
 		}
-		testenv.Eventually(r.t, "the connection is idle", func() bool { return r.upstream(r.targetOf(name)).pool.Stats().Idle == 1 })
+		testenv.Eventually(r.t, "the connection is idle", func() bool { return r.workers.upstream(r.workers.targetOf(name)).pool.Stats().Idle == 1 })
 	}
 }
 

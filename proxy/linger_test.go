@@ -12,7 +12,7 @@ import (
 func TestLastResponseIsSentWithoutLingerSlot(t *testing.T) {
 	testenv.SkipUnlessLinux(t, "MSG_MORE")
 	r := startProxy(t, func(c *Config) { c.Limits.Connections = 100 })
-	r.lingering.Add(100)
+	r.clients.lingering.Add(100)
 	held := holdRequests(r, "http")
 	c := dial(t, r.addr)
 	c.send("GET / HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")

@@ -40,6 +40,21 @@ const acceptBackoff = 20 * time.Millisecond
 // maxFailedAccepts is how many consecutive errors are attributed to single connections and retried without a pause.
 const maxFailedAccepts = 100
 
+// A clientSet holds the listeners, and counts their connections.
+type clientSet struct {
+	listeners []*listener
+	httpsPort string // the port of the first TLS listener
+
+	open              atomic.Int64
+	h2                atomic.Int64 // open HTTP/2 connections
+	acceptedInDrain   atomic.Int64 // open connections that were accepted while draining
+	lingering         atomic.Int64 // connections in a lingering close
+	acceptErrorLogged atomic.Int64 // when an accept error was last logged, in Unix seconds
+
+	linger    time.Duration // the time limit of a lingering close
+	parkAfter time.Duration // the idle time before a connection is parked
+}
+
 // A listener accepts client connections on one address. It enforces the connection limit and starts
 // a goroutine for each connection.
 type listener struct {
@@ -104,13 +119,13 @@ func (p *Proxy) addListener(c Listener) {
 		if l.h1 { // also list http/1.0, or crypto/tls would reject a client that offers only that
 			l.tls.NextProtos = append(slices.Clip(names), "http/1.0")
 		}
-		if p.httpsPort == "" {
-			_, p.httpsPort, _ = net.SplitHostPort(l.label)
+		if p.clients.httpsPort == "" {
+			_, p.clients.httpsPort, _ = net.SplitHostPort(l.label)
 		}
 	} else {
 		l.h2c = slices.Contains(names, "h2")
 	}
-	p.listeners = append(p.listeners, l)
+	p.clients.listeners = append(p.clients.listeners, l)
 }
 
 // prepareAccept creates the acceptor, unless the listener is already closed.
@@ -146,7 +161,7 @@ func (l *listener) serve() error {
 // immediately.
 func (l *listener) admitConn(tcp wire.Socket) {
 	p := l.p
-	open := p.clients.Add(1)
+	open := p.clients.open.Add(1)
 	l.open.Add(1)
 	conn, err := wire.Over(tcp)
 	if err != nil {
@@ -156,7 +171,7 @@ func (l *listener) admitConn(tcp wire.Socket) {
 	}
 	t := p.tuning.Load()
 	conn.SetWriteTimeout(t.Timeouts.Write)
-	c := &clientConn{l: l, conn: conn, tuning: t, acceptedInDrain: p.draining.Load()}
+	c := &clientConn{l: l, conn: conn, tuning: t, acceptedInDrain: p.shutdown.draining.Load()}
 	limit := int64(t.Limits.Connections)
 	switch {
 	case l.files.Scarce(conn):
@@ -175,7 +190,7 @@ func (l *listener) admitConn(tcp wire.Socket) {
 		c.overLimit = true
 	}
 	if c.acceptedInDrain {
-		p.acceptedInDrain.Add(1)
+		p.clients.acceptedInDrain.Add(1)
 	}
 	l.mu.Lock()
 	l.clients[c] = struct{}{}
@@ -204,11 +219,11 @@ func (c *clientConn) close() {
 // removeConn unregisters a closed connection. c is nil if the connection was never served.
 func (l *listener) removeConn(c *clientConn) {
 	l.open.Add(-1)
-	l.p.clients.Add(-1)
+	l.p.clients.open.Add(-1)
 	if c != nil {
 		c.releaseClient()
 		if c.acceptedInDrain {
-			l.p.acceptedInDrain.Add(-1)
+			l.p.clients.acceptedInDrain.Add(-1)
 		}
 		l.mu.Lock()
 		delete(l.clients, c)
@@ -252,7 +267,7 @@ func (l *listener) clearInterrupt(c *clientConn) {
 // startDrain wakes the accept goroutine, which empties the queue and closes the listener. If
 // nothing is accepting, it closes the listener itself.
 func (l *listener) startDrain() {
-	if !l.p.running.Load() || l.queue == nil || l.queue.SetDeadline(time.Now()) != nil {
+	if !l.p.shutdown.running.Load() || l.queue == nil || l.queue.SetDeadline(time.Now()) != nil {
 		l.Close()
 	}
 }
@@ -262,7 +277,7 @@ func (l *listener) startDrain() {
 func (l *listener) accept() (wire.Socket, error) {
 	quiet := false // no connection has arrived for queueQuietTime
 	for failed := 0; ; {
-		closing := l.p.closing.Load()
+		closing := l.p.shutdown.closing.Load()
 		if closing && (l.kept || !l.continueDraining(quiet)) {
 			l.Close()
 			return nil, net.ErrClosed
@@ -282,7 +297,7 @@ func (l *listener) accept() (wire.Socket, error) {
 		default:
 			l.p.stats.acceptFailures.Add(1)
 			l.p.logAcceptError(err)
-			if syncutil.Sleep(l.p.lifetime, acceptBackoff) != nil {
+			if syncutil.Sleep(l.p.shutdown.lifetime, acceptBackoff) != nil {
 				return nil, net.ErrClosed
 			}
 		}
@@ -294,7 +309,7 @@ var errFilesScarce = fmt.Errorf("%w: the remaining file descriptors are reserved
 
 // logAcceptError logs err, at most once a minute.
 func (p *Proxy) logAcceptError(err error) {
-	if onceAMinute(&p.acceptErrorLogged) {
+	if onceAMinute(&p.clients.acceptErrorLogged) {
 		p.log.Error("cannot accept connections", "error", err)
 	}
 }
@@ -342,7 +357,7 @@ func (l *listener) Close() error {
 // input for a while. Closing with unread input would reset the connection, and the client could
 // lose the response (RFC 9112, section 9.6). Without lingering, it only half-closes the connection.
 func (l *listener) lingerIf(c *wire.Conn, linger bool) {
-	if !linger || !l.p.withLingerSlot(func() { c.Linger(l.p.linger, min(l.p.linger, lingerIdleTimeout)) }) {
+	if !linger || !l.p.withLingerSlot(func() { c.Linger(l.p.clients.linger, min(l.p.clients.linger, lingerIdleTimeout)) }) {
 		_ = c.CloseWrite() // sends what WriteMore has held back, which a reset would discard
 	}
 }
@@ -350,8 +365,8 @@ func (l *listener) lingerIf(c *wire.Conn, linger bool) {
 // withLingerSlot calls the wait function, which delays closing a connection. It skips the call and
 // returns false if too many connections are already lingering or the proxy is aborting.
 func (p *Proxy) withLingerSlot(wait func()) bool {
-	limit, now := int64(p.tuning.Load().Limits.Connections), p.lingering.Add(1)
-	defer p.lingering.Add(-1)
+	limit, now := int64(p.tuning.Load().Limits.Connections), p.clients.lingering.Add(1)
+	defer p.clients.lingering.Add(-1)
 	if p.isAborting() || limit > 0 && now > max(limit/10, 16) {
 		return false
 	}

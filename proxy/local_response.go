@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/ajp"
 	"github.com/quorate/quorate/proxy/answer"
 	"github.com/quorate/quorate/proxy/http1"
@@ -31,7 +30,7 @@ var errTableNotLoaded = errors.New("this replica has not loaded the worker table
 // accepts. If the closing argument is true, the connection closes afterwards. Each extra argument
 // is a complete header line.
 func (x *exchange) writeLocalResponse(status int, sentence string, closing bool, extra ...string) {
-	if x.cause != nil {
+	if x.result.cause != nil {
 		x.reportRestriction(x.restrictionOfCause(status), "")
 	}
 	text, kind := x.localBody(status, sentence)
@@ -41,7 +40,7 @@ func (x *exchange) writeLocalResponse(status int, sentence string, closing bool,
 // localBody returns the body of a local response and its content type: the error page or the default
 // text, or JSON if the client prefers it.
 func (x *exchange) localBody(status int, sentence string) (text, contentType string) {
-	a := answer.Answer{Status: status, Sentence: sentence, Page: x.page, Values: x.templateValues(), Wants: x.acceptedTypes()}
+	a := answer.Answer{Status: status, Sentence: sentence, Page: x.page, Values: x.templateValues(), Wants: x.req.acceptedTypes()}
 	if a.Page == "" {
 		a.Page, _ = x.matched.ErrorPage(status)
 	}
@@ -65,25 +64,25 @@ func (x *exchange) writeResponse(status int, text string, closing bool, extra ..
 	}
 	x.acquireBuffers()
 	if x.body.present {
-		if closing && !x.body.complete || !x.discardBody() {
-			closing, x.lingering = true, true
+		if closing && !x.body.complete || !x.body.discard() {
+			closing, x.client.lingering = true, true
 		}
 	}
-	x.closing = x.closing || closing
-	x.closedBy = "quorate"
-	x.status = status
+	x.client.closing = x.client.closing || closing
+	x.result.closedBy = "quorate"
+	x.result.status = status
 	x.matched.DropContentChanges(status)
-	none := x.method == "HEAD"
+	none := x.req.method == "HEAD"
 	err := x.downstream.writeHeaders(&x.resp, x.buildResponse(status, "Cache-Control: no-store\r\n", extra...), int64(len(text)), none)
 	if err == nil && !none {
-		x.sent = int64(len(text))
+		x.result.sent = int64(len(text))
 		err = x.downstream.write([]byte(text), false)
 	}
 	if err == nil {
 		err = x.downstream.end(nil)
 	}
 	if err != nil {
-		x.broken, x.closedBy, x.cause = true, "client", err
+		x.client.broken, x.result.closedBy, x.result.cause = true, "client", err
 	}
 }
 
@@ -110,21 +109,21 @@ func (x *exchange) buildResponse(status int, lines string, extra ...string) []by
 func (p *Proxy) refuseHeaders(x *exchange, bad *http1.Error) {
 	p.stats.counts.Add(x.shard, countInFlight, 1)
 	defer p.finishRequest(x)
-	if x.start.IsZero() {
-		x.start = time.Now()
+	if x.timing.start.IsZero() {
+		x.timing.start = time.Now()
 	}
-	x.method = bytesconv.UnsafeString(x.req.Method.Of(x.clientBuf))
+	x.req.method = x.req.text(x.req.Method)
 	x.identifyRequest()
-	x.cause = bad
-	x.lingering = true
+	x.result.cause = bad
+	x.client.lingering = true
 	switch bad.Status {
 	case 414:
-		x.cause = fmt.Errorf("%w (traffic.limits.request_line_bytes)", bad)
+		x.result.cause = fmt.Errorf("%w (traffic.limits.request_line_bytes)", bad)
 		p.stats.countLocalResponse(localLimit)
 		x.writeLocalResponse(414, "The URL is too long.", true)
 	case 431:
 		if bad != errManyFields {
-			x.cause = fmt.Errorf("%w (traffic.limits.header_bytes)", bad)
+			x.result.cause = fmt.Errorf("%w (traffic.limits.header_bytes)", bad)
 		}
 		p.stats.countLocalResponse(localLimit)
 		x.writeLocalResponse(431, "The request headers are too large.", true)
@@ -145,7 +144,7 @@ func (p *Proxy) refuseHeaders(x *exchange, bad *http1.Error) {
 
 func (p *Proxy) badRequest(x *exchange) {
 	p.stats.countLocalResponse(localBadRequest)
-	x.lingering = true
+	x.client.lingering = true
 	x.writeLocalResponse(400, msgMalformed, true)
 }
 
@@ -158,9 +157,9 @@ func (p *Proxy) writeDecision(x *exchange, d *route.Decision) {
 	// Record no cause for an unknown path, because requests with a cause bypass access log
 	// sampling.
 	if d.Status >= 400 && d.Why != route.NoContext {
-		x.cause = errors.New(d.Cause())
+		x.result.cause = errors.New(d.Cause())
 		if d.Why == route.NoCertificate && x.peer.Invalid != nil {
-			x.cause = fmt.Errorf("%w: %w", x.cause, x.peer.Invalid)
+			x.result.cause = fmt.Errorf("%w: %w", x.result.cause, x.peer.Invalid)
 		}
 	}
 	var extra []string
@@ -176,7 +175,7 @@ func (p *Proxy) writeDecision(x *exchange, d *route.Decision) {
 	case route.NoContext:
 		if p.cfg.Learning != nil && p.cfg.Learning() {
 			p.stats.countLocalResponse(localUnavailable)
-			x.cause = errTableNotLoaded
+			x.result.cause = errTableNotLoaded
 			x.writeLocalResponse(503, msgTableNotLoaded, false, "Retry-After: 1")
 			return
 		}
@@ -201,7 +200,7 @@ func (p *Proxy) writeDecision(x *exchange, d *route.Decision) {
 
 // writeAttemptError responds to a request whose last attempt failed.
 func (p *Proxy) writeAttemptError(x *exchange, f *attemptError) {
-	x.cause = f.err
+	x.result.cause = f.err
 	switch f.kind {
 	case failedClientGone:
 		x.abandonRequest()
@@ -219,7 +218,7 @@ func (p *Proxy) writeAttemptError(x *exchange, f *attemptError) {
 		p.stats.countLocalResponse(localConnectFailed)
 		x.writeLocalResponse(502, msgInvalidResponse, false)
 	}
-	if t := p.targetOf(fsm.JVMRoute(x.worker)); t != nil && x.status >= 500 {
+	if t := p.workers.targetOf(fsm.JVMRoute(x.result.worker)); t != nil && x.result.status >= 500 {
 		t.hour.Failed()
 	}
 }
@@ -245,7 +244,7 @@ func (p *Proxy) writeLimitError(x *exchange, err error) {
 // writeBodyError responds to a request whose body could not be read, unless the client has
 // disconnected.
 func (p *Proxy) writeBodyError(x *exchange, err error) {
-	x.cause, x.lingering = err, true
+	x.result.cause, x.client.lingering = err, true
 	switch err {
 	case errBodyTooLarge:
 		p.stats.countLocalResponse(localLimit)
@@ -265,6 +264,6 @@ func (p *Proxy) writeBodyError(x *exchange, err error) {
 
 // abandonRequest ends the exchange without a response, because the client's connection has ended.
 func (x *exchange) abandonRequest() {
-	x.closedBy, x.broken, x.closing = "client", true, true
+	x.result.closedBy, x.client.broken, x.client.closing = "client", true, true
 	x.downstream.abort()
 }

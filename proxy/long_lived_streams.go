@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/bytesconv"
@@ -39,13 +40,15 @@ type streamSet struct {
 	mu   sync.Mutex
 	open map[*exchange]struct{}
 
+	cutoff atomic.Int64 // streams that started before this time must close; nanoseconds since Proxy.started
+
 	checkMu sync.Mutex // acquired after mu
 	toCheck []*tunnel  // tunnels that checkTunnels has not seen yet
 
 	checking []*tunnel // used only by checkTunnels
 }
 
-// each calls f for every stream. The stream's request keeps running, so f can read only x.start,
+// each calls f for every stream. The stream's request keeps running, so f can read only x.timing.start,
 // x.peer.Socket and x.tunnel.
 func (s *streamSet) each(f func(x *exchange)) {
 	s.mu.Lock()
@@ -90,9 +93,9 @@ func (x *exchange) endStream() {
 }
 
 // closeStreams closes the tunnels and event streams whose requests started before cutoff, which is
-// measured from the Proxy's creation (p.born).
+// measured from the Proxy's creation (p.started).
 func (p *Proxy) closeStreams(cutoff time.Duration) {
-	p.streamCutoff.Store(int64(cutoff))
+	p.streams.cutoff.Store(int64(cutoff))
 	p.closeDueStreams()
 }
 
@@ -118,20 +121,20 @@ func (p *Proxy) abortTunnels() {
 }
 
 func (p *Proxy) streamMustClose(x *exchange) bool {
-	drain, _ := p.addressDrains.get(x.peer.Socket)
-	return int64(x.start.Sub(p.born)) < p.streamCutoff.Load() || x.start.Before(drain.streamsBefore)
+	drain, _ := p.shutdown.addresses.get(x.peer.Socket)
+	return int64(x.timing.start.Sub(p.started)) < p.streams.cutoff.Load() || x.timing.start.Before(drain.streamsBefore)
 }
 
 // eventStreamMustClose reports whether the response is an event stream that a shutdown has to close. That
 // applies only to GET: an EventSource discards an incomplete event and reconnects, whereas a stream in
 // response to a POST is a finite result that the client cannot resume.
 func (x *exchange) eventStreamMustClose() bool {
-	return x.streaming && x.method == "GET" && x.p.streamMustClose(x)
+	return x.streaming && x.req.method == "GET" && x.p.streamMustClose(x)
 }
 
 // goAway starts closing the tunnel. Any goroutine can call it.
 func (t *tunnel) goAway() {
-	if !t.deadline.CompareAndSwap(0, int64(time.Since(t.p.born)+tunnelGrace)) {
+	if !t.deadline.CompareAndSwap(0, int64(time.Since(t.p.started)+tunnelGrace)) {
 		return
 	}
 	t.scheduleChecks()
@@ -143,7 +146,7 @@ func (t *tunnel) goAway() {
 func (t *tunnel) goingAway() bool { return t.deadline.Load() != 0 }
 
 func (t *tunnel) isOverdue() bool {
-	return t.goingAway() && int64(time.Since(t.p.born)) >= t.deadline.Load()
+	return t.goingAway() && int64(time.Since(t.p.started)) >= t.deadline.Load()
 }
 
 // sendClose sends the client a Close frame if the worker's output is at a frame boundary. The client's
@@ -161,6 +164,6 @@ func (t *tunnel) sendClose() bool {
 	}
 	t.frames.closed = true
 	_, err := t.client.Write(goingAwayFrame)
-	t.deadline.Store(int64(time.Since(t.p.born) + closeHandshakeTimeout))
+	t.deadline.Store(int64(time.Since(t.p.started) + closeHandshakeTimeout))
 	return err == nil
 }

@@ -38,9 +38,9 @@ func (p *Proxy) clusterName() string {
 
 // isOwnHealthCheck reports whether the request is a health check from a replica of this cluster.
 func (x *exchange) isOwnHealthCheck() bool {
-	f, _ := x.nextHeader(loopdetect.Check, 0)
+	f, _ := x.req.nextHeader(loopdetect.Check, 0)
 	name := x.p.clusterName()
-	return f != nil && name != "" && bytesconv.UnsafeString(f.Value.Of(x.clientBuf)) == name
+	return f != nil && name != "" && x.req.text(f.Value) == name
 }
 
 // handleOwnHealthCheck responds to a health check from this cluster, and reports whether the
@@ -49,27 +49,27 @@ func (p *Proxy) handleOwnHealthCheck(x *exchange) bool {
 	if !x.isOwnHealthCheck() {
 		return false
 	}
-	x.initBody()
+	x.body.init()
 	x.writePlainText(loopdetect.Status, loopdetect.Text("traffic", p.cfg.Name), true, loopdetect.Replica+": traffic "+p.cfg.Name)
 	return true
 }
 
 // appendPassed appends the value of the loopdetect.Passed header for a request to the worker of d.
 func (x *exchange) appendPassed(to []byte, d *route.Decision) []byte {
-	return loopdetect.AppendPassed(to, x.p.clusterName(), bytesconv.UnsafeString(x.req.Host.Of(x.clientBuf)), x.facts.Path.Target, d.Node.Route, x.method)
+	return loopdetect.AppendPassed(to, x.p.clusterName(), x.req.host(), x.facts.Path.Target, d.Node.Route, x.req.method)
 }
 
 // isLoop reports whether the worker of d has already received this request, or the request has
 // passed through this cluster too often.
 func (p *Proxy) isLoop(x *exchange, d *route.Decision) bool {
-	f, next := x.nextHeader(loopdetect.Passed, 0)
+	f, next := x.req.nextHeader(loopdetect.Passed, 0)
 	if f == nil || p.clusterName() == "" {
 		return false
 	}
 	var b [loopdetect.PassedSize]byte
 	here := bytesconv.UnsafeString(x.appendPassed(b[:0], d))
-	for passed := 0; f != nil; f, next = x.nextHeader(loopdetect.Passed, next) {
-		value := bytesconv.UnsafeString(f.Value.Of(x.clientBuf))
+	for passed := 0; f != nil; f, next = x.req.nextHeader(loopdetect.Passed, next) {
+		value := x.req.text(f.Value)
 		if strings.HasPrefix(value, p.clusterName()) {
 			passed++
 		}
@@ -82,11 +82,11 @@ func (p *Proxy) isLoop(x *exchange, d *route.Decision) bool {
 
 // refuseLoop responds to a looping request, and logs a warning at most once a minute per worker.
 func (p *Proxy) refuseLoop(x *exchange, d *route.Decision) {
-	if onceAMinute(&p.target(d.Node).loopLogged) {
-		p.log.Warn("request goes in a circle", "request", x.id, "worker", d.Node.Route, "path", x.facts.Path.Match)
+	if onceAMinute(&p.workers.target(d.Node).loopLogged) {
+		p.log.Warn("request goes in a circle", "request", x.req.id, "worker", d.Node.Route, "path", x.facts.Path.Match)
 	}
 	p.stats.countLocalResponse(localLoop)
-	x.cause = errLoop
+	x.result.cause = errLoop
 	x.writeLocalResponse(loopdetect.Status, "Proxy loop detected. A worker's address points back to the load balancer.", false)
 }
 

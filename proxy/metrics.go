@@ -26,7 +26,7 @@ type Stats struct {
 
 // Stats returns the current totals.
 func (p *Proxy) Stats() Stats {
-	s := Stats{InFlight: p.stats.inFlight(), ClientConnections: p.clients.Load()}
+	s := Stats{InFlight: p.stats.inFlight(), ClientConnections: p.clients.open.Load()}
 	for i := range s.Class {
 		s.Class[i] = uint64(p.stats.counts.Value(countClass + i))
 		s.Requests += s.Class[i]
@@ -37,7 +37,7 @@ func (p *Proxy) Stats() Stats {
 // Hour returns the traffic of the last hour.
 func (p *Proxy) Hour() hour.Report {
 	now := time.Now()
-	return p.stats.hour.Report(now, now.Sub(p.born))
+	return p.stats.hour.Report(now, now.Sub(p.started))
 }
 
 // Values of the reason label of quorate_http_local_responses_total.
@@ -174,25 +174,25 @@ func (b *balancerStats) totalRequests() (n uint64) {
 
 // finishRequest records a completed exchange in the metrics and the access log.
 func (p *Proxy) finishRequest(x *exchange) {
-	status := x.status
+	status := x.result.status
 	if status == 0 {
 		status = 499 // the client disconnected before the response
 	}
-	if x.ended.IsZero() {
-		x.ended = time.Now()
+	if x.timing.ended.IsZero() {
+		x.timing.ended = time.Now()
 	}
-	took := x.ended.Sub(x.start)
+	took := x.timing.ended.Sub(x.timing.start)
 	code := statusClass(status)
 	counts := p.stats.counts
 	counts.Add(x.shard, countClass+code, 1)
 	p.stats.hour.Count(x.shard, status, took)
-	b := p.stats.forBalancer(x.balancer)
+	b := p.stats.forBalancer(x.result.balancer)
 	b.requests.Add(x.shard, code, 1)
-	if x.status != 101 {
+	if x.result.status != 101 {
 		b.duration[code].Observe(x.shard, took)
 		p.countForContext(x, status, took)
 	}
-	if x.failedOver {
+	if x.result.failedOver {
 		counts.Add(x.shard, countMoved, 1)
 	}
 	if p.cfg.AccessLog != nil {
@@ -203,56 +203,56 @@ func (p *Proxy) finishRequest(x *exchange) {
 
 // writeAccessLog writes the exchange to the access log.
 func (p *Proxy) writeAccessLog(x *exchange, status int, took time.Duration) {
-	if x.closedBy == "client" && p.isAborting() { // abortAll has closed the client's connection
-		x.closedBy, x.cause = "quorate", errAborted
+	if x.result.closedBy == "client" && p.isAborting() { // abortAll has closed the client's connection
+		x.result.closedBy, x.result.cause = "quorate", errAborted
 	}
 	x.acquireBuffers()
 	r := &x.buffers.logRecord
 	*r = accesslog.Record{
-		Time:         x.start,
+		Time:         x.timing.start,
 		Listener:     x.l.label,
 		Client:       x.origin.Address,
-		Host:         bytesconv.UnsafeString(x.req.Host.Of(x.clientBuf)),
-		Method:       x.method,
-		Target:       bytesconv.UnsafeString(x.req.Target.Of(x.clientBuf)),
+		Host:         x.req.host(),
+		Method:       x.req.method,
+		Target:       x.req.target(),
 		Protocol:     x.clientProtocol(),
 		Status:       status,
 		BytesIn:      x.body.total,
-		BytesOut:     x.sent,
+		BytesOut:     x.result.sent,
 		Duration:     took,
-		Connect:      x.connecting,
-		Response:     x.firstByte,
-		Context:      x.context,
-		Worker:       x.worker,
-		RouteWanted:  x.sessionRoute,
-		RouteChanged: x.failedOver,
-		Attempts:     x.attempts,
-		ClosedBy:     x.closedBy,
-		Index:        x.index,
-		RequestID:    x.id,
+		Connect:      x.timing.connecting,
+		Response:     x.timing.firstByte,
+		Context:      x.result.context,
+		Worker:       x.result.worker,
+		RouteWanted:  x.result.sessionRoute,
+		RouteChanged: x.result.failedOver,
+		Attempts:     x.result.attempts,
+		ClosedBy:     x.result.closedBy,
+		Index:        x.result.index,
+		RequestID:    x.req.id,
 		User:         x.user,
 	}
-	if x.balancer != noBalancer {
-		r.Balancer = x.balancer
+	if x.result.balancer != noBalancer {
+		r.Balancer = x.result.balancer
 	}
-	if x.cause != nil {
-		r.Error = x.cause.Error()
+	if x.result.cause != nil {
+		r.Error = x.result.cause.Error()
 	}
 	r.Path, r.Query, _ = strings.Cut(r.Target, "?")
 	for i := len(x.req.Fields) - 1; i >= 0; i-- { // in reverse, so that the first of repeated headers wins
 		switch f := &x.req.Fields[i]; f.ID {
 		case http1.UserAgent:
-			r.UserAgent = bytesconv.UnsafeString(f.Value.Of(x.clientBuf))
+			r.UserAgent = x.req.text(f.Value)
 		case http1.Referer:
-			r.Referer = bytesconv.UnsafeString(f.Value.Of(x.clientBuf))
+			r.Referer = x.req.text(f.Value)
 		case http1.Authorization:
-			r.Authorization = bytesconv.UnsafeString(f.Value.Of(x.clientBuf))
+			r.Authorization = x.req.text(f.Value)
 		case http1.XForwardedFor:
-			r.ForwardedFor = bytesconv.UnsafeString(f.Value.Of(x.clientBuf))
+			r.ForwardedFor = x.req.text(f.Value)
 		}
 	}
-	if x.headerLen == 0 && x.downstream == &x.h1 {
-		r.Unread = bytesconv.UnsafeString(x.clientBuf[:x.clientBufLen])
+	if x.req.headerLen == 0 && x.downstream == &x.h1 {
+		r.Unread = bytesconv.UnsafeString(x.req.buf[:x.req.buffered])
 	}
 	if t := x.peer.TLS; t != nil {
 		r.ServerName, r.TLSVersion, r.TLSCipher = t.ServerName, t.Version, t.Cipher
@@ -342,7 +342,7 @@ func (p *Proxy) Collect(ch chan<- prometheus.Metric) {
 	ch <- s.counts.Metric(countReceived, descReceived, prometheus.CounterValue)
 	ch <- s.counts.Metric(countSent, descSent, prometheus.CounterValue)
 	send(descNoAccept, prometheus.CounterValue, float64(s.acceptFailures.Load()))
-	for _, l := range p.listeners {
+	for _, l := range p.clients.listeners {
 		send(descClients, prometheus.GaugeValue, float64(l.open.Load()), l.label)
 		l.collectHandshakeFailures(ch)
 	}

@@ -44,16 +44,16 @@ func (s *stats) forContext(path string) *contextStats {
 
 // countForContext records a completed request, unless it matched no context.
 func (p *Proxy) countForContext(x *exchange, status int, took time.Duration) {
-	path := cmp.Or(x.context, x.unserved)
+	path := cmp.Or(x.result.context, x.result.unserved)
 	if path == "" {
 		return
 	}
 	c := p.stats.forContext(path)
 	var worker *hour.Worker
-	if x.context == "" {
+	if x.result.context == "" {
 		c.local[statusClass(status)].Add(1)
 	} else if c.observe(statusClass(status), took); status >= 500 {
-		if t := p.targetOf(fsm.JVMRoute(x.worker)); t != nil {
+		if t := p.workers.targetOf(fsm.JVMRoute(x.result.worker)); t != nil {
 			worker = t.hour
 		}
 	}

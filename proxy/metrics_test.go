@@ -156,7 +156,7 @@ func TestHourReportAttributesErrors(t *testing.T) {
 	}
 
 	now := time.Now().Add(time.Minute) // a minute ahead, so that the current 15-second step has completed
-	h := r.stats.hour.Report(now, now.Sub(r.born))
+	h := r.stats.hour.Report(now, now.Sub(r.started))
 	requests, errors := 0.0, 0.0
 	for _, x := range hour.Rates(&h) {
 		requests += x.Requests * hour.Every.Seconds()

@@ -59,11 +59,11 @@ type workerSample struct {
 }
 
 func (p *Proxy) sampleWorker(n *route.Node) workerSample {
-	t, up, saturated := p.target(n), 0.0, 0.0
+	t, up, saturated := p.workers.target(n), 0.0, 0.0
 	if n.Usable() {
 		up = 1
 	}
-	if !p.checkSaturation(t, time.Now()).IsZero() {
+	if !p.workers.checkSaturation(t, time.Now()).IsZero() {
 		saturated = 1
 	}
 	s := workerSample{

@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"errors"
-	"sync"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/bytesconv"
@@ -35,9 +34,9 @@ func (w *roundTrip) tryParking() error {
 		if !m.ended.Load() || m.clientErr != nil || m.workerErr != nil {
 			return nil
 		}
-		x.stopPump()
+		x.pump.stop()
 	}
-	if x.resumeAt = atResponseBody; x.status == 0 {
+	if x.resumeAt = atResponseBody; x.result.status == 0 {
 		x.resumeAt = atResponseHeaders
 	}
 	return errParking
@@ -51,8 +50,8 @@ func (x *exchange) park() {
 		x.releaseBuffers()
 		w.headerLen, w.used = 0, 0
 		x.shrinkClientBuf()
-		wait = parking.Wait{Input: w.c.Conn, Peer: x.downstream.source(), Until: parking.Earliest(w.since.Add(w.timeout), x.deadline)}
-		if !x.halfClosedSince.IsZero() {
+		wait = parking.Wait{Input: w.c.Conn, Peer: x.downstream.source(), Until: parking.Earliest(w.since.Add(w.timeout), x.timing.deadline)}
+		if !x.client.halfClosedSince.IsZero() {
 			wait.Peer = nil // the FIN would end every wait immediately, so the client is polled instead
 		}
 		if wait.Peer == nil || w.c.Unacknowledged() {
@@ -111,34 +110,23 @@ func (p *Proxy) resumeRoundTrip(x *exchange) *attemptError {
 	return p.handleResponse(x, nil, w.readResponse())
 }
 
-var clientBuffers = sync.Pool{New: func() any { return new([bufferSize]byte) }}
-
-// shrinkClientBuf replaces clientBuf with a copy of what is still needed: the request headers, for
+// shrinkClientBuf replaces req.buf with a copy of what is still needed: the request headers, for
 // retries and the access log, and any pipelined requests. It does nothing while the body is needed.
 func (x *exchange) shrinkClientBuf() {
-	b, old := &x.body, x.clientBuf
-	size := x.headerLen + x.clientBufLen - b.raw
+	b, old := &x.body, x.req.buf
+	size := x.req.headerLen + x.req.buffered - b.raw
 	if size >= bufferSize || len(old) < bufferSize || !b.complete || b.taken && b.start < b.end {
 		return
 	}
-	if cap(x.smallBuf) < size || cap(x.smallBuf) > 2*size {
-		x.smallBuf = make([]byte, size)
+	if cap(x.req.smallBuf) < size || cap(x.req.smallBuf) > 2*size {
+		x.req.smallBuf = make([]byte, size)
 	}
-	small := append(append(x.smallBuf[:0], old[:x.headerLen]...), old[b.raw:x.clientBufLen]...)
+	small := append(append(x.req.smallBuf[:0], old[:x.req.headerLen]...), old[b.raw:x.req.buffered]...)
 	bytesconv.Rebase(x, old, small)
-	clear(old[:x.clientBufLen]) // a string that Rebase has missed then fails every test, not only under load
-	x.clientBuf, x.clientBufLen = small, size
-	b.start, b.end, b.raw, b.taken = x.headerLen, x.headerLen, x.headerLen, true
+	clear(old[:x.req.buffered]) // a string that Rebase has missed then fails every test, not only under load
+	x.req.buf, x.req.buffered = small, size
+	b.start, b.end, b.raw, b.taken = x.req.headerLen, x.req.headerLen, x.req.headerLen, true
 	if len(old) == bufferSize {
 		clientBuffers.Put((*[bufferSize]byte)(old))
-	}
-}
-
-// restoreClientBuf undoes shrinkClientBuf before the exchange is used for another request.
-func (x *exchange) restoreClientBuf() {
-	if len(x.clientBuf) < bufferSize {
-		small := x.clientBuf[:x.clientBufLen]
-		x.clientBuf = clientBuffers.Get().(*[bufferSize]byte)[:]
-		copy(x.clientBuf, small)
 	}
 }

@@ -321,7 +321,7 @@ func TestParkedStreamsAreClosed(t *testing.T) {
 			jobs, want = 3, string(goingAwayFrame)
 		}
 		r.awaitParked(jobs)
-		local := r.listeners[0].Addr().(*net.TCPAddr).AddrPort().Addr().Unmap()
+		local := r.clients.listeners[0].Addr().(*net.TCPAddr).AddrPort().Addr().Unmap()
 		switch by {
 		case "drain":
 			defer startDrain(t, r)()
@@ -350,7 +350,7 @@ func TestDrainWaitsForParkedRequest(t *testing.T) {
 		q := <-held
 		r.awaitParked(1)
 		drained := startDrain(t, r)
-		testenv.Eventually(t, "idle connections have been closed", r.graceOver.Load)
+		testenv.Eventually(t, "idle connections have been closed", r.shutdown.graceOver.Load)
 		q.send(okHead+"ok", ajptest.Head(200)+ajptest.Body("ok")+ajptest.End)
 		c.read("GET").want(t, 200, "ok")
 		drained()

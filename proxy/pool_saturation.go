@@ -38,21 +38,21 @@ func (s *saturation) observe(full bool, now time.Time) time.Time {
 }
 
 // checkSaturation samples a worker's pool, and returns the result of saturation.observe.
-func (p *Proxy) checkSaturation(t *target, now time.Time) time.Time {
-	return p.observeSaturation(t, t.node.Full(p.currentUpstream().MaxConnections), now)
+func (s *workerSet) checkSaturation(t *target, now time.Time) time.Time {
+	return s.observeSaturation(t, t.node.Full(s.settings().MaxConnections), now)
 }
 
-func (p *Proxy) observeSaturation(t *target, full bool, now time.Time) time.Time {
+func (s *workerSet) observeSaturation(t *target, full bool, now time.Time) time.Time {
 	if full {
-		p.saturatedUntil.Store(int64(now.Sub(p.born) + saturationWindow))
+		s.saturatedUntil.Store(int64(now.Sub(s.started) + saturationWindow))
 	}
 	return t.saturation.observe(full, now)
 }
 
 // poolTimedOut records that a request got no connection because the pool was full.
-func (p *Proxy) poolTimedOut(t *target) {
+func (s *workerSet) poolTimedOut(t *target) {
 	t.saturation.timeouts.Add(1)
-	p.observeSaturation(t, true, time.Now())
+	s.observeSaturation(t, true, time.Now())
 }
 
 // hasCapacityElsewhere is called when a request has timed out waiting for a connection to d's
@@ -76,9 +76,9 @@ type SaturatedPool struct {
 // SaturatedPools lists the saturated pools in the order of the workers' registration.
 func (p *Proxy) SaturatedPools() (pools []SaturatedPool) {
 	now := time.Now()
-	saturatedSince := func(n *route.Node) time.Time { return p.checkSaturation(p.target(n), now) }
+	saturatedSince := func(n *route.Node) time.Time { return p.workers.checkSaturation(p.workers.target(n), now) }
 	// Unless some pool was full recently, only the pools that are full now need to be checked.
-	recently := int64(now.Sub(p.born)) <= p.saturatedUntil.Load()
+	recently := int64(now.Sub(p.started)) <= p.workers.saturatedUntil.Load()
 	saturated := func(n *route.Node) bool {
 		return (recently || n.Full(p.currentUpstream().MaxConnections)) && !saturatedSince(n).IsZero()
 	}

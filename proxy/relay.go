@@ -33,7 +33,7 @@ func (p *Proxy) relayResponse(x *exchange, w *roundTrip, k *ajpExchange) (reusab
 	case kind != http1.NoBody:
 	case r.Status == 204: // a 204 never has a Content-Length, even for HEAD (RFC 9110, section 8.6)
 		none = true
-	case x.method == "HEAD", r.Status == 304:
+	case x.req.method == "HEAD", r.Status == 304:
 		none = true
 		if r.HasLength {
 			said = r.Length
@@ -41,13 +41,13 @@ func (p *Proxy) relayResponse(x *exchange, w *roundTrip, k *ajpExchange) (reusab
 	default: // any other response without a body is sent with Content-Length: 0
 		said = 0
 	}
-	if x.body.present && !x.bodySent() {
-		x.closing, x.lingering = true, true // the worker responded before the upload was complete
+	if x.body.present && !x.pump.sentAll() {
+		x.client.closing, x.client.lingering = true, true // the worker responded before the upload was complete
 	}
 	if p.keepAliveDisabled(x.peer.Socket) {
-		x.closing = true
+		x.client.closing = true
 	}
-	x.status = r.Status
+	x.result.status = r.Status
 	w.used = w.headerLen
 	if r.Status >= 400 && x.matched.ReplacesWorkerError(r.Status) {
 		return p.replaceWorkerError(x, w, k)
@@ -100,29 +100,29 @@ func (p *Proxy) abortResponse(x *exchange, by string, err error) bool {
 		return false
 	}
 	if err == errStreamClosed {
-		x.closedBy, x.closing = "quorate", true
+		x.result.closedBy, x.client.closing = "quorate", true
 		if err = x.endBody(nil); err == nil {
 			return false
 		}
 		by = "client"
 	}
 	if unsent := x.stopCompressing(); by == "worker" && (unsent || x.downstream.withdraw()) {
-		x.status, x.sent = 0, 0
+		x.result.status, x.result.sent = 0, 0
 		x.recordFailure(attemptError{kind: failedResponse, err: err})
 		return false
 	}
-	p.log.Debug("response aborted", "request", x.id, "by", by, "error", err)
-	x.closedBy, x.cause = by, err
+	p.log.Debug("response aborted", "request", x.req.id, "by", by, "error", err)
+	x.result.closedBy, x.result.cause = by, err
 	x.reportRestriction(x.restrictionOfCause(0), "")
-	x.closing, x.broken = true, true
-	x.stopPump()
+	x.client.closing, x.client.broken = true, true
+	x.pump.stop()
 	x.downstream.abort()
 	return false
 }
 
 // withdrawnError returns the error of a response that abortResponse withdrew, or nil.
 func (x *exchange) withdrawnError() *attemptError {
-	if x.status != 0 {
+	if x.result.status != 0 {
 		return nil
 	}
 	return &x.errStorage
@@ -132,7 +132,7 @@ func (x *exchange) withdrawnError() *attemptError {
 // client receives a truncated body, so the operator needs to find the application.
 func (p *Proxy) logExcessBody(x *exchange, u *upstream) {
 	if onceAMinute(&u.excessBodyLogged) {
-		p.log.Warn("response exceeded its Content-Length and was truncated", "worker", x.worker, "context", x.context, "request", x.id)
+		p.log.Warn("response exceeded its Content-Length and was truncated", "worker", x.result.worker, "context", x.result.context, "request", x.req.id)
 	}
 }
 
@@ -142,7 +142,7 @@ func (p *Proxy) relayFixedLength(x *exchange, w *roundTrip) bool {
 	first := int(min(w.left, int64(x.upstreamBufLen-w.headerLen)))
 	w.used += first
 	w.left -= int64(first)
-	x.sent += int64(first)
+	x.result.sent += int64(first)
 	if x.upstreamBufLen > w.used {
 		p.logExcessBody(x, w.u)
 	}
@@ -173,7 +173,7 @@ func (p *Proxy) relayFixedLength(x *exchange, w *roundTrip) bool {
 			return p.abortResponse(x, closerOf(err), err)
 		}
 		w.left -= int64(n)
-		x.sent += int64(n)
+		x.result.sent += int64(n)
 		if err := x.writeBody(buf[:n], true); err != nil {
 			return p.abortResponse(x, "client", err)
 		}
@@ -193,7 +193,7 @@ func (w *roundTrip) read(to []byte, mayPark bool) (int, error) {
 		w.since = now
 	}
 	for ; ; now = time.Now() {
-		if !x.deadline.IsZero() && !now.Before(x.deadline) {
+		if x.timing.expired(now) {
 			return 0, errRequestTimeout
 		}
 		if x.eventStreamMustClose() {
@@ -240,9 +240,9 @@ func (w *roundTrip) checkAbort(now, since time.Time, timeout time.Duration) erro
 	switch {
 	case x.p.isAborting():
 		return errAborted
-	case !x.pumpWatchesClient() && x.downstream.disconnected():
+	case !x.pump.watchesClient() && x.downstream.disconnected():
 		return errClientGone
-	case !x.deadline.IsZero() && !now.Before(x.deadline):
+	case x.timing.expired(now):
 		return errRequestTimeout
 	case now.Sub(since) >= timeout:
 		return errResponseTimeout
@@ -271,7 +271,7 @@ func (p *Proxy) relayChunks(x *exchange, w *roundTrip) bool {
 		if err != nil {
 			return p.abortResponse(x, "worker", err)
 		}
-		x.sent += int64(wrote)
+		x.result.sent += int64(wrote)
 		piece := x.upstreamBuf[w.used : w.used+wrote]
 		w.used += took
 		if err := x.writeBody(piece, !done); err != nil {
@@ -297,7 +297,7 @@ func (p *Proxy) relayChunks(x *exchange, w *roundTrip) bool {
 
 // relayUntilClose relays a body that is delimited by closing the connection.
 func (p *Proxy) relayUntilClose(x *exchange, w *roundTrip) bool {
-	x.sent += int64(x.upstreamBufLen - w.headerLen)
+	x.result.sent += int64(x.upstreamBufLen - w.headerLen)
 	if err := x.writeBody(x.upstreamBuf[w.headerLen:x.upstreamBufLen], true); err != nil {
 		return p.abortResponse(x, "client", err)
 	}
@@ -312,7 +312,7 @@ func (p *Proxy) relayUntilClose(x *exchange, w *roundTrip) bool {
 		if err != nil {
 			return p.abortResponse(x, closerOf(err), err)
 		}
-		x.sent += int64(n)
+		x.result.sent += int64(n)
 		if err := x.writeBody(x.upstreamBuf[:n], true); err != nil {
 			return p.abortResponse(x, "client", err)
 		}

@@ -33,13 +33,13 @@ func (w *roundTrip) openPipe(n int64) *wire.Pipe {
 func (w *roundTrip) fillPipe(pipe *wire.Pipe, n int64) int {
 	added := pipe.TryFill(n)
 	w.left -= int64(added)
-	w.x.sent += int64(added)
+	w.x.result.sent += int64(added)
 	return added
 }
 
 // drainPipe sends any buffered output to the client, followed by the contents of pipe.
 func (x *exchange) drainPipe(pipe *wire.Pipe) error {
-	x.moreFollows = pipe.Len() > 0 && len(x.out) > 0
+	x.client.moreFollows = pipe.Len() > 0 && len(x.out) > 0
 	if err := x.downstream.write(nil, true); err != nil {
 		return err
 	}
@@ -54,7 +54,7 @@ func (w *roundTrip) writeAndSplice(start []byte) error {
 		return x.writeBody(start, w.left > 0)
 	}
 	defer pipe.Close()
-	x.moreFollows = w.fillPipe(pipe, w.left) > 0
+	x.client.moreFollows = w.fillPipe(pipe, w.left) > 0
 	if err := x.writeBody(start, false); err != nil {
 		return err
 	}
@@ -75,7 +75,7 @@ func (p *Proxy) spliceResponse(x *exchange, w *roundTrip, n int64) (moved int64,
 			return moved, moved > 0, nil
 		}
 		moved += k
-		x.sent += k
+		x.result.sent += k
 		if k > 0 {
 			since = time.Now()
 		}
@@ -83,7 +83,7 @@ func (p *Proxy) spliceResponse(x *exchange, w *roundTrip, n int64) (moved int64,
 		case err == nil && k == 0:
 			p.abortResponse(x, "worker", errTruncated)
 			return moved, true, errTruncated
-		case err == nil && !x.deadline.IsZero() && !time.Now().Before(x.deadline):
+		case err == nil && x.timing.expired(time.Now()):
 			p.abortResponse(x, closerOf(errRequestTimeout), errRequestTimeout)
 			return moved, true, errRequestTimeout
 		case err == nil:

@@ -93,8 +93,8 @@ func runClosing(t *testing.T, protocol string, ends int, held chan struct{}) (*r
 	}
 	w.start(t, l)
 	r.register("w1", w, func(n *fsm.NodeConfig) { n.Type = "https" })
-	node := r.targetOf("w1")
-	u := r.newUpstream(node.node.Record().Config, node)
+	node := r.workers.targetOf("w1")
+	u := r.workers.newUpstream(node.node.Record().Config, node)
 	u.ajp = protocol == "ajp"
 	u.seen.Store(node.node.Record())
 	node.current.Store(u)
@@ -151,7 +151,7 @@ func TestConnectionsFromBeforeARestart(t *testing.T) {
 		defer close(held)
 		r, w, l := runClosing(t, protocol, before, held)
 		sameName := pool.Criteria{ServerName: "localhost"} // use the request's Host as the TLS server name, so that it can use these connections
-		pool := r.upstream(r.targetOf("w1")).pool
+		pool := r.workers.upstream(r.workers.targetOf("w1")).pool
 		over := make(chan struct{})
 		var all sync.WaitGroup
 		for range before {

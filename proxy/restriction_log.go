@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/ajp"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/pool"
@@ -117,7 +116,7 @@ func (x *exchange) reportRestriction(r restriction, value string) {
 		p.restrictions.inspect(is)
 	} else if p.restrictions.logged[r].admit(is.Value, time.Now()) {
 		p.log.Info("request restricted by a setting", "setting", is.Setting, "effect", is.Effect, "value", strings.Clone(is.Value),
-			"client", strings.Clone(x.origin.Address), "request", strings.Clone(x.id))
+			"client", strings.Clone(x.origin.Address), "request", strings.Clone(x.req.id))
 	}
 }
 
@@ -156,10 +155,10 @@ func (l *logLimiter) admit(value string, now time.Time) bool {
 	}
 }
 
-// restrictionOfCause returns the restriction that caused the error x.cause. The status argument is
+// restrictionOfCause returns the restriction that caused the error x.result.cause. The status argument is
 // the status of quorate's own error response, or 0 if the worker's response has already started.
 func (x *exchange) restrictionOfCause(status int) restriction {
-	switch x.cause {
+	switch x.result.cause {
 	case errManyFields:
 		return restrictHeaderCount
 	case errTrailers:
@@ -186,13 +185,13 @@ func (x *exchange) restrictionOfCause(status int) restriction {
 	case errResponseHeadersTooLarge:
 		return restrictResponseHeader
 	}
-	if _, ok := errors.AsType[*ajp.SizeError](x.cause); ok {
+	if _, ok := errors.AsType[*ajp.SizeError](x.result.cause); ok {
 		return restrictPacket
 	}
-	if errors.Is(x.cause, pool.ErrFull) {
+	if errors.Is(x.result.cause, pool.ErrFull) {
 		return restrictPool
 	}
-	switch bad, ok := errors.AsType[*http1.Error](x.cause); {
+	switch bad, ok := errors.AsType[*http1.Error](x.result.cause); {
 	case !ok:
 	case bad.IsProxyHeader():
 		return restrictProxyHeader
@@ -224,14 +223,14 @@ func (x *exchange) reportRefusedPath(why route.Reason) {
 
 // reportRefusedMethod reports a refused method, if a setting could allow it.
 func (x *exchange) reportRefusedMethod() {
-	if slices.Contains(x.p.cfg.DisallowedMethods, x.method) {
-		x.reportRestriction(restrictMethod, x.method)
+	if slices.Contains(x.p.cfg.DisallowedMethods, x.req.method) {
+		x.reportRestriction(restrictMethod, x.req.method)
 	}
 }
 
 // reportDroppedHeader reports that the request header f is dropped because of r.
 func (x *exchange) reportDroppedHeader(r restriction, f *http1.Field) {
-	x.reportRestriction(r, bytesconv.UnsafeString(f.Name.Of(x.clientBuf)))
+	x.reportRestriction(r, x.req.text(f.Name))
 }
 
 // fromTrustedProxy reports whether the sender of a forwarding header is trusted. If not, the header is dropped.

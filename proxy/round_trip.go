@@ -39,11 +39,11 @@ type roundTrip struct {
 func (w *roundTrip) sendRequest() *attemptError {
 	x, c, b := w.x, w.c, &w.x.body
 	x.upstreamBufLen = 0
-	expecting := x.expectsContinue()
-	w.began = x.now()
+	expecting := x.body.expectsContinue()
+	w.began = x.timing.now()
 	var n int
 	if b.isBuffered() {
-		x.out = x.appendBufferedBody(x.out)
+		x.out = x.body.appendBuffered(x.out)
 		var f *attemptError
 		if n, f = w.writeAndAwait(x); f != nil {
 			return f
@@ -53,7 +53,7 @@ func (w *roundTrip) sendRequest() *attemptError {
 			return w.notSent(wire.ErrStale)
 		}
 		if !expecting {
-			x.out = x.appendBufferedBody(x.out)
+			x.out = x.body.appendBuffered(x.out)
 		}
 		if wrote, err := c.Write(x.out); err != nil {
 			if wrote == 0 && !b.taken {
@@ -63,7 +63,7 @@ func (w *roundTrip) sendRequest() *attemptError {
 		}
 		if !expecting {
 			b.start, b.taken = b.end, true
-			x.startPump(c)
+			x.pump.start(c)
 		}
 	}
 	x.upstreamBufLen = n
@@ -151,8 +151,8 @@ func (w *roundTrip) closedBeforeResponse(err error, untouched bool) *attemptErro
 // setUpstreamDeadline sets the read deadline of c to the earliest of three times: the next poll,
 // the deadline argument, and the expiry of max_request_time.
 func (x *exchange) setUpstreamDeadline(c *workerConn, now, deadline time.Time) {
-	if !x.deadline.IsZero() && x.deadline.Before(deadline) {
-		deadline = x.deadline
+	if !x.timing.deadline.IsZero() && x.timing.deadline.Before(deadline) {
+		deadline = x.timing.deadline
 	}
 	if left := deadline.Sub(now); left > maxPollInterval {
 		c.Arm(now, minPollInterval, maxPollInterval)
@@ -177,13 +177,13 @@ func (w *roundTrip) readResponse() *attemptError {
 	x, c := w.x, w.c
 	for {
 		x.resp.Reset()
-		x.resp.Head = x.method == "HEAD"
+		x.resp.Head = x.req.method == "HEAD"
 		head, err := w.readHeaders()
 		if err != nil {
 			return w.classifyWaitError(err)
 		}
-		if x.firstByte < 0 {
-			x.firstByte = time.Since(w.began)
+		if x.timing.firstByte < 0 {
+			x.timing.firstByte = time.Since(w.began)
 		}
 		r := &x.resp
 		if r.Status >= 200 || r.Status == 101 {
@@ -208,7 +208,7 @@ func (w *roundTrip) readResponse() *attemptError {
 				return x.recordFailure(attemptError{kind: failedClientGone, err: err})
 			}
 			w.expecting = false
-			x.startPump(c)
+			x.pump.start(c)
 		}
 		x.upstreamBufLen = copy(x.upstreamBuf, x.upstreamBuf[head:x.upstreamBufLen])
 		// Any number of 1xx responses can follow (RFC 9110, section 15.2). If a worker sends them
@@ -229,7 +229,7 @@ func (w *roundTrip) readResponse() *attemptError {
 // may send only headers.
 func (w *roundTrip) awaitFirstBodyBytes() *attemptError {
 	x := w.x
-	if x.upstreamBufLen > w.headerLen || x.upstreamBufLen == len(x.upstreamBuf) || x.uploading() {
+	if x.upstreamBufLen > w.headerLen || x.upstreamBufLen == len(x.upstreamBuf) || x.pump.uploading() {
 		return nil
 	}
 	n, err := w.readBriefly(x.upstreamBuf[x.upstreamBufLen:])
@@ -315,7 +315,7 @@ func (w *roundTrip) checkProgress() error {
 	if x.sendContinue() != nil {
 		return errClientGone
 	}
-	x.startPump(w.c)
+	x.pump.start(w.c)
 	return nil
 }
 
@@ -336,7 +336,7 @@ func (w *roundTrip) classifyWaitError(err error) *attemptError {
 		f.kind = failedClientGone
 	case err == errResponseTimeout, err == errRequestTimeout:
 		f.kind = failedTimeout
-	case err == errAborted || x.upstreamBufLen > 0 || x.firstByte >= 0: // no retry after an abort or once the worker has sent anything, even a 1xx response
+	case err == errAborted || x.upstreamBufLen > 0 || x.timing.firstByte >= 0: // no retry after an abort or once the worker has sent anything, even a 1xx response
 	default:
 		var bad *http1.Error
 		if !errors.As(err, &bad) {
@@ -367,9 +367,6 @@ func (x *exchange) validateUpgrade() error {
 	}
 	return nil
 }
-
-// expectsContinue reports whether the client is waiting for 100 Continue before it sends its body.
-func (x *exchange) expectsContinue() bool { return x.req.Expect && x.body.present && !x.body.complete }
 
 // sendContinue sends 100 Continue to the client.
 func (x *exchange) sendContinue() error {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/proxy/hour"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -91,55 +90,12 @@ func (p *Proxy) publishTable(t *route.Table, routes []fsm.JVMRoute) {
 	}
 	p.loadClusterName()
 	for _, r := range routes { // update the targets first, so that every node of the published table has one
-		p.updateTarget(r, t.Node(string(r)))
+		p.workers.updateTarget(r, t.Node(string(r)))
 	}
 	p.auth.SetRules(t.State().Settings())
 	p.table.Store(t)
-	p.refreshHostNames(routes)
+	p.workers.refreshHostNames(routes)
 	p.changed.broadcast()
-}
-
-// updateTarget makes the target for r match node, or removes the target if node is nil.
-func (p *Proxy) updateTarget(r fsm.JVMRoute, node *route.Node) {
-	old := p.targetsByRoute[r]
-	if old != nil && old.node == node {
-		return
-	}
-	if old != nil {
-		delete(p.targetsByRoute, r)
-		p.targets.Delete(old.node)
-		p.unchecked.Delete(old.node)
-		old.retire()
-	}
-	if node == nil {
-		p.stats.hour.Leave(string(r))
-	} else {
-		t := p.newTarget(node, p.stats.hour.Worker(string(r)))
-		p.targetsByRoute[r] = t
-		p.targets.Store(node, t)
-		p.unchecked.Store(node, t)
-		t.health.Watch()
-	}
-}
-
-// target returns this replica's state for n. If n has just been removed, it returns a new, retired
-// target for the exchange that still uses n.
-func (p *Proxy) target(n *route.Node) *target {
-	if t, ok := p.targets.Load(n); ok {
-		return t.(*target)
-	}
-	t := p.newTarget(n, new(hour.Worker))
-	t.retire()
-	return t
-}
-
-// targetOf returns the target for r, or nil if the worker is not registered.
-func (p *Proxy) targetOf(r fsm.JVMRoute) *target {
-	n := p.table.Load().Node(string(r))
-	if n == nil {
-		return nil
-	}
-	return p.target(n)
 }
 
 // InFlight returns the number of this replica's requests in flight for a context of a worker.
@@ -159,4 +115,4 @@ type Draining = route.Draining
 
 // Draining lists the workers and applications that operators have taken out of service, according
 // to the current routing table.
-func (p *Proxy) Draining() []Draining { return p.table.Load().Draining(time.Since(p.born)) }
+func (p *Proxy) Draining() []Draining { return p.table.Load().Draining(time.Since(p.started)) }

@@ -22,11 +22,11 @@ func (x *exchange) recordSession(d *route.Decision) {
 			created = cmp.Or(d.Policy.SessionSetBy(bytesconv.UnsafeString(f.Value.Of(x.upstreamBuf))), created)
 		}
 	}
-	d.RecordSession(&x.facts, created, x.now().Sub(x.p.born))
+	d.RecordSession(&x.facts, created, x.timing.now().Sub(x.p.started))
 }
 
 // SeenSessions returns the sessions that this replica has seen on a worker; see
 // [route.Table.SeenSessions].
 func (p *Proxy) SeenSessions(r fsm.JVMRoute, path fsm.Path) (seen sessioncount.Sample, complete bool) {
-	return p.table.Load().SeenSessions(r, path, time.Since(p.born))
+	return p.table.Load().SeenSessions(r, path, time.Since(p.started))
 }

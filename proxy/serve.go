@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/internal/base/planted"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/route"
@@ -16,7 +15,7 @@ import (
 // attempt it selects another worker if shouldRetry allows that.
 func (p *Proxy) serveExchange(x *exchange) {
 	if d := x.tuning.upstream.MaxRequestTime; d > 0 {
-		x.deadline = x.start.Add(d)
+		x.timing.deadline = x.timing.start.Add(d)
 	}
 	if p.handleLocally(x) {
 		return
@@ -24,7 +23,7 @@ func (p *Proxy) serveExchange(x *exchange) {
 	if x.matched.ServesFiles() && p.serveFiles(x) {
 		return
 	}
-	if err := x.prefetchBody(); err != nil {
+	if err := x.body.prefetch(); err != nil {
 		p.writeBodyError(x, err)
 		return
 	}
@@ -65,7 +64,7 @@ func (p *Proxy) beginAttempt(x *exchange) bool {
 	p.selectWorker(x, d)
 	if d.Node == nil {
 		if d.Why != route.OnHold {
-			x.unserved = d.Path
+			x.result.unserved = d.Path
 		}
 		p.writeDecision(x, d)
 		return false
@@ -76,7 +75,7 @@ func (p *Proxy) beginAttempt(x *exchange) bool {
 		p.refuseLoop(x, d)
 		return false
 	}
-	x.worker, x.context = d.Node.Route, string(d.Context.Path)
+	x.result.worker, x.result.context = d.Node.Route, string(d.Context.Path)
 	x.setCookie = d.AppendCookies(x.setCookie[:0], &x.facts)
 	return true
 }
@@ -91,15 +90,15 @@ func (p *Proxy) endAttempt(x *exchange, f *attemptError) (retry bool) {
 	x.setCookie = x.setCookie[:0]
 	switch {
 	case f == nil: // a response was sent, or aborted partway
-		if x.ended.IsZero() { // a tunnel has not recorded its end time yet
-			x.ended = time.Now()
+		if x.timing.ended.IsZero() { // a tunnel has not recorded its end time yet
+			x.timing.ended = time.Now()
 		}
-		d.Context.Ended(x.ended.Sub(p.born))
+		d.Context.Ended(x.timing.ended.Sub(p.started))
 	case f.kind != failedDial && f.kind != failedFull: // otherwise the worker never saw the request
 		if f.isWorkerFault() {
 			d.Record(true)
 		}
-		d.Context.Ended(time.Since(p.born))
+		d.Context.Ended(time.Since(p.started))
 	}
 	x.attempt.end()
 	if f == nil {
@@ -119,12 +118,12 @@ func (p *Proxy) selectWorker(x *exchange, d *route.Decision) {
 	var deadline time.Time
 	var changed <-chan struct{}
 	for {
-		x.index = p.index.Load()
+		x.result.index = p.index.Load()
 		t := p.table.Load()
 		d.Decide(t, &x.facts)
-		x.sessionRoute = d.Wanted
+		x.result.sessionRoute = d.Wanted
 		if d.Balancer != nil {
-			x.balancer = d.Balancer.Name
+			x.result.balancer = d.Balancer.Name
 		}
 		if d.Node != nil {
 			d.Begin()
@@ -136,7 +135,7 @@ func (p *Proxy) selectWorker(x *exchange, d *route.Decision) {
 			d.End()
 			continue
 		}
-		if d.Wait <= 0 || x.lastErr != nil || p.draining.Load() {
+		if d.Wait <= 0 || x.lastErr != nil || p.shutdown.draining.Load() {
 			return
 		}
 		if changed == nil { // subscribe, then route again, so that no change is missed
@@ -216,7 +215,7 @@ func (p *Proxy) shouldRetry(x *exchange, d *route.Decision, f *attemptError) boo
 // crashed are only moved, once, so they are exempt.
 func (p *Proxy) spendRetryBudget(x *exchange, f *attemptError) bool {
 	worker := x.attempt.target.health
-	return worker.IsDown() || p.stats.forBalancer(x.balancer).budget.Spend(x.tuning.upstream.Retry.Budget) ||
+	return worker.IsDown() || p.stats.forBalancer(x.result.balancer).budget.Spend(x.tuning.upstream.Retry.Budget) ||
 		f.kind == failedClosed && p.hasOtherWorker(x) && worker.ConfirmDown()
 }
 
@@ -237,7 +236,7 @@ func (p *Proxy) maxRetries(x *exchange, d *route.Decision) int {
 // isRetrySafe reports whether the request may be sent twice: its method is idempotent, and it has
 // no query string unless upstream.retry.with_query is set.
 func (p *Proxy) isRetrySafe(x *exchange) bool {
-	return isIdempotent(x.method) && (x.tuning.upstream.Retry.WithQuery || x.facts.Path.Query() == "")
+	return isIdempotent(x.req.method) && (x.tuning.upstream.Retry.WithQuery || x.facts.Path.Query() == "")
 }
 
 // isReplayable reports whether the request may be resent even if the worker may have processed it.
@@ -249,7 +248,7 @@ func (p *Proxy) isReplayable(x *exchange, d *route.Decision) bool {
 // first 250 ms of a request, because a client can half-close its connection and still read a quick
 // response.
 func (x *exchange) clientGone() bool {
-	return (x.downstream == &x.h2 || time.Since(x.start) >= minPollInterval) && x.gone()
+	return (x.downstream == &x.h2 || time.Since(x.timing.start) >= minPollInterval) && x.gone()
 }
 
 // isIdempotent reports whether method is idempotent (RFC 9110, section 9.2.2).
@@ -264,29 +263,29 @@ func isIdempotent(method string) bool {
 // handleLocally matches the request against shared.rules and responds to it if it must not reach a
 // worker. It reports whether it responded.
 func (p *Proxy) handleLocally(x *exchange) bool {
-	target := bytesconv.UnsafeString(x.req.Target.Of(x.clientBuf))
+	target := x.req.target()
 	path, _, _ := strings.Cut(target, "?")
 	if p.handleOwnHealthCheck(x) || p.handleACMEChallenge(x, path) {
 		return true
 	}
 	why := p.matchRules(x, target)
 	switch {
-	case p.isDisallowedMethod(x.method):
+	case p.isDisallowedMethod(x.req.method):
 		x.reportRefusedMethod()
 		p.stats.countLocalResponse(localBadRequest)
-		x.initBody()
+		x.body.init()
 		x.writeLocalResponse(405, "This method is not allowed.", false, "Allow: "+p.allowedMethods())
-	case target == "*" || x.applyMaxForwards():
-		x.initBody()
+	case target == "*" || x.req.applyMaxForwards():
+		x.body.init()
 		p.respondAsFinalRecipient(x)
 	case p.cfg.ReadyPath != "" && path == p.cfg.ReadyPath:
-		x.initBody()
+		x.body.init()
 		p.writeReadiness(x)
 	case x.l.redirect && !x.origin.HTTPS && !x.matched.SaysHTTPS():
-		x.initBody()
+		x.body.init()
 		p.redirectToHTTPS(x)
 	case why != route.None:
-		x.cause = errors.New(why.String())
+		x.result.cause = errors.New(why.String())
 		x.reportRefusedPath(why)
 		p.badRequest(x)
 	case x.matched.Any() && (p.respondByRules(x) || p.refuseByRateLimit(x)):
@@ -304,7 +303,7 @@ func (p *Proxy) handleLocally(x *exchange) bool {
 		if x.upgrade != "" || x.downstream != &x.h2 || x.req.Upgrade.Len() == 0 {
 			return false
 		}
-		x.initBody()
+		x.body.init()
 		x.writeLocalResponse(501, "This protocol is not supported.", false) // an extended CONNECT cannot fall back to an ordinary request (RFC 8441)
 	}
 	return true
@@ -326,7 +325,7 @@ func (p *Proxy) matchRules(x *exchange, target string) (why route.Reason) {
 		x.publicPath = x.facts.Path
 	}
 	if t.Match(&x.facts, &x.matched); x.matched.Any() {
-		x.index = index
+		x.result.index = index
 	}
 	return route.None
 }
@@ -338,7 +337,7 @@ func (p *Proxy) respondByRules(x *exchange) bool {
 	if !d.ByRules(&x.facts) {
 		return false
 	}
-	x.initBody()
+	x.body.init()
 	p.writeDecision(x, &d)
 	return true
 }
@@ -354,7 +353,7 @@ func (p *Proxy) redirectToHTTPS(x *exchange) {
 	if port != "" {
 		host += ":" + port
 	}
-	x.writeLocalResponse(308, "", false, "Location: https://"+host+route.Escape(bytesconv.UnsafeString(x.req.Target.Of(x.clientBuf))))
+	x.writeLocalResponse(308, "", false, "Location: https://"+host+route.Escape(x.req.target()))
 }
 
 func (p *Proxy) writeReadiness(x *exchange) {
@@ -365,7 +364,7 @@ func (p *Proxy) writeReadiness(x *exchange) {
 	if p.cfg.NotReady != nil {
 		reasons = p.cfg.NotReady()
 	}
-	if p.draining.Load() && len(reasons) == 0 {
+	if p.shutdown.draining.Load() && len(reasons) == 0 {
 		reasons = []string{"stopping"}
 	}
 	if len(reasons) > 0 {

@@ -83,7 +83,7 @@ func TestStopWaitsForAll(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() { ended <- b.Drain(t.Context()) }()
 	b.h2.Wait("GOAWAY", func() bool { return b.h2.GoAway != nil })
-	for _, l := range b.listeners {
+	for _, l := range b.clients.listeners {
 		if c, err := net.Dial("tcp", l.label); err == nil {
 			c.Close()
 			t.Errorf("%s still listens", l.label)
@@ -122,7 +122,7 @@ func TestStopWaitsForSlowReader(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
 	r, secure, _ := runTLS(t, nil)
-	r.linger = patience
+	r.clients.linger = patience
 	body := strings.Repeat("x", 500_000)
 	w := startWorker(t, nil)
 	w.handler = func(c net.Conn, _ *receivedRequest) bool {

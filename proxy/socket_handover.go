@@ -15,7 +15,7 @@ const handoverMargin = 5 * time.Second
 // It returns once the connections from before the shutdown have closed, and reports whether it kept
 // accepting.
 func (p *Proxy) serveUntilHandover(ctx context.Context) bool {
-	kept := slices.ContainsFunc(p.listeners, func(l *listener) bool { return l.kept })
+	kept := slices.ContainsFunc(p.clients.listeners, func(l *listener) bool { return l.kept })
 	if !kept && (p.cfg.LastReplica == nil || !p.cfg.LastReplica()) {
 		return false
 	}
@@ -24,19 +24,19 @@ func (p *Proxy) serveUntilHandover(ctx context.Context) bool {
 		ctx, cancel = context.WithDeadline(ctx, end.Add(-min(handoverMargin, time.Until(end)/2)))
 		defer cancel()
 	}
-	over := func() bool { return p.clients.Load() <= p.acceptedInDrain.Load() }
-	for _, l := range p.listeners {
+	over := func() bool { return p.clients.open.Load() <= p.clients.acceptedInDrain.Load() }
+	for _, l := range p.clients.listeners {
 		l.sendGoAway()
 	}
-	p.closeStreams(time.Since(p.born))
-	grace, cancel := context.WithTimeout(ctx, p.idleGrace)
+	p.closeStreams(time.Since(p.started))
+	grace, cancel := context.WithTimeout(ctx, p.shutdown.idleGrace)
 	defer cancel()
-	if p.pollUntil(grace, over) != nil {
-		for _, l := range p.listeners {
+	if pollUntil(grace, over) != nil {
+		for _, l := range p.clients.listeners {
 			l.interrupt(claimIfIdleAndOld)
 		}
-		p.closeStreams(time.Since(p.born)) // close streams again, because clients may have opened new ones on idle connections
-		_ = p.pollUntil(ctx, over)         // the remaining connections can use the rest of the shutdown timeout
+		p.closeStreams(time.Since(p.started)) // close streams again, because clients may have opened new ones on idle connections
+		_ = pollUntil(ctx, over)              // the remaining connections can use the rest of the shutdown timeout
 	}
 	return true
 }

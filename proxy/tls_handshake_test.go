@@ -61,7 +61,7 @@ func TestHandshakeFailuresAreCountedAndLoggedOnce(t *testing.T) {
 		if reason.label == reasonClosed {
 			wantLines = 0
 		}
-		if n, lines := r.listeners[1].handshakeFailures[i].count.Load(), strings.Count(log.String(), "reason="+reason.label); n != 3 || lines != wantLines {
+		if n, lines := r.clients.listeners[1].handshakeFailures[i].count.Load(), strings.Count(log.String(), "reason="+reason.label); n != 3 || lines != wantLines {
 			t.Errorf("%s: counted %d times and logged %d times, want 3 and %d:\n%s", reason.label, n, lines, wantLines, log)
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/internal/parking"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/proxy/wire"
@@ -22,7 +21,7 @@ func (p *Proxy) allowedUpgrade(x *exchange) string {
 	if r.Upgrade.Len() == 0 || r.UpgradeBad || r.Length != 0 || r.Minor == 0 {
 		return ""
 	}
-	token := bytesconv.UnsafeString(r.Upgrade.Of(x.clientBuf))
+	token := x.req.text(r.Upgrade)
 	for i := range len(token) { // accept only a single protocol name, optionally with a version
 		if c := token[i]; !isAlnum(c) && strings.IndexByte("!#$%&'*+-.^_`|~/", c) < 0 {
 			return ""
@@ -48,7 +47,7 @@ func (p *Proxy) allowedUpgrade(x *exchange) string {
 // or this replica shuts down. The request counts as in flight until then.
 func (p *Proxy) runTunnel(x *exchange, w *roundTrip) {
 	x.spot.Leave() // the tunnel watches the connections from now on
-	x.tunnelled, x.closing = true, true
+	x.client.tunnelled, x.client.closing = true, true
 	client, tcp := x.downstream.switchProtocols(&x.resp, x.rewriteResponse(&x.resp, x.upstreamBuf, w.u))
 	tcp.SetKeepAlive(true) // detects a client that has vanished
 	settings := &x.tuning.upstream.Upgrade
@@ -62,26 +61,26 @@ func (p *Proxy) runTunnel(x *exchange, w *roundTrip) {
 	x.tunnel = t
 	x.beginStream()
 	x.out = append(x.out, first...)
-	x.sent += int64(len(first))
+	x.result.sent += int64(len(first))
 	if _, err := client.Write(x.out); err != nil {
-		x.closedBy, x.cause = "client", err
-	} else if behind := x.clientBuf[x.body.raw:x.clientBufLen]; len(behind) > 0 { // sent without waiting for the 101 response
+		x.result.closedBy, x.result.cause = "client", err
+	} else if behind := x.req.buf[x.body.raw:x.req.buffered]; len(behind) > 0 { // sent without waiting for the 101 response
 		x.body.total += int64(len(behind))
 		if _, err := w.c.Write(behind); err != nil {
-			x.closedBy, x.cause = "worker", err
+			x.result.closedBy, x.result.cause = "worker", err
 		}
 	}
-	if x.closedBy != "" || p.isAborting() {
+	if x.result.closedBy != "" || p.isAborting() {
 		x.releaseConn(false, 0)
 		return
 	}
-	x.clientBufLen = x.body.raw
+	x.req.buffered = x.body.raw
 	x.releaseBuffers()
 	x.shrinkClientBuf()
 	if p.streamMustClose(x) {
 		t.goAway()
 	}
-	t.requestID = x.id
+	t.requestID = x.req.id
 	t.recordActivity()
 	t.toWorker = tunnelDirection{t: t, from: client, to: t.worker, sender: "client", receiver: "worker"}
 	t.toClient = tunnelDirection{t: t, from: t.worker, to: client, sender: "worker", receiver: "client", frames: t.frames}
@@ -98,12 +97,12 @@ func (x *exchange) awaitTunnelEnd() {
 		x.resumeAt = atTunnelEnd
 		return
 	}
-	x.sent += t.toClient.moved
+	x.result.sent += t.toClient.moved
 	x.body.total += t.toWorker.moved
 	if why := t.aborted.Load(); t.goingAway() {
-		x.closedBy = "quorate"
+		x.result.closedBy = "quorate"
 	} else if why != nil {
-		x.closedBy, x.cause = why.by, why.err
+		x.result.closedBy, x.result.cause = why.by, why.err
 	}
 	x.releaseConn(false, 0)
 }
@@ -135,12 +134,12 @@ type tunnel struct {
 	toWorker, toClient tunnelDirection
 	copying            atomic.Int32 // the number of directions that have not ended
 
-	// deadline is when checkTunnels aborts a tunnel that is closing, in nanoseconds since Proxy.born.
+	// deadline is when checkTunnels aborts a tunnel that is closing, in nanoseconds since Proxy.started.
 	// It is 0 until goAway is called.
 	deadline     atomic.Int64
 	idle         time.Duration               // the idle timeout; 0 disables it
 	hostTimeout  time.Duration               // see upstream.hostTimeout
-	lastActivity atomic.Int64                // when data last arrived, in nanoseconds since Proxy.born
+	lastActivity atomic.Int64                // when data last arrived, in nanoseconds since Proxy.started
 	checks       atomic.Int32                // how many more times checkTunnels has to check this tunnel
 	aborted      atomic.Pointer[tunnelError] // the first reason to abort; nil if there was none
 
@@ -179,7 +178,7 @@ func (t *tunnel) isAborted() bool { return t.aborted.Load() != nil }
 
 // halfClose records that a direction has ended with EOF, and reports whether it is the first.
 func (t *tunnel) halfClose() (first bool) {
-	t.lastActivity.Store(int64(time.Since(t.p.born))) // before the flag, so that check never sees an older time
+	t.lastActivity.Store(int64(time.Since(t.p.started))) // before the flag, so that check never sees an older time
 	first = !t.halfClosed.Swap(true)
 	t.scheduleChecks()
 	return first
@@ -192,7 +191,7 @@ func (t *tunnel) halfClosedTimeoutRuns() bool { return t.halfClosedTimeout > 0 &
 // the data will be acknowledged.
 func (t *tunnel) recordActivity() {
 	if t.idle > 0 || t.halfClosed.Load() {
-		t.lastActivity.Store(int64(time.Since(t.p.born)))
+		t.lastActivity.Store(int64(time.Since(t.p.started)))
 	}
 	t.scheduleChecks()
 }
@@ -202,7 +201,7 @@ func (t *tunnel) idleDeadline() time.Time {
 	if t.idle <= 0 {
 		return time.Time{}
 	}
-	return t.p.born.Add(time.Duration(t.lastActivity.Load()) + t.idle)
+	return t.p.started.Add(time.Duration(t.lastActivity.Load()) + t.idle)
 }
 
 func (t *tunnel) idleTimedOut() bool { return t.idle > 0 && !time.Now().Before(t.idleDeadline()) }
@@ -246,7 +245,7 @@ func (t *tunnel) check(clientTimeout time.Duration) (again bool) {
 		t.abort(errTunnelWorkerLost)
 	case clientTimeout > 0 && t.client.Lost(clientTimeout):
 		t.abort(errTunnelClientLost)
-	case t.halfClosedTimeoutRuns() && time.Since(t.p.born)-time.Duration(t.lastActivity.Load()) >= t.halfClosedTimeout:
+	case t.halfClosedTimeoutRuns() && time.Since(t.p.started)-time.Duration(t.lastActivity.Load()) >= t.halfClosedTimeout:
 		t.abort(errTunnelHalfClosed)
 	case t.goingAway() || t.halfClosedTimeoutRuns() || t.worker.Unacknowledged() || clientTimeout > 0 && t.client.Unacknowledged():
 		return true

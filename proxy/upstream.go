@@ -35,8 +35,8 @@ type upstream struct {
 	excessBodyLogged atomic.Int64 // when logExcessBody last logged, in Unix seconds
 }
 
-func (p *Proxy) newUpstream(c fsm.NodeConfig, t *target) *upstream {
-	conf := p.currentUpstream()
+func (s *workerSet) newUpstream(c fsm.NodeConfig, t *target) *upstream {
+	conf := s.settings()
 	u := &upstream{
 		node:           t.node,
 		config:         c,
@@ -66,7 +66,7 @@ func (p *Proxy) newUpstream(c fsm.NodeConfig, t *target) *upstream {
 		ConnectTimeout: conf.connectTimeout(&c),
 		Spread:         c.Fixed,
 		DNSTTL:         dnsTTL,
-		Lookup:         p.lookup,
+		Lookup:         s.lookup,
 		WriteTimeout:   u.timeout,
 		Sent:           &t.sent,
 		Received:       &t.received,
@@ -75,7 +75,7 @@ func (p *Proxy) newUpstream(c fsm.NodeConfig, t *target) *upstream {
 		pc.IdleTimeout, pc.DefaultIdle = conf.IdleTimeout, conf.IdleTimeout
 	}
 	if c.Type == "https" {
-		pc.TLS = p.workerTLS(c.Host, t.node.DeclaresHost)
+		pc.TLS = s.settings().TLS.forWorker(c.Host, t.node.DeclaresHost)
 		u.sni = conf.TLS.ServerName == ""
 	}
 	if c.Type == "ajp" {
@@ -83,7 +83,7 @@ func (p *Proxy) newUpstream(c fsm.NodeConfig, t *target) *upstream {
 		pc.DefaultIdle = ajpIdleTimeout
 		if beside, ok := conf.connectors[t.node.Route]; ok {
 			c.Type, c.Host, c.Port = beside.Type, beside.Host, beside.Port
-			u.upgrades = p.newUpstream(c, t)
+			u.upgrades = s.newUpstream(c, t)
 			u.upgrades.isUpgradeConnector = true
 		}
 	}
@@ -110,25 +110,10 @@ func (u *upstream) close() {
 	}
 }
 
-func (u *upstream) closeExpired(now time.Time) {
-	u.pool.Sweep(now)
-	if u.upgrades != nil {
-		u.upgrades.closeExpired(now)
-	}
-}
-
-// wait blocks until the dials and DNS lookups that were cancelled by upstream.close have returned.
-func (u *upstream) wait() {
-	u.pool.Wait()
-	if u.upgrades != nil {
-		u.upgrades.wait()
-	}
-}
-
 // upstreamFor returns the upstream for the request. AJP does not support upgrades, so they go to
 // the worker's HTTP connector if one is configured.
 func (p *Proxy) upstreamFor(x *exchange, t *target) *upstream {
-	u := p.upstream(t)
+	u := p.workers.upstream(t)
 	if u.upgrades != nil && x.upgrade != "" {
 		return u.upgrades
 	}

@@ -56,7 +56,7 @@ func (p *Proxy) SetUpstream(u Upstream) error {
 	defer p.mu.Unlock()
 	tuning := *p.tuning.Load()
 	previous := tuning.upstream
-	if err := p.health.Reconfigure(next.Health, next.PreserveHost); err != nil {
+	if err := p.workers.health.Reconfigure(next.Health, next.PreserveHost); err != nil {
 		return err
 	}
 	tuning.upstream = next
@@ -64,10 +64,10 @@ func (p *Proxy) SetUpstream(u Upstream) error {
 
 	poolsChanged := !reflect.DeepEqual(previous.poolSettings(), next.poolSettings())
 	tlsChanged := !previous.TLS.equal(next.TLS)
-	for _, t := range p.targetsByRoute {
+	for _, t := range p.workers.byRoute {
 		t.mu.Lock()
 		if old := t.current.Load(); old != nil && (poolsChanged || tlsChanged && old.usesTLS()) {
-			p.replaceUpstream(t, old.config)
+			p.workers.replaceUpstream(t, old.config)
 		}
 		t.mu.Unlock()
 		if tlsChanged || previous.Health != next.Health {

@@ -39,7 +39,7 @@ func TestInitialUpstreamSettingsAreNotRead(t *testing.T) {
 func TestSetUpstreamKeepsUnaffectedConnections(t *testing.T) {
 	r := startProxy(t, func(c *Config) { c.Upstream.Health.Probe = "none" })
 	r.register("w1", startWorker(t, respondWithName("w1")))
-	current := func() *upstream { return r.upstream(r.targetOf("w1")) }
+	current := func() *upstream { return r.workers.upstream(r.workers.targetOf("w1")) }
 	before := current()
 	r.changeUpstream(func(u *Upstream) { u.Retry.Budget, u.TLS.Verify = 1, "ca" })
 	if current() != before {
@@ -73,7 +73,7 @@ func TestSetUpstreamFailsNoRequest(t *testing.T) {
 		return respondWithName("w1")(c, q)
 	})
 	r.register("w1", w)
-	old := r.upstream(r.targetOf("w1")).pool
+	old := r.workers.upstream(r.workers.targetOf("w1")).pool
 	inFlight, queued := dial(t, r.addr), dial(t, r.addr)
 	inFlight.send("GET /slow HTTP/1.1\r\nHost: localhost\r\n\r\n")
 	testenv.Eventually(t, "the request arrives", func() bool { return len(w.requests()) == 1 })

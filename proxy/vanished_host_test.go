@@ -87,7 +87,7 @@ func TestBusyIsNotVanished(t *testing.T) {
 	if n := w.connections(); n != 2 {
 		t.Errorf("%d connections, want that of the request and that of the look", n)
 	}
-	r.health.Wait()
+	r.workers.health.Wait()
 	if r.table.Load().Node("w1").Suspect() {
 		t.Error("w1 accepts connections, and is suspect")
 	}

@@ -10,7 +10,7 @@ func (p *Proxy) signalAlive() {
 		return
 	}
 	lockOnce(&p.mu)
-	for _, l := range p.listeners {
+	for _, l := range p.clients.listeners {
 		lockOnce(&l.mu)
 	}
 	p.cfg.Alive()

@@ -22,10 +22,10 @@ func (p *Proxy) replaceWorkerError(x *exchange, w *roundTrip, k *ajpExchange) (r
 	})}
 	head := changes.Head(r, x.upstreamBuf, nil, &v)
 	x.matched.DropContentChanges(r.Status)
-	if x.method != "HEAD" {
-		x.sent = int64(len(page))
+	if x.req.method != "HEAD" {
+		x.result.sent = int64(len(page))
 	}
-	err := x.downstream.writeHeaders(r, x.rewriteResponse(r, head, w.u), int64(len(page)), x.method == "HEAD")
+	err := x.downstream.writeHeaders(r, x.rewriteResponse(r, head, w.u), int64(len(page)), x.req.method == "HEAD")
 	if err == nil {
 		err = x.downstream.write([]byte(page), true)
 	}

@@ -18,10 +18,10 @@ func TestNamesAreLookedUpAtRegistration(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer p.stop()
+	defer p.shutdown.stop()
 	var mu sync.Mutex
 	asked := map[string]int{}
-	p.lookup = func(_ context.Context, host string) ([]netip.Addr, error) {
+	p.workers.lookup = func(_ context.Context, host string) ([]netip.Addr, error) {
 		mu.Lock()
 		defer mu.Unlock()
 		asked[host]++
@@ -41,11 +41,11 @@ func TestNamesAreLookedUpAtRegistration(t *testing.T) {
 		return fsm.Command{Op: fsm.OpConfig, Route: fsm.JVMRoute(name), Config: &fsm.NodeConfig{Type: "http", Host: name, Port: 8080}}
 	}
 	apply(fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion}, config("shop"), config("admin"))
-	pools := []*upstream{p.upstream(p.targetOf("shop")), p.upstream(p.targetOf("admin"))}
+	pools := []*upstream{p.workers.upstream(p.workers.targetOf("shop")), p.workers.upstream(p.workers.targetOf("admin"))}
 	sweep := func(after time.Duration) {
-		p.sweepTargets(time.Now().Add(after))
+		p.workers.sweepTargets(time.Now().Add(after))
 		for _, u := range pools {
-			u.wait()
+			u.pool.Wait()
 		}
 	}
 	want := func(when string, shop, admin int) {
@@ -63,7 +63,7 @@ func TestNamesAreLookedUpAtRegistration(t *testing.T) {
 	sweep(time.Hour + 10*time.Second)
 	want("after a STATUS", 1, 1)
 	apply(config("shop"))
-	pools[0].wait()
+	pools[0].pool.Wait()
 	want("after a CONFIG", 2, 1)
 	sweep(time.Hour + 10*time.Second)
 	want("soon after", 3, 2)

@@ -10,7 +10,7 @@ import (
 )
 
 // serverName returns the TLS server name (SNI) for a request to u: the name in the Host header that the
-// worker receives (RFC 9110, section 7.4). "" selects the default of workerTLS.
+// worker receives (RFC 9110, section 7.4). "" selects the default of forWorker.
 func (x *exchange) serverName(u *upstream) string {
 	if !u.sni {
 		return ""
@@ -39,15 +39,14 @@ func dnsName(host string) string {
 	return strings.ToLower(host)
 }
 
-// workerTLS returns the TLS configuration for the worker at the given host. The default server name
+// forWorker returns the TLS configuration for the worker at the given host. The default server name
 // is upstream.tls.server_name, or else that host.
 //
 // With full verification, the certificate must be valid either for the default name or for the name
 // sent in the handshake. The latter counts only if the declared function, which can be nil, accepts
 // it: clients choose that name, so trusting it would let any certificate holder impersonate the
 // worker.
-func (p *Proxy) workerTLS(host string, declared func(name string) bool) *tls.Config {
-	c := &p.currentUpstream().TLS
+func (c *UpstreamTLS) forWorker(host string, declared func(name string) bool) *tls.Config {
 	defaultName := cmp.Or(c.ServerName, strings.Trim(host, "[]"))
 	conf := &tls.Config{
 		ServerName:         defaultName,
@@ -79,12 +78,12 @@ func (p *Proxy) workerTLS(host string, declared func(name string) bool) *tls.Con
 	return conf
 }
 
-// virtualHostTLS is like workerTLS, for a health check of the named virtual host. That name comes
+// forVirtualHost is like forWorker, for a health check of the named virtual host. That name comes
 // from the configuration or from the worker's registration rather than from a client, so a
 // certificate for it is accepted.
-func (p *Proxy) virtualHostTLS(host, name string) *tls.Config {
-	conf := p.workerTLS(host, func(string) bool { return true })
-	if p.currentUpstream().TLS.ServerName == "" {
+func (c *UpstreamTLS) forVirtualHost(host, name string) *tls.Config {
+	conf := c.forWorker(host, func(string) bool { return true })
+	if c.ServerName == "" {
 		conf.ServerName = cmp.Or(dnsName(name), conf.ServerName)
 	}
 	return conf

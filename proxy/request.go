@@ -1,0 +1,146 @@
+package proxy
+
+import (
+	"encoding/binary"
+	"iter"
+	"math/rand/v2"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/oklog/ulid/v2"
+	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/proxy/answer"
+	"github.com/quorate/quorate/proxy/http1"
+)
+
+// A request holds the headers of a client's request, and the buffer from which they were parsed.
+// The strings that its methods return alias that buffer.
+type request struct {
+	http1.Request
+	buf       []byte // the request headers, followed by buffered body bytes and pipelined requests
+	buffered  int    // the number of valid bytes in buf
+	headerLen int    // the length of the request headers in buf
+	smallBuf  []byte // the memory of buf while the request is parked
+	method    string
+	id        string
+	idBytes   [ulid.EncodedSize]byte // the memory of a generated ID
+}
+
+// reset prepares r for the next request. It preserves buf, which can already hold that request.
+func (r *request) reset() {
+	r.Reset()
+	r.headerLen, r.method, r.id = 0, "", ""
+}
+
+func (r *request) text(s http1.Span) string { return bytesconv.UnsafeString(s.Of(r.buf)) }
+func (r *request) host() string             { return r.text(r.Host) }
+func (r *request) target() string           { return r.text(r.Target) }
+
+// grow enlarges buf to at least size bytes. Strings that alias the old buffer stay
+// valid, because that buffer is never reused.
+func (r *request) grow(size int) {
+	grown := make([]byte, max(size, 2*len(r.buf)))
+	copy(grown, r.buf[:r.buffered])
+	r.buf = grown
+}
+
+var clientBuffers = sync.Pool{New: func() any { return new([bufferSize]byte) }}
+
+// restoreBuf undoes shrinkClientBuf before the exchange is used for another request.
+func (r *request) restoreBuf() {
+	if len(r.buf) < bufferSize {
+		small := r.buf[:r.buffered]
+		r.buf = clientBuffers.Get().(*[bufferSize]byte)[:]
+		copy(r.buf, small)
+	}
+}
+
+// assignID sets the request ID. It keeps a well-formed X-Request-Id from a trusted proxy, and
+// otherwise generates a ULID, which sorts by time.
+func (r *request) assignID(trusted bool, start time.Time) {
+	if trusted {
+		if f := r.findHeader(http1.XRequestID); f != nil && isValidRequestID(r.text(f.Value)) {
+			r.id = r.text(f.Value)
+			return
+		}
+	}
+	var id ulid.ULID
+	id.SetTime(ulid.Timestamp(start))
+	binary.BigEndian.PutUint64(id[6:], rand.Uint64())
+	binary.BigEndian.PutUint16(id[14:], uint16(rand.Uint32()))
+	id.MarshalTextTo(r.idBytes[:])
+	r.id = bytesconv.UnsafeString(r.idBytes[:])
+}
+
+func isValidRequestID(s string) bool {
+	for i := range len(s) {
+		if c := s[i]; !isAlnum(c) && c != '.' && c != '_' && c != '-' {
+			return false
+		}
+	}
+	return len(s) >= 1 && len(s) <= 64
+}
+
+func isAlnum(c byte) bool {
+	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9'
+}
+
+// findHeader returns the first request header with the given name, or nil.
+func (r *request) findHeader(id http1.Name) *http1.Field {
+	for i := range r.Fields {
+		if f := &r.Fields[i]; f.ID == id {
+			return f
+		}
+	}
+	return nil
+}
+
+// nextHeader searches the request headers for the given name, starting at the given index. It
+// returns the first match or nil, and the index at which to continue. It finds only names that are
+// classified as http1.Other.
+func (r *request) nextHeader(name string, at int) (*http1.Field, int) {
+	for ; at < len(r.Fields); at++ {
+		f := &r.Fields[at]
+		if f.ID == http1.Other && f.Name.Len() == len(name) && strings.EqualFold(r.text(f.Name), name) {
+			return f, at + 1
+		}
+	}
+	return nil, at
+}
+
+// headerValues yields the values of the headers that nextHeader finds. They point into buf.
+func (r *request) headerValues(name string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for f, at := r.nextHeader(name, 0); f != nil; f, at = r.nextHeader(name, at) {
+			if !yield(r.text(f.Value)) {
+				return
+			}
+		}
+	}
+}
+
+// acceptedTypes returns the preferences in the request's Accept headers.
+func (r *request) acceptedTypes() (wants answer.Wants) {
+	for value := range r.headerValues("Accept") {
+		wants.Add(value)
+	}
+	return wants
+}
+
+// HeaderValue implements route.Headers. Host is the host that routing uses, which an absolute
+// request target or :authority can supply instead of the header.
+func (r *request) HeaderValue(name string, at int) (value string, next int) {
+	if strings.EqualFold(name, "Host") {
+		if at > 0 || r.Host.Len() == 0 {
+			return "", 0
+		}
+		return r.host(), 1
+	}
+	for ; at < len(r.Fields); at++ {
+		if f := &r.Fields[at]; f.Name.Len() == len(name) && strings.EqualFold(r.text(f.Name), name) {
+			return r.text(f.Value), at + 1
+		}
+	}
+	return "", 0
+}

@@ -1,0 +1,106 @@
+package proxy
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/syncutil"
+)
+
+// shutdownState is the progress of Run and Drain, which connections and requests poll.
+type shutdownState struct {
+	running   atomic.Bool // Run is in progress
+	draining  atomic.Bool
+	closing   atomic.Bool // Drain has told the listeners to empty their queues and close
+	graceOver atomic.Bool // Drain's grace period for idle connections is over
+	aborting  atomic.Bool // abortAll has been called
+	addresses addressDrains
+	idleGrace time.Duration // how long Drain leaves idle connections open
+
+	lifetime context.Context // cancelled by abortAll, at the end of Run or at Drain's deadline
+	stop     context.CancelFunc
+}
+
+// idleGrace is how long idle client connections stay open during a graceful shutdown, so that a
+// request that is already in transit is still served.
+const idleGrace = 5 * time.Second
+
+// Drain shuts the proxy down gracefully. From the moment it is called, responses announce that
+// their connection will close. It proceeds in this order:
+//
+//   - If new clients have nowhere else to go, it keeps accepting until the existing connections
+//     have closed (see serveUntilHandover).
+//   - It empties the accept queues and closes the listeners.
+//   - It sends GOAWAY to HTTP/2 clients, and closes tunnels and event streams, which would never
+//     complete, so that their clients reconnect.
+//   - It closes idle connections after a grace period of 5 s.
+//   - It waits for the requests in flight.
+//
+// If ctx is done before the last request completes, Drain aborts the remaining requests and returns
+// an error.
+func (p *Proxy) Drain(ctx context.Context) error {
+	p.shutdown.draining.Store(true)
+	idleGrace := p.shutdown.idleGrace
+	if p.serveUntilHandover(ctx) {
+		idleGrace /= 5 // shorten the grace period, because new clients may be waiting for the next process
+	}
+	p.shutdown.closing.Store(true)
+	for _, l := range p.clients.listeners {
+		l.startDrain()
+	}
+	for _, l := range p.clients.listeners {
+		select {
+		case <-l.done:
+		case <-ctx.Done():
+		}
+	}
+	for _, l := range p.clients.listeners {
+		l.sendGoAway()
+	}
+	p.closeStreams(math.MaxInt64)
+	grace, cancel := context.WithTimeout(ctx, idleGrace)
+	pollUntil(grace, func() bool { return p.clients.open.Load() == 0 })
+	cancel()
+	p.shutdown.graceOver.Store(true)
+	for _, l := range p.clients.listeners {
+		l.interrupt(claimIfIdle)
+	}
+	err := pollUntil(ctx, func() bool { return p.stats.inFlight() == 0 })
+	if err != nil {
+		left := p.stats.inFlight()
+		p.abortAll()
+		return fmt.Errorf("drain with %d requests in flight: %w", left, err)
+	}
+	// An HTTP/2 client keeps sending frames while it reads its last response. Closing the
+	// connection now would reset it, and the data in transit would be lost.
+	last, cancel := context.WithTimeout(ctx, p.clients.linger)
+	defer cancel()
+	_ = pollUntil(last, func() bool { return p.clients.h2.Load() == 0 })
+	return nil
+}
+
+// pollUntil calls the condition function repeatedly until it returns true or ctx is done.
+func pollUntil(ctx context.Context, condition func() bool) error {
+	for !condition() {
+		if err := syncutil.Sleep(ctx, 2*time.Millisecond); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// abortAll immediately closes all listeners, connections, exchanges and tunnels.
+func (p *Proxy) abortAll() {
+	p.shutdown.aborting.Store(true)
+	p.shutdown.stop()
+	for _, l := range p.clients.listeners {
+		l.Close()
+		l.interrupt(claimAny)
+	}
+	p.abortTunnels()
+}
+
+func (p *Proxy) isAborting() bool { return p.shutdown.aborting.Load() }
