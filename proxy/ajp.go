@@ -319,9 +319,9 @@ func (k *ajpExchange) nextEvent() (ajp.Event, []byte, int, error) {
 			return event, nil, 0, k.connErr
 		}
 		if k.x.result.status != 0 { // flush to the client before blocking
-			err := k.x.writeBody(nil, true)
+			err := k.x.response.write(nil, true)
 			if err == nil && k.stream.Owes() { // the wait is for the client, so readFromWorker cannot flush
-				err = k.x.flushCompressed()
+				err = k.x.response.compression.Flush()
 			}
 			if err != nil {
 				return event, nil, 0, clientError{err}

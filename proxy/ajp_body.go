@@ -19,7 +19,7 @@ func (k *ajpExchange) sendBodyPacket() error {
 			k.bodyWithheld = true // the client waits for 100 Continue, which cannot follow a final response
 		} else {
 			x.body.continueSent = true
-			if x.sendContinue() != nil {
+			if x.downstream.writeContinue() != nil {
 				return errClientGone
 			}
 		}

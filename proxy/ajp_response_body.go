@@ -28,13 +28,13 @@ func (p *Proxy) relayPackets(x *exchange, k *ajpExchange) bool {
 	for k.dropped <= maxDiscardBytes {
 		event, piece, _, err := k.nextEvent()
 		if gone, ok := err.(clientError); ok {
-			return p.abortResponse(x, "client", gone.error)
+			return x.response.abort("client", gone.error)
 		}
 		if err != nil && err != errParking && k.left == 0 {
 			break // the client already has the complete body
 		}
 		if err != nil {
-			return p.abortResponse(x, k.closerOf(err), err)
+			return x.response.abort(k.closerOf(err), err)
 		}
 		switch event {
 		case ajp.Data:
@@ -44,7 +44,7 @@ func (p *Proxy) relayPackets(x *exchange, k *ajpExchange) bool {
 			k.left -= int64(n)
 			x.result.sent += int64(n)
 			if err := k.writeAndSplice(from, from+n); err != nil {
-				return p.abortResponse(x, "client", err)
+				return x.response.abort("client", err)
 			}
 			if n < len(piece) {
 				k.dropped += len(piece) - n
@@ -54,17 +54,12 @@ func (p *Proxy) relayPackets(x *exchange, k *ajpExchange) bool {
 			}
 		case ajp.End:
 			if k.hasLength && k.left != 0 {
-				return p.abortResponse(x, "worker", errTruncated)
+				return x.response.abort("worker", errTruncated)
 			}
-			if err := x.endBody(nil); err != nil {
-				return p.abortResponse(x, "client", err)
-			}
-			return true
+			return x.response.complete(nil)
 		}
 	}
-	if err := x.endBody(nil); err != nil {
-		return p.abortResponse(x, "client", err)
-	}
+	x.response.complete(nil)
 	return false
 }
 
@@ -128,27 +123,27 @@ const directWriteSize = 8 << 10
 // in x.out. Large packets are split or bypass x.out, so that x.out never grows.
 func (k *ajpExchange) writeToClient(from, to int) error {
 	x, piece := k.x, k.in[from:to]
-	if x.compression.stream != nil {
-		return x.writeBody(piece, false)
+	if x.response.compression.Active() {
+		return x.response.write(piece, false)
 	}
 	if k.hasLength && len(piece) > directWriteSize {
-		if waits := len(x.out); x.downstream == &x.h1 && waits <= from {
+		if waits := len(x.out); !x.downstream.multiplexed() && waits <= from {
 			piece = k.in[from-waits : to]
 			copy(piece, x.out)
 			x.out = x.out[:0]
-		} else if err := x.downstream.write(nil, true); err != nil {
+		} else if err := x.downstream.WriteBody(nil, true); err != nil {
 			return err
 		}
-		return x.downstream.write(piece, false)
+		return x.downstream.WriteBody(piece, false)
 	}
 	for len(piece) > directWriteSize {
 		x.client.moreFollows = true
-		if err := x.downstream.write(piece[:directWriteSize], true); err != nil {
+		if err := x.downstream.WriteBody(piece[:directWriteSize], true); err != nil {
 			return err
 		}
 		piece = piece[directWriteSize:]
 	}
-	return x.downstream.write(piece, len(x.out) > directWriteSize)
+	return x.downstream.WriteBody(piece, len(x.out) > directWriteSize)
 }
 
 // closerOf returns the party that the access log blames for err. Unlike the package-level closerOf,

@@ -81,7 +81,7 @@ func (b *requestBody) init() {
 		return
 	}
 	b.present, b.chunked = true, x.req.Length < 0
-	b.chunkEncoded = b.chunked && x.downstream == &x.h1
+	b.chunkEncoded = b.chunked && !x.downstream.multiplexed()
 	if b.chunked {
 		b.chunks.Reset(x.tuning.Limits.HeaderBytes)
 		return
@@ -135,7 +135,7 @@ func (b *requestBody) prefetch() error {
 // together with the headers.
 func (b *requestBody) readBufferedStream() error {
 	x := b.x
-	size, complete := x.h2.s.Buffered()
+	size, complete := x.downstream.bufferedBody()
 	if !complete || size > len(x.req.buf)-b.end {
 		return nil
 	}
@@ -259,7 +259,7 @@ func (b *requestBody) discard() bool {
 	case b.remaining > maxDiscardBytes:
 		return false
 	}
-	if x.downstream != &x.h1 {
+	if x.downstream.multiplexed() {
 		return true // over HTTP/2, an unread body affects only its stream, not the connection
 	}
 	t := *x.tuning

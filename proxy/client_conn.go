@@ -399,7 +399,7 @@ var errTooManyConns = errors.New("the number of connections exceeds traffic.limi
 func (c *clientConn) refuseOverLimit(x *exchange) {
 	x.timing.start = time.Now()
 	c.l.p.stats.counts.Add(x.shard, countInFlight, 1)
-	defer c.l.p.finishRequest(x)
+	defer x.finishRequest()
 	x.req.method = "GET"
 	if strings.HasPrefix(bytesconv.UnsafeString(x.req.buf[:x.req.buffered]), "HEAD ") {
 		x.req.method = "HEAD"

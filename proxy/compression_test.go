@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
 	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/internal/compress"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -104,8 +105,8 @@ func TestCompressionWorksForAllProtocols(t *testing.T) {
 		}
 	}
 	testenv.Eventually(t, "the compressed bytes are counted", func() bool {
-		in, out := r.stats.counts.Value(countCompressionInput), r.stats.counts.Value(countCompressionOutput)
-		return in == 8*(100+5001+65536+150_000+150_001) && out > 0 && out < in/3 && r.stats.counts.Value(countZstd) == 20
+		in, out := r.compressor.Counts.Input.Load(), r.compressor.Counts.Output.Load()
+		return in == 8*(100+5001+65536+150_000+150_001) && out > 0 && out < in/3 && r.compressor.Counts.Responses[compress.Zstd].Load() == 20
 	})
 
 	// HTTP/1.0 has no chunks, so the end of the connection ends a long body.
@@ -204,7 +205,7 @@ func TestCompressionFlushesWhenTheWorkerPauses(t *testing.T) {
 		if _, err := io.ReadFull(body, first); err != nil {
 			t.Fatal(err)
 		}
-		if h := request().Header; h.Get("Content-Encoding") != "" || r.stats.counts.Value(countCompressionSkipped) != 1 {
+		if h := request().Header; h.Get("Content-Encoding") != "" || r.compressor.Counts.Skipped.Load() != 1 {
 			t.Errorf("%s: beyond the limit: %v", protocol, h)
 		}
 		close(resume)
@@ -244,9 +245,9 @@ func TestCompressionAllocatesNothing(t *testing.T) {
 	allocations := testing.AllocsPerRun(100, func() {
 		x.resp.Reset()
 		x.resp.Parse(head, http1.Limits{})
-		x.writeHeaders(head, -1, false)
-		x.writeBody(body, true)
-		x.endBody(nil)
+		x.response.writeHeaders(head, -1, false)
+		x.response.write(body, true)
+		x.response.end(nil)
 	})
 	if allocations > 0 || x.result.sent == 0 || x.result.sent >= int64(len(body)) {
 		t.Errorf("%v allocations, %d bytes sent", allocations, x.result.sent)
@@ -255,6 +256,6 @@ func TestCompressionAllocatesNothing(t *testing.T) {
 
 type discardingClient struct{ downstream }
 
-func (discardingClient) writeHeaders(*http1.Response, []byte, int64, bool) error { return nil }
-func (discardingClient) write([]byte, bool) error                                { return nil }
+func (discardingClient) WriteHeaders(*http1.Response, []byte, int64, bool) error { return nil }
+func (discardingClient) WriteBody([]byte, bool) error                            { return nil }
 func (discardingClient) end(*http1.Chunked) error                                { return nil }

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/proxy/accesslog"
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/health"
+	"github.com/quorate/quorate/proxy/internal/compress"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -172,6 +173,9 @@ type Upgrade struct {
 	// requests: http://host:port or https://host:port.
 	Connectors map[string]string
 }
+
+// Compression holds the settings for rules with `compress: true`.
+type Compression = compress.Settings
 
 // Health holds the settings for health checks.
 type Health = health.Settings

@@ -6,13 +6,12 @@ import (
 
 	"github.com/quorate/quorate/internal/base/panics"
 	"github.com/quorate/quorate/internal/ruletext"
-	"github.com/quorate/quorate/proxy/accesslog"
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/internal/parking"
+	"github.com/quorate/quorate/proxy/internal/tunnel"
 	"github.com/quorate/quorate/proxy/route"
-	"github.com/quorate/quorate/proxy/wire"
 )
 
 // bufferSize is the size of a read from a client or worker. A request whose headers and body fit is
@@ -54,12 +53,9 @@ type exchange struct {
 	out            []byte        // pending output: first for the worker, then for the client
 	buffers        *ioBuffers    // the pooled memory behind upstreamBuf and out
 	matched        route.Matched // the rules that match the request
-	rewritten      []byte        // the response headers after rewriting
-	compression    compressedResponse
+	response       responseWriter
 	cookies        []string // storage for facts.Cookies
 	scratch        []byte   // storage for strings in the facts field that cannot point into req.buf
-	setCookie      []byte   // Set-Cookie values for quorate's own session cookie, one per line
-	loggedHeaders  []byte   // the response headers, if the access log needs them
 }
 
 // requestState holds the values that belong to a single request. reset replaces it in one
@@ -90,7 +86,7 @@ type requestState struct {
 
 	attempt  attempt   // the current attempt on a worker
 	trip     roundTrip // that attempt's current use of a connection
-	tunnel   *tunnel
+	tunnel   *tunnel.Tunnel
 	resumeAt resumePoint
 }
 
@@ -111,7 +107,7 @@ func (t *timing) expired(now time.Time) bool { return !t.deadline.IsZero() && !n
 
 // A result describes where a request was routed and how it ended.
 type result struct {
-	balancer        string // the name of the selected balancer, or noBalancer
+	balancer        string
 	worker          string
 	context         string
 	unserved        string // the matching context, if it had no available worker and is not in maintenance mode
@@ -119,6 +115,7 @@ type result struct {
 	index           uint64 // the Raft log index of the routing table
 	attempts        int
 	failedOver      bool   // the session failed over to another worker
+	fromFiles       bool   // a rule with action: files produced the response
 	status          int    // as sent to the client; 0 until the response starts
 	sent            int64  // response body bytes sent
 	sentHeaderBytes int    // the size of the encoded response headers
@@ -138,47 +135,9 @@ type clientState struct {
 	halfClosedSent  int64     // the value of result.sent at that time
 }
 
-// noBalancer is the metric label for requests that were not assigned to a balancer.
-const noBalancer = "none"
-
-// A downstream is the client side of an exchange: an HTTP/1 connection or an HTTP/2 stream.
-type downstream interface {
-	// readBody reads request body bytes, including any HTTP/1 chunk framing. Only one goroutine at
-	// a time may call it.
-	readBody(to []byte) (int, error)
-	// interrupt makes the current and all later readBody calls fail, until resume. It can be called
-	// from another goroutine. No read is pending after resume.
-	interrupt()
-	resume()
-	// disconnected reports, without blocking, whether the client has disconnected.
-	disconnected() bool
-	// source returns the connection or stream that a parked request watches for a disconnect.
-	source() parking.Source
-	// writeInformational sends the 1xx response r, which was parsed from b.
-	writeInformational(r *http1.Response, b []byte) error
-	// writeHeaders starts the response r, which was parsed from b. The length argument is the body
-	// length, or -1 if unknown. If the none argument is true, no body follows, whatever the headers
-	// declare. The headers may be buffered until the next write.
-	writeHeaders(r *http1.Response, b []byte, length int64, none bool) error
-	// withdraw discards the response if none of it has been sent yet, and reports whether it did.
-	withdraw() bool
-	// write sends part of the body. If the more argument is true, it flushes, because the next part
-	// may be delayed. Otherwise the caller must call write or end immediately afterwards.
-	write(b []byte, more bool) error
-	// end flushes the response and sends the trailers of c, which can be nil.
-	end(c *http1.Chunked) error
-	// switchProtocols prepares the client's response for the worker's 101 response r, which may
-	// stay buffered in exchange.out. It returns the client's end of the tunnel and its socket.
-	switchProtocols(r *http1.Response, b []byte) (tunnelEnd, wire.Socket)
-	// abort signals to the client that the response is incomplete.
-	abort()
-	// spliceConn returns the connection to use for splice(2), or nil if it uses TLS or HTTP/2.
-	spliceConn() *wire.Conn
-}
-
 func (p *Proxy) newExchange() *exchange {
 	x := &exchange{p: p, shard: p.stats.nextShard()}
-	x.h1.x, x.body.x, x.pump.x = x, x, x
+	x.h1.x, x.body.x, x.pump.x, x.response.x = x, x, x, x
 	x.pump.done = make(chan struct{}, 1)
 	x.gone = func() bool { return x.downstream.disconnected() || p.isAborting() }
 	x.goneWhileDialling = func() bool { x.dialling.SlowDial(x.dialStart); return x.gone() }
@@ -209,16 +168,16 @@ func (p *Proxy) putExchange(x *exchange) {
 // reset prepares x for the next request on its connection. It preserves req.buf, which can
 // already hold a pipelined request.
 func (x *exchange) reset() {
-	x.stopCompressing()
+	x.response.reset()
 	x.releaseBuffers()
 	x.body.releaseSlowUpload()
-	x.requestState = requestState{timing: timing{connecting: -1, firstByte: -1}, result: result{balancer: noBalancer}}
+	x.requestState = requestState{timing: timing{connecting: -1, firstByte: -1}}
 	x.req.reset()
 	x.body.reset()
 	x.matched.Reset()
 	x.h1.http10 = false
 	clear(x.cookies)
-	x.cookies, x.setCookie, x.loggedHeaders = x.cookies[:0], x.setCookie[:0], x.loggedHeaders[:0]
+	x.cookies = x.cookies[:0]
 }
 
 // ioBuffers are held while a request is written and while its response is relayed. They are pooled
@@ -228,7 +187,7 @@ type ioBuffers struct {
 	ajp     []byte        // the memory of ajpExchange.in; allocated on first use
 	fields  []http1.Field // the memory of exchange.resp.Fields
 
-	logRecord accesslog.Record // kept here, because it is large and a parked request does not need it
+	record record // kept here, because it is large and a parked request does not need it
 }
 
 var ioBufferPool = sync.Pool{New: func() any {
@@ -278,7 +237,7 @@ func (p *Proxy) handleRequest(x *exchange) {
 
 func (p *Proxy) finishUnlessParking(x *exchange) {
 	if !x.isParking() {
-		p.finishRequest(x)
+		x.finishRequest()
 	}
 }
 

@@ -14,8 +14,8 @@ func TestExchangeFieldsOutsideRequestStateAreListed(t *testing.T) {
 	const (
 		setAtCreation    = "p shard gone goneWhileDialling "
 		setByConnection  = "tuning l downstream h1 h2 peer pinned "
-		emptiedByReset   = "requestState req body matched cookies setCookie upstreamBuf upstreamBufLen out buffers compression loggedHeaders "
-		writtenBeforeUse = "spot pump resp chunks rewritten scratch"
+		emptiedByReset   = "requestState req body matched cookies response upstreamBuf upstreamBufLen out buffers "
+		writtenBeforeUse = "spot pump resp chunks scratch"
 	)
 	listed := strings.Fields(setAtCreation + setByConnection + emptiedByReset + writtenBeforeUse)
 	typ := reflect.TypeFor[exchange]()
@@ -44,14 +44,14 @@ func TestExchangeResetClearsRequestValues(t *testing.T) {
 	setNonZero(reflect.ValueOf(&x.body).Elem())
 	x.body.x, fresh.body.x = nil, nil
 	x.body.slow = false
-	x.result.cause, x.cookies, x.setCookie = io.EOF, []string{"a=b"}, []byte("c=d")
+	x.result.cause, x.cookies, x.response.setCookie = io.EOF, []string{"a=b"}, []byte("c=d")
 	x.acquireBuffers()
 	x.reset()
 
 	if !reflect.DeepEqual(x.requestState, fresh.requestState) {
 		t.Errorf("requestState is %+v, want %+v", x.requestState, fresh.requestState)
 	}
-	if n := len(x.cookies) + len(x.setCookie) + len(x.out) + len(x.body.chunks.Fields) + len(x.body.chunks.Trailers); n != 0 {
+	if n := len(x.cookies) + len(x.response.setCookie) + len(x.out) + len(x.body.chunks.Fields) + len(x.body.chunks.Trailers); n != 0 {
 		t.Errorf("%d elements remain in the reused slices, want 0", n)
 	}
 	x.body.chunks.Fields, x.body.chunks.Trailers = nil, nil // reset keeps these slices' memory, so exclude them from the comparison

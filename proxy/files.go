@@ -33,7 +33,7 @@ func (p *Proxy) serveFiles(x *exchange) bool {
 	if l.status == 0 {
 		return false
 	}
-	defer func() { p.stats.counts.Add(x.shard, countFileClass+statusClass(x.result.status), 1) }()
+	x.result.fromFiles = true
 	if l.file != nil {
 		defer l.file.Close()
 	}

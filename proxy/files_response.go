@@ -48,14 +48,14 @@ func (p *Proxy) sendFile(x *exchange, f *files.File) {
 		}
 	}
 	if err == nil {
-		err = x.endBody(nil)
+		err = x.response.end(nil)
 	}
 	switch err {
 	case nil:
 	case errFileTruncated, errRequestTimeout:
-		p.abortResponse(x, "quorate", err)
+		x.response.abort("quorate", err)
 	default:
-		p.abortResponse(x, "client", err)
+		x.response.abort("client", err)
 	}
 }
 
@@ -83,21 +83,21 @@ func (x *exchange) writeFileHeaders(f *files.File, status int, lines string, len
 	if status != 200 && x.matched.Compresses() {
 		whole := compress.Headers{Response: &x.resp, Buffer: x.buildResponse(200, f.Headers)}
 		if !x.p.compressor.IsSuitable(&whole, f.Info.Size()) {
-			return x.downstream.writeHeaders(&x.resp, x.buildResponse(status, lines), length, none)
+			return x.downstream.WriteHeaders(&x.resp, x.buildResponse(status, lines), length, none)
 		}
 	}
-	return x.writeHeaders(x.buildResponse(status, lines), length, none)
+	return x.response.writeHeaders(x.buildResponse(status, lines), length, none)
 }
 
 // writeFileData sends part of a file. A short part shares one write with the headers.
 func (x *exchange) writeFileData(b []byte) error {
-	if len(b) > bufferSize && x.compression.stream == nil {
-		if err := x.downstream.write(nil, true); err != nil {
+	if len(b) > bufferSize && !x.response.compression.Active() {
+		if err := x.downstream.WriteBody(nil, true); err != nil {
 			return err
 		}
 	}
 	x.result.sent += int64(len(b))
-	return x.writeBody(b, false)
+	return x.response.write(b, false)
 }
 
 // copyFileData sends the next n bytes of r.

@@ -236,7 +236,7 @@ func (p *Proxy) handleResponse(x *exchange, k *ajpExchange, f *attemptError) *at
 	x.recordSession(d)
 	x.result.failedOver = x.result.failedOver || d.Changed
 	if x.resp.Status == 101 {
-		p.runTunnel(x, w)
+		w.runTunnel()
 		return nil
 	}
 	return p.completeResponse(x, k, p.relayResponse(x, w, k))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/internal/parking"
+	"github.com/quorate/quorate/proxy/internal/tunnel"
 	"github.com/quorate/quorate/proxy/wire"
 )
 
@@ -22,6 +23,23 @@ type h1 struct {
 	headersBuffered bool // the response headers are still buffered
 	http10          bool // the client uses HTTP/1.0
 	stopped         atomic.Bool
+}
+
+func (h *h1) protocol() string {
+	if h.http10 {
+		return "HTTP/1.0"
+	}
+	return "HTTP/1.1"
+}
+
+func (h *h1) multiplexed() bool         { return false }
+func (h *h1) bufferedBody() (int, bool) { return 0, false }
+
+// afterResume goes on to serve the connection's next request.
+func (h *h1) afterResume() {
+	if c := h.client; c.afterRequest(h.x) {
+		c.serve(false)
+	}
 }
 
 func (h *h1) readBody(to []byte) (int, error) {
@@ -103,6 +121,11 @@ func (h *h1) spliceConn() *wire.Conn {
 	return h.conn
 }
 
+func (h *h1) writeContinue() error {
+	h.x.out = append(h.x.out[:0], "HTTP/1.1 100 Continue\r\n\r\n"...)
+	return h.flush()
+}
+
 func (h *h1) writeInformational(r *http1.Response, b []byte) error {
 	if h.http10 {
 		return nil
@@ -113,7 +136,7 @@ func (h *h1) writeInformational(r *http1.Response, b []byte) error {
 	return h.flush()
 }
 
-func (h *h1) writeHeaders(r *http1.Response, b []byte, length int64, none bool) error {
+func (h *h1) WriteHeaders(r *http1.Response, b []byte, length int64, none bool) error {
 	x := h.x
 	h.noBody = none
 	h.chunked = !none && length < 0 && !h.http10
@@ -125,7 +148,7 @@ func (h *h1) writeHeaders(r *http1.Response, b []byte, length int64, none bool) 
 	if !dated {
 		out = http1.AppendField(out, "Date", dateNow())
 	}
-	for line := range bytes.Lines(x.setCookie) {
+	for line := range bytes.Lines(x.response.setCookie) {
 		out = http1.AppendField(out, "Set-Cookie", line[:len(line)-1])
 	}
 	switch {
@@ -146,19 +169,19 @@ func (h *h1) writeHeaders(r *http1.Response, b []byte, length int64, none bool) 
 		out = append(out, "Connection: keep-alive\r\n"...)
 	}
 	x.out = append(out, "\r\n"...)
-	x.recordResponseHeaders(r, b, length)
+	x.response.recordHeaders(r, b, length)
 	h.headersBuffered = true
 	return nil
 }
 
-func (h *h1) switchProtocols(r *http1.Response, b []byte) (tunnelEnd, wire.Socket) {
+func (h *h1) switchProtocols(r *http1.Response, b []byte) (tunnel.End, wire.Socket) {
 	x := h.x
 	x.result.status = 101
 	out := http1.AppendStatusLine(x.out[:0], r, b)
 	out, _ = http1.AppendAnswerFields(out, r, b)
 	out = append(out, "Connection: Upgrade\r\nUpgrade: "...)
 	x.out = append(append(out, r.Upgrade.Of(b)...), "\r\n\r\n"...)
-	x.recordResponseHeaders(r, b, -1)
+	x.response.recordHeaders(r, b, -1)
 	return h.conn, h.conn.Socket()
 }
 
@@ -169,7 +192,7 @@ func (h *h1) withdraw() bool {
 	return h.headersBuffered
 }
 
-func (h *h1) write(b []byte, more bool) error {
+func (h *h1) WriteBody(b []byte, more bool) error {
 	x := h.x
 	switch {
 	case h.noBody || len(b) == 0:

@@ -135,11 +135,16 @@ func (h *h2) parseTrailers() error {
 	return io.EOF
 }
 
-func (h *h2) interrupt()             { h.s.Interrupt() }
-func (h *h2) resume()                { h.s.Resume() }
-func (h *h2) disconnected() bool     { return h.s.Gone() }
-func (h *h2) source() parking.Source { return h.s }
-func (h *h2) spliceConn() *wire.Conn { return nil }
+func (h *h2) protocol() string          { return "HTTP/2.0" }
+func (h *h2) multiplexed() bool         { return true }
+func (h *h2) bufferedBody() (int, bool) { return h.s.Buffered() }
+func (h *h2) afterResume()              { h.afterRequest() }
+func (h *h2) writeContinue() error      { return h.writeInformational(&http1.Response{Status: 100}, nil) }
+func (h *h2) interrupt()                { h.s.Interrupt() }
+func (h *h2) resume()                   { h.s.Resume() }
+func (h *h2) disconnected() bool        { return h.s.Gone() }
+func (h *h2) source() parking.Source    { return h.s }
+func (h *h2) spliceConn() *wire.Conn    { return nil }
 
 func (h *h2) writeInformational(r *http1.Response, b []byte) error {
 	head, out := h.s.Head(h.x.out[:0], r.Status)
@@ -149,7 +154,7 @@ func (h *h2) writeInformational(r *http1.Response, b []byte) error {
 	return h.flush(nil, false)
 }
 
-func (h *h2) writeHeaders(r *http1.Response, b []byte, length int64, none bool) error {
+func (h *h2) WriteHeaders(r *http1.Response, b []byte, length int64, none bool) error {
 	status := r.Status
 	if status < 300 && h.x.req.Upgrade.Len() > 0 { // the client would take a 2xx for a successful upgrade (RFC 8441, section 5)
 		status = 501
@@ -170,7 +175,7 @@ func (h *h2) encodeHeaders(status int, r *http1.Response, b []byte, length int64
 	if !dated {
 		out = http2.AppendField(out, []byte("date"), dateNow())
 	}
-	for line := range bytes.Lines(x.setCookie) {
+	for line := range bytes.Lines(x.response.setCookie) {
 		out = http2.AppendField(out, []byte("set-cookie"), line[:len(line)-1])
 	}
 	if length >= 0 {
@@ -183,7 +188,7 @@ func (h *h2) encodeHeaders(status int, r *http1.Response, b []byte, length int64
 		}
 	}
 	x.out = head.End(out)
-	x.recordResponseHeaders(r, b, length)
+	x.response.recordHeaders(r, b, length)
 	h.headerLen, h.remaining = len(x.out), length
 }
 
@@ -195,7 +200,7 @@ func (h *h2) withdraw() bool {
 	return true
 }
 
-func (h *h2) write(b []byte, more bool) error {
+func (h *h2) WriteBody(b []byte, more bool) error {
 	switch {
 	case h.ended:
 		return nil

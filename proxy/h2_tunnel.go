@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/internal/tunnel"
 	"github.com/quorate/quorate/proxy/wire"
 )
 
@@ -15,7 +16,7 @@ type h2TunnelEnd struct {
 	until time.Time // the read deadline
 }
 
-func (h *h2) switchProtocols(r *http1.Response, b []byte) (tunnelEnd, wire.Socket) {
+func (h *h2) switchProtocols(r *http1.Response, b []byte) (tunnel.End, wire.Socket) {
 	h.x.result.status = 200
 	for i := range r.Fields {
 		if f := &r.Fields[i]; strings.EqualFold(bytesconv.UnsafeString(f.Name.Of(b)), "Sec-WebSocket-Accept") {

@@ -1,16 +1,10 @@
 package proxy
 
 import (
-	"cmp"
-	"net/http"
 	"strings"
-	"sync/atomic"
-	"time"
 
-	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/http1"
-	"github.com/quorate/quorate/proxy/rewrite"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -162,49 +156,6 @@ func (x *exchange) trustsCertHeaders() bool { return x.peer.Trusted && x.tuning.
 // sends none for an anonymous client, so their absence does not make it the client.
 func (x *exchange) peerIsClient() bool { return !x.origin.Behind && !x.trustsCertHeaders() }
 
-// rewriteResponse applies header rules to the response r, which was parsed from b, and maps the
-// addresses of the worker u to public ones. It returns the buffer that r now refers to. u is nil
-// for a local response.
-func (x *exchange) rewriteResponse(r *http1.Response, b []byte, u *upstream) []byte {
-	m := &x.matched
-	leads := r.Status == 201 || r.Status/100 == 3 && r.Status != 304
-	if !m.Any() && (u == nil || x.tuning.upstream.PreserveHost && !leads) {
-		return b
-	}
-	v := x.templateValues()
-	a := rewrite.Answer{Headers: m.Response}
-	if u != nil && m.RewritesResponse() {
-		a.Back = rewrite.Back{Host: x.req.host(), Scheme: x.origin.Scheme(), Asked: x.origin.Host, Session: x.attempt.decision.SessionCookie()}
-		a.Back.Sent = cmp.Or(m.Request.Value("Host", &v), x.hostFor(u))
-		a.Back.Public, a.Back.Worker = m.Replaced()
-		if a.Back.Public != a.Back.Worker {
-			a.Back.RequestPath, a.Back.ForwardedPrefix = x.facts.Path.Sent(), x.forwardedPrefix(&v)
-		}
-		a.Back.HTTPSHost, a.Back.HTTPSPort = x.httpsAuthority()
-		if leads {
-			a.Back.Own = u.address
-		}
-	}
-	if len(a.Headers) == 0 && !a.Back.Needed() {
-		return b
-	}
-	x.rewritten = a.Head(r, b, x.rewritten[:0], &v)
-	return x.rewritten
-}
-
-// forwardedPrefix returns the X-Forwarded-Prefix that the worker receives from a rule or from a trusted proxy.
-func (x *exchange) forwardedPrefix(v *ruletext.Values) string {
-	const name = "X-Forwarded-Prefix"
-	if x.peer.Trusted && !x.matched.Request.Drops(name) {
-		for i := range x.req.Fields {
-			if f := &x.req.Fields[i]; f.ID == http1.XForwardedOther && !f.Listed && strings.EqualFold(x.req.text(f.Name), name) {
-				return x.req.text(f.Value)
-			}
-		}
-	}
-	return x.matched.Request.FirstLine(name, v)
-}
-
 // httpsAuthority returns the host and port at which a plain HTTP client can reach the same site
 // over HTTPS. A client that connected directly gets the port of the TLS listener. The port is "" if
 // it is the default.
@@ -213,23 +164,4 @@ func (x *exchange) httpsAuthority() (host, port string) {
 		port = x.p.clients.httpsPort
 	}
 	return forwarded.HostOf(x.origin.Host), port
-}
-
-// cachedDate is the value of the Date header for one second.
-type cachedDate struct {
-	second int64
-	value  []byte
-}
-
-var lastDate atomic.Pointer[cachedDate]
-
-// dateNow returns the Date header value for a response that lacks one (RFC 9110, section 6.6.1).
-func dateNow() []byte {
-	now := time.Now()
-	d := lastDate.Load()
-	if second := now.Unix(); d == nil || d.second != second {
-		d = &cachedDate{second, []byte(now.UTC().Format(http.TimeFormat))}
-		lastDate.Store(d)
-	}
-	return d.value
 }

@@ -73,10 +73,10 @@ func (x *exchange) writeResponse(status int, text string, closing bool, extra ..
 	x.result.status = status
 	x.matched.DropContentChanges(status)
 	none := x.req.method == "HEAD"
-	err := x.downstream.writeHeaders(&x.resp, x.buildResponse(status, "Cache-Control: no-store\r\n", extra...), int64(len(text)), none)
+	err := x.downstream.WriteHeaders(&x.resp, x.buildResponse(status, "Cache-Control: no-store\r\n", extra...), int64(len(text)), none)
 	if err == nil && !none {
 		x.result.sent = int64(len(text))
-		err = x.downstream.write([]byte(text), false)
+		err = x.downstream.WriteBody([]byte(text), false)
 	}
 	if err == nil {
 		err = x.downstream.end(nil)
@@ -101,14 +101,14 @@ func (x *exchange) buildResponse(status int, lines string, extra ...string) []by
 	if n, err := x.resp.Parse(head, http1.Limits{}); err != nil || n == 0 {
 		panic("quorate generated a malformed response: " + string(head))
 	}
-	return x.rewriteResponse(&x.resp, head, nil)
+	return x.response.rewrite(&x.resp, head, nil)
 }
 
 // refuseHeaders responds to a request whose headers are malformed, too large or timed out. An
 // HTTP/1 connection is closed afterwards.
 func (p *Proxy) refuseHeaders(x *exchange, bad *http1.Error) {
 	p.stats.counts.Add(x.shard, countInFlight, 1)
-	defer p.finishRequest(x)
+	defer x.finishRequest()
 	if x.timing.start.IsZero() {
 		x.timing.start = time.Now()
 	}

@@ -9,18 +9,11 @@ import (
 
 	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/internal/tunnel"
 )
 
 // Tunnels and server-sent event streams stay open indefinitely. They therefore do not count towards a
 // worker's connection limit, and a graceful shutdown closes them instead of waiting for them.
-
-const (
-	// tunnelGrace is how long a tunnel stays open after goAway. A WebSocket has this long to reach a frame
-	// boundary; other protocols cannot be notified, and have this long to finish their work.
-	tunnelGrace = 4 * time.Second
-	// closeHandshakeTimeout is how long a WebSocket stays open after its client was sent a Close frame.
-	closeHandshakeTimeout = time.Second
-)
 
 var errStreamClosed = errors.New("event stream closed for a graceful shutdown")
 
@@ -42,10 +35,7 @@ type streamSet struct {
 
 	cutoff atomic.Int64 // streams that started before this time must close; nanoseconds since Proxy.started
 
-	checkMu sync.Mutex // acquired after mu
-	toCheck []*tunnel  // tunnels that checkTunnels has not seen yet
-
-	checking []*tunnel // used only by checkTunnels
+	tunnels tunnel.Group
 }
 
 // each calls f for every stream. The stream's request keeps running, so f can read only x.timing.start,
@@ -86,9 +76,7 @@ func (x *exchange) endStream() {
 	s.mu.Unlock()
 	if x.tunnel != nil {
 		x.p.stats.upgraded.Add(-1)
-		x.tunnel.mu.Lock()
-		defer x.tunnel.mu.Unlock()
-		x.tunnel.ended = true
+		x.tunnel.Release()
 	}
 }
 
@@ -104,7 +92,7 @@ func (p *Proxy) closeDueStreams() {
 		switch {
 		case !p.streamMustClose(x):
 		case x.tunnel != nil:
-			x.tunnel.goAway()
+			x.tunnel.GoAway()
 		default:
 			x.spot.Wake() // the request then calls eventStreamMustClose
 		}
@@ -115,7 +103,7 @@ func (p *Proxy) closeDueStreams() {
 func (p *Proxy) abortTunnels() {
 	p.streams.each(func(x *exchange) {
 		if x.tunnel != nil {
-			x.tunnel.abort(errTunnelShutdown)
+			x.tunnel.Shutdown()
 		}
 	})
 }
@@ -130,40 +118,4 @@ func (p *Proxy) streamMustClose(x *exchange) bool {
 // response to a POST is a finite result that the client cannot resume.
 func (x *exchange) eventStreamMustClose() bool {
 	return x.streaming && x.req.method == "GET" && x.p.streamMustClose(x)
-}
-
-// goAway starts closing the tunnel. Any goroutine can call it.
-func (t *tunnel) goAway() {
-	if !t.deadline.CompareAndSwap(0, int64(time.Since(t.p.started)+tunnelGrace)) {
-		return
-	}
-	t.scheduleChecks()
-	if t.frames != nil {
-		t.worker.Wake() // wake the direction that reads from the worker, so that it calls sendClose
-	}
-}
-
-func (t *tunnel) goingAway() bool { return t.deadline.Load() != 0 }
-
-func (t *tunnel) isOverdue() bool {
-	return t.goingAway() && int64(time.Since(t.p.started)) >= t.deadline.Load()
-}
-
-// sendClose sends the client a Close frame if the worker's output is at a frame boundary. The client's
-// Close frame in reply is forwarded, so the worker also sees a normal closing handshake. The direction
-// that reads from the worker calls it before each read after goAway. It returns false if the tunnel is broken.
-func (t *tunnel) sendClose() bool {
-	// Resume undoes the Wake from goAway. It would also undo a concurrent abort, so check for an
-	// abort afterwards.
-	t.worker.Resume()
-	if t.isAborted() {
-		return false
-	}
-	if !t.frames.atBoundary() || t.frames.closed {
-		return true
-	}
-	t.frames.closed = true
-	_, err := t.client.Write(goingAwayFrame)
-	t.deadline.Store(int64(time.Since(t.p.started) + closeHandshakeTimeout))
-	return err == nil
 }

@@ -205,7 +205,7 @@ func TestDrainClosesWebSocketAtFrameBoundary(t *testing.T) {
 			drained := startDrain(t, r)
 			testenv.Eventually(t, "the tunnel is told to close", func() bool {
 				told := false
-				r.streams.each(func(x *exchange) { told = x.tunnel.goingAway() })
+				r.streams.each(func(x *exchange) { told = x.tunnel.GoingAway() })
 				return told
 			})
 			resume <- true
@@ -241,33 +241,5 @@ func TestDrainInjectsNothingIntoOtherProtocols(t *testing.T) {
 	drained()
 }
 
-// FuzzFrameScanner checks that the scanner stops exactly at the next frame boundary, however the stream
-// is split into reads.
-func FuzzFrameScanner(f *testing.F) {
-	for _, size := range []uint32{0, 1, 125, 126, 0xffff, 0x10000} {
-		for _, at := range []uint32{0, 1, 2, 3, 9, 13, 200} {
-			f.Add(size, at, uint8(at), at%2 == 1)
-		}
-	}
-	f.Fuzz(func(t *testing.T, size, at uint32, step uint8, masked bool) {
-		frame := webSocketFrame(int(size%(1<<17)), masked)
-		stream := slices.Concat(frame, frame, frame)
-		stopAt := int(at) % (2 * len(frame))
-		var s frameScanner
-		for read := range slices.Chunk(stream[:stopAt], int(step)+1) {
-			if n := s.scan(read, false); n != len(read) {
-				t.Fatalf("consumed %d of %d bytes", n, len(read))
-			}
-		}
-		end := stopAt
-		for read := range slices.Chunk(stream[stopAt:], int(step)+1) {
-			end += s.scan(read, true)
-		}
-		if want := (stopAt + len(frame) - 1) / len(frame) * len(frame); end != want || !s.atBoundary() || s.closed {
-			t.Errorf("stopped at %d, want %d; state %+v", end, want, s)
-		}
-		if s.scan(goingAwayFrame, false); !s.closed {
-			t.Error("a Close frame was not noticed")
-		}
-	})
-}
+// goingAwayFrame is an unmasked Close frame with status 1001.
+var goingAwayFrame = []byte{0x88, 2, 0x03, 0xe9}

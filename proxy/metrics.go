@@ -1,18 +1,15 @@
 package proxy
 
 import (
+	"cmp"
 	"maps"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/quorate/quorate/internal/base/bytesconv"
-	"github.com/quorate/quorate/proxy/accesslog"
 	"github.com/quorate/quorate/proxy/budget"
 	"github.com/quorate/quorate/proxy/hour"
-	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/tally"
 )
 
@@ -67,11 +64,6 @@ const (
 	countSent
 	countRetries
 	countMoved
-	countGzip
-	countZstd
-	countCompressionSkipped
-	countCompressionInput
-	countCompressionOutput
 	countClass                               // the first of six counters, indexed by status class
 	countFileClass = countClass + len(codes) // the same for static files
 	counters       = countFileClass + len(codes)
@@ -120,6 +112,9 @@ func (b *cowMap[T]) getOrCreate(name string, create func() *T) *T {
 	b.list.Store(&list)
 	return list[name]
 }
+
+// noBalancer is the metric label for requests that were not assigned to a balancer.
+const noBalancer = "none"
 
 // balancerStats holds the counters of one balancer, or of noBalancer.
 type balancerStats struct {
@@ -172,104 +167,23 @@ func (b *balancerStats) totalRequests() (n uint64) {
 	return n
 }
 
-// finishRequest records a completed exchange in the metrics and the access log.
-func (p *Proxy) finishRequest(x *exchange) {
-	status := x.result.status
-	if status == 0 {
-		status = 499 // the client disconnected before the response
+// observe counts a completed request.
+func (s *stats) observe(r *record) {
+	code := statusClass(r.Status)
+	s.counts.Add(r.shard, countClass+code, 1)
+	s.hour.Count(r.shard, r.Status, r.Duration)
+	b := s.forBalancer(cmp.Or(r.Balancer, noBalancer))
+	b.requests.Add(r.shard, code, 1)
+	if r.Status != 101 {
+		b.duration[code].Observe(r.shard, r.Duration)
+		s.countForContext(r)
 	}
-	if x.timing.ended.IsZero() {
-		x.timing.ended = time.Now()
+	if r.RouteChanged {
+		s.counts.Add(r.shard, countMoved, 1)
 	}
-	took := x.timing.ended.Sub(x.timing.start)
-	code := statusClass(status)
-	counts := p.stats.counts
-	counts.Add(x.shard, countClass+code, 1)
-	p.stats.hour.Count(x.shard, status, took)
-	b := p.stats.forBalancer(x.result.balancer)
-	b.requests.Add(x.shard, code, 1)
-	if x.result.status != 101 {
-		b.duration[code].Observe(x.shard, took)
-		p.countForContext(x, status, took)
+	if r.fromFiles {
+		s.counts.Add(r.shard, countFileClass+code, 1)
 	}
-	if x.result.failedOver {
-		counts.Add(x.shard, countMoved, 1)
-	}
-	if p.cfg.AccessLog != nil {
-		p.writeAccessLog(x, status, took)
-	}
-	counts.Add(x.shard, countInFlight, -1)
-}
-
-// writeAccessLog writes the exchange to the access log.
-func (p *Proxy) writeAccessLog(x *exchange, status int, took time.Duration) {
-	if x.result.closedBy == "client" && p.isAborting() { // abortAll has closed the client's connection
-		x.result.closedBy, x.result.cause = "quorate", errAborted
-	}
-	x.acquireBuffers()
-	r := &x.buffers.logRecord
-	*r = accesslog.Record{
-		Time:         x.timing.start,
-		Listener:     x.l.label,
-		Client:       x.origin.Address,
-		Host:         x.req.host(),
-		Method:       x.req.method,
-		Target:       x.req.target(),
-		Protocol:     x.clientProtocol(),
-		Status:       status,
-		BytesIn:      x.body.total,
-		BytesOut:     x.result.sent,
-		Duration:     took,
-		Connect:      x.timing.connecting,
-		Response:     x.timing.firstByte,
-		Context:      x.result.context,
-		Worker:       x.result.worker,
-		RouteWanted:  x.result.sessionRoute,
-		RouteChanged: x.result.failedOver,
-		Attempts:     x.result.attempts,
-		ClosedBy:     x.result.closedBy,
-		Index:        x.result.index,
-		RequestID:    x.req.id,
-		User:         x.user,
-	}
-	if x.result.balancer != noBalancer {
-		r.Balancer = x.result.balancer
-	}
-	if x.result.cause != nil {
-		r.Error = x.result.cause.Error()
-	}
-	r.Path, r.Query, _ = strings.Cut(r.Target, "?")
-	for i := len(x.req.Fields) - 1; i >= 0; i-- { // in reverse, so that the first of repeated headers wins
-		switch f := &x.req.Fields[i]; f.ID {
-		case http1.UserAgent:
-			r.UserAgent = x.req.text(f.Value)
-		case http1.Referer:
-			r.Referer = x.req.text(f.Value)
-		case http1.Authorization:
-			r.Authorization = x.req.text(f.Value)
-		case http1.XForwardedFor:
-			r.ForwardedFor = x.req.text(f.Value)
-		}
-	}
-	if x.req.headerLen == 0 && x.downstream == &x.h1 {
-		r.Unread = bytesconv.UnsafeString(x.req.buf[:x.req.buffered])
-	}
-	if t := x.peer.TLS; t != nil {
-		r.ServerName, r.TLSVersion, r.TLSCipher = t.ServerName, t.Version, t.Cipher
-	}
-	x.addHTTPDFields(r)
-	p.cfg.AccessLog.Write(r)
-	*r = accesslog.Record{}
-}
-
-func (x *exchange) clientProtocol() string {
-	switch {
-	case x.downstream != &x.h1:
-		return "HTTP/2.0"
-	case x.h1.http10:
-		return "HTTP/1.0"
-	}
-	return "HTTP/1.1"
 }
 
 func newDesc(name, help string, labels ...string) *prometheus.Desc {

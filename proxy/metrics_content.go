@@ -1,6 +1,8 @@
 package proxy
 
 import (
+	"sync/atomic"
+
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/quorate/quorate/proxy/internal/compress"
 )
@@ -27,9 +29,13 @@ func (p *Proxy) collectContentMetrics(ch chan<- prometheus.Metric) {
 		ch <- counts.Metric(countFileClass+class, descFileResponses, prometheus.CounterValue, codes[class])
 	}
 	ch <- prometheus.MustNewConstMetric(descUnusableRoots, prometheus.GaugeValue, float64(len(p.UnusableRoots())))
-	ch <- counts.Metric(countGzip, descCompressed, prometheus.CounterValue, compress.Gzip.String())
-	ch <- counts.Metric(countZstd, descCompressed, prometheus.CounterValue, compress.Zstd.String())
-	ch <- counts.Metric(countCompressionSkipped, descCompressionSkipped, prometheus.CounterValue)
-	ch <- counts.Metric(countCompressionInput, descCompressionInput, prometheus.CounterValue)
-	ch <- counts.Metric(countCompressionOutput, descCompressionOutput, prometheus.CounterValue)
+	send := func(d *prometheus.Desc, n *atomic.Int64, labels ...string) {
+		ch <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(n.Load()), labels...)
+	}
+	c := &p.compressor.Counts
+	send(descCompressed, &c.Responses[compress.Gzip], compress.Gzip.String())
+	send(descCompressed, &c.Responses[compress.Zstd], compress.Zstd.String())
+	send(descCompressionSkipped, &c.Skipped)
+	send(descCompressionInput, &c.Input)
+	send(descCompressionOutput, &c.Output)
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy/hour"
 )
 
@@ -43,21 +42,18 @@ func (s *stats) forContext(path string) *contextStats {
 }
 
 // countForContext records a completed request, unless it matched no context.
-func (p *Proxy) countForContext(x *exchange, status int, took time.Duration) {
-	path := cmp.Or(x.result.context, x.result.unserved)
+func (s *stats) countForContext(r *record) {
+	path := cmp.Or(r.Context, r.unserved)
 	if path == "" {
 		return
 	}
-	c := p.stats.forContext(path)
-	var worker *hour.Worker
-	if x.result.context == "" {
-		c.local[statusClass(status)].Add(1)
-	} else if c.observe(statusClass(status), took); status >= 500 {
-		if t := p.workers.targetOf(fsm.JVMRoute(x.result.worker)); t != nil {
-			worker = t.hour
-		}
+	c := s.forContext(path)
+	if r.Context == "" {
+		c.local[statusClass(r.Status)].Add(1)
+	} else {
+		c.observe(statusClass(r.Status), r.Duration)
 	}
-	c.meter.Count(status, took, worker)
+	c.meter.Count(r.Status, r.Duration, r.failedWorker)
 }
 
 func (c *contextStats) observe(class int, took time.Duration) {

@@ -67,11 +67,7 @@ type parkedRequest exchange
 func (r *parkedRequest) Run() {
 	x := (*exchange)(r)
 	x.p.resumeRequest(x)
-	if x.downstream == &x.h2 {
-		x.h2.afterRequest()
-	} else if c := x.h1.client; c.afterRequest(x) {
-		c.serve(false)
-	}
+	x.downstream.afterResume()
 }
 
 // resumeRequest is the counterpart of handleRequest for a parked request.
@@ -92,7 +88,7 @@ func (p *Proxy) resumeRoundTrip(x *exchange) *attemptError {
 	at, w := x.resumeAt, &x.trip
 	x.resumeAt, w.quiet = notParked, true
 	if at == atTunnelEnd {
-		x.awaitTunnelEnd()
+		w.awaitTunnelEnd()
 		return nil
 	}
 	x.acquireBuffers()

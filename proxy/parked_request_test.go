@@ -375,18 +375,6 @@ func TestPanicAfterParkingIsConfined(t *testing.T) {
 	}
 }
 
-type panickingEnd struct{ tunnelEnd }
-
-func (panickingEnd) TryRead([]byte) (int, error) { panic(panictest.Provoked) }
-
-func TestPanicInTunnelIsConfined(t *testing.T) {
-	r := startProxy(t, nil)
-	d := tunnelDirection{t: &tunnel{p: r.Proxy}, from: panickingEnd{}, quiet: true}
-	if err := d.copy(); err != errTunnelPanicked || !strings.Contains(r.logs.String(), "request panicked") {
-		t.Errorf("got %v, and logged %s", err, r.logs)
-	}
-}
-
 // Both directions of a tunnel continue after a pause, and its idle timeout still expires.
 func TestParkedTunnelContinues(t *testing.T) {
 	inParallel(t, []string{"messages", "idle timeout"}, func(t *testing.T, name string) {

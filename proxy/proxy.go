@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/proxy/internal/compress"
 	"github.com/quorate/quorate/proxy/internal/files"
 	"github.com/quorate/quorate/proxy/internal/parking"
+	"github.com/quorate/quorate/proxy/internal/tunnel"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -46,6 +47,7 @@ type Proxy struct {
 	compressor *compress.Compressor
 
 	stats        *stats
+	observers    []observer
 	restrictions restrictionReports
 
 	exchanges    sync.Pool // reusable *exchange values
@@ -82,13 +84,14 @@ func New(c Config) (*Proxy, error) {
 		goroutines: goroutines.New(),
 	}
 	p.parking = parking.New(p.goroutines)
-	p.streams.open = map[*exchange]struct{}{}
+	p.streams = streamSet{open: map[*exchange]struct{}{}, tunnels: tunnel.Group{Goroutines: p.goroutines, Parking: p.parking, Log: p.log}}
 	p.shutdown.lifetime, p.shutdown.stop = context.WithCancel(context.Background())
 	c.Tuning.upstream = u
 	p.tuning.Store(&c.Tuning)
 	if err := p.workers.init(p); err != nil {
 		return nil, err
 	}
+	p.observers = p.newObservers()
 	p.auth = auth.New(c.Files, c.Log)
 	p.exchanges.New = func() any { return p.newExchange() }
 	p.ajpExchanges.New = func() any { return new(ajpExchange) }
@@ -171,7 +174,7 @@ func (p *Proxy) runMaintenance(ctx context.Context) {
 			}
 		}
 		p.goroutines.Shrink()
-		p.streams.checkTunnels(p.tuning.Load().Timeouts.Write)
+		p.streams.tunnels.Check(p.tuning.Load().Timeouts.Write)
 		for _, b := range p.stats.balancers.snapshot() {
 			b.budget.Tick()
 		}

@@ -55,8 +55,8 @@ func (p *Proxy) relayResponse(x *exchange, w *roundTrip, k *ajpExchange) (reusab
 	if kind != http1.NoBody && kind != http1.ByLength && isEventStream(r, x.upstreamBuf) {
 		x.beginStream()
 	}
-	if err := x.writeHeaders(x.rewriteResponse(r, x.upstreamBuf, w.u), said, none); err != nil {
-		return p.abortResponse(x, "client", err)
+	if err := x.response.writeHeaders(x.response.rewrite(r, x.upstreamBuf, w.u), said, none); err != nil {
+		return x.response.abort("client", err)
 	}
 	switch {
 	case k != nil:
@@ -83,44 +83,10 @@ func (p *Proxy) relayBody(x *exchange, w *roundTrip, k *ajpExchange) bool {
 	case http1.UntilClose:
 		return p.relayUntilClose(x, w)
 	}
-	if err := x.endBody(nil); err != nil {
-		return p.abortResponse(x, "client", err)
-	}
-	return true
+	return x.response.complete(nil)
 }
 
-// abortResponse ends a response that cannot be completed, and returns false because the worker
-// connection is not reusable. The by argument names the responsible party for the access log.
-//
-// An event stream that is closed for a shutdown ends normally. If the worker failed before the
-// client received anything, the response is withdrawn and the attempt fails, so that the client
-// gets an error response. errParking ends nothing.
-func (p *Proxy) abortResponse(x *exchange, by string, err error) bool {
-	if err == errParking {
-		return false
-	}
-	if err == errStreamClosed {
-		x.result.closedBy, x.client.closing = "quorate", true
-		if err = x.endBody(nil); err == nil {
-			return false
-		}
-		by = "client"
-	}
-	if unsent := x.stopCompressing(); by == "worker" && (unsent || x.downstream.withdraw()) {
-		x.result.status, x.result.sent = 0, 0
-		x.recordFailure(attemptError{kind: failedResponse, err: err})
-		return false
-	}
-	p.log.Debug("response aborted", "request", x.req.id, "by", by, "error", err)
-	x.result.closedBy, x.result.cause = by, err
-	x.reportRestriction(x.restrictionOfCause(0), "")
-	x.client.closing, x.client.broken = true, true
-	x.pump.stop()
-	x.downstream.abort()
-	return false
-}
-
-// withdrawnError returns the error of a response that abortResponse withdrew, or nil.
+// withdrawnError returns the error of a response that abort withdrew, or nil.
 func (x *exchange) withdrawnError() *attemptError {
 	if x.result.status != 0 {
 		return nil
@@ -147,13 +113,10 @@ func (p *Proxy) relayFixedLength(x *exchange, w *roundTrip) bool {
 		p.logExcessBody(x, w.u)
 	}
 	if err := w.writeAndSplice(x.upstreamBuf[w.headerLen:w.used]); err != nil {
-		return p.abortResponse(x, "client", err)
+		return x.response.abort("client", err)
 	}
 	if w.left == 0 {
-		if err := x.endBody(nil); err != nil {
-			return p.abortResponse(x, "client", err)
-		}
-		return true
+		return x.response.complete(nil)
 	}
 	buf := bigBuffers.Get().(*[bigBuffer]byte)
 	defer bigBuffers.Put(buf)
@@ -170,18 +133,15 @@ func (p *Proxy) relayFixedLength(x *exchange, w *roundTrip) bool {
 		}
 		n, err := w.read(buf[:min(w.left, bigBuffer)], true)
 		if err != nil {
-			return p.abortResponse(x, closerOf(err), err)
+			return x.response.abort(closerOf(err), err)
 		}
 		w.left -= int64(n)
 		x.result.sent += int64(n)
-		if err := x.writeBody(buf[:n], true); err != nil {
-			return p.abortResponse(x, "client", err)
+		if err := x.response.write(buf[:n], true); err != nil {
+			return x.response.abort("client", err)
 		}
 	}
-	if err := x.endBody(nil); err != nil {
-		return p.abortResponse(x, "client", err)
-	}
-	return true
+	return x.response.complete(nil)
 }
 
 // read waits for data from the worker, and checks for timeouts and client disconnects meanwhile. It
@@ -269,19 +229,16 @@ func (p *Proxy) relayChunks(x *exchange, w *roundTrip) bool {
 	for {
 		wrote, took, done, err := chunks.Decode(x.upstreamBuf[w.used:w.used], x.upstreamBuf[w.used:x.upstreamBufLen])
 		if err != nil {
-			return p.abortResponse(x, "worker", err)
+			return x.response.abort("worker", err)
 		}
 		x.result.sent += int64(wrote)
 		piece := x.upstreamBuf[w.used : w.used+wrote]
 		w.used += took
-		if err := x.writeBody(piece, !done); err != nil {
-			return p.abortResponse(x, "client", err)
+		if err := x.response.write(piece, !done); err != nil {
+			return x.response.abort("client", err)
 		}
 		if done {
-			if err := x.endBody(chunks); err != nil {
-				return p.abortResponse(x, "client", err)
-			}
-			return true
+			return x.response.complete(chunks)
 		}
 		if w.used != x.upstreamBufLen {
 			continue
@@ -289,7 +246,7 @@ func (p *Proxy) relayChunks(x *exchange, w *roundTrip) bool {
 		x.upstreamBufLen, w.used = 0, 0
 		n, failed := w.read(x.upstreamBuf, true)
 		if failed != nil {
-			return p.abortResponse(x, closerOf(failed), failed)
+			return x.response.abort(closerOf(failed), failed)
 		}
 		x.upstreamBufLen = n
 	}
@@ -298,23 +255,40 @@ func (p *Proxy) relayChunks(x *exchange, w *roundTrip) bool {
 // relayUntilClose relays a body that is delimited by closing the connection.
 func (p *Proxy) relayUntilClose(x *exchange, w *roundTrip) bool {
 	x.result.sent += int64(x.upstreamBufLen - w.headerLen)
-	if err := x.writeBody(x.upstreamBuf[w.headerLen:x.upstreamBufLen], true); err != nil {
-		return p.abortResponse(x, "client", err)
+	if err := x.response.write(x.upstreamBuf[w.headerLen:x.upstreamBufLen], true); err != nil {
+		return x.response.abort("client", err)
 	}
 	for {
 		n, err := w.read(x.upstreamBuf, true)
 		if err == errTruncated { // EOF is the normal end of this kind of body (with TLS, after close_notify)
-			if err := x.endBody(nil); err != nil {
-				p.abortResponse(x, "client", err)
-			}
+			x.response.complete(nil)
 			return false
 		}
 		if err != nil {
-			return p.abortResponse(x, closerOf(err), err)
+			return x.response.abort(closerOf(err), err)
 		}
 		x.result.sent += int64(n)
-		if err := x.writeBody(x.upstreamBuf[:n], true); err != nil {
-			return p.abortResponse(x, "client", err)
+		if err := x.response.write(x.upstreamBuf[:n], true); err != nil {
+			return x.response.abort("client", err)
 		}
 	}
+}
+
+// readFromWorker is readInterval for the response body. If the worker
+// pauses, it first sends the output that compression holds back.
+func (w *roundTrip) readFromWorker(to []byte, now time.Time) (int, error) {
+	x, c := w.x, w.c
+	if due := x.response.compression.FlushAt(); !due.IsZero() {
+		if now.Before(due) {
+			x.setUpstreamDeadline(c, now, due)
+			if n, err := c.Read(to); n > 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
+				return n, err
+			}
+		}
+		if x.response.compression.Flush() != nil {
+			return 0, errClientGone
+		}
+		now = time.Now()
+	}
+	return w.readInterval(to, now, w.since.Add(w.timeout))
 }

@@ -17,7 +17,7 @@ const (
 
 // canSplice reports whether the response body passes unchanged between two plain TCP connections.
 func (w *roundTrip) canSplice() bool {
-	return w.x.downstream.spliceConn() != nil && w.c.TLS() == nil && w.x.compression.stream == nil
+	return w.x.downstream.spliceConn() != nil && w.c.TLS() == nil && !w.x.response.compression.Active()
 }
 
 // openPipe returns a pipe for the next n bytes of the response body, or nil if they should be copied.
@@ -40,7 +40,7 @@ func (w *roundTrip) fillPipe(pipe *wire.Pipe, n int64) int {
 // drainPipe sends any buffered output to the client, followed by the contents of pipe.
 func (x *exchange) drainPipe(pipe *wire.Pipe) error {
 	x.client.moreFollows = pipe.Len() > 0 && len(x.out) > 0
-	if err := x.downstream.write(nil, true); err != nil {
+	if err := x.downstream.WriteBody(nil, true); err != nil {
 		return err
 	}
 	return pipe.Drain()
@@ -51,11 +51,11 @@ func (x *exchange) drainPipe(pipe *wire.Pipe) error {
 func (w *roundTrip) writeAndSplice(start []byte) error {
 	x, pipe := w.x, w.openPipe(w.left)
 	if pipe == nil {
-		return x.writeBody(start, w.left > 0)
+		return x.response.write(start, w.left > 0)
 	}
 	defer pipe.Close()
 	x.client.moreFollows = w.fillPipe(pipe, w.left) > 0
-	if err := x.writeBody(start, false); err != nil {
+	if err := x.response.write(start, false); err != nil {
 		return err
 	}
 	return x.drainPipe(pipe)
@@ -81,21 +81,21 @@ func (p *Proxy) spliceResponse(x *exchange, w *roundTrip, n int64) (moved int64,
 		}
 		switch {
 		case err == nil && k == 0:
-			p.abortResponse(x, "worker", errTruncated)
+			x.response.abort("worker", errTruncated)
 			return moved, true, errTruncated
 		case err == nil && x.timing.expired(time.Now()):
-			p.abortResponse(x, closerOf(errRequestTimeout), errRequestTimeout)
+			x.response.abort(closerOf(errRequestTimeout), errRequestTimeout)
 			return moved, true, errRequestTimeout
 		case err == nil:
 		case fromClient:
-			p.abortResponse(x, "client", err)
+			x.response.abort("client", err)
 			return moved, true, err
 		case !errors.Is(err, os.ErrDeadlineExceeded):
-			p.abortResponse(x, "worker", err)
+			x.response.abort("worker", err)
 			return moved, true, err
 		default:
 			if err := w.checkBodyProgress(since); err != nil {
-				p.abortResponse(x, closerOf(err), err)
+				x.response.abort(closerOf(err), err)
 				return moved, true, err
 			}
 			if time.Since(since) >= minPollInterval { // let read park the request

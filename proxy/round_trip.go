@@ -312,7 +312,7 @@ func (w *roundTrip) checkProgress() error {
 		return err
 	}
 	w.expecting, w.since = false, now
-	if x.sendContinue() != nil {
+	if x.downstream.writeContinue() != nil {
 		return errClientGone
 	}
 	x.pump.start(w.c)
@@ -366,13 +366,4 @@ func (x *exchange) validateUpgrade() error {
 		return errors.New("status 101 with an Upgrade header that does not match the request")
 	}
 	return nil
-}
-
-// sendContinue sends 100 Continue to the client.
-func (x *exchange) sendContinue() error {
-	if x.downstream == &x.h2 {
-		return x.h2.writeInformational(&http1.Response{Status: 100}, nil)
-	}
-	x.out = append(x.out[:0], "HTTP/1.1 100 Continue\r\n\r\n"...)
-	return x.h1.flush()
 }

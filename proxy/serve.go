@@ -76,7 +76,7 @@ func (p *Proxy) beginAttempt(x *exchange) bool {
 		return false
 	}
 	x.result.worker, x.result.context = d.Node.Route, string(d.Context.Path)
-	x.setCookie = d.AppendCookies(x.setCookie[:0], &x.facts)
+	x.response.setCookie = d.AppendCookies(x.response.setCookie[:0], &x.facts)
 	return true
 }
 
@@ -87,7 +87,7 @@ func (p *Proxy) endAttempt(x *exchange, f *attemptError) (retry bool) {
 		return false
 	}
 	d := &x.attempt.decision
-	x.setCookie = x.setCookie[:0]
+	x.response.setCookie = x.response.setCookie[:0]
 	switch {
 	case f == nil: // a response was sent, or aborted partway
 		if x.timing.ended.IsZero() { // a tunnel has not recorded its end time yet
@@ -248,7 +248,7 @@ func (p *Proxy) isReplayable(x *exchange, d *route.Decision) bool {
 // first 250 ms of a request, because a client can half-close its connection and still read a quick
 // response.
 func (x *exchange) clientGone() bool {
-	return (x.downstream == &x.h2 || time.Since(x.timing.start) >= minPollInterval) && x.gone()
+	return (x.downstream.multiplexed() || time.Since(x.timing.start) >= minPollInterval) && x.gone()
 }
 
 // isIdempotent reports whether method is idempotent (RFC 9110, section 9.2.2).
@@ -300,7 +300,7 @@ func (p *Proxy) handleLocally(x *exchange) bool {
 			return true
 		}
 		x.upgrade = p.allowedUpgrade(x)
-		if x.upgrade != "" || x.downstream != &x.h2 || x.req.Upgrade.Len() == 0 {
+		if x.upgrade != "" || !x.downstream.multiplexed() || x.req.Upgrade.Len() == 0 {
 			return false
 		}
 		x.body.init()

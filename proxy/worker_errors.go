@@ -25,9 +25,9 @@ func (p *Proxy) replaceWorkerError(x *exchange, w *roundTrip, k *ajpExchange) (r
 	if x.req.method != "HEAD" {
 		x.result.sent = int64(len(page))
 	}
-	err := x.downstream.writeHeaders(r, x.rewriteResponse(r, head, w.u), int64(len(page)), x.req.method == "HEAD")
+	err := x.downstream.WriteHeaders(r, x.response.rewrite(r, head, w.u), int64(len(page)), x.req.method == "HEAD")
 	if err == nil {
-		err = x.downstream.write([]byte(page), true)
+		err = x.downstream.WriteBody([]byte(page), true)
 	}
 	if err == nil && k != nil {
 		k.expectBody(-1, true)
@@ -37,7 +37,7 @@ func (p *Proxy) replaceWorkerError(x *exchange, w *roundTrip, k *ajpExchange) (r
 		err = x.downstream.end(nil)
 	}
 	if err != nil {
-		return p.abortResponse(x, "client", err)
+		return x.response.abort("client", err)
 	}
 	return w.skipBufferedBody()
 }

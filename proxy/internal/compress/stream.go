@@ -32,6 +32,7 @@ type Settings struct {
 // A Compressor holds the encoders and buffers that all responses share.
 type Compressor struct {
 	Settings
+	Counts              Counts
 	active              atomic.Int64
 	encoding            chan struct{} // a semaphore that limits the number of encoders in use
 	streams, gzip, zstd sync.Pool

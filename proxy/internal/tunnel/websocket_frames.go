@@ -1,4 +1,4 @@
-package proxy
+package tunnel
 
 import "encoding/binary"
 

@@ -1,9 +1,10 @@
-package proxy
+package tunnel
 
 import (
 	"errors"
 	"io"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/panics"
@@ -11,12 +12,21 @@ import (
 	"github.com/quorate/quorate/proxy/wire"
 )
 
-// A tunnelDirection copies one direction of a tunnel. It has a goroutine and a buffer only while data
-// is flowing, and is parked otherwise.
-type tunnelDirection struct {
-	pooledBuffer
-	t                *tunnel
-	from, to         tunnelEnd
+const (
+	bufferSize           = 16 << 10
+	minSplice, maxSplice = 32 << 10, 1 << 20 // the bounds of one call of splice(2)
+)
+
+// A direction checks within these bounds whether data is still flowing.
+const minPollInterval, maxPollInterval = 250 * time.Millisecond, 500 * time.Millisecond
+
+var errParking = errors.New("the direction is parked until more data arrives")
+
+// A direction copies one direction of a tunnel. It is parked while no data is flowing.
+type direction struct {
+	buf              *[bufferSize]byte // nil unless it holds data
+	t                *Tunnel
+	from, to         End
 	sender, receiver string        // the parties at those ends, as the access log names them
 	frames           *frameScanner // nil except for the direction from a WebSocket worker to its client
 	moved            int64
@@ -27,11 +37,11 @@ type tunnelDirection struct {
 
 // Run implements goroutines.Job. It propagates EOF as a half-close, and aborts the tunnel on any
 // error.
-func (d *tunnelDirection) Run() {
+func (d *direction) Run() {
 	t := d.t
 	err := d.copy()
 	if err == errParking {
-		t.p.parking.Park(&d.spot, d, parking.Wait{Input: d.from, Until: t.idleDeadline()})
+		t.group.Parking.Park(&d.spot, d, parking.Wait{Input: d.from, Until: t.idleDeadline()})
 		return
 	}
 	d.spot.Leave()
@@ -43,24 +53,24 @@ func (d *tunnelDirection) Run() {
 		t.abort(&tunnelError{d.receiver, err})
 	}
 	if t.copying.Add(-1) == 0 {
-		t.request.Wake()
+		t.Request.Wake()
 	}
 }
 
 // copy moves data until it pauses, in which case the result is errParking, or until EOF or an error.
 // An error that is not a *tunnelError comes from the sender.
-func (d *tunnelDirection) copy() (err error) {
+func (d *direction) copy() (err error) {
 	t := d.t
 	defer func() {
 		if e := recover(); e != nil {
-			panics.Report(t.p.log, panics.Proxy, e, "request", t.requestID)
-			err = errTunnelPanicked
+			panics.Report(t.group.Log, panics.Proxy, e, "request", t.requestID)
+			err = errPanicked
 		}
 	}()
 	movedBefore := d.startInterval()
 	for {
-		if t.isAborted() || d.frames != nil && t.goingAway() && !t.sendClose() {
-			return errTunnelShutdown
+		if t.isAborted() || d.frames != nil && t.GoingAway() && !t.sendClose() {
+			return errShutdown
 		}
 		n, err := d.read()
 		switch {
@@ -71,7 +81,7 @@ func (d *tunnelDirection) copy() (err error) {
 		case !errors.Is(err, os.ErrDeadlineExceeded):
 			return err
 		case t.idleTimedOut():
-			return errTunnelIdle
+			return errIdle
 		case d.quiet:
 			return errParking
 		default:
@@ -83,7 +93,7 @@ func (d *tunnelDirection) copy() (err error) {
 
 // startInterval sets the read deadline at which copy next checks whether data is still flowing, and
 // returns the bytes moved so far. A deadline for each message would cost more.
-func (d *tunnelDirection) startInterval() int64 {
+func (d *direction) startInterval() int64 {
 	if !d.quiet {
 		d.from.SetReadDeadline(parking.Earliest(time.Now().Add(maxPollInterval), d.t.idleDeadline()))
 	}
@@ -91,7 +101,7 @@ func (d *tunnelDirection) startInterval() int64 {
 }
 
 // read returns the length of the data in the buffer that still has to be forwarded.
-func (d *tunnelDirection) read() (int, error) {
+func (d *direction) read() (int, error) {
 	if !d.quiet {
 		return d.from.ReadEach(d)
 	}
@@ -108,9 +118,9 @@ func (d *tunnelDirection) read() (int, error) {
 
 // Consume implements wire.Consumer. It is the fast path of forward, for data that can be written
 // without blocking.
-func (d *tunnelDirection) Consume(b []byte) int {
+func (d *direction) Consume(b []byte) int {
 	t := d.t
-	if len(b) == bufferSize || t.goingAway() || t.isAborted() {
+	if len(b) == bufferSize || t.GoingAway() || t.isAborted() {
 		return 0
 	}
 	t.recordActivity()
@@ -123,15 +133,15 @@ func (d *tunnelDirection) Consume(b []byte) int {
 }
 
 // forward writes the first n bytes of the buffer, and releases the buffer.
-func (d *tunnelDirection) forward(n int) (err error) {
+func (d *direction) forward(n int) (err error) {
 	d.t.recordActivity()
 	full := n == bufferSize
 	if d.frames != nil {
-		n = d.frames.scan(d.buf.up[:n], d.t.goingAway())
+		n = d.frames.scan(d.buf[:n], d.t.GoingAway())
 	}
 	d.moved += int64(n)
 	if n > 0 {
-		_, err = d.to.Write(d.buf.up[:n])
+		_, err = d.to.Write(d.buf[:n])
 	}
 	d.Give()
 	switch {
@@ -146,7 +156,7 @@ func (d *tunnelDirection) forward(n int) (err error) {
 // splice moves data with splice(2). It returns nil if the caller should resume copying, because
 // splicing is unsupported or the data has paused. For a WebSocket it moves only the current frame's
 // payload, because the scanner must see every frame header.
-func (d *tunnelDirection) splice() error {
+func (d *direction) splice() error {
 	in, isConn := d.from.(*wire.Conn)
 	out, areConns := d.to.(*wire.Conn)
 	if !isConn || !areConns {
@@ -184,19 +194,19 @@ func (d *tunnelDirection) splice() error {
 	}
 }
 
-// A pooledBuffer implements wire.Buffers. It holds a buffer only while there is data in it.
-type pooledBuffer struct{ buf *ioBuffers }
+var buffers = sync.Pool{New: func() any { return new([bufferSize]byte) }}
 
-func (l *pooledBuffer) Take() []byte {
-	if l.buf == nil {
-		l.buf = ioBufferPool.Get().(*ioBuffers)
+// Take and Give implement wire.Buffers.
+func (d *direction) Take() []byte {
+	if d.buf == nil {
+		d.buf = buffers.Get().(*[bufferSize]byte)
 	}
-	return l.buf.up
+	return d.buf[:]
 }
 
-func (l *pooledBuffer) Give() {
-	if l.buf != nil {
-		ioBufferPool.Put(l.buf)
-		l.buf = nil
+func (d *direction) Give() {
+	if d.buf != nil {
+		buffers.Put(d.buf)
+		d.buf = nil
 	}
 }

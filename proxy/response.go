@@ -1,0 +1,190 @@
+package proxy
+
+import (
+	"bytes"
+	"cmp"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/internal/ruletext"
+	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/internal/compress"
+	"github.com/quorate/quorate/proxy/rewrite"
+)
+
+// A responseWriter sends a response to the client. It applies the rules for response headers and
+// compression, whether the response comes from a worker, a file or quorate itself.
+type responseWriter struct {
+	x             *exchange
+	compression   compress.Writer
+	setCookie     []byte // Set-Cookie values for quorate's own session cookie, one per line
+	rewritten     []byte // the response headers after rewriting
+	loggedHeaders []byte // the response headers, if the access log needs them
+}
+
+// reset prepares w for the next response, and keeps its memory.
+func (w *responseWriter) reset() {
+	w.stopCompressing()
+	w.setCookie, w.loggedHeaders = w.setCookie[:0], w.loggedHeaders[:0]
+}
+
+// writeHeaders, write and end send the response in x.resp from a worker or a file. They are like the
+// corresponding methods of downstream, but compress the response if a rule enables it.
+func (w *responseWriter) writeHeaders(b []byte, length int64, none bool) error {
+	x := w.x
+	if x.matched.Compresses() {
+		return w.compression.Begin(x.p.compressor, x.downstream, &x.req, compress.Headers{Response: &x.resp, Buffer: b}, length, none)
+	}
+	return x.downstream.WriteHeaders(&x.resp, b, length, none)
+}
+
+func (w *responseWriter) write(b []byte, more bool) error {
+	if w.compression.Active() {
+		return w.compression.Write(b, more)
+	}
+	return w.x.downstream.WriteBody(b, more)
+}
+
+func (w *responseWriter) end(trailers *http1.Chunked) error {
+	if w.compression.Active() {
+		err := w.compression.Finish(trailers != nil && hasTrailers(trailers))
+		if w.stopCompressing(); err != nil {
+			return err
+		}
+	}
+	return w.x.downstream.end(trailers)
+}
+
+// complete is like end, but aborts the response after an error. It reports whether there was none.
+func (w *responseWriter) complete(trailers *http1.Chunked) bool {
+	err := w.end(trailers)
+	return err == nil || w.abort("client", err)
+}
+
+// stopCompressing ends any compression, and reports whether it was still holding the headers back.
+func (w *responseWriter) stopCompressing() (heldBack bool) {
+	if w.compression.Active() {
+		w.x.result.sent, heldBack = w.compression.Stop()
+	}
+	return heldBack
+}
+
+// rewrite applies header rules to the response r, which was parsed from b, and maps the
+// addresses of the worker u to public ones. It returns the buffer that r now refers to. u is nil
+// for a local response.
+func (w *responseWriter) rewrite(r *http1.Response, b []byte, u *upstream) []byte {
+	x := w.x
+	m := &x.matched
+	leads := r.Status == 201 || r.Status/100 == 3 && r.Status != 304
+	if !m.Any() && (u == nil || x.tuning.upstream.PreserveHost && !leads) {
+		return b
+	}
+	v := x.templateValues()
+	a := rewrite.Answer{Headers: m.Response}
+	if u != nil && m.RewritesResponse() {
+		a.Back = rewrite.Back{Host: x.req.host(), Scheme: x.origin.Scheme(), Asked: x.origin.Host, Session: x.attempt.decision.SessionCookie()}
+		a.Back.Sent = cmp.Or(m.Request.Value("Host", &v), x.hostFor(u))
+		a.Back.Public, a.Back.Worker = m.Replaced()
+		if a.Back.Public != a.Back.Worker {
+			a.Back.RequestPath, a.Back.ForwardedPrefix = x.facts.Path.Sent(), w.forwardedPrefix(&v)
+		}
+		a.Back.HTTPSHost, a.Back.HTTPSPort = x.httpsAuthority()
+		if leads {
+			a.Back.Own = u.address
+		}
+	}
+	if len(a.Headers) == 0 && !a.Back.Needed() {
+		return b
+	}
+	w.rewritten = a.Head(r, b, w.rewritten[:0], &v)
+	return w.rewritten
+}
+
+// forwardedPrefix returns the X-Forwarded-Prefix that the worker receives from a rule or from a trusted proxy.
+func (w *responseWriter) forwardedPrefix(v *ruletext.Values) string {
+	x := w.x
+	const name = "X-Forwarded-Prefix"
+	if x.peer.Trusted && !x.matched.Request.Drops(name) {
+		for i := range x.req.Fields {
+			if f := &x.req.Fields[i]; f.ID == http1.XForwardedOther && !f.Listed && strings.EqualFold(x.req.text(f.Name), name) {
+				return x.req.text(f.Value)
+			}
+		}
+	}
+	return x.matched.Request.FirstLine(name, v)
+}
+
+// recordHeaders is called once x.out holds the encoded headers of the final response r, which
+// was parsed from b. If the access log needs them, it keeps a copy, because the body overwrites b.
+// The length argument is the Content-Length, or -1.
+func (w *responseWriter) recordHeaders(r *http1.Response, b []byte, length int64) {
+	x := w.x
+	x.result.sentHeaderBytes = len(x.out)
+	if log := x.p.cfg.AccessLog; log == nil || !log.NeedsResponseHeaders() {
+		return
+	}
+	lines, dated := http1.AppendAnswerFields(w.loggedHeaders[:0], r, b)
+	if !dated {
+		lines = http1.AppendField(lines, "Date", dateNow())
+	}
+	for line := range bytes.Lines(w.setCookie) {
+		lines = http1.AppendField(lines, "Set-Cookie", line[:len(line)-1])
+	}
+	if length >= 0 {
+		lines = http1.AppendLength(lines, length)
+	}
+	w.loggedHeaders = lines
+}
+
+// abort ends a response that cannot be completed, and returns false because the worker
+// connection is not reusable. The by argument names the responsible party for the access log.
+//
+// An event stream that is closed for a shutdown ends normally. If the worker failed before the
+// client received anything, the response is withdrawn and the attempt fails, so that the client
+// gets an error response. errParking ends nothing.
+func (w *responseWriter) abort(by string, err error) bool {
+	x := w.x
+	if err == errParking {
+		return false
+	}
+	if err == errStreamClosed {
+		x.result.closedBy, x.client.closing = "quorate", true
+		if err = w.end(nil); err == nil {
+			return false
+		}
+		by = "client"
+	}
+	if unsent := w.stopCompressing(); by == "worker" && (unsent || x.downstream.withdraw()) {
+		x.result.status, x.result.sent = 0, 0
+		x.recordFailure(attemptError{kind: failedResponse, err: err})
+		return false
+	}
+	x.p.log.Debug("response aborted", "request", x.req.id, "by", by, "error", err)
+	x.result.closedBy, x.result.cause = by, err
+	x.reportRestriction(x.restrictionOfCause(0), "")
+	x.client.closing, x.client.broken = true, true
+	x.pump.stop()
+	x.downstream.abort()
+	return false
+}
+
+// cachedDate is the value of the Date header for one second.
+type cachedDate struct {
+	second int64
+	value  []byte
+}
+
+var lastDate atomic.Pointer[cachedDate]
+
+// dateNow returns the Date header value for a response that lacks one (RFC 9110, section 6.6.1).
+func dateNow() []byte {
+	now := time.Now()
+	d := lastDate.Load()
+	if second := now.Unix(); d == nil || d.second != second {
+		d = &cachedDate{second, []byte(now.UTC().Format(http.TimeFormat))}
+		lastDate.Store(d)
+	}
+	return d.value
+}
