@@ -80,9 +80,9 @@ func (p *Proxy) appendForward(x *exchange, to []byte, d *route.Decision, k *ajpE
 	if s := x.tuning.upstream.AJP.Secret; s != "" {
 		f.Attribute(ajp.AttrSecret, s)
 	}
-	if x.user != "" {
-		f.Attribute(ajp.AttrRemoteUser, x.user)
-		f.Attribute(ajp.AttrAuthType, x.authType)
+	if x.login.User != "" {
+		f.Attribute(ajp.AttrRemoteUser, x.login.User)
+		f.Attribute(ajp.AttrAuthType, x.login.Type)
 	}
 	if asked {
 		f.Attribute(ajp.AttrQuery, query)
@@ -106,7 +106,14 @@ func (p *Proxy) appendForward(x *exchange, to []byte, d *route.Decision, k *ajpE
 	}
 	k.addRuleAttributes()
 	to, err := f.End(x.tuning.upstream.AJP.packetSize())
-	if limit := x.tuning.Limits.Headers; err == nil && limit > 0 && lines > limit {
+	switch large, isLarge := err.(*ajp.SizeError); {
+	case isLarge && large.Target:
+		err = protocolLimitError{err, 414}
+	case isLarge:
+		err = protocolLimitError{err, 431}
+	case err != nil:
+		err = protocolLimitError{err, 400}
+	case x.tuning.Limits.exceedsHeaders(lines):
 		err = errManyFields
 	}
 	return to, err

@@ -75,7 +75,7 @@ func (b *requestBody) decoded() []byte { return b.x.req.buf[b.start:b.end] }
 func (b *requestBody) init() {
 	x := b.x
 	b.start, b.end, b.raw = x.req.headerLen, x.req.headerLen, x.req.headerLen
-	b.limit = x.matched.BodyBytes(x.tuning.Limits.BodyBytes)
+	b.limit = x.tuning.Limits.BodyBytes
 	if x.req.Length == 0 {
 		b.complete = true
 		return
@@ -97,12 +97,8 @@ func (b *requestBody) init() {
 // body, only the bytes that arrived with the headers are decoded.
 func (b *requestBody) prefetch() error {
 	x := b.x
-	b.init()
 	if !b.present {
 		return nil
-	}
-	if b.limit > 0 && x.req.Length > b.limit {
-		return errBodyTooLarge
 	}
 	if room := 4 << 10; len(x.req.buf)-x.req.headerLen < room {
 		x.req.grow(x.req.headerLen + room)
@@ -169,12 +165,17 @@ func (b *requestBody) decodeChunks() error {
 		return errBodyMalformed
 	}
 	if done {
-		x.dropIdentityTrailers()
+		b.dropIdentityTrailers()
 	}
 	if b.limit > 0 && b.total > b.limit {
 		return errBodyTooLarge
 	}
 	return nil
+}
+
+// dropIdentityTrailers removes forged identity headers from the complete trailer section.
+func (b *requestBody) dropIdentityTrailers() {
+	b.chunks.Fields = b.x.dropIdentityHeaders(b.chunks.Fields, b.chunks.Trailers)
 }
 
 // read reads the request body, first from the buffer and then from the client, and returns

@@ -1,20 +1,20 @@
 package proxy
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"net"
 	"net/netip"
 	"os"
-	"strings"
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/goroutines"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/http2"
+	"github.com/quorate/quorate/proxy/internal/local"
 	"github.com/quorate/quorate/proxy/internal/parking"
 	"github.com/quorate/quorate/proxy/internal/ratelimit"
 	"github.com/quorate/quorate/proxy/wire"
@@ -206,7 +206,7 @@ func (c *clientConn) serveRequest() bool {
 	if p.keepAliveDisabled(c.local) {
 		x.client.closing = true
 	}
-	p.handleRequest(x)
+	x.serve()
 	return c.afterRequest(x)
 }
 
@@ -279,16 +279,15 @@ func (c *clientConn) readHeaders(x *exchange) bool {
 			n, bad := x.req.Parse(x.req.buf[:x.req.buffered], limits)
 			// An HTTP/2-only listener refuses HTTP/1, except for quorate's own health check. That
 			// request is small, so incomplete headers (n == 0) are refused too.
-			if !c.l.h1 && (n == 0 || !x.isOwnHealthCheck()) {
+			if !c.l.h1 && (n == 0 || !isOwnHealthCheck(x)) {
 				bad = errOnlyHTTP2
 			}
 			if bad != nil {
-				p.refuseHeaders(x, bad)
+				x.refuse(refuseHeaders(&p.cfg, bad))
 				return false
 			}
 			if n > 0 {
 				x.req.headerLen = n
-				x.timing.start = time.Now()
 				return true
 			}
 		}
@@ -308,8 +307,7 @@ func (c *clientConn) readHeaders(x *exchange) bool {
 			continue
 		}
 		if errors.Is(err, os.ErrDeadlineExceeded) && x.req.Started() && !p.isAborting() {
-			x.timing.start = time.Now()
-			p.refuseHeaders(x, errHeaderTimeout)
+			x.refuse(refuseHeaders(&p.cfg, errHeaderTimeout))
 			return false
 		}
 		x.client.broken = true
@@ -373,11 +371,11 @@ func (l *listener) logProxyHeaderError(from netip.Addr, err error) {
 // setPeer fills in c.peer from the PROXY header h, or from the socket if h names no client.
 func (c *clientConn) setPeer(h wire.ProxyHeader, t *Tuning) {
 	tcp, named := c.conn.Socket(), h.Client.IsValid()
-	local := tcp.LocalAddr().(*net.TCPAddr).AddrPort()
+	socket := tcp.LocalAddr().(*net.TCPAddr).AddrPort()
 	if !named {
-		h.Client, h.Server = tcp.RemoteAddr().(*net.TCPAddr).AddrPort(), local
+		h.Client, h.Server = tcp.RemoteAddr().(*net.TCPAddr).AddrPort(), socket
 	}
-	c.local = local.Addr().Unmap()
+	c.local = socket.Addr().Unmap()
 	c.established.Store(max(1, int64(time.Since(c.l.p.started))))
 	a := h.Client.Addr().Unmap().WithZone("")
 	c.peer = forwarded.Peer{
@@ -397,19 +395,13 @@ var errTooManyConns = errors.New("the number of connections exceeds traffic.limi
 
 // refuseOverLimit responds to a connection that exceeds the total limit or its client's limit.
 func (c *clientConn) refuseOverLimit(x *exchange) {
-	x.timing.start = time.Now()
-	c.l.p.stats.counts.Add(x.shard, countInFlight, 1)
-	defer x.finishRequest()
 	x.req.method = "GET"
-	if strings.HasPrefix(bytesconv.UnsafeString(x.req.buf[:x.req.buffered]), "HEAD ") {
+	if bytes.HasPrefix(x.req.buf[:x.req.buffered], []byte("HEAD ")) {
 		x.req.method = "HEAD"
 	}
-	x.identifyRequest()
-	x.client.lingering = true
-	status := 503
-	x.result.cause = errTooManyConns
+	r := &local.Response{Status: 503, Message: "Too many connections.", Headers: []string{"Retry-After: 1"}, Close: true, Cause: errTooManyConns}
 	if c.admission == ratelimit.Refused {
-		status, x.result.cause = 429, errTooManyClientConns
+		r.Status, r.Cause = 429, errTooManyClientConns
 	}
-	x.writeLocalResponse(status, "Too many connections.", true, "Retry-After: 1")
+	x.refuse(r)
 }

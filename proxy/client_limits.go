@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/proxy/internal/local"
 	"github.com/quorate/quorate/proxy/internal/ratelimit"
 	"github.com/quorate/quorate/proxy/route"
 )
@@ -20,33 +21,39 @@ type clientLimits struct {
 	slowUploads         atomic.Int64 // request bodies that are exempt from the minimum rate
 }
 
-// refuseByRateLimit responds with 429 to a request that exceeds its rate limit, and reports whether
-// it did.
-func (p *Proxy) refuseByRateLimit(x *exchange) bool {
+// checkRateLimit responds with 429 to a request that exceeds its rate limit.
+func checkRateLimit(x *exchange) *local.Response { return applyRateLimit(x, x.p, false) }
+
+// explainRateLimit reads the bucket of a running replica without taking a token.
+func explainRateLimit(x *exchange, _ *Inspection) *local.Response {
+	if p := x.p.cfg.running; p != nil {
+		return applyRateLimit(x, p, true)
+	}
+	return nil
+}
+
+func applyRateLimit(x *exchange, p *Proxy, dryRun bool) *local.Response {
 	l := x.matched.RateLimit()
 	if l == nil {
-		return false
+		return nil
 	}
-	wait := p.takeToken(x, l)
+	wait := p.limits.takeToken(x, l, x.timing.start.Sub(p.started), dryRun)
 	if wait == 0 {
-		return false
+		return nil
 	}
-	p.stats.countLocalResponse(localRateLimit)
 	x.reportRestriction(restrictRate, l.Rule)
-	x.result.cause = l.Exceeded
-	x.body.init()
-	x.writeLocalResponse(429, "Too many requests.", false, "Retry-After: "+strconv.Itoa(int((wait+time.Second-1)/time.Second)))
-	return true
+	retryAfter := "Retry-After: " + strconv.Itoa(int((wait+time.Second-1)/time.Second))
+	return &local.Response{Status: 429, Message: "Too many requests.", Headers: []string{retryAfter}, Reason: local.RateLimit, Cause: l.Exceeded}
 }
 
 // takeToken counts the request against l. It returns 0, or how long the client must wait.
-func (p *Proxy) takeToken(x *exchange, l *route.RateLimit) (wait time.Duration) {
-	now, counted := x.timing.start.Sub(p.started), false
+func (c *clientLimits) takeToken(x *exchange, l *route.RateLimit, now time.Duration, dryRun bool) (wait time.Duration) {
+	counted := false
 	for i := 0; l.Header != "" && i < len(x.req.Fields); i++ {
 		// Count every line of a repeated header, because the worker can use any of them.
 		f := &x.req.Fields[i]
 		if f.Value.Len() > 0 && !f.Listed && strings.EqualFold(x.req.text(f.Name), l.Header) {
-			if wait, counted = p.limits.byHeader.Take(l.Limit, f.Value.Of(x.req.buf), now), true; wait > 0 {
+			if wait, counted = c.byHeader.Take(l.Limit, f.Value.Of(x.req.buf), now, dryRun), true; wait > 0 {
 				break
 			}
 		}
@@ -55,7 +62,7 @@ func (p *Proxy) takeToken(x *exchange, l *route.RateLimit) (wait time.Duration) 
 		return wait
 	}
 	client := ratelimit.ClientOf(cmp.Or(x.origin.Addr, x.peer.Addr)) // the clients that a proxy hides share its bucket
-	return p.limits.byAddress.Take(l.Limit, client[:], now)
+	return c.byAddress.Take(l.Limit, client[:], now, dryRun)
 }
 
 var errTooManyClientConns = errors.New("the client's connections exceed traffic.limits.connections_per_client")
@@ -69,7 +76,7 @@ func (c *clientConn) admitClient() bool {
 		return true
 	}
 	if c.admission = p.limits.connections.Open(ratelimit.ClientOf(c.peer.Addr), limit); c.admission != ratelimit.Served {
-		p.stats.countLocalResponse(localRateLimit)
+		p.stats.countLocalResponse(local.RateLimit)
 		c.overLimit = true
 	}
 	return c.admission != ratelimit.Dropped

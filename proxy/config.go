@@ -55,6 +55,8 @@ type Config struct {
 	PerWorkerMetrics bool
 	Log              *slog.Logger     // default: discard
 	Now              func() time.Time // default: time.Now
+
+	running *Proxy // the Proxy whose Settings method returned this Config, if any
 }
 
 // Tuning holds the settings that can change while a Proxy runs.
@@ -122,6 +124,8 @@ type Limits struct {
 	BodyBytes             int64 // a larger request body gets 413
 	RequestsPerConnection int   // the last response has Connection: close
 }
+
+func (l *Limits) exceedsHeaders(lines int) bool { return l.Headers > 0 && lines > l.Headers }
 
 // Upstream holds the settings for connections to workers.
 type Upstream struct {

@@ -61,10 +61,10 @@ func TestDrainSilentClient(t *testing.T) {
 func TestDrainServesQueuedConnections(t *testing.T) {
 	testenv.SkipUnlessLinux(t, "a way to read the length of the accept queue")
 	r := startProxy(t, nil)
-	r.idleGrace = patience // a long grace period costs no time: it ends when the last connection closes
+	r.shutdown.idleGrace = patience // a long grace period costs no time: it ends when the last connection closes
 	r.register("w1", startWorker(t, respondWithName("w1")))
 	r.get("/", "Connection: close").want(t, 200, "w1") // proves that the proxy is accepting
-	l := r.listeners[0]
+	l := r.clients.listeners[0]
 	l.mu.Lock() // stops the accept goroutine after one connection
 	resumeAccepting := sync.OnceFunc(l.mu.Unlock)
 	defer resumeAccepting()
@@ -76,7 +76,7 @@ func TestDrainServesQueuedConnections(t *testing.T) {
 	}
 	drained := make(chan error, 1)
 	go func() { drained <- r.Drain(t.Context()) }()
-	testenv.Eventually(t, "the listeners to start closing", r.closing.Load)
+	testenv.Eventually(t, "the listeners to start closing", r.shutdown.closing.Load)
 	resumeAccepting()
 	for _, c := range clients {
 		c.read("GET").want(t, 200, "w1")

@@ -9,6 +9,8 @@ import (
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/internal/auth"
+	"github.com/quorate/quorate/proxy/internal/local"
 	"github.com/quorate/quorate/proxy/internal/parking"
 	"github.com/quorate/quorate/proxy/internal/tunnel"
 	"github.com/quorate/quorate/proxy/route"
@@ -62,15 +64,15 @@ type exchange struct {
 // assignment, so nothing in it can leak into the next request. A new field belongs here unless it
 // has to keep memory across requests.
 type requestState struct {
-	origin  forwarded.Origin
-	facts   route.Request
-	upgrade string // the protocol to upgrade to; "" for an ordinary request
-	authState
+	origin    forwarded.Origin
+	facts     route.Request
+	upgrade   string // the protocol to upgrade to; "" for an ordinary request
+	login     auth.Login
 	timing    timing
 	result    result
 	client    clientState
-	page      string // a maintenance page that overrides the error page
-	streaming bool   // the worker's connection is detached from its pool; see beginStream
+	badPath   route.Reason // why the request target is refused, or route.None
+	streaming bool         // the worker's connection is detached from its pool; see beginStream
 
 	retries         int            // retries that count towards Maxattempts
 	failedDials     int            // failed dials, which do not count as retries
@@ -223,19 +225,32 @@ func (x *exchange) releaseBuffers() {
 	ioBufferPool.Put(b)
 }
 
-// handleRequest serves a request whose headers have been parsed, and records it in the metrics and
-// the access log. If x.isParking() is true afterwards, the request is incomplete, and the caller must
-// park it.
-func (p *Proxy) handleRequest(x *exchange) {
-	p.stats.counts.Add(x.shard, countInFlight, 1)
-	defer p.finishUnlessParking(x)
-	defer p.recoverPanic(x)
-	x.req.method = x.req.text(x.req.Method)
-	x.identifyRequest()
-	p.serveExchange(x)
+// serve handles a request whose headers have been parsed, and passes it to the observers. If
+// isParking is true afterwards, the request is incomplete, and the caller must park it.
+func (x *exchange) serve() {
+	x.p.stats.counts.Add(x.shard, countInFlight, 1)
+	defer x.finishUnlessParking()
+	defer x.recoverPanic()
+	x.prepareRequest()
+	if r := x.admit(); r != nil {
+		x.response.writeLocal(r)
+	} else if err := x.body.prefetch(); err != nil {
+		x.response.writeLocal(refuseBody(err))
+	} else {
+		x.facts.PartialBody = x.body.present && !x.body.complete
+		x.p.tryWorkers(x)
+	}
 }
 
-func (p *Proxy) finishUnlessParking(x *exchange) {
+// refuse is the counterpart of serve for a request whose headers were not read or are invalid.
+func (x *exchange) refuse(r *local.Response) {
+	x.p.stats.counts.Add(x.shard, countInFlight, 1)
+	defer x.finishRequest()
+	x.identifyRequest()
+	x.response.writeLocal(r)
+}
+
+func (x *exchange) finishUnlessParking() {
 	if !x.isParking() {
 		x.finishRequest()
 	}
@@ -243,28 +258,43 @@ func (p *Proxy) finishUnlessParking(x *exchange) {
 
 // recoverPanic confines a panic, which is always a bug in quorate, to its request. It responds with
 // 500, or aborts a response that has started. It must be deferred.
-func (p *Proxy) recoverPanic(x *exchange) {
+func (x *exchange) recoverPanic() {
 	e := recover()
 	if e == nil {
 		return
 	}
-	panics.Report(p.log, panics.Proxy, e, "request", x.req.id)
+	panics.Report(x.p.log, panics.Proxy, e, "request", x.req.id)
 	x.resumeAt = notParked
 	x.pump.stop()
 	x.releaseConn(false, 0)
 	x.attempt.end()
 	if x.result.status == 0 {
-		x.writeLocalResponse(500, "An internal error occurred in the load balancer.", true)
+		x.response.writeLocal(&local.Response{Status: 500, Message: "An internal error occurred in the load balancer.", Close: true})
 		return
 	}
 	x.result.closedBy = "quorate"
 	x.downstream.abort()
 }
 
-// identifyRequest determines the originating client and assigns the request ID.
+// identifyRequest starts the request's clock, determines the originating client and assigns the
+// request ID.
 func (x *exchange) identifyRequest() {
+	x.timing.start = time.Now()
+	if x.req.method == "" {
+		x.req.method = x.req.text(x.req.Method)
+	}
 	x.origin.Find(&x.req.Request, x.req.buf, x.peer, x.tuning.TrustedProxies)
 	x.req.assignID(x.peer.Trusted, x.timing.start)
+}
+
+// prepareRequest derives from valid request headers what the admission stages need.
+func (x *exchange) prepareRequest() {
+	x.identifyRequest()
+	if d := x.tuning.upstream.MaxRequestTime; d > 0 {
+		x.timing.deadline = x.timing.start.Add(d)
+	}
+	x.body.init()
+	x.fillRouteFacts()
 }
 
 // fillRouteFacts copies the routing inputs other than the path (host, cookies, method, client
@@ -280,7 +310,7 @@ func (x *exchange) fillRouteFacts() {
 	f.Method, f.Client, f.Port, f.HTTPS = x.req.method, x.origin.Addr, x.l.port, x.origin.HTTPS
 	f.Headers, f.PublicHost = &x.req, x.origin.Host
 	f.Certificate = tls != nil && tls.Certificate != "" && x.peerIsClient()
-	x.scratch = x.facts.Reuse(x.req.host(), x.cookies, x.scratch)
+	x.scratch = x.facts.Reuse(x.req.host(), x.cookies, x.scratch[:0])
 }
 
 // templateValues returns the values of the variables that rules can use.

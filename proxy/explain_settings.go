@@ -2,24 +2,27 @@ package proxy
 
 import (
 	"cmp"
-	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/internal/files"
+	"github.com/quorate/quorate/proxy/internal/local"
 	"github.com/quorate/quorate/proxy/route"
 )
 
 // An Inspection describes how a replica's settings would affect a request, apart from routing.
 type Inspection struct {
 	Restrictions []Restriction
-	Status       int    // the status of the refusal; 0 if the request proceeds to routing
-	Reason       string // the reason for the refusal
+	Status       int    // the status of a local response; 0 if the request proceeds to routing
+	Reason       string // the reason for that response
 
-	Files   *FileInspection // set if the action is files and the files of a replica were examined
-	Headers route.Headers   // the parsed request headers, for the conditions of rules
+	Files *FileInspection // set if the action is files and the files of a replica were examined
+	// Headers holds the parsed request headers, for the conditions of rules. Its dynamic type also has
+	// the method Facts() route.Request, which returns the request as routing sees it.
+	Headers route.Headers
 
 	// AuthClause lists the required authentications, for appending to the outcome. It can be empty.
 	AuthClause string
@@ -29,74 +32,115 @@ type Inspection struct {
 func (p *Proxy) Settings() *Config {
 	c := p.cfg
 	c.Tuning = *p.tuning.Load()
-	c.Upstream = c.upstream.Upstream
+	c.Upstream, c.running = c.upstream.Upstream, p
 	return &c
 }
 
-// Inspect runs the data path's checks on a request without sending it, for `quorate why`. Each
-// element of headers is a complete header line. The facts argument describes the request for rule
-// matching; facts.Path is ignored.
+// An inspectedRequest is the dynamic type of Inspection.Headers.
+type inspectedRequest struct {
+	*request
+	facts route.Request // before the rules are matched
+}
+
+func (r inspectedRequest) Facts() route.Request { return r.facts }
+
+// Inspect runs the admission stages on a request without sending it, for `quorate why`. Each element
+// of headers is a complete header line. The facts argument describes the connection, whose peer can
+// be a trusted proxy; facts.Path is ignored.
 func (c *Config) Inspect(t *route.Table, facts route.Request, host, target string, headers []string) (in Inspection) {
-	p := &Proxy{cfg: *c}
-	p.restrictions.inspect = func(r Restriction) {
-		if r.Value = strings.Clone(r.Value); !slices.Contains(in.Restrictions, r) {
+	x := c.newInspectedExchange(t, &facts)
+	x.p.restrictions.inspect = func(kind restriction, r Restriction) {
+		// The explanation of the routing names the rule that refuses a request.
+		if r.Value = strings.Clone(r.Value); kind != restrictRule && !slices.Contains(in.Restrictions, r) {
 			in.Restrictions = append(in.Restrictions, r)
 		}
 	}
-	x := &exchange{p: p, req: request{method: facts.Method}, requestState: requestState{facts: facts}}
-	x.tuning = &Tuning{upstream: &upstreamSettings{Upstream: c.Upstream}}
-	x.peer = &forwarded.Peer{Trusted: c.trusts(facts.Client)}
-	x.req.buf = []byte(facts.Method + " " + target + " HTTP/1.1\r\nHost: " + cmp.Or(host, "localhost") + "\r\n")
-	for _, line := range headers {
-		x.req.buf = append(append(x.req.buf, line...), "\r\n"...)
-	}
-	x.req.buf = append(x.req.buf, "\r\n"...)
-	refuse := func(status int, cause error) {
-		x.result.cause = cause
-		x.reportRestriction(x.restrictionOfCause(status), "")
-		in.Status, in.Reason = status, cause.Error()
-	}
-
-	_, bad := x.req.Parse(x.req.buf, http1.Limits{Line: c.Limits.RequestLineBytes, Header: c.Limits.HeaderBytes})
-	x.facts.Headers, in.Headers = &x.req, &x.req
-	if x.identityHeaders = t.IdentityHeaders(); bad == nil {
-		x.dropIdentityHeaders()
-	}
-	_, why := t.ParseTarget(&x.facts, &x.matched, target, c.Path, nil)
-	switch {
-	case bad != nil && (why == route.None || bad.Status != http.StatusBadRequest):
-		refuse(bad.Status, bad)
+	refuse := func(r *local.Response, outcome string) Inspection {
+		if x.recordCause(r.Cause, r.Status); r.Cause != nil {
+			outcome = r.Cause.Error()
+		}
+		in.Status, in.Reason = r.Status, outcome
 		return in
-	case bad == nil && p.isDisallowedMethod(x.req.method):
-		x.reportRefusedMethod()
-		in.Status, in.Reason = http.StatusMethodNotAllowed, "method not allowed"
-		return in
-	case why != route.None:
-		x.reportRefusedPath(why)
-		in.Status, in.Reason = http.StatusBadRequest, why.String()
-		return in
+	}
+	lines := slices.Concat([]string{facts.Method + " " + target + " HTTP/1.1", "Host: " + cmp.Or(host, "localhost")}, headers, []string{"\r\n"})
+	x.req.buf, in.Headers = []byte(strings.Join(lines, "\r\n")), &x.req
+	n, bad := x.req.Parse(x.req.buf, http1.Limits{Line: c.Limits.RequestLineBytes, Header: c.Limits.HeaderBytes})
+	if bad != nil {
+		facts.Headers = &x.req
+		// The path parser describes an invalid target better than the HTTP parser.
+		if _, x.badPath = t.ParseTarget(&facts, &x.matched, target, c.Path, nil); x.badPath != route.None && bad.Status == 400 {
+			return refuse(checkPath(x), "")
+		}
+		return refuse(&local.Response{Status: bad.Status, Cause: bad}, "")
+	}
+	x.req.headerLen, x.req.buffered = n, n
+	if x.prepareRequest(); host == "" { // route the request as one without a host
+		x.facts.Reuse("", x.cookies, nil)
 	}
 	routed := x.facts
-	t.Match(&x.facts, &x.matched)
-	if d := new(route.Decision); d.ByRules(&x.facts) {
-		x.reportRefusedPath(d.Why)
-		return in
+	ended, r := x.explainAdmission(&in)
+	t.ParseTarget(&routed, new(route.Matched), x.req.target(), c.Path, nil)
+	in.Headers = inspectedRequest{&x.req, routed}
+	switch {
+	case r != nil && ended.name == stageRules:
+	case r != nil:
+		return refuse(r, ended.outcome)
+	case !x.canForward(route.Explain(t, &routed).Decision):
+		return refuse(&local.Response{Status: 431, Cause: errManyFields}, "")
 	}
-	in.AuthClause = x.describeAuth()
-	upgrade := p.allowedUpgrade(x)
-	if limit := x.matched.BodyBytes(c.Limits.BodyBytes); limit > 0 && x.req.Length > limit {
-		refuse(http.StatusRequestEntityTooLarge, errBodyTooLarge)
-		return in
+	return in
+}
+
+// newInspectedExchange returns an exchange for the connection that facts describes. Its Proxy has
+// the settings c, but neither connections nor counters.
+func (c *Config) newInspectedExchange(t *route.Table, facts *route.Request) *exchange {
+	p := &Proxy{cfg: *c, files: fileServer{Store: files.NewStore(c.Files)}}
+	p.cfg.ReadyPolled, p.cfg.upstream = nil, &upstreamSettings{Upstream: c.Upstream}
+	if c.running != nil && c.running.Table() != t { // the current rate limits do not apply to a past state
+		p.cfg.running = nil
 	}
-	if x.matched.ServesFiles() && c.Files != nil {
-		in.Files = x.inspectFiles(files.NewStore(c.Files))
+	p.table.Store(t)
+	p.loadClusterName()
+	x := &exchange{p: p, tuning: &p.cfg.Tuning, l: &listener{port: facts.Port}}
+	x.h1.x, x.body.x, x.downstream = x, x, &x.h1
+	for _, l := range c.Listeners {
+		p.addListener(l)
 	}
-	d := route.Explain(t, &routed).Decision
+	for _, l := range p.clients.listeners {
+		if l.port == facts.Port || strings.HasSuffix(l.label, ":"+strconv.Itoa(facts.Port)) {
+			x.l = l
+			break
+		}
+	}
+	x.peer = &forwarded.Peer{Addr: facts.Client, Address: facts.Client.String(), Trusted: c.trusts(facts.Client), Secure: facts.HTTPS}
+	if facts.Certificate {
+		x.peer.TLS = &forwarded.TLS{Certificate: "valid"}
+	}
+	return x
+}
+
+// explainAdmission is admit without side effects. It also returns the stage that ended the request.
+func (x *exchange) explainAdmission(in *Inspection) (s *stage, r *local.Response) {
+	for i := 0; i < len(admission) && r == nil; i++ {
+		switch s = &admission[i]; {
+		case !s.appliesTo(x):
+		case s.explain != nil:
+			r = s.explain(x, in)
+		default:
+			r = s.check(x)
+		}
+	}
+	return s, r
+}
+
+// canForward reports the restrictions that apply after the decision d, and whether the request is
+// within the limit on headers.
+func (x *exchange) canForward(d route.Decision) bool {
 	if d.Node == nil {
 		x.reportRefusedPath(d.Why)
-		return in
+		return true
 	}
-	if upgrade != "" && d.Node.Record().Config.Type == "ajp" && c.Upstream.Upgrade.Connectors[d.Node.Route] == "" {
+	if x.upgrade != "" && d.Node.Record().Config.Type == "ajp" && x.tuning.upstream.Upgrade.Connectors[d.Node.Route] == "" {
 		x.reportRestriction(restrictConnector, d.Node.Route)
 	}
 	// Start at 1 for Host. The headers that quorate adds depend on the worker's protocol, and are
@@ -107,8 +151,5 @@ func (c *Config) Inspect(t *route.Table, facts route.Request, host, target strin
 			lines++
 		}
 	}
-	if limit := c.Limits.Headers; limit > 0 && lines > limit {
-		refuse(http.StatusRequestHeaderFieldsTooLarge, errManyFields)
-	}
-	return in
+	return !x.tuning.Limits.exceedsHeaders(lines)
 }

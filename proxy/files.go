@@ -1,126 +1,60 @@
 package proxy
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
 	"io/fs"
-	"strings"
 
-	"github.com/quorate/quorate/internal/base/allowdir"
 	"github.com/quorate/quorate/proxy/internal/files"
+	"github.com/quorate/quorate/proxy/internal/local"
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// A fileLookup is the outcome of `action: files` for one request.
-type fileLookup struct {
-	status   int         // 200 for a file; 0 if the request goes to a worker
-	file     *files.File // set for 200 and 301
-	path     string      // the path below the root that was tried last
-	indirect bool        // the file is an index file or the fallback
-	err      error       // why there is no file
+func findFile(x *exchange) files.Lookup {
+	return x.p.files.Find(files.Request{Facts: &x.facts, Matched: &x.matched, Target: x.req.target(), Options: x.p.cfg.Path})
 }
 
-// serveFiles responds to a request whose action is files. It returns false if the request must be
-// forwarded to a worker instead. No part of the body must have been read yet.
-func (p *Proxy) serveFiles(x *exchange) bool {
-	x.body.init()
-	if x.body.limit > 0 && x.req.Length > x.body.limit {
-		p.writeBodyError(x, errBodyTooLarge)
-		return true
+// checkFiles responds to a request whose action is files, unless it falls back to a worker.
+func checkFiles(x *exchange) (r *local.Response) {
+	if !x.matched.ServesFiles() {
+		return nil
 	}
-	l := x.lookUpFile(p.files.Store)
-	if l.status == 0 {
-		return false
+	l := findFile(x)
+	if l.Status == 0 {
+		return nil
 	}
 	x.result.fromFiles = true
-	if l.file != nil {
-		defer l.file.Close()
+	if l.Indirect {
+		r = authorizeFile(x, x.matched.PublicPath(l.Path))
 	}
-	var d route.Decision
 	switch {
-	case l.indirect && d.DeniesPath(&x.facts, x.matched.PublicPath(l.path)):
-		p.writeDecision(x, &d)
-	case l.indirect && p.refuseFileByAuth(x, x.matched.PublicPath(l.path)):
-	case l.status == 200:
-		p.sendFile(x, l.file)
-	case l.status == 301:
-		x.writeLocalResponse(301, "", false, "Location: "+x.directoryLocation())
-	case l.status == 405:
-		x.writeLocalResponse(405, "This method is not allowed.", false, "Allow: GET, HEAD")
+	case r != nil:
+	case l.Status == 200:
+		return &local.Response{Status: 200, File: l.File}
+	case l.Status == 301:
+		r = &local.Response{Status: 301, Headers: []string{"Location: " + l.Location}}
+	case l.Status == 405:
+		r = &local.Response{Status: 405, Message: msgMethod, Headers: []string{"Allow: GET, HEAD"}}
+	case l.Err == fs.ErrNotExist: // requests with a cause bypass access log sampling
+		r = &local.Response{Status: l.Status}
 	default:
-		if l.err != fs.ErrNotExist { // requests with a cause bypass access log sampling
-			x.result.cause = fmt.Errorf("static files: %w", l.err)
-		}
-		x.writeLocalResponse(l.status, "", false)
+		r = &local.Response{Status: l.Status, Cause: fmt.Errorf("static files: %w", l.Err)}
 	}
-	return true
+	if l.File != nil {
+		l.File.Close()
+	}
+	return r
 }
 
-// lookUpFile finds the requested file, the index file of the requested directory, or the fallback.
-func (x *exchange) lookUpFile(store *files.Store) (l fileLookup) {
-	rule := x.matched.Files()
-	open := func(path string, indirect bool) {
-		l.file, l.err = store.Open(rule.Root, path)
-		l.path, l.indirect, l.status = path, indirect && l.err == nil, statusOfFileError(l.err)
+// authorizeFile applies the access rules for the own path of an index file or a fallback.
+func authorizeFile(x *exchange, path route.Path) *local.Response {
+	var d route.Decision
+	if d.DeniesPath(&x.facts, path) {
+		return refuseByDecision(x, &d)
 	}
-	if x.req.method != "GET" && x.req.method != "HEAD" {
-		if !rule.ToWorkers {
-			l.status = 405
-		}
-		return l
+	if r := authenticate(x); r != nil || x.matched.Auth(0) == nil {
+		return r
 	}
-	path := cmp.Or(x.facts.Path.Collapsed, x.facts.Path.Match)
-	endsInSlash := strings.HasSuffix(path, "/")
-	if !endsInSlash {
-		open(path, false)
-	}
-	if endsInSlash || l.err == allowdir.ErrDirectory {
-		open(strings.TrimSuffix(path, "/")+"/"+rule.Index, true)
-		// Relative links in the index file work only if the client's path ends in a slash. The path
-		// here also ends in one if replace_prefix has stripped all of the client's.
-		if public, worker := x.matched.Replaced(); l.file != nil && (!endsInSlash || public != worker) && x.directoryLocation() != "" {
-			l.status = 301
-		}
-	}
-	switch {
-	case l.status != 404:
-	case rule.ToWorkers:
-		l.status = 0
-	case rule.Fallback != "":
-		open(rule.Fallback, true)
-	}
-	return l
-}
-
-// statusOfFileError returns 404 for every name that cannot be served, so that a client cannot
-// distinguish a protected file from a missing one.
-func statusOfFileError(err error) int {
-	temporary, ok := errors.AsType[interface {
-		error
-		Temporary() bool // true for errors such as "too many open files"
-	}](err)
-	switch {
-	case err == nil:
-		return 200
-	case ok && temporary.Temporary(), errors.Is(err, files.ErrRead):
-		return 503
-	case errors.Is(err, fs.ErrPermission) && !errors.As(err, new(*allowdir.RootError)):
-		return 403
-	}
-	return 404
-}
-
-// directoryLocation returns the client's target with a slash after its path, or "" if the path
-// already ends in one. It is built from the decoded path without empty segments, so it cannot start
-// with two slashes or a backslash, which would lead to another host.
-func (x *exchange) directoryLocation() string {
-	requested, _ := route.ParsePath(x.req.target(), x.p.cfg.Path)
-	path := cmp.Or(requested.Collapsed, requested.Match)
-	if path == "" || strings.HasSuffix(path, "/") {
-		return ""
-	}
-	return route.EncodePath(path) + "/" + requested.Query()
+	return x.p.auth.AuthorizeFile(x.p.shutdown.lifetime, authRequest(x), path)
 }
 
 // A FileInspection describes how a request with `action: files` would be served.
@@ -130,28 +64,20 @@ type FileInspection struct {
 	Outcome string
 }
 
-// inspectFiles looks up the file for a request without sending it.
-func (x *exchange) inspectFiles(store *files.Store) *FileInspection {
-	l, root := x.lookUpFile(store), x.matched.Files().Root
-	in := &FileInspection{Status: l.status, Outcome: "no file is served"}
-	switch {
-	case l.file != nil:
-		defer l.file.Close()
-		in.Detail, in.Outcome = fmt.Sprintf("%s: %d bytes, %s", l.file.Name, l.file.Info.Size(), l.file.Type), "file "+l.file.Name
-	case l.err == nil:
-		in.Detail = "files are served only for GET and HEAD"
-	case errors.As(l.err, new(*allowdir.RootError)):
-		in.Detail = l.err.Error()
-	default:
-		in.Detail = fmt.Sprintf("%s in %s: %v", l.path, root, l.err)
+// explainFiles looks up the file for a request without sending it.
+func explainFiles(x *exchange, in *Inspection) *local.Response {
+	if !x.matched.ServesFiles() || x.p.cfg.Files == nil {
+		return nil
 	}
-	if d := new(route.Decision); l.indirect && d.DeniesPath(&x.facts, x.matched.PublicPath(l.path)) {
-		in.Status, in.Outcome = d.Status, d.Cause()
-		return in
+	l := findFile(x)
+	if l.File != nil {
+		defer l.File.Close()
 	}
-	if l.status == 301 {
-		in.Outcome = "redirect to " + x.directoryLocation()
+	detail, outcome := l.Describe(x.matched.Files().Root)
+	if d := new(route.Decision); l.Indirect && d.DeniesPath(&x.facts, x.matched.PublicPath(l.Path)) {
+		in.Files = &FileInspection{detail, d.Status, d.Cause()}
+	} else {
+		in.Files = &FileInspection{detail, l.Status, outcome + describeAuth(&x.matched)}
 	}
-	in.Outcome += x.describeAuth()
-	return in
+	return nil
 }

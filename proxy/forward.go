@@ -200,7 +200,7 @@ func (p *Proxy) sendOnConn(x *exchange, u *upstream, c *workerConn) *attemptErro
 	}
 	lines := 0
 	x.out, lines = p.appendRequest(x, x.out[:0], &x.attempt.decision, u, c)
-	if limit := x.tuning.Limits.Headers; limit > 0 && lines > limit {
+	if x.tuning.Limits.exceedsHeaders(lines) {
 		// Close a new connection instead of pooling it, because the pool would count it as having
 		// served a request.
 		x.releaseConn(c.Exchanges > 0, -1)

@@ -33,13 +33,12 @@ type h2 struct {
 func (x *exchange) Run() {
 	h := &x.h2
 	if bad := h.parseRequest(); bad != nil {
-		x.p.refuseHeaders(x, bad)
+		x.refuse(refuseHeaders(&x.p.cfg, bad))
 		if bad.Status == 400 {
 			h.resetCode = http2.ProtocolError
 		}
 	} else {
-		x.timing.start = time.Now()
-		x.p.handleRequest(x)
+		x.serve()
 	}
 	h.afterRequest()
 }
@@ -87,7 +86,7 @@ func (h *h2) parseRequest() *http1.Error {
 		return bad
 	case n != x.req.buffered:
 		return errNotRepresentable
-	case limits.Headers > 0 && len(x.req.Fields) > limits.Headers:
+	case limits.exceedsHeaders(len(x.req.Fields)):
 		return errManyFields
 	}
 	x.req.headerLen = n
@@ -131,7 +130,7 @@ func (h *h2) parseTrailers() error {
 	case bad != nil || !done || took != len(section):
 		return errBodyMalformed
 	}
-	h.x.dropIdentityTrailers()
+	h.x.body.dropIdentityTrailers()
 	return io.EOF
 }
 

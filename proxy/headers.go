@@ -3,6 +3,7 @@ package proxy
 import (
 	"strings"
 
+	"github.com/quorate/quorate/internal/base/loopdetect"
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/route"
@@ -72,7 +73,10 @@ func (p *Proxy) appendRequest(x *exchange, to []byte, d *route.Decision, u *upst
 		to = append(to, "Expect: 100-continue\r\n"...)
 		lines++
 	}
-	to, lines = p.appendPassedHeader(x, d, to, lines)
+	if p.clusterName() != "" {
+		to = append(x.appendPassed(append(to, loopdetect.Passed+": "...), d), "\r\n"...)
+		lines++
+	}
 	if x.tuning.upstream.XForwarded {
 		to, lines = x.origin.AppendXForwarded(to, p.cfg.Name, lines)
 	}

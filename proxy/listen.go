@@ -15,6 +15,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/proxy/internal/local"
 	"github.com/quorate/quorate/proxy/wire"
 )
 
@@ -181,12 +182,12 @@ func (l *listener) admitConn(tcp wire.Socket) {
 		l.removeConn(nil)
 		return
 	case limit > 0 && open > limit+limit/10+1:
-		p.stats.countLocalResponse(localLimit)
+		p.stats.countLocalResponse(local.Limit)
 		conn.Close()
 		l.removeConn(nil)
 		return
 	case limit > 0 && open > limit:
-		p.stats.countLocalResponse(localLimit)
+		p.stats.countLocalResponse(local.Limit)
 		c.overLimit = true
 	}
 	if c.acceptedInDrain {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/internal/base/loopdetect"
+	"github.com/quorate/quorate/proxy/internal/local"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -37,21 +38,20 @@ func (p *Proxy) clusterName() string {
 }
 
 // isOwnHealthCheck reports whether the request is a health check from a replica of this cluster.
-func (x *exchange) isOwnHealthCheck() bool {
+func isOwnHealthCheck(x *exchange) bool {
 	f, _ := x.req.nextHeader(loopdetect.Check, 0)
 	name := x.p.clusterName()
 	return f != nil && name != "" && x.req.text(f.Value) == name
 }
 
-// handleOwnHealthCheck responds to a health check from this cluster, and reports whether the
-// request was one.
-func (p *Proxy) handleOwnHealthCheck(x *exchange) bool {
-	if !x.isOwnHealthCheck() {
-		return false
+// checkOwnHealthCheck responds to a health check from this cluster.
+func checkOwnHealthCheck(x *exchange) *local.Response {
+	if !isOwnHealthCheck(x) {
+		return nil
 	}
-	x.body.init()
-	x.writePlainText(loopdetect.Status, loopdetect.Text("traffic", p.cfg.Name), true, loopdetect.Replica+": traffic "+p.cfg.Name)
-	return true
+	r := local.Text(loopdetect.Status, loopdetect.Text("traffic", x.p.cfg.Name), loopdetect.Replica+": traffic "+x.p.cfg.Name)
+	r.Close = true
+	return r
 }
 
 // appendPassed appends the value of the loopdetect.Passed header for a request to the worker of d.
@@ -61,16 +61,16 @@ func (x *exchange) appendPassed(to []byte, d *route.Decision) []byte {
 
 // isLoop reports whether the worker of d has already received this request, or the request has
 // passed through this cluster too often.
-func (p *Proxy) isLoop(x *exchange, d *route.Decision) bool {
+func isLoop(x *exchange, d *route.Decision) bool {
 	f, next := x.req.nextHeader(loopdetect.Passed, 0)
-	if f == nil || p.clusterName() == "" {
+	if f == nil || x.p.clusterName() == "" {
 		return false
 	}
 	var b [loopdetect.PassedSize]byte
 	here := bytesconv.UnsafeString(x.appendPassed(b[:0], d))
 	for passed := 0; f != nil; f, next = x.req.nextHeader(loopdetect.Passed, next) {
 		value := x.req.text(f.Value)
-		if strings.HasPrefix(value, p.clusterName()) {
+		if strings.HasPrefix(value, x.p.clusterName()) {
 			passed++
 		}
 		if value == here || passed >= maxPasses {
@@ -80,24 +80,12 @@ func (p *Proxy) isLoop(x *exchange, d *route.Decision) bool {
 	return false
 }
 
-// refuseLoop responds to a looping request, and logs a warning at most once a minute per worker.
-func (p *Proxy) refuseLoop(x *exchange, d *route.Decision) {
-	if onceAMinute(&p.workers.target(d.Node).loopLogged) {
-		p.log.Warn("request goes in a circle", "request", x.req.id, "worker", d.Node.Route, "path", x.facts.Path.Match)
+// refuseLoop returns the response to a looping request, and logs a warning at most once a minute per worker.
+func refuseLoop(x *exchange, d *route.Decision) *local.Response {
+	if onceAMinute(&x.p.workers.target(d.Node).loopLogged) {
+		x.p.log.Warn("request goes in a circle", "request", x.req.id, "worker", d.Node.Route, "path", x.facts.Path.Match)
 	}
-	p.stats.countLocalResponse(localLoop)
-	x.result.cause = errLoop
-	x.writeLocalResponse(loopdetect.Status, "Proxy loop detected. A worker's address points back to the load balancer.", false)
+	return &local.Response{Status: loopdetect.Status, Message: "Proxy loop detected. A worker's address points back to the load balancer.", Reason: local.Loop, Cause: errLoop}
 }
 
 var errLoop = errors.New("proxy loop detected")
-
-// appendPassedHeader appends the header by which this cluster recognizes the request, and returns
-// the updated line count.
-func (p *Proxy) appendPassedHeader(x *exchange, d *route.Decision, to []byte, lines int) ([]byte, int) {
-	if p.clusterName() == "" {
-		return to, lines
-	}
-	to = x.appendPassed(append(to, loopdetect.Passed+": "...), d)
-	return append(to, "\r\n"...), lines + 1
-}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/internal/local"
 )
 
 // applyMaxForwards reports whether the request is OPTIONS or TRACE with Max-Forwards: 0, and so
@@ -32,12 +33,14 @@ func (r *request) applyMaxForwards() bool {
 	return false
 }
 
-// respondAsFinalRecipient responds to OPTIONS or TRACE locally. TRACE echoes the request without
-// its credentials (RFC 9110, section 9.3.8).
-func (p *Proxy) respondAsFinalRecipient(x *exchange) {
+// checkFinalRecipient responds to an OPTIONS or TRACE request that must not be forwarded. TRACE
+// echoes the request without its credentials (RFC 9110, section 9.3.8).
+func checkFinalRecipient(x *exchange) *local.Response {
+	if x.req.target() != "*" && !x.req.applyMaxForwards() {
+		return nil
+	}
 	if x.req.method != "TRACE" {
-		x.writePlainText(200, "", false, "Allow: "+p.allowedMethods())
-		return
+		return local.Text(200, "", x.p.cfg.allowHeader())
 	}
 	head := []byte("TRACE ")
 	head = append(head, x.req.Target.Of(x.req.buf)...)
@@ -50,5 +53,5 @@ func (p *Proxy) respondAsFinalRecipient(x *exchange) {
 			head = http1.AppendField(head, f.Name.Of(x.req.buf), f.Value.Of(x.req.buf))
 		}
 	}
-	x.writeResponse(200, string(head)+"\r\n", false, "Content-Type: message/http")
+	return &local.Response{Status: 200, Message: string(head) + "\r\n", Verbatim: true, Headers: []string{"Content-Type: message/http"}}
 }

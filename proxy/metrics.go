@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/quorate/quorate/proxy/budget"
 	"github.com/quorate/quorate/proxy/hour"
+	"github.com/quorate/quorate/proxy/internal/local"
 	"github.com/quorate/quorate/proxy/tally"
 )
 
@@ -36,20 +37,6 @@ func (p *Proxy) Hour() hour.Report {
 	now := time.Now()
 	return p.stats.hour.Report(now, now.Sub(p.started))
 }
-
-// Values of the reason label of quorate_http_local_responses_total.
-const (
-	localNoContext     = "no_context"
-	localUnavailable   = "unavailable"
-	localBadRequest    = "bad_request"
-	localLimit         = "limit"
-	localTimeout       = "timeout"
-	localConnectFailed = "connect_failed"
-	localLoop          = "loop"
-	localRateLimit     = "rate_limit"
-	localAuthDenied    = "auth_denied"
-	localAuthFailed    = "auth_failed"
-)
 
 var codes = [6]string{1: "1xx", "2xx", "3xx", "4xx", "5xx"}
 
@@ -131,7 +118,7 @@ func newStats() *stats {
 	}
 	s.counts = tally.NewGroup(s.shards, counters)
 	s.hour = hour.New(s.shards, time.Now())
-	for _, r := range []string{localNoContext, localUnavailable, localBadRequest, localLimit, localTimeout, localConnectFailed, localLoop, localRateLimit, localAuthDenied, localAuthFailed} {
+	for _, r := range local.Reasons {
 		s.local.WithLabelValues(r)
 	}
 	return s

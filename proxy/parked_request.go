@@ -70,10 +70,10 @@ func (r *parkedRequest) Run() {
 	x.downstream.afterResume()
 }
 
-// resumeRequest is the counterpart of handleRequest for a parked request.
+// resumeRequest is the counterpart of serve for a parked request.
 func (p *Proxy) resumeRequest(x *exchange) {
-	defer p.finishUnlessParking(x)
-	defer p.recoverPanic(x)
+	defer x.finishUnlessParking()
+	defer x.recoverPanic()
 	f := p.resumeRoundTrip(x)
 	if x.shouldResend(f) {
 		f = p.sendToWorker(x, x.trip.u)

@@ -57,7 +57,7 @@ func (x *exchange) finishRequest() {
 func (r *record) describeRequest(x *exchange) {
 	req, peer := &x.req, x.peer
 	r.Time, r.RequestID, r.shard = x.timing.start, req.id, x.shard
-	r.Listener, r.Protocol, r.Client, r.User = x.l.label, x.downstream.protocol(), x.origin.Address, x.user
+	r.Listener, r.Protocol, r.Client, r.User = x.l.label, x.downstream.protocol(), x.origin.Address, x.login.User
 	r.Peer, r.PeerPort, r.Local = peer.Addr, peer.Port, peer.Local.Addr()
 	if t := peer.TLS; t != nil {
 		r.ServerName, r.TLSVersion, r.TLSCipher = t.ServerName, t.Version, t.Cipher

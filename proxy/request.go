@@ -37,6 +37,12 @@ func (r *request) text(s http1.Span) string { return bytesconv.UnsafeString(s.Of
 func (r *request) host() string             { return r.text(r.Host) }
 func (r *request) target() string           { return r.text(r.Target) }
 
+// path returns the request target without its query, as it was received.
+func (r *request) path() string {
+	path, _, _ := strings.Cut(r.target(), "?")
+	return path
+}
+
 // grow enlarges buf to at least size bytes. Strings that alias the old buffer stay
 // valid, because that buffer is never reused.
 func (r *request) grow(size int) {

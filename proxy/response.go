@@ -162,8 +162,8 @@ func (w *responseWriter) abort(by string, err error) bool {
 		return false
 	}
 	x.p.log.Debug("response aborted", "request", x.req.id, "by", by, "error", err)
-	x.result.closedBy, x.result.cause = by, err
-	x.reportRestriction(x.restrictionOfCause(0), "")
+	x.result.closedBy = by
+	x.recordCause(err, 0)
 	x.client.closing, x.client.broken = true, true
 	x.pump.stop()
 	x.downstream.abort()

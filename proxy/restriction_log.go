@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/quorate/quorate/proxy/ajp"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/pool"
 	"github.com/quorate/quorate/proxy/route"
@@ -113,7 +112,7 @@ func (x *exchange) reportRestriction(r restriction, value string) {
 	}
 	p, is := x.p, Restriction{restrictions[r].setting, restrictions[r].effect, value[:min(len(value), longestValue)]}
 	if p.restrictions.inspect != nil {
-		p.restrictions.inspect(is)
+		p.restrictions.inspect(r, is)
 	} else if p.restrictions.logged[r].admit(is.Value, time.Now()) {
 		p.log.Info("request restricted by a setting", "setting", is.Setting, "effect", is.Effect, "value", strings.Clone(is.Value),
 			"client", strings.Clone(x.origin.Address), "request", strings.Clone(x.req.id))
@@ -123,7 +122,7 @@ func (x *exchange) reportRestriction(r restriction, value string) {
 // restrictionReports holds the destinations to which a Proxy reports restrictions.
 type restrictionReports struct {
 	logged  [restrictionCount]logLimiter
-	inspect func(Restriction) // if not nil, receives the restrictions instead of the log
+	inspect func(restriction, Restriction) // if not nil, receives the restrictions instead of the log
 }
 
 // logLimiter allows each value to be logged once a minute. It also limits the number of distinct
@@ -152,6 +151,15 @@ func (l *logLimiter) admit(value string, now time.Time) bool {
 		if l.window.CompareAndSwap(old, &logWindow{end, append(slices.Clip(values), strings.Clone(value))}) {
 			return true
 		}
+	}
+}
+
+// recordCause records why a request failed, and reports the restriction behind that, if any. The
+// status is that of restrictionOfCause.
+func (x *exchange) recordCause(cause error, status int) {
+	if cause != nil {
+		x.result.cause = cause
+		x.reportRestriction(x.restrictionOfCause(status), "")
 	}
 }
 
@@ -185,7 +193,7 @@ func (x *exchange) restrictionOfCause(status int) restriction {
 	case errResponseHeadersTooLarge:
 		return restrictResponseHeader
 	}
-	if _, ok := errors.AsType[*ajp.SizeError](x.result.cause); ok {
+	if limit, ok := x.result.cause.(protocolLimitError); ok && limit.status != 400 {
 		return restrictPacket
 	}
 	if errors.Is(x.result.cause, pool.ErrFull) {
@@ -218,13 +226,6 @@ func (x *exchange) reportRefusedPath(why route.Reason) {
 		x.reportRestriction(restrictDotSegment, "")
 	case why == route.EmptySegment:
 		x.reportRestriction(restrictEmptySegment, "")
-	}
-}
-
-// reportRefusedMethod reports a refused method, if a setting could allow it.
-func (x *exchange) reportRefusedMethod() {
-	if slices.Contains(x.p.cfg.DisallowedMethods, x.req.method) {
-		x.reportRestriction(restrictMethod, x.req.method)
 	}
 }
 

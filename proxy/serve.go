@@ -1,35 +1,13 @@
 package proxy
 
 import (
-	"errors"
-	"slices"
-	"strings"
 	"time"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/planted"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/route"
 )
-
-// serveExchange validates a request, selects a worker and forwards the request. After a failed
-// attempt it selects another worker if shouldRetry allows that.
-func (p *Proxy) serveExchange(x *exchange) {
-	if d := x.tuning.upstream.MaxRequestTime; d > 0 {
-		x.timing.deadline = x.timing.start.Add(d)
-	}
-	if p.handleLocally(x) {
-		return
-	}
-	if x.matched.ServesFiles() && p.serveFiles(x) {
-		return
-	}
-	if err := x.body.prefetch(); err != nil {
-		p.writeBodyError(x, err)
-		return
-	}
-	x.facts.PartialBody = x.body.present && !x.body.complete
-	p.tryWorkers(x)
-}
 
 // An attempt is the state of a request on the selected worker.
 type attempt struct {
@@ -66,13 +44,17 @@ func (p *Proxy) beginAttempt(x *exchange) bool {
 		if d.Why != route.OnHold {
 			x.result.unserved = d.Path
 		}
-		p.writeDecision(x, d)
+		if x.lastErr != nil && (d.Why == route.NoWorker || d.Why == route.Forced) {
+			p.writeAttemptError(x, x.lastErr) // no worker is left to try, so report why the last attempt failed
+		} else {
+			x.response.writeLocal(refuseByDecision(x, d))
+		}
 		return false
 	}
 	x.attempt.inFlight = true
-	if p.isLoop(x, d) {
+	if isLoop(x, d) {
 		x.attempt.end()
-		p.refuseLoop(x, d)
+		x.response.writeLocal(refuseLoop(x, d))
 		return false
 	}
 	x.result.worker, x.result.context = d.Node.Route, string(d.Context.Path)
@@ -260,141 +242,10 @@ func isIdempotent(method string) bool {
 	return false
 }
 
-// handleLocally matches the request against shared.rules and responds to it if it must not reach a
-// worker. It reports whether it responded.
-func (p *Proxy) handleLocally(x *exchange) bool {
-	target := x.req.target()
-	path, _, _ := strings.Cut(target, "?")
-	if p.handleOwnHealthCheck(x) || p.handleACMEChallenge(x, path) {
-		return true
+// writeAttemptError responds to a request whose last attempt failed.
+func (p *Proxy) writeAttemptError(x *exchange, f *attemptError) {
+	x.response.writeLocal(f.response())
+	if t := p.workers.targetOf(fsm.JVMRoute(x.result.worker)); t != nil && x.result.status >= 500 {
+		t.hour.Failed()
 	}
-	why := p.matchRules(x, target)
-	switch {
-	case p.isDisallowedMethod(x.req.method):
-		x.reportRefusedMethod()
-		p.stats.countLocalResponse(localBadRequest)
-		x.body.init()
-		x.writeLocalResponse(405, "This method is not allowed.", false, "Allow: "+p.allowedMethods())
-	case target == "*" || x.req.applyMaxForwards():
-		x.body.init()
-		p.respondAsFinalRecipient(x)
-	case p.cfg.ReadyPath != "" && path == p.cfg.ReadyPath:
-		x.body.init()
-		p.writeReadiness(x)
-	case x.l.redirect && !x.origin.HTTPS && !x.matched.SaysHTTPS():
-		x.body.init()
-		p.redirectToHTTPS(x)
-	case why != route.None:
-		x.result.cause = errors.New(why.String())
-		x.reportRefusedPath(why)
-		p.badRequest(x)
-	case x.matched.Any() && (p.respondByRules(x) || p.refuseByRateLimit(x)):
-	default:
-		// If rules set X-Forwarded-Proto, -Host or -Port, use those values in the other forwarding
-		// headers too.
-		if to := x.matched.Request; len(to) > 0 {
-			v := x.templateValues()
-			x.origin.Tell(to.Value("X-Forwarded-Proto", &v), to.Value("X-Forwarded-Host", &v), to.Value("X-Forwarded-Port", &v))
-		}
-		if x.matched.Any() && p.refuseByAuth(x) {
-			return true
-		}
-		x.upgrade = p.allowedUpgrade(x)
-		if x.upgrade != "" || !x.downstream.multiplexed() || x.req.Upgrade.Len() == 0 {
-			return false
-		}
-		x.body.init()
-		x.writeLocalResponse(501, "This protocol is not supported.", false) // an extended CONNECT cannot fall back to an ordinary request (RFC 8441)
-	}
-	return true
-}
-
-// matchRules parses the request target and finds the matching rules. It returns the reason for
-// refusing the path, or route.None.
-func (p *Proxy) matchRules(x *exchange, target string) (why route.Reason) {
-	x.scratch = x.scratch[:0]
-	x.fillRouteFacts()
-	index, t := p.index.Load(), p.table.Load()
-	if x.identityHeaders = t.IdentityHeaders(); x.identityHeaders != nil {
-		x.dropIdentityHeaders()
-	}
-	if x.scratch, why = t.ParseTarget(&x.facts, &x.matched, target, p.cfg.Path, x.scratch); why != route.None {
-		return why
-	}
-	if x.identityHeaders != nil {
-		x.publicPath = x.facts.Path
-	}
-	if t.Match(&x.facts, &x.matched); x.matched.Any() {
-		x.result.index = index
-	}
-	return route.None
-}
-
-// respondByRules responds to a request that a rule rejects or redirects, and reports whether it
-// did.
-func (p *Proxy) respondByRules(x *exchange) bool {
-	var d route.Decision
-	if !d.ByRules(&x.facts) {
-		return false
-	}
-	x.body.init()
-	p.writeDecision(x, &d)
-	return true
-}
-
-// redirectToHTTPS redirects a plain HTTP request to the same URL with https. See httpsAuthority for
-// the port.
-func (p *Proxy) redirectToHTTPS(x *exchange) {
-	host, port := x.httpsAuthority()
-	if host == "" {
-		p.badRequest(x)
-		return
-	}
-	if port != "" {
-		host += ":" + port
-	}
-	x.writeLocalResponse(308, "", false, "Location: https://"+host+route.Escape(x.req.target()))
-}
-
-func (p *Proxy) writeReadiness(x *exchange) {
-	if p.cfg.ReadyPolled != nil {
-		p.cfg.ReadyPolled(x.peer.Addr)
-	}
-	var reasons []string
-	if p.cfg.NotReady != nil {
-		reasons = p.cfg.NotReady()
-	}
-	if p.shutdown.draining.Load() && len(reasons) == 0 {
-		reasons = []string{"stopping"}
-	}
-	if len(reasons) > 0 {
-		x.writePlainText(503, "not ready: "+strings.Join(reasons, ", ")+"\n", false)
-		return
-	}
-	x.writePlainText(200, "ready\n", false)
-}
-
-// isDisallowedMethod reports whether method is refused with 405. That applies to the configured
-// methods and to all MCMP methods, so that messages that a worker mistakenly sends to a traffic
-// port are not forwarded to another worker.
-func (p *Proxy) isDisallowedMethod(method string) bool {
-	switch method {
-	case "GET", "POST", "HEAD", "PUT":
-		return slices.Contains(p.cfg.DisallowedMethods, method)
-	}
-	switch strings.ToUpper(method) {
-	case "CONFIG", "ENABLE-APP", "DISABLE-APP", "STOP-APP", "REMOVE-APP", "STATUS", "PING", "INFO", "DUMP", "VERSION":
-		return true
-	}
-	return slices.Contains(p.cfg.DisallowedMethods, method)
-}
-
-func (p *Proxy) allowedMethods() string {
-	var list []string
-	for _, m := range []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "TRACE"} {
-		if !p.isDisallowedMethod(m) {
-			list = append(list, m)
-		}
-	}
-	return strings.Join(list, ", ")
 }

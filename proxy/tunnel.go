@@ -10,9 +10,9 @@ import (
 // allowedUpgrade returns the protocol to which the request may upgrade, or "" to treat it as an
 // ordinary request. An upgrade requires HTTP/1.1, no body, and a protocol listed in a rule's
 // upgrade_protocols, or else in upstream.upgrade.protocols. h2c, HTTP and TLS are never allowed.
-func (p *Proxy) allowedUpgrade(x *exchange) string {
+func allowedUpgrade(x *exchange) string {
 	r := &x.req
-	if r.Upgrade.Len() == 0 || r.UpgradeBad || r.Length != 0 || r.Minor == 0 {
+	if r.UpgradeBad || r.Length != 0 || r.Minor == 0 {
 		return ""
 	}
 	token := x.req.text(r.Upgrade)

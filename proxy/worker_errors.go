@@ -3,6 +3,7 @@ package proxy
 import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/internal/local"
 	"github.com/quorate/quorate/proxy/rewrite"
 )
 
@@ -15,7 +16,7 @@ var representationHeaders = []string{"Content-Digest", "Content-Disposition", "C
 // It reports whether the worker connection is reusable. k is nil for an HTTP worker.
 func (p *Proxy) replaceWorkerError(x *exchange, w *roundTrip, k *ajpExchange) (reusable bool) {
 	r, v := &x.resp, x.templateValues()
-	page, contentType := x.localBody(r.Status, "")
+	page, contentType := x.response.errorPage(&local.Response{Status: r.Status})
 	changes := rewrite.Answer{Headers: rewrite.ForAnswers(&fsm.HeaderChanges{
 		Remove: representationHeaders,
 		Set:    []fsm.Header{{Name: "Content-Type", Value: contentType}, {Name: "Cache-Control", Value: "no-store"}},

@@ -38,13 +38,11 @@ func ExplainPast(t *route.Table, index uint64, at time.Time, q admin.WhyRequest,
 func Explain(t *route.Table, index uint64, now time.Time, q admin.WhyRequest, settings *proxy.Config, correct func(*route.Candidate)) admin.Why {
 	why := admin.Why{Index: index, At: TimeOf(t.State())}
 	why.Steps = []admin.Step{{Step: "at", Detail: fmt.Sprintf("%d, %s", index, why.At)}}
-	target, headers, cookies := requestOf(&q)
-	facts := route.NewFacts(q.Host, route.Path{}, cookies)
-	facts.Method, facts.HTTPS, facts.Port, facts.Certificate = cmp.Or(q.Method, http.MethodGet), q.Scheme != "http", PortOf(&q), q.Certificate
+	target, headers := requestOf(&q)
+	facts := route.Request{Method: cmp.Or(q.Method, http.MethodGet), HTTPS: q.Scheme != "http", Port: PortOf(&q), Certificate: q.Certificate}
 	if facts.Client = q.Client; !facts.Client.IsValid() {
 		facts.Client = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 	}
-	facts.PublicHost = q.Host
 	in := settings.Inspect(t, facts, q.Host, target, headers)
 	for _, r := range in.Restrictions {
 		why.Steps = append(why.Steps, admin.Step{Step: "setting", Setting: r.Setting, Detail: r.String()})
@@ -54,8 +52,7 @@ func Explain(t *route.Table, index uint64, now time.Time, q admin.WhyRequest, se
 		why.Steps = append(why.Steps, admin.Step{Step: "answer", Detail: fmt.Sprintf("%d, %s", in.Status, in.Reason)})
 		return why
 	}
-	facts.Headers = in.Headers
-	t.ParseTarget(&facts, new(route.Matched), target, settings.Path, nil) // Inspect has reported an invalid path
+	facts = in.Headers.(interface{ Facts() route.Request }).Facts() // a trusted proxy can report another client
 	x := route.Explain(t, &facts)
 	for _, s := range x.Steps {
 		why.Steps = append(why.Steps, admin.Step{Step: s.Step, Detail: s.Detail})
@@ -102,9 +99,9 @@ func Explain(t *route.Table, index uint64, now time.Time, q admin.WhyRequest, se
 	return why
 }
 
-// requestOf returns the request target, all header lines except Host, and the Cookie values of q.
+// requestOf returns the request target of q, and all header lines except Host.
 // It adds the Connection header that an Upgrade header requires.
-func requestOf(q *admin.WhyRequest) (target string, headers, cookies []string) {
+func requestOf(q *admin.WhyRequest) (target string, headers []string) {
 	headers = slices.Clone(q.Headers)
 	for _, value := range q.Cookies {
 		headers = append(headers, "Cookie: "+value)
@@ -117,7 +114,7 @@ func requestOf(q *admin.WhyRequest) (target string, headers, cookies []string) {
 	if parsed.Get("Upgrade") != "" && parsed.Get("Connection") == "" {
 		headers = append(headers, "Connection: upgrade")
 	}
-	return cmp.Or(q.Path, "/"), headers, parsed.Values("Cookie")
+	return cmp.Or(q.Path, "/"), headers
 }
 
 // PortOf returns the port on which a request arrives: q.Port, else the port in q.Host, else the

@@ -25,7 +25,8 @@ func TestTableAgreesWithATokenBucket(t *testing.T) {
 			now += time.Duration(pause) * time.Second / 2
 			at := time.Unix(1, 0).Add(now)
 			want := time.Duration(max(0, 1-model.TokensAt(at)) * float64(l.Interval))
-			if wait := table.Take(l, []byte("key"), now); wait != want || model.AllowN(at, 1) != (wait == 0) {
+			preview := table.Take(l, []byte("key"), now, true)
+			if wait := table.Take(l, []byte("key"), now, false); wait != want || preview != want || model.AllowN(at, 1) != (wait == 0) {
 				t.Fatalf("wait %v, want %v", wait, want)
 			}
 		}
@@ -38,7 +39,7 @@ func TestConcurrentRequestsGetExactlyTheBurst(t *testing.T) {
 	var wg sync.WaitGroup
 	for i := range 200 {
 		wg.Go(func() {
-			if table.Take(Limit{1, time.Hour, 50}, []byte("key"), time.Duration(200-i)) == 0 {
+			if table.Take(Limit{1, time.Hour, 50}, []byte("key"), time.Duration(200-i), false) == 0 {
 				allowed.Add(1)
 			}
 		})
@@ -54,16 +55,16 @@ func TestMillionClientsNeitherGrowTheTableNorLiftALimit(t *testing.T) {
 	runtime.ReadMemStats(&before)
 	table, strict, loose := new(Table), Limit{1, time.Hour, 1}, Limit{2, time.Hour, 3}
 	for range 2 {
-		table.Take(strict, []byte("rejected"), 0)
+		table.Take(strict, []byte("rejected"), 0, false)
 	}
 	for range 3 {
-		table.Take(loose, []byte("exhausted"), 0)
+		table.Take(loose, []byte("exhausted"), 0, false)
 	}
 	for i := range uint32(1_000_000) {
 		var address [4]byte
 		binary.BigEndian.PutUint32(address[:], 10<<24+i)
 		client := ClientOf(netip.AddrFrom4(address))
-		if table.Take(strict, client[:], time.Duration(i)) != 0 {
+		if table.Take(strict, client[:], time.Duration(i), false) != 0 {
 			t.Fatalf("the first request of %v was rejected", address)
 		}
 	}
@@ -72,10 +73,10 @@ func TestMillionClientsNeitherGrowTheTableNorLiftALimit(t *testing.T) {
 	if t.Logf("allocated %d KiB", allocated>>10); allocated > 8<<20+256<<10 {
 		t.Error("the table exceeds its bound")
 	}
-	if table.Take(strict, []byte("rejected"), time.Second) == 0 || table.Take(loose, []byte("exhausted"), time.Second) == 0 {
+	if table.Take(strict, []byte("rejected"), time.Second, false) == 0 || table.Take(loose, []byte("exhausted"), time.Second, false) == 0 {
 		t.Error("the flood has refilled a bucket")
 	}
-	if table.Take(strict, []byte("new"), time.Second) != 0 || table.Take(strict, []byte("new"), time.Second) == 0 {
+	if table.Take(strict, []byte("new"), time.Second, false) != 0 || table.Take(strict, []byte("new"), time.Second, false) == 0 {
 		t.Error("a new client does not get exactly its burst from a full table")
 	}
 }

@@ -47,8 +47,9 @@ type bucket struct {
 const rejected = 1 // a request has been rejected since the bucket was last full
 
 // Take takes a token from the bucket of key and returns 0. If the bucket is empty, it returns the
-// time until the next token. The now argument is the time since any fixed point in the past.
-func (t *Table) Take(l Limit, key []byte, now time.Duration) (wait time.Duration) {
+// time until the next token. The now argument is the time since any fixed point in the past. A
+// dry run changes no bucket.
+func (t *Table) Take(l Limit, key []byte, now time.Duration, dryRun bool) (wait time.Duration) {
 	t.once.Do(func() { t.seed, t.sets = maphash.MakeSeed(), new([sets][ways]bucket) })
 	hash := maphash.Comparable(t.seed, [2]uint64{l.ID, maphash.Bytes(t.seed, key)})
 	i := hash >> 32 % sets
@@ -57,7 +58,11 @@ func (t *Table) Take(l Limit, key []byte, now time.Duration) (wait time.Duration
 	defer lock.Unlock()
 	now = max(now, lock.latest)
 	lock.latest = now
-	b := findBucket(&t.sets[i], hash&^rejected, now)
+	set := &t.sets[i]
+	if dryRun {
+		set = new(*set)
+	}
+	b := findBucket(set, hash&^rejected, now)
 	if b == nil {
 		return 0
 	}
