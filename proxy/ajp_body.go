@@ -12,7 +12,7 @@ import (
 // sendBodyPacket sends one body packet if the client supplies data or ends the body within a poll
 // interval. Otherwise it returns nil without sending, so that nextEvent can process anything that
 // the worker has sent meanwhile.
-func (k *ajpExchange) sendBodyPacket() error {
+func (k *ajpTransport) sendBodyPacket() error {
 	x := k.x
 	if x.body.expectsContinue() && !x.body.continueSent {
 		if x.result.status != 0 {
@@ -24,14 +24,17 @@ func (k *ajpExchange) sendBodyPacket() error {
 			}
 		}
 	}
-	most := len(k.out) - ajp.BodyHead
+	if k.packet == nil {
+		k.packet = bigBuffers.Get().(*[bigBuffer]byte)
+	}
+	most := x.tuning.upstream.AJP.packetSize() - ajp.BodyHead
 	if !k.stream.Due() {
 		most = min(most, k.requested)
 	}
 	most = min(most, 65533)
 	n, err := 0, io.EOF
 	if x.body.present && !k.bodyWithheld {
-		if n, err = k.pollBody(k.out[ajp.BodyHead : ajp.BodyHead+most]); err == nil && n == 0 {
+		if n, err = k.pollBody(k.packet[ajp.BodyHead : ajp.BodyHead+most]); err == nil && n == 0 {
 			return nil
 		}
 	}
@@ -43,7 +46,7 @@ func (k *ajpExchange) sendBodyPacket() error {
 	case n == 0 && k.stream.Due():
 		return errClientGone // the body is shorter than its Content-Length
 	}
-	over, err := k.write(ajp.PutBody(k.out, n))
+	over, err := k.write(ajp.PutBody(k.packet[:], n))
 	if over != nil {
 		return over
 	}
@@ -61,7 +64,7 @@ func (k *ajpExchange) sendBodyPacket() error {
 // write sends b to the worker, and checks for timeouts and client disconnects while it is blocked.
 // The first result is a reason to abandon the exchange; the second is an error on the worker
 // connection.
-func (k *ajpExchange) write(b []byte) (over, err error) {
+func (k *ajpTransport) write(b []byte) (over, err error) {
 	k.c.SetWriteTimeout(maxPollInterval)
 	defer k.c.SetWriteTimeout(k.timeout)
 	for since := time.Now(); ; {
@@ -81,7 +84,7 @@ func (k *ajpExchange) write(b []byte) (over, err error) {
 
 // pollBody reads the request body for at most one poll interval. If nothing arrives, it polls the
 // worker and returns errNoBytes, and the next call continues the same wait.
-func (k *ajpExchange) pollBody(to []byte) (int, error) {
+func (k *ajpTransport) pollBody(to []byte) (int, error) {
 	x := k.x
 	if x.body.start < x.body.end || x.body.complete {
 		return x.body.read(to)

@@ -29,7 +29,8 @@ func (a *AJP) packetSize() int {
 // appendForward appends the FORWARD_REQUEST packet and resets k.stream. It forwards the same
 // headers as for HTTP, but AJP has dedicated fields for the client's address, scheme and port. It
 // returns an error if the request exceeds the packet size or the header limit.
-func (p *Proxy) appendForward(x *exchange, to []byte, d *route.Decision, k *ajpExchange) ([]byte, error) {
+func (k *ajpTransport) appendForward(to []byte, d *route.Decision) ([]byte, error) {
+	x := k.x
 	r, in, b, f := &x.req, x.req.buf, &x.body, &k.request
 	target, stripped := upstreamTarget(x, d)
 	path, query, asked := strings.Cut(target, "?")
@@ -46,7 +47,7 @@ func (p *Proxy) appendForward(x *exchange, to []byte, d *route.Decision, k *ajpE
 	})
 	k.addHeader("Host", host)
 	for i := range r.Fields {
-		if l := &r.Fields[i]; x.shouldForward(l, d.Strip) || x.passesToAJP(l) {
+		if l := &r.Fields[i]; x.shouldForward(l, d.Strip) || k.passesUnchanged(l) {
 			k.addHeader(bytesconv.UnsafeString(l.Name.Of(in)), bytesconv.UnsafeString(l.Value.Of(in)))
 		}
 	}
@@ -69,7 +70,7 @@ func (p *Proxy) appendForward(x *exchange, to []byte, d *route.Decision, k *ajpE
 		f.Length(length)
 	}
 	k.stream.Reset(length > 0)
-	if p.clusterName() != "" {
+	if x.p.clusterName() != "" {
 		var b [loopdetect.PassedSize]byte
 		f.Header(loopdetect.Passed, bytesconv.UnsafeString(x.appendPassed(b[:0], d)))
 	}
@@ -120,7 +121,7 @@ func (p *Proxy) appendForward(x *exchange, to []byte, d *route.Decision, k *ajpE
 }
 
 // addHeader appends a header with the edits of rules, unless a rule replaces or removes it.
-func (k *ajpExchange) addHeader(name, value string) {
+func (k *ajpTransport) addHeader(name, value string) {
 	if changes := k.x.matched.Request; len(changes) > 0 && changes.Edits(name) {
 		v := k.x.templateValues()
 		k.request.Header(name, bytesconv.UnsafeString(changes.AppendEdited(k.in[:0], name, value, &v)))
@@ -130,7 +131,7 @@ func (k *ajpExchange) addHeader(name, value string) {
 }
 
 // addRuleHeaders appends the request headers that rules set.
-func (k *ajpExchange) addRuleHeaders() {
+func (k *ajpTransport) addRuleHeaders() {
 	if changes := k.x.matched.Request; len(changes) > 0 {
 		v := k.x.templateValues()
 		for _, h := range changes {
@@ -142,7 +143,7 @@ func (k *ajpExchange) addRuleHeaders() {
 }
 
 // addRuleAttributes appends the request attributes that rules set, except those with an empty value.
-func (k *ajpExchange) addRuleAttributes() {
+func (k *ajpTransport) addRuleAttributes() {
 	for name, text := range k.x.matched.AJPAttributes() {
 		v := k.x.templateValues()
 		if value := text.Append(k.in[:0], &v); len(value) > 0 {
@@ -151,15 +152,15 @@ func (k *ajpExchange) addRuleAttributes() {
 	}
 }
 
-// passesToAJP reports whether f is a forwarding header from a trusted proxy that is passed to AJP
+// passesUnchanged reports whether f is a forwarding header from a trusted proxy that is passed to AJP
 // workers unchanged. For HTTP workers, quorate regenerates these headers instead.
-func (x *exchange) passesToAJP(f *http1.Field) bool {
-	return f.ID == http1.XForwardedServer && x.peer.Trusted || f.ID == http1.Forwarded && x.origin.Agreed
+func (k *ajpTransport) passesUnchanged(f *http1.Field) bool {
+	return f.ID == http1.XForwardedServer && k.x.peer.Trusted || f.ID == http1.Forwarded && k.x.origin.Agreed
 }
 
 // repeatForwarded appends the X-Forwarded headers that a front-end proxy sent, with the values that
 // an HTTP worker would receive. AJP has equivalent fields, but a Tomcat valve may read the headers.
-func (k *ajpExchange) repeatForwarded() {
+func (k *ajpTransport) repeatForwarded() {
 	x, o := k.x, &k.x.origin
 	if x.req.findHeader(http1.XForwardedFor) != nil {
 		if list := o.AppendAddresses(k.in[:0]); len(list) > 0 {
@@ -185,7 +186,7 @@ type localAddrCache struct {
 
 // localAddr returns a.String(). The result is cached to avoid an allocation, because most clients
 // connect to the same address.
-func (k *ajpExchange) localAddr(a netip.Addr) string {
+func (k *ajpTransport) localAddr(a netip.Addr) string {
 	if a != k.lastLocalAddr.addr {
 		k.lastLocalAddr = localAddrCache{a, a.String()}
 	}

@@ -4,15 +4,24 @@ import (
 	"math"
 
 	"github.com/quorate/quorate/proxy/ajp"
+	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/wire"
 )
 
 // A clientError wraps an error on the client connection.
 type clientError struct{ error }
 
-// expectBody prepares for relayPackets. The length argument is the declared body length, or -1 if
-// unknown; bytes beyond it are discarded. If the none argument is true, the client receives no body.
-func (k *ajpExchange) expectBody(length int64, none bool) {
+// framing reports no body for a 205, so that any body that the worker sends is discarded.
+func (k *ajpTransport) framing() (http1.Body, int64) {
+	if k.x.resp.Status == 205 {
+		return http1.NoBody, 0
+	}
+	return k.x.resp.Body()
+}
+
+// expectBody makes relayBody discard the bytes beyond the length.
+func (k *ajpTransport) expectBody(length int64, none bool) {
+	none = none || k.x.resp.Status == 205
 	k.left, k.hasLength, k.noBody = length, length >= 0, none
 	switch {
 	case none:
@@ -22,9 +31,13 @@ func (k *ajpExchange) expectBody(length int64, none bool) {
 	}
 }
 
-// relayPackets relays the body of the AJP response in x.resp, and reports whether the worker
-// connection is reusable.
-func (p *Proxy) relayPackets(x *exchange, k *ajpExchange) bool {
+func (k *ajpTransport) discardBody() bool {
+	k.expectBody(-1, true)
+	return k.relayBody()
+}
+
+func (k *ajpTransport) relayBody() bool {
+	x := k.x
 	for k.dropped <= maxDiscardBytes {
 		event, piece, _, err := k.nextEvent()
 		if gone, ok := err.(clientError); ok {
@@ -49,7 +62,7 @@ func (p *Proxy) relayPackets(x *exchange, k *ajpExchange) bool {
 			if n < len(piece) {
 				k.dropped += len(piece) - n
 				if !k.noBody {
-					p.logExcessBody(x, k.u)
+					k.logExcessBody()
 				}
 			}
 		case ajp.End:
@@ -65,7 +78,7 @@ func (p *Proxy) relayPackets(x *exchange, k *ajpExchange) bool {
 
 // joinBodyPackets extends piece, the body data that nextEvent has just returned, by the data of the
 // body packets that were received directly after it, so that one write can send them all.
-func (k *ajpExchange) joinBodyPackets(piece []byte) []byte {
+func (k *ajpTransport) joinBodyPackets(piece []byte) []byte {
 	for {
 		ahead := k.stream
 		event, next, _, took, err := ahead.Next(k.in[k.at:k.n])
@@ -79,7 +92,7 @@ func (k *ajpExchange) joinBodyPackets(piece []byte) []byte {
 
 // writeAndSplice sends k.in[from:to] to the client. If at least minSplice bytes of the current packet
 // remain, it also splices the data that has already arrived.
-func (k *ajpExchange) writeAndSplice(from, to int) error {
+func (k *ajpTransport) writeAndSplice(from, to int) error {
 	var pipe *wire.Pipe
 	if k.hasLength && !k.stream.Owes() && k.connErr == nil {
 		pipe = k.openPipe(min(k.left, int64(k.stream.Unread())))
@@ -94,12 +107,12 @@ func (k *ajpExchange) writeAndSplice(from, to int) error {
 		return err
 	}
 	k.at, k.n = 0, copy(k.in, next)
-	return k.x.drainPipe(pipe)
+	return k.drainPipe(pipe)
 }
 
 // fillWithPackets adds the data that has already arrived for consecutive large body packets to pipe. It
 // reads only the packet framing into memory, and returns any framing bytes that it has not parsed.
-func (k *ajpExchange) fillWithPackets(pipe *wire.Pipe) (next []byte) {
+func (k *ajpTransport) fillWithPackets(pipe *wire.Pipe) (next []byte) {
 	for {
 		k.stream.Skip(k.fillPipe(pipe, min(k.left, int64(k.stream.Unread()))))
 		if k.stream.Unread() > 0 {
@@ -121,7 +134,7 @@ const directWriteSize = 8 << 10
 
 // writeToClient sends k.in[from:to] to the client. Small packets that arrived together are coalesced
 // in x.out. Large packets are split or bypass x.out, so that x.out never grows.
-func (k *ajpExchange) writeToClient(from, to int) error {
+func (k *ajpTransport) writeToClient(from, to int) error {
 	x, piece := k.x, k.in[from:to]
 	if x.response.compression.Active() {
 		return x.response.write(piece, false)
@@ -148,7 +161,7 @@ func (k *ajpExchange) writeToClient(from, to int) error {
 
 // closerOf returns the party that the access log blames for err. Unlike the package-level closerOf,
 // it attributes request body errors to the client.
-func (k *ajpExchange) closerOf(err error) string {
+func (k *ajpTransport) closerOf(err error) string {
 	switch err {
 	case errBodyTooLarge, errBodyTimeout, errBodyMalformed, errTrailers:
 		return "client"

@@ -43,7 +43,7 @@ func TestAJPGet(t *testing.T) {
 func TestAJPBodyPacketsAreJoined(t *testing.T) {
 	response := ajptest.Head(200) + ajptest.Body("one") + ajptest.Body("two") + ajptest.Body("three") + ajptest.End
 	for received := range len(response) + 1 {
-		k := ajpExchange{roundTrip: new(roundTrip), in: []byte(response), n: received}
+		k := ajpTransport{roundTrip: new(roundTrip), in: []byte(response), n: received}
 		var body string
 		pieces := 0
 		for event := ajp.More; event != ajp.End; {

@@ -29,44 +29,44 @@ type pinnedConns []pinnedConn
 // maxPinnedConns is how many worker connections a client connection can pin.
 const maxPinnedConns = 8
 
-// takePinnedConn returns the client's pinned connection to u, or nil if there is no usable one.
-func (x *exchange) takePinnedConn(u *upstream, serverName string) *workerConn {
-	if x.pinned == nil {
+// take returns the pinned connection of the given client to u, or nil if there is no usable one.
+func (l *pinnedConns) take(u *upstream, serverName, clientAddr string) *workerConn {
+	if l == nil {
 		return nil
 	}
-	for i, l := range *x.pinned {
-		if l.upstream != u || l.conn.ServerName != serverName {
+	for i, c := range *l {
+		if c.upstream != u || c.conn.ServerName != serverName {
 			continue
 		}
-		if u.pool.Resume(l.conn) {
-			if l.clientAddr == x.origin.Address {
-				return l.conn
+		if u.pool.Resume(c.conn) {
+			if c.clientAddr == clientAddr {
+				return c.conn
 			}
-			u.pool.Drop(l.conn, false) // a front-end proxy has reused its connection for another client
+			u.pool.Drop(c.conn, false) // a front-end proxy has reused its connection for another client
 		}
-		*x.pinned = slices.Delete(*x.pinned, i, i+1)
+		*l = slices.Delete(*l, i, i+1)
 		break
 	}
 	return nil
 }
 
-// pinConn keeps the private connection c for the client's next request to u. For an HTTP/2 client
-// it closes c.
-func (x *exchange) pinConn(u *upstream, c *workerConn, keepAlive int) {
-	if x.pinned == nil {
-		u.pool.Drop(c, false)
+// pin keeps a private connection for the client's next request. For an HTTP/2 client, whose l is
+// nil, it closes the connection.
+func (l *pinnedConns) pin(c pinnedConn, keepAlive int) {
+	if l == nil {
+		c.upstream.pool.Drop(c.conn, false)
 		return
 	}
-	u.pool.Put(c, keepAlive)
-	list := *x.pinned
-	if slices.ContainsFunc(list, func(l pinnedConn) bool { return l.conn == c }) {
+	c.upstream.pool.Put(c.conn, keepAlive)
+	if slices.ContainsFunc(*l, func(other pinnedConn) bool { return other.conn == c.conn }) {
 		return
 	}
-	if len(list) == maxPinnedConns {
-		list[0].close()
-		list = slices.Delete(list, 0, 1)
+	if len(*l) == maxPinnedConns {
+		(*l)[0].close()
+		*l = slices.Delete(*l, 0, 1)
 	}
-	*x.pinned = append(list, pinnedConn{u, c, strings.Clone(x.origin.Address)})
+	c.clientAddr = strings.Clone(c.clientAddr)
+	*l = append(*l, c)
 }
 
 func (l *pinnedConn) close() {

@@ -26,7 +26,7 @@
 //   - exchange.upstreamBuf and exchange.out are overwritten by each attempt, by the response body
 //     and by local responses. The fields of exchange.resp are offsets into upstreamBuf, so they are
 //     valid only until the body is relayed. Unless the request body is being streamed, both buffers
-//     and ajpExchange.in are returned to their pool while the request waits for its response.
+//     and ajpTransport.in are returned to their pool while the request waits for its response.
 //   - An exchange belongs to one goroutine at a time. The exception is the bodyPump, which must be stopped
 //     before a buffer or connection is released.
 //

@@ -7,12 +7,10 @@ import (
 	"github.com/quorate/quorate/internal/base/panics"
 	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/proxy/forwarded"
-	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/internal/auth"
 	"github.com/quorate/quorate/proxy/internal/local"
 	"github.com/quorate/quorate/proxy/internal/parking"
-	"github.com/quorate/quorate/proxy/internal/tunnel"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -51,10 +49,10 @@ type exchange struct {
 	upstreamBuf    []byte // bytes received from the worker
 	upstreamBufLen int
 	resp           http1.Response
-	chunks         http1.Chunked // decodes a chunked response
-	out            []byte        // pending output: first for the worker, then for the client
-	buffers        *ioBuffers    // the pooled memory behind upstreamBuf and out
-	matched        route.Matched // the rules that match the request
+	http1          http1Transport // the transport for an HTTP/1.1 worker
+	out            []byte         // pending output: first for the worker, then for the client
+	buffers        *ioBuffers     // the pooled memory behind upstreamBuf and out
+	matched        route.Matched  // the rules that match the request
 	response       responseWriter
 	cookies        []string // storage for facts.Cookies
 	scratch        []byte   // storage for strings in the facts field that cannot point into req.buf
@@ -64,31 +62,17 @@ type exchange struct {
 // assignment, so nothing in it can leak into the next request. A new field belongs here unless it
 // has to keep memory across requests.
 type requestState struct {
-	origin    forwarded.Origin
-	facts     route.Request
-	upgrade   string // the protocol to upgrade to; "" for an ordinary request
-	login     auth.Login
-	timing    timing
-	result    result
-	client    clientState
-	badPath   route.Reason // why the request target is refused, or route.None
-	streaming bool         // the worker's connection is detached from its pool; see beginStream
-
-	retries         int            // retries that count towards Maxattempts
-	failedDials     int            // failed dials, which do not count as retries
-	firstFailedDial time.Time      // the time of the first failed dial
-	dialling        *health.Worker // the worker most recently dialled
-	dialStart       time.Time      // when that dial started
-	pingTimedOut    *upstream      // the upstream whose CPING last timed out
-	lastErr         *attemptError  // the previous attempt's error; points to errStorage
-	errStorage      attemptError   // avoids allocating an attemptError
-
-	upstreamConn *workerConn // the worker connection in use
-	upstream     *upstream
-
-	attempt  attempt   // the current attempt on a worker
-	trip     roundTrip // that attempt's current use of a connection
-	tunnel   *tunnel.Tunnel
+	origin   forwarded.Origin
+	facts    route.Request
+	upgrade  string // the protocol to upgrade to; "" for an ordinary request
+	login    auth.Login
+	timing   timing
+	result   result
+	client   clientState
+	badPath  route.Reason // why the request target is refused, or route.None
+	dispatch dispatch     // the selection of workers
+	attempt  attempt      // the current attempt on a worker
+	trip     roundTrip    // that attempt's current use of a connection
 	resumeAt resumePoint
 }
 
@@ -142,7 +126,7 @@ func (p *Proxy) newExchange() *exchange {
 	x.h1.x, x.body.x, x.pump.x, x.response.x = x, x, x, x
 	x.pump.done = make(chan struct{}, 1)
 	x.gone = func() bool { return x.downstream.disconnected() || p.isAborting() }
-	x.goneWhileDialling = func() bool { x.dialling.SlowDial(x.dialStart); return x.gone() }
+	x.goneWhileDialling = func() bool { x.attempt.target.health.SlowDial(x.attempt.dialStart); return x.gone() }
 	x.pump.goRun = x.pump.run
 	x.reset()
 	return x
@@ -173,7 +157,7 @@ func (x *exchange) reset() {
 	x.response.reset()
 	x.releaseBuffers()
 	x.body.releaseSlowUpload()
-	x.requestState = requestState{timing: timing{connecting: -1, firstByte: -1}}
+	x.requestState = requestState{timing: timing{connecting: -1, firstByte: -1}, dispatch: dispatch{x: x}, attempt: attempt{x: x}}
 	x.req.reset()
 	x.body.reset()
 	x.matched.Reset()
@@ -186,7 +170,7 @@ func (x *exchange) reset() {
 // separately from exchanges, so that a request that is waiting does not tie them up.
 type ioBuffers struct {
 	up, out []byte
-	ajp     []byte        // the memory of ajpExchange.in; allocated on first use
+	ajp     []byte        // the memory of ajpTransport.in; allocated on first use
 	fields  []http1.Field // the memory of exchange.resp.Fields
 
 	record record // kept here, because it is large and a parked request does not need it
@@ -203,14 +187,6 @@ func (x *exchange) acquireBuffers() {
 		x.upstreamBuf, x.out, x.resp.Fields = x.buffers.up, x.buffers.out[:0], x.buffers.fields[:0]
 	}
 }
-
-// Take and Give implement wire.Buffers for the response of an HTTP worker.
-func (x *exchange) Take() []byte {
-	x.acquireBuffers()
-	return x.upstreamBuf
-}
-
-func (x *exchange) Give() { x.releaseBuffers() }
 
 func (x *exchange) releaseBuffers() {
 	if x.upstreamBuf == nil {
@@ -238,7 +214,7 @@ func (x *exchange) serve() {
 		x.response.writeLocal(refuseBody(err))
 	} else {
 		x.facts.PartialBody = x.body.present && !x.body.complete
-		x.p.tryWorkers(x)
+		x.dispatch.tryWorkers()
 	}
 }
 
@@ -266,7 +242,7 @@ func (x *exchange) recoverPanic() {
 	panics.Report(x.p.log, panics.Proxy, e, "request", x.req.id)
 	x.resumeAt = notParked
 	x.pump.stop()
-	x.releaseConn(false, 0)
+	x.trip.release(false, 0)
 	x.attempt.end()
 	if x.result.status == 0 {
 		x.response.writeLocal(&local.Response{Status: 500, Message: "An internal error occurred in the load balancer.", Close: true})
@@ -317,4 +293,11 @@ func (x *exchange) fillRouteFacts() {
 func (x *exchange) templateValues() ruletext.Values {
 	o := &x.origin
 	return ruletext.Values{ClientIP: o.Address, Scheme: o.Scheme(), Host: forwarded.HostOf(o.Host), RequestID: x.req.id}
+}
+
+// clientGone reports whether the client has disconnected. For HTTP/1 it returns false during the
+// first 250 ms of a request, because a client can half-close its connection and still read a quick
+// response.
+func (x *exchange) clientGone() bool {
+	return (x.downstream.multiplexed() || time.Since(x.timing.start) >= minPollInterval) && x.gone()
 }

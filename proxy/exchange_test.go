@@ -15,7 +15,7 @@ func TestExchangeFieldsOutsideRequestStateAreListed(t *testing.T) {
 		setAtCreation    = "p shard gone goneWhileDialling "
 		setByConnection  = "tuning l downstream h1 h2 peer pinned "
 		emptiedByReset   = "requestState req body matched cookies response upstreamBuf upstreamBufLen out buffers "
-		writtenBeforeUse = "spot pump resp chunks scratch"
+		writtenBeforeUse = "spot pump resp http1 scratch"
 	)
 	listed := strings.Fields(setAtCreation + setByConnection + emptiedByReset + writtenBeforeUse)
 	typ := reflect.TypeFor[exchange]()
@@ -48,6 +48,7 @@ func TestExchangeResetClearsRequestValues(t *testing.T) {
 	x.acquireBuffers()
 	x.reset()
 
+	fresh.dispatch.x, fresh.attempt.x = x, x
 	if !reflect.DeepEqual(x.requestState, fresh.requestState) {
 		t.Errorf("requestState is %+v, want %+v", x.requestState, fresh.requestState)
 	}

@@ -140,7 +140,7 @@ func (x *exchange) canForward(d route.Decision) bool {
 		x.reportRefusedPath(d.Why)
 		return true
 	}
-	if x.upgrade != "" && d.Node.Record().Config.Type == "ajp" && x.tuning.upstream.Upgrade.Connectors[d.Node.Route] == "" {
+	if x.upgrade != "" && !protocolOf(&d.Node.Record().Config).canUpgrade && x.tuning.upstream.Upgrade.Connectors[d.Node.Route] == "" {
 		x.reportRestriction(restrictConnector, d.Node.Route)
 	}
 	// Start at 1 for Host. The headers that quorate adds depend on the worker's protocol, and are

@@ -39,7 +39,7 @@ type streamSet struct {
 }
 
 // each calls f for every stream. The stream's request keeps running, so f can read only x.timing.start,
-// x.peer.Socket and x.tunnel.
+// x.peer.Socket and x.trip.tunnel.
 func (s *streamSet) each(f func(x *exchange)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -50,11 +50,12 @@ func (s *streamSet) each(f func(x *exchange)) {
 
 // beginStream registers a stream, and frees the pool slot of the worker's connection for other
 // requests.
-func (x *exchange) beginStream() {
-	x.streaming = true
-	x.upstream.node.AddStreams(1)
-	x.upstream.pool.Detach(x.upstreamConn)
-	if x.tunnel != nil {
+func (w *roundTrip) beginStream() {
+	x := w.x
+	w.streaming = true
+	w.u.node.AddStreams(1)
+	w.u.pool.Detach(w.c)
+	if w.tunnel != nil {
 		x.p.stats.upgraded.Add(1)
 	}
 	s := &x.p.streams
@@ -64,19 +65,20 @@ func (x *exchange) beginStream() {
 }
 
 // endStream undoes beginStream. Call it before the worker's connection is released.
-func (x *exchange) endStream() {
-	if !x.streaming {
+func (w *roundTrip) endStream() {
+	if !w.streaming {
 		return
 	}
-	x.streaming = false
-	x.upstream.node.AddStreams(-1)
+	x := w.x
+	w.streaming = false
+	w.u.node.AddStreams(-1)
 	s := &x.p.streams
 	s.mu.Lock()
 	delete(s.open, x)
 	s.mu.Unlock()
-	if x.tunnel != nil {
+	if w.tunnel != nil {
 		x.p.stats.upgraded.Add(-1)
-		x.tunnel.Release()
+		w.tunnel.Release()
 	}
 }
 
@@ -91,8 +93,8 @@ func (p *Proxy) closeDueStreams() {
 	p.streams.each(func(x *exchange) {
 		switch {
 		case !p.streamMustClose(x):
-		case x.tunnel != nil:
-			x.tunnel.GoAway()
+		case x.trip.tunnel != nil:
+			x.trip.tunnel.GoAway()
 		default:
 			x.spot.Wake() // the request then calls eventStreamMustClose
 		}
@@ -102,8 +104,8 @@ func (p *Proxy) closeDueStreams() {
 // abortTunnels aborts every open tunnel.
 func (p *Proxy) abortTunnels() {
 	p.streams.each(func(x *exchange) {
-		if x.tunnel != nil {
-			x.tunnel.Shutdown()
+		if x.trip.tunnel != nil {
+			x.trip.tunnel.Shutdown()
 		}
 	})
 }
@@ -116,6 +118,7 @@ func (p *Proxy) streamMustClose(x *exchange) bool {
 // eventStreamMustClose reports whether the response is an event stream that a shutdown has to close. That
 // applies only to GET: an EventSource discards an incomplete event and reconnects, whereas a stream in
 // response to a POST is a finite result that the client cannot resume.
-func (x *exchange) eventStreamMustClose() bool {
-	return x.streaming && x.req.method == "GET" && x.p.streamMustClose(x)
+func (w *roundTrip) eventStreamMustClose() bool {
+	x := w.x
+	return w.streaming && x.req.method == "GET" && x.p.streamMustClose(x)
 }

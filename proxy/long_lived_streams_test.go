@@ -205,7 +205,7 @@ func TestDrainClosesWebSocketAtFrameBoundary(t *testing.T) {
 			drained := startDrain(t, r)
 			testenv.Eventually(t, "the tunnel is told to close", func() bool {
 				told := false
-				r.streams.each(func(x *exchange) { told = x.tunnel.GoingAway() })
+				r.streams.each(func(x *exchange) { told = x.trip.tunnel.GoingAway() })
 				return told
 			})
 			resume <- true

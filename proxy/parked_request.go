@@ -47,8 +47,8 @@ func (w *roundTrip) tryParking() error {
 func (x *exchange) park() {
 	var wait parking.Wait
 	if w := &x.trip; x.resumeAt != atTunnelEnd { // a tunnel wakes its request when it ends
+		w.transport.suspend()
 		x.releaseBuffers()
-		w.headerLen, w.used = 0, 0
 		x.shrinkClientBuf()
 		wait = parking.Wait{Input: w.c.Conn, Peer: x.downstream.source(), Until: parking.Earliest(w.since.Add(w.timeout), x.timing.deadline)}
 		if !x.client.halfClosedSince.IsZero() {
@@ -66,25 +66,26 @@ type parkedRequest exchange
 
 func (r *parkedRequest) Run() {
 	x := (*exchange)(r)
-	x.p.resumeRequest(x)
+	x.resume()
 	x.downstream.afterResume()
 }
 
-// resumeRequest is the counterpart of serve for a parked request.
-func (p *Proxy) resumeRequest(x *exchange) {
+// resume is the counterpart of serve for a parked request.
+func (x *exchange) resume() {
 	defer x.finishUnlessParking()
 	defer x.recoverPanic()
-	f := p.resumeRoundTrip(x)
-	if x.shouldResend(f) {
-		f = p.sendToWorker(x, x.trip.u)
+	f := x.attempt.resume()
+	if x.attempt.shouldResend(f) {
+		f = x.attempt.sendToWorker(x.trip.u)
 	}
-	if p.endAttempt(x, f) {
-		p.tryWorkers(x)
+	if x.dispatch.endAttempt(f) {
+		x.dispatch.tryWorkers()
 	}
 }
 
-// resumeRoundTrip continues sendOnConn from the point at which the request was parked.
-func (p *Proxy) resumeRoundTrip(x *exchange) *attemptError {
+// resume continues sendOnConn from the point at which the request was parked.
+func (a *attempt) resume() *attemptError {
+	x := a.x
 	at, w := x.resumeAt, &x.trip
 	x.resumeAt, w.quiet = notParked, true
 	if at == atTunnelEnd {
@@ -92,18 +93,10 @@ func (p *Proxy) resumeRoundTrip(x *exchange) *attemptError {
 		return nil
 	}
 	x.acquireBuffers()
-	var k *ajpExchange
-	if w.u.ajp {
-		k = p.getAJPExchange(x)
-		defer p.putAJPExchange(k)
+	if at == atResponseBody {
+		return a.completeResponse(w.transport.relayBody())
 	}
-	switch {
-	case at == atResponseBody:
-		return p.completeResponse(x, k, p.relayBody(x, w, k))
-	case k != nil:
-		return p.handleResponse(x, k, k.readResponse())
-	}
-	return p.handleResponse(x, nil, w.readResponse())
+	return a.handleResponse(w.transport.readResponse())
 }
 
 // shrinkClientBuf replaces req.buf with a copy of what is still needed: the request headers, for

@@ -55,18 +55,6 @@ func (s *workerSet) poolTimedOut(t *target) {
 	s.observeSaturation(t, true, time.Now())
 }
 
-// hasCapacityElsewhere is called when a request has timed out waiting for a connection to d's
-// worker. It reports whether the request is not bound to that worker and another worker has a free
-// connection.
-func (p *Proxy) hasCapacityElsewhere(x *exchange, d *route.Decision) bool {
-	if d.Sticky || d.Node == x.facts.Prefer {
-		return false
-	}
-	x.facts.Avoid(d.Node)
-	next := route.Decide(p.table.Load(), &x.facts)
-	return next.Node != nil && !next.Node.Full(x.facts.MaxConnections)
-}
-
 // SaturatedPool identifies a worker whose connection pool on this replica is full, or recently was.
 type SaturatedPool struct {
 	Worker fsm.JVMRoute

@@ -50,10 +50,9 @@ type Proxy struct {
 	observers    []observer
 	restrictions restrictionReports
 
-	exchanges    sync.Pool // reusable *exchange values
-	ajpExchanges sync.Pool
-	goroutines   *goroutines.Pool
-	parking      *parking.Lot
+	exchanges  sync.Pool // reusable *exchange values
+	goroutines *goroutines.Pool
+	parking    *parking.Lot
 }
 
 // New returns a Proxy with an empty routing table, which Reset and Apply fill. It starts no
@@ -94,7 +93,6 @@ func New(c Config) (*Proxy, error) {
 	p.observers = p.newObservers()
 	p.auth = auth.New(c.Files, c.Log)
 	p.exchanges.New = func() any { return p.newExchange() }
-	p.ajpExchanges.New = func() any { return new(ajpExchange) }
 	p.loadClusterName()
 	p.table.Store(TableOf(fsm.New()))
 	for _, l := range c.Listeners {

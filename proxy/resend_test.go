@@ -95,7 +95,7 @@ func runClosing(t *testing.T, protocol string, ends int, held chan struct{}) (*r
 	r.register("w1", w, func(n *fsm.NodeConfig) { n.Type = "https" })
 	node := r.workers.targetOf("w1")
 	u := r.workers.newUpstream(node.node.Record().Config, node)
-	u.ajp = protocol == "ajp"
+	u.protocol = protocols[protocol]
 	u.seen.Store(node.node.Record())
 	node.current.Store(u)
 	return r, w, l

@@ -158,7 +158,7 @@ func (w *responseWriter) abort(by string, err error) bool {
 	}
 	if unsent := w.stopCompressing(); by == "worker" && (unsent || x.downstream.withdraw()) {
 		x.result.status, x.result.sent = 0, 0
-		x.recordFailure(attemptError{kind: failedResponse, err: err})
+		x.attempt.fail(attemptError{kind: failedResponse, err: err})
 		return false
 	}
 	x.p.log.Debug("response aborted", "request", x.req.id, "by", by, "error", err)

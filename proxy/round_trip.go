@@ -4,29 +4,29 @@ import (
 	"errors"
 	"io"
 	"os"
-	"strings"
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/internal/tunnel"
 	"github.com/quorate/quorate/proxy/wire"
 )
 
-// A roundTrip is the state of one request on one worker connection.
+// A roundTrip is the state of one request on one worker connection. It has what all transports
+// need: timeouts, waiting, and the classification of errors.
 type roundTrip struct {
 	x         *exchange
 	u         *upstream
 	c         *workerConn
+	transport transport     // nil once c has been released
 	timeout   time.Duration // the longest wait for data from the worker
 	began     time.Time
-	headerLen int   // the length of the response headers in x.upstreamBuf
-	used      int   // the bytes of x.upstreamBuf consumed by the response
-	left      int64 // the response body bytes that are still expected, if their number is known
-	expecting bool  // the client is waiting for 100 Continue
-	ajpState
+	headerLen int            // the length of the response headers in x.upstreamBuf
+	left      int64          // the response body bytes that are still expected, if their number is known
+	streaming bool           // the connection is detached from its pool; see beginStream
+	tunnel    *tunnel.Tunnel // set after a 101 response
 
 	since time.Time // the start of the current wait for the worker; zero between two waits for the body
 	// quiet is set if the worker has been silent for a poll interval. Reads then do not block, so that
@@ -34,42 +34,30 @@ type roundTrip struct {
 	quiet bool
 }
 
-// sendRequest sends the request and reads the response headers into x.resp. If it fails, the caller
-// must stop the pump and close the connection.
-func (w *roundTrip) sendRequest() *attemptError {
-	x, c, b := w.x, w.c, &w.x.body
-	x.upstreamBufLen = 0
-	expecting := x.body.expectsContinue()
-	w.began = x.timing.now()
-	var n int
-	if b.isBuffered() {
-		x.out = x.body.appendBuffered(x.out)
-		var f *attemptError
-		if n, f = w.writeAndAwait(x); f != nil {
-			return f
-		}
-	} else {
-		if c.Stale() {
-			return w.notSent(wire.ErrStale)
-		}
-		if !expecting {
-			x.out = x.body.appendBuffered(x.out)
-		}
-		if wrote, err := c.Write(x.out); err != nil {
-			if wrote == 0 && !b.taken {
-				return w.notSent(err)
-			}
-			return w.closedBeforeResponse(err, expecting)
-		}
-		if !expecting {
-			b.start, b.taken = b.end, true
-			x.pump.start(c)
-		}
+// release returns the connection to its pool, or closes it if it is not reusable. The arguments are
+// the results of transport.finish. It does nothing if no connection is in use.
+func (w *roundTrip) release(reusable bool, keepAlive int) {
+	if w.transport == nil {
+		return
 	}
-	x.upstreamBufLen = n
-	w.since, w.expecting = w.began, expecting
-	return w.readResponse()
+	w.transport.close()
+	w.transport = nil
+	x := w.x
+	x.spot.Leave()
+	w.endStream()
+	switch {
+	case reusable && w.c.Private:
+		x.pinned.pin(pinnedConn{w.u, w.c, x.origin.Address}, keepAlive)
+	case reusable:
+		w.u.pool.Put(w.c, keepAlive)
+	default:
+		// Reset the connection after an incomplete body: a worker that is not reading would not see
+		// a FIN queued behind the data.
+		w.u.pool.Drop(w.c, x.body.truncated)
+	}
 }
+
+func (w *roundTrip) fail(f attemptError) *attemptError { return w.x.attempt.fail(f) }
 
 // writeAndAwait sends x.out, and reads the start of the response into a buffer from b. It returns 0
 // and no error if the worker is silent for a poll interval.
@@ -81,7 +69,7 @@ func (w *roundTrip) writeAndAwait(b wire.Buffers) (n int, f *attemptError) {
 	var wrote int
 	var err error
 	for now := w.began; ; now = time.Now() {
-		x.setUpstreamDeadline(w.c, now, w.began.Add(w.timeout))
+		w.setDeadline(now, w.began.Add(w.timeout))
 		wrote, n, err = w.c.WriteReadIdle(x.out, b)
 		// Try again if the deadline expired before anything was written, which can happen on a busy
 		// host.
@@ -136,21 +124,22 @@ func closedWithUnreadData(c *workerConn, err error) bool {
 // closedBeforeResponse returns the error for a connection that failed before any response byte.
 func (w *roundTrip) closedBeforeResponse(err error, untouched bool) *attemptError {
 	if w.x.clientGone() {
-		return w.x.recordFailure(attemptError{kind: failedClientGone, err: err})
+		return w.fail(attemptError{kind: failedClientGone, err: err})
 	}
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		return w.x.recordFailure(attemptError{kind: failedTimeout, err: errResponseTimeout})
+		return w.fail(attemptError{kind: failedTimeout, err: errResponseTimeout})
 	}
 	unread := closedWithUnreadData(w.c, err)
 	if err == io.EOF || err == errTruncated {
 		err = errClosedBeforeResponse
 	}
-	return w.x.recordFailure(attemptError{kind: failedClosed, bodyIntact: untouched, unread: unread, err: err})
+	return w.fail(attemptError{kind: failedClosed, bodyIntact: untouched, unread: unread, err: err})
 }
 
-// setUpstreamDeadline sets the read deadline of c to the earliest of three times: the next poll,
+// setDeadline sets the connection's read deadline to the earliest of three times: the next poll,
 // the deadline argument, and the expiry of max_request_time.
-func (x *exchange) setUpstreamDeadline(c *workerConn, now, deadline time.Time) {
+func (w *roundTrip) setDeadline(now, deadline time.Time) {
+	x, c := w.x, w.c
 	if !x.timing.deadline.IsZero() && x.timing.deadline.Before(deadline) {
 		deadline = x.timing.deadline
 	}
@@ -167,156 +156,19 @@ func (w *roundTrip) readInterval(to []byte, now, deadline time.Time) (int, error
 	if w.quiet {
 		return w.c.TryRead(to)
 	}
-	w.x.setUpstreamDeadline(w.c, now, deadline)
+	w.setDeadline(now, deadline)
 	return w.c.Read(to)
-}
-
-// readResponse reads until the headers of the final response have arrived, and forwards any 1xx
-// responses.
-func (w *roundTrip) readResponse() *attemptError {
-	x, c := w.x, w.c
-	for {
-		x.resp.Reset()
-		x.resp.Head = x.req.method == "HEAD"
-		head, err := w.readHeaders()
-		if err != nil {
-			return w.classifyWaitError(err)
-		}
-		if x.timing.firstByte < 0 {
-			x.timing.firstByte = time.Since(w.began)
-		}
-		r := &x.resp
-		if r.Status >= 200 || r.Status == 101 {
-			if r.Status == 101 {
-				if err := x.validateUpgrade(); err != nil {
-					return x.recordFailure(attemptError{kind: failedResponse, err: err})
-				}
-			}
-			w.headerLen = head
-			if kind, _ := r.Body(); kind == http1.ByLength || kind == http1.ByChunks {
-				return w.awaitFirstBodyBytes()
-			}
-			return nil
-		}
-		switch {
-		case r.Status != 100:
-			if err := x.downstream.writeInformational(r, x.upstreamBuf); err != nil {
-				return x.recordFailure(attemptError{kind: failedClientGone, err: err})
-			}
-		case w.expecting:
-			if err := x.downstream.writeInformational(r, x.upstreamBuf); err != nil {
-				return x.recordFailure(attemptError{kind: failedClientGone, err: err})
-			}
-			w.expecting = false
-			x.pump.start(c)
-		}
-		x.upstreamBufLen = copy(x.upstreamBuf, x.upstreamBuf[head:x.upstreamBufLen])
-		// Any number of 1xx responses can follow (RFC 9110, section 15.2). If a worker sends them
-		// continuously, no read ever times out, so the client and the time limits are also checked
-		// here.
-		if time.Since(w.began) >= minPollInterval {
-			w.since = time.Now()
-			if err := w.checkProgress(); err != nil {
-				return w.classifyWaitError(err)
-			}
-		}
-	}
-}
-
-// awaitFirstBodyBytes briefly holds back the response headers until body bytes arrive, so that both
-// are sent together. If the worker dies in between, the client has received nothing, and the
-// request can still be retried. There is no wait during an upload, because a worker that rejects it
-// may send only headers.
-func (w *roundTrip) awaitFirstBodyBytes() *attemptError {
-	x := w.x
-	if x.upstreamBufLen > w.headerLen || x.upstreamBufLen == len(x.upstreamBuf) || x.pump.uploading() {
-		return nil
-	}
-	n, err := w.readBriefly(x.upstreamBuf[x.upstreamBufLen:])
-	x.upstreamBufLen += n
-	if err != nil {
-		return w.closedBeforeResponse(err, !x.body.present)
-	}
-	return nil
 }
 
 // readBriefly reads what the worker sends within firstBodyBytesWait. A timeout is not an error.
 func (w *roundTrip) readBriefly(to []byte) (int, error) {
 	now := time.Now()
-	w.x.setUpstreamDeadline(w.c, now, now.Add(firstBodyBytesWait))
+	w.setDeadline(now, now.Add(firstBodyBytesWait))
 	n, err := w.c.Read(to)
 	if n > 0 || errors.Is(err, os.ErrDeadlineExceeded) {
 		return n, nil
 	}
 	return 0, err
-}
-
-// readHeaders reads and parses one response header section, and returns its length.
-func (w *roundTrip) readHeaders() (int, error) {
-	x := w.x
-	limits := http1.Limits{Line: w.u.maxHeaderBytes, Header: w.u.maxHeaderBytes}
-	for {
-		if x.upstreamBufLen > 0 {
-			head, err := x.resp.Parse(x.upstreamBuf[:x.upstreamBufLen], limits)
-			if err != nil {
-				return 0, err
-			}
-			if head > 0 {
-				return head, nil
-			}
-			if x.upstreamBufLen == len(x.upstreamBuf) {
-				if x.upstreamBufLen >= w.u.maxHeaderBytes+bufferSize {
-					return 0, errResponseHeadersTooLarge
-				}
-				x.growUpstreamBuf()
-			}
-		}
-		deadline := w.since.Add(w.timeout)
-		if w.expecting {
-			deadline = w.began.Add(continueTimeout)
-		}
-		n, err := w.readInterval(x.upstreamBuf[x.upstreamBufLen:], time.Now(), deadline)
-		w.quiet = false
-		x.upstreamBufLen += n
-		switch {
-		case n > 0:
-			w.since = time.Now()
-		case !errors.Is(err, os.ErrDeadlineExceeded):
-			return 0, err
-		default:
-			if err = w.checkProgress(); err == nil && x.upstreamBufLen == 0 && !w.expecting {
-				err = w.tryParking()
-			}
-			if err != nil {
-				return 0, err
-			}
-		}
-	}
-}
-
-// checkProgress runs after each poll interval without data from the worker. It returns an error if
-// the client has disconnected, the upload has failed or a timeout has expired. After
-// continueTimeout it sends 100 Continue on the worker's behalf and starts the upload.
-func (w *roundTrip) checkProgress() error {
-	x, now := w.x, time.Now()
-	if m := &x.pump; m.conn != nil {
-		if m.ended.Load() && m.clientErr != nil {
-			return m.clientErr
-		}
-		if at := time.Unix(0, m.progress.Load()); at.After(w.since) {
-			w.since = at
-		}
-	}
-	err := w.checkAbort(now, w.since, w.timeout)
-	if !w.expecting || now.Sub(w.began) < continueTimeout || err != nil && err != errResponseTimeout {
-		return err
-	}
-	w.expecting, w.since = false, now
-	if x.downstream.writeContinue() != nil {
-		return errClientGone
-	}
-	x.pump.start(w.c)
-	return nil
 }
 
 // classifyWaitError converts an error from waiting for the response headers into an attemptError.
@@ -343,27 +195,92 @@ func (w *roundTrip) classifyWaitError(err error) *attemptError {
 			return w.closedBeforeResponse(err, !x.body.present)
 		}
 	}
-	return x.recordFailure(f)
+	return w.fail(f)
 }
 
-// growUpstreamBuf doubles upstreamBuf to fit larger response headers.
-func (x *exchange) growUpstreamBuf() {
-	grown := make([]byte, 2*len(x.upstreamBuf))
-	copy(grown, x.upstreamBuf[:x.upstreamBufLen])
-	x.upstreamBuf = grown
+// read waits for data from the worker, and checks for timeouts and client disconnects meanwhile. It
+// returns errTruncated at EOF. If mayPark is true, because the caller has no data buffered, it returns
+// errParking instead of waiting longer than a poll interval.
+func (w *roundTrip) read(to []byte, mayPark bool) (int, error) {
+	x, now := w.x, time.Now()
+	if w.since.IsZero() {
+		w.since = now
+	}
+	for ; ; now = time.Now() {
+		if x.timing.expired(now) {
+			return 0, errRequestTimeout
+		}
+		if w.eventStreamMustClose() {
+			return 0, errStreamClosed
+		}
+		n, err := w.readFromWorker(to, now)
+		switch {
+		case n > 0:
+			// After a heartbeat, the next wait will probably be long too.
+			w.since, w.quiet = time.Time{}, w.quiet && now.Sub(w.since) >= minPollInterval
+			return n, nil
+		case err == io.EOF:
+			return 0, errTruncated
+		case !errors.Is(err, os.ErrDeadlineExceeded):
+			return 0, err
+		}
+		w.quiet = false
+		if err = w.checkBodyProgress(w.since); err == nil && mayPark {
+			err = w.tryParking()
+		}
+		if err != nil {
+			return 0, err
+		}
+	}
 }
 
-// validateUpgrade returns an error unless the 101 response switches to the requested protocol.
-func (x *exchange) validateUpgrade() error {
-	switch to := bytesconv.UnsafeString(x.resp.Upgrade.Of(x.upstreamBuf)); {
-	case x.upgrade == "":
-		return errors.New("status 101 for a request without an Upgrade header")
-	case !x.resp.ConnUpgrade:
-		return errors.New("status 101 without Connection: Upgrade")
-	case to == "":
-		return errors.New("status 101 with a missing or conflicting Upgrade header")
-	case !strings.EqualFold(to, x.upgrade):
-		return errors.New("status 101 with an Upgrade header that does not match the request")
+// readFromWorker is readInterval for the response body. If the worker
+// pauses, it first sends the output that compression holds back.
+func (w *roundTrip) readFromWorker(to []byte, now time.Time) (int, error) {
+	x, c := w.x, w.c
+	if due := x.response.compression.FlushAt(); !due.IsZero() {
+		if now.Before(due) {
+			w.setDeadline(now, due)
+			if n, err := c.Read(to); n > 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
+				return n, err
+			}
+		}
+		if x.response.compression.Flush() != nil {
+			return 0, errClientGone
+		}
+		now = time.Now()
+	}
+	return w.readInterval(to, now, w.since.Add(w.timeout))
+}
+
+// checkBodyProgress runs after each poll interval without response body data. It returns an error
+// if the wait should end.
+func (w *roundTrip) checkBodyProgress(since time.Time) error {
+	now, m := time.Now(), &w.x.pump
+	if m.conn != nil && m.ended.Load() && m.clientErr != nil {
+		if m.clientErr == errClientGone {
+			return errClientGone
+		}
+		w.c.Resume() // a failed upload interrupted this read, but the response continues
+	}
+	return w.checkAbort(now, since, w.timeout)
+}
+
+// checkAbort returns the reason to stop waiting for the worker, or nil to keep waiting. The since
+// argument is the time of the last progress.
+func (w *roundTrip) checkAbort(now, since time.Time, timeout time.Duration) error {
+	x := w.x
+	switch {
+	case x.p.isAborting():
+		return errAborted
+	case !x.pump.watchesClient() && x.downstream.disconnected():
+		return errClientGone
+	case x.timing.expired(now):
+		return errRequestTimeout
+	case now.Sub(since) >= timeout:
+		return errResponseTimeout
+	case w.c.Lost(w.u.hostTimeout):
+		return errHostUnreachable
 	}
 	return nil
 }

@@ -8,9 +8,6 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// isSupportedType reports whether the proxy can forward to a worker of the given connector type.
-func isSupportedType(typ string) bool { return typ == "http" || typ == "https" || typ == "ajp" }
-
 // TableOf compiles the routing table that a Proxy would use in state s. It serves queries about
 // historical states.
 func TableOf(s *fsm.State) *route.Table {

@@ -12,7 +12,8 @@ import (
 )
 
 // recordSession counts the request's session for drains. x.resp must hold the response headers.
-func (x *exchange) recordSession(d *route.Decision) {
+func (a *attempt) recordSession(d *route.Decision) {
+	x := a.x
 	if !d.Context.TracksSessions() {
 		return
 	}

@@ -46,9 +46,9 @@ func (w *roundTrip) runTunnel() {
 	client, tcp := x.downstream.switchProtocols(&x.resp, x.response.rewrite(&x.resp, x.upstreamBuf, w.u))
 	tcp.SetKeepAlive(true) // detects a client that has vanished
 	settings, first := &x.tuning.upstream.Upgrade, x.upstreamBuf[w.headerLen:x.upstreamBufLen]
-	x.tunnel = x.p.streams.tunnels.New(tunnel.Config{Client: client, Worker: w.c.Conn, WebSocket: strings.EqualFold(x.upgrade, "websocket"), Request: &x.spot,
+	w.tunnel = x.p.streams.tunnels.New(tunnel.Config{Client: client, Worker: w.c.Conn, WebSocket: strings.EqualFold(x.upgrade, "websocket"), Request: &x.spot,
 		IdleTimeout: settings.IdleTimeout, HalfClosedTimeout: settings.HalfClosedTimeout, HostTimeout: w.u.hostTimeout}, first)
-	x.beginStream()
+	w.beginStream()
 	x.out = append(x.out, first...)
 	x.result.sent += int64(len(first))
 	if _, err := client.Write(x.out); err != nil {
@@ -60,29 +60,29 @@ func (w *roundTrip) runTunnel() {
 		}
 	}
 	if x.result.closedBy != "" || x.p.isAborting() {
-		x.releaseConn(false, 0)
+		w.release(false, 0)
 		return
 	}
 	x.req.buffered = x.body.raw
 	x.releaseBuffers()
 	x.shrinkClientBuf()
 	if x.p.streamMustClose(x) {
-		x.tunnel.GoAway()
+		w.tunnel.GoAway()
 	}
-	x.tunnel.Start(x.req.id)
+	w.tunnel.Start(x.req.id)
 	w.awaitTunnelEnd()
 }
 
 // awaitTunnelEnd completes the request if its tunnel has ended, and otherwise parks it.
 func (w *roundTrip) awaitTunnelEnd() {
 	x := w.x
-	if x.tunnel.Running() {
+	if w.tunnel.Running() {
 		x.resumeAt = atTunnelEnd
 		return
 	}
-	sent, received, closedBy, cause := x.tunnel.Result()
+	sent, received, closedBy, cause := w.tunnel.Result()
 	x.result.sent += sent
 	x.body.total += received
 	x.result.closedBy, x.result.cause = closedBy, cause
-	x.releaseConn(false, 0)
+	w.release(false, 0)
 }

@@ -27,10 +27,10 @@ type upstream struct {
 	timeout            time.Duration // the longest wait for response data
 	hostTimeout        time.Duration // the host is unreachable if data stays unacknowledged this long
 	maxHeaderBytes     int           // the limit on response headers
-	ajp                bool
+	protocol           *protocol
 	sni                bool      // the TLS server name follows each request's Host header
-	upgrades           *upstream // an AJP worker's HTTP connector for upgrades, if any
-	isUpgradeConnector bool      // this upstream is the upgrade connector of an AJP worker
+	upgrades           *upstream // the worker's HTTP connector for upgrades, if its protocol has none
+	isUpgradeConnector bool      // this upstream is such a connector
 
 	excessBodyLogged atomic.Int64 // when logExcessBody last logged, in Unix seconds
 }
@@ -40,6 +40,7 @@ func (s *workerSet) newUpstream(c fsm.NodeConfig, t *target) *upstream {
 	u := &upstream{
 		node:           t.node,
 		config:         c,
+		protocol:       protocolOf(&c),
 		address:        health.Address(c.Host, c.Port),
 		timeout:        conf.responseTimeout(&c),
 		hostTimeout:    defaultHostTimeout,
@@ -78,14 +79,11 @@ func (s *workerSet) newUpstream(c fsm.NodeConfig, t *target) *upstream {
 		pc.TLS = s.settings().TLS.forWorker(c.Host, t.node.DeclaresHost)
 		u.sni = conf.TLS.ServerName == ""
 	}
-	if c.Type == "ajp" {
-		u.ajp = true
-		pc.DefaultIdle = ajpIdleTimeout
-		if beside, ok := conf.connectors[t.node.Route]; ok {
-			c.Type, c.Host, c.Port = beside.Type, beside.Host, beside.Port
-			u.upgrades = s.newUpstream(c, t)
-			u.upgrades.isUpgradeConnector = true
-		}
+	pc.DefaultIdle = cmp.Or(u.protocol.idleTimeout, pc.DefaultIdle)
+	if beside, ok := conf.connectors[t.node.Route]; ok && !u.protocol.canUpgrade {
+		c.Type, c.Host, c.Port = beside.Type, beside.Host, beside.Port
+		u.upgrades = s.newUpstream(c, t)
+		u.upgrades.isUpgradeConnector = true
 	}
 	u.pool = pool.New(pc)
 	return u
@@ -99,28 +97,11 @@ const defaultMaxIdle = 8
 // timeout.
 const defaultHostTimeout = 10 * time.Second
 
-// ajpIdleTimeout is the longest time that an AJP connection stays idle. AJP has no way to announce
-// a keep-alive timeout, and WildFly closes connections after 60 s.
-const ajpIdleTimeout = 50 * time.Second
-
 func (u *upstream) close() {
 	u.pool.Close()
 	if u.upgrades != nil {
 		u.upgrades.close()
 	}
-}
-
-// upstreamFor returns the upstream for the request. AJP does not support upgrades, so they go to
-// the worker's HTTP connector if one is configured.
-func (p *Proxy) upstreamFor(x *exchange, t *target) *upstream {
-	u := p.workers.upstream(t)
-	if u.upgrades != nil && x.upgrade != "" {
-		return u.upgrades
-	}
-	if u.ajp && x.upgrade != "" {
-		x.reportRestriction(restrictConnector, t.node.Route)
-	}
-	return u
 }
 
 // parseConnectors parses upstream.upgrade.connectors, which maps workers to URLs of the form

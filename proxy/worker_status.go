@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy/health"
+	"github.com/quorate/quorate/proxy/internal/apphealth"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -128,3 +129,10 @@ func (p *Proxy) Unreachable() []fsm.JVMRoute {
 	}
 	return list
 }
+
+// A HealthFinding is an application that is unhealthy on one worker.
+type HealthFinding = apphealth.Finding
+
+// HealthFindings lists the applications that this replica has found unhealthy, sorted by path. The
+// result is up to a second old and must not be modified.
+func (p *Proxy) HealthFindings() []HealthFinding { return p.workers.applications.Findings() }

@@ -9,43 +9,33 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// An attempt is the state of a request on the selected worker.
-type attempt struct {
-	decision route.Decision
-	inFlight bool // the request is counted as in flight on the worker
-	target   *target
-
-	// See Proxy.forward for the use of these fields.
-	since      time.Time // connections that were dialled before this time are old
-	closed     int       // the number of new connections that turned out to be closed
-	repeatable bool      // the request may be resent even if the worker may have processed it
-	once       bool      // the request needs a connection that the worker is not about to close
-}
-
-// end ends the in-flight count that selectWorker started.
-func (a *attempt) end() {
-	if a.inFlight {
-		a.inFlight = false
-		a.decision.End()
-	}
+// A dispatch selects a worker for a request, and another one after each failed attempt that can be
+// retried.
+type dispatch struct {
+	x               *exchange
+	retries         int           // retries that count towards Maxattempts
+	failedDials     int           // failed dials, which do not count as retries
+	firstFailedDial time.Time     // the time of the first failed dial
+	lastErr         *attemptError // the previous attempt's error
 }
 
 // tryWorkers makes attempts until the client has been sent a response or the request is parking.
-func (p *Proxy) tryWorkers(x *exchange) {
-	for p.beginAttempt(x) && p.endAttempt(x, p.forward(x)) {
+func (s *dispatch) tryWorkers() {
+	for s.beginAttempt() && s.endAttempt(s.x.attempt.forward()) {
 	}
 }
 
 // beginAttempt selects a worker. If there is none to use, it responds and returns false.
-func (p *Proxy) beginAttempt(x *exchange) bool {
+func (s *dispatch) beginAttempt() bool {
+	x := s.x
 	d := &x.attempt.decision
-	p.selectWorker(x, d)
+	s.selectWorker(d)
 	if d.Node == nil {
 		if d.Why != route.OnHold {
 			x.result.unserved = d.Path
 		}
-		if x.lastErr != nil && (d.Why == route.NoWorker || d.Why == route.Forced) {
-			p.writeAttemptError(x, x.lastErr) // no worker is left to try, so report why the last attempt failed
+		if s.lastErr != nil && (d.Why == route.NoWorker || d.Why == route.Forced) {
+			s.writeAttemptError(s.lastErr) // no worker is left to try, so report why the last attempt failed
 		} else {
 			x.response.writeLocal(refuseByDecision(x, d))
 		}
@@ -64,7 +54,8 @@ func (p *Proxy) beginAttempt(x *exchange) bool {
 
 // endAttempt records the result f of forward, and reports whether to try another worker. If not, it
 // responds to a failure.
-func (p *Proxy) endAttempt(x *exchange, f *attemptError) (retry bool) {
+func (s *dispatch) endAttempt(f *attemptError) (retry bool) {
+	x := s.x
 	if x.isParking() {
 		return false
 	}
@@ -75,19 +66,19 @@ func (p *Proxy) endAttempt(x *exchange, f *attemptError) (retry bool) {
 		if x.timing.ended.IsZero() { // a tunnel has not recorded its end time yet
 			x.timing.ended = time.Now()
 		}
-		d.Context.Ended(x.timing.ended.Sub(p.started))
+		d.Context.Ended(x.timing.ended.Sub(x.p.started))
 	case f.kind != failedDial && f.kind != failedFull: // otherwise the worker never saw the request
 		if f.isWorkerFault() {
 			d.Record(true)
 		}
-		d.Context.Ended(time.Since(p.started))
+		d.Context.Ended(time.Since(x.p.started))
 	}
 	x.attempt.end()
 	if f == nil {
 		return false
 	}
-	if !p.shouldRetry(x, d, f) {
-		p.writeAttemptError(x, f)
+	if !s.shouldRetry(d, f) {
+		s.writeAttemptError(f)
 		return false
 	}
 	x.facts.Avoid(d.Node)
@@ -96,12 +87,13 @@ func (p *Proxy) endAttempt(x *exchange, f *attemptError) (retry bool) {
 
 // selectWorker routes the request into d and counts it as in flight on the selected worker. If no
 // worker is available, it waits for the table to change, for up to the balancer's WaitWorker.
-func (p *Proxy) selectWorker(x *exchange, d *route.Decision) {
+func (s *dispatch) selectWorker(d *route.Decision) {
+	x := s.x
 	var deadline time.Time
 	var changed <-chan struct{}
 	for {
-		x.result.index = p.index.Load()
-		t := p.table.Load()
+		x.result.index = x.p.index.Load()
+		t := x.p.table.Load()
 		d.Decide(t, &x.facts)
 		x.result.sessionRoute = d.Wanted
 		if d.Balancer != nil {
@@ -109,7 +101,7 @@ func (p *Proxy) selectWorker(x *exchange, d *route.Decision) {
 		}
 		if d.Node != nil {
 			d.Begin()
-			if p.table.Load() == t {
+			if x.p.table.Load() == t {
 				return
 			}
 			// The table changed meanwhile, and a drain may not have counted this request. Undo the
@@ -117,17 +109,17 @@ func (p *Proxy) selectWorker(x *exchange, d *route.Decision) {
 			d.End()
 			continue
 		}
-		if d.Wait <= 0 || x.lastErr != nil || p.shutdown.draining.Load() {
+		if d.Wait <= 0 || s.lastErr != nil || x.p.shutdown.draining.Load() {
 			return
 		}
 		if changed == nil { // subscribe, then route again, so that no change is missed
-			changed = p.changed.subscribe()
+			changed = x.p.changed.subscribe()
 			continue
 		}
 		if deadline.IsZero() {
 			deadline = time.Now().Add(d.Wait)
 		}
-		if !x.awaitChange(changed, deadline) {
+		if !s.awaitChange(changed, deadline) {
 			return
 		}
 		changed = nil
@@ -136,10 +128,10 @@ func (p *Proxy) selectWorker(x *exchange, d *route.Decision) {
 
 // awaitChange waits until the given channel is closed. It returns false if the deadline passes or
 // the client disconnects first.
-func (x *exchange) awaitChange(changed <-chan struct{}, deadline time.Time) bool {
+func (s *dispatch) awaitChange(changed <-chan struct{}, deadline time.Time) bool {
 	for {
 		wait := min(time.Until(deadline), maxPollInterval)
-		if wait <= 0 || x.gone() {
+		if wait <= 0 || s.x.gone() {
 			return false
 		}
 		timer := time.NewTimer(wait)
@@ -165,51 +157,54 @@ func (x *exchange) awaitChange(changed <-chan struct{}, deadline time.Time) bool
 //
 // No other failure is retried. In particular, a response timeout is not, because the worker may
 // still be processing the request.
-func (p *Proxy) shouldRetry(x *exchange, d *route.Decision, f *attemptError) bool {
-	x.lastErr = f
+func (s *dispatch) shouldRetry(d *route.Decision, f *attemptError) bool {
+	x := s.x
+	s.lastErr = f
 	switch {
 	case f.kind == failedClosed && planted.PostAgain.On():
 	case !f.bodyIntact || x.clientGone():
 		return false
 	case f.kind == failedDial && f.dial != health.Late:
-		if x.failedDials == 0 {
-			x.firstFailedDial = time.Now()
+		if s.failedDials == 0 {
+			s.firstFailedDial = time.Now()
 		}
-		x.failedDials++
-		return x.failedDials <= len(p.table.Load().Nodes()) && time.Since(x.firstFailedDial) < 3*time.Second
+		s.failedDials++
+		return s.failedDials <= len(x.p.table.Load().Nodes()) && time.Since(s.firstFailedDial) < 3*time.Second
 	case f.kind == failedFull:
-		return p.hasCapacityElsewhere(x, d)
+		return s.hasCapacityElsewhere(d)
 	case f.kind == failedDial:
-	case f.kind == failedClosed && p.isRetrySafe(x):
+	case f.kind == failedClosed && s.isRetrySafe():
 	default:
 		return false
 	}
-	if x.retries >= p.maxRetries(x, d) || !p.spendRetryBudget(x, f) {
+	if s.retries >= s.maxRetries(d) || !s.spendRetryBudget(f) {
 		return false
 	}
-	x.retries++
-	p.stats.counts.Add(x.shard, countRetries, 1)
+	s.retries++
+	x.p.stats.counts.Add(x.shard, countRetries, 1)
 	return true
 }
 
 // spendRetryBudget reports whether the retry budget allows a retry. The budget keeps retries from
 // multiplying the load on workers that are failing under it. The requests of a worker that has
 // crashed are only moved, once, so they are exempt.
-func (p *Proxy) spendRetryBudget(x *exchange, f *attemptError) bool {
+func (s *dispatch) spendRetryBudget(f *attemptError) bool {
+	x := s.x
 	worker := x.attempt.target.health
-	return worker.IsDown() || p.stats.forBalancer(x.result.balancer).budget.Spend(x.tuning.upstream.Retry.Budget) ||
-		f.kind == failedClosed && p.hasOtherWorker(x) && worker.ConfirmDown()
+	return worker.IsDown() || x.p.stats.forBalancer(x.result.balancer).budget.Spend(x.tuning.upstream.Retry.Budget) ||
+		f.kind == failedClosed && s.hasOtherWorker() && worker.ConfirmDown()
 }
 
 // hasOtherWorker reports whether a retry would find a worker.
-func (p *Proxy) hasOtherWorker(x *exchange) bool {
+func (s *dispatch) hasOtherWorker() bool {
+	x := s.x
 	x.facts.Avoid(x.attempt.decision.Node)
-	return route.Decide(p.table.Load(), &x.facts).Node != nil
+	return route.Decide(x.p.table.Load(), &x.facts).Node != nil
 }
 
 // maxRetries returns how often a request may be retried.
-func (p *Proxy) maxRetries(x *exchange, d *route.Decision) int {
-	if most := x.tuning.upstream.Retry.Max; most != nil {
+func (s *dispatch) maxRetries(d *route.Decision) int {
+	if most := s.x.tuning.upstream.Retry.Max; most != nil {
 		return *most
 	}
 	return max(0, d.Policy.MaxAttempts)
@@ -217,20 +212,36 @@ func (p *Proxy) maxRetries(x *exchange, d *route.Decision) int {
 
 // isRetrySafe reports whether the request may be sent twice: its method is idempotent, and it has
 // no query string unless upstream.retry.with_query is set.
-func (p *Proxy) isRetrySafe(x *exchange) bool {
+func (s *dispatch) isRetrySafe() bool {
+	x := s.x
 	return isIdempotent(x.req.method) && (x.tuning.upstream.Retry.WithQuery || x.facts.Path.Query() == "")
 }
 
 // isReplayable reports whether the request may be resent even if the worker may have processed it.
-func (p *Proxy) isReplayable(x *exchange, d *route.Decision) bool {
-	return !x.body.present && p.isRetrySafe(x) && p.maxRetries(x, d) > 0
+func (s *dispatch) isReplayable(d *route.Decision) bool {
+	return !s.x.body.present && s.isRetrySafe() && s.maxRetries(d) > 0
 }
 
-// clientGone reports whether the client has disconnected. For HTTP/1 it returns false during the
-// first 250 ms of a request, because a client can half-close its connection and still read a quick
-// response.
-func (x *exchange) clientGone() bool {
-	return (x.downstream.multiplexed() || time.Since(x.timing.start) >= minPollInterval) && x.gone()
+// writeAttemptError responds to a request whose last attempt failed.
+func (s *dispatch) writeAttemptError(f *attemptError) {
+	x := s.x
+	x.response.writeLocal(f.response())
+	if t := x.p.workers.targetOf(fsm.JVMRoute(x.result.worker)); t != nil && x.result.status >= 500 {
+		t.hour.Failed()
+	}
+}
+
+// hasCapacityElsewhere is called when a request has timed out waiting for a connection to d's
+// worker. It reports whether the request is not bound to that worker and another worker has a free
+// connection.
+func (s *dispatch) hasCapacityElsewhere(d *route.Decision) bool {
+	x := s.x
+	if d.Sticky || d.Node == x.facts.Prefer {
+		return false
+	}
+	x.facts.Avoid(d.Node)
+	next := route.Decide(x.p.table.Load(), &x.facts)
+	return next.Node != nil && !next.Node.Full(x.facts.MaxConnections)
 }
 
 // isIdempotent reports whether method is idempotent (RFC 9110, section 9.2.2).
@@ -240,12 +251,4 @@ func isIdempotent(method string) bool {
 		return true
 	}
 	return false
-}
-
-// writeAttemptError responds to a request whose last attempt failed.
-func (p *Proxy) writeAttemptError(x *exchange, f *attemptError) {
-	x.response.writeLocal(f.response())
-	if t := p.workers.targetOf(fsm.JVMRoute(x.result.worker)); t != nil && x.result.status >= 500 {
-		t.hour.Failed()
-	}
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/quorate/quorate/proxy/ajp"
@@ -13,33 +14,37 @@ import (
 	"github.com/quorate/quorate/proxy/wire"
 )
 
-// An ajpExchange is a round trip to a worker over AJP/1.3. It converts the response headers to
-// HTTP/1.1, so the rest of the package handles both protocols alike. In AJP the worker requests
-// each part of the body, so one goroutine both sends and receives, and no bodyPump is needed.
-type ajpExchange struct {
+// ajpIdleTimeout is the longest time that an AJP connection stays idle. AJP has no way to announce
+// a keep-alive timeout, and WildFly closes connections after 60 s.
+const ajpIdleTimeout = 50 * time.Second
+
+var ajpProtocol = protocol{open: openAJP, pingsIdle: true, keepsHost: true, idleTimeout: ajpIdleTimeout}
+
+// An ajpTransport implements transport for AJP/1.3. The worker requests each part of the body, so one
+// goroutine both sends and receives, and no bodyPump is needed.
+type ajpTransport struct {
 	*roundTrip
 	request       ajp.Forward
-	in            []byte // bytes received from the worker
-	at, n         int    // in[at:n] holds the received bytes that have not been parsed yet
-	out           []byte // the buffer for one request body packet
-	connErr       error  // a connection error, reported once the buffered bytes are consumed
+	stream        ajp.Stream
 	lastLocalAddr localAddrCache
-	gap           [ajp.MaxGap]byte // the bytes between the data of two spliced packets
 
-	big *[bigBuffer]byte // the pooled buffer that replaces in for a large response, or nil
-}
-
-// ajpState is the part of a roundTrip that only AJP uses. Unlike the ajpExchange, it is kept while the
-// request is parked.
-type ajpState struct {
-	stream       ajp.Stream
 	requested    int  // the most body bytes that the worker will accept in the next packet
 	dropped      int  // response body bytes that were discarded
 	begun        bool // part of the response has arrived; GET_BODY_CHUNK does not count
 	bodyWithheld bool // the worker requests a body that the client will not send
 	hasLength    bool // the response has a Content-Length
 	noBody       bool // the client receives no body
+
+	// A parked request holds none of the following.
+	gap     [ajp.MaxGap]byte // the bytes between the data of two spliced packets
+	in      []byte           // bytes received from the worker
+	at, n   int              // in[at:n] holds the received bytes that have not been parsed yet
+	connErr error            // a connection error, reported once the buffered bytes are consumed
+	big     *[bigBuffer]byte // the pooled buffer that replaces in for a large response, or nil
+	packet  *[bigBuffer]byte // the pooled buffer for one request body packet, or nil
 }
+
+var ajpTransports = sync.Pool{New: func() any { return new(ajpTransport) }}
 
 // headerRoom is the space reserved in front of the first response bytes. The client's response
 // headers can be copied there, so that headers and body are sent in one write.
@@ -54,19 +59,15 @@ var (
 	errNoBytes = errors.New("no request body data received yet")
 )
 
-// getAJPExchange returns a pooled ajpExchange, for the round trip x.trip.
-func (p *Proxy) getAJPExchange(x *exchange) *ajpExchange {
-	k := p.ajpExchanges.Get().(*ajpExchange)
-	if size := x.tuning.upstream.AJP.packetSize(); len(k.out) != size { // k is new, or the setting has changed
-		k.out = make([]byte, size)
-	}
-	k.roundTrip, k.at, k.n = &x.trip, 0, 0
+func openAJP(w *roundTrip) transport {
+	k := ajpTransports.Get().(*ajpTransport)
+	k.roundTrip = w
 	k.Take()
 	return k
 }
 
 // Take and Give implement wire.Buffers for the start of the response.
-func (k *ajpExchange) Take() []byte {
+func (k *ajpTransport) Take() []byte {
 	k.x.acquireBuffers()
 	b := k.x.buffers
 	if b.ajp == nil {
@@ -76,46 +77,47 @@ func (k *ajpExchange) Take() []byte {
 	return k.in[headerRoom:]
 }
 
-func (k *ajpExchange) Give() {
+func (k *ajpTransport) Give() {
 	k.x.releaseBuffers()
 	k.in = nil
 }
 
-// putAJPExchange returns k to the pool. No references to its buffers may remain.
-func (p *Proxy) putAJPExchange(k *ajpExchange) {
-	if x := k.x; x.body.polling { // a pending read of the request body could still write to k's buffers
+func (k *ajpTransport) suspend() {
+	if x := k.x; x.body.polling { // a pending read of the request body could still write to k.packet
 		x.downstream.interrupt()
 		x.downstream.resume()
 		x.body.polling = false
 	}
-	k.roundTrip, k.connErr, k.in = nil, nil, nil
-	if k.big != nil {
-		bigBuffers.Put(k.big)
-		k.big = nil
-	}
-	p.ajpExchanges.Put(k)
-}
-
-// sendAJP is the counterpart of sendOnConn for an AJP worker.
-func (p *Proxy) sendAJP(x *exchange) *attemptError {
-	k := p.getAJPExchange(x)
-	defer p.putAJPExchange(k)
-	d, c := &x.attempt.decision, k.c
-	out, err := p.appendForward(x, x.out[:0], d, k)
-	x.out = out
-	if err != nil {
-		x.releaseConn(true, -1) // nothing was written, so the connection is reusable
-		p.log.Info("request too large for ajp", "request", x.req.id, "worker", d.Node.Route, "error", err.Error())
-		return x.recordFailure(attemptError{kind: failedLimit, err: err})
-	}
-	c.SetWriteTimeout(k.timeout)
-	if after := x.tuning.upstream.AJP.CPingAfterIdle; c.Exchanges == 0 || c.Rested > after || after <= 0 || c.Doubtful && !p.isReplayable(x, d) {
-		if f := k.ping(d); f != nil {
-			x.releaseConn(false, 0)
-			return f
+	for _, buf := range [...]*[bigBuffer]byte{k.big, k.packet} {
+		if buf != nil {
+			bigBuffers.Put(buf)
 		}
 	}
-	return p.handleResponse(x, k, k.sendRequest())
+	k.in, k.at, k.n, k.connErr, k.big, k.packet = nil, 0, 0, nil, nil, nil
+}
+
+func (k *ajpTransport) close() {
+	k.suspend()
+	*k = ajpTransport{lastLocalAddr: k.lastLocalAddr}
+	ajpTransports.Put(k)
+}
+
+func (k *ajpTransport) finish(complete bool) (reusable bool, keepAlive int) {
+	k.u.node.Denies(k.x.resp.Status == 403 && k.stream.Refuses())
+	return complete && k.stream.Reusable() && k.at == k.n && !k.bodyWithheld, -1
+}
+
+func (k *ajpTransport) prepareRequest() *attemptError {
+	x, c, d := k.x, k.c, &k.x.attempt.decision
+	var err error
+	if x.out, err = k.appendForward(x.out[:0], d); err != nil {
+		x.p.log.Info("request too large for ajp", "request", x.req.id, "worker", d.Node.Route, "error", err.Error())
+		return k.fail(attemptError{kind: failedLimit, err: err})
+	}
+	if after := x.tuning.upstream.AJP.CPingAfterIdle; c.Exchanges == 0 || c.Rested > after || after <= 0 || c.Doubtful && !x.dispatch.isReplayable(d) {
+		return k.ping(d)
+	}
+	return nil
 }
 
 // ping sends CPING and waits for CPONG. A timeout means that the worker is overloaded rather than
@@ -124,7 +126,7 @@ func (p *Proxy) sendAJP(x *exchange) *attemptError {
 // If the connection is new and leads to the worker that holds the request's session, ping waits for
 // the full response timeout. Otherwise, after a timeout, the request tries only one more connection
 // to this worker and then moves to another worker.
-func (k *ajpExchange) ping(d *route.Decision) *attemptError {
+func (k *ajpTransport) ping(d *route.Decision) *attemptError {
 	x, c := k.x, k.c
 	limit := shorterTimeout(milliseconds(k.u.config.Ping), maxPingTimeout)
 	fresh := c.Exchanges == 0
@@ -133,7 +135,7 @@ func (k *ajpExchange) ping(d *route.Decision) *attemptError {
 		limit = k.timeout
 	}
 	k.began = time.Now()
-	x.setUpstreamDeadline(c, k.began, k.began.Add(limit))
+	k.setDeadline(k.began, k.began.Add(limit))
 	_, n, err := c.WriteRead([]byte(ajp.Ping), k.in)
 	for {
 		k.n += n
@@ -150,30 +152,28 @@ func (k *ajpExchange) ping(d *route.Decision) *attemptError {
 		}
 		switch err := k.checkAbort(now, k.began, limit); {
 		case err == errResponseTimeout && own:
-			return x.recordFailure(attemptError{kind: failedTimeout, err: errNoPong})
+			return k.fail(attemptError{kind: failedTimeout, err: errNoPong})
 		case err == errResponseTimeout:
-			first := x.pingTimedOut != k.u
-			x.pingTimedOut = k.u
-			return x.recordFailure(attemptError{kind: failedDial, dial: health.Broken, bodyIntact: true, unsent: first, err: errNoPong})
+			first := x.attempt.pingTimedOut != k.u
+			x.attempt.pingTimedOut = k.u
+			return k.fail(attemptError{kind: failedDial, dial: health.Broken, bodyIntact: true, unsent: first, err: errNoPong})
 		case err == errHostUnreachable:
 			return k.notSent(err)
 		case err != nil:
 			return k.classifyWaitError(err)
 		}
-		x.setUpstreamDeadline(c, now, k.began.Add(limit))
+		k.setDeadline(now, k.began.Add(limit))
 		n, err = c.Read(k.in[k.n:])
 	}
 }
 
-// sendRequest sends the request and reads the response headers into x.resp. If it fails, the caller
-// must close the connection.
-func (k *ajpExchange) sendRequest() *attemptError {
+func (k *ajpTransport) sendRequest() *attemptError {
 	x, c, b := k.x, k.c, &k.x.body
 	x.upstreamBufLen = 0
 	k.began = time.Now()
 	first := 0
 	if k.stream.Due() {
-		first = min(b.end-b.start, len(k.out)-ajp.BodyHead)
+		first = min(b.end-b.start, x.tuning.upstream.AJP.packetSize()-ajp.BodyHead)
 		if first > 0 {
 			x.out = ajp.AppendBody(x.out, x.req.buf[b.start:b.start+first])
 		}
@@ -204,9 +204,7 @@ func (k *ajpExchange) sendRequest() *attemptError {
 	return k.readResponse()
 }
 
-// readResponse reads until the headers of the final response have arrived, and forwards any 1xx
-// responses.
-func (k *ajpExchange) readResponse() *attemptError {
+func (k *ajpTransport) readResponse() *attemptError {
 	x := k.x
 	for {
 		event, head, status, err := k.nextEvent()
@@ -220,7 +218,7 @@ func (k *ajpExchange) readResponse() *attemptError {
 			continue
 		}
 		if err := k.parseHeaders(head, status); err != nil {
-			return x.recordFailure(attemptError{kind: failedResponse, err: err})
+			return k.fail(attemptError{kind: failedResponse, err: err})
 		}
 		if status >= 200 {
 			k.headerLen = x.upstreamBufLen
@@ -235,16 +233,16 @@ func (k *ajpExchange) readResponse() *attemptError {
 		}
 		if status != 100 { // quorate sends its own 100 Continue, so the worker's is dropped
 			if err := x.downstream.writeInformational(&x.resp, x.upstreamBuf); err != nil {
-				return x.recordFailure(attemptError{kind: failedClientGone, err: err})
+				return k.fail(attemptError{kind: failedClientGone, err: err})
 			}
 		}
 	}
 }
 
-// awaitFirstBodyBytes is the AJP version of roundTrip.awaitFirstBodyBytes: it briefly holds back
+// awaitFirstBodyBytes is the AJP version of http1Transport.awaitFirstBodyBytes: it briefly holds back
 // the response headers until more data arrives. It also waits if the response has no body, because
 // an END_RESPONSE packet always follows.
-func (k *ajpExchange) awaitFirstBodyBytes() *attemptError {
+func (k *ajpTransport) awaitFirstBodyBytes() *attemptError {
 	if k.at < k.n || k.connErr != nil || k.stream.Owes() || k.x.pump.uploading() {
 		return nil
 	}
@@ -258,25 +256,25 @@ func (k *ajpExchange) awaitFirstBodyBytes() *attemptError {
 }
 
 // classifyError converts an error that occurred before the response headers into an attemptError.
-func (k *ajpExchange) classifyError(err error) *attemptError {
+func (k *ajpTransport) classifyError(err error) *attemptError {
 	switch err {
 	case errBodyTooLarge, errBodyTimeout, errBodyMalformed, errTrailers:
-		return k.x.recordFailure(attemptError{kind: failedBody, err: err})
+		return k.fail(attemptError{kind: failedBody, err: err})
 	case errClientGone, errResponseTimeout, errRequestTimeout, errParking:
 		return k.classifyWaitError(err)
 	}
 	if k.responseStarted() || err == errAborted {
-		return k.x.recordFailure(attemptError{kind: failedResponse, err: err})
+		return k.fail(attemptError{kind: failedResponse, err: err})
 	}
 	return k.closedBeforeResponse(err, !k.x.body.present)
 }
 
 // responseStarted reports whether any part of the response has arrived, even an incomplete packet.
-func (k *ajpExchange) responseStarted() bool { return k.begun || k.at < k.n }
+func (k *ajpTransport) responseStarted() bool { return k.begun || k.at < k.n }
 
 // parseHeaders converts a SEND_HEADERS payload to HTTP/1.1 and parses it into x.resp, so that the
 // same validation applies to both protocols.
-func (k *ajpExchange) parseHeaders(payload []byte, status int) error {
+func (k *ajpTransport) parseHeaders(payload []byte, status int) error {
 	x := k.x
 	head := append(x.upstreamBuf[:0], "HTTP/1.1 "...)
 	head = http1.AppendUint(head, uint64(status))
@@ -301,7 +299,10 @@ func (k *ajpExchange) parseHeaders(payload []byte, status int) error {
 
 // nextEvent returns the next event of the response. While it waits, it sends the parts of the
 // request body that the worker requests.
-func (k *ajpExchange) nextEvent() (ajp.Event, []byte, int, error) {
+func (k *ajpTransport) nextEvent() (ajp.Event, []byte, int, error) {
+	if k.in == nil { // the request was parked
+		k.Take()
+	}
 	for {
 		event, piece, n, took, err := k.stream.Next(k.in[k.at:k.n])
 		k.at += took
@@ -339,7 +340,7 @@ func (k *ajpExchange) nextEvent() (ajp.Event, []byte, int, error) {
 }
 
 // read waits for data from the worker, and checks for timeouts and client disconnects meanwhile.
-func (k *ajpExchange) read() error {
+func (k *ajpTransport) read() error {
 	k.makeRoom()
 	n, err := k.roundTrip.read(k.in[k.n:], k.at == k.n)
 	k.n += n
@@ -352,7 +353,7 @@ func (k *ajpExchange) read() error {
 // makeRoom ensures that k.in has space for at least one more byte, and for all of a partly received
 // packet. A worker may send packets larger than the configured size. If the last read filled the
 // buffer, makeRoom switches to a larger one, so that the rest of the response needs fewer reads.
-func (k *ajpExchange) makeRoom() {
+func (k *ajpTransport) makeRoom() {
 	rest := k.in[k.at:k.n]
 	need := k.stream.Need(rest)
 	if k.n == len(k.in) && k.n < bigBuffer && need <= bigBuffer {
@@ -371,7 +372,7 @@ func (k *ajpExchange) makeRoom() {
 }
 
 // pollWorker reads any data that the worker has already sent, without blocking.
-func (k *ajpExchange) pollWorker() {
+func (k *ajpTransport) pollWorker() {
 	if k.connErr != nil || !k.c.Stale() {
 		return
 	}

@@ -1,0 +1,17 @@
+package proxy_test
+
+import (
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/proxy"
+	"github.com/quorate/quorate/proxy/route"
+)
+
+// Package history imports package proxy, so only an external test file can import it.
+func init() {
+	proxy.ExplainForTest = func(p *proxy.Proxy, q admin.WhyRequest) admin.Why {
+		return history.Explain(p.Table(), 1, time.Now(), q, p.Settings(), func(*route.Candidate) {})
+	}
+}

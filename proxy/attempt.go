@@ -1,0 +1,283 @@
+package proxy
+
+import (
+	"errors"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/planted"
+	"github.com/quorate/quorate/proxy/health"
+	"github.com/quorate/quorate/proxy/pool"
+	"github.com/quorate/quorate/proxy/route"
+)
+
+const (
+	// While it waits for a worker, an exchange wakes up at an interval within these bounds to check
+	// for timeouts and client disconnects. Most waits are parked after the first interval.
+	minPollInterval, maxPollInterval = 250 * time.Millisecond, 500 * time.Millisecond
+	// continueTimeout is how long a worker has to send 100 Continue before quorate sends it
+	// instead.
+	continueTimeout = time.Second
+	// firstBodyBytesWait is how long response headers are held back for the first body bytes.
+	firstBodyBytesWait = 50 * time.Millisecond
+	// maxClosedNewConns is how many newly dialled connections can turn out to be closed before a
+	// request gives up on the worker.
+	maxClosedNewConns = 3
+)
+
+// A workerConn is a connection to a worker.
+type workerConn = pool.Conn
+
+// An attempt is the state of a request on the selected worker.
+type attempt struct {
+	x        *exchange
+	decision route.Decision
+	target   *target
+	inFlight bool // the request is counted as in flight on the worker
+
+	// See forward for the use of these fields.
+	repeatable bool      // the request may be resent even if the worker may have processed it
+	once       bool      // the request needs a connection that the worker is not about to close
+	closed     int       // the number of new connections that turned out to be closed
+	since      time.Time // connections that were dialled before this time are old
+
+	dialStart    time.Time    // when the most recent dial started
+	pingTimedOut *upstream    // the upstream on which the check of a connection last timed out
+	failure      attemptError // the most recent error, stored to avoid allocating it
+}
+
+// end ends the in-flight count that selectWorker started.
+func (a *attempt) end() {
+	if a.inFlight {
+		a.inFlight = false
+		a.decision.End()
+	}
+}
+
+// fail records f as the most recent error, and returns it.
+func (a *attempt) fail(f attemptError) *attemptError {
+	a.failure = f
+	a.x.p.log.Debug("attempt failed", "request", a.x.req.id, "error", f.err)
+	return &a.failure
+}
+
+// forward sends the request to the selected worker and relays the response. It returns nil if
+// the client has been sent a response, even an aborted one, or if the request is parking.
+//
+// forward itself resends the request to the same worker in two cases.
+//
+// First, the worker closed the connection before its kernel received any of the request. The
+// request had no effect, so any method can be resent. A restarted worker leaves many closed
+// connections behind, so those dialled before this request or its last failure are skipped without
+// limit. After maxClosedNewConns newer ones, forward concludes that the worker closes every
+// connection and gives up.
+//
+// Second, the request raced with the worker closing an idle keep-alive connection, and the worker's
+// kernel sent RST because the request was never read. A replayable request is resent once, to the
+// same worker because it may hold the session. Every such connection has delivered a response
+// before, so this cannot multiply the load on a failing worker. The same applies if this host's
+// address has changed, which orphans its older connections.
+func (a *attempt) forward() *attemptError {
+	x := a.x
+	a.target = x.p.workers.target(a.decision.Node)
+	u := a.upstream()
+	x.result.attempts++
+	a.since, a.closed, a.repeatable = x.timing.start, 0, x.dispatch.isReplayable(&a.decision)
+	a.once = !a.repeatable && !u.protocol.pingsIdle
+	return a.sendToWorker(u)
+}
+
+// sendToWorker sends the request on connections to u for as long as shouldResend allows.
+func (a *attempt) sendToWorker(u *upstream) *attemptError {
+	x := a.x
+	d, t := &a.decision, a.target
+	for {
+		want := pool.Criteria{Once: a.once, ServerName: x.serverName(u)}
+		c := x.pinned.take(u, want.ServerName, x.origin.Address)
+		if c == nil {
+			c = u.pool.GetMatching(want)
+		}
+		if c == nil {
+			began := time.Now()
+			var err error
+			a.dialStart = began
+			if c, err = u.pool.OpenMatching(want, nil, x.goneWhileDialling); err == pool.ErrClosed && !t.retired.Load() {
+				u = a.upstream() // the worker's address or the upstream settings have changed
+				continue
+			} else if a.shouldRedial(d, u, err) {
+				continue
+			} else if err != nil {
+				return a.dialFailed(t, u, err)
+			}
+			x.timing.connecting = max(0, x.timing.connecting) + time.Since(began)
+		}
+		if f := a.sendOnConn(u, c); !a.shouldResend(f) {
+			return f
+		}
+	}
+}
+
+// shouldResend reports whether to send the request to the same worker again after the result f of
+// sendOnConn, and reports a closed connection to the pool.
+func (a *attempt) shouldResend(f *attemptError) bool {
+	x := a.x
+	if f == nil {
+		return false
+	}
+	u, c := x.trip.u, x.trip.c
+	orphaned := f.err == errHostUnreachable && c.Orphaned()
+	crossed := c.Reused && f.kind == failedClosed && (f.unread || orphaned)
+	if orphaned {
+		u.pool.Orphaned()
+	} else if c.Reused && (f.unsent || f.kind == failedClosed) {
+		u.pool.Closed(c, crossed)
+	}
+	switch {
+	case crossed && a.repeatable:
+		a.repeatable, a.once = false, true
+		x.result.attempts++
+		return true
+	case !f.unsent:
+		return false
+	case c.Reused || c.OlderThan(a.since):
+		return true
+	}
+	a.closed++
+	a.since = time.Now()
+	return a.closed < maxClosedNewConns
+}
+
+// shouldRedial reports whether to dial the session's worker again after its TLS handshake timed
+// out. That worker accepted the connection, so it is only busy, and no other worker has the
+// session. The request therefore waits for up to the response timeout.
+func (a *attempt) shouldRedial(d *route.Decision, u *upstream, err error) bool {
+	x := a.x
+	var dial *pool.DialError
+	if x.result.sessionRoute == "" || x.result.sessionRoute != d.Node.Route || !errors.As(err, &dial) || !dial.Handshake || health.ReasonOf(dial.Err) != health.Late {
+		return false
+	}
+	now := time.Now()
+	return now.Sub(x.timing.start) < x.matched.ResponseTimeout(u.timeout) && !x.timing.expired(now) && !x.gone()
+}
+
+// dialFailed converts an error from the pool into an attemptError, and reports it to the health
+// checker if the worker is at fault.
+func (a *attempt) dialFailed(t *target, u *upstream, err error) *attemptError {
+	f := attemptError{kind: failedDial, bodyIntact: true, err: err}
+	var dial *pool.DialError
+	switch {
+	case a.x.clientGone():
+		f.kind = failedClientGone
+	case errors.Is(err, pool.ErrFull):
+		f.kind = failedFull
+		a.x.p.workers.poolTimedOut(t)
+	case errors.Is(err, pool.ErrClosed): // the worker has been removed
+		f.dial = health.Refused
+	case errors.As(err, &dial):
+		err = health.ExplainTLS(dial.Err)
+		f.dial = health.ReasonOf(err)
+		if !u.isUpgradeConnector { // a separate upgrade connector does not reflect the worker's health
+			t.health.DialFailed(f.dial, err)
+		}
+	default:
+		f.dial = health.Local
+	}
+	return a.fail(f)
+}
+
+// sendOnConn sends the request on c and relays the response. It returns c to the pool or closes it,
+// unless the request is parking.
+func (a *attempt) sendOnConn(u *upstream, c *workerConn) *attemptError {
+	x := a.x
+	x.acquireBuffers()
+	c.Private = c.Private || x.req.Login
+	w := &x.trip
+	*w = roundTrip{x: x, u: u, c: c, timeout: x.matched.ResponseTimeout(u.timeout)}
+	w.transport = u.protocol.open(w)
+	c.SetWriteTimeout(w.timeout)
+	if f := w.transport.prepareRequest(); f != nil {
+		// Close a new connection even if it is intact, because the pool would count it as having
+		// served a request.
+		w.release(f.kind == failedLimit && c.Exchanges > 0, -1)
+		return f
+	}
+	return a.handleResponse(w.transport.sendRequest())
+}
+
+// handleResponse relays the response whose headers have arrived, or gives up the connection after
+// the failure f.
+func (a *attempt) handleResponse(f *attemptError) *attemptError {
+	x := a.x
+	w, d, t := &x.trip, &a.decision, a.target
+	if x.isParking() {
+		return nil
+	}
+	if f != nil {
+		if f.kind == failedClientGone && planted.BlamedWorker.On() {
+			t.health.Suspect(f.err)
+		}
+		if a.isAbandoned(f) {
+			d.Record(true)
+		}
+		x.pump.stop()
+		w.release(false, 0)
+		return f
+	}
+	w.since, w.quiet = time.Time{}, false
+	w.c.Private = w.c.Private || x.resp.Login
+	t.health.Answered()
+	d.Record(x.resp.Status >= 500)
+	t.hour.Answered(statusClass(x.resp.Status), d.Session)
+	a.recordSession(d)
+	x.result.failedOver = x.result.failedOver || d.Changed
+	if x.resp.Status == 101 {
+		w.runTunnel()
+		return nil
+	}
+	return a.completeResponse(w.relayResponse())
+}
+
+// completeResponse records a response that has been relayed, and releases its connection. The
+// argument is the result of transport.relayBody.
+func (a *attempt) completeResponse(complete bool) *attemptError {
+	x := a.x
+	if x.isParking() {
+		return nil
+	}
+	w, t := &x.trip, a.target
+	reusable, keepAlive := w.transport.finish(complete)
+	t.responses.Add(1)
+	x.timing.ended = x.timing.now()
+	took := x.timing.ended.Sub(w.began)
+	t.duration.Add(int64(took))
+	t.hour.Completed(x.resp.Status, took)
+	w.release(reusable, keepAlive)
+	if x.result.status == 0 { // responseWriter.abort has withdrawn the response
+		return &a.failure
+	}
+	return nil
+}
+
+// upstream returns the upstream for the request. If the worker's protocol does not support
+// upgrades, they go to its HTTP connector if one is configured.
+func (a *attempt) upstream() *upstream {
+	x := a.x
+	u := x.p.workers.upstream(a.target)
+	if u.upgrades != nil && x.upgrade != "" {
+		return u.upgrades
+	}
+	if !u.protocol.canUpgrade && x.upgrade != "" {
+		x.reportRestriction(restrictConnector, a.target.node.Route)
+	}
+	return u
+}
+
+// minAbandonedWait is how long a client must have waited for its departure to count against the worker.
+const minAbandonedWait = time.Second
+
+// isAbandoned reports whether the client gave up on a worker that had the whole request and sent no
+// response. That counts towards the worker's error rate, because the clients of a hung application
+// usually leave before the response timeout.
+func (a *attempt) isAbandoned(f *attemptError) bool {
+	x := a.x
+	return f.kind == failedClientGone && !x.facts.PartialBody && x.timing.firstByte < 0 && !x.trip.began.IsZero() && time.Since(x.trip.began) >= minAbandonedWait
+}

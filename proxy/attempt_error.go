@@ -1,0 +1,47 @@
+package proxy
+
+import (
+	"errors"
+
+	"github.com/quorate/quorate/proxy/health"
+)
+
+// An attemptError describes why an attempt produced no response. The client has received nothing of
+// a final response, so a retry or an error response is still possible.
+type attemptError struct {
+	kind       failureKind
+	dial       health.Reason // why the dial failed; set only if kind is failedDial
+	bodyIntact bool          // no body byte was sent or lost, so another worker can get the request
+	unsent     bool          // nothing was sent at all, so the request can be resent to the same worker
+	unread     bool          // the worker closed the connection with data unread
+	err        error
+}
+
+type failureKind uint8
+
+const (
+	failedDial       failureKind = iota // no usable connection, so nothing was sent
+	failedFull                          // the worker's connection pool is full
+	failedClosed                        // the connection closed before any response byte
+	failedResponse                      // the response is invalid or incomplete
+	failedTimeout                       // the response timed out
+	failedBody                          // reading the request body failed
+	failedLimit                         // too many headers, or too large for the worker's protocol
+	failedClientGone                    // the client disconnected, or this replica is aborting
+)
+
+var (
+	errRequestTimeout          = errors.New("max_request_time exceeded")
+	errResponseTimeout         = errors.New("timed out waiting for response data from the worker")
+	errHostUnreachable         = errors.New("the worker's host stopped responding")
+	errAborted                 = errors.New("this replica is shutting down")
+	errTruncated               = errors.New("the connection closed before the response was complete")
+	errClosedBeforeResponse    = errors.New("the connection closed before a response was received")
+	errResponseHeadersTooLarge = errors.New("the response headers are too large")
+)
+
+// isWorkerFault reports whether the failure counts towards the worker's error rate. Connection failures
+// do not, because they make the whole worker unreachable.
+func (f *attemptError) isWorkerFault() bool {
+	return f.kind == failedClosed || f.kind == failedResponse || f.kind == failedTimeout
+}

@@ -1,0 +1,211 @@
+package proxy
+
+import (
+	"errors"
+	"os"
+	"time"
+
+	"github.com/quorate/quorate/proxy/http1"
+)
+
+func (t *http1Transport) framing() (http1.Body, int64) { return t.x.resp.Body() }
+
+func (t *http1Transport) expectBody(length int64, _ bool) {
+	if t.left = length; length < 0 {
+		t.chunks.Reset(t.u.maxHeaderBytes)
+	}
+}
+
+func (t *http1Transport) relayBody() bool {
+	switch kind, _ := t.framing(); kind {
+	case http1.ByLength:
+		return t.relayFixedLength()
+	case http1.ByChunks:
+		return t.relayChunks()
+	case http1.UntilClose:
+		return t.relayUntilClose()
+	}
+	return t.x.response.complete(nil)
+}
+
+func (t *http1Transport) discardBody() bool {
+	return t.x.response.complete(nil) && t.skipBufferedBody()
+}
+
+// skipBufferedBody consumes the part of the response body that has already arrived, and reports
+// whether that was all of it. Closing the connection is cheaper than waiting for an unwanted body.
+func (t *http1Transport) skipBufferedBody() bool {
+	x := t.x
+	buffered := x.upstreamBuf[t.used:x.upstreamBufLen]
+	switch kind, length := x.resp.Body(); kind {
+	case http1.NoBody:
+		return true
+	case http1.ByLength:
+		t.used += int(min(length, int64(len(buffered))))
+		return length <= int64(len(buffered))
+	case http1.ByChunks:
+		t.chunks.Reset(t.u.maxHeaderBytes)
+		_, took, done, err := t.chunks.Decode(buffered[:0], buffered)
+		t.used += took
+		return done && err == nil
+	}
+	return false
+}
+
+// relayFixedLength relays the remaining t.left bytes of a response body, and reports whether the worker
+// connection is reusable.
+func (t *http1Transport) relayFixedLength() bool {
+	x := t.x
+	first := int(min(t.left, int64(x.upstreamBufLen-t.headerLen)))
+	t.used += first
+	t.left -= int64(first)
+	x.result.sent += int64(first)
+	if x.upstreamBufLen > t.used {
+		t.logExcessBody()
+	}
+	if err := t.writeAndSplice(x.upstreamBuf[t.headerLen:t.used]); err != nil {
+		return x.response.abort("client", err)
+	}
+	if t.left == 0 {
+		return x.response.complete(nil)
+	}
+	buf := bigBuffers.Get().(*[bigBuffer]byte)
+	defer bigBuffers.Put(buf)
+	for t.left > 0 {
+		if t.left >= minSplice && !t.quiet {
+			n, ok, err := t.spliceResponse(min(t.left, maxSplice))
+			if ok {
+				t.left -= n
+				if err != nil {
+					return false
+				}
+				continue
+			}
+		}
+		n, err := t.read(buf[:min(t.left, bigBuffer)], true)
+		if err != nil {
+			return x.response.abort(closerOf(err), err)
+		}
+		t.left -= int64(n)
+		x.result.sent += int64(n)
+		if err := x.response.write(buf[:n], true); err != nil {
+			return x.response.abort("client", err)
+		}
+	}
+	return x.response.complete(nil)
+}
+
+// relayChunks relays a chunked body. The data of each read is forwarded as one chunk.
+func (t *http1Transport) relayChunks() bool {
+	x := t.x
+	chunks := &t.chunks
+	for {
+		wrote, took, done, err := chunks.Decode(x.upstreamBuf[t.used:t.used], x.upstreamBuf[t.used:x.upstreamBufLen])
+		if err != nil {
+			return x.response.abort("worker", err)
+		}
+		x.result.sent += int64(wrote)
+		piece := x.upstreamBuf[t.used : t.used+wrote]
+		t.used += took
+		if err := x.response.write(piece, !done); err != nil {
+			return x.response.abort("client", err)
+		}
+		if done {
+			return x.response.complete(chunks)
+		}
+		if t.used != x.upstreamBufLen {
+			continue
+		}
+		x.upstreamBufLen, t.used = 0, 0
+		n, failed := t.read(x.upstreamBuf, true)
+		if failed != nil {
+			return x.response.abort(closerOf(failed), failed)
+		}
+		x.upstreamBufLen = n
+	}
+}
+
+// relayUntilClose relays a body that is delimited by closing the connection.
+func (t *http1Transport) relayUntilClose() bool {
+	x := t.x
+	x.result.sent += int64(x.upstreamBufLen - t.headerLen)
+	if err := x.response.write(x.upstreamBuf[t.headerLen:x.upstreamBufLen], true); err != nil {
+		return x.response.abort("client", err)
+	}
+	for {
+		n, err := t.read(x.upstreamBuf, true)
+		if err == errTruncated { // EOF is the normal end of this kind of body (with TLS, after close_notify)
+			x.response.complete(nil)
+			return false
+		}
+		if err != nil {
+			return x.response.abort(closerOf(err), err)
+		}
+		x.result.sent += int64(n)
+		if err := x.response.write(x.upstreamBuf[:n], true); err != nil {
+			return x.response.abort("client", err)
+		}
+	}
+}
+
+// writeAndSplice sends the start of a body with a known length. If at least minSplice bytes remain, it
+// also splices the data that has already arrived.
+func (t *http1Transport) writeAndSplice(start []byte) error {
+	x, pipe := t.x, t.openPipe(t.left)
+	if pipe == nil {
+		return x.response.write(start, t.left > 0)
+	}
+	defer pipe.Close()
+	x.client.moreFollows = t.fillPipe(pipe, t.left) > 0
+	if err := x.response.write(start, false); err != nil {
+		return err
+	}
+	return t.drainPipe(pipe)
+}
+
+// spliceResponse moves up to n body bytes with splice(2). ok is false if the connections do not
+// support that. On an error, it has already aborted the response.
+func (t *http1Transport) spliceResponse(n int64) (moved int64, ok bool, err error) {
+	x := t.x
+	if !t.canSplice() {
+		return 0, false, nil
+	}
+	to, since := x.downstream.spliceConn(), time.Now()
+	for moved < n {
+		t.setDeadline(time.Now(), since.Add(t.timeout))
+		k, ok, fromClient, err := t.c.Splice(to, n-moved)
+		if !ok {
+			return moved, moved > 0, nil
+		}
+		moved += k
+		x.result.sent += k
+		if k > 0 {
+			since = time.Now()
+		}
+		switch {
+		case err == nil && k == 0:
+			x.response.abort("worker", errTruncated)
+			return moved, true, errTruncated
+		case err == nil && x.timing.expired(time.Now()):
+			x.response.abort(closerOf(errRequestTimeout), errRequestTimeout)
+			return moved, true, errRequestTimeout
+		case err == nil:
+		case fromClient:
+			x.response.abort("client", err)
+			return moved, true, err
+		case !errors.Is(err, os.ErrDeadlineExceeded):
+			x.response.abort("worker", err)
+			return moved, true, err
+		default:
+			if err := t.checkBodyProgress(since); err != nil {
+				x.response.abort(closerOf(err), err)
+				return moved, true, err
+			}
+			if time.Since(since) >= minPollInterval { // let read park the request
+				t.since, t.quiet = since, true
+				return moved, true, nil
+			}
+		}
+	}
+	return moved, true, nil
+}

@@ -1,0 +1,59 @@
+package proxy
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/proxy/http1"
+)
+
+// A transport is the worker side of an exchange, as downstream is the client side. It speaks one
+// protocol for one roundTrip, and converts the response headers to HTTP/1.1 in exchange.resp. The
+// methods are listed in the order of their use. Each one that waits for the worker returns early,
+// without an error, if the request is parking.
+type transport interface {
+	// prepareRequest encodes the request headers into exchange.out, and can check the connection.
+	// It sends nothing of the request.
+	prepareRequest() *attemptError
+	// sendRequest sends the request, and then calls readResponse.
+	sendRequest() *attemptError
+	// readResponse reads until the headers of the final response have arrived, and forwards any 1xx
+	// responses.
+	readResponse() *attemptError
+	// framing returns how the response body is delimited, as http1.Response.Body does.
+	framing() (http1.Body, int64)
+	// expectBody prepares relayBody. Its arguments are those of downstream.WriteHeaders.
+	expectBody(length int64, none bool)
+	// relayBody relays the response body, or its remainder after parking, and ends or aborts the
+	// client's response. It reports whether it has read the worker's response to its end.
+	relayBody() (complete bool)
+	// discardBody is like relayBody, for a response whose body quorate has replaced.
+	discardBody() (complete bool)
+	// finish reports whether the connection can carry another request, and the worker's keep-alive
+	// timeout in seconds, or -1 if it announced none.
+	finish(complete bool) (reusable bool, keepAlive int)
+
+	// suspend gives up scratch memory before the request is parked, with no response data buffered.
+	suspend()
+	// close ends the use of the transport, at any point.
+	close()
+}
+
+// A protocol describes what workers of one connector type speak.
+type protocol struct {
+	open        func(*roundTrip) transport // must not allocate in steady state
+	canUpgrade  bool                       // it can switch to another protocol, such as WebSocket
+	pingsIdle   bool                       // prepareRequest checks a connection that the worker may be closing
+	keepsHost   bool                       // the worker receives the client's Host, whatever upstream.preserve_host says
+	idleTimeout time.Duration              // the longest idle time of a connection; 0 selects the pool's default
+}
+
+// protocols maps the connector types that the proxy can forward to, to their protocols.
+var protocols = map[string]*protocol{"http": &http1Protocol, "https": &http1Protocol, "ajp": &ajpProtocol}
+
+func isSupportedType(typ string) bool { return protocols[typ] != nil }
+
+// protocolOf returns the protocol of a worker. Routing never selects one with an unsupported type,
+// but the worker can register again while a request is on its way.
+func protocolOf(c *fsm.NodeConfig) *protocol { return cmp.Or(protocols[c.Type], &http1Protocol) }
