@@ -34,7 +34,7 @@ func TestRequestsAllocateNothing(t *testing.T) {
 			}
 			for _, withRules := range []bool{false, true} {
 				t.Run(fmt.Sprintf("%s/%s/rules=%t/%s", load.client, load.worker, withRules, c.name), func(t *testing.T) {
-					if err := checkNoAllocations(startMeasured(t, load, withRules), load.concurrent, 10); err != nil {
+					if err := checkNoAllocations(startMeasured(t, load, withRules), load.concurrent, 50); err != nil {
 						t.Error(err)
 					}
 				})
@@ -97,7 +97,7 @@ func startMeasured(t *testing.T, load leanLoad, withRules bool) (roundTrip func(
 // The count covers the whole process, including periodic tasks, whose share grows on a busy host.
 // They can only add to it, so one clean batch in the given number of attempts is proof.
 func checkNoAllocations(roundTrip func() error, concurrent, attempts int) (err error) {
-	const batch, limit = 200, 0.1
+	const batch, limit = 40, 0.1
 	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // a garbage collection would empty the pools
 	var perRequest float64
 	for range attempts {

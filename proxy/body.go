@@ -27,7 +27,7 @@ const (
 )
 
 // requestBody is the state of an incoming request body. Decoded bytes wait in
-// exchange.req.buf[start:end] until they are sent.
+// request.buf[start:end] until they are sent.
 //
 // A body that fits the buffer stays there and can be sent again on a retry. Once any byte has been
 // consumed (the taken field is set), the buffer can be overwritten, and the body is never sent a

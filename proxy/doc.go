@@ -1,14 +1,15 @@
 // Package proxy implements the reverse proxy's data path: it accepts a client's request, lets
 // package route select a worker, forwards the request, and relays the response.
 //
-//	accept ──► validate ──► route.Decide ──► forward ──► metrics, access log
-//	              │              ▲              │
-//	       local response        └─── retry ────┘
+//	accept ──► admission ──► dispatch ──► attempt ──► transport ──► observers
+//	               │            ▲            │
+//	        local response      └── retry ───┘
 //
 // Read the files in this order: listen.go and client_conn.go (a connection), exchange.go (one
-// request, whose client side is in h1.go or h2.go), serve.go (worker selection and retries),
-// forward.go and round_trip.go (one attempt on one worker; ajp.go for AJP), relay.go (the response;
-// relay_splice.go for long bodies), tunnel.go (after a 101 response) and parked_request.go (long waits).
+// request, whose client side is a downstream), admission.go (the checks before a worker is selected),
+// dispatch.go (worker selection and retries), attempt.go and round_trip.go (one attempt on one worker,
+// through a transport), relay.go and response.go (the response), tunnel.go (after a 101 response),
+// parked_request.go (long waits) and record.go (the completed request).
 //
 // Requests are routed by an immutable table behind an atomic pointer (routing_table.go). Each replica
 // checks the workers' health itself (package health): a refused connection marks a worker
@@ -21,12 +22,12 @@
 //
 //   - A string derived from an exchange is valid only until the exchange is reset or parked. Clone
 //     it to keep it. Parking updates only the strings that are stored in the exchange itself.
-//   - The request headers stay at the start of exchange.req.buf for the whole request, because
+//   - The request headers stay at the start of request.buf for the whole request, because
 //     retries and the access log need them. Only the space after them is reused for the body.
 //   - exchange.upstreamBuf and exchange.out are overwritten by each attempt, by the response body
 //     and by local responses. The fields of exchange.resp are offsets into upstreamBuf, so they are
 //     valid only until the body is relayed. Unless the request body is being streamed, both buffers
-//     and ajpTransport.in are returned to their pool while the request waits for its response.
+//     are returned to their pool while the request waits for its response.
 //   - An exchange belongs to one goroutine at a time. The exception is the bodyPump, which must be stopped
 //     before a buffer or connection is released.
 //
@@ -35,25 +36,25 @@
 // A request whose worker has been silent for one poll interval is parked (package parking). The read
 // returns errParking, every caller returns without releasing anything, and exchange.park gives up the
 // buffers. Data, a disconnect, a deadline or a shutdown then resumes the request on another goroutine,
-// at its resumePoint. State that must survive a wait therefore belongs in exchange.attempt or
-// exchange.trip, and its cleanup must not be deferred.
+// at its resumePoint. State that must survive a wait therefore belongs in exchange.attempt,
+// exchange.trip or the transport, and its cleanup must not be deferred.
 //
 // Each direction of a tunnel, and each idle client connection, is parked on its own. The remaining
 // waits keep their goroutine and poll, because they have short timeouts or are limited in number:
-// for a worker or a pooled connection, during an upload, and inside a header section or AJP packet.
+// for a worker or a pooled connection, during an upload, and inside a header section or a packet.
 //
 // # Retries
 //
 // A request is retried only while the client has received nothing of the final response, and only
 // if the worker cannot have processed it or processing it twice is harmless. There are two levels.
-// Proxy.forward resends the request to the same worker if a keep-alive connection turns out to be
-// closed, which preserves the session. Proxy.shouldRetry then decides whether another worker may be
+// attempt.forward resends the request to the same worker if a keep-alive connection turns out to be
+// closed, which preserves the session. dispatch.shouldRetry then decides whether another worker may be
 // tried. Both rely on attemptError, which records how much of the request can have reached the
 // worker.
 //
 // # Draining
 //
-// Draining a worker relies on the in-flight counters. Proxy.selectWorker increments the counter and
+// Draining a worker relies on the in-flight counters. dispatch.selectWorker increments the counter and
 // then confirms that the table is unchanged. So once a new table is published, every request routed
 // by an older table is already counted, and a count of zero is final for that table.
 //

@@ -72,13 +72,10 @@ func (t *http1Transport) relayFixedLength() bool {
 	buf := bigBuffers.Get().(*[bigBuffer]byte)
 	defer bigBuffers.Put(buf)
 	for t.left > 0 {
-		if t.left >= minSplice && !t.quiet {
-			n, ok, err := t.spliceResponse(min(t.left, maxSplice))
-			if ok {
-				t.left -= n
-				if err != nil {
-					return false
-				}
+		if t.left >= minSplice && !t.quiet && t.canSplice() {
+			if ok, by, err := t.spliceResponse(min(t.left, maxSplice)); err != nil {
+				return x.response.abort(by, err)
+			} else if ok {
 				continue
 			}
 		}
@@ -164,48 +161,38 @@ func (t *http1Transport) writeAndSplice(start []byte) error {
 }
 
 // spliceResponse moves up to n body bytes with splice(2). ok is false if the connections do not
-// support that. On an error, it has already aborted the response.
-func (t *http1Transport) spliceResponse(n int64) (moved int64, ok bool, err error) {
-	x := t.x
-	if !t.canSplice() {
-		return 0, false, nil
-	}
-	to, since := x.downstream.spliceConn(), time.Now()
-	for moved < n {
+// support that. An error comes with the party that is responsible for it.
+func (t *http1Transport) spliceResponse(n int64) (ok bool, by string, err error) {
+	x, since := t.x, time.Now()
+	for moved := int64(0); moved < n; {
 		t.setDeadline(time.Now(), since.Add(t.timeout))
-		k, ok, fromClient, err := t.c.Splice(to, n-moved)
+		k, ok, fromClient, err := t.c.Splice(x.downstream.spliceConn(), n-moved)
 		if !ok {
-			return moved, moved > 0, nil
+			return moved > 0, "", nil
 		}
-		moved += k
-		x.result.sent += k
+		moved, t.left, x.result.sent = moved+k, t.left-k, x.result.sent+k
 		if k > 0 {
 			since = time.Now()
 		}
 		switch {
 		case err == nil && k == 0:
-			x.response.abort("worker", errTruncated)
-			return moved, true, errTruncated
+			return true, "worker", errTruncated
 		case err == nil && x.timing.expired(time.Now()):
-			x.response.abort(closerOf(errRequestTimeout), errRequestTimeout)
-			return moved, true, errRequestTimeout
+			return true, "quorate", errRequestTimeout
 		case err == nil:
 		case fromClient:
-			x.response.abort("client", err)
-			return moved, true, err
+			return true, "client", err
 		case !errors.Is(err, os.ErrDeadlineExceeded):
-			x.response.abort("worker", err)
-			return moved, true, err
+			return true, "worker", err
 		default:
 			if err := t.checkBodyProgress(since); err != nil {
-				x.response.abort(closerOf(err), err)
-				return moved, true, err
+				return true, closerOf(err), err
 			}
 			if time.Since(since) >= minPollInterval { // let read park the request
 				t.since, t.quiet = since, true
-				return moved, true, nil
+				return true, "", nil
 			}
 		}
 	}
-	return moved, true, nil
+	return true, "", nil
 }

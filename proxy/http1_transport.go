@@ -198,15 +198,12 @@ func (t *http1Transport) readResponse() *attemptError {
 			}
 			return nil
 		}
-		switch {
-		case r.Status != 100:
+		if r.Status != 100 || t.expecting {
 			if err := x.downstream.writeInformational(r, x.upstreamBuf); err != nil {
 				return t.fail(attemptError{kind: failedClientGone, err: err})
 			}
-		case t.expecting:
-			if err := x.downstream.writeInformational(r, x.upstreamBuf); err != nil {
-				return t.fail(attemptError{kind: failedClientGone, err: err})
-			}
+		}
+		if r.Status == 100 && t.expecting {
 			t.expecting = false
 			x.pump.start(c)
 		}
