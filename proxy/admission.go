@@ -14,7 +14,8 @@ import (
 type stage struct {
 	name string
 	// check returns the response that ends the request, or nil to let it continue. It neither writes
-	// to the client nor reads the request body, and allocates nothing for an ordinary request.
+	// to the client nor reads the request body, and allocates nothing for an ordinary request. It
+	// can block, as authentication does.
 	check func(*exchange) *local.Response
 	// explain replaces check in `quorate why`, if check has side effects.
 	explain func(*exchange, *Inspection) *local.Response
@@ -43,7 +44,7 @@ var admission = [...]stage{
 	{name: "files", byRules: true, check: checkFiles, explain: explainFiles},
 }
 
-// stageRules names the stage whose responses route.Explain describes.
+// stageRules identifies the stage whose responses route.Explain describes.
 const stageRules = "rules"
 
 // admit runs the stages, and returns the response of the first one that ends the request.

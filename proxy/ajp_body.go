@@ -24,10 +24,10 @@ func (k *ajpTransport) sendBodyPacket() error {
 			}
 		}
 	}
-	if k.packet == nil {
-		k.packet = bigBuffers.Get().(*[bigBuffer]byte)
+	if size := x.tuning.upstream.AJP.packetSize(); len(k.packet) != size { // k is new, or the setting has changed
+		k.packet = make([]byte, size)
 	}
-	most := x.tuning.upstream.AJP.packetSize() - ajp.BodyHead
+	most := len(k.packet) - ajp.BodyHead
 	if !k.stream.Due() {
 		most = min(most, k.requested)
 	}
@@ -46,7 +46,7 @@ func (k *ajpTransport) sendBodyPacket() error {
 	case n == 0 && k.stream.Due():
 		return errClientGone // the body is shorter than its Content-Length
 	}
-	over, err := k.write(ajp.PutBody(k.packet[:], n))
+	over, err := k.write(ajp.PutBody(k.packet, n))
 	if over != nil {
 		return over
 	}

@@ -47,7 +47,7 @@ func (k *ajpTransport) relayBody() bool {
 			break // the client already has the complete body
 		}
 		if err != nil {
-			return x.response.abort(k.closerOf(err), err)
+			return x.response.abort(closerOf(err), err)
 		}
 		switch event {
 		case ajp.Data:
@@ -157,14 +157,4 @@ func (k *ajpTransport) writeToClient(from, to int) error {
 		piece = piece[directWriteSize:]
 	}
 	return x.downstream.WriteBody(piece, len(x.out) > directWriteSize)
-}
-
-// closerOf returns the party that the access log blames for err. Unlike the package-level closerOf,
-// it attributes request body errors to the client.
-func (k *ajpTransport) closerOf(err error) string {
-	switch err {
-	case errBodyTooLarge, errBodyTimeout, errBodyMalformed, errTrailers:
-		return "client"
-	}
-	return closerOf(err)
 }

@@ -41,7 +41,7 @@ type ajpTransport struct {
 	at, n   int              // in[at:n] holds the received bytes that have not been parsed yet
 	connErr error            // a connection error, reported once the buffered bytes are consumed
 	big     *[bigBuffer]byte // the pooled buffer that replaces in for a large response, or nil
-	packet  *[bigBuffer]byte // the pooled buffer for one request body packet, or nil
+	packet  []byte           // the buffer for one request body packet; allocated on first use
 }
 
 var ajpTransports = sync.Pool{New: func() any { return new(ajpTransport) }}
@@ -88,17 +88,16 @@ func (k *ajpTransport) suspend() {
 		x.downstream.resume()
 		x.body.polling = false
 	}
-	for _, buf := range [...]*[bigBuffer]byte{k.big, k.packet} {
-		if buf != nil {
-			bigBuffers.Put(buf)
-		}
+	if k.big != nil {
+		bigBuffers.Put(k.big)
 	}
 	k.in, k.at, k.n, k.connErr, k.big, k.packet = nil, 0, 0, nil, nil, nil
 }
 
 func (k *ajpTransport) close() {
+	kept := ajpTransport{lastLocalAddr: k.lastLocalAddr, packet: k.packet}
 	k.suspend()
-	*k = ajpTransport{lastLocalAddr: k.lastLocalAddr}
+	*k = kept
 	ajpTransports.Put(k)
 }
 

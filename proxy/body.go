@@ -112,18 +112,7 @@ func (b *requestBody) prefetch() error {
 	if x.req.Expect || b.remaining > int64(len(x.req.buf)-b.end) {
 		return nil
 	}
-	for !b.complete {
-		k, err := b.readFromClient(x.req.buf[b.end : b.end+int(b.remaining)])
-		b.end += k
-		b.remaining -= int64(k)
-		b.total += int64(k)
-		b.complete = b.remaining == 0
-		if err != nil && !b.complete {
-			return err
-		}
-		b.raw, x.req.buffered = b.end, b.end
-	}
-	return nil
+	return b.readRest(b.end + int(b.remaining))
 }
 
 // readBufferedStream reads an HTTP/2 body of unknown length if all of it has arrived and fits the
@@ -138,16 +127,33 @@ func (b *requestBody) readBufferedStream() error {
 	if b.limit > 0 && int64(size) > b.limit {
 		return errBodyTooLarge
 	}
-	for !b.complete {
-		n, err := b.readFromClient(x.req.buf[b.end:])
+	return b.readRest(len(x.req.buf))
+}
+
+// readRest reads the remainder of a body without chunk encoding into the request's buffer, up to the
+// given offset.
+func (b *requestBody) readRest(limit int) error {
+	for r := &b.x.req; !b.complete; {
+		n, err := b.receive(r.buf[b.end:limit])
 		b.end += n
-		b.total += int64(n)
-		b.raw, x.req.buffered = b.end, b.end
-		if b.complete = err == io.EOF; err != nil && !b.complete {
+		b.raw, r.buffered = b.end, b.end
+		if err != nil && !b.complete {
 			return err
 		}
 	}
 	return nil
+}
+
+// receive reads and counts bytes of a body without chunk encoding.
+func (b *requestBody) receive(to []byte) (int, error) {
+	n, err := b.readFromClient(to)
+	if b.total += int64(n); b.chunked {
+		b.complete = err == io.EOF
+	} else {
+		b.remaining -= int64(n)
+		b.complete = b.remaining == 0
+	}
+	return n, err
 }
 
 // decodeChunks decodes the buffered chunks in place.
@@ -196,16 +202,9 @@ func (b *requestBody) read(to []byte) (int, error) {
 			if !b.chunked && int64(len(to)) > b.remaining {
 				to = to[:b.remaining]
 			}
-			n, err := b.readFromClient(to)
-			b.total += int64(n)
-			if !b.chunked {
-				b.remaining -= int64(n)
-				b.complete = b.remaining == 0
-			} else if b.limit > 0 && b.total > b.limit {
+			n, err := b.receive(to)
+			if b.chunked && b.limit > 0 && b.total > b.limit {
 				return 0, errBodyTooLarge
-			}
-			if err == io.EOF && b.chunked {
-				b.complete = true
 			}
 			if n > 0 || b.complete && !b.chunked {
 				return n, nil

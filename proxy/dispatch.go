@@ -192,14 +192,14 @@ func (s *dispatch) spendRetryBudget(f *attemptError) bool {
 	x := s.x
 	worker := x.attempt.target.health
 	return worker.IsDown() || x.p.stats.forBalancer(x.result.balancer).budget.Spend(x.tuning.upstream.Retry.Budget) ||
-		f.kind == failedClosed && s.hasOtherWorker() && worker.ConfirmDown()
+		f.kind == failedClosed && s.nextWorker() != nil && worker.ConfirmDown()
 }
 
-// hasOtherWorker reports whether a retry would find a worker.
-func (s *dispatch) hasOtherWorker() bool {
+// nextWorker returns the worker that a retry would use, or nil.
+func (s *dispatch) nextWorker() *route.Node {
 	x := s.x
 	x.facts.Avoid(x.attempt.decision.Node)
-	return route.Decide(x.p.table.Load(), &x.facts).Node != nil
+	return route.Decide(x.p.table.Load(), &x.facts).Node
 }
 
 // maxRetries returns how often a request may be retried.
@@ -239,9 +239,8 @@ func (s *dispatch) hasCapacityElsewhere(d *route.Decision) bool {
 	if d.Sticky || d.Node == x.facts.Prefer {
 		return false
 	}
-	x.facts.Avoid(d.Node)
-	next := route.Decide(x.p.table.Load(), &x.facts)
-	return next.Node != nil && !next.Node.Full(x.facts.MaxConnections)
+	next := s.nextWorker()
+	return next != nil && !next.Full(x.facts.MaxConnections)
 }
 
 // isIdempotent reports whether method is idempotent (RFC 9110, section 9.2.2).

@@ -21,7 +21,7 @@ const bufferSize = 16 << 10
 // An exchange is one client request and its response. Exchanges are pooled with their buffers, so
 // none is allocated in steady state.
 //
-// Strings that alias req.buf or idBytes are valid only until reset, and must not be retained.
+// Strings that alias req.buf or req.idBytes are valid only until reset, and must not be retained.
 type exchange struct {
 	requestState
 
@@ -157,7 +157,8 @@ func (x *exchange) reset() {
 	x.response.reset()
 	x.releaseBuffers()
 	x.body.releaseSlowUpload()
-	x.requestState = requestState{timing: timing{connecting: -1, firstByte: -1}, dispatch: dispatch{x: x}, attempt: attempt{x: x}}
+	x.requestState = requestState{} // a literal with values would be built elsewhere and copied
+	x.timing.connecting, x.timing.firstByte, x.dispatch.x, x.attempt.x = -1, -1, x, x
 	x.req.reset()
 	x.body.reset()
 	x.matched.Reset()

@@ -3,7 +3,6 @@ package proxy
 import (
 	"cmp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/quorate/quorate/proxy/forwarded"
@@ -50,7 +49,7 @@ func (r inspectedRequest) Facts() route.Request { return r.facts }
 func (c *Config) Inspect(t *route.Table, facts route.Request, host, target string, headers []string) (in Inspection) {
 	x := c.newInspectedExchange(t, &facts)
 	x.p.restrictions.inspect = func(kind restriction, r Restriction) {
-		// The explanation of the routing names the rule that refuses a request.
+		// The explanation of the routing identifies the rule that refuses a request.
 		if r.Value = strings.Clone(r.Value); kind != restrictRule && !slices.Contains(in.Restrictions, r) {
 			in.Restrictions = append(in.Restrictions, r)
 		}
@@ -74,8 +73,11 @@ func (c *Config) Inspect(t *route.Table, facts route.Request, host, target strin
 		return refuse(&local.Response{Status: bad.Status, Cause: bad}, "")
 	}
 	x.req.headerLen, x.req.buffered = n, n
-	if x.prepareRequest(); host == "" { // route the request as one without a host
-		x.facts.Reuse("", x.cookies, nil)
+	if x.prepareRequest(); len(x.cookies) == 0 {
+		x.cookies = facts.Cookies
+	}
+	if x.facts.Reuse(host, x.cookies, nil); !x.origin.Behind { // the host can be "", unlike the Host header
+		x.facts.PublicHost = cmp.Or(facts.PublicHost, host)
 	}
 	routed := x.facts
 	ended, r := x.explainAdmission(&in)
@@ -101,22 +103,24 @@ func (c *Config) newInspectedExchange(t *route.Table, facts *route.Request) *exc
 	}
 	p.table.Store(t)
 	p.loadClusterName()
-	x := &exchange{p: p, tuning: &p.cfg.Tuning, l: &listener{port: facts.Port}}
+	x := &exchange{p: p, tuning: &p.cfg.Tuning, l: c.listenerAt(facts.Port)}
 	x.h1.x, x.body.x, x.downstream = x, x, &x.h1
-	for _, l := range c.Listeners {
-		p.addListener(l)
-	}
-	for _, l := range p.clients.listeners {
-		if l.port == facts.Port || strings.HasSuffix(l.label, ":"+strconv.Itoa(facts.Port)) {
-			x.l = l
-			break
-		}
-	}
 	x.peer = &forwarded.Peer{Addr: facts.Client, Address: facts.Client.String(), Trusted: c.trusts(facts.Client), Secure: facts.HTTPS}
 	if facts.Certificate {
 		x.peer.TLS = &forwarded.TLS{Certificate: "valid"}
 	}
 	return x
+}
+
+// listenerAt returns the settings of the listener on a port. A Listener without a socket is identified
+// by its RulesPort.
+func (c *Config) listenerAt(port int) *listener {
+	for _, l := range c.Listeners {
+		if cmp.Or(l.socketPort(), l.RulesPort) == port {
+			return &listener{port: cmp.Or(l.RulesPort, port), redirect: l.RedirectToHTTPS}
+		}
+	}
+	return &listener{port: port}
 }
 
 // explainAdmission is admit without side effects. It also returns the stage that ended the request.

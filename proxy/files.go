@@ -22,27 +22,28 @@ func checkFiles(x *exchange) (r *local.Response) {
 	if l.Status == 0 {
 		return nil
 	}
+	defer func() {
+		if l.File != nil && (r == nil || r.File == nil) {
+			l.File.Close()
+		}
+	}()
 	x.result.fromFiles = true
 	if l.Indirect {
-		r = authorizeFile(x, x.matched.PublicPath(l.Path))
+		if r := authorizeFile(x, x.matched.PublicPath(l.Path)); r != nil {
+			return r
+		}
 	}
 	switch {
-	case r != nil:
 	case l.Status == 200:
 		return &local.Response{Status: 200, File: l.File}
 	case l.Status == 301:
-		r = &local.Response{Status: 301, Headers: []string{"Location: " + l.Location}}
+		return &local.Response{Status: 301, Headers: []string{"Location: " + l.Location}}
 	case l.Status == 405:
-		r = &local.Response{Status: 405, Message: msgMethod, Headers: []string{"Allow: GET, HEAD"}}
+		return &local.Response{Status: 405, Message: msgMethod, Headers: []string{"Allow: GET, HEAD"}}
 	case l.Err == fs.ErrNotExist: // requests with a cause bypass access log sampling
-		r = &local.Response{Status: l.Status}
-	default:
-		r = &local.Response{Status: l.Status, Cause: fmt.Errorf("static files: %w", l.Err)}
+		return &local.Response{Status: l.Status}
 	}
-	if l.File != nil {
-		l.File.Close()
-	}
-	return r
+	return &local.Response{Status: l.Status, Cause: fmt.Errorf("static files: %w", l.Err)}
 }
 
 // authorizeFile applies the access rules for the own path of an index file or a fallback.

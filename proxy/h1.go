@@ -35,7 +35,7 @@ func (h *h1) protocol() string {
 func (h *h1) multiplexed() bool         { return false }
 func (h *h1) bufferedBody() (int, bool) { return 0, false }
 
-// afterResume goes on to serve the connection's next request.
+// afterResume serves the connection's next request.
 func (h *h1) afterResume() {
 	if c := h.client; c.afterRequest(h.x) {
 		c.serve(false)

@@ -28,14 +28,13 @@ func (t *http1Transport) relayBody() bool {
 	return t.x.response.complete(nil)
 }
 
+// discardBody consumes only the part of the body that has already arrived. Closing the connection is
+// cheaper than waiting for the rest.
 func (t *http1Transport) discardBody() bool {
-	return t.x.response.complete(nil) && t.skipBufferedBody()
-}
-
-// skipBufferedBody consumes the part of the response body that has already arrived, and reports
-// whether that was all of it. Closing the connection is cheaper than waiting for an unwanted body.
-func (t *http1Transport) skipBufferedBody() bool {
 	x := t.x
+	if !x.response.complete(nil) {
+		return false
+	}
 	buffered := x.upstreamBuf[t.used:x.upstreamBufLen]
 	switch kind, length := x.resp.Body(); kind {
 	case http1.NoBody:
@@ -52,8 +51,7 @@ func (t *http1Transport) skipBufferedBody() bool {
 	return false
 }
 
-// relayFixedLength relays the remaining t.left bytes of a response body, and reports whether the worker
-// connection is reusable.
+// relayFixedLength relays the remaining t.left bytes of a response body.
 func (t *http1Transport) relayFixedLength() bool {
 	x := t.x
 	first := int(min(t.left, int64(x.upstreamBufLen-t.headerLen)))

@@ -3,6 +3,7 @@ package proxy
 import (
 	"errors"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -254,7 +255,7 @@ func (t *http1Transport) readHeaders() (int, error) {
 				if x.upstreamBufLen >= t.u.maxHeaderBytes+bufferSize {
 					return 0, errResponseHeadersTooLarge
 				}
-				t.growUpstreamBuf()
+				x.upstreamBuf = slices.Concat(x.upstreamBuf, make([]byte, len(x.upstreamBuf)))
 			}
 		}
 		deadline := t.since.Add(t.timeout)
@@ -305,14 +306,6 @@ func (t *http1Transport) checkProgress() error {
 	return nil
 }
 
-// growUpstreamBuf doubles upstreamBuf to fit larger response headers.
-func (t *http1Transport) growUpstreamBuf() {
-	x := t.x
-	grown := make([]byte, 2*len(x.upstreamBuf))
-	copy(grown, x.upstreamBuf[:x.upstreamBufLen])
-	x.upstreamBuf = grown
-}
-
 // validateUpgrade returns an error unless the 101 response switches to the requested protocol.
 func (t *http1Transport) validateUpgrade() error {
 	x := t.x
@@ -331,8 +324,5 @@ func (t *http1Transport) validateUpgrade() error {
 
 func (t *http1Transport) finish(complete bool) (reusable bool, keepAlive int) {
 	x, r := t.x, &t.x.resp
-	if x.pump.conn != nil || x.body.present {
-		complete = x.pump.stop() && complete
-	}
-	return complete && !r.Close && x.upstreamBufLen == t.used && (r.Minor > 0 || r.KeepAlive), r.KeepAliveTimeout
+	return x.pump.stop() && complete && !r.Close && x.upstreamBufLen == t.used && (r.Minor > 0 || r.KeepAlive), r.KeepAliveTimeout
 }

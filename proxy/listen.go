@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -87,6 +88,16 @@ type listener struct {
 	queue   *wire.Acceptor // nil before Run
 }
 
+// socketPort returns the port of the listener's socket, or 0 if it has none.
+func (c *Listener) socketPort() int {
+	if c.Listener != nil {
+		if a, ok := c.Listener.Addr().(*net.TCPAddr); ok {
+			return a.Port
+		}
+	}
+	return 0
+}
+
 // addListener adds a listener for c to p.
 func (p *Proxy) addListener(c Listener) {
 	l := &listener{
@@ -95,16 +106,13 @@ func (p *Proxy) addListener(c Listener) {
 		label:       c.Listener.Addr().String(),
 		proxied:     c.ProxyProtocol,
 		redirect:    c.RedirectToHTTPS,
-		port:        c.RulesPort,
+		port:        cmp.Or(c.RulesPort, c.socketPort()),
 		clientCA:    c.ClientCAs,
 		checkClient: c.CheckClient,
 		certHeaders: c.ClientCertHeaders,
 		kept:        c.Kept,
 		done:        make(chan struct{}),
 		clients:     map[*clientConn]struct{}{},
-	}
-	if a, ok := c.Listener.Addr().(*net.TCPAddr); ok && l.port == 0 {
-		l.port = a.Port
 	}
 	names := c.Protocols
 	if len(names) == 0 {

@@ -39,9 +39,8 @@ func (p *Proxy) clusterName() string {
 
 // isOwnHealthCheck reports whether the request is a health check from a replica of this cluster.
 func isOwnHealthCheck(x *exchange) bool {
-	f, _ := x.req.nextHeader(loopdetect.Check, 0)
-	name := x.p.clusterName()
-	return f != nil && name != "" && x.req.text(f.Value) == name
+	name, _ := x.req.HeaderValue(loopdetect.Check, 0)
+	return name != "" && name == x.p.clusterName()
 }
 
 // checkOwnHealthCheck responds to a health check from this cluster.
@@ -62,14 +61,13 @@ func (x *exchange) appendPassed(to []byte, d *route.Decision) []byte {
 // isLoop reports whether the worker of d has already received this request, or the request has
 // passed through this cluster too often.
 func isLoop(x *exchange, d *route.Decision) bool {
-	f, next := x.req.nextHeader(loopdetect.Passed, 0)
-	if f == nil || x.p.clusterName() == "" {
+	value, next := x.req.HeaderValue(loopdetect.Passed, 0)
+	if next == 0 || x.p.clusterName() == "" {
 		return false
 	}
 	var b [loopdetect.PassedSize]byte
 	here := bytesconv.UnsafeString(x.appendPassed(b[:0], d))
-	for passed := 0; f != nil; f, next = x.req.nextHeader(loopdetect.Passed, next) {
-		value := x.req.text(f.Value)
+	for passed := 0; next > 0; value, next = x.req.HeaderValue(loopdetect.Passed, next) {
 		if strings.HasPrefix(value, x.p.clusterName()) {
 			passed++
 		}

@@ -203,9 +203,9 @@ var (
 // Describe implements prometheus.Collector.
 func (p *Proxy) Describe(ch chan<- *prometheus.Desc) {
 	p.stats.local.Describe(ch)
-	describeContentMetrics(ch)
 	for _, d := range []*prometheus.Desc{descRequests, descDuration, descContext, descAppRequests, descAppDuration, descRetries, descMoved, descInFlight, descUpgraded,
-		descClients, descReceived, descSent, descNoAccept, descHandshakeFailures} {
+		descClients, descReceived, descSent, descNoAccept, descHandshakeFailures,
+		descFileResponses, descUnusableRoots, descCompressed, descCompressionSkipped, descCompressionInput, descCompressionOutput} {
 		ch <- d
 	}
 	if !p.cfg.PerWorkerMetrics {

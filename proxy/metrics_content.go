@@ -17,12 +17,6 @@ var (
 	descCompressionOutput  = newDesc("compression_output_bytes_total", "Body bytes after compression.")
 )
 
-func describeContentMetrics(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{descFileResponses, descUnusableRoots, descCompressed, descCompressionSkipped, descCompressionInput, descCompressionOutput} {
-		ch <- d
-	}
-}
-
 func (p *Proxy) collectContentMetrics(ch chan<- prometheus.Metric) {
 	counts := p.stats.counts
 	for class := 2; class < len(codes); class++ {

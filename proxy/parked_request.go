@@ -49,7 +49,7 @@ func (x *exchange) park() {
 	if w := &x.trip; x.resumeAt != atTunnelEnd { // a tunnel wakes its request when it ends
 		w.transport.suspend()
 		x.releaseBuffers()
-		x.shrinkClientBuf()
+		x.shrinkRequestBuf()
 		wait = parking.Wait{Input: w.c.Conn, Peer: x.downstream.source(), Until: parking.Earliest(w.since.Add(w.timeout), x.timing.deadline)}
 		if !x.client.halfClosedSince.IsZero() {
 			wait.Peer = nil // the FIN would end every wait immediately, so the client is polled instead
@@ -99,9 +99,9 @@ func (a *attempt) resume() *attemptError {
 	return a.handleResponse(w.transport.readResponse())
 }
 
-// shrinkClientBuf replaces req.buf with a copy of what is still needed: the request headers, for
+// shrinkRequestBuf replaces req.buf with a copy of what is still needed: the request headers, for
 // retries and the access log, and any pipelined requests. It does nothing while the body is needed.
-func (x *exchange) shrinkClientBuf() {
+func (x *exchange) shrinkRequestBuf() {
 	b, old := &x.body, x.req.buf
 	size := x.req.headerLen + x.req.buffered - b.raw
 	if size >= bufferSize || len(old) < bufferSize || !b.complete || b.taken && b.start < b.end {
@@ -116,6 +116,6 @@ func (x *exchange) shrinkClientBuf() {
 	x.req.buf, x.req.buffered = small, size
 	b.start, b.end, b.raw, b.taken = x.req.headerLen, x.req.headerLen, x.req.headerLen, true
 	if len(old) == bufferSize {
-		clientBuffers.Put((*[bufferSize]byte)(old))
+		requestBuffers.Put((*[bufferSize]byte)(old))
 	}
 }

@@ -107,9 +107,9 @@ func TestParkedRequestCompletes(t *testing.T) {
 			t.Errorf("%d in flight, access log %q", r.InFlight("w1", "/"), lines)
 		}
 		for range 50 {
-			b := clientBuffers.Get().(*[bufferSize]byte)
+			b := requestBuffers.Get().(*[bufferSize]byte)
 			copy(b[:], bytes.Repeat([]byte("?"), 1000))
-			defer clientBuffers.Put(b)
+			defer requestBuffers.Put(b)
 		}
 		q.beginStream()
 		resp, err := http.ReadResponse(c.r, nil)

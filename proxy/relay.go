@@ -69,7 +69,7 @@ func (w *roundTrip) logExcessBody() {
 // closerOf returns the party that err is attributed to in the access log.
 func closerOf(err error) string {
 	switch err {
-	case errClientGone:
+	case errClientGone, errBodyTooLarge, errBodyTimeout, errBodyMalformed, errTrailers:
 		return "client"
 	case errAborted, errRequestTimeout:
 		return "quorate"

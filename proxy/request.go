@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"encoding/binary"
-	"iter"
 	"math/rand/v2"
 	"strings"
 	"sync"
@@ -51,13 +50,13 @@ func (r *request) grow(size int) {
 	r.buf = grown
 }
 
-var clientBuffers = sync.Pool{New: func() any { return new([bufferSize]byte) }}
+var requestBuffers = sync.Pool{New: func() any { return new([bufferSize]byte) }}
 
-// restoreBuf undoes shrinkClientBuf before the exchange is used for another request.
+// restoreBuf undoes shrinkRequestBuf before the exchange is used for another request.
 func (r *request) restoreBuf() {
 	if len(r.buf) < bufferSize {
 		small := r.buf[:r.buffered]
-		r.buf = clientBuffers.Get().(*[bufferSize]byte)[:]
+		r.buf = requestBuffers.Get().(*[bufferSize]byte)[:]
 		copy(r.buf, small)
 	}
 }
@@ -102,33 +101,9 @@ func (r *request) findHeader(id http1.Name) *http1.Field {
 	return nil
 }
 
-// nextHeader searches the request headers for the given name, starting at the given index. It
-// returns the first match or nil, and the index at which to continue. It finds only names that are
-// classified as http1.Other.
-func (r *request) nextHeader(name string, at int) (*http1.Field, int) {
-	for ; at < len(r.Fields); at++ {
-		f := &r.Fields[at]
-		if f.ID == http1.Other && f.Name.Len() == len(name) && strings.EqualFold(r.text(f.Name), name) {
-			return f, at + 1
-		}
-	}
-	return nil, at
-}
-
-// headerValues yields the values of the headers that nextHeader finds. They point into buf.
-func (r *request) headerValues(name string) iter.Seq[string] {
-	return func(yield func(string) bool) {
-		for f, at := r.nextHeader(name, 0); f != nil; f, at = r.nextHeader(name, at) {
-			if !yield(r.text(f.Value)) {
-				return
-			}
-		}
-	}
-}
-
 // acceptedTypes returns the preferences in the request's Accept headers.
 func (r *request) acceptedTypes() (wants answer.Wants) {
-	for value := range r.headerValues("Accept") {
+	for value, at := r.HeaderValue("Accept", 0); at > 0; value, at = r.HeaderValue("Accept", at) {
 		wants.Add(value)
 	}
 	return wants
@@ -137,7 +112,7 @@ func (r *request) acceptedTypes() (wants answer.Wants) {
 // HeaderValue implements route.Headers. Host is the host that routing uses, which an absolute
 // request target or :authority can supply instead of the header.
 func (r *request) HeaderValue(name string, at int) (value string, next int) {
-	if strings.EqualFold(name, "Host") {
+	if len(name) == len("Host") && strings.EqualFold(name, "Host") {
 		if at > 0 || r.Host.Len() == 0 {
 			return "", 0
 		}

@@ -30,8 +30,8 @@ func (w *responseWriter) reset() {
 	w.setCookie, w.loggedHeaders = w.setCookie[:0], w.loggedHeaders[:0]
 }
 
-// writeHeaders, write and end send the response in x.resp from a worker or a file. They are like the
-// corresponding methods of downstream, but compress the response if a rule enables it.
+// writeHeaders, write and end send the response in x.resp from a worker or a file. They call
+// the downstream, and compress the response if a rule enables that.
 func (w *responseWriter) writeHeaders(b []byte, length int64, none bool) error {
 	x := w.x
 	if x.matched.Compresses() {
@@ -138,8 +138,8 @@ func (w *responseWriter) recordHeaders(r *http1.Response, b []byte, length int64
 	w.loggedHeaders = lines
 }
 
-// abort ends a response that cannot be completed, and returns false because the worker
-// connection is not reusable. The by argument names the responsible party for the access log.
+// abort ends a response that cannot be completed, and returns false as the result of
+// transport.relayBody. The by argument names the responsible party for the access log.
 //
 // An event stream that is closed for a shutdown ends normally. If the worker failed before the
 // client received anything, the response is withdrawn and the attempt fails, so that the client

@@ -164,7 +164,7 @@ func (x *exchange) recordCause(cause error, status int) {
 }
 
 // restrictionOfCause returns the restriction that caused the error x.result.cause. The status argument is
-// the status of quorate's own error response, or 0 if the worker's response has already started.
+// the status of quorate's own error response, or 0 if it sends none.
 func (x *exchange) restrictionOfCause(status int) restriction {
 	switch x.result.cause {
 	case errManyFields:

@@ -45,11 +45,11 @@ type protocol struct {
 	open        func(*roundTrip) transport // must not allocate in steady state
 	canUpgrade  bool                       // it can switch to another protocol, such as WebSocket
 	pingsIdle   bool                       // prepareRequest checks a connection that the worker may be closing
-	keepsHost   bool                       // the worker receives the client's Host, whatever upstream.preserve_host says
+	keepsHost   bool                       // the worker receives the client's Host, regardless of upstream.preserve_host
 	idleTimeout time.Duration              // the longest idle time of a connection; 0 selects the pool's default
 }
 
-// protocols maps the connector types that the proxy can forward to, to their protocols.
+// protocols has the protocol of each connector type that the proxy supports.
 var protocols = map[string]*protocol{"http": &http1Protocol, "https": &http1Protocol, "ajp": &ajpProtocol}
 
 func isSupportedType(typ string) bool { return protocols[typ] != nil }

@@ -65,7 +65,7 @@ func (w *roundTrip) runTunnel() {
 	}
 	x.req.buffered = x.body.raw
 	x.releaseBuffers()
-	x.shrinkClientBuf()
+	x.shrinkRequestBuf()
 	if x.p.streamMustClose(x) {
 		w.tunnel.GoAway()
 	}

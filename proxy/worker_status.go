@@ -46,7 +46,7 @@ func (p *Proxy) CheckAfterStatus(ctx context.Context, r fsm.JVMRoute) error {
 }
 
 func (p *Proxy) checkWith(ctx context.Context, r fsm.JVMRoute, check func(*health.Worker, context.Context) error) error {
-	err := errNotRegistered
+	err := ErrNotRegistered
 	if t := p.workers.targetOf(r); t != nil {
 		err = check(t.health, ctx)
 	}
@@ -55,8 +55,6 @@ func (p *Proxy) checkWith(ctx context.Context, r fsm.JVMRoute, check func(*healt
 	}
 	return nil
 }
-
-var errNotRegistered = errors.New("not registered")
 
 // CheckAddress probes an ajp, http or https address without recording the result.
 func (p *Proxy) CheckAddress(ctx context.Context, scheme, host string, port int) error {
