@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
+	"sync/atomic"
 
 	"github.com/hashicorp/raft"
-
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/raftnode/archive"
 	"github.com/quorate/quorate/raftnode/internal/logstore"
@@ -21,6 +21,9 @@ type archiver struct {
 	*archive.Writer
 	r   *Replica
 	dir string
+	// unconfirmed is the index up to which the Raft log can hold entries that were never committed,
+	// because a snapshot has superseded them without overwriting them.
+	unconfirmed atomic.Uint64
 }
 
 func newArchiver(r *Replica) *archiver {
@@ -47,10 +50,20 @@ func (h *archiver) onCommit(was, now Applied, e fsm.Entry, results []fsm.Result)
 
 // onSpaceFreed records the newest state once the disk is no longer full. This turns the skipped
 // entries into a gap immediately, so backfilling need not wait for the next entry.
-func (h *archiver) onSpaceFreed() { h.onRestore(h.r.fsm.Committed()) }
+func (h *archiver) onSpaceFreed() {
+	a := h.r.fsm.Committed()
+	h.Jump(a.Index, a.Term, a.State)
+}
 
-// onRestore records that a snapshot replaced a range of entries.
-func (h *archiver) onRestore(a Applied) { h.Jump(a.Index, a.Term, a.State) }
+// onRestore records that a snapshot replaced a range of entries. By Raft's Log Matching Property, the
+// log agrees with the snapshot if it has the snapshot's last command.
+func (h *archiver) onRestore(a Applied) {
+	var l raft.Log
+	if h.r.store.GetLog(a.Index, &l) != nil || l.Term != a.Term || logstore.IsPlaceholder(&l) {
+		h.unconfirmed.Store(a.Index)
+	}
+	h.Jump(a.Index, a.Term, a.State)
+}
 
 // onEntriesReplaced is called when the leader overwrites this replica's log, starting at the given
 // index. Normally the overwritten entries are uncommitted. If one was committed, an acknowledged
@@ -73,9 +86,9 @@ func (r *Replica) onEntriesReplaced(from uint64) {
 const maxBackfillBytes = 4 << 20
 
 // fetchMissing returns entries in the range (after, to] that the archive lacks. It reads them from
-// the local Raft log or, if they have been compacted, from another replica's archive.
+// the local Raft log or, if they have been compacted or superseded, from another replica's archive.
 func (h *archiver) fetchMissing(ctx context.Context, after, to uint64) ([]archive.Record, error) {
-	if first, last := h.r.store.Range(); last != 0 && first <= after+1 {
+	if first, last := h.r.store.Range(); last != 0 && first <= after+1 && after >= h.unconfirmed.Load() {
 		return h.readFromLog(after, to)
 	}
 	var last error
@@ -92,7 +105,7 @@ func (h *archiver) fetchMissing(ctx context.Context, after, to uint64) ([]archiv
 }
 
 // readFromLog reads the commands in (after, to] from the Raft log. They are known to be committed,
-// because a later entry has been applied.
+// because a later entry of that log has been applied.
 func (h *archiver) readFromLog(after, to uint64) ([]archive.Record, error) {
 	var list []archive.Record
 	previous := after

@@ -163,3 +163,22 @@ func TestHistoryUnreadable(t *testing.T) {
 	})
 	eventually(t, "another history", func() bool { _, err := wholeHistory(r, r.State().Index); return err == nil })
 }
+
+// A deposed leader's log keeps its uncommitted entries after it has installed a snapshot.
+func TestGapIsNotFilledFromSupersededLog(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	c := newTestCluster(t, nil)
+	r := c.open("lb1", func(c *Config) { c.BootstrapExpect, c.Join = 1, nil })
+	c.run(r)
+	c.awaitReady(r)
+	register(t, r, "w1")
+	snapshot := r.fsm.Committed()
+	for _, agrees := range []bool{true, false} {
+		r.archiver.onRestore(snapshot)
+		if list, err := r.archiver.fetchMissing(t.Context(), 0, snapshot.Index); err != nil || (len(list) > 0) != agrees {
+			t.Errorf("got %d entries and %v from a log whose agreement with the snapshot is %t", len(list), err, agrees)
+		}
+		snapshot.Term++
+	}
+}
