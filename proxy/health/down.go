@@ -10,7 +10,7 @@ import (
 const (
 	// confirmDownTimeout limits how long a failed request waits to learn whether its worker is down.
 	confirmDownTimeout = 2 * time.Second
-	// confirmDownInterval is how long a successful connection answers for later callers, so that a
+	// confirmDownInterval is how long a successful connection is cached for later callers, so that a
 	// worker that fails under load does not get a further connection for each failed request.
 	confirmDownInterval = time.Second
 	// exitGrace is how long the kernel may take to close all sockets of a process that has exited.
@@ -44,7 +44,7 @@ func (w *Worker) ConfirmDown() bool {
 }
 
 // connectToLiveProcess returns the error of connecting to an address. The listener of a process that
-// has crashed can be the last socket to close, so it connects again if the first connection ends at once.
+// has crashed can be the last socket to close, so it connects again if the first connection ends immediately.
 func connectToLiveProcess(ctx context.Context, address string) error {
 	for range 2 {
 		c, err := dialHost(ctx, address)
