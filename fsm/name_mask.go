@@ -5,15 +5,16 @@ import "slices"
 // When thousands of workers fail together, each removal searches all workers for a substitute and all
 // outages for a duplicate. Masks let these searches skip most candidates without reading their records.
 
-// A nameMask is a pair of 32-bit Bloom filters, each with one bit for each name. Two different names
-// have intersecting masks once in 1,024 times.
+// A nameMask is four 16-bit Bloom filters, each with one bit for each name. Two different names
+// have intersecting masks once in 65,536 times.
 type nameMask uint64
 
 const allNames = ^nameMask(0)
 
 // intersects returns false only if the sets of names are disjoint.
 func (m nameMask) intersects(other nameMask) bool {
-	return uint32(m&other) != 0 && (m&other)>>32 != 0
+	both := m & other
+	return (both-0x0001_0001_0001_0001)&^both&0x8000_8000_8000_8000 == 0 // no filter is zero
 }
 
 // maskOf hashes a name with FNV-1a, ignoring case.
@@ -23,7 +24,7 @@ func maskOf(name string) nameMask {
 		hash = (hash ^ uint32(name[i]|0x20)) * 16777619
 	}
 	hash *= 2654435761 // spreads the last bytes, in which names usually differ, to the high bits
-	return 1<<(hash>>27) | 1<<(32+hash>>22&31)
+	return 1<<(hash>>28) | 1<<(16+hash>>24&15) | 1<<(32+hash>>20&15) | 1<<(48+hash>>16&15)
 }
 
 func maskOfAliases(aliases []string) (mask nameMask) {
@@ -50,8 +51,9 @@ type nodeMask struct {
 	node         *Node
 }
 
-// nodeMasks returns the masks of all nodes that have contexts. They are cached until a node with
-// contexts is stored or s is frozen, so they can include nodes that have been removed since.
+// nodeMasks returns the masks of all nodes that have contexts. They are cached, across entries, until
+// a node with contexts is stored, so they can include nodes that have been removed since. s must not
+// be frozen.
 func (s *State) nodeMasks() []nodeMask {
 	if s.masks != nil {
 		return s.masks

@@ -54,8 +54,8 @@ func TestMasksOfDifferentNamesRarelyIntersect(t *testing.T) {
 				}
 			}
 		}
-		if pairs := names * (names - 1) / 2; matches > pairs/500 {
-			t.Errorf("%s: %d of %d pairs intersect, want at most 1 in 500", format, matches, pairs)
+		if pairs := names * (names - 1) / 2; matches > pairs/10_000 {
+			t.Errorf("%s: %d of %d pairs intersect, want at most 1 in 10,000", format, matches, pairs)
 		}
 	}
 }

@@ -49,7 +49,7 @@ type State struct {
 	outageBytes int        // total size of the outages
 	outageHosts []nameMask // the mask of each outage's aliases, in the same order
 	ownsOutages bool       // see ownOutages; false in any state visible to readers
-	masks       []nodeMask // see nodeMasks; nil in any state visible to readers
+	masks       []nodeMask // see nodeMasks; shared with other states, and never modified
 }
 
 // cluster is the record that holds the cluster-wide identifiers and counters.
@@ -133,7 +133,7 @@ func (s *State) freeze() *State {
 	s.tombstonesByTime.freeze()
 	s.orphanedIntents.freeze()
 	s.dedupe.freeze()
-	s.masks, s.ownsOutages = nil, false
+	s.ownsOutages = false
 	return s
 }
 
