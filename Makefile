@@ -45,10 +45,11 @@ lint:           ## Run gofmt, go vet, staticcheck and actionlint
 	go run $(STATICCHECK) -tags check,soak,pages,profile ./...
 	go run $(ACTIONLINT)
 
+# go vet needs only the types of the packages that it compiles, so they are not optimized.
 compile:        ## Run go vet on the code and tests for every platform in TARGETS
 	for target in $(TARGETS); do \
 		case $$target in linux/*) tags=check,soak,pages ;; *) tags= ;; esac; \
-		echo "$$target"; GOOS=$${target%/*} GOARCH=$${target#*/} go vet -tags "$$tags" ./... || exit; \
+		echo "$$target"; GOOS=$${target%/*} GOARCH=$${target#*/} go vet -gcflags='all=-N -l' -tags "$$tags" ./... || exit; \
 	done
 
 fuzz:           ## Run each fuzz target for FUZZTIME (10s)
@@ -143,13 +144,13 @@ check-386:      ## Run the short tests as 32-bit code, and a cluster of 32-bit a
 # host's connection tracking table, and the kernel would then drop packets.
 ISOLATED = unshare --net sh -c 'ip link set lo up && exec "$$@"' sh
 
-soak-faults: build ## Run an hour of jepsen-lite fault injection
+soak-faults: build ## Run jepsen-lite fault injection three times for FAULT_TIME (20m)
 	go build -o bin/jepsen-lite ./jepsen-lite
-	status=0; for piece in 1 2 3; do bin/jepsen-lite run --for 20m --program bin/quorate || status=1; done; exit $$status
+	status=0; for piece in 1 2 3; do bin/jepsen-lite run --for $(or $(FAULT_TIME),20m) --program bin/quorate || status=1; done; exit $$status
 
-soak-sim:       ## Run the simulator with 2,000 seeds
+soak-sim:       ## Run the simulator with SEEDS (2000) random seeds
 	go build -o bin/jepsen-lite ./jepsen-lite
-	bin/jepsen-lite sim --seeds 2000
+	bin/jepsen-lite sim --seeds $(or $(SEEDS),2000)
 
 soak-race:      ## Run the end-to-end tests with the race detector
 	$(MAKE) test RACE=1 PACKAGES=$(E2E)
