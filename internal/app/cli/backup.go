@@ -61,18 +61,14 @@ the cluster membership. It is verified before it overwrites an existing file.`,
   quorate backup /var/backups/quorate/$(date +%F).qb`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			client, err := g.newClient()
-			if err != nil {
-				return err
-			}
-			client.http.Timeout = stateTimeout
-			b, age, err := client.fetchBackup(cmd.Context())
+			g.client.http.Timeout = stateTimeout
+			b, age, err := g.client.fetchBackup(cmd.Context())
 			if err != nil {
 				return fmt.Errorf("backup: %w", err)
 			}
 			applied, err := raftnode.ReadApplied(bytes.NewReader(b))
 			if err != nil {
-				return fmt.Errorf("backup: %s: %w", client.addr, err)
+				return fmt.Errorf("backup: %s: %w", g.client.addr, err)
 			}
 			if err := fsutil.WriteAtomically(args[0], b); err != nil {
 				return fmt.Errorf("backup: %w", withMkdirHint(err, args[0]))
@@ -82,7 +78,7 @@ the cluster membership. It is verified before it overwrites an existing file.`,
 				g.printWarning("the backup exceeds " + backupLimit + ", the limit of `quorate restore`")
 			}
 			if age > 0 {
-				fmt.Fprintf(g.stderr, "quorate: warning: no quorum: the backup contains the state that %s had %s ago\n", client.addr, textfmt.Duration(age))
+				fmt.Fprintf(g.stderr, "quorate: warning: no quorum: the backup contains the state that %s had %s ago\n", g.client.addr, textfmt.Duration(age))
 			}
 			if g.output == "json" {
 				return json.NewEncoder(g.stdout).Encode(has)

@@ -128,18 +128,9 @@ certificates and their keys stay the same.`,
 
 // requestACMEWork posts a request that the leader carries out later, and prints the confirmation.
 func requestACMEWork(cmd *cobra.Command, g *globals, url, confirmation string) error {
-	client, err := g.newClient()
+	raw, err := g.client.do(cmd.Context(), "POST", url, nil)
 	if err != nil {
-		return err
+		return fmt.Errorf("certificates %s: %w", cmd.Name(), err)
 	}
-	raw, err := client.do(cmd.Context(), "POST", url, nil)
-	switch {
-	case err != nil:
-		err = fmt.Errorf("certificates %s: %w", cmd.Name(), err)
-	case g.output == "json":
-		_, err = g.stdout.Write(raw)
-	default:
-		_, err = fmt.Fprintln(g.stdout, confirmation)
-	}
-	return err
+	return g.printResult(raw, "%s", confirmation)
 }

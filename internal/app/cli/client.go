@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -49,6 +50,9 @@ func (g *globals) newClient() (*apiClient, error) {
 	c := &apiClient{addr: g.addr, base: strings.TrimSuffix(g.addr, "/")}
 	conf := &tls.Config{InsecureSkipVerify: g.noVerify}
 	secure := g.noVerify
+	if g.noVerify && g.caFile != "" {
+		return nil, usageError{errors.New("health: --no-verify and --ca-file cannot be combined")}
+	}
 	if g.caFile != "" {
 		pool, err := certfile.Pool(g.caFile)
 		if err != nil {
@@ -129,11 +133,6 @@ func (c *apiClient) decode(path string, body []byte, into any) error {
 	return nil
 }
 
-// post is like get, but sends a POST without a body.
-func (c *apiClient) post(ctx context.Context, path string) ([]byte, error) {
-	return c.do(ctx, "POST", path, nil)
-}
-
 // sendJSON sends a request with the given value as its JSON body, and returns and decodes the
 // response body.
 func (c *apiClient) sendJSON(ctx context.Context, method, path string, what, into any) ([]byte, error) {
@@ -193,6 +192,12 @@ type apiError struct {
 	Field  string // the invalid request field, if any
 
 	Earliest string // earliest time in the history; set if the requested time was before it
+}
+
+// statusCodeOf returns the status code of the API error in err's chain, or 0.
+func statusCodeOf(err error) int {
+	e, _ := errors.AsType[*apiError](err)
+	return cmp.Or(e, &apiError{}).code
 }
 
 // EarliestMoment returns r.Earliest. The function admin.EarliestMoment finds the value through this

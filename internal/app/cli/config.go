@@ -91,6 +91,7 @@ cluster are stored in the Raft log and can differ from the configuration files.`
 	}
 	g.addConfigFlags(show)
 	g.addClientFlags(show)
+	show.PreRunE = nil // only --cluster needs a replica
 	show.Flags().BoolVar(&effective, "effective", false, "print every setting with its value and source")
 	show.Flags().BoolVar(&cluster, "cluster", false, "print the running cluster's shared settings, including static workers")
 	show.MarkFlagsMutuallyExclusive("effective", "cluster")

@@ -50,13 +50,9 @@ static workers that it does not list are removed.`,
 			if !conf.Given("shared") {
 				g.printWarning(args[0] + " contains no shared settings, so there is nothing to apply. A replica reads its other settings at startup, and \"quorate reload\" applies some of them")
 			}
-			client, err := g.newClient()
-			if err != nil {
-				return err
-			}
 			var did admin.Settings
-			client.http.Timeout = stateTimeout
-			raw, err := client.applySettings(cmd.Context(), conf, dry, reason, &did)
+			g.client.http.Timeout = stateTimeout
+			raw, err := g.client.applySettings(cmd.Context(), conf, dry, reason, &did)
 			if err != nil {
 				return fmt.Errorf("config apply: %w", err)
 			}

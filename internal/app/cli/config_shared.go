@@ -28,8 +28,7 @@ func (g *globals) printClusterSettings(ctx context.Context) error {
 		return fmt.Errorf("config print: %w", err)
 	}
 	if g.output == "json" {
-		_, err := g.stdout.Write(raw)
-		return err
+		return g.printRaw(raw)
 	}
 	printShared(textfmt.Exact(g.stdout), &all)
 	return nil

@@ -50,12 +50,8 @@ func contextsCommand(g *globals) *cobra.Command {
   quorate contexts -o json`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			client, err := g.newClient()
-			if err != nil {
-				return err
-			}
 			var list admin.Workers
-			if _, err := client.getJSON(cmd.Context(), "/api/v1/workers", &list); err != nil {
+			if _, err := g.client.getJSON(cmd.Context(), "/api/v1/workers", &list); err != nil {
 				return err
 			}
 			rows := withOutages(applicationsOf(list.Workers), &list)

@@ -75,9 +75,9 @@ func printOutages(w io.Writer, list *admin.Workers) {
 }
 
 // printRemainingOutages names the applications whose last worker was the given one.
-func (g *globals) printRemainingOutages(ctx context.Context, client *apiClient, worker string) {
+func (g *globals) printRemainingOutages(ctx context.Context, worker string) {
 	var list admin.Workers
-	if _, err := client.getJSON(ctx, "/api/v1/workers", &list); err != nil {
+	if _, err := g.client.getJSON(ctx, "/api/v1/workers", &list); err != nil {
 		return // skip the note; the removal itself has succeeded
 	}
 	var paths []string
@@ -105,24 +105,15 @@ the next shorter context path.`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			client, err := g.newClient()
-			if err != nil {
-				return err
-			}
 			target.Path = args[0]
 			const path = "/api/v1/contexts/forget"
 			var done admin.Forgotten
-			raw, err := client.sendJSON(cmd.Context(), "POST", path, &target, &done)
+			raw, err := g.client.sendJSON(cmd.Context(), "POST", path, &target, &done)
 			if err != nil {
 				return fmt.Errorf("forget: %w", err)
 			}
 			target.warnUnconfirmed(g, done.Unconfirmed)
-			if g.output == "json" {
-				_, err = g.stdout.Write(raw)
-				return err
-			}
-			fmt.Fprintf(g.stdout, "The outage of %s%s is forgotten.\n", target.Alias, done.Context)
-			return nil
+			return g.printResult(raw, "The outage of %s%s is forgotten.", target.Alias, done.Context)
 		},
 	}
 	c.Flags().StringVar(&target.Alias, "alias", "", "forget the application only on this virtual `HOST`")

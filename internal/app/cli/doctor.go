@@ -61,42 +61,30 @@ It omits key, token and secret files, and masks the secrets in rules.`,
 // runChecks asks the replica to run its checks. If no replica is listening, it checks the local
 // host itself.
 func (g *globals) runChecks(ctx context.Context) ([]admin.Finding, error) {
-	client, err := g.newClient()
-	if err != nil {
-		return nil, err
-	}
-	client.http.Timeout = server.DoctorTime
+	g.client.http.Timeout = server.DoctorTime
 	p := textfmt.NewProgress(g.stderr)
 	if g.stderrTerminal() {
 		p.Say("running checks, which can take up to %s", textfmt.Duration(server.DoctorTime))
 	}
 	defer p.End()
-	raw, err := client.get(ctx, "/api/v1/doctor")
-	if !oserr.Is(err, syscall.ECONNREFUSED) {
-		var all admin.Findings
-		if err == nil {
-			err = json.Unmarshal(raw, &all)
-		}
+	var all admin.Findings
+	if _, err := g.client.getJSON(ctx, "/api/v1/doctor", &all); !oserr.Is(err, syscall.ECONNREFUSED) {
 		return all.Findings, err
 	}
 	conf, err := g.loadConfig()
 	if err != nil {
 		return nil, err
 	}
-	noReplica := admin.Finding{Result: "warn", What: "replica", Detail: fmt.Sprintf("not running at %s; this command ran the checks itself", client.addr)}
+	noReplica := admin.Finding{Result: "warn", What: "replica", Detail: fmt.Sprintf("not running at %s; this command ran the checks itself", g.client.addr)}
 	return append([]admin.Finding{noReplica}, server.ExamineHost(ctx, conf)...), nil
 }
 
 func (g *globals) fetchBundle(ctx context.Context, file string) error {
-	client, err := g.newClient()
-	if err != nil {
-		return err
-	}
-	client.http.Timeout = server.DoctorTime
+	g.client.http.Timeout = server.DoctorTime
 	const path = "/api/v1/bundle"
-	code, raw, err := client.roundTrip(ctx, "GET", path, nil)
+	code, raw, err := g.client.roundTrip(ctx, "GET", path, nil)
 	if err == nil && code != http.StatusOK {
-		err = client.statusError(path, code, raw)
+		err = g.client.statusError(path, code, raw)
 	}
 	if err != nil {
 		return fmt.Errorf("bundle: %w", err)

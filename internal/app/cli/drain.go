@@ -26,7 +26,6 @@ type drainer struct {
 	then          string
 	noWait        bool
 	g             *globals
-	client        *apiClient
 }
 
 func drainCommand(g *globals) *cobra.Command {
@@ -52,7 +51,7 @@ session_timeout or --idle to the session timeout (30m by default in Tomcat).`,
   quorate drain --context /shop --then hold --page sorry.html`,
 		Args:              d.validateArgs(1),
 		ValidArgsFunction: g.completeWorkers,
-		RunE: func(cmd *cobra.Command, args []string) (err error) {
+		RunE: func(cmd *cobra.Command, args []string) error {
 			if d.then != "" && d.then != "hold" {
 				return usageError{fmt.Errorf("--then: %q: must be hold", d.then)}
 			}
@@ -62,9 +61,6 @@ session_timeout or --idle to the session timeout (30m by default in Tomcat).`,
 			d.idleGiven = cmd.Flags().Changed("idle")
 			if d.idle < 0 || d.timeout <= 0 && cmd.Flags().Changed("timeout") {
 				return usageError{errors.New("--idle must not be negative, and --timeout must be positive")}
-			}
-			if d.client, err = g.newClient(); err != nil {
-				return err
 			}
 			d.worker = strings.Join(args, "") // at most one argument; none means all workers
 			return d.run(cmd.Context())
@@ -98,7 +94,7 @@ func sessionSuffix(now admin.Drain) string {
 }
 
 func (d *drainer) run(ctx context.Context) error {
-	raw, now, err := d.send(ctx, d.g, d.client, "drain")
+	raw, now, err := d.send(ctx, d.g, "drain")
 	if err != nil {
 		return err
 	}
@@ -119,7 +115,7 @@ func (d *drainer) run(ctx context.Context) error {
 		return d.printResult(nil, "%s unregistered after %s and receives no requests.", d, took)
 	}
 	if d.then == "hold" {
-		if raw, _, err = d.send(ctx, d.g, d.client, "hold"); err != nil {
+		if raw, _, err = d.send(ctx, d.g, "hold"); err != nil {
 			return err
 		}
 		return d.printResult(raw, "%s drained after %s and is now held%s.", d, took, sessionSuffix(now))
@@ -132,15 +128,10 @@ func (d *drainer) run(ctx context.Context) error {
 // response is nil if the worker has unregistered; the drain still applies when the worker registers
 // again.
 func (d *drainer) printResult(raw []byte, format string, args ...any) error {
-	if d.g.output == "json" {
-		if raw == nil {
-			raw = []byte("null\n")
-		}
-		_, err := d.g.stdout.Write(raw)
-		return err
+	if raw == nil {
+		raw = []byte("null\n")
 	}
-	_, err := fmt.Fprintf(d.g.stdout, format+"\nTo release: %s\n", append(args, d.releaseCommandLine())...)
-	return err
+	return d.g.printResult(raw, format+"\nTo release: %s", append(args, d.releaseCommandLine())...)
 }
 
 // waitUntilDrained polls every second until the worker is drained, and returns the last response,
@@ -156,9 +147,8 @@ func (d *drainer) waitUntilDrained(ctx context.Context, raw []byte, now *admin.D
 	printed := false
 	for {
 		idle, timeout := d.limits(*now)
-		var apiErr *apiError
 		switch {
-		case errors.As(err, &apiErr) && apiErr.code == http.StatusNotFound:
+		case statusCodeOf(err) == http.StatusNotFound:
 			return nil, nil
 		case err == nil && now.Hold == nil:
 			return nil, fmt.Errorf("drain %s: released before the drain completed", d)
@@ -186,7 +176,7 @@ func (d *drainer) waitUntilDrained(ctx context.Context, raw []byte, now *admin.D
 			return nil, textfmt.WithHint(fmt.Errorf("drain %s: %w", d, ctx.Err()), fmt.Sprintf("The drain continues until you run `%s`", d.releaseCommandLine()))
 		}
 		var next admin.Drain
-		if raw, err = d.client.getJSON(ctx, path, &next); err == nil {
+		if raw, err = d.g.client.getJSON(ctx, path, &next); err == nil {
 			*now = next
 		}
 	}

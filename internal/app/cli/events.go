@@ -43,10 +43,6 @@ transfers (TRANSFER). With an index, --since starts after that index.`,
 			if err != nil {
 				return usageError{fmt.Errorf("--since: %w", err)}
 			}
-			client, err := g.newClient()
-			if err != nil {
-				return err
-			}
 			path := "/api/v1/events?since=" + url.QueryEscape(m.String())
 			if g.output != "json" {
 				path += "&seen=true"
@@ -56,7 +52,7 @@ transfers (TRANSFER). With an index, --since starts after that index.`,
 			}
 			return g.withPager(follow, func(w io.Writer) error {
 				p := newEventPrinter(g, w)
-				err := client.streamEvents(cmd.Context(), path, func(e *admin.Event) error {
+				err := g.client.streamEvents(cmd.Context(), path, func(e *admin.Event) error {
 					if e == nil { // no more events are buffered
 						return p.flush()
 					}

@@ -98,16 +98,13 @@ replica with the fewest addresses.`,
 			}
 			switch {
 			case err != nil:
-			case g.output == "json":
-				_, err = g.stdout.Write(raw)
+				return err
 			case move.From == move.To:
-				_, err = fmt.Fprintf(g.stdout, "%s already holds %s.\n", move.To, move.Address)
+				return g.printResult(raw, "%s already holds %s.", move.To, move.Address)
 			case timeout <= 0:
-				_, err = fmt.Fprintf(g.stdout, "%s is moving to %s.\n", move.Address, move.To)
-			default:
-				_, err = fmt.Fprintf(g.stdout, "%s moved to %s after %s.\n", move.Address, move.To, textfmt.Duration(time.Since(began)))
+				return g.printResult(raw, "%s is moving to %s.", move.Address, move.To)
 			}
-			return err
+			return g.printResult(raw, "%s moved to %s after %s.", move.Address, move.To, textfmt.Duration(time.Since(began)))
 		},
 	}
 	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the history")

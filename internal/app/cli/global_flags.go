@@ -28,7 +28,8 @@ type globals struct {
 
 	addr, tokenFile, caFile, certFile, keyFile, keyPasswordFile string
 
-	noVerify bool // --no-verify of `quorate health`
+	noVerify bool       // --no-verify of `quorate health`
+	client   *apiClient // set before a command with addClientFlags runs
 }
 
 // addConfigFlags adds the flags of commands that read a configuration.
@@ -90,8 +91,12 @@ func (g *globals) warnUnconfirmed(names []string) {
 	}
 }
 
-// addClientFlags adds the flags of commands that connect to a running replica.
+// addClientFlags adds the flags of a command that connects to a running replica through g.client.
 func (g *globals) addClientFlags(c *cobra.Command) {
+	c.PreRunE = func(*cobra.Command, []string) (err error) {
+		g.client, err = g.newClient()
+		return err
+	}
 	f := c.Flags()
 	f.StringVar(&g.addr, "addr", cmp.Or(os.Getenv("QUORATE_ADDR"), defaultAddr), "admin address of a replica, `HOST:PORT` or URL (QUORATE_ADDR)")
 	f.StringVar(&g.tokenFile, "token-file", os.Getenv("QUORATE_TOKEN_FILE"), "`FILE` that contains the admin token (QUORATE_TOKEN_FILE)")
@@ -129,6 +134,20 @@ func (g *globals) printJSON(v any) error {
 	e := json.NewEncoder(g.stdout)
 	e.SetEscapeHTML(false)
 	return e.Encode(v)
+}
+
+// printResult prints the raw API response with -o json, and otherwise the formatted line.
+func (g *globals) printResult(raw []byte, format string, args ...any) error {
+	if g.output != "json" {
+		raw = fmt.Appendf(nil, format+"\n", args...)
+	}
+	return g.printRaw(raw)
+}
+
+// printRaw prints an API response as it is.
+func (g *globals) printRaw(raw []byte) error {
+	_, err := g.stdout.Write(raw)
+	return err
 }
 
 // colourMode enables colour if standard output is a terminal, unless --no-color, NO_COLOR or

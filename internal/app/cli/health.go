@@ -38,30 +38,23 @@ readiness is enough.`,
 			if readyName != "" && !joined {
 				return usageError{errors.New("health: --ready-dns requires --joined")}
 			}
-			if g.noVerify && g.caFile != "" {
-				return usageError{errors.New("health: --no-verify and --ca-file cannot be combined")}
-			}
-			client, err := g.newClient()
-			if err != nil {
-				return err
-			}
 			path := "/health/ready"
 			if live {
 				path = "/health/live"
 			} else if joined && (readyName == "" || !hasNoAddress(cmd.Context(), net.DefaultResolver, readyName)) {
 				path = "/health/joined"
 			}
-			code, body, err := client.roundTrip(cmd.Context(), "GET", path, nil)
+			code, body, err := g.client.roundTrip(cmd.Context(), "GET", path, nil)
 			if err != nil {
 				return err
 			}
 			ok := code == http.StatusOK
 			if ok && string(body) != "ok\n" { // for example, --addr is a traffic port and a worker sent the response
-				return client.notAdminAPIError()
+				return g.client.notAdminAPIError()
 			}
 			var not struct{ Reasons []string }
 			if !ok && (json.Unmarshal(body, &not) != nil || len(not.Reasons) == 0) {
-				return client.statusError(path, code, body)
+				return g.client.statusError(path, code, body)
 			}
 			switch {
 			case g.output == "json":

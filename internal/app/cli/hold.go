@@ -113,9 +113,9 @@ func (i *holdTarget) apiPath(op string, query url.Values) string {
 
 // send requests the operation op ("drain", "hold" or "release") for the target, and warns about
 // replicas that have not confirmed it.
-func (i *holdTarget) send(ctx context.Context, g *globals, c *apiClient, op string) (raw []byte, d admin.Drain, err error) {
+func (i *holdTarget) send(ctx context.Context, g *globals, op string) (raw []byte, d admin.Drain, err error) {
 	path := i.apiPath(op, nil)
-	if raw, err = c.sendJSON(ctx, "POST", path, i, &d); err != nil {
+	if raw, err = g.client.sendJSON(ctx, "POST", path, i, &d); err != nil {
 		return nil, d, fmt.Errorf("%s: %w", op, err)
 	}
 	i.warnUnconfirmed(g, d.Unconfirmed)
@@ -127,22 +127,6 @@ func (i *holdTarget) warnUnconfirmed(g *globals, unconfirmed []string) {
 	if len(unconfirmed) > 0 {
 		fmt.Fprintf(g.stderr, "quorate: warning: not confirmed by %s: requests for %s that arrive there may still be routed as before\n", strings.Join(unconfirmed, ", "), i)
 	}
-}
-
-// execute sends the operation op for the given worker. With -o json it also prints the response,
-// and reports that it did so.
-func (i *holdTarget) execute(ctx context.Context, g *globals, worker, op string) (now admin.Drain, printed bool, err error) {
-	client, err := g.newClient()
-	if err != nil {
-		return now, false, err
-	}
-	i.worker = worker
-	raw, now, err := i.send(ctx, g, client, op)
-	if err == nil && g.output == "json" {
-		_, err = g.stdout.Write(raw)
-		return now, true, err
-	}
-	return now, false, err
 }
 
 // ifConfirmed returns the given message if all replicas have confirmed the change. Otherwise it
@@ -174,14 +158,10 @@ func forEachWorker(do func(ctx context.Context, worker string) error) func(*cobr
 // argument is appended to each warning. If the target is an application, the method instead warns
 // about an unknown path or alias.
 func (i *holdTarget) warnIfLastWorker(ctx context.Context, g *globals, more string) {
-	client, err := g.newClient()
-	if err != nil {
-		return
-	}
 	// Errors only skip the warning, because the change itself has already succeeded.
 	if i.worker == "" {
 		var list admin.Workers
-		if _, err := client.getJSON(ctx, "/api/v1/workers", &list); err != nil {
+		if _, err := g.client.getJSON(ctx, "/api/v1/workers", &list); err != nil {
 			return
 		}
 		rows := applicationsOf(list.Workers)
@@ -193,7 +173,7 @@ func (i *holdTarget) warnIfLastWorker(ctx context.Context, g *globals, more stri
 	}
 	var preview admin.Drain
 	dryRun := i.apiPath("drain", url.Values{"dry_run": {"true"}})
-	if _, err := client.sendJSON(ctx, "POST", dryRun, map[string]string{"context": i.Path, "alias": i.Alias}, &preview); err != nil {
+	if _, err := g.client.sendJSON(ctx, "POST", dryRun, map[string]string{"context": i.Path, "alias": i.Alias}, &preview); err != nil {
 		return
 	}
 	for _, path := range preview.Unserved {
@@ -251,20 +231,18 @@ replicates them. Use "quorate drain" to let them finish.`,
 		Args:              i.validateArgs(0),
 		ValidArgsFunction: g.completeWorkerList,
 		RunE: forEachWorker(func(ctx context.Context, worker string) error {
-			now, printed, err := i.execute(ctx, g, worker, "hold")
+			i.worker = worker
+			raw, now, err := i.send(ctx, g, "hold")
 			if err != nil {
 				return err
 			}
 			i.warnIfLastWorker(ctx, g, ", as will the existing sessions on "+worker)
-			if !printed {
-				what := ": it receives no new requests"
-				if worker == "" {
-					what = ": clients receive 503"
-				}
-				fmt.Fprintf(g.stdout, "%s held%s, %s in flight.\nTo release: %s\n", &i, ifConfirmed(now, what),
-					textfmt.Plural(now.InFlight, "request", "requests"), i.releaseCommandLine())
+			what := ": it receives no new requests"
+			if worker == "" {
+				what = ": clients receive 503"
 			}
-			return nil
+			return g.printResult(raw, "%s held%s, %s in flight.\nTo release: %s", &i, ifConfirmed(now, what),
+				textfmt.Plural(now.InFlight, "request", "requests"), i.releaseCommandLine())
 		}),
 	}
 	i.addFlags(g, c)
@@ -275,12 +253,8 @@ replicates them. Use "quorate drain" to let them finish.`,
 // activeHolds returns the drains and holds that apply to the target's worker or to all workers. The
 // second result is false if the replica could not be queried.
 func (i *holdTarget) activeHolds(ctx context.Context, g *globals) (all []holdTarget, known bool) {
-	client, err := g.newClient()
-	if err != nil {
-		return nil, false
-	}
 	var list admin.Workers
-	if _, err := client.getJSON(ctx, "/api/v1/workers", &list); err != nil {
+	if _, err := g.client.getJSON(ctx, "/api/v1/workers", &list); err != nil {
 		return nil, false
 	}
 	for _, x := range append(list.Away, list.Applications...) {
@@ -311,7 +285,7 @@ func (i *holdTarget) releaseCovers(x holdTarget) bool {
 	return x.worker == i.worker && (x.Path == i.Path || i.worker != "" && i.Path == "") && (i.Alias == "" || x.worker != "" || strings.EqualFold(x.Alias, i.Alias))
 }
 
-// describeOthers returns a line that starts with label and lists the targets other than i. It
+// describeOthers returns a further line that starts with label and lists the targets other than i. It
 // returns "" if there are none.
 func (i *holdTarget) describeOthers(label string, list []holdTarget) string {
 	var names []string
@@ -323,7 +297,7 @@ func (i *holdTarget) describeOthers(label string, list []holdTarget) string {
 	if len(names) == 0 {
 		return ""
 	}
-	return label + ": " + textfmt.Some(slices.Compact(names), 5) + ".\n"
+	return "\n" + label + ": " + textfmt.Some(slices.Compact(names), 5) + "."
 }
 
 func releaseCommand(g *globals) *cobra.Command {
@@ -348,8 +322,8 @@ worker has disabled stays disabled.`,
 			if known && len(ended) == 0 {
 				done, more = "was not held or draining", i.describeOthers("Held or draining", all)
 			}
-			_, printed, err := i.execute(ctx, g, worker, "release")
-			if err != nil || printed {
+			raw, _, err := i.send(ctx, g, "release")
+			if err != nil {
 				return err
 			}
 			why := "it is not currently registered"
@@ -368,8 +342,7 @@ worker has disabled stays disabled.`,
 				}
 				why = textfmt.Plural(usable, "worker accepts", "workers accept") + " new sessions"
 			}
-			fmt.Fprintf(g.stdout, "%s %s: %s.\n%s", &i, done, why, more)
-			return nil
+			return g.printResult(raw, "%s %s: %s.%s", &i, done, why, more)
 		}),
 	}
 	i.addFlags(g, c)

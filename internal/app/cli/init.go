@@ -22,17 +22,12 @@ creates a second, independent cluster (split brain). Run it only once.`,
 		Example: "  quorate init\n  quorate init --addr 10.0.0.11:7302",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			client, err := g.newClient()
-			if err != nil {
-				return err
-			}
-			raw, err := client.post(cmd.Context(), "/api/v1/init")
+			raw, err := g.client.do(cmd.Context(), "POST", "/api/v1/init", nil)
 			if err != nil {
 				return fmt.Errorf("init: %w", err)
 			}
 			if g.output == "json" {
-				_, err := g.stdout.Write(raw)
-				return err
+				return g.printRaw(raw)
 			}
 			s, _, err := fetchStatus(cmd.Context(), g, 0)
 			if err != nil {

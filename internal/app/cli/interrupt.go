@@ -33,13 +33,10 @@ func interruptibleCommand(run func(*cobra.Command, []string) error) func(*cobra.
 // printWithTimeout writes text to w, but waits at most five seconds. A replica must be able to
 // start and exit even if its terminal is suspended or its output pipe is full.
 func printWithTimeout(w io.Writer, text string) {
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		_, _ = io.WriteString(w, text)
-	}()
-	select {
-	case <-done:
-	case <-time.After(5 * time.Second):
-	}
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	_ = interruptible(ctx, func() error { // there is nowhere else to report an error
+		_, err := io.WriteString(w, text)
+		return err
+	})
 }

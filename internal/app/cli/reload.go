@@ -22,24 +22,19 @@ change shared settings, use "quorate config apply".`,
 		Example: "  quorate reload\n  quorate reload --addr 10.0.0.12:7302\n  quorate reload --logs",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			client, err := g.newClient()
-			if err != nil {
-				return err
-			}
 			path, summary := "/api/v1/reload", "Configuration reloaded."
 			if logs {
 				path, summary = "/api/v1/logs/reopen", "Log files reopened."
 			}
-			raw, err := client.post(cmd.Context(), path)
+			raw, err := g.client.do(cmd.Context(), "POST", path, nil)
 			if err != nil {
 				return fmt.Errorf("reload: %w", err)
 			}
 			if g.output == "json" {
-				_, err := g.stdout.Write(raw)
-				return err
+				return g.printRaw(raw)
 			}
 			var result admin.ReloadResult
-			if err := client.decode(path, raw, &result); err != nil {
+			if err := g.client.decode(path, raw, &result); err != nil {
 				return err
 			}
 			fmt.Fprintln(g.stdout, summary)

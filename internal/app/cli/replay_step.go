@@ -227,12 +227,7 @@ func (s *stepper) stepBack() {
 }
 
 func (s *stepper) matchesFilter(r *archive.Record) bool {
-	for _, e := range history.Events(r, 0) {
-		if strings.Contains(e.Route, s.workerFilter) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(history.Events(r, 0), func(e admin.Event) bool { return strings.Contains(e.Route, s.workerFilter) })
 }
 
 // stepperRow is one line in the table of workers and contexts.

@@ -123,8 +123,7 @@ directory.`,
 				return err
 			}
 			if g.output == "json" {
-				_, err := g.stdout.Write(raw)
-				return err
+				return g.printRaw(raw)
 			}
 			s, err := waitForRemoval(cmd.Context(), g, gone.ID)
 			if err != nil {
@@ -202,15 +201,10 @@ func transferCommand(g *globals) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			switch {
-			case g.output == "json":
-				_, err = g.stdout.Write(raw)
-			case now.Took == 0:
-				_, err = fmt.Fprintf(g.stdout, "%s is already the leader (term %d).\n", now.Name, now.Term)
-			default:
-				_, err = fmt.Fprintf(g.stdout, "%s became the leader (term %d) after %s.\n", now.Name, now.Term, textfmt.Duration(time.Duration(now.Took*float64(time.Second))))
+			if now.Took == 0 {
+				return g.printResult(raw, "%s is already the leader (term %d).", now.Name, now.Term)
 			}
-			return err
+			return g.printResult(raw, "%s became the leader (term %d) after %s.", now.Name, now.Term, textfmt.Duration(time.Duration(now.Took*float64(time.Second))))
 		},
 	}
 	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the process log")
@@ -221,15 +215,11 @@ func transferCommand(g *globals) *cobra.Command {
 // changeMembers sends a change that concerns replicas and decodes the response. If the replica rejects the
 // change, the error contains its explanation and hint.
 func (g *globals) changeMembers(ctx context.Context, what, who, method, path, reason string, into any) ([]byte, error) {
-	client, err := g.newClient()
-	if err != nil {
-		return nil, err
-	}
 	why, err := json.Marshal(map[string]string{"reason": reason})
 	if err != nil {
 		return nil, err
 	}
-	code, body, err := client.roundTrip(ctx, method, path, why)
+	code, body, err := g.client.roundTrip(ctx, method, path, why)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", what, err)
 	}
@@ -238,7 +228,7 @@ func (g *globals) changeMembers(ctx context.Context, what, who, method, path, re
 	}
 	var no struct{ Detail, Hint string }
 	if json.Unmarshal(body, &no) != nil || no.Detail == "" {
-		return nil, fmt.Errorf("%s: %w", what, client.statusError(path, code, body))
+		return nil, fmt.Errorf("%s: %w", what, g.client.statusError(path, code, body))
 	}
 	if who != "" && code != http.StatusNotFound {
 		what += " " + who

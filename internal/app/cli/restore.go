@@ -38,15 +38,11 @@ lost on all replicas. Run "quorate backup" first.`,
 			if err != nil {
 				return fmt.Errorf("restore: %w", err)
 			}
-			client, err := g.newClient()
-			if err != nil {
-				return err
-			}
-			client.http.Timeout = stateTimeout
+			g.client.http.Timeout = stateTimeout
 			send := func(dry bool) (raw []byte, did admin.Restored, err error) {
 				path := fmt.Sprintf("/api/v1/restore?dry_run=%v", dry)
-				if raw, err = client.do(cmd.Context(), "POST", path, b); err == nil {
-					err = client.decode(path, raw, &did)
+				if raw, err = g.client.do(cmd.Context(), "POST", path, b); err == nil {
+					err = g.client.decode(path, raw, &did)
 				}
 				return raw, did, err
 			}

@@ -43,16 +43,14 @@ func runContext(ctx context.Context, args []string, stdin io.Reader, stdout, std
 	code := exitCode(err)
 	var silent exitCodeError
 	var usage usageError
+	var own unprefixedError
 	switch {
 	case err == nil || errors.As(err, &silent) || err == context.Canceled: // Ctrl-C needs no message
 	case errors.As(err, &usage):
 		printWithTimeout(g.stderr, g.formatError(err, fmt.Sprintf("Run %q.", cmd.CommandPath()+" --help")))
+	case errors.As(err, &own):
+		printWithTimeout(g.stderr, own.Error()+"\n")
 	default:
-		var own unprefixedError
-		if errors.As(err, &own) {
-			printWithTimeout(g.stderr, own.Error()+"\n")
-			break
-		}
 		printWithTimeout(g.stderr, g.formatError(err, ""))
 	}
 	if code == 1 && ctx.Err() != nil && errors.Is(err, context.Canceled) {

@@ -3,8 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -60,31 +58,23 @@ an application may still have no available worker.`,
 // fetchStatus requests the status of a replica. If the wait duration is positive, it polls until
 // pendingCondition returns "" or that duration has elapsed.
 func fetchStatus(ctx context.Context, g *globals, wait time.Duration) (*admin.Status, []byte, error) {
-	client, err := g.newClient()
-	if err != nil {
-		return nil, nil, err
-	}
 	p := textfmt.NewProgress(g.stderr)
 	defer p.End()
 	end := time.Now().Add(wait)
 	for {
 		if wait > 0 { // an unresponsive replica must not extend the wait
-			client.http.Timeout = max(time.Second, min(client.http.Timeout, time.Until(end)))
+			g.client.http.Timeout = max(time.Second, min(g.client.http.Timeout, time.Until(end)))
 		}
-		raw, err := client.get(ctx, "/api/v1/status")
 		s := new(admin.Status)
-		if err == nil {
-			err = json.Unmarshal(raw, s)
-		}
+		raw, err := g.client.getJSON(ctx, "/api/v1/status", s)
 		left := time.Until(end)
-		var apiErr *apiError
-		unauthorized := errors.As(err, &apiErr) && (apiErr.code == http.StatusUnauthorized || apiErr.code == http.StatusForbidden)
+		unauthorized := statusCodeOf(err) == http.StatusUnauthorized || statusCodeOf(err) == http.StatusForbidden
 		if left <= 0 || unauthorized || err == nil && pendingCondition(s) == "" {
 			return s, raw, err
 		}
 		what := pendingCondition(s)
 		if err != nil {
-			what = client.addr + " to respond"
+			what = g.client.addr + " to respond"
 		}
 		p.Say("waiting for %s, %s left", what, textfmt.Duration(left))
 		if err := syncutil.Sleep(ctx, min(200*time.Millisecond, left)); err != nil {

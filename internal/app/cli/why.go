@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -172,10 +171,6 @@ output names that setting.`,
 			if err != nil {
 				return err
 			}
-			client, err := g.newClient()
-			if err != nil {
-				return err
-			}
 			if q.At != "" {
 				m, err := g.momentFlag("at", q.At)
 				if err != nil {
@@ -183,17 +178,13 @@ output names that setting.`,
 				}
 				q.At = m.String()
 			}
-			raw, err := client.get(cmd.Context(), "/api/v1/why?"+q.Values().Encode())
+			var why admin.Why
+			raw, err := g.client.getJSON(cmd.Context(), "/api/v1/why?"+q.Values().Encode(), &why)
 			if err != nil {
 				return withEarliestHint(err)
 			}
 			if g.output == "json" {
-				_, err := g.stdout.Write(raw)
-				return err
-			}
-			var why admin.Why
-			if err := json.Unmarshal(raw, &why); err != nil {
-				return fmt.Errorf("%s/api/v1/why: %w", client.addr, err)
+				return g.printRaw(raw)
 			}
 			printWhy(g.stdout, &why, g.timeZone())
 			isForFile := slices.ContainsFunc(why.Steps, func(s admin.Step) bool { return s.Step == "file" })

@@ -32,11 +32,7 @@ func workersCommand(g *globals) *cobra.Command {
   quorate workers --at 02:30
   quorate workers -o json`,
 		Args: cobra.MaximumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			client, err := g.newClient()
-			if err != nil {
-				return err
-			}
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			path := "/api/v1/workers"
 			var m history.Moment
 			if at != "" {
@@ -46,7 +42,7 @@ func workersCommand(g *globals) *cobra.Command {
 				path += "?at=" + url.QueryEscape(m.String())
 			}
 			var list admin.Workers
-			raw, err := client.getJSON(cmd.Context(), path, &list)
+			raw, err := g.client.getJSON(cmd.Context(), path, &list)
 			if err != nil {
 				return withEarliestHint(err)
 			}
@@ -63,8 +59,7 @@ func workersCommand(g *globals) *cobra.Command {
 				raw = append(raw, '\n')
 			}
 			if g.output == "json" {
-				_, err := g.stdout.Write(raw)
-				return err
+				return g.printRaw(raw)
 			}
 			if at != "" {
 				return printHistoricalWorkers(g.stdout, &list, m, g.colourMode(), g.timeZone())
@@ -73,7 +68,7 @@ func workersCommand(g *globals) *cobra.Command {
 				printWorker(g.stdout, list.Workers[0], g.colourMode(), g.timeZone())
 				if list.Workers[0].Hold != nil {
 					var now admin.Drain
-					if _, err := client.getJSON(cmd.Context(), admin.URLFor(workerPattern+"/drain", args[0], nil), &now); err == nil && now.Hold != nil {
+					if _, err := g.client.getJSON(cmd.Context(), admin.URLFor(workerPattern+"/drain", args[0], nil), &now); err == nil && now.Hold != nil {
 						fmt.Fprintln(g.stdout, workerStopAdvice(now))
 						if warning := now.SessionWarning(now.DefaultIdle()); warning != "" && now.Hold.Mode == "drain" {
 							fmt.Fprintf(g.stdout, "Note: %s.\n", textfmt.Plain(warning))
@@ -134,10 +129,6 @@ worker registers again; use "quorate hold" to keep it out of service.`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: g.completeWorkers,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			client, err := g.newClient()
-			if err != nil {
-				return err
-			}
 			after := "If it is still running, it will register again."
 			for _, w := range g.knownWorkers(cmd.Context()) {
 				if w.Route == args[0] && w.Fixed {
@@ -148,17 +139,16 @@ worker registers again; use "quorate hold" to keep it out of service.`,
 			}
 			path := admin.URLFor(workerPattern, args[0], nil)
 			var did admin.Dropped
-			raw, err := client.sendJSON(cmd.Context(), "DELETE", path, map[string]string{"reason": reason}, &did)
+			raw, err := g.client.sendJSON(cmd.Context(), "DELETE", path, map[string]string{"reason": reason}, &did)
 			if err != nil {
 				return fmt.Errorf("workers remove: %w", err)
 			}
 			g.warnUnconfirmed(did.Unconfirmed)
 			if g.output == "json" {
-				_, err := g.stdout.Write(raw)
-				return err
+				return g.printRaw(raw)
 			}
 			fmt.Fprintf(g.stdout, "%s removed. %s\n", args[0], after)
-			g.printRemainingOutages(cmd.Context(), client, args[0])
+			g.printRemainingOutages(cmd.Context(), args[0])
 			return nil
 		},
 	}

@@ -83,15 +83,11 @@ func (w *staticWorker) add(ctx context.Context, g *globals, replace bool) error 
 	if _, err := config.LoadWorker(item); err != nil {
 		return usageError{fmt.Errorf("workers add: %w", withFlagName(err))}
 	}
-	client, err := g.newClient()
-	if err != nil {
-		return err
-	}
 	path := fmt.Sprintf("/api/v1/workers?replace=%v", replace)
-	raw, err := client.do(ctx, "POST", path, item)
+	raw, err := g.client.do(ctx, "POST", path, item)
 	var did admin.Added
 	if err == nil {
-		err = client.decode(path, raw, &did)
+		err = g.client.decode(path, raw, &did)
 	}
 	if err != nil {
 		return fmt.Errorf("workers add: %w", err)
@@ -107,8 +103,7 @@ func (w *staticWorker) add(ctx context.Context, g *globals, replace bool) error 
 		fmt.Fprintf(g.stderr, "quorate: warning: shared.workers in the replica's configuration file does not match: update the file, or the next `quorate config apply` will revert this change\n")
 	}
 	if g.output == "json" {
-		_, err := g.stdout.Write(raw)
-		return err
+		return g.printRaw(raw)
 	}
 	printAdded(g.stdout, &did)
 	i := holdTarget{worker: w.Name}

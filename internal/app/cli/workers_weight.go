@@ -33,23 +33,14 @@ The weight stays in effect even if the worker restarts.`,
 			if err != nil || !hasSign || percent < 0 || percent > fsm.MaxWeight {
 				return usageError{fmt.Errorf("weight %q: must be a whole percentage from 0%% to %d%%, such as 10%%", args[1], fsm.MaxWeight)}
 			}
-			client, err := g.newClient()
-			if err != nil {
-				return err
-			}
 			path := admin.URLFor(workerPattern+"/weight", args[0], nil)
 			var result admin.WeightResult
-			raw, err := client.sendJSON(cmd.Context(), "POST", path, map[string]any{"percent": percent, "reason": reason}, &result)
+			raw, err := g.client.sendJSON(cmd.Context(), "POST", path, map[string]any{"percent": percent, "reason": reason}, &result)
 			if err != nil {
 				return fmt.Errorf("workers weight: %w", err)
 			}
 			g.warnUnconfirmed(result.Unconfirmed)
-			if g.output == "json" {
-				_, err = g.stdout.Write(raw)
-			} else {
-				_, err = fmt.Fprintf(g.stdout, "%s now has a weight of %d%%.\n", args[0], percent)
-			}
-			return err
+			return g.printResult(raw, "%s now has a weight of %d%%.", args[0], percent)
 		},
 	}
 	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the history")
