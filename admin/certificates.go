@@ -1,15 +1,13 @@
 package admin
 
 import (
-	"context"
 	"net/http"
 	"slices"
 	"strings"
 	"time"
 
-	"golang.org/x/net/idna"
-
 	"github.com/quorate/quorate/fsm"
+	"golang.org/x/net/idna"
 )
 
 // Certificates is the response to GET /api/v1/certificates.
@@ -64,9 +62,7 @@ func (s *Server) handleCertificates(w http.ResponseWriter, _ *http.Request) {
 
 // handleRenewCertificate makes a host's renewal due, and ends its backoff and that of the account.
 func (s *Server) handleRenewCertificate(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithTimeout(r.Context(), commandTimeout)
-	defer cancel()
-	state, ok := s.readState(ctx, w)
+	ctx, state, ok := s.beginCommand(w, r, commandTimeout)
 	if !ok {
 		return
 	}
@@ -100,9 +96,7 @@ func (s *Server) handleRenewCertificate(w http.ResponseWriter, r *http.Request) 
 
 // handleRotateAccountKey makes the replacement of the ACME account's key due.
 func (s *Server) handleRotateAccountKey(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithTimeout(r.Context(), commandTimeout)
-	defer cancel()
-	state, ok := s.readState(ctx, w)
+	ctx, state, ok := s.beginCommand(w, r, commandTimeout)
 	if !ok {
 		return
 	}

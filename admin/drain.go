@@ -15,6 +15,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
 // Operations holds the callbacks that carry out operator changes. All are required and must be safe
@@ -119,9 +120,7 @@ func (s *Server) handleIntent(w http.ResponseWriter, r *http.Request) {
 		writeBadRequest(w, err)
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), commandTimeout)
-	defer cancel()
-	st, ok := s.readState(ctx, w)
+	ctx, st, ok := s.beginCommand(w, r, commandTimeout)
 	if !ok {
 		return
 	}
@@ -166,16 +165,9 @@ func (s *Server) handleIntent(w http.ResponseWriter, r *http.Request) {
 func (s *Server) awaitDrained(ctx context.Context, r fsm.JVMRoute, q *changeRequest) {
 	ctx, cancel := context.WithTimeout(ctx, secondsToDuration(q.Timeout))
 	defer cancel()
-	look := time.NewTicker(time.Second)
-	defer look.Stop()
-	for {
+	for range syncutil.Every(ctx, time.Second) {
 		now := s.cfg.Operate.Drained(ctx, r, fsm.Path(q.Context))
 		if now.Over(cmp.Or(secondsToDuration(q.Idle), now.DefaultIdle())) {
-			return
-		}
-		select {
-		case <-look.C:
-		case <-ctx.Done():
 			return
 		}
 	}
@@ -234,10 +226,8 @@ func (s *Server) checkTarget(w http.ResponseWriter, st *fsm.State, r fsm.JVMRout
 
 // handleDrainStatus serves GET /api/v1/workers/{route}/drain and GET /api/v1/contexts/drain.
 func (s *Server) handleDrainStatus(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithTimeout(r.Context(), commandTimeout)
-	defer cancel()
 	q := changeRequest{Context: r.URL.Query().Get("context")}
-	st, ok := s.readState(ctx, w)
+	ctx, st, ok := s.beginCommand(w, r, commandTimeout)
 	if !ok {
 		return
 	}
@@ -272,9 +262,7 @@ func (s *Server) handleRemoveWorker(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), commandTimeout)
-	defer cancel()
-	st, ok := s.readState(ctx, w)
+	ctx, st, ok := s.beginCommand(w, r, commandTimeout)
 	if !ok {
 		return
 	}
@@ -291,12 +279,16 @@ func (s *Server) handleRemoveWorker(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (s *Server) readState(ctx context.Context, w http.ResponseWriter) (*fsm.State, bool) {
+// beginCommand reads the latest state. It also returns the context for the remaining steps of the
+// command, which ends after the timeout or with the request. On failure it writes the error response.
+func (s *Server) beginCommand(w http.ResponseWriter, r *http.Request, timeout time.Duration) (context.Context, *fsm.State, bool) {
+	ctx, cancel := context.WithTimeout(r.Context(), timeout)
+	context.AfterFunc(ctx, cancel)
 	st, _, err := s.cfg.Operate.Read(ctx)
 	if err != nil {
 		writeError(w, http.StatusServiceUnavailable, "not available", err.Error())
 	}
-	return st, err == nil
+	return ctx, st, err == nil
 }
 
 // proposeAll appends an operator's commands to the Raft log in order and returns the index of the

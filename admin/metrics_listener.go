@@ -1,22 +1,20 @@
 package admin
 
 import (
+	"cmp"
 	"log/slog"
 	"net"
 	"net/http"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
-
 	"github.com/quorate/quorate/internal/base/panics"
 )
 
 // NewMetricsListener returns a Server for l that serves GET /metrics without authentication, and
 // nothing of the admin API. Of c, it uses only Name, Cluster, Metrics and Log.
 func NewMetricsListener(l net.Listener, c Config) *Server {
-	if c.Log == nil {
-		c.Log = slog.New(slog.DiscardHandler)
-	}
+	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	s := &Server{cfg: c, listener: persistentListener{l}}
 	router := http.NewServeMux()
 	router.Handle("GET /metrics", promhttp.HandlerFor(c.Metrics, promhttp.HandlerOpts{

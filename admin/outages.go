@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"context"
 	"net/http"
 	"slices"
 	"strconv"
@@ -66,9 +65,7 @@ func (s *Server) handleForget(w http.ResponseWriter, r *http.Request) {
 	if !decodeBody(w, r, &q) || !checkReason(w, q.Reason) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), commandTimeout)
-	defer cancel()
-	st, ok := s.readState(ctx, w)
+	ctx, st, ok := s.beginCommand(w, r, commandTimeout)
 	if !ok {
 		return
 	}

@@ -4,6 +4,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/hex"
@@ -134,9 +135,7 @@ type Server struct {
 
 // Open binds the listen address. Requests are not served until Run is called.
 func Open(c Config) (*Server, error) {
-	if c.Log == nil {
-		c.Log = slog.New(slog.DiscardHandler)
-	}
+	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	l, err := net.Listen("tcp", c.Address)
 	if err != nil {
 		return nil, err

@@ -99,9 +99,7 @@ func (s *Server) handleChangeSettings(w http.ResponseWriter, r *http.Request) {
 	// made after the state is read below.
 	s.settingsMu.Lock()
 	defer s.settingsMu.Unlock()
-	ctx, cancel := context.WithTimeout(r.Context(), longCommandTimeout)
-	defer cancel()
-	st, ok := s.readState(ctx, w)
+	ctx, st, ok := s.beginCommand(w, r, longCommandTimeout)
 	if !ok {
 		return
 	}

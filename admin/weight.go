@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"time"
@@ -42,9 +41,7 @@ func (s *Server) handleWeight(w http.ResponseWriter, r *http.Request) {
 		writeFieldError(w, http.StatusBadRequest, "bad request", fmt.Sprintf("percent is %d: must be 0 to %d", *q.Percent, fsm.MaxWeight), "percent")
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), commandTimeout)
-	defer cancel()
-	st, ok := s.readState(ctx, w)
+	ctx, st, ok := s.beginCommand(w, r, commandTimeout)
 	if !ok {
 		return
 	}

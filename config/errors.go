@@ -46,10 +46,7 @@ func (e Errors) Error() string {
 	for _, x := range e.List {
 		b.WriteString(x.String() + "\n")
 	}
-	name := e.File
-	if name == "" {
-		name = "configuration"
-	}
+	name := cmp.Or(e.File, "configuration")
 	fmt.Fprintf(&b, "%s: %d error", name, len(e.List))
 	if len(e.List) != 1 {
 		b.WriteByte('s')

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -167,10 +168,7 @@ func parseDuration(s string) (time.Duration, bool) {
 		if err != nil || int64(n) > maxDays {
 			return 0, false
 		}
-		days, s = int64(n), after
-		if s == "" {
-			s = "0"
-		}
+		days, s = int64(n), cmp.Or(after, "0")
 	}
 	d, err := time.ParseDuration(s)
 	if err != nil || strings.ContainsAny(s, "+-") {

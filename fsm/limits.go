@@ -227,12 +227,7 @@ func isUnlistable(r rune) bool { return r < 0x20 || r >= 0x7f && r < 0xa0 || r =
 // hasControlChars reports whether s has control characters, which would break a line of the
 // history.
 func hasControlChars(s string) bool {
-	for i := range len(s) {
-		if s[i] < 0x20 || s[i] == 0x7f {
-			return true
-		}
-	}
-	return false
+	return strings.ContainsFunc(s, func(r rune) bool { return r < 0x20 || r == 0x7f })
 }
 
 // commandSize estimates the encoded size of c. The estimate is the same on all replicas.

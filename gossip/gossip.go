@@ -109,9 +109,7 @@ func Open(c Config) (*Gossip, error) {
 	if c.Ready == nil {
 		c.Ready = func() bool { return false }
 	}
-	if c.Log == nil {
-		c.Log = slog.New(slog.DiscardHandler)
-	}
+	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	if c.Network == nil {
 		c.Network = osNetwork{}
 	}
@@ -267,16 +265,9 @@ func (g *Gossip) watchAddress(ctx context.Context, moved func()) {
 
 // broadcastChanges broadcasts this replica's metadata whenever it changes, until ctx is done.
 func (g *Gossip) broadcastChanges(ctx context.Context) {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-			if err := g.Update(); err != nil {
-				g.log.Debug("gossip", "error", err)
-			}
+	for range syncutil.Every(ctx, time.Second) {
+		if err := g.Update(); err != nil {
+			g.log.Debug("gossip", "error", err)
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
 // errSecret means that a seed responded but uses a different encryption key.
@@ -76,10 +77,7 @@ func (s *seedJoiner) run(ctx context.Context, list *memberlist.Memberlist) {
 		}
 		round.Wait()
 		// Add jitter, so that replicas that started together do not join in lockstep.
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause/2 + rand.N(pause/2)):
-		}
+		_ = syncutil.Sleep(ctx, pause/2+rand.N(pause/2)) // the loop checks ctx
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
 // transport carries memberlist's packets over UDP and its streams over TCP, on the same port.
@@ -166,15 +167,7 @@ func (t *transport) receiveLoop() {
 // backOff waits briefly after a temporary error, such as too many open files. It returns false if
 // the port has been closed.
 func (t *transport) backOff(err error) bool {
-	if errors.Is(err, net.ErrClosed) {
-		return false
-	}
-	select {
-	case <-time.After(50 * time.Millisecond):
-		return true
-	case <-t.ctx.Done():
-		return false
-	}
+	return !errors.Is(err, net.ErrClosed) && syncutil.Sleep(t.ctx, 50*time.Millisecond) == nil
 }
 
 func (t *transport) allowsSource(from netip.AddrPort) bool {

@@ -2,6 +2,7 @@ package mcmp
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"crypto/tls"
@@ -295,9 +296,7 @@ func refusalReply(e *Error) reply {
 // encodeHeader returns the status line and headers for a body of the given length. The Java client
 // requires a space after the status code and cannot handle 1xx responses.
 func (r reply) encodeHeader(now time.Time, length int) []byte {
-	if r.status == 0 {
-		r.status = http.StatusOK
-	}
+	r.status = cmp.Or(r.status, http.StatusOK)
 	b := make([]byte, 0, 256+len(r.body))
 	b = fmt.Appendf(b, "HTTP/1.1 %d %s\r\nDate: %s\r\n", r.status, http.StatusText(r.status), now.UTC().Format(http.TimeFormat))
 	if r.err != nil {

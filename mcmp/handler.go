@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
 // handleMessage handles one message within the reply budget, and records it in the metrics and the
@@ -212,26 +213,14 @@ func (s *Server) inFlight(ctx context.Context, r fsm.JVMRoute, p fsm.Path) int {
 	ask, cancel := context.WithTimeout(ctx, inFlightQueryTimeout)
 	n := s.cfg.InFlight(ask, r, p)
 	cancel()
-	if n == 0 {
-		return 0
-	}
 	hold, cancel := context.WithTimeout(ctx, maxDrainWait)
 	defer cancel()
-	step := time.NewTicker(drainPollInterval)
-	defer step.Stop()
-	for {
-		select {
-		case <-hold.Done():
-			return n
-		case <-step.C:
-		}
+	for n != 0 && syncutil.Sleep(hold, drainPollInterval) == nil {
 		if now := s.cfg.InFlight(hold, r, p); hold.Err() == nil {
 			n = now
 		}
-		if n == 0 {
-			return 0
-		}
 	}
+	return n
 }
 
 // liveNode returns the node with route r, or nil if it is unknown or has been removed.

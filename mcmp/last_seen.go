@@ -1,6 +1,7 @@
 package mcmp
 
 import (
+	"cmp"
 	"maps"
 	"strconv"
 	"strings"
@@ -67,9 +68,7 @@ func (h *lastSeenTracker) recordMessage(r fsm.JVMRoute, status bool, now time.Ti
 		const copies = 500 * time.Millisecond
 		if d := now.Sub(s.status); !s.status.IsZero() && d > copies {
 			d = min(d, time.Minute)
-			if s.period == 0 {
-				s.period = d
-			}
+			s.period = cmp.Or(s.period, d)
 			s.period += (d - s.period) / 4
 		}
 		s.status = now
@@ -142,11 +141,7 @@ func (h *lastSeenTracker) list(now time.Time) map[fsm.JVMRoute]Heard {
 }
 
 func (s statusTimes) toHeard(now time.Time) Heard {
-	h := Heard{Ago: now.Sub(s.last), Period: s.period}
-	if h.Period == 0 {
-		h.Period = defaultPeriod
-	}
-	return h
+	return Heard{Ago: now.Sub(s.last), Period: cmp.Or(s.period, defaultPeriod)}
 }
 
 // forRoute returns when the route was last seen. A route that was never seen is treated as last

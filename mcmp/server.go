@@ -150,9 +150,7 @@ func New(c Config) (*Server, error) {
 	c.ReplyBudget = cmp.Or(c.ReplyBudget, 5*time.Second)
 	c.Rate = cmp.Or(c.Rate, 100)
 	c.Burst = cmp.Or(c.Burst, 400)
-	if c.Log == nil {
-		c.Log = slog.New(slog.DiscardHandler)
-	}
+	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	if c.Routed == nil {
 		c.Routed = func(r fsm.JVMRoute) *fsm.Node { return liveNode(c.State(), r) }
 	}

@@ -1,11 +1,14 @@
 package proxy
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/internal/base/planted"
 	"github.com/quorate/quorate/proxy/health"
+	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/pool"
 	"github.com/quorate/quorate/proxy/route"
 )
@@ -280,4 +283,19 @@ const minAbandonedWait = time.Second
 func (a *attempt) isAbandoned(f *attemptError) bool {
 	x := a.x
 	return f.kind == failedClientGone && !x.facts.PartialBody && x.timing.firstByte < 0 && !x.trip.began.IsZero() && time.Since(x.trip.began) >= minAbandonedWait
+}
+
+// recordSession counts the request's session for drains. x.resp must hold the response headers.
+func (a *attempt) recordSession(d *route.Decision) {
+	x := a.x
+	if !d.Context.TracksSessions() {
+		return
+	}
+	created := ""
+	for i := range x.resp.Fields {
+		if f := &x.resp.Fields[i]; f.ID == http1.SetCookie {
+			created = cmp.Or(d.Policy.SessionSetBy(bytesconv.UnsafeString(f.Value.Of(x.upstreamBuf))), created)
+		}
+	}
+	d.RecordSession(&x.facts, created, x.timing.now().Sub(x.p.started))
 }

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -58,9 +59,7 @@ type Proxy struct {
 // New returns a Proxy with an empty routing table, which Reset and Apply fill. It starts no
 // goroutines; clients wait in the kernel's accept queue until Run is called.
 func New(c Config) (*Proxy, error) {
-	if c.Log == nil {
-		c.Log = slog.New(slog.DiscardHandler)
-	}
+	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	if c.Now == nil {
 		c.Now = time.Now
 	}

@@ -55,9 +55,7 @@ func (s *workerSet) newUpstream(c fsm.NodeConfig, t *target) *upstream {
 	}
 	if conf.MaxIdle != nil {
 		idle = *conf.MaxIdle
-		if idle == 0 {
-			idle = -1
-		}
+		idle = cmp.Or(idle, -1)
 	}
 	pc := pool.Config{
 		Address:        u.address,

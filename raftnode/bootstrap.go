@@ -58,9 +58,7 @@ type Waiting struct {
 // run makes bootstrap attempts until this replica has a Raft configuration or ctx is done.
 func (f *bootstrapper) run(ctx context.Context) {
 	r := f.r
-	t := time.NewTicker(bootstrapInterval)
-	defer t.Stop()
-	for {
+	for range syncutil.Every(ctx, bootstrapInterval) {
 		if len(r.servers()) > 0 {
 			close(f.done)
 			return
@@ -77,11 +75,6 @@ func (f *bootstrapper) run(ctx context.Context) {
 		if why != "" && time.Since(f.lastLogged) >= waitingLogInterval && time.Since(r.started) >= time.Second {
 			f.lastLogged = time.Now()
 			r.log.Info("waiting for replicas", "have", have, "want", r.cfg.BootstrapExpect, "seeds", r.cfg.Join, "why", why)
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
 		}
 	}
 }

@@ -141,8 +141,6 @@ func (c *Config) validateAndSetDefaults() error {
 	if c.Traffic == nil {
 		c.Traffic = func() any { return nil }
 	}
-	if c.Log == nil {
-		c.Log = slog.New(slog.DiscardHandler)
-	}
+	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	return nil
 }

@@ -5,6 +5,8 @@ import (
 	"math"
 	"sync"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
 // A pauseDetector detects that the process was suspended, for example by SIGSTOP or in a frozen
@@ -38,18 +40,11 @@ func (p *pauseDetector) run(ctx context.Context) {
 	p.mu.Lock()
 	p.tick = p.now()
 	p.mu.Unlock()
-	t := time.NewTicker(p.interval)
-	defer t.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
-			p.mu.Lock()
-			p.detectLocked()
-			p.tick = p.now()
-			p.mu.Unlock()
-		}
+	for range syncutil.Every(ctx, p.interval) {
+		p.mu.Lock()
+		p.detectLocked()
+		p.tick = p.now()
+		p.mu.Unlock()
 	}
 }
 

@@ -1,6 +1,9 @@
 package raftnode
 
-import "sync"
+import (
+	"slices"
+	"sync"
+)
 
 // pendingRoutes counts the in-flight commands of each worker. While a worker has one, the current
 // state cannot be used to decide whether its next command is a no-op.
@@ -34,10 +37,5 @@ func (b *pendingRoutes) remove(routes []string) {
 func (b *pendingRoutes) containsAny(routes []string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for _, r := range routes {
-		if b.count[r] > 0 {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(routes, func(r string) bool { return b.count[r] > 0 })
 }

@@ -1,6 +1,7 @@
 package raftnode
 
 import (
+	"cmp"
 	"log/slog"
 	"maps"
 	"slices"
@@ -41,10 +42,7 @@ type loggedRefusal struct {
 // logOnce logs a refused connection unless it was logged recently. id and name are empty if the TLS
 // handshake failed.
 func (rs *refusalLog) logOnce(id, name, address string, err error) {
-	who := id
-	if who == "" {
-		who = address
-	}
+	who := cmp.Or(id, address)
 	line := err.Error() // dial errors already start with the address
 	if !strings.HasPrefix(line, address) {
 		line = address + ": " + line

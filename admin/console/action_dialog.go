@@ -207,10 +207,5 @@ func (a *actionDialog) Whole() bool { return a.Context != "" && a.Known != nil &
 // Reached reports whether any replica can reach the worker, in which case it will re-register after
 // removal.
 func (a *actionDialog) Reached() bool {
-	for _, yes := range a.Known.Reachable {
-		if yes {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(slices.Collect(maps.Values(a.Known.Reachable)), true)
 }

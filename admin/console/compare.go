@@ -50,9 +50,7 @@ func (c *Console) loadCompare(q *request) (any, error) {
 	}
 	v := q.URL.Query()
 	from := v.Get("from")
-	if from == "" {
-		from = cmp.Or(q.At, "1h")
-	}
+	from = cmp.Or(from, q.At, "1h")
 	p := &comparePage{Shown: v.Get("loads") == "true"}
 	var err error
 	if p.Changes, err = c.Changes(from, v.Get("to"), p.Shown); err != nil {

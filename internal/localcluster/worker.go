@@ -67,9 +67,7 @@ type Worker struct {
 
 // NewWorker starts a web server. It does not register until Register, Run or Cycle is called.
 func NewWorker(c WorkerConfig) (*Worker, error) {
-	if c.Log == nil {
-		c.Log = slog.New(slog.DiscardHandler)
-	}
+	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	c.Period = cmp.Or(c.Period, 10*time.Second)
 	if c.Listen == "" {
 		c.Listen = ":0"

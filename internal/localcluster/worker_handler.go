@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
 // ServeHTTP serves these paths under each context:
@@ -75,10 +77,7 @@ func (w *Worker) sleepAsRequested(r *http.Request) time.Duration {
 	if err != nil || d < 0 || d > time.Minute {
 		d = time.Second
 	}
-	select {
-	case <-r.Context().Done():
-	case <-time.After(d):
-	}
+	_ = syncutil.Sleep(r.Context(), d) // the response to a client that has left is discarded
 	return d
 }
 

@@ -1,8 +1,11 @@
 package local
 
 import (
+	"context"
+	"sync"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
@@ -15,25 +18,18 @@ type Progress struct {
 
 // reportProgress calls Config.Progress once per second until stop is called.
 func (l *localRunner) reportProgress(end time.Time) (stop func()) {
-	ended, done := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(ended)
-		tick := time.NewTicker(time.Second)
-		defer tick.Stop()
-		for {
-			select {
-			case <-done:
-				return
-			case <-tick.C:
-				l.Progress(Progress{
-					Left:     max(0, time.Until(end)),
-					Messages: l.record.Count(history.Message),
-					Requests: l.record.Count(history.Request),
-					Faults:   l.record.Count(history.Fault),
-					Last:     l.record.LastFault(),
-				})
-			}
+	ctx, cancel := context.WithCancel(context.Background())
+	var reporter sync.WaitGroup
+	reporter.Go(func() {
+		for syncutil.Sleep(ctx, time.Second) == nil {
+			l.Progress(Progress{
+				Left:     max(0, time.Until(end)),
+				Messages: l.record.Count(history.Message),
+				Requests: l.record.Count(history.Request),
+				Faults:   l.record.Count(history.Fault),
+				Last:     l.record.LastFault(),
+			})
 		}
-	}()
-	return func() { close(done); <-ended }
+	})
+	return func() { cancel(); reporter.Wait() }
 }

@@ -134,9 +134,7 @@ func (p *Report) describeSteps() (list []string) {
 	for i := range l.stepCount() {
 		from := time.Duration(i) * l.Step
 		faults, leader := l.during(Span{from, from + l.Step})
-		if leader == "" {
-			leader = "none"
-		}
+		leader = cmp.Or(leader, "none")
 		if len(faults) > 5 {
 			faults = append(faults[:5], "and more")
 		}

@@ -13,6 +13,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"sync/atomic"
@@ -60,9 +61,7 @@ type Replica struct {
 
 // NewReplica returns a replica that has not been started.
 func NewReplica(c ReplicaConfig) *Replica {
-	if c.Log == nil {
-		c.Log = slog.New(slog.DiscardHandler)
-	}
+	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	if c.Segment == nil {
 		c.Segment = new(floatingip.SimulatedSegment)
 	}

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"net"
 	"strings"
@@ -68,9 +69,7 @@ func (s *workerServer) handleConn(conn net.Conn) {
 	time.Sleep(q.takes)
 	// A session that fails over from another worker keeps its ID and gets this worker's name.
 	id, _, _ := strings.Cut(q.session, ".")
-	if id == "" {
-		id = q.id
-	}
+	id = cmp.Or(id, q.id)
 	fmt.Fprintf(conn, "%s.%s\n", id, s.name)
 	o.Ended = time.Now()
 	s.record.Add(o)

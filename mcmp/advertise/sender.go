@@ -1,6 +1,7 @@
 package advertise
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/quorate/quorate/internal/base/hostport"
+	"github.com/quorate/quorate/internal/base/syncutil"
 	"golang.org/x/net/ipv4"
 	"golang.org/x/net/ipv6"
 )
@@ -78,9 +80,7 @@ func New(c Config) (*Sender, error) {
 	if err := CheckKey(c.Key); err != nil {
 		return nil, err
 	}
-	if c.Log == nil {
-		c.Log = slog.New(slog.DiscardHandler)
-	}
+	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	s := &Sender{cfg: c}
 	if hostport.IsWildcard(host) {
 		s.wildcardPort = uint16(portNumber)
@@ -114,18 +114,12 @@ func (s *Sender) Failed() uint64 { return s.failed.Load() }
 func (s *Sender) Run(ctx context.Context) error {
 	defer s.closeSockets()
 	s.cfg.Log.Info("advertising", "address", s.packet.Address, "group", s.cfg.Group, "interval", s.cfg.Interval, "server", s.packet.Server)
-	tick := time.NewTicker(s.cfg.Interval)
-	defer tick.Stop()
-	for {
+	for range syncutil.Every(ctx, s.cfg.Interval) {
 		s.announce(http.StatusOK)
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			s.announce(http.StatusForbidden)
-			s.announce(http.StatusGone)
-			return nil
-		}
 	}
+	s.announce(http.StatusForbidden)
+	s.announce(http.StatusGone)
+	return nil
 }
 
 // maxRetryInterval caps the backoff on a failing interface, unless Config.Interval is longer.

@@ -135,9 +135,7 @@ func New(c Config) (*Client, error) {
 	if w.load == nil {
 		w.load = func() int { return 100 }
 	}
-	if w.log == nil {
-		w.log = slog.New(slog.DiscardHandler)
-	}
+	w.log = cmp.Or(w.log, slog.New(slog.DiscardHandler))
 	w.log = w.log.With("worker", c.Node.Route)
 	for _, h := range c.Hosts {
 		if h.Name == "" {

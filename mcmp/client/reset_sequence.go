@@ -63,10 +63,5 @@ func sameNames(a, b []string) bool {
 			return false
 		}
 	}
-	for _, name := range b {
-		if !slices.Contains(a, name) {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(b, func(name string) bool { return !slices.Contains(a, name) })
 }

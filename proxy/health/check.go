@@ -96,8 +96,7 @@ func (w *Worker) runProbe(run *probeRun) {
 	limit := run.limit
 	w.mu.Unlock()
 
-	var late *responseTimeoutError
-	if errors.As(err, &late) {
+	if _, ok := errors.AsType[*responseTimeoutError](err); ok {
 		w.setSlow(true)
 		w.silentSince.CompareAndSwap(0, run.began.UnixNano())
 		silent := time.Since(time.Unix(0, w.silentSince.Load()))

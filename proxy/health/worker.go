@@ -160,8 +160,7 @@ func (w *Worker) Reachable() (bool, error) {
 	if !w.node.Suspect() {
 		return true, nil
 	}
-	var cert *certificateError
-	if errors.As(w.err, &cert) {
+	if cert, ok := errors.AsType[*certificateError](w.err); ok {
 		return false, cert
 	}
 	return false, w.err

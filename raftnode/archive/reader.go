@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/klauspost/compress/zstd"
-
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
 // A Reader reads the archives of one or more replicas as a single history. It takes no locks and
@@ -88,9 +88,7 @@ func describeSegments(segments []*segment) (i Info) {
 		} else if s.base > i.Last {
 			i.Gaps = append(i.Gaps, Gap{i.Last + 1, s.base})
 		}
-		if i.First == 0 {
-			i.First = s.first
-		}
+		i.First = cmp.Or(i.First, s.first)
 		i.Replica = s.replica
 		i.Gaps = append(i.Gaps, s.holes...)
 		i.Last, i.To = max(i.Last, s.lastIndex()), time.UnixMilli(s.to).UTC()
@@ -106,9 +104,7 @@ func describeSegments(segments []*segment) (i Info) {
 // detect the gap from the next Record.Previous. Corruption that affects all archives is yielded as
 // an error, followed by the remaining entries.
 func (r *Reader) Records(from, to uint64) iter.Seq2[Record, error] {
-	if to == 0 {
-		to = ^uint64(0)
-	}
+	to = cmp.Or(to, ^uint64(0))
 	after := max(from, 1) - 1
 	if len(r.copies) == 1 {
 		return r.copies[0].readRecords(r.z, after, to)
@@ -388,8 +384,6 @@ const followInterval = 50 * time.Millisecond
 // until ctx is done.
 func (r *Reader) Follow(ctx context.Context, from uint64) iter.Seq2[Record, error] {
 	return func(yield func(Record, error) bool) {
-		tick := time.NewTicker(followInterval)
-		defer tick.Stop()
 		for {
 			for rec, err := range r.Records(from, 0) {
 				if !yield(rec, err) {
@@ -399,10 +393,8 @@ func (r *Reader) Follow(ctx context.Context, from uint64) iter.Seq2[Record, erro
 					from = rec.Index + 1
 				}
 			}
-			select {
-			case <-ctx.Done():
+			if syncutil.Sleep(ctx, followInterval) != nil {
 				return
-			case <-tick.C:
 			}
 			for _, c := range r.copies {
 				if err := c.refreshSegments(); err != nil && !yield(Record{}, err) {

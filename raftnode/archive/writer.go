@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,7 +15,6 @@ import (
 	"time"
 
 	"github.com/klauspost/compress/zstd"
-
 	"github.com/quorate/quorate/fsm"
 )
 
@@ -79,9 +79,7 @@ type queuedRecord struct {
 
 // New returns a Writer. It performs no I/O until Run is called.
 func New(c Config) *Writer {
-	if c.Log == nil {
-		c.Log = slog.New(slog.DiscardHandler)
-	}
+	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	if c.Missing == nil {
 		c.Missing = func(context.Context, uint64, uint64) ([]Record, error) { return nil, nil }
 	}

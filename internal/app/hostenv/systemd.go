@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
 // Supervisor reports the state of this process to systemd through sd_notify(3), or to the service
@@ -86,17 +88,12 @@ func (v *Supervisor) Stopping(limit time.Duration) {
 // Follow publishes the text that the status function returns, for display by `systemctl status`,
 // until ctx is canceled.
 func (v *Supervisor) Follow(ctx context.Context, status func() string) error {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
-	for last := ""; ; {
+	last := ""
+	for range syncutil.Every(ctx, time.Second) {
 		if now := status(); now != last {
 			v.Tell("STATUS=" + now)
 			last = now
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-tick.C:
-		}
 	}
+	return ctx.Err()
 }

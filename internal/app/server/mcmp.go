@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/quorate/quorate/fsm"
@@ -42,9 +43,7 @@ func (s *Server) openMCMP() error {
 		Agreed:   s.proxy.Agreed,
 		Routed:   func(r fsm.JVMRoute) *fsm.Node { return s.proxy.Table().Record(r) },
 	}
-	if mc.Rate == 0 {
-		mc.Rate = -1 // in package mcmp, a negative rate means no limit
-	}
+	mc.Rate = cmp.Or(mc.Rate, -1) // in package mcmp, a negative rate means no limit
 	var err error
 	if m.TokensFile != "" {
 		if mc.Tokens, err = mcmpTokens(s.cfg); err != nil {

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -63,10 +64,7 @@ func ruleWarnings(s *fsm.State) (list []string) {
 	}
 	found := proxy.TableOf(s).Openings()
 	for _, x := range found[:min(maxWarnings, len(found))] {
-		by := x.Host
-		if by == "" {
-			by = `any host name that no rule lists. Add a rule with hosts: ["*"] to cover those names`
-		}
+		by := cmp.Or(x.Host, `any host name that no rule lists. Add a rule with hosts: ["*"] to cover those names`)
 		list = append(list, fmt.Sprintf("shared.rules[%d].%s restricts %s for %s, but the path is still reachable through %s", x.Rule, x.Key, x.Path, textfmt.Some(rules[x.Rule].Hosts, 2), by))
 	}
 	if more := len(found) - maxWarnings; more > 0 {

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -186,9 +187,7 @@ func memberOf(m raftnode.Member, self admin.Self) admin.Replica {
 	if m.LastContact < 0 {
 		r.LastContact = -1 // no contact since this replica started
 	}
-	if r.Addresses.Cluster == "" {
-		r.Addresses.Cluster = m.Address
-	}
+	r.Addresses.Cluster = cmp.Or(r.Addresses.Cluster, m.Address)
 	return r
 }
 

@@ -8,6 +8,8 @@ import (
 	"io"
 	"os"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
 const (
@@ -25,15 +27,9 @@ func (w *Writer) Run(ctx context.Context) error {
 	done := make(chan error, 1)
 	go func() { done <- w.writeLoop(ctx.Done()) }()
 	// Report drops from this goroutine, because writeLoop may be blocked in a write.
-	minute := time.NewTicker(dropReportInterval)
-	defer minute.Stop()
 	told := uint64(0)
-	for ctx.Err() == nil {
-		select {
-		case <-ctx.Done():
-		case <-minute.C:
-			told = w.logDropped(told)
-		}
+	for syncutil.Sleep(ctx, dropReportInterval) == nil {
+		told = w.logDropped(told)
 	}
 	late := time.NewTimer(finalFlushTimeout)
 	defer late.Stop()

@@ -88,9 +88,7 @@ func Open(c Config) (*Writer, error) {
 		cfg: c, name: cmp.Or(c.Output, "writer"), out: c.Writer,
 		firstLine: make(chan struct{}, 1), bufferFull: make(chan struct{}, 1), reopened: make(chan struct{}, 1),
 	}
-	if w.cfg.Log == nil {
-		w.cfg.Log = slog.New(slog.DiscardHandler)
-	}
+	w.cfg.Log = cmp.Or(w.cfg.Log, slog.New(slog.DiscardHandler))
 	switch {
 	case c.Writer != nil:
 	case c.Output == "stdout":

@@ -1,4 +1,4 @@
-// Package syncutil provides a cancelable sleep and a mutex that works with testing/synctest.
+// Package syncutil provides cancelable waits and a mutex that works with testing/synctest.
 package syncutil
 
 import (
@@ -13,5 +13,20 @@ func Sleep(ctx context.Context, d time.Duration) error {
 		return ctx.Err()
 	case <-time.After(d):
 		return nil
+	}
+}
+
+// Every runs the body of a range loop at once, and then at the given interval until ctx is done.
+func Every(ctx context.Context, interval time.Duration) func(yield func() bool) {
+	return func(yield func() bool) {
+		tick := time.NewTicker(interval)
+		defer tick.Stop()
+		for yield() {
+			select {
+			case <-ctx.Done():
+				return
+			case <-tick.C:
+			}
+		}
 	}
 }

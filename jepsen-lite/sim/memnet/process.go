@@ -7,7 +7,8 @@ import (
 	"net/netip"
 	"sync"
 	"syscall"
-	"time"
+
+	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
 // Process is one process's view of the network. All its addresses are on one host.
@@ -124,12 +125,10 @@ func (p *Process) Dial(ctx context.Context, addr string) (net.Conn, error) {
 		roundTrip, changed := p.n.linkDelay(there)+p.n.linkDelay(back), p.n.changed
 		p.n.mu.Unlock()
 		if !cut {
-			select {
-			case <-time.After(roundTrip):
-				return p.connect(to, there)
-			case <-ctx.Done():
-				return nil, ctx.Err()
+			if err := syncutil.Sleep(ctx, roundTrip); err != nil {
+				return nil, err
 			}
+			return p.connect(to, there)
 		}
 		select {
 		case <-changed:

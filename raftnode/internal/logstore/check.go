@@ -1,6 +1,7 @@
 package logstore
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -80,9 +81,7 @@ func checkPages(db *bbolt.DB) (first, last uint64, err error) {
 				return fmt.Errorf("%w: entry %d is followed by %x", ErrDamaged, last, k)
 			}
 			last = binary.BigEndian.Uint64(k)
-			if first == 0 {
-				first = last
-			}
+			first = cmp.Or(first, last)
 			crc32.Checksum(v, castagnoli) // read every byte, to provoke a memory fault if the value extends beyond the file
 			return nil
 		})

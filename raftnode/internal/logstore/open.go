@@ -69,9 +69,7 @@ type Disk interface {
 func Open(c Config) (*Store, error) {
 	c.Retain = cmp.Or(c.Retain, 2)
 	c.Cache = cmp.Or(c.Cache, 512)
-	if c.Log == nil {
-		c.Log = slog.New(slog.DiscardHandler)
-	}
+	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	if c.Raft == nil {
 		c.Raft = hclog.NewNullLogger()
 	}

@@ -3,6 +3,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
@@ -15,6 +16,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
 const (
@@ -86,9 +89,7 @@ type Port struct {
 
 // Open binds the port. No connections are accepted until Run is called.
 func Open(c Config) (*Port, error) {
-	if c.Log == nil {
-		c.Log = slog.New(slog.DiscardHandler)
-	}
+	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	if c.Admit == nil {
 		c.Admit = func(Hello) error { return nil }
 	}
@@ -190,12 +191,10 @@ func (l *Port) acceptLoop() {
 			}
 			// A temporary error, such as too many open files or an aborted connection.
 			l.log.Debug("failed to accept a connection on the cluster port", "error", err)
-			select {
-			case <-time.After(50 * time.Millisecond):
-				continue
-			case <-l.ctx.Done():
+			if syncutil.Sleep(l.ctx, 50*time.Millisecond) != nil {
 				return
 			}
+			continue
 		}
 		select {
 		case l.handshakes <- struct{}{}:

@@ -43,10 +43,7 @@ func directiveHandlers() map[string]handler {
 		}),
 		"responsefieldsize": serverOnly(valueHandler(result.Converted, "upstream.http.max_response_header_bytes", func(d *source.Directive) (string, string, bool) {
 			n, note, ok := parseNumber(d, 0, maxNumber)
-			if n == 0 {
-				n = 8192
-			}
-			return result.Size(max(8*int64(n), 64<<10)), cmp.Or(note, "httpd limits each header line, whereas quorate limits the total size of the headers"), ok
+			return result.Size(max(8*int64(cmp.Or(n, 8192)), 64<<10)), cmp.Or(note, "httpd limits each header line, whereas quorate limits the total size of the headers"), ok
 		})),
 		"sethandler": handleSetHandler,
 

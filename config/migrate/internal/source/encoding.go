@@ -3,6 +3,7 @@ package source
 import (
 	"bytes"
 	"errors"
+	"slices"
 	"unicode/utf16"
 	"unicode/utf8"
 
@@ -57,10 +58,6 @@ func fromLatin1(text []byte) []byte {
 // because an httpd file can start with a section.
 func IsXML(text []byte) bool {
 	text = bytes.TrimSpace(text)
-	for _, first := range []string{"<?xml", "<server", "<Server", "<domain", "<host", "<!--", "<subsystem"} {
-		if bytes.HasPrefix(text, []byte(first)) {
-			return true
-		}
-	}
-	return false
+	starts := []string{"<?xml", "<server", "<Server", "<domain", "<host", "<!--", "<subsystem"}
+	return slices.ContainsFunc(starts, func(start string) bool { return bytes.HasPrefix(text, []byte(start)) })
 }

@@ -2,6 +2,7 @@ package source
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -40,9 +41,7 @@ func NewTree(files Files, copied string) *Tree {
 func (t *Tree) FindMainFile(name string) (string, error) {
 	for _, m := range mainFiles {
 		if file := path.Join(name, m); t.exists(file) {
-			if t.copyDir == "" {
-				t.copyDir = name
-			}
+			t.copyDir = cmp.Or(t.copyDir, name)
 			return file, nil
 		}
 	}

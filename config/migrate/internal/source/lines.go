@@ -1,7 +1,9 @@
 package source
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -61,9 +63,7 @@ func Lines(text []byte) []Line {
 	for raw := range strings.SplitSeq(string(text)+"\n", "\n") {
 		number++
 		raw = strings.TrimSuffix(raw, "\r")
-		if begun == 0 {
-			begun = number
-		}
+		begun = cmp.Or(begun, number)
 		if more, ok := strings.CutSuffix(raw, `\`); ok {
 			whole.WriteString(more)
 			continue
@@ -114,10 +114,5 @@ func Words(s string) (all []string, closed bool) {
 
 // OneOf reports whether a space-separated list contains a word, ignoring case.
 func OneOf(word, list string) bool {
-	for entry := range strings.FieldsSeq(list) {
-		if strings.EqualFold(entry, word) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(strings.Fields(list), func(entry string) bool { return strings.EqualFold(entry, word) })
 }
