@@ -56,10 +56,11 @@ func (w *Writer) logDropped(told uint64) uint64 {
 
 // writeLoop writes buffered lines until stop is closed. Only one goroutine runs it.
 func (w *Writer) writeLoop(stop <-chan struct{}) error {
+	age := time.NewTimer(w.cfg.Collect) // reused, so that a batch allocates nothing
 	for ending := false; !ending; {
 		select {
 		case <-w.firstLine:
-			ending = w.waitForBatch(stop)
+			ending = w.waitForBatch(age, stop)
 		case <-w.bufferFull:
 		case <-w.reopened:
 		case <-stop:
@@ -78,12 +79,11 @@ func (w *Writer) writeLoop(stop <-chan struct{}) error {
 
 // waitForBatch waits up to Config.Collect for more lines to accumulate. It reports whether the stop
 // channel was closed.
-func (w *Writer) waitForBatch(stop <-chan struct{}) bool {
+func (w *Writer) waitForBatch(age *time.Timer, stop <-chan struct{}) bool {
 	if w.cfg.Collect == 0 {
 		return false
 	}
-	age := time.NewTimer(w.cfg.Collect)
-	defer age.Stop()
+	age.Reset(w.cfg.Collect)
 	select {
 	case <-age.C:
 	case <-w.bufferFull:
