@@ -97,6 +97,7 @@ func filterByWorker(list *admin.Workers, name string) error {
 	list.Away = slices.DeleteFunc(list.Away, func(a admin.Away) bool { return a.Route != name })
 	list.Refused = slices.DeleteFunc(list.Refused, func(r admin.RefusedWorker) bool { return r.Worker != name })
 	maps.DeleteFunc(list.AwayWeights, func(route string, _ *admin.Weight) bool { return route != name })
+	list.Unavailable = slices.DeleteFunc(list.Unavailable, func(u admin.Unavailable) bool { return !slices.Contains(u.Workers, name) })
 	list.Applications = nil
 	if len(list.Workers)+len(list.Away)+len(list.AwayWeights)+len(list.Refused) == 0 {
 		return fmt.Errorf("workers: no worker %q; %s", name, describeKnownWorkers(all))
