@@ -16,6 +16,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -209,12 +210,14 @@ func importBuilder(t *testing.T, name string) {
 		addFile(w, "/usr/share/doc/ca-certificates/copyright", "usr/share/doc/ca-certificates/copyright"),
 		w.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: "tmp/", Mode: 0o1777}),
 	)
+	var shared []string
 	for _, name := range []string{"git", "bash"} {
 		program, libraries := programFiles(t, name)
-		err = errors.Join(err, addFile(w, program, "bin/"+name))
-		for _, file := range libraries {
-			err = errors.Join(err, addFile(w, file, strings.TrimPrefix(file, "/")))
-		}
+		err, shared = errors.Join(err, addFile(w, program, "bin/"+name)), append(shared, libraries...)
+	}
+	slices.Sort(shared)
+	for _, file := range slices.Compact(shared) { // Docker rejects an archive that has a file twice
+		err = errors.Join(err, addFile(w, file, strings.TrimPrefix(file, "/")))
 	}
 	for _, tool := range []string{"sh", "mkdir", "cat", "rm", "dirname", "sort"} {
 		err = errors.Join(err, w.WriteHeader(&tar.Header{Typeflag: tar.TypeSymlink, Name: "bin/" + tool, Linkname: "busybox", Mode: 0o777}))
