@@ -18,7 +18,6 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -26,38 +25,27 @@ import (
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
-// Builds the image and starts docker-compose.yml as a user would. If the Dockerfile's builder image
-// cannot be pulled, a substitute is built from the local Go installation. Everything is removed
-// afterwards.
+// Builds the image and starts docker-compose.yml as a user would. The builder image is a substitute
+// made of the local Go installation, because the test has no network.
 func TestCheckContainersFormCluster(t *testing.T) {
 	t.Parallel()
+	if !isInOwnNetwork(t) {
+		return
+	}
 	rows := e2ekit.Report{T: t}
 	defer rows.Print()
 	rows.Add("docker", "%s", startDocker(t))
-	before := listImages(t)
-	mine := runDocker(t, "images", "-q", "--no-trunc", "quorate")
 
 	began := time.Now()
-	base, made := ensureBuilderImage(t)
-	how := "was there or could be pulled"
-	if made {
-		how = "made of the Go tree in " + textfmt.Seconds(time.Since(began))
-	}
-	rows.Add("builder image "+base, "%s", how)
+	importBuilder(t, builderImage(t))
+	rows.Add("builder image", "made of the Go tree in %s", textfmt.Seconds(time.Since(began)))
 
 	p := &composeProject{t: t, name: fmt.Sprintf("quorate-check-%d", os.Getpid()), file: filepath.Join(e2ekit.Root, "docker-compose.yml"),
 		traffic: map[string]string{}, mcmp: map[string]string{}, admin: map[string]string{}}
-	clean := sync.OnceFunc(func() {
-		p.compose("down", "-v", "--timeout", "5")
-		removeImages(t, before, base, made, mine)
-	})
-	t.Cleanup(clean)
+	t.Cleanup(func() { p.compose("down", "-v", "--timeout", "5") })
 	began = time.Now()
-	args := []string{"build", "--build-arg", "PGO=off"} // PGO would recompile every package
-	if made {
-		args = append(args, "--build-arg", "GOPROXY=file:///modules")
-	}
-	p.mustCompose(append(args, "secret")...)
+	// PGO would recompile every package.
+	p.mustCompose("build", "--build-arg", "PGO=off", "--build-arg", "GOPROXY=file:///modules", "secret")
 	rows.Add("docker-compose build", "%s (every service has this image)", textfmt.Seconds(time.Since(began)))
 	rows.Add("the image", "%s", inspectImage(t))
 	rows.Add("docker run quorate version", "%s", checkImageVersion(t))
@@ -140,17 +128,7 @@ func TestCheckContainersFormCluster(t *testing.T) {
 			t.Errorf("after down -v there are %s: %s", what, left)
 		}
 	}
-	clean()
-	left := 0
-	for id := range listImages(t) {
-		if _, old := before[id]; !old {
-			left++
-		}
-	}
-	if left > 0 {
-		t.Errorf("%d images are left", left)
-	}
-	rows.Add("docker-compose down -v", "no container, volume, network or image is left")
+	rows.Add("docker-compose down -v", "no container, volume or network is left")
 }
 
 // inspectImage checks the documented properties of the image: an unprivileged user, a single static

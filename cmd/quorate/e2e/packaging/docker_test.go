@@ -5,7 +5,6 @@ package packaging
 import (
 	"archive/tar"
 	"bytes"
-	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -25,13 +24,40 @@ import (
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
-// startDocker makes a Docker daemon available and returns a description of it. If none is running,
-// it starts one with a private data directory and stops it when the test ends.
+// isInOwnNetwork reports whether this process runs in a network namespace of the test. If not, it runs the
+// test again in a new one. dockerd creates a bridge, enables forwarding and adds firewall rules, none of
+// which may affect the host.
+func isInOwnNetwork(t *testing.T) bool {
+	t.Helper()
+	const marker = "QUORATE_OWN_NETWORK"
+	if os.Getenv(marker) != "" {
+		return true
+	}
+	downloadModules(t) // the namespace has no route to a module proxy
+	cmd := exec.Command("unshare", "--net", "sh", "-c", `ip link set lo up && exec "$@"`, "sh", os.Args[0], "-test.v", "-test.run", "^"+t.Name()+"$")
+	cmd.Env = append(os.Environ(), marker+"=1", "QUORATE_BINARY="+e2ekit.Binary)
+	cmd.SysProcAttr = childproc.Attributes()
+	out, err := cmd.CombinedOutput()
+	if t.Logf("in its own network namespace:\n%s", out); err != nil || !bytes.Contains(out, []byte("--- PASS: "+t.Name())) {
+		t.Errorf("the test did not pass there: %v", err)
+	}
+	return false
+}
+
+func downloadModules(t *testing.T, env ...string) {
+	t.Helper()
+	cmd := exec.Command("go", "mod", "download")
+	cmd.Dir = e2ekit.Root
+	cmd.Env = append(os.Environ(), env...)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("go mod download: %v\n%s", err, out)
+	}
+}
+
+// startDocker starts a Docker daemon with a private data directory, and returns a description of it.
+// The daemon and its images are removed when the test ends. Call isInOwnNetwork first.
 func startDocker(t *testing.T) string {
 	t.Helper()
-	if out, err := exec.Command("docker", "version", "-f", "{{.Server.Version}}").CombinedOutput(); err == nil {
-		return "a daemon runs here: " + strings.TrimSpace(string(out))
-	}
 	dockerd, err := exec.LookPath("dockerd")
 	if err != nil {
 		dockerd = "/usr/sbin/dockerd"
@@ -98,58 +124,8 @@ func runDocker(t *testing.T, args ...string) string {
 	return strings.TrimSpace(string(out))
 }
 
-// listImages maps the ID of every image to the ID of its parent.
-func listImages(t *testing.T) map[string]string {
-	t.Helper()
-	parents := map[string]string{}
-	for _, id := range strings.Fields(runDocker(t, "images", "-aq", "--no-trunc")) {
-		parents[id] = runDocker(t, "inspect", "-f", "{{.Parent}}", id)
-	}
-	return parents
-}
-
-// removeImages undoes the build. It removes the quorate image (or restores the tag to its previous
-// image), the intermediate layers, and the builder image if the test created it.
-func removeImages(t *testing.T, before map[string]string, base string, made bool, mine string) {
-	t.Helper()
-	if mine != "" {
-		runDocker(t, "tag", mine, "quorate")
-	} else {
-		exec.Command("docker", "rmi", "quorate").Run() // ignore the error: the image does not exist if the build failed
-	}
-	baseID := runDocker(t, "inspect", "-f", "{{.Id}}", base)
-	parents := listImages(t)
-	for again := true; again; { // repeat, because an image can be removed only after its children
-		again = false
-		for id := range parents {
-			if _, old := before[id]; old || id == baseID || !descendsFrom(parents, id, baseID) {
-				continue
-			}
-			if exec.Command("docker", "rmi", id).Run() == nil {
-				again = true
-			}
-		}
-		if again {
-			parents = listImages(t)
-		}
-	}
-	if made {
-		runDocker(t, "rmi", base)
-	}
-}
-
-func descendsFrom(parents map[string]string, id, from string) bool {
-	for ; id != ""; id = parents[id] {
-		if id == from {
-			return true
-		}
-	}
-	return false
-}
-
-// ensureBuilderImage returns the name of the Dockerfile's builder image and reports whether it had
-// to be created locally.
-func ensureBuilderImage(t *testing.T) (name string, made bool) {
+// builderImage returns the name of the Dockerfile's builder image.
+func builderImage(t *testing.T) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(e2ekit.Root, "Dockerfile"))
 	if err != nil {
@@ -159,17 +135,7 @@ func ensureBuilderImage(t *testing.T) (name string, made bool) {
 	if from == nil {
 		t.Fatal("Dockerfile: no builder stage")
 	}
-	name = string(from[1])
-	if exec.Command("docker", "image", "inspect", name).Run() == nil {
-		return name, false
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	if exec.CommandContext(ctx, "docker", "pull", "-q", name).Run() == nil {
-		return name, false
-	}
-	importBuilder(t, name)
-	return name, true
+	return string(from[1])
 }
 
 // importBuilder creates a builder image from the local Go installation, a shell, the CA
@@ -178,16 +144,7 @@ func importBuilder(t *testing.T, name string) {
 	t.Helper()
 	goroot, cache := goEnv(t, "GOROOT"), goEnv(t, "GOMODCACHE")
 	modules := t.TempDir()
-	download := func(env ...string) {
-		cmd := exec.Command("go", "mod", "download")
-		cmd.Dir = e2ekit.Root
-		cmd.Env = append(os.Environ(), env...)
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("go mod download: %v\n%s", err, out)
-		}
-	}
-	download()
-	download("GOMODCACHE="+modules, "GOPROXY=file://"+filepath.ToSlash(cache)+"/cache/download", "GOFLAGS=-modcacherw", "GOSUMDB=off")
+	downloadModules(t, "GOMODCACHE="+modules, "GOPROXY=file://"+filepath.ToSlash(cache)+"/cache/download", "GOFLAGS=-modcacherw", "GOSUMDB=off")
 
 	cmd := exec.Command("docker", "import",
 		"--change", "ENV PATH=/usr/local/go/bin:/bin", "--change", "ENV GOTOOLCHAIN=local", "--change", "ENV GOCACHE=/compiled", "-", name)
