@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
-	"go.uber.org/goleak"
-
 	"github.com/quorate/quorate/internal/base/oserr"
+	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/testenv"
+	"go.uber.org/goleak"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -123,12 +123,10 @@ func TestThreeFindEachOtherThroughOneSeed(t *testing.T) {
 }
 
 func TestSilentSeeds(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	free, err := localcluster.FreeAddress(0) // not an ephemeral port, which the next listener could get
 	if err != nil {
 		t.Fatal(err)
 	}
-	free := l.Addr().String()
-	l.Close()
 	b := openMember(t, "b", nil)
 	start(t, b)
 	a := openMember(t, "a", withSeeds(b.Addr(), free))
