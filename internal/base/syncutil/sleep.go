@@ -16,7 +16,7 @@ func Sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// Every runs the body of a range loop at once, and then at the given interval until ctx is done.
+// Every runs the body of a range loop immediately, and then at the given interval until ctx is done.
 func Every(ctx context.Context, interval time.Duration) func(yield func() bool) {
 	return func(yield func() bool) {
 		tick := time.NewTicker(interval)
