@@ -112,12 +112,16 @@ func TestAJPLimits(t *testing.T) {
 		{"/", many(99), 200},
 		{"/" + strings.Repeat("p", 3000), "X: " + strings.Repeat("y", 3000), 200},
 	} {
+		// The client has its response before the connection is back in the pool.
+		testenv.Eventually(t, "the worker is idle", func() bool { return r.table.Load().Node("w1").InFlight() == 0 })
 		a := r.get(x.target, x.header)
 		if a.StatusCode != x.status {
 			t.Errorf("%.10s %.20s: %s", x.target, x.header, a.Status)
 		}
 	}
-	testenv.Eventually(t, "the connection is kept", func() bool { return w.connections() <= 2 })
+	if n := w.connections(); n > 2 {
+		t.Errorf("%d connections", n)
+	}
 	if n := len(w.requests()); n != 3 {
 		t.Errorf("%d requests", n)
 	}
