@@ -67,7 +67,7 @@ func (k *ajpTransport) relayBody() bool {
 			}
 		case ajp.End:
 			if k.hasLength && k.left != 0 {
-				return x.response.abort("worker", errTruncated)
+				return x.response.abort("worker", errShortBody)
 			}
 			return x.response.complete(nil)
 		}

@@ -255,6 +255,7 @@ func (a *attempt) completeResponse(complete bool) *attemptError {
 	t.hour.Completed(x.resp.Status, took)
 	w.release(reusable, keepAlive)
 	if x.result.status == 0 { // responseWriter.abort has withdrawn the response
+		x.timing.ended = time.Time{}
 		return &a.failure
 	}
 	return nil

@@ -2,7 +2,9 @@ package proxy
 
 import (
 	"errors"
+	"syscall"
 
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/proxy/health"
 )
 
@@ -22,7 +24,7 @@ type failureKind uint8
 const (
 	failedDial       failureKind = iota // no usable connection, so nothing was sent
 	failedFull                          // the worker's connection pool is full
-	failedClosed                        // the connection closed before any response byte
+	failedClosed                        // the connection closed before any of the response was forwarded
 	failedResponse                      // the response is invalid or incomplete
 	failedTimeout                       // the response timed out
 	failedBody                          // reading the request body failed
@@ -36,9 +38,19 @@ var (
 	errHostUnreachable         = errors.New("the worker's host stopped responding")
 	errAborted                 = errors.New("this replica is shutting down")
 	errTruncated               = errors.New("the connection closed before the response was complete")
+	errShortBody               = errors.New("the response body is shorter than its Content-Length")
 	errClosedBeforeResponse    = errors.New("the connection closed before a response was received")
 	errResponseHeadersTooLarge = errors.New("the response headers are too large")
 )
+
+// withdrawalError returns the error for a response that failed with err before the client received
+// any of it. Only a closed connection allows a retry; a malformed response does not.
+func withdrawalError(err error, bodyIntact bool) attemptError {
+	if err == errTruncated || oserr.Is(err, syscall.ECONNRESET) {
+		return attemptError{kind: failedClosed, bodyIntact: bodyIntact, err: err}
+	}
+	return attemptError{kind: failedResponse, err: err}
+}
 
 // isWorkerFault reports whether the failure counts towards the worker's error rate. Connection failures
 // do not, because they make the whole worker unreachable.

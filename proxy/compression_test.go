@@ -232,6 +232,41 @@ func TestCompressionOfATruncatedResponse(t *testing.T) {
 	testenv.Eventually(t, "the stream is released", func() bool { return r.compressor.NewStream() != nil })
 }
 
+// The client has received nothing while compression holds a response back, so a worker that fails
+// then is like one that fails before it responds.
+func TestResponseHeldBackByCompressionIsRetried(t *testing.T) {
+	text := numberedText(1000)
+	respond := func(body string) func(net.Conn, *receivedRequest) bool {
+		return func(c net.Conn, _ *receivedRequest) bool {
+			io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Length: 1000\r\n\r\n"+body)
+			return body == text
+		}
+	}
+	for method, want := range map[string]int{"GET": 200, "POST": 502} {
+		// On a busy host, the start of the response may be flushed first. The client then sees a reset.
+		testenv.Eventually(t, "a response is held back", func() bool {
+			r := startCompressing(t, 1)
+			r.register("w1", startWorker(t, respond(text[:500])))
+			r.register("w2", startWorker(t, respond(text)))
+			r.setLoad("w2", 0)
+			c := dial(t, r.addr)
+			c.send(method + " / HTTP/1.1\r\nHost: localhost\r\nAccept-Encoding: gzip\r\n\r\n")
+			a, err := http.ReadResponse(c.r, nil)
+			if err != nil {
+				return false
+			}
+			body, err := io.ReadAll(a.Body)
+			if err != nil {
+				return false
+			}
+			if a.StatusCode != want || want == 200 && decompress(t, "gzip", string(body)) != text {
+				t.Errorf("%s: %s %q", method, a.Status, body)
+			}
+			return true
+		})
+	}
+}
+
 func TestCompressionAllocatesNothing(t *testing.T) {
 	testenv.SkipIfRace(t)
 	r := startCompressing(t, 0)

@@ -142,8 +142,8 @@ func (w *responseWriter) recordHeaders(r *http1.Response, b []byte, length int64
 // transport.relayBody. The by argument names the responsible party for the access log.
 //
 // An event stream that is closed for a shutdown ends normally. If the worker failed before the
-// client received anything, the response is withdrawn and the attempt fails, so that the client
-// gets an error response. errParking ends nothing.
+// client received anything, the response is withdrawn and the attempt fails, so that the
+// request is retried or gets an error response. errParking ends nothing.
 func (w *responseWriter) abort(by string, err error) bool {
 	x := w.x
 	if err == errParking {
@@ -158,7 +158,7 @@ func (w *responseWriter) abort(by string, err error) bool {
 	}
 	if unsent := w.stopCompressing(); by == "worker" && (unsent || x.downstream.withdraw()) {
 		x.result.status, x.result.sent = 0, 0
-		x.attempt.fail(attemptError{kind: failedResponse, err: err})
+		x.attempt.fail(withdrawalError(err, !x.body.present))
 		return false
 	}
 	x.p.log.Debug("response aborted", "request", x.req.id, "by", by, "error", err)
