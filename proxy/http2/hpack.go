@@ -62,7 +62,7 @@ func (d *decoder) next() bool {
 		}
 		d.bad = true
 	}
-	d.name, d.value, d.scratch = nil, nil, nil
+	d.left, d.name, d.value, d.scratch = nil, nil, nil, nil // even an empty slice keeps its buffer alive
 	return false
 }
 

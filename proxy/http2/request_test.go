@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
+	"weak"
 
 	"golang.org/x/net/http2"
 )
@@ -263,5 +265,23 @@ func TestHeaderBlockSpansContinuationFrames(t *testing.T) {
 		}
 		p.send()
 		p.want("away after 1 ENHANCE_YOUR_CALM")
+	})
+}
+
+// An idle connection must not keep the caller's input buffer from being collected.
+func TestConnKeepsNoReferenceToItsInput(t *testing.T) {
+	runInBubble(t, func(t *testing.T) {
+		p := connect(t, Config{})
+		p.frames.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, BlockFragment: p.encode(get...), EndHeaders: true, EndStream: true})
+		in := new([MaxFrame]byte)
+		if _, err := p.Receive(in[:copy(in[:], p.out.Bytes())]); err != nil || len(p.begun) != 1 {
+			t.Fatalf("%d requests, error %v", len(p.begun), err)
+		}
+		buffer := weak.Make(in)
+		runtime.GC()
+		if buffer.Value() != nil {
+			t.Error("the input buffer is still reachable")
+		}
+		runtime.KeepAlive(p)
 	})
 }
