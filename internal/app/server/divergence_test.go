@@ -4,7 +4,6 @@ import (
 	"archive/tar"
 	"bytes"
 	"compress/gzip"
-	"context"
 	"io"
 	"net"
 	"os"
@@ -14,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -25,19 +23,8 @@ func TestDivergenceStopsRegistrations(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
 	dir := t.TempDir()
-	conf, err := config.Load(config.Source{Set: []string{"replica.name=lb1", "replica.data_dir=" + dir,
-		"traffic.listeners=127.0.0.1:0", "mcmp.listeners=127.0.0.1:0", "admin.address=127.0.0.1:0", "access_log.enabled=false"}})
-	if err != nil {
-		t.Fatal(err)
-	}
 	var said bytes.Buffer
-	logs := testLogs(t, conf, &said)
-	s := New(Options{Config: conf, Logs: logs,
-		WriteVersion: func(w io.Writer) error { _, err := io.WriteString(w, "quorate test\n"); return err }})
-	ctx, stop := context.WithCancel(context.Background())
-	ended := make(chan error, 1)
-	go func() { ended <- s.Run(ctx) }()
-	testenv.Eventually(t, "the replica is ready", func() bool { return s.accepting.Load() && len(s.notReady()) == 0 })
+	s, stop := startStandalone(t, dir, &said)
 
 	s.onDivergence(raftnode.Divergence{Index: 7, Hash: "a", Majority: "b"})
 	file := filepath.Join(dir, "state-differs-7.tar.gz")
@@ -48,7 +35,7 @@ func TestDivergenceStopsRegistrations(t *testing.T) {
 		}
 		return err != nil
 	})
-	if err := tryConnect(ctx, "tcp", s.addresses.Traffic[0]); err != nil {
+	if err := tryConnect(t.Context(), "tcp", s.addresses.Traffic[0]); err != nil {
 		t.Errorf("users are not served: %v", err)
 	}
 	var names []string
@@ -59,10 +46,6 @@ func TestDivergenceStopsRegistrations(t *testing.T) {
 		}
 	}
 	stop()
-	if err := <-ended; err != nil {
-		t.Error(err)
-	}
-	logs.Close()
 	if !strings.Contains(said.String(), `"level":"ERROR","msg":"registrations ended here"`) {
 		t.Error("not logged")
 	}

@@ -24,6 +24,8 @@ func (s *Server) notReady() []string {
 		reasons = append(reasons, "workers not known yet")
 	} else if !s.catchUp.isDone() || !s.cfg.Standalone() && s.replica.Pauses() != int(s.handledPauses.Load()) {
 		reasons = append(reasons, "catching up")
+	} else if s.proxy.Table().State().ClusterID() == "" { // the table follows the cluster's first entry with a delay
+		reasons = append(reasons, "workers not known yet")
 	} else if s.catchUp.checking.Load() {
 		reasons = append(reasons, "checking applications")
 	} else if s.behind.Load() {

@@ -1,9 +1,15 @@
 package server
 
 import (
+	"bytes"
+	"context"
+	"io"
+	"slices"
 	"testing"
 
+	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode"
 )
 
@@ -52,5 +58,44 @@ func TestCutOffRequiresBetterPeer(t *testing.T) {
 		if got := isCutOff(c.unreachable, c.workers, []raftnode.Member{{Self: true}, m}); got != c.want {
 			t.Errorf("%s: %v", c.name, got)
 		}
+	}
+}
+
+// The cluster's first entry holds the static workers. It reaches the routing table after the
+// replica has learned the cluster ID from it.
+func TestNotReadyBeforeTheFirstEntryIsRouted(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	s, stop := startStandalone(t, t.TempDir(), new(bytes.Buffer))
+	defer stop()
+	s.catchUp.mu.Lock()
+	defer s.catchUp.mu.Unlock()
+	s.proxy.Reset(0, fsm.New())
+	if got := s.notReady(); !slices.Equal(got, []string{"workers not known yet"}) {
+		t.Errorf("reasons: %q", got)
+	}
+}
+
+// startStandalone runs a single replica in this process and waits until it is ready. The log is
+// complete when stop has returned.
+func startStandalone(t *testing.T, dir string, log *bytes.Buffer) (s *Server, stop func()) {
+	conf, err := config.Load(config.Source{Set: []string{"replica.name=lb1", "replica.data_dir=" + dir,
+		"traffic.listeners=127.0.0.1:0", "mcmp.listeners=127.0.0.1:0", "admin.address=127.0.0.1:0", "access_log.enabled=false"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	logs := testLogs(t, conf, log)
+	s = New(Options{Config: conf, Logs: logs,
+		WriteVersion: func(w io.Writer) error { _, err := io.WriteString(w, "quorate test\n"); return err }})
+	ctx, cancel := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	go func() { ended <- s.Run(ctx) }()
+	testenv.Eventually(t, "the replica is ready", func() bool { return s.accepting.Load() && len(s.notReady()) == 0 })
+	return s, func() {
+		cancel()
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
+		logs.Close()
 	}
 }
