@@ -67,17 +67,26 @@ func appendSeconds(b []byte, key string, d time.Duration) []byte {
 
 const hex = "0123456789abcdef"
 
+// isPlainJSON marks the ASCII characters that need no escape.
+var isPlainJSON = func() (plain [256]bool) {
+	for c := ' '; c < 0x7f; c++ {
+		plain[c] = c != '"' && c != '\\'
+	}
+	return plain
+}()
+
 // appendJSONEscaped appends s as the content of a JSON string that is safe to print on a terminal.
 // The package comment lists what is escaped.
 func appendJSONEscaped(b []byte, s string) []byte {
 	from := 0 // start of the bytes not yet appended
 	for i := 0; i < len(s); {
-		c := s[i]
-		if c >= ' ' && c < 0x7f && c != '"' && c != '\\' {
+		for uint(i) < uint(len(s)) && isPlainJSON[s[i]] {
 			i++
-			continue
 		}
-		size, high := 1, byte(0)
+		if i == len(s) {
+			break
+		}
+		c, size, high := s[i], 1, byte(0)
 		if c >= utf8.RuneSelf {
 			var r rune
 			r, size = utf8.DecodeRuneInString(s[i:])
