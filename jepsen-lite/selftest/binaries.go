@@ -77,6 +77,9 @@ func (p binaryDir) runTrial(ctx context.Context, s *scenario, bug planted.Bug, f
 		return t, fmt.Errorf("%s: exit code %d\n%s", cmd, code, said.Bytes())
 	}
 	records, err := t.checkResults(dir)
+	if records == 0 && limited.Err() != nil {
+		return t, nil // an interrupted simulation leaves no results
+	}
 	if err == nil && records == 0 {
 		err = fmt.Errorf("%s: no results were written\n%s", cmd, said.Bytes())
 	}
