@@ -21,6 +21,7 @@ type Application struct {
 	SlowStart        int64
 	LeastRequests    bool // true if balancing is "least_requests" instead of "round_robin"
 	SessionTimeout   int64
+	Rollout          RolloutPlan // the defaults for its rollouts; requires schema version 5
 }
 
 // A HealthCheck is the active health check of an application.
@@ -63,9 +64,9 @@ var applicationFields = fieldTable[Application]{
 	newField("slow_start", func(a *Application) *int64 { return &a.SlowStart }, millisCodec, 0, validator(badApplication, notNegative[int64])),
 	newField("balancing", func(a *Application) *bool { return &a.LeastRequests }, boolCodec, false, nil),
 	newField("session_timeout", func(a *Application) *int64 { return &a.SessionTimeout }, millisCodec, 0, validator(badApplication, notNegative[int64])),
-	sinceSchema(5, fieldTable[Application]{
+	sinceSchema(5, append(fieldTable[Application]{
 		newField("health_check.headers", func(a *Application) *[]Header { return &a.HealthCheck.Headers }, headersCodec, nil, headerFields.checkAll),
-	}),
+	}, planFields(func(a *Application) *RolloutPlan { return &a.Rollout })...)),
 }
 
 var applicationsCodec = listCodec(applicationFields)

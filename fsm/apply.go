@@ -160,6 +160,8 @@ func (s *State) applyCommand(c *Command, r *Result) {
 		t.applyAssign()
 	case OpACME:
 		t.applyACME()
+	case OpRollout:
+		t.applyRollout()
 	case OpTick: // nothing to do: applyInPlace has already advanced the time and deleted expired records
 	}
 }

@@ -84,6 +84,9 @@ func (t applier) applyConfig() {
 	if changed || rewritten {
 		t.addEvent(Event{Route: n.Route, Detail: what})
 	}
+	for _, r := range t.rollouts {
+		t.releaseRolloutHolds(r, n.Route)
+	}
 	if mess := failed.String(); mess != "" {
 		t.reject(mess)
 	}

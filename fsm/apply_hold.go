@@ -21,6 +21,10 @@ func (t applier) applyHold() {
 		t.rejectUnknownNode()
 		return
 	}
+	if why := t.checkKeep(n); why != "" {
+		t.reject(why)
+		return
+	}
 	i := t.cloneIntent()
 	slot := &i.Hold
 	if t.c.Context != "" {
@@ -41,7 +45,8 @@ func (t applier) applyHold() {
 	if slot.Mode == want.Mode {
 		want.Since = slot.Since
 	}
-	if *slot == want {
+	// Waiting for a rollout's drain must not take it over, because the next rollout ends it.
+	if *slot == want || t.Schema() >= 5 && slot.IsByRollout() && slot.Mode == want.Mode && want.Reason == "" && !t.isRestoring() {
 		return
 	}
 	*slot = want

@@ -43,6 +43,11 @@ func (s *State) rewindClock(now int64, r *Result) {
 	outages := s.editOutages(func(o *Outage) { clampTimes(now, &o.Since) })
 	s.dropOutages(s.outages)
 	s.putOutages(outages...)
+	for _, old := range s.rollouts {
+		if r := *old; clampTimes(now, &r.Since) {
+			s.putRollout(r.Path, &r)
+		}
+	}
 	for m := range recordCopies(&s.tombstones) {
 		if clampTimes(now, &m.Since) {
 			s.putTombstone(&m)

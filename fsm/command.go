@@ -33,7 +33,7 @@ const (
 	OpStop                   // same fields as OpEnable
 	OpRemove                 // same fields as OpEnable
 	OpStatus                 // Load
-	OpDrain                  // By, Reason, optional Alias, Context and Page; an empty Route means all workers (see AppHold)
+	OpDrain                  // By, Reason, optional Alias, Context and Page; an empty Route means all workers (see AppHold); Load and Gone: see checkKeep
 	OpHold                   // same fields as OpDrain
 	OpRelease                // same fields as OpDrain
 	OpDrop                   // an operator removes a worker: By, Reason
@@ -48,6 +48,7 @@ const (
 	OpForget                 // an operator ends an Outage: Context, optional Alias, By, Reason; requires schema version 4
 	OpOutage                 // a restore recreates an Outage: Context, Aliases, Route, Config.Balancer, Load (the Status), Reason (the Cause)
 	OpACME                   // stores an ACMERecord: ACME, Reason; requires schema version 4
+	OpRollout                // changes a Rollout; see Rollout.Command; requires schema version 5
 )
 
 // A Command is a worker's message, an operator's request or an action of the cluster, in canonical
@@ -78,6 +79,7 @@ type Command struct {
 	Version   uint16
 	ReplicaID string
 	ACME      *ACMERecord
+	Rollout   *Rollout
 }
 
 // NodeConfig holds the CONFIG parameters of a node and its balancer, with defaults for omitted

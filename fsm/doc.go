@@ -49,6 +49,7 @@
 //	over_limit.go            aliases and contexts that exceed a limit
 //	applications.go          the settings of individual applications
 //	outages.go               applications that lost their last worker
+//	rollout*.go, keep.go     rollouts; drains that must leave other workers
 //	weight.go, slow_start.go weight overrides; the ramps of contexts that begin to serve
 //	restore*.go              the plan for restoring a backup
 //	snapshot.go, *codec.go   the encoding of snapshots, entries and records

@@ -140,6 +140,8 @@ func (c *Command) unsupportedField(version uint16) string {
 		return needsUpgrade("acme")
 	case c.Op == OpWeight && version < 4:
 		return "weight overrides are new: upgrade all replicas first"
+	case c.Op == OpRollout && version < 5:
+		return "rollouts are new: upgrade all replicas first"
 	case c.Settings != nil:
 		return c.Settings.unsupportedField(version)
 	case c.Config != nil && c.Config.Fixed && version < 3:
@@ -152,6 +154,9 @@ func (c *Command) unsupportedField(version uint16) string {
 // proposed now. A command must wait if an older binary could not decode it or would interpret it
 // differently.
 func (s *State) NotYet(c *Command) string {
+	if (c.Op == OpDrain || c.Op == OpHold) && c.Load > 0 && s.Schema() < 5 {
+		return "keeping a number of workers is new: upgrade all replicas first"
+	}
 	if why := c.unsupportedField(s.Schema()); why != "" || s.Schema() >= 3 || c.Settings == nil {
 		return why
 	}
@@ -167,8 +172,11 @@ func (s *State) NotYet(c *Command) string {
 }
 
 func (c *Command) write(w *writer) {
-	// The optional last element is the record of an OpACME, or the page of any other command.
-	more := c.Op == OpACME && c.ACME != nil || c.Op != OpACME && c.Page != ""
+	// The optional last element is the record of an OpACME or OpRollout, or the page of any other command.
+	more := c.Page != ""
+	if c.Op == OpACME || c.Op == OpRollout {
+		more = c.Op == OpACME && c.ACME != nil || c.Op == OpRollout && c.Rollout != nil
+	}
 	w.arrayWithOptional(20, more)
 	w.id(c.ID)
 	w.int(int64(c.Origin))
@@ -200,6 +208,8 @@ func (c *Command) write(w *writer) {
 	w.str(c.ReplicaID)
 	if more && c.Op == OpACME {
 		c.ACME.write(w)
+	} else if more && c.Op == OpRollout {
+		c.Rollout.write(w)
 	} else if more {
 		w.str(c.Page)
 	}
@@ -236,6 +246,9 @@ func (c *Command) read(r *reader) {
 	if more && c.Op == OpACME {
 		c.ACME = new(ACMERecord)
 		c.ACME.read(r)
+	} else if more && c.Op == OpRollout {
+		c.Rollout = new(Rollout)
+		c.Rollout.read(r)
 	} else if more {
 		c.Page = r.str()
 	}

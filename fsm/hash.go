@@ -55,6 +55,7 @@ const (
 	kindOutage    = 'o'
 	kindFloating  = 'f'
 	kindACME      = 'e'
+	kindRollout   = 'r'
 )
 
 // A record is a value together with its digest, which is cached so that it can be subtracted from
@@ -139,6 +140,9 @@ func (s *State) eachRecord(visit func(kind byte, key string, value func(*writer)
 	}
 	for _, r := range s.acme.list {
 		visit(kindACME, r.Host, r.write)
+	}
+	for _, r := range s.rollouts {
+		visit(kindRollout, string(r.Path), r.write)
 	}
 	for o := range s.dedupe.all() {
 		visit(kindOutcome, string(o.ID[:]), o.write)

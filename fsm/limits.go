@@ -42,7 +42,7 @@ const (
 func (s *State) validateCommand(c *Command) string {
 	limit := s.lengthLimits()
 	switch {
-	case c.Op < OpConfig || c.Op > OpACME || c.Op > OpBar && c.Op != OpWeight && s.Schema() < 4:
+	case c.Op < OpConfig || c.Op > OpRollout || c.Op == OpRollout && s.Schema() < 5 || c.Op > OpBar && c.Op != OpWeight && s.Schema() < 4:
 		return "Unknown operation"
 	case commandSize(c) > limit.command:
 		return "The command is too large"
@@ -86,6 +86,8 @@ func (s *State) validateCommand(c *Command) string {
 			return "No ACME record"
 		}
 		return ""
+	case OpRollout:
+		return checkRolloutCommand(c)
 	case OpTick:
 		return ""
 	}
@@ -247,6 +249,9 @@ func commandSize(c *Command) int {
 	}
 	if c.Settings != nil {
 		n += c.Settings.Size()
+	}
+	if c.Rollout != nil {
+		n += rolloutFields.size(c.Rollout)
 	}
 	return n
 }

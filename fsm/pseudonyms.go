@@ -56,7 +56,9 @@ func (n Names) renamePath(p Path) Path {
 }
 
 func (n Names) renameHold(h Hold) Hold {
-	h.By, h.Reason = n("user", h.By), n("reason", h.Reason)
+	if !h.IsByRollout() {
+		h.By, h.Reason = n("user", h.By), n("reason", h.Reason)
+	}
 	return h
 }
 
@@ -86,9 +88,10 @@ func (c Command) withPseudonyms(n Names) Command {
 		c.Config = &config
 	}
 	c.Aliases, c.Contexts, c.Gone = n.renameHosts(c.Aliases), mapSlice(c.Contexts, n.renamePath), mapSlice(c.Gone, n.renameRoute)
-	c.By = n("user", c.By)
-	if c.Op != OpOutage && c.Op != OpACME { // their reasons are fixed phrases without names
-		c.Reason = n("reason", c.Reason)
+	if h := n.renameHold(Hold{By: c.By, Reason: c.Reason}); c.Op == OpOutage || c.Op == OpACME {
+		c.By = h.By // their reasons are fixed phrases without names
+	} else {
+		c.By, c.Reason = h.By, h.Reason
 	}
 	c.Alias, c.Context, c.Page = n.renameHost(c.Alias), n.renamePath(c.Context), n("page", c.Page)
 	if c.Op == OpAssign {
@@ -96,6 +99,9 @@ func (c Command) withPseudonyms(n Names) Command {
 	}
 	if c.ACME != nil {
 		c.ACME = c.ACME.withPseudonyms(n)
+	}
+	if c.Rollout != nil {
+		c.Rollout = new(rolloutFields.withPseudonyms(c.Rollout, n))
 	}
 	if c.Settings != nil {
 		settings := c.Settings.withPseudonyms(n)
@@ -141,6 +147,9 @@ func (s *State) Renamed(n Names) *State {
 	}))
 	for _, r := range s.acme.list {
 		c.putACMERecord(r.withPseudonyms(n))
+	}
+	for _, r := range s.rollouts {
+		c.putRollout(n.renamePath(r.Path), new(rolloutFields.withPseudonyms(r, n)))
 	}
 	for r := range s.tombstones.all() {
 		m := r.value

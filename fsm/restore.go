@@ -15,6 +15,8 @@ import (
 //     and a self-registered worker that is in both states keeps its load factor.
 //   - The cluster ID, the number of voters, the banned replicas, the schema version, the time and
 //     the remembered domains of absent workers do not change. ACME records are added if missing.
+//   - Rollouts do not change either, so that no rollback is undone. Missing ones are added, and are
+//     paused if they were running.
 type Restore struct {
 	Commands []Command // intended for one entry; the state accepts each of them
 	Changes  []string  // one line for each change, except for added ACME records
@@ -45,6 +47,7 @@ func (s *State) PlanRestore(backup *State, isRunning func(JVMRoute) bool) Restor
 	r.restoreAppHolds()
 	r.restoreOutages()
 	r.restoreACME()
+	r.restoreRollouts()
 	r.Changes = describeChanges(s, r.state)
 	return r.Restore
 }
@@ -288,6 +291,21 @@ func (r *restorePlanner) restoreACME() {
 			record.ClearOrder()
 			record.ClearFailures()
 			r.skipIf(describeACMERecord(stored), r.add(record.WriteCommand("restored")))
+		}
+	}
+}
+
+// restoreRollouts adds the rollouts that the state lacks. Without them, both versions would be equals.
+func (r *restorePlanner) restoreRollouts() {
+	for _, stored := range r.backup.rollouts {
+		want, what := *stored, "rollout of "+string(stored.Path)
+		if want.State == RolloutRunning {
+			want.State = RolloutPaused
+		}
+		if is := r.state.Rollout(want.Path); is == nil {
+			r.skipIf(what, r.add(want.Command(rolloutRestore, Figures{})))
+		} else if is.ID != want.ID || is.Percent() != want.Percent() {
+			r.skipIf(what, "the current rollout stays "+is.String())
 		}
 	}
 }

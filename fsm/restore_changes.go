@@ -13,6 +13,11 @@ func describeChanges(before, after *State) (lines []string) {
 	for _, d := range before.Settings().Differences(after.Settings()) {
 		lines = append(lines, "~ shared."+d)
 	}
+	for _, r := range after.rollouts {
+		if before.Rollout(r.Path) == nil {
+			lines = append(lines, "+ rollout of "+string(r.Path)+"  "+r.String())
+		}
+	}
 	return slices.Concat(lines, describeWorkerChanges(before, after), describeHoldChanges(before, after),
 		describeOutagesOnlyIn(before, after, "-"), describeOutagesOnlyIn(after, before, "+"), describeDeletedACME(before, after))
 }

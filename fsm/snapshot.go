@@ -160,6 +160,8 @@ func (s *State) readRecord(kind byte, value []byte) error {
 		return decodeRecord(value, (*Outage).read, func(o *Outage) { s.putOutages(o) })
 	case kindACME:
 		return decodeRecord(value, (*ACMERecord).read, s.putACMERecord)
+	case kindRollout:
+		return decodeRecord(value, (*Rollout).read, func(r *Rollout) { s.putRollout(r.Path, r) })
 	case kindOutcome:
 		return decodeRecord(value, (*outcome).read, s.putOutcome)
 	}

@@ -26,6 +26,7 @@ type State struct {
 	apps             record[[]AppHold]             // holds on applications across all workers; the zero record if there are none
 	floating         record[[]FloatingIP]          // holders of floating IP addresses; the zero record if there are none
 	outages          []*Outage                     // sorted by path
+	rollouts         []*Rollout                    // sorted by path
 	acme             acmeRecords                   // the ACME account and certificates
 	redactedACME     acmeRecords                   // the same with their keys masked; not hashed
 	dedupe           dedupeWindow

@@ -184,6 +184,21 @@ func (s *State) putApps(list []AppHold) {
 	s.sum = s.sum.add(s.apps.sum)
 }
 
+// putRollout replaces the rollout of the application at p, or deletes it if r is nil.
+func (s *State) putRollout(p Path, r *Rollout) {
+	at, had := s.findRollout(p)
+	list := slices.Clone(s.rollouts)
+	if had {
+		s.sum = s.sum.sub(s.digest(kindRollout, string(p), list[at].write))
+		list = slices.Delete(list, at, at+1)
+	}
+	if r != nil {
+		s.sum = s.sum.add(s.digest(kindRollout, string(p), r.write))
+		list = slices.Insert(list, at, r)
+	}
+	s.rollouts = list
+}
+
 // ownOutages copies the list of outages, which earlier states share, at most once per entry.
 func (s *State) ownOutages() {
 	if !s.ownsOutages {

@@ -43,6 +43,8 @@ func (o Op) String() string {
 		return "OUTAGE"
 	case OpACME:
 		return "ACME"
+	case OpRollout:
+		return "ROLLOUT"
 	case OpBar:
 		return "BAR"
 	case OpAssign:

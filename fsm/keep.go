@@ -1,0 +1,61 @@
+package fsm
+
+import (
+	"slices"
+	"strconv"
+)
+
+// From schema version 5 on, a drain or hold of a worker can require that other workers remain. The
+// state machine decides this, so that two concurrent commands cannot both take the last workers.
+
+// checkKeep returns the reason why the command would leave an application of n with too few available
+// workers, or "". Load is the required number, and Gone lists the workers that do not count.
+func (t applier) checkKeep(n *Node) string {
+	if t.c.Load <= 0 || n == nil || t.Schema() < 5 {
+		return ""
+	}
+	others := slices.DeleteFunc(t.nodesExcept(t.c.Gone), func(o *Node) bool { return o == n || o.Config.Balancer != n.Config.Balancer })
+	for _, v := range n.VHosts {
+		if t.c.Alias != "" && v.aliasIndex(t.c.Alias) < 0 {
+			continue
+		}
+		for _, c := range v.Contexts {
+			// Taking a context that already accepts no new sessions costs nothing.
+			if n.Effective(&c) != EffEnabled || t.Withholds(n, v.Aliases, c.Path) || t.c.Context != "" && c.Path != t.c.Context {
+				continue
+			}
+			if r := t.Rollout(c.Path); r != nil && r.IsAnalyzed() && r.ContextOn(n) != nil && r.VersionOf(n) == NewVersion &&
+				!t.HasAvailableWorker(r, NewVersion, append([]JVMRoute{n.Route}, t.c.Gone...)) {
+				return "the new version of " + string(c.Path) + " would have no available worker, so its rollout would be rolled back"
+			}
+			left := 0
+			for i := 0; i < len(others) && left < t.c.Load; i++ {
+				if t.acceptsSessionsFor(others[i], c.Path, v.Aliases) {
+					left++
+				}
+			}
+			if left < t.c.Load {
+				return string(c.Path) + " would have " + formatCount(left, "available worker") + ", and must keep " + strconv.Itoa(t.c.Load)
+			}
+		}
+	}
+	return ""
+}
+
+// nodesExcept returns the registered nodes that are not in the list.
+func (s *State) nodesExcept(list []JVMRoute) []*Node {
+	list = slices.Sorted(slices.Values(list))
+	return slices.DeleteFunc(s.Nodes(), func(n *Node) bool {
+		_, listed := slices.BinarySearch(list, n.Route)
+		return listed || n.Removed != 0
+	})
+}
+
+// acceptsSessionsFor reports whether n accepts new sessions at p for a host with one of the aliases.
+func (s *State) acceptsSessionsFor(n *Node, p Path, aliases []string) bool {
+	return n.Load >= 0 && slices.ContainsFunc(n.VHosts, func(v VHost) bool {
+		at, ok := v.find(p)
+		return ok && n.Effective(&v.Contexts[at]) == EffEnabled && !s.Withholds(n, v.Aliases, p) &&
+			(s.Settings().UseAlias == "false" || slices.Contains(v.Aliases, "*") || slices.Contains(aliases, "*") || shareAlias(v.Aliases, aliases))
+	})
+}

@@ -1,0 +1,252 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// A Rollout moves the new sessions of an application from its old version to a new one, in steps. It
+// is immutable, and requires schema version 5.
+type Rollout struct {
+	// The application. There is at most one rollout per path.
+	Path     Path
+	Alias    string // only virtual hosts with this alias take part; "" means all
+	Balancer string
+
+	// The new version runs on the workers of Domain or, if that is "", on NewWorkers. With a domain,
+	// NewWorkers and OldWorkers record who had the application at any transition, so that the losing
+	// version can be drained even where it is stopped. Both lists are sorted.
+	Domain                 string
+	NewWorkers, OldWorkers []JVMRoute
+
+	Plan   RolloutPlan
+	Manual bool // only an operator advances a step
+
+	ID       int64 // distinguishes successive rollouts of a path
+	State    RolloutState
+	Step     int   // the number of steps begun; the share is 0% before the first
+	Since    int64 // leader time at which the step began, or the rollout was rolled back
+	By       string
+	Reason   string   // the operator's reason for the start, or the cause of the rollback
+	Figures  Figures  // the figures behind the last transition
+	Baseline Outcomes // the old version's requests in the last step below 100% that had any
+}
+
+// RolloutState is the state of a Rollout.
+type RolloutState uint8
+
+// The states. A rollout in any state affects routing until it is finished.
+const (
+	RolloutRunning    RolloutState = iota
+	RolloutPaused                  // it does not advance, but can still be rolled back
+	RolloutComplete                // the last step has passed, and the analysis has ended
+	RolloutRolledBack              // the new version receives no new sessions
+)
+
+// String returns the name used in the admin API.
+func (s RolloutState) String() string {
+	return [...]string{"running", "paused", "complete", "rolled_back"}[s]
+}
+
+// Outcomes counts requests, and those of them that failed.
+type Outcomes struct{ Requests, Failures int64 }
+
+// Figures holds the outcomes of both versions in one step.
+type Figures struct{ New, Old Outcomes }
+
+// String returns a phrase such as "new version: 21 of 204 requests failed; old version: 2 of 3811".
+func (f Figures) String() string {
+	ratio := func(o Outcomes) string {
+		return strconv.FormatInt(o.Failures, 10) + " of " + strconv.FormatInt(o.Requests, 10)
+	}
+	return "new version: " + ratio(f.New) + " requests failed; old version: " + ratio(f.Old)
+}
+
+// Version is the side of a Rollout that a worker is on.
+type Version uint8
+
+// The versions.
+const (
+	NoVersion Version = iota // the worker takes no part
+	OldVersion
+	NewVersion
+)
+
+// MaxRollouts is the maximum number of unfinished rollouts.
+const MaxRollouts = 100
+
+// Rollouts returns the unfinished rollouts, sorted by path. The caller must not modify them. Successive
+// states return the same slice as long as the rollouts do not change.
+func (s *State) Rollouts() []*Rollout { return s.rollouts }
+
+// Rollout returns the unfinished rollout of the application at p, or nil.
+func (s *State) Rollout(p Path) *Rollout {
+	if at, ok := s.findRollout(p); ok {
+		return s.rollouts[at]
+	}
+	return nil
+}
+
+func (s *State) findRollout(p Path) (int, bool) {
+	return slices.BinarySearchFunc(s.rollouts, p, func(r *Rollout, p Path) int { return cmp.Compare(r.Path, p) })
+}
+
+// Withholds reports whether a rollout keeps new sessions away from the context at p of n, on the
+// virtual host with the given aliases, even if no other worker is available.
+func (s *State) Withholds(n *Node, aliases []string, p Path) bool {
+	r := s.Rollout(p)
+	return r != nil && r.Percent() == 0 && r.Covers(n.Config.Balancer, aliases) && r.VersionOf(n) == NewVersion
+}
+
+// Percent returns the share of new sessions that the new version receives.
+func (r *Rollout) Percent() int {
+	if r.State == RolloutRolledBack {
+		return 0
+	}
+	return r.StepPercent()
+}
+
+// StepPercent is like Percent, but for a rollout that was rolled back, it returns the share before that.
+func (r *Rollout) StepPercent() int {
+	if r.Step == 0 {
+		return 0
+	}
+	return r.Plan.Steps[r.Step-1]
+}
+
+// IsAnalyzed reports whether the rollout is running or paused.
+func (r *Rollout) IsAnalyzed() bool { return r.State <= RolloutPaused }
+
+// Covers reports whether a virtual host with the given aliases in the given balancer takes part.
+func (r *Rollout) Covers(balancer string, aliases []string) bool {
+	return balancer == r.Balancer && (r.Alias == "" || slices.ContainsFunc(aliases, func(a string) bool { return a == "*" || sameAlias(a, r.Alias) }))
+}
+
+// VersionOf returns the version of a worker that r covers.
+func (r *Rollout) VersionOf(n *Node) Version { return r.VersionIn(n.Route, n.Config.Domain) }
+
+// VersionIn is like VersionOf, for the worker with a route and a domain.
+func (r *Rollout) VersionIn(route JVMRoute, domain string) Version {
+	isNew := domain == r.Domain
+	if r.Domain == "" {
+		_, isNew = slices.BinarySearch(r.NewWorkers, route)
+	}
+	if isNew {
+		return NewVersion
+	}
+	return OldVersion
+}
+
+// ContextOn returns the context with which n takes part in r, or nil.
+func (r *Rollout) ContextOn(n *Node) *Context {
+	for i := range n.VHosts {
+		if v := &n.VHosts[i]; r.Covers(n.Config.Balancer, v.Aliases) {
+			if at, ok := v.find(r.Path); ok {
+				return &v.Contexts[at]
+			}
+		}
+	}
+	return nil
+}
+
+// Target describes the workers of the new version, as in "green" or "app-3, app-4".
+func (r *Rollout) Target() string {
+	const limit = 5
+	if r.Domain != "" {
+		return r.Domain
+	}
+	var names []string
+	for _, route := range r.NewWorkers[:min(len(r.NewWorkers), limit)] {
+		names = append(names, string(route))
+	}
+	if more := len(r.NewWorkers) - limit; more > 0 {
+		return strings.Join(names, ", ") + " and " + strconv.Itoa(more) + " more"
+	}
+	return strings.Join(names, ", ")
+}
+
+// String describes the progress, as in "paused at 25% to green".
+func (r *Rollout) String() string {
+	return strings.ReplaceAll(r.State.String(), "_", " ") + " at " + strconv.Itoa(r.StepPercent()) + "% to " + r.Target()
+}
+
+// rolloutFields lists the fields of a rollout in encoding order.
+var rolloutFields = slices.Concat(fieldTable[Rollout]{
+	newField("context", func(r *Rollout) *Path { return &r.Path }, fieldCodec[Path]{
+		write:  func(w *writer, p Path) { w.str(string(p)) },
+		read:   func(r *reader) Path { return Path(r.str()) },
+		text:   func(p Path) string { return string(p) },
+		rename: Names.renamePath,
+	}, "", validator("Context field has bad value", func(p Path) bool { return strings.HasPrefix(string(p), "/") && isRolloutName(string(p)) })),
+	newField("alias", func(r *Rollout) *string { return &r.Alias }, stringCodec.withRename(Names.renameHost), "", validator("Alias field has bad value", isRolloutName)),
+	newField("balancer", func(r *Rollout) *string { return &r.Balancer }, balancerCodec, "", validator("Balancer field has bad value", isRolloutName)),
+	newField("domain", func(r *Rollout) *string { return &r.Domain }, stringCodec.withRename(func(n Names, v string) string { return n("d", v) }), "",
+		validator("LBGroup field has bad value", isRolloutName)),
+	newField("new_workers", func(r *Rollout) *[]JVMRoute { return &r.NewWorkers }, routesCodec, nil, validator("JVMRoute field has bad value", isRouteSet)),
+	newField("old_workers", func(r *Rollout) *[]JVMRoute { return &r.OldWorkers }, routesCodec, nil, validator("JVMRoute field has bad value", isRouteSet)),
+	newField("manual", func(r *Rollout) *bool { return &r.Manual }, boolCodec, false, nil),
+	newField("id", func(r *Rollout) *int64 { return &r.ID }, numberCodec[int64](), 0, nil),
+	newField("state", func(r *Rollout) *RolloutState { return &r.State }, numberCodec[RolloutState](), 0,
+		validator("The state of the rollout is unknown", func(s RolloutState) bool { return s <= RolloutRolledBack })),
+	newField("step", func(r *Rollout) *int { return &r.Step }, intCodec, 0, nil),
+	newField("since", func(r *Rollout) *int64 { return &r.Since }, millisCodec, 0, nil),
+	newField("by", func(r *Rollout) *string { return &r.By }, stringCodec.withRename(func(n Names, v string) string { return n("user", v) }), "", nil),
+	newField("reason", func(r *Rollout) *string { return &r.Reason }, stringCodec.withRename(func(n Names, v string) string { return n("reason", v) }), "", nil),
+	newField("figures.new", func(r *Rollout) *Outcomes { return &r.Figures.New }, outcomesCodec, Outcomes{}, nil),
+	newField("figures.old", func(r *Rollout) *Outcomes { return &r.Figures.Old }, outcomesCodec, Outcomes{}, nil),
+	newField("baseline", func(r *Rollout) *Outcomes { return &r.Baseline }, outcomesCodec, Outcomes{}, nil),
+}, planFields(func(r *Rollout) *RolloutPlan { return &r.Plan }))
+
+func isRolloutName(s string) bool { return len(s) <= MaxContext && !hasControlChars(s) }
+
+func isRouteSet(list []JVMRoute) bool {
+	return slices.IsSorted(list) && !slices.ContainsFunc(list, func(r JVMRoute) bool { return r == "" || len(r) > MaxRoute || !isInfoSafe(string(r)) })
+}
+
+func numberCodec[T ~uint8 | ~int64]() fieldCodec[T] {
+	return fieldCodec[T]{
+		write: func(w *writer, v T) { w.int(int64(v)) },
+		read:  func(r *reader) T { return T(r.int()) },
+		text:  func(v T) string { return strconv.FormatInt(int64(v), 10) },
+	}
+}
+
+var (
+	routesCodec = fieldCodec[[]JVMRoute]{
+		write: writeStrings[JVMRoute],
+		read:  readStrings[JVMRoute],
+		same:  slices.Equal[[]JVMRoute],
+		clone: slices.Clone[[]JVMRoute],
+		rename: func(n Names, list []JVMRoute) []JVMRoute {
+			return slices.Sorted(slices.Values(mapSlice(list, n.renameRoute)))
+		},
+		size: func(list []JVMRoute) (n int) {
+			for _, r := range list {
+				n += 1 + len(r)
+			}
+			return n
+		},
+	}
+	outcomesCodec = fieldCodec[Outcomes]{
+		write: func(w *writer, o Outcomes) {
+			w.array(2)
+			w.int(o.Requests)
+			w.int(o.Failures)
+		},
+		read: func(r *reader) Outcomes {
+			r.array(2)
+			return Outcomes{r.int(), r.int()}
+		},
+		same: func(a, b Outcomes) bool { return a == b },
+	}
+)
+
+func (r *Rollout) write(w *writer) { rolloutFields.write(w, r) }
+
+func (r *Rollout) read(in *reader) {
+	if rolloutFields.read(in, r); in.err == nil && (r.State > RolloutRolledBack || r.Step < 0 || r.Step > len(r.Plan.Steps)) {
+		in.err = errNotCanonical
+	}
+}
