@@ -105,6 +105,11 @@ func (k *ajpTransport) appendForward(to []byte, d *route.Decision) ([]byte, erro
 	if here := k.localAddr(x.peer.Local.Addr()); here != "" {
 		f.RequestAttribute(ajp.LocalAddr, here)
 	}
+	if d.IsDraining() { // as mod_jk does, for Tomcat's LoadBalancerDrainingValve
+		f.RequestAttribute("JK_LB_ACTIVATION", "DIS")
+	} else {
+		f.RequestAttribute("JK_LB_ACTIVATION", "ACT")
+	}
 	k.addRuleAttributes()
 	to, err := f.End(x.tuning.upstream.AJP.packetSize())
 	switch large, isLarge := err.(*ajp.SizeError); {

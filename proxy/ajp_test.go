@@ -30,7 +30,7 @@ func TestAJPGet(t *testing.T) {
 	q := w.requests()[0]
 	if q.Method != "GET" || q.Protocol != "HTTP/1.1" || q.URI != "/shop/a%20%7C;x=1" || q.RemoteAddr != "127.0.0.1" || q.RemoteHost != nil ||
 		q.ServerName != "localhost" || q.ServerPort == 0 || q.TLS || q.Attributes[5] != "id=|" || q.Attributes[6] != "w1" || len(q.Attributes) != 2 ||
-		q.Attribute("AJP_REMOTE_PORT") == "" || q.Attribute("AJP_LOCAL_ADDR") != "127.0.0.1" || len(q.Extra) != 2 {
+		q.Attribute("AJP_REMOTE_PORT") == "" || q.Attribute("AJP_LOCAL_ADDR") != "127.0.0.1" || q.Attribute("JK_LB_ACTIVATION") != "ACT" || len(q.Extra) != 3 {
 		t.Errorf("%+v", q)
 	}
 	if len(q.Headers) != 3 || q.Header("Host") != "localhost" || q.Header("Cookie") != "JSESSIONID=abc.w1" || q.Header("X-Request-Id") == "" {

@@ -48,6 +48,9 @@ func (s *dispatch) beginAttempt() bool {
 		return false
 	}
 	x.result.worker, x.result.context = d.Node.Route, string(d.Context.Path)
+	if d.IsDraining() {
+		x.p.recordDrainClient(x, d.Context)
+	}
 	x.response.setCookie = d.AppendCookies(x.response.setCookie[:0], &x.facts)
 	return true
 }

@@ -39,7 +39,7 @@ type streamSet struct {
 }
 
 // each calls f for every stream. The stream's request keeps running, so f can read only x.timing.start,
-// x.peer.Socket and x.trip.tunnel.
+// x.peer.Socket, x.facts.Client, x.trip.tunnel, and the worker and context in x.result.
 func (s *streamSet) each(f func(x *exchange)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

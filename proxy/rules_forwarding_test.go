@@ -139,7 +139,7 @@ func TestAJPAttributes(t *testing.T) {
 		}
 	}
 	for _, q := range r.ajp.requests() {
-		if got := fmt.Sprint(q.Extra[1:]); got != "[{AJP_LOCAL_ADDR 127.0.0.1} {tenant localhost} {zone eu}]" {
+		if got := fmt.Sprint(q.Extra[1:]); got != "[{AJP_LOCAL_ADDR 127.0.0.1} {JK_LB_ACTIVATION ACT} {tenant localhost} {zone eu}]" {
 			t.Errorf("attributes: %v", q.Extra)
 		}
 	}

@@ -2,6 +2,7 @@ package raftnode
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -56,6 +57,9 @@ type Config struct {
 	// WorkerReport returns the InFlight, Heard and Unreachable fields of Report for one worker and
 	// one of its contexts. The default is the whole report.
 	WorkerReport func(fsm.JVMRoute, fsm.Path) Report
+
+	// Unready returns why this replica cannot send new sessions to a worker, or "". It is optional.
+	Unready func(context.Context, ReadinessQuery) string
 
 	Traffic func() any // returns the last hour's traffic, served to peers as JSON; optional
 
@@ -137,6 +141,9 @@ func (c *Config) validateAndSetDefaults() error {
 	if c.WorkerReport == nil {
 		report := c.Report
 		c.WorkerReport = func(fsm.JVMRoute, fsm.Path) Report { return report() }
+	}
+	if c.Unready == nil {
+		c.Unready = func(context.Context, ReadinessQuery) string { return "" }
 	}
 	if c.Traffic == nil {
 		c.Traffic = func() any { return nil }

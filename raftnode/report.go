@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/drainclient"
+	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/internal/base/sessioncount"
 )
 
@@ -30,6 +32,8 @@ type Report struct {
 	LocalFailures []LocalFailure `json:"local_failures,omitempty"` // files and services that this replica cannot use
 
 	Unhealthy []Unhealthy `json:"unhealthy,omitempty"` // applications that this replica has found unhealthy on a worker
+
+	Rollouts []errorrate.Step `json:"rollouts,omitempty"` // the outcomes of this replica's requests in each rollout
 
 	Certificates map[string]time.Time `json:"certificates,omitempty"` // expiry times of certificates that expire soon, by file
 	CRLs         map[string]time.Time `json:"crls,omitempty"`         // the same for certificate revocation lists
@@ -139,6 +143,8 @@ type Draining struct {
 	Requests int           `json:"requests"`
 	Idle     int64         `json:"idle_ms"`            // time since the last request completed
 	Sessions *SeenSessions `json:"sessions,omitempty"` // nil in the reports of older versions
+
+	Clients *[]drainclient.Client `json:"clients,omitempty"` // a pointer keeps Draining comparable
 }
 
 // SeenSessions holds the sessions that one replica has seen within their session timeout.

@@ -79,6 +79,7 @@ func (r *Replica) rpcHandler() http.Handler {
 		return r.localReport(), nil
 	}))
 	mux.HandleFunc("POST /v1/worker", jsonHandler(func(_ string, q workerQuery) (Report, error) { return r.cfg.WorkerReport(q.Route, q.Context), nil }))
+	mux.HandleFunc("POST /v1/ready", jsonHandler(func(_ string, q ReadinessQuery) (string, error) { return r.unready(context.Background(), q), nil }))
 	mux.HandleFunc("POST /v1/hash", jsonHandler(func(_ string, q hashRequest) (hashResponse, error) { return r.hashAt(q), nil }))
 	mux.HandleFunc("POST /v1/promise", jsonHandler(func(caller string, p Promise) (struct{}, error) {
 		return struct{}{}, r.bootstrapper.handlePromise(caller, p)

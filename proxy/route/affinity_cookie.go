@@ -129,12 +129,16 @@ func (d *Decision) AppendCookie(to []byte, f *Request) []byte {
 	return to
 }
 
-// AppendCookies is like AppendCookie, but can append two values, and ends each with a line feed.
+// AppendCookies is like AppendCookie, but can append several values, including the version cookie of a
+// rollout, and ends each with a line feed.
 //
 // The cookie's path changes with the rules and the worker's contexts. A browser keeps a cookie for
 // each path and sends the one with the longer path first (RFC 6265, section 5.4). A cookie for "/"
 // that replaces an entry therefore comes with a value that deletes the cookie for the context's path.
 func (d *Decision) AppendCookies(to []byte, f *Request) []byte {
+	if d.assignment.setsCookie {
+		to = d.assignment.appendCookie(to, d.Node, f.HTTPS)
+	}
 	start := len(to)
 	to, replaces := d.appendCookie(to, f)
 	if len(to) == start {

@@ -34,7 +34,8 @@ type Unserved struct {
 // clients. The predicate reports whether an enabled context works; it lets the caller apply what other
 // replicas know. The cost is linear in the contexts and rules.
 func (t *Table) Unserved(isAvailable func(Deployment) bool) []Unserved {
-	s := survey{table: t, isAvailable: isAvailable, doubtful: map[string][]string{}, large: map[*pathGroup]largeGroup{},
+	serves := func(x Deployment) bool { return isAvailable(x) && !t.isWithheld(x) }
+	s := survey{table: t, isAvailable: serves, doubtful: map[string][]string{}, large: map[*pathGroup]largeGroup{},
 		sites: map[string]site{}, hostClasses: map[string]hostClass{}, outcomes: map[sample]outcome{}, findings: map[findingKey]*Unserved{}, served: map[string]bool{}}
 	s.findDoubtfulPaths()
 	for _, path := range s.doubtful[""] {

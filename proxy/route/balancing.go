@@ -24,7 +24,7 @@ func (e *selection) method() balancingMethod {
 // request that has no session. It returns the candidate that a scan would select in passEnabled, or
 // nil if a scan is needed.
 func (e *selection) selectFast() *candidate {
-	if e.session.id == "" && len(e.tried) == 0 && e.method() == methodRoundRobin {
+	if e.session.id == "" && len(e.tried) == 0 && e.rollout == nil && e.method() == methodRoundRobin {
 		return e.nextInRound()
 	}
 	return nil

@@ -15,6 +15,7 @@ func Compile(s *fsm.State, o Options) *Table {
 	b := builder{Table: t, cow: new(cowToken)}
 	b.state, b.maintenance = s, t.maintenance.updatedFor(s)
 	b.expected.updateOutages(s)
+	b.rollouts.update(s)
 	b.applySettings()
 	for _, n := range s.Nodes() {
 		b.setNode(n.Route, n)
@@ -34,6 +35,7 @@ func (t *Table) Update(s *fsm.State, nodes []fsm.JVMRoute, balancers []string, s
 	b := t.newBuilder()
 	b.state, b.maintenance = s, t.maintenance.updatedFor(s)
 	b.expected.updateOutages(s)
+	b.rollouts.update(s)
 	if settings || s.Settings() != t.settings {
 		b.applySettings()
 	}

@@ -57,6 +57,9 @@ func (d *Decision) Record(failed bool) {
 	default:
 		d.Context.others.Add(failed)
 	}
+	if d.assignment.rollout != nil {
+		d.assignment.record(failed)
+	}
 	if d.recorded = true; d.group != nil {
 		d.group.Finish(failed)
 	}

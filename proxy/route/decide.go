@@ -39,7 +39,10 @@ type Decision struct {
 	// newSession is set for the first attempt of a complete request without a session of its own. The
 	// client cannot make the outcome of such a request depend on the worker, so it can eject an outlier.
 	newSession bool
-	recorded   bool           // Record has been called
+	recorded   bool // Record has been called
+	disabled   bool // the context accepts only existing sessions
+	byRoute    bool // the route in the session ID selected Node
+	assignment assignment
 	group      *outlier.Group // the side of an outlier's experiment that the request is on, or nil
 
 	cursorUpdate cursorUpdate // the cursor change that Begin commits, if round-robin selected Node
@@ -60,6 +63,9 @@ func (d *Decision) Begin() {
 	d.outlierTurn.commit()
 	if d.group != nil {
 		d.group.Start()
+	}
+	if d.assignment.rollout != nil {
+		d.assignment.begin(d.Node)
 	}
 }
 
@@ -89,7 +95,8 @@ func (d *Decision) SessionCookie() string {
 //  3. The balancer is that of the session's worker, or else the default; see balancer_choice.go.
 //  4. The session's worker is selected if it can accept the request.
 //  5. For a request without a session, Request.Prefer is selected if it can accept the request.
-//  6. Otherwise a balancing method selects among the eligible workers; see selection.go.
+//  6. Otherwise a balancing method selects among the eligible workers; see selection.go. A rollout
+//     first restricts them to one version; see rollout.go.
 //
 // Decide modifies only scratch memory in f, and does not allocate once that memory has grown.
 func Decide(t *Table, f *Request) (d Decision) {
@@ -185,6 +192,10 @@ func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 	if best == nil && f.Prefer != nil {
 		best = e.preferredCandidate(f.Prefer)
 	}
+	if t.rollouts.byPath != nil {
+		e.own = best
+		d.assignVersion(&e, f, g.path, tr)
+	}
 	if best == nil {
 		if e.session.fromAffinity {
 			e.clientHash = f.clientHash()
@@ -213,7 +224,7 @@ func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 		return
 	}
 	d.Node, d.Context, d.Sticky, d.cursorUpdate = best.node, best.context, best.node == e.node, e.cursorUpdate
-	d.table = t
+	d.table, d.disabled, d.byRoute = t, best.status != enabled, d.Sticky && !e.session.fromAffinity
 	d.Changed = d.Wanted != "" && !d.Sticky && d.Node.Route != d.Wanted
 	d.Strip = e.policy.Remove && e.known && d.Changed && (e.domain == "" || d.Node.domain() != e.domain)
 }

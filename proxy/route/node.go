@@ -162,6 +162,7 @@ type Context struct {
 
 	application atomic.Pointer[fsm.Application] // see Application
 	sessions    atomic.Pointer[sessionTracker]  // nil until the first response with a session_timeout
+	clients     atomic.Pointer[recentClients]   // nil until the first request during a drain
 	ramp        atomic.Pointer[fsm.Ramp]        // the replicated slow start, or nil
 	recovery    atomic.Pointer[fsm.Ramp]        // the local slow start, or nil; see Node.StartRamp
 	contextHealth

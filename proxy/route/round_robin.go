@@ -146,6 +146,7 @@ func (e *selection) setHash() (set uint64) {
 			set ^= p.setHash
 		}
 	}
+	set ^= uint64(e.version) << 61 // each version of a rollout has its own cursor
 	if e.skipOutliers {
 		set ^= 1 << 63 // requests that are diverted from outliers have their own cursor
 	}

@@ -1,6 +1,10 @@
 package route
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/quorate/quorate/fsm"
+)
 
 // A selection chooses a worker among the contexts that one balancer has at one path.
 type selection struct {
@@ -16,6 +20,9 @@ type selection struct {
 	clientHash uint64 // hash key for a session identified by the affinity cookie; see Request.clientHash
 	foreign    bool   // the session belongs to another application; set only if the table has applications
 	sessionRoute
+
+	rollout *fsm.Rollout // if set, only the workers of this version are eligible
+	version fsm.Version
 
 	connectionLimit int  // workers that have reached this limit are skipped; set by skipFull
 	skipOutliers    bool // suspected outliers are skipped; set by divertFromOutlier
@@ -160,7 +167,7 @@ func (e *selection) isSkippedOutlier(c *candidate) bool {
 // passOf returns the pass in which c is eligible, or passCount if there is none.
 func (e *selection) passOf(c *candidate) int {
 	class := c.node.class()
-	if class >= classOut || c.status > disabled {
+	if class >= classOut || c.status > disabled || e.rollout != nil && e.rollout.VersionOf(c.node.Record()) != e.version {
 		return passCount
 	}
 	if e.isExcludedByCheck(c) {

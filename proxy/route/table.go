@@ -55,6 +55,7 @@ type Table struct {
 
 	maintenance maintenance
 	expected    expectedApps
+	rollouts    rollouts
 }
 
 // aliasMode is the value of shared.use_alias.

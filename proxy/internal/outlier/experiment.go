@@ -3,6 +3,8 @@ package outlier
 import (
 	"math"
 	"sync/atomic"
+
+	"github.com/quorate/quorate/internal/base/errorrate"
 )
 
 // An Experiment intercepts the new sessions for which the balancer has selected one worker. It lets a
@@ -108,7 +110,7 @@ func (g *Group) pending() int64 {
 	return g.started.Load() - ended
 }
 
-func (g *Group) counts() Counts {
+func (g *Group) counts() errorrate.Counts {
 	failed := g.failed.Load()
-	return Counts{Requests: float64(failed + g.succeeded.Load()), Failures: float64(failed)}
+	return errorrate.Counts{Requests: float64(failed + g.succeeded.Load()), Failures: float64(failed)}
 }

@@ -3,6 +3,8 @@ package outlier
 import (
 	"fmt"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/errorrate"
 )
 
 const (
@@ -38,8 +40,8 @@ func (t *Tracker) Decay(now time.Time) {
 
 // Add records the outcomes of requests with and without a session.
 func (t *Tracker) Add(now time.Time, sessions, fresh Counts) {
-	t.all.add(now, sessions.plus(fresh))
-	t.fresh.add(now, fresh)
+	t.all.add(now, errorrate.Counts(sessions).Plus(errorrate.Counts(fresh)))
+	t.fresh.add(now, errorrate.Counts(fresh))
 	t.lastTick += fresh.Requests
 }
 
@@ -48,7 +50,7 @@ func (t *Tracker) Idle() bool { return t.all.Requests == 0 && t.experiment == ni
 
 // NeedsEvaluation reports whether Evaluate could change the state of this tracker.
 func (t *Tracker) NeedsEvaluation() bool {
-	return max(t.all.Failures, t.fresh.Failures) >= minFailures || t.Outlier()
+	return max(t.all.Failures, t.fresh.Failures) >= errorrate.MinFailures || t.Outlier()
 }
 
 // Outlier reports whether the worker fails while its peers succeed, or is ejected for having done so.
@@ -73,18 +75,18 @@ func (t *Tracker) Reason() string {
 	return describeRates("new sessions", t.fresh.Counts, t.fresh.peers)
 }
 
-func describeRates(what string, own, peers Counts) string {
-	return fmt.Sprintf("%.0f%% of %s failed, compared with %.0f%% on other workers", 100*own.errorRate(), what, 100*peers.errorRate())
+func describeRates(what string, own, peers errorrate.Counts) string {
+	return fmt.Sprintf("%.0f%% of %s failed, compared with %.0f%% on other workers", 100*own.Rate(), what, 100*peers.Rate())
 }
 
 // Evaluate compares the workers of one application and advances their states. At most maxEjected of
 // them are ejected afterwards. If maxEjected is 0, outliers are only reported and routing is unaffected.
 func Evaluate(now time.Time, workers []*Tracker, maxEjected int) {
-	var all, fresh Counts
+	var all, fresh errorrate.Counts
 	var newSessions float64
 	ejected := 0
 	for _, t := range workers {
-		all, fresh = all.plus(t.all.asReference()), fresh.plus(t.fresh.asReference())
+		all, fresh = all.Plus(t.all.asReference()), fresh.Plus(t.fresh.asReference())
 		newSessions += t.lastTick
 		if t.Ejected() && ejected == maxEjected {
 			t.experiment = nil

@@ -1,0 +1,74 @@
+package proxy
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/drainclient"
+	"github.com/quorate/quorate/proxy/health"
+	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/route"
+	"golang.org/x/sync/errgroup"
+)
+
+// This file answers the two questions of a deployment: who still uses a worker, and is it back?
+
+func (p *Proxy) recordDrainClient(x *exchange, c *route.Context) {
+	client := route.Client{Address: x.facts.Client, Last: x.timing.start.Sub(p.started)}
+	if f := x.req.findHeader(http1.UserAgent); f != nil {
+		client.Agent = x.req.text(f.Value)
+	}
+	c.RecordClient(client)
+}
+
+// DrainClients returns the clients that delay each of the drains the longest.
+func (p *Proxy) DrainClients(drains []Draining) [][]drainclient.Client {
+	if len(drains) == 0 {
+		return nil
+	}
+	table, now := p.table.Load(), time.Since(p.started)
+	lists, at := make([][]drainclient.Client, len(drains)), map[[2]string]int{}
+	for i, d := range drains {
+		at[[2]string{string(d.Route), string(d.Path)}] = i
+		for _, c := range table.Clients(d.Route, d.Path) {
+			lists[i] = append(lists[i], drainclient.Client{Address: c.Address.String(), UserAgent: c.Agent, Idle: (now - c.Last).Seconds()})
+		}
+	}
+	const maxStreams = 1000 // per drain; bounds the cost of a report
+	p.streams.each(func(x *exchange) {
+		for _, key := range [...][2]string{{x.result.worker, ""}, {x.result.worker, x.result.context}, {"", x.result.context}} {
+			if i, ok := at[key]; ok && len(lists[i]) < maxStreams {
+				lists[i] = append(lists[i], drainclient.Client{Address: x.facts.Client.String(), Streams: 1})
+			}
+		}
+	})
+	for i := range lists {
+		lists[i] = drainclient.Top(lists[i])
+	}
+	return lists
+}
+
+// Unready is like [route.Table.Unready], but also checks the worker and its applications now, because
+// the last results can be those of the previous version. It returns "" if the worker is ready.
+func (p *Proxy) Unready(ctx context.Context, r fsm.JVMRoute, path fsm.Path, ifReleased bool) string {
+	contexts, why := p.table.Load().Unready(r, path, ifReleased)
+	if why != "" {
+		return why
+	}
+	if err := p.Check(ctx, r); err != nil {
+		return "cannot be reached: " + health.Cause(errors.Unwrap(err))
+	}
+	var probes errgroup.Group
+	probes.SetLimit(8)
+	for _, d := range contexts {
+		if check := &d.Context.Application().HealthCheck; check.Path != "" {
+			probes.Go(func() error { return p.workers.applications.Probe(ctx, &d, check) })
+		}
+	}
+	if err := probes.Wait(); err != nil {
+		return "fails its health check: " + err.Error()
+	}
+	return ""
+}

@@ -1,0 +1,57 @@
+package route
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+// Unready returns why a worker cannot accept new sessions at a path, or at all of its paths if that is
+// "". If it can, Unready returns the contexts instead. With ifReleased, the worker's drains do not count.
+func (t *Table) Unready(r fsm.JVMRoute, path fsm.Path, ifReleased bool) (ready []Deployment, why string) {
+	w, ok := t.nodes.get(string(r))
+	if !ok || t.Node(string(r)) == nil {
+		return nil, "not registered"
+	}
+	blocks := func(h fsm.Hold) bool { return h.Mode == fsm.HoldAll || h.Mode == fsm.HoldDrain && !ifReleased }
+	record := w.node.Record()
+	switch {
+	case blocks(record.Hold):
+		return nil, "the whole worker is drained or held " + describeHold(&record.Hold, time.Now().UnixMilli())
+	case record.New || record.Load < 0:
+		return nil, "has not reported a load factor yet"
+	case w.node.deniesAll():
+		return nil, "responds to every request with 403"
+	}
+	entries := map[contextID]*entry{}
+	for i := range w.entries {
+		entries[w.entries[i].id] = &w.entries[i]
+	}
+	for _, v := range record.VHosts {
+		for _, c := range v.Contexts {
+			x, name := entries[contextID{v.ID, c.Path}], string(c.Path)
+			if x == nil || path != "" && c.Path != path || path == "" && blocks(c.Hold) {
+				continue
+			}
+			switch h := x.context.Health(); {
+			case blocks(c.Hold):
+				return nil, name + " is drained or held " + describeHold(&c.Hold, time.Now().UnixMilli())
+			case c.Status != fsm.Enabled:
+				return nil, name + " is " + strings.ToLower(c.Status.String())
+			case !ifReleased && t.state.Withholds(record, v.Aliases, c.Path):
+				return nil, "the rollout of " + name + " is " + t.state.Rollout(c.Path).String()
+			case x.context.AwaitsCheck():
+				return nil, name + " has not passed its health check yet"
+			case h.BlocksNewSessions() && (h.State == HealthFailing || !ifReleased): // only new sessions can end an ejection
+				return nil, name + " is " + h.State + ": " + h.Reason
+			}
+			ready = append(ready, Deployment{w.node, x.context, v.ID, x.status == enabled, w.balancer, x.aliases})
+		}
+	}
+	if ready == nil {
+		return nil, "has not registered " + cmp.Or(string(path), "an application")
+	}
+	return ready, ""
+}

@@ -1,0 +1,133 @@
+package route
+
+import (
+	"fmt"
+	"math"
+	"net/netip"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+// startRollout returns a fixture in which w1 is the new version of /shop, at 0%, beside old workers from w2.
+func startRollout(t *testing.T, old int) *fixture {
+	w := newFixture()
+	for i := range old + 1 {
+		w.start(t, i+1, "localhost", 100-10*i, "/shop")
+	}
+	r := fsm.Rollout{Path: "/shop", Balancer: "mycluster", NewWorkers: []fsm.JVMRoute{"w1"},
+		Plan: fsm.RolloutPlan{Steps: []int{5, 100}, PreviewClients: []string{"10.9.0.0/16"}, PreviewCookie: "beta=1"}}
+	w.apply(t, r.Command(fsm.RolloutStart, fsm.Figures{}))
+	return w
+}
+
+func (w *fixture) act(t *testing.T, action fsm.RolloutAction) {
+	t.Helper()
+	c := w.state.Rollout("/shop").Command(action, fsm.Figures{})
+	c.Origin = fsm.FromOperator
+	if r := w.apply(t, c)[0]; r.Code != fsm.OK {
+		t.Fatal(r.Mess)
+	}
+}
+
+// percentAtNew returns the share of a kind of request that w1 receives.
+func (w *fixture) percentAtNew(request func(i int) *Request) (percent float64) {
+	const requests = 4000
+	for i := range requests {
+		d := Decide(w.table, request(i))
+		if d.Node == nil {
+			return -1
+		}
+		d.Begin()
+		d.End()
+		if d.Node.Route == "w1" {
+			percent += 100.0 / requests
+		}
+	}
+	return percent
+}
+
+func withCookies(cookies ...string) func(int) *Request {
+	return func(int) *Request { return pathRequest("/shop", cookies...) }
+}
+
+func TestRolloutShareIgnoresTheNumberOfWorkers(t *testing.T) {
+	for _, old := range []int{1, 9} {
+		w := startRollout(t, old)
+		w.act(t, fsm.RolloutPromote)
+		for name, request := range map[string]func(int) *Request{
+			"new sessions":             withCookies(),
+			"sessions of lost workers": func(i int) *Request { return pathRequest("/shop", fmt.Sprintf("JSESSIONID=%d.gone", i)) },
+		} {
+			if got := w.percentAtNew(request); math.Abs(got-5) > 1 {
+				t.Errorf("%s beside %d old workers: %.1f%%", name, old, got)
+			}
+		}
+	}
+}
+
+func TestRolloutSelectsTheVersion(t *testing.T) {
+	fromOffice := func(int) *Request {
+		f := pathRequest("/shop")
+		f.Client = netip.MustParseAddr("::ffff:10.9.1.1")
+		return f
+	}
+	w := startRollout(t, 2)
+	for _, step := range []struct {
+		action fsm.RolloutAction
+		want   string // for a new session, an old one, one at w1, a tester by cookie and one by address
+	}{{fsm.RolloutPause, "0 0 100 100 100"}, {fsm.RolloutPromote, "5 0 100 100 100"}, {fsm.RolloutPromote, "100 0 100 100 100"}, {fsm.RolloutRollBack, "0 0 100 0 0"}} {
+		w.act(t, step.action)
+		var got []string
+		for _, request := range []func(int) *Request{withCookies("beta=2"), withCookies("JSESSIONID=a.w2"), withCookies("JSESSIONID=a.w1"), withCookies("a=b; beta=1"), fromOffice} {
+			got = append(got, fmt.Sprint(5*math.Round(w.percentAtNew(request)/5)))
+		}
+		if got := strings.Join(got, " "); got != step.want {
+			t.Errorf("%s: got %s, want %s", w.state.Rollout("/shop"), got, step.want)
+		}
+	}
+}
+
+func TestVersionCookieKeepsAClientOnItsVersion(t *testing.T) {
+	w := startRollout(t, 1)
+	w.act(t, fsm.RolloutPromote)
+	cookies := map[string]string{}
+	for len(cookies) < 2 {
+		f := pathRequest("/shop")
+		d := Decide(w.table, f)
+		cookies[d.Node.Route], _, _ = strings.Cut(string(d.AppendCookies(nil, f)), ";")
+	}
+	old, new := withCookies(cookies["w2"]), withCookies(cookies["w1"])
+	if a, b := w.percentAtNew(old), w.percentAtNew(new); a != 0 || math.Round(b) != 100 {
+		t.Errorf("%q: %.1f%% and %.1f%% at the new version", cookies, a, b)
+	}
+	w.act(t, fsm.RolloutRollBack)
+	if got := w.percentAtNew(new); got != 0 {
+		t.Errorf("after the rollback: %.1f%%", got)
+	}
+}
+
+// The new version stands in for the old one, but not before its first step.
+func TestRolloutWithoutOldWorkers(t *testing.T) {
+	w := startRollout(t, 1)
+	w.apply(t, statusCommand("w2", -1))
+	if got := w.percentAtNew(withCookies()); got != -1 {
+		t.Errorf("at 0%%: %.1f%%, want an error", got)
+	}
+	w.act(t, fsm.RolloutPromote)
+	if got := w.percentAtNew(withCookies()); math.Round(got) != 100 {
+		t.Errorf("at 5%%: %.1f%%", got)
+	}
+}
+
+// Tomcat's valve redirects a request without a valid session if IsDraining is true. The next must not be.
+func TestOnlyASessionIDMakesARequestDraining(t *testing.T) {
+	w := startRollout(t, 2)
+	w.apply(t, fsm.Command{Op: fsm.OpDrain, Route: "w3"})
+	for cookie, want := range map[string]bool{"JSESSIONID=a.w1": true, "JSESSIONID=a.w2": false, "JSESSIONID=a.w3": true, "beta=1": false} {
+		if d := Decide(w.table, pathRequest("/shop", cookie)); d.IsDraining() != want {
+			t.Errorf("%s at %s: %t", cookie, d.Node.Route, !want)
+		}
+	}
+}
