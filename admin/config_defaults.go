@@ -12,6 +12,9 @@ func withDefaults(c Config) Config {
 	if c.Traffic == nil {
 		c.Traffic = func(context.Context) TrafficHistory { return TrafficHistory{} }
 	}
+	if c.Failed == nil {
+		c.Failed = func(*fsm.Command) []fsm.JVMRoute { return nil }
+	}
 	o := &c.Operate
 	if o.Unconfirmed == nil {
 		o.Unconfirmed = func(context.Context, uint64) []string { return []string{} }

@@ -1,18 +1,24 @@
 package admin
 
 import (
+	"context"
 	"os"
 	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/quorate/quorate/fsm"
 )
 
 // The endpoint table in docs/api.md must match the routes of the server.
 func TestEndpointsAreDocumented(t *testing.T) {
 	served := map[string]bool{}
-	for _, rt := range runServer(t, func(c *Config) { c.Metrics, c.Manager = prometheus.NewRegistry(), &Manager{} }).routeTable() {
+	for _, rt := range runServer(t, func(c *Config) {
+		c.Metrics, c.Manager = prometheus.NewRegistry(), &Manager{}
+		c.Rollout = func(*fsm.State, *fsm.Rollout) Rollout { return Rollout{} }
+		c.Readiness = func(context.Context, fsm.JVMRoute, fsm.Path, bool) Readiness { return Readiness{} }
+	}).routeTable() {
 		pattern := strings.Replace(rt.pattern, "GET /mod_cluster", "/mod_cluster", 1) // the docs list the manager page without a method
 		served[strings.TrimSuffix(strings.TrimSuffix(pattern, "{$}"), "/")] = true
 	}

@@ -15,6 +15,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/drainclient"
 	"github.com/quorate/quorate/internal/base/syncutil"
 )
 
@@ -67,6 +68,16 @@ type Drain struct {
 	Unserved []string `json:"unserved,omitempty"`
 	// Sessions is nil if none of the applications has a session_timeout.
 	Sessions *DrainSessions `json:"sessions,omitempty"`
+	// Clients lists the clients that delay the drain the longest.
+	Clients []DrainClient `json:"clients,omitempty"`
+}
+
+// DrainClient is a client that has recently sent a request to a draining worker, or has streams open to it.
+type DrainClient = drainclient.Client
+
+// ActiveClients returns the clients that have been idle for less than the given time.
+func (d Drain) ActiveClients(idle time.Duration) []DrainClient {
+	return slices.DeleteFunc(slices.Clone(d.Clients), func(c DrainClient) bool { return c.Streams == 0 && c.Idle >= idle.Seconds() })
 }
 
 // commandTimeout limits the time for an operator command, including reading the state. It equals
@@ -84,10 +95,17 @@ type changeRequest struct {
 	Page    string  `json:"page"`    // maintenance page; valid only when changing an application on all workers
 	Timeout float64 `json:"timeout"` // drain only: how long to wait for the drain to finish
 	Idle    float64 `json:"idle"`    // drain only: required time without requests; default Drain.DefaultIdle
+
+	Keep       int      `json:"keep"`        // drain and hold: the number of available workers that each application must keep
+	Without    []string `json:"without"`     // workers that are about to be drained too, and so do not count as available
+	WorkerOnly bool     `json:"worker_only"` // release: keep the drains and holds of the worker's contexts
 }
 
 // maxWait is the longest timeout or idle time of a drain, in seconds. It is far from overflowing a time.Duration.
 const maxWait = 1_000_000_000
+
+// maxKeep is the largest value of keep. It exceeds any number of workers.
+const maxKeep = 1_000_000
 
 // validate returns an InvalidRequestError for values that would otherwise be ignored, resulting in
 // a different change than intended.
@@ -95,6 +113,8 @@ func (q *changeRequest) validate() error {
 	switch {
 	case q.Alias != "" && q.Context == "":
 		return InvalidRequestError{Field: "context", Err: errors.New("alias requires a context")}
+	case q.Keep < 0 || q.Keep > maxKeep:
+		return invalidField("keep", "keep is %d: must be 0 to %d", q.Keep, maxKeep)
 	case q.Timeout < 0 || q.Timeout > maxWait:
 		return InvalidRequestError{Field: "timeout", Err: fmt.Errorf("timeout is %v: must be 0 to %d seconds", q.Timeout, maxWait)}
 	case q.Idle < 0 || q.Idle > maxWait:
@@ -128,24 +148,14 @@ func (s *Server) handleIntent(w http.ResponseWriter, r *http.Request) {
 	if !s.checkTarget(w, st, route, op, &q) {
 		return
 	}
-	if dry {
-		now := s.cfg.Operate.Drained(r.Context(), route, fsm.Path(q.Context))
-		if op != fsm.OpRelease {
-			now.Unserved = s.unservedWithout(string(route), q.Context, q.Alias)
-		}
-		writeJSON(w, http.StatusOK, now)
+	if q.Keep > 0 && (route == "" || op == fsm.OpRelease) {
+		writeBadRequest(w, invalidField("keep", "keep applies only to the drain or hold of a worker"))
 		return
 	}
-	if i := st.Intent(route); i != nil && q.Reason == "" && q.Context == "" && op != fsm.OpRelease {
-		// Keep the reason when a drain is repeated or followed by a hold.
-		q.Reason = i.Hold.Reason
-	}
-	commands := []fsm.Command{{Op: op, Route: route, Alias: q.Alias, Context: fsm.Path(q.Context)}}
-	switch {
-	case route == "":
-		commands[0] = appCommand(st, op, &q)
-	case q.Context == "":
-		commands = workerCommands(st, route, op)
+	commands := s.intentCommands(st, route, op, &q)
+	if dry {
+		s.previewIntent(ctx, w, st, commands[0], &q)
+		return
 	}
 	if _, ok := s.proposeAll(ctx, w, r, who, q.Reason, commands); !ok {
 		return
@@ -159,6 +169,46 @@ func (s *Server) handleIntent(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	writeJSON(w, http.StatusOK, s.cfg.Operate.Drained(r.Context(), route, fsm.Path(q.Context)))
+}
+
+// intentCommands returns the commands for a drain, hold or release.
+func (s *Server) intentCommands(st *fsm.State, route fsm.JVMRoute, op fsm.Op, q *changeRequest) []fsm.Command {
+	if i := st.Intent(route); i != nil && q.Reason == "" && q.Context == "" && op != fsm.OpRelease {
+		// Keep the reason when a drain is repeated or followed by a hold.
+		q.Reason = i.Hold.Reason
+	}
+	c := fsm.Command{Op: op, Route: route, Alias: q.Alias, Context: fsm.Path(q.Context), Load: q.Keep}
+	switch {
+	case route == "":
+		c = appCommand(st, op, q)
+	case q.Keep > 0:
+		c.Gone = s.cfg.Failed(&c)
+		for _, name := range q.Without {
+			c.Gone = append(c.Gone, resolveRoute(st, name))
+		}
+		// A command whose Gone has its own worker would count as part of a restore.
+		c.Gone = slices.DeleteFunc(c.Gone, func(r fsm.JVMRoute) bool { return r == route || st.Node(r) == nil })
+	case q.Context == "" && !q.WorkerOnly:
+		return workerCommands(st, route, op)
+	}
+	return []fsm.Command{c}
+}
+
+// previewIntent responds to the dry run of a drain, hold or release.
+func (s *Server) previewIntent(ctx context.Context, w http.ResponseWriter, st *fsm.State, c fsm.Command, q *changeRequest) {
+	if q.Keep > 0 {
+		c.Origin = fsm.FromOperator
+		_, result := fsm.Preview(st, c)
+		if why := cmp.Or(st.NotYet(&c), result.Mess); why != "" {
+			writeError(w, http.StatusConflict, "refused", why)
+			return
+		}
+	}
+	now := s.cfg.Operate.Drained(ctx, c.Route, c.Context)
+	if c.Op != fsm.OpRelease {
+		now.Unserved = s.unservedWithout(string(c.Route), q.Context, q.Alias, q.Without...)
+	}
+	writeJSON(w, http.StatusOK, now)
 }
 
 // awaitDrained blocks until the worker is drained or q.Timeout expires.

@@ -6,12 +6,12 @@ import (
 )
 
 // unservedWithout returns the applications that a dry run reports as unserved.
-func (s *Server) unservedWithout(route, path, alias string) []string {
+func (s *Server) unservedWithout(route, path, alias string, others ...string) []string {
 	if route == "" {
 		return nil // an application that is drained on all workers is unavailable on purpose
 	}
 	if s.cfg.UnservedWithout != nil {
-		return s.cfg.UnservedWithout(route, path, alias)
+		return s.cfg.UnservedWithout(route, path, alias, others...)
 	}
 	list := s.cfg.Workers()
 	return list.Without(route, path, alias)

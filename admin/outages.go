@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
@@ -69,8 +68,8 @@ func (s *Server) handleForget(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	if len(q.Context) > 1 && len(st.OutagesAt(fsm.Path(q.Context))) == 0 {
-		q.Context = strings.TrimSuffix(q.Context, "/") // as in shared.applications
+	if len(st.OutagesAt(fsm.Path(q.Context))) == 0 {
+		q.Context = string(contextPath(q.Context))
 	}
 	command := fsm.Command{Op: fsm.OpForget, Context: fsm.Path(q.Context), Alias: q.Alias}
 	if !checkForget(w, st, &command) {

@@ -78,6 +78,10 @@ func (s *Server) routeTable() []route {
 		{pattern: "POST /api/v1/logs/reopen", role: roleAdmin, maxBody: maxSmallBody, handler: s.handleReopenLogs},
 		{pattern: "POST /api/v1/init", role: roleAdmin, maxBody: maxSmallBody, handler: s.handleInit},
 	}
+	table = append(table, s.rolloutRoutes()...)
+	if s.cfg.Readiness != nil {
+		table = append(table, route{pattern: "GET /api/v1/workers/{route}/ready", role: roleView, handler: s.handleReadiness})
+	}
 	if s.cfg.Metrics != nil {
 		metrics := promhttp.HandlerFor(s.cfg.Metrics, promhttp.HandlerOpts{ErrorLog: slog.NewLogLogger(s.cfg.Log.Handler(), slog.LevelError)})
 		table = append(table, route{pattern: "GET /metrics", role: roleView, handler: metrics.ServeHTTP})

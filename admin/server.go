@@ -24,6 +24,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/loopdetect"
 	"github.com/quorate/quorate/internal/base/panics"
 	"github.com/quorate/quorate/internal/base/textfile"
@@ -64,8 +65,16 @@ type Config struct {
 	Events    func(context.Context, Since) (iter.Seq[Event], error)
 
 	// UnservedWithout returns the paths of the applications that would accept no new sessions if a worker
-	// were drained. A non-empty path or alias limits the drain. If it is nil, Workers.Without is used.
-	UnservedWithout func(worker, path, alias string) []string
+	// were drained. A non-empty path or alias limits the drain, and the other workers count as drained too. If
+	// it is nil, Workers.Without is used.
+	UnservedWithout func(worker, path, alias string, others ...string) []string
+
+	// Failed returns the workers that a command must not count as available, although the state says that they
+	// are. Rollout describes a rollout of a state. Readiness asks all replicas whether a worker can accept new
+	// sessions. All three can be nil.
+	Failed    func(*fsm.Command) []fsm.JVMRoute
+	Rollout   func(*fsm.State, *fsm.Rollout) Rollout
+	Readiness func(ctx context.Context, r fsm.JVMRoute, p fsm.Path, ifReleased bool) Readiness
 
 	// Reload and ReopenLogs implement quorate reload. They can be nil.
 	Reload     func(context.Context) (ReloadResult, error)

@@ -22,6 +22,7 @@ type Status struct {
 
 	FloatingIPs  []FloatingIP  `json:"floating_ips,omitempty"`
 	Certificates []Certificate `json:"certificates,omitempty"`
+	Rollouts     []Rollout     `json:"rollouts,omitempty"`
 
 	At    *Moment  `json:"at,omitempty"`    // set for a historical status
 	Notes []string `json:"notes,omitempty"` // caveats about a historical status
@@ -172,6 +173,7 @@ type Workers struct {
 	Unavailable []Unavailable `json:"unavailable,omitempty"`
 
 	FloatingIPs []FloatingIP `json:"floating_ips,omitempty"` // set only by `quorate replay state`
+	Rollouts    []Rollout    `json:"rollouts,omitempty"`     // without the figures of a step in progress
 
 	AnyHost bool `json:"any_host,omitempty"` // shared.use_alias is false, so applications match any host
 
@@ -198,6 +200,7 @@ type Intent struct {
 	Context string `json:"context"`         // empty for the entire worker
 	Alias   string `json:"alias,omitempty"` // limits a hold on all workers to this host
 	Hold    Hold   `json:"hold"`
+	Domain  string `json:"domain,omitempty"` // the last domain of a worker that is not registered, if it is still known
 }
 
 // Worker is one registered application server.

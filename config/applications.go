@@ -1,6 +1,7 @@
 package config
 
 import (
+	"net/netip"
 	"strconv"
 	"strings"
 	"time"
@@ -21,6 +22,18 @@ type Application struct {
 	SlowStart        time.Duration `key:"slow_start" also:"slowstart" default:"0s" doc:"Time over which a new or recovered worker's share of new sessions ramps up. 0: no ramp"`
 	Balancing        string        `key:"balancing" also:"balance|lb_policy|algorithm" default:"round_robin" oneof:"round_robin|least_requests" doc:"Load-balancing algorithm for new sessions. Both are weighted by the load factor"`
 	SessionTimeout   time.Duration `key:"session_timeout" default:"0s" doc:"The application's session timeout, for which quorate drain waits. 0: unknown"`
+	Rollout          *Rollout      `key:"rollout" also:"canary" doc:"Defaults for quorate rollout start"`
+}
+
+// Rollout holds the defaults for the rollouts of one application.
+type Rollout struct {
+	Steps            []int          `key:"steps" min:"1" max:"100" doc:"Percentages of new sessions, ending with 100. [100] is blue/green. Omit for [5, 25, 50, 100]"`
+	Interval         time.Duration  `key:"interval" default:"5m" doc:"Minimum duration of a step"`
+	MinRequests      int            `key:"min_requests" default:"200" doc:"Minimum number of requests to the new version in a step"`
+	MaxErrorIncrease Share          `key:"max_error_increase" default:"0.02" doc:"How far the new version's error rate can exceed that of the old one before a rollback"`
+	OnFailure        string         `key:"on_failure" default:"drain" oneof:"drain|hold" doc:"What a rollback does to the new version. hold also moves its existing sessions"`
+	PreviewClients   []netip.Prefix `key:"preview_clients" doc:"Networks of testers, whose sessions start on the new version even at 0%"`
+	PreviewCookie    string         `key:"preview_cookie" rule:"verbatim" doc:"A cookie, as NAME=VALUE, that marks a tester"`
 }
 
 // HealthCheck configures the active health check of one application.
@@ -56,6 +69,9 @@ func (l *loader) checkApplications() {
 			l.checkHealthHeaders(path+".health_check.headers", path+".health_check.host", h.Headers)
 			l.checkMaskedValues(path+".health_check.headers", h.Headers)
 		}
+		if a.Rollout != nil {
+			l.checkRollout(path+".rollout", a.Rollout)
+		}
 		if len(a.Context) > fsm.MaxContext {
 			l.addError(path+".context", "must be at most "+strconv.Itoa(fsm.MaxContext)+" bytes", "")
 		}
@@ -80,6 +96,21 @@ func (l *loader) checkApplications() {
 			}
 			first[s] = path
 		}
+	}
+}
+
+func (l *loader) checkRollout(path string, r *Rollout) {
+	if why := fsm.CheckRolloutSteps(r.Steps); why != "" && l.cfg.positions.contains(path+".steps") && !l.hasError(path+".steps") {
+		l.addError(path+".steps", why, "")
+	}
+	if why := fsm.CheckPreviewCookie(r.PreviewCookie); why != "" && r.PreviewCookie != "" {
+		l.addError(path+".preview_cookie", why, "")
+	}
+	if len(r.PreviewClients) > fsm.MaxPreviewClients {
+		l.addError(indexPath(path+".preview_clients", fsm.MaxPreviewClients), "exceeds the limit of "+strconv.Itoa(fsm.MaxPreviewClients)+" networks", "")
+	}
+	if len(r.Steps) == 0 {
+		r.Steps = fsm.DefaultRolloutPlan().Steps
 	}
 }
 

@@ -34,6 +34,8 @@ type actionDialog struct {
 
 	Replica string
 	Member  replicaTarget
+
+	Rollout *admin.Rollout // nil if the application has none
 }
 
 // actions describes each valid value of the "do" parameter.
@@ -47,6 +49,13 @@ var actions = map[string]struct{ title, role, command string }{
 	"remove":         {"Remove", "admin", "workers remove"},
 	"lead":           {"Transfer leadership to", "admin", "replicas transfer"},
 	"remove-replica": {"Remove replica", "admin", "replicas remove"},
+
+	"rollout-start":    {"Start a rollout", "admin", "rollout start"},
+	"rollout-pause":    {"Pause the rollout", "drain", "rollout pause"},
+	"rollout-resume":   {"Resume the rollout", "admin", "rollout resume"},
+	"rollout-promote":  {"Promote the rollout", "admin", "rollout promote"},
+	"rollout-rollback": {"Roll back the rollout", "drain", "rollout rollback"},
+	"rollout-finish":   {"Finish the rollout", "admin", "rollout finish"},
 }
 
 func (c *Console) loadActionDialog(q *request) (any, error) {
@@ -61,6 +70,9 @@ func (c *Console) loadActionDialog(q *request) (any, error) {
 	case a.Do == "lead", a.Do == "remove-replica" && a.Replica != "":
 		s := c.Status()
 		a.setReplicaStage(&s)
+		return a, nil
+	case a.RolloutAction() != "":
+		a.setRolloutStage(c.Status())
 		return a, nil
 	case a.Do == "add":
 		a.Worker = v.Get("name") // the new worker's name; present once the form has been submitted
@@ -136,6 +148,9 @@ func (a *actionDialog) apiRequest() string {
 	case "remove":
 		return "DELETE " + admin.URLFor("/api/v1/workers/{route}", a.Worker, nil)
 	}
+	if action := a.RolloutAction(); action != "" {
+		return "POST /api/v1/rollouts/" + action
+	}
 	if a.Worker == "" {
 		return "POST /api/v1/contexts/" + a.Do
 	}
@@ -146,7 +161,7 @@ func (a *actionDialog) apiRequest() string {
 // and the text after them. The page's JavaScript updates the flags as the user types.
 func (a *actionDialog) Command() [3]string {
 	operand, context := cmp.Or(a.Worker, a.Replica), a.Context
-	if a.Do == "forget" {
+	if a.Do == "forget" || a.RolloutAction() != "" {
 		operand, context = context, ""
 	}
 	c := textfmt.Command(strings.Fields("quorate "+actions[a.Do].command)...).Operands(textfmt.NonEmpty(operand)...).
@@ -163,6 +178,9 @@ func (a *actionDialog) Quiet() time.Duration {
 	}
 	return a.Now.DefaultIdle()
 }
+
+// Clients returns the clients that keep the drain waiting.
+func (a *actionDialog) Clients() []admin.DrainClient { return a.Now.ActiveClients(a.Quiet()) }
 
 // SessionWarning explains why sessions can outlast the drain, or returns "" if none can.
 func (a *actionDialog) SessionWarning() string { return a.Now.SessionWarning(a.Quiet()) }

@@ -115,7 +115,8 @@ function shellArguments(pairs) {
 
 // fieldValue returns the value of a field for the API: a string, a number or a list.
 function fieldValue(field) {
-  if (field.dataset.body === 'number') return field.valueAsNumber
+  if (field.dataset.body === 'number') return Number(field.value)
+  if (field.dataset.body === 'numbers') return field.value.split(/[\s,]+/).filter(Boolean).map(Number)
   if (field.dataset.body === 'list') return field.value.split(/[\s,]+/).filter(Boolean)
   return field.dataset.body === 'url' && /^[\w.-]+:\d+$/.test(field.value) ? 'http://' + field.value : field.value
 }

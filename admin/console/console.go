@@ -65,7 +65,7 @@ type Config struct {
 
 	// UnservedWithout returns the paths of the applications that would accept no new sessions if a worker
 	// were drained. A non-empty path or alias limits the drain. If it is nil, admin.Workers.Without is used.
-	UnservedWithout func(worker, path, alias string) []string
+	UnservedWithout func(worker, path, alias string, others ...string) []string
 }
 
 // Registering describes how workers register with a replica.
@@ -88,6 +88,7 @@ func (c *Console) pageTable() []page {
 		{"workers", "/workers", "Workers", "workers", c.loadWorkers},
 		{"worker", "/workers/{route}", "Worker", "workers", c.loadWorker},
 		{"applications", "/applications", "Applications", "applications", c.loadApplications},
+		{"rollouts", "/rollouts", "Rollouts", "rollouts", c.loadRollouts},
 		{"floating_ips", "/floating-ips", "Floating IPs", "floating_ips", c.loadFloatingIPs},
 		{"certificates", "/certificates", "Certificates", "certificates", c.loadCertificates},
 		{"why", "/why", "Trace request", "why", c.loadWhy},

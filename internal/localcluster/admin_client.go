@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -148,7 +149,11 @@ lines:
 // Run runs a quorate CLI command against this replica.
 func (r *Replica) Run(args ...string) (code int, stdout, stderr string, err error) {
 	var out, complaints strings.Builder
-	cmd := exec.Command(r.cluster.Program, append(args, "--addr", r.Admin)...)
+	end := slices.Index(args, "--")
+	if end < 0 {
+		end = len(args)
+	}
+	cmd := exec.Command(r.cluster.Program, slices.Concat(args[:end], []string{"--addr", r.Admin}, args[end:])...)
 	cmd.Stdout, cmd.Stderr = &out, &complaints
 	if err := cmd.Run(); err != nil {
 		if _, ended := errors.AsType[*exec.ExitError](err); !ended {

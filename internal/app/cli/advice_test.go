@@ -168,10 +168,10 @@ func TestHoldValidatesArguments(t *testing.T) {
 		args []string
 		want string
 	}{
-		{[]string{"hold"}, "specify a WORKER, or --context PATH for an application on all workers"},
-		{[]string{"release", "--alias", "a.example"}, "specify a WORKER, or --context PATH"},
+		{[]string{"hold"}, "specify a WORKER, --domain NAME, or --context PATH for an application on all workers"},
+		{[]string{"release", "--alias", "a.example"}, "specify a WORKER, --domain NAME, or --context PATH"},
 		{[]string{"hold", "", "--context", "/shop"}, "the worker name is empty"},
-		{[]string{"drain", "w1", "w2"}, "accepts 1 worker, received 2"},
+		{[]string{"drain", "w1", "--domain", "blue"}, "--domain"},
 		{[]string{"hold", "w1", "--alias", "a.example"}, "--alias requires --context"},
 		{[]string{"hold", "w1", "--context", "/shop", "--page", "back soon"}, "--page cannot be used with a WORKER"},
 		{[]string{"hold", "--context", "/shop", "--page", "missing.html"}, "missing.html: no such file"},

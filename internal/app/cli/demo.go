@@ -107,7 +107,9 @@ func (d *demo) run(ctx context.Context) error {
 	workers, stopWorkers := context.WithCancel(context.Background())
 	var apps errgroup.Group
 	for i := range d.workers {
-		apps.Go(func() error { return d.runWorker(workers, "w"+strconv.Itoa(i+1)) })
+		apps.Go(func() error {
+			return d.runWorker(workers, localcluster.WorkerConfig{Name: "w" + strconv.Itoa(i+1), Contexts: []string{"/shop", "/api"}})
+		})
 	}
 	var seen localcluster.Seen
 	if err = d.waitUntilReady(ctx); err == nil {
@@ -174,8 +176,8 @@ func (d *demo) reportExit(ctx context.Context, dead *localcluster.Replica) {
 }
 
 // runWorker runs an example worker that registers with all replicas.
-func (d *demo) runWorker(ctx context.Context, name string) error {
-	conf := localcluster.WorkerConfig{Name: name, Contexts: []string{"/shop", "/api"}, Listen: "127.0.0.1:0"}
+func (d *demo) runWorker(ctx context.Context, conf localcluster.WorkerConfig) error {
+	conf.Listen = "127.0.0.1:0"
 	for _, r := range d.cluster.Replicas {
 		conf.Balancers = append(conf.Balancers, r.MCMP)
 		// Wait for a leader. An earlier registration would be rejected, and the worker would not
@@ -246,8 +248,8 @@ func (d *demo) generateTraffic(ctx context.Context) (seen localcluster.Seen) {
 	if d.rate > 0 && d.workers > 0 {
 		// Like a browser that knows several addresses of a site, each client tries the next replica
 		// when a connection breaks. Sessions last only a few seconds, so that a drain can complete.
-		conf := localcluster.UsersConfig{Users: 8, Rate: float64(d.rate), Session: true, Stay: 5 * time.Second, Move: true, Retry: true, Paths: func(user, n int) string {
-			return []string{"/shop/", "/api/plain", "/shop/", "/api/"}[(user+n)%4]
+		conf := localcluster.UsersConfig{Users: 8, Rate: float64(d.rate), Session: true, Stay: 5 * time.Second, Move: true, Retry: true, Paths: func(user, _ int) string {
+			return []string{"/shop/", "/api/plain", "/shop/", "/api/"}[user%4]
 		}}
 		for _, r := range d.cluster.Replicas {
 			conf.Targets = append(conf.Targets, r.Traffic)
@@ -256,11 +258,14 @@ func (d *demo) generateTraffic(ctx context.Context) (seen localcluster.Seen) {
 		requests, failures = users.SoFar, users.Failures
 		defer func() { seen = *users.End() }()
 	}
+	var canary demoCanary
+	defer canary.end()
 	p := textfmt.NewProgress(d.g.stdout)
 	for syncutil.Sleep(ctx, 200*time.Millisecond) == nil {
 		for _, r := range d.cluster.Running() {
 			if s, err := replicaStatus(ctx, r); err == nil && s.Cluster.Leader != "" {
 				d.leader.Store(&s.Cluster.Leader)
+				canary.follow(d, s.Rollouts)
 				break
 			}
 		}

@@ -71,6 +71,10 @@ func (d *demo) exampleCommands(program string) [][]string {
 			[]string{"Explain how a request is routed:", quorate("why", "http://localhost/shop/")},
 			[]string{"Drain a worker, then return it to service:", quorate("drain", "w1", "--idle", "5s"), quorate("release", "w1")})
 	}
+	if d.workers > 0 && d.rate > 0 {
+		all = append(all, []string{"Roll out a version that fails 30% of its requests, and watch the rollback:",
+			quorate("rollout", "start", "/shop", "--to", canaryDomain, "--steps", "50,100", "--min-requests", "50"), quorate("rollout", "finish", "/shop")})
+	}
 	if leader := d.cluster.Named(*d.leader.Load()); leader != nil && d.replicas > 1 {
 		all = append(all, []string{"Kill the leader. Its connections break; the demo's clients retry elsewhere:", textfmt.KillCommand(leader.PID())})
 	}

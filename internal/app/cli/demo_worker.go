@@ -13,7 +13,8 @@ import (
 
 func demoWorkerCommand(g *globals) *cobra.Command {
 	w := localcluster.WorkerConfig{}
-	var mcmp, contexts string
+	var mcmp, contexts, domain string
+	var errorRate float64
 	c := &cobra.Command{
 		Use:   "worker --name N --mcmp ADDR,...",
 		Short: "Run an example worker",
@@ -44,6 +45,10 @@ and "plain".`,
 				}
 				w.Contexts = append(w.Contexts, p)
 			}
+			if !(errorRate >= 0 && errorRate <= 1) {
+				return usageError{fmt.Errorf("demo worker: --error-rate: %v: must be 0 to 1", errorRate)}
+			}
+			makeVersion(&w, domain, errorRate)
 			w.Log = slog.New(slog.NewTextHandler(g.stderr, nil))
 			started, err := localcluster.NewWorker(w)
 			if err != nil {
@@ -59,6 +64,8 @@ and "plain".`,
 	f.StringVar(&mcmp, "mcmp", "", "MCMP addresses of the replicas, `ADDR,...`")
 	f.StringVar(&w.Listen, "listen", "", "listen `ADDR` (default: a free port, on loopback if the replicas are local)")
 	f.StringVar(&contexts, "context", "/shop,/api", "context paths, `PATH,...`")
+	f.StringVar(&domain, "domain", "", "`NAME` of the domain (load-balancing group)")
+	f.Float64Var(&errorRate, "error-rate", 0, "`FRACTION` of requests that get 500")
 	f.DurationVar(&w.Period, "period", 10*time.Second, "interval between STATUS messages")
 	return c
 }

@@ -25,13 +25,14 @@ type drainer struct {
 	idleGiven     bool // --idle was specified, which can be 0
 	then          string
 	noWait        bool
+	hinted        bool // the user knows that Ctrl-C does not end the drain
 	g             *globals
 }
 
 func drainCommand(g *globals) *cobra.Command {
 	d := &drainer{g: g}
 	c := &cobra.Command{
-		Use:     "drain [WORKER]",
+		Use:     "drain [WORKER...]",
 		Short:   "Stop new sessions on a worker and wait until it is idle",
 		GroupID: groupChange,
 		Long: `Existing sessions keep using the worker. It is drained when no request is in
@@ -47,10 +48,10 @@ worker, unless the application replicates them. To keep every session, set
 session_timeout or --idle to the session timeout (30m by default in Tomcat).`,
 		Example: `  quorate drain app-3 --reason "kernel update"
   quorate drain app-3 --idle 30m --timeout 8h --then hold
-  quorate drain app-3 --context /shop --no-wait
+  quorate drain --domain blue --context /shop --keep 1 --no-wait
   quorate drain --context /shop --then hold --page sorry.html`,
-		Args:              d.validateArgs(1),
-		ValidArgsFunction: g.completeWorkers,
+		Args:              d.validateArgs,
+		ValidArgsFunction: g.completeWorkerList,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if d.then != "" && d.then != "hold" {
 				return usageError{fmt.Errorf("--then: %q: must be hold", d.then)}
@@ -58,22 +59,32 @@ session_timeout or --idle to the session timeout (30m by default in Tomcat).`,
 			if d.then != "" && d.noWait {
 				return usageError{errors.New("--then cannot be used with --no-wait; use `quorate hold` instead")}
 			}
-			d.idleGiven = cmd.Flags().Changed("idle")
-			if d.idle < 0 || d.timeout <= 0 && cmd.Flags().Changed("timeout") {
-				return usageError{errors.New("--idle must not be negative, and --timeout must be positive")}
+			if err := d.checkDurations(cmd, "timeout"); err != nil {
+				return err
 			}
-			d.worker = strings.Join(args, "") // at most one argument; none means all workers
-			return d.run(cmd.Context())
+			return d.run(cmd.Context(), args)
 		},
 	}
 	d.addFlags(g, c)
-	d.addPageFlags(c)
-	c.Flags().DurationVar(&d.idle, "idle", 0, "time without requests after which the worker is considered drained (default: session_timeout, or else 1m)")
-	c.Flags().DurationVar(&d.timeout, "timeout", 0, "maximum time to wait (default: 4 times --idle, and at least 30m)")
+	d.addWithdrawalFlags(c)
+	d.addDurationFlags(c, "timeout")
 	c.Flags().StringVar(&d.then, "then", "", "once drained, `hold` the worker or application")
 	c.Flags().BoolVar(&d.noWait, "no-wait", false, "start the drain and return immediately")
 	c.RegisterFlagCompletionFunc("then", cobra.FixedCompletions([]string{"hold"}, cobra.ShellCompDirectiveNoFileComp))
 	return c
+}
+
+// addDurationFlags adds --idle, and the flag with the given name for the timeout.
+func (d *drainer) addDurationFlags(c *cobra.Command, timeout string) {
+	c.Flags().DurationVar(&d.idle, "idle", 0, "time without requests after which the worker is considered drained (default: session_timeout, or else 1m)")
+	c.Flags().DurationVar(&d.timeout, timeout, 0, "maximum time to wait for a drain (default: 4 times --idle, and at least 30m)")
+}
+
+func (d *drainer) checkDurations(c *cobra.Command, timeout string) error {
+	if d.idleGiven = c.Flags().Changed("idle"); d.idle < 0 || d.timeout <= 0 && c.Flags().Changed(timeout) {
+		return usageError{errors.New("--idle must not be negative, and --" + timeout + " must be positive")}
+	}
+	return nil
 }
 
 // limits returns the required idle time and the maximum time to wait. The defaults follow the
@@ -93,21 +104,44 @@ func sessionSuffix(now admin.Drain) string {
 	return "; " + now.Sessions.String()
 }
 
-func (d *drainer) run(ctx context.Context) error {
-	raw, now, err := d.send(ctx, d.g, "drain")
-	if err != nil {
-		return err
+// run drains all selected workers, and then waits for each.
+func (d *drainer) run(ctx context.Context, args []string) error {
+	var waits []func() error
+	err := d.withdrawEach(ctx, d.g, "drain", args, func() error {
+		raw, now, err := d.send(ctx, d.g, "drain")
+		if err != nil {
+			return err
+		}
+		d.warnIfLastWorker(ctx, d.g, "")
+		if d.noWait {
+			return d.printResult(raw, "%s is draining%s, %s in flight%s.", d, ifConfirmed(now, ": no new sessions"), textfmt.Plural(now.InFlight, "request", "requests"), sessionSuffix(now))
+		}
+		if waits == nil {
+			d.printSessionWarning(now)
+		}
+		one, began := *d, time.Now()
+		one.Keep, one.Without = 0, nil // the worker is already out of service when --then holds it
+		waits = append(waits, func() error { return one.finish(ctx, began, raw, now) })
+		return nil
+	})
+	for _, wait := range waits {
+		if err == nil {
+			err = wait()
+		}
 	}
-	d.warnIfLastWorker(ctx, d.g, "")
+	return err
+}
+
+func (d *drainer) printSessionWarning(now admin.Drain) {
 	idle, _ := d.limits(now)
-	if warning := now.SessionWarning(idle); warning != "" && !d.noWait {
+	if warning := now.SessionWarning(idle); warning != "" {
 		fmt.Fprintf(d.g.stderr, "Note: %s.\n", textfmt.Plain(warning))
 	}
-	if d.noWait {
-		return d.printResult(raw, "%s is draining%s, %s in flight%s.", d, ifConfirmed(now, ": no new sessions"), textfmt.Plural(now.InFlight, "request", "requests"), sessionSuffix(now))
-	}
-	began := time.Now()
-	if raw, err = d.waitUntilDrained(ctx, raw, &now); err != nil {
+}
+
+// finish waits for a drain that has begun with the given response, and prints the result.
+func (d *drainer) finish(ctx context.Context, began time.Time, raw []byte, now admin.Drain) (err error) {
+	if raw, err = d.waitUntilDrained(ctx, began, raw, &now); err != nil {
 		return err
 	}
 	took := textfmt.Duration(time.Since(began))
@@ -120,7 +154,7 @@ func (d *drainer) run(ctx context.Context) error {
 		}
 		return d.printResult(raw, "%s drained after %s and is now held%s.", d, took, sessionSuffix(now))
 	}
-	idle, _ = d.limits(now)
+	idle, _ := d.limits(now)
 	return d.printResult(raw, "%s drained after %s: idle for %s, no requests in flight%s.", d, took, textfmt.Duration(idle), sessionSuffix(now))
 }
 
@@ -134,18 +168,27 @@ func (d *drainer) printResult(raw []byte, format string, args ...any) error {
 	return d.g.printResult(raw, format+"\nTo release: %s", append(args, d.releaseCommandLine())...)
 }
 
+var errNotDrained = errors.New("not drained")
+
 // waitUntilDrained polls every second until the worker is drained, and returns the last response,
 // which it also decodes into now. It keeps polling after an error, because the drain continues
 // regardless. It returns nil, nil if the worker has unregistered.
-func (d *drainer) waitUntilDrained(ctx context.Context, raw []byte, now *admin.Drain) ([]byte, error) {
+func (d *drainer) waitUntilDrained(ctx context.Context, began time.Time, raw []byte, now *admin.Drain) ([]byte, error) {
 	p := textfmt.NewProgress(d.g.stderr)
 	defer p.End()
-	began := time.Now()
 	path := d.apiPath("drain", url.Values{"context": {d.Path}})
 	missing := now.Unconfirmed
 	var err error
-	printed := false
-	for {
+	poll := func() {
+		var next admin.Drain
+		if raw, err = d.g.client.getJSON(ctx, path, &next); err == nil {
+			*now = next
+		}
+	}
+	if time.Since(began) > time.Second { // the command has waited for another worker in the meantime
+		poll()
+	}
+	for nextReport := 10 * time.Second; ; {
 		idle, timeout := d.limits(*now)
 		switch {
 		case statusCodeOf(err) == http.StatusNotFound:
@@ -162,24 +205,37 @@ func (d *drainer) waitUntilDrained(ctx context.Context, raw []byte, now *admin.D
 		}
 		left := timeout - time.Since(began)
 		if left <= 0 {
-			return nil, textfmt.WithHint(fmt.Errorf("drain %s: not drained after %s: %s", d, textfmt.Duration(timeout), d.describeProgress(*now, err)),
+			return nil, textfmt.WithHint(fmt.Errorf("drain %s: %w after %s: %s%s", d, errNotDrained, textfmt.Duration(timeout), d.describeProgress(*now, err), describeClients(*now, idle)),
 				fmt.Sprintf("The drain continues. Repeat the command to keep waiting, or cancel the drain with `%s`", d.releaseCommandLine()))
 		}
 		// Print this hint on its own line, because the progress line is redrawn and must fit the
 		// terminal.
-		if !printed {
+		if !d.hinted {
 			fmt.Fprintf(d.g.stderr, "Ctrl-C only stops waiting: %s keeps draining until you run `%s`.\n", d, d.releaseCommandLine())
-			printed = true
+			d.hinted = true
+		}
+		if clients := describeClients(*now, idle); clients != "" && time.Since(began) >= nextReport {
+			p.End()
+			fmt.Fprintf(d.g.stderr, "%s is not drained yet.%s\n", d, clients)
+			nextReport = 4 * time.Since(began)
 		}
 		p.Say("waiting for %s: %s, %s left", d, d.describeProgress(*now, err), textfmt.Duration(left))
 		if syncutil.Sleep(ctx, min(time.Second, left)) != nil {
 			return nil, textfmt.WithHint(fmt.Errorf("drain %s: %w", d, ctx.Err()), fmt.Sprintf("The drain continues until you run `%s`", d.releaseCommandLine()))
 		}
-		var next admin.Drain
-		if raw, err = d.g.client.getJSON(ctx, path, &next); err == nil {
-			*now = next
-		}
+		poll()
 	}
+}
+
+// describeClients returns further lines that name the clients that keep a drain waiting, or "".
+func describeClients(now admin.Drain, idle time.Duration) (line string) {
+	for i, c := range now.ActiveClients(idle) {
+		if i == 0 {
+			line = "\nStill used by:"
+		}
+		line += "\n  " + c.String()
+	}
+	return line
 }
 
 func (d *drainer) describeProgress(now admin.Drain, err error) string {

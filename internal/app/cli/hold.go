@@ -24,18 +24,28 @@ type holdTarget struct {
 	Alias  string `json:"alias,omitempty"`
 	Reason string `json:"reason,omitempty"`
 	Page   string `json:"page,omitempty"`
+
+	Keep       int      `json:"keep,omitempty"`
+	Without    []string `json:"without,omitempty"`
+	WorkerOnly bool     `json:"worker_only,omitempty"`
+
+	domain string // selects the workers instead of arguments
+	dryRun bool
 }
 
 func (i *holdTarget) addFlags(g *globals, c *cobra.Command) {
 	c.Flags().StringVar(&i.Path, "context", "", "context `PATH` of one application (default all)")
 	c.Flags().StringVar(&i.Alias, "alias", "", "limit --context to this virtual `HOST`")
 	c.Flags().StringVar(&i.Reason, "reason", "", "`TEXT` to record in the history")
+	c.Flags().StringVar(&i.domain, "domain", "", "all workers of the domain (load-balancing group) `NAME`")
 	c.RegisterFlagCompletionFunc("context", g.completeContexts)
 	g.addClientFlags(c)
 }
 
-// addPageFlags adds the flags of drain and hold that set a maintenance page.
-func (i *holdTarget) addPageFlags(c *cobra.Command) {
+// addWithdrawalFlags adds the flags that only drain and hold have.
+func (i *holdTarget) addWithdrawalFlags(c *cobra.Command) {
+	c.Flags().IntVar(&i.Keep, "keep", 0, "refuse to leave an application with fewer than `N` available workers")
+	c.Flags().BoolVar(&i.dryRun, "dry-run", false, "show the effect without changing anything")
 	c.Flags().Func("page", "maintenance page: a `FILE`, or literal text if it contains a space", func(v string) (err error) {
 		i.Page, err = readPage(v)
 		return err
@@ -63,24 +73,23 @@ func readPage(page string) (string, error) {
 	return page, ruletext.CheckPage(page)
 }
 
-// validateArgs returns a validator that requires worker names or --context, and rejects conflicting
-// flags. maxWorkers limits the number of names; 0 means no limit.
-func (i *holdTarget) validateArgs(maxWorkers int) cobra.PositionalArgs {
-	return func(_ *cobra.Command, workers []string) error {
-		switch {
-		case len(workers) == 0 && i.Path == "":
-			return errors.New("specify a WORKER, or --context PATH for an application on all workers")
-		case slices.Contains(workers, ""): // an empty shell variable must not select all workers
-			return errors.New("the worker name is empty")
-		case maxWorkers > 0 && len(workers) > maxWorkers:
-			return fmt.Errorf("accepts %s, received %d", textfmt.Plural(maxWorkers, "worker", "workers"), len(workers))
-		case len(workers) > 0 && i.Page != "":
-			return errors.New("--page cannot be used with a WORKER: its clients fail over to other workers and never see the page")
-		case i.Alias != "" && i.Path == "":
-			return errors.New("--alias requires --context")
-		}
-		return nil
+// validateArgs requires worker names, --domain or --context, and rejects conflicting flags.
+func (i *holdTarget) validateArgs(cmd *cobra.Command, workers []string) error {
+	switch hasWorkers := len(workers) > 0 || i.domain != ""; {
+	case slices.Contains(workers, ""): // an empty shell variable must not select all workers
+		return errors.New("the worker name is empty")
+	case cmd.Flags().Changed("domain") && (i.domain == "" || len(workers) > 0):
+		return errors.New("--domain must not be empty, and cannot be used with a WORKER")
+	case !hasWorkers && i.Path == "":
+		return errors.New("specify a WORKER, --domain NAME, or --context PATH for an application on all workers")
+	case hasWorkers && i.Page != "":
+		return errors.New("--page cannot be used with a WORKER: its clients fail over to other workers and never see the page")
+	case i.Keep < 0 || i.Keep > 0 && !hasWorkers:
+		return fmt.Errorf("--keep: %d: must not be negative, and requires a WORKER or --domain", i.Keep)
+	case i.Alias != "" && i.Path == "":
+		return errors.New("--alias requires --context")
 	}
+	return nil
 }
 
 // String describes the target for messages, such as "/shop of w1".
@@ -136,22 +145,6 @@ func ifConfirmed(now admin.Drain, what string) string {
 		return ""
 	}
 	return what
-}
-
-// forEachWorker returns a RunE function that runs the callback for each worker argument and stops
-// at the first error. Without arguments, the callback runs once with "", which means all workers.
-func forEachWorker(do func(ctx context.Context, worker string) error) func(*cobra.Command, []string) error {
-	return func(cmd *cobra.Command, workers []string) error {
-		if len(workers) == 0 {
-			workers = []string{""}
-		}
-		for _, w := range workers {
-			if err := do(cmd.Context(), w); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
 }
 
 // warnIfLastWorker warns about contexts for which no other worker accepts new sessions. The last
@@ -226,125 +219,28 @@ maintenance page, if set.
 Warning: a held worker's sessions fail over and are lost unless the application
 replicates them. Use "quorate drain" to let them finish.`,
 		Example: `  quorate hold app-3 --reason "returns errors"
-  quorate hold app-3 --context /shop
+  quorate hold app-3 --context /shop --keep 1
   quorate hold --context /shop --page sorry.html`,
-		Args:              i.validateArgs(0),
+		Args:              i.validateArgs,
 		ValidArgsFunction: g.completeWorkerList,
-		RunE: forEachWorker(func(ctx context.Context, worker string) error {
-			i.worker = worker
-			raw, now, err := i.send(ctx, g, "hold")
-			if err != nil {
-				return err
-			}
-			i.warnIfLastWorker(ctx, g, ", as will the existing sessions on "+worker)
-			what := ": it receives no new requests"
-			if worker == "" {
-				what = ": clients receive 503"
-			}
-			return g.printResult(raw, "%s held%s, %s in flight.\nTo release: %s", &i, ifConfirmed(now, what),
-				textfmt.Plural(now.InFlight, "request", "requests"), i.releaseCommandLine())
-		}),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			ctx := cmd.Context()
+			return i.withdrawEach(ctx, g, "hold", args, func() error {
+				raw, now, err := i.send(ctx, g, "hold")
+				if err != nil {
+					return err
+				}
+				i.warnIfLastWorker(ctx, g, ", as will the existing sessions on "+i.worker)
+				what := ": it receives no new requests"
+				if i.worker == "" {
+					what = ": clients receive 503"
+				}
+				return g.printResult(raw, "%s held%s, %s in flight.\nTo release: %s", &i, ifConfirmed(now, what),
+					textfmt.Plural(now.InFlight, "request", "requests"), i.releaseCommandLine())
+			})
+		},
 	}
 	i.addFlags(g, c)
-	i.addPageFlags(c)
-	return c
-}
-
-// activeHolds returns the drains and holds that apply to the target's worker or to all workers. The
-// second result is false if the replica could not be queried.
-func (i *holdTarget) activeHolds(ctx context.Context, g *globals) (all []holdTarget, known bool) {
-	var list admin.Workers
-	if _, err := g.client.getJSON(ctx, "/api/v1/workers", &list); err != nil {
-		return nil, false
-	}
-	for _, x := range append(list.Away, list.Applications...) {
-		if x.Route == "" || x.Route == i.worker {
-			all = append(all, holdTarget{worker: x.Route, Path: x.Context, Alias: x.Alias})
-		}
-	}
-	for _, w := range list.Workers {
-		if w.Route != i.worker {
-			continue
-		}
-		if w.Hold != nil {
-			all = append(all, holdTarget{worker: w.Route})
-		}
-		for _, c := range w.Contexts {
-			if c.Hold != nil && !c.Hold.AllWorkers {
-				all = append(all, holdTarget{worker: w.Route, Path: c.Path})
-			}
-		}
-	}
-	return all, true
-}
-
-// releaseCovers reports whether releasing i also ends the drain or hold x. Releasing a worker
-// covers all its contexts, and a release without an alias covers all aliases. The API does not
-// report the alias of a hold on a single worker, so such a hold matches any alias.
-func (i *holdTarget) releaseCovers(x holdTarget) bool {
-	return x.worker == i.worker && (x.Path == i.Path || i.worker != "" && i.Path == "") && (i.Alias == "" || x.worker != "" || strings.EqualFold(x.Alias, i.Alias))
-}
-
-// describeOthers returns a further line that starts with label and lists the targets other than i. It
-// returns "" if there are none.
-func (i *holdTarget) describeOthers(label string, list []holdTarget) string {
-	var names []string
-	for _, x := range list {
-		if x.String() != i.String() {
-			names = append(names, x.String())
-		}
-	}
-	if len(names) == 0 {
-		return ""
-	}
-	return "\n" + label + ": " + textfmt.Some(slices.Compact(names), 5) + "."
-}
-
-func releaseCommand(g *globals) *cobra.Command {
-	var i holdTarget
-	c := &cobra.Command{
-		Use:     "release [WORKER...]",
-		Short:   "Return a drained or held worker or application to service",
-		GroupID: groupChange,
-		Long: `Routing again follows the state that the worker reports, so a context that the
-worker has disabled stays disabled.`,
-		Example: `  quorate release app-3
-  quorate release app-3 app-4
-  quorate release app-3 --context /shop
-  quorate release --context /shop`,
-		Args:              i.validateArgs(0),
-		ValidArgsFunction: g.completeWorkerList,
-		RunE: forEachWorker(func(ctx context.Context, worker string) error {
-			i.worker = worker
-			all, known := i.activeHolds(ctx, g)
-			ended := slices.DeleteFunc(slices.Clone(all), func(x holdTarget) bool { return !i.releaseCovers(x) })
-			done, more := "released", i.describeOthers("Also released", ended)
-			if known && len(ended) == 0 {
-				done, more = "was not held or draining", i.describeOthers("Held or draining", all)
-			}
-			raw, _, err := i.send(ctx, g, "release")
-			if err != nil {
-				return err
-			}
-			why := "it is not currently registered"
-			workers := g.knownWorkers(ctx)
-			for _, w := range workers {
-				if w.Route == i.worker {
-					why = w.Why
-				}
-			}
-			if worker == "" {
-				usable := 0
-				for _, x := range applicationsOf(workers) {
-					if x.Path == i.Path {
-						usable += x.Usable
-					}
-				}
-				why = textfmt.Plural(usable, "worker accepts", "workers accept") + " new sessions"
-			}
-			return g.printResult(raw, "%s %s: %s.%s", &i, done, why, more)
-		}),
-	}
-	i.addFlags(g, c)
+	i.addWithdrawalFlags(c)
 	return c
 }

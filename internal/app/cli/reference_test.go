@@ -46,7 +46,7 @@ func sharedFlagGroups() []flagGroup {
 		group("Pager", g.addPagerFlag),
 		group("Filter", new(eventFilter).addFlags),
 		group("Target", func(c *cobra.Command) { new(holdTarget).addFlags(g, c) }),
-		group("Page", new(holdTarget).addPageFlags),
+		group("Drain and hold", new(holdTarget).addWithdrawalFlags),
 		group("Request", new(requestFlags).addFlags),
 	}
 }

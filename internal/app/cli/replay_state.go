@@ -115,5 +115,6 @@ func printState(out io.Writer, list *admin.Workers, at string, c textfmt.Colour)
 	printUnregisteredHolds(out, list.Away)
 	printUnregisteredWeights(out, list.AwayWeights)
 	printApplicationHolds(out, list.Applications)
+	printRolloutLines(out, list.Rollouts)
 	return err
 }

@@ -75,6 +75,7 @@ the replicas share the registrations through Raft.`,
 		drainCommand(g),
 		holdCommand(g),
 		releaseCommand(g),
+		rolloutCommand(g),
 
 		replayCommand(g),
 

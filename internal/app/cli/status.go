@@ -134,6 +134,7 @@ func printStatus(w io.Writer, s *admin.Status, now time.Time, c textfmt.Colour) 
 	}
 	printTruncatedList(w, holds)
 	printTruncatedList(w, describeWeights(s.Workers.Weights, now))
+	printRolloutLines(w, s.Rollouts)
 	if len(s.Replicas) > 0 { // empty until the cluster is formed
 		fmt.Fprintln(w)
 		printReplicas(w, s)

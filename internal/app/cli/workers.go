@@ -69,7 +69,7 @@ func workersCommand(g *globals) *cobra.Command {
 				if list.Workers[0].Hold != nil {
 					var now admin.Drain
 					if _, err := g.client.getJSON(cmd.Context(), admin.URLFor(workerPattern+"/drain", args[0], nil), &now); err == nil && now.Hold != nil {
-						fmt.Fprintln(g.stdout, workerStopAdvice(now))
+						fmt.Fprintln(g.stdout, workerStopAdvice(now)+describeClients(now, now.DefaultIdle()))
 						if warning := now.SessionWarning(now.DefaultIdle()); warning != "" && now.Hold.Mode == "drain" {
 							fmt.Fprintf(g.stdout, "Note: %s.\n", textfmt.Plain(warning))
 						}
@@ -85,7 +85,7 @@ func workersCommand(g *globals) *cobra.Command {
 	c.Flags().StringVar(&at, "at", "", "show the workers at `TIME`: "+history.MomentHelp)
 	c.ValidArgsFunction = g.completeWorkers
 	g.addClientFlags(c)
-	c.AddCommand(workersAddCommand(g), workersRemoveCommand(g), workersWeightCommand(g))
+	c.AddCommand(workersAddCommand(g), workersRemoveCommand(g), workersWeightCommand(g), workersRollCommand(g))
 	return c
 }
 
@@ -98,7 +98,7 @@ func filterByWorker(list *admin.Workers, name string) error {
 	list.Refused = slices.DeleteFunc(list.Refused, func(r admin.RefusedWorker) bool { return r.Worker != name })
 	maps.DeleteFunc(list.AwayWeights, func(route string, _ *admin.Weight) bool { return route != name })
 	list.Unavailable = slices.DeleteFunc(list.Unavailable, func(u admin.Unavailable) bool { return !slices.Contains(u.Workers, name) })
-	list.Applications = nil
+	list.Applications, list.Rollouts = nil, nil
 	if len(list.Workers)+len(list.Away)+len(list.AwayWeights)+len(list.Refused) == 0 {
 		return fmt.Errorf("workers: no worker %q; %s", name, describeKnownWorkers(all))
 	}
@@ -290,6 +290,7 @@ func printWorkers(w io.Writer, list *admin.Workers, c textfmt.Colour) {
 	printUnregisteredWeights(w, list.AwayWeights)
 	printRefused(w, list.Refused)
 	printApplicationHolds(w, list.Applications)
+	printRolloutLines(w, list.Rollouts)
 }
 
 // printRefused lists the workers whose registration was rejected.

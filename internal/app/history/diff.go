@@ -57,6 +57,7 @@ func Changes(a, b *fsm.State) []Change {
 	list = append(list, floatingIPChanges(a, b)...)
 	list = append(list, applicationChanges(a.AppHolds(), b.AppHolds())...)
 	list = append(list, outageChanges(a, b)...)
+	list = append(list, rolloutChanges(a, b)...)
 	var routes []string
 	for _, n := range append(stateview.LiveNodes(a), stateview.LiveNodes(b)...) {
 		routes = append(routes, string(n.Route))
@@ -225,6 +226,26 @@ func floatingIPChanges(a, b *fsm.State) (list []Change) {
 		if was != f.Holder {
 			detail := "floating IP " + f.Address + " " + cmp.Or(was, "(none)") + " -> " + cmp.Or(f.Holder, "(none)")
 			list = append(list, Change{Change: "changed", Detail: detail, ops: []string{"ASSIGN"}, address: f.Address})
+		}
+	}
+	return list
+}
+
+// rolloutChanges lists the rollouts that started, changed or were finished between two states.
+func rolloutChanges(a, b *fsm.State) (list []Change) {
+	add := func(r *fsm.Rollout, detail string) {
+		list = append(list, Change{Change: "changed", Context: string(r.Path), Detail: "rollout " + detail, ops: []string{"ROLLOUT"}})
+	}
+	for _, r := range a.Rollouts() {
+		if b.Rollout(r.Path) == nil {
+			add(r, "to "+r.Target()+" finished")
+		}
+	}
+	for _, r := range b.Rollouts() {
+		if old := a.Rollout(r.Path); old == nil || old.ID != r.ID {
+			add(r, r.String())
+		} else if old.String() != r.String() {
+			add(r, old.String()+" -> "+r.String())
 		}
 	}
 	return list

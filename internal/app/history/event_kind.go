@@ -1,6 +1,11 @@
 package history
 
-import "github.com/quorate/quorate/admin"
+import (
+	"strings"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+)
 
 // eventKind returns the value of admin.Happening.Kind for an event.
 func eventKind(e *admin.Event) string {
@@ -14,6 +19,10 @@ func eventKind(e *admin.Event) string {
 		return admin.KindWithdrawal
 	case "BACK", "ENABLE", "RELEASE", "CONFIG", "CLEARED":
 		return admin.KindAvailability
+	case "ROLLOUT":
+		if strings.HasPrefix(e.Detail, fsm.RolledBack) {
+			return admin.KindFailure
+		}
 	case "LEADER":
 		if e.Peer == "" {
 			return admin.KindFailure

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/autotls"
 	"github.com/quorate/quorate/internal/app/stateview"
+	"github.com/quorate/quorate/internal/base/drainclient"
 	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/proxy"
@@ -219,6 +220,9 @@ func addDraining(d *admin.Drain, members []raftnode.Member, index uint64, runnin
 			continue
 		}
 		d.InFlight += x.Requests
+		if x.Clients != nil {
+			d.Clients = drainclient.Top(append(d.Clients, *x.Clients...))
+		}
 		idle = min(idle, time.Duration(x.Idle)*time.Millisecond)
 	}
 	d.Idle = idle.Seconds()

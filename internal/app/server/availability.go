@@ -85,9 +85,9 @@ func (a availability) unserved() (list []unservedApp) {
 }
 
 // unservedWithout returns the paths of a worker's applications that would accept no new sessions if
-// the worker were drained. A non-empty path or alias limits the drain, as in the command. An
-// unhealthy worker does not replace a healthy one.
-func (a availability) unservedWithout(worker fsm.JVMRoute, path fsm.Path, alias string) (paths []string) {
+// the worker were drained. A non-empty path or alias limits the drain, as in the command. The other
+// workers count as drained too. An unhealthy worker does not replace a healthy one.
+func (a availability) unservedWithout(worker fsm.JVMRoute, path fsm.Path, alias string, others ...string) (paths []string) {
 	// Tables that derive from each other share their nodes, so the preview needs one of its own.
 	drained, _ := fsm.Preview(a.table.State(), fsm.Command{Op: fsm.OpDrain, Origin: fsm.FromOperator, Route: worker, Context: path, Alias: alias})
 	failsHere := map[fsm.Path]bool{}
@@ -105,7 +105,7 @@ func (a availability) unservedWithout(worker fsm.JVMRoute, path fsm.Path, alias 
 	}
 	for _, u := range proxy.TableOf(drained).Unserved(func(d route.Deployment) bool {
 		h := a.healthOf(d)
-		return a.isUsable(fsm.JVMRoute(d.Node.Route)) && (h == nil || h.Available || failsHere[d.Context.Path])
+		return a.isUsable(fsm.JVMRoute(d.Node.Route)) && !slices.Contains(others, d.Node.Route) && (h == nil || h.Available || failsHere[d.Context.Path])
 	}) {
 		if !u.Secondary && !u.Misrouted && slices.ContainsFunc(u.Deployments, func(d route.Deployment) bool {
 			return d.Node.Route == string(worker) && enabled[vhostContext{d.VHost, d.Context.Path}]
@@ -114,6 +114,24 @@ func (a availability) unservedWithout(worker fsm.JVMRoute, path fsm.Path, alias 
 		}
 	}
 	return slices.Compact(paths)
+}
+
+// failed lists the workers that no replica can use for an application at one of the paths, for reasons
+// that the replicated state does not show. If strict is set, it adds those that some replica avoids.
+func (a availability) failed(isRelevant func(fsm.Path) bool, strict bool) (list []fsm.JVMRoute) {
+	failed := map[fsm.JVMRoute]bool{}
+	for r, w := range a.workers {
+		failed[r] = w.status == statusUnreachable || strict && len(w.cutOff) > 0
+	}
+	for d := range a.table.Deployments() {
+		h := a.healthOf(d)
+		isUnhealthy := h != nil && !h.allFailing && (strict && h.State != route.HealthOutlier || h.State == route.HealthFailing && !h.Available)
+		if (isUnhealthy || d.Context.AwaitsCheck()) && isRelevant(d.Context.Path) {
+			failed[fsm.JVMRoute(d.Node.Route)] = true
+		}
+	}
+	maps.DeleteFunc(failed, func(_ fsm.JVMRoute, yes bool) bool { return !yes })
+	return slices.Sorted(maps.Keys(failed))
 }
 
 // shortages lists the applications that have fewer available workers than their min_workers.

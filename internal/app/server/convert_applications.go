@@ -1,6 +1,8 @@
 package server
 
 import (
+	"math"
+	"net/netip"
 	"time"
 
 	"github.com/quorate/quorate/config"
@@ -22,6 +24,13 @@ func applicationInLog(a config.Application) fsm.Application {
 			Path: h.Path, Port: h.Port.Or(0), Host: h.Host.Or(""),
 			Interval: h.Interval.Milliseconds(), Timeout: h.Timeout.Milliseconds(),
 			Rise: h.Rise, Fall: h.Fall, Expect: h.Expect, Headers: headersInLog(h.Headers),
+		}
+	}
+	if r := a.Rollout; r != nil {
+		log.Rollout = fsm.RolloutPlan{Steps: r.Steps, Interval: r.Interval.Milliseconds(), MinRequests: r.MinRequests,
+			MaxErrorIncrease: int(math.Round(float64(r.MaxErrorIncrease) * 1e6)), HoldOnFailure: r.OnFailure == "hold", PreviewCookie: r.PreviewCookie}
+		for _, network := range r.PreviewClients {
+			log.Rollout.PreviewClients = append(log.Rollout.PreviewClients, network.String())
 		}
 	}
 	return log
@@ -48,6 +57,14 @@ func applicationInFile(a fsm.Application) config.Application {
 			Interval: time.Duration(h.Interval) * time.Millisecond,
 			Timeout:  time.Duration(h.Timeout) * time.Millisecond,
 			Rise:     h.Rise, Fall: h.Fall, Expect: h.Expect, Headers: headersInFile(h.Headers),
+		}
+	}
+	if r := a.Rollout; len(r.Steps) > 0 {
+		file.Rollout = &config.Rollout{Steps: r.Steps, Interval: time.Duration(r.Interval) * time.Millisecond, MinRequests: r.MinRequests,
+			MaxErrorIncrease: config.Share(r.MaxErrorIncrease) / 1e6, OnFailure: r.OnFailure(), PreviewCookie: r.PreviewCookie}
+		for _, network := range r.PreviewClients {
+			prefix, _ := netip.ParsePrefix(network) // applicationInLog has written it
+			file.Rollout.PreviewClients = append(file.Rollout.PreviewClients, prefix)
 		}
 	}
 	return file

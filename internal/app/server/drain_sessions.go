@@ -11,14 +11,21 @@ import (
 // maxReportedSessions limits the session hashes in one report, however many workers are draining.
 const maxReportedSessions = 32 << 10
 
+// maxDrainsWithClients limits the drains for which a report names clients.
+const maxDrainsWithClients = 100
+
 // drainingReport describes this replica's remaining traffic and sessions for its report.
 func (s *Server) drainingReport() (list []raftnode.Draining) {
 	all := s.proxy.Draining()
+	clients := s.proxy.DrainClients(all[:min(len(all), maxDrainsWithClients)])
 	for _, d := range all {
 		seen, complete := s.proxy.SeenSessions(d.Route, d.Path)
 		seen = seen.Limit(maxReportedSessions / len(all))
 		list = append(list, raftnode.Draining{Route: d.Route, Context: d.Path, Requests: d.Requests, Idle: d.Idle.Milliseconds(),
 			Sessions: &raftnode.SeenSessions{Sample: seen, Complete: complete}})
+	}
+	for i := range clients {
+		list[i].Clients = &clients[i]
 	}
 	return list
 }

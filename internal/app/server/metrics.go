@@ -93,6 +93,7 @@ var problemsDesc = prometheus.NewDesc("quorate_problems", "Problems reported by 
 func (problemGauges) Describe(ch chan<- *prometheus.Desc) {
 	ch <- problemsDesc
 	ch <- outageDesc
+	ch <- rolloutDesc
 }
 
 func (g problemGauges) Collect(ch chan<- prometheus.Metric) {
@@ -102,6 +103,7 @@ func (g problemGauges) Collect(ch chan<- prometheus.Metric) {
 	}
 	status := g.s.currentStatus()
 	collectOutages(ch, status.Workers.Outages)
+	collectRollouts(ch, status.Rollouts)
 	for _, p := range status.Problems {
 		count[p.Code]++
 	}

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/admin"
@@ -101,6 +102,12 @@ func logEvent(log *slog.Logger, a raftnode.Applied, c *fsm.Command, v fsm.Event)
 		return
 	case "RECOVER", "FORGET-APP":
 		message, args = "outage ended", []any{"context", string(v.Context), "alias", v.Alias, "worker", string(v.Route), "by", c.By, "what", v.Detail, "index", a.Index}
+	case "ROLLOUT":
+		message, args = "rollout changed", []any{"context", string(v.Context), "alias", v.Alias, "what", v.Detail, "by", c.By, "index", a.Index}
+		if strings.HasPrefix(v.Detail, fsm.RolledBack) {
+			log.Warn("rollout rolled back", args...)
+			return
+		}
 	case "MISSING":
 		log.Warn("over a limit", "worker", string(v.Route), "what", v.Detail, "index", a.Index)
 		return

@@ -32,6 +32,7 @@ func (s *Server) peerReport() raftnode.Report {
 		Saturated:     s.saturatedPools(),
 		LocalFailures: s.localFailures(),
 		Unhealthy:     unhealthyContexts(s.proxy),
+		Rollouts:      s.proxy.Table().RolloutOutcomes(),
 		Moved:         s.lastTransfer.Load(),
 	}
 	for _, w := range unreachable {

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -36,14 +37,17 @@ func (s *Server) openReplica() error {
 		Hints:             s.gossipHints,
 		Report:            s.peerReport,
 		WorkerReport:      s.workerReport,
-		Traffic:           func() any { return s.proxy.Hour() },
-		TicketKeys:        s.certificates.tickets,
-		Floating:          s.receiveFloatingStatus,
-		OnApply:           s.onApply,
-		OnReset:           s.onReset,
-		OnDivergence:      s.onDivergence,
-		CheckLog:          s.options.CheckLog,
-		Log:               s.log,
+		Unready: func(ctx context.Context, q raftnode.ReadinessQuery) string {
+			return s.proxy.Unready(ctx, q.Route, q.Context, q.IfReleased)
+		},
+		Traffic:      func() any { return s.proxy.Hour() },
+		TicketKeys:   s.certificates.tickets,
+		Floating:     s.receiveFloatingStatus,
+		OnApply:      s.onApply,
+		OnReset:      s.onReset,
+		OnDivergence: s.onDivergence,
+		CheckLog:     s.options.CheckLog,
+		Log:          s.log,
 	}
 	var keys [][]byte
 	host := ""

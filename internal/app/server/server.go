@@ -26,6 +26,7 @@ import (
 	"github.com/quorate/quorate/internal/app/eventlog"
 	"github.com/quorate/quorate/internal/app/hostenv"
 	"github.com/quorate/quorate/internal/app/logging"
+	"github.com/quorate/quorate/internal/app/rollout"
 	"github.com/quorate/quorate/internal/app/wiring"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/mcmp"
@@ -82,6 +83,7 @@ type Server struct {
 
 	floating     floatingIPs
 	acme         automaticTLS
+	rollouts     *rollout.Controller
 	certificates *certificates
 	reloader     *reloader
 	supervisor   *hostenv.Supervisor // nil without a service manager
@@ -109,6 +111,7 @@ func New(o Options) *Server {
 	s := &Server{options: o, cfg: o.Config, log: o.Logs.Logger, applyLog: o.Logs.Sheet(), start: time.Now(), registry: prometheus.NewRegistry(),
 		eventLog:     eventlog.New(o.Config.Replica.DataDir, o.Config.Replica.Name, o.Logs.Logger),
 		certificates: newCertificates(o.Logs.Logger), diverged: make(chan raftnode.Divergence, 1)}
+	s.rollouts = s.newRolloutController()
 	s.latestCfg.Store(o.Config)
 	s.configFile.current.Store(o.Config)
 	s.catchUp.done = make(chan struct{})
@@ -150,6 +153,7 @@ func (s *Server) Run(ctx context.Context) error {
 	running.run("mcmp", s.mcmp.Run)
 	running.run("floating IPs", s.floating.Run)
 	running.run("ACME", s.acme.manager.Run)
+	running.run("rollouts", s.rollouts.Run)
 	running.run("admin", s.admin.Run)
 	if s.metricsListener != nil {
 		running.run("metrics", s.metricsListener.Run)

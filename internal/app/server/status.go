@@ -98,6 +98,10 @@ func (s *Server) currentStatus() admin.Status {
 	if k.ClusterID != "" {
 		out.Problems = append(newAvailability(table, standings, unhealthy).problems(&out.Workers), out.Problems...)
 	}
+	for _, r := range state.Rollouts() {
+		out.Rollouts = append(out.Rollouts, s.describeRollout(state, r))
+	}
+	out.Problems = append(out.Problems, rolloutProblems(state)...)
 	s.floating.addTo(&out, state)
 	s.addCertificates(&out, state, members)
 	out.Cluster.FailureTolerance = max(0, k.Tolerance-countUnwritableVoters(&out))

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -66,7 +67,7 @@ func (w workerView) listFor(a raftnode.Applied, members []raftnode.Member, now t
 	out := admin.Workers{Index: a.Index, Workers: []admin.Worker{}, Away: awayIntents(a.State), Refused: refusedWorkers(a.State, members, now), Applications: stateview.ApplicationsOf(a.State),
 		AnyHost: a.State.Settings().UseAlias == "false"}
 	out.AwayWeights = stateview.AwayWeightsOf(a.State)
-	out.Outages = stateview.OutagesOf(a.State)
+	out.Outages, out.Rollouts = stateview.OutagesOf(a.State), stateview.RolloutsOf(a.State)
 	var last contextCache
 	if p := w.contexts.Load(); p != nil {
 		last = *p
@@ -96,19 +97,45 @@ func (w workerView) listFor(a raftnode.Applied, members []raftnode.Member, now t
 	return out
 }
 
+// availability returns the current availability, given the reports of the members.
+func (w workerView) availability(members []raftnode.Member) availability {
+	table := w.proxy.Table()
+	return newAvailability(table, w.clusterStatuses(table.Nodes(), members), mergeHealth(members, time.Now()))
+}
+
 // unservedWithout implements the preview of a drain; see availability.unservedWithout.
-func (w workerView) unservedWithout(worker, path, alias string) []string {
-	table, members := w.proxy.Table(), w.replica.Members()
-	a := newAvailability(table, w.clusterStatuses(table.Nodes(), members), mergeHealth(members, time.Now()))
-	return a.unservedWithout(fsm.JVMRoute(worker), fsm.Path(path), alias)
+func (w workerView) unservedWithout(worker, path, alias string, others ...string) []string {
+	return w.availability(w.replica.Members()).unservedWithout(fsm.JVMRoute(worker), fsm.Path(path), alias, others...)
+}
+
+// failedFor returns the workers that a rollout, or a drain that keeps some workers, must not count on.
+func (w workerView) failedFor(c *fsm.Command) []fsm.JVMRoute {
+	a := w.availability(w.replica.Members())
+	if c.Rollout != nil {
+		return a.failed(func(p fsm.Path) bool { return p == c.Rollout.Path }, false)
+	}
+	n := a.table.State().Node(c.Route)
+	return a.failed(func(p fsm.Path) bool { return p == c.Context || c.Context == "" && n != nil && n.Context("", p) != nil }, true)
+}
+
+// readiness implements GET /api/v1/workers/{route}/ready.
+func (w workerView) readiness(ctx context.Context, r fsm.JVMRoute, p fsm.Path, ifReleased bool) admin.Readiness {
+	waiting, silent := w.replica.AskReady(ctx, raftnode.ReadinessQuery{Route: r, Context: p, IfReleased: ifReleased})
+	return admin.Readiness{Route: string(r), Context: string(p), Ready: len(waiting) == 0, Waiting: waiting, Silent: append([]string{}, silent...)}
 }
 
 // awayIntents lists the drains and holds of workers that are not currently registered.
-func awayIntents(s *fsm.State) []admin.Away {
-	return slices.DeleteFunc(workerIntents(s), func(i admin.Intent) bool {
+func awayIntents(s *fsm.State) (list []admin.Away) {
+	for _, i := range workerIntents(s) {
 		n := s.Node(fsm.JVMRoute(i.Route))
-		return n != nil && n.Removed == 0
-	})
+		if i.Domain, _ = s.Remembered(fsm.JVMRoute(i.Route)); n == nil || n.Removed != 0 {
+			if n != nil {
+				i.Domain = n.Config.Domain
+			}
+			list = append(list, i)
+		}
+	}
+	return list
 }
 
 // workerIntents lists the drains and holds of individual workers and their contexts.

@@ -39,7 +39,7 @@ func ShortagesOf(s *fsm.State, isAvailable func(n *fsm.Node, vhost int, c *fsm.C
 			for k := range v.Contexts {
 				c := &v.Contexts[k]
 				for i := range s.MatchingApplications(c.Path, v.Aliases, n.Config.Balancer) {
-					if available[i] < items[i].MinWorkers && counted[i] != n && n.Effective(c) == fsm.EffEnabled && isAvailable(n, v.ID, c) {
+					if available[i] < items[i].MinWorkers && counted[i] != n && n.Effective(c) == fsm.EffEnabled && !s.Withholds(n, v.Aliases, c.Path) && isAvailable(n, v.ID, c) {
 						counted[i] = n
 						available[i]++
 					}

@@ -1,4 +1,4 @@
-// Package stateview describes the workers, outages, certificates and floating IP addresses of a state
+// Package stateview describes the workers, outages, rollouts, certificates and floating IP addresses of a state
 // in the types of the admin API. The state can be the current one, or one from the history.
 package stateview
 
@@ -17,7 +17,7 @@ import (
 func WorkersOf(table *route.Table, index uint64, at time.Time) admin.Workers {
 	s := table.State()
 	out := admin.Workers{Index: index, Workers: []admin.Worker{}, Applications: ApplicationsOf(s), AwayWeights: AwayWeightsOf(s)}
-	out.Outages = OutagesOf(s)
+	out.Outages, out.Rollouts = OutagesOf(s), RolloutsOf(s)
 	out.Shortages = ShortagesOf(s, func(n *fsm.Node, _ int, _ *fsm.Context) bool { return table.Standing(n.Route, at.UnixMilli()).Usable })
 	for _, n := range LiveNodes(s) {
 		w := WorkerOf(table, n, at)

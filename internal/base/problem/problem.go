@@ -39,6 +39,7 @@ const (
 	AllChecksFailing   = "all_health_checks_failing"
 	HealthCheckFailing = "health_check_failing"
 	WorkerOutlier      = "worker_outlier"
+	RolledBack         = "rollout_rolled_back"
 	OtherCluster       = "other_cluster"
 	Removed            = "removed"
 	ChangesUndone      = "changes_undone"
@@ -173,6 +174,10 @@ var kinds = []Kind{
 		"An application's error rate on one worker is much higher than on its other workers.",
 		"Read the application's log on that worker.",
 		"An ejected worker returns automatically. Ejection requires `outlier_detection` in `shared.applications` and affects only new sessions. To move existing sessions too, run `quorate hold NAME --context PATH`.", "health-checks.md#outlier-detection"},
+	{RolledBack, Warning, false,
+		"quorate has rolled back a rollout, because the new version failed too many requests or lost its workers. New sessions go to the old version.",
+		"Run `quorate rollout status` for the figures, and read the application's log on the new version's workers.",
+		"Then start another rollout with a corrected version, or run `quorate rollout finish PATH`.", "deploying.md#roll-back"},
 	{FloatingIPConflict, Error, false,
 		"A host other than the holder uses a floating IP address. Replicas do not take an address that is in use.",
 		"Remove the address from the other host, and stop any keepalived that manages it.",

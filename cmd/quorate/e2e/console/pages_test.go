@@ -23,6 +23,7 @@ func consolePages(before uint64) [][2]string {
 		{"groups", "/workers?by=context"},
 		{"worker", "/workers/app-1"},
 		{"applications", "/applications"},
+		{"rollouts", "/rollouts"},
 		{"certificates", "/certificates"},
 		{"floating-ips", "/floating-ips"},
 		{"why", "/why?url=/news"},

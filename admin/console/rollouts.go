@@ -1,0 +1,36 @@
+package console
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/quorate/quorate/admin"
+)
+
+// loadRollouts returns the rollouts, now or at the time being viewed.
+func (c *Console) loadRollouts(q *request) (any, error) {
+	if q.At == "" {
+		return admin.Rollouts{Rollouts: c.Status().Rollouts}, nil
+	}
+	s, err := c.StatusAt(q.At)
+	return admin.Rollouts{Rollouts: s.Rollouts}, err
+}
+
+// RolloutAction returns the action on a rollout, such as "pause", or "" if the dialog has another purpose.
+func (a *actionDialog) RolloutAction() string {
+	if action, ok := strings.CutPrefix(a.Do, "rollout-"); ok {
+		return action
+	}
+	return ""
+}
+
+// setRolloutStage determines the stage of an action on a rollout.
+func (a *actionDialog) setRolloutStage(s admin.Status) {
+	if i := slices.IndexFunc(s.Rollouts, func(r admin.Rollout) bool { return r.Context == a.Context }); i >= 0 {
+		a.Rollout = &s.Rollouts[i]
+	}
+	a.Stage, a.Leaderless = "ask", s.Cluster.Leader == ""
+	if a.Done || a.Rollout == nil && a.Do != "rollout-start" {
+		a.Stage = "done"
+	}
+}

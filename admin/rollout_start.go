@@ -1,0 +1,138 @@
+package admin
+
+import (
+	"fmt"
+	"math"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+// RolloutRequest is the body of POST /api/v1/rollouts/start.
+type RolloutRequest struct {
+	Context   string   `json:"context"`
+	Alias     string   `json:"alias"`
+	Balancer  string   `json:"balancer"` // required if several balancers have the application
+	To        string   `json:"to"`       // the domain of the new version
+	ToWorkers []string `json:"to_workers"`
+	Manual    bool     `json:"manual"`
+	Reason    string   `json:"reason"`
+	RolloutPlan
+}
+
+func (s *Server) handleStartRollout(w http.ResponseWriter, r *http.Request) {
+	var q RolloutRequest
+	if !decodeBody(w, r, &q) || !checkReason(w, q.Reason) {
+		return
+	}
+	ctx, st, ok := s.beginCommand(w, r, commandTimeout)
+	if !ok {
+		return
+	}
+	x, err := q.rollout(st)
+	if err != nil {
+		writeBadRequest(w, err)
+		return
+	}
+	s.proposeRollout(ctx, w, r, q.Reason, x.Command(fsm.RolloutStart, fsm.Figures{}), Rollout{})
+}
+
+func invalidField(field, format string, args ...any) error {
+	return InvalidRequestError{Field: field, Err: fmt.Errorf(format, args...)}
+}
+
+// rollout returns the requested rollout, with the defaults of its application.
+func (q *RolloutRequest) rollout(st *fsm.State) (*fsm.Rollout, error) {
+	r := &fsm.Rollout{Path: contextPath(q.Context), Alias: fsm.Lower(q.Alias), Domain: q.To, Manual: q.Manual}
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(q.ToWorkers))) {
+		if name == "" || len(name) > fsm.MaxRoute || strings.ContainsFunc(name, unicode.IsSpace) {
+			return nil, invalidField("to_workers", "to_workers has %q, which is not a worker name", name)
+		}
+		r.NewWorkers = append(r.NewWorkers, fsm.JVMRoute(name))
+	}
+	if (q.To == "") == (r.NewWorkers == nil) {
+		return nil, invalidField("to", "specify either the domain of the new version (to) or its workers (to_workers)")
+	}
+	var balancers, paths []string
+	var app *fsm.Application
+	for _, n := range st.Nodes() {
+		if n.Removed != 0 {
+			continue
+		}
+		paths = append(paths, contextPaths(n)...)
+		for _, v := range n.VHosts {
+			if r.Balancer = n.Config.Balancer; (q.Balancer == "" || strings.EqualFold(q.Balancer, r.Balancer)) && r.Covers(r.Balancer, v.Aliases) &&
+				slices.ContainsFunc(v.Contexts, func(c fsm.Context) bool { return c.Path == r.Path }) {
+				balancers, app = append(balancers, r.Balancer), st.Application(r.Path, v.Aliases, r.Balancer)
+			}
+		}
+	}
+	switch balancers = slices.Compact(slices.Sorted(slices.Values(balancers))); {
+	case len(balancers) > 1:
+		return nil, invalidField("balancer", "%s is in several balancers, so specify one; %s", r.Path, ThereAre("", balancers))
+	case len(balancers) == 0 && slices.Contains(paths, string(r.Path)):
+		return nil, invalidField("alias", "no worker has %s with the alias %q in the balancer %q", r.Path, q.Alias, q.Balancer)
+	case len(balancers) == 0:
+		return nil, invalidField("context", "no worker has %q; %s", q.Context, ThereAre("no application is deployed", slices.Compact(slices.Sorted(slices.Values(paths)))))
+	}
+	if r.Balancer, r.Plan = balancers[0], app.Rollout; len(r.Plan.Steps) == 0 {
+		r.Plan = fsm.DefaultRolloutPlan()
+	}
+	return r, q.override(&r.Plan)
+}
+
+// override replaces the settings of plan that p specifies.
+func (p *RolloutPlan) override(plan *fsm.RolloutPlan) error {
+	switch {
+	case p.Steps != nil && fsm.CheckRolloutSteps(p.Steps) != "":
+		return invalidField("steps", "steps is %v: %s", p.Steps, fsm.CheckRolloutSteps(p.Steps))
+	case p.Interval != nil && (*p.Interval < 0 || *p.Interval > maxWait):
+		return invalidField("interval", "interval is %v: must be 0 to %d seconds", *p.Interval, maxWait)
+	case p.MinRequests != nil && (*p.MinRequests < 0 || *p.MinRequests > math.MaxInt32-1):
+		return invalidField("min_requests", "min_requests is %d: must be 0 to %d", *p.MinRequests, math.MaxInt32-1)
+	case p.MaxErrorIncrease != nil && (*p.MaxErrorIncrease < 0 || *p.MaxErrorIncrease > 1):
+		return invalidField("max_error_increase", "max_error_increase is %v: must be a fraction from 0 to 1, such as 0.02", *p.MaxErrorIncrease)
+	case p.OnFailure != nil && *p.OnFailure != "drain" && *p.OnFailure != "hold":
+		return invalidField("on_failure", "on_failure is %q: must be drain or hold", *p.OnFailure)
+	case p.PreviewCookie != nil && *p.PreviewCookie != "" && fsm.CheckPreviewCookie(*p.PreviewCookie) != "":
+		return invalidField("preview_cookie", "preview_cookie is %q: %s", *p.PreviewCookie, fsm.CheckPreviewCookie(*p.PreviewCookie))
+	case len(p.PreviewClients) > fsm.MaxPreviewClients:
+		return invalidField("preview_clients", "preview_clients has %d networks; the limit is %d", len(p.PreviewClients), fsm.MaxPreviewClients)
+	}
+	if p.PreviewClients != nil {
+		plan.PreviewClients = nil
+	}
+	for _, text := range p.PreviewClients {
+		network, err := netip.ParsePrefix(text)
+		if address, notAddress := netip.ParseAddr(text); notAddress == nil {
+			network, err = address.Unmap().Prefix(address.Unmap().BitLen())
+		}
+		if err != nil || network.Addr().Is4In6() {
+			return invalidField("preview_clients", "preview_clients has %q: must be an address or a network, such as 10.0.0.0/8", text)
+		}
+		plan.PreviewClients = append(plan.PreviewClients, network.Masked().String())
+	}
+	if p.Steps != nil {
+		plan.Steps = p.Steps
+	}
+	if p.Interval != nil {
+		plan.Interval = secondsToDuration(*p.Interval).Milliseconds()
+	}
+	if p.MinRequests != nil {
+		plan.MinRequests = *p.MinRequests
+	}
+	if p.MaxErrorIncrease != nil {
+		plan.MaxErrorIncrease = int(math.Round(*p.MaxErrorIncrease * 1e6))
+	}
+	if p.OnFailure != nil {
+		plan.HoldOnFailure = *p.OnFailure == "hold"
+	}
+	if p.PreviewCookie != nil {
+		plan.PreviewCookie = *p.PreviewCookie
+	}
+	return nil
+}

@@ -1,0 +1,56 @@
+//go:build check
+
+package console
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/mcmp/client"
+)
+
+// Takes a rollout through all of its states with the buttons.
+func TestCheckConsoleRollout(t *testing.T) {
+	t.Parallel()
+	c := e2ekit.StartCluster(t)
+	c.StartWorker("app-1", "/shop")
+	traffic, mcmp := c.Addresses()
+	e2ekit.StartClients(t, localcluster.UsersConfig{Targets: traffic, Rate: 50, Path: "/shop/"})
+	b := startBrowser(t)
+	b.open(c.Replicas[c.FollowerIndex()].Admin, "/rollouts")
+	b.click("Start a rollout…")
+	b.fill("Context path", "/shop")
+	b.fill("Domain of the new version", "green")
+	b.fill("Steps in percent (100 is blue/green)", "20, 100")
+	b.waitText("quorate rollout start /shop --to green")
+	b.audit("rollout-start")
+	b.click("Start a rollout")
+	b.waitText("The rollout is running at 0%")
+	b.click("Close")
+	b.waitText("no worker of green is available")
+	e2ekit.NewWorker(t, localcluster.WorkerConfig{Name: "app-2", Contexts: []string{"/shop"}, Balancers: mcmp,
+		Registration: func(conf *client.Config) { conf.Node.Domain = "green" }}).Register()
+	b.waitText("20% of new sessions", "requests failed")
+	b.audit("rollout-running")
+	for _, step := range [][3]string{
+		{"Pause…", "Pause the rollout", "paused at 20%"},
+		{"Resume…", "Resume the rollout", "running at 20%"},
+		{"Promote…", "Promote the rollout", "running at 100%"},
+		{"Roll back…", "Roll back the rollout", "rolled back from green"},
+	} {
+		b.click(step[0])
+		b.click(step[1])
+		b.waitText(step[2])
+		c.Must(expectOutput(c, 0, step[2], "rollout", "status"))
+		b.click("Close")
+	}
+	b.waitText("rolled back by")
+	b.audit("rollout-rolled-back")
+	b.click("Finish…")
+	b.click("Finish the rollout")
+	b.waitText("The rollout was finished")
+	b.click("Close")
+	b.waitText("There are no rollouts")
+	b.checkNoErrors("a rollout")
+}

@@ -1,0 +1,176 @@
+package e2e
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/mcmp/client"
+)
+
+// wantOutput runs a command, and checks its exit code and that its output contains each text.
+func wantOutput(c *e2ekit.Cluster, command string, code int, texts ...string) {
+	c.T.Helper()
+	got, stdout, stderr := c.RunCLI(0, strings.Fields(command)...)
+	for _, text := range append(texts, "") {
+		if got != code || !strings.Contains(stdout+stderr, text) {
+			c.T.Fatalf("%s: exit code %d, want %d and %q:\n%s%s", command, got, code, text, stdout, stderr)
+		}
+	}
+}
+
+// startInDomain starts a worker of /shop whose domain is its name without the last character. It responds
+// with 500 while the returned flag is set.
+func startInDomain(c *e2ekit.Cluster, name string) (*localcluster.Worker, *atomic.Bool) {
+	_, mcmp := c.Addresses()
+	broken := new(atomic.Bool)
+	w := e2ekit.NewWorker(c.T, localcluster.WorkerConfig{Name: name, Contexts: []string{"/shop"}, Balancers: mcmp,
+		Registration: func(conf *client.Config) { conf.Node.Domain = name[:len(name)-1] },
+		Intercept: func(w http.ResponseWriter, _ *http.Request) bool {
+			if !broken.Load() {
+				return false
+			}
+			w.WriteHeader(http.StatusInternalServerError)
+			return true
+		}})
+	w.Register()
+	e2ekit.WaitFor(c.T, e2ekit.Timeout, name+" to register", func() error {
+		for i := range c.Replicas {
+			if got := c.WorkerAt(i, name); got == nil || got.Port != w.Address.Port || len(got.Contexts) == 0 || got.Status == "new" {
+				return fmt.Errorf("%+v", got)
+			}
+		}
+		return nil
+	})
+	return w, broken
+}
+
+func TestRollStopsAtAFailureAndResumes(t *testing.T) {
+	t.Parallel()
+	c := e2ekit.StartCluster(t)
+	workers := map[string]*localcluster.Worker{}
+	for _, name := range []string{"app1", "app2", "app3", "app4"} {
+		workers[name], _ = startInDomain(c, name)
+	}
+	traffic, _ := c.Addresses()
+	users := e2ekit.StartClients(t, localcluster.UsersConfig{Targets: traffic, Rate: 50, Path: "/shop/"})
+	// meanwhile is the worker on which the deployment fails, or a command that another operator runs during it.
+	roll := func(flags, meanwhile string, wantCode int, wantOrder, wantText string) {
+		t.Helper()
+		var order []string
+		var code int
+		var out, errs string
+		c.Must(localcluster.Deploy(func(command []string) {
+			code, out, errs = c.RunCLI(1, append(strings.Fields("workers roll --context /shop --idle 500ms --settle 0s "+flags+" --"), command...)...)
+		}, func(name string) error {
+			if order = append(order, name); strings.Contains(meanwhile, " ") {
+				wantOutput(c, meanwhile, 0)
+			}
+			c.Must(workers[name].Leave(t.Context()))
+			if workers[name].Kill(); name == meanwhile {
+				return errors.New("no such version")
+			}
+			workers[name], _ = startInDomain(c, name)
+			return nil
+		}))
+		if got := strings.Join(order, " "); code != wantCode || got != wantOrder || !strings.Contains(out+errs, wantText) {
+			t.Fatalf("roll %s: exit code %d after %q, want %d after %q and %q:\n%s%s", flags, code, got, wantCode, wantOrder, wantText, out, errs)
+		}
+	}
+	roll("--dry-run", "", 0, "", "app1, app2, app3, app4")
+	roll("--keep 4 --dry-run", "", 1, "", "must keep 4")
+	roll("--keep 4", "", 1, "", "must keep 4")
+	roll("", "app2", 1, "app1 app2", "Still drained: app2")
+	roll("", "", 1, "", "--resume")
+	workers["app2"], _ = startInDomain(c, "app2")
+	roll("--resume", "", 0, "app2 app3 app4", "to 3 workers")
+	roll("--parallel 9 --keep 3 --workers app1,app2", "", 0, "app1 app2", "[1/2] app1: draining")
+	roll("--workers app3,app4", "hold app4", 1, "app3", "app4: another command has changed")
+	wantOutput(c, "release app4", 0)
+	roll("--workers app3", "workers roll --context /shop --idle 500ms --settle 0s --resume -- true", 1, "app3", "app3: another command has changed")
+	if seen := users.End(); seen.Failures > 0 {
+		t.Error(seen)
+	}
+	if holds := c.Status(0).Workers.Holds; len(holds) > 0 {
+		t.Errorf("still out of service: %+v", holds)
+	}
+}
+
+func TestDrainAndReleaseInScripts(t *testing.T) {
+	t.Parallel()
+	c := e2ekit.NewCluster(t, localcluster.Config{Set: []string{"shared.applications[0].context=/shop",
+		"shared.applications[0].health_check.path=/shop/", "shared.applications[0].health_check.interval=1h"}})
+	c.StartAll()
+	_, broken := startInDomain(c, "blue1")
+	startInDomain(c, "blue2")
+	wantOutput(c, "release --domain blue --wait", 0, "blue1 released", "blue2 released")
+
+	wantOutput(c, "drain --domain blue --keep 1 --no-wait", 1, "must keep 1")
+	wantOutput(c, "hold blue1 --keep 1 --dry-run", 0, "Dry run")
+	wantOutput(c, "drain --domain green", 1, `"green"`)
+	if holds := c.Status(0).Workers.Holds; len(holds) > 0 {
+		t.Fatalf("out of service: %+v", holds)
+	}
+
+	for range 5 {
+		var codes [2]int
+		var both sync.WaitGroup
+		for i := range codes {
+			both.Go(func() { codes[i], _, _ = c.RunCLI(i+1, "drain", fmt.Sprint("blue", i+1), "--keep", "1", "--no-wait") })
+		}
+		if both.Wait(); codes[0]+codes[1] != 1 {
+			t.Fatalf("two concurrent drains exit with %v", codes)
+		}
+		wantOutput(c, "release --domain blue --wait", 0)
+	}
+
+	// The last periodic check has passed, but it tested the previous version.
+	wantOutput(c, "drain blue1 --no-wait", 0)
+	if _, _, err := e2ekit.Get(c.Replicas[2].Traffic, "/shop/", "F00D.blue1"); err != nil {
+		t.Fatal(err)
+	}
+	wantOutput(c, "drain blue1 --idle 1m --timeout 3s", 1, "127.0.0.1")
+	broken.Store(true)
+	wantOutput(c, "release blue1 --wait --timeout 1s", 1, "fails its health check")
+	wantOutput(c, "release nobody --wait --timeout 1s", 1, "not registered")
+}
+
+func TestRolloutCompletesOrIsRolledBack(t *testing.T) {
+	t.Parallel()
+	c := e2ekit.StartCluster(t)
+	startInDomain(c, "blue1")
+	traffic, _ := c.Addresses()
+	users := e2ekit.StartClients(t, localcluster.UsersConfig{Targets: traffic, Rate: 100, Path: "/shop/", Session: true, Stay: 500 * time.Millisecond})
+	wantOutput(c, "rollout start /shop --to green --steps 5,50", 2, "must be ascending percentages that end with 100")
+	wantOutput(c, "rollout start /shoq --to green", 2, "/shop")
+	wantOutput(c, "rollout start /shop --to green --steps 50,100 --interval 1s --min-requests 30 --no-wait", 0, "running at 0% to green")
+	_, broken := startInDomain(c, "green1")
+	wantOutput(c, "rollout status /shop --wait", 0, "complete at 100% to green")
+	wantOutput(c, "why /shop/", 0, "green1", "new version")
+	wantOutput(c, "rollout rollback /shop --reason slow", 0, "rolled back from green", "slow")
+	wantOutput(c, "why /shop/", 0, "blue1")
+	wantOutput(c, "rollout promote /shop", 1, "rolled back")
+	wantOutput(c, "rollout finish /shop", 0, "green1")
+	if seen := users.End(); seen.Failures > 0 || seen.Switched > 0 || seen.Workers["green1"] < 60 {
+		t.Errorf("%s; %d sessions changed their version", seen, seen.Switched)
+	}
+
+	broken.Store(true)
+	e2ekit.StartClients(t, localcluster.UsersConfig{Targets: traffic, Rate: 100, Path: "/shop/"})
+	wantOutput(c, "rollout start /shop --to green --steps 50,100 --min-requests 30", 1, "Rolled back by quorate")
+	wantOutput(c, "events", 0, "rolled back")
+	problems := c.Status(0).Problems
+	if len(problems) == 0 || !strings.Contains(fmt.Sprint(problems), "rollout_rolled_back") {
+		t.Errorf("problems: %+v", problems)
+	}
+	if got := c.Metric(0, "quorate_rollout_percent", `context="/shop"`); got != 0 {
+		t.Errorf("quorate_rollout_percent is %v", got)
+	}
+}

@@ -1,0 +1,94 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// selectWorkers returns the workers that the arguments or --domain select, or "" for all workers. With
+// orAway, a domain includes the held workers that have recently unregistered.
+func (i *holdTarget) selectWorkers(ctx context.Context, g *globals, args []string, orAway bool) ([]string, error) {
+	if i.domain == "" && len(args) == 0 {
+		return []string{""}, nil
+	} else if i.domain == "" {
+		return args, nil
+	}
+	var list admin.Workers
+	if _, err := g.client.getJSON(ctx, "/api/v1/workers", &list); err != nil {
+		return nil, err
+	}
+	var names, domains []string
+	for _, w := range list.Workers {
+		if i.Path == "" || hasContext(w, i.Path) || orAway && w.Domain == i.domain {
+			if domains = append(domains, w.Domain); w.Domain == i.domain {
+				names = append(names, w.Route)
+			}
+		}
+	}
+	for _, a := range list.Away {
+		if orAway && a.Domain == i.domain {
+			names = append(names, a.Route)
+		}
+	}
+	if names == nil {
+		domains = textfmt.NonEmpty(slices.Compact(slices.Sorted(slices.Values(domains)))...)
+		return nil, fmt.Errorf("--domain: no worker of %s is in the domain %q; %s", cmp.Or(i.Path, "the cluster"), i.domain, admin.ThereAre("none has a domain", domains))
+	}
+	slices.SortFunc(names, textfmt.Natural)
+	return slices.Compact(names), nil
+}
+
+func hasContext(w admin.Worker, path string) bool {
+	return slices.ContainsFunc(w.Contexts, func(c admin.Context) bool { return c.Path == path })
+}
+
+// withdrawEach sets i.worker to each selected worker in turn and calls do, which sends the operation op,
+// "drain" or "hold". It stops at the first error. For a dry run, it prints the effect instead.
+func (i *holdTarget) withdrawEach(ctx context.Context, g *globals, op string, args []string, do func() error) error {
+	workers, err := i.selectWorkers(ctx, g, args, false)
+	if err != nil {
+		return err
+	}
+	if len(workers) > 1 && (i.Keep > 0 || i.dryRun) {
+		i.Without = workers
+	}
+	// Check all workers first, so that --keep refuses all of them or none.
+	if i.dryRun || i.Without != nil {
+		for _, i.worker = range workers {
+			if err := i.preview(ctx, g, op); err != nil {
+				return err
+			}
+		}
+	}
+	for _, i.worker = range workers {
+		if !i.dryRun && err == nil {
+			err = do()
+		}
+	}
+	return err
+}
+
+// preview sends a dry run of op and, for --dry-run, prints the effect.
+func (i *holdTarget) preview(ctx context.Context, g *globals, op string) error {
+	var effect admin.Drain
+	raw, err := g.client.sendJSON(ctx, "POST", i.apiPath(op, url.Values{"dry_run": {"true"}}), i, &effect)
+	if err != nil {
+		return fmt.Errorf("%s %s: %w", op, i, err)
+	}
+	if !i.dryRun {
+		return nil
+	}
+	result := "Every affected application would remain available."
+	if i.worker == "" {
+		result = "New sessions would fail."
+	} else if len(effect.Unserved) > 0 {
+		result = "New sessions would fail for " + textfmt.Some(effect.Unserved, 10) + "."
+	}
+	return g.printResult(raw, "Dry run of the %s of %s. %s", op, i, result)
+}

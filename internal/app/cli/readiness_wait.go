@@ -1,0 +1,80 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// A readinessWait waits until workers can accept new sessions on every replica.
+type readinessWait struct {
+	g          *globals
+	path       string        // "" means all of a worker's applications
+	ifReleased bool          // a worker's drains do not count
+	settle     time.Duration // how long a worker must stay ready
+	timeout    time.Duration
+}
+
+// run calls ready for each worker as soon as it is ready, with the API response.
+func (r *readinessWait) run(ctx context.Context, workers []string, ready func(worker string, raw []byte) error) error {
+	p := textfmt.NewProgress(r.g.stderr)
+	defer p.End()
+	query := url.Values{"context": {r.path}, "if_released": {strconv.FormatBool(r.ifReleased)}}
+	readySince := map[string]time.Time{}
+	for began := time.Now(); ; {
+		var left, reasons []string
+		settling := false
+		for _, name := range workers {
+			var now admin.Readiness
+			raw, err := r.g.client.getJSON(ctx, admin.URLFor(workerPattern+"/ready", name, query), &now)
+			why := now.Why()
+			switch {
+			case err != nil && (ctx.Err() != nil || !isTransient(err)):
+				return fmt.Errorf("wait for %s: %w", name, err)
+			case err != nil:
+				why = err.Error()
+				fallthrough
+			case !now.Ready:
+				delete(readySince, name)
+			default:
+				if readySince[name] = cmp.Or(readySince[name], time.Now()); time.Since(readySince[name]) < r.settle {
+					why, settling = "ready, and must stay so for "+textfmt.Duration(r.settle), true
+					break
+				}
+				p.End()
+				if len(now.Silent) > 0 {
+					r.g.printWarning("no response from " + strings.Join(now.Silent, ", ") + ", which may not be able to use " + name)
+				}
+				if err := ready(name, raw); err != nil {
+					return err
+				}
+				continue
+			}
+			left, reasons = append(left, name), append(reasons, name+": "+why)
+		}
+		if workers = left; left == nil {
+			return nil
+		}
+		if took := time.Since(began); took >= r.timeout && (!settling || took >= r.timeout+r.settle) {
+			return fmt.Errorf("not ready after %s: %s", textfmt.Duration(r.timeout), textfmt.Some(reasons, 3))
+		}
+		p.Say("waiting for %s", textfmt.Some(reasons, 3))
+		if err := syncutil.Sleep(ctx, 500*time.Millisecond); err != nil {
+			return err
+		}
+	}
+}
+
+// isTransient reports whether an API request may succeed later, such as after an election.
+func isTransient(err error) bool {
+	code := statusCodeOf(err)
+	return code == 0 || code >= 500
+}

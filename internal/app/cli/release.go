@@ -1,0 +1,146 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/spf13/cobra"
+)
+
+func releaseCommand(g *globals) *cobra.Command {
+	var i holdTarget
+	var wait bool
+	ready := readinessWait{g: g}
+	c := &cobra.Command{
+		Use:     "release [WORKER...]",
+		Short:   "Return a drained or held worker or application to service",
+		GroupID: groupChange,
+		Long: `Routing again follows the state that the worker reports, so a context that the
+worker has disabled stays disabled.
+
+With --wait, the command returns when the worker accepts new sessions on every
+replica and has passed its health checks. After --timeout it exits with 1.`,
+		Example: `  quorate release app-3 app-4
+  quorate release app-3 --context /shop --wait
+  quorate release --domain blue
+  quorate release --context /shop`,
+		Args:              i.validateArgs,
+		ValidArgsFunction: g.completeWorkerList,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			ctx := cmd.Context()
+			if wait && (len(args) == 0 && i.domain == "" || ready.timeout <= 0) || !wait && cmd.Flags().Changed("timeout") {
+				return usageError{errors.New("--wait requires a WORKER or --domain, and --timeout requires --wait and must be positive")}
+			}
+			workers, err := i.selectWorkers(ctx, g, args, true)
+			if err != nil {
+				return err
+			}
+			for _, i.worker = range workers {
+				if err := i.release(ctx, g, wait); wait && statusCodeOf(err) == http.StatusNotFound {
+					g.printWarning(err.Error() + "; waiting for it to register") // it may still be starting
+				} else if err != nil {
+					return err
+				}
+			}
+			if ready.path = i.Path; !wait {
+				return nil
+			}
+			began := time.Now()
+			return ready.run(ctx, workers, func(worker string, raw []byte) error {
+				i.worker = worker
+				return g.printResult(raw, "%s released, and accepts new sessions after %s.", &i, textfmt.Duration(time.Since(began)))
+			})
+		},
+	}
+	i.addFlags(g, c)
+	c.Flags().BoolVar(&wait, "wait", false, "wait until the worker accepts new sessions on every replica")
+	c.Flags().DurationVar(&ready.timeout, "timeout", 5*time.Minute, "maximum time to wait")
+	return c
+}
+
+// release releases the target and, unless quiet is set, prints its new status.
+func (i *holdTarget) release(ctx context.Context, g *globals, quiet bool) error {
+	all, known := i.activeHolds(ctx, g)
+	ended := slices.DeleteFunc(slices.Clone(all), func(x holdTarget) bool { return !i.releaseCovers(x) })
+	done, more := "released", i.describeOthers("Also released", ended)
+	if known && len(ended) == 0 {
+		done, more = "was not held or draining", i.describeOthers("Held or draining", all)
+	}
+	raw, _, err := i.send(ctx, g, "release")
+	if err != nil || quiet {
+		return err
+	}
+	why := "it is not currently registered"
+	workers := g.knownWorkers(ctx)
+	for _, w := range workers {
+		if w.Route == i.worker {
+			why = w.Why
+		}
+	}
+	if i.worker == "" {
+		usable := 0
+		for _, x := range applicationsOf(workers) {
+			if x.Path == i.Path {
+				usable += x.Usable
+			}
+		}
+		why = textfmt.Plural(usable, "worker accepts", "workers accept") + " new sessions"
+	}
+	return g.printResult(raw, "%s %s: %s.%s", i, done, why, more)
+}
+
+// activeHolds returns the drains and holds that apply to the target's worker or to all workers. The
+// second result is false if the replica could not be queried.
+func (i *holdTarget) activeHolds(ctx context.Context, g *globals) (all []holdTarget, known bool) {
+	var list admin.Workers
+	if _, err := g.client.getJSON(ctx, "/api/v1/workers", &list); err != nil {
+		return nil, false
+	}
+	for _, x := range append(list.Away, list.Applications...) {
+		if x.Route == "" || x.Route == i.worker {
+			all = append(all, holdTarget{worker: x.Route, Path: x.Context, Alias: x.Alias})
+		}
+	}
+	for _, w := range list.Workers {
+		if w.Route != i.worker {
+			continue
+		}
+		if w.Hold != nil {
+			all = append(all, holdTarget{worker: w.Route})
+		}
+		for _, c := range w.Contexts {
+			if c.Hold != nil && !c.Hold.AllWorkers {
+				all = append(all, holdTarget{worker: w.Route, Path: c.Path})
+			}
+		}
+	}
+	return all, true
+}
+
+// releaseCovers reports whether releasing i also ends the drain or hold x. Releasing a worker
+// covers all its contexts, and a release without an alias covers all aliases. The API does not
+// report the alias of a hold on a single worker, so such a hold matches any alias.
+func (i *holdTarget) releaseCovers(x holdTarget) bool {
+	return x.worker == i.worker && (x.Path == i.Path || i.worker != "" && i.Path == "") && (i.Alias == "" || x.worker != "" || strings.EqualFold(x.Alias, i.Alias))
+}
+
+// describeOthers returns a further line that starts with label and lists the targets other than i. It
+// returns "" if there are none.
+func (i *holdTarget) describeOthers(label string, list []holdTarget) string {
+	var names []string
+	for _, x := range list {
+		if x.String() != i.String() {
+			names = append(names, x.String())
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return "\n" + label + ": " + textfmt.Some(slices.Compact(names), 5) + "."
+}

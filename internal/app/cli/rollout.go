@@ -1,0 +1,135 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/spf13/cobra"
+)
+
+func rolloutCommand(g *globals) *cobra.Command {
+	c := &cobra.Command{
+		Use:     "rollout",
+		Short:   "Move new sessions to a new version, and roll back if it fails",
+		GroupID: groupChange,
+		Long: `A rollout sends a growing percentage of an application's new sessions to the
+workers of a new version. Existing sessions stay on their version. The cluster
+advances the rollout and rolls it back, so no command needs to keep running.`,
+		Example: `  quorate rollout start /shop --to green
+  quorate rollout status
+  quorate rollout rollback /shop
+  quorate rollout finish /shop`,
+		Args: unknownCommand,
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	c.AddCommand(rolloutStartCommand(g), rolloutStatusCommand(g),
+		rolloutActionCommand(g, "pause", "Stay at the current step; an automatic rollback remains possible"),
+		rolloutActionCommand(g, "resume", "Continue a paused rollout"),
+		rolloutActionCommand(g, "promote", "Begin the next step now"),
+		rolloutActionCommand(g, "rollback", "Send all new sessions to the old version again"),
+		rolloutActionCommand(g, "finish", "End a rollout, and leave the losing version drained"))
+	return c
+}
+
+func rolloutStartCommand(g *globals) *cobra.Command {
+	var q admin.RolloutRequest
+	var noWait bool
+	c := &cobra.Command{
+		Use:   "start PATH (--to DOMAIN | --to-workers NAMES)",
+		Short: "Start a canary or blue/green deployment",
+		Long: `Start the rollout before the new version's workers, so that they receive no
+sessions too early. The flags override "rollout" in shared.applications.
+
+The command waits, and exits with 0 when the rollout is complete, or with 1
+after a rollback. Ctrl-C only stops waiting.`,
+		Example: `  quorate rollout start /shop --to green --reason "shop 2.4"
+  quorate rollout start /shop --to green --steps 100
+  quorate rollout start /shop --to-workers app-3 --manual --preview-cookie qa=1`,
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: g.completeRolloutPaths,
+	}
+	f, plan := c.Flags(), fsm.DefaultRolloutPlan()
+	f.StringVar(&q.To, "to", "", "`DOMAIN` (load-balancing group) of the new version")
+	f.StringSliceVar(&q.ToWorkers, "to-workers", nil, "`NAMES` of the new version's workers, instead of a domain")
+	f.StringVar(&q.Alias, "alias", "", "limit the rollout to this virtual `HOST`")
+	f.StringVar(&q.Balancer, "balancer", "", "balancer `NAME`, if several have the application")
+	f.IntSliceVar(&q.Steps, "steps", nil, "`PERCENTAGES` of new sessions, ending with 100 (default 5,25,50,100)")
+	interval := f.Duration("interval", time.Duration(plan.Interval)*time.Millisecond, "minimum duration of a step")
+	minRequests := f.Int("min-requests", plan.MinRequests, "minimum number of requests to the new version in a step")
+	maxIncrease := f.Float64("max-error-increase", float64(plan.MaxErrorIncrease)/1e6, "`FRACTION` by which the error rate can exceed the old version's")
+	onFailure := f.String("on-failure", plan.OnFailure(), "`drain` the new version in a rollback, or hold it to move its sessions too")
+	f.StringSliceVar(&q.PreviewClients, "preview-clients", nil, "`NETWORKS` of testers, who start on the new version even at 0%")
+	cookie := f.String("preview-cookie", "", "cookie that marks a tester, as `NAME=VALUE`")
+	f.BoolVar(&q.Manual, "manual", false, "advance only with quorate rollout promote")
+	f.BoolVar(&noWait, "no-wait", false, "start the rollout and return immediately")
+	f.StringVar(&q.Reason, "reason", "", "`TEXT` to record in the history")
+	g.addClientFlags(c)
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		if (q.To == "") == (len(q.ToWorkers) == 0) {
+			return usageError{errors.New("specify either --to DOMAIN or --to-workers NAMES")}
+		}
+		q.Context, q.Interval = args[0], ifGiven(cmd, "interval", new(interval.Seconds()))
+		q.MinRequests, q.MaxErrorIncrease = ifGiven(cmd, "min-requests", minRequests), ifGiven(cmd, "max-error-increase", maxIncrease)
+		q.OnFailure, q.PreviewCookie = ifGiven(cmd, "on-failure", onFailure), ifGiven(cmd, "preview-cookie", cookie)
+		raw, r, err := g.changeRollout(cmd.Context(), "start", q)
+		if err != nil {
+			return err
+		}
+		if noWait {
+			return g.printResult(raw, "%s", describeRollout(r))
+		}
+		return g.followRollout(cmd.Context(), r)
+	}
+	return c
+}
+
+// ifGiven returns v if the user has specified the flag, and otherwise nil.
+func ifGiven[T any](cmd *cobra.Command, flag string, v *T) *T {
+	if cmd.Flags().Changed(flag) {
+		return v
+	}
+	return nil
+}
+
+func rolloutActionCommand(g *globals, action, short string) *cobra.Command {
+	var reason string
+	c := &cobra.Command{
+		Use:               action + " PATH",
+		Short:             short,
+		Example:           fmt.Sprintf("  quorate rollout %s /shop\n  quorate rollout %[1]s /shop --reason \"ticket 4711\"", action),
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: g.completeRolloutPaths,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			raw, r, err := g.changeRollout(cmd.Context(), action, map[string]string{"context": args[0], "reason": reason})
+			if err != nil {
+				return err
+			}
+			return g.printResult(raw, "%s", describeRollout(r))
+		},
+	}
+	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the history")
+	g.addClientFlags(c)
+	return c
+}
+
+func (g *globals) completeRolloutPaths(cmd *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
+	return g.completeContexts(cmd, nil, prefix)
+}
+
+func (g *globals) changeRollout(ctx context.Context, action string, body any) ([]byte, *admin.Rollout, error) {
+	var result admin.RolloutResult
+	raw, err := g.client.sendJSON(ctx, "POST", "/api/v1/rollouts/"+action, body, &result)
+	if statusCodeOf(err) == http.StatusBadRequest { // the exit code must differ from that of a rollback
+		err = usageError{err}
+	}
+	if err != nil {
+		return nil, nil, fmt.Errorf("rollout %s: %w", action, err)
+	}
+	g.warnUnconfirmed(result.Unconfirmed)
+	return raw, &result.Rollout, nil
+}

@@ -1,0 +1,134 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/spf13/cobra"
+)
+
+func rolloutStatusCommand(g *globals) *cobra.Command {
+	var wait bool
+	c := &cobra.Command{
+		Use:   "status [PATH]",
+		Short: "Show the rollouts with their figures",
+		Example: `  quorate rollout status
+  quorate rollout status /shop --wait`,
+		Args:              cobra.MaximumNArgs(1),
+		ValidArgsFunction: g.completeRolloutPaths,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if wait && len(args) == 0 {
+				return usageError{errors.New("--wait requires a PATH")}
+			}
+			list, err := g.rolloutsAt(cmd.Context(), strings.Join(args, ""))
+			switch {
+			case err != nil:
+				return err
+			case len(list) == 0 && len(args) > 0:
+				return fmt.Errorf("rollout status: no rollout of %q", args[0])
+			case wait:
+				return g.followRollout(cmd.Context(), &list[0])
+			case g.output == "json":
+				return g.printJSON(admin.Rollouts{Rollouts: list})
+			case len(list) == 0:
+				fmt.Fprintln(g.stdout, "There are no rollouts.")
+			}
+			for i := range list {
+				fmt.Fprintln(g.stdout, describeRollout(&list[i]))
+			}
+			return nil
+		},
+	}
+	c.Flags().BoolVar(&wait, "wait", false, "wait for the result, as quorate rollout start does")
+	g.addClientFlags(c)
+	return c
+}
+
+// rolloutsAt returns the rollout of the application at path, or all rollouts if path is "".
+func (g *globals) rolloutsAt(ctx context.Context, path string) ([]admin.Rollout, error) {
+	var list admin.Rollouts
+	_, err := g.client.getJSON(ctx, "/api/v1/rollouts", &list)
+	return slices.DeleteFunc(list.Rollouts, func(r admin.Rollout) bool { return path != "" && r.Context != path && r.Context+"/" != path }), err
+}
+
+// rolloutLine describes a rollout in one line.
+func rolloutLine(r *admin.Rollout) string {
+	return "Rollout of " + r.Alias + r.Context + ": " + strings.Join(textfmt.NonEmpty(r.Progress(), r.Waiting), "; ") + "."
+}
+
+func printRolloutLines(w io.Writer, list []admin.Rollout) {
+	for i := range list {
+		fmt.Fprintln(w, rolloutLine(&list[i]))
+	}
+}
+
+// describeRollout describes a rollout with its figures and the next thing to do.
+func describeRollout(r *admin.Rollout) string {
+	command := func(action string) textfmt.CommandLine {
+		return textfmt.Command("quorate", "rollout", action).Operands(r.Context)
+	}
+	workers := func(v admin.RolloutVersion) string { return cmp.Or(textfmt.Some(v.Workers, 5), "no workers") }
+	if r.State == "finished" {
+		losers := r.Old
+		if r.Percent == 0 {
+			losers = r.New
+		}
+		return fmt.Sprintf("Rollout of %s finished. The application stays out of service on %s.", r.Context, workers(losers))
+	}
+	lines := []string{rolloutLine(r), "  New version (" + workers(r.New) + "): " + r.New.String(), "  Old version (" + workers(r.Old) + "): " + r.Old.String()}
+	switch {
+	case r.State == "rolled_back":
+		lines = append(lines, "  "+strings.Join(textfmt.NonEmpty("Rolled back by "+cmp.Or(r.By, "quorate"), r.Reason), ": "), fmt.Sprintf("To end it: %s", command("finish")))
+	case r.State == "complete":
+		lines = append(lines, fmt.Sprintf("To end it: %s\nTo undo it: %s", command("finish"), command("rollback")))
+	case r.State == "paused":
+		lines = append(lines, fmt.Sprintf("To continue: %s", command("resume")))
+	case r.Manual:
+		lines = append(lines, fmt.Sprintf("To continue: %s", command("promote")))
+	}
+	return strings.Join(lines, "\n")
+}
+
+// followRollout prints the transitions of a rollout until it is complete or has been rolled back.
+func (g *globals) followRollout(ctx context.Context, r *admin.Rollout) error {
+	p := textfmt.NewProgress(g.stderr)
+	defer p.End()
+	for printed := ""; r.State == "running" || r.State == "paused"; {
+		if r.Progress() != printed {
+			p.End()
+			printed = r.Progress()
+			fmt.Fprintf(g.stderr, "Rollout of %s: %s.\n", r.Context, printed)
+		}
+		if err := syncutil.Sleep(ctx, 500*time.Millisecond); err != nil {
+			return textfmt.WithHint(err, fmt.Sprintf("The rollout continues. To follow it: `%s`", textfmt.Command("quorate", "rollout", "status").Operands(r.Context).Switch("--wait", true)))
+		}
+		switch list, err := g.rolloutsAt(ctx, r.Context); {
+		case err != nil && !isTransient(err):
+			return err
+		case err != nil:
+			p.Say("%v", err)
+		case len(list) == 0 || list[0].ID != r.ID:
+			return textfmt.WithHint(fmt.Errorf("the rollout of %s was ended by another command", r.Context), "Run `quorate events` to see the result")
+		default:
+			if r = &list[0]; r.Waiting != "" {
+				p.Say("%s; new version: %s", r.Waiting, r.New)
+			}
+		}
+	}
+	p.End()
+	raw, _ := json.Marshal(r)
+	if err := g.printResult(append(raw, '\n'), "%s", describeRollout(r)); err != nil || r.State == "complete" {
+		return err
+	}
+	return exitCodeError(1)
+}

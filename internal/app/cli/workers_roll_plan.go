@@ -1,0 +1,117 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// A rolling deployment stores its progress in the reason of each drain. It can therefore be resumed from any
+// host, and `quorate status` shows why the worker is drained.
+
+// markerFormat is that reason: the context path, the run, the worker's address, which an unregistered worker
+// no longer has, and the worker with which to continue.
+const markerFormat = "workers roll of %q (run %d, continue with --resume), address %q port %d, next %q"
+
+// A rollWorker is a worker in a rolling deployment.
+type rollWorker struct {
+	name, host    string
+	port          int
+	drained, done bool
+	marker        string // the reason of its drain, if it is drained
+
+	began  time.Time // when the drain was sent
+	raw    []byte    // its response; nil if the worker is not registered
+	status admin.Drain
+}
+
+func namesOf(workers []*rollWorker) (names []string) {
+	for _, w := range workers {
+		names = append(names, w.name)
+	}
+	return names
+}
+
+// marker returns the reason for the drain of w, after which the rest of the queue follows.
+func (r *roll) marker(w *rollWorker, rest []*rollWorker) string {
+	next := ""
+	if i := slices.IndexFunc(rest, func(x *rollWorker) bool { return !x.drained }); i >= 0 {
+		next = rest[i].name
+	}
+	return fmt.Sprintf(markerFormat, r.ready.path, r.id, w.host, w.port, next)
+}
+
+// plan returns the workers to deploy to, in order.
+func (r *roll) plan(ctx context.Context) (queue []*rollWorker, err error) {
+	var list admin.Workers
+	var status admin.Status // only the status lists the holds of contexts that a worker no longer has
+	if _, err := r.g.client.getJSON(ctx, "/api/v1/workers", &list); err != nil {
+		return nil, err
+	}
+	if _, err := r.g.client.getJSON(ctx, "/api/v1/status", &status); err != nil {
+		return nil, err
+	}
+	var starts []string
+	held := map[string]admin.Hold{}
+	for _, h := range status.Workers.Holds {
+		var path, next string
+		w := &rollWorker{name: h.Route, drained: true, marker: h.Hold.Reason}
+		if _, err := fmt.Sscanf(h.Hold.Reason, markerFormat, &path, new(int), &w.host, &w.port, &next); err != nil || path != r.ready.path {
+			if h.Context == r.drainerOf(w).Path { // the release would end it
+				held[h.Route] = h.Hold
+			}
+			continue
+		}
+		if r.onlyContext != (h.Context != "") && r.resume {
+			return nil, errors.New("--resume requires the same --only-context setting as the earlier run")
+		}
+		queue, starts = append(queue, w), append(starts, textfmt.NonEmpty(next)...)
+	}
+	earlier := namesOf(queue)
+	switch {
+	case earlier != nil && !r.resume:
+		return nil, textfmt.WithHint(fmt.Errorf("another run is in progress, or has stopped at %s", strings.Join(earlier, ", ")),
+			fmt.Sprintf("If it has stopped, continue it with --resume, or abandon it with `%s`", textfmt.Command("quorate", "release").Operands(earlier...)))
+	case earlier == nil && r.resume:
+		return nil, errors.New("--resume: no earlier run has left a worker of " + r.ready.path + " drained")
+	}
+	selected, err := r.selectFrom(list.Workers, earlier)
+	for _, w := range selected {
+		if r.resume && (starts == nil || textfmt.Natural(w.Route, slices.MinFunc(starts, textfmt.Natural)) < 0) {
+			continue
+		}
+		if h, ok := held[w.Route]; ok {
+			return nil, textfmt.WithHint(fmt.Errorf("%s is out of service: %s", w.Route, holdNote(&h)), "Release it, or select the other workers with --workers")
+		}
+		queue = append(queue, &rollWorker{name: w.Route, host: strings.Trim(w.Host, "[]"), port: w.Port})
+	}
+	return queue, err
+}
+
+// selectFrom returns the workers that the flags select, in natural order, except those of an earlier run.
+func (r *roll) selectFrom(all []admin.Worker, earlier []string) ([]admin.Worker, error) {
+	selected := slices.DeleteFunc(slices.Clone(all), func(w admin.Worker) bool {
+		return !hasContext(w, r.ready.path) || slices.Contains(earlier, w.Route) ||
+			r.drain.domain != "" && w.Domain != r.drain.domain || r.workers != nil && !slices.Contains(r.workers, w.Route)
+	})
+	for _, name := range r.workers {
+		if !slices.Contains(earlier, name) && !slices.ContainsFunc(selected, func(w admin.Worker) bool { return w.Route == name }) {
+			return nil, fmt.Errorf("--workers: %q is not a worker of %s", name, r.ready.path)
+		}
+	}
+	switch {
+	case len(selected)+len(earlier) > 0:
+	case r.drain.domain != "":
+		return nil, fmt.Errorf("no worker in the domain %q has %s", r.drain.domain, r.ready.path)
+	default:
+		return nil, fmt.Errorf("no worker has %q; %s", r.ready.path, admin.ThereAre("no application is deployed", pathsOf(applicationsOf(all))))
+	}
+	slices.SortFunc(selected, func(a, b admin.Worker) int { return textfmt.Natural(a.Route, b.Route) })
+	return selected, nil
+}

@@ -1,0 +1,238 @@
+package rollout
+
+import (
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/errorrate"
+	"github.com/quorate/quorate/internal/testutil/testenv"
+)
+
+// A simulation runs a rollout from blue to green with the default plan, one second at a time.
+type simulation struct {
+	t *testing.T
+	*rand.Rand
+	Controller
+	state    *fsm.State
+	second   int
+	failed   []fsm.JVMRoute
+	outcomes errorrate.Step
+	sessions [200]request
+
+	rate      int                                  // requests per second, of which a tenth start a session
+	errorRate func(v fsm.Version, now int) float64 // the probability that a request fails
+	hostile   func() []request                     // further requests in each second, which all fail
+	oneSource bool                                 // all clients are behind one proxy
+}
+
+type request struct {
+	version          fsm.Version
+	drawn            bool
+	address, session int
+}
+
+func newSimulation(t *testing.T, seed uint64) *simulation {
+	s := &simulation{t: t, Rand: rand.New(rand.NewPCG(seed, 0)), state: fsm.New(), rate: 100, errorRate: always(0, 0), hostile: func() []request { return nil }}
+	s.State = func() *fsm.State { return s.state }
+	s.Observe = func() Observation {
+		return Observation{Outcomes: map[string][]errorrate.Step{"lb1": {s.outcomes}}, HasLeader: true,
+			Failed: func(fsm.Path) []fsm.JVMRoute { return s.failed }, IsWarming: func(fsm.JVMRoute, fsm.Path) bool { return false }}
+	}
+	s.apply(fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion})
+	for _, w := range []fsm.JVMRoute{"blue", "green"} {
+		s.apply(fsm.Command{Op: fsm.OpConfig, Route: w, Config: &fsm.NodeConfig{Type: "http", Host: string(w), Port: 8080, Domain: string(w)}})
+		s.apply(fsm.Command{Op: fsm.OpEnable, Route: w, Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/shop"}})
+		s.apply(fsm.Command{Op: fsm.OpStatus, Route: w, Load: 100})
+	}
+	r := fsm.Rollout{Path: "/shop", Balancer: "mycluster", Domain: "green", Plan: fsm.DefaultRolloutPlan()}
+	s.apply(r.Command(fsm.RolloutStart, fsm.Figures{}))
+	for i := range s.sessions {
+		s.sessions[i] = request{version: fsm.OldVersion, address: s.IntN(errorrate.Buckets), session: s.IntN(errorrate.Buckets)}
+	}
+	return s
+}
+
+func always(old, new float64) func(fsm.Version, int) float64 {
+	return func(v fsm.Version, _ int) float64 {
+		if v == fsm.NewVersion {
+			return new
+		}
+		return old
+	}
+}
+
+func (s *simulation) now() time.Time        { return time.Unix(int64(1000+s.second), 0) }
+func (s *simulation) rollout() *fsm.Rollout { return s.state.Rollout("/shop") }
+
+func (s *simulation) apply(c fsm.Command) {
+	state, results, err := fsm.Apply(s.state, fsm.Entry{Schema: fsm.SchemaVersion, Time: s.now().UnixMilli(), Commands: []fsm.Command{c}})
+	if err != nil || results[0].Code != fsm.OK {
+		s.t.Fatalf("%s: %v %+v", c.Op, err, results)
+	}
+	s.state = state
+}
+
+func (s *simulation) draw() fsm.Version {
+	if s.IntN(100) < s.rollout().Percent() {
+		return fsm.NewVersion
+	}
+	return fsm.OldVersion
+}
+
+func (s *simulation) count(q request, failed bool) {
+	c, v := errorrate.Counts{Requests: 1}, &s.outcomes.Old
+	if failed {
+		c.Failures = 1
+	}
+	if q.version == fsm.NewVersion {
+		v = &s.outcomes.New
+	}
+	if s.oneSource {
+		q.address = 0
+	}
+	if q.drawn {
+		v.Drawn = v.Drawn.Plus(c)
+	} else {
+		v.ByAddress[q.address], v.BySession[q.session] = v.ByAddress[q.address].Plus(c), v.BySession[q.session].Plus(c)
+	}
+}
+
+// run simulates until the rollout has ended, or for at most the given time.
+func (s *simulation) run(limit time.Duration) *fsm.Rollout {
+	for end := s.second + int(limit.Seconds()); s.second < end && s.rollout().IsAnalyzed(); s.second++ {
+		r := s.rollout()
+		if s.outcomes.Rollout != r.ID || s.outcomes.Number != r.Step {
+			s.outcomes = errorrate.Step{Context: "/shop", Rollout: r.ID, Number: r.Step}
+		}
+		for i := range s.rate {
+			q := &s.sessions[s.IntN(len(s.sessions))]
+			if i%10 == 0 {
+				*q = request{s.draw(), r.Percent() > 0 && r.Percent() < 100, s.IntN(errorrate.Buckets), s.IntN(errorrate.Buckets)}
+			}
+			s.count(*q, s.Float64() < s.errorRate(q.version, s.second))
+			q.drawn = false
+		}
+		for _, q := range s.hostile() {
+			s.count(q, true)
+		}
+		for _, c := range s.evaluate(s.now()) {
+			s.apply(c)
+		}
+	}
+	return s.rollout()
+}
+
+func repeat(n int, one func() request) func() (all []request) {
+	return func() (all []request) {
+		for range n {
+			all = append(all, one())
+		}
+		return all
+	}
+}
+
+func TestGoodVersionIsNotRolledBack(t *testing.T) {
+	seeds := uint64(100)
+	if testing.Short() || testenv.Race {
+		seeds = 3
+	}
+	for name, setUp := range map[string]func(*simulation){
+		"healthy":      func(s *simulation) { s.errorRate = always(0.005, 0.005) },
+		"errors alike": func(s *simulation) { rate := s.Float64() / 2; s.errorRate = always(rate, rate) },
+		"a shared database fails for a minute": func(s *simulation) {
+			begin := s.IntN(880) // before the last step, in which the old version has no traffic to compare with
+			s.errorRate = func(_ fsm.Version, now int) float64 {
+				if now >= begin-60 && now < begin {
+					return 0.6
+				}
+				return 0.002
+			}
+		},
+		"a hostile client changes its session": func(s *simulation) {
+			s.hostile = repeat(1+s.IntN(50), func() request { return request{version: fsm.NewVersion, session: s.IntN(errorrate.Buckets)} })
+		},
+		"a hostile client behind the same proxy as everyone": func(s *simulation) {
+			s.oneSource, s.hostile = true, repeat(1+s.IntN(50), func() request { return request{version: fsm.NewVersion} })
+		},
+		"a hostile client without cookies": func(s *simulation) {
+			s.hostile = repeat(1+s.IntN(50), func() request { return request{version: s.draw(), drawn: s.rollout().Percent() < 100} })
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			for seed := range seeds {
+				s := newSimulation(t, seed)
+				setUp(s)
+				if r := s.run(2 * time.Hour); r.State != fsm.RolloutComplete {
+					_, waiting := s.Progress(r)
+					t.Errorf("seed %d: %s after %d s: %s%s", seed, r, s.second, r.Reason, waiting)
+				}
+			}
+		})
+	}
+}
+
+func TestBadVersionIsRolledBackWithinAMinute(t *testing.T) {
+	slowest := 0
+	for seed := range uint64(100) {
+		s := newSimulation(t, seed)
+		s.errorRate, s.oneSource = always(0.005, 0.1), seed%2 == 0
+		for s.outcomes.New.All().Requests < 200 {
+			s.run(time.Second)
+		}
+		reached := s.second
+		if r := s.run(time.Minute); r.State != fsm.RolloutRolledBack || r.Figures.New.Requests < 200 || r.Figures.New.Failures == 0 || r.Figures.Old.Requests == 0 {
+			t.Errorf("seed %d: %s with %+v", seed, r, r.Figures)
+		}
+		slowest = max(slowest, s.second-reached)
+	}
+	t.Logf("figure: rolled back at most %d s after min_requests", slowest)
+}
+
+func TestLateFailureIsRolledBack(t *testing.T) {
+	for name, before := range map[string]func(*simulation){
+		"at 100%": func(s *simulation) { s.run(17 * time.Minute) },
+		"after a pause of an hour": func(s *simulation) {
+			s.run(6 * time.Minute)
+			s.apply(s.rollout().Command(fsm.RolloutPause, fsm.Figures{}))
+			s.run(time.Hour)
+		},
+	} {
+		s := newSimulation(t, 1)
+		before(s)
+		s.errorRate = always(0, 0.1)
+		if r := s.run(time.Minute); r.State != fsm.RolloutRolledBack {
+			t.Errorf("%s: %s", name, r)
+		}
+	}
+}
+
+func TestRolloutWaitsForTraffic(t *testing.T) {
+	s := newSimulation(t, 1)
+	s.rate = 0
+	r := s.run(time.Hour)
+	if _, waiting := s.Progress(r); r.Percent() != 5 || waiting != "the new version has had 0 of 200 requests (min_requests)" {
+		t.Errorf("%s: %s", r, waiting)
+	}
+}
+
+func TestLossOfTheNewVersion(t *testing.T) {
+	s := newSimulation(t, 1)
+	s.failed = []fsm.JVMRoute{"green"}
+	if r := s.run(time.Hour); r.String() != "running at 0% to green" {
+		t.Fatalf("before its start: %s", r)
+	}
+	s.failed = nil
+	s.run(time.Minute)
+	s.failed = []fsm.JVMRoute{"blue", "green"}
+	if r := s.run(time.Minute); r.State != fsm.RolloutRunning {
+		t.Fatalf("without any worker: %s", r)
+	}
+	s.failed = []fsm.JVMRoute{"green"}
+	if r := s.run(2 * lossDelay); r.State != fsm.RolloutRolledBack || !strings.Contains(r.Reason, "no worker of green") {
+		t.Errorf("%s: %s", r, r.Reason)
+	}
+}
