@@ -63,6 +63,7 @@ var Checks = []Check{
 	{"failover", "all replicas fail a session over to the same worker", checkFailover},
 	{"balancers", "a request reaches only the balancer that the rules select for it", checkBalancers},
 	{"health", "a worker whose application is known to fail gets no new sessions while another is available", checkHealth},
+	{"rollouts", "a rollout skips no step and shortens none, and no rollback is lost or undone", checkRollouts},
 	{"posts", "a POST is delivered at most once", checkAtMostOnce},
 	{"reach", "no replica reports a running worker as unreachable", checkReachability},
 	{"requests", "no request fails on a running replica, even during a graceful shutdown", checkRequests},

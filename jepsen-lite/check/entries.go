@@ -17,6 +17,8 @@ type Entry struct {
 	Time     int64 // the leader's clock, in Unix milliseconds
 	Commands []Command
 	Skipped  uint64 // index of an earlier entry that a replica skipped before applying this one, or 0
+
+	Rollouts []*fsm.Rollout // the rollouts after the entry
 }
 
 // Command is one command of an Entry.
@@ -108,7 +110,7 @@ func replay(records iter.Seq2[archive.Record, error], stateAt func(uint64) (*fsm
 				routes = append(routes, n.Route)
 			}
 		}
-		last = rec.Index
+		last, log[len(log)-1].Rollouts = rec.Index, state.Rollouts()
 		slices.Sort(routes)
 		for _, route := range slices.Compact(routes) {
 			n := state.Node(route)

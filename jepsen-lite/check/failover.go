@@ -57,7 +57,7 @@ func (f *analysis) eras(app string) []int {
 		}
 	}
 	for _, w := range f.weights {
-		if f.apps[app][w.worker] != nil {
+		if w.worker == "" || f.apps[app][w.worker] != nil {
 			all = append(all, w.position)
 		}
 	}
@@ -65,16 +65,16 @@ func (f *analysis) eras(app string) []int {
 	return all
 }
 
-// weightChange is a log entry that changed a worker's weight override.
+// weightChange is a log entry that changed a worker's weight override, or a rollout.
 type weightChange struct {
-	worker   string
-	position int // position of the entry in the log
+	worker   string // empty for a rollout
+	position int    // position of the entry in the log
 }
 
 func findWeightChanges(log []Entry) (all []weightChange) {
 	for i := range log {
 		for _, c := range log[i].Commands {
-			if c.Op == fsm.OpWeight && c.Changed {
+			if (c.Op == fsm.OpWeight || c.Op == fsm.OpRollout) && c.Changed {
 				all = append(all, weightChange{c.Who, i})
 			}
 		}

@@ -23,6 +23,7 @@ const (
 	Weights          = "weights"
 	Tuning           = "tuning"
 	CheckHeaders     = "check-headers"
+	Rollouts         = "rollouts"
 )
 
 // Feature is an optional part of the workload. A run with real processes derives its workers,
@@ -72,6 +73,10 @@ var All = []Feature{
 	{Name: Tuning, Text: "the operator changes limits, retries, session settings and the balancing algorithm", configure: addTuning},
 	{Name: CheckHeaders, Text: "a second application has a health check that sends a header", configure: func(s *Settings) {
 		s.application(API, "health_check: {path: /api/ready, interval: 500ms, headers: {X-Forwarded-Proto: %s}}", s.oneOf("http", "https"))
+	}},
+	{Name: Rollouts, Text: "an application has a plan for rollouts", configure: func(s *Settings) {
+		s.application(Shop, "rollout: {steps: [%s, 100], interval: 500ms, min_requests: 5, max_error_increase: 0.2, on_failure: %s, preview_clients: [10.0.0.0/8], preview_cookie: preview=1}",
+			s.oneOf("25", "50"), s.oneOf("drain", "hold"))
 	}},
 }
 

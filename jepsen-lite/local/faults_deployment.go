@@ -1,0 +1,119 @@
+package local
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/jepsen-lite/internal/feature"
+)
+
+// deploymentFaults kill the leader while a new version is being deployed.
+var deploymentFaults = []Fault{
+	{Name: "rollout", Text: "a rollout completes and is rolled back, and the leader is killed at every transition",
+		inject: (*localRunner).rollOutAndBack, unsupported: requireFeature(feature.Rollouts)},
+	{Name: "bad-canary", Text: "a failing version is rolled back automatically, and the leader is killed at every transition",
+		inject: (*localRunner).rollOutBadVersion, unsupported: requireFeature(feature.Rollouts)},
+	{Name: "roll", Text: "quorate workers roll restarts three workers, and the leader is killed meanwhile", inject: (*localRunner).rollWorkers,
+		unsupported: func(c Config) error {
+			_, err := exec.LookPath("sh")
+			return cmp.Or(err, requireFeature(feature.Rollouts)(c))
+		}},
+}
+
+func rolloutOrder(action, fields string) order {
+	return order{action + " " + feature.Shop, http.MethodPost, "/api/v1/rollouts/" + action, fmt.Sprintf(`{"context": %q%s}`, feature.Shop, fields)}
+}
+
+func (l *localRunner) rollOutAndBack(ctx context.Context) (string, error) {
+	defer l.pauseOperator(ctx)()
+	w := l.randomShopWorker()
+	return w.Name, l.rollOut(ctx, w, "complete")
+}
+
+func (l *localRunner) rollOutBadVersion(ctx context.Context) (string, error) {
+	w := l.randomShopWorker()
+	return w.Name, l.whileSick(ctx, []*worker{w}, func() error { return l.rollOut(ctx, w, "rolled_back") })
+}
+
+// rollOut runs a rollout to w until it reaches a state, rolls it back, and returns w to service. If that
+// state is rolled_back, w fails its requests. The operator must be paused.
+func (l *localRunner) rollOut(ctx context.Context, w *worker, want string) error {
+	if err := l.insist(ctx, l.rng, rolloutOrder("start", fmt.Sprintf(`, "balancer": %q, "to_workers": [%q]`, feature.DefaultBalancer, w.Name))); err != nil {
+		return err
+	}
+	w.failing.Store(want == "rolled_back")
+	last := admin.Rollout{Step: -1}
+	err := localcluster.Wait(ctx, "the end of the rollout", func() error {
+		r := l.replicas[l.rng.IntN(len(l.replicas))]
+		u := localcluster.NewUser(r.Traffic) // some runs have no clients
+		u.Send(http.MethodGet, "GET /shop/plain HTTP/1.1\r\nHost: "+feature.Host+"\r\n\r\n")
+		u.HangUp()
+		var list admin.Rollouts
+		if err := r.JSON(ctx, "/api/v1/rollouts", &list); err != nil || len(list.Rollouts) == 0 {
+			return cmp.Or(err, errors.New("there is no rollout"))
+		}
+		if now := list.Rollouts[0]; now.Step != last.Step || now.State != last.State {
+			if _, err := l.killLeader(ctx); err != nil {
+				return err
+			}
+			last = now
+		}
+		if last.State == "running" {
+			return errors.New("it is " + list.Rollouts[0].Progress() + ": " + list.Rollouts[0].Waiting)
+		}
+		return nil
+	})
+	if err == nil && last.State != want {
+		err = fmt.Errorf("the rollout is %s instead of %s: %s", last.State, want, last.Reason)
+	}
+	if err = errors.Join(err, l.insist(ctx, l.rng, rolloutOrder("rollback", ""))); err == nil && want != "rolled_back" {
+		_, err = l.killLeader(ctx)
+	}
+	l.inspect(ctx, w)
+	return errors.Join(err, l.insist(ctx, l.rng, rolloutOrder("finish", "")), l.insist(ctx, l.rng, intentOrder("release", w.Name, "")))
+}
+
+func (l *localRunner) rollWorkers(ctx context.Context) (string, error) {
+	defer l.pauseOperator(ctx)()
+	names := []string{l.workers[0].Name, l.workers[1].Name, l.workers[2].Name}
+	via, killAt := l.randomReplica(), names[l.rng.IntN(len(names))]
+	var rolled, restarted error
+	returned := func() {} // records the end of the previous worker's downtime
+	err := localcluster.Deploy(func(command []string) {
+		// Some clients never end their sessions, so the drains time out.
+		code, _, stderr, err := via.Run(slices.Concat([]string{"workers", "roll", "--context", feature.Shop, "--workers", strings.Join(names, ","),
+			"--drain-timeout", "300ms", "--force", "--settle", "0s", "--timeout", "30s", "--"}, command)...)
+		if rolled = err; code != 0 {
+			rolled = fmt.Errorf("quorate workers roll: %s", stderr)
+		}
+	}, func(name string) error {
+		returned()
+		old := l.workers[slices.Index(names, name)]
+		stopped := shutDown(ctx, old)
+		w, err := l.replaceWorker(old, l.randomStart(old))
+		if err == nil {
+			returned = sync.OnceFunc(func() { l.awaitReturn(ctx, stopped, w) })
+		}
+		if err == nil && name == killAt {
+			_, err = l.killLeader(ctx)
+		}
+		restarted = errors.Join(restarted, err)
+		return err
+	})
+	if err = errors.Join(err, restarted, rolled); err != nil {
+		for _, name := range names {
+			l.insist(ctx, l.rng, intentOrder("release", name, ""))
+		}
+	}
+	returned()
+	return strings.Join(names, ", "), err
+}
