@@ -14,6 +14,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 
 import jakarta.servlet.http.HttpServlet;
 import jakarta.servlet.http.HttpServletRequest;
@@ -25,6 +26,7 @@ import org.apache.catalina.Lifecycle;
 import org.apache.catalina.LifecycleListener;
 import org.apache.catalina.connector.Connector;
 import org.apache.catalina.startup.Tomcat;
+import org.apache.catalina.valves.LoadBalancerDrainingValve;
 import org.jboss.modcluster.ModClusterService;
 import org.jboss.modcluster.config.impl.ModClusterConfig;
 import org.jboss.modcluster.load.impl.SimpleLoadBalanceFactorProvider;
@@ -32,13 +34,16 @@ import org.jboss.modcluster.load.impl.SimpleLoadBalanceFactorProvider;
 /**
  * One Tomcat worker. Arguments: ROUTE PERIOD_MS PROXY,PROXY,… CONTEXT,CONTEXT,…
  * In place of the proxies, KEY@GROUP:PORT: those that advertise there, on the loopback interface.
- * System properties that may be set: port, protocol (AJP/1.3), keepAliveTimeout in ms, aliases of its host.
+ * System properties that may be set: port, protocol (AJP/1.3), keepAliveTimeout in ms, aliases of its host,
+ * domain, failEvery (respond to every Nth request with 500), drainingValve.
  * It prints "listening PORT" once, then obeys lines on stdin: "undeploy /shop",
  * "deploy /shop", "reload /shop", "load 50", "stop", "break /shop" (respond with 500),
  * "repair /shop". The answer to each is "done LINE".
  */
 public final class Worker {
     private static final Set<String> broken = ConcurrentHashMap.newKeySet();
+    private static final long failEvery = Long.getLong("failEvery", Long.MAX_VALUE);
+    private static final AtomicLong requests = new AtomicLong();
 
     public static void main(String[] args) throws Exception {
         String route = args[0];
@@ -58,6 +63,9 @@ public final class Worker {
         tomcat.setConnector(connector);
         tomcat.getEngine().setJvmRoute(route);
         tomcat.getHost();
+        if (Boolean.getBoolean("drainingValve")) {
+            tomcat.getHost().getPipeline().addValve(new LoadBalancerDrainingValve());
+        }
         if (System.getProperty("aliases") != null) {
             for (String alias : System.getProperty("aliases").split(",")) {
                 tomcat.getHost().addAlias(alias);
@@ -65,6 +73,7 @@ public final class Worker {
         }
 
         ModClusterConfig config = new ModClusterConfig();
+        config.setLoadBalancingGroup(System.getProperty("domain"));
         int at = args[2].lastIndexOf('@');
         config.setAdvertise(at >= 0);
         if (at >= 0) {
@@ -182,7 +191,7 @@ public final class Worker {
             String path = request.getPathInfo() == null ? "/" : request.getPathInfo();
             response.setContentType("text/plain;charset=UTF-8");
             response.setHeader("X-Worker", route);
-            if (broken.contains(request.getContextPath())) {
+            if (broken.contains(request.getContextPath()) || requests.incrementAndGet() % failEvery == 0) {
                 response.setStatus(500);
             } else if (path.startsWith("/session")) {
                 HttpSession session = request.getSession(true);
