@@ -142,9 +142,9 @@ func TestDemoSurvivesPrintedCommandsAndCleansUp(t *testing.T) {
 	if code := cmd.ProcessState.ExitCode(); code != 0 {
 		t.Errorf("exit %d after Ctrl-C, want 0", code)
 	}
-	sum := says(`(?m)^(\d+) requests, (\d+) errors\. Demo stopped\.$`)
-	if sum[2] != "0" {
-		t.Errorf("%s errors of %s requests", sum[2], sum[1])
+	sum := says(`(?m)^(\d+) requests, (\d+) errors \((\d+) from the faulty canary\)\. Demo stopped\.$`)
+	if sum[2] != sum[3] {
+		t.Errorf("%s errors of %s requests, and only %s are the canary's", sum[2], sum[1], sum[3])
 	}
 	for _, pid := range pids {
 		if p, err := os.FindProcess(pid); err == nil && p.Signal(syscall.Signal(0)) == nil {
@@ -178,6 +178,7 @@ func runPrintedCommands(t *testing.T, dir, printed string) {
 	answers := map[string]string{ // expected output, keyed by a word of the command
 		"curl": "visit 3 of this session", "status": "Healthy: ", "workers": "4 available", "why": "w",
 		"drain": "w1 drained", "release": "w1 released", "kill": "", "replay": "DRAIN",
+		"start": "Rolled back by quorate", "finish": "finished",
 	}
 	for _, c := range commands {
 		line := c[1]
@@ -189,7 +190,7 @@ func runPrintedCommands(t *testing.T, dir, printed string) {
 		cmd := exec.Command("sh", "-c", line)
 		cmd.Dir, cmd.Env = dir, []string{"PATH=" + os.Getenv("PATH")}
 		out, err := cmd.CombinedOutput()
-		if err != nil {
+		if rollsBack := strings.Contains(line, "rollout start"); (err != nil) != rollsBack {
 			t.Errorf("%s: %v\n%s", line, err, out)
 		}
 		for word, want := range answers {

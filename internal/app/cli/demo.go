@@ -59,6 +59,7 @@ to try. Ctrl-C stops it.`,
 type demo struct {
 	g                       *globals
 	replicas, workers, rate int
+	canaryErrors            atomic.Int64
 	dir                     string
 	temporary               bool // delete the directory on exit
 
@@ -121,7 +122,7 @@ func (d *demo) run(ctx context.Context) error {
 	stopChildren()
 	err = errors.Join(err, replicas.Wait())
 	if ctx.Err() != nil && (err == nil || errors.Is(err, context.Canceled)) {
-		fmt.Fprintf(d.g.stdout, "\n%d requests, %d errors. Demo stopped.\n", seen.Requests, seen.Failures)
+		fmt.Fprintf(d.g.stdout, "\n%d requests, %s. Demo stopped.\n", seen.Requests, d.describeErrors(seen.Failures))
 		return nil
 	}
 	return err
@@ -269,7 +270,7 @@ func (d *demo) generateTraffic(ctx context.Context) (seen localcluster.Seen) {
 				break
 			}
 		}
-		p.Say("%s  %d requests, %d errors, leader %s", time.Now().UTC().Format("15:04:05"), requests(), failures(), *d.leader.Load())
+		p.Say("%s  %d requests, %s, leader %s", time.Now().UTC().Format("15:04:05"), requests(), d.describeErrors(failures()), *d.leader.Load())
 	}
 	p.End()
 	return seen

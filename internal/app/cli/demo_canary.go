@@ -2,10 +2,12 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/localcluster"
@@ -32,7 +34,7 @@ func (c *demoCanary) follow(d *demo, rollouts []admin.Rollout) {
 	var ctx context.Context
 	ctx, c.stop = context.WithCancel(context.Background())
 	conf := localcluster.WorkerConfig{Name: "canary1", Contexts: []string{"/shop"}}
-	makeVersion(&conf, canaryDomain, 0.3)
+	makeVersion(&conf, canaryDomain, 0.3, &d.canaryErrors)
 	c.running.Go(func() {
 		if err := d.runWorker(ctx, conf); err != nil {
 			d.g.printWarning(err.Error())
@@ -48,12 +50,21 @@ func (c *demoCanary) end() {
 	}
 }
 
+// describeErrors formats the number of failed requests, and says how many of them are intended.
+func (d *demo) describeErrors(n int) string {
+	if intended := min(int(d.canaryErrors.Load()), n); intended > 0 {
+		return fmt.Sprintf("%d errors (%d from the faulty canary)", n, intended)
+	}
+	return fmt.Sprintf("%d errors", n)
+}
+
 // makeVersion puts an example worker into a domain, and makes it respond to a fraction of its requests with 500.
-func makeVersion(w *localcluster.WorkerConfig, domain string, errorRate float64) {
+func makeVersion(w *localcluster.WorkerConfig, domain string, errorRate float64, count *atomic.Int64) {
 	w.Registration = func(c *client.Config) { c.Node.Domain = domain }
 	w.Intercept = func(rw http.ResponseWriter, _ *http.Request) bool {
 		fails := rand.Float64() < errorRate
 		if fails {
+			count.Add(1)
 			http.Error(rw, "this version has a bug", http.StatusInternalServerError)
 		}
 		return fails

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/internal/localcluster"
@@ -48,7 +49,7 @@ and "plain".`,
 			if !(errorRate >= 0 && errorRate <= 1) {
 				return usageError{fmt.Errorf("demo worker: --error-rate: %v: must be 0 to 1", errorRate)}
 			}
-			makeVersion(&w, domain, errorRate)
+			makeVersion(&w, domain, errorRate, new(atomic.Int64))
 			w.Log = slog.New(slog.NewTextHandler(g.stderr, nil))
 			started, err := localcluster.NewWorker(w)
 			if err != nil {
