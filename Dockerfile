@@ -13,7 +13,7 @@ FROM --platform=${BUILDPLATFORM:-linux} golang:1.26 AS source
 ARG VERSION
 WORKDIR /src
 COPY . .
-RUN echo "-X main.version=${VERSION:-$(git describe --tags --always --dirty || echo dev)}" >/version && \
+RUN echo "-X main.version=${VERSION:-$(.ci/version)}" >/version && \
     echo "-X main.revision=$(git rev-parse --short HEAD)" >>/version && rm -rf .git
 
 # For another architecture, this stage cross-compiles instead of running under emulation.

@@ -6,7 +6,7 @@ PGO ?= auto
 # Property tests use a fixed seed, so that a run can be repeated. RAPID_SEED=0 selects a random one.
 export RAPID_SEED ?= 1
 export CGO_ENABLED := $(if $(RACE),1,0)
-VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
+VERSION ?= $(shell .ci/version)
 LDFLAGS  = -s -w -X main.version=$(VERSION) -X main.revision=$(shell git rev-parse --short=8 HEAD 2>/dev/null)
 MAKEFLAGS += --no-print-directory
 # GOTEST is go test, but it lists skipped tests and fails on those without an accepted reason.

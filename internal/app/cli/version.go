@@ -18,20 +18,21 @@ var (
 	revision = ""
 )
 
+// development is the version of the work in progress. .ci/version reads it from this line.
+const development = "0.4.0-dev"
+
 // versionFromBuildInfo returns the module version, and the commit if the binary was built in a Git
-// checkout. `go install …@v1.2.3` records v1.2.3. A build without version control records
-// neither.
+// checkout. `go install …@v1.2.3` records v1.2.3, and a checkout without tags a version that starts with v0.0.0.
 func versionFromBuildInfo(info *debug.BuildInfo) (version, revision string) {
-	version = "dev"
-	if v := info.Main.Version; v != "" && v != "(devel)" {
-		version = v
-	}
 	for _, s := range info.Settings {
 		if s.Key == "vcs.revision" {
-			revision = s.Value[:min(7, len(s.Value))]
+			revision = s.Value[:min(8, len(s.Value))]
 		}
 	}
-	return version, revision
+	if v := info.Main.Version; v != "" && v != "(devel)" && !strings.HasPrefix(v, "v0.0.0-") {
+		return v, revision
+	}
+	return strings.Join(textfmt.NonEmpty(development, revision), "+"), revision
 }
 
 func versionCommand(g *globals) *cobra.Command {

@@ -199,13 +199,13 @@ func inspectImage(t *testing.T) string {
 // returns the version line.
 func checkImageVersion(t *testing.T) string {
 	t.Helper()
-	want := "dev" // in a git worktree, the history is outside the Docker build context
-	if info, err := os.Stat(filepath.Join(e2ekit.Root, ".git")); err == nil && info.IsDir() {
-		out, err := exec.Command("git", "-C", e2ekit.Root, "describe", "--tags", "--always", "--dirty").Output()
-		if err != nil {
-			t.Fatal(err)
-		}
-		want = strings.TrimSpace(string(out))
+	version, err := exec.Command(filepath.Join(e2ekit.Root, ".ci", "version")).Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := strings.TrimSpace(string(version))
+	if info, err := os.Stat(filepath.Join(e2ekit.Root, ".git")); err != nil || !info.IsDir() {
+		want, _, _ = strings.Cut(want, "+") // in a git worktree, the history is outside the Docker build context
 	}
 	out := runDocker(t, "run", "--rm", "quorate", "version")
 	if !strings.HasPrefix(out, "quorate "+want+" (") {
