@@ -162,6 +162,8 @@ func (s *State) applyCommand(c *Command, r *Result) {
 		t.applyACME()
 	case OpRollout:
 		t.applyRollout()
+	case OpToken:
+		t.applyToken()
 	case OpTick: // nothing to do: applyInPlace has already advanced the time and deleted expired records
 	}
 }
@@ -215,4 +217,12 @@ func (t applier) addEvent(e Event) {
 	}
 	t.r.Changed = true
 	t.r.Events = append(t.r.Events, e)
+}
+
+// PreviewAll is like Preview for several commands, and returns only the state.
+func (s *State) PreviewAll(commands []Command) *State {
+	for _, c := range commands {
+		s, _ = Preview(s, c)
+	}
+	return s
 }

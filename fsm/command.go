@@ -49,6 +49,7 @@ const (
 	OpOutage                 // a restore recreates an Outage: Context, Aliases, Route, Config.Balancer, Load (the Status), Reason (the Cause)
 	OpACME                   // stores an ACMERecord: ACME, Reason; requires schema version 4
 	OpRollout                // changes a Rollout; see Rollout.Command; requires schema version 5
+	OpToken                  // adds or revokes a Token: Token, By, Reason; requires schema version 5
 )
 
 // A Command is a worker's message, an operator's request or an action of the cluster, in canonical
@@ -80,6 +81,7 @@ type Command struct {
 	ReplicaID string
 	ACME      *ACMERecord
 	Rollout   *Rollout
+	Token     *Token
 }
 
 // NodeConfig holds the CONFIG parameters of a node and its balancer, with defaults for omitted

@@ -142,6 +142,8 @@ func (c *Command) unsupportedField(version uint16) string {
 		return "weight overrides are new: upgrade all replicas first"
 	case c.Op == OpRollout && version < 5:
 		return "rollouts are new: upgrade all replicas first"
+	case c.Op == OpToken && version < 5:
+		return "replicated tokens are new: upgrade all replicas first"
 	case c.Settings != nil:
 		return c.Settings.unsupportedField(version)
 	case c.Config != nil && c.Config.Fixed && version < 3:
@@ -154,8 +156,14 @@ func (c *Command) unsupportedField(version uint16) string {
 // proposed now. A command must wait if an older binary could not decode it or would interpret it
 // differently.
 func (s *State) NotYet(c *Command) string {
+	const finalize = "once all replicas are upgraded, run `quorate upgrade finalize`"
 	if (c.Op == OpDrain || c.Op == OpHold) && c.Load > 0 && s.Schema() < 5 {
-		return "keeping a number of workers is new: upgrade all replicas first"
+		return "keeping a number of workers is new: " + finalize
+	}
+	if s.Schema() < SchemaVersion {
+		if why := c.unsupportedField(max(s.Schema(), AutomaticSchema)); why != "" {
+			return strings.TrimSuffix(why, "upgrade all replicas first") + finalize
+		}
 	}
 	if why := c.unsupportedField(s.Schema()); why != "" || s.Schema() >= 3 || c.Settings == nil {
 		return why
@@ -172,10 +180,10 @@ func (s *State) NotYet(c *Command) string {
 }
 
 func (c *Command) write(w *writer) {
-	// The optional last element is the record of an OpACME or OpRollout, or the page of any other command.
+	// The optional last element is the record of an OpACME, OpRollout or OpToken, or the page of any other command.
 	more := c.Page != ""
-	if c.Op == OpACME || c.Op == OpRollout {
-		more = c.Op == OpACME && c.ACME != nil || c.Op == OpRollout && c.Rollout != nil
+	if c.Op >= OpACME && c.Op <= OpToken {
+		more = c.Op == OpACME && c.ACME != nil || c.Op == OpRollout && c.Rollout != nil || c.Op == OpToken && c.Token != nil
 	}
 	w.arrayWithOptional(20, more)
 	w.id(c.ID)
@@ -210,6 +218,8 @@ func (c *Command) write(w *writer) {
 		c.ACME.write(w)
 	} else if more && c.Op == OpRollout {
 		c.Rollout.write(w)
+	} else if more && c.Op == OpToken {
+		c.Token.write(w)
 	} else if more {
 		w.str(c.Page)
 	}
@@ -246,6 +256,9 @@ func (c *Command) read(r *reader) {
 	if more && c.Op == OpACME {
 		c.ACME = new(ACMERecord)
 		c.ACME.read(r)
+	} else if more && c.Op == OpToken {
+		c.Token = new(Token)
+		c.Token.read(r)
 	} else if more && c.Op == OpRollout {
 		c.Rollout = new(Rollout)
 		c.Rollout.read(r)

@@ -56,6 +56,7 @@ const (
 	kindFloating  = 'f'
 	kindACME      = 'e'
 	kindRollout   = 'r'
+	kindToken     = 'k'
 )
 
 // A record is a value together with its digest, which is cached so that it can be subtracted from
@@ -143,6 +144,9 @@ func (s *State) eachRecord(visit func(kind byte, key string, value func(*writer)
 	}
 	for _, r := range s.rollouts {
 		visit(kindRollout, string(r.Path), r.write)
+	}
+	for _, t := range s.tokens {
+		visit(kindToken, t.Name, t.write)
 	}
 	for o := range s.dedupe.all() {
 		visit(kindOutcome, string(o.ID[:]), o.write)

@@ -42,7 +42,7 @@ const (
 func (s *State) validateCommand(c *Command) string {
 	limit := s.lengthLimits()
 	switch {
-	case c.Op < OpConfig || c.Op > OpRollout || c.Op == OpRollout && s.Schema() < 5 || c.Op > OpBar && c.Op != OpWeight && s.Schema() < 4:
+	case c.Op < OpConfig || c.Op > OpToken || c.Op >= OpRollout && s.Schema() < 5 || c.Op > OpBar && c.Op != OpWeight && s.Schema() < 4:
 		return "Unknown operation"
 	case commandSize(c) > limit.command:
 		return "The command is too large"
@@ -88,6 +88,11 @@ func (s *State) validateCommand(c *Command) string {
 		return ""
 	case OpRollout:
 		return checkRolloutCommand(c)
+	case OpToken:
+		if c.Token == nil {
+			return "No token"
+		}
+		return tokenFields.check(c.Token)
 	case OpTick:
 		return ""
 	}

@@ -103,6 +103,9 @@ func (c Command) withPseudonyms(n Names) Command {
 	if c.Rollout != nil {
 		c.Rollout = new(rolloutFields.withPseudonyms(c.Rollout, n))
 	}
+	if c.Token != nil {
+		c.Token = new(tokenFields.withPseudonyms(c.Token, n))
+	}
 	if c.Settings != nil {
 		settings := c.Settings.withPseudonyms(n)
 		c.Settings = &settings
@@ -150,6 +153,9 @@ func (s *State) Renamed(n Names) *State {
 	}
 	for _, r := range s.rollouts {
 		c.putRollout(n.renamePath(r.Path), new(rolloutFields.withPseudonyms(r, n)))
+	}
+	for _, t := range s.tokens {
+		c.putToken(new(tokenFields.withPseudonyms(t, n)))
 	}
 	for r := range s.tombstones.all() {
 		m := r.value

@@ -48,6 +48,7 @@ func (s *State) PlanRestore(backup *State, isRunning func(JVMRoute) bool) Restor
 	r.restoreOutages()
 	r.restoreACME()
 	r.restoreRollouts()
+	r.skipTokens()
 	r.Changes = describeChanges(s, r.state)
 	return r.Restore
 }

@@ -192,7 +192,7 @@ var rolloutFields = slices.Concat(fieldTable[Rollout]{
 		validator("The state of the rollout is unknown", func(s RolloutState) bool { return s <= RolloutRolledBack })),
 	newField("step", func(r *Rollout) *int { return &r.Step }, intCodec, 0, nil),
 	newField("since", func(r *Rollout) *int64 { return &r.Since }, millisCodec, 0, nil),
-	newField("by", func(r *Rollout) *string { return &r.By }, stringCodec.withRename(func(n Names, v string) string { return n("user", v) }), "", nil),
+	newField("by", func(r *Rollout) *string { return &r.By }, userCodec, "", nil),
 	newField("reason", func(r *Rollout) *string { return &r.Reason }, stringCodec.withRename(func(n Names, v string) string { return n("reason", v) }), "", nil),
 	newField("figures.new", func(r *Rollout) *Outcomes { return &r.Figures.New }, outcomesCodec, Outcomes{}, nil),
 	newField("figures.old", func(r *Rollout) *Outcomes { return &r.Figures.Old }, outcomesCodec, Outcomes{}, nil),

@@ -172,7 +172,7 @@ func TestKeepRefusesTheLastWorkers(t *testing.T) {
 func TestRolloutsAndKeepRequireSchema5(t *testing.T) {
 	s := deployment(t, 4, "blue1", "green1")
 	for _, c := range []Command{startCommand("green"), {Op: OpDrain, Route: "blue1", Load: 1}} {
-		if why := s.NotYet(&c); !strings.Contains(why, "upgrade all replicas") {
+		if why := s.NotYet(&c); !strings.Contains(why, "quorate upgrade finalize") {
 			t.Errorf("%s: got %q", c.Op, why)
 		}
 	}

@@ -56,6 +56,8 @@ type Rule struct {
 	AJPAttributes       []Header // request attributes for AJP workers
 	EncodedSlash        string   // "reject", "keep" or "decode"
 	UpgradeProtocols    []string // protocols that clients can upgrade to, or "*" or "none"
+
+	RequestHeaderFiles []Header // request headers, each with the file on the replicas that holds its value
 }
 
 // HeaderChanges lists a rule's changes to the request or response headers. For rule precedence,
@@ -138,6 +140,9 @@ var policyFields = fieldTable[Rule]{
 		newField("encoded_slash", func(r *Rule) *string { return &r.EncodedSlash }, stringCodec, "",
 			validator("a rule's encoded_slash must be reject, keep or decode", oneOf("", "reject", "keep", "decode"))),
 		newField("upgrade_protocols", func(r *Rule) *[]string { return &r.UpgradeProtocols }, stringsCodec, nil, nil),
+		sinceSchema(5, fieldTable[Rule]{
+			newField("request_header_files", func(r *Rule) *[]Header { return &r.RequestHeaderFiles }, headersCodec, nil, headerFields.checkAll),
+		}),
 	}),
 }
 

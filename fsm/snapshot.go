@@ -162,6 +162,8 @@ func (s *State) readRecord(kind byte, value []byte) error {
 		return decodeRecord(value, (*ACMERecord).read, s.putACMERecord)
 	case kindRollout:
 		return decodeRecord(value, (*Rollout).read, func(r *Rollout) { s.putRollout(r.Path, r) })
+	case kindToken:
+		return decodeRecord(value, (*Token).read, s.putToken)
 	case kindOutcome:
 		return decodeRecord(value, (*outcome).read, s.putOutcome)
 	}

@@ -10,6 +10,10 @@ import (
 // in the behaviour of Apply must be conditional on State.Schema; see the package documentation.
 const SchemaVersion uint16 = 5
 
+// AutomaticSchema is the newest version to which an existing cluster moves by itself. Later versions need an
+// operator's command, because that step rules out a return to the previous release.
+const AutomaticSchema uint16 = 4
+
 // A State is the result of applying a prefix of the log. It is immutable: Apply returns a new State
 // that shares the unchanged records with the old one, so readers can retain it and need no lock.
 type State struct {
@@ -27,6 +31,7 @@ type State struct {
 	floating         record[[]FloatingIP]          // holders of floating IP addresses; the zero record if there are none
 	outages          []*Outage                     // sorted by path
 	rollouts         []*Rollout                    // sorted by path
+	tokens           []*Token                      // sorted by name
 	acme             acmeRecords                   // the ACME account and certificates
 	redactedACME     acmeRecords                   // the same with their keys masked; not hashed
 	dedupe           dedupeWindow

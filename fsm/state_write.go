@@ -187,16 +187,21 @@ func (s *State) putApps(list []AppHold) {
 // putRollout replaces the rollout of the application at p, or deletes it if r is nil.
 func (s *State) putRollout(p Path, r *Rollout) {
 	at, had := s.findRollout(p)
-	list := slices.Clone(s.rollouts)
-	if had {
-		s.sum = s.sum.sub(s.digest(kindRollout, string(p), list[at].write))
+	s.rollouts = replaceRecord(s, s.rollouts, at, had, kindRollout, string(p), (*Rollout).write, r, r != nil)
+}
+
+// replaceRecord returns a copy of a sorted list, and updates the hash of s. If had is set, the copy lacks the
+// record at the given position. If has is set, it has r there.
+func replaceRecord[R any](s *State, list []*R, at int, had bool, kind byte, key string, write func(*R, *writer), r *R, has bool) []*R {
+	digest := func(r *R) hashSum { return s.digest(kind, key, func(w *writer) { write(r, w) }) }
+	if list = slices.Clone(list); had {
+		s.sum = s.sum.sub(digest(list[at]))
 		list = slices.Delete(list, at, at+1)
 	}
-	if r != nil {
-		s.sum = s.sum.add(s.digest(kindRollout, string(p), r.write))
-		list = slices.Insert(list, at, r)
+	if has {
+		s.sum, list = s.sum.add(digest(r)), slices.Insert(list, at, r)
 	}
-	s.rollouts = list
+	return list
 }
 
 // ownOutages copies the list of outages, which earlier states share, at most once per entry.

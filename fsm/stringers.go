@@ -45,6 +45,8 @@ func (o Op) String() string {
 		return "ACME"
 	case OpRollout:
 		return "ROLLOUT"
+	case OpToken:
+		return "TOKEN"
 	case OpBar:
 		return "BAR"
 	case OpAssign:

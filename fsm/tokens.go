@@ -1,0 +1,82 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// A Token grants access to the admin API. It is immutable, and requires schema version 5.
+type Token struct {
+	Name    string
+	Role    string // view, drain or admin; in a command, "" revokes the token
+	Hash    string // SHA-256 of the token, in hexadecimal
+	Expires int64  // Unix time in milliseconds, or 0 for never
+	Since   int64  // leader time at which it was added
+	By      string
+}
+
+// MaxTokens is the maximum number of tokens.
+const MaxTokens = 1000
+
+// Tokens returns the tokens, sorted by name. The caller must not modify them.
+func (s *State) Tokens() []*Token { return s.tokens }
+
+func (s *State) findToken(name string) (int, bool) {
+	return slices.BinarySearchFunc(s.tokens, name, func(t *Token, name string) int { return cmp.Compare(t.Name, name) })
+}
+
+// putToken stores t, or deletes the token with its name if it has no role.
+func (s *State) putToken(t *Token) {
+	at, had := s.findToken(t.Name)
+	s.tokens = replaceRecord(s, s.tokens, at, had, kindToken, t.Name, (*Token).write, t, t.Role != "")
+}
+
+// applyToken applies OpToken.
+func (t applier) applyToken() {
+	token := *t.c.Token
+	_, exists := t.findToken(token.Name)
+	detail := token.Name + " revoked"
+	switch {
+	case token.Role == "" && !exists:
+		t.reject("there is no token " + token.Name)
+		return
+	case token.Role == "":
+	case exists:
+		t.reject("the token " + token.Name + " already exists: revoke it, or choose another name")
+		return
+	case len(t.tokens) == MaxTokens:
+		t.reject("there are " + strconv.Itoa(MaxTokens) + " tokens, which is the limit: revoke one first")
+		return
+	default:
+		token.Since, token.By, detail = t.timestamp(), t.c.By, token.Name+" added with the "+token.Role+" role"
+	}
+	t.putToken(&token)
+	t.addEvent(Event{Detail: strings.TrimSpace(detail + " " + quoteReason(t.c.Reason))})
+}
+
+// skipTokens reports the tokens that only the backup has. They may have been revoked, even in a
+// cluster that has since been lost.
+func (r *restorePlanner) skipTokens() {
+	for _, t := range r.backup.tokens {
+		if _, exists := r.state.findToken(t.Name); !exists {
+			r.skipIf("token "+t.Name, "it may have been revoked; add a new one if it is needed")
+		}
+	}
+}
+
+var userCodec = stringCodec.withRename(func(n Names, v string) string { return n("user", v) })
+
+// tokenFields lists the fields of a token in encoding order.
+var tokenFields = fieldTable[Token]{
+	newField("name", func(t *Token) *string { return &t.Name }, userCodec, "", validator("A name has bad value", func(v string) bool { return v != "" && isShortName(v) })),
+	newField("role", func(t *Token) *string { return &t.Role }, stringCodec, "", validator("The role is unknown", oneOf("", "view", "drain", "admin"))),
+	newField("hash", func(t *Token) *string { return &t.Hash }, textCodec, "", validator("The hash has bad value", isShortName)),
+	newField("expires", func(t *Token) *int64 { return &t.Expires }, millisCodec, 0, nil),
+	newField("since", func(t *Token) *int64 { return &t.Since }, millisCodec, 0, nil),
+	newField("by", func(t *Token) *string { return &t.By }, userCodec, "", nil),
+}
+
+func (t *Token) write(w *writer) { tokenFields.write(w, t) }
+func (t *Token) read(r *reader)  { tokenFields.read(r, t) }

@@ -1,0 +1,41 @@
+package fsm
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestRestoreRevivesNoToken(t *testing.T) {
+	token := func(name, role string) Command {
+		return Command{Op: OpToken, By: "ops", Token: &Token{Name: name, Role: role, Hash: name + "1"}}
+	}
+	added := mustAccept(t, raisedState(t, 5), token("bob", "view"), token("alice", "admin"))
+	backup, err := ReadSnapshot(bytes.NewReader(snapshotBytes(t, added)))
+	if err != nil || len(backup.Tokens()) != 2 || *backup.Tokens()[0] != *added.Tokens()[0] {
+		t.Fatalf("after a snapshot: %v", err)
+	}
+	now := mustAccept(t, added, token("alice", ""), token("carol", "drain"))
+	plan := now.PlanRestore(backup, func(JVMRoute) bool { return false })
+	if after := mustAccept(t, now, plan.Commands...); !slices.Equal(after.Tokens(), now.Tokens()) || len(plan.Skipped) != 1 || !strings.HasPrefix(plan.Skipped[0], "token alice:") {
+		t.Errorf("%d tokens; skipped %q", len(after.Tokens()), plan.Skipped)
+	}
+	for _, c := range []Command{token("alice", ""), token("bob", "admin"), token("dave", "root"), token("", "view"), {Op: OpToken}} {
+		if _, why := try(t, now, c); why == "" {
+			t.Errorf("accepted: %+v", c.Token)
+		}
+	}
+}
+
+func TestSchema5FeaturesSayWhatToRun(t *testing.T) {
+	settings := DefaultSettings()
+	settings.Rules = []Rule{{RequestHeaderFiles: []Header{{"X-Key", "/etc/key"}}}}
+	for _, version := range []uint16{3, 4, 5} {
+		for _, c := range []Command{{Op: OpToken}, {Op: OpSettings, Settings: &settings}, startCommand("green"), {Op: OpDrain, Load: 1}} {
+			if why := raisedState(t, version).NotYet(&c); strings.HasSuffix(why, "`quorate upgrade finalize`") == (version == 5) {
+				t.Errorf("%s in schema %d: %q", c.Op, version, why)
+			}
+		}
+	}
+}
