@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
-
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/planted"
 	"github.com/quorate/quorate/internal/base/syncutil"
@@ -269,7 +269,7 @@ func (l *leadership) runBatcher() {
 			first.done <- proposalResult{err: errNotLeader}
 			return
 		}
-		l.commitBatch(l.filterNoOps(l.collectBatch(first)))
+		l.commitBatch(l.filterNoOps(l.checkGuards(l.collectBatch(first))))
 	}
 }
 
@@ -316,6 +316,29 @@ func (l *leadership) collectBatch(first *proposal) []*proposal {
 			return taken
 		}
 	}
+}
+
+// checkGuards rejects the proposals whose guard does not hold (see fsm.State.Guard), and returns the others.
+func (l *leadership) checkGuards(taken []*proposal) []*proposal {
+	afterChange := false // an earlier proposal of this batch may change the settings
+	return slices.DeleteFunc(taken, func(p *proposal) bool {
+		if len(p.cmds) == 0 {
+			return false
+		}
+		if c := &p.cmds[0]; c.IsGuarded() {
+			now := l.r.fsm.Committed()
+			if _, applied := now.State.Rejection(c.ID); !applied && (afterChange || !now.State.Satisfies(c)) {
+				p.done <- proposalResult{res: fsm.Result{Code: fsm.Mem, Mess: fsm.GuardFailed}, index: now.Index}
+				return true
+			}
+			p.cmds = slices.Clone(p.cmds) // a retry needs the guard again
+			p.cmds[0].Unguard()
+		}
+		afterChange = afterChange || slices.ContainsFunc(p.cmds, func(c fsm.Command) bool {
+			return c.Settings != nil || c.Origin == fsm.FromOperator && (c.Op == fsm.OpConfig || c.Op == fsm.OpDrop)
+		})
+		return false
+	})
 }
 
 // filterNoOps returns the proposals that need a log entry. The others are no-ops, which succeed as

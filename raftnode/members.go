@@ -157,36 +157,3 @@ func (r *Replica) wantedVoters() int {
 	}
 	return r.cfg.WantedVoters
 }
-
-// raiseSchema upgrades the log to the newest schema version that every member supports. It does
-// nothing while a member is unreachable or stopping, because that member may come back with an
-// older binary.
-func (l *leadership) raiseSchema(now time.Time) {
-	lowest := fsm.SchemaVersion
-	for _, m := range l.r.servers() {
-		if string(m.ID) == l.r.id {
-			continue
-		}
-		c, _ := l.r.peers.snapshotOf(string(m.ID))
-		if !c.isReachable(now) || c.report.Stopping || c.report.Schema == 0 {
-			return
-		}
-		lowest = min(lowest, c.report.Schema)
-	}
-	if lowest <= l.r.fsm.Committed().State.Schema() {
-		return
-	}
-	cmd := l.r.systemCommand(fsm.OpSchema)
-	cmd.Version = lowest
-	if s := l.committedState(); s.Schema() < 2 {
-		own := fsm.DefaultSettings()
-		if l.r.cfg.Settings != nil {
-			own = *l.r.cfg.Settings
-		}
-		settings := s.Settings().Raised(&own)
-		cmd.Settings = &settings
-	}
-	if _, _, err := l.propose(l.ctx, cmd, false); err != nil && l.ctx.Err() == nil {
-		l.r.log.Debug("failed to upgrade the log schema", "error", err)
-	}
-}

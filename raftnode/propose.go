@@ -3,6 +3,7 @@ package raftnode
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -50,6 +51,9 @@ func (r *Replica) Propose(ctx context.Context, cmd fsm.Command) (fsm.Result, uin
 	return res, index, nil
 }
 
+// ErrGuardFailed means that ProposeAll changed nothing, because the guard of its first command did not hold.
+var ErrGuardFailed = errors.New(fsm.GuardFailed)
+
 // ProposeAll is like Propose, but commits cmds atomically in one entry, so that no intermediate
 // state is visible. It does not report which commands the state machine rejected.
 func (r *Replica) ProposeAll(ctx context.Context, cmds []fsm.Command) (index uint64, err error) {
@@ -58,8 +62,11 @@ func (r *Replica) ProposeAll(ctx context.Context, cmds []fsm.Command) (index uin
 			return 0, fmt.Errorf("%w: %s", errRefused, why)
 		}
 	}
-	if _, index, err = r.propose(ctx, slices.Clone(cmds)); err != nil {
+	res, index, err := r.propose(ctx, slices.Clone(cmds))
+	if err != nil {
 		return 0, fmt.Errorf("propose %d commands: %w", len(cmds), err)
+	} else if res.Mess == fsm.GuardFailed {
+		return 0, ErrGuardFailed
 	}
 	return index, nil
 }

@@ -21,6 +21,8 @@ import (
 
 // A Replica is one member of a Raft cluster.
 type Replica struct {
+	formedWith atomic.Uint32 // see noteFormation
+
 	cfg        Config
 	id         string
 	standalone bool // the replica runs alone, without a cluster port
@@ -162,6 +164,7 @@ func (r *Replica) open(now time.Time) error {
 		},
 		OnCommit: func(was, now Applied, e fsm.Entry, results []fsm.Result) {
 			r.disconnectBanned(e)
+			r.noteFormation(e)
 			r.archiver.onCommit(was, now, e, results)
 		},
 		OnRestore: r.archiver.onRestore,

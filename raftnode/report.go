@@ -33,6 +33,8 @@ type Report struct {
 
 	Unhealthy []Unhealthy `json:"unhealthy,omitempty"` // applications that this replica has found unhealthy on a worker
 
+	TokensUsed map[string]time.Time `json:"tokens_used,omitempty"` // when each admin token was last used, by name
+
 	Rollouts []errorrate.Step `json:"rollouts,omitempty"` // the outcomes of this replica's requests in each rollout
 
 	Certificates map[string]time.Time `json:"certificates,omitempty"` // expiry times of certificates that expire soon, by file
