@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"crypto/subtle"
+	"encoding/hex"
 	"errors"
 	"net"
 	"net/http"
@@ -81,7 +82,7 @@ func (s *Server) authorize(w http.ResponseWriter, r *http.Request, role string) 
 	change := changesState(r)
 	marked := r.Header.Get("X-Quorate-Request") == "1"
 	if isCrossSiteFetch(r) {
-		writeError(w, http.StatusForbidden, "forbidden", "cross-site requests are not allowed")
+		s.reject(w, r, http.StatusForbidden, "cross-site requests are not allowed")
 		return caller{}, false
 	}
 	if s.tokens.Load() != nil {
@@ -89,14 +90,14 @@ func (s *Server) authorize(w http.ResponseWriter, r *http.Request, role string) 
 		// Browsers also attach the Basic password to cross-site requests, so a change needs the
 		// X-Quorate-Request header, which other sites cannot send.
 		if _, bearer := bearerToken(r); ok && change && !marked && !bearer {
-			writeError(w, http.StatusForbidden, "forbidden", "a request that changes state with Basic authentication requires the header X-Quorate-Request: 1")
+			s.reject(w, r, http.StatusForbidden, "a request that changes state with Basic authentication requires the header X-Quorate-Request: 1")
 			return caller{}, false
 		}
 		return c, ok
 	}
 	switch user := r.Header.Get(userHeader); {
 	case change && !marked:
-		writeError(w, http.StatusForbidden, "forbidden", "a request that changes state requires the header X-Quorate-Request: 1")
+		s.reject(w, r, http.StatusForbidden, "a request that changes state requires the header X-Quorate-Request: 1")
 		return caller{}, false
 	case user != "":
 		return caller{name: user, role: roleAdmin}, true
@@ -121,18 +122,36 @@ func (s *Server) authorizeBrowser(w http.ResponseWriter, r *http.Request, role s
 // authorizeToken is an authorizer that checks only the token. Tokens must be configured.
 func (s *Server) authorizeToken(w http.ResponseWriter, r *http.Request, role string) (caller, bool) {
 	token, sent := requestToken(r)
-	why := "the supplied token is not listed in admin.tokens_file"
+	var why string
 	switch t := s.lookupToken(token); {
-	case t != nil && sent && roleRank[t.Role] >= roleRank[role]:
-		return caller{name: t.Name, role: t.Role, hasToken: true}, true
-	case t != nil && sent:
-		why = "token " + t.Name + " has the " + t.Role + " role in admin.tokens_file"
-	case token == "":
+	case token == "" && (t == nil || !sent):
 		why = "no token was supplied"
+	case t == nil:
+		why = "the supplied token is not listed in admin.tokens_file or by `quorate tokens list`"
+	case t.hasExpired():
+		why = "token " + t.Name + " expired at " + t.expires.UTC().Format(time.RFC3339)
+	case roleRank[t.Role] >= roleRank[role]:
+		s.uses.Store(t.Name, time.Now())
+		return caller{name: t.Name, role: t.Role, hasToken: true}, true
+	case t.replicated:
+		why = "token " + t.Name + " has the " + t.Role + " role"
+	default:
+		why = "token " + t.Name + " has the " + t.Role + " role in admin.tokens_file"
 	}
 	w.Header().Add("WWW-Authenticate", "Bearer")
-	writeError(w, http.StatusUnauthorized, "unauthorized", "a token with the "+role+" role is required: "+why)
+	s.reject(w, r, http.StatusUnauthorized, "a token with the "+role+" role is required: "+why)
 	return caller{}, false
+}
+
+// reject responds with 401 or 403, and logs that unless too many requests are being rejected.
+func (s *Server) reject(w http.ResponseWriter, r *http.Request, code int, why string) {
+	if s.rejections.Allow() {
+		s.cfg.Log.Warn("admin request rejected", "source", remoteHost(r), "method", r.Method, "path", r.URL.Path[:min(len(r.URL.Path), 200)],
+			"status", code, "why", why, "omitted", s.unlogged.Swap(0))
+	} else {
+		s.unlogged.Add(1)
+	}
+	writeError(w, code, strings.ToLower(http.StatusText(code)), why)
 }
 
 // stillAuthorized repeats the router's authorization check after a long wait, during which the
@@ -206,7 +225,7 @@ func bearerToken(r *http.Request) (token string, ok bool) {
 // basicChallenge is the WWW-Authenticate value that makes a browser prompt for a password.
 const basicChallenge = `Basic realm="quorate", charset="UTF-8"`
 
-// lookupToken returns the entry for token in the tokens file, or nil if there is none. If the token
+// lookupToken returns the entry for a token, which may have expired, or nil if there is none. If the token
 // is listed several times, the highest role wins.
 func (s *Server) lookupToken(token string) (found *Token) {
 	hash := sha256.Sum256([]byte(token))
@@ -216,8 +235,20 @@ func (s *Server) lookupToken(token string) (found *Token) {
 			found = &all[i]
 		}
 	}
+	if found == nil && s.cfg.ReplicatedTokens != nil {
+		text := []byte(hex.EncodeToString(hash[:]))
+		for _, t := range s.cfg.ReplicatedTokens() {
+			if subtle.ConstantTimeCompare([]byte(t.Hash), text) == 1 {
+				if found = (&Token{Name: t.Name, Role: t.Role, replicated: true}); t.Expires != 0 {
+					found.expires = time.UnixMilli(t.Expires)
+				}
+			}
+		}
+	}
 	return found
 }
+
+func (t *Token) hasExpired() bool { return !t.expires.IsZero() && !time.Now().Before(t.expires) }
 
 // errTokenRevoked is the cause with which a request is canceled when its token is removed or
 // demoted. Some responses, such as event streams, last for hours.
@@ -245,7 +276,9 @@ func (s *Server) cancelOnRevoke(next http.Handler) http.Handler {
 		defer end(nil)
 		s.active.Lock()
 		if t := s.lookupToken(token); t != nil {
-			a.rank = roleRank[t.Role]
+			if a.rank = roleRank[t.Role]; !t.expires.IsZero() {
+				defer time.AfterFunc(time.Until(t.expires)+time.Millisecond, s.TokensChanged).Stop()
+			}
 		}
 		s.active.open[a] = true
 		s.active.Unlock()
@@ -258,11 +291,11 @@ func (s *Server) cancelOnRevoke(next http.Handler) http.Handler {
 	})
 }
 
-// cancelRevoked cancels the in-flight requests whose tokens were removed or demoted. s.active must
+// cancelRevoked cancels the in-flight requests whose tokens have expired, or were removed or demoted. s.active must
 // be locked.
 func (s *Server) cancelRevoked() {
 	for a := range s.active.open {
-		if t := s.lookupToken(a.token); a.rank > 0 && (t == nil || roleRank[t.Role] < a.rank) {
+		if t := s.lookupToken(a.token); a.rank > 0 && (t == nil || t.hasExpired() || roleRank[t.Role] < a.rank) {
 			a.cancel(errTokenRevoked)
 			// The deadline also interrupts a write to a slow client.
 			_ = http.NewResponseController(a.w).SetWriteDeadline(time.Now().Add(5 * time.Second))

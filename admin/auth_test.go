@@ -79,7 +79,7 @@ func TestAuthErrorsNameTheSetting(t *testing.T) {
 	url := startServer(t, func(c *Config) { c.Tokens = []Token{tokenOf("ops", "view")} })
 	for token, want := range map[string]string{
 		"":      "a token with the admin role is required: no token was supplied",
-		"wrong": "a token with the admin role is required: the supplied token is not listed in admin.tokens_file",
+		"wrong": "a token with the admin role is required: the supplied token is not listed in admin.tokens_file or by `quorate tokens list`",
 		"ops":   "a token with the admin role is required: token ops has the view role in admin.tokens_file",
 	} {
 		if code, body := requestWithToken(t, "GET", url+"/api/v1/backup", token); code != 401 || !strings.Contains(body, `"`+want+`"`) {

@@ -15,7 +15,9 @@ import (
 func TestEndpointsAreDocumented(t *testing.T) {
 	served := map[string]bool{}
 	for _, rt := range runServer(t, func(c *Config) {
-		c.Metrics, c.Manager = prometheus.NewRegistry(), &Manager{}
+		c.Metrics, c.Manager, c.Versions = prometheus.NewRegistry(), &Manager{}, &SettingsVersions{}
+		c.Finalize = func(context.Context, string, string, bool) (Finalized, error) { return Finalized{}, nil }
+		c.ReplicatedTokens = func() []*fsm.Token { return nil }
 		c.Rollout = func(*fsm.State, *fsm.Rollout) Rollout { return Rollout{} }
 		c.Readiness = func(context.Context, fsm.JVMRoute, fsm.Path, bool) Readiness { return Readiness{} }
 	}).routeTable() {

@@ -28,6 +28,7 @@ type Event struct {
 	Position int `json:"-"` // zero-based position within the log entry; -1 if the event is not in the Raft log
 
 	Refused bool   `json:"-"` // the command was refused and changed nothing
+	Reason  string `json:"-"` // the reason that an operator gave
 	Brief   string `json:"-"` // optional short form of Detail that does not repeat the operation
 }
 

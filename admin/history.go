@@ -85,11 +85,12 @@ type Span struct {
 // Changes is the response to GET /api/v1/changes. It lists the differences between two points in
 // time.
 type Changes struct {
-	From    Moment       `json:"from"`
-	To      Moment       `json:"to"`
-	Changes []Difference `json:"changes"`
-	Loads   int          `json:"loads"` // number of load factor changes omitted from Changes
-	Notes   []string     `json:"notes"`
+	From         Moment       `json:"from"`
+	To           Moment       `json:"to"`
+	Changes      []Difference `json:"changes"`
+	SettingsDiff string       `json:"settings_diff"` // as Settings.Diff
+	Loads        int          `json:"loads"`         // number of load factor changes omitted from Changes
+	Notes        []string     `json:"notes"`
 }
 
 // Difference is a single difference between the states at two points in time.

@@ -65,7 +65,7 @@ func (s *Server) routeTable() []route {
 		{pattern: "POST /api/v1/contexts/forget", role: roleAdmin, maxBody: maxSmallBody, handler: s.handleForget},
 		{pattern: "POST /api/v1/workers", role: roleAdmin, query: parameters{"replace": boolParameter}, maxBody: maxSettings, handler: s.handleAddWorker},
 		{pattern: "DELETE /api/v1/workers/{route}", role: roleAdmin, dryRunRole: roleView, maxBody: maxSmallBody, handler: s.handleRemoveWorker},
-		{pattern: "POST /api/v1/settings", role: roleAdmin, dryRunRole: roleView, query: parameters{"reason": textParameter}, maxBody: maxSettings, handler: s.handleChangeSettings},
+		{pattern: "POST /api/v1/settings", role: roleAdmin, dryRunRole: roleView, query: s.settingsParameters(), maxBody: maxSettings, handler: s.handleChangeSettings},
 		// Unlike other dry runs, that of a restore requires the admin role, because it compares
 		// secrets and decodes a large body.
 		{pattern: "POST /api/v1/restore", role: roleAdmin, dryRunRole: roleAdmin, maxBody: MaxBackupBytes, handler: s.handleRestore},
@@ -81,6 +81,17 @@ func (s *Server) routeTable() []route {
 	table = append(table, s.rolloutRoutes()...)
 	if s.cfg.Readiness != nil {
 		table = append(table, route{pattern: "GET /api/v1/workers/{route}/ready", role: roleView, handler: s.handleReadiness})
+	}
+	if s.cfg.Versions != nil {
+		table = append(table, route{pattern: "GET /api/v1/settings/history", role: roleView, handler: s.handleSettingsHistory})
+	}
+	if s.cfg.Finalize != nil {
+		table = append(table, route{pattern: "POST /api/v1/upgrade/finalize", role: roleAdmin, dryRunRole: roleView, maxBody: maxSmallBody, handler: s.handleFinalize})
+	}
+	if s.cfg.ReplicatedTokens != nil {
+		table = append(table, route{pattern: "GET /api/v1/tokens", role: roleAdmin, handler: s.handleTokens},
+			route{pattern: "POST /api/v1/tokens", role: roleAdmin, maxBody: maxSmallBody, handler: s.handleAddToken},
+			route{pattern: "POST /api/v1/tokens/revoke", role: roleAdmin, maxBody: maxSmallBody, handler: s.handleRevokeToken})
 	}
 	if s.cfg.Metrics != nil {
 		metrics := promhttp.HandlerFor(s.cfg.Metrics, promhttp.HandlerOpts{ErrorLog: slog.NewLogLogger(s.cfg.Log.Handler(), slog.LevelError)})

@@ -24,6 +24,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/time/rate"
+
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/loopdetect"
 	"github.com/quorate/quorate/internal/base/panics"
@@ -76,6 +78,15 @@ type Config struct {
 	Rollout   func(*fsm.State, *fsm.Rollout) Rollout
 	Readiness func(ctx context.Context, r fsm.JVMRoute, p fsm.Path, ifReleased bool) Readiness
 
+	// Versions enables the diff, the history and the parameters prune, if_index and revert_to of the settings.
+	Versions *SettingsVersions
+	// Finalize raises the log schema, and can be nil. It returns a *Refused while a replica lacks support.
+	Finalize func(ctx context.Context, by, source string, dry bool) (Finalized, error)
+	// ReplicatedTokens returns the tokens in the current state, which are accepted in addition to Tokens, and
+	// TokenUses their last uses on all replicas. Both can be nil. After a change, call Server.TokensChanged.
+	ReplicatedTokens func() []*fsm.Token
+	TokenUses        func() map[string]time.Time
+
 	// Reload and ReopenLogs implement quorate reload. They can be nil.
 	Reload     func(context.Context) (ReloadResult, error)
 	ReopenLogs func(context.Context) error
@@ -92,6 +103,9 @@ type Token struct {
 	Name string
 	Role string   // view, drain or admin
 	Hash [32]byte // SHA-256 of the token
+
+	expires    time.Time // zero for never
+	replicated bool
 }
 
 // ReadTokens reads admin.tokens_file. Each line has the form "NAME ROLE HASH", where HASH is the
@@ -136,6 +150,9 @@ type Server struct {
 		sync.Mutex
 		open map[*activeRequest]bool
 	}
+	uses       sync.Map      // name of a token → time of its last use here
+	rejections *rate.Limiter // limits the log messages about rejected requests
+	unlogged   atomic.Int64  // rejections since the last such message
 	listener   net.Listener
 	http       *http.Server
 	streams    context.Context // canceled at shutdown to end streaming responses
@@ -149,7 +166,7 @@ func Open(c Config) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{cfg: withDefaults(c), listener: persistentListener{l}}
+	s := &Server{cfg: withDefaults(c), listener: persistentListener{l}, rejections: rate.NewLimiter(rate.Every(time.Second), 10)}
 	s.active.open = map[*activeRequest]bool{}
 	if c.Tokens != nil {
 		s.tokens.Store(&c.Tokens)
@@ -238,7 +255,7 @@ func (s *Server) restrictNetworks(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		source, err := netip.ParseAddrPort(r.RemoteAddr)
 		if err != nil || !inNetworks(s.cfg.Allowed, source.Addr().Unmap()) {
-			writeError(w, http.StatusForbidden, "forbidden", source.Addr().Unmap().String()+" is not allowed by admin.allowed_cidrs")
+			s.reject(w, r, http.StatusForbidden, source.Addr().Unmap().String()+" is not allowed by admin.allowed_cidrs")
 			return
 		}
 		next.ServeHTTP(w, r)

@@ -4,12 +4,8 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"slices"
 	"strconv"
-	"strings"
 	"time"
-
-	"github.com/quorate/quorate/fsm"
 )
 
 // Settings is the response to POST /api/v1/settings. It lists the shared settings that change.
@@ -17,6 +13,9 @@ import (
 type Settings struct {
 	Index   uint64          `json:"index"`
 	Changes []SettingChange `json:"changes"`
+	Diff    string          `json:"diff"` // the complete change, as a unified diff of YAML with secrets masked
+	// BaseIndex is the index of the state that the change builds on. Pass that of a dry run as if_index.
+	BaseIndex uint64 `json:"base_index"`
 	// Unmet lists what the new rules require but the responding replica does not provide, such as a
 	// listener port.
 	Unmet []string `json:"unmet"`
@@ -61,6 +60,7 @@ type Restored struct {
 	Index   uint64   `json:"index"`   // log index of the change; 0 if nothing was changed
 	Changes []string `json:"changes"` // one line per change: "+ app-3 …" (added), "~ app-1 …" (changed), "- app-9" (removed)
 	Skipped []string `json:"skipped"` // one line per part of the backup that cannot be restored, with the reason
+	Diff    string   `json:"diff"`    // the change of the shared settings, as in Settings
 	// Unconfirmed has the same meaning as in Settings.
 	Unconfirmed []string `json:"unconfirmed"`
 }
@@ -82,76 +82,6 @@ func (s *Server) handleGetSettings(w http.ResponseWriter, r *http.Request) {
 	}
 	writeJSON(w, http.StatusOK, keys)
 }
-
-// handleChangeSettings serves POST /api/v1/settings. The body is a YAML or JSON configuration. The
-// settings in its shared section are changed atomically, and all others keep their values.
-func (s *Server) handleChangeSettings(w http.ResponseWriter, r *http.Request) {
-	dry, who := isDryRun(r), callerOf(r).name
-	reason := r.URL.Query().Get("reason")
-	if !checkReason(w, reason) {
-		return
-	}
-	text, ok := readConfiguration(w, r)
-	if !ok {
-		return
-	}
-	// The proposed command replaces all settings. Without this lock, it could overwrite a change
-	// made after the state is read below.
-	s.settingsMu.Lock()
-	defer s.settingsMu.Unlock()
-	ctx, st, ok := s.beginCommand(w, r, longCommandTimeout)
-	if !ok {
-		return
-	}
-	// Only the admin role may learn the secrets in settings. For other roles, run the dry run against
-	// a state with the secrets masked; otherwise a "no change" result would confirm a guessed
-	// secret.
-	redact := dry && callerOf(r).role != roleAdmin
-	if redact {
-		st = st.Redacted()
-	}
-	next, changes, err := s.cfg.Operate.Settle(text, st.Settings())
-	if err != nil {
-		writeQueryError(w, "not available", err)
-		return
-	}
-	doubts := []string{}
-	if redacted := next.Redacted(); redact && redacted != next {
-		for _, key := range next.ChangedKeys(redacted) {
-			doubts = append(doubts, "the secrets in "+key+" were not compared: that requires the admin role")
-			if !slices.Contains(st.Settings().ChangedKeys(redacted), key) {
-				changes = slices.DeleteFunc(changes, func(c SettingChange) bool { return strings.HasPrefix(c.Key, key) })
-			}
-		}
-	}
-	workers, more, err := s.cfg.Operate.Fixed.Arrange(text, st, next)
-	if err != nil {
-		writeQueryError(w, "not available", err)
-		return
-	}
-	out := Settings{Changes: append(append([]SettingChange{}, changes...), more...), Unmet: []string{}, Doubts: doubts, Unconfirmed: []string{}}
-	if slices.ContainsFunc(changes, changesRules) {
-		out.Unmet = append(out.Unmet, s.cfg.Operate.Unmet(next)...)
-	}
-	if len(changes) > 0 {
-		workers = append([]fsm.Command{{Op: fsm.OpSettings, Settings: next, Reason: reason}}, workers...)
-	}
-	if len(workers) > 0 || dry {
-		out.Doubts = append(out.Doubts, s.cfg.Operate.Doubts(st, workers)...)
-	}
-	if len(workers) > 0 {
-		if out.Index, err = s.cfg.Operate.Fixed.Together(ctx, st, workers, who, changeSource(r, who), dry); err != nil {
-			writeChangeError(w, err)
-			return
-		}
-	}
-	if out.Index > 0 {
-		out.Unconfirmed = s.cfg.Operate.Unconfirmed(r.Context(), out.Index)
-	}
-	writeJSON(w, http.StatusOK, out)
-}
-
-func changesRules(c SettingChange) bool { return strings.HasPrefix(c.Key, "shared.rules") }
 
 // handleBackup serves GET /api/v1/backup. If no quorum has confirmed the state, the Age header
 // gives an upper bound on its age in seconds.

@@ -16,6 +16,7 @@ type Status struct {
 	Replica    Self       `json:"replica"`
 	Replicas   []Replica  `json:"replicas"`
 	Problems   []Problem  `json:"problems"`
+	Notices    []string   `json:"notices,omitempty"` // things to know that are not problems
 	LastChange *Change    `json:"last_change"`
 	Workers    WorkerSums `json:"workers"`
 	Traffic    Traffic    `json:"traffic"`
@@ -38,6 +39,7 @@ type Cluster struct {
 	FailureTolerance int        `json:"failure_tolerance"`
 	Healthy          bool       `json:"healthy"`
 	LeaderSince      *time.Time `json:"leader_since"`
+	Schema           uint16     `json:"schema,omitempty"`  // the version of the log schema
 	Forming          *Forming   `json:"forming,omitempty"` // nil once the replica belongs to a cluster
 }
 

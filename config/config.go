@@ -390,20 +390,21 @@ type Rule struct {
 	RewritePath  string       `key:"rewrite_path" doc:"Replacement for the whole forwarded path. It can contain captures, such as $1"`
 	RewriteQuery Auto[string] `key:"rewrite_query" doc:"Replacement for the forwarded query string. It can contain captures, and $query for the original. An empty value removes the query. auto: not set by this rule"`
 
-	AllowClients      []string            `key:"allow_clients" also:"allow|allowed_cidrs|allow_from" rule:"allowed" doc:"Clients that are allowed access. Others get 403"`
-	ClientCertificate string              `key:"client_certificate" also:"client_auth" oneof:"required|none" doc:"required: clients without a valid certificate get 403 (the listener must set tls.client_auth); none: overrides a later rule that requires one"`
-	Auth              *RuleAuth           `key:"auth" also:"authentication|basic_auth|forward_auth" doc:"Require clients to authenticate"`
-	RateLimit         *RuleRateLimit      `key:"rate_limit" also:"ratelimit|limit_req" doc:"Limit the request rate of each client, on each replica. Further requests get 429"`
-	RedirectToHTTPS   Auto[bool]          `key:"redirect_to_https" doc:"Redirect plain HTTP requests to HTTPS. auto: not set by this rule"`
-	ReplacePrefix     string              `key:"replace_prefix" also:"strip_prefix|rewrite" rule:"replacement" doc:"Replacement for path_prefix in the forwarded path. / strips the prefix"`
-	RewriteResponse   Auto[bool]          `key:"rewrite_response" also:"proxy_redirect|proxy_pass_reverse" doc:"Rewrite Location, Content-Location and cookie paths to match replace_prefix. auto: not set by this rule; true if no rule sets it"`
-	Compress          Auto[bool]          `key:"compress" also:"gzip|compression|encode" doc:"Compress suitable responses with gzip or zstd. auto: not set by this rule; false if no rule sets it"`
-	BodyBytes         Auto[Size]          `key:"body_bytes" also:"max_body_size|client_max_body_size" doc:"Overrides traffic.limits.body_bytes. 0: no limit. auto: not set by this rule"`
-	ResponseTimeout   Auto[time.Duration] `key:"response_timeout" also:"timeout|read_timeout" min:"1ms" doc:"Overrides upstream.response_timeout. auto: not set by this rule"`
-	RequestHeaders    HeaderChanges       `key:"request_headers" doc:"Changes to the request headers"`
-	ResponseHeaders   HeaderChanges       `key:"response_headers" doc:"Changes to the response headers"`
-	ErrorPages        map[string]string   `key:"error_pages" names:"error_status" rule:"page" doc:"Bodies of the error responses that quorate generates, by status, such as 503: Back soon. Can contain variables"`
-	ErrorPageFiles    map[string]string   `key:"error_page_files" names:"error_status" file:"page" into:"error_pages" doc:"Like error_pages, but from files. Their contents are read with the configuration and replicated"`
+	AllowClients       []string            `key:"allow_clients" also:"allow|allowed_cidrs|allow_from" rule:"allowed" doc:"Clients that are allowed access. Others get 403"`
+	ClientCertificate  string              `key:"client_certificate" also:"client_auth" oneof:"required|none" doc:"required: clients without a valid certificate get 403 (the listener must set tls.client_auth); none: overrides a later rule that requires one"`
+	Auth               *RuleAuth           `key:"auth" also:"authentication|basic_auth|forward_auth" doc:"Require clients to authenticate"`
+	RateLimit          *RuleRateLimit      `key:"rate_limit" also:"ratelimit|limit_req" doc:"Limit the request rate of each client, on each replica. Further requests get 429"`
+	RedirectToHTTPS    Auto[bool]          `key:"redirect_to_https" doc:"Redirect plain HTTP requests to HTTPS. auto: not set by this rule"`
+	ReplacePrefix      string              `key:"replace_prefix" also:"strip_prefix|rewrite" rule:"replacement" doc:"Replacement for path_prefix in the forwarded path. / strips the prefix"`
+	RewriteResponse    Auto[bool]          `key:"rewrite_response" also:"proxy_redirect|proxy_pass_reverse" doc:"Rewrite Location, Content-Location and cookie paths to match replace_prefix. auto: not set by this rule; true if no rule sets it"`
+	Compress           Auto[bool]          `key:"compress" also:"gzip|compression|encode" doc:"Compress suitable responses with gzip or zstd. auto: not set by this rule; false if no rule sets it"`
+	BodyBytes          Auto[Size]          `key:"body_bytes" also:"max_body_size|client_max_body_size" doc:"Overrides traffic.limits.body_bytes. 0: no limit. auto: not set by this rule"`
+	ResponseTimeout    Auto[time.Duration] `key:"response_timeout" also:"timeout|read_timeout" min:"1ms" doc:"Overrides upstream.response_timeout. auto: not set by this rule"`
+	RequestHeaders     HeaderChanges       `key:"request_headers" doc:"Changes to the request headers"`
+	RequestHeaderFiles map[string]string   `key:"request_header_files" doc:"Request headers to set, each with a file on the replicas that holds its secret value. The file must be under traffic.allowed_directories"`
+	ResponseHeaders    HeaderChanges       `key:"response_headers" doc:"Changes to the response headers"`
+	ErrorPages         map[string]string   `key:"error_pages" names:"error_status" rule:"page" doc:"Bodies of the error responses that quorate generates, by status, such as 503: Back soon. Can contain variables"`
+	ErrorPageFiles     map[string]string   `key:"error_page_files" names:"error_status" file:"page" into:"error_pages" doc:"Like error_pages, but from files. Their contents are read with the configuration and replicated"`
 
 	ReplaceWorkerErrors []string          `key:"replace_worker_errors" also:"proxy_error_override|proxy_intercept_errors" rule:"worker_error" doc:"Statuses of worker responses whose body is replaced with the error page"`
 	AJPAttributes       map[string]string `key:"ajp_attributes" rule:"header_value" doc:"Request attributes for AJP workers. Values can contain variables. An empty value is not sent"`

@@ -8,7 +8,9 @@ import (
 	"os"
 	"reflect"
 	"slices"
+	"strings"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/internal/base/oserr"
 )
@@ -19,6 +21,9 @@ type Source struct {
 	File string   // path of the YAML file, or ""
 	Env  []string // KEY=VALUE as from os.Environ; unrelated variables are ignored
 	Set  []string // KEY=VALUE arguments of the --set flags
+
+	// NoFiles skips the checks of the hosts' secrets, certificates and directories, which another machine lacks.
+	NoFiles bool
 }
 
 const dataDirWithoutFile = "./quorate-data" // default data directory if there is no configuration file
@@ -28,6 +33,7 @@ const dataDirWithoutFile = "./quorate-data" // default data directory if there i
 // against the working directory.
 func Load(s Source) (*Config, error) {
 	l := newLoader(s.File)
+	l.noFiles = s.NoFiles
 	root := reflect.ValueOf(l.cfg).Elem()
 	setDefaults(root)
 	l.cfg.Replica.DataDir = fsutil.DefaultDataDir()
@@ -105,7 +111,8 @@ type loader struct {
 
 	misspelled []string // valid keys that the user probably meant when writing an unknown key
 
-	sent bool // the text came from another host, so files must not be read
+	sent    bool // the text came from another host, so files must not be read
+	noFiles bool // see Source.NoFiles
 }
 
 // fail adds an error for the value at path, unless that value already has an error from the same
@@ -125,6 +132,9 @@ func (l *loader) report(at position, path, value, rule, advice string) {
 	}
 	if len(l.errs.List) > maxErrors {
 		return
+	}
+	if name := path[strings.LastIndex(path, ".")+1:]; value != "" && isAtOrBelow(path, "shared") && strings.Contains(path, "header") && fsm.IsSecretName(name) && !strings.HasPrefix(value, "/") {
+		value = "*" // errors end up in the logs of pipelines
 	}
 	if advice == "" {
 		advice = cmp.Or(describeLookalike(path), describeLookalike(value))

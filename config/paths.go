@@ -75,7 +75,7 @@ func (l *loader) checkLogOutput(key, name string) {
 		l.addError(key, "is a directory: specify a file", "")
 	} else if looksLikeKeyword(name) {
 		l.warn(key, "is used as a file name: the only special values are stdout and stderr")
-	} else if _, err := os.Stat(filepath.Dir(name)); errors.Is(err, fs.ErrNotExist) && !strings.HasPrefix(name, "/var/log/") {
+	} else if _, err := os.Stat(filepath.Dir(name)); errors.Is(err, fs.ErrNotExist) && !l.noFiles && !strings.HasPrefix(name, "/var/log/") {
 		l.warn(key, "the parent directory does not exist")
 	}
 }

@@ -86,18 +86,23 @@ func visitKeyPairs(a, b reflect.Value, path string, visit func(key string, a, b 
 // SharedText returns the `shared` section as YAML with only the keys that were set, for sending to
 // a replica.
 func (c *Config) SharedText() []byte {
-	return []byte("shared: " + c.formatGiven(reflect.ValueOf(c.Shared), "shared") + "\n")
+	return []byte("shared: " + formatKeys(reflect.ValueOf(c.Shared), "shared", c.Given) + "\n")
 }
 
-// formatGiven formats the keys of a section that were set, as one line of YAML.
-func (c *Config) formatGiven(v reflect.Value, path string) string {
+// Text is like Config.SharedText, but has every key. Applying it therefore replaces all shared settings.
+func (s Shared) Text() []byte {
+	return []byte("shared: " + formatKeys(reflect.ValueOf(s), "shared", func(string) bool { return true }) + "\n")
+}
+
+// formatKeys formats the selected keys of a section as one line of YAML.
+func formatKeys(v reflect.Value, path string, selected func(string) bool) string {
 	var keys []string
 	for _, f := range fieldsOf(v.Type()) {
 		fv, at := v.FieldByIndex(f.index), joinPath(path, f.name)
 		switch {
-		case !c.Given(at):
+		case !selected(at):
 		case isSection(f.typ):
-			keys = append(keys, f.name+": "+c.formatGiven(fv, at))
+			keys = append(keys, f.name+": "+formatKeys(fv, at, selected))
 		default:
 			keys = append(keys, f.name+": "+formatFlow(fv))
 		}

@@ -68,6 +68,9 @@ func (r *Rule) keysSet() (list []ruleKey) {
 	for _, name := range slices.Sorted(maps.Keys(r.AJPAttributes)) {
 		list = append(list, ruleKey{"ajp_attributes " + name, "ajp_attributes." + name})
 	}
+	for _, name := range slices.Sorted(maps.Keys(r.RequestHeaderFiles)) {
+		list = append(list, ruleKey{"request_headers " + strings.ToLower(name), "request_header_files." + name})
+	}
 	list = append(list, r.RequestHeaders.keysSet("request_headers")...)
 	return append(list, r.ResponseHeaders.keysSet("response_headers")...)
 }

@@ -47,6 +47,9 @@ func (l *loader) checkMaskedSecrets(path string, r *Rule) {
 			}
 		}
 	}
+	if strings.Contains(r.To, "://*@") {
+		l.reportMask(path + ".to")
+	}
 	checkQuery(".rewrite_query", r.RewriteQuery.Value)
 	if r.Auth != nil {
 		_, query, _ := strings.Cut(r.Auth.URL, "?")

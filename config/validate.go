@@ -100,8 +100,12 @@ func (l *loader) checkTags(path string, v reflect.Value, tag reflect.StructTag) 
 			l.addError(path, broken, "")
 		}
 	}
-	if kind := tag.Get("file"); kind != "" && v.String() != "" && !l.sent {
+	if kind := tag.Get("file"); kind == "" || v.String() == "" || l.sent {
+		return
+	} else if !l.noFiles {
 		l.checkFile(path, v.String(), kind)
+	} else if l.checkLiteralPath(path, v.String()) {
+		l.bad.set(path, position{}) // this disables the checks of its contents
 	}
 }
 

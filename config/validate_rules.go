@@ -62,6 +62,7 @@ func (l *loader) checkRule(path string, r *Rule) {
 	l.rejectEmptyList(path+".methods", len(r.Methods))
 	l.rejectEmptyList(path+".clients", len(r.Clients))
 	l.checkHeaders(path+".request_headers", &r.RequestHeaders, ruletext.CheckRequestHeader)
+	l.checkHeaderFiles(path, r)
 	l.checkHeaders(path+".response_headers", &r.ResponseHeaders, ruletext.CheckResponseHeader)
 	l.checkForwardingKeys(path, r)
 	l.checkMaskedSecrets(path, r)
@@ -144,6 +145,28 @@ func (l *loader) checkHeaders(path string, c *HeaderChanges, wrong func(change, 
 	}
 }
 
+// checkHeaderFiles validates request_header_files in the rule at path.
+func (l *loader) checkHeaderFiles(path string, r *Rule) {
+	if len(r.RequestHeaderFiles) == 0 {
+		return
+	}
+	taken := map[string]bool{}
+	for _, k := range r.RequestHeaders.keysSet("") {
+		taken[k.key] = true
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.RequestHeaderFiles)) {
+		at, key := path+".request_header_files."+name, " "+strings.ToLower(name)
+		if err := ruletext.CheckRequestHeader(ruletext.Add, name); err != nil {
+			l.addError(at, err.Error(), "")
+		} else if taken[key] {
+			l.addError(at, "is also changed by another key of this rule", "")
+		} else if !absolutePath.MatchString(r.RequestHeaderFiles[name]) {
+			l.addError(at, "must be an absolute path", "")
+		}
+		taken[key] = true
+	}
+}
+
 // Unmet returns warnings for rules that require a port or a client certificate that no traffic
 // listener of this replica provides.
 func (c *Config) Unmet(rules []Rule) []string {
@@ -178,6 +201,11 @@ func (c *Config) eachUnmet(rules []Rule, found func(key, value, what string)) {
 			found(path+".auth.file", a.File, authFileNotAllowed)
 		} else if a != nil && a.CAFile != "" && !c.allowsDirectory(a.CAFile) {
 			found(path+".auth.ca_file", a.CAFile, authFileNotAllowed)
+		}
+		for _, name := range slices.Sorted(maps.Keys(r.RequestHeaderFiles)) {
+			if file := r.RequestHeaderFiles[name]; !c.allowsDirectory(file) {
+				found(path+".request_header_files."+name, file, authFileNotAllowed)
+			}
 		}
 		for k, port := range r.Ports {
 			if !known[port] && !known[0] {

@@ -350,3 +350,11 @@ func TestSuspiciousRulesCauseWarning(t *testing.T) {
 		}
 	}
 }
+
+func TestErrorsDoNotRepeatSecrets(t *testing.T) {
+	for _, rule := range []string{"request_headers: {Authorization: Bearer hush}", "request_header_files: {Authorization: Bearer hush}", "request_headers: {set: {X-Api-Key: $x hush}}"} {
+		if _, err := LoadShared("f", []byte("shared: {rules: [{"+rule+"}]}")); err == nil || strings.Contains(err.Error(), "hush") {
+			t.Errorf("%s: %v", rule, err)
+		}
+	}
+}

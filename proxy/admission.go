@@ -42,6 +42,7 @@ var admission = [...]stage{
 	{name: "upgrade", check: checkUpgrade, outcome: "the protocol is not supported"},
 	{name: "body size", check: checkBodySize},
 	{name: "files", byRules: true, check: checkFiles, explain: explainFiles},
+	{name: "header files", byRules: true, check: checkHeaderFiles, explain: explainHeaderFiles},
 }
 
 // stageRules identifies the stage whose responses route.Explain describes.

@@ -30,6 +30,10 @@ type admissionCase struct {
 
 func withRule(r fsm.Rule) func(*fileRig) fsm.Rule { return func(*fileRig) fsm.Rule { return r } }
 
+func headerFile(name string) func(*fileRig) fsm.Rule {
+	return func(r *fileRig) fsm.Rule { return fsm.Rule{RequestHeaderFiles: headerPairs("X-Key", r.path(name))} }
+}
+
 var admissionCases = []admissionCase{
 	{stage: "own health check", config: ofCluster("one"), request: "GET|/|" + loopdetect.Check + ": " + loopdetect.Name("one"), want: "508", mentions: "health check"},
 	{stage: "ACME challenge", config: func(c *Config) { c.KeyAuthorization = func(token string) string { return token + ".key" } },
@@ -55,6 +59,8 @@ var admissionCases = []admissionCase{
 	{stage: "files", rule: func(r *fileRig) fsm.Rule { return r.rule("/static", "www", "") }, request: "GET|/static/a.txt", want: "200", mentions: "a.txt"},
 	{stage: "files", rule: func(r *fileRig) fsm.Rule { return r.rule("/static", "www", "") }, request: "GET|/static/b.txt", want: "404"},
 	{stage: "files", rule: func(r *fileRig) fsm.Rule { return r.rule("/static", "www", "workers") }, request: "GET|/static/b.txt", want: "w1"},
+	{stage: "header files", rule: headerFile("www/a.txt"), request: "GET|/", want: "w1", mentions: "X-Key"},
+	{stage: "header files", rule: headerFile("www/missing"), request: "GET|/", want: "503", mentions: "request_header_files"},
 }
 
 func TestEveryAdmissionStageHasRequest(t *testing.T) {

@@ -30,6 +30,26 @@ func authenticate(x *exchange) *local.Response {
 	return r
 }
 
+// checkHeaderFiles refuses a request that would reach a worker without a credential that a rule adds.
+func checkHeaderFiles(x *exchange) *local.Response {
+	for _, h := range x.matched.Request {
+		if h.File != "" {
+			if r := x.p.auth.CheckHeaderFile(h.File); r != nil {
+				return r
+			}
+		}
+	}
+	return nil
+}
+
+// explainHeaderFiles assumes that the files are usable if it cannot read them, as in a replay.
+func explainHeaderFiles(x *exchange, _ *Inspection) *local.Response {
+	if x.p.cfg.Files == nil {
+		return nil
+	}
+	return checkHeaderFiles(x)
+}
+
 // explainAuth lists the required authentications, and assumes that they succeed.
 func explainAuth(x *exchange, in *Inspection) *local.Response {
 	in.AuthClause = describeAuth(&x.matched)

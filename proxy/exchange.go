@@ -293,7 +293,7 @@ func (x *exchange) fillRouteFacts() {
 // templateValues returns the values of the variables that rules can use.
 func (x *exchange) templateValues() ruletext.Values {
 	o := &x.origin
-	return ruletext.Values{ClientIP: o.Address, Scheme: o.Scheme(), Host: forwarded.HostOf(o.Host), RequestID: x.req.id}
+	return ruletext.Values{ClientIP: o.Address, Scheme: o.Scheme(), Host: forwarded.HostOf(o.Host), RequestID: x.req.id, Files: x.p.auth}
 }
 
 // clientGone reports whether the client has disconnected. For HTTP/1 it returns false during the

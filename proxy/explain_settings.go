@@ -2,11 +2,14 @@ package proxy
 
 import (
 	"cmp"
+	"log/slog"
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/internal/base/allowdir"
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/internal/auth"
 	"github.com/quorate/quorate/proxy/internal/files"
 	"github.com/quorate/quorate/proxy/internal/local"
 	"github.com/quorate/quorate/proxy/route"
@@ -96,7 +99,7 @@ func (c *Config) Inspect(t *route.Table, facts route.Request, host, target strin
 // newInspectedExchange returns an exchange for the connection that facts describes. Its Proxy has
 // the settings c, but neither connections nor counters.
 func (c *Config) newInspectedExchange(t *route.Table, facts *route.Request) *exchange {
-	p := &Proxy{cfg: *c, files: fileServer{Store: files.NewStore(c.Files)}}
+	p := &Proxy{cfg: *c, files: fileServer{Store: files.NewStore(c.Files)}, auth: auth.New(cmp.Or(c.Files, new(allowdir.Policy)), slog.New(slog.DiscardHandler))}
 	p.cfg.ReadyPolled, p.cfg.upstream = nil, &upstreamSettings{Upstream: c.Upstream}
 	if c.running != nil && c.running.Table() != t { // the current rate limits do not apply to a past state
 		p.cfg.running = nil

@@ -10,35 +10,19 @@ function sectionOf(form) {
   return names.map((name, i) => '  '.repeat(i) + name + ':').join('\n') + items + '\n'
 }
 
-// different trims the text that two long values have in common.
-function different(from, to) {
-  const near = 40
-  let begin = 0
-  let end = 0
-  while (begin < from.length && from[begin] === to[begin]) begin++
-  while (end < Math.min(from.length, to.length) - begin && from.at(-1 - end) === to.at(-1 - end)) end++
-  begin = Math.max(0, begin - near)
-  end = Math.max(0, end - near)
-  return [from, to].map(text => (begin ? '…' : '') + text.slice(begin, text.length - end) + (end ? '…' : ''))
-}
-
 function showDifference(place, answer) {
   const line = (...parts) => {
     const p = document.createElement('p')
     p.append(...parts)
     return p
   }
-  const value = (tag, text) => {
-    const e = document.createElement(tag)
-    e.textContent = text
-    return e
+  const diff = document.createElement('pre')
+  diff.className = 'diff'
+  for (const text of answer.diff.split('\n').slice(2, -1)) {
+    diff.appendChild(document.createElement({ '-': 'del', '+': 'ins' }[text[0]] ?? 'span')).textContent = text + '\n'
   }
-  const changes = answer.changes.map(({ key, from, to }) => {
-    const [was, is] = different(from, to)
-    return line(value('code', key), ': ', value('del', was), ' changes to ', value('ins', is))
-  })
-  place.replaceChildren(...changes, ...answer.unmet.map(what => line(what)))
-  if (!changes.length) place.replaceChildren(line('No change: the setting already has this value.'))
+  place.replaceChildren(diff, ...answer.unmet.map(what => line(what)))
+  if (!answer.changes.length) place.replaceChildren(line('No change: the setting already has this value.'))
 }
 
 document.addEventListener('submit', async e => {
@@ -48,6 +32,9 @@ document.addEventListener('submit', async e => {
   const body = sectionOf(form)
   const apply = form.seen === body
   const asked = new URLSearchParams({ dry_run: !apply, reason: form.elements.reason.value })
+  if (apply) asked.set('if_index', form.baseIndex)
+  form.seen = null // after an error, the change needs another preview
+  form.querySelector('.does').textContent = 'Preview change'
   const open = placeOf(form)
   const answer = await sendChange(form, `POST /api/v1/settings?${asked}`, body)
   if (!answer) return
@@ -58,6 +45,7 @@ document.addEventListener('submit', async e => {
   showDifference(form.querySelector('.difference'), answer)
   if (!answer.changes.length) return
   form.seen = body
+  form.baseIndex = answer.base_index
   form.querySelector('.does').textContent = 'Apply to all replicas'
 })
 

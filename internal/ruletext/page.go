@@ -20,9 +20,9 @@ func AppendPage(to []byte, page string, v *Values, escape func(to []byte, value 
 		case !known:
 			to = append(append(to, '$'), name...)
 		case escape != nil:
-			to = escape(to, v.valueOf(x))
+			to = escape(to, v.valueOf(&part{value: x}))
 		default:
-			to = append(to, v.valueOf(x)...)
+			to = append(to, v.valueOf(&part{value: x})...)
 		}
 	}
 	return to

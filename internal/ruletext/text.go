@@ -13,6 +13,8 @@ type Values struct {
 	Scheme    string // http or https, as used by the client
 	Host      string // the requested host, without the port
 	RequestID string
+
+	Files interface{ HeaderValue(file string) string } // can be nil; see FromFile
 }
 
 // A variable identifies a field of Values.
@@ -24,12 +26,13 @@ const (
 	scheme
 	host
 	requestID
+	file // the contents of the file that part.file names
 )
 
 var variables = map[string]variable{"client_ip": clientIP, "scheme": scheme, "host": host, "request_id": requestID}
 
-func (v *Values) valueOf(name variable) string {
-	switch name {
+func (v *Values) valueOf(p *part) string {
+	switch p.value {
 	case clientIP:
 		return v.ClientIP
 	case scheme:
@@ -38,6 +41,10 @@ func (v *Values) valueOf(name variable) string {
 		return v.Host
 	case requestID:
 		return v.RequestID
+	case file:
+		if v.Files != nil {
+			return v.Files.HeaderValue(p.file)
+		}
 	}
 	return ""
 }
@@ -49,7 +56,11 @@ type Text []part
 type part struct {
 	text  string
 	value variable
+	file  string
 }
+
+// FromFile returns the Text that expands to the contents of a file.
+func FromFile(name string) Text { return Text{{value: file, file: name}} }
 
 // Parse parses a template. The variables are $client_ip, $scheme, $host and $request_id, and $$ is
 // a literal dollar sign. Any other use of a dollar sign is an error.
@@ -71,7 +82,7 @@ func Parse(s string) (Text, error) {
 		if !known {
 			return nil, fmt.Errorf("unknown variable $%s: use $client_ip, $scheme, $host or $request_id, or $$ for a literal dollar sign", name)
 		}
-		t, s = append(t, part{text.String(), v}), rest[len(name):]
+		t, s = append(t, part{text: text.String(), value: v}), rest[len(name):]
 		text.Reset()
 	}
 	if text.Len() > 0 || t == nil {
@@ -86,7 +97,7 @@ const nameChars = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ012345678
 // Append appends the template to the given buffer, substituting the variables from v.
 func (t Text) Append(to []byte, v *Values) []byte {
 	for i := range t {
-		to = append(append(to, t[i].text...), v.valueOf(t[i].value)...)
+		to = append(append(to, t[i].text...), v.valueOf(&t[i])...)
 	}
 	return to
 }
@@ -98,7 +109,7 @@ func (t Text) String(v *Values) string {
 		return t[0].text
 	}
 	if len(t) == 1 && t[0].text == "" {
-		return v.valueOf(t[0].value)
+		return v.valueOf(&t[0])
 	}
 	return string(t.Append(nil, v))
 }

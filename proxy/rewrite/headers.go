@@ -17,6 +17,7 @@ type Header struct {
 	Name  string
 	Drop  bool            // remove the existing lines
 	Lines []ruletext.Text // values to add
+	File  string          // the file that holds the value, or ""
 
 	edits []*ruletext.HeaderEdit // changes to the existing lines
 }
@@ -29,6 +30,16 @@ type Headers []*Header
 // written the rule to the Raft log.
 func ForRequests(c *fsm.HeaderChanges) Headers {
 	return compileChanges(c, ruletext.CheckRequestHeader)
+}
+
+// WithFiles adds a rule's request_header_files to its request_headers.
+func (all Headers) WithFiles(files []fsm.Header) Headers {
+	for _, h := range files {
+		if ruletext.CheckRequestHeader(ruletext.Add, h.Name) == nil && all.find(h.Name) == nil {
+			all = append(all, &Header{Name: h.Name, Drop: true, Lines: []ruletext.Text{ruletext.FromFile(h.Value)}, File: h.Value})
+		}
+	}
+	return all
 }
 
 // ForAnswers compiles a rule's response_headers, like ForRequests.

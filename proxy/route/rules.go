@@ -58,7 +58,7 @@ func newRule(number int, r fsm.Rule) rule {
 		balancer:         fsm.Lower(r.Balancer),
 		prefix:           cmp.Or(r.Path, strings.TrimSuffix(r.PathPrefix, "/")),
 		replacement:      strings.TrimSuffix(r.ReplacePrefix, "/"),
-		request:          rewrite.ForRequests(&r.RequestHeaders),
+		request:          rewrite.ForRequests(&r.RequestHeaders).WithFiles(r.RequestHeaderFiles),
 		response:         rewrite.ForAnswers(&r.ResponseHeaders),
 		attributes:       compileAJPAttributes(r.AJPAttributes),
 	}

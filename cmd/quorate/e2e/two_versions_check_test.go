@@ -191,6 +191,7 @@ func TestCheckTwoVersions(t *testing.T) {
 	for i := range c.Replicas {
 		to(i, run)
 	}
+	awaitCLI(t, c, "upgrade finalize", 0, "Finalized")
 	e2ekit.WaitFor(t, e2ekit.Timeout, "all to raise the log's version", raised)
 
 	got := u.End()

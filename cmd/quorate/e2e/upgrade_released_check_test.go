@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -41,10 +42,10 @@ func releasedBinary(t *testing.T, commit string) string {
 }
 
 // startReleasedCluster starts three replicas of a release, two workers, and clients with sessions.
-func startReleasedCluster(t *testing.T, commit string) (*e2ekit.Cluster, *localcluster.Users) {
+func startReleasedCluster(t *testing.T, commit string, set ...string) (*e2ekit.Cluster, *localcluster.Users) {
 	t.Helper()
 	old := releasedBinary(t, commit)
-	c := e2ekit.NewCluster(t, localcluster.Config{})
+	c := e2ekit.NewCluster(t, localcluster.Config{Set: set})
 	for _, r := range c.Replicas {
 		r.Command = func(cmd *exec.Cmd) { cmd.Path = old }
 	}
@@ -56,8 +57,10 @@ func startReleasedCluster(t *testing.T, commit string) (*e2ekit.Cluster, *localc
 }
 
 // upgradeReplica restarts replica i with the binary under test.
-func upgradeReplica(c *e2ekit.Cluster, i int) {
-	c.Replicas[i].Command = nil
+func upgradeReplica(c *e2ekit.Cluster, i int) { restartWith(c, i, nil) }
+
+func restartWith(c *e2ekit.Cluster, i int, binary func(*exec.Cmd)) {
+	c.Replicas[i].Command = binary
 	c.StopReplica(i)
 	c.StartReplica(i)
 	c.AwaitHealthy(0, 1, 2)
@@ -110,10 +113,12 @@ func TestCheckUpgradeFromRelease(t *testing.T) {
 }
 
 // During a rolling upgrade from log schema 4, a worker restarts and a backup is restored at each step.
-// The replicas must compute the same state, although schema 5 records more about a removed worker.
+// The replicas must compute the same state, although schema 5 records more about a removed worker. Until the
+// upgrade is finalized, all replicas can return to the release.
 func TestCheckUpgradeFromSchema4(t *testing.T) {
 	t.Parallel()
-	c, clients := startReleasedCluster(t, schema4Release)
+	c, clients := startReleasedCluster(t, schema4Release, "cluster.snapshot_threshold=100")
+	released := c.Replicas[0].Command
 	backup, file := filepath.Join(t.TempDir(), "backup"), filepath.Join(t.TempDir(), "shared.yaml")
 	c.WriteFile(file, "shared: {applications: [{context: /shop, health_check: {path: /shop/, headers: {X-Check: one}}}]}\n")
 	awaitCLI(t, c, "backup "+backup, 0)
@@ -130,8 +135,64 @@ func TestCheckUpgradeFromSchema4(t *testing.T) {
 		e2ekit.WaitRequests(t, clients, clients.SoFar()+400)
 		checkSameState(c)
 	}
-	awaitCLI(t, c, "config apply "+file, 0)
+	awaitCLI(t, c, "status", 0, "Healthy", "quorate upgrade finalize")
+	for _, command := range []string{"config apply " + file, "tokens add ops --role view", "rollout start /shop --to green", "drain w1 --keep 1"} {
+		wantOutput(c, command, 1, "quorate upgrade finalize")
+	}
+
+	// Work with the new version, until every replica has taken a snapshot.
+	base := baseIndex(c)
+	wantOutput(c, "config apply --prune --if-index "+base+" "+writeShared(c, "no_context_status: 411"), 0)
+	wantOutput(c, "config revert --yes --to "+base, 0)
+	wantOutput(c, "config apply "+writeShared(c, "no_context_status: 410, rules: [{path: /old, action: reject}]"), 0)
+	wantOutput(c, "workers weight w2 50% --reason kept", 0)
+	e2ekit.MustSendMCMP(t, c.Replicas[0].MCMP, "CONFIG", "/", e2ekit.ConfigBody("raw", e2ekit.StartStubWorkers(t, 1)[0]))
+	load := 0
+	e2ekit.WaitFor(t, e2ekit.Timeout, "snapshots", func() error {
+		for range 20 {
+			load++
+			e2ekit.MustSendMCMP(t, c.Replicas[0].MCMP, "STATUS", "/", e2ekit.StatusBody("raw", 1+load%99))
+		}
+		for _, r := range c.Replicas {
+			if found, _ := filepath.Glob(filepath.Join(r.Dir, "raft", "snapshots", "*", "state.bin")); found == nil {
+				return errors.New(r.Name + " has none")
+			}
+		}
+		return nil
+	})
+	checkKept := func() {
+		checkSameState(c)
+		checkResponseStatus(t, c, "/unknown", 410)
+		wantOutput(c, "events --since 1h", 0, "kept", "411")
+	}
+
+	for i, r := range c.Replicas {
+		restartWith(c, i, released)
+		if i == 1 {
+			if code, _, errs := c.RunCLI(2, "upgrade", "finalize"); code != 1 || !strings.Contains(errs, "upgrade it first") {
+				t.Errorf("finalize after the downgrade of %s: exit code %d: %s", r.Name, code, errs)
+			}
+		}
+	}
+	checkKept()
+	for i := range c.Replicas {
+		upgradeReplica(c, i)
+	}
+	awaitCLI(t, c, "upgrade finalize", 0, "from log schema 4 to 5")
+	wantOutput(c, "config apply "+file, 0)
+	checkKept()
 	checkUpgraded(t, c, clients, schema4Release)
+
+	c.StopReplica(2)
+	c.Replicas[2].Command, c.ExpectedError = released, "schema version"
+	c.StartReplica(2)
+	e2ekit.WaitFor(t, e2ekit.Timeout, "the release to refuse the data", func() error {
+		if said := c.Replicas[2].Said(3); c.Replicas[2].Running() || !strings.Contains(said, "newer version") {
+			return errors.New(said)
+		}
+		return nil
+	})
+	t.Logf("figure: after finalizing, the release says: %s", c.Replicas[2].Said(2))
 }
 
 // Released replicas cannot report on a single worker, so a newer replica requests their whole reports.

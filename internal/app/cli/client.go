@@ -175,7 +175,9 @@ func (c *apiClient) statusError(path string, code int, body []byte) error {
 		case code == http.StatusUnauthorized && c.token == "":
 			return textfmt.WithHint(apiErr, "Provide a token with --token-file FILE or QUORATE_TOKEN_FILE")
 		case code == http.StatusUnauthorized:
-			return textfmt.WithHint(apiErr, "Provide a different token with --token-file FILE. To create one, run `quorate token NAME --role ROLE`")
+			return textfmt.WithHint(apiErr, "Provide a different token with --token-file FILE. An admin can create one with `quorate tokens add NAME --role ROLE`")
+		case strings.HasPrefix(apiErr.Detail, "no endpoint has the path") || strings.HasPrefix(apiErr.Detail, "unknown query parameter"):
+			return textfmt.WithHint(apiErr, "That replica probably runs an older version of quorate than this command")
 		}
 		return apiErr
 	case code == http.StatusBadRequest && bytes.Contains(body, []byte("HTTPS")) && strings.HasPrefix(c.base, "http://"):

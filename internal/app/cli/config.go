@@ -15,7 +15,7 @@ import (
 func configCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "config",
-		Short:   "Validate, print and apply configuration",
+		Short:   "Validate, print, apply and revert configuration",
 		GroupID: groupMaintain,
 		Example: "  quorate config check quorate.yaml\n  quorate config apply quorate.yaml",
 		Args:    cobra.NoArgs,
@@ -58,7 +58,9 @@ func configCommand(g *globals) *cobra.Command {
 		}),
 	}
 	g.addConfigFlags(check)
+	check.Flags().BoolVar(&g.noFiles, "no-files", false, "do not read the secrets and certificates, which a build server lacks")
 	var effective, cluster bool
+	var at string
 	show := &cobra.Command{
 		Use:   "print",
 		Short: "Print a starter file or the current configuration",
@@ -70,7 +72,9 @@ cluster are stored in the Raft log and can differ from the configuration files.`
 		Args: cobra.NoArgs,
 		RunE: interruptibleCommand(func(cmd *cobra.Command, _ []string) error {
 			if cluster {
-				return g.printClusterSettings(cmd.Context())
+				return g.printClusterSettings(cmd.Context(), at)
+			} else if at != "" {
+				return usageError{errors.New("--at requires --cluster")}
 			}
 			if !effective && g.file == "" {
 				if g.output == "json" {
@@ -94,7 +98,8 @@ cluster are stored in the Raft log and can differ from the configuration files.`
 	show.PreRunE = nil // only --cluster needs a replica
 	show.Flags().BoolVar(&effective, "effective", false, "print every setting with its value and source")
 	show.Flags().BoolVar(&cluster, "cluster", false, "print the running cluster's shared settings, including static workers")
+	show.Flags().StringVar(&at, "at", "", "with --cluster, print the settings at this log index or `TIME`")
 	show.MarkFlagsMutuallyExclusive("effective", "cluster")
-	c.AddCommand(check, show, configApplyCommand(g))
+	c.AddCommand(check, show, configApplyCommand(g), configHistoryCommand(g), configRevertCommand(g))
 	return c
 }

@@ -3,10 +3,15 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"net/url"
 	"os"
+	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/admin"
@@ -18,18 +23,17 @@ import (
 )
 
 func configApplyCommand(g *globals) *cobra.Command {
-	var dry bool
-	var reason string
+	var change settingsChange
 	c := &cobra.Command{
 		Use:   "apply FILE",
 		Short: "Apply the shared settings in a file to the running cluster",
-		Long: `Only the shared settings that FILE contains are changed. Other settings need a
-reload or restart. Exits with 0 even if nothing changed.
+		Long: `Only the shared settings that FILE contains are changed, unless you add --prune.
+Other settings need a reload or restart. Exits with 0 even if nothing changed.
 
 Warning: changes affect all replicas immediately. If FILE sets shared.workers,
 static workers that it does not list are removed.`,
 		Example: `  quorate config apply quorate.yaml --dry-run
-  quorate config apply quorate.yaml`,
+  quorate config apply shared.yaml --prune --if-index 812 --reason "a1b2c3d"`,
 		Args: cobra.ExactArgs(1),
 		RunE: interruptibleCommand(func(cmd *cobra.Command, args []string) error {
 			written, err := textfile.Read(args[0], config.MaxFile)
@@ -47,51 +51,95 @@ static workers that it does not list are removed.`,
 			for _, e := range config.WrongBeside(args[0], written) {
 				g.printWarning(e.String())
 			}
-			if !conf.Given("shared") {
+			if !conf.Given("shared") && change.prune {
+				return usageError{errors.New(args[0] + " contains no shared settings, so --prune would reset all of them")}
+			} else if !conf.Given("shared") {
 				g.printWarning(args[0] + " contains no shared settings, so there is nothing to apply. A replica reads its other settings at startup, and \"quorate reload\" applies some of them")
 			}
-			var did admin.Settings
-			g.client.http.Timeout = stateTimeout
-			raw, err := g.client.applySettings(cmd.Context(), conf, dry, reason, &did)
-			if err != nil {
+			raw, did, err := change.send(cmd.Context(), g.client, conf.SharedText())
+			if statusCodeOf(err) == http.StatusConflict && change.ifIndex != "" && strings.Contains(err.Error(), "changed since") {
+				return textfmt.WithHint(fmt.Errorf("config apply: %w", err), "`quorate config history` shows the author. Review that change, and repeat the dry run")
+			} else if err != nil {
 				return fmt.Errorf("config apply: %w", err)
 			}
-			for _, what := range append(did.Unmet, did.Doubts...) {
-				g.printWarning(what)
-			}
-			g.warnUnconfirmed(did.Unconfirmed)
-			if g.output == "json" {
-				g.stdout.Write(raw)
-			} else {
-				printSettings(g.stdout, &did)
-			}
-			if dry && len(did.Changes) > 0 {
-				return exitCodeError(3)
-			}
-			return nil
+			return change.report(g, raw, did)
 		}),
 	}
-	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the history")
-	c.Flags().BoolVar(&dry, "dry-run", false, "only show the changes; exit with 3 if there are any")
+	change.addFlags(c)
+	c.Flags().BoolVar(&change.prune, "prune", false, "reset the shared settings that FILE omits to their defaults")
 	g.addClientFlags(c)
 	return c
 }
 
-// applySettings sends the shared settings in conf to the cluster. It decodes the response into the
-// last argument and also returns the raw body.
-func (c *apiClient) applySettings(ctx context.Context, conf *config.Config, dry bool, reason string, did *admin.Settings) ([]byte, error) {
-	path := fmt.Sprintf("/api/v1/settings?dry_run=%v&reason=%s", dry, url.QueryEscape(reason))
-	raw, err := c.do(ctx, "POST", path, conf.SharedText())
-	if err == nil {
-		err = c.decode(path, raw, did)
-	}
-	return raw, err
+// A settingsChange holds the parameters of POST /api/v1/settings.
+type settingsChange struct {
+	dry, prune                bool
+	reason, ifIndex, revertTo string
 }
 
-func printSettings(w io.Writer, did *admin.Settings) {
+func (s *settingsChange) addFlags(c *cobra.Command) {
+	c.Flags().StringVar(&s.reason, "reason", "", "`TEXT` to record in the history")
+	c.Flags().BoolVar(&s.dry, "dry-run", false, "only show the changes; exit with 3 if there are any")
+	c.Flags().Func("if-index", "refuse if the settings have changed since the dry run that printed `N`", func(v string) error {
+		if n, err := strconv.ParseUint(v, 10, 64); err != nil || n == 0 {
+			return errors.New("must be the index that a dry run has printed")
+		}
+		s.ifIndex = v
+		return nil
+	})
+}
+
+// send applies a configuration, and returns the response.
+func (s settingsChange) send(ctx context.Context, c *apiClient, text []byte) (raw []byte, did *admin.Settings, err error) {
+	query := url.Values{"dry_run": {strconv.FormatBool(s.dry)}, "reason": {s.reason}}
+	// A replica of an earlier release refuses the following parameters, even if they are empty.
+	if s.prune {
+		query.Set("prune", "true")
+	}
+	if s.ifIndex != "" {
+		query.Set("if_index", s.ifIndex)
+	}
+	if s.revertTo != "" {
+		query.Set("revert_to", s.revertTo)
+	}
+	c.http.Timeout = stateTimeout
+	path, did := "/api/v1/settings?"+query.Encode(), new(admin.Settings)
+	if raw, err = c.do(ctx, "POST", path, text); err == nil {
+		err = c.decode(path, raw, did)
+	}
+	return raw, did, err
+}
+
+// report prints a response, and returns the error that sets the exit code.
+func (s settingsChange) report(g *globals, raw []byte, did *admin.Settings) error {
+	g.warnAboutSettings(did)
+	g.warnUnconfirmed(did.Unconfirmed)
+	if g.output == "json" {
+		g.stdout.Write(raw)
+	} else {
+		printSettings(g.stdout, *did)
+	}
+	if s.dry && len(did.Changes) > 0 {
+		return exitCodeError(3)
+	}
+	return nil
+}
+
+func (g *globals) warnAboutSettings(did *admin.Settings) {
+	for _, what := range append(did.Unmet, did.Doubts...) {
+		g.printWarning(what)
+	}
+}
+
+// printSettings prints the diff, and then each change other than that of a list, because the diff omits default values.
+func printSettings(w io.Writer, did admin.Settings) {
 	if len(did.Changes) == 0 {
 		fmt.Fprintln(w, "No change.")
 		return
+	}
+	if did.Diff != "" {
+		fmt.Fprintln(w, did.Diff)
+		did.Changes = slices.DeleteFunc(slices.Clone(did.Changes), func(c admin.SettingChange) bool { return strings.HasPrefix(c.To, "[") })
 	}
 	width := 0
 	for _, c := range did.Changes {
@@ -101,8 +149,12 @@ func printSettings(w io.Writer, did *admin.Settings) {
 		from, to := textfmt.Differing(c.From, c.To)
 		fmt.Fprintf(w, "%-*s   %s -> %s\n", width, c.Key, from, to)
 	}
-	if did.Index > 0 {
+	if did.Index > 0 && did.BaseIndex > 0 {
+		fmt.Fprintf(w, "Applied at index %d.\nTo undo it: quorate config revert --to %d\n", did.Index, did.BaseIndex)
+	} else if did.Index > 0 {
 		fmt.Fprintf(w, "Applied at index %d.\n", did.Index)
+	} else if did.BaseIndex > 0 {
+		fmt.Fprintf(w, "To apply exactly this change, use --if-index %d.\n", did.BaseIndex)
 	}
 }
 
@@ -122,7 +174,8 @@ func (g *globals) previewApply(ctx context.Context, file string, conf *config.Co
 	}
 	// Load the file alone, without overrides from the environment or --set.
 	if shared, err := config.LoadShared(file, written); err == nil {
-		client.applySettings(ctx, shared, true, "", &would)
+		_, did, _ := settingsChange{dry: true}.send(ctx, client, shared.SharedText())
+		would = *did
 	}
 	return would
 }

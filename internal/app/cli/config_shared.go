@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/url"
 	"regexp"
 	"slices"
 	"strconv"
@@ -17,13 +18,21 @@ import (
 var plainYAMLScalar = regexp.MustCompile(`^[A-Za-z0-9./_-]+$`)
 
 // printClusterSettings fetches and prints the shared settings of the running cluster.
-func (g *globals) printClusterSettings(ctx context.Context) error {
+func (g *globals) printClusterSettings(ctx context.Context, at string) error {
+	path := "/api/v1/settings"
+	if at != "" {
+		m, err := g.parseMoment(at)
+		if err != nil {
+			return usageError{fmt.Errorf("--at: %w", err)}
+		}
+		path += "?at=" + url.QueryEscape(m.String())
+	}
 	client, err := g.newClient()
 	if err != nil {
 		return err
 	}
 	var all admin.SharedKeys
-	raw, err := client.getJSON(ctx, "/api/v1/settings", &all)
+	raw, err := client.getJSON(ctx, path, &all)
 	if err != nil {
 		return fmt.Errorf("config print: %w", err)
 	}

@@ -17,6 +17,7 @@ import (
 
 // globals holds the streams and flags that the subcommands share.
 type globals struct {
+	noFiles        bool // config check --no-files
 	stdin          io.Reader
 	stdout, stderr io.Writer
 	noColor        bool
@@ -52,8 +53,8 @@ func (f levelFlag) Set(s string) error {
 // readConfig loads the configuration from the flags, the environment and the file, and checks the
 // files that it refers to.
 func (g *globals) readConfig() (*config.Config, error) {
-	c, err := config.Load(config.Source{File: g.file, Set: g.set, Env: os.Environ()})
-	if err == nil {
+	c, err := config.Load(config.Source{File: g.file, Set: g.set, Env: os.Environ(), NoFiles: g.noFiles})
+	if err == nil && !g.noFiles {
 		err = server.CheckFiles(c)
 	}
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/server"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
 )
@@ -34,6 +35,7 @@ before arguments that start with a hyphen. Each argument is
 				From    uint64           `json:"from"`
 				To      uint64           `json:"to"`
 				Changes []history.Change `json:"changes"`
+				Diff    string           `json:"settings_diff,omitempty"`
 			}{}
 			for i, at := range []*uint64{&out.From, &out.To} {
 				m, err := r.parseMoment(args[i])
@@ -47,11 +49,17 @@ before arguments that start with a hyphen. Each argument is
 				}
 				states[i], *at = state, last.Index
 			}
-			out.Changes = history.Changes(states[0], states[1])
+			out.Changes, out.Diff = history.Changes(states[0], states[1]), server.SettingsDiff(states[0], states[1])
 			if r.output == "json" {
 				return r.printJSON(out)
 			}
-			return r.withPager(false, func(w io.Writer) error { return printChanges(w, out.Changes) })
+			return r.withPager(false, func(w io.Writer) error {
+				err := printChanges(w, out.Changes)
+				if err == nil && out.Diff != "" {
+					_, err = fmt.Fprint(w, "\n"+out.Diff)
+				}
+				return err
+			})
 		},
 	}
 	r.addPagerFlag(c)

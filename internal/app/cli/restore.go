@@ -94,6 +94,9 @@ func restoreLines(r admin.Restored) []string {
 	for _, s := range r.Skipped {
 		lines = append(lines, "! not restored: "+s)
 	}
+	if r.Diff != "" {
+		lines = append(lines, strings.Split("\n"+strings.TrimSuffix(r.Diff, "\n"), "\n")...)
+	}
 	return lines
 }
 

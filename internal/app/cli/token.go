@@ -16,7 +16,7 @@ func tokenCommand(g *globals) *cobra.Command {
 	var role string
 	c := &cobra.Command{
 		Use:     "token NAME",
-		Short:   "Generate a token for the admin API and web console",
+		Short:   "Generate a token for admin.tokens_file",
 		GroupID: groupMaintain,
 		Long: `Prints the token, which is not stored, and a line with its hash. Add that line
 to admin.tokens_file and reload the replica. The "view" role is read-only,
@@ -30,8 +30,8 @@ The history attributes changes to NAME.`,
 			if name == "" || len(name) > 255 || strings.HasPrefix(name, "#") || strings.ContainsFunc(name, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }) {
 				return usageError{fmt.Errorf("token: %q: must be one word", name)}
 			}
-			if role != "view" && role != "drain" && role != "admin" {
-				return usageError{errors.New("--role: must be view, drain or admin")}
+			if err := checkRole(role); err != nil {
+				return err
 			}
 			token := rand.Text()
 			line := fmt.Sprintf("%s %s %x", name, role, sha256.Sum256([]byte(token)))
@@ -42,8 +42,19 @@ The history attributes changes to NAME.`,
 			return nil
 		},
 	}
-	c.Flags().StringVar(&role, "role", "", "`ROLE` of the token: view, drain or admin")
-	c.RegisterFlagCompletionFunc("role", cobra.FixedCompletions([]string{"view", "drain", "admin"}, cobra.ShellCompDirectiveNoFileComp))
+	addRoleFlag(c, &role)
 	g.addOutputFlag(c)
 	return c
+}
+
+func addRoleFlag(c *cobra.Command, role *string) {
+	c.Flags().StringVar(role, "role", "", "`ROLE` of the token: view, drain or admin")
+	c.RegisterFlagCompletionFunc("role", cobra.FixedCompletions([]string{"view", "drain", "admin"}, cobra.ShellCompDirectiveNoFileComp))
+}
+
+func checkRole(role string) error {
+	if role != "view" && role != "drain" && role != "admin" {
+		return usageError{errors.New("--role: must be view, drain or admin")}
+	}
+	return nil
 }

@@ -57,7 +57,7 @@ func Changes(a, b *fsm.State) []Change {
 	list = append(list, floatingIPChanges(a, b)...)
 	list = append(list, applicationChanges(a.AppHolds(), b.AppHolds())...)
 	list = append(list, outageChanges(a, b)...)
-	list = append(list, rolloutChanges(a, b)...)
+	list = slices.Concat(list, rolloutChanges(a, b), tokensOnlyIn(a, b, "removed"), tokensOnlyIn(b, a, "added"))
 	var routes []string
 	for _, n := range append(stateview.LiveNodes(a), stateview.LiveNodes(b)...) {
 		routes = append(routes, string(n.Route))
@@ -246,6 +246,16 @@ func rolloutChanges(a, b *fsm.State) (list []Change) {
 			add(r, r.String())
 		} else if old.String() != r.String() {
 			add(r, old.String()+" -> "+r.String())
+		}
+	}
+	return list
+}
+
+// tokensOnlyIn lists the tokens of a that b lacks.
+func tokensOnlyIn(a, b *fsm.State, change string) (list []Change) {
+	for _, t := range a.Tokens() {
+		if !slices.ContainsFunc(b.Tokens(), func(other *fsm.Token) bool { return other.Hash == t.Hash }) {
+			list = append(list, Change{Change: change, Detail: "token " + t.Name + ", with the " + t.Role + " role", ops: []string{"TOKEN"}})
 		}
 	}
 	return list

@@ -44,7 +44,7 @@ func Events(r *archive.Record, last uint64) []admin.Event {
 			if v.Op == "FORGET" || v.Op == "CLOCK" { // caused by the passage of time, not by the command
 				e.Replica, e.Source = "", "system"
 			}
-			e.Peer, e.Brief = "", ""
+			e.Peer, e.Brief, e.Reason = "", "", c.Reason
 			switch {
 			case v.Op == "FORM":
 				e.Brief = textfmt.ShortID(c.ClusterID)

@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/netip"
 	"net/url"
+	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
@@ -19,38 +20,43 @@ func (s *Server) openAdmin() error {
 	o := operator{replica: s.replica, name: s.cfg.Replica.Name, standalone: s.cfg.Standalone(), started: s.start, read: s.cluster.Read, reachabilityTest: s.workers.reachabilityTest,
 		proxy: s.proxy, latestCfg: s.latestCfg.Load, lastTransfer: &s.lastTransfer, acme: s.acme.store}
 	s.trafficHistory = s.newTrafficHandler()
+	s.recentSettings.note(s.replica.State(), true)
 	ac := admin.Config{
-		Address:         a.Address,
-		Name:            s.cfg.Replica.Name,
-		Cluster:         s.replica.ClusterID,
-		Allowed:         a.AllowedCIDRs.Or(loopback),
-		NotReady:        s.notReady,
-		NotJoined:       s.notJoined,
-		ReadyPolled:     s.readinessPolled,
-		Status:          s.handleStatus,
-		Workers:         s.workers.list,
-		UnservedWithout: s.workers.unservedWithout,
-		Failed:          s.workers.failedFor,
-		Rollout:         s.describeRollout,
-		Readiness:       s.workers.readiness,
-		Traffic:         s.trafficHistory,
-		WorkersAt:       s.workersAt,
-		StatusAt:        s.statusAt,
-		History:         s.handleHistory,
-		Changes:         s.handleChanges,
-		Settings:        s.handleSettings,
-		Why:             s.handleWhy,
-		Events:          s.handleEvents,
-		Form:            s.replica.Init,
-		Doctor:          s.runDoctor,
-		Bundle:          s.writeBundle,
-		Reload:          s.reloader.Reload,
-		ReopenLogs:      s.reloader.ReopenLogs,
-		Members:         o.membership(),
-		Operate:         o.operations(),
-		Manager:         s.managerConfig(),
-		Console:         s.consolePages(o),
-		Log:             s.log,
+		Address:          a.Address,
+		Name:             s.cfg.Replica.Name,
+		Cluster:          s.replica.ClusterID,
+		Allowed:          a.AllowedCIDRs.Or(loopback),
+		NotReady:         s.notReady,
+		NotJoined:        s.notJoined,
+		ReadyPolled:      s.readinessPolled,
+		Status:           s.handleStatus,
+		Workers:          s.workers.list,
+		UnservedWithout:  s.workers.unservedWithout,
+		Failed:           s.workers.failedFor,
+		Rollout:          s.describeRollout,
+		Readiness:        s.workers.readiness,
+		Traffic:          s.trafficHistory,
+		WorkersAt:        s.workersAt,
+		StatusAt:         s.statusAt,
+		History:          s.handleHistory,
+		Changes:          s.handleChanges,
+		Settings:         s.handleSettings,
+		Versions:         s.settingsVersions(),
+		Finalize:         o.finalizeUpgrade,
+		ReplicatedTokens: func() []*fsm.Token { return s.replica.State().State.Tokens() },
+		TokenUses:        s.tokenUses,
+		Why:              s.handleWhy,
+		Events:           s.handleEvents,
+		Form:             s.replica.Init,
+		Doctor:           s.runDoctor,
+		Bundle:           s.writeBundle,
+		Reload:           s.reloader.Reload,
+		ReopenLogs:       s.reloader.ReopenLogs,
+		Members:          o.membership(),
+		Operate:          o.operations(),
+		Manager:          s.managerConfig(),
+		Console:          s.consolePages(o),
+		Log:              s.log,
 	}
 	if a.AllowedCIDRs.Given {
 		ac.Allowed = append(ac.Allowed, loopback...) // a local `quorate status` must always work
@@ -77,6 +83,19 @@ func (s *Server) openAdmin() error {
 	}
 	s.addresses.Admin = s.admin.Addr().String()
 	return nil
+}
+
+// tokenUses returns when each token was last used on any replica, since that replica started.
+func (s *Server) tokenUses() map[string]time.Time {
+	uses := s.admin.TokenUses()
+	for _, m := range s.replica.Members() {
+		for name, used := range m.Report.TokensUsed {
+			if used.After(uses[name]) {
+				uses[name] = used
+			}
+		}
+	}
+	return uses
 }
 
 // managerConfig returns the configuration of the manager page, or nil if the page is disabled.

@@ -42,8 +42,7 @@ func (s *Server) handleSettings(at string) (admin.SharedKeys, error) {
 func describeSettings(state *fsm.State) []admin.SharedKey {
 	settings := state.Settings()
 	hidden := settings.Redacted()
-	shared := sharedOf(hidden)
-	shared.Workers = sortedWorkers(staticWorkers(state, settings.DefaultBalancer))
+	shared := sharedWithWorkers(hidden, state)
 	masked := settings.ChangedKeys(hidden)
 	var list []admin.SharedKey
 	for _, k := range shared.Keys() {

@@ -33,7 +33,7 @@ func ruleInLog(r config.Rule) fsm.Rule {
 		ResponseHeaders:   headerChangesInLog(r.ResponseHeaders),
 
 		ReplaceWorkerErrors: r.ReplaceWorkerErrors, EncodedSlash: r.EncodedSlash, UpgradeProtocols: r.UpgradeProtocols,
-		AJPAttributes: headersInLog(r.AJPAttributes),
+		AJPAttributes: headersInLog(r.AJPAttributes), RequestHeaderFiles: headersInLog(r.RequestHeaderFiles),
 	}
 	log.HostPatterns = slices.ContainsFunc(r.Hosts, ruletext.IsHostPattern)
 	log.PathRegex, log.RewritePath, log.RewriteQuery = r.PathRegex, r.RewritePath, autoToPtr(r.RewriteQuery)
@@ -69,7 +69,7 @@ func ruleInFile(r fsm.Rule) config.Rule {
 		ResponseHeaders:   headerChangesInFile(r.ResponseHeaders),
 
 		ReplaceWorkerErrors: r.ReplaceWorkerErrors, EncodedSlash: r.EncodedSlash, UpgradeProtocols: r.UpgradeProtocols,
-		AJPAttributes: headersInFile(r.AJPAttributes),
+		AJPAttributes: headersInFile(r.AJPAttributes), RequestHeaderFiles: headersInFile(r.RequestHeaderFiles),
 	}
 	file.PathRegex, file.RewritePath, file.RewriteQuery = r.PathRegex, r.RewritePath, ptrToAuto(r.RewriteQuery)
 	for _, c := range r.When {

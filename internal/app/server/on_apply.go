@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,6 +22,10 @@ func (s *Server) onApply(a raftnode.Applied, e fsm.Entry, results []fsm.Result) 
 		return
 	}
 	s.updateTable(a, results)
+	s.recentSettings.note(a, false)
+	if slices.ContainsFunc(e.Commands, func(c fsm.Command) bool { return c.Op == fsm.OpToken }) {
+		s.admin.TokensChanged()
+	}
 	s.eventLog.Append(archive.Record{Index: a.Index, Term: a.Term, Entry: e, Results: results, Hash: a.State.Hash()})
 	defer s.applyLog.Flush()
 	for i := range e.Commands { // range over the commands, because an entry without commands still has one result
@@ -54,6 +59,8 @@ func (s *Server) recordLastChange(index uint64, e fsm.Entry, results []fsm.Resul
 func (s *Server) onReset(a raftnode.Applied) {
 	if s.proxy != nil {
 		s.updateTable(a, nil)
+		s.recentSettings.note(a, true)
+		s.admin.TokensChanged()
 		s.eventLog.Reset(a.Index)
 	}
 }
@@ -97,6 +104,8 @@ func logEvent(log *slog.Logger, a raftnode.Applied, c *fsm.Command, v fsm.Event)
 		message, args = "hold released", []any{"worker", string(v.Route), "context", string(v.Context), "alias", v.Alias, "by", c.By, "index", a.Index}
 	case "WEIGHT":
 		message, args = "weight set", []any{"worker", string(v.Route), "percent", c.Load, "by", c.By, "reason", c.Reason, "index", a.Index}
+	case "TOKEN":
+		message, args = "token changed", []any{"what", v.Detail, "by", c.By, "index", a.Index}
 	case "OUTAGE":
 		log.Warn("outage started", "context", string(v.Context), "alias", v.Alias, "worker", string(v.Route), "what", v.Detail, "index", a.Index)
 		return

@@ -33,6 +33,7 @@ func (s *Server) peerReport() raftnode.Report {
 		LocalFailures: s.localFailures(),
 		Unhealthy:     unhealthyContexts(s.proxy),
 		Rollouts:      s.proxy.Table().RolloutOutcomes(),
+		TokensUsed:    s.admin.TokenUses(),
 		Moved:         s.lastTransfer.Load(),
 	}
 	for _, w := range unreachable {

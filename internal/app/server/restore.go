@@ -37,19 +37,23 @@ func (o operator) restore(ctx context.Context, backup io.Reader, by, source stri
 		return admin.Restored{}, err
 	}
 	if now.Schema() < old.State.Schema() {
-		now = o.awaitNewestSchema(ctx, now)
+		now = o.awaitAutomaticSchema(ctx, now)
 	}
 	if err := checkBackupSupported(now, old.State); err != nil {
 		return admin.Restored{}, admin.InvalidRequestError{Err: err}
 	}
 	plan := now.PlanRestore(old.State, runningTest(now, o.replica.Members(), o.reachabilityTest(), time.Now()))
-	out := admin.Restored{Changes: append(plan.Changes, describeRestoredACME(plan.Commands, o.acme)...), Skipped: plan.Skipped}
+	out := admin.Restored{Changes: append(plan.Changes, describeRestoredACME(plan.Commands, o.acme)...), Skipped: plan.Skipped,
+		Diff: SettingsDiff(now, now.PreviewAll(plan.Commands))}
 	if dry || len(out.Changes) == 0 {
 		return out, nil
 	}
 	for i := range plan.Commands {
 		c := &plan.Commands[i]
 		c.Replica, c.Source, c.By = cmp.Or(c.Replica, o.name), cmp.Or(c.Source, source), cmp.Or(c.By, by)
+		if c.Op == fsm.OpSettings {
+			c.Reason = cmp.Or(c.Reason, "restore")
+		}
 		rand.Read(c.ID[:])
 	}
 	for i, entry := range fsm.Parts(plan.Commands) {

@@ -92,6 +92,7 @@ type Server struct {
 	registry       *prometheus.Registry
 	accepting      atomic.Bool // all listeners accept connections
 	stopping       atomic.Bool // a graceful shutdown has started
+	recentSettings recentSettings
 	hasState       atomic.Bool // the replica has a state to route with, though possibly a stale one
 	polls          readinessPolls
 	catchUp        catchUpState

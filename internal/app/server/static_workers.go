@@ -13,9 +13,9 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/proxy/health"
+	"github.com/quorate/quorate/raftnode"
 )
 
 // A static worker does not use MCMP. An operator registers it with `quorate workers add` or in
@@ -271,17 +271,6 @@ func (o operator) needsTLS(ctx context.Context, w config.Worker) bool {
 	return scheme == "http" && o.proxy.NeedsTLS(ctx, host, port)
 }
 
-// awaitNewestSchema waits briefly for the newest schema version, which a new cluster adopts within
-// a second.
-func (o operator) awaitNewestSchema(ctx context.Context, now *fsm.State) *fsm.State {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
-	defer cancel()
-	for now.Schema() < fsm.SchemaVersion && syncutil.Sleep(ctx, 20*time.Millisecond) == nil {
-		now = o.replica.State().State
-	}
-	return now
-}
-
 // dependsOnSchema reports whether the newest schema version would accept the commands or refuse
 // them for a different reason. If not, there is no point in waiting for a schema upgrade before
 // returning the refusal.
@@ -316,13 +305,18 @@ func (o operator) proposeAtomically(ctx context.Context, now *fsm.State, cmds []
 	}
 	no := firstRefusal(now, cmds)
 	if no != nil && dependsOnSchema(no, now, cmds) {
-		no = firstRefusal(o.awaitNewestSchema(ctx, now), cmds)
+		no = firstRefusal(o.awaitAutomaticSchema(ctx, now), cmds)
 	}
 	if no != nil || dry {
 		return 0, no
 	}
+	if slices.ContainsFunc(o.replica.Members(), func(m raftnode.Member) bool { return m.Reachable && m.Report.Schema > 0 && m.Report.Schema < 5 }) {
+		cmds[0].Unguard() // as the leader, that replica would store the guard instead of checking it
+	}
 	index, err := o.replica.ProposeAll(ctx, cmds)
-	if err != nil {
+	if errors.Is(err, raftnode.ErrGuardFailed) {
+		return 0, &admin.Refused{Detail: fsm.GuardFailed}
+	} else if err != nil {
 		return 0, explainProposeError(err)
 	}
 	for _, c := range cmds { // verify the result, because a concurrent change may have been committed first

@@ -102,6 +102,7 @@ func (s *Server) currentStatus() admin.Status {
 		out.Rollouts = append(out.Rollouts, s.describeRollout(state, r))
 	}
 	out.Problems = append(out.Problems, rolloutProblems(state)...)
+	out.Cluster.Schema, out.Notices = state.Schema(), upgradeNotices(state, members)
 	s.floating.addTo(&out, state)
 	s.addCertificates(&out, state, members)
 	out.Cluster.FailureTolerance = max(0, k.Tolerance-countUnwritableVoters(&out))

@@ -195,7 +195,7 @@ var kinds = []Kind{
 		"The `root` of a rule is missing, unreadable or not allowed on a replica, so that replica serves no static files from it.",
 		"Deploy the files on that replica, or add the directory to its `traffic.allowed_directories` and reload.", "", "static-files.md#allowed-directories"},
 	{AuthFailing, Warning, false,
-		"A replica cannot use the password file or CA file of a rule, or the rule's authentication service failed in the last minute, so clients get 503. If only some lines of a password file are invalid, only those users cannot log in.",
+		"A replica cannot use the password file, CA file or header file of a rule, or the rule's authentication service failed in the last minute, so clients get 503. If only some lines of a password file are invalid, only those users cannot log in.",
 		"Correct the file on that replica and check its `traffic.allowed_directories`, or restore the service. No reload is needed for a changed file.", "", "authentication.md"},
 	{TLSFileUnusable, Warning, false,
 		"A listener's certificate, key, CA or CRL file has changed and cannot be loaded. The replica keeps using the previous contents, but cannot start with these files.",

@@ -31,6 +31,7 @@ type Authenticator struct {
 	rules      atomic.Pointer[fsm.Settings]
 	passwords  fileCache[htpasswd.File]
 	transports fileCache[http.Transport] // keyed by CA file
+	headers    fileCache[string]         // the values of request_header_files
 	transport  *http.Transport           // for rules without a CA file
 	hashing    chan struct{}             // a semaphore that leaves half of the CPUs to other requests
 	failures   sync.Map                  // service URL → *failure, until the next success
@@ -49,6 +50,7 @@ func New(policy *allowdir.Policy, log *slog.Logger) *Authenticator {
 		log:        log,
 		passwords:  fileCache[htpasswd.File]{policy: policy, log: log, parse: htpasswd.Parse, inherit: (*htpasswd.File).Inherit},
 		transports: fileCache[http.Transport]{policy: policy, log: log, parse: transportForCAs, discard: (*http.Transport).CloseIdleConnections},
+		headers:    fileCache[string]{policy: policy, log: log, parse: parseHeaderValue},
 		transport:  newTransport(nil),
 		hashing:    make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2)),
 		logFailure: rate.Sometimes{Interval: time.Minute},
@@ -66,7 +68,7 @@ func transportForCAs(text []byte) (*http.Transport, error) {
 	return newTransport(roots), nil
 }
 
-// SetRules announces the rules in effect. From then on, their password files are never served as
+// SetRules announces the rules in effect. From then on, their password and header files are never served as
 // static files.
 func (a *Authenticator) SetRules(s *fsm.Settings) {
 	if a.rules.Swap(s) == s {
@@ -76,6 +78,9 @@ func (a *Authenticator) SetRules(s *fsm.Settings) {
 		if file := s.Rules[i].Auth.File; file != "" {
 			a.passwords.policy.Hide(file)
 		}
+	}
+	for file := range a.headerFiles() {
+		a.headers.policy.Hide(file)
 	}
 }
 
@@ -92,6 +97,7 @@ func (a *Authenticator) Run(ctx context.Context) {
 func (a *Authenticator) Reload() {
 	a.passwords.reload(a.filesOf(func(r *fsm.Auth) string { return r.File }))
 	a.transports.reload(a.filesOf(func(r *fsm.Auth) string { return r.CAFile }))
+	a.headers.reload(a.headerFiles)
 	for url, f := range a.failures.Range {
 		if time.Since(f.(*failure).last) > failureLifetime {
 			a.failures.CompareAndDelete(url, f)
@@ -120,13 +126,16 @@ func (a *Authenticator) Problems() (list []Problem) {
 		add := func(key, value string, f *failure) {
 			if f != nil && !slices.Contains(seen, value) {
 				seen = append(seen, value)
-				list = append(list, Problem{fmt.Sprintf("shared.rules[%d].auth.%s: %s: %v", i, key, value, f.err), f.since})
+				list = append(list, Problem{fmt.Sprintf("shared.rules[%d].%s: %s: %v", i, key, value, f.err), f.since})
 			}
 		}
+		for _, h := range rules[i].RequestHeaderFiles {
+			add("request_header_files."+h.Name, h.Value, a.headers.failure(h.Value))
+		}
 		if r := &rules[i].Auth; r.Type != "" {
-			add("file", r.File, a.passwords.failure(r.File))
-			add("ca_file", r.CAFile, a.transports.failure(r.CAFile))
-			add("url", fsm.MaskURLQuery(r.URL), a.serviceFailure(r.URL))
+			add("auth.file", r.File, a.passwords.failure(r.File))
+			add("auth.ca_file", r.CAFile, a.transports.failure(r.CAFile))
+			add("auth.url", fsm.MaskURLQuery(r.URL), a.serviceFailure(r.URL))
 		}
 	}
 	return list

@@ -1,0 +1,126 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/spf13/cobra"
+)
+
+func configHistoryCommand(g *globals) *cobra.Command {
+	var limit int
+	var diff bool
+	c := &cobra.Command{
+		Use:   "history",
+		Short: "List the changes of the shared settings, with author and reason",
+		Example: `  quorate config history
+  quorate config history --diff --limit 3`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			var h admin.SettingsHistory
+			g.client.http.Timeout = stateTimeout
+			raw, err := g.client.getJSON(cmd.Context(), fmt.Sprintf("/api/v1/settings/history?limit=%d&diff=%t", limit, diff), &h)
+			if err != nil {
+				return fmt.Errorf("config history: %w", err)
+			}
+			if g.output == "json" {
+				return g.printRaw(raw)
+			}
+			return g.withPager(false, func(w io.Writer) error {
+				printSettingsHistory(w, &h, diff)
+				return nil
+			})
+		},
+	}
+	c.Flags().IntVar(&limit, "limit", 20, "list at most `N` changes, newest first")
+	c.Flags().BoolVar(&diff, "diff", false, "show each change completely")
+	g.addPagerFlag(c)
+	g.addClientFlags(c)
+	return c
+}
+
+func printSettingsHistory(w io.Writer, h *admin.SettingsHistory, diff bool) {
+	t := textfmt.Table{Head: []string{"INDEX", "TIME", "BY", "REASON", "CHANGE"}}
+	for _, e := range h.Changes {
+		when := e.Time.Local().Format(time.DateTime)
+		if diff {
+			fmt.Fprintf(w, "Index %d, %s, by %s: %s\n%s\n", e.Index, when, e.Source, cmp.Or(e.Reason, "no reason given"), cmp.Or(e.Diff, e.Summary+"\n"))
+		}
+		t.Add(strconv.FormatUint(e.Index, 10), when, e.Source, cmp.Or(e.Reason, "-"), textfmt.Short(e.Summary))
+	}
+	if len(h.Changes) == 0 {
+		fmt.Fprintln(w, "This replica's history has no change of the shared settings.")
+	} else if !diff {
+		t.Print(w)
+	}
+	if !h.Complete {
+		fmt.Fprintln(w, "Earlier changes are not listed.")
+	}
+}
+
+func configRevertCommand(g *globals) *cobra.Command {
+	var change settingsChange
+	var to string
+	var yes bool
+	c := &cobra.Command{
+		Use:   "revert --to INDEX",
+		Short: "Return to earlier shared settings",
+		Long: `Shows the difference to the shared settings and static workers at INDEX, asks
+for confirmation, and applies them as a new change. INDEX is
+` + history.MomentHelp + ".",
+		Example: `  quorate config revert --to 812
+  quorate config revert --to 10m --yes --reason "locked out the office"`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if to == "" {
+				return usageError{errors.New("--to is required: quorate config history lists the indexes")}
+			}
+			m, err := g.parseMoment(to)
+			if err != nil {
+				return usageError{fmt.Errorf("--to: %w", err)}
+			}
+			change.revertTo, change.reason = m.String(), cmp.Or(change.reason, "revert to "+to)
+			preview := change
+			preview.dry = true
+			raw, would, err := preview.send(cmd.Context(), g.client, nil)
+			if statusCodeOf(err) == http.StatusBadRequest && strings.Contains(err.Error(), "secret") {
+				return textfmt.WithHint(fmt.Errorf("config revert: %w", err), fmt.Sprintf("The history has no secrets. Save the output of `%s`, fill them in, and apply it with --prune",
+					textfmt.Command("quorate", "config", "print", "--cluster").Flag("--at", to)))
+			} else if err != nil {
+				return fmt.Errorf("config revert: %w", err)
+			} else if change.dry || len(would.Changes) == 0 {
+				return change.report(g, raw, would)
+			}
+			if !yes {
+				fmt.Fprintln(g.stderr, would.Diff)
+				g.warnAboutSettings(would)
+				if err := g.confirm(cmd.Context(), "Apply this change?"); err != nil {
+					return fmt.Errorf("config revert: %w", err)
+				}
+			}
+			change.ifIndex = strconv.FormatUint(would.BaseIndex, 10)
+			raw, did, err := change.send(cmd.Context(), g.client, nil)
+			if err != nil {
+				return fmt.Errorf("config revert: %w", err)
+			}
+			if !yes {
+				did.Diff, did.Unmet, did.Doubts = "", nil, nil // the preview has shown them
+			}
+			return change.report(g, raw, did)
+		},
+	}
+	c.Flags().StringVar(&to, "to", "", "log `INDEX` or time of the settings")
+	c.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt; required without a terminal")
+	change.addFlags(c)
+	g.addClientFlags(c)
+	return c
+}

@@ -1,0 +1,147 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/spf13/cobra"
+)
+
+func tokensCommand(g *globals) *cobra.Command {
+	c := &cobra.Command{
+		Use:     "tokens",
+		Short:   "Manage the admin tokens of the whole cluster",
+		GroupID: groupMaintain,
+		Long: `These tokens are stored in the Raft log. A replica accepts them in addition to
+those of its admin.tokens_file, without which it checks no tokens.`,
+		Example: `  quorate tokens add alice --role drain --expires 90d
+  quorate tokens list
+  quorate tokens revoke alice`,
+		Args: unknownCommand,
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	c.AddCommand(tokensAddCommand(g), tokensListCommand(g), tokensRevokeCommand(g))
+	return c
+}
+
+func (g *globals) warnUnlessRequired(required bool) {
+	if !required {
+		g.printWarning("this replica checks no tokens, because admin.tokens_file is not set")
+	}
+}
+
+// parseLifetime parses a duration, which can be a number of days.
+func parseLifetime(v string) (time.Duration, error) {
+	d, err := time.ParseDuration(v)
+	if days, notDays := strconv.ParseUint(strings.TrimSuffix(v, "d"), 10, 16); notDays == nil && strings.HasSuffix(v, "d") {
+		d, err = time.Duration(days)*24*time.Hour, nil
+	}
+	if err != nil || d <= 0 {
+		return 0, errors.New("must be a positive duration, such as 12h or 90d")
+	}
+	return d, nil
+}
+
+func tokensAddCommand(g *globals) *cobra.Command {
+	var role, reason string
+	var lifetime time.Duration
+	c := &cobra.Command{
+		Use:   "add NAME --role ROLE",
+		Short: "Create a token, and print it once",
+		Example: `  quorate tokens add alice --role drain --expires 90d
+  quorate tokens add pipeline --role admin > pipeline.token`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := checkRole(role); err != nil {
+				return err
+			}
+			var did admin.TokenChange
+			raw, err := g.client.sendJSON(cmd.Context(), "POST", "/api/v1/tokens", map[string]any{"name": args[0], "role": role, "lifetime": lifetime.Seconds(), "reason": reason}, &did)
+			if err != nil {
+				return fmt.Errorf("tokens add: %w", err)
+			}
+			g.warnUnlessRequired(did.Required)
+			if len(did.Unconfirmed) > 0 {
+				g.printWarning("not confirmed by " + strings.Join(did.Unconfirmed, ", ") + ": the token may not work there yet")
+			}
+			return g.printResult(raw, "%s", did.Token)
+		},
+	}
+	addRoleFlag(c, &role)
+	c.Flags().Func("expires", "let the token expire after this `DURATION`, such as 90d", func(v string) (err error) {
+		lifetime, err = parseLifetime(v)
+		return err
+	})
+	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the history")
+	g.addClientFlags(c)
+	return c
+}
+
+func tokensListCommand(g *globals) *cobra.Command {
+	c := &cobra.Command{
+		Use:     "list",
+		Short:   "List the tokens with their expiry and last use",
+		Example: "  quorate tokens list\n  quorate tokens list -o json",
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			var list admin.Tokens
+			raw, err := g.client.getJSON(cmd.Context(), "/api/v1/tokens", &list)
+			if err != nil {
+				return fmt.Errorf("tokens list: %w", err)
+			}
+			if g.warnUnlessRequired(list.Required); g.output == "json" || len(list.Tokens) == 0 {
+				return g.printResult(raw, "There are no tokens.")
+			}
+			relative := func(t *time.Time, otherwise string) string {
+				if t == nil {
+					return otherwise
+				} else if left := time.Until(*t); left > 0 {
+					return "in " + textfmt.Duration(left)
+				}
+				return textfmt.Duration(time.Since(*t)) + " ago"
+			}
+			t := textfmt.Table{Head: []string{"NAME", "ROLE", "STORED IN", "ADDED BY", "EXPIRES", "LAST USED"}}
+			for _, x := range list.Tokens {
+				store := "cluster"
+				if x.File {
+					store = "file"
+				}
+				t.Add(x.Name, x.Role, store, cmp.Or(x.By, "-"), relative(x.Expires, "never"), relative(x.LastUsed, "-"))
+			}
+			t.Print(g.stdout)
+			return nil
+		},
+	}
+	g.addClientFlags(c)
+	return c
+}
+
+func tokensRevokeCommand(g *globals) *cobra.Command {
+	var reason string
+	c := &cobra.Command{
+		Use:     "revoke NAME",
+		Short:   "Revoke a token on all replicas",
+		Example: "  quorate tokens revoke alice\n  quorate tokens revoke pipeline --reason \"found in a build log\"",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			var did admin.TokenChange
+			raw, err := g.client.sendJSON(cmd.Context(), "POST", "/api/v1/tokens/revoke", map[string]string{"name": args[0], "reason": reason}, &did)
+			if err != nil {
+				return fmt.Errorf("tokens revoke: %w", err)
+			}
+			if len(did.Unconfirmed) > 0 {
+				g.printWarning("not confirmed by " + strings.Join(did.Unconfirmed, ", ") + ": the token may work there until that replica has caught up")
+			}
+			return g.printResult(raw, "Revoked %s at index %d.", did.Name, did.Index)
+		},
+	}
+	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the history")
+	g.addClientFlags(c)
+	return c
+}

@@ -1,0 +1,48 @@
+package cli
+
+import (
+	"fmt"
+	"strconv"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/spf13/cobra"
+)
+
+func upgradeCommand(g *globals) *cobra.Command {
+	const examples = "  quorate upgrade finalize --dry-run\n  quorate upgrade finalize"
+	c := &cobra.Command{
+		Use:     "upgrade",
+		Short:   "Finalize an upgrade of quorate",
+		GroupID: groupMaintain,
+		Example: examples,
+		Args:    unknownCommand,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	var dry bool
+	finalize := &cobra.Command{
+		Use:   "finalize",
+		Short: "Enable the features that need the new log schema",
+		Long: `Run this when all replicas run the new version and you trust it. Afterwards, the
+previous release can neither start with this data nor join the cluster.`,
+		Example: examples,
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			var did admin.Finalized
+			g.client.http.Timeout = stateTimeout
+			raw, err := g.client.sendJSON(cmd.Context(), "POST", "/api/v1/upgrade/finalize?dry_run="+strconv.FormatBool(dry), struct{}{}, &did)
+			switch {
+			case err != nil:
+				return fmt.Errorf("upgrade finalize: %w", err)
+			case did.From == did.To:
+				return g.printResult(raw, "Nothing to finalize: the cluster uses log schema %d.", did.To)
+			case dry:
+				return g.printResult(raw, "Dry run. All replicas can move from log schema %d to %d.", did.From, did.To)
+			}
+			return g.printResult(raw, "Finalized at index %d: the cluster has moved from log schema %d to %d.", did.Index, did.From, did.To)
+		},
+	}
+	finalize.Flags().BoolVar(&dry, "dry-run", false, "only check that all replicas are ready for it")
+	g.addClientFlags(finalize)
+	c.AddCommand(finalize)
+	return c
+}

@@ -1,0 +1,67 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/raftnode"
+)
+
+// awaitAutomaticSchema waits briefly for the schema version that a cluster adopts by itself. A new cluster
+// does that within a second.
+func (o operator) awaitAutomaticSchema(ctx context.Context, now *fsm.State) *fsm.State {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	for now.Schema() < fsm.AutomaticSchema && syncutil.Sleep(ctx, 20*time.Millisecond) == nil {
+		now = o.replica.State().State
+	}
+	return now
+}
+
+// finalizeUpgrade raises the log schema to the newest version.
+func (o operator) finalizeUpgrade(ctx context.Context, by, source string, dry bool) (out admin.Finalized, err error) {
+	o.replica.AskPresent(ctx) // a replica may have been downgraded since its last report
+	now, _, err := o.read(ctx)
+	if err != nil {
+		return out, err
+	}
+	now = o.awaitAutomaticSchema(ctx, now)
+	if out.From, out.To = now.Schema(), fsm.SchemaVersion; out.From == out.To {
+		return out, nil
+	}
+	if why := whyNotFinalize(o.replica.Members()); why != "" {
+		return out, &admin.Refused{Detail: why}
+	}
+	if !raftnode.AwaitsFinalization(now) {
+		return out, errors.New("the cluster has not reached log schema 4 yet. Run `quorate status` for details")
+	}
+	out.Index, err = o.proposeAtomically(ctx, now, []fsm.Command{{Op: fsm.OpSchema, Version: out.To}}, by, source, dry)
+	return out, err
+}
+
+// whyNotFinalize names a member that may be unable to read the newest schema, or returns "".
+func whyNotFinalize(members []raftnode.Member) string {
+	for _, m := range members {
+		switch {
+		case m.Self:
+		case !m.Reachable || m.Report.Stopping:
+			return m.Name + " is not running or not reachable, so its version is unknown: start it, or remove it from the cluster"
+		case m.Report.Schema < fsm.SchemaVersion:
+			return fmt.Sprintf("%s runs version %s: upgrade it first", m.Name, m.Report.Version)
+		}
+	}
+	return ""
+}
+
+// upgradeNotices tells the operator when only finalizing is left to do.
+func upgradeNotices(s *fsm.State, members []raftnode.Member) []string {
+	if !raftnode.AwaitsFinalization(s) || whyNotFinalize(members) != "" {
+		return nil
+	}
+	return []string{"The upgrade is not finalized, so you can still return to the previous release. To enable all new features, run `quorate upgrade finalize`."}
+}
