@@ -22,6 +22,8 @@ var operatorFaults = []Fault{
 	{Name: "drain-registered", Text: "an application's only registered worker is drained, so that at most static workers remain", inject: (*localRunner).drainRegistered},
 	{Name: "restore", Text: "a backup with other settings and a hold is restored while the held application is redeployed", inject: (*localRunner).restoreDuringRedeployment},
 	{Name: "restore-moved", Text: "a backup is restored after a worker has registered another port, but before its first STATUS", inject: (*localRunner).restoreAfterMove},
+	{Name: "undo", Text: "two pipelines change the settings and a token is revoked while the leader is killed; a revert and a restore follow",
+		inject: (*localRunner).changeAndUndo, unsupported: requireOneVersion},
 	{Name: "lose-application", Text: "an application's only worker crashes and is removed; the outage is forgotten and restored", inject: (*localRunner).loseApplication},
 }
 
