@@ -49,6 +49,7 @@ type address struct {
 	holder      knownHolder
 	lastHolder  uint32 // the Claim.ID of the replica that was last seen to have the address
 	unrecorded  uint32 // that ID, if it is another replica that the log has not recorded yet
+	noticedAt   int    // the generation of the record when unrecorded was set
 	linkWasDown bool   // another replica may have taken the address unnoticed
 	reach       reach
 	inviting    bool
@@ -110,6 +111,9 @@ func (a *Agent) viewOf(ip *address, cluster *Cluster, peers []peer, now time.Tim
 	if ip.holds && ip.record.Holder == a.cfg.Name {
 		ip.tenure = uint16(ip.record.Generation)
 		ip.claim.Epoch = ip.tenure
+		if ip.record.Generation > ip.noticedAt { // the predecessor's own record would now be rejected
+			ip.unrecorded = 0
+		}
 	}
 	if ip.unrecorded != 0 && ip.unrecorded == claimID(ip.record.Holder) {
 		ip.unrecorded = 0

@@ -166,6 +166,15 @@ func TestPlannedMove(t *testing.T) {
 			s.expect(500*time.Millisecond, to)
 		}
 	})
+	simulate(t, "can return to a holder that was never recorded", func(t *testing.T, s *simulation, lb1, lb2, lb3 *host) {
+		s.do(func() { s.stalled = true })
+		lb1.shutDown()
+		s.expect(2*time.Second, lb2)
+		for _, to := range []*host{lb3, lb2} {
+			assign(s, to)
+			s.expect(time.Second, to)
+		}
+	})
 	simulate(t, "rolling restart", func(t *testing.T, s *simulation, _, _, _ *host) {
 		for _, h := range s.hosts {
 			h.shutDown()

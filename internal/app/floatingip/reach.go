@@ -48,7 +48,7 @@ func (ip *address) noteHolder(id uint32, now time.Time) {
 		ip.holder = knownHolder{id: id, since: now}
 	}
 	if ip.lastHolder != id {
-		ip.lastHolder, ip.unrecorded = id, id
+		ip.lastHolder, ip.unrecorded, ip.noticedAt = id, id, ip.record.Generation
 	}
 	ip.holder.alive, ip.linkWasDown = now, false
 }
