@@ -17,7 +17,8 @@ import (
 func TestCheckMemoryWithHundredWorkers(t *testing.T) {
 	t.Parallel() // safe in parallel: the test sleeps for a minute
 
-	const workers, contexts, limit = 100, 20, 60_000_000 / 1024 // limit is in KiB
+	// The limit, in KiB, excludes the mapped pages of the binary, which depend on its size and not on the workers.
+	const workers, contexts, limit = 100, 20, 30_000_000 / 1024
 	c := e2ekit.NewCluster(t, localcluster.Config{})
 	c.StartAll()
 	before := c.Memory(0)
@@ -59,8 +60,8 @@ func TestCheckMemoryWithHundredWorkers(t *testing.T) {
 		t.Logf("figure: %s with %d workers of %d contexts, a minute after the last STATUS: VmRSS %.1f MiB, RssAnon %.1f MiB (with none: %.1f, %.1f); heap in use %.1f MiB, %v goroutines",
 			r.Name, workers, contexts, float64(m["VmRSS"])/1024, float64(m["RssAnon"])/1024, float64(before["VmRSS"])/1024, float64(before["RssAnon"])/1024,
 			c.Metric(i, "go_memstats_heap_inuse_bytes")/(1<<20), c.Metric(i, "go_goroutines"))
-		if m["VmRSS"] >= limit {
-			t.Errorf("%s: VmRSS %d KiB, want under %d", r.Name, m["VmRSS"], limit)
+		if m["RssAnon"] >= limit {
+			t.Errorf("%s: RssAnon %d KiB, want under %d", r.Name, m["RssAnon"], limit)
 		}
 	}
 }
