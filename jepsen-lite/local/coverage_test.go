@@ -34,6 +34,7 @@ var settingExceptions = map[string]string{
 	"acme":                           "it needs a CA; make check-acme covers it",
 	"rules.auth":                     "it depends on local files or another service, not on the workers",
 	"rules.root":                     "static files depend on local directories, not on the workers",
+	"rules.request_header_files":     "it depends on local files, not on the workers",
 	"rules.index":                    "it requires root",
 	"rules.fallback":                 "it requires root",
 	"rules.error_page_files":         "the client turns it into error_pages",
@@ -131,7 +132,7 @@ func TestWorkloadHasEveryStateMachineCommand(t *testing.T) {
 		for _, a := range operatorActions {
 			a.do(l, ctx, l.rng)
 		}
-		for _, name := range []string{"restart-worker", "lose-application", "rollout", "join"} {
+		for _, name := range []string{"restart-worker", "lose-application", "rollout", "undo", "join"} {
 			if err := l.runFault(ctx, name); err != nil {
 				return err
 			}

@@ -56,11 +56,11 @@ func TestMembershipChangesLoseNoRequest(t *testing.T) {
 		waitStatusOutput(c, 4, 0, "Healthy: 3/3 voters, failure tolerance 1.")
 	})
 	step("3 -> 5 voters", func() {
-		mustRunCLI(c, 1, "config apply "+writeVotersConfig(c, 5), "shared.voters")
+		mustRunCLI(c, 1, "config apply "+writeVotersConfig(c, 5), "--- before")
 		waitStatusOutput(c, 0, 0, "Healthy: 5/5 voters, failure tolerance 2.")
 	})
 	step("5 -> 3 voters", func() {
-		mustRunCLI(c, 0, "config apply "+writeVotersConfig(c, 3), "shared.voters")
+		mustRunCLI(c, 0, "config apply "+writeVotersConfig(c, 3), "--- before")
 		waitStatusOutput(c, 1, 0, "Healthy: 3/3 voters, failure tolerance 1.")
 	})
 	step("a disk is lost", func() {
