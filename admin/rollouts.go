@@ -24,10 +24,10 @@ type Rollout struct {
 	Target   string `json:"target"`  // the domain of the new version, or its workers
 	State    string `json:"state"`   // running, paused, complete or rolled_back; finished only in the response to that action
 	Percent  int    `json:"percent"` // the new version's share of new sessions
-	Step     int    `json:"step"`    // the number of steps begun
+	Step     int    `json:"step"`    // the number of steps started
 	Manual   bool   `json:"manual"`
 	RolloutPlan
-	Since   time.Time `json:"since"`             // when the step began, or the rollout was rolled back
+	Since   time.Time `json:"since"`             // when the step started, or the rollout was rolled back
 	By      string    `json:"by"`                // who started it or rolled it back; empty after an automatic rollback
 	Reason  string    `json:"reason"`            // why
 	Waiting string    `json:"waiting,omitempty"` // what the next step is waiting for

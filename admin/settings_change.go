@@ -74,7 +74,7 @@ func (s *Server) handleChangeSettings(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	// Beside a replica of an earlier release, there is no guard. This lock then protects at least the changes made here.
+	// While a replica runs an earlier release, there is no guard. This lock then protects at least the changes made here.
 	s.settingsMu.Lock()
 	defer s.settingsMu.Unlock()
 	for attempts := 10; ; attempts-- {

@@ -46,7 +46,7 @@ func (t applier) applyHold() {
 		want.Since = slot.Since
 	}
 	// Waiting for a rollout's drain must not take it over, because the next rollout ends it.
-	if *slot == want || t.Schema() >= 5 && slot.IsByRollout() && slot.Mode == want.Mode && want.Reason == "" && !t.isRestoring() {
+	if *slot == want || t.Schema() >= 5 && slot.isByRollout() && slot.Mode == want.Mode && want.Reason == "" && !t.isRestoring() {
 		return
 	}
 	*slot = want

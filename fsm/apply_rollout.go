@@ -10,7 +10,7 @@ import (
 // RolloutAction is the transition that an OpRollout requests.
 type RolloutAction int
 
-// The actions. RolloutPromote begins the next step, or completes the last one.
+// The actions. RolloutPromote starts the next step, or completes the last one.
 const (
 	RolloutStart RolloutAction = iota + 1
 	RolloutPromote
@@ -73,8 +73,8 @@ func (t applier) startRollout(old *Rollout, action RolloutAction) string {
 	switch {
 	case old != nil && old.State != RolloutRolledBack:
 		return "the previous rollout is " + old.String() + "; it must first be rolled back, or reach 100% and be finished"
-	case old == nil && len(t.rollouts) == MaxRollouts:
-		return "there are " + strconv.Itoa(MaxRollouts) + " rollouts, which is the limit; finish one first"
+	case old == nil && len(t.rollouts) == maxRollouts:
+		return "there are " + strconv.Itoa(maxRollouts) + " rollouts, which is the limit; finish one first"
 	case r.Domain == "" && len(r.NewWorkers) == 0:
 		return "the rollout has no target"
 	case action == rolloutRestore:
@@ -152,7 +152,7 @@ func (t applier) rollBack(r Rollout) string {
 	r.State, r.Since, r.By, r.Reason, r.Figures = RolloutRolledBack, t.Time(), t.c.By, t.c.Reason, t.c.Rollout.Figures
 	t.recordVersions(&r)
 	t.holdLosers(&r)
-	t.saveRollout(&r, RolledBack+" at "+strconv.Itoa(r.StepPercent())+"%; "+r.Figures.String())
+	t.saveRollout(&r, RolledBack+" at "+strconv.Itoa(r.stepPercent())+"%; "+r.Figures.String())
 	return ""
 }
 
@@ -218,8 +218,8 @@ const (
 	replaced      = "replaced by the new version"
 )
 
-// IsByRollout reports whether a rollout set h on its losing version.
-func (h Hold) IsByRollout() bool {
+// isByRollout reports whether a rollout set h on its losing version.
+func (h Hold) isByRollout() bool {
 	return h.By == rolloutAuthor && (h.Reason == RolledBack || h.Reason == replaced)
 }
 
@@ -265,7 +265,7 @@ func (t applier) releaseRolloutHolds(r *Rollout, route JVMRoute) {
 	i := t.cloneIntent()
 	before := len(i.Contexts)
 	i.Contexts = slices.DeleteFunc(i.Contexts, func(h ContextHold) bool {
-		return h.Path == r.Path && h.Hold.IsByRollout() && sameAlias(cmp.Or(h.Alias, r.Alias), r.Alias)
+		return h.Path == r.Path && h.Hold.isByRollout() && sameAlias(cmp.Or(h.Alias, r.Alias), r.Alias)
 	})
 	if len(i.Contexts) < before {
 		t.saveIntent(i, t.registeredNode(route))

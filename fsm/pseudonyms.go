@@ -56,7 +56,7 @@ func (n Names) renamePath(p Path) Path {
 }
 
 func (n Names) renameHold(h Hold) Hold {
-	if !h.IsByRollout() {
+	if !h.isByRollout() {
 		h.By, h.Reason = n("user", h.By), n("reason", h.Reason)
 	}
 	return h

@@ -26,8 +26,8 @@ type Rollout struct {
 
 	ID       int64 // distinguishes successive rollouts of a path
 	State    RolloutState
-	Step     int   // the number of steps begun; the share is 0% before the first
-	Since    int64 // leader time at which the step began, or the rollout was rolled back
+	Step     int   // the number of steps started; the share is 0% before the first
+	Since    int64 // leader time at which the step started, or the rollout was rolled back
 	By       string
 	Reason   string   // the operator's reason for the start, or the cause of the rollback
 	Figures  Figures  // the figures behind the last transition
@@ -74,8 +74,8 @@ const (
 	NewVersion
 )
 
-// MaxRollouts is the maximum number of unfinished rollouts.
-const MaxRollouts = 100
+// maxRollouts is the maximum number of unfinished rollouts.
+const maxRollouts = 100
 
 // Rollouts returns the unfinished rollouts, sorted by path. The caller must not modify them. Successive
 // states return the same slice as long as the rollouts do not change.
@@ -105,11 +105,11 @@ func (r *Rollout) Percent() int {
 	if r.State == RolloutRolledBack {
 		return 0
 	}
-	return r.StepPercent()
+	return r.stepPercent()
 }
 
-// StepPercent is like Percent, but for a rollout that was rolled back, it returns the share before that.
-func (r *Rollout) StepPercent() int {
+// stepPercent is like Percent, but for a rollout that was rolled back, it returns the share before that.
+func (r *Rollout) stepPercent() int {
 	if r.Step == 0 {
 		return 0
 	}
@@ -169,7 +169,7 @@ func (r *Rollout) Target() string {
 
 // String describes the progress, as in "paused at 25% to green".
 func (r *Rollout) String() string {
-	return strings.ReplaceAll(r.State.String(), "_", " ") + " at " + strconv.Itoa(r.StepPercent()) + "% to " + r.Target()
+	return strings.ReplaceAll(r.State.String(), "_", " ") + " at " + strconv.Itoa(r.stepPercent()) + "% to " + r.Target()
 }
 
 // rolloutFields lists the fields of a rollout in encoding order.

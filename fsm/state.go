@@ -10,7 +10,7 @@ import (
 // in the behaviour of Apply must be conditional on State.Schema; see the package documentation.
 const SchemaVersion uint16 = 5
 
-// AutomaticSchema is the newest version to which an existing cluster moves by itself. Later versions need an
+// AutomaticSchema is the newest version to which an existing cluster moves automatically. Later versions need an
 // operator's command, because that step rules out a return to the previous release.
 const AutomaticSchema uint16 = 4
 

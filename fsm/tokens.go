@@ -17,8 +17,8 @@ type Token struct {
 	By      string
 }
 
-// MaxTokens is the maximum number of tokens.
-const MaxTokens = 1000
+// maxTokens is the maximum number of tokens.
+const maxTokens = 1000
 
 // Tokens returns the tokens, sorted by name. The caller must not modify them.
 func (s *State) Tokens() []*Token { return s.tokens }
@@ -46,8 +46,8 @@ func (t applier) applyToken() {
 	case exists:
 		t.reject("the token " + token.Name + " already exists: revoke it, or choose another name")
 		return
-	case len(t.tokens) == MaxTokens:
-		t.reject("there are " + strconv.Itoa(MaxTokens) + " tokens, which is the limit: revoke one first")
+	case len(t.tokens) == maxTokens:
+		t.reject("there are " + strconv.Itoa(maxTokens) + " tokens, which is the limit: revoke one first")
 		return
 	default:
 		token.Since, token.By, detail = t.timestamp(), t.c.By, token.Name+" added with the "+token.Role+" role"

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// This file answers the two questions of a deployment: who still uses a worker, and is it back?
+// This file reports the clients of a draining worker, and the readiness of a redeployed one.
 
 func (p *Proxy) recordDrainClient(x *exchange, c *route.Context) {
 	client := route.Client{Address: x.facts.Client, Last: x.timing.start.Sub(p.started)}

@@ -7,7 +7,7 @@ import (
 )
 
 // noteFormation records the newest schema version of the binary that formed the cluster. A new cluster starts
-// at version 1, and moves to that version by itself. Older binaries leave the field empty.
+// at version 1, and moves to that version automatically. Older binaries leave the field empty.
 func (r *Replica) noteFormation(e fsm.Entry) {
 	if len(e.Commands) > 0 && e.Commands[0].Op == fsm.OpForm {
 		r.formedWith.Store(uint32(e.Commands[0].Version))

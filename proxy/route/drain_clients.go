@@ -14,7 +14,7 @@ import (
 type Client struct {
 	Address netip.Addr
 	Agent   string        // the start of its User-Agent header
-	Last    time.Duration // when its last request began, on the clock of Context.Ended
+	Last    time.Duration // when its last request started, on the clock of Context.Ended
 }
 
 const (

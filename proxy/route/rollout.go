@@ -41,7 +41,7 @@ type rollouts struct {
 	byPath map[string]*rollout // nil if there are none
 }
 
-// update compiles the rollouts of s. A rollout keeps its counters until it begins another step.
+// update compiles the rollouts of s. A rollout keeps its counters until it starts another step.
 func (all *rollouts) update(s *fsm.State) {
 	now, old := s.Rollouts(), all.byPath
 	if len(now) == len(all.source) && unsafe.SliceData(now) == unsafe.SliceData(all.source) {

@@ -43,7 +43,7 @@ func (r *rollout) bucketOfAddress(client netip.Addr) uint8 {
 	return r.bucket(binary.BigEndian.Uint64(b[:8]))
 }
 
-// record counts the outcome of a request that has begun.
+// record counts the outcome of a request that has started.
 func (a *assignment) record(failed bool) {
 	if c := &a.rollout.step.outcomes[a.version]; a.drawn {
 		c.drawn.add(failed)

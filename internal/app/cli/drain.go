@@ -139,7 +139,7 @@ func (d *drainer) printSessionWarning(now admin.Drain) {
 	}
 }
 
-// finish waits for a drain that has begun with the given response, and prints the result.
+// finish waits for a drain that has started with the given response, and prints the result.
 func (d *drainer) finish(ctx context.Context, began time.Time, raw []byte, now admin.Drain) (err error) {
 	if raw, err = d.waitUntilDrained(ctx, began, raw, &now); err != nil {
 		return err

@@ -119,7 +119,7 @@ func (r *roll) run(ctx context.Context) error {
 	for done < len(queue) {
 		batch, err := r.drainBatch(ctx, queue[done:], done == 0)
 		if err == nil {
-			r.say("[%d/%d] %s: draining", done+1, len(queue), strings.Join(namesOf(batch), ", "))
+			r.printProgress("[%d/%d] %s: draining", done+1, len(queue), strings.Join(namesOf(batch), ", "))
 			err = r.deployBatch(ctx, batch)
 		}
 		if errors.Is(err, errDisturbed) {
@@ -129,12 +129,14 @@ func (r *roll) run(ctx context.Context) error {
 		}
 		done += len(batch)
 	}
-	r.say("Deployed %s to %s in %s.", r.ready.path, textfmt.Plural(done, "worker", "workers"), textfmt.Duration(time.Since(began)))
+	r.printProgress("Deployed %s to %s in %s.", r.ready.path, textfmt.Plural(done, "worker", "workers"), textfmt.Duration(time.Since(began)))
 	return nil
 }
 
-// say prints a line of progress.
-func (r *roll) say(format string, args ...any) { fmt.Fprintf(r.g.stderr, format+"\n", args...) }
+// printProgress prints a line of progress.
+func (r *roll) printProgress(format string, args ...any) {
+	fmt.Fprintf(r.g.stderr, format+"\n", args...)
+}
 
 // drainerOf returns the drainer for a worker.
 func (r *roll) drainerOf(w *rollWorker) *drainer {
@@ -222,7 +224,7 @@ func (r *roll) deployBatch(ctx context.Context, batch []*rollWorker) error {
 			continue
 		}
 		if _, err := r.drainerOf(w).waitUntilDrained(ctx, w.began, w.raw, &w.status); r.force && errors.Is(err, errNotDrained) {
-			r.say("%v", err)
+			r.printProgress("%v", err)
 		} else if err != nil {
 			return err
 		}
@@ -230,7 +232,7 @@ func (r *roll) deployBatch(ctx context.Context, batch []*rollWorker) error {
 			return fmt.Errorf("%s: %w", w.name, err)
 		}
 	}
-	r.say("%s: running %s", strings.Join(namesOf(batch), ", "), textfmt.Command(r.command...))
+	r.printProgress("%s: running %s", strings.Join(namesOf(batch), ", "), textfmt.Command(r.command...))
 	failures, output := make([]error, len(batch)), r.commandOutput()
 	var running sync.WaitGroup
 	for i, w := range batch {

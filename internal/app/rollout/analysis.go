@@ -39,7 +39,7 @@ const recentSpan = time.Minute
 // An analysis collects the outcomes of one step.
 type analysis struct {
 	whole  period
-	recent period // reveals a failure that begins late in a long step
+	recent period // reveals a failure that starts late in a long step
 }
 
 func (a *analysis) add(old, new *errorrate.Version, elapsed time.Duration) {

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// awaitAutomaticSchema waits briefly for the schema version that a cluster adopts by itself. A new cluster
+// awaitAutomaticSchema waits briefly for the schema version that a cluster adopts automatically. A new cluster
 // does that within a second.
 func (o operator) awaitAutomaticSchema(ctx context.Context, now *fsm.State) *fsm.State {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
@@ -58,7 +58,7 @@ func whyNotFinalize(members []raftnode.Member) string {
 	return ""
 }
 
-// upgradeNotices tells the operator when only finalizing is left to do.
+// upgradeNotices returns a notice if only finalizing remains.
 func upgradeNotices(s *fsm.State, members []raftnode.Member) []string {
 	if !raftnode.AwaitsFinalization(s) || whyNotFinalize(members) != "" {
 		return nil

@@ -14,7 +14,7 @@ import (
 type Client struct {
 	Address   string  `json:"address"`
 	UserAgent string  `json:"user_agent,omitempty"`
-	Idle      float64 `json:"idle"`              // seconds since its last request began; 0 with streams
+	Idle      float64 `json:"idle"`              // seconds since its last request started; 0 with streams
 	Streams   int     `json:"streams,omitempty"` // open WebSockets and event streams
 }
 

@@ -32,7 +32,7 @@ func (v *Version) Others() (sum Counts) {
 // All returns the outcomes of all requests.
 func (v *Version) All() Counts { return v.Drawn.Plus(v.Others()) }
 
-// A Step holds one replica's outcomes since a step of a rollout began.
+// A Step holds one replica's outcomes since a step of a rollout started.
 type Step struct {
 	Context string  `json:"context"`
 	Rollout int64   `json:"rollout"` // the rollout's ID
