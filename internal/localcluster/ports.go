@@ -5,26 +5,57 @@ import (
 	"net"
 	"os"
 	"strconv"
-	"sync/atomic"
+	"sync"
 )
 
-var nextPort atomic.Int32
+// Ports are handed out in blocks, below the kernel's ephemeral range, so that no outgoing connection
+// takes a port while a process restarts. A process reserves a block by listening on its first port until
+// it exits. Other processes then leave the block alone, even while nothing listens on the other ports.
+const firstPort, blockSize, blockCount = 12000, 60, 300
+
+var ports struct {
+	sync.Mutex
+	reserved []net.Listener
+	unused   []int
+}
 
 // FreePort returns a port on 127.0.0.1 that is free for both TCP and UDP. It prefers the given
-// port, if that is nonzero and free. Otherwise it picks a port below the kernel's ephemeral range,
-// so that no outgoing connection takes the port while a process restarts.
+// port, if that is nonzero and free.
 func FreePort(wanted int) (int, error) {
 	if wanted != 0 && isPortFree(wanted) {
 		return wanted, nil
 	}
-	const first, count = 12000, 18000
-	for range count {
-		port := first + (os.Getpid()*97+int(nextPort.Add(1)))%count
-		if isPortFree(port) {
+	ports.Lock()
+	defer ports.Unlock()
+	for range blockSize * blockCount {
+		if len(ports.unused) == 0 && !addPorts() {
+			break
+		}
+		port := ports.unused[0]
+		if ports.unused = ports.unused[1:]; isPortFree(port) {
 			return port, nil
 		}
 	}
 	return 0, errors.New("no free port on 127.0.0.1")
+}
+
+// addPorts adds the ports of another block to ports.unused. A process that has a third of all blocks
+// reuses its oldest.
+func addPorts() bool {
+	var l net.Listener
+	for i := 0; l == nil && i < blockCount && len(ports.reserved) < blockCount/3; i++ {
+		l, _ = net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(firstPort+(os.Getpid()*7+i)%blockCount*blockSize))
+	}
+	if l == nil && len(ports.reserved) == 0 {
+		return false
+	} else if l == nil {
+		l, ports.reserved = ports.reserved[0], ports.reserved[1:]
+	}
+	ports.reserved = append(ports.reserved, l)
+	for i := 1; i < blockSize; i++ {
+		ports.unused = append(ports.unused, l.Addr().(*net.TCPAddr).Port+i)
+	}
+	return true
 }
 
 // FreeAddress returns an address on 127.0.0.1 with the port FreePort(wanted).
