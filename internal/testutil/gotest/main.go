@@ -74,10 +74,33 @@ func report(out io.Writer, events io.Reader, verbose, strict bool) bool {
 			fmt.Fprint(out, own[last].Output)
 		case !verbose && e.Action == "fail":
 			for _, l := range own {
+				if strings.HasPrefix(strings.TrimSpace(l.Output), "--- FAIL: ") {
+					repeatMessages(out, l.Test, own)
+				}
 				if !progress.MatchString(l.Output) && !(passed[event{Package: l.Package, Test: l.Test}] && logged.MatchString(l.Output)) {
 					fmt.Fprint(out, l.Output)
 				}
 			}
+		}
+	}
+}
+
+// repeatMessages repeats the first line of a test's last messages if its output is long, so that the
+// cause of its failure is visible without scrolling past the logs of processes.
+func repeatMessages(out io.Writer, test string, lines []event) {
+	const long, repeated = 30, 8
+	var messages []string
+	count := 0
+	for _, l := range lines {
+		if l.Test == test && logged.MatchString(l.Output) {
+			if count++; l.Output[4] != ' ' && !strings.HasSuffix(l.Output, "log:\n") {
+				messages = append(messages, strings.TrimSpace(l.Output))
+			}
+		}
+	}
+	for _, m := range messages[max(0, len(messages)-repeated):] {
+		if count > long {
+			fmt.Fprintf(out, "    (repeated) %.400s\n", m)
 		}
 	}
 }

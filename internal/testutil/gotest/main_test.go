@@ -33,6 +33,7 @@ func TestOutputAndExitCode(t *testing.T) {
 			[]string{"ok  \t", "sample TestAllowedSkip: node is not installed\n"}, []string{"chatter", "stray", "PASS", "==="}},
 		{"-run Passes|OtherSkip ./sample", false, []string{"FAIL\t", "TestOtherSkip/inner skipped", "the host is busy"}, []string{"chatter"}},
 		{"-run Passes|Fails ./sample", false, []string{"--- FAIL: TestFails", "wrong result", "stray", "FAIL\t"}, []string{"chatter", "==="}},
+		{"-run BuriesItsError ./sample", false, []string{"(repeated) sample_test.go:", ": the cause\n--- FAIL: TestBuriesItsError"}, nil},
 		{"-run Exits ./sample", false, []string{"last words", "FAIL\t"}, nil},
 		{"-v -run Passes ./sample", true, []string{"chatter", "--- PASS: TestPasses", "ok  \t"}, nil},
 		{"./broken", false, []string{"undefined: missing", "FAIL\t"}, nil},
