@@ -68,6 +68,13 @@ func TestMembershipChangesLoseNoRequest(t *testing.T) {
 		old := c.Status(2).Replica.ID
 		c.KillReplica(2)
 		waitStatusOutput(c, 0, 3, "Degraded: 2/3 voters, failure tolerance 0.", "- lb3 unreachable for ")
+		// A replica samples its peers once a second, and could miss a loss that is repaired faster.
+		e2ekit.WaitFor(t, e2ekit.Timeout, "lb2 to record the loss", func() error {
+			if _, out, _ := c.RunCLI(1, "events", "--op", "LOST"); !strings.Contains(out, "replica lb3") {
+				return fmt.Errorf("events:\n%s", out)
+			}
+			return nil
+		})
 		moveReplica(c, 2)
 		if err := os.RemoveAll(c.Replicas[2].Dir); err != nil {
 			t.Fatal(err)
