@@ -1,11 +1,10 @@
 package loopdetect
 
 import (
-	"encoding/binary"
-	"encoding/hex"
 	"math/bits"
 
 	"github.com/cespare/xxhash/v2"
+	"github.com/quorate/quorate/internal/base/bytesconv"
 )
 
 // PassedSize is the length of a Quorate-Passed header value, in bytes.
@@ -17,7 +16,5 @@ func AppendPassed(to []byte, cluster, host, target, worker, method string) []byt
 	for _, s := range [...]string{target, worker, method} {
 		h = bits.RotateLeft64(h, 21) ^ xxhash.Sum64String(s)
 	}
-	var b [8]byte
-	binary.BigEndian.PutUint64(b[:], h)
-	return hex.AppendEncode(append(append(to, cluster...), '-'), b[:])
+	return bytesconv.AppendHex(append(append(to, cluster...), '-'), h)
 }

@@ -188,3 +188,12 @@ func GroupDigits(number string) string {
 	}
 	return number
 }
+
+// AndMore lists names, and counts those that were omitted.
+func AndMore(first []string, more int) string {
+	text := strings.Join(first, ", ")
+	if more > 0 {
+		text += " and " + strconv.Itoa(more) + " more"
+	}
+	return text
+}

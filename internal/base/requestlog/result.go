@@ -1,0 +1,130 @@
+package requestlog
+
+import (
+	"cmp"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+)
+
+// A Result is the response to a query, of one replica or of all.
+type Result struct {
+	Requests []Request   `json:"requests"` // completed ones newest first, and running ones oldest first
+	Paths    []PathTotal `json:"paths,omitempty"`
+	Matched  int         `json:"matched"` // the number of matching requests, including those beyond the limit
+
+	// CompleteSince is set if matching requests that ended earlier may have been dropped from memory.
+	CompleteSince time.Time `json:"complete_since,omitzero"`
+	Estimated     bool      `json:"estimated,omitempty"` // Paths and Matched are partly extrapolated from a sample
+
+	Missing []Missing `json:"missing,omitempty"`
+	Next    string    `json:"next,omitempty"` // the value of the parameter after that continues a query
+}
+
+// Missing names a replica that did not respond.
+type Missing struct {
+	Replica string `json:"replica"`
+	Error   string `json:"error"`
+}
+
+// A PathTotal sums the requests for one path.
+type PathTotal struct {
+	Path    string  `json:"path"`
+	Count   int     `json:"count"`
+	Errors  int     `json:"errors"` // 5xx responses
+	Total   Seconds `json:"total"`  // without streams
+	Longest Seconds `json:"longest"`
+}
+
+// Average returns the mean duration.
+func (t PathTotal) Average() Seconds { return t.Total / Seconds(max(t.Count, 1)) }
+
+var rankings = map[string]func(*PathTotal) int64{
+	"time":   func(t *PathTotal) int64 { return int64(t.Total) },
+	"count":  func(t *PathTotal) int64 { return int64(t.Count) },
+	"errors": func(t *PathTotal) int64 { return int64(t.Errors) },
+}
+
+type pathTotals map[string]PathTotal
+
+func (all pathTotals) add(t PathTotal) {
+	sum := all[t.Path]
+	all[t.Path] = PathTotal{t.Path, sum.Count + t.Count, sum.Errors + t.Errors, sum.Total + t.Total, max(sum.Longest, t.Longest)}
+}
+
+func (all pathTotals) addRequest(r *Request, weight int) {
+	t := PathTotal{Path: strings.Clone(r.Path), Count: weight}
+	if r.Status >= 500 {
+		t.Errors = weight
+	}
+	if !r.Stream {
+		t.Total, t.Longest = r.Duration*Seconds(weight), r.Duration
+	}
+	all.add(t)
+}
+
+func (all pathTotals) ranked(by string, limit int) []PathTotal {
+	rank := rankings[by]
+	list := slices.SortedFunc(maps.Values(all), func(a, b PathTotal) int {
+		return cmp.Or(cmp.Compare(rank(&b), rank(&a)), strings.Compare(a.Path, b.Path))
+	})
+	return list[:min(len(list), limit)]
+}
+
+// trim sorts the requests and applies the limit. Streams follow the other running requests, which they
+// would otherwise hide.
+func (res *Result) trim(q *Query) {
+	slices.SortStableFunc(res.Requests, func(a, b Request) int {
+		switch {
+		case !q.InFlight:
+			return b.End().Compare(a.End())
+		case a.Stream == b.Stream:
+			return cmp.Compare(b.Duration, a.Duration)
+		case a.Stream:
+			return 1
+		}
+		return -1
+	})
+	res.Requests = res.Requests[:min(len(res.Requests), q.Limit)]
+}
+
+// From labels a result with the replica that produced it for q.
+func (res Result) From(replica string, q *Query) Result {
+	for i := range res.Requests {
+		res.Requests[i].Replica = replica
+	}
+	if !q.cursor.IsZero() {
+		res.Next = url.Values{replica: {q.cursor.UTC().Format(time.RFC3339Nano)}}.Encode()
+	}
+	return res
+}
+
+// Merge combines the results of several replicas. The after argument is the parameter of the query. It
+// supplies the position of a replica that did not respond.
+func Merge(q *Query, after string, parts []Result) Result {
+	all, totals := Result{Requests: []Request{}}, pathTotals{}
+	next, _ := url.ParseQuery(after)
+	for _, p := range parts {
+		all.Requests = append(all.Requests, p.Requests...)
+		all.Matched += p.Matched
+		all.Estimated = all.Estimated || p.Estimated
+		if p.CompleteSince.After(all.CompleteSince) {
+			all.CompleteSince = p.CompleteSince
+		}
+		for _, t := range p.Paths {
+			totals.add(t)
+		}
+		position, _ := url.ParseQuery(p.Next)
+		maps.Copy(next, position)
+	}
+	if all.trim(q); q.Top != "" {
+		all.Paths = slices.DeleteFunc(totals.ranked(q.Top, q.Limit), func(t PathTotal) bool { return q.Top == "errors" && t.Errors == 0 })
+	}
+	if n := len(all.Requests); n == q.Limit && all.Requests[n-1].End().After(all.CompleteSince) && q.Since.IsZero() {
+		all.CompleteSince = time.Time{} // the limit hides the dropped requests anyway
+	}
+	all.Next = next.Encode()
+	return all
+}
