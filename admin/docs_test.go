@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"net/url"
 	"os"
 	"regexp"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/requestlog"
 )
 
 // The endpoint table in docs/api.md must match the routes of the server.
@@ -18,6 +20,7 @@ func TestEndpointsAreDocumented(t *testing.T) {
 		c.Metrics, c.Manager, c.Versions = prometheus.NewRegistry(), &Manager{}, &SettingsVersions{}
 		c.Finalize = func(context.Context, string, string, bool) (Finalized, error) { return Finalized{}, nil }
 		c.ReplicatedTokens = func() []*fsm.Token { return nil }
+		c.Requests = func(context.Context, url.Values) (requestlog.Result, error) { return requestlog.Result{}, nil }
 		c.Rollout = func(*fsm.State, *fsm.Rollout) Rollout { return Rollout{} }
 		c.Readiness = func(context.Context, fsm.JVMRoute, fsm.Path, bool) Readiness { return Readiness{} }
 	}).routeTable() {

@@ -7,7 +7,10 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // Moment is a point in the history.
@@ -165,4 +168,33 @@ func parseHistoryQuery(v url.Values) (HistoryQuery, error) {
 		}
 	}
 	return q, nil
+}
+
+// Everywhere reports whether the event concerns an application on all workers.
+func (h Happening) Everywhere() bool { return len(h.Workers) == 0 && len(h.Contexts) > 0 }
+
+// Short returns the detail, truncated if it is long.
+func (h Happening) Short() string {
+	const limit = 200
+	if r := []rune(h.Detail); len(r) > limit {
+		return string(r[:limit]) + "…"
+	}
+	return h.Detail
+}
+
+// String describes the event in a sentence, such as "/shop stopped on app-1, app-2 · ops (command
+// line)".
+func (h Happening) String() string {
+	workers := textfmt.AndMore(h.Workers, h.MoreWorkers) + h.Peer
+	if h.Everywhere() {
+		workers = "all workers"
+	}
+	text := workers + " " + h.What
+	if len(h.Contexts) > 0 {
+		text = textfmt.AndMore(h.Contexts, h.MoreContexts) + " " + h.What + " on " + workers
+	}
+	if h.Detail != "" {
+		text += ": " + h.Short()
+	}
+	return strings.TrimSpace(text) + " · " + h.Who
 }

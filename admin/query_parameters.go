@@ -87,7 +87,7 @@ const namePlaceholder = "-"
 
 // nameWildcard returns the wildcard of a pattern that stands for a name, or "" if there is none.
 func nameWildcard(pattern string) string {
-	for _, wildcard := range []string{"route", "replica", "address", "host"} {
+	for _, wildcard := range []string{"route", "id", "replica", "address", "host"} {
 		if strings.Contains(pattern, "{"+wildcard+"}") {
 			return wildcard
 		}

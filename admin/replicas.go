@@ -3,7 +3,11 @@ package admin
 import (
 	"context"
 	"errors"
+	"net"
 	"net/http"
+	"net/netip"
+	"slices"
+	"strconv"
 )
 
 // Membership holds the callbacks that change the cluster's membership and leadership. The text of a
@@ -94,4 +98,17 @@ func writeMembershipResult(w http.ResponseWriter, what any, err error) {
 		code = http.StatusNotFound
 	}
 	writeJSON(w, code, map[string]string{"error": "not changed", "detail": no.Detail, "field": "replica", "hint": no.Hint})
+}
+
+// TrafficAddresses returns the addresses of the traffic listeners, with the replica's own host in place of a
+// wildcard address.
+func (r Replica) TrafficAddresses() []string {
+	list := slices.Clone(r.Addresses.Traffic)
+	own, _, err := net.SplitHostPort(r.Addresses.Cluster)
+	for i, address := range list {
+		if a, _ := netip.ParseAddrPort(address); err == nil && a.Addr().IsUnspecified() {
+			list[i] = net.JoinHostPort(own, strconv.Itoa(int(a.Port())))
+		}
+	}
+	return list
 }

@@ -82,6 +82,10 @@ func (s *Server) routeTable() []route {
 	if s.cfg.Readiness != nil {
 		table = append(table, route{pattern: "GET /api/v1/workers/{route}/ready", role: roleView, handler: s.handleReadiness})
 	}
+	if s.cfg.Requests != nil { // not for the view role, because paths and client addresses are personal data
+		table = append(table, route{pattern: "GET /api/v1/requests", role: roleDrain, handler: s.handleRequests},
+			route{pattern: "GET /api/v1/requests/{id}", role: roleDrain, handler: s.handleRequest})
+	}
 	if s.cfg.Versions != nil {
 		table = append(table, route{pattern: "GET /api/v1/settings/history", role: roleView, handler: s.handleSettingsHistory})
 	}

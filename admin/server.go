@@ -17,6 +17,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -24,12 +25,12 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"golang.org/x/time/rate"
-
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/loopdetect"
 	"github.com/quorate/quorate/internal/base/panics"
+	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/base/textfile"
+	"golang.org/x/time/rate"
 )
 
 // Config configures a Server. Callbacks are required unless noted otherwise, and must be safe for
@@ -77,6 +78,10 @@ type Config struct {
 	Failed    func(*fsm.Command) []fsm.JVMRoute
 	Rollout   func(*fsm.State, *fsm.Rollout) Rollout
 	Readiness func(ctx context.Context, r fsm.JVMRoute, p fsm.Path, ifReleased bool) Readiness
+
+	// Requests searches the requests of all replicas, and Request finds and explains one. Both can be nil.
+	Requests func(context.Context, url.Values) (requestlog.Result, error)
+	Request  func(ctx context.Context, id string) (RequestReport, error)
 
 	// Versions enables the diff, the history and the parameters prune, if_index and revert_to of the settings.
 	Versions *SettingsVersions

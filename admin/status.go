@@ -113,6 +113,8 @@ type Problem struct {
 	// Context and Alias identify the first affected application and one of its host names.
 	Context string `json:"context,omitempty"`
 	Alias   string `json:"alias,omitempty"`
+
+	Worker string `json:"worker,omitempty"` // set if the problem concerns one worker
 }
 
 // Change is the last command that changed the state.

@@ -40,6 +40,7 @@ type Config struct {
 	Log       Log       `key:"log" doc:"Process log"`
 	AccessLog AccessLog `key:"access_log" doc:"Access log, with one line per request"`
 	Metrics   Metrics   `key:"metrics" doc:"Prometheus metrics"`
+	Tracing   Tracing   `key:"tracing" doc:"OpenTelemetry tracing"`
 
 	// Warnings lists problems that do not prevent the replica from running, one line each, in the
 	// form "FILE:LINE: key: value: problem".
@@ -398,6 +399,7 @@ type Rule struct {
 	ReplacePrefix      string              `key:"replace_prefix" also:"strip_prefix|rewrite" rule:"replacement" doc:"Replacement for path_prefix in the forwarded path. / strips the prefix"`
 	RewriteResponse    Auto[bool]          `key:"rewrite_response" also:"proxy_redirect|proxy_pass_reverse" doc:"Rewrite Location, Content-Location and cookie paths to match replace_prefix. auto: not set by this rule; true if no rule sets it"`
 	Compress           Auto[bool]          `key:"compress" also:"gzip|compression|encode" doc:"Compress suitable responses with gzip or zstd. auto: not set by this rule; false if no rule sets it"`
+	Trace              Auto[bool]          `key:"trace" also:"tracing|otel_trace" doc:"false: record no spans, and pass the trace headers unchanged. auto: not set by this rule; true if no rule sets it"`
 	BodyBytes          Auto[Size]          `key:"body_bytes" also:"max_body_size|client_max_body_size" doc:"Overrides traffic.limits.body_bytes. 0: no limit. auto: not set by this rule"`
 	ResponseTimeout    Auto[time.Duration] `key:"response_timeout" also:"timeout|read_timeout" min:"1ms" doc:"Overrides upstream.response_timeout. auto: not set by this rule"`
 	RequestHeaders     HeaderChanges       `key:"request_headers" doc:"Changes to the request headers"`
@@ -485,6 +487,18 @@ type Metrics struct {
 	Enabled   bool   `key:"enabled" default:"true" doc:"Serve /metrics on the admin port"`
 	Address   string `key:"address" also:"port|listen|bind" rule:"address_or_none" doc:"Listen address of an additional port that serves only /metrics, over plain HTTP and without a token. Disabled by default"`
 	PerWorker bool   `key:"per_worker" default:"true" doc:"Include per-worker metrics"`
+}
+
+// Tracing configures the export of OpenTelemetry spans.
+type Tracing struct {
+	Endpoint    string            `key:"endpoint" also:"url|collector" reload:"yes" doc:"Base URL of an OTLP/HTTP collector, such as http://collector.example:4318. Tracing is disabled by default"`
+	Sample      Share             `key:"sample" default:"1.0" reload:"yes" doc:"Fraction of new traces that are sampled"`
+	Trust       string            `key:"trust" default:"trusted_proxies" oneof:"trusted_proxies|all|none" reload:"yes" doc:"Clients whose trace context is continued. Other requests start a new trace"`
+	ServiceName string            `key:"service_name" default:"quorate" rule:"given" reload:"yes" doc:"Value of the resource attribute service.name"`
+	Attributes  map[string]string `key:"attributes" reload:"yes" doc:"Additional resource attributes"`
+	Compression string            `key:"compression" default:"auto" oneof:"auto|gzip|none" reload:"yes" doc:"Compression of exports. auto: gzip for an https endpoint, and none for http, because gzip doubles the CPU time of tracing"`
+	HeadersFile string            `key:"headers_file" file:"secret" reload:"yes" doc:"Request headers for the collector, such as credentials, one NAME: VALUE per line"`
+	CAFile      string            `key:"ca_file" file:"ca" reload:"yes" doc:"CA certificates that verify the collector. Defaults to the system's"`
 }
 
 // Standalone reports whether the replica is a single-node cluster. Such a replica has no cluster

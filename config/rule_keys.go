@@ -25,6 +25,7 @@ var ruleKeySpecs = []struct {
 	{"rewrite_query", func(r *Rule) bool { return r.RewriteQuery.Given }, anyRule},
 	{"rewrite_response", func(r *Rule) bool { return r.RewriteResponse.Given }, anyRule},
 	{"compress", func(r *Rule) bool { return r.Compress.Given }, anyRule},
+	{"trace", func(r *Rule) bool { return r.Trace.Given }, func(*Rule) bool { return false }},
 	{"body_bytes", func(r *Rule) bool { return r.BodyBytes.Given }, anyRule},
 	{"response_timeout", func(r *Rule) bool { return r.ResponseTimeout.Given }, anyRule},
 	{"replace_worker_errors", func(r *Rule) bool { return len(r.ReplaceWorkerErrors) > 0 }, anyRule},

@@ -20,6 +20,7 @@ func (l *loader) validate(root reflect.Value) {
 	l.checkMCMP()
 	l.checkAdmin()
 	l.checkMetrics()
+	l.checkTracing()
 	l.checkTraffic()
 	l.checkFileSettings()
 	l.checkUpstream()

@@ -58,6 +58,7 @@ type Rule struct {
 	UpgradeProtocols    []string // protocols that clients can upgrade to, or "*" or "none"
 
 	RequestHeaderFiles []Header // request headers, each with the file on the replicas that holds its value
+	Trace              *bool    // nil if not set
 }
 
 // HeaderChanges lists a rule's changes to the request or response headers. For rule precedence,
@@ -142,6 +143,7 @@ var policyFields = fieldTable[Rule]{
 		newField("upgrade_protocols", func(r *Rule) *[]string { return &r.UpgradeProtocols }, stringsCodec, nil, nil),
 		sinceSchema(5, fieldTable[Rule]{
 			newField("request_header_files", func(r *Rule) *[]Header { return &r.RequestHeaderFiles }, headersCodec, nil, headerFields.checkAll),
+			newField("trace", func(r *Rule) **bool { return &r.Trace }, autoBoolCodec, nil, nil),
 		}),
 	}),
 }

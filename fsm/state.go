@@ -284,3 +284,10 @@ func (n *Node) clone() *Node {
 	}
 	return &c
 }
+
+// Knows reports whether r is the route of a worker, or of a removed worker whose domain is remembered. Any
+// other suffix of a session ID may be part of the secret.
+func (s *State) Knows(r JVMRoute) bool {
+	_, remembered := s.Remembered(r)
+	return remembered || s.Node(r) != nil
+}

@@ -123,6 +123,7 @@ func checkReadyPath(x *exchange) *local.Response {
 	if c.ReadyPath == "" || x.req.path() != c.ReadyPath {
 		return nil
 	}
+	x.result.probe = true
 	if c.ReadyPolled != nil {
 		c.ReadyPolled(x.peer.Addr)
 	}

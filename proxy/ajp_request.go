@@ -75,6 +75,10 @@ func (k *ajpTransport) appendForward(to []byte, d *route.Decision) ([]byte, erro
 		f.Header(loopdetect.Passed, bytesconv.UnsafeString(x.appendPassed(b[:0], d)))
 	}
 	k.addHeader("X-Request-Id", x.req.id)
+	if x.trace.Enabled() {
+		x.response.rewritten = x.trace.AppendParent(x.response.rewritten[:0], x.attempt.logged().Span) // unused until the response
+		k.addHeader("traceparent", bytesconv.UnsafeString(x.response.rewritten))
+	}
 	k.addRuleHeaders()
 	lines := f.Headers()
 

@@ -2,11 +2,13 @@ package proxy
 
 import (
 	"fmt"
+	"log/slog"
 	"net"
 	"runtime/debug"
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/tracing"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
@@ -82,7 +84,11 @@ func allProtocols(l leanLoad) (all []leanLoad) {
 // startMeasured starts a Proxy with an access log, and returns the client's round trip.
 func startMeasured(t *testing.T, load leanLoad, withRules bool) (roundTrip func() error) {
 	access, _ := startAccessLog(t)
-	r := load.start(t, func(c *Config) { c.AccessLog = access })
+	tracer := tracing.New(slog.New(slog.DiscardHandler))
+	if withRules { // unsampled requests must not allocate either
+		tracer.Configure(tracing.Settings{Endpoint: "http://127.0.0.1:1"})
+	}
+	r := load.start(t, func(c *Config) { c.AccessLog, c.Tracer = access, tracer })
 	if withRules {
 		r.setRules(append(hostRules(), fsm.Rule{PathPrefix: "/shop", ReplacePrefix: "/x", RateLimit: perDay(100_000, "")})...)
 		if a := r.get("/shop/a"); a.Header.Get("Strict-Transport-Security") == "" {

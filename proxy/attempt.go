@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/internal/base/planted"
+	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/pool"
@@ -83,7 +84,7 @@ func (a *attempt) forward() *attemptError {
 	x := a.x
 	a.target = x.p.workers.target(a.decision.Node)
 	u := a.upstream()
-	x.result.attempts++
+	a.logStart(u)
 	a.since, a.closed, a.repeatable = x.timing.start, 0, x.dispatch.isReplayable(&a.decision)
 	a.once = !a.repeatable && !u.protocol.pingsIdle
 	return a.sendToWorker(u)
@@ -103,7 +104,11 @@ func (a *attempt) sendToWorker(u *upstream) *attemptError {
 			began := time.Now()
 			var err error
 			a.dialStart = began
-			if c, err = u.pool.OpenMatching(want, nil, x.goneWhileDialling); err == pool.ErrClosed && !t.retired.Load() {
+			x.running.await(awaitsConnection)
+			c, err = u.pool.OpenMatching(want, nil, x.goneWhileDialling)
+			took := time.Since(began)
+			a.logged().Connect += requestlog.Seconds(took)
+			if err == pool.ErrClosed && !t.retired.Load() {
 				u = a.upstream() // the worker's address or the upstream settings have changed
 				continue
 			} else if a.shouldRedial(d, u, err) {
@@ -111,7 +116,7 @@ func (a *attempt) sendToWorker(u *upstream) *attemptError {
 			} else if err != nil {
 				return a.dialFailed(t, u, err)
 			}
-			x.timing.connecting = max(0, x.timing.connecting) + time.Since(began)
+			x.timing.connecting = max(0, x.timing.connecting) + took
 		}
 		if f := a.sendOnConn(u, c); !a.shouldResend(f) {
 			return f
@@ -137,7 +142,8 @@ func (a *attempt) shouldResend(f *attemptError) bool {
 	switch {
 	case crossed && a.repeatable:
 		a.repeatable, a.once = false, true
-		x.result.attempts++
+		a.logEnd(f)
+		a.logStart(u)
 		return true
 	case !f.unsent:
 		return false
@@ -203,6 +209,11 @@ func (a *attempt) sendOnConn(u *upstream, c *workerConn) *attemptError {
 		w.release(f.kind == failedLimit && c.Exchanges > 0, -1)
 		return f
 	}
+	if x.facts.PartialBody {
+		x.running.await(awaitsUploadOrResponse)
+	} else {
+		x.running.await(awaitsResponse)
+	}
 	return a.handleResponse(w.transport.sendRequest())
 }
 
@@ -225,6 +236,8 @@ func (a *attempt) handleResponse(f *attemptError) *attemptError {
 		w.release(false, 0)
 		return f
 	}
+	x.running.await(awaitsResponseBody)
+	a.logged().Status = x.resp.Status
 	w.since, w.quiet = time.Time{}, false
 	w.c.Private = w.c.Private || x.resp.Login
 	t.health.Answered()

@@ -23,6 +23,7 @@ func authenticate(x *exchange) *local.Response {
 	if x.matched.Auth(0) == nil {
 		return nil
 	}
+	x.running.await(awaitsAuthentication)
 	r, rule := x.p.auth.Authenticate(x.p.shutdown.lifetime, authRequest(x))
 	if r != nil && errors.Is(r.Cause, auth.ErrDenied) {
 		x.reportRestriction(restrictLogin, rule.Rule)
@@ -71,6 +72,7 @@ func authRequest(x *exchange) *auth.Request {
 type authClient struct{ x *exchange }
 
 func (c authClient) ForwardedHeaders() http.Header {
+	c.x.startTrace()
 	h, r := http.Header{}, &c.x.req
 	for i := range r.Fields {
 		if f := &r.Fields[i]; c.x.shouldForward(f, false) {

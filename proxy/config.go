@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/allowdir"
+	"github.com/quorate/quorate/internal/base/tracing"
 	"github.com/quorate/quorate/proxy/accesslog"
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/health"
@@ -51,7 +52,8 @@ type Config struct {
 
 	Alive func() // called once a second unless the data path is deadlocked; optional
 
-	AccessLog        *accesslog.Log // optional
+	AccessLog        *accesslog.Log  // optional
+	Tracer           *tracing.Tracer // optional
 	PerWorkerMetrics bool
 	Log              *slog.Logger     // default: discard
 	Now              func() time.Time // default: time.Now

@@ -48,6 +48,7 @@ func (s *dispatch) beginAttempt() bool {
 		return false
 	}
 	x.result.worker, x.result.context = d.Node.Route, string(d.Context.Path)
+	x.p.requests.route(x, x.result.context, x.result.worker)
 	if d.IsDraining() {
 		x.p.recordDrainClient(x, d.Context)
 	}
@@ -76,6 +77,7 @@ func (s *dispatch) endAttempt(f *attemptError) (retry bool) {
 		}
 		d.Context.Ended(time.Since(x.p.started))
 	}
+	x.attempt.logEnd(f)
 	x.attempt.end()
 	if f == nil {
 		return false
@@ -84,6 +86,7 @@ func (s *dispatch) endAttempt(f *attemptError) (retry bool) {
 		s.writeAttemptError(f)
 		return false
 	}
+	x.attempt.target.retries.Add(1)
 	x.facts.Avoid(d.Node)
 	return true
 }
@@ -121,6 +124,8 @@ func (s *dispatch) selectWorker(d *route.Decision) {
 		}
 		if deadline.IsZero() {
 			deadline = time.Now().Add(d.Wait)
+			x.p.requests.route(x, d.Path, "")
+			x.running.await(awaitsWorker)
 		}
 		if !s.awaitChange(changed, deadline) {
 			return

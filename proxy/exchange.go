@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/panics"
+	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/http1"
@@ -40,6 +41,8 @@ type exchange struct {
 	peer       *forwarded.Peer
 	pinned     *pinnedConns // the client connection's pinned worker connections; nil for HTTP/2
 
+	*observed
+
 	// Memory that is reused across requests. Each field is emptied by reset or overwritten before
 	// use.
 	spot           parking.Spot
@@ -56,6 +59,15 @@ type exchange struct {
 	response       responseWriter
 	cookies        []string // storage for facts.Cookies
 	scratch        []byte   // storage for strings in the facts field that cannot point into req.buf
+}
+
+// observed is what the request log and tracing keep of a running request. It is allocated separately, so
+// that the exchange stays in its size class.
+type observed struct {
+	running  runningRequest
+	trace    traceState
+	attempts []requestlog.Attempt  // see attempt_log.go; their strings never alias a buffer
+	first    [1]requestlog.Attempt // the initial memory of attempts
 }
 
 // requestState holds the values that belong to a single request. reset replaces it in one
@@ -102,6 +114,8 @@ type result struct {
 	attempts        int
 	failedOver      bool   // the session failed over to another worker
 	fromFiles       bool   // a rule with action: files produced the response
+	streamed        bool   // the response is a tunnel or an event stream
+	probe           bool   // a readiness check or a health check, which is neither kept nor traced
 	status          int    // as sent to the client; 0 until the response starts
 	sent            int64  // response body bytes sent
 	sentHeaderBytes int    // the size of the encoded response headers
@@ -122,7 +136,7 @@ type clientState struct {
 }
 
 func (p *Proxy) newExchange() *exchange {
-	x := &exchange{p: p, shard: p.stats.nextShard()}
+	x := &exchange{p: p, shard: p.stats.nextShard(), observed: new(observed)}
 	x.h1.x, x.body.x, x.pump.x, x.response.x = x, x, x, x
 	x.pump.done = make(chan struct{}, 1)
 	x.gone = func() bool { return x.downstream.disconnected() || p.isAborting() }
@@ -164,7 +178,7 @@ func (x *exchange) reset() {
 	x.matched.Reset()
 	x.h1.http10 = false
 	clear(x.cookies)
-	x.cookies = x.cookies[:0]
+	x.cookies, x.attempts, x.trace = x.cookies[:0], x.first[:0], traceState{}
 }
 
 // ioBuffers are held while a request is written and while its response is relayed. They are pooled
@@ -209,14 +223,20 @@ func (x *exchange) serve() {
 	defer x.finishUnlessParking()
 	defer x.recoverPanic()
 	x.prepareRequest()
+	x.p.requests.add(x)
 	if r := x.admit(); r != nil {
 		x.response.writeLocal(r)
-	} else if err := x.body.prefetch(); err != nil {
-		x.response.writeLocal(refuseBody(err))
-	} else {
-		x.facts.PartialBody = x.body.present && !x.body.complete
-		x.dispatch.tryWorkers()
+		return
 	}
+	if x.body.present {
+		x.running.await(awaitsUpload)
+	}
+	if err := x.body.prefetch(); err != nil {
+		x.response.writeLocal(refuseBody(err))
+		return
+	}
+	x.facts.PartialBody = x.body.present && !x.body.complete
+	x.dispatch.tryWorkers()
 }
 
 // refuse is the counterpart of serve for a request whose headers were not read or are invalid.

@@ -14,7 +14,7 @@ func TestExchangeFieldsOutsideRequestStateAreListed(t *testing.T) {
 	const (
 		setAtCreation    = "p shard gone goneWhileDialling "
 		setByConnection  = "tuning l downstream h1 h2 peer pinned "
-		emptiedByReset   = "requestState req body matched cookies response upstreamBuf upstreamBufLen out buffers "
+		emptiedByReset   = "requestState observed req body matched cookies response upstreamBuf upstreamBufLen out buffers "
 		writtenBeforeUse = "spot pump resp http1 scratch"
 	)
 	listed := strings.Fields(setAtCreation + setByConnection + emptiedByReset + writtenBeforeUse)

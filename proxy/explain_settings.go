@@ -106,7 +106,7 @@ func (c *Config) newInspectedExchange(t *route.Table, facts *route.Request) *exc
 	}
 	p.table.Store(t)
 	p.loadClusterName()
-	x := &exchange{p: p, tuning: &p.cfg.Tuning, l: c.listenerAt(facts.Port)}
+	x := &exchange{p: p, observed: new(observed), tuning: &p.cfg.Tuning, l: c.listenerAt(facts.Port)}
 	x.h1.x, x.body.x, x.downstream = x, x, &x.h1
 	x.peer = &forwarded.Peer{Addr: facts.Client, Address: facts.Client.String(), Trusted: c.trusts(facts.Client), Secure: facts.HTTPS}
 	if facts.Certificate {

@@ -127,6 +127,10 @@ func (t *http1Transport) appendRequest(to []byte) ([]byte, int) {
 	}
 	to = http1.AppendField(to, "X-Request-Id", x.req.id)
 	lines++
+	if x.trace.Enabled() {
+		to = append(x.trace.AppendParent(append(to, "traceparent: "...), x.attempt.logged().Span), "\r\n"...)
+		lines++
+	}
 	if changes := x.matched.Request; len(changes) > 0 {
 		v := x.templateValues()
 		to, lines = changes.Request(to, first, lines, &v)
@@ -136,8 +140,8 @@ func (t *http1Transport) appendRequest(to []byte) ([]byte, int) {
 
 // maxLinesAfterConnection is the number of header lines that appendRequest can add after the
 // Connection header: two for TE, five X-Forwarded headers, and one each for Expect, Forwarded,
-// X-Request-Id and loopdetect.Passed.
-const maxLinesAfterConnection = 11
+// X-Request-Id, traceparent and loopdetect.Passed.
+const maxLinesAfterConnection = 12
 
 func (t *http1Transport) sendRequest() *attemptError {
 	x, c, b := t.x, t.c, &t.x.body

@@ -73,6 +73,7 @@ type listener struct {
 	redirect         bool   // redirect all requests to HTTPS
 	kept             bool   // systemd keeps the socket open after exit; see Listener.Kept
 	open             atomic.Int64
+	requests         atomic.Uint64
 	drainDeadline    time.Time    // the end of the first phase of draining; used only by the accept goroutine
 	deferredUntil    time.Time    // the latest time at which deferred connections can arrive; accept goroutine only
 	files            wire.Files   // detects a shortage of file descriptors; accept goroutine only

@@ -11,6 +11,7 @@ import (
 // writeLocal sends a response that quorate generates itself, in the format that the client accepts.
 func (w *responseWriter) writeLocal(r *local.Response) {
 	x := w.x
+	x.running.await(awaitsClient)
 	if r.File != nil {
 		w.writeFile(r.File)
 		return

@@ -52,7 +52,8 @@ func (s *streamSet) each(f func(x *exchange)) {
 // requests.
 func (w *roundTrip) beginStream() {
 	x := w.x
-	w.streaming = true
+	w.streaming, x.result.streamed = true, true
+	x.running.await(awaitsStream)
 	w.u.node.AddStreams(1)
 	w.u.pool.Detach(w.c)
 	if w.tunnel != nil {

@@ -49,7 +49,7 @@ func checkOwnHealthCheck(x *exchange) *local.Response {
 		return nil
 	}
 	r := local.Text(loopdetect.Status, loopdetect.Text("traffic", x.p.cfg.Name), loopdetect.Replica+": traffic "+x.p.cfg.Name)
-	r.Close = true
+	r.Close, x.result.probe = true, true
 	return r
 }
 

@@ -111,7 +111,11 @@ func (x *exchange) shrinkRequestBuf() {
 		x.req.smallBuf = make([]byte, size)
 	}
 	small := append(append(x.req.smallBuf[:0], old[:x.req.headerLen]...), old[b.raw:x.req.buffered]...)
+	list := &x.p.requests.running[x.shard]
+	list.mu.Lock() // other goroutines read the strings of a running request
 	bytesconv.Rebase(x, old, small)
+	bytesconv.Rebase(&x.running, old, small)
+	list.mu.Unlock()
 	clear(old[:x.req.buffered]) // a string that Rebase has missed then fails every test, not only under load
 	x.req.buf, x.req.buffered = small, size
 	b.start, b.end, b.raw, b.taken = x.req.headerLen, x.req.headerLen, x.req.headerLen, true

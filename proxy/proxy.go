@@ -48,6 +48,7 @@ type Proxy struct {
 	compressor *compress.Compressor
 
 	stats        *stats
+	requests     requestSet
 	observers    []observer
 	restrictions restrictionReports
 
@@ -89,6 +90,7 @@ func New(c Config) (*Proxy, error) {
 	if err := p.workers.init(p); err != nil {
 		return nil, err
 	}
+	p.requests.running = make([]runningList, p.stats.shards)
 	p.observers = p.newObservers()
 	p.auth = auth.New(c.Files, c.Log)
 	p.exchanges.New = func() any { return p.newExchange() }

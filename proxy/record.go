@@ -1,11 +1,14 @@
 package proxy
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/bytesconv"
+	"github.com/quorate/quorate/internal/base/requestlog"
+	"github.com/quorate/quorate/internal/base/tracing"
 	"github.com/quorate/quorate/proxy/accesslog"
 	"github.com/quorate/quorate/proxy/hour"
 	"github.com/quorate/quorate/proxy/http1"
@@ -15,6 +18,11 @@ import (
 // its strings alias the request's buffers.
 type record struct {
 	accesslog.Record
+	summary      requestlog.Request // the part for the request log and for traces
+	trace        *tracing.Trace     // nil unless the request's spans are to be exported
+	traceState   string
+	traceID      [32]byte     // the memory of TraceID
+	probe        bool         // see result.probe
 	shard        int          // the index of the metrics shard to update
 	unserved     string       // see result.unserved
 	fromFiles    bool         // see result.fromFiles
@@ -27,7 +35,7 @@ type observer func(*record)
 
 // newObservers returns the observers that the configuration enables.
 func (p *Proxy) newObservers() []observer {
-	list := []observer{p.stats.observe}
+	list := []observer{p.stats.observe, p.requests.observe, p.exportSpans}
 	if log := p.cfg.AccessLog; log != nil {
 		list = append(list, func(r *record) { log.Write(&r.Record) })
 	}
@@ -42,15 +50,26 @@ func (x *exchange) finishRequest() {
 	if x.result.closedBy == "client" && x.p.isAborting() { // abortAll has closed the client's connection
 		x.result.closedBy, x.result.cause = "quorate", errAborted
 	}
+	x.matched.Count()
+	x.l.requests.Add(1)
+	x.report(x.body.total, x.p.observers...)
+	x.p.requests.remove(x) // last, so that a search by ID cannot miss the request
+	x.p.stats.counts.Add(x.shard, countInFlight, -1)
+}
+
+// report passes the request's record to observers.
+func (x *exchange) report(bytesIn int64, observers ...observer) {
 	x.acquireBuffers()
 	r := &x.buffers.record
+	r.BytesIn = bytesIn
 	r.describeRequest(x)
 	r.describeResult(x)
-	for _, observe := range x.p.observers {
+	r.describeTrace(x)
+	r.summarize(x)
+	for _, observe := range observers {
 		observe(r)
 	}
-	*r = record{}
-	x.p.stats.counts.Add(x.shard, countInFlight, -1)
+	r.Record, r.failedWorker, r.trace = accesslog.Record{}, nil, nil // the other fields are always overwritten
 }
 
 // describeRequest fills in what the client sent. The record must be empty.
@@ -64,7 +83,7 @@ func (r *record) describeRequest(x *exchange) {
 	}
 	r.Method, r.Host, r.Target = req.method, req.host(), req.target()
 	r.Path, r.Query, _ = strings.Cut(r.Target, "?")
-	r.HeaderBytesIn, r.BytesIn = int64(req.headerLen), x.body.total
+	r.HeaderBytesIn = int64(req.headerLen)
 	if n := len(req.Fields); n > 0 {
 		r.RequestHeaders = req.text(http1.Span{Start: req.Fields[0].Name.Start, End: req.Fields[n-1].Value.End})
 	}
@@ -106,4 +125,22 @@ func (r *record) describeResult(x *exchange) {
 			r.failedWorker = t.hour
 		}
 	}
+}
+
+// summarize fills in r.summary from the other fields.
+func (r *record) summarize(x *exchange) {
+	s, d := &r.summary, &x.attempt.decision
+	s.ID, s.Time, s.Listener, s.Protocol, s.Client = r.RequestID, r.Time, r.Listener, r.Protocol, r.Client
+	s.Method, s.Host, s.Path, s.HTTPS = r.Method, r.Host, r.Path, x.origin.HTTPS
+	s.Status, s.Duration, s.ClosedBy, s.Error = r.Status, requestlog.Seconds(r.Duration), r.ClosedBy, r.Error
+	s.BytesIn, s.BytesOut, s.Stream, s.Attempts = r.BytesIn, r.BytesOut, x.result.streamed, x.attempts
+	s.Index, s.Balancer, s.Context, s.Worker, s.Failover = r.Index, r.Balancer, cmp.Or(r.Context, d.Path), r.Worker, r.RouteChanged || d.Changed
+	s.SessionRoute, s.TraceID = "", ""
+	if x.trace.Sampled() {
+		s.TraceID = r.TraceID
+	}
+	if route := r.RouteWanted; route == r.Worker || route != "" && x.p.table.Load().State().Knows(fsm.JVMRoute(route)) {
+		s.SessionRoute = route
+	}
+	r.probe = x.result.probe
 }

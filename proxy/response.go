@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/internal/compress"
@@ -78,11 +80,17 @@ func (w *responseWriter) rewrite(r *http1.Response, b []byte, u *upstream) []byt
 	x := w.x
 	m := &x.matched
 	leads := r.Status == 201 || r.Status/100 == 3 && r.Status != 304
-	if !m.Any() && (u == nil || x.tuning.upstream.PreserveHost && !leads) {
+	identify := r.Status >= 500 && !slices.ContainsFunc(r.Fields, func(f http1.Field) bool { return f.ID == http1.XRequestID })
+	if !m.Any() && !identify && (u == nil || x.tuning.upstream.PreserveHost && !leads) {
 		return b
 	}
 	v := x.templateValues()
 	a := rewrite.Answer{Headers: m.Response}
+	if identify && len(a.Headers) == 0 {
+		a.Headers = requestIDHeader
+	} else if identify {
+		a.Headers = a.Headers.With(requestIDHeader) // a rule can set or remove it
+	}
 	if u != nil && m.RewritesResponse() {
 		a.Back = rewrite.Back{Host: x.req.host(), Scheme: x.origin.Scheme(), Asked: x.origin.Host, Session: x.attempt.decision.SessionCookie()}
 		a.Back.Sent = cmp.Or(m.Request.Value("Host", &v), x.hostFor(u))
@@ -157,7 +165,7 @@ func (w *responseWriter) abort(by string, err error) bool {
 		by = "client"
 	}
 	if unsent := w.stopCompressing(); by == "worker" && (unsent || x.downstream.withdraw()) {
-		x.result.status, x.result.sent = 0, 0
+		x.result.status, x.result.sent, x.result.streamed = 0, 0, false
 		x.attempt.fail(withdrawalError(err, !x.body.present))
 		return false
 	}
@@ -188,3 +196,6 @@ func dateNow() []byte {
 	}
 	return d.value
 }
+
+// requestIDHeader is added to 5xx responses, so that a user can report the ID even if the page does not show it.
+var requestIDHeader = rewrite.ForAnswers(&fsm.HeaderChanges{Set: []fsm.Header{{Name: "X-Request-Id", Value: "$request_id"}}})

@@ -206,6 +206,9 @@ func (w *roundTrip) read(to []byte, mayPark bool) (int, error) {
 	if w.since.IsZero() {
 		w.since = now
 	}
+	if w.streaming && x.result.sent > 0 {
+		w.endSpans()
+	}
 	for ; ; now = time.Now() {
 		if x.timing.expired(now) {
 			return 0, errRequestTimeout
@@ -225,6 +228,7 @@ func (w *roundTrip) read(to []byte, mayPark bool) (int, error) {
 			return 0, err
 		}
 		w.quiet = false
+		w.endSpans()
 		if err = w.checkBodyProgress(w.since); err == nil && mayPark {
 			err = w.tryParking()
 		}

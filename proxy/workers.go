@@ -206,6 +206,7 @@ type target struct {
 	registered int64
 
 	sent, received atomic.Int64  // bytes sent to and received from the worker
+	retries        atomic.Uint64 // requests that were retried after they failed on the worker
 	responses      atomic.Uint64 // the number of responses included in the duration field
 	duration       atomic.Int64  // total response time in nanoseconds
 }

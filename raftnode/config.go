@@ -61,6 +61,9 @@ type Config struct {
 	// Unready returns why this replica cannot send new sessions to a worker, or "". It is optional.
 	Unready func(context.Context, ReadinessQuery) string
 
+	// Query returns the result of a query from QueryAll, which is encoded as JSON. It is optional.
+	Query func(ctx context.Context, topic string, body json.RawMessage) (any, error)
+
 	Traffic func() any // returns the last hour's traffic, served to peers as JSON; optional
 
 	TicketKeys TicketKeys // shared with the other replicas; optional

@@ -29,6 +29,7 @@ import (
 //	/v1/promise    non-member    Promise            {} or status 409
 //	/v1/history    any replica   index range        archived entries in that range
 //	/v1/traffic    any replica   -                  traffic of the last hour
+//	/v1/query      any replica   topic and body     result of Config.Query
 //	/v1/tickets    any replica   caller's keys      callee's session ticket keys
 //	/v1/floating   any replica   caller's status    callee's status of the floating IP addresses
 //
@@ -86,6 +87,7 @@ func (r *Replica) rpcHandler() http.Handler {
 	}))
 	mux.Handle("POST /v1/history", r.archiver)
 	mux.HandleFunc("POST /v1/traffic", jsonHandler(func(string, struct{}) (any, error) { return r.cfg.Traffic(), nil }))
+	mux.HandleFunc("POST /v1/query", jsonHandler(func(_ string, q peerQuery) (any, error) { return r.handleQuery(context.Background(), q) }))
 	mux.HandleFunc("POST /v1/tickets", jsonHandler(r.handleTicketKeys))
 	mux.HandleFunc("POST /v1/floating", jsonHandler(r.handleFloating))
 	return mux

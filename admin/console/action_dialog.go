@@ -34,6 +34,7 @@ type actionDialog struct {
 
 	Replica string
 	Member  replicaTarget
+	Address string // the floating IP address to move to Replica
 
 	Rollout *admin.Rollout // nil if the application has none
 }
@@ -48,6 +49,7 @@ var actions = map[string]struct{ title, role, command string }{
 	"add":            {"Add static worker", "admin", "workers add"},
 	"remove":         {"Remove", "admin", "workers remove"},
 	"lead":           {"Transfer leadership to", "admin", "replicas transfer"},
+	"move":           {"Move the floating IP to", "admin", "floating-ips move"},
 	"remove-replica": {"Remove replica", "admin", "replicas remove"},
 
 	"rollout-start":    {"Start a rollout", "admin", "rollout start"},
@@ -60,7 +62,7 @@ var actions = map[string]struct{ title, role, command string }{
 
 func (c *Console) loadActionDialog(q *request) (any, error) {
 	v := q.URL.Query()
-	a := &actionDialog{Do: v.Get("do"), Done: v.Has("done"), Fields: v, Worker: v.Get("worker"), Context: v.Get("context"), Alias: v.Get("alias"), Replica: v.Get("replica")}
+	a := &actionDialog{Do: v.Get("do"), Done: v.Has("done"), Fields: v, Worker: v.Get("worker"), Context: v.Get("context"), Alias: v.Get("alias"), Replica: v.Get("replica"), Address: v.Get("address")}
 	kind, known := actions[a.Do]
 	if !known {
 		return nil, admin.InvalidRequestError{Field: "do", Err: errors.New("do: must be one of " + strings.Join(slices.Sorted(maps.Keys(actions)), ", "))}
@@ -70,6 +72,9 @@ func (c *Console) loadActionDialog(q *request) (any, error) {
 	case a.Do == "lead", a.Do == "remove-replica" && a.Replica != "":
 		s := c.Status()
 		a.setReplicaStage(&s)
+		return a, nil
+	case a.Do == "move" && a.Replica != "":
+		a.setMoveStage(c.Status())
 		return a, nil
 	case a.RolloutAction() != "":
 		a.setRolloutStage(c.Status())
@@ -143,6 +148,8 @@ func (a *actionDialog) apiRequest() string {
 		return "POST /api/v1/transfer?to=" + url.QueryEscape(a.Replica)
 	case "remove-replica":
 		return "DELETE " + admin.URLFor("/api/v1/replicas/{replica}", a.Replica, nil)
+	case "move":
+		return "POST " + admin.URLFor("/api/v1/floating-ips/{address}/move", a.Address, url.Values{"to": {a.Replica}})
 	case "add":
 		return "POST /api/v1/workers"
 	case "remove":
@@ -164,8 +171,12 @@ func (a *actionDialog) Command() [3]string {
 	if a.Do == "forget" || a.RolloutAction() != "" {
 		operand, context = context, ""
 	}
+	to := ""
+	if a.Do == "move" {
+		operand, to = a.Address, a.Replica
+	}
 	c := textfmt.Command(strings.Fields("quorate "+actions[a.Do].command)...).Operands(textfmt.NonEmpty(operand)...).
-		Flag("--context", context).Flag("--alias", a.Fields.Get("alias")).Flag("--idle", a.Fields.Get("idle")).
+		Flag("--to", to).Flag("--context", context).Flag("--alias", a.Fields.Get("alias")).Flag("--idle", a.Fields.Get("idle")).
 		Flag("--page-text", a.Fields.Get("page")).Flag("--reason", a.Fields.Get("reason"))
 	before, flags, after := c.Parts()
 	return [3]string{before, flags, after}

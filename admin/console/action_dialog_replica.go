@@ -73,3 +73,18 @@ func (m *replicaTarget) checkRemoval(s *admin.Status) {
 	}
 	m.Left = textfmt.Plural(voters, "voter", "voters") + ", " + textfmt.MayFail(max(0, live-voters/2-1))
 }
+
+// setMoveStage determines the stage of the move of a floating IP address.
+func (a *actionDialog) setMoveStage(s admin.Status) {
+	i := slices.IndexFunc(s.FloatingIPs, func(f admin.FloatingIP) bool { return f.Address == a.Address })
+	switch a.Leaderless = s.Cluster.Leader == ""; {
+	case i < 0 || !slices.ContainsFunc(s.Replicas, func(r admin.Replica) bool { return r.Name == a.Replica }):
+		a.Stage = "nobody"
+	case s.FloatingIPs[i].Holder == a.Replica && s.FloatingIPs[i].State == admin.FloatingIPActive:
+		a.Stage = "done"
+	case a.Done:
+		a.Stage = "running"
+	default:
+		a.Stage = "ask"
+	}
+}

@@ -125,9 +125,9 @@ func (a *application) Reason() string {
 		parts = append(parts, a.Outage.Why)
 	}
 	if a.State != appDown && a.hasErrors() {
-		text := formatErrorShare(a.Recent.Rate) + " of requests fail"
+		text := formatErrorShare(a.Recent.Rate) + " of the application's requests fail"
 		if len(a.Recent.Failing) > 0 {
-			text += " on " + firstNames(a.Recent.Failing)
+			text += ", most recently on " + firstNames(a.Recent.Failing)
 		}
 		parts = append(parts, text)
 	}
@@ -159,7 +159,7 @@ func (a *application) Reason() string {
 // firstNames lists up to three names and counts the others.
 func firstNames(names []string) string {
 	n := min(len(names), 3)
-	return joinNames(names[:n], len(names)-n)
+	return textfmt.AndMore(names[:n], len(names)-n)
 }
 
 // Segments returns the CSS classes of a bar with one segment for each worker. With many workers, a

@@ -8,11 +8,13 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/counters"
 )
 
 // charts is the data for the "chart" template: the traffic of the selected period, rendered as SVG
 // on the server.
 type charts struct {
+	Page     *request
 	Ranges   []choice
 	Steps    int     // number of intervals per curve
 	All      []chart // empty if there were no requests
@@ -28,6 +30,7 @@ type chart struct {
 	Total  string    // sum over the period; empty for latencies
 	Peak   string    // empty if all values are 0
 	URL    string    // link to the history at the time of the peak
+	List   string    // link to the failed requests, in the chart of errors
 	Labels [3]string // labels of the y-axis, from the top
 	Curves []curve
 }
@@ -67,9 +70,28 @@ func selectRange(name string, h *admin.TrafficHistory) chartRange {
 	return chartRanges[1]
 }
 
-// Charts returns the data for the "chart" template.
-func (q *request) Charts() (c charts) {
-	h := q.traffic()
+// Charts returns the charts of all traffic.
+func (q *request) Charts() charts { return q.chartsOf(q.traffic()) }
+
+// seriesCharts returns the charts of an application or a worker, which the filter selects on the Requests
+// page. The median is the mean of the replicas' medians, and p99 is the highest of theirs.
+func (q *request) seriesCharts(replicas []counters.Replica, filter ...string) charts {
+	all := q.traffic()
+	h := admin.TrafficHistory{Step: all.Step, End: all.End, All: make([]admin.Rate, len(all.All))}
+	for _, r := range replicas {
+		for age, p := range r.Series[:min(len(r.Series), len(h.All))] {
+			sum, requests := &h.All[len(h.All)-1-age], float64(p.Requests)/float64(h.Step)
+			if requests > 0 {
+				sum.P50 = (sum.P50*sum.Requests + float64(p.P50)*requests) / (sum.Requests + requests)
+			}
+			sum.Requests, sum.Errors, sum.P99 = sum.Requests+requests, sum.Errors+float64(p.Errors)/float64(h.Step), max(sum.P99, float64(p.P99))
+		}
+	}
+	return q.chartsOf(&h, filter...)
+}
+
+func (q *request) chartsOf(h *admin.TrafficHistory, filter ...string) (c charts) {
+	c.Page = q
 	period := selectRange(q.URL.Query().Get("range"), h)
 	for _, r := range chartRanges {
 		r.Chosen = r.Value == period.Value
@@ -112,6 +134,7 @@ func (q *request) Charts() (c charts) {
 		rateChart("Errors per second", "errors", values(h.All, func(r admin.Rate) float64 { return r.Errors })),
 		newChart("Latency", p99, top, formatSeconds, curve{"p50", stepPath(p50, top, true)}, curve{"p99", stepPath(p99, top, true)}),
 	}
+	c.All[1].List = q.ErrorsURL(filter...)
 	for t := start.Truncate(period.tick).Add(period.tick); !t.After(h.End); t = t.Add(period.tick) {
 		c.Ticks = append(c.Ticks, tick{X: formatPercent(t.Sub(start).Seconds() / h.End.Sub(start).Seconds()), Time: t})
 	}

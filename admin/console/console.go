@@ -11,6 +11,7 @@ package console
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"embed"
 	"errors"
@@ -21,9 +22,13 @@ import (
 	"iter"
 	"log/slog"
 	"net/http"
+	"net/url"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/counters"
+	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/base/webstyle"
 )
 
@@ -63,6 +68,11 @@ type Config struct {
 	Events    func(context.Context, admin.Since) (iter.Seq[admin.Event], error)
 	Traffic   func(context.Context) admin.TrafficHistory
 
+	// Requests and Request are as in admin.Config, and Counters collects the counters of all replicas. All three can be nil.
+	Requests func(context.Context, url.Values) (requestlog.Result, error)
+	Request  func(ctx context.Context, id string) (admin.RequestReport, error)
+	Counters func(context.Context, counters.Query) []counters.Replica
+
 	// UnservedWithout returns the paths of the applications that would accept no new sessions if a worker
 	// were drained. A non-empty path or alias limits the drain. If it is nil, admin.Workers.Without is used.
 	UnservedWithout func(worker, path, alias string, others ...string) []string
@@ -88,6 +98,10 @@ func (c *Console) pageTable() []page {
 		{"workers", "/workers", "Workers", "workers", c.loadWorkers},
 		{"worker", "/workers/{route}", "Worker", "workers", c.loadWorker},
 		{"applications", "/applications", "Applications", "applications", c.loadApplications},
+		{"application", "/application", "Application", "applications", c.loadApplication},
+		{"requests", "/requests", "Requests", "requests", c.loadRequests},
+		{"request", "/requests/{id}", "Request", "requests", c.loadRequest},
+		{"rules", "/rules", "Rules", "rules", c.loadRules},
 		{"rollouts", "/rollouts", "Rollouts", "rollouts", c.loadRollouts},
 		{"floating_ips", "/floating-ips", "Floating IPs", "floating_ips", c.loadFloatingIPs},
 		{"certificates", "/certificates", "Certificates", "certificates", c.loadCertificates},
@@ -224,6 +238,10 @@ func (c *Console) servePage(w http.ResponseWriter, r *http.Request, p *page) {
 	h.Set("Vary", "Accept")
 	q := &request{Request: r, Console: c, Page: *p, At: r.URL.Query().Get("at")}
 	q.User, q.Role = admin.UserOf(r)
+	if id := cmp.Or(r.URL.Query().Get("id"), r.URL.Query().Get("url")); p.Name == "requests" && id != "" || p.Name == "why" && requestlog.LooksLikeID(strings.TrimSpace(id)) {
+		http.Redirect(w, r, q.RequestURL(strings.TrimSpace(id)), http.StatusSeeOther)
+		return
+	}
 	q.resolveMoment()
 	if r.Header.Get("Accept") == "text/event-stream" {
 		c.streamUpdates(w, q)
@@ -237,7 +255,7 @@ func (c *Console) servePage(w http.ResponseWriter, r *http.Request, p *page) {
 
 // errorTemplate replaces the content of a page that cannot be rendered.
 const errorTemplate = `{{define "main"}}<h1>{{.Page.Title}}</h1><p class="problem error" role="alert">{{.Body.Error}}{{with earliest .Body}} <a href="{{$.With (or (and (eq $.Page.Name "compare") "from") "at") .}}">Go to the earliest available time</a>{{end}}</p>
-{{template "another-moment" .}}{{end}}`
+{{if ne .Page.Menu "requests"}}{{template "another-moment" .}}{{end}}{{end}}`
 
 // renderPage renders a complete page and returns it with its status code.
 func (c *Console) renderPage(q *request) (body []byte, code int) {
@@ -251,6 +269,8 @@ func (c *Console) renderPage(q *request) (body []byte, code int) {
 	code = http.StatusServiceUnavailable
 	if _, wrong := errors.AsType[admin.InvalidRequestError](err); wrong {
 		code = http.StatusBadRequest
+	} else if err == errMayNotSeeRequests {
+		code = http.StatusForbidden
 	}
 	c.Log.Debug("console page failed", "path", q.URL.Path, "error", err)
 	q.Body = err
@@ -264,6 +284,10 @@ func (c *Console) renderPage(q *request) (body []byte, code int) {
 func (c *Console) renderTemplate(q *request, page, part string) ([]byte, error) {
 	var b bytes.Buffer
 	err := c.templates[page].ExecuteTemplate(&b, part, q)
+	const button = `<button type="button" data-act=` // cannot come from users' text, which is escaped
+	if q.At == "" && bytes.Contains(b.Bytes(), []byte(button)) && c.Status().Cluster.Leader == "" {
+		return bytes.ReplaceAll(b.Bytes(), []byte(button), []byte(`<button type="button" disabled title="The cluster has no leader" data-act=`)), err
+	}
 	return b.Bytes(), err
 }
 

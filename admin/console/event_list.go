@@ -2,11 +2,11 @@ package console
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // eventRow is a row of the event table that the "happened" template renders.
@@ -65,7 +65,7 @@ func (h eventRow) URL(route string) string { return h.q.Worker(route) }
 
 // Key identifies the row across live updates.
 func (h eventRow) Key() string {
-	return strings.Join([]string{h.At, h.What, joinNames(h.Workers, h.MoreWorkers), joinNames(h.Contexts, h.MoreContexts), h.Peer}, " ")
+	return strings.Join([]string{h.At, h.What, textfmt.AndMore(h.Workers, h.MoreWorkers), textfmt.AndMore(h.Contexts, h.MoreContexts), h.Peer}, " ")
 }
 
 // Times returns the number of events that the row combines if the same event occurred more than
@@ -77,46 +77,7 @@ func (h eventRow) Times() int {
 	return 0
 }
 
-// Everywhere reports whether the event concerns an application on all workers.
-func (h eventRow) Everywhere() bool { return len(h.Workers) == 0 && len(h.Contexts) > 0 }
-
-// Short returns the detail, truncated if it is long.
-func (h eventRow) Short() string {
-	const limit = 200
-	if r := []rune(h.Detail); len(r) > limit {
-		return string(r[:limit]) + "…"
-	}
-	return h.Detail
-}
-
 // Sign classifies the effect on clients as "good", "some" or "bad", or returns "" if there is none.
 func (h eventRow) Sign() string {
 	return map[string]string{admin.KindFailure: "bad", admin.KindWithdrawal: "some", admin.KindAvailability: "good"}[h.Kind]
-}
-
-// String describes the event in a sentence, such as "/shop stopped on app-1, app-2 · ops (command
-// line)".
-func (h eventRow) String() string {
-	var b strings.Builder
-	workers := joinNames(h.Workers, h.MoreWorkers) + h.Peer
-	if h.Everywhere() {
-		workers = "all workers"
-	}
-	if len(h.Contexts) > 0 {
-		b.WriteString(joinNames(h.Contexts, h.MoreContexts) + " " + h.What + " on " + workers)
-	} else {
-		b.WriteString(workers + " " + h.What)
-	}
-	if h.Detail != "" {
-		b.WriteString(": " + h.Short())
-	}
-	return strings.TrimSpace(b.String()) + " · " + h.Who
-}
-
-func joinNames(first []string, more int) string {
-	text := strings.Join(first, ", ")
-	if more > 0 {
-		text += " and " + strconv.Itoa(more) + " more"
-	}
-	return text
 }

@@ -59,11 +59,14 @@ func (c *Console) streamUpdates(w http.ResponseWriter, q *request) {
 // sendChangedParts sends the page parts that differ from their previously sent versions in the last
 // argument, and reports whether it sent any.
 func (c *Console) sendChangedParts(w http.ResponseWriter, q *request, last map[string][]byte) (sent bool) {
-	if err := q.load(); err != nil {
+	parts := liveParts
+	if q.isSnapshot() {
+		parts, q.cachedTraffic = liveParts[1:], nil
+	} else if err := q.load(); err != nil {
 		c.Log.Debug("failed to refresh a console page", "path", q.URL.Path, "error", err)
 		return false
 	}
-	for _, part := range liveParts {
+	for _, part := range parts {
 		text, err := c.renderTemplate(q, q.Page.Name, part)
 		if err != nil {
 			c.Log.Warn("failed to refresh a console page", "path", q.URL.Path, "error", err)

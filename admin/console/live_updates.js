@@ -92,14 +92,15 @@ function fill(parent, children) {
   while (at) pass().remove()
 }
 
-const clock = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'long' })
-const today = new Intl.DateTimeFormat(undefined, { timeStyle: 'long' })
-const short = new Intl.DateTimeFormat(undefined, { weekday: 'short', hour: '2-digit', minute: '2-digit' })
+const clock = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'long', hourCycle: 'h23' })
+const today = new Intl.DateTimeFormat(undefined, { timeStyle: 'long', hourCycle: 'h23' })
+const short = new Intl.DateTimeFormat(undefined, { weekday: 'short', hour: '2-digit', minute: '2-digit', hourCycle: 'h23' })
 const minute = new Intl.DateTimeFormat(undefined, { hour: '2-digit', minute: '2-digit', hourCycle: 'h23' })
 const zone = new Intl.DateTimeFormat('en', { timeZoneName: 'short' }).formatToParts(new Date()).find(p => p.type === 'timeZoneName').value
 
 // showTimes formats the time elements under root in the user's time zone, or as an age.
 function showTimes(root) {
+  labelCells(root)
   for (const t of root.querySelectorAll('time')) {
     const at = new Date(t.dateTime)
     t.title = `${clock.format(at)}, ${t.dateTime}`
@@ -127,3 +128,11 @@ const menu = document.querySelector('.top nav') // scrolls horizontally on a pho
 menu.scrollLeft = (menu.querySelector('[aria-current]')?.offsetLeft ?? 0) - menu.clientWidth / 2
 showTimes(document)
 listen()
+
+// labelCells copies the column headers to the cells of tables that a narrow screen shows as cards.
+function labelCells(root) {
+  for (const table of root.querySelectorAll('table.cards')) {
+    const labels = [...table.tHead.rows[0].cells].map(cell => cell.textContent)
+    for (const cell of table.querySelectorAll('tbody td')) cell.dataset.label = labels[cell.cellIndex]
+  }
+}

@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/base/problem"
@@ -82,8 +83,24 @@ func (q *request) groupProblems(s *admin.Status) (list []problemGroup) {
 		}
 		list[i].Cases = append(list[i].Cases, p)
 	}
+	for i := range list {
+		if g := &list[i]; len(g.Cases) == 1 {
+			g.Advice = fillPlaceholders(g.Advice, &g.Cases[0])
+		}
+	}
 	slices.SortStableFunc(list, func(a, b problemGroup) int { return cmp.Compare(a.Severity, b.Severity) }) // errors before warnings
 	return list
+}
+
+// fillPlaceholders replaces NAME and PATH in the commands of advice, where the problem has the value.
+func fillPlaceholders(advice string, p *admin.Problem) string {
+	var pairs []string
+	for before, value := range map[string]string{"replicas remove NAME": p.Replica, "hold NAME": p.Worker, "--alias NAME": p.Alias, " PATH": p.Context} {
+		if value != "" && !strings.HasPrefix(value, "-") && !strings.Contains(value, "`") {
+			pairs = append(pairs, before, before[:len(before)-len("NAME")]+textfmt.Word(value))
+		}
+	}
+	return strings.NewReplacer(pairs...).Replace(advice)
 }
 
 // helpPages maps problem codes to the pages that help to diagnose or fix them.

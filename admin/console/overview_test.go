@@ -19,7 +19,7 @@ func TestOverviewShowsProblemsWithAdvice(t *testing.T) {
 	}
 	s.Workers.Holds = []admin.Intent{{Route: "app-1", Context: "/shop", Hold: admin.Hold{Mode: "hold", By: "ops", Reason: "tests", Since: noon}}}
 	url := startConsole(t, func(c *Config) { c.Status = func() admin.Status { return s } }).URL
-	assertPageContains(t, url+"/", `<strong><bdi>lb3</bdi></strong> is unreachable: <bdi>connection refused</bdi>`, "<code>quorate replicas remove NAME</code>",
+	assertPageContains(t, url+"/", `<strong><bdi>lb3</bdi></strong> is unreachable: <bdi>connection refused</bdi>`, "<code>quorate replicas remove lb3</code>",
 		`data-act="remove-replica" data-replica="lb3"`, `data-act="release" data-worker="app-1" data-context="/shop"`, "<q><bdi>tests</bdi></q>",
 		`<span class="some">3 of 4</span>`)
 	if _, body := get(t, url+"/"); strings.Index(body, "connection refused") > strings.Index(body, "5 in the log") {
@@ -70,4 +70,15 @@ func TestHistoricalOverviewHasNoActions(t *testing.T) {
 	}
 	s.Replicas, s.Cluster = nil, admin.Cluster{ID: "c"} // simulate a time at which this replica was not running
 	assertPageContains(t, url, "3 of 4</a></b> available")
+}
+
+func TestButtonsAreDisabledWithoutLeader(t *testing.T) {
+	for leader, want := range map[string]bool{"lb1": false, "": true} {
+		_, body := get(t, startConsole(t, func(c *Config) {
+			c.Status = func() (s admin.Status) { s.Cluster.Leader = leader; return s }
+		}).URL+"/workers")
+		if got := strings.Contains(body, `disabled title="The cluster has no leader" data-act="add"`); got != want {
+			t.Errorf("with the leader %q, disabled is %t", leader, got)
+		}
+	}
 }

@@ -1,6 +1,9 @@
 package console
 
-import "github.com/quorate/quorate/admin"
+import (
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/counters"
+)
 
 // The shares of 5xx responses from which traffic counts as degraded and as failing.
 const (
@@ -46,4 +49,28 @@ func formatErrorShare(r admin.Rate) string {
 		return "–"
 	}
 	return formatRate(100*errorShare(r)) + "%"
+}
+
+// A linkedRate is a rate whose error figure links to the failed requests.
+type linkedRate struct {
+	admin.Rate
+	URL string
+}
+
+// Linked adds a link to a rate. The filter argument has alternating parameter names and values.
+func (q *request) Linked(r admin.Rate, filter ...string) linkedRate {
+	return linkedRate{r, q.ErrorsURL(filter...)}
+}
+
+// ErrorsURL returns the URL of the list of failed requests.
+func (q *request) ErrorsURL(filter ...string) string {
+	return q.To("/requests", append(filter, "status", "5xx")...)
+}
+
+// counters returns the counters of all replicas, or nil in a historical view.
+func (q *request) counters(of counters.Query) []counters.Replica {
+	if q.At != "" || q.Counters == nil {
+		return nil
+	}
+	return q.Counters(q.Context(), of)
 }

@@ -30,9 +30,6 @@ type settingRow struct {
 	First []string // the items that are shown
 }
 
-// Obsolete reports whether the setting is accepted only for compatibility and has no effect.
-func (r settingRow) Obsolete() bool { return r.Key == "shared.recalculation_interval" }
-
 // groupTitles maps sections to their titles. All other settings appear under "General".
 var groupTitles = map[string]string{
 	"shared.limits": "Limits", "shared.affinity": "Sticky sessions", "shared.rules": "Rules and static workers", "shared.workers": "Rules and static workers",
@@ -46,6 +43,9 @@ func (c *Console) loadSettings(q *request) (any, error) {
 	s := &settingsPage{Index: all.Index}
 	differ := map[string]bool{}
 	for _, k := range all.Keys {
+		if k.Key == "shared.recalculation_interval" && len(k.Files) == 0 { // accepted only for compatibility
+			continue
+		}
 		title := "General"
 		for section, t := range groupTitles {
 			if k.Key == section || strings.HasPrefix(k.Key, section+".") {

@@ -17,6 +17,7 @@ var templateFuncs = template.FuncMap{
 	"ago":        relativeTime,
 	"number":     formatNumber,
 	"took":       formatSeconds,
+	"size":       textfmt.Size,
 	"rate":       formatRate,
 	"latency":    formatLatency,
 	"errorShare": formatErrorShare,

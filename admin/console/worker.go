@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/counters"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -20,6 +21,7 @@ type workerPage struct {
 	Next       string // suggested next step
 	Removes    bool   // the user may remove the worker
 	Replicas   []replicaView
+	Charts     *charts     // nil in a historical view
 	Table      []workerApp // applications that match the search
 	Search     search
 	Pager      pager
@@ -31,6 +33,7 @@ type replicaView struct {
 	Reaches  bool
 	Known    bool // whether reachability is known; if false, ignore Reaches
 	InFlight int64
+	Counters *counters.Worker // nil if the replica did not respond
 }
 
 func (c *Console) loadWorker(q *request) (any, error) {
@@ -53,9 +56,16 @@ func (c *Console) loadWorker(q *request) (any, error) {
 	for name := range p.Hour.InFlight {
 		names[name] = true
 	}
+	details, totals := q.counters(counters.Query{Worker: p.Name}), map[string]*counters.Worker{}
+	for _, r := range details {
+		names[r.Name], totals[r.Name] = true, r.Worker
+	}
+	if details != nil {
+		p.Charts = new(q.seriesCharts(details, "worker", p.Name))
+	}
 	for _, name := range slices.SortedFunc(maps.Keys(names), textfmt.Natural) {
 		reaches, known := p.Reachable[name]
-		p.Replicas = append(p.Replicas, replicaView{name, reaches, known, p.Hour.InFlight[name]})
+		p.Replicas = append(p.Replicas, replicaView{name, reaches, known, p.Hour.InFlight[name], totals[name]})
 	}
 	p.Search = parseSearch(q.URL.Query().Get("q"), contextPaths([]admin.Worker{*p.Worker}))
 	var fit []workerApp
@@ -78,4 +88,9 @@ var nextSteps = map[string]string{
 	"unreachable": "Restart the worker or correct its address. If it has been decommissioned, remove it.",
 	"draining":    "You can stop the worker once its sessions are idle and no requests are in flight. Release it to return it to service.",
 	"held":        "You can stop the worker once no requests are in flight. Release it to return it to service.",
+}
+
+// CounterHeads returns the headers of the columns with a worker's counters.
+func (q *request) CounterHeads() []string {
+	return []string{"Connections in use", "2xx", "4xx", "5xx", "Retried elsewhere", "Failed connects", "Sent", "Received"}
 }

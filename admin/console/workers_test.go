@@ -239,7 +239,7 @@ func TestHeldApplicationCanBeReleased(t *testing.T) {
 		Workers:      []admin.Worker{{Route: "app-1", Contexts: []admin.Context{{Path: "/api", Aliases: []string{"a.example", "b.example"}}, {Path: "/shop"}}}},
 	}
 	_, body := get(t, startConsole(t, func(c *Config) { c.Workers = func() admin.Workers { return list } }).URL+"/applications")
-	_, matrix, _ := strings.Cut(body, `<table id="matrix">`)
+	_, matrix, _ := strings.Cut(body, `<table id="matrix"`)
 	assertContains(t, matrix, `data-act="release" data-context="/api" data-alias="b.example"`, `data-act="hold" data-context="/shop"`)
 	if strings.Contains(matrix, `data-act="hold" data-context="/api"`) {
 		t.Error("it offers to hold what is held")

@@ -11,14 +11,17 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/quorate/quorate/internal/localcluster"
 )
 
 const (
-	costScenarios = "get1k,rules,h2,ajp-get1k"
+	costScenarios = "get1k,rules,h2,traced,ajp-get1k"
 	costWarmUp    = 2000  // requests that both replicas serve
 	costRequests  = 30000 // additional requests of the second replica
 	costTimeout   = 5 * time.Minute
@@ -55,7 +58,7 @@ func (b *bench) checkCost(ctx context.Context) error {
 		}
 		got.Scenarios[sc.name] = c
 		fmt.Fprintf(b.out, "%s: %s\n", sc.name, sc.title)
-		c.print(b.out, baseline.Scenarios[sc.name], b.functions)
+		c.print(b.out, baseline.of(sc.name), b.functions)
 	}
 	if b.record {
 		return got.write(b.baseline)
@@ -76,6 +79,11 @@ func (b *bench) measureCost(ctx context.Context, sc *scenario) (_ cost, err erro
 			err = errors.Join(err, errors.New("the workers reported: "+output))
 		}
 	}()
+	collector, err := localcluster.StartCollector()
+	if err != nil {
+		return cost{}, err
+	}
+	defer collector.Close()
 	var replicas [2]*proxyProcess
 	forBoth := func(do func(i int) error) error {
 		var errs [2]error
@@ -89,6 +97,9 @@ func (b *bench) measureCost(ctx context.Context, sc *scenario) (_ cost, err erro
 	err = forBoth(func(i int) (err error) {
 		p := *b.peers[0]
 		p.instance, p.wrapper = strconv.Itoa(i), cachegrind
+		if sc.name == tracedScenario {
+			p.wrapper = slices.Insert(slices.Clone(cachegrind), 1, "QUORATE_TRACING__ENDPOINT=http://"+collector.Addr)
+		}
 		replicas[i], err = b.startProxy(ctx, &p, b.setupFor(series{}, sc, workers), "")
 		return err
 	})
@@ -119,6 +130,10 @@ func (b *bench) measureCost(ctx context.Context, sc *scenario) (_ cost, err erro
 		}
 		return err
 	}))
+	// A request has two spans, and a batch 512.
+	if n := collector.Exports.Load(); err == nil && sc.name == tracedScenario && n < costRequests/256 {
+		err = fmt.Errorf("the collector received only %d batches", n)
+	}
 	if err != nil {
 		return cost{}, err
 	}

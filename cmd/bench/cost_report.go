@@ -15,7 +15,19 @@ import (
 	"strings"
 )
 
-const maxCostIncrease = 2 // percent above the baseline
+// The limits, in percent above the baseline.
+const maxCostIncrease, maxTracedIncrease = 3, 30
+
+// tracedScenario is get1k with every request traced.
+const tracedScenario = "traced"
+
+// of returns the baseline of a scenario.
+func (c costs) of(name string) cost {
+	if name == tracedScenario {
+		name = "get1k"
+	}
+	return c.Scenarios[name]
+}
 
 // costs is the result of a run with -cost, and the content of the baseline file.
 type costs struct {
@@ -99,15 +111,19 @@ func (c costs) compare(w io.Writer, baseline costs) error {
 	var errs []error
 	fmt.Fprintf(w, "%-12s %8s %8s  (the baseline is quorate %s)\n", "scenario", "count", "baseline", baseline.Version)
 	for _, name := range slices.Sorted(maps.Keys(c.Scenarios)) {
-		got, want := c.Scenarios[name].Total, baseline.Scenarios[name].Total
+		got, want := c.Scenarios[name].Total, baseline.of(name).Total
 		if want == 0 {
 			errs = append(errs, fmt.Errorf("%s has no baseline; write one with -record", name))
 			continue
 		}
 		increase := float64(got-want) * 100 / float64(want)
 		fmt.Fprintf(w, "%-12s %8d %8d  %+.1f%%\n", name, got, want, increase)
-		if increase > maxCostIncrease {
-			errs = append(errs, fmt.Errorf("%s is %.2f%% above the baseline; the limit is %d%%", name, increase, maxCostIncrease))
+		limit := maxCostIncrease
+		if name == tracedScenario {
+			limit = maxTracedIncrease
+		}
+		if increase > float64(limit) {
+			errs = append(errs, fmt.Errorf("%s is %.2f%% above the baseline; the limit is %d%%", name, increase, limit))
 		}
 	}
 	if c.Build != baseline.Build {

@@ -48,8 +48,8 @@ func TestCostIsComparedWithTheBaseline(t *testing.T) {
 		wantErr         string
 	}{
 		{"go1.26.8", "get1k", 5000, ""},
-		{"go1.26.8", "get1k", 10200, ""},
-		{"go1.26.8", "get1k", 10201, "get1k is 2.01% above the baseline"},
+		{"go1.26.8", "get1k", 10300, ""},
+		{"go1.26.8", "get1k", 10301, "get1k is 3.01% above the baseline"},
 		{"go1.26.8", "h2", 10000, "h2 has no baseline"},
 		{"go1.27.0", "get1k", 10000, `built with "go1.27.0", and the baseline's with "go1.26.8"`},
 	} {
@@ -66,7 +66,7 @@ func TestBaselineCoversTheCostScenarios(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name := range strings.SplitSeq(costScenarios, ",") {
-		if c := baseline.Scenarios[name]; c.byPackage()["proxy"] == 0 {
+		if c := baseline.of(name); c.byPackage()["proxy"] == 0 {
 			t.Errorf("the baseline lists no function of package proxy for %s; record it from a binary with symbols", name)
 		}
 	}

@@ -94,3 +94,5 @@ archive: {max_age: 7d, max_bytes: 1GiB}
 log: {level: info, format: auto, output: stderr}         # auto = text on a terminal, else json
 access_log: {enabled: true, format: auto, output: stdout, fields: [], sample: 1.0}
 metrics: {enabled: true, address: "", per_worker: true}
+
+tracing: {endpoint: "", sample: 1.0, trust: trusted_proxies, service_name: quorate, attributes: {}, compression: auto, headers_file: "", ca_file: ""}

@@ -35,7 +35,7 @@ type Config struct {
 
 	Network *Network // carries the traffic between replicas; if nil, they connect directly
 
-	UsualPorts bool          // number the ports upward from the documented 8080, 6666 and 7302, if those are free
+	UsualPorts bool          // number the ports upward from 8080, 6666 and 7303 (the demo has 7302), if those are free
 	HTTP2      bool          // also accept cleartext HTTP/2 from clients
 	LogFormat  string        // default json
 	Drain      time.Duration // replica.drain_timeout; default 20 s
@@ -94,7 +94,7 @@ func (c *Cluster) newReplica(name string) (*Replica, error) {
 	r := &Replica{Name: name, Dir: file(""), File: file(".yaml"), Log: file(".log"), AccessLog: file("-access.log"), cluster: c}
 	traffic, mcmp, admin := 0, 0, 0
 	if n := len(c.Replicas); c.UsualPorts {
-		traffic, mcmp, admin = 8080+n, 6666+n, 7302+n
+		traffic, mcmp, admin = 8080+n, 6666+n, 7303+n
 	}
 	for _, a := range []struct {
 		address *string

@@ -35,6 +35,7 @@ func (w *Worker) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 		defer w.Arrived(r)()
 	}
 	rw.Header().Set("X-Worker", w.Name)
+	rw.Header().Set("X-Request-Id", r.Header.Get("X-Request-Id"))
 	app := w.contextOf(r.URL.Path)
 	if app == "" {
 		http.NotFound(rw, r)

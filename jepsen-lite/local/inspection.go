@@ -122,10 +122,29 @@ func (w witness) Request(ctx context.Context, p workload.Probe) (string, error) 
 	}
 	defer resp.Body.Close()
 	_, err = io.Copy(io.Discard, resp.Body)
+	got := resp.Header.Get("X-Worker")
 	if resp.StatusCode != http.StatusOK {
-		return strconv.Itoa(resp.StatusCode), err
+		got = strconv.Itoa(resp.StatusCode)
 	}
-	return resp.Header.Get("X-Worker"), err
+	if id := resp.Header.Get("X-Request-Id"); id != "" && err == nil {
+		got += w.checkRecord(ctx, id, resp)
+	}
+	return got, err
+}
+
+// checkRecord describes how `quorate why REQUEST-ID` differs from a response, or returns "". A difference
+// becomes part of the probe's result, which then violates its expectation.
+func (w witness) checkRecord(ctx context.Context, id string, resp *http.Response) string {
+	var report admin.RequestReport
+	err := w.replica.JSON(ctx, "/api/v1/requests/"+id, &report)
+	switch r, worker := report.Request, resp.Header.Get("X-Worker"); {
+	case err != nil && strings.Contains(err.Error(), "no replica has a request") && !strings.Contains(err.Error(), "did not respond"):
+		return " (but not recorded)"
+	case err != nil: // the replica is stopping, or runs an older version
+	case r.Replica != w.replica.Name, worker != "" && r.Worker != worker, r.Waiting == "" && r.Status != resp.StatusCode:
+		return " (but recorded by " + r.Replica + " as " + r.Outcome() + ")"
+	}
+	return ""
 }
 
 func (w witness) Why(ctx context.Context, p workload.Probe) (string, error) {

@@ -93,12 +93,23 @@ func withCluster(ctx context.Context, c Config, test func(*localRunner, context.
 		return err
 	}
 	defer func() { err = errors.Join(err, l.record.Close()) }()
+	var set []string
+	if c.Old != "" { // older versions have no tracing
+		l.features = slices.DeleteFunc(slices.Clone(l.features), func(name string) bool { return name == feature.Tracing })
+	} else if slices.Contains(l.features, feature.Tracing) {
+		collector, err := localcluster.StartCollector()
+		if err != nil {
+			return err
+		}
+		defer collector.Close()
+		set = []string{"tracing.endpoint=http://" + collector.Addr}
+	}
 	// Disable the per-source MCMP rate limit. All workers share one source address, and together
 	// they would exceed the limit.
-	l.cluster, err = localcluster.New(localcluster.Config{Program: c.Program, Dir: c.Dir, Replicas: c.Replicas, HTTP2: true, Network: l.network, Set: []string{
+	l.cluster, err = localcluster.New(localcluster.Config{Program: c.Program, Dir: c.Dir, Replicas: c.Replicas, HTTP2: true, Network: l.network, Set: append(set,
 		"mcmp.rate.per_source=0",
 		"cluster.snapshot_threshold=100", "cluster.trailing_logs=5000", // snapshot often, so that replicas restart from snapshots
-	}})
+	)})
 	if err != nil {
 		return err
 	}

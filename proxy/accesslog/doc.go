@@ -13,7 +13,7 @@
 //	"status":200,"bytes_in":310,"bytes_out":14512,"duration":0.038120,
 //	"connect_duration":0.000310,"response_duration":0.036002,"balancer":"b","context":"/cart",
 //	"worker":"app-1","route_wanted":"app-4","route_changed":true,"attempts":1,
-//	"closed_by":"client","index":8412,"request_id":"01JDG7","error":"..."}
+//	"closed_by":"client","index":8412,"request_id":"01JDG7","trace_id":"4bf9","error":"..."}
 //
 // time is the start of the request in UTC, and durations are in seconds; both are truncated to
 // microseconds. Empty strings and durations that were not measured are omitted, so "" and null

@@ -234,3 +234,15 @@ func TestEachFieldAlone(t *testing.T) {
 		}
 	}
 }
+
+func TestFastEscapingAgreesForEveryByteAndPosition(t *testing.T) {
+	for size := 1; size <= 20; size++ {
+		for i := range size * 256 {
+			text := bytes.Repeat([]byte("a"), size)
+			text[i/256] = byte(i)
+			if got, want := appendJSONEscaped(make([]byte, 1, 64), string(text)), appendWithEscapes([]byte{0}, string(text)); !bytes.Equal(got, want) {
+				t.Fatalf("%q: got %q, want %q", text, got, want)
+			}
+		}
+	}
+}

@@ -33,6 +33,7 @@ func (n *formatter) formatJSON(r *Record, more []optionalField) {
 	b = appendString(b, `,"closed_by":"`, r.ClosedBy)
 	b = strconv.AppendUint(append(b, `,"index":`...), r.Index, 10)
 	b = appendString(b, `,"request_id":"`, r.RequestID)
+	b = appendString(b, `,"trace_id":"`, r.TraceID)
 	b = appendString(b, `,"error":"`, r.Error)
 	for i := range more {
 		if v := more[i].value(n, r); v != "" {
@@ -67,20 +68,37 @@ func appendSeconds(b []byte, key string, d time.Duration) []byte {
 
 const hex = "0123456789abcdef"
 
-// isPlainJSON marks the ASCII characters that need no escape.
-var isPlainJSON = func() (plain [256]bool) {
-	for c := ' '; c < 0x7f; c++ {
-		plain[c] = c != '"' && c != '\\'
+// escaped is 0 for the ASCII characters that need no escape, and 1 for all other bytes.
+var escaped = func() (table [256]byte) {
+	for c := range table {
+		if c < ' ' || c >= 0x7f || c == '"' || c == '\\' {
+			table[c] = 1
+		}
 	}
-	return plain
+	return table
 }()
 
 // appendJSONEscaped appends s as the content of a JSON string that is safe to print on a terminal.
-// The package comment lists what is escaped.
+// The package comment lists what is escaped. Most values are short and plain, so it checks them while it copies.
 func appendJSONEscaped(b []byte, s string) []byte {
+	if len(s) <= cap(b)-len(b) {
+		to, found := b[len(b):cap(b)][:len(s)], byte(0)
+		for i := range len(s) {
+			c := s[i]
+			to[i] = c
+			found |= escaped[c]
+		}
+		if found == 0 {
+			return b[:len(b)+len(s)]
+		}
+	}
+	return appendWithEscapes(b, s)
+}
+
+func appendWithEscapes(b []byte, s string) []byte {
 	from := 0 // start of the bytes not yet appended
 	for i := 0; i < len(s); {
-		for uint(i) < uint(len(s)) && isPlainJSON[s[i]] {
+		for uint(i) < uint(len(s)) && escaped[s[i]] == 0 {
 			i++
 		}
 		if i == len(s) {

@@ -97,6 +97,9 @@ func isTerminal(w io.Writer) (yes bool) {
 	return yes
 }
 
+// Format returns Config.Format, with "auto" resolved.
+func (l *Log) Format() string { return l.format }
+
 // NeedsResponseHeaders reports whether the format uses Record.ResponseHeaders.
 func (l *Log) NeedsResponseHeaders() bool { return l.responseHeaders }
 

@@ -21,6 +21,7 @@ type Record struct {
 	ClosedBy                                    string // "client", "worker" or "quorate"; "" on normal completion
 	Index                                       uint64 // the Raft log index of the state used for routing
 	RequestID, Error                            string
+	TraceID                                     string // in hexadecimal; "" while tracing is disabled
 	UserAgent, Referer                          string
 
 	Target                            string // the request target as received
@@ -72,9 +73,8 @@ func (n *formatter) appendTime(b []byte, t time.Time, digits int) []byte {
 // appendDigits appends v, padded with leading zeros to the given width.
 func appendDigits(b []byte, v, digits int) []byte {
 	b = append(b, "000000"[:digits]...)
-	for i := len(b) - 1; v > 0; i-- {
-		b[i] = byte('0' + v%10)
-		v /= 10
+	for i, left := len(b)-1, uint32(v); left > 0; i, left = i-1, left/10 {
+		b[i] = byte('0' + left%10)
 	}
 	return b
 }

@@ -45,6 +45,9 @@ func (n *formatter) formatText(r *Record, more []optionalField) {
 	// the log for it.
 	if r.RequestID != "" && (r.Status >= 400 || r.Error != "") {
 		notes.add("request ", r.RequestID, "")
+		if r.TraceID != "" {
+			notes.add("trace ", r.TraceID, "")
+		}
 	}
 	for i := range more {
 		if v := more[i].value(n, r); v != "" {

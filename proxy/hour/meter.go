@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/counters"
 )
 
 // windowSteps is the number of steps, including the current one, that make up the last minute.
@@ -41,12 +43,13 @@ type Recent struct {
 	Failing  []string    `json:"failing,omitempty"` // the workers that caused an application's latest errors
 }
 
-// A Meter counts the requests of one application or worker. It takes about 2 KB.
+// A Meter counts the requests of one application or worker. It takes about 2 KB, and 4 KB more with traffic.
 type Meter struct {
 	errors, untimed atomic.Uint32
 	times           [buckets]atomic.Uint32
 	blamed          [8]atomic.Pointer[Worker] // the workers of the latest errors, indexed by error number
 	window          window
+	series          []counters.Point // the steps since the first request, oldest first; guarded by Traffic.mu
 }
 
 // Count records a completed request. It takes one atomic addition unless the request failed. The
@@ -112,10 +115,10 @@ func (t *Traffic) advanceWindows(began time.Duration) {
 	i := t.count % windowSteps
 	t.windowStarts[i], t.window[i] = began, t.counts()
 	for _, m := range t.applications {
-		m.window[i] = m.counts()
+		m.advance(i)
 	}
 	for _, w := range t.workers {
-		w.meter.window[i] = w.meter.counts()
+		w.meter.advance(i)
 	}
 }
 

@@ -70,6 +70,7 @@ func (t *Table) newBuilder() builder {
 
 // applySettings compiles the shared settings and rules.
 func (b *builder) applySettings() {
+	old := b.rules
 	b.settings, b.rules = b.state.Settings(), nil
 	b.resolveAllApplications()
 	b.hasApplications = len(b.settings.Applications) > 0
@@ -85,6 +86,7 @@ func (b *builder) applySettings() {
 	for i, r := range b.settings.Rules {
 		b.rules = append(b.rules, newRule(i, r))
 	}
+	inheritCounts(b.rules, old)
 	b.ruleHosts = newRuleHosts(b.rules)
 	b.ruleBalancers = newRuleBalancers(b.rules, b.settings.DefaultBalancer)
 	b.identityHeaders = identityHeadersOf(b.rules)

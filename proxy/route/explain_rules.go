@@ -24,7 +24,7 @@ func (tr *trace) addRules(m *Matched) {
 func (m *Matched) appliedKeys(r *rule) (list []string) {
 	answers := m.respondsLocally()
 	for k, by := range m.ruleForKey {
-		if by == r && (ruleKey(k) == keyAction || !answers) {
+		if by == r && (ruleKey(k) == keyAction || ruleKey(k) == keyTrace || !answers) {
 			list = append(list, ruleKeys[k].describe(r))
 		}
 	}

@@ -133,6 +133,10 @@ func dumpTable(t *Table) string {
 		lines = append(lines, fmt.Sprintf("%d %s %+v", x.Number, x.Name, *x.Policy()))
 	}
 	sorted("balancers")
-	fmt.Fprintln(&b, t.depths, t.rules)
+	rules := slices.Clone(t.rules)
+	for i := range rules {
+		rules[i].requests = nil // a counter is not derived from the state
+	}
+	fmt.Fprintln(&b, t.depths, rules)
 	return b.String()
 }

@@ -29,6 +29,7 @@ const (
 	keyReplaceWorkerErrors
 	keyEncodedSlash
 	keyUpgradeProtocols
+	keyTrace
 	keyCount
 )
 
@@ -89,6 +90,10 @@ var ruleKeys = [keyCount]struct {
 	keyCompress: {
 		isSet:    func(r *fsm.Rule) bool { return r.Compress != nil },
 		describe: func(r *rule) string { return "compress " + strconv.FormatBool(*r.Compress) },
+	},
+	keyTrace: {
+		isSet:    func(r *fsm.Rule) bool { return r.Trace != nil },
+		describe: func(r *rule) string { return "trace " + strconv.FormatBool(*r.Trace) },
 	},
 	keyBodyBytes: {
 		isSet:    func(r *fsm.Rule) bool { return r.BodyBytes != nil },

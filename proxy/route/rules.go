@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/ruletext"
@@ -32,6 +33,7 @@ type rule struct {
 	balancer     string
 	auth         *Auth
 	rateLimit    *RateLimit
+	requests     *atomic.Uint64 // see Matched.Count
 
 	prefix      string // the part of the path that replace_prefix replaces and keep_path omits
 	public      string // the prefix field, percent-encoded

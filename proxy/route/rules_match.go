@@ -124,6 +124,12 @@ func (m *Matched) ResponseTimeout(otherwise time.Duration) time.Duration {
 	return otherwise
 }
 
+// Traces reports whether the request can be traced.
+func (m *Matched) Traces() bool {
+	r := m.ruleForKey[keyTrace]
+	return r == nil || *r.Trace
+}
+
 // SaysHTTPS reports whether a rule sets redirect_to_https, to either value. If so, the rule
 // overrides the listener's setting.
 func (m *Matched) SaysHTTPS() bool { return m.ruleForKey[keyRedirectToHTTPS] != nil }

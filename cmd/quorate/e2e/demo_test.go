@@ -132,6 +132,16 @@ func TestDemoSurvivesPrintedCommandsAndCleansUp(t *testing.T) {
 	runPrintedCommands(t, tmp, printed.String())
 	death := says(`(?m)^` + leader + ` exited \(signal 9\), leader (lb\d) after (\S+), restarting in 5s$`)
 
+	// The printed status command works whichever replica is dead, even the first one.
+	status := regexp.MustCompile(`(?m)^    (\S.* status.*)$`).FindStringSubmatch(printed.String())[1]
+	if p, err := os.FindProcess(pids[0]); err == nil && leader != "lb1" {
+		e2ekit.WaitFor(t, e2ekit.Timeout, "the leader to return", func() error { return shell(tmp, status+" --wait 5s").Run() })
+		p.Kill()
+	}
+	if out, _ := shell(tmp, status).CombinedOutput(); !strings.Contains(string(out), "* replica queried") {
+		t.Errorf("%s, right after lb1 was killed:\n%s", status, out)
+	}
+
 	cmd.Process.Signal(os.Interrupt)
 	interrupted := time.Now()
 	select {
@@ -176,7 +186,7 @@ func runPrintedCommands(t *testing.T, dir, printed string) {
 	t.Helper()
 	commands := regexp.MustCompile(`(?m)^    (\S.*)$`).FindAllStringSubmatch(printed, -1)
 	answers := map[string]string{ // expected output, keyed by a word of the command
-		"curl": "visit 3 of this session", "status": "Healthy: ", "workers": "4 available", "why": "w",
+		"curl": "visit 3 of this session", "status": "Healthy: ", "workers": "4 available", "why": "w", "requests": "/shop",
 		"drain": "w1 drained", "release": "w1 released", "kill": "", "replay": "DRAIN",
 		"start": "Rolled back by quorate", "finish": "finished",
 	}
@@ -187,9 +197,7 @@ func runPrintedCommands(t *testing.T, dir, printed string) {
 			delete(answers, "curl")
 			continue
 		}
-		cmd := exec.Command("sh", "-c", line)
-		cmd.Dir, cmd.Env = dir, []string{"PATH=" + os.Getenv("PATH")}
-		out, err := cmd.CombinedOutput()
+		out, err := shell(dir, line).CombinedOutput()
 		if rollsBack := strings.Contains(line, "rollout start"); (err != nil) != rollsBack {
 			t.Errorf("%s: %v\n%s", line, err, out)
 		}
@@ -205,4 +213,10 @@ func runPrintedCommands(t *testing.T, dir, printed string) {
 	if len(answers) > 0 {
 		t.Errorf("no command for %v among %q", answers, commands)
 	}
+}
+
+func shell(dir, line string) *exec.Cmd {
+	cmd := exec.Command("sh", "-c", line)
+	cmd.Dir, cmd.Env = dir, []string{"PATH=" + os.Getenv("PATH")}
+	return cmd
 }

@@ -12,7 +12,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/url"
 	"os"
 	account "os/user"
 	"runtime"
@@ -37,17 +36,17 @@ const (
 	hintAdminPort    = "Check that --addr HOST:PORT is the admin address of a replica (admin.address). The default port is " + defaultPort
 )
 
-// apiClient is a client for the admin API of one replica.
+// apiClient is a client for the admin API of one replica at a time.
 type apiClient struct {
-	addr     string // the address for error messages: as the user gave it, plus any implied port
-	portless bool   // --addr had no port
-	base     string // base URL
-	token    string
-	http     *http.Client
+	endpoint             // the replica in use
+	endpoints []endpoint // all addresses of --addr
+	warn      func(string)
+	token     string
+	http      *http.Client
 }
 
 func (g *globals) newClient() (*apiClient, error) {
-	c := &apiClient{addr: g.addr, base: strings.TrimSuffix(g.addr, "/")}
+	c := &apiClient{warn: g.printWarning}
 	conf := &tls.Config{InsecureSkipVerify: g.noVerify}
 	secure := g.noVerify
 	if g.noVerify && g.caFile != "" {
@@ -73,27 +72,11 @@ func (g *globals) newClient() (*apiClient, error) {
 		conf.Certificates = []tls.Certificate{cert}
 		secure = true
 	}
-	short := !strings.Contains(c.base, "://")
-	if short {
-		scheme := "http://"
-		if secure {
-			scheme = "https://"
-		}
-		if strings.HasPrefix(c.base, ":") {
-			c.base = "127.0.0.1" + c.base
-		}
-		c.base = scheme + c.base
+	var err error
+	if c.endpoints, err = parseEndpoints(g.addr, secure); err != nil {
+		return nil, err
 	}
-	u, err := url.Parse(c.base)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || !validPort(u.Port()) {
-		return nil, usageError{fmt.Errorf("--addr: %q: must be HOST:PORT or an http or https URL", g.addr)}
-	}
-	// Without a port, use 80 or 443 as a URL would, because a proxy may be in front of the admin
-	// listener.
-	if short && u.Port() == "" {
-		c.addr = net.JoinHostPort(u.Hostname(), map[string]string{"http": "80", "https": "443"}[u.Scheme])
-		c.portless = true
-	}
+	c.endpoint = c.endpoints[0]
 	if g.tokenFile != "" && !g.noVerify { // an unverified server must not receive the token
 		if c.token, err = readToken(g.tokenFile); err != nil {
 			return nil, usageError{fmt.Errorf("--token-file: %w", err)}
@@ -104,12 +87,6 @@ func (g *globals) newClient() (*apiClient, error) {
 		Transport: &http.Transport{TLSClientConfig: conf, DisableKeepAlives: true},
 	}
 	return c, nil
-}
-
-// validPort reports whether p is a port number or empty.
-func validPort(p string) bool {
-	_, err := strconv.ParseUint(p, 10, 16)
-	return p == "" || err == nil
 }
 
 // get returns the JSON body of a 200 response. Any other response is an error.
@@ -193,7 +170,8 @@ type apiError struct {
 	Detail string
 	Field  string // the invalid request field, if any
 
-	Earliest string // earliest time in the history; set if the requested time was before it
+	Notes    []string // where a request was looked for
+	Earliest string   // earliest time in the history; set if the requested time was before it
 }
 
 // statusCodeOf returns the status code of the API error in err's chain, or 0.
@@ -229,6 +207,9 @@ func (c *apiClient) roundTrip(ctx context.Context, method, path string, send []b
 // sendRequest sends a request and returns as soon as the response headers arrive. The caller must
 // close the response body.
 func (c *apiClient) sendRequest(ctx context.Context, method, path string, send []byte) (*http.Response, error) {
+	if err := c.selectEndpoint(ctx); err != nil {
+		return nil, err
+	}
 	r, err := http.NewRequestWithContext(ctx, method, c.base+path, bytes.NewReader(send))
 	if err != nil {
 		return nil, usageError{fmt.Errorf("--addr: %w", err)}

@@ -64,6 +64,7 @@ type demo struct {
 	temporary               bool // delete the directory on exit
 
 	cluster *localcluster.Cluster
+	admin   string // the address of forwardAdmin
 	leader  atomic.Pointer[string]
 }
 
@@ -90,6 +91,11 @@ func (d *demo) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	stopForwarding, err := d.forwardAdmin()
+	if err != nil {
+		return err
+	}
+	defer stopForwarding()
 	fmt.Fprintf(d.g.stdout, "quorate demo: %s, %s, %d requests/s, on localhost only\n\n",
 		textfmt.Plural(d.replicas, "replica", "replicas"), textfmt.Plural(d.workers, "worker", "workers"), d.rate)
 

@@ -28,7 +28,7 @@ func (d *demo) printIntro(took time.Duration, program string) {
 		}
 		fmt.Fprintf(d.g.stdout, "Workers %s serve /shop and /api. ", strings.Join(names, " "))
 	}
-	fmt.Fprintf(d.g.stdout, "Ready in %s, leader %s.\n\nWeb console: http://%s/\n\nTry in another terminal", textfmt.Seconds(took), *d.leader.Load(), d.cluster.Replicas[0].Admin)
+	fmt.Fprintf(d.g.stdout, "Ready in %s, leader %s.\n\nWeb console: http://%s/\n\nTry in another terminal", textfmt.Seconds(took), *d.leader.Load(), d.admin)
 	if strings.ContainsRune(program, filepath.Separator) && !filepath.IsAbs(program) {
 		fmt.Fprint(d.g.stdout, ", in the same directory")
 	}
@@ -47,7 +47,7 @@ func (d *demo) printIntro(took time.Duration, program string) {
 // can be copied unchanged.
 func (d *demo) exampleCommands(program string) [][]string {
 	first := d.cluster.Replicas[0]
-	addr := first.Admin
+	addr := d.admin
 	if addr == cmp.Or(os.Getenv("QUORATE_ADDR"), defaultAddr) {
 		addr = ""
 	}
@@ -68,7 +68,7 @@ func (d *demo) exampleCommands(program string) [][]string {
 	all = append(all, []string{"Show cluster health and list the workers:", quorate("status"), quorate("workers")})
 	if d.workers > 0 {
 		all = append(all,
-			[]string{"Explain how a request is routed:", quorate("why", "http://localhost/shop/")},
+			[]string{"List recent requests, and explain how one is routed:", quorate("requests", "--limit", "5"), quorate("why", "http://localhost/shop/")},
 			[]string{"Drain a worker, then return it to service:", quorate("drain", "w1", "--idle", "5s"), quorate("release", "w1")})
 	}
 	if d.workers > 0 && d.rate > 0 {

@@ -54,7 +54,7 @@ It omits key, token and secret files, and masks the secrets in rules.`,
 	}
 	c.Flags().StringVar(&bundle, "bundle", "", "also write a support bundle (tar.gz) to `FILE`")
 	g.addConfigFlags(c)
-	g.addClientFlags(c)
+	g.addReplicaFlags(c)
 	return c
 }
 

@@ -99,7 +99,7 @@ func (g *globals) addClientFlags(c *cobra.Command) {
 		return err
 	}
 	f := c.Flags()
-	f.StringVar(&g.addr, "addr", cmp.Or(os.Getenv("QUORATE_ADDR"), defaultAddr), "admin address of a replica, `HOST:PORT` or URL (QUORATE_ADDR)")
+	f.StringVar(&g.addr, "addr", cmp.Or(os.Getenv("QUORATE_ADDR"), defaultAddr), "admin address of a replica, `HOST:PORT` or URL; with a comma-separated list, the first that responds (QUORATE_ADDR)")
 	f.StringVar(&g.tokenFile, "token-file", os.Getenv("QUORATE_TOKEN_FILE"), "`FILE` that contains the admin token (QUORATE_TOKEN_FILE)")
 	f.StringVar(&g.caFile, "ca-file", "", "CA certificate bundle (PEM `FILE`)")
 	f.StringVar(&g.certFile, "cert-file", "", "client certificate for mutual TLS (PEM or PKCS#12 `FILE`)")

@@ -73,7 +73,7 @@ readiness is enough.`,
 	c.Flags().BoolVar(&joined, "joined", false, "also check that a rolling restart can continue")
 	c.Flags().StringVar(&readyName, "ready-dns", "", "DNS `NAME` that resolves to the replicas that receive traffic")
 	c.Flags().BoolVar(&g.noVerify, "no-verify", false, "use TLS without verifying the replica's certificate, and send no token")
-	g.addClientFlags(c)
+	g.addReplicaFlags(c)
 	return c
 }
 

@@ -41,6 +41,6 @@ creates a second, independent cluster (split brain). Run it only once.`,
 			return nil
 		},
 	}
-	g.addClientFlags(c)
+	g.addReplicaFlags(c)
 	return c
 }

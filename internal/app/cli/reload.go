@@ -48,6 +48,6 @@ change shared settings, use "quorate config apply".`,
 		},
 	}
 	c.Flags().BoolVar(&logs, "logs", false, "only reopen the log files, after they have been rotated")
-	g.addClientFlags(c)
+	g.addReplicaFlags(c)
 	return c
 }

@@ -209,7 +209,7 @@ func printReplicas(w io.Writer, s *admin.Status) {
 		if differs[r.Name] {
 			state = "differs"
 		}
-		t.Add(name, r.Role, textfmt.YesNo(r.Voter), textfmt.YesNo(r.Reachable), behind, state, textfmt.Dash(r.Version), textfmt.Dash(strings.Join(r.Addresses.Traffic, " ")))
+		t.Add(name, r.Role, textfmt.YesNo(r.Voter), textfmt.YesNo(r.Reachable), behind, state, textfmt.Dash(r.Version), textfmt.Dash(strings.Join(r.TrafficAddresses(), " ")))
 	}
 	t.Print(w)
 	fmt.Fprintln(w, "* replica queried")

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/spf13/cobra"
@@ -113,8 +115,8 @@ func (f *requestFlags) buildRequest(c *cobra.Command, args []string) (admin.WhyR
 	if c.Flags().Changed("host") || c.Flags().Changed("path") {
 		return q, usageError{fmt.Errorf("specify either a URL or --host and --path, not both")}
 	}
-	if err := rejectRequestID(args[0]); err != nil {
-		return q, err
+	if requestlog.LooksLikeID(args[0]) {
+		return q, usageError{textfmt.WithHint(fmt.Errorf("%s is the ID of a request, not a URL", args[0]), "A running cluster can explain it: quorate why "+args[0])}
 	}
 	scheme, host, path, ok := admin.SplitURL(args[0])
 	if !ok {
@@ -154,19 +156,31 @@ func withEarliestHint(err error) error {
 
 func whyCommand(g *globals) *cobra.Command {
 	var f requestFlags
+	var id string
 	c := &cobra.Command{
-		Use:     "why [URL]",
-		Short:   "Explain step by step how a request is routed",
+		Use:     "why [URL|REQUEST-ID]",
+		Short:   "Explain how a request is routed, or what happened to a real one",
 		GroupID: groupInspect,
-		Long: `Simulates the request on a replica, without contacting a worker or changing a
-counter. If a setting rejects the request or drops one of its headers, the
-output names that setting.`,
-		Example: `  quorate why http://localhost/shop/a
-  quorate why /shop/a --cookie JSESSIONID=8F.app-4
-  quorate why /ejb -H 'Upgrade: jboss-remoting'
-  quorate why --host localhost --path /shop/a --at -10m`,
+		Long: `With a URL, simulates the request on a replica, without contacting a worker or
+changing a counter. If a setting rejects the request or drops one of its
+headers, the output names that setting.
+
+With a request ID, finds that request on any replica, and shows its attempts,
+its routing and the events around it. This requires the drain role.`,
+		Example: `  quorate why /shop/a --cookie JSESSIONID=8F.app-4
+  quorate why http://localhost/ejb -H 'Upgrade: jboss-remoting'
+  quorate why --host localhost --path /shop/a --at -10m
+  quorate why 01KAWT5Z3B8Q0M6N2V9XH4R7CD`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			switch {
+			case id != "" && len(args) > 0:
+				return usageError{errors.New("specify either an argument or --id, not both")}
+			case id != "":
+				return g.explainRequest(cmd, id)
+			case len(args) == 1 && requestlog.LooksLikeID(strings.TrimSpace(args[0])):
+				return g.explainRequest(cmd, strings.TrimSpace(args[0]))
+			}
 			q, err := f.buildRequest(cmd, args)
 			if err != nil {
 				return err
@@ -191,6 +205,9 @@ output names that setting.`,
 			if why.Status != nil && *why.Status == http.StatusNotFound && !isForFile {
 				fmt.Fprintln(g.stderr, "To list the deployed applications: quorate contexts")
 			}
+			if len(args) == 1 && requestlog.IsID(args[0]) && strings.ContainsAny(args[0], "0123456789") && !strings.Contains(args[0], ".") {
+				fmt.Fprintf(g.stderr, "%s was read as a host name. For a request ID, use --id\n", args[0])
+			}
 			if release, ok := releaseFor(&why); ok && q.At == "" {
 				fmt.Fprintln(g.stdout, "To end a drain or hold:", release)
 			}
@@ -205,6 +222,7 @@ output names that setting.`,
 		},
 	}
 	f.addFlags(c)
+	c.Flags().StringVar(&id, "id", "", "request `ID` from a front-end proxy, if it could be mistaken for a host name")
 	g.addClientFlags(c)
 	return c
 }

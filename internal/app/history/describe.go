@@ -18,7 +18,7 @@ var verbs = map[string]string{
 	"FORM": "cluster formed", "SETTINGS": "shared settings changed", "SCHEMA": "log schema upgraded",
 	"BAR": "removed from the cluster", "CLOCK": "clock adjusted", Gap: "history missing", "ASSIGN": "floating IP moved", "ACME": "ACME",
 	"START": "started", "LEADER": "became leader", "TRANSFER": "received leadership", "LOST": "became unreachable", "BACK": "became reachable",
-	"FAILING": "failed the health check of", "OUTLIER": "became an outlier for", "EJECTED": "ejected from", "CLEARED": "no longer unhealthy for",
+	"FAILING": "failed its health check", "OUTLIER": "became an outlier", "EJECTED": "was ejected", "CLEARED": "is no longer unhealthy",
 }
 
 // describeEvent returns a phrase and a detail for an event, such as "registered" and

@@ -46,6 +46,8 @@ func (s *Server) openAdmin() error {
 		ReplicatedTokens: func() []*fsm.Token { return s.replica.State().State.Tokens() },
 		TokenUses:        s.tokenUses,
 		Why:              s.handleWhy,
+		Requests:         s.searchRequests,
+		Request:          s.findRequest,
 		Events:           s.handleEvents,
 		Form:             s.replica.Init,
 		Doctor:           s.runDoctor,

@@ -25,11 +25,14 @@ type historicalRouting struct {
 }
 
 // routingAt builds the routing table at a point in time. Reachability is not in the Raft log, so it
-// comes from this replica's observations.
-func (s *Server) routingAt(moment string) (*historicalRouting, error) {
+// comes from this replica's observations, at the given instant unless that is zero.
+func (s *Server) routingAt(moment string, instant time.Time) (*historicalRouting, error) {
 	t, err := s.stateAt("at", moment)
 	if err != nil {
 		return nil, err
+	}
+	if !instant.IsZero() {
+		t = &eventlog.HistoricalState{Moment: t.Moment, State: t.State, Instant: instant, Warnings: t.Warnings}
 	}
 	p := &historicalRouting{HistoricalState: t, table: proxy.TableOf(t.State), reached: history.NotKnown}
 	if lost, known := s.eventLog.UnreachableAt(p.Instant); known {
@@ -67,7 +70,7 @@ func (s *Server) handleWhy(q admin.WhyRequest) (admin.Why, error) {
 	if q.At == "" {
 		return history.Explain(s.proxy.Table(), s.replica.State().Index, time.Now(), q, settings, s.workers.candidateUpdater()), nil
 	}
-	p, err := s.routingAt(q.At)
+	p, err := s.routingAt(q.At, time.Time{})
 	if err != nil {
 		return admin.Why{}, err
 	}
@@ -96,7 +99,7 @@ func (s *Server) listenerPort(q *admin.WhyRequest) int {
 
 // workersAt implements GET /api/v1/workers for an earlier point in time.
 func (s *Server) workersAt(moment string) (admin.Workers, error) {
-	p, err := s.routingAt(moment)
+	p, err := s.routingAt(moment, time.Time{})
 	if err != nil {
 		return admin.Workers{}, err
 	}

@@ -125,7 +125,7 @@ func (c clusterHealth) problems(workers []workerStatus) (list []admin.Problem) {
 			return cmp.Or(cmp.Compare(a.path, b.path), cmp.Compare(a.vhost, b.vhost))
 		}) {
 			h := contexts[key]
-			p := admin.Problem{Code: problem.WorkerOutlier, Since: h.Since, Context: string(key.path), Alias: h.alias,
+			p := admin.Problem{Code: problem.WorkerOutlier, Since: h.Since, Context: string(key.path), Alias: h.alias, Worker: string(w.node.Route),
 				Detail: fmt.Sprintf("%s on worker %s %s", key.path, w.node.Route, &h.ContextHealth)}
 			if h.State == route.HealthFailing {
 				p.Code = problem.HealthCheckFailing
@@ -133,6 +133,7 @@ func (c clusterHealth) problems(workers []workerStatus) (list []admin.Problem) {
 			if a := (application{key.path, w.node.Config.Balancer, h.alias}); h.allFailing && !allFailing[a] {
 				allFailing[a] = true
 				all := p
+				all.Worker = ""
 				all.Code, all.Summary = problem.AllChecksFailing, fmt.Sprintf("%s fails its health check on all workers", key.path)
 				all.Detail = all.Summary + " that accept new sessions in the balancer " + a.balancer + ", so the check is ignored and traffic continues"
 				list = slices.Insert(list, 0, all)

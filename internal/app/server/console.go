@@ -44,6 +44,9 @@ func (s *Server) consolePages(o operator) map[string]http.Handler {
 		Moment:          s.resolveMoment,
 		Why:             s.handleWhy,
 		Settings:        s.handleSettings,
+		Requests:        s.searchRequests,
+		Request:         s.findRequest,
+		Counters:        s.collectCounters,
 		Drained: func(ctx context.Context, route, path string) admin.Drain {
 			return o.drainStatus(ctx, fsm.JVMRoute(route), fsm.Path(path))
 		},

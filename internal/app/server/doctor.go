@@ -49,6 +49,7 @@ func (s *Server) runDoctor(ctx context.Context) []admin.Finding {
 		func(x *doctorReport) {
 			x.checkWorkerLimit(len(s.workers.list().Workers), s.replica.State().State.Settings().MaxWorkers)
 		},
+		func(x *doctorReport) { x.checkTracing(ctx, s.latestCfg.Load()) },
 		func(x *doctorReport) { x.checkAdvertising(ctx, s.cfg, s.addresses.MCMP) },
 	)
 	return x.findings

@@ -10,8 +10,8 @@ import (
 // maxAuthFailures is how many authentication failures each replica reports.
 const maxAuthFailures = 10
 
-// localFailures lists this replica's unusable roots, password files, authentication services and TLS
-// files, and its recent panics, for its report.
+// localFailures lists this replica's unusable roots, password files, authentication services, TLS
+// files and trace collector, and its recent panics, for its report.
 func (s *Server) localFailures() (list []raftnode.LocalFailure) {
 	add := func(code, detail string, since time.Time) {
 		list = append(list, raftnode.LocalFailure{Code: code, Detail: detail, Age: time.Since(since).Milliseconds()})
@@ -25,6 +25,9 @@ func (s *Server) localFailures() (list []raftnode.LocalFailure) {
 	}
 	for _, w := range s.certificates.reloadFailures() {
 		add(problem.TLSFileUnusable, "cannot reload a TLS file: "+w.failure.Error(), w.failingSince)
+	}
+	if f := s.tracer.Failure(); f != nil && time.Since(f.Since) >= persistentTraceFailure {
+		add(problem.TraceExportFailing, "cannot export traces: "+f.Err.Error(), f.Since)
 	}
 	return append(list, recentPanics()...)
 }

@@ -33,6 +33,7 @@ func (s *Server) registerMetrics() {
 	s.registry.MustRegister(s.mcmp.Collectors()...)
 	s.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "quorate_log_dropped_total",
 		Help: "Process log lines that were dropped."}, func() float64 { return float64(s.options.Logs.Dropped()) }))
+	s.registerTraceMetrics()
 	if s.access != nil {
 		s.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "quorate_access_log_dropped_total",
 			Help: "Access log lines that were dropped."}, func() float64 { return float64(s.access.Dropped()) }))

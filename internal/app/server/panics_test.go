@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/quorate/quorate/internal/base/panics"
 	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/base/tracing"
 	"github.com/quorate/quorate/internal/testutil/panictest"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/raftnode"
@@ -21,7 +21,7 @@ func TestPanicIsCountedAndReportedForAnHour(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &Server{proxy: p, certificates: new(certificates)}
+	s := &Server{tracer: new(tracing.Tracer), proxy: p, certificates: new(certificates)}
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(panicCounters{})
 	counted := func() (sum float64) {

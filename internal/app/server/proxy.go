@@ -46,6 +46,7 @@ func (s *Server) openTraffic() error {
 		Compression:       proxyCompression(t.Compression),
 		Alive:             s.supervisor.Alive(),
 		AccessLog:         s.access,
+		Tracer:            s.tracer,
 		PerWorkerMetrics:  s.cfg.Metrics.PerWorker,
 		Log:               s.log,
 	}

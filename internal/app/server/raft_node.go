@@ -41,6 +41,7 @@ func (s *Server) openReplica() error {
 			return s.proxy.Unready(ctx, q.Route, q.Context, q.IfReleased)
 		},
 		Traffic:      func() any { return s.proxy.Hour() },
+		Query:        s.handlePeerQuery,
 		TicketKeys:   s.certificates.tickets,
 		Floating:     s.receiveFloatingStatus,
 		OnApply:      s.onApply,

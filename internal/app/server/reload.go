@@ -20,7 +20,7 @@ const certCheckInterval = time.Second
 // reloader applies changes to the configuration and related files at run time:
 //
 //	SIGHUP         certificates, tokens, cluster secret, advertise key, log level, timeouts,
-//	               limits, trusted proxies, the upstream section
+//	               limits, trusted proxies, the sections upstream and tracing
 //	SIGUSR1        reopens the log files
 //	automatically  certificates whose files have changed
 //
@@ -136,6 +136,10 @@ func (r *reloader) applyConfig() (changed, restart []string, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	traces, err := tracingSettings(next, r.s.options.Version)
+	if err != nil {
+		return nil, nil, err
+	}
 	if t.secrets != nil {
 		if err := r.s.replica.CheckSecrets(t.secrets); err != nil {
 			return nil, nil, fmt.Errorf("cluster.secret_file: %w", err)
@@ -175,11 +179,12 @@ func (r *reloader) applyConfig() (changed, restart []string, err error) {
 		return nil, nil, err
 	}
 	r.s.proxy.Tune(proxyTuning(next.Traffic, r.s.log))
+	r.s.tracer.Configure(traces)
 	configureFiles(r.s.proxy.Settings().Files, next, conf)
 	if err := r.s.useUpstream(next, upstream); err != nil {
 		return nil, nil, err
 	}
-	for _, key := range slices.Concat(upstreamFileKeys, acmeFileKeys) {
+	for _, key := range slices.Concat(upstreamFileKeys, acmeFileKeys, tracingFileKeys) {
 		if held[key] != r.digests[key] {
 			r.digests[key] = held[key]
 			changed = appendUnique(changed, key)
@@ -208,7 +213,7 @@ func appendUnique(keys []string, key string) []string {
 // restart.
 func mergeReloadable(running, conf *config.Config) *config.Config {
 	next := *running
-	next.Log.Level, next.Upstream, next.ACME = conf.Log.Level, conf.Upstream, conf.ACME
+	next.Log.Level, next.Upstream, next.ACME, next.Tracing = conf.Log.Level, conf.Upstream, conf.ACME, conf.Tracing
 	t, u := &next.Traffic, conf.Traffic
 	t.TrustedProxies, t.Timeouts, t.BodyMinRate, t.Limits = u.TrustedProxies, u.Timeouts, u.BodyMinRate, u.Limits
 	t.MaxSlowUploads, t.TrustClientCertHeaders = u.MaxSlowUploads, u.TrustClientCertHeaders

@@ -40,6 +40,7 @@ var (
 	credentialKeys = []string{"cluster.secret_file", "cluster.tls.cert_file", "cluster.tls.key_file", "cluster.tls.chain_file", "cluster.tls.ca_file",
 		"mcmp.tokens_file", "mcmp.advertise.security_key_file", "admin.tokens_file"}
 	upstreamFileKeys = []string{"upstream.ajp.secret_file", "upstream.tls.ca_file", "upstream.tls.cert_file", "upstream.tls.key_file", "upstream.tls.chain_file"}
+	tracingFileKeys  = []string{"tracing.headers_file", "tracing.ca_file"}
 	acmeFileKeys     = []string{"acme.ca_file", "acme.eab_key_file", "acme.key_file"}
 )
 
@@ -60,6 +61,8 @@ func fileDigests(c *config.Config) map[string]string {
 		"upstream.tls.cert_file":           c.Upstream.TLS.CertFile,
 		"upstream.tls.key_file":            c.Upstream.TLS.KeyFile,
 		"upstream.tls.chain_file":          c.Upstream.TLS.ChainFile,
+		"tracing.headers_file":             c.Tracing.HeadersFile,
+		"tracing.ca_file":                  c.Tracing.CAFile,
 		"acme.ca_file":                     c.ACME.CAFile,
 		"acme.eab_key_file":                c.ACME.EABKeyFile,
 		"acme.key_file":                    c.ACME.KeyFile,

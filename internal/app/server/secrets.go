@@ -36,6 +36,8 @@ func CheckFiles(c *config.Config) error {
 	check(err)
 	_, err = adminTokens(c)
 	check(err)
+	_, err = tracingHeaders(c)
+	check(err)
 	return c.Refused(wrong)
 }
 

@@ -29,6 +29,7 @@ import (
 	"github.com/quorate/quorate/internal/app/rollout"
 	"github.com/quorate/quorate/internal/app/wiring"
 	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/base/tracing"
 	"github.com/quorate/quorate/mcmp"
 	"github.com/quorate/quorate/mcmp/advertise"
 	"github.com/quorate/quorate/proxy"
@@ -76,7 +77,8 @@ type Server struct {
 	proxy   *proxy.Proxy
 	mcmp    *mcmp.Server
 	admin   *admin.Server
-	access  *accesslog.Log    // nil if the access log is disabled
+	access  *accesslog.Log // nil if the access log is disabled
+	tracer  *tracing.Tracer
 	adverts *advertise.Sender // nil if advertising is disabled
 
 	metricsListener *admin.Server // nil unless metrics.address is set
@@ -112,6 +114,7 @@ func New(o Options) *Server {
 	s := &Server{options: o, cfg: o.Config, log: o.Logs.Logger, applyLog: o.Logs.Sheet(), start: time.Now(), registry: prometheus.NewRegistry(),
 		eventLog:     eventlog.New(o.Config.Replica.DataDir, o.Config.Replica.Name, o.Logs.Logger),
 		certificates: newCertificates(o.Logs.Logger), diverged: make(chan raftnode.Divergence, 1)}
+	s.tracer = tracing.New(s.log)
 	s.rollouts = s.newRolloutController()
 	s.latestCfg.Store(o.Config)
 	s.configFile.current.Store(o.Config)
@@ -143,6 +146,7 @@ func (s *Server) Run(ctx context.Context) error {
 	defer stop(nil)
 	running := newTaskGroup()
 	accessLog := newTaskGroup() // a separate group that stops last, because the other tasks write to the access log
+	accessLog.run("tracing", s.tracer.Run)
 	if s.access != nil {
 		accessLog.run("access log", s.access.Run)
 	}
@@ -226,7 +230,7 @@ func (s *Server) openOrAbort(ctx context.Context) error {
 // open binds all addresses and opens all files, but does not serve yet. The proxy has a routing
 // table before its listeners accept connections.
 func (s *Server) open() error {
-	for _, open := range []func() error{s.openReplica, s.openACME, s.openAccessLog, s.openTraffic, s.openMCMP, s.openFloatingIPs, s.openAdvertise, s.openAdmin, s.openMetricsListener} {
+	for _, open := range []func() error{s.openReplica, s.openACME, s.openAccessLog, s.openTracing, s.openTraffic, s.openMCMP, s.openFloatingIPs, s.openAdvertise, s.openAdmin, s.openMetricsListener} {
 		if err := open(); err != nil {
 			return err
 		}

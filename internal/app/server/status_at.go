@@ -16,7 +16,7 @@ import (
 // statusAt implements GET /api/v1/status for an earlier point in time. The registrations come from
 // the Raft log; leadership and reachability come from this replica's observations.
 func (s *Server) statusAt(moment string) (admin.Status, error) {
-	p, err := s.routingAt(moment)
+	p, err := s.routingAt(moment, time.Time{})
 	if err != nil {
 		return admin.Status{}, err
 	}

@@ -36,6 +36,7 @@ const (
 	PoolSaturated      = "pool_saturated"
 	RootUnusable       = "root_unusable"
 	AuthFailing        = "auth_failing"
+	TraceExportFailing = "trace_export_failing"
 	AllChecksFailing   = "all_health_checks_failing"
 	HealthCheckFailing = "health_check_failing"
 	WorkerOutlier      = "worker_outlier"
@@ -197,6 +198,9 @@ var kinds = []Kind{
 	{AuthFailing, Warning, false,
 		"A replica cannot use the password file, CA file or header file of a rule, or the rule's authentication service failed in the last minute, so clients get 503. If only some lines of a password file are invalid, only those users cannot log in.",
 		"Correct the file on that replica and check its `traffic.allowed_directories`, or restore the service. No reload is needed for a changed file.", "", "authentication.md"},
+	{TraceExportFailing, Warning, false,
+		"A replica has not been able to send its spans to `tracing.endpoint` for ten seconds or more. Spans are dropped; requests are not affected.",
+		"Check the collector, and run `quorate doctor` on that replica to test the endpoint and its credentials.", "", "tracing.md"},
 	{TLSFileUnusable, Warning, false,
 		"A listener's certificate, key, CA or CRL file has changed and cannot be loaded. The replica keeps using the previous contents, but cannot start with these files.",
 		"Correct the file or its permissions. The replica reloads it within two seconds.", "", "tls.md#certificate-renewal"},

@@ -24,6 +24,7 @@ const (
 	Tuning           = "tuning"
 	CheckHeaders     = "check-headers"
 	Rollouts         = "rollouts"
+	Tracing          = "tracing"
 )
 
 // Feature is an optional part of the workload. A run with real processes derives its workers,
@@ -77,6 +78,9 @@ var All = []Feature{
 	{Name: Rollouts, Text: "an application has a plan for rollouts", configure: func(s *Settings) {
 		s.application(Shop, "rollout: {steps: [%s, 100], interval: 500ms, min_requests: 5, max_error_increase: 0.2, on_failure: %s, preview_clients: [10.0.0.0/8], preview_cookie: preview=1}",
 			s.oneOf("25", "50"), s.oneOf("drain", "hold"))
+	}},
+	{Name: Tracing, Text: "the replicas export spans, unless a rule disables that", configure: func(s *Settings) {
+		s.rule("path_prefix: /shop, trace: %s", s.oneOf("true", "true", "false"))
 	}},
 }
 

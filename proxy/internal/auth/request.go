@@ -47,6 +47,9 @@ type Client interface {
 	// CanFollowSignIn reports whether the request may be a browser's navigation. Other clients need
 	// a 401, because they cannot use a login page.
 	CanFollowSignIn() bool
+	// LogAttempt is called before a request to a service, whose headers it can change. The result is called
+	// with the status of the response, or with 0 and an error.
+	LogAttempt(url string, header http.Header) (end func(status int, err error))
 }
 
 // Authenticate performs the authentications that r has not passed yet. If one fails, it returns the
@@ -107,10 +110,13 @@ func (a *Authenticator) askService(ctx context.Context, r *Request, rule *route.
 	var granted *Response
 	for _, uri := range uris {
 		header := r.subrequestHeaders(uri)
+		end := r.Client.LogAttempt(rule.URL, header)
 		response, err := a.Forward(ctx, &rule.Auth, header)
 		if err != nil {
+			end(0, err)
 			return unavailable(rule, err)
 		}
+		end(response.Status, nil)
 		if response.Status >= 300 {
 			return r.relayDenial(rule, response)
 		}

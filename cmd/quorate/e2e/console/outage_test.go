@@ -3,6 +3,9 @@
 package console
 
 import (
+	"fmt"
+	"net"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -40,11 +43,46 @@ func TestCheckConsoleShowsOutage(t *testing.T) {
 	lost.Kill()
 	b.waitText("Some clients are not being served", "/news is down. /api is failing. /shop is degraded.")
 	b.waitRow("/news", "Down", "app-4 is unreachable")
-	b.waitRow("/api", "Failing", "of requests fail on app-3")
+	b.waitRow("/api", "Failing", "of the application's requests fail, most recently on app-3")
 	if !mustEvalJS[bool](b, "() => document.getElementById('grid').getBoundingClientRect().bottom < innerHeight") {
 		t.Error("the health grid is not on the first screen")
 	}
 	b.audit("outage")
+
+	// A failed request and its explanation are two clicks away.
+	clickFirst := func(selector string) {
+		mustEvalJS[bool](b, "s => { document.querySelector(s).click(); return true }", selector)
+	}
+	clickFirst(`#grid [data-key="/api"] a.errors`)
+	b.waitRow("GET /api/", "500", "app-3")
+	b.audit("outage-requests")
+	clickFirst("#requests tbody th a")
+	b.waitText("500 from app-3", "the worker's own response", "Routing", "app-4 became unreachable")
+	b.audit("outage-request")
+	id := mustEvalJS[string](b, "() => location.pathname.split('/').pop()")
+	b.open(admin, "/why?url="+id)
+	b.waitText("500 from app-3")
+	b.open(admin, "/application?path=/api")
+	b.waitText("Errors per second", "Peak:")
+	b.audit("outage-application")
+
+	// Hostile text is shown as text, and truncated.
+	conn, err := net.Dial("tcp", traffic[0])
+	c.Must(err)
+	defer conn.Close()
+	fmt.Fprintf(conn, "GET /x<img/src=x/onerror=alert(1)>;jsessionid=PLANTED/%s?PLANTED HTTP/1.1\r\nHost: <b>%[1]s\r\n\r\n", strings.Repeat("y", 8000))
+	_, err = conn.Read(make([]byte, 1))
+	c.Must(err)
+	b.open(admin, "/requests?status=4xx")
+	b.waitText("GET /x<img/src=x/onerror=alert(1)>/yyy", "y…")
+	b.audit("hostile-requests")
+	clickFirst("#requests tbody th a")
+	b.waitText("from quorate", "/x<img")
+	b.audit("hostile-request")
+	if mustEvalJS[bool](b, "() => !!document.querySelector('main img') || /PLANTED|y{256}/.test(document.documentElement.outerHTML)") {
+		t.Error("the page has markup, a secret or all of the text")
+	}
+	b.open(admin, "/")
 
 	c.KillReplica(c.FollowerIndex())
 	b.waitText("the shaded intervals lack the traffic of", "the last minute's figures lack the traffic of")

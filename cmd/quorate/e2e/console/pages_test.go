@@ -3,6 +3,7 @@
 package console
 
 import (
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,6 +24,12 @@ func consolePages(before uint64) [][2]string {
 		{"groups", "/workers?by=context"},
 		{"worker", "/workers/app-1"},
 		{"applications", "/applications"},
+		{"application", "/application?path=/shop"},
+		{"requests", "/requests"},
+		{"in-flight", "/requests?in_flight=true"},
+		{"top", "/requests?top=time"},
+		{"unknown-request", "/requests/01KAWT5Z3B8Q0M6N2V9XH4R7CD"},
+		{"rules", "/rules"},
 		{"rollouts", "/rollouts"},
 		{"certificates", "/certificates"},
 		{"floating-ips", "/floating-ips"},
@@ -49,7 +56,7 @@ func TestCheckConsolePages(t *testing.T) {
 
 	pages := consolePages(populateCluster(c))
 	for pattern := range console.New(console.Config{}).Pages() {
-		path := strings.NewReplacer("GET ", "", "{$}", "", "{route}", "").Replace(pattern)
+		path := strings.NewReplacer("GET ", "", "{$}", "", "{route}", "", "{id}", "").Replace(pattern)
 		if !strings.HasPrefix(path, "/console.") && !slices.ContainsFunc(pages, func(p [2]string) bool { return strings.HasPrefix(p[1], path) }) {
 			t.Errorf("nobody looks at %s", pattern)
 		}
@@ -90,6 +97,9 @@ func populateCluster(c *e2ekit.Cluster) (before uint64) {
 		}
 		return []string{"/shop/", "/shop/", "/api/"}[(user+n)%3]
 	}}), 300)
+	rules := filepath.Join(c.Dir, "rules.yaml")
+	c.WriteFile(rules, "shared: {rules: [{path_prefix: /shop/admin, allow_clients: [10.0.0.0/8]}, {path_prefix: /shop, compress: true, response_headers: {set: {X-Frame-Options: DENY}}}]}")
+	c.Must(expectOutput(c, 0, "compress", "config", "apply", rules))
 	before = c.Status(0).Replica.AppliedIndex
 	lost.Kill()
 	c.Must(expectOutput(c, 0, "app-2 is draining", "drain", "app-2", "--no-wait", "--reason", "version 2"))

@@ -1,0 +1,39 @@
+package console
+
+import (
+	"slices"
+
+	"github.com/quorate/quorate/internal/base/counters"
+)
+
+const maxRuleRows = 100
+
+// rulesPage lists the listeners of all replicas, and the rules with the sum of their match counts.
+type rulesPage struct {
+	Replicas []counters.Replica
+	Rules    []ruleRow
+	Pager    pager
+}
+
+type ruleRow struct {
+	counters.Rule
+	Number int
+}
+
+func (c *Console) loadRules(q *request) (any, error) {
+	p := &rulesPage{Replicas: q.counters(counters.Query{})}
+	var rows []ruleRow
+	if own := slices.IndexFunc(p.Replicas, func(r counters.Replica) bool { return r.Name == c.Replica }); own >= 0 {
+		for i, rule := range p.Replicas[own].Rules {
+			rule.Requests = 0
+			for _, r := range p.Replicas {
+				if i < len(r.Rules) && r.Rules[i].Matches == rule.Matches { // a replica that lags can have other rules
+					rule.Requests += r.Rules[i].Requests
+				}
+			}
+			rows = append(rows, ruleRow{rule, i})
+		}
+	}
+	p.Rules, p.Pager = paginate(q, rows, maxRuleRows)
+	return p, nil
+}

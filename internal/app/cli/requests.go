@@ -1,0 +1,213 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/requestlog"
+	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/spf13/cobra"
+)
+
+func requestsCommand(g *globals) *cobra.Command {
+	var follow, inFlight bool
+	text := map[string]*string{}
+	c := &cobra.Command{
+		Use:     "requests",
+		Short:   "List recent or running requests on all replicas",
+		GroupID: groupInspect,
+		Long: `Searches the memory of all replicas, which needs neither the access log nor a
+quorum. Failed and slow requests are kept longer than successful ones. The
+newest request is printed last. Requires the drain role.`,
+		Example: `  quorate requests --status 5xx --since 10m
+  quorate requests --context /shop --slower 2s --follow
+  quorate requests --in-flight --worker app-1
+  quorate requests --top errors`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			v := url.Values{}
+			for name, value := range text {
+				if *value != "" {
+					v.Set(name, *value)
+				}
+			}
+			if len(args) == 1 && !cmd.Flags().Changed("top") {
+				return usageError{textfmt.WithHint(fmt.Errorf("requests: unexpected argument %q", args[0]), "To explain one request: quorate why REQUEST-ID")}
+			} else if len(args) == 1 {
+				v.Set("top", args[0])
+			}
+			if inFlight {
+				v.Set("in_flight", "true")
+			}
+			if follow {
+				v.Set("after", "start")
+			}
+			if err := g.checkRequestQuery(v); err != nil {
+				return err
+			}
+			if follow {
+				return g.followRequests(cmd.Context(), v)
+			}
+			var res requestlog.Result
+			raw, err := g.client.getJSON(cmd.Context(), "/api/v1/requests?"+v.Encode(), &res)
+			if err != nil {
+				return err
+			}
+			g.printRequestResult(&res, raw, v)
+			return nil
+		},
+	}
+	f := c.Flags()
+	for _, flag := range [][2]string{
+		{"status", "filter by status `CODES` or classes, such as 504 or 4xx,5xx"},
+		{"context", "filter by the application's context `PATH`"},
+		{"worker", "filter by `WORKER`, including failed attempts"},
+		{"replica", "filter by the `REPLICA` that received the request"},
+		{"client", "filter by client `ADDRESS` or network"},
+		{"path", "filter by path `PREFIX`"},
+		{"id", "filter by request `ID`"},
+		{"slower", "show only requests that took at least this `DURATION`"},
+		{"since", "start `TIME`, such as 10m, 14:05 or an RFC 3339 time"},
+		{"until", "end `TIME`"},
+		{"top", "rank paths by `ORDER`: time, count or errors"},
+		{"limit", "show at most this `NUMBER` of rows, up to 1000 (default 50)"},
+	} {
+		text[flag[0]] = f.String(flag[0], "", flag[1])
+	}
+	f.Lookup("top").NoOptDefVal = "time"
+	f.BoolVar(&inFlight, "in-flight", false, "list running requests, oldest first, and what they are waiting for")
+	f.BoolVarP(&follow, "follow", "f", false, "keep printing new requests until interrupted")
+	g.addClientFlags(c)
+	return c
+}
+
+// checkRequestQuery converts the times in v to those of the API, and validates all parameters.
+func (g *globals) checkRequestQuery(v url.Values) error {
+	for _, name := range []string{"since", "until"} {
+		if _, err := time.ParseDuration(v.Get(name)); err == nil || !v.Has(name) {
+			continue // each replica applies a duration to its own clock
+		}
+		m, err := g.momentFlag(name, v.Get(name))
+		if err != nil {
+			return err
+		} else if m.Time.IsZero() {
+			return usageError{fmt.Errorf("--%s %q: must be a time, such as 10m or 14:05", name, v.Get(name))}
+		}
+		v.Set(name, m.Time.Format(time.RFC3339Nano))
+	}
+	_, err := requestlog.ParseQuery(v, "", time.Now())
+	if wrong, ok := errors.AsType[*requestlog.ParameterError](err); ok && wrong.Name == "in_flight" {
+		return usageError{errors.New("--in-flight cannot be combined with --status, --top or --follow")}
+	} else if ok {
+		return usageError{fmt.Errorf("--%w", err)}
+	}
+	return nil
+}
+
+func (g *globals) printRequestResult(res *requestlog.Result, raw []byte, v url.Values) {
+	t := g.newRequestTable(v.Has("in_flight"))
+	switch {
+	case g.output == "json":
+		g.stdout.Write(raw)
+	case len(res.Paths) > 0:
+		printPathTotals(g.stdout, res.Paths)
+	case len(res.Requests) == 0:
+		fmt.Fprintln(g.stdout, "No requests match.")
+	default:
+		g.printRequests(t, res.Requests)
+		if res.Matched > len(res.Requests) {
+			fmt.Fprintf(g.stderr, "Showing %d of %d matching requests. To see more, use --limit or a filter.\n", len(res.Requests), res.Matched)
+		}
+		if g.stderrTerminal() {
+			fmt.Fprintln(g.stderr, "To explain a request: quorate why ID")
+		}
+	}
+	g.printNotes(res.Notes(g.timeZone()))
+}
+
+func (g *globals) printNotes(notes []string) {
+	for _, note := range notes {
+		fmt.Fprintln(g.stderr, textfmt.Fold(g.stderr, textfmt.Plain(note), "  "))
+	}
+}
+
+func (g *globals) newRequestTable(inFlight bool) *textfmt.Table {
+	head := []string{"TIME", "ID", "REPLICA", "CLIENT", "STATUS", "DURATION", "WORKER", "REQUEST"}
+	if inFlight {
+		head = []string{"AGE", "ID", "REPLICA", "CLIENT", "WORKER", "WAITING FOR", "REQUEST"}
+	}
+	return &textfmt.Table{Head: head, Right: map[string]bool{"DURATION": true, "AGE": true}, Width: textfmt.Columns(g.stdout)}
+}
+
+// printRequests prints requests with the oldest first.
+func (g *globals) printRequests(t *textfmt.Table, list []requestlog.Request) {
+	if len(list) > 0 && list[0].Waiting == "" {
+		slices.Reverse(list)
+	}
+	today := time.Now().In(g.timeZone()).Format(time.DateOnly + " ")
+	for _, r := range list {
+		line := strings.Join(textfmt.NonEmpty(textfmt.Dash(r.Method), r.Host+r.Path), " ")
+		if cause := r.Cause(); cause != "" {
+			line += " (" + cause + ")"
+		}
+		switch at := r.Time.In(g.timeZone()).Format(time.DateTime + ".000"); {
+		case g.output == "json":
+			g.printJSON(r)
+		case r.Waiting != "":
+			t.Add(r.Duration.String(), r.ID, r.Replica, r.Client, textfmt.Dash(r.Worker), r.Waiting, line)
+		default:
+			t.Add(strings.TrimPrefix(at, today), r.ID, r.Replica, r.Client, strconv.Itoa(r.Status), r.Duration.String(), textfmt.Dash(r.Worker), line)
+		}
+	}
+	if t.Len() > 0 {
+		t.Print(g.stdout)
+	}
+}
+
+func printPathTotals(w io.Writer, list []requestlog.PathTotal) {
+	t := textfmt.Table{Head: []string{"COUNT", "ERRORS", "TOTAL", "AVERAGE", "LONGEST", "PATH"},
+		Right: map[string]bool{"COUNT": true, "ERRORS": true, "TOTAL": true, "AVERAGE": true, "LONGEST": true}}
+	for _, p := range list {
+		t.Add(strconv.Itoa(p.Count), strconv.Itoa(p.Errors), p.Total.String(), p.Average().String(), p.Longest.String(), textfmt.Dash(p.Path))
+	}
+	t.Print(w)
+}
+
+// followRequests prints the latest requests, and then polls for new ones. It survives the restart of a replica.
+func (g *globals) followRequests(ctx context.Context, v url.Values) error {
+	t := g.newRequestTable(false)
+	var reported []string // the notes of the previous poll, which are not repeated
+	for first := true; ; first = false {
+		var res requestlog.Result
+		var notes []string
+		switch _, err := g.client.getJSON(ctx, "/api/v1/requests?"+v.Encode(), &res); {
+		case ctx.Err() != nil:
+			return nil
+		case err != nil && (first || statusCodeOf(err) != 0):
+			return err
+		case err != nil:
+			notes = []string{err.Error() + "; retrying"}
+		default:
+			g.printRequests(t, res.Requests)
+			notes = (&requestlog.Result{Missing: res.Missing}).Notes(g.timeZone())
+			if !first && (res.Matched > len(res.Requests) || !res.CompleteSince.IsZero()) {
+				notes = append(notes, "Some requests are not shown, because too many match. Use a narrower filter")
+			}
+			v.Set("after", cmp.Or(res.Next, "start"))
+			v.Set("limit", strconv.Itoa(requestlog.MaxLimit))
+		}
+		g.printNotes(slices.DeleteFunc(slices.Clone(notes), func(note string) bool { return slices.Contains(reported, note) }))
+		if reported = notes; syncutil.Sleep(ctx, 500*time.Millisecond) != nil {
+			return nil
+		}
+	}
+}

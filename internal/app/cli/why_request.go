@@ -1,0 +1,73 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/spf13/cobra"
+)
+
+// explainRequest implements `quorate why REQUEST-ID`.
+func (g *globals) explainRequest(cmd *cobra.Command, id string) error {
+	for _, name := range []string{"host", "path", "cookie", "header", "at", "method", "client", "scheme", "port", "certificate"} {
+		if cmd.Flags().Changed(name) {
+			return usageError{fmt.Errorf("--%s describes a simulated request, and cannot be combined with a request ID", name)}
+		}
+	}
+	var report admin.RequestReport
+	raw, err := g.client.getJSON(cmd.Context(), admin.URLFor("/api/v1/requests/{id}", id, nil), &report)
+	if missing, ok := errors.AsType[*apiError](err); ok && missing.Notes != nil {
+		return textfmt.WithHint(errors.New(missing.Detail), strings.Join(missing.Notes, "\n"))
+	} else if err != nil {
+		return err
+	} else if g.output == "json" {
+		return g.printRaw(raw)
+	} else if report.Request == nil {
+		return g.client.notAdminAPIError()
+	}
+	printRequestReport(g.stdout, &report, g.timeZone())
+	return nil
+}
+
+func printRequestReport(w io.Writer, report *admin.RequestReport, zone *time.Location) {
+	r := report.Request
+	line := func(label, format string, args ...any) {
+		fmt.Fprintf(w, "%-7s  %s\n", label, textfmt.Fold(w, textfmt.Plain(fmt.Sprintf(format, args...)), strings.Repeat(" ", 9)))
+	}
+	line("request", "%s %s", textfmt.Dash(r.Method), r.Host+r.Path)
+	line("from", "%s to %s (%s) at %s", r.Client, r.Replica, r.Listener, r.Time.In(zone).Format(time.DateTime+".000 MST"))
+	for _, a := range r.Attempts {
+		times := "started at +" + a.Start.String()
+		if a.Connect > 0 {
+			times += ", connection " + a.Connect.String()
+		}
+		if a.Response > 0 {
+			times += ", first byte " + a.Response.String()
+		}
+		line("attempt", "%s: %s (%s, total %s)", strings.Join(textfmt.NonEmpty(a.Target(), a.Address), " at "), a.Outcome(), times, a.Duration)
+	}
+	line("outcome", "%s", r.Outcome())
+	if r.TraceID != "" {
+		line("trace", "%s", r.TraceID)
+	}
+	line("source", "%s of %s", report.Source, r.Replica)
+	for _, note := range report.Notes {
+		line("note", "%s", note)
+	}
+	if len(report.Routing) > 0 {
+		fmt.Fprintf(w, "\nRouting, with the state at index %d:\n", r.Index)
+		printWhy(w, &admin.Why{Steps: report.Routing}, zone)
+	}
+	if len(report.Events) > 0 {
+		fmt.Fprintln(w, "\nEvents within a minute:")
+	}
+	for _, h := range slices.Backward(report.Events) {
+		fmt.Fprintf(w, "%s  %s\n", h.Time.In(zone).Format(time.TimeOnly), textfmt.Fold(w, textfmt.Plain(h.String()), strings.Repeat(" ", 10)))
+	}
+}

@@ -1,0 +1,215 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"net/url"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/base/requestlog"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/raftnode"
+)
+
+// searchRequests implements GET /api/v1/requests.
+func (s *Server) searchRequests(ctx context.Context, v url.Values) (requestlog.Result, error) {
+	q, err := requestlog.ParseQuery(v, s.cfg.Replica.Name, time.Now())
+	if wrong, ok := errors.AsType[*requestlog.ParameterError](err); ok {
+		return requestlog.Result{}, admin.InvalidRequestError{Field: wrong.Name, Err: fmt.Errorf("%.80q: %s", wrong.Value, wrong.Rule)}
+	}
+	if name := v.Get("replica"); name != "" && name != s.cfg.Replica.Name && !slices.ContainsFunc(s.replica.Members(), func(m raftnode.Member) bool { return m.Name == name }) {
+		return requestlog.Result{}, admin.InvalidRequestError{Field: "replica", Err: fmt.Errorf("no replica is named %.80q", name)}
+	}
+	parts, missing := queryAll[requestlog.Result](ctx, s, topicRequests, v)
+	res := requestlog.Merge(q, v.Get("after"), parts)
+	res.Missing = missing
+	return res, nil
+}
+
+// searchOwnRequests parses the query again, so that relative times refer to this replica's clock.
+func (s *Server) searchOwnRequests(v url.Values) (requestlog.Result, error) {
+	q, err := requestlog.ParseQuery(v, s.cfg.Replica.Name, time.Now())
+	if err != nil {
+		return requestlog.Result{}, err
+	}
+	return s.proxy.Requests(q).From(s.cfg.Replica.Name, q), nil
+}
+
+type requestQuery struct {
+	ID        string `json:"id"`
+	AccessLog bool   `json:"access_log"` // search the access log instead of memory
+}
+
+// findRequest implements GET /api/v1/requests/{id}. It searches the access logs only if no replica has the
+// request in memory.
+func (s *Server) findRequest(ctx context.Context, id string) (admin.RequestReport, error) {
+	if !requestlog.IsID(id) {
+		return admin.RequestReport{}, admin.InvalidRequestError{Field: "id", Err: fmt.Errorf("%.80q: must be up to 64 letters, digits, dots, hyphens and underscores", id)}
+	}
+	var notes []string
+	if at, ok := requestlog.TimeOf(id); ok {
+		notes = []string{"The ID is from " + textfmt.Time(at, time.UTC)}
+	} else {
+		notes = []string{"quorate's own IDs have 26 characters, so this one is incomplete or from a front-end proxy"}
+	}
+	for _, inLog := range []bool{false, true} {
+		reports, missing := queryAll[admin.RequestReport](ctx, s, topicRequest, requestQuery{id, inLog})
+		found := slices.DeleteFunc(slices.Clone(reports), func(r admin.RequestReport) bool { return r.Request == nil })
+		if len(found) > 0 {
+			latest := slices.MaxFunc(found, func(a, b admin.RequestReport) int { return a.Request.Time.Compare(b.Request.Time) })
+			if len(found) > 1 && !slices.Contains(latest.Notes, repeatedID(id)) {
+				latest.Notes = append(latest.Notes, repeatedID(id))
+			}
+			return latest, nil
+		}
+		if inLog {
+			for _, r := range reports {
+				notes = append(notes, r.Notes...)
+			}
+			notes = append(notes, (&requestlog.Result{Missing: missing}).Notes(time.UTC)...)
+		}
+	}
+	return admin.RequestReport{Notes: notes}, nil
+}
+
+func repeatedID(id string) string {
+	return "Several requests have this ID, and this is the latest. To list them: " + textfmt.Command("quorate", "requests").Flag("--id", id).String()
+}
+
+// findOwnRequest looks for a request on this replica, and explains it. Only the replica that routed a
+// request knows which workers it could reach.
+func (s *Server) findOwnRequest(ctx context.Context, q requestQuery) (report admin.RequestReport) {
+	if q.AccessLog {
+		report.Source = "access log"
+		report.Request, report.Notes = s.findInAccessLog(ctx, q.ID)
+	} else {
+		// Running requests come first, so that one that ends in between is not missed.
+		running := s.proxy.Requests(&requestlog.Query{ID: q.ID, InFlight: true, Limit: 2})
+		all := append(s.proxy.Requests(&requestlog.Query{ID: q.ID, Limit: 2}).Requests, running.Requests...)
+		slices.SortStableFunc(all, func(a, b requestlog.Request) int { return b.Time.Compare(a.Time) })
+		all = slices.CompactFunc(all, func(a, b requestlog.Request) bool { return a.Time.Equal(b.Time) })
+		if report.Source = "memory"; len(all) > 0 {
+			report.Request = &all[0]
+		}
+		if len(all) > 1 {
+			report.Notes = []string{repeatedID(q.ID)}
+		}
+	}
+	if r := report.Request; r != nil {
+		r.Replica = s.cfg.Replica.Name
+		s.explainRouting(&report)
+		s.addNearbyEvents(&report)
+	}
+	return report
+}
+
+// findInAccessLog returns a request from this replica's access log, or a note on why there is none.
+func (s *Server) findInAccessLog(ctx context.Context, id string) (*requestlog.Request, []string) {
+	c, why := s.cfg.AccessLog, ""
+	switch {
+	case len(s.cfg.Traffic.Listeners) == 0:
+		return nil, nil
+	case s.access == nil:
+		why = "its access log is disabled (access_log.enabled)"
+	case c.Output == "stdout" || c.Output == "stderr":
+		why = "its access log is not a file (access_log.output). Under systemd, try: journalctl -u quorate | grep -F -e " + id
+	case s.access.Format() != "json":
+		why = "its access log is not JSON (access_log.format), so search " + c.Output + " for the ID"
+		if at, ok := requestlog.TimeOf(id); ok { // httpd's named formats omit the ID
+			why += ", or for " + at.Local().Format("02/Jan/2006:15:04:05")
+		}
+	default:
+		r, err := requestlog.FindInAccessLog(ctx, c.Output, id)
+		if r != nil {
+			if !s.replica.State().State.Knows(fsm.JVMRoute(r.SessionRoute)) && r.SessionRoute != r.Worker {
+				r.SessionRoute = ""
+			}
+			listener := slices.Index(s.addresses.Traffic, r.Listener)
+			r.HTTPS = listener >= 0 && s.cfg.Traffic.Listeners[listener].TLS != nil
+			if r.Worker != "" && len(r.Attempts) == 0 {
+				return new(r.Safe()), []string{"The request was retried, but the access log has only its last worker"}
+			}
+			return new(r.Safe()), nil
+		}
+		if why = "not in " + c.Output; err != nil {
+			why = "its access log could not be searched: " + err.Error()
+		} else if c.Sample < 1 {
+			why += ", which has only a sample of the successful requests (access_log.sample)"
+		}
+	}
+	return nil, []string{s.cfg.Replica.Name + ": not in memory, and " + why}
+}
+
+// explainRouting repeats the routing of a request with the state that it used. The record has no cookie, so
+// the session is represented by its route.
+func (s *Server) explainRouting(report *admin.RequestReport) {
+	r := report.Request
+	if r.Index == 0 {
+		return
+	}
+	p, err := s.routingAt(strconv.FormatUint(r.Index, 10), r.Time)
+	if err != nil {
+		report.Notes = append(report.Notes, "The routing cannot be explained: "+err.Error())
+		return
+	}
+	q := admin.WhyRequest{Host: r.Host, Path: r.Path, Method: r.Method, Scheme: "http", Certificate: r.Worker != ""}
+	if q.Client, _ = netip.ParseAddr(r.Client); r.HTTPS {
+		q.Scheme = "https"
+	}
+	if a, err := netip.ParseAddrPort(r.Listener); err == nil {
+		q.Port = int(a.Port())
+	}
+	if b := p.State.Balancer(r.Balancer); b != nil && (r.SessionRoute != "" || r.Failover) {
+		q.Cookies = []string{cmp.Or(p.State.Settings().Affinity.Cookie, b.Cookie) + "=HIDDEN." + cmp.Or(r.SessionRoute, "HIDDEN")}
+	}
+	settings := s.proxy.Settings()
+	settings.Files = nil
+	why := history.ExplainPast(p.table, p.Index, p.Instant, q, settings, p.reached)
+	for _, step := range why.Steps {
+		// The simulated choice among equal workers depends on counters that are not in the state.
+		if step.Step != "at" && step.Step != "answer" && (step.Step != "choose" || why.Worker == firstWorker(r)) {
+			report.Routing = append(report.Routing, step)
+		}
+	}
+	if first := firstWorker(r); first != "" && why.Worker != "" && why.Worker != first {
+		report.Routing = append(report.Routing, admin.Step{Step: "choose", Detail: first + " was selected"})
+	}
+	if why.Context != r.Context && r.Context != "" || (why.Worker == "") != (r.Worker == "") || slices.ContainsFunc(p.State.Settings().Rules, func(r fsm.Rule) bool { return len(r.When) > 0 }) {
+		report.Notes = append(report.Notes, "The routing steps can differ from what happened: records have no headers, cookies or query, and the history has reachability only to the second")
+	}
+}
+
+func firstWorker(r *requestlog.Request) string {
+	for _, a := range r.Attempts {
+		if a.Worker != "" {
+			return a.Worker
+		}
+	}
+	return r.Worker
+}
+
+func (s *Server) addNearbyEvents(report *admin.RequestReport) {
+	const margin, limit = time.Minute, 10
+	r := report.Request
+	q := admin.HistoryQuery{Limit: 200}
+	if until := r.End().Add(margin); until.Before(time.Now()) {
+		q.Until = until.Format(time.RFC3339)
+	}
+	past, err := s.handleHistory(q)
+	if err != nil {
+		report.Notes = append(report.Notes, "The events cannot be read: "+err.Error())
+	}
+	distance := func(h admin.Happening) time.Duration { return max(r.Time.Sub(h.Time), h.Began.Sub(r.End()), 0) }
+	events := slices.DeleteFunc(past.Events, func(h admin.Happening) bool { return distance(h) > margin })
+	slices.SortStableFunc(events, func(a, b admin.Happening) int { return cmp.Compare(distance(a), distance(b)) })
+	report.Events = events[:min(len(events), limit)]
+	slices.SortStableFunc(report.Events, func(a, b admin.Happening) int { return b.Time.Compare(a.Time) })
+}

@@ -1,0 +1,42 @@
+package proxy
+
+import (
+	"slices"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/counters"
+	"github.com/quorate/quorate/proxy/pool"
+)
+
+// Details returns the detailed counters that the web console shows.
+func (p *Proxy) Details(q counters.Query) counters.Replica {
+	c := counters.Replica{Name: p.cfg.Name, Started: p.started.UTC(), Series: p.stats.hour.Series(q.Context, q.Worker)}
+	if t := p.workers.targetOf(fsm.JVMRoute(q.Worker)); t != nil {
+		w := &counters.Worker{Retries: t.retries.Load(), ConnectFailures: t.health.ConnectFailures(), Sent: t.sent.Load(), Received: t.received.Load(),
+			Limit: p.currentUpstream().MaxConnections}
+		for class := range w.Responses {
+			w.Responses[class] = t.hour.Answers(class)
+		}
+		t.eachPool(func(conns *pool.Pool) {
+			s := conns.Stats()
+			w.Busy, w.Waiting = w.Busy+s.Open-s.Idle, w.Waiting+s.Waiting
+		})
+		c.Worker = w
+	}
+	if q != (counters.Query{}) {
+		return c
+	}
+	c.Rules = p.table.Load().RuleCounters()
+	for i, l := range p.clients.listeners {
+		conf := &p.cfg.Listeners[i]
+		features := slices.Clone(conf.Protocols)
+		for name, on := range map[string]bool{"TLS": l.tls != nil, "PROXY protocol": l.proxied, "redirect to HTTPS": l.redirect} {
+			if on {
+				features = append(features, name)
+			}
+		}
+		slices.Sort(features)
+		c.Listeners = append(c.Listeners, counters.Listener{Address: l.label, Features: features, Connections: l.open.Load(), Requests: l.requests.Load()})
+	}
+	return c
+}
