@@ -47,3 +47,19 @@ func BenchmarkMeter(b *testing.B) {
 		m.Count(200, 800*time.Microsecond, nil)
 	}
 }
+
+func TestSeriesHasTheLastHourNewestFirst(t *testing.T) {
+	c := newClock()
+	traffic := New(1, c.now)
+	shop := traffic.Application("/shop")
+	for step := range Steps + 10 {
+		for range step {
+			shop.Count(500, time.Second, nil)
+		}
+		c.advance(traffic, Every)
+	}
+	s := traffic.Series("/shop", "")
+	if len(s) != Steps || int(s[0].Errors) != Steps+9 || s[Steps-1].Requests != 10 || s[0].P50 < 0.75 || s[0].P99 > 1.25 {
+		t.Errorf("got %d steps: %v", len(s), s)
+	}
+}

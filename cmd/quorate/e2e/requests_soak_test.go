@@ -7,11 +7,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/otlptest"
 )
 
 func TestSoakOneFailureAmongMillion(t *testing.T) {
@@ -55,4 +59,38 @@ func TestSoakOneFailureAmongMillion(t *testing.T) {
 	c.StartReplica(2)
 	c.AwaitHealthy(0, 1, 2)
 	timed(2*time.Second, "why "+id, append(timedOutOnW2[:5:5], "access log of lb3")...)
+}
+
+// Two replicas serve the same load in turn. The collector of the second one never responds.
+func TestSoakStalledCollector(t *testing.T) {
+	var clusters [2]*e2ekit.Cluster
+	var clients [2]e2ekit.RawClients
+	for i := range clusters {
+		collector := otlptest.Start(t)
+		collector.Intercept.Store(new(func(_ http.ResponseWriter, r *http.Request) bool {
+			if io.Copy(io.Discard, r.Body); i == 1 {
+				<-r.Context().Done()
+			}
+			return true
+		}))
+		c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: []string{"tracing.endpoint=" + collector.URL, "access_log.enabled=false"}})
+		c.StartAll()
+		c.StartRawWorker("raw", "/raw")
+		clusters[i], clients[i] = c, e2ekit.DialMany(t, 4, c.Replicas[0].Traffic, nil)
+	}
+	var ratios []float64
+	var memory []int
+	for range 15 {
+		var took [2]time.Duration
+		for i := range clients {
+			took[i] = clients[i].Do(t, 20_000, e2ekit.Request("GET", "/raw/bytes/10", nil), 10)
+		}
+		ratios, memory = append(ratios, float64(took[1])/float64(took[0])), append(memory, clusters[1].Memory(0)["RssAnon"]>>10)
+	}
+	slices.Sort(ratios)
+	dropped := clusters[1].Metric(0, "quorate_trace_spans_dropped_total")
+	t.Logf("figure: with a stalled collector, requests take %.2f times as long; MiB after each round: %v; %.0f spans dropped", ratios[7], memory, dropped)
+	if ratios[7] > 1.2 || memory[14] > memory[0]+16 || dropped < 15*40_000-8192 {
+		t.Error("the stalled collector has affected the replica, or spans were not dropped")
+	}
 }
