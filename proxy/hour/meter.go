@@ -4,8 +4,6 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
-
-	"github.com/quorate/quorate/internal/base/counters"
 )
 
 // windowSteps is the number of steps, including the current one, that make up the last minute.
@@ -49,7 +47,7 @@ type Meter struct {
 	times           [buckets]atomic.Uint32
 	blamed          [8]atomic.Pointer[Worker] // the workers of the latest errors, indexed by error number
 	window          window
-	series          []counters.Point // the steps since the first request, oldest first; guarded by Traffic.mu
+	series          *series // nil until a step has had requests; guarded by Traffic.mu
 }
 
 // Count records a completed request. It takes one atomic addition unless the request failed. The

@@ -6,6 +6,9 @@ import (
 	"github.com/quorate/quorate/internal/base/counters"
 )
 
+// A series holds the steps since the first request, oldest first.
+type series struct{ points []counters.Point }
+
 // advance ends a step. The argument is the position of the next step in the window.
 func (m *Meter) advance(position int) {
 	now, start := m.counts(), &m.window[(position+windowSteps-1)%windowSteps]
@@ -16,11 +19,11 @@ func (m *Meter) advance(position int) {
 	}
 	p := counters.Point{Requests: uint32(step.timed) + now.untimed - start.untimed, Errors: now.errors - start.errors,
 		P50: float32(step.quantile(0.5)), P99: float32(step.quantile(0.99))}
-	if m.window[position] = now; len(m.series) == Steps {
-		m.series = slices.Delete(m.series, 0, 1)
+	if m.window[position] = now; m.series == nil && p.Requests > 0 {
+		m.series = new(series)
 	}
-	if p.Requests > 0 || len(m.series) > 0 {
-		m.series = append(m.series, p)
+	if s := m.series; s != nil {
+		s.points = append(slices.Delete(s.points, 0, len(s.points)/Steps), p)
 	}
 }
 
@@ -28,10 +31,12 @@ func (m *Meter) advance(position int) {
 func (t *Traffic) Series(path, route string) (list []counters.Point) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if m := t.applications[path]; m != nil {
-		list = slices.Clone(m.series)
-	} else if w := t.workers[route]; w != nil {
-		list = slices.Clone(w.meter.series)
+	m := t.applications[path]
+	if w := t.workers[route]; m == nil && w != nil {
+		m = &w.meter
+	}
+	if m != nil && m.series != nil {
+		list = slices.Clone(m.series.points)
 	}
 	slices.Reverse(list)
 	return list

@@ -12,7 +12,9 @@ import (
 	"flag"
 	"go/token"
 	"go/types"
+	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -39,6 +41,7 @@ const movedKeyPairFiles = "./config.Certificate.Files: changed from func() " + m
 // fsm.SchemaVersion, which increases with every new log schema.
 func TestAPIIsCompatibleWithLastRelease(t *testing.T) {
 	testenv.SkipIfShort(t)
+	dependOnSources()
 	if *record != "" {
 		writeBaseline(t, loadPackages(t, *record))
 	}
@@ -132,4 +135,17 @@ func writeBaseline(t *testing.T, released []*types.Package) {
 	if err := os.WriteFile(baselineFile, data.Bytes(), 0o644); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// dependOnSources makes go test discard its cached result when a source file changes. It tracks only the
+// files that the test process itself accesses, and the packages are loaded by a subprocess.
+func dependOnSources() {
+	_ = filepath.WalkDir("../../..", func(name string, d fs.DirEntry, err error) error {
+		if err == nil && d.Name() == ".git" && d.IsDir() {
+			return fs.SkipDir
+		} else if strings.HasSuffix(name, ".go") {
+			_, _ = os.Stat(name)
+		}
+		return nil
+	})
 }
