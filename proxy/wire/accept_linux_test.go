@@ -108,7 +108,8 @@ func TestAcceptStopsOnDeadlineAndClose(t *testing.T) {
 	q.SetDeadline(time.Time{})
 	ended := make(chan error, 1)
 	go func() { _, err := q.AcceptTCP(); ended <- err }()
-	time.AfterFunc(time.Millisecond, func() { q.Close() })
+	time.Sleep(time.Millisecond)
+	q.Close() // AcceptTCP can return before the socket is closed, but Close cannot
 	if err := <-ended; !errors.Is(err, net.ErrClosed) {
 		t.Errorf("after Close: %v", err)
 	}
