@@ -10,10 +10,12 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
@@ -48,9 +50,10 @@ func (l *localRunner) runProbes(ctx context.Context, probes []workload.Probe) {
 	client := &http.Client{Transport: transport, CheckRedirect: keepRedirect, Timeout: 5 * time.Second}
 	var all sync.WaitGroup
 	for _, r := range l.replicas {
+		w := witness{r, client, new(atomic.Bool)}
 		for _, p := range probes {
 			if r.Running() {
-				all.Go(func() { workload.Inspect(ctx, l.record, r.Name, witness{r, client}, p) })
+				all.Go(func() { workload.Inspect(ctx, l.record, r.Name, w, p) })
 			}
 		}
 	}
@@ -106,6 +109,7 @@ func (l *localRunner) probes(out []*worker) (probes []workload.Probe) {
 type witness struct {
 	replica *localcluster.Replica
 	client  *http.Client
+	checked *atomic.Bool // checkRecord has been called; once is enough, because it queries all replicas
 }
 
 func (w witness) Request(ctx context.Context, p workload.Probe) (string, error) {
@@ -126,22 +130,22 @@ func (w witness) Request(ctx context.Context, p workload.Probe) (string, error) 
 	if resp.StatusCode != http.StatusOK {
 		got = strconv.Itoa(resp.StatusCode)
 	}
-	if id := resp.Header.Get("X-Request-Id"); id != "" && err == nil {
+	if id := resp.Header.Get("X-Request-Id"); id != "" && err == nil && !w.checked.Swap(true) {
 		got += w.checkRecord(ctx, id, resp)
 	}
 	return got, err
 }
 
-// checkRecord describes how `quorate why REQUEST-ID` differs from a response, or returns "". A difference
+// checkRecord describes how `quorate requests` differs from a response, or returns "". A difference
 // becomes part of the probe's result, which then violates its expectation.
 func (w witness) checkRecord(ctx context.Context, id string, resp *http.Response) string {
-	var report admin.RequestReport
-	err := w.replica.JSON(ctx, "/api/v1/requests/"+id, &report)
-	switch r, worker := report.Request, resp.Header.Get("X-Worker"); {
-	case err != nil && strings.Contains(err.Error(), "no replica has a request") && !strings.Contains(err.Error(), "did not respond"):
-		return " (but not recorded)"
-	case err != nil: // the replica is stopping, or runs an older version
-	case r.Replica != w.replica.Name, worker != "" && r.Worker != worker, r.Waiting == "" && r.Status != resp.StatusCode:
+	ctx, cancel := context.WithTimeout(ctx, 200*time.Millisecond) // a partition must not delay the next fault
+	defer cancel()
+	var res requestlog.Result
+	if w.replica.JSON(ctx, "/api/v1/requests?id="+id, &res) != nil || len(res.Requests) == 0 {
+		return "" // the replica runs an older version, or has not completed the request yet
+	}
+	if r, worker := res.Requests[0], resp.Header.Get("X-Worker"); res.Matched > 1 || r.Replica != w.replica.Name || worker != "" && r.Worker != worker || r.Status != resp.StatusCode {
 		return " (but recorded by " + r.Replica + " as " + r.Outcome() + ")"
 	}
 	return ""
