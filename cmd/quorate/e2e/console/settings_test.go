@@ -34,6 +34,7 @@ func TestCheckConsoleSettingsDiff(t *testing.T) {
 	b.click("Preview change")
 	b.click("Apply to all replicas")
 	e2ekit.WaitFor(t, e2ekit.Timeout, "the change", func() error { return expectOutput(c, 0, "allow_clients: [all]", "config", "print", "--cluster") })
+	b.waitText("The new value applies to all replicas") // the page navigates after a change, which would abort the next load
 	b.open(at.Admin, fmt.Sprint("/compare?from=", before))
 	b.waitText("Shared settings", "@@", "allow_clients: [all]")
 	b.audit("compare-diff")
