@@ -108,8 +108,11 @@ func TestAcceptStopsOnDeadlineAndClose(t *testing.T) {
 	q.SetDeadline(time.Time{})
 	ended := make(chan error, 1)
 	go func() { _, err := q.AcceptTCP(); ended <- err }()
-	time.Sleep(time.Millisecond)
-	q.Close() // AcceptTCP can return before the socket is closed, but Close cannot
+	closed := make(chan error, 1)
+	time.AfterFunc(time.Millisecond, func() { closed <- q.Close() })
+	if err := <-closed; err != nil { // AcceptTCP can return before the socket is closed, but Close cannot
+		t.Fatal(err)
+	}
 	if err := <-ended; !errors.Is(err, net.ErrClosed) {
 		t.Errorf("after Close: %v", err)
 	}
