@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/base/procstat"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
@@ -171,10 +171,10 @@ func TestChildProcessesAreCountedAndStopped(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var children []localcluster.Stat
+	var children []procstat.Stat
 	t.Cleanup(func() { p.Kill() })
 	testenv.Eventually(t, "the script has started its child and finished counting", func() bool {
-		children, err = localcluster.Tree(p.PID())
+		children, err = procstat.Tree(p.PID())
 		return err == nil && len(children) == 2 && strings.Contains(p.Said(5), "counted")
 	})
 	if seconds, err := treeCPU(p.PID()); err != nil || seconds <= 0 {

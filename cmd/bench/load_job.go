@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/childproc"
-	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/base/procstat"
 )
 
 // Job describes the load to generate against one proxy. A child process reads the Job as JSON from
@@ -44,7 +44,7 @@ type Job struct {
 	// DrainTimeout limits the wait for the last responses and for disconnects. The default is 5 s.
 	DrainTimeout time.Duration
 
-	processes []localcluster.Stat // the proxy's processes
+	processes []procstat.Stat // the proxy's processes
 }
 
 // Result is the outcome of a Job. Err is empty only if every response was correct.
@@ -207,7 +207,7 @@ func loadMain() int {
 
 func (j *Job) run() (_ Result, err error) {
 	// Listing the processes takes milliseconds, which must not stall a running load.
-	if j.processes, err = localcluster.Tree(j.PID); err != nil {
+	if j.processes, err = procstat.Tree(j.PID); err != nil {
 		return Result{}, err
 	}
 	if j.Idle > 0 {

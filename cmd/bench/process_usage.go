@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/childproc"
+	"github.com/quorate/quorate/internal/base/procstat"
 	"github.com/quorate/quorate/internal/localcluster"
 	"golang.org/x/sys/unix"
 )
@@ -67,7 +68,7 @@ func startProcess(dir string, u *syscall.Credential, env, argv []string) (*local
 
 // treeCPU returns the user and system CPU seconds that pid and its descendants have used.
 func treeCPU(pid int) (float64, error) {
-	all, err := localcluster.Tree(pid)
+	all, err := procstat.Tree(pid)
 	var sum time.Duration
 	for _, s := range all {
 		sum += s.CPU
@@ -77,7 +78,7 @@ func treeCPU(pid int) (float64, error) {
 
 // preciseCPU returns the CPU seconds that the given running processes have used. It reads their CPU
 // clocks, because /proc has a resolution of only 10 ms.
-func preciseCPU(processes []localcluster.Stat) (seconds float64, err error) {
+func preciseCPU(processes []procstat.Stat) (seconds float64, err error) {
 	for _, p := range processes {
 		var t unix.Timespec
 		clock := int32(^p.PID<<3 | 2) // as returned by clock_getcpuclockid(3)
@@ -131,13 +132,13 @@ func measureOtherCPU() func() float64 {
 // treeRSS returns the resident memory of pid and its descendants in bytes. Private memory is
 // summed. File-backed and shared memory is counted only once, for the process that has the most.
 func treeRSS(pid int) (int64, error) {
-	all, err := localcluster.Tree(pid)
+	all, err := procstat.Tree(pid)
 	if err != nil {
 		return 0, err
 	}
 	var own, common int64
 	for _, s := range all {
-		f, err := localcluster.ReadStatus(s.PID, "RssAnon", "RssFile", "RssShmem")
+		f, err := procstat.ReadStatus(s.PID, "RssAnon", "RssFile", "RssShmem")
 		if err != nil {
 			return 0, err
 		}
@@ -149,12 +150,12 @@ func treeRSS(pid int) (int64, error) {
 
 // checkUsers returns an error if any process of a proxy runs as root.
 func checkUsers(pid int) error {
-	all, err := localcluster.Tree(pid)
+	all, err := procstat.Tree(pid)
 	if err != nil {
 		return err
 	}
 	for _, s := range all {
-		uid, err := localcluster.ReadStatus(s.PID, "Uid")
+		uid, err := procstat.ReadStatus(s.PID, "Uid")
 		if err != nil {
 			return err
 		}

@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/base/procstat"
 )
 
 // How much real time can pass without progress: stuckAfter applies during the simulation, and
@@ -51,7 +51,7 @@ func (w *watchdog) onTimeout() {
 
 // cpuTime returns the CPU time that the process has used, or 0 if the system does not report it.
 func (w *watchdog) cpuTime() time.Duration {
-	s, err := localcluster.ReadStat(w.process.Pid)
+	s, err := procstat.ReadStat(w.process.Pid)
 	if err != nil {
 		return 0
 	}

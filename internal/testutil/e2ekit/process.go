@@ -5,13 +5,13 @@ import (
 	"os"
 	"time"
 
-	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/base/procstat"
 )
 
 // CPUTime returns the CPU time that replica i has used so far, with a resolution of 10 ms.
 func (c *Cluster) CPUTime(i int) time.Duration {
 	c.T.Helper()
-	s, err := localcluster.ReadStat(c.Replicas[i].PID())
+	s, err := procstat.ReadStat(c.Replicas[i].PID())
 	c.Must(err)
 	return s.CPU
 }
@@ -28,7 +28,7 @@ func (c *Cluster) MeasureCPU(sum *time.Duration) (end func()) {
 // (not file-backed).
 func (c *Cluster) Memory(i int) map[string]int {
 	c.T.Helper()
-	v, err := localcluster.ReadStatus(c.Replicas[i].PID(), "VmRSS", "RssAnon")
+	v, err := procstat.ReadStatus(c.Replicas[i].PID(), "VmRSS", "RssAnon")
 	c.Must(err)
 	return map[string]int{"VmRSS": int(v[0] / 1024), "RssAnon": int(v[1] / 1024)}
 }

@@ -1,4 +1,5 @@
-package localcluster
+// Package procstat reads the CPU time and memory of processes from the proc file system of Linux.
+package procstat
 
 import (
 	"bytes"
