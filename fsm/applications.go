@@ -22,6 +22,7 @@ type Application struct {
 	LeastRequests    bool // true if balancing is "least_requests" instead of "round_robin"
 	SessionTimeout   int64
 	Rollout          RolloutPlan // the defaults for its rollouts; requires schema version 5
+	SessionCookie    string      // name of the affinity cookie, or ""; requires schema version 5
 }
 
 // A HealthCheck is the active health check of an application.
@@ -66,6 +67,8 @@ var applicationFields = fieldTable[Application]{
 	newField("session_timeout", func(a *Application) *int64 { return &a.SessionTimeout }, millisCodec, 0, validator(badApplication, notNegative[int64])),
 	sinceSchema(5, append(fieldTable[Application]{
 		newField("health_check.headers", func(a *Application) *[]Header { return &a.HealthCheck.Headers }, headersCodec, nil, headerFields.checkAll),
+		newField("session_cookie", func(a *Application) *string { return &a.SessionCookie }, stringCodec, "",
+			validator(badApplication, func(v string) bool { return isHeaderValue(v) && !strings.ContainsAny(v, " \t;,=") })),
 	}, planFields(func(a *Application) *RolloutPlan { return &a.Rollout })...)),
 }
 

@@ -157,8 +157,8 @@ func (t applier) evictNode(r JVMRoute) {
 }
 
 // updateBalancer creates or updates the balancer of cfg and reports whether anything changed. The
-// most recent CONFIG of any member determines the settings, except that a static worker never
-// changes an existing balancer.
+// most recent CONFIG of any member determines the settings, except that a static worker or one
+// with KeepsBalancer never changes an existing balancer. A restore can do so through the latter.
 func (t applier) updateBalancer(cfg NodeConfig) bool {
 	b := Balancer{
 		Name:        cfg.Balancer,
@@ -174,7 +174,7 @@ func (t applier) updateBalancer(cfg NodeConfig) bool {
 		b.Cookie = "JSESSIONID"
 	}
 	if old := t.Balancer(b.Name); old != nil {
-		if cfg.Fixed {
+		if cfg.Fixed || cfg.KeepsBalancer && t.c.Origin == FromWorker {
 			return false
 		}
 		b.Number = old.Number
@@ -235,5 +235,6 @@ func (a *NodeConfig) Differences(b *NodeConfig) (names []string) {
 	note(a.WaitWorker != b.WaitWorker, "WaitWorker")
 	note(a.MaxAttempts != b.MaxAttempts, "Maxattempts")
 	note(a.Fixed != b.Fixed, "Fixed")
+	note(a.KeepsBalancer != b.KeepsBalancer, "KeepBalancer")
 	return names
 }

@@ -109,6 +109,10 @@ type NodeConfig struct {
 	MaxAttempts int
 
 	Fixed bool // a static worker, registered by an operator; requires schema version 3
+
+	// KeepsBalancer is set if the worker's session fields apply only to a balancer that does not
+	// exist yet. It requires schema version 5.
+	KeepsBalancer bool
 }
 
 // An Entry is the payload of one Raft log entry: a batch of commands that are committed together.

@@ -146,6 +146,8 @@ func (c *Command) unsupportedField(version uint16) string {
 		return "replicated tokens are new: upgrade all replicas first"
 	case c.Settings != nil:
 		return c.Settings.unsupportedField(version)
+	case c.Config != nil && c.Config.KeepsBalancer && version < 5:
+		return "KeepBalancer is new: upgrade all replicas first"
 	case c.Config != nil && c.Config.Fixed && version < 3:
 		return "A fixed worker needs this version of quorate on all replicas"
 	}

@@ -165,12 +165,16 @@ func (r *reader) array(n int) {
 
 // arrayWithOptional reads the header of an array of n or n+1 elements, and reports whether the
 // optional last element is present.
-func (r *reader) arrayWithOptional(n int) (more bool) {
+func (r *reader) arrayWithOptional(n int) (more bool) { return r.arrayWithUpTo(n, 1) > 0 }
+
+// arrayWithUpTo reads the header of an array with n required elements and some optional ones, and
+// returns how many of the latter are present.
+func (r *reader) arrayWithUpTo(n, optional int) int {
 	got := r.arrayLen()
-	if r.err == nil && got != n && got != n+1 {
-		r.err = fmt.Errorf("array has %d elements, expected %d or one more: %w", got, n, errNotCanonical)
+	if r.err == nil && (got < n || got > n+optional) {
+		r.err = fmt.Errorf("array has %d elements, expected %d to %d: %w", got, n, n+optional, errNotCanonical)
 	}
-	return got > n
+	return got - n
 }
 
 // arrayLen reads an array header and returns the number of elements.

@@ -48,6 +48,8 @@ func someCommand(t *rapid.T) Command {
 			Type:     "http", Host: rapid.SampledFrom([]string{"10.0.0.1", "10.0.0.2", "h3"}).Draw(t, "host"), Port: 8080,
 			Cookie: rapid.SampledFrom([]string{"SID", "JSESSIONID"}).Draw(t, "cookie"),
 			Fixed:  rapid.IntRange(0, 3).Draw(t, "fixed") == 0,
+
+			KeepsBalancer: rapid.IntRange(0, 3).Draw(t, "keeps") == 0,
 		}
 		c.Gone = rapid.SliceOfN(someRoutes, 0, 3).Draw(t, "gone")
 		if rapid.IntRange(0, 3).Draw(t, "apps") == 0 {

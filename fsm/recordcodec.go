@@ -50,8 +50,16 @@ func (h *Hold) read(r *reader) {
 	}
 }
 
+const nodeConfigFields = 18 // without the optional ones
+
 func (c *NodeConfig) write(w *writer) {
-	w.arrayWithOptional(18, c.Fixed)
+	var flags []bool // optional elements, up to the last one that is true
+	if c.KeepsBalancer {
+		flags = []bool{c.Fixed, true}
+	} else if c.Fixed {
+		flags = []bool{true}
+	}
+	w.array(nodeConfigFields + len(flags))
 	w.str(c.Balancer)
 	w.str(c.Domain)
 	w.str(c.Type)
@@ -70,13 +78,13 @@ func (c *NodeConfig) write(w *writer) {
 	w.str(c.PathParam)
 	w.int(int64(c.WaitWorker))
 	w.int(int64(c.MaxAttempts))
-	if c.Fixed {
-		w.bool(true)
+	for _, flag := range flags {
+		w.bool(flag)
 	}
 }
 
 func (c *NodeConfig) read(r *reader) {
-	more := r.arrayWithOptional(18)
+	flags := r.arrayWithUpTo(nodeConfigFields, 2)
 	c.Balancer = r.internedStr()
 	c.Domain = r.internedStr()
 	c.Type = r.internedStr()
@@ -95,9 +103,8 @@ func (c *NodeConfig) read(r *reader) {
 	c.PathParam = r.internedStr()
 	c.WaitWorker = int(r.int())
 	c.MaxAttempts = int(r.int())
-	if more {
-		c.Fixed = r.bool()
-	}
+	c.Fixed = flags > 0 && r.bool()
+	c.KeepsBalancer = flags > 1 && r.bool()
 }
 
 func (n *Node) write(w *writer, version uint16) {

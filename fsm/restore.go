@@ -197,6 +197,7 @@ func (r *restorePlanner) registerWorkers() {
 func (r *restorePlanner) register(n *Node) (rejection string) {
 	sessions, _ := r.sessions.get(n.Config.Balancer)
 	config := n.Config.withSessions(sessions)
+	config.KeepsBalancer = config.KeepsBalancer && r.state.Schema() >= 5
 	cmds := []Command{
 		{Op: OpConfig, Route: n.Route, Config: &config, Source: n.Source, Replica: n.Replica},
 		{Op: OpStop, Route: n.Route, Whole: true}, // ends the lingering contexts of an earlier registration

@@ -118,7 +118,7 @@ func TestEveryNameInSettingsIsReplaced(t *testing.T) {
 		"Settings.Affinity.PathParam", "Settings.Affinity.SameSite", "Settings.Rules.Action", "Settings.Rules.Ports", "Settings.Rules.Methods",
 		"Settings.Rules.Scheme", "Settings.Rules.ClientCertificate", "Settings.Applications.HealthCheck.Expect",
 		"Settings.Rules.ReplaceWorkerErrors", "Settings.Rules.EncodedSlash", "Settings.Rules.UpgradeProtocols",
-		"Settings.Rules.Auth.Type", "Settings.Applications.Rollout.Steps", "Settings.Rules.When.Field",
+		"Settings.Rules.Auth.Type", "Settings.Applications.Rollout.Steps", "Settings.Applications.SessionCookie", "Settings.Rules.When.Field",
 	}
 	other := func(kind, old string) string {
 		if old == "" {

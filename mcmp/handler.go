@@ -1,6 +1,7 @@
 package mcmp
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"fmt"
@@ -51,16 +52,21 @@ func (s *Server) dispatch(ctx context.Context, source netip.Addr, method string,
 	m.Command.Source = source.String()
 	if m.Command.Op == fsm.OpConfig {
 		m.Command.Config.Host = resolveWildcardHost(m.Command.Config.Host, source)
+		copyBalancerSettings(s.cfg.State(), m.Command.Config)
 	}
 
 	xml := strings.Contains(req.accept, "text/xml")
 	switch m.Method {
 	case methodInfo:
-		worker := ""
-		if req.worker && req.first && !xml { // filter only a worker's first INFO; a later one is a management query for all nodes
-			worker = m.Command.Source
+		if route := routeIn(req.body); route != "" {
+			return s.handleInfo(ctx, xml, func(st *fsm.State) []*fsm.Node {
+				return slices.DeleteFunc([]*fsm.Node{liveNode(st, fsm.JVMRoute(route))}, func(n *fsm.Node) bool { return n == nil })
+			}), nil
 		}
-		return s.handleInfo(ctx, xml, worker), nil
+		if req.worker && req.first && !xml { // filter only a worker's first INFO; a later one is a management query for all nodes
+			return s.handleInfo(ctx, xml, func(st *fsm.State) []*fsm.Node { return s.infoFilter.nodesFor(m.Command.Source, st) }), nil
+		}
+		return s.handleInfo(ctx, xml, liveNodes), nil
 	case methodDump:
 		return s.handleDump(ctx, xml), nil
 	case methodVersion:
@@ -70,7 +76,24 @@ func (s *Server) dispatch(ctx context.Context, source netip.Addr, method string,
 	case methodStatus:
 		return s.handleStatus(ctx, m)
 	}
-	return s.handleChange(ctx, m.Command, req.worker)
+	rep, err := s.handleChange(ctx, m.Command, req.worker)
+	if err == nil && m.Method == methodDisable && m.wantsIdle && s.cfg.Idle != nil {
+		rep.body = fmt.Appendf(nil, "Type=DISABLE-APP-RSP&JvmRoute=%s&Idle=%d\n", replyValue(string(m.Command.Route)), s.cfg.Idle(ctx, m.Command.Route).Milliseconds())
+	}
+	return rep, err
+}
+
+// copyBalancerSettings stands in for KeepsBalancer until the cluster has schema version 5. Unlike the
+// state machine, it can miss a simultaneous CONFIG of another worker.
+func copyBalancerSettings(st *fsm.State, c *fsm.NodeConfig) {
+	if !c.KeepsBalancer || st.Schema() >= 5 {
+		return
+	}
+	c.KeepsBalancer = false
+	if b := st.Balancer(fsm.Lower(cmp.Or(c.Balancer, st.Settings().DefaultBalancer))); b != nil {
+		c.Sticky, c.StickyForce, c.StickyDrop = b.Sticky, b.StickyForce, b.StickyDrop
+		c.Cookie, c.PathParam, c.WaitWorker, c.MaxAttempts = b.Cookie, b.PathParam, b.WaitWorker, b.MaxAttempts
+	}
 }
 
 // resolveWildcardHost returns the host to which requests for a worker are sent. A worker that

@@ -17,17 +17,10 @@ const protocolVersion = "0.2.1"
 
 const xmlHeader = "<?xml version=\"1.0\" standalone=\"yes\" ?>\n"
 
-// handleInfo builds the INFO reply from a single snapshot of the state. A non-empty worker argument
-// is the source address of a registering worker, and the reply is filtered for that worker (see
-// infoFilter).
-func (s *Server) handleInfo(ctx context.Context, asXML bool, worker string) reply {
+// handleInfo builds the INFO reply for the selected nodes from a single snapshot of the state.
+func (s *Server) handleInfo(ctx context.Context, asXML bool, selected func(*fsm.State) []*fsm.Node) reply {
 	st, rep := s.readState(ctx)
-	var nodes []*fsm.Node
-	if worker != "" {
-		nodes = s.infoFilter.nodesFor(worker, st)
-	} else {
-		nodes = liveNodes(st)
-	}
+	nodes := selected(st)
 	if rep.stale {
 		nodes = s.withOverrides(nodes)
 	}

@@ -58,10 +58,11 @@ const (
 
 // Message is a parsed and validated MCMP message.
 type Message struct {
-	Method  string      // in upper case
-	Command fsm.Command // for CONFIG, *-APP and STATUS; the listener adds the ID, origin and source
-	NoLoad  bool        // a STATUS without Load, which only requests a health check
-	Ping    Ping        // for PING
+	Method    string      // in upper case
+	Command   fsm.Command // for CONFIG, *-APP and STATUS; the listener adds the ID, origin and source
+	NoLoad    bool        // a STATUS without Load, which only requests a health check
+	wantsIdle bool        // a DISABLE-APP whose response reports the idle time
+	Ping      Ping        // for PING
 }
 
 // Ping is the target of a PING: a node, an address, or this replica if it is the zero value.
@@ -74,7 +75,7 @@ type Ping struct {
 
 // Parse parses and validates the body of a message. The whole argument is true if the request
 // target ended in "/*", which addresses the whole node. All errors are of type *Error, with the
-// Type SYNTAX. The body of INFO, DUMP and VERSION is ignored.
+// Type SYNTAX. The body of INFO, DUMP and VERSION is not validated.
 func Parse(method string, whole bool, body []byte) (Message, error) {
 	m := Message{Method: canonicalMethod(method)}
 	var err error
@@ -88,7 +89,7 @@ func Parse(method string, whole bool, body []byte) (Message, error) {
 	case methodStatus:
 		m.Command, m.NoLoad, err = parseStatus(body)
 	case methodEnable, methodDisable, methodStop, methodRemove:
-		m.Command, err = parseApp(body, whole)
+		m.Command, m.wantsIdle, err = parseApp(body, whole)
 		m.Command.Op = ops[m.Method]
 	default:
 		err = syntaxError("Command is not supported")
@@ -288,10 +289,10 @@ func parseRoute(value string) (fsm.JVMRoute, error) {
 
 func noRoute() error { return syntaxError("JVMRoute can't be empty") }
 
-func parseApp(body []byte, whole bool) (fsm.Command, error) {
+func parseApp(body []byte, whole bool) (_ fsm.Command, wantsIdle bool, _ error) {
 	ps, err := parsePairs(body, false)
 	if err != nil {
-		return fsm.Command{}, err
+		return fsm.Command{}, false, err
 	}
 	c := fsm.Command{Whole: whole}
 	var t targets
@@ -301,20 +302,22 @@ func parseApp(body []byte, whole bool) (fsm.Command, error) {
 		}
 		if p.key == "jvmroute" {
 			c.Route, err = parseRoute(p.value)
+		} else if p.key == "reportidle" {
+			wantsIdle = parseBool(p.value, false)
 		} else if !whole {
 			t.add(p)
 		}
 		if err != nil {
-			return fsm.Command{}, p.annotateError(err)
+			return fsm.Command{}, false, p.annotateError(err)
 		}
 	}
 	if c.Route == "" {
-		return fsm.Command{}, noRoute()
+		return fsm.Command{}, false, noRoute()
 	}
 	if err := t.applyTo(&c, !whole); err != nil {
-		return fsm.Command{}, err
+		return fsm.Command{}, false, err
 	}
-	return c, nil
+	return c, wantsIdle, nil
 }
 
 func parseStatus(body []byte) (c fsm.Command, noLoad bool, err error) {

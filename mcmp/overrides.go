@@ -68,7 +68,12 @@ func isRepeatedStart(st *fsm.State, c fsm.Command) bool {
 		return res.Code == fsm.OK
 	}
 	n := liveNode(st, c.Route)
-	return n != nil && c.Op == fsm.OpConfig && len(c.Contexts) == 0 && len(res.Balancers) == 0 && n.Config == next.Node(c.Route).Config
+	if n == nil || c.Op != fsm.OpConfig || len(c.Contexts) > 0 || len(res.Balancers) > 0 {
+		return false
+	}
+	config := next.Node(c.Route).Config
+	config.KeepsBalancer = n.Config.KeepsBalancer // not stored before schema version 5
+	return n.Config == config
 }
 
 // override applies c to this replica's routing table.

@@ -84,6 +84,8 @@ func setConfigField(n *fsm.NodeConfig, p pair) (err error) {
 		n.Cookie, err = p.value, cookieName("StickySessionCookie", p.value)
 	case "stickysessionpath":
 		n.PathParam, err = p.value, cookieName("StickySessionPath", p.value)
+	case "keepbalancer":
+		n.KeepsBalancer = parseBool(p.value, false)
 	case "waitworker":
 		n.WaitWorker, err = max(0, atoi(p.value)), noComma("WaitWorker", p.value)
 	case "maxattempts":

@@ -37,8 +37,8 @@ type Counters struct {
 	Connected   int64 // requests in flight
 }
 
-// Config configures a Server. All functions except Cluster and Manager are required, and all must
-// be safe for concurrent use.
+// Config configures a Server. All functions are required unless their comments state otherwise, and
+// all must be safe for concurrent use.
 type Config struct {
 	Listeners []Listener
 	Tokens    []string // if not empty, the first path segment of a request must be one of these
@@ -79,6 +79,9 @@ type Config struct {
 	// InFlight returns the number of in-flight requests for a worker's context, summed over all
 	// replicas. For an unreachable replica, its last reported number is used.
 	InFlight func(ctx context.Context, r fsm.JVMRoute, p fsm.Path) int
+	// Idle returns the time for which no replica has had a request for a worker. If Idle is nil,
+	// DISABLE-APP ignores the field ReportIdle.
+	Idle func(ctx context.Context, r fsm.JVMRoute) time.Duration
 	// Counters returns this replica's statistics for a worker.
 	Counters func(r fsm.JVMRoute) Counters
 	// Gone reports whether a worker is silent on every replica (see Server.Silent) or unreachable.
