@@ -22,6 +22,7 @@ type Application struct {
 	SlowStart        time.Duration `key:"slow_start" also:"slowstart" default:"0s" doc:"Time over which a new or recovered worker's share of new sessions ramps up. 0: no ramp"`
 	Balancing        string        `key:"balancing" also:"balance|lb_policy|algorithm" default:"round_robin" oneof:"round_robin|least_requests" doc:"Load-balancing algorithm for new sessions. Both are weighted by the load factor"`
 	SessionTimeout   time.Duration `key:"session_timeout" default:"0s" doc:"The application's session timeout, for which quorate drain waits. 0: unknown"`
+	SessionCookie    string        `key:"session_cookie" also:"affinity_cookie|cookie" rule:"own_cookie" doc:"Name of an affinity cookie that quorate sets, for applications whose session IDs contain no route"`
 	Rollout          *Rollout      `key:"rollout" also:"canary" doc:"Defaults for quorate rollout start"`
 }
 
@@ -68,6 +69,9 @@ func (l *loader) checkApplications() {
 		if h := a.HealthCheck; h != nil {
 			l.checkHealthHeaders(path+".health_check.headers", path+".health_check.host", h.Headers)
 			l.checkMaskedValues(path+".health_check.headers", h.Headers)
+		}
+		if l.rejectSessionCookieName(path+".session_cookie", a.SessionCookie); a.SessionCookie == "SESSION" {
+			l.addError(path+".session_cookie", "is the cookie of Spring Session, which quorate would overwrite: choose another name, such as ROUTEID", "")
 		}
 		if a.Rollout != nil {
 			l.checkRollout(path+".rollout", a.Rollout)

@@ -128,6 +128,13 @@ func checkWorkerURL(s string) string {
 	return ""
 }
 
+// rejectSessionCookieName refuses an affinity cookie that would overwrite the session ID.
+func (l *loader) rejectSessionCookieName(key, name string) {
+	if name == l.cfg.Shared.Affinity.Cookie.Or("JSESSIONID") {
+		l.addError(key, "is the applications' session cookie: choose another name", "")
+	}
+}
+
 // checkAffinityCookie refuses attributes with which browsers reject the affinity cookie.
 func (l *loader) checkAffinityCookie() {
 	if a := l.cfg.Shared.Affinity; a.SameSite.Or("") == "none" && !a.Secure.Or(true) {
@@ -197,9 +204,7 @@ func (l *loader) checkWorkers() {
 		if w.SessionCookie == "" {
 			continue
 		}
-		if w.SessionCookie == l.cfg.Shared.Affinity.Cookie.Or("JSESSIONID") {
-			l.addError(path+".session_cookie", "is the applications' session cookie: choose another name", "")
-		}
+		l.rejectSessionCookieName(path+".session_cookie", w.SessionCookie)
 		if other, ok := cookies[w.Balancer]; ok && other != w.SessionCookie {
 			l.addError(path+".session_cookie", "must be the same for all workers of a balancer; another worker uses "+other, "")
 		} else {

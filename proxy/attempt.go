@@ -299,17 +299,26 @@ func (a *attempt) isAbandoned(f *attemptError) bool {
 	return f.kind == failedClientGone && !x.facts.PartialBody && x.timing.firstByte < 0 && !x.trip.began.IsZero() && time.Since(x.trip.began) >= minAbandonedWait
 }
 
-// recordSession counts the request's session for drains. x.resp must hold the response headers.
+// recordSession counts the request's session for drains, and notes new sessions without a route for
+// `quorate doctor`. x.resp must hold the response headers.
 func (a *attempt) recordSession(d *route.Decision) {
-	x := a.x
-	if !d.Context.TracksSessions() {
+	x, tracks := a.x, d.Context.TracksSessions()
+	if !tracks && d.Sticky {
 		return
 	}
-	created := ""
+	created, cookies := "", make([]string, 0, 8)
 	for i := range x.resp.Fields {
 		if f := &x.resp.Fields[i]; f.ID == http1.SetCookie {
-			created = cmp.Or(d.Policy.SessionSetBy(bytesconv.UnsafeString(f.Value.Of(x.upstreamBuf))), created)
+			value := bytesconv.UnsafeString(f.Value.Of(x.upstreamBuf))
+			if created = cmp.Or(d.Policy.SessionSetBy(value), created); len(cookies) < cap(cookies) {
+				cookies = append(cookies, value)
+			}
 		}
 	}
-	d.RecordSession(&x.facts, created, x.timing.now().Sub(x.p.started))
+	if !d.Sticky && len(cookies) > 0 {
+		d.NoteCookies(cookies)
+	}
+	if tracks {
+		d.RecordSession(&x.facts, created, x.timing.now().Sub(x.p.started))
+	}
 }

@@ -106,6 +106,15 @@ type InFlight = route.InFlight
 // InFlightAll lists the contexts that have requests in flight on this replica.
 func (p *Proxy) InFlightAll() []InFlight { return p.table.Load().InFlightAll() }
 
+// Idle returns the time for which this replica has had no request for a worker, at most its uptime.
+func (p *Proxy) Idle(r fsm.JVMRoute) time.Duration {
+	inFlight, ended := p.table.Load().Use(r, "")
+	if inFlight > 0 {
+		return 0
+	}
+	return time.Since(p.started) - ended
+}
+
 // Draining describes this replica's remaining traffic to a worker or application that an operator
 // has drained or put on hold.
 type Draining = route.Draining

@@ -11,10 +11,10 @@ import (
 	"github.com/quorate/quorate/proxy/rewrite"
 )
 
-// A static worker might not write routes into its session IDs. If it has a session_cookie, quorate
-// sets an affinity cookie that contains only the route: ROUTEID=.api-1. This cookie takes
-// precedence over the session IDs of applications, so it is set again whenever another worker
-// responds.
+// A worker might not write routes into its session IDs. If the application or a static worker has a
+// session_cookie, quorate sets an affinity cookie that contains only the route: ROUTEID=.api-1. This
+// cookie takes precedence over the session IDs of applications, so it is set again whenever another
+// worker responds.
 //
 // The cookie covers all contexts of the worker, usually with Path=/. Workers of other applications
 // on the same host can use the same cookie name. The value therefore has one entry per application,
@@ -88,6 +88,32 @@ func (b *builder) affinityCookie(of *Balancer, expected string) (name string) {
 	return name
 }
 
+// useApplicationCookie switches to the affinity cookie of the request's application, if it has one.
+func (e *selection) useApplicationCookie(f *Request) {
+	for i := range e.hostGroups {
+		p := &e.hostGroups[i]
+		for _, list := range p.candidateLists() {
+			if len(list) > 0 && list[0].context.Application().SessionCookie != "" && e.filter.admits(p) {
+				e.policy, e.session, e.sessionRoute = list[0].context.cookiePolicy(e.policy), session{}, sessionRoute{}
+				e.readSession(f)
+				return
+			}
+		}
+	}
+}
+
+// cookiePolicy returns the balancer's policy with the application's affinity cookie. It allocates
+// only after one of them has changed.
+func (c *Context) cookiePolicy(of *Policy) *Policy {
+	p, name := c.policy.Load(), c.Application().SessionCookie
+	if p == nil || p.derivedFrom != of || p.OwnCookie != name {
+		p = new(*of)
+		p.OwnCookie, p.derivedFrom = name, of
+		c.policy.Store(p)
+	}
+	return p
+}
+
 // affinityEntries returns the entries of all cookies with the given name, in order. To avoid an
 // allocation, the result is stored in the array that the caller provides.
 func (f *Request) affinityEntries(name string, memory *[maxAffinityEntries]string) []string {
@@ -110,9 +136,8 @@ func (f *Request) affinityEntries(name string, memory *[maxAffinityEntries]strin
 }
 
 // clientHash replaces the session ID as the rendezvous hash key when the session is identified only
-// by the affinity cookie, whose value is the same for all clients of a worker. Hashing the client's
-// address and cookies distinguishes clients, yet sends concurrent requests from one browser to the
-// same worker.
+// by its route, which is the same for all clients of a worker. Hashing the client's address and
+// cookies distinguishes clients, yet sends concurrent requests from one browser to the same worker.
 func (f *Request) clientHash() uint64 {
 	address := f.Client.As16()
 	hash := xxhash.Sum64(address[:])
@@ -176,7 +201,7 @@ func (d *Decision) appendCookie(to []byte, f *Request) (_ []byte, replaces bool)
 			kept = append(kept, entry)
 		}
 	}
-	if len(kept) == len(entries) && affinityCookieOf(d.Node.Record()) == "" {
+	if len(kept) == len(entries) && d.Policy.derivedFrom == nil && affinityCookieOf(d.Node.Record()) == "" {
 		return to, false // this worker uses no affinity cookie, and no entry needs to be dropped
 	}
 	if strings.ContainsAny(route, "; \t") || strings.Contains(route, entrySeparator) {

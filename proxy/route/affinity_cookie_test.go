@@ -220,3 +220,87 @@ func TestAffinityCookieFailoverIsConsistent(t *testing.T) {
 		t.Errorf("users behind one address all get to %s", a.Node.Route)
 	}
 }
+
+func TestApplicationCookieAppliesToRegisteredWorkers(t *testing.T) {
+	w := newFixture()
+	for i := 1; i <= 3; i++ {
+		w.start(t, i, "localhost", 100, "/shop", "/plain")
+	}
+	configure := func(cookie string) {
+		s := fsm.DefaultSettings()
+		s.Applications = []fsm.Application{{Context: "/shop", SessionCookie: cookie}}
+		w.apply(t, fsm.Command{Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: &s})
+	}
+	workersOf := func(jar http.CookieJar, path string) map[string]bool {
+		seen := map[string]bool{}
+		for range 6 {
+			seen[visitWithJar(t, w, jar, path).Node.Route] = true
+		}
+		return seen
+	}
+	jar, _ := cookiejar.New(nil)
+	for _, cookie := range []string{"ROUTEID", "OTHER"} {
+		configure(cookie)
+		if shop, plain := workersOf(jar, "/shop"), workersOf(jar, "/plain"); len(shop) != 1 || len(plain) != 3 {
+			t.Errorf("%s: /shop reached %v, and /plain %v", cookie, shop, plain)
+		}
+	}
+
+	// A session that started before the setting stays on its worker, and receives the cookie.
+	f := pathRequest("/shop", "JSESSIONID=8F3A.w2")
+	if d := Decide(w.table, f); d.Node.Route != "w2" || !strings.HasPrefix(string(d.AppendCookie(nil, f)), "OTHER=.w2;") {
+		t.Errorf("a session of w2 reached %s, with the cookie %q", d.Node.Route, d.AppendCookie(nil, f))
+	}
+	if n := testing.AllocsPerRun(10, func() { Decide(w.table, f) }); n != 0 {
+		t.Errorf("%v allocations", n)
+	}
+
+	first := visitWithJar(t, w, jar, "/shop").Node.Route
+	w.apply(t, appCommand(fsm.OpStop, first, "localhost", "/shop"))
+	second := visitWithJar(t, w, jar, "/shop").Node.Route
+	w.apply(t, appCommand(fsm.OpEnable, first, "localhost", "/shop"))
+	if got := workersOf(jar, "/shop"); second == first || len(got) != 1 || !got[second] {
+		t.Errorf("after a failover from %s to %s: %v", first, second, got)
+	}
+	if configure(""); len(workersOf(jar, "/shop")) != 3 {
+		t.Error("the cookie outlasts its setting")
+	}
+}
+
+// WildFly's affinity-cookie contains a route or a ranked list, and no session ID.
+func TestCookieValueCanBeARoute(t *testing.T) {
+	w := newFixture()
+	for i := 1; i <= 4; i++ {
+		w.start(t, i, "localhost", 100, "/shop")
+	}
+	s := fsm.DefaultSettings()
+	s.Affinity.Cookie = "SRV"
+	w.apply(t, fsm.Command{Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: &s}, appCommand(fsm.OpStop, "w4", "localhost", "/shop"))
+	for value, want := range map[string]string{"w2": "w2", "w3.w2": "w3", "w4.w2": "w2", "8F3A.w3": "w3", "8F3A": ""} {
+		if d := Decide(w.table, pathRequest("/shop", "SRV="+value)); d.Sticky != (want != "") || d.Sticky && d.Node.Route != want {
+			t.Errorf("SRV=%s reached %s, sticky %v", value, d.Node.Route, d.Sticky)
+		}
+	}
+	reached := map[string]bool{}
+	for i := range 50 {
+		reached[Decide(w.table, pathRequest("/shop", "SRV=w4; JSESSIONID="+strconv.Itoa(i))).Node.Route] = true
+	}
+	if len(reached) != 3 {
+		t.Errorf("the sessions of w4 failed over only to %v", reached)
+	}
+}
+
+func TestRoutelessSessionsAreNoticed(t *testing.T) {
+	for cookies, want := range map[string]string{
+		"JSESSIONID=8F3A; Path=/": "JSESSIONID", "theme=dark|SESSION=ZmE0": "SESSION", "JSESSIONID=node0abc.node0": "JSESSIONID",
+		"JSESSIONID=8F3A.w1": "", "SESSION=ZmE0|JSESSIONID=8F3A.w1": "", "JSESSIONID=; Max-Age=0": "", "theme=dark": "",
+	} {
+		w := newFixture()
+		w.start(t, 1, "localhost", 100, "/shop")
+		w.start(t, 2, "localhost", 100, "/shop")
+		d := Decide(w.table, pathRequest("/shop"))
+		if d.NoteCookies(strings.Split(strings.ReplaceAll(cookies, "w1", d.Node.Route), "|")); w.table.RoutelessSessions()["/shop"] != want {
+			t.Errorf("%s: %v, want %q", cookies, w.table.RoutelessSessions(), want)
+		}
+	}
+}

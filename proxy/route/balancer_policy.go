@@ -34,6 +34,8 @@ type Policy struct {
 	forced   bool   // Force comes from shared.affinity.force rather than from CONFIG
 	sameSite string // SameSite attribute of OwnCookie, or ""
 	secure   *bool  // Secure attribute of OwnCookie; if nil, it is set for HTTPS clients
+
+	derivedFrom *Policy // the balancer's policy, if OwnCookie is that of an application
 }
 
 // sameSiteAttributes maps the values of shared.affinity.same_site to those of the cookie attribute.

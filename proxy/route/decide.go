@@ -197,7 +197,7 @@ func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 		d.assignVersion(&e, f, g.path, tr)
 	}
 	if best == nil {
-		if e.session.fromAffinity {
+		if e.session.isOnlyRoute {
 			e.clientHash = f.clientHash()
 		}
 		// For slow start and outlier detection, a foreign session is a new session. It is still placed
@@ -263,8 +263,7 @@ func (e *selection) readSession(f *Request) {
 	e.session.next(f, e.policy)
 	if !e.policy.Sticky {
 		e.session.route = ""
-	}
-	if e.session.route != "" {
+	} else if e.session.id != "" {
 		e.lookUpSession()
 	}
 }
@@ -272,6 +271,9 @@ func (e *selection) readSession(f *Request) {
 // chooseSession chooses among the session IDs of a request. It takes the ID with the best match
 // level (see matchLevel), and the first such ID if there is a tie.
 func (e *selection) chooseSession(f *Request) {
+	if e.table.hasApplications {
+		e.useApplicationCookie(f)
+	}
 	if e.node != nil {
 		e.nodeContext = e.candidateOf(e.node)
 	}
@@ -289,9 +291,7 @@ func (e *selection) tryLaterSessions(f *Request) {
 	best, x := e.matchLevel(), *e
 	for best != matchAvailable && x.session.next(f, x.policy) {
 		x.sessionRoute = sessionRoute{}
-		if x.session.route != "" {
-			x.lookUpSession()
-		}
+		x.lookUpSession()
 		x.nodeContext = x.candidateOf(x.node)
 		x.findOwn()
 		if s := x.matchLevel(); s > best && !(x.session.fromAffinity && x.isForeignSession()) {
@@ -348,7 +348,10 @@ func (e *selection) hasNonEnabledContext(n *Node) bool {
 // removed node. If no worker has the whole route as its name, the route is treated as a ranked
 // list, such as "w1.w2".
 func (e *selection) lookUpSession() {
-	if e.lookUpRoute(e.session.route) || e.policy.Delimiter == "" || e.session.fromAffinity {
+	if s := &e.session; s.cookie && s.base != "" && (s.route == "" || e.policy.Cookie != "JSESSIONID") && e.isRouteList(s.id) {
+		s.base, s.route, s.isOnlyRoute = "", s.id, true
+	}
+	if e.session.route == "" || e.lookUpRoute(e.session.route) || e.policy.Delimiter == "" || e.session.fromAffinity {
 		return
 	}
 	e.ranked = e.session.route
@@ -359,6 +362,17 @@ func (e *selection) lookUpSession() {
 			e.isMember = true
 		}
 	}
+}
+
+// isRouteList reports whether the value of a session cookie is a known route, or a ranked list that
+// starts with one. WildFly's affinity-cookie setting produces such values.
+func (e *selection) isRouteList(value string) bool {
+	isKnown := func(r string) bool {
+		_, remembered := e.table.tombstoneDomain(r)
+		return remembered || e.balancerMember(r) != nil
+	}
+	first, rest := e.nextRanked(value)
+	return isKnown(value) || rest != "" && e.policy.Delimiter != "" && isKnown(first)
 }
 
 // nextRanked splits the first route off a ranked list.

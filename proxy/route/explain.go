@@ -308,7 +308,7 @@ func (tr *trace) addSelection(e *selection, best *candidate, why Reason) {
 	switch {
 	case best == e.lastResort:
 		tr.add("choose", "%ssticky session: %s", only, best.node.Route)
-	case e.method() == methodRendezvous && e.session.fromAffinity:
+	case e.method() == methodRendezvous && e.session.isOnlyRoute:
 		tr.add("choose", "%srendezvous hash of the client address and cookies: %s", only, best.node.Route)
 	case e.method() == methodRendezvous:
 		tr.add("choose", "%srendezvous hash of session %s: %s", only, e.session.base, best.node.Route)

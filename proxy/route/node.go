@@ -161,6 +161,8 @@ type Context struct {
 	ended    atomic.Int64 // time at which the last request ended; see Ended
 
 	application atomic.Pointer[fsm.Application] // see Application
+	policy      atomic.Pointer[Policy]          // see cookiePolicy
+	routeless   atomic.Pointer[string]          // see NoteCookies
 	sessions    atomic.Pointer[sessionTracker]  // nil until the first response with a session_timeout
 	clients     atomic.Pointer[recentClients]   // nil until the first request during a drain
 	ramp        atomic.Pointer[fsm.Ramp]        // the replicated slow start, or nil

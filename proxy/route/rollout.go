@@ -86,7 +86,10 @@ func (d *Decision) assignVersion(e *selection, f *Request, path string, tr *trac
 		return
 	}
 	a := &d.assignment
-	a.rollout, a.address, a.session = r, r.bucketOfAddress(f.Client), r.bucket(xxhash.Sum64String(e.session.base))
+	if e.session.isOnlyRoute {
+		e.clientHash = f.clientHash()
+	}
+	a.rollout, a.address, a.session = r, r.bucketOfAddress(f.Client), r.bucket(e.rendezvousKey())
 	if e.own != nil {
 		return
 	}
@@ -130,7 +133,7 @@ func (a *assignment) want(e *selection, f *Request, explaining bool) (fsm.Versio
 		}
 	}
 	switch {
-	case e.session.id != "" && !e.session.fromAffinity: // all replicas must agree on where such a session goes
+	case e.session.id != "" && !e.session.isOnlyRoute: // all replicas must agree on where such a session goes
 		return newVersionIf(int(mix(xxhash.Sum64String(e.session.base), uint64(r.ID))%100) < percent), "by the hash of the session ID"
 	case explaining:
 		return newVersionIf(percent > 50), "drawn at random, most likely"

@@ -24,13 +24,18 @@ func (c *Context) TracksSessions() bool { return c.Application().SessionTimeout 
 // SessionSetBy returns the session ID, without its route, that a Set-Cookie value sets. It returns
 // "" for other cookies.
 func (p *Policy) SessionSetBy(setCookie string) string {
-	pair, _, _ := strings.Cut(setCookie, ";")
-	name, value, _ := strings.Cut(pair, "=")
-	if strings.TrimSpace(name) != p.Cookie {
+	name, value := parseSetCookie(setCookie)
+	if name != p.Cookie {
 		return ""
 	}
-	id, _, _ := strings.Cut(bytesconv.TrimQuotes(strings.TrimSpace(value)), ".")
+	id, _, _ := strings.Cut(value, ".")
 	return id
+}
+
+func parseSetCookie(text string) (name, value string) {
+	pair, _, _ := strings.Cut(text, ";")
+	name, value, _ = strings.Cut(pair, "=")
+	return strings.TrimSpace(name), bytesconv.TrimQuotes(strings.TrimSpace(value))
 }
 
 // RecordSession records the session of a request to which the worker has responded. created is the
@@ -48,7 +53,7 @@ func (d *Decision) RecordSession(f *Request, created string, at time.Duration) {
 	if s := (session{affinitySeen: maxAffinityEntries}); id == "" && s.next(f, d.Policy) {
 		id = s.base // the request was not routed by its session ID
 	}
-	if id != "" {
+	if id != "" && id != d.Node.Route { // a cookie with only the route identifies no session
 		t.Add(id, at)
 	}
 }

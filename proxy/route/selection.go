@@ -17,7 +17,7 @@ type selection struct {
 	reservedBy *rule // the rule that reserves the balancer for other clients, or nil
 
 	session    session
-	clientHash uint64 // hash key for a session identified by the affinity cookie; see Request.clientHash
+	clientHash uint64 // hash key for a session identified only by its route; see Request.clientHash
 	foreign    bool   // the session belongs to another application; set only if the table has applications
 	sessionRoute
 

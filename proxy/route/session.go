@@ -15,6 +15,7 @@ type session struct {
 	route        string // the worker's name: the text after the first dot
 	cookie       bool   // found in a cookie, not in the path
 	fromAffinity bool   // found in the affinity cookie
+	isOnlyRoute  bool   // the ID does not distinguish the clients of a worker
 
 	affinitySeen int // number of affinity cookie entries read
 	seen         int // number of IDs found so far
@@ -31,7 +32,7 @@ func (s *session) next(f *Request, p *Policy) bool {
 		var memory [maxAffinityEntries]string
 		if entries := f.affinityEntries(p.OwnCookie, &memory); s.affinitySeen < len(entries) {
 			s.setID(entries[s.affinitySeen], true)
-			s.fromAffinity, s.affinitySeen = true, s.affinitySeen+1
+			s.fromAffinity, s.isOnlyRoute, s.affinitySeen = true, true, s.affinitySeen+1
 			return true
 		}
 		s.affinitySeen = maxAffinityEntries
@@ -68,7 +69,7 @@ func (s *session) setID(id string, cookie bool) bool {
 	if id == "" {
 		return false
 	}
-	s.id, s.base, s.route, s.cookie, s.fromAffinity = id, id, "", cookie, false
+	s.id, s.base, s.route, s.cookie, s.fromAffinity, s.isOnlyRoute = id, id, "", cookie, false, false
 	s.seen++
 	if dot := strings.IndexByte(id, '.'); dot >= 0 {
 		s.base, s.route = id[:dot], id[dot+1:]

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/base/hostport"
 	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/raftnode"
@@ -168,7 +169,8 @@ func (s *Server) explainRouting(report *admin.RequestReport) {
 		q.Port = int(a.Port())
 	}
 	if b := p.State.Balancer(r.Balancer); b != nil && (r.SessionRoute != "" || r.Failover) {
-		q.Cookies = []string{cmp.Or(p.State.Settings().Affinity.Cookie, b.Cookie) + "=HIDDEN." + cmp.Or(r.SessionRoute, "HIDDEN")}
+		own := p.State.Application(fsm.Path(r.Context), []string{cmp.Or(hostport.Host(r.Host), r.Host)}, b.Name).SessionCookie
+		q.Cookies = []string{cmp.Or(own, p.State.Settings().Affinity.Cookie, b.Cookie) + "=HIDDEN." + cmp.Or(r.SessionRoute, "HIDDEN")}
 	}
 	settings := s.proxy.Settings()
 	settings.Files = nil

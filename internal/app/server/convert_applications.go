@@ -18,6 +18,7 @@ func applicationInLog(a config.Application) fsm.Application {
 		SlowStart:        a.SlowStart.Milliseconds(),
 		LeastRequests:    a.Balancing == "least_requests",
 		SessionTimeout:   a.SessionTimeout.Milliseconds(),
+		SessionCookie:    a.SessionCookie,
 	}
 	if h := a.HealthCheck; h != nil {
 		log.HealthCheck = fsm.HealthCheck{
@@ -45,6 +46,7 @@ func applicationInFile(a fsm.Application) config.Application {
 		SlowStart:        time.Duration(a.SlowStart) * time.Millisecond,
 		Balancing:        "round_robin",
 		SessionTimeout:   time.Duration(a.SessionTimeout) * time.Millisecond,
+		SessionCookie:    a.SessionCookie,
 	}
 	if a.LeastRequests {
 		file.Balancing = "least_requests"

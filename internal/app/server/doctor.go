@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/gossip"
 	"github.com/quorate/quorate/internal/app/statusline"
 	"github.com/quorate/quorate/internal/base/hostport"
@@ -49,6 +51,7 @@ func (s *Server) runDoctor(ctx context.Context) []admin.Finding {
 		func(x *doctorReport) {
 			x.checkWorkerLimit(len(s.workers.list().Workers), s.replica.State().State.Settings().MaxWorkers)
 		},
+		func(x *doctorReport) { x.checkSessions(s.proxy.Table().RoutelessSessions()) },
 		func(x *doctorReport) { x.checkTracing(ctx, s.latestCfg.Load()) },
 		func(x *doctorReport) { x.checkAdvertising(ctx, s.cfg, s.addresses.MCMP) },
 	)
@@ -187,6 +190,14 @@ func (x *doctorReport) checkWorkers(all []admin.Worker, replica string) {
 	}
 	if len(all) == 0 || reached > 0 {
 		x.ok("workers", "%d of %d reachable", reached, len(all))
+	}
+}
+
+// checkSessions warns about applications whose sessions are not sticky, given their session cookies.
+func (x *doctorReport) checkSessions(cookies map[fsm.Path]string) {
+	for _, path := range slices.Sorted(maps.Keys(cookies)) {
+		x.warn("sessions "+string(path), "the cookie %s contains no route, so the requests of a session reach different workers. "+
+			"Unless they share their sessions, add {context: %q, session_cookie: ROUTEID} to shared.applications", cookies[path], path)
 	}
 }
 

@@ -3,9 +3,12 @@ package server
 import (
 	"cmp"
 	"context"
+	"slices"
+	"time"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/hostenv"
+	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/mcmp"
 )
 
@@ -32,6 +35,7 @@ func (s *Server) openMCMP() error {
 		InFlight: func(ctx context.Context, r fsm.JVMRoute, p fsm.Path) int {
 			return s.cluster.InFlight(ctx, r, p, s.proxy.InFlight)
 		},
+		Idle: s.workerIdle,
 		Counters: func(r fsm.JVMRoute) mcmp.Counters {
 			c := s.proxy.Counters(r)
 			return mcmp.Counters{Elected: int64(c.Elected), Read: int64(c.Read), Transferred: int64(c.Transferred), Connected: int64(c.Connected)}
@@ -84,4 +88,18 @@ func (s *Server) propose(ctx context.Context, c fsm.Command) (fsm.Result, error)
 		}
 	}
 	return res, err
+}
+
+// workerIdle implements mcmp.Config.Idle. As in a drain, a replica that does not respond may have
+// sent requests until its last contact.
+func (s *Server) workerIdle(ctx context.Context, r fsm.JVMRoute) time.Duration {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	times, missing := queryAll[time.Duration](ctx, s, topicIdle, r)
+	for _, m := range s.replica.Members() {
+		if m.LastContact >= 0 && slices.ContainsFunc(missing, func(x requestlog.Missing) bool { return x.Replica == cmp.Or(m.Name, m.ID) }) {
+			times = append(times, m.LastContact)
+		}
+	}
+	return slices.Min(append(times, s.proxy.Idle(r)))
 }

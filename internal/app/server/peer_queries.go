@@ -5,18 +5,21 @@ import (
 	"encoding/json"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/counters"
 	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// The topics of the queries that replicas send to each other for the admin API and the console.
+// The topics of the queries that replicas send to each other.
 const (
 	topicRequests = "requests"
 	topicRequest  = "request"
 	topicCounters = "counters"
+	topicIdle     = "idle"
 )
 
 // handlePeerQuery implements raftnode.Config.Query.
@@ -26,6 +29,8 @@ func (s *Server) handlePeerQuery(ctx context.Context, topic string, body json.Ra
 		return decodeAndCall(body, s.searchOwnRequests)
 	case topicRequest:
 		return decodeAndCall(body, func(q requestQuery) (admin.RequestReport, error) { return s.findOwnRequest(ctx, q), nil })
+	case topicIdle:
+		return decodeAndCall(body, func(r fsm.JVMRoute) (time.Duration, error) { return s.proxy.Idle(r), nil })
 	case topicCounters:
 		return decodeAndCall(body, func(q counters.Query) (counters.Replica, error) { return s.proxy.Details(q), nil })
 	}
