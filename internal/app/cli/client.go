@@ -47,32 +47,10 @@ type apiClient struct {
 
 func (g *globals) newClient() (*apiClient, error) {
 	c := &apiClient{warn: g.printWarning}
-	conf := &tls.Config{InsecureSkipVerify: g.noVerify}
-	secure := g.noVerify
-	if g.noVerify && g.caFile != "" {
-		return nil, usageError{errors.New("health: --no-verify and --ca-file cannot be combined")}
+	conf, secure, err := g.clientTLS()
+	if err != nil {
+		return nil, err
 	}
-	if g.caFile != "" {
-		pool, err := certfile.Pool(g.caFile)
-		if err != nil {
-			return nil, usageError{fmt.Errorf("--ca-file: %w", err)}
-		}
-		conf.RootCAs, secure = pool, true
-	}
-	if g.certFile != "" || g.keyFile != "" || g.keyPasswordFile != "" {
-		cert, err := certfile.KeyPairFiles{Cert: g.certFile, Key: g.keyFile, Password: g.keyPasswordFile}.Load()
-		const together = "--cert-file and --key-file must be used together, unless --cert-file contains the key"
-		if g.certFile == "" {
-			return nil, usageError{errors.New(together)}
-		} else if _, explained := errors.AsType[*certfile.PEMError](err); err != nil && g.keyFile == "" && !explained {
-			return nil, usageError{fmt.Errorf("%w; %s", err, together)}
-		} else if err != nil {
-			return nil, usageError{fmt.Errorf("--cert-file, --key-file: %w", err)}
-		}
-		conf.Certificates = []tls.Certificate{cert}
-		secure = true
-	}
-	var err error
 	if c.endpoints, err = parseEndpoints(g.addr, secure); err != nil {
 		return nil, err
 	}
@@ -87,6 +65,36 @@ func (g *globals) newClient() (*apiClient, error) {
 		Transport: &http.Transport{TLSClientConfig: conf, DisableKeepAlives: true},
 	}
 	return c, nil
+}
+
+// clientTLS returns the TLS configuration from the flags, and whether any of them is set.
+func (g *globals) clientTLS() (conf *tls.Config, secure bool, _ error) {
+	conf = &tls.Config{InsecureSkipVerify: g.noVerify}
+	secure = g.noVerify
+	if g.noVerify && g.caFile != "" {
+		return nil, false, usageError{errors.New("health: --no-verify and --ca-file cannot be combined")}
+	}
+	if g.caFile != "" {
+		pool, err := certfile.Pool(g.caFile)
+		if err != nil {
+			return nil, false, usageError{fmt.Errorf("--ca-file: %w", err)}
+		}
+		conf.RootCAs, secure = pool, true
+	}
+	if g.certFile != "" || g.keyFile != "" || g.keyPasswordFile != "" {
+		cert, err := certfile.KeyPairFiles{Cert: g.certFile, Key: g.keyFile, Password: g.keyPasswordFile}.Load()
+		const together = "--cert-file and --key-file must be used together, unless --cert-file contains the key"
+		if g.certFile == "" {
+			return nil, false, usageError{errors.New(together)}
+		} else if _, explained := errors.AsType[*certfile.PEMError](err); err != nil && g.keyFile == "" && !explained {
+			return nil, false, usageError{fmt.Errorf("%w; %s", err, together)}
+		} else if err != nil {
+			return nil, false, usageError{fmt.Errorf("--cert-file, --key-file: %w", err)}
+		}
+		conf.Certificates = []tls.Certificate{cert}
+		secure = true
+	}
+	return conf, secure, nil
 }
 
 // get returns the JSON body of a 200 response. Any other response is an error.

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/app/server"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 )
 
 // globals holds the streams and flags that the subcommands share.
@@ -101,11 +102,16 @@ func (g *globals) addClientFlags(c *cobra.Command) {
 	f := c.Flags()
 	f.StringVar(&g.addr, "addr", cmp.Or(os.Getenv("QUORATE_ADDR"), defaultAddr), "admin address of a replica, `HOST:PORT` or URL; with a comma-separated list, the first that responds (QUORATE_ADDR)")
 	f.StringVar(&g.tokenFile, "token-file", os.Getenv("QUORATE_TOKEN_FILE"), "`FILE` that contains the admin token (QUORATE_TOKEN_FILE)")
+	g.addTLSFlags(f)
+	g.addOutputFlag(c)
+}
+
+// addTLSFlags adds the flags that clientTLS reads.
+func (g *globals) addTLSFlags(f *pflag.FlagSet) {
 	f.StringVar(&g.caFile, "ca-file", "", "CA certificate bundle (PEM `FILE`)")
 	f.StringVar(&g.certFile, "cert-file", "", "client certificate for mutual TLS (PEM or PKCS#12 `FILE`)")
 	f.StringVar(&g.keyFile, "key-file", "", "private key of the client certificate (PEM `FILE`)")
 	f.StringVar(&g.keyPasswordFile, "key-password-file", "", "`FILE` that contains the password of the key or keystore")
-	g.addOutputFlag(c)
 }
 
 func (g *globals) addOutputFlag(c *cobra.Command) {

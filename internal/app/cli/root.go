@@ -58,6 +58,7 @@ the replicas share the registrations through Raft.`,
 	root.PersistentFlags().BoolVar(&g.noColor, "no-color", false, "disable colored output")
 	root.AddCommand(
 		serveCommand(g),
+		agentCommand(g),
 		demoCommand(g),
 		initCommand(g),
 		secretCommand(g),

@@ -1,0 +1,231 @@
+// Package agent implements `quorate agent`, which registers a server that has no mod_cluster client,
+// and drains it before it stops. Its messages name the flags of that command.
+package agent
+
+import (
+	"context"
+	"crypto/tls"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/internal/app/hostenv"
+	"github.com/quorate/quorate/internal/base/syncutil"
+)
+
+// Config describes the application, and the replicas with which it is registered.
+type Config struct {
+	Replicas []string // URLs of the MCMP listeners, without a path
+	// Credentials returns the MCMP token and the TLS configuration. It is called whenever a replica
+	// is contacted anew, so that renewed files take effect.
+	Credentials func() (token string, _ *tls.Config, _ error)
+	Dial        func(ctx context.Context, network, address string) (net.Conn, error) // connects to the replicas
+
+	Name, Scheme      string
+	Host              string // "" means the local address towards the replicas
+	Port              int
+	Contexts, Aliases []string // the aliases are in lower case
+	Balancer, Domain  string
+
+	Ready string // path or URL of the readiness check; "" means a TCP connection
+	Load  string // a load factor, LoadFromCPU, or the path or URL of a page with the load factor
+
+	CheckInterval, StatusInterval time.Duration
+	Idle, StopTimeout             time.Duration
+
+	Command    []string         // if empty, the agent only watches the port
+	Stops      <-chan os.Signal // the first signal starts the drain, the second skips it, and the third kills the command
+	Log        *slog.Logger
+	Supervisor *hostenv.Supervisor
+}
+
+type agent struct {
+	Config
+	*registration
+	ready        atomic.Bool
+	readyChanged chan struct{}
+	load         atomic.Int32
+	pages        *http.Transport // for requests to the application
+}
+
+// Run starts the command, and keeps the registration up to date until the command exits, ctx is
+// canceled or a stop signal arrives. It returns the command's exit status, or an error if the command
+// cannot be started.
+func Run(ctx context.Context, c Config) (status int, err error) {
+	var child *process
+	var exited <-chan struct{}
+	if len(c.Command) > 0 {
+		if child, err = startProcess(&c); err != nil {
+			return 0, err
+		}
+		exited = child.exited
+	}
+	// The application's certificate is issued for its public name, and the checks send no secrets.
+	a := &agent{Config: c, readyChanged: make(chan struct{}, 1),
+		pages: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
+	alive, finish := context.WithCancel(context.WithoutCancel(ctx))
+	var tasks sync.WaitGroup
+	a.registration = newRegistration(alive, &a.Config, &tasks)
+	defer a.closeLinks()
+	defer tasks.Wait()
+	defer finish()
+	a.startLoadMeter(alive, child, &tasks)
+	tasks.Go(func() { a.watchReadiness(alive) })
+
+	// A stop request does not cancel the messages in flight, or a replica could commit an earlier
+	// message after a later one. They end with the drain.
+	stopping, stop := context.WithCancel(ctx)
+	defer stop()
+	draining, endDrain := context.WithCancel(alive)
+	defer endDrain()
+	drainDeadline := make(chan time.Time, 1)
+	context.AfterFunc(stopping, func() {
+		drainDeadline <- time.Now().Add(c.StopTimeout)
+		_ = syncutil.Sleep(draining, c.StopTimeout) // the drain ends either way
+		endDrain()
+	})
+	tasks.Go(func() {
+		for _, step := range []func(){stop, endDrain, child.kill} {
+			select {
+			case <-c.Stops:
+				step()
+			case <-alive.Done():
+			}
+		}
+	})
+
+	if runtime.GOOS == "windows" { // a service cannot be stopped before it is running
+		c.Supervisor.Tell("READY=1")
+	}
+	a.serve(draining, stopping.Done(), exited)
+	if stopping.Err() == nil {
+		c.Log.Warn("the application has exited", "status", child.status)
+		a.sendLast(alive, "STATUS", "/", url.Values{"Load": {"-1"}})
+		child.terminate() // the processes that it has left behind
+	} else {
+		c.Supervisor.Stopping(c.StopTimeout + time.Minute)
+		tasks.Go(func() {
+			select {
+			case <-exited:
+				endDrain()
+			case <-draining.Done():
+			}
+		})
+		deadline := <-drainDeadline
+		a.drain(draining, deadline)
+		// The removal comes first if there is time, because a drain that was skipped has stopped no request.
+		remove := func() bool { return a.sendLast(alive, "REMOVE-APP", "/*", url.Values{}) }
+		removed := time.Until(deadline) > lastTimeout && remove()
+		if child.terminate(); removed || remove() {
+			c.Log.Info("unregistered")
+		}
+	}
+	return child.wait(), nil
+}
+
+// After a failure, the agent retries quickly a few times, because the cause is usually an election
+// or the worker's previous registration.
+const quickRetries, retryDelay = 5, time.Second
+
+// serve reports the application's state, from its first successful check until one of the channels is closed.
+func (a *agent) serve(ctx context.Context, stopping, exited <-chan struct{}) {
+	due := time.NewTimer(a.StatusInterval)
+	defer due.Stop()
+	started, failures := false, 0
+	for {
+		select {
+		case <-stopping:
+			return
+		case <-exited:
+			return
+		case <-a.readyChanged:
+		case <-a.linked:
+		case <-due.C:
+		}
+		method := stopApp
+		if a.ready.Load() {
+			method = enableApp
+		} else if !started {
+			continue
+		}
+		next := a.StatusInterval
+		if r := a.sync(ctx, method, int(a.load.Load())); !r.failed {
+			failures = 0
+		} else if failures++; failures <= quickRetries {
+			next = min(next, retryDelay)
+		}
+		due.Reset(next)
+		if !started {
+			started = true
+			a.Supervisor.Tell("READY=1")
+		}
+	}
+}
+
+const (
+	pollInterval = 100 * time.Millisecond
+
+	// The agent waits this long for requests that no replica can count.
+	waitWithoutReplicas, waitWithoutQuorum = 5 * time.Second, 30 * time.Second
+)
+
+// drain waits until the sessions are idle and then until no request is in flight. It ends with ctx.
+func (a *agent) drain(ctx context.Context, deadline time.Time) {
+	if !a.registered {
+		return
+	}
+	a.Log.Info("draining; a second signal stops the application immediately", "idle", a.Idle, "stop_timeout", a.StopTimeout)
+	// The requests in flight need some of the time, even if the sessions never become idle.
+	a.awaitIdle(ctx, deadline.Add(-min(a.StopTimeout/5, 30*time.Second)))
+
+	// A count of 0 is repeated, because a replica can apply STOP-APP shortly after another has responded.
+	confirmed, requests := time.Now(), 0
+	for zeros := 0; zeros < 2 && a.registered; {
+		r := a.sync(ctx, stopApp, int(a.load.Load()))
+		switch {
+		case r.confirmed && r.requests == 0:
+			confirmed, requests, zeros = time.Now(), 0, zeros+1
+		case r.confirmed:
+			confirmed, requests, zeros = time.Now(), r.requests, 0
+		case time.Since(confirmed) > waitWithoutQuorum, time.Since(confirmed) > waitWithoutReplicas && len(a.links) == 0:
+			a.Log.Warn("stopping, although no replica has confirmed the drain")
+			return
+		}
+		if syncutil.Sleep(ctx, pollInterval) != nil {
+			if requests > 0 && !time.Now().Before(deadline) {
+				a.Log.Warn("stopping with requests in flight; to wait longer, raise --stop-timeout", "requests", requests)
+			}
+			return
+		}
+	}
+}
+
+// awaitIdle withholds new sessions until the application has had no request for --idle. While no
+// replica responds, it counts from the last report.
+func (a *agent) awaitIdle(ctx context.Context, deadline time.Time) {
+	active := time.Now()
+	for first := true; a.ready.Load() && a.registered; first = false {
+		r := a.sync(ctx, disableApp, int(a.load.Load()))
+		if r.idleKnown {
+			active = time.Now().Add(-r.idle)
+		} else if r.failed { // without a quorum, the replicas still serve the sessions
+			active = time.Now()
+		}
+		left := a.Idle - time.Since(active)
+		switch {
+		case a.Idle == 0 || left <= 0 && !first: // at first, some replica may still be starting sessions
+			return
+		case !time.Now().Before(deadline):
+			a.Log.Warn("sessions are still active; to wait longer, raise --stop-timeout", "idle_for", time.Since(active).Round(time.Second))
+			return
+		case syncutil.Sleep(ctx, max(pollInterval, min(left, a.StatusInterval, time.Until(deadline)))) != nil:
+			return
+		}
+	}
+}

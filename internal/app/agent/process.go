@@ -1,0 +1,81 @@
+package agent
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"runtime"
+	"strconv"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/childproc"
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// A process is the running command, with the processes that it starts. Its methods do nothing if it is nil.
+type process struct {
+	group
+	exited chan struct{} // closed when the command itself has exited
+	status int           // valid once exited is closed
+}
+
+// groupTimeout is how long the other processes of a command can outlive it.
+const groupTimeout = 30 * time.Second
+
+// startProcess starts a command in its own process group, so that Ctrl-C reaches only the agent.
+func startProcess(c *Config) (*process, error) {
+	port := strconv.Itoa(c.Port)
+	if c.Host == "" { // otherwise, the port can be one that Docker has published
+		if conn, err := net.DialTimeout("tcp", "127.0.0.1:"+port, time.Second); err == nil {
+			conn.Close()
+			return nil, fmt.Errorf("another process listens on port %s: stop it, or change --port", port)
+		}
+	}
+	cmd := exec.Command(c.Command[0], c.Command[1:]...)
+	cmd.Env = append(os.Environ(), "QUORATE_AGENT_NAME="+c.Name, "QUORATE_AGENT_PORT="+port)
+	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = os.Stdout, os.Stderr, childproc.Attributes()
+	if !textfmt.IsTerminal(os.Stdin) { // a read from the terminal would suspend a background group
+		cmd.Stdin = os.Stdin
+	}
+	p, started := &process{exited: make(chan struct{})}, make(chan error)
+	go func() {
+		runtime.LockOSThread() // Linux signals the command when the thread that started it ends
+		defer runtime.UnlockOSThread()
+		err := p.start(cmd)
+		if started <- err; err == nil {
+			p.status = p.waitLeader()
+			close(p.exited)
+		}
+	}()
+	return p, <-started
+}
+
+// terminate starts the graceful shutdown of all processes.
+func (p *process) terminate() {
+	if p != nil {
+		p.terminateAll()
+	}
+}
+
+func (p *process) kill() {
+	if p != nil {
+		p.killAll()
+	}
+}
+
+// wait returns the command's exit status. A start script can exit before its server, so wait gives
+// the other processes some time, and then kills them.
+func (p *process) wait() int {
+	if p == nil {
+		return 0
+	}
+	<-p.exited
+	for began := time.Now(); p.hasMembers(); time.Sleep(pollInterval) {
+		if time.Since(began) > groupTimeout {
+			p.killAll()
+			break
+		}
+	}
+	return p.status
+}

@@ -1,0 +1,42 @@
+package cli
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+)
+
+func TestAgentErrorsNameTheFlag(t *testing.T) {
+	t.Setenv("QUORATE_AGENT_MCMP", "127.0.0.1:1")
+	t.Setenv("QUORATE_AGENT_PORT", "1")
+	for args, want := range map[string]string{
+		"--port 70000":                        "--port: 70000",
+		"--mcmp lb1/secret":                   "a token belongs in --token-file",
+		"--mcmp lb1:x":                        `--mcmp: "lb1:x"`,
+		"--context shop":                      "--context",
+		"--context /shop/*":                   "--context",
+		"--alias a/b":                         "--alias",
+		"--name a,b":                          "--name",
+		"--host lb1:80":                       `--host: "lb1:80"`,
+		"--scheme h2":                         `--scheme: "h2"`,
+		"--ready health":                      `--ready: "health"`,
+		"--scheme ajp --ready /health":        `--ready: "/health"`,
+		"--ready http://me:secret@localhost/": "must not contain credentials",
+		"--load 101":                          `--load: "101"`,
+		"--load cpu":                          "--load cpu requires a command",
+		"--idle 30m":                          "--stop-timeout: 25s: must be longer than --idle (30m0s)",
+		"--token-file missing":                "--token-file",
+		"java -jar shop.jar":                  "put -- before the command",
+		"-- no-such-program":                  "cannot start the command",
+	} {
+		var out bytes.Buffer
+		if code := run(append([]string{"agent"}, strings.Fields(args)...), nil, &out, &out); code != 2 || !strings.Contains(out.String(), want) || strings.Contains(out.String(), "secret") {
+			t.Errorf("%s: exit %d: %s", args, code, &out)
+		}
+	}
+	t.Setenv("QUORATE_AGENT_STOP_TIMEOUT", "30")
+	var out bytes.Buffer
+	if code := run([]string{"agent"}, nil, &out, &out); code != 2 || !strings.Contains(out.String(), "QUORATE_AGENT_STOP_TIMEOUT") {
+		t.Errorf("exit %d: %s", code, &out)
+	}
+}
