@@ -68,7 +68,7 @@ OLDER_SERVERS   = ^TestCheckOlderServers
 SOAK            = $(GOTEST) -p 1 -tags soak -count=1 -v
 CHECK           = $(GOTEST) -p 1 -tags check -count=1 -timeout 30m -parallel 4 -v
 
-check: STEPS = compile check-386 smoke fuzz check-interop check-console check-protocols check-packaging check-cluster
+check: STEPS = compile check-386 smoke fuzz check-interop check-agent check-console check-protocols check-packaging check-cluster
 check: export FUZZTIME ?= 3s
 soak: STEPS = soak-faults soak-sim soak-race soak-random soak-tests check-scale
 check:          ## Run compile, smoke, brief fuzzing and the check-* suites (needs Debian and root); STEPS selects some
@@ -84,6 +84,10 @@ check-tomcat:   ## Test registration, sticky sessions and failover with one real
 check-interop:  ## Test with real Tomcat, WildFly, httpd, mod_jk and oauth2-proxy
 	.ci/install check
 	$(CHECK) -run '^TestCheck' -skip '$(OLDER_SERVERS)|$(PROXY_PROTOCOLS)' $(E2E)/interop $(PROXY)
+
+check-agent:    ## Test the agent with Spring Boot, Quarkus and Express, as process 1 and with a cgroup limit
+	.ci/install check
+	$(CHECK) -parallel 2 -run '^TestCheck' $(E2E)/agent
 
 check-older-servers: ## Test with Tomcat 6 to 8.5, JBoss AS 7, WildFly 8 and 10 (needs micromamba; not part of make check)
 	.ci/install older-servers
@@ -115,8 +119,10 @@ check-acme:     ## Renew 60-second certificates for ten minutes while leaders ar
 	$(SOAK) -timeout 30m -run '^TestSoakACME' $(E2E)
 
 check-kubernetes: build ## Test the Helm chart on a disposable Kubernetes node (needs root; not part of make check)
+	.ci/install java
 	.ci/install kubernetes
-	QUORATE_BINARY=$(CURDIR)/bin/quorate $(CHECK) -exec '$(CURDIR)/deploy/helmtest/node.sh run' ./deploy/helmtest
+	$(E2E)/agent/testdata/shop-root.sh bin/shop-root
+	SHOP_ROOT=$(CURDIR)/bin/shop-root QUORATE_BINARY=$(CURDIR)/bin/quorate $(CHECK) -exec '$(CURDIR)/deploy/helmtest/node.sh run' ./deploy/helmtest
 
 # The platform tests run on Linux, and start the other platforms' binaries through Wine and qemu.
 CHECK_PLATFORMS = QUORATE_WINDOWS_BINARY=$(CURDIR)/bin/quorate-wine.exe QUORATE_S390X_BINARY=$(CURDIR)/bin/quorate-s390x \

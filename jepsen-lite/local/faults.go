@@ -28,7 +28,7 @@ type Fault struct {
 }
 
 // Faults lists all fault types.
-var Faults = slices.Concat(processFaults, networkFaults, diskFaults, memberFaults, workerFaults, lifecycleFaults, healthFaults, operatorFaults, userFaults, deploymentFaults)
+var Faults = slices.Concat(processFaults, networkFaults, diskFaults, memberFaults, workerFaults, lifecycleFaults, agentFaults, healthFaults, operatorFaults, userFaults, deploymentFaults)
 
 func faultNamed(name string) (Fault, bool) {
 	i := slices.IndexFunc(Faults, func(f Fault) bool { return f.Name == name })

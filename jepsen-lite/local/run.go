@@ -189,7 +189,7 @@ func (l *localRunner) startCluster(ctx context.Context) error {
 
 func (l *localRunner) killWorkers() {
 	for _, w := range l.allWorkers() {
-		w.Kill()
+		w.crash()
 	}
 	for _, s := range l.deployerServers {
 		s.Kill()

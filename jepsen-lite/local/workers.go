@@ -35,6 +35,8 @@ type worker struct {
 
 	unready atomic.Bool // the health page fails
 	failing atomic.Bool // all other pages fail
+
+	stopAgent func(drain bool) // nil unless an agent has registered the worker
 }
 
 // workerStart holds what can differ between the incarnations of a worker.
@@ -74,7 +76,7 @@ func (l *localRunner) startWorkers(ctx context.Context, specs []feature.Worker, 
 		}
 		*list = append(*list, w)
 		if !spec.Static {
-			w.Register()
+			l.register(w)
 			registering = append(registering, w)
 		}
 	}
@@ -92,7 +94,7 @@ func (l *localRunner) replaceWorker(old *worker, start workerStart) (*worker, er
 			list[i] = w
 		}
 	}
-	w.Register()
+	l.register(w)
 	return w, nil
 }
 

@@ -25,6 +25,7 @@ const (
 	CheckHeaders     = "check-headers"
 	Rollouts         = "rollouts"
 	Tracing          = "tracing"
+	Agents           = "agents"
 )
 
 // Feature is an optional part of the workload. A run with real processes derives its workers,
@@ -82,6 +83,10 @@ var All = []Feature{
 	{Name: Tracing, Text: "the replicas export spans, unless a rule disables that", configure: func(s *Settings) {
 		s.rule("path_prefix: /shop, trace: %s", s.oneOf("true", "true", "false"))
 	}},
+	{Name: Agents, Text: "agents register an application that relies on an affinity cookie", workers: []Worker{
+		{Name: "agent1", App: "/boot", Agent: true, AffinityCookie: "BOOTID"},
+		{Name: "agent2", App: "/boot", Agent: true, AffinityCookie: "BOOTID"},
+	}, configure: func(s *Settings) { s.application("/boot", "session_cookie: BOOTID") }},
 }
 
 // HasChecks reports whether any application has a health check.

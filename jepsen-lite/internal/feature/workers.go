@@ -23,10 +23,11 @@ type Worker struct {
 	OptIn            string // the cookie that makes a rule select Balancer, if any
 	AJP              bool
 	VaryingLoad      bool // each STATUS message changes the load factor
+	Agent            bool // `quorate agent` registers the worker
 
 	Static         bool
 	Host           string // the only host that a static worker serves, if any
-	AffinityCookie string // the session_cookie of a static worker, if any
+	AffinityCookie string // the session_cookie of a static worker or of the application, if any
 }
 
 // Protocol returns the protocol in which the worker receives requests.

@@ -1,0 +1,35 @@
+package shop;
+
+import jakarta.servlet.http.HttpSession;
+import java.util.concurrent.ConcurrentHashMap;
+import org.springframework.boot.SpringApplication;
+import org.springframework.boot.autoconfigure.SpringBootApplication;
+import org.springframework.context.annotation.Bean;
+import org.springframework.session.MapSessionRepository;
+import org.springframework.session.config.annotation.web.http.EnableSpringHttpSession;
+import org.springframework.web.bind.annotation.RequestMapping;
+import org.springframework.web.bind.annotation.RestController;
+
+/** Keeps its sessions in memory with Spring Session, whose IDs contain no route. */
+@SpringBootApplication
+@EnableSpringHttpSession
+@RestController
+public class Shop {
+    public static void main(String[] args) {
+        SpringApplication.run(Shop.class, args);
+    }
+
+    @Bean
+    MapSessionRepository sessions() {
+        return new MapSessionRepository(new ConcurrentHashMap<>());
+    }
+
+    /** Returns the worker's name and the number of requests in this session. */
+    @RequestMapping("/visit")
+    String visit(HttpSession session) throws InterruptedException {
+        int visits = session.getAttribute("visits") instanceof Integer before ? before + 1 : 1;
+        session.setAttribute("visits", visits);
+        Thread.sleep(20);
+        return System.getenv("QUORATE_AGENT_NAME") + " " + visits;
+    }
+}
