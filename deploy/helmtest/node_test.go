@@ -59,9 +59,16 @@ func awaitHealthy(t *testing.T, replicas int, flags ...string) (s admin.Status) 
 	return s
 }
 
+// get requests a URL. With the prefix "POST ", it uses that method, which is never retried.
 func get(url string) error {
 	client := http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
-	resp, err := client.Get(url)
+	send := client.Get
+	if rest, isPost := strings.CutPrefix(url, "POST "); isPost {
+		send = func(string) (*http.Response, error) {
+			return client.Post(rest, "text/plain", strings.NewReader("item=1"))
+		}
+	}
+	resp, err := send(url)
 	if err != nil {
 		return err
 	}
