@@ -72,7 +72,7 @@ func (g *globals) clientTLS() (conf *tls.Config, secure bool, _ error) {
 	conf = &tls.Config{InsecureSkipVerify: g.noVerify}
 	secure = g.noVerify
 	if g.noVerify && g.caFile != "" {
-		return nil, false, usageError{errors.New("health: --no-verify and --ca-file cannot be combined")}
+		return nil, false, usageError{errors.New("--no-verify and --ca-file cannot be combined")}
 	}
 	if g.caFile != "" {
 		pool, err := certfile.Pool(g.caFile)

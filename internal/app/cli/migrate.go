@@ -18,8 +18,7 @@ import (
 )
 
 func migrateCommand(g *globals) *cobra.Command {
-	var o migrate.Options
-	var env []string
+	var o httpdFlags
 	var verbose bool
 	c := &cobra.Command{
 		Use:     "migrate FILE|DIR...",
@@ -40,10 +39,7 @@ marked "open now" first: their access restrictions could not be converted.`,
 				return err
 			}
 			o.Secrets = dir
-			if o.Env, err = parseEnvFlags(env); err != nil {
-				return server.ConfigError{Err: err}
-			}
-			r, err := migrate.Convert(osFiles{}, args, o)
+			r, err := o.convert(args)
 			if err != nil {
 				return server.ConfigError{Err: err}
 			}
@@ -70,15 +66,32 @@ marked "open now" first: their access restrictions could not be converted.`,
 			return err
 		}),
 	}
-	c.Flags().StringArrayVarP(&o.Defines, "define", "D", nil, "define `NAME` for <IfDefine>, like httpd -D (repeatable)")
-	c.Flags().StringArrayVar(&env, "env", nil, "set an httpd environment variable or a WildFly system property as `NAME=VALUE`; NAME alone uses the current environment (repeatable)")
-	c.Flags().StringArrayVar(&o.EnvFiles, "env-file", nil, "read environment variables from `FILE`, such as /etc/sysconfig/httpd (repeatable)")
-	c.Flags().StringArrayVar(&o.Modules, "module", nil, "treat the httpd module `NAME`, such as ssl, as loaded (repeatable)")
-	c.Flags().StringVar(&o.Root, "root", "", "resolve absolute paths in `DIR`, a copy of httpd's directory or of the host's file system")
+	o.addFlags(c)
 	c.Flags().StringVar(&o.Secrets, "secrets", ".", "write the secret files to `DIR`")
 	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "report every directive, including those that are not needed, and show hints about defaults")
 	g.addOutputFlag(c)
 	return c
+}
+
+// httpdFlags holds the flags with which migrate and compare read the old configuration.
+type httpdFlags struct {
+	migrate.Options
+	env []string
+}
+
+func (o *httpdFlags) addFlags(c *cobra.Command) {
+	c.Flags().StringArrayVarP(&o.Defines, "define", "D", nil, "define `NAME` for <IfDefine>, like httpd -D (repeatable)")
+	c.Flags().StringArrayVar(&o.env, "env", nil, "set an httpd environment variable or a WildFly system property as `NAME=VALUE`; NAME alone uses the current environment (repeatable)")
+	c.Flags().StringArrayVar(&o.EnvFiles, "env-file", nil, "read environment variables from `FILE`, such as /etc/sysconfig/httpd (repeatable)")
+	c.Flags().StringArrayVar(&o.Modules, "module", nil, "treat the httpd module `NAME`, such as ssl, as loaded (repeatable)")
+	c.Flags().StringVar(&o.Root, "root", "", "resolve absolute paths in `DIR`, a copy of httpd's directory or of the host's file system")
+}
+
+func (o *httpdFlags) convert(names []string) (_ *migrate.Result, err error) {
+	if o.Env, err = parseEnvFlags(o.env); err != nil {
+		return nil, err
+	}
+	return migrate.Convert(osFiles{}, names, o.Options)
 }
 
 // parseEnvFlags parses the NAME=VALUE arguments of --env. As with docker, a bare NAME takes its
