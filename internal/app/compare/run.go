@@ -1,0 +1,105 @@
+package compare
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// Options configures a comparison.
+type Options struct {
+	Old, New Proxy
+	Headers  []string      // lines of the form NAME: VALUE; at least one
+	Interval time.Duration // minimum time between two requests to a proxy
+	Timeout  time.Duration
+	TLS      *tls.Config
+	Progress func(done int)
+
+	// Rules returns the rules of the new proxy that apply to a request. It can be nil.
+	Rules func(r Request, client netip.Addr) []Rule
+}
+
+// maxFailures is the number of requests after which a proxy that accepts connections, but has never
+// responded, counts as unreachable. Later failures are differences.
+const maxFailures = 5
+
+// Run sends each request to both proxies, and repeats it once if the responses differ. It returns an
+// error if a proxy is unreachable.
+func Run(ctx context.Context, o Options, requests []Request) (*Report, error) {
+	var last time.Time
+	var failures [2]int
+	var responded [2]bool
+	proxies := [2]Proxy{o.Old, o.New}
+	sendToBoth := func(r Request) (got [2]response, _ error) {
+		select {
+		case <-time.After(o.Interval - time.Since(last)):
+		case <-ctx.Done():
+		}
+		last = time.Now()
+		var wg sync.WaitGroup
+		for i, p := range proxies {
+			wg.Go(func() { got[i] = o.send(ctx, p, r) })
+		}
+		if wg.Wait(); ctx.Err() != nil {
+			return got, ctx.Err()
+		}
+		for i, res := range got {
+			if res.err == nil {
+				responded[i] = true
+			} else if failures[i]++; !res.client.IsValid() || !responded[i] && failures[i] >= min(maxFailures, len(requests)) {
+				return got, unreachable(proxies[i], res.err)
+			}
+		}
+		return got, nil
+	}
+	report := &Report{Requests: len(requests), Groups: []*Group{}, index: map[string]*Group{}}
+	for done, r := range requests {
+		o.Progress(done)
+		got, err := sendToBoth(r)
+		if err != nil {
+			return nil, err
+		}
+		if got[0].err != nil && got[1].err != nil {
+			report.Failed++
+			report.Failure = textfmt.Plain(fmt.Sprintf("%s%s: %v", r.Host, r.Target, got[1].err))
+		}
+		found := o.differences(r, got[0], got[1])
+		if found == nil {
+			continue
+		}
+		again, err := sendToBoth(r)
+		if err != nil {
+			return nil, err
+		}
+		repeated := o.differences(r, again[0], again[1])
+		found = slices.DeleteFunc(found, func(first difference) bool {
+			return !slices.ContainsFunc(repeated, func(d difference) bool { return d.confirms(first) })
+		})
+		if len(found) == 0 {
+			report.Varying++
+			continue
+		}
+		var rules []Rule
+		if o.Rules != nil {
+			rules = o.Rules(r, got[1].client)
+		}
+		report.add(r, found, rules, errors.Join(got[0].err, got[1].err))
+	}
+	report.sort()
+	return report, nil
+}
+
+func unreachable(p Proxy, cause error) error {
+	err := fmt.Errorf("%s does not respond: %s", p, textfmt.Plain(cause.Error()))
+	if _, ok := errors.AsType[*tls.CertificateVerificationError](cause); ok {
+		return textfmt.WithHint(err, "Specify the certificate's name with --host or its CA with --ca-file, or use --no-verify.")
+	}
+	return err
+}
