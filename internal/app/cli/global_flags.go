@@ -30,7 +30,7 @@ type globals struct {
 
 	addr, tokenFile, caFile, certFile, keyFile, keyPasswordFile string
 
-	noVerify bool       // --no-verify of `quorate health`
+	noVerify bool       // --no-verify of `quorate health` and `quorate compare`
 	client   *apiClient // set before a command with addClientFlags runs
 }
 

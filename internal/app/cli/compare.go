@@ -1,0 +1,187 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/app/compare"
+	"github.com/quorate/quorate/internal/app/server"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/spf13/cobra"
+)
+
+// comparison holds the flags of `quorate compare`.
+type comparison struct {
+	*globals
+	compare.Options
+	input                           httpdFlags
+	oldURL, newURL, host, logFormat string
+	logs, httpd                     []string
+	rate                            float64
+	maxRequests                     int
+}
+
+func compareCommand(g *globals) *cobra.Command {
+	x := &comparison{globals: g}
+	c := &cobra.Command{
+		Use:     "compare",
+		Short:   "Compare the responses of the old and the new proxy",
+		GroupID: groupMaintain,
+		Long: `Sends the same GET and HEAD requests to both proxies, and reports differences in
+status, redirect target, security and caching headers, and media type. The
+requests come from access logs, an httpd configuration, or both. The exit code
+is 1 if there are differences, and 2 if the comparison could not be completed.
+
+Warning: the requests reach your applications. Remove log lines for GET requests
+that change data.`,
+		Example: `  quorate compare --old http://lb --new http://lb:8080 --httpd /etc/httpd
+  quorate compare --old http://a --new http://b --log log.gz --host shop.example
+  quorate compare --old http://a --new http://b --log - --config quorate.yaml`,
+		Args: cobra.NoArgs,
+		RunE: interruptibleCommand(func(cmd *cobra.Command, _ []string) error {
+			if err := x.checkFlags(); err != nil {
+				return usageError{err}
+			}
+			report, err := x.run(cmd.Context())
+			if errors.Is(err, context.Canceled) {
+				return err
+			} else if err != nil {
+				return server.ConfigError{Err: err} // exit code 1 is reserved for differences
+			}
+			if g.output == "json" {
+				err = g.printJSON(report)
+			} else if report.Print(g.stdout, g.colourMode()); report.Different > 0 && g.file == "" {
+				fmt.Fprintln(g.stdout, "Add --config with the new proxy's file to see the responsible rules.")
+			}
+			if err == nil && report.Different > 0 {
+				return exitCodeError(1)
+			}
+			return err
+		}),
+	}
+	f := c.Flags()
+	f.StringVar(&x.oldURL, "old", "", "`URL` of the proxy to be replaced")
+	f.StringVar(&x.newURL, "new", "", "`URL` of quorate's traffic listener")
+	f.StringArrayVar(&x.logs, "log", nil, "take requests from the access log `FILE`, which can be gzipped; - is stdin (repeatable)")
+	f.StringVar(&x.logFormat, "log-format", "", "httpd LogFormat `STRING` of the logs (default: detect common, combined and vhost_combined)")
+	f.StringArrayVar(&x.httpd, "httpd", nil, "derive requests from the httpd configuration in `PATH`, a file or directory (repeatable)")
+	f.StringVar(&x.host, "host", "", "host `NAME` for requests that have none (default: the host of --old)")
+	f.StringVar(&g.file, "config", os.Getenv("QUORATE_CONFIG"), "configuration `FILE` of the new proxy, to name the responsible rules (QUORATE_CONFIG)")
+	f.StringArrayVarP(&x.Headers, "header", "H", nil, "add the header `'NAME: VALUE'` to every request (repeatable)")
+	f.Float64Var(&x.rate, "rate", 20, "send at most `N` requests per second to each proxy")
+	f.IntVar(&x.maxRequests, "max-requests", 2000, "compare a sample of at most `N` distinct requests")
+	f.DurationVar(&x.Timeout, "timeout", 10*time.Second, "maximum `TIME` to wait for the response headers")
+	f.BoolVar(&g.noVerify, "no-verify", false, "do not verify the proxies' certificates")
+	x.input.addFlags(c)
+	g.addTLSFlags(f)
+	g.addOutputFlag(c)
+	return c
+}
+
+var (
+	headerLine     = regexp.MustCompile("^[\\w!#$%&'*+.^`|~-]+:[^\\x00-\\x08\\x0a-\\x1f\\x7f]*$")
+	reservedHeader = regexp.MustCompile(`(?i)^(host|connection|content-length|transfer-encoding):`)
+)
+
+// checkFlags validates the flags and completes x.Options.
+func (x *comparison) checkFlags() (err error) {
+	if x.Old, err = compare.ParseProxy(x.oldURL); err != nil {
+		return fmt.Errorf("--old %w", err)
+	} else if x.New, err = compare.ParseProxy(x.newURL); err != nil {
+		return fmt.Errorf("--new %w", err)
+	}
+	x.host = compare.HostName(cmp.Or(x.host, x.Old.Host))
+	switch {
+	case x.Old == x.New:
+		return errors.New("--old and --new are the same address")
+	case x.Old.Scheme != x.New.Scheme:
+		return errors.New("--old and --new must have the same scheme: compare HTTP and HTTPS in separate runs")
+	case len(x.logs)+len(x.httpd) == 0:
+		return errors.New("specify the requests with --log, --httpd or both")
+	case x.host == "":
+		return errors.New("--host must be a host name")
+	case !(x.rate >= 0.001) || x.maxRequests <= 0 || x.Timeout <= 0:
+		return errors.New("--rate, --max-requests and --timeout must be positive")
+	}
+	for _, h := range x.Headers {
+		if !headerLine.MatchString(h) || reservedHeader.MatchString(h) {
+			return errors.New("--header must be 'NAME: VALUE', and cannot set Host (use --host), Connection, Content-Length or Transfer-Encoding")
+		}
+	}
+	for name, value := range map[string]string{"User-Agent:": " quorate-compare", "Accept:": " */*"} {
+		if !slices.ContainsFunc(x.Headers, func(h string) bool { return strings.HasPrefix(strings.ToLower(h), strings.ToLower(name)) }) {
+			x.Headers = append(x.Headers, name+value)
+		}
+	}
+	x.Interval = time.Duration(float64(time.Second) / x.rate)
+	x.TLS, _, err = x.clientTLS()
+	return err
+}
+
+func (x *comparison) run(ctx context.Context) (*compare.Report, error) {
+	progress := textfmt.NewProgress(x.stderr)
+	defer progress.End()
+	log, err := compare.NewLogReader(x.logFormat, x.host)
+	if err != nil {
+		return nil, usageError{fmt.Errorf("--log-format %w", err)}
+	} else if err := x.CheckReachable(ctx); err != nil { // before reading a large log
+		return nil, err
+	}
+	if x.file != "" {
+		cfg, err := config.Load(config.Source{File: x.file, NoFiles: true})
+		if err == nil {
+			err = server.CheckShared(cfg)
+		}
+		if err != nil {
+			return nil, unprefixedError{err}
+		}
+		text, _ := osFiles{}.ReadFile(x.file) // only for the comments
+		x.Rules = x.RulesOf(cfg, text)
+	}
+	derived, logged := &compare.Sample{Max: x.maxRequests}, &compare.Sample{Max: x.maxRequests}
+	if len(x.httpd) > 0 {
+		r, err := x.input.convert(x.httpd)
+		if err != nil {
+			return nil, err
+		}
+		compare.AddHTTPD(derived, r.Items, x.input.Root, x.host)
+	}
+	for _, name := range x.logs {
+		in := x.stdin
+		if name != "-" {
+			file, err := os.Open(name)
+			if err != nil {
+				return nil, err
+			}
+			defer file.Close()
+			in = file
+		}
+		if err := log.Read(in, logged, func() { progress.Say("reading %s: %d lines", name, log.Lines) }); err != nil {
+			return nil, fmt.Errorf("--log %s: %w", name, err)
+		}
+	}
+	requests := compare.Merge(derived, logged)
+	if len(x.logs) > 0 && log.Lines == log.Unreadable+log.OtherMethods || len(requests) == 0 {
+		err := fmt.Errorf("no GET or HEAD request found in %s (%d unreadable)", textfmt.Plural(log.Lines, "log line", "log lines"), log.Unreadable)
+		return nil, textfmt.WithHint(err, "For a custom format, pass httpd's LogFormat string to --log-format.")
+	}
+	x.Progress = func(done int) {
+		progress.Say("[%-30s] %d of %d requests", strings.Repeat("#", 30*done/len(requests)), done, len(requests))
+	}
+	report, err := compare.Run(ctx, x.Options, requests)
+	if err != nil {
+		return nil, err
+	}
+	if report.Sampled = derived.Dropped || logged.Dropped; len(x.logs) > 0 {
+		report.Log = &log.LogCounts
+	}
+	return report, nil
+}
