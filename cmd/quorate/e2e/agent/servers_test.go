@@ -78,11 +78,12 @@ func limitCPU(t *testing.T) []string {
 }
 
 func TestCheckSaturatedWorkerGetsFewerSessions(t *testing.T) {
-	c, s := startCluster(t, 3, withCookie), express(t)
+	limited, c, s := limitCPU(t), startCluster(t, 3, withCookie), express(t)
 	s.worker(c, "idle", "--load", "cpu").up()
 	busy := s.worker(c, "busy", "--load", "cpu")
-	busy.prefix, busy.command = limitCPU(t), append([]string{"sh", "-c", `"$@"; true`, "sh"}, s.command...)
+	busy.prefix, busy.command = limited, append([]string{"sh", "-c", `"$@"; true`, "sh"}, s.command...)
 	before := newSessions(busy.up().c, 120)
+	defer busy.stop() // killing the agent would end only the shell
 	busy.page("burn")
 	began := time.Now()
 	// Without regard to the cgroup, the load factor would stay at 75 or more.
@@ -110,13 +111,13 @@ func TestCheckIdleAgentIsSmall(t *testing.T) {
 	before := cpuTime()
 	<-time.After(period)
 	share := 100 * float64(cpuTime()-before) / float64(period)
-	peak, err := procstat.ReadStatus(w.PID(), "VmHWM")
+	memory, err := procstat.ReadStatus(w.PID(), "RssAnon", "RssFile") // the latter are pages of the executable, which processes share
 	w.c.Must(err)
-	if peak[0] > 25<<20 || share <= 0 {
-		t.Errorf("%d bytes, %f%% of a core", peak[0], share)
+	if memory[0] > 25<<20 || share <= 0 {
+		t.Errorf("%d bytes, %f%% of a core", memory[0], share)
 	}
 	w.awaitView(serving)
-	t.Logf("figure: at most %.1f MiB, and %.3f%% of a core", float64(peak[0])/(1<<20), share)
+	t.Logf("figure: %.1f MiB private, %.1f MiB shared, and %.3f%% of a core", float64(memory[0])/(1<<20), float64(memory[1])/(1<<20), share)
 }
 
 func TestCheckProcess1ReapsOrphans(t *testing.T) {

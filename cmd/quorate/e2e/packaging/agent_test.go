@@ -33,7 +33,7 @@ func TestCheckAgentInContainer(t *testing.T) {
 	}
 	runDocker(t, "build", "-t", "shop", "-f", filepath.Join(e2ekit.Root, "deploy", "agent", "Dockerfile"), root)
 
-	gateway := runDocker(t, "network", "inspect", "-f", "{{(index .IPAM.Config 0).Gateway}}", "bridge")
+	const gateway = "172.17.0.1" // of Docker's default bridge, in an otherwise empty network namespace
 	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: []string{"mcmp.listeners[1].address=" + gateway + ":6666", "mcmp.allowed_cidrs=127.0.0.0/8," + gateway + "/32,172.16.0.0/12"}})
 	c.StartAll()
 	id := runDocker(t, "run", "-d", "--stop-timeout", "40", "-e", "QUORATE_AGENT_MCMP="+gateway, "shop")

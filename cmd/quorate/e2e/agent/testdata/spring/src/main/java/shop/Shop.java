@@ -2,6 +2,7 @@ package shop;
 
 import jakarta.servlet.http.HttpSession;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
 import org.springframework.context.annotation.Bean;
@@ -27,9 +28,10 @@ public class Shop {
     /** Returns the worker's name and the number of requests in this session. */
     @RequestMapping("/visit")
     String visit(HttpSession session) throws InterruptedException {
-        int visits = session.getAttribute("visits") instanceof Integer before ? before + 1 : 1;
+        // Spring Session saves its copy again after the response, which could undo the next request's value.
+        AtomicInteger visits = session.getAttribute("visits") instanceof AtomicInteger known ? known : new AtomicInteger();
         session.setAttribute("visits", visits);
         Thread.sleep(20);
-        return System.getenv("QUORATE_AGENT_NAME") + " " + visits;
+        return System.getenv("QUORATE_AGENT_NAME") + " " + visits.incrementAndGet();
     }
 }

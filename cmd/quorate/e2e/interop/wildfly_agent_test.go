@@ -1,0 +1,42 @@
+//go:build check || soak
+
+package interop
+
+import (
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+// An agent that joins WildFly's balancer leaves its sticky-session settings unchanged.
+func TestCheckAgentJoinsWildFly(t *testing.T) {
+	t.Parallel()
+	home := unpackWildFly(t)
+	buildWar(t, home, "shop", t.TempDir(), "testdata/wildfly/Shop.java")
+	c := e2ekit.NewCluster(t, localcluster.Config{})
+	c.StartAll()
+	traffic, mcmp := c.Addresses()
+	startWildFly(t, home, "wf", "ajp", mcmp, nil)
+	waitUsable(c, "wf", "/shop")
+	balancers := func() string {
+		text, _, _ := strings.Cut(e2ekit.MustSendMCMP(t, mcmp[0], "DUMP", "/", "").Body, "\nnode:")
+		return text
+	}
+	before := balancers()
+
+	port := strconv.Itoa(e2ekit.StartStubWorkers(t, 1)[0])
+	agent, err := localcluster.Start(exec.Command(e2ekit.Binary, "agent", "--mcmp", strings.Join(mcmp, ","), "--name", "boot", "--port", port, "--context", "/boot"),
+		filepath.Join(t.TempDir(), "log"))
+	c.Must(err)
+	defer agent.Kill()
+	waitUsable(c, "boot", "/boot")
+	if after := balancers(); after != before || !strings.Contains(before, "Sticky: 1") {
+		t.Errorf("the balancers were %q, and are %q", before, after)
+	}
+	t.Logf("figure: %s; %s", before, checkStickySession(t, traffic, "/shop/session", 12))
+}
