@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/config/migrate"
 	"github.com/quorate/quorate/internal/app/compare"
 	"github.com/quorate/quorate/internal/app/server"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -63,6 +64,8 @@ that change data.`,
 			}
 			if err == nil && report.Different > 0 {
 				return exitCodeError(1)
+			} else if err == nil && report.Failed > 0 {
+				return exitCodeError(2)
 			}
 			return err
 		}),
@@ -151,6 +154,11 @@ func (x *comparison) run(ctx context.Context) (*compare.Report, error) {
 		r, err := x.input.convert(x.httpd)
 		if err != nil {
 			return nil, err
+		}
+		for _, item := range r.Items {
+			if item.Kind == migrate.Manual && strings.HasPrefix(strings.ToLower(item.Directive), "include") {
+				return nil, fmt.Errorf("%s:%d: %s", item.File, item.Line, item.Note)
+			}
 		}
 		compare.AddHTTPD(derived, r.Items, x.input.Root, x.host)
 	}

@@ -41,6 +41,8 @@ func TestCompareReportsDifferencesWithTheirRules(t *testing.T) {
 				w.Header().Set("X-Frame-Options", "DENY\u009b2J")
 			case path == "/nonce":
 				w.Header().Set("Content-Security-Policy", fmt.Sprint("script-src nonce-", nonce.Add(1)))
+			case path == "/down":
+				w.WriteHeader(503)
 			case path == "/away":
 				http.Redirect(w, r, third.URL, http.StatusFound)
 			case path == "/endless":
@@ -57,6 +59,9 @@ func TestCompareReportsDifferencesWithTheirRules(t *testing.T) {
 	flags := []string{"--host", "shop.example", "-H", "X-Test: 1", "--config", file}
 	same := []string{"GET /nonce", "GET /away", "GET /endless", "POST /private", "GET " + third.URL + "/absolute", "?"}
 	if code, out, errs := runCompare(old.URL, now.URL, same, flags...); code != 0 || !strings.Contains(out, "6 lines, 1 unreadable, 1 neither") {
+		t.Errorf("exit %d: %s%s", code, out, errs)
+	}
+	if code, out, errs := runCompare(old.URL, now.URL, []string{"GET /down"}, flags...); code != 2 || !strings.Contains(out, "/down: status 503") {
 		t.Errorf("exit %d: %s%s", code, out, errs)
 	}
 	different := []string{"GET /frame", "GET /private/a", "GET /private/b", "GET /private/a"}

@@ -27,7 +27,8 @@ func migrateCommand(g *globals) *cobra.Command {
 		Long: `DIR is /etc/httpd, /etc/apache2 or a copy. The result goes to stdout, secrets to
 separate files and a report to stderr: = copied, ~ converted, - not needed,
 ! manual step. The exit code is 3 if there are manual steps. Review the entries
-marked "open now" first: their access restrictions could not be converted.`,
+marked "open now" or "closed now" first: they could not be converted, and may
+restrict access. Then verify the result with quorate compare.`,
 		Example: `  quorate migrate /etc/httpd > quorate.yaml
   quorate migrate --env SHOP=shop.example -D TLS httpd.conf > quorate.yaml
   quorate migrate httpd.conf workers.properties > quorate.yaml

@@ -15,7 +15,7 @@ type Report struct {
 	Requests  int        `json:"requests"`
 	Different int        `json:"different"`
 	Varying   int        `json:"varying"`           // requests whose differences a repetition did not confirm
-	Failed    int        `json:"failed"`            // requests to which neither proxy responded
+	Failed    int        `json:"failed"`            // requests without a response, or with the same gateway error, from both proxies
 	Failure   string     `json:"failure,omitempty"` // the last of those, with the error
 	Sampled   bool       `json:"sampled"`           // there were more distinct requests than were sent
 	Log       *LogCounts `json:"log,omitempty"`
@@ -123,7 +123,7 @@ func (rep *Report) Print(w io.Writer, colour textfmt.Colour) {
 		fmt.Fprintf(w, "Ignored %s whose responses differ only in values that vary.\n", requests(rep.Varying))
 	}
 	if rep.Failed > 0 {
-		fmt.Fprintf(w, "Neither proxy responded to %s, such as %s\n", requests(rep.Failed), rep.Failure)
+		fmt.Fprintf(w, "Both proxies failed for %s, such as %s\n", requests(rep.Failed), rep.Failure)
 	}
 	if l := rep.Log; l != nil {
 		fmt.Fprintf(w, "Access log: %s, %d unreadable, %d neither GET nor HEAD.\n", textfmt.Plural(l.Lines, "line", "lines"), l.Unreadable, l.OtherMethods)

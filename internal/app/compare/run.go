@@ -69,6 +69,9 @@ func Run(ctx context.Context, o Options, requests []Request) (*Report, error) {
 		if got[0].err != nil && got[1].err != nil {
 			report.Failed++
 			report.Failure = textfmt.Plain(fmt.Sprintf("%s%s: %v", r.Host, r.Target, got[1].err))
+		} else if status := got[0].status; status >= 502 && status <= 504 && got[1].status == status { // the worker is down
+			report.Failed++
+			report.Failure = textfmt.Plain(fmt.Sprintf("%s%s: status %d", r.Host, r.Target, status))
 		}
 		found := o.differences(r, got[0], got[1])
 		if found == nil {
@@ -80,7 +83,7 @@ func Run(ctx context.Context, o Options, requests []Request) (*Report, error) {
 		}
 		repeated := o.differences(r, again[0], again[1])
 		found = slices.DeleteFunc(found, func(first difference) bool {
-			return !slices.ContainsFunc(repeated, func(d difference) bool { return d.confirms(first) })
+			return first.kind != deniedNowServed && !slices.ContainsFunc(repeated, func(d difference) bool { return d.confirms(first) })
 		})
 		if len(found) == 0 {
 			report.Varying++
