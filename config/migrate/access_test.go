@@ -26,32 +26,61 @@ func expectWidensFirst(t *testing.T, r *Result, directive string) {
 	}
 }
 
-func TestLostRestrictionsComeFirst(t *testing.T) {
+// expectClosedFirst is like expectWidensFirst, for a directive whose requests are denied.
+func expectClosedFirst(t *testing.T, r *Result, directive string) {
+	t.Helper()
+	rules := listItems(t, r, "shared.rules")
+	for _, all := range []bool{false, true} {
+		first, _, _ := strings.Cut(unwrappedReport(r, all), "\n")
+		if !strings.Contains(first, "!  "+directive+" ") || !strings.Contains(first, result.RestrictionClosed) ||
+			!strings.Contains(rules, "action: reject, status: 403}") && !strings.Contains(rules, "allow_clients: [none]") {
+			t.Errorf("%s is not reported first as closed:\n%s%s", directive, r.Report(all), rules)
+		}
+	}
+}
+
+func TestUnconvertedRestrictionsStayClosed(t *testing.T) {
+	expectWidensFirst(t, convertText(t, inVirtualHost("JkOptions +RejectUnsafeURI")), "JkOptions")
 	for text, directive := range map[string]string{
-		"ProxyPassMatch ;jsessionid !":                 "ProxyPassMatch",
-		`RedirectMatch 404 ;x`:                         "RedirectMatch",
-		"SetEnvIf Remote_Addr ^192 no-jk":              "SetEnvIf",
-		"SetEnvIfExpr true no-proxy=1":                 "SetEnvIfExpr",
-		"BrowserMatch bot(?=x) no-jk":                  "BrowserMatch",
-		"RemoteIPHeader X-Real-IP":                     "RemoteIPHeader",
-		"<Proxy */admin*>\nRequire local\n</Proxy>":    "Proxy",
-		"<Proxy http://b>\nAllowMethods GET\n</Proxy>": "AllowMethods",
-		"<Proxy balancer://b>\nRedirect 403\n</Proxy>": "Redirect",
+		"ProxyPassMatch ;jsessionid !":                                                      "ProxyPassMatch",
+		`RedirectMatch 404 ;x`:                                                              "RedirectMatch",
+		"SetEnvIf Remote_Addr ^192 no-jk":                                                   "SetEnvIf",
+		"SetEnvIfExpr true no-proxy=1":                                                      "SetEnvIfExpr",
+		"BrowserMatch bot(?=x) no-jk":                                                       "BrowserMatch",
+		"<Proxy */admin*>\nRequire local\n</Proxy>":                                         "Proxy",
+		"<Proxy http://b>\nAllowMethods GET\n</Proxy>":                                      "AllowMethods",
+		"<Proxy balancer://b>\nRedirect 403\n</Proxy>":                                      "Redirect",
 		"<Proxy http://b>\n<If \"! -R '10.0.0.0/8'\">\nRequire all denied\n</If>\n</Proxy>": "If",
-		"AuthType shibboleth": "AuthType",
-		"RewriteEngine On\nRewriteCond %{REMOTE_USER} !sso\nRewriteRule ^/a /login [R]": "RewriteRule",
-		"SecRuleEngine On":                                     "SecRuleEngine",
-		"SSLStrictSNIVHostCheck on":                            "SSLStrictSNIVHostCheck",
-		"JkOptions +RejectUnsafeURI":                           "JkOptions",
-		"RewriteEngine On\nRewriteRule ^/a - [E=no-jk:1]":      "RewriteRule",
-		"RewriteEngine On\nRewriteRule ;x - [G]":               "RewriteRule",
-		"<LocationMatch ;x>\nProxyPass !\n</LocationMatch>":    "LocationMatch",
-		"<LocationMatch ;x>\nRedirect 404\n</LocationMatch>":   "LocationMatch",
-		"<LocationMatch ;x>\nSetEnv no-jk 1\n</LocationMatch>": "LocationMatch",
-		"</VirtualHost>\n<VirtualHost intranet.example:80>":    "VirtualHost",
+		"AuthType shibboleth":                                                               "AuthType",
+		"RewriteEngine On\nRewriteCond %{REMOTE_USER} !sso\nRewriteRule ^/a /login [R]":     "RewriteRule",
+		"<Proxy http://b/[Aa]dmin>\nRequire local\n</Proxy>":                                "Proxy",
+		"<If \"%{TIME_HOUR} -gt 5\">\nOrder allow,deny\n</If>":                              "If",
+		"<Location /a>\nAlias /srv/other\n</Location>":                                      "Alias",
+		"SecRuleEngine On":                                                                  "SecRuleEngine",
+		"SSLStrictSNIVHostCheck on":                                                         "SSLStrictSNIVHostCheck",
+		"RewriteEngine On\nRewriteRule ^/a - [E=no-jk:1]":                                   "RewriteRule",
+		"RewriteEngine On\nRewriteRule ;x - [G]":                                            "RewriteRule",
+		"<LocationMatch ;x>\nProxyPass !\n</LocationMatch>":                                 "LocationMatch",
+		"<LocationMatch ;x>\nRedirect 404\n</LocationMatch>":                                "LocationMatch",
+		"<LocationMatch ;x>\nSetEnv no-jk 1\n</LocationMatch>":                              "LocationMatch",
+		"</VirtualHost>\n<VirtualHost intranet.example:80>\nServerName intranet.example":    "VirtualHost",
 		"<Location /a>\nSetHandler proxy:http://10.0.0.1\n</Location>\n<Directory /var/www>\nRequire local\n</Directory>": "Require",
 	} {
-		expectWidensFirst(t, convertText(t, inVirtualHost(text)), directive)
+		expectClosedFirst(t, convertText(t, inVirtualHost("ProxyPass /b http://b/\nProxyPass /c balancer://b/\n"+text)), directive)
+	}
+}
+
+func TestRestrictionsOutliveAClosedRule(t *testing.T) {
+	r := convertText(t, inVirtualHost("SecRuleEngine On\n<Location /a>\nRequire local\n</Location>"))
+	if rules := listItems(t, r, "shared.rules"); !strings.Contains(rules, "{action: reject, status: 403}") || !strings.Contains(rules, "allow_clients") {
+		t.Errorf("rules:\n%s", rules)
+	}
+}
+
+func TestEveryUseOfAMacroIsClosed(t *testing.T) {
+	r := convertText(t, inVirtualHost("<Macro Guard $p>\n<Location $p>\nSecRuleEngine On\n</Location>\n</Macro>\nUse Guard /a\nUse Guard /b"))
+	if rules := listItems(t, r, "shared.rules"); strings.Count(rules, "action: reject, status: 403}") != 2 {
+		t.Errorf("rules:\n%s", rules)
 	}
 }
 
@@ -60,13 +89,13 @@ func TestOnlyHarmlessDirectivesAreDismissed(t *testing.T) {
 	for text, manual := range map[string]bool{
 		"SetEnvIf Host (.*) AJP_portal=$1": true, "SetEnvIf Host a JK_WORKER_NAME=b": true, "PassEnv AJP_zone": true, "SetEnv proxy-chain-auth 1": true,
 		"AddDefaultCharset UTF-8": true, "ForceType text/plain": true, "AddHandler jakarta-servlet .jsp": true, "SetOutputFilter INCLUDES": true,
-		"AuthBasicFake a b": true, "IndexAnything On": true, "UseCanonicalName On": true, "SSLOptions +FakeBasicAuth": true,
+		"AuthBasicFake a b": true, "IndexAnything On": true, "SSLOptions +FakeBasicAuth": true,
 		"HttpProtocolOptions RegisteredMethods": true, "RequestHeader unset Upgrade": true, "RemoteIPHeader X-Forwarded-For": true,
 		"JkRemoteAddrIndicator X": true, "JkWorkerProperty worker.app.unheard_of=1": true, "ProxyPass /a http://10.0.0.1/a noquery": true,
 		"RewriteEngine On\nRewriteRule ^ - [CO=a:b:a.example]": true, "<Location /a>\nSetHandler cgi-script\n</Location>": true,
 
 		`SetEnv APP_HOME "D:\apps\shop\"`: false, "SetEnv proxy-nokeepalive 1": false, "BrowserMatch MSIE nokeepalive force-response-1.0": false,
-		"AddDefaultCharset Off": false, "UseCanonicalName Off": false, "SSLOptions +StdEnvVars": false, "SSLStaplingResponderTimeout 5": false,
+		"AddDefaultCharset Off": false, "UseCanonicalName On": false, "SSLOptions +StdEnvVars": false, "SSLStaplingResponderTimeout 5": false,
 		"JkLogLevel info": false, "JkExtractSSL On": false, "ProxyPass /a http://10.0.0.1/a retry=0": false,
 	} {
 		if r := convertText(t, inVirtualHost(text)); (r.Count(Manual) > 1) != manual {

@@ -21,7 +21,7 @@ func TestLocalFilesBecomeRules(t *testing.T) {
 		{"a script as the fallback", "FallbackResource /index.php", files + "}", "DocumentRoot"},
 		{"a denied root", "<Directory />\nRequire all denied\n</Directory>", files + "}\n{" + notAPI + "allow_clients: [none]}", ""},
 		{"a restricted directory", "<Directory /srv/www/office>\nRequire ip 10.0.0.0/8\n</Directory>", files + "}\n{path_prefix: /office, allow_clients: [10.0.0.0/8]}", ""},
-		{"restricted names", "<FilesMatch \\.html$>\nRequire all denied\n</FilesMatch>", files + `}` + "\n" + `{path_regex: \.html$, ` + notAPI + "allow_clients: [none]}", ""},
+		{"restricted names", "<FilesMatch \\.html$>\nRequire all denied\n</FilesMatch>", files + "}\n" + `{path_regex: \.html$, ` + notAPI + "allow_clients: [none]}", ""},
 		{"a name pattern does not match directories", "<FilesMatch ^a.*>\nRequire all denied\n</FilesMatch>", files + "}\n{path_regex: (?:/a[^/]*)[^/]*$, " + notAPI + "allow_clients: [none]}", ""},
 		{"an unsupported name pattern", "<FilesMatch (?<!a)x$>\nRequire all denied\n</FilesMatch>", files + "}\n{path_regex: x$, " + notAPI + "allow_clients: [none]}", "FilesMatch"},
 		{"a directory with wildcards", "<Directory /srv/www/*/private>\nRequire all denied\n</Directory>", files + "}\n{path_regex: ^/(?:(?:[^/]*/private(/|$))), " + notAPI + "allow_clients: [none]}", ""},
@@ -55,7 +55,7 @@ func TestRelativeFileNamesFailClosed(t *testing.T) {
 	r := fakeFiles{"httpd.conf": "Listen 80\nAlias /a.txt a.txt\nProxyPass /a.txt !\nProxyPass / balancer://one/\n" +
 		"<Location /b>\nAuthType Basic\nAuthName B\nAuthUserFile users\nRequire valid-user\n</Location>\n"}.convert(t, Options{}, "httpd.conf")
 	const want = "{path: /a.txt, action: reject}\n{path_prefix: /a.txt, action: reject}\n{action: route, balancer: one}\n{path_prefix: /b, allow_clients: [none]}"
-	if got := listItems(t, r, "shared.rules"); got != want || manualSteps(r) != "Alias Require" {
+	if got := listItems(t, r, "shared.rules"); got != want || manualSteps(r) != "Require Alias" {
 		t.Errorf("rules:\n%s\nwant\n%s\n%s", got, want, r.Report(false))
 	}
 }

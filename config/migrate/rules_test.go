@@ -92,7 +92,7 @@ func TestDirectivesBecomeRules(t *testing.T) {
 		{"the same with another path", "ProxyPassMatch ^/rep(.*)$ balancer://two/x$1",
 			"{path_regex: ^/rep(.*)$, action: route, balancer: two, rewrite_path: /x$1, rewrite_response: false}\n" + rest, ""},
 		{"RewriteEngine Off in a Directory", "RewriteEngine On\nRewriteRule ^/a$ - [F]\n<Directory /x>\nRewriteEngine Off\n</Directory>", "{path: /a, action: reject, status: 403}\n" + rest, ""},
-		{"a Location refuses what a RewriteRule forwards", "RewriteEngine On\nRewriteRule ^/(.*)$ balancer://one/$1 [P]\n<Location /a>\nRewriteRule ^ - [F]\n</Location>", "{path_prefix: /a, action: reject, status: 403}\n" + rest, ""},
+		{"a Location refuses what a RewriteRule forwards", "RewriteEngine On\nRewriteRule ^/(.*)$ balancer://one/$1 [P]\n<Location /a>\nRewriteRule ^ - [F]\n</Location>", "{path_prefix: /a, action: reject, status: 403}\n" + rest, "RewriteRule"},
 		{"a 404 by a pattern", "RewriteEngine On\nRewriteRule ^/a/.*/b - [R=404]", "{path_prefix: /a/, path_regex: ^/a/.*/b, action: reject}\n" + rest, ""},
 		{"another protocol", "ProxyPass /php fcgi://127.0.0.1:9000/", "{path_prefix: /php, action: reject}\n" + rest, "ProxyPass"},
 		{"in a Location", "<Location /a>\nProxyPass balancer://two/a\n</Location>\n<Location /a/b>\nProxyPass !\n</Location>",
@@ -109,7 +109,7 @@ func TestDirectivesBecomeRules(t *testing.T) {
 		{"rewrite: bare name", "RewriteEngine On\nRewriteCond %{HTTP_HOST} ^www\\.(.*)$ [NC]\nRewriteRule ^/?(.*)$ http://%1/$1 [R=301,L]",
 			"{when: [{field: host, regex: (?i)^www\\.(?P<match_1>.*)$}], action: redirect, status: 301, to: http://${match_1}/, keep_path: true}\n" + rest, ""},
 		{"rewrite: www", "RewriteEngine On\nRewriteCond %{HTTP_HOST} !^www\\. [NC]\nRewriteRule ^(.*)$ http://www.%{HTTP_HOST}$1 [R=301,L]",
-			"{path_regex: ^/, when: [{field: host, regex: (?i)^www\\., not: true}], action: redirect, status: 301, to: http://www.$host/, keep_path: true}\n" + rest, ""},
+			"{path_regex: ^/, when: [{header: Host, regex: (?i)^www\\., not: true}], action: redirect, status: 301, to: http://www.$host/, keep_path: true}\n" + rest, ""},
 		{"rewrite: the root", "RewriteEngine On\nRewriteRule ^/?$ /app/ [R,L]", "{path: /, action: redirect, to: /app/, keep_path: true}\n" + rest, ""},
 		{"rewrite: forbidden", "RewriteEngine On\nRewriteRule ^/(admin|internal)(/|$) - [F]", "{path_regex: ^/(admin|internal)(/|$), action: reject, status: 403}\n" + rest, ""},
 		{"rewrite: forbidden to others", "RewriteEngine On\nRewriteCond %{REMOTE_ADDR} !^10\\.1\\.\nRewriteRule ^/admin(/|$) - [F]",
@@ -131,7 +131,7 @@ func TestDirectivesBecomeRules(t *testing.T) {
 			"{path_prefix: /a/, path_regex: ^/a/(.*)$, action: redirect, to: http://x.example/b?$query#$1}\n" + rest, ""},
 		{"rewrite: by cPanel", "RewriteEngine On\nRewriteCond %{HTTP_HOST} ^a\\.example$ [OR]\nRewriteCond %{HTTP_HOST} ^www\\.a\\.example$\n" +
 			`RewriteRule ^\/?(.*)$ "https\:\/\/new\.example\/$1" [R=301,L]`,
-			"{when: [{field: host, regex: ^a\\.example$}], action: redirect, status: 301, to: https://new.example/, keep_path: true}\n{when: [{field: host, regex: ^www\\.a\\.example$}], action: redirect, status: 301, to: https://new.example/, keep_path: true}\n" + rest, ""},
+			"{when: [{header: Host, regex: ^a\\.example$}], action: redirect, status: 301, to: https://new.example/, keep_path: true}\n{when: [{header: Host, regex: ^www\\.a\\.example$}], action: redirect, status: 301, to: https://new.example/, keep_path: true}\n" + rest, ""},
 		{"rewrite: off", "RewriteRule ^/admin - [F]", rest, ""},
 		{"rewrite: another path", "RewriteEngine On\nRewriteRule ^/a/(.*)$ /b/$1 [PT]",
 			"{path_prefix: /a/, path_regex: ^/a/(.*)$, action: route, balancer: one, rewrite_path: /b/$1, rewrite_response: false}\n" + rest, ""},
@@ -141,13 +141,13 @@ func TestDirectivesBecomeRules(t *testing.T) {
 		{"rewrite: an exception for https", "RewriteEngine On\nRewriteRule ^/.well-known/ - [L]\nRewriteRule ^ https://%{HTTP_HOST}%{REQUEST_URI} [R,L]",
 			"{path_regex: ^/, when: [{field: path, regex: ^/.well-known/}], action: route, balancer: one}\n{path_regex: ^/, action: redirect, to: https://$host/, keep_path: true}", ""},
 		{"rewrite: an exception does not open a Location", "RewriteEngine On\nRewriteRule ^/a - [L]\nRewriteRule ^/b - [F]\n<Location /a>\nRewriteRule ^ - [F]\n</Location>",
-			"{path_prefix: /b*, action: reject, status: 403}\n{path_prefix: /a, action: reject, status: 403}\n" + rest, ""},
+			"{path_prefix: /a, action: reject, status: 403}\n{path_prefix: /b*, action: reject, status: 403}\n" + rest, "RewriteRule"},
 		{"rewrite: an exception for a cookie", "RewriteEngine On\nRewriteCond %{HTTP_COOKIE} x\nRewriteRule ^ - [L]\nRewriteRule ^ - [F]",
 			"{when: [{header: Cookie, regex: x}], action: route, balancer: one}\n{action: reject, status: 403}", ""},
 		{"rewrite: an exception below a path that changes", "ProxyPass /a balancer://two/x\nRewriteEngine On\nRewriteCond %{REQUEST_URI} !^/a/b\nRewriteRule ^/a - [F]",
 			"{path_prefix: /a*, when: [{field: path, regex: ^/a/b, not: true}], action: reject, status: 403}\n{path_prefix: /a, action: route, balancer: two, replace_prefix: /x, rewrite_response: false}\n" + rest, ""},
 		{"rewrite: nothing follows", "RewriteEngine On\nRewriteRule ^ - [E=a:b,L]", rest, ""},
-		{"rewrite: a page of httpd", "RewriteEngine On\nRewriteRule ^/health$ - [R=200,L]", rest, "RewriteRule"},
+		{"rewrite: a page of httpd", "RewriteEngine On\nRewriteRule ^/health$ - [R=200,L]", "{path: /health, action: reject, status: 403}\n" + rest, "RewriteRule"},
 		{"rewrite: closed by a file", "RewriteEngine On\nRewriteCond %{DOCUMENT_ROOT}/closed -f\nRewriteRule !^/closed - [R=503,L]", rest, "RewriteCond RewriteRule"},
 
 		{"closed", "<Location /internal>\nOrder allow,deny\nDeny from all\n</Location>", rest + "\n{path_prefix: /internal, allow_clients: [none]}", ""},
@@ -187,8 +187,10 @@ func TestDirectivesBecomeRules(t *testing.T) {
 			rest + "\n{path_prefix: /a, allow_clients: [none]}", ""},
 		{"a Proxy section is not for paths that lead elsewhere", "ProxyPass /x http://10.0.0.9/\n<Proxy http://10.0.0.9>\nRequire all denied\n</Proxy>\n<Proxy balancer://one>\nRequire all granted\n</Proxy>",
 			"{path_prefix: /x, action: route, balancer: 10.0.0.9, replace_prefix: /, rewrite_response: false, allow_clients: [none]}\n" + rest, ""},
+		{"the last AuthMerging of the If sections applies to all of them", "<Location /a>\nRequire all denied\n</Location>\n<If \"%{HTTPS} == 'off'\">\nRequire all granted\n</If>\n<If \"%{HTTPS} == 'off'\">\nAuthMerging And\n</If>",
+			rest + "\n{path_prefix: /a, allow_clients: [none]}\n{allow_clients: [all]}", ""},
 		{"an If counts last", "<If \"%{HTTP_HOST} == 'www.a.example'\">\nRequire all denied\n</If>\n<Location />\nRequire all granted\n</Location>",
-			rest + "\n{when: [{field: host, regex: ^www\\.a\\.example$}], allow_clients: [none]}", ""},
+			rest + "\n{when: [{header: Host, regex: ^www\\.a\\.example$}], allow_clients: [none]}", ""},
 		{"an If for all others", "<If \"%{REQUEST_URI} !~ m#^/pub(/|$)#\">\nRequire ip 10.0.0.0/8\n</If>",
 			rest + "\n{when: [{field: path, regex: ^/pub(/|$), not: true}], allow_clients: [10.0.0.0/8]}", ""},
 		{"a dot for any character", "<LocationMatch ^/v./in>\nRequire all denied\n</LocationMatch>\nRewriteEngine On\nRewriteRule ^/r/20../raw - [F]",
@@ -211,7 +213,7 @@ func TestDirectivesBecomeRules(t *testing.T) {
 		{"rewrite: a begin of methods", "RewriteEngine On\nRewriteCond %{REQUEST_METHOD} ^PU\nRewriteRule ^/a$ - [F]",
 			"{path: /a, when: [{field: method, regex: ^PU}], action: reject, status: 403}\n" + rest, ""},
 		{"rewrite: the file is the path", "RewriteEngine On\nRewriteCond %{REQUEST_FILENAME} ^/x$\nRewriteRule ^ - [F]", "{path: /x, action: reject, status: 403}\n" + rest, ""},
-		{"rewrite: names that no host has", "RewriteEngine On\nRewriteCond %{HTTP_HOST} ^www\nRewriteRule ^ - [F]", "{when: [{field: host, regex: ^www}], action: reject, status: 403}\n" + rest, ""},
+		{"rewrite: names that no host has", "RewriteEngine On\nRewriteCond %{HTTP_HOST} ^www\nRewriteRule ^ - [F]", "{when: [{header: Host, regex: ^www}], action: reject, status: 403}\n" + rest, ""},
 		{"rewrite: another path that is closed", "RewriteEngine On\nRewriteRule ^/in(.*)$ /secure/in$1 [PT]\n<Location /secure>\nRequire ip 10.0.0.0/8\n</Location>\n<Location /secure/in/x>\nRequire all denied\n</Location>",
 			"{path_regex: ^/in(.*)$, action: route, balancer: one, rewrite_path: /secure/in$1, rewrite_response: false}\n" + rest + "\n{path_prefix: /secure/in/x, allow_clients: [none]}\n{path_prefix: /secure, allow_clients: [10.0.0.0/8]}", ""},
 		{"not a network", "<Location /admin>\n<RequireAll>\nRequire ip 10.1.0.0/16\nRequire not ip 10.1.9.0/24\n</RequireAll>\n</Location>",
@@ -228,13 +230,13 @@ func TestDirectivesBecomeRules(t *testing.T) {
 		{"a method", "<Location /a>\n<RequireAll>\nRequire method GET\nRequire ip 10.0.0.0/8\n</RequireAll>\n</Location>",
 			rest + "\n{path_prefix: /a, methods: [GET HEAD], allow_clients: [10.0.0.0/8]}\n{path_prefix: /a, allow_clients: [none]}", ""},
 		{"a pattern that is looked for within paths", "<LocationMatch /(adm|console)>\nRequire all denied\n</LocationMatch>", rest + "\n{path_regex: /(adm|console), allow_clients: [none]}", ""},
-		{"AllowMethods", "<Location />\nAllowMethods GET\n</Location>", "{methods: [GET HEAD], action: route, balancer: one}\n{action: reject, status: 405}", ""},
+		{"AllowMethods", "<Location />\nAllowMethods GET\n</Location>", "{when: [{field: method, regex: ^(GET|HEAD)$, not: true}], action: reject, status: 405}\n{action: route, balancer: one}", ""},
 		{"If", "<If \"%{HTTP_HOST} == 'www.a.example'\">\nRequire all denied\n</If>",
-			rest + "\n{when: [{field: host, regex: ^www\\.a\\.example$}], allow_clients: [none]}", ""},
+			rest + "\n{when: [{header: Host, regex: ^www\\.a\\.example$}], allow_clients: [none]}", ""},
 		{"local files", "DocumentRoot /var/www\n<Directory />\nRequire all denied\n</Directory>\n<FilesMatch \\.ht>\nRequire all denied\n</FilesMatch>\nAlias /icons/ /usr/share/icons/", rest, ""},
 
 		{"headers", "Header always set X-Frame-Options DENY\nHeader unset Server\nHeader add Vary Cookie\nRequestHeader set X-Real-IP %{REMOTE_ADDR}s\nRequestHeader unset Accept-Encoding",
-			"{action: route, balancer: one, request_headers: {set: {X-Real-IP: $client_ip}, remove: [Accept-Encoding]}, response_headers: {set: {X-Frame-Options: DENY}, remove: [Server], add: {Vary: Cookie}}}", ""},
+			"{action: route, balancer: one}\n{request_headers: {set: {X-Real-IP: $client_ip}, remove: [Accept-Encoding]}, response_headers: {set: {X-Frame-Options: DENY}, remove: [Server], add: {Vary: Cookie}}}", ""},
 		{"a header in a Location", "Header set X-A 1\nHeader set X-B 1\n<Location /a>\nHeader append X-A 2\nHeader unset X-B\n</Location>",
 			rest + "\n{path_prefix: /a, response_headers: {set: {X-A: 1}, add: {X-A: 2}, remove: [X-B]}}\n{response_headers: {set: {X-A: 1, X-B: 1}}}", ""},
 		{"a header for https", "Header set Strict-Transport-Security max-age=1 env=HTTPS", rest, ""},
@@ -248,17 +250,15 @@ func TestDirectivesBecomeRules(t *testing.T) {
 		{"a group in the worker's address", "ProxyPassMatch ^/n([0-9])/ http://node$1/", "{path_regex: ^/n([0-9])/, action: reject}\n" + rest, "ProxyPassMatch"},
 		{"a redirected path stays restricted as the target of a rewrite", "RewriteEngine On\nRewriteRule ^/b$ /a [R,L]\nRewriteRule ^/a$ /b [PT]\n<Location /b>\nRequire local\n</Location>",
 			"{path: /b, action: redirect, to: /a, keep_path: true}\n{path: /a, action: route, balancer: one, rewrite_path: /b, rewrite_response: false}\n" + rest + "\n{path_prefix: /b, allow_clients: [127.0.0.0/8 ::1/128]}", ""},
-		{"the last AuthMerging of the If sections applies to all of them", "<Location /a>\nRequire all denied\n</Location>\n<If \"%{HTTPS} == 'off'\">\nRequire all granted\n</If>\n<If \"%{HTTPS} == 'off'\">\nAuthMerging And\n</If>",
-			rest + "\n{path_prefix: /a, allow_clients: [none]}\n{allow_clients: [all]}", ""},
 		{"a header that is edited", "Header edit Set-Cookie ^(.*)$ $1;Secure",
-			"{action: route, balancer: one, response_headers: {edit: [{name: Set-Cookie, regex: ^(.*)$, replacement: $1;Secure}]}}", ""},
+			"{action: route, balancer: one}\n{response_headers: {edit: [{name: Set-Cookie, regex: ^(.*)$, replacement: $1;Secure}]}}", ""},
 		{"a request header that is edited", "RequestHeader edit* Destination ^https: http: early",
-			"{action: route, balancer: one, request_headers: {edit: [{name: Destination, regex: ^https:, replacement: http:, all: true}]}}", ""},
-		{"a header that only httpd can fill", "RequestHeader set X-Client %{SSL_CLIENT_S_DN}s", "{action: route, balancer: one, request_headers: {remove: [X-Client]}}", "RequestHeader"},
+			"{action: route, balancer: one}\n{request_headers: {edit: [{name: Destination, regex: ^https:, replacement: http:, all: true}]}}", ""},
+		{"a header that only httpd can fill", "RequestHeader set X-Client %{SSL_CLIENT_S_DN}s", "{action: route, balancer: one}\n{request_headers: {remove: [X-Client]}}", "RequestHeader"},
 		{"headers that workers trust", "RequestHeader edit X-Role (?=a) user\nRequestHeader set X-Inner yes env=inner\nRequestHeader edit Cookie (?=a) b\nRequestHeader setifempty X-Lang de",
-			"{action: route, balancer: one, request_headers: {remove: [X-Role X-Inner]}}\n{when: [{header: X-Lang, not: true}], request_headers: {set: {X-Lang: de}}}", "RequestHeader RequestHeader RequestHeader"},
+			"{action: route, balancer: one}\n{request_headers: {remove: [X-Role X-Inner]}}\n{when: [{header: X-Lang, not: true}], request_headers: {set: {X-Lang: de}}}", "RequestHeader RequestHeader RequestHeader"},
 		{"built in", "RequestHeader set X-Forwarded-For %{REMOTE_ADDR}s\nRequestHeader unset Proxy early", rest, ""},
-		{"https told", "RequestHeader set X-Forwarded-Proto https", "{action: route, balancer: one, request_headers: {set: {X-Forwarded-Proto: https}}}", ""},
+		{"https told", "RequestHeader set X-Forwarded-Proto https", "{action: route, balancer: one}\n{request_headers: {set: {X-Forwarded-Proto: https}}}", ""},
 
 		{"an error page", `ErrorDocument 503 "Back at 5 $"`, "{action: route, balancer: one, error_pages: {503: Back at 5 $$}}", ""},
 		{"an error page elsewhere", "ErrorDocument 503 https://status.example/", rest, "ErrorDocument"},
@@ -299,8 +299,8 @@ func TestRulesAreScopedToHostsAndPorts(t *testing.T) {
 {response_headers: {set: {X-A: 1}}}`},
 		{"a rule for http on a port without TLS", "Listen 80\n" + strings.Replace(b, "ProxyPass", "RewriteEngine On\nRewriteCond %{HTTPS} off\nRewriteRule ^ https://%{HTTP_HOST}%{REQUEST_URI} [R]\nProxyPass", 1),
 			"{path_regex: ^/, action: redirect, to: https://$host/, keep_path: true}"},
-		{"refusals in the main server's Locations", "Listen 80\n<Location /m>\nAllowMethods GET\n</Location>\n<Location /a>\nRewriteEngine On\nRewriteRule ^ - [F]\n</Location>\n" + b,
-			"{path_prefix: /m, methods: [GET HEAD], action: route, balancer: one}\n{path_prefix: /m, action: reject, status: 405}\n{path_prefix: /a, action: reject, status: 403}\n{action: route, balancer: one}"},
+		{"refusals in the main server's Locations", "Listen 80\n<Location /m>\nAllowMethods GET\n</Location>\n<Location /a>\nRedirect 403\n</Location>\n" + b,
+			"{path_prefix: /m, when: [{field: method, regex: ^(GET|HEAD)$, not: true}], action: reject, status: 405}\n{path_prefix: /a, action: reject, status: 403}\n{action: route, balancer: one}"},
 		{"ProxyPassInherit Off", "Listen 80\nProxyPassInherit Off\nProxyPass /x balancer://two/x\n" + strings.Replace(b, "ProxyPass", "ProxyPassInherit Off\nProxyPass", 1), "{action: route, balancer: one}"},
 		{"headers of a main server that receives MCMP", "Listen 80\nListen 6666\nEnableMCPMReceive\nRequestHeader unset X-Admin\n", "{request_headers: {remove: [X-Admin]}}"},
 		{"what the main server forwards", "Listen 80\nProxyPass /x balancer://two/x\n" + b, "{path_prefix: /x, action: route, balancer: two}\n{action: route, balancer: one}"},
@@ -346,7 +346,8 @@ func TestWildcardHostExcludesEarlierHosts(t *testing.T) {
 	}
 	for _, pattern := range []string{"*.shop.example", "api.*", "ap?.shop.example"} {
 		r := convertText(t, "Listen 80\n"+host("www.example", "ProxyPass / balancer://www/")+host("api.shop.example", "ProxyPass / balancer://api/")+host(pattern, "ProxyPass / balancer://shop/\nHeader set A b"))
-		want := "\n{hosts: [" + pattern + `], when: [{field: host, regex: ^(api\.shop\.example)$, not: true}], action: route, balancer: shop, response_headers: {set: {A: b}}}`
+		want := "\n{hosts: [" + pattern + `], when: [{field: host, regex: ^(api\.shop\.example)$, not: true}], action: route, balancer: shop}`
+		want += strings.Replace(want, "action: route, balancer: shop", "response_headers: {set: {A: b}}", 1)
 		if got := listItems(t, r, "shared.rules"); !strings.HasSuffix(got, want) || manualSteps(r) != "" {
 			t.Errorf("rules:\n%s\nwant them to end with%s\n%s", got, want, r.Report(false))
 		}
@@ -417,7 +418,7 @@ func TestOmittedDirectivesAreExplained(t *testing.T) {
 	r := convertText(t, "Listen 80\nAllowEncodedSlashes NoDecode\n<VirtualHost *:80>\nRewriteEngine On\nRewriteCond /var/www/closed -f\nRewriteRule ^ - [R=503,L]\n"+
 		"<Else>\nRequire all denied\n</Else>\nProxyPass / balancer://one/\n</VirtualHost>\n")
 	report := unwrappedReport(r, false)
-	if strings.Contains(string(r.Document), "encoded_slash") || !strings.Contains(report, "quorate hold --context / --page FILE") || !strings.Contains(report, result.RestrictionLost+"this section and its directives are not converted") {
+	if strings.Contains(string(r.Document), "encoded_slash") || !strings.Contains(report, "quorate hold --context / --page FILE") || !strings.Contains(report, result.RestrictionClosed+"the conversion is not verified in a virtual host") {
 		t.Errorf("%s\n%s", r.Document, report)
 	}
 }
@@ -433,13 +434,13 @@ func TestFrontEndLoadBalancerIsDetected(t *testing.T) {
 	}
 }
 
-// A RewriteCond on X-Forwarded-Proto tests the scheme if the front-end load balancer is trusted, and
-// otherwise the header.
+// A RewriteCond on X-Forwarded-Proto tests the header, which can be absent, even if the front-end load
+// balancer is trusted.
 func TestRedirectBehindProxy(t *testing.T) {
 	const host = "Listen 80\n<VirtualHost *:80>\nRewriteEngine On\nRewriteCond %{HTTP:X-Forwarded-Proto} !https\nRewriteRule ^ https://%{HTTP_HOST}%{REQUEST_URI} [R=301,L]\nProxyPass / http://10.0.0.1/\n</VirtualHost>\n"
 	for trust, want := range map[string]string{
 		"": "when: [{header: X-Forwarded-Proto, regex: https, not: true}], action: redirect",
-		"RemoteIPHeader X-Forwarded-For\nRemoteIPInternalProxy 10.0.0.0/8\n": "{scheme: http, path_regex: ^/, action: redirect",
+		"RemoteIPHeader X-Forwarded-For\nRemoteIPInternalProxy 10.0.0.0/8\n": "when: [{header: X-Forwarded-Proto, regex: https, not: true}], action: redirect",
 	} {
 		r := convertText(t, trust+host)
 		if got := listItems(t, r, "shared.rules"); manualSteps(r) != "" || !strings.Contains(got, want) {

@@ -77,7 +77,7 @@ func TestEncryptedKeyGetsPasswordFile(t *testing.T) {
 
 func TestDifferentRevocationListsOnOneAddressAreReported(t *testing.T) {
 	second := strings.NewReplacer("Listen 443\n", "", "shop", "bank").Replace(inTLSHost("SSLCARevocationFile /etc/b.crl"))
-	expectWidensFirst(t, convertText(t, inTLSHost("SSLCARevocationFile /etc/a.crl")+second), "SSLCARevocationFile")
+	expectClosedFirst(t, convertText(t, inTLSHost("SSLCARevocationFile /etc/a.crl")+second), "SSLCARevocationFile")
 }
 
 func TestElytronKeyStoreIsConverted(t *testing.T) {

@@ -97,7 +97,7 @@ type mount struct {
 func (h *jkHost) extractDirectives(section *source.Directive) {
 	section.Body = slices.DeleteFunc(section.Body, func(d *source.Directive) bool {
 		if d.Section {
-			if !d.Is("VirtualHost") {
+			if d.Is("Location") && section == h.body { // the converter reports the directives in other sections
 				h.extractDirectives(d)
 			}
 			return false
@@ -281,7 +281,7 @@ func (j *jkConverter) addProxyPasses(h *jkHost) {
 		switch {
 		case strings.IndexAny(m.pattern, "/*?") != 0:
 			j.b.Note(m.d, result.Manual, "shared.rules", "the pattern must start with / or *")
-		case j.workers.typeOf(m.worker) == "status": // the path of the status page is not forwarded
+		case j.workers.typeOf(m.worker) == "status", source.OneOf(m.worker, "jk-status jk-manager") && j.workers.definitionOf(m.worker) == nil: // the path of the status page is not forwarded
 			j.b.Note(m.d, result.Needless, "", "use quorate workers instead of the mod_jk status page")
 			j.b.Warn(result.StatusPagesRemoved)
 			p.unmount = true
@@ -300,6 +300,7 @@ func (j *jkConverter) addProxyPasses(h *jkHost) {
 		}
 		return dead
 	})
+	slices.Reverse(all) // the last mount of a pattern replaces the others
 	slices.SortStableFunc(all, func(a, b proxyPass) int {
 		return cmp.Or(b.depth()-a.depth(), len(b.path)-len(a.path), strings.Compare(a.path, b.path), a.rank()-b.rank())
 	})
@@ -389,7 +390,11 @@ func (j *jkConverter) addBalancers(server *source.Directive) {
 			member.File, member.Line = member.From.File, member.From.Line
 			section.Body = append(section.Body, member)
 		}
-		if sticky := j.workers.stickyParams(name); sticky != nil {
+		sticky := j.workers.stickyParams(name)
+		if strings.HasPrefix(strings.ToLower(j.workers.valueOf(name, "method")), "b") {
+			sticky = append(sticky, "lbmethod=bybusyness")
+		}
+		if sticky != nil {
 			section.Body = append(section.Body, &source.Directive{File: at.File, Line: at.Line, Name: "ProxySet", Args: sticky, From: at})
 		}
 		server.Body = append(server.Body, section)

@@ -209,8 +209,8 @@ func (w *jkWorkers) secretDirective() *source.Directive {
 // scheduling.
 const tuningProperties = `socket_connect_timeout socket_keepalive socket_buffer ping_mode ping_timeout connection_ping_interval connection_pool_size
 	connection_pool_minsize connection_pool_timeout connection_acquire_timeout connect_timeout prepost_timeout retries retry_interval lb_retries
-	recovery_options recover_time error_escalation_time max_reply_timeouts method lock prefer_ipv6 cachesize cache_timeout recycle_timeout
-	local_worker local_worker_only session_cookie_path secret`
+	recovery_options recover_time error_escalation_time max_reply_timeouts lock prefer_ipv6 cachesize cache_timeout recycle_timeout
+	local_worker local_worker_only session_cookie_path secret max_reuse_connections`
 
 // reportRemaining adds a report entry for each property that does not have one yet.
 func (w *jkWorkers) reportRemaining(used map[string]bool) {
@@ -227,7 +227,7 @@ func (w *jkWorkers) reportRemaining(used map[string]bool) {
 		case !used[owner] && !w.isTemplateInUse(owner, used):
 			w.b.Note(d, result.Needless, "", "no JkMount refers to this worker")
 		case slices.Contains([]string{"host", "port", "lbfactor", "route", "jvm_route", "domain", "redirect", "distance", "activation", "disabled", "stopped", "reply_timeout",
-			"socket_timeout", "balance_workers", "balanced_workers", "type", "reference", "mount", "session_cookie", "session_path", "sticky_session", "sticky_session_force"}, name):
+			"socket_timeout", "method", "balance_workers", "balanced_workers", "type", "reference", "mount", "session_cookie", "session_path", "sticky_session", "sticky_session_force"}, name):
 			w.b.Note(d, result.Converted, "shared.workers", "")
 		case name == "fail_on_status":
 			w.b.Note(d, result.Manual, "", "a response status never marks a worker as failed: configure health checks in upstream.health")

@@ -3,6 +3,7 @@ package httpd
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -55,9 +56,9 @@ func handleRequire(w *walker, d *source.Directive, s scope) outcome {
 	case clients.users != nil:
 		return w.later(d, func() outcome { return w.requireUserOutcome(s) })
 	case problem != "" && not:
-		return manual(key, problem+"; all clients are denied, including those that other directives in this section allow")
+		return manual(key, result.RestrictionClosed+problem+"; all clients are denied, including those that other directives in this section allow")
 	case problem != "" && len(clients.from) == 0:
-		return manual(key, problem+"; until then, this directive allows no client")
+		return manual(key, result.RestrictionClosed+problem+"; this directive allows no client until you replace it with allow_clients or forward authentication")
 	case problem != "":
 		return manual(key, problem)
 	}
@@ -84,7 +85,7 @@ func (w *walker) requireUserOutcome(s scope) outcome {
 	case s.inManagerPage || s.host.isMCMPOnly() || s.inMCMPDirectory:
 		return manual(key, "this listener does not check the passwords of an AuthUserFile; until you replace it, this directive allows no client")
 	case !auth.isBasic():
-		return manual("shared.rules[].auth", "only AuthType Basic with an AuthName and the absolute path of an AuthUserFile is converted: otherwise use forward authentication; until then, this directive allows no client")
+		return manual("shared.rules[].auth", result.RestrictionClosed+"only AuthType Basic with an AuthName and the absolute path of an AuthUserFile is converted: otherwise use forward authentication; until then, this directive allows no client")
 	default:
 		return converted("shared.rules[].auth", "")
 	}
@@ -100,6 +101,9 @@ func handleAuthSetting(w *walker, d *source.Directive, s scope) outcome {
 		auth.provider = value
 	case d.Is("AuthUserFile"):
 		auth.file = w.conv.files.FullName(d.Arg(0))
+		if text, _ := w.conv.files.ReadFile(auth.file); unsupportedHash.Match(text) {
+			return manual("shared.rules[].auth", "users with a DES or plain-text password cannot log in: set their passwords again with htpasswd -B")
+		}
 		return converted("shared.rules[].auth", "copy this file to every replica")
 	default:
 		if auth.kind = value; !source.OneOf(value, "none basic digest form") {
@@ -108,6 +112,8 @@ func handleAuthSetting(w *walker, d *source.Directive, s scope) outcome {
 	}
 	return needless("see Require")
 }
+
+var unsupportedHash = regexp.MustCompile(`(?m)^[^#:\n]+:[^${\s]`)
 
 // parseAuthzProvider parses the arguments of a Require. It returns the clients that satisfy the
 // authorization provider, and a description of anything that quorate cannot evaluate.

@@ -243,6 +243,7 @@ type mergedAccess struct {
 	compat              [][]compatDirective
 	tls                 bool
 	hasUnknownCondition bool
+	authType            string
 }
 
 // mergeAccess merges the access directives of the sections that apply to the request v.
@@ -274,6 +275,7 @@ func mergeAccess(sections []*section, v *accessRequest) mergedAccess {
 			}
 			c.compat = append(c.compat, a.compat)
 		}
+		c.authType = cmp.Or(a.auth.kind, c.authType)
 		c.tls, c.hasUnknownCondition = c.tls || a.tls, c.hasUnknownCondition || a.hasUnknownCondition
 	}
 	return c
@@ -284,7 +286,12 @@ func (c *mergedAccess) allows(v *accessRequest) bool {
 	if c.hasUnknownCondition || c.tls && !v.tls {
 		return false
 	}
-	fulfilled := !slices.ContainsFunc(c.require, func(r requireState) bool { return r.merged() != nil && r.merged().evaluate(v, true, false) != granted })
+	fulfilled := !slices.ContainsFunc(c.require, func(r requireState) bool {
+		if r.merged() == nil {
+			return c.authType == "basic" // httpd responds with 500 to AuthType without Require
+		}
+		return r.merged().evaluate(v, true, false) != granted
+	})
 	return !slices.ContainsFunc(c.compat, func(rules []compatDirective) bool {
 		in, either := evaluateCompat(rules, v)
 		return !(in && fulfilled || either && (in || fulfilled))

@@ -16,35 +16,28 @@ func directiveHandlers() map[string]handler {
 		// mod_manager
 		"enablemcmpreceive": handleEnableMCMPReceive,
 		"enablemcpmreceive": handleEnableMCMPReceive,
-		"memmanagerfile":    notNeeded("the state is stored in replica.data_dir"),
-		"persistslots":      notNeeded("the state is always persisted"),
-		"maxnode":           serverOnly(upperLimitHandler("shared.limits.workers", 1000)),
-		"maxhost":           serverOnly(upperLimitHandler("shared.limits.aliases_per_worker", 10_000)),
-		"maxcontext":        serverOnly(upperLimitHandler("shared.limits.contexts_per_worker", 10_000)),
-		"maxsessionid":      notNeeded("quorate keeps no session table"),
-		"maxjgroupsid":      notNeeded("obsolete"),
-		"mutex":             notNeeded(""),
-		"maxmcmpmesssize":   serverOnly(upperLimitHandler("mcmp.max_message_bytes", 1<<20)),
+		"maxnode":           upperLimitHandler("shared.limits.workers", 1000),
+		"maxhost":           upperLimitHandler("shared.limits.aliases_per_worker", 10_000),
+		"maxcontext":        upperLimitHandler("shared.limits.contexts_per_worker", 10_000),
+		"maxmcmpmesssize":   upperLimitHandler("mcmp.max_message_bytes", 1<<20),
 		"managerbalancername": valueHandler(result.Copied, "shared.default_balancer", func(d *source.Directive) (string, string, bool) {
 			return strings.ToLower(d.Arg(0)), map[string]string{"": "must be a balancer name"}[d.Arg(0)], d.Arg(0) != ""
 		}),
-		"checknonce":    flagHandler(result.Copied, "admin.manager.check_nonce", "true", "false"),
-		"allowcmd":      flagHandler(result.Copied, "admin.manager.allow_cmd", "true", "false"),
-		"allowdisplay":  notNeeded("the manager page always shows all information"),
-		"reducedisplay": notNeeded("the manager page always shows all information"),
-		"enablewstunnel": serverOnly(func(w *walker, d *source.Directive, _ scope) outcome {
+		"checknonce": flagHandler(result.Copied, "admin.manager.check_nonce", "true", "false"),
+		"allowcmd":   flagHandler(result.Copied, "admin.manager.allow_cmd", "true", "false"),
+		"enablewstunnel": func(w *walker, d *source.Directive, _ scope) outcome {
 			w.allowUpgrades(d, "websocket")
 			return outcome{result.Copied, "upstream.upgrade.protocols", ""}
-		}),
-		"wsupgradeheader": serverOnly(handleWSUpgradeHeader),
-		"ajpsecret": serverOnly(func(w *walker, d *source.Directive, _ scope) outcome {
+		},
+		"wsupgradeheader": handleWSUpgradeHeader,
+		"ajpsecret": func(w *walker, d *source.Directive, _ scope) outcome {
 			w.setAJPSecret(d, d.Arg(0))
 			return reportedElsewhere
-		}),
-		"responsefieldsize": serverOnly(valueHandler(result.Converted, "upstream.http.max_response_header_bytes", func(d *source.Directive) (string, string, bool) {
+		},
+		"responsefieldsize": valueHandler(result.Converted, "upstream.http.max_response_header_bytes", func(d *source.Directive) (string, string, bool) {
 			n, note, ok := parseNumber(d, 0, maxNumber)
 			return result.Size(max(8*int64(cmp.Or(n, 8192)), 64<<10)), cmp.Or(note, "httpd limits each header line, whereas quorate limits the total size of the headers"), ok
-		})),
+		}),
 		"sethandler": handleSetHandler,
 
 		// mod_proxy_cluster
@@ -60,16 +53,12 @@ func directiveHandlers() map[string]handler {
 			return manual("upstream.health.probe", "set to tcp, whereas httpd performed no health check with this value")
 		},
 		"deterministicfailover":         flagHandler(result.Converted, "shared.failover", "deterministic", "load_balanced"),
-		"cachesharefor":                 notNeeded("the routing table is replaced atomically"),
 		"modproxyclusterhctemplate":     handleHealthCheckTemplate,
-		"modproxyclusterthreadcount":    notNeeded(""),
-		"usenocanon":                    notNeeded("paths are forwarded as received"),
 		"responsestatuscodeonnocontext": valueHandler(result.Copied, "shared.no_context_status", parseErrorStatus),
 		"serveradvertise":               handleServerAdvertise,
 		"advertisegroup":                handleAdvertiseGroup,
 		"advertisefrequency":            handleAdvertiseFrequency,
 		"advertisesecuritykey":          handleAdvertiseSecurityKey,
-		"advertisemanagerurl":           notNeeded("informational"),
 		"advertisebindaddress":          handleAdvertiseBindAddress,
 
 		// core, MPMs and other modules that configure virtual hosts
@@ -104,8 +93,6 @@ func directiveHandlers() map[string]handler {
 			return converted("traffic.listeners[].protocols", "")
 		},
 		"h2maxsessionstreams": countHandler(result.Copied, "traffic.http2.max_concurrent_streams", 1),
-		"h2windowsize":        notNeeded("the window is fixed at 64 KiB per stream and 256 KiB per connection"),
-		"h2maxdataframelen":   notNeeded(""),
 		"gracefulshutdowntimeout": func(w *walker, d *source.Directive, s scope) outcome {
 			if d.Arg(0) == "0" {
 				return converted("replica.drain_timeout", "0 means no limit in httpd; quorate's default was kept")
@@ -113,7 +100,7 @@ func directiveHandlers() map[string]handler {
 			return durationHandler(result.Converted, "replica.drain_timeout", time.Second)(w, d, s)
 		},
 		"namevirtualhost":     notNeeded("httpd 2.4 also ignores this directive"),
-		"usecanonicalname":    notNeededWith("Off", "redirects and AJP workers use the Host header of the request"),
+		"usecanonicalname":    handleUseCanonicalName,
 		"allowencodedslashes": handleAllowEncodedSlashes,
 		"allowmethods":        handleAllowMethods,
 		"mergeslashes":        flagHandler(result.Converted, "traffic.path.merge_slashes", "true", "false"),
@@ -164,6 +151,7 @@ func directiveHandlers() map[string]handler {
 
 		"adddefaultcharset": handleAddDefaultCharset,
 		"addhandler":        handleAddHandler,
+		"addtype":           handleAddHandler,
 		"forcetype":         notNeededWith("None", "responses keep the worker's Content-Type: override it with response_headers in a rule"),
 
 		// mod_env, mod_setenvif
@@ -189,7 +177,6 @@ func directiveHandlers() map[string]handler {
 		"require": handleRequire, "allow": handleAllowDeny, "deny": handleAllowDeny, "order": handleCompatMode, "satisfy": handleCompatMode, "authmerging": handleAuthMerging,
 
 		// mod_proxy
-		"proxyrequests":                notNeeded("quorate is not a forward proxy"),
 		"proxypass":                    handleProxyPass,
 		"proxypassmatch":               handleProxyPass,
 		"balancermember":               handleBalancerMember,
@@ -207,18 +194,11 @@ func directiveHandlers() map[string]handler {
 			}
 			return result.Size(int64(n)), note, ok
 		}),
-		"proxyreceivebuffersize": notNeeded(""),
-		"proxysourceaddress":     unsupported("the operating system chooses the source address"),
-		"proxyaddheaders":        flagHandler(result.Converted, "upstream.forwarded.x_forwarded", "true", "false"),
-		"proxyvia":               handleProxyVia,
-		"proxymaxforwards":       notNeeded(""),
-		"proxyerroroverride":     handleProxyErrorOverride,
-		"proxybadheader":         notNeededWith("IsError", "a malformed response header always results in 502"),
-		"proxystatus":            notNeeded("use quorate workers instead"),
-		"proxy100continue":       notNeeded("Expect: 100-continue is always forwarded"),
-		"balancerpersist":        notNeeded("the state is always persisted"),
-		"balancerinherit":        notNeeded("all listeners share one routing table"),
-		"balancergrowth":         notNeeded("worker slots are not preallocated"),
+		"proxysourceaddress": unsupported("the operating system chooses the source address"),
+		"proxyaddheaders":    flagHandler(result.Converted, "upstream.forwarded.x_forwarded", "true", "false"),
+		"proxyvia":           handleProxyVia,
+		"proxyerroroverride": handleProxyErrorOverride,
+		"proxybadheader":     notNeededWith("IsError", "a malformed response header always results in 502"),
 		"proxypassinherit": func(w *walker, d *source.Directive, s scope) outcome {
 			s.host.ownProxiesOnly = isOff(d.Arg(0))
 			return converted("shared.rules", "")
@@ -231,7 +211,6 @@ func directiveHandlers() map[string]handler {
 		"sslprotocol":          handleSSLProtocol,
 		"sslciphersuite":       handleSSLCipherSuite,
 		"sslopensslconfcmd":    handleSSLOpenSSLConfCmd,
-		"sslhonorcipherorder":  notNeeded("the cipher suite order is fixed"),
 		"sslverifyclient":      handleSSLVerifyClient,
 		"sslrequiressl":        handleSSLRequireSSL,
 		"sslrequire":           handleSSLRequire,
@@ -243,20 +222,14 @@ func directiveHandlers() map[string]handler {
 		"ssloptions": notNeededWith("StdEnvVars +StdEnvVars -StdEnvVars ExportCertData +ExportCertData -ExportCertData StrictRequire +StrictRequire "+
 			"OptRenegotiate +OptRenegotiate -OptRenegotiate -FakeBasicAuth", "workers receive no credentials derived from the client certificate"),
 		"sslstrictsnivhostcheck": notNeededWith("Off", result.RestrictionLost+"clients without SNI receive the first certificate and are routed by their Host header"),
-		"sslsessioncache":        notNeeded("TLS sessions are resumed with session tickets"),
-		"sslsessioncachetimeout": notNeeded("TLS sessions are resumed with session tickets"),
 		"sslsessiontickets":      handleSSLSessionTickets,
-		"sslusestapling":         notNeeded("OCSP stapling is not supported"),
-		"sslstaplingcache":       notNeeded("OCSP stapling is not supported"),
 		"sslfips":                notNeededWith("Off", "start quorate with GODEBUG=fips140=on"),
-		"sslproxyengine":         notNeeded("TLS to workers is always available"),
 		"sslproxyverify": func(w *walker, d *source.Directive, _ scope) outcome {
 			w.server.verify = d
 			return converted("upstream.tls.verify", "")
 		},
 		"sslproxycheckpeername":     handleSSLProxyCheckPeerName,
 		"sslproxycheckpeercn":       handleSSLProxyCheckPeerName,
-		"sslproxycheckpeerexpire":   notNeeded("expired certificates are always rejected"),
 		"sslproxyverifydepth":       unsupported("certificate chains of any length are accepted"),
 		"sslproxycacertificatefile": fileHandler("upstream.tls.ca_file"),
 		"sslproxycacertificatepath": unsupported("concatenate the CA certificates into one file and set upstream.tls.ca_file"),
@@ -269,34 +242,10 @@ func directiveHandlers() map[string]handler {
 		},
 		"sslproxymachinecertificatechainfile": fileHandler("upstream.tls.chain_file"),
 		"sslproxyprotocol":                    handleSSLProtocol,
-		"sslproxyciphersuite":                 notNeeded("quorate uses Go's TLS 1.2 cipher suites"),
 	}
-	// These directives need no conversion: they have no effect on proxied requests, or the report
-	// entry of another directive covers their effect.
-	for why, all := range map[string]string{
-		"see Require": `AuthGroupFile AuthBasicAuthoritative AuthDigestProvider AuthDigestDomain AuthDBMUserFile
-			AuthDBMGroupFile AuthDBMType AuthLDAPURL AuthLDAPBindDN AuthLDAPBindPassword AuthLDAPGroupAttribute AuthLDAPGroupAttributeIsDN AuthzSendForbiddenOnFailure`,
-		"see the compression filter": `DeflateBufferSize DeflateCompressionLevel DeflateFilterNote DeflateMemLevel DeflateWindowSize BrotliCompressionQuality
-			BrotliCompressionWindow BrotliFilterNote`,
-		"applies only to local files": `IndexOptions IndexIgnore IndexIgnoreReset IndexOrderDefault IndexStyleSheet IndexHeadInsert AddIcon AddIconByEncoding AddIconByType
-			AddAlt AddAltByEncoding AddAltByType UserDir Dav DavLockDB DavMinTimeout DavDepthInfinity`,
-		"quorate chooses the keys, stores the certificates and schedules their renewal": `MDStoreDir MDStoreLocks MDPrivateKeys MDRenewWindow MDWarnWindow MDRetryDelay MDCheckInterval
-			MDCertificateProtocol MDServerStatus MDCertificateStatus MDPortMap`,
-		"OCSP stapling is not supported": `MDStapling MDStapleOthers SSLStaplingResponderTimeout SSLStaplingReturnResponderErrors SSLStaplingStandardCacheTimeout SSLStaplingErrorCacheTimeout
-			SSLStaplingFakeTryLater SSLStaplingForceURL SSLStaplingResponseMaxAge SSLStaplingResponseTimeSkew`,
-		"quorate limits connections and has no process or thread settings": `MaxRequestWorkers MaxClients ThreadsPerChild ThreadLimit ServerLimit StartServers MinSpareThreads MaxSpareThreads
-			MinSpareServers MaxSpareServers MaxConnectionsPerChild MaxRequestsPerChild AsyncRequestWorkerFactor ThreadStackSize MaxMemFree`,
-		"": `ListenBacklog AcceptFilter AcceptMutex PidFile ScoreBoardFile CoreDumpDirectory User Group ServerAdmin ServerSignature ServerTokens
-			HostnameLookups EnableSendfile EnableMMAP TypesConfig AddType AddCharset AddEncoding AddLanguage MIMEMagicFile DefaultType
-			ExtendedStatus ContentDigest FileETag AllowOverride Options DirectorySlash
-			DefaultRuntimeDir AccessFileName DefaultIcon ReadmeName HeaderName RemoveType RemoveHandler RemoveEncoding RemoveCharset RemoveLanguage
-			RemoveOutputFilter RemoveInputFilter AddDescription XBitHack SSIErrorMsg SSITimeFormat MultiviewsMatch CacheNegotiatedDocs ModMimeUsePathInfo AcceptPathInfo
-			ScriptSock ScriptLog CGIDScriptTimeout CGIPassAuth EnableExceptionHook SeeRequestTail ErrorLogFormat BufferedLogs CheckSpelling CheckCaseOnly QualifyRedirectURL
-			LimitInternalRecursion LimitXMLRequestBody RLimitCPU RLimitMEM RLimitNPROC SendBufferSize ReceiveBufferSize SSLRenegBufferSize SSLInsecureRenegotiation SSLCompression UseCanonicalPhysicalPort SSLRandomSeed
-			SSLCryptoDevice H2Push H2Direct H2Upgrade H2MinWorkers H2MaxWorkers RegisterHttpMethod LanguagePriority ForceLanguagePriority`,
-	} {
-		for name := range strings.FieldsSeq(all) {
-			t[strings.ToLower(name)] = notNeeded(why)
+	for name, v := range verified() {
+		if v.needless {
+			t[name] = notNeeded(v.reason)
 		}
 	}
 	return t

@@ -33,7 +33,7 @@ func TestDirectivesAreDocumented(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, i := range r.Items {
-			if i.Directive != name || i.Kind == result.Needless {
+			if i.Directive != name || i.Kind == result.Needless || verified()[name].needless {
 				continue
 			}
 			checked++
@@ -44,5 +44,19 @@ func TestDirectivesAreDocumented(t *testing.T) {
 	}
 	if checked < 50 {
 		t.Errorf("only %d directives were looked for", checked)
+	}
+}
+
+func TestEveryHandlerIsVerifiedSomewhere(t *testing.T) {
+	handlers := directiveHandlers()
+	for name := range handlers {
+		if verified()[name].contexts == "" {
+			t.Errorf("%s has a handler, but no row in verified.txt", name)
+		}
+	}
+	for name := range verified() {
+		if handlers[name] == nil && !strings.HasPrefix(name, "jk") && !strings.Contains(strings.ToLower(verifiedText), "<"+name) {
+			t.Errorf("%s has a row in verified.txt, but no handler", name)
+		}
 	}
 }

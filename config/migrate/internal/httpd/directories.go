@@ -91,18 +91,15 @@ func matchBelow(text, dir, base string) (m match, possible bool) {
 // resolve returns the section with the requests that it matches, given the actions of a host.
 func (f *fileSection) resolve(actions []rule) *section {
 	in := *f.section
-	for i, r := range actions {
-		if r.act.kind != "files" {
-			continue
-		}
-		m, ok := f.requestsOf(&r)
-		for _, earlier := range actions[:i] {
-			if rest, _ := negate(earlier.match); ok && earlier.act.forwards() && len(rest) == 1 && m.overlaps(earlier.match) {
-				m, ok = m.intersect(rest[0])
+	var earlier []match
+	for _, r := range actions {
+		if r.act.kind == "files" {
+			if m, ok := f.requestsOf(&r); ok {
+				in.where = append(in.where, without([]match{m}, earlier)...)
 			}
 		}
-		if ok {
-			in.where = append(in.where, m)
+		if r.act.forwards() {
+			earlier = append(earlier, r.match)
 		}
 	}
 	return &in
@@ -129,7 +126,7 @@ func (w *walker) convertDirectory(d *source.Directive, s scope) {
 			return
 		}
 		s.host.fileSections = append(s.host.fileSections, f)
-		s.directory, s.section, s.inLocation = &f, f.section, true
+		s.context, s.directory, s.section, s.inLocation = "D", &f, f.section, true
 		if unconvertedKind(d.Body...) == result.Needless {
 			problem = ""
 		}
@@ -143,12 +140,18 @@ func (w *walker) convertDirectory(d *source.Directive, s scope) {
 
 // convertInDirectory converts a directive in a section whose files are served.
 func (w *walker) convertInDirectory(d *source.Directive, s scope) {
-	why := "not converted inside a file system section: move it into the virtual host, using the URL path, and convert again"
-	switch {
-	case d.Is("AllowOverride") && !strings.EqualFold(d.Arg(0), "None"):
-		why = ".htaccess files are not read: move their directives into this section, set AllowOverride None and convert again"
+	why := ""
+	switch w.recordScope(d, s); {
+	case source.OneOf(d.Name, "AllowOverride AllowOverrideList") && !strings.EqualFold(d.Arg(0), "None"):
+		why = result.RestrictionLost + ".htaccess files are not read: move their directives into this section, set AllowOverride None and convert again"
+	case d.Section && s.directory.names != nil && strings.HasPrefix(strings.ToLower(d.Name), "files"):
+		why = "httpd ignores a <Files> section inside another"
 	case d.Is("SetHandler") && !strings.EqualFold(d.Arg(0), "None") && !forwardingHandler(d.Arg(0)):
 		why = noteScripts
+	case d.Is("Options") && slices.ContainsFunc(d.Args, func(o string) bool { return source.OneOf(o, "Indexes +Indexes MultiViews +MultiViews All") }):
+		w.conv.Warn("%s: quorate lists no directories and negotiates no content", d.Where())
+	case (s.directory.names != nil || s.directory.paths != nil) && source.OneOf(d.Name, "FallbackResource DirectoryIndex RewriteRule"):
+		why = "not converted inside a section with a pattern: move it into a <Directory> and convert again"
 	case d.Is("RewriteRule") && (isFileFallback(d, w.conditions) || d.Arg(1) == "-" && readFlags(d.Arg(2)).status == ""):
 		if d.Arg(1) != "-" {
 			s.section.fallback = d
@@ -158,17 +161,15 @@ func (w *walker) convertInDirectory(d *source.Directive, s scope) {
 		}
 		w.conditions = nil
 		return
-	case !needsPaths(d) && !source.OneOf(d.Name, "RewriteRule SetHandler SSLVerifyClient Else ElseIf") && (!s.section.loose || d.Section || isAccessDirective(d) || isFileDirective(d)):
+	case d.Is("RewriteRule"), s.section.loose && !d.Section && !isAccessDirective(d) && !isFileDirective(d):
+		why = "not converted inside a file system section: move it into the virtual host, using the URL path, and convert again"
+	}
+	if why == "" {
 		_ = w.convertAll([]*source.Directive{d}, s) // fails only for ProxyRequests, which httpd does not accept here
 		return
 	}
-	if limitsAccess(d) || source.OneOf(d.Name, "AllowOverride SetHandler RewriteRule Redirect RedirectMatch RedirectPermanent RedirectTemp") {
-		s.accessConfig().hasUnknownCondition = true
-		why += "; until then, access to these files is denied"
-	}
 	w.discardConditions()
-	w.conv.Note(d, result.Manual, "shared.rules", why)
-	w.reportUnconverted(d, func(*source.Directive) outcome { return manual("", "inside <"+d.Name+">") })
+	w.reportUnverified(d, why)
 }
 
 // reportUnusedDirectory adds the report entries for a section whose files are not served.
@@ -178,6 +179,7 @@ func (w *walker) reportUnusedDirectory(d *source.Directive, s scope) {
 		// Ignore "deny all", which every distribution sets for the file system root.
 		if !in.Section && limitsAccess(in) && !deniesEverybody(in) &&
 			slices.ContainsFunc(w.server.handlerProxies, func(h *host) bool { return h == s.host || h == w.server.main || s.host == w.server.main }) {
+			w.recordScope(in, scope{context: "L", host: s.host, section: &section{where: w.server.handled}})
 			return manual("", result.RestrictionLost+"httpd also enforces this <"+d.Name+"> restriction on requests proxied with SetHandler; move the directive into a <Location> and convert again")
 		}
 		if in.Is("SetHandler") && forwardingHandler(in.Arg(0)) {
@@ -199,6 +201,7 @@ func forwardingHandler(name string) bool {
 
 // isFileDirective reports whether a directive affects only local files.
 func isFileDirective(d *source.Directive) bool {
-	return source.OneOf(d.Name, `Options AllowOverride DirectoryIndex DirectorySlash IndexOptions FallbackResource AddType AddCharset AddEncoding
-		AddLanguage LanguagePriority ForceLanguagePriority`) || d.Is("SSLOptions") && strings.HasSuffix(strings.Join(d.Args, " "), "StdEnvVars") && len(d.Args) == 1
+	return source.OneOf(d.Name, `Options DirectorySlash IndexOptions AddCharset AddEncoding
+		AddLanguage LanguagePriority ForceLanguagePriority`) || d.Is("AddType") && !strings.Contains(d.Arg(0), "x-httpd-") ||
+		d.Is("AllowOverride") && strings.EqualFold(d.Arg(0), "None") || d.Is("SSLOptions") && strings.HasSuffix(strings.Join(d.Args, " "), "StdEnvVars") && len(d.Args) == 1
 }

@@ -17,6 +17,7 @@ import (
 
 // scope describes the sections that enclose a directive.
 type scope struct {
+	context         string // as in verified.txt
 	host            *host
 	section         *section     // the innermost section
 	inLocation      bool         // inside a <Location> or a similar section
@@ -33,6 +34,7 @@ type walker struct {
 	conv     *converter
 	server   *server
 	handlers map[string]handler // keyed by lower-case directive name
+	scopes   map[string][]scope // of the directives so far, by FILE:LINE; a file or macro can be used repeatedly
 
 	conditions     []condition // RewriteCond directives for the next RewriteRule
 	deferred       []func()    // steps that run after all directives have been visited
@@ -55,6 +57,10 @@ func converted(path, note string) outcome { return outcome{result.Converted, pat
 func manual(path, note string) outcome    { return outcome{result.Manual, path, note} }
 func needless(note string) outcome        { return outcome{result.Needless, "", note} }
 
+func (w *walker) recordScope(d *source.Directive, s scope) {
+	w.scopes[d.Where()] = append(w.scopes[d.Where()], s)
+}
+
 // later runs a step after all directives have been visited, and reports its outcome.
 func (w *walker) later(d *source.Directive, step func() outcome) outcome {
 	w.deferred = append(w.deferred, func() { w.conv.report(d, step()) })
@@ -72,6 +78,13 @@ func (w *walker) convertAll(body []*source.Directive, s scope) error {
 	for _, d := range body {
 		if d.Is("ProxyRequests") && isOn(d.Arg(0)) {
 			return d.Errorf("ProxyRequests On configures a forward proxy, which cannot be converted: quorate is only a reverse proxy")
+		}
+		if !d.Is("VirtualHost") && (d.From == nil || !s.inLocation) {
+			w.recordScope(d, s)
+		}
+		if v, known := verified()[strings.ToLower(d.Name)]; !strings.Contains(v.contexts, s.context) && d.From == nil && (known || d.Section) {
+			w.reportUnverified(d, "the conversion is not verified "+contextNames[s.context]+": move the directive, or write a rule")
+			continue
 		}
 		if d.Section {
 			if err := w.convertSection(d, s); err != nil {
@@ -217,16 +230,6 @@ func byHostRole(h, workers handler) handler {
 	}
 }
 
-// serverOnly wraps h to reject the directive inside <VirtualHost>, as httpd does.
-func serverOnly(h handler) handler {
-	return func(w *walker, d *source.Directive, s scope) outcome {
-		if s.host != w.server.main {
-			return manual("", "httpd accepts this directive only outside <VirtualHost>")
-		}
-		return h(w, d, s)
-	}
-}
-
 // accessModule matches the directives of modules that authenticate clients or filter requests.
 var accessModule = regexp.MustCompile(`(?i)^(auth|anonymous|sec[a-z]|mellon|shib|oidc|oauth|cas[a-z]|krb|gss|webauth|cosign|tktauth|dos[a-z]|qs_|sslocsp|perl(access|auth)|lua(hook(access|auth|check)|authz)|wsgi(access|auth))`)
 
@@ -237,6 +240,7 @@ func unknownReason(d *source.Directive) string {
 		return result.RestrictionLost + "requests are forwarded unless a Require denies them: replace this module with forward authentication or a rule"
 	}
 	for _, family := range [][2]string{
+		{"jk", result.RestrictionLost + "mod_jk's directives are converted only in a virtual host or <Location>"},
 		{"rewrite", "quorate has no rewrite maps"},
 		{"cache", "quorate does not cache responses"},
 		{"expires", "set the header with response_headers in a rule"},

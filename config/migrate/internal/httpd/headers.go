@@ -47,7 +47,10 @@ func headerRules(sections []*section) (all []rule) {
 		}
 		for _, a := range areas {
 			r := rule{from: a.from, match: a.match, key: key, problem: map[bool]string{false: noteTooManyAreas}[ok]}
-			r.combineHeaderChanges(slices.DeleteFunc(slices.Clone(changes[key]), func(c headerChange) bool { return !c.when.covers(&a.match) }))
+			applied := slices.DeleteFunc(slices.Clone(changes[key]), func(c headerChange) bool { return !c.when.covers(&a.match) })
+			r.combineHeaderChanges(slices.CompactFunc(applied, func(a, b headerChange) bool { // the matches of a section can overlap
+				return a.from == b.from && a.action == b.action && a.value == b.value && a.regex == b.regex
+			}))
 			all = append(all, r)
 		}
 	}
@@ -231,6 +234,9 @@ func (w *walker) isBuiltInHeader(d *source.Directive, how, name, value string, s
 		return "", false
 	}
 	value = strings.ToLower(value)
+	if strings.EqualFold(name, "Expect") {
+		return "quorate handles Expect: 100-continue", how == "unset"
+	}
 	if strings.EqualFold(name, "Proxy") { // the header that the httpoxy vulnerability exploits
 		return "quorate always removes this header", how == "unset"
 	}

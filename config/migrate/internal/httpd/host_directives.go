@@ -26,6 +26,45 @@ func handleServerName(w *walker, d *source.Directive, s scope) outcome {
 	return converted("shared.rules[].hosts", "")
 }
 
+func handleUseCanonicalName(w *walker, d *source.Directive, _ scope) outcome {
+	if isOff(d.Arg(0)) {
+		return needless("")
+	} else if !isOn(d.Arg(0)) {
+		return invalid("On or Off")
+	}
+	w.conv.Warn("UseCanonicalName applies only to the redirects of rules: other redirects and AJP workers use the host name that the client sent")
+	return converted("shared.rules[].to", "")
+}
+
+// serverNameVariable stands for %{SERVER_NAME} in a target.
+const serverNameVariable = "${server_name}"
+
+// canonicalName returns the name by which httpd refers to a host, or "" if that is the requested name.
+func (s *server) canonicalName(h *host) string {
+	return map[bool]string{true: bareName(h.serverName)}[isOn(cmp.Or(h.canonical, s.main.canonical))]
+}
+
+// qualifyRedirects completes the targets of redirects with the scheme and name of ServerName, where httpd uses them.
+func (s *server) qualifyRedirects(h *host, all []rule) []rule {
+	name, scheme, port := s.canonicalName(h), "$scheme", ""
+	if rest, ok := strings.CutPrefix(h.serverName, "https://"); ok || name != "" {
+		if port = portOf(strings.TrimPrefix(rest, "http://")); ok {
+			scheme = "https"
+		}
+	}
+	for i, r := range all {
+		a := *r.act
+		if strings.HasPrefix(a.to, "/") && (name != "" || scheme == "https") {
+			a.to = scheme + "://" + serverNameVariable + map[bool]string{false: ":" + port}[source.OneOf(port, "80 443") || port == ""] + a.to
+		}
+		if a.to = strings.ReplaceAll(a.to, serverNameVariable, cmp.Or(name, "$host")); a.to != r.act.to {
+			all[i].act = &a
+			all[i].enableTemplate(a.to)
+		}
+	}
+	return all
+}
+
 func handleKeepAlive(w *walker, d *source.Directive, s scope) outcome {
 	if !isOff(d.Arg(0)) {
 		return needless("")
@@ -73,17 +112,17 @@ func handleRequestReadTimeout(w *walker, d *source.Directive, s scope) outcome {
 
 // mod_remoteip
 
-func handleRemoteIPHeader(w *walker, d *source.Directive, _ scope) outcome {
-	if strings.EqualFold(d.Arg(0), "X-Forwarded-For") {
+func handleRemoteIPHeader(w *walker, d *source.Directive, s scope) outcome {
+	if s.host.readsForwardedFor = strings.EqualFold(d.Arg(0), "X-Forwarded-For"); s.host.readsForwardedFor {
 		return w.later(d, func() outcome {
 			if len(w.server.trusted) == 0 {
 				return manual("traffic.trusted_proxies", "list the networks of the front-end load balancer; until then, access rules see its address instead of the client's")
 			}
-			w.conv.Warn("workers also receive the addresses of trusted proxies in X-Forwarded-For, after the client's address")
+			w.conv.Warn("workers also receive the addresses of trusted proxies in X-Forwarded-For, after the client's address, and quorate uses the scheme, host and client certificate that those proxies report")
 			return converted("traffic.trusted_proxies", "X-Forwarded-For is accepted from trusted proxies")
 		})
 	}
-	return manual("traffic.trusted_proxies", result.RestrictionLost+"quorate reads the client address from X-Forwarded-For, not from this header. "+"Configure the front-end load balancer to set X-Forwarded-For; until then, access rules see its address or one that the client chose")
+	return manual("traffic.trusted_proxies", "quorate reads the client address from X-Forwarded-For, not from this header. Configure the front-end load balancer to set X-Forwarded-For; until then, access rules see its address or one that the client chose")
 }
 
 // impliesFrontEnd reports whether a directive suggests that httpd runs behind another proxy: the
@@ -97,7 +136,7 @@ func impliesFrontEnd(d *source.Directive, h *host) bool {
 	return strings.Contains(args, "x-forwarded-")
 }
 
-func handleRemoteIPProxy(w *walker, d *source.Directive, _ scope) outcome {
+func handleRemoteIPProxy(w *walker, d *source.Directive, s scope) outcome {
 	var bad []string
 	for _, a := range d.Args {
 		if n, ok := ipset.Parse(a); ok {
@@ -107,10 +146,17 @@ func handleRemoteIPProxy(w *walker, d *source.Directive, _ scope) outcome {
 		}
 	}
 	w.server.trustedAt = d
+	s.host.remoteIP, w.server.remoteIP = addWords(s.host.remoteIP, d.Args), addWords(w.server.remoteIP, d.Args)
+	w.server.trustsExternal = w.server.trustsExternal || source.OneOf(d.Name, "RemoteIPTrustedProxy RemoteIPTrustedProxyList")
 	if len(bad) > 0 {
 		return manual("traffic.trusted_proxies", strings.Join(bad, " ")+": hostnames are not resolved: use IP addresses or networks")
 	}
 	return converted("traffic.trusted_proxies", "")
+}
+
+// addWords adds words to a sorted set of words.
+func addWords(set string, words []string) string {
+	return strings.Join(slices.Compact(slices.Sorted(slices.Values(append(strings.Fields(set), words...)))), " ")
 }
 
 // handleRemoteIPProxyList reads trusted proxies from a file of networks or hostnames, in which #
@@ -170,7 +216,7 @@ func handleProxyPreserveHost(w *walker, d *source.Directive, s scope) outcome {
 	if !isOn(d.Arg(0)) && !isOff(d.Arg(0)) {
 		return invalid("On or Off")
 	}
-	s.host.preserveHost = d.Arg(0)
+	s.section.preserveHost = d.Arg(0)
 	return outcome{result.Copied, "upstream.http.preserve_host", ""}
 }
 
@@ -199,6 +245,11 @@ func (c *converter) writeEncodedSlash(s *server) {
 		}
 	}
 	for _, h := range with {
+		if d := h.encodedSlashes; isOn(d.Arg(0)) {
+			for _, m := range inherited(s, h, func(o *host) []match { return o.rawPaths }) {
+				h.always = append(h.always, ruleWith(d.Where(), m, "encoded_slash", "keep"))
+			}
+		}
 		if d := h.encodedSlashes; len(policies) == 1 {
 			c.Set(d, "traffic.path.encoded_slash", policies[0])
 		} else {
@@ -207,40 +258,43 @@ func (c *converter) writeEncodedSlash(s *server) {
 	}
 }
 
-// handleAllowMethods adds rules that reject all unlisted methods with 405.
+// handleAllowMethods records the methods that a section allows. A later section replaces them.
 func handleAllowMethods(w *walker, d *source.Directive, s scope) outcome {
-	if strings.EqualFold(d.Arg(0), "reset") {
-		return needless("")
-	}
-	for _, m := range s.section.where {
-		s.host.refusals = append(s.host.refusals, rule{from: d.Where(), match: m, key: keyAction, act: &action{kind: "reject", status: "405"},
-			except: []match{{prefix: "/", methods: withHead(d.Args)}}})
-	}
+	s.section.methods = d
 	return converted("shared.rules[].methods", "")
 }
 
-// writePreserveHost decides which Host header workers receive. If the virtual hosts differ, the
+// writePreserveHost decides which Host header workers receive. If that differs between requests, the
 // global setting is turned off, and those with ProxyPreserveHost On get a rule that forwards the
 // client's Host header.
 func (c *converter) writePreserveHost(s *server) {
-	var keep, own []*host
+	preserved, differs := map[*host][]match{}, false
 	for _, p := range s.ports {
 		for _, h := range p.hosts {
-			if isOn(cmp.Or(h.preserveHost, s.main.preserveHost)) {
-				keep = append(keep, h)
-			} else if h.forwardsRequests(s) {
-				own = append(own, h)
+			var list []match
+			for _, in := range s.sectionsInMergeOrder(h) {
+				if isOn(in.preserveHost) {
+					list = append(list, in.where...)
+				} else if in.preserveHost != "" {
+					list = without(list, in.where)
+				}
 			}
+			preserved[h] = list
+			differs = differs || h.forwardsRequests(s) && !slices.ContainsFunc(list, func(m match) bool { return m.covers(&everything) })
 		}
 	}
-	if len(own) == 0 {
+	if !differs {
 		return
 	}
 	c.Doc.Set("upstream.http.preserve_host", "false", "ProxyPreserveHost defaults to Off in httpd")
 	c.Hint("workers receive their own address in the Host header, as they did from httpd: remove upstream.http.preserve_host to forward the client's Host header")
-	for _, h := range keep {
-		if !slices.ContainsFunc(h.top.request, func(r headerChange) bool { return strings.EqualFold(r.name, "Host") }) {
-			h.top.request = append(h.top.request, headerChange{from: "ProxyPreserveHost On", action: "set", name: "Host", value: "$host", when: everything})
+	for h, list := range preserved {
+		for _, m := range list {
+			h.preservedHost = append(h.preservedHost, headerChange{from: "ProxyPreserveHost On", action: "set", name: "Host", value: "$host", when: m})
+			for _, port := range slices.DeleteFunc(s.portsOf(h), func(port string) bool { return source.OneOf(port, "80 443") }) { // $host has no port
+				named, _ := m.intersect(matchWhen(predicate{kind: "header", name: "Host", regex: ":" + port + "$"}))
+				h.preservedHost = append(h.preservedHost, headerChange{from: "ProxyPreserveHost On", action: "set", name: "Host", value: "$host:" + port, when: named})
+			}
 		}
 	}
 }

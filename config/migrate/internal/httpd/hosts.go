@@ -14,42 +14,46 @@ import (
 
 // host is a virtual host or the main server.
 type host struct {
-	d              *source.Directive // the <VirtualHost> section; nil for the main server
-	addrs          []string          // arguments of <VirtualHost>
-	names          []string          // ServerName, ServerAlias
-	mcmp           bool              // the host receives MCMP messages
-	mcmpDirective  *source.Directive // EnableMCMPReceive
-	hasProxyPass   bool              // the host has a ProxyPass, so it serves client traffic
-	tls            tlsConfig
-	proto          string            // arguments of Protocols
-	proxyProtocol  bool              // RemoteIPProxyProtocol
-	rewriteEngine  string            // argument of RewriteEngine
-	sectionEngine  bool              // a nested section has RewriteEngine On
-	inheritsFirst  bool              // RewriteOptions InheritBefore
-	ownProxiesOnly bool              // ProxyPassInherit Off
-	inherits       bool              // RewriteOptions Inherit
-	preserveHost   string            // argument of ProxyPreserveHost
-	encodedSlashes *source.Directive // AllowEncodedSlashes
+	d                 *source.Directive // the <VirtualHost> section; nil for the main server
+	addrs             []string          // arguments of <VirtualHost>
+	serverName        string            // argument of ServerName
+	canonical         string            // argument of UseCanonicalName
+	remoteIP          string            // the trusted proxies of mod_remoteip
+	readsForwardedFor bool              // RemoteIPHeader X-Forwarded-For
+	names             []string          // ServerName, ServerAlias
+	mcmp              bool              // the host receives MCMP messages
+	mcmpDirective     *source.Directive // EnableMCMPReceive
+	hasProxyPass      bool              // the host has a ProxyPass, so it serves client traffic
+	tls               tlsConfig
+	proto             string            // arguments of Protocols
+	proxyProtocol     bool              // RemoteIPProxyProtocol
+	rewriteEngine     string            // argument of RewriteEngine
+	configuresRewrite bool              // has a directive of mod_rewrite, without which it inherits no RewriteRule
+	inheritsFirst     bool              // RewriteOptions InheritBefore
+	ownProxiesOnly    bool              // ProxyPassInherit Off
+	inherits          bool              // RewriteOptions Inherit
+	encodedSlashes    *source.Directive // AllowEncodedSlashes
 
-	top               *section           // directives outside any nested section
-	locations         []*section         // <Location>, <LocationMatch> and <If> sections
-	proxySections     []*section         // <Proxy> sections
-	rewriteRules      []rule             // rules from mod_rewrite
-	refusals          []rule             // rejections from AllowMethods and from RewriteRule inside sections
-	reverseDirectives []reverseDirective // ProxyPassReverse, ProxyPassReverseCookiePath
-	mounts            []rule             // rules from mod_jk
-	unmounted         []rule             // rules from the no-jk variable
-	directories       []*section         // <Directory> and <Files> sections that can restrict MCMP
-	rewriteExempt     []match            // requests that are exempt from all later RewriteRules
-	fileSections      []fileSection      // <Directory> and <Files> sections whose files are served
-	documents         *rule              // from DocumentRoot
-	aliases           []rule             // from Alias
-	exemptions        []rule             // from the no-gzip variable
-	lastRule          *source.Directive  // the last RewriteRule
-	proxies           []rule             // rules from mod_proxy
-	redirects         []rule             // rules from mod_alias
-	always            []rule             // rules that no section can override
-	rules             []rule             // cached result of rulesOf
+	top               *section            // directives outside any nested section
+	locations         []*section          // <Location>, <LocationMatch> and <If> sections
+	proxySections     []*section          // <Proxy> sections
+	rewriteRules      []rule              // rules from mod_rewrite
+	reverseDirectives []reverseDirective  // ProxyPassReverse, ProxyPassReverseCookiePath
+	mounts            []rule              // rules from mod_jk
+	unmounted         []rule              // rules from the no-jk variable
+	directories       []*section          // <Directory> and <Files> sections that can restrict MCMP
+	fileSections      []fileSection       // <Directory> and <Files> sections whose files are served
+	documents         *rule               // from DocumentRoot
+	aliases           []rule              // from Alias
+	exemptions        []rule              // from the no-gzip variable
+	rewrites          []*source.Directive // the RewriteRules
+	proxies           []rule              // rules from mod_proxy
+	redirects         []rule              // rules from mod_alias
+	closed            []rule              // reject the requests of restrictions that were not converted
+	preservedHost     []headerChange      // from ProxyPreserveHost
+	rawPaths          []match             // ProxyPass with nocanon
+	always            []rule              // rules that no section can override
+	rules             []rule              // cached result of rulesOf
 }
 
 // server collects the state that depends on several httpd directives.
@@ -64,6 +68,7 @@ type server struct {
 
 	mcmpHosts      []mcmpHost
 	handlerProxies []*host           // hosts that forward with SetHandler
+	handled        []match           // the requests that have a SetHandler
 	frontEnd       *source.Directive // the first directive that implies a front-end load balancer
 
 	setters           map[string][]setter // the directives that set each request variable
@@ -82,6 +87,8 @@ type server struct {
 	managers              []*section // <Location> sections of the manager page
 	mcmpLacksCA           bool       // workers need a client certificate, but no CA is configured
 	trusted               []string
+	remoteIP              string // like host.remoteIP, for all hosts
+	trustsExternal        bool   // some proxy may report only public addresses
 	trustedAt             *source.Directive
 	verify, verifyName    *source.Directive
 	globals               map[string]*source.Directive
@@ -100,6 +107,7 @@ func (s *server) scanHost(h *host, body []*source.Directive, nested bool) {
 			name := strings.ToLower(strings.TrimPrefix(variableName(a), "!"))
 			s.setters[name] = append(s.setters[name], setter{d, h, !nested && !strings.HasPrefix(a, "!")})
 		}
+		h.configuresRewrite = h.configuresRewrite || strings.HasPrefix(strings.ToLower(d.Name), "rewrite")
 		switch {
 		case d.Is("JkEnvVar"):
 			s.jkVariables = append(s.jkVariables, d.Arg(0))
@@ -111,13 +119,15 @@ func (s *server) scanHost(h *host, body []*source.Directive, nested bool) {
 			h.mcmp, h.mcmpDirective, s.cluster = true, d, true
 		case d.Is("ProxyPass"), d.Is("ProxyPassMatch"):
 			h.hasProxyPass = true
-		case d.Is("RewriteEngine") && nested:
-			h.sectionEngine = h.sectionEngine || isOn(d.Arg(0))
-		case d.Is("RewriteEngine"):
+		case d.Is("RewriteEngine") && !nested:
 			h.rewriteEngine = d.Arg(0)
 		case d.Is("SSLEngine"):
 			h.tls.engine = d
-		case d.Is("ServerName"), d.Is("ServerAlias"):
+		case d.Is("ServerName"):
+			h.serverName = d.Arg(0)
+		case d.Is("UseCanonicalName") && !nested:
+			h.canonical = d.Arg(0)
+		case d.Is("ServerAlias"):
 			for _, n := range d.Args {
 				if n = bareName(n); isHostName(n) {
 					h.names = appendNew(h.names, n)
@@ -353,7 +363,8 @@ func (c *converter) writeListeners(s *server) {
 				c.Note(x.d, result.Converted, "mcmp.listeners", "")
 				c.writeMCMPListener(s, x.d, x.address, h)
 				for _, h := range x.mcmpHosts {
-					c.Note(h.mcmpDirective, result.Converted, "mcmp.listeners", "this listener accepts only MCMP, whereas httpd also served clients on it")
+					kind := map[bool]result.Kind{true: result.Converted, false: result.Manual}[h.documents == nil && len(h.aliases)+len(h.redirects)+len(h.rewriteRules)+len(h.mounts) == 0]
+					c.Note(h.mcmpDirective, kind, "mcmp.listeners", "this listener accepts only MCMP, whereas httpd also served clients on it")
 				}
 				continue
 			}

@@ -1,6 +1,7 @@
 // Package httpd converts a tree of Apache httpd directives to a quorate configuration. The main
 // files are:
 //
+//	verified.txt        the directives that are converted, and where; verified.go applies it
 //	directive_table.go  the handler of each directive; handlers.go calls them
 //	sections.go         <Location>, <Proxy>, <Limit> and their merge order
 //	hosts.go            which virtual host serves which address
@@ -50,9 +51,12 @@ func Convert(b *result.Builder, files *source.Tree, tree *source.Directive) erro
 		if e := cmp.Or(h.tls.engine, s.main.tls.engine); e != nil && isOn(e.Arg(0)) {
 			h.tls.on = e
 		}
+		if h.serverName = cmp.Or(h.serverName, s.main.serverName); isHostName(bareName(h.serverName)) {
+			h.names = appendNew([]string{bareName(h.serverName)}, h.names...)
+		}
 	}
-	w := &walker{conv: c, server: s, handlers: directiveHandlers()}
-	if err := w.convertAll(tree.Body, scope{host: s.main, section: s.main.top}); err != nil {
+	w := &walker{conv: c, server: s, handlers: directiveHandlers(), scopes: map[string][]scope{}}
+	if err := w.convertAll(tree.Body, scope{context: "S", host: s.main, section: s.main.top}); err != nil {
 		return err
 	}
 	w.discardConditions()
@@ -72,6 +76,12 @@ func Convert(b *result.Builder, files *source.Tree, tree *source.Directive) erro
 	c.convertReverseDirectives(s)
 	c.writePreserveHost(s)
 	c.writeEncodedSlash(s)
+	w.closeLostRestrictions()
+	for _, p := range s.ports {
+		for _, h := range p.hosts {
+			c.rejectCombinations(s, p, h)
+		}
+	}
 	c.writeRules(s)
 	c.writeAccessLog(s)
 	c.finalize(s)

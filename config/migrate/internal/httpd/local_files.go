@@ -36,26 +36,33 @@ var hasExtension = regexp.MustCompile(`[^/]\.[a-zA-Z]\w*$`)
 // handleAlias converts Alias, ScriptAlias and their variants with a pattern.
 func handleAlias(w *walker, d *source.Directive, s scope) outcome {
 	stock := slices.Contains(stockAliases, strings.TrimRight(d.Arg(0), "/")) && (strings.HasPrefix(d.Arg(1), "/usr/") || strings.HasPrefix(d.Arg(1), "/var/www/"))
-	if stock && s.host == w.server.main || s.host.isMCMPOnly() || strings.HasPrefix(d.Arg(0), "^/manual") {
+	if stock = stock && s.host == w.server.main || s.host.isMCMPOnly() || strings.HasPrefix(d.Arg(0), "^/manual"); stock && (s.host.isMCMPOnly() || d.Is("AliasMatch") || !strings.HasPrefix(d.Arg(0), "/cgi-bin")) {
 		return needless("part of httpd's default configuration")
 	}
 	p, file, keep, problem := pattern{match: match{prefix: d.Arg(0)}}, d.Arg(1), true, ""
 	if strings.HasSuffix(strings.ToLower(d.Name), "match") {
 		p, problem = readPattern(d.Arg(0))
 		file, keep = p.mapPrefix(p.toTemplate(file, nil), p.match)
-	} else if hasExtension.MatchString(file) && hasExtension.MatchString(p.prefix) {
+	} else if _, err := w.conv.files.ReadFile(w.conv.files.FullName(file)); err == nil || hasExtension.MatchString(file) && hasExtension.MatchString(p.prefix) {
 		p.match, keep = match{path: p.prefix}, false
+	} else if hasExtension.MatchString(file) && w.conv.files.ListDir(file) == nil {
+		problem = "it is unknown whether the target is a file or a directory: convert on the old server, or end a directory with /"
 	}
 	r := rule{from: d.Where(), match: p.match, key: keyAction, act: &action{kind: "reject", afterAccessCheck: true}}
 	switch {
 	case len(d.Args) < 2 || problem != "" || p.matches() == nil:
 		return manual("shared.rules", cmp.Or(problem, "move the directive out of the section, with a URL path, and convert again"))
-	case strings.HasPrefix(strings.ToLower(d.Name), "script"):
+	case stock, strings.HasPrefix(strings.ToLower(d.Name), "script"):
 		problem = noteScripts
 	default:
 		problem = r.setFiles(w.conv.files.FullName(file), keep)
 	}
-	s.host.aliases = append(s.host.aliases, r)
+	if r.path != "" && !hasExtension.MatchString(r.path) && d.Is("Alias") { // paths below the file do not reach the DocumentRoot
+		s.host.aliases = append(s.host.aliases, rule{from: r.from, match: match{prefix: strings.TrimSuffix(r.path, "/") + "/"}, key: keyAction, act: &action{kind: "reject", afterAccessCheck: true}})
+	}
+	if s.host.aliases = append(s.host.aliases, r); stock { // the scripts can lie below the DocumentRoot
+		return needless("part of httpd's default configuration; these requests receive 404")
+	}
 	return w.reportFiles(d, s, problem)
 }
 
@@ -93,7 +100,7 @@ func (s *server) fileOf(h *host, page string) string {
 func (s *server) reachableActions(h *host) (all []rule) {
 	for _, r := range s.actionRules(h) {
 		requests := r.match
-		if h.tls.on == nil && len(s.trusted) == 0 {
+		if h.tls.on == nil {
 			requests.scheme = "http"
 		}
 		if !slices.ContainsFunc(all, func(o rule) bool { return o.covers(&requests) }) {
@@ -129,10 +136,65 @@ func (w *walker) reportFiles(d *source.Directive, s scope, problem string) outco
 }
 
 func handleDirectoryIndex(w *walker, d *source.Directive, s scope) outcome {
-	if i := slices.IndexFunc(d.Args, func(name string) bool { return staticIndex.MatchString(name) }); i >= 0 && s.section.index == "" {
-		s.section.index = d.Args[i]
+	if s.section.indexes != nil { // the lists of one section accumulate
+		d = &source.Directive{File: d.File, Line: d.Line, Name: d.Name, Args: slices.Concat(s.section.indexes.Args, d.Args)}
 	}
+	s.section.indexes = d
 	return needless("the first static file in the list becomes the index of rules with action: files")
+}
+
+// index returns the first static file of the section's DirectoryIndex, or "" if it has no such directive.
+func (s *section) index() string {
+	if s.indexes == nil {
+		return ""
+	}
+	return append(slices.DeleteFunc(slices.Clone(s.indexes.Args), func(name string) bool { return !staticIndex.MatchString(name) }), "none")[0]
+}
+
+// directoriesOf returns the requests for a directory that m does not match, although it matches their index.
+func directoriesOf(m match, index string) []match {
+	if dir, ok := strings.CutSuffix(strings.TrimSuffix(m.path+m.prefix, "*"), "/"+index); ok {
+		m.path, m.prefix = dir+"/", ""
+		return []match{m}
+	}
+	for i, p := range m.when {
+		if is := func(path string) bool { found, _ := regexp.MatchString(p.regex, path); return found }; p.isPath() && !p.not && is(m.base()+"x/"+index) && !is(m.base()+"x/") {
+			m.when = slices.Replace(slices.Clone(m.when), i, i+1, pathPredicate("/$"))
+			return []match{m}
+		}
+	}
+	return nil
+}
+
+// withDirectoryIndexes extends the response headers of an index to the requests for its directory.
+func (s *server) withDirectoryIndexes(h *host, sections []*section) (all []*section) {
+	var served, others []match
+	for _, r := range s.reachableActions(h) {
+		if r.act.kind == "files" {
+			served = append(served, without([]match{r.match}, others)...)
+		} else if r.act.forwards() {
+			others = append(others, r.match)
+		}
+	}
+	index := "index.html"
+	for _, in := range sections {
+		index = cmp.Or(in.index(), index)
+	}
+	for _, in := range sections {
+		dirs := section{from: in.from, group: in.group, response: in.response}
+		for _, m := range in.where {
+			dirs.where = append(dirs.where, intersectAll(directoriesOf(m, index), served)...)
+		}
+		if all = append(all, in); dirs.where != nil {
+			all = append(all, &dirs)
+		}
+	}
+	return all
+}
+
+// fallbackPage returns the page of a FallbackResource or of an equivalent RewriteRule.
+func fallbackPage(d *source.Directive) string {
+	return d.Arg(map[bool]int{true: 1}[d.Is("RewriteRule")])
 }
 
 var staticIndex = regexp.MustCompile(`^\w[\w.-]*\.(x?html?|txt|json|xml)$`)
@@ -149,23 +211,28 @@ func isFileFallback(d *source.Directive, conditions []condition) bool {
 		!slices.ContainsFunc(conditions, func(c condition) bool { return c.variable != requestedFile || !c.not || c.or })
 }
 
-// handleAddHandler records the extensions of scripts, whose source code must not be served.
+// handleAddHandler records the extensions of scripts in AddHandler and AddType, whose source code must not be served.
 func handleAddHandler(w *walker, d *source.Directive, _ scope) outcome {
 	for _, extension := range d.Args[min(1, len(d.Args)):] {
-		if !source.OneOf(d.Arg(0), "type-map default-handler") {
+		if d.Is("AddType") && strings.HasPrefix(d.Arg(0), "application/x-httpd-") || d.Is("AddHandler") && !source.OneOf(d.Arg(0), "type-map default-handler") {
 			w.server.scripts = appendNew(w.server.scripts, regexp.QuoteMeta(strings.TrimPrefix(extension, ".")))
+			w.conv.Warn("%s: no host serves paths with the extensions of this handler from files or a JkMount", d.Where())
 		}
 	}
 	if forwardingHandler(d.Arg(0)) {
 		return manual("shared.rules", "not forwarded: replace this directive with JkMount or ProxyPassMatch and convert again")
 	}
-	return needless("quorate does not serve files with these extensions")
+	return needless("applies only to local files")
+}
+
+func hasOneOfExtensions(patterns []string) predicate {
+	return pathPredicate(`(?i)\.(` + strings.Join(patterns, "|") + `)(\.|$)`)
 }
 
 // completeFileRules gives each files rule the index and fallback of its sections, and precedes it
 // with a rule that rejects scripts.
 func (s *server) completeFileRules(actions []rule, sections []*section) (all []rule) {
-	scripts := pathPredicate(`(?i)\.(` + strings.Join(appendNew([]string{`php\d?`, "phtml", "phar"}, s.scripts...), "|") + `)(\.|$)`)
+	scripts := hasOneOfExtensions(appendNew([]string{`php\d?`, "phtml", "phar"}, s.scripts...))
 	for _, r := range actions {
 		if r.act.kind != "files" {
 			all = append(all, r)
@@ -181,7 +248,7 @@ func (s *server) completeFileRules(actions []rule, sections []*section) (all []r
 		}
 		var parts []match
 		for _, in := range slices.Backward(sections) {
-			if in.index != "" || in.fallback != nil {
+			if in.indexes != nil || in.fallback != nil {
 				parts = append(parts, in.where...)
 			}
 		}
@@ -206,8 +273,8 @@ func (r *rule) setIndexAndFallback(whole *rule, sections []*section, isScript fu
 		if !in.covers(&r.match) {
 			continue
 		}
-		if a.index = cmp.Or(in.index, a.index); in.fallback != nil {
-			page = in.fallback.Arg(map[bool]int{true: 1}[in.fallback.Is("RewriteRule")])
+		if a.index = cmp.Or(in.index(), a.index); in.fallback != nil {
+			page = fallbackPage(in.fallback)
 		}
 	}
 	if r.act = &a; page == "" || strings.EqualFold(page, "disabled") || r.path+a.path != "" {
@@ -232,8 +299,8 @@ func (c *converter) writeAllowedDirectories(rules []rule) {
 	for _, r := range rules {
 		if r.act != nil && r.act.root != "" {
 			all = appendNew(all, r.act.root)
-			c.Warn("copy the directories in traffic.allowed_directories to every replica. Unlike httpd, quorate serves no scripts, directory listings or dot files, " +
-				"accepts only GET and HEAD, ignores ;parameters in file names, always has a directory index, applies a fallback to every missing file, has built-in media types, does not negotiate content, and follows only symbolic links that stay inside the root, regardless of Options")
+			c.Hint("copy the directories in traffic.allowed_directories to every replica. Unlike httpd, quorate serves no scripts, directory listings or dot files, " +
+				"accepts only GET and HEAD, applies a fallback to every missing file and has built-in media types: see docs/static-files.md")
 		} else if r.key == keyAuth && !r.isNeutral() {
 			all = appendNew(all, path.Dir(r.values[1].value))
 			c.Warn("anyone who can change the rules can publish the files in traffic.allowed_directories: keep htpasswd files in a directory of their own")

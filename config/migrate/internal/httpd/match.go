@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/config/migrate/internal/ipset"
+	"github.com/quorate/quorate/config/migrate/internal/regex"
 	"github.com/quorate/quorate/internal/ruletext"
 )
 
@@ -32,12 +33,16 @@ type predicate struct {
 	regex      string // "" tests whether the header is present
 	not        bool
 	prefix     string // if not empty, the regular expression is equivalent to this path prefix
+	start      string // the text with which all matching paths start
 	captures   bool   // the action refers to groups of the regular expression
 }
 
 func pathPredicate(regex string) predicate {
-	return predicate{kind: "field", name: "path", regex: regex}
+	return predicate{kind: "field", name: "path", regex: regex, start: literalPrefix(regex)}
 }
+
+// areDisjoint reports whether no path starts with both texts.
+func areDisjoint(a, b string) bool { return !strings.HasPrefix(a, b) && !strings.HasPrefix(b, a) }
 
 func (p predicate) isPath() bool { return p.kind == "field" && p.name == "path" }
 
@@ -62,6 +67,9 @@ func (m *match) decides(p predicate) (holds, known bool) {
 		found, err := regexp.MatchString(p.regex, m.path)
 		return found != p.not, err == nil
 	case p.prefix == "":
+		if slices.ContainsFunc(m.when, func(q predicate) bool { return !q.not && areDisjoint(p.start, q.start) }) || areDisjoint(p.start, strings.TrimSuffix(m.prefix, "*")) {
+			return p.not, true
+		}
 	case ruletext.Within(m.prefix, p.prefix):
 		return !p.not, true
 	case !ruletext.Within(p.prefix, m.prefix):
@@ -72,7 +80,8 @@ func (m *match) decides(p predicate) (holds, known bool) {
 
 // covers reports whether m is known to match every request that n matches.
 func (m *match) covers(n *match) bool {
-	if m.path != "" && m.path != n.path || m.path == "" && !ruletext.Within(cmp.Or(n.path, n.prefix, "/"), m.prefix) {
+	if m.path != "" && m.path != n.path || m.path == "" && !ruletext.Within(cmp.Or(n.path, n.prefix, "/"), m.prefix) &&
+		!slices.ContainsFunc(n.when, func(p predicate) bool { return p.isPath() && !p.not && ruletext.Within(directoryOf(p.start), m.prefix) }) {
 		return false
 	}
 	return isSubset(n.methods, m.methods) && (m.scheme == "" || m.scheme == n.scheme) &&
@@ -84,6 +93,14 @@ func (m *match) covers(n *match) bool {
 func (m match) overlaps(n match) bool {
 	_, ok := m.intersect(n)
 	return ok
+}
+
+// excludesPrefix reports whether a pattern of m matches no path with the prefix. It is slower but more exact than overlaps.
+func (m match) excludesPrefix(prefix string) bool {
+	return slices.ContainsFunc(m.when, func(p predicate) bool {
+		_, alternates := regex.Groups(p.regex)
+		return p.isPath() && !p.not && !alternates && strings.HasPrefix(p.regex, "^") && regex.Remainders(p.regex, strings.TrimSuffix(prefix, "*")) == nil
+	})
 }
 
 // isSubset reports whether the first list is a subset of the second. An empty list stands for all
@@ -170,6 +187,26 @@ func negate(list ...match) (rest []match, ok bool) {
 		}
 	}
 	return rest, true
+}
+
+// without returns the requests in list that match no element of excluded. It keeps those that depend on
+// the client address, or that it would take too many rules to exclude.
+func without(list, excluded []match) []match {
+	for _, x := range excluded {
+		rest, ok := negate(x)
+		var kept []match
+		for _, m := range list {
+			if !m.overlaps(x) || !ok && !x.covers(&m) {
+				kept = append(kept, m)
+			} else if !x.covers(&m) {
+				kept = append(kept, intersectAll([]match{m}, rest)...)
+			}
+		}
+		if len(kept) <= max(maxConditionMatches, len(list)) {
+			list = kept
+		}
+	}
+	return list
 }
 
 // asPredicate returns a predicate that is equivalent to the path or prefix of m.

@@ -43,7 +43,7 @@ func (w *walker) convertMCMPDirectory(d *source.Directive, s scope) (bool, error
 	rest.Body = others
 	w.convertDirectory(&rest, s)
 	s.section, s.limit, s.require, s.inLocation, s.inMCMPDirectory = newSection(d, match{prefix: "/"}), nil, nil, true, true
-	s.section.loose = !root
+	s.context, s.section.loose = "D", !root
 	s.host.directories = append(s.host.directories, s.section)
 	return true, w.convertAll(access, s)
 }

@@ -92,6 +92,9 @@ func withRootSlash(text string) string {
 
 // literalPrefix returns a text that all paths that match a pattern start with, or "".
 func literalPrefix(text string) string {
+	if groups, _ := regex.Groups(text); strings.HasPrefix(text, "^(/") && groups != nil && strings.TrimSuffix(text[groups[0][1]:], "$") == ")" {
+		text = "^" + text[2:groups[0][1]] // one group encloses the whole pattern
+	}
 	m := literalStart.FindStringSubmatch(text)
 	if _, alternates := regex.Groups(text); m == nil || alternates {
 		return ""

@@ -97,7 +97,9 @@ func (c *converter) convertReverseDirectives(s *server) {
 			}
 			edit.name, edit.regex, edit.value = "Location", s.urlPattern(from), strings.ReplaceAll(to, "$", "$$")
 			if s.reversesURL(r.host, from) {
-				when = nil
+				if when = nil; !s.cluster && !s.anyHost(r.host, func(h *host) bool { return s.mapsPath(h, to, from) }) {
+					c.Warn("%s: this mapping differs from a ProxyPass to the same worker, but each route reverses only its own mapping", r.d.Where())
+				}
 				for _, route := range s.actionRules(r.host) {
 					if route.act.kind == "route" && route.act.path != "" { // quorate does not reverse a rewrite_path
 						when = append(when, route.match)
@@ -118,6 +120,20 @@ func (c *converter) convertReverseDirectives(s *server) {
 		}
 		c.Note(r.d, result.Converted, "shared.rules[].response_headers", "")
 	}
+}
+
+// mapsPath reports whether the first route for a public path forwards it to the path of a worker's URL. If
+// that changes the path, no other route may use the worker.
+func (s *server) mapsPath(h *host, public, worker string) bool {
+	u, err := url.Parse(worker)
+	routes := slices.DeleteFunc(s.actionRules(h), func(r rule) bool { return r.act.kind != "route" })
+	for _, r := range routes {
+		if r, ok := r.narrowTo(match{prefix: public}); ok && err == nil {
+			return strings.HasSuffix(strings.TrimRight(cmp.Or(r.act.replace, r.base()), "/"), strings.TrimRight(u.Path, "/")) &&
+				(r.act.replace == "" || !slices.ContainsFunc(routes, func(o rule) bool { return o.act.balancer == r.act.balancer && o.from != r.from }))
+		}
+	}
+	return false
 }
 
 // urlPattern returns a regular expression for the URLs that start with a worker's or balancer's URL.

@@ -67,14 +67,11 @@ func readFlags(text string) (f rewriteFlags) {
 func handleRewriteRule(w *walker, d *source.Directive, s scope) outcome {
 	conditions := w.conditions
 	w.conditions = nil
-	s.host.lastRule = d
+	s.host.rewrites = append(s.host.rewrites, d)
 	return w.later(d, func() outcome {
 		o := w.convertRewrite(d, s, conditions)
-		if lost := lostFlags(d); lost != "" && s.rewriteEngineOn(w.server.main) {
+		if lost := lostFlags(d); lost != "" && w.server.usesRewriteRules(s.host) {
 			o = manual(o.path, strings.TrimSuffix(lost+"; "+o.note, "; "))
-		}
-		if o.kind == result.Manual && !strings.Contains(o.note, result.RestrictionLost) && divertsSomeClients(d, conditions) {
-			o.note = result.RestrictionLost + "clients that this rule redirected now reach the workers; " + o.note
 		}
 		for _, c := range conditions {
 			w.conv.Note(c.d, o.kind, o.path, map[bool]string{true: "see the RewriteRule that follows"}[o.kind != result.Needless])
@@ -119,27 +116,38 @@ func handleRewriteOptions(w *walker, d *source.Directive, s scope) outcome {
 	return needless("see RewriteRule")
 }
 
-// rewriteEngineOn reports whether RewriteEngine is on in scope s. A nested section can inherit the
-// setting from another section.
-func (s scope) rewriteEngineOn(main *host) bool {
-	return isOn(cmp.Or(s.host.rewriteEngine, main.rewriteEngine)) || s.section != s.host.top && (s.host.sectionEngine || main.sectionEngine)
+// usesRewriteRules reports whether the RewriteRules of h apply to any host.
+func (s *server) usesRewriteRules(h *host) bool {
+	return isOn(cmp.Or(h.rewriteEngine, s.main.rewriteEngine)) ||
+		h == s.main && slices.ContainsFunc(s.hosts, func(o *host) bool { return isOn(o.rewriteEngine) && (o.inherits || h.inherits) })
+}
+
+// rewritesURLs reports whether a RewriteRule other than d, and not before it in the same host, can match an absolute URL.
+func (s *server) rewritesURLs(h *host, d *source.Directive) bool {
+	others := slices.Clone(h.rewrites[slices.Index(h.rewrites, d)+1:])
+	for _, o := range append([]*host{s.main}, s.hosts...) {
+		if o != h && (o == s.main && (h.inherits || o.inherits) || h == s.main && (o.inheritsFirst || h.inheritsFirst)) {
+			others = append(others, o.rewrites...)
+		}
+	}
+	return slices.ContainsFunc(others, func(o *source.Directive) bool { return literalPrefix(o.Arg(0)) == "" })
 }
 
 // convertRewrite adds the rules for a RewriteRule and returns the contents of its report entry.
 func (w *walker) convertRewrite(d *source.Directive, s scope, conditions []condition) outcome {
 	const key = "shared.rules"
-	if !s.rewriteEngineOn(w.server.main) {
+	if !w.server.usesRewriteRules(s.host) {
 		return needless("RewriteEngine is off here")
 	}
 	f, sub := readFlags(d.Arg(2)), d.Arg(1)
 	if f.status == "" && !f.proxy && absoluteURL.MatchString(sub) {
 		f.status = "302"
 	}
-	f.last = f.last || s.host.lastRule == d
 	passes := f.status == "" && !f.proxy && sub == "-"
-	if passes && f.unsupported == "" && (!f.last || s.host.lastRule == d) {
+	if passes && f.unsupported == "" && !f.last {
 		return needless("this rule only sets variables")
 	}
+	f.last = f.last || s.host.rewrites[len(s.host.rewrites)-1] == d && !s.host.inherits && !w.server.main.inherits
 	if isFileFallback(d, conditions) {
 		s.section.fallback = d
 		return converted("shared.rules[].fallback", "")
@@ -147,57 +155,49 @@ func (w *walker) convertRewrite(d *source.Directive, s scope, conditions []condi
 	if n := len(conditions) - 1; n >= 0 && conditionReference.MatchString(sub) {
 		conditions[n].captures = !conditions[n].not && !slices.ContainsFunc(conditions, func(c condition) bool { return c.or })
 	}
-	p, areas, problem := matchRulePattern(d.Arg(0), f.noCase, s)
+	p, areas, problem := matchRulePattern(d.Arg(0), f.noCase)
 	matched, excluded, why := w.server.matchConditions(s.host, conditions)
 	switch {
 	case f.unsupported != "":
 		why = "the flag " + f.unsupported + " is not supported: rules cannot be chained, skipped or repeated"
 	case problem != "":
 		why = problem
-	case passes && (s.inLocation || excluded != nil):
+	case passes && excluded != nil:
 		why = "this exception cannot be expressed as a rule, so the following RewriteRules also apply to these requests"
 	}
-	if why != "" {
-		if !f.deniesAccess() {
+	// unconverted denies the requests of the rule, unless it only redirects everyone or shows a maintenance page.
+	unconverted := func(why string) outcome {
+		if strings.HasPrefix(f.status, "3") && f.unsupported == "" && !divertsSomeClients(d, conditions) || strings.Contains(why, fixedFile) {
 			return manual(key, why)
 		}
-		if slices.ContainsFunc(areas, func(m match) bool { return m.covers(&everything) }) {
-			return manual(key, result.RestrictionLost+why)
-		}
-		matched, why = []match{everything}, "all requests for these paths are denied: "+why
+		s.host.deny(d.Where(), areas...)
+		return manual(key, closedNote(why))
+	}
+	if why != "" {
+		return unconverted(why)
 	}
 	areas = intersectAll(areas, matched)
-	if passes {
-		s.host.rewriteExempt = append(s.host.rewriteExempt, areas...)
-		return converted(key, "")
-	}
-	if !s.inLocation { // httpd evaluates the RewriteRules inside a <Location> in a later phase
-		excluded = append(excluded, s.host.rewriteExempt...)
-	}
 	to := p.toTemplate(sub, func(v string) string { return rewriteVariable(v, conditions) })
 	var found []rule
 	for _, m := range areas {
 		r := rule{from: d.Where(), match: m, key: keyAction, except: excluded}
-		if problem := w.setRewriteAction(&r, d, s, &f, &p, to); problem != "" {
-			return manual(key, problem)
+		if passes {
+			r.act = &action{kind: "decline"}
+		} else if problem := w.setRewriteAction(&r, d, s, &f, &p, to); problem != "" {
+			return unconverted(problem)
 		}
 		found = append(found, r)
 	}
-	if s.section != s.host.top && f.deniesAccess() {
-		s.host.refusals = append(s.host.refusals, found...)
-	} else {
-		s.host.rewriteRules = append(s.host.rewriteRules, found...)
-	}
+	s.host.rewriteRules = append(s.host.rewriteRules, found...)
 	if f.proxy && slices.ContainsFunc(conditions, func(c condition) bool { return c.variable == "HTTP:UPGRADE" && !c.not }) {
 		w.allowUpgrades(d, "websocket")
 	}
 	switch {
-	case why != "":
-		return manual(key, why)
 	case len(found) == 0:
 		return needless("no request can match this rule")
-	case s.section != s.host.top && !f.deniesAccess() && s.host == w.server.main && len(w.server.hosts) > 0:
-		return manual(key, "httpd also applied this section to the virtual hosts: copy the section into each virtual host and convert again")
+	case !f.last && strings.HasPrefix(f.status, "3") && w.server.rewritesURLs(s.host, d):
+		s.host.deny(d.Where(), areas...)
+		return manual(key, closedNote("without the flag L, later RewriteRules also process the target of this redirect: add the flag and convert again"))
 	case strings.Contains(to, "$host") && !isSubset(w.server.portsOf(s.host), []string{"80", "443"}):
 		w.conv.Warn("$host in a redirect target has no port, unlike %%{HTTP_HOST}: %s", d.Where())
 	}
@@ -211,17 +211,13 @@ var (
 
 // matchRulePattern returns the requests that the pattern of a RewriteRule matches. If the pattern is
 // unsupported, it returns the reason and a superset of the requests.
-func matchRulePattern(text string, noCase bool, s scope) (p pattern, areas []match, problem string) {
+func matchRulePattern(text string, noCase bool) (p pattern, areas []match, problem string) {
 	text, not := strings.CutPrefix(text, "!")
 	if noCase && !anyPath.MatchString(text) {
 		text = "(?i)" + text
 	}
 	p, problem = readPattern(text)
 	switch {
-	case s.inLocation && (not || !p.covers(&everything)):
-		return pattern{}, s.section.where, "inside a section, httpd matches this pattern against a file name: move the rule into the virtual host and convert again"
-	case s.inLocation:
-		return p, s.section.where, problem
 	case not && problem != "":
 		return pattern{}, []match{everything}, problem
 	case not:
@@ -235,7 +231,7 @@ func matchRulePattern(text string, noCase bool, s scope) (p pattern, areas []mat
 // no equivalent.
 func rewriteVariable(text string, conditions []condition) string {
 	if len(text) > 2 {
-		return cmp.Or(map[string]string{"%{HTTP_HOST}": "$host", "%{HTTP:HOST}": "$host", "%{SERVER_NAME}": "$host", "%{REQUEST_SCHEME}": "$scheme",
+		return cmp.Or(map[string]string{"%{HTTP_HOST}": "$host", "%{HTTP:HOST}": "$host", "%{SERVER_NAME}": serverNameVariable, "%{REQUEST_SCHEME}": "$scheme",
 			"%{REQUEST_URI}": wholePath, "%{QUERY_STRING}": "$query"}[strings.ToUpper(text)], text)
 	}
 	if n := len(conditions) - 1; n >= 0 && conditions[n].captures {
@@ -272,8 +268,8 @@ func (w *walker) setRewriteAction(r *rule, d *source.Directive, s scope, f *rewr
 		}
 	case f.status != "":
 		return r.setRedirect(p, f.status, address+query, false)
-	case s.inLocation || !f.last || !strings.HasPrefix(mapped, "/"):
-		return "an internal rewrite is converted only outside sections, with an absolute path and the flag L, END or PT"
+	case !f.last || !strings.HasPrefix(mapped, "/"):
+		return "an internal rewrite is converted only with an absolute path and the flag L, END or PT"
 	case f.passthrough:
 		if keep {
 			mapped = address

@@ -108,11 +108,14 @@ func (s *server) matchCondition(h *host, c *condition) (list []match, why string
 	}
 	test := predicate{kind: "field", regex: cmp.Or(text, "^"), captures: c.captures}
 	switch c.variable {
-	case "HTTPS", "ENV:HTTPS":
+	case "HTTPS":
 		return byScheme("off", "on")
 	case "REQUEST_SCHEME":
-		return byScheme("http", "https")
+		return byScheme(map[bool]string{true: "https", false: "http"}[strings.HasPrefix(h.serverName, "https://")], "https")
 	case "SERVER_PORT":
+		if strings.Contains(h.serverName, ":") && !source.OneOf(portOf(h.serverName), strings.Join(s.portsOf(h), " ")) {
+			return nil, cannotMatch + "the port or scheme of ServerName"
+		}
 		ports := s.portsOf(h)
 		if isSubset(ports, []string{"80", "443"}) || ports == nil {
 			return byScheme("80", "443")
@@ -120,21 +123,20 @@ func (s *server) matchCondition(h *host, c *condition) (list []match, why string
 			return nil, cannotMatch + "only some of the ports of this virtual host"
 		}
 		return byScheme(ports[0], ports[0])
-	case "HTTP:X-FORWARDED-PROTO":
-		if len(s.trusted) > 0 {
-			return byScheme("http", "https")
-		}
 	case unmappedFile:
 		return nil, ""
 	case "ENV:REDIRECT_STATUS": // empty until httpd performs an internal redirect
 		return byScheme("", "")
 	case "REMOTE_ADDR", "CONN_REMOTE_ADDR":
-		if n, ok := networkOf(c); ok {
+		if n, ok := networkOf(c); ok && (c.variable == "REMOTE_ADDR" || len(s.trusted) == 0) {
 			return []match{{prefix: "/", clients: n}}, ""
 		}
 		return nil, "the pattern cannot be converted to a network such as 10.0.0.0/8"
 	case "HTTP_HOST", "SERVER_NAME", "HTTP:HOST":
-		if c.captures || !strings.Contains(strings.ReplaceAll(text, "?:", ""), ":") { // only the header has the port
+		if name := s.canonicalName(h); name != "" && c.variable == "SERVER_NAME" && !c.captures {
+			return byScheme(name, name)
+		}
+		if c.captures || c.variable == "SERVER_NAME" { // only the header has the port and the client's spelling
 			if test.name = "host"; text != strings.ToLower(text) && !c.noCase && !c.captures {
 				test.regex = "(?i)" + text
 			}
@@ -153,7 +155,7 @@ func (s *server) matchCondition(h *host, c *condition) (list []match, why string
 		return []match{matchWhen(test)}, ""
 	}
 	header, ok := strings.CutPrefix(c.variable, "HTTP:")
-	if name, known := strings.CutPrefix(c.variable, "HTTP_"); known {
+	if name, known := strings.CutPrefix(c.variable, "HTTP_"); known && source.OneOf(name, "USER_AGENT REFERER COOKIE FORWARDED HOST PROXY_CONNECTION ACCEPT") {
 		header, ok = strings.ReplaceAll(name, "_", "-"), true
 	}
 	if !ok {
@@ -289,7 +291,7 @@ func readExpression(text string) (c condition, ok bool) {
 		return condition{variable: "REMOTE_ADDR", pattern: m[2], equal: true, not: m[1] != ""}, true
 	}
 	m := comparisonExpr.FindStringSubmatch(text)
-	if m == nil || m[3] == "-strmatch" {
+	if m == nil || m[3] == "-strmatch" || m[3] == "-ipmatch" && !strings.HasSuffix(m[2], "REMOTE_ADDR") {
 		return c, false
 	}
 	last := len(m) - 1

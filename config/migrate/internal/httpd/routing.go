@@ -38,8 +38,11 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) outcome {
 	}
 	list := &s.host.proxies
 	switch {
-	case s.inLocation:
+	case s.section.misreadByProxyPass && d.Is("ProxyPass") && d.From == nil, s.inLocation && isRegex && p.re == nil:
+		return manual(key, result.RestrictionLost+"httpd reads this section's path differently for this directive: move it out of the section and convert again")
+	case s.inLocation: // replaces an earlier ProxyPass in this section
 		list = &s.section.actions
+		*list = slices.DeleteFunc(*list, func(r rule) bool { return d.From == nil && (r.act.kind == "decline" || r.act.target != nil) })
 	case d.Mount:
 		list = &s.host.mounts
 	}
@@ -47,10 +50,21 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) outcome {
 		*list = append(*list, rule{from: d.Where(), match: m, key: keyAction, act: &a})
 	}
 	if args[0] == "!" {
+		if i := slices.IndexFunc(*list, func(r rule) bool { return len(where) == 1 && r.act.target != nil && r.covers(&where[0]) }); i >= 0 && !s.inLocation && !d.Mount {
+			w.conv.Warn("%s: this exclusion has no effect, in httpd either, because %s forwards these paths first", d.Where(), (*list)[i].from)
+			return needless("an earlier ProxyPass takes precedence")
+		}
 		for _, m := range where {
 			add(m, action{kind: map[bool]string{true: "decline", false: "reject"}[caveat == ""]}) // do not serve files that a worker hid
 		}
 		return ruleOutcome("these paths are not forwarded", caveat)
+	}
+	if slices.Contains(args, "nocanon") {
+		raw := where
+		for _, earlier := range slices.Concat(*list, map[bool][]rule{false: w.server.main.proxies}[s.inLocation]) {
+			raw = without(raw, []match{earlier.match})
+		}
+		s.host.rawPaths = append(s.host.rawPaths, raw...)
 	}
 	var t *target
 	var notes []string
@@ -71,6 +85,8 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) outcome {
 		}
 		if from := m.prefix; strings.HasSuffix(from, "/") && p.re == nil && t.path != "" && !strings.HasSuffix(t.path, "/") {
 			notes = append(notes, "the trailing slashes differ: httpd mapped "+from+"x to "+t.path+"x, which is rarely intended; quorate maps it to "+t.path+"/x")
+		} else if !strings.HasSuffix(from, "/") && p.re == nil && len(t.path) > 1 && strings.HasSuffix(t.path, "/") {
+			w.conv.Warn("%s: the trailing slashes differ: workers receive %s as %s, without httpd's extra slash", d.Where(), from, strings.TrimSuffix(t.path, "/"))
 		}
 		*list = append(*list, r)
 	}
@@ -156,7 +172,7 @@ func handleRedirect(w *walker, d *source.Directive, s scope) outcome {
 	} else if ok && !d.Is("RedirectTemp") {
 		status, args = known, args[1:]
 	}
-	where, p := s.section.where, pattern{}
+	where, p, list := s.section.where, pattern{}, &s.section.actions
 	away, keep, caveat := status[0] == '3', false, ""
 	if len(args) > 1 || !away && len(args) == 1 { // the directive has a URL path argument
 		ok := true
@@ -166,14 +182,23 @@ func handleRedirect(w *walker, d *source.Directive, s scope) outcome {
 		if !ok {
 			return w.reportUnconvertedRedirect(d, s, caveat)
 		}
-		where, args = p.matches(), args[1:]
+		where, args, list = p.matches(), args[1:], &s.section.redirects
 	}
 	if away && len(args) == 0 {
 		return invalid("a target URL")
 	}
-	list := &s.host.redirects
-	if s.inLocation {
-		list = &s.section.actions
+	if keep && away && strings.HasSuffix(p.prefix, "/") && !strings.HasSuffix(args[0], "/") && !strings.Contains(args[0], "?") {
+		why := "the trailing slashes differ: httpd redirected " + p.prefix + "x to " + args[0] + "x, which is rarely intended; quorate inserts a slash"
+		if withRootPath(args[0]) == args[0] {
+			caveat = why
+		} else { // httpd's target had another host name
+			w.conv.Warn("%s: %s", d.Where(), why)
+		}
+	}
+	if !s.inLocation {
+		list = &s.host.redirects
+	} else if list == &s.section.actions { // replaces an earlier one in this section
+		*list = slices.DeleteFunc(*list, func(r rule) bool { return r.act.late })
 	}
 	for _, m := range where {
 		r := rule{from: d.Where(), match: m, key: keyAction, act: &action{kind: "reject", status: status}}
@@ -182,7 +207,15 @@ func handleRedirect(w *walker, d *source.Directive, s scope) outcome {
 				return manual(key, problem)
 			}
 		}
-		*list = append(*list, r)
+		if r.act.late = list == &s.section.actions; list != &s.section.redirects {
+			*list = append(*list, r)
+			continue
+		}
+		for _, in := range s.section.where {
+			if r, ok := r.narrowTo(in); ok {
+				*list = append(*list, r)
+			}
+		}
 	}
 	if caveat != "" {
 		return w.reportUnconvertedRedirect(d, s, caveat)
@@ -215,13 +248,19 @@ func (r *rule) setRedirect(p *pattern, status, to string, keep bool) (problem st
 	default:
 		to += "?$query"
 	}
-	if r.match = p.withCaptures(r.match, to); strings.Contains(to, "$") && !slices.ContainsFunc(r.when, func(p predicate) bool { return p.captures }) {
-		own := r.asPredicate() // only rules with a pattern expand their target
+	r.match = p.withCaptures(r.match, to)
+	r.enableTemplate(to)
+	r.act = &action{kind: "redirect", status: status, to: to, keep: keep}
+	return ""
+}
+
+// enableTemplate adds a pattern if the target has variables, because only such rules expand them.
+func (r *rule) enableTemplate(to string) {
+	if strings.Contains(to, "$") && !slices.ContainsFunc(r.when, func(p predicate) bool { return p.captures }) {
+		own := r.asPredicate()
 		own.captures = true
 		r.when = append(slices.Clip(r.when), own)
 	}
-	r.act = &action{kind: "redirect", status: status, to: to, keep: keep}
-	return ""
 }
 
 // reportUnconvertedRedirect reports a RedirectMatch that rules cannot express. The directive is
@@ -258,12 +297,20 @@ func parseStatus(word string) (string, bool) {
 func handleSetHandler(w *walker, d *source.Directive, s scope) outcome {
 	to, proxied := strings.CutPrefix(d.Arg(0), "proxy:")
 	manager := strings.EqualFold(d.Arg(0), "mod_cluster-manager")
+	if !strings.EqualFold(d.Arg(0), "none") {
+		w.server.handled = append(w.server.handled, s.section.where...)
+	}
 	switch {
 	case proxied && s.inLocation:
 		w.server.handlerProxies = append(w.server.handlerProxies, s.host)
 		return handleProxyPass(w, &source.Directive{File: d.File, Line: d.Line, Name: "ProxyPass", Args: []string{to}, From: d}, s)
 	case strings.EqualFold(d.Arg(0), "none"):
-		return needless("")
+		return w.later(d, func() outcome {
+			if slices.ContainsFunc(w.server.handled, func(m match) bool { return slices.ContainsFunc(s.section.where, m.overlaps) }) {
+				return manual("shared.rules", result.RestrictionLost+"an exception to another SetHandler is not converted")
+			}
+			return needless("")
+		})
 	case !s.inLocation && !manager:
 		return manual("", "an httpd module handled these requests")
 	}
@@ -295,25 +342,74 @@ func (s *server) proxiesOf(h *host) []rule {
 	return slices.Concat(s.main.proxies, h.proxies)
 }
 
-// rewritesOf returns the mod_rewrite rules that apply to a host. They include the reject rules from
-// sections (host.refusals), which also apply to requests that a RewriteRule forwards. Every virtual
-// host inherits those reject rules from the main server.
-func (s *server) rewritesOf(h *host) []rule {
-	all, refusals := h.rewriteRules, h.refusals
-	if h != s.main {
-		refusals = slices.Concat(h.refusals, s.main.refusals)
-		switch {
-		case h.inheritsFirst || s.main.inheritsFirst:
-			all = slices.Concat(s.main.rewriteRules, all)
-		case h.inherits || s.main.inherits:
-			all = slices.Concat(all, s.main.rewriteRules)
+// rewritesOf returns the mod_rewrite rules that apply to a host. A rule that ends the processing
+// without a change becomes an exception to the later ones.
+func (s *server) rewritesOf(h *host) (all []rule) {
+	own := h.rewriteRules
+	switch {
+	case !isOn(cmp.Or(h.rewriteEngine, s.main.rewriteEngine)) || !h.configuresRewrite:
+		return nil
+	case h == s.main:
+	case h.inheritsFirst || s.main.inheritsFirst && !h.inherits:
+		own = slices.Concat(s.main.rewriteRules, own)
+	case h.inherits || s.main.inherits:
+		own = slices.Concat(own, s.main.rewriteRules)
+	}
+	var exempt []match
+	for _, r := range own {
+		if r.act.kind == "decline" {
+			exempt = append(exempt, r.match)
+			continue
 		}
+		r.except = slices.Concat(r.except, exempt)
+		all = append(all, r)
 	}
-	at := slices.IndexFunc(all, func(r rule) bool { return r.act.forwards() })
-	if at < 0 {
-		at = len(all)
+	return all
+}
+
+// lateRules returns the rules of a host's sections that respond after a module has claimed a request.
+func (s *server) lateRules(h *host) []rule {
+	var methods, redirects, withPaths []rule
+	var replaced []match
+	for _, in := range slices.Backward(s.sectionsInMergeOrder(h)) {
+		if d := in.methods; d != nil {
+			allowed := []match{{prefix: "/", methods: withHead(d.Args)}}
+			if strings.EqualFold(d.Arg(0), "reset") {
+				allowed = []match{everything}
+			}
+			for _, m := range without(in.where, append(allowed, replaced...)) {
+				methods = append(methods, rule{from: d.Where(), match: m, key: keyAction, act: &action{kind: "reject", status: "405"}})
+			}
+			replaced = append(replaced, in.where...)
+		}
+		redirects = append(redirects, slices.DeleteFunc(slices.Clone(in.actions), func(r rule) bool { return !r.act.late })...)
+		withPaths = append(withPaths, in.redirects...)
 	}
-	return slices.Concat(all[:at], refusals, all[at:])
+	return slices.Concat(methods, redirects, withPaths)
+}
+
+// withLateRules puts the late rules first, except where a rule in the list responds before httpd reaches them.
+func withLateRules(late, list []rule) (all []rule) {
+	responds := func(r rule) bool { return r.act.kind == "redirect" || r.act.status != "" }
+	for _, l := range late {
+		end := 0
+		for i, r := range list {
+			if responds(r) && r.overlaps(l.match) {
+				end = i + 1
+			}
+		}
+		for _, r := range list[:end] {
+			first, other := l, r
+			if responds(r) {
+				first, other = r, l
+			}
+			if first, ok := first.narrowTo(other.match); ok {
+				all = append(all, first)
+			}
+		}
+		all = append(all, l)
+	}
+	return append(all, list...)
 }
 
 // actionRules returns the routing, redirect and reject rules of a virtual host in httpd's order of
@@ -321,22 +417,24 @@ func (s *server) rewritesOf(h *host) []rule {
 // files.
 func (s *server) actionRules(h *host) []rule {
 	owners := slices.Compact([]*host{h, s.main})
-	var located, redirects, unmounted, aliases []rule
+	var redirects, unmounted, aliases []rule
 	for _, of := range owners {
-		for _, in := range slices.Backward(of.locations) {
-			located = append(located, in.actions...)
-		}
 		redirects, aliases = append(redirects, of.redirects...), append(aliases, of.aliases...)
 		if h.mounts != nil {
 			unmounted = append(unmounted, of.unmounted...)
 		}
 	}
+	if h.mounts != nil && s.scripts != nil { // AddHandler takes precedence over mod_jk
+		unmounted = append(unmounted, rule{from: "AddHandler", match: matchWhen(hasOneOfExtensions(s.scripts)), key: keyAction, act: &action{kind: "reject"}})
+	}
 	documents := s.documentRule(h)
 	mounts := replaceDeclined(s.resolveTargets(h, slices.Concat(unmounted, h.mounts)), append(slices.Clip(aliases), documents))
-	later := slices.Concat(redirects, mounts, aliases)
-	proxies := replaceDeclined(s.resolveTargets(h, slices.Concat(located, s.proxiesOf(h))), append(slices.Clip(later), documents))
+	late := s.lateRules(h)
+	pathless := slices.DeleteFunc(slices.Clone(late), func(r rule) bool { return !r.act.late })
+	later := slices.Concat(pathless, redirects, mounts, aliases)
+	proxies := replaceDeclined(s.resolveTargets(h, slices.Concat(s.locatedProxies(h), s.proxiesOf(h))), append(slices.Clip(later), documents))
 	others := slices.Concat(proxies, later, []rule{s.defaultRule(h)})
-	return expandExceptions(s.applyAccessToNotFound(h, append(s.resolvePassthroughs(h, s.resolveTargets(h, s.rewritesOf(h)), others), others...)))
+	return s.applyAccessToNotFound(h, withLateRules(late, expandExceptions(append(s.resolvePassthroughs(h, s.resolveTargets(h, s.rewritesOf(h)), others), others...))))
 }
 
 // replaceDeclined replaces each rule that declines its requests with the rules that handle them instead.

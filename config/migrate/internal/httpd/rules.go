@@ -3,6 +3,8 @@ package httpd
 import (
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/config/migrate/internal/source"
 )
 
 // rule is an item of shared.rules that sets a single key. ruleWriter merges rules that match the
@@ -57,6 +59,7 @@ type action struct {
 	query                 string  // "?" followed by rewrite_query; "" leaves the query unchanged
 	root, index, fallback string
 	passthrough           bool // the PT flag: httpd chooses the action for the rewritten path
+	late                  bool // a Redirect without a path, which also applies to requests that mod_proxy has claimed
 	afterAccessCheck      bool // httpd takes this action only after access control
 }
 
@@ -132,7 +135,7 @@ func expandExceptions(all []rule) (out []rule) {
 	return out
 }
 
-// pruneRules removes the rules that an earlier rule shadows, access rules for requests that never
+// pruneRules removes the rules that an earlier rule shadows, settings for requests that never
 // reach a worker, and no-op rules that override nothing.
 func pruneRules(all []rule) []rule {
 	byKey := map[string][]int{}
@@ -146,7 +149,7 @@ func pruneRules(all []rule) []rule {
 	overridable := map[string][]match{}
 	var kept []rule
 	for _, r := range slices.Backward(out) {
-		if (r.key == "allow_clients" || r.key == "client_certificate" || r.key == keyAuth) && isHandledLocally(out, &r) {
+		if isUnused(out, &r) {
 			continue
 		}
 		if !r.isNeutral() {
@@ -160,11 +163,14 @@ func pruneRules(all []rule) []rule {
 	return kept
 }
 
-// isHandledLocally reports whether quorate redirects or rejects every request that r matches, so
-// that access control is irrelevant for them. A rewritten path could still reach those paths.
-func isHandledLocally(all []rule, r *rule) bool {
+// isUnused reports whether r has a setting for forwarded requests, but quorate redirects or rejects
+// every request that r matches. A rewritten path could still reach those paths.
+func isUnused(all []rule, r *rule) bool {
+	if !source.OneOf(strings.Fields(r.key)[0], "allow_clients client_certificate auth request_headers compress body_bytes replace_worker_errors") {
+		return false
+	}
 	at := slices.IndexFunc(all, func(a rule) bool {
-		return a.act != nil && (a.covers(&r.match) || a.act.forwards() && a.overlaps(r.match))
+		return a.key == keyAction && (a.covers(&r.match) || a.act.forwards() && a.overlaps(r.match) && !r.excludesPrefix(a.prefix)) // a closed rule is temporary
 	})
 	return at >= 0 && !all[at].act.forwards() && !slices.ContainsFunc(all, func(a rule) bool { return a.act != nil && a.act.path != "" })
 }

@@ -13,24 +13,29 @@ import (
 // a virtual host or the main server. httpd's merge order is the main server, the virtual host, and
 // then the <Location> sections of both in file order. Later sections take precedence.
 type section struct {
-	from      string // FILE:LINE of the section
-	where     []match
-	overrides []matchRegion // for access control, these take precedence over the where field
-	loose     bool          // the section matches more requests than in httpd, so it can restrict access but not grant it
-	group     int           // httpd merges the groups in ascending order
-	pattern   pattern       // of a <LocationMatch> or a <Location> with wildcards
-	proxy     string        // URL of a <Proxy> section; resolveProxySections derives the matching requests from it
-	access    *accessConfig
-	request   []headerChange    // RequestHeader
-	response  []headerChange    // Header
-	others    []rule            // rules for all remaining settings, in file order
-	actions   []rule            // Redirect, ProxyPass and SetHandler in a Location
-	index     string            // from DirectoryIndex
-	fallback  *source.Directive // FallbackResource or an equivalent RewriteRule
+	from         string // FILE:LINE of the section
+	where        []match
+	overrides    []matchRegion // for access control, these take precedence over the where field
+	loose        bool          // the section matches more requests than in httpd, so it can restrict access but not grant it
+	group        int           // httpd merges the groups in ascending order
+	pattern      pattern       // of a <LocationMatch> or a <Location> with wildcards
+	proxy        string        // URL of a <Proxy> section; resolveProxySections derives the matching requests from it
+	access       *accessConfig
+	request      []headerChange    // RequestHeader
+	response     []headerChange    // Header
+	others       []rule            // rules for all remaining settings, in file order
+	actions      []rule            // Redirect, ProxyPass and SetHandler in a Location
+	indexes      *source.Directive // DirectoryIndex
+	methods      *source.Directive // AllowMethods
+	preserveHost string            // argument of ProxyPreserveHost
+	redirects    []rule            // Redirect with a path
+	fallback     *source.Directive // FallbackResource or an equivalent RewriteRule
+
+	misreadByProxyPass bool // ProxyPass treats the argument as a regular expression if and only if it has wildcards
 }
 
 // The groups of sections other than <Directory> and <Proxy>.
-const groupFiles, groupLocation, groupIf = 1, 2, 3
+const groupFiles, groupLocation, groupIf, groupNestedIf = 1, 2, 3, 4
 
 // matchRegion includes requests in a section or excludes them from it. The first region that
 // matches a request decides.
@@ -79,29 +84,30 @@ func (s *server) sectionsInMergeOrder(h *host) []*section {
 }
 
 // resolveProxySections returns copies of the <Proxy> sections of a host, each limited to
-// the paths that it forwards to the section's URL.
+// the paths that mod_proxy forwards to the section's URL.
 func (s *server) resolveProxySections(h *host) (all []*section) {
+	routes := s.routingRules(h)
 	for _, in := range inherited(s, h, func(o *host) []*section { return o.proxySections }) {
-		if in.proxy == "" { // <Proxy *>
-			all = append(all, in)
-			continue
-		}
-		if in.access == nil && in.request == nil && in.response == nil {
+		if in.proxy == "" && (s.cluster || in.response == nil && s.documentRule(h).act.root == "" && h.aliases == nil && s.main.aliases == nil && h.mounts == nil) {
+			all = append(all, in) // all requests that are served are proxied
 			continue
 		}
 		here := *in
+		here.where = nil
+		var others []match
 		var routed []matchRegion
-		for _, r := range s.routingRules(h) {
-			if r.act.target != nil {
-				if m, ok := r.act.target.matchProxySection(in.proxy, r.match); ok {
-					here.where = append(here.where, m)
-					here.overrides = append(here.overrides, matchRegion{match: m})
-				}
+		for _, r := range routes {
+			m, ok := r.match, r.act.target != nil
+			if ok && in.proxy != "" {
+				m, ok = r.act.target.matchProxySection(in.proxy, r.match)
 			}
-			if len(r.except) == 0 {
-				routed = append(routed, matchRegion{match: r.match, excluded: true})
-				here.overrides = append(here.overrides, matchRegion{match: r.match, excluded: true})
+			if ok {
+				here.where = append(here.where, without([]match{m}, slices.Concat(others, r.except))...)
 			}
+			if !ok || !m.covers(&r.match) {
+				others = append(others, without([]match{r.match}, slices.Concat(r.except, here.where))...)
+			}
+			routed = append(routed, matchRegion{match: r.match, excluded: true})
 		}
 		all = append(all, &here)
 		if m, ok := s.registeredPaths(in.proxy); ok && in.access != nil {
@@ -123,14 +129,24 @@ func (s *server) registeredPaths(url string) (m match, ok bool) {
 	return match{prefix: "/" + strings.TrimPrefix(path+"*", "*")}, true
 }
 
-// routingRules returns the rules of a host that can forward to workers, in httpd's order of
-// precedence.
+// routingRules returns the rules that decide whether mod_proxy forwards a request, in httpd's order of
+// precedence. It omits redirects and rejections, which respond before any section applies.
 func (s *server) routingRules(h *host) []rule {
-	lists := [][]rule{h.rewriteRules}
-	for _, l := range slices.Backward(slices.Concat(s.main.locations, h.locations)) {
-		lists = append(lists, l.actions)
+	return slices.DeleteFunc(slices.Concat(s.rewritesOf(h), s.locatedProxies(h), s.proxiesOf(h)), func(r rule) bool { return !r.act.forwards() && r.act.kind != "decline" })
+}
+
+// locatedProxies returns the actions of the sections of a host that replace a ProxyPass.
+func (s *server) locatedProxies(h *host) (all []rule) {
+	for _, in := range slices.Backward(inherited(s, h, func(o *host) []*section { return o.locations })) {
+		all = append(all, slices.DeleteFunc(slices.Clone(in.actions), func(r rule) bool { return r.act.late })...)
 	}
-	return slices.Concat(append(lists, s.proxiesOf(h), h.mounts)...)
+	return all
+}
+
+// allSections is like sectionsInMergeOrder, but includes those for files.
+func (s *server) allSections(h *host) []*section {
+	sections := s.sectionsInMergeOrder(h)
+	return slices.Insert(sections, slices.Index(sections, h.top)+1, s.resolveFileSections(h)...)
 }
 
 // rulesOf returns the rules of a host as if it were the only host. The result is cached.
@@ -138,10 +154,10 @@ func (s *server) rulesOf(h *host) []rule {
 	if h.rules != nil {
 		return h.rules
 	}
-	sections := s.sectionsInMergeOrder(h)
-	sections = slices.Insert(sections, slices.Index(sections, h.top)+1, s.resolveFileSections(h)...)
-	actions := admitRewrittenPaths(s.completeFileRules(s.actionRules(h), sections))
-	all := slices.Concat(actions, accessRules(sections), headerRules(sections), h.always, inherited(s, h, func(o *host) []rule { return o.exemptions }))
+	sections := s.withDirectoryIndexes(h, s.allSections(h))
+	actions := admitRewrittenPaths(s.completeFileRules(s.qualifyRedirects(h, s.actionRules(h)), sections))
+	headers := headerRules(append([]*section{{where: []match{everything}, request: h.preservedHost}}, sections...))
+	all := slices.Concat(actions, accessRules(sections), headers, h.always, inherited(s, h, func(o *host) []rule { return o.exemptions }))
 	for _, in := range slices.Backward(sections) {
 		for _, r := range slices.Backward(in.others) {
 			for _, r.match = range intersectAll([]match{r.match}, in.where) {
@@ -160,15 +176,17 @@ func (w *walker) convertSection(d *source.Directive, s scope) error {
 	case "virtualhost":
 		h := w.server.hostOf[d]
 		if h == nil {
-			w.conv.Note(d, result.Manual, "", "a <VirtualHost> cannot be nested in another section")
-			return w.convertAll(d.Body, s)
+			w.reportUnverified(d, "a <VirtualHost> cannot be nested in another section")
+			return nil
 		}
+		s = scope{context: "V", host: h, section: h.top}
+		w.recordScope(d, s)
 		path := "traffic.listeners"
 		if h.mcmp {
 			path = "mcmp.listeners"
 		}
 		w.conv.Note(d, result.Converted, path, "see the enclosed directives")
-		err := w.convertAll(d.Body, scope{host: h, section: h.top})
+		err := w.convertAll(d.Body, s)
 		w.discardConditions()
 		return err
 	case "location", "locationmatch", "if", "proxymatch", "proxy":
@@ -187,37 +205,22 @@ func (w *walker) convertSection(d *source.Directive, s scope) error {
 		s.limit = &methodLimit{methods: withHead(d.Args), except: name == "limitexcept"}
 		w.conv.Note(d, result.Needless, "", "see the enclosed directives")
 		return w.convertAll(d.Body, s)
-	case "directory", "directorymatch", "files", "filesmatch":
-		if w.server.cluster && s.directory == nil {
-			if converted, err := w.convertMCMPDirectory(d, s); converted {
-				return err
-			}
+	}
+	if w.server.cluster && s.directory == nil {
+		if converted, err := w.convertMCMPDirectory(d, s); converted {
+			return err
 		}
-		w.convertDirectory(d, s)
-		return nil
 	}
-	why := "this section and its directives are not converted"
-	if slices.ContainsFunc(d.Body, limitsAccess) {
-		why = result.RestrictionLost + why
-	}
-	w.conv.Note(d, result.Manual, "", why)
-	w.reportUnconverted(d, func(*source.Directive) outcome { return manual("", "inside <"+d.Name+">") })
+	w.convertDirectory(d, s)
 	return nil
 }
 
 // convertMatchingSection converts a section that applies to a subset of requests: <Location>,
 // <Proxy>, <If> and their variants.
 func (w *walker) convertMatchingSection(d *source.Directive, s scope) error {
-	limits := slices.ContainsFunc(d.Body, limitsAccess)
 	matched, why := w.matchSection(d, s)
 	if matched == nil {
-		if limits && !strings.Contains(why, result.RestrictionLost) {
-			why = result.RestrictionLost + why
-		}
-		w.conv.Note(d, unconvertedKind(d.Body...), "shared.rules", why)
-		w.reportUnconverted(d, func(in *source.Directive) outcome {
-			return outcome{unconvertedKind(in), "", "inside <" + d.Name + ">"}
-		})
+		w.reportUnverified(d, why)
 		return nil
 	}
 	if s.section = matched; why != "" {
@@ -226,6 +229,7 @@ func (w *walker) convertMatchingSection(d *source.Directive, s scope) error {
 		w.conv.Note(d, result.Needless, "", "see the enclosed directives")
 	}
 	s.inLocation, s.limit, s.require = !d.Is("Proxy") && !d.Is("ProxyMatch"), nil, nil
+	s.context = map[bool]string{true: strings.ToUpper(d.Name[:1]), false: "P"}[s.inLocation]
 	s.inManagerPage = slices.ContainsFunc(d.Body, func(in *source.Directive) bool {
 		return in.Is("SetHandler") && strings.EqualFold(in.Arg(0), "mod_cluster-manager")
 	})
@@ -248,21 +252,14 @@ func (w *walker) convertMatchingSection(d *source.Directive, s scope) error {
 	if name, ok := strings.CutPrefix(s.section.proxy, "balancer://"); ok {
 		s.balancer = w.server.balancerNamed(name)
 	}
-	body, skipped, reason := d.Body, source.Directive{}, ""
-	switch {
-	case why != "" || matched.overrides != nil:
-		body, skipped.Body = partitionDirectives(d.Body, isAccessDirective)
-		reason = "inside <" + d.Name + ">, whose condition cannot be expressed as a rule"
-	case s.section.proxy != "":
-		skipped.Body, body = partitionDirectives(d.Body, needsPaths)
-		reason = "not converted inside <Proxy URL>: move it to a <Location> and convert again"
+	if why == "" && matched.overrides == nil {
+		return w.convertAll(d.Body, s)
 	}
-	w.reportUnconverted(&skipped, func(in *source.Directive) outcome {
-		if limitsAccess(in) {
-			return manual("", result.RestrictionLost+reason)
-		}
-		return outcome{unconvertedKind(in), "", reason}
-	})
+	body, skipped := partitionDirectives(d.Body, isAccessDirective)
+	for _, in := range skipped {
+		w.recordScope(in, s)
+		w.reportUnverified(in, "inside <"+d.Name+">, whose condition cannot be expressed as a rule")
+	}
 	return w.convertAll(body, s)
 }
 
@@ -281,12 +278,12 @@ func (w *walker) matchSection(d *source.Directive, s scope) (in *section, note s
 			return nil, cannotMatch + "this condition"
 		}
 		in = newSection(d, intersectAll(s.section.where, list)...)
-		in.group, in.loose = groupIf, s.section.loose
+		in.group, in.loose = map[bool]int{false: groupIf, true: groupNestedIf}[s.inLocation], s.section.loose
 		for _, m := range excluded {
 			in.overrides = append(in.overrides, matchRegion{match: m, excluded: true})
 		}
 		return in, ""
-	case d.Is("Proxy") && !isRegex && !strings.ContainsAny(strings.TrimRight(text, "*"), "*?"), d.Is("ProxyMatch") && anyPath.MatchString(text):
+	case d.Is("Proxy") && !isRegex && !strings.ContainsAny(strings.Replace(strings.TrimRight(text, "*"), "://[", "", 1), "*?["), d.Is("ProxyMatch") && anyPath.MatchString(text):
 		return newSection(d, everything), ""
 	case d.Is("Proxy"), d.Is("ProxyMatch"):
 		return nil, cannotMatch + "patterns for the worker's URL: use a <LocationMatch> and convert again"
@@ -301,14 +298,8 @@ func (w *walker) matchSection(d *source.Directive, s scope) (in *section, note s
 		return nil, note
 	}
 	in = newSection(d, p.matches()...)
-	in.pattern, in.loose = p, note != ""
+	in.pattern, in.loose, in.misreadByProxyPass = p, note != "", !isRegex || !strings.ContainsAny(text, "*?[")
 	return in, note
-}
-
-// needsPaths reports whether a directive can be converted only if the paths of its section are
-// already known. The paths of a <Proxy URL> section are not known until all routes have been read.
-func needsPaths(d *source.Directive) bool {
-	return source.OneOf(d.Name, "If AllowMethods Redirect RedirectMatch RedirectPermanent RedirectTemp")
 }
 
 // partitionDirectives splits body into the directives that satisfy the predicate and those that do
@@ -335,8 +326,12 @@ func proxyURL(text string) string {
 // limitsAccess reports whether d, or a directive nested in it, keeps some requests from reaching
 // workers.
 func limitsAccess(d *source.Directive) bool {
-	if d.Section {
-		return slices.ContainsFunc(d.Body, limitsAccess)
+	if d.Section { // by default, "Allow from all" overrides Deny
+		has := func(text string) bool {
+			return slices.ContainsFunc(d.Body, func(in *source.Directive) bool { return strings.EqualFold(in.Name+strings.Join(in.Args, ""), text) })
+		}
+		open := has("allowfromall") && !has("orderallow,deny") && !has("ordermutual-failure")
+		return (has("orderallow,deny") || has("ordermutual-failure")) && !has("allowfromall") || slices.ContainsFunc(d.Body, func(in *source.Directive) bool { return limitsAccess(in) && !(open && in.Is("Deny")) })
 	}
 	switch value := strings.ToLower(strings.Join(d.Args, " ")); strings.ToLower(d.Name) {
 	case "require":
@@ -345,6 +340,8 @@ func limitsAccess(d *source.Directive) bool {
 		return value != "from all"
 	case "deny", "sslrequire", "sslrequiressl":
 		return true
+	case "allowoverridelist":
+		return value != "none"
 	case "allowmethods":
 		return value != "reset"
 	case "sslverifyclient":
@@ -374,7 +371,9 @@ func isAccessDirective(d *source.Directive) bool {
 // unconvertedKind returns Needless if all directives in body affect only local files, and Manual
 // otherwise.
 func unconvertedKind(body ...*source.Directive) result.Kind {
-	if slices.ContainsFunc(body, func(d *source.Directive) bool { return !isFileDirective(d) }) {
+	if slices.ContainsFunc(body, func(d *source.Directive) bool {
+		return !isFileDirective(d) && (!d.Section || unconvertedKind(d.Body...) == result.Manual)
+	}) {
 		return result.Manual
 	}
 	return result.Needless

@@ -143,10 +143,15 @@ func (c *converter) clientAuth(s *server, hosts []*host, key string, users, hasC
 		if is == "request" || is == "require" || h.tls.locationVerify != nil || main.tls.locationVerify != nil {
 			asks = h
 		}
-		if own := cmp.Or(h.tls.ca, main.tls.ca); ca == "" {
+		if own := cmp.Or(h.tls.ca, main.tls.ca); ca == "" && (asks == h || !users) {
 			ca = own
-		} else if own != "" && own != ca {
-			c.Note(h.tls.on, result.Manual, key+".client_ca_file", "all virtual hosts on an address share one CA file: append the certificates in "+own+" to "+ca)
+		} else if own != "" && own != ca && (asks == h || !users) {
+			why := "all virtual hosts on an address share one CA file, " + ca + ": give this host an address of its own for " + own
+			if users {
+				why = closedNote(why)
+				h.deny(h.tls.on.Where(), everything)
+			}
+			c.Note(h.tls.on, result.Manual, key+".client_ca_file", why)
 		}
 	}
 	if asks == nil {

@@ -68,20 +68,22 @@ func (s *server) buildSites() (all []*site) {
 	var last []*site
 	for _, h := range append([]*host{s.main}, s.hosts...) {
 		var mine, others []*site
+		var rules []rule
 		text := ""
 		add := func(list []*site, p *port, names []string) []*site {
 			if names != nil && len(names) == 0 {
 				return list
 			}
 			if text == "" {
-				text = fingerprintRules(s.rulesOf(h))
+				rules = slices.Concat(pruneRules(inherited(s, h, func(o *host) []rule { return o.closed })), s.rulesOf(h))
+				text = fingerprintRules(rules)
 			}
 			excluded := p.capturedNames(h, names)
 			if i := slices.IndexFunc(list, func(x *site) bool { return slices.Equal(x.names, names) && slices.Equal(x.excluded, excluded) }); i >= 0 {
 				list[i].ports = append(list[i].ports, p.number)
 				return list
 			}
-			return append(list, &site{ports: []string{p.number}, names: names, excluded: excluded, rules: s.rulesOf(h), fingerprint: text})
+			return append(list, &site{ports: []string{p.number}, names: names, excluded: excluded, rules: rules, fingerprint: text})
 		}
 		for _, p := range s.ports {
 			switch {
@@ -228,7 +230,7 @@ func (c *converter) writeRules(s *server) {
 				continue // omit a final no-op route, because routing by context is the default
 			}
 			// An earlier rule can now shadow r, as an http-only rule does on a port without TLS.
-			if !s.restrictToPorts(&r, x.ports) || slices.ContainsFunc(here, func(o rule) bool { return o.key == r.key && o.covers(&r.match) }) {
+			if !s.restrictToPorts(&r, x.ports) || slices.ContainsFunc(here, func(o rule) bool { return o.key == r.key && o.covers(&r.match) }) || isUnused(here, &r) {
 				continue
 			}
 			here = append(here, r)
@@ -303,7 +305,7 @@ func commonKeys(sites []*site) map[string]string {
 	for i, x := range sites {
 		keys := map[string]string{}
 		for _, r := range x.rules {
-			if r.key != keyAction {
+			if r.act == nil {
 				keys[r.key] += fingerprintRules([]rule{r})
 			}
 		}
@@ -328,26 +330,19 @@ func (s *server) restrictToPorts(r *rule, ports []string) bool {
 		scheme := map[bool]string{true: "https", false: "http"}[p.tls]
 		byScheme[scheme] = append(byScheme[scheme], p.number)
 	}
-	if len(s.trusted) == 0 { // behind a trusted proxy, the port does not determine the scheme
-		for scheme, all := range byScheme {
-			if !isSubset(ports, all) {
-				continue
-			}
-			if r.scheme != "" && r.scheme != scheme {
-				return false
-			}
-			if r.scheme = ""; len(ports) == len(s.ports) {
-				return true
-			}
-			if len(ports) == len(all) {
-				r.scheme = scheme
-				return true
-			}
+	if r.scheme != "" {
+		ports = slices.DeleteFunc(slices.Clone(ports), func(p string) bool { return !slices.Contains(byScheme[r.scheme], p) })
+	}
+	if r.scheme = ""; len(ports) == len(s.ports) || len(ports) == 0 {
+		return len(ports) > 0
+	}
+	for scheme, all := range byScheme {
+		if len(ports) == len(all) && isSubset(ports, all) && len(s.trusted) == 0 { // httpd ignores the scheme that a proxy reports
+			r.scheme = scheme
+			return true
 		}
 	}
-	if len(ports) < len(s.ports) {
-		r.ports = ports
-	}
+	r.ports = ports
 	return true
 }
 
@@ -369,9 +364,10 @@ type ruleItem struct {
 
 func (w *ruleWriter) add(r rule) {
 	w.ports = w.ports || len(r.ports) > 0
-	key := fmt.Sprint(r.match)
+	// Headers and temporary rejections get items of their own, so that deleting another rule leaves them.
+	key := fmt.Sprint(r.match, strings.HasSuffix(strings.Fields(r.key)[0], "_headers"), r.key == "closed")
 	i, again := w.at[key]
-	if last, has := w.last[r.key]; !again || has && last >= i {
+	if last, has := w.last[r.key]; !again || has && last >= i || r.key == "closed" {
 		i = len(w.items)
 		w.items = append(w.items, &ruleItem{node: r.matchNode()})
 		w.at[key] = i

@@ -29,6 +29,7 @@ type balancer struct {
 	sticky   string            // name of the sticky session cookie
 	force    bool              // the nofailover parameter
 	attempts string
+	busyness bool // lbmethod=bybusyness
 }
 
 // member is a worker of a balancer.
@@ -39,7 +40,8 @@ type member struct {
 	route      string
 	domain     string
 	loadFactor float64
-	standby    bool // hot standby: used only if all other members fail
+	standby    bool   // hot standby: used only if all other members fail
+	tier       string // a nonzero lbset
 	disabled   bool
 	timeout    string
 	notes      []string
@@ -229,7 +231,9 @@ func (w *walker) applyMemberParams(m *member, params []string, s scope) {
 				m.loadFactor = f
 			}
 		case "lbset":
-			m.standby = m.standby || v != "0"
+			if m.standby = m.standby || v != "0"; v != "0" {
+				m.tier = v
+			}
 		case "status":
 			on := !strings.HasPrefix(v, "-")
 			for _, c := range strings.ToUpper(strings.TrimLeft(v, "+-")) {
@@ -299,9 +303,7 @@ func (p *balancer) applyParams(d *source.Directive, params []string) (notes []st
 		case "failonstatus", "failontimeout":
 			notes = append(notes, param+": a response never marks a worker as failed; configure a health check with upstream.health.path")
 		case "lbmethod":
-			if strings.EqualFold(v, "bybusyness") {
-				notes = append(notes, "set balancing: least_requests in shared.applications")
-			} else if !slices.Contains([]string{"byrequests", "cluster"}, strings.ToLower(v)) {
+			if p.busyness = strings.EqualFold(v, "bybusyness"); !source.OneOf(v, "bybusyness byrequests cluster") {
 				notes = append(notes, "quorate balances requests by weighted round-robin")
 			}
 		}
@@ -367,6 +369,9 @@ func (c *converter) writeWorkers(s *server) {
 			cookie = cmp.Or(cookie, ownSessionCookie)
 		}
 		contexts := p.contextPaths()
+		for _, path := range map[bool][]string{true: contexts}[p.busyness] {
+			c.Doc.Add("shared.applications", result.Object("context", path, "balancer", p.configName(), "balancing", "least_requests"), p.members[0].d.Where())
+		}
 		maximum := slices.MaxFunc(p.members, func(a, b *member) int { return cmp.Compare(a.loadFactor, b.loadFactor) }).loadFactor
 		for _, m := range p.members {
 			if m.disabled {
@@ -416,7 +421,7 @@ func (p *balancer) resolveBasePath() {
 
 // equals reports whether two balancers have the same members, base path and session cookie.
 func (p *balancer) equals(q *balancer) bool {
-	return p.sticky == q.sticky && p.base == q.base && slices.EqualFunc(p.members, q.members, func(a, b *member) bool {
+	return p.sticky == q.sticky && p.busyness == q.busyness && p.base == q.base && slices.EqualFunc(p.members, q.members, func(a, b *member) bool {
 		return a.url == b.url && a.route == b.route && a.domain == b.domain && a.loadFactor == b.loadFactor && a.standby == b.standby && a.disabled == b.disabled && a.timeout == b.timeout
 	})
 }
@@ -446,6 +451,8 @@ func (p *balancer) reportMembers(c *converter) {
 		switch {
 		case m.disabled && len(m.notes) > 0:
 			c.Note(m.d, result.Manual, "shared.workers", strings.Join(m.notes, "; "))
+		case m.tier != "" && slices.ContainsFunc(p.members, func(o *member) bool { return o.tier != "" && o.tier != m.tier }):
+			c.Note(m.d, result.Manual, "shared.workers", "quorate has one tier of standby workers, so all workers with a distance or lbset take over together")
 		case m.disabled:
 			c.Note(m.d, result.Converted, "shared.workers", "omitted, because this worker is disabled: add it later with quorate workers add")
 		default:

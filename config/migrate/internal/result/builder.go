@@ -120,7 +120,11 @@ func (b *Builder) Warn(format string, args ...any) {
 
 // Hint adds advice that applies to most conversions. Only the verbose report shows it, so that it does not bury the
 // warnings.
-func (b *Builder) Hint(text string) { b.hints = append(b.hints, text) }
+func (b *Builder) Hint(text string) {
+	if !slices.Contains(b.hints, text) {
+		b.hints = append(b.hints, text)
+	}
+}
 
 // Set writes a value to the document, replacing any earlier value. It omits a default value, and
 // reports an invalid value as a manual step.
@@ -166,10 +170,6 @@ func (b *Builder) ValidateValue(path, value string) string {
 func (b *Builder) Result() (*Result, error) {
 	b.dropInvalidItems("workers")
 	b.dropInvalidItems("rules")
-	text, err := b.Doc.marshal()
-	if err != nil {
-		return nil, err
-	}
 	without := b.newRedactor()
 	for i := range b.Items {
 		b.Items[i].Value, b.Items[i].Note = without(b.Items[i].Value), without(b.Items[i].Note)
@@ -177,11 +177,32 @@ func (b *Builder) Result() (*Result, error) {
 	for i := range b.warnings {
 		b.warnings[i] = without(b.warnings[i])
 	}
-	rank := map[bool]int{true: -1}
+	b.describeRules()
+	text, err := b.Doc.marshal()
+	if err != nil {
+		return nil, err
+	}
 	slices.SortStableFunc(b.Items, func(x, y Item) int {
-		return cmp.Or(rank[x.widensAccess()]-rank[y.widensAccess()], b.order[x.File]-b.order[y.File], x.Line-y.Line)
+		return cmp.Or(x.rank()-y.rank(), b.order[x.File]-b.order[y.File], x.Line-y.Line)
 	})
 	// Use empty slices so that the JSON output has [] instead of null.
 	return &Result{Document: text, Items: append([]Item{}, b.Items...), Warnings: append([]string{}, b.warnings...),
 		Hints: append([]string{}, b.hints...), Secrets: b.secrets}, nil
+}
+
+// describeRules adds the directives to the comments of the rules, which have only their FILE:LINE so far.
+func (b *Builder) describeRules() {
+	directives := map[string]string{}
+	for _, i := range b.Items {
+		directives[Location(i)] = ": " + fmt.Sprintf("%.100s", row{Item: i}.directiveText())
+	}
+	if rules := b.Doc.Get("shared.rules"); rules != nil {
+		for _, rule := range rules.Content {
+			places := strings.Split(rule.HeadComment, ", ")
+			for i, place := range places {
+				places[i] += directives[place]
+			}
+			rule.HeadComment = strings.Join(places, "\n")
+		}
+	}
 }

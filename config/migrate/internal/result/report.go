@@ -15,6 +15,7 @@ import (
 // Report texts that several packages use.
 const (
 	RestrictionLost    = "open now (restriction lost): " // prefix of a note about access that is now less restricted
+	RestrictionClosed  = "closed now: "                  // prefix of a note about requests that are denied until the manual step is done
 	StatusPagesRemoved = "httpd's status pages, such as server-status, are no longer available: use quorate status, quorate workers and the metrics instead"
 )
 
@@ -129,8 +130,8 @@ var accessDirective = regexp.MustCompile(`(?i)^(require|allow|deny|order|satisfy
 // sortRank returns the rank of a row in the report. Lower ranks come first.
 func (r row) sortRank() int {
 	switch {
-	case r.widensAccess():
-		return -1
+	case r.rank() < 0:
+		return r.rank()
 	case r.Kind == Manual && accessDirective.MatchString(r.Directive+" "+r.Path):
 		return 0
 	case r.Kind == Manual && r.Path != "": // a step that has a configuration key affects clients or workers

@@ -31,6 +31,14 @@ type Item struct {
 	Note      string `json:"note"`
 }
 
+// rank returns the position of the item's group in a report: opened paths, closed paths, and the rest.
+func (i Item) rank() int {
+	if i.widensAccess() {
+		return -2
+	}
+	return map[bool]int{true: -1}[strings.Contains(i.Note, RestrictionClosed)]
+}
+
 // widensAccess reports whether quorate allows clients or workers that the old server denied.
 func (i Item) widensAccess() bool { return strings.Contains(i.Note, RestrictionLost) }
 

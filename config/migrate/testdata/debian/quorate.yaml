@@ -38,11 +38,11 @@ upstream:
   response_timeout_default: 300s # apache2.conf:3
 shared:
   rules:
-    # mods-enabled/status.conf:2
+    # mods-enabled/status.conf:2: SetHandler server-status
     - path_prefix: /server-status
       clients: [127.0.0.0/8, "::1/128"]
       action: reject
-    # mods-enabled/status.conf:2
+    # mods-enabled/status.conf:2: SetHandler server-status
     - path_prefix: /server-status
       action: reject
       status: 403

@@ -51,17 +51,22 @@ upstream:
   response_timeout_default: 30s # httpd.conf:7
 shared:
   rules:
-    # httpd.conf:52
+    # httpd.conf:47: SecRuleEngine On
+    - action: reject
+      status: 403
+    # httpd.conf:52: Location /admin
     - path_prefix: /admin
       allow_clients: [none]
-    # httpd.conf:31, httpd.conf:46, httpd.conf:33
+    # httpd.conf:31: ProxyVia Full
     - request_headers:
         add:
           Via: "1.1 $host"
       response_headers:
         add:
           Via: "1.1 $host"
-      compress: true
+    # httpd.conf:46: SetOutputFilter DEFLATE
+    # httpd.conf:33: ProxyErrorOverride On
+    - compress: true
       replace_worker_errors: [all]
   use_alias: false # UseAlias defaults to Off in httpd
 access_log:

@@ -39,17 +39,17 @@ shared:
   rules:
     - scheme: http
       action: route
-    # httpd.conf:6
+    # httpd.conf:6: DocumentRoot /var/www/html
     - scheme: https
       path_prefix: /static
       path_regex: '(?i)\.(php\d?|phtml|phar)(\.|$)'
       action: reject
-    # httpd.conf:6
+    # httpd.conf:6: DocumentRoot /var/www/html
     - scheme: https
       path_prefix: /static
       action: files
       root: /var/www/html
-    # httpd.conf:13
+    # httpd.conf:13: ProxyPass /shop balancer://shop/shop
     - scheme: https
       path_prefix: /shop
       action: route

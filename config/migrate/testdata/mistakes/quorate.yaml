@@ -30,12 +30,12 @@ upstream:
     protocols: [] # httpd does not proxy WebSockets without EnableWsTunnel
 shared:
   rules:
-    # httpd.conf:27
+    # httpd.conf:27: LocationMatch ^/a
     - path_prefix: "/a*"
       allow_clients: [none]
-    # httpd.conf:25
+    # httpd.conf:25: Header set X-Y z
     - when:
-        - {field: host, regex: "^x$"}
+        - {header: Host, regex: "^x$"}
       response_headers:
         set:
           X-Y: "z"

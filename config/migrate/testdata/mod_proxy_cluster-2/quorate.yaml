@@ -53,7 +53,7 @@ shared:
   no_context_status: 503 # httpd.conf:24
   default_balancer: production # httpd.conf:34
   rules:
-    # httpd.conf:50
+    # httpd.conf:50: Redirect permanent / https://www.example.com/
     - scheme: http
       action: redirect
       status: 301

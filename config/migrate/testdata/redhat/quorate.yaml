@@ -35,6 +35,10 @@ upstream:
   upgrade:
     protocols: [] # httpd does not proxy WebSockets without EnableWsTunnel
 shared:
+  rules:
+    # conf/httpd.conf:38: ScriptAlias /cgi-bin/ /var/www/cgi-bin/
+    - path_prefix: /cgi-bin/
+      action: reject
   use_alias: false # UseAlias defaults to Off in httpd
 log:
   level: warn # conf.d/ssl.conf:9

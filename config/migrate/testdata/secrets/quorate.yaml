@@ -47,15 +47,16 @@ shared:
       contexts: [/one]
       balancer: 10.0.0.1-8009
   rules:
-    # httpd.conf:16
+    # httpd.conf:16: ProxyPass /one ajp://10.0.0.1:8009/one secret=(hidden) retry=5
     - path_prefix: /one
       action: route
       balancer: 10.0.0.1-8009
-    # httpd.conf:17
+    # httpd.conf:17: ProxyPass /two http://admin:(hidden)@10.0.0.2/two
     - path_prefix: /two
       action: reject
-    # httpd.conf:18, httpd.conf:19
     - action: route
       balancer: mycluster
-      request_headers:
+    # httpd.conf:18: RequestHeader set Authorization (hidden)
+    # httpd.conf:19: RequestHeader set X-Same (hidden)
+    - request_headers:
         remove: [Authorization, X-Same]

@@ -29,6 +29,11 @@ upstream:
     protocols: [] # httpd does not proxy WebSockets without EnableWsTunnel
 shared:
   max_attempts: 2 # httpd.conf:32
+  applications:
+    # httpd.conf:48
+    - context: /
+      balancer: clusterb
+      balancing: least_requests
   workers:
     # httpd.conf:48
     - name: b1
@@ -41,73 +46,73 @@ shared:
       contexts: [/plain]
       balancer: 10.0.0.9-8080
   rules:
-    # httpd.conf:10
+    # httpd.conf:10: DocumentRoot /var/www/a
     - hosts: [a.example.com, www.a.example.com, "*"]
       path_prefix: /api/internal
       path_regex: '(?i)\.(php\d?|phtml|phar)(\.|$)'
       action: reject
-    # httpd.conf:10
+    # httpd.conf:10: DocumentRoot /var/www/a
     - hosts: [a.example.com, www.a.example.com, "*"]
       path_prefix: /api/internal
       action: files
       root: /var/www/a
-    # httpd.conf:22
+    # httpd.conf:22: ProxyPass balancer://clusterb/api timeout=30
     - hosts: [a.example.com, www.a.example.com, "*"]
       path_prefix: /api
       action: route
       balancer: clusterb
-    # httpd.conf:10
+    # httpd.conf:10: DocumentRoot /var/www/a
     - hosts: [a.example.com, www.a.example.com, "*"]
       path_prefix: /static
       path_regex: '(?i)\.(php\d?|phtml|phar)(\.|$)'
       action: reject
-    # httpd.conf:10
+    # httpd.conf:10: DocumentRoot /var/www/a
     - hosts: [a.example.com, www.a.example.com, "*"]
       path_prefix: /static
       action: files
       root: /var/www/a
-    # httpd.conf:10
+    # httpd.conf:10: DocumentRoot /var/www/a
     - hosts: [a.example.com, www.a.example.com, "*"]
       path_prefix: /images/
       path_regex: '(?i)\.(php\d?|phtml|phar)(\.|$)'
       action: reject
-    # httpd.conf:10
+    # httpd.conf:10: DocumentRoot /var/www/a
     - hosts: [a.example.com, www.a.example.com, "*"]
       path_prefix: /images/
       action: files
       root: /var/www/a
-    # httpd.conf:10
+    # httpd.conf:10: DocumentRoot /var/www/a
     - hosts: [a.example.com, www.a.example.com, "*"]
       path_regex: '\.(gif|png)$'
       when:
         - {field: path, regex: '(?i)\.(php\d?|phtml|phar)(\.|$)'}
       action: reject
-    # httpd.conf:10
+    # httpd.conf:10: DocumentRoot /var/www/a
     - hosts: [a.example.com, www.a.example.com, "*"]
       path_regex: '\.(gif|png)$'
       action: files
       replace_prefix: /
       root: /var/www/a
-    # httpd.conf:18
+    # httpd.conf:18: ProxyPass /shop balancer://ClusterA/shop stickysession=JSESSIONID|jsessionid nofailover=On lbmethod=
     - hosts: [a.example.com, www.a.example.com, "*"]
       path_prefix: /shop
       action: route
       balancer: clustera
-    # httpd.conf:19
+    # httpd.conf:19: ProxyPass /old balancer://clustera/new
     - hosts: [a.example.com, www.a.example.com, "*"]
       path_prefix: /old
       action: route
       balancer: clustera
       replace_prefix: /new
-    # httpd.conf:10
+    # httpd.conf:10: DocumentRoot /var/www/a
     - hosts: [a.example.com, www.a.example.com, "*"]
       path_regex: '(?i)\.(php\d?|phtml|phar)(\.|$)'
       action: reject
-    # httpd.conf:10
+    # httpd.conf:10: DocumentRoot /var/www/a
     - hosts: [a.example.com, www.a.example.com, "*"]
       action: files
       root: /var/www/a
-    # httpd.conf:35
+    # httpd.conf:35: RewriteRule ^/legacy/(.*)$ /new/$1 [PT]
     - hosts: [b.example.com]
       path_prefix: /legacy/
       path_regex: "^/legacy/(.*)$"
@@ -115,10 +120,14 @@ shared:
       balancer: clusterb
       rewrite_path: "/new/$1"
       rewrite_response: false
-    # httpd.conf:32, httpd.conf:37, httpd.conf:38, …
+    # httpd.conf:32: ProxyPass / balancer://clusterb/ maxattempts=2 lbmethod=bytraffic
     - hosts: [b.example.com]
       action: route
       balancer: clusterb
+    # httpd.conf:37: RequestHeader set X-Forwarded-Proto https
+    # httpd.conf:38: RequestHeader unset Accept-Encoding
+    # httpd.conf:36: Header set X-Frame-Options DENY
+    - hosts: [b.example.com]
       request_headers:
         set:
           X-Forwarded-Proto: "https"

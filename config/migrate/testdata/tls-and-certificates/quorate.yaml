@@ -54,9 +54,17 @@ upstream:
     protocols: [] # httpd does not proxy WebSockets without EnableWsTunnel
 shared:
   rules:
+    # httpd.conf:18: SSLOCSPEnable on
+    - hosts: [shop.example.com, store.example.com, "*.shop.example.com", "*"]
+      action: reject
+      status: 403
     - hosts: [shop.example.com, store.example.com, "*.shop.example.com", "*"]
       action: route
-    # httpd.conf:37
+    # httpd.conf:18: SSLOCSPEnable on
+    - hosts: [bank.example.com]
+      action: reject
+      status: 403
+    # httpd.conf:37: VirtualHost 192.0.2.10:443
     - hosts: [bank.example.com]
       action: route
       client_certificate: required

@@ -1,0 +1,174 @@
+package httpd
+
+import (
+	"cmp"
+	_ "embed"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/quorate/quorate/config/migrate/internal/result"
+	"github.com/quorate/quorate/config/migrate/internal/source"
+)
+
+//go:embed verified.txt
+var verifiedText string
+
+// A verification is what verified.txt records about a directive.
+type verification struct {
+	contexts string
+	needless bool
+	reason   string // why the directive is not needed
+}
+
+// verified returns the directives of verified.txt by their names in lower case.
+var verified = sync.OnceValue(func() map[string]verification {
+	table, group := map[string]verification{}, ""
+	for line := range strings.Lines(verifiedText) {
+		contexts, rest, _ := strings.Cut(strings.TrimSpace(line), " ")
+		separator := " ; "
+		switch {
+		case contexts == "" || contexts[0] == '#' || contexts[0] == '@':
+			continue
+		case contexts[0] == '[':
+			group = strings.Trim(line, "[]\r\n")
+			continue
+		case contexts[0] == '?':
+			separator = " "
+		}
+		for sample := range strings.SplitSeq(strings.TrimSpace(rest), separator) {
+			name := strings.ToLower(strings.Trim(strings.Fields(sample)[0], "</>"))
+			reason, needless := strings.CutPrefix(group, "- ")
+			table[name] = verification{table[name].contexts + contexts, needless, reason}
+		}
+	}
+	return table
+})
+
+// contextNames names the contexts of verified.txt.
+var contextNames = map[string]string{"S": "in the main server", "V": "in a virtual host", "L": "inside <Location>", "I": "inside <If>",
+	"D": "inside <Directory> or <Files>", "P": "inside <Proxy>"}
+
+// reportUnverified reports a directive and its body as a manual step.
+func (w *walker) reportUnverified(d *source.Directive, why string) {
+	if mightRestrict(d) && !strings.Contains(why, result.RestrictionLost) {
+		why = result.RestrictionLost + why
+	}
+	w.conv.Note(d, unconvertedKind(d), "", why)
+	w.reportUnconverted(d, func(in *source.Directive) outcome { return outcome{unconvertedKind(in), "", "inside <" + d.Name + ">"} })
+}
+
+// mightRestrict is like limitsAccess, but also counts redirects and rewrites, which can lead to a login page.
+func mightRestrict(d *source.Directive) bool {
+	return limitsAccess(d) || source.OneOf(d.Name, "Redirect RedirectMatch RedirectPermanent RedirectTemp RewriteEngine RewriteRule Alias ScriptAlias JkUnMount AuthMerging Satisfy Order") ||
+		slices.ContainsFunc(d.Body, func(in *source.Directive) bool { return !isAccessDirective(in) && mightRestrict(in) })
+}
+
+// closedNote returns the note for a directive whose requests host.deny rejects.
+func closedNote(why string) string {
+	return result.RestrictionClosed + why + "; its requests receive 403 until you remove the rule that names this line"
+}
+
+// deny makes a host reject requests, whatever its other rules are.
+func (h *host) deny(from string, where ...match) {
+	for _, m := range where {
+		h.closed = append(h.closed, rule{from: from, match: m, key: "closed", act: &action{kind: "reject", status: "403"}})
+	}
+}
+
+// closeLostRestrictions denies the requests in the scopes of each restriction that was not converted.
+func (w *walker) closeLostRestrictions() {
+	for i, item := range w.conv.Items {
+		why := strings.Replace(item.Note, result.RestrictionLost, "", 1)
+		for _, s := range w.scopes[result.Location(item)] {
+			switch {
+			case why == item.Note || s.host.mcmp || strings.HasPrefix(item.Path, "mcmp."):
+			case s.context == "D" || s.context == "P": // the paths of these sections are not known yet
+				s.accessConfig().hasUnknownCondition = true
+				w.conv.Items[i].Note = result.RestrictionClosed + why + "; the requests of its section receive 403 until you convert without it"
+			default:
+				s.host.deny(result.Location(item), s.section.where...)
+				w.conv.Items[i].Note = closedNote(why)
+			}
+		}
+	}
+}
+
+// rejectCombinations reports the directives that convert exactly on their own, but not with the others of a host.
+func (c *converter) rejectCombinations(s *server, p *port, h *host) {
+	sections, actions := s.allSections(h), s.reachableActions(h)
+	if strings.HasPrefix(h.serverName, "https://") && !p.tls {
+		c.Warn("the scheme of ServerName applies only to the redirects of rules, which omit the client's port: other redirects and AJP workers use the client's scheme, or X-Forwarded-Proto from traffic.trusted_proxies")
+	}
+	for _, in := range sections {
+		if (in.methods != nil || in.access != nil && in.access.tls) && slices.ContainsFunc(sections, func(o *section) bool {
+			return o.access != nil && slices.ContainsFunc(o.access.compat, func(c compatDirective) bool { return c.value == "any" }) && intersectAll(in.where, o.where) != nil
+		}) {
+			c.MarkManual(in.from, "Satisfy any let requests bypass AllowMethods and SSLRequireSSL, but quorate always enforces them")
+		}
+	}
+	if h.d != nil && (h.tls.on != nil) != p.tls {
+		h.deny(h.d.Where(), everything)
+		c.MarkManual(h.d.Where(), closedNote("the first virtual host on an address decides whether it uses TLS: give all of them the same SSLEngine and convert again"))
+	}
+	if own := cmp.Or(h.remoteIP, s.main.remoteIP); len(s.trusted) > 0 && (own != s.remoteIP || !h.readsForwardedFor && !s.main.readsForwardedFor || s.trustsExternal) {
+		for _, r := range s.rulesOf(h) {
+			if r.clients != nil || r.key == "allow_clients" && !r.isNeutral() && r.values[0].value != "none" {
+				r.clients = nil
+				h.deny(r.from, r.match)
+				c.MarkManual(r.from, closedNote("quorate accepts any client address from traffic.trusted_proxies, on all hosts, but mod_remoteip did not here"))
+			}
+		}
+	}
+	for _, r := range actions {
+		for _, in := range sections {
+			if !slices.ContainsFunc(in.where, r.overlaps) {
+				continue
+			}
+			if d := in.fallback; d != nil && (r.act.kind == "files" || *r.act == action{kind: "reject"}) && hasFallbackOnWorker(actions, d) {
+				c.MarkManual(d.Where(), "a worker or a redirect supplied this fallback, but quorate looks only for a file: add a rule with rewrite_path")
+			}
+			if r.act.kind != "files" || r.path+r.act.path != "" {
+				continue
+			}
+			if in.indexes != nil {
+				c.rejectRoutedIndexes(s, h, r, in.indexes.Where(), in.indexes.Args...)
+			} else if in == s.main.top && h.top.indexes == nil {
+				c.rejectRoutedIndexes(s, h, r, r.from, "index.html")
+			}
+			if d := in.indexes; d != nil && !slices.Equal(d.Args, []string{in.index()}) && !strings.EqualFold(d.Arg(0), "disabled") {
+				c.Warn("%s: a directory has only one index, which must be a static file: %s", d.Where(), in.index())
+			}
+			if d := in.fallback; d != nil && slices.ContainsFunc(sections, func(o *section) bool {
+				return (o.actions != nil || o.methods != nil) && !o.covers(&r.match) && slices.ContainsFunc(o.where, match{path: fallbackPage(d)}.overlaps)
+			}) {
+				c.MarkManual(d.Where(), "a section redirects or rejects the fallback's own path: review its rules")
+			} else if d != nil && slices.ContainsFunc(sections, func(o *section) bool { return o.response != nil && !o.covers(&r.match) }) {
+				c.Warn("%s: the fallback receives the headers for the requested path, not for its own", d.Where())
+			}
+		}
+	}
+}
+
+// rejectRoutedIndexes reports an index of the files that httpd forwards or redirects. mod_rewrite redirects no index.
+func (c *converter) rejectRoutedIndexes(s *server, h *host, files rule, from string, names ...string) {
+	for _, r := range s.reachableActions(h) {
+		for _, name := range names {
+			dirs := intersectAll(directoriesOf(r.match, name), []match{files.match})
+			switch {
+			case dirs == nil:
+			case r.act.kind == "route":
+				c.MarkManual(from, "a worker supplied the index "+name+", but quorate looks only for a file: add a rule with rewrite_path")
+			case r.act.kind == "redirect" && !slices.ContainsFunc(s.rewritesOf(h), func(o rule) bool { return o.from == r.from }):
+				h.deny(r.from, dirs...)
+				c.MarkManual(r.from, closedNote("httpd also redirected a directory if this matched its index: add a rule for the directory"))
+			}
+		}
+	}
+}
+
+func hasFallbackOnWorker(actions []rule, d *source.Directive) bool {
+	page := match{path: fallbackPage(d)}
+	i := slices.IndexFunc(actions, func(r rule) bool { return r.overlaps(page) })
+	return i >= 0 && source.OneOf(actions[i].act.kind, "route redirect")
+}
