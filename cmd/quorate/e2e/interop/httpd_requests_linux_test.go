@@ -164,12 +164,20 @@ type server struct {
 }
 
 func (s *site) newServer(address string) *server {
+	x := s.newClients(address)
+	s.t.Cleanup(x.closeIdle)
+	return x
+}
+
+func (s *server) closeIdle() {
+	for _, c := range s.clients {
+		c.CloseIdleConnections()
+	}
+}
+
+// newClients is like newServer, but the caller must call closeIdle.
+func (s *site) newClients(address string) *server {
 	x := &server{site: s, address: address, clients: map[string]*http.Transport{}}
-	s.t.Cleanup(func() {
-		for _, c := range x.clients {
-			c.CloseIdleConnections()
-		}
-	})
 	var pairs []string
 	for name, port := range s.ports {
 		usual := ":" + name

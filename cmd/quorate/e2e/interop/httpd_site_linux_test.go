@@ -280,9 +280,9 @@ func (s *site) migrate(root, file string) (report []string, workers int) {
 		s.t.Fatalf("migrate: %v\n%s", err, &complaints)
 	}
 	var result struct {
-		YAML     string
-		Report   []struct{ Directive, Value, Kind, Path, Note string }
-		Warnings []string
+		YAML            string
+		Report          []struct{ Directive, Value, Kind, Path, Note string }
+		Warnings, Hints []string
 	}
 	s.must(json.Unmarshal(out, &result))
 	s.must(os.WriteFile(file, []byte(result.YAML), 0o600))
@@ -293,7 +293,7 @@ func (s *site) migrate(root, file string) (report []string, workers int) {
 	}
 	var made struct{ Shared struct{ Workers []any } }
 	s.must(yaml.Unmarshal([]byte(result.YAML), &made))
-	return append(report, result.Warnings...), len(made.Shared.Workers)
+	return slices.Concat(report, result.Warnings, result.Hints), len(made.Shared.Workers)
 }
 
 // register registers a worker for the root context over MCMP.

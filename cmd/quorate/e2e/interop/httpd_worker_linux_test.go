@@ -52,8 +52,12 @@ type echoWorker struct {
 
 // startEchoWorker starts a worker. Its cleanup waits until its peers have closed their connections.
 func startEchoWorker(t *testing.T, name string) *echoWorker {
+	return listenEchoWorker(t, name, "127.0.0.1:0")
+}
+
+func listenEchoWorker(t *testing.T, name, address string) *echoWorker {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", address)
 	if err != nil {
 		t.Fatal(err)
 	}
