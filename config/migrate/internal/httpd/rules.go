@@ -166,7 +166,7 @@ func pruneRules(all []rule) []rule {
 // isUnused reports whether r has a setting for forwarded requests, but quorate redirects or rejects
 // every request that r matches. A rewritten path could still reach those paths.
 func isUnused(all []rule, r *rule) bool {
-	if !source.OneOf(strings.Fields(r.key)[0], "allow_clients client_certificate auth request_headers compress body_bytes replace_worker_errors") {
+	if !source.OneOf(strings.Fields(r.key)[0], "allow_clients client_certificate auth request_headers compress body_bytes response_timeout ajp_attributes replace_worker_errors") {
 		return false
 	}
 	at := slices.IndexFunc(all, func(a rule) bool {
