@@ -189,3 +189,13 @@ func TestJKMountsBecomeRules(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyJkMountCopyAllAppliesToOtherHosts(t *testing.T) {
+	for value, copied := range map[string]bool{"On": false, "All": true} {
+		m := fakeFiles{"workers.properties": workersProperties,
+			"httpd.conf": "Listen 80\nJkWorkersFile workers.properties\nJkMountCopy " + value + "\nJkMount /main/* lb\n<VirtualHost *:80>\nJkMount /shop/* lb\n</VirtualHost>\n"}
+		if got := listItems(t, m.convert(t, Options{}, "httpd.conf"), "shared.rules"); strings.Contains(got, "/main/") != copied {
+			t.Errorf("%s:\n%s", value, got)
+		}
+	}
+}

@@ -41,7 +41,7 @@ func AddJK(b *result.Builder, files *source.Tree, server *source.Directive, work
 	}
 	j := &jkConverter{b: b, files: files, workers: w, used: map[string]bool{}}
 	for _, h := range hosts {
-		if err := j.applyDirectives(h, h == main, len(workers) > 0); err != nil {
+		if err := j.applyDirectives(h, len(workers) > 0); err != nil {
 			return err
 		}
 	}
@@ -57,8 +57,8 @@ func AddJK(b *result.Builder, files *source.Tree, server *source.Directive, work
 		}
 	}
 	for _, h := range hosts {
-		if h != main && (h.copies || main.copies) {
-			h.mounts = append(h.mounts, main.mounts...)
+		if h != main && (h.copies == "on" || h.copies == "" && main.copies == "all") {
+			h.mounts = slices.Concat(main.mounts, h.mounts)
 		}
 		j.addProxyPasses(h)
 	}
@@ -80,7 +80,7 @@ type jkHost struct {
 	body   *source.Directive
 	all    []*source.Directive // the mod_jk directives of this host
 	mounts []mount
-	copies bool // JkMountCopy is enabled
+	copies string // argument of JkMountCopy, in lower case
 }
 
 // mount is a JkMount or a JkUnMount.
@@ -133,7 +133,7 @@ func (h *jkHost) addMount(d *source.Directive, pattern, worker string) {
 
 // applyDirectives processes the mod_jk directives of a host. The given argument is true if the user
 // passed a workers.properties file, in which case JkWorkersFile is ignored.
-func (j *jkConverter) applyDirectives(h *jkHost, main, given bool) error {
+func (j *jkConverter) applyDirectives(h *jkHost, given bool) error {
 	for _, d := range h.all {
 		switch strings.ToLower(d.Name) {
 		case "jkmount", "jkunmount":
@@ -142,7 +142,7 @@ func (j *jkConverter) applyDirectives(h *jkHost, main, given bool) error {
 			}
 			h.addMount(d, d.Arg(0), d.Arg(1))
 		case "jkmountcopy":
-			h.copies = strings.EqualFold(d.Arg(0), "On") || main && strings.EqualFold(d.Arg(0), "All")
+			h.copies = strings.ToLower(d.Arg(0))
 			j.b.Note(d, result.Needless, "", "")
 		case "jkmountfile", "jkworkersfile":
 			if given && d.Is("JkWorkersFile") {

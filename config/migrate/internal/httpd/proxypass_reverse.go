@@ -97,7 +97,7 @@ func (c *converter) convertReverseDirectives(s *server) {
 			}
 			edit.name, edit.regex, edit.value = "Location", s.urlPattern(from), strings.ReplaceAll(to, "$", "$$")
 			if s.reversesURL(r.host, from) {
-				if when = nil; !s.cluster && !s.anyHost(r.host, func(h *host) bool { return s.mapsPath(h, to, from) }) {
+				if when = nil; !s.cluster && s.anyHost(r.host, func(h *host) bool { return !s.mapsPath(h, to, from) }) {
 					c.Warn("%s: this mapping differs from a ProxyPass to the same worker, but each route reverses only its own mapping", r.d.Where())
 				}
 				for _, route := range s.actionRules(r.host) {
@@ -133,7 +133,7 @@ func (s *server) mapsPath(h *host, public, worker string) bool {
 				(r.act.replace == "" || !slices.ContainsFunc(routes, func(o rule) bool { return o.act.balancer == r.act.balancer && o.from != r.from }))
 		}
 	}
-	return false
+	return len(routes) == 0
 }
 
 // urlPattern returns a regular expression for the URLs that start with a worker's or balancer's URL.
