@@ -161,6 +161,9 @@ func directoriesOf(m match, index string) []match {
 		if is := func(path string) bool { found, _ := regexp.MatchString(p.regex, path); return found }; p.isPath() && !p.not && is(m.base()+"x/"+index) && !is(m.base()+"x/") {
 			m.when = slices.Replace(slices.Clone(m.when), i, i+1, pathPredicate("/$"))
 			return []match{m}
+		} else if p.isPath() && !p.not && is(m.base()+index) && !is(m.base()) {
+			m.path, m.prefix, m.when = m.base(), "", slices.Delete(slices.Clone(m.when), i, i+1)
+			return []match{m}
 		}
 	}
 	return nil
