@@ -56,6 +56,7 @@ func TestUnconvertedRestrictionsStayClosed(t *testing.T) {
 		"<Proxy http://b/[Aa]dmin>\nRequire local\n</Proxy>":                                "Proxy",
 		"<If \"%{TIME_HOUR} -gt 5\">\nOrder allow,deny\n</If>":                              "If",
 		"<Location /a>\nAlias /srv/other\n</Location>":                                      "Alias",
+		"<If \"-R '10.0.0.0/8'\">\nAddHandler cgi-script .pl\n</If>":                        "AddHandler",
 		"SecRuleEngine On":                                                                  "SecRuleEngine",
 		"SSLStrictSNIVHostCheck on":                                                         "SSLStrictSNIVHostCheck",
 		"RewriteEngine On\nRewriteRule ^/a - [E=no-jk:1]":                                   "RewriteRule",

@@ -60,7 +60,7 @@ func (w *walker) reportUnverified(d *source.Directive, why string) {
 
 // mightRestrict is like limitsAccess, but also counts redirects and rewrites, which can lead to a login page.
 func mightRestrict(d *source.Directive) bool {
-	return limitsAccess(d) || source.OneOf(d.Name, "Redirect RedirectMatch RedirectPermanent RedirectTemp RewriteEngine RewriteRule Alias ScriptAlias JkUnMount AuthMerging Satisfy Order") ||
+	return limitsAccess(d) || source.OneOf(d.Name, "Redirect RedirectMatch RedirectPermanent RedirectTemp RewriteEngine RewriteRule AddHandler AddType Alias ScriptAlias JkUnMount AuthMerging Satisfy Order") ||
 		slices.ContainsFunc(d.Body, func(in *source.Directive) bool { return !isAccessDirective(in) && mightRestrict(in) })
 }
 
