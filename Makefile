@@ -32,8 +32,9 @@ build:          ## Build the static binary bin/quorate
 demo: build     ## Run three replicas, four workers and light traffic on this host
 	bin/quorate demo
 
+# The end-to-end tests build quorate while they run, so Go's test cache would miss changes to it.
 test:           ## Run all tests that need only Go; RACE=1 adds the race detector (needs a C compiler)
-	$(GOTEST) $(if $(RACE),-race) -parallel 4 -timeout $(if $(RACE),20m,10m) $(or $(PACKAGES),./...)
+	$(GOTEST) $(if $(RACE),-race,-count=1) -parallel 4 -timeout $(if $(RACE),20m,10m) $(or $(PACKAGES),./...)
 
 test-short:     ## Run the fast tests, in under a minute with a warm build cache
 	go test -short $(or $(PACKAGES),./...)
