@@ -23,7 +23,7 @@ import (
 type Config struct {
 	Replicas []string // URLs of the MCMP listeners, without a path
 	// Credentials returns the MCMP token and the TLS configuration. It is called whenever a replica
-	// is contacted anew, so that renewed files take effect.
+	// is contacted again, so that renewed files take effect.
 	Credentials func() (token string, _ *tls.Config, _ error)
 	Dial        func(ctx context.Context, network, address string) (net.Conn, error) // connects to the replicas
 

@@ -66,7 +66,7 @@ func TestFailuresWithdrawTheWorker(t *testing.T) {
 	await(t, "the application to end with its agent", func() bool { return w.page("pid") == "" })
 	t.Logf("figure: the application ends %s after its agent is killed", time.Since(began).Round(time.Millisecond))
 
-	// No request has told the replicas that the old address is dead.
+	// No failed request has shown that the old address is unreachable.
 	w.address = e2ekit.FreeAddress(t)
 	began = time.Now()
 	w.up()

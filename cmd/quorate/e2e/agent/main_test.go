@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
 	e2ekit.Main(m)
 }
 
-// serveShop is an application like those in testdata. SIGTERM ends it at once, even during a request.
+// serveShop is an application like those in testdata. SIGTERM ends it immediately, even during a request.
 func serveShop() {
 	var mu sync.Mutex
 	sessions, values := map[string]int{}, map[string]string{"load": "100", "ready": "200"}
