@@ -45,9 +45,9 @@ func (f fileSection) narrowTo(d *source.Directive, files *source.Tree) (_ fileSe
 	case isRegex:
 		f.paths, f.order = []string{text}, 1000
 	case strings.ContainsAny(dir, "*?["):
-		f.paths, f.order = []string{"^" + regex.FromGlob(dir, "[^/]") + "(/|$)"}, depth
+		f.paths, f.order = []string{"^" + regex.FromGlob(dir, "[^/]") + "(/|$)"}, 1+depth
 	default:
-		f.dir, f.order = dir, depth
+		f.dir, f.order = dir, 1+depth // a <Files> section outside any directory has order 0
 	}
 	return f, problem
 }
@@ -122,7 +122,7 @@ func (w *walker) convertDirectory(d *source.Directive, s scope) {
 		f, problem := parent.narrowTo(d, w.conv.files)
 		if source.OneOf(d.Arg(len(d.Args)-1), `.ht* ^\.ht ^\.ht.* .htaccess .htpasswd`) || // quorate never serves dot files
 			!w.server.anyHost(s.host, func(h *host) bool { return f.resolve(w.server.reachableActions(h)).where != nil }) {
-			w.reportUnusedDirectory(d, s)
+			w.reportUnusedDirectory(d, s, f.dir == "/")
 			return
 		}
 		s.host.fileSections = append(s.host.fileSections, f)
@@ -173,7 +173,8 @@ func (w *walker) convertInDirectory(d *source.Directive, s scope) {
 }
 
 // reportUnusedDirectory adds the report entries for a section whose files are not served.
-func (w *walker) reportUnusedDirectory(d *source.Directive, s scope) {
+// anywhere means that it also matches the paths below httpd's built-in DocumentRoot.
+func (w *walker) reportUnusedDirectory(d *source.Directive, s scope, anywhere bool) {
 	w.conv.Note(d, result.Needless, "", "no request reaches these files")
 	w.reportUnconverted(d, func(in *source.Directive) outcome {
 		// Ignore "deny all", which every distribution sets for the file system root.
@@ -184,6 +185,9 @@ func (w *walker) reportUnusedDirectory(d *source.Directive, s scope) {
 		}
 		if in.Is("SetHandler") && forwardingHandler(in.Arg(0)) {
 			return manual("", "not forwarded: replace this section with JkMount or ProxyPassMatch and convert again")
+		}
+		if anywhere && strings.HasPrefix(strings.ToLower(in.Name), "redirect") {
+			return manual("", "httpd applied this to the paths that it did not forward: move it into the virtual host and convert again")
 		}
 		return needless("no request reaches these files")
 	})

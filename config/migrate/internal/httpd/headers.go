@@ -22,6 +22,7 @@ type headerChange struct {
 	regex  string // for an edit
 	all    bool   // the edit replaces every match
 	when   match  // the requests to which the change applies
+	late   bool   // httpd evaluates the condition after other changes to the request's headers
 }
 
 // headerRules returns the header rules of a virtual host.
@@ -149,6 +150,7 @@ func handleHeader(w *walker, d *source.Directive, s scope) outcome {
 			some, ok = w.server.matchVariables(s.host, variable)
 		} else if expression, is := strings.CutPrefix(o, "expr="); is {
 			some, ok = w.server.matchExpression(s.host, expression)
+			c.late = true
 		}
 		if when = intersectAll(when, some); !ok || len(when) > 1 && (c.action == "add" || c.action == "edit") {
 			return unconverted(o + ": " + cannotMatch + "this condition")

@@ -51,7 +51,8 @@ func Convert(b *result.Builder, files *source.Tree, tree *source.Directive) erro
 		if e := cmp.Or(h.tls.engine, s.main.tls.engine); e != nil && isOn(e.Arg(0)) {
 			h.tls.on = e
 		}
-		if h.serverName = cmp.Or(h.serverName, s.main.serverName); isHostName(bareName(h.serverName)) {
+		// A virtual host inherits the name, but not the scheme.
+		if h.serverName = cmp.Or(h.serverName, strings.TrimPrefix(s.main.serverName, "https://")); isHostName(bareName(h.serverName)) {
 			h.names = appendNew([]string{bareName(h.serverName)}, h.names...)
 		}
 	}

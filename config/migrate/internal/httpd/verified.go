@@ -101,6 +101,11 @@ func (c *converter) rejectCombinations(s *server, p *port, h *host) {
 		c.Warn("the scheme of ServerName applies only to the redirects of rules, which omit the client's port: other redirects and AJP workers use the client's scheme, or X-Forwarded-Proto from traffic.trusted_proxies")
 	}
 	for _, in := range sections {
+		for _, change := range slices.Concat(in.request, in.response) {
+			if change.late && slices.ContainsFunc(change.when.when, func(p predicate) bool { return changesRequestHeader(sections, p, change.from) }) {
+				c.MarkManual(change.from, "httpd tested this header after RequestHeader had changed it, but rules test what the client sent")
+			}
+		}
 		if (in.methods != nil || in.access != nil && in.access.tls) && slices.ContainsFunc(sections, func(o *section) bool {
 			return o.access != nil && slices.ContainsFunc(o.access.compat, func(c compatDirective) bool { return c.value == "any" }) && intersectAll(in.where, o.where) != nil
 		}) {
@@ -110,6 +115,10 @@ func (c *converter) rejectCombinations(s *server, p *port, h *host) {
 	if h.d != nil && (h.tls.on != nil) != p.tls {
 		h.deny(h.d.Where(), everything)
 		c.MarkManual(h.d.Where(), closedNote("the first virtual host on an address decides whether it uses TLS: give all of them the same SSLEngine and convert again"))
+	}
+	if d := s.main.encodedSlashes; d != nil && !isOff(d.Arg(0)) && h.encodedSlashes == nil &&
+		!slices.ContainsFunc(h.d.Body, func(in *source.Directive) bool { return source.OneOf(in.Name, "ServerName DocumentRoot") }) {
+		c.MarkManual(d.Where(), "a virtual host inherits this only if it has no directive of httpd's core: repeat it in the virtual hosts and convert again")
 	}
 	if own := cmp.Or(h.remoteIP, s.main.remoteIP); len(s.trusted) > 0 && (own != s.remoteIP || !h.readsForwardedFor && !s.main.readsForwardedFor || s.trustsExternal) {
 		for _, r := range s.rulesOf(h) {
@@ -148,6 +157,13 @@ func (c *converter) rejectCombinations(s *server, p *port, h *host) {
 			}
 		}
 	}
+}
+
+// changesRequestHeader reports whether a directive other than the one at from changes the header that p tests.
+func changesRequestHeader(sections []*section, p predicate, from string) bool {
+	return p.kind == "header" && slices.ContainsFunc(sections, func(in *section) bool {
+		return slices.ContainsFunc(in.request, func(c headerChange) bool { return c.from != from && strings.EqualFold(c.name, p.name) })
+	})
 }
 
 // rejectRoutedIndexes reports an index of the files that httpd forwards or redirects. mod_rewrite redirects no index.
