@@ -81,12 +81,15 @@ func (m *match) decides(p predicate) (holds, known bool) {
 // covers reports whether m is known to match every request that n matches.
 func (m *match) covers(n *match) bool {
 	if m.path != "" && m.path != n.path || m.path == "" && !ruletext.Within(cmp.Or(n.path, n.prefix, "/"), m.prefix) &&
-		!slices.ContainsFunc(n.when, func(p predicate) bool { return p.isPath() && !p.not && ruletext.Within(directoryOf(p.start), m.prefix) }) {
+		!slices.ContainsFunc(n.when, func(p predicate) bool { return p.isPath() && !p.not && ruletext.Within(p.start+"*", m.prefix) }) {
 		return false
 	}
-	return isSubset(n.methods, m.methods) && (m.scheme == "" || m.scheme == n.scheme) &&
-		(m.clients == nil || n.clients != nil && len(n.clients.Subtract(m.clients)) == 0) &&
+	return isSubset(n.methods, m.methods) && (m.scheme == "" || m.scheme == n.scheme) && m.coversClients(n) &&
 		!slices.ContainsFunc(m.when, func(p predicate) bool { holds, known := n.decides(p); return !holds || !known })
+}
+
+func (m *match) coversClients(n *match) bool {
+	return m.clients == nil || n.clients != nil && len(n.clients.Subtract(m.clients)) == 0
 }
 
 // overlaps reports whether a request might match both m and n.
@@ -193,10 +196,12 @@ func negate(list ...match) (rest []match, ok bool) {
 // the client address, or that it would take too many rules to exclude.
 func without(list, excluded []match) []match {
 	for _, x := range excluded {
-		rest, ok := negate(x)
+		anyClient := x
+		anyClient.clients = nil
+		rest, ok := negate(anyClient)
 		var kept []match
 		for _, m := range list {
-			if !m.overlaps(x) || !ok && !x.covers(&m) {
+			if !m.overlaps(x) || !x.coversClients(&m) || !ok && !x.covers(&m) {
 				kept = append(kept, m)
 			} else if !x.covers(&m) {
 				kept = append(kept, intersectAll([]match{m}, rest)...)
