@@ -36,12 +36,29 @@ func TestCheckGeneratedConfigs(t *testing.T) { testGeneratedConfigs(t, 1, 100) }
 
 func TestSoakGeneratedConfigs(t *testing.T) { testGeneratedConfigs(t, uint64(time.Now().Unix()), 3000) }
 
+// The minimized configurations in which long runs have found a difference.
+func TestCheckGeneratedRegressions(t *testing.T) {
+	text, err := os.ReadFile(filepath.Join(e2ekit.Root, "cmd/quorate/e2e/interop/testdata/differences.txt"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	all := strings.Split(strings.TrimSpace(string(text)), "\n")
+	testConfigs(t, 0, uint64(5*len(all)), func(seed uint64) configuration { // each with five sets of requests
+		lines := strings.Split(all[seed/5], " ; ")
+		return parseLines(&lines)
+	})
+}
+
 func testGeneratedConfigs(t *testing.T, first, count uint64) {
+	fmt.Sscanf(os.Getenv("QUORATE_SEEDS"), "%d,%d", &first, &count)
+	testConfigs(t, first, count, readGrammar(t).generate)
+}
+
+func testConfigs(t *testing.T, first, count uint64, generate func(seed uint64) configuration) {
 	if !isIsolated(t) {
 		return
 	}
-	fmt.Sscanf(os.Getenv("QUORATE_SEEDS"), "%d,%d", &first, &count)
-	g, lab := readGrammar(t), newLab(t)
+	lab := newLab(t)
 	var mu sync.Mutex
 	var exact, requests, failed int
 	var benches sync.WaitGroup
@@ -50,7 +67,7 @@ func testGeneratedConfigs(t *testing.T, first, count uint64) {
 		b := &bench{lab: lab, dir: fmt.Sprintf("/srv/run/%d", i), old: fmt.Sprintf("127.1.%d.1", i), new: fmt.Sprintf("127.1.%d.2", i)}
 		benches.Go(func() {
 			for seed := range seeds {
-				c := g.generate(seed)
+				c := generate(seed)
 				all := c.requests(seed)
 				whole := b.try(c, all)
 				last, sent := whole, whole.sent
@@ -337,6 +354,7 @@ var excuses = []struct{ warning, difference *regexp.Regexp }{
 	{regexp.MustCompile(`rewrite_path must pass`), regexp.MustCompile(`^(status: .*quorate "4\d\d"|worker: .*quorate "")`)},
 	{regexp.MustCompile(`the fallback receives the headers`), regexp.MustCompile(`^header (X-Test|Cache-Control)`)},
 	{regexp.MustCompile(`\$host in a redirect target has no port`), regexp.MustCompile(`^header Location: httpd "[^"]*:8080`)},
+	{regexp.MustCompile(`name in a missing directory`), regexp.MustCompile(`^status: httpd "200", quorate "40[13]" /.*/.*\.\w+$`)},
 	{regexp.MustCompile(`only one index`), regexp.MustCompile(`^(status|page): httpd .* /([^ ]*/)?(\?debug=1)?$`)},
 	{regexp.MustCompile(`extensions of this handler`), regexp.MustCompile(`^(status|worker): .*quorate "(404)?" .*\.pl$`)},
 	{regexp.MustCompile(`trailing slashes differ`), regexp.MustCompile(`^worker got: httpd "\w+ /[\w/]*/[,?]`)},

@@ -148,6 +148,9 @@ func (c *converter) rejectCombinations(s *server, p *port, h *host) {
 			if d := in.indexes; d != nil && !slices.Equal(d.Args, []string{in.index()}) && !strings.EqualFold(d.Arg(0), "disabled") {
 				c.Warn("%s: a directory has only one index, which must be a static file: %s", d.Where(), in.index())
 			}
+			if in.fallback != nil {
+				c.rejectFallbackBelowFiles(s, h, &r)
+			}
 			if d := in.fallback; d != nil && slices.ContainsFunc(sections, func(o *section) bool {
 				return (o.actions != nil || o.methods != nil) && !o.covers(&r.match) && slices.ContainsFunc(o.where, match{path: fallbackPage(d)}.overlaps)
 			}) {
@@ -155,6 +158,22 @@ func (c *converter) rejectCombinations(s *server, p *port, h *host) {
 			} else if d != nil && slices.ContainsFunc(sections, func(o *section) bool { return o.response != nil && !o.covers(&r.match) }) {
 				c.Warn("%s: the fallback receives the headers for the requested path, not for its own", d.Where())
 			}
+		}
+	}
+}
+
+// rejectFallbackBelowFiles reports the restrictions by file name that httpd applies differently to missing files.
+func (c *converter) rejectFallbackBelowFiles(s *server, h *host, files *rule) {
+	for _, f := range inherited(s, h, func(o *host) []fileSection { return o.fileSections }) {
+		if f.names == nil || f.access == nil {
+			continue
+		}
+		f.names = nil
+		if m, ok := f.requestsOf(files); ok && f.paths != nil {
+			h.deny(f.from, m)
+			c.MarkManual(f.from, closedNote("httpd also applied this section to the fallback of a missing file in these directories"))
+		} else if ok {
+			c.Warn("%s: this restriction also rejects such a name in a missing directory, for which httpd served the fallback", f.from)
 		}
 	}
 }
