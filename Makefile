@@ -86,7 +86,7 @@ check-interop:  ## Test with real Tomcat, WildFly, httpd, mod_jk and oauth2-prox
 	.ci/install check
 	$(CHECK) -run '^TestCheck' -skip '$(OLDER_SERVERS)|$(PROXY_PROTOCOLS)' $(E2E)/interop $(PROXY)
 
-check-agent:    ## Test the agent with Spring Boot, Quarkus and Express, as process 1 and with a cgroup limit
+check-agent:    ## Test the agent with Spring Boot, Quarkus and Express, and concurrency limits under overload
 	.ci/install check
 	$(CHECK) -parallel 2 -run '^TestCheck' $(E2E)/agent
 

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/overload"
 )
 
 // Status is the response to GET /api/v1/status. Times are RFC 3339 in UTC, and durations are in
@@ -21,9 +23,10 @@ type Status struct {
 	Workers    WorkerSums `json:"workers"`
 	Traffic    Traffic    `json:"traffic"`
 
-	FloatingIPs  []FloatingIP  `json:"floating_ips,omitempty"`
-	Certificates []Certificate `json:"certificates,omitempty"`
-	Rollouts     []Rollout     `json:"rollouts,omitempty"`
+	FloatingIPs  []FloatingIP     `json:"floating_ips,omitempty"`
+	Certificates []Certificate    `json:"certificates,omitempty"`
+	Rollouts     []Rollout        `json:"rollouts,omitempty"`
+	Concurrency  []overload.Usage `json:"concurrency,omitempty"` // the applications with limits, on all reachable replicas
 
 	At    *Moment  `json:"at,omitempty"`    // set for a historical status
 	Notes []string `json:"notes,omitempty"` // caveats about a historical status

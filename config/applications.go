@@ -23,7 +23,17 @@ type Application struct {
 	Balancing        string        `key:"balancing" also:"balance|lb_policy|algorithm" default:"round_robin" oneof:"round_robin|least_requests" doc:"Load-balancing algorithm for new sessions. Both are weighted by the load factor"`
 	SessionTimeout   time.Duration `key:"session_timeout" default:"0s" doc:"The application's session timeout, for which quorate drain waits. 0: unknown"`
 	SessionCookie    string        `key:"session_cookie" also:"affinity_cookie|cookie" rule:"own_cookie" doc:"Name of an affinity cookie that quorate sets, for applications whose session IDs contain no route"`
+	Concurrency      *Concurrency  `key:"concurrency" also:"maxconn|max_requests|limits" doc:"Limits on the requests in flight, from all replicas together. Further requests are queued, and those with a session go first"`
 	Rollout          *Rollout      `key:"rollout" also:"canary" doc:"Defaults for quorate rollout start"`
+}
+
+// Concurrency limits the requests in flight to one application.
+type Concurrency struct {
+	PerWorker         int           `key:"per_worker" also:"maxconn|busy_limit" default:"0" max:"1000000" doc:"Maximum number of requests in flight on each worker. 0: no limit"`
+	Total             int           `key:"total" default:"0" max:"1000000" doc:"Maximum number of requests in flight on all workers together. 0: no limit"`
+	Queue             int           `key:"queue" also:"queue_size|maxqueue" default:"1000" max:"1000000" doc:"Maximum number of waiting requests on each replica. 0: reject immediately"`
+	QueueTimeout      time.Duration `key:"queue_timeout" also:"timeout" default:"30s" min:"1ms" doc:"Maximum wait of a request with a session"`
+	NewSessionTimeout time.Duration `key:"new_session_timeout" default:"3s" doc:"Maximum wait of a request without a session. 0: reject immediately"`
 }
 
 // Rollout holds the defaults for the rollouts of one application.

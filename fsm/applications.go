@@ -23,7 +23,19 @@ type Application struct {
 	SessionTimeout   int64
 	Rollout          RolloutPlan // the defaults for its rollouts; requires schema version 5
 	SessionCookie    string      // name of the affinity cookie, or ""; requires schema version 5
+	Concurrency      Concurrency // requires schema version 5
 }
+
+// Concurrency limits the requests in flight to an application, from all replicas together.
+type Concurrency struct {
+	PerWorker, Total  int // 0 means no limit
+	Queue             int // the number of requests that can wait on each replica
+	QueueTimeout      int64
+	NewSessionTimeout int64
+}
+
+// IsLimited reports whether c has a limit.
+func (c *Concurrency) IsLimited() bool { return c.PerWorker > 0 || c.Total > 0 }
 
 // A HealthCheck is the active health check of an application.
 type HealthCheck struct {
@@ -69,6 +81,11 @@ var applicationFields = fieldTable[Application]{
 		newField("health_check.headers", func(a *Application) *[]Header { return &a.HealthCheck.Headers }, headersCodec, nil, headerFields.checkAll),
 		newField("session_cookie", func(a *Application) *string { return &a.SessionCookie }, stringCodec, "",
 			validator(badApplication, func(v string) bool { return isHeaderValue(v) && !strings.ContainsAny(v, " \t;,=") })),
+		newField("concurrency.per_worker", func(a *Application) *int { return &a.Concurrency.PerWorker }, intCodec, 0, validator(badApplication, notNegative[int])),
+		newField("concurrency.total", func(a *Application) *int { return &a.Concurrency.Total }, intCodec, 0, validator(badApplication, notNegative[int])),
+		newField("concurrency.queue", func(a *Application) *int { return &a.Concurrency.Queue }, intCodec, 0, validator(badApplication, notNegative[int])),
+		newField("concurrency.queue_timeout", func(a *Application) *int64 { return &a.Concurrency.QueueTimeout }, millisCodec, 0, validator(badApplication, notNegative[int64])),
+		newField("concurrency.new_session_timeout", func(a *Application) *int64 { return &a.Concurrency.NewSessionTimeout }, millisCodec, 0, validator(badApplication, notNegative[int64])),
 	}, planFields(func(a *Application) *RolloutPlan { return &a.Rollout })...)),
 }
 

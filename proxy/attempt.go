@@ -49,12 +49,13 @@ type attempt struct {
 	failure      attemptError // the most recent error, stored to avoid allocating it
 }
 
-// end ends the in-flight count that selectWorker started.
+// end ends the in-flight count that selectWorker started, and frees its slots.
 func (a *attempt) end() {
 	if a.inFlight {
 		a.inFlight = false
 		a.decision.End()
 	}
+	a.x.slots.release()
 }
 
 // fail records f as the most recent error, and returns it.
@@ -82,7 +83,6 @@ func (a *attempt) fail(f attemptError) *attemptError {
 // address has changed, which orphans its older connections.
 func (a *attempt) forward() *attemptError {
 	x := a.x
-	a.target = x.p.workers.target(a.decision.Node)
 	u := a.upstream()
 	a.logStart(u)
 	a.since, a.closed, a.repeatable = x.timing.start, 0, x.dispatch.isReplayable(&a.decision)

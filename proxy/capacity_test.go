@@ -45,7 +45,7 @@ func (w *gatedWorker) occupy() *rawClient {
 
 func (r *rig) awaitQueued(name fsm.JVMRoute, n int) {
 	r.t.Helper()
-	testenv.Eventually(r.t, "requests queue", func() bool { return r.workers.upstream(r.workers.targetOf(name)).pool.Stats().Waiting == n })
+	testenv.Eventually(r.t, "requests queue", func() bool { return r.workers.targetOf(name).slots.Len() == n })
 }
 
 func runWithPoolLimit(t *testing.T, limit int, queueTimeout time.Duration) *rig {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/allowdir"
+	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/internal/base/tracing"
 	"github.com/quorate/quorate/proxy/accesslog"
 	"github.com/quorate/quorate/proxy/forwarded"
@@ -46,6 +47,9 @@ type Config struct {
 	DisallowedMethods []string // methods that are refused with 405; CONNECT is always refused
 
 	Upstream Upstream // the initial values; Proxy.SetUpstream replaces them
+
+	// Concurrency holds this replica's shares of the applications' limits. With nil, it has the whole limits.
+	Concurrency *overload.Applications
 
 	Files       *allowdir.Policy // the local files to which rules can refer; nil allows none
 	Compression Compression
@@ -137,8 +141,9 @@ type Upstream struct {
 	MaxRequestTime  time.Duration // the time limit for a whole request; does not apply to tunnels
 
 	// MaxConnections limits the connections to each worker, excluding tunnels and event streams.
-	// Further requests wait up to ConnectTimeout and then get 503.
+	// Further requests wait up to QueueTimeout and then get 503.
 	MaxConnections int
+	QueueTimeout   time.Duration // default ConnectTimeout; negative means that no request waits
 	MaxIdle        *int          // idle connections kept per worker; nil selects the worker's smax, or else 8
 	IdleTimeout    time.Duration // closes idle connections; 0 selects the worker's ttl, capped at 15 s
 

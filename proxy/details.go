@@ -13,7 +13,7 @@ func (p *Proxy) Details(q counters.Query) counters.Replica {
 	c := counters.Replica{Name: p.cfg.Name, Started: p.started.UTC(), Series: p.stats.hour.Series(q.Context, q.Worker)}
 	if t := p.workers.targetOf(fsm.JVMRoute(q.Worker)); t != nil {
 		w := &counters.Worker{Retries: t.retries.Load(), ConnectFailures: t.health.ConnectFailures(), Sent: t.sent.Load(), Received: t.received.Load(),
-			Limit: p.currentUpstream().MaxConnections}
+			Limit: p.currentUpstream().MaxConnections, Waiting: t.slots.Len()}
 		for class := range w.Responses {
 			w.Responses[class] = t.hour.Answers(class)
 		}

@@ -6,6 +6,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/planted"
 	"github.com/quorate/quorate/proxy/health"
+	"github.com/quorate/quorate/proxy/internal/local"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -25,11 +26,19 @@ func (s *dispatch) tryWorkers() {
 	}
 }
 
-// beginAttempt selects a worker. If there is none to use, it responds and returns false.
+// beginAttempt selects a worker. It returns false if the request is parking, or if there is no worker to use,
+// in which case it responds.
 func (s *dispatch) beginAttempt() bool {
 	x := s.x
 	d := &x.attempt.decision
-	s.selectWorker(d)
+	if refusal := s.selectWorker(d); x.isParking() {
+		return false
+	} else if s.endWait(); refusal != nil {
+		x.slots.release()
+		x.result.unserved = d.Path
+		x.response.writeLocal(refusal)
+		return false
+	}
 	if d.Node == nil {
 		if d.Why != route.OnHold {
 			x.result.unserved = d.Path
@@ -92,8 +101,9 @@ func (s *dispatch) endAttempt(f *attemptError) (retry bool) {
 }
 
 // selectWorker routes the request into d and counts it as in flight on the selected worker. If no
-// worker is available, it waits for the table to change, for up to the balancer's WaitWorker.
-func (s *dispatch) selectWorker(d *route.Decision) {
+// worker is available, it waits for the table to change, for up to the balancer's WaitWorker. If the
+// worker has no free slot, the request parks, or the result is the response that rejects it.
+func (s *dispatch) selectWorker(d *route.Decision) *local.Response {
 	x := s.x
 	var deadline time.Time
 	var changed <-chan struct{}
@@ -106,17 +116,27 @@ func (s *dispatch) selectWorker(d *route.Decision) {
 			x.result.balancer = d.Balancer.Name
 		}
 		if d.Node != nil {
-			d.Begin()
-			if x.p.table.Load() == t {
-				return
+			ok, refusal := s.takeSlots(d)
+			if ok {
+				d.Begin()
 			}
-			// The table changed meanwhile, and a drain may not have counted this request. Undo the
-			// count and route again; see Decision.Begin.
-			d.End()
+			if refusal != nil || ok && x.p.table.Load() == t {
+				return refusal
+			}
+			if ok {
+				// The table changed meanwhile, and a drain may not have counted this request. Undo the
+				// count and route again; see Decision.Begin.
+				d.End()
+			} else if x.isParking() && x.p.table.Load() == t { // a later change wakes the request
+				x.slots.wait.table = t
+				return nil
+			}
+			x.resumeAt = notParked
 			continue
 		}
-		if d.Wait <= 0 || s.lastErr != nil || x.p.shutdown.draining.Load() {
-			return
+		x.slots.release()
+		if s.endWait(); d.Wait <= 0 || s.lastErr != nil || x.p.shutdown.draining.Load() {
+			return nil
 		}
 		if changed == nil { // subscribe, then route again, so that no change is missed
 			changed = x.p.changed.subscribe()
@@ -128,7 +148,7 @@ func (s *dispatch) selectWorker(d *route.Decision) {
 			x.running.await(awaitsWorker)
 		}
 		if !s.awaitChange(changed, deadline) {
-			return
+			return nil
 		}
 		changed = nil
 	}
@@ -160,8 +180,6 @@ func (s *dispatch) awaitChange(changed <-chan struct{}, deadline time.Time) bool
 //   - If connecting timed out, any request is retried, within Maxattempts and the retry budget.
 //   - If the connection closed before a response, the worker may have processed the request. It is
 //     retried only if isRetrySafe allows it, and within the same limits.
-//   - If the request timed out waiting for a full pool, it is retried only if it has no sticky
-//     session and another worker has capacity.
 //
 // No other failure is retried. In particular, a response timeout is not, because the worker may
 // still be processing the request.
@@ -178,8 +196,6 @@ func (s *dispatch) shouldRetry(d *route.Decision, f *attemptError) bool {
 		}
 		s.failedDials++
 		return s.failedDials <= len(x.p.table.Load().Nodes()) && time.Since(s.firstFailedDial) < 3*time.Second
-	case f.kind == failedFull:
-		return s.hasCapacityElsewhere(d)
 	case f.kind == failedDial:
 	case f.kind == failedClosed && s.isRetrySafe():
 	default:
@@ -200,14 +216,14 @@ func (s *dispatch) spendRetryBudget(f *attemptError) bool {
 	x := s.x
 	worker := x.attempt.target.health
 	return worker.IsDown() || x.p.stats.forBalancer(x.result.balancer).budget.Spend(x.tuning.upstream.Retry.Budget) ||
-		f.kind == failedClosed && s.nextWorker() != nil && worker.ConfirmDown()
+		f.kind == failedClosed && s.nextDecision().Node != nil && worker.ConfirmDown()
 }
 
-// nextWorker returns the worker that a retry would use, or nil.
-func (s *dispatch) nextWorker() *route.Node {
+// nextDecision excludes the current worker, and returns where a retry would go.
+func (s *dispatch) nextDecision() route.Decision {
 	x := s.x
 	x.facts.Avoid(x.attempt.decision.Node)
-	return route.Decide(x.p.table.Load(), &x.facts).Node
+	return route.Decide(x.p.table.Load(), &x.facts)
 }
 
 // maxRetries returns how often a request may be retried.
@@ -237,18 +253,6 @@ func (s *dispatch) writeAttemptError(f *attemptError) {
 	if t := x.p.workers.targetOf(fsm.JVMRoute(x.result.worker)); t != nil && x.result.status >= 500 {
 		t.hour.Failed()
 	}
-}
-
-// hasCapacityElsewhere is called when a request has timed out waiting for a connection to d's
-// worker. It reports whether the request is not bound to that worker and another worker has a free
-// connection.
-func (s *dispatch) hasCapacityElsewhere(d *route.Decision) bool {
-	x := s.x
-	if d.Sticky || d.Node == x.facts.Prefer {
-		return false
-	}
-	next := s.nextWorker()
-	return next != nil && !next.Full(x.facts.MaxConnections)
 }
 
 // isIdempotent reports whether method is idempotent (RFC 9110, section 9.2.2).

@@ -7,7 +7,7 @@
 //
 // Read the files in this order: listen.go and client_conn.go (a connection), exchange.go (one
 // request, whose client side is a downstream), admission.go (the checks before a worker is selected),
-// dispatch.go (worker selection and retries), attempt.go and round_trip.go (one attempt on one worker,
+// dispatch.go (worker selection and retries), queue.go (the wait for a free slot), attempt.go and round_trip.go (one attempt on one worker,
 // through a transport), relay.go and response.go (the response), tunnel.go (after a 101 response),
 // parked_request.go (long waits) and record.go (the completed request).
 //
@@ -39,9 +39,9 @@
 // at its resumePoint. State that must survive a wait therefore belongs in exchange.attempt,
 // exchange.trip or the transport, and its cleanup must not be deferred.
 //
-// Each direction of a tunnel, and each idle client connection, is parked on its own. The remaining
-// waits keep their goroutine and poll, because they have short timeouts or are limited in number:
-// for a worker or a pooled connection, during an upload, and inside a header section or a packet.
+// A queued request is parked immediately. Each direction of a tunnel, and each idle client connection,
+// is parked on its own. The remaining waits keep their goroutine and poll, because they have short
+// timeouts or are limited in number: for a worker or a new connection, during an upload, and inside a header section or a packet.
 //
 // # Retries
 //

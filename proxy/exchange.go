@@ -61,9 +61,10 @@ type exchange struct {
 	scratch        []byte   // storage for strings in the facts field that cannot point into req.buf
 }
 
-// observed is what the request log and tracing keep of a running request. It is allocated separately, so
-// that the exchange stays in its size class.
+// observed is what the request log, tracing and the queues keep of a running request. It is allocated
+// separately, so that the exchange stays in its size class.
 type observed struct {
+	slots    slots
 	running  runningRequest
 	trace    traceState
 	attempts []requestlog.Attempt  // see attempt_log.go; their strings never alias a buffer
@@ -93,6 +94,7 @@ type timing struct {
 	start      time.Time     // when the request headers were complete
 	ended      time.Time     // when the response was complete
 	deadline   time.Time     // when max_request_time expires; zero if unlimited
+	queued     time.Duration // time spent waiting for slots
 	connecting time.Duration // time spent dialling; negative if there was no dial
 	firstByte  time.Duration // time to the first response byte; negative until then
 }
@@ -142,6 +144,7 @@ func (p *Proxy) newExchange() *exchange {
 	x.gone = func() bool { return x.downstream.disconnected() || p.isAborting() }
 	x.goneWhileDialling = func() bool { x.attempt.target.health.SlowDial(x.attempt.dialStart); return x.gone() }
 	x.pump.goRun = x.pump.run
+	x.slots.init(x)
 	x.reset()
 	return x
 }
@@ -265,6 +268,7 @@ func (x *exchange) recoverPanic() {
 	x.pump.stop()
 	x.trip.release(false, 0)
 	x.attempt.end()
+	x.dispatch.endWait()
 	if x.result.status == 0 {
 		x.response.writeLocal(&local.Response{Status: 500, Message: "An internal error occurred in the load balancer.", Close: true})
 		return

@@ -12,8 +12,8 @@ import (
 	"github.com/quorate/quorate/proxy/internal/tunnel"
 )
 
-// Tunnels and server-sent event streams stay open indefinitely. They therefore do not count towards a
-// worker's connection limit, and a graceful shutdown closes them instead of waiting for them.
+// Tunnels and server-sent event streams stay open indefinitely. They therefore do not count towards
+// connection or concurrency limits, and a graceful shutdown closes them instead of waiting for them.
 
 var errStreamClosed = errors.New("event stream closed for a graceful shutdown")
 
@@ -48,14 +48,14 @@ func (s *streamSet) each(f func(x *exchange)) {
 	}
 }
 
-// beginStream registers a stream, and frees the pool slot of the worker's connection for other
-// requests.
+// beginStream registers a stream, and frees its slots for other requests.
 func (w *roundTrip) beginStream() {
 	x := w.x
 	w.streaming, x.result.streamed = true, true
 	x.running.await(awaitsStream)
 	w.u.node.AddStreams(1)
 	w.u.pool.Detach(w.c)
+	x.slots.release()
 	if w.tunnel != nil {
 		x.p.stats.upgraded.Add(1)
 	}

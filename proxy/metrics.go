@@ -195,6 +195,7 @@ var (
 	descWorker       = newDesc("worker_requests_total", "Responses received from the worker.", "worker", "code")
 	descNoConnect    = newDesc("worker_connect_failures_total", "Failed connection attempts to the worker.", "worker")
 	descSaturated    = newDesc("worker_pool_saturated", "1 if the worker's connection pool was full in the last 10 seconds.", "worker")
+	descPoolQueue    = newDesc("worker_pool_queue_length", "Requests that wait for a connection from the worker's full pool.", "worker")
 	descPoolTimeouts = newDesc("worker_pool_timeouts_total", "Requests that timed out waiting for a connection from the worker's full pool.", "worker")
 	descSelected     = newDesc("worker_elected_total", "Times the worker was selected for a request.", "worker")
 	descWorkerTimes  = newDesc("worker_request_duration_seconds", "Time from selecting the worker to the end of its response.", "worker")
@@ -211,7 +212,7 @@ func (p *Proxy) Describe(ch chan<- *prometheus.Desc) {
 	if !p.cfg.PerWorkerMetrics {
 		return
 	}
-	for _, d := range []*prometheus.Desc{descUp, descLoad, descWeight, descWorkerNow, descWorker, descNoConnect, descSaturated, descPoolTimeouts, descSelected, descWorkerTimes} {
+	for _, d := range []*prometheus.Desc{descUp, descLoad, descWeight, descWorkerNow, descWorker, descNoConnect, descSaturated, descPoolQueue, descPoolTimeouts, descSelected, descWorkerTimes} {
 		ch <- d
 	}
 }

@@ -44,7 +44,7 @@ func (p *Proxy) collectWorkerMetrics(ch chan<- prometheus.Metric) {
 }
 
 var (
-	workerGauges   = [...]*prometheus.Desc{descUp, descLoad, descWeight, descWorkerNow, descSaturated}
+	workerGauges   = [...]*prometheus.Desc{descUp, descLoad, descWeight, descWorkerNow, descSaturated, descPoolQueue}
 	workerCounters = [...]*prometheus.Desc{descNoConnect, descPoolTimeouts, descSelected}
 )
 
@@ -68,7 +68,7 @@ func (p *Proxy) sampleWorker(n *route.Node) workerSample {
 	}
 	s := workerSample{
 		label:     tally.Label(n.Route),
-		gauges:    [...]float64{up, float64(n.Load()), float64(n.Weight()) / 100, float64(n.InFlight()), saturated},
+		gauges:    [...]float64{up, float64(n.Load()), float64(n.Weight()) / 100, float64(n.InFlight()), saturated, float64(t.slots.Len())},
 		counters:  [...]uint64{t.health.ConnectFailures(), t.saturation.timeouts.Load(), n.Elected()},
 		responses: t.responses.Load(),
 		duration:  time.Duration(t.duration.Load()),

@@ -13,6 +13,7 @@ type resumePoint uint8
 
 const (
 	notParked resumePoint = iota
+	atQueue
 	atResponseHeaders
 	atResponseBody
 	atTunnelEnd
@@ -46,19 +47,34 @@ func (w *roundTrip) tryParking() error {
 // use x or the client connection afterwards.
 func (x *exchange) park() {
 	var wait parking.Wait
-	if w := &x.trip; x.resumeAt != atTunnelEnd { // a tunnel wakes its request when it ends
+	switch w := &x.trip; x.resumeAt {
+	case atTunnelEnd: // a tunnel wakes its request when it ends
+	case atQueue:
+		if x.releaseBuffers(); !x.body.present {
+			x.shrinkRequestBuf()
+		}
+		wait = x.watchClient(x.slots.wait.until, true)
+	default:
 		w.transport.suspend()
 		x.releaseBuffers()
 		x.shrinkRequestBuf()
-		wait = parking.Wait{Input: w.c.Conn, Peer: x.downstream.source(), Until: parking.Earliest(w.since.Add(w.timeout), x.timing.deadline)}
-		if !x.client.halfClosedSince.IsZero() {
-			wait.Peer = nil // the FIN would end every wait immediately, so the client is polled instead
-		}
-		if wait.Peer == nil || w.c.Unacknowledged() {
-			wait.Until = parking.Earliest(wait.Until, time.Now().Add(maxPollInterval))
-		}
+		wait = x.watchClient(parking.Earliest(w.since.Add(w.timeout), x.timing.deadline), w.c.Unacknowledged())
+		wait.Input = w.c.Conn
 	}
 	x.p.parking.Park(&x.spot, (*parkedRequest)(x), wait)
+}
+
+// watchClient returns a wait that ends at the given time or when the client disconnects, and after a poll interval
+// at the latest if poll is true.
+func (x *exchange) watchClient(until time.Time, poll bool) parking.Wait {
+	wait := parking.Wait{Peer: x.downstream.source(), Until: until}
+	if !x.client.halfClosedSince.IsZero() {
+		wait.Peer, poll = nil, true // the FIN would end every wait immediately
+	}
+	if poll {
+		wait.Until = parking.Earliest(until, time.Now().Add(maxPollInterval))
+	}
+	return wait
 }
 
 // A parkedRequest is the goroutines.Job that resumes an exchange.
@@ -74,6 +90,10 @@ func (r *parkedRequest) Run() {
 func (x *exchange) resume() {
 	defer x.finishUnlessParking()
 	defer x.recoverPanic()
+	if x.resumeAt == atQueue {
+		x.dispatch.resumeQueued()
+		return
+	}
 	f := x.attempt.resume()
 	if x.attempt.shouldResend(f) {
 		f = x.attempt.sendToWorker(x.trip.u)

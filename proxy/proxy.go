@@ -11,6 +11,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/allowdir"
+	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/proxy/goroutines"
 	"github.com/quorate/quorate/proxy/internal/auth"
@@ -66,6 +67,9 @@ func New(c Config) (*Proxy, error) {
 	}
 	if c.Files == nil {
 		c.Files = new(allowdir.Policy)
+	}
+	if c.Concurrency == nil {
+		c.Concurrency = overload.NewApplications(c.Log)
 	}
 	u, err := newUpstreamSettings(c.Upstream)
 	if err != nil {

@@ -107,7 +107,7 @@ func (r *record) describeRequest(x *exchange) {
 // describeResult fills in how the request was routed and how it ended.
 func (r *record) describeResult(x *exchange) {
 	t, res := &x.timing, &x.result
-	r.Duration, r.Connect, r.Response = t.ended.Sub(t.start), t.connecting, t.firstByte
+	r.Duration, r.Queue, r.Connect, r.Response = t.ended.Sub(t.start), t.queued, t.connecting, t.firstByte
 	r.Balancer, r.Context, r.Worker, r.unserved, r.fromFiles = res.balancer, res.context, res.worker, res.unserved, res.fromFiles
 	r.RouteWanted, r.RouteChanged, r.Attempts, r.Index = res.sessionRoute, res.failedOver, res.attempts, res.index
 	r.Status, r.BytesOut, r.ClosedBy = res.status, res.sent, res.closedBy

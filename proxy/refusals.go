@@ -21,6 +21,7 @@ const (
 	msgTimeout         = "The worker did not respond in time."
 	msgMalformed       = "The request is malformed."
 	msgOnHold          = "This application is temporarily out of service."
+	msgOverloaded      = "This application is overloaded. Try again in a few seconds."
 	msgMethod          = "This method is not allowed."
 	msgLongURL         = "The URL is too long."
 	msgLargeHeaders    = "The request headers are too large."
@@ -133,7 +134,9 @@ func (f *attemptError) response() *local.Response {
 	switch {
 	case f.kind == failedClientGone:
 		return &local.Response{Cause: f.err}
-	case f.kind == failedDial, f.kind == failedFull:
+	case f.kind == failedFull:
+		return &local.Response{Status: 503, Message: msgNoWorker, Headers: retryLater(), Reason: local.ConnectFailed, Cause: f.err}
+	case f.kind == failedDial:
 		return &local.Response{Status: 503, Message: msgNoWorker, Reason: local.ConnectFailed, Cause: f.err}
 	case f.kind == failedTimeout:
 		return &local.Response{Status: 504, Message: msgTimeout, Reason: local.Timeout, Cause: f.err}

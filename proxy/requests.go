@@ -38,6 +38,7 @@ const (
 	awaitsAuthentication
 	awaitsUpload
 	awaitsWorker
+	awaitsSlot
 	awaitsConnection
 	awaitsUploadOrResponse
 	awaitsResponse
@@ -46,7 +47,7 @@ const (
 	awaitsStream
 )
 
-var waitNames = [...]string{"admission", "authentication", "request body", "available worker", "connection", "request body or response",
+var waitNames = [...]string{"admission", "authentication", "request body", "available worker", "queued", "connection", "request body or response",
 	"response", "response body", "client", "stream"}
 
 func (r *runningRequest) await(what uint32) { r.awaits.Store(what) }

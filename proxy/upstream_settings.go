@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/tls"
 	"fmt"
 	"reflect"
@@ -23,6 +24,7 @@ func newUpstreamSettings(u Upstream) (*upstreamSettings, error) {
 	if u.ConnectTimeout <= 0 {
 		u.ConnectTimeout = 3 * time.Second
 	}
+	u.QueueTimeout = cmp.Or(u.QueueTimeout, u.ConnectTimeout)
 	if u.MaxResponseHeaderBytes <= 0 {
 		u.MaxResponseHeaderBytes = 64 << 10
 	}
@@ -70,6 +72,7 @@ func (p *Proxy) SetUpstream(u Upstream) error {
 			p.workers.replaceUpstream(t, old.config)
 		}
 		t.mu.Unlock()
+		t.slots.SetLimit(next.MaxConnections)
 		if tlsChanged || previous.Health != next.Health {
 			t.health.RecheckIfSuspect()
 		}
@@ -81,7 +84,7 @@ func (p *Proxy) SetUpstream(u Upstream) error {
 func (u Upstream) poolSettings() Upstream {
 	u.TLS, u.Health, u.Retry, u.AJP = UpstreamTLS{}, Health{}, Retry{}, AJP{}
 	u.Upgrade = Upgrade{Connectors: u.Upgrade.Connectors}
-	u.MaxRequestTime, u.PreserveHost, u.XForwarded, u.Forwarded = 0, false, false, false
+	u.MaxRequestTime, u.QueueTimeout, u.PreserveHost, u.XForwarded, u.Forwarded = 0, 0, false, false, false
 	return u
 }
 

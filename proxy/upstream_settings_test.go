@@ -78,7 +78,7 @@ func TestSetUpstreamFailsNoRequest(t *testing.T) {
 	inFlight.send("GET /slow HTTP/1.1\r\nHost: localhost\r\n\r\n")
 	testenv.Eventually(t, "the request arrives", func() bool { return len(w.requests()) == 1 })
 	queued.send("POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\nx")
-	testenv.Eventually(t, "the request is queued", func() bool { return old.Stats().Waiting == 1 })
+	r.awaitQueued("w1", 1)
 
 	r.changeUpstream(func(u *Upstream) { u.MaxConnections = 2 })
 	queued.read("POST").want(t, 200, "w1")

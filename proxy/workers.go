@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/hour"
 	"github.com/quorate/quorate/proxy/internal/apphealth"
@@ -115,7 +116,9 @@ func (s *workerSet) targetOf(r fsm.JVMRoute) *target {
 }
 
 func (s *workerSet) newTarget(n *route.Node, h *hour.Worker) *target {
-	return &target{node: n, health: s.health.Worker(n), hour: h}
+	t := &target{node: n, health: s.health.Worker(n), hour: h}
+	t.slots.SetLimit(s.settings().MaxConnections)
+	return t
 }
 
 // upstream returns the connection pool for the worker's current configuration. If its address or
@@ -199,6 +202,7 @@ type target struct {
 	mu         sync.Mutex   // held while the current upstream is replaced
 	loopLogged atomic.Int64 // when a proxy loop was last logged, in Unix seconds
 
+	slots      overload.Queue // one for each connection that the pool may have
 	saturation saturation
 
 	// registered is the worker's registration time (fsm.Node.Since) as of the last host name

@@ -42,6 +42,18 @@ func (r *Replica) QueryAll(ctx context.Context, topic string, body any, each fun
 	}
 }
 
+// QueryPeers sends a query without a body to Config.Query on the other members, and returns the results by ID.
+// It omits the members whose last report exchange failed, and those that do not respond within a second.
+func (r *Replica) QueryPeers(ctx context.Context, topic string) map[string]json.RawMessage {
+	var ids []string
+	for _, s := range r.servers() {
+		if id := string(s.ID); id != r.id && !r.peers.lastCallFailed(id) {
+			ids = append(ids, id)
+		}
+	}
+	return callEach[json.RawMessage](ctx, r, ids, "/v1/query", peerQuery{Topic: topic})
+}
+
 func (r *Replica) queryMember(ctx context.Context, m *Member, q peerQuery) (result json.RawMessage, err error) {
 	if m.Self {
 		return r.handleQuery(ctx, q)

@@ -8,6 +8,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/drainclient"
 	"github.com/quorate/quorate/internal/base/errorrate"
+	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/internal/base/sessioncount"
 )
 
@@ -28,6 +29,8 @@ type Report struct {
 	Refused []Refused `json:"refused,omitempty"` // workers whose messages were recently rejected
 
 	Saturated []SaturatedPool `json:"saturated,omitempty"` // connection pools of this replica that are full
+
+	Queues []overload.Usage `json:"queues,omitempty"` // the applications with concurrency limits that are in use
 
 	LocalFailures []LocalFailure `json:"local_failures,omitempty"` // files and services that this replica cannot use
 

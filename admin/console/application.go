@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/base/counters"
+	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -14,7 +15,8 @@ type applicationPage struct {
 	Path    string
 	Hosts   []*application // one for each virtual host that has the path
 	Recent  admin.Rate
-	Charts  *charts // nil in a historical view
+	Queues  []overload.Usage // one for each item of shared.applications with a limit
+	Charts  *charts          // nil in a historical view
 	Workers []applicationWorker
 	Pager   pager
 }
@@ -37,6 +39,9 @@ func (c *Console) loadApplication(q *request) (any, error) {
 	}
 	if details := q.counters(counters.Query{Context: p.Path}); details != nil {
 		p.Charts = new(q.seriesCharts(details, "context", p.Path))
+	}
+	if q.At == "" {
+		p.Queues = slices.DeleteFunc(slices.Clone(q.Status().Concurrency), func(u overload.Usage) bool { return u.Context != p.Path })
 	}
 	var all []applicationWorker
 	for _, row := range q.workerRows(&list) {

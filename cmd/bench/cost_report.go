@@ -15,15 +15,18 @@ import (
 	"strings"
 )
 
-// The limits, in percent above the baseline.
-const maxCostIncrease, maxTracedIncrease = 3, 30
+// maxCostIncrease is the limit, in percent above the baseline.
+const maxCostIncrease = 3
 
-// tracedScenario is get1k with every request traced.
-const tracedScenario = "traced"
+// These scenarios are get1k with every request traced, and with concurrency limits.
+const tracedScenario, limitedScenario = "traced", "limited"
+
+// variantLimits replaces maxCostIncrease for the scenarios that use the baseline of get1k.
+var variantLimits = map[string]int{tracedScenario: 30, limitedScenario: maxCostIncrease + 5}
 
 // of returns the baseline of a scenario.
 func (c costs) of(name string) cost {
-	if name == tracedScenario {
+	if variantLimits[name] > 0 {
 		name = "get1k"
 	}
 	return c.Scenarios[name]
@@ -118,11 +121,7 @@ func (c costs) compare(w io.Writer, baseline costs) error {
 		}
 		increase := float64(got-want) * 100 / float64(want)
 		fmt.Fprintf(w, "%-12s %8d %8d  %+.1f%%\n", name, got, want, increase)
-		limit := maxCostIncrease
-		if name == tracedScenario {
-			limit = maxTracedIncrease
-		}
-		if increase > float64(limit) {
+		if limit := cmp.Or(variantLimits[name], maxCostIncrease); increase > float64(limit) {
 			errs = append(errs, fmt.Errorf("%s is %.2f%% above the baseline; the limit is %d%%", name, increase, limit))
 		}
 	}

@@ -37,6 +37,7 @@ type setup struct {
 	Hosts       []string // virtual hosts, each with its own rules
 	Static      bool     // serve pathStatic from a file
 	Gzip        bool     // compress responses at level 5
+	Limited     bool     // the application has concurrency limits that the load does not reach
 	Idle        bool     // the load is thousands of idle connections
 	LargeBody   bool     // responses are larger than the proxies' default buffers
 	Register    bool     // workers register over MCMP

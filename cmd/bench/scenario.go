@@ -103,6 +103,7 @@ func allScenarios() []*scenario {
 		{name: "h2-get100k", title: "HTTP/2, GET 100 KB", job: with(large, h2)},
 		{name: "h2-post10k", title: "HTTP/2, POST 10 KB", job: with(post, h2)},
 		{name: tracedScenario, title: "GET 1 KB, traced in make cost", job: small, optional: true},
+		{name: limitedScenario, title: "GET 1 KB, with concurrency limits in quorate", job: small, optional: true},
 		{name: "h2-streams", title: "HTTP/2, 100 streams on one connection", optional: true,
 			job: with(small, func(j *Job) { j.Kind, j.Clients, j.Streams = "h2", 1, 100 })},
 		{name: "ajp-get1k", title: "AJP, GET 1 KB", job: small, packet: 8 << 10},

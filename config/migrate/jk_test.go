@@ -199,3 +199,17 @@ func TestOnlyJkMountCopyAllAppliesToOtherHosts(t *testing.T) {
 		}
 	}
 }
+
+func TestJKBusyLimit(t *testing.T) {
+	for properties, converted := range map[string]bool{
+		"worker.base.busy_limit=40\n":                              true,
+		"worker.node1.busy_limit=40\n":                             false,
+		"worker.node1.busy_limit=40\nworker.node2.busy_limit=50\n": false,
+	} {
+		m := fakeFiles{"httpd.conf": "Listen 80\nJkMount /* lb\n", "workers.properties": workersProperties + properties}
+		r := m.convert(t, Options{}, "httpd.conf", "workers.properties")
+		if strings.Contains(string(r.Document), "max_connections: 40") != converted || reportMentions(r, "busy_limit", "!") == converted {
+			t.Errorf("%s:\n%s%s", properties, r.Report(true), r.Document)
+		}
+	}
+}

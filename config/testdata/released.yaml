@@ -50,7 +50,7 @@ upstream:                         # how workers are spoken to; auto = what the w
   response_timeout: auto          # Timeout, else 60s; between two reads
   response_timeout_default: 60s   # for workers without a Timeout
   max_request_time: 0s            # whole exchange
-  pool: {max_connections: 1024, max_idle: auto, idle_timeout: auto}    # per worker; smax; idle_timeout auto = ttl, at most 50s for ajp, for http what the worker's Keep-Alive says - 2s, else 15s
+  pool: {max_connections: 1024, queue_timeout: auto, max_idle: auto, idle_timeout: auto}    # per worker; smax; idle_timeout auto = ttl, at most 50s for ajp, for http what the worker's Keep-Alive says - 2s, else 15s
   retry: {max: auto, budget: 0.2, with_query: true}                 # Maxattempts; share of requests that may be retries, never less than 3/s
   http: {preserve_host: true, max_response_header_bytes: 64KiB}
   ajp: {max_packet_bytes: 8KiB, secret_file: "", cping_after_idle: 1s}

@@ -10,7 +10,7 @@
 //
 //	{"time":"2026-11-24T21:09:40.123456Z","listener":"0.0.0.0:8080","client":"10.0.0.7",
 //	"host":"shop.example","method":"GET","path":"/cart","query":"id=1","protocol":"HTTP/1.1",
-//	"status":200,"bytes_in":310,"bytes_out":14512,"duration":0.038120,
+//	"status":200,"bytes_in":310,"bytes_out":14512,"duration":0.038120,"queue_duration":0.001200,
 //	"connect_duration":0.000310,"response_duration":0.036002,"balancer":"b","context":"/cart",
 //	"worker":"app-1","route_wanted":"app-4","route_changed":true,"attempts":1,
 //	"closed_by":"client","index":8412,"request_id":"01JDG7","trace_id":"4bf9","error":"..."}

@@ -22,6 +22,9 @@ func (n *formatter) formatJSON(r *Record, more []optionalField) {
 	b = appendInt(b, `,"bytes_in":`, r.BytesIn)
 	b = appendInt(b, `,"bytes_out":`, r.BytesOut)
 	b = appendSeconds(b, `,"duration":`, r.Duration)
+	if r.Queue > 0 {
+		b = appendSeconds(b, `,"queue_duration":`, r.Queue)
+	}
 	b = appendSeconds(b, `,"connect_duration":`, r.Connect)
 	b = appendSeconds(b, `,"response_duration":`, r.Response)
 	b = appendString(b, `,"balancer":"`, r.Balancer)

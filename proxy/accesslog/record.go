@@ -14,6 +14,7 @@ type Record struct {
 	Status                                      int       // 499 if the client disconnected before the response
 	BytesIn, BytesOut                           int64
 	Duration, Connect, Response                 time.Duration // total time, dial time and time to first byte; negative if not measured
+	Queue                                       time.Duration // the time spent in queues; 0 if there was none
 	Balancer, Context, Worker                   string
 	RouteWanted                                 string // the route in the client's session ID
 	RouteChanged                                bool   // the session failed over to another worker

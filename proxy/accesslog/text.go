@@ -31,6 +31,9 @@ func (n *formatter) formatText(r *Record, more []optionalField) {
 			notes.add("moved", "", "")
 		}
 	}
+	if r.Queue > 0 {
+		notes.b = appendDuration(append(notes.open(), "queued for "...), r.Queue)
+	}
 	if r.Attempts > 1 {
 		notes.b = strconv.AppendInt(notes.open(), int64(r.Attempts), 10)
 		notes.b = append(notes.b, " attempts"...)

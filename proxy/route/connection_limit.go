@@ -10,17 +10,43 @@ func (n *Node) Full(limit int) bool {
 	return limit > 0 && n.inFlight.Load()-n.streams.Load() >= int64(limit)
 }
 
-// skipFull replaces the selected worker if it has reached its connection limit and an equally
-// eligible worker has not. If there is no such worker, the request queues at the selected worker,
-// so a busy primary never activates a standby. Deterministic failover is never overridden, because
-// all replicas must agree on its result.
-func (e *selection) skipFull(selected *candidate, limit int) *candidate {
-	if selected == nil || !selected.node.Full(limit) || selected == e.lastResort || e.method() == methodRendezvous {
+// capacity holds what a Request knows about full workers.
+type capacity struct {
+	maxConnections int
+	isFull         func(*Node, *Context) bool
+}
+
+func (k capacity) isReached(c *candidate) bool {
+	if k.isFull != nil {
+		return k.isFull(c.node, c.context)
+	}
+	return c.node.Full(k.maxConnections)
+}
+
+// lacksCapacity also counts an ejected worker, which has free slots precisely because it fails.
+func (e *selection) lacksCapacity(c *candidate) bool {
+	return e.capacity.isReached(c) || e.table.hasApplications && c.context.Health().BlocksNewSessions() && !c.failsCheck()
+}
+
+// skipFull replaces the selected worker if it is full and an equally eligible worker is not. If there is
+// no such worker, the request is queued, so a busy primary never activates a standby. Deterministic
+// failover is never overridden, because all replicas must agree on its result.
+func (e *selection) skipFull(selected *candidate, f *Request) *candidate {
+	e.capacity = capacity{f.MaxConnections, f.IsFull}
+	if selected == nil || !e.capacity.isReached(selected) || selected == e.lastResort || e.method() == methodRendezvous {
 		return selected
 	}
-	e.connectionLimit = limit
+	e.skipsFull = true
 	if other, _ := e.scanCandidates(e.passOf(selected) + 1); other != nil {
 		return e.refine(other)
 	}
 	return selected
 }
+
+// HasSession reports whether the request belongs to a session of its application, or continues a
+// connection-based login. d.Node must be set.
+func (d *Decision) HasSession() bool { return d.hasSession }
+
+// Pass advances the round-robin cursor for a request that waits for d.Node instead of calling Begin, so that
+// waiting requests are spread over the workers.
+func (d *Decision) Pass() { d.cursorUpdate.commit() }

@@ -133,7 +133,7 @@ func (c *candidate) isSuspectedOutlier() bool {
 // divertFromOutlier replaces a selected worker that is a suspected outlier with an equally eligible
 // one that is not, unless the worker's experiment lets the request through. If there is no such
 // worker, the selection stands, so the last available worker is never ejected.
-func (d *Decision) divertFromOutlier(e *selection, selected *candidate, tr *trace) *candidate {
+func (d *Decision) divertFromOutlier(e *selection, selected *candidate, f *Request, tr *trace) *candidate {
 	h := selected.context.Health()
 	if h == nil {
 		return selected
@@ -163,7 +163,7 @@ func (d *Decision) divertFromOutlier(e *selection, selected *candidate, tr *trac
 	if tr != nil {
 		tr.add("choose", "skipping %s, which is ejected", selected.node.Route)
 	}
-	return e.refine(peer)
+	return e.skipFull(e.refine(peer), f)
 }
 
 // describeState is like Node.describeState, but also considers the health check of the context.

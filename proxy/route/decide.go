@@ -39,6 +39,7 @@ type Decision struct {
 	// newSession is set for the first attempt of a complete request without a session of its own. The
 	// client cannot make the outcome of such a request depend on the worker, so it can eject an outlier.
 	newSession bool
+	hasSession bool
 	recorded   bool // Record has been called
 	disabled   bool // the context accepts only existing sessions
 	byRoute    bool // the route in the session ID selected Node
@@ -207,10 +208,10 @@ func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 		if t.hasApplications {
 			best = e.refine(best)
 		}
-		best = e.skipFull(best, f.MaxConnections)
+		best = e.skipFull(best, f)
 		d.newSession = (e.session.id == "" || e.foreign) && len(f.tried) == 0 && !f.PartialBody
 		if t.hasApplications && best != nil && best != e.lastResort {
-			best = d.divertFromOutlier(&e, best, tr)
+			best = d.divertFromOutlier(&e, best, f, tr)
 		}
 		if tr != nil {
 			tr.addSelection(&e, best, d.Why)
@@ -225,6 +226,7 @@ func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 	}
 	d.Node, d.Context, d.Sticky, d.cursorUpdate = best.node, best.context, best.node == e.node, e.cursorUpdate
 	d.table, d.disabled, d.byRoute = t, best.status != enabled, d.Sticky && !e.session.fromAffinity
+	d.hasSession = e.session.id != "" && !e.foreign || d.Node == f.Prefer
 	d.Changed = d.Wanted != "" && !d.Sticky && d.Node.Route != d.Wanted
 	d.Strip = e.policy.Remove && e.known && d.Changed && (e.domain == "" || d.Node.domain() != e.domain)
 }

@@ -8,20 +8,23 @@ type Request struct {
 	Cookies []string // values of the Cookie headers, in order
 	Prefer  *Node    // the worker on which the client's connection is authenticating, or nil
 
+	MaxConnections int // connection limit per worker, at which selection skips the worker; 0 means unlimited
+	// IsFull, if set, reports whether the request would have to wait for a worker's context. It replaces
+	// MaxConnections.
+	IsFull func(*Node, *Context) bool
+
 	PartialBody bool // the request body has not arrived completely
 
-	MaxConnections int // connection limit per worker, at which selection skips the worker; 0 means unlimited
-
 	// Inputs for matching shared.rules.
-	Method      string
-	Client      netip.Addr
-	Port        int  // port of the listener that accepted the request
 	HTTPS       bool // the client used HTTPS
 	Certificate bool // the client presented a valid certificate
+	disputed    bool // a rule matches only some values of a repeated header, cookie or parameter
+	Method      string
+	Client      netip.Addr
+	Port        int // port of the listener that accepted the request
 
 	Headers    Headers // nil if the request has none
 	PublicHost string  // the host as the client or a trusted proxy wrote it, for $host; it can have a port
-	disputed   bool    // a rule matches only some values of a repeated header, cookie or parameter
 
 	host     string // the request's host, normalized by normalizeHost
 	rulePath string // Path.Match before any rule rewrote it

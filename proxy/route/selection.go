@@ -24,8 +24,9 @@ type selection struct {
 	rollout *fsm.Rollout // if set, only the workers of this version are eligible
 	version fsm.Version
 
-	connectionLimit int  // workers that have reached this limit are skipped; set by skipFull
-	skipOutliers    bool // suspected outliers are skipped; set by divertFromOutlier
+	capacity     capacity // set by skipFull
+	skipsFull    bool     // workers without capacity are skipped; set by skipFull
+	skipOutliers bool     // suspected outliers are skipped; set by divertFromOutlier
 
 	checks checkVerdict // computed on first use; see verdict
 
@@ -156,10 +157,10 @@ func (e *selection) scanCandidates(end int) (best *candidate, pass int) {
 }
 
 func (e *selection) isExcluded(c *candidate) bool {
-	return slices.Contains(e.tried, c.node) || c.node.Full(e.connectionLimit)
+	return slices.Contains(e.tried, c.node) || e.skipsFull && e.lacksCapacity(c)
 }
 
-// isSkippedOutlier is separate from isExcluded so that the compiler can inline both.
+// isSkippedOutlier is separate from isExcluded so that the compiler can inline it.
 func (e *selection) isSkippedOutlier(c *candidate) bool {
 	return e.skipOutliers && c.isSuspectedOutlier()
 }

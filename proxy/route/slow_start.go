@@ -108,7 +108,7 @@ func (e *selection) drawByWeight(selected *candidate, pass int, now int64) *cand
 	sequence := e.table.roundRobin.drawsFor(e.setHash())
 	next := sequence.Load() + goldenRatio
 	e.cursorUpdate = cursorUpdate{sequence, cursor(next)}
-	if len(e.tried) > 0 || e.connectionLimit > 0 || e.skipOutliers {
+	if len(e.tried) > 0 || e.skipsFull || e.skipOutliers {
 		next = mix(next, 1) // otherwise the repeated draw would favour the neighbours of the skipped worker
 	}
 	point, _ := bits.Mul64(next, total)

@@ -14,6 +14,8 @@ shared: {rules: [{path_prefix: /static, action: files, root: {{.Dir}}/www}]}
 {{- else if .Gzip}}
   compression: {gzip_level: 5}
 shared: {rules: [{compress: true}]}
+{{- else if .Limited}}
+shared: {applications: [{context: /app, concurrency: {per_worker: 1000, total: 2000}}]}
 {{- end}}
 {{- if .Packet}}
 upstream: {ajp: {max_packet_bytes: {{.Packet}}}}

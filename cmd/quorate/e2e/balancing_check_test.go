@@ -5,10 +5,7 @@ package e2e
 import (
 	"fmt"
 	"io"
-	"net"
 	"net/http"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -92,32 +89,11 @@ func TestCheckLeastRequestsAgainstHAProxy(t *testing.T) {
 
 // startLeastconn starts HAProxy in front of the workers and returns its address.
 func startLeastconn(c *e2ekit.Cluster, workers []*localcluster.Worker) string {
-	address := e2ekit.FreeAddress(c.T)
-	conf := "defaults\n mode http\n timeout connect 10s\n timeout client 30s\n timeout server 30s\n" +
-		"listen shop\n bind " + address + "\n balance leastconn\n http-reuse always\n"
+	conf := " balance leastconn\n"
 	for _, w := range workers {
 		conf += fmt.Sprintf(" server %s %s\n", w.Name, w.Address)
 	}
-	file := filepath.Join(c.T.TempDir(), "haproxy.cfg")
-	c.WriteFile(file, conf)
-	program, err := exec.LookPath("haproxy")
-	if err != nil {
-		program = "/usr/sbin/haproxy" // Debian omits sbin from an ordinary user's PATH
-	}
-	cmd := exec.Command(program, "-db", "-f", file)
-	c.Must(cmd.Start())
-	c.T.Cleanup(func() {
-		cmd.Process.Kill()
-		cmd.Wait()
-	})
-	e2ekit.WaitFor(c.T, e2ekit.Timeout, "HAProxy to listen", func() error {
-		conn, err := net.Dial("tcp", address)
-		if err == nil {
-			conn.Close()
-		}
-		return err
-	})
-	return address
+	return c.StartHAProxy(conf)
 }
 
 // measureLatencies sends n requests without a session from concurrent clients.

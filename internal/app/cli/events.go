@@ -31,8 +31,9 @@ func eventsCommand(g *globals) *cobra.Command {
 		Long: `Queries a replica for changes to the cluster state. The text output also
 includes what that replica has observed since it started: workers and replicas
 becoming unreachable (LOST) or reachable (BACK), the health of applications
-(FAILING, OUTLIER, EJECTED, CLEARED), new leaders (LEADER) and leadership
-transfers (TRANSFER). With an index, --since starts after that index.`,
+(FAILING, OUTLIER, EJECTED, CLEARED, OVERLOAD, RELIEVED), new leaders (LEADER)
+and leadership transfers (TRANSFER). With an index, --since starts after that
+index.`,
 		Example: `  quorate events
   quorate events -f --worker app-3
   quorate events --context /shop

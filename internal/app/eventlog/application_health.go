@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -57,6 +58,24 @@ func (o *observer) observeApplications(v *View, tell func(admin.Event)) {
 		}
 	}
 	o.unhealthy = current
+}
+
+// observeOverloads emits an event for each application whose overload has started or ended.
+func (o *observer) observeOverloads(v *View, tell func(admin.Event)) {
+	lists := func(list []overload.Usage, u overload.Usage) bool {
+		return slices.ContainsFunc(list, func(other overload.Usage) bool { return other.Application == u.Application })
+	}
+	for _, u := range v.Overloaded {
+		if !lists(o.overloaded, u) {
+			tell(admin.Event{Op: "OVERLOAD", Context: u.Context, Alias: u.Alias, Detail: u.String()})
+		}
+	}
+	for _, u := range o.overloaded {
+		if !lists(v.Overloaded, u) {
+			tell(admin.Event{Op: "RELIEVED", Context: u.Context, Alias: u.Alias, Detail: "no longer overloaded after " + textfmt.Duration(v.At.Sub(u.OverloadedSince))})
+		}
+	}
+	o.overloaded = v.Overloaded
 }
 
 // UnhealthyAt returns the OUTLIER, EJECTED or FAILING event of each application that was unhealthy on a

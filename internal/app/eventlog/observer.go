@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -33,6 +34,7 @@ type View struct {
 	Members      []raftnode.Member            // for this replica, only Self and Report.Moved are used
 	Unreachable  []fsm.JVMRoute               // workers that are unreachable from this replica
 	Unhealthy    []raftnode.Unhealthy         // applications that this replica has found unhealthy
+	Overloaded   []overload.Usage             // applications that are overloaded on any replica
 	Cause        func(fsm.JVMRoute) string    // returns why a worker is unreachable
 	Registered   func(fsm.JVMRoute) bool      // reports whether a worker is registered
 	RegisteredAt func(fsm.JVMRoute) time.Time // returns when a worker registered
@@ -54,7 +56,8 @@ type observer struct {
 	workers map[fsm.JVMRoute]time.Time // time at which each unreachable worker became unreachable
 	peers   map[string]peer            // the other members, by ID
 
-	unhealthy unhealthySet
+	unhealthy  unhealthySet
+	overloaded []overload.Usage
 }
 
 // Values of Event.Detail for MEMBER events.
@@ -95,6 +98,7 @@ func (o *observer) observe(v *View) (news []admin.Event) {
 	o.observeTransfers(v, tell)
 	o.observeWorkers(v, tell)
 	o.observeApplications(v, tell)
+	o.observeOverloads(v, tell)
 	o.observePeers(v, tell)
 	o.seen = true
 	return news

@@ -19,6 +19,7 @@ var verbs = map[string]string{
 	"BAR": "removed from the cluster", "CLOCK": "clock adjusted", Gap: "history missing", "ASSIGN": "floating IP moved", "ACME": "ACME",
 	"START": "started", "LEADER": "became leader", "TRANSFER": "received leadership", "LOST": "became unreachable", "BACK": "became reachable",
 	"FAILING": "failed its health check", "OUTLIER": "became an outlier", "EJECTED": "was ejected", "CLEARED": "is no longer unhealthy",
+	"OVERLOAD": "became overloaded", "RELIEVED": "is no longer overloaded",
 }
 
 // describeEvent returns a phrase and a detail for an event, such as "registered" and

@@ -13,11 +13,11 @@ func eventKind(e *admin.Event) string {
 		return ""
 	}
 	switch e.Op {
-	case "LOST", "EXPIRE", Gap, "MISSING", "OUTAGE", "FAILING", "OUTLIER", "EJECTED":
+	case "LOST", "EXPIRE", Gap, "MISSING", "OUTAGE", "FAILING", "OUTLIER", "EJECTED", "OVERLOAD":
 		return admin.KindFailure
 	case "STOP", "DISABLE", "DRAIN", "HOLD", "REMOVE", "DROP", "EVICT", "BAR":
 		return admin.KindWithdrawal
-	case "BACK", "ENABLE", "RELEASE", "CONFIG", "CLEARED":
+	case "BACK", "ENABLE", "RELEASE", "CONFIG", "CLEARED", "RELIEVED":
 		return admin.KindAvailability
 	case "ROLLOUT":
 		if strings.HasPrefix(e.Detail, fsm.RolledBack) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/app/stateview"
+	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode/archive"
@@ -67,6 +68,9 @@ func Explain(t *route.Table, index uint64, now time.Time, q admin.WhyRequest, se
 			why.Status, why.Steps = &f.Status, append(why.Steps[:afterRules+1], admin.Step{Step: "answer", Detail: fmt.Sprintf("%d, %s", f.Status, f.Outcome)})
 			return why
 		}
+	}
+	if c := x.Decision.Context; c != nil && c.Application().Concurrency.IsLimited() {
+		why.Steps = append(why.Steps, admin.Step{Step: "limit", Why: overload.NameOf(c.Application()), Detail: overload.Describe(&c.Application().Concurrency, x.Decision.HasSession())})
 	}
 	for _, c := range x.Candidates(now.UnixMilli()) {
 		c.Why = c.Reason

@@ -52,6 +52,7 @@ func (s *Server) recordObservations(peers []raftnode.Member, unreachable []fsm.J
 		Members:     append(slices.Clip(peers), self),
 		Unreachable: unreachable,
 		Unhealthy:   unhealthyContexts(s.proxy),
+		Overloaded:  s.overloadedApplications(peers),
 		Cause: func(r fsm.JVMRoute) string {
 			_, err := s.proxy.Reachable(r)
 			if err == nil {

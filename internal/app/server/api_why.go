@@ -68,7 +68,9 @@ func (s *Server) handleWhy(q admin.WhyRequest) (admin.Why, error) {
 	settings := s.proxy.Settings()
 	q.Port = s.listenerPort(&q)
 	if q.At == "" {
-		return history.Explain(s.proxy.Table(), s.replica.State().Index, time.Now(), q, settings, s.workers.candidateUpdater()), nil
+		why := history.Explain(s.proxy.Table(), s.replica.State().Index, time.Now(), q, settings, s.workers.candidateUpdater())
+		s.addOverload(&why)
+		return why, nil
 	}
 	p, err := s.routingAt(q.At, time.Time{})
 	if err != nil {

@@ -130,7 +130,8 @@ func TestSharedKeysRoundTrip(t *testing.T) {
 	base := func(change string) config.Shared {
 		c, err := config.Load(config.Source{Set: []string{"shared.rules[0].action=redirect", "shared.rules[0].to=/x",
 			"shared.rules[0].auth.type=none", "shared.rules[0].rate_limit.requests=1",
-			"shared.applications[0].context=/x", "shared.applications[0].health_check.path=/x/ready", "shared.applications[0].rollout.interval=1m"}})
+			"shared.applications[0].context=/x", "shared.applications[0].health_check.path=/x/ready", "shared.applications[0].rollout.interval=1m",
+			"shared.applications[0].concurrency.total=10"}})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/overload"
 )
 
 // applicationInLog converts a configured application to its replicated form.
@@ -26,6 +27,10 @@ func applicationInLog(a config.Application) fsm.Application {
 			Interval: h.Interval.Milliseconds(), Timeout: h.Timeout.Milliseconds(),
 			Rise: h.Rise, Fall: h.Fall, Expect: h.Expect, Headers: headersInLog(h.Headers),
 		}
+	}
+	if c := a.Concurrency; c != nil {
+		log.Concurrency = fsm.Concurrency{PerWorker: c.PerWorker, Total: c.Total, Queue: c.Queue,
+			QueueTimeout: c.QueueTimeout.Milliseconds(), NewSessionTimeout: c.NewSessionTimeout.Milliseconds()}
 	}
 	if r := a.Rollout; r != nil {
 		log.Rollout = fsm.RolloutPlan{Steps: r.Steps, Interval: r.Interval.Milliseconds(), MinRequests: r.MinRequests,
@@ -60,6 +65,10 @@ func applicationInFile(a fsm.Application) config.Application {
 			Timeout:  time.Duration(h.Timeout) * time.Millisecond,
 			Rise:     h.Rise, Fall: h.Fall, Expect: h.Expect, Headers: headersInFile(h.Headers),
 		}
+	}
+	if c := a.Concurrency; c != (fsm.Concurrency{}) {
+		file.Concurrency = &config.Concurrency{PerWorker: c.PerWorker, Total: c.Total, Queue: c.Queue,
+			QueueTimeout: overload.Timeout(&c, true), NewSessionTimeout: overload.Timeout(&c, false)}
 	}
 	if r := a.Rollout; len(r.Steps) > 0 {
 		file.Rollout = &config.Rollout{Steps: r.Steps, Interval: time.Duration(r.Interval) * time.Millisecond, MinRequests: r.MinRequests,

@@ -24,7 +24,7 @@ func (s *Server) registerMetrics() {
 		func() float64 {
 			return float64(len(s.driftProblems(append(s.replica.Peers(), raftnode.Member{Self: true}))))
 		})
-	s.registry.MustRegister(build, ready, differs, s.certificates, workerGauges{s.workers}, problemGauges{s}, s.replica, s.proxy,
+	s.registry.MustRegister(build, ready, differs, s.certificates, workerGauges{s.workers}, problemGauges{s}, s.replica, s.proxy, s.concurrency,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	if s.cfg.Metrics.PerWorker {
 		s.registry.MustRegister(healthGauges{s.proxy})

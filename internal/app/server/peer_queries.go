@@ -20,6 +20,7 @@ const (
 	topicRequest  = "request"
 	topicCounters = "counters"
 	topicIdle     = "idle"
+	topicClaims   = "claims"
 )
 
 // handlePeerQuery implements raftnode.Config.Query.
@@ -31,6 +32,8 @@ func (s *Server) handlePeerQuery(ctx context.Context, topic string, body json.Ra
 		return decodeAndCall(body, func(q requestQuery) (admin.RequestReport, error) { return s.findOwnRequest(ctx, q), nil })
 	case topicIdle:
 		return decodeAndCall(body, func(r fsm.JVMRoute) (time.Duration, error) { return s.proxy.Idle(r), nil })
+	case topicClaims:
+		return s.concurrency.Report(), nil
 	case topicCounters:
 		return decodeAndCall(body, func(q counters.Query) (counters.Replica, error) { return s.proxy.Details(q), nil })
 	}

@@ -30,6 +30,7 @@ func (s *Server) peerReport() raftnode.Report {
 		Heard:         wiring.Heard(s.mcmp.Heard()),
 		Refused:       s.recentRefusals(),
 		Saturated:     s.saturatedPools(),
+		Queues:        s.activeQueues(),
 		LocalFailures: s.localFailures(),
 		Unhealthy:     unhealthyContexts(s.proxy),
 		Rollouts:      s.proxy.Table().RolloutOutcomes(),

@@ -42,6 +42,7 @@ func (s *Server) openTraffic() error {
 		Path:              PathOptions(s.cfg),
 		DisallowedMethods: t.DisallowedMethods,
 		Underscores:       t.Underscores,
+		Concurrency:       s.concurrency,
 		Files:             new(allowdir.Policy),
 		Compression:       proxyCompression(t.Compression),
 		Alive:             s.supervisor.Alive(),
@@ -92,6 +93,7 @@ func (s *Server) openTraffic() error {
 		return err
 	}
 	s.workers = workerView{s.replica, s.proxy, new(atomic.Pointer[contextCache])}
+	s.endRound(nil, nil)              // start with an equal share of each concurrency limit
 	s.rebuildTable(s.replica.State()) // builds the first routing table; no lock is needed, because nothing else runs yet
 	s.eventLog.Reset(s.replica.State().Index)
 	return nil

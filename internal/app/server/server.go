@@ -28,6 +28,7 @@ import (
 	"github.com/quorate/quorate/internal/app/logging"
 	"github.com/quorate/quorate/internal/app/rollout"
 	"github.com/quorate/quorate/internal/app/wiring"
+	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/base/tracing"
 	"github.com/quorate/quorate/mcmp"
@@ -86,6 +87,7 @@ type Server struct {
 	floating     floatingIPs
 	acme         automaticTLS
 	rollouts     *rollout.Controller
+	concurrency  *overload.Applications
 	certificates *certificates
 	reloader     *reloader
 	supervisor   *hostenv.Supervisor // nil without a service manager
@@ -115,6 +117,7 @@ func New(o Options) *Server {
 		eventLog:     eventlog.New(o.Config.Replica.DataDir, o.Config.Replica.Name, o.Logs.Logger),
 		certificates: newCertificates(o.Logs.Logger), diverged: make(chan raftnode.Divergence, 1)}
 	s.tracer = tracing.New(s.log)
+	s.concurrency = overload.NewApplications(s.log)
 	s.rollouts = s.newRolloutController()
 	s.latestCfg.Store(o.Config)
 	s.configFile.current.Store(o.Config)
@@ -159,6 +162,7 @@ func (s *Server) Run(ctx context.Context) error {
 	running.run("floating IPs", s.floating.Run)
 	running.run("ACME", s.acme.manager.Run)
 	running.run("rollouts", s.rollouts.Run)
+	running.run("concurrency limits", s.shareLimits)
 	running.run("admin", s.admin.Run)
 	if s.metricsListener != nil {
 		running.run("metrics", s.metricsListener.Run)

@@ -101,7 +101,8 @@ func (s *Server) currentStatus() admin.Status {
 	for _, r := range state.Rollouts() {
 		out.Rollouts = append(out.Rollouts, s.describeRollout(state, r))
 	}
-	out.Problems = append(out.Problems, rolloutProblems(state)...)
+	out.Concurrency = s.clusterQueues(members)
+	out.Problems = slices.Concat(out.Problems, rolloutProblems(state), overloadProblems(out.Concurrency))
 	out.Cluster.Schema, out.Notices = state.Schema(), upgradeNotices(state, members)
 	s.floating.addTo(&out, state)
 	s.addCertificates(&out, state, members)

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -22,6 +23,7 @@ func proxyUpstream(c *config.Config) (proxy.Upstream, error) {
 		DefaultTimeout:         u.DefaultTimeout,
 		MaxRequestTime:         u.MaxRequestTime,
 		MaxConnections:         u.Pool.MaxConnections,
+		QueueTimeout:           cmp.Or(u.Pool.QueueTimeout.Or(u.ConnectTimeout), -1),
 		MaxIdle:                autoToPtr(u.Pool.MaxIdle),
 		IdleTimeout:            u.Pool.IdleTimeout.Or(0),
 		Retry:                  proxy.Retry{Max: autoToPtr(u.Retry.Max), Budget: float64(u.Retry.Budget), WithQuery: u.Retry.WithQuery},

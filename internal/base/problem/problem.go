@@ -34,6 +34,7 @@ const (
 	WorkerRefused      = "worker_refused"
 	RequestPanicked    = "request_panicked"
 	PoolSaturated      = "pool_saturated"
+	Overloaded         = "application_overloaded"
 	RootUnusable       = "root_unusable"
 	AuthFailing        = "auth_failing"
 	TraceExportFailing = "trace_export_failing"
@@ -190,8 +191,11 @@ var kinds = []Kind{
 		"A replica cannot hold a floating IP address, so it cannot take over from a failed holder.",
 		"Correct the reported cause on that host. The replica retries automatically, but new capabilities and settings require a restart.", "", "floating-ips.md#troubleshooting"},
 	{PoolSaturated, Warning, false,
-		"A worker's connection pool was full in the last 10 seconds. New sessions prefer other workers. Other requests queue for up to `upstream.connect_timeout`, then receive 503.",
+		"A worker's connection pool was full in the last 10 seconds. New sessions prefer other workers. Other requests queue for up to `upstream.pool.queue_timeout`, then receive 503.",
 		"Find out why the worker responds slowly, add workers, or raise `upstream.pool.max_connections`.", "", ""},
+	{Overloaded, Warning, false,
+		"An application is at its concurrency limit. In the last 10 seconds, a request was rejected with 503 or waited for a second or more.",
+		"Find out why the application responds slowly, add workers, or raise its `concurrency` limits.", "", "overload.md"},
 	{RootUnusable, Warning, false,
 		"The `root` of a rule is missing, unreadable or not allowed on a replica, so that replica serves no static files from it.",
 		"Deploy the files on that replica, or add the directory to its `traffic.allowed_directories` and reload.", "", "static-files.md#allowed-directories"},

@@ -29,12 +29,13 @@ const (
 	ConnectFailed = "connect_failed"
 	Loop          = "loop"
 	RateLimit     = "rate_limit"
+	Overloaded    = "overloaded"
 	AuthDenied    = "auth_denied"
 	AuthFailed    = "auth_failed"
 )
 
 // Reasons lists all values of the reason label.
-var Reasons = []string{NoContext, Unavailable, BadRequest, Limit, Timeout, ConnectFailed, Loop, RateLimit, AuthDenied, AuthFailed}
+var Reasons = []string{NoContext, Unavailable, BadRequest, Limit, Timeout, ConnectFailed, Loop, RateLimit, Overloaded, AuthDenied, AuthFailed}
 
 // Text returns a response with a plain-text body, which is not subject to content negotiation.
 func Text(status int, text string, headers ...string) *Response {

@@ -235,14 +235,27 @@ func (w *jkWorkers) reportRemaining(used map[string]bool) {
 			w.b.Note(d, result.Manual, "shared.workers[].session_cookie", "to have quorate create a sticky session cookie, enter the cookie name in this setting")
 		case name == "max_packet_size":
 			w.b.Note(d, result.Manual, "upstream.ajp.max_packet_bytes", "set this manually; one value applies to all workers")
+		case name == "busy_limit" && w.isBusyLimitOfAll(d.Arg(0), used):
+			w.b.Set(d, "upstream.pool.max_connections", d.Arg(0))
+			w.b.Note(d, result.Converted, "upstream.pool.max_connections", "each replica applies it to all workers, and queues further requests; see also shared.applications[].concurrency")
 		case name == "busy_limit":
-			w.b.Note(d, result.Manual, "upstream.pool.max_connections", "set this manually; one value applies to all workers")
+			w.b.Note(d, result.Manual, "shared.applications[].concurrency.per_worker", "the workers have different limits: set one for each application")
 		case name == "set_session_cookie" || source.OneOf(name, tuningProperties):
 			w.b.Note(d, result.Needless, "", "connection pooling and health checks are configured in upstream.pool and upstream.health")
 		default:
 			w.b.Note(d, result.Manual, "", "quorate migrate does not recognize this property")
 		}
 	}
+}
+
+// isBusyLimitOfAll reports whether every AJP worker in the used set has the given busy_limit.
+func (w *jkWorkers) isBusyLimitOfAll(limit string, used map[string]bool) bool {
+	for worker := range used {
+		if strings.HasPrefix(w.typeOf(worker), "ajp") && w.valueOf(worker, "busy_limit") != limit {
+			return false
+		}
+	}
+	return true
 }
 
 // isTemplateInUse reports whether any worker in the used set inherits from the named worker through

@@ -371,7 +371,12 @@ func (w *converter) convertModCluster(e *element) {
 		case "cached-connections-per-thread":
 			w.convertPerThread(e, d, "upstream.pool.max_idle", "")
 		case "request-queue-size":
-			w.b.Note(d, result.Needless, "", "requests wait up to upstream.connect_timeout for a connection")
+			if n, ok := w.intAttr(e, a.name); ok && n == 0 {
+				w.b.Set(d, "upstream.pool.queue_timeout", "0s")
+				w.b.Note(d, result.Converted, "upstream.pool.queue_timeout", "no request waits for a full pool")
+			} else if ok {
+				w.b.Note(d, result.Converted, "upstream.pool.queue_timeout", "the queue of a full pool is limited by time instead of size, and sessions go first")
+			}
 		case "ssl-context", "security-realm":
 			w.reportKeyStore(d, "upstream.tls")
 		case "worker":

@@ -1,0 +1,102 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/overload"
+	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/raftnode"
+)
+
+// shareLimits divides the applications' concurrency limits with the other replicas until ctx is done.
+func (s *Server) shareLimits(ctx context.Context) error {
+	var reports map[string]overload.Report
+	for {
+		began, interval := time.Now(), time.Second
+		var responses map[string]json.RawMessage
+		if !s.concurrency.IsEmpty() && len(s.addresses.Traffic) > 0 {
+			responses, interval = s.replica.QueryPeers(ctx, topicClaims), overload.Round
+		}
+		reports = s.endRound(responses, reports)
+		if syncutil.Sleep(ctx, interval-time.Since(began)) != nil {
+			return nil
+		}
+	}
+}
+
+// endRound passes the peers' responses to s.concurrency. It takes and returns each peer's latest report.
+func (s *Server) endRound(responses map[string]json.RawMessage, earlier map[string]overload.Report) map[string]overload.Report {
+	var peers []overload.Peer
+	replicas, latest := 1, map[string]overload.Report{}
+	for _, m := range s.replica.Peers() {
+		if m.Report.Name != "" && len(m.Report.Addresses.Traffic) == 0 { // a witness
+			continue
+		}
+		p := overload.Peer{ID: m.ID}
+		if p.Silent = json.Unmarshal(responses[m.ID], &p.Report) != nil; p.Silent {
+			p.Report = earlier[m.ID]
+		}
+		replicas, latest[m.ID] = replicas+1, p.Report
+		// Only the side of a partition that has the leader redistributes the slots of the other side.
+		if !p.Silent || m.Reachable || !s.replica.HasLeader() {
+			peers = append(peers, p)
+		}
+	}
+	s.concurrency.Share(s.replica.ID(), replicas, peers)
+	return latest
+}
+
+// activeQueues lists this replica's applications with limits that are in use.
+func (s *Server) activeQueues() []overload.Usage {
+	return slices.DeleteFunc(s.concurrency.Usage(), func(u overload.Usage) bool {
+		return u.InFlight+u.Queued == 0 && u.LongestWait == 0 && !u.IsOverloaded()
+	})
+}
+
+// clusterQueues describes each application with limits, summed over the reachable replicas.
+func (s *Server) clusterQueues(members []raftnode.Member) []overload.Usage {
+	list, byName := s.concurrency.Usage(), map[string]*overload.Usage{}
+	for i := range list {
+		byName[list[i].Application] = &list[i]
+	}
+	for _, m := range members {
+		for _, u := range m.Report.Queues {
+			if sum := byName[u.Application]; sum != nil && m.Reachable && !m.Self {
+				sum.Add(u)
+			}
+		}
+	}
+	return list
+}
+
+// overloadedApplications is clusterQueues for the applications that are overloaded.
+func (s *Server) overloadedApplications(members []raftnode.Member) []overload.Usage {
+	return slices.DeleteFunc(s.clusterQueues(members), func(u overload.Usage) bool { return !u.IsOverloaded() })
+}
+
+func overloadProblems(queues []overload.Usage) (list []admin.Problem) {
+	for _, u := range queues {
+		if summary := u.Application + " is overloaded"; u.IsOverloaded() {
+			list = append(list, admin.Problem{Code: problem.Overloaded, Since: u.OverloadedSince, Context: u.Context, Alias: u.Alias, Summary: summary, Detail: summary + ": " + u.String()})
+		}
+	}
+	return list
+}
+
+// addOverload adds to the explanation of a request that its application is overloaded, if it is.
+func (s *Server) addOverload(why *admin.Why) {
+	for _, u := range s.overloadedApplications(s.replica.Peers()) {
+		if i := slices.IndexFunc(why.Steps, func(x admin.Step) bool { return x.Step == "limit" && x.Why == u.Application }); i >= 0 {
+			why.Steps[i].Detail += ". It is overloaded: " + u.String()
+			if why.Problem == "" {
+				why.Problem, why.Consequence = "is overloaded", "503 unless a slot becomes free in time"
+				why.Steps[len(why.Steps)-1].Detail += ", but it " + why.Problem + ": " + why.Consequence
+			}
+		}
+	}
+}

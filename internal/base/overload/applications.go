@@ -1,0 +1,170 @@
+package overload
+
+import (
+	"log/slog"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+// Applications holds a Queue for each item of shared.applications that has a limit.
+type Applications struct {
+	log      *slog.Logger
+	replicas atomic.Int64 // the number that serve traffic
+	current  atomic.Pointer[index]
+	metrics
+
+	mu sync.Mutex // serializes Update and Share
+}
+
+// An index is the immutable set of the applications for one version of the shared settings.
+type index struct {
+	settings *fsm.Settings
+	list     []*Application
+	byItem   map[*fsm.Application]*Application
+	byName   map[string]*Application
+}
+
+// An Application is a Queue with this replica's share of an application's limits.
+type Application struct {
+	Queue
+	set                  *Applications
+	name, context, alias string
+
+	settings fsm.Concurrency // guarded by Queue.mu, like the next field
+	recent
+}
+
+// NewApplications returns an empty set for a replica that has no peers yet.
+func NewApplications(log *slog.Logger) *Applications {
+	s := &Applications{log: log, metrics: newMetrics()}
+	s.replicas.Store(1)
+	s.current.Store(new(index))
+	return s
+}
+
+// NameOf identifies an item across versions of the settings, as in "shop.example/shop in balancer b".
+func NameOf(item *fsm.Application) string {
+	name := strings.Join(item.Hosts, ",") + item.Context
+	if item.Balancer != "" {
+		name += " in balancer " + item.Balancer
+	}
+	return name
+}
+
+// Of returns the Application for an item that has a limit, or nil if Update does not know that limit.
+func (s *Applications) Of(item *fsm.Application) *Application {
+	x := s.current.Load()
+	if a := x.byItem[item]; a != nil {
+		return a
+	}
+	return x.byName[NameOf(item)] // the settings are being replaced
+}
+
+// IsEmpty reports whether no application has a limit.
+func (s *Applications) IsEmpty() bool { return len(s.current.Load().list) == 0 }
+
+// Update applies the shared settings. Call it after each change of the routing table, with the workers that may
+// have changed. It wakes the requests that wait for those, or all if the settings have changed. An application
+// keeps its queue if its limits change.
+func (s *Applications) Update(settings *fsm.Settings, changed []fsm.JVMRoute) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	old := s.current.Load()
+	if old.settings != settings {
+		s.current.Store(s.newIndex(old, settings))
+	}
+	for _, a := range old.list {
+		if old.settings != settings {
+			a.WakeAll()
+		} else {
+			a.wakeSessions(changed)
+		}
+	}
+}
+
+func (a *Application) wakeSessions(workers []fsm.JVMRoute) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for i := 0; i < len(workers) && a.length > 0; i++ {
+		if l := a.workers[string(workers[i])]; l != nil {
+			l.sessions.wake()
+		}
+	}
+}
+
+func (s *Applications) newIndex(old *index, settings *fsm.Settings) *index {
+	x := &index{settings: settings, byItem: map[*fsm.Application]*Application{}, byName: map[string]*Application{}}
+	for i := range settings.Applications {
+		item := &settings.Applications[i]
+		if !item.Concurrency.IsLimited() {
+			continue
+		}
+		a := old.byName[NameOf(item)]
+		if a == nil {
+			a = &Application{set: s, name: NameOf(item), context: strings.ToValidUTF8(item.Context, "?")}
+			if len(item.Hosts) > 0 {
+				a.alias = item.Hosts[0]
+			}
+			s.addSeries(a.context)
+		}
+		a.configure(item.Concurrency, int(s.replicas.Load()))
+		x.list, x.byItem[item], x.byName[a.name] = append(x.list, a), a, a
+	}
+	return x
+}
+
+// configure changes the limits. This replica keeps its fraction of each.
+func (a *Application) configure(next fsm.Concurrency, replicas int) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	rescale := func(l *limit, from, to int) {
+		if from == to {
+			return
+		}
+		if l.claim = equalShare(to, replicas); from > 0 && to > 0 {
+			l.claim = max(1, int(int64(l.size)*int64(to)/int64(from)))
+		}
+		a.resize(l, l.claim)
+	}
+	rescale(&a.total, a.settings.Total, next.Total)
+	for _, l := range a.workers {
+		rescale(l, a.settings.PerWorker, next.PerWorker)
+	}
+	if next.PerWorker == 0 {
+		a.workers = nil
+	} else if a.workers == nil {
+		a.workers = map[string]*limit{}
+	}
+	a.settings, a.initial, a.bounded, a.capacity = next, equalShare(next.PerWorker, replicas), true, next.Queue
+}
+
+// Timeout returns how long a request may wait for the slots of an application.
+func Timeout(c *fsm.Concurrency, session bool) time.Duration {
+	if session {
+		return time.Duration(c.QueueTimeout) * time.Millisecond
+	}
+	return time.Duration(c.NewSessionTimeout) * time.Millisecond
+}
+
+// Describe states the limits, and how long a request may wait.
+func Describe(c *fsm.Concurrency, session bool) string {
+	var limits []string
+	if c.PerWorker > 0 {
+		limits = append(limits, strconv.Itoa(c.PerWorker)+" on each worker")
+	}
+	if c.Total > 0 {
+		limits = append(limits, strconv.Itoa(c.Total)+" in total")
+	}
+	text := "requests in flight are limited to " + strings.Join(limits, " and ")
+	if timeout := Timeout(c, session); timeout == 0 || c.Queue == 0 {
+		return text + "; beyond that, this one receives 503"
+	} else if session {
+		return text + "; this one has priority, and waits for up to " + timeout.String()
+	}
+	return text + "; this one has no session, and waits for up to " + Timeout(c, false).String()
+}

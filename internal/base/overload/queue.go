@@ -1,0 +1,410 @@
+// Package overload limits the number of concurrent requests, and queues the excess.
+//
+// A Queue has a total limit and, optionally, a limit for each worker. A request with a session waits for
+// a slot on its own worker, and then for one of the total. Any other request, a visitor, waits for the
+// whole Queue. It is offered a slot when one becomes free, and only then selects a worker. Each worker's
+// connection pool has a Queue, and so has each application with concurrency settings (applications.go).
+// The replicas divide an application's limits among themselves (shares.go).
+//
+// No method blocks, and the time to acquire or release a slot does not depend on the length of the queue.
+package overload
+
+import (
+	"math"
+	"sync"
+)
+
+// visitorTurn is how often a slot goes to a visitor although sessions are waiting: once in that many.
+const visitorTurn = 10
+
+// A Queue holds slots and the requests that wait for them. The zero value has no limits.
+type Queue struct {
+	mu      sync.Mutex
+	total   limit
+	workers map[string]*limit // nil without a limit per worker
+	initial int               // the size of a new limit in workers
+	bounded bool              // at most capacity requests can wait
+	// visitors holds the waiting visitors. Those in passed are older, and have been offered a slot on a
+	// worker that they cannot use.
+	visitors, passed list
+	capacity, length int
+	streak           int  // the slots that waiting sessions have received since a visitor last had its turn
+	blocked          bool // a visitor has found no slot in this round of shares.go
+}
+
+// A limit is a number of slots.
+type limit struct {
+	size, used int // a size of 0 means no limit
+	sessions   list
+	now, peak  Demand // the requests that hold or await a slot, and their maximum in this round of shares.go
+	share
+}
+
+func (l *limit) isFree() bool { return l == nil || l.size == 0 || l.used < l.size }
+
+// count adds n to the demand for l, which can be nil.
+func (l *limit) count(session bool, n int) {
+	switch {
+	case l == nil:
+	case session:
+		l.now.Sessions += n
+		l.peak.Sessions = max(l.peak.Sessions, l.now.Sessions)
+	default:
+		l.now.Visitors += n
+		l.peak.Visitors = max(l.peak.Visitors, l.now.Visitors)
+	}
+}
+
+// A Ticket is a request's place in a Queue, or its slots. It belongs to one goroutine at a time, and can
+// be used again after Release.
+type Ticket struct {
+	// Wake is called when a waiting request should call Acquire again. It must not block or use the Queue.
+	Wake func()
+
+	queue *Queue // used only by the owner; its lock guards the other fields
+	place
+}
+
+type place struct {
+	worker              *limit // the limit in Queue.workers of which it holds or awaits a slot, or nil
+	hasWorker, hasTotal bool
+	session             bool
+	counted             bool // it is part of the demand
+	passed              bool // it has been in Queue.passed
+	displaced           bool
+	list                *list // nil unless it is waiting
+	previous, next      *Ticket
+}
+
+// An Outcome is the result of Acquire.
+type Outcome uint8
+
+// The outcomes.
+const (
+	Admitted Outcome = iota // the ticket holds its slots until Release
+	Queued                  // call Acquire again after Wake, or give up with Release
+	Refused                 // the ticket holds nothing
+)
+
+// Acquire takes the slots for a request to a worker, or else queues the request if wait is true. A
+// ticket that is already waiting keeps its place. One that has slots exchanges them.
+func (q *Queue) Acquire(t *Ticket, worker string, session, wait bool) Outcome {
+	if t.queue != q {
+		t.Release()
+	}
+	q.mu.Lock()
+	outcome := Admitted
+	if l := q.limitOf(worker); t.queue == nil && l.isFree() && q.total.isFree() {
+		q.attach(t, l, session)
+		q.takeWorker(t)
+		q.takeTotal(t)
+	} else {
+		outcome = q.reacquire(t, l, session, wait)
+	}
+	q.mu.Unlock()
+	if t.queue = q; outcome == Refused {
+		t.queue = nil
+	}
+	return outcome
+}
+
+// reacquire implements Acquire for a ticket that is not new, or that finds no free slot.
+func (q *Queue) reacquire(t *Ticket, l *limit, session, wait bool) Outcome {
+	old, fits, wasFull := t.place, q.fits(t, l), !q.total.isFree()
+	switch {
+	case fits && old.hasTotal && old.worker == l:
+		return Admitted
+	case !fits && wait && old.list != nil && old.session == session && (!session || old.worker == l):
+		return Queued
+	}
+	q.detach(t)
+	outcome := Queued
+	switch {
+	case fits:
+		q.attach(t, l, session)
+		q.takeWorker(t)
+		q.takeTotal(t)
+		outcome = Admitted
+	case !wait || old.displaced:
+		outcome = Refused
+	case !old.counted && !q.makeRoom(session):
+		q.countRefusal(l, session)
+		outcome = Refused
+	case session:
+		q.attach(t, l, true)
+		q.queueSession(t)
+	default:
+		q.attach(t, nil, false)
+		q.queueVisitor(t, old)
+	}
+	if old.hasWorker || old.hasTotal {
+		q.dispatch(old.worker, wasFull, 1, outcome != Queued || session)
+	}
+	return outcome
+}
+
+func (q *Queue) fits(t *Ticket, l *limit) bool {
+	return (t.hasTotal || q.total.isFree()) && (t.hasWorker && t.worker == l || l.isFree())
+}
+
+// HasRoom reports whether Acquire would admit a request to the worker now.
+func (q *Queue) HasRoom(t *Ticket, worker string) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if t.queue != q {
+		t = &noTicket
+	}
+	return q.fits(t, q.workers[worker])
+}
+
+var noTicket Ticket
+
+// Release gives up the ticket's slots or its place, if it has any.
+func (t *Ticket) Release() {
+	if t.queue != nil {
+		t.release()
+	}
+}
+
+func (t *Ticket) release() {
+	q := t.queue
+	t.queue = nil
+	q.mu.Lock()
+	l, held, wasFull := t.worker, t.hasWorker || t.hasTotal, !q.total.isFree()
+	if q.detach(t); q.length > 0 && held {
+		q.dispatch(l, wasFull, 1, true)
+	}
+	q.mu.Unlock()
+}
+
+// IsWaiting reports whether the ticket has a place in a queue, and no slot has been offered to it.
+func (t *Ticket) IsWaiting() bool {
+	if t.queue == nil {
+		return false
+	}
+	t.queue.mu.Lock()
+	defer t.queue.mu.Unlock()
+	return t.list != nil
+}
+
+// SetLimit changes the total limit. 0 means no limit.
+func (q *Queue) SetLimit(size int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.resize(&q.total, size)
+}
+
+// Len returns the number of waiting requests.
+func (q *Queue) Len() int {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.length
+}
+
+// WakeAll wakes the waiting requests, so that they select a worker again. They keep their places.
+func (q *Queue) WakeAll() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.total.sessions.wake()
+	for _, l := range q.workers {
+		l.sessions.wake()
+	}
+	q.passed.wake()
+	q.visitors.wake()
+}
+
+// The remaining methods require q.mu.
+
+func (q *Queue) limitOf(worker string) *limit {
+	if q.workers == nil {
+		return nil
+	}
+	l := q.workers[worker]
+	if l == nil {
+		l = &limit{size: q.initial, share: share{claim: q.initial}}
+		q.workers[worker] = l
+	}
+	return l
+}
+
+// resize changes the size of a limit, and passes on the slots that this adds.
+func (q *Queue) resize(l *limit, size int) {
+	wasFull, added := !l.isFree(), size-l.used
+	if l.size = size; size == 0 {
+		added = math.MaxInt
+	}
+	switch {
+	case !wasFull:
+	case l == &q.total:
+		q.dispatch(nil, true, added, true)
+	default:
+		q.dispatch(l, false, added, true)
+	}
+}
+
+func (q *Queue) attach(t *Ticket, l *limit, session bool) {
+	t.worker, t.session, t.counted = l, session, true
+	l.count(session, 1)
+	q.total.count(session, 1)
+}
+
+func (q *Queue) takeWorker(t *Ticket) {
+	if t.worker != nil {
+		t.hasWorker = true
+		t.worker.used++
+	}
+}
+
+func (q *Queue) takeTotal(t *Ticket) {
+	t.hasTotal = true
+	q.total.used++
+}
+
+// detach takes everything from t, without passing its slots on.
+func (q *Queue) detach(t *Ticket) {
+	if t.list != nil {
+		q.dequeue(t)
+	}
+	if t.hasWorker {
+		t.worker.used--
+	}
+	if t.hasTotal {
+		q.total.used--
+	}
+	if t.counted {
+		t.worker.count(t.session, -1)
+		q.total.count(t.session, -1)
+	}
+	t.place = place{}
+}
+
+// makeRoom reports whether another request can wait. For a session, it displaces the newest visitor.
+func (q *Queue) makeRoom(session bool) bool {
+	if !q.bounded || q.length < q.capacity {
+		return true
+	}
+	newest := q.visitors.last
+	if newest == nil {
+		newest = q.passed.last
+	}
+	if !session || newest == nil {
+		return false
+	}
+	q.detach(newest)
+	newest.displaced = true
+	newest.Wake()
+	return true
+}
+
+// countRefusal adds a request that could not even wait to the demand.
+func (q *Queue) countRefusal(l *limit, session bool) {
+	if !session {
+		q.total.peak.Visitors++
+		q.blocked = true
+		return
+	}
+	if q.total.peak.Sessions++; l != nil {
+		l.peak.Sessions++
+	}
+}
+
+func (q *Queue) queueSession(t *Ticket) {
+	if !t.worker.isFree() {
+		q.enqueue(&t.worker.sessions, t, nil)
+		return
+	}
+	q.takeWorker(t)
+	q.enqueue(&q.total.sessions, t, nil)
+}
+
+// queueVisitor queues a visitor that had the given place before.
+func (q *Queue) queueVisitor(t *Ticket, old place) {
+	q.blocked, t.passed = true, old.hasTotal
+	switch {
+	case !t.passed:
+		q.enqueue(&q.visitors, t, nil)
+	case old.passed:
+		q.enqueue(&q.passed, t, q.passed.first)
+	default:
+		q.enqueue(&q.passed, t, nil)
+	}
+}
+
+// dispatch passes on the free slots of the total and of l, which can be nil. wasFull means that the total
+// had none before. At most the given number of visitors are offered one. After a visitor has declined an
+// offer, toPassed is false, so that each visitor declines only once in a row.
+func (q *Queue) dispatch(l *limit, wasFull bool, offers int, toPassed bool) {
+	for {
+		workerFree, totalFree := l != nil && l.isFree(), q.total.isFree()
+		visitor, session := q.visitors.first, q.total.sessions.first
+		if toPassed && q.passed.first != nil {
+			visitor = q.passed.first
+		}
+		if workerFree && (session == nil || !totalFree) {
+			session = l.sessions.first
+		} else if !totalFree {
+			session = nil
+		}
+		switch {
+		case visitor != nil && offers > 0 && totalFree && (workerFree || wasFull) && (session == nil || q.streak >= visitorTurn-1):
+			if q.dequeue(visitor); workerFree {
+				visitor.worker = l
+				l.count(false, 1)
+				q.takeWorker(visitor)
+			}
+			q.takeTotal(visitor)
+			q.streak, offers = 0, offers-1
+			visitor.Wake()
+		case session == nil:
+			return
+		case session.list != &q.total.sessions:
+			q.dequeue(session)
+			q.queueSession(session)
+		default:
+			q.dequeue(session)
+			q.takeTotal(session)
+			q.streak = min(q.streak+1, visitorTurn)
+			session.Wake()
+		}
+	}
+}
+
+// A list is a doubly linked list of waiting tickets.
+type list struct{ first, last *Ticket }
+
+func (in *list) wake() {
+	for t := in.first; t != nil; t = t.next {
+		t.Wake()
+	}
+}
+
+// enqueue inserts t before the ticket next, or at the end if that is nil.
+func (q *Queue) enqueue(in *list, t, next *Ticket) {
+	q.length++
+	t.list, t.next = in, next
+	if next == nil {
+		t.previous, in.last = in.last, t
+	} else {
+		t.previous, next.previous = next.previous, t
+	}
+	if t.previous == nil {
+		in.first = t
+	} else {
+		t.previous.next = t
+	}
+}
+
+func (q *Queue) dequeue(t *Ticket) {
+	q.length--
+	if t.previous == nil {
+		t.list.first = t.next
+	} else {
+		t.previous.next = t.next
+	}
+	if t.next == nil {
+		t.list.last = t.previous
+	} else {
+		t.next.previous = t.previous
+	}
+	t.list, t.previous, t.next = nil, nil, nil
+}

@@ -1,0 +1,177 @@
+package overload
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+const (
+	// window is the number of seconds that the figures of a Usage cover. An application is overloaded for that
+	// long after a request was rejected, or waited for at least longWait.
+	window   = 10
+	longWait = time.Second
+)
+
+// Usage describes the queue of an application on one replica, or on all. It is also the format of the admin API.
+type Usage struct {
+	Application string `json:"application"` // the context, with the hosts and the balancer of its item
+	Context     string `json:"context"`
+	Alias       string `json:"alias,omitempty"`
+	PerWorker   int    `json:"per_worker"`
+	Total       int    `json:"total"`
+
+	InFlight int `json:"in_flight"`
+	Queued   int `json:"queued"`
+	// The following figures cover the last 10 seconds.
+	Rejected         int   `json:"rejected"`
+	RejectedSessions int   `json:"rejected_sessions"` // those of Rejected that had a session
+	LongestWait      int64 `json:"longest_wait_ms"`
+
+	OverloadedSince time.Time `json:"overloaded_since,omitzero"`
+}
+
+// Add adds the figures of another replica.
+func (u *Usage) Add(o Usage) {
+	u.InFlight, u.Queued, u.LongestWait = u.InFlight+o.InFlight, u.Queued+o.Queued, max(u.LongestWait, o.LongestWait)
+	u.Rejected, u.RejectedSessions = u.Rejected+o.Rejected, u.RejectedSessions+o.RejectedSessions
+	if u.OverloadedSince.IsZero() || o.IsOverloaded() && o.OverloadedSince.Before(u.OverloadedSince) {
+		u.OverloadedSince = o.OverloadedSince
+	}
+}
+
+// IsOverloaded reports whether a request was recently rejected, or had to wait for long.
+func (u Usage) IsOverloaded() bool { return !u.OverloadedSince.IsZero() }
+
+// Wait returns LongestWait as a duration.
+func (u Usage) Wait() time.Duration { return time.Duration(u.LongestWait) * time.Millisecond }
+
+// String describes the figures.
+func (u Usage) String() string {
+	return fmt.Sprintf("%d in flight, %d queued; in the last %ds, %d rejected (%d with a session), longest wait %s",
+		u.InFlight, u.Queued, window, u.Rejected, u.RejectedSessions, textfmt.Duration(u.Wait()))
+}
+
+// recent holds what has become of an application's queued requests.
+type recent struct {
+	seconds     [window]second
+	since, last time.Time // the first and the latest sign of the current overload
+	rejected    int       // during that overload
+}
+
+type second struct {
+	at                         int64 // Unix time
+	rejected, rejectedSessions int
+	longest                    time.Duration
+}
+
+// Usage describes each application with a limit.
+func (s *Applications) Usage() (list []Usage) {
+	now := time.Now().Unix()
+	for _, a := range s.current.Load().list {
+		a.mu.Lock()
+		u := Usage{Application: a.name, Context: a.context, Alias: a.alias, PerWorker: a.settings.PerWorker, Total: a.settings.Total,
+			InFlight: a.total.used, Queued: a.length, OverloadedSince: a.since.UTC()}
+		for _, x := range a.seconds {
+			if now-x.at < window && x.at <= now {
+				u.Add(Usage{Rejected: x.rejected, RejectedSessions: x.rejectedSessions, LongestWait: x.longest.Milliseconds()})
+			}
+		}
+		a.mu.Unlock()
+		list = append(list, u)
+	}
+	return list
+}
+
+// Record counts a request that has left the queue after waiting for the given time, or was rejected.
+func (a *Application) Record(waited time.Duration, session, rejected bool) {
+	if waited > 0 {
+		a.set.waits.WithLabelValues(a.context).Observe(waited.Seconds())
+	}
+	if rejected {
+		a.set.rejections.WithLabelValues(a.context, strconv.FormatBool(session)).Inc()
+	}
+	now := time.Now()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	x := &a.seconds[uint64(now.Unix())%window]
+	if x.at != now.Unix() {
+		*x = second{at: now.Unix()}
+	}
+	if x.longest = max(x.longest, waited); rejected {
+		x.rejected++
+		a.rejected++
+	}
+	if rejected && session {
+		x.rejectedSessions++
+	}
+	if !rejected && waited < longWait {
+		return
+	}
+	if a.last = now; a.since.IsZero() {
+		a.since = now
+		a.set.log.Warn("application overloaded", "application", a.name, "per_worker", a.settings.PerWorker, "total", a.settings.Total, "queued", a.length)
+	}
+}
+
+// noteRecovery ends an overload that has shown no sign for the length of the window.
+func (a *Application) noteRecovery() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.since.IsZero() && time.Since(a.last) >= window*time.Second {
+		a.set.log.Info("application no longer overloaded", "application", a.name, "lasted", a.last.Sub(a.since).Round(time.Second), "rejected", a.rejected)
+		a.since, a.rejected = time.Time{}, 0
+	}
+}
+
+type metrics struct {
+	waits      *prometheus.HistogramVec
+	rejections *prometheus.CounterVec
+}
+
+func newMetrics() metrics {
+	return metrics{
+		prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "quorate_application_queue_duration_seconds", Buckets: []float64{0.005, 0.025, 0.1, 0.5, 1, 2.5, 5, 10, 30},
+			Help: "Time for which queued requests waited for a slot of the application."}, []string{"context"}),
+		prometheus.NewCounterVec(prometheus.CounterOpts{Name: "quorate_application_rejected_requests_total",
+			Help: "Requests that received 503 because the application was at its concurrency limit."}, []string{"context", "session"}),
+	}
+}
+
+// addSeries starts the series of an application at 0, so that rate() includes the first rejections.
+func (m metrics) addSeries(context string) {
+	m.waits.WithLabelValues(context)
+	m.rejections.WithLabelValues(context, "true")
+	m.rejections.WithLabelValues(context, "false")
+}
+
+var (
+	slotsDesc  = prometheus.NewDesc("quorate_application_slots_in_use", "Requests of this replica that count towards the application's concurrency limits.", []string{"context"}, nil)
+	lengthDesc = prometheus.NewDesc("quorate_application_queue_length", "Requests that wait for a slot of the application.", []string{"context"}, nil)
+)
+
+// Describe implements prometheus.Collector.
+func (s *Applications) Describe(ch chan<- *prometheus.Desc) {
+	s.waits.Describe(ch)
+	s.rejections.Describe(ch)
+	ch <- slotsDesc
+	ch <- lengthDesc
+}
+
+// Collect implements prometheus.Collector.
+func (s *Applications) Collect(ch chan<- prometheus.Metric) {
+	s.waits.Collect(ch)
+	s.rejections.Collect(ch)
+	byContext := map[string]Usage{} // several items can have the same context
+	for _, u := range s.Usage() {
+		u.Add(byContext[u.Context])
+		byContext[u.Context] = u
+	}
+	for context, u := range byContext {
+		ch <- prometheus.MustNewConstMetric(slotsDesc, prometheus.GaugeValue, float64(u.InFlight), context)
+		ch <- prometheus.MustNewConstMetric(lengthDesc, prometheus.GaugeValue, float64(u.Queued), context)
+	}
+}

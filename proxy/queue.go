@@ -1,0 +1,209 @@
+package proxy
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/overload"
+	"github.com/quorate/quorate/proxy/internal/local"
+	"github.com/quorate/quorate/proxy/internal/parking"
+	"github.com/quorate/quorate/proxy/pool"
+	"github.com/quorate/quorate/proxy/route"
+)
+
+// An attempt needs the slots of its application, if that has concurrency limits, and then a slot of the
+// worker's connection pool. Without them, the request is parked. It is routed again whenever it resumes, and
+// does not count as in flight meanwhile.
+
+var (
+	errQueueFull         = errors.New("the application is overloaded, and its queue is full (concurrency.queue)")
+	errQueueTimeout      = errors.New("the application is overloaded, and no slot became free within concurrency.queue_timeout")
+	errNewSessionTimeout = errors.New("the application is overloaded, and no slot became free within concurrency.new_session_timeout")
+)
+
+// slots holds a request's tickets for both queues.
+type slots struct {
+	ofApplication, ofPool overload.Ticket
+	isFull                func(*route.Node, *route.Context) bool // exchange.isFull, stored to avoid allocating a closure
+	wait                  slotWait
+}
+
+// A slotWait is the state of a request that has found no slot. It is empty otherwise.
+type slotWait struct {
+	since                   time.Time
+	table                   *route.Table          // the table of the latest decision
+	application             *overload.Application // set if the request has waited for it
+	forApplication, forPool time.Time             // when the wait in each queue times out; zero until it starts
+	until                   time.Time             // the one of those that currently applies
+}
+
+func (s *slots) init(x *exchange) {
+	wake := x.spot.Wake
+	s.ofApplication.Wake, s.ofPool.Wake, s.isFull = wake, wake, x.isFull
+}
+
+// release frees the pool's slot first, because the next request of the application needs it.
+func (s *slots) release() {
+	s.ofPool.Release()
+	s.ofApplication.Release()
+}
+
+// limitsOf returns the queue of an application, or nil if it has no limits.
+func (p *Proxy) limitsOf(item *fsm.Application) *overload.Application {
+	if !item.Concurrency.IsLimited() {
+		return nil
+	}
+	return p.cfg.Concurrency.Of(item)
+}
+
+// isFull implements route.Request.IsFull.
+func (x *exchange) isFull(n *route.Node, c *route.Context) bool {
+	app := x.p.limitsOf(c.Application())
+	return app != nil && !app.HasRoom(&x.slots.ofApplication, n.Route) || !x.p.workers.target(n).slots.HasRoom(&x.slots.ofPool, "")
+}
+
+// takeSlots acquires the slots for the decision d. If it fails, it returns the response that rejects the request,
+// or makes the request park, or does neither, in which case the caller must decide again.
+func (s *dispatch) takeSlots(d *route.Decision) (ok bool, refusal *local.Response) {
+	x, item, session := s.x, d.Context.Application(), d.HasSession()
+	w, t := &x.slots.wait, x.p.workers.target(d.Node)
+	x.attempt.target = t
+	// Another worker may have a free slot. Most selections do not need to know which.
+	isFinal := d.Sticky || x.facts.IsFull != nil
+	if app := x.p.limitsOf(item); app == nil {
+		x.slots.ofApplication.Release()
+	} else {
+		timeout := overload.Timeout(&item.Concurrency, session)
+		mayWait := isFinal && timeout > 0 && isAhead(w.forApplication)
+		switch outcome := app.Acquire(&x.slots.ofApplication, d.Node.Route, session, mayWait); {
+		case outcome == overload.Queued:
+			x.slots.ofPool.Release()
+			w.application = app
+			s.startWait(d, &w.forApplication, timeout)
+			return false, nil
+		case outcome == overload.Refused && isFinal:
+			return false, s.refuseOverloaded(d, app, mayWait)
+		case outcome == overload.Refused:
+			x.facts.IsFull = x.slots.isFull
+			return false, nil
+		}
+	}
+	timeout := x.tuning.upstream.QueueTimeout
+	switch outcome := t.slots.Acquire(&x.slots.ofPool, "", session, isFinal && timeout > 0 && isAhead(w.forPool)); {
+	case outcome == overload.Admitted:
+		return true, nil
+	case outcome == overload.Queued:
+		d.Pass()
+		s.startWait(d, &w.forPool, timeout)
+	case isFinal:
+		return false, s.leaveFullPool(d)
+	default:
+		x.facts.IsFull = x.slots.isFull
+	}
+	return false, nil
+}
+
+// isAhead reports whether a deadline is unset or in the future.
+func isAhead(deadline time.Time) bool { return deadline.IsZero() || time.Now().Before(deadline) }
+
+// startWait makes a queued request park. It sets the deadline for its queue, unless it has waited there before.
+func (s *dispatch) startWait(d *route.Decision, deadline *time.Time, timeout time.Duration) {
+	x, w, now := s.x, &s.x.slots.wait, time.Now()
+	if w.since.IsZero() {
+		w.since = now
+	}
+	if deadline.IsZero() {
+		*deadline = parking.Earliest(now.Add(timeout), x.timing.deadline)
+	}
+	w.until, x.resumeAt, x.facts.IsFull = *deadline, atQueue, x.slots.isFull
+	worker := d.Node.Route
+	if deadline == &w.forApplication && !d.HasSession() {
+		worker = ""
+	}
+	x.p.requests.route(x, d.Path, worker)
+	x.running.await(awaitsSlot)
+}
+
+// resumeQueued continues a request that was parked in a queue. It also runs periodically, because a change of a
+// worker's health wakes no request.
+func (s *dispatch) resumeQueued() {
+	x, w := s.x, &s.x.slots.wait
+	x.resumeAt = notParked
+	if x.gone() {
+		x.slots.release()
+		s.endWait()
+		x.result.unserved = x.attempt.decision.Path
+		x.response.writeLocal(&local.Response{Cause: errClientGone})
+		return
+	}
+	forPool := x.slots.ofPool.IsWaiting()
+	if forPool {
+		x.attempt.target.health.SlowDial(w.since)
+	}
+	if (forPool || x.slots.ofApplication.IsWaiting()) && w.table == x.p.table.Load() && isAhead(w.until) && !s.hasAlternative() {
+		x.resumeAt = atQueue
+		return
+	}
+	s.tryWorkers()
+}
+
+// hasAlternative reports whether routing a queued request again would take it out of its queue.
+func (s *dispatch) hasAlternative() bool {
+	x := s.x
+	d := route.Decide(x.slots.wait.table, &x.facts)
+	return d.Node == nil || d.Sticky != x.attempt.decision.Sticky || !x.isFull(d.Node, d.Context)
+}
+
+// endWait records the end of a wait, if there was one.
+func (s *dispatch) endWait() {
+	if !s.x.slots.wait.since.IsZero() {
+		s.recordWait(s.x.slots.wait.application, false)
+	}
+}
+
+// recordWait counts the wait, and for app, which can be nil, also its outcome.
+func (s *dispatch) recordWait(app *overload.Application, rejected bool) {
+	x, waited := s.x, time.Duration(0)
+	if since := x.slots.wait.since; !since.IsZero() {
+		waited = time.Since(since)
+	}
+	if app != nil {
+		app.Record(waited, x.attempt.decision.HasSession(), rejected)
+	}
+	x.timing.queued += waited
+	x.slots.wait = slotWait{}
+	x.spot.Leave()
+}
+
+// refuseOverloaded returns the response to a request for which app has no slot. mayWait means that it still had time.
+func (s *dispatch) refuseOverloaded(d *route.Decision, app *overload.Application, mayWait bool) *local.Response {
+	s.recordWait(app, true)
+	r := &local.Response{Status: 503, Message: msgOverloaded, Headers: retryLater(), Reason: local.Overloaded, Cause: errNewSessionTimeout}
+	if mayWait {
+		r.Cause = errQueueFull
+	} else if d.HasSession() {
+		r.Cause = errQueueTimeout
+	}
+	return r
+}
+
+// retryLater returns a Retry-After header that is random, so that rejected clients do not return together.
+func retryLater() []string { return []string{"Retry-After: " + strconv.Itoa(2+rand.IntN(9))} }
+
+// leaveFullPool is called when a request cannot wait any longer for the pool of d's worker. It returns nil
+// if the request is not bound to that worker, and another one, even a standby, has a free slot.
+func (s *dispatch) leaveFullPool(d *route.Decision) *local.Response {
+	x := s.x
+	x.p.workers.poolTimedOut(x.attempt.target)
+	s.lastErr = x.attempt.fail(attemptError{kind: failedFull, err: fmt.Errorf("%s: %w", d.Node.Route, pool.ErrFull)})
+	if !d.Sticky && d.Node != x.facts.Prefer {
+		if next := s.nextDecision(); next.Node != nil && !x.isFull(next.Node, next.Context) {
+			return nil
+		}
+	}
+	return s.lastErr.response()
+}
