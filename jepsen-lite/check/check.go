@@ -73,7 +73,7 @@ var Checks = []Check{
 	{"reports", "in a steady state, status reports an application as unavailable exactly when its clients are not served, and why agrees with real requests", checkReports},
 	{"panics", "no log contains a panic", checkPanics},
 	{"floating-ips", "a floating IP address never has no reachable holder for more than 5 s, or several holders for more than 2 s, and a gap at a standby never moves it", checkFloatingIPs},
-	{"resources", "replicas leak no memory, goroutines, file descriptors or disk space", checkResources},
+	{"resources", "replicas leak no memory, goroutines, file descriptors, disk space or slots", checkResources},
 	{"enough", "every fault type took effect, and the run had enough operations", checkCoverage},
 }
 

@@ -121,6 +121,9 @@ func TestResourceLeaksAreViolations(t *testing.T) {
 		{"goroutines", "lb1 uses more goroutines than before the faults: 400 (was 100, limit 175)", measured(history.Goroutines, 100, 400), nil},
 		{"descriptors", "more descriptors", measured(history.Descriptors, 100, 400), nil},
 		{"disk", "more disk", measured(history.Disk, 10*mib, 100*mib), nil},
+		{"slots", "lb1 has 2 slots in use", func(s *runBuilder) {
+			s.add(history.Operation{Kind: history.Measure, Who: "lb1", What: history.Idle, Values: map[string]float64{history.Slots: 2}})
+		}, nil},
 	} {
 		x.run(t, checkResources)
 	}

@@ -27,6 +27,8 @@ func checkResources(f *analysis) Verdict {
 		switch {
 		case o.What == history.Before:
 			before[o.Who] = o.Values
+		case o.What == history.Idle && o.Values[history.Slots] > 0:
+			findings = append(findings, fmt.Sprintf("%s has %.0f slots in use after the last request", o.Who, o.Values[history.Slots]))
 		case o.What == history.After && before[o.Who] != nil:
 			for name, now := range o.Values {
 				was, ok := before[o.Who][name]

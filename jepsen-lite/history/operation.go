@@ -61,7 +61,7 @@ const (
 	// overloaded host. o.What is OfLeader if the query involved the leader, and empty otherwise.
 	Late Kind = "late"
 	// Measure records the resource use of the replica o.Who in o.Values. o.What is the constant
-	// Before or After.
+	// Before, After or Idle.
 	Measure Kind = "measure"
 	// Survey records where the replica o.Via sent the new sessions of the client o.Who in a steady
 	// state. o.What holds the method and path. o.Want lists the healthy workers that must share the
@@ -130,6 +130,7 @@ const (
 const (
 	Before = "before" // before the first fault, under the full workload
 	After  = "after"  // after recovery from the last fault, once the same workload has settled
+	Idle   = "idle"   // after the workload has stopped
 )
 
 // Keys of Operation.Values in a Measure operation.
@@ -138,6 +139,7 @@ const (
 	Goroutines  = "goroutines"
 	Descriptors = "descriptors" // open files and sockets
 	Disk        = "disk"        // size of the data directory in bytes, excluding archive/, which grows by design
+	Slots       = "slots"       // requests that hold or await a slot of a concurrency limit; measured only when Idle
 )
 
 // Outcome is how an operation ended.

@@ -42,6 +42,31 @@ func (l *localRunner) measureResources(ctx context.Context, when string) error {
 	return ctx.Err()
 }
 
+// measureSlots records the slots that each replica has not freed a few seconds after the workload stopped.
+func (l *localRunner) measureSlots(ctx context.Context) {
+	for _, r := range l.replicas {
+		o := history.Operation{Kind: history.Measure, Who: r.Name, What: history.Idle, Began: time.Now(), Outcome: history.Unknown}
+		for time.Since(o.Began) < 5*time.Second {
+			if s, err := slotsInUse(ctx, r); err == nil {
+				if o.Outcome, o.Values = history.OK, map[string]float64{history.Slots: s}; s == 0 {
+					break
+				}
+			}
+			if syncutil.Sleep(ctx, 100*time.Millisecond) != nil {
+				return
+			}
+		}
+		o.Ended = time.Now()
+		l.record.Add(o)
+	}
+}
+
+func slotsInUse(ctx context.Context, r *localcluster.Replica) (float64, error) {
+	held, err1 := r.Metric(ctx, "quorate_application_slots_in_use")
+	queued, err2 := r.Metric(ctx, "quorate_application_queue_length")
+	return held + queued, errors.Join(err1, err2)
+}
+
 // sampleResources returns a replica's resource use. It takes the minimum of several samples,
 // because the number of connections fluctuates.
 func sampleResources(ctx context.Context, r *localcluster.Replica) (map[string]float64, error) {

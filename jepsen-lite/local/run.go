@@ -151,6 +151,7 @@ func (l *localRunner) runWorkloadAndFaults(ctx context.Context) error {
 		return err
 	}
 	l.workload.Stop()
+	l.measureSlots(ctx)
 	return nil
 }
 

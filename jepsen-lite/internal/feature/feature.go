@@ -26,6 +26,7 @@ const (
 	Rollouts         = "rollouts"
 	Tracing          = "tracing"
 	Agents           = "agents"
+	Concurrency      = "concurrency-limits"
 )
 
 // Feature is an optional part of the workload. A run with real processes derives its workers,
@@ -87,6 +88,10 @@ var All = []Feature{
 		{Name: "agent1", App: "/boot", Agent: true, AffinityCookie: "BOOTID"},
 		{Name: "agent2", App: "/boot", Agent: true, AffinityCookie: "BOOTID"},
 	}, configure: func(s *Settings) { s.application("/boot", "session_cookie: BOOTID") }},
+	{Name: Concurrency, Text: "an application has concurrency limits, so that requests wait in a queue", configure: func(s *Settings) {
+		// The total is high, because the requests on a frozen worker would otherwise block the other workers.
+		s.application(Shop, "concurrency: {per_worker: %s, total: %s, queue: 500, queue_timeout: 25s, new_session_timeout: 25s}", s.oneOf("6", "9"), s.oneOf("60", "90"))
+	}},
 }
 
 // HasChecks reports whether any application has a health check.
