@@ -159,7 +159,7 @@ func TestCheckOverload(t *testing.T) {
 	servers := ""
 	for _, name := range []string{"w1", "w2"} {
 		w := s.worker(c, name, "--context", "/shop", "--context", "/shop/other").up()
-		workers, servers = append(workers, w), servers+fmt.Sprintf(" server %[1]s %s cookie %[1]s maxconn %d\n", name, w.address, perWorker)
+		workers, servers = append(workers, w), servers+fmt.Sprintf(" server %s %s cookie %s maxconn %d\n", name, w.address, name, perWorker)
 	}
 	all, _ := c.Addresses()
 	run := func(users, visitorsAt []string, during func()) *load {

@@ -403,7 +403,7 @@ func withLateRules(late, list []rule) (all []rule) {
 			if responds(r) {
 				first, other = r, l
 			}
-			if first, ok := first.narrowTo(other.match); ok {
+			if first, ok := first.narrowTo(other.match); ok && !r.act.afterAccessCheck { // a handler runs after all redirects
 				all = append(all, first)
 			}
 		}
