@@ -246,8 +246,14 @@ func (c *converter) writeEncodedSlash(s *server) {
 	}
 	for _, h := range with {
 		if d := h.encodedSlashes; isOn(d.Arg(0)) {
-			for _, m := range inherited(s, h, func(o *host) []match { return o.rawPaths }) {
-				h.always = append(h.always, ruleWith(d.Where(), m, "encoded_slash", "keep"))
+			var earlier []match
+			for _, r := range slices.Concat(s.locatedProxies(h), s.proxiesOf(h)) {
+				if slices.Contains(s.nocanon, r.from) {
+					for _, m := range without([]match{r.match}, earlier) {
+						h.always = append(h.always, ruleWith(d.Where(), m, "encoded_slash", "keep"))
+					}
+				}
+				earlier = append(earlier, r.match)
 			}
 		}
 		if d := h.encodedSlashes; len(policies) == 1 {

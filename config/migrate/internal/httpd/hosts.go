@@ -51,7 +51,6 @@ type host struct {
 	redirects         []rule              // rules from mod_alias
 	closed            []rule              // reject the requests of restrictions that were not converted
 	preservedHost     []headerChange      // from ProxyPreserveHost
-	rawPaths          []match             // ProxyPass with nocanon
 	always            []rule              // rules that no section can override
 	rules             []rule              // cached result of rulesOf
 }
@@ -98,6 +97,7 @@ type server struct {
 	defaultBalancer       string              // argument of ManagerBalancerName
 	logFormats            map[string]string   // LogFormat strings by nickname
 	accessLogs            []*source.Directive // CustomLog and TransferLog
+	nocanon               []string            // the locations of ProxyPass directives with that parameter
 }
 
 // scanHost records the role and the names of a virtual host before its directives are converted.

@@ -2,6 +2,7 @@ package httpd
 
 import (
 	"cmp"
+	"maps"
 	"path"
 	"path/filepath"
 	"regexp"
@@ -179,14 +180,19 @@ func (s *server) withDirectoryIndexes(h *host, sections []*section) (all []*sect
 			others = append(others, r.match)
 		}
 	}
-	index := "index.html"
-	for _, in := range sections {
-		index = cmp.Or(in.index(), index)
+	byIndex := map[string][]match{}
+	for _, in := range slices.Backward(sections) {
+		if index := in.index(); index != "" {
+			byIndex[index], served = append(byIndex[index], intersectAll(in.where, served)...), without(served, in.where)
+		}
 	}
+	byIndex["index.html"] = append(byIndex["index.html"], served...)
 	for _, in := range sections {
 		dirs := section{from: in.from, group: in.group, response: in.response}
-		for _, m := range in.where {
-			dirs.where = append(dirs.where, intersectAll(directoriesOf(m, index), served)...)
+		for _, index := range slices.Sorted(maps.Keys(byIndex)) {
+			for _, m := range in.where {
+				dirs.where = append(dirs.where, intersectAll(directoriesOf(m, index), byIndex[index])...)
+			}
 		}
 		if all = append(all, in); dirs.where != nil {
 			all = append(all, &dirs)

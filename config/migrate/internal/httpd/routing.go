@@ -60,11 +60,7 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) outcome {
 		return ruleOutcome("these paths are not forwarded", caveat)
 	}
 	if slices.Contains(args, "nocanon") {
-		raw := where
-		for _, earlier := range slices.Concat(*list, map[bool][]rule{false: w.server.main.proxies}[s.inLocation]) {
-			raw = without(raw, []match{earlier.match})
-		}
-		s.host.rawPaths = append(s.host.rawPaths, raw...)
+		w.server.nocanon = append(w.server.nocanon, d.Where())
 	}
 	var t *target
 	var notes []string
