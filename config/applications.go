@@ -83,6 +83,9 @@ func (l *loader) checkApplications() {
 		if l.rejectSessionCookieName(path+".session_cookie", a.SessionCookie); a.SessionCookie == "SESSION" {
 			l.addError(path+".session_cookie", "is the cookie of Spring Session, which quorate would overwrite: choose another name, such as ROUTEID", "")
 		}
+		if c := a.Concurrency; c != nil && c.PerWorker+c.Total == 0 {
+			l.warn(path+".concurrency", "has no effect without per_worker or total")
+		}
 		if a.Rollout != nil {
 			l.checkRollout(path+".rollout", a.Rollout)
 		}

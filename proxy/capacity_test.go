@@ -4,11 +4,13 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
@@ -110,6 +112,9 @@ func TestQueueTimeout(t *testing.T) {
 		t.Errorf("saturated %v with %v timeouts, want 1 with 2", s, n)
 	}
 	r.wantLoggedOnce(t, "upstream.pool.max_connections")
+	testenv.Eventually(t, "the failure names the worker", func() bool {
+		return slices.ContainsFunc(r.Requests(&requestlog.Query{Limit: 9}).Requests, func(x requestlog.Request) bool { return x.Status == 503 && x.Worker == "w1" })
+	})
 }
 
 func TestPoolStaysSaturatedAfterTheRequestCompletes(t *testing.T) {

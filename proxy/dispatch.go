@@ -35,7 +35,7 @@ func (s *dispatch) beginAttempt() bool {
 		return false
 	} else if s.endWait(); refusal != nil {
 		x.slots.release()
-		x.result.unserved = d.Path
+		x.result.context = string(d.Context.Path)
 		x.response.writeLocal(refusal)
 		return false
 	}
@@ -127,8 +127,7 @@ func (s *dispatch) selectWorker(d *route.Decision) *local.Response {
 				// The table changed meanwhile, and a drain may not have counted this request. Undo the
 				// count and route again; see Decision.Begin.
 				d.End()
-			} else if x.isParking() && x.p.table.Load() == t { // a later change wakes the request
-				x.slots.wait.table = t
+			} else if x.isParking() && !s.hasAlternative() { // another worker's slot can have become free just now
 				return nil
 			}
 			x.resumeAt = notParked

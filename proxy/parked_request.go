@@ -53,7 +53,9 @@ func (x *exchange) park() {
 		if x.releaseBuffers(); !x.body.present {
 			x.shrinkRequestBuf()
 		}
-		wait = x.watchClient(x.slots.wait.until, true)
+		if wait = x.watchClient(x.slots.wait.until, true); x.slots.wait.halfClosed {
+			wait.Peer = nil
+		}
 	default:
 		w.transport.suspend()
 		x.releaseBuffers()

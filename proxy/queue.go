@@ -35,10 +35,10 @@ type slots struct {
 // A slotWait is the state of a request that has found no slot. It is empty otherwise.
 type slotWait struct {
 	since                   time.Time
-	table                   *route.Table          // the table of the latest decision
 	application             *overload.Application // set if the request has waited for it
 	forApplication, forPool time.Time             // when the wait in each queue times out; zero until it starts
 	until                   time.Time             // the one of those that currently applies
+	halfClosed              bool                  // the client has sent FIN, and the request is too young to count as abandoned
 }
 
 func (s *slots) init(x *exchange) {
@@ -97,7 +97,6 @@ func (s *dispatch) takeSlots(d *route.Decision) (ok bool, refusal *local.Respons
 	case outcome == overload.Admitted:
 		return true, nil
 	case outcome == overload.Queued:
-		d.Pass()
 		s.startWait(d, &w.forPool, timeout)
 	case isFinal:
 		return false, s.leaveFullPool(d)
@@ -123,17 +122,19 @@ func (s *dispatch) startWait(d *route.Decision, deadline *time.Time, timeout tim
 	worker := d.Node.Route
 	if deadline == &w.forApplication && !d.HasSession() {
 		worker = ""
+	} else {
+		d.Pass()
 	}
 	x.p.requests.route(x, d.Path, worker)
 	x.running.await(awaitsSlot)
 }
 
-// resumeQueued continues a request that was parked in a queue. It also runs periodically, because a change of a
-// worker's health wakes no request.
+// resumeQueued continues a request that was parked in a queue. It also runs periodically, because a change of the
+// routing table or of a worker's health wakes no request.
 func (s *dispatch) resumeQueued() {
 	x, w := s.x, &s.x.slots.wait
 	x.resumeAt = notParked
-	if x.gone() {
+	if w.halfClosed = x.gone(); w.halfClosed && x.clientGone() {
 		x.slots.release()
 		s.endWait()
 		x.result.unserved = x.attempt.decision.Path
@@ -144,7 +145,7 @@ func (s *dispatch) resumeQueued() {
 	if forPool {
 		x.attempt.target.health.SlowDial(w.since)
 	}
-	if (forPool || x.slots.ofApplication.IsWaiting()) && w.table == x.p.table.Load() && isAhead(w.until) && !s.hasAlternative() {
+	if (forPool || x.slots.ofApplication.IsWaiting()) && isAhead(w.until) && !s.hasAlternative() {
 		x.resumeAt = atQueue
 		return
 	}
@@ -153,9 +154,10 @@ func (s *dispatch) resumeQueued() {
 
 // hasAlternative reports whether routing a queued request again would take it out of its queue.
 func (s *dispatch) hasAlternative() bool {
-	x := s.x
-	d := route.Decide(x.slots.wait.table, &x.facts)
-	return d.Node == nil || d.Sticky != x.attempt.decision.Sticky || !x.isFull(d.Node, d.Context)
+	x, old := s.x, &s.x.attempt.decision
+	d := route.Decide(x.p.table.Load(), &x.facts)
+	return d.Node == nil || !x.isFull(d.Node, d.Context) ||
+		d.Node != old.Node && (d.Sticky || old.Sticky || old.Node.Suspect() || x.attempt.target.retired.Load())
 }
 
 // endWait records the end of a wait, if there was one.
@@ -205,5 +207,7 @@ func (s *dispatch) leaveFullPool(d *route.Decision) *local.Response {
 			return nil
 		}
 	}
+	x.result.worker = d.Node.Route
+	x.attempt.target.hour.Failed()
 	return s.lastErr.response()
 }

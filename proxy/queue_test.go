@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"io"
 	"fmt"
 	"net"
 	"runtime"
@@ -65,7 +66,8 @@ func (r *rig) awaitFreeSlots(t *testing.T) {
 func forEachQueue(t *testing.T, test func(*testing.T, *rig, *gatedWorker)) {
 	for _, kind := range []string{"pool", "per_worker", "both"} {
 		t.Run(kind, func(t *testing.T) {
-			r := startProxy(t, func(c *Config) {
+			r := runH2(t, func(c *Config) {
+				c.MaxStreams = 100
 				if c.Upstream.QueueTimeout = 10 * time.Minute; kind != "per_worker" {
 					c.Upstream.MaxConnections = 1
 				}
@@ -214,30 +216,46 @@ func testDisconnects(t *testing.T, n int) {
 		return int64(m.HeapAlloc)
 	}
 	forEachQueue(t, func(t *testing.T, r *rig, w *gatedWorker) {
-		busy, before := w.occupy(), heap()
-		var clients []net.Conn
-		for i := range n {
-			c, err := net.Dial("tcp", r.addr)
-			if err != nil {
-				t.Fatal(err)
+		busy := w.occupy()
+		var queued, after [2]int64 // the first round fills the request log
+		for round := range 2 {
+			var clients []io.Closer
+			for i := range n / 2 {
+				c, err := net.Dial("tcp", r.addr)
+				if err != nil {
+					t.Fatal(err)
+				}
+				fmt.Fprintf(c, "GET / HTTP/1.1\r\nHost: localhost\r\n%s\r\n", strings.Repeat("Cookie: JSESSIONID=x.w1\r\n", i%2))
+				clients = append(clients, c)
 			}
-			fmt.Fprintf(c, "GET / HTTP/1.1\r\nHost: localhost\r\n%s\r\n", strings.Repeat("Cookie: JSESSIONID=x.w1\r\n", i%2))
-			clients = append(clients, c)
+			for range n / 200 {
+				c := dialH2(t, r.addr, nil)
+				for i := range uint32(100) {
+					c.Request(2*i+1, true, "GET", "/")
+				}
+				clients = append(clients, c)
+			}
+			testenv.Eventually(t, "all requests are queued", func() bool {
+				waiting := r.workers.targetOf("w1").slots.Len()
+				for _, u := range r.cfg.Concurrency.Usage() {
+					waiting += u.Queued
+				}
+				return waiting == n
+			})
+			queued[round] = heap()
+			for _, c := range clients {
+				c.Close()
+			}
+			testenv.Eventually(t, "the queue is empty", func() bool { return r.Stats().InFlight == 1 })
+			after[round] = heap()
 		}
-		testenv.Eventually(t, "all requests are parked", func() bool { return r.parkedJobs() == n+1 && r.Stats().InFlight == int64(n+1) })
-		queued := heap()
-		for _, c := range clients {
-			c.Close()
-		}
-		testenv.Eventually(t, "the queue is empty", func() bool { return r.Stats().InFlight == 1 })
 		w.release <- true
 		busy.read("GET").want(t, 200, "w1")
 		r.get("/").want(t, 200, "w1")
-		after := heap()
-		if len(w.requests()) != 2 || n >= 10_000 && after-before > (queued-before)/5 {
-			t.Errorf("the worker received %d requests", len(w.requests()))
+		if len(w.requests()) != 2 || n >= 10_000 && after[1]-after[0] > (queued[1]-after[0])/10 {
+			t.Errorf("the worker received %d requests, or the memory was not freed", len(w.requests()))
 		}
-		t.Logf("figure: %d queued requests: heap %d KiB before, %d KiB meanwhile, %d KiB afterwards", n, before>>10, queued>>10, after>>10)
+		t.Logf("figure: %d queued requests: heap %d KiB before, %d KiB meanwhile, %d KiB afterwards", n, after[0]>>10, queued[1]>>10, after[1]>>10)
 	})
 }
 

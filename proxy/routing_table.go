@@ -86,21 +86,14 @@ func (p *Proxy) publishTable(t *route.Table, routes []fsm.JVMRoute) {
 		return
 	}
 	p.loadClusterName()
-	var changed []*target
 	for _, r := range routes { // update the targets first, so that every node of the published table has one
-		if old := p.workers.byRoute[r]; old != nil {
-			changed = append(changed, old)
-		}
 		p.workers.updateTarget(r, t.Node(string(r)))
 	}
 	p.auth.SetRules(t.State().Settings())
+	p.cfg.Concurrency.Update(t.State().Settings())
 	p.table.Store(t)
 	p.workers.refreshHostNames(routes)
 	p.changed.broadcast()
-	p.cfg.Concurrency.Update(t.State().Settings(), routes)
-	for _, old := range changed {
-		old.slots.WakeAll()
-	}
 }
 
 // InFlight returns the number of this replica's requests in flight for a context of a worker.

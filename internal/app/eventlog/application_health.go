@@ -72,7 +72,7 @@ func (o *observer) observeOverloads(v *View, tell func(admin.Event)) {
 	}
 	for _, u := range o.overloaded {
 		if !lists(v.Overloaded, u) {
-			tell(admin.Event{Op: "RELIEVED", Context: u.Context, Alias: u.Alias, Detail: "no longer overloaded after " + textfmt.Duration(v.At.Sub(u.OverloadedSince))})
+			tell(admin.Event{Op: "RELIEVED", Context: u.Context, Alias: u.Alias, Detail: "after " + textfmt.Duration(v.At.Sub(u.OverloadedSince))})
 		}
 	}
 	o.overloaded = v.Overloaded

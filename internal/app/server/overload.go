@@ -88,15 +88,22 @@ func overloadProblems(queues []overload.Usage) (list []admin.Problem) {
 	return list
 }
 
-// addOverload adds to the explanation of a request that its application is overloaded, if it is.
+// addOverload adds to the explanation of a request that its application is overloaded, or its worker's pool full.
 func (s *Server) addOverload(why *admin.Why) {
+	if why.Problem == "" && slices.ContainsFunc(s.saturatedPools(), func(p raftnode.SaturatedPool) bool { return string(p.Route) == why.Worker }) {
+		noteWait(why, "has a full connection pool")
+	}
 	for _, u := range s.overloadedApplications(s.replica.Peers()) {
 		if i := slices.IndexFunc(why.Steps, func(x admin.Step) bool { return x.Step == "limit" && x.Why == u.Application }); i >= 0 {
 			why.Steps[i].Detail += ". It is overloaded: " + u.String()
 			if why.Problem == "" {
-				why.Problem, why.Consequence = "is overloaded", "503 unless a slot becomes free in time"
-				why.Steps[len(why.Steps)-1].Detail += ", but it " + why.Problem + ": " + why.Consequence
+				noteWait(why, "is overloaded")
 			}
 		}
 	}
+}
+
+func noteWait(why *admin.Why, cause string) {
+	why.Problem, why.Consequence = cause, "503 unless a slot becomes free in time"
+	why.Steps[len(why.Steps)-1].Detail += ", but it " + why.Problem + ": " + why.Consequence
 }

@@ -68,31 +68,17 @@ func (s *Applications) Of(item *fsm.Application) *Application {
 // IsEmpty reports whether no application has a limit.
 func (s *Applications) IsEmpty() bool { return len(s.current.Load().list) == 0 }
 
-// Update applies the shared settings. Call it after each change of the routing table, with the workers that may
-// have changed. It wakes the requests that wait for those, or all if the settings have changed. An application
-// keeps its queue if its limits change.
-func (s *Applications) Update(settings *fsm.Settings, changed []fsm.JVMRoute) {
+// Update applies the shared settings. An application keeps its queue if its limits change.
+func (s *Applications) Update(settings *fsm.Settings) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	old := s.current.Load()
-	if old.settings != settings {
-		s.current.Store(s.newIndex(old, settings))
-	}
-	for _, a := range old.list {
-		if old.settings != settings {
-			a.WakeAll()
-		} else {
-			a.wakeSessions(changed)
-		}
-	}
-}
-
-func (a *Application) wakeSessions(workers []fsm.JVMRoute) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for i := 0; i < len(workers) && a.length > 0; i++ {
-		if l := a.workers[string(workers[i])]; l != nil {
-			l.sessions.wake()
+	if old := s.current.Load(); old.settings != settings {
+		next := s.newIndex(old, settings)
+		s.current.Store(next)
+		for _, a := range old.list {
+			if next.byName[a.name] == nil {
+				a.noteRecovery(0)
+			}
 		}
 	}
 }
@@ -151,16 +137,20 @@ func Timeout(c *fsm.Concurrency, session bool) time.Duration {
 	return time.Duration(c.NewSessionTimeout) * time.Millisecond
 }
 
+func describeLimits(perWorker, total int) string {
+	var limits []string
+	if perWorker > 0 {
+		limits = append(limits, strconv.Itoa(perWorker)+" on each worker")
+	}
+	if total > 0 {
+		limits = append(limits, strconv.Itoa(total)+" in total")
+	}
+	return strings.Join(limits, " and ")
+}
+
 // Describe states the limits, and how long a request may wait.
 func Describe(c *fsm.Concurrency, session bool) string {
-	var limits []string
-	if c.PerWorker > 0 {
-		limits = append(limits, strconv.Itoa(c.PerWorker)+" on each worker")
-	}
-	if c.Total > 0 {
-		limits = append(limits, strconv.Itoa(c.Total)+" in total")
-	}
-	text := "requests in flight are limited to " + strings.Join(limits, " and ")
+	text := "requests in flight are limited to " + describeLimits(c.PerWorker, c.Total)
 	if timeout := Timeout(c, session); timeout == 0 || c.Queue == 0 {
 		return text + "; beyond that, this one receives 503"
 	} else if session {

@@ -70,7 +70,6 @@ type place struct {
 	hasWorker, hasTotal bool
 	session             bool
 	counted             bool // it is part of the demand
-	passed              bool // it has been in Queue.passed
 	displaced           bool
 	list                *list // nil unless it is waiting
 	previous, next      *Ticket
@@ -128,14 +127,20 @@ func (q *Queue) reacquire(t *Ticket, l *limit, session, wait bool) Outcome {
 	case !wait || old.displaced:
 		outcome = Refused
 	case !old.counted && !q.makeRoom(session):
-		q.countRefusal(l, session)
+		if session && l != nil {
+			l.peak.Sessions++ // Application.Record adds it to the total demand
+		}
 		outcome = Refused
 	case session:
 		q.attach(t, l, true)
 		q.queueSession(t)
 	default:
 		q.attach(t, nil, false)
-		q.queueVisitor(t, old)
+		if q.blocked = true; old.hasTotal {
+			q.enqueue(&q.passed, t)
+		} else {
+			q.enqueue(&q.visitors, t)
+		}
 	}
 	if old.hasWorker || old.hasTotal {
 		q.dispatch(old.worker, wasFull, 1, outcome != Queued || session)
@@ -199,18 +204,6 @@ func (q *Queue) Len() int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.length
-}
-
-// WakeAll wakes the waiting requests, so that they select a worker again. They keep their places.
-func (q *Queue) WakeAll() {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	q.total.sessions.wake()
-	for _, l := range q.workers {
-		l.sessions.wake()
-	}
-	q.passed.wake()
-	q.visitors.wake()
 }
 
 // The remaining methods require q.mu.
@@ -296,38 +289,13 @@ func (q *Queue) makeRoom(session bool) bool {
 	return true
 }
 
-// countRefusal adds a request that could not even wait to the demand.
-func (q *Queue) countRefusal(l *limit, session bool) {
-	if !session {
-		q.total.peak.Visitors++
-		q.blocked = true
-		return
-	}
-	if q.total.peak.Sessions++; l != nil {
-		l.peak.Sessions++
-	}
-}
-
 func (q *Queue) queueSession(t *Ticket) {
 	if !t.worker.isFree() {
-		q.enqueue(&t.worker.sessions, t, nil)
+		q.enqueue(&t.worker.sessions, t)
 		return
 	}
 	q.takeWorker(t)
-	q.enqueue(&q.total.sessions, t, nil)
-}
-
-// queueVisitor queues a visitor that had the given place before.
-func (q *Queue) queueVisitor(t *Ticket, old place) {
-	q.blocked, t.passed = true, old.hasTotal
-	switch {
-	case !t.passed:
-		q.enqueue(&q.visitors, t, nil)
-	case old.passed:
-		q.enqueue(&q.passed, t, q.passed.first)
-	default:
-		q.enqueue(&q.passed, t, nil)
-	}
+	q.enqueue(&q.total.sessions, t)
 }
 
 // dispatch passes on the free slots of the total and of l, which can be nil. wasFull means that the total
@@ -372,26 +340,14 @@ func (q *Queue) dispatch(l *limit, wasFull bool, offers int, toPassed bool) {
 // A list is a doubly linked list of waiting tickets.
 type list struct{ first, last *Ticket }
 
-func (in *list) wake() {
-	for t := in.first; t != nil; t = t.next {
-		t.Wake()
-	}
-}
-
-// enqueue inserts t before the ticket next, or at the end if that is nil.
-func (q *Queue) enqueue(in *list, t, next *Ticket) {
+func (q *Queue) enqueue(in *list, t *Ticket) {
 	q.length++
-	t.list, t.next = in, next
-	if next == nil {
-		t.previous, in.last = in.last, t
-	} else {
-		t.previous, next.previous = next.previous, t
-	}
-	if t.previous == nil {
+	if t.list, t.previous = in, in.last; in.last == nil {
 		in.first = t
 	} else {
-		t.previous.next = t
+		in.last.next = t
 	}
+	in.last = t
 }
 
 func (q *Queue) dequeue(t *Ticket) {

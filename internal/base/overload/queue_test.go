@@ -149,8 +149,8 @@ func TestRandomOperations(t *testing.T) {
 				h.leave(rapid.SampledFrom(with(Outcome(op%2))).Draw(t, "leaves"))
 			case op == 7 && len(h.woken) > 0:
 				h.step(rapid.IntRange(0, len(h.woken)-1).Draw(t, "resumes"))
-			case op == 8:
-				h.WakeAll()
+			case op == 8: // as the proxy does periodically
+				h.woken = append(h.woken, with(Queued)...)
 			default:
 				h.settle()
 			}

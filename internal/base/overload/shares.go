@@ -79,7 +79,7 @@ func (s *Applications) Share(self string, replicas int, peers []Peer) {
 	slices.SortFunc(peers, func(a, b Peer) int { return cmp.Compare(a.ID, b.ID) })
 	for _, a := range s.current.Load().list {
 		a.share(self, replicas, peers)
-		a.noteRecovery()
+		a.noteRecovery(window * time.Second)
 	}
 }
 

@@ -25,7 +25,7 @@ func newReplicas(n int, c fsm.Concurrency) (list []*replica) {
 	for i := range n {
 		s := NewApplications(slog.New(slog.DiscardHandler))
 		s.Share("", n, nil)
-		s.Update(settings, nil)
+		s.Update(settings)
 		list = append(list, &replica{harness: harness{Queue: &s.Of(&settings.Applications[0]).Queue}, Applications: s, id: strconv.Itoa(i)})
 	}
 	return list
@@ -95,6 +95,20 @@ func TestSharesFollowTheDemand(t *testing.T) {
 	}
 }
 
+func TestRejectionsCountAsDemand(t *testing.T) {
+	all := newReplicas(2, fsm.Concurrency{Total: 100})
+	run(all, 2*time.Second, [2]int{0, 200}, [2]int{})
+	for range 4 {
+		for range 200 {
+			all[1].current.Load().list[0].Record(0, false, true)
+		}
+		run(all, Round, [2]int{0, 200}, [2]int{})
+	}
+	if all[1].load(0, 200); all[1].inFlight() != 50 {
+		t.Errorf("%d in flight", all[1].inFlight())
+	}
+}
+
 func TestEveryReplicaKeepsASlot(t *testing.T) {
 	busy := [2]int{9, 9}
 	if got := run(newReplicas(3, fsm.Concurrency{Total: 1}), 2*time.Second, busy, busy, busy); !slices.Equal(got, []int{1, 1, 1}) {
@@ -156,7 +170,7 @@ func TestChangedLimitsApplyToWaitingRequests(t *testing.T) {
 		want   int
 	}{{fsm.Concurrency{Total: 4}, 4}, {fsm.Concurrency{Total: 1}, 4}, {fsm.Concurrency{Total: 20}, 10}} {
 		c.limits.Queue = 1000
-		r.Update(&fsm.Settings{Applications: []fsm.Application{{Context: "/shop", Concurrency: c.limits}}}, nil)
+		r.Update(&fsm.Settings{Applications: []fsm.Application{{Context: "/shop", Concurrency: c.limits}}})
 		if r.settle(); r.inFlight() != c.want {
 			t.Errorf("%+v: %d in flight, want %d", c.limits, r.inFlight(), c.want)
 		}

@@ -51,8 +51,8 @@ func (u Usage) Wait() time.Duration { return time.Duration(u.LongestWait) * time
 
 // String describes the figures.
 func (u Usage) String() string {
-	return fmt.Sprintf("%d in flight, %d queued; in the last %ds, %d rejected (%d with a session), longest wait %s",
-		u.InFlight, u.Queued, window, u.Rejected, u.RejectedSessions, textfmt.Duration(u.Wait()))
+	return fmt.Sprintf("%d in flight (limit: %s), %d queued; in the last %ds, %d rejected (%d with a session), longest wait %s",
+		u.InFlight, describeLimits(u.PerWorker, u.Total), u.Queued, window, u.Rejected, u.RejectedSessions, textfmt.Duration(u.Wait()))
 }
 
 // recent holds what has become of an application's queued requests.
@@ -108,20 +108,28 @@ func (a *Application) Record(waited time.Duration, session, rejected bool) {
 	if rejected && session {
 		x.rejectedSessions++
 	}
+	switch { // a request that could not even wait is part of the demand too
+	case !rejected || waited > 0:
+	case session:
+		a.total.peak.Sessions++
+	default:
+		a.total.peak.Visitors++
+		a.blocked = true
+	}
 	if !rejected && waited < longWait {
 		return
 	}
 	if a.last = now; a.since.IsZero() {
-		a.since = now
+		a.since = now.Add(-waited)
 		a.set.log.Warn("application overloaded", "application", a.name, "per_worker", a.settings.PerWorker, "total", a.settings.Total, "queued", a.length)
 	}
 }
 
-// noteRecovery ends an overload that has shown no sign for the length of the window.
-func (a *Application) noteRecovery() {
+// noteRecovery ends an overload that has shown no sign for the given time.
+func (a *Application) noteRecovery(calm time.Duration) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if !a.since.IsZero() && time.Since(a.last) >= window*time.Second {
+	if !a.since.IsZero() && time.Since(a.last) >= calm {
 		a.set.log.Info("application no longer overloaded", "application", a.name, "lasted", a.last.Sub(a.since).Round(time.Second), "rejected", a.rejected)
 		a.since, a.rejected = time.Time{}, 0
 	}

@@ -96,23 +96,26 @@ type load struct {
 func (l *load) run(t *testing.T, during func()) *load {
 	ctx, stop := context.WithCancel(t.Context())
 	transport := &http.Transport{MaxIdleConnsPerHost: 4000}
-	var clients sync.WaitGroup
+	var clients, logins sync.WaitGroup
 	defer transport.CloseIdleConnections()
 	defer clients.Wait()
 	defer stop()
+	started := make(chan struct{})
 	for i := range 16 {
 		jar, _ := cookiejar.New(nil)
 		client, y, url := &http.Client{Transport: transport, Jar: jar}, &l.sessions, "http://"+l.users[i%len(l.users)]+"/shop/work"
 		if i >= 12 {
 			y, url = &l.other, strings.Replace(url, "/work", "/other/work", 1)
 		}
-		new(tally).send(ctx, client, url)
+		logins.Go(func() { new(tally).send(ctx, client, url) })
 		clients.Go(func() {
-			for ctx.Err() == nil {
+			for <-started; ctx.Err() == nil; {
 				y.send(ctx, client, url)
 			}
 		})
 	}
+	logins.Wait()
+	close(started)
 	clients.Go(func() {
 		client, began := &http.Client{Transport: transport}, time.Now()
 		for i := 0; l.visitorsAt != nil && ctx.Err() == nil; i++ {
@@ -179,9 +182,13 @@ func TestCheckOverload(t *testing.T) {
 		t.Errorf("problems: %v", c.Status(0).Problems)
 	}
 
+	if _, why, _ := c.RunCLI(0, "why", "/shop/work"); !strings.Contains(why, "is overloaded") {
+		t.Errorf("why:\n%s", why)
+	}
+
 	for _, priority := range []string{"", " http-request set-priority-class int(-1) if { req.cook(ROUTEID) -m found }\n"} {
 		haproxy := []string{c.StartHAProxy(" cookie ROUTEID insert\n timeout queue 3s\n option abortonclose\n" + priority + servers)}
-		run(haproxy, haproxy, wait(12)).report(t, "HAProxy with maxconn"+strings.TrimSpace(strings.Replace(priority, "http", "and http", 1)))
+		run(haproxy, haproxy, wait(12)).report(t, "HAProxy with maxconn"+strings.TrimSuffix(priority, "\n"))
 	}
 
 	run(all, all, wait(3))
@@ -208,8 +215,10 @@ func TestCheckOverload(t *testing.T) {
 	if _, events, _ := c.RunCLI(0, "events"); !strings.Contains(events, "OVERLOAD") || strings.Contains(events, "OUTLIER") || strings.Contains(events, "EJECTED") {
 		t.Errorf("events:\n%s", events)
 	}
-	if code, _, stderr := c.RunCLI(0, "rollout", "finish", "/shop"); code != 0 {
-		t.Error(stderr)
+	for _, args := range [][]string{{"rollout", "finish", "/shop"}, {"release", "w1", "--context", "/shop"}} {
+		if code, _, stderr := c.RunCLI(0, args...); code != 0 {
+			t.Error(stderr)
+		}
 	}
 
 	leader := c.LeaderIndex()
