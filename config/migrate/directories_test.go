@@ -75,3 +75,40 @@ func TestOverlappingPatternsAreBounded(t *testing.T) {
 		}
 	}
 }
+
+// Each of these combinations differs from httpd, although its directives convert exactly on their own.
+func TestUnverifiedCombinationsAreManual(t *testing.T) {
+	const (
+		files    = "DocumentRoot /srv/www\n"
+		missing  = "RewriteCond %{REQUEST_FILENAME} !-f\nRewriteRule . /index.html [L]\n</Directory>\n"
+		fallback = files + "<Directory /srv/www>\nRewriteEngine On\n" + missing
+		always   = "Header always set X-A one\nRewriteEngine On\nRewriteRule ^/a/old /new [R,L]\n"
+		workers  = "JkWorkerProperty worker.list=a,b\nJkWorkerProperty worker.a.host=10.0.0.1\nJkWorkerProperty worker.b.host=10.0.0.2\n"
+	)
+	for _, c := range []struct{ name, text, manual string }{
+		{"a redirect before the rules of a virtual host", "RewriteEngine On\nRewriteRule ^/$ /a/ [R]\n<VirtualHost *:80>\nRewriteOptions InheritBefore\nRewriteRule ^ /b [R,L]\n</VirtualHost>", "RewriteRule"},
+		{"a redirect's header in a Proxy section", always + "ProxyPass /a http://10.0.0.1/a\n<Proxy *>\nHeader always set X-A two\n</Proxy>", "Header"},
+		{"a redirect's header in a directory", always + files + "<Directory /srv/www>\nHeader unset X-A\n</Directory>", "Header"},
+		{"another header in a directory", always + files + "<Directory /srv/www>\nHeader unset X-B\n</Directory>", ""},
+		{"two spellings of a mount", workers + "JkMount /a/* a\nJkMount /a|/* b", "JkMount JkMount"},
+		{"a repeated mount", workers + "JkMount /a/* a\nJkMount /a/* b", ""},
+		{"a fallback on its own", fallback, ""},
+		{"a fallback that a later section discards", fallback + "<Directory /srv/www/a>\nRewriteEngine On\n</Directory>", "RewriteRule"},
+		{"two kinds of fallback", fallback + "<Location /a>\nFallbackResource /a.html\n</Location>", "RewriteRule"},
+		{"a fallback without the engine", files + "<Directory /srv/www>\n" + missing, "RewriteRule"},
+		{"a fallback that replaces existing files", strings.Replace(fallback, "!-f", "!-d", 1), "RewriteRule"},
+	} {
+		if r := convertText(t, "Listen 80\n"+c.text+"\n"); manualSteps(r) != c.manual {
+			t.Errorf("%s: manual steps %q, want %q\n%s", c.name, manualSteps(r), c.manual, r.Report(false))
+		}
+	}
+}
+
+// A trusted proxy can report any scheme, whereas SSLRequireSSL tests the connection.
+func TestRulesOfAllHostsIgnoreTheForwardedScheme(t *testing.T) {
+	r := convertText(t, "Listen 80\nRemoteIPInternalProxy 10.0.0.1\n<Location />\nSSLRequireSSL\n</Location>\n"+
+		"<VirtualHost *:80>\nServerName a.example\nProxyPass / http://10.0.0.2/\n</VirtualHost>\n<VirtualHost *:80>\nServerName b.example\nProxyPass / http://10.0.0.3/\n</VirtualHost>\n")
+	if rules := listItems(t, r, "shared.rules"); strings.Contains(rules, "scheme") || !strings.Contains(rules, "allow_clients: [none]") {
+		t.Errorf("rules:\n%s", rules)
+	}
+}

@@ -92,6 +92,12 @@ type mount struct {
 	extensions string // rule extensions from uriworkermap.properties
 }
 
+// competesWith reports whether two mounts send a pattern to different workers. Only a JkMount with
+// the same spelling is known to replace an earlier one.
+func (m mount) competesWith(o mount) bool {
+	return m.pattern == o.pattern && m.worker != o.worker && !m.unmount && !o.unmount && m.d.Arg(0) != o.d.Arg(0)
+}
+
 // extractDirectives moves the mod_jk directives from section to h.all. A mount inside a <Location>
 // gets the path of that section.
 func (h *jkHost) extractDirectives(section *source.Directive) {
@@ -277,6 +283,9 @@ func (j *jkConverter) addProxyPasses(h *jkHost) {
 		p := m.toProxyPass()
 		if m.extensions != "" {
 			j.b.Note(m.d, result.Manual, "shared.rules", "the rule extensions "+m.extensions+" are not converted")
+		}
+		if slices.ContainsFunc(h.mounts, m.competesWith) {
+			j.b.Note(m.d, result.Manual, "shared.rules", "another mount sends "+m.pattern+" to another worker, and mod_jk's choice is undefined: remove one and convert again")
 		}
 		switch {
 		case strings.IndexAny(m.pattern, "/*?") != 0:

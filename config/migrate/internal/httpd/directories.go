@@ -141,7 +141,12 @@ func (w *walker) convertDirectory(d *source.Directive, s scope) {
 // convertInDirectory converts a directive in a section whose files are served.
 func (w *walker) convertInDirectory(d *source.Directive, s scope) {
 	why := ""
+	s.section.usesRewrite = s.section.usesRewrite || strings.HasPrefix(strings.ToLower(d.Name), "rewrite")
 	switch w.recordScope(d, s); {
+	case d.Is("RewriteEngine") && isOn(d.Arg(0)):
+		s.section.rewriteEngineOn = true
+	case d.Is("RewriteRule") && d.Arg(1) != "-" && !s.section.rewriteEngineOn:
+		why = "not converted unless RewriteEngine On precedes it in this section"
 	case source.OneOf(d.Name, "AllowOverride AllowOverrideList") && !strings.EqualFold(d.Arg(0), "None"):
 		why = result.RestrictionLost + ".htaccess files are not read: move their directives into this section, set AllowOverride None and convert again"
 	case d.Section && s.directory.names != nil && strings.HasPrefix(strings.ToLower(d.Name), "files"):

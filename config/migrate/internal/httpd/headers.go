@@ -22,6 +22,7 @@ type headerChange struct {
 	regex  string // for an edit
 	all    bool   // the edit replaces every match
 	when   match  // the requests to which the change applies
+	always bool   // httpd also applies the change to its own redirects and errors
 	late   bool   // httpd evaluates the condition after other changes to the request's headers
 }
 
@@ -133,7 +134,7 @@ func handleHeader(w *walker, d *source.Directive, s scope) outcome {
 		return manual(key, why)
 	}
 	actions := map[string]string{"set": "set", "add": "add", "append": "add", "merge": "add", "unset": "remove", "edit": "edit", "edit*": "edit"}
-	c, when := headerChange{from: d.Where(), action: actions[how], name: name, all: how == "edit*"}, []match{everything}
+	c, when := headerChange{from: d.Where(), action: actions[how], name: name, all: how == "edit*", always: strings.EqualFold(d.Arg(0), "always")}, []match{everything}
 	switch {
 	case how == "setifempty" && d.Is("RequestHeader"):
 		c.action, when = "set", []match{matchWhen(predicate{kind: "header", name: name, not: true})}

@@ -245,18 +245,16 @@ func (c *converter) writeEncodedSlash(s *server) {
 		}
 	}
 	for _, h := range with {
-		if d := h.encodedSlashes; isOn(d.Arg(0)) {
-			var earlier []match
-			for _, r := range slices.Concat(s.locatedProxies(h), s.proxiesOf(h)) {
-				if slices.Contains(s.nocanon, r.from) {
-					for _, m := range without([]match{r.match}, earlier) {
-						h.always = append(h.always, ruleWith(d.Where(), m, "encoded_slash", "keep"))
-					}
-				}
-				earlier = append(earlier, r.match)
+		d, actions := h.encodedSlashes, s.reachableActions(h)
+		isRaw := func(r rule) bool {
+			return isOn(d.Arg(0)) && r.act.kind == "route" && slices.Contains(s.nocanon, r.from)
+		}
+		for i, r := range actions { // nocanon affects only the requests that no earlier action takes
+			if slices.ContainsFunc(actions[i:], func(o rule) bool { return isRaw(o) && o.overlaps(r.match) }) {
+				h.always = append(h.always, ruleWith(d.Where(), r.match, "encoded_slash", map[bool]string{true: "keep", false: "decode"}[isRaw(r)]))
 			}
 		}
-		if d := h.encodedSlashes; len(policies) == 1 {
+		if len(policies) == 1 {
 			c.Set(d, "traffic.path.encoded_slash", policies[0])
 		} else {
 			h.always = append(h.always, ruleWith(d.Where(), everything, "encoded_slash", slashPolicies[strings.ToLower(d.Arg(0))]))

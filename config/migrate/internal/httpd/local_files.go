@@ -216,7 +216,7 @@ func handleFallbackResource(w *walker, d *source.Directive, s scope) outcome {
 // isFileFallback reports whether a RewriteRule replaces all missing files with one file.
 func isFileFallback(d *source.Directive, conditions []condition) bool {
 	f := readFlags(d.Arg(2))
-	return len(conditions) > 0 && f.status == "" && !f.proxy && anyPath.MatchString(d.Arg(0)) && !strings.ContainsAny(d.Arg(1), "$%:?") && d.Arg(1) != "-" &&
+	return slices.ContainsFunc(conditions, func(c condition) bool { return c.pattern == "-f" }) && f.status == "" && !f.proxy && anyPath.MatchString(d.Arg(0)) && !strings.ContainsAny(d.Arg(1), "$%:?") && d.Arg(1) != "-" &&
 		!slices.ContainsFunc(conditions, func(c condition) bool { return c.variable != requestedFile || !c.not || c.or })
 }
 

@@ -122,15 +122,15 @@ func (s *server) usesRewriteRules(h *host) bool {
 		h == s.main && slices.ContainsFunc(s.hosts, func(o *host) bool { return isOn(o.rewriteEngine) && (o.inherits || h.inherits) })
 }
 
-// rewritesURLs reports whether a RewriteRule other than d, and not before it in the same host, can match an absolute URL.
-func (s *server) rewritesURLs(h *host, d *source.Directive) bool {
+// rewritesAfter returns the RewriteRules that can follow d, in its own host or through inheritance.
+func (s *server) rewritesAfter(h *host, d *source.Directive) []*source.Directive {
 	others := slices.Clone(h.rewrites[slices.Index(h.rewrites, d)+1:])
 	for _, o := range append([]*host{s.main}, s.hosts...) {
 		if o != h && (o == s.main && (h.inherits || o.inherits) || h == s.main && (o.inheritsFirst || h.inheritsFirst)) {
 			others = append(others, o.rewrites...)
 		}
 	}
-	return slices.ContainsFunc(others, func(o *source.Directive) bool { return literalPrefix(o.Arg(0)) == "" })
+	return others
 }
 
 // convertRewrite adds the rules for a RewriteRule and returns the contents of its report entry.
@@ -147,7 +147,8 @@ func (w *walker) convertRewrite(d *source.Directive, s scope, conditions []condi
 	if passes && f.unsupported == "" && !f.last {
 		return needless("this rule only sets variables")
 	}
-	f.last = f.last || s.host.rewrites[len(s.host.rewrites)-1] == d && !s.host.inherits && !w.server.main.inherits
+	following := w.server.rewritesAfter(s.host, d)
+	f.last = f.last || len(following) == 0
 	if isFileFallback(d, conditions) {
 		s.section.fallback = d
 		return converted("shared.rules[].fallback", "")
@@ -195,7 +196,7 @@ func (w *walker) convertRewrite(d *source.Directive, s scope, conditions []condi
 	switch {
 	case len(found) == 0:
 		return needless("no request can match this rule")
-	case !f.last && strings.HasPrefix(f.status, "3") && w.server.rewritesURLs(s.host, d):
+	case !f.last && strings.HasPrefix(f.status, "3") && slices.ContainsFunc(following, func(o *source.Directive) bool { return !strings.HasPrefix(literalPrefix(o.Arg(0)), "/") }):
 		s.host.deny(d.Where(), areas...)
 		return manual(key, closedNote("without the flag L, later RewriteRules also process the target of this redirect: add the flag and convert again"))
 	case strings.Contains(to, "$host") && !isSubset(w.server.portsOf(s.host), []string{"80", "443"}):

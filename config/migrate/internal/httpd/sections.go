@@ -31,6 +31,8 @@ type section struct {
 	redirects    []rule            // Redirect with a path
 	fallback     *source.Directive // FallbackResource or an equivalent RewriteRule
 
+	usesRewrite        bool // a file system section with any directive of mod_rewrite discards the RewriteRules of earlier ones
+	rewriteEngineOn    bool
 	misreadByProxyPass bool // ProxyPass treats the argument as a regular expression if and only if it has wildcards
 }
 

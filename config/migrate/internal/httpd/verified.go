@@ -100,7 +100,25 @@ func (c *converter) rejectCombinations(s *server, p *port, h *host) {
 	if strings.HasPrefix(h.serverName, "https://") && !p.tls {
 		c.Warn("the scheme of ServerName applies only to the redirects of rules, which omit the client's port: other redirects and AJP workers use the client's scheme, or X-Forwarded-Proto from traffic.trusted_proxies")
 	}
-	for _, in := range sections {
+	// httpd selects <Proxy> and file system sections after most redirects, and the others before them.
+	isEarly := func(in *section) bool { return in == h.top || in == s.main.top || in.group >= groupLocation }
+	for i, in := range sections {
+		for _, change := range in.response {
+			if !isEarly(in) && slices.ContainsFunc(actions, func(r rule) bool { return r.act.kind == "redirect" && slices.ContainsFunc(in.where, r.overlaps) }) &&
+				slices.ContainsFunc(sections, func(o *section) bool {
+					return isEarly(o) && slices.ContainsFunc(o.response, func(c headerChange) bool { return c.always && strings.EqualFold(c.name, change.name) })
+				}) {
+				c.MarkManual(change.from, "httpd's redirects kept the value of another Header always, but quorate also applies this section to them: use a <Location>")
+			}
+		}
+		for _, o := range sections[i+1:] {
+			if d := in.fallback; d != nil && d.Is("RewriteRule") && (o.fallback == nil && o.usesRewrite && in.usesRewrite || o.fallback != nil && !o.fallback.Is("RewriteRule")) {
+				if both := intersectAll(in.where, o.where); both != nil {
+					h.deny(d.Where(), both...)
+					c.MarkManual(d.Where(), closedNote("the section at "+o.from+" also has mod_rewrite directives or a fallback: use only FallbackResource and convert again"))
+				}
+			}
+		}
 		for _, change := range slices.Concat(in.request, in.response) {
 			if change.late && slices.ContainsFunc(change.when.when, func(p predicate) bool { return changesRequestHeader(sections, p, change.from) }) {
 				c.MarkManual(change.from, "httpd tested this header after RequestHeader had changed it, but rules test what the client sent")

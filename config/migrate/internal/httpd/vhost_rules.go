@@ -218,7 +218,7 @@ func (c *converter) writeRules(s *server) {
 	if len(sites) == 0 {
 		return
 	}
-	common := commonKeys(sites)
+	common := s.commonKeys(sites)
 	var list []rule
 	for _, x := range sites {
 		var here []rule
@@ -296,8 +296,9 @@ func (c *converter) validRules(all []rule) (kept []rule) {
 }
 
 // commonKeys returns the keys whose rules are the same in all sites. Actions are never shared,
-// because the host "*" matches only names that appear in no rule.
-func commonKeys(sites []*site) map[string]string {
+// because the host "*" matches only names that appear in no rule. With trusted proxies, neither are
+// rules for one scheme, which restrictToPorts must replace with ports.
+func (s *server) commonKeys(sites []*site) map[string]string {
 	common := map[string]string{}
 	if len(sites) < 2 {
 		return common
@@ -312,11 +313,9 @@ func commonKeys(sites []*site) map[string]string {
 		if i == 0 {
 			common = keys
 		}
-		for k, text := range common {
-			if keys[k] != text {
-				delete(common, k)
-			}
-		}
+		maps.DeleteFunc(common, func(key, text string) bool {
+			return keys[key] != text || len(s.trusted) > 0 && slices.ContainsFunc(x.rules, func(r rule) bool { return r.key == key && r.scheme != "" })
+		})
 	}
 	return common
 }
