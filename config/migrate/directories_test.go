@@ -112,3 +112,11 @@ func TestRulesOfAllHostsIgnoreTheForwardedScheme(t *testing.T) {
 		t.Errorf("rules:\n%s", rules)
 	}
 }
+
+func TestTargetWithoutAFinalSlashHasAWarning(t *testing.T) {
+	for target, want := range map[string]bool{"http://10.0.0.1": true, "http://10.0.0.1/": false} {
+		if report := string(convertText(t, "Listen 80\nProxyPass / "+target+"\n").Report(false)); strings.Contains(report, "lacks a final slash") != want {
+			t.Errorf("%s:\n%s", target, report)
+		}
+	}
+}

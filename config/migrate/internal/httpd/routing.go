@@ -81,6 +81,8 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) outcome {
 		}
 		if from := m.prefix; strings.HasSuffix(from, "/") && p.re == nil && t.path != "" && !strings.HasSuffix(t.path, "/") {
 			notes = append(notes, "the trailing slashes differ: httpd mapped "+from+"x to "+t.path+"x, which is rarely intended; quorate maps it to "+t.path+"/x")
+		} else if strings.HasSuffix(from, "/") && p.re == nil && strings.Count(args[0], "/") == 2 && d.From == nil && !w.server.cluster {
+			w.conv.Warn("%s: the target lacks a final slash: httpd appended the paths below %s to its host name and failed, but quorate forwards them", d.Where(), from)
 		} else if !strings.HasSuffix(from, "/") && p.re == nil && len(t.path) > 1 && strings.HasSuffix(t.path, "/") {
 			w.conv.Warn("%s: the trailing slashes differ: workers receive %s as %s, without httpd's extra slash", d.Where(), from, strings.TrimSuffix(t.path, "/"))
 		}
