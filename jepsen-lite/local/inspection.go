@@ -151,6 +151,17 @@ func (w witness) checkRecord(ctx context.Context, id string, resp *http.Response
 	return ""
 }
 
+func (w witness) FullWorkers(ctx context.Context) (names []string) {
+	var res requestlog.Result
+	_ = w.replica.JSON(ctx, "/api/v1/requests?in_flight=true&limit=1000&replica="+w.replica.Name, &res) // a failure excuses no worker
+	for _, r := range res.Requests {
+		if r.Waiting == "queued" {
+			names = append(names, r.Worker)
+		}
+	}
+	return names
+}
+
 func (w witness) Why(ctx context.Context, p workload.Probe) (string, error) {
 	_, port, _ := strings.Cut(w.replica.Traffic, ":")
 	query := url.Values{"url": {"http://" + p.Host + ":" + port + p.Path}}

@@ -86,6 +86,9 @@ func (w witness) Why(_ context.Context, p workload.Probe) (string, error) {
 	return d.Node.Route, nil
 }
 
+// FullWorkers returns none, because the simulation has no concurrency limits.
+func (witness) FullWorkers(context.Context) []string { return nil }
+
 // ReportsUnavailable queries the routing table as `quorate status` does, but only with this replica's
 // knowledge of the workers. It ignores what concerns only other hosts than that of the probes: under
 // those, only a static worker matches, so testers get 404.

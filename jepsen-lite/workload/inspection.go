@@ -35,6 +35,8 @@ type Witness interface {
 	Why(ctx context.Context, p Probe) (answer string, err error)
 	// ReportsUnavailable reports whether the replica's status says that app has no available worker.
 	ReportsUnavailable(ctx context.Context, app string) (bool, error)
+	// FullWorkers returns the workers for which sessions are queued on the replica.
+	FullWorkers(ctx context.Context) []string
 }
 
 // ConvergeWithin is how long a replica may take after a fault to route correctly, and then to report
@@ -64,13 +66,14 @@ func Inspect(ctx context.Context, record *history.Writer, replica string, w Witn
 	var answers []string
 	want := slices.Sorted(slices.Values(p.Want))
 	least := 6*len(want) - 2 // number of requests in a series
-	observe(history.Operation{Kind: history.Survey, Who: p.Who, What: "GET " + p.Path, Want: strings.Join(want, " ")}, func(o *history.Operation) bool {
-		answers, o.Note = sampleAnswers(ctx, w, p, least)
+	observe(history.Operation{Kind: history.Survey, Who: p.Who, What: "GET " + p.Path}, func(o *history.Operation) bool {
+		var required []string
+		answers, required, o.Note = sampleAnswers(ctx, w, p, least)
 		// A short series can miss a wrong worker by chance, and repeating it makes that likely.
 		if slices.ContainsFunc(answers, func(a string) bool { return !slices.Contains(want, a) }) {
 			least = 20 * len(want)
 		}
-		o.Saw = strings.Join(answers, " ")
+		o.Saw, o.Want = strings.Join(answers, " "), strings.Join(required, " ")
 		return o.Saw == o.Want
 	})
 	if !right {
@@ -102,11 +105,13 @@ const noAnswer = "nothing"
 // sampleAnswers returns the distinct answers to a series of requests in sorted order, and the last
 // error as text. The series ends with a wrong answer, or once it has the least number of requests
 // and every right answer has occurred. Other clients advance the same round-robin position, so a
-// worker with a small share can take many requests to appear.
-func sampleAnswers(ctx context.Context, w Witness, p Probe, least int) (answers []string, note string) {
+// worker with a small share can take many requests to appear. A full worker receives no new sessions
+// while another has room, so required is p.Want without the full workers that did not appear.
+func sampleAnswers(ctx context.Context, w Witness, p Probe, least int) (answers, required []string, note string) {
 	most := 40 * len(p.Want)
-	seen := map[string]bool{}
-	for n := 0; n < least || n < most && len(seen) < len(p.Want); n++ {
+	seen, full := map[string]bool{}, []string(nil)
+	isMissing := func(name string) bool { return !seen[name] && !slices.Contains(full, name) }
+	for n := 1; n <= least || n <= most && slices.ContainsFunc(p.Want, isMissing); n++ {
 		answer, err := w.Request(ctx, p)
 		if err != nil {
 			answer, note = noAnswer, err.Error()
@@ -114,8 +119,12 @@ func sampleAnswers(ctx context.Context, w Witness, p Probe, least int) (answers 
 		if seen[answer] = true; !slices.Contains(p.Want, answer) {
 			break
 		}
+		if n%least == 0 && len(seen) < len(p.Want) {
+			full = append(full, w.FullWorkers(ctx)...)
+		}
 	}
-	return slices.Sorted(maps.Keys(seen)), note
+	required = slices.DeleteFunc(slices.Sorted(slices.Values(p.Want)), func(name string) bool { return !seen[name] && !isMissing(name) })
+	return slices.Sorted(maps.Keys(seen)), required, note
 }
 
 func isStatusCode(answer string) bool { return strings.Trim(answer, "0123456789") == "" }

@@ -15,6 +15,7 @@ import (
 type scriptedWitness struct {
 	from        time.Time
 	answers     []string
+	full        []string
 	why         string
 	unavailable bool
 	requests    int
@@ -27,6 +28,8 @@ func (w *scriptedWitness) Request(context.Context, Probe) (string, error) {
 	w.requests++
 	return w.answers[w.requests%len(w.answers)], nil
 }
+
+func (w *scriptedWitness) FullWorkers(context.Context) []string { return w.full }
 
 func (w *scriptedWitness) Why(context.Context, Probe) (string, error) { return w.why, nil }
 
@@ -42,12 +45,14 @@ func TestInspectWaitsForConvergenceAndRecordsWhatStaysWrong(t *testing.T) {
 		right   bool
 		want    []string // the claim and the answers of each operation
 	}{
-		"late but in time":    {scriptedWitness{answers: both, why: "w2"}, ConvergeWithin / 2, true, []string{"/w1 w2", "w2/w1 w2", "available/available"}},
-		"lasting 503":         {scriptedWitness{answers: both}, time.Hour, false, []string{"/503"}},
-		"worker left out":     {scriptedWitness{answers: both[:1]}, 0, false, []string{"/w1"}},
-		"further worker":      {scriptedWitness{answers: []string{"w3", "w1", "w2"}}, 0, false, []string{"/w1 w2 w3"}},
-		"rare further worker": {scriptedWitness{answers: append([]string{"w1", "w3"}, slices.Repeat(both, 12)...)}, 0, false, []string{"/w1 w2 w3"}},
-		"false reports":       {scriptedWitness{answers: both, why: "404", unavailable: true}, 0, false, []string{"/w1 w2", "404/w1 w2", "unavailable/available"}},
+		"late but in time":       {scriptedWitness{answers: both, why: "w2"}, ConvergeWithin / 2, true, []string{"/w1 w2", "w2/w1 w2", "available/available"}},
+		"lasting 503":            {scriptedWitness{answers: both}, time.Hour, false, []string{"/503"}},
+		"worker left out":        {scriptedWitness{answers: both[:1]}, 0, false, []string{"/w1"}},
+		"full worker left out":   {scriptedWitness{answers: both[:1], full: both[1:], why: "w1"}, 0, true, []string{"/w1", "w1/w1", "available/available"}},
+		"another worker is full": {scriptedWitness{answers: both[:1], full: both[:1]}, 0, false, []string{"/w1"}},
+		"further worker":         {scriptedWitness{answers: []string{"w3", "w1", "w2"}}, 0, false, []string{"/w1 w2 w3"}},
+		"rare further worker":    {scriptedWitness{answers: append([]string{"w1", "w3"}, slices.Repeat(both, 12)...)}, 0, false, []string{"/w1 w2 w3"}},
+		"false reports":          {scriptedWitness{answers: both, why: "404", unavailable: true}, 0, false, []string{"/w1 w2", "404/w1 w2", "unavailable/available"}},
 	} {
 		dir := t.TempDir()
 		synctest.Test(t, func(t *testing.T) {

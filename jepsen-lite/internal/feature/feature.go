@@ -89,7 +89,6 @@ var All = []Feature{
 		{Name: "agent2", App: "/boot", Agent: true, AffinityCookie: "BOOTID"},
 	}, configure: func(s *Settings) { s.application("/boot", "session_cookie: BOOTID") }},
 	{Name: Concurrency, Text: "an application has concurrency limits, so that requests wait in a queue", configure: func(s *Settings) {
-		// Only bursts reach per_worker, because the checks expect new sessions on every worker, and a full one receives none.
 		// The total is high, because the requests on a frozen worker would otherwise block the other workers.
 		s.application(Shop, "concurrency: {per_worker: %s, total: %s, queue: 500, queue_timeout: 25s, new_session_timeout: 25s}", s.oneOf("18", "24"), s.oneOf("90", "120"))
 	}},
