@@ -46,7 +46,7 @@ func (s *headerParser) parseLine(b []byte, f *Field) (lineKind, *Error) {
 	i := s.at
 	if s.colon == 0 {
 		seen := s.seen
-		for i < len(b) {
+		for i = skipLettersAndHyphens(b, i); i < len(b); {
 			c := classes[b[i]]
 			if c&inToken == 0 {
 				break

@@ -101,6 +101,20 @@ func indexControl(b []byte, i int) int {
 	return i
 }
 
+// skipLettersAndHyphens returns an index at or after i, up to which b has only ASCII letters and hyphens, as
+// most field names do. It tests eight bytes at a time, and leaves any shorter rest to its caller.
+func skipLettersAndHyphens(b []byte, i int) int {
+	for ; i+8 <= len(b); i += 8 {
+		x := binary.LittleEndian.Uint64(b[i:])
+		// Only a byte of 0x80 or more can carry, and the scan stops there.
+		fromA, notHyphen := (x|0x20*ones)+(0x80-'a')*ones, (x^'-'*ones)+0x7f*ones
+		if stop := (x | (^fromA|(fromA-26*ones))&notHyphen) & highs; stop != 0 {
+			return i + bits.TrailingZeros64(stop)>>3
+		}
+	}
+	return i
+}
+
 func isBlank(c byte) bool { return c == ' ' || c == '\t' }
 
 // trimOWS removes optional whitespace (spaces and tabs) from both ends of s.
