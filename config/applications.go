@@ -23,6 +23,7 @@ type Application struct {
 	Balancing        string        `key:"balancing" also:"balance|lb_policy|algorithm" default:"round_robin" oneof:"round_robin|least_requests" doc:"Load-balancing algorithm for new sessions. Both are weighted by the load factor"`
 	SessionTimeout   time.Duration `key:"session_timeout" default:"0s" doc:"The application's session timeout, for which quorate drain waits. 0: unknown"`
 	SessionCookie    string        `key:"session_cookie" also:"affinity_cookie|cookie" rule:"own_cookie" doc:"Name of an affinity cookie that quorate sets, for applications whose session IDs contain no route"`
+	Protocol         string        `key:"protocol" also:"proto|http2|http_version" default:"auto" oneof:"auto|h2|http/1.1" doc:"Protocol to HTTP and HTTPS workers. auto: HTTP/2 for gRPC calls, and otherwise HTTP/1.1"`
 	Concurrency      *Concurrency  `key:"concurrency" also:"maxconn|max_requests|limits" doc:"Limits on the requests in flight, from all replicas together. Further requests are queued, and those with a session go first"`
 	Rollout          *Rollout      `key:"rollout" also:"canary" doc:"Defaults for quorate rollout start"`
 }
@@ -50,6 +51,7 @@ type Rollout struct {
 // HealthCheck configures the active health check of one application.
 type HealthCheck struct {
 	Path     string            `key:"path" also:"uri|url" rule:"check_path" doc:"Path to request, including the context path. Can have a query"`
+	GRPC     string            `key:"grpc" also:"service" rule:"grpc_service" doc:"Service to check with the gRPC health protocol instead of a path. * checks the whole server"`
 	Port     Auto[int]         `key:"port" min:"1" max:"65535" doc:"Port to check, such as a management port. auto: the worker's port"`
 	Host     Auto[string]      `key:"host" rule:"server_name" doc:"Host header and TLS server name. auto: one of the worker's aliases, or else its address"`
 	Headers  map[string]string `key:"headers" also:"request_headers" rule:"verbatim" doc:"Further request headers, such as X-Forwarded-Proto. Values cannot contain variables"`
@@ -77,6 +79,11 @@ func (l *loader) checkApplications() {
 			l.addError(expect, "must not be empty", "omit the setting to accept 200 to 399")
 		}
 		if h := a.HealthCheck; h != nil {
+			if h.GRPC == "" && h.Path == "" && !l.hasError(path+".health_check") {
+				l.addError(path+".health_check.path", "must be a path that starts with /", "or set grpc")
+			} else if h.GRPC != "" && (h.Path != "" || h.Expect != nil) {
+				l.addError(path+".health_check.grpc", "cannot be combined with path or expect", "")
+			}
 			l.checkHealthHeaders(path+".health_check.headers", path+".health_check.host", h.Headers)
 			l.checkMaskedValues(path+".health_check.headers", h.Headers)
 		}

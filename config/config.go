@@ -249,12 +249,18 @@ type Upstream struct {
 	Pool            Pool                `key:"pool" doc:"Connection pool of each worker on this replica"`
 	Retry           Retry               `key:"retry" doc:"Retries of failed requests on another worker"`
 	HTTP            UpstreamHTTP        `key:"http" doc:"HTTP and HTTPS workers"`
+	HTTP2           UpstreamHTTP2       `key:"http2" doc:"HTTP/2 to workers"`
 	AJP             AJP                 `key:"ajp" doc:"AJP workers"`
 	TLS             UpstreamTLS         `key:"tls" doc:"TLS to HTTPS workers"`
 	Upgrade         Upgrade             `key:"upgrade" doc:"WebSockets and other protocol upgrades"`
 	Health          Health              `key:"health" doc:"Active health checks of workers"`
 	HealthHeaders   map[string]string   `key:"health_headers" rule:"verbatim" reload:"yes" doc:"Further headers of HTTP health checks, such as X-Forwarded-Proto. Values cannot contain variables"` // not in Health, which must stay comparable
 	Forwarded       Forwarded           `key:"forwarded" doc:"Headers that pass client information to workers"`
+}
+
+// UpstreamHTTP2 configures HTTP/2 connections to workers.
+type UpstreamHTTP2 struct {
+	MaxStreams int `key:"max_streams" default:"20" min:"1" max:"10000" reload:"yes" doc:"Maximum number of concurrent requests on one connection, unless the worker permits fewer. Tomcat executes only 20 at a time"`
 }
 
 // Pool configures the connection pool of each worker.

@@ -73,7 +73,9 @@ func checkText(rule, s string) string {
 	case "probe_path":
 		ok, must = s == "*" || isPath(strings.Replace(s, "?", "", 1)), "must be * or a path that starts with /"
 	case "check_path":
-		ok, must = isPath(strings.Replace(s, "?", "", 1)), "must be a path that starts with /"
+		ok, must = s == "" || isPath(strings.Replace(s, "?", "", 1)), "must be a path that starts with /"
+	case "grpc_service":
+		ok, must = s == "" || tokenForm.MatchString(s), "must be a service name such as shop.v1.Orders, or *"
 	case "token":
 		ok, must = tokenForm.MatchString(s), "must be an HTTP method"
 	case "method":

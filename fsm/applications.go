@@ -24,7 +24,28 @@ type Application struct {
 	Rollout          RolloutPlan // the defaults for its rollouts; requires schema version 5
 	SessionCookie    string      // name of the affinity cookie, or ""; requires schema version 5
 	Concurrency      Concurrency // requires schema version 5
+	Protocol         string      // ProtocolHTTP1, ProtocolHTTP2, or "" for HTTP/2 only with gRPC; requires schema version 5
 }
+
+// The values of Application.Protocol.
+const (
+	ProtocolHTTP1 = "http/1.1"
+	ProtocolHTTP2 = "h2"
+)
+
+// http2Check is a health check without a request. It finds the workers that do not accept HTTP/2.
+var http2Check = HealthCheck{Interval: 5000, Timeout: 2000, Rise: 1, Fall: 2}
+
+// Check returns the health check that applies, which may not be enabled.
+func (a *Application) Check() *HealthCheck {
+	if a.Protocol == ProtocolHTTP2 && !a.HealthCheck.IsEnabled() {
+		return &http2Check
+	}
+	return &a.HealthCheck
+}
+
+// IsEnabled reports whether there is a health check.
+func (h *HealthCheck) IsEnabled() bool { return h.Path != "" || h.GRPC != "" || h == &http2Check }
 
 // Concurrency limits the requests in flight to an application, from all replicas together.
 type Concurrency struct {
@@ -39,7 +60,7 @@ func (c *Concurrency) IsLimited() bool { return c.PerWorker > 0 || c.Total > 0 }
 
 // A HealthCheck is the active health check of an application.
 type HealthCheck struct {
-	Path     string // request target; "" if the application has no health check
+	Path     string // request target; "" without an HTTP health check
 	Port     int    // 0 means the worker's port
 	Host     string // "" means auto
 	Interval int64
@@ -49,6 +70,7 @@ type HealthCheck struct {
 	Expect   []int // status codes that count as success; empty means 200 to 399
 
 	Headers []Header // further request headers, whose values are literal; requires schema version 5
+	GRPC    string   // the service to check with gRPC instead of Path, or "*" for the whole server; requires schema version 5
 }
 
 // MaxApplications is the maximum length of shared.applications.
@@ -86,6 +108,9 @@ var applicationFields = fieldTable[Application]{
 		newField("concurrency.queue", func(a *Application) *int { return &a.Concurrency.Queue }, intCodec, 0, validator(badApplication, notNegative[int])),
 		newField("concurrency.queue_timeout", func(a *Application) *int64 { return &a.Concurrency.QueueTimeout }, millisCodec, 0, validator(badApplication, notNegative[int64])),
 		newField("concurrency.new_session_timeout", func(a *Application) *int64 { return &a.Concurrency.NewSessionTimeout }, millisCodec, 0, validator(badApplication, notNegative[int64])),
+		newField("protocol", func(a *Application) *string { return &a.Protocol }, stringCodec, "",
+			validator(badApplication, func(v string) bool { return v == "" || v == ProtocolHTTP1 || v == ProtocolHTTP2 })),
+		newField("health_check.grpc", func(a *Application) *string { return &a.HealthCheck.GRPC }, stringCodec, "", validator(badApplication, isHeaderValue)),
 	}, planFields(func(a *Application) *RolloutPlan { return &a.Rollout })...)),
 }
 
@@ -97,7 +122,7 @@ func checkApplications(list []Application) string {
 		return "too many applications: the limit is " + strconv.Itoa(MaxApplications)
 	}
 	for i := range list {
-		if h := &list[i].HealthCheck; h.Path != "" && (h.Interval == 0 || h.Timeout == 0 || h.Rise == 0 || h.Fall == 0) {
+		if h := &list[i].HealthCheck; h.IsEnabled() && (h.Interval == 0 || h.Timeout == 0 || h.Rise == 0 || h.Fall == 0) {
 			return badApplication
 		}
 	}

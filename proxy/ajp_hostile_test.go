@@ -219,8 +219,8 @@ func TestAJPViolationsNeverLeakResponses(t *testing.T) {
 	}
 }
 
-// hostileRequest sends one request and checks its response.
-func hostileRequest(t *testing.T, addr, id, bad string, kind int, name string) {
+// hostileRequest sends one request and checks its response. It reports whether that was a complete 200.
+func hostileRequest(t *testing.T, addr, id, bad string, kind int, name string) bool {
 	c := dial(t, addr)
 	defer c.Close()
 	head := " / HTTP/1.1\r\nHost: localhost\r\nX-Id: " + id + "\r\n"
@@ -243,7 +243,7 @@ func hostileRequest(t *testing.T, addr, id, bad string, kind int, name string) {
 		if bad == "" {
 			t.Errorf("%s: %v", id, err)
 		}
-		return
+		return false
 	}
 	text, err := io.ReadAll(resp.Body)
 	if resp.Header.Get("Evil") != "" || strings.Contains(string(text), "stolen") || strings.Contains(string(text), "client-") && !strings.HasPrefix(id, string(text)) {
@@ -252,4 +252,5 @@ func hostileRequest(t *testing.T, addr, id, bad string, kind int, name string) {
 	if bad == "" && (resp.StatusCode != 200 || err != nil || string(text) != id) {
 		t.Errorf("%s: %s %q, %v", id, resp.Status, text, err)
 	}
+	return resp.StatusCode == 200 && err == nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/internal/h2pool"
 	"github.com/quorate/quorate/proxy/pool"
 	"github.com/quorate/quorate/proxy/route"
 )
@@ -94,6 +95,9 @@ func (a *attempt) forward() *attemptError {
 func (a *attempt) sendToWorker(u *upstream) *attemptError {
 	x := a.x
 	d, t := &a.decision, a.target
+	if u.streams != nil {
+		return a.sendOnStream(u)
+	}
 	for {
 		want := pool.Criteria{Once: a.once, ServerName: x.serverName(u)}
 		c := x.pinned.take(u, want.ServerName, x.origin.Address)
@@ -132,6 +136,10 @@ func (a *attempt) shouldResend(f *attemptError) bool {
 		return false
 	}
 	u, c := x.trip.u, x.trip.c
+	if c == nil { // the worker may have refused a stream
+		a.closed++
+		return f.unsent && a.closed < maxClosedNewConns
+	}
 	orphaned := f.err == errHostUnreachable && c.Orphaned()
 	crossed := c.Reused && f.kind == failedClosed && (f.unread || orphaned)
 	if orphaned {
@@ -155,13 +163,14 @@ func (a *attempt) shouldResend(f *attemptError) bool {
 	return a.closed < maxClosedNewConns
 }
 
-// shouldRedial reports whether to dial the session's worker again after its TLS handshake timed
-// out. That worker accepted the connection, so it is only busy, and no other worker has the
+// shouldRedial reports whether to dial the session's worker again after its TLS handshake or HTTP/2
+// preface timed out. That worker accepted the connection, so it is only busy, and no other worker has the
 // session. The request therefore waits for up to the response timeout.
 func (a *attempt) shouldRedial(d *route.Decision, u *upstream, err error) bool {
 	x := a.x
 	var dial *pool.DialError
-	if x.result.sessionRoute == "" || x.result.sessionRoute != d.Node.Route || !errors.As(err, &dial) || !dial.Handshake || health.ReasonOf(dial.Err) != health.Late {
+	late := err == h2pool.ErrLatePreface || errors.As(err, &dial) && dial.Handshake && health.ReasonOf(dial.Err) == health.Late
+	if x.result.sessionRoute == "" || x.result.sessionRoute != d.Node.Route || !late {
 		return false
 	}
 	now := time.Now()
@@ -198,15 +207,17 @@ func (a *attempt) dialFailed(t *target, u *upstream, err error) *attemptError {
 func (a *attempt) sendOnConn(u *upstream, c *workerConn) *attemptError {
 	x := a.x
 	x.acquireBuffers()
-	c.Private = c.Private || x.req.Login
 	w := &x.trip
 	*w = roundTrip{x: x, u: u, c: c, timeout: x.matched.ResponseTimeout(u.timeout)}
 	w.transport = u.protocol.open(w)
-	c.SetWriteTimeout(w.timeout)
+	if c != nil {
+		c.Private = c.Private || x.req.Login
+		c.SetWriteTimeout(w.timeout)
+	}
 	if f := w.transport.prepareRequest(); f != nil {
 		// Close a new connection even if it is intact, because the pool would count it as having
 		// served a request.
-		w.release(f.kind == failedLimit && c.Exchanges > 0, -1)
+		w.release(f.kind == failedLimit && c != nil && c.Exchanges > 0, -1)
 		return f
 	}
 	if x.facts.PartialBody {
@@ -236,13 +247,17 @@ func (a *attempt) handleResponse(f *attemptError) *attemptError {
 		w.release(false, 0)
 		return f
 	}
-	x.running.await(awaitsResponseBody)
+	if !w.streaming {
+		x.running.await(awaitsResponseBody)
+	}
 	a.logged().Status = x.resp.Status
 	w.since, w.quiet = time.Time{}, false
-	w.c.Private = w.c.Private || x.resp.Login
-	t.health.Answered()
-	d.Record(x.resp.Status >= 500)
-	t.hour.Answered(statusClass(x.resp.Status), d.Session)
+	if t.health.Answered(); w.c != nil {
+		w.c.Private = w.c.Private || x.resp.Login
+	}
+	if !w.isCall() { // otherwise finishCall does
+		a.recordResponse()
+	}
 	a.recordSession(d)
 	x.result.failedOver = x.result.failedOver || d.Changed
 	if x.resp.Status == 101 {
@@ -250,6 +265,13 @@ func (a *attempt) handleResponse(f *attemptError) *attemptError {
 		return nil
 	}
 	return a.completeResponse(w.relayResponse())
+}
+
+// recordResponse counts the status in x.resp for the worker.
+func (a *attempt) recordResponse() {
+	status := a.x.resp.Status
+	a.decision.Record(status >= 500)
+	a.target.hour.Answered(statusClass(status), a.decision.Session)
 }
 
 // completeResponse records a response that has been relayed, and releases its connection. The
@@ -285,6 +307,9 @@ func (a *attempt) upstream() *upstream {
 	if !u.protocol.canUpgrade && x.upgrade != "" {
 		x.reportRestriction(restrictConnector, a.target.node.Route)
 	}
+	if p := a.decision.Context.Application().Protocol; (p != "" || x.grpc) && a.wantsHTTP2(u, p) {
+		return x.p.workers.http2Upstream(a.target, u)
+	}
 	return u
 }
 
@@ -296,7 +321,7 @@ const minAbandonedWait = time.Second
 // usually leave before the response timeout.
 func (a *attempt) isAbandoned(f *attemptError) bool {
 	x := a.x
-	return f.kind == failedClientGone && !x.facts.PartialBody && x.timing.firstByte < 0 && !x.trip.began.IsZero() && time.Since(x.trip.began) >= minAbandonedWait
+	return f.kind == failedClientGone && (!x.facts.PartialBody || x.pump.sentAll()) && x.timing.firstByte < 0 && !x.trip.began.IsZero() && time.Since(x.trip.began) >= minAbandonedWait
 }
 
 // recordSession counts the request's session for drains, and notes new sessions without a route for

@@ -6,6 +6,8 @@ import (
 
 	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/proxy/health"
+	"github.com/quorate/quorate/proxy/http2"
+	"github.com/quorate/quorate/proxy/internal/h2pool"
 )
 
 // An attemptError describes why an attempt produced no response. The client has received nothing of
@@ -35,9 +37,9 @@ const (
 var (
 	errRequestTimeout          = errors.New("max_request_time exceeded")
 	errResponseTimeout         = errors.New("timed out waiting for response data from the worker")
-	errHostUnreachable         = errors.New("the worker's host stopped responding")
+	errHostUnreachable         = h2pool.ErrHostLost
 	errAborted                 = errors.New("this replica is shutting down")
-	errTruncated               = errors.New("the connection closed before the response was complete")
+	errTruncated               = http2.ErrClosed
 	errShortBody               = errors.New("the response body is shorter than its Content-Length")
 	errClosedBeforeResponse    = errors.New("the connection closed before a response was received")
 	errResponseHeadersTooLarge = errors.New("the response headers are too large")

@@ -56,6 +56,7 @@ type requestBody struct {
 	polling      bool      // downstream.readBody gives up with errNoBytes after each poll interval
 	continueSent bool      // quorate has sent 100 Continue
 	slow         bool      // exempt from the minimum rate; see admitSlowUpload
+	isCall       bool      // the request stream of a gRPC call to an HTTP/2 worker; see admitSlowUpload
 }
 
 // reset clears b, but keeps the memory for trailers.
@@ -225,6 +226,34 @@ func (b *requestBody) read(to []byte) (int, error) {
 			return 0, err
 		}
 	}
+}
+
+// readAndKeep returns the next bytes of the body, after those in the buffer have been sent. They stay in the
+// buffer until it is full, and are valid until the next call.
+func (b *requestBody) readAndKeep() ([]byte, error) {
+	r, from := &b.x.req, b.end
+	if b.taken || b.chunkEncoded || from == len(r.buf) {
+		if !b.taken {
+			b.start = b.end
+		}
+		n, err := b.read(r.buf[r.headerLen:])
+		if err == io.EOF {
+			err = nil
+		}
+		return r.buf[r.headerLen:][:n], err
+	}
+	room := r.buf[from:]
+	if !b.chunked {
+		room = room[:min(int64(len(room)), b.remaining)]
+	}
+	n, err := b.receive(room)
+	b.end += n
+	if b.raw, r.buffered = b.end, b.end; b.limit > 0 && b.total > b.limit {
+		return nil, errBodyTooLarge
+	} else if b.complete {
+		err = nil
+	}
+	return room[:n], err
 }
 
 // readFromClient waits for body bytes from the client, subject to the body timeout and the minimum

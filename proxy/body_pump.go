@@ -17,7 +17,7 @@ import (
 // exchange must call stop before it releases any buffer or connection.
 type bodyPump struct {
 	x          *exchange
-	conn       *workerConn   // nil if no pump is running
+	conn       uploadTarget  // nil if no pump is running
 	goRun      func()        // run, stored to avoid allocating a closure
 	done       chan struct{} // receives one value when run returns
 	finalWrite atomic.Bool   // the final piece is being written
@@ -27,8 +27,14 @@ type bodyPump struct {
 	workerErr  error        // the error from writing to the worker; valid once ended is true
 }
 
+// An uploadTarget is a *workerConn or an *http2Transport.
+type uploadTarget interface {
+	Interrupt() // ends the writes to the worker, and the wait for its response
+	Resume()
+}
+
 // start starts streaming the rest of the body to c.
-func (m *bodyPump) start(c *workerConn) {
+func (m *bodyPump) start(c uploadTarget) {
 	m.conn, m.clientErr, m.workerErr = c, nil, nil
 	m.finalWrite.Store(false)
 	m.ended.Store(false)
@@ -99,7 +105,12 @@ func (m *bodyPump) hasEnded() bool {
 
 // run is the pump's goroutine.
 func (m *bodyPump) run() {
-	m.clientErr, m.workerErr = m.sendBody()
+	switch to := m.conn.(type) {
+	case *workerConn:
+		m.clientErr, m.workerErr = m.sendBody(to)
+	case *http2Transport:
+		m.clientErr, m.workerErr = to.sendBody(m)
+	}
 	m.ended.Store(true)
 	if m.clientErr != nil {
 		m.conn.Interrupt() // unblocks the wait for the response
@@ -110,13 +121,13 @@ func (m *bodyPump) run() {
 // chunkRoom is the space reserved in front of body data for the chunk-size line.
 const chunkRoom = 16
 
-func (m *bodyPump) sendBody() (fault, failed error) {
+func (m *bodyPump) sendBody(c *workerConn) (fault, failed error) {
 	b := &m.x.body
 	buf := bigBuffers.Get().(*[bigBuffer]byte)
 	defer bigBuffers.Put(buf)
 	for {
 		if !b.chunked && b.start == b.end && b.remaining >= minSplice {
-			if handled, fault, failed := m.spliceBody(); handled {
+			if handled, fault, failed := m.spliceBody(c); handled {
 				if fault != nil || failed != nil {
 					return fault, failed
 				}
@@ -130,14 +141,14 @@ func (m *bodyPump) sendBody() (fault, failed error) {
 			if b.chunked {
 				piece = frameChunk(buf[:], n)
 			}
-			if _, err := m.conn.Write(piece); err != nil {
+			if _, err := c.Write(piece); err != nil {
 				return nil, err
 			}
 			m.progress.Store(time.Now().UnixNano())
 		}
 		if err == io.EOF {
 			if b.chunked {
-				_, err = m.conn.Write(appendTrailers(buf[:0], &b.chunks))
+				_, err = c.Write(appendTrailers(buf[:0], &b.chunks))
 			} else {
 				err = nil
 			}
@@ -165,13 +176,13 @@ func frameChunk(buf []byte, n int) []byte {
 // spliceBody waits for the next part of a long body and moves it with splice(2). The handled result is
 // false if the connections do not support splicing. fault is an error on the client's side, and failed
 // is an error on the worker's side.
-func (m *bodyPump) spliceBody() (handled bool, fault, failed error) {
+func (m *bodyPump) spliceBody(c *workerConn) (handled bool, fault, failed error) {
 	x, b := m.x, &m.x.body
 	from := x.downstream.spliceConn()
 	if from == nil {
 		return false, nil, nil
 	}
-	pipe := wire.OpenPipe(from, m.conn.Conn)
+	pipe := wire.OpenPipe(from, c.Conn)
 	if pipe == nil {
 		return false, nil, nil
 	}

@@ -8,6 +8,9 @@ const rateGrace = 5 * time.Second
 // deadline returns the time by which more of the body must arrive, for a wait that began at the
 // given time. The zero time means no limit.
 func (b *requestBody) deadline(start time.Time) (deadline time.Time) {
+	if b.isCall && (b.slow || b.x.trip.u.servesGRPC.Load()) {
+		return deadline
+	}
 	if d := b.x.tuning.Timeouts.Body; d > 0 {
 		deadline = start.Add(d)
 	}
@@ -31,11 +34,14 @@ func (b *requestBody) startWait() {
 //
 // A body of unknown length can be a mostly idle channel, such as that of the Jenkins CLI. A slow
 // POST attack looks the same but needs many requests, so only Tuning.MaxSlowUploads bodies are
-// exempt at a time.
+// exempt at a time. A gRPC call has no timeout either, and counts only until its worker is known to serve gRPC.
 func (b *requestBody) admitSlowUpload() bool {
 	x := b.x
 	timeout := x.tuning.Timeouts.Body
-	if !b.chunked || b.slow || x.tuning.BodyMinRate <= 0 || timeout > 0 && time.Since(b.waitStart) >= timeout {
+	if b.isCall && x.trip.u.servesGRPC.Load() {
+		b.waitDeadline = time.Time{}
+		return true
+	} else if !b.chunked || b.slow || !b.isCall && (x.tuning.BodyMinRate <= 0 || timeout > 0 && time.Since(b.waitStart) >= timeout) {
 		return false
 	}
 	if x.p.limits.slowUploads.Add(1) > int64(x.tuning.MaxSlowUploads) {

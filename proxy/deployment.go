@@ -63,7 +63,7 @@ func (p *Proxy) Unready(ctx context.Context, r fsm.JVMRoute, path fsm.Path, ifRe
 	var probes errgroup.Group
 	probes.SetLimit(8)
 	for _, d := range contexts {
-		if check := &d.Context.Application().HealthCheck; check.Path != "" {
+		if check := d.Context.Application().Check(); check.IsEnabled() {
 			probes.Go(func() error { return p.workers.applications.Probe(ctx, &d, check) })
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/grpcwire"
 	"github.com/quorate/quorate/internal/base/panics"
 	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/ruletext"
@@ -61,10 +62,11 @@ type exchange struct {
 	scratch        []byte   // storage for strings in the facts field that cannot point into req.buf
 }
 
-// observed is what the request log, tracing and the queues keep of a running request. It is allocated
+// observed is what the request log, tracing, the queues and HTTP/2 workers keep of a running request. It is allocated
 // separately, so that the exchange stays in its size class.
 type observed struct {
 	slots    slots
+	http2    *http2Transport // allocated on first use
 	running  runningRequest
 	trace    traceState
 	attempts []requestlog.Attempt  // see attempt_log.go; their strings never alias a buffer
@@ -87,6 +89,7 @@ type requestState struct {
 	attempt  attempt      // the current attempt on a worker
 	trip     roundTrip    // that attempt's current use of a connection
 	resumeAt resumePoint
+	grpc     bool // the request is a gRPC call
 }
 
 // timing holds the times of a request.
@@ -114,10 +117,12 @@ type result struct {
 	sessionRoute    string // the route in the session ID
 	index           uint64 // the Raft log index of the routing table
 	attempts        int
-	failedOver      bool   // the session failed over to another worker
-	fromFiles       bool   // a rule with action: files produced the response
-	streamed        bool   // the response is a tunnel or an event stream
-	probe           bool   // a readiness check or a health check, which is neither kept nor traced
+	failedOver      bool // the session failed over to another worker
+	fromFiles       bool // a rule with action: files produced the response
+	streamed        bool // the response is a tunnel or an event stream
+	probe           bool // a readiness check or a health check, which is neither kept nor traced
+	hasGRPCStatus   bool
+	grpcStatus      grpcwire.Code
 	status          int    // as sent to the client; 0 until the response starts
 	sent            int64  // response body bytes sent
 	sentHeaderBytes int    // the size of the encoded response headers
@@ -294,6 +299,7 @@ func (x *exchange) prepareRequest() {
 	if d := x.tuning.upstream.MaxRequestTime; d > 0 {
 		x.timing.deadline = x.timing.start.Add(d)
 	}
+	x.grpc = x.isGRPC()
 	x.body.init()
 	x.fillRouteFacts()
 }

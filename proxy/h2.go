@@ -233,17 +233,23 @@ func (h *h2) end(c *http1.Chunked) error {
 	if c == nil || !hasTrailers(c) {
 		return h.flush(nil, true)
 	}
-	if err := h.flush(nil, false); err != nil {
+	x, timeout := h.x, h.x.tuning.Timeouts.Write
+	if err := h.s.Queue(x.out[:h.headerLen], x.out[h.headerLen:], timeout); err != nil {
 		return err
 	}
-	trailers, out := h.s.Fields(h.x.out[:0])
+	x.out, h.headerLen, h.ended = x.out[:0], 0, true
+	return h.s.Send(appendH2Trailers(x.out, h.s, c), nil, true, timeout)
+}
+
+// appendH2Trailers appends the frames with the forwardable trailers of c.
+func appendH2Trailers(to []byte, s *http2.Stream, c *http1.Chunked) []byte {
+	block, to := s.Fields(to)
 	for i := range c.Fields {
 		if f := &c.Fields[i]; http1.TrailerAllowed(f, c.Trailers) {
-			out = http2.AppendField(out, f.Name.Of(c.Trailers), f.Value.Of(c.Trailers))
+			to = http2.AppendField(to, f.Name.Of(c.Trailers), f.Value.Of(c.Trailers))
 		}
 	}
-	h.ended = true
-	return h.s.Send(trailers.End(out), nil, true, h.x.tuning.Timeouts.Write)
+	return block.End(to)
 }
 
 // flush sends the buffered output, followed by b. If the end argument is true, it also ends the

@@ -53,8 +53,8 @@ func (t *http1Transport) prepareRequest() *attemptError {
 // header lines. It writes the request line, Host, the forwarded client headers, and then the
 // generated ones: framing, Connection, TE, Expect, the forwarding headers and the request ID. The
 // client's own framing headers are never forwarded, which prevents request smuggling.
-func (t *http1Transport) appendRequest(to []byte) ([]byte, int) {
-	x, u, c, d := t.x, t.u, t.c, &t.x.attempt.decision
+func (w *roundTrip) appendRequest(to []byte) ([]byte, int) {
+	x, u, c, d := w.x, w.u, w.c, &w.x.attempt.decision
 	r, in, b := &x.req, x.req.buf, &x.body
 	target, stripped := upstreamTarget(x, d)
 	to = append(to, x.req.method...)
@@ -100,7 +100,7 @@ func (t *http1Transport) appendRequest(to []byte) ([]byte, int) {
 		to = append(to, "Connection: Upgrade\r\nUpgrade: "...)
 		to = append(append(to, x.upgrade...), "\r\n"...)
 		lines += 2
-	case c.Exchanges == 0 && (x.tuning.Limits.Headers == 0 || lines+maxLinesAfterConnection < x.tuning.Limits.Headers):
+	case c != nil && c.Exchanges == 0 && (x.tuning.Limits.Headers == 0 || lines+maxLinesAfterConnection < x.tuning.Limits.Headers):
 		// Keep-alive is the default, but requesting it explicitly makes Tomcat report its
 		// keep-alive timeout.
 		to = append(to, "Connection: keep-alive\r\n"...)

@@ -3,6 +3,7 @@ package proxy
 import (
 	"slices"
 
+	"github.com/quorate/quorate/internal/base/grpcwire"
 	"github.com/quorate/quorate/proxy/answer"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/internal/local"
@@ -37,11 +38,16 @@ func (w *responseWriter) writeLocal(r *local.Response) {
 	}
 	x.result.status, x.result.closedBy = r.Status, "quorate"
 	x.matched.DropContentChanges(r.Status)
-	none := x.req.method == "HEAD"
-	err := x.downstream.WriteHeaders(&x.resp, w.build(r.Status, "Cache-Control: no-store\r\n", headers...), int64(len(text)), none)
-	if err == nil && !none {
-		x.result.sent = int64(len(text))
-		err = x.downstream.WriteBody([]byte(text), false)
+	var err error
+	if code := grpcwire.CodeFor(r.Status); x.grpc && code != 0 {
+		err = w.writeGRPCError(r, code)
+	} else {
+		none := x.req.method == "HEAD"
+		err = x.downstream.WriteHeaders(&x.resp, w.build(r.Status, "Cache-Control: no-store\r\n", headers...), int64(len(text)), none)
+		if err == nil && !none {
+			x.result.sent = int64(len(text))
+			err = x.downstream.WriteBody([]byte(text), false)
+		}
 	}
 	if err == nil {
 		err = x.downstream.end(nil)

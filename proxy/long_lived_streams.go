@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/proxy/internal/tunnel"
 )
 
-// Tunnels and server-sent event streams stay open indefinitely. They therefore do not count towards
+// Tunnels, gRPC streams and server-sent event streams stay open indefinitely. They therefore do not count towards
 // connection or concurrency limits, and a graceful shutdown closes them instead of waiting for them.
 
 var errStreamClosed = errors.New("event stream closed for a graceful shutdown")
@@ -54,7 +54,9 @@ func (w *roundTrip) beginStream() {
 	w.streaming, x.result.streamed = true, true
 	x.running.await(awaitsStream)
 	w.u.node.AddStreams(1)
-	w.u.pool.Detach(w.c)
+	if w.c != nil {
+		w.u.pool.Detach(w.c)
+	}
 	x.slots.release()
 	if w.tunnel != nil {
 		x.p.stats.upgraded.Add(1)
@@ -117,9 +119,9 @@ func (p *Proxy) streamMustClose(x *exchange) bool {
 }
 
 // eventStreamMustClose reports whether the response is an event stream that a shutdown has to close. That
-// applies only to GET: an EventSource discards an incomplete event and reconnects, whereas a stream in
+// applies to gRPC streams, and otherwise only to GET: an EventSource discards an incomplete event and reconnects, whereas a stream in
 // response to a POST is a finite result that the client cannot resume.
 func (w *roundTrip) eventStreamMustClose() bool {
 	x := w.x
-	return w.streaming && x.req.method == "GET" && x.p.streamMustClose(x)
+	return w.streaming && (x.req.method == "GET" || x.grpc) && x.p.streamMustClose(x)
 }

@@ -58,10 +58,12 @@ func (x *exchange) park() {
 		}
 	default:
 		w.transport.suspend()
-		x.releaseBuffers()
-		x.shrinkRequestBuf()
-		wait = x.watchClient(parking.Earliest(w.since.Add(w.timeout), x.timing.deadline), w.c.Unacknowledged())
-		wait.Input = w.c.Conn
+		if x.releaseBuffers(); w.c != nil || !x.body.present || x.result.status != 0 {
+			x.shrinkRequestBuf() // otherwise keep the body, because the worker can still refuse the stream
+		}
+		input, poll := w.transport.input()
+		wait = x.watchClient(parking.Earliest(w.since.Add(w.timeout), x.timing.deadline), poll)
+		wait.Input = input
 	}
 	x.p.parking.Park(&x.spot, (*parkedRequest)(x), wait)
 }

@@ -37,7 +37,12 @@ type observer func(*record)
 func (p *Proxy) newObservers() []observer {
 	list := []observer{p.stats.observe, p.requests.observe, p.exportSpans}
 	if log := p.cfg.AccessLog; log != nil {
-		list = append(list, func(r *record) { log.Write(&r.Record) })
+		list = append(list, func(r *record) {
+			if r.GRPCStatus != "" {
+				r.Status = 200 // as sent; see grpc.go
+			}
+			log.Write(&r.Record)
+		})
 	}
 	return list
 }
@@ -112,6 +117,9 @@ func (r *record) describeResult(x *exchange) {
 	r.RouteWanted, r.RouteChanged, r.Attempts, r.Index = res.sessionRoute, res.failedOver, res.attempts, res.index
 	r.Status, r.BytesOut, r.ClosedBy = res.status, res.sent, res.closedBy
 	r.Aborted, r.KeepAlive = x.client.broken, !x.client.closing
+	if res.hasGRPCStatus {
+		r.GRPCStatus = res.grpcStatus.Number()
+	}
 	if res.cause != nil {
 		r.Error = res.cause.Error()
 	}

@@ -36,7 +36,7 @@ func (w *responseWriter) reset() {
 // the downstream, and compress the response if a rule enables that.
 func (w *responseWriter) writeHeaders(b []byte, length int64, none bool) error {
 	x := w.x
-	if x.matched.Compresses() {
+	if x.matched.Compresses() && !x.grpc {
 		return w.compression.Begin(x.p.compressor, x.downstream, &x.req, compress.Headers{Response: &x.resp, Buffer: b}, length, none)
 	}
 	return x.downstream.WriteHeaders(&x.resp, b, length, none)

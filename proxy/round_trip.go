@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/internal/parking"
 	"github.com/quorate/quorate/proxy/internal/tunnel"
 	"github.com/quorate/quorate/proxy/wire"
 )
@@ -19,19 +20,19 @@ import (
 type roundTrip struct {
 	x         *exchange
 	u         *upstream
-	c         *workerConn
+	c         *workerConn   // nil if the transport uses a stream of a shared connection
 	transport transport     // nil once c has been released
 	timeout   time.Duration // the longest wait for data from the worker
 	began     time.Time
 	headerLen int            // the length of the response headers in x.upstreamBuf
 	left      int64          // the response body bytes that are still expected, if their number is known
-	streaming bool           // the connection is detached from its pool; see beginStream
 	tunnel    *tunnel.Tunnel // set after a 101 response
 
 	since time.Time // the start of the current wait for the worker; zero between two waits for the body
 	// quiet is set if the worker has been silent for a poll interval. Reads then do not block, so that
 	// the request is parked as soon as it has nothing to do.
-	quiet bool
+	quiet     bool
+	streaming bool // the connection is detached from its pool; see beginStream
 }
 
 // release returns the connection to its pool, or closes it if it is not reusable. The arguments are
@@ -40,12 +41,13 @@ func (w *roundTrip) release(reusable bool, keepAlive int) {
 	if w.transport == nil {
 		return
 	}
-	w.transport.close()
-	w.transport = nil
 	x := w.x
 	x.spot.Leave()
+	w.transport.close()
+	w.transport = nil
 	w.endStream()
 	switch {
+	case w.c == nil:
 	case reusable && w.c.Private:
 		x.pinned.pin(pinnedConn{w.u, w.c, x.origin.Address}, keepAlive)
 	case reusable:
@@ -56,6 +58,8 @@ func (w *roundTrip) release(reusable bool, keepAlive int) {
 		w.u.pool.Drop(w.c, x.body.truncated)
 	}
 }
+
+func (w *roundTrip) input() (parking.Source, bool) { return w.c.Conn, w.c.Unacknowledged() }
 
 func (w *roundTrip) fail(f attemptError) *attemptError { return w.x.attempt.fail(f) }
 
@@ -129,7 +133,7 @@ func (w *roundTrip) closedBeforeResponse(err error, untouched bool) *attemptErro
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		return w.fail(attemptError{kind: failedTimeout, err: errResponseTimeout})
 	}
-	unread := closedWithUnreadData(w.c, err)
+	unread := w.c != nil && closedWithUnreadData(w.c, err)
 	if err == io.EOF || err == errTruncated {
 		err = errClosedBeforeResponse
 	}
@@ -283,7 +287,7 @@ func (w *roundTrip) checkAbort(now, since time.Time, timeout time.Duration) erro
 		return errRequestTimeout
 	case now.Sub(since) >= timeout:
 		return errResponseTimeout
-	case w.c.Lost(w.u.hostTimeout):
+	case w.c != nil && w.c.Lost(w.u.hostTimeout):
 		return errHostUnreachable
 	}
 	return nil

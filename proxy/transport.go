@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/internal/parking"
 )
 
 // A transport is the worker side of an exchange, as downstream is the client side. It speaks one
@@ -34,6 +35,8 @@ type transport interface {
 	// timeout in seconds, or -1 if it announced none.
 	finish(complete bool) (reusable bool, keepAlive int)
 
+	// input returns what a parked request waits for, and whether it has to poll as well.
+	input() (_ parking.Source, poll bool)
 	// suspend gives up scratch memory before the request is parked, with no response data buffered.
 	suspend()
 	// close ends the use of the transport, at any point.

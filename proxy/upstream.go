@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy/health"
+	"github.com/quorate/quorate/proxy/internal/h2pool"
 	"github.com/quorate/quorate/proxy/pool"
 	"github.com/quorate/quorate/proxy/route"
 )
@@ -32,15 +33,20 @@ type upstream struct {
 	upgrades           *upstream // the worker's HTTP connector for upgrades, if its protocol has none
 	isUpgradeConnector bool      // this upstream is such a connector
 
+	http2        atomic.Pointer[upstream] // the same address with HTTP/2; see http2Upstream
+	streams      *h2pool.Pool             // set in such an upstream, whose pool only dials
+	servesGRPC   atomic.Bool              // such an upstream has returned a gRPC response
+	noHTTP2Until atomic.Int64             // see http2RecheckInterval; nanoseconds since Proxy.started
+
 	excessBodyLogged atomic.Int64 // when logExcessBody last logged, in Unix seconds
 }
 
-func (s *workerSet) newUpstream(c fsm.NodeConfig, t *target) *upstream {
+func (s *workerSet) newUpstream(c fsm.NodeConfig, t *target, speaks *protocol) *upstream {
 	conf := s.settings()
 	u := &upstream{
 		node:           t.node,
 		config:         c,
-		protocol:       protocolOf(&c),
+		protocol:       speaks,
 		address:        health.Address(c.Host, c.Port),
 		timeout:        conf.responseTimeout(&c),
 		hostTimeout:    defaultHostTimeout,
@@ -78,9 +84,13 @@ func (s *workerSet) newUpstream(c fsm.NodeConfig, t *target) *upstream {
 		u.sni = conf.TLS.ServerName == ""
 	}
 	pc.DefaultIdle = cmp.Or(u.protocol.idleTimeout, pc.DefaultIdle)
-	if beside, ok := conf.connectors[t.node.Route]; ok && !u.protocol.canUpgrade {
+	if speaks == &http2Protocol {
+		if pc.MaxConnections, pc.MaxIdle = 0, defaultMaxIdle; pc.TLS != nil {
+			pc.TLS.NextProtos = []string{"h2", "http/1.1"}
+		}
+	} else if beside, ok := conf.connectors[t.node.Route]; ok && !u.protocol.canUpgrade {
 		c.Type, c.Host, c.Port = beside.Type, beside.Host, beside.Port
-		u.upgrades = s.newUpstream(c, t)
+		u.upgrades = s.newUpstream(c, t, &http1Protocol)
 		u.upgrades.isUpgradeConnector = true
 	}
 	u.pool = pool.New(pc)
@@ -96,9 +106,19 @@ const defaultMaxIdle = 8
 const defaultHostTimeout = 10 * time.Second
 
 func (u *upstream) close() {
-	u.pool.Close()
-	if u.upgrades != nil {
-		u.upgrades.close()
+	u.each(func(u *upstream) {
+		if u.pool.Close(); u.streams != nil {
+			u.streams.Close()
+		}
+	})
+}
+
+// each calls do for u, which can be nil, and for its counterparts with other protocols.
+func (u *upstream) each(do func(*upstream)) {
+	if u != nil {
+		do(u)
+		u.upgrades.each(do)
+		u.http2.Load().each(do)
 	}
 }
 

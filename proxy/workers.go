@@ -145,7 +145,7 @@ func (s *workerSet) upstream(t *target) *upstream {
 
 // replaceUpstream gives t a new upstream and closes the old one. t.mu must be held.
 func (s *workerSet) replaceUpstream(t *target, config fsm.NodeConfig) *upstream {
-	old, u := t.current.Load(), s.newUpstream(config, t)
+	old, u := t.current.Load(), s.newUpstream(config, t, protocolOf(&config))
 	if old != nil && old.config == config {
 		u.pool.InheritAddresses(old.pool)
 	}
@@ -186,7 +186,11 @@ func (s *workerSet) sweepTargets(now time.Time) {
 		if doubt {
 			t.eachPool((*pool.Pool).Doubt)
 		}
-		t.eachPool(func(p *pool.Pool) { p.Sweep(now) })
+		t.current.Load().each(func(u *upstream) {
+			if u.pool.Sweep(now); u.streams != nil {
+				u.streams.Sweep(now)
+			}
+		})
 		s.checkSaturation(t, now)
 	}
 }
@@ -217,9 +221,7 @@ type target struct {
 
 // eachPool calls the given function for each connection pool of t.
 func (t *target) eachPool(do func(*pool.Pool)) {
-	for u := t.current.Load(); u != nil; u = u.upgrades {
-		do(u.pool)
-	}
+	t.current.Load().each(func(u *upstream) { do(u.pool) })
 }
 
 // retire closes the idle connections immediately, and the others when their exchanges complete.

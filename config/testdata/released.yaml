@@ -53,6 +53,7 @@ upstream:                         # how workers are spoken to; auto = what the w
   pool: {max_connections: 1024, queue_timeout: auto, max_idle: auto, idle_timeout: auto}    # per worker; smax; idle_timeout auto = ttl, at most 50s for ajp, for http what the worker's Keep-Alive says - 2s, else 15s
   retry: {max: auto, budget: 0.2, with_query: true}                 # Maxattempts; share of requests that may be retries, never less than 3/s
   http: {preserve_host: true, max_response_header_bytes: 64KiB}
+  http2: {max_streams: 20}
   ajp: {max_packet_bytes: 8KiB, secret_file: "", cping_after_idle: 1s}
   tls: {verify: full, ca_file: "", cert_file: "", key_file: "", chain_file: "", key_password_file: "", key_alias: "", server_name: auto, min_version: "1.2"}    # full|ca|none
   upgrade: {protocols: [websocket], idle_timeout: 0s, half_closed_timeout: 60s, connectors: {}}    # connectors: worker: http://host:port, for ajp workers

@@ -32,6 +32,8 @@ type WorkerConfig struct {
 	Arrived func(*http.Request) (answered func())
 	// Intercept, if set, is called after Arrived, and reports whether it has responded.
 	Intercept func(http.ResponseWriter, *http.Request) bool
+	// Outside, if set, handles the requests that are for none of the Contexts.
+	Outside http.Handler
 	// Registration, if set, can change what the worker registers, such as its aliases.
 	Registration func(*client.Config)
 	// NewServer, if set, returns the server that replaces the HTTP server. That server must report
@@ -69,6 +71,9 @@ type Worker struct {
 func NewWorker(c WorkerConfig) (*Worker, error) {
 	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	c.Period = cmp.Or(c.Period, 10*time.Second)
+	if c.Outside == nil {
+		c.Outside = http.NotFoundHandler()
+	}
 	if c.Listen == "" {
 		c.Listen = ":0"
 		if len(c.Balancers) == 0 || isLocal(c.Balancers[0]) {
@@ -92,7 +97,7 @@ func NewWorker(c WorkerConfig) (*Worker, error) {
 		return nil, err
 	}
 	w.server = &http.Server{
-		Handler: w, ConnState: w.trackConn, ReadHeaderTimeout: 20 * time.Second,
+		Handler: w, ConnState: w.trackConn, ReadHeaderTimeout: 20 * time.Second, Protocols: BothProtocols(),
 		ErrorLog: slog.NewLogLogger(slog.DiscardHandler, slog.LevelError),
 	}
 	if c.NewServer != nil {
@@ -100,6 +105,14 @@ func NewWorker(c WorkerConfig) (*Worker, error) {
 	}
 	w.group.Go(func() { w.server.Serve(frozenListener{l, &w.gate}) })
 	return w, nil
+}
+
+// BothProtocols returns the protocols of a server that accepts HTTP/1.1, and HTTP/2 without TLS.
+func BothProtocols() *http.Protocols {
+	p := new(http.Protocols)
+	p.SetHTTP1(true)
+	p.SetUnencryptedHTTP2(true)
+	return p
 }
 
 // mcmpConfig returns the configuration of the worker's MCMP client.

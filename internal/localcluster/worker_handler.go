@@ -38,7 +38,7 @@ func (w *Worker) ServeHTTP(rw http.ResponseWriter, r *http.Request) {
 	rw.Header().Set("X-Request-Id", r.Header.Get("X-Request-Id"))
 	app := w.contextOf(r.URL.Path)
 	if app == "" {
-		http.NotFound(rw, r)
+		w.Outside.ServeHTTP(rw, r)
 		return
 	}
 	defer w.MCMP.RequestFinished(app)
@@ -111,7 +111,7 @@ func (w *Worker) serveFault(rw http.ResponseWriter, r *http.Request, app string)
 		half()
 		panic(http.ErrAbortHandler)
 	case "garbage":
-		conn, _, err := rw.(http.Hijacker).Hijack()
+		conn, _, err := http.NewResponseController(rw).Hijack()
 		if err != nil {
 			return
 		}

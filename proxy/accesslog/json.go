@@ -19,6 +19,9 @@ func (n *formatter) formatJSON(r *Record, more []optionalField) {
 	b = appendString(b, `,"query":"`, r.Query)
 	b = appendString(b, `,"protocol":"`, r.Protocol)
 	b = appendInt(b, `,"status":`, int64(r.Status))
+	if r.GRPCStatus != "" {
+		b = append(append(b, `,"grpc_status":`...), r.GRPCStatus...)
+	}
 	b = appendInt(b, `,"bytes_in":`, r.BytesIn)
 	b = appendInt(b, `,"bytes_out":`, r.BytesOut)
 	b = appendSeconds(b, `,"duration":`, r.Duration)

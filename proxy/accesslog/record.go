@@ -23,6 +23,7 @@ type Record struct {
 	Index                                       uint64 // the Raft log index of the state used for routing
 	RequestID, Error                            string
 	TraceID                                     string // in hexadecimal; "" while tracing is disabled
+	GRPCStatus                                  string // the grpc-status of a gRPC call, in decimal; otherwise ""
 	UserAgent, Referer                          string
 
 	Target                            string // the request target as received

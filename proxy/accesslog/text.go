@@ -31,6 +31,9 @@ func (n *formatter) formatText(r *Record, more []optionalField) {
 			notes.add("moved", "", "")
 		}
 	}
+	if r.GRPCStatus != "" {
+		notes.b = append(append(notes.open(), "grpc-status "...), r.GRPCStatus...)
+	}
 	if r.Queue > 0 {
 		notes.b = appendDuration(append(notes.open(), "queued for "...), r.Queue)
 	}

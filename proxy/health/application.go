@@ -33,18 +33,34 @@ func (c *Checker) ProbeApplication(ctx context.Context, d *route.Deployment, che
 	timeout := time.Duration(check.Timeout) * time.Millisecond
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	status, err := c.get(ctx, to, check, ajpSecret)
+	var status int
+	var err error
+	if check.GRPC != "" || to.port == worker.Port && d.Context.Application().Protocol == fsm.ProtocolHTTP2 || check.Path == "" {
+		status, err = c.getHTTP2(ctx, to, check)
+	} else {
+		status, err = c.get(ctx, to, check, ajpSecret)
+	}
+	if err == nil && to.port != worker.Port && d.Context.Application().Protocol == fsm.ProtocolHTTP2 {
+		to.scheme, to.port = worker.Type, worker.Port
+		err = c.exchangeSettings(ctx, to)
+	}
+	what := "GET " + check.Path
+	if check.GRPC != "" {
+		what = "gRPC health check"
+	} else if check.Path == "" {
+		what = "HTTP/2 preface"
+	}
 	switch _, described := errors.AsType[*AnswerError](err); {
 	case err == nil && (slices.Contains(check.Expect, status) || len(check.Expect) == 0 && status < 400):
 		return nil
 	case err == nil:
-		return fmt.Errorf("GET %s: status %d", check.Path, status)
+		return fmt.Errorf("%s: status %d", what, status)
 	case ctx.Err() != nil:
-		return fmt.Errorf("GET %s: no response within %s", check.Path, timeout)
+		return fmt.Errorf("%s: no response within %s", what, timeout)
 	case described:
 		return err
 	}
-	return fmt.Errorf("GET %s on port %d: %s", check.Path, to.port, CauseWithoutAddress(err))
+	return fmt.Errorf("%s on port %d: %s", what, to.port, CauseWithoutAddress(err))
 }
 
 // get sends the request of a check to an endpoint and returns the status code of the response.

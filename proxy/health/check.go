@@ -88,7 +88,7 @@ func (w *Worker) runProbe(run *probeRun) {
 			w.silentSince.CompareAndSwap(0, run.began.UnixNano())
 		}
 	})
-	err := w.probeVirtualHost(ctx, &config, &run.accepted)
+	err := w.probeAnyProtocol(ctx, &config, &run.accepted)
 	err = w.detectLoopOnce(ctx, &config, err)
 	early.Stop()
 	w.mu.Lock()

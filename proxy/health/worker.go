@@ -21,6 +21,7 @@ type Worker struct {
 	badResponse     atomic.Bool  // suspect because of an unhealthy response to a probe
 	silentSince     atomic.Int64 // start of the first unanswered probe, in Unix ns; reset to 0 by any response
 	checked         atomic.Bool  // at least one probe has finished
+	onlyHTTP2       atomic.Int64 // consecutive probes that passed only with HTTP/2
 	confirmingDial  atomic.Bool  // a probe triggered by a failed dial is running
 	slowDialProbed  atomic.Int64 // when SlowDial last started a probe, in Unix ns
 	confirmDown     *singleflight.Group

@@ -32,10 +32,11 @@ type Config struct {
 	WebSockets  bool // advertise extended CONNECT (RFC 8441)
 }
 
-// Conn is the server side of an HTTP/2 connection.
+// Conn is one side of an HTTP/2 connection.
 type Conn struct {
-	cfg  Config
-	cond sync.Cond // uses mu; signalled when a stream ends or the output queue drains
+	cfg    Config
+	client *clientState // nil on the server side
+	cond   sync.Cond    // uses mu; signalled when a stream ends or the output queue drains
 
 	// These fields are used only by the goroutine that calls Receive.
 	preface        int // bytes of the preface received so far
@@ -110,19 +111,26 @@ const (
 // into a 32-bit int.
 const maxHeaderBytes = 512 << 20
 
-// New returns a Conn and sends the server connection preface.
-func New(c Config) *Conn {
+func newConn(c Config) *Conn {
 	now := time.Now()
 	n := &Conn{cfg: c, since: now, idleSince: now, floodBudget: baseFloodBudget, floodRefilled: now, streams: map[uint32]*Stream{}, initialWindow: defaultWindow, window: defaultWindow}
 	n.cond.L = &n.mu
 	n.decoder.table.limit = tableSize
+	return n
+}
+
+func appendSetting(to []byte, id uint16, value int) []byte {
+	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint16(to, id), uint32(value))
+}
+
+// New returns the server side of a connection, and sends its preface.
+func New(c Config) *Conn {
+	n := newConn(c)
 	n.mu.Lock()
 	o := n.outputBuffer()
 	from := len(o.b)
 	o.b = appendFrameHeader(o.b, 0, kindSettings, 0, 0)
-	set := func(id uint16, value int) {
-		o.b = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint16(o.b, id), uint32(value))
-	}
+	set := func(id uint16, value int) { o.b = appendSetting(o.b, id, value) }
 	set(settingWindow, StreamWindow)
 	set(settingFrameSize, maxFrame)
 	set(settingNoPriorities, 1)
@@ -207,6 +215,9 @@ func (c *Conn) goAway(why Code) {
 	if c.shutdown < goAwayFinal {
 		c.shutdown, c.goAwayStreamID = goAwayFinal, c.lastStreamID // a later GOAWAY must not increase the ID (RFC 9113, section 6.8)
 	}
+	if c.client != nil {
+		c.goAwayStreamID = 0 // the server has opened no stream
+	}
 	o := c.outputBuffer()
 	o.b = appendGoAway(o.b, c.goAwayStreamID, why)
 }
@@ -244,7 +255,7 @@ func (c *Conn) abortStream(s *Stream) {
 // closeIfDone stops counting s as open once it is aborted or complete in both directions. c.mu must
 // be held.
 func (c *Conn) closeIfDone(s *Stream) {
-	if !s.closed && (s.aborted || s.responseComplete && s.requestComplete) {
+	if !s.closed && (s.aborted || s.sentEnd && s.receivedEnd) {
 		s.closed = true
 		c.open--
 	}
@@ -270,7 +281,7 @@ func (c *Conn) creditConn(n int) {
 // only once half a window has accumulated, and doubles the window if the reader has caught up and
 // maxWindowGrowth allows it. c.mu must be held.
 func (c *Conn) creditStream(s *Stream, n int) {
-	if s.requestComplete {
+	if s.receivedEnd {
 		return
 	}
 	b := &s.body

@@ -78,7 +78,7 @@ func (c *Conn) chargeFloodBudget() *connError {
 // s is nil if the stream is already closed. c.mu must be held.
 func (c *Conn) abortAndCharge(s *Stream) *connError {
 	if s != nil && !s.aborted {
-		if !s.responseComplete {
+		if !s.sentEnd {
 			c.floodBudget = max(0, c.floodBudget-(floodCostPerRequest-1))
 		}
 		c.abortStream(s)

@@ -250,7 +250,7 @@ func (p *testClient) checkAccounting() {
 		if !s.closed {
 			open++
 		}
-		if !s.aborted && !s.requestComplete && s.body.available+s.body.pendingWindowUpdate+n != s.body.window {
+		if !s.aborted && !s.receivedEnd && s.body.available+s.body.pendingWindowUpdate+n != s.body.window {
 			p.t.Errorf("stream %d: room %d + owed %d + unread %d", id, s.body.available, s.body.pendingWindowUpdate, n)
 		}
 	}

@@ -127,6 +127,9 @@ func (f *connError) Error() string { return f.reason }
 
 // fail queues a GOAWAY for a connection error and aborts all streams. c.mu must be held.
 func (c *Conn) fail(f *connError) {
+	if c.client != nil {
+		c.client.err = ErrMalformed
+	}
 	c.goAway(f.code)
 	c.abortAll()
 }
@@ -160,12 +163,15 @@ func (c *Conn) handleFrame(f *frame) *connError {
 		return c.handlePriorityUpdate(f)
 	case kindPushPromise:
 		return errStreamID
-	case kindGoAway: // validate and ignore: GOAWAY concerns only server-initiated streams, and there are none
+	case kindGoAway: // a server ignores it, because it opens no streams
 		if f.stream != 0 {
 			return errStreamID
 		}
 		if len(f.payload) < 8 {
 			return errSize
+		}
+		if c.client != nil {
+			c.handleServerGoAway(f.payload)
 		}
 	}
 	return c.chargeFloodBudget()
@@ -182,21 +188,21 @@ func (c *Conn) handleData(f *frame) *connError {
 	size, end := len(f.payload), f.hasFlag(flagEndStream)
 	c.creditConn(size)
 	s := c.streams[f.stream]
-	if s == nil || s.aborted || s.requestComplete {
+	if s == nil || s.aborted || s.receivedEnd {
 		return c.handleClosedStreamFrame(f.stream, s, len(data) > 0)
 	}
 	s.body.available -= size
 	switch {
 	case s.body.available < 0:
 		return c.failStream(f.stream, s, FlowControlError)
-	case s.left >= 0 && (int64(len(data)) > s.left || end && int64(len(data)) < s.left):
+	case c.client != nil && !s.hasResponse, s.left >= 0 && (int64(len(data)) > s.left || end && int64(len(data)) < s.left):
 		return c.failStream(f.stream, s, ProtocolError)
 	}
 	if s.left >= 0 {
 		s.left -= int64(len(data))
 	}
 	s.body.write(data)
-	s.requestComplete = end
+	s.receivedEnd = end
 	c.closeIfDone(s)
 	c.creditStream(s, size-len(data))
 	s.readable.notify()
@@ -219,6 +225,8 @@ func (c *Conn) wasOpened(stream uint32) bool { return stream%2 == 1 && stream <=
 // small frames. c.mu must be held.
 func (c *Conn) handleClosedStreamFrame(id uint32, s *Stream, data bool) *connError {
 	switch onItsWay := s == nil && c.resetStreams.has(id) || s != nil && s.aborted && !s.cancelled; {
+	case c.client != nil: // see Stream.Release
+		return nil
 	case !onItsWay:
 		return c.failStream(id, s, StreamClosed)
 	case data:
@@ -289,6 +297,9 @@ func (c *Conn) handleContinuation(f *frame) *connError {
 // handleHeaderBlock decodes a complete block of request headers or trailers. Unwanted blocks are
 // also decoded, because they update the HPACK table that later blocks refer to.
 func (c *Conn) handleHeaderBlock(f *frame, block []byte) *connError {
+	if c.client != nil {
+		return c.handleResponseBlock(f, block)
+	}
 	s, opens, end := c.streams[f.stream], f.stream > c.lastStreamID, f.hasFlag(flagEndStream)
 	if !opens && s == nil && !c.resetStreams.has(f.stream) || s != nil && s.closed && !s.aborted {
 		return errEnded
@@ -314,13 +325,13 @@ func (c *Conn) handleHeaderBlock(f *frame, block []byte) *connError {
 	case opens:
 		s.Bad = bad
 		return c.openStream(s, h, end)
-	case s == nil || s.aborted || s.requestComplete:
+	case s == nil || s.aborted || s.receivedEnd:
 		return c.handleClosedStreamFrame(f.stream, s, false)
 	case !end || bad != nil && bad != errLong || h.pseudo || s.left > 0:
 		return c.failStream(f.stream, s, ProtocolError)
 	}
 	s.Trailers = h.appendTrailers(s.Trailers[:0], bad == nil)
-	s.requestComplete = true
+	s.receivedEnd = true
 	c.closeIfDone(s)
 	s.readable.notify()
 	return nil
@@ -345,7 +356,7 @@ func (c *Conn) openStream(s *Stream, h *headerBlock, end bool) *connError {
 	if s.Bad != nil {
 		s.Request = h.appendMethod(s.Request[:0])
 	}
-	s.priority, s.requestComplete = h.priority, end
+	s.priority, s.receivedEnd = h.priority, end
 	if h.length >= 0 && !end {
 		s.left = h.length
 	}
@@ -372,9 +383,13 @@ func (c *Conn) handleReset(f *frame) *connError {
 		return errSize
 	}
 	s := c.streams[f.stream]
+	if c.client != nil {
+		c.handleServerReset(s, Code(binary.BigEndian.Uint32(f.payload)))
+		return nil
+	}
 	if s != nil {
 		s.cancelled = true
-		if !s.aborted && !s.responseComplete && c.allowCancel() {
+		if !s.aborted && !s.sentEnd && c.allowCancel() {
 			c.abortStream(s)
 			return nil
 		}
@@ -402,6 +417,10 @@ func (c *Conn) handleSettings(f *frame) *connError {
 		case settingEnablePush, settingConnectProtocol, settingNoPriorities:
 			if value > 1 {
 				return errSetting
+			}
+		case settingStreams:
+			if c.client != nil {
+				c.client.maxStreams = int(min(value, maxStream))
 			}
 		case settingFrameSize:
 			if value < maxFrame || value >= 1<<24 {

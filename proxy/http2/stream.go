@@ -32,7 +32,7 @@ const (
 // A Stream is one request and its response. One goroutine can read the body while another sends.
 type Stream struct {
 	// Request is the request line and header section in HTTP/1.1 format. If Bad is set, it holds
-	// only the method and a space.
+	// only the method and a space. On the client side, it is the buffer of TakeHeaders.
 	Request  []byte
 	Bad      *http1.Error // why the request is malformed; nil if it is valid
 	Trailers []byte       // last chunk and trailers in HTTP/1.1 format; valid once Read returns io.EOF
@@ -44,17 +44,19 @@ type Stream struct {
 	writable notifier // notified when it is this stream's turn to send
 
 	// Guarded by conn.mu.
-	body             bodyBuffer
-	left             int64 // bytes of Content-Length not yet received; -1 if unknown
-	window           int   // send window
-	probes           int   // PINGs sent by Linger and not yet acknowledged
-	needsWindow      bool  // waiting to send DATA, which is subject to flow control
-	requestComplete  bool  // END_STREAM was received
-	responseComplete bool  // END_STREAM was queued
-	aborted          bool  // the stream was reset or the connection is closed
-	cancelled        bool  // the client sent RST_STREAM
-	interrupted      bool  // Interrupt was called, and Resume has not been called since
-	closed           bool  // no longer counts towards SETTINGS_MAX_CONCURRENT_STREAMS
+	body        bodyBuffer
+	left        int64 // bytes of Content-Length not yet received; -1 if unknown
+	window      int   // send window
+	probes      int   // PINGs sent by Linger and not yet acknowledged
+	needsWindow bool  // waiting to send DATA, which is subject to flow control
+	receivedEnd bool  // END_STREAM was received
+	sentEnd     bool  // END_STREAM was queued
+	aborted     bool  // the stream was reset or the connection is closed
+	cancelled   bool  // the client sent RST_STREAM
+	interrupted bool  // Interrupt was called, and Resume has not been called since
+	closed      bool  // no longer counts towards SETTINGS_MAX_CONCURRENT_STREAMS
+	hasResponse bool  // a client has received the headers of the final response
+	err         error // why the server has aborted a client's stream
 }
 
 var streams = sync.Pool{New: func() any { return &Stream{readable: newNotifier(), writable: newNotifier()} }}
@@ -112,7 +114,7 @@ func (s *Stream) Read(to []byte, until time.Time) (int, error) {
 func (s *Stream) Buffered() (n int, complete bool) {
 	s.conn.mu.Lock()
 	defer s.conn.mu.Unlock()
-	return s.body.unread(), s.requestComplete
+	return s.body.unread(), s.receivedEnd
 }
 
 // Await blocks until Read would return, without consuming data. It returns the error that Read
@@ -130,7 +132,7 @@ func (s *Stream) awaitAndLock(until time.Time) error {
 	c := s.conn
 	for {
 		c.mu.Lock()
-		stopped, gone, whole := s.interrupted, s.aborted, s.requestComplete
+		stopped, gone, whole := s.interrupted, s.aborted, s.receivedEnd
 		if !stopped && !gone && s.body.unread() > 0 {
 			return nil
 		}
@@ -148,8 +150,8 @@ func (s *Stream) awaitAndLock(until time.Time) error {
 	}
 }
 
-// Interrupt makes a pending Read, and all later ones until Resume, return ErrInterrupted. Any
-// goroutine can call it.
+// Interrupt makes a pending Read, and all later ones until Resume, return ErrInterrupted. On
+// the client side, it ends Send and Wait instead. Any goroutine can call it.
 func (s *Stream) Interrupt() { s.setInterrupted(true) }
 
 // Resume undoes Interrupt.
@@ -159,7 +161,9 @@ func (s *Stream) setInterrupted(yes bool) {
 	s.conn.mu.Lock()
 	defer s.conn.mu.Unlock()
 	s.interrupted = yes
-	s.readable.notify()
+	if s.readable.notify(); s.conn.client != nil {
+		s.writable.notify()
+	}
 }
 
 // Send sends the frames in head, which are headers or trailers encoded by an Answer, followed by
@@ -168,13 +172,22 @@ func (s *Stream) setInterrupted(yes bool) {
 // argument is a timeout, or 0 for none: Send returns os.ErrDeadlineExceeded if the client accepts
 // no data for that long.
 func (s *Stream) Send(head, data []byte, end bool, patience time.Duration) error {
+	return s.send(head, data, end, true, patience)
+}
+
+// Queue is like Send, for frames that the next call of Send follows immediately.
+func (s *Stream) Queue(head, data []byte, patience time.Duration) error {
+	return s.send(head, data, false, false, patience)
+}
+
+func (s *Stream) send(head, data []byte, end, flush bool, patience time.Duration) error {
 	c := s.conn
 	if end && len(head) > 0 && len(data) == 0 {
 		head[4] |= flagEndStream
 	}
 	c.mu.Lock()
 	for {
-		if s.aborted {
+		if s.aborted || s.interrupted && c.client != nil {
 			c.endTurn(s)
 			c.giveTurn()
 			c.mu.Unlock()
@@ -187,6 +200,9 @@ func (s *Stream) Send(head, data []byte, end bool, patience time.Duration) error
 			ends := end && n == len(data)
 			if n > 0 || ends && len(head) == 0 {
 				out.b = s.appendData(out.b, data[:n], ends)
+			}
+			if !ends {
+				c.client.countData(n)
 			}
 			c.window -= n
 			s.window -= n
@@ -212,11 +228,14 @@ func (s *Stream) Send(head, data []byte, end bool, patience time.Duration) error
 		}
 	}
 	if end {
-		s.responseComplete = true
+		s.sentEnd = true
 		c.closeIfDone(s)
 	}
-	c.giveTurn()
-	c.flush()
+	if c.giveTurn(); flush {
+		c.flush()
+	} else {
+		c.mu.Unlock()
+	}
 	return nil
 }
 
@@ -269,7 +288,7 @@ func (s *Stream) Linger(most, silence time.Duration) {
 	probed := false // a PING was sent, and no data has arrived since
 	for c, silent := s.conn, false; ; {
 		c.mu.Lock()
-		sending := s.responseComplete && !s.requestComplete && !s.aborted
+		sending := s.sentEnd && !s.receivedEnd && !s.aborted
 		switch {
 		case !sending:
 		case s.body.unread() > 0:
@@ -312,14 +331,14 @@ func (s *Stream) Close(why Code) {
 func (c *Conn) closeStream(s *Stream, why Code) {
 	switch {
 	case s.aborted:
-	case !s.responseComplete && why == NoError:
+	case !s.sentEnd && why == NoError:
 		c.queueReset(s.id, InternalError)
 	// After a complete response, a reset with NO_ERROR asks the client to stop uploading (RFC 9113,
 	// section 8.1).
-	case !s.responseComplete || !s.requestComplete && s.left != 0 || why != NoError:
+	case !s.sentEnd || !s.receivedEnd && s.left != 0 || why != NoError:
 		c.queueReset(s.id, why)
 	}
-	if !s.requestComplete && !s.cancelled {
+	if !s.receivedEnd && !s.cancelled {
 		c.resetStreams.add(s.id)
 	}
 	s.body.free()

@@ -70,7 +70,7 @@ func (c *Context) SetChecked(on bool) { c.checked.Store(on) }
 
 // AwaitsCheck reports whether the application has a health check without a result for the context.
 func (c *Context) AwaitsCheck() bool {
-	return !c.checked.Load() && c.Application().HealthCheck.Path != ""
+	return !c.checked.Load() && c.Application().Check().IsEnabled()
 }
 
 // A checkVerdict summarizes an application's health check on the reachable workers that accept new

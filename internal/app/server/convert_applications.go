@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"math"
 	"net/netip"
 	"time"
@@ -21,9 +22,12 @@ func applicationInLog(a config.Application) fsm.Application {
 		SessionTimeout:   a.SessionTimeout.Milliseconds(),
 		SessionCookie:    a.SessionCookie,
 	}
+	if a.Protocol != "auto" {
+		log.Protocol = a.Protocol
+	}
 	if h := a.HealthCheck; h != nil {
 		log.HealthCheck = fsm.HealthCheck{
-			Path: h.Path, Port: h.Port.Or(0), Host: h.Host.Or(""),
+			Path: h.Path, GRPC: h.GRPC, Port: h.Port.Or(0), Host: h.Host.Or(""),
 			Interval: h.Interval.Milliseconds(), Timeout: h.Timeout.Milliseconds(),
 			Rise: h.Rise, Fall: h.Fall, Expect: h.Expect, Headers: headersInLog(h.Headers),
 		}
@@ -50,15 +54,17 @@ func applicationInFile(a fsm.Application) config.Application {
 		OutlierDetection: a.OutlierDetection,
 		SlowStart:        time.Duration(a.SlowStart) * time.Millisecond,
 		Balancing:        "round_robin",
+		Protocol:         cmp.Or(a.Protocol, "auto"),
 		SessionTimeout:   time.Duration(a.SessionTimeout) * time.Millisecond,
 		SessionCookie:    a.SessionCookie,
 	}
 	if a.LeastRequests {
 		file.Balancing = "least_requests"
 	}
-	if h := a.HealthCheck; h.Path != "" {
+	if h := a.HealthCheck; h.IsEnabled() {
 		file.HealthCheck = &config.HealthCheck{
 			Path:     h.Path,
+			GRPC:     h.GRPC,
 			Port:     config.Auto[int]{Given: h.Port != 0, Value: h.Port},
 			Host:     config.Auto[string]{Given: h.Host != "", Value: h.Host},
 			Interval: time.Duration(h.Interval) * time.Millisecond,

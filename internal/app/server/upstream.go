@@ -24,6 +24,7 @@ func proxyUpstream(c *config.Config) (proxy.Upstream, error) {
 		MaxRequestTime:         u.MaxRequestTime,
 		MaxConnections:         u.Pool.MaxConnections,
 		QueueTimeout:           cmp.Or(u.Pool.QueueTimeout.Or(u.ConnectTimeout), -1),
+		MaxStreams:             u.HTTP2.MaxStreams,
 		MaxIdle:                autoToPtr(u.Pool.MaxIdle),
 		IdleTimeout:            u.Pool.IdleTimeout.Or(0),
 		Retry:                  proxy.Retry{Max: autoToPtr(u.Retry.Max), Budget: float64(u.Retry.Budget), WithQuery: u.Retry.WithQuery},

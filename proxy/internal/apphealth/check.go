@@ -54,7 +54,7 @@ func (m *Monitor) configureCheck(ctx context.Context, x *member, settings *fsm.H
 		return
 	}
 	x.check.stop()
-	if settings.Path == "" {
+	if !settings.IsEnabled() {
 		x.check = healthCheck{settings: settings}
 		x.Context.SetChecked(false)
 		return

@@ -111,8 +111,8 @@ func (m *Monitor) observe(ctx context.Context, d route.Deployment, now time.Time
 		x = nil
 	}
 	others, newSessions := d.Context.TakeOutcomes()
-	check := &d.Context.Application().HealthCheck
-	if others.Requests+newSessions.Requests == 0 && check.Path == "" && d.Context.Health() == nil && (x == nil || x.tracker.Idle()) {
+	check := d.Context.Application().Check()
+	if others.Requests+newSessions.Requests == 0 && !check.IsEnabled() && d.Context.Health() == nil && (x == nil || x.tracker.Idle()) {
 		return
 	}
 	if x == nil {

@@ -1,0 +1,321 @@
+package proxy
+
+import (
+	"errors"
+	"io"
+	"os"
+	"time"
+
+	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/http2"
+	"github.com/quorate/quorate/proxy/internal/h2pool"
+	"github.com/quorate/quorate/proxy/internal/parking"
+)
+
+var http2Protocol = protocol{open: openHTTP2}
+
+var errLongBody = errors.New("the response body is longer than its Content-Length")
+
+// An http2Transport implements transport for one stream of a shared connection, so roundTrip.c is nil.
+type http2Transport struct {
+	*roundTrip
+	conn     *h2pool.Conn // holds a reservation
+	stream   *http2.Stream
+	block    []byte // the encoded request headers
+	trailers http1.Chunked
+	started  bool // relayBody has passed the response headers on
+	call     grpcCall
+}
+
+// openHTTP2 requires the reservation that sendOnStream has made.
+func openHTTP2(w *roundTrip) transport {
+	t := w.x.http2
+	t.roundTrip, t.stream, t.started, t.call = w, nil, false, grpcCall{}
+	return t
+}
+
+func (t *http2Transport) input() (parking.Source, bool) { return t.stream, false }
+func (t *http2Transport) suspend()                      {}
+
+// Interrupt and Resume implement uploadTarget.
+func (t *http2Transport) Interrupt() { t.stream.Interrupt() }
+func (t *http2Transport) Resume()    { t.stream.Resume() }
+
+func (t *http2Transport) close() {
+	if t.stream != nil {
+		t.stream.Release(t.x.grpc)
+	}
+	t.conn.Release()
+	t.conn, t.stream, t.block = nil, nil, nil
+}
+
+func (t *http2Transport) prepareRequest() *attemptError {
+	x, lines := t.x, 0
+	if x.out, lines = t.appendRequest(x.out[:0]); x.tuning.Limits.exceedsHeaders(lines) {
+		return t.fail(attemptError{kind: failedLimit, err: errManyFields})
+	}
+	t.block = http2.AppendRequest(x.upstreamBuf[:0], x.out, t.u.config.Type, !x.grpc || !x.body.chunked)
+	if x.out = x.out[:0]; x.grpc {
+		t.prepareCall()
+	}
+	return nil
+}
+
+func (t *http2Transport) sendRequest() *attemptError {
+	x, b := t.x, &t.x.body
+	t.began = x.timing.now()
+	if t.stream, t.since = t.conn.Open(t.block, !b.present), t.began; t.stream == nil {
+		return t.classifyError(http2.ErrRefused)
+	}
+	if b.isBuffered() && !hasTrailers(&b.chunks) {
+		// Any other error also ends the wait for the response, unless that has arrived.
+		if t.stream.Send(nil, b.decoded(), b.present, t.timeout) == os.ErrDeadlineExceeded {
+			return t.classifyError(errResponseTimeout)
+		}
+		return t.readResponse()
+	}
+	if b.expectsContinue() && !b.continueSent {
+		if b.continueSent = true; x.downstream.writeContinue() != nil {
+			return t.classifyError(errClientGone)
+		}
+	}
+	x.pump.start(t)
+	return t.readResponse()
+}
+
+// sendBody runs on the goroutine of the bodyPump. The body stays in the request's buffer for as long as it
+// fits, so that a refused request can be sent again. It needs no timeout, because the wait for the response has one.
+func (t *http2Transport) sendBody(m *bodyPump) (fault, failed error) {
+	b, isCall := &t.x.body, t.x.grpc
+	for data := b.decoded(); fault == nil; data, fault = b.readAndKeep() {
+		end := b.complete && (!b.taken || b.start == b.end)
+		m.finalWrite.Store(end)
+		if isCall {
+			t.call.scanRequest(data, end)
+		}
+		trailers := end && hasTrailers(&b.chunks)
+		if failed = t.stream.Send(nil, data, end && !trailers, 0); failed == nil && trailers {
+			failed = t.stream.Send(appendH2Trailers(nil, t.stream, &b.chunks), nil, true, 0)
+		}
+		if m.progress.Store(time.Now().UnixNano()); failed != nil || end {
+			return nil, failed
+		}
+	}
+	return fault, nil
+}
+
+func (t *http2Transport) readResponse() *attemptError {
+	x := t.x
+	for {
+		heads, err := t.stream.TakeHeaders(x.upstreamBuf[:0])
+		if x.upstreamBuf = heads[:cap(heads)]; err == nil && len(heads) == 0 {
+			err = t.await()
+		}
+		if err != nil {
+			return t.classifyError(err)
+		}
+		for len(heads) > 0 {
+			x.resp.Reset()
+			x.resp.Head = x.req.method == "HEAD"
+			n, bad := x.resp.Parse(heads, http1.Limits{})
+			if x.timing.firstByte < 0 {
+				x.timing.firstByte = time.Since(t.began)
+			}
+			switch {
+			case bad != nil || n == 0:
+				return t.classifyError(http2.ErrMalformed)
+			case x.resp.Status >= 200:
+				if x.grpc && isGRPCResponse(&x.resp, heads) {
+					t.startCall()
+				}
+				return nil
+			case x.resp.Status != 100 && x.downstream.writeInformational(&x.resp, heads) != nil:
+				return t.classifyError(errClientGone)
+			}
+			heads = heads[:copy(heads, heads[n:])]
+			if err := t.checkProgress(); err != nil { // 1xx responses can follow without a pause
+				return t.classifyError(err)
+			}
+		}
+	}
+}
+
+// classifyError converts an error before the response headers into an attemptError.
+func (t *http2Transport) classifyError(err error) *attemptError {
+	x := t.x
+	f := attemptError{kind: failedResponse, err: err}
+	switch _, isReset := err.(http2.ResetError); {
+	case err == http2.ErrRefused && x.timing.firstByte < 0:
+		if x.pump.stop(); !x.body.present || !x.body.taken {
+			f.kind, f.bodyIntact, f.unsent = failedDial, true, true
+		}
+	case err == errStreamClosed:
+		f.kind = failedDial
+	case t.forwardCancellation(err):
+		f.kind = failedClientGone
+	case !isReset && err != http2.ErrMalformed:
+		return t.classifyWaitError(err)
+	}
+	return t.fail(f)
+}
+
+// await waits for the next event of the stream. It returns errParking if a poll interval passes without one.
+func (t *http2Transport) await() error {
+	x, now := t.x, time.Now()
+	if t.since.IsZero() {
+		t.since = now
+	}
+	if err := t.checkInterrupts(now); err != nil {
+		return err
+	}
+	flushAt := x.response.compression.FlushAt()
+	until := parking.Earliest(parking.Earliest(now.Add(minPollInterval), t.since.Add(t.timeout)), parking.Earliest(x.timing.deadline, flushAt))
+	switch {
+	case (!t.quiet || !flushAt.IsZero()) && t.stream.Wait(until):
+		return nil
+	case !flushAt.IsZero() && x.response.compression.Flush() != nil:
+		return errClientGone
+	case !flushAt.IsZero():
+		return nil
+	}
+	if t.quiet = false; x.grpc {
+		t.detectStream(true)
+	}
+	t.endSpans()
+	if err := t.checkProgress(); err != nil {
+		return err
+	}
+	return t.tryParking()
+}
+
+// checkInterrupts returns the reason to stop waiting that applies even if the worker keeps sending.
+func (t *http2Transport) checkInterrupts(now time.Time) error {
+	switch m := &t.x.pump; {
+	case m.conn != nil && m.ended.Load() && m.clientErr != nil:
+		return m.clientErr
+	case t.x.timing.expired(now):
+		return errRequestTimeout
+	case t.eventStreamMustClose():
+		return errStreamClosed
+	}
+	return nil
+}
+
+func (t *http2Transport) checkProgress() error {
+	now := time.Now()
+	if at := time.Unix(0, t.x.pump.progress.Load()); t.x.pump.conn != nil && at.After(t.since) {
+		t.since = at
+	}
+	if err := t.checkInterrupts(now); err != nil {
+		return err
+	}
+	return t.checkAbort(now, t.since, t.timeout)
+}
+
+// framing omits the length of a response with trailers, because HTTP/1.1 cannot carry both.
+func (t *http2Transport) framing() (http1.Body, int64) {
+	r := &t.x.resp
+	kind, length := r.Body()
+	if kind == http1.UntilClose || kind == http1.ByLength && len(http1.AppendTrailerNames(nil, r.Fields, t.x.upstreamBuf)) > 0 || t.isCall() {
+		return http1.ByChunks, -1
+	}
+	return kind, length
+}
+
+func (t *http2Transport) expectBody(length int64, none bool) {
+	if t.left, t.since = length, (time.Time{}); none {
+		t.left = 0
+	}
+}
+
+func (t *http2Transport) relayBody() bool {
+	x := t.x
+	for {
+		n, err := t.stream.TakeBody(x.upstreamBuf)
+		data, end := x.upstreamBuf[:n], err == io.EOF
+		if t.left >= 0 {
+			if t.left -= int64(n); t.left < 0 {
+				return t.abortBody(errLongBody)
+			} else if end && t.left > 0 {
+				return t.abortBody(errShortBody)
+			}
+		}
+		if err != nil && !end {
+			return t.abortBody(err)
+		}
+		if n > 0 {
+			x.result.sent += int64(n)
+			t.quiet, t.since = t.quiet && time.Since(t.since) >= minPollInterval, time.Time{}
+			if t.started = true; x.response.write(data, !end) != nil {
+				return x.response.abort("client", errClientGone)
+			}
+		}
+		switch {
+		case end:
+			return t.complete(t.stream.Trailers)
+		case n > 0 && x.grpc:
+			t.call.response.Scan(data)
+			t.detectStream(false)
+			fallthrough
+		case n > 0:
+			err = t.checkInterrupts(x.timing.now())
+		case t.started:
+			err = t.await()
+		default:
+			err = t.sendHeaders()
+		}
+		if err != nil {
+			return t.abortBody(err)
+		}
+	}
+}
+
+// sendHeaders passes the response headers on, unless the body follows shortly; see awaitFirstBodyBytes.
+func (t *http2Transport) sendHeaders() error {
+	if t.since.IsZero() {
+		t.since = time.Now()
+	}
+	if !t.x.grpc && t.stream.Wait(t.since.Add(firstBodyBytesWait)) {
+		return t.checkInterrupts(time.Now())
+	}
+	if t.started = true; t.x.response.write(nil, true) != nil {
+		return errClientGone
+	}
+	return nil
+}
+
+// complete ends the response with a last chunk and trailers in HTTP/1.1 format, which can be empty.
+func (t *http2Transport) complete(section []byte) bool {
+	t.trailers.Reset(0)
+	if len(section) > 0 {
+		if _, _, done, bad := t.trailers.Decode(nil, section); bad != nil || !done {
+			return t.abortBody(http2.ErrMalformed)
+		}
+		if t.isCall() {
+			t.noteStatus(t.trailers.Fields, t.trailers.Trailers)
+		}
+	}
+	return t.x.response.complete(&t.trailers)
+}
+
+// abortBody ends a response that has failed with err, or returns because the request is parking.
+func (t *http2Transport) abortBody(err error) bool {
+	x := t.x
+	switch by := closerOf(err); {
+	case t.forwardCancellation(err):
+		return x.response.abort("quorate", err)
+	case err == errParking || by == "client" && err != errBodyTooLarge || !t.isCall():
+		return x.response.abort(by, err)
+	}
+	t.complete(t.failCall(err))
+	return false
+}
+
+func (t *http2Transport) discardBody() bool { return t.x.response.complete(nil) }
+
+func (t *http2Transport) finish(bool) (reusable bool, keepAlive int) {
+	if t.x.pump.stop(); t.isCall() {
+		t.finishCall()
+	}
+	return false, -1
+}

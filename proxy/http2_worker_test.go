@@ -1,0 +1,280 @@
+package proxy
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/requestlog"
+	"github.com/quorate/quorate/internal/testutil/testenv"
+)
+
+func onlyHTTP2() *http.Protocols {
+	p := new(http.Protocols)
+	p.SetUnencryptedHTTP2(true)
+	return p
+}
+
+// An h2Worker is a worker that speaks only HTTP/2.
+type h2Worker struct {
+	*http.Server
+	connections atomic.Int64
+}
+
+func (r *rig) startH2Worker(name string, handler http.HandlerFunc) *h2Worker {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	w := &h2Worker{Server: &http.Server{Handler: handler, Protocols: onlyHTTP2()}}
+	w.ConnContext = func(ctx context.Context, _ net.Conn) context.Context { w.connections.Add(1); return ctx }
+	go w.Serve(l)
+	r.t.Cleanup(func() { w.Close() })
+	r.register(name, &worker{addr: l.Addr().String()})
+	return w
+}
+
+func (r *rig) setApplication(a fsm.Application) {
+	settings := *r.state.Settings()
+	a.Context, settings.Applications = "/", nil
+	settings.Applications = append(settings.Applications, a)
+	r.apply(fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion}, fsm.Command{Op: fsm.OpSettings, By: "ops", Settings: &settings})
+}
+
+// A caller sends requests over one HTTP/2 connection.
+type caller struct {
+	*rig
+	*http.Transport
+}
+
+func startForCalls(t *testing.T, change func(*Config)) caller {
+	r := runH2(t, func(c *Config) {
+		if c.MaxStreams = 200; change != nil {
+			change(c)
+		}
+	})
+	c := caller{r, &http.Transport{Protocols: onlyHTTP2(), MaxConnsPerHost: 1}}
+	t.Cleanup(c.CloseIdleConnections)
+	return c
+}
+
+func (c caller) send(ctx context.Context, contentType, path string, body io.Reader) (*http.Response, error) {
+	req, _ := http.NewRequestWithContext(ctx, "POST", "http://"+c.addr+path, body)
+	req.Host, req.Header = "localhost", http.Header{"Content-Type": {contentType}, "Te": {"trailers"}}
+	return c.RoundTrip(req)
+}
+
+// finish returns the rest of the body, followed by the grpc-status in the headers and in the trailers.
+func finish(resp *http.Response, err error) string {
+	if err != nil {
+		return err.Error()
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	return fmt.Sprintf("%d %s [%s|%s] %v", resp.StatusCode, body, resp.Header.Get("Grpc-Status"), resp.Trailer.Get("Grpc-Status"), err)
+}
+
+func (c caller) call(path, body string) string {
+	return finish(c.send(context.Background(), "application/grpc", path, struct{ io.Reader }{strings.NewReader(body)}))
+}
+
+// echoCall echoes the request as it arrives. The path /N responds with only the status N.
+func echoCall(w http.ResponseWriter, q *http.Request) {
+	if w.Header().Set("Content-Type", "application/grpc"); q.URL.Path != "/" {
+		w.Header().Set("Grpc-Status", q.URL.Path[1:])
+		return
+	}
+	for buffer := make([]byte, 32<<10); ; {
+		n, err := q.Body.Read(buffer)
+		w.Write(buffer[:n])
+		if w.(http.Flusher).Flush(); err != nil {
+			w.Header().Set(http.TrailerPrefix+"Grpc-Status", "0")
+			return
+		}
+	}
+}
+
+const grpcMessage = "\x00\x00\x00\x00\x02hi"
+
+func TestGRPCCalls(t *testing.T) {
+	c := startForCalls(t, nil)
+	if got := c.call("/", ""); got != "200  [12|] <nil>" {
+		t.Errorf("without a worker: %q", got)
+	}
+	c.startH2Worker("w1", echoCall)
+	large := strings.Repeat(rand.Text(), 400_000)
+	for _, x := range []struct {
+		path, body, want string
+		counted          int
+	}{
+		{"/", grpcMessage, "200 " + grpcMessage + " [|0] <nil>", 200},
+		{"/", large, "200 " + large + " [|0] <nil>", 200},
+		{"/5", grpcMessage, "200  [5|] <nil>", 200},
+		{"/14", grpcMessage, "200  [14|] <nil>", 503},
+	} {
+		if got := c.call(x.path, x.body); got != x.want {
+			t.Errorf("%s: got %.80q, want %.80q", x.path, got, x.want)
+		}
+		testenv.Eventually(t, "the call completes", func() bool { return c.Stats().InFlight == 0 })
+		if got := c.Requests(&requestlog.Query{Limit: 1}).Requests[0]; got.Status != x.counted {
+			t.Errorf("%s: recorded %+v", x.path, got)
+		}
+	}
+}
+
+func TestGRPCStreamOutlastsTimeoutsAndEndsAtShutdown(t *testing.T) {
+	testenv.SkipIfShort(t)
+	c := startForCalls(t, func(c *Config) {
+		c.Upstream.ResponseTimeout, c.Upstream.MaxConnections, c.Timeouts.Body = time.Second, 1, time.Second
+	})
+	c.startH2Worker("w1", echoCall)
+	body, input := io.Pipe()
+	defer input.Close()
+	go io.WriteString(input, grpcMessage)
+	resp, err := c.send(t.Context(), "application/grpc", "/", body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	expectBytes(t, resp.Body, []byte(grpcMessage))
+	<-time.After(2500 * time.Millisecond)
+	io.WriteString(input, grpcMessage)
+	expectBytes(t, resp.Body, []byte(grpcMessage))
+	if got := c.call("/5", ""); got != "200  [5|] <nil>" {
+		t.Errorf("the stream has kept its slot: %q", got)
+	}
+	await := startDrain(t, c.rig)
+	if got := finish(resp, nil); got != "200  [|14] <nil>" {
+		t.Errorf("got %q", got)
+	}
+	await()
+}
+
+func TestGRPCCallsAreBalancedAndSurviveAGracefulStop(t *testing.T) {
+	c := startForCalls(t, nil)
+	var served [3]atomic.Int64
+	var workers []*h2Worker
+	for i := range served {
+		workers = append(workers, c.startH2Worker(fmt.Sprint("w", i), func(w http.ResponseWriter, q *http.Request) { served[i].Add(1); echoCall(w, q) }))
+	}
+	var clients sync.WaitGroup
+	ctx, stop := context.WithCancel(t.Context())
+	for range 30 {
+		clients.Go(func() {
+			for ctx.Err() == nil {
+				if got := c.call("/", grpcMessage); got != "200 "+grpcMessage+" [|0] <nil>" {
+					t.Errorf("got %q", got)
+					return
+				}
+			}
+		})
+	}
+	for i, w := range workers {
+		before := served[i].Load()
+		if testenv.Eventually(t, "the worker is used", func() bool { return served[i].Load() > before+100 }); i < 2 {
+			w.Shutdown(t.Context())
+		}
+	}
+	stop()
+	clients.Wait()
+}
+
+func TestGRPCFallsBackToHTTP1(t *testing.T) {
+	c := startForCalls(t, nil)
+	c.register("w1", startWorker(t, respondWithName("w1")))
+	if got := c.call("/", "x"); !strings.HasPrefix(got, "200 w1") {
+		t.Errorf("got %q", got)
+	}
+	c.setApplication(fsm.Application{Protocol: fsm.ProtocolHTTP2})
+	testenv.Eventually(t, "the health check names the setting", func() bool {
+		return strings.Contains(c.Unready(t.Context(), "w1", "/", false), "change protocol")
+	})
+	c.get("/").want(t, 503, "")
+}
+
+func TestHTTP1ClientWithHTTP2Worker(t *testing.T) {
+	r := startProxy(t, nil)
+	r.setApplication(fsm.Application{Protocol: fsm.ProtocolHTTP2})
+	r.startH2Worker("w1", func(w http.ResponseWriter, q *http.Request) {
+		body, _ := io.ReadAll(q.Body)
+		switch q.URL.Path {
+		case "/hints":
+			w.WriteHeader(103)
+		case "/reset":
+			panic(http.ErrAbortHandler)
+		}
+		fmt.Fprintf(w, "%s %s %d %q %q", q.Proto, q.Host, len(body), q.Header["X-Forwarded-For"], q.Trailer["Sum"])
+	})
+	c, large := dial(t, r.addr), strings.Repeat("x", 300_000)
+	for request, want := range map[string]string{
+		"GET / HTTP/1.1\r\nHost: localhost\r\nConnection: keep-alive\r\n\r\n":                                                   `HTTP/2.0 localhost 0 ["127.0.0.1"] []`,
+		"PUT / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 300000\r\n\r\n" + large:                                           " 300000 ",
+		"PUT / HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n493e0\r\n" + large + "\r\n0\r\n\r\n":            " 300000 ",
+		"PUT / HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\nTrailer: Sum\r\n\r\n2\r\nhi\r\n0\r\nSum: 7\r\n\r\n": ` 2 ["127.0.0.1"] ["7"]`,
+	} {
+		c.send(request)
+		c.read("GET").want(t, 200, want)
+	}
+	c.send("HEAD / HTTP/1.1\r\nHost: localhost\r\n\r\nGET /hints HTTP/1.1\r\nHost: localhost\r\n\r\n")
+	c.read("HEAD").want(t, 200, "")
+	c.read("GET").want(t, 103, "")
+	c.read("GET").want(t, 200, "HTTP/2.0")
+	r.get("/reset").want(t, 502, "")
+}
+
+func TestStreamsShareConnectionsWithoutBlockingEachOther(t *testing.T) {
+	r := startProxy(t, nil)
+	r.setApplication(fsm.Application{Protocol: fsm.ProtocolHTTP2})
+	var written, waiting atomic.Int64
+	release := make(chan bool)
+	w := r.startH2Worker("w1", func(w http.ResponseWriter, q *http.Request) {
+		for piece := make([]byte, 64<<10); q.URL.Path == "/endless"; written.Add(int64(len(piece))) {
+			if _, err := w.Write(piece); err != nil {
+				return
+			}
+		}
+		waiting.Add(1)
+		<-release
+	})
+	dial(t, r.addr).send("GET /endless HTTP/1.1\r\nHost: localhost\r\n\r\n")
+	testenv.Eventually(t, "the response has started", func() bool { return written.Load() > 0 })
+	var clients sync.WaitGroup
+	for range 59 {
+		clients.Go(func() { r.get("/").want(t, 200, "") })
+	}
+	testenv.Eventually(t, "the requests are parked", func() bool { return waiting.Load() == 59 && r.parkedJobs() >= 59 })
+	close(release)
+	clients.Wait()
+	// A health check can have used further connections.
+	if n := w.connections.Load(); n < 3 || n > 6 || written.Load() > 64<<20 {
+		t.Errorf("%d connections, and %d bytes for a client that does not read", n, written.Load())
+	}
+}
+
+// The Content-Type of a request neither makes a page count as failed nor lifts the limits on slow uploads.
+func TestFalseGRPCCalls(t *testing.T) {
+	testenv.SkipIfShort(t)
+	c := startForCalls(t, func(c *Config) { c.Timeouts.Body, c.MaxSlowUploads = 300*time.Millisecond, 0 })
+	c.startH2Worker("w1", func(w http.ResponseWriter, q *http.Request) { io.Copy(w, q.Body) })
+	c.call("/", "page")
+	testenv.Eventually(t, "the call completes", func() bool { return c.Stats().InFlight == 0 })
+	if got := c.Requests(&requestlog.Query{Limit: 1}).Requests[0]; got.Status != 200 {
+		t.Errorf("recorded %+v", got)
+	}
+	body, input := io.Pipe()
+	defer input.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	resp, err := c.send(ctx, "application/grpc", "/", body)
+	if err != nil || resp.Header.Get("Grpc-Status") != "4" {
+		t.Errorf("a silent call: %v, %v", resp, err)
+	}
+}
