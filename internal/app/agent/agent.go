@@ -33,7 +33,7 @@ type Config struct {
 	Contexts, Aliases []string // the aliases are in lower case
 	Balancer, Domain  string
 
-	Ready string // path or URL of the readiness check; "" means a TCP connection
+	Ready string // path or URL of the readiness check, or see ReadyByGRPC; "" means a TCP connection
 	Load  string // a load factor, LoadFromCPU, or the path or URL of a page with the load factor
 
 	CheckInterval, StatusInterval time.Duration
@@ -51,7 +51,7 @@ type agent struct {
 	ready        atomic.Bool
 	readyChanged chan struct{}
 	load         atomic.Int32
-	pages        *http.Transport // for requests to the application
+	pages, calls *http.Transport // for HTTP/1.1 requests and gRPC calls to the application
 }
 
 // Run starts the command, and keeps the registration up to date until the command exits, ctx is
@@ -69,6 +69,10 @@ func Run(ctx context.Context, c Config) (status int, err error) {
 	// The application's certificate is issued for its public name, and the checks send no secrets.
 	a := &agent{Config: c, readyChanged: make(chan struct{}, 1),
 		pages: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
+	a.calls = a.pages.Clone()
+	a.calls.Protocols = new(http.Protocols)
+	a.calls.Protocols.SetHTTP2(true)
+	a.calls.Protocols.SetUnencryptedHTTP2(true)
 	alive, finish := context.WithCancel(context.WithoutCancel(ctx))
 	var tasks sync.WaitGroup
 	a.registration = newRegistration(alive, &a.Config, &tasks)

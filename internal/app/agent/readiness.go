@@ -13,11 +13,15 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/grpcwire"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/ruletext"
 )
 
 const userAgent = "quorate-agent"
+
+// ReadyByGRPC is the prefix of a Config.Ready that selects the gRPC health protocol. A service name can follow.
+const ReadyByGRPC = "grpc:"
 
 const (
 	fall, rise = 3, 2 // numbers of consecutive checks that change the readiness
@@ -76,6 +80,8 @@ func (a *agent) awaitStart(ctx context.Context) bool {
 		switch late := time.Since(began) >= patience; {
 		case responds && (status < 500 || late):
 			a.warn("--ready", "the application is not ready; if it has started, check --ready", "url", a.urlOf(a.Ready), "error", err)
+		case late && strings.HasPrefix(a.Ready, ReadyByGRPC):
+			a.warn("--ready", "the gRPC health check fails; if the application has started, check --ready, --port and --scheme", "error", err)
 		case late && strings.Contains(a.Ready, "://"):
 			a.warn("start", "the application does not respond; if it has started, check --ready", "error", err)
 		case late:
@@ -94,7 +100,7 @@ func (a *agent) awaitStart(ctx context.Context) bool {
 func (a *agent) checkContexts(ctx context.Context) {
 	ready, _ := url.Parse(a.urlOf(a.Ready))
 	for _, path := range a.Contexts {
-		if path == "/" || a.Scheme == "ajp" || ready != nil && ruletext.Within(ready.Path, path) {
+		if path == "/" || a.Scheme == "ajp" || strings.HasPrefix(a.Ready, ReadyByGRPC) || ready != nil && ruletext.Within(ready.Path, path) {
 			continue
 		}
 		if _, err := a.get(ctx, (&url.URL{Path: path + "/"}).EscapedPath()); err == statusError(http.StatusNotFound) {
@@ -104,7 +110,11 @@ func (a *agent) checkContexts(ctx context.Context) {
 }
 
 func (a *agent) check(ctx context.Context) error {
-	if a.Ready != "" {
+	if service, ok := strings.CutPrefix(a.Ready, ReadyByGRPC); ok {
+		ctx, cancel := context.WithTimeout(ctx, a.checkTimeout())
+		defer cancel()
+		return grpcwire.CheckHealth(ctx, a.calls, a.Scheme+"://"+a.checkAddress(), cmp.Or(service, grpcwire.WholeServer), http.Header{"User-Agent": {userAgent}})
+	} else if a.Ready != "" {
 		_, err := a.get(ctx, a.Ready)
 		return err
 	}

@@ -44,6 +44,7 @@ Each flag has an environment variable, such as QUORATE_AGENT_STOP_TIMEOUT for
 --stop-timeout.`,
 		Example: `  quorate agent --mcmp lb1,lb2,lb3 --port 8080 -- java -jar shop.jar
   quorate agent --mcmp lb1,lb2,lb3 --port 3000 --ready /health -- node app.js
+  quorate agent --mcmp lb1,lb2,lb3 --port 9090 --ready grpc -- ./orders
   quorate agent --mcmp 127.0.0.1:6666 --port 9000 --context /api`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 && cmd.ArgsLenAtDash() != 0 {
@@ -74,7 +75,7 @@ Each flag has an environment variable, such as QUORATE_AGENT_STOP_TIMEOUT for
 	f.StringVar(&a.Balancer, "balancer", "", "balancer `NAME` (default shared.default_balancer)")
 	f.StringVar(&a.Domain, "domain", "", "`NAME` of the domain that is preferred for failover")
 	f.StringVar(&a.Load, "load", "100", "load `FACTOR`: 1 to 100, 0 for a standby, cpu, or the path or URL of a page that returns it")
-	f.StringVar(&a.Ready, "ready", "", "`PATH` or URL that returns 2xx or 3xx while the application is ready (default: a TCP connection)")
+	f.StringVar(&a.Ready, "ready", "", "`PATH` or URL that returns 2xx or 3xx while the application is ready, or grpc[:SERVICE] for the gRPC health protocol (default: a TCP connection)")
 	f.DurationVar(&a.CheckInterval, "check-interval", 2*time.Second, "time between readiness checks, and their timeout")
 	f.DurationVar(&a.StatusInterval, "status-interval", 5*time.Second, "time between reports of the load factor")
 	f.DurationVar(&a.Idle, "idle", 0, "before stopping, serve existing sessions until there has been no request for this time")
@@ -102,6 +103,10 @@ func setFlagsFromEnv(flags *pflag.FlagSet, prefix string) (err error) {
 func (g *globals) completeAgent(a *agent.Config) error {
 	fixed, err := strconv.Atoi(a.Load)
 	isFixed := err == nil
+	if a.Ready == "grpc" {
+		a.Ready = agent.ReadyByGRPC
+	}
+	service, isGRPC := strings.CutPrefix(a.Ready, agent.ReadyByGRPC)
 	switch {
 	case len(a.Replicas) == 0:
 		return errors.New("--mcmp is required: specify the MCMP addresses of the replicas")
@@ -113,8 +118,8 @@ func (g *globals) completeAgent(a *agent.Config) error {
 		return fmt.Errorf("--scheme: %q: must be http, https or ajp", a.Scheme)
 	case hasCredentials(a.Ready) || hasCredentials(a.Load):
 		return errors.New("--ready and --load: a URL must not contain credentials")
-	case a.Ready != "" && !isPage(a.Ready, a.Scheme):
-		return fmt.Errorf("--ready: %q: must be an http or https URL or, unless --scheme is ajp, a path that starts with /", a.Ready)
+	case a.Ready != "" && !isPage(a.Ready, a.Scheme) && (!isGRPC || a.Scheme == "ajp" || strings.ContainsAny(service, "/: ")):
+		return fmt.Errorf("--ready: %q: must be an http or https URL or, unless --scheme is ajp, a path that starts with /, grpc or grpc:SERVICE", a.Ready)
 	case a.Load == agent.LoadFromCPU && (len(a.Command) == 0 || !agent.CanMeasureCPU):
 		return errors.New("--load cpu requires a command to run, and Linux or Windows")
 	case isFixed && (fixed < 0 || fixed > 100) || !isFixed && a.Load != agent.LoadFromCPU && !isPage(a.Load, a.Scheme):

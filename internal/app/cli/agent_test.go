@@ -21,6 +21,8 @@ func TestAgentErrorsNameTheFlag(t *testing.T) {
 		"--scheme h2":                         `--scheme: "h2"`,
 		"--ready health":                      `--ready: "health"`,
 		"--scheme ajp --ready /health":        `--ready: "/health"`,
+		"--scheme ajp --ready grpc":           `--ready: "grpc:"`,
+		"--ready grpc://localhost:9090":       "grpc or grpc:SERVICE",
 		"--ready http://me:secret@localhost/": "must not contain credentials",
 		"--load 101":                          `--load: "101"`,
 		"--load cpu":                          "--load cpu requires a command",
