@@ -585,3 +585,10 @@ func TestRewriteResponseFollowsProxyPassReverse(t *testing.T) {
 		}
 	}
 }
+
+func TestHTTP2WorkersKeepTheirProtocol(t *testing.T) {
+	r := convertText(t, "ProxyPass /a h2c://10.0.0.5/a\nProxyPass /b http://10.0.0.5/b")
+	if got := listItems(t, r, "shared.applications"); got != "{context: /a, balancer: 10.0.0.5-h2, protocol: h2}" {
+		t.Errorf("got %s", got)
+	}
+}

@@ -43,6 +43,7 @@ type member struct {
 	standby    bool   // hot standby: used only if all other members fail
 	tier       string // a nonzero lbset
 	disabled   bool
+	http2      bool
 	timeout    string
 	notes      []string
 }
@@ -144,7 +145,7 @@ func (w *walker) parseTarget(d *source.Directive, to string) (t *target, problem
 	t = &target{path: m.path}
 	m.path = ""
 	scheme, address, _ := strings.Cut(m.url, "://")
-	name := strings.NewReplacer(":", "-", "[", "", "]", "").Replace(address)
+	name := strings.NewReplacer(":", "-", "[", "", "]", "").Replace(address) + map[bool]string{true: "-h2"}[m.http2]
 	if t.balancer = w.server.balancerNamed(name); len(t.balancer.members) > 0 && t.balancer.members[0].url != m.url {
 		t.balancer = w.server.balancerNamed(scheme + "-" + name)
 	}
@@ -178,7 +179,7 @@ func parseMember(d *source.Directive, text string) (m *member, problem string) {
 	if u.User != nil {
 		return nil, "credentials in a worker URL are not supported: the application must authenticate requests in another way"
 	}
-	return &member{d: d, url: strings.ToLower(u.String()), path: "/" + path, loadFactor: 1}, ""
+	return &member{d: d, url: strings.ToLower(u.String()), path: "/" + path, loadFactor: 1, http2: strings.HasPrefix(scheme, "h2")}, ""
 }
 
 func handleBalancerMember(w *walker, d *source.Directive, s scope) outcome {
@@ -369,8 +370,15 @@ func (c *converter) writeWorkers(s *server) {
 			cookie = cmp.Or(cookie, ownSessionCookie)
 		}
 		contexts := p.contextPaths()
-		for _, path := range map[bool][]string{true: contexts}[p.busyness] {
-			c.Doc.Add("shared.applications", result.Object("context", path, "balancer", p.configName(), "balancing", "least_requests"), p.members[0].d.Where())
+		var settings []any
+		if p.busyness {
+			settings = append(settings, "balancing", "least_requests")
+		}
+		if !slices.ContainsFunc(p.members, func(m *member) bool { return !m.http2 }) {
+			settings = append(settings, "protocol", "h2")
+		}
+		for _, path := range map[bool][]string{true: contexts}[settings != nil] {
+			c.Doc.Add("shared.applications", result.Object(append([]any{"context", path, "balancer", p.configName()}, settings...)...), p.members[0].d.Where())
 		}
 		maximum := slices.MaxFunc(p.members, func(a, b *member) int { return cmp.Compare(a.loadFactor, b.loadFactor) }).loadFactor
 		for _, m := range p.members {
@@ -422,7 +430,7 @@ func (p *balancer) resolveBasePath() {
 // equals reports whether two balancers have the same members, base path and session cookie.
 func (p *balancer) equals(q *balancer) bool {
 	return p.sticky == q.sticky && p.busyness == q.busyness && p.base == q.base && slices.EqualFunc(p.members, q.members, func(a, b *member) bool {
-		return a.url == b.url && a.route == b.route && a.domain == b.domain && a.loadFactor == b.loadFactor && a.standby == b.standby && a.disabled == b.disabled && a.timeout == b.timeout
+		return a.url == b.url && a.http2 == b.http2 && a.route == b.route && a.domain == b.domain && a.loadFactor == b.loadFactor && a.standby == b.standby && a.disabled == b.disabled && a.timeout == b.timeout
 	})
 }
 

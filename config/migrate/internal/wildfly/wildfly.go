@@ -381,9 +381,11 @@ func (w *converter) convertModCluster(e *element) {
 			w.reportKeyStore(d, "upstream.tls")
 		case "worker":
 			w.b.Note(d, result.Needless, "", "")
+		case "enable-http2":
+			w.b.Note(d, result.Converted, "shared.applications[].protocol", "gRPC calls use HTTP/2, and other requests do if you set it to h2")
 		default:
 			if strings.Contains(a.name, "http2") {
-				w.b.Note(d, result.Needless, "", "quorate connects to workers with HTTP/1.1 or AJP")
+				w.b.Note(d, result.Needless, "", "quorate has its own HTTP/2 settings")
 				continue
 			}
 			w.copyAttribute(e, a.name)
