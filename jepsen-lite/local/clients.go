@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/grpcwire"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
@@ -55,6 +56,7 @@ type requestKind struct {
 	method, page string        // page is relative to the application
 	abortAfter   time.Duration // if nonzero, the client disconnects after this time
 	slow         bool          // the client reads the response slowly
+	isCall       bool          // a gRPC call
 }
 
 var requestKinds = []requestKind{
@@ -107,6 +109,7 @@ type httpClient struct {
 	// balancer, and keep its first session.
 	roams         bool
 	keepsSessions bool
+	usesHTTP2     bool
 	client        *http.Client
 	// sessions holds the session IDs by site, without the part of the application's path after any
 	// "-". All applications of one deployer therefore share a session.
@@ -122,7 +125,7 @@ func (l *localRunner) newClient(i int) *httpClient {
 	name := fmt.Sprintf("user%d", i+1)
 	cookies, _ := cookiejar.New(nil) // never fails
 	return &httpClient{
-		name: name, home: l.replicas[i%len(l.replicas)], roams: i%5 == 0, keepsSessions: i%4 != 3,
+		name: name, home: l.replicas[i%len(l.replicas)], roams: i%5 == 0, keepsSessions: i%4 != 3, usesHTTP2: speaks.UnencryptedHTTP2(),
 		sessions: map[site]string{}, cookies: cookies,
 		client: &http.Client{Timeout: responseTimeout, CheckRedirect: keepRedirect, Transport: &http.Transport{
 			Protocols: speaks, DisableCompression: i%7 > 2,
@@ -163,6 +166,9 @@ func (l *localRunner) runClient(i int) {
 		}
 		due = due.Add(clientCount * time.Second / requestRate)
 		w, r := l.randomRequest(rng), hc.home
+		if hc.usesHTTP2 && l.features.Has(feature.HTTP2Workers) && rng.IntN(3) == 0 {
+			w = request{requestKind{method: http.MethodPost, page: "/echo", isCall: true}, siteOf(feature.Worker{App: feature.Orders})}
+		}
 		if hc.roams {
 			r = l.replicas[rng.IntN(len(l.replicas))]
 		}
@@ -211,6 +217,8 @@ func (hc *httpClient) doRequest(r *localcluster.Replica, w request, id string) h
 		o.Outcome, o.Note = history.Unknown, err.Error()
 	case resp.StatusCode >= 400:
 		o.Outcome, o.Note = history.Refused, fmt.Sprint(resp.StatusCode, " ", strings.Join(strings.Fields(text), " "))
+	case w.isCall && resp.Trailer.Get("Grpc-Status") != "0":
+		o.Outcome, o.Note = history.Refused, "grpc-status "+cmp.Or(resp.Header.Get("Grpc-Status"), resp.Trailer.Get("Grpc-Status"))+" "+resp.Header.Get("Grpc-Message")
 	case w.page == "/text" && text != pageText:
 		o.Outcome, o.Note = history.Refused, fmt.Sprintf("the body of %d bytes is not the one that the worker sent", len(text))
 	}
@@ -248,7 +256,9 @@ func (hc *httpClient) roundTrip(ctx context.Context, url string, w request, id, 
 		return nil, "", err
 	}
 	r.Header.Set("X-Id", id)
-	r.Host = feature.Host
+	if r.Host = feature.Host; w.isCall {
+		r.Header.Set("Content-Type", grpcwire.MediaType)
+	}
 	if w.optIn != "" {
 		r.Header.Set("Cookie", w.optIn)
 	}

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/grpcwire"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/jepsen-lite/history"
@@ -153,6 +154,9 @@ func (l *localRunner) newWorker(spec feature.Worker, named bool, start workerSta
 			}
 		},
 	}
+	if spec.App == feature.Orders {
+		c.Outside = http.HandlerFunc(serveGRPCHealth)
+	}
 	if spec.AJP {
 		c.NewServer = func(h http.Handler, connState func(net.Conn, http.ConnState)) localcluster.Server {
 			return ajpserver.New(h, connState)
@@ -167,7 +171,13 @@ func (l *localRunner) newWorker(spec feature.Worker, named bool, start workerSta
 //	ready   the health page
 //	order   redirects after orderTime, as a form does
 //	text    returns text that is worth compressing
+//
+// It also adds the status to the response to a gRPC call.
 func (w *worker) servePage(rw http.ResponseWriter, r *http.Request) bool {
+	if r.Header.Get("Content-Type") == grpcwire.MediaType {
+		rw.Header().Set("Content-Type", grpcwire.MediaType)
+		rw.Header().Set(http.TrailerPrefix+"Grpc-Status", "0")
+	}
 	switch page := path.Base(r.URL.Path); {
 	case page == "ready":
 		if w.unready.Load() {
@@ -187,6 +197,13 @@ func (w *worker) servePage(rw http.ResponseWriter, r *http.Request) bool {
 		return false
 	}
 	return true
+}
+
+// serveGRPCHealth responds to grpc.health.v1.Health/Check with SERVING.
+func serveGRPCHealth(rw http.ResponseWriter, _ *http.Request) {
+	rw.Header().Set("Content-Type", grpcwire.MediaType)
+	rw.Header().Set(http.TrailerPrefix+"Grpc-Status", "0")
+	io.WriteString(rw, "\x00\x00\x00\x00\x02\x08\x01")
 }
 
 // orderTime is the duration of the slowest request. It exceeds the time in which a worker

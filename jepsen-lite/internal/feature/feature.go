@@ -27,6 +27,7 @@ const (
 	Tracing          = "tracing"
 	Agents           = "agents"
 	Concurrency      = "concurrency-limits"
+	HTTP2Workers     = "http2-workers"
 )
 
 // Feature is an optional part of the workload. A run with real processes derives its workers,
@@ -92,10 +93,19 @@ var All = []Feature{
 		// The total is high, because the requests on a frozen worker would otherwise block the other workers.
 		s.application(Shop, "concurrency: {per_worker: %s, total: %s, queue: 500, queue_timeout: 25s, new_session_timeout: 25s}", s.oneOf("18", "24"), s.oneOf("90", "120"))
 	}},
+	{Name: HTTP2Workers, Text: "the main application uses HTTP/2 instead of AJP, and another one is a gRPC service", workers: []Worker{
+		{Name: "grpc1", App: Orders},
+		{Name: "grpc2", App: Orders},
+	}, adjust: func(w *Worker, _ int) { w.AJP = false }, configure: func(s *Settings) {
+		s.application(Shop, "protocol: %s", s.oneOf("h2", "h2", "h2", "auto"))
+		s.application(Orders, "health_check: {grpc: %s, interval: 500ms}", Orders[1:])
+	}},
 }
 
 // HasChecks reports whether any application has a health check.
-func (s Set) HasChecks() bool { return s.Has(HealthChecks) || s.Has(CheckHeaders) }
+func (s Set) HasChecks() bool {
+	return s.Has(HealthChecks) || s.Has(CheckHeaders) || s.Has(HTTP2Workers)
+}
 
 // enabled returns the features in s.
 func (s Set) enabled() []Feature {

@@ -9,6 +9,9 @@ const (
 	Solo = "/solo" // has one worker in all
 )
 
+// Orders is the gRPC service of the feature HTTP2Workers.
+const Orders = "/shop.v1.Orders"
+
 // Host is the host name that clients request and that every worker serves.
 const Host = "localhost"
 
