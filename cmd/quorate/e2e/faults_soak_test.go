@@ -8,31 +8,31 @@ import (
 )
 
 func TestSoakSlowClients(t *testing.T) {
-	testSlowClients(t, 2000, latencyComparison{minRounds: 15, maxRounds: 45, limit: 1.5, slack: 500 * time.Microsecond}, 2*time.Second)
+	testSlowClients(t, "auto", 2000, latencyComparison{minRounds: 15, maxRounds: 45, limit: 1.5, slack: 500 * time.Microsecond}, 2*time.Second)
 }
 
 func TestSoakSickWorker(t *testing.T) {
 	for _, kind := range []workerFault{faultSlow, faultUnresponsive} {
 		t.Run(string(kind), func(t *testing.T) {
-			testFaultyWorker(t, kind, 5*time.Second, 5*time.Second, latencyComparison{minRounds: 5, maxRounds: 15, limit: 1.5, slack: 500 * time.Microsecond})
+			testFaultyWorker(t, "auto", kind, 5*time.Second, 5*time.Second, latencyComparison{minRounds: 5, maxRounds: 15, limit: 1.5, slack: 500 * time.Microsecond})
 		})
 	}
 }
 
 func TestSoakBlackHole(t *testing.T) {
-	testBlackHole(t, 3*time.Second, time.Minute)
+	testBlackHole(t, "auto", 3*time.Second, time.Minute)
 }
 
 func TestSoakManyHellos(t *testing.T) { testStalledHandshakes(t, 10_000, 5*time.Second) }
 
-func TestSoakMixedLoad(t *testing.T) { testMixedLoad(t, 10*time.Minute) }
+func TestSoakMixedLoad(t *testing.T) { testMixedLoad(t, "auto", 10*time.Minute) }
 
 func TestSoakHTTP2Trouble(t *testing.T) {
-	testHTTP2Abuse(t, 1000, latencyComparison{minRounds: 15, maxRounds: 45, limit: 1.2, slack: 500 * time.Microsecond}, 2*time.Second)
+	testHTTP2Abuse(t, "auto", 1000, latencyComparison{minRounds: 15, maxRounds: 45, limit: 1.2, slack: 500 * time.Microsecond}, 2*time.Second)
 }
 
 // Runs for ten minutes. Each round measures latency for 10 s while processes are being killed, and
 // for 10 s while none are.
 func TestSoakHTTP2MixedLoad(t *testing.T) {
-	testHTTP2MixedLoad(t, latencyComparison{minRounds: 30, maxRounds: 30, limit: 1.2, slack: 500 * time.Microsecond}, 10*time.Second)
+	testHTTP2MixedLoad(t, "auto", latencyComparison{minRounds: 30, maxRounds: 30, limit: 1.2, slack: 500 * time.Microsecond}, 10*time.Second)
 }

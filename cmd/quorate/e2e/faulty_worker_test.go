@@ -20,7 +20,9 @@ import (
 func TestFaultyWorkerDoesNotDelayOthers(t *testing.T) {
 	for _, kind := range []workerFault{faultSlow, faultUnresponsive} {
 		t.Run(string(kind), func(t *testing.T) {
-			testFaultyWorker(t, kind, 700*time.Millisecond, 1500*time.Millisecond, latencyComparison{minRounds: 1, maxRounds: 4, limit: 1.5, slack: 20 * time.Millisecond})
+			eachWorkerProtocol(t, func(t *testing.T, p workerProtocol) {
+				testFaultyWorker(t, p, kind, 700*time.Millisecond, 1500*time.Millisecond, latencyComparison{minRounds: 1, maxRounds: 4, limit: 1.5, slack: 20 * time.Millisecond})
+			})
 		})
 	}
 }
@@ -28,7 +30,9 @@ func TestFaultyWorkerDoesNotDelayOthers(t *testing.T) {
 // All packets to one worker are dropped. Requests routed to it wait for one connect timeout, after
 // which the replica marks the worker unreachable.
 func TestBlackHoleWorkerCostsOneConnectTimeout(t *testing.T) {
-	testBlackHole(t, time.Second, 4*time.Second)
+	eachWorkerProtocol(t, func(t *testing.T, p workerProtocol) {
+		testBlackHole(t, p, time.Second, 4*time.Second)
+	})
 }
 
 type workerFault string
@@ -43,10 +47,10 @@ var helloHandler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request)
 
 // testFaultyWorker sends the same traffic to two replicas concurrently. One has a faulty worker
 // among its four, and the other has four healthy workers.
-func testFaultyWorker(t *testing.T, kind workerFault, slow, window time.Duration, r latencyComparison) {
+func testFaultyWorker(t *testing.T, p workerProtocol, kind workerFault, slow, window time.Duration, r latencyComparison) {
 	var pair [2]*e2ekit.Cluster
 	for i := range pair {
-		pair[i] = e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: []string{"upstream.response_timeout=" + (2 * slow).String()}})
+		pair[i] = e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: p.settings("upstream.response_timeout=" + (2 * slow).String())})
 		pair[i].StartAll()
 		for _, name := range []string{"w1", "w2", "w3"} {
 			startOrigin(pair[i], name, helloHandler, "/shop")
@@ -114,8 +118,8 @@ func testFaultyWorker(t *testing.T, kind workerFault, slow, window time.Duration
 }
 
 // testBlackHole registers an unreachable worker alongside three healthy ones, under load.
-func testBlackHole(t *testing.T, connect, lasts time.Duration) {
-	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: []string{"upstream.connect_timeout=" + connect.String()}})
+func testBlackHole(t *testing.T, p workerProtocol, connect, lasts time.Duration) {
+	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: p.settings("upstream.connect_timeout=" + connect.String())})
 	c.StartAll()
 	for _, name := range []string{"w1", "w2", "w3"} {
 		startOrigin(c, name, helloHandler, "/shop")
@@ -126,7 +130,14 @@ func testBlackHole(t *testing.T, connect, lasts time.Duration) {
 	addr := c.Replicas[0].Traffic
 	before := users.runWindow(paceConfig{Target: addr, Path: "/shop/", Rate: rate, For: time.Second})
 	checkNoFailures(t, "before", before)
-	startOrigin(c, "w4", helloHandler, "/shop").becomeBlackHole(t)
+	w4 := startOrigin(c, "w4", helloHandler, "/shop")
+	e2ekit.WaitFor(t, e2ekit.Timeout, "w4 to receive requests", func() error { // with h2, only after its first check
+		if name := fetch(t, addr, "/shop/").Header.Get("X-Worker"); name != "w4" {
+			return fmt.Errorf("%s responded", name)
+		}
+		return nil
+	})
+	w4.becomeBlackHole(t)
 	got := users.runWindow(paceConfig{Target: addr, Path: "/shop/", Rate: rate, For: lasts})
 	checkNoFailures(t, "with a black hole", got)
 

@@ -24,13 +24,15 @@ import (
 // Frame floods, and clients that read one byte per second or nothing at all, do not delay other
 // HTTP/2 clients.
 func TestHTTP2AbuseDoesNotDelayOtherClients(t *testing.T) {
-	testHTTP2Abuse(t, 200, latencyComparison{minRounds: 2, maxRounds: 8, limit: 3, slack: 50 * time.Millisecond}, 300*time.Millisecond)
+	eachWorkerProtocol(t, func(t *testing.T, p workerProtocol) {
+		testHTTP2Abuse(t, p, 200, latencyComparison{minRounds: 2, maxRounds: 8, limit: 3, slack: 50 * time.Millisecond}, 300*time.Millisecond)
+	})
 }
 
 // testHTTP2Abuse compares the latency of fixed-rate clients at a replica with misbehaving clients
 // and at a replica without.
-func testHTTP2Abuse(t *testing.T, readers int, r latencyComparison, window time.Duration) {
-	set := []string{"traffic.listeners[0].protocols=h2,http/1.1", "traffic.timeouts.write=10m", "traffic.timeouts.idle=10m", "upstream.health.probe=none", "upstream.pool.max_connections=0"}
+func testHTTP2Abuse(t *testing.T, p workerProtocol, readers int, r latencyComparison, window time.Duration) {
+	set := p.settings("traffic.listeners[0].protocols=h2,http/1.1", "traffic.timeouts.write=10m", "traffic.timeouts.idle=10m", "upstream.health.probe=none", "upstream.pool.max_connections=0")
 	big := bytes.Repeat([]byte("0123456789abcdef"), largeResponseSize/16)
 	var sending atomic.Int64
 	var pair [2]*e2ekit.Cluster

@@ -21,18 +21,20 @@ import (
 // repeatedly. No client gets a wrong response, and clients of the surviving replica are barely
 // delayed.
 func TestHTTP2MixedLoadGetsCorrectResponses(t *testing.T) {
-	testHTTP2MixedLoad(t, latencyComparison{minRounds: 2, maxRounds: 8, limit: 3, slack: 50 * time.Millisecond}, 700*time.Millisecond)
+	eachWorkerProtocol(t, func(t *testing.T, p workerProtocol) {
+		testHTTP2MixedLoad(t, p, latencyComparison{minRounds: 2, maxRounds: 8, limit: 3, slack: 50 * time.Millisecond}, 700*time.Millisecond)
+	})
 }
 
 // testHTTP2MixedLoad compares the latency of fixed-rate clients in windows with and without kills.
 // The mixed load runs throughout.
-func testHTTP2MixedLoad(t *testing.T, r latencyComparison, window time.Duration) {
+func testHTTP2MixedLoad(t *testing.T, p workerProtocol, r latencyComparison, window time.Duration) {
 	m := &mixedLoad{t: t, posts: newArrivalCounter(), done: map[string]int{}}
-	m.c = e2ekit.NewCluster(t, localcluster.Config{Set: []string{
+	m.c = e2ekit.NewCluster(t, localcluster.Config{Set: p.settings(
 		"traffic.listeners[0].protocols=h2,http/1.1",
 		"traffic.timeouts.idle=10m",      // the fixed-rate clients' connections can be idle for long
 		"upstream.health.interval=200ms", // detect a returning worker quickly
-	}})
+	)})
 	m.c.StartAll()
 	startOrigin(m.c, "steady", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, "fast\n") }), "/shop")
 	startOrigin(m.c, "w1", m.workerHandler(0), "/mix")

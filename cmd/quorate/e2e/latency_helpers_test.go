@@ -21,6 +21,31 @@ import (
 // a custom handler; pacer, an open-loop load generator; and latencyComparison, which compares the
 // latency with and without a fault.
 
+// workerProtocol is a value of shared.applications[].protocol.
+type workerProtocol string
+
+// settings returns the settings in more, and those that select p for the applications of these tests.
+func (p workerProtocol) settings(more ...string) []string {
+	for i, path := range []string{"/shop", "/mix", "/big"} {
+		more = append(more, fmt.Sprintf("shared.applications[%d].context=%s", i, path), fmt.Sprintf("shared.applications[%d].protocol=%s", i, p))
+	}
+	return more
+}
+
+// http2Requests counts the requests that have arrived at any origin with HTTP/2.
+var http2Requests atomic.Int64
+
+// eachWorkerProtocol runs a test with HTTP/1.1 and with HTTP/2 to its origins.
+func eachWorkerProtocol(t *testing.T, test func(*testing.T, workerProtocol)) {
+	t.Run("http1", func(t *testing.T) { test(t, "auto") })
+	t.Run("h2", func(t *testing.T) {
+		before := http2Requests.Load()
+		if test(t, "h2"); http2Requests.Load() == before {
+			t.Error("no request used HTTP/2")
+		}
+	})
+}
+
 // origin is a web server with a handler supplied by the test.
 type origin struct {
 	name     string
@@ -57,6 +82,9 @@ func serveOrigin(t testing.TB, name string, l net.Listener, h http.Handler) *ori
 	o.server = &http.Server{
 		DisableGeneralOptionsHandler: true,
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.ProtoMajor == 2 {
+				http2Requests.Add(1)
+			}
 			switch {
 			case o.unresponsive.Load():
 				<-r.Context().Done()
@@ -67,6 +95,7 @@ func serveOrigin(t testing.TB, name string, l net.Listener, h http.Handler) *ori
 			}
 		}),
 		ConnState: o.trackConn,
+		Protocols: localcluster.BothProtocols(),
 		ErrorLog:  slog.NewLogLogger(slog.DiscardHandler, slog.LevelError),
 	}
 	o.group.Go(func() { o.server.Serve(&o.listener) })

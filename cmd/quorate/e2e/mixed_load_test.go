@@ -29,7 +29,11 @@ import (
 // response. Meanwhile clients disconnect mid-request, one worker dies and returns, another is slow,
 // and the configuration is reloaded. No client may get a wrong response, and the replica must not
 // leak resources.
-func TestMixedLoadGetsCorrectResponses(t *testing.T) { testMixedLoad(t, 2*time.Second) }
+func TestMixedLoadGetsCorrectResponses(t *testing.T) {
+	eachWorkerProtocol(t, func(t *testing.T, p workerProtocol) {
+		testMixedLoad(t, p, 2*time.Second)
+	})
+}
 
 // mixedLoad holds the state of one mixed-load run.
 type mixedLoad struct {
@@ -52,15 +56,15 @@ type mixedLoad struct {
 	made    int // requests sent
 }
 
-func testMixedLoad(t *testing.T, lasts time.Duration) {
+func testMixedLoad(t *testing.T, p workerProtocol, lasts time.Duration) {
 	cert, key := e2ekit.WriteCertificate(t, "lb.example")
 	m := &mixedLoad{t: t, posts: newArrivalCounter(), done: map[string]int{}, secure: e2ekit.FreeAddress(t)}
-	m.c = e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: []string{
-		"traffic.listeners[1].address=" + m.secure,
-		"traffic.listeners[1].tls.cert_file=" + cert, "traffic.listeners[1].tls.key_file=" + key,
+	m.c = e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: p.settings(
+		"traffic.listeners[1].address="+m.secure,
+		"traffic.listeners[1].tls.cert_file="+cert, "traffic.listeners[1].tls.key_file="+key,
 		"upstream.health.interval=200ms", // detect a returning worker quickly
 		"upstream.pool.idle_timeout=1s",  // close idle connections quickly
-	}})
+	)})
 	m.c.StartAll()
 	m.plain = m.c.Replicas[0].Traffic
 	for _, name := range []string{"w1", "w2"} {

@@ -22,16 +22,18 @@ import (
 
 // Clients that send or read very slowly do not delay other clients.
 func TestSlowClientsDoNotDelayOthers(t *testing.T) {
-	testSlowClients(t, 300, latencyComparison{minRounds: 3, maxRounds: 8, limit: 1.5, slack: 10 * time.Millisecond}, 400*time.Millisecond)
+	eachWorkerProtocol(t, func(t *testing.T, p workerProtocol) {
+		testSlowClients(t, p, 300, latencyComparison{minRounds: 3, maxRounds: 8, limit: 1.5, slack: 10 * time.Millisecond}, 400*time.Millisecond)
+	})
 }
 
 // testSlowClients compares the latency at a replica that has three kinds of slow clients with that
 // at a replica without any. The slow clients are active only while the first replica is measured,
 // so that their cost is attributed to it.
-func testSlowClients(t *testing.T, each int, r latencyComparison, window time.Duration) {
+func testSlowClients(t *testing.T, p workerProtocol, each int, r latencyComparison, window time.Duration) {
 	// No timeout may disconnect the slow clients, and each slow reader needs its own worker
 	// connection.
-	set := []string{"traffic.timeouts.header=10m", "traffic.timeouts.body=10m", "traffic.body_min_rate=0B/s", "traffic.timeouts.write=10m", "upstream.health.probe=none", "upstream.pool.max_connections=0"}
+	set := p.settings("traffic.timeouts.header=10m", "traffic.timeouts.body=10m", "traffic.body_min_rate=0B/s", "traffic.timeouts.write=10m", "upstream.health.probe=none", "upstream.pool.max_connections=0")
 	var pair [2]*e2ekit.Cluster
 	for i := range pair {
 		pair[i] = e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: set})

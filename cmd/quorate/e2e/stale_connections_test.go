@@ -22,7 +22,9 @@ func TestStalePooledConnectionsLoseNoRequest(t *testing.T) {
 	if testenv.Race {
 		times = 100
 	}
-	testRestartBetweenRequests(t, times)
+	eachWorkerProtocol(t, func(t *testing.T, p workerProtocol) {
+		testRestartBetweenRequests(t, p, times)
+	})
 }
 
 // arrivalCounter counts the requests that arrive at a worker, by ID.
@@ -66,8 +68,8 @@ func countAndEcho(l *arrivalCounter) http.Handler {
 	})
 }
 
-func testRestartBetweenRequests(t *testing.T, times int) {
-	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: []string{"upstream.health.probe=none"}})
+func testRestartBetweenRequests(t *testing.T, p workerProtocol, times int) {
+	c := e2ekit.NewCluster(t, localcluster.Config{Replicas: 1, Set: p.settings("upstream.health.probe=none")})
 	c.StartAll()
 	arrived := newArrivalCounter()
 	o := startOrigin(c, "w1", countAndEcho(arrived), "/shop")

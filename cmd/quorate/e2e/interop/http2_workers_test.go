@@ -1,0 +1,152 @@
+//go:build check
+
+package interop
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+	"github.com/quorate/quorate/internal/testutil/javatest"
+)
+
+var shopOverHTTP2 = []string{"shared.applications[0].context=/shop", "shared.applications[0].protocol=h2"}
+
+func TestCheckH2WorkerTomcat(t *testing.T) {
+	const anchor = "tomcat.setConnector(connector);"
+	classes := javatest.Build(t, "testdata/tomcat", anchor, "connector.addUpgradeProtocol(new org.apache.coyote.http2.Http2Protocol());"+anchor)
+	checkHTTP2Worker(t, func(mcmp []string) { startTomcat(t, classes, "w1", mcmp) })
+}
+
+func TestCheckH2WorkerWildFly(t *testing.T) {
+	home := unpackWildFly(t)
+	buildWar(t, home, "shop", t.TempDir(), "testdata/wildfly/Shop.java")
+	for _, listener := range []string{"http", "https"} {
+		t.Run(listener, func(t *testing.T) {
+			// By default, WildFly has 16 threads for each core.
+			t.Setenv("JDK_JAVA_OPTIONS", "-XX:ActiveProcessorCount=16")
+			checkHTTP2Worker(t, func(mcmp []string) { startWildFly(t, home, "w1", listener, mcmp, nil) })
+		})
+	}
+}
+
+// checkHTTP2Worker sends requests to the worker w1, which start starts. The time limit shows that no
+// request waits for another, which would take two seconds.
+func checkHTTP2Worker(t *testing.T, start func(mcmp []string)) {
+	c, secure, authority := e2ekit.StartStandalone(t, append([]string{"upstream.tls.verify=none"}, shopOverHTTP2...)...)
+	start([]string{c.Replicas[0].MCMP})
+	waitUsable(c, "w1", "/shop")
+	plain := "http://" + c.Replicas[0].Traffic
+	overHTTP1 := &http.Transport{MaxIdleConnsPerHost: 100}
+	overHTTP2 := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: authority.RootCAs, ServerName: authority.ServerName}, ForceAttemptHTTP2: true}
+	t.Cleanup(overHTTP1.CloseIdleConnections)
+	t.Cleanup(overHTTP2.CloseIdleConnections)
+
+	// A POST cannot be retried, so no failure is hidden.
+	post := func(ctx context.Context, via *http.Transport, base string, ms int) error {
+		req, _ := http.NewRequestWithContext(ctx, "POST", fmt.Sprint(base, "/shop/slow?ms=", ms), strings.NewReader("order"))
+		resp, err := via.RoundTrip(req)
+		if err != nil {
+			return err
+		}
+		defer resp.Body.Close()
+		if body, err := io.ReadAll(resp.Body); err != nil || strings.TrimSpace(string(body)) != "slow" {
+			return fmt.Errorf("%s: %q, %v", resp.Status, body, err)
+		}
+		return nil
+	}
+	var failed atomic.Int64
+	mustPost := func(ms int) {
+		if err := post(t.Context(), overHTTP1, plain, ms); err != nil && failed.Add(1) <= 5 {
+			t.Error(err)
+		}
+	}
+	e2ekit.WaitFor(t, e2ekit.Timeout, "the first response", func() error { return post(t.Context(), overHTTP1, plain, 0) })
+	concurrently(10, func() { // warm up the JVM
+		for range 50 {
+			mustPost(0)
+		}
+	})
+
+	began := time.Now()
+	concurrently(100, func() { mustPost(1000) })
+	took := time.Since(began)
+	t.Logf("figure: 100 concurrent one-second requests took %s", took.Round(time.Millisecond))
+	if took >= 2*time.Second {
+		t.Error("want under two seconds")
+	}
+
+	for name, via := range map[string]*http.Transport{"http://" + c.Replicas[0].Traffic: overHTTP1, "https://" + secure: overHTTP2} {
+		var others sync.WaitGroup
+		var served, cancelled atomic.Int64
+		var done atomic.Bool
+		failed.Store(0)
+		for range 20 {
+			others.Go(func() {
+				for ; !done.Load(); served.Add(1) {
+					mustPost(100)
+				}
+			})
+		}
+		began := time.Now()
+		concurrently(10, func() {
+			for range 100 {
+				ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+				if err := post(ctx, via, name, 400); err != nil && ctx.Err() != nil {
+					cancelled.Add(1)
+				}
+				cancel()
+			}
+		})
+		done.Store(true)
+		others.Wait()
+		t.Logf("figure: %s: %d requests cancelled in %s; %d of %d other requests failed", name, cancelled.Load(),
+			time.Since(began).Round(100*time.Millisecond), failed.Load(), served.Load())
+		if cancelled.Load() != 1000 {
+			t.Error("want 1,000 cancelled requests")
+		}
+	}
+}
+
+func concurrently(n int, f func()) {
+	var group sync.WaitGroup
+	for range n {
+		group.Go(f)
+	}
+	group.Wait()
+}
+
+// With protocol: h2, status and why explain a Tomcat that cannot use HTTP/2. Its other application still works.
+func TestCheckH2WorkerUnsupported(t *testing.T) {
+	classes := buildTomcat(t)
+	for protocol, cause := range map[string]string{"HTTP/1.1": "does not accept HTTP/2", "AJP/1.3": "AJP cannot carry HTTP/2"} {
+		t.Run(protocol, func(t *testing.T) {
+			c, _, _ := e2ekit.StartStandalone(t, shopOverHTTP2...)
+			r := c.Replicas[0]
+			startTomcat(t, classes, "w1", []string{r.MCMP}, "-Dprotocol="+protocol)
+			waitUsable(c, "w1", "/api")
+			began := time.Now()
+			for _, command := range [][]string{{"status"}, {"why", "http://localhost/shop/"}} {
+				e2ekit.WaitFor(t, e2ekit.Timeout, command[0]+" to name the cause and the setting", func() error {
+					_, out, errs := c.RunCLI(0, command...)
+					if text := strings.Join(strings.Fields(out), " "); !strings.Contains(text, cause) || !strings.Contains(text, "protocol in shared.applications") {
+						return fmt.Errorf("it prints:\n%s%s", out, errs)
+					}
+					t.Logf("figure: after %s, quorate %s prints:\n%s", time.Since(began).Round(100*time.Millisecond), command[0], out)
+					return nil
+				})
+			}
+			if status, _, err := e2ekit.Get(r.Traffic, "/api/", ""); status != http.StatusOK {
+				t.Errorf("/api: status %d, %v", status, err)
+			}
+		})
+	}
+}
