@@ -36,6 +36,7 @@ type h2Client struct {
 	headerBlock   bytes.Buffer // the encoder's output
 	want          []byte
 	body          []byte
+	calls         bool   // the requests are gRPC calls, whose responses end with trailers
 	length        string // the expected Content-Length
 	streams       []h2Stream
 	nextID        uint32
@@ -59,6 +60,9 @@ type h2Stream struct {
 func newH2Client(conn *tls.Conn, j *Job, i, streams, buffer int) (*h2Client, error) {
 	c := &h2Client{conn: conn, in: bufio.NewReaderSize(conn, buffer), want: wantBody(j.Path), body: pattern(j.Body),
 		streams: make([]h2Stream, streams), nextID: 1, window: h2FirstWindow, initialWindow: h2FirstWindow}
+	if c.calls = j.Path == pathCall; c.calls {
+		c.body = grpcMessage(callBody)
+	}
 	c.length = strconv.Itoa(len(c.want))
 	for n := range c.streams {
 		c.streams[n].fields = h2Fields(j, i+n*j.Clients)
@@ -77,6 +81,10 @@ func newH2Client(conn *tls.Conn, j *Job, i, streams, buffer int) (*h2Client, err
 func h2Fields(j *Job, i int) []hpack.HeaderField {
 	head := []hpack.HeaderField{{Name: ":method", Value: j.Method}, {Name: ":scheme", Value: "https"},
 		{Name: ":authority", Value: j.hostFor(i)}, {Name: ":path", Value: j.Path}}
+	if j.Path == pathCall {
+		return append(head, hpack.HeaderField{Name: "content-type", Value: "application/grpc"}, hpack.HeaderField{Name: "te", Value: "trailers"},
+			hpack.HeaderField{Name: "user-agent", Value: "grpc-java-netty/1.85.0"}, hpack.HeaderField{Name: "grpc-accept-encoding", Value: "gzip"})
+	}
 	for _, f := range j.headerFields(i) {
 		head = append(head, hpack.HeaderField{Name: strings.ToLower(f.name), Value: f.value})
 	}
@@ -176,14 +184,16 @@ func (c *h2Client) handleFrame(f http2.Frame) (*h2Stream, error) {
 	switch f := f.(type) {
 	case *http2.MetaHeadersFrame:
 		s := c.streamByID(f.StreamID)
-		if s == nil || s.begun {
+		if s != nil && s.begun && c.calls && slices.Contains(f.Fields, statusOK) {
+			return c.completedStream(s, f.StreamEnded(), nil)
+		} else if s == nil || s.begun {
 			return nil, fmt.Errorf("unexpected response headers: %v", f)
 		}
 		s.begun = true
 		return c.completedStream(s, f.StreamEnded(), c.checkHeaders(f))
 	case *http2.DataFrame:
 		s, data := c.streamByID(f.StreamID), f.Data()
-		if s == nil || !s.begun {
+		if s == nil || !s.begun || c.calls && f.StreamEnded() {
 			return nil, fmt.Errorf("unexpected response body: %v", f)
 		}
 		if c.read += int(f.Length); c.read > h2Window/4 {

@@ -84,6 +84,8 @@ func wantBody(path string) []byte {
 		return htmlPage(bodyStatic)
 	case pathPage:
 		return htmlPage(bodyPage)
+	case pathCall:
+		return grpcMessage(bodyKB)
 	case pathSink:
 		return []byte(sinkResponse)
 	}

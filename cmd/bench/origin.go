@@ -22,6 +22,7 @@ const (
 	pathKB      = contextReal + "/1k"
 	path100KB   = contextReal + "/100k"
 	pathSink    = contextReal + "/sink"   // accepts an upload of postBody bytes
+	pathCall    = contextReal + "/call"   // a unary gRPC call
 	pathEcho    = contextReal + "/echo"   // WebSocket echo
 	pathLogin   = contextReal + "/login"  // starts a session on this worker
 	pathHead    = contextReal + "/head"   // echoes the request headers
@@ -169,6 +170,9 @@ func (s *workerServer) serveHTTP(c net.Conn) error {
 			continue
 		}
 		head, rest := b[:end+4], b[end+4:have]
+		if bytes.HasPrefix(head, []byte("PRI * HTTP/2.0")) {
+			return serveGRPC(c, b[:have])
+		}
 		method, target, ok := requestLine(head)
 		if !ok {
 			return fmt.Errorf("malformed request %q", truncate(head))

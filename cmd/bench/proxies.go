@@ -38,6 +38,7 @@ type setup struct {
 	Static      bool     // serve pathStatic from a file
 	Gzip        bool     // compress responses at level 5
 	Limited     bool     // the application has concurrency limits that the load does not reach
+	GRPC        bool     // pathCall uses HTTP/2 to the workers
 	Idle        bool     // the load is thousands of idle connections
 	LargeBody   bool     // responses are larger than the proxies' default buffers
 	Register    bool     // workers register over MCMP

@@ -67,6 +67,8 @@ func (s *scenario) includesPeer(p *peer) bool {
 		return true
 	case s.packet > 0:
 		return p.name == "httpd"
+	case s.job.Path == pathCall:
+		return !p.slow || p.name == "caddy"
 	case content:
 		return strings.HasPrefix(p.name, "nginx")
 	}
@@ -102,6 +104,7 @@ func allScenarios() []*scenario {
 		{name: "h2", title: "HTTP/2, GET 1 KB", job: with(small, h2)},
 		{name: "h2-get100k", title: "HTTP/2, GET 100 KB", job: with(large, h2)},
 		{name: "h2-post10k", title: "HTTP/2, POST 10 KB", job: with(post, h2)},
+		{name: "grpc", title: "gRPC, a unary call", job: with(get(pathCall), func(j *Job) { h2(j); j.Method = "POST" })},
 		{name: tracedScenario, title: "GET 1 KB, traced in make cost", job: small, optional: true},
 		{name: limitedScenario, title: "GET 1 KB, with concurrency limits in quorate", job: small, optional: true},
 		{name: "h2-streams", title: "HTTP/2, 100 streams on one connection", optional: true,
@@ -167,6 +170,7 @@ var goals = map[string][]goal{
 	"h2-get100k":     {{cpu, "haproxy", 1}},
 	"h2-post10k":     {{cpu, "haproxy", 1}},
 	"h2-streams":     {{cpu, "haproxy", 1}},
+	"grpc":           {{cpu, "caddy", 0.5}, {cpu, "haproxy", 2}},
 	"ajp-get1k":      {{cpu, "httpd", 0.35}},
 	"ajp-get100k":    {{cpu, "httpd", 0.35}},
 	"ajp-post10k":    {{cpu, "httpd", 0.35}},
