@@ -34,10 +34,8 @@ type h2Client struct {
 	framer        *http2.Framer
 	encoder       *hpack.Encoder
 	headerBlock   bytes.Buffer // the encoder's output
-	want          []byte
 	body          []byte
-	calls         bool   // the requests are gRPC calls, whose responses end with trailers
-	length        string // the expected Content-Length
+	calls         bool // the requests are gRPC calls, whose responses end with trailers
 	streams       []h2Stream
 	nextID        uint32
 	read          int // body bytes received since the last WINDOW_UPDATE
@@ -45,11 +43,20 @@ type h2Client struct {
 	initialWindow int // the initial send window of a new stream
 }
 
+// h2Request is the header fields of a request, and the expected response.
+type h2Request struct {
+	fields []hpack.HeaderField
+	status string
+	want   []byte
+}
+
 // h2Stream is a slot that carries one request at a time.
 type h2Stream struct {
-	fields []hpack.HeaderField // the header fields of each request
-	id     uint32              // 0 if no request is in flight
-	rest   []byte              // unsent part of the request body
+	*h2Request
+	cycle  []h2Request // the requests that it sends in turn
+	sent   int
+	id     uint32 // 0 if no request is in flight
+	rest   []byte // unsent part of the request body
 	window int
 	begun  bool // the response headers have arrived
 	got    int  // response body bytes received
@@ -58,14 +65,18 @@ type h2Stream struct {
 // newH2Client returns the client for the job's ith connection, with the given number of stream
 // slots and read buffer size.
 func newH2Client(conn *tls.Conn, j *Job, i, streams, buffer int) (*h2Client, error) {
-	c := &h2Client{conn: conn, in: bufio.NewReaderSize(conn, buffer), want: wantBody(j.Path), body: pattern(j.Body),
+	c := &h2Client{conn: conn, in: bufio.NewReaderSize(conn, buffer), body: pattern(j.Body),
 		streams: make([]h2Stream, streams), nextID: 1, window: h2FirstWindow, initialWindow: h2FirstWindow}
 	if c.calls = j.Path == pathCall; c.calls {
 		c.body = grpcMessage(callBody)
 	}
-	c.length = strconv.Itoa(len(c.want))
+	want := wantBody(j.Path)
 	for n := range c.streams {
-		c.streams[n].fields = h2Fields(j, i+n*j.Clients)
+		if slot := i + n*j.Clients; j.Path == pathBrowser {
+			c.streams[n].cycle = browserRequests(j, slot)
+		} else {
+			c.streams[n].cycle = []h2Request{{h2Fields(j, slot), "200", want}}
+		}
 	}
 	c.encoder = hpack.NewEncoder(&c.headerBlock)
 	c.framer = http2.NewFramer(&c.out, c.in)
@@ -155,7 +166,8 @@ func (c *h2Client) flush() error {
 
 // sendRequest sends the next request in slot s.
 func (c *h2Client) sendRequest(s *h2Stream) {
-	*s = h2Stream{fields: s.fields, id: c.nextID, rest: c.body, window: c.initialWindow}
+	*s = h2Stream{h2Request: &s.cycle[s.sent%len(s.cycle)], cycle: s.cycle, sent: s.sent + 1,
+		id: c.nextID, rest: c.body, window: c.initialWindow}
 	c.nextID += 2
 	c.headerBlock.Reset()
 	for _, f := range s.fields {
@@ -190,7 +202,7 @@ func (c *h2Client) handleFrame(f http2.Frame) (*h2Stream, error) {
 			return nil, fmt.Errorf("unexpected response headers: %v", f)
 		}
 		s.begun = true
-		return c.completedStream(s, f.StreamEnded(), c.checkHeaders(f))
+		return c.completedStream(s, f.StreamEnded(), s.checkHeaders(f))
 	case *http2.DataFrame:
 		s, data := c.streamByID(f.StreamID), f.Data()
 		if s == nil || !s.begun || c.calls && f.StreamEnded() {
@@ -200,7 +212,7 @@ func (c *h2Client) handleFrame(f http2.Frame) (*h2Stream, error) {
 			c.framer.WriteWindowUpdate(0, uint32(c.read))
 			c.read = 0
 		}
-		if len(data) > len(c.want)-s.got || !bytes.Equal(data, c.want[s.got:s.got+len(data)]) {
+		if len(data) > len(s.want)-s.got || !bytes.Equal(data, s.want[s.got:s.got+len(data)]) {
 			return nil, fmt.Errorf("wrong body at byte %d: %q", s.got, truncate(data))
 		}
 		s.got += len(data)
@@ -237,13 +249,13 @@ func (c *h2Client) streamByID(id uint32) *h2Stream {
 	return &c.streams[i]
 }
 
-func (c *h2Client) checkHeaders(f *http2.MetaHeadersFrame) error {
-	if status := f.PseudoValue("status"); status != "200" {
+func (r *h2Request) checkHeaders(f *http2.MetaHeadersFrame) error {
+	if status := f.PseudoValue("status"); status != r.status {
 		return fmt.Errorf("unexpected response %s %v", status, f.RegularFields())
 	}
 	for _, field := range f.RegularFields() {
-		if field.Name == "content-length" && field.Value != c.length {
-			return fmt.Errorf("Content-Length is %s, want %s", field.Value, c.length)
+		if field.Name == "content-length" && field.Value != strconv.Itoa(len(r.want)) {
+			return fmt.Errorf("Content-Length is %s, want %d", field.Value, len(r.want))
 		}
 	}
 	return nil
@@ -254,8 +266,8 @@ func (c *h2Client) completedStream(s *h2Stream, ended bool, err error) (*h2Strea
 	switch {
 	case err != nil || !ended:
 		return nil, err
-	case s.got < len(c.want):
-		return nil, fmt.Errorf("response body has %d bytes, want %d", s.got, len(c.want))
+	case s.got < len(s.want):
+		return nil, fmt.Errorf("response body has %d bytes, want %d", s.got, len(s.want))
 	case len(s.rest) > 0:
 		return nil, fmt.Errorf("response arrived with %d request bytes still unsent", len(s.rest))
 	}

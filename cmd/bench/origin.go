@@ -96,7 +96,8 @@ type workerServer struct {
 	packet          int // AJP packet size in bytes, or 0 for HTTP
 	kb, kb100, sink []byte
 	page            []byte
-	none            []byte // the empty response to OPTIONS, HEAD and health checks
+	none            []byte            // the empty response to OPTIONS, HEAD and health checks
+	resources       map[string][]byte // browserResources, by request target
 	upload          []byte
 	streams         *streamSet
 }
@@ -108,6 +109,10 @@ func newWorkerServer(name string, packet int, streams *streamSet) *workerServer 
 	s.page = s.buildResponse("text/html;charset=UTF-8", wantBody(pathPage))
 	s.sink = s.buildResponse("text/plain", wantBody(pathSink))
 	s.none = s.buildResponse("text/plain", nil)
+	s.resources = make(map[string][]byte)
+	for _, r := range browserResources {
+		s.resources[contextReal+r.path] = r.response(name)
+	}
 	return s
 }
 
@@ -224,6 +229,9 @@ func (s *workerServer) responseToGet(target string, head []byte) []byte {
 		return s.buildResponse("text/plain", []byte(strconv.Itoa(s.streams.count())))
 	case pathNotify:
 		s.streams.notify()
+	}
+	if response, ok := s.resources[target]; ok {
+		return response
 	}
 	return s.none
 }

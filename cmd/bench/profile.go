@@ -15,7 +15,7 @@ import (
 
 // profileScenarios lists the scenarios for profile-guided optimization. They represent typical
 // traffic and run for equal times.
-const profileScenarios = "get1k,get100k,post10k,connect,table,rules,tls,tls-connect,h2,h2-get100k,h2-post10k,h2-streams,websocket,ajp-get1k"
+const profileScenarios = "browser,get1k,get100k,post10k,connect,table,rules,tls,tls-connect,h2,h2-get100k,h2-post10k,h2-streams,websocket,ajp-get1k"
 
 // profiles collects the CPU profiles of quorate for -profile.
 type profiles struct {

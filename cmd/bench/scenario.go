@@ -88,6 +88,7 @@ func allScenarios() []*scenario {
 	secure := func(j *Job) { j.Kind = "tls" }
 	h2 := func(j *Job) { j.Kind, j.Clients, j.Streams = "h2", 16, 4 }
 	return []*scenario{
+		{name: "browser", title: "Browser", rounds: preciseRounds, job: with(get(pathBrowser), func(j *Job) { h2(j); j.Hosts = hostNames()[:1] })},
 		{name: "get1k", title: "GET 1 KB", job: small, main: true, rounds: preciseRounds},
 		{name: "get100k", title: "GET 100 KB", job: large, main: true},
 		{name: "post10k", title: "POST 10 KB", job: post, main: true, rounds: preciseRounds},
@@ -155,6 +156,7 @@ var streamGoals = []goal{{idleMemory, "haproxy", 2}, {idleCPU, "", 1}, {disconne
 
 // goals holds the goals by scenario name.
 var goals = map[string][]goal{
+	"browser":        {{cpu, bestPeer, 0.9}},
 	"get1k":          {{cpu, bestPeer, 0.9}},
 	"get100k":        {{cpu, bestPeer, 1}},
 	"post10k":        {{cpu, bestPeer, 0.9}},
