@@ -98,7 +98,7 @@ func (s *Server) handlePing(ctx context.Context, p Ping) (reply, error) {
 		return s.stateReply("PING-RSP", p.Route, s.checkWorker(ctx, n)), nil
 	}
 	scheme := p.Scheme
-	if scheme != "ajp" { // for HTTP, probe only registered addresses, so that PING cannot be used for port scans
+	if scheme != "ajp" { // HTTP probes only registered addresses; AJP connects to any address
 		n := httpNode(st, p.Host, p.Port)
 		if n == nil {
 			return s.stateReply("PING-RSP", "", false), nil

@@ -101,7 +101,8 @@ func writeCommandReference(page *strings.Builder, c *cobra.Command, groups []fla
 	for _, g := range groups {
 		if g.acceptedBy(c) {
 			g.flags.VisitAll(func(f *pflag.Flag) { listed[f.Name] = true })
-			links = append(links, fmt.Sprintf("[%[1]s](#%[1]s-flags)", strings.ToLower(g.name)))
+			name := strings.ToLower(g.name)
+			links = append(links, fmt.Sprintf("[%s](#%s-flags)", name, strings.ReplaceAll(name, " ", "-")))
 		}
 	}
 	page.WriteString(flagTable(c.LocalFlags(), listed))

@@ -20,7 +20,8 @@ func tokenCommand(g *globals) *cobra.Command {
 		GroupID: groupMaintain,
 		Long: `Prints the token, which is not stored, and a line with its hash. Add that line
 to admin.tokens_file and reload the replica. The "view" role is read-only,
-"drain" can also drain, hold and release workers, and "admin" has full access.
+"drain" can also drain, hold and release workers, set weights, read requests,
+and pause or roll back a rollout, and "admin" has full access.
 The history attributes changes to NAME.`,
 		Example: `  quorate token ops --role drain
   quorate token ci --role view -o json`,
