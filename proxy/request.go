@@ -112,15 +112,15 @@ func (r *request) acceptedTypes() (wants answer.Wants) {
 // HeaderValue implements route.Headers. Host is the host that routing uses, which an absolute
 // request target or :authority can supply instead of the header.
 func (r *request) HeaderValue(name string, at int) (value string, next int) {
-	if len(name) == len("Host") && strings.EqualFold(name, "Host") {
+	if bytesconv.EqualLower(name, "host") {
 		if at > 0 || r.Host.Len() == 0 {
 			return "", 0
 		}
 		return r.host(), 1
 	}
-	for ; at < len(r.Fields); at++ {
-		if f := &r.Fields[at]; f.Name.Len() == len(name) && strings.EqualFold(r.text(f.Name), name) {
-			return r.text(f.Value), at + 1
+	for i, fields := at, r.Fields; i < len(fields); i++ {
+		if f := &fields[i]; f.Name.Len() == len(name) && bytesconv.EqualFold(r.text(f.Name), name) {
+			return r.text(f.Value), i + 1
 		}
 	}
 	return "", 0

@@ -293,8 +293,11 @@ func portNumber(s string) uint16 {
 
 // portOf returns the port of a Host value, or "" if it has none.
 func portOf(host string) string {
+	if strings.IndexByte(host, ':') < 0 { // faster than the search from the end
+		return ""
+	}
 	i := strings.LastIndexByte(host, ':')
-	if i < 0 || strings.IndexByte(host[i:], ']') >= 0 {
+	if strings.IndexByte(host[i:], ']') >= 0 {
 		return ""
 	}
 	return host[i+1:]

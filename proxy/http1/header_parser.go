@@ -41,12 +41,31 @@ const (
 func (s *headerParser) startLine(at int) { s.line, s.at, s.colon, s.seen = at, at, 0, 0 }
 
 // parseLine parses the next line of b into f. The caller truncates b to the size limit of the
-// header section.
+// header section. It handles a complete line of the usual form, and leaves all others to parseAnyLine.
 func (s *headerParser) parseLine(b []byte, f *Field) (lineKind, *Error) {
+	line := s.line
+	if s.at != line || s.bareLF {
+		return s.parseAnyLine(b, f)
+	}
+	colon := skipLettersAndHyphens(b, line)
+	if rest := b[colon:]; colon == line || len(rest) < 3 || string(rest[:2]) != ": " || rest[2] <= ' ' {
+		return s.parseAnyLine(b, f)
+	}
+	end := indexControl(b, colon+2)
+	if rest := b[end-1:]; len(rest) < 4 || rest[0] == ' ' || string(rest[1:3]) != "\r\n" || isBlank(rest[3]) {
+		return s.parseAnyLine(b, f)
+	}
+	*f = Field{Name: newSpan(line, colon), Value: newSpan(colon+2, end)}
+	s.line, s.at = end+2, end+2
+	f.ID = NameOf(b[line:colon])
+	return field, nil
+}
+
+func (s *headerParser) parseAnyLine(b []byte, f *Field) (lineKind, *Error) {
 	i := s.at
 	if s.colon == 0 {
 		seen := s.seen
-		for i = skipLettersAndHyphens(b, i); i < len(b); {
+		for i < len(b) {
 			c := classes[b[i]]
 			if c&inToken == 0 {
 				break
@@ -65,17 +84,10 @@ func (s *headerParser) parseLine(b []byte, f *Field) (lineKind, *Error) {
 		s.colon = i
 		i++
 	}
-	i = indexControl(b, i) // same as scanText, but inlined to save a call per line
-	for i < len(b) && b[i] == '\t' {
-		i = indexControl(b, i+1)
-	}
-	next := i + 2
-	if next >= len(b) || b[i] != '\r' || b[i+1] != '\n' || s.allowObsFold && (s.bareLF || isBlank(b[next])) {
-		var err *Error
-		if i, next, err = s.valueEnd(b, i); next == 0 {
-			s.at = i
-			return incomplete, err
-		}
+	i, next, err := s.valueEnd(b, scanText(b, i))
+	if next == 0 {
+		s.at = i
+		return incomplete, err
 	}
 	start, end := s.colon+1, i
 	for start < end && isBlank(b[start]) {

@@ -317,17 +317,3 @@ func TestValidatorsAcceptOnlyValidSyntax(t *testing.T) {
 		}
 	}
 }
-
-func TestSkipLettersAndHyphens(t *testing.T) {
-	for at := range 16 {
-		for c := range 256 {
-			b, want := []byte("Az-aZ-aZAz-aZ-aZ"), at
-			if b[at] = byte(c); c == '-' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' {
-				want = len(b)
-			}
-			if got := skipLettersAndHyphens(b, 0); got != want {
-				t.Fatalf("%q: got %d, want %d", b, got, want)
-			}
-		}
-	}
-}

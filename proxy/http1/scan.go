@@ -79,10 +79,10 @@ const (
 	highs = 0x8080808080808080
 )
 
-// indexControl returns the index of the first control character (0x00-0x1F, 0x7F) in b at or after
-// i, or len(b) if there is none. It tests eight bytes at a time, because field values make up most
-// of a header section.
-func indexControl(b []byte, i int) int {
+// indexControlPortable returns the index of the first control character (0x00-0x1F, 0x7F) in b at or
+// after i, or len(b) if there is none. It tests eight bytes at a time, because field values make up most
+// of a header section. i must not exceed len(b).
+func indexControlPortable(b []byte, i int) int {
 	for ; i+8 <= len(b); i += 8 {
 		x := binary.LittleEndian.Uint64(b[i:])
 		// The subtractions set the high bit of every control byte. A borrow can also flag later
@@ -101,9 +101,9 @@ func indexControl(b []byte, i int) int {
 	return i
 }
 
-// skipLettersAndHyphens returns an index at or after i, up to which b has only ASCII letters and hyphens, as
-// most field names do. It tests eight bytes at a time, and leaves any shorter rest to its caller.
-func skipLettersAndHyphens(b []byte, i int) int {
+// skipLettersAndHyphensPortable returns an index at or after i, up to which b has only ASCII letters and hyphens,
+// as most field names do. It tests eight bytes at a time, and leaves any shorter rest to its caller.
+func skipLettersAndHyphensPortable(b []byte, i int) int {
 	for ; i+8 <= len(b); i += 8 {
 		x := binary.LittleEndian.Uint64(b[i:])
 		// Only a byte of 0x80 or more can carry, and the scan stops there.

@@ -1,5 +1,7 @@
 package http1
 
+import "github.com/quorate/quorate/internal/base/bytesconv"
+
 // ValidMethod reports whether s is a token.
 func ValidMethod[T Text](s T) bool { return allInClass(s, inToken) }
 
@@ -9,12 +11,7 @@ func ValidFieldName[T Text](s T) bool { return allInClass(s, inToken) }
 // ValidFieldValue reports whether s is a valid field value: it has no control characters except
 // HTAB, and no leading or trailing whitespace (RFC 9110, section 5.5).
 func ValidFieldValue[T Text](s T) bool {
-	for i := range len(s) {
-		if c := s[i]; c < 0x20 && c != '\t' || c == 0x7f {
-			return false
-		}
-	}
-	return len(trimOWS(s)) == len(s)
+	return len(s) == 0 || !isBlank(s[0]) && !isBlank(s[len(s)-1]) && scanText(bytesconv.UnsafeBytes(s), 0) == len(s)
 }
 
 // ValidTarget reports whether s is "*" or a path with an optional query. The bytes 0x21 to 0xFF are

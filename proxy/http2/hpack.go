@@ -33,6 +33,13 @@ func (d *decoder) startBlock(block []byte, t *stringBuffer) {
 func (d *decoder) next() bool {
 	for len(d.left) > 0 && !d.bad {
 		first := d.left[0]
+		if first > 0x80 && first < 0xff { // an index in one byte, like most fields of a browser's later requests
+			var ok bool
+			if d.name, d.value, ok = d.lookupIndex(int(first & 0x7f)); ok {
+				d.left, d.begun = d.left[1:], true
+				return true
+			}
+		}
 		if first&0xe0 == 0x20 {
 			n, ok := d.readInt(5)
 			d.bad = !ok || d.begun || n > tableSize

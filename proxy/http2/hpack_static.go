@@ -1,5 +1,7 @@
 package http2
 
+import "github.com/quorate/quorate/internal/base/bytesconv"
+
 // staticTable is the HPACK static table (RFC 7541, appendix A). Indexes start at 1.
 var staticTable = [...]struct{ name, value []byte }{
 	1:  staticEntry(":authority", ""),
@@ -69,13 +71,26 @@ func staticEntry(name, value string) struct{ name, value []byte } {
 	return struct{ name, value []byte }{[]byte(name), []byte(value)}
 }
 
-// staticNameIndex maps a field name to its index in staticTable, for encoding responses.
-var staticNameIndex = buildStaticNameIndex()
-
-func buildStaticNameIndex() map[string]byte {
-	m := make(map[string]byte, len(staticTable))
-	for i := len(staticTable) - 1; i > 14; i-- { // entries 1 to 14 are pseudo-headers
-		m[string(staticTable[i].name)] = byte(i)
+// staticNameIndex returns the index of a field name in staticTable, ignoring case, or 0.
+func staticNameIndex(name []byte) int {
+	if len(name) == 0 {
+		return 0
 	}
-	return m
+	i := staticNames[staticNameHash(name)]
+	if !bytesconv.EqualLower(name, bytesconv.UnsafeString(staticTable[i].name)) {
+		return 0
+	}
+	return int(i)
 }
+
+// staticNameHash differs for all names in staticTable, and does not depend on their case.
+func staticNameHash(name []byte) byte {
+	return byte(len(name))*5 + (name[0]|0x20)*76 + (name[len(name)-1] | 0x20)
+}
+
+var staticNames = func() (indexes [256]byte) {
+	for i := 15; i < len(staticTable); i++ { // entries 1 to 14 are pseudo-headers
+		indexes[staticNameHash(staticTable[i].name)] = byte(i)
+	}
+	return indexes
+}()

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"testing"
 
+	"github.com/quorate/quorate/proxy/http1"
 	"golang.org/x/net/http2/hpack"
 )
 
@@ -54,6 +55,34 @@ func BenchmarkDecoder(b *testing.B) {
 			if _, err := d.Write(blocks[i%len(blocks)]); err != nil || d.Close() != nil {
 				b.Fatal(err)
 			}
+		}
+	})
+}
+
+func TestEveryStaticNameIsFound(t *testing.T) {
+	for i := 15; i < len(staticTable); i++ {
+		name := bytes.ToUpper(staticTable[i].name)
+		if got := staticNameIndex(name); got != i {
+			t.Errorf("%s has index %d, want %d", name, got, i)
+		}
+		if name[1]++; staticNameIndex(name) != 0 {
+			t.Errorf("%s has an index", name)
+		}
+	}
+}
+
+func FuzzPlainLine(f *testing.F) {
+	f.Add([]byte("sec-ch-ua"), []byte(`"Chromium";v="143"`))
+	f.Add([]byte("-a--z{"), []byte("a\r\nb: c "))
+	f.Fuzz(func(t *testing.T, name, value []byte) {
+		var fast, plain headerBlock
+		if http1.NameOf(name) == http1.Other && fast.appendPlainLine(name, value) {
+			if bad := plain.appendLine(name, value); bad != nil || !bytes.Equal(name, bytes.ToLower(name)) {
+				t.Fatalf("accepted %q: %q (%v)", name, value, bad)
+			}
+		}
+		if !bytes.Equal(fast.fields, plain.fields) {
+			t.Fatalf("got %q, want %q", fast.fields, plain.fields)
 		}
 	})
 }

@@ -92,12 +92,32 @@ func (h *headerBlock) addField(name, value []byte) *http1.Error {
 	if h.overLimit() { // check early: one byte of HPACK can expand to 4 KiB
 		return errLong
 	}
+	switch string(name) {
+	case "cookie":
+		if len(h.cookie) > 0 {
+			h.cookie = append(h.cookie, "; "...)
+		}
+		h.cookie = append(h.cookie, value...)
+		return nil
+	case "priority":
+		h.priority.parse(value)
+	case "sec-websocket-key":
+		if h.isWebSocket() {
+			// Drop the client's key, which has no meaning in HTTP/2 (RFC 8441, section 5).
+			// appendTo generates a new key for the worker.
+			return nil
+		}
+	}
+	id := http1.NameOf(name)
+	if (id == http1.Other || id == http1.UserAgent || id == http1.Referer) && h.appendPlainLine(name, value) {
+		return nil
+	}
 	for _, c := range name {
 		if 'A' <= c && c <= 'Z' {
 			return errUpper
 		}
 	}
-	switch http1.NameOf(name) {
+	switch id {
 	case http1.Host:
 		if len(value) > h.maxBytes {
 			return errLong
@@ -113,25 +133,8 @@ func (h *headerBlock) addField(name, value []byte) *http1.Error {
 		}
 		h.length = int64(n)
 		return nil
-	case http1.Cookie:
-		if len(h.cookie) > 0 {
-			h.cookie = append(h.cookie, "; "...)
-		}
-		h.cookie = append(h.cookie, value...)
-		return nil
 	case http1.Trailer:
 		h.trailers = true
-	case http1.Other:
-		switch string(name) {
-		case "priority":
-			h.priority.parse(value)
-		case "sec-websocket-key":
-			if h.isWebSocket() {
-				// Drop the client's key, which has no meaning in HTTP/2 (RFC 8441, section 5).
-				// appendTo generates a new key for the worker.
-				return nil
-			}
-		}
 	}
 	return h.appendLine(name, value)
 }
@@ -196,6 +199,28 @@ func (h *headerBlock) appendLine(name, value []byte) (bad *http1.Error) {
 	}
 	canonicalizeName(h.fields[at : at+len(name)])
 	return nil
+}
+
+// appendPlainLine is a faster appendLine for a valid value and a name of lower-case letters and hyphens. For
+// any other field, it stores nothing and returns false.
+func (h *headerBlock) appendPlainLine(name, value []byte) bool {
+	if len(name) == 0 || !http1.ValidFieldValue(value) {
+		return false
+	}
+	fields := http1.AppendField(h.fields, name, value)
+	stored, previous := fields[len(h.fields):][:len(name)], byte('-')
+	for i, c := range name {
+		if c-'a' > 'z'-'a' {
+			if c != '-' {
+				return false
+			}
+		} else if previous == '-' {
+			stored[i] = c - ('a' - 'A')
+		}
+		previous = c
+	}
+	h.fields = fields
+	return true
 }
 
 func canonicalizeName(name []byte) {

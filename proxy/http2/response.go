@@ -41,31 +41,20 @@ func (s *Stream) Fields(to []byte) (Answer, []byte) {
 
 // AppendField appends an HPACK literal field, converting the name to lower case.
 func AppendField(to, name, value []byte) []byte {
-	at := len(to)
-	to = appendInt(append(to, 0), 0, 7, len(name))
-	from := len(to)
-	to = append(to, name...)
-	lowerInPlace(to[from:])
-	if i, ok := staticNameIndex[bytesconv.UnsafeString(to[from:])]; ok {
-		first := byte(0)
-		if i == setCookie {
-			first = 0x10 // mark the field as "never indexed" (RFC 7541, section 6.2.3)
-		}
-		to = appendInt(to[:at], first, 4, int(i))
+	switch i := staticNameIndex(name); i {
+	case 0:
+		to = append(appendInt(append(to, 0), 0, 7, len(name)), name...)
+		bytesconv.LowerInPlace(to[len(to)-len(name):])
+	case setCookie:
+		to = appendInt(to, 0x10, 4, i) // mark the field as "never indexed" (RFC 7541, section 6.2.3)
+	default:
+		to = appendInt(to, 0, 4, i)
 	}
 	to = appendInt(to, 0, 7, len(value))
 	return append(to, value...)
 }
 
 const setCookie = 55
-
-func lowerInPlace(name []byte) {
-	for i, c := range name {
-		if 'A' <= c && c <= 'Z' {
-			name[i] += 'a' - 'A'
-		}
-	}
-}
 
 // AppendFields appends the response headers that are forwarded to the client, and reports whether
 // Date is among them.

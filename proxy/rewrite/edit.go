@@ -31,6 +31,10 @@ func (all Headers) withEdits(edits []fsm.HeaderEdit, check func(change, name str
 	return all
 }
 
+func (all Headers) hasEdits() bool {
+	return slices.ContainsFunc(all, func(h *Header) bool { return len(h.edits) > 0 })
+}
+
 // Edits reports whether the values of the named header are edited.
 func (all Headers) Edits(name string) bool {
 	return slices.ContainsFunc(all, func(h *Header) bool { return len(h.edits) > 0 && strings.EqualFold(h.Name, name) }) && !all.Drops(name)
@@ -51,7 +55,7 @@ func (all Headers) AppendEdited(to []byte, name, value string, v *ruletext.Value
 
 // appendEditedLines appends an edited copy of each header line in head[from:] that has edits.
 func (all Headers) appendEditedLines(head []byte, from int, v *ruletext.Values) []byte {
-	if !slices.ContainsFunc(all, func(h *Header) bool { return len(h.edits) > 0 }) {
+	if !all.hasEdits() {
 		return head
 	}
 	for line := range bytes.Lines(head[from:]) {

@@ -23,7 +23,7 @@ func (a *Answer) Head(r *http1.Response, b, to []byte, v *ruletext.Values) []byt
 		end = r.Fields[n-1].Value.End
 	}
 	to = append(to[:0], b[:end]...)
-	fields := r.Fields[:0]
+	fields, edits := r.Fields[:0], a.Headers.hasEdits()
 	for _, f := range r.Fields {
 		name, start := bytesconv.UnsafeString(f.Name.Of(b)), len(to)
 		switch {
@@ -36,7 +36,7 @@ func (a *Answer) Head(r *http1.Response, b, to []byte, v *ruletext.Values) []byt
 			to = a.Back.appendCookie(to, bytesconv.UnsafeString(f.Value.Of(b)))
 			f.Value = newSpan(start, len(to))
 		}
-		if a.Headers.Edits(name) {
+		if edits && a.Headers.Edits(name) {
 			start = len(to)
 			to = a.Headers.AppendEdited(to, name, bytesconv.UnsafeString(f.Value.Of(to)), v)
 			f.Value = newSpan(start, len(to))

@@ -1,5 +1,9 @@
 package bytesconv
 
+import "encoding/binary"
+
+const ones = 0x0101010101010101
+
 // lowerTable maps each byte to its ASCII lower-case form. It is read-only after initialization.
 var lowerTable = func() (table [256]byte) {
 	for c := range table {
@@ -30,13 +34,41 @@ func EqualFold[T ~string | ~[]byte](a, b T) bool {
 
 // EqualLower is a faster EqualFold for comparing s with a string that is already in lower case.
 func EqualLower[T ~string | ~[]byte](s T, lower string) bool {
-	if len(s) != len(lower) {
-		return false
+	return len(s) == len(lower) && equalLower(UnsafeBytes(s), UnsafeBytes(lower))
+}
+
+func equalLower(s, lower []byte) bool {
+	if len(s) < 8 {
+		for i, c := range lower[:len(s)] {
+			if lowerTable[s[i]] != c {
+				return false
+			}
+		}
+		return true
 	}
-	for i := range len(lower) {
-		if lowerTable[s[i]] != lower[i] {
+	last := len(s) - 8
+	for i := 0; i < last; i += 8 {
+		if lowerWord(s[i:]) != binary.LittleEndian.Uint64(lower[i:]) {
 			return false
 		}
 	}
-	return true
+	return lowerWord(s[last:]) == binary.LittleEndian.Uint64(lower[last:])
+}
+
+// LowerInPlace converts the ASCII letters in b to lower case.
+func LowerInPlace(b []byte) {
+	for ; len(b) >= 8; b = b[8:] {
+		binary.LittleEndian.PutUint64(b, lowerWord(b))
+	}
+	for i, c := range b {
+		b[i] = lowerTable[c]
+	}
+}
+
+// lowerWord returns the first eight bytes of b in lower case.
+func lowerWord(b []byte) uint64 {
+	x := binary.LittleEndian.Uint64(b)
+	low := x & (0x7f * ones) // without the high bits, no addition carries into the next byte
+	upper := (low + (0x80-'A')*ones) &^ (low + (0x7f-'Z')*ones) &^ x & (0x80 * ones)
+	return x | upper>>2
 }

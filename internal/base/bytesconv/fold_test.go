@@ -24,3 +24,21 @@ func TestFoldingAffectsOnlyASCIILetters(t *testing.T) {
 		}
 	}
 }
+
+func TestWordsAreFoldedLikeBytes(t *testing.T) {
+	for size := range 20 {
+		for at := range size {
+			for c := range 256 {
+				s, lower := []byte("AZ@[az`{-_AZ@[az`{-_")[:size], []byte("az@[az`{-_az@[az`{-_")[:size]
+				s[at] = byte(c)
+				if got, want := EqualLower(s, string(lower)), ToLower(s[at]) == lower[at]; got != want {
+					t.Fatalf("EqualLower(%q, %q) = %t", s, lower, got)
+				}
+				lower[at] = ToLower(s[at])
+				if LowerInPlace(s); string(s) != string(lower) {
+					t.Fatalf("LowerInPlace gives %q, want %q", s, lower)
+				}
+			}
+		}
+	}
+}

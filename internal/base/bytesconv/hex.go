@@ -8,7 +8,6 @@ func AppendHex(to []byte, v uint64) []byte {
 }
 
 func hexDigits(v uint64) uint64 {
-	const ones = 0x0101010101010101
 	v = (v | v<<16) & 0x0000ffff0000ffff
 	v = (v | v<<8) & 0x00ff00ff00ff00ff
 	v = (v | v<<4) & (0x0f * ones)
