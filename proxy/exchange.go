@@ -193,8 +193,9 @@ func (x *exchange) reset() {
 // separately from exchanges, so that a request that is waiting does not tie them up.
 type ioBuffers struct {
 	up, out []byte
-	ajp     []byte        // the memory of ajpTransport.in; allocated on first use
-	fields  []http1.Field // the memory of exchange.resp.Fields
+	big     *[bigBuffer]byte // replaces up for a long response; see enlargeUpstreamBuf
+	ajp     []byte           // the memory of ajpTransport.in; allocated on first use
+	fields  []http1.Field    // the memory of exchange.resp.Fields
 
 	record record // kept here, because it is large and a parked request does not need it
 }
@@ -211,6 +212,15 @@ func (x *exchange) acquireBuffers() {
 	}
 }
 
+// enlargeUpstreamBuf moves the contents of upstreamBuf to a buffer of bigBuffer bytes, unless it has that size.
+func (x *exchange) enlargeUpstreamBuf() {
+	if b := x.buffers; len(x.upstreamBuf) < bigBuffer {
+		b.big = bigBuffers.Get().(*[bigBuffer]byte)
+		copy(b.big[:], x.upstreamBuf[:x.upstreamBufLen])
+		x.upstreamBuf = b.big[:]
+	}
+}
+
 func (x *exchange) releaseBuffers() {
 	if x.upstreamBuf == nil {
 		return
@@ -218,6 +228,10 @@ func (x *exchange) releaseBuffers() {
 	b := x.buffers
 	if cap(x.out) <= 2*bufferSize {
 		b.out = x.out[:0]
+	}
+	if b.big != nil {
+		bigBuffers.Put(b.big)
+		b.big = nil
 	}
 	b.fields, x.resp.Fields = x.resp.Fields, nil
 	x.upstreamBuf, x.out, x.upstreamBufLen, x.buffers = nil, nil, 0, nil

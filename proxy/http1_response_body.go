@@ -51,9 +51,22 @@ func (t *http1Transport) discardBody() bool {
 	return false
 }
 
+// readAhead adds what else has arrived after a read that has filled a small buffer, so that one write to the
+// client can carry both. The next read reports any error.
+func (t *http1Transport) readAhead() {
+	if x := t.x; x.upstreamBufLen == len(x.upstreamBuf) && x.upstreamBufLen < bigBuffer {
+		x.enlargeUpstreamBuf()
+		n, _ := t.c.TryRead(x.upstreamBuf[x.upstreamBufLen:])
+		x.upstreamBufLen += n
+	}
+}
+
 // relayFixedLength relays the remaining t.left bytes of a response body.
 func (t *http1Transport) relayFixedLength() bool {
 	x := t.x
+	if t.left > int64(x.upstreamBufLen-t.headerLen) && (t.left < minSplice+bufferSize || !t.canSplice()) {
+		t.readAhead()
+	}
 	first := int(min(t.left, int64(x.upstreamBufLen-t.headerLen)))
 	t.used += first
 	t.left -= int64(first)
@@ -67,8 +80,8 @@ func (t *http1Transport) relayFixedLength() bool {
 	if t.left == 0 {
 		return x.response.complete(nil)
 	}
-	buf := bigBuffers.Get().(*[bigBuffer]byte)
-	defer bigBuffers.Put(buf)
+	x.enlargeUpstreamBuf()
+	buf := x.upstreamBuf
 	for t.left > 0 {
 		if t.left >= minSplice && !t.quiet && t.canSplice() {
 			if ok, by, err := t.spliceResponse(min(t.left, maxSplice)); err != nil {
@@ -95,6 +108,7 @@ func (t *http1Transport) relayChunks() bool {
 	x := t.x
 	chunks := &t.chunks
 	for {
+		t.readAhead()
 		wrote, took, done, err := chunks.Decode(x.upstreamBuf[t.used:t.used], x.upstreamBuf[t.used:x.upstreamBufLen])
 		if err != nil {
 			return x.response.abort("worker", err)

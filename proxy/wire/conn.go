@@ -22,6 +22,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"os"
 	"sync"
@@ -58,6 +59,7 @@ type Conn struct {
 	tls *tls.Conn // nil without TLS
 
 	written, bytesRead atomic.Uint64 // bytes on the socket, including TLS overhead
+	unsealed           atomic.Int32  // at most the bytes of the current Write that crypto/tls has yet to send
 	closing            atomic.Bool   // set by Close and CloseWrite; writes then fail instead of blocking
 	gone               atomic.Bool   // whether the latest Gone call found that the peer has closed
 	sawEOF             atomic.Bool   // the TCP stream has reached EOF
@@ -172,7 +174,12 @@ func (c *Conn) Write(b []byte) (int, error) {
 	if c.tls == nil {
 		return c.write(b)
 	}
+	if err := c.tls.Handshake(); err != nil { // so that none of its records is held back
+		return 0, unwrapDeadline(err)
+	}
+	c.unsealed.Store(int32(min(len(b), math.MaxInt32)))
 	n, err := c.tls.Write(b)
+	c.unsealed.Store(0)
 	return n, unwrapDeadline(err)
 }
 
@@ -258,7 +265,16 @@ func (r *rawConn) Read(b []byte) (int, error) {
 	return 0, unwrapDeadline(err)
 }
 
-func (r *rawConn) Write(b []byte) (int, error)        { return (*Conn)(r).write(b) }
+// Write sends one TLS record. All but the last records of a Conn.Write are held back, so that they share TCP
+// segments. A record is longer than its content, so the count can only end too early, which delays nothing.
+func (r *rawConn) Write(b []byte) (int, error) {
+	c := (*Conn)(r)
+	if c.unsealed.Load() > 0 && c.unsealed.Add(-int32(len(b))) > 0 {
+		return c.writeRawMore(b)
+	}
+	return c.write(b)
+}
+
 func (r *rawConn) Close() error                       { return r.tcp.Close() }
 func (r *rawConn) LocalAddr() net.Addr                { return r.tcp.LocalAddr() }
 func (r *rawConn) RemoteAddr() net.Addr               { return r.tcp.RemoteAddr() }

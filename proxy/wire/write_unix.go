@@ -45,6 +45,10 @@ func (c *Conn) WriteMore(b []byte) (int, error) {
 	if c.tls != nil {
 		return c.Write(b)
 	}
+	return c.writeRawMore(b)
+}
+
+func (c *Conn) writeRawMore(b []byte) (int, error) {
 	c.state.more = true
 	n, err := c.write(b)
 	c.state.more = false

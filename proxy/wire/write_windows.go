@@ -22,6 +22,8 @@ func (c *Conn) writeRequest(_ uintptr, b []byte) (int, error) { return c.Write(b
 // WriteMore is the same as Write on Windows.
 func (c *Conn) WriteMore(b []byte) (int, error) { return c.Write(b) }
 
+func (c *Conn) writeRawMore(b []byte) (int, error) { return c.write(b) }
+
 // write writes all of b to the socket, below the TLS layer.
 func (c *Conn) write(b []byte) (n int, err error) {
 	timeout := c.writeTimeout
