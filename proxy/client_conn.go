@@ -281,6 +281,8 @@ func (c *clientConn) readHeaders(x *exchange) bool {
 			// request is small, so incomplete headers (n == 0) are refused too.
 			if !c.l.h1 && (n == 0 || !isOwnHealthCheck(x)) {
 				bad = errOnlyHTTP2
+			} else if bad != nil && bad.Status == 505 && !c.l.h2c && http2.IsPreface(x.req.buf[:x.req.buffered]) {
+				bad = errNoCleartextHTTP2
 			}
 			if bad != nil {
 				x.refuse(refuseHeaders(&p.cfg, bad))
@@ -405,3 +407,5 @@ func (c *clientConn) refuseOverLimit(x *exchange) {
 	}
 	x.refuse(r)
 }
+
+var errNoCleartextHTTP2 = &http1.Error{Status: 505, Reason: "HTTP/2 without ALPN needs a listener without TLS that has h2 in its protocols"}

@@ -40,7 +40,8 @@ func (w *roundTrip) isCall() bool { return w.c == nil && w.x.http2.call.active }
 
 // A grpcCall is the state of a call on an http2Transport.
 type grpcCall struct {
-	active            bool // the worker has started a gRPC response
+	active            bool          // the worker has started a gRPC response
+	deadline          time.Duration // the value of grpc-timeout, or 0
 	request, response grpcwire.Messages
 	awaitsMessage     atomic.Bool // the request has not ended, and has no incomplete message
 }
@@ -55,8 +56,15 @@ func (t *http2Transport) prepareCall() {
 	t.x.body.isCall = true
 	value, _ := t.x.req.HeaderValue("grpc-timeout", 0)
 	if d := grpcwire.ParseTimeout(value); d > 0 {
-		t.timeout = d + minPollInterval // the client and the worker enforce the deadline first
+		t.call.deadline, t.timeout = d, d+minPollInterval // the client and the worker enforce the deadline first
 	}
+}
+
+// missedDeadline reports whether the worker has had a unary call for about as long as its deadline. The client
+// cancels such a call by its own clock, which started slightly earlier.
+func (t *http2Transport) missedDeadline() bool {
+	d, x := t.call.deadline, t.x
+	return d > 0 && !t.streaming && (!x.facts.PartialBody || x.pump.sentAll()) && time.Since(t.began) >= d-d/10
 }
 
 // startCall is called once the headers of a gRPC response have arrived.
@@ -96,7 +104,7 @@ func (t *http2Transport) noteStatus(fields []http1.Field, b []byte) {
 			message = ": " + value[:min(len(value), 200)]
 		}
 	}
-	if res.hasGRPCStatus && res.grpcStatus.HTTPStatus() != 200 && res.cause == nil {
+	if res.hasGRPCStatus && res.grpcStatus != 0 && res.cause == nil {
 		if text, err := url.PathUnescape(message); err == nil {
 			message = strings.ToValidUTF8(text, "?")
 		}
@@ -125,6 +133,8 @@ func (t *http2Transport) finishCall() {
 	switch {
 	case res.closedBy == "worker":
 		res.status = 502
+	case (res.closedBy == "client" && !res.hasGRPCStatus || res.grpcStatus == grpcwire.DeadlineExceeded) && t.missedDeadline():
+		res.status, res.cause = 504, errResponseTimeout
 	case res.closedBy == "" && !res.hasGRPCStatus:
 		res.status = grpcwire.Unknown.HTTPStatus()
 	case res.closedBy == "":

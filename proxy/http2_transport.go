@@ -151,6 +151,8 @@ func (t *http2Transport) classifyError(err error) *attemptError {
 		}
 	case err == errStreamClosed:
 		f.kind = failedDial
+	case (err == errClientGone || err == http2.ResetError(http2.Cancel)) && t.missedDeadline():
+		f.kind, f.err = failedTimeout, errResponseTimeout
 	case t.forwardCancellation(err):
 		f.kind = failedClientGone
 	case !isReset && err != http2.ErrMalformed:

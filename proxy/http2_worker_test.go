@@ -125,8 +125,48 @@ func TestGRPCCalls(t *testing.T) {
 			t.Errorf("%s: got %.80q, want %.80q", x.path, got, x.want)
 		}
 		testenv.Eventually(t, "the call completes", func() bool { return c.Stats().InFlight == 0 })
-		if got := c.Requests(&requestlog.Query{Limit: 1}).Requests[0]; got.Status != x.counted {
+		if got := c.Requests(&requestlog.Query{Limit: 1}).Requests[0]; got.Status != x.counted || (got.Error == "") != (x.path == "/") {
 			t.Errorf("%s: recorded %+v", x.path, got)
+		}
+	}
+}
+
+// The client of a hung worker cancels at its deadline, or the worker's library reports that it has passed.
+func TestMissedGRPCDeadlineIsAnError(t *testing.T) {
+	const deadline = 300 * time.Millisecond
+	c := startForCalls(t, nil)
+	c.startH2Worker("w1", func(w http.ResponseWriter, q *http.Request) {
+		io.Copy(io.Discard, q.Body)
+		switch w.Header().Set("Content-Type", "application/grpc"); q.URL.Path {
+		case "/reports":
+			<-time.After(deadline)
+			w.Header().Set("Grpc-Status", "4")
+			return
+		case "/headers":
+			w.(http.Flusher).Flush()
+		}
+		<-q.Context().Done()
+	})
+	for _, x := range []struct {
+		path, timeout string
+		waits         time.Duration
+		counted       int
+	}{{"/", "300m", deadline, 504}, {"/headers", "300m", deadline, 504}, {"/reports", "300m", patience, 504}, {"/", "1H", deadline, 499}} {
+		ctx, cancel := context.WithCancel(t.Context())
+		req, _ := http.NewRequestWithContext(ctx, "POST", "http://"+c.addr+x.path, strings.NewReader(grpcMessage))
+		req.Host, req.Header = "localhost", http.Header{"Content-Type": {"application/grpc"}, "Grpc-Timeout": {x.timeout}}
+		before, done := len(c.Requests(&requestlog.Query{Limit: 9}).Requests), make(chan string)
+		go func() { done <- finish(c.RoundTrip(req)) }()
+		testenv.Eventually(t, "the call arrives", func() bool {
+			return len(c.Requests(&requestlog.Query{Limit: 9}).Requests) > before || c.Stats().InFlight > 0
+		})
+		timer := time.AfterFunc(x.waits, cancel)
+		<-done
+		timer.Stop()
+		cancel()
+		testenv.Eventually(t, "the call completes", func() bool { return c.Stats().InFlight == 0 })
+		if got := c.Requests(&requestlog.Query{Limit: 1}).Requests[0]; got.Status != x.counted {
+			t.Errorf("%+v: recorded %+v", x, got)
 		}
 	}
 }

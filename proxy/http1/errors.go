@@ -45,6 +45,7 @@ var (
 	errListed             = &Error{400, "too many options in the Connection header"}
 	errConnField          = &Error{400, "header not allowed in HTTP/2"}
 	errValue              = &Error{400, "invalid character in a header value"}
+	errHTTP2Frame         = &Error{502, "malformed status line; if the worker speaks only HTTP/2, set protocol: h2 in shared.applications"}
 	errStatusLine         = &Error{502, "malformed status line"}
 	errChunkSize          = &Error{400, "malformed chunk size"}
 	errChunkBig           = &Error{400, "chunk size too large"}

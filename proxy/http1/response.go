@@ -124,6 +124,12 @@ func (r *Response) statusLine(b []byte, limit int) *Error {
 		limit += 2
 	}
 	w := limitBuffer(b, start, limit)
+	if len(w) > 0 && w[0] == 0 { // as in the length of a SETTINGS frame
+		return errHTTP2Frame
+	}
+	if i == start && len(w)-i > len(form) && string(w[i:i+len(form)+1]) == "HTTP/1.1 200 " {
+		i += len(form) + 1
+	}
 	for ; i < len(w) && i-start < len(form); i++ {
 		if c := form[i-start]; w[i] != c && (c != '0' || classes[w[i]]&isDigit == 0) {
 			return errStatusLine

@@ -42,7 +42,7 @@ func CheckHealth(ctx context.Context, via http.RoundTripper, server, service str
 	case resp.StatusCode != http.StatusOK:
 		return fmt.Errorf("status %d", resp.StatusCode)
 	case code != 0:
-		return fmt.Errorf("grpc-status %s", code)
+		return fmt.Errorf("grpc-status %s for the service %s", code, service)
 	case len(body) < prefixLen || !bytes.HasPrefix(body[prefixLen:], []byte{1 << 3, 1}): // field 1 has the value SERVING
 		return fmt.Errorf("%s is not SERVING", service)
 	}
