@@ -334,7 +334,11 @@ func TestCheckGRPCWorkerRestarts(t *testing.T) {
 			w.c.Must(w.server.Stop(e2ekit.Timeout))
 			w.startServer()
 		}
-		unannounced = append(unannounced, restart) // the replica learns of it from GOAWAY
+		// The replica learns of this restart from GOAWAY. A stopping grpcio cancels calls that it has received, even
+		// without a proxy, so it needs the drain.
+		if w.library != "grpcio" {
+			unannounced = append(unannounced, restart)
+		}
 		drained = append(drained, func() {
 			w.c.Must(w.agent.Stop(e2ekit.Timeout))
 			restart()
@@ -342,7 +346,7 @@ func TestCheckGRPCWorkerRestarts(t *testing.T) {
 		})
 	}
 	p.checkNoCallFails("rolling restart of 3 workers that the agent drains", url, drained...)
-	p.checkNoCallFails("rolling restart of 3 workers without a drain", url, unannounced...)
+	p.checkNoCallFails("rolling restart of the grpc-java workers without a drain", url, unannounced...)
 }
 
 func TestCheckGRPCReplicaRestarts(t *testing.T) {
