@@ -18,6 +18,8 @@ func TestLocalFilesBecomeRules(t *testing.T) {
 		{"stock sections", "<Directory />\nRequire all denied\n</Directory>\n<Directory /srv>\nRequire all granted\n</Directory>\n<Files .ht*>\nRequire all denied\n</Files>\n" +
 			"<Directory /home/*/public_html>\nAllowOverride All\n</Directory>", files + "}", ""},
 		{"index and fallback", "DirectoryIndex index.php start.html\nFallbackResource /start.html", files + ", index: start.html, fallback: /start.html}", ""},
+		{"index and fallback from two sections", "<Location /a>\nFallbackResource /a.html\n</Location>\n<Location />\nDirectoryIndex b.html\n</Location>",
+			api + "{" + scripts + "{path_prefix: /a, action: files, root: /srv/www, index: b.html, fallback: /a.html}\n{action: files, root: /srv/www, index: b.html}", ""},
 		{"a script as the fallback", "FallbackResource /index.php", files + "}", "DocumentRoot"},
 		{"a denied root", "<Directory />\nRequire all denied\n</Directory>", files + "}\n{" + notAPI + "allow_clients: [none]}", ""},
 		{"a restricted directory", "<Directory /srv/www/office>\nRequire ip 10.0.0.0/8\n</Directory>", files + "}\n{path_prefix: /office, allow_clients: [10.0.0.0/8]}", ""},

@@ -256,10 +256,16 @@ func (s *server) completeFileRules(actions []rule, sections []*section) (all []r
 			all = append(all, script)
 		}
 		var parts []match
-		for _, in := range slices.Backward(sections) {
-			if in.indexes != nil || in.fallback != nil {
-				parts = append(parts, in.where...)
+		for i, in := range slices.Backward(sections) {
+			if in.indexes == nil && in.fallback == nil {
+				continue
 			}
+			for _, o := range slices.Backward(sections[:i]) { // an earlier section can supply the other setting
+				if in.indexes == nil && o.indexes != nil || in.fallback == nil && o.fallback != nil {
+					parts = append(parts, intersectAll(in.where, o.where)...)
+				}
+			}
+			parts = append(parts, in.where...)
 		}
 		for _, m := range append(parts, everything) {
 			part, ok := r.narrowTo(m)
