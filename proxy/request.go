@@ -112,7 +112,7 @@ func (r *request) acceptedTypes() (wants answer.Wants) {
 // HeaderValue implements route.Headers. Host is the host that routing uses, which an absolute
 // request target or :authority can supply instead of the header.
 func (r *request) HeaderValue(name string, at int) (value string, next int) {
-	if bytesconv.EqualLower(name, "host") {
+	if len(name) == len("host") && bytesconv.EqualLower(name, "host") {
 		if at > 0 || r.Host.Len() == 0 {
 			return "", 0
 		}

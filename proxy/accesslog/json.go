@@ -4,6 +4,8 @@ import (
 	"strconv"
 	"time"
 	"unicode/utf8"
+
+	"github.com/quorate/quorate/internal/base/bytesconv"
 )
 
 // formatJSON formats r as one line of JSON.
@@ -37,7 +39,7 @@ func (n *formatter) formatJSON(r *Record, more []optionalField) {
 	b = strconv.AppendBool(append(b, `,"route_changed":`...), r.RouteChanged)
 	b = appendInt(b, `,"attempts":`, int64(r.Attempts))
 	b = appendString(b, `,"closed_by":"`, r.ClosedBy)
-	b = strconv.AppendUint(append(b, `,"index":`...), r.Index, 10)
+	b = bytesconv.AppendUint(append(b, `,"index":`...), r.Index)
 	b = appendString(b, `,"request_id":"`, r.RequestID)
 	b = appendString(b, `,"trace_id":"`, r.TraceID)
 	b = appendString(b, `,"error":"`, r.Error)
@@ -60,7 +62,10 @@ func appendString(b []byte, key, value string) []byte {
 }
 
 func appendInt(b []byte, key string, value int64) []byte {
-	return strconv.AppendInt(append(b, key...), value, 10)
+	if value < 0 {
+		return strconv.AppendInt(append(b, key...), value, 10)
+	}
+	return bytesconv.AppendUint(append(b, key...), uint64(value))
 }
 
 // appendSeconds appends key and d in seconds with six decimals, or nothing if d is negative.

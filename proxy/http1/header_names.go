@@ -76,75 +76,78 @@ func NameOf[T Text](s T) Name {
 	n, known := Other, ""
 	switch len(s) {
 	case 2:
-		n, known = TE, "te"
+		n, known = TE, "TE"
 	case 4:
 		switch c {
 		case 'h':
-			n, known = Host, "host"
+			n, known = Host, "Host"
 		case 'd':
-			n, known = Date, "date"
+			n, known = Date, "Date"
 		}
 	case 5:
-		n, known = Proxy, "proxy"
+		n, known = Proxy, "Proxy"
 	case 6:
 		switch c {
 		case 'c':
-			n, known = Cookie, "cookie"
+			n, known = Cookie, "Cookie"
 		case 'e':
-			n, known = Expect, "expect"
+			n, known = Expect, "Expect"
 		case 's':
-			n, known = Server, "server"
+			n, known = Server, "Server"
 		}
 	case 7:
 		switch c {
 		case 'u':
-			n, known = Upgrade, "upgrade"
+			n, known = Upgrade, "Upgrade"
 		case 't':
-			n, known = Trailer, "trailer"
+			n, known = Trailer, "Trailer"
 		case 'r':
-			n, known = Referer, "referer"
+			n, known = Referer, "Referer"
 		}
 	case 8:
-		n, known = Location, "location"
+		n, known = Location, "Location"
 	case 9:
-		n, known = Forwarded, "forwarded"
+		n, known = Forwarded, "Forwarded"
 	case 10:
 		switch c {
 		case 'c':
-			n, known = Connection, "connection"
+			n, known = Connection, "Connection"
 		case 'u':
-			n, known = UserAgent, "user-agent"
+			n, known = UserAgent, "User-Agent"
 		case 'k':
-			n, known = KeepAlive, "keep-alive"
+			n, known = KeepAlive, "Keep-Alive"
 		case 's':
-			n, known = SetCookie, "set-cookie"
+			n, known = SetCookie, "Set-Cookie"
 		}
 	case 12:
-		n, known = ContentType, "content-type"
+		n, known = ContentType, "Content-Type"
 	case 13:
-		n, known = Authorization, "authorization"
+		n, known = Authorization, "Authorization"
 	case 14:
 		switch c {
 		case 'c':
-			n, known = ContentLength, "content-length"
+			n, known = ContentLength, "Content-Length"
 		case 'h':
-			n, known = HTTP2Settings, "http2-settings"
+			n, known = HTTP2Settings, "HTTP2-Settings"
 		}
 	case 16:
 		switch c {
 		case 'p':
-			n, known = ProxyConnection, "proxy-connection"
+			n, known = ProxyConnection, "Proxy-Connection"
 		case 'w':
-			n, known = WWWAuthenticate, "www-authenticate"
+			n, known = WWWAuthenticate, "WWW-Authenticate"
 		}
 	case 17:
-		n, known = TransferEncoding, "transfer-encoding"
+		n, known = TransferEncoding, "Transfer-Encoding"
 	case 18:
-		n, known = ProxyAuthenticate, "proxy-authenticate"
+		n, known = ProxyAuthenticate, "Proxy-Authenticate"
 	case 19:
-		n, known = ProxyAuthorization, "proxy-authorization"
+		n, known = ProxyAuthorization, "Proxy-Authorization"
 	}
-	if n == Other || known[0] != c || !bytesconv.EqualLower(s, known) {
+	if n == Other || known[0]|0x20 != c {
+		return Other
+	}
+	if name := bytesconv.UnsafeString(bytesconv.UnsafeBytes(s)); name != known && !bytesconv.EqualFold(name, known) {
 		return Other
 	}
 	return n

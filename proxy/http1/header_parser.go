@@ -48,11 +48,11 @@ func (s *headerParser) parseLine(b []byte, f *Field) (lineKind, *Error) {
 		return s.parseAnyLine(b, f)
 	}
 	colon := skipLettersAndHyphens(b, line)
-	if rest := b[colon:]; colon == line || len(rest) < 3 || string(rest[:2]) != ": " || rest[2] <= ' ' {
+	if colon == line || colon+2 >= len(b) || b[colon+2] <= ' ' || b[colon] != ':' || b[colon+1] != ' ' {
 		return s.parseAnyLine(b, f)
 	}
 	end := indexControl(b, colon+2)
-	if rest := b[end-1:]; len(rest) < 4 || rest[0] == ' ' || string(rest[1:3]) != "\r\n" || isBlank(rest[3]) {
+	if end+2 >= len(b) || isBlank(b[end+2]) || b[end] != '\r' || b[end+1] != '\n' || b[end-1] == ' ' {
 		return s.parseAnyLine(b, f)
 	}
 	*f = Field{Name: newSpan(line, colon), Value: newSpan(colon+2, end)}

@@ -16,7 +16,7 @@ func AppendField[N, V Text](b []byte, name N, value V) []byte {
 }
 
 // AppendUint appends n in decimal.
-func AppendUint(b []byte, n uint64) []byte { return strconv.AppendUint(b, n, 10) }
+func AppendUint(b []byte, n uint64) []byte { return bytesconv.AppendUint(b, n) }
 
 // AppendChunkHead appends the size line for a chunk of n bytes. The caller appends the data and
 // CRLF, or the trailer section if n is 0.
