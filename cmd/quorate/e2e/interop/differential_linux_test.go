@@ -327,7 +327,12 @@ func (b *bench) try(c configuration, requests []*testRequest) (t trial) {
 		t.sent++
 		// A difference must repeat, because httpd can close a connection just as it is reused.
 		for range 2 {
-			if t.fault = judge(r, old.observe(r), new.observe(r), exact, m.Warnings); t.fault == nil {
+			before := old.observe(r)
+			if before.facts["status"] == "none" && b.httpdHasCrashed() {
+				b.t.Logf("httpd crashes, so this configuration cannot be compared:\n%s", c)
+				return trial{config: c, manual: t.manual, sent: t.sent - 1}
+			}
+			if t.fault = judge(r, before, new.observe(r), exact, m.Warnings); t.fault == nil {
 				break
 			}
 		}
@@ -336,6 +341,12 @@ func (b *bench) try(c configuration, requests []*testRequest) (t trial) {
 		}
 	}
 	return t
+}
+
+// httpdHasCrashed reports a crash such as that of httpd 2.4 with a Redirect that has no path, outside a <Location>.
+func (b *bench) httpdHasCrashed() bool {
+	log, _ := os.ReadFile(b.dir + "/error_log")
+	return strings.Contains(string(log), "exit signal Segmentation fault")
 }
 
 // checkServing returns nil once a new replica has stored its rules and the given number of workers.

@@ -183,11 +183,13 @@ func (j *jkConverter) applyDirectives(h *jkHost, given bool) error {
 // reportOptions adds the report entry for JkOptions. Only options that are known to be harmless are
 // reported as not needed.
 func (j *jkConverter) reportOptions(d *source.Directive) {
-	const harmless = `ForwardURIProxy ForwardURICompat ForwardURICompatUnparsed ForwardURIEscaped ForwardKeySize ForwardDirectories FlushPackets
+	const harmless = `ForwardURIProxy ForwardURICompat ForwardURIEscaped ForwardKeySize ForwardDirectories FlushPackets
 		FlushHeader DisableReuse CollapseSlashesAll CollapseSlashesNone CollapseSlashesUnmount`
 	for _, option := range d.Args {
 		switch name := strings.TrimPrefix(option, "+"); {
 		case strings.HasPrefix(name, "-"), source.OneOf(name, harmless):
+		case source.OneOf(name, "ForwardURICompatUnparsed"):
+			j.b.Warn("%s: quorate merges // in a path into /. If the workers need //, set traffic.path.merge_slashes to false: %s", name, d.Where())
 		case source.OneOf(name, "RejectUnsafeURI"):
 			j.b.Note(d, result.Manual, "", result.RestrictionLost+"mod_jk rejected paths that contain % after URL decoding, but quorate forwards them")
 			return
@@ -196,7 +198,7 @@ func (j *jkConverter) reportOptions(d *source.Directive) {
 			return
 		}
 	}
-	j.b.Note(d, result.Needless, "", "paths are forwarded as received")
+	j.b.Note(d, result.Needless, "", "paths keep their percent-encoding")
 }
 
 // reportOther adds the report entry for any other mod_jk directive. Only directives that are known

@@ -16,7 +16,7 @@ import (
 const (
 	RestrictionLost    = "open now (restriction lost): " // prefix of a note about access that is now less restricted
 	RestrictionClosed  = "closed now: "                  // prefix of a note about requests that are denied until the manual step is done
-	StatusPagesRemoved = "httpd's status pages, such as server-status, are no longer available: use quorate status, quorate workers and the metrics instead"
+	StatusPagesRemoved = "httpd's status pages, such as server-status, are no longer available, and their paths receive 404: use quorate status, quorate workers and the metrics instead"
 )
 
 // The layout of the report, in columns.
