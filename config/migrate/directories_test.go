@@ -85,6 +85,7 @@ func TestUnverifiedCombinationsAreManual(t *testing.T) {
 		missing  = "RewriteCond %{REQUEST_FILENAME} !-f\nRewriteRule . /index.html [L]\n</Directory>\n"
 		fallback = files + "<Directory /srv/www>\nRewriteEngine On\n" + missing
 		always   = "Header always set X-A one\nRewriteEngine On\nRewriteRule ^/a/old /new [R,L]\n"
+		passed   = "RewriteEngine On\nRewriteRule ^/a/(.*)$ /b/$1 [PT]\nProxyPass / http://10.0.0.1/\n"
 		workers  = "JkWorkerProperty worker.list=a,b\nJkWorkerProperty worker.a.host=10.0.0.1\nJkWorkerProperty worker.b.host=10.0.0.2\n"
 	)
 	for _, c := range []struct{ name, text, manual string }{
@@ -92,6 +93,9 @@ func TestUnverifiedCombinationsAreManual(t *testing.T) {
 		{"a redirect's header in a Proxy section", always + "ProxyPass /a http://10.0.0.1/a\n<Proxy *>\nHeader always set X-A two\n</Proxy>", "Header"},
 		{"a redirect's header in a directory", always + files + "<Directory /srv/www>\nHeader unset X-A\n</Directory>", "Header"},
 		{"another header in a directory", always + files + "<Directory /srv/www>\nHeader unset X-B\n</Directory>", ""},
+		{"a header for all paths of a passthrough", passed + "RequestHeader set X-A one", ""},
+		{"a header for the original paths", passed + "<Location /a>\nRequestHeader set X-A one\n</Location>", "RewriteRule"},
+		{"a header that tests the path", passed + "Header set X-A one \"expr=%{REQUEST_URI} =~ m#^/b#\"", "RewriteRule"},
 		{"two spellings of a mount", workers + "JkMount /a/* a\nJkMount /a|/* b", "JkMount JkMount"},
 		{"a repeated mount", workers + "JkMount /a/* a\nJkMount /a/* b", ""},
 		{"a fallback on its own", fallback, ""},

@@ -26,6 +26,11 @@ type headerChange struct {
 	late   bool   // httpd evaluates the condition after other changes to the request's headers
 }
 
+// testsPath reports whether the change has a condition on the path, which httpd can have replaced by then.
+func (c headerChange) testsPath() bool {
+	return c.when.prefix != "/" || slices.ContainsFunc(c.when.when, func(p predicate) bool { return p.kind == "field" && p.name == "path" })
+}
+
 // headerRules returns the header rules of a virtual host.
 func headerRules(sections []*section) (all []rule) {
 	var keys []string

@@ -301,11 +301,16 @@ func (s *server) resolvePassthroughs(h *host, rewrites, others []rule) []rule {
 		case !covered || a.path != "" || a.kind == "redirect" || a.kind == "files" && target.path == "":
 			r.problem = "these requests now receive 404, because no single ProxyPass, JkMount or Alias handles the rewritten paths: use the P flag"
 		case slices.ContainsFunc(s.sectionsInMergeOrder(h), func(in *section) bool {
-			// quorate applies the access rules of the rewritten path, unless the path changes again.
-			matters := in.request != nil || in.response != nil || in.others != nil || in.access != nil && a.replace != ""
-			return matters && slices.ContainsFunc(in.where, target.overlaps) && !in.covers(&r.match)
+			// httpd applies the sections of the rewritten path. quorate applies those of the original path, and the
+			// access rules of the rewritten path, unless the path changes again.
+			changes := slices.Concat(in.request, in.response)
+			before, after := slices.ContainsFunc(in.where, r.overlaps), slices.ContainsFunc(in.where, target.overlaps)
+			if changes != nil || in.others != nil {
+				return (before || after) && (!in.covers(&r.match) || !in.covers(&target) || slices.ContainsFunc(changes, headerChange.testsPath))
+			}
+			return in.access != nil && a.replace != "" && after && !in.covers(&r.match)
 		}):
-			r.problem = "these requests now receive 404, because a section configures the rewritten paths: copy it for the original paths, and use the P flag"
+			r.problem = "these requests now receive 404, because the original and the rewritten paths are configured differently: configure the original paths, and use the P flag"
 		case a.replace == "" || target.path != "":
 			a.path, a.replace = cmp.Or(a.replace, r.act.path), ""
 		default:

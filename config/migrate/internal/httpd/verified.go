@@ -173,7 +173,9 @@ func (c *converter) rejectCombinations(s *server, p *port, h *host) {
 				return (o.actions != nil || o.methods != nil) && !o.covers(&r.match) && slices.ContainsFunc(o.where, match{path: fallbackPage(d)}.overlaps)
 			}) {
 				c.MarkManual(d.Where(), "a section redirects or rejects the fallback's own path: review its rules")
-			} else if d != nil && slices.ContainsFunc(sections, func(o *section) bool { return o.response != nil && !o.covers(&r.match) }) {
+			} else if d != nil && slices.ContainsFunc(sections, func(o *section) bool {
+				return o.response != nil && !o.covers(&r.match) || slices.ContainsFunc(o.response, headerChange.testsPath)
+			}) {
 				c.Warn("%s: the fallback receives the headers for the requested path, not for its own", d.Where())
 			}
 		}
