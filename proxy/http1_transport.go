@@ -73,6 +73,7 @@ func (w *roundTrip) appendRequest(to []byte) ([]byte, int) {
 		}
 	}
 	to = same.End(to, in)
+	generated := len(to)
 	for _, line := range stripped {
 		to = http1.AppendField(to, "Cookie", []byte(line))
 		lines++
@@ -132,6 +133,9 @@ func (w *roundTrip) appendRequest(to []byte) ([]byte, int) {
 		lines++
 	}
 	if changes := x.matched.Request; len(changes) > 0 {
+		if !changes.Names("Host") && !slices.ContainsFunc(r.Fields, func(f http1.Field) bool { return changes.Names(r.text(f.Name)) }) {
+			first = generated // which saves a scan of most lines
+		}
 		v := x.templateValues()
 		to, lines = changes.Request(to, first, lines, &v)
 	}

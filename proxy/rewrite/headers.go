@@ -5,7 +5,6 @@ package rewrite
 
 import (
 	"bytes"
-	"strings"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/bytesconv"
@@ -78,7 +77,7 @@ func compileChanges(c *fsm.HeaderChanges, check func(change, name string) error)
 
 func (all Headers) find(name string) *Header {
 	for _, h := range all {
-		if strings.EqualFold(h.Name, name) {
+		if bytesconv.EqualFold(h.Name, name) {
 			return h
 		}
 	}
@@ -101,6 +100,16 @@ func (all Headers) With(later Headers) Headers {
 func (all Headers) Drops(name string) bool {
 	for _, h := range all {
 		if h.Drop && len(h.Name) == len(name) && sameHeaderName(h.Name, name) {
+			return true
+		}
+	}
+	return false
+}
+
+// Names reports whether any change concerns headers with this name.
+func (all Headers) Names(name string) bool {
+	for _, h := range all {
+		if len(h.Name) == len(name) && sameHeaderName(h.Name, name) {
 			return true
 		}
 	}
