@@ -60,11 +60,15 @@ func (t *http2Transport) prepareCall() {
 	}
 }
 
-// missedDeadline reports whether the worker has had a unary call for about as long as its deadline. The client
-// cancels such a call by its own clock, which started slightly earlier.
+// minBlamedDeadline keeps a client from discrediting a worker with tiny deadlines.
+const minBlamedDeadline = 50 * time.Millisecond
+
+// missedDeadline reports whether a unary call has reached its deadline, and the worker has had half of that time.
+// The client cancels such a call by its own clock, which started slightly earlier.
 func (t *http2Transport) missedDeadline() bool {
 	d, x := t.call.deadline, t.x
-	return d > 0 && !t.streaming && (!x.facts.PartialBody || x.pump.sentAll()) && time.Since(t.began) >= d-d/10
+	return d >= minBlamedDeadline && !t.streaming && t.call.response.Count <= 1 && time.Since(x.timing.start) >= d-d/10 &&
+		time.Since(t.began) >= d/2 && (!x.facts.PartialBody || x.pump.sentAll())
 }
 
 // startCall is called once the headers of a gRPC response have arrived.
@@ -133,7 +137,7 @@ func (t *http2Transport) finishCall() {
 	switch {
 	case res.closedBy == "worker":
 		res.status = 502
-	case (res.closedBy == "client" && !res.hasGRPCStatus || res.grpcStatus == grpcwire.DeadlineExceeded) && t.missedDeadline():
+	case ((res.closedBy == "client" || x.h2.resetCode == http2.Cancel) && !res.hasGRPCStatus || res.grpcStatus == grpcwire.DeadlineExceeded) && t.missedDeadline():
 		res.status, res.cause = 504, errResponseTimeout
 	case res.closedBy == "" && !res.hasGRPCStatus:
 		res.status = grpcwire.Unknown.HTTPStatus()

@@ -52,7 +52,7 @@ func (t *http1Transport) discardBody() bool {
 }
 
 // readAhead adds what else has arrived after a read that has filled a small buffer, so that one write to the
-// client can carry both. The next read reports any error.
+// client can carry both. After an error, the next read fails too.
 func (t *http1Transport) readAhead() {
 	if x := t.x; x.upstreamBufLen == len(x.upstreamBuf) && x.upstreamBufLen < bigBuffer {
 		x.enlargeUpstreamBuf()

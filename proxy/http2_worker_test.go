@@ -171,6 +171,27 @@ func TestMissedGRPCDeadlineIsAnError(t *testing.T) {
 	}
 }
 
+func TestWhoIsBlamedForAMissedDeadline(t *testing.T) {
+	for name, c := range map[string]struct {
+		deadline, queued, sent time.Duration
+		messages               int
+		worker                 bool
+	}{
+		"a hung worker":   {time.Hour, 0, time.Hour, 0, true},
+		"a short queue":   {time.Hour, 20 * time.Minute, 40 * time.Minute, 0, true},
+		"a long queue":    {time.Hour, 50 * time.Minute, 10 * time.Minute, 0, false},
+		"an early cancel": {time.Hour, 0, 40 * time.Minute, 0, false},
+		"a tiny deadline": {time.Millisecond, 0, time.Hour, 0, false},
+		"a stream":        {time.Hour, 0, time.Hour, 2, false},
+	} {
+		call := &http2Transport{roundTrip: &roundTrip{x: new(exchange), began: time.Now().Add(-c.sent)}}
+		call.x.timing.start, call.call.deadline, call.call.response.Count = call.began.Add(-c.queued), c.deadline, c.messages
+		if got := call.missedDeadline(); got != c.worker {
+			t.Errorf("%s: the worker is blamed: %t", name, got)
+		}
+	}
+}
+
 func TestGRPCStreamOutlastsTimeoutsAndEndsAtShutdown(t *testing.T) {
 	testenv.SkipIfShort(t)
 	c := startForCalls(t, func(c *Config) {
