@@ -97,6 +97,7 @@ func TestUnverifiedCombinationsAreManual(t *testing.T) {
 		{"a header for the original paths", passed + "<Location /a>\nRequestHeader set X-A one\n</Location>", "RewriteRule"},
 		{"a header that tests the path", passed + "Header set X-A one \"expr=%{REQUEST_URI} =~ m#^/b#\"", "RewriteRule"},
 		{"two spellings of a mount", workers + "JkMount /a/* a\nJkMount /a|/* b", "JkMount JkMount"},
+		{"no-jk in a Proxy section", workers + "JkMount /a/* a\n<Proxy *>\nSetEnvIf Request_URI ^/a/b no-jk\n</Proxy>", "SetEnvIf"},
 		{"a repeated mount", workers + "JkMount /a/* a\nJkMount /a/* b", ""},
 		{"a fallback on its own", fallback, ""},
 		{"a fallback that a later section discards", fallback + "<Directory /srv/www/a>\nRewriteEngine On\n</Directory>", "RewriteRule"},

@@ -231,7 +231,7 @@ func handleAllowEncodedSlashes(w *walker, d *source.Directive, s scope) outcome 
 }
 
 // writeEncodedSlash sets the global policy for encoded slashes if all hosts that forward requests
-// agree on it. Otherwise each host with a policy gets a rule.
+// or serve files agree on it. Otherwise each host with a policy gets a rule.
 func (c *converter) writeEncodedSlash(s *server) {
 	var policies []string
 	var with []*host
@@ -239,7 +239,7 @@ func (c *converter) writeEncodedSlash(s *server) {
 		for _, h := range p.hosts {
 			if d := h.encodedSlashes; d != nil {
 				with, policies = append(with, h), appendNew(policies, slashPolicies[strings.ToLower(d.Arg(0))])
-			} else if h.forwardsRequests(s) {
+			} else if h.forwardsRequests(s) || slices.ContainsFunc(s.reachableActions(h), func(r rule) bool { return r.act.kind == "files" }) {
 				policies = appendNew(policies, "reject")
 			}
 		}
