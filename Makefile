@@ -184,7 +184,7 @@ cost:           ## Compare the instructions per request with the baseline; COST 
 bench: build    ## Benchmark against other proxies and update docs/performance.md (BENCH=-short for a quick run)
 	.ci/install bench
 	go build -o bin/bench ./cmd/bench
-	$(ISOLATED) bin/bench -proxy-binary bin/quorate $(or $(BENCH),-out docs -json bin/performance.json)
+	$(ISOLATED) bin/bench -proxy-binary bin/quorate $(or $(BENCH),-pinned yes -out docs -json bin/performance.json)
 
 microbench:     ## Run the Go benchmarks
 	go test -run '^$$' -bench . -benchmem ./fsm ./proxy/... ./raftnode

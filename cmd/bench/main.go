@@ -177,11 +177,11 @@ func acquireHostLock(ctx context.Context, name string, out io.Writer) (*os.File,
 func (b *bench) parseFlags(args []string, errs io.Writer) error {
 	f := flag.NewFlagSet("bench", flag.ContinueOnError)
 	f.SetOutput(errs)
-	scenarios := f.String("scenarios", "", "comma-separated scenarios to run (default all except h2-streams, idle-tls and idle-h2): "+namesOf(allScenarios(), func(s *scenario) string { return s.name }))
+	scenarios := f.String("scenarios", "", "comma-separated scenarios to run (default all except traced, limited, h2-streams, idle-poll and idle-tls): "+namesOf(allScenarios(), func(s *scenario) string { return s.name }))
 	peers := f.String("peers", "", "comma-separated proxies to measure (default all installed): "+namesOf(allPeers(), func(p *peer) string { return p.name }))
 	pinning := f.String("pinned", "both", "CPU pinning: yes (the proxy has one dedicated CPU), no (all processes share all CPUs) or both (unpinned only for the main scenarios)")
 	f.IntVar(&b.rounds, "rounds", 0, "rounds per scenario (default: depends on the scenario)")
-	f.DurationVar(&b.duration, "duration", 400*time.Millisecond, "measurement time per proxy and round")
+	f.DurationVar(&b.duration, "duration", 250*time.Millisecond, "measurement time per proxy and round")
 	f.IntVar(&b.connections, "connections", idleCount, "connections in the idle scenarios, as far as the open file limit allows")
 	f.DurationVar(&b.settle, "settle", 5*time.Second, "delay between opening the idle connections and measuring them")
 	f.BoolVar(&b.short, "short", false, "quick, approximate run: 5 pinned rounds, 2,000 idle connections, and only the GET, POST and connection scenarios unless -scenarios is set")

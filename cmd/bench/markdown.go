@@ -12,7 +12,7 @@ import (
 )
 
 // sizingScenarios are the scenarios from which the sizing advice follows.
-var sizingScenarios = []string{"get1k", "get100k", "table", "tls", "tls-connect", "h2-get100k"}
+var sizingScenarios = []string{"browser", "get1k", "table", "tls-connect"}
 
 // markdown formats the results as the generated block of docs/performance.md.
 func (r *Report) markdown() []byte {

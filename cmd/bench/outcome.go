@@ -122,6 +122,12 @@ func (o *Outcome) bestPeer(m *metric) (best string) {
 	return best
 }
 
+// isPrecise reports whether the ratio of CPU time to the best peer's needs no further rounds.
+func (o *Outcome) isPrecise() bool {
+	e := o.ratio("quorate", bestPeer, cpu)
+	return e.rounds >= latencyRounds && e.margin < 0.04
+}
+
 // verdict is a goal and the measured value.
 type verdict struct {
 	goal

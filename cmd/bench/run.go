@@ -130,7 +130,7 @@ func (b *bench) runScenario(ctx context.Context, s series, sc *scenario) (out *O
 	}
 	others := measureOtherCPU()
 	defer func() { out.Others = others() }()
-	for round := range rounds {
+	for round := 0; round < rounds && (b.rounds > 0 || !out.isPrecise()); round++ {
 		for turn := range proxies {
 			i := (round + turn) % len(proxies) // rotate the order, so that no proxy is always first
 			if out.Cells[i].Err == "" && ctx.Err() == nil && round < b.roundsFor(s, sc, proxies[i].peer) {

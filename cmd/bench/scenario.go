@@ -21,10 +21,10 @@ type scenario struct {
 }
 
 const (
-	// The numbers of rounds keep a complete run under 25 minutes.
-	latencyRounds = 80 // p99 varies much more between rounds than CPU time does
-	preciseRounds = 35
-	defaultRounds = 7
+	// The numbers of rounds keep a complete run under 35 minutes.
+	latencyRounds = 40  // p99 varies much more between rounds than CPU time does
+	preciseRounds = 120 // at most; see Outcome.isPrecise
+	defaultRounds = 11
 	briefRounds   = 5 // for slow peers and the unpinned series
 
 	idleCount  = 8000
@@ -93,32 +93,32 @@ func allScenarios() []*scenario {
 		{name: "get100k", title: "GET 100 KB", job: large, main: true},
 		{name: "post10k", title: "POST 10 KB", job: post, main: true, rounds: preciseRounds},
 		{name: "connect", title: "GET 1 KB, a connection per request", job: connect, main: true, rounds: preciseRounds},
-		{name: "websocket", title: "WebSocket echo", job: get(pathEcho), main: true, rounds: preciseRounds},
+		{name: "websocket", title: "WebSocket echo", job: get(pathEcho), main: true},
 		{name: "open4000", title: "GET 1 KB, 4,000 requests/s", job: with(small, func(j *Job) { j.Rate = 4000 }), main: true, rounds: latencyRounds},
 		{name: "get1k-256", title: "GET 1 KB, 256 clients", job: with(small, func(j *Job) { j.Clients = 256 })},
 		{name: "table", title: "GET 1 KB, 1,000 workers × 50 contexts", job: small, table: true},
-		{name: "rules", title: "GET 1 KB, 20 hosts × 5 rules", job: with(get(pathShopKB), func(j *Job) { j.Hosts = hostNames() })},
+		{name: "rules", title: "GET 1 KB, 20 hosts × 5 rules", rounds: preciseRounds, job: with(get(pathShopKB), func(j *Job) { j.Hosts = hostNames() })},
 		{name: "static", title: "Static 10 KB file", job: get(pathStatic)},
 		{name: "gzip", title: "gzip level 5 of a 50 KB page", job: with(get(pathPage), func(j *Job) { j.Gzip = true })},
 		{name: "tls", title: "TLS, GET 1 KB", job: with(small, secure)},
 		{name: "tls-connect", title: "TLS, a full handshake per request", job: with(connect, secure)},
-		{name: "h2", title: "HTTP/2, GET 1 KB", job: with(small, h2)},
-		{name: "h2-get100k", title: "HTTP/2, GET 100 KB", job: with(large, h2)},
-		{name: "h2-post10k", title: "HTTP/2, POST 10 KB", job: with(post, h2)},
+		{name: "h2", title: "HTTP/2, GET 1 KB", rounds: preciseRounds, job: with(small, h2)},
+		{name: "h2-get100k", title: "HTTP/2, GET 100 KB", rounds: preciseRounds, job: with(large, h2)},
+		{name: "h2-post10k", title: "HTTP/2, POST 10 KB", rounds: preciseRounds, job: with(post, h2)},
 		{name: "grpc", title: "gRPC, a unary call", job: with(get(pathCall), func(j *Job) { h2(j); j.Method = "POST" })},
 		{name: tracedScenario, title: "GET 1 KB, traced in make cost", job: small, optional: true},
 		{name: limitedScenario, title: "GET 1 KB, with concurrency limits in quorate", job: small, optional: true},
 		{name: "h2-streams", title: "HTTP/2, 100 streams on one connection", optional: true,
 			job: with(small, func(j *Job) { j.Kind, j.Clients, j.Streams = "h2", 1, 100 })},
 		{name: "ajp-get1k", title: "AJP, GET 1 KB", job: small, packet: 8 << 10},
-		{name: "ajp-get100k", title: "AJP, GET 100 KB", job: large, packet: 64 << 10, rounds: preciseRounds / 2},
+		{name: "ajp-get100k", title: "AJP, GET 100 KB", job: large, packet: 64 << 10},
 		{name: "ajp-post10k", title: "AJP, POST 10 KB", job: post, packet: 8 << 10},
 		{name: "idle-websocket", title: "Idle WebSocket", job: idle("http", pathEcho)},
 		{name: "idle-events", title: "Idle event stream", job: idle("http", pathEvents)},
-		{name: "idle-poll", title: "Long poll", job: idle("http", pathPoll)},
+		{name: "idle-poll", title: "Long poll", job: idle("http", pathPoll), optional: true},
 		{name: "idle-http", title: "Idle keep-alive connection", job: idle("http", pathKB)},
 		{name: "idle-tls", title: "Idle TLS connection", job: idle("tls", pathKB), optional: true},
-		{name: "idle-h2", title: "Idle HTTP/2 connection", job: idle("h2", pathKB), optional: true},
+		{name: "idle-h2", title: "Idle HTTP/2 connection", job: idle("h2", pathKB)},
 	}
 }
 
@@ -157,20 +157,20 @@ var streamGoals = []goal{{idleMemory, "haproxy", 2}, {idleCPU, "", 1}, {disconne
 // goals holds the goals by scenario name.
 var goals = map[string][]goal{
 	"browser":        {{cpu, bestPeer, 0.9}},
-	"get1k":          {{cpu, bestPeer, 0.9}},
+	"get1k":          {{cpu, bestPeer, 0.95}},
 	"get100k":        {{cpu, bestPeer, 1}},
-	"post10k":        {{cpu, bestPeer, 0.9}},
-	"connect":        {{cpu, bestPeer, 0.9}},
+	"post10k":        {{cpu, bestPeer, 0.95}},
+	"connect":        {{cpu, bestPeer, 1}},
 	"websocket":      {{cpu, bestPeer, 1}},
 	"open4000":       {{cpu, "haproxy", 1.15}, {p99, "haproxy", 1}},
-	"rules":          {{cpu, "haproxy", 1}},
+	"rules":          {{cpu, bestPeer, 0.95}},
 	"static":         {{cpu, bestPeer, 1.3}},
 	"gzip":           {{cpu, bestPeer, 1}},
 	"tls":            {{cpu, bestPeer, 1.15}},
 	"tls-connect":    {{cpu, bestPeer, 2}},
-	"h2":             {{cpu, "haproxy", 1}},
-	"h2-get100k":     {{cpu, "haproxy", 1}},
-	"h2-post10k":     {{cpu, "haproxy", 1}},
+	"h2":             {{cpu, bestPeer, 1}},
+	"h2-get100k":     {{cpu, bestPeer, 1}},
+	"h2-post10k":     {{cpu, bestPeer, 1}},
 	"h2-streams":     {{cpu, "haproxy", 1}},
 	"grpc":           {{cpu, "caddy", 0.5}, {cpu, "haproxy", 2}},
 	"ajp-get1k":      {{cpu, "httpd", 0.35}},
@@ -178,5 +178,6 @@ var goals = map[string][]goal{
 	"ajp-post10k":    {{cpu, "httpd", 0.35}},
 	"idle-websocket": streamGoals,
 	"idle-events":    streamGoals,
+	"idle-h2":        {{idleMemory, "nginx", 1.5}},
 	"idle-poll":      streamGoals,
 }
