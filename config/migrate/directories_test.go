@@ -98,6 +98,8 @@ func TestUnverifiedCombinationsAreManual(t *testing.T) {
 		{"a header that tests the path", passed + "Header set X-A one \"expr=%{REQUEST_URI} =~ m#^/b#\"", "RewriteRule"},
 		{"two spellings of a mount", workers + "JkMount /a/* a\nJkMount /a|/* b", "JkMount JkMount"},
 		{"no-jk in a Proxy section", workers + "JkMount /a/* a\n<Proxy *>\nSetEnvIf Request_URI ^/a/b no-jk\n</Proxy>", "SetEnvIf"},
+		{"a worker's index without a DocumentRoot", workers + "JkMount /*.jsp a\nDirectoryIndex index.jsp", "DirectoryIndex"},
+		{"a passthrough to a Location's ProxyPass", passed + "<Location /b>\nProxyPass http://10.0.0.2/b\n</Location>", "RewriteRule"},
 		{"a repeated mount", workers + "JkMount /a/* a\nJkMount /a/* b", ""},
 		{"a fallback on its own", fallback, ""},
 		{"a fallback that a later section discards", fallback + "<Directory /srv/www/a>\nRewriteEngine On\n</Directory>", "RewriteRule"},

@@ -298,7 +298,8 @@ func (s *server) resolvePassthroughs(h *host, rewrites, others []rule) []rule {
 		next, _ = next.narrowTo(target)
 		a := *next.act
 		switch {
-		case !covered || a.path != "" || a.kind == "redirect" || a.kind == "files" && target.path == "":
+		case !covered || a.path != "" || a.kind == "redirect" || a.kind == "files" && target.path == "" ||
+			slices.ContainsFunc(s.locatedProxies(h), func(o rule) bool { return o.overlaps(target) }): // httpd selects these by the original path
 			r.problem = "these requests now receive 404, because no single ProxyPass, JkMount or Alias handles the rewritten paths: use the P flag"
 		case slices.ContainsFunc(s.sectionsInMergeOrder(h), func(in *section) bool {
 			// httpd applies the sections of the rewritten path. quorate applies those of the original path, and the

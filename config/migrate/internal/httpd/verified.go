@@ -147,6 +147,7 @@ func (c *converter) rejectCombinations(s *server, p *port, h *host) {
 			}
 		}
 	}
+	c.rejectRoutedRootIndex(s, h, sections, actions)
 	for _, r := range actions {
 		for _, in := range sections {
 			if !slices.ContainsFunc(in.where, r.overlaps) {
@@ -213,13 +214,28 @@ func (c *converter) rejectRoutedIndexes(s *server, h *host, files rule, from str
 			switch {
 			case dirs == nil:
 			case r.act.kind == "route":
-				c.MarkManual(from, "a worker supplied the index "+name+", but quorate looks only for a file: add a rule with rewrite_path")
+				c.MarkManual(cmp.Or(from, r.from), "a worker supplied the index "+name+", but quorate looks only for a file: add a rule with rewrite_path")
 			case r.act.kind == "redirect" && !slices.ContainsFunc(s.rewritesOf(h), func(o rule) bool { return o.from == r.from }):
 				h.deny(r.from, dirs...)
 				c.MarkManual(r.from, closedNote("httpd also redirected a directory if this matched its index: add a rule for the directory"))
 			}
 		}
 	}
+}
+
+// rejectRoutedRootIndex is rejectRoutedIndexes for httpd's built-in DocumentRoot, which is a directory too.
+func (c *converter) rejectRoutedRootIndex(s *server, h *host, sections []*section, actions []rule) {
+	root, from, names := rule{match: match{path: "/"}}, "", []string{"index.html"}
+	if s.cluster || cmp.Or(h.documents, s.main.documents) != nil ||
+		slices.ContainsFunc(actions, func(r rule) bool { return r.act.kind != "reject" && !r.isNeutral() && r.covers(&root.match) }) {
+		return
+	}
+	for _, in := range sections {
+		if in.indexes != nil && in.covers(&root.match) {
+			from, names = in.indexes.Where(), in.indexes.Args
+		}
+	}
+	c.rejectRoutedIndexes(s, h, root, from, names...)
 }
 
 func hasFallbackOnWorker(actions []rule, d *source.Directive) bool {
