@@ -110,7 +110,8 @@ var applicationFields = fieldTable[Application]{
 		newField("concurrency.new_session_timeout", func(a *Application) *int64 { return &a.Concurrency.NewSessionTimeout }, millisCodec, 0, validator(badApplication, notNegative[int64])),
 		newField("protocol", func(a *Application) *string { return &a.Protocol }, stringCodec, "",
 			validator(badApplication, func(v string) bool { return v == "" || v == ProtocolHTTP1 || v == ProtocolHTTP2 })),
-		newField("health_check.grpc", func(a *Application) *string { return &a.HealthCheck.GRPC }, stringCodec, "", validator(badApplication, isHeaderValue)),
+		newField("health_check.grpc", func(a *Application) *string { return &a.HealthCheck.GRPC },
+			stringCodec.withRename(func(n Names, service string) string { return n("p", service) }), "", validator(badApplication, isHeaderValue)),
 	}, planFields(func(a *Application) *RolloutPlan { return &a.Rollout })...)),
 }
 
