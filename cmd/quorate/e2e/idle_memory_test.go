@@ -15,7 +15,7 @@ import (
 // Measures the memory cost of an idle client connection. The runtime returns memory to the system
 // only after a garbage collection, which happens every two minutes. The soak version waits for that
 // and measures the RSS; the short version provokes a collection and reads the runtime's metrics.
-func TestIdleConnectionsUseLittleMemory(t *testing.T) { testIdleMemory(t, 1000, 0) }
+func TestIdleConnectionsUseLittleMemory(t *testing.T) { testIdleMemory(t, 3000, 0) }
 
 // testIdleMemory compares the replica's memory with and without n idle connections.
 func testIdleMemory(t *testing.T, n int, rest time.Duration) {
