@@ -133,8 +133,9 @@ func (w *roundTrip) appendRequest(to []byte) ([]byte, int) {
 		lines++
 	}
 	if changes := x.matched.Request; len(changes) > 0 {
-		if !changes.Names("Host") && !slices.ContainsFunc(r.Fields, func(f http1.Field) bool { return changes.Names(r.text(f.Name)) }) {
-			first = generated // which saves a scan of most lines
+		alters := func(name string) bool { return changes.Drops(name) || changes.Edits(name) }
+		if !alters("Host") && !slices.ContainsFunc(r.Fields, func(f http1.Field) bool { return alters(r.text(f.Name)) }) {
+			first = generated // the earlier lines stay unchanged, so they need no scan
 		}
 		v := x.templateValues()
 		to, lines = changes.Request(to, first, lines, &v)

@@ -143,7 +143,7 @@ func TestHTTP2ViolationsNeverLeakResponses(t *testing.T) {
 	cases.Wait()
 }
 
-// A worker has not processed a stream that it refuses, so even a POST is sent again. After any other failure, only
+// A worker has not processed a stream that it refuses, so even a POST is retried. After any other failure, only
 // a GET is.
 func TestHTTP2Retries(t *testing.T) {
 	for name, c := range map[string]struct {

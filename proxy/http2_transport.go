@@ -84,7 +84,7 @@ func (t *http2Transport) sendRequest() *attemptError {
 }
 
 // sendBody runs on the goroutine of the bodyPump. The body stays in the request's buffer for as long as it
-// fits, so that a refused request can be sent again. It needs no timeout, because the wait for the response has one.
+// fits, so that a refused request can be retried. It needs no timeout, because the wait for the response has one.
 func (t *http2Transport) sendBody(m *bodyPump) (fault, failed error) {
 	b, isCall := &t.x.body, t.x.grpc
 	for data := b.decoded(); fault == nil; data, fault = b.readAndKeep() {

@@ -112,7 +112,7 @@ func (c *Conn) Open(block []byte, end bool) *Stream {
 }
 
 // TakeHeaders appends the header sections that have arrived since the last call, in HTTP/1.1 format. After
-// any 1xx responses, the last one is that of the final response. If there is none, the error tells why none
+// any 1xx responses, the last one is that of the final response. If there is none, the error explains why none
 // will arrive.
 func (s *Stream) TakeHeaders(to []byte) ([]byte, error) {
 	s.conn.mu.Lock()

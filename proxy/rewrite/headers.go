@@ -106,16 +106,6 @@ func (all Headers) Drops(name string) bool {
 	return false
 }
 
-// Names reports whether any change concerns headers with this name.
-func (all Headers) Names(name string) bool {
-	for _, h := range all {
-		if len(h.Name) == len(name) && sameHeaderName(h.Name, name) {
-			return true
-		}
-	}
-	return false
-}
-
 // dropsLine is like Drops, for a complete header line.
 func (all Headers) dropsLine(line []byte) bool {
 	for _, h := range all {
