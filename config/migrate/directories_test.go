@@ -105,6 +105,9 @@ func TestUnverifiedCombinationsAreManual(t *testing.T) {
 		{"a fallback that a later section discards", fallback + "<Directory /srv/www/a>\nRewriteEngine On\n</Directory>", "RewriteRule"},
 		{"two kinds of fallback", fallback + "<Location /a>\nFallbackResource /a.html\n</Location>", "RewriteRule"},
 		{"a fallback without the engine", files + "<Directory /srv/www>\n" + missing, "RewriteRule"},
+		{"a file test before the path is a file name", files + "RewriteEngine On\nRewriteCond %{REQUEST_FILENAME} !-d\nRewriteRule . /index.html [L]", "RewriteRule RewriteCond"},
+		{"a fallback that precedes ProxyPass", files + "ProxyPass /a http://10.0.0.1/a\nRewriteEngine On\nRewriteCond %{DOCUMENT_ROOT}%{REQUEST_URI} !-f\nRewriteRule . /index.html [L]", "RewriteRule RewriteCond"},
+		{"a rewrite of the built-in DocumentRoot", "ProxyPass /a http://10.0.0.1/a\n<Directory />\nRewriteEngine On\nRewriteRule ^ /a/ [R]\n</Directory>", "RewriteRule"},
 		{"a fallback that replaces existing files", strings.Replace(fallback, "!-f", "!-d", 1), "RewriteRule"},
 	} {
 		if r := convertText(t, "Listen 80\n"+c.text+"\n"); manualSteps(r) != c.manual {

@@ -191,7 +191,7 @@ func (w *walker) reportUnusedDirectory(d *source.Directive, s scope, anywhere bo
 		if in.Is("SetHandler") && forwardingHandler(in.Arg(0)) {
 			return manual("", "not forwarded: replace this section with JkMount or ProxyPassMatch and convert again")
 		}
-		if anywhere && strings.HasPrefix(strings.ToLower(in.Name), "redirect") {
+		if anywhere && (strings.HasPrefix(strings.ToLower(in.Name), "redirect") || source.OneOf(in.Name, "RewriteRule FallbackResource DirectoryIndex")) {
 			return manual("", "httpd applied this to the paths that it did not forward: move it into the virtual host and convert again")
 		}
 		return needless("no request reaches these files")

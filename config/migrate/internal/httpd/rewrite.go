@@ -149,10 +149,6 @@ func (w *walker) convertRewrite(d *source.Directive, s scope, conditions []condi
 	}
 	following := w.server.rewritesAfter(s.host, d)
 	f.last = f.last || len(following) == 0
-	if isFileFallback(d, conditions) {
-		s.section.fallback = d
-		return converted("shared.rules[].fallback", "")
-	}
 	if n := len(conditions) - 1; n >= 0 && conditionReference.MatchString(sub) {
 		conditions[n].captures = !conditions[n].not && !slices.ContainsFunc(conditions, func(c condition) bool { return c.or })
 	}

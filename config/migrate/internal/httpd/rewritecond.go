@@ -29,9 +29,8 @@ type condition struct {
 
 // Special values of condition.variable for conditions that test for a file.
 const (
-	requestedFile = "whether the requested file exists"
+	requestedFile = "whether the requested file exists: for a fallback page, use FallbackResource and convert again"
 	fixedFile     = "whether a file exists: for maintenance mode, use `quorate hold --context / --page FILE` instead"
-	unmappedFile  = "a path that is no file name yet"
 )
 
 var fixedFileName = regexp.MustCompile(`^(%\{(CONTEXT_)?DOCUMENT_ROOT\})?[^%$]*$`)
@@ -123,8 +122,6 @@ func (s *server) matchCondition(h *host, c *condition) (list []match, why string
 			return nil, cannotMatch + "only some of the ports of this virtual host"
 		}
 		return byScheme(ports[0], ports[0])
-	case unmappedFile:
-		return nil, ""
 	case "ENV:REDIRECT_STATUS": // empty until httpd performs an internal redirect
 		return byScheme("", "")
 	case "REMOTE_ADDR", "CONN_REMOTE_ADDR":
@@ -227,8 +224,6 @@ func readRewriteCond(d *source.Directive, s scope) condition {
 	case slices.Contains([]string{"-f", "-d", "-s", "-l", "-F", "-U", "-L", "-h", "-x"}, c.pattern):
 		if c.variable = requestedFile; fixedFileName.MatchString(text) {
 			c.variable = fixedFile
-		} else if serverVariable.MatchString(text) && s.section == s.host.top {
-			c.variable = unmappedFile
 		}
 	case orderComparison.MatchString(c.pattern):
 		c.variable = "a less-than, greater-than or integer comparison"
