@@ -166,7 +166,7 @@ func TestJKMountsBecomeRules(t *testing.T) {
 		{"a star in JkUnMount", "JkMount /* lb\nJkMount /admin/x/* lb\nJkUnMount /adm* lb", "{path_prefix: /adm*, action: reject}\n" + all, ""},
 		{"JkUnMount within a star", "JkMount /shop* lb\nJkUnMount /shop/* lb", "{path_prefix: /shop/, action: reject}\n{path_prefix: /shop*, action: route, balancer: lb}\n" + none, ""},
 		{"no-jk by path", "SetEnvIf Request_URI ^/manager/ no-jk\nJkMount /* lb", "{path_prefix: /manager/, action: reject}\n" + all, ""},
-		{"no-jk in a Location", "<Location /manager>\nSetEnv no-jk 1\n</Location>\nJkMount /* lb", "{path_prefix: /manager, action: reject}\n" + all, ""},
+		{"no-jk in a Location", "<Location /manager>\nSetEnv no-jk 1\n</Location>\nJkMount /* lb", "{path_prefix: /manager, action: reject, status: 403}\n" + all, "SetEnv"},
 		{"redirects take precedence", "JkMount /* lb\nRedirectMatch 403 ^/manager\nRedirectMatch ^/$ /shop/",
 			"{path_prefix: /manager*, action: reject, status: 403}\n{path: /, action: redirect, to: /shop/, keep_path: true}\n" + all, ""},
 		{"a refusal by a pattern", "JkMount /* lb\nRedirectMatch 404 ^/a/.*/b", "{path_prefix: /a/, path_regex: ^/a/.*/b, action: reject}\n" + all, ""},

@@ -158,7 +158,7 @@ func handleSetEnv(w *walker, d *source.Directive, s scope) outcome {
 				s.section.others = append(s.section.others, attributeRule(d, m, attribute, map[bool]string{true: value, false: "1"}[assigned]))
 			}
 			kind, note = result.Converted, "sent to AJP workers as a request attribute"
-		case known && name == "no-jk" && (s.inLocation || !d.Is("SetEnv")) && s.directory == nil && s.context != "P":
+		case known && name == "no-jk" && s.section == s.host.top && !d.Is("SetEnv"): // the others come after mod_jk has claimed the request
 			for _, m := range requests {
 				s.host.unmounted = append(s.host.unmounted, rule{from: d.Where(), match: m, key: keyAction, act: &action{kind: "decline"}})
 			}

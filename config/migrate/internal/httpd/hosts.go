@@ -29,9 +29,8 @@ type host struct {
 	proxyProtocol     bool              // RemoteIPProxyProtocol
 	rewriteEngine     string            // argument of RewriteEngine
 	configuresRewrite bool              // has a directive of mod_rewrite, without which it inherits no RewriteRule
-	inheritsFirst     bool              // RewriteOptions InheritBefore
+	rewriteOptions    []string          // the arguments of all RewriteOptions
 	ownProxiesOnly    bool              // ProxyPassInherit Off
-	inherits          bool              // RewriteOptions Inherit
 	encodedSlashes    *source.Directive // AllowEncodedSlashes
 
 	top               *section            // directives outside any nested section

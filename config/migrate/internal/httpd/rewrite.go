@@ -109,25 +109,44 @@ func (w *walker) discardConditions() {
 	w.conditions = nil
 }
 
-// handleRewriteOptions records whether a virtual host inherits the RewriteRules of the main server.
 func handleRewriteOptions(w *walker, d *source.Directive, s scope) outcome {
-	s.host.inherits = s.host.inherits || slices.ContainsFunc(d.Args, func(o string) bool { return strings.HasPrefix(strings.ToLower(o), "inherit") })
-	s.host.inheritsFirst = s.host.inheritsFirst || slices.ContainsFunc(d.Args, func(o string) bool { return source.OneOf(o, "InheritBefore InheritDownBefore") })
+	s.host.rewriteOptions = append(s.host.rewriteOptions, d.Args...)
 	return needless("see RewriteRule")
+}
+
+// rewriteOrder returns the hosts whose RewriteRules apply to the requests for h, in that order.
+func (s *server) rewriteOrder(h *host) []*host {
+	options := h.rewriteOptions
+	if options == nil {
+		options = s.main.rewriteOptions
+	}
+	has := func(list []string, option string) bool {
+		return slices.ContainsFunc(list, func(o string) bool { return strings.EqualFold(o, option) })
+	}
+	inherits := func(own, imposed string) bool {
+		return h != s.main && (has(options, own) || has(s.main.rewriteOptions, imposed) && !has(options, "IgnoreInherit"))
+	}
+	switch {
+	case inherits("Inherit", "InheritDown"):
+		return []*host{h, s.main}
+	case inherits("InheritBefore", "InheritDownBefore"):
+		return []*host{s.main, h}
+	}
+	return []*host{h}
 }
 
 // usesRewriteRules reports whether the RewriteRules of h apply to any host.
 func (s *server) usesRewriteRules(h *host) bool {
 	return isOn(cmp.Or(h.rewriteEngine, s.main.rewriteEngine)) ||
-		h == s.main && slices.ContainsFunc(s.hosts, func(o *host) bool { return isOn(o.rewriteEngine) && (o.inherits || h.inherits) })
+		slices.ContainsFunc(s.hosts, func(o *host) bool { return isOn(o.rewriteEngine) && slices.Contains(s.rewriteOrder(o), h) })
 }
 
 // rewritesAfter returns the RewriteRules that can follow d, in its own host or through inheritance.
 func (s *server) rewritesAfter(h *host, d *source.Directive) []*source.Directive {
 	others := slices.Clone(h.rewrites[slices.Index(h.rewrites, d)+1:])
-	for _, o := range append([]*host{s.main}, s.hosts...) {
-		if o != h && (o == s.main && (h.inherits || o.inherits) || h == s.main && (o.inheritsFirst || h.inheritsFirst)) {
-			others = append(others, o.rewrites...)
+	for _, o := range s.hosts {
+		if order := s.rewriteOrder(o); len(order) > 1 && order[0] == h {
+			others = append(others, order[1].rewrites...)
 		}
 	}
 	return others

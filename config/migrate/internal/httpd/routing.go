@@ -343,15 +343,12 @@ func (s *server) proxiesOf(h *host) []rule {
 // rewritesOf returns the mod_rewrite rules that apply to a host. A rule that ends the processing
 // without a change becomes an exception to the later ones.
 func (s *server) rewritesOf(h *host) (all []rule) {
-	own := h.rewriteRules
-	switch {
-	case !isOn(cmp.Or(h.rewriteEngine, s.main.rewriteEngine)) || !h.configuresRewrite:
+	if !isOn(cmp.Or(h.rewriteEngine, s.main.rewriteEngine)) || !h.configuresRewrite {
 		return nil
-	case h == s.main:
-	case h.inheritsFirst || s.main.inheritsFirst && !h.inherits:
-		own = slices.Concat(s.main.rewriteRules, own)
-	case h.inherits || s.main.inherits:
-		own = slices.Concat(own, s.main.rewriteRules)
+	}
+	var own []rule
+	for _, o := range s.rewriteOrder(h) {
+		own = append(own, o.rewriteRules...)
 	}
 	var exempt []match
 	for _, r := range own {
