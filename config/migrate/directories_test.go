@@ -100,6 +100,8 @@ func TestUnverifiedCombinationsAreManual(t *testing.T) {
 		{"no-jk in a Proxy section", workers + "JkMount /a/* a\n<Proxy *>\nSetEnvIf Request_URI ^/a/b no-jk\n</Proxy>", "SetEnvIf"},
 		{"a worker's index without a DocumentRoot", workers + "JkMount /*.jsp a\nDirectoryIndex index.jsp", "DirectoryIndex"},
 		{"a passthrough to a Location's ProxyPass", passed + "<Location /b>\nProxyPass http://10.0.0.2/b\n</Location>", "RewriteRule"},
+		{"a redirect of the index's name", files + "RewriteEngine On\nRewriteRule ^/index\\.html$ / [R,L]", ""},
+		{"a redirect that hides a restriction of the index", files + "RewriteEngine On\nRewriteRule \\.html$ /a [R,L]\n<Files *.html>\nRequire all denied\n</Files>", "RewriteRule"},
 		{"a repeated mount", workers + "JkMount /a/* a\nJkMount /a/* b", ""},
 		{"a fallback on its own", fallback, ""},
 		{"a fallback that a later section discards", fallback + "<Directory /srv/www/a>\nRewriteEngine On\n</Directory>", "RewriteRule"},

@@ -206,11 +206,13 @@ func changesRequestHeader(sections []*section, p predicate, from string) bool {
 	})
 }
 
-// rejectRoutedIndexes reports an index of the files that httpd forwards or redirects. mod_rewrite redirects no index.
+// rejectRoutedIndexes reports an index of the files that httpd forwards or redirects. mod_rewrite redirects no index,
+// but its rule would hide the other directives for that name.
 func (c *converter) rejectRoutedIndexes(s *server, h *host, files rule, from string, names ...string) {
 	for _, r := range s.reachableActions(h) {
 		for _, name := range names {
 			dirs := intersectAll(directoriesOf(r.match, name), []match{files.match})
+			isForIndex := func(m match) bool { return intersectAll(directoriesOf(m, name), dirs) != nil }
 			switch {
 			case dirs == nil:
 			case r.act.kind == "route":
@@ -218,6 +220,10 @@ func (c *converter) rejectRoutedIndexes(s *server, h *host, files rule, from str
 			case r.act.kind == "redirect" && !slices.ContainsFunc(s.rewritesOf(h), func(o rule) bool { return o.from == r.from }):
 				h.deny(r.from, dirs...)
 				c.MarkManual(r.from, closedNote("httpd also redirected a directory if this matched its index: add a rule for the directory"))
+			case r.act.kind == "redirect" && (slices.ContainsFunc(s.actionRules(h), func(o rule) bool { return o.from != r.from && isForIndex(o.match) }) ||
+				slices.ContainsFunc(s.allSections(h), func(in *section) bool { return slices.ContainsFunc(in.where, isForIndex) })):
+				h.deny(r.from, dirs...)
+				c.MarkManual(r.from, closedNote("httpd skipped this redirect for the index of a directory, and applied the other directives for "+name+": add a rule for the directory"))
 			}
 		}
 	}
