@@ -314,17 +314,22 @@ func (s *server) resolvePassthroughs(h *host, rewrites, others []rule) []rule {
 		a := *next.act
 		switch {
 		case !covered || a.path != "" || a.kind == "redirect" || a.kind == "files" && target.path == "" ||
-			slices.ContainsFunc(s.locatedProxies(h), func(o rule) bool { return o.overlaps(target) }): // httpd selects these by the original path
+			slices.Contains(s.nocanon, next.from) || // httpd forwards the original path
+			slices.ContainsFunc(slices.Concat(s.locatedProxies(h), s.lateRules(h), h.unmounted, s.main.unmounted), func(o rule) bool {
+				return o.overlaps(target) || o.overlaps(r.match) // httpd tests these against either path
+			}):
 			r.problem = "these requests now receive 404, because no single ProxyPass, JkMount or Alias handles the rewritten paths: use the P flag"
 		case slices.ContainsFunc(s.sectionsInMergeOrder(h), func(in *section) bool {
 			// httpd applies the sections of the rewritten path. quorate applies those of the original path, and the
 			// access rules of the rewritten path, unless the path changes again.
 			changes := slices.Concat(in.request, in.response)
 			before, after := slices.ContainsFunc(in.where, r.overlaps), slices.ContainsFunc(in.where, target.overlaps)
-			if changes != nil || in.others != nil {
+			// A <Proxy> section leaves out the paths of RewriteRules, so it can miss the rewritten path.
+			missed := in.group < groupLocation && a.kind == "route" && slices.ContainsFunc(rewrites, func(o rule) bool { return o.overlaps(target) })
+			if after = after || missed; changes != nil || in.others != nil || in.actions != nil || in.preserveHost != "" || in.indexes != nil || in.fallback != nil {
 				return (before || after) && (!in.covers(&r.match) || !in.covers(&target) || slices.ContainsFunc(changes, headerChange.testsPath))
 			}
-			return in.access != nil && a.replace != "" && after && !in.covers(&r.match)
+			return in.access != nil && (a.replace != "" || missed) && after && !in.covers(&r.match)
 		}):
 			r.problem = "these requests now receive 404, because the original and the rewritten paths are configured differently: configure the original paths, and use the P flag"
 		case a.replace == "" || target.path != "":

@@ -147,6 +147,11 @@ func (c *converter) rejectCombinations(s *server, p *port, h *host) {
 			}
 		}
 	}
+	for _, r := range s.actionRules(h) { // even if a section's rule hides it
+		if r.problem != "" {
+			c.MarkManual(r.from, r.problem)
+		}
+	}
 	c.rejectRoutedRootIndex(s, h, sections, actions)
 	for _, r := range actions {
 		for _, in := range sections {
