@@ -138,13 +138,17 @@ func (s *server) rewriteOrder(h *host) []*host {
 // usesRewriteRules reports whether the RewriteRules of h apply to any host.
 func (s *server) usesRewriteRules(h *host) bool {
 	return isOn(cmp.Or(h.rewriteEngine, s.main.rewriteEngine)) ||
-		slices.ContainsFunc(s.hosts, func(o *host) bool { return isOn(o.rewriteEngine) && slices.Contains(s.rewriteOrder(o), h) })
+		h == s.main && slices.ContainsFunc(s.hosts, func(o *host) bool { return isOn(o.rewriteEngine) && slices.Contains(s.rewriteOrder(o), h) })
 }
 
 // rewritesAfter returns the RewriteRules that can follow d, in its own host or through inheritance.
 func (s *server) rewritesAfter(h *host, d *source.Directive) []*source.Directive {
 	others := slices.Clone(h.rewrites[slices.Index(h.rewrites, d)+1:])
-	for _, o := range s.hosts {
+	users := []*host{h}
+	if h == s.main {
+		users = s.hosts
+	}
+	for _, o := range users {
 		if order := s.rewriteOrder(o); len(order) > 1 && order[0] == h {
 			others = append(others, order[1].rewrites...)
 		}
@@ -326,7 +330,8 @@ func (s *server) resolvePassthroughs(h *host, rewrites, others []rule) []rule {
 			before, after := slices.ContainsFunc(in.where, r.overlaps), slices.ContainsFunc(in.where, target.overlaps)
 			// A <Proxy> section leaves out the paths of RewriteRules, so it can miss the rewritten path.
 			missed := in.group < groupLocation && a.kind == "route" && slices.ContainsFunc(rewrites, func(o rule) bool { return o.overlaps(target) })
-			if after = after || missed; changes != nil || in.others != nil || in.actions != nil || in.preserveHost != "" || in.indexes != nil || in.fallback != nil {
+			after = after || missed
+			if changes != nil || in.others != nil || in.actions != nil || in.preserveHost != "" || in.indexes != nil || in.fallback != nil {
 				return (before || after) && (!in.covers(&r.match) || !in.covers(&target) || slices.ContainsFunc(changes, headerChange.testsPath))
 			}
 			return in.access != nil && (a.replace != "" || missed) && after && !in.covers(&r.match)
