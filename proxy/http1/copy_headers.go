@@ -65,9 +65,7 @@ func AppendAnswerFields(to []byte, r *Response, b []byte) (_ []byte, dated bool)
 // AnswerPasses reports whether a response header is forwarded to the client. Hop-by-hop and framing
 // headers are not.
 func AnswerPasses(f *Field) bool {
-	switch f.ID {
-	case Connection, KeepAlive, ProxyConnection, TE, TransferEncoding, ContentLength, Upgrade, HTTP2Settings, Trailer:
-		return false
-	}
-	return !f.Listed
+	const dropped uint64 = 1<<Connection | 1<<KeepAlive | 1<<ProxyConnection | 1<<TE | 1<<TransferEncoding | 1<<ContentLength |
+		1<<Upgrade | 1<<HTTP2Settings | 1<<Trailer
+	return dropped>>f.ID&1 == 0 && !f.Listed
 }

@@ -55,6 +55,10 @@ func validCoding(v []byte) bool {
 // both set the header, so a repetition of the same number, in another line or in a list, is
 // accepted.
 func (f *framing) responseContentLength(v []byte) *Error {
+	if n, ok := parseDecimal(v); ok && !f.hasLength { // not a list
+		f.length, f.hasLength = n, true
+		return nil
+	}
 	for more := true; more; {
 		var one []byte
 		more = bytes.IndexByte(v, ',') >= 0
@@ -110,7 +114,7 @@ func parseDecimal(v []byte) (int64, bool) {
 	var n int64
 	for _, c := range v {
 		c -= '0'
-		if c > 9 || n > (math.MaxInt64-int64(c))/10 {
+		if c > 9 || n >= math.MaxInt64/10 && n > (math.MaxInt64-int64(c))/10 {
 			return 0, false
 		}
 		n = n*10 + int64(c)

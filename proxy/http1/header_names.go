@@ -61,96 +61,51 @@ const (
 	ClientCert
 )
 
+// spellings has the usual spelling of each Name that stands for a single field name.
+var spellings = [...]string{
+	Host: "Host", ContentLength: "Content-Length", TransferEncoding: "Transfer-Encoding", Expect: "Expect",
+	Authorization: "Authorization", WWWAuthenticate: "WWW-Authenticate", ProxyAuthenticate: "Proxy-Authenticate",
+	Connection: "Connection", KeepAlive: "Keep-Alive", ProxyConnection: "Proxy-Connection",
+	ProxyAuthorization: "Proxy-Authorization", TE: "TE", Trailer: "Trailer", Upgrade: "Upgrade",
+	HTTP2Settings: "HTTP2-Settings", Proxy: "Proxy", Forwarded: "Forwarded", XForwardedFor: "X-Forwarded-For",
+	XForwardedHost: "X-Forwarded-Host", XForwardedProto: "X-Forwarded-Proto", XForwardedPort: "X-Forwarded-Port",
+	XForwardedServer: "X-Forwarded-Server", XRealIP: "X-Real-IP", XOriginalURL: "X-Original-URL",
+	XRewriteURL: "X-Rewrite-URL", XRequestID: "X-Request-Id", Cookie: "Cookie", UserAgent: "User-Agent",
+	Referer: "Referer", Date: "Date", SetCookie: "Set-Cookie", Location: "Location", ContentType: "Content-Type",
+	Server: "Server",
+}
+
+// nameHash differs for all spellings, and does not depend on their case. s must have at least two bytes.
+func nameHash(s []byte) byte { return byte(len(s))*4 + (s[0]|0x20)*8 + (s[len(s)-2] | 0x20) }
+
+var namesByHash = func() (names [256]Name) {
+	for n, s := range spellings {
+		if s != "" {
+			names[nameHash([]byte(s))] = Name(n)
+		}
+	}
+	return names
+}()
+
 // NameOf returns the Name of the field name s, ignoring case.
-func NameOf[T Text](s T) Name {
-	if len(s) == 0 {
+func NameOf[T Text](s T) Name { return nameOf(bytesconv.UnsafeBytes(s)) }
+
+func nameOf(b []byte) Name {
+	const forwarded = "x-forwarded-"
+	if len(b) < 2 {
 		return Other
 	}
-	c := bytesconv.ToLower(s[0])
-	if c == 'x' {
-		return nameOfXHeader(s)
+	s, n := bytesconv.UnsafeString(b), namesByHash[nameHash(b)]
+	if known := spellings[n]; s == known || bytesconv.EqualFold(s, known) {
+		return n
 	}
-	if len(s) >= len("ssl-cipher") && (c == 's' && s[1]|0x20 == 's' || c == 'c' && s[1]|0x20 == 'l') && isClientCertName(s) {
+	switch first, second := s[0]|0x20, s[1]|0x20; {
+	case first == 'x' && len(s) >= len(forwarded) && s[len(forwarded)-1] == '-' && bytesconv.EqualLower(s[:len(forwarded)], forwarded):
+		return XForwardedOther
+	case (first == 's' && second == 's' || first == 'c' && second == 'l') && isClientCertName(s):
 		return ClientCert
 	}
-	n, known := Other, ""
-	switch len(s) {
-	case 2:
-		n, known = TE, "TE"
-	case 4:
-		switch c {
-		case 'h':
-			n, known = Host, "Host"
-		case 'd':
-			n, known = Date, "Date"
-		}
-	case 5:
-		n, known = Proxy, "Proxy"
-	case 6:
-		switch c {
-		case 'c':
-			n, known = Cookie, "Cookie"
-		case 'e':
-			n, known = Expect, "Expect"
-		case 's':
-			n, known = Server, "Server"
-		}
-	case 7:
-		switch c {
-		case 'u':
-			n, known = Upgrade, "Upgrade"
-		case 't':
-			n, known = Trailer, "Trailer"
-		case 'r':
-			n, known = Referer, "Referer"
-		}
-	case 8:
-		n, known = Location, "Location"
-	case 9:
-		n, known = Forwarded, "Forwarded"
-	case 10:
-		switch c {
-		case 'c':
-			n, known = Connection, "Connection"
-		case 'u':
-			n, known = UserAgent, "User-Agent"
-		case 'k':
-			n, known = KeepAlive, "Keep-Alive"
-		case 's':
-			n, known = SetCookie, "Set-Cookie"
-		}
-	case 12:
-		n, known = ContentType, "Content-Type"
-	case 13:
-		n, known = Authorization, "Authorization"
-	case 14:
-		switch c {
-		case 'c':
-			n, known = ContentLength, "Content-Length"
-		case 'h':
-			n, known = HTTP2Settings, "HTTP2-Settings"
-		}
-	case 16:
-		switch c {
-		case 'p':
-			n, known = ProxyConnection, "Proxy-Connection"
-		case 'w':
-			n, known = WWWAuthenticate, "WWW-Authenticate"
-		}
-	case 17:
-		n, known = TransferEncoding, "Transfer-Encoding"
-	case 18:
-		n, known = ProxyAuthenticate, "Proxy-Authenticate"
-	case 19:
-		n, known = ProxyAuthorization, "Proxy-Authorization"
-	}
-	if n == Other || known[0]|0x20 != c {
-		return Other
-	}
-	if name := bytesconv.UnsafeString(bytesconv.UnsafeBytes(s)); name != known && !bytesconv.EqualFold(name, known) {
-		return Other
-	}
-	return n
+	return Other
 }
 
 // clientCertNames lists the fields of RFC 9440, and those that Tomcat's SSLValve and Undertow read or
@@ -159,7 +114,7 @@ var clientCertNames = [...]string{"client-cert", "client-cert-chain",
 	"ssl-client-", "ssl-cipher", "ssl-cipher-", "ssl-session-id", "ssl-protocol", "ssl-secure-protocol"}
 
 // isClientCertName reports whether s is in clientCertNames, ignoring case and treating _ as -.
-func isClientCertName[T Text](s T) bool {
+func isClientCertName(s string) bool {
 	for _, name := range clientCertNames {
 		if len(s) != len(name) && (len(s) < len(name) || name[len(name)-1] != '-') {
 			continue
@@ -173,38 +128,6 @@ func isClientCertName[T Text](s T) bool {
 		}
 	}
 	return false
-}
-
-// nameOfXHeader is NameOf for a field name that starts with x.
-func nameOfXHeader[T Text](s T) Name {
-	const prefix = "x-forwarded-"
-	if len(s) >= len(prefix) && bytesconv.EqualLower(s[:len(prefix)], prefix) {
-		s = s[len(prefix):]
-		switch {
-		case bytesconv.EqualLower(s, "for"):
-			return XForwardedFor
-		case bytesconv.EqualLower(s, "host"):
-			return XForwardedHost
-		case bytesconv.EqualLower(s, "proto"):
-			return XForwardedProto
-		case bytesconv.EqualLower(s, "port"):
-			return XForwardedPort
-		case bytesconv.EqualLower(s, "server"):
-			return XForwardedServer
-		}
-		return XForwardedOther
-	}
-	switch {
-	case bytesconv.EqualLower(s, "x-real-ip"):
-		return XRealIP
-	case bytesconv.EqualLower(s, "x-request-id"):
-		return XRequestID
-	case bytesconv.EqualLower(s, "x-rewrite-url"):
-		return XRewriteURL
-	case bytesconv.EqualLower(s, "x-original-url"):
-		return XOriginalURL
-	}
-	return Other
 }
 
 // isDroppable reports whether a field is removed when Connection lists it. Fields that determine

@@ -40,28 +40,33 @@ const (
 
 func (s *headerParser) startLine(at int) { s.line, s.at, s.colon, s.seen = at, at, 0, 0 }
 
-// parseLine parses the next line of b into f. The caller truncates b to the size limit of the
-// header section. It handles a complete line of the usual form, and leaves all others to parseAnyLine.
-func (s *headerParser) parseLine(b []byte, f *Field) (lineKind, *Error) {
-	line := s.line
-	if s.at != line || s.bareLF {
-		return s.parseAnyLine(b, f)
+// parseLines appends the complete lines of b to list, up to the empty line or an error. The caller truncates
+// b to the size limit of the header section. Only lines of an unusual form need parseLine.
+func (s *headerParser) parseLines(b []byte, list *[]Field) (lineKind, *Error) {
+	for {
+		if at := s.at; at == s.line && !s.bareLF {
+			spare := (*list)[len(*list):cap(*list)]
+			found := spare[:scanPlainLines(b, at, spare)]
+			for i := range found {
+				f := &found[i]
+				f.ID, at = nameOf(f.Name.Of(b)), int(f.Value.End)+2
+			}
+			*list = (*list)[:len(*list)+len(found)]
+			if at+2 <= len(b) && string(b[at:at+2]) == "\r\n" {
+				s.startLine(at + 2)
+				return blank, nil
+			}
+			s.startLine(at)
+		}
+		if what, err := s.parseLine(b, nextFieldSlot(list)); what != field {
+			return what, err
+		}
+		*list = (*list)[:len(*list)+1]
 	}
-	colon := skipLettersAndHyphens(b, line)
-	if colon == line || colon+2 >= len(b) || b[colon+2] <= ' ' || b[colon] != ':' || b[colon+1] != ' ' {
-		return s.parseAnyLine(b, f)
-	}
-	end := indexControl(b, colon+2)
-	if end+2 >= len(b) || isBlank(b[end+2]) || b[end] != '\r' || b[end+1] != '\n' || b[end-1] == ' ' {
-		return s.parseAnyLine(b, f)
-	}
-	*f = Field{Name: newSpan(line, colon), Value: newSpan(colon+2, end)}
-	s.line, s.at = end+2, end+2
-	f.ID = NameOf(b[line:colon])
-	return field, nil
 }
 
-func (s *headerParser) parseAnyLine(b []byte, f *Field) (lineKind, *Error) {
+// parseLine parses the next line of b into f.
+func (s *headerParser) parseLine(b []byte, f *Field) (lineKind, *Error) {
 	i := s.at
 	if s.colon == 0 {
 		seen := s.seen

@@ -55,7 +55,11 @@ const (
 )
 
 // Reset prepares r for the next request. It retains the capacity of Fields.
-func (r *Request) Reset() { *r = Request{Fields: resetFields(r.Fields)} }
+func (r *Request) Reset() {
+	fields := resetFields(r.Fields)
+	*r = Request{} // a literal with values would be built elsewhere and copied
+	r.Fields = fields
+}
 
 // Started reports whether any byte of the request has been seen, ignoring an empty line before the
 // request line.
@@ -82,33 +86,29 @@ func (r *Request) Parse(b []byte, l Limits) (n int, err *Error) {
 			return 0, err
 		}
 	}
-	w := limitBuffer(b, r.fields, l.Header)
-	for {
-		f := nextFieldSlot(&r.Fields)
-		what, err := r.parser.parseLine(w, f)
-		if err != nil {
-			return 0, err
-		}
-		switch what {
-		case incomplete:
-			if l.Header > 0 && len(w) == r.fields+l.Header {
-				return 0, errHeadersTooLarge
-			}
-			return 0, nil
-		case blank:
-			if err := r.finishHeaders(b); err != nil {
-				return 0, err
-			}
-			r.step = atEnd
-			return r.parser.line, nil
-		}
-		r.Fields = r.Fields[:len(r.Fields)+1]
-		if f.ID != Other && f.ID <= Upgrade {
+	w, known := limitBuffer(b, r.fields, l.Header), len(r.Fields)
+	what, err := r.parser.parseLines(w, &r.Fields)
+	for i, fields := known, r.Fields; i < len(fields); i++ {
+		if f := &fields[i]; f.ID != Other && f.ID <= Upgrade {
 			if err := r.interpretField(f, b); err != nil {
+				r.Fields = fields[:i+1] // the result must not depend on how much else has arrived
 				return 0, err
 			}
 		}
 	}
+	switch {
+	case err != nil:
+		return 0, err
+	case what == incomplete && l.Header > 0 && len(w) == r.fields+l.Header:
+		return 0, errHeadersTooLarge
+	case what == incomplete:
+		return 0, nil
+	}
+	if err := r.finishHeaders(b); err != nil {
+		return 0, err
+	}
+	r.step = atEnd
+	return r.parser.line, nil
 }
 
 // requestLine parses as much of "method SP target SP version CRLF" as b contains.

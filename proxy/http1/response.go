@@ -61,33 +61,29 @@ func (r *Response) Parse(b []byte, l Limits) (n int, err *Error) {
 			return 0, err
 		}
 	}
-	w := limitBuffer(b, r.fields, l.Header)
-	for {
-		f := nextFieldSlot(&r.Fields)
-		what, err := r.parser.parseLine(w, f)
-		if err != nil {
-			return 0, r.withLocation(b, err)
-		}
-		switch what {
-		case incomplete:
-			if l.Header > 0 && len(w) == r.fields+l.Header {
-				return 0, errHeadersTooLarge
-			}
-			return 0, nil
-		case blank:
-			if err := r.finishHeaders(b); err != nil {
-				return 0, err
-			}
-			r.step = atEnd
-			return r.parser.line, nil
-		}
-		r.Fields = r.Fields[:len(r.Fields)+1]
-		if f.ID != Other && f.ID <= Upgrade {
+	w, known := limitBuffer(b, r.fields, l.Header), len(r.Fields)
+	what, err := r.parser.parseLines(w, &r.Fields)
+	for i, fields := known, r.Fields; i < len(fields); i++ {
+		if f := &fields[i]; f.ID != Other && f.ID <= Upgrade {
 			if err := r.interpretField(f, b); err != nil {
+				r.Fields = fields[:i+1] // the result must not depend on how much else has arrived
 				return 0, err
 			}
 		}
 	}
+	switch {
+	case err != nil:
+		return 0, r.withLocation(b, err)
+	case what == incomplete && l.Header > 0 && len(w) == r.fields+l.Header:
+		return 0, errHeadersTooLarge
+	case what == incomplete:
+		return 0, nil
+	}
+	if err := r.finishHeaders(b); err != nil {
+		return 0, err
+	}
+	r.step = atEnd
+	return r.parser.line, nil
 }
 
 // withLocation prefixes err with the name of the offending header, or with its line number if it

@@ -101,9 +101,28 @@ func indexControlPortable(b []byte, i int) int {
 	return i
 }
 
-// skipLettersAndHyphensPortable returns an index at or after i, up to which b has only ASCII letters and hyphens,
+// scanPlainLinesPortable stores the spans of the lines of the usual form that start at b[at:], and returns their
+// number. Such a line has a name of letters and hyphens, a colon, one space, a value without control characters
+// or surrounding spaces, and CRLF. The next line must have started, and not with whitespace, which would
+// continue the value. The scan can stop early near the end of b.
+func scanPlainLinesPortable(b []byte, at int, to []Field) int {
+	for n := range to {
+		colon := skipLettersAndHyphens(b, at)
+		if colon == at || colon+2 >= len(b) || b[colon+2] <= ' ' || b[colon] != ':' || b[colon+1] != ' ' {
+			return n
+		}
+		end := indexControl(b, colon+2)
+		if end+2 >= len(b) || isBlank(b[end+2]) || b[end] != '\r' || b[end+1] != '\n' || b[end-1] == ' ' {
+			return n
+		}
+		to[n], at = Field{Name: newSpan(at, colon), Value: newSpan(colon+2, end)}, end+2
+	}
+	return len(to)
+}
+
+// skipLettersAndHyphens returns an index at or after i, up to which b has only ASCII letters and hyphens,
 // as most field names do. It tests eight bytes at a time, and leaves any shorter rest to its caller.
-func skipLettersAndHyphensPortable(b []byte, i int) int {
+func skipLettersAndHyphens(b []byte, i int) int {
 	for ; i+8 <= len(b); i += 8 {
 		x := binary.LittleEndian.Uint64(b[i:])
 		// Only a byte of 0x80 or more can carry, and the scan stops there.

@@ -7,7 +7,8 @@ package http1
 //go:noescape
 func indexControl(b []byte, i int) int
 
-// skipLettersAndHyphens is skipLettersAndHyphensPortable for 16 bytes at a time.
+// scanPlainLines is scanPlainLinesPortable for 16 bytes at a time. It can load bytes between the length
+// and the capacity of b, but accepts no line that depends on them.
 //
 //go:noescape
-func skipLettersAndHyphens(b []byte, i int) int
+func scanPlainLines(b []byte, at int, to []Field) int

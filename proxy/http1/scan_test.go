@@ -19,9 +19,45 @@ func checkScans(t *testing.T, b []byte, from int) {
 		t.Fatalf("%q from %d: control character at %d and %d, want %d", b, from, got, portable, want)
 	}
 	want = index(func(c byte) bool { return c != '-' && (c|0x20 < 'a' || c|0x20 > 'z') })
-	for _, got := range []int{skipLettersAndHyphens(b, from), skipLettersAndHyphensPortable(b, from)} {
-		if got > want || got < from || got < want && len(b)-got >= 16 {
-			t.Fatalf("%q from %d: the letters end at %d, want %d", b, from, got, want)
+	if got := skipLettersAndHyphens(b, from); got > want || got < from || got < want && len(b)-got >= 8 {
+		t.Fatalf("%q from %d: the letters end at %d, want %d", b, from, got, want)
+	}
+}
+
+// checkPlainLines compares the lines that both scans accept with those of parseLine, and returns the smaller count.
+func checkPlainLines(t *testing.T, b []byte, from int) int {
+	var counts []int
+	for _, scan := range []func([]byte, int, []Field) int{scanPlainLines, scanPlainLinesPortable} {
+		dirty := Field{ID: Host, Underscore: true, Listed: true}
+		fields, plain := slices.Repeat([]Field{dirty}, 4), headerParser{line: from, at: from, allowObsFold: true}
+		n := scan(b, from, fields[:3])
+		for i, got := range fields {
+			want := dirty
+			if i < n {
+				plain.parseLine(bytes.Clone(b), &want)
+				want.ID = Other
+			}
+			if got != want {
+				t.Fatalf("%q from %d: field %d of %d is %v, want %v", b, from, i, n, got, want)
+			}
+		}
+		counts = append(counts, n)
+	}
+	return slices.Min(counts)
+}
+
+func TestPlainLinesMatchTheParserAfterAnyChangeOrCut(t *testing.T) {
+	const lines = "A: b\r\nUpgrade-Insecure-Requests: a value of over 16 bytes\r\nHost: c\r\nOne-Too-Many: d\r\n\r\n"
+	if n := checkPlainLines(t, []byte(lines), 0); n != 3 {
+		t.Fatalf("%d lines, want 3", n)
+	}
+	for at := range len(lines) {
+		b := []byte(lines)
+		checkPlainLines(t, b[:at], 0)
+		checkPlainLines(t, b[:at:at], 0)
+		for c := range 256 {
+			b[at] = byte(c)
+			checkPlainLines(t, b, 0)
 		}
 	}
 }
@@ -42,5 +78,10 @@ func TestScansFindEveryByteAtEveryOffset(t *testing.T) {
 
 func FuzzScans(f *testing.F) {
 	f.Add([]byte(browserHead), uint16(20))
-	f.Fuzz(func(t *testing.T, b []byte, from uint16) { checkScans(t, b, min(int(from), len(b))) })
+	f.Fuzz(func(t *testing.T, b []byte, offset uint16) {
+		at := min(int(offset), len(b))
+		checkScans(t, b, at)
+		checkPlainLines(t, b, at)
+		checkPlainLines(t, b[:at], 0)
+	})
 }

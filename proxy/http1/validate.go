@@ -1,6 +1,10 @@
 package http1
 
-import "github.com/quorate/quorate/internal/base/bytesconv"
+import (
+	"bytes"
+
+	"github.com/quorate/quorate/internal/base/bytesconv"
+)
 
 // ValidMethod reports whether s is a token.
 func ValidMethod[T Text](s T) bool { return allInClass(s, inToken) }
@@ -20,11 +24,9 @@ func ValidTarget[T Text](s T) bool {
 	if len(s) == 0 || s[0] != '/' {
 		return len(s) == 1 && s[0] == '*'
 	}
-	path := true
 	for i := range len(s) {
-		path = path && s[i] != '?'
-		if c := classes[s[i]]; c&inTarget == 0 || path && c&backslash != 0 {
-			return false
+		if classes[s[i]]&(inTarget|backslash) != inTarget {
+			return bytes.IndexByte(bytesconv.UnsafeBytes(s[:i]), '?') >= 0 && allInClass(s[i:], inTarget)
 		}
 	}
 	return true
