@@ -246,3 +246,12 @@ func TestFastEscapingAgreesForEveryByteAndPosition(t *testing.T) {
 		}
 	}
 }
+
+func FuzzFastEscaping(f *testing.F) {
+	f.Add("/a \"path\"\\\x7f\xff\x00", uint8(64))
+	f.Fuzz(func(t *testing.T, s string, room uint8) {
+		if got, want := appendJSONEscaped(make([]byte, 0, room), s), appendWithEscapes(nil, s); !bytes.Equal(got, want) {
+			t.Fatalf("%q: got %q, want %q", s, got, want)
+		}
+	})
+}

@@ -132,9 +132,9 @@ func (n *formatter) appendTimeField(b []byte, item *logformat.Item, r *Record) [
 	case item.Field == logformat.UnixTime:
 		return strconv.AppendInt(b, t.UnixMicro()/item.Unit.Microseconds(), 10)
 	case item.Unit == time.Millisecond:
-		return appendDigits(b, t.Nanosecond()/1e6, 3)
+		return bytesconv.AppendDigits(b, uint32(t.Nanosecond()/1e6), 3)
 	case item.Unit == time.Microsecond:
-		return appendDigits(b, t.Nanosecond()/1e3, 6)
+		return bytesconv.AppendDigits(b, uint32(t.Nanosecond()/1e3), 6)
 	}
 	return n.appendSecond(b, t, time.Local, "[02/Jan/2006:15:04:05 -0700]")
 }

@@ -1,6 +1,7 @@
 package accesslog
 
 import (
+	"encoding/binary"
 	"strconv"
 	"time"
 	"unicode/utf8"
@@ -62,10 +63,7 @@ func appendString(b []byte, key, value string) []byte {
 }
 
 func appendInt(b []byte, key string, value int64) []byte {
-	if value < 0 {
-		return strconv.AppendInt(append(b, key...), value, 10)
-	}
-	return bytesconv.AppendUint(append(b, key...), uint64(value))
+	return bytesconv.AppendInt(append(b, key...), value)
 }
 
 // appendSeconds appends key and d in seconds with six decimals, or nothing if d is negative.
@@ -73,8 +71,11 @@ func appendSeconds(b []byte, key string, d time.Duration) []byte {
 	if d < 0 {
 		return b
 	}
-	b = appendInt(b, key, int64(d/time.Second))
-	return appendDigits(append(b, '.'), int(d%time.Second/time.Microsecond), 6)
+	return appendMillionths(append(b, key...), uint64(d)/1000)
+}
+
+func appendMillionths(b []byte, n uint64) []byte {
+	return bytesconv.AppendDigits(append(bytesconv.AppendUint(b, n/1e6), '.'), uint32(n%1e6), 6)
 }
 
 const hex = "0123456789abcdef"
@@ -90,20 +91,37 @@ var escaped = func() (table [256]byte) {
 }()
 
 // appendJSONEscaped appends s as the content of a JSON string that is safe to print on a terminal.
-// The package comment lists what is escaped. Most values are short and plain, so it checks them while it copies.
+// The package comment lists what is escaped. Most values are plain, so it checks them while it copies.
 func appendJSONEscaped(b []byte, s string) []byte {
-	if len(s) <= cap(b)-len(b) {
-		to, found := b[len(b):cap(b)][:len(s)], byte(0)
-		for i := range len(s) {
-			c := s[i]
-			to[i] = c
-			found |= escaped[c]
-		}
-		if found == 0 {
-			return b[:len(b)+len(s)]
-		}
+	if len(s) > cap(b)-len(b) {
+		return appendWithEscapes(b, s)
 	}
-	return appendWithEscapes(b, s)
+	from, to, found := bytesconv.UnsafeBytes(s), b[len(b):][:len(s)], uint64(0)
+	if last := len(s) - 8; last < 0 {
+		for i, c := range from {
+			to[i] = c
+			found |= uint64(escaped[c])
+		}
+	} else {
+		for i := 0; i < last; i += 8 {
+			found |= copyWord(to[i:i+8], from[i:i+8])
+		}
+		found |= copyWord(to[last:], from[last:])
+	}
+	if found != 0 {
+		return appendWithEscapes(b, s)
+	}
+	return b[:len(b)+len(s)]
+}
+
+// copyWord copies eight bytes, and returns 0 if none of them needs an escape.
+func copyWord(to, from []byte) uint64 {
+	const ones = 0x0101010101010101
+	x := binary.LittleEndian.Uint64(from)
+	binary.LittleEndian.PutUint64(to, x)
+	// Exchanging the quote (0x22) with the space lets one subtraction find it, the control characters and 0xFF.
+	// The addition finds 0x7F to 0xFE. Only a byte that is found can carry into the next one.
+	return (((x ^ 2*ones) - 0x21*ones) | (x + ones) | ((x ^ '\\'*ones) - ones)) & (0x80 * ones)
 }
 
 func appendWithEscapes(b []byte, s string) []byte {

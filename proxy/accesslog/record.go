@@ -3,6 +3,8 @@ package accesslog
 import (
 	"net/netip"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/bytesconv"
 )
 
 // A Record describes a completed request. Its strings can alias buffers that are reused, because
@@ -69,14 +71,5 @@ func (n *formatter) appendTime(b []byte, t time.Time, digits int) []byte {
 	if digits == 3 {
 		part /= 1000
 	}
-	return append(appendDigits(b, part, digits), 'Z')
-}
-
-// appendDigits appends v, padded with leading zeros to the given width.
-func appendDigits(b []byte, v, digits int) []byte {
-	b = append(b, "000000"[:digits]...)
-	for i, left := len(b)-1, uint32(v); left > 0; i, left = i-1, left/10 {
-		b[i] = byte('0' + left%10)
-	}
-	return b
+	return append(bytesconv.AppendDigits(b, uint32(part), digits), 'Z')
 }
