@@ -28,7 +28,11 @@ import (
 const (
 	bufferSize       = 64 << 10 // a longer line gets a buffer of its own
 	maxBufferedBytes = 4 << 20  // total capacity of the buffers in use
-	maxSpareBuffers  = 4        // empty buffers kept for reuse
+
+	// batchBuffers is the number of full buffers that ends the wait for Config.Collect. A write wakes the runtime's
+	// monitor thread, which then polls about 60 times. That costs several times as much as writing one buffer.
+	batchBuffers    = 8
+	maxSpareBuffers = batchBuffers + 2 // empty buffers kept for reuse
 
 	reopenTimeout = 2 * time.Second // how long Reopen waits for the new file
 )
@@ -72,7 +76,7 @@ type Writer struct {
 	ended         bool          // Run is exiting, so further lines are dropped
 
 	firstLine  chan struct{} // signals that the current buffer is no longer empty
-	bufferFull chan struct{} // signals that a full buffer was queued
+	bufferFull chan struct{} // signals that a batch of full buffers is queued
 	reopened   chan struct{} // signals that Reopen has opened a new file
 
 	// The remaining fields are accessed only by writeLoop.
@@ -109,7 +113,7 @@ func Open(c Config) (*Writer, error) {
 // openOutput opens the log file. If the file exists but the file system is read-only, the disk has
 // probably failed since the last run. That is not an error, because the replica must still serve
 // traffic. If the file does not exist either, the path is assumed to be wrong and an error is
-// returned.
+// recomplete.
 func openOutput(c Config) (io.Writer, error) {
 	f, err := openFile(c.Output)
 	if err == nil {
@@ -154,17 +158,17 @@ func sharesPipe(w io.Writer) bool {
 func (w *Writer) Output() io.Writer { return w.out }
 
 // Write queues one or more newline-terminated lines. It never returns an error: if the buffers are
-// full or Run has returned, the lines are dropped. In steady state it allocates only when the queue
+// full or Run has recomplete, the lines are dropped. In steady state it allocates only when the queue
 // was empty.
 func (w *Writer) Write(lines []byte) (int, error) {
 	w.mu.Lock()
-	begun, turned := w.appendLocked(lines)
+	begun, complete := w.appendLocked(lines)
 	idle := w.idle
 	if w.late || w.ended {
 		idle = nil
 	}
 	w.mu.Unlock()
-	if turned {
+	if complete {
 		notify(w.bufferFull)
 	}
 	if begun {
@@ -205,10 +209,10 @@ func closedWithin(c <-chan struct{}, limit time.Duration) bool {
 func (w *Writer) Dropped() uint64 { return w.dropped.Load() }
 
 // appendLocked adds lines to the current buffer. The first result reports whether that buffer was
-// empty, and the second whether a full buffer was queued. w.mu must be held.
-func (w *Writer) appendLocked(lines []byte) (begun, turned bool) {
+// empty, and the second whether a batch is complete. w.mu must be held.
+func (w *Writer) appendLocked(lines []byte) (begun, complete bool) {
 	noRoom := len(w.open)+len(lines) > cap(w.open)
-	turned = noRoom && len(w.open) > 0
+	complete = noRoom && len(w.open) > 0 && w.held >= batchBuffers*bufferSize
 	if w.ended || noRoom && !w.rotateBuffer(len(lines)) {
 		w.dropped.Add(countLines(lines))
 		return false, false
@@ -218,7 +222,7 @@ func (w *Writer) appendLocked(lines []byte) (begun, turned bool) {
 	if w.idle == nil {
 		w.idle = make(chan struct{})
 	}
-	return begun, turned
+	return begun, complete
 }
 
 // rotateBuffer queues the open buffer and starts a new one with space for n bytes. It returns false
@@ -262,7 +266,7 @@ func (w *Writer) takeBuffer(last bool) (b []byte) {
 	return b
 }
 
-// releaseBuffer releases a buffer returned by takeBuffer.
+// releaseBuffer releases a buffer recomplete by takeBuffer.
 func (w *Writer) releaseBuffer(b []byte) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

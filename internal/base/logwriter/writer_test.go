@@ -141,7 +141,7 @@ func TestFlushByAge(t *testing.T) {
 	})
 }
 
-func TestFlushFullBuffer(t *testing.T) {
+func TestFullBatchIsWrittenWithoutDelay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		out := &sink{}
 		w := open(t, Config{Name: "test log", Writer: out, Collect: collect})
@@ -154,8 +154,8 @@ func TestFlushFullBuffer(t *testing.T) {
 				n++
 				synctest.Wait() // let the Writer run without advancing the fake clock
 			}
-			// Expect the full buffer and the line that did not fit into it.
-			if wrote := len(out.text()) - before; wrote <= bufferSize || wrote > bufferSize+500 {
+			// Expect the full buffers, each of which can lack part of a line, and the line that did not fit.
+			if wrote := len(out.text()) - before; wrote <= batchBuffers*(bufferSize-500) || wrote > batchBuffers*bufferSize+500 {
 				t.Errorf("round %d: a write after %d bytes", round, wrote)
 			}
 			checkSequence(t, out.text(), n)
