@@ -83,6 +83,7 @@ type notifier struct {
 	ch       chan struct{}
 	timer    *time.Timer
 	callback func() // see Stream.Notify; guarded by Conn.mu
+	used     bool   // notify has been called since reset; guarded by Conn.mu
 }
 
 func newNotifier() notifier {
@@ -92,7 +93,7 @@ func newNotifier() notifier {
 }
 
 func (b *notifier) notify() {
-	if b.callback != nil {
+	if b.used = true; b.callback != nil {
 		b.callback()
 	}
 	select {
@@ -102,6 +103,10 @@ func (b *notifier) notify() {
 }
 
 func (b *notifier) reset() {
+	if !b.used { // spares most requests a cache miss
+		return
+	}
+	b.used = false
 	select {
 	case <-b.ch:
 	default:

@@ -63,7 +63,8 @@ type Conn struct {
 	turn                *Stream // the waiting stream chosen to send next
 	turns               uint    // how often giveTurn has chosen a stream
 	output              *output
-	writing             bool
+	writing             bool // a goroutine is responsible for the queued frames
+	gathering           bool // that goroutine has yielded before its write; see flush
 	broken              bool // a write has failed
 	closed              bool
 	tableShrunk         bool // the client has reduced its HPACK table size; see appendHeaderFrames

@@ -29,27 +29,40 @@ func (c *Conn) queuedBytes() int {
 	return len(c.output.b)
 }
 
-// flush writes the queued frames. If another goroutine is already writing, flush leaves them to
-// that goroutine. c.mu must be held, and flush releases it.
+// minUngatheredWrite is the number of queued bytes that are written without yielding first. A shared write would
+// save less than it costs to let that much data drop out of the CPU's cache.
+const minUngatheredWrite = maxQueuedOutput / 2
+
+// flush writes the queued frames, unless another goroutine is going to. c.mu must be held, and flush releases it.
 func (c *Conn) flush() {
 	defer c.mu.Unlock()
-	if c.writing {
-		return
+	small := c.queuedBytes() < minUngatheredWrite
+	switch {
+	case c.writing && (small || !c.gathering):
+	case c.queuedBytes() > 0 && small && len(c.streams) > 1:
+		// Yield, so that other streams can add their frames. One that adds enough takes over the write.
+		c.writing, c.gathering = true, true
+		c.mu.Unlock()
+		runtime.Gosched()
+		if c.mu.Lock(); c.gathering {
+			c.writeNow()
+		}
+	default:
+		c.writeNow()
+	}
+}
+
+// writeNow writes the frames that are queued now. c.mu must be held, and no write may be in progress.
+func (c *Conn) writeNow() {
+	c.writing, c.gathering = true, false
+	if c.queuedBytes() > 0 && !c.broken {
+		c.writeOnce()
 	}
 	if c.queuedBytes() > 0 && !c.broken {
-		c.writing = true
-		if len(c.streams) > 1 { // yield, so that other streams can add their frames to the same write
-			c.mu.Unlock()
-			runtime.Gosched()
-			c.mu.Lock()
-		}
-		c.writeOnce()
-		if c.queuedBytes() > 0 && !c.broken {
-			go c.writeLoop() // write the rest in the background, so that the caller does not wait for other streams
-			return
-		}
+		go c.writeLoop() // write the rest in the background, so that the caller does not wait for other streams
+	} else {
+		c.finishWriting()
 	}
-	c.finishWriting()
 }
 
 // flushLater writes the queued frames in the background. c.mu must be held.

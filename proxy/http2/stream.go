@@ -217,9 +217,8 @@ func (s *Stream) send(head, data []byte, end, flush bool, patience time.Duration
 			}
 			continue
 		}
-		if c.queuedBytes() > 0 && !c.writing {
-			c.flush()
-			c.mu.Lock()
+		if c.queuedBytes() > 0 && !c.broken && (!c.writing || c.gathering) {
+			c.writeNow()
 			continue
 		}
 		if !c.awaitTurn(s, len(data) > 0 && len(head) == 0, patience) {
@@ -284,6 +283,9 @@ const probePrefix = "wait"
 // therefore counts only after the client has acknowledged a PING, which proves that it has received
 // every WINDOW_UPDATE.
 func (s *Stream) Linger(most, silence time.Duration) {
+	if _, complete := s.Buffered(); complete {
+		return
+	}
 	end := time.Now().Add(most)
 	probed := false // a PING was sent, and no data has arrived since
 	for c, silent := s.conn, false; ; {
