@@ -69,13 +69,13 @@ func (c *Conn) handleResponseBlock(f *frame, block []byte) *connError {
 		name, value := c.decoder.name, c.decoder.value
 		switch id := http1.NameOf(name); {
 		case !valid:
-		case string(name) == ":status":
+		case name == ":status":
 			valid = status == 0 && !h.regular && len(value) == 3
-			status, _ = strconv.Atoi(string(value))
+			status, _ = strconv.Atoi(value)
 			valid = valid && status >= 100 && status != 101
 		case isConnectionField(id), id == http1.Cookie:
 		default:
-			valid = h.addField(name, value) == nil && !h.pseudo && !h.overLimit()
+			valid = h.addField(&c.decoder.decodedField) == nil && !h.pseudo && !h.overLimit()
 		}
 	}
 	s, end := c.streams[f.stream], f.hasFlag(flagEndStream)

@@ -1,10 +1,9 @@
 package http2
 
-import "golang.org/x/net/http2/hpack"
+import "github.com/quorate/quorate/internal/base/bytesconv"
 
 // decoder decodes HPACK header blocks. It replaces hpack.Decoder, which allocates for each new
-// string and keeps two maps per connection (BenchmarkDecoder compares them). Only the Huffman
-// decoding of package hpack is used.
+// string and keeps two maps per connection (BenchmarkDecoder compares them).
 type decoder struct {
 	table   dynamicTable
 	left    []byte        // undecoded rest of the block
@@ -12,15 +11,13 @@ type decoder struct {
 	begun   bool          // a field has been read, so a table size update is no longer allowed
 	bad     bool          // a block was malformed, so later blocks cannot be decoded either
 
-	name, value []byte // the current field; valid until the next method is called again
+	decodedField // the current field
 }
 
-// stringBuffer is the io.Writer to which package hpack writes decoded strings.
-type stringBuffer struct{ b []byte }
-
-func (t *stringBuffer) Write(b []byte) (int, error) {
-	t.b = append(t.b, b...)
-	return len(b), nil
+// The strings of a decodedField alias buffers, and are valid only until decoder.next is called again.
+type decodedField struct {
+	name, value string
+	line        string // the result of appendPlainLine, if the dynamic table has it
 }
 
 // startBlock prepares d to decode block.
@@ -33,12 +30,9 @@ func (d *decoder) startBlock(block []byte, t *stringBuffer) {
 func (d *decoder) next() bool {
 	for len(d.left) > 0 && !d.bad {
 		first := d.left[0]
-		if first > 0x80 && first < 0xff { // an index in one byte, like most fields of a browser's later requests
-			var ok bool
-			if d.name, d.value, ok = d.lookupIndex(int(first & 0x7f)); ok {
-				d.left, d.begun = d.left[1:], true
-				return true
-			}
+		if i := int(first) - 0x80 - len(staticTable); i >= 0 && first < 0xff && d.table.at(i, &d.decodedField) {
+			d.left, d.begun = d.left[1:], true // an index in one byte, like most fields of a browser's later requests
+			return true
 		}
 		if first&0xe0 == 0x20 {
 			n, ok := d.readInt(5)
@@ -55,7 +49,7 @@ func (d *decoder) next() bool {
 		case first&0x80 != 0:
 			var i int
 			if i, ok = d.readInt(7); ok {
-				d.name, d.value, ok = d.lookupIndex(i)
+				ok = d.lookupIndex(i)
 			}
 		case first&0x40 != 0:
 			if ok = d.readLiteral(6); ok {
@@ -69,7 +63,7 @@ func (d *decoder) next() bool {
 		}
 		d.bad = true
 	}
-	d.left, d.name, d.value, d.scratch = nil, nil, nil, nil // even an empty slice keeps its buffer alive
+	d.left, d.decodedField, d.scratch = nil, decodedField{}, nil // even an empty slice keeps its buffer alive
 	return false
 }
 
@@ -83,47 +77,46 @@ func (d *decoder) readLiteral(prefix uint) (ok bool) {
 	case i == 0:
 		d.name, ok = d.readString()
 	default:
-		if d.name, _, ok = d.lookupIndex(i); i >= len(staticTable) {
-			d.scratch.Write(d.name) // copy the name, because adding the new entry may evict the entry that holds it
-			d.name = d.scratch.b
+		if ok = d.lookupIndex(i); i >= len(staticTable) {
+			d.scratch.b = append(d.scratch.b, d.name...) // copy the name, because adding the new entry may evict the entry that holds it
+			d.name = bytesconv.UnsafeString(d.scratch.b)
 		}
 	}
-	if ok {
+	if d.line = ""; ok {
 		d.value, ok = d.readString()
 	}
 	return ok
 }
 
-func (d *decoder) lookupIndex(i int) (name, value []byte, ok bool) {
-	switch {
-	case i == 0:
-		return nil, nil, false
-	case i < len(staticTable):
-		return staticTable[i].name, staticTable[i].value, true
+// lookupIndex makes entry i of the static and dynamic tables the current field, if there is one.
+func (d *decoder) lookupIndex(i int) bool {
+	if i >= len(staticTable) {
+		return d.table.at(i-len(staticTable), &d.decodedField)
 	}
-	return d.table.at(i - len(staticTable))
+	d.name, d.value, d.line = staticTable[i].name, staticTable[i].value, ""
+	return i > 0
 }
 
 // readString decodes a string literal (RFC 7541, section 5.2).
-func (d *decoder) readString() ([]byte, bool) {
+func (d *decoder) readString() (string, bool) {
 	if len(d.left) == 0 {
-		return nil, false
+		return "", false
 	}
 	coded := d.left[0]&0x80 != 0
 	n, ok := d.readInt(7)
 	if !ok || n > len(d.left) {
-		return nil, false
+		return "", false
 	}
 	b := d.left[:n]
 	d.left = d.left[n:]
 	if !coded {
-		return b, true
+		return bytesconv.UnsafeString(b), true
 	}
 	from := len(d.scratch.b)
-	if _, err := hpack.HuffmanDecode(d.scratch, b); err != nil {
-		return nil, false
+	if !d.scratch.decodeHuffman(b) {
+		return "", false
 	}
-	return d.scratch.b[from:], true
+	return bytesconv.UnsafeString(d.scratch.b[from:]), true
 }
 
 // readInt decodes an integer with a prefix of the given number of bits (RFC 7541, section 5.1). It

@@ -3,7 +3,6 @@ package http2
 import (
 	"bytes"
 	"encoding/hex"
-	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -16,7 +15,7 @@ import (
 // readBlock decodes a block into "name: value" strings. ok is false if the block is malformed.
 func readBlock(d *decoder, block []byte) (fields []string, ok bool) {
 	for d.startBlock(block, &stringBuffer{}); d.next(); {
-		fields = append(fields, string(d.name)+": "+string(d.value))
+		fields = append(fields, d.name+": "+d.value)
 	}
 	return fields, !d.bad
 }
@@ -118,7 +117,10 @@ func sameAsModel(t *testing.T, blocks [][]byte) {
 		var got []string
 		before := block // tracks the start of the field being decoded
 		for d.startBlock(block, &stringBuffer{}); d.next(); before = d.left {
-			got = append(got, string(d.name)+": "+string(d.value))
+			got = append(got, d.name+": "+d.value)
+			if d.line != "" && d.line != string(appendPlainLine(nil, d.name, d.value)) {
+				t.Fatalf("%q: %q has the line %q", d.name, d.value, d.line)
+			}
 		}
 		checkTable(t, &d.table)
 		if d.bad && (d.begun && before[0]&0xe0 == 0x20 || longNumber(before)) {
@@ -158,11 +160,11 @@ func checkTable(t *testing.T, d *dynamicTable) {
 	t.Helper()
 	size := 0
 	for i := range len(d.list) - d.first {
-		name, value, ok := d.at(i)
-		if !ok {
+		var f decodedField
+		if !d.at(i, &f) {
 			t.Fatalf("entry %d is missing", i)
 		}
-		size += len(name) + len(value) + entryOverhead
+		size += len(f.name) + len(f.value) + entryOverhead
 	}
 	if size != d.size || size > d.limit || cap(d.data) > 4*tableSize || len(d.list) > 2*tableSize/entryOverhead+1 {
 		t.Fatalf("a table of %d, counted as %d, limit %d; %d bytes of text, %d entries", size, d.size, d.limit, cap(d.data), len(d.list))
@@ -187,7 +189,7 @@ func TestDecoderMatchesReferenceDecoder(t *testing.T) {
 				e.SetMaxDynamicTableSize(uint32(r.IntN(tableSize + 1)))
 			}
 			for range r.IntN(20) {
-				e.WriteField(hpack.HeaderField{Name: fmt.Sprint("n", r.IntN(50)), Value: text(), Sensitive: r.IntN(10) == 0})
+				e.WriteField(hpack.HeaderField{Name: "n" + string(rune('H'+r.IntN(50))), Value: text(), Sensitive: r.IntN(10) == 0})
 			}
 			if seed%2 == 1 { // add random indexed fields and indexed names
 				b := out.Bytes()

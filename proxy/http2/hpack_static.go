@@ -3,72 +3,68 @@ package http2
 import "github.com/quorate/quorate/internal/base/bytesconv"
 
 // staticTable is the HPACK static table (RFC 7541, appendix A). Indexes start at 1.
-var staticTable = [...]struct{ name, value []byte }{
-	1:  staticEntry(":authority", ""),
-	2:  staticEntry(":method", "GET"),
-	3:  staticEntry(":method", "POST"),
-	4:  staticEntry(":path", "/"),
-	5:  staticEntry(":path", "/index.html"),
-	6:  staticEntry(":scheme", "http"),
-	7:  staticEntry(":scheme", "https"),
-	8:  staticEntry(":status", "200"),
-	9:  staticEntry(":status", "204"),
-	10: staticEntry(":status", "206"),
-	11: staticEntry(":status", "304"),
-	12: staticEntry(":status", "400"),
-	13: staticEntry(":status", "404"),
-	14: staticEntry(":status", "500"),
-	15: staticEntry("accept-charset", ""),
-	16: staticEntry("accept-encoding", "gzip, deflate"),
-	17: staticEntry("accept-language", ""),
-	18: staticEntry("accept-ranges", ""),
-	19: staticEntry("accept", ""),
-	20: staticEntry("access-control-allow-origin", ""),
-	21: staticEntry("age", ""),
-	22: staticEntry("allow", ""),
-	23: staticEntry("authorization", ""),
-	24: staticEntry("cache-control", ""),
-	25: staticEntry("content-disposition", ""),
-	26: staticEntry("content-encoding", ""),
-	27: staticEntry("content-language", ""),
-	28: staticEntry("content-length", ""),
-	29: staticEntry("content-location", ""),
-	30: staticEntry("content-range", ""),
-	31: staticEntry("content-type", ""),
-	32: staticEntry("cookie", ""),
-	33: staticEntry("date", ""),
-	34: staticEntry("etag", ""),
-	35: staticEntry("expect", ""),
-	36: staticEntry("expires", ""),
-	37: staticEntry("from", ""),
-	38: staticEntry("host", ""),
-	39: staticEntry("if-match", ""),
-	40: staticEntry("if-modified-since", ""),
-	41: staticEntry("if-none-match", ""),
-	42: staticEntry("if-range", ""),
-	43: staticEntry("if-unmodified-since", ""),
-	44: staticEntry("last-modified", ""),
-	45: staticEntry("link", ""),
-	46: staticEntry("location", ""),
-	47: staticEntry("max-forwards", ""),
-	48: staticEntry("proxy-authenticate", ""),
-	49: staticEntry("proxy-authorization", ""),
-	50: staticEntry("range", ""),
-	51: staticEntry("referer", ""),
-	52: staticEntry("refresh", ""),
-	53: staticEntry("retry-after", ""),
-	54: staticEntry("server", ""),
-	55: staticEntry("set-cookie", ""),
-	56: staticEntry("strict-transport-security", ""),
-	57: staticEntry("transfer-encoding", ""),
-	58: staticEntry("user-agent", ""),
-	59: staticEntry("vary", ""),
-	60: staticEntry("via", ""),
-	61: staticEntry("www-authenticate", ""),
-}
-
-func staticEntry(name, value string) struct{ name, value []byte } {
-	return struct{ name, value []byte }{[]byte(name), []byte(value)}
+var staticTable = [...]struct{ name, value string }{
+	1:  {":authority", ""},
+	2:  {":method", "GET"},
+	3:  {":method", "POST"},
+	4:  {":path", "/"},
+	5:  {":path", "/index.html"},
+	6:  {":scheme", "http"},
+	7:  {":scheme", "https"},
+	8:  {":status", "200"},
+	9:  {":status", "204"},
+	10: {":status", "206"},
+	11: {":status", "304"},
+	12: {":status", "400"},
+	13: {":status", "404"},
+	14: {":status", "500"},
+	15: {"accept-charset", ""},
+	16: {"accept-encoding", "gzip, deflate"},
+	17: {"accept-language", ""},
+	18: {"accept-ranges", ""},
+	19: {"accept", ""},
+	20: {"access-control-allow-origin", ""},
+	21: {"age", ""},
+	22: {"allow", ""},
+	23: {"authorization", ""},
+	24: {"cache-control", ""},
+	25: {"content-disposition", ""},
+	26: {"content-encoding", ""},
+	27: {"content-language", ""},
+	28: {"content-length", ""},
+	29: {"content-location", ""},
+	30: {"content-range", ""},
+	31: {"content-type", ""},
+	32: {"cookie", ""},
+	33: {"date", ""},
+	34: {"etag", ""},
+	35: {"expect", ""},
+	36: {"expires", ""},
+	37: {"from", ""},
+	38: {"host", ""},
+	39: {"if-match", ""},
+	40: {"if-modified-since", ""},
+	41: {"if-none-match", ""},
+	42: {"if-range", ""},
+	43: {"if-unmodified-since", ""},
+	44: {"last-modified", ""},
+	45: {"link", ""},
+	46: {"location", ""},
+	47: {"max-forwards", ""},
+	48: {"proxy-authenticate", ""},
+	49: {"proxy-authorization", ""},
+	50: {"range", ""},
+	51: {"referer", ""},
+	52: {"refresh", ""},
+	53: {"retry-after", ""},
+	54: {"server", ""},
+	55: {"set-cookie", ""},
+	56: {"strict-transport-security", ""},
+	57: {"transfer-encoding", ""},
+	58: {"user-agent", ""},
+	59: {"vary", ""},
+	60: {"via", ""},
+	61: {"www-authenticate", ""},
 }
 
 // staticNameIndex returns the index of a field name in staticTable, ignoring case, or 0.
@@ -77,7 +73,7 @@ func staticNameIndex(name []byte) int {
 		return 0
 	}
 	i := staticNames[staticNameHash(name)]
-	if !bytesconv.EqualLower(name, bytesconv.UnsafeString(staticTable[i].name)) {
+	if !bytesconv.EqualLower(name, staticTable[i].name) {
 		return 0
 	}
 	return int(i)
@@ -90,7 +86,7 @@ func staticNameHash(name []byte) byte {
 
 var staticNames = func() (indexes [256]byte) {
 	for i := 15; i < len(staticTable); i++ { // entries 1 to 14 are pseudo-headers
-		indexes[staticNameHash(staticTable[i].name)] = byte(i)
+		indexes[staticNameHash([]byte(staticTable[i].name))] = byte(i)
 	}
 	return indexes
 }()

@@ -1,5 +1,7 @@
 package http2
 
+import "github.com/quorate/quorate/internal/base/bytesconv"
+
 // dynamicTable is the HPACK dynamic table (RFC 7541, section 2.3.2). The names and values of its
 // entries are stored contiguously in one buffer, oldest first.
 type dynamicTable struct {
@@ -10,22 +12,33 @@ type dynamicTable struct {
 	first int
 }
 
-type entry struct{ at, name, value uint16 } // the entry's offset in dynamicTable.data, and its name and value lengths
+// An entry locates a field in dynamicTable.data. The name is followed by the value, or for a plain field
+// by its whole HTTP/1.1 line. A browser's headers are thus validated and translated once per connection.
+type entry struct {
+	at, name, value uint16 // the offset, and the lengths of the name and the value
+	plain           bool   // see isPlainField
+}
 
 const (
 	tableSize        = 4096 // the default of SETTINGS_HEADER_TABLE_SIZE
 	entryOverhead    = 32
+	lineOverhead     = 4   // the colon, the space and CRLF
 	minTableCapacity = 512 // smallest allocation for dynamicTable.data, in bytes
 )
 
-// at returns entry i, where 0 is the newest.
-func (t *dynamicTable) at(i int) (name, value []byte, ok bool) {
+// at stores entry i, where 0 is the newest, in f. It reports whether there is such an entry.
+func (t *dynamicTable) at(i int, f *decodedField) bool {
 	if i >= len(t.list)-t.first {
-		return nil, nil, false
+		return false
 	}
 	e := t.list[len(t.list)-1-i]
-	middle := e.at + e.name
-	return t.data[e.at:middle], t.data[middle : middle+e.value], true
+	text := bytesconv.UnsafeString(t.data)[e.at:]
+	if f.name, text = text[:e.name], text[e.name:]; e.plain {
+		f.value, f.line = text[e.name+2:][:e.value], text[:e.name+e.value+lineOverhead]
+	} else {
+		f.value, f.line = text[:e.value], ""
+	}
+	return true
 }
 
 // resize sets the maximum table size and evicts the oldest entries until the rest fit.
@@ -47,17 +60,25 @@ func (t *dynamicTable) evictTo(most int) {
 
 // add inserts an entry, evicting old entries as necessary. An entry larger than the table only
 // empties it. name and value must not alias the table's buffer.
-func (t *dynamicTable) add(name, value []byte) {
+func (t *dynamicTable) add(name, value string) {
 	text := len(name) + len(value)
 	t.evictTo(t.limit - text - entryOverhead)
 	if text+entryOverhead > t.limit {
 		return
 	}
-	if len(t.data)+text > cap(t.data) || t.first > tableSize/entryOverhead {
-		t.compact(text)
+	stored, plain := text, isPlainField(name, value)
+	if plain {
+		stored += len(name) + lineOverhead
 	}
-	t.list = append(t.list, entry{uint16(len(t.data)), uint16(len(name)), uint16(len(value))})
-	t.data = append(append(t.data, name...), value...)
+	if len(t.data)+stored > cap(t.data) || t.first > tableSize/entryOverhead {
+		t.compact(stored)
+	}
+	t.list = append(t.list, entry{uint16(len(t.data)), uint16(len(name)), uint16(len(value)), plain})
+	if t.data = append(t.data, name...); plain {
+		t.data = appendPlainLine(t.data, name, value)
+	} else {
+		t.data = append(t.data, value...)
+	}
 	t.size += text + entryOverhead
 }
 

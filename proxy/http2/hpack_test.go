@@ -2,9 +2,9 @@ package http2
 
 import (
 	"bytes"
+	"fmt"
 	"testing"
 
-	"github.com/quorate/quorate/proxy/http1"
 	"golang.org/x/net/http2/hpack"
 )
 
@@ -61,7 +61,7 @@ func BenchmarkDecoder(b *testing.B) {
 
 func TestEveryStaticNameIsFound(t *testing.T) {
 	for i := 15; i < len(staticTable); i++ {
-		name := bytes.ToUpper(staticTable[i].name)
+		name := bytes.ToUpper([]byte(staticTable[i].name))
 		if got := staticNameIndex(name); got != i {
 			t.Errorf("%s has index %d, want %d", name, got, i)
 		}
@@ -71,18 +71,54 @@ func TestEveryStaticNameIsFound(t *testing.T) {
 	}
 }
 
+// A field from the dynamic table has the same effect as a literal, whether or not the table has its line.
 func FuzzPlainLine(f *testing.F) {
-	f.Add([]byte("sec-ch-ua"), []byte(`"Chromium";v="143"`))
-	f.Add([]byte("-a--z{"), []byte("a\r\nb: c "))
-	f.Fuzz(func(t *testing.T, name, value []byte) {
-		var fast, plain headerBlock
-		if http1.NameOf(name) == http1.Other && fast.appendPlainLine(name, value) {
-			if bad := plain.appendLine(name, value); bad != nil || !bytes.Equal(name, bytes.ToLower(name)) {
-				t.Fatalf("accepted %q: %q (%v)", name, value, bad)
-			}
+	for _, name := range []string{"", "sec-ch-ua", "-a--z", "z{", "Upper", "priority", "sec-websocket-key", "te", "connection", "trailer"} {
+		for _, value := range []string{"", "u=1", " a", "a\r\nb: c"} {
+			f.Add(name, value)
 		}
-		if !bytes.Equal(fast.fields, plain.fields) {
-			t.Fatalf("got %q, want %q", fast.fields, plain.fields)
+	}
+	for _, e := range staticTable {
+		f.Add(e.name, "1")
+	}
+	f.Fuzz(func(t *testing.T, name, value string) {
+		var indexed decodedField
+		table := dynamicTable{limit: tableSize}
+		if table.add(name, value); !table.at(0, &indexed) {
+			return // larger than the table
 		}
+		effect := func(f decodedField) string {
+			h := getHeaderBlock(1 << 20)
+			h.setSingle(protocol, "websocket")
+			bad := h.addField(&f)
+			return fmt.Sprint(f.name, f.value, bad, h)
+		}
+		if got, want := effect(indexed), effect(decodedField{name: name, value: value}); got != want {
+			t.Fatalf("got %s, want %s", got, want)
+		}
+	})
+}
+
+func checkHuffman(t *testing.T, coded []byte) {
+	got := stringBuffer{[]byte("x")}
+	want, err := hpack.HuffmanDecodeToString(coded)
+	if ok := got.decodeHuffman(coded); ok != (err == nil) || ok && string(got.b) != "x"+want {
+		t.Fatalf("%x: got %q, %t, want %q, %v", coded, got.b, ok, want, err)
+	}
+}
+
+func TestHuffmanDecodingMatchesReferenceForAllPairs(t *testing.T) {
+	for n := range 1 << 16 {
+		pair := []byte{byte(n), byte(n >> 8)}
+		checkHuffman(t, pair)
+		checkHuffman(t, hpack.AppendHuffmanString(nil, "/orders/list?a"[:n%15]+string(pair)))
+	}
+}
+
+func FuzzHuffman(f *testing.F) {
+	f.Add([]byte("/orders/list?page=2&sort=date"))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		checkHuffman(t, b)
+		checkHuffman(t, hpack.AppendHuffmanString(nil, string(b)))
 	})
 }

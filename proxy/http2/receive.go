@@ -314,8 +314,8 @@ func (c *Conn) handleHeaderBlock(f *frame, block []byte) *connError {
 	var bad *http1.Error
 	for c.decoder.next() {
 		if bad == nil {
-			bad = h.addField(c.decoder.name, c.decoder.value)
-		} else if string(c.decoder.name) == ":method" {
+			bad = h.addField(&c.decoder.decodedField)
+		} else if c.decoder.name == ":method" {
 			h.setSingle(method, c.decoder.value) // keep the method even after an error, because the error response depends on it
 		}
 	}

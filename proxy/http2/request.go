@@ -73,7 +73,7 @@ func (h *headerBlock) value(i int) string {
 }
 func (h *headerBlock) is(i int, s string) bool { return h.has(i) && h.value(i) == s }
 
-func (h *headerBlock) setSingle(i int, value []byte) (first bool) {
+func (h *headerBlock) setSingle(i int, value string) (first bool) {
 	if h.has(i) {
 		return false
 	}
@@ -84,7 +84,8 @@ func (h *headerBlock) setSingle(i int, value []byte) (first bool) {
 }
 
 // addField validates and stores a decoded field.
-func (h *headerBlock) addField(name, value []byte) *http1.Error {
+func (h *headerBlock) addField(f *decodedField) *http1.Error {
+	name, value := f.name, f.value
 	if len(name) > 0 && name[0] == ':' {
 		return h.addPseudo(name, value)
 	}
@@ -92,7 +93,11 @@ func (h *headerBlock) addField(name, value []byte) *http1.Error {
 	if h.overLimit() { // check early: one byte of HPACK can expand to 4 KiB
 		return errLong
 	}
-	switch string(name) {
+	if f.line != "" {
+		h.fields = append(h.fields, f.line...)
+		return nil
+	}
+	switch name {
 	case "cookie":
 		if len(h.cookie) > 0 {
 			h.cookie = append(h.cookie, "; "...)
@@ -100,7 +105,7 @@ func (h *headerBlock) addField(name, value []byte) *http1.Error {
 		h.cookie = append(h.cookie, value...)
 		return nil
 	case "priority":
-		h.priority.parse(value)
+		h.priority.parse(bytesconv.UnsafeBytes(value))
 	case "sec-websocket-key":
 		if h.isWebSocket() {
 			// Drop the client's key, which has no meaning in HTTP/2 (RFC 8441, section 5).
@@ -108,16 +113,12 @@ func (h *headerBlock) addField(name, value []byte) *http1.Error {
 			return nil
 		}
 	}
-	id := http1.NameOf(name)
-	if (id == http1.Other || id == http1.UserAgent || id == http1.Referer) && h.appendPlainLine(name, value) {
-		return nil
-	}
-	for _, c := range name {
+	for _, c := range []byte(name) {
 		if 'A' <= c && c <= 'Z' {
 			return errUpper
 		}
 	}
-	switch id {
+	switch http1.NameOf(name) {
 	case http1.Host:
 		if len(value) > h.maxBytes {
 			return errLong
@@ -127,7 +128,7 @@ func (h *headerBlock) addField(name, value []byte) *http1.Error {
 		}
 		return nil
 	case http1.ContentLength:
-		n, err := strconv.ParseUint(bytesconv.UnsafeString(value), 10, 63)
+		n, err := strconv.ParseUint(value, 10, 63)
 		if err != nil || h.length >= 0 {
 			return errLengthDiffers
 		}
@@ -142,10 +143,10 @@ func (h *headerBlock) addField(name, value []byte) *http1.Error {
 func (h *headerBlock) overLimit() bool   { return len(h.fields)+len(h.cookie) > h.maxBytes }
 func (h *headerBlock) isWebSocket() bool { return strings.EqualFold(h.value(protocol), "websocket") }
 
-func (h *headerBlock) addPseudo(name, value []byte) *http1.Error {
+func (h *headerBlock) addPseudo(name, value string) *http1.Error {
 	h.pseudo = true
 	i := singles
-	switch string(name) {
+	switch name {
 	case ":method":
 		i = method
 	case ":scheme":
@@ -171,8 +172,8 @@ func (h *headerBlock) addPseudo(name, value []byte) *http1.Error {
 }
 
 // validScheme reports whether s has the syntax of a URI scheme (RFC 3986, section 3.1).
-func validScheme(s []byte) bool {
-	for i, c := range s {
+func validScheme(s string) bool {
+	for i, c := range []byte(s) {
 		letter := 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z'
 		if !letter && (i == 0 || strings.IndexByte("0123456789+-.", c) < 0) {
 			return false
@@ -192,35 +193,36 @@ func (h *headerBlock) appendMethod(to []byte) []byte {
 
 // appendLine stores a field as an HTTP/1.1 line. It capitalizes the name (X-Name), because some
 // workers match names case-sensitively.
-func (h *headerBlock) appendLine(name, value []byte) (bad *http1.Error) {
+func (h *headerBlock) appendLine(name, value string) (bad *http1.Error) {
 	at := len(h.fields)
-	if h.fields, bad = http1.AppendHeadField(h.fields, bytesconv.UnsafeString(name), bytesconv.UnsafeString(value)); bad != nil {
+	if h.fields, bad = http1.AppendHeadField(h.fields, name, value); bad != nil {
 		return bad
 	}
 	canonicalizeName(h.fields[at : at+len(name)])
 	return nil
 }
 
-// appendPlainLine is a faster appendLine for a valid value and a name of lower-case letters and hyphens. For
-// any other field, it stores nothing and returns false.
-func (h *headerBlock) appendPlainLine(name, value []byte) bool {
-	if len(name) == 0 || !http1.ValidFieldValue(value) {
-		return false
-	}
-	fields := http1.AppendField(h.fields, name, value)
-	stored, previous := fields[len(h.fields):][:len(name)], byte('-')
-	for i, c := range name {
-		if c-'a' > 'z'-'a' {
-			if c != '-' {
-				return false
-			}
-		} else if previous == '-' {
-			stored[i] = c - ('a' - 'A')
+// isPlainField reports whether a field is valid, has a name of lower-case letters and hyphens, and needs
+// nothing from addField but appendPlainLine.
+func isPlainField(name, value string) bool {
+	for i := range len(name) {
+		if c := name[i]; c-'a' > 'z'-'a' && c != '-' {
+			return false
 		}
-		previous = c
 	}
-	h.fields = fields
-	return true
+	switch http1.NameOf(name) {
+	case http1.Other, http1.UserAgent, http1.Referer, http1.Authorization, http1.ContentType:
+		return name != "" && name != "priority" && name != "sec-websocket-key" && http1.ValidFieldValue(value)
+	}
+	return false
+}
+
+// appendPlainLine is appendLine for a field that is known to be valid.
+func appendPlainLine(to []byte, name, value string) []byte {
+	at := len(to)
+	to = http1.AppendField(to, name, value)
+	canonicalizeName(to[at : at+len(name)])
+	return to
 }
 
 func canonicalizeName(name []byte) {
