@@ -24,6 +24,7 @@ import (
 	"io"
 	"math"
 	"net"
+	"net/netip"
 	"os"
 	"sync"
 	"sync/atomic"
@@ -132,6 +133,14 @@ func (c *Conn) TLS() *tls.Conn { return c.tls }
 
 // Socket returns the underlying socket.
 func (c *Conn) Socket() Socket { return c.tcp }
+
+// Addrs returns the addresses of the socket.
+func (c *Conn) Addrs() (local, remote netip.AddrPort) {
+	if s, ok := c.tcp.(interface{ addrs() (_, _ netip.AddrPort) }); ok { // saves four allocations
+		return s.addrs()
+	}
+	return c.tcp.LocalAddr().(*net.TCPAddr).AddrPort(), c.tcp.RemoteAddr().(*net.TCPAddr).AddrPort()
+}
 
 // Control calls f with the socket's descriptor, or returns an error if the socket is closed.
 func (c *Conn) Control(f func(fd uintptr)) error { return c.raw.Control(f) }

@@ -41,7 +41,7 @@ func (a *lazyConn) beginDirect(deadline *time.Time) (bool, error) {
 	if a.closed {
 		return false, net.ErrClosed
 	}
-	if a.file != nil || deadline != nil && !deadline.IsZero() && !time.Now().Before(*deadline) {
+	if a.file != nil || deadline != nil && !deadline.IsZero() && time.Until(*deadline) <= 0 {
 		return false, nil
 	}
 	a.calls++
@@ -98,22 +98,8 @@ func (a *lazyConn) registerWithPoller() (*os.File, error) {
 	return a.file, err // os.ErrNoDeadline if the kernel's limit on epoll watches is reached
 }
 
-// Read implements io.Reader.
+// Read implements io.Reader. Conn reads requests through SyscallConn instead.
 func (a *lazyConn) Read(b []byte) (int, error) {
-	free, err := a.beginDirect(&a.readUntil)
-	if err != nil {
-		return 0, err
-	}
-	if free {
-		n, err := read(a.fd, b)
-		a.endDirect()
-		switch {
-		case err == nil && n == 0 && len(b) > 0:
-			return 0, io.EOF
-		case err != syscall.EAGAIN:
-			return n, err
-		}
-	}
 	f, err := a.registerWithPoller()
 	if err != nil {
 		return 0, err
@@ -161,12 +147,18 @@ func (a *lazyConn) Close() error {
 
 // CloseWrite sends FIN.
 func (a *lazyConn) CloseWrite() error {
-	return a.controlFD(func(fd int) error {
-		if _, _, e := unix.RawSyscall(unix.SYS_SHUTDOWN, uintptr(fd), unix.SHUT_WR, 0); e != 0 { // see socketIO
-			return e
-		}
-		return nil
-	})
+	if free, _ := a.beginDirect(nil); free { // controlFD would allocate
+		defer a.endDirect()
+		return shutdownWrite(int(a.fd))
+	}
+	return a.controlFD(shutdownWrite)
+}
+
+func shutdownWrite(fd int) error {
+	if _, _, e := unix.RawSyscall(unix.SYS_SHUTDOWN, uintptr(fd), unix.SHUT_WR, 0); e != 0 { // see socketIO
+		return e
+	}
+	return nil
 }
 
 // SetLinger behaves like net.TCPConn.SetLinger.
@@ -202,6 +194,8 @@ func rawControl(c syscall.RawConn, do func(fd int) error) error {
 	}
 	return err
 }
+
+func (a *lazyConn) addrs() (local, remote netip.AddrPort) { return a.local, a.remote }
 
 func (a *lazyConn) LocalAddr() net.Addr  { return net.TCPAddrFromAddrPort(a.local) }
 func (a *lazyConn) RemoteAddr() net.Addr { return net.TCPAddrFromAddrPort(a.remote) }

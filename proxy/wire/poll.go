@@ -3,6 +3,7 @@ package wire
 import (
 	"fmt"
 	"io"
+	"runtime"
 	"syscall"
 )
 
@@ -14,7 +15,7 @@ type ioState struct {
 	onTryRead, onTryWrite func(uintptr) // bound on first use
 
 	// State of the current read.
-	in       fixedBuffer // the buffer of WriteRead and TryRead
+	in       fixedBuffer // the buffer of Read, WriteRead and TryRead
 	idle     Buffers     // supplies the buffer for ReadIdle and WriteReadIdle
 	consumer Consumer    // ReadEach's consumer
 	wrote    int         // bytes that WriteRead has written
@@ -37,6 +38,7 @@ type readOp uint8
 const (
 	opReadIdle    readOp = iota // used by ReadIdle
 	opReadEach                  // used by ReadEach
+	opReadRaw                   // used by readRawBlocking
 	opPeek                      // used by Wait
 	opSendRequest               // used by WriteReadIdle, which continues with opReadIdle
 	opDiscard                   // used by Linger
@@ -117,6 +119,8 @@ func (c *Conn) onRead(fd uintptr) bool {
 		}
 	case opReadEach:
 		return c.onReadEach(fd)
+	case opReadRaw:
+		e.n, e.err = c.readRawNonBlocking(fd, e.in)
 	case opPeek:
 		return !hasNothingToRead(fd)
 	case opSendRequest:
@@ -173,9 +177,20 @@ func (c *Conn) isQuiet(fd uintptr) bool {
 // readRaw reads from the socket, below the TLS layer.
 func (c *Conn) readRaw(b []byte) (int, error) {
 	if !c.state.nonBlocking {
-		return c.tcp.Read(b)
+		return c.readRawBlocking(b)
 	}
 	return c.readRawNonBlocking(uintptr(c.state.fd), b)
+}
+
+// readRawBlocking avoids package net on Linux, whose reads wake the runtime's monitor thread; see socketIO.
+func (c *Conn) readRawBlocking(b []byte) (int, error) {
+	if runtime.GOOS != "linux" {
+		return c.tcp.Read(b)
+	}
+	c.state.in = b
+	n, err := c.readIdle(opReadRaw, nil)
+	c.state.in = nil
+	return n, err
 }
 
 func (c *Conn) readRawNonBlocking(fd uintptr, b []byte) (int, error) {
@@ -226,18 +241,11 @@ func (c *Conn) Acked() (acked uint64, ok bool) {
 
 // discardOnce waits for data and discards it. It returns io.EOF if the peer has closed.
 func (c *Conn) discardOnce() error {
-	e := &c.state
-	e.op = opDiscard
-	err := c.runRead()
-	n := e.n
-	if err == nil {
-		err = e.err
-	}
-	e.n, e.err = 0, nil
+	n, err := c.readIdle(opDiscard, nil)
 	if err == nil && n == 0 {
 		return io.EOF
 	}
-	return unwrapDeadline(err)
+	return err
 }
 
 func (c *Conn) wrapError(what string, err error) error {

@@ -33,12 +33,14 @@ func socketIO(call, fd uintptr, b []byte, flags uintptr) (int, error) {
 	if len(b) == 0 {
 		return 0, nil
 	}
-	do := syscall.Syscall6
-	if len(b) <= maxRawSyscallSize {
-		do = syscall.RawSyscall6
-	}
 	for {
-		n, _, e := do(call, fd, uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)), flags, 0, 0)
+		var n uintptr
+		var e syscall.Errno
+		if len(b) <= maxRawSyscallSize {
+			n, _, e = syscall.RawSyscall6(call, fd, uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)), flags, 0, 0)
+		} else {
+			n, _, e = syscall.Syscall6(call, fd, uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)), flags, 0, 0)
+		}
 		if e != unix.EINTR {
 			return syscallResult(n, e)
 		}
