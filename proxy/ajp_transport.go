@@ -68,6 +68,7 @@ func openAJP(w *roundTrip) transport {
 
 // Take and Give implement wire.Buffers for the start of the response.
 func (k *ajpTransport) Take() []byte {
+	k.x.prefetch()
 	k.x.acquireBuffers()
 	b := k.x.buffers
 	if b.ajp == nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/http1"
+	"github.com/quorate/quorate/proxy/internal/cpucache"
 	"github.com/quorate/quorate/proxy/internal/h2pool"
 	"github.com/quorate/quorate/proxy/pool"
 	"github.com/quorate/quorate/proxy/route"
@@ -211,6 +212,7 @@ func (a *attempt) sendOnConn(u *upstream, c *workerConn) *attemptError {
 	*w = roundTrip{x: x, u: u, c: c, timeout: x.matched.ResponseTimeout(u.timeout)}
 	w.transport = u.protocol.open(w)
 	if c != nil {
+		cpucache.Prefetch(c.Conn)
 		c.Private = c.Private || x.req.Login
 		c.SetWriteTimeout(w.timeout)
 	}

@@ -61,7 +61,9 @@ type requestBody struct {
 
 // reset clears b, but keeps the memory for trailers.
 func (b *requestBody) reset() {
-	*b = requestBody{x: b.x, chunks: http1.Chunked{Fields: b.chunks.Fields[:0], Trailers: b.chunks.Trailers[:0]}}
+	x, fields, trailers := b.x, b.chunks.Fields[:0], b.chunks.Trailers[:0]
+	*b = requestBody{} // see exchange.reset
+	b.x, b.chunks.Fields, b.chunks.Trailers = x, fields, trailers
 }
 
 // isBuffered reports whether the whole body is in the buffer, so that it can be sent more than

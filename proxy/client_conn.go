@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/proxy/goroutines"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/http2"
+	"github.com/quorate/quorate/proxy/internal/cpucache"
 	"github.com/quorate/quorate/proxy/internal/local"
 	"github.com/quorate/quorate/proxy/internal/parking"
 	"github.com/quorate/quorate/proxy/internal/ratelimit"
@@ -115,6 +116,8 @@ func (c *clientConn) awaitRequest(rested bool) (begun, idles bool) {
 		return true, false // the request's first bytes are already buffered, for example by pipelining
 	}
 	c.turn.Yield()
+	cpucache.Prefetch(c)
+	cpucache.Prefetch(c.conn)
 	p := c.l.p
 	t := p.tuning.Load()
 	rests := !rested && c.requests > 0 && (t.Timeouts.Idle <= 0 || t.Timeouts.Idle > 2*p.clients.parkAfter)
@@ -372,10 +375,10 @@ func (l *listener) logProxyHeaderError(from netip.Addr, err error) {
 
 // setPeer fills in c.peer from the PROXY header h, or from the socket if h names no client.
 func (c *clientConn) setPeer(h wire.ProxyHeader, t *Tuning) {
-	tcp, named := c.conn.Socket(), h.Client.IsValid()
-	socket := tcp.LocalAddr().(*net.TCPAddr).AddrPort()
+	named := h.Client.IsValid()
+	socket, remote := c.conn.Addrs()
 	if !named {
-		h.Client, h.Server = tcp.RemoteAddr().(*net.TCPAddr).AddrPort(), socket
+		h.Client, h.Server = remote, socket
 	}
 	c.local = socket.Addr().Unmap()
 	c.established.Store(max(1, int64(time.Since(c.l.p.started))))

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/proxy/forwarded"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/internal/auth"
+	"github.com/quorate/quorate/proxy/internal/cpucache"
 	"github.com/quorate/quorate/proxy/internal/local"
 	"github.com/quorate/quorate/proxy/internal/parking"
 	"github.com/quorate/quorate/proxy/route"
@@ -157,8 +158,26 @@ func (p *Proxy) newExchange() *exchange {
 // getExchange returns an empty exchange from the pool.
 func (p *Proxy) getExchange() *exchange {
 	x := p.exchanges.Get().(*exchange)
+	cpucache.Prefetch(x)
+	cpucache.Prefetch(x.observed)
 	x.req.restoreBuf()
 	return x
+}
+
+// prefetch starts loading what the response needs. The loads overlap with the system call that reads it.
+func (x *exchange) prefetch() {
+	cpucache.Prefetch(x)
+	cpucache.PrefetchStack()
+	cpucache.Prefetch(x.observed)
+	cpucache.Prefetch(x.trip.c)
+	cpucache.PrefetchStart(x.req.buf)
+	cpucache.PrefetchStart(x.req.Fields)
+	if x.h2.s != nil {
+		cpucache.Prefetch(x.h2.s)
+	} else {
+		cpucache.Prefetch(x.h1.client)
+		cpucache.Prefetch(x.h1.conn)
+	}
 }
 
 // putExchange resets x and returns it to the pool. No references to x or its buffers may remain.

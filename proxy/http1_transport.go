@@ -35,6 +35,7 @@ func (t *http1Transport) close()   {}
 
 // Take and Give implement wire.Buffers for the start of the response.
 func (t *http1Transport) Take() []byte {
+	t.x.prefetch()
 	t.x.acquireBuffers()
 	return t.x.upstreamBuf
 }
@@ -133,8 +134,7 @@ func (w *roundTrip) appendRequest(to []byte) ([]byte, int) {
 		lines++
 	}
 	if changes := x.matched.Request; len(changes) > 0 {
-		alters := func(name string) bool { return changes.Drops(name) || changes.Edits(name) }
-		if !alters("Host") && !slices.ContainsFunc(r.Fields, func(f http1.Field) bool { return alters(r.text(f.Name)) }) {
+		if !changes.Alters(r.Fields, in) {
 			first = generated // the earlier lines stay unchanged, so they need no scan
 		}
 		v := x.templateValues()

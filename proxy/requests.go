@@ -18,18 +18,18 @@ type requestSet struct {
 // A runningList links the running requests of a shard, oldest first. Its lock guards their runningRequest.
 type runningList struct {
 	mu          sync.Mutex
-	first, last *exchange
+	first, last *runningRequest
 	_           [104]byte // keeps the shards in different cache lines
 }
 
 // A runningRequest is the part of an exchange that other goroutines can read. They can also read the
 // ID, method and start time, the client and the listener, which do not change while the request is listed.
 type runningRequest struct {
-	previous, next  *exchange
+	previous, next  *runningRequest
+	x               *exchange // nil unless the request is listed
 	host, target    string
 	context, worker string
 	awaits          atomic.Uint32
-	listed          bool
 }
 
 // What a request can wait for.
@@ -55,14 +55,14 @@ func (r *runningRequest) await(what uint32) { r.awaits.Store(what) }
 func (s *requestSet) add(x *exchange) {
 	l, r := &s.running[x.shard], &x.running
 	r.await(awaitsAdmission)
-	r.host, r.target, r.context, r.worker, r.listed = x.req.host(), x.req.target(), "", "", true
+	r.host, r.target, r.context, r.worker, r.x = x.req.host(), x.req.target(), "", "", x
 	l.mu.Lock()
 	if r.previous = l.last; l.last == nil {
-		l.first = x
+		l.first = r
 	} else {
-		l.last.running.next = x
+		l.last.next = r
 	}
-	l.last = x
+	l.last = r
 	l.mu.Unlock()
 }
 
@@ -76,21 +76,21 @@ func (s *requestSet) route(x *exchange, context, worker string) {
 
 func (s *requestSet) remove(x *exchange) {
 	l, r := &s.running[x.shard], &x.running
-	if !r.listed {
+	if r.x == nil {
 		return
 	}
 	l.mu.Lock()
 	if r.previous == nil {
 		l.first = r.next
 	} else {
-		r.previous.running.next = r.next
+		r.previous.next = r.next
 	}
 	if r.next == nil {
 		l.last = r.previous
 	} else {
-		r.next.running.previous = r.previous
+		r.next.previous = r.previous
 	}
-	r.previous, r.next, r.listed = nil, nil, false
+	r.previous, r.next, r.x = nil, nil, nil
 	l.mu.Unlock()
 }
 
@@ -117,8 +117,8 @@ func (l *runningList) search(q *requestlog.Query, res *requestlog.Result) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	now, found, safe := time.Now(), map[bool]int{}, make([]byte, 0, 256)
-	for x := l.first; x != nil; x = x.running.next {
-		r, awaits := &x.running, x.running.awaits.Load()
+	for r := l.first; r != nil; r = r.next {
+		x, awaits := r.x, r.awaits.Load()
 		path := bytesconv.UnsafeString(requestlog.AppendSafePath(safe, r.target, cap(safe))) // or a filter could probe a session ID
 		s := requestlog.Request{ID: x.req.id, Time: x.timing.start, Listener: x.l.label, Client: x.origin.Address, Method: x.req.method, Host: r.host, Path: path,
 			Duration: requestlog.Seconds(now.Sub(x.timing.start)), Waiting: waitNames[awaits], Context: r.context, Worker: r.worker, Stream: awaits == awaitsStream}

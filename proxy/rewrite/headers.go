@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/internal/ruletext"
+	"github.com/quorate/quorate/proxy/http1"
 )
 
 // Header describes the changes to all headers with one name.
@@ -104,6 +105,30 @@ func (all Headers) Drops(name string) bool {
 		}
 	}
 	return false
+}
+
+// A lengthSet holds the lengths of header names, modulo 64. It rules out most names without a comparison.
+type lengthSet uint64
+
+func (s lengthSet) has(length int) bool { return s>>(length&63)&1 != 0 }
+
+func (all Headers) nameLengths() (s lengthSet) {
+	for _, h := range all {
+		s |= 1 << (len(h.Name) & 63)
+	}
+	return s
+}
+
+// Alters reports whether Host or one of the fields, which were parsed from b, is removed or edited.
+func (all Headers) Alters(fields []http1.Field, b []byte) bool {
+	lengths := all.nameLengths()
+	alters := func(name string) bool { return all.Drops(name) || all.Edits(name) }
+	for i := range fields {
+		if name := fields[i].Name; lengths.has(name.Len()) && alters(bytesconv.UnsafeString(name.Of(b))) {
+			return true
+		}
+	}
+	return lengths.has(len("Host")) && alters("Host")
 }
 
 // dropsLine is like Drops, for a complete header line.

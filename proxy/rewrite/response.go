@@ -1,8 +1,6 @@
 package rewrite
 
 import (
-	"strings"
-
 	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/internal/ruletext"
 	"github.com/quorate/quorate/proxy/http1"
@@ -23,13 +21,18 @@ func (a *Answer) Head(r *http1.Response, b, to []byte, v *ruletext.Values) []byt
 		end = r.Fields[n-1].Value.End
 	}
 	to = append(to[:0], b[:end]...)
-	fields, edits := r.Fields[:0], a.Headers.hasEdits()
-	for _, f := range r.Fields {
+	fields, edits, lengths := r.Fields[:0], a.Headers.hasEdits(), a.Headers.nameLengths()|1<<len(contentLocation)
+	for i, all := 0, r.Fields; i < len(all); i++ {
+		f := &all[i]
+		if !lengths.has(f.Name.Len()) && f.ID != http1.Location && f.ID != http1.SetCookie {
+			fields = append(fields, *f)
+			continue
+		}
 		name, start := bytesconv.UnsafeString(f.Name.Of(b)), len(to)
 		switch {
 		case a.Headers.Drops(name):
 			continue
-		case f.ID == http1.Location, f.ID == http1.Other && len(name) == len(contentLocation) && strings.EqualFold(name, contentLocation):
+		case f.ID == http1.Location, f.ID == http1.Other && bytesconv.EqualFold(name, contentLocation):
 			to = a.Back.appendURL(to, bytesconv.UnsafeString(f.Value.Of(b)))
 			f.Value = newSpan(start, len(to))
 		case f.ID == http1.SetCookie && a.Back.Public != a.Back.Worker:
@@ -41,15 +44,16 @@ func (a *Answer) Head(r *http1.Response, b, to []byte, v *ruletext.Values) []byt
 			to = a.Headers.AppendEdited(to, name, bytesconv.UnsafeString(f.Value.Of(to)), v)
 			f.Value = newSpan(start, len(to))
 		}
-		fields = append(fields, f)
+		fields = append(fields, *f)
 	}
 	for _, h := range a.Headers {
 		for _, text := range h.Lines {
+			to = append(to, "\r\n"...) // as complete lines, http1.Copier can copy them together
 			start := len(to)
-			to = append(to, h.Name...)
+			to = append(append(to, h.Name...), ": "...)
 			value := len(to)
 			to = text.Append(to, v)
-			fields = append(fields, http1.Field{ID: http1.NameOf(h.Name), Name: newSpan(start, value), Value: newSpan(value, len(to))})
+			fields = append(fields, http1.Field{ID: http1.NameOf(h.Name), Name: newSpan(start, value-2), Value: newSpan(value, len(to))})
 		}
 	}
 	r.Fields = fields

@@ -99,7 +99,9 @@ func (m *Matched) Reset() {
 		clear(m.guards)
 		clear(m.Request)
 		clear(m.Response)
-		*m = Matched{Request: m.Request[:0], Response: m.Response[:0], effective: m.effective[:0], other: m.other[:0], guards: m.guards[:0], path: m.path[:0]}
+		request, response, effective, other, guards, path := m.Request[:0], m.Response[:0], m.effective[:0], m.other[:0], m.guards[:0], m.path[:0]
+		*m = Matched{} // a literal with values would be built elsewhere and copied
+		m.Request, m.Response, m.effective, m.other, m.guards, m.path = request, response, effective, other, guards, path
 	}
 }
 

@@ -1,0 +1,5 @@
+//go:build !amd64 || purego
+
+package cpucache
+
+func prefetch(address, size uintptr) {}
