@@ -23,11 +23,11 @@ import (
 type comparison struct {
 	*globals
 	compare.Options
-	input                           httpdFlags
-	oldURL, newURL, host, logFormat string
-	logs, httpd                     []string
-	rate                            float64
-	maxRequests                     int
+	input                     httpdFlags
+	oldURL, newURL, logFormat string
+	logs, httpd, hosts        []string
+	rate                      float64
+	maxRequests               int
 }
 
 func compareCommand(g *globals) *cobra.Command {
@@ -54,20 +54,18 @@ that change data.`,
 			report, err := x.run(cmd.Context())
 			if errors.Is(err, context.Canceled) {
 				return err
-			} else if err != nil {
+			} else if report != nil && report.Requests > 0 {
+				err = cmp.Or(err, x.printReport(report))
+			}
+			switch {
+			case err != nil:
 				return server.ConfigError{Err: err} // exit code 1 is reserved for differences
-			}
-			if g.output == "json" {
-				err = g.printJSON(report)
-			} else if report.Print(g.stdout, g.colourMode()); report.Different > 0 && g.file == "" {
-				fmt.Fprintln(g.stdout, "Add --config with the new proxy's file to see the responsible rules.")
-			}
-			if err == nil && report.Different > 0 {
+			case report.Different > 0:
 				return exitCodeError(1)
-			} else if err == nil && report.Failed > 0 {
+			case report.Failed > 0:
 				return exitCodeError(2)
 			}
-			return err
+			return nil
 		}),
 	}
 	f := c.Flags()
@@ -76,7 +74,7 @@ that change data.`,
 	f.StringArrayVar(&x.logs, "log", nil, "take requests from the access log `FILE`, which can be gzipped; - is stdin (repeatable)")
 	f.StringVar(&x.logFormat, "log-format", "", "httpd LogFormat `STRING` of the logs (default: detect common, combined and vhost_combined)")
 	f.StringArrayVar(&x.httpd, "httpd", nil, "derive requests from the httpd configuration in `PATH`, a file or directory (repeatable)")
-	f.StringVar(&x.host, "host", "", "host `NAME` for requests that have none (default: the host of --old)")
+	f.StringArrayVar(&x.hosts, "host", nil, "host `NAME` for requests that have none (repeatable; default: the host of --old)")
 	f.StringVar(&g.file, "config", os.Getenv("QUORATE_CONFIG"), "configuration `FILE` of the new proxy, to name the responsible rules (QUORATE_CONFIG)")
 	f.StringArrayVarP(&x.Headers, "header", "H", nil, "add the header `'NAME: VALUE'` to every request (repeatable)")
 	f.Float64Var(&x.rate, "rate", 20, "send at most `N` requests per second to each proxy")
@@ -87,6 +85,16 @@ that change data.`,
 	g.addTLSFlags(f)
 	g.addOutputFlag(c)
 	return c
+}
+
+func (x *comparison) printReport(report *compare.Report) error {
+	if x.output == "json" {
+		return x.printJSON(report)
+	}
+	if report.Print(x.stdout, x.colourMode()); report.Different > 0 && x.file == "" {
+		fmt.Fprintln(x.stdout, "Add --config with the new proxy's file to see the responsible rules.")
+	}
+	return nil
 }
 
 var (
@@ -101,7 +109,12 @@ func (x *comparison) checkFlags() (err error) {
 	} else if x.New, err = compare.ParseProxy(x.newURL); err != nil {
 		return fmt.Errorf("--new %w", err)
 	}
-	x.host = compare.HostName(cmp.Or(x.host, x.Old.Host))
+	if len(x.hosts) == 0 {
+		x.hosts = []string{x.Old.Host}
+	}
+	for i, host := range x.hosts {
+		x.hosts[i] = compare.HostName(host)
+	}
 	switch {
 	case x.Old == x.New:
 		return errors.New("--old and --new are the same address")
@@ -109,7 +122,7 @@ func (x *comparison) checkFlags() (err error) {
 		return errors.New("--old and --new must have the same scheme: compare HTTP and HTTPS in separate runs")
 	case len(x.logs)+len(x.httpd) == 0:
 		return errors.New("specify the requests with --log, --httpd or both")
-	case x.host == "":
+	case slices.Contains(x.hosts, ""):
 		return errors.New("--host must be a host name")
 	case !(x.rate >= 0.001) || x.maxRequests <= 0 || x.Timeout <= 0:
 		return errors.New("--rate, --max-requests and --timeout must be positive")
@@ -129,10 +142,11 @@ func (x *comparison) checkFlags() (err error) {
 	return err
 }
 
+// run compares the proxies. An error can come with a partial report.
 func (x *comparison) run(ctx context.Context) (*compare.Report, error) {
 	progress := textfmt.NewProgress(x.stderr)
 	defer progress.End()
-	log, err := compare.NewLogReader(x.logFormat, x.host)
+	log, err := compare.NewLogReader(x.logFormat, x.hosts...)
 	if err != nil {
 		return nil, usageError{fmt.Errorf("--log-format %w", err)}
 	} else if err := x.CheckReachable(ctx); err != nil { // before reading a large log
@@ -160,7 +174,7 @@ func (x *comparison) run(ctx context.Context) (*compare.Report, error) {
 				return nil, fmt.Errorf("%s:%d: %s", item.File, item.Line, item.Note)
 			}
 		}
-		compare.AddHTTPD(derived, r.Items, x.input.Root, x.host)
+		compare.AddHTTPD(derived, r.Items, x.input.Root, x.hosts...)
 	}
 	for _, name := range x.logs {
 		in := x.stdin
@@ -185,11 +199,8 @@ func (x *comparison) run(ctx context.Context) (*compare.Report, error) {
 		progress.Say("[%-30s] %d of %d requests", strings.Repeat("#", 30*done/len(requests)), done, len(requests))
 	}
 	report, err := compare.Run(ctx, x.Options, requests)
-	if err != nil {
-		return nil, err
-	}
 	if report.Sampled = derived.Dropped || logged.Dropped; len(x.logs) > 0 {
 		report.Log = &log.LogCounts
 	}
-	return report, nil
+	return report, err
 }

@@ -111,3 +111,36 @@ func TestCompareExitsWith2IfItCannotCompare(t *testing.T) {
 	now.Close()
 	check(now.URL+" does not respond", "GET /")
 }
+
+func TestCompareKeepsItsFindingsIfAProxyStops(t *testing.T) {
+	old, now := httptest.NewServer(http.NotFoundHandler()), httptest.NewUnstartedServer(nil)
+	now.Config.Handler = http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/b" {
+			now.Listener.Close()
+		}
+	})
+	now.Start()
+	defer old.Close()
+	defer now.Close()
+	code, out, errs := runCompare(old.URL, now.URL, []string{"GET /a", "GET /b", "GET /c"})
+	if code != 2 || !strings.Contains(out, "1 request: 1 with differences.\nThe comparison is incomplete: 2 requests") ||
+		!strings.Contains(errs, now.URL+" does not respond") {
+		t.Errorf("exit %d: %s%s", code, out, errs)
+	}
+}
+
+func TestCompareUsesEveryHost(t *testing.T) {
+	old, now := httptest.NewServer(http.NotFoundHandler()), httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/logged" && r.URL.Path != "/configured" {
+			http.NotFound(w, r)
+		}
+	}))
+	defer old.Close()
+	defer now.Close()
+	file := filepath.Join(t.TempDir(), "httpd.conf")
+	os.WriteFile(file, []byte("Listen 80\nProxyPass /configured http://127.0.0.1:8081/configured\n"), 0o600)
+	_, out, errs := runCompare(old.URL, now.URL, []string{"GET /logged"}, "--httpd", file, "--host", "a.example", "--host", "b.example", "-o", "json")
+	if strings.Count(out, `"a.example"`) != 2 || strings.Count(out, `"b.example"`) != 2 {
+		t.Errorf("want both paths on both hosts: %s%s", out, errs)
+	}
+}

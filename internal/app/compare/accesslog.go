@@ -25,14 +25,14 @@ type LogCounts struct {
 type LogReader struct {
 	LogCounts
 	formats [][]logformat.Item
-	host    string
+	hosts   []string
 }
 
 var logDirective = regexp.MustCompile(`%%|%[<>!\d,]*(\{[^}]*\})?[<>]?(\^..|[A-Za-z])`)
 
 // NewLogReader returns a reader for a format in httpd's LogFormat syntax. If format is "", it reads
-// common, combined and vhost_combined. Lines without a host get the given one.
-func NewLogReader(format, host string) (*LogReader, error) {
+// common, combined and vhost_combined. A line without a host yields a request for each given host.
+func NewLogReader(format string, hosts ...string) (*LogReader, error) {
 	formats := []string{`%v:%p %h %l %u %t "%r" %>s %b`, "common"} // the last field includes any further ones
 	if format != "" {
 		// A field that quorate cannot write can still be skipped.
@@ -43,7 +43,7 @@ func NewLogReader(format, host string) (*LogReader, error) {
 			return d
 		})}
 	}
-	l := &LogReader{host: host}
+	l := &LogReader{hosts: hosts}
 	for _, f := range formats {
 		items, _ := logformat.Parse(f)
 		if !slices.ContainsFunc(items, func(it logformat.Item) bool { return it.Field == logformat.RequestLine || it.Field == logformat.Path }) {
@@ -85,6 +85,10 @@ func (l *LogReader) Read(log io.Reader, s *Sample, progress func()) error {
 				l.Unreadable++
 			case r.Method != "GET" && r.Method != "HEAD":
 				l.OtherMethods++
+			case r.Host == "":
+				for _, host := range l.hosts {
+					s.Add(Request{r.Method, host, r.Target})
+				}
 			default:
 				s.Add(r)
 			}
@@ -97,7 +101,8 @@ func (l *LogReader) Read(log io.Reader, s *Sample, progress func()) error {
 	}
 }
 
-// parse returns the request of a log line. For GET and HEAD, the request is safe to send.
+// parse returns the request of a log line, whose host can be "". For GET and HEAD, the request is
+// safe to send.
 func (l *LogReader) parse(line string) (Request, bool) {
 	for _, format := range l.formats {
 		values, steps := make([]string, len(format)), 500
@@ -132,7 +137,7 @@ func (l *LogReader) parse(line string) (Request, bool) {
 			target = "/" + path
 		}
 		ok := strings.HasPrefix(target, "/") || method == "OPTIONS" || method == "CONNECT"
-		return Request{method, cmp.Or(host, l.host), escape(target, "")}, ok
+		return Request{method, host, escape(target, "")}, ok
 	}
 	return Request{}, false
 }

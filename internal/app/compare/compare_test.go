@@ -3,6 +3,7 @@ package compare
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"fmt"
 	"net/http"
@@ -43,7 +44,7 @@ func TestLogLinesYieldRequests(t *testing.T) {
 		}
 		got := ""
 		if r, ok := l.parse(c.line); ok {
-			got = r.Method + " " + r.Host + r.Target
+			got = r.Method + " " + cmp.Or(r.Host, "default") + r.Target
 		}
 		if got != c.want {
 			t.Errorf("%s: got %q, want %q", c.line, got, c.want)

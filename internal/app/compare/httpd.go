@@ -40,11 +40,12 @@ var (
 )
 
 // AddHTTPD adds requests for the hosts and paths of an httpd configuration to s. The items come from
-// migrate.Convert, and copyDir is its Root option. defaultHost reaches the default virtual host.
-func AddHTTPD(s *Sample, items []migrate.Item, copyDir, defaultHost string) {
+// migrate.Convert, and copyDir is its Root option. The first of the additional hosts reaches the
+// default virtual host.
+func AddHTTPD(s *Sample, items []migrate.Item, copyDir string, hosts ...string) {
 	items = slices.Clone(items)
 	slices.SortStableFunc(items, func(a, b migrate.Item) int { return cmp.Or(cmp.Compare(a.File, b.File), a.Line-b.Line) })
-	c := &site{copyDir: copyDir, listings: map[string][]string{}, hosts: []string{defaultHost}}
+	c := &site{copyDir: copyDir, listings: map[string][]string{}, hosts: slices.Clone(hosts)}
 	var sections []func() // evaluated when all roots are known
 	host, file, serverRoot, directory := new(string), "", "", ""
 	for _, it := range items {
@@ -110,7 +111,7 @@ func AddHTTPD(s *Sample, items []migrate.Item, copyDir, defaultHost string) {
 	}
 	for i, p := range c.paths {
 		target := escape(p.url, `#?"<>\^{|}`)
-		s.Add(Request{"GET", cmp.Or(*p.host, defaultHost), target})
+		s.Add(Request{"GET", cmp.Or(*p.host, hosts[0]), target})
 		for k := range min(maxSpread, len(c.hosts)) {
 			s.Add(Request{"GET", c.hosts[(i*maxSpread+k)%len(c.hosts)], target})
 		}

@@ -13,6 +13,7 @@ import (
 // A Report is the result of a comparison. Its strings contain no control characters.
 type Report struct {
 	Requests  int        `json:"requests"`
+	Remaining int        `json:"remaining"` // further requests, not compared because a proxy became unreachable
 	Different int        `json:"different"`
 	Varying   int        `json:"varying"`           // requests whose differences a repetition did not confirm
 	Failed    int        `json:"failed"`            // requests without a response, or with the same gateway error, from both proxies
@@ -119,6 +120,9 @@ func (rep *Report) Print(w io.Writer, colour textfmt.Colour) {
 		fmt.Fprintln(w)
 	}
 	fmt.Fprintf(w, "%s: %d with differences.\n", requests(rep.Requests), rep.Different)
+	if rep.Remaining > 0 {
+		fmt.Fprintf(w, "The comparison is incomplete: %s not compared.\n", requests(rep.Remaining))
+	}
 	if rep.Varying > 0 {
 		fmt.Fprintf(w, "Ignored %s whose responses differ only in values that vary.\n", requests(rep.Varying))
 	}

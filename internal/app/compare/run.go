@@ -30,8 +30,8 @@ type Options struct {
 // responded, counts as unreachable. Later failures are differences.
 const maxFailures = 5
 
-// Run sends each request to both proxies, and repeats it once if the responses differ. It returns an
-// error if a proxy is unreachable.
+// Run sends each request to both proxies, and repeats it once if the responses differ. If a proxy
+// becomes unreachable, it returns an error and the report of the requests up to that point.
 func Run(ctx context.Context, o Options, requests []Request) (*Report, error) {
 	var last time.Time
 	var failures [2]int
@@ -59,12 +59,14 @@ func Run(ctx context.Context, o Options, requests []Request) (*Report, error) {
 		}
 		return got, nil
 	}
-	report := &Report{Requests: len(requests), Groups: []*Group{}, index: map[string]*Group{}}
+	report := &Report{Groups: []*Group{}, index: map[string]*Group{}}
+	defer report.sort()
 	for done, r := range requests {
+		report.Requests, report.Remaining = done, len(requests)-done
 		o.Progress(done)
 		got, err := sendToBoth(r)
 		if err != nil {
-			return nil, err
+			return report, err
 		}
 		if got[0].err != nil && got[1].err != nil {
 			report.Failed++
@@ -79,7 +81,7 @@ func Run(ctx context.Context, o Options, requests []Request) (*Report, error) {
 		}
 		again, err := sendToBoth(r)
 		if err != nil {
-			return nil, err
+			return report, err
 		}
 		repeated := o.differences(r, again[0], again[1])
 		found = slices.DeleteFunc(found, func(first difference) bool {
@@ -95,7 +97,7 @@ func Run(ctx context.Context, o Options, requests []Request) (*Report, error) {
 		}
 		report.add(r, found, rules, errors.Join(got[0].err, got[1].err))
 	}
-	report.sort()
+	report.Requests, report.Remaining = len(requests), 0
 	return report, nil
 }
 
