@@ -135,3 +135,10 @@ func TestOversizedConfigurationIsRejected(t *testing.T) {
 		}
 	}
 }
+
+func TestConditionThatHoldsNeedsNoEndTag(t *testing.T) {
+	r := convertText(t, "Listen 80\nDefine A\n<IfDefine A>\nRedirect 404 /private\n")
+	if rules := listItems(t, r, "shared.rules"); !strings.Contains(rules, "/private") {
+		t.Error(rules)
+	}
+}

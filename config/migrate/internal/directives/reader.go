@@ -157,7 +157,7 @@ func (r *reader) readLines(into *source.Directive, name string, all []source.Lin
 	if define != nil {
 		return &source.Error{File: name, Err: errors.New("<Macro> is not closed")}
 	}
-	if len(open) > 1 || skipped > 0 {
+	if enclosingSection(open) != open[0] || skipped > 0 { // httpd needs no end tag for a condition that holds
 		return &source.Error{File: name, Err: fmt.Errorf("<%s> is not closed", open[len(open)-1].Name)}
 	}
 	return nil
