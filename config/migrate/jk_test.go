@@ -213,3 +213,12 @@ func TestJKBusyLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestJkOptionsThatChangeThePathCauseAWarning(t *testing.T) {
+	for option, want := range map[string]bool{"+ForwardURICompat": true, "+ForwardURICompatUnparsed": true, "-ForwardURICompat": false, "+ForwardURIProxy": false} {
+		r := convertText(t, inVirtualHost("JkOptions "+option))
+		if strings.Contains(strings.Join(r.Warnings, "\n"), option[1:]+":") != want {
+			t.Errorf("%s: want warning %t, got %q", option, want, r.Warnings)
+		}
+	}
+}

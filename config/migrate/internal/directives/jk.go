@@ -183,11 +183,13 @@ func (j *jkConverter) applyDirectives(h *jkHost, given bool) error {
 // reportOptions adds the report entry for JkOptions. Only options that are known to be harmless are
 // reported as not needed.
 func (j *jkConverter) reportOptions(d *source.Directive) {
-	const harmless = `ForwardURIProxy ForwardURICompat ForwardURIEscaped ForwardKeySize ForwardDirectories FlushPackets
+	const harmless = `ForwardURIProxy ForwardURIEscaped ForwardKeySize ForwardDirectories FlushPackets
 		FlushHeader DisableReuse CollapseSlashesAll CollapseSlashesNone CollapseSlashesUnmount`
 	for _, option := range d.Args {
 		switch name := strings.TrimPrefix(option, "+"); {
 		case strings.HasPrefix(name, "-"), source.OneOf(name, harmless):
+		case source.OneOf(name, "ForwardURICompat"):
+			j.b.Warn("%s: mod_jk decoded the path, but workers now receive it percent-encoded, which changes getRequestURI(): %s", name, d.Where())
 		case source.OneOf(name, "ForwardURICompatUnparsed"):
 			j.b.Warn("%s: quorate merges // in a path into /. If the workers need //, set traffic.path.merge_slashes to false: %s", name, d.Where())
 		case source.OneOf(name, "RejectUnsafeURI"):
