@@ -11,7 +11,7 @@ type Limits struct {
 	Header int // maximum size of all header lines and the final empty line, with line endings
 }
 
-// A Field is one header line.
+// A Field is one header line. scan_amd64.s must set each of its fields.
 type Field struct {
 	Name, Value Span // Value excludes surrounding whitespace
 	ID          Name

@@ -64,7 +64,7 @@ type Conn struct {
 	turns               uint    // how often giveTurn has chosen a stream
 	output              *output
 	writing             bool // a goroutine is responsible for the queued frames
-	gathering           bool // that goroutine has yielded before its write; see flush
+	gathering           bool // the write has not started, because its goroutine has yielded; see flush
 	broken              bool // a write has failed
 	closed              bool
 	tableShrunk         bool // the client has reduced its HPACK table size; see appendHeaderFrames

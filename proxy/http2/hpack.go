@@ -54,6 +54,7 @@ func (d *decoder) next() bool {
 		case first&0x40 != 0:
 			if ok = d.readLiteral(6); ok {
 				d.table.add(d.name, d.value)
+				d.table.at(0, &d.decodedField) // for its line; a field that is too large has emptied the table
 			}
 		default:
 			ok = d.readLiteral(4)

@@ -36,11 +36,10 @@ const minUngatheredWrite = maxQueuedOutput / 2
 // flush writes the queued frames, unless another goroutine is going to. c.mu must be held, and flush releases it.
 func (c *Conn) flush() {
 	defer c.mu.Unlock()
-	small := c.queuedBytes() < minUngatheredWrite
-	switch {
-	case c.writing && (small || !c.gathering):
-	case c.queuedBytes() > 0 && small && len(c.streams) > 1:
-		// Yield, so that other streams can add their frames. One that adds enough takes over the write.
+	switch n := c.queuedBytes(); {
+	case c.writing:
+	case 0 < n && n < minUngatheredWrite && len(c.streams) > 1:
+		// Yield, so that other streams can add their frames. See also takeOverWrite.
 		c.writing, c.gathering = true, true
 		c.mu.Unlock()
 		runtime.Gosched()
@@ -49,6 +48,14 @@ func (c *Conn) flush() {
 		}
 	default:
 		c.writeNow()
+	}
+}
+
+// takeOverWrite relieves a goroutine that has yielded in flush, once enough is queued. The caller
+// must then write. c.mu must be held.
+func (c *Conn) takeOverWrite() {
+	if c.gathering && c.queuedBytes() >= minUngatheredWrite {
+		c.writing, c.gathering = false, false
 	}
 }
 

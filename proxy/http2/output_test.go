@@ -8,7 +8,7 @@ import (
 )
 
 // While another goroutine has yielded before its write, a stream adds a small response to that write.
-// It writes a large one itself, as well as one for which the client must open the window.
+// It writes a large one itself.
 func TestStreamTakesOverAGatheredWrite(t *testing.T) {
 	for _, tc := range []struct {
 		size, window, written int
@@ -17,7 +17,7 @@ func TestStreamTakesOverAGatheredWrite(t *testing.T) {
 		{1000, maxWindow, 0, nil},
 		{minUngatheredWrite, maxWindow, minUngatheredWrite, nil},
 		{3 * maxQueuedOutput, maxWindow, 3 * maxQueuedOutput, nil},
-		{1000, 10, 10, os.ErrDeadlineExceeded},
+		{1000, 10, 0, os.ErrDeadlineExceeded},
 	} {
 		var out bytes.Buffer
 		c := newConn(Config{Writer: &out})

@@ -217,8 +217,9 @@ func (s *Stream) send(head, data []byte, end, flush bool, patience time.Duration
 			}
 			continue
 		}
-		if c.queuedBytes() > 0 && !c.broken && (!c.writing || c.gathering) {
-			c.writeNow()
+		if c.takeOverWrite(); c.queuedBytes() > 0 && !c.writing {
+			c.flush()
+			c.mu.Lock()
 			continue
 		}
 		if !c.awaitTurn(s, len(data) > 0 && len(head) == 0, patience) {
@@ -231,6 +232,7 @@ func (s *Stream) send(head, data []byte, end, flush bool, patience time.Duration
 		c.closeIfDone(s)
 	}
 	if c.giveTurn(); flush {
+		c.takeOverWrite()
 		c.flush()
 	} else {
 		c.mu.Unlock()
