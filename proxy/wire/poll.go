@@ -1,8 +1,11 @@
 package wire
 
 import (
+	"errors"
 	"fmt"
 	"io"
+	"net"
+	"os"
 	"runtime"
 	"syscall"
 )
@@ -183,6 +186,7 @@ func (c *Conn) readRaw(b []byte) (int, error) {
 }
 
 // readRawBlocking avoids package net on Linux, whose reads wake the runtime's monitor thread; see socketIO.
+// It returns the same errors.
 func (c *Conn) readRawBlocking(b []byte) (int, error) {
 	if runtime.GOOS != "linux" {
 		return c.tcp.Read(b)
@@ -190,6 +194,9 @@ func (c *Conn) readRawBlocking(b []byte) (int, error) {
 	c.state.in = b
 	n, err := c.readIdle(opReadRaw, nil)
 	c.state.in = nil
+	if errno, ok := errors.Unwrap(err).(syscall.Errno); ok {
+		err = &net.OpError{Op: "read", Net: "tcp", Source: c.tcp.LocalAddr(), Addr: c.tcp.RemoteAddr(), Err: os.NewSyscallError("read", errno)}
+	}
 	return n, err
 }
 

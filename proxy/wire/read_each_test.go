@@ -1,14 +1,17 @@
 package wire
 
 import (
+	"errors"
 	"io"
 	"net"
 	"os"
 	"runtime"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
@@ -107,4 +110,15 @@ func TestReadEachReadsOncePerMessage(t *testing.T) {
 	if to.reads > messages*5/4 || c.Written() != 7*messages || c.ReadBytes() != 7*messages {
 		t.Errorf("%d reads for %d messages; %d bytes written, %d read", to.reads, messages, c.Written(), c.ReadBytes())
 	}
+}
+
+func TestReadReportsAResetAsPackageNetDoes(t *testing.T) {
+	forEachTransport(t, func(t *testing.T, c *Conn, _ stream, peer *net.TCPConn) {
+		peer.SetLinger(0)
+		peer.Close()
+		_, err := c.Read(make([]byte, 1))
+		if op, ok := errors.AsType[*net.OpError](err); !ok || op.Addr == nil || !oserr.Is(err, syscall.ECONNRESET) {
+			t.Errorf("got %#v", err)
+		}
+	})
 }
