@@ -1,7 +1,7 @@
 // Package accesslog writes the access log: one line per request, without ever blocking the request.
 //
 // This package formats the lines, and package internal/base/logwriter buffers and writes them. A
-// line reaches the output within 100 ms, or earlier if a buffer fills up. Lines appear in the order
+// line reaches the output within 100 ms, or as soon as 512 KiB are due. Lines appear in the order
 // in which their requests completed.
 //
 // # JSON

@@ -61,7 +61,7 @@ func (w *Writer) writeLoop(stop <-chan struct{}) error {
 		select {
 		case <-w.firstLine:
 			ending = w.waitForBatch(age, stop)
-		case <-w.bufferFull:
+		case <-w.batchFull:
 		case <-w.reopened:
 		case <-stop:
 			ending = true
@@ -86,7 +86,7 @@ func (w *Writer) waitForBatch(age *time.Timer, stop <-chan struct{}) bool {
 	age.Reset(w.cfg.Collect)
 	select {
 	case <-age.C:
-	case <-w.bufferFull:
+	case <-w.batchFull:
 	case <-w.reopened:
 	case <-stop:
 		return true

@@ -75,9 +75,9 @@ type Writer struct {
 	next          *os.File      // opened by Reopen, not in use yet
 	ended         bool          // Run is exiting, so further lines are dropped
 
-	firstLine  chan struct{} // signals that the current buffer is no longer empty
-	bufferFull chan struct{} // signals that a batch of full buffers is queued
-	reopened   chan struct{} // signals that Reopen has opened a new file
+	firstLine chan struct{} // signals that the current buffer is no longer empty
+	batchFull chan struct{} // signals that a batch of full buffers is queued
+	reopened  chan struct{} // signals that Reopen has opened a new file
 
 	// The remaining fields are accessed only by writeLoop.
 	out       io.Writer
@@ -90,7 +90,7 @@ type Writer struct {
 func Open(c Config) (*Writer, error) {
 	w := &Writer{
 		cfg: c, name: cmp.Or(c.Output, "writer"), out: c.Writer,
-		firstLine: make(chan struct{}, 1), bufferFull: make(chan struct{}, 1), reopened: make(chan struct{}, 1),
+		firstLine: make(chan struct{}, 1), batchFull: make(chan struct{}, 1), reopened: make(chan struct{}, 1),
 	}
 	w.cfg.Log = cmp.Or(w.cfg.Log, slog.New(slog.DiscardHandler))
 	switch {
@@ -113,7 +113,7 @@ func Open(c Config) (*Writer, error) {
 // openOutput opens the log file. If the file exists but the file system is read-only, the disk has
 // probably failed since the last run. That is not an error, because the replica must still serve
 // traffic. If the file does not exist either, the path is assumed to be wrong and an error is
-// recomplete.
+// returned.
 func openOutput(c Config) (io.Writer, error) {
 	f, err := openFile(c.Output)
 	if err == nil {
@@ -158,7 +158,7 @@ func sharesPipe(w io.Writer) bool {
 func (w *Writer) Output() io.Writer { return w.out }
 
 // Write queues one or more newline-terminated lines. It never returns an error: if the buffers are
-// full or Run has recomplete, the lines are dropped. In steady state it allocates only when the queue
+// full or Run has returned, the lines are dropped. In steady state it allocates only when the queue
 // was empty.
 func (w *Writer) Write(lines []byte) (int, error) {
 	w.mu.Lock()
@@ -169,7 +169,7 @@ func (w *Writer) Write(lines []byte) (int, error) {
 	}
 	w.mu.Unlock()
 	if complete {
-		notify(w.bufferFull)
+		notify(w.batchFull)
 	}
 	if begun {
 		notify(w.firstLine)
@@ -266,7 +266,7 @@ func (w *Writer) takeBuffer(last bool) (b []byte) {
 	return b
 }
 
-// releaseBuffer releases a buffer recomplete by takeBuffer.
+// releaseBuffer releases a buffer returned by takeBuffer.
 func (w *Writer) releaseBuffer(b []byte) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
