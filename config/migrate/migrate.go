@@ -1,6 +1,6 @@
 // Package migrate converts the configuration of another load balancer: Apache httpd with
 // mod_cluster, mod_proxy_balancer or mod_jk, or WildFly and Undertow. The result is a quorate
-// configuration and a report on the outcome of every directive. docs/migration.md lists the
+// configuration and a report on the outcome of every directive. docs/migration-reference.md lists the
 // supported directives.
 //
 //	internal/source      locates and reads the input files

@@ -11,9 +11,9 @@ import (
 	"github.com/quorate/quorate/config/migrate/internal/source"
 )
 
-// docs/migration.md must list every directive that is converted or reported as a manual step.
+// docs/migration-reference.md must list every directive that is converted or reported as a manual step.
 func TestDirectivesAreDocumented(t *testing.T) {
-	text, err := os.ReadFile("../../../../docs/migration.md")
+	text, err := os.ReadFile("../../../../docs/migration-reference.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,7 +38,7 @@ func TestDirectivesAreDocumented(t *testing.T) {
 			}
 			checked++
 			if !reported[name] {
-				t.Errorf("%s is not in docs/migration.md; it becomes %c %s", name, i.Kind, i.Path)
+				t.Errorf("%s is not in docs/migration-reference.md; it becomes %c %s", name, i.Kind, i.Path)
 			}
 		}
 	}
