@@ -96,7 +96,7 @@ func allScenarios() []*scenario {
 		{name: "websocket", title: "WebSocket echo", job: get(pathEcho), main: true},
 		{name: "open4000", title: "GET 1 KB, 4,000 requests/s", job: with(small, func(j *Job) { j.Rate = 4000 }), main: true, rounds: latencyRounds},
 		{name: "get1k-256", title: "GET 1 KB, 256 clients", job: with(small, func(j *Job) { j.Clients = 256 })},
-		{name: "table", title: "GET 1 KB, 1,000 workers × 50 contexts", job: small, table: true},
+		{name: "table", title: "GET 1 KB, 1,000 workers × 50 applications", job: small, table: true},
 		{name: "rules", title: "GET 1 KB, 20 hosts × 5 rules", rounds: preciseRounds, job: with(get(pathShopKB), func(j *Job) { j.Hosts = hostNames() })},
 		{name: "static", title: "Static 10 KB file", job: get(pathStatic)},
 		{name: "gzip", title: "gzip level 5 of a 50 KB page", job: with(get(pathPage), func(j *Job) { j.Gzip = true })},
