@@ -25,6 +25,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/base/counters"
@@ -121,7 +122,7 @@ var files embed.FS
 type Console struct {
 	Config
 	menu      []page
-	templates map[string]*template.Template // keyed by page name; the key "" is the error page
+	templates map[string]func() *template.Template // keyed by page name; the key "" is the error page
 	assets    map[string]asset
 	clients   clientHealthCache
 }
@@ -132,19 +133,21 @@ type asset struct {
 	body          []byte
 }
 
-// New returns a Console. It panics if a template is invalid.
+// New returns a Console. Each page is parsed on first use, because all of them together take 3 MB.
 func New(c Config) *Console {
-	console := &Console{Config: c, templates: map[string]*template.Template{}, assets: map[string]asset{
+	console := &Console{Config: c, templates: map[string]func() *template.Template{}, assets: map[string]asset{
 		"/console.css": newAsset("text/css; charset=utf-8", webstyle.Pages, "*.css"),
 		"/console.js":  newAsset("text/javascript; charset=utf-8", "'use strict'\n", "*.js"),
 	}}
-	layout := template.Must(template.New("layout.html").Funcs(templateFuncs).ParseFS(files, console.partials()...))
-	console.templates[""] = template.Must(template.Must(layout.Clone()).Parse(errorTemplate))
+	layout := func() *template.Template {
+		return template.Must(template.New("layout.html").Funcs(templateFuncs).ParseFS(files, console.partials()...))
+	}
+	console.templates[""] = sync.OnceValue(func() *template.Template { return template.Must(layout().Parse(errorTemplate)) })
 	for _, p := range console.pageTable() {
 		if p.Menu == p.Name {
 			console.menu = append(console.menu, p)
 		}
-		console.templates[p.Name] = template.Must(template.Must(layout.Clone()).ParseFS(files, p.Name+".html"))
+		console.templates[p.Name] = sync.OnceValue(func() *template.Template { return template.Must(layout().ParseFS(files, p.Name+".html")) })
 	}
 	return console
 }
@@ -283,7 +286,7 @@ func (c *Console) renderPage(q *request) (body []byte, code int) {
 // renderTemplate renders the named template of a page.
 func (c *Console) renderTemplate(q *request, page, part string) ([]byte, error) {
 	var b bytes.Buffer
-	err := c.templates[page].ExecuteTemplate(&b, part, q)
+	err := c.templates[page]().ExecuteTemplate(&b, part, q)
 	const button = `<button type="button" data-act=` // cannot come from users' text, which is escaped
 	if q.At == "" && bytes.Contains(b.Bytes(), []byte(button)) && c.Status().Cluster.Leader == "" {
 		return bytes.ReplaceAll(b.Bytes(), []byte(button), []byte(`<button type="button" disabled title="The cluster has no leader" data-act=`)), err
