@@ -183,6 +183,8 @@ func TestDirectivesBecomeRules(t *testing.T) {
 		{"https, and a network", "<Location /a>\nSSLRequireSSL\nRequire ip 10.0.0.0/8\n</Location>", rest + "\n{path_prefix: /a, allow_clients: [none]}", ""},
 		{"networks within networks", "<Location /a>\nOrder deny,allow\nDeny from 10.1\nAllow from 10.1.1\n</Location>",
 			rest + "\n{path_prefix: /a, clients: [10.1.1.0/24], allow_clients: [all]}\n{path_prefix: /a, clients: [10.1.0.0/16], allow_clients: [none]}", ""},
+		{"AuthMerging in a Proxy section", "<Proxy *>\nRequire ip 10.0.0.0/8\n</Proxy>\n<Proxy balancer://one>\nAuthMerging Or\nRequire ip 11.0.0.0/8\n</Proxy>",
+			"{action: route, balancer: one, allow_clients: [10.0.0.0/8 11.0.0.0/8]}", ""},
 		{"a Proxy section does not open a Location", "<Location /a>\nRequire all denied\n</Location>\n<Proxy *>\nRequire all granted\n</Proxy>",
 			rest + "\n{path_prefix: /a, allow_clients: [none]}", ""},
 		{"a Proxy section is not for paths that lead elsewhere", "ProxyPass /x http://10.0.0.9/\n<Proxy http://10.0.0.9>\nRequire all denied\n</Proxy>\n<Proxy balancer://one>\nRequire all granted\n</Proxy>",

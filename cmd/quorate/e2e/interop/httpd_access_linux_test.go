@@ -73,7 +73,7 @@ func (a confGenerator) pick(of ...string) string { return of[a.IntN(len(of))] }
 func (a confGenerator) randomSection() string {
 	name := a.pick("Location /", "Location /a", "Location /a", "Location /a/", "Location /a/b", "Location /a/b/c", `LocationMatch "^/a"`, `LocationMatch "^/a/b$"`,
 		`LocationMatch "^/(a|c)/"`, `LocationMatch "^/(?!a/b)"`, "Proxy *", `If "%{REQUEST_URI} =~ m#^/a/b#"`, `If "%{REMOTE_ADDR} == '127.1.0.2'"`,
-		`LocationMatch "/[bx]$"`, `LocationMatch "(?i)/C"`, `LocationMatch "^/a.+"`, "Location /*/b")
+		`LocationMatch "/[bx]$"`, `LocationMatch "(?i)/C"`, `LocationMatch "^/a.+"`, "Location /*/b", "Proxy http://127.0.0.1:@app1@", "Proxy http://127.0.0.1:@app1@/a*")
 	var body string
 	switch a.IntN(8) {
 	case 0:
