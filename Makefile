@@ -170,7 +170,7 @@ soak-race:      ## Run the end-to-end tests with the race detector
 soak-random:    ## Run the short tests three times with random seeds
 	RAPID_SEED=0 go test -short -count=3 ./...
 
-soak-tests:     ## Run the long tests
+soak-tests:     ## Run the long tests (needs an idle machine)
 	.ci/install check
 	$(SOAK) -timeout 90m -run '^TestSoak' -skip '^TestSoakScale' $(E2E)/... ./proxy ./raftnode/... ./jepsen-lite/...
 
