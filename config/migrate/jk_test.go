@@ -120,6 +120,7 @@ func TestJKWithoutHTTPD(t *testing.T) {
 
 func FuzzJK(f *testing.F) {
 	f.Add(workersProperties, "/shop|/*=lb\n!/x=*\n")
+	f.Add(workersProperties, "/shop|/*\x9d\x1b[31m\ufffe=lb\n") // a rule's comment quotes this line
 	f.Add("worker.a.reference=worker.b\nworker.b.reference=worker.a\nx=$(x)$(y)\nworker.a.host=$(x)\n", "/*=a")
 	f.Fuzz(func(t *testing.T, workers, maps string) {
 		m := fakeFiles{"httpd.conf": "Listen 80\nJkWorkersFile w\nJkMountFile m\nJkMount /a/* lb\n", "w": workers, "m": maps}

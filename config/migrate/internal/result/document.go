@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"unicode"
 
 	"github.com/quorate/quorate/config"
 	"go.yaml.in/yaml/v3"
@@ -173,6 +174,26 @@ func stripVariableSyntax(n *yaml.Node) {
 	}
 }
 
+// withPrintableComments returns a copy of n whose comments have only printable characters and
+// newlines. Comments quote file names and directives, and YAML has no escapes for them.
+func withPrintableComments(n *yaml.Node) *yaml.Node {
+	printable := func(r rune) rune {
+		switch {
+		case r == '\n' || unicode.IsPrint(r):
+			return r
+		case unicode.IsSpace(r):
+			return ' '
+		}
+		return unicode.ReplacementChar
+	}
+	c := *n
+	c.HeadComment, c.LineComment, c.Content = strings.Map(printable, n.HeadComment), strings.Map(printable, n.LineComment), nil
+	for _, in := range n.Content {
+		c.Content = append(c.Content, withPrintableComments(in))
+	}
+	return &c
+}
+
 func (d *Document) marshal() ([]byte, error) {
 	stripVariableSyntax(d.root)
 	sorted := &yaml.Node{Kind: yaml.MappingNode}
@@ -188,7 +209,7 @@ func (d *Document) marshal() ([]byte, error) {
 	b.WriteByte('\n')
 	e := yaml.NewEncoder(b)
 	e.SetIndent(2)
-	if err := e.Encode(sorted); err != nil {
+	if err := e.Encode(withPrintableComments(sorted)); err != nil {
 		return nil, err
 	}
 	return b.Bytes(), e.Close()

@@ -37,7 +37,7 @@ func (b *Builder) InvalidItems(list string, items []*yaml.Node) map[int]bool {
 	for _, item := range items {
 		stripVariableSyntax(item)
 	}
-	text, err := yaml.Marshal(Object("shared", Object(list, &yaml.Node{Kind: yaml.SequenceNode, Content: items})))
+	text, err := yaml.Marshal(withPrintableComments(Object("shared", Object(list, &yaml.Node{Kind: yaml.SequenceNode, Content: items}))))
 	if err == nil {
 		_, err = config.LoadSent(list, text)
 	}
