@@ -176,6 +176,7 @@ func stripVariableSyntax(n *yaml.Node) {
 
 // withPrintableComments returns a copy of n whose comments have only printable characters and
 // newlines. Comments quote file names and directives, and YAML has no escapes for them.
+// textfmt.Lines is not enough, because it preserves color sequences.
 func withPrintableComments(n *yaml.Node) *yaml.Node {
 	printable := func(r rune) rune {
 		switch {
