@@ -19,7 +19,7 @@ import (
 // The cookie covers all contexts of the worker, usually with Path=/. Workers of other applications
 // on the same host can use the same cookie name. The value therefore has one entry per application,
 // ROUTEID=.api-1|.shop-2, and a request uses the first entry whose worker has the request's
-// context.
+// context. A new entry comes last, except that it precedes those of workers that may regain the context.
 
 const (
 	entrySeparator     = "|." // "|" separates two entries, and every entry starts with a dot
@@ -183,9 +183,9 @@ func (d *Decision) appendCookie(to []byte, f *Request) (_ []byte, replaces bool)
 	if name == "" || !d.Policy.Sticky {
 		return to, false
 	}
-	var memory [maxAffinityEntries]string
+	var memory, more [maxAffinityEntries]string
 	entries := f.affinityEntries(name, &memory)
-	kept, outdated := entries[:0], false
+	kept, after, outdated := entries[:0], more[:0], false
 	for _, entry := range entries {
 		_, other, _ := strings.Cut(entry, ".")
 		if other == route && !outdated {
@@ -197,6 +197,10 @@ func (d *Decision) appendCookie(to []byte, f *Request) (_ []byte, replaces bool)
 			// cookie, if a later entry selects d.Node.
 		case d.competesWith(w, f):
 			outdated = true
+		case len(w.entries) == 0 || d.table.recentlyHad(other, d.Path):
+			// The worker is restarting or redeploying, and must not take the session back afterwards.
+			// Its entry may still serve another application.
+			after, outdated = append(after, entry), true
 		default:
 			kept = append(kept, entry)
 		}
@@ -208,11 +212,16 @@ func (d *Decision) appendCookie(to []byte, f *Request) (_ []byte, replaces bool)
 		return to, false // the route contains characters that would break the cookie's syntax
 	}
 	to = append(append(to, name...), '=')
-	for _, entry := range kept[max(0, len(kept)+1-maxAffinityEntries):] {
+	kept = kept[max(0, len(kept)+1-maxAffinityEntries):]
+	for _, entry := range kept {
 		_, other, _ := strings.Cut(entry, ".")
 		to = append(append(append(to, '.'), other...), '|')
 	}
 	to = append(append(to, '.'), route...)
+	for _, entry := range after[:min(len(after), maxAffinityEntries-1-len(kept))] {
+		_, other, _ := strings.Cut(entry, ".")
+		to = append(append(to, entrySeparator...), other...)
+	}
 	to = append(append(to, "; Path="...), d.cookiePath()...)
 	return d.Policy.appendCookieAttributes(to, f.HTTPS), len(entries) > 0
 }

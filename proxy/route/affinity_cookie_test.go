@@ -120,6 +120,41 @@ func TestAffinityCookieFailover(t *testing.T) {
 	}
 }
 
+// A client that has failed over does not move back when its former worker deploys the application again.
+func TestAffinityCookieFailoverDuringDeployment(t *testing.T) {
+	undeploy := func(paths ...string) fsm.Command { return appCommand(fsm.OpRemove, "w1", "localhost", paths...) }
+	stop := fsm.Command{Op: fsm.OpStop, Origin: fsm.FromWorker, Route: "w1", Whole: true}
+	remove := fsm.Command{Op: fsm.OpRemove, Origin: fsm.FromWorker, Route: "w1", Whole: true}
+	register := fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: "w1", Config: nodeConfig(8001)}
+	for name, c := range map[string]struct {
+		leave  []fsm.Command
+		forget bool // the replica has no memory of the removal
+	}{
+		"redeployment":              {leave: []fsm.Command{undeploy("/shop")}},
+		"restart":                   {leave: []fsm.Command{stop, remove, register}},
+		"restart, on a new replica": {leave: []fsm.Command{undeploy("/shop", "/own")}, forget: true},
+	} {
+		w, s := newFixture(), fsm.DefaultSettings()
+		s.Applications = []fsm.Application{{Context: "/shop", SessionCookie: "ROUTEID"}, {Context: "/own", SessionCookie: "ROUTEID"}}
+		w.apply(t, fsm.Command{Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: &s})
+		w.start(t, 1, "localhost", 100, "/shop", "/own")
+		jar, _ := cookiejar.New(nil)
+		visitWithJar(t, w, jar, "/shop")
+		w.start(t, 2, "localhost", 100, "/shop", "/other")
+		w.start(t, 3, "localhost", 100, "/own")
+		if w.apply(t, c.leave...); c.forget {
+			*w.table.removed = removedContexts{}
+		}
+		visitWithJar(t, w, jar, "/shop")
+		w.apply(t, appCommand(fsm.OpEnable, "w1", "localhost", "/shop", "/own"), statusCommand("w1", 100))
+		for path, want := range map[string]string{"/shop": "w2", "/own": "w1"} {
+			if d := visitWithJar(t, w, jar, path); d.Node.Route != want || !d.Sticky {
+				t.Errorf("%s: %s goes to %s (sticky: %v), want %s", name, path, d.Node.Route, d.Sticky, want)
+			}
+		}
+	}
+}
+
 func TestAffinityCookieValue(t *testing.T) {
 	w := staticFixture(t, nil, "a1 x /ui,/api", "b1 x /shop,/cart", "c1 x /c")
 	for _, c := range []struct{ path, cookie, want string }{
