@@ -83,6 +83,9 @@ func (c *Config) Inspect(t *route.Table, facts route.Request, host, target strin
 		x.facts.PublicHost = cmp.Or(facts.PublicHost, host)
 	}
 	routed := x.facts
+	if p := x.p.cfg.running; p != nil {
+		routed.IsFull = func(n *route.Node, c *route.Context) bool { return p.isFull(&x.slots, n, c) }
+	}
 	ended, r := x.explainAdmission(&in)
 	t.ParseTarget(&routed, new(route.Matched), x.req.target(), c.Path, nil)
 	in.Headers = inspectedRequest{&x.req, routed}
@@ -101,7 +104,7 @@ func (c *Config) Inspect(t *route.Table, facts route.Request, host, target strin
 func (c *Config) newInspectedExchange(t *route.Table, facts *route.Request) *exchange {
 	p := &Proxy{cfg: *c, files: fileServer{Store: files.NewStore(c.Files)}, auth: auth.New(cmp.Or(c.Files, new(allowdir.Policy)), slog.New(slog.DiscardHandler))}
 	p.cfg.ReadyPolled, p.cfg.upstream = nil, &upstreamSettings{Upstream: c.Upstream}
-	if c.running != nil && c.running.Table() != t { // the current rate limits do not apply to a past state
+	if c.running != nil && c.running.Table() != t { // the current rate limits and queues do not apply to a past state
 		p.cfg.running = nil
 	}
 	p.table.Store(t)

@@ -61,9 +61,12 @@ func (p *Proxy) limitsOf(item *fsm.Application) *overload.Application {
 }
 
 // isFull implements route.Request.IsFull.
-func (x *exchange) isFull(n *route.Node, c *route.Context) bool {
-	app := x.p.limitsOf(c.Application())
-	return app != nil && !app.HasRoom(&x.slots.ofApplication, n.Route) || !x.p.workers.target(n).slots.HasRoom(&x.slots.ofPool, "")
+func (x *exchange) isFull(n *route.Node, c *route.Context) bool { return x.p.isFull(&x.slots, n, c) }
+
+// isFull reports whether a request with the tickets s would have to wait for a worker's context.
+func (p *Proxy) isFull(s *slots, n *route.Node, c *route.Context) bool {
+	app := p.limitsOf(c.Application())
+	return app != nil && !app.HasRoom(&s.ofApplication, n.Route) || !p.workers.target(n).slots.HasRoom(&s.ofPool, "")
 }
 
 // takeSlots acquires the slots for the decision d. If it fails, it returns the response that rejects the request,

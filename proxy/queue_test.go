@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/testutil/testenv"
+	"github.com/quorate/quorate/proxy/route"
 )
 
 // patientQueue returns limits whose timeouts a test does not reach.
@@ -113,6 +114,32 @@ func TestQueuedRequestsAreRoutedAgain(t *testing.T) {
 			busy.read("GET").want(t, 200, "w1")
 		})
 	}
+}
+
+func TestWhyKnowsFullWorkers(t *testing.T) {
+	forEachQueue(t, func(t *testing.T, r *rig, w *gatedWorker) {
+		check := func(worker, step string, headers ...string) route.Request {
+			t.Helper()
+			in := r.Settings().Inspect(r.Table(), route.Request{Method: "GET"}, "localhost", "/", headers)
+			facts := in.Headers.(inspectedRequest).Facts()
+			if x := route.Explain(r.Table(), &facts); x.Outcome != worker || !strings.Contains(fmt.Sprint(x.Steps), step) {
+				t.Errorf("why names %s after the steps %q, want %s and %q", x.Outcome, x.Steps, worker, step)
+			}
+			return facts
+		}
+		busy := w.occupy()
+		check("w1", "w1 is full, and no equally eligible worker has capacity")
+		startGatedWorker(t, r, "w2")
+		for range 4 { // move the round-robin cursor through every position
+			check("w1", "", "Cookie: JSESSIONID=x.w1")
+			facts := check("w2", "")
+			facts.IsFull, facts.MaxConnections = nil, 0
+			d := route.Decide(r.Table(), &facts)
+			d.Pass()
+		}
+		w.release <- true
+		busy.read("GET").want(t, 200, "w1")
+	})
 }
 
 func TestQueuedSessionLeavesAWorkerThatBecomesUnreachable(t *testing.T) {

@@ -305,6 +305,11 @@ func (tr *trace) addSelection(e *selection, best *candidate, why Reason) {
 	case class&classStandby != 0:
 		only = "only standby workers are left; "
 	}
+	if e.skipsFull && e.capacity.isReached(best) {
+		only += best.node.Route + " is full, and no equally eligible worker has capacity; "
+	} else if e.skipsFull {
+		only += "full workers are skipped; "
+	}
 	switch {
 	case best == e.lastResort:
 		tr.add("choose", "%ssticky session: %s", only, best.node.Route)
