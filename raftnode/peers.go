@@ -24,6 +24,7 @@ type peerState struct {
 	reported     time.Time // when that report was received
 	notBefore    time.Time // the earliest time at which that report can have been created
 	fetched      time.Time // when the peer last fetched the local report
+	restarted    time.Time // when the first report of its current process was received
 	down         bool      // whether the peer has been logged as unreachable
 
 	skew      time.Duration // how far the peer's clock is off, at least; positive if it is ahead
@@ -70,6 +71,13 @@ type peerTable struct {
 func (rs *peerTable) lastCallFailed(id string) bool {
 	c, _ := rs.snapshotOf(id)
 	return c.err != ""
+}
+
+// mayRespond reports whether a query should wait for the peer. A peer that has just restarted can be
+// serving requests already, while the last failed call was still made to its previous process.
+func (rs *peerTable) mayRespond(id string, now time.Time) bool {
+	c, _ := rs.snapshotOf(id)
+	return c.err == "" || now.Sub(c.restarted) < unreachableAfter
 }
 
 // nameOf returns the name of a replica, or a prefix of its ID if the name is unknown.
@@ -148,6 +156,9 @@ func (rs *peerTable) recordReport(rep Report, made, now time.Time) {
 		}
 	}
 	c.detectStaleRestart(rep, now)
+	if !rep.StartedAt.Equal(c.report.StartedAt) {
+		c.restarted = now
+	}
 	c.report, c.reported, c.notBefore = rep, now, made
 	if rep.Name != "" {
 		c.name = rep.Name

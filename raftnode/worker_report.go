@@ -20,14 +20,14 @@ type workerQuery struct {
 // AskAbout returns the other members with current reports on a worker and its context p. Those reports
 // have only the fields of Config.WorkerReport, so the cost does not depend on the number of workers. A
 // member that does not respond keeps its last periodic report. Like AskPresent, it skips the peers
-// whose last exchange failed.
+// whose last exchange failed, unless they have just restarted.
 func (r *Replica) AskAbout(ctx context.Context, route fsm.JVMRoute, p fsm.Path) []Member {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 	members := r.Peers()
 	var wg sync.WaitGroup
 	for i := range members {
-		if m := &members[i]; !r.peers.lastCallFailed(m.ID) {
+		if m := &members[i]; r.peers.mayRespond(m.ID, time.Now()) {
 			wg.Go(func() { *m = r.askMember(ctx, *m, workerQuery{route, p}) })
 		}
 	}

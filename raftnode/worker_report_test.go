@@ -3,6 +3,7 @@ package raftnode
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/testutil/testenv"
@@ -29,4 +30,24 @@ func TestAskAboutReturnsWorkerReports(t *testing.T) {
 			return !m.Report.IsUnreachable("w1") || !m.Report.IsUnreachable("w9") || m.Report.IsUnreachable("w2") || len(m.Report.InFlight) > 0
 		})
 	})
+}
+
+// Skipping a restarted peer would leave its requests out of the response to STOP-APP.
+func TestRestartedPeerIsAskedDespiteAFailedCall(t *testing.T) {
+	peers, start := peerTable{known: map[string]*peerState{}}, time.Now()
+	at := func(seconds int) time.Time { return start.Add(time.Duration(seconds) * time.Second) }
+	check := func(seconds int, want bool, when string) {
+		t.Helper()
+		if got := peers.mayRespond("a1", at(seconds)); got != want {
+			t.Errorf("%s: asked is %v, want %v", when, got, want)
+		}
+	}
+	peers.recordReport(Report{ID: "a1", StartedAt: start}, start, start)
+	peers.recordFailure("a1", "connection refused", at(10))
+	peers.recordReport(Report{ID: "a1", StartedAt: start}, at(10), at(10))
+	check(10, false, "after a failed call, and a report of the same process")
+	peers.recordReport(Report{ID: "a1", StartedAt: at(11)}, at(11), at(11))
+	peers.recordFailure("a1", "timeout", at(12)) // the call began before the restart
+	check(12, true, "after a restart")
+	check(15, false, "when calls to the new process keep failing")
 }
