@@ -47,7 +47,7 @@ func TestRestartedPeerIsAskedDespiteAFailedCall(t *testing.T) {
 	peers.recordReport(Report{ID: "a1", StartedAt: start}, at(10), at(10))
 	check(10, false, "after a failed call, and a report of the same process")
 	peers.recordReport(Report{ID: "a1", StartedAt: at(11)}, at(11), at(11))
-	peers.recordFailure("a1", "timeout", at(12)) // the call began before the restart
+	peers.recordFailure("a1", "timeout", at(12)) // a call to the previous process times out
 	check(12, true, "after a restart")
 	check(15, false, "when calls to the new process keep failing")
 }

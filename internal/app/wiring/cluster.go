@@ -55,7 +55,7 @@ func (c Cluster) Read(ctx context.Context) (*fsm.State, time.Duration, error) {
 
 // InFlight returns the number of in-flight requests to a worker's context on all replicas. The
 // "own" callback returns the local count. A replica that does not respond within 300 ms is not
-// waited for again until it has responded.
+// waited for again until it has responded or restarted.
 func (c Cluster) InFlight(ctx context.Context, r fsm.JVMRoute, p fsm.Path, own func(fsm.JVMRoute, fsm.Path) int) int {
 	ctx, cancel := context.WithTimeout(ctx, 300*time.Millisecond)
 	defer cancel()
