@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/testutil/testcert"
@@ -98,8 +99,14 @@ func TestOnlyFaultyWorkersAreEjected(t *testing.T) {
 	settings := *r.state.Settings()
 	settings.Applications = []fsm.Application{{Context: "/", OutlierDetection: true}}
 	r.apply(fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion}, fsm.Command{Op: fsm.OpSettings, By: "ops", Settings: &settings})
+	// An ejection needs a number of requests, for which a busy host can take long, and several ticks.
+	const enoughSessions = 1500
 	session := 0
-	testenv.Eventually(t, "both faulty workers are ejected", func() bool {
+	deadline := time.Now().Add(testenv.Timeout)
+	for ejected := 0; ejected < 2; {
+		if session >= enoughSessions && time.Now().After(deadline) {
+			t.Fatalf("%d of the 2 faulty workers are ejected after %d new sessions", ejected, session)
+		}
 		for range 30 {
 			r.get("/")
 			session++
@@ -107,16 +114,17 @@ func TestOnlyFaultyWorkersAreEjected(t *testing.T) {
 			r.get("/bad", fmt.Sprintf("Cookie: JSESSIONID=%d.w1", session))
 		}
 		r.get("/bad")
-		ejected := 0
+		ejected = 0
 		for _, f := range r.HealthFindings() {
-			if f.State == route.HealthEjected {
-				if ejected++; strings.HasPrefix(f.Node.Route, "w") {
-					t.Fatalf("%s was ejected: %s", f.Node.Route, f.Reason)
-				}
+			if f.State != route.HealthEjected {
+				continue
+			}
+			ejected++
+			if strings.HasPrefix(f.Node.Route, "w") {
+				t.Fatalf("%s was ejected: %s", f.Node.Route, f.Reason)
 			}
 		}
-		return ejected == 2
-	})
+	}
 }
 
 func TestHealthChecksSendHeaders(t *testing.T) {

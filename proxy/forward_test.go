@@ -9,6 +9,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -270,36 +271,48 @@ func TestTruncatedResponseIsDetectable(t *testing.T) {
 func TestSlowWorker(t *testing.T) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
+	var stalledAt atomic.Pointer[time.Time]
 	slow := func(_ net.Conn, q *receivedRequest) bool {
+		stalledAt.Store(new(time.Now()))
 		q.r.ReadByte() // block until the connection closes
 		return false
 	}
 	mute := func(c net.Conn, q *receivedRequest) bool {
 		io.WriteString(c, "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nhalf")
-		q.r.ReadByte()
-		return false
+		return slow(c, q)
 	}
+	type limits struct{ response, request, registered int64 } // in milliseconds
 	for _, c := range []struct {
 		name   string
 		answer func(net.Conn, *receivedRequest) bool
-		change func(*Config)
-		config func(*fsm.NodeConfig)
+		limits limits
 		status int
 	}{
-		{"response_timeout", slow, func(c *Config) { c.Upstream.ResponseTimeout = 300 * time.Millisecond }, nil, 504},
-		{"CONFIG's Timeout", slow, nil, func(n *fsm.NodeConfig) { n.Timeout = 300 }, 504},
-		{"max_request_time", slow, func(c *Config) { c.Upstream.MaxRequestTime = 300 * time.Millisecond }, nil, 504},
-		{"between two reads", mute, func(c *Config) { c.Upstream.ResponseTimeout = 300 * time.Millisecond }, nil, 200},
-		{"max_request_time amid the answer", mute, func(c *Config) { c.Upstream.MaxRequestTime = 300 * time.Millisecond }, nil, 200},
+		{"response_timeout", slow, limits{response: 300}, 504},
+		{"CONFIG's Timeout", slow, limits{registered: 300}, 504},
+		{"max_request_time", slow, limits{request: 300}, 504},
+		{"between two reads", mute, limits{response: 300}, 200},
+		{"max_request_time amid the answer", mute, limits{request: 300}, 200},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := startProxy(t, c.change)
-			w := startWorker(t, c.answer)
-			if c.config == nil {
-				c.config = func(*fsm.NodeConfig) {}
+			var r *rig
+			var w *worker
+			var a *clientResponse
+			// On a busy host, a limit can expire before the worker has had its turn. Such an attempt
+			// shows nothing, so it is repeated with longer limits.
+			for _, scale := range []int64{1, 4, 16} {
+				r = startProxy(t, func(cfg *Config) {
+					cfg.Upstream.ResponseTimeout = milliseconds(scale * c.limits.response)
+					cfg.Upstream.MaxRequestTime = milliseconds(scale * c.limits.request)
+				})
+				w = startWorker(t, c.answer)
+				r.register("w1", w, func(n *fsm.NodeConfig) { n.Timeout = scale * c.limits.registered })
+				began := time.Now()
+				a = r.get("/")
+				if at := stalledAt.Swap(nil); at != nil && at.After(began) && at.Sub(began) < milliseconds(scale*150) {
+					break
+				}
 			}
-			r.register("w1", w, c.config)
-			a := r.get("/")
 			if a.StatusCode != c.status || (c.status == 200) == (a.err == nil) {
 				t.Errorf("%s %q %v", a.Status, a.text, a.err)
 			}

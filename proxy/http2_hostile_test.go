@@ -126,7 +126,8 @@ func TestHTTP2ViolationsNeverLeakResponses(t *testing.T) {
 	t.Parallel()
 	var cases sync.WaitGroup
 	for name, misbehave := range h2Misbehaviours() {
-		r := startProxy(t, func(c *Config) { c.Upstream.ResponseTimeout = 2 * time.Second })
+		r := startProxy(t, nil)
+		r.setRules(fsm.Rule{When: []fsm.Condition{{Header: "X-Bad"}}, ResponseTimeout: 2000}) // some violations never respond
 		r.setApplication(fsm.Application{Protocol: fsm.ProtocolHTTP2})
 		r.register("w1", startScriptedH2Worker(t, func(q *h2Request) {
 			if strings.ReplaceAll(q.body, q.header["x-id"], "") != "" {

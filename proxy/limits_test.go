@@ -158,20 +158,26 @@ func TestParkedConnectionIsServed(t *testing.T) {
 	t.Parallel()
 	const idle = 300 * time.Millisecond
 	r := startProxy(t, nil)
-	r.register("w1", startWorker(t, respondWithName("w1")))
+	var shortenIdle atomic.Bool // the timeout must not apply before the request has arrived
+	r.register("w1", startWorker(t, func(c net.Conn, q *receivedRequest) bool {
+		if shortenIdle.Swap(false) {
+			r.Tune(Tuning{Timeouts: Timeouts{Header: patience, Body: patience, Write: patience, Idle: idle}})
+		}
+		return respondWithName("w1")(c, q)
+	}))
 	c := dial(t, r.addr)
 	resting := func() bool { return r.parkedJobs() == 1 }
 	for range 3 {
 		c.get().want(t, 200, "w1")
 		testenv.Eventually(t, "the connection is parked", resting)
 	}
-	r.Tune(Tuning{Timeouts: Timeouts{Header: patience, Body: patience, Write: patience, Idle: idle}})
-	c.get().want(t, 200, "w1")
+	shortenIdle.Store(true)
 	began := time.Now()
+	c.get().want(t, 200, "w1")
 	if b, err := io.ReadAll(c.r); err != nil || len(b) > 0 {
 		t.Errorf("idle: %q %v", b, err)
 	}
-	if took := time.Since(began); took < idle-50*time.Millisecond {
+	if took := time.Since(began); took < idle-50*time.Millisecond || took >= patience {
 		t.Errorf("closed after %s, want %s", took, idle)
 	}
 	r.Tune(Tuning{Timeouts: Timeouts{Header: patience, Body: patience, Write: patience}})

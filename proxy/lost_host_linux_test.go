@@ -59,7 +59,8 @@ func TestSlowToRead(t *testing.T) {
 				if framing == "chunks" {
 					head, tail = fmt.Sprintf("Transfer-Encoding: chunked\r\n\r\n%x\r\n", size), "\r\n0\r\n\r\n"
 				}
-				r.do("POST / HTTP/1.1\r\nHost: localhost\r\n"+head+strings.Repeat("x", size)+tail).want(t, 200, fmt.Sprint(size))
+				// With a session, the first CPING is not limited by the short ping timeout.
+				r.do("POST / HTTP/1.1\r\nHost: localhost\r\nCookie: JSESSIONID=x.w1\r\n"+head+strings.Repeat("x", size)+tail).want(t, 200, fmt.Sprint(size))
 			})
 		}
 	}

@@ -260,6 +260,8 @@ func spliceLimit(t *testing.T, newRelay func(testing.TB) relay) {
 	for range maxSplices {
 		r := newRelay(t)
 		relays = append(relays, r)
+		r.from.SetReadDeadline(time.Time{}) // it must keep its pipe until it is interrupted
+		t.Cleanup(r.from.Interrupt)
 		wg.Go(func() {
 			if _, ok, _, err := r.from.Splice(r.to, -1); !ok || err != os.ErrDeadlineExceeded {
 				t.Error(ok, err)
@@ -277,6 +279,7 @@ func spliceLimit(t *testing.T, newRelay func(testing.TB) relay) {
 		r.from.Interrupt()
 	}
 	wg.Wait()
+	r.from.SetReadDeadline(time.Now().Add(testTimeout))
 	r.worker.Write([]byte("move"))
 	if moved, ok, _, err := r.from.Splice(r.to, 4); moved != 4 || !ok || err != nil {
 		t.Fatal("a place was not given back:", moved, ok, err)
