@@ -18,9 +18,13 @@ import (
 // A worker that accepts connections but times out on health checks is busy, not down. New sessions
 // go to other workers.
 func TestBusyWorkerStaysReachable(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	const timeout = 2 * time.Second // also limits the TCP handshake, which must succeed on a busy host
 	for _, scheme := range []string{"http", "https", "ajp"} {
 		t.Run(scheme, func(t *testing.T) {
-			r := startProxy(t, func(c *Config) { c.Upstream.Health = Health{Interval: time.Hour, Timeout: 30 * time.Millisecond} })
+			t.Parallel()
+			r := startProxy(t, func(c *Config) { c.Upstream.Health = Health{Interval: time.Hour, Timeout: timeout} })
 			l, err := net.Listen("tcp", "127.0.0.1:0") // the kernel completes connections, but nothing responds
 			if err != nil {
 				t.Fatal(err)

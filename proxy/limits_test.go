@@ -195,9 +195,11 @@ func TestParkedConnectionIsServed(t *testing.T) {
 // If a worker's pool is full, a request waits and is then refused. The worker is not marked
 // unhealthy.
 func TestPoolFull(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
 	r := startProxy(t, func(c *Config) {
 		c.Upstream.MaxConnections = 1
-		c.Upstream.ConnectTimeout = 300 * time.Millisecond
+		c.Upstream.ConnectTimeout = 2 * time.Second // the TCP handshake must succeed on a busy host
 	})
 	release := make(chan bool)
 	arrived := make(chan bool, 1)

@@ -54,14 +54,20 @@ func TestNoDescriptorLeft(t *testing.T) {
 	echoByte(t, open(t, p), "1")
 }
 
+// shortConnectTimeout is for tests that wait for the timeout, but also need a TCP handshake to complete
+// within it on a busy host.
+const shortConnectTimeout = 2 * time.Second
+
 // The worker accepts the connection but never responds to the TLS handshake.
 func TestHandshakeTakesTooLong(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	p := newPool(t, Config{Address: l.Addr().String(), TLS: &tls.Config{ServerName: "worker"}, ConnectTimeout: 50 * time.Millisecond})
+	p := newPool(t, Config{Address: l.Addr().String(), TLS: &tls.Config{ServerName: "worker"}, ConnectTimeout: shortConnectTimeout})
 	_, err = p.Open(nil, nil)
 	if d := isDialError(t, err); !d.Handshake || !isTimeout(err) {
 		t.Errorf("got %v", err)

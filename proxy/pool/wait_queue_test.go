@@ -144,8 +144,10 @@ func TestInOrderOfArrival(t *testing.T) {
 }
 
 func TestFullPoolReturnsErrFull(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
 	w := newWorker(t, "127.0.0.1:0", nil)
-	p := newPool(t, Config{Address: w.address(), MaxIdle: -1, MaxConnections: 1, ConnectTimeout: 20 * time.Millisecond})
+	p := newPool(t, Config{Address: w.address(), MaxIdle: -1, MaxConnections: 1, ConnectTimeout: shortConnectTimeout})
 	c := open(t, p)
 	if _, err := p.Open(nil, nil); err != ErrFull {
 		t.Errorf("got %v, want ErrFull", err)
