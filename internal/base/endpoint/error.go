@@ -1,0 +1,135 @@
+package endpoint
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+)
+
+// Error is the body of an error response.
+type Error struct {
+	Code    Code   `json:"code"`   // identifies the kind of error; stable, but new codes can be added
+	Detail  string `json:"detail"` // the explanation for people
+	Summary string `json:"error"`  // a short phrase for people, such as "not found"
+	Field   string `json:"field"`  // the invalid parameter or field of the request, if any
+	Hint    string `json:"hint"`   // a suggested remedy, if any
+
+	Earliest string   `json:"earliest,omitempty"` // for the code before_history: the start of the history
+	Notes    []string `json:"notes,omitempty"`    // for an unknown request ID: where each replica has looked
+}
+
+func (e *Error) Error() string { return e.Detail }
+
+// Errorf returns an Error with the usual summary of its code.
+func Errorf(code Code, format string, args ...any) *Error {
+	return &Error{Code: code, Summary: code.kind().Summary, Detail: fmt.Sprintf(format, args...)}
+}
+
+// In sets the field that the error concerns, and returns e.
+func (e *Error) In(field string) *Error {
+	e.Field = field
+	return e
+}
+
+// A Code identifies a kind of error.
+type Code string
+
+// The codes. Kinds describes them.
+const (
+	InvalidRequest    Code = "invalid_request"
+	UnknownParameter  Code = "unknown_parameter"
+	BodyTooLarge      Code = "body_too_large"
+	MaskedSecret      Code = "masked_secret"
+	Unauthorized      Code = "unauthorized"
+	TokenUnverified   Code = "token_unverified"
+	Forbidden         Code = "forbidden"
+	NotFound          Code = "not_found"
+	UnknownEndpoint   Code = "unknown_endpoint"
+	MethodNotAllowed  Code = "method_not_allowed"
+	Refused           Code = "refused"
+	SettingsChanged   Code = "settings_changed"
+	IncompleteRestore Code = "incomplete_restore"
+	HostRejected      Code = "host_rejected"
+	Unavailable       Code = "unavailable"
+	NoQuorum          Code = "no_quorum"
+	OutcomeUnknown    Code = "outcome_unknown"
+	BeforeHistory     Code = "before_history"
+)
+
+// A Kind describes the errors with one code.
+type Kind struct {
+	Code    Code
+	Status  int
+	Summary string // the usual value of Error.Summary
+	Meaning string // in Markdown, for the manual
+}
+
+// Kinds lists all codes. The first one with each status is the most general.
+var Kinds = []Kind{
+	{InvalidRequest, http.StatusBadRequest, "bad request", "The request is invalid"},
+	{UnknownParameter, http.StatusBadRequest, "bad request", "The endpoint does not have a query parameter of the request"},
+	{BodyTooLarge, http.StatusBadRequest, "bad request", "The body exceeds the endpoint's limit"},
+	{MaskedSecret, http.StatusBadRequest, "bad request", "The settings have `*` in place of a secret"},
+	{Unauthorized, http.StatusUnauthorized, "unauthorized", "The token is missing, unknown or expired, or its role is too low"},
+	{TokenUnverified, http.StatusUnauthorized, "unauthorized", "The replica does not know the token, but is not ready and may lack the cluster's tokens. Try again later"},
+	{Forbidden, http.StatusForbidden, "forbidden", "The client's network is not allowed, the request is cross-site, or `X-Quorate-Request` is missing"},
+	{NotFound, http.StatusNotFound, "not found", "The worker, application, replica or other object does not exist"},
+	{UnknownEndpoint, http.StatusNotFound, "not found", "No endpoint has the path"},
+	{MethodNotAllowed, http.StatusMethodNotAllowed, "method not allowed", "The path does not support the method. The `Allow` header lists the supported ones"},
+	{Refused, http.StatusConflict, "refused", "The change was rejected, and `detail` gives the reason"},
+	{SettingsChanged, http.StatusConflict, "refused", "The shared settings have changed since `if_index`"},
+	{IncompleteRestore, http.StatusConflict, "incomplete", "A concurrent change made the cluster reject a part of the backup"},
+	{HostRejected, http.StatusMisdirectedRequest, "asked by a name", "The `Host` header is rejected to prevent DNS rebinding"},
+	{Unavailable, http.StatusServiceUnavailable, "not available", "The request cannot be served now. A change may have been applied in part"},
+	{NoQuorum, http.StatusServiceUnavailable, "not agreed", "No quorum has confirmed this replica's state. Nothing was changed"},
+	{OutcomeUnknown, http.StatusServiceUnavailable, "not agreed", "The change was not confirmed in time, so it may or may not have been applied"},
+	{BeforeHistory, http.StatusServiceUnavailable, "history not readable", "The point in time is too old. `earliest` gives the start of the history"},
+}
+
+func (c Code) kind() Kind {
+	i := slices.IndexFunc(Kinds, func(k Kind) bool { return k.Code == c })
+	if i < 0 {
+		panic("endpoint: the code " + string(c) + " is not in Kinds")
+	}
+	return Kinds[i]
+}
+
+// Status returns the status code of the responses with the code c, which must be in Kinds.
+func (c Code) Status() int { return c.kind().Status }
+
+// GeneralCode returns the most general code with the given status, or "" if there is none.
+func GeneralCode(status int) Code {
+	for _, k := range Kinds {
+		if k.Status == status {
+			return k.Code
+		}
+	}
+	return ""
+}
+
+// WithCode returns an error that wraps err, and whose response has the given code.
+func WithCode(err error, code Code) error { return codedError{err, code} }
+
+type codedError struct {
+	error
+	code Code
+}
+
+func (e codedError) Unwrap() error { return e.error }
+
+// CodeOf returns the code of the first error in err's tree that has one, or "".
+func CodeOf(err error) Code {
+	if coded, ok := errors.AsType[hasCode](err); ok {
+		return coded.errorCode()
+	}
+	return ""
+}
+
+type hasCode interface {
+	error
+	errorCode() Code
+}
+
+func (e codedError) errorCode() Code { return e.code }
+func (e *Error) errorCode() Code     { return e.Code }
