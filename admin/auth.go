@@ -12,6 +12,8 @@ import (
 	"net/netip"
 	"strings"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/endpoint"
 )
 
 // This file implements authentication and authorization. If tokens are configured, every request
@@ -73,103 +75,102 @@ func UserOf(r *http.Request) (name, role string) {
 	return name, c.role
 }
 
-// An authorizer reports whether the sender of a request has the given role. If not, it writes the
-// error response.
-type authorizer func(w http.ResponseWriter, r *http.Request, role string) (caller, bool)
+// An authorizer returns the sender of a request, or an error if it lacks the given role. It can add
+// a challenge to the response headers.
+type authorizer func(w http.ResponseWriter, r *http.Request, role string) (caller, error)
 
 // authorize is the authorizer of the API.
-func (s *Server) authorize(w http.ResponseWriter, r *http.Request, role string) (caller, bool) {
+func (s *Server) authorize(w http.ResponseWriter, r *http.Request, role string) (caller, error) {
 	change := changesState(r)
 	marked := r.Header.Get("X-Quorate-Request") == "1"
 	if isCrossSiteFetch(r) {
-		s.reject(w, r, http.StatusForbidden, "cross-site requests are not allowed")
-		return caller{}, false
+		return caller{}, s.reject(r, endpoint.Forbidden, "cross-site requests are not allowed")
 	}
 	if s.tokens.Load() != nil {
-		c, ok := s.authorizeToken(w, r, role)
+		c, err := s.authorizeToken(w, r, role)
 		// Browsers also attach the Basic password to cross-site requests, so a change needs the
 		// X-Quorate-Request header, which other sites cannot send.
-		if _, bearer := bearerToken(r); ok && change && !marked && !bearer {
-			s.reject(w, r, http.StatusForbidden, "a request that changes state with Basic authentication requires the header X-Quorate-Request: 1")
-			return caller{}, false
+		if _, bearer := bearerToken(r); err == nil && change && !marked && !bearer {
+			return caller{}, s.reject(r, endpoint.Forbidden, "a request that changes state with Basic authentication requires the header X-Quorate-Request: 1")
 		}
-		return c, ok
+		return c, err
 	}
-	switch user := r.Header.Get(userHeader); {
-	case change && !marked:
-		s.reject(w, r, http.StatusForbidden, "a request that changes state requires the header X-Quorate-Request: 1")
-		return caller{}, false
-	case user != "":
-		return caller{name: user, role: roleAdmin}, true
-	case (change || role == roleAdmin || s.listensOnLoopback()) && !s.checkHost(w, r):
-		return caller{}, false
+	if change && !marked {
+		return caller{}, s.reject(r, endpoint.Forbidden, "a request that changes state requires the header X-Quorate-Request: 1")
 	}
-	return caller{name: cmp.Or(consoleUserName(r), remoteHost(r)), role: roleAdmin}, true
+	if user := r.Header.Get(userHeader); user != "" {
+		return caller{name: user, role: roleAdmin}, nil
+	}
+	if change || role == roleAdmin || s.listensOnLoopback() {
+		if err := s.checkHost(r); err != nil {
+			return caller{}, err
+		}
+	}
+	return caller{name: cmp.Or(consoleUserName(r), remoteHost(r)), role: roleAdmin}, nil
 }
 
 // authorizeBrowser is the authorizer of the console. It makes a browser prompt for a missing token.
-func (s *Server) authorizeBrowser(w http.ResponseWriter, r *http.Request, role string) (caller, bool) {
+func (s *Server) authorizeBrowser(w http.ResponseWriter, r *http.Request, role string) (caller, error) {
 	if s.tokens.Load() != nil {
 		w.Header().Set("WWW-Authenticate", basicChallenge)
 	}
-	c, ok := s.authorize(w, r, role)
-	if ok {
+	c, err := s.authorize(w, r, role)
+	if err == nil {
 		w.Header().Del("WWW-Authenticate")
 	}
-	return c, ok
+	return c, err
 }
 
 // authorizeToken is an authorizer that checks only the token. Tokens must be configured.
-func (s *Server) authorizeToken(w http.ResponseWriter, r *http.Request, role string) (caller, bool) {
+func (s *Server) authorizeToken(w http.ResponseWriter, r *http.Request, role string) (caller, error) {
 	token, sent := requestToken(r)
-	var why string
-	switch t := s.lookupToken(token); {
+	t, mayBeUnknown := s.lookupToken(token), false
+	if t == nil && token != "" && s.cfg.ReplicatedTokens != nil {
+		mayBeUnknown = len(s.cfg.NotReady()) > 0
+		t = s.lookupToken(token) // the replica may have received the tokens and become ready in the meantime
+	}
+	code, why := endpoint.Unauthorized, ""
+	switch {
 	case token == "" && (t == nil || !sent):
 		why = "no token was supplied"
+	case t == nil && mayBeUnknown:
+		code, why = endpoint.TokenUnverified, "the supplied token is not listed in admin.tokens_file, and this replica is not ready, so it may lack the cluster's tokens"
 	case t == nil:
 		why = "the supplied token is not listed in admin.tokens_file or by `quorate tokens list`"
 	case t.hasExpired():
 		why = "token " + t.Name + " expired at " + t.expires.UTC().Format(time.RFC3339)
 	case roleRank[t.Role] >= roleRank[role]:
 		s.uses.Store(t.Name, time.Now())
-		return caller{name: t.Name, role: t.Role, hasToken: true}, true
+		return caller{name: t.Name, role: t.Role, hasToken: true}, nil
 	case t.replicated:
 		why = "token " + t.Name + " has the " + t.Role + " role"
 	default:
 		why = "token " + t.Name + " has the " + t.Role + " role in admin.tokens_file"
 	}
 	w.Header().Add("WWW-Authenticate", "Bearer")
-	s.reject(w, r, http.StatusUnauthorized, "a token with the "+role+" role is required: "+why)
-	return caller{}, false
+	return caller{}, s.reject(r, code, "a token with the "+role+" role is required: "+why)
 }
 
-// reject responds with 401 or 403, and logs that unless too many requests are being rejected.
-func (s *Server) reject(w http.ResponseWriter, r *http.Request, code int, why string) {
+// reject returns the error for a request without permission, and logs it unless too many requests
+// are being rejected.
+func (s *Server) reject(r *http.Request, code endpoint.Code, why string) error {
 	if s.rejections.Allow() {
 		s.cfg.Log.Warn("admin request rejected", "source", remoteHost(r), "method", r.Method, "path", r.URL.Path[:min(len(r.URL.Path), 200)],
-			"status", code, "why", why, "omitted", s.unlogged.Swap(0))
+			"status", code.Status(), "why", why, "omitted", s.unlogged.Swap(0))
 	} else {
 		s.unlogged.Add(1)
 	}
-	writeError(w, code, strings.ToLower(http.StatusText(code)), why)
+	return endpoint.Errorf(code, "%s", why)
 }
 
-// stillAuthorized repeats the router's authorization check after a long wait, during which the
-// token may have been revoked.
-func (s *Server) stillAuthorized(w http.ResponseWriter, r *http.Request, role string) bool {
-	_, ok := s.authorize(w, r, role)
-	return ok
-}
-
-// checkHost protects against DNS rebinding. If the Host header could belong to another site, it
-// writes an error response and returns false.
-func (s *Server) checkHost(w http.ResponseWriter, r *http.Request) bool {
+// checkHost protects against DNS rebinding. It returns an error if the Host header could belong to
+// another site.
+func (s *Server) checkHost(r *http.Request) error {
 	if s.isOwnHost(r.Host) {
-		return true
+		return nil
 	}
-	writeError(w, http.StatusMisdirectedRequest, "asked by a name",
-		"the Host header "+quote(r.Host)+" is rejected to prevent DNS rebinding: use an IP address or localhost, or set admin.tokens_file")
-	return false
+	return endpoint.Errorf(endpoint.HostRejected,
+		"the Host header %q is rejected to prevent DNS rebinding: use an IP address or localhost, or set admin.tokens_file", r.Host)
 }
 
 func remoteHost(r *http.Request) string {

@@ -1,12 +1,12 @@
 package admin
 
 import (
-	"net/http"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"golang.org/x/net/idna"
 )
 
@@ -56,26 +56,26 @@ type CertificateRenewal struct {
 	Index uint64 `json:"index"`
 }
 
-func (s *Server) handleCertificates(w http.ResponseWriter, _ *http.Request) {
-	writeJSON(w, http.StatusOK, Certificates{append([]Certificate{}, s.cfg.Status().Certificates...)})
+func (s *Server) listCertificates(*call, *endpoint.None) (Certificates, error) {
+	return Certificates{append([]Certificate{}, s.cfg.Status().Certificates...)}, nil
 }
 
-// handleRenewCertificate makes a host's renewal due, and ends its backoff and that of the account.
-func (s *Server) handleRenewCertificate(w http.ResponseWriter, r *http.Request) {
-	ctx, state, ok := s.beginCommand(w, r, commandTimeout)
-	if !ok {
-		return
-	}
-	renewal := CertificateRenewal{Host: r.PathValue("host")}
-	if name, err := idna.Lookup.ToASCII(strings.TrimSuffix(renewal.Host, ".")); err == nil {
+// RenewalRequest is the request to renew a certificate.
+type RenewalRequest struct {
+	Host string `path:"host" json:"-"` // an item of `shared.acme.hosts`
+}
+
+// renewCertificate makes a host's renewal due, and ends its backoff and that of the account.
+func (s *Server) renewCertificate(c *call, q *RenewalRequest) (renewal CertificateRenewal, err error) {
+	renewal.Host = q.Host
+	if name, err := idna.Lookup.ToASCII(strings.TrimSuffix(q.Host, ".")); err == nil {
 		renewal.Host = name // the form in which shared.acme.hosts is stored
 	}
-	if !slices.Contains(state.Settings().ACME.Hosts, renewal.Host) {
-		writeJSON(w, http.StatusNotFound, map[string]string{"error": "not changed", "detail": renewal.Host + " is not in shared.acme.hosts",
-			"hint": "Run `quorate certificates` to see the hosts"})
-		return
+	if !slices.Contains(c.state.Settings().ACME.Hosts, renewal.Host) {
+		return renewal, notChanged(&Refused{Detail: renewal.Host + " is not in shared.acme.hosts",
+			Hint: "Run `quorate certificates` to see the hosts", Unknown: true})
 	}
-	record, account := state.ACMERecord(renewal.Host), state.ACMERecord("")
+	record, account := c.state.ACMERecord(renewal.Host), c.state.ACMERecord("")
 	if record.Failures > 0 { // the pending order may be the cause
 		record.ClearOrder()
 	}
@@ -86,30 +86,31 @@ func (s *Server) handleRenewCertificate(w http.ResponseWriter, r *http.Request) 
 		account.ClearFailures()
 		commands = append(commands, account.WriteCommand("retry requested"))
 	}
-	for _, c := range commands {
-		if renewal.Index, ok = s.proposeAll(ctx, w, r, callerOf(r).name, c.Reason, []fsm.Command{c}); !ok {
-			return
+	for _, command := range commands {
+		renewal.Index, err = c.propose(command.Reason, command)
+		if err != nil {
+			break
 		}
 	}
-	writeJSON(w, http.StatusOK, renewal)
+	return renewal, err
 }
 
-// handleRotateAccountKey makes the replacement of the ACME account's key due.
-func (s *Server) handleRotateAccountKey(w http.ResponseWriter, r *http.Request) {
-	ctx, state, ok := s.beginCommand(w, r, commandTimeout)
-	if !ok {
-		return
-	}
-	account := state.ACMERecord("")
+// KeyRotation is the response to POST /api/v1/certificates/rotate-account-key. The leader replaces
+// the key when it has applied the entry.
+type KeyRotation struct {
+	Index uint64 `json:"index"`
+}
+
+// rotateAccountKey makes the replacement of the ACME account's key due.
+func (s *Server) rotateAccountKey(c *call, _ *endpoint.None) (KeyRotation, error) {
+	account := c.state.ACMERecord("")
 	if account.AccountURL == "" {
-		writeJSON(w, http.StatusNotFound, map[string]string{"error": "not changed", "detail": "no ACME account is registered",
-			"hint": "Run `quorate certificates` to see the state of ACME"})
-		return
+		return KeyRotation{}, notChanged(&Refused{Detail: "no ACME account is registered",
+			Hint: "Run `quorate certificates` to see the state of ACME", Unknown: true})
 	}
 	account.RenewAt = time.Now().UnixMilli()
 	account.ClearFailures()
-	c := account.WriteCommand("key rotation requested")
-	if index, ok := s.proposeAll(ctx, w, r, callerOf(r).name, c.Reason, []fsm.Command{c}); ok {
-		writeJSON(w, http.StatusOK, map[string]uint64{"index": index})
-	}
+	command := account.WriteCommand("key rotation requested")
+	index, err := c.propose(command.Reason, command)
+	return KeyRotation{index}, err
 }

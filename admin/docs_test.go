@@ -3,54 +3,112 @@ package admin
 import (
 	"context"
 	"net/url"
-	"os"
-	"regexp"
-	"strings"
+	"reflect"
+	"slices"
 	"testing"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/internal/base/requestlog"
+	"github.com/quorate/quorate/internal/testutil/apidoc"
+	"github.com/quorate/quorate/internal/testutil/golden"
 )
 
-// The endpoint table in docs/api.md must match the routes of the server.
-func TestEndpointsAreDocumented(t *testing.T) {
-	served := map[string]bool{}
-	for _, rt := range runServer(t, func(c *Config) {
-		c.Metrics, c.Manager, c.Versions = prometheus.NewRegistry(), &Manager{}, &SettingsVersions{}
-		c.Hosts = func() Hosts { return Hosts{} }
-		c.Finalize = func(context.Context, string, string, bool) (Finalized, error) { return Finalized{}, nil }
-		c.ReplicatedTokens = func() []*fsm.Token { return nil }
-		c.Requests = func(context.Context, url.Values) (requestlog.Result, error) { return requestlog.Result{}, nil }
-		c.Rollout = func(*fsm.State, *fsm.Rollout) Rollout { return Rollout{} }
-		c.Readiness = func(context.Context, fsm.JVMRoute, fsm.Path, bool) Readiness { return Readiness{} }
-	}).routeTable() {
-		pattern := strings.Replace(rt.pattern, "GET /mod_cluster", "/mod_cluster", 1) // the docs list the manager page without a method
-		served[strings.TrimSuffix(strings.TrimSuffix(pattern, "{$}"), "/")] = true
+// withOptionalEndpoints sets the callbacks that enable further endpoints. They fail the test if they change
+// something.
+func withOptionalEndpoints(t *testing.T, c *Config) {
+	c.Versions = &SettingsVersions{}
+	c.Hosts = func() Hosts { return Hosts{} }
+	c.Finalize = func(context.Context, string, string, bool) (Finalized, error) {
+		t.Error("the upgrade was finalized")
+		return Finalized{}, nil
 	}
-	text, err := os.ReadFile("../docs/api.md")
+	c.ReplicatedTokens = func() []*fsm.Token { return nil }
+	c.Requests = func(context.Context, url.Values) (requestlog.Result, error) { return requestlog.Result{}, nil }
+	c.Rollout = func(*fsm.State, *fsm.Rollout) Rollout { return Rollout{} }
+	c.Readiness = func(context.Context, fsm.JVMRoute, fsm.Path, bool) Readiness { return Readiness{} }
+}
+
+// allEndpoints returns the endpoints that a server with all callbacks serves.
+func allEndpoints(t *testing.T) (all []endpoint.Description) {
+	for _, rt := range newTestAPI(t, func(c *Config) { withOptionalEndpoints(t, c) }).apiRoutes() {
+		all = append(all, rt.endpoint)
+	}
+	return all
+}
+
+func TestGeneratedDocumentationIsCurrent(t *testing.T) {
+	api, err := apidoc.Load(apidoc.Source{
+		Root: "..", Package: reflect.TypeFor[Server]().PkgPath(), Endpoints: allEndpoints(t),
+		Names: map[reflect.Type]string{
+			reflect.TypeFor[TrafficHistory]():     "TrafficHistory",
+			reflect.TypeFor[History]():            "History",
+			reflect.TypeFor[DrainClient]():        "DrainClient",
+			reflect.TypeFor[overload.Usage]():     "ConcurrencyUsage",
+			reflect.TypeFor[requestlog.Result]():  "RequestList",
+			reflect.TypeFor[requestlog.Request](): "RequestRecord",
+			reflect.TypeFor[requestlog.Missing](): "MissingReplica",
+		},
+		CommonInRequests: map[string]string{
+			"dry_run": "Only reports what would change",
+			"reason":  "One line of text for the history",
+		},
+		CommonInResponses: map[string]string{
+			"unconfirmed": "The replicas that are [not known to have applied](#unconfirmed-changes) the change",
+		},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, table, _ := strings.Cut(string(text), "\n## Endpoints\n")
-	table, _, _ = strings.Cut(table, "\n### ")
-	told := map[string]bool{}
-	for _, row := range regexp.MustCompile("(?m)^\\| (`[^|]+`) \\|").FindAllStringSubmatch(table, -1) {
-		for _, e := range regexp.MustCompile("`([^`]+)`").FindAllStringSubmatch(row[1], -1) {
-			told[strings.TrimSuffix(e[1], "/")] = true
+	description, err := api.OpenAPI()
+	if err != nil {
+		t.Fatal(err)
+	}
+	golden.File(t, "openapi.json", description)
+	golden.Section(t, "../docs/api.md", "<!-- error codes, generated from internal/base/endpoint -->", apidoc.ErrorCodes())
+	golden.Section(t, "../docs/api.md", "<!-- reference, generated from admin/endpoints.go -->", api.Reference())
+}
+
+func TestDescriptionIsServedWithoutAToken(t *testing.T) {
+	r := newTestAPI(t, withTokens).call("GET /api/v1/openapi.json", "")
+	description := decodeReply[struct {
+		OpenAPI string
+		Paths   map[string]any
+	}](r, 200)
+	wantEqual(t, "the version", description.OpenAPI, "3.1.0")
+	wantEqual(t, "the media type", r.Header().Get("Content-Type"), "application/json")
+	for _, e := range allEndpoints(t) {
+		if description.Paths[e.Path] == nil {
+			t.Errorf("the description lacks %s", e.Path)
 		}
 	}
-	for e := range served {
-		if !told[e] {
-			t.Errorf("%s is not in the table of endpoints of docs/api.md", e)
+}
+
+// The router relies on these properties of a declaration.
+func TestDeclarationsAreConsistent(t *testing.T) {
+	for _, e := range allEndpoints(t) {
+		names := func(in endpoint.Location) (list []string) {
+			for _, f := range endpoint.FieldsIn(e.Request, in) {
+				list = append(list, f.Name)
+			}
+			return list
 		}
-	}
-	for e := range told {
-		if !served[e] {
-			t.Errorf("docs/api.md has %s, which nothing answers", e)
+		if hasDryRun := slices.Contains(names(endpoint.InQuery), endpoint.DryRunParameter); hasDryRun != (e.DryRunRole != "") {
+			t.Errorf("%s: a DryRunRole and a field for dry_run require each other", e.Name)
 		}
-	}
-	if len(served) < 20 {
-		t.Errorf("only %d endpoints", len(served))
+		var wildcards []string
+		if name := endpoint.Wildcard(e.Path); name != "" {
+			wildcards = []string{name}
+		}
+		wantEqual(t, "the path fields of "+e.Name, names(endpoint.InPath), wildcards)
+		if !e.Changes() {
+			continue
+		}
+		for _, f := range endpoint.Fields(e.Request) {
+			if f.In != endpoint.InJSON && f.Struct.Tag.Get("json") != "-" {
+				t.Errorf(`%s: without the tag json:"-", the body could set %s`, e.Name, f.Struct.Name)
+			}
+		}
 	}
 }

@@ -2,35 +2,40 @@ package admin
 
 import (
 	"cmp"
-	"net/http"
 	"slices"
-	"strconv"
+	"strings"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/endpoint"
 )
 
 // POST /api/v1/contexts/{drain|hold|release} changes an application on all workers, including those
 // that register later. These commands do not name a worker, so their route is empty.
 
-// checkAppChange reports whether a change to an application on all workers is valid. If not, it
-// writes the error response.
-func checkAppChange(w http.ResponseWriter, st *fsm.State, q *changeRequest) bool {
-	switch {
-	case len(q.Context) == 0 || q.Context[0] != '/':
-		writeFieldError(w, http.StatusBadRequest, "bad request", "context is "+quote(q.Context)+": a context path must start with a slash", "context")
-	case len(q.Page) > fsm.MaxPage:
-		writeFieldError(w, http.StatusBadRequest, "bad request", "the maintenance page is "+strconv.Itoa(len(q.Page))+" bytes long; the limit is "+strconv.Itoa(fsm.MaxPage)+" bytes", "page")
-	case st.Schema() < 3:
-		writeError(w, http.StatusConflict, "refused", "an application cannot be drained or put on hold on all workers until every replica has been upgraded to this version of quorate")
-	default:
-		return true
+// checkAppChange returns an error if a change to an application on all workers is invalid.
+func checkAppChange(st *fsm.State, q *IntentRequest) error {
+	if err := checkContextPath(q.Context); err != nil {
+		return err
 	}
-	return false
+	if len(q.Page) > fsm.MaxPage {
+		return invalidField("page", "the maintenance page is %d bytes long; the limit is %d bytes", len(q.Page), fsm.MaxPage)
+	}
+	if st.Schema() < 3 {
+		return endpoint.Errorf(endpoint.Refused, "an application cannot be drained or put on hold on all workers until every replica has been upgraded to this version of quorate")
+	}
+	return nil
+}
+
+func checkContextPath(path string) error {
+	if !strings.HasPrefix(path, "/") {
+		return invalidField("context", "context is %q: a context path must start with a slash", path)
+	}
+	return nil
 }
 
 // appCommand builds the command for a request that checkAppChange has accepted. An omitted reason
 // or page keeps its current value, because the request may repeat a drain or follow it with a hold.
-func appCommand(st *fsm.State, op fsm.Op, q *changeRequest) fsm.Command {
+func appCommand(st *fsm.State, op fsm.Op, q *IntentRequest) fsm.Command {
 	c := fsm.Command{Op: op, Alias: q.Alias, Context: fsm.Path(q.Context)}
 	if op == fsm.OpRelease {
 		return c

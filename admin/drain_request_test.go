@@ -12,18 +12,18 @@ import (
 
 func TestChangeRequestAcceptsOnlyValuesInRange(t *testing.T) {
 	for _, c := range []struct {
-		request changeRequest
+		request IntentRequest
 		invalid string
 	}{
-		{changeRequest{}, ""},
-		{changeRequest{Context: "/shop", Alias: "localhost", Keep: maxKeep, Timeout: maxWait, Idle: maxWait}, ""},
-		{changeRequest{Alias: "localhost"}, "context"},
-		{changeRequest{Keep: -1}, "keep"},
-		{changeRequest{Keep: maxKeep + 1}, "keep"},
-		{changeRequest{Timeout: -0.1}, "timeout"},
-		{changeRequest{Timeout: maxWait + 1}, "timeout"},
-		{changeRequest{Idle: -0.1}, "idle"},
-		{changeRequest{Idle: maxWait + 1}, "idle"},
+		{IntentRequest{}, ""},
+		{IntentRequest{Context: "/shop", Alias: "localhost", Keep: maxKeep, Timeout: maxWait, Idle: maxWait}, ""},
+		{IntentRequest{Alias: "localhost"}, "context"},
+		{IntentRequest{Keep: -1}, "keep"},
+		{IntentRequest{Keep: maxKeep + 1}, "keep"},
+		{IntentRequest{Timeout: -0.1}, "timeout"},
+		{IntentRequest{Timeout: maxWait + 1}, "timeout"},
+		{IntentRequest{Idle: -0.1}, "idle"},
+		{IntentRequest{Idle: maxWait + 1}, "idle"},
 	} {
 		if field := invalidFieldOf(t, c.request.validate()); field != c.invalid {
 			t.Errorf("%+v: the invalid field is %q, want %q", c.request, field, c.invalid)

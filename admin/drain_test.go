@@ -89,7 +89,7 @@ func TestWorkerChangesProposeCommands(t *testing.T) {
 		{"POST", "app-9/drain", ``, 404, "route", `no worker "app-9"; known names: app-1, app-3`, 0, ""},
 		{"POST", "app-9/release", ``, 404, "route", `no worker "app-9"; known names: app-1, app-3`, 0, ""},
 		{"POST", "app-1/drain", `{"context":"/sho"}`, 404, "context", `app-1 has no context "/sho"; known names: /, /api, /shop`, 0, ""},
-		{"POST", "app-1/stop", ``, 404, "", "unknown worker action: must be drain, hold or release", 0, ""},
+		{"POST", "app-1/stop", ``, 404, "", "no endpoint has the path /api/v1/workers/app-1/stop", 0, ""},
 		{"POST", "app-1/drain", `{"reasn":"x"}`, 400, "reasn", `unknown field "reasn"`, 0, ""},
 		{"POST", "app-1/drain", `{"context":7}`, 400, "context", "", 0, ""},
 		{"POST", "app-1/drain", `drain`, 400, "", "", 0, ""},

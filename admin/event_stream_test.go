@@ -58,5 +58,5 @@ func TestEventStreamEndsWhenAWriteFails(t *testing.T) {
 			}, nil
 		}
 	})
-	a.handleEvents(disconnectedWriter{httptest.NewRecorder()}, httptest.NewRequest("GET", "/api/v1/events", nil))
+	serve(a.Server, StreamEvents, a.streamEvents).handler(disconnectedWriter{httptest.NewRecorder()}, httptest.NewRequest("GET", "/api/v1/events", nil))
 }

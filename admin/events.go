@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
 	"net/http"
 	"time"
 )
@@ -40,112 +41,53 @@ type Since struct {
 	Seen   bool   // include local observations, which are not in the Raft log
 }
 
-// Why is the response to GET /api/v1/why. It explains step by step how a request is routed.
-type Why struct {
-	Index  uint64 `json:"index"`
-	Steps  []Step `json:"steps"`
-	Worker string `json:"worker"` // empty if no worker receives the request
-	Status *int   `json:"status"` // status code if quorate itself responds; otherwise null
-
-	Context string `json:"context,omitempty"` // context path of the matching application
-
-	At   string  `json:"at,omitempty"`   // time of the state that was used; see Workers.At
-	Hold *Intent `json:"hold,omitempty"` // the cluster-wide drain or hold that affects the request, if any
-
-	// The following fields break down the final step for the console.
-	NoContext   bool   `json:"-"` // no worker has an application for the path
-	Failover    string `json:"-"` // for example "session moved from app-1"
-	Problem     string `json:"-"` // the selected worker's problem, such as "is unreachable"
-	Consequence string `json:"-"` // effect of Problem, such as "503 unless it recovers"
-}
-
-// Step is one stage of a routing decision and its result. The first step, "at", gives the index and
-// time of the state. The last step, "answer", describes the response to the client.
-type Step struct {
-	Step   string `json:"step"`
-	Detail string `json:"detail"`
-
-	// In a "worker" step, these fields hold the components of Detail.
-	Worker string `json:"worker,omitempty"`
-	Status string `json:"status,omitempty"`
-	Why    string `json:"why,omitempty"`
-
-	Setting string `json:"setting,omitempty"` // in a "setting" step: the configuration key that restricts the request
-}
-
-// EarliestMoment returns the start of the history if err reports a point in time before it, and ""
-// otherwise.
-func EarliestMoment(err error) string {
-	var early interface{ EarliestMoment() string }
-	if errors.As(err, &early) {
-		return early.EarliestMoment()
-	}
-	return ""
-}
-
-// InvalidRequestError reports an invalid request. The response has status 400 and names the invalid
-// parameter or field.
-type InvalidRequestError struct {
-	Field string // empty if the error concerns the whole body
-	Err   error
-}
-
-func (w InvalidRequestError) Error() string { return w.Err.Error() }
-func (w InvalidRequestError) Unwrap() error { return w.Err }
-
-func (s *Server) handleWhy(w http.ResponseWriter, r *http.Request) {
-	q, err := ReadQuestion(r.URL.Query())
-	var why Why
-	if err == nil {
-		why, err = s.cfg.Why(q)
-	}
-	if err != nil {
-		writeQueryError(w, "history not readable", err)
-		return
-	}
-	writeJSON(w, http.StatusOK, why)
-}
-
 // StreamStops is the text of the server-sent events comment that ends a stream when the replica
 // shuts down.
 const StreamStops = "this replica stops"
 
-// writeQueryError responds with 400 for an InvalidRequestError and with 503 for any other error.
-func writeQueryError(w http.ResponseWriter, what string, err error) {
-	if _, wrong := errors.AsType[InvalidRequestError](err); wrong {
-		writeBadRequest(w, err)
-		return
-	}
-	if first := EarliestMoment(err); first != "" {
-		writeJSON(w, http.StatusServiceUnavailable, map[string]string{"error": what, "detail": err.Error(), "earliest": first})
-		return
-	}
-	writeError(w, http.StatusServiceUnavailable, what, err.Error())
+// EventsRequest selects the events of a stream.
+type EventsRequest struct {
+	Since  string `query:"since" json:"-"`  // the point in time to start from; by default, only new events are sent
+	Follow *bool  `query:"follow" json:"-"` // if false, the stream ends after the past events
+	Seen   bool   `query:"seen" json:"-"`   // includes what this replica has observed, which is not in the Raft log
+
+	LastEventID string `header:"Last-Event-ID" json:"-"` // resumes a stream after the event with this `id`
 }
 
-// handleEvents streams events as they are applied, until the client disconnects or the server shuts
-// down. With follow=false it sends only the existing events.
-func (s *Server) handleEvents(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithCancel(r.Context())
+// streamEvents streams events as they are applied, until the client disconnects or the server shuts
+// down.
+func (s *Server) streamEvents(c *call, q *EventsRequest) (Event, error) {
+	ctx, cancel := context.WithCancel(c.request.Context())
 	defer cancel()
 	defer context.AfterFunc(s.streams, cancel)()
 
-	q := r.URL.Query()
-	events, err := s.cfg.Events(ctx, Since{Moment: q.Get("since"), ID: r.Header.Get("Last-Event-ID"), Follow: boolOr(q, "follow", true), Seen: boolOr(q, "seen", false)})
+	events, err := s.cfg.Events(ctx, Since{Moment: q.Since, ID: q.LastEventID, Follow: q.Follow == nil || *q.Follow, Seen: q.Seen})
 	if err != nil {
-		writeQueryError(w, "history not readable", err)
-		return
+		return Event{}, historyError(err)
 	}
-	// The stream can outlast the server's read timeout.
-	control := http.NewResponseController(w)
-	control.SetReadDeadline(time.Time{})
-	w.Header().Set("Content-Type", "text/event-stream")
+	c.allowLongResponse()
+	w := c.response
+	w.Header().Set("Content-Type", c.spec.MediaType)
 	w.Header().Set("Cache-Control", "no-store")
 	w.WriteHeader(http.StatusOK)
-	if r.Method == http.MethodHead {
-		return
+	if c.request.Method == http.MethodHead {
+		return Event{}, nil
 	}
+	writeEvents(ctx, w, events)
+	// If the server ends the stream, it sends the reason as a final SSE comment.
+	switch {
+	case context.Cause(c.request.Context()) == errTokenRevoked:
+		fmt.Fprintf(w, ": %v\n\n", errTokenRevoked)
+	case s.streams.Err() != nil:
+		fmt.Fprintf(w, ": %s\n\n", StreamStops)
+	}
+	return Event{}, nil
+}
 
+// writeEvents writes server-sent events until they end, ctx is done or a write fails.
+func writeEvents(ctx context.Context, w http.ResponseWriter, events iter.Seq[Event]) {
+	var err error
+	control := http.NewResponseController(w)
 	data := json.NewEncoder(w)
 	data.SetEscapeHTML(false)
 	quiet := false // nothing was sent since the last flush
@@ -171,12 +113,5 @@ func (s *Server) handleEvents(w http.ResponseWriter, r *http.Request) {
 		if err != nil {
 			return
 		}
-	}
-	// If the server ends the stream, it sends the reason as a final SSE comment.
-	switch {
-	case context.Cause(r.Context()) == errTokenRevoked:
-		fmt.Fprintf(w, ": %v\n\n", errTokenRevoked)
-	case s.streams.Err() != nil:
-		fmt.Fprintf(w, ": %s\n\n", StreamStops)
 	}
 }

@@ -39,7 +39,7 @@ func TestEventsAreStreamed(t *testing.T) {
 	if code, body := requestWithToken(t, "GET", url+"/api/v1/events?since=14:05&follow=false", ""); code != 200 || body != one {
 		t.Errorf("%d %q, want %q", code, body, one)
 	}
-	if code, body := requestWithToken(t, "GET", url+"/api/v1/events?since=never", ""); code != 400 || body != `{"detail":"no moment","error":"bad request","field":"since"}`+"\n" {
+	if code, body := requestWithToken(t, "GET", url+"/api/v1/events?since=never", ""); code != 400 || body != `{"code":"invalid_request","detail":"no moment","error":"bad request","field":"since","hint":""}`+"\n" {
 		t.Errorf("%d %q", code, body)
 	}
 

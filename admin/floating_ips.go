@@ -1,14 +1,13 @@
 package admin
 
 import (
-	"context"
-	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/endpoint"
 )
 
 // FloatingIPs is the response to GET /api/v1/floating-ips.
@@ -63,31 +62,28 @@ type FloatingIPMove struct {
 	Index   uint64 `json:"index"`
 }
 
-func (s *Server) handleFloatingIPs(w http.ResponseWriter, _ *http.Request) {
-	writeJSON(w, http.StatusOK, FloatingIPs{append([]FloatingIP{}, s.cfg.Status().FloatingIPs...)})
+func (s *Server) listFloatingIPs(*call, *endpoint.None) (FloatingIPs, error) {
+	return FloatingIPs{append([]FloatingIP{}, s.cfg.Status().FloatingIPs...)}, nil
 }
 
-func (s *Server) handleMoveFloatingIP(w http.ResponseWriter, r *http.Request) {
-	reason, ok := readReason(w, r)
-	if !ok {
-		return
-	}
+// MoveRequest is the request to move a floating IP address.
+type MoveRequest struct {
+	Address string `path:"address" json:"-"`
+	To      string `query:"to" json:"-"` // the new holder; the default is the standby replica with the fewest addresses
+	Reason  string `json:"reason,omitempty"`
+}
+
+func (q *MoveRequest) validate() error { return checkReason(q.Reason) }
+
+func (s *Server) moveFloatingIP(c *call, q *MoveRequest) (FloatingIPMove, error) {
 	status := s.cfg.Status()
-	move, err := planMove(&status, r.PathValue("address"), r.URL.Query().Get("to"))
-	if err != nil {
-		code := http.StatusConflict
-		if err.Unknown {
-			code = http.StatusNotFound
-		}
-		writeJSON(w, code, map[string]string{"error": "not changed", "detail": err.Detail, "hint": err.Hint})
-		return
+	move, refusal := planMove(&status, q.Address, q.To)
+	if refusal != nil {
+		return move, notChanged(refusal)
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), commandTimeout)
-	defer cancel()
-	command := fsm.FloatingIP{Address: move.Address}.AssignCommand(move.To)
-	if move.Index, ok = s.proposeAll(ctx, w, r, callerOf(r).name, reason, []fsm.Command{command}); ok {
-		writeJSON(w, http.StatusOK, move)
-	}
+	index, err := c.propose(q.Reason, fsm.FloatingIP{Address: move.Address}.AssignCommand(move.To))
+	move.Index = index
+	return move, err
 }
 
 // planMove checks that an address can move to the named replica. Without a name, it chooses the

@@ -1,15 +1,10 @@
 package admin
 
 import (
-	"errors"
-	"fmt"
-	"net/http"
-	"net/url"
-	"slices"
-	"strconv"
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -25,12 +20,14 @@ type HistoryQuery = PastQuestion
 
 // PastQuestion is the released name of [HistoryQuery], which new code should use.
 type PastQuestion struct {
-	Until string // end of the period, as a log index or time; empty means now
-	Since string // start of the period, as a log index or time; empty means no limit
-	About string // filter by worker, replica or application (app-1, lb2, /shop); empty means all
-	By    string // filter by author: "operator", "worker" or "quorate"; empty means all
-	Loads bool   // include routine load factor changes
-	Limit int    // maximum number of results; 0 means 100
+	Until string `query:"until"` // the point in time at which the period ends; the default is now
+	Since string `query:"since"` // the point in time at which it starts; by default, the search goes back until it has enough items
+	// About is a worker, replica or application, such as `app-1`, `lb2` or `/shop`. For an application, the
+	// result includes the events of its workers.
+	About string `query:"about"`
+	By    string `query:"by" enum:"operator,worker,quorate"` // the kind of author
+	Loads bool   `query:"loads"`                             // includes load factor changes
+	Limit int    `query:"limit" min:"1" max:"1000"`          // the maximum number of items; the default is 100
 }
 
 // History is the response to GET /api/v1/history.
@@ -105,70 +102,53 @@ type Difference struct {
 	Cause   *Happening `json:"cause"` // the last event that caused the difference; null if not found
 }
 
-// handleHistory serves GET /api/v1/history.
-func (s *Server) handleHistory(w http.ResponseWriter, r *http.Request) {
-	serveHistorical(w, r, s.cfg.History != nil, func(v url.Values) (History, error) {
-		q, err := parseHistoryQuery(v)
-		if err != nil {
-			return History{}, err
-		}
-		return s.cfg.History(q)
-	})
+func errNoHistory() error {
+	return &endpoint.Error{Code: endpoint.NotFound, Summary: "no history", Detail: "this server does not keep a history"}
 }
 
-// handleChanges serves GET /api/v1/changes.
-func (s *Server) handleChanges(w http.ResponseWriter, r *http.Request) {
-	serveHistorical(w, r, s.cfg.Changes != nil, func(v url.Values) (Changes, error) {
-		if v.Get("from") == "" {
-			return Changes{}, InvalidRequestError{Field: "from", Err: errors.New("query parameter from is required: the point in time to compare with")}
-		}
-		return s.cfg.Changes(v.Get("from"), v.Get("to"), boolOr(v, "loads", false))
-	})
+func (s *Server) getHistory(_ *call, q *HistoryQuery) (History, error) {
+	if s.cfg.History == nil {
+		return History{}, errNoHistory()
+	}
+	history, err := s.cfg.History(*q)
+	return history, historyError(err)
+}
+
+// ChangesRequest selects two points in time.
+type ChangesRequest struct {
+	From  string `query:"from" json:"-" required:"true"` // the earlier point in time
+	To    string `query:"to" json:"-"`                   // the later point in time; the default is now
+	Loads bool   `query:"loads" json:"-"`                // includes load factor changes
+}
+
+func (s *Server) getChanges(_ *call, q *ChangesRequest) (Changes, error) {
+	if s.cfg.Changes == nil {
+		return Changes{}, errNoHistory()
+	}
+	if q.From == "" {
+		return Changes{}, invalidField("from", "query parameter from is required: the point in time to compare with")
+	}
+	changes, err := s.cfg.Changes(q.From, q.To, q.Loads)
+	return changes, historyError(err)
 }
 
 // currentOrHistorical returns a handler that responds with the result of now(), or with the result
-// of then(at) if the request has the query parameter "at".
-func currentOrHistorical[T any](now func() T, then func(moment string) (T, error)) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		if at := r.URL.Query().Get("at"); at != "" {
-			serveHistorical(w, r, then != nil, func(url.Values) (T, error) { return then(at) })
-			return
+// of then(at) if the request has a point in time.
+func currentOrHistorical[T any](now func() T, then func(moment string) (T, error)) handler[AtRequest, T] {
+	return func(_ *call, q *AtRequest) (result T, err error) {
+		if q.At == "" {
+			return now(), nil
 		}
-		writeJSON(w, http.StatusOK, now())
+		if then == nil {
+			return result, errNoHistory()
+		}
+		result, err = then(q.At)
+		return result, historyError(err)
 	}
-}
-
-// serveHistorical runs a query against the history and writes the result. It responds with 404 if
-// the server keeps no history.
-func serveHistorical[T any](w http.ResponseWriter, r *http.Request, known bool, ask func(url.Values) (T, error)) {
-	if !known {
-		writeError(w, http.StatusNotFound, "no history", "this server does not keep a history")
-		return
-	}
-	body, err := ask(r.URL.Query())
-	if err != nil {
-		writeQueryError(w, "history not readable", err)
-		return
-	}
-	writeJSON(w, http.StatusOK, body)
 }
 
 // MostHappenings is the maximum value of HistoryQuery.Limit.
 const MostHappenings = 1000
-
-func parseHistoryQuery(v url.Values) (HistoryQuery, error) {
-	q := HistoryQuery{Until: v.Get("until"), Since: v.Get("since"), About: v.Get("about"), By: v.Get("by"), Loads: boolOr(v, "loads", false)}
-	if !slices.Contains([]string{"", "operator", "worker", "quorate"}, q.By) {
-		return q, InvalidRequestError{Field: "by", Err: fmt.Errorf("query parameter by is %q: must be operator, worker or quorate", q.By)}
-	}
-	if limit := v.Get("limit"); limit != "" {
-		var err error
-		if q.Limit, err = strconv.Atoi(limit); err != nil || q.Limit < 1 || q.Limit > MostHappenings {
-			return q, InvalidRequestError{Field: "limit", Err: fmt.Errorf("query parameter limit is %q: must be a number from 1 to %d", limit, MostHappenings)}
-		}
-	}
-	return q, nil
-}
 
 // Everywhere reports whether the event concerns an application on all workers.
 func (h Happening) Everywhere() bool { return len(h.Workers) == 0 && len(h.Contexts) > 0 }

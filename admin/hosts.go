@@ -1,10 +1,10 @@
 package admin
 
 import (
-	"net/http"
 	"slices"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/endpoint"
 )
 
 // Hosts is the response to GET /api/v1/hosts.
@@ -26,45 +26,37 @@ type ForgottenHosts struct {
 	Unconfirmed []string `json:"unconfirmed"` // replicas not known to have applied the change
 }
 
-// handleHosts serves GET /api/v1/hosts.
-func (s *Server) handleHosts(w http.ResponseWriter, _ *http.Request) {
-	writeJSON(w, http.StatusOK, s.cfg.Hosts())
+func (s *Server) listHosts(*call, *endpoint.None) (Hosts, error) { return s.cfg.Hosts(), nil }
+
+// ForgetHostsRequest is the request to forget host names.
+type ForgetHostsRequest struct {
+	Hosts  []string `json:"hosts" required:"true"` // either all of them are forgotten, or none
+	Reason string   `json:"reason,omitempty"`
 }
 
-// handleForgetHosts serves POST /api/v1/hosts/forget.
-func (s *Server) handleForgetHosts(w http.ResponseWriter, r *http.Request) {
-	var q struct {
-		Hosts  []string `json:"hosts"`
-		Reason string   `json:"reason"`
-	}
-	if !decodeBody(w, r, &q) || !checkReason(w, q.Reason) {
-		return
-	}
+func (q *ForgetHostsRequest) validate() error {
 	if len(q.Hosts) == 0 {
-		writeFieldError(w, http.StatusBadRequest, "bad request", "hosts is empty: list the host names to forget", "hosts")
-		return
+		return invalidField("hosts", "hosts is empty: list the host names to forget")
 	}
-	ctx, st, ok := s.beginCommand(w, r, commandTimeout)
-	if !ok {
-		return
-	}
-	command := fsm.Command{Op: fsm.OpForgetHosts}
-	if why := st.NotYet(&command); why != "" {
-		writeError(w, http.StatusConflict, "refused", why)
-		return
-	}
+	return checkReason(q.Reason)
+}
+
+func (s *Server) forgetHosts(c *call, q *ForgetHostsRequest) (ForgottenHosts, error) {
+	var names []string
 	for _, host := range q.Hosts {
-		name := fsm.CanonicalHost(host)
-		if !st.HasHost(name) {
-			writeFieldError(w, http.StatusNotFound, "not found", "the host name "+quote(host)+" is not remembered; "+ThereAre("the list is empty", st.Hosts()), "hosts")
-			return
+		names = append(names, fsm.CanonicalHost(host))
+	}
+	sorted := slices.Compact(slices.Sorted(slices.Values(names)))
+	command := fsm.Command{Op: fsm.OpForgetHosts, Aliases: sorted}
+	if err := checkSchema(c.state, &command); err != nil {
+		return ForgottenHosts{}, err
+	}
+	for i, name := range names {
+		if !c.state.HasHost(name) {
+			known := ThereAre("the list is empty", c.state.Hosts())
+			return ForgottenHosts{}, endpoint.Errorf(endpoint.NotFound, "the host name %q is not remembered; %s", q.Hosts[i], known).In("hosts")
 		}
-		command.Aliases = append(command.Aliases, name)
 	}
-	slices.Sort(command.Aliases)
-	command.Aliases = slices.Compact(command.Aliases)
-	index, ok := s.proposeAll(ctx, w, r, callerOf(r).name, q.Reason, []fsm.Command{command})
-	if ok {
-		writeJSON(w, http.StatusOK, ForgottenHosts{Index: index, Hosts: command.Aliases, Unconfirmed: s.cfg.Operate.Unconfirmed(r.Context(), index)})
-	}
+	index, err := c.propose(q.Reason, command)
+	return ForgottenHosts{Index: index, Hosts: sorted, Unconfirmed: c.unconfirmed(index)}, err
 }

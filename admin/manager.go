@@ -125,8 +125,9 @@ func (m *manager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		m.serveInfo(ctx, w, what, strings.Contains(r.Header.Get("Accept"), "text/xml"))
 		return
 	case what != "" && r.Method == http.MethodGet: // HEAD must not change state
-		user, ok := m.authorize(w, r, roleFor(what))
-		if !ok {
+		user, err := m.authorize(w, r, roleFor(what))
+		if err != nil {
+			writeError(w, err)
 			return
 		}
 		if err := m.execute(ctx, user.name, q); err != nil {
@@ -153,16 +154,16 @@ func (m *manager) setSecurityHeaders(h http.Header) {
 
 // authorize is the authorizer of the manager page. Its commands are GET requests, so without tokens the Host header
 // is always checked.
-func (m *manager) authorize(w http.ResponseWriter, r *http.Request, role string) (caller, bool) {
+func (m *manager) authorize(w http.ResponseWriter, r *http.Request, role string) (caller, error) {
 	if m.s.tokens.Load() == nil {
-		return caller{name: remoteHost(r), role: roleAdmin}, m.s.checkHost(w, r)
+		return caller{name: remoteHost(r), role: roleAdmin}, m.s.checkHost(r)
 	}
 	w.Header().Set("WWW-Authenticate", basicChallenge)
-	c, ok := m.s.authorizeToken(w, r, role)
-	if ok {
+	c, err := m.s.authorizeToken(w, r, role)
+	if err == nil {
 		w.Header().Del("WWW-Authenticate")
 	}
-	return c, ok
+	return c, err
 }
 
 // isCrossSite reports whether a link or image on another site triggered the request. Such a request

@@ -48,7 +48,10 @@ func (m *manager) execute(ctx context.Context, who string, q query) *managerErro
 	if !m.AllowCmd {
 		return syntaxError("%s is not allowed: admin.manager.allow_cmd is false", q.command())
 	}
-	st, _, err := m.Read(ctx)
+	st, age, err := m.Read(ctx)
+	if err == nil && age > 0 { // a stale state could show that there is nothing to do
+		err = errNoQuorum
+	}
 	if err != nil {
 		return memError("%v", err)
 	}

@@ -242,8 +242,13 @@ func TestTrafficComesFromItsCallback(t *testing.T) {
 
 func TestHistoryLimitCanBeOneToAThousand(t *testing.T) {
 	for limit, invalid := range map[string]string{"1": "", "1000": "", "0": "limit", "1001": "limit", "all": "limit"} {
-		_, err := parseHistoryQuery(url.Values{"limit": {limit}})
-		wantEqual(t, "the invalid field for "+limit, invalidFieldOf(t, err), invalid)
+		a := newTestAPI(t, func(c *Config) { c.History = func(HistoryQuery) (History, error) { return History{}, nil } })
+		r := a.call("GET /api/v1/history?limit="+limit, "")
+		if invalid == "" {
+			r.wantStatus(200)
+		} else {
+			r.wantError(400, invalid)
+		}
 	}
 }
 

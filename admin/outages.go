@@ -1,12 +1,14 @@
 package admin
 
 import (
-	"net/http"
+	"cmp"
 	"slices"
 	"strconv"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // Outage is an application that lost its last worker through a failure.
@@ -54,57 +56,55 @@ type Forgotten struct {
 	Unconfirmed []string `json:"unconfirmed"` // replicas not known to have applied the change
 }
 
-// handleForget serves POST /api/v1/contexts/forget, which ends the outage of an application.
-func (s *Server) handleForget(w http.ResponseWriter, r *http.Request) {
-	var q struct {
-		Context string `json:"context"`
-		Alias   string `json:"alias"`
-		Reason  string `json:"reason"`
-	}
-	if !decodeBody(w, r, &q) || !checkReason(w, q.Reason) {
-		return
-	}
-	ctx, st, ok := s.beginCommand(w, r, commandTimeout)
-	if !ok {
-		return
-	}
-	if len(st.OutagesAt(fsm.Path(q.Context))) == 0 {
-		q.Context = string(contextPath(q.Context))
-	}
-	command := fsm.Command{Op: fsm.OpForget, Context: fsm.Path(q.Context), Alias: q.Alias}
-	if !checkForget(w, st, &command) {
-		return
-	}
-	if index, ok := s.proposeAll(ctx, w, r, callerOf(r).name, q.Reason, []fsm.Command{command}); ok {
-		writeJSON(w, http.StatusOK, Forgotten{Index: index, Context: q.Context, Unconfirmed: s.cfg.Operate.Unconfirmed(r.Context(), index)})
-	}
+// ForgetOutageRequest is the request to end the outage of an application.
+type ForgetOutageRequest struct {
+	Context string `json:"context" required:"true"` // the context path
+	Alias   string `json:"alias,omitempty"`         // ends only the outage on this host name
+	Reason  string `json:"reason,omitempty"`
 }
 
-// checkForget reports whether c would end an outage. If not, it writes the error response.
-func checkForget(w http.ResponseWriter, st *fsm.State, c *fsm.Command) bool {
-	path, outages := string(c.Context), st.OutagesAt(c.Context)
-	var known []string
-	switch why := st.NotYet(c); {
-	case path == "" || path[0] != '/':
-		writeFieldError(w, http.StatusBadRequest, "bad request", "context is "+quote(path)+": a context path must start with a slash", "context")
-	case why != "":
-		writeError(w, http.StatusConflict, "refused", why)
-	case slices.ContainsFunc(outages, func(o *fsm.Outage) bool { return o.HasAlias(c.Alias) }):
-		return true
-	case len(outages) > 0:
-		for _, o := range outages {
-			known = append(known, o.Aliases...)
-		}
-		writeFieldError(w, http.StatusNotFound, "not found", path+" has no outage on the alias "+quote(c.Alias)+"; "+ThereAre("", known), "alias")
-	case slices.ContainsFunc(st.Nodes(), func(n *fsm.Node) bool { return n.Context(c.Alias, c.Context) != nil }):
-		writeFieldError(w, http.StatusConflict, "refused", path+" still has a registered worker; if that worker is permanently lost, first run `quorate workers remove NAME`", "context")
-	case slices.ContainsFunc(st.Settings().Applications, func(a fsm.Application) bool { return a.Context == path && a.MinWorkers > 0 }):
-		writeFieldError(w, http.StatusConflict, "refused", path+" has min_workers in shared.applications; remove that setting with `quorate config apply`", "context")
-	default:
-		for _, o := range st.Outages() {
-			known = append(known, string(o.Path))
-		}
-		writeFieldError(w, http.StatusNotFound, "not found", "no outage of "+quote(path)+"; "+ThereAre("no application has an outage", slices.Compact(known)), "context")
+func (q *ForgetOutageRequest) validate() error {
+	return cmp.Or(checkReason(q.Reason), checkContextPath(q.Context))
+}
+
+func (s *Server) forgetOutage(c *call, q *ForgetOutageRequest) (Forgotten, error) {
+	path := fsm.Path(q.Context)
+	if len(c.state.OutagesAt(path)) == 0 {
+		path = contextPath(q.Context)
 	}
-	return false
+	command := fsm.Command{Op: fsm.OpForget, Context: path, Alias: q.Alias}
+	if err := cmp.Or(checkSchema(c.state, &command), checkOutage(c.state, path, q.Alias)); err != nil {
+		return Forgotten{}, err
+	}
+	index, err := c.propose(q.Reason, command)
+	return Forgotten{Index: index, Context: string(path), Unconfirmed: c.unconfirmed(index)}, err
+}
+
+// checkOutage returns an error unless an application has an outage. An empty alias stands for any.
+func checkOutage(st *fsm.State, path fsm.Path, alias string) error {
+	var known []string
+	for _, o := range st.OutagesAt(path) {
+		if o.HasAlias(alias) {
+			return nil
+		}
+		known = append(known, o.Aliases...)
+	}
+	if len(st.OutagesAt(path)) > 0 {
+		return endpoint.Errorf(endpoint.NotFound, "%s has no outage on the alias %q; %s", path, alias, ThereAre("", known)).In("alias")
+	}
+	for _, n := range st.Nodes() {
+		if n.Context(alias, path) != nil {
+			remove := textfmt.Command("quorate", "workers", "remove").Operands(string(n.Route))
+			return endpoint.Errorf(endpoint.Refused, "%s still has a registered worker; if that worker is permanently lost, first run `%s`", path, remove).In("context")
+		}
+	}
+	for _, a := range st.Settings().Applications {
+		if a.Context == string(path) && a.MinWorkers > 0 {
+			return endpoint.Errorf(endpoint.Refused, "%s has min_workers in shared.applications; remove that setting with `quorate config apply`", path).In("context")
+		}
+	}
+	for _, o := range st.Outages() {
+		known = append(known, string(o.Path))
+	}
+	return endpoint.Errorf(endpoint.NotFound, "no outage of %q; %s", path, ThereAre("no application has an outage", slices.Compact(known))).In("context")
 }

@@ -2,7 +2,8 @@ package admin
 
 import (
 	"errors"
-	"net/http"
+
+	"github.com/quorate/quorate/internal/base/endpoint"
 )
 
 // ReloadResult is the response to POST /api/v1/reload.
@@ -11,34 +12,17 @@ type ReloadResult struct {
 	NeedsRestart []string `json:"needs_restart"` // changed settings that take effect at the next start
 }
 
-func (s *Server) handleReload(w http.ResponseWriter, r *http.Request) {
-	runLocalOperation(w, r, "not reloaded", func() (any, error) {
-		if s.cfg.Reload == nil {
-			return nil, errors.ErrUnsupported
-		}
-		return s.cfg.Reload(r.Context())
-	})
+func (s *Server) reloadConfiguration(c *call, _ *endpoint.None) (ReloadResult, error) {
+	if s.cfg.Reload == nil {
+		return ReloadResult{}, localFailure("not reloaded", errors.ErrUnsupported)
+	}
+	result, err := s.cfg.Reload(c.request.Context())
+	return result, localFailure("not reloaded", err)
 }
 
-func (s *Server) handleReopenLogs(w http.ResponseWriter, r *http.Request) {
-	runLocalOperation(w, r, "not reopened", func() (any, error) {
-		if s.cfg.ReopenLogs == nil {
-			return nil, errors.ErrUnsupported
-		}
-		return struct{}{}, s.cfg.ReopenLogs(r.Context())
-	})
-}
-
-// runLocalOperation runs an operation that has no parameters and affects only this replica. A failure
-// gets status 409, because its cause is in the replica's files, not in the request.
-func runLocalOperation(w http.ResponseWriter, r *http.Request, failure string, run func() (any, error)) {
-	if !decodeBody(w, r, &struct{}{}) {
-		return
+func (s *Server) reopenLogs(c *call, _ *endpoint.None) (endpoint.None, error) {
+	if s.cfg.ReopenLogs == nil {
+		return endpoint.None{}, localFailure("not reopened", errors.ErrUnsupported)
 	}
-	result, err := run()
-	if err != nil {
-		writeError(w, http.StatusConflict, failure, err.Error())
-		return
-	}
-	writeJSON(w, http.StatusOK, result)
+	return endpoint.None{}, localFailure("not reopened", s.cfg.ReopenLogs(c.request.Context()))
 }

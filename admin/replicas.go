@@ -2,12 +2,12 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"net"
-	"net/http"
 	"net/netip"
 	"slices"
 	"strconv"
+
+	"github.com/quorate/quorate/internal/base/endpoint"
 )
 
 // Membership holds the callbacks that change the cluster's membership and leadership. The text of a
@@ -35,27 +35,26 @@ type TransferResult struct {
 	Took float64 `json:"took"` // duration of the transfer in seconds; 0 if the replica already was the leader
 }
 
-// Refused is the error for a change that the cluster rejected.
-type Refused struct {
-	Detail  string
-	Hint    string // suggested remedy; optional
-	Unknown bool   // the replica does not exist
+// RemoveReplicaRequest is the request to remove a replica.
+type RemoveReplicaRequest struct {
+	Replica string `path:"replica" json:"-"` // its name or ID
+	Reason  string `json:"reason,omitempty"` // one line of text for the process log
 }
 
-func (r *Refused) Error() string { return r.Detail }
+func (q *RemoveReplicaRequest) validate() error { return checkReason(q.Reason) }
 
-func (s *Server) handleRemoveReplica(w http.ResponseWriter, r *http.Request) {
-	who := callerOf(r).name
-	reason, ok := readReason(w, r)
-	if !ok {
-		return
+func (s *Server) removeReplica(c *call, q *RemoveReplicaRequest) (Removed, error) {
+	left, err := s.cfg.Members.Remove(withRequester(c, q.Reason), q.Replica)
+	if err != nil {
+		return left, notChanged(err).In("replica")
 	}
-	source := changeSource(r, who)
-	left, err := s.cfg.Members.Remove(context.WithValue(r.Context(), requesterKey{}, requester{source, reason}), r.PathValue("replica"))
-	if err == nil {
-		s.cfg.Log.Info("replica removed as asked", "name", left.Name, "id", left.ID, "by", source, "reason", reason)
-	}
-	writeMembershipResult(w, left, err)
+	s.cfg.Log.Info("replica removed as asked", "name", left.Name, "id", left.ID, "by", c.source(), "reason", q.Reason)
+	return left, nil
+}
+
+// withRequester returns the context for a Membership callback; see Asked.
+func withRequester(c *call, reason string) context.Context {
+	return context.WithValue(c.request.Context(), requesterKey{}, requester{c.source(), reason})
 }
 
 type (
@@ -70,34 +69,31 @@ func Asked(ctx context.Context) (by, reason string) {
 	return a.by, a.reason
 }
 
-func (s *Server) handleTransfer(w http.ResponseWriter, r *http.Request) {
-	who := callerOf(r).name
-	reason, ok := readReason(w, r)
-	if !ok {
-		return
-	}
-	source := changeSource(r, who)
-	leads, err := s.cfg.Members.Transfer(context.WithValue(r.Context(), requesterKey{}, requester{source, reason}), r.URL.Query().Get("to"))
-	if err == nil {
-		s.cfg.Log.Info("leadership moved as asked", "leader", leads.Name, "term", leads.Term, "by", source, "reason", reason)
-	}
-	writeMembershipResult(w, leads, err)
+// TransferRequest is the request to transfer leadership.
+type TransferRequest struct {
+	To     string `query:"to" json:"-"`     // the name or ID of the new leader; by default, the cluster chooses it
+	Reason string `json:"reason,omitempty"` // one line of text for the process log
 }
 
-// writeMembershipResult responds with the result of a membership change, or with its error.
-func writeMembershipResult(w http.ResponseWriter, what any, err error) {
-	if err == nil {
-		writeJSON(w, http.StatusOK, what)
-		return
+func (q *TransferRequest) validate() error { return checkReason(q.Reason) }
+
+func (s *Server) transferLeadership(c *call, q *TransferRequest) (TransferResult, error) {
+	leader, err := s.cfg.Members.Transfer(withRequester(c, q.Reason), q.To)
+	if err != nil {
+		return leader, notChanged(err).In("replica")
 	}
-	no, code := new(Refused), http.StatusConflict
-	if !errors.As(err, &no) {
-		no, code = &Refused{Detail: err.Error()}, http.StatusServiceUnavailable
-	}
-	if no.Unknown {
-		code = http.StatusNotFound
-	}
-	writeJSON(w, code, map[string]string{"error": "not changed", "detail": no.Detail, "field": "replica", "hint": no.Hint})
+	s.cfg.Log.Info("leadership moved as asked", "leader", leader.Name, "term", leader.Term, "by", c.source(), "reason", q.Reason)
+	return leader, nil
+}
+
+// Formed is the response to POST /api/v1/init.
+type Formed struct {
+	Cluster string `json:"cluster"` // the ID of the new cluster
+}
+
+func (s *Server) initCluster(c *call, _ *endpoint.None) (Formed, error) {
+	cluster, err := s.cfg.Form(c.request.Context())
+	return Formed{cluster}, localFailure("not formed", err)
 }
 
 // TrafficAddresses returns the addresses of the traffic listeners, with the replica's own host in place of a

@@ -5,36 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"mime"
-	"net/http"
 	"strconv"
 	"strings"
+	"unicode"
 )
-
-// readBody reads the request body, whose size the router limits. On failure it writes the error
-// response.
-func readBody(w http.ResponseWriter, r *http.Request) (body []byte, ok bool) {
-	body, err := io.ReadAll(r.Body)
-	if err != nil {
-		writeBadRequest(w, err)
-	}
-	return body, err == nil
-}
-
-// decodeBody decodes a JSON request body into a struct. If the body is invalid, it writes the error
-// response and returns false.
-func decodeBody(w http.ResponseWriter, r *http.Request, into any) bool {
-	body, ok := readBody(w, r)
-	if !ok {
-		return false
-	}
-	err := decodeJSON(body, into)
-	if err != nil {
-		writeBadRequest(w, err)
-	}
-	return err == nil
-}
 
 // decodeJSON decodes a JSON object and rejects unknown fields. An empty body counts as an empty
 // object. Errors are of type InvalidRequestError.
@@ -91,33 +66,27 @@ func checkJSON(body []byte) error {
 	return nil
 }
 
-// readConfiguration reads a YAML or JSON request body. A body that is declared as JSON must be
-// valid JSON. If the body is invalid, it writes the error response.
-func readConfiguration(w http.ResponseWriter, r *http.Request) (body []byte, ok bool) {
-	if body, ok = readBody(w, r); !ok {
-		return nil, false
-	}
+// checkConfiguration returns a YAML or JSON request body without its byte order mark. A body that is
+// declared as JSON must be valid JSON.
+func checkConfiguration(body []byte, contentType string) ([]byte, error) {
 	body = bytes.TrimPrefix(body, []byte("\ufeff"))
-	if mediaType, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); mediaType == "application/json" || json.Valid(body) {
-		if err := checkJSON(body); err != nil {
-			writeBadRequest(w, err)
-			return nil, false
-		}
+	mediaType, _, _ := mime.ParseMediaType(contentType)
+	if mediaType == "application/json" || json.Valid(body) {
+		return body, checkJSON(body)
 	}
-	return body, true
+	return body, nil
 }
 
-// writeBadRequest responds with status 400. If err is an InvalidRequestError, the response includes
-// the invalid field.
-func writeBadRequest(w http.ResponseWriter, err error) {
-	wrong, _ := errors.AsType[InvalidRequestError](err)
-	detail := err.Error()
-	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
-		limit := fmt.Sprintf("%d KiB", tooLarge.Limit>>10)
-		if tooLarge.Limit%(1<<20) == 0 {
-			limit = fmt.Sprintf("%d MiB", tooLarge.Limit>>20)
-		}
-		detail = "the request body exceeds this endpoint's limit of " + limit
+// maxReason is the longest reason, in bytes, that the Raft log accepts.
+const maxReason = 1024
+
+// checkReason returns an error unless reason is a single line within the length limit.
+func checkReason(reason string) error {
+	switch {
+	case len(reason) > maxReason:
+		return invalidField("reason", "the reason is %d bytes long; the limit is %d bytes", len(reason), maxReason)
+	case strings.ContainsFunc(reason, unicode.IsControl):
+		return invalidField("reason", "the reason must be one line without control characters")
 	}
-	writeFieldError(w, http.StatusBadRequest, "bad request", detail, wrong.Field)
+	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/endpoint"
 )
 
 func TestOnlyFetchesOfOtherSitesAreCrossSite(t *testing.T) {
@@ -151,7 +152,7 @@ func TestBodyErrorNamesTheExpectedType(t *testing.T) {
 		`{"idle": "5"}`: "must be a number, got string",
 		`{"reason": 5}`: "must be a string, got number",
 	} {
-		err := decodeJSON([]byte(body), new(changeRequest))
+		err := decodeJSON([]byte(body), new(IntentRequest))
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", body, err, want)
 		}
@@ -160,7 +161,7 @@ func TestBodyErrorNamesTheExpectedType(t *testing.T) {
 
 func TestBodyCanBeAsLargeAsItsLimit(t *testing.T) {
 	a := newTestAPI(t, nil)
-	largest := strings.Repeat(" ", maxSmallBody)
+	largest := strings.Repeat(" ", endpoint.DefaultMaxBody)
 	a.call("POST /api/v1/workers/app-1/hold", largest).wantStatus(200)
 	a.call("POST /api/v1/workers/app-1/hold", largest+" ").wantRejected(400, "")
 	a.call("GET /api/v1/status", "ignored").wantStatus(200)
@@ -169,7 +170,7 @@ func TestBodyCanBeAsLargeAsItsLimit(t *testing.T) {
 func TestBodyLimitIsGivenInItsLargestUnit(t *testing.T) {
 	for limit, want := range map[int64]string{64 << 10: "64 KiB", 1536 << 10: "1536 KiB", 4 << 20: "4 MiB"} {
 		w := httptest.NewRecorder()
-		writeBadRequest(w, &http.MaxBytesError{Limit: limit})
+		writeError(w, &http.MaxBytesError{Limit: limit})
 		wantContains(t, w.Body.String(), "limit of "+want)
 	}
 }

@@ -1,8 +1,7 @@
 package admin
 
 import (
-	"net/http"
-
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/requestlog"
 )
 
@@ -15,22 +14,41 @@ type RequestReport struct {
 	Notes   []string            `json:"notes"`            // the limits of the report, or where the request was looked for
 }
 
-func (s *Server) handleRequests(w http.ResponseWriter, r *http.Request) {
-	res, err := s.cfg.Requests(r.Context(), r.URL.Query())
-	if err != nil {
-		writeQueryError(w, "requests not readable", err)
-		return
-	}
-	writeJSON(w, http.StatusOK, res)
+// RequestSearch selects requests. Its filters correspond to the flags of `quorate requests`.
+type RequestSearch struct {
+	Status  []string `query:"status" json:"-"`  // status codes or classes, such as `504` or `4xx,5xx`
+	Context string   `query:"context" json:"-"` // the context path of the application
+	Worker  string   `query:"worker" json:"-"`  // a worker that received the request, even in a failed attempt
+	Replica string   `query:"replica" json:"-"` // the replica that received the request
+	Client  string   `query:"client" json:"-"`  // an IP address or a network
+	Path    string   `query:"path" json:"-"`    // a path prefix
+	ID      string   `query:"id" json:"-"`      // a request ID
+	Slower  string   `query:"slower" json:"-"`  // the minimum duration, such as `500ms`
+	Since   string   `query:"since" json:"-"`   // a duration before now, or an RFC 3339 time
+	Until   string   `query:"until" json:"-"`   // a duration before now, or an RFC 3339 time
+
+	Top      string `query:"top" json:"-" enum:"time,count,errors"` // ranks paths instead of listing requests
+	Limit    int    `query:"limit" json:"-" min:"1" max:"1000"`     // the maximum number of results; the default is 50
+	InFlight bool   `query:"in_flight" json:"-"`                    // selects running instead of completed requests
+	After    string `query:"after" json:"-"`                        // to follow new requests, pass `start`, and then each response's `next`
 }
 
-func (s *Server) handleRequest(w http.ResponseWriter, r *http.Request) {
-	switch report, err := s.cfg.Request(r.Context(), r.PathValue("id")); {
-	case err != nil:
-		writeQueryError(w, "requests not readable", err)
-	case report.Request == nil:
-		writeJSON(w, http.StatusNotFound, map[string]any{"error": "not found", "detail": "no replica has a request with the ID " + r.PathValue("id"), "notes": report.Notes})
-	default:
-		writeJSON(w, http.StatusOK, report)
+func (s *Server) searchRequests(c *call, _ *RequestSearch) (requestlog.Result, error) {
+	result, err := s.cfg.Requests(c.request.Context(), c.request.URL.Query()) // each replica parses the query itself
+	return result, unavailableAs("requests not readable", err)
+}
+
+// RequestLookup selects one request.
+type RequestLookup struct {
+	ID string `path:"id" json:"-"` // the request ID
+}
+
+func (s *Server) getRequest(c *call, q *RequestLookup) (RequestReport, error) {
+	report, err := s.cfg.Request(c.request.Context(), q.ID)
+	if err == nil && report.Request == nil {
+		missing := endpoint.Errorf(endpoint.NotFound, "no replica has a request with the ID %s", q.ID)
+		missing.Notes = report.Notes
+		return report, missing
 	}
+	return report, unavailableAs("requests not readable", err)
 }

@@ -1,9 +1,7 @@
 package admin
 
 import (
-	"fmt"
 	"math"
-	"net/http"
 	"net/netip"
 	"slices"
 	"strings"
@@ -14,7 +12,7 @@ import (
 
 // RolloutRequest is the body of POST /api/v1/rollouts/start.
 type RolloutRequest struct {
-	Context   string   `json:"context"`
+	Context   string   `json:"context" required:"true"`
 	Alias     string   `json:"alias"`
 	Balancer  string   `json:"balancer"` // required if several balancers have the application
 	To        string   `json:"to"`       // the domain of the new version
@@ -24,25 +22,14 @@ type RolloutRequest struct {
 	RolloutPlan
 }
 
-func (s *Server) handleStartRollout(w http.ResponseWriter, r *http.Request) {
-	var q RolloutRequest
-	if !decodeBody(w, r, &q) || !checkReason(w, q.Reason) {
-		return
-	}
-	ctx, st, ok := s.beginCommand(w, r, commandTimeout)
-	if !ok {
-		return
-	}
-	x, err := q.rollout(st)
-	if err != nil {
-		writeBadRequest(w, err)
-		return
-	}
-	s.proposeRollout(ctx, w, r, q.Reason, x.Command(fsm.RolloutStart, fsm.Figures{}), Rollout{})
-}
+func (q *RolloutRequest) validate() error { return checkReason(q.Reason) }
 
-func invalidField(field, format string, args ...any) error {
-	return InvalidRequestError{Field: field, Err: fmt.Errorf(format, args...)}
+func (s *Server) startRollout(c *call, q *RolloutRequest) (RolloutResult, error) {
+	x, err := q.rollout(c.state)
+	if err != nil {
+		return RolloutResult{}, err
+	}
+	return s.proposeRollout(c, q.Reason, x.Command(fsm.RolloutStart, fsm.Figures{}), Rollout{})
 }
 
 // rollout returns the requested rollout, with the defaults of its application.

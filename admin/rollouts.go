@@ -1,13 +1,12 @@
 package admin
 
 import (
-	"context"
 	"fmt"
-	"net/http"
 	"strings"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/endpoint"
 )
 
 // Rollouts is the response to GET /api/v1/rollouts.
@@ -70,89 +69,78 @@ func (r *Rollout) Progress() string {
 	return fmt.Sprintf("%s at %d%% to %s (step %d of %d)", r.State, r.Percent, r.Target, r.Step, len(r.Steps))
 }
 
-// rolloutActions lists the actions on an existing rollout. The drain role can only limit the damage.
-var rolloutActions = map[string]struct {
-	action fsm.RolloutAction
-	role   string
-}{
-	"pause": {fsm.RolloutPause, roleDrain}, "rollback": {fsm.RolloutRollBack, roleDrain},
-	"resume": {fsm.RolloutResume, roleAdmin}, "promote": {fsm.RolloutPromote, roleAdmin}, "finish": {fsm.RolloutFinish, roleAdmin},
+func (s *Server) listRollouts(c *call, _ *endpoint.None) (Rollouts, error) {
+	st, err := c.latestState()
+	if err != nil {
+		return Rollouts{}, err
+	}
+	list := Rollouts{[]Rollout{}}
+	for _, x := range st.Rollouts() {
+		list.Rollouts = append(list.Rollouts, s.cfg.Rollout(st, x))
+	}
+	return list, nil
 }
 
-func (s *Server) rolloutRoutes() []route {
-	if s.cfg.Rollout == nil {
-		return nil
-	}
-	table := []route{
-		{pattern: "GET /api/v1/rollouts", role: roleView, handler: s.handleRollouts},
-		{pattern: "POST /api/v1/rollouts/start", role: roleAdmin, maxBody: maxSmallBody, handler: s.handleStartRollout},
-	}
-	for name, x := range rolloutActions {
-		table = append(table, route{pattern: "POST /api/v1/rollouts/" + name, role: x.role, maxBody: maxSmallBody,
-			handler: func(w http.ResponseWriter, r *http.Request) { s.changeRollout(w, r, x.action) }})
-	}
-	return table
+// RolloutActionRequest is the request for an action on an existing rollout.
+type RolloutActionRequest struct {
+	Context string `json:"context" required:"true"` // the context path of the application
+	Reason  string `json:"reason,omitempty"`
+	Step    *int   `json:"step,omitempty"` // if set, the response is 409 at any other step
 }
 
-func (s *Server) handleRollouts(w http.ResponseWriter, r *http.Request) {
-	if _, st, ok := s.beginCommand(w, r, commandTimeout); ok {
-		list := Rollouts{[]Rollout{}}
-		for _, x := range st.Rollouts() {
-			list.Rollouts = append(list.Rollouts, s.cfg.Rollout(st, x))
+func (q *RolloutActionRequest) validate() error { return checkReason(q.Reason) }
+
+// changeRollout returns the handler of an action on an existing rollout.
+func (s *Server) changeRollout(action fsm.RolloutAction) handler[RolloutActionRequest, RolloutResult] {
+	return func(c *call, q *RolloutActionRequest) (RolloutResult, error) {
+		x, err := q.find(c.state)
+		if err != nil {
+			return RolloutResult{}, err
 		}
-		writeJSON(w, http.StatusOK, list)
+		before := s.cfg.Rollout(c.state, x)
+		figures := fsm.Figures{
+			New: fsm.Outcomes{Requests: before.New.Requests, Failures: before.New.Failures},
+			Old: fsm.Outcomes{Requests: before.Old.Requests, Failures: before.Old.Failures},
+		}
+		return s.proposeRollout(c, q.Reason, x.Command(action, figures), before)
 	}
 }
 
-func (s *Server) changeRollout(w http.ResponseWriter, r *http.Request, action fsm.RolloutAction) {
-	var q struct {
-		Context string `json:"context"`
-		Reason  string `json:"reason"`
-		Step    *int   `json:"step"` // if set, the action is refused at any other step
-	}
-	if !decodeBody(w, r, &q) || !checkReason(w, q.Reason) {
-		return
-	}
-	ctx, st, ok := s.beginCommand(w, r, commandTimeout)
-	if !ok {
-		return
-	}
+// find returns the rollout that q refers to.
+func (q *RolloutActionRequest) find(st *fsm.State) (*fsm.Rollout, error) {
 	x := st.Rollout(contextPath(q.Context))
 	if x == nil {
 		var paths []string
 		for _, x := range st.Rollouts() {
 			paths = append(paths, string(x.Path))
 		}
-		writeFieldError(w, http.StatusNotFound, "not found", "no rollout of "+quote(q.Context)+"; "+ThereAre("there are no rollouts", paths), "context")
-		return
+		return nil, endpoint.Errorf(endpoint.NotFound, "no rollout of %q; %s", q.Context, ThereAre("there are no rollouts", paths)).In("context")
 	}
 	if q.Step != nil && *q.Step != x.Step {
-		writeFieldError(w, http.StatusConflict, "refused", "the rollout is now "+x.String(), "step")
-		return
+		return nil, endpoint.Errorf(endpoint.Refused, "the rollout is now %s", x).In("step")
 	}
-	before := s.cfg.Rollout(st, x)
-	figures := fsm.Figures{New: fsm.Outcomes{Requests: before.New.Requests, Failures: before.New.Failures}, Old: fsm.Outcomes{Requests: before.Old.Requests, Failures: before.Old.Failures}}
-	s.proposeRollout(ctx, w, r, q.Reason, x.Command(action, figures), before)
+	return x, nil
 }
 
-// proposeRollout proposes c, and responds with the rollout after it.
-func (s *Server) proposeRollout(ctx context.Context, w http.ResponseWriter, r *http.Request, reason string, c fsm.Command, before Rollout) {
-	c.Gone = s.cfg.Failed(&c)
-	index, ok := s.proposeAll(ctx, w, r, callerOf(r).name, reason, []fsm.Command{c})
-	if !ok {
-		return
+// proposeRollout proposes a command, and returns the rollout after it.
+func (s *Server) proposeRollout(c *call, reason string, command fsm.Command, before Rollout) (RolloutResult, error) {
+	command.Gone = s.cfg.Failed(&command)
+	index, err := c.propose(reason, command)
+	if err != nil {
+		return RolloutResult{}, err
 	}
-	result := RolloutResult{Rollout: before, Index: index, Unconfirmed: s.cfg.Operate.Unconfirmed(r.Context(), index)}
-	_, st, ok := s.beginCommand(w, r, commandTimeout)
-	if !ok {
-		return
+	result := RolloutResult{Rollout: before, Index: index, Unconfirmed: c.unconfirmed(index)}
+	c.startTimeout()
+	st, err := c.latestState() // this replica has applied the command, so a quorum is not needed again
+	if err != nil {
+		return result, err
 	}
-	if x := st.Rollout(c.Rollout.Path); x != nil {
+	if x := st.Rollout(command.Rollout.Path); x != nil {
 		result.Rollout = s.cfg.Rollout(st, x)
 	} else {
 		result.State, result.Waiting = "finished", ""
 	}
-	writeJSON(w, http.StatusOK, result)
+	return result, nil
 }
 
 // RolloutResult is the response to an action on a rollout.

@@ -1,11 +1,13 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"net/http"
-	"path"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/internal/base/endpoint"
 )
 
 // methods lists every method that a route uses, in the order of the Allow header.
@@ -30,14 +32,14 @@ func (s *Server) newRouter(table []route) http.Handler {
 		allowed := allowedMethods(mux, r)
 		if len(allowed) == 0 {
 			if slices.Contains(methods, r.Method) {
-				writeError(w, http.StatusNotFound, "not found", "no endpoint has the path "+r.URL.Path)
+				writeError(w, endpoint.Errorf(endpoint.UnknownEndpoint, "no endpoint has the path %s", r.URL.Path))
 				return
 			}
 			allowed = methods // possibly MCMP from a worker whose proxyList has the wrong port
 		}
 		list := strings.Join(allowed, ", ")
 		w.Header().Set("Allow", list)
-		writeError(w, http.StatusMethodNotAllowed, "method not allowed", r.Method+" is not allowed for "+r.URL.Path+"; allowed methods: "+list)
+		writeError(w, endpoint.Errorf(endpoint.MethodNotAllowed, "%s is not allowed for %s; allowed methods: %s", r.Method, r.URL.Path, list))
 	})
 	return mux
 }
@@ -46,17 +48,28 @@ func (s *Server) newRouter(table []route) http.Handler {
 func allowedMethods(mux *http.ServeMux, r *http.Request) []string {
 	return slices.DeleteFunc(slices.Clone(methods), func(method string) bool {
 		_, pattern := mux.Handler(&http.Request{Method: method, Host: r.Host, URL: r.URL})
-		_, isIntent := intents[path.Base(r.URL.Path)]
-		return pattern == fallbackPattern || strings.HasSuffix(pattern, "/{intent}") && !isIntent
+		return pattern == fallbackPattern
 	})
 }
 
-// ServeHTTP checks the role, the query and the size of the body, and then calls the handler.
+// ServeHTTP calls the handler if the request passes the route's checks.
 func (rt *route) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if rt.role == roleNone {
 		rt.handler(w, r)
 		return
 	}
+	user, err := rt.check(w, r)
+	if err != nil {
+		writeError(w, err)
+		return
+	}
+	r = r.WithContext(context.WithValue(r.Context(), callerKey{}, user))
+	r.Body = http.MaxBytesReader(w, r.Body, rt.maxBody())
+	rt.handler(w, r)
+}
+
+// check checks the role, the query and the size of the body, and returns the caller.
+func (rt *route) check(w http.ResponseWriter, r *http.Request) (caller, error) {
 	var invalid error
 	if changesState(r) {
 		invalid = rt.acceptedParameters().validate(r.URL.RawQuery)
@@ -67,22 +80,22 @@ func (rt *route) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// An invalid request never reaches the handler, so the dry-run role is enough to receive its
 	// validation error.
 	role := rt.role
-	if rt.dryRunRole != "" && (invalid != nil || isDryRun(r)) {
-		role = rt.dryRunRole
+	if rt.endpoint.DryRunRole != "" && (invalid != nil || isDryRun(r)) {
+		role = rt.endpoint.DryRunRole
 	}
-	user, ok := rt.authorize(w, r, role)
+	user, err := rt.authorize(w, r, role)
 	switch {
-	case !ok:
+	case err != nil:
+		return user, err
 	case invalid != nil:
-		writeBadRequest(w, invalid)
-	case changesState(r) && r.ContentLength > rt.maxBody:
-		writeBadRequest(w, &http.MaxBytesError{Limit: rt.maxBody})
-	default:
-		r = r.WithContext(context.WithValue(r.Context(), callerKey{}, user))
-		r.Body = http.MaxBytesReader(w, r.Body, rt.maxBody)
-		rt.handler(w, r)
+		return user, invalid
+	case changesState(r) && r.ContentLength > rt.maxBody():
+		return user, &http.MaxBytesError{Limit: rt.maxBody()}
 	}
+	return user, nil
 }
+
+func (rt *route) maxBody() int64 { return cmp.Or(rt.endpoint.MaxBody, endpoint.DefaultMaxBody) }
 
 func changesState(r *http.Request) bool {
 	return r.Method != http.MethodGet && r.Method != http.MethodHead

@@ -1,16 +1,14 @@
 package admin
 
 import (
-	"io"
-	"log/slog"
 	"net/http"
 
-	"github.com/prometheus/client_golang/prometheus/promhttp"
-
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/endpoint"
 )
 
-// route is one endpoint of the admin port. The router enforces everything that it declares before the handler runs.
+// route is one endpoint or page of the admin port. The router enforces everything that it declares
+// before the handler runs.
 type route struct {
 	pattern string // "METHOD PATH", in the syntax of http.ServeMux. GET includes HEAD
 	role    string // the lowest role that may call the route
@@ -20,93 +18,99 @@ type route struct {
 	// Server.authorize.
 	authorize authorizer
 
-	// The remaining fields apply to routes that change state, which reject every query parameter not declared here.
-	dryRunRole string // the lowest role that may call the route with dry_run=true; empty if it has no dry run
-	query      parameters
-	maxBody    int64 // maximum size of the request body in bytes
+	endpoint endpoint.Description // the zero value for a page
 }
 
-// Limits of request bodies.
-const (
-	maxSmallBody = 64 << 10
-	maxPageBody  = 8 * fsm.MaxPage   // JSON needs up to six bytes for each byte of a maintenance page
-	maxSettings  = fsm.MaxEntryBytes // settings can include long error pages
-
-	// MaxBackupBytes is the size of the largest backup that POST /api/v1/restore accepts.
-	MaxBackupBytes = 256 << 20
-)
-
 // routeTable lists everything that the admin port serves.
-func (s *Server) routeTable() []route {
+func (s *Server) routeTable() []route { return append(s.apiRoutes(), s.pageRoutes()...) }
+
+// apiRoutes connects each endpoint to its handler. It omits those whose optional callbacks are nil.
+func (s *Server) apiRoutes() []route {
 	table := []route{
-		{pattern: "GET /health/live", role: roleNone, handler: func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok\n") }},
-		{pattern: "GET /health/ready", role: roleNone, handler: s.handleReady},
-		{pattern: "GET /health/joined", role: roleNone, handler: s.handleJoined},
+		serve(s, CheckLive, s.checkLive),
+		serve(s, CheckReady, s.checkReady),
+		serve(s, CheckJoined, s.checkJoined),
 
-		{pattern: "GET /api/v1/status", role: roleView, handler: currentOrHistorical(s.cfg.Status, s.cfg.StatusAt)},
-		{pattern: "GET /api/v1/workers", role: roleView, handler: currentOrHistorical(s.cfg.Workers, s.cfg.WorkersAt)},
-		{pattern: "GET /api/v1/workers/{route}/drain", role: roleView, handler: s.handleDrainStatus},
-		{pattern: "GET /api/v1/contexts/drain", role: roleView, handler: s.handleDrainStatus},
-		{pattern: "GET /api/v1/traffic", role: roleView, handler: s.handleTraffic},
-		{pattern: "GET /api/v1/floating-ips", role: roleView, handler: s.handleFloatingIPs},
-		{pattern: "GET /api/v1/certificates", role: roleView, handler: s.handleCertificates},
-		{pattern: "GET /api/v1/why", role: roleView, handler: s.handleWhy},
-		{pattern: "GET /api/v1/events", role: roleView, handler: s.handleEvents},
-		{pattern: "GET /api/v1/history", role: roleView, handler: s.handleHistory},
-		{pattern: "GET /api/v1/changes", role: roleView, handler: s.handleChanges},
-		{pattern: "GET /api/v1/doctor", role: roleView, handler: s.handleDoctor},
-		{pattern: "GET /api/v1/settings", role: roleView, handler: s.handleGetSettings},
-		{pattern: "GET /api/v1/backup", role: roleAdmin, handler: s.handleBackup},
-		{pattern: "GET /api/v1/bundle", role: roleAdmin, handler: s.handleBundle},
+		serve(s, GetStatus, currentOrHistorical(s.cfg.Status, s.cfg.StatusAt)),
+		serve(s, GetTraffic, s.getTraffic),
+		serve(s, RunDoctor, s.runDoctor),
+		serve(s, GetBundle, s.getBundle),
+		serve(s, GetOpenAPI, getOpenAPI),
 
-		{pattern: "POST /api/v1/workers/{route}/{intent}", role: roleDrain, dryRunRole: roleView, maxBody: maxSmallBody, handler: s.handleIntent},
-		{pattern: "POST /api/v1/workers/{route}/weight", role: roleDrain, maxBody: maxSmallBody, handler: s.handleWeight},
-		{pattern: "POST /api/v1/contexts/{intent}", role: roleDrain, dryRunRole: roleView, maxBody: maxPageBody, handler: s.handleIntent},
-		{pattern: "POST /api/v1/contexts/forget", role: roleAdmin, maxBody: maxSmallBody, handler: s.handleForget},
-		{pattern: "POST /api/v1/workers", role: roleAdmin, query: parameters{"replace": boolParameter}, maxBody: maxSettings, handler: s.handleAddWorker},
-		{pattern: "DELETE /api/v1/workers/{route}", role: roleAdmin, dryRunRole: roleView, maxBody: maxSmallBody, handler: s.handleRemoveWorker},
-		{pattern: "POST /api/v1/settings", role: roleAdmin, dryRunRole: roleView, query: s.settingsParameters(), maxBody: maxSettings, handler: s.handleChangeSettings},
-		// Unlike other dry runs, that of a restore requires the admin role, because it compares
-		// secrets and decodes a large body.
-		{pattern: "POST /api/v1/restore", role: roleAdmin, dryRunRole: roleAdmin, maxBody: MaxBackupBytes, handler: s.handleRestore},
-		{pattern: "DELETE /api/v1/replicas/{replica}", role: roleAdmin, maxBody: maxSmallBody, handler: s.handleRemoveReplica},
-		{pattern: "POST /api/v1/transfer", role: roleAdmin, query: parameters{"to": textParameter}, maxBody: maxSmallBody, handler: s.handleTransfer},
-		{pattern: "POST /api/v1/floating-ips/{address}/move", role: roleAdmin, query: parameters{"to": textParameter}, maxBody: maxSmallBody, handler: s.handleMoveFloatingIP},
-		{pattern: "POST /api/v1/certificates/{host}/renew", role: roleAdmin, handler: s.handleRenewCertificate},
-		{pattern: "POST /api/v1/certificates/rotate-account-key", role: roleAdmin, handler: s.handleRotateAccountKey},
-		{pattern: "POST /api/v1/reload", role: roleAdmin, maxBody: maxSmallBody, handler: s.handleReload},
-		{pattern: "POST /api/v1/logs/reopen", role: roleAdmin, maxBody: maxSmallBody, handler: s.handleReopenLogs},
-		{pattern: "POST /api/v1/init", role: roleAdmin, maxBody: maxSmallBody, handler: s.handleInit},
+		serve(s, ExplainRouting, s.explainRouting),
+		serve(s, StreamEvents, s.streamEvents),
+		serve(s, GetHistory, s.getHistory),
+		serve(s, GetChanges, s.getChanges),
+
+		serve(s, ListWorkers, currentOrHistorical(s.cfg.Workers, s.cfg.WorkersAt)),
+		serve(s, AddWorker, s.addWorker),
+		serve(s, RemoveWorker, s.removeWorker),
+		serve(s, DrainWorker, s.changeWorker(fsm.OpDrain)),
+		serve(s, HoldWorker, s.changeWorker(fsm.OpHold)),
+		serve(s, ReleaseWorker, s.changeWorker(fsm.OpRelease)),
+		serve(s, GetWorkerDrain, s.getWorkerDrain),
+		serve(s, SetWorkerWeight, s.setWorkerWeight),
+
+		serve(s, DrainApplication, s.changeApplication(fsm.OpDrain)),
+		serve(s, HoldApplication, s.changeApplication(fsm.OpHold)),
+		serve(s, ReleaseApplication, s.changeApplication(fsm.OpRelease)),
+		serve(s, GetApplicationDrain, s.getApplicationDrain),
+		serve(s, ForgetOutage, s.forgetOutage),
+
+		serve(s, GetSettings, s.getSettings),
+		serve(s, ChangeSettings, s.changeSettings),
+		serve(s, GetBackup, s.getBackup),
+		serve(s, RestoreBackup, s.restoreBackup),
+
+		serve(s, ListCertificates, s.listCertificates),
+		serve(s, RenewCertificate, s.renewCertificate),
+		serve(s, RotateAccountKey, s.rotateAccountKey),
+
+		serve(s, InitCluster, s.initCluster),
+		serve(s, RemoveReplica, s.removeReplica),
+		serve(s, TransferLeadership, s.transferLeadership),
+		serve(s, ListFloatingIPs, s.listFloatingIPs),
+		serve(s, MoveFloatingIP, s.moveFloatingIP),
+		serve(s, ReloadConfiguration, s.reloadConfiguration),
+		serve(s, ReopenLogs, s.reopenLogs),
 	}
-	table = append(table, s.rolloutRoutes()...)
+	if s.cfg.Rollout != nil {
+		table = append(table,
+			serve(s, ListRollouts, s.listRollouts),
+			serve(s, StartRollout, s.startRollout),
+			serve(s, PauseRollout, s.changeRollout(fsm.RolloutPause)),
+			serve(s, ResumeRollout, s.changeRollout(fsm.RolloutResume)),
+			serve(s, PromoteRollout, s.changeRollout(fsm.RolloutPromote)),
+			serve(s, RollBackRollout, s.changeRollout(fsm.RolloutRollBack)),
+			serve(s, FinishRollout, s.changeRollout(fsm.RolloutFinish)))
+	}
 	if s.cfg.Readiness != nil {
-		table = append(table, route{pattern: "GET /api/v1/workers/{route}/ready", role: roleView, handler: s.handleReadiness})
+		table = append(table, serve(s, GetWorkerReadiness, s.getWorkerReadiness))
 	}
-	if s.cfg.Requests != nil { // not for the view role, because paths and client addresses are personal data
-		table = append(table, route{pattern: "GET /api/v1/requests", role: roleDrain, handler: s.handleRequests},
-			route{pattern: "GET /api/v1/requests/{id}", role: roleDrain, handler: s.handleRequest})
+	if s.cfg.Requests != nil {
+		table = append(table, serve(s, SearchRequests, s.searchRequests), serve(s, GetRequest, s.getRequest))
 	}
 	if s.cfg.Versions != nil {
-		table = append(table, route{pattern: "GET /api/v1/settings/history", role: roleView, handler: s.handleSettingsHistory})
+		table = append(table, serve(s, GetSettingsHistory, s.getSettingsHistory))
 	}
 	if s.cfg.Hosts != nil {
-		table = append(table,
-			route{pattern: "GET /api/v1/hosts", role: roleView, handler: s.handleHosts},
-			route{pattern: "POST /api/v1/hosts/forget", role: roleAdmin, maxBody: fsm.MaxCommandBytes, handler: s.handleForgetHosts})
+		table = append(table, serve(s, ListHosts, s.listHosts), serve(s, ForgetHosts, s.forgetHosts))
 	}
 	if s.cfg.Finalize != nil {
-		table = append(table, route{pattern: "POST /api/v1/upgrade/finalize", role: roleAdmin, dryRunRole: roleView, maxBody: maxSmallBody, handler: s.handleFinalize})
+		table = append(table, serve(s, FinalizeUpgrade, s.finalizeUpgrade))
 	}
 	if s.cfg.ReplicatedTokens != nil {
-		table = append(table, route{pattern: "GET /api/v1/tokens", role: roleAdmin, handler: s.handleTokens},
-			route{pattern: "POST /api/v1/tokens", role: roleAdmin, maxBody: maxSmallBody, handler: s.handleAddToken},
-			route{pattern: "POST /api/v1/tokens/revoke", role: roleAdmin, maxBody: maxSmallBody, handler: s.handleRevokeToken})
+		table = append(table, serve(s, ListTokens, s.listTokens), serve(s, AddToken, s.addToken), serve(s, RevokeToken, s.revokeToken))
 	}
 	if s.cfg.Metrics != nil {
-		metrics := promhttp.HandlerFor(s.cfg.Metrics, promhttp.HandlerOpts{ErrorLog: slog.NewLogLogger(s.cfg.Log.Handler(), slog.LevelError)})
-		table = append(table, route{pattern: "GET /metrics", role: roleView, handler: metrics.ServeHTTP})
+		table = append(table, serve(s, GetMetrics, s.newMetricsHandler()))
 	}
-	home := "/api/v1/status"
+	return table
+}
+
+// pageRoutes lists the routes of the manager page and the console.
+func (s *Server) pageRoutes() (table []route) {
+	home := GetStatus.Path
 	if s.cfg.Manager != nil {
 		home = ManagerPath
 		m := newManager(s, *s.cfg.Manager)

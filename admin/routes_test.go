@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
@@ -113,10 +114,14 @@ func (s *fullServer) request(t *testing.T, method, target, body string, header .
 
 // exampleRequest returns a valid request for a route pattern.
 func exampleRequest(pattern string) (method, target, body string) {
-	method, target, _ = strings.Cut(strings.NewReplacer("{route}", "app-1", "{replica}", "lb2", "{address}", "2001:db8::a", "{host}", "shop.example", "{intent}", "hold", "{$}", "").Replace(pattern), " ")
+	method, target, _ = strings.Cut(strings.NewReplacer("{route}", "app-1", "{replica}", "lb2", "{address}", "2001:db8::a", "{host}", "shop.example", "{$}", "").Replace(pattern), " ")
 	switch target {
-	case "/api/v1/contexts/hold":
+	case "/api/v1/contexts/hold", "/api/v1/contexts/release":
 		body = `{"context": "/shop"}`
+	case "/api/v1/tokens":
+		if method == "POST" {
+			body = `{"name": "alice", "role": "view"}`
+		}
 	case "/api/v1/workers/app-1/weight":
 		body = `{"percent": 10}`
 	case "/api/v1/contexts/forget":
@@ -124,7 +129,11 @@ func exampleRequest(pattern string) (method, target, body string) {
 	case "/api/v1/hosts/forget":
 		body = `{"hosts": ["old.example"]}`
 	case "/api/v1/contexts/drain":
-		target += "?context=/shop"
+		if method == "GET" {
+			target += "?context=/shop"
+		} else {
+			body = `{"context": "/shop"}`
+		}
 	case "/api/v1/changes":
 		target += "?from=1"
 	}
@@ -159,12 +168,17 @@ var expectedRoles = map[string]struct{ role, dryRun string }{
 	"GET /api/v1/settings":                         {"view", ""},
 	"GET /api/v1/backup":                           {"admin", ""},
 	"GET /api/v1/bundle":                           {"admin", ""},
-	"POST /api/v1/workers/{route}/{intent}":        {"drain", "view"},
+	"POST /api/v1/workers/{route}/drain":           {"drain", "view"},
+	"POST /api/v1/workers/{route}/hold":            {"drain", "view"},
+	"POST /api/v1/workers/{route}/release":         {"drain", "view"},
+	"GET /api/v1/openapi.json":                     {"none", ""},
 	"POST /api/v1/workers/{route}/weight":          {"drain", ""},
 	"GET /api/v1/hosts":                            {"view", ""},
 	"POST /api/v1/hosts/forget":                    {"admin", ""},
 	"POST /api/v1/contexts/forget":                 {"admin", ""},
-	"POST /api/v1/contexts/{intent}":               {"drain", "view"},
+	"POST /api/v1/contexts/drain":                  {"drain", "view"},
+	"POST /api/v1/contexts/hold":                   {"drain", "view"},
+	"POST /api/v1/contexts/release":                {"drain", "view"},
 	"POST /api/v1/workers":                         {"admin", ""},
 	"DELETE /api/v1/workers/{route}":               {"admin", "view"},
 	"POST /api/v1/settings":                        {"admin", "view"},
@@ -398,7 +412,7 @@ func TestOversizedBackupIsRefusedImmediately(t *testing.T) {
 func TestChunkedBodyIsLimited(t *testing.T) {
 	testenv.SkipIfShort(t)
 	s := startFullServer(t, nil)
-	body := "{}" + strings.Repeat(" ", maxSmallBody)
+	body := "{}" + strings.Repeat(" ", endpoint.DefaultMaxBody)
 	request := fmt.Sprintf("POST /api/v1/init HTTP/1.1\r\nHost: localhost\r\nX-Quorate-Request: 1\r\nTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n", len(body), body)
 	if status, err := s.sendRaw(t, request).ReadString('\n'); !strings.Contains(status, " 400 ") || s.changes.Load() > 0 {
 		t.Errorf("%q, %v", status, err)
@@ -434,11 +448,11 @@ func FuzzDecodeJSON(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		err := decodeJSON(body, new(changeRequest))
+		err := decodeJSON(body, new(IntentRequest))
 		if _, wrong := err.(InvalidRequestError); err != nil && !wrong {
 			t.Errorf("%T is not an InvalidRequestError", err)
 		}
-		if err == nil && decodeJSON(append(body, " {} {}"...), new(changeRequest)) == nil {
+		if err == nil && decodeJSON(append(body, " {} {}"...), new(IntentRequest)) == nil {
 			t.Error("trailing data was accepted")
 		}
 	})

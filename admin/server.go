@@ -1,6 +1,6 @@
 // Package admin implements the HTTP server of the admin port: health checks, status, workers,
-// operator changes and metrics. docs/api.md lists all endpoints. The package only handles HTTP; the
-// callbacks in Config provide the data and carry out the changes.
+// operator changes and metrics. endpoints.go declares all endpoints. The package only handles HTTP;
+// the callbacks in Config provide the data and carry out the changes.
 package admin
 
 import (
@@ -8,7 +8,6 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -26,6 +25,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/loopdetect"
 	"github.com/quorate/quorate/internal/base/panics"
 	"github.com/quorate/quorate/internal/base/requestlog"
@@ -263,7 +263,7 @@ func (s *Server) restrictNetworks(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		source, err := netip.ParseAddrPort(r.RemoteAddr)
 		if err != nil || !inNetworks(s.cfg.Allowed, source.Addr().Unmap()) {
-			s.reject(w, r, http.StatusForbidden, source.Addr().Unmap().String()+" is not allowed by admin.allowed_cidrs")
+			writeError(w, s.reject(r, endpoint.Forbidden, source.Addr().Unmap().String()+" is not allowed by admin.allowed_cidrs"))
 			return
 		}
 		next.ServeHTTP(w, r)
@@ -272,77 +272,4 @@ func (s *Server) restrictNetworks(next http.Handler) http.Handler {
 
 func inNetworks(networks []netip.Prefix, source netip.Addr) bool {
 	return slices.ContainsFunc(networks, func(n netip.Prefix) bool { return n.Contains(source) })
-}
-
-func (s *Server) handleReady(w http.ResponseWriter, r *http.Request) {
-	if s.cfg.ReadyPolled != nil {
-		source, _ := netip.ParseAddrPort(r.RemoteAddr) // restrictNetworks has validated it
-		s.cfg.ReadyPolled(source.Addr().Unmap())
-	}
-	writeHealth(w, s.cfg.NotReady())
-}
-
-func (s *Server) handleJoined(w http.ResponseWriter, r *http.Request) {
-	reasons := s.cfg.NotReady()
-	if len(reasons) == 0 && s.cfg.NotJoined != nil {
-		reasons = s.cfg.NotJoined(r.Context())
-	}
-	writeHealth(w, reasons)
-}
-
-// writeHealth responds with 200 if there are no reasons for a failure, and otherwise with 503.
-func writeHealth(w http.ResponseWriter, reasons []string) {
-	if len(reasons) == 0 {
-		io.WriteString(w, "ok\n")
-		return
-	}
-	writeJSON(w, http.StatusServiceUnavailable, map[string]any{"reasons": reasons})
-}
-
-// handleInit bootstraps a cluster with this replica as its only member.
-func (s *Server) handleInit(w http.ResponseWriter, r *http.Request) {
-	if !decodeBody(w, r, &struct{}{}) {
-		return
-	}
-	cluster, err := s.cfg.Form(r.Context())
-	if err != nil {
-		writeError(w, http.StatusConflict, "not formed", err.Error())
-		return
-	}
-	writeJSON(w, http.StatusOK, map[string]string{"cluster": cluster})
-}
-
-func (s *Server) handleDoctor(w http.ResponseWriter, r *http.Request) {
-	findings := s.cfg.Doctor(r.Context())
-	if s.stillAuthorized(w, r, roleView) { // the checks take up to half a minute
-		writeJSON(w, http.StatusOK, Findings{findings})
-	}
-}
-
-// handleBundle streams a support bundle. On failure it aborts the connection, so that the client
-// can tell that the bundle is incomplete.
-func (s *Server) handleBundle(w http.ResponseWriter, r *http.Request) {
-	w.Header().Set("Content-Type", "application/gzip")
-	if err := s.cfg.Bundle(r.Context(), w); err != nil {
-		s.cfg.Log.Warn("failed to write the support bundle", "error", err)
-		panic(http.ErrAbortHandler)
-	}
-}
-
-func writeJSON(w http.ResponseWriter, code int, body any) {
-	w.Header().Set("Content-Type", "application/json")
-	w.Header().Set("X-Content-Type-Options", "nosniff") // prevents other sites from loading it as a script
-	w.WriteHeader(code)
-	e := json.NewEncoder(w)
-	e.SetEscapeHTML(false)
-	e.Encode(body) // fails only if the client has disconnected
-}
-
-func writeError(w http.ResponseWriter, code int, what, detail string) {
-	writeFieldError(w, code, what, detail, "")
-}
-
-// writeFieldError writes an error response that names the invalid field.
-func writeFieldError(w http.ResponseWriter, code int, what, detail, field string) {
-	writeJSON(w, code, map[string]string{"error": what, "detail": detail, "field": field})
 }

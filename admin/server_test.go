@@ -87,8 +87,8 @@ func TestEndpointsRespond(t *testing.T) {
 		{"HEAD", "/health/ready", 200, ""},
 		{"GET", "/api/v1/workers", 200, `{"index":7,"workers":[]}` + "\n"},
 		{"GET", "/metrics", 200, ""},
-		{"CONFIG", "/", 405, `{"detail":"CONFIG is not allowed for /; allowed methods: GET, HEAD","error":"method not allowed","field":""}` + "\n"},
-		{"GET", "/api/v1/nothing", 404, `{"detail":"no endpoint has the path /api/v1/nothing","error":"not found","field":""}` + "\n"},
+		{"CONFIG", "/", 405, `{"code":"method_not_allowed","detail":"CONFIG is not allowed for /; allowed methods: GET, HEAD","error":"method not allowed","field":"","hint":""}` + "\n"},
+		{"GET", "/api/v1/nothing", 404, `{"code":"unknown_endpoint","detail":"no endpoint has the path /api/v1/nothing","error":"not found","field":"","hint":""}` + "\n"},
 	} {
 		code, body := requestWithToken(t, c.method, url+c.path, "")
 		if code != c.code || body != c.body {

@@ -2,15 +2,13 @@ package admin
 
 import (
 	"cmp"
-	"context"
 	"errors"
-	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/endpoint"
 )
 
 // SettingsVersions holds the callbacks that compare and look up versions of the shared settings.
@@ -46,80 +44,91 @@ type SettingsEntry struct {
 	Diff    string    `json:"diff,omitempty"`
 }
 
-const maxHistoryLimit = 1000
-
-func (s *Server) handleSettingsHistory(w http.ResponseWriter, r *http.Request) {
-	text := cmp.Or(r.URL.Query().Get("limit"), "20")
-	limit, err := strconv.Atoi(text)
-	if err != nil || limit < 1 || limit > maxHistoryLimit {
-		writeBadRequest(w, invalidField("limit", "limit is %q: must be 1 to %d", text, maxHistoryLimit))
-		return
-	}
-	writeJSON(w, http.StatusOK, s.cfg.Versions.History(limit, r.URL.Query().Get("diff") == "true"))
+// SettingsHistoryRequest selects the changes that GET /api/v1/settings/history lists.
+type SettingsHistoryRequest struct {
+	Limit int  `query:"limit" json:"-" min:"1" max:"1000"` // the maximum number of changes; the default is 20
+	Diff  bool `query:"diff" json:"-"`                     // includes each change as a diff
 }
 
-// settingsParameters returns the query parameters of POST /api/v1/settings.
-func (s *Server) settingsParameters() parameters {
-	if s.cfg.Versions == nil {
-		return parameters{"reason": textParameter}
-	}
-	return parameters{"reason": textParameter, "prune": boolParameter, "if_index": textParameter, "revert_to": textParameter}
+func (s *Server) getSettingsHistory(_ *call, q *SettingsHistoryRequest) (SettingsHistory, error) {
+	const defaultLimit = 20
+	return s.cfg.Versions.History(cmp.Or(q.Limit, defaultLimit), q.Diff), nil
 }
 
-// handleChangeSettings serves POST /api/v1/settings. The body is a YAML or JSON configuration. The
-// settings in its shared section are changed atomically, and all others keep their values.
-func (s *Server) handleChangeSettings(w http.ResponseWriter, r *http.Request) {
-	if !checkReason(w, r.URL.Query().Get("reason")) {
-		return
+// SettingsRequest is the request to change the shared settings.
+type SettingsRequest struct {
+	DryRun bool   `query:"dry_run" json:"-"`
+	Reason string `query:"reason" json:"-"`
+	Prune  bool   `query:"prune" json:"-"` // resets the settings that the body omits
+	// IfIndex is the `base_index` of a dry run. If the settings have changed since, the response is 409 with
+	// their diff.
+	IfIndex *string `query:"if_index" json:"-"`
+	// RevertTo applies the settings at this point in time, instead of a body.
+	RevertTo *string `query:"revert_to" json:"-"`
+
+	// Configuration has the settings to change in its `shared` section. All others keep their values.
+	Configuration []byte `body:"application/yaml,application/json" json:"-"`
+}
+
+func (q *SettingsRequest) validate() error {
+	if q.IfIndex != nil && *q.IfIndex == "" {
+		return invalidField("if_index", "if_index is empty: must be the index from a dry run")
 	}
-	text, warnings, ok := s.requestedSettings(w, r)
-	if !ok {
-		return
+	if q.RevertTo != nil && (*q.RevertTo == "" || len(q.Configuration) > 0) {
+		return invalidField("revert_to", "revert_to requires an index or a time, and no body")
+	}
+	return checkReason(q.Reason)
+}
+
+// maxSettingsAttempts limits how often a change is repeated because of concurrent changes.
+const maxSettingsAttempts = 10
+
+func (s *Server) changeSettings(c *call, q *SettingsRequest) (Settings, error) {
+	text, warnings, err := s.requestedSettings(c, q)
+	if err != nil {
+		return Settings{}, historyError(err)
 	}
 	// While a replica runs an earlier release, there is no guard. This lock then protects at least the changes made here.
 	s.settingsMu.Lock()
 	defer s.settingsMu.Unlock()
-	for attempts := 10; ; attempts-- {
-		ctx, st, ok := s.beginCommand(w, r, longCommandTimeout)
-		if !ok {
-			return
+	for attempt := 1; ; attempt++ {
+		if err := c.begin(); err != nil {
+			return Settings{}, err
 		}
-		out, err := s.changeSettings(ctx, r, st, text)
-		if no, ok := errors.AsType[*Refused](err); ok && no.Detail == fsm.GuardFailed && attempts > 1 {
+		out, err := s.tryChangeSettings(c, q, text)
+		if isGuardFailure(err) && attempt < maxSettingsAttempts {
 			continue
 		}
 		if err != nil {
-			writeChangeError(w, err)
-			return
+			return out, changeError(err)
 		}
-		if out.Doubts = append(out.Doubts, warnings...); out.Index > 0 {
-			out.Unconfirmed = s.cfg.Operate.Unconfirmed(r.Context(), out.Index)
-		}
-		writeJSON(w, http.StatusOK, out)
-		return
+		out.Doubts = append(out.Doubts, warnings...)
+		out.Unconfirmed = c.unconfirmed(out.Index)
+		return out, nil
 	}
 }
 
-// requestedSettings returns the configuration to apply. If it returns false, it has written the response.
-func (s *Server) requestedSettings(w http.ResponseWriter, r *http.Request) (text []byte, warnings []string, ok bool) {
-	var err error
-	if q := r.URL.Query(); q.Has("revert_to") {
-		if q.Get("revert_to") == "" || r.ContentLength != 0 {
-			err = invalidField("revert_to", "revert_to requires an index or a time, and no body")
-		} else if _, _, ok = s.beginCommand(w, r, commandTimeout); !ok { // this replica may not have that index yet
-			return nil, nil, false
-		} else {
-			text, warnings, err = s.cfg.Versions.TextAt(q.Get("revert_to"))
+func isGuardFailure(err error) bool {
+	refusal, ok := errors.AsType[*Refused](err)
+	return ok && refusal.Detail == fsm.GuardFailed
+}
+
+// requestedSettings returns the configuration to apply.
+func (s *Server) requestedSettings(c *call, q *SettingsRequest) (text []byte, warnings []string, err error) {
+	versions := s.cfg.Versions
+	for _, name := range []string{"prune", "if_index", "revert_to"} {
+		if versions == nil && c.request.URL.Query().Has(name) {
+			return nil, nil, endpoint.Errorf(endpoint.UnknownParameter, "this server does not support %s", name).In(name)
 		}
-	} else if text, ok = readConfiguration(w, r); !ok {
-		return nil, nil, false
-	} else if s.cfg.Versions != nil {
-		text, err = s.cfg.Versions.prepare(text, q.Get("prune") == "true")
 	}
-	if err != nil {
-		writeQueryError(w, "history not readable", err)
+	if q.RevertTo != nil {
+		return versions.TextAt(*q.RevertTo)
 	}
-	return text, warnings, err == nil
+	text, err = checkConfiguration(q.Configuration, c.request.Header.Get("Content-Type"))
+	if err == nil && versions != nil {
+		text, err = versions.prepare(text, q.Prune)
+	}
+	return text, nil, err
 }
 
 // prepare checks a request body, and returns the configuration to apply.
@@ -135,28 +144,57 @@ func (v *SettingsVersions) prepare(body []byte, prune bool) ([]byte, error) {
 	return body, nil
 }
 
-// changeSettings makes one attempt to apply a configuration to st.
-func (s *Server) changeSettings(ctx context.Context, r *http.Request, st *fsm.State, text []byte) (out Settings, err error) {
-	dry, who, q := isDryRun(r), callerOf(r).name, r.URL.Query()
-	out = Settings{Unmet: []string{}, Doubts: []string{}, Unconfirmed: []string{}}
-	if q.Has("if_index") && q.Get("if_index") == "" {
-		return out, invalidField("if_index", "if_index is empty: must be the index from a dry run")
-	}
+// tryChangeSettings makes one attempt to apply a configuration to the state of the call.
+func (s *Server) tryChangeSettings(c *call, q *SettingsRequest, text []byte) (out Settings, err error) {
+	st := c.state
 	if s.cfg.Versions != nil {
-		if st, out.BaseIndex, err = s.cfg.Versions.Base(q.Get("if_index")); err != nil {
+		ifIndex := ""
+		if q.IfIndex != nil {
+			ifIndex = *q.IfIndex
+		}
+		st, out.BaseIndex, err = s.cfg.Versions.Base(ifIndex)
+		if err != nil {
 			return out, err
 		}
 	}
 	// Only the admin role may learn the secrets in settings. For other roles, run the dry run against
 	// a state with the secrets masked; otherwise a "no change" result would confirm a guessed
 	// secret.
-	redact := dry && callerOf(r).role != roleAdmin
+	redact := q.DryRun && c.user.role != roleAdmin
 	if redact {
 		st = st.Redacted()
 	}
-	next, changes, err := s.cfg.Operate.Settle(text, st.Settings())
+	commands, err := s.planSettings(st, text, redact, &out)
 	if err != nil {
 		return out, err
+	}
+	if len(commands) > 0 || q.DryRun {
+		out.Doubts = append(out.Doubts, s.cfg.Operate.Doubts(st, commands)...)
+	}
+	if len(commands) == 0 {
+		return out, nil
+	}
+	commands[0].Reason = cmp.Or(q.Reason, commands[0].Reason)
+	st.Guard(&commands[0])
+	out.Index, err = s.cfg.Operate.Fixed.Together(c.ctx, st, commands, c.user.name, c.source(), q.DryRun)
+	if err != nil || s.cfg.Versions == nil {
+		return out, err
+	}
+	after := st.PreviewAll(commands)
+	if redact {
+		after = after.Redacted()
+	}
+	out.Diff = s.cfg.Versions.Diff(st, after)
+	return out, nil
+}
+
+// planSettings returns the commands that apply a configuration to st, and describes them in out. If
+// redact is set, st has its secrets masked.
+func (s *Server) planSettings(st *fsm.State, text []byte, redact bool, out *Settings) ([]fsm.Command, error) {
+	out.Unmet, out.Doubts = []string{}, []string{}
+	next, changes, err := s.cfg.Operate.Settle(text, st.Settings())
+	if err != nil {
+		return nil, err
 	}
 	if redacted := next.Redacted(); redact && redacted != next {
 		for _, key := range next.ChangedKeys(redacted) {
@@ -166,34 +204,18 @@ func (s *Server) changeSettings(ctx context.Context, r *http.Request, st *fsm.St
 			}
 		}
 	}
-	commands, more, err := s.cfg.Operate.Fixed.Arrange(text, st, next)
+	commands, workerChanges, err := s.cfg.Operate.Fixed.Arrange(text, st, next)
 	if err != nil {
-		return out, err
+		return nil, err
 	}
-	out.Changes = append(append([]SettingChange{}, changes...), more...)
+	out.Changes = append(append([]SettingChange{}, changes...), workerChanges...)
 	if slices.ContainsFunc(changes, changesRules) {
 		out.Unmet = append(out.Unmet, s.cfg.Operate.Unmet(next)...)
 	}
 	if len(changes) > 0 {
 		commands = append([]fsm.Command{{Op: fsm.OpSettings, Settings: next}}, commands...)
 	}
-	if len(commands) > 0 || dry {
-		out.Doubts = append(out.Doubts, s.cfg.Operate.Doubts(st, commands)...)
-	}
-	if len(commands) == 0 {
-		return out, nil
-	}
-	commands[0].Reason = cmp.Or(q.Get("reason"), commands[0].Reason)
-	st.Guard(&commands[0])
-	if out.Index, err = s.cfg.Operate.Fixed.Together(ctx, st, commands, who, changeSource(r, who), dry); err != nil || s.cfg.Versions == nil {
-		return out, err
-	}
-	after := st.PreviewAll(commands)
-	if redact {
-		after = after.Redacted()
-	}
-	out.Diff = s.cfg.Versions.Diff(st, after)
-	return out, nil
+	return commands, nil
 }
 
 func changesRules(c SettingChange) bool { return strings.HasPrefix(c.Key, "shared.rules") }

@@ -2,8 +2,6 @@ package admin
 
 import (
 	"context"
-	"errors"
-	"net/http"
 
 	"github.com/quorate/quorate/fsm"
 )
@@ -39,33 +37,20 @@ type Added struct {
 	Unconfirmed []string `json:"unconfirmed"`
 }
 
-// handleAddWorker serves POST /api/v1/workers.
-func (s *Server) handleAddWorker(w http.ResponseWriter, r *http.Request) {
-	who := callerOf(r).name
-	item, ok := readBody(w, r)
-	if !ok {
-		return
-	}
-	s.settingsMu.Lock()
-	defer s.settingsMu.Unlock()
-	ctx, cancel := context.WithTimeout(r.Context(), 2*commandTimeout) // the worker is probed before and after the change
-	defer cancel()
-	out, err := s.cfg.Operate.Fixed.Add(ctx, item, r.URL.Query().Get("replace") == "true", who, changeSource(r, who))
-	if err != nil {
-		writeChangeError(w, err)
-		return
-	}
-	if out.Unconfirmed = []string{}; out.Index > 0 {
-		out.Unconfirmed = s.cfg.Operate.Unconfirmed(r.Context(), out.Index)
-	}
-	writeJSON(w, http.StatusOK, out)
+// AddWorkerRequest is the request to add a static worker.
+type AddWorkerRequest struct {
+	Replace bool   `query:"replace" json:"-"`                         // allows changing a worker of the same name
+	Worker  []byte `body:"application/json" json:"-" required:"true"` // one item of `shared.workers`
 }
 
-// writeChangeError writes the error response for an operator change that failed.
-func writeChangeError(w http.ResponseWriter, err error) {
-	if no, ok := errors.AsType[*Refused](err); ok {
-		writeError(w, http.StatusConflict, "refused", no.Detail)
-		return
+func (s *Server) addWorker(c *call, q *AddWorkerRequest) (Added, error) {
+	s.settingsMu.Lock()
+	defer s.settingsMu.Unlock()
+	c.startTimeout() // the wait for the lock does not count
+	result, err := s.cfg.Operate.Fixed.Add(c.ctx, q.Worker, q.Replace, c.user.name, c.source())
+	if err != nil {
+		return result, changeError(err)
 	}
-	writeQueryError(w, "not agreed", err)
+	result.Unconfirmed = c.unconfirmed(result.Index)
+	return result, nil
 }

@@ -1,17 +1,16 @@
 package admin
 
 import (
-	"context"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
 	"unicode"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/endpoint"
 )
 
 // Tokens is the response to GET /api/v1/tokens.
@@ -55,10 +54,10 @@ func (s *Server) fileTokens() []Token {
 	return nil
 }
 
-func (s *Server) handleTokens(w http.ResponseWriter, r *http.Request) {
-	_, st, ok := s.beginCommand(w, r, commandTimeout)
-	if !ok {
-		return
+func (s *Server) listTokens(c *call, _ *endpoint.None) (Tokens, error) {
+	st, err := c.latestState()
+	if err != nil {
+		return Tokens{}, err
 	}
 	out, uses := Tokens{Tokens: []TokenInfo{}, Required: s.tokens.Load() != nil}, s.cfg.TokenUses()
 	lastUse := func(name string, since int64) *time.Time {
@@ -73,73 +72,74 @@ func (s *Server) handleTokens(w http.ResponseWriter, r *http.Request) {
 	for _, t := range s.fileTokens() {
 		out.Tokens = append(out.Tokens, TokenInfo{Name: t.Name, Role: t.Role, File: true, LastUsed: lastUse(t.Name, 0)})
 	}
-	writeJSON(w, http.StatusOK, out)
+	return out, nil
 }
 
 // maxTokenLifetime is ten years, in seconds.
 const maxTokenLifetime = 10 * 365 * 24 * 3600
 
-func (s *Server) handleAddToken(w http.ResponseWriter, r *http.Request) {
-	var q struct {
-		Name     string  `json:"name"`
-		Role     string  `json:"role"`
-		Lifetime float64 `json:"lifetime"` // in seconds; 0 means forever
-		Reason   string  `json:"reason"`
-	}
-	if !decodeBody(w, r, &q) || !checkReason(w, q.Reason) {
-		return
-	}
+// AddTokenRequest is the request to create a token.
+type AddTokenRequest struct {
+	Name     string  `json:"name" required:"true"` // one word of at most 100 bytes
+	Role     string  `json:"role" required:"true" enum:"view,drain,admin"`
+	Lifetime float64 `json:"lifetime,omitempty"` // in seconds; by default, the token does not expire
+	Reason   string  `json:"reason,omitempty"`
+}
+
+func (q *AddTokenRequest) validate() error {
+	isInvisible := func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsPrint(r) }
 	switch {
-	case q.Name == "" || len(q.Name) > 100 || strings.ContainsFunc(q.Name, func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsPrint(r) }):
-		writeBadRequest(w, invalidField("name", "name is %s: must be one word of at most 100 bytes", quote(q.Name)))
-	case s.isFileToken(q.Name):
-		writeBadRequest(w, invalidField("name", "%s is already in admin.tokens_file: choose another name", q.Name))
+	case q.Name == "" || len(q.Name) > 100 || strings.ContainsFunc(q.Name, isInvisible):
+		return invalidField("name", "name is %q: must be one word of at most 100 bytes", q.Name)
 	case roleRank[q.Role] == 0:
-		writeBadRequest(w, invalidField("role", "role is %s: must be view, drain or admin", quote(q.Role)))
+		return invalidField("role", "role is %q: must be view, drain or admin", q.Role)
 	case q.Lifetime < 0 || q.Lifetime > maxTokenLifetime:
-		writeBadRequest(w, invalidField("lifetime", "lifetime is %v: must be 0 to %d seconds", q.Lifetime, maxTokenLifetime))
-	default:
-		secret := rand.Text()
-		hash := sha256.Sum256([]byte(secret))
-		t := &fsm.Token{Name: q.Name, Role: q.Role, Hash: hex.EncodeToString(hash[:])}
-		if q.Lifetime > 0 {
-			t.Expires = time.Now().Add(secondsToDuration(q.Lifetime)).UnixMilli()
-		}
-		s.proposeToken(w, r, t, secret, q.Reason)
+		return invalidField("lifetime", "lifetime is %v: must be 0 to %d seconds", q.Lifetime, maxTokenLifetime)
 	}
+	return checkReason(q.Reason)
+}
+
+func (s *Server) addToken(c *call, q *AddTokenRequest) (TokenChange, error) {
+	if s.isFileToken(q.Name) {
+		return TokenChange{}, invalidField("name", "%s is already in admin.tokens_file: choose another name", q.Name)
+	}
+	secret := rand.Text()
+	hash := sha256.Sum256([]byte(secret))
+	token := fsm.Token{Name: q.Name, Role: q.Role, Hash: hex.EncodeToString(hash[:])}
+	if q.Lifetime > 0 {
+		token.Expires = time.Now().Add(secondsToDuration(q.Lifetime)).UnixMilli()
+	}
+	change, err := s.changeToken(c, q.Name, q.Reason, fsm.Command{Op: fsm.OpToken, Token: &token})
+	change.Token = secret
+	return change, err
 }
 
 func (s *Server) isFileToken(name string) bool {
 	return slices.ContainsFunc(s.fileTokens(), func(t Token) bool { return t.Name == name })
 }
 
-func (s *Server) handleRevokeToken(w http.ResponseWriter, r *http.Request) {
-	var q struct {
-		Name   string `json:"name"`
-		Reason string `json:"reason"`
-	}
-	if decodeBody(w, r, &q) && checkReason(w, q.Reason) {
-		s.proposeToken(w, r, &fsm.Token{Name: q.Name}, "", q.Reason)
-	}
+// RevokeTokenRequest is the request to revoke a token.
+type RevokeTokenRequest struct {
+	Name   string `json:"name" required:"true"`
+	Reason string `json:"reason,omitempty"`
 }
 
-func (s *Server) proposeToken(w http.ResponseWriter, r *http.Request, t *fsm.Token, secret, reason string) {
-	r = r.WithContext(context.WithoutCancel(r.Context())) // revoking the caller's own token cancels the request
-	ctx, st, ok := s.beginCommand(w, r, commandTimeout)
-	if !ok {
-		return
+func (q *RevokeTokenRequest) validate() error { return checkReason(q.Reason) }
+
+func (s *Server) revokeToken(c *call, q *RevokeTokenRequest) (TokenChange, error) {
+	switch {
+	case slices.ContainsFunc(c.state.Tokens(), func(t *fsm.Token) bool { return t.Name == q.Name }):
+		return s.changeToken(c, q.Name, q.Reason, fsm.Command{Op: fsm.OpToken, Token: &fsm.Token{Name: q.Name}})
+	case s.isFileToken(q.Name):
+		return TokenChange{}, endpoint.Errorf(endpoint.NotFound, "%s is in admin.tokens_file: remove its line on every replica, and run `quorate reload` there", q.Name).In("name")
 	}
-	if t.Role == "" && !slices.ContainsFunc(st.Tokens(), func(x *fsm.Token) bool { return x.Name == t.Name }) {
-		why := "there is no token " + quote(t.Name)
-		if s.isFileToken(t.Name) {
-			why = t.Name + " is in admin.tokens_file: remove its line on every replica, and run `quorate reload` there"
-		}
-		writeFieldError(w, http.StatusNotFound, "not found", why, "name")
-		return
-	}
-	if index, ok := s.proposeAll(ctx, w, r, callerOf(r).name, reason, []fsm.Command{{Op: fsm.OpToken, Token: t}}); ok {
-		writeJSON(w, http.StatusOK, TokenChange{Name: t.Name, Token: secret, Index: index, Required: s.tokens.Load() != nil, Unconfirmed: s.cfg.Operate.Unconfirmed(r.Context(), index)})
-	}
+	return TokenChange{}, endpoint.Errorf(endpoint.NotFound, "there is no token %q", q.Name).In("name")
+}
+
+func (s *Server) changeToken(c *call, name, reason string, command fsm.Command) (TokenChange, error) {
+	c.ignoreCancellation() // revoking the caller's own token cancels the request
+	index, err := c.propose(reason, command)
+	return TokenChange{Name: name, Index: index, Required: s.tokens.Load() != nil, Unconfirmed: c.unconfirmed(index)}, err
 }
 
 // TokensChanged ends the requests, such as event streams, whose replicated token has been revoked.

@@ -1,8 +1,9 @@
 package admin
 
 import (
-	"net/http"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/endpoint"
 )
 
 // TrafficHistory is the response to GET /api/v1/traffic. It covers the last hour in intervals of
@@ -58,6 +59,6 @@ type WorkerHour struct {
 	InFlight map[string]int64 `json:"in_flight"` // requests in flight, by replica name
 }
 
-func (s *Server) handleTraffic(w http.ResponseWriter, r *http.Request) {
-	writeJSON(w, http.StatusOK, s.cfg.Traffic(r.Context()))
+func (s *Server) getTraffic(c *call, _ *endpoint.None) (TrafficHistory, error) {
+	return s.cfg.Traffic(c.request.Context()), nil
 }

@@ -1,10 +1,5 @@
 package admin
 
-import (
-	"context"
-	"net/http"
-)
-
 // Finalized is the response to POST /api/v1/upgrade/finalize.
 type Finalized struct {
 	From  uint16 `json:"from"`  // the log schema before
@@ -12,14 +7,12 @@ type Finalized struct {
 	Index uint64 `json:"index"` // 0 if nothing was changed
 }
 
-func (s *Server) handleFinalize(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithTimeout(r.Context(), longCommandTimeout)
-	defer cancel()
-	who := callerOf(r).name
-	out, err := s.cfg.Finalize(ctx, who, changeSource(r, who), isDryRun(r))
-	if err != nil {
-		writeChangeError(w, err)
-		return
-	}
-	writeJSON(w, http.StatusOK, out)
+// FinalizeRequest is the request to finalize an upgrade.
+type FinalizeRequest struct {
+	DryRun bool `query:"dry_run" json:"-"`
+}
+
+func (s *Server) finalizeUpgrade(c *call, q *FinalizeRequest) (Finalized, error) {
+	result, err := s.cfg.Finalize(c.ctx, c.user.name, c.source(), q.DryRun)
+	return result, changeError(err)
 }

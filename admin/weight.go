@@ -1,8 +1,6 @@
 package admin
 
 import (
-	"fmt"
-	"net/http"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
@@ -24,40 +22,36 @@ type WeightResult struct {
 	Unconfirmed []string `json:"unconfirmed"` // replicas not known to have applied the weight
 }
 
-// handleWeight serves POST /api/v1/workers/{route}/weight.
-func (s *Server) handleWeight(w http.ResponseWriter, r *http.Request) {
-	var q struct {
-		Percent *int   `json:"percent"`
-		Reason  string `json:"reason"`
-	}
-	if !decodeBody(w, r, &q) || !checkReason(w, q.Reason) {
-		return
-	}
+// WeightRequest is the request to set a weight override.
+type WeightRequest struct {
+	Route   string `path:"route" json:"-"`          // the worker
+	Percent *int   `json:"percent" required:"true"` // 0 to 1000; 100 removes the override
+	Reason  string `json:"reason,omitempty"`
+}
+
+func (q *WeightRequest) validate() error {
 	if q.Percent == nil {
-		writeFieldError(w, http.StatusBadRequest, "bad request", "percent is required", "percent")
-		return
+		return invalidField("percent", "percent is required")
 	}
 	if *q.Percent < 0 || *q.Percent > fsm.MaxWeight {
-		writeFieldError(w, http.StatusBadRequest, "bad request", fmt.Sprintf("percent is %d: must be 0 to %d", *q.Percent, fsm.MaxWeight), "percent")
-		return
+		return invalidField("percent", "percent is %d: must be 0 to %d", *q.Percent, fsm.MaxWeight)
 	}
-	ctx, st, ok := s.beginCommand(w, r, commandTimeout)
-	if !ok {
-		return
+	return checkReason(q.Reason)
+}
+
+func (s *Server) setWorkerWeight(c *call, q *WeightRequest) (WeightResult, error) {
+	route, percent := resolveRoute(c.state, q.Route), *q.Percent
+	command := fsm.Command{Op: fsm.OpWeight, Route: route, Load: percent}
+	if err := checkSchema(c.state, &command); err != nil {
+		return WeightResult{}, err
 	}
-	c := fsm.Command{Op: fsm.OpWeight, Route: resolveRoute(st, r.PathValue("route")), Load: *q.Percent}
-	if why := st.NotYet(&c); why != "" {
-		writeError(w, http.StatusConflict, "refused", why)
-		return
-	}
-	checkAs := c.Op
-	if c.Load == fsm.DefaultWeight {
+	checkAs := command.Op
+	if percent == fsm.DefaultWeight {
 		checkAs = fsm.OpRelease // like a hold, an override can be removed while its worker is not registered
 	}
-	if !s.checkTarget(w, st, c.Route, checkAs, &changeRequest{}) {
-		return
+	if err := checkTarget(c.state, route, checkAs, &IntentRequest{}); err != nil {
+		return WeightResult{}, err
 	}
-	if index, ok := s.proposeAll(ctx, w, r, callerOf(r).name, q.Reason, []fsm.Command{c}); ok {
-		writeJSON(w, http.StatusOK, WeightResult{Index: index, Route: string(c.Route), Percent: c.Load, Unconfirmed: s.cfg.Operate.Unconfirmed(r.Context(), index)})
-	}
+	index, err := c.propose(q.Reason, command)
+	return WeightResult{Index: index, Route: string(route), Percent: percent, Unconfirmed: c.unconfirmed(index)}, err
 }

@@ -5,8 +5,9 @@ import (
 	"errors"
 	"net/netip"
 	"net/url"
-	"strconv"
 	"strings"
+
+	"github.com/quorate/quorate/internal/base/endpoint"
 )
 
 // WhyRequest describes the request that GET /api/v1/why explains.
@@ -14,55 +15,48 @@ type WhyRequest = Question
 
 // Question is the released name of [WhyRequest], which new code should use.
 type Question struct {
-	Host    string
-	Path    string // request target, including the query
-	Cookies []string
-	Headers []string // additional header lines of the form NAME: VALUE
-	At      string   // index or time; empty means now
+	Host    string   `query:"host"`
+	Path    string   `query:"path"`   // the request target, including the query
+	Cookies []string `query:"cookie"` // each as `NAME=VALUE`
+	Headers []string `query:"header"` // further headers, each as `NAME: VALUE`; `Host` is not accepted
+	At      string   `query:"at"`     // an earlier point in time; local settings keep their current values
 
-	// Rules can also match on the following fields.
-	Method      string     // defaults to GET
-	Client      netip.Addr // defaults to loopback
-	Scheme      string     // http or https; defaults to https
-	Port        int        // listener port; defaults to the port in Host, or else the scheme's default port
-	Certificate bool       // the client presents a valid certificate
+	Method      string     `query:"method"`                   // the default is `GET`
+	Client      netip.Addr `query:"client"`                   // the client's address; the default is `127.0.0.1`
+	Scheme      string     `query:"scheme" enum:"http,https"` // the default is `https`
+	Port        int        `query:"port" min:"0" max:"65535"` // the listener's port; the default is that of the host or the scheme
+	Certificate bool       `query:"certificate"`              // the client presents a valid certificate
+
+	// URL can replace Host and Path, and supplies the default of Scheme.
+	URL string `query:"url"`
 }
 
 // ReadQuestion parses the query parameters of GET /api/v1/why. Errors are of type
 // InvalidRequestError.
 func ReadQuestion(v url.Values) (WhyRequest, error) {
-	q := WhyRequest{Host: v.Get("host"), Path: v.Get("path"), Cookies: v["cookie"], Headers: v["header"], At: v.Get("at"), Method: v.Get("method"),
-		Scheme: v.Get("scheme"), Certificate: boolOr(v, "certificate", false)}
-	if text := v.Get("url"); text != "" {
-		scheme, host, path, ok := SplitURL(text)
+	var q WhyRequest
+	if invalid, ok := errors.AsType[*endpoint.ParameterError](endpoint.DecodeQuery(v, &q)); ok {
+		return q, InvalidRequestError{invalid.Name, invalid.Rule}
+	}
+	err := q.validate()
+	return q, err
+}
+
+// validate also moves the components of q.URL to the other fields.
+func (q *WhyRequest) validate() error {
+	if q.URL != "" {
+		scheme, host, path, ok := SplitURL(q.URL)
 		if !ok {
-			return q, InvalidRequestError{"url", errors.New("must be http://HOST/PATH, HOST/PATH or /PATH")}
+			return invalidField("url", "must be http://HOST/PATH, HOST/PATH or /PATH")
 		}
-		q.Host, q.Path, q.Scheme = host, path, cmp.Or(q.Scheme, scheme)
+		q.Host, q.Path, q.Scheme, q.URL = host, path, cmp.Or(q.Scheme, scheme), ""
 	}
 	for _, line := range q.Headers {
 		if err := CheckHeader(line); err != nil {
-			return q, InvalidRequestError{"header", err}
+			return InvalidRequestError{"header", err}
 		}
 	}
-	if q.Scheme != "" && q.Scheme != "http" && q.Scheme != "https" {
-		return q, InvalidRequestError{"scheme", errors.New("must be http or https")}
-	}
-	if s := v.Get("client"); s != "" {
-		a, err := netip.ParseAddr(s)
-		if err != nil {
-			return q, InvalidRequestError{"client", errors.New("must be an IP address")}
-		}
-		q.Client = a.Unmap()
-	}
-	if s := v.Get("port"); s != "" {
-		n, err := strconv.ParseUint(s, 10, 16)
-		if err != nil {
-			return q, InvalidRequestError{"port", errors.New("must be a port number")}
-		}
-		q.Port = int(n)
-	}
-	return q, nil
+	return nil
 }
 
 // CheckHeader validates an element of WhyRequest.Headers.
@@ -103,20 +97,8 @@ func SplitURL(text string) (scheme, host, path string, ok bool) {
 
 // Values encodes q as the query parameters of GET /api/v1/why.
 func (q *WhyRequest) Values() url.Values {
-	v := url.Values{"host": {q.Host}, "path": {q.Path}, "cookie": q.Cookies, "header": q.Headers}
-	for name, value := range map[string]string{"at": q.At, "method": q.Method, "scheme": q.Scheme} {
-		if value != "" {
-			v.Set(name, value)
-		}
-	}
-	if q.Client.IsValid() {
-		v.Set("client", q.Client.String())
-	}
-	if q.Port != 0 {
-		v.Set("port", strconv.Itoa(q.Port))
-	}
-	if q.Certificate {
-		v.Set("certificate", "true")
-	}
+	v := endpoint.EncodeQuery(*q)
+	v.Set("host", q.Host)
+	v.Set("path", q.Path)
 	return v
 }

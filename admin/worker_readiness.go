@@ -2,7 +2,6 @@ package admin
 
 import (
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
 )
@@ -27,10 +26,18 @@ func (r *Readiness) Why() string {
 	return why + " (seen by " + strings.Join(names, ", ") + ")"
 }
 
-// handleReadiness serves GET /api/v1/workers/{route}/ready. A worker that is not registered is not ready.
-func (s *Server) handleReadiness(w http.ResponseWriter, r *http.Request) {
-	if _, st, ok := s.beginCommand(w, r, commandTimeout); ok {
-		q := r.URL.Query()
-		writeJSON(w, http.StatusOK, s.cfg.Readiness(r.Context(), resolveRoute(st, r.PathValue("route")), contextPath(q.Get("context")), q.Get("if_released") == "true"))
+// ReadinessRequest selects what GET /api/v1/workers/{route}/ready checks.
+type ReadinessRequest struct {
+	Route      string `path:"route" json:"-"`        // the worker
+	Context    string `query:"context" json:"-"`     // checks only this application
+	IfReleased bool   `query:"if_released" json:"-"` // disregards drains
+}
+
+// getWorkerReadiness reports a worker that is not registered as not ready.
+func (s *Server) getWorkerReadiness(c *call, q *ReadinessRequest) (Readiness, error) {
+	state, err := c.latestState()
+	if err != nil {
+		return Readiness{}, err
 	}
+	return s.cfg.Readiness(c.request.Context(), resolveRoute(state, q.Route), contextPath(q.Context), q.IfReleased), nil
 }

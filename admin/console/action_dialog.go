@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -40,24 +41,34 @@ type actionDialog struct {
 }
 
 // actions describes each valid value of the "do" parameter.
-var actions = map[string]struct{ title, role, command string }{
-	"drain":          {"Drain", "drain", "drain"},
-	"hold":           {"Hold", "drain", "hold"},
-	"release":        {"Release", "drain", "release"},
-	"weight":         {"Set weight of", "drain", "workers weight"},
-	"forget":         {"Forget", "admin", "contexts forget"},
-	"add":            {"Add static worker", "admin", "workers add"},
-	"remove":         {"Remove", "admin", "workers remove"},
-	"lead":           {"Transfer leadership to", "admin", "replicas transfer"},
-	"move":           {"Move the floating IP to", "admin", "floating-ips move"},
-	"remove-replica": {"Remove replica", "admin", "replicas remove"},
+var actions = map[string]struct {
+	title, command string
+	endpoint       endpoint.Description
+}{
+	"drain":          {"Drain", "drain", admin.DrainWorker.Describe()},
+	"hold":           {"Hold", "hold", admin.HoldWorker.Describe()},
+	"release":        {"Release", "release", admin.ReleaseWorker.Describe()},
+	"weight":         {"Set weight of", "workers weight", admin.SetWorkerWeight.Describe()},
+	"forget":         {"Forget", "contexts forget", admin.ForgetOutage.Describe()},
+	"add":            {"Add static worker", "workers add", admin.AddWorker.Describe()},
+	"remove":         {"Remove", "workers remove", admin.RemoveWorker.Describe()},
+	"lead":           {"Transfer leadership to", "replicas transfer", admin.TransferLeadership.Describe()},
+	"move":           {"Move the floating IP to", "floating-ips move", admin.MoveFloatingIP.Describe()},
+	"remove-replica": {"Remove replica", "replicas remove", admin.RemoveReplica.Describe()},
 
-	"rollout-start":    {"Start a rollout", "admin", "rollout start"},
-	"rollout-pause":    {"Pause the rollout", "drain", "rollout pause"},
-	"rollout-resume":   {"Resume the rollout", "admin", "rollout resume"},
-	"rollout-promote":  {"Promote the rollout", "admin", "rollout promote"},
-	"rollout-rollback": {"Roll back the rollout", "drain", "rollout rollback"},
-	"rollout-finish":   {"Finish the rollout", "admin", "rollout finish"},
+	"rollout-start":    {"Start a rollout", "rollout start", admin.StartRollout.Describe()},
+	"rollout-pause":    {"Pause the rollout", "rollout pause", admin.PauseRollout.Describe()},
+	"rollout-resume":   {"Resume the rollout", "rollout resume", admin.ResumeRollout.Describe()},
+	"rollout-promote":  {"Promote the rollout", "rollout promote", admin.PromoteRollout.Describe()},
+	"rollout-rollback": {"Roll back the rollout", "rollout rollback", admin.RollBackRollout.Describe()},
+	"rollout-finish":   {"Finish the rollout", "rollout finish", admin.FinishRollout.Describe()},
+}
+
+// applicationEndpoints replaces the endpoints of the actions if the target is an application on all workers.
+var applicationEndpoints = map[string]endpoint.Description{
+	"drain":   admin.DrainApplication.Describe(),
+	"hold":    admin.HoldApplication.Describe(),
+	"release": admin.ReleaseApplication.Describe(),
 }
 
 func (c *Console) loadActionDialog(q *request) (any, error) {
@@ -67,7 +78,7 @@ func (c *Console) loadActionDialog(q *request) (any, error) {
 	if !known {
 		return nil, admin.InvalidRequestError{Field: "do", Err: errors.New("do: must be one of " + strings.Join(slices.Sorted(maps.Keys(actions)), ", "))}
 	}
-	a.Title, a.Role, a.Send = kind.title, kind.role, a.apiRequest()
+	a.Title, a.Role, a.Send = kind.title, kind.endpoint.Role, a.apiRequest()
 	switch {
 	case a.Do == "lead", a.Do == "remove-replica" && a.Replica != "":
 		s := c.Status()
@@ -144,27 +155,21 @@ func (a *actionDialog) setWorkerStage() {
 	}
 }
 
-// apiRequest returns the method and URL that the script sends to the API.
+// apiRequest returns the method and URL that the script sends to the API. The script adds the body.
 func (a *actionDialog) apiRequest() string {
 	switch a.Do {
 	case "lead":
-		return "POST /api/v1/transfer?to=" + url.QueryEscape(a.Replica)
+		return admin.TransferLeadership.Request(admin.TransferRequest{To: a.Replica}).String()
 	case "remove-replica":
-		return "DELETE " + admin.URLFor("/api/v1/replicas/{replica}", a.Replica, nil)
+		return admin.RemoveReplica.Request(admin.RemoveReplicaRequest{Replica: a.Replica}).String()
 	case "move":
-		return "POST " + admin.URLFor("/api/v1/floating-ips/{address}/move", a.Address, url.Values{"to": {a.Replica}})
-	case "add":
-		return "POST /api/v1/workers"
-	case "remove":
-		return "DELETE " + admin.URLFor("/api/v1/workers/{route}", a.Worker, nil)
+		return admin.MoveFloatingIP.Request(admin.MoveRequest{Address: a.Address, To: a.Replica}).String()
 	}
-	if action := a.RolloutAction(); action != "" {
-		return "POST /api/v1/rollouts/" + action
+	if e, ok := applicationEndpoints[a.Do]; ok && a.Worker == "" {
+		return e.Pattern()
 	}
-	if a.Worker == "" {
-		return "POST /api/v1/contexts/" + a.Do
-	}
-	return "POST " + admin.URLFor("/api/v1/workers/{route}/"+a.Do, a.Worker, nil)
+	e := actions[a.Do].endpoint
+	return e.Method + " " + endpoint.URL(e.Path, a.Worker, nil)
 }
 
 // Command returns the equivalent command line in three parts: the text before the flags, the flags,

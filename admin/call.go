@@ -1,0 +1,162 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/endpoint"
+)
+
+// A call is an authorized request to an endpoint.
+type call struct {
+	server   *Server
+	spec     endpoint.Spec
+	request  *http.Request
+	response http.ResponseWriter // only for an endpoint with a MediaType
+	user     caller
+
+	// ctx ends after the endpoint's timeout. Waits that can take longer use the request's context.
+	ctx context.Context
+	// state is set for an endpoint that needs a quorum. It includes every change that any replica
+	// acknowledged before the request.
+	state *fsm.State
+}
+
+// A handler implements an endpoint. If the endpoint has a MediaType, the handler writes the
+// successful response itself.
+type handler[Q, R any] func(c *call, q *Q) (R, error)
+
+// A validator is a request that can be checked without the state.
+type validator interface{ validate() error }
+
+// serve returns the route of an endpoint. It decodes and validates the request, calls the handler
+// and encodes the result.
+//
+// The handler of a change runs only after a quorum has confirmed the state. Otherwise a replica
+// that has missed a change could report that there is nothing to do.
+func serve[Q, R any](s *Server, e endpoint.Endpoint[Q, R], handle handler[Q, R]) route {
+	description := e.Describe()
+	run := func(c *call) (response R, err error) {
+		var q Q
+		if err := c.decode(&q); err != nil {
+			return response, err
+		}
+		if err := c.begin(); err != nil {
+			return response, err
+		}
+		return handle(c, &q)
+	}
+	return route{pattern: description.Pattern(), role: e.Role, endpoint: description, handler: func(w http.ResponseWriter, r *http.Request) {
+		response, err := run(&call{server: s, spec: description.Spec, request: r, response: w, user: callerOf(r)})
+		switch {
+		case err != nil:
+			writeError(w, err)
+		case e.MediaType == "":
+			writeJSON(w, http.StatusOK, response)
+		}
+	}}
+}
+
+// decode stores the request in the struct that q points to, and validates it.
+func (c *call) decode(q any) error {
+	if c.spec.Changes() && !c.spec.StreamBody {
+		if err := decodeBody(c.request.Body, q); err != nil {
+			return err
+		}
+	}
+	if err := endpoint.DecodeParameters(c.request, q); err != nil {
+		return err
+	}
+	if v, ok := q.(validator); ok {
+		return v.validate()
+	}
+	return nil
+}
+
+// decodeBody reads a request body, whose size the router limits, into the struct that q points to.
+func decodeBody(from io.Reader, q any) error {
+	body, err := io.ReadAll(from)
+	if err != nil {
+		return InvalidRequestError{Err: err}
+	}
+	if endpoint.SetRawBody(q, body) {
+		return nil
+	}
+	return decodeJSON(body, q)
+}
+
+// begin starts the timeout and, if the endpoint needs a quorum, reads the state. A handler calls it
+// again for each further attempt.
+func (c *call) begin() (err error) {
+	c.startTimeout()
+	if !c.spec.NeedsQuorum() {
+		return nil
+	}
+	c.state, err = c.server.cfg.Operate.confirmedState(c.ctx)
+	return err
+}
+
+func (c *call) startTimeout() {
+	ctx, cancel := context.WithTimeout(c.request.Context(), cmp.Or(c.spec.Timeout, commandTimeout))
+	context.AfterFunc(ctx, cancel)
+	c.ctx = ctx
+}
+
+// ignoreCancellation lets the call complete even if its request is canceled.
+func (c *call) ignoreCancellation() {
+	c.request = c.request.WithContext(context.WithoutCancel(c.request.Context()))
+	c.startTimeout()
+}
+
+// allowLongResponse lets the call outlast the server's read timeout.
+func (c *call) allowLongResponse() {
+	http.NewResponseController(c.response).SetReadDeadline(time.Time{})
+}
+
+// latestState returns the state for a query. Without a quorum, that is the local state.
+func (c *call) latestState() (*fsm.State, error) {
+	state, _, err := c.server.cfg.Operate.Read(c.ctx)
+	return state, err
+}
+
+// reauthorize repeats the router's authorization check after a long wait, during which the token
+// may have been revoked.
+func (c *call) reauthorize() error {
+	_, err := c.server.authorize(c.response, c.request, c.spec.Role)
+	return err
+}
+
+// source returns the source that the history records for a change, such as "cli:ops".
+func (c *call) source() string { return changeSource(c.request, c.user.name) }
+
+// propose appends the caller's commands to the Raft log in order, and returns the index of the last
+// one. It stops at the first that fails.
+func (c *call) propose(reason string, commands ...fsm.Command) (index uint64, err error) {
+	operate := &c.server.cfg.Operate
+	for _, command := range commands {
+		command.Origin, command.Replica, command.Source = fsm.FromOperator, operate.Replica, c.source()
+		command.By, command.Reason = c.user.name, reason
+		var result fsm.Result
+		result, index, err = operate.Propose(c.ctx, command)
+		if err != nil {
+			return 0, changeError(err)
+		}
+		if result.Code != fsm.OK {
+			return 0, endpoint.Errorf(endpoint.Refused, "%s", result.Mess)
+		}
+	}
+	return index, nil
+}
+
+// unconfirmed waits briefly for all replicas to apply the entry at index, and returns those that
+// have not confirmed it. The index is 0 if nothing was changed.
+func (c *call) unconfirmed(index uint64) []string {
+	if index == 0 {
+		return []string{}
+	}
+	return c.server.cfg.Operate.Unconfirmed(c.request.Context(), index)
+}

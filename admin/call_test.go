@@ -1,0 +1,143 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/endpoint"
+)
+
+func TestNoChangeSucceedsWithoutAQuorum(t *testing.T) {
+	s := startFullServer(t, func(c *Config) {
+		withOptionalEndpoints(t, c)
+		read := c.Operate.Read
+		c.Operate.Read = func(ctx context.Context) (*fsm.State, time.Duration, error) {
+			state, _, err := read(ctx)
+			return state, time.Second, err
+		}
+	})
+	var local []string
+	for _, e := range allEndpoints(t) {
+		method, target, body := exampleRequest(e.Pattern())
+		if e.Local {
+			local = append(local, e.Path)
+			if code, changed := s.request(t, method, target, body); code != 200 || !changed {
+				t.Errorf("%s: %d, changed %t", e.Name, code, changed)
+			}
+		}
+		if !e.NeedsQuorum() {
+			continue
+		}
+		targets := []string{target}
+		if e.DryRunRole != "" {
+			targets = append(targets, target+"?dry_run=true")
+		}
+		for _, target := range targets {
+			before := s.changes.Load()
+			code, got := sendChange(t, method, s.url+target, body, "X-Quorate-Request", "1")
+			if code != 503 || got["code"] != "no_quorum" || s.changes.Load() != before {
+				t.Errorf("%s %s: %d %v", method, target, code, got)
+			}
+		}
+	}
+	slices.Sort(local)
+	wantEqual(t, "the local changes", local, []string{"/api/v1/init", "/api/v1/logs/reopen", "/api/v1/reload"})
+	if code, _ := s.request(t, "GET", "/api/v1/workers/app-1/drain", ""); code != 200 {
+		t.Errorf("a query: %d", code)
+	}
+}
+
+func TestMissingQuorumIsExplainedByTheCallback(t *testing.T) {
+	a := newTestAPI(t, func(c *Config) {
+		c.Operate.ReadConfirmed = func(context.Context) (*fsm.State, error) { return nil, errors.New("the disk is full") }
+	})
+	wantEqual(t, "the detail", a.call("POST /api/v1/workers/app-1/release", "").wantRejected(503, "").Detail, "the disk is full")
+	a.call("POST /api/v1/workers/app-1/release", `{"keep": -1}`).wantRejected(400, "keep") // validation comes first
+}
+
+func TestEveryReasonIsValidated(t *testing.T) {
+	a := newTestAPI(t, func(c *Config) { withOptionalEndpoints(t, c) })
+	checked := 0
+	for _, e := range allEndpoints(t) {
+		field, ok := e.Request.FieldByName("Reason")
+		if !ok {
+			continue
+		}
+		checked++
+		method, target, body := exampleRequest(e.Pattern())
+		if field.Tag.Get("query") != "" {
+			target += "?reason=a%0Ab"
+		} else if body == "" {
+			body = `{"reason": "a\nb"}`
+		} else {
+			body = strings.Replace(body, "{", `{"reason": "a\nb", `, 1)
+		}
+		a.call(method+" "+target, body).wantRejected(400, "reason")
+	}
+	if checked < 20 {
+		t.Errorf("only %d requests have a reason", checked)
+	}
+}
+
+func TestErrorsOfCallbacksGetACode(t *testing.T) {
+	cause := errors.New("cause")
+	for _, c := range []struct {
+		err  error
+		want endpoint.Error
+	}{
+		{cause, endpoint.Error{Code: "unavailable", Summary: "not available"}},
+		{InvalidRequestError{"at", cause}, endpoint.Error{Code: "invalid_request", Summary: "bad request", Field: "at"}},
+		{InvalidRequestError{"shared", endpoint.WithCode(cause, endpoint.MaskedSecret)}, endpoint.Error{Code: "masked_secret", Summary: "bad request", Field: "shared"}},
+		{&Refused{Detail: "cause", Hint: "wait"}, endpoint.Error{Code: "refused", Summary: "refused", Hint: "wait"}},
+		{fmt.Errorf("%w", &Refused{Detail: "cause", Unknown: true}), endpoint.Error{Code: "not_found", Summary: "not found"}},
+		{endpoint.WithCode(&Refused{Detail: "cause"}, endpoint.SettingsChanged), endpoint.Error{Code: "settings_changed", Summary: "refused"}},
+		{endpoint.WithCode(cause, endpoint.OutcomeUnknown), endpoint.Error{Code: "outcome_unknown", Summary: "not agreed"}},
+		{tooEarlyError{cause}, endpoint.Error{Code: "before_history", Summary: "history not readable", Earliest: "812"}},
+	} {
+		c.want.Detail = "cause"
+		wantEqual(t, reflect.TypeOf(c.err).String(), *errorResponse(c.err), c.want)
+	}
+}
+
+func TestErrorsOfTheRouterHaveACode(t *testing.T) {
+	a := newTestAPI(t, nil)
+	for _, c := range []struct {
+		reply  reply
+		status int
+		code   endpoint.Code
+	}{
+		{a.call("GET /api/v1/nothing", ""), 404, "unknown_endpoint"},
+		{a.call("POST /api/v1/workers/app-9/hold", ""), 404, "not_found"},
+		{a.call("PUT /api/v1/status", ""), 405, "method_not_allowed"},
+		{a.call("POST /api/v1/init?force=true", ""), 400, "unknown_parameter"},
+		{a.call("POST /api/v1/workers?replace=1", ""), 400, "invalid_request"},
+		{a.call("POST /api/v1/init", strings.Repeat(" ", endpoint.DefaultMaxBody+1)), 400, "body_too_large"},
+		{a.call("POST /api/v1/init", "", "X-Quorate-Request", ""), 403, "forbidden"},
+	} {
+		wantEqual(t, c.reply.request, decodeReply[endpoint.Error](c.reply, c.status).Code, c.code)
+	}
+}
+
+func TestUnknownTokenIsFinalOnlyOnAReadyReplica(t *testing.T) {
+	var reasons []string
+	a := newTestAPI(t, func(c *Config) {
+		withTokens(c)
+		c.NotReady = func() []string { return reasons }
+	})
+	codeFor := func(token string) endpoint.Code {
+		return decodeReply[endpoint.Error](a.callAs(token, "GET /api/v1/tokens", ""), http.StatusUnauthorized).Code
+	}
+	wantEqual(t, "on a ready replica", codeFor("replicated"), endpoint.Unauthorized)
+	reasons = []string{"workers not known yet"}
+	wantEqual(t, "on a joining replica", codeFor("replicated"), endpoint.TokenUnverified)
+	wantEqual(t, "with a role that is too low", codeFor("view"), endpoint.Unauthorized)
+	wantEqual(t, "without a token", codeFor(""), endpoint.Unauthorized)
+}

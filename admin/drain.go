@@ -1,0 +1,91 @@
+package admin
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/drainclient"
+)
+
+// Drain is the response to POST /api/v1/workers/{route}/{drain|hold|release} and GET
+// /api/v1/workers/{route}/drain. It reports the remaining traffic to the worker or context, summed
+// over all replicas.
+type Drain struct {
+	Route    string   `json:"route"`
+	Context  string   `json:"context"`
+	Hold     *Hold    `json:"hold"`
+	InFlight int      `json:"in_flight"`
+	Idle     float64  `json:"idle"`   // seconds since the last request completed
+	Silent   []string `json:"silent"` // unresponsive replicas, whose traffic is unknown
+	// Unconfirmed lists the replicas that are not known to have applied the drain, hold or release,
+	// because they are unresponsive or lagging. They may still route as before.
+	Unconfirmed []string `json:"unconfirmed"`
+	// Unserved is set in a dry run. It lists the applications that the change would leave without a
+	// worker for new sessions.
+	Unserved []string `json:"unserved,omitempty"`
+	// Sessions is nil if none of the applications has a session_timeout.
+	Sessions *DrainSessions `json:"sessions,omitempty"`
+	// Clients lists the clients that delay the drain the longest. The view role does not get them.
+	Clients []DrainClient `json:"clients,omitempty"`
+}
+
+// DrainClient is a client that has recently sent a request to a draining worker, or has streams open to it.
+type DrainClient = drainclient.Client
+
+// visibleTo returns d without the clients if the caller may not read their addresses.
+func (d Drain) visibleTo(c caller) Drain {
+	if roleRank[c.role] < roleRank[roleDrain] {
+		d.Clients = nil
+	}
+	return d
+}
+
+// ActiveClients returns the clients that have been idle for less than the given time.
+func (d Drain) ActiveClients(idle time.Duration) []DrainClient {
+	return slices.DeleteFunc(slices.Clone(d.Clients), func(c DrainClient) bool { return c.Streams == 0 && c.Idle >= idle.Seconds() })
+}
+
+// DrainedAfter is the default time without requests after which a draining worker is considered
+// drained, for applications without a session_timeout.
+const DrainedAfter = time.Minute
+
+// Over reports whether the drain is complete: no request is in flight, and none has been for at
+// least the given idle time.
+func (d Drain) Over(idle time.Duration) bool {
+	return d.InFlight == 0 && secondsToDuration(d.Idle) >= idle
+}
+
+func secondsToDuration(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
+
+// WorkerDrainRequest selects the drain of a worker.
+type WorkerDrainRequest struct {
+	Route   string `path:"route" json:"-"`    // the worker
+	Context string `query:"context" json:"-"` // selects the drain of one of its applications
+}
+
+// ApplicationDrainRequest selects the drain of an application on all workers.
+type ApplicationDrainRequest struct {
+	Context string `query:"context" json:"-" required:"true"` // the context path
+}
+
+func (s *Server) getWorkerDrain(c *call, q *WorkerDrainRequest) (Drain, error) {
+	return s.drainProgress(c, q.Route, q.Context)
+}
+
+func (s *Server) getApplicationDrain(c *call, q *ApplicationDrainRequest) (Drain, error) {
+	return s.drainProgress(c, "", q.Context)
+}
+
+// drainProgress returns the progress of a drain. An empty worker name stands for all workers.
+func (s *Server) drainProgress(c *call, worker, path string) (Drain, error) {
+	state, err := c.latestState()
+	if err != nil {
+		return Drain{}, err
+	}
+	route := resolveRoute(state, worker)
+	if err := checkTarget(state, route, fsm.OpDrain, &IntentRequest{Context: path}); err != nil {
+		return Drain{}, err
+	}
+	return s.cfg.Operate.Drained(c.ctx, route, fsm.Path(path)).visibleTo(c.user), nil
+}

@@ -1,0 +1,371 @@
+package admin
+
+import (
+	"net/http"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/internal/base/requestlog"
+)
+
+// This file declares the endpoints of the admin API. routes.go connects each to its handler. The
+// comments of the declarations, and those of their types' fields, are also the text of
+// openapi.json and of the reference in docs/api.md.
+
+// Limits of request bodies that exceed endpoint.DefaultMaxBody.
+const (
+	maxPageBody = 8 * fsm.MaxPage   // JSON needs up to six bytes for each byte of a maintenance page
+	maxSettings = fsm.MaxEntryBytes // settings can include long error pages
+
+	// MaxBackupBytes is the size of the largest backup that POST /api/v1/restore accepts.
+	MaxBackupBytes = 256 << 20
+)
+
+const (
+	// commandTimeout limits the time for an operator command, including reading the state. It equals
+	// the timeout for MCMP messages.
+	commandTimeout = 5 * time.Second
+	// longCommandTimeout is for commands that can involve the whole state or thousands of rules.
+	longCommandTimeout = 30 * time.Second
+)
+
+// Health
+var (
+	// CheckLive returns 200 while the process responds.
+	CheckLive = endpoint.Endpoint[endpoint.None, endpoint.None]{
+		Name: "CheckLive", Method: http.MethodGet, Path: "/health/live", Role: roleNone, MediaType: "text/plain",
+	}
+
+	// CheckReady reports whether this replica should receive traffic.
+	CheckReady = endpoint.Endpoint[endpoint.None, endpoint.None]{
+		Name: "CheckReady", Method: http.MethodGet, Path: "/health/ready", Role: roleNone, MediaType: "text/plain",
+		Unavailable: NotReady{},
+	}
+
+	// CheckJoined reports whether a rolling restart can continue.
+	CheckJoined = endpoint.Endpoint[endpoint.None, endpoint.None]{
+		Name: "CheckJoined", Method: http.MethodGet, Path: "/health/joined", Role: roleNone, MediaType: "text/plain",
+		Unavailable: NotReady{},
+	}
+)
+
+// Monitoring
+var (
+	// GetStatus returns the status of the cluster and its problems.
+	GetStatus = endpoint.Endpoint[AtRequest, Status]{
+		Name: "GetStatus", Method: http.MethodGet, Path: "/api/v1/status", Role: roleView,
+	}
+
+	// GetTraffic returns the cluster's traffic statistics of the last hour.
+	GetTraffic = endpoint.Endpoint[endpoint.None, TrafficHistory]{
+		Name: "GetTraffic", Method: http.MethodGet, Path: "/api/v1/traffic", Role: roleView,
+	}
+
+	// GetMetrics returns this replica's Prometheus metrics.
+	GetMetrics = endpoint.Endpoint[endpoint.None, endpoint.None]{
+		Name: "GetMetrics", Method: http.MethodGet, Path: "/metrics", Role: roleView, MediaType: "text/plain",
+	}
+
+	// RunDoctor runs the checks of `quorate doctor` on this replica.
+	RunDoctor = endpoint.Endpoint[endpoint.None, Findings]{
+		Name: "RunDoctor", Method: http.MethodGet, Path: "/api/v1/doctor", Role: roleView,
+	}
+
+	// GetBundle downloads a support bundle without secrets.
+	GetBundle = endpoint.Endpoint[endpoint.None, endpoint.None]{
+		Name: "GetBundle", Method: http.MethodGet, Path: "/api/v1/bundle", Role: roleAdmin, MediaType: "application/gzip",
+	}
+
+	// GetOpenAPI returns the OpenAPI description of this API.
+	GetOpenAPI = endpoint.Endpoint[endpoint.None, endpoint.None]{
+		Name: "GetOpenAPI", Method: http.MethodGet, Path: "/api/v1/openapi.json", Role: roleNone, MediaType: "application/json",
+	}
+)
+
+// Request
+var (
+	// ExplainRouting explains how a request would be routed, without sending it to a worker.
+	ExplainRouting = endpoint.Endpoint[WhyRequest, Why]{
+		Name: "ExplainRouting", Method: http.MethodGet, Path: "/api/v1/why", Role: roleView,
+	}
+
+	// SearchRequests searches the recent or running requests of all replicas.
+	//
+	// The view role is not enough, because paths and client addresses are personal data.
+	SearchRequests = endpoint.Endpoint[RequestSearch, requestlog.Result]{
+		Name: "SearchRequests", Method: http.MethodGet, Path: "/api/v1/requests", Role: roleDrain,
+	}
+
+	// GetRequest finds one request on any replica, and explains it.
+	GetRequest = endpoint.Endpoint[RequestLookup, RequestReport]{
+		Name: "GetRequest", Method: http.MethodGet, Path: "/api/v1/requests/{id}", Role: roleDrain,
+	}
+)
+
+// History
+var (
+	// StreamEvents streams one server-sent event for each applied change.
+	StreamEvents = endpoint.Endpoint[EventsRequest, Event]{
+		Name: "StreamEvents", Method: http.MethodGet, Path: "/api/v1/events", Role: roleView, MediaType: "text/event-stream",
+	}
+
+	// GetHistory returns a summary of past events, newest first.
+	GetHistory = endpoint.Endpoint[HistoryQuery, History]{
+		Name: "GetHistory", Method: http.MethodGet, Path: "/api/v1/history", Role: roleView,
+	}
+
+	// GetChanges returns the differences between two points in time.
+	GetChanges = endpoint.Endpoint[ChangesRequest, Changes]{
+		Name: "GetChanges", Method: http.MethodGet, Path: "/api/v1/changes", Role: roleView,
+	}
+)
+
+// Worker
+var (
+	// ListWorkers lists the workers and their applications.
+	ListWorkers = endpoint.Endpoint[AtRequest, Workers]{
+		Name: "ListWorkers", Method: http.MethodGet, Path: "/api/v1/workers", Role: roleView,
+	}
+
+	// AddWorker adds a static worker.
+	AddWorker = endpoint.Endpoint[AddWorkerRequest, Added]{
+		Name: "AddWorker", Method: http.MethodPost, Path: "/api/v1/workers", Role: roleAdmin, MaxBody: maxSettings,
+		Timeout: 2 * commandTimeout, // the worker is probed before and after the change
+	}
+
+	// RemoveWorker removes a worker.
+	//
+	// A running mod_cluster worker registers again.
+	RemoveWorker = endpoint.Endpoint[RemoveWorkerRequest, Dropped]{
+		Name: "RemoveWorker", Method: http.MethodDelete, Path: "/api/v1/workers/{route}", Role: roleAdmin, DryRunRole: roleView,
+	}
+
+	// DrainWorker stops new sessions on a worker.
+	DrainWorker = endpoint.Endpoint[WorkerIntentRequest, Drain]{
+		Name: "DrainWorker", Method: http.MethodPost, Path: "/api/v1/workers/{route}/drain", Role: roleDrain, DryRunRole: roleView,
+	}
+
+	// HoldWorker stops all requests to a worker.
+	HoldWorker = endpoint.Endpoint[WorkerIntentRequest, Drain]{
+		Name: "HoldWorker", Method: http.MethodPost, Path: "/api/v1/workers/{route}/hold", Role: roleDrain, DryRunRole: roleView,
+	}
+
+	// ReleaseWorker returns a drained or held worker to service.
+	ReleaseWorker = endpoint.Endpoint[WorkerIntentRequest, Drain]{
+		Name: "ReleaseWorker", Method: http.MethodPost, Path: "/api/v1/workers/{route}/release", Role: roleDrain, DryRunRole: roleView,
+	}
+
+	// GetWorkerDrain returns the progress of a worker's drain.
+	GetWorkerDrain = endpoint.Endpoint[WorkerDrainRequest, Drain]{
+		Name: "GetWorkerDrain", Method: http.MethodGet, Path: "/api/v1/workers/{route}/drain", Role: roleView,
+	}
+
+	// GetWorkerReadiness reports whether a worker can accept new sessions on every replica.
+	GetWorkerReadiness = endpoint.Endpoint[ReadinessRequest, Readiness]{
+		Name: "GetWorkerReadiness", Method: http.MethodGet, Path: "/api/v1/workers/{route}/ready", Role: roleView,
+	}
+
+	// SetWorkerWeight scales a worker's share of new sessions.
+	SetWorkerWeight = endpoint.Endpoint[WeightRequest, WeightResult]{
+		Name: "SetWorkerWeight", Method: http.MethodPost, Path: "/api/v1/workers/{route}/weight", Role: roleDrain,
+	}
+)
+
+// Application
+var (
+	// DrainApplication stops new sessions of an application on all workers.
+	DrainApplication = endpoint.Endpoint[IntentRequest, Drain]{
+		Name: "DrainApplication", Method: http.MethodPost, Path: "/api/v1/contexts/drain", Role: roleDrain, DryRunRole: roleView,
+		MaxBody: maxPageBody,
+	}
+
+	// HoldApplication stops all requests to an application on all workers.
+	HoldApplication = endpoint.Endpoint[IntentRequest, Drain]{
+		Name: "HoldApplication", Method: http.MethodPost, Path: "/api/v1/contexts/hold", Role: roleDrain, DryRunRole: roleView,
+		MaxBody: maxPageBody,
+	}
+
+	// ReleaseApplication ends the drain or hold of an application on all workers.
+	ReleaseApplication = endpoint.Endpoint[IntentRequest, Drain]{
+		Name: "ReleaseApplication", Method: http.MethodPost, Path: "/api/v1/contexts/release", Role: roleDrain, DryRunRole: roleView,
+		MaxBody: maxPageBody,
+	}
+
+	// GetApplicationDrain returns the progress of an application's drain.
+	GetApplicationDrain = endpoint.Endpoint[ApplicationDrainRequest, Drain]{
+		Name: "GetApplicationDrain", Method: http.MethodGet, Path: "/api/v1/contexts/drain", Role: roleView,
+	}
+
+	// ForgetOutage ends the outage of an application that will not return.
+	ForgetOutage = endpoint.Endpoint[ForgetOutageRequest, Forgotten]{
+		Name: "ForgetOutage", Method: http.MethodPost, Path: "/api/v1/contexts/forget", Role: roleAdmin,
+	}
+
+	// ListHosts lists the remembered host names.
+	ListHosts = endpoint.Endpoint[endpoint.None, Hosts]{
+		Name: "ListHosts", Method: http.MethodGet, Path: "/api/v1/hosts", Role: roleView,
+	}
+
+	// ForgetHosts forgets host names that no worker has.
+	ForgetHosts = endpoint.Endpoint[ForgetHostsRequest, ForgottenHosts]{
+		Name: "ForgetHosts", Method: http.MethodPost, Path: "/api/v1/hosts/forget", Role: roleAdmin, MaxBody: fsm.MaxCommandBytes,
+	}
+)
+
+// Rollout
+var (
+	// ListRollouts lists the rollouts with their figures.
+	ListRollouts = endpoint.Endpoint[endpoint.None, Rollouts]{
+		Name: "ListRollouts", Method: http.MethodGet, Path: "/api/v1/rollouts", Role: roleView,
+	}
+
+	// StartRollout starts a canary or blue/green deployment.
+	StartRollout = endpoint.Endpoint[RolloutRequest, RolloutResult]{
+		Name: "StartRollout", Method: http.MethodPost, Path: "/api/v1/rollouts/start", Role: roleAdmin,
+	}
+
+	// PauseRollout keeps a rollout at its step.
+	PauseRollout = endpoint.Endpoint[RolloutActionRequest, RolloutResult]{
+		Name: "PauseRollout", Method: http.MethodPost, Path: "/api/v1/rollouts/pause", Role: roleDrain,
+	}
+
+	// ResumeRollout continues a paused rollout.
+	ResumeRollout = endpoint.Endpoint[RolloutActionRequest, RolloutResult]{
+		Name: "ResumeRollout", Method: http.MethodPost, Path: "/api/v1/rollouts/resume", Role: roleAdmin,
+	}
+
+	// PromoteRollout begins the next step of a rollout.
+	PromoteRollout = endpoint.Endpoint[RolloutActionRequest, RolloutResult]{
+		Name: "PromoteRollout", Method: http.MethodPost, Path: "/api/v1/rollouts/promote", Role: roleAdmin,
+	}
+
+	// RollBackRollout sends all new sessions to the old version.
+	RollBackRollout = endpoint.Endpoint[RolloutActionRequest, RolloutResult]{
+		Name: "RollBackRollout", Method: http.MethodPost, Path: "/api/v1/rollouts/rollback", Role: roleDrain,
+	}
+
+	// FinishRollout ends a rollout, and leaves the losing version drained.
+	FinishRollout = endpoint.Endpoint[RolloutActionRequest, RolloutResult]{
+		Name: "FinishRollout", Method: http.MethodPost, Path: "/api/v1/rollouts/finish", Role: roleAdmin,
+	}
+)
+
+// Settings
+var (
+	// GetSettings returns the shared settings.
+	GetSettings = endpoint.Endpoint[AtRequest, SharedKeys]{
+		Name: "GetSettings", Method: http.MethodGet, Path: "/api/v1/settings", Role: roleView,
+	}
+
+	// ChangeSettings changes shared settings atomically.
+	ChangeSettings = endpoint.Endpoint[SettingsRequest, Settings]{
+		Name: "ChangeSettings", Method: http.MethodPost, Path: "/api/v1/settings", Role: roleAdmin, DryRunRole: roleView,
+		MaxBody: maxSettings, Timeout: longCommandTimeout,
+	}
+
+	// GetSettingsHistory lists the latest changes of the shared settings.
+	GetSettingsHistory = endpoint.Endpoint[SettingsHistoryRequest, SettingsHistory]{
+		Name: "GetSettingsHistory", Method: http.MethodGet, Path: "/api/v1/settings/history", Role: roleView,
+	}
+
+	// GetBackup downloads a backup.
+	//
+	// If no quorum has confirmed the state, the `Age` header gives an upper bound on its age in seconds.
+	GetBackup = endpoint.Endpoint[endpoint.None, endpoint.None]{
+		Name: "GetBackup", Method: http.MethodGet, Path: "/api/v1/backup", Role: roleAdmin, MediaType: "application/octet-stream",
+	}
+
+	// RestoreBackup replaces the state with a backup.
+	//
+	// Unlike other dry runs, this one requires the admin role, because it compares secrets and decodes a
+	// large body.
+	RestoreBackup = endpoint.Endpoint[RestoreRequest, Restored]{
+		Name: "RestoreBackup", Method: http.MethodPost, Path: "/api/v1/restore", Role: roleAdmin, DryRunRole: roleAdmin,
+		MaxBody: MaxBackupBytes, StreamBody: true, Timeout: longCommandTimeout,
+	}
+)
+
+// Security
+var (
+	// ListTokens lists the tokens without their secrets.
+	ListTokens = endpoint.Endpoint[endpoint.None, Tokens]{
+		Name: "ListTokens", Method: http.MethodGet, Path: "/api/v1/tokens", Role: roleAdmin,
+	}
+
+	// AddToken creates a token, and returns it once.
+	AddToken = endpoint.Endpoint[AddTokenRequest, TokenChange]{
+		Name: "AddToken", Method: http.MethodPost, Path: "/api/v1/tokens", Role: roleAdmin,
+	}
+
+	// RevokeToken revokes a token on all replicas.
+	RevokeToken = endpoint.Endpoint[RevokeTokenRequest, TokenChange]{
+		Name: "RevokeToken", Method: http.MethodPost, Path: "/api/v1/tokens/revoke", Role: roleAdmin,
+	}
+
+	// ListCertificates lists the TLS certificates.
+	ListCertificates = endpoint.Endpoint[endpoint.None, Certificates]{
+		Name: "ListCertificates", Method: http.MethodGet, Path: "/api/v1/certificates", Role: roleView,
+	}
+
+	// RenewCertificate makes the leader order a host's ACME certificate now.
+	RenewCertificate = endpoint.Endpoint[RenewalRequest, CertificateRenewal]{
+		Name: "RenewCertificate", Method: http.MethodPost, Path: "/api/v1/certificates/{host}/renew", Role: roleAdmin,
+	}
+
+	// RotateAccountKey makes the leader replace the key of the ACME account.
+	RotateAccountKey = endpoint.Endpoint[endpoint.None, KeyRotation]{
+		Name: "RotateAccountKey", Method: http.MethodPost, Path: "/api/v1/certificates/rotate-account-key", Role: roleAdmin,
+	}
+)
+
+// Replica
+var (
+	// InitCluster forms a cluster with this replica as its only member.
+	InitCluster = endpoint.Endpoint[endpoint.None, Formed]{
+		Name: "InitCluster", Method: http.MethodPost, Path: "/api/v1/init", Role: roleAdmin, Local: true,
+	}
+
+	// RemoveReplica permanently removes a replica from the cluster.
+	RemoveReplica = endpoint.Endpoint[RemoveReplicaRequest, Removed]{
+		Name: "RemoveReplica", Method: http.MethodDelete, Path: "/api/v1/replicas/{replica}", Role: roleAdmin,
+	}
+
+	// TransferLeadership transfers leadership to another replica.
+	TransferLeadership = endpoint.Endpoint[TransferRequest, TransferResult]{
+		Name: "TransferLeadership", Method: http.MethodPost, Path: "/api/v1/transfer", Role: roleAdmin,
+	}
+
+	// ListFloatingIPs lists the floating IP addresses.
+	ListFloatingIPs = endpoint.Endpoint[endpoint.None, FloatingIPs]{
+		Name: "ListFloatingIPs", Method: http.MethodGet, Path: "/api/v1/floating-ips", Role: roleView,
+	}
+
+	// MoveFloatingIP starts a planned move of a floating IP address.
+	MoveFloatingIP = endpoint.Endpoint[MoveRequest, FloatingIPMove]{
+		Name: "MoveFloatingIP", Method: http.MethodPost, Path: "/api/v1/floating-ips/{address}/move", Role: roleAdmin,
+	}
+
+	// FinalizeUpgrade enables the features that need the newest log schema.
+	FinalizeUpgrade = endpoint.Endpoint[FinalizeRequest, Finalized]{
+		Name: "FinalizeUpgrade", Method: http.MethodPost, Path: "/api/v1/upgrade/finalize", Role: roleAdmin, DryRunRole: roleView,
+		Timeout: longCommandTimeout,
+	}
+
+	// ReloadConfiguration reloads this replica's configuration.
+	//
+	// An invalid configuration gets 409.
+	ReloadConfiguration = endpoint.Endpoint[endpoint.None, ReloadResult]{
+		Name: "ReloadConfiguration", Method: http.MethodPost, Path: "/api/v1/reload", Role: roleAdmin, Local: true,
+	}
+
+	// ReopenLogs reopens this replica's log files after rotation.
+	ReopenLogs = endpoint.Endpoint[endpoint.None, endpoint.None]{
+		Name: "ReopenLogs", Method: http.MethodPost, Path: "/api/v1/logs/reopen", Role: roleAdmin, Local: true,
+	}
+)
+
+// AtRequest selects the current state or an earlier one.
+type AtRequest struct {
+	At string `query:"at" json:"-"` // an earlier point in time; the default is now
+}

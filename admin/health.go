@@ -1,0 +1,44 @@
+package admin
+
+import (
+	"io"
+	"net/http"
+	"net/netip"
+
+	"github.com/quorate/quorate/internal/base/endpoint"
+)
+
+// NotReady is the response to a health check that fails.
+type NotReady struct {
+	Reasons []string `json:"reasons"`
+}
+
+func (s *Server) checkLive(c *call, _ *endpoint.None) (endpoint.None, error) {
+	return writeHealth(c.response, nil)
+}
+
+func (s *Server) checkReady(c *call, _ *endpoint.None) (endpoint.None, error) {
+	if s.cfg.ReadyPolled != nil {
+		source, _ := netip.ParseAddrPort(c.request.RemoteAddr) // restrictNetworks has validated it
+		s.cfg.ReadyPolled(source.Addr().Unmap())
+	}
+	return writeHealth(c.response, s.cfg.NotReady())
+}
+
+func (s *Server) checkJoined(c *call, _ *endpoint.None) (endpoint.None, error) {
+	reasons := s.cfg.NotReady()
+	if len(reasons) == 0 && s.cfg.NotJoined != nil {
+		reasons = s.cfg.NotJoined(c.request.Context())
+	}
+	return writeHealth(c.response, reasons)
+}
+
+// writeHealth responds with 200 if there are no reasons for a failure, and otherwise with 503.
+func writeHealth(w http.ResponseWriter, reasons []string) (endpoint.None, error) {
+	if len(reasons) == 0 {
+		io.WriteString(w, "ok\n")
+	} else {
+		writeJSON(w, http.StatusServiceUnavailable, NotReady{reasons})
+	}
+	return endpoint.None{}, nil
+}

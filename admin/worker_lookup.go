@@ -1,0 +1,65 @@
+package admin
+
+import (
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/endpoint"
+)
+
+// resolveRoute maps a worker name as it appears in JSON to the actual route. Workers registered by
+// the first release can have names that are not valid UTF-8, and JSON shows each invalid byte as
+// U+FFFD.
+func resolveRoute(st *fsm.State, name string) fsm.JVMRoute {
+	if strings.ContainsRune(name, utf8.RuneError) && st.Node(fsm.JVMRoute(name)) == nil {
+		for _, n := range st.Nodes() {
+			if string([]rune(n.Route)) == name {
+				return n.Route
+			}
+		}
+	}
+	return fsm.JVMRoute(name)
+}
+
+// checkTarget returns an error unless the worker and context of a change exist.
+func checkTarget(st *fsm.State, r fsm.JVMRoute, op fsm.Op, q *IntentRequest) error {
+	if r == "" {
+		return checkAppChange(st, q)
+	}
+	if q.Page != "" {
+		return invalidField("page", "a maintenance page can be set only when an application is drained or put on hold on all workers")
+	}
+	n := st.Node(r)
+	if n == nil || n.Removed != 0 {
+		if op == fsm.OpRelease && st.Intent(r) != nil {
+			return nil // a hold outlives its worker and can still be released
+		}
+		return endpoint.Errorf(endpoint.NotFound, "no worker %q; %s", r, ThereAre("no workers are registered", workerNames(st))).In("route")
+	}
+	if q.Context != "" && op != fsm.OpRelease && n.Context(q.Alias, fsm.Path(q.Context)) == nil {
+		return endpoint.Errorf(endpoint.NotFound, "%s has no context %q; %s", r, q.Context, ThereAre("the worker has no applications", contextPaths(n))).In("context")
+	}
+	return nil
+}
+
+func workerNames(st *fsm.State) (names []string) {
+	for _, n := range st.Nodes() {
+		if n.Removed == 0 {
+			names = append(names, string(n.Route))
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+func contextPaths(n *fsm.Node) (names []string) {
+	for i := range n.VHosts {
+		for _, c := range n.VHosts[i].Contexts {
+			names = append(names, string(c.Path))
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
