@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/raftnode"
@@ -94,14 +95,14 @@ the cluster membership. It is verified before it overwrites an existing file.`,
 // fetchBackup downloads the cluster state. The returned age is an upper bound on how stale the
 // state is, or 0 if a quorum confirmed that the state is current.
 func (c *apiClient) fetchBackup(ctx context.Context) (b []byte, age time.Duration, err error) {
-	const path = "/api/v1/backup"
-	resp, err := c.sendRequest(ctx, "GET", path, nil)
+	request := admin.GetBackup.Request(endpoint.None{})
+	resp, err := c.sendRequest(ctx, request)
 	if err != nil {
 		return nil, 0, err
 	}
 	defer resp.Body.Close()
 	if b, err = io.ReadAll(resp.Body); err == nil && resp.StatusCode != http.StatusOK {
-		err = c.statusError(path, resp.StatusCode, b)
+		err = c.statusError(request, resp.StatusCode, b)
 	}
 	seconds, _ := strconv.Atoi(resp.Header.Get("Age")) // a missing header means 0
 	return b, time.Duration(seconds) * time.Second, err

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
@@ -101,7 +102,7 @@ Each order counts against the CA's rate limits.`,
 		Example: "  quorate certificates renew shop.example.org\n  quorate certificates renew shop.example.org --output json",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return requestACMEWork(cmd, g, admin.URLFor("/api/v1/certificates/{host}/renew", args[0], nil),
+			return requestACMEWork(cmd, g, admin.RenewCertificate.Request(admin.RenewalRequest{Host: args[0]}),
 				"Ordering a certificate for "+args[0]+".\nRun `quorate certificates` to see the result.")
 		},
 	}
@@ -118,7 +119,7 @@ certificates and their keys stay the same.`,
 		Example: "  quorate certificates rotate-account-key\n  quorate certificates rotate-account-key --output json",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return requestACMEWork(cmd, g, "/api/v1/certificates/rotate-account-key",
+			return requestACMEWork(cmd, g, admin.RotateAccountKey.Request(endpoint.None{}),
 				"Replacing the key of the ACME account.\nRun `quorate events` to see the result.")
 		},
 	}
@@ -127,8 +128,8 @@ certificates and their keys stay the same.`,
 }
 
 // requestACMEWork posts a request that the leader carries out later, and prints the confirmation.
-func requestACMEWork(cmd *cobra.Command, g *globals, url, confirmation string) error {
-	raw, err := g.client.do(cmd.Context(), "POST", url, nil)
+func requestACMEWork(cmd *cobra.Command, g *globals, request endpoint.Request, confirmation string) error {
+	raw, err := g.client.Do(cmd.Context(), request)
 	if err != nil {
 		return fmt.Errorf("certificates %s: %w", cmd.Name(), err)
 	}

@@ -1,8 +1,6 @@
 package cli
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -20,7 +18,9 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/base/certfile"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
@@ -38,11 +38,11 @@ const (
 
 // apiClient is a client for the admin API of one replica at a time.
 type apiClient struct {
-	endpoint             // the replica in use
-	endpoints []endpoint // all addresses of --addr
-	warn      func(string)
-	token     string
-	http      *http.Client
+	adminAddress                // the replica in use
+	addresses    []adminAddress // all addresses of --addr
+	warn         func(string)
+	token        string
+	http         *http.Client
 }
 
 func (g *globals) newClient() (*apiClient, error) {
@@ -51,10 +51,10 @@ func (g *globals) newClient() (*apiClient, error) {
 	if err != nil {
 		return nil, err
 	}
-	if c.endpoints, err = parseEndpoints(g.addr, secure); err != nil {
+	if c.addresses, err = parseAdminAddresses(g.addr, secure); err != nil {
 		return nil, err
 	}
-	c.endpoint = c.endpoints[0]
+	c.adminAddress = c.addresses[0]
 	if g.tokenFile != "" && !g.noVerify { // an unverified server must not receive the token
 		if c.token, err = readToken(g.tokenFile); err != nil {
 			return nil, usageError{fmt.Errorf("--token-file: %w", err)}
@@ -97,52 +97,25 @@ func (g *globals) clientTLS() (conf *tls.Config, secure bool, _ error) {
 	return conf, secure, nil
 }
 
-// get returns the JSON body of a 200 response. Any other response is an error.
-func (c *apiClient) get(ctx context.Context, path string) ([]byte, error) {
-	return c.do(ctx, "GET", path, nil)
-}
-
-// getJSON is like get, but also decodes the body.
-func (c *apiClient) getJSON(ctx context.Context, path string, into any) ([]byte, error) {
-	body, err := c.get(ctx, path)
-	if err == nil {
-		err = c.decode(path, body, into)
-	}
-	return body, err
-}
-
-func (c *apiClient) decode(path string, body []byte, into any) error {
-	if err := json.Unmarshal(body, into); err != nil {
-		return fmt.Errorf("%s%s: %w", c.addr, path, err)
-	}
-	return nil
-}
-
-// sendJSON sends a request with the given value as its JSON body, and returns and decodes the
-// response body.
-func (c *apiClient) sendJSON(ctx context.Context, method, path string, what, into any) ([]byte, error) {
-	body, err := json.Marshal(what)
+// Do implements endpoint.Client.
+func (c *apiClient) Do(ctx context.Context, request endpoint.Request) ([]byte, error) {
+	status, body, err := c.roundTrip(ctx, request)
 	if err != nil {
 		return nil, err
 	}
-	if body, err = c.do(ctx, method, path, body); err == nil {
-		err = c.decode(path, body, into)
+	if status != http.StatusOK {
+		return nil, c.statusError(request, status, body)
 	}
-	return body, err
-}
-
-func (c *apiClient) do(ctx context.Context, method, path string, send []byte) ([]byte, error) {
-	code, body, err := c.roundTrip(ctx, method, path, send)
-	if err != nil {
-		return nil, err
-	}
-	if code != http.StatusOK {
-		return nil, c.statusError(path, code, body)
-	}
-	if !json.Valid(body) {
+	if request.MediaType == "" && !json.Valid(body) {
 		return nil, c.notAdminAPIError()
 	}
 	return body, nil
+}
+
+// workers returns the current list of workers.
+func (c *apiClient) workers(ctx context.Context) (admin.Workers, error) {
+	list, _, err := admin.ListWorkers.Call(ctx, c, admin.AtRequest{})
+	return list, err
 }
 
 // notAdminAPIError returns the error for a response that cannot have come from the admin API.
@@ -150,57 +123,8 @@ func (c *apiClient) notAdminAPIError() error {
 	return textfmt.WithHint(fmt.Errorf("%s responded, but not with quorate's admin API", c.addr), hintAdminPort)
 }
 
-// statusError converts a response with a status other than 200 to an error, with a hint where
-// possible.
-func (c *apiClient) statusError(path string, code int, body []byte) error {
-	apiErr := &apiError{addr: c.addr, code: code}
-	switch {
-	case json.Unmarshal(body, apiErr) == nil && apiErr.Detail != "":
-		switch {
-		case code == http.StatusUnauthorized && c.token == "":
-			return textfmt.WithHint(apiErr, "Provide a token with --token-file FILE or QUORATE_TOKEN_FILE")
-		case code == http.StatusUnauthorized:
-			return textfmt.WithHint(apiErr, "Provide a different token with --token-file FILE. An admin can create one with `quorate tokens add NAME --role ROLE`")
-		case strings.HasPrefix(apiErr.Detail, "no endpoint has the path") || strings.HasPrefix(apiErr.Detail, "unknown query parameter"):
-			return textfmt.WithHint(apiErr, "That replica probably runs an older version of quorate than this command")
-		}
-		return apiErr
-	case code == http.StatusBadRequest && bytes.Contains(body, []byte("HTTPS")) && strings.HasPrefix(c.base, "http://"):
-		return textfmt.WithHint(fmt.Errorf("%s requires TLS", c.addr), "Use --ca-file FILE or --addr https://"+strings.TrimPrefix(c.base, "http://"))
-	}
-	return textfmt.WithHint(fmt.Errorf("%s%s: %d %s", c.addr, path, code, http.StatusText(code)), hintAdminPort)
-}
-
-// apiError is an error response from the admin API.
-type apiError struct {
-	addr   string
-	code   int
-	Detail string
-	Field  string // the invalid request field, if any
-
-	Notes    []string // where a request was looked for
-	Earliest string   // earliest time in the history; set if the requested time was before it
-}
-
-// statusCodeOf returns the status code of the API error in err's chain, or 0.
-func statusCodeOf(err error) int {
-	e, _ := errors.AsType[*apiError](err)
-	return cmp.Or(e, &apiError{}).code
-}
-
-// EarliestMoment returns r.Earliest. The function admin.EarliestMoment finds the value through this
-// method.
-func (r *apiError) EarliestMoment() string { return r.Earliest }
-
-func (r *apiError) Error() string {
-	if r.Field != "" {
-		return r.Detail // the arguments are invalid, so the replica's address is irrelevant
-	}
-	return r.addr + ": " + r.Detail
-}
-
-func (c *apiClient) roundTrip(ctx context.Context, method, path string, send []byte) (int, []byte, error) {
-	resp, err := c.sendRequest(ctx, method, path, send)
+func (c *apiClient) roundTrip(ctx context.Context, request endpoint.Request) (int, []byte, error) {
+	resp, err := c.sendRequest(ctx, request)
 	if err != nil {
 		return 0, nil, err
 	}
@@ -214,13 +138,13 @@ func (c *apiClient) roundTrip(ctx context.Context, method, path string, send []b
 
 // sendRequest sends a request and returns as soon as the response headers arrive. The caller must
 // close the response body.
-func (c *apiClient) sendRequest(ctx context.Context, method, path string, send []byte) (*http.Response, error) {
-	if err := c.selectEndpoint(ctx); err != nil {
+func (c *apiClient) sendRequest(ctx context.Context, request endpoint.Request) (*http.Response, error) {
+	if err := c.selectAddress(ctx); err != nil {
 		return nil, err
 	}
-	r, err := http.NewRequestWithContext(ctx, method, c.base+path, bytes.NewReader(send))
+	r, err := request.HTTP(ctx, c.base)
 	if err != nil {
-		return nil, usageError{fmt.Errorf("--addr: %w", err)}
+		return nil, usageError{err}
 	}
 	r.Header.Set("X-Quorate-Request", "1")
 	r.Header.Set("Sec-Quorate-User", operatorName())
@@ -228,7 +152,7 @@ func (c *apiClient) sendRequest(ctx context.Context, method, path string, send [
 		r.Header.Set("Authorization", "Bearer "+c.token)
 	}
 	resp, err := c.http.Do(r)
-	if reads := method == "GET" || strings.Contains(path, "dry_run=true"); err != nil && !reads {
+	if err != nil && request.Changes() && !request.DryRun {
 		if what := c.lostResponseReason(err); what != "" {
 			return nil, textfmt.WithHint(fmt.Errorf("%s: %s, so the change may or may not have been applied", c.addr, what),
 				"Run `quorate events` to check whether it was applied. "+hintOtherReplica)

@@ -12,20 +12,22 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/spf13/cobra"
 )
 
-// An endpoint is one address of --addr.
-type endpoint struct {
+// An adminAddress is one address of --addr.
+type adminAddress struct {
 	addr     string // the address for error messages: as the user gave it, plus any implied port
 	portless bool   // --addr had no port
 	base     string // base URL
 }
 
-// parseEndpoints parses a comma-separated list of addresses. The secure argument selects the default scheme.
-func parseEndpoints(list string, secure bool) (all []endpoint, err error) {
+// parseAdminAddresses parses a comma-separated list of addresses. The secure argument selects the default scheme.
+func parseAdminAddresses(list string, secure bool) (all []adminAddress, err error) {
 	for addr := range strings.SplitSeq(list, ",") {
-		e, err := parseEndpoint(strings.TrimSpace(addr), secure)
+		e, err := parseAdminAddress(strings.TrimSpace(addr), secure)
 		if err != nil {
 			return nil, err
 		}
@@ -34,10 +36,10 @@ func parseEndpoints(list string, secure bool) (all []endpoint, err error) {
 	return all, nil
 }
 
-// parseEndpoint parses HOST, HOST:PORT or a URL. Only a URL defaults to the port of its scheme. For a
+// parseAdminAddress parses HOST, HOST:PORT or a URL. Only a URL defaults to the port of its scheme. For a
 // bare host, that port is usually a traffic listener, which would pass the token to an application.
-func parseEndpoint(addr string, secure bool) (endpoint, error) {
-	e := endpoint{addr: addr, base: strings.TrimSuffix(addr, "/")}
+func parseAdminAddress(addr string, secure bool) (adminAddress, error) {
+	e := adminAddress{addr: addr, base: strings.TrimSuffix(addr, "/")}
 	isURL := strings.Contains(addr, "://")
 	if !isURL {
 		if ip, err := netip.ParseAddr(e.base); err == nil && ip.Is6() {
@@ -53,11 +55,11 @@ func parseEndpoint(addr string, secure bool) (endpoint, error) {
 	}
 	u, err := url.Parse(e.base)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || !validPort(u.Port()) {
-		return endpoint{}, usageError{fmt.Errorf("--addr: %q: must be HOST:PORT or an http or https URL", addr)}
+		return adminAddress{}, usageError{fmt.Errorf("--addr: %q: must be HOST:PORT or an http or https URL", addr)}
 	}
 	if !isURL && u.Port() == "" {
 		u.Host = net.JoinHostPort(u.Hostname(), defaultPort)
-		e = endpoint{addr: u.Host, base: u.String(), portless: true}
+		e = adminAddress{addr: u.Host, base: u.String(), portless: true}
 	}
 	return e, nil
 }
@@ -71,25 +73,27 @@ func validPort(p string) bool {
 // probeTimeout is how long one of several replicas has to respond before the next is tried.
 const probeTimeout = 2 * time.Second
 
-// selectEndpoint keeps the current replica if it responds, and otherwise moves to the next one that does. It
+// selectAddress keeps the current replica if it responds, and otherwise moves to the next one that does. It
 // probes before every request, so that a change is never sent twice.
-func (c *apiClient) selectEndpoint(ctx context.Context) error {
-	if len(c.endpoints) < 2 {
+func (c *apiClient) selectAddress(ctx context.Context) error {
+	if len(c.addresses) < 2 {
 		return nil
 	}
 	probe := *c.http
 	probe.Timeout = probeTimeout
 	var failures []string
-	start := slices.Index(c.endpoints, c.endpoint)
-	for i := range c.endpoints {
-		next := apiClient{endpoint: c.endpoints[(start+i)%len(c.endpoints)], http: &probe}
-		_, _, err := next.roundTrip(ctx, "GET", "/health/live", nil)
+	start := slices.Index(c.addresses, c.adminAddress)
+	for i := range c.addresses {
+		next := apiClient{adminAddress: c.addresses[(start+i)%len(c.addresses)], http: &probe}
+		_, _, err := next.roundTrip(ctx, admin.CheckLive.Request(endpoint.None{}))
 		if err == nil {
-			if c.endpoint = next.endpoint; i > 0 {
+			c.adminAddress = next.adminAddress
+			if i > 0 {
 				c.warn(strings.Join(failures, "; ") + "; using " + c.addr)
 			}
 			return nil
-		} else if ctx.Err() != nil {
+		}
+		if ctx.Err() != nil {
 			return err
 		}
 		failures = append(failures, err.Error())

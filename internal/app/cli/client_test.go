@@ -154,7 +154,7 @@ func TestLostResponseReportsUnknownOutcome(t *testing.T) {
 
 // A bare host means the admin port, and error messages show that port. A URL keeps its scheme's port.
 func TestClientDefaultsToAdminPort(t *testing.T) {
-	if e, err := parseEndpoint("lb1", true); err != nil || e.base != "https://lb1:7302" {
+	if e, err := parseAdminAddress("lb1", true); err != nil || e.base != "https://lb1:7302" {
 		t.Errorf("with TLS: %+v, %v", e, err)
 	}
 	for addr, want := range map[string][2]string{

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 	"os"
 	"slices"
 	"strconv"
@@ -17,6 +15,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/app/server"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/textfile"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
@@ -42,7 +41,7 @@ static workers that it does not list are removed.`,
 			}
 			conf, err := config.LoadShared(args[0], written)
 			if err == nil {
-				err = server.CheckChange(conf, change.prune)
+				err = server.CheckChange(conf, change.Prune)
 			}
 			if err != nil {
 				return server.ConfigError{Err: unprefixedError{err}}
@@ -51,13 +50,13 @@ static workers that it does not list are removed.`,
 			for _, e := range config.WrongBeside(args[0], written) {
 				g.printWarning(e.String())
 			}
-			if !conf.Given("shared") && change.prune {
+			if !conf.Given("shared") && change.Prune {
 				return usageError{errors.New(args[0] + " contains no shared settings, so --prune would reset all of them")}
 			} else if !conf.Given("shared") {
 				g.printWarning(args[0] + " contains no shared settings, so there is nothing to apply. A replica reads its other settings at startup, and \"quorate reload\" applies some of them")
 			}
 			raw, did, err := change.send(cmd.Context(), g.client, conf.SharedText())
-			if statusCodeOf(err) == http.StatusConflict && change.ifIndex != "" && strings.Contains(err.Error(), "changed since") {
+			if endpoint.CodeOf(err) == endpoint.SettingsChanged {
 				return textfmt.WithHint(fmt.Errorf("config apply: %w", err), "`quorate config history` shows the author. Review that change, and repeat the dry run")
 			} else if err != nil {
 				return fmt.Errorf("config apply: %w", err)
@@ -66,48 +65,32 @@ static workers that it does not list are removed.`,
 		}),
 	}
 	change.addFlags(c)
-	c.Flags().BoolVar(&change.prune, "prune", false, "reset the shared settings that FILE omits to their defaults")
+	c.Flags().BoolVar(&change.Prune, "prune", false, "reset the shared settings that FILE omits to their defaults")
 	g.addClientFlags(c)
 	return c
 }
 
-// A settingsChange holds the parameters of POST /api/v1/settings.
-type settingsChange struct {
-	dry, prune                bool
-	reason, ifIndex, revertTo string
-}
+// A settingsChange is a request to change the shared settings.
+type settingsChange struct{ admin.SettingsRequest }
 
 func (s *settingsChange) addFlags(c *cobra.Command) {
-	c.Flags().StringVar(&s.reason, "reason", "", "`TEXT` to record in the history")
-	c.Flags().BoolVar(&s.dry, "dry-run", false, "only show the changes; exit with 3 if there are any")
+	c.Flags().StringVar(&s.Reason, "reason", "", "`TEXT` to record in the history")
+	c.Flags().BoolVar(&s.DryRun, "dry-run", false, "only show the changes; exit with 3 if there are any")
 	c.Flags().Func("if-index", "refuse if the settings have changed since the dry run that printed `N`", func(v string) error {
 		if n, err := strconv.ParseUint(v, 10, 64); err != nil || n == 0 {
 			return errors.New("must be the index that a dry run has printed")
 		}
-		s.ifIndex = v
+		s.IfIndex = &v
 		return nil
 	})
 }
 
 // send applies a configuration, and returns the response.
-func (s settingsChange) send(ctx context.Context, c *apiClient, text []byte) (raw []byte, did *admin.Settings, err error) {
-	query := url.Values{"dry_run": {strconv.FormatBool(s.dry)}, "reason": {s.reason}}
-	// A replica of an earlier release refuses the following parameters, even if they are empty.
-	if s.prune {
-		query.Set("prune", "true")
-	}
-	if s.ifIndex != "" {
-		query.Set("if_index", s.ifIndex)
-	}
-	if s.revertTo != "" {
-		query.Set("revert_to", s.revertTo)
-	}
+func (s settingsChange) send(ctx context.Context, c *apiClient, text []byte) ([]byte, *admin.Settings, error) {
+	s.Configuration = text
 	c.http.Timeout = stateTimeout
-	path, did := "/api/v1/settings?"+query.Encode(), new(admin.Settings)
-	if raw, err = c.do(ctx, "POST", path, text); err == nil {
-		err = c.decode(path, raw, did)
-	}
-	return raw, did, err
+	did, raw, err := admin.ChangeSettings.Call(ctx, c, s.SettingsRequest)
+	return raw, &did, err
 }
 
 // report prints a response, and returns the error that sets the exit code.
@@ -119,7 +102,7 @@ func (s settingsChange) report(g *globals, raw []byte, did *admin.Settings) erro
 	} else {
 		printSettings(g.stdout, *did)
 	}
-	if s.dry && len(did.Changes) > 0 {
+	if s.DryRun && len(did.Changes) > 0 {
 		return exitCodeError(3)
 	}
 	return nil
@@ -174,7 +157,7 @@ func (g *globals) previewApply(ctx context.Context, file string, conf *config.Co
 	}
 	// Load the file alone, without overrides from the environment or --set.
 	if shared, err := config.LoadShared(file, written); err == nil {
-		_, did, _ := settingsChange{dry: true}.send(ctx, client, shared.SharedText())
+		_, did, _ := settingsChange{admin.SettingsRequest{DryRun: true}}.send(ctx, client, shared.SharedText())
 		would = *did
 	}
 	return would

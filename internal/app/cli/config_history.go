@@ -5,13 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
 )
@@ -26,9 +25,11 @@ func configHistoryCommand(g *globals) *cobra.Command {
   quorate config history --diff --limit 3`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var h admin.SettingsHistory
+			if limit == 0 { // the request would omit it
+				return usageError{errors.New("--limit must be at least 1")}
+			}
 			g.client.http.Timeout = stateTimeout
-			raw, err := g.client.getJSON(cmd.Context(), fmt.Sprintf("/api/v1/settings/history?limit=%d&diff=%t", limit, diff), &h)
+			h, raw, err := admin.GetSettingsHistory.Call(cmd.Context(), g.client, admin.SettingsHistoryRequest{Limit: limit, Diff: diff})
 			if err != nil {
 				return fmt.Errorf("config history: %w", err)
 			}
@@ -88,16 +89,16 @@ for confirmation, and applies them as a new change. INDEX is
 			if err != nil {
 				return usageError{fmt.Errorf("--to: %w", err)}
 			}
-			change.revertTo, change.reason = m.String(), cmp.Or(change.reason, "revert to "+to)
+			change.RevertTo, change.Reason = new(m.String()), cmp.Or(change.Reason, "revert to "+to)
 			preview := change
-			preview.dry = true
+			preview.DryRun = true
 			raw, would, err := preview.send(cmd.Context(), g.client, nil)
-			if statusCodeOf(err) == http.StatusBadRequest && strings.Contains(err.Error(), "secret") {
+			if endpoint.CodeOf(err) == endpoint.MaskedSecret {
 				return textfmt.WithHint(fmt.Errorf("config revert: %w", err), fmt.Sprintf("The history has no secrets. Save the output of `%s`, fill them in, and apply it with --prune",
 					textfmt.Command("quorate", "config", "print", "--cluster").Flag("--at", to)))
 			} else if err != nil {
 				return fmt.Errorf("config revert: %w", err)
-			} else if change.dry || len(would.Changes) == 0 {
+			} else if change.DryRun || len(would.Changes) == 0 {
 				return change.report(g, raw, would)
 			}
 			if !yes {
@@ -107,7 +108,7 @@ for confirmation, and applies them as a new change. INDEX is
 					return fmt.Errorf("config revert: %w", err)
 				}
 			}
-			change.ifIndex = strconv.FormatUint(would.BaseIndex, 10)
+			change.IfIndex = new(strconv.FormatUint(would.BaseIndex, 10))
 			raw, did, err := change.send(cmd.Context(), g.client, nil)
 			if err != nil {
 				return fmt.Errorf("config revert: %w", err)

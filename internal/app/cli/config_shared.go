@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net/url"
 	"regexp"
 	"slices"
 	"strconv"
@@ -19,20 +18,19 @@ var plainYAMLScalar = regexp.MustCompile(`^[A-Za-z0-9./_-]+$`)
 
 // printClusterSettings fetches and prints the shared settings of the running cluster.
 func (g *globals) printClusterSettings(ctx context.Context, at string) error {
-	path := "/api/v1/settings"
+	var q admin.AtRequest
 	if at != "" {
 		m, err := g.parseMoment(at)
 		if err != nil {
 			return usageError{fmt.Errorf("--at: %w", err)}
 		}
-		path += "?at=" + url.QueryEscape(m.String())
+		q.At = m.String()
 	}
 	client, err := g.newClient()
 	if err != nil {
 		return err
 	}
-	var all admin.SharedKeys
-	raw, err := client.getJSON(ctx, path, &all)
+	all, raw, err := admin.GetSettings.Call(ctx, client, q)
 	if err != nil {
 		return fmt.Errorf("config print: %w", err)
 	}

@@ -50,8 +50,8 @@ func contextsCommand(g *globals) *cobra.Command {
   quorate contexts -o json`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var list admin.Workers
-			if _, err := g.client.getJSON(cmd.Context(), "/api/v1/workers", &list); err != nil {
+			list, err := g.client.workers(cmd.Context())
+			if err != nil {
 				return err
 			}
 			rows := withOutages(applicationsOf(list.Workers), &list)

@@ -76,8 +76,8 @@ func printOutages(w io.Writer, list *admin.Workers) {
 
 // printRemainingOutages names the applications whose last worker was the given one.
 func (g *globals) printRemainingOutages(ctx context.Context, worker string) {
-	var list admin.Workers
-	if _, err := g.client.getJSON(ctx, "/api/v1/workers", &list); err != nil {
+	list, err := g.client.workers(ctx)
+	if err != nil {
 		return // skip the note; the removal itself has succeeded
 	}
 	var paths []string
@@ -106,9 +106,7 @@ the next shorter context path.`,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			target.Path = args[0]
-			const path = "/api/v1/contexts/forget"
-			var done admin.Forgotten
-			raw, err := g.client.sendJSON(cmd.Context(), "POST", path, &target, &done)
+			done, raw, err := admin.ForgetOutage.Call(cmd.Context(), g.client, admin.ForgetOutageRequest{Context: target.Path, Alias: target.Alias, Reason: target.Reason})
 			if err != nil {
 				return fmt.Errorf("forget: %w", err)
 			}

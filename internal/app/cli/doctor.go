@@ -5,12 +5,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
 	"strings"
 	"syscall"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/app/server"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -67,8 +67,8 @@ func (g *globals) runChecks(ctx context.Context) ([]admin.Finding, error) {
 		p.Say("running checks, which can take up to %s", textfmt.Duration(server.DoctorTime))
 	}
 	defer p.End()
-	var all admin.Findings
-	if _, err := g.client.getJSON(ctx, "/api/v1/doctor", &all); !oserr.Is(err, syscall.ECONNREFUSED) {
+	all, _, err := admin.RunDoctor.Call(ctx, g.client, endpoint.None{})
+	if !oserr.Is(err, syscall.ECONNREFUSED) {
 		return all.Findings, err
 	}
 	conf, err := g.loadConfig()
@@ -81,11 +81,7 @@ func (g *globals) runChecks(ctx context.Context) ([]admin.Finding, error) {
 
 func (g *globals) fetchBundle(ctx context.Context, file string) error {
 	g.client.http.Timeout = server.DoctorTime
-	const path = "/api/v1/bundle"
-	code, raw, err := g.client.roundTrip(ctx, "GET", path, nil)
-	if err == nil && code != http.StatusOK {
-		err = g.client.statusError(path, code, raw)
-	}
+	raw, err := g.client.Do(ctx, admin.GetBundle.Request(endpoint.None{}))
 	if err != nil {
 		return fmt.Errorf("bundle: %w", err)
 	}

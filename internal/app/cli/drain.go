@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -107,8 +106,8 @@ func sessionSuffix(now admin.Drain) string {
 // run drains all selected workers, and then waits for each.
 func (d *drainer) run(ctx context.Context, args []string) error {
 	var waits []func() error
-	err := d.withdrawEach(ctx, d.g, "drain", args, func() error {
-		raw, now, err := d.send(ctx, d.g, "drain")
+	err := d.withdrawEach(ctx, d.g, drainIntent, args, func() error {
+		raw, now, err := d.send(ctx, d.g, drainIntent)
 		if err != nil {
 			return err
 		}
@@ -149,7 +148,7 @@ func (d *drainer) finish(ctx context.Context, began time.Time, raw []byte, now a
 		return d.printResult(nil, "%s unregistered after %s and receives no requests.", d, took)
 	}
 	if d.then == "hold" {
-		if raw, _, err = d.send(ctx, d.g, "hold"); err != nil {
+		if raw, _, err = d.send(ctx, d.g, holdIntent); err != nil {
 			return err
 		}
 		return d.printResult(raw, "%s drained after %s and is now held%s.", d, took, sessionSuffix(now))
@@ -176,12 +175,12 @@ var errNotDrained = errors.New("not drained")
 func (d *drainer) waitUntilDrained(ctx context.Context, began time.Time, raw []byte, now *admin.Drain) ([]byte, error) {
 	p := textfmt.NewProgress(d.g.stderr)
 	defer p.End()
-	path := d.apiPath("drain", url.Values{"context": {d.Path}})
 	missing := now.Unconfirmed
 	var err error
 	poll := func() {
 		var next admin.Drain
-		if raw, err = d.g.client.getJSON(ctx, path, &next); err == nil {
+		next, raw, err = d.progress(ctx, d.g)
+		if err == nil {
 			*now = next
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -44,16 +43,10 @@ index.`,
 			if err != nil {
 				return usageError{fmt.Errorf("--since: %w", err)}
 			}
-			path := "/api/v1/events?since=" + url.QueryEscape(m.String())
-			if g.output != "json" {
-				path += "&seen=true"
-			}
-			if !follow {
-				path += "&follow=false"
-			}
+			q := admin.EventsRequest{Since: m.String(), Seen: g.output != "json", Follow: &follow}
 			return g.withPager(follow, func(w io.Writer) error {
 				p := newEventPrinter(g, w)
-				err := g.client.streamEvents(cmd.Context(), path, func(e *admin.Event) error {
+				err := g.client.streamEvents(cmd.Context(), q, func(e *admin.Event) error {
 					if e == nil { // no more events are buffered
 						return p.flush()
 					}
@@ -177,13 +170,14 @@ func (p *eventPrinter) flush() error {
 // streamEvents reads the server-sent events of GET /api/v1/events and passes each to the callback.
 // It passes nil whenever no more data is buffered. If the replica closes the stream early, the
 // error contains the replica's reason.
-func (c *apiClient) streamEvents(ctx context.Context, path string, take func(*admin.Event) error) error {
+func (c *apiClient) streamEvents(ctx context.Context, q admin.EventsRequest, take func(*admin.Event) error) error {
 	limit := c.http.Timeout
 	c.http.Timeout = 0 // disable the client timeout: it includes reading the body, which can be endless
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	late := time.AfterFunc(limit, cancel)
-	resp, err := c.sendRequest(ctx, "GET", path, nil)
+	request := admin.StreamEvents.Request(q)
+	resp, err := c.sendRequest(ctx, request)
 	if !late.Stop() {
 		return c.timeoutError(limit)
 	}
@@ -193,7 +187,7 @@ func (c *apiClient) streamEvents(ctx context.Context, path string, take func(*ad
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
 		body, _ := io.ReadAll(resp.Body)
-		return c.statusError(path, resp.StatusCode, body)
+		return c.statusError(request, resp.StatusCode, body)
 	}
 	lines := bufio.NewReader(resp.Body)
 	ended := "" // the reason that the replica gave for closing the stream
@@ -214,7 +208,7 @@ func (c *apiClient) streamEvents(ctx context.Context, path string, take func(*ad
 		if data, ok := bytes.CutPrefix(line, []byte("data: ")); ok {
 			e := new(admin.Event)
 			if err := json.Unmarshal(data, e); err != nil {
-				return fmt.Errorf("%s%s: %w", c.addr, path, err)
+				return fmt.Errorf("%s%s: %w", c.addr, request.Target, err)
 			}
 			if err := take(e); err != nil {
 				return err

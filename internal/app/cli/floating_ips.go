@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -86,16 +85,16 @@ replica with the fewest addresses.`,
 		Example: "  quorate floating-ips move 192.0.2.10\n  quorate floating-ips move 192.0.2.10 lb2 --reason \"kernel update\"",
 		Args:    cobra.RangeArgs(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			query := url.Values{}
+			q := admin.MoveRequest{Address: args[0], Reason: reason}
 			if len(args) == 2 {
-				query.Set("to", args[1])
+				q.To = args[1]
 			}
 			began := time.Now()
-			var move admin.FloatingIPMove
-			raw, err := g.changeMembers(cmd.Context(), "floating-ips move", "", "POST", admin.URLFor("/api/v1/floating-ips/{address}/move", args[0], query), reason, &move)
-			if err == nil {
-				err = waitForMove(cmd.Context(), g, move, timeout)
+			move, raw, err := admin.MoveFloatingIP.Call(cmd.Context(), g.client, q)
+			if err != nil {
+				return fmt.Errorf("floating-ips move: %w", err)
 			}
+			err = waitForMove(cmd.Context(), g, move, timeout)
 			switch {
 			case err != nil:
 				return err

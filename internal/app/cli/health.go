@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/spf13/cobra"
 )
 
@@ -38,13 +40,14 @@ readiness is enough.`,
 			if readyName != "" && !joined {
 				return usageError{errors.New("health: --ready-dns requires --joined")}
 			}
-			path := "/health/ready"
+			check := admin.CheckReady
 			if live {
-				path = "/health/live"
+				check = admin.CheckLive
 			} else if joined && (readyName == "" || !hasNoAddress(cmd.Context(), net.DefaultResolver, readyName)) {
-				path = "/health/joined"
+				check = admin.CheckJoined
 			}
-			code, body, err := g.client.roundTrip(cmd.Context(), "GET", path, nil)
+			request := check.Request(endpoint.None{})
+			code, body, err := g.client.roundTrip(cmd.Context(), request)
 			if err != nil {
 				return err
 			}
@@ -52,9 +55,9 @@ readiness is enough.`,
 			if ok && string(body) != "ok\n" { // for example, --addr is a traffic port and a worker sent the response
 				return g.client.notAdminAPIError()
 			}
-			var not struct{ Reasons []string }
+			var not admin.NotReady
 			if !ok && (json.Unmarshal(body, &not) != nil || len(not.Reasons) == 0) {
-				return g.client.statusError(path, code, body)
+				return g.client.statusError(request, code, body)
 			}
 			switch {
 			case g.output == "json":

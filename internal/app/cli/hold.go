@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net/url"
 	"slices"
 	"strings"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/textfile"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/internal/ruletext"
@@ -17,21 +17,36 @@ import (
 )
 
 // holdTarget is the subject of a drain, hold or release: a worker, one of its contexts, or an
-// application on all workers. Its exported fields are the body of the API request.
+// application on all workers.
 type holdTarget struct {
 	worker string // "" means all current and future workers
-	Path   string `json:"context,omitempty"`
-	Alias  string `json:"alias,omitempty"`
-	Reason string `json:"reason,omitempty"`
-	Page   string `json:"page,omitempty"`
+	Path   string
+	Alias  string
+	Reason string
+	Page   string
 
-	Keep       int      `json:"keep,omitempty"`
-	Without    []string `json:"without,omitempty"`
-	WorkerOnly bool     `json:"worker_only,omitempty"`
+	Keep       int
+	Without    []string
+	WorkerOnly bool
 
 	domain string // selects the workers instead of arguments
 	dryRun bool
 }
+
+// An intent is a drain, a hold or a release, with its endpoints.
+type intent struct {
+	name          string
+	onWorker      endpoint.Endpoint[admin.WorkerIntentRequest, admin.Drain]
+	onApplication endpoint.Endpoint[admin.IntentRequest, admin.Drain]
+}
+
+var (
+	drainIntent   = &intent{"drain", admin.DrainWorker, admin.DrainApplication}
+	holdIntent    = &intent{"hold", admin.HoldWorker, admin.HoldApplication}
+	releaseIntent = &intent{"release", admin.ReleaseWorker, admin.ReleaseApplication}
+)
+
+func (op *intent) String() string { return op.name }
 
 func (i *holdTarget) addFlags(g *globals, c *cobra.Command) {
 	c.Flags().StringVar(&i.Path, "context", "", "context `PATH` of one application (default all)")
@@ -112,19 +127,28 @@ func (i *holdTarget) releaseCommandLine() textfmt.CommandLine {
 	return textfmt.Command("quorate", "release").Operands(textfmt.NonEmpty(i.worker)...).Flag("--context", i.Path).Flag("--alias", i.Alias)
 }
 
-// apiPath returns the admin API path for the operation op, which is "drain", "hold" or "release".
-func (i *holdTarget) apiPath(op string, query url.Values) string {
+// call requests op for the target.
+func (i *holdTarget) call(ctx context.Context, g *globals, op *intent, dryRun bool) (admin.Drain, []byte, error) {
+	q := admin.IntentRequest{DryRun: dryRun, Context: i.Path, Alias: i.Alias, Reason: i.Reason, Page: i.Page,
+		Keep: i.Keep, Without: i.Without, WorkerOnly: i.WorkerOnly}
 	if i.worker == "" {
-		return (&url.URL{Path: "/api/v1/contexts/" + op, RawQuery: query.Encode()}).String()
+		return op.onApplication.Call(ctx, g.client, q)
 	}
-	return admin.URLFor(workerPattern+"/"+op, i.worker, query)
+	return op.onWorker.Call(ctx, g.client, admin.WorkerIntentRequest{Route: i.worker, IntentRequest: q})
 }
 
-// send requests the operation op ("drain", "hold" or "release") for the target, and warns about
-// replicas that have not confirmed it.
-func (i *holdTarget) send(ctx context.Context, g *globals, op string) (raw []byte, d admin.Drain, err error) {
-	path := i.apiPath(op, nil)
-	if raw, err = g.client.sendJSON(ctx, "POST", path, i, &d); err != nil {
+// progress returns the target's drain or hold, and its remaining traffic.
+func (i *holdTarget) progress(ctx context.Context, g *globals) (admin.Drain, []byte, error) {
+	if i.worker == "" {
+		return admin.GetApplicationDrain.Call(ctx, g.client, admin.ApplicationDrainRequest{Context: i.Path})
+	}
+	return admin.GetWorkerDrain.Call(ctx, g.client, admin.WorkerDrainRequest{Route: i.worker, Context: i.Path})
+}
+
+// send requests op for the target, and warns about replicas that have not confirmed it.
+func (i *holdTarget) send(ctx context.Context, g *globals, op *intent) ([]byte, admin.Drain, error) {
+	d, raw, err := i.call(ctx, g, op, false)
+	if err != nil {
 		return nil, d, fmt.Errorf("%s: %w", op, err)
 	}
 	i.warnUnconfirmed(g, d.Unconfirmed)
@@ -153,8 +177,8 @@ func ifConfirmed(now admin.Drain, what string) string {
 func (i *holdTarget) warnIfLastWorker(ctx context.Context, g *globals, more string) {
 	// Errors only skip the warning, because the change itself has already succeeded.
 	if i.worker == "" {
-		var list admin.Workers
-		if _, err := g.client.getJSON(ctx, "/api/v1/workers", &list); err != nil {
+		list, err := g.client.workers(ctx)
+		if err != nil {
 			return
 		}
 		rows := applicationsOf(list.Workers)
@@ -164,9 +188,9 @@ func (i *holdTarget) warnIfLastWorker(ctx context.Context, g *globals, more stri
 		i.warnIfUnknownAlias(g, list.Workers)
 		return
 	}
-	var preview admin.Drain
-	dryRun := i.apiPath("drain", url.Values{"dry_run": {"true"}})
-	if _, err := g.client.sendJSON(ctx, "POST", dryRun, map[string]string{"context": i.Path, "alias": i.Alias}, &preview); err != nil {
+	alone := holdTarget{worker: i.worker, Path: i.Path, Alias: i.Alias}
+	preview, _, err := alone.call(ctx, g, drainIntent, true)
+	if err != nil {
 		return
 	}
 	for _, path := range preview.Unserved {
@@ -225,8 +249,8 @@ replicates them. Use "quorate drain" to let them finish.`,
 		ValidArgsFunction: g.completeWorkerList,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()
-			return i.withdrawEach(ctx, g, "hold", args, func() error {
-				raw, now, err := i.send(ctx, g, "hold")
+			return i.withdrawEach(ctx, g, holdIntent, args, func() error {
+				raw, now, err := i.send(ctx, g, holdIntent)
 				if err != nil {
 					return err
 				}

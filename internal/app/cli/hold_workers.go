@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/url"
 	"slices"
 
 	"github.com/quorate/quorate/admin"
@@ -19,8 +18,8 @@ func (i *holdTarget) selectWorkers(ctx context.Context, g *globals, args []strin
 	} else if i.domain == "" {
 		return args, nil
 	}
-	var list admin.Workers
-	if _, err := g.client.getJSON(ctx, "/api/v1/workers", &list); err != nil {
+	list, err := g.client.workers(ctx)
+	if err != nil {
 		return nil, err
 	}
 	var names, domains []string
@@ -48,9 +47,9 @@ func hasContext(w admin.Worker, path string) bool {
 	return slices.ContainsFunc(w.Contexts, func(c admin.Context) bool { return c.Path == path })
 }
 
-// withdrawEach sets i.worker to each selected worker in turn and calls do, which sends the operation op,
-// "drain" or "hold". It stops at the first error. For a dry run, it prints the effect instead.
-func (i *holdTarget) withdrawEach(ctx context.Context, g *globals, op string, args []string, do func() error) error {
+// withdrawEach sets i.worker to each selected worker in turn and calls do, which sends op, a drain or a
+// hold. It stops at the first error. For a dry run, it prints the effect instead.
+func (i *holdTarget) withdrawEach(ctx context.Context, g *globals, op *intent, args []string, do func() error) error {
 	workers, err := i.selectWorkers(ctx, g, args, false)
 	if err != nil {
 		return err
@@ -75,9 +74,8 @@ func (i *holdTarget) withdrawEach(ctx context.Context, g *globals, op string, ar
 }
 
 // preview sends a dry run of op and, for --dry-run, prints the effect.
-func (i *holdTarget) preview(ctx context.Context, g *globals, op string) error {
-	var effect admin.Drain
-	raw, err := g.client.sendJSON(ctx, "POST", i.apiPath(op, url.Values{"dry_run": {"true"}}), i, &effect)
+func (i *holdTarget) preview(ctx context.Context, g *globals, op *intent) error {
+	effect, raw, err := i.call(ctx, g, op, true)
 	if err != nil {
 		return fmt.Errorf("%s %s: %w", op, i, err)
 	}

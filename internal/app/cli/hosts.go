@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
 )
@@ -21,8 +22,7 @@ receive an error instead of reaching another site.`,
   quorate hosts -o json`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var list admin.Hosts
-			raw, err := g.client.getJSON(cmd.Context(), "/api/v1/hosts", &list)
+			list, raw, err := admin.ListHosts.Call(cmd.Context(), g.client, endpoint.None{})
 			if err != nil {
 				return err
 			}
@@ -71,8 +71,7 @@ use it, or if workers with only default aliases should serve it.`,
 		Args:              cobra.MinimumNArgs(1),
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			var done admin.ForgottenHosts
-			raw, err := g.client.sendJSON(cmd.Context(), "POST", "/api/v1/hosts/forget", map[string]any{"hosts": args, "reason": reason}, &done)
+			done, raw, err := admin.ForgetHosts.Call(cmd.Context(), g.client, admin.ForgetHostsRequest{Hosts: args, Reason: reason})
 			if err != nil {
 				return fmt.Errorf("forget: %w", err)
 			}

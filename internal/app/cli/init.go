@@ -3,6 +3,8 @@ package cli
 import (
 	"fmt"
 
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
 )
@@ -22,7 +24,7 @@ creates a second, independent cluster (split brain). Run it only once.`,
 		Example: "  quorate init\n  quorate init --addr 10.0.0.11:7302",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			raw, err := g.client.do(cmd.Context(), "POST", "/api/v1/init", nil)
+			_, raw, err := admin.InitCluster.Call(cmd.Context(), g.client, endpoint.None{})
 			if err != nil {
 				return fmt.Errorf("init: %w", err)
 			}

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
@@ -27,14 +25,12 @@ type readinessWait struct {
 func (r *readinessWait) run(ctx context.Context, workers []string, ready func(worker string, raw []byte) error) error {
 	p := textfmt.NewProgress(r.g.stderr)
 	defer p.End()
-	query := url.Values{"context": {r.path}, "if_released": {strconv.FormatBool(r.ifReleased)}}
 	readySince := map[string]time.Time{}
 	for began := time.Now(); ; {
 		var left, reasons []string
 		settling := false
 		for _, name := range workers {
-			var now admin.Readiness
-			raw, err := r.g.client.getJSON(ctx, admin.URLFor(workerPattern+"/ready", name, query), &now)
+			now, raw, err := admin.GetWorkerReadiness.Call(ctx, r.g.client, admin.ReadinessRequest{Route: name, Context: r.path, IfReleased: r.ifReleased})
 			why := now.Why()
 			switch {
 			case err != nil && (ctx.Err() != nil || !isTransient(err)):

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
 )
@@ -72,7 +71,7 @@ func (i *holdTarget) release(ctx context.Context, g *globals, quiet bool) error 
 	if known && len(ended) == 0 {
 		done, more = "was not held or draining", i.describeOthers("Held or draining", all)
 	}
-	raw, _, err := i.send(ctx, g, "release")
+	raw, _, err := i.send(ctx, g, releaseIntent)
 	if err != nil || quiet {
 		return err
 	}
@@ -98,8 +97,8 @@ func (i *holdTarget) release(ctx context.Context, g *globals, quiet bool) error 
 // activeHolds returns the drains and holds that apply to the target's worker or to all workers. The
 // second result is false if the replica could not be queried.
 func (i *holdTarget) activeHolds(ctx context.Context, g *globals) (all []holdTarget, known bool) {
-	var list admin.Workers
-	if _, err := g.client.getJSON(ctx, "/api/v1/workers", &list); err != nil {
+	list, err := g.client.workers(ctx)
+	if err != nil {
 		return nil, false
 	}
 	for _, x := range append(list.Away, list.Applications...) {

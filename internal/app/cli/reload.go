@@ -1,12 +1,14 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/endpoint"
 )
 
 func reloadCommand(g *globals) *cobra.Command {
@@ -22,22 +24,17 @@ change shared settings, use "quorate config apply".`,
 		Example: "  quorate reload\n  quorate reload --addr 10.0.0.12:7302\n  quorate reload --logs",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			path, summary := "/api/v1/reload", "Configuration reloaded."
 			if logs {
-				path, summary = "/api/v1/logs/reopen", "Log files reopened."
+				return g.reopenLogs(cmd.Context())
 			}
-			raw, err := g.client.do(cmd.Context(), "POST", path, nil)
+			result, raw, err := admin.ReloadConfiguration.Call(cmd.Context(), g.client, endpoint.None{})
 			if err != nil {
 				return fmt.Errorf("reload: %w", err)
 			}
 			if g.output == "json" {
 				return g.printRaw(raw)
 			}
-			var result admin.ReloadResult
-			if err := g.client.decode(path, raw, &result); err != nil {
-				return err
-			}
-			fmt.Fprintln(g.stdout, summary)
+			fmt.Fprintln(g.stdout, "Configuration reloaded.")
 			if len(result.Changed) > 0 {
 				fmt.Fprintln(g.stdout, "Applied:", strings.Join(result.Changed, ", "))
 			}
@@ -50,4 +47,12 @@ change shared settings, use "quorate config apply".`,
 	c.Flags().BoolVar(&logs, "logs", false, "only reopen the log files, after they have been rotated")
 	g.addReplicaFlags(c)
 	return c
+}
+
+func (g *globals) reopenLogs(ctx context.Context) error {
+	_, raw, err := admin.ReopenLogs.Call(ctx, g.client, endpoint.None{})
+	if err != nil {
+		return fmt.Errorf("reload: %w", err)
+	}
+	return g.printResult(raw, "Log files reopened.")
 }

@@ -6,8 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +13,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/app/server"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
@@ -117,10 +116,9 @@ directory.`,
 		Example: "  quorate replicas remove lb3\n  quorate replicas remove 8b0e4c1a",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			var gone admin.Removed
-			raw, err := g.changeMembers(cmd.Context(), "replicas remove", args[0], "DELETE", admin.URLFor("/api/v1/replicas/{replica}", args[0], nil), reason, &gone)
+			gone, raw, err := admin.RemoveReplica.Call(cmd.Context(), g.client, admin.RemoveReplicaRequest{Replica: args[0], Reason: reason})
 			if err != nil {
-				return err
+				return membershipError("replicas remove", args[0], err)
 			}
 			if g.output == "json" {
 				return g.printRaw(raw)
@@ -191,15 +189,13 @@ func transferCommand(g *globals) *cobra.Command {
 		Example: "  quorate replicas transfer\n  quorate replicas transfer lb1",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			path, to := "/api/v1/transfer", ""
+			q := admin.TransferRequest{Reason: reason}
 			if len(args) == 1 {
-				to = args[0]
-				path += "?to=" + url.QueryEscape(to)
+				q.To = args[0]
 			}
-			var now admin.TransferResult
-			raw, err := g.changeMembers(cmd.Context(), "replicas transfer", to, "POST", path, reason, &now)
+			now, raw, err := admin.TransferLeadership.Call(cmd.Context(), g.client, q)
 			if err != nil {
-				return err
+				return membershipError("replicas transfer", q.To, err)
 			}
 			if now.Took == 0 {
 				return g.printResult(raw, "%s is already the leader (term %d).", now.Name, now.Term)
@@ -212,30 +208,10 @@ func transferCommand(g *globals) *cobra.Command {
 	return c
 }
 
-// changeMembers sends a change that concerns replicas and decodes the response. If the replica rejects the
-// change, the error contains its explanation and hint.
-func (g *globals) changeMembers(ctx context.Context, what, who, method, path, reason string, into any) ([]byte, error) {
-	why, err := json.Marshal(map[string]string{"reason": reason})
-	if err != nil {
-		return nil, err
+// membershipError adds the command to err, and the replica unless err already names it.
+func membershipError(command, replica string, err error) error {
+	if replica != "" && endpoint.CodeOf(err) != endpoint.NotFound {
+		command += " " + replica
 	}
-	code, body, err := g.client.roundTrip(ctx, method, path, why)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", what, err)
-	}
-	if code == http.StatusOK {
-		return body, json.Unmarshal(body, into)
-	}
-	var no struct{ Detail, Hint string }
-	if json.Unmarshal(body, &no) != nil || no.Detail == "" {
-		return nil, fmt.Errorf("%s: %w", what, g.client.statusError(path, code, body))
-	}
-	if who != "" && code != http.StatusNotFound {
-		what += " " + who
-	}
-	err = fmt.Errorf("%s: %s", what, no.Detail)
-	if no.Hint != "" {
-		err = textfmt.WithHint(err, no.Hint)
-	}
-	return nil, err
+	return fmt.Errorf("%s: %w", command, err)
 }

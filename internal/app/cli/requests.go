@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -57,8 +59,7 @@ newest request is printed last. Requires the drain role.`,
 			if follow {
 				return g.followRequests(cmd.Context(), v)
 			}
-			var res requestlog.Result
-			raw, err := g.client.getJSON(cmd.Context(), "/api/v1/requests?"+v.Encode(), &res)
+			res, raw, err := g.searchRequests(cmd.Context(), v)
 			if err != nil {
 				return err
 			}
@@ -111,6 +112,15 @@ func (g *globals) checkRequestQuery(v url.Values) error {
 		return usageError{fmt.Errorf("--%w", err)}
 	}
 	return nil
+}
+
+// searchRequests sends a query that checkRequestQuery has accepted.
+func (g *globals) searchRequests(ctx context.Context, v url.Values) (requestlog.Result, []byte, error) {
+	var q admin.RequestSearch
+	if err := endpoint.DecodeQuery(v, &q); err != nil {
+		return requestlog.Result{}, nil, usageError{err}
+	}
+	return admin.SearchRequests.Call(ctx, g.client, q)
 }
 
 func (g *globals) printRequestResult(res *requestlog.Result, raw []byte, v url.Values) {
@@ -187,9 +197,9 @@ func (g *globals) followRequests(ctx context.Context, v url.Values) error {
 	t := g.newRequestTable(false)
 	var reported []string // the notes of the previous poll, which are not repeated
 	for first := true; ; first = false {
-		var res requestlog.Result
 		var notes []string
-		switch _, err := g.client.getJSON(ctx, "/api/v1/requests?"+v.Encode(), &res); {
+		res, _, err := g.searchRequests(ctx, v)
+		switch {
 		case ctx.Err() != nil:
 			return nil
 		case err != nil && (first || statusCodeOf(err) != 0):

@@ -39,14 +39,7 @@ lost on all replicas. Run "quorate backup" first.`,
 				return fmt.Errorf("restore: %w", err)
 			}
 			g.client.http.Timeout = stateTimeout
-			send := func(dry bool) (raw []byte, did admin.Restored, err error) {
-				path := fmt.Sprintf("/api/v1/restore?dry_run=%v", dry)
-				if raw, err = g.client.do(cmd.Context(), "POST", path, b); err == nil {
-					err = g.client.decode(path, raw, &did)
-				}
-				return raw, did, err
-			}
-			raw, would, err := send(true)
+			would, raw, err := admin.RestoreBackup.Call(cmd.Context(), g.client, admin.RestoreRequest{Backup: b, DryRun: true})
 			if err != nil {
 				return fmt.Errorf("restore: %w", err)
 			}
@@ -60,7 +53,8 @@ lost on all replicas. Run "quorate backup" first.`,
 						return fmt.Errorf("restore: %w", err)
 					}
 				}
-				if raw, would, err = send(false); err != nil {
+				would, raw, err = admin.RestoreBackup.Call(cmd.Context(), g.client, admin.RestoreRequest{Backup: b})
+				if err != nil {
 					return fmt.Errorf("restore: %w", err)
 				}
 				if done := restoreLines(would); len(done) > 0 && !slices.Equal(done, preview) {

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/spf13/cobra"
 )
 
@@ -28,11 +28,11 @@ advances the rollout and rolls it back, so no command needs to keep running.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	c.AddCommand(rolloutStartCommand(g), rolloutStatusCommand(g),
-		rolloutActionCommand(g, "pause", "Stay at the current step; an automatic rollback remains possible"),
-		rolloutActionCommand(g, "resume", "Continue a paused rollout"),
-		rolloutActionCommand(g, "promote", "Begin the next step now"),
-		rolloutActionCommand(g, "rollback", "Send all new sessions to the old version again"),
-		rolloutActionCommand(g, "finish", "End a rollout, and leave the losing version drained"))
+		rolloutActionCommand(g, admin.PauseRollout, "pause", "Stay at the current step; an automatic rollback remains possible"),
+		rolloutActionCommand(g, admin.ResumeRollout, "resume", "Continue a paused rollout"),
+		rolloutActionCommand(g, admin.PromoteRollout, "promote", "Begin the next step now"),
+		rolloutActionCommand(g, admin.RollBackRollout, "rollback", "Send all new sessions to the old version again"),
+		rolloutActionCommand(g, admin.FinishRollout, "finish", "End a rollout, and leave the losing version drained"))
 	return c
 }
 
@@ -76,7 +76,7 @@ after a rollback. Ctrl-C only stops waiting.`,
 		q.Context, q.Interval = args[0], ifGiven(cmd, "interval", new(interval.Seconds()))
 		q.MinRequests, q.MaxErrorIncrease = ifGiven(cmd, "min-requests", minRequests), ifGiven(cmd, "max-error-increase", maxIncrease)
 		q.OnFailure, q.PreviewCookie = ifGiven(cmd, "on-failure", onFailure), ifGiven(cmd, "preview-cookie", cookie)
-		raw, r, err := g.changeRollout(cmd.Context(), "start", q)
+		raw, r, err := changeRollout(cmd, g, admin.StartRollout, q)
 		if err != nil {
 			return err
 		}
@@ -96,7 +96,7 @@ func ifGiven[T any](cmd *cobra.Command, flag string, v *T) *T {
 	return nil
 }
 
-func rolloutActionCommand(g *globals, action, short string) *cobra.Command {
+func rolloutActionCommand(g *globals, e endpoint.Endpoint[admin.RolloutActionRequest, admin.RolloutResult], action, short string) *cobra.Command {
 	var reason string
 	c := &cobra.Command{
 		Use:               action + " PATH",
@@ -105,7 +105,7 @@ func rolloutActionCommand(g *globals, action, short string) *cobra.Command {
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: g.completeRolloutPaths,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			raw, r, err := g.changeRollout(cmd.Context(), action, map[string]string{"context": args[0], "reason": reason})
+			raw, r, err := changeRollout(cmd, g, e, admin.RolloutActionRequest{Context: args[0], Reason: reason})
 			if err != nil {
 				return err
 			}
@@ -121,14 +121,13 @@ func (g *globals) completeRolloutPaths(cmd *cobra.Command, _ []string, prefix st
 	return g.completeContexts(cmd, nil, prefix)
 }
 
-func (g *globals) changeRollout(ctx context.Context, action string, body any) ([]byte, *admin.Rollout, error) {
-	var result admin.RolloutResult
-	raw, err := g.client.sendJSON(ctx, "POST", "/api/v1/rollouts/"+action, body, &result)
+func changeRollout[Q any](cmd *cobra.Command, g *globals, e endpoint.Endpoint[Q, admin.RolloutResult], q Q) ([]byte, *admin.Rollout, error) {
+	result, raw, err := e.Call(cmd.Context(), g.client, q)
 	if statusCodeOf(err) == http.StatusBadRequest { // the exit code must differ from that of a rollback
 		err = usageError{err}
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("rollout %s: %w", action, err)
+		return nil, nil, fmt.Errorf("rollout %s: %w", cmd.Name(), err)
 	}
 	g.warnUnconfirmed(result.Unconfirmed)
 	return raw, &result.Rollout, nil

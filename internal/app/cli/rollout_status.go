@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
@@ -56,8 +57,7 @@ func rolloutStatusCommand(g *globals) *cobra.Command {
 
 // rolloutsAt returns the rollout of the application at path, or all rollouts if path is "".
 func (g *globals) rolloutsAt(ctx context.Context, path string) ([]admin.Rollout, error) {
-	var list admin.Rollouts
-	_, err := g.client.getJSON(ctx, "/api/v1/rollouts", &list)
+	list, _, err := admin.ListRollouts.Call(ctx, g.client, endpoint.None{})
 	return slices.DeleteFunc(list.Rollouts, func(r admin.Rollout) bool { return path != "" && r.Context != path && r.Context+"/" != path }), err
 }
 

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/app/statusline"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -65,15 +65,18 @@ func fetchStatus(ctx context.Context, g *globals, wait time.Duration) (*admin.St
 		if wait > 0 { // an unresponsive replica must not extend the wait
 			g.client.http.Timeout = max(time.Second, min(g.client.http.Timeout, time.Until(end)))
 		}
-		s := new(admin.Status)
-		raw, err := g.client.getJSON(ctx, "/api/v1/status", s)
+		status, raw, err := admin.GetStatus.Call(ctx, g.client, admin.AtRequest{})
+		s := &status
 		left := time.Until(end)
-		unauthorized := statusCodeOf(err) == http.StatusUnauthorized || statusCodeOf(err) == http.StatusForbidden
+		code := endpoint.CodeOf(err)
+		unauthorized := code == endpoint.Unauthorized || code == endpoint.Forbidden
 		if left <= 0 || unauthorized || err == nil && pendingCondition(s) == "" {
 			return s, raw, err
 		}
 		what := pendingCondition(s)
-		if err != nil {
+		if code == endpoint.TokenUnverified {
+			what = g.client.addr + " to receive the cluster's tokens"
+		} else if err != nil {
 			what = g.client.addr + " to respond"
 		}
 		p.Say("waiting for %s, %s left", what, textfmt.Duration(left))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
 )
@@ -61,8 +62,7 @@ func tokensAddCommand(g *globals) *cobra.Command {
 			if err := checkRole(role); err != nil {
 				return err
 			}
-			var did admin.TokenChange
-			raw, err := g.client.sendJSON(cmd.Context(), "POST", "/api/v1/tokens", map[string]any{"name": args[0], "role": role, "lifetime": lifetime.Seconds(), "reason": reason}, &did)
+			did, raw, err := admin.AddToken.Call(cmd.Context(), g.client, admin.AddTokenRequest{Name: args[0], Role: role, Lifetime: lifetime.Seconds(), Reason: reason})
 			if err != nil {
 				return fmt.Errorf("tokens add: %w", err)
 			}
@@ -90,12 +90,12 @@ func tokensListCommand(g *globals) *cobra.Command {
 		Example: "  quorate tokens list\n  quorate tokens list -o json",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var list admin.Tokens
-			raw, err := g.client.getJSON(cmd.Context(), "/api/v1/tokens", &list)
+			list, raw, err := admin.ListTokens.Call(cmd.Context(), g.client, endpoint.None{})
 			if err != nil {
 				return fmt.Errorf("tokens list: %w", err)
 			}
-			if g.warnUnlessRequired(list.Required); g.output == "json" || len(list.Tokens) == 0 {
+			g.warnUnlessRequired(list.Required)
+			if g.output == "json" || len(list.Tokens) == 0 {
 				return g.printResult(raw, "There are no tokens.")
 			}
 			relative := func(t *time.Time, otherwise string) string {
@@ -130,8 +130,7 @@ func tokensRevokeCommand(g *globals) *cobra.Command {
 		Example: "  quorate tokens revoke alice\n  quorate tokens revoke pipeline --reason \"found in a build log\"",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			var did admin.TokenChange
-			raw, err := g.client.sendJSON(cmd.Context(), "POST", "/api/v1/tokens/revoke", map[string]string{"name": args[0], "reason": reason}, &did)
+			did, raw, err := admin.RevokeToken.Call(cmd.Context(), g.client, admin.RevokeTokenRequest{Name: args[0], Reason: reason})
 			if err != nil {
 				return fmt.Errorf("tokens revoke: %w", err)
 			}

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"fmt"
-	"strconv"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/spf13/cobra"
@@ -27,9 +26,8 @@ previous release can neither start with this data nor join the cluster.`,
 		Example: examples,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			var did admin.Finalized
 			g.client.http.Timeout = stateTimeout
-			raw, err := g.client.sendJSON(cmd.Context(), "POST", "/api/v1/upgrade/finalize?dry_run="+strconv.FormatBool(dry), struct{}{}, &did)
+			did, raw, err := admin.FinalizeUpgrade.Call(cmd.Context(), g.client, admin.FinalizeRequest{DryRun: dry})
 			switch {
 			case err != nil:
 				return fmt.Errorf("upgrade finalize: %w", err)

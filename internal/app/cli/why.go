@@ -192,8 +192,7 @@ its routing and the events around it. This requires the drain role.`,
 				}
 				q.At = m.String()
 			}
-			var why admin.Why
-			raw, err := g.client.getJSON(cmd.Context(), "/api/v1/why?"+q.Values().Encode(), &why)
+			why, raw, err := admin.ExplainRouting.Call(cmd.Context(), g.client, q)
 			if err != nil {
 				return withEarliestHint(err)
 			}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
 )
@@ -20,9 +21,8 @@ func (g *globals) explainRequest(cmd *cobra.Command, id string) error {
 			return usageError{fmt.Errorf("--%s describes a simulated request, and cannot be combined with a request ID", name)}
 		}
 	}
-	var report admin.RequestReport
-	raw, err := g.client.getJSON(cmd.Context(), admin.URLFor("/api/v1/requests/{id}", id, nil), &report)
-	if missing, ok := errors.AsType[*apiError](err); ok && missing.Notes != nil {
+	report, raw, err := admin.GetRequest.Call(cmd.Context(), g.client, admin.RequestLookup{ID: id})
+	if missing, ok := errors.AsType[*endpoint.Error](err); ok && missing.Notes != nil {
 		return textfmt.WithHint(errors.New(missing.Detail), strings.Join(missing.Notes, "\n"))
 	} else if err != nil {
 		return err

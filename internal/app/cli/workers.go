@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -32,61 +31,68 @@ func workersCommand(g *globals) *cobra.Command {
   quorate workers --at 02:30
   quorate workers -o json`,
 		Args: cobra.MaximumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) (err error) {
-			path := "/api/v1/workers"
-			var m history.Moment
-			if at != "" {
-				if m, err = g.momentFlag("at", at); err != nil {
-					return err
-				}
-				path += "?at=" + url.QueryEscape(m.String())
-			}
-			var list admin.Workers
-			raw, err := g.client.getJSON(cmd.Context(), path, &list)
-			if err != nil {
-				return withEarliestHint(err)
-			}
-			if at != "" && list.At == "" {
-				return errors.New("this replica runs an older version that does not support --at; run `quorate replay state` on its data directory instead")
-			}
-			if len(args) == 1 {
-				if err := filterByWorker(&list, args[0]); err != nil {
-					return err
-				}
-				if raw, err = json.Marshal(list); err != nil {
-					return err
-				}
-				raw = append(raw, '\n')
-			}
-			if g.output == "json" {
-				return g.printRaw(raw)
-			}
-			if at != "" {
-				return printHistoricalWorkers(g.stdout, &list, m, g.colourMode(), g.timeZone())
-			}
-			if len(args) == 1 && len(list.Workers) == 1 {
-				printWorker(g.stdout, list.Workers[0], g.colourMode(), g.timeZone())
-				if list.Workers[0].Hold != nil {
-					var now admin.Drain
-					if _, err := g.client.getJSON(cmd.Context(), admin.URLFor(workerPattern+"/drain", args[0], nil), &now); err == nil && now.Hold != nil {
-						fmt.Fprintln(g.stdout, workerStopAdvice(now)+describeClients(now, now.DefaultIdle()))
-						if warning := now.SessionWarning(now.DefaultIdle()); warning != "" && now.Hold.Mode == "drain" {
-							fmt.Fprintf(g.stdout, "Note: %s.\n", textfmt.Plain(warning))
-						}
-					}
-				}
-				printRefused(g.stdout, list.Refused)
-			} else {
-				printWorkers(g.stdout, &list, g.colourMode())
-			}
-			return nil
-		},
+		RunE: func(cmd *cobra.Command, args []string) error { return g.showWorkers(cmd.Context(), args, at) },
 	}
 	c.Flags().StringVar(&at, "at", "", "show the workers at `TIME`: "+history.MomentHelp)
 	c.ValidArgsFunction = g.completeWorkers
 	g.addClientFlags(c)
 	c.AddCommand(workersAddCommand(g), workersRemoveCommand(g), workersWeightCommand(g), workersRollCommand(g))
 	return c
+}
+
+// showWorkers prints all workers, or the one that args names. A non-empty at selects an earlier state.
+func (g *globals) showWorkers(ctx context.Context, args []string, at string) (err error) {
+	var q admin.AtRequest
+	var moment history.Moment
+	if at != "" {
+		moment, err = g.momentFlag("at", at)
+		if err != nil {
+			return err
+		}
+		q.At = moment.String()
+	}
+	list, raw, err := admin.ListWorkers.Call(ctx, g.client, q)
+	if err != nil {
+		return withEarliestHint(err)
+	}
+	if at != "" && list.At == "" {
+		return errors.New("this replica runs an older version that does not support --at; run `quorate replay state` on its data directory instead")
+	}
+	if len(args) == 1 {
+		if err := filterByWorker(&list, args[0]); err != nil {
+			return err
+		}
+	}
+	switch {
+	case g.output == "json" && len(args) == 1:
+		return json.NewEncoder(g.stdout).Encode(list)
+	case g.output == "json":
+		return g.printRaw(raw)
+	case at != "":
+		return printHistoricalWorkers(g.stdout, &list, moment, g.colourMode(), g.timeZone())
+	case len(args) == 1 && len(list.Workers) == 1:
+		printWorker(g.stdout, list.Workers[0], g.colourMode(), g.timeZone())
+		if list.Workers[0].Hold != nil {
+			g.printStopAdvice(ctx, args[0])
+		}
+		printRefused(g.stdout, list.Refused)
+	default:
+		printWorkers(g.stdout, &list, g.colourMode())
+	}
+	return nil
+}
+
+// printStopAdvice says whether a draining or held worker can be stopped. It prints nothing if the
+// replica does not respond.
+func (g *globals) printStopAdvice(ctx context.Context, worker string) {
+	now, _, err := admin.GetWorkerDrain.Call(ctx, g.client, admin.WorkerDrainRequest{Route: worker})
+	if err != nil || now.Hold == nil {
+		return
+	}
+	fmt.Fprintln(g.stdout, workerStopAdvice(now)+describeClients(now, now.DefaultIdle()))
+	if warning := now.SessionWarning(now.DefaultIdle()); warning != "" && now.Hold.Mode == "drain" {
+		fmt.Fprintf(g.stdout, "Note: %s.\n", textfmt.Plain(warning))
+	}
 }
 
 // filterByWorker reduces list to the entries for the named worker. It returns an error if there are
@@ -138,9 +144,7 @@ worker registers again; use "quorate hold" to keep it out of service.`,
 					after = reregistrationNote(w)
 				}
 			}
-			path := admin.URLFor(workerPattern, args[0], nil)
-			var did admin.Dropped
-			raw, err := g.client.sendJSON(cmd.Context(), "DELETE", path, map[string]string{"reason": reason}, &did)
+			did, raw, err := admin.RemoveWorker.Call(cmd.Context(), g.client, admin.RemoveWorkerRequest{Route: args[0], Reason: reason})
 			if err != nil {
 				return fmt.Errorf("workers remove: %w", err)
 			}
@@ -167,9 +171,6 @@ func reregistrationNote(w admin.Worker) string {
 	return "It is still running, so it will register again, usually within a minute.\n" +
 		"To keep it out of service, stop it, or wait until `quorate workers` lists it and run: " + textfmt.Command("quorate", "hold").Operands(w.Route).String()
 }
-
-// workerPattern is the API path of one worker, for admin.URLFor.
-const workerPattern = "/api/v1/workers/{route}"
 
 // completeWorkers provides shell completion for commands that take one worker name. It offers no
 // names if no replica responds.
@@ -211,10 +212,11 @@ func (g *globals) completeContexts(cmd *cobra.Command, args []string, _ string) 
 func (g *globals) knownWorkers(ctx context.Context) []admin.Worker {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	var list admin.Workers
-	if client, err := g.newClient(); err == nil {
-		client.getJSON(ctx, "/api/v1/workers", &list)
+	client, err := g.newClient()
+	if err != nil {
+		return nil
 	}
+	list, _ := client.workers(ctx)
 	return list.Workers
 }
 

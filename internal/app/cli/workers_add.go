@@ -83,12 +83,7 @@ func (w *staticWorker) add(ctx context.Context, g *globals, replace bool) error 
 	if _, err := config.LoadWorker(item); err != nil {
 		return usageError{fmt.Errorf("workers add: %w", withFlagName(err))}
 	}
-	path := fmt.Sprintf("/api/v1/workers?replace=%v", replace)
-	raw, err := g.client.do(ctx, "POST", path, item)
-	var did admin.Added
-	if err == nil {
-		err = g.client.decode(path, raw, &did)
-	}
+	did, raw, err := admin.AddWorker.Call(ctx, g.client, admin.AddWorkerRequest{Worker: item, Replace: replace})
 	if err != nil {
 		return fmt.Errorf("workers add: %w", err)
 	}

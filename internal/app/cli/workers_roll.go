@@ -10,7 +10,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net/http"
-	"net/url"
 	"os"
 	"os/exec"
 	"slices"
@@ -106,7 +105,7 @@ func (r *roll) run(ctx context.Context) error {
 		for _, w := range queue {
 			d := r.drainerOf(w)
 			if d.dryRun = false; !w.drained { // check --keep without printing the effect
-				err = cmp.Or(err, d.preview(ctx, r.g, "drain"))
+				err = cmp.Or(err, d.preview(ctx, r.g, drainIntent))
 			}
 		}
 		if err != nil {
@@ -151,7 +150,7 @@ func (r *roll) drainerOf(w *rollWorker) *drainer {
 const rollPatience = time.Minute
 
 // send sends a drain or release. It retries after transient errors and, if patient is set, after a refusal.
-func (r *roll) send(ctx context.Context, d *drainer, op string, patient bool) (raw []byte, now admin.Drain, err error) {
+func (r *roll) send(ctx context.Context, d *drainer, op *intent, patient bool) (raw []byte, now admin.Drain, err error) {
 	for began := time.Now(); ; {
 		raw, now, err = d.send(ctx, r.g, op)
 		mayPass := isTransient(err) || patient && statusCodeOf(err) == http.StatusConflict
@@ -164,9 +163,8 @@ func (r *roll) send(ctx context.Context, d *drainer, op string, patient bool) (r
 // checkUndisturbed returns an error if an operator or another run has drained, held or released the worker.
 // This run must neither deploy to it nor release it.
 func (r *roll) checkUndisturbed(ctx context.Context, w *rollWorker) error {
-	var now admin.Drain
-	d := r.drainerOf(w)
-	if _, err := r.g.client.getJSON(ctx, d.apiPath("drain", url.Values{"context": {d.Path}}), &now); err != nil {
+	now, _, err := r.drainerOf(w).progress(ctx, r.g)
+	if err != nil {
 		return nil // the following request reports a lasting error
 	}
 	if h := now.Hold; h == nil && !w.drained || h != nil && w.drained && h.Mode == "drain" && h.Reason == w.marker {
@@ -186,7 +184,7 @@ func (r *roll) drainBatch(ctx context.Context, queue []*rollWorker, isFirst bool
 			return err
 		}
 		wasDrained := w.drained
-		w.raw, w.status, err = r.send(ctx, d, "drain", patient)
+		w.raw, w.status, err = r.send(ctx, d, drainIntent, patient)
 		w.began, w.drained = time.Now(), wasDrained || err == nil || isTransient(err)
 		if err == nil {
 			w.marker = d.Reason
@@ -251,7 +249,7 @@ func (r *roll) deployBatch(ctx context.Context, batch []*rollWorker) error {
 		d.Keep, d.WorkerOnly = 0, true
 		err := r.checkUndisturbed(ctx, w)
 		if err == nil {
-			_, _, err = r.send(ctx, d, "release", false)
+			_, _, err = r.send(ctx, d, releaseIntent, false)
 		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)

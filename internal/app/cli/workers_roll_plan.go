@@ -49,12 +49,13 @@ func (r *roll) marker(w *rollWorker, rest []*rollWorker) string {
 
 // plan returns the workers to deploy to, in order.
 func (r *roll) plan(ctx context.Context) (queue []*rollWorker, err error) {
-	var list admin.Workers
-	var status admin.Status // only the status lists the holds of contexts that a worker no longer has
-	if _, err := r.g.client.getJSON(ctx, "/api/v1/workers", &list); err != nil {
+	list, err := r.g.client.workers(ctx)
+	if err != nil {
 		return nil, err
 	}
-	if _, err := r.g.client.getJSON(ctx, "/api/v1/status", &status); err != nil {
+	// Only the status lists the holds of contexts that a worker no longer has.
+	status, _, err := admin.GetStatus.Call(ctx, r.g.client, admin.AtRequest{})
+	if err != nil {
 		return nil, err
 	}
 	var starts []string

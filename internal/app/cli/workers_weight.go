@@ -33,9 +33,7 @@ The weight stays in effect even if the worker restarts.`,
 			if err != nil || !hasSign || percent < 0 || percent > fsm.MaxWeight {
 				return usageError{fmt.Errorf("weight %q: must be a whole percentage from 0%% to %d%%, such as 10%%", args[1], fsm.MaxWeight)}
 			}
-			path := admin.URLFor(workerPattern+"/weight", args[0], nil)
-			var result admin.WeightResult
-			raw, err := g.client.sendJSON(cmd.Context(), "POST", path, map[string]any{"percent": percent, "reason": reason}, &result)
+			result, raw, err := admin.SetWorkerWeight.Call(cmd.Context(), g.client, admin.WeightRequest{Route: args[0], Percent: &percent, Reason: reason})
 			if err != nil {
 				return fmt.Errorf("workers weight: %w", err)
 			}

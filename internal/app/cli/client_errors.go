@@ -1,0 +1,90 @@
+package cli
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// apiError is an error response from the admin API.
+type apiError struct {
+	addr     string
+	status   int
+	response endpoint.Error
+}
+
+func (e *apiError) Error() string {
+	if e.response.Field != "" {
+		return e.response.Detail // the arguments are invalid, so the replica's address is irrelevant
+	}
+	return e.addr + ": " + e.response.Detail
+}
+
+// Unwrap lets endpoint.CodeOf find the code.
+func (e *apiError) Unwrap() error { return &e.response }
+
+// EarliestMoment is the method through which admin.EarliestMoment finds the start of the history.
+func (e *apiError) EarliestMoment() string { return e.response.Earliest }
+
+// statusCodeOf returns the status code of the API error in err's chain, or 0.
+func statusCodeOf(err error) int {
+	if e, ok := errors.AsType[*apiError](err); ok {
+		return e.status
+	}
+	return 0
+}
+
+// statusError converts a response with a status other than 200 to an error, with a hint where
+// possible.
+func (c *apiClient) statusError(request endpoint.Request, status int, body []byte) error {
+	e := &apiError{addr: c.addr, status: status}
+	if json.Unmarshal(body, &e.response) == nil && e.response.Detail != "" {
+		e.response.Code = cmp.Or(e.response.Code, releasedErrorCode(status, e.response.Detail))
+		if hint := c.hintFor(&e.response); hint != "" {
+			return textfmt.WithHint(e, hint)
+		}
+		return e
+	}
+	if status == http.StatusBadRequest && bytes.Contains(body, []byte("HTTPS")) && strings.HasPrefix(c.base, "http://") {
+		return textfmt.WithHint(fmt.Errorf("%s requires TLS", c.addr), "Use --ca-file FILE or --addr https://"+strings.TrimPrefix(c.base, "http://"))
+	}
+	return textfmt.WithHint(fmt.Errorf("%s%s: %d %s", c.addr, request.Target, status, http.StatusText(status)), hintAdminPort)
+}
+
+func (c *apiClient) hintFor(e *endpoint.Error) string {
+	switch e.Code {
+	case endpoint.Unauthorized:
+		if c.token == "" {
+			return "Provide a token with --token-file FILE or QUORATE_TOKEN_FILE"
+		}
+		return "Provide a different token with --token-file FILE. An admin can create one with `quorate tokens add NAME --role ROLE`"
+	case endpoint.TokenUnverified:
+		return "Try again when `quorate health` succeeds, or use a token from admin.tokens_file"
+	case endpoint.UnknownEndpoint, endpoint.UnknownParameter:
+		return "That replica probably runs an older version of quorate than this command"
+	}
+	return e.Hint
+}
+
+// releasedErrorCode returns the code of an error from release 0.4.0 or earlier, which send none. It
+// can rely on their wording, because that no longer changes.
+func releasedErrorCode(status int, detail string) endpoint.Code {
+	switch {
+	case strings.HasPrefix(detail, "no endpoint has the path"):
+		return endpoint.UnknownEndpoint
+	case strings.HasPrefix(detail, "unknown query parameter"):
+		return endpoint.UnknownParameter
+	case strings.HasPrefix(detail, "the shared settings have changed since"):
+		return endpoint.SettingsChanged
+	case status == http.StatusBadRequest && strings.Contains(detail, "instead of a secret"):
+		return endpoint.MaskedSecret
+	}
+	return endpoint.GeneralCode(status)
+}
