@@ -2,6 +2,7 @@ package localcluster
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/endpoint"
 )
 
 // controlClient sends requests to admin and MCMP listeners.
@@ -23,40 +25,40 @@ var controlClient = &http.Client{Timeout: 15 * time.Second, Transport: &http.Tra
 // CloseIdle closes the idle connections to admin and MCMP listeners.
 func CloseIdle() { controlClient.CloseIdleConnections() }
 
-func (r *Replica) get(ctx context.Context, path string) (*http.Response, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+r.Admin+path, nil)
+// Do implements endpoint.Client. It returns a *Refusal if the status is not 200.
+func (r *Replica) Do(ctx context.Context, request endpoint.Request) ([]byte, error) {
+	message, err := request.HTTP(ctx, "http://"+r.Admin)
 	if err != nil {
 		return nil, err
 	}
-	resp, err := controlClient.Do(request)
-	if err == nil && resp.StatusCode != http.StatusOK {
-		resp.Body.Close()
-		err = fmt.Errorf("%s%s: %s", r.Admin, path, resp.Status)
-	}
-	return resp, err
+	return sendToAdmin(message)
 }
 
-// Order sends an operator's change request to the admin listener. It returns a *Refusal if the
-// status is not 200.
+func sendToAdmin(request *http.Request) ([]byte, error) {
+	request.Header.Set("X-Quorate-Request", "1")
+	resp, err := controlClient.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	if err == nil && resp.StatusCode != http.StatusOK {
+		return nil, &Refusal{resp.StatusCode, strings.TrimSpace(string(body))}
+	}
+	return body, err
+}
+
+// Order is like Do for a change that is spelled out, as tests of the HTTP interface need.
 func (r *Replica) Order(ctx context.Context, method, path, body string) error {
 	request, err := http.NewRequestWithContext(ctx, method, "http://"+r.Admin+path, strings.NewReader(body))
 	if err != nil {
 		return err
 	}
-	request.Header.Set("X-Quorate-Request", "1")
-	resp, err := controlClient.Do(request)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	if err == nil && resp.StatusCode != http.StatusOK {
-		err = &Refusal{resp.StatusCode, strings.TrimSpace(string(text))}
-	}
+	_, err = sendToAdmin(request)
 	return err
 }
 
-// Refusal is the error for an Order response whose status is not 200.
+// Refusal is the error for a response of the admin listener whose status is not 200.
 type Refusal struct {
 	Status int
 	Text   string
@@ -66,28 +68,26 @@ func (r *Refusal) Error() string { return fmt.Sprintf("%d %s", r.Status, r.Text)
 
 // JSON sends a GET request for path to the admin listener and decodes the response.
 func (r *Replica) JSON(ctx context.Context, path string, into any) error {
-	resp, err := r.get(ctx, path)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+r.Admin+path, nil)
 	if err != nil {
 		return err
 	}
-	defer resp.Body.Close()
-	return json.NewDecoder(resp.Body).Decode(into)
+	body, err := sendToAdmin(request)
+	if err != nil {
+		return fmt.Errorf("%s%s: %w", r.Admin, path, err)
+	}
+	return json.Unmarshal(body, into)
 }
 
 // Backup returns the file that `quorate backup` writes.
 func (r *Replica) Backup(ctx context.Context) ([]byte, error) {
-	resp, err := r.get(ctx, "/api/v1/backup")
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Body.Close()
-	return io.ReadAll(resp.Body)
+	return r.Do(ctx, admin.GetBackup.Request(endpoint.None{}))
 }
 
 // Status returns the data that `quorate status` shows.
 func (r *Replica) Status(ctx context.Context) (*admin.Status, error) {
-	s := new(admin.Status)
-	return s, r.JSON(ctx, "/api/v1/status", s)
+	s, _, err := admin.GetStatus.Call(ctx, r, admin.AtRequest{})
+	return &s, err
 }
 
 // Problems formats the problems of a Status on one line.
@@ -101,8 +101,7 @@ func Problems(list []admin.Problem) string {
 
 // Workers returns the data that `quorate workers` shows.
 func (r *Replica) Workers(ctx context.Context) ([]admin.Worker, error) {
-	var w admin.Workers
-	err := r.JSON(ctx, "/api/v1/workers", &w)
+	w, _, err := admin.ListWorkers.Call(ctx, r, admin.AtRequest{})
 	return w.Workers, err
 }
 
@@ -120,12 +119,11 @@ func (r *Replica) Worker(ctx context.Context, name string) (*admin.Worker, error
 // Metric returns the sum of a metric's samples whose labels contain all of the given strings. It
 // returns 0 if no sample matches.
 func (r *Replica) Metric(ctx context.Context, name string, having ...string) (sum float64, err error) {
-	resp, err := r.get(ctx, "/metrics")
+	text, err := r.Do(ctx, admin.GetMetrics.Request(endpoint.None{}))
 	if err != nil {
 		return 0, err
 	}
-	defer resp.Body.Close()
-	scan := bufio.NewScanner(resp.Body)
+	scan := bufio.NewScanner(bytes.NewReader(text))
 lines:
 	for scan.Scan() {
 		series, value, ok := strings.Cut(scan.Text(), " ")

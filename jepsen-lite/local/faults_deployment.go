@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
 )
@@ -29,8 +30,9 @@ var deploymentFaults = []Fault{
 		}},
 }
 
-func rolloutOrder(action, fields string) order {
-	return order{action + " " + feature.Shop, http.MethodPost, "/api/v1/rollouts/" + action, fmt.Sprintf(`{"context": %q%s}`, feature.Shop, fields)}
+// rolloutOrder returns the order for an action on the rollout of feature.Shop.
+func rolloutOrder(action string, e endpoint.Endpoint[admin.RolloutActionRequest, admin.RolloutResult]) order {
+	return order{action + " " + feature.Shop, e.Request(admin.RolloutActionRequest{Context: feature.Shop})}
 }
 
 func (l *localRunner) rollOutAndBack(ctx context.Context) (string, error) {
@@ -47,7 +49,8 @@ func (l *localRunner) rollOutBadVersion(ctx context.Context) (string, error) {
 // rollOut runs a rollout to w until it reaches a state, rolls it back, and returns w to service. If that
 // state is rolled_back, w fails its requests. The operator must be paused.
 func (l *localRunner) rollOut(ctx context.Context, w *worker, want string) error {
-	if err := l.insist(ctx, l.rng, rolloutOrder("start", fmt.Sprintf(`, "balancer": %q, "to_workers": [%q]`, feature.DefaultBalancer, w.Name))); err != nil {
+	start := admin.RolloutRequest{Context: feature.Shop, Balancer: feature.DefaultBalancer, ToWorkers: []string{w.Name}}
+	if err := l.insist(ctx, l.rng, order{"start " + feature.Shop, admin.StartRollout.Request(start)}); err != nil {
 		return err
 	}
 	w.failing.Store(want == "rolled_back")
@@ -57,8 +60,8 @@ func (l *localRunner) rollOut(ctx context.Context, w *worker, want string) error
 		u := localcluster.NewUser(r.Traffic) // some runs have no clients
 		u.Send(http.MethodGet, "GET /shop/plain HTTP/1.1\r\nHost: "+feature.Host+"\r\n\r\n")
 		u.HangUp()
-		var list admin.Rollouts
-		if err := r.JSON(ctx, "/api/v1/rollouts", &list); err != nil || len(list.Rollouts) == 0 {
+		list, _, err := admin.ListRollouts.Call(ctx, r, endpoint.None{})
+		if err != nil || len(list.Rollouts) == 0 {
 			return cmp.Or(err, errors.New("there is no rollout"))
 		}
 		if now := list.Rollouts[0]; now.Step != last.Step || now.State != last.State {
@@ -75,11 +78,11 @@ func (l *localRunner) rollOut(ctx context.Context, w *worker, want string) error
 	if err == nil && last.State != want {
 		err = fmt.Errorf("the rollout is %s instead of %s: %s", last.State, want, last.Reason)
 	}
-	if err = errors.Join(err, l.insist(ctx, l.rng, rolloutOrder("rollback", ""))); err == nil && want != "rolled_back" {
+	if err = errors.Join(err, l.insist(ctx, l.rng, rolloutOrder("rollback", admin.RollBackRollout))); err == nil && want != "rolled_back" {
 		_, err = l.killLeader(ctx)
 	}
 	l.inspect(ctx, w)
-	return errors.Join(err, l.insist(ctx, l.rng, rolloutOrder("finish", "")), l.insist(ctx, l.rng, intentOrder("release", w.Name, "")))
+	return errors.Join(err, l.insist(ctx, l.rng, rolloutOrder("finish", admin.FinishRollout)), l.insist(ctx, l.rng, intentOrder("release", w.Name, "")))
 }
 
 func (l *localRunner) rollWorkers(ctx context.Context) (string, error) {

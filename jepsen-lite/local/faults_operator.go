@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/jepsen-lite/history"
@@ -71,7 +71,7 @@ func (l *localRunner) backUp(ctx context.Context) (restore func() error, err err
 	l.record.Add(o)
 	return func() error {
 		l.operator.settings = settings
-		return l.insist(ctx, l.rng, order{"restore", http.MethodPost, "/api/v1/restore", string(backup)})
+		return l.insist(ctx, l.rng, order{"restore", admin.RestoreBackup.Request(admin.RestoreRequest{Backup: backup})})
 	}, nil
 }
 
@@ -164,7 +164,7 @@ func (l *localRunner) forgetAndRestoreOutage(ctx context.Context, w *worker) err
 	if err != nil {
 		return err
 	}
-	if !l.sendOrder(ctx, l.rng, order{"forget " + w.spec.App, http.MethodPost, "/api/v1/contexts/forget", fmt.Sprintf(`{"context": %q}`, w.spec.App)}) {
+	if !l.sendOrder(ctx, l.rng, order{"forget " + w.spec.App, admin.ForgetOutage.Request(admin.ForgetOutageRequest{Context: w.spec.App})}) {
 		return errors.New("forgetting the outage was not acknowledged")
 	}
 	if err := restore(); err != nil {

@@ -3,10 +3,10 @@ package local
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"time"
 
+	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
@@ -42,7 +42,7 @@ func (l *localRunner) forgetAndRestoreHost(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	forget := order{"forget " + stoppedSite.Host, http.MethodPost, "/api/v1/hosts/forget", fmt.Sprintf(`{"hosts": [%q]}`, stoppedSite.Host)}
+	forget := order{"forget " + stoppedSite.Host, admin.ForgetHosts.Request(admin.ForgetHostsRequest{Hosts: []string{stoppedSite.Host}})}
 	if !l.sendOrder(ctx, l.rng, forget) {
 		return errors.New("forgetting the host name was not acknowledged")
 	}

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"sync"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/localcluster"
 )
 
@@ -25,51 +25,81 @@ func (l *localRunner) changeAndUndo(ctx context.Context) (string, error) {
 	const who = "the settings"
 	defer l.pauseOperator(ctx)()
 	r, name := l.replicas[l.rng.IntN(len(l.replicas))], fmt.Sprint("token", l.rng.Uint32())
-	var before, after admin.SharedKeys
-	var tokens admin.Tokens
-	hasToken := func() bool {
-		return slices.ContainsFunc(tokens.Tokens, func(t admin.TokenInfo) bool { return t.Name == name })
+	if err := l.setToken(ctx, r, name, true); err != nil {
+		return who, err
 	}
-	// setToken repeats a request until it has had its effect, because the response can be lost.
-	setToken := func(path, fields string, want bool) error {
-		return localcluster.Wait(ctx, "a change of "+name, func() error {
-			err := l.sendOrderTo(ctx, r, order{"token " + name, http.MethodPost, path, fmt.Sprintf(`{"name": %q%s}`, name, fields)})
-			if listed := r.JSON(ctx, "/api/v1/tokens", &tokens); listed != nil || hasToken() != want {
-				return errors.Join(errors.New("the list does not show it"), err, listed)
-			}
-			return nil
-		})
-	}
-	if err := errors.Join(setToken("/api/v1/tokens", `, "role": "view"`, true), r.JSON(ctx, "/api/v1/settings", &before)); err != nil {
+	before, _, err := admin.GetSettings.Call(ctx, r, admin.AtRequest{})
+	if err != nil {
 		return who, err
 	}
 	restore, err := l.backUp(ctx)
 	if err != nil {
 		return who, err
 	}
-	var results [2]error
-	var both sync.WaitGroup
-	for i := range results {
-		via := l.replicas[i%len(l.replicas)]
-		both.Go(func() { // this setting has no effect on routing
-			results[i] = l.sendOrderTo(ctx, via, order{"pipeline", http.MethodPost, fmt.Sprint("/api/v1/settings?if_index=", before.Index),
-				fmt.Sprintf(`{"shared": {"recalculation_interval": "%ds"}}`, 6+i)})
-		})
+	index := fmt.Sprint(before.Index)
+	if err := l.raceSettingsChanges(ctx, index); err != nil {
+		return who, err
 	}
-	_, err = l.killLeader(ctx)
-	if both.Wait(); results[0] == nil && results[1] == nil {
-		return who, errors.New("two changes with the same if_index have succeeded")
+	if err := l.setToken(ctx, r, name, false); err != nil {
+		return who, err
 	}
-	if err = errors.Join(err, setToken("/api/v1/tokens/revoke", "", false), localcluster.Wait(ctx, "the revert", func() error {
-		return l.sendOrderTo(ctx, r, order{"revert", http.MethodPost, fmt.Sprint("/api/v1/settings?revert_to=", before.Index), ""})
-	}), r.JSON(ctx, "/api/v1/settings", &after)); err != nil {
+	revert := order{"revert", admin.ChangeSettings.Request(admin.SettingsRequest{RevertTo: &index})}
+	if err := localcluster.Wait(ctx, "the revert", func() error { return l.sendOrderTo(ctx, r, revert) }); err != nil {
+		return who, err
+	}
+	after, _, err := admin.GetSettings.Call(ctx, r, admin.AtRequest{})
+	if err != nil {
 		return who, err
 	}
 	if !slices.EqualFunc(before.Keys, after.Keys, func(a, b admin.SharedKey) bool { return a.Value == b.Value }) {
 		return who, errors.New("the revert has not restored the settings")
 	}
-	if err = errors.Join(restore(), r.JSON(ctx, "/api/v1/tokens", &tokens)); err == nil && hasToken() {
+	if err := restore(); err != nil {
+		return who, err
+	}
+	revived, err := hasToken(ctx, r, name)
+	if revived {
 		err = errors.New("the restore has revived a revoked token")
 	}
 	return who, err
+}
+
+// raceSettingsChanges sends two changes with the same if_index while it kills the leader.
+func (l *localRunner) raceSettingsChanges(ctx context.Context, ifIndex string) error {
+	var results [2]error
+	var both sync.WaitGroup
+	for i := range results {
+		via := l.replicas[i%len(l.replicas)]
+		text := fmt.Appendf(nil, `{"shared": {"recalculation_interval": "%ds"}}`, 6+i) // this setting has no effect on routing
+		change := order{"pipeline", admin.ChangeSettings.Request(admin.SettingsRequest{IfIndex: &ifIndex, Configuration: text})}
+		both.Go(func() { results[i] = l.sendOrderTo(ctx, via, change) })
+	}
+	_, err := l.killLeader(ctx)
+	both.Wait()
+	if results[0] == nil && results[1] == nil {
+		return errors.New("two changes with the same if_index have succeeded")
+	}
+	return err
+}
+
+// setToken adds or revokes a token. It repeats the request until it has had its effect, because the
+// response can be lost.
+func (l *localRunner) setToken(ctx context.Context, r *localcluster.Replica, name string, exists bool) error {
+	request := admin.RevokeToken.Request(admin.RevokeTokenRequest{Name: name})
+	if exists {
+		request = admin.AddToken.Request(admin.AddTokenRequest{Name: name, Role: "view"})
+	}
+	return localcluster.Wait(ctx, "a change of "+name, func() error {
+		notSent := l.sendOrderTo(ctx, r, order{"token " + name, request})
+		listed, err := hasToken(ctx, r, name)
+		if err != nil || listed != exists {
+			return errors.Join(errors.New("the list does not show it"), notSent, err)
+		}
+		return nil
+	})
+}
+
+func hasToken(ctx context.Context, r *localcluster.Replica, name string) (bool, error) {
+	list, _, err := admin.ListTokens.Call(ctx, r, endpoint.None{})
+	return slices.ContainsFunc(list.Tokens, func(t admin.TokenInfo) bool { return t.Name == name }), err
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"io"
 	"net/http"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -144,8 +143,8 @@ func (w witness) Request(ctx context.Context, p workload.Probe) (string, error) 
 func (w witness) checkRecord(ctx context.Context, id string, resp *http.Response) string {
 	ctx, cancel := context.WithTimeout(ctx, 200*time.Millisecond) // a partition must not delay the next fault
 	defer cancel()
-	var res requestlog.Result
-	if w.replica.JSON(ctx, "/api/v1/requests?id="+id, &res) != nil || len(res.Requests) == 0 {
+	res, _, err := admin.SearchRequests.Call(ctx, w.replica, admin.RequestSearch{ID: id})
+	if err != nil || len(res.Requests) == 0 {
 		return "" // the replica runs an older version, or has not completed the request yet
 	}
 	if r, worker := res.Requests[0], resp.Header.Get("X-Worker"); res.Matched > 1 || r.Replica != w.replica.Name || worker != "" && r.Worker != worker || r.Status != resp.StatusCode {
@@ -155,8 +154,8 @@ func (w witness) checkRecord(ctx context.Context, id string, resp *http.Response
 }
 
 func (w witness) FullWorkers(ctx context.Context) (names []string) {
-	var res requestlog.Result
-	_ = w.replica.JSON(ctx, "/api/v1/requests?in_flight=true&limit=1000&replica="+w.replica.Name, &res) // a failure excuses no worker
+	q := admin.RequestSearch{InFlight: true, Limit: requestlog.MaxLimit, Replica: w.replica.Name}
+	res, _, _ := admin.SearchRequests.Call(ctx, w.replica, q) // a failure excuses no worker
 	for _, r := range res.Requests {
 		if r.Waiting == "queued" {
 			names = append(names, r.Worker)
@@ -167,12 +166,12 @@ func (w witness) FullWorkers(ctx context.Context) (names []string) {
 
 func (w witness) Why(ctx context.Context, p workload.Probe) (string, error) {
 	_, port, _ := strings.Cut(w.replica.Traffic, ":")
-	query := url.Values{"url": {"http://" + p.Host + ":" + port + p.Path}}
+	q := admin.WhyRequest{URL: "http://" + p.Host + ":" + port + p.Path}
 	if p.Cookie != "" {
-		query["cookie"] = strings.Split(p.Cookie, "; ")
+		q.Cookies = strings.Split(p.Cookie, "; ")
 	}
-	var why admin.Why
-	if err := w.replica.JSON(ctx, "/api/v1/why?"+query.Encode(), &why); err != nil {
+	why, _, err := admin.ExplainRouting.Call(ctx, w.replica, q)
+	if err != nil {
 		return "", err
 	}
 	if why.Status != nil {

@@ -5,12 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net/http"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/jepsen-lite/history"
@@ -84,7 +85,7 @@ func (l *localRunner) pauseOperator(ctx context.Context) (resume func()) {
 	orders := l.operator.repeat
 	l.operator.repeat = nil
 	for _, o := range orders {
-		if o.path == settingsPath {
+		if o.request.Name == admin.ChangeSettings.Name {
 			o = settingsOrder(l.operator.settings)
 		}
 		l.insist(ctx, rand.New(rand.NewPCG(l.Seed, 2002)), o)
@@ -131,8 +132,8 @@ func suspendBriefly(intent string, onlyApp bool) func(*localRunner, context.Cont
 // changeWeight overrides a worker's weight. No weight is so low that a survey could miss the worker.
 func (l *localRunner) changeWeight(ctx context.Context, rng *rand.Rand) {
 	route, percent := l.randomWorker(rng).Name, []int{50, 100, 200}[rng.IntN(3)]
-	l.sendOrder(ctx, rng, order{fmt.Sprintf("weight %s %d%%", route, percent), http.MethodPost, "/api/v1/workers/" + route + "/weight",
-		fmt.Sprintf(`{"percent": %d}`, percent)})
+	l.sendOrder(ctx, rng, order{fmt.Sprintf("weight %s %d%%", route, percent),
+		admin.SetWorkerWeight.Request(admin.WeightRequest{Route: route, Percent: &percent})})
 }
 
 func (l *localRunner) reloadUnchanged(ctx context.Context, rng *rand.Rand) {
@@ -140,24 +141,29 @@ func (l *localRunner) reloadUnchanged(ctx context.Context, rng *rand.Rand) {
 }
 
 // order is a request to the admin API, with its description for the history.
-type order struct{ what, method, path, body string }
+type order struct {
+	what    string
+	request endpoint.Request
+}
 
-const settingsPath = "/api/v1/settings"
-
-var reloadOrder = order{what: "reload", method: http.MethodPost, path: "/api/v1/reload"}
+var reloadOrder = order{"reload", admin.ReloadConfiguration.Request(endpoint.None{})}
 
 func settingsOrder(s *feature.Settings) order {
-	return order{"apply settings", http.MethodPost, settingsPath, s.YAML()}
+	return order{"apply settings", admin.ChangeSettings.Request(admin.SettingsRequest{Configuration: []byte(s.YAML())})}
+}
+
+var intentEndpoints = map[string]endpoint.Endpoint[admin.WorkerIntentRequest, admin.Drain]{
+	"drain": admin.DrainWorker, "hold": admin.HoldWorker, "release": admin.ReleaseWorker,
 }
 
 // intentOrder returns the order to drain, hold or release a worker, or one of its applications.
 func intentOrder(intent, route, app string) order {
-	return order{strings.TrimSpace(intent + " " + route + " " + app), http.MethodPost, "/api/v1/workers/" + route + "/" + intent,
-		fmt.Sprintf(`{"context": %q, "reason": "jepsen-lite"}`, app)}
+	q := admin.WorkerIntentRequest{Route: route, IntentRequest: admin.IntentRequest{Context: app, Reason: "jepsen-lite"}}
+	return order{strings.TrimSpace(intent + " " + route + " " + app), intentEndpoints[intent].Request(q)}
 }
 
 func removeOrder(route string) order {
-	return order{what: "remove " + route, method: http.MethodDelete, path: "/api/v1/workers/" + route}
+	return order{"remove " + route, admin.RemoveWorker.Request(admin.RemoveWorkerRequest{Route: route})}
 }
 
 // insist sends an order until it is acknowledged. Its timeout lets the run end if the cluster never
@@ -184,7 +190,7 @@ func (l *localRunner) sendOrder(ctx context.Context, rng *rand.Rand, o order) bo
 // sendOrderTo sends an order to a replica and records it.
 func (l *localRunner) sendOrderTo(ctx context.Context, r *localcluster.Replica, x order) error {
 	o := history.Operation{Kind: history.Order, Who: "operator", What: x.what, Via: r.Name, Began: time.Now(), Outcome: history.OK}
-	err := r.Order(ctx, x.method, x.path, x.body)
+	_, err := r.Do(ctx, x.request)
 	if refused, said := errors.AsType[*localcluster.Refusal](err); said {
 		o.Outcome, o.Note = history.Refused, refused.Error()
 	} else if err != nil {

@@ -228,7 +228,7 @@ func (c *Cluster) LastLogLine(i int) string { return c.Replicas[i].Said(1) }
 // CheckReady returns nil if replica i reports that it is ready, and otherwise an error with the
 // reasons.
 func (c *Cluster) CheckReady(i int) error {
-	r, err := http.Get("http://" + c.Replicas[i].Admin + "/health/ready")
+	r, err := http.Get("http://" + c.Replicas[i].Admin + admin.CheckReady.Path)
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/localcluster"
 )
 
@@ -109,7 +110,8 @@ func (m *Fleet) Change(round int, via *localcluster.Replica) {
 				ctx, cancel := TimeoutContext()
 				defer cancel()
 				return localcluster.Wait(ctx, "the hold", func() error { // retry: a busy host can briefly leave the cluster without a leader
-					return via.Order(ctx, "POST", "/api/v1/workers/"+fleetWorkerName(a)+"/hold", "{}")
+					_, _, err := admin.HoldWorker.Call(ctx, via, admin.WorkerIntentRequest{Route: fleetWorkerName(a)})
+					return err
 				})
 			})
 			for n := range FleetContexts {

@@ -49,7 +49,7 @@ func (s *Server) Call(t testing.TB, request, body string, header ...string) Resp
 // Status returns the response to GET /api/v1/status.
 func (s *Server) Status(t testing.TB) (status admin.Status) {
 	t.Helper()
-	s.Call(t, "GET /api/v1/status", "").Decode(t, http.StatusOK, &status)
+	s.Call(t, admin.GetStatus.Describe().Pattern(), "").Decode(t, http.StatusOK, &status)
 	return status
 }
 

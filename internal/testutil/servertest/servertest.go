@@ -61,7 +61,7 @@ func Start(t testing.TB, settings ...string) *Server {
 	addresses := s.run(t)
 	s.Traffic, s.MCMP, s.Admin = addresses.Traffic[0], addresses.MCMP[0], addresses.Admin
 	testenv.Eventually(t, "the replica is ready", func() bool {
-		return s.Call(t, "GET /health/ready", "").Status == http.StatusOK
+		return s.Call(t, admin.CheckReady.Describe().Pattern(), "").Status == http.StatusOK
 	})
 	testenv.Eventually(t, "the replica uses the newest log schema", func() bool {
 		return s.Status(t).Cluster.Schema == fsm.SchemaVersion
