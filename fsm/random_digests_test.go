@@ -1,0 +1,215 @@
+package fsm_test
+
+import (
+	"crypto/sha256"
+	"errors"
+	"flag"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"math/rand/v2"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
+)
+
+var (
+	recordDigests = flag.Bool("record-digests", false, "write "+digestFile+"; use it only in a checkout of release 0.4.0")
+	transcriptDir = flag.String("transcripts", "", "write the text behind each digest of "+digestFile+" to this directory")
+)
+
+const (
+	digestFile      = "testdata/random_commands.txt"
+	lastDigested    = 5 // the newest schema version of release 0.4.0
+	runsPerSchema   = 40
+	commandsPerRun  = 500
+	digestedOpCount = int(fsm.OpToken) + 1
+)
+
+// 100,000 random commands in schema versions 1 to 5 have the same results, encodings, pseudonyms and
+// state hashes as in release 0.4.0.
+//
+// The digests were recorded by copying this file and random_commands_test.go into a checkout of that
+// release, and running the test there with -record-digests. To find the command behind a difference,
+// run the test with -transcripts in both checkouts and compare the files.
+func TestRandomCommandsMatchRelease(t *testing.T) {
+	testenv.SkipIfShort(t)
+	var report strings.Builder
+	var counts outcomeCounts
+	for schema := uint16(1); schema <= lastDigested; schema++ {
+		for seed := range uint64(runsPerSchema) {
+			name := fmt.Sprintf("schema%d-seed%d", schema, seed)
+			transcript := runRandomCommands(schema, seed, &counts)
+			fmt.Fprintf(&report, "%s %.12x\n", name, sha256.Sum256(transcript))
+			if *transcriptDir != "" {
+				mustWriteFile(t, *transcriptDir+"/"+name, transcript)
+			}
+		}
+	}
+	counts.write(&report)
+	for op := fsm.OpConfig; op <= fsm.OpToken; op++ {
+		if counts[op].accepted == 0 || counts[op].rejected == 0 {
+			t.Errorf("the generator does not reach both outcomes of %s: %+v", op, counts[op])
+		}
+	}
+	if *recordDigests {
+		mustWriteFile(t, digestFile, []byte(report.String()))
+	}
+	compareWithRecording(t, report.String())
+}
+
+func mustWriteFile(t *testing.T, name string, content []byte) {
+	t.Helper()
+	if err := os.WriteFile(name, content, 0o644); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func compareWithRecording(t *testing.T, report string) {
+	t.Helper()
+	recorded, err := os.ReadFile(digestFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, want := strings.Split(report, "\n"), strings.Split(string(recorded), "\n")
+	if len(got) != len(want) {
+		t.Fatalf("got %d lines, but %s has %d", len(got), digestFile, len(want))
+	}
+	var differences []string
+	for i := range got {
+		if got[i] != want[i] {
+			differences = append(differences, fmt.Sprintf("got %q, want %q", got[i], want[i]))
+		}
+	}
+	if len(differences) > 0 {
+		t.Errorf("%d lines differ from release 0.4.0; the first: %s", len(differences), differences[0])
+	}
+}
+
+// outcomeCounts counts the outcomes by operation. Index 0 stands for all unknown operations.
+// A command that repeats a recent ID has the outcome of the earlier command.
+type outcomeCounts [digestedOpCount]struct{ accepted, changed, rejected int }
+
+func (counts *outcomeCounts) add(op fsm.Op, r fsm.Result) {
+	if op > fsm.OpToken {
+		op = 0
+	}
+	if r.Code != fsm.OK {
+		counts[op].rejected++
+		return
+	}
+	counts[op].accepted++
+	if r.Changed {
+		counts[op].changed++
+	}
+}
+
+func (counts *outcomeCounts) write(w io.Writer) {
+	for op, n := range counts {
+		fmt.Fprintf(w, "%-10s accepted %5d (with a change %5d), rejected %5d\n", fsm.Op(op), n.accepted, n.changed, n.rejected)
+	}
+}
+
+// runRandomCommands applies one sequence of commands, and returns a transcript of everything that
+// must not change. One run in four starts with schema version 1 and is upgraded on the way.
+func runRandomCommands(schema uint16, seed uint64, counts *outcomeCounts) []byte {
+	g := &commandGenerator{random: rand.NewPCG(uint64(schema), seed), state: fsm.New(), maxSchema: schema}
+	if seed%4 != 0 {
+		g.state, _ = fsm.Preview(g.state, fsm.Command{Op: fsm.OpSchema, Version: schema})
+	}
+	var out transcript
+	now, backup := int64(1_000_000), g.state
+	for i := range commandsPerRun {
+		now += choose[int64](g, 0, 0, 1, 1, 100, 500, 500, 2000)
+		if g.oneIn(100) {
+			now += choose[int64](g, -20_000, 30_000, 300_000)
+		}
+		c := g.next()
+		out.printf("command %d: %s", i, c.Op)
+		out.addEncodings(fsm.Entry{Schema: uint16(1 + g.below(lastDigested)), Time: now, Commands: []fsm.Command{c}})
+		out.addPredictions(g.state, c)
+
+		next, results, err := fsm.Apply(g.state, fsm.Entry{Schema: schema, Time: now, Commands: []fsm.Command{c}})
+		if err != nil {
+			out.printf("not applied: ErrSchema %t", errors.Is(err, fsm.ErrSchema))
+			counts.add(c.Op, fsm.Result{Code: fsm.Mem})
+			continue
+		}
+		g.state = next
+		counts.add(c.Op, results[0])
+		out.addResult(results[0])
+		out.printf("hash %s", next.Hash())
+
+		if i%50 == 49 {
+			out.addStateViews(next, backup)
+			backup = next
+		}
+	}
+	return out
+}
+
+// A transcript is the text from which a digest is computed.
+type transcript []byte
+
+func (t *transcript) printf(format string, args ...any) {
+	*t = append(fmt.Appendf(*t, format, args...), '\n')
+}
+
+func (t *transcript) addResult(r fsm.Result) {
+	t.printf("result %s %q %t %q %q %t", r.Code, r.Mess, r.Changed, r.Nodes, r.Balancers, r.Settings)
+	for _, e := range r.Events {
+		t.printf("event %q %q %q %q %q", e.Op, e.Route, e.Context, e.Alias, e.Detail)
+	}
+}
+
+// addPredictions adds what the leader computes before it appends c.
+func (t *transcript) addPredictions(s *fsm.State, c fsm.Command) {
+	result, idle := fsm.Idle(s, c)
+	t.printf("not yet %q, idle %t %q", s.NotYet(&c), idle, result.Mess)
+}
+
+// addEncodings adds the encodings of e: plain, after decoding, redacted and with pseudonyms.
+func (t *transcript) addEncodings(e fsm.Entry) {
+	encoded := t.addEncoding("plain", e)
+	if encoded == nil {
+		return
+	}
+	decoded, err := fsm.DecodeEntry(encoded)
+	if err != nil {
+		t.printf("%v", err)
+	} else {
+		t.addEncoding("decoded", decoded)
+	}
+	t.addEncoding("redacted", e.Redacted())
+	t.addEncoding("renamed", e.Renamed(pseudonym))
+}
+
+// addEncoding adds the length and the checksum of the encoding of e, and returns the encoding. It
+// returns nil if e cannot be encoded.
+func (t *transcript) addEncoding(label string, e fsm.Entry) []byte {
+	encoded, err := fsm.EncodeEntry(e)
+	if err != nil {
+		t.printf("%s: %v", label, err)
+		return nil
+	}
+	t.printf("%s: %d bytes, %x", label, len(encoded), encoded[len(encoded)-crc32.Size:])
+	return encoded
+}
+
+// addStateViews adds the hashes of the redacted and the renamed state, and the plan for a restore.
+func (t *transcript) addStateViews(s, backup *fsm.State) {
+	t.printf("redacted %s, renamed %s", s.Redacted().Hash(), s.Renamed(pseudonym).Hash())
+	plan := s.PlanRestore(backup, func(r fsm.JVMRoute) bool { return r == "w1" })
+	t.printf("restore %q, skipped %q", plan.Changes, plan.Skipped)
+	t.addEncoding("restore", fsm.Entry{Schema: s.Schema(), Commands: plan.Commands})
+}
+
+func pseudonym(kind, name string) string {
+	if name == "" {
+		return ""
+	}
+	return fmt.Sprintf("%s-%x", kind, crc32.ChecksumIEEE([]byte(name)))
+}
