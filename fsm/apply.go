@@ -1,9 +1,6 @@
 package fsm
 
-import (
-	"fmt"
-	"slices"
-)
+import "slices"
 
 // Apply returns the state that results from applying e to s, and one Result per command of e. It
 // depends on nothing but its arguments. It does not modify s, so readers of s need no lock.
@@ -22,18 +19,6 @@ func Apply(s *State, e Entry) (*State, []Result, error) {
 	next := *s
 	results := next.applyInPlace(&e)
 	return next.freeze(), results, nil
-}
-
-func checkSchemaSupported(e *Entry) error {
-	if !isSupportedSchema(e.Schema) {
-		return fmt.Errorf("apply entry with schema version %d (this binary supports up to %d): %w", e.Schema, SchemaVersion, ErrSchema)
-	}
-	for i := range e.Commands {
-		if c := &e.Commands[i]; c.Op == OpSchema && c.Version > SchemaVersion {
-			return fmt.Errorf("raise the schema to version %d (this binary supports up to %d): %w", c.Version, SchemaVersion, ErrSchema)
-		}
-	}
-	return nil
 }
 
 // applyInPlace applies e by modifying s, which must not be visible to readers yet.

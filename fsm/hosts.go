@@ -1,9 +1,6 @@
 package fsm
 
-import (
-	"slices"
-	"strings"
-)
+import "slices"
 
 // From schema version 6 on, the cluster remembers the host name of every site, so that its requests
 // never reach another site. A name is recorded when a worker registers it. It therefore does not
@@ -83,61 +80,6 @@ func (s *State) hostsInUse() (names []string) {
 		names = append(names, o.SiteNames()...)
 	}
 	return names
-}
-
-// applyRememberHosts applies OpRememberHosts.
-func (t applier) applyRememberHosts() {
-	if added := t.rememberHosts(t.c.Aliases); len(added) > 0 {
-		t.addEvent(Event{Detail: formatCount(len(added), "host name")})
-	}
-}
-
-// applyForgetHosts applies OpForgetHosts. It forgets all of the names or none.
-func (t applier) applyForgetHosts() {
-	if why := t.whyInUse(t.c.Aliases); why != "" {
-		t.reject(why)
-		return
-	}
-	wasFull := t.hostBytes >= MaxHostBytes
-	for _, name := range t.c.Aliases {
-		if t.HasHost(name) {
-			t.dropHost(name)
-			t.addEvent(Event{Alias: name, Detail: strings.TrimSpace(name + " " + quoteReason(t.c.Reason))})
-		}
-	}
-	if wasFull {
-		t.rememberHosts(t.hostsInUse())
-	}
-}
-
-// whyInUse describes a worker or an outage that has one of the host names, or returns "".
-func (s *State) whyInUse(names []string) string {
-	names = slices.Sorted(slices.Values(names))
-	for _, n := range s.Nodes() {
-		for _, name := range n.SiteNames() {
-			if _, listed := slices.BinarySearch(names, name); listed {
-				return name + " is still an alias of the worker " + string(n.Route) + "; stop or remove that worker first"
-			}
-		}
-	}
-	for _, o := range s.outages {
-		for _, name := range o.SiteNames() {
-			if _, listed := slices.BinarySearch(names, name); listed {
-				return name + " still has an outage of " + string(o.Path) + "; first end it with `quorate contexts forget`"
-			}
-		}
-	}
-	return ""
-}
-
-// checkHostNames returns the reason why the host names of a command are invalid, or "".
-func (s *State) checkHostNames(names []string) string {
-	for _, name := range names {
-		if name == "" || len(name) > MaxAlias || !s.isListable(name) {
-			return "Alias field has bad value"
-		}
-	}
-	return ""
 }
 
 // restoreHosts adds the host names that the state lacks, and returns the lines for Restore.Changes. It

@@ -152,68 +152,6 @@ func (s *State) validateCommand(c *Command) string {
 	return ""
 }
 
-// validateApps returns why the aliases and contexts of a message are invalid, or "". From schema
-// version 2 on, a name that cannot be stored does not invalidate the message, because
-// applier.deploy skips that name.
-func (s *State) validateApps(c *Command, needed bool) string {
-	switch {
-	case needed && len(c.Aliases) == 0 && len(c.Contexts) == 0:
-		return "No Context and Alias in APP command"
-	case len(c.Aliases) == 0 && len(c.Contexts) > 0:
-		return "Context without Alias"
-	case len(c.Contexts) == 0 && len(c.Aliases) > 0:
-		return "Alias without Context"
-	case s.Schema() >= 2:
-		return ""
-	}
-	limit := s.lengthLimits()
-	for _, a := range c.Aliases {
-		if len(a) > limit.alias {
-			return "Alias field too big"
-		}
-		if a == "" || !isInfoSafe(a) {
-			return "Alias field has bad value"
-		}
-	}
-	for _, p := range c.Contexts {
-		if len(p) > limit.context {
-			return "Context field too big"
-		}
-		if p == "" || !isInfoSafe(string(p)) {
-			return "Context field has bad value"
-		}
-	}
-	return ""
-}
-
-func (c *NodeConfig) check(limit lengthLimits) string {
-	switch {
-	case len(c.Balancer) > limit.balancer:
-		return "Balancer field too big"
-	case len(c.Domain) > limit.domain:
-		return "LBGroup field too big"
-	case len(c.Host) > limit.host:
-		return "Host field too big"
-	case len(c.Cookie) > limit.cookie || len(c.PathParam) > limit.cookie:
-		return "A field is too big"
-	case !isInfoSafe(c.Balancer):
-		return "Balancer field has bad value"
-	case !isInfoSafe(c.Domain):
-		return "LBGroup field has bad value"
-	case c.Host == "" || !isInfoSafe(c.Host):
-		return "Host field has bad value"
-	case !isInfoSafe(c.Cookie) || !isInfoSafe(c.PathParam):
-		return "A field has bad value"
-	case c.Port < 1 || c.Port > 65535:
-		return "Port field has bad value"
-	case c.Type != "ajp" && c.Type != "http" && c.Type != "https":
-		return "Type field has bad value"
-	case c.Ping < 0 || c.Timeout < 0 || c.TTL < 0 || c.FlushWait < 0:
-		return "A time has bad value"
-	}
-	return ""
-}
-
 // isInfoSafe reports whether s can appear in an INFO reply without breaking its syntax: s has no
 // control character, quote, angle bracket, backslash or comma.
 func isInfoSafe(s string) bool {

@@ -3,8 +3,6 @@ package fsm
 import (
 	"cmp"
 	"slices"
-	"strconv"
-	"strings"
 )
 
 // A Token grants access to the admin API. It is immutable, and requires schema version 5.
@@ -31,29 +29,6 @@ func (s *State) findToken(name string) (int, bool) {
 func (s *State) putToken(t *Token) {
 	at, had := s.findToken(t.Name)
 	s.tokens = replaceRecord(s, s.tokens, at, had, kindToken, t.Name, (*Token).write, t, t.Role != "")
-}
-
-// applyToken applies OpToken.
-func (t applier) applyToken() {
-	token := *t.c.Token
-	_, exists := t.findToken(token.Name)
-	detail := token.Name + " revoked"
-	switch {
-	case token.Role == "" && !exists:
-		t.reject("there is no token " + token.Name)
-		return
-	case token.Role == "":
-	case exists:
-		t.reject("the token " + token.Name + " already exists: revoke it, or choose another name")
-		return
-	case len(t.tokens) == maxTokens:
-		t.reject("there are " + strconv.Itoa(maxTokens) + " tokens, which is the limit: revoke one first")
-		return
-	default:
-		token.Since, token.By, detail = t.timestamp(), t.c.By, token.Name+" added with the "+token.Role+" role"
-	}
-	t.putToken(&token)
-	t.addEvent(Event{Detail: strings.TrimSpace(detail + " " + quoteReason(t.c.Reason))})
 }
 
 // skipTokens reports the tokens that only the backup has. They may have been revoked, even in a

@@ -238,3 +238,31 @@ func (a *NodeConfig) Differences(b *NodeConfig) (names []string) {
 	note(a.KeepsBalancer != b.KeepsBalancer, "KeepBalancer")
 	return names
 }
+
+func (c *NodeConfig) check(limit lengthLimits) string {
+	switch {
+	case len(c.Balancer) > limit.balancer:
+		return "Balancer field too big"
+	case len(c.Domain) > limit.domain:
+		return "LBGroup field too big"
+	case len(c.Host) > limit.host:
+		return "Host field too big"
+	case len(c.Cookie) > limit.cookie || len(c.PathParam) > limit.cookie:
+		return "A field is too big"
+	case !isInfoSafe(c.Balancer):
+		return "Balancer field has bad value"
+	case !isInfoSafe(c.Domain):
+		return "LBGroup field has bad value"
+	case c.Host == "" || !isInfoSafe(c.Host):
+		return "Host field has bad value"
+	case !isInfoSafe(c.Cookie) || !isInfoSafe(c.PathParam):
+		return "A field has bad value"
+	case c.Port < 1 || c.Port > 65535:
+		return "Port field has bad value"
+	case c.Type != "ajp" && c.Type != "http" && c.Type != "https":
+		return "Type field has bad value"
+	case c.Ping < 0 || c.Timeout < 0 || c.TTL < 0 || c.FlushWait < 0:
+		return "A time has bad value"
+	}
+	return ""
+}

@@ -339,3 +339,37 @@ func (n *Node) contextsToLinger(until, now int64) []Linger {
 	slices.SortStableFunc(out, func(a, b Linger) int { return cmp.Compare(b.Until, a.Until) })
 	return out
 }
+
+// validateApps returns why the aliases and contexts of a message are invalid, or "". From schema
+// version 2 on, a name that cannot be stored does not invalidate the message, because
+// applier.deploy skips that name.
+func (s *State) validateApps(c *Command, needed bool) string {
+	switch {
+	case needed && len(c.Aliases) == 0 && len(c.Contexts) == 0:
+		return "No Context and Alias in APP command"
+	case len(c.Aliases) == 0 && len(c.Contexts) > 0:
+		return "Context without Alias"
+	case len(c.Contexts) == 0 && len(c.Aliases) > 0:
+		return "Alias without Context"
+	case s.Schema() >= 2:
+		return ""
+	}
+	limit := s.lengthLimits()
+	for _, a := range c.Aliases {
+		if len(a) > limit.alias {
+			return "Alias field too big"
+		}
+		if a == "" || !isInfoSafe(a) {
+			return "Alias field has bad value"
+		}
+	}
+	for _, p := range c.Contexts {
+		if len(p) > limit.context {
+			return "Context field too big"
+		}
+		if p == "" || !isInfoSafe(string(p)) {
+			return "Context field has bad value"
+		}
+	}
+	return ""
+}

@@ -1,0 +1,40 @@
+package fsm
+
+import (
+	"fmt"
+	"strconv"
+)
+
+// applySchema raises the schema version of the state. The version is never lowered.
+func (t applier) applySchema() {
+	c := *t.cluster.value
+	if t.c.Version <= c.Schema {
+		return
+	}
+	was, hadHosts := c.Schema, t.RemembersHosts()
+	c.Schema = t.c.Version
+	t.putCluster(c)
+	for _, n := range t.Nodes() {
+		t.putNode(n) // store the node again to update its digest: version 2 encodes lingering contexts differently
+	}
+	if !hadHosts && t.RemembersHosts() {
+		t.rememberHosts(t.hostsInUse())
+		t.rememberHosts(t.c.Aliases)
+	}
+	if t.c.Settings != nil {
+		t.adoptSettings(t.c.Settings)
+	}
+	t.addEvent(Event{Detail: "version " + strconv.Itoa(int(was)) + " -> " + strconv.Itoa(int(c.Schema))})
+}
+
+func checkSchemaSupported(e *Entry) error {
+	if !isSupportedSchema(e.Schema) {
+		return fmt.Errorf("apply entry with schema version %d (this binary supports up to %d): %w", e.Schema, SchemaVersion, ErrSchema)
+	}
+	for i := range e.Commands {
+		if c := &e.Commands[i]; c.Op == OpSchema && c.Version > SchemaVersion {
+			return fmt.Errorf("raise the schema to version %d (this binary supports up to %d): %w", c.Version, SchemaVersion, ErrSchema)
+		}
+	}
+	return nil
+}

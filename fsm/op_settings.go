@@ -1,0 +1,36 @@
+package fsm
+
+import "strings"
+
+// applySettings applies OpSettings and records the differences in the history.
+func (t applier) applySettings() {
+	if d := t.Settings().Differences(t.c.Settings); len(d) > 0 {
+		detail := strings.Join(d, ", ")
+		if t.Schema() >= 3 {
+			detail += describeListChanges("rules", ruleFields, t.Settings().Rules, t.c.Settings.Rules)
+		}
+		t.adoptSettings(t.c.Settings)
+		t.addEvent(Event{Detail: detail})
+	}
+}
+
+// adoptSettings makes s the settings of the cluster. Shorter delays and lower limits delete the
+// records of removed workers, oldest first. Registered workers and their contexts are never
+// deleted.
+func (t applier) adoptSettings(s *Settings) {
+	if len(t.Settings().Differences(s)) == 0 {
+		return
+	}
+	old := t.Settings()
+	t.putSettings(s.clone())
+	t.r.Changed, t.r.Settings = true, true
+	t.expire(t.r) // with a shorter delay, some records may already be due for deletion
+	t.trimTombstones(t.r)
+	t.trimRemoved(t.r)
+	t.trimIntents()
+	for _, n := range t.Nodes() {
+		t.endServedOutages(n) // use_alias determines which workers can substitute for a lost one
+	}
+	t.trimFloatingHolders()
+	t.adaptACMERecords(old.ACME)
+}
