@@ -33,9 +33,9 @@ func (s *State) AppHolds() []AppHold {
 	return *s.apps.value
 }
 
-// targetsAllWorkers reports whether c drains, holds or releases an application on all workers.
+// targetsAllWorkers reports whether the drain, hold or release c is for an application on all workers.
 func (s *State) targetsAllWorkers(c *Command) bool {
-	return s.Schema() >= 3 && c.Route == "" && c.Context != "" && (c.Op == OpDrain || c.Op == OpHold || c.Op == OpRelease)
+	return s.Schema() >= 3 && c.Route == "" && c.Context != ""
 }
 
 // applyAppHold applies a drain or hold of an application on all workers.

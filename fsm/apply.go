@@ -62,23 +62,12 @@ func Idle(s *State, c Command) (r Result, idle bool) {
 // messages and carries new information: a different load factor or context status. A false result
 // is inconclusive.
 func (s *State) certainlyChanges(c *Command) bool {
-	n := applier{State: s, c: c}.liveNode()
-	if n == nil {
+	op := c.Op.definition()
+	if op.certainlyChanges == nil {
 		return false
 	}
-	switch c.Op {
-	case OpStatus:
-		return c.Load != n.Load && s.validateCommand(c) == ""
-	case OpEnable, OpDisable, OpStop:
-		// A context that was omitted because of a limit is never stored, so the check below would
-		// mistake every message about it for a change.
-		if c.Whole || len(c.Aliases) == 0 || s.Schema() < 2 || len(n.Missing) > 0 {
-			return false
-		}
-		v := n.vhostFor(c.Aliases[:1])
-		return slices.ContainsFunc(c.Contexts, func(p Path) bool { return v.contextStatus(p) != c.Op.targetStatus() }) && s.validateCommand(c) == ""
-	}
-	return false
+	n := applier{State: s, c: c}.liveNode()
+	return n != nil && op.certainlyChanges(s, c, n) && s.validateCommand(c) == ""
 }
 
 // applyDeduped applies c unless its ID is in the dedupe window, in which case it copies the
@@ -112,49 +101,7 @@ func (s *State) applyCommand(c *Command, r *Result) {
 		t.reject(mess)
 		return
 	}
-	switch c.Op {
-	case OpConfig:
-		t.applyConfig()
-		t.endServedOutages(t.liveNode())
-	case OpEnable, OpDisable, OpStop, OpRemove:
-		t.applyApp()
-		t.endServedOutages(t.liveNode())
-	case OpStatus:
-		t.applyStatus()
-	case OpDrain, OpHold:
-		t.applyHold()
-	case OpRelease:
-		t.applyRelease()
-	case OpWeight:
-		t.applyWeight()
-	case OpDrop, OpExpire:
-		t.applyRemoval()
-	case OpForget:
-		t.applyForget()
-	case OpOutage:
-		t.applyOutage()
-	case OpForm:
-		t.applyForm()
-	case OpSettings:
-		t.applySettings()
-	case OpSchema:
-		t.applySchema()
-	case OpBar:
-		t.applyBar()
-	case OpAssign:
-		t.applyAssign()
-	case OpACME:
-		t.applyACME()
-	case OpRollout:
-		t.applyRollout()
-	case OpToken:
-		t.applyToken()
-	case OpRememberHosts:
-		t.applyRememberHosts()
-	case OpForgetHosts:
-		t.applyForgetHosts()
-	case OpTick: // nothing to do: applyInPlace has already advanced the time and deleted expired records
-	}
+	c.Op.definition().apply(t)
 }
 
 func (t applier) reject(mess string) { t.r.Code, t.r.Mess = Mem, mess }

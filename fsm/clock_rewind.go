@@ -16,7 +16,7 @@ const minRewindMillis = 1000
 // delay and show roughly the right date.
 func (s *State) rewindClock(now int64, r *Result) {
 	r.Changed = true
-	r.Events = append(r.Events, Event{Op: "CLOCK", Detail: "set back by " + formatMillis(s.Time()-now)})
+	r.Events = append(r.Events, Event{Op: EventClock, Detail: "set back by " + formatMillis(s.Time()-now)})
 	s.putTime(now)
 	for _, n := range s.Nodes() {
 		if n := n.clone(); n.rewindClock(now) {

@@ -21,40 +21,6 @@ const (
 	FromSystem
 )
 
-// Op is the operation that a command performs.
-type Op uint8
-
-// The operations, each with the Command fields that it uses. Workers issue the first six, operators
-// the next four, and the cluster itself the rest.
-const (
-	OpConfig   Op = iota + 1 // Config, Aliases, Contexts, Gone
-	OpEnable                 // Whole, or Aliases and Contexts
-	OpDisable                // same fields as OpEnable
-	OpStop                   // same fields as OpEnable
-	OpRemove                 // same fields as OpEnable
-	OpStatus                 // Load
-	OpDrain                  // By, Reason, optional Alias, Context and Page; an empty Route means all workers (see AppHold); Load and Gone: see checkKeep
-	OpHold                   // same fields as OpDrain
-	OpRelease                // same fields as OpDrain
-	OpDrop                   // an operator removes a worker: By, Reason
-	OpForm                   // ClusterID, Settings: the first command of a cluster
-	OpSettings               // Settings
-	OpTick                   // no fields: only advances the leader time
-	OpExpire                 // removes a worker that no replica can reach: Route, Reason
-	OpSchema                 // raises the schema version of entries: Version, optional Settings, and Aliases as the first remembered host names
-	OpBar                    // bans a removed replica from being added automatically: ReplicaID
-	OpAssign                 // records the holder of a floating IP address; see FloatingIP.AssignCommand
-	OpWeight                 // an operator overrides the weight of a worker: Load as the percentage, By, Reason; requires schema version 4
-	OpForget                 // an operator ends an Outage: Context, optional Alias, By, Reason; requires schema version 4
-	OpOutage                 // a restore recreates an Outage: Context, Aliases, Route, Config.Balancer, Load (the Status), Reason (the Cause)
-	OpACME                   // stores an ACMERecord: ACME, Reason; requires schema version 4
-	OpRollout                // changes a Rollout; see Rollout.Command; requires schema version 5
-	OpToken                  // adds or revokes a Token: Token, By, Reason; requires schema version 5
-
-	OpRememberHosts // a restore adds remembered host names: Aliases; requires schema version 6
-	OpForgetHosts   // an operator deletes remembered host names: Aliases, By, Reason; requires schema version 6
-)
-
 // A Command is a worker's message, an operator's request or an action of the cluster, in canonical
 // form. Only the fields that its Op uses are set.
 type Command struct {
@@ -152,9 +118,19 @@ type Result struct {
 
 // An Event is one line of the history.
 type Event struct {
-	Op      string // CONFIG, ENABLE, DISABLE, STOP, REMOVE, STATUS, DRAIN, HOLD, RELEASE, EXPIRE, EVICT, FORGET, CLOCK, …
+	Op      string // the name of an operation, such as EventConfig, or of a side effect, such as EventEvict
 	Route   JVMRoute
 	Context Path
 	Alias   string
 	Detail  string // free text, such as "load 94 -> -1" or "ajp://10.0.1.23:8009"
 }
+
+// The names of the events that are side effects of a command or of the passage of time. The other
+// events have the name of an operation.
+const (
+	EventEvict   = "EVICT"   // a worker was removed because another one took over its address
+	EventMissing = "MISSING" // an alias or a context exceeded a limit
+	EventRecover = "RECOVER" // a worker ended an outage
+	EventPurge   = "FORGET"  // the record of a removed worker was deleted
+	EventClock   = "CLOCK"   // the leader time was set back
+)

@@ -37,20 +37,30 @@
 // outcomes of recent commands, so that a duplicate returns the original outcome and changes
 // nothing.
 //
+// # Operations
+//
+// Each [Op] is defined in one file named op_*.go, and has one row in the table in operations.go.
+// Closely related operations share a file. Encoding, validation, [Apply], [State.NotYet], redaction
+// and pseudonyms all read that table.
+//
 // # Files
 //
 //	model.go, state.go       the records, and read access to a State
 //	state_write.go           record updates, which maintain the hash and the indexes
 //	command.go               commands, entries and results
-//	apply.go, apply_*.go     Apply and the individual commands
+//	operations.go, op_*.go   the table of operations, and their definitions
+//	payload.go               the data that only one kind of command has
+//	apply.go                 Apply
 //	expiry.go, dedupe.go     time-based deletion; the dedupe window
 //	settings.go, rules.go    the field tables of the shared settings and rules
-//	limits.go                command validation
+//	limits.go                the validation that all operations share
+//	schema_support.go        commands that need a later schema version
 //	over_limit.go            aliases and contexts that exceed a limit
 //	applications.go          the settings of individual applications
 //	outages.go               applications that lost their last worker
-//	rollout*.go, keep.go     rollouts; drains that must leave other workers
-//	weight.go, slow_start.go weight overrides; the ramps of contexts that begin to serve
+//	app_holds.go, keep.go    holds on all workers; drains that must leave other workers
+//	rollout*.go              rollouts
+//	slow_start.go            the ramps of contexts that begin to serve
 //	restore*.go              the plan for restoring a backup
 //	snapshot.go, *codec.go   the encoding of snapshots, entries and records
 package fsm

@@ -114,10 +114,11 @@ func (e *Entry) read(r *reader) {
 }
 
 func (c *Command) write(w *writer) {
-	// The optional last element is the record of an OpACME, OpRollout or OpToken, or the page of any other command.
+	// The optional last element is the payload if the operation has one, and the page otherwise.
+	payload := c.Op.definition().payload
 	more := c.Page != ""
-	if c.Op >= OpACME && c.Op <= OpToken {
-		more = c.Op == OpACME && c.ACME != nil || c.Op == OpRollout && c.Rollout != nil || c.Op == OpToken && c.Token != nil
+	if payload != nil {
+		more = payload.isSetIn(c)
 	}
 	w.arrayWithOptional(20, more)
 	w.id(c.ID)
@@ -148,13 +149,10 @@ func (c *Command) write(w *writer) {
 	}
 	w.int(int64(c.Version))
 	w.str(c.ReplicaID)
-	if more && c.Op == OpACME {
-		c.ACME.write(w)
-	} else if more && c.Op == OpRollout {
-		c.Rollout.write(w)
-	} else if more && c.Op == OpToken {
-		c.Token.write(w)
-	} else if more {
+	switch {
+	case more && payload != nil:
+		payload.write(w, c)
+	case more:
 		w.str(c.Page)
 	}
 }
@@ -187,16 +185,11 @@ func (c *Command) read(r *reader) {
 	}
 	c.Version = uint16(r.boundedInt(1<<16 - 1))
 	c.ReplicaID = r.str()
-	if more && c.Op == OpACME {
-		c.ACME = new(ACMERecord)
-		c.ACME.read(r)
-	} else if more && c.Op == OpToken {
-		c.Token = new(Token)
-		c.Token.read(r)
-	} else if more && c.Op == OpRollout {
-		c.Rollout = new(Rollout)
-		c.Rollout.read(r)
-	} else if more {
+	payload := c.Op.definition().payload
+	switch {
+	case more && payload != nil:
+		*c = payload.read(r, *c)
+	case more:
 		c.Page = r.str()
 	}
 }

@@ -61,7 +61,7 @@ func (s *State) purgeNode(n *Node, r *Result) {
 		s.trimIntents()
 	}
 	r.nodeChanged(n.Route)
-	r.Events = append(r.Events, Event{Op: "FORGET", Route: n.Route, Detail: n.Config.URL()})
+	r.Events = append(r.Events, Event{Op: EventPurge, Route: n.Route, Detail: n.Config.URL()})
 }
 
 // dropBalancerIfEmpty deletes a balancer that has no nodes.

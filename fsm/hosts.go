@@ -6,6 +6,9 @@ import "slices"
 // never reach another site. A name is recorded when a worker registers it. It therefore does not
 // matter how the last worker leaves, or whether the cluster has a quorum at that time.
 
+// hostsSchema is the first schema version that has remembered host names.
+const hostsSchema = 6
+
 // MaxHostBytes limits the total length of the remembered host names. Once it is reached, no more
 // names are recorded. No name is ever evicted, so one site cannot cost another its protection.
 const MaxHostBytes = 1 << 20
@@ -18,7 +21,7 @@ type hostAddition struct {
 }
 
 // RemembersHosts reports whether the schema version of s has remembered host names.
-func (s *State) RemembersHosts() bool { return s.Schema() >= 6 }
+func (s *State) RemembersHosts() bool { return s.Schema() >= hostsSchema }
 
 // Hosts returns the remembered host names, sorted. It includes those that workers have now.
 func (s *State) Hosts() []string {

@@ -8,6 +8,15 @@ import (
 // From schema version 5 on, a drain or hold of a worker can require that other workers remain. The
 // state machine decides this, so that two concurrent commands cannot both take the last workers.
 
+// keepNotYet returns the reason why a drain or hold must wait for schema version 5, or "". Earlier
+// versions would ignore the number of workers to keep.
+func (s *State) keepNotYet(c *Command) string {
+	if c.Load > 0 && s.Schema() < 5 {
+		return "keeping a number of workers is new: " + finalizeAdvice
+	}
+	return ""
+}
+
 // checkKeep returns the reason why the command would leave an application of n with too few available
 // workers, or "". Load is the required number, and Gone lists the workers that do not count.
 func (t applier) checkKeep(n *Node) string {

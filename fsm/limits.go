@@ -40,12 +40,12 @@ const (
 // they are proposed; this check ensures that all replicas reject the same commands if a faulty
 // replica proposes an invalid one.
 func (s *State) validateCommand(c *Command) string {
-	limit := s.lengthLimits()
+	op := c.Op.definition()
+	isTooNew := op.isTooNewFor(s.Schema()) && !op.validatedBeforeSince
 	switch {
-	case c.Op < OpConfig || c.Op > OpForgetHosts || c.Op >= OpRememberHosts && !s.RemembersHosts() ||
-		c.Op >= OpRollout && s.Schema() < 5 || c.Op > OpBar && c.Op != OpWeight && s.Schema() < 4:
+	case op == &unknownOp || isTooNew:
 		return "Unknown operation"
-	case commandSize(c) > limit.command:
+	case commandSize(c) > s.lengthLimits().command:
 		return "The command is too large"
 	case len(c.Replica) > maxName || len(c.Source) > maxName || len(c.By) > maxName || len(c.ClusterID) > maxName || len(c.ReplicaID) > maxName:
 		return "A name is too big"
@@ -53,101 +53,19 @@ func (s *State) validateCommand(c *Command) string {
 		return "Reason field too big"
 	case hasControlChars(c.Replica) || hasControlChars(c.Source) || hasControlChars(c.By) || hasControlChars(c.Reason) || hasControlChars(c.ClusterID) || hasControlChars(c.ReplicaID):
 		return "A name has bad value"
-	case c.Op == OpSchema && !isSupportedSchema(c.Version):
-		return "Unknown schema version"
 	}
-	switch c.Op {
-	case OpForm:
-		if c.ClusterID == "" {
-			return "No cluster id"
-		}
-		if c.Settings == nil {
-			return ""
-		}
-		return c.Settings.check(s.Schema())
-	case OpSettings:
-		if c.Settings == nil {
-			return "No settings"
-		}
-		return c.Settings.check(s.Schema())
-	case OpBar, OpAssign:
-		if c.ReplicaID == "" {
-			return "No replica id"
-		}
-		return ""
-	case OpSchema:
-		if why := s.checkHostNames(c.Aliases); why != "" && c.Version >= 6 {
-			return why
-		}
-		if c.Settings == nil {
-			return ""
-		}
-		return c.Settings.check(s.Schema())
-	case OpForget, OpOutage:
-		return s.checkOutageCommand(c)
-	case OpACME:
-		if c.ACME == nil {
-			return "No ACME record"
-		}
-		return ""
-	case OpRollout:
-		return checkRolloutCommand(c)
-	case OpToken:
-		if c.Token == nil {
-			return "No token"
-		}
-		return tokenFields.check(c.Token)
-	case OpRememberHosts, OpForgetHosts:
-		return s.checkHostNames(c.Aliases)
-	case OpTick:
-		return ""
-	}
+	return op.validate(s, c)
+}
 
+// validateRoute returns the reason why the route of a command for one worker is invalid, or "".
+func (s *State) validateRoute(c *Command) string {
 	switch {
-	case c.Route == "" && !s.targetsAllWorkers(c):
+	case c.Route == "":
 		return "JVMRoute can't be empty"
-	case len(c.Route) > limit.route:
+	case len(c.Route) > s.lengthLimits().route:
 		return "JVMRoute field too big"
 	case !isInfoSafe(string(c.Route)):
 		return "JVMRoute field has bad value"
-	}
-	switch c.Op {
-	case OpConfig:
-		if c.Config == nil {
-			return "CONFIG without a configuration"
-		}
-		if mess := c.Config.check(limit); mess != "" {
-			return mess
-		}
-		if why := c.unsupportedField(s.Schema()); why != "" {
-			return why
-		}
-		return s.validateApps(c, false)
-	case OpEnable, OpDisable, OpStop, OpRemove:
-		if c.Whole {
-			return ""
-		}
-		return s.validateApps(c, true)
-	case OpStatus:
-		if c.Load < -1 || c.Load > 100 {
-			return "Load field has bad value"
-		}
-	case OpWeight:
-		if c.Load < 0 || c.Load > MaxWeight {
-			return "The weight is out of range"
-		}
-		return c.unsupportedField(s.Schema())
-	case OpDrain, OpHold, OpRelease:
-		switch {
-		case len(c.Alias) > limit.alias:
-			return "Alias field too big"
-		case len(c.Context) > limit.context:
-			return "Context field too big"
-		case !s.isListable(c.Alias) || !s.isListable(string(c.Context)) || c.Route == "" && c.Context[0] != '/':
-			return "Context field has bad value"
-		case len(c.Page) > MaxPage:
-			return "The page is too large"
-		}
 	}
 	return ""
 }
@@ -183,7 +101,7 @@ func hasControlChars(s string) bool {
 
 // commandSize estimates the encoded size of c. The estimate is the same on all replicas.
 func commandSize(c *Command) int {
-	n := c.ACME.Size()
+	n := c.payloadSize()
 	for _, s := range []string{c.Replica, c.Source, string(c.Route), c.By, c.Reason, c.Alias, string(c.Context), c.ClusterID, c.ReplicaID, c.Page} {
 		n += len(s)
 	}
@@ -198,9 +116,6 @@ func commandSize(c *Command) int {
 	}
 	if c.Settings != nil {
 		n += c.Settings.Size()
-	}
-	if c.Rollout != nil {
-		n += rolloutFields.size(c.Rollout)
 	}
 	return n
 }

@@ -7,7 +7,81 @@ import (
 	"strings"
 )
 
-// applyApp applies ENABLE-APP, DISABLE-APP, STOP-APP and REMOVE-APP.
+// A worker's messages about its applications. They use Route, and either Whole or both Aliases and
+// Contexts.
+const (
+	OpEnable  Op = 2 // ENABLE-APP
+	OpDisable Op = 3 // DISABLE-APP
+	OpStop    Op = 4 // STOP-APP
+	OpRemove  Op = 5 // REMOVE-APP
+)
+
+// The names of these operations and of their events.
+const (
+	EventEnable  = "ENABLE"
+	EventDisable = "DISABLE"
+	EventStop    = "STOP"
+	EventRemove  = "REMOVE"
+)
+
+var enableOp = operation{
+	name:             EventEnable,
+	description:      "enabled",
+	since:            1,
+	validate:         (*State).validateApp,
+	apply:            applier.applyApp,
+	certainlyChanges: (*State).changesContextStatus,
+}
+
+var disableOp = operation{
+	name:             EventDisable,
+	description:      "disabled",
+	since:            1,
+	validate:         (*State).validateApp,
+	apply:            applier.applyApp,
+	certainlyChanges: (*State).changesContextStatus,
+}
+
+var stopOp = operation{
+	name:             EventStop,
+	description:      "stopped",
+	since:            1,
+	validate:         (*State).validateApp,
+	apply:            applier.applyApp,
+	certainlyChanges: (*State).changesContextStatus,
+}
+
+var removeOp = operation{
+	name:        EventRemove,
+	description: "removed",
+	since:       1,
+	validate:    (*State).validateApp,
+	apply:       applier.applyApp,
+}
+
+func (s *State) validateApp(c *Command) string {
+	if why := s.validateRoute(c); why != "" {
+		return why
+	}
+	if c.Whole {
+		return ""
+	}
+	return s.validateApps(c, true)
+}
+
+// changesContextStatus reports whether c lists a context that has another status on n, or is new. A
+// false result is inconclusive.
+func (s *State) changesContextStatus(c *Command, n *Node) bool {
+	// A context that was omitted because of a limit is never stored, so the check below would
+	// mistake every message about it for a change.
+	if c.Whole || len(c.Aliases) == 0 || s.Schema() < 2 || len(n.Missing) > 0 {
+		return false
+	}
+	v := n.vhostFor(c.Aliases[:1])
+	return slices.ContainsFunc(c.Contexts, func(p Path) bool { return v.contextStatus(p) != c.Op.targetStatus() })
+}
+
+// applyApp applies all four operations.
 func (t applier) applyApp() {
 	n := t.liveNode()
 	switch {
@@ -25,6 +99,7 @@ func (t applier) applyApp() {
 	default:
 		t.setListedStatuses(n)
 	}
+	t.endServedOutages(t.liveNode())
 }
 
 func (o Op) targetStatus() Status {

@@ -5,10 +5,35 @@ import (
 	"slices"
 )
 
+// OpAssign records the holder of a floating IP address. See FloatingIP.AssignCommand.
+const OpAssign Op = 17
+
+// EventAssign is the name of OpAssign and of its events.
+const EventAssign = "ASSIGN"
+
+var assignOp = operation{
+	name:        EventAssign,
+	description: "floating IP moved",
+	since:       4,
+	tooNew:      needsUpgrade("floating_ips"),
+	validate:    (*State).validateAssign,
+	apply:       applier.applyAssign,
+	rename:      renameHolder,
+}
+
 // AssignCommand returns the command that records a new holder of f. Unless an operator issues it,
 // the command is rejected if another holder has been recorded since f was read.
 func (f FloatingIP) AssignCommand(holder string) Command {
 	return Command{Op: OpAssign, Alias: f.Address, ReplicaID: holder, Load: f.Generation}
+}
+
+func renameHolder(n Names, c *Command) { c.ReplicaID = n("lb", c.ReplicaID) }
+
+func (*State) validateAssign(c *Command) string {
+	if c.ReplicaID == "" {
+		return "No replica id"
+	}
+	return ""
 }
 
 // applyAssign records the holder of a floating IP address.

@@ -5,9 +5,45 @@ import (
 	"strings"
 )
 
-// applyConfig applies CONFIG: it registers a node or updates its configuration, and updates the
-// settings of its balancer.
+// OpConfig is a worker's CONFIG message. It uses Route, Config, Aliases, Contexts and Gone.
+const OpConfig Op = 1
+
+// EventConfig is the name of OpConfig and of its events.
+const EventConfig = "CONFIG"
+
+var configOp = operation{
+	name:        EventConfig,
+	description: "registered",
+	since:       1,
+	validate:    (*State).validateConfig,
+	apply:       applier.applyConfig,
+}
+
+func (s *State) validateConfig(c *Command) string {
+	if why := s.validateRoute(c); why != "" {
+		return why
+	}
+	if c.Config == nil {
+		return "CONFIG without a configuration"
+	}
+	if why := c.Config.check(s.lengthLimits()); why != "" {
+		return why
+	}
+	if why := c.unsupportedField(s.Schema()); why != "" {
+		return why
+	}
+	return s.validateApps(c, false)
+}
+
+// applyConfig applies OpConfig.
 func (t applier) applyConfig() {
+	t.configureNode()
+	t.endServedOutages(t.liveNode())
+}
+
+// configureNode registers a node or updates its configuration, and updates the settings of its
+// balancer.
+func (t applier) configureNode() {
 	cfg := *t.c.Config
 	if cfg.Balancer == "" {
 		cfg.Balancer = t.Settings().DefaultBalancer
@@ -152,7 +188,7 @@ func (c *NodeConfig) Named() bool {
 // evictNode removes a node because another worker has taken over its address.
 func (t applier) evictNode(r JVMRoute) {
 	n := t.Node(r)
-	t.addEvent(Event{Op: "EVICT", Route: r, Detail: n.Config.URL() + " is " + string(t.c.Route) + " now"})
+	t.addEvent(Event{Op: EventEvict, Route: r, Detail: n.Config.URL() + " is " + string(t.c.Route) + " now"})
 	t.removeFailed(n, "was replaced by another worker")
 }
 

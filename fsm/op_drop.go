@@ -2,6 +2,34 @@ package fsm
 
 import "slices"
 
+// The removals that a worker does not request. They use Route and Reason.
+const (
+	OpDrop   Op = 10 // an operator removes a worker; also uses By
+	OpExpire Op = 14 // the cluster removes a worker that no replica can reach
+)
+
+// The names of these operations and of their events.
+const (
+	EventDrop   = "DROP"
+	EventExpire = "EXPIRE"
+)
+
+var dropOp = operation{
+	name:        EventDrop,
+	description: "removed",
+	since:       1,
+	validate:    (*State).validateRoute,
+	apply:       applier.applyRemoval,
+}
+
+var expireOp = operation{
+	name:        EventExpire,
+	description: "removed",
+	since:       1,
+	validate:    (*State).validateRoute,
+	apply:       applier.applyRemoval,
+}
+
 // applyRemoval applies a removal that the worker did not request: OpDrop from an operator, or
 // OpExpire after the replicas have agreed that none of them can reach the worker.
 func (t applier) applyRemoval() {

@@ -5,6 +5,71 @@ import (
 	"slices"
 )
 
+// An operator's commands for a worker or a context. They use Route, By and Reason, and optionally
+// Alias, Context and Page. An empty Route means all workers (see AppHold).
+const (
+	OpDrain   Op = 7 // stops new sessions
+	OpHold    Op = 8 // stops all requests
+	OpRelease Op = 9 // ends a drain or hold
+)
+
+// The names of these operations and of their events.
+const (
+	EventDrain   = "DRAIN"
+	EventHold    = "HOLD"
+	EventRelease = "RELEASE"
+)
+
+var drainOp = operation{
+	name:        EventDrain,
+	description: "set to drain",
+	since:       1,
+	validate:    (*State).validateHold,
+	apply:       applier.applyHold,
+	notYet:      (*State).keepNotYet,
+}
+
+var holdOp = operation{
+	name:        EventHold,
+	description: "put on hold",
+	since:       1,
+	validate:    (*State).validateHold,
+	apply:       applier.applyHold,
+	notYet:      (*State).keepNotYet,
+}
+
+var releaseOp = operation{
+	name:        EventRelease,
+	description: "released",
+	since:       1,
+	validate:    (*State).validateHold,
+	apply:       applier.applyRelease,
+}
+
+// validateHold validates all three operations.
+func (s *State) validateHold(c *Command) string {
+	allWorkers := s.targetsAllWorkers(c)
+	if !allWorkers {
+		if why := s.validateRoute(c); why != "" {
+			return why
+		}
+	}
+	limit := s.lengthLimits()
+	isListable := s.isListable(c.Alias) && s.isListable(string(c.Context))
+	lacksSlash := allWorkers && c.Context[0] != '/'
+	switch {
+	case len(c.Alias) > limit.alias:
+		return "Alias field too big"
+	case len(c.Context) > limit.context:
+		return "Context field too big"
+	case !isListable || lacksSlash:
+		return "Context field has bad value"
+	case len(c.Page) > MaxPage:
+		return "The page is too large"
+	}
+	return ""
+}
+
 // applyHold applies an operator's drain or hold of a worker or a context. It replaces any earlier
 // drain or hold of the same target, even a stricter one.
 func (t applier) applyHold() {
@@ -106,9 +171,19 @@ func (t applier) cloneIntent() *Intent {
 	return &i
 }
 
-// saveIntent stores the Intent i, or deletes it if it is empty. If n is not nil, the holds
-// are also applied to that node.
+// saveIntent is like storeIntent, and also adds the event of a drain, hold or release.
 func (t applier) saveIntent(i *Intent, n *Node) {
+	t.storeIntent(i, n)
+	t.addIntentEvent(quoteReason(t.c.Reason))
+}
+
+func (t applier) addIntentEvent(detail string) {
+	t.addEvent(Event{Route: t.c.Route, Context: t.c.Context, Alias: t.c.Alias, Detail: detail})
+}
+
+// storeIntent stores the Intent i, or deletes it if it is empty. If n is not nil, the holds
+// are also applied to that node.
+func (t applier) storeIntent(i *Intent, n *Node) {
 	if i.Weight == (Weight{}) && i.Hold == (Hold{}) && len(i.Contexts) == 0 {
 		if old := t.Intent(i.Route); old != nil {
 			t.dropIntent(old)
@@ -123,7 +198,6 @@ func (t applier) saveIntent(i *Intent, n *Node) {
 			t.saveNode(next)
 		}
 	}
-	t.addEvent(Event{Route: t.c.Route, Context: t.c.Context, Alias: t.c.Alias, Detail: t.c.intentDetail()})
 }
 
 // imposeHolds applies the worker's Intent and the cluster-wide application holds to n, which must

@@ -5,6 +5,37 @@ import (
 	"strings"
 )
 
+// The operations on the remembered host names.
+const (
+	OpRememberHosts Op = 24 // a restore adds names: Aliases
+	OpForgetHosts   Op = 25 // an operator deletes names: Aliases, By and Reason
+)
+
+// EventForgetHost is the name of OpForgetHosts and of its events, one for each host name.
+const EventForgetHost = "FORGET-HOST"
+
+const hostsTooNew = "replicated host names are new: " + upgradeAdvice
+
+var rememberHostsOp = operation{
+	name:        "REMEMBER-HOST",
+	description: "host names restored",
+	since:       hostsSchema,
+	tooNew:      hostsTooNew,
+	validate:    (*State).validateHosts,
+	apply:       applier.applyRememberHosts,
+}
+
+var forgetHostsOp = operation{
+	name:        EventForgetHost,
+	description: "host name forgotten",
+	since:       hostsSchema,
+	tooNew:      hostsTooNew,
+	validate:    (*State).validateHosts,
+	apply:       applier.applyForgetHosts,
+}
+
+func (s *State) validateHosts(c *Command) string { return s.checkHostNames(c.Aliases) }
+
 // checkHostNames returns the reason why the host names of a command are invalid, or "".
 func (s *State) checkHostNames(names []string) string {
 	for _, name := range names {

@@ -2,12 +2,54 @@ package fsm
 
 import "slices"
 
-// checkOutageCommand returns the reason why an OpForget or OpOutage is invalid, or "".
-func (s *State) checkOutageCommand(c *Command) string {
-	switch {
-	case c.Context == "" || len(c.Context) > MaxContext || !s.isListable(string(c.Context)):
+// The operations that end and recreate an Outage.
+const (
+	OpForget Op = 19 // an operator ends an outage: Context, optionally Alias, By and Reason
+	OpOutage Op = 20 // a restore recreates an outage
+)
+
+// The names of these operations and of their events.
+const (
+	EventForgetApp = "FORGET-APP"
+	EventOutage    = "OUTAGE"
+)
+
+const outagesTooNew = "outages are not recorded until every replica has been upgraded to this version of quorate"
+
+var forgetOp = operation{
+	name:               EventForgetApp,
+	description:        "outage forgotten",
+	since:              4,
+	tooNew:             outagesTooNew,
+	validate:           (*State).validateOutagePath,
+	apply:              applier.applyForget,
+	tooNewPrecedesPage: true,
+}
+
+var outageOp = operation{
+	name:               EventOutage,
+	description:        "outage started",
+	since:              4,
+	tooNew:             outagesTooNew,
+	validate:           (*State).validateOutage,
+	apply:              applier.applyOutage,
+	hasFixedReason:     true,
+	tooNewPrecedesPage: true,
+}
+
+func (s *State) validateOutagePath(c *Command) string {
+	if c.Context == "" || len(c.Context) > MaxContext || !s.isListable(string(c.Context)) {
 		return "Context field has bad value"
-	case c.Op == OpOutage && (c.Config == nil || len(c.Aliases) == 0 || c.Load < int(Enabled) || c.Load > int(Stopped)):
+	}
+	return ""
+}
+
+func (s *State) validateOutage(c *Command) string {
+	if why := s.validateOutagePath(c); why != "" {
+		return why
+	}
+	hasStatus := c.Load >= int(Enabled) && c.Load <= int(Stopped)
+	if c.Config == nil || len(c.Aliases) == 0 || !hasStatus {
 		return "The outage is incomplete"
 	}
 	return ""
@@ -16,7 +58,7 @@ func (s *State) checkOutageCommand(c *Command) string {
 // applyForget applies OpForget.
 func (t applier) applyForget() {
 	list := slices.DeleteFunc(slices.Clone(t.OutagesAt(t.c.Context)), func(o *Outage) bool { return !o.HasAlias(t.c.Alias) })
-	t.endOutages(list, OpForget.String(), "", quoteReason(t.c.Reason))
+	t.endOutages(list, EventForgetApp, "", quoteReason(t.c.Reason))
 }
 
 // applyOutage applies OpOutage.

@@ -7,6 +7,26 @@ import (
 	"strings"
 )
 
+// OpRollout changes a Rollout. See Rollout.Command.
+const OpRollout Op = 22
+
+// EventRollout is the name of OpRollout and of its events.
+const EventRollout = "ROLLOUT"
+
+var rolloutOp = operation{
+	name:        EventRollout,
+	description: "rollout",
+	since:       5,
+	tooNew:      "rollouts are new: " + upgradeAdvice,
+	validate:    (*State).validateRollout,
+	apply:       applier.applyRollout,
+	payload: &payloadOf[Rollout]{
+		fields: rolloutFields,
+		field:  func(c *Command) **Rollout { return &c.Rollout },
+		decode: (*Rollout).read,
+	},
+}
+
 // RolloutAction is the transition that an OpRollout requests.
 type RolloutAction int
 
@@ -32,15 +52,17 @@ func (r *Rollout) Command(a RolloutAction, f Figures) Command {
 	return c
 }
 
-// checkRolloutCommand returns the reason why an OpRollout is invalid, or "".
-func checkRolloutCommand(c *Command) string {
-	switch r := c.Rollout; {
-	case r == nil || c.Load < int(RolloutStart) || c.Load > int(rolloutRestore) || len(r.Plan.Steps) == 0 || r.Step < 0 || r.Step > len(r.Plan.Steps):
+func (*State) validateRollout(c *Command) string {
+	r, action := c.Rollout, RolloutAction(c.Load)
+	hasAction := action >= RolloutStart && action <= rolloutRestore
+	hasStep := r != nil && len(r.Plan.Steps) > 0 && r.Step >= 0 && r.Step <= len(r.Plan.Steps)
+	switch {
+	case !hasAction || !hasStep:
 		return "The rollout is incomplete"
 	case len(r.By) > maxName || len(r.Reason) > maxReason || hasControlChars(r.By+r.Reason):
 		return "A name has bad value"
 	}
-	return rolloutFields.check(c.Rollout)
+	return rolloutFields.check(r)
 }
 
 // applyRollout applies OpRollout.

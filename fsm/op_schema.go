@@ -5,6 +5,33 @@ import (
 	"strconv"
 )
 
+// OpSchema raises the schema version of the state. It uses Version and optionally Settings. Aliases
+// are the first remembered host names.
+const OpSchema Op = 15
+
+// EventSchema is the name of OpSchema and of its events.
+const EventSchema = "SCHEMA"
+
+var schemaOp = operation{
+	name:        EventSchema,
+	description: "log schema upgraded",
+	since:       1,
+	validate:    (*State).validateSchema,
+	apply:       applier.applySchema,
+}
+
+func (s *State) validateSchema(c *Command) string {
+	if !isSupportedSchema(c.Version) {
+		return "Unknown schema version"
+	}
+	if c.Version >= hostsSchema {
+		if why := s.checkHostNames(c.Aliases); why != "" {
+			return why
+		}
+	}
+	return s.validateOptionalSettings(c)
+}
+
 // applySchema raises the schema version of the state. The version is never lowered.
 func (t applier) applySchema() {
 	c := *t.cluster.value

@@ -2,6 +2,35 @@ package fsm
 
 import "strings"
 
+// OpSettings replaces the shared settings. It uses Settings.
+const OpSettings Op = 12
+
+// EventSettings is the name of OpSettings and of its events.
+const EventSettings = "SETTINGS"
+
+var settingsOp = operation{
+	name:        EventSettings,
+	description: "shared settings changed",
+	since:       1,
+	validate:    (*State).validateSettings,
+	apply:       applier.applySettings,
+}
+
+func (s *State) validateSettings(c *Command) string {
+	if c.Settings == nil {
+		return "No settings"
+	}
+	return c.Settings.check(s.Schema())
+}
+
+// validateOptionalSettings is like validateSettings, but accepts a command without settings.
+func (s *State) validateOptionalSettings(c *Command) string {
+	if c.Settings == nil {
+		return ""
+	}
+	return s.validateSettings(c)
+}
+
 // applySettings applies OpSettings and records the differences in the history.
 func (t applier) applySettings() {
 	if d := t.Settings().Differences(t.c.Settings); len(d) > 0 {

@@ -2,6 +2,31 @@ package fsm
 
 import "strconv"
 
+// OpStatus is a worker's STATUS message. It uses Route and Load.
+const OpStatus Op = 6
+
+// EventStatus is the name of OpStatus and of its events.
+const EventStatus = "STATUS"
+
+var statusOp = operation{
+	name:             EventStatus,
+	description:      "load factor",
+	since:            1,
+	validate:         (*State).validateStatus,
+	apply:            applier.applyStatus,
+	certainlyChanges: func(_ *State, c *Command, n *Node) bool { return c.Load != n.Load },
+}
+
+func (s *State) validateStatus(c *Command) string {
+	if why := s.validateRoute(c); why != "" {
+		return why
+	}
+	if c.Load < -1 || c.Load > 100 {
+		return "Load field has bad value"
+	}
+	return ""
+}
+
 // applyStatus applies STATUS. Reachability differs between replicas and is not part of the state.
 func (t applier) applyStatus() {
 	n := t.liveNode()

@@ -5,6 +5,33 @@ import (
 	"strings"
 )
 
+// OpToken adds or revokes a Token. It uses Token, By and Reason.
+const OpToken Op = 23
+
+// EventToken is the name of OpToken and of its events.
+const EventToken = "TOKEN"
+
+var tokenOp = operation{
+	name:        EventToken,
+	description: "token",
+	since:       5,
+	tooNew:      "replicated tokens are new: " + upgradeAdvice,
+	validate:    (*State).validateToken,
+	apply:       applier.applyToken,
+	payload: &payloadOf[Token]{
+		fields:   tokenFields,
+		field:    func(c *Command) **Token { return &c.Token },
+		estimate: func(*Token) int { return 0 }, // schema version 5 does not count a token toward the size limit
+	},
+}
+
+func (*State) validateToken(c *Command) string {
+	if c.Token == nil {
+		return "No token"
+	}
+	return tokenFields.check(c.Token)
+}
+
 // applyToken applies OpToken.
 func (t applier) applyToken() {
 	token := *t.c.Token

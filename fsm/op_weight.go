@@ -5,6 +5,22 @@ import (
 	"strings"
 )
 
+// OpWeight overrides the weight of a worker. It uses Route, Load as the percentage, By and Reason.
+const OpWeight Op = 18
+
+// EventWeight is the name of OpWeight and of its events.
+const EventWeight = "WEIGHT"
+
+var weightOp = operation{
+	name:                 EventWeight,
+	description:          "weight set",
+	since:                4,
+	tooNew:               "weight overrides are new: " + upgradeAdvice,
+	validate:             (*State).validateWeight,
+	apply:                applier.applyWeight,
+	validatedBeforeSince: true,
+}
+
 // Weights, in percent of a worker's normal share of new sessions.
 const (
 	DefaultWeight = 100
@@ -28,6 +44,16 @@ func (s *State) WeightOf(r JVMRoute) int {
 	return DefaultWeight
 }
 
+func (s *State) validateWeight(c *Command) string {
+	if why := s.validateRoute(c); why != "" {
+		return why
+	}
+	if c.Load < 0 || c.Load > MaxWeight {
+		return "The weight is out of range"
+	}
+	return c.unsupportedField(s.Schema())
+}
+
 // applyWeight applies OpWeight. DefaultWeight removes the override, even if the worker is not
 // registered.
 func (t applier) applyWeight() {
@@ -44,7 +70,8 @@ func (t applier) applyWeight() {
 		return
 	}
 	i.Weight = want
-	t.saveIntent(i, nil)
+	t.storeIntent(i, nil)
+	t.addIntentEvent(strings.TrimSpace(strconv.Itoa(t.c.Load) + "% " + quoteReason(t.c.Reason)))
 	t.r.nodeChanged(t.c.Route)
 }
 
@@ -52,14 +79,6 @@ func (t applier) applyWeight() {
 func (a Weight) equal(b Weight) bool {
 	a.Since, b.Since = min(a.Since, 1), min(b.Since, 1)
 	return a == b
-}
-
-// intentDetail returns the event detail of a drain, hold, release or weight override.
-func (c *Command) intentDetail() string {
-	if c.Op == OpWeight {
-		return strings.TrimSpace(strconv.Itoa(c.Load) + "% " + quoteReason(c.Reason))
-	}
-	return quoteReason(c.Reason)
 }
 
 func (a *Weight) write(w *writer) {

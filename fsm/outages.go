@@ -134,7 +134,7 @@ func (t applier) startOutages(list []*Outage) {
 		return
 	}
 	for _, o := range list {
-		t.addOutageEvent(OpOutage.String(), o, o.Worker, "last worker "+o.Cause)
+		t.addOutageEvent(EventOutage, o, o.Worker, "last worker "+o.Cause)
 	}
 	t.putOutages(list...)
 	t.trimOutages()
@@ -150,7 +150,7 @@ func (t applier) trimOutages() {
 	size := 0
 	for i, o := range byAge {
 		if size += o.size(); i == MaxOutages || size > maxOutageBytes {
-			t.endOutages(byAge[i:], OpForget.String(), "", "too many outages")
+			t.endOutages(byAge[i:], EventForgetApp, "", "too many outages")
 			return
 		}
 	}
@@ -171,7 +171,7 @@ func (t applier) endServedOutages(n *Node) {
 				}
 			}
 		}
-		t.endOutages(served, "RECOVER", n.Route, "")
+		t.endOutages(served, EventRecover, n.Route, "")
 	}
 }
 
@@ -179,7 +179,7 @@ func (t applier) endServedOutages(n *Node) {
 func (t applier) endUndeployedOutages(n *Node, paths []Path) {
 	for _, p := range paths {
 		undeployed := slices.DeleteFunc(t.overlappingOutages(p, t.c.Aliases), func(o *Outage) bool { return !o.concerns(n) })
-		t.endOutages(undeployed, OpForget.String(), n.Route, "undeployed")
+		t.endOutages(undeployed, EventForgetApp, n.Route, "undeployed")
 	}
 }
 

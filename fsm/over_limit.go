@@ -202,7 +202,7 @@ func (t applier) updateMissing(n *Node, aliases []string, over []Missing) {
 		if len(n.Missing) < maxMissing && !slices.ContainsFunc(n.Missing, m.sameName) {
 			m.Since = t.timestamp()
 			n.Missing = append(n.Missing, m)
-			t.addEvent(Event{Op: "MISSING", Route: n.Route, Detail: m.String()})
+			t.addEvent(Event{Op: EventMissing, Route: n.Route, Detail: m.String()})
 		}
 	}
 }

@@ -93,24 +93,17 @@ func (c Command) withPseudonyms(n Names) Command {
 		c.Config = &config
 	}
 	c.Aliases, c.Contexts, c.Gone = n.renameHosts(c.Aliases), mapSlice(c.Contexts, n.renamePath), mapSlice(c.Gone, n.renameRoute)
-	if h := n.renameHold(Hold{By: c.By, Reason: c.Reason}); c.Op == OpOutage || c.Op == OpACME {
-		c.By = h.By // their reasons are fixed phrases without names
-	} else {
-		c.By, c.Reason = h.By, h.Reason
+	op := c.Op.definition()
+	renamed := n.renameHold(Hold{By: c.By, Reason: c.Reason})
+	c.By = renamed.By
+	if !op.hasFixedReason {
+		c.Reason = renamed.Reason
 	}
 	c.Alias, c.Context, c.Page = n.renameHost(c.Alias), n.renamePath(c.Context), n("page", c.Page)
-	if c.Op == OpAssign {
-		c.ReplicaID = n("lb", c.ReplicaID)
+	if op.rename != nil {
+		op.rename(n, &c)
 	}
-	if c.ACME != nil {
-		c.ACME = c.ACME.withPseudonyms(n)
-	}
-	if c.Rollout != nil {
-		c.Rollout = new(rolloutFields.withPseudonyms(c.Rollout, n))
-	}
-	if c.Token != nil {
-		c.Token = new(tokenFields.withPseudonyms(c.Token, n))
-	}
+	c.renamePayload(n)
 	if c.Settings != nil {
 		settings := c.Settings.withPseudonyms(n)
 		c.Settings = &settings

@@ -15,19 +15,29 @@ func (e Entry) Redacted() Entry {
 	return e
 }
 
+// redactCommands returns a masked copy of commands, or commands itself if none can have a secret.
 func redactCommands(commands []Command, redact func(*Settings) *Settings) []Command {
-	if !slices.ContainsFunc(commands, func(c Command) bool { return c.ACME != nil || c.Settings != nil }) {
+	if !mayHaveSecrets(commands) {
 		return commands
 	}
-	return mapSlice(commands, func(c Command) Command {
+	commands = slices.Clone(commands)
+	for i := range commands {
+		c := &commands[i]
 		if c.Settings != nil {
 			c.Settings = redact(c.Settings)
 		}
-		if c.ACME != nil {
-			c.ACME = c.ACME.redacted()
+		c.redactPayload()
+	}
+	return commands
+}
+
+func mayHaveSecrets(commands []Command) bool {
+	for i := range commands {
+		if commands[i].Settings != nil || commands[i].hasSecretPayload() {
+			return true
 		}
-		return c
-	})
+	}
+	return false
 }
 
 // Redacted returns s with its secrets and encrypted private keys masked. If s has any, the result

@@ -2,63 +2,6 @@ package fsm
 
 import "strconv"
 
-// String returns the name shown in the OP column of the history.
-func (o Op) String() string {
-	switch o {
-	case OpConfig:
-		return "CONFIG"
-	case OpEnable:
-		return "ENABLE"
-	case OpDisable:
-		return "DISABLE"
-	case OpStop:
-		return "STOP"
-	case OpRemove:
-		return "REMOVE"
-	case OpStatus:
-		return "STATUS"
-	case OpDrain:
-		return "DRAIN"
-	case OpHold:
-		return "HOLD"
-	case OpRelease:
-		return "RELEASE"
-	case OpDrop:
-		return "DROP"
-	case OpForm:
-		return "FORM"
-	case OpSettings:
-		return "SETTINGS"
-	case OpTick:
-		return "TICK"
-	case OpExpire:
-		return "EXPIRE"
-	case OpSchema:
-		return "SCHEMA"
-	case OpWeight:
-		return "WEIGHT"
-	case OpForget:
-		return "FORGET-APP"
-	case OpOutage:
-		return "OUTAGE"
-	case OpACME:
-		return "ACME"
-	case OpRollout:
-		return "ROLLOUT"
-	case OpToken:
-		return "TOKEN"
-	case OpRememberHosts:
-		return "REMEMBER-HOST"
-	case OpForgetHosts:
-		return "FORGET-HOST"
-	case OpBar:
-		return "BAR"
-	case OpAssign:
-		return "ASSIGN"
-	}
-	return "OP" + strconv.Itoa(int(o))
-}
-
 // String returns the name used in INFO replies.
 func (s Status) String() string {
 	switch s {
