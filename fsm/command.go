@@ -23,6 +23,10 @@ const (
 
 // A Command is a worker's message, an operator's request or an action of the cluster, in canonical
 // form. Only the fields that its Op uses are set.
+//
+// Command is also the wire format, and some released operations store other data in its fields than
+// the comments below describe. Only the constructors and accessors of those operations, such as
+// SetWeight and Command.SetKeep, know these secondary meanings.
 type Command struct {
 	ID      CommandID
 	Origin  Origin
@@ -36,7 +40,7 @@ type Command struct {
 	Aliases  []string    // aliases from the message, with their original spelling and order
 	Contexts []Path      // context paths from the message, with their original spelling and order
 	Load     int         // load factor from STATUS: -1 out of service, 0 standby, 1 busy … 100 idle
-	Gone     []JVMRoute  // unresponsive or unreachable workers: CONFIG can take over their route or address, and OpDrop records their outages; see also applier.isRestoring
+	Gone     []JVMRoute  // unresponsive or unreachable workers, whose route or address a CONFIG can take over
 
 	By      string // name of the operator
 	Reason  string
@@ -47,7 +51,7 @@ type Command struct {
 	ClusterID string
 	Settings  *Settings
 	Version   uint16
-	ReplicaID string
+	ReplicaID string // the replica that OpBar bans
 	ACME      *ACMERecord
 	Rollout   *Rollout
 	Token     *Token

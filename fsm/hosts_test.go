@@ -102,7 +102,9 @@ func TestFinalizingRemembersHosts(t *testing.T) {
 		if why := s.NotYet(new(forgetHostsCommand("a"))); !strings.Contains(why, "quorate upgrade finalize") {
 			t.Errorf("forgetting in schema %d: %q", version, why)
 		}
-		checkHosts(t, mustAccept(t, s, Command{Op: OpSchema, Version: 6, Aliases: []string{"c"}}), "a b c")
+		raise := Command{Op: OpSchema, Version: 6}
+		raise.SetInitialHosts([]string{"c"})
+		checkHosts(t, mustAccept(t, s, raise), "a b c")
 	}
 }
 

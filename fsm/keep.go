@@ -8,22 +8,34 @@ import (
 // From schema version 5 on, a drain or hold of a worker can require that other workers remain. The
 // state machine decides this, so that two concurrent commands cannot both take the last workers.
 
+// SetKeep makes the drain or hold c require that each affected application keeps at least n available
+// workers. The unavailable workers do not count. Set c.Route first.
+func (c *Command) SetKeep(n int, unavailable []JVMRoute) {
+	c.Load = n
+	// The command's own worker never counts, and listing it would mark the command as part of a restore.
+	c.Gone = slices.DeleteFunc(slices.Clone(unavailable), func(r JVMRoute) bool { return r == c.Route })
+}
+
+// keep and unavailable return the arguments of SetKeep.
+func (c *Command) keep() int               { return c.Load }
+func (c *Command) unavailable() []JVMRoute { return c.Gone }
+
 // keepNotYet returns the reason why a drain or hold must wait for schema version 5, or "". Earlier
 // versions would ignore the number of workers to keep.
 func (s *State) keepNotYet(c *Command) string {
-	if c.Load > 0 && s.Schema() < 5 {
+	if c.keep() > 0 && s.Schema() < 5 {
 		return "keeping a number of workers is new: " + finalizeAdvice
 	}
 	return ""
 }
 
 // checkKeep returns the reason why the command would leave an application of n with too few available
-// workers, or "". Load is the required number, and Gone lists the workers that do not count.
+// workers, or "".
 func (t applier) checkKeep(n *Node) string {
-	if t.c.Load <= 0 || n == nil || t.Schema() < 5 {
+	if t.c.keep() <= 0 || n == nil || t.Schema() < 5 {
 		return ""
 	}
-	others := slices.DeleteFunc(t.nodesExcept(t.c.Gone), func(o *Node) bool { return o == n || o.Config.Balancer != n.Config.Balancer })
+	others := slices.DeleteFunc(t.nodesExcept(t.c.unavailable()), func(o *Node) bool { return o == n || o.Config.Balancer != n.Config.Balancer })
 	for _, v := range n.VHosts {
 		if t.c.Alias != "" && v.aliasIndex(t.c.Alias) < 0 {
 			continue
@@ -34,17 +46,17 @@ func (t applier) checkKeep(n *Node) string {
 				continue
 			}
 			if r := t.Rollout(c.Path); r != nil && r.IsAnalyzed() && r.ContextOn(n) != nil && r.VersionOf(n) == NewVersion &&
-				!t.HasAvailableWorker(r, NewVersion, append([]JVMRoute{n.Route}, t.c.Gone...)) {
+				!t.HasAvailableWorker(r, NewVersion, append([]JVMRoute{n.Route}, t.c.unavailable()...)) {
 				return "the new version of " + string(c.Path) + " would have no available worker, so its rollout would be rolled back"
 			}
 			left := 0
-			for i := 0; i < len(others) && left < t.c.Load; i++ {
+			for i := 0; i < len(others) && left < t.c.keep(); i++ {
 				if t.acceptsSessionsFor(others[i], c.Path, v.Aliases) {
 					left++
 				}
 			}
-			if left < t.c.Load {
-				return string(c.Path) + " would have " + formatCount(left, "available worker") + ", and must keep " + strconv.Itoa(t.c.Load)
+			if left < t.c.keep() {
+				return string(c.Path) + " would have " + formatCount(left, "available worker") + ", and must keep " + strconv.Itoa(t.c.keep())
 			}
 		}
 	}

@@ -27,10 +27,17 @@ func (f FloatingIP) AssignCommand(holder string) Command {
 	return Command{Op: OpAssign, Alias: f.Address, ReplicaID: holder, Load: f.Generation}
 }
 
+// Assignment returns the arguments of AssignCommand: the address, the generation that the sender has
+// read, and the name of the new holder.
+func (c *Command) Assignment() (address string, generation int, holder string) {
+	return c.Alias, c.Load, c.ReplicaID
+}
+
 func renameHolder(n Names, c *Command) { c.ReplicaID = n("lb", c.ReplicaID) }
 
 func (*State) validateAssign(c *Command) string {
-	if c.ReplicaID == "" {
+	_, _, holder := c.Assignment()
+	if holder == "" {
 		return "No replica id"
 	}
 	return ""
@@ -38,12 +45,13 @@ func (*State) validateAssign(c *Command) string {
 
 // applyAssign records the holder of a floating IP address.
 func (t applier) applyAssign() {
-	old, holder := t.floatingIP(t.c.Alias), t.c.ReplicaID
+	address, generation, holder := t.c.Assignment()
+	old := t.floatingIP(address)
 	switch {
 	case !slices.Contains(t.Settings().FloatingIPs, old.Address):
 		t.reject("The address is not in shared.floating_ips")
 	case old.Holder == holder:
-	case old.Generation != t.c.Load && t.c.Origin != FromOperator:
+	case old.Generation != generation && t.c.Origin != FromOperator:
 		t.reject("The address has been assigned in the meantime")
 	default:
 		list := slices.DeleteFunc(slices.Clone(t.floatingHolders()), func(f FloatingIP) bool { return f.Address == old.Address })

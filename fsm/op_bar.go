@@ -1,6 +1,6 @@
 package fsm
 
-// OpBar bans a removed replica from being added automatically. It uses ReplicaID.
+// OpBar bans a removed replica from being added automatically. See BanReplica.
 const OpBar Op = 16
 
 // EventBar is the name of OpBar and of its events.
@@ -13,6 +13,13 @@ var barOp = operation{
 	validate:    (*State).validateBar,
 	apply:       applier.applyBar,
 }
+
+// BanReplica returns the command that bans the replica with the given ID. The name is for the history,
+// because operators know replicas by name.
+func BanReplica(id, name string) Command { return Command{Op: OpBar, ReplicaID: id, Reason: name} }
+
+// BannedName returns the name of the replica that an OpBar bans, or "" if the leader did not know it.
+func (c *Command) BannedName() string { return c.Reason }
 
 func (*State) validateBar(c *Command) string {
 	if c.ReplicaID == "" {

@@ -4,7 +4,7 @@ import "slices"
 
 // The removals that a worker does not request. They use Route and Reason.
 const (
-	OpDrop   Op = 10 // an operator removes a worker; also uses By
+	OpDrop   Op = 10 // an operator removes a worker; also uses By, and see Command.MarkUnreachable
 	OpExpire Op = 14 // the cluster removes a worker that no replica can reach
 )
 
@@ -30,6 +30,12 @@ var expireOp = operation{
 	apply:       applier.applyRemoval,
 }
 
+// MarkUnreachable records in the OpDrop c that no replica can reach its worker. The removal then counts
+// as a failure, which starts an Outage for each application that has no other worker. Set c.Route first.
+func (c *Command) MarkUnreachable() { c.Gone = []JVMRoute{c.Route} }
+
+func (c *Command) isMarkedUnreachable() bool { return slices.Contains(c.Gone, c.Route) }
+
 // applyRemoval applies a removal that the worker did not request: OpDrop from an operator, or
 // OpExpire after the replicas have agreed that none of them can reach the worker.
 func (t applier) applyRemoval() {
@@ -51,7 +57,7 @@ func (t applier) applyRemoval() {
 	switch {
 	case t.c.Op == OpExpire:
 		t.removeFailed(n, "expired")
-	case !n.Config.Fixed && slices.Contains(t.c.Gone, n.Route):
+	case !n.Config.Fixed && t.c.isMarkedUnreachable():
 		t.removeFailed(n, "was removed while unreachable")
 	default: // a running worker registers again, and removing a static worker undeploys its applications
 		t.markRemoved(n, false)

@@ -6,7 +6,7 @@ import (
 )
 
 // An operator's commands for a worker or a context. They use Route, By and Reason, and optionally
-// Alias, Context and Page. An empty Route means all workers (see AppHold).
+// Alias, Context and Page. An empty Route means all workers (see AppHold). See also Command.SetKeep.
 const (
 	OpDrain   Op = 7 // stops new sessions
 	OpHold    Op = 8 // stops all requests

@@ -5,7 +5,7 @@ import "slices"
 // The operations that end and recreate an Outage.
 const (
 	OpForget Op = 19 // an operator ends an outage: Context, optionally Alias, By and Reason
-	OpOutage Op = 20 // a restore recreates an outage
+	OpOutage Op = 20 // a restore recreates an outage: see Outage.restoreCommand
 )
 
 // The names of these operations and of their events.
@@ -37,6 +37,22 @@ var outageOp = operation{
 	tooNewPrecedesPage: true,
 }
 
+// restoreCommand returns the command that recreates o.
+func (o *Outage) restoreCommand() Command {
+	return Command{
+		Op: OpOutage, Route: o.Worker, Context: o.Path, Aliases: o.Aliases,
+		Config: &NodeConfig{Balancer: o.Balancer}, Load: int(o.Status), Reason: o.Cause,
+	}
+}
+
+// outage returns the outage that a valid OpOutage recreates, without its time.
+func (c *Command) outage() *Outage {
+	return &Outage{
+		Worker: c.Route, Path: c.Context, Aliases: slices.Clone(c.Aliases),
+		Balancer: c.Config.Balancer, Status: Status(c.Load), Cause: c.Reason,
+	}
+}
+
 func (s *State) validateOutagePath(c *Command) string {
 	if c.Context == "" || len(c.Context) > MaxContext || !s.isListable(string(c.Context)) {
 		return "Context field has bad value"
@@ -63,6 +79,7 @@ func (t applier) applyForget() {
 
 // applyOutage applies OpOutage.
 func (t applier) applyOutage() {
-	c := t.c
-	t.startOutages([]*Outage{{Path: c.Context, Balancer: c.Config.Balancer, Aliases: slices.Clone(c.Aliases), Worker: c.Route, Status: Status(c.Load), Cause: c.Reason, Since: t.timestamp()}})
+	o := t.c.outage()
+	o.Since = t.timestamp()
+	t.startOutages([]*Outage{o})
 }

@@ -43,7 +43,7 @@ const (
 
 // Command returns the command for an action on r, which for RolloutStart is the requested rollout. Any
 // other command is rejected if r has been replaced since it was read, and RolloutPromote also if r has
-// advanced. The caller adds the workers that no replica can use to Gone.
+// advanced. The caller adds the workers that no replica can use with SetFailedWorkers.
 func (r *Rollout) Command(a RolloutAction, f Figures) Command {
 	c := Command{Op: OpRollout, Load: int(a), Rollout: r}
 	if a != RolloutStart && a != rolloutRestore {
@@ -52,8 +52,15 @@ func (r *Rollout) Command(a RolloutAction, f Figures) Command {
 	return c
 }
 
+func (c *Command) rolloutAction() RolloutAction { return RolloutAction(c.Load) }
+
+// SetFailedWorkers lists the workers that the OpRollout c must not count as available.
+func (c *Command) SetFailedWorkers(failed []JVMRoute) { c.Gone = failed }
+
+func (c *Command) failedWorkers() []JVMRoute { return c.Gone }
+
 func (*State) validateRollout(c *Command) string {
-	r, action := c.Rollout, RolloutAction(c.Load)
+	r, action := c.Rollout, c.rolloutAction()
 	hasAction := action >= RolloutStart && action <= rolloutRestore
 	hasStep := r != nil && len(r.Plan.Steps) > 0 && r.Step >= 0 && r.Step <= len(r.Plan.Steps)
 	switch {
@@ -67,7 +74,7 @@ func (*State) validateRollout(c *Command) string {
 
 // applyRollout applies OpRollout.
 func (t applier) applyRollout() {
-	action, old := RolloutAction(t.c.Load), t.Rollout(t.c.Rollout.Path)
+	action, old := t.c.rolloutAction(), t.Rollout(t.c.Rollout.Path)
 	var why string
 	switch {
 	case action == RolloutStart || action == rolloutRestore:
@@ -103,7 +110,7 @@ func (t applier) startRollout(old *Rollout, action RolloutAction) string {
 		r.Since = t.Time()
 		t.saveRollout(&r, "restored, "+r.String())
 		return ""
-	case !t.HasAvailableWorker(&r, OldVersion, t.c.Gone):
+	case !t.HasAvailableWorker(&r, OldVersion, t.c.failedWorkers()):
 		return "no worker outside " + r.Target() + " is available, so there is no old version"
 	}
 	r.ID, r.State, r.Step, r.Since, r.By, r.Reason = t.timestamp(), RolloutRunning, 0, t.Time(), t.c.By, t.c.Reason
@@ -129,7 +136,7 @@ func (t applier) promote(r Rollout) string {
 	switch {
 	case !r.IsAnalyzed() || r.State == RolloutPaused && t.c.Origin != FromOperator || r.Step != t.c.Rollout.Step:
 		return "the rollout is now " + r.String()
-	case !t.HasAvailableWorker(&r, NewVersion, t.c.Gone):
+	case !t.HasAvailableWorker(&r, NewVersion, t.c.failedWorkers()):
 		return "no worker of " + r.Target() + " is available"
 	}
 	r.Figures = t.c.Rollout.Figures
@@ -168,7 +175,7 @@ func (t applier) rollBack(r Rollout) string {
 		return ""
 	case r.State == RolloutComplete && t.c.Origin != FromOperator:
 		return "the rollout is complete"
-	case r.Step > 0 && !t.HasAvailableWorker(&r, OldVersion, t.c.Gone):
+	case r.Step > 0 && !t.HasAvailableWorker(&r, OldVersion, t.c.failedWorkers()):
 		return "no worker of the old version is available; start or release one first"
 	}
 	r.State, r.Since, r.By, r.Reason, r.Figures = RolloutRolledBack, t.Time(), t.c.By, t.c.Reason, t.c.Rollout.Figures
@@ -183,7 +190,7 @@ func (t applier) finishRollout(r Rollout) string {
 	case r.State == RolloutRolledBack:
 	case r.Percent() < 100:
 		return "the rollout is " + r.String() + "; promote it to 100% or roll it back first"
-	case !t.HasAvailableWorker(&r, NewVersion, t.c.Gone):
+	case !t.HasAvailableWorker(&r, NewVersion, t.c.failedWorkers()):
 		return "no worker of " + r.Target() + " is available"
 	}
 	t.recordVersions(&r)

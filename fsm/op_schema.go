@@ -5,8 +5,8 @@ import (
 	"strconv"
 )
 
-// OpSchema raises the schema version of the state. It uses Version and optionally Settings. Aliases
-// are the first remembered host names.
+// OpSchema raises the schema version of the state. It uses Version and optionally Settings. See also
+// Command.SetInitialHosts.
 const OpSchema Op = 15
 
 // EventSchema is the name of OpSchema and of its events.
@@ -20,12 +20,21 @@ var schemaOp = operation{
 	apply:       applier.applySchema,
 }
 
+// SetInitialHosts lists host names that the state remembers, in addition to those in use, if the
+// OpSchema c introduces remembered host names.
+//
+// The names are not a payload, because the entry has the previous schema version. A binary that
+// supports only that version must be able to decode the entry, so that it reports ErrSchema.
+func (c *Command) SetInitialHosts(names []string) { c.Aliases = names }
+
+func (c *Command) initialHosts() []string { return c.Aliases }
+
 func (s *State) validateSchema(c *Command) string {
 	if !isSupportedSchema(c.Version) {
 		return "Unknown schema version"
 	}
 	if c.Version >= hostsSchema {
-		if why := s.checkHostNames(c.Aliases); why != "" {
+		if why := s.checkHostNames(c.initialHosts()); why != "" {
 			return why
 		}
 	}
@@ -46,7 +55,7 @@ func (t applier) applySchema() {
 	}
 	if !hadHosts && t.RemembersHosts() {
 		t.rememberHosts(t.hostsInUse())
-		t.rememberHosts(t.c.Aliases)
+		t.rememberHosts(t.c.initialHosts())
 	}
 	if t.c.Settings != nil {
 		t.adoptSettings(t.c.Settings)

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// OpToken adds or revokes a Token. It uses Token, By and Reason.
+// OpToken adds or revokes a Token. See AddToken and RevokeToken.
 const OpToken Op = 23
 
 // EventToken is the name of OpToken and of its events.
@@ -24,6 +24,12 @@ var tokenOp = operation{
 		estimate: func(*Token) int { return 0 }, // schema version 5 does not count a token toward the size limit
 	},
 }
+
+// AddToken returns the command that adds a token, which must have a role. The caller adds By and Reason.
+func AddToken(token Token) Command { return Command{Op: OpToken, Token: &token} }
+
+// RevokeToken returns the command that revokes a token. The caller adds By and Reason.
+func RevokeToken(name string) Command { return Command{Op: OpToken, Token: &Token{Name: name}} }
 
 func (*State) validateToken(c *Command) string {
 	if c.Token == nil {

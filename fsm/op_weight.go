@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// OpWeight overrides the weight of a worker. It uses Route, Load as the percentage, By and Reason.
+// OpWeight overrides the weight of a worker. See SetWeight.
 const OpWeight Op = 18
 
 // EventWeight is the name of OpWeight and of its events.
@@ -44,11 +44,20 @@ func (s *State) WeightOf(r JVMRoute) int {
 	return DefaultWeight
 }
 
+// SetWeight returns the command that overrides the weight of a worker. DefaultWeight removes the
+// override. The caller adds By and Reason.
+func SetWeight(route JVMRoute, percent int) Command {
+	return Command{Op: OpWeight, Route: route, Load: percent}
+}
+
+// WeightPercent returns the weight that an OpWeight sets.
+func (c *Command) WeightPercent() int { return c.Load }
+
 func (s *State) validateWeight(c *Command) string {
 	if why := s.validateRoute(c); why != "" {
 		return why
 	}
-	if c.Load < 0 || c.Load > MaxWeight {
+	if c.WeightPercent() < 0 || c.WeightPercent() > MaxWeight {
 		return "The weight is out of range"
 	}
 	return c.unsupportedField(s.Schema())
@@ -58,8 +67,8 @@ func (s *State) validateWeight(c *Command) string {
 // registered.
 func (t applier) applyWeight() {
 	var want Weight
-	if t.c.Load != DefaultWeight {
-		want = Weight{Percent: t.c.Load, By: t.c.By, Reason: t.c.Reason, Since: t.timestamp()}
+	if t.c.WeightPercent() != DefaultWeight {
+		want = Weight{Percent: t.c.WeightPercent(), By: t.c.By, Reason: t.c.Reason, Since: t.timestamp()}
 	}
 	n, i := t.liveNode(), t.cloneIntent()
 	if n == nil && !t.isRestoring() && (want != Weight{} || t.Intent(t.c.Route) == nil) {
@@ -71,7 +80,7 @@ func (t applier) applyWeight() {
 	}
 	i.Weight = want
 	t.storeIntent(i, nil)
-	t.addIntentEvent(strings.TrimSpace(strconv.Itoa(t.c.Load) + "% " + quoteReason(t.c.Reason)))
+	t.addIntentEvent(strings.TrimSpace(strconv.Itoa(t.c.WeightPercent()) + "% " + quoteReason(t.c.Reason)))
 	t.r.nodeChanged(t.c.Route)
 }
 

@@ -77,9 +77,12 @@ func (s *State) Holds() int {
 	return count
 }
 
-// isRestoring reports whether a restore has listed the command's own worker in Gone, because it may be
+// markRestoring marks a drain, hold, weight or STATUS as part of a restore, because its worker may be
 // absent. A drain, hold or weight then needs neither a registered worker nor a deployed context, and
-// a STATUS sets Node.Resync.
+// a STATUS sets Node.Resync. The mark is the command's own worker in Gone.
+func (c *Command) markRestoring() { c.Gone = []JVMRoute{c.Route} }
+
+// isRestoring reports whether markRestoring was called for the command, and takes effect.
 func (t applier) isRestoring() bool {
 	return t.Schema() >= 5 && t.c.Origin == FromOperator && slices.Contains(t.c.Gone, t.c.Route)
 }
@@ -226,7 +229,7 @@ func (r *restorePlanner) register(n *Node) (rejection string) {
 	}
 	switch {
 	case r.state.Schema() >= 5 && !n.Config.Fixed:
-		status.Gone = []JVMRoute{n.Route}
+		status.markRestoring()
 	case r.state.Node(n.Route).Resync:
 		return "" // the worker has no applications, and the STATUS would be rejected
 	}
@@ -275,8 +278,7 @@ func (r *restorePlanner) restoreOutages() {
 	}
 	for _, o := range wanted.outages {
 		if differs(o.Path) {
-			c := Command{Op: OpOutage, Route: o.Worker, Context: o.Path, Aliases: o.Aliases, Config: &NodeConfig{Balancer: o.Balancer}, Load: int(o.Status), Reason: o.Cause}
-			r.skipIf("outage of "+string(o.Path), r.add(c))
+			r.skipIf("outage of "+string(o.Path), r.add(o.restoreCommand()))
 		}
 	}
 }

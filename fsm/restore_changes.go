@@ -68,7 +68,7 @@ func describeHoldChanges(before, after *State) (lines []string) {
 func describeHold(c Command) string {
 	text := cmp.Or(string(c.Route), "all workers") + "  " + Lower(c.Op.String())
 	if c.Op == OpWeight {
-		return text + " " + strconv.Itoa(c.Load) + "%"
+		return text + " " + strconv.Itoa(c.WeightPercent()) + "%"
 	}
 	for _, word := range []string{c.Alias + string(c.Context), c.Reason} {
 		if word != "" {

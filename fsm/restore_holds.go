@@ -18,7 +18,9 @@ func intentCommands(i *Intent) (cmds []Command) {
 		cmds = append(cmds, i.Hold.toCommand(Command{Route: i.Route}))
 	}
 	if w := i.Weight; w != (Weight{}) {
-		cmds = append(cmds, Command{Op: OpWeight, Route: i.Route, Load: w.Percent, By: w.By, Reason: w.Reason})
+		c := SetWeight(i.Route, w.Percent)
+		c.By, c.Reason = w.By, w.Reason
+		cmds = append(cmds, c)
 	}
 	for _, c := range i.Contexts {
 		cmds = append(cmds, c.Hold.toCommand(Command{Route: i.Route, Alias: c.Alias, Context: c.Path}))
@@ -58,7 +60,7 @@ func diffHolds(have, want []Command) (ended, missing []Command) {
 	}
 	for _, c := range want {
 		old, _ := unmatched.get(target(&c))
-		if old == nil || old.Op != c.Op || old.Load != c.Load || old.By != c.By || old.Reason != c.Reason || old.Page != c.Page {
+		if old == nil || !sameHold(old, &c) {
 			missing = append(missing, c)
 		}
 		unmatched.del(target(&c))
@@ -66,11 +68,19 @@ func diffHolds(have, want []Command) (ended, missing []Command) {
 	for c := range unmatched.all() {
 		end := Command{Op: OpRelease, Route: c.Route, Alias: c.Alias, Context: c.Context}
 		if c.Op == OpWeight {
-			end.Op, end.Load = OpWeight, DefaultWeight
+			end = SetWeight(c.Route, DefaultWeight)
 		}
 		ended = append(ended, end)
 	}
 	return ended, missing
+}
+
+// sameHold reports whether two commands for the same target set the same hold or weight.
+func sameHold(a, b *Command) bool {
+	if a.Op == OpWeight && a.WeightPercent() != b.WeightPercent() {
+		return false
+	}
+	return a.Op == b.Op && a.By == b.By && a.Reason == b.Reason && a.Page == b.Page
 }
 
 // endHolds ends the holds and weights that are not wanted, and returns the commands for those that
@@ -111,7 +121,7 @@ func (r *restorePlanner) restoreIntents(selected func(JVMRoute) bool) {
 func (r *restorePlanner) addHolds(route JVMRoute, cmds []Command) (rejection string) {
 	if r.state.Schema() >= 5 {
 		for _, c := range cmds {
-			c.Gone = []JVMRoute{route}
+			c.markRestoring()
 			rejection = cmp.Or(rejection, r.add(c))
 		}
 		return rejection
