@@ -55,6 +55,9 @@ type Command struct {
 	ACME      *ACMERecord
 	Rollout   *Rollout
 	Token     *Token
+
+	// payload points to the data of an operation that was added after schema version 5. See payloadOf.
+	payload any
 }
 
 // NodeConfig holds the CONFIG parameters of a node and its balancer, with defaults for omitted

@@ -97,7 +97,7 @@ func (r *restorePlanner) restoreHosts() (changes []string) {
 	if len(names) == 0 {
 		return nil
 	}
-	if why := r.add(Command{Op: OpRememberHosts, Aliases: names}); why != "" {
+	if why := r.add(RememberHosts(names...)); why != "" {
 		r.skipIf(formatCount(len(names), "host name"), why)
 		return nil
 	}

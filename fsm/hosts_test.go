@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -22,7 +23,9 @@ func checkHosts(t *testing.T, s *State, want string) {
 }
 
 func forgetHostsCommand(names ...string) Command {
-	return Command{Op: OpForgetHosts, Origin: FromOperator, By: "ops", Aliases: names}
+	c := ForgetHosts(names...)
+	c.Origin, c.By = FromOperator, "ops"
+	return c
 }
 
 func TestSiteNames(t *testing.T) {
@@ -86,7 +89,7 @@ func TestHostLimitEvictsNoName(t *testing.T) {
 		churn = append(churn, fmt.Sprintf("%0*d", MaxAlias, i))
 	}
 	s := runOutageScript(t, raisedState(t, 6), "UP w1 old /; LEAVE w1")
-	s = mustAccept(t, s, Command{Op: OpRememberHosts, Aliases: churn})
+	s = mustAccept(t, s, RememberHosts(churn...))
 	s = runOutageScript(t, s, "UP w2 new /")
 	if count := len(s.Hosts()); !s.HasHost("old") || s.HasHost("new") || count != 1+MaxHostBytes/MaxAlias {
 		t.Errorf("at the limit: %d names, old %t, new %t", count, s.HasHost("old"), s.HasHost("new"))
@@ -121,5 +124,30 @@ func TestRestoreOnlyAddsHosts(t *testing.T) {
 	}
 	if skipped := raisedState(t, 5).PlanRestore(now, noneRuns).Skipped; len(skipped) != 1 || !strings.Contains(skipped[0], "finalize") {
 		t.Errorf("before finalizing, the restore skips %q", skipped)
+	}
+}
+
+func TestHostNamesAreThePayloadOfTheirCommands(t *testing.T) {
+	for _, build := range []func(...string) Command{RememberHosts, ForgetHosts} {
+		e := Entry{Schema: 6, Commands: []Command{build("a", "bb")}}
+		op := e.Commands[0].Op
+		encoded, err := EncodeEntry(e)
+		if err != nil {
+			t.Fatal(err)
+		}
+		decoded, err := DecodeEntry(encoded)
+		if err != nil || !reflect.DeepEqual(decoded, e) {
+			t.Errorf("%s: decoded as %+v: %v", op, decoded, err)
+		}
+		renamed := e.Renamed(func(_, name string) string { return strings.Repeat(name, 2) })
+		if got := hostListPayload.get(&renamed.Commands[0]).names; !slices.Equal(got, []string{"aa", "bbbb"}) {
+			t.Errorf("%s: the pseudonyms are %q", op, got)
+		}
+		if got := commandSize(&e.Commands[0]); got != len(" a bb") {
+			t.Errorf("%s: the size is %d", op, got)
+		}
+		if _, why := try(t, raisedState(t, 6), Command{Op: op, Aliases: []string{"a"}}); why != "No host names" {
+			t.Errorf("%s without a payload: got %q", op, why)
+		}
 	}
 }

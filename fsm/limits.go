@@ -101,7 +101,7 @@ func hasControlChars(s string) bool {
 
 // commandSize estimates the encoded size of c. The estimate is the same on all replicas.
 func commandSize(c *Command) int {
-	n := c.payloadSize()
+	n := c.PayloadSize()
 	for _, s := range []string{c.Replica, c.Source, string(c.Route), c.By, c.Reason, c.Alias, string(c.Context), c.ClusterID, c.ReplicaID, c.Page} {
 		n += len(s)
 	}

@@ -78,9 +78,9 @@ func TestEntryIsValidUpToItsSizeLimit(t *testing.T) {
 func TestForwardedCommandKeepsOnlyTheRecordOfItsOperation(t *testing.T) {
 	acme, rollout, token := &ACMERecord{Host: "a"}, &Rollout{Path: "/a"}, &Token{Name: "a"}
 	for _, want := range []Command{
-		{Op: OpHold, Page: "a"}, {Op: OpForgetHosts, Page: "a"},
+		{Op: OpHold, Page: "a"}, {Op: OpTick, Page: "a"}, ForgetHosts("a"),
 		{Op: OpACME, ACME: acme}, {Op: OpRollout, Rollout: rollout}, {Op: OpToken, Token: token},
-		{Op: OpHold}, {Op: OpACME}, {Op: OpRollout}, {Op: OpToken},
+		{Op: OpHold}, {Op: OpACME}, {Op: OpRollout}, {Op: OpToken}, {Op: OpForgetHosts},
 	} {
 		sent := want
 		if want.Op != OpACME {

@@ -7,8 +7,8 @@ import (
 
 // The operations on the remembered host names.
 const (
-	OpRememberHosts Op = 24 // a restore adds names: Aliases
-	OpForgetHosts   Op = 25 // an operator deletes names: Aliases, By and Reason
+	OpRememberHosts Op = 24 // a restore adds names: see RememberHosts
+	OpForgetHosts   Op = 25 // an operator deletes names: see ForgetHosts
 )
 
 // EventForgetHost is the name of OpForgetHosts and of its events, one for each host name.
@@ -23,6 +23,7 @@ var rememberHostsOp = operation{
 	tooNew:      hostsTooNew,
 	validate:    (*State).validateHosts,
 	apply:       applier.applyRememberHosts,
+	payload:     &hostListPayload,
 }
 
 var forgetHostsOp = operation{
@@ -32,9 +33,35 @@ var forgetHostsOp = operation{
 	tooNew:      hostsTooNew,
 	validate:    (*State).validateHosts,
 	apply:       applier.applyForgetHosts,
+	payload:     &hostListPayload,
 }
 
-func (s *State) validateHosts(c *Command) string { return s.checkHostNames(c.Aliases) }
+// A hostList is the payload of both operations.
+type hostList struct {
+	names []string // in the form of CanonicalHost
+}
+
+var hostListPayload = payloadOf[hostList]{fields: fieldTable[hostList]{
+	newField("names", func(l *hostList) *[]string { return &l.names }, hostsCodec, nil, nil),
+}}
+
+// RememberHosts returns the command that adds host names in the form of CanonicalHost.
+func RememberHosts(names ...string) Command {
+	return Command{Op: OpRememberHosts, payload: &hostList{names}}
+}
+
+// ForgetHosts returns the command that deletes remembered host names. The caller adds By and Reason.
+func ForgetHosts(names ...string) Command {
+	return Command{Op: OpForgetHosts, payload: &hostList{names}}
+}
+
+func (s *State) validateHosts(c *Command) string {
+	list := hostListPayload.get(c)
+	if list == nil {
+		return "No host names"
+	}
+	return s.checkHostNames(list.names)
+}
 
 // checkHostNames returns the reason why the host names of a command are invalid, or "".
 func (s *State) checkHostNames(names []string) string {
@@ -48,19 +75,21 @@ func (s *State) checkHostNames(names []string) string {
 
 // applyRememberHosts applies OpRememberHosts.
 func (t applier) applyRememberHosts() {
-	if added := t.rememberHosts(t.c.Aliases); len(added) > 0 {
+	added := t.rememberHosts(hostListPayload.get(t.c).names)
+	if len(added) > 0 {
 		t.addEvent(Event{Detail: formatCount(len(added), "host name")})
 	}
 }
 
 // applyForgetHosts applies OpForgetHosts. It forgets all of the names or none.
 func (t applier) applyForgetHosts() {
-	if why := t.whyInUse(t.c.Aliases); why != "" {
+	names := hostListPayload.get(t.c).names
+	if why := t.whyInUse(names); why != "" {
 		t.reject(why)
 		return
 	}
 	wasFull := t.hostBytes >= MaxHostBytes
-	for _, name := range t.c.Aliases {
+	for _, name := range names {
 		if t.HasHost(name) {
 			t.dropHost(name)
 			t.addEvent(Event{Alias: name, Detail: strings.TrimSpace(name + " " + quoteReason(t.c.Reason))})

@@ -5,6 +5,7 @@ import (
 	"go/parser"
 	"go/token"
 	"path/filepath"
+	"reflect"
 	"strconv"
 	"strings"
 	"testing"
@@ -91,5 +92,17 @@ func TestDescribeOp(t *testing.T) {
 		if got := DescribeOp(name); got != want {
 			t.Errorf("%q: got %q, want %q", name, got, want)
 		}
+	}
+}
+
+// Two codecs for one type would both find the payload, and would replace its names twice.
+func TestEachPayloadTypeHasOneCodec(t *testing.T) {
+	seen := map[reflect.Type]bool{}
+	for _, codec := range payloadCodecs {
+		codecType := reflect.TypeOf(codec)
+		if seen[codecType] {
+			t.Errorf("there is more than one %s", codecType)
+		}
+		seen[codecType] = true
 	}
 }

@@ -16,14 +16,14 @@ type payloadCodec interface {
 }
 
 // A payloadOf is the payloadCodec for the type P. Its fields determine the encoding, the size and
-// the pseudonyms. Payloads are shared between copies of a command, so they are replaced and never
-// modified.
+// the pseudonyms. Operations that have the same type of payload must share one payloadOf. Copies of
+// a command share its payload, so a payload is replaced and never modified.
 type payloadOf[P any] struct {
 	fields fieldTable[P]
 
 	// The remaining fields are optional.
 
-	field    func(*Command) **P // the field of Command that holds the payload
+	field    func(*Command) **P // a released operation's field of Command; replaces Command.payload
 	decode   func(*P, *reader)  // replaces fields.read, to reject values that cannot be used
 	estimate func(*P) int       // replaces fields.size
 	redacted func(*P) *P        // returns a copy with its secrets masked
@@ -31,11 +31,19 @@ type payloadOf[P any] struct {
 
 // get returns the payload of c, or nil if c has none of type P.
 func (p *payloadOf[P]) get(c *Command) *P {
-	return *p.field(c)
+	if p.field != nil {
+		return *p.field(c)
+	}
+	value, _ := c.payload.(*P)
+	return value
 }
 
 func (p *payloadOf[P]) set(c *Command, value *P) {
-	*p.field(c) = value
+	if p.field != nil {
+		*p.field(c) = value
+		return
+	}
+	c.payload = value
 }
 
 func (p *payloadOf[P]) isSetIn(c *Command) bool { return p.get(c) != nil }
@@ -70,8 +78,9 @@ func (p *payloadOf[P]) redact(c *Command) { p.set(c, p.redacted(p.get(c))) }
 
 // The following methods visit every payload of a command, even one that its operation does not use.
 
-// payloadSize estimates the encoded size of the payload of c, or returns 0 if c has none.
-func (c *Command) payloadSize() (n int) {
+// PayloadSize estimates the encoded size of the data that is specific to the operation of c, such as
+// an ACME record or a list of host names. It returns 0 if c has none.
+func (c *Command) PayloadSize() (n int) {
 	for _, p := range payloadCodecs {
 		if p.isSetIn(c) {
 			n += p.size(c)

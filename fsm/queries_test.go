@@ -102,7 +102,7 @@ func TestStateKnowsRegisteredAndRememberedWorkers(t *testing.T) {
 
 func TestAddedHostsAreListedUnlessOneWasForgotten(t *testing.T) {
 	remember := func(s *State, names ...string) *State {
-		return mustAccept(t, s, Command{Op: OpRememberHosts, Aliases: names})
+		return mustAccept(t, s, RememberHosts(names...))
 	}
 	old := remember(raisedState(t, 6), "a")
 	now := remember(old, "b", "c")

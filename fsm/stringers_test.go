@@ -7,10 +7,11 @@ import (
 
 func TestEnumStrings(t *testing.T) {
 	var ops []string
-	for o := OpConfig; o <= OpForgetHosts+1; o++ {
+	for o := OpConfig; o <= OpForgetHosts; o++ {
 		ops = append(ops, o.String())
 	}
-	if got, want := strings.Join(ops, " "), "CONFIG ENABLE DISABLE STOP REMOVE STATUS DRAIN HOLD RELEASE DROP FORM SETTINGS TICK EXPIRE SCHEMA BAR ASSIGN WEIGHT FORGET-APP OUTAGE ACME ROLLOUT TOKEN REMEMBER-HOST FORGET-HOST OP26"; got != want {
+	ops = append(ops, Op(0).String(), Op(200).String())
+	if got, want := strings.Join(ops, " "), "CONFIG ENABLE DISABLE STOP REMOVE STATUS DRAIN HOLD RELEASE DROP FORM SETTINGS TICK EXPIRE SCHEMA BAR ASSIGN WEIGHT FORGET-APP OUTAGE ACME ROLLOUT TOKEN REMEMBER-HOST FORGET-HOST OP0 OP200"; got != want {
 		t.Errorf("operations %s, want %s", got, want)
 	}
 	for got, want := range map[string]string{

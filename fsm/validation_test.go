@@ -37,7 +37,7 @@ var textFields = []struct {
 	{"held alias", MaxAlias, "a,b", func(v string) Command { return Command{Op: OpHold, Route: "w1", Alias: v} }},
 	{"held context", MaxContext, "shop", func(v string) Command { return Command{Op: OpHold, Context: Path(v)} }},
 	{"page", MaxPage, "", func(v string) Command { return Command{Op: OpHold, Context: "/", Page: v} }},
-	{"host name", MaxAlias, "a,b", func(v string) Command { return Command{Op: OpForgetHosts, Aliases: []string{v}} }},
+	{"host name", MaxAlias, "a,b", func(v string) Command { return ForgetHosts(v) }},
 	{"first host name", MaxAlias, "\xff", func(v string) Command { return Command{Op: OpSchema, Version: 6, Aliases: []string{v}} }},
 	{"token", maxName, "", func(v string) Command { return Command{Op: OpToken, Token: &Token{Name: v}} }},
 	{"balancer", MaxBalancer, ">", func(v string) Command { return configWith(func(c *NodeConfig) { c.Balancer = v }) }},
@@ -100,7 +100,7 @@ func TestNumbersAreValidWithinTheirRange(t *testing.T) {
 }
 
 func TestEachOperationIsKnownFromItsSchemaVersionOn(t *testing.T) {
-	since := map[Op]uint16{OpBar: 1, OpWeight: 1, OpAssign: 4, OpACME: 4, OpRollout: 5, OpToken: 5, OpRememberHosts: 6, OpForgetHosts: 6, OpForgetHosts + 1: 99}
+	since := map[Op]uint16{OpBar: 1, OpWeight: 1, OpAssign: 4, OpACME: 4, OpRollout: 5, OpToken: 5, OpRememberHosts: 6, OpForgetHosts: 6, Op(len(operations)): 99}
 	for version := uint16(1); version <= SchemaVersion; version++ {
 		s := raisedState(t, version)
 		for op, first := range since {

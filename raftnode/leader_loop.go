@@ -437,7 +437,7 @@ func (l *leadership) committedState() *fsm.State { return l.r.fsm.Committed().St
 // estimateSize returns the approximate encoded size of c in bytes. It overestimates typical
 // commands.
 func estimateSize(c *fsm.Command) int {
-	n := 256 + len(c.Source) + len(c.Replica) + len(c.Route) + len(c.Reason) + len(c.By) + len(c.Page) + c.ACME.Size()
+	n := 256 + len(c.Source) + len(c.Replica) + len(c.Route) + len(c.Reason) + len(c.By) + len(c.Page) + c.PayloadSize()
 	for _, a := range c.Aliases {
 		n += len(a) + 5
 	}

@@ -59,7 +59,7 @@ func TestOperatorCanOpenRememberedHost(t *testing.T) {
 	if steps := fmt.Sprint(Explain(w.table, hostRequest("a/")).Steps); !strings.Contains(steps, "`quorate hosts forget a`") {
 		t.Errorf("explanation: %s", steps)
 	}
-	w.apply(t, fsm.Command{Op: fsm.OpForgetHosts, Aliases: []string{"a"}})
+	w.apply(t, fsm.ForgetHosts("a"))
 	w.checkOutcomes(t, map[string]string{"a/": "w2", "b/": "404", "b/assets": "w3"})
 	w.changeSettings(t, func(s *fsm.Settings) { s.UseAlias = "false" })
 	w.checkOutcomes(t, map[string]string{"b/": "w2"})
