@@ -29,7 +29,7 @@ var changesWithReason = map[string]string{
 func newAPIForChanges(t *testing.T) *testAPI {
 	a := newTestAPI(t, nil)
 	a.cluster.addOutage(t, "/gone", "localhost")
-	a.cluster.mustApply(t, fsm.Command{Op: fsm.OpRememberHosts, Aliases: []string{"old.example"}})
+	a.cluster.mustApply(t, fsm.RememberHosts("old.example"))
 	a.call("POST /api/v1/rollouts/start", startToBlue).wantStatus(200)
 	a.addToken("alice", "view", 0)
 	return a
@@ -138,7 +138,7 @@ func TestForgettingExplainsWhyThereIsNoOutage(t *testing.T) {
 func TestOnlyRememberedHostsCanBeForgotten(t *testing.T) {
 	const request = "POST /api/v1/hosts/forget"
 	a := newTestAPI(t, nil)
-	a.cluster.mustApply(t, fsm.Command{Op: fsm.OpRememberHosts, Aliases: []string{"a.example", "b.example"}})
+	a.cluster.mustApply(t, fsm.RememberHosts("a.example", "b.example"))
 	a.call(request, `{"hosts": []}`).wantRejected(400, "hosts")
 	a.call(request, `{"hosts": ["a.example", "c.example"]}`).wantRejected(404, "hosts")
 	wantBody(a.call(request, `{"hosts": ["B.example", "a.example", "b.example"]}`),

@@ -47,7 +47,7 @@ func (s *Server) forgetHosts(c *call, q *ForgetHostsRequest) (ForgottenHosts, er
 		names = append(names, fsm.CanonicalHost(host))
 	}
 	sorted := slices.Compact(slices.Sorted(slices.Values(names)))
-	command := fsm.Command{Op: fsm.OpForgetHosts, Aliases: sorted}
+	command := fsm.ForgetHosts(sorted...)
 	if err := checkSchema(c.state, &command); err != nil {
 		return ForgottenHosts{}, err
 	}

@@ -33,7 +33,7 @@ func startFullServer(t *testing.T, change func(*Config)) *fullServer {
 	s := &fullServer{cluster: newFakeCluster(t)}
 	s.cluster.mustApply(t, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion})
 	s.cluster.mustApply(t, fsm.Command{Op: fsm.OpOutage, Context: "/gone", Aliases: []string{"localhost"}, Config: &fsm.NodeConfig{}, Load: int(fsm.Enabled)})
-	s.cluster.mustApply(t, fsm.Command{Op: fsm.OpRememberHosts, Aliases: []string{"old.example"}})
+	s.cluster.mustApply(t, fsm.RememberHosts("old.example"))
 	settings := fsm.DefaultSettings()
 	settings.ACME = fsm.ACMESettings{Hosts: []string{"shop.example"}, AcceptTerms: true}
 	s.cluster.mustApply(t, fsm.Command{Op: fsm.OpSettings, Settings: &settings})

@@ -16,7 +16,7 @@ func TestFullHostListIsAProblem(t *testing.T) {
 	}
 	problemsWith := func(names []string) []admin.Problem {
 		var status admin.Status
-		addHostStatus(&status, scenario{{Op: fsm.OpRememberHosts, Aliases: names}}.availability(t, nil).table)
+		addHostStatus(&status, scenario{fsm.RememberHosts(names...)}.availability(t, nil).table)
 		return status.Problems
 	}
 	if got := problemsWith(names[1:]); len(got) > 0 {
