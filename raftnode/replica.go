@@ -401,6 +401,10 @@ func (r *Replica) recordClusterID(s *fsm.State) {
 
 // systemCommand returns a command that originates from the cluster itself. It needs no ID for
 // deduplication, because it is not retried.
-func (r *Replica) systemCommand(op fsm.Op) fsm.Command {
-	return fsm.Command{Op: op, Origin: fsm.FromSystem, Replica: r.cfg.Name, Source: "system"}
+func (r *Replica) systemCommand(op fsm.Op) fsm.Command { return r.fromSystem(fsm.Command{Op: op}) }
+
+// fromSystem is like systemCommand, for a command that has a constructor.
+func (r *Replica) fromSystem(c fsm.Command) fsm.Command {
+	c.Origin, c.Replica, c.Source = fsm.FromSystem, r.cfg.Name, "system"
+	return c
 }

@@ -59,7 +59,7 @@ func (o operator) removeWorker(ctx context.Context, who string) {
 
 func (o operator) setWeight(ctx context.Context, who string) {
 	percent := []int{50, fsm.DefaultWeight, 200}[o.rng.IntN(3)]
-	o.order(ctx, fmt.Sprint("weight ", who, " ", percent), fsm.Command{Op: fsm.OpWeight, Route: fsm.JVMRoute(who), Load: percent})
+	o.order(ctx, fmt.Sprint("weight ", who, " ", percent), fsm.SetWeight(fsm.JVMRoute(who), percent))
 }
 
 // holdWorker drains or holds a worker or one of its applications for a while.

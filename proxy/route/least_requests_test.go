@@ -35,10 +35,10 @@ func TestLeastRequests(t *testing.T) {
 			w.apply(t, fsm.Command{Op: fsm.OpDrain, Origin: fsm.FromOperator, Route: "w2"})
 		}, 0, 0},
 		{"weight 200%", func(t *testing.T, w *fixture, _ *Node) {
-			w.apply(t, fsm.Command{Op: fsm.OpWeight, Origin: fsm.FromOperator, Route: "w2", Load: 200})
+			w.apply(t, fsm.SetWeight("w2", 200))
 		}, 149, 151},
 		{"idle canary", func(t *testing.T, w *fixture, _ *Node) {
-			w.apply(t, fsm.Command{Op: fsm.OpWeight, Origin: fsm.FromOperator, Route: "w2", Load: 10})
+			w.apply(t, fsm.SetWeight("w2", 10))
 			w.table.Node("w1").inFlight.Add(1000)
 			w.table.Node("w3").inFlight.Add(1000)
 		}, 13, 16},

@@ -89,7 +89,7 @@ func TestSlowStartRampsUp(t *testing.T) {
 				}
 
 				w.advance(10 * time.Second)
-				w.apply(t, fsm.Command{Op: fsm.OpWeight, Origin: fsm.FromOperator, Route: "w2", Load: 50})
+				w.apply(t, fsm.SetWeight("w2", 50))
 				checkShare(t, w.table, "/shop", 0.25/1.25)
 
 				w.advance(20 * time.Second)

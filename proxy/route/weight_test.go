@@ -14,7 +14,7 @@ func TestWeightScalesShare(t *testing.T) {
 			w := newFixture()
 			w.start(t, 1, "localhost", load, "/shop")
 			w.start(t, 2, "localhost", load, "/shop")
-			w.apply(t, fsm.Command{Op: fsm.OpWeight, Origin: fsm.FromOperator, By: "ops", Route: "w2", Load: percent})
+			w.apply(t, fsm.SetWeight("w2", percent))
 			w.apply(t, fsm.Command{Op: fsm.OpDrop, Origin: fsm.FromOperator, Route: "w2"})
 			w.start(t, 2, "localhost", load, "/shop")
 
@@ -55,7 +55,7 @@ func TestDeletedWorkerNoLongerScalesOthers(t *testing.T) {
 	w := newFixture()
 	w.start(t, 1, "localhost", 100, "/shop")
 	w.start(t, 2, "localhost", 100, "/shop")
-	w.apply(t, fsm.Command{Op: fsm.OpWeight, Origin: fsm.FromOperator, By: "ops", Route: "w2", Load: fsm.MaxWeight})
+	w.apply(t, fsm.SetWeight("w2", fsm.MaxWeight))
 	w.apply(t, fsm.Command{Op: fsm.OpDrop, Origin: fsm.FromOperator, Route: "w2"})
 	w.now += 3_600_000
 	w.apply(t, fsm.Command{Op: fsm.OpTick})

@@ -13,7 +13,7 @@ func TestStandingMentionsAWeightOverride(t *testing.T) {
 		100: "up: accepts new sessions",
 	} {
 		w := workersInStates(t, fsm.Application{}, "up")
-		w.apply(t, fsm.Command{Op: fsm.OpWeight, Route: "w1", Load: weight})
+		w.apply(t, fsm.SetWeight("w1", weight))
 		if status, why := w.table.Why("w1", w.now); status+": "+why != want {
 			t.Errorf("got %s: %s, want %s", status, why, want)
 		}

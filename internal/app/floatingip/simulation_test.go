@@ -203,13 +203,14 @@ func (h *host) exchange(ctx context.Context, id string, own Status) (Status, err
 }
 
 func (h *host) propose(_ context.Context, c fsm.Command) (err error) {
+	address, generation, holder := c.Assignment()
 	h.s.do(func() {
-		i := slices.IndexFunc(h.s.records, func(r fsm.FloatingIP) bool { return r.Address == c.Alias })
-		if !h.hasLeader() || h.s.stalled || i < 0 || h.s.records[i].Generation != c.Load {
+		i := slices.IndexFunc(h.s.records, func(r fsm.FloatingIP) bool { return r.Address == address })
+		if !h.hasLeader() || h.s.stalled || i < 0 || h.s.records[i].Generation != generation {
 			err = errors.New("rejected")
 			return
 		}
-		h.s.records[i].Holder = c.ReplicaID
+		h.s.records[i].Holder = holder
 		h.s.records[i].Generation++
 	})
 	return err

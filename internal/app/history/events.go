@@ -49,7 +49,7 @@ func Events(r *archive.Record, last uint64) []admin.Event {
 			case v.Op == "FORM":
 				e.Brief = textfmt.ShortID(c.ClusterID)
 			case v.Op == "BAR":
-				e.Peer = c.Reason // the leader stores the replica's name in Reason
+				e.Peer = c.BannedName()
 			case (v.Op == "SETTINGS" || v.Op == "ASSIGN") && c.Reason != "":
 				v.Detail += " (" + strconv.Quote(c.Reason) + ")"
 			}

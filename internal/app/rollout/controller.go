@@ -113,7 +113,8 @@ func (c *Controller) evaluate(now time.Time) (due []fsm.Command) {
 			s.waiting = reason
 		} else {
 			command := r.Command(action, s.figures())
-			command.Reason, command.Gone = reason, failed
+			command.Reason = reason
+			command.SetFailedWorkers(failed)
 			due = append(due, command)
 		}
 	}

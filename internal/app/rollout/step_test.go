@@ -169,7 +169,7 @@ func TestEvaluateProposesWithTheFiguresAndTheFailedWorkers(t *testing.T) {
 	s.failed = []fsm.JVMRoute{"red"}
 	s.outcomes = errorrate.Step{Context: "/shop", Rollout: s.rollout().ID, Old: drawn(9, 2)}
 	want := s.rollout().Command(fsm.RolloutPromote, fsm.Figures{Old: fsm.Outcomes{Requests: 9, Failures: 2}})
-	want.Gone = s.failed
+	want.SetFailedWorkers(s.failed)
 	if got := s.evaluate(s.now()); !reflect.DeepEqual(got, []fsm.Command{want}) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
