@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
@@ -50,7 +51,7 @@ func checkDurability(f *analysis) Verdict {
 }
 
 // statusAfter maps a message type to the application status that it sets.
-var statusAfter = map[string]string{"ENABLE": "ENABLED", "DISABLE": "DISABLED", "STOP": "STOPPED", "REMOVE": ""}
+var statusAfter = map[string]string{fsm.EventEnable: "ENABLED", fsm.EventDisable: "DISABLED", fsm.EventStop: "STOPPED", fsm.EventRemove: ""}
 
 // statusIn returns the status of an application in a formatted registration, or "" if the
 // application is not listed.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
@@ -37,15 +38,15 @@ func (f *analysis) findOverrides() map[[2]string][]override {
 	for m := range f.operationsOf(history.Message) {
 		key := [2]string{m.Via, m.Who}
 		switch op, paths, _ := strings.Cut(m.What, " "); {
-		case m.Outcome != history.OK && op != "CONFIG" && op != "STATUS":
-			o := override{span{m.Began, never}, op == "ENABLE", paths}
+		case m.Outcome != history.OK && op != fsm.EventConfig && op != fsm.EventStatus:
+			o := override{span{m.Began, never}, op == fsm.EventEnable, paths}
 			if !m.Once {
 				pending[key]++
 			} else if acked := f.sent[messageKey{m.Who, m.What}].acked; acked != nil {
 				o.to = f.commits.unrest.quietPeriodEnd(acked.Ended, heartbeat)
 			}
 			all[key] = append(all[key], o)
-		case m.Outcome == history.OK && op == "STATUS" && !f.commits.unrest.overlaps(spanOf(m)):
+		case m.Outcome == history.OK && op == fsm.EventStatus && !f.commits.unrest.overlaps(spanOf(m)):
 			// With a quorum, a replica acknowledges STATUS only if the worker has nothing to correct.
 			for k := len(all[key]) - pending[key]; k < len(all[key]); k++ {
 				all[key][k].to = m.Ended

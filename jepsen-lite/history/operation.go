@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/quorate/quorate/fsm"
 )
 
 // Kind is the type of an Operation. It determines the meaning of the other fields.
@@ -200,11 +202,11 @@ func (o *Operation) validate() error {
 // its command in the Raft log have the same text.
 func MessageText(op string, whole bool, contexts []string, load int) string {
 	switch {
-	case op == "STATUS":
+	case op == fsm.EventStatus:
 		return fmt.Sprintf("STATUS %d", load)
 	case whole:
 		return op + " *"
-	case op == "CONFIG":
+	case op == fsm.EventConfig:
 		return op
 	}
 	return op + " " + strings.Join(contexts, ",")

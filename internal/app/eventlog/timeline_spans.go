@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 )
 
 // leaderSpans returns the leadership periods in the given time range. The "seen" argument holds
@@ -58,7 +59,7 @@ func unreachableSpans(seen, news []admin.Event, from, to time.Time) []admin.Span
 }
 
 // outageEndingOps are the operations that end a worker's unreachable period.
-var outageEndingOps = []string{"REMOVE", "DROP", "EXPIRE", "EVICT", "CONFIG"}
+var outageEndingOps = []string{fsm.EventRemove, fsm.EventDrop, fsm.EventExpire, fsm.EventEvict, fsm.EventConfig}
 
 // overlappingSpans returns the spans that overlap the given time range.
 func overlappingSpans(list []admin.Span, from, to time.Time) []admin.Span {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -48,12 +49,12 @@ type phaseCounter map[string]struct {
 
 func (t phaseCounter) phaseOf(e *admin.Event) int {
 	switch e.Op {
-	case "CONFIG", "ENABLE", "DISABLE", "STOP", "REMOVE":
+	case fsm.EventConfig, fsm.EventEnable, fsm.EventDisable, fsm.EventStop, fsm.EventRemove:
 	default:
 		return 0
 	}
 	last, known := t[e.Route]
-	goes := e.Op != "CONFIG" && e.Op != "ENABLE"
+	goes := e.Op != fsm.EventConfig && e.Op != fsm.EventEnable
 	if known && goes != last.goes {
 		last.n++
 	}

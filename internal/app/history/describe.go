@@ -6,18 +6,14 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// verbs maps each operation to the phrase that describes it.
+// verbs has the phrases for the events that do not have the name of a state machine operation.
 var verbs = map[string]string{
-	"CONFIG": "registered", "ENABLE": "enabled", "DISABLE": "disabled", "STOP": "stopped", "REMOVE": "removed",
-	"DRAIN": "set to drain", "HOLD": "put on hold", "RELEASE": "released", "WEIGHT": "weight set", "DROP": "removed",
-	"EXPIRE": "removed", "EVICT": "removed", "FORGET": "forgotten", "MISSING": "exceeded a limit",
-	"OUTAGE": "outage started", "RECOVER": "outage ended", "FORGET-APP": "outage forgotten", "ROLLOUT": "rollout", "TOKEN": "token",
-	"REMEMBER-HOST": "host names restored", "FORGET-HOST": "host name forgotten",
-	"FORM": "cluster formed", "SETTINGS": "shared settings changed", "SCHEMA": "log schema upgraded",
-	"BAR": "removed from the cluster", "CLOCK": "clock adjusted", Gap: "history missing", "ASSIGN": "floating IP moved", "ACME": "ACME",
+	fsm.EventEvict: "removed", fsm.EventPurge: "forgotten", fsm.EventMissing: "exceeded a limit",
+	fsm.EventRecover: "outage ended", fsm.EventClock: "clock adjusted", Gap: "history missing",
 	"START": "started", "LEADER": "became leader", "TRANSFER": "received leadership", "LOST": "became unreachable", "BACK": "became reachable",
 	"FAILING": "failed its health check", "OUTLIER": "became an outlier", "EJECTED": "was ejected", "CLEARED": "is no longer unhealthy",
 	"OVERLOAD": "became overloaded", "RELIEVED": "is no longer overloaded",
@@ -26,32 +22,32 @@ var verbs = map[string]string{
 // describeEvent returns a phrase and a detail for an event, such as "registered" and
 // "ajp://10.0.1.21:8009".
 func describeEvent(e *admin.Event) (what, more string) {
-	what, more = verbs[e.Op], cmp.Or(e.Brief, e.Detail)
+	what, more = cmp.Or(verbs[e.Op], fsm.DescribeOp(e.Op)), cmp.Or(e.Brief, e.Detail)
 	if e.Refused {
 		return e.Op + " refused", more
 	}
 	switch e.Op {
-	case "CONFIG":
+	case fsm.EventConfig:
 		if changed := decodeConfig(e.Detail); changed != "" {
 			return "changed", changed
 		}
-	case "ENABLE", "DISABLE", "STOP":
+	case fsm.EventEnable, fsm.EventDisable, fsm.EventStop:
 		if e.Context == "" {
 			what += " all applications"
 		}
 		more = "" // omit the detail, which lists the host names
-	case "REMOVE":
+	case fsm.EventRemove:
 		if e.Context == "" {
 			what = "left"
 		}
 		more = ""
-	case "STATUS":
+	case fsm.EventStatus:
 		return describeStatus(decodeStatus(e.Detail))
-	case "DRAIN", "HOLD", "RELEASE":
+	case fsm.EventDrain, fsm.EventHold, fsm.EventRelease:
 		if e.Alias != "" {
 			more = strings.Join(textfmt.NonEmpty("only "+e.Alias, more), ": ")
 		}
-	case "BAR":
+	case fsm.EventBar:
 		more = textfmt.ShortID(more)
 	case "LEADER":
 		if e.Peer == "" {

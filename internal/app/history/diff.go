@@ -30,12 +30,12 @@ type Change struct {
 
 // The operations that can cause each kind of change.
 var (
-	bySettings    = []string{"SETTINGS", "FORM", "SCHEMA"}
-	byIntent      = []string{"DRAIN", "HOLD", "RELEASE"}
-	byWorker      = []string{"CONFIG"}
-	byRemoval     = []string{"REMOVE", "DROP", "EXPIRE", "EVICT"}
-	byLoad        = []string{"STATUS", "CONFIG"}
-	byApplication = []string{"ENABLE", "DISABLE", "STOP", "REMOVE", "CONFIG"}
+	bySettings    = []string{fsm.EventSettings, fsm.EventForm, fsm.EventSchema}
+	byIntent      = []string{fsm.EventDrain, fsm.EventHold, fsm.EventRelease}
+	byWorker      = []string{fsm.EventConfig}
+	byRemoval     = []string{fsm.EventRemove, fsm.EventDrop, fsm.EventExpire, fsm.EventEvict}
+	byLoad        = []string{fsm.EventStatus, fsm.EventConfig}
+	byApplication = []string{fsm.EventEnable, fsm.EventDisable, fsm.EventStop, fsm.EventRemove, fsm.EventConfig}
 )
 
 // IsLoad reports whether the change is only a new load factor of a worker in service.
@@ -67,7 +67,7 @@ func Changes(a, b *fsm.State) []Change {
 	slices.SortFunc(routes, textfmt.Natural)
 	for _, r := range slices.Compact(routes) {
 		if from, to := a.WeightOf(fsm.JVMRoute(r)), b.WeightOf(fsm.JVMRoute(r)); from != to {
-			list = append(list, Change{Change: "changed", Route: r, Detail: fmt.Sprintf("weight %d%% -> %d%%", from, to), ops: []string{"WEIGHT"}})
+			list = append(list, Change{Change: "changed", Route: r, Detail: fmt.Sprintf("weight %d%% -> %d%%", from, to), ops: []string{fsm.EventWeight}})
 		}
 		was, is := stateview.LiveNode(a, r), stateview.LiveNode(b, r)
 		if was == is {
@@ -200,7 +200,7 @@ func contextsOf(n *fsm.Node) map[contextKey]fsm.Context {
 // forgottenHosts lists the host names that a remembers and b does not.
 func forgottenHosts(a, b *fsm.State) (list []Change) {
 	for _, name := range slices.DeleteFunc(a.Hosts(), b.HasHost) {
-		list = append(list, Change{Change: "removed", Detail: "remembered host name " + name, ops: []string{"FORGET-HOST"}, host: name})
+		list = append(list, Change{Change: "removed", Detail: "remembered host name " + name, ops: []string{fsm.EventForgetHost}, host: name})
 	}
 	return list
 }
@@ -214,12 +214,12 @@ func outageChanges(a, b *fsm.State) (list []Change) {
 	}
 	for _, o := range a.Outages() {
 		if lacks(b, o) {
-			list = append(list, Change{Change: "changed", Context: string(o.Path), Detail: "outage on " + o.Aliases[0] + " ended", ops: []string{"RECOVER", "FORGET-APP"}, anyWorker: true})
+			list = append(list, Change{Change: "changed", Context: string(o.Path), Detail: "outage on " + o.Aliases[0] + " ended", ops: []string{fsm.EventRecover, fsm.EventForgetApp}, anyWorker: true})
 		}
 	}
 	for _, o := range b.Outages() {
 		if lacks(a, o) {
-			list = append(list, Change{Change: "changed", Context: string(o.Path), Detail: "outage on " + o.Aliases[0] + " started", ops: []string{"OUTAGE"}, anyWorker: true})
+			list = append(list, Change{Change: "changed", Context: string(o.Path), Detail: "outage on " + o.Aliases[0] + " started", ops: []string{fsm.EventOutage}, anyWorker: true})
 		}
 	}
 	return list
@@ -235,7 +235,7 @@ func floatingIPChanges(a, b *fsm.State) (list []Change) {
 		}
 		if was != f.Holder {
 			detail := "floating IP " + f.Address + " " + cmp.Or(was, "(none)") + " -> " + cmp.Or(f.Holder, "(none)")
-			list = append(list, Change{Change: "changed", Detail: detail, ops: []string{"ASSIGN"}, address: f.Address})
+			list = append(list, Change{Change: "changed", Detail: detail, ops: []string{fsm.EventAssign}, address: f.Address})
 		}
 	}
 	return list
@@ -244,7 +244,7 @@ func floatingIPChanges(a, b *fsm.State) (list []Change) {
 // rolloutChanges lists the rollouts that started, changed or were finished between two states.
 func rolloutChanges(a, b *fsm.State) (list []Change) {
 	add := func(r *fsm.Rollout, detail string) {
-		list = append(list, Change{Change: "changed", Context: string(r.Path), Detail: "rollout " + detail, ops: []string{"ROLLOUT"}})
+		list = append(list, Change{Change: "changed", Context: string(r.Path), Detail: "rollout " + detail, ops: []string{fsm.EventRollout}})
 	}
 	for _, r := range a.Rollouts() {
 		if b.Rollout(r.Path) == nil {
@@ -265,7 +265,7 @@ func rolloutChanges(a, b *fsm.State) (list []Change) {
 func tokensOnlyIn(a, b *fsm.State, change string) (list []Change) {
 	for _, t := range a.Tokens() {
 		if !slices.ContainsFunc(b.Tokens(), func(other *fsm.Token) bool { return other.Hash == t.Hash }) {
-			list = append(list, Change{Change: change, Detail: "token " + t.Name + ", with the " + t.Role + " role", ops: []string{"TOKEN"}})
+			list = append(list, Change{Change: change, Detail: "token " + t.Name + ", with the " + t.Role + " role", ops: []string{fsm.EventToken}})
 		}
 	}
 	return list

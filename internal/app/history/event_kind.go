@@ -13,13 +13,13 @@ func eventKind(e *admin.Event) string {
 		return ""
 	}
 	switch e.Op {
-	case "LOST", "EXPIRE", Gap, "MISSING", "OUTAGE", "FAILING", "OUTLIER", "EJECTED", "OVERLOAD":
+	case "LOST", fsm.EventExpire, Gap, fsm.EventMissing, fsm.EventOutage, "FAILING", "OUTLIER", "EJECTED", "OVERLOAD":
 		return admin.KindFailure
-	case "STOP", "DISABLE", "DRAIN", "HOLD", "REMOVE", "DROP", "EVICT", "BAR":
+	case fsm.EventStop, fsm.EventDisable, fsm.EventDrain, fsm.EventHold, fsm.EventRemove, fsm.EventDrop, fsm.EventEvict, fsm.EventBar:
 		return admin.KindWithdrawal
-	case "BACK", "ENABLE", "RELEASE", "CONFIG", "CLEARED", "RELIEVED":
+	case "BACK", fsm.EventEnable, fsm.EventRelease, fsm.EventConfig, "CLEARED", "RELIEVED":
 		return admin.KindAvailability
-	case "ROLLOUT":
+	case fsm.EventRollout:
 		if strings.HasPrefix(e.Detail, fsm.RolledBack) {
 			return admin.KindFailure
 		}
@@ -27,7 +27,7 @@ func eventKind(e *admin.Event) string {
 		if e.Peer == "" {
 			return admin.KindFailure
 		}
-	case "STATUS":
+	case fsm.EventStatus:
 		switch d := decodeStatus(e.Detail); {
 		case d.changed && d.to < 0:
 			return admin.KindFailure

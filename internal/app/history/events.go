@@ -41,16 +41,16 @@ func Events(r *archive.Record, last uint64) []admin.Event {
 		}
 		for _, v := range r.Results[i].Events {
 			e.Replica, e.Source = c.Replica, c.Source
-			if v.Op == "FORGET" || v.Op == "CLOCK" { // caused by the passage of time, not by the command
+			if v.Op == fsm.EventPurge || v.Op == fsm.EventClock { // caused by the passage of time, not by the command
 				e.Replica, e.Source = "", "system"
 			}
 			e.Peer, e.Brief, e.Reason = "", "", c.Reason
 			switch {
-			case v.Op == "FORM":
+			case v.Op == fsm.EventForm:
 				e.Brief = textfmt.ShortID(c.ClusterID)
-			case v.Op == "BAR":
+			case v.Op == fsm.EventBar:
 				e.Peer = c.BannedName()
-			case (v.Op == "SETTINGS" || v.Op == "ASSIGN") && c.Reason != "":
+			case (v.Op == fsm.EventSettings || v.Op == fsm.EventAssign) && c.Reason != "":
 				v.Detail += " (" + strconv.Quote(c.Reason) + ")"
 			}
 			add(e, v)

@@ -11,8 +11,8 @@ import (
 // Routine reports whether an event is frequent and uninformative: a load factor change of a worker
 // in service, or the cleanup of a removed worker.
 func Routine(op, detail string) bool {
-	if op != "STATUS" {
-		return op == "FORGET"
+	if op != fsm.EventStatus {
+		return op == fsm.EventPurge
 	}
 	return decodeStatus(detail).isRoutine()
 }
