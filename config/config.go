@@ -15,7 +15,7 @@
 //	short    a list item can be written as just this value
 //	brief    list items are printed with only the keys that were set
 //	reload   SIGHUP applies a new value; other keys require a restart
-//	doc      description, for the starter file and docs/configuration.md
+//	doc      description, for the starter file, docs/configuration.md and deploy/quorate.schema.json
 //
 // A Config returned by Load has passed all validation in this package.
 package config
