@@ -50,6 +50,7 @@ nfpms:
       - {src: "{{ .Env.STAGE }}/deploy/quorate.service", dst: /usr/lib/systemd/system/quorate.service}
       - {src: "{{ .Env.STAGE }}/deploy/quorate.socket", dst: /usr/lib/systemd/system/quorate.socket}
       - {src: "{{ .Env.STAGE }}/deploy/floating-ips.conf", dst: /usr/share/quorate/floating-ips.conf}
+      - {src: "{{ .Env.STAGE }}/deploy/quorate.schema.json", dst: /usr/share/quorate/quorate.schema.json}
       - {src: "{{ .Env.STAGE }}/man/*", dst: /usr/share/man/man1/}
       - {src: "{{ .Env.STAGE }}/completions/quorate.bash", dst: /usr/share/bash-completion/completions/quorate}
       - {src: "{{ .Env.STAGE }}/completions/quorate.fish", dst: /usr/share/fish/vendor_completions.d/quorate.fish}

@@ -46,6 +46,23 @@ Docker ` + "`--env-file`" + `: Docker keeps the quotation marks, and quorate rej
 | HOST:PORT | IPv6 addresses need brackets and quotes: ` + "`\"[::1]:8080\"`" + ` |
 | file | A path. ` + "`~`" + ` and environment variables are not expanded. Certificates and keys are PEM or [PKCS#12](tls.md#certificate-files). Secret and token files have one entry per line; ` + "`#`" + ` starts a comment line |
 
+## JSON Schema
+
+[` + "`quorate.schema.json`" + `](../deploy/quorate.schema.json) describes the configuration file in JSON Schema 2020-12. The deb and rpm
+packages install it in ` + "`/usr/share/quorate`" + `, and the archives have it in ` + "`deploy`" + `. Use the schema of the version that you run.
+
+For completion and descriptions in an editor that uses yaml-language-server, start the file with this comment:
+
+    # yaml-language-server: $schema=/usr/share/quorate/quorate.schema.json
+
+To validate a file in a CI pipeline without the quorate binary, use any validator, for example:
+
+    check-jsonschema --schemafile quorate.schema.json quorate.yaml
+
+The schema finds unknown keys, wrong types, malformed durations and sizes, and numbers that are out of range. Only
+` + "`quorate config check`" + ` also checks addresses, paths, patterns, files, required keys, the bounds of values with a unit, and the
+relations between settings.
+
 ## Reloading
 
 ` + "`quorate reload`" + ` or SIGHUP applies changes to the settings marked *Reloadable* and rereads their files. Other

@@ -21,7 +21,10 @@ import (
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
-const installedUnit = "/usr/lib/systemd/system/quorate.service"
+const (
+	installedUnit   = "/usr/lib/systemd/system/quorate.service"
+	installedSchema = "/usr/share/quorate/quorate.schema.json"
+)
 
 // Each package installs on a clean Debian, serves traffic when started as its unit specifies, and
 // uninstalls cleanly.
@@ -97,6 +100,7 @@ func testDeb(d *debian, old, next string) {
 	before := d.snapshot()
 	d.run("apt-get install -y " + d.copyIn(old))
 	d.run("quorate config check /etc/quorate/quorate.yaml")
+	d.checkSchemaAt(installedSchema)
 	for _, file := range []string{"/usr/share/quorate/floating-ips.conf", "/usr/share/man/man1/quorate-drain.1.gz", "/usr/share/bash-completion/completions/quorate",
 		"/usr/share/zsh/vendor-completions/_quorate", "/usr/share/fish/vendor_completions.d/quorate.fish", "/usr/share/doc/quorate/copyright"} {
 		if _, err := os.Stat(d.dir + file); err != nil {
@@ -151,6 +155,7 @@ func testRPM(d *debian, file string) {
 		}
 	}
 	rpm("--install", file)
+	d.checkSchemaAt(installedSchema)
 	u := d.loadUnit(installedUnit)
 	u.start()
 	d.checkServes("v0.9.1-rc1")
@@ -169,6 +174,7 @@ func testRPM(d *debian, file string) {
 func testTarball(d *debian, file string) {
 	top := "/tmp/" + strings.TrimSuffix(filepath.Base(file), ".tar.gz")
 	d.run("cd /tmp && tar xzf " + d.copyIn(file))
+	d.checkSchemaAt(top + "/deploy/quorate.schema.json")
 	text, err := os.ReadFile(d.dir + top + "/deploy/quorate.service")
 	if err != nil {
 		d.t.Fatal(err)
@@ -189,6 +195,21 @@ func testTarball(d *debian, file string) {
 	u.start()
 	d.checkServes("v0.9.1-rc1")
 	u.stop()
+}
+
+// checkSchemaAt checks that the system has the JSON Schema of the configuration at path.
+func (d *debian) checkSchemaAt(path string) {
+	d.t.Helper()
+	want, err := os.ReadFile(filepath.Join(e2ekit.Root, "deploy", "quorate.schema.json"))
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	got, err := os.ReadFile(d.dir + path)
+	if err != nil {
+		d.t.Error(err)
+	} else if !bytes.Equal(got, want) {
+		d.t.Errorf("%s differs from the schema in the repository", path)
+	}
 }
 
 // diffSnapshots returns the names that were added, removed or changed.
