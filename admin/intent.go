@@ -104,17 +104,16 @@ func (s *Server) intentCommands(st *fsm.State, route fsm.JVMRoute, op fsm.Op, q 
 		// Keep the reason when a drain is repeated or followed by a hold.
 		q.Reason = i.Hold.Reason
 	}
-	c := fsm.Command{Op: op, Route: route, Alias: q.Alias, Context: fsm.Path(q.Context), Load: q.Keep}
+	c := fsm.Command{Op: op, Route: route, Alias: q.Alias, Context: fsm.Path(q.Context)}
 	switch {
 	case route == "":
 		c = appCommand(st, op, q)
 	case q.Keep > 0:
-		c.Gone = s.cfg.Failed(&c)
+		unavailable := s.cfg.Failed(&c)
 		for _, name := range q.Without {
-			c.Gone = append(c.Gone, resolveRoute(st, name))
+			unavailable = append(unavailable, resolveRoute(st, name))
 		}
-		// A command whose Gone has its own worker would count as part of a restore.
-		c.Gone = slices.DeleteFunc(c.Gone, func(r fsm.JVMRoute) bool { return r == route || st.Node(r) == nil })
+		c.SetKeep(q.Keep, slices.DeleteFunc(unavailable, func(r fsm.JVMRoute) bool { return st.Node(r) == nil }))
 	case q.Context == "" && !q.WorkerOnly:
 		return workerCommands(st, route, op)
 	}

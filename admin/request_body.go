@@ -2,14 +2,19 @@ package admin
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"mime"
+	"reflect"
 	"strconv"
 	"strings"
 	"unicode"
 )
+
+// jsonTypeNames has the names for error messages that differ from those of Go.
+var jsonTypeNames = map[reflect.Kind]string{reflect.Float64: "number", reflect.Int: "whole number", reflect.Bool: "boolean", reflect.Slice: "list"}
 
 // decodeJSON decodes a JSON object and rejects unknown fields. An empty body counts as an empty
 // object. Errors are of type InvalidRequestError.
@@ -30,11 +35,9 @@ func decodeJSON(body []byte, into any) error {
 		if mismatch.Field == "" {
 			return InvalidRequestError{Err: errors.New("the request body must be a JSON object")}
 		}
-		expected := mismatch.Type.String()
-		if expected == "float64" {
-			expected = "number"
-		}
-		return InvalidRequestError{Field: mismatch.Field, Err: fmt.Errorf("field %q must be a %s, got %s", mismatch.Field, expected, mismatch.Value)}
+		expected := cmp.Or(jsonTypeNames[mismatch.Type.Kind()], mismatch.Type.String())
+		name := mismatch.Field[strings.LastIndex(mismatch.Field, ".")+1:] // without the names of embedded structs
+		return invalidField(name, "field %q must be a %s, got %s", name, expected, mismatch.Value)
 	}
 	if quoted, ok := strings.CutPrefix(err.Error(), "json: unknown field "); ok { // encoding/json has no type for this error
 		name, _ := strconv.Unquote(quoted)

@@ -124,7 +124,7 @@ func (q *RolloutActionRequest) find(st *fsm.State) (*fsm.Rollout, error) {
 
 // proposeRollout proposes a command, and returns the rollout after it.
 func (s *Server) proposeRollout(c *call, reason string, command fsm.Command, before Rollout) (RolloutResult, error) {
-	command.Gone = s.cfg.Failed(&command)
+	command.SetFailedWorkers(s.cfg.Failed(&command))
 	index, err := c.propose(reason, command)
 	if err != nil {
 		return RolloutResult{}, err

@@ -109,7 +109,7 @@ func (s *Server) addToken(c *call, q *AddTokenRequest) (TokenChange, error) {
 	if q.Lifetime > 0 {
 		token.Expires = time.Now().Add(secondsToDuration(q.Lifetime)).UnixMilli()
 	}
-	change, err := s.changeToken(c, q.Name, q.Reason, fsm.Command{Op: fsm.OpToken, Token: &token})
+	change, err := s.changeToken(c, q.Name, q.Reason, fsm.AddToken(token))
 	change.Token = secret
 	return change, err
 }
@@ -129,7 +129,7 @@ func (q *RevokeTokenRequest) validate() error { return checkReason(q.Reason) }
 func (s *Server) revokeToken(c *call, q *RevokeTokenRequest) (TokenChange, error) {
 	switch {
 	case slices.ContainsFunc(c.state.Tokens(), func(t *fsm.Token) bool { return t.Name == q.Name }):
-		return s.changeToken(c, q.Name, q.Reason, fsm.Command{Op: fsm.OpToken, Token: &fsm.Token{Name: q.Name}})
+		return s.changeToken(c, q.Name, q.Reason, fsm.RevokeToken(q.Name))
 	case s.isFileToken(q.Name):
 		return TokenChange{}, endpoint.Errorf(endpoint.NotFound, "%s is in admin.tokens_file: remove its line on every replica, and run `quorate reload` there", q.Name).In("name")
 	}

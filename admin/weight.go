@@ -41,7 +41,7 @@ func (q *WeightRequest) validate() error {
 
 func (s *Server) setWorkerWeight(c *call, q *WeightRequest) (WeightResult, error) {
 	route, percent := resolveRoute(c.state, q.Route), *q.Percent
-	command := fsm.Command{Op: fsm.OpWeight, Route: route, Load: percent}
+	command := fsm.SetWeight(route, percent)
 	if err := checkSchema(c.state, &command); err != nil {
 		return WeightResult{}, err
 	}

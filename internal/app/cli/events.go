@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
@@ -143,17 +144,17 @@ func (p *eventPrinter) add(e *admin.Event, wanted *eventFilter) error {
 // possible.
 func detailOf(e *admin.Event) string {
 	detail := e.Detail
-	if e.Op == "BAR" { // the detail is the ID of the removed replica
+	if e.Op == fsm.EventBar { // the detail is the ID of the removed replica
 		detail = textfmt.ShortID(detail)
 	}
 	switch {
-	case e.Op == "BAR" && e.Peer == "":
+	case e.Op == fsm.EventBar && e.Peer == "":
 		return "replica " + detail + " removed"
-	case e.Op == "BAR":
+	case e.Op == fsm.EventBar:
 		return fmt.Sprintf("replica %s (%s) removed", e.Peer, detail)
 	case e.Peer != "":
 		return strings.Join(textfmt.NonEmpty("replica "+e.Peer, detail), ": ")
-	case e.Alias != "" && (e.Op == "DRAIN" || e.Op == "HOLD" || e.Op == "RELEASE"):
+	case e.Alias != "" && (e.Op == fsm.EventDrain || e.Op == fsm.EventHold || e.Op == fsm.EventRelease):
 		return strings.Join(textfmt.NonEmpty("only "+e.Alias, detail), ": ")
 	}
 	return detail
