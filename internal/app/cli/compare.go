@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/config/migrate"
 	"github.com/quorate/quorate/internal/app/compare"
 	"github.com/quorate/quorate/internal/app/server"
+	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
 )
@@ -155,7 +156,7 @@ func (x *comparison) run(ctx context.Context) (*compare.Report, error) {
 	if x.file != "" {
 		cfg, err := config.Load(config.Source{File: x.file, NoFiles: true})
 		if err == nil {
-			err = server.CheckShared(cfg)
+			err = sharedsettings.CheckShared(cfg)
 		}
 		if err != nil {
 			return nil, unprefixedError{err}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/app/server"
+	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
 )
@@ -39,7 +40,7 @@ func configCommand(g *globals) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if err := server.CheckShared(conf); err != nil {
+			if err := sharedsettings.CheckShared(conf); err != nil {
 				return server.ConfigError{Err: unprefixedError{err}}
 			}
 			fmt.Fprintf(g.stdout, "%s: valid, %s\n", filepath.Base(g.file), textfmt.Plural(conf.KeysSet(), "setting", "settings"))

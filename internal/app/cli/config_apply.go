@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/app/server"
+	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/textfile"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -41,7 +42,7 @@ static workers that it does not list are removed.`,
 			}
 			conf, err := config.LoadShared(args[0], written)
 			if err == nil {
-				err = server.CheckChange(conf, change.Prune)
+				err = sharedsettings.CheckChange(conf, change.Prune)
 			}
 			if err != nil {
 				return server.ConfigError{Err: unprefixedError{err}}

@@ -8,7 +8,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
-	"github.com/quorate/quorate/internal/app/server"
+	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
 )
@@ -50,7 +50,7 @@ before arguments that start with a hyphen. Each argument is
 				states[i], *at = state, last.Index
 			}
 			before, after := history.RedactAlike(states[0], states[1])
-			out.Changes, out.Diff = history.Changes(before, after), server.SettingsDiff(before, after)
+			out.Changes, out.Diff = history.Changes(before, after), sharedsettings.Diff(before, after)
 			if r.output == "json" {
 				return r.printJSON(out)
 			}

@@ -20,7 +20,7 @@ func (s *Server) openAdmin() error {
 	o := operator{replica: s.replica, name: s.cfg.Replica.Name, standalone: s.cfg.Standalone(), started: s.start, read: s.cluster.Read, reachabilityTest: s.workers.reachabilityTest,
 		proxy: s.proxy, latestCfg: s.latestCfg.Load, lastTransfer: &s.lastTransfer, acme: s.acme.store}
 	s.trafficHistory = s.newTrafficHandler()
-	s.recentSettings.note(s.replica.State(), true)
+	s.recentSettings.Note(s.replica.State(), true)
 	ac := admin.Config{
 		Address:          a.Address,
 		Name:             s.cfg.Replica.Name,
@@ -156,3 +156,8 @@ func adminURL(conf *config.Config, address, host, path string) string {
 	}
 	return u.String()
 }
+
+var (
+	loopback   = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}
+	everywhere = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
+)

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/autotls"
+	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/drainclient"
 	"github.com/quorate/quorate/internal/base/oserr"
@@ -49,11 +50,11 @@ func (o operator) operations() admin.Operations {
 		Drained:     o.drainStatus,
 		Unconfirmed: o.awaitApplied,
 		Settle:      o.mergeSettings,
-		Unmet:       func(s *fsm.Settings) []string { return o.latestCfg().Unmet(sharedOf(s).Rules) },
-		Doubts:      settingsWarnings,
+		Unmet:       func(s *fsm.Settings) []string { return o.latestCfg().Unmet(sharedsettings.ToConfig(s).Rules) },
+		Doubts:      sharedsettings.Warnings,
 		Backup:      o.backup,
 		Restore:     o.restore,
-		Fixed:       admin.Fixed{Add: o.addStaticWorker, Arrange: o.planStaticWorkers, Together: o.proposeAtomically},
+		Fixed:       admin.Fixed{Add: o.addStaticWorker, Arrange: sharedsettings.PlanStaticWorkers, Together: o.proposeAtomically},
 	}
 }
 
@@ -226,25 +227,14 @@ func addDraining(d *admin.Drain, members []raftnode.Member, index uint64, runnin
 	d.Idle = idle.Seconds()
 }
 
-// mergeSettings applies the shared section of a configuration to the current settings, and returns
-// the new settings and the changes. The number of voters changes only if the section specifies a
-// number, and never on a standalone replica.
+// mergeSettings is sharedsettings.Merge, followed by the checks that depend on the running replica.
 func (o operator) mergeSettings(section []byte, now *fsm.Settings) (*fsm.Settings, []admin.SettingChange, error) {
-	conf, err := loadBody(section)
+	next, changes, err := sharedsettings.Merge(section, now, o.standalone)
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := CheckRules(conf); err != nil {
-		return nil, nil, invalidKeyError(err)
-	}
-	held := sharedOf(now)
-	want := conf.Over(held)
-	if !want.Voters.Given || o.standalone {
-		want.Voters = held.Voters
-	}
-	next := settingsOf(want, want.Voters.Value)
 	if len(next.FloatingIPs) > 0 {
-		if err := requireFloatingIPSupport(next.FloatingIPs, held.FloatingIPs); err != nil {
+		if err := requireFloatingIPSupport(next.FloatingIPs, now.FloatingIPs); err != nil {
 			return nil, nil, err
 		}
 		if err := rejectClusterAddresses(next.FloatingIPs, o.replica.Members()); err != nil {
@@ -254,9 +244,39 @@ func (o operator) mergeSettings(section []byte, now *fsm.Settings) (*fsm.Setting
 	if err := checkACMESettings(next.ACME, o.acme); err != nil {
 		return nil, nil, err
 	}
-	var changes []admin.SettingChange
-	for _, d := range settingsDifferences(now, next) {
-		changes = append(changes, admin.SettingChange{Key: d.Key, From: d.A, To: d.B})
-	}
 	return next, changes, nil
+}
+
+// proposeAtomically proposes an operator's commands as one entry. If any of them would be rejected,
+// none is proposed.
+func (o operator) proposeAtomically(ctx context.Context, now *fsm.State, cmds []fsm.Command, by, source string, dry bool) (uint64, error) {
+	for i := range cmds {
+		c := &cmds[i]
+		c.Origin, c.Replica, c.Source, c.By = fsm.FromOperator, o.name, source, by
+	}
+	if err := sharedsettings.CheckEntrySize(cmds); err != nil {
+		return 0, &admin.Refused{Detail: err.Error()}
+	}
+	no := sharedsettings.FirstRefusal(now, cmds)
+	if no != nil && sharedsettings.DependsOnSchema(no, now, cmds) {
+		no = sharedsettings.FirstRefusal(o.awaitAutomaticSchema(ctx, now), cmds)
+	}
+	if no != nil || dry {
+		return 0, no
+	}
+	if slices.ContainsFunc(o.replica.Members(), func(m raftnode.Member) bool { return m.Reachable && m.Report.Schema > 0 && m.Report.Schema < 5 }) {
+		cmds[0].Unguard() // as the leader, that replica would store the guard instead of checking it
+	}
+	index, err := o.replica.ProposeAll(ctx, cmds)
+	if errors.Is(err, raftnode.ErrGuardFailed) {
+		return 0, &admin.Refused{Detail: fsm.GuardFailed}
+	} else if err != nil {
+		return 0, explainProposeError(err)
+	}
+	for _, c := range cmds { // verify the result, because a concurrent change may have been committed first
+		if n := o.replica.State().State.Node(c.Route); c.Op == fsm.OpConfig && (n == nil || n.Config.URL() != c.Config.URL() || !n.Config.Fixed) {
+			return 0, &admin.Refused{Detail: string(c.Route) + " was modified concurrently by another operation"}
+		}
+	}
+	return index, nil
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/app/eventlog"
 	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/app/sharedsettings"
 )
 
 // handleChanges implements GET /api/v1/changes: the differences between two points in time and
@@ -28,7 +29,7 @@ func (s *Server) handleChanges(from, to string, loads bool) (admin.Changes, erro
 	}
 	out := admin.Changes{From: a.Moment, To: b.Moment, Changes: []admin.Difference{}, Notes: append(a.Warnings, b.Warnings...)}
 	before, after := history.RedactAlike(a.State, b.State)
-	out.SettingsDiff = SettingsDiff(before, after)
+	out.SettingsDiff = sharedsettings.Diff(before, after)
 	changes := history.Changes(before, after)
 	if !loads {
 		changes = slices.DeleteFunc(changes, func(c history.Change) bool {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -89,8 +90,8 @@ func (a availability) aliasOf(u *unservedApp) string {
 		return exact
 	case len(u.Hosts) > 0:
 		return u.Hosts[0]
-	case slices.Contains(u.Deployments[0].Aliases(), everyHost):
-		return everyHost
+	case slices.Contains(u.Deployments[0].Aliases(), sharedsettings.EveryHost):
+		return sharedsettings.EveryHost
 	}
 	return ""
 }

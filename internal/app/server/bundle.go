@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/common/expfmt"
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/sharedsettings"
 )
 
 // writeBundle writes a support bundle as a gzipped tar archive. It does not read key, token or
@@ -68,7 +69,7 @@ func (s *Server) writeBundle(ctx context.Context, w io.Writer) error {
 func (s *Server) writeConfigWithoutSecrets(w io.Writer) error {
 	cfg := *s.latestCfg.Load()
 	cfg.Shared.Rules = nil
-	cfg.Shared.Applications = sharedOf(settingsOf(cfg.Shared, 1).Redacted()).Applications
+	cfg.Shared.Applications = sharedsettings.ToConfig(sharedsettings.FromConfig(cfg.Shared, 1).Redacted()).Applications
 	cfg.Upstream.Health.Path = fsm.MaskURLQuery(cfg.Upstream.Health.Path)
 	cfg.Upstream.HealthHeaders = maps.Clone(cfg.Upstream.HealthHeaders)
 	for name := range cfg.Upstream.HealthHeaders {

@@ -1,7 +1,9 @@
 package server
 
 import (
+	"maps"
 	"os"
+	"slices"
 	"sync/atomic"
 
 	"github.com/quorate/quorate/config"
@@ -32,5 +34,22 @@ func (f *configFile) refresh(path string, load func() (*config.Config, error), s
 	}
 	if conf, err := load(); err == nil { // `quorate config check` and a reload report the errors
 		f.current.Store(conf)
+	}
+}
+
+// sharedKeyDrift returns the shared keys whose value in this replica's configuration differs from
+// the cluster's, each with a description of both values.
+func (s *Server) sharedKeyDrift() map[string]string {
+	if s.replica.ClusterID() == "" {
+		return nil
+	}
+	return s.drift.Keys(s.configFile.current.Load(), s.replica.State().State)
+}
+
+// warnIgnoredSharedKeys logs the shared keys in this replica's configuration file that have no
+// effect. Operators may expect a reload or restart to apply them, as it does for other keys.
+func (s *Server) warnIgnoredSharedKeys() {
+	if keys := s.sharedKeyDrift(); len(keys) > 0 {
+		s.log.Warn("shared keys of the file have no effect", "keys", slices.Sorted(maps.Keys(keys)), "do", "quorate config apply FILE")
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/statetest"
 )
 
 func TestDriftFollowsTheFileWithoutReload(t *testing.T) {
@@ -16,6 +17,7 @@ func TestDriftFollowsTheFileWithoutReload(t *testing.T) {
 	var s Server
 	cluster := fsm.DefaultSettings()
 	cluster.NoContextStatus = 410
+	state := statetest.MustApply(t, statetest.Newest(t), fsm.Command{Op: fsm.OpSettings, Settings: &cluster})
 	driftAfter := func(text string) map[string]string {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -23,7 +25,7 @@ func TestDriftFollowsTheFileWithoutReload(t *testing.T) {
 		for range 3 {
 			s.configFile.refresh(path, load, &cluster, false)
 		}
-		return s.differentSettings(s.configFile.current.Load(), &cluster)
+		return s.drift.Keys(s.configFile.current.Load(), state)
 	}
 	if got := driftAfter("shared: {no_context_status: 404}"); got["shared.no_context_status"] != "404 in its file, 410 in the cluster" {
 		t.Errorf("before the edit: %v", got)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/sharedsettings"
 )
 
 func TestSecretsInHealthCheckHeadersAreSentButNotShown(t *testing.T) {
@@ -34,12 +35,12 @@ shared: {applications: [{context: /, health_check: {path: /, headers: {Authoriza
 	}
 
 	state := fsm.New()
-	for _, command := range []fsm.Command{{Op: fsm.OpSchema, Version: fsm.SchemaVersion}, {Op: fsm.OpSettings, By: "ops", Settings: settingsOf(c.Shared, 1)}} {
+	for _, command := range []fsm.Command{{Op: fsm.OpSchema, Version: fsm.SchemaVersion}, {Op: fsm.OpSettings, By: "ops", Settings: sharedsettings.FromConfig(c.Shared, 1)}} {
 		if state, _, err = fsm.Apply(state, fsm.Entry{Schema: state.Schema(), Commands: []fsm.Command{command}}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	for _, k := range describeSettings(state) {
+	for _, k := range sharedsettings.Describe(state) {
 		if k.Secrets != (k.Key == "shared.applications") || strings.Contains(fmt.Sprint(k), "hunter") {
 			t.Errorf("%+v", k)
 		}

@@ -22,7 +22,7 @@ func (s *Server) onApply(a raftnode.Applied, e fsm.Entry, results []fsm.Result) 
 		return
 	}
 	s.updateTable(a, results)
-	s.recentSettings.note(a, false)
+	s.recentSettings.Note(a, false)
 	if slices.ContainsFunc(e.Commands, func(c fsm.Command) bool { return c.Op == fsm.OpToken }) {
 		s.admin.TokensChanged()
 	}
@@ -59,7 +59,7 @@ func (s *Server) recordLastChange(index uint64, e fsm.Entry, results []fsm.Resul
 func (s *Server) onReset(a raftnode.Applied) {
 	if s.proxy != nil {
 		s.updateTable(a, nil)
-		s.recentSettings.note(a, true)
+		s.recentSettings.Note(a, true)
 		s.admin.TokensChanged()
 		s.eventLog.Reset(a.Index)
 	}

@@ -8,9 +8,11 @@ import (
 
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/app/hostenv"
+	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/base/allowdir"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/accesslog"
+	"github.com/quorate/quorate/proxy/route"
 )
 
 // openAccessLog opens the access log, unless it is disabled or the replica has no traffic
@@ -110,9 +112,9 @@ func proxyTuning(t config.Traffic, log *slog.Logger) proxy.Tuning {
 		Limits: proxy.Limits{
 			Connections:           hostenv.Connections(t.Limits.Connections, log),
 			ConnectionsPerClient:  t.Limits.ConnectionsPerClient,
-			HeaderBytes:           clampInt32(t.Limits.HeaderBytes),
+			HeaderBytes:           sharedsettings.ClampInt32(t.Limits.HeaderBytes),
 			Headers:               t.Limits.Headers,
-			RequestLineBytes:      clampInt32(t.Limits.RequestLineBytes),
+			RequestLineBytes:      sharedsettings.ClampInt32(t.Limits.RequestLineBytes),
 			BodyBytes:             int64(t.Limits.BodyBytes),
 			RequestsPerConnection: t.Limits.RequestsPerConnection,
 		},
@@ -138,5 +140,22 @@ func verifyClientNames(names []string) func(tls.ConnectionState) error {
 			}
 		}
 		return fmt.Errorf("client certificate %q is not listed in client_names", c.PeerCertificates[0].Subject.CommonName)
+	}
+}
+
+func tlsVersion(v string) uint16 {
+	if v == "1.3" {
+		return tls.VersionTLS13
+	}
+	return tls.VersionTLS12
+}
+
+// PathOptions converts traffic.path to the router's options.
+func PathOptions(c *config.Config) route.PathOptions {
+	p := c.Traffic.Path
+	return route.PathOptions{
+		EncodedSlash: map[string]route.EncodedSlash{"reject": route.SlashReject, "keep": route.SlashKeep, "decode": route.SlashDecode}[p.EncodedSlash],
+		ResolveDots:  p.DotSegments == "decode",
+		MergeSlashes: p.MergeSlashes,
 	}
 }

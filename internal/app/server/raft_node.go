@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/gossip"
 	"github.com/quorate/quorate/internal/app/hostenv"
+	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/app/wiring"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/raftnode"
@@ -26,8 +27,8 @@ func (s *Server) openReplica() error {
 		BootstrapExpect:   c.Cluster.BootstrapExpect,
 		Permanent:         c.Cluster.PermanentReplicas,
 		WantedVoters:      c.Voters(),
-		Settings:          settingsOf(c.Shared, c.Voters()),
-		Workers:           bootstrapWorkerCommands(c),
+		Settings:          sharedsettings.FromConfig(c.Shared, c.Voters()),
+		Workers:           sharedsettings.BootstrapWorkerCommands(c),
 		Multiplier:        c.Cluster.RaftMultiplier,
 		SnapshotThreshold: uint64(c.Cluster.SnapshotThreshold),
 		TrailingLogs:      uint64(c.Cluster.TrailingLogs),
@@ -84,7 +85,7 @@ func (s *Server) openReplica() error {
 		return hostenv.ExplainListen(err, "cluster.address", c.Cluster.Address)
 	}
 	if s.replica.ClusterID() == "" { // no cluster yet, so this configuration may be used to bootstrap one
-		if err := CheckShared(c); err != nil {
+		if err := sharedsettings.CheckShared(c); err != nil {
 			return ConfigError{Err: err}
 		}
 	}

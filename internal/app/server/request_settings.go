@@ -6,9 +6,7 @@ import (
 	"strconv"
 
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy"
-	"github.com/quorate/quorate/proxy/route"
 )
 
 // RequestSettings returns a proxy.Config with the settings that its Inspect method needs. It lets
@@ -29,11 +27,4 @@ func RequestSettings(c *config.Config) *proxy.Config {
 		Underscores:       c.Traffic.Underscores,
 		Upstream:          proxy.Upstream{Upgrade: proxy.Upgrade{Protocols: c.Upstream.Upgrade.Protocols, Connectors: c.Upstream.Upgrade.Connectors}},
 	}
-}
-
-// PreviewTable returns the routing table of a cluster that is formed from c, without any workers.
-// c must have passed CheckShared.
-func PreviewTable(c *config.Config) *route.Table {
-	state, _ := fsm.Preview(emptyNewestState(), formCommand(c, len(c.Shared.Rules)))
-	return proxy.TableOf(state)
 }

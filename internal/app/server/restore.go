@@ -12,6 +12,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/mcmp"
 	"github.com/quorate/quorate/raftnode"
@@ -44,7 +45,7 @@ func (o operator) restore(ctx context.Context, backup io.Reader, by, source stri
 	}
 	plan := now.PlanRestore(old.State, runningTest(now, o.replica.Members(), o.reachabilityTest(), time.Now()))
 	out := admin.Restored{Changes: append(plan.Changes, describeRestoredACME(plan.Commands, o.acme)...), Skipped: plan.Skipped,
-		Diff: SettingsDiff(now, now.PreviewAll(plan.Commands))}
+		Diff: sharedsettings.Diff(now, now.PreviewAll(plan.Commands))}
 	if dry || len(out.Changes) == 0 {
 		return out, nil
 	}
@@ -76,7 +77,7 @@ func (o operator) restore(ctx context.Context, backup io.Reader, by, source stri
 // checkBackupSupported returns an error if the backup has settings or workers that some replicas do
 // not support. Without them, the rest of the backup would route requests differently.
 func checkBackupSupported(now, backup *fsm.State) error {
-	if now.Schema() < 3 && len(staticWorkers(backup, "")) > 0 {
+	if now.Schema() < 3 && len(sharedsettings.StaticWorkers(backup, "")) > 0 {
 		return errors.New("the backup contains static workers, which require this version of quorate on all replicas: complete the upgrade first")
 	}
 	if why := now.NotYet(&fsm.Command{Op: fsm.OpSettings, Settings: backup.Settings()}); why != "" {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/statetest"
 	"github.com/quorate/quorate/raftnode"
 )
 
@@ -17,8 +18,8 @@ func configAtPort(port int) fsm.Command {
 // A worker that has restarted is unreachable until its first STATUS, but a restore must not replace
 // its registration.
 func TestRestartedWorkerCountsAsRunning(t *testing.T) {
-	fresh := mustApply(t, newestState(t), configAtPort(8080))
-	reported := mustApply(t, fresh, fsm.Command{Op: fsm.OpStatus, Route: "w1", Load: 50})
+	fresh := statetest.MustApply(t, statetest.Newest(t), configAtPort(8080))
+	reported := statetest.MustApply(t, fresh, fsm.Command{Op: fsm.OpStatus, Route: "w1", Load: 50})
 	for name, c := range map[string]struct {
 		state             *fsm.State
 		registered, heard time.Duration // how long ago
@@ -40,8 +41,8 @@ func TestRestartedWorkerCountsAsRunning(t *testing.T) {
 }
 
 func TestRestoreReportsConcurrentRejection(t *testing.T) {
-	empty := newestState(t)
-	entry := empty.Toward(mustApply(t, empty, configAtPort(8080)))
+	empty := statetest.Newest(t)
+	entry := empty.Toward(statetest.MustApply(t, empty, configAtPort(8080)))
 	for i := range entry {
 		entry[i].ID[0] = byte(i + 1)
 	}
@@ -55,7 +56,7 @@ func TestRestoreReportsConcurrentRejection(t *testing.T) {
 	if err := commit(empty); err != nil {
 		t.Errorf("without another change: %v", err)
 	}
-	if err := commit(mustApply(t, empty, configAtPort(9090))); !strings.Contains(fmt.Sprint(err), `CONFIG w1: Node with "w1" JVMRoute already exists`) {
+	if err := commit(statetest.MustApply(t, empty, configAtPort(9090))); !strings.Contains(fmt.Sprint(err), `CONFIG w1: Node with "w1" JVMRoute already exists`) {
 		t.Errorf("after the worker registered elsewhere: %v", err)
 	}
 	if err := checkAccepted(empty, entry); !strings.Contains(fmt.Sprint(err), "the result is unknown") {
@@ -66,12 +67,12 @@ func TestRestoreReportsConcurrentRejection(t *testing.T) {
 func TestBackupWithNewerSettingsIsRefused(t *testing.T) {
 	settings := fsm.DefaultSettings()
 	settings.FloatingIPs = []string{"192.0.2.10"}
-	backup := mustApply(t, newestState(t), fsm.Command{Op: fsm.OpSettings, Settings: &settings})
+	backup := statetest.MustApply(t, statetest.Newest(t), fsm.Command{Op: fsm.OpSettings, Settings: &settings})
 	older, _ := fsm.Preview(fsm.New(), fsm.Command{Op: fsm.OpSchema, Version: 3})
 	if err := checkBackupSupported(older, backup); !strings.Contains(fmt.Sprint(err), "floating_ips") {
 		t.Errorf("schema version 3: %v", err)
 	}
-	if err := checkBackupSupported(newestState(t), backup); err != nil {
+	if err := checkBackupSupported(statetest.Newest(t), backup); err != nil {
 		t.Error(err)
 	}
 }

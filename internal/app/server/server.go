@@ -25,6 +25,7 @@ import (
 	"github.com/quorate/quorate/internal/app/hostenv"
 	"github.com/quorate/quorate/internal/app/logging"
 	"github.com/quorate/quorate/internal/app/rollout"
+	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/app/wiring"
 	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/internal/base/syncutil"
@@ -62,10 +63,9 @@ type Server struct {
 	latestCfg     atomic.Pointer[config.Config] // the configuration as most recently loaded
 	configFile    configFile
 	localDigests  localDigests
-	settingsDrift atomic.Pointer[settingsDrift]
-	workerDrift   workerDrift
+	drift         sharedsettings.Drift
 	deployCounts  atomic.Pointer[deployCounts]
-	settingsCache settingsCache
+	settingsCache sharedsettings.Descriptions
 	log           *slog.Logger
 	applyLog      *logging.Sheet // batches the process log lines of one applied entry
 	start         time.Time
@@ -94,7 +94,7 @@ type Server struct {
 	registry       *prometheus.Registry
 	accepting      atomic.Bool // all listeners accept connections
 	stopping       atomic.Bool // a graceful shutdown has started
-	recentSettings recentSettings
+	recentSettings sharedsettings.Recent
 	hasState       atomic.Bool // the replica has a state to route with, though possibly a stale one
 	polls          readinessPolls
 	catchUp        catchUpState

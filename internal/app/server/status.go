@@ -3,13 +3,11 @@ package server
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/app/statusline"
@@ -148,14 +146,6 @@ func countUnwritableVoters(s *admin.Status) (voters int) {
 	return voters
 }
 
-// warnIgnoredSharedKeys logs the shared keys in this replica's configuration file that have no
-// effect. Operators may expect a reload or restart to apply them, as it does for other keys.
-func (s *Server) warnIgnoredSharedKeys() {
-	if keys := s.sharedKeyDrift(); len(keys) > 0 {
-		s.log.Warn("shared keys of the file have no effect", "keys", slices.Sorted(maps.Keys(keys)), "do", "quorate config apply FILE")
-	}
-}
-
 // unhealthyStatuses are the worker statuses that `quorate status` lists individually.
 var unhealthyStatuses = []string{route.StatusSlow, route.StatusSuspect, statusUnreachable}
 
@@ -196,53 +186,6 @@ func memberOf(m raftnode.Member, self admin.Self) admin.Replica {
 	}
 	r.Addresses.Cluster = cmp.Or(r.Addresses.Cluster, m.Address)
 	return r
-}
-
-// settingsDrift caches the result of differentSettings for one configuration and one version of the
-// replicated settings.
-type settingsDrift struct {
-	cfg      *config.Config
-	settings *fsm.Settings
-	keys     map[string]string
-}
-
-// sharedKeyDrift returns the shared keys whose value in this replica's configuration differs from
-// the cluster's, each with a description of both values. It is called every second and comparing
-// thousands of rules is slow, so the comparisons are cached.
-func (s *Server) sharedKeyDrift() map[string]string {
-	if s.replica.ClusterID() == "" {
-		return nil
-	}
-	conf, now := s.configFile.current.Load(), s.replica.State().State
-	keys := s.differentSettings(conf, now.Settings())
-	if others := s.workerDrift.differences(conf, now); len(others) > 0 {
-		keys = maps.Clone(keys)
-		keys[others[0].Key] = describeDrift(others[0])
-	}
-	return keys
-}
-
-func (s *Server) differentSettings(conf *config.Config, log *fsm.Settings) map[string]string {
-	if last := s.settingsDrift.Load(); last != nil && last.cfg == conf && last.settings == log {
-		return last.keys
-	}
-	own := settingsOf(conf.Shared, conf.Voters())
-	keys := map[string]string{}
-	for _, d := range settingsDifferences(own, log) {
-		if d.Key == "shared.voters" && !conf.Shared.Voters.Given {
-			continue // "voters: auto" accepts whatever number the cluster was formed with
-		}
-		if conf.Given(d.Key) {
-			keys[d.Key] = describeDrift(d)
-		}
-	}
-	s.settingsDrift.Store(&settingsDrift{conf, log, keys})
-	return keys
-}
-
-func describeDrift(d config.Difference) string {
-	here, there := textfmt.Differing(d.A, d.B)
-	return fmt.Sprintf("%s in its file, %s in the cluster", here, there)
 }
 
 // driftProblems returns a problem for each shared key that differs on any reachable replica.

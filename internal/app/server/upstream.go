@@ -8,6 +8,7 @@ import (
 	"maps"
 
 	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/base/certfile"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/health"
@@ -25,15 +26,15 @@ func proxyUpstream(c *config.Config) (proxy.Upstream, error) {
 		MaxConnections:         u.Pool.MaxConnections,
 		QueueTimeout:           cmp.Or(u.Pool.QueueTimeout.Or(u.ConnectTimeout), -1),
 		MaxStreams:             u.HTTP2.MaxStreams,
-		MaxIdle:                autoToPtr(u.Pool.MaxIdle),
+		MaxIdle:                sharedsettings.AutoToPtr(u.Pool.MaxIdle),
 		IdleTimeout:            u.Pool.IdleTimeout.Or(0),
-		Retry:                  proxy.Retry{Max: autoToPtr(u.Retry.Max), Budget: float64(u.Retry.Budget), WithQuery: u.Retry.WithQuery},
+		Retry:                  proxy.Retry{Max: sharedsettings.AutoToPtr(u.Retry.Max), Budget: float64(u.Retry.Budget), WithQuery: u.Retry.WithQuery},
 		PreserveHost:           u.HTTP.PreserveHost,
 		MaxResponseHeaderBytes: int64(u.HTTP.MaxResponseHeaderBytes),
 		AJP:                    proxy.AJP{MaxPacketBytes: int(u.AJP.MaxPacketBytes), CPingAfterIdle: u.AJP.CPingAfterIdle},
 		Upgrade:                proxy.Upgrade{Protocols: u.Upgrade.Protocols, IdleTimeout: u.Upgrade.IdleTimeout, HalfClosedTimeout: u.Upgrade.HalfClosedTimeout, Connectors: u.Upgrade.Connectors},
 		Health: proxy.Health{Probe: u.Health.Probe, Path: u.Health.Path, Host: u.Health.Host.Or(""), Interval: u.Health.Interval,
-			Timeout: u.Health.Timeout.Or(0), Fails: u.Health.Fails, Headers: health.HeaderLines(headersInLog(u.HealthHeaders))},
+			Timeout: u.Health.Timeout.Or(0), Fails: u.Health.Fails, Headers: health.HeaderLines(sharedsettings.HeadersInLog(u.HealthHeaders))},
 		XForwarded: u.Forwarded.XForwarded,
 		Forwarded:  u.Forwarded.Forwarded,
 	}

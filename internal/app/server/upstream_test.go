@@ -6,13 +6,14 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/testutil/configkeys"
 )
 
 // Every upstream key, including one added later, must reach the proxy on a reload.
 func TestEveryUpstreamKeyIsReloadable(t *testing.T) {
 	running := &config.Config{}
 	before, _ := proxyUpstream(running)
-	visitKeys(reflect.ValueOf(&config.Upstream{}).Elem(), "upstream", func(key string, tag reflect.StructTag, _ reflect.Value) {
+	configkeys.Visit(reflect.ValueOf(&config.Upstream{}).Elem(), "upstream", func(key string, tag reflect.StructTag, _ reflect.Value) {
 		if tag.Get("reload") == "" {
 			t.Errorf("%s has no reload tag", key)
 		}
@@ -21,9 +22,9 @@ func TestEveryUpstreamKeyIsReloadable(t *testing.T) {
 			return
 		}
 		conf := &config.Config{}
-		visitKeys(reflect.ValueOf(&conf.Upstream).Elem(), "upstream", func(path string, tag reflect.StructTag, v reflect.Value) {
+		configkeys.Visit(reflect.ValueOf(&conf.Upstream).Elem(), "upstream", func(path string, tag reflect.StructTag, v reflect.Value) {
 			if path == key {
-				changeValue(t, v, tag)
+				configkeys.ChangeValue(t, v, tag)
 				if key == "upstream.tls.min_version" {
 					v.SetString("1.3")
 				}

@@ -1,4 +1,4 @@
-package server
+package sharedsettings
 
 import (
 	"github.com/quorate/quorate/config"
@@ -6,9 +6,9 @@ import (
 	"github.com/quorate/quorate/internal/base/linediff"
 )
 
-// SettingsDiff returns the change of the shared settings, including the static workers, as a unified diff
+// Diff returns the change of the shared settings, including the static workers, as a unified diff
 // of YAML. A changed secret appears as a changed line, but is masked.
-func SettingsDiff(a, b *fsm.State) string {
+func Diff(a, b *fsm.State) string {
 	hunks := linediff.Unified(settingsLines(a), settingsLines(b))
 	if hunks == "" {
 		return ""
@@ -17,10 +17,10 @@ func SettingsDiff(a, b *fsm.State) string {
 }
 
 func settingsLines(s *fsm.State) []linediff.Line {
-	plain := sharedWithWorkers(s.Settings(), s).Lines()
+	plain := ToConfigWithWorkers(s.Settings(), s).Lines()
 	masked := plain
 	if hidden := s.Redacted().Settings(); hidden != s.Settings() {
-		masked = sharedWithWorkers(hidden, s).Lines() // masking changes only the contents of lines
+		masked = ToConfigWithWorkers(hidden, s).Lines() // masking changes only the contents of lines
 	}
 	lines := make([]linediff.Line, len(plain))
 	for i, l := range plain {
@@ -29,10 +29,10 @@ func settingsLines(s *fsm.State) []linediff.Line {
 	return lines
 }
 
-// sharedWithWorkers returns settings in the form of a configuration, with the static workers of s.
-func sharedWithWorkers(settings *fsm.Settings, s *fsm.State) config.Shared {
-	shared := sharedOf(settings)
+// ToConfigWithWorkers returns settings in the form of a configuration, with the static workers of s.
+func ToConfigWithWorkers(settings *fsm.Settings, s *fsm.State) config.Shared {
+	shared := ToConfig(settings)
 	shared.Voters.Given = settings.Voters > 0
-	shared.Workers = sortedWorkers(staticWorkers(s, settings.DefaultBalancer))
+	shared.Workers = SortedWorkers(StaticWorkers(s, settings.DefaultBalancer))
 	return shared
 }

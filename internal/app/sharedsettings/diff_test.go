@@ -1,4 +1,4 @@
-package server
+package sharedsettings
 
 import (
 	"fmt"
@@ -7,29 +7,28 @@ import (
 	"testing"
 	"time"
 
-	"pgregory.net/rapid"
-
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/statetest"
+	"pgregory.net/rapid"
 )
 
 // replaceSettings applies a configuration as `config apply --prune` does.
 func replaceSettings(t *testing.T, s *fsm.State, text string) *fsm.State {
 	t.Helper()
-	o := operator{standalone: true}
-	whole, err := completeSettings([]byte(text))
+	whole, err := Complete([]byte(text))
 	if err != nil {
 		t.Fatal(err)
 	}
-	next, _, err := o.mergeSettings(whole, s.Settings())
+	next, _, err := Merge(whole, s.Settings(), true)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, whole)
 	}
-	workers, _, err := o.planStaticWorkers(whole, s, next)
+	workers, _, err := PlanStaticWorkers(whole, s, next)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return mustApply(t, s, append([]fsm.Command{{Op: fsm.OpSettings, Settings: next}}, workers...)...)
+	return statetest.MustApply(t, s, append([]fsm.Command{{Op: fsm.OpSettings, Settings: next}}, workers...)...)
 }
 
 // someSettings draws a configuration. Each value says where it is, as in v7x2, and secrets start with "hush".
@@ -65,7 +64,7 @@ func TestDiffShowsEveryChangeAndRevertUndoesIt(t *testing.T) {
 		texts := [2]string{someSettings(r), someSettings(r)}
 		a := replaceSettings(t, emptyNewestState(), texts[0])
 		b := replaceSettings(t, a, texts[1])
-		diff := SettingsDiff(a, b)
+		diff := Diff(a, b)
 		if strings.Contains(diff, "hush") {
 			r.Fatalf("a secret is shown:\n%s", diff)
 		}
@@ -80,8 +79,8 @@ func TestDiffShowsEveryChangeAndRevertUndoesIt(t *testing.T) {
 				}
 			}
 		}
-		back := replaceSettings(t, b, string(sharedWithWorkers(a.Settings(), a).Text()))
-		if left := SettingsDiff(a, back); left != "" || len(a.Settings().Differences(back.Settings())) > 0 {
+		back := replaceSettings(t, b, string(ToConfigWithWorkers(a.Settings(), a).Text()))
+		if left := Diff(a, back); left != "" || len(a.Settings().Differences(back.Settings())) > 0 {
 			r.Fatalf("after the revert:\n%s", left)
 		}
 	})
@@ -94,7 +93,7 @@ func TestDiffOfTenThousandRules(t *testing.T) {
 			s.Rules = append(s.Rules, fsm.Rule{Hosts: []string{fmt.Sprint("h", i/100)}, PathPrefix: fmt.Sprint("/p", i%100), Status: 404, AllowClients: []string{"10.0.0.0/8"}})
 		}
 		s.Rules = change(s.Rules)
-		return mustApply(t, emptyNewestState(), fsm.Command{Op: fsm.OpSettings, Settings: &s})
+		return statetest.MustApply(t, emptyNewestState(), fsm.Command{Op: fsm.OpSettings, Settings: &s})
 	}
 	before := state(func(r []fsm.Rule) []fsm.Rule { return r })
 	for name, c := range map[string]struct {
@@ -108,7 +107,7 @@ func TestDiffOfTenThousandRules(t *testing.T) {
 		"moved": {func(r []fsm.Rule) []fsm.Rule { return append(r[1:], r[0]) }, 6},
 	} {
 		after, began := state(c.change), time.Now()
-		diff := SettingsDiff(before, after)
+		diff := Diff(before, after)
 		t.Logf("figure: one of 10,000 rules %s: %d lines in %s", name, strings.Count(diff, "\n"), time.Since(began).Round(time.Millisecond))
 		if got := len(regexp.MustCompile(`(?m)^[-+] `).FindAllString(diff, -1)); got != c.want {
 			t.Errorf("%s: %d changed lines, want %d:\n%s", name, got, c.want, diff[:min(len(diff), 2000)])
@@ -124,8 +123,8 @@ func TestRevertFromTheHistory(t *testing.T) {
 	}
 	old := settings(fmt.Sprintf(rule, "a.example", "old")).Redacted()
 	revert := func(now *fsm.State) (string, error) {
-		s, _ := withCurrentSecrets(old, now)
-		text := sharedWithWorkers(s, old).Text()
+		s, _ := WithCurrentSecrets(old, now)
+		text := ToConfigWithWorkers(s, old).Text()
 		_, err := config.LoadSent("body", text)
 		return string(text), err
 	}

@@ -1,4 +1,4 @@
-package server
+package sharedsettings
 
 import (
 	"reflect"
@@ -34,11 +34,11 @@ func TestApplicationsReachTheLog(t *testing.T) {
 	}, {
 		Context: "/", HealthCheck: fsm.HealthCheck{Path: "/ready", Interval: 5000, Timeout: 2000, Rise: 2, Fall: 3},
 	}}
-	s := settingsOf(c.Shared, 1)
+	s := FromConfig(c.Shared, 1)
 	if !reflect.DeepEqual(s.Applications, want) {
 		t.Errorf("in the log: %+v, want %+v", s.Applications, want)
 	}
-	if back := sharedOf(s).Applications; !reflect.DeepEqual(back, c.Shared.Applications) {
+	if back := ToConfig(s).Applications; !reflect.DeepEqual(back, c.Shared.Applications) {
 		t.Errorf("converted back to %+v", back)
 	}
 	if sent, err := config.LoadShared("body", c.SharedText()); err != nil || !reflect.DeepEqual(sent.Shared.Applications, c.Shared.Applications) {

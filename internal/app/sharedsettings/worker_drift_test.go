@@ -1,4 +1,4 @@
-package server
+package sharedsettings
 
 import (
 	"fmt"
@@ -48,7 +48,7 @@ func TestWorkerDriftIsCachedButNeverStale(t *testing.T) {
 
 	apply(formCommand(conf, 0))
 	want("before the workers are registered", true)
-	apply(bootstrapWorkerCommands(conf)...)
+	apply(BootstrapWorkerCommands(conf)...)
 	want("after they are registered", false)
 
 	before := state
@@ -64,9 +64,9 @@ func TestWorkerDriftIsCachedButNeverStale(t *testing.T) {
 
 	moved := conf.Shared.Workers[1]
 	moved.URL = "http://127.0.0.1:7000"
-	operate(registrationCommands(moved, state.Node("w1"))...)
+	operate(RegistrationCommands(moved, state.Node("w1"))...)
 	want("after a worker has moved", true)
-	operate(registrationCommands(conf.Shared.Workers[1], state.Node("w1"))...)
+	operate(RegistrationCommands(conf.Shared.Workers[1], state.Node("w1"))...)
 	want("after it has moved back", false)
 
 	conf = load(workers - 1)

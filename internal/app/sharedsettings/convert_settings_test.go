@@ -1,10 +1,12 @@
-package server
+package sharedsettings
 
 import (
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
@@ -69,6 +71,17 @@ func TestInvalidSharedSettingsAreConfigErrors(t *testing.T) {
 		}
 		if got != x.want {
 			t.Errorf("%s: %q, want %q", name, got, x.want)
+		}
+	}
+}
+
+// A 64-bit leader must not replicate a value that a 32-bit replica would truncate, because their
+// state hashes would differ.
+func TestWaitWorkerFitsInto32Bits(t *testing.T) {
+	for wait, want := range map[time.Duration]int{1500 * time.Millisecond: 1, 1 << 31 * time.Second: math.MaxInt32, math.MaxInt64: math.MaxInt32} {
+		shared := config.Shared{WaitWorker: config.Auto[time.Duration]{Given: true, Value: wait}}
+		if got := *FromConfig(shared, 0).WaitWorker; got != want {
+			t.Errorf("wait_worker %s is replicated as %d seconds, want %d", wait, got, want)
 		}
 	}
 }

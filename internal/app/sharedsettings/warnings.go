@@ -1,4 +1,4 @@
-package server
+package sharedsettings
 
 import (
 	"cmp"
@@ -13,10 +13,10 @@ import (
 // maxWarnings is the number of warnings of each kind that are reported.
 const maxWarnings = 3
 
-// settingsWarnings returns warnings about probably unintended effects of the shared settings after the
+// Warnings returns warnings about probably unintended effects of the shared settings after the
 // commands have been applied. They depend on the registered workers, so the configuration check cannot
 // find them.
-func settingsWarnings(s *fsm.State, commands []fsm.Command) []string {
+func Warnings(s *fsm.State, commands []fsm.Command) []string {
 	for _, c := range commands {
 		c.Origin = fsm.FromOperator
 		s, _ = fsm.Preview(s, c)

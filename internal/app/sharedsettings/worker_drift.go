@@ -1,4 +1,4 @@
-package server
+package sharedsettings
 
 import (
 	"reflect"
@@ -34,12 +34,12 @@ func (d *workerDrift) differences(conf *config.Config, state *fsm.State) []confi
 	balancer := state.Settings().DefaultBalancer
 	static := slices.DeleteFunc(state.Nodes(), func(n *fsm.Node) bool { return n.Removed != 0 || !n.Config.Fixed })
 	sameDefinition := func(a, b *fsm.Node) bool {
-		return a == b || reflect.DeepEqual(staticWorkersOf([]*fsm.Node{a}, balancer), staticWorkersOf([]*fsm.Node{b}, balancer))
+		return a == b || reflect.DeepEqual(StaticWorkersOf([]*fsm.Node{a}, balancer), StaticWorkersOf([]*fsm.Node{b}, balancer))
 	}
 	if d.cfg != conf || d.state.Settings().DefaultBalancer != balancer || !slices.EqualFunc(d.static, static, sameDefinition) {
 		d.result = config.Differences(
-			config.Shared{Workers: sortedWorkers(configuredWorkers(conf.Shared.Workers, balancer))},
-			config.Shared{Workers: sortedWorkers(staticWorkersOf(static, balancer))})
+			config.Shared{Workers: SortedWorkers(configuredWorkers(conf.Shared.Workers, balancer))},
+			config.Shared{Workers: SortedWorkers(StaticWorkersOf(static, balancer))})
 	}
 	d.cfg, d.state, d.static = conf, state, static
 	return d.result

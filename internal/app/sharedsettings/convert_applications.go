@@ -1,4 +1,4 @@
-package server
+package sharedsettings
 
 import (
 	"cmp"
@@ -29,7 +29,7 @@ func applicationInLog(a config.Application) fsm.Application {
 		log.HealthCheck = fsm.HealthCheck{
 			Path: h.Path, GRPC: h.GRPC, Port: h.Port.Or(0), Host: h.Host.Or(""),
 			Interval: h.Interval.Milliseconds(), Timeout: h.Timeout.Milliseconds(),
-			Rise: h.Rise, Fall: h.Fall, Expect: h.Expect, Headers: headersInLog(h.Headers),
+			Rise: h.Rise, Fall: h.Fall, Expect: h.Expect, Headers: HeadersInLog(h.Headers),
 		}
 	}
 	if c := a.Concurrency; c != nil {

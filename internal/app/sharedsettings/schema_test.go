@@ -1,4 +1,4 @@
-package server
+package sharedsettings
 
 import (
 	"reflect"
@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/statetest"
 )
 
 func TestSchema4KeysReachTheLog(t *testing.T) {
@@ -14,11 +15,11 @@ func TestSchema4KeysReachTheLog(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := settingsOf(c.Shared, 1)
+	s := FromConfig(c.Shared, 1)
 	if a, r := s.Affinity, s.Rules[0]; a.SameSite != "lax" || a.Secure == nil || !*a.Secure || r.RewriteResponse == nil || *r.RewriteResponse {
 		t.Errorf("settings in the log: %+v", s)
 	}
-	if back := sharedOf(s); back.Affinity != c.Shared.Affinity || !reflect.DeepEqual(back.Rules, c.Shared.Rules) {
+	if back := ToConfig(s); back.Affinity != c.Shared.Affinity || !reflect.DeepEqual(back.Rules, c.Shared.Rules) {
 		t.Errorf("converted back to %+v, want %+v", back, c.Shared)
 	}
 	for affinity, want := range map[string]string{
@@ -34,13 +35,13 @@ func TestSchema4KeysReachTheLog(t *testing.T) {
 // During a rolling upgrade, a refused change waits for the new schema version only if that version
 // would lead to a different result.
 func TestDependsOnSchema(t *testing.T) {
-	state := mustApply(t, fsm.New(), fsm.Command{Op: fsm.OpSchema, Version: 3})
+	state := statetest.MustApply(t, fsm.New(), fsm.Command{Op: fsm.OpSchema, Version: 3})
 	newKey, invalid := fsm.DefaultSettings(), fsm.DefaultSettings()
 	newKey.Affinity.SameSite, invalid.Voters = "lax", 2
 	for settings, want := range map[*fsm.Settings]bool{&newKey: true, &invalid: false} {
 		cmds := []fsm.Command{{Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: settings}}
-		if refusal := firstRefusal(state, cmds); refusal == nil || dependsOnSchema(refusal, state, cmds) != want {
-			t.Errorf("refusal %v: want dependsOnSchema %t", refusal, want)
+		if refusal := FirstRefusal(state, cmds); refusal == nil || DependsOnSchema(refusal, state, cmds) != want {
+			t.Errorf("refusal %v: want DependsOnSchema %t", refusal, want)
 		}
 	}
 }

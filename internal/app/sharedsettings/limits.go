@@ -1,13 +1,18 @@
-package server
+package sharedsettings
 
 import (
 	"cmp"
 	"errors"
 	"fmt"
 	"sort"
+	"strings"
 
+	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/proxy"
+	"github.com/quorate/quorate/proxy/route"
 )
 
 // The checks in this file run before a change is proposed, so that the error can name the exceeded
@@ -16,23 +21,23 @@ import (
 
 // CheckShared returns an error if a new cluster would reject the shared section.
 func CheckShared(c *config.Config) error {
-	if err := cmp.Or(CheckRules(c), checkWorkerLimits(c, c.Shared.Limits)); err != nil {
+	if err := cmp.Or(checkRules(c), checkWorkerLimits(c, c.Shared.Limits)); err != nil {
 		return err
 	}
 	form := formCommand(c, len(c.Shared.Rules))
-	cmds := append([]fsm.Command{form}, bootstrapWorkerCommands(c)...)
-	if err := checkEntrySize(cmds); err != nil {
+	cmds := append([]fsm.Command{form}, BootstrapWorkerCommands(c)...)
+	if err := CheckEntrySize(cmds); err != nil {
 		return c.Refused(map[string]string{"shared.workers": err.Error()})
 	}
-	if err := firstRefusal(emptyNewestState(), cmds); err != nil {
+	if err := FirstRefusal(emptyNewestState(), cmds); err != nil {
 		return c.Refused(map[string]string{"shared": "the cluster would reject this configuration: " + err.Error()})
 	}
 	return nil
 }
 
-// CheckRules returns an error for the first of shared.rules that any cluster would reject,
+// checkRules returns an error for the first of shared.rules that any cluster would reject,
 // regardless of its state.
-func CheckRules(c *config.Config) error {
+func checkRules(c *config.Config) error {
 	state := emptyNewestState()
 	refusal := func(rules int) string {
 		form := formCommand(c, rules)
@@ -62,7 +67,7 @@ const previewClusterID = "00000000-0000-0000-0000-000000000000"
 func formCommand(c *config.Config, rules int) fsm.Command {
 	shared := c.Shared
 	shared.Rules = shared.Rules[:rules]
-	return fsm.Command{Op: fsm.OpForm, Origin: fsm.FromSystem, ClusterID: previewClusterID, Settings: settingsOf(shared, c.Voters())}
+	return fsm.Command{Op: fsm.OpForm, Origin: fsm.FromSystem, ClusterID: previewClusterID, Settings: FromConfig(shared, c.Voters())}
 }
 
 // emptyNewestState returns an empty state with the newest schema version. The checks use that
@@ -92,10 +97,39 @@ func checkWorkerLimits(c *config.Config, limits config.SharedLimits) error {
 	return c.Refused(refused)
 }
 
-// checkEntrySize reports commands that do not fit into one entry of the Raft log.
-func checkEntrySize(cmds []fsm.Command) error {
+// CheckEntrySize reports commands that do not fit into one entry of the Raft log.
+func CheckEntrySize(cmds []fsm.Command) error {
 	if _, err := fsm.EncodeEntry(fsm.Entry{Schema: fsm.SchemaVersion, Commands: cmds}); errors.Is(err, fsm.ErrTooLarge) {
 		return fmt.Errorf("the rules and static workers exceed the size limit of %d MiB for one change: add the workers in several steps", fsm.MaxEntryBytes>>20)
 	}
 	return nil
+}
+
+// FirstRefusal returns an error for the first command that the state would reject, or nil if it
+// would accept all.
+func FirstRefusal(s *fsm.State, cmds []fsm.Command) error {
+	for _, c := range cmds {
+		next, res := fsm.Preview(s, c)
+		if why := cmp.Or(s.NotYet(&c), res.Mess); why != "" {
+			return &admin.Refused{Detail: strings.Join(textfmt.NonEmpty(string(c.Route), why), ": ")}
+		}
+		s = next
+	}
+	return nil
+}
+
+// DependsOnSchema reports whether the newest schema version would accept the commands or refuse
+// them for a different reason. If not, there is no point in waiting for a schema upgrade before
+// returning the refusal.
+func DependsOnSchema(refusal error, now *fsm.State, cmds []fsm.Command) bool {
+	upgraded, _ := fsm.Preview(now, fsm.Command{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion})
+	later := FirstRefusal(upgraded, cmds)
+	return later == nil || later.Error() != refusal.Error()
+}
+
+// PreviewTable returns the routing table of a cluster that is formed from c, without any workers.
+// c must have passed CheckShared.
+func PreviewTable(c *config.Config) *route.Table {
+	state, _ := fsm.Preview(emptyNewestState(), formCommand(c, len(c.Shared.Rules)))
+	return proxy.TableOf(state)
 }

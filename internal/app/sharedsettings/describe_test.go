@@ -1,4 +1,4 @@
-package server
+package sharedsettings
 
 import (
 	"strings"
@@ -14,7 +14,7 @@ func TestSettingsListMasksSecrets(t *testing.T) {
 	settings := fsm.DefaultSettings()
 	settings.Rules = []fsm.Rule{{PathPrefix: "/api", RequestHeaders: fsm.HeaderChanges{Set: []fsm.Header{{Name: "Authorization", Value: "hunter2"}}}}}
 	commands := []fsm.Command{{Op: fsm.OpSchema, Origin: fsm.FromSystem, Version: fsm.SchemaVersion}, {Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: &settings}}
-	for _, c := range registrationCommands(config.Worker{Name: "api-1", URL: "http://10.0.0.5:9000", Contexts: []string{"/api"}, Load: 100}, nil) {
+	for _, c := range RegistrationCommands(config.Worker{Name: "api-1", URL: "http://10.0.0.5:9000", Contexts: []string{"/api"}, Load: 100}, nil) {
 		c.Origin = fsm.FromOperator
 		commands = append(commands, c)
 	}
@@ -27,10 +27,10 @@ func TestSettingsListMasksSecrets(t *testing.T) {
 			t.Fatalf("%s: %s", commands[i].Op, r.Mess)
 		}
 	}
-	var shown settingsCache
+	var shown Descriptions
 	for range 2 { // the second result comes from the cache
 		keys := map[string]admin.SharedKey{}
-		for _, k := range shown.get(state) {
+		for _, k := range shown.Get(state) {
 			keys[k.Key] = k
 		}
 		if k := keys["shared.rules"]; !k.Secrets || !k.List || strings.Contains(k.Value, "hunter") || !strings.HasPrefix(k.Value, "- {path_prefix: /api, ") {

@@ -1,4 +1,4 @@
-package server
+package sharedsettings
 
 import (
 	"context"
@@ -41,14 +41,14 @@ func withReleasedSecrets(t *testing.T, archived *fsm.State) *fsm.State {
 	if err != nil {
 		t.Fatal(err)
 	}
-	settings, _, err := operator{standalone: true}.mergeSettings(text, archived.Settings())
+	settings, _, err := Merge(text, archived.Settings(), true)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return archived.PreviewAll([]fsm.Command{{Op: fsm.OpSettings, Settings: settings}})
 }
 
-func settingsText(s *fsm.State) string { return string(sharedWithWorkers(s.Settings(), s).Text()) }
+func settingsText(s *fsm.State) string { return string(ToConfigWithWorkers(s.Settings(), s).Text()) }
 
 func TestReleasedArchiveContinuesAcrossFinalization(t *testing.T) {
 	dir := t.TempDir()
@@ -59,7 +59,7 @@ func TestReleasedArchiveContinuesAcrossFinalization(t *testing.T) {
 	if !strings.Contains(settingsText(old), "hush") {
 		t.Fatal("the released archive has no secrets")
 	}
-	if shown := fmt.Sprint(describeSettings(old), SettingsDiff(fsm.New(), old)); strings.Contains(shown, "hush") {
+	if shown := fmt.Sprint(Describe(old), Diff(fsm.New(), old)); strings.Contains(shown, "hush") {
 		t.Errorf("an archived secret is shown: %s", shown)
 	}
 	live, archived := withReleasedSecrets(t, old), old
@@ -81,11 +81,11 @@ func TestReleasedArchiveContinuesAcrossFinalization(t *testing.T) {
 		if live.Schema() == 5 && archived.Hash() != old.Hash() {
 			t.Errorf("after %v, the archive differs from that of release 0.4.0", c.Op)
 		}
-		if diff := SettingsDiff(history.RedactAlike(old, live)) + SettingsDiff(history.RedactAlike(old, archived)); diff != "" {
+		if diff := Diff(history.RedactAlike(old, live)) + Diff(history.RedactAlike(old, archived)); diff != "" {
 			t.Errorf("after %v, masks appear as changes:\n%s", c.Op, diff)
 		}
 		for _, from := range []*fsm.State{old, archived} {
-			if reverted, _ := withCurrentSecrets(from, live); len(reverted.ChangedKeys(live.Settings())) > 0 {
+			if reverted, _ := WithCurrentSecrets(from, live); len(reverted.ChangedKeys(live.Settings())) > 0 {
 				t.Errorf("after %v, a revert to schema version %d loses secrets", c.Op, from.Schema())
 			}
 		}

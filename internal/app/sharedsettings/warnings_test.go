@@ -1,4 +1,4 @@
-package server
+package sharedsettings
 
 import (
 	"slices"
@@ -6,11 +6,12 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/statetest"
 )
 
 // Warnings report restrictions that another host name bypasses, and balancers without workers.
 func TestRuleWarningsDependOnWorkers(t *testing.T) {
-	s := mustApply(t, newestState(t),
+	s := statetest.MustApply(t, statetest.Newest(t),
 		fsm.Command{Op: fsm.OpConfig, Route: "app-1", Config: &fsm.NodeConfig{Type: "http", Host: "10.0.0.1", Port: 80}},
 		fsm.Command{Op: fsm.OpEnable, Route: "app-1", Aliases: []string{"localhost", "www.example"}, Contexts: []fsm.Path{"/manager"}})
 	next := *s.Settings()
@@ -25,31 +26,31 @@ func TestRuleWarningsDependOnWorkers(t *testing.T) {
 		"shared.rules[2].balancer: Nix: no worker belongs to this balancer, so clients receive 404",
 	}
 	change := fsm.Command{Op: fsm.OpSettings, Settings: &next}
-	if got := settingsWarnings(s, []fsm.Command{change}); !slices.Equal(got, want) {
+	if got := Warnings(s, []fsm.Command{change}); !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}
 	worker := fsm.Command{Op: fsm.OpConfig, Route: "x", Config: &fsm.NodeConfig{Fixed: true, Balancer: "nix", Type: "http", Host: "10.0.0.2", Port: 80}}
-	if got := settingsWarnings(s, []fsm.Command{change, worker}); !slices.Equal(got, want[:1]) {
+	if got := Warnings(s, []fsm.Command{change, worker}); !slices.Equal(got, want[:1]) {
 		t.Errorf("with the balancer: %q, want %q", got, want[:1])
 	}
 	next.Rules = next.Rules[:1]
 	want[0] = `shared.rules[0].allow_clients restricts /manager for admin.example, but the path is still reachable through any host name that no rule lists. Add a rule with hosts: ["*"] to cover those names`
-	if got := settingsWarnings(mustApply(t, s, change), nil); !slices.Equal(got, want[:1]) {
+	if got := Warnings(statetest.MustApply(t, s, change), nil); !slices.Equal(got, want[:1]) {
 		t.Errorf("%q, want %q", got, want[:1])
 	}
 	login := fsm.Auth{Type: "basic", File: "/users"}
 	next.Rules = []fsm.Rule{{Hosts: []string{"admin.example"}, PathPrefix: "/manager", Auth: login}}
-	if got := settingsWarnings(s, []fsm.Command{change}); len(got) != 1 || !strings.HasPrefix(got[0], "shared.rules[0].auth restricts /manager") {
+	if got := Warnings(s, []fsm.Command{change}); len(got) != 1 || !strings.HasPrefix(got[0], "shared.rules[0].auth restricts /manager") {
 		t.Errorf("with auth for one host: %q", got)
 	}
 	next.Rules = append(next.Rules, fsm.Rule{Auth: login})
-	if got := settingsWarnings(s, []fsm.Command{change}); len(got) != 0 {
+	if got := Warnings(s, []fsm.Command{change}); len(got) != 0 {
 		t.Errorf("with auth for all hosts: %q", got)
 	}
 }
 
 func TestApplicationsWithoutWorkersAreReported(t *testing.T) {
-	empty := newestState(t)
+	empty := statetest.Newest(t)
 	next := *empty.Settings()
 	next.Applications = []fsm.Application{
 		{Context: "/shop"},
@@ -60,10 +61,10 @@ func TestApplicationsWithoutWorkersAreReported(t *testing.T) {
 		{Context: "/shop/cart"},
 	}
 	change := []fsm.Command{{Op: fsm.OpSettings, Settings: &next}}
-	if got := settingsWarnings(empty, change); len(got) > 0 {
+	if got := Warnings(empty, change); len(got) > 0 {
 		t.Errorf("without workers: %q", got)
 	}
-	s := mustApply(t, empty,
+	s := statetest.MustApply(t, empty,
 		fsm.Command{Op: fsm.OpConfig, Route: "app-1", Config: &fsm.NodeConfig{Type: "http", Host: "10.0.0.1", Port: 80}},
 		fsm.Command{Op: fsm.OpEnable, Route: "app-1", Aliases: []string{"www.example"}, Contexts: []fsm.Path{"/shop"}})
 	want := []string{
@@ -72,7 +73,7 @@ func TestApplicationsWithoutWorkersAreReported(t *testing.T) {
 		"shared.applications[4]: /shop: no worker of this context path matches the item's hosts and balancer; see `quorate contexts`",
 		"shared.applications: no worker matches 1 more item",
 	}
-	if got := settingsWarnings(s, change); !slices.Equal(got, want) {
+	if got := Warnings(s, change); !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
@@ -90,7 +91,7 @@ func TestMergeSettingsRejectsMisplacedKeys(t *testing.T) {
 		`{"shared": {"voters": 3}, "log": {"level": "info"}}`: true,
 		"shared: {voters: 3}\nshard: {}\n":                    true, // tolerated in YAML, because the first release's command line sends the whole file
 	} {
-		if _, _, err := (operator{}).mergeSettings([]byte(body), fsm.New().Settings()); (err == nil) != ok {
+		if _, _, err := Merge([]byte(body), fsm.New().Settings(), false); (err == nil) != ok {
 			t.Errorf("%s: %v", body, err)
 		}
 	}

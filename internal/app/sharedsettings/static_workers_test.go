@@ -1,4 +1,4 @@
-package server
+package sharedsettings
 
 import (
 	"reflect"
@@ -8,29 +8,8 @@ import (
 
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/statetest"
 )
-
-// newestState returns the state of a new cluster with the newest schema version.
-func newestState(t *testing.T) *fsm.State {
-	return mustApply(t, fsm.New(), fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion})
-}
-
-func mustApply(t *testing.T, s *fsm.State, cmds ...fsm.Command) *fsm.State {
-	t.Helper()
-	for i := range cmds {
-		cmds[i].Origin = fsm.FromOperator
-	}
-	s, results, err := fsm.Apply(s, fsm.Entry{Schema: 1, Time: s.Time() + 1, Commands: cmds})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i, r := range results {
-		if r.Code != fsm.OK {
-			t.Fatalf("%+v: %s", cmds[i], r.Mess)
-		}
-	}
-	return s
-}
 
 // Every key of shared.workers round-trips through the state, and changing one key affects no other.
 func TestStaticWorkerKeysRoundTrip(t *testing.T) {
@@ -42,16 +21,15 @@ func TestStaticWorkerKeysRoundTrip(t *testing.T) {
 		}
 		return []byte(text)
 	}
-	o := operator{}
-	s := newestState(t)
+	s := statetest.Newest(t)
 	arrange := func(text []byte) []string {
 		t.Helper()
-		cmds, changes, err := o.planStaticWorkers(text, s, s.Settings())
+		cmds, changes, err := PlanStaticWorkers(text, s, s.Settings())
 		if err != nil {
 			t.Fatalf("%s\n%v", text, err)
 		}
 		if len(cmds) > 0 {
-			s = mustApply(t, s, cmds...)
+			s = statetest.MustApply(t, s, cmds...)
 		}
 		var lines []string
 		for _, c := range changes {
@@ -89,7 +67,7 @@ func TestStaticWorkerKeysRoundTrip(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if is, want := staticWorkers(s, "mycluster"), configuredWorkers(conf.Shared.Workers, "mycluster"); !reflect.DeepEqual(is, want) {
+		if is, want := StaticWorkers(s, "mycluster"), configuredWorkers(conf.Shared.Workers, "mycluster"); !reflect.DeepEqual(is, want) {
 			t.Errorf("the log has\n%+v, not\n%+v", is, want)
 		}
 	}
@@ -98,8 +76,7 @@ func TestStaticWorkerKeysRoundTrip(t *testing.T) {
 // shared.workers never affects MCMP workers, and omitting the key leaves static workers unchanged.
 // Removals come before additions, to free capacity.
 func TestPlanStaticWorkersIgnoresMCMPWorkers(t *testing.T) {
-	o := operator{}
-	s := mustApply(t, newestState(t), fsm.Command{Op: fsm.OpConfig, Route: "app-1", Config: &fsm.NodeConfig{Type: "http", Host: "10.0.0.1", Port: 80}})
+	s := statetest.MustApply(t, statetest.Newest(t), fsm.Command{Op: fsm.OpConfig, Route: "app-1", Config: &fsm.NodeConfig{Type: "http", Host: "10.0.0.1", Port: 80}})
 	for _, x := range []struct{ text, want string }{
 		{"shared: {workers: [{name: a, url: http://10.0.0.2}, {name: b, url: http://10.0.0.3}]}", "CONFIG a ENABLE a STATUS a CONFIG b ENABLE b STATUS b"},
 		{"shared: {no_context_status: 410}", ""},
@@ -114,7 +91,7 @@ func TestPlanStaticWorkersIgnoresMCMPWorkers(t *testing.T) {
 		}
 		next := *s.Settings()
 		next.DefaultBalancer = conf.Shared.DefaultBalancer
-		cmds, _, err := o.planStaticWorkers([]byte(x.text), s, &next)
+		cmds, _, err := PlanStaticWorkers([]byte(x.text), s, &next)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -125,7 +102,7 @@ func TestPlanStaticWorkersIgnoresMCMPWorkers(t *testing.T) {
 		if strings.Join(got, " ") != x.want {
 			t.Errorf("%s: %q, want %q", x.text, got, x.want)
 		}
-		s = mustApply(t, s, append([]fsm.Command{{Op: fsm.OpSettings, Settings: &next}}, cmds...)...)
+		s = statetest.MustApply(t, s, append([]fsm.Command{{Op: fsm.OpSettings, Settings: &next}}, cmds...)...)
 	}
 	if n := s.Node("app-1"); n == nil || n.Removed != 0 {
 		t.Error("app-1 is gone")
@@ -141,7 +118,7 @@ func TestBootstrapRegistersConfiguredWorkers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := mustApply(t, newestState(t), bootstrapWorkerCommands(conf)...)
+	s := statetest.MustApply(t, statetest.Newest(t), BootstrapWorkerCommands(conf)...)
 	n := s.Node("a")
 	if n == nil || n.New || n.Load != 100 || n.Config.URL() != "https://10.0.0.2:443" || !slices.Equal(n.VHosts[0].Aliases, []string{"*"}) {
 		t.Errorf("%+v", n)
@@ -161,8 +138,28 @@ func TestFileDiffers(t *testing.T) {
 			t.Fatal(err)
 		}
 		w := config.Worker{Name: "a", URL: "http://h:80", Contexts: []string{"/"}, Load: 100}
-		if got := fileDiffers(conf, w.Canonical(""), ""); got != want {
+		if got := FileDiffers(conf, w.Canonical(""), ""); got != want {
 			t.Errorf("%s: %v", text, got)
 		}
+	}
+}
+
+func TestRelatedNodes(t *testing.T) {
+	state := statetest.Newest(t)
+	for _, w := range []config.Worker{
+		{Name: "a-same-name", URL: "http://10.0.0.2:80"},
+		{Name: "b-same-address", URL: "http://[2001:db8::1]:80"},
+		{Name: "c-other-cookie", URL: "http://10.0.0.3:80", SessionCookie: "OTHER"},
+		{Name: "d-unrelated", URL: "http://[2001:db8::1]:81", SessionCookie: "ROUTEID"},
+	} {
+		w.Contexts, w.Load = []string{"/"}, 100
+		state = statetest.MustApply(t, state, RegistrationCommands(w, nil)...)
+	}
+	var got []fsm.JVMRoute
+	for _, n := range RelatedNodes(state, config.Worker{Name: "a-same-name", URL: "http://[2001:db8::1]:80", SessionCookie: "ROUTEID"}) {
+		got = append(got, n.Route)
+	}
+	if want := []fsm.JVMRoute{"a-same-name", "b-same-address", "c-other-cookie"}; !slices.Equal(got, want) {
+		t.Errorf("related nodes %v, want %v", got, want)
 	}
 }

@@ -1,4 +1,4 @@
-package server
+package sharedsettings
 
 import (
 	"encoding/json"
@@ -16,7 +16,7 @@ func CheckChange(c *config.Config, prune bool) error {
 	if err := c.CheckChange(prune); err != nil {
 		return err
 	}
-	if err := CheckRules(c); err != nil {
+	if err := checkRules(c); err != nil {
 		return err
 	}
 	limits := c.Shared.Limits
@@ -26,8 +26,8 @@ func CheckChange(c *config.Config, prune bool) error {
 	return checkWorkerLimits(c, limits)
 }
 
-// checkBody implements admin.SettingsVersions.Check.
-func checkBody(text []byte, prune bool) error {
+// CheckBody implements admin.SettingsVersions.Check.
+func CheckBody(text []byte, prune bool) error {
 	conf, err := loadBody(text)
 	if err != nil {
 		return err
@@ -48,7 +48,7 @@ func loadBody(text []byte) (*config.Config, error) {
 	// reported if the shared section is missing, which suggests a misplaced or misspelled key, and
 	// in a JSON body, where silently ignoring a field such as dry_run would be dangerous.
 	if wrong := config.WrongBeside("body", text); len(wrong) > 0 {
-		err := invalidKeyError(config.Errors{List: wrong})
+		err := InvalidKeyError(config.Errors{List: wrong})
 		if !conf.Given("shared") {
 			return nil, admin.InvalidRequestError{Field: wrong[0].Key, Err: fmt.Errorf("the shared section is missing, and %w", err)}
 		}
@@ -59,10 +59,22 @@ func loadBody(text []byte) (*config.Config, error) {
 	return conf, nil
 }
 
-// invalidBodyError is like invalidKeyError, but lists all errors.
+// invalidBodyError is like InvalidKeyError, but lists all errors.
 func invalidBodyError(err error) error {
 	if all, ok := errors.AsType[config.Errors](err); ok && len(all.List) > 1 {
 		return admin.InvalidRequestError{Field: all.List[0].Key, Err: err}
 	}
-	return invalidKeyError(err)
+	return InvalidKeyError(err)
+}
+
+// InvalidKeyError converts a configuration error to an InvalidRequestError for its first invalid
+// key.
+func InvalidKeyError(err error) error {
+	bad := admin.InvalidRequestError{Err: err}
+	if all, ok := errors.AsType[config.Errors](err); ok {
+		first := all.List[0]
+		bad.Field = first.Key
+		bad.Err = errors.New(first.Message())
+	}
+	return bad
 }

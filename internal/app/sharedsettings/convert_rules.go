@@ -1,4 +1,4 @@
-package server
+package sharedsettings
 
 import (
 	"maps"
@@ -23,21 +23,21 @@ func ruleInLog(r config.Rule) fsm.Rule {
 		ClientCertificate: r.ClientCertificate,
 		Auth:              authInLog(r.Auth),
 		RateLimit:         rateLimitInLog(r.RateLimit),
-		RedirectToHTTPS:   autoToPtr(r.RedirectToHTTPS),
+		RedirectToHTTPS:   AutoToPtr(r.RedirectToHTTPS),
 		ReplacePrefix:     r.ReplacePrefix,
-		RewriteResponse:   autoToPtr(r.RewriteResponse),
-		Compress:          autoToPtr(r.Compress),
-		Trace:             autoToPtr(r.Trace),
-		BodyBytes:         (*int64)(autoToPtr(r.BodyBytes)),
+		RewriteResponse:   AutoToPtr(r.RewriteResponse),
+		Compress:          AutoToPtr(r.Compress),
+		Trace:             AutoToPtr(r.Trace),
+		BodyBytes:         (*int64)(AutoToPtr(r.BodyBytes)),
 		ResponseTimeout:   r.ResponseTimeout.Or(0).Milliseconds(),
 		RequestHeaders:    headerChangesInLog(r.RequestHeaders),
 		ResponseHeaders:   headerChangesInLog(r.ResponseHeaders),
 
 		ReplaceWorkerErrors: r.ReplaceWorkerErrors, EncodedSlash: r.EncodedSlash, UpgradeProtocols: r.UpgradeProtocols,
-		AJPAttributes: headersInLog(r.AJPAttributes), RequestHeaderFiles: headersInLog(r.RequestHeaderFiles),
+		AJPAttributes: HeadersInLog(r.AJPAttributes), RequestHeaderFiles: HeadersInLog(r.RequestHeaderFiles),
 	}
 	log.HostPatterns = slices.ContainsFunc(r.Hosts, ruletext.IsHostPattern)
-	log.PathRegex, log.RewritePath, log.RewriteQuery = r.PathRegex, r.RewritePath, autoToPtr(r.RewriteQuery)
+	log.PathRegex, log.RewritePath, log.RewriteQuery = r.PathRegex, r.RewritePath, AutoToPtr(r.RewriteQuery)
 	for _, c := range r.When {
 		log.When = append(log.When, fsm.Condition(c))
 	}
@@ -94,7 +94,7 @@ func ruleInFile(r fsm.Rule) config.Rule {
 }
 
 func headerChangesInLog(c config.HeaderChanges) fsm.HeaderChanges {
-	log := fsm.HeaderChanges{Set: headersInLog(c.Set), Add: headersInLog(c.Add), Remove: c.Remove}
+	log := fsm.HeaderChanges{Set: HeadersInLog(c.Set), Add: HeadersInLog(c.Add), Remove: c.Remove}
 	for _, edit := range c.Edit {
 		log.Edit = append(log.Edit, fsm.HeaderEdit(edit))
 	}
@@ -109,7 +109,7 @@ func headerChangesInFile(c fsm.HeaderChanges) config.HeaderChanges {
 	return file
 }
 
-func headersInLog(values map[string]string) (headers []fsm.Header) {
+func HeadersInLog(values map[string]string) (headers []fsm.Header) {
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		headers = append(headers, fsm.Header{Name: name, Value: values[name]})
 	}

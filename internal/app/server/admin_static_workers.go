@@ -1,0 +1,106 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/sharedsettings"
+	"github.com/quorate/quorate/proxy/health"
+)
+
+// addStaticWorker registers or updates the static worker described by item, an element of
+// shared.workers.
+func (o operator) addStaticWorker(ctx context.Context, item []byte, replace bool, by, source string) (admin.Added, error) {
+	w, err := config.LoadWorker(item)
+	if err != nil {
+		return admin.Added{}, sharedsettings.InvalidKeyError(err)
+	}
+	now, _, err := o.read(ctx)
+	if err != nil {
+		return admin.Added{}, err
+	}
+	balancer := now.Settings().DefaultBalancer
+	w = w.Canonical(balancer)
+	out := admin.Added{Route: w.Name, URL: w.URL, Contexts: w.Contexts, FileDiffers: sharedsettings.FileDiffers(o.latestCfg(), w, balancer), Also: []string{}}
+	all := sharedsettings.StaticWorkersOf(sharedsettings.RelatedNodes(now, w), balancer)
+	is, known := all[w.Name]
+	var cookie *config.Worker // a worker in the same balancer that uses a different cookie
+	for _, other := range sharedsettings.SortedWorkers(all) {
+		if other.Name == w.Name {
+			continue
+		}
+		if w.Shares(&other) {
+			out.Also = append(out.Also, other.Name)
+		}
+		if other.Balancer == w.Balancer && w.SessionCookie != "" && other.SessionCookie != "" && other.SessionCookie != w.SessionCookie {
+			cookie = &other
+		}
+	}
+	switch {
+	case known && sharedsettings.SameWorker(is, w):
+	case known && !replace:
+		return out, &admin.Refused{Detail: fmt.Sprintf("%s already exists with the URL %s. To change it, use --replace (API: ?replace=true)", w.Name, is.URL)}
+	case cookie != nil:
+		return out, &admin.Refused{Detail: fmt.Sprintf("this balancer uses the session cookie %s, set by worker %s: use the same cookie or a different balancer", cookie.SessionCookie, cookie.Name)}
+	default:
+		if err := o.checkConflicts(ctx, now, w); err != nil {
+			return out, err
+		}
+		if out.Index, err = o.proposeAtomically(ctx, now, sharedsettings.RegistrationCommands(w, now.Node(fsm.JVMRoute(w.Name))), by, source, false); err != nil {
+			return out, err
+		}
+		out.Replaced = known
+	}
+	if out.Trouble = o.probeWorker(ctx, fsm.JVMRoute(w.Name)); o.needsTLS(ctx, w) {
+		out.Trouble = w.URL + " expects TLS: its URL must start with https://"
+	}
+	return out, nil
+}
+
+// checkConflicts returns an error if the name or address of w belongs to an MCMP worker, or if the
+// address belongs to a replica.
+func (o operator) checkConflicts(ctx context.Context, now *fsm.State, w config.Worker) error {
+	scheme, host, port := w.Address()
+	for _, n := range now.Nodes() {
+		if n.Removed != 0 || n.Config.Fixed {
+			continue
+		}
+		at := n.Config.URL()
+		switch {
+		case string(n.Route) == w.Name:
+			return &admin.Refused{Detail: fmt.Sprintf("%s is already registered through MCMP, from %s. Choose another name, or stop and remove that worker", w.Name, at)}
+		case n.Config.Port == port && strings.EqualFold(n.Config.Host, host):
+			return &admin.Refused{Detail: fmt.Sprintf("%s has registered %s through MCMP, so that address already receives requests", n.Route, at)}
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	if err := o.proxy.CheckAddress(ctx, scheme, host, port); health.IsReplica(err) {
+		return &admin.Refused{Detail: err.Error()}
+	}
+	return nil
+}
+
+// probeWorker returns why this replica cannot reach a worker, or "" if it can.
+func (o operator) probeWorker(ctx context.Context, r fsm.JVMRoute) string {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	_ = o.proxy.Check(ctx, r) // ignore the error; Reachable reports the result below
+	if ok, err := o.proxy.Reachable(r); !ok && err != nil {
+		return o.name + " cannot reach it: " + health.Cause(err)
+	}
+	return ""
+}
+
+// needsTLS reports whether a worker expects TLS although its URL has the scheme http.
+func (o operator) needsTLS(ctx context.Context, w config.Worker) bool {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	scheme, host, port := w.Address()
+	return scheme == "http" && o.proxy.NeedsTLS(ctx, host, port)
+}

@@ -1,0 +1,47 @@
+package sharedsettings
+
+import (
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+)
+
+// Describe describes the shared settings of a state, with secrets masked.
+func Describe(state *fsm.State) []admin.SharedKey {
+	settings := state.Settings()
+	hidden := settings.Redacted()
+	shared := ToConfigWithWorkers(hidden, state)
+	masked := settings.ChangedKeys(hidden)
+	var list []admin.SharedKey
+	for _, k := range shared.Keys() {
+		list = append(list, admin.SharedKey{Key: k.Name, Value: k.Value, Default: k.Default, Takes: k.Takes, Words: k.Words, Meaning: k.Doc,
+			List: k.List, Secrets: slices.Contains(masked, k.Name)})
+	}
+	return list
+}
+
+// Descriptions caches the last result of Describe. The console requests it every second,
+// and formatting thousands of rules is slow.
+type Descriptions struct {
+	sync.Mutex
+	settings *fsm.Settings
+	workers  string
+	list     []admin.SharedKey
+}
+
+// Get returns a copy of the settings list for state, which the caller may modify.
+func (k *Descriptions) Get(state *fsm.State) []admin.SharedKey {
+	var workers strings.Builder
+	for _, w := range SortedWorkers(StaticWorkers(state, state.Settings().DefaultBalancer)) {
+		workers.WriteString(w.String())
+	}
+	k.Lock()
+	defer k.Unlock()
+	if k.settings != state.Settings() || k.workers != workers.String() {
+		k.settings, k.workers, k.list = state.Settings(), workers.String(), Describe(state)
+	}
+	return slices.Clone(k.list)
+}

@@ -1,0 +1,44 @@
+package sharedsettings
+
+import (
+	"errors"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+)
+
+// Complete adds the defaults of the shared settings that a configuration omits.
+func Complete(text []byte) ([]byte, error) {
+	conf, err := loadBody(text)
+	if err != nil {
+		return nil, err
+	}
+	if !conf.Given("shared") {
+		return nil, admin.InvalidRequestError{Field: "shared", Err: errors.New("the shared section is missing or empty, so prune would reset all shared settings")}
+	}
+	return conf.Shared.Text(), nil
+}
+
+// Merge applies the shared section of a configuration to the current settings, and returns the new
+// settings and the changes. The number of voters changes only if the section specifies a number, and
+// never on a standalone replica.
+func Merge(section []byte, now *fsm.Settings, standalone bool) (*fsm.Settings, []admin.SettingChange, error) {
+	conf, err := loadBody(section)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := checkRules(conf); err != nil {
+		return nil, nil, InvalidKeyError(err)
+	}
+	held := ToConfig(now)
+	want := conf.Over(held)
+	if !want.Voters.Given || standalone {
+		want.Voters = held.Voters
+	}
+	next := FromConfig(want, want.Voters.Value)
+	var changes []admin.SettingChange
+	for _, d := range settingsDifferences(now, next) {
+		changes = append(changes, admin.SettingChange{Key: d.Key, From: d.A, To: d.B})
+	}
+	return next, changes, nil
+}

@@ -1,0 +1,174 @@
+package sharedsettings
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/fsm"
+)
+
+// A static worker does not use MCMP. An operator registers it with `quorate workers add` or in
+// shared.workers. In the Raft log it is one entry with CONFIG, ENABLE-APP and STATUS commands.
+
+// EveryHost is the alias of a worker that serves all hosts.
+const EveryHost = "*"
+
+// RegistrationCommands returns the commands that register or update the static worker w. The "was"
+// argument is the worker's current record, or nil if the worker is new.
+func RegistrationCommands(w config.Worker, was *fsm.Node) []fsm.Command {
+	w = w.Canonical("")
+	scheme, host, port := w.Address()
+	route, hosts := fsm.JVMRoute(w.Name), w.Hosts
+	if len(hosts) == 0 {
+		hosts = []string{EveryHost}
+	}
+	var paths []fsm.Path
+	for _, c := range w.Contexts {
+		paths = append(paths, fsm.Path(c))
+	}
+	cmds := []fsm.Command{{Op: fsm.OpConfig, Route: route, Gone: []fsm.JVMRoute{route}, Config: &fsm.NodeConfig{
+		Fixed: true, Type: scheme, Host: host, Port: port, Balancer: w.Balancer, Domain: w.Domain,
+		Cookie: w.SessionCookie, Timeout: w.ResponseTimeout.Milliseconds(),
+		Ping: 10_000, TTL: 60_000, Smax: -1, FlushWait: 10, Sticky: true, PathParam: "jsessionid", MaxAttempts: 1,
+	}}}
+	if was != nil {
+		for _, v := range was.VHosts {
+			var gone []fsm.Path
+			for _, c := range v.Contexts {
+				if !slices.Equal(v.Aliases, hosts) || !slices.Contains(paths, c.Path) {
+					gone = append(gone, c.Path)
+				}
+			}
+			if len(gone) > 0 {
+				cmds = append(cmds, fsm.Command{Op: fsm.OpRemove, Route: route, Aliases: v.Aliases, Contexts: gone})
+			}
+		}
+	}
+	return append(cmds,
+		fsm.Command{Op: fsm.OpEnable, Route: route, Aliases: hosts, Contexts: paths},
+		fsm.Command{Op: fsm.OpStatus, Route: route, Load: w.Load})
+}
+
+// StaticWorkers returns the static workers of a state in their configuration form, by name.
+func StaticWorkers(s *fsm.State, defaultBalancer string) map[string]config.Worker {
+	return StaticWorkersOf(s.Nodes(), defaultBalancer)
+}
+
+// StaticWorkersOf is like StaticWorkers for a subset of the nodes.
+func StaticWorkersOf(nodes []*fsm.Node, defaultBalancer string) map[string]config.Worker {
+	all := map[string]config.Worker{}
+	for _, n := range nodes {
+		c := &n.Config
+		if n.Removed != 0 || !c.Fixed {
+			continue
+		}
+		w := config.Worker{Name: string(n.Route), URL: c.URL(), Balancer: c.Balancer, Domain: c.Domain, Load: n.Load,
+			SessionCookie: c.Cookie, ResponseTimeout: time.Duration(c.Timeout) * time.Millisecond}
+		for _, v := range n.VHosts {
+			for _, k := range v.Contexts {
+				w.Contexts = append(w.Contexts, string(k.Path))
+			}
+			if !slices.Contains(v.Aliases, EveryHost) {
+				w.Hosts = append(w.Hosts, v.Aliases...)
+			}
+		}
+		all[w.Name] = w.Canonical(defaultBalancer)
+	}
+	return all
+}
+
+// SortedWorkers returns the workers sorted by name, so that two lists can be compared.
+func SortedWorkers(all map[string]config.Worker) (list []config.Worker) {
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		list = append(list, all[name])
+	}
+	return list
+}
+
+// configuredWorkers returns configured workers in the same form as StaticWorkers. defaultBalancer
+// must be the cluster's default balancer.
+func configuredWorkers(list []config.Worker, defaultBalancer string) map[string]config.Worker {
+	all := map[string]config.Worker{}
+	for _, w := range list {
+		all[w.Name] = w.Canonical(defaultBalancer)
+	}
+	return all
+}
+
+// SameWorker reports whether two workers in canonical form are equal.
+func SameWorker(a, b config.Worker) bool { return a.String() == b.String() }
+
+// PlanStaticWorkers returns the commands that make the static workers in the state match
+// shared.workers in the configuration text, and the resulting changes. It returns nothing if
+// shared.workers is absent. The "next" argument holds the settings that are applied in the same
+// change.
+func PlanStaticWorkers(text []byte, now *fsm.State, next *fsm.Settings) (cmds []fsm.Command, changes []admin.SettingChange, err error) {
+	conf, err := config.LoadSent("body", text)
+	if err != nil || !conf.Given("shared.workers") {
+		return nil, nil, err
+	}
+	are, wanted := StaticWorkers(now, next.DefaultBalancer), configuredWorkers(conf.Shared.Workers, next.DefaultBalancer)
+	change := func(name, from, to string) {
+		changes = append(changes, admin.SettingChange{Key: "shared.workers[" + name + "]", From: cmp.Or(from, "none"), To: cmp.Or(to, "none")})
+	}
+	for _, w := range SortedWorkers(are) {
+		if _, stays := wanted[w.Name]; !stays {
+			change(w.Name, w.String(), "")
+			cmds = append(cmds, fsm.Command{Op: fsm.OpDrop, Route: fsm.JVMRoute(w.Name), Reason: "not in shared.workers"})
+		}
+	}
+	for _, w := range conf.Shared.Workers {
+		is, known := are[w.Name]
+		w = wanted[w.Name]
+		switch {
+		case !known:
+			change(w.Name, "", w.String())
+		case !SameWorker(is, w):
+			change(w.Name, is.String(), w.String())
+		default:
+			continue
+		}
+		cmds = append(cmds, RegistrationCommands(w, now.Node(fsm.JVMRoute(w.Name)))...)
+	}
+	if len(cmds) > 0 { // check limits only if workers change, so that lowering a limit keeps the registered ones
+		if err := checkWorkerLimits(conf, config.SharedLimits{Workers: next.MaxWorkers, AliasesPerWorker: next.MaxAliases, ContextsPerWorker: next.MaxContexts}); err != nil {
+			return nil, nil, InvalidKeyError(err)
+		}
+	}
+	return cmds, changes, nil
+}
+
+// RelatedNodes returns the nodes that can conflict with w: those with its name, its address or another affinity cookie.
+func RelatedNodes(s *fsm.State, w config.Worker) []*fsm.Node {
+	_, host, port := w.Address()
+	return slices.DeleteFunc(s.Nodes(), func(n *fsm.Node) bool {
+		c := &n.Config
+		sameAddress := c.Port == port && strings.EqualFold(c.Host, host)
+		otherCookie := w.SessionCookie != "" && c.Cookie != "" && c.Cookie != w.SessionCookie
+		return string(n.Route) != w.Name && !sameAddress && !otherCookie
+	})
+}
+
+// FileDiffers reports whether a configuration sets shared.workers but omits w or defines it
+// differently.
+func FileDiffers(c *config.Config, w config.Worker, defaultBalancer string) bool {
+	i := slices.IndexFunc(c.Shared.Workers, func(in config.Worker) bool { return in.Name == w.Name })
+	return c.Given("shared.workers") && (i < 0 || !SameWorker(c.Shared.Workers[i].Canonical(defaultBalancer), w))
+}
+
+// BootstrapWorkerCommands returns the commands that register the configured static workers when the
+// cluster is formed.
+func BootstrapWorkerCommands(c *config.Config) (cmds []fsm.Command) {
+	for _, w := range c.Shared.Workers {
+		for _, cmd := range RegistrationCommands(w, nil) {
+			cmd.Origin, cmd.Replica, cmd.Source = fsm.FromSystem, c.Replica.Name, "shared.workers"
+			cmds = append(cmds, cmd)
+		}
+	}
+	return cmds
+}

@@ -1,0 +1,104 @@
+package sharedsettings
+
+import (
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/raftnode"
+)
+
+// Recent remembers the last versions of the settings with their secrets, which the history lacks.
+type Recent struct {
+	mu       sync.Mutex
+	versions []settingsVersion // oldest first; the settings had the first one already before its index
+}
+
+type settingsVersion struct {
+	index    uint64
+	settings *fsm.Settings
+}
+
+const maxRecentSettings = 10
+
+// Note records the settings after an entry or, with reset, after a jump in the log.
+func (r *Recent) Note(a raftnode.Applied, reset bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if n := len(r.versions); reset || n == 0 {
+		r.versions = []settingsVersion{{a.Index, a.State.Settings()}}
+	} else if r.versions[n-1].settings != a.State.Settings() {
+		r.versions = append(slices.Clone(r.versions[max(0, n+1-maxRecentSettings):]), settingsVersion{a.Index, a.State.Settings()})
+	}
+}
+
+// At returns the settings at an index, or nil if they are not known.
+func (r *Recent) At(index uint64) *fsm.Settings {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, v := range slices.Backward(r.versions) {
+		if v.index <= index {
+			return v.settings
+		}
+	}
+	return nil
+}
+
+// WithCurrentSecrets replaces each masked rule and application of old by the current one that is equal apart from
+// its secrets. Matching less than a whole rule could send a secret to the wrong worker.
+func WithCurrentSecrets(old, now *fsm.State) (_ *fsm.Settings, kept bool) {
+	out, plain := *old.Settings(), now.Settings()
+	masked := new(fsm.ArchiveRedactor).Redact(now, old.Schema()).Settings()
+	out.Rules = unmask(out.Rules, plain.Rules, masked.Rules, &kept)
+	out.Applications = unmask(out.Applications, plain.Applications, masked.Applications, &kept)
+	return &out, kept
+}
+
+func unmask[T any](old, plain, masked []T, kept *bool) []T {
+	out, used := slices.Clone(old), map[int]bool{}
+	for k := range plain {
+		if reflect.DeepEqual(plain[k], masked[k]) {
+			continue
+		}
+		for i := range old {
+			if !used[i] && reflect.DeepEqual(&old[i], &masked[k]) {
+				out[i], used[i], *kept = plain[k], true, true
+				break
+			}
+		}
+	}
+	return out
+}
+
+// DescribeEntry describes the events of an entry, which are newest first. The summary is empty if none
+// concerns the shared settings. mayBeStatic means that they do only if the workers in them are static.
+func DescribeEntry(events []admin.Event) (entry admin.SettingsEntry, mayBeStatic bool) {
+	var parts []string
+	mayBeStatic = true
+	for _, e := range slices.Backward(events) {
+		kind, _, _ := strings.Cut(e.Source, ":")
+		switch byOperator := kind == "cli" || kind == "console" || kind == "api" || kind == "manager"; {
+		case e.Refused:
+			continue
+		case e.Op == "FORM":
+			parts, mayBeStatic = append(parts, "cluster formed"), false
+		case e.Op == "SETTINGS":
+			parts, mayBeStatic = append(parts, strings.TrimSuffix(e.Detail, " ("+strconv.Quote(e.Reason)+")")), false
+		case e.Op == "CONFIG" && byOperator:
+			parts = append(parts, "worker "+e.Route+" set")
+		case e.Op == "DROP" && byOperator && !slices.Contains(parts, "worker "+e.Route+" set"):
+			parts = append(parts, "worker "+e.Route+" removed")
+		default:
+			continue
+		}
+		if entry.Index == 0 {
+			entry = admin.SettingsEntry{Index: e.Index, Time: e.Time, Source: e.Source, Reason: e.Reason}
+		}
+	}
+	entry.Summary = strings.Join(parts, ", ")
+	return entry, mayBeStatic
+}
