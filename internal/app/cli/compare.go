@@ -14,7 +14,7 @@ import (
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/config/migrate"
 	"github.com/quorate/quorate/internal/app/compare"
-	"github.com/quorate/quorate/internal/app/server"
+	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
@@ -60,7 +60,7 @@ that change data.`,
 			}
 			switch {
 			case err != nil:
-				return server.ConfigError{Err: err} // exit code 1 is reserved for differences
+				return localconfig.Error{Err: err} // exit code 1 is reserved for differences
 			case report.Different > 0:
 				return exitCodeError(1)
 			case report.Failed > 0:

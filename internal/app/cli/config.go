@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/app/server"
+	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
@@ -41,7 +41,7 @@ func configCommand(g *globals) *cobra.Command {
 				return err
 			}
 			if err := sharedsettings.CheckShared(conf); err != nil {
-				return server.ConfigError{Err: unprefixedError{err}}
+				return localconfig.Error{Err: unprefixedError{err}}
 			}
 			fmt.Fprintf(g.stdout, "%s: valid, %s\n", filepath.Base(g.file), textfmt.Plural(conf.KeysSet(), "setting", "settings"))
 			for _, note := range conf.Notes {

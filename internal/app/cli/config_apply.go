@@ -14,7 +14,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/app/server"
+	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/textfile"
@@ -38,14 +38,14 @@ static workers that it does not list are removed.`,
 		RunE: interruptibleCommand(func(cmd *cobra.Command, args []string) error {
 			written, err := textfile.Read(args[0], config.MaxFile)
 			if err != nil {
-				return server.ConfigError{Err: fmt.Errorf("config apply: %w", err)}
+				return localconfig.Error{Err: fmt.Errorf("config apply: %w", err)}
 			}
 			conf, err := config.LoadShared(args[0], written)
 			if err == nil {
 				err = sharedsettings.CheckChange(conf, change.Prune)
 			}
 			if err != nil {
-				return server.ConfigError{Err: unprefixedError{err}}
+				return localconfig.Error{Err: unprefixedError{err}}
 			}
 			g.printConfigWarnings(conf)
 			for _, e := range config.WrongBeside(args[0], written) {

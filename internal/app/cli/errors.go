@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/quorate/quorate/internal/app/server"
+	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -27,7 +27,7 @@ type unprefixedError struct{ error }
 func exitCode(err error) int {
 	var e exitCodeError
 	var u usageError
-	var c server.ConfigError
+	var c localconfig.Error
 	switch {
 	case err == nil:
 		return 0

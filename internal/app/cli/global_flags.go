@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/app/server"
+	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -56,7 +56,7 @@ func (f levelFlag) Set(s string) error {
 func (g *globals) readConfig() (*config.Config, error) {
 	c, err := config.Load(config.Source{File: g.file, Set: g.set, Env: os.Environ(), NoFiles: g.noFiles})
 	if err == nil && !g.noFiles {
-		err = server.CheckFiles(c)
+		err = localconfig.CheckFiles(c)
 	}
 	if err != nil {
 		me := userName()
@@ -70,7 +70,7 @@ func (g *globals) readConfig() (*config.Config, error) {
 func (g *globals) loadConfig() (*config.Config, error) {
 	c, err := g.readConfig()
 	if err != nil {
-		return nil, server.ConfigError{Err: unprefixedError{err}}
+		return nil, localconfig.Error{Err: unprefixedError{err}}
 	}
 	g.printConfigWarnings(c)
 	return c, nil

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/config/migrate"
-	"github.com/quorate/quorate/internal/app/server"
+	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/internal/base/textfile"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -42,7 +42,7 @@ restrict access. Then verify the result with quorate compare.`,
 			o.Secrets = dir
 			r, err := o.convert(args)
 			if err != nil {
-				return server.ConfigError{Err: err}
+				return localconfig.Error{Err: err}
 			}
 			if len(r.Secrets) > 0 {
 				if err := fsutil.MkdirPrivate(dir); err != nil {

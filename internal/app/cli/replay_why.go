@@ -3,7 +3,7 @@ package cli
 import (
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/app/history"
-	"github.com/quorate/quorate/internal/app/server"
+	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/spf13/cobra"
 )
 
@@ -37,7 +37,7 @@ the selected worker can differ from the actual one.`,
 			if err != nil {
 				return withEarliestHint(err)
 			}
-			why := history.ExplainPast(table, index, m.Instant(table.State()), q, server.RequestSettings(conf), history.NotKnown)
+			why := history.ExplainPast(table, index, m.Instant(table.State()), q, localconfig.RequestSettings(conf), history.NotKnown)
 			if r.output == "json" {
 				return r.printJSON(why)
 			}

@@ -12,7 +12,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/app/history"
-	"github.com/quorate/quorate/internal/app/server"
+	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/proxy/route"
@@ -31,7 +31,7 @@ func (o *Options) RulesOf(cfg *config.Config, text []byte) func(Request, netip.A
 	for i, n := range file.Shared.Rules {
 		sources[fmt.Sprintf("shared.rules[%d]", i)] = strings.ReplaceAll(strings.TrimLeft(n.HeadComment, "# "), "\n# ", "; ")
 	}
-	table, settings, port := sharedsettings.PreviewTable(cfg), server.RequestSettings(cfg), 0
+	table, settings, port := sharedsettings.PreviewTable(cfg), localconfig.RequestSettings(cfg), 0
 	// If no listener has the port, assume a port mapping to the first listener for the scheme.
 	for i, l := range cfg.Traffic.Listeners {
 		if _, p, _ := net.SplitHostPort(l.Address); p == o.New.Port || port == 0 && (l.TLS != nil) == (o.New.Scheme == "https") {

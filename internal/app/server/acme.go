@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/autotls"
+	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/base/certfile"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -26,7 +27,7 @@ type automaticTLS struct {
 
 // openACME creates the components. The replica must be open.
 func (s *Server) openACME() error {
-	keyring, err := acmeKeyring(s.cfg)
+	keyring, err := localconfig.ACMEKeyring(s.cfg)
 	if err != nil {
 		return err
 	}
@@ -44,31 +45,17 @@ func (s *Server) openACME() error {
 		},
 		Peers: s.acmePeers,
 		RootCAs: func() (*x509.CertPool, error) {
-			return readKeyFile("acme.ca_file", s.latestCfg.Load().ACME.CAFile, certfile.Pool)
+			return localconfig.ReadKeyFile("acme.ca_file", s.latestCfg.Load().ACME.CAFile, certfile.Pool)
 		},
 		EABKey: func() (string, error) {
 			files := s.latestCfg.Load().ACME
 			if files.EABKeyFile == "" {
 				return "", errors.New("shared.acme.eab_key_id requires acme.eab_key_file on " + s.cfg.Replica.Name)
 			}
-			return readKeyFile("acme.eab_key_file", files.EABKeyFile, func(string) (string, error) { return files.EABKey() })
+			return localconfig.ReadKeyFile("acme.eab_key_file", files.EABKeyFile, func(string) (string, error) { return files.EABKey() })
 		},
 	})
 	return nil
-}
-
-// acmeKeyring returns the keyring for the cluster secrets, followed by those in acme.key_file.
-func acmeKeyring(c *config.Config) (*autotls.Keyring, error) {
-	cluster, err := clusterSecrets(c)
-	if err != nil {
-		return nil, err
-	}
-	own, err := readSecretsFile("acme.key_file", c.ACME.KeyFile)
-	var secrets [][32]byte
-	for _, secret := range append(cluster, own...) {
-		secrets = append(secrets, secret)
-	}
-	return autotls.NewKeyring(secrets...), err
 }
 
 // acmeReport returns this replica's part of the reports that acmePeers reads.

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/hostenv"
+	"github.com/quorate/quorate/internal/app/localconfig"
 )
 
 // openAdmin opens the admin port. By default it accepts only loopback clients. If tokens or client
@@ -68,7 +69,7 @@ func (s *Server) openAdmin() error {
 	}
 	var err error
 	if a.TokensFile != "" {
-		if ac.Tokens, err = adminTokens(s.cfg); err != nil {
+		if ac.Tokens, err = localconfig.AdminTokens(s.cfg); err != nil {
 			return err
 		}
 	}

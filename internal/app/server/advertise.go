@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/base/hostport"
 	"github.com/quorate/quorate/mcmp/advertise"
 )
@@ -33,12 +34,12 @@ func (s *Server) openAdvertise() error {
 		c.Protocol = "https"
 	}
 	var err error
-	if c.Key, err = advertiseKey(s.cfg); err != nil {
+	if c.Key, err = localconfig.AdvertiseKey(s.cfg); err != nil {
 		return err
 	}
 	c.Keyed = a.SecurityKeyFile != ""
 	if s.adverts, err = advertise.New(c); err != nil {
-		return ConfigError{Err: fmt.Errorf("mcmp.advertise: %w", err)}
+		return localconfig.Error{Err: fmt.Errorf("mcmp.advertise: %w", err)}
 	}
 	counter := func(name, help string, value func() uint64) {
 		s.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help}, func() float64 { return float64(value()) }))

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/base/clientca"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -110,14 +109,4 @@ func (x *doctorReport) checkCRLs(crls map[string]*clientca.CRL) {
 			x.ok("CRL "+file, "%s", describeExpiry(l.NextUpdate, now))
 		}
 	}
-}
-
-// mergeClientVerification takes the reloadable values from a new configuration. A reload can enable
-// revocation checks, but disabling them requires a restart.
-func mergeClientVerification(running *config.ClientVerification, conf config.ClientVerification) {
-	replaceFileName(&running.ClientCADir, conf.ClientCADir)
-	if conf.ClientCRLFile != "" || conf.ClientCRLDir != "" {
-		running.ClientCRLFile, running.ClientCRLDir = conf.ClientCRLFile, conf.ClientCRLDir
-	}
-	running.ClientCRLAllowExpired = conf.ClientCRLAllowExpired
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/gossip"
+	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/app/statusline"
 	"github.com/quorate/quorate/internal/base/hostport"
 	"github.com/quorate/quorate/internal/base/problem"
@@ -215,7 +216,7 @@ func (x *doctorReport) checkAdvertising(ctx context.Context, conf *config.Config
 	if !a.Enabled {
 		return
 	}
-	key, err := advertiseKey(conf)
+	key, err := localconfig.AdvertiseKey(conf)
 	if err != nil {
 		x.fail("advertising", "%v", err)
 		return

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/gossip"
 	"github.com/quorate/quorate/internal/app/hostenv"
+	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/problem"
@@ -67,12 +68,12 @@ func (x *doctorReport) checkDataDir(dir string) {
 		x.fail(what, "%v", err)
 		return
 	}
-	sync := took[len(took)/2]
-	measured := fmt.Sprintf("writable, %s free, fsync %.1fms", textfmt.Size(int64(free)), float64(sync.Microseconds())/1000)
+	median := took[len(took)/2]
+	measured := fmt.Sprintf("writable, %s free, fsync %.1fms", textfmt.Size(int64(free)), float64(median.Microseconds())/1000)
 	switch {
 	case free < 1<<30:
 		x.warn(what, "%s: the Raft log and the archive may need more than 1 GiB", measured)
-	case sync > 50*time.Millisecond:
+	case median > 50*time.Millisecond:
 		x.warn(what, "%s: slow fsync delays registrations", measured)
 	default:
 		x.ok(what, "%s", measured)
@@ -146,10 +147,10 @@ func (x *doctorReport) checkPorts(conf *config.Config) {
 		addresses["metrics.address"] = conf.Metrics.Address
 	}
 	for i, l := range conf.Traffic.Listeners {
-		addresses[listenerKey("traffic", i)] = l.Address
+		addresses[localconfig.ListenerKey("traffic", i)] = l.Address
 	}
 	for i, l := range conf.MCMP.Listeners {
-		addresses[listenerKey("mcmp", i)] = l.Address
+		addresses[localconfig.ListenerKey("mcmp", i)] = l.Address
 	}
 	if !conf.Standalone() {
 		addresses["cluster.address"] = conf.Cluster.Address
@@ -174,12 +175,12 @@ func (x *doctorReport) checkSeeds(ctx context.Context, conf *config.Config) {
 	if conf.Standalone() || len(conf.Cluster.Join) == 0 {
 		return
 	}
-	secrets, err := clusterSecrets(conf)
+	secrets, err := localconfig.ClusterSecrets(conf)
 	if err != nil {
 		x.fail("cluster.secret_file", "%v", err)
 		return
 	}
-	g, err := gossip.Open(gossip.Config{ID: "doctor", Bind: conf.Cluster.GossipAddress, Advertise: conf.Cluster.AdvertiseAddress, Keys: gossipKeys(secrets)})
+	g, err := gossip.Open(gossip.Config{ID: "doctor", Bind: conf.Cluster.GossipAddress, Advertise: conf.Cluster.AdvertiseAddress, Keys: localconfig.GossipKeys(secrets)})
 	if err != nil {
 		x.fail("port", "%v", hostenv.ExplainListen(err, "cluster.gossip_address", conf.Cluster.GossipAddress))
 		return

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/floatingip"
+	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/raftnode"
 )
 
@@ -26,7 +27,7 @@ type floatingIPs struct {
 // openFloatingIPs creates the agent. The traffic and MCMP listeners must be open.
 func (s *Server) openFloatingIPs() error {
 	if err := requireFloatingIPSupport(s.cfg.Shared.FloatingIPs, nil); err != nil {
-		return ConfigError{err}
+		return localconfig.Error{Err: err}
 	}
 	s.floating.Agent = floatingip.New(floatingip.Config{
 		Name:         s.cfg.Replica.Name,

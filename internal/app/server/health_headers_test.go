@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
 )
 
@@ -30,7 +31,7 @@ shared: {applications: [{context: /, health_check: {path: /, headers: {Authoriza
 	if err := s.writeConfigWithoutSecrets(&bundle); err != nil || strings.Contains(bundle.String(), "hunter") || strings.Count(bundle.String(), ": shown") != 2 {
 		t.Errorf("the bundle (%v):\n%s", err, &bundle)
 	}
-	if u, err := proxyUpstream(c); err != nil || u.Health.Headers != "X-A: shown\r\nX-Api-Key: hunter1\r\n" {
+	if u, err := localconfig.ProxyUpstream(c); err != nil || u.Health.Headers != "X-A: shown\r\nX-Api-Key: hunter1\r\n" {
 		t.Errorf("the worker check sends %q (%v)", u.Health.Headers, err)
 	}
 

@@ -2,7 +2,6 @@ package server
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"fmt"
 	"maps"
 	"os"
@@ -10,7 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/raftnode"
 )
 
@@ -28,14 +28,14 @@ func TestDifferingTokensAndSettingsAreReported(t *testing.T) {
 			t.Fatal(err)
 		}
 		cfg := loadConfig(t, append(r.set, "admin.tokens_file="+file, "replica.name="+name)...)
-		read, err := readCredentials(cfg, cfg)
+		read, err := localconfig.ReadCredentials(cfg, cfg)
 		if err != nil {
 			t.Fatal(err)
 		}
-		read.secrets = []raftnode.Secret{cmp.Or(r.secret, secret)}
-		var l localDigests
-		l.update(cfg, &read)
-		return raftnode.Member{Name: name, Reachable: true, Report: raftnode.Report{Local: l.published.Load()}}
+		read.Secrets = []raftnode.Secret{cmp.Or(r.secret, secret)}
+		var l localconfig.Digests
+		l.Update(cfg, &read)
+		return raftnode.Member{Name: name, Reachable: true, Report: raftnode.Report{Local: l.Published()}}
 	}
 	lb1, lb2 := member("lb1", replica{}), member("lb2", replica{})
 	crashed := member("lb3", replica{tokens: alice})
@@ -69,27 +69,11 @@ func TestDifferingTokensAndSettingsAreReported(t *testing.T) {
 	}
 }
 
-func TestComparedSettingsExist(t *testing.T) {
-	cfg := loadConfig(t)
-	for _, path := range comparedSettings {
-		if len(cfg.Values(path)) == 0 {
-			t.Errorf("%s is not a setting", path)
-		}
+func loadConfig(t *testing.T, set ...string) *config.Config {
+	t.Helper()
+	c, err := config.Load(config.Source{Set: set})
+	if err != nil {
+		t.Fatal(err)
 	}
-}
-
-// Without a cluster secret, the digests cover the names and numbers of tokens, but nothing confidential.
-func TestUnkeyedDigestsOmitSecrets(t *testing.T) {
-	digests := func(name, token string) map[string]string {
-		var l localDigests
-		l.update(loadConfig(t, healthHeadersKey+".Authorization="+token), &credentials{taken: map[string]bool{adminTokensKey: true, mcmpTokensKey: true},
-			admin: []admin.Token{{Name: name, Hash: sha256.Sum256([]byte(token))}}, mcmp: []string{token}})
-		return l.published.Load().ByKey
-	}
-	if !maps.Equal(digests("ops", "one"), digests("ops", "two")) {
-		t.Error("a digest depends on a token")
-	}
-	if maps.Equal(digests("ops", "one"), digests("alice", "one")) {
-		t.Error("no digest depends on the name of a token")
-	}
+	return c
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/hostenv"
+	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/mcmp"
 )
@@ -50,12 +51,12 @@ func (s *Server) openMCMP() error {
 	mc.Rate = cmp.Or(mc.Rate, -1) // in package mcmp, a negative rate means no limit
 	var err error
 	if m.TokensFile != "" {
-		if mc.Tokens, err = mcmpTokens(s.cfg); err != nil {
+		if mc.Tokens, err = localconfig.MCMPTokens(s.cfg); err != nil {
 			return err
 		}
 	}
 	for i, l := range m.Listeners {
-		key := listenerKey("mcmp", i)
+		key := localconfig.ListenerKey("mcmp", i)
 		ml := mcmp.Listener{Allowed: m.AllowedCIDRs.Or(nil)}
 		if l.TLS != nil {
 			if ml.TLS, err = s.listenerTLS(key+".tls", baseTLS(*l.TLS)); err != nil {

@@ -23,7 +23,7 @@ func (s *Server) peerReport() raftnode.Report {
 		Unreachable:   unreachable,
 		Unchecked:     unchecked,
 		Shared:        s.sharedKeyDrift(),
-		Local:         s.localDigests.published.Load(),
+		Local:         s.localDigests.Published(),
 		Certificates:  s.certificates.expiringSoon(time.Now()),
 		CRLs:          s.certificates.overdueCRLs(time.Now()),
 		ACME:          s.acmeReport(),

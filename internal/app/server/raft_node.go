@@ -5,10 +5,10 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/gossip"
 	"github.com/quorate/quorate/internal/app/hostenv"
+	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/app/wiring"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -59,20 +59,20 @@ func (s *Server) openReplica() error {
 			return fmt.Errorf("cluster.advertise_address: %w", err)
 		}
 		rc.Listen, rc.Advertise = c.Cluster.Address, host
-		secrets, err := clusterSecrets(c)
+		secrets, err := localconfig.ClusterSecrets(c)
 		if err != nil {
 			return err
 		}
-		keys = gossipKeys(secrets)
+		keys = localconfig.GossipKeys(secrets)
 		if len(secrets) > 0 {
 			s.certificates.tickets.Bind(secrets[0])
 		}
 		if c.Cluster.TLS.CertFile == "" {
 			rc.Secrets = secrets
-		} else if rc.Credentials, err = clusterCredentials(c.Cluster.TLS); err != nil {
-			return ConfigError{Err: fmt.Errorf("cluster.tls: %w", err)}
+		} else if rc.Credentials, err = localconfig.ClusterCredentials(c.Cluster.TLS); err != nil {
+			return localconfig.Error{Err: fmt.Errorf("cluster.tls: %w", err)}
 		} else if err := s.certificates.trackExpiry(c.Cluster.TLS.Pair()); err != nil {
-			return ConfigError{Err: fmt.Errorf("cluster.tls: %w", err)}
+			return localconfig.Error{Err: fmt.Errorf("cluster.tls: %w", err)}
 		}
 		if len(keys) == 0 {
 			s.log.Warn("gossip is not encrypted", "advice", "set cluster.secret_file in addition to cluster.tls")
@@ -86,7 +86,7 @@ func (s *Server) openReplica() error {
 	}
 	if s.replica.ClusterID() == "" { // no cluster yet, so this configuration may be used to bootstrap one
 		if err := sharedsettings.CheckShared(c); err != nil {
-			return ConfigError{Err: err}
+			return localconfig.Error{Err: err}
 		}
 	}
 	s.hasState.Store(c.Standalone() || s.replica.State().Index > 0)
@@ -113,19 +113,4 @@ func (s *Server) openReplica() error {
 		return hostenv.ExplainListen(err, "cluster.gossip_address", c.Cluster.GossipAddress)
 	}
 	return nil
-}
-
-func clusterCredentials(t config.ClusterTLS) (*raftnode.Credentials, error) {
-	leaf, err := t.Pair().Files().Load()
-	if err != nil {
-		return nil, fmt.Errorf("cluster certificate: %w", err)
-	}
-	return raftnode.CredentialsFor(leaf, t.CAFile)
-}
-
-func gossipKeys(secrets []raftnode.Secret) (keys [][]byte) {
-	for _, secret := range secrets {
-		keys = append(keys, secret.GossipKey())
-	}
-	return keys
 }

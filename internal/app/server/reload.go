@@ -2,7 +2,9 @@ package server
 
 import (
 	"context"
+	"crypto/x509"
 	"fmt"
+	"maps"
 	"os"
 	"os/signal"
 	"slices"
@@ -12,6 +14,8 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/app/hostenv"
+	"github.com/quorate/quorate/internal/app/localconfig"
+	"github.com/quorate/quorate/proxy"
 )
 
 // certCheckInterval is how often certificate files are checked for changes.
@@ -43,10 +47,10 @@ func newReloader(s *Server, load func() (*config.Config, error)) *reloader {
 	r := &reloader{
 		s: s, load: load,
 		hup: make(chan os.Signal, 1), usr1: make(chan os.Signal, 1), requests: make(chan func()),
-		running: s.cfg, digests: fileDigests(s.cfg),
+		running: s.cfg, digests: localconfig.FileDigests(s.cfg),
 	}
-	if read, err := readCredentials(s.cfg, s.cfg); err == nil { // opening the components reports an error
-		s.localDigests.update(s.cfg, &read)
+	if read, err := localconfig.ReadCredentials(s.cfg, s.cfg); err == nil { // opening the components reports an error
+		s.localDigests.Update(s.cfg, &read)
 	}
 	hostenv.NotifyReload(r.hup, r.usr1)
 	return r
@@ -124,28 +128,28 @@ func (r *reloader) applyConfig() (changed, restart []string, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	if _, err := clusterSecrets(conf); err != nil {
+	if _, err := localconfig.ClusterSecrets(conf); err != nil {
 		return nil, nil, err
 	}
-	next, held := mergeReloadable(r.running, conf), fileDigests(conf)
-	t, err := readCredentials(next, conf)
+	next, held := localconfig.MergeReloadable(r.running, conf), localconfig.FileDigests(conf)
+	t, err := localconfig.ReadCredentials(next, conf)
 	if err != nil {
 		return nil, nil, err
 	}
-	upstream, err := proxyUpstream(next)
+	upstream, err := localconfig.ProxyUpstream(next)
 	if err != nil {
 		return nil, nil, err
 	}
-	traces, err := tracingSettings(next, r.s.options.Version)
+	traces, err := localconfig.TracingSettings(next, r.s.options.Version)
 	if err != nil {
 		return nil, nil, err
 	}
-	if t.secrets != nil {
-		if err := r.s.replica.CheckSecrets(t.secrets); err != nil {
+	if t.Secrets != nil {
+		if err := r.s.replica.CheckSecrets(t.Secrets); err != nil {
 			return nil, nil, fmt.Errorf("cluster.secret_file: %w", err)
 		}
 	}
-	keyring, err := acmeKeyring(next)
+	keyring, err := localconfig.ACMEKeyring(next)
 	if err == nil {
 		err = r.s.acme.store.CheckKeyring(keyring)
 	}
@@ -162,8 +166,8 @@ func (r *reloader) applyConfig() (changed, restart []string, err error) {
 	r.s.certificates.reload(false)
 	changed = config.Changed(r.running, next)
 	restart = slices.DeleteFunc(config.Changed(next, conf), func(key string) bool { return strings.HasPrefix(key, "shared.") })
-	for _, key := range credentialKeys {
-		if !t.taken[key] || held[key] == r.digests[key] {
+	for _, key := range localconfig.CredentialKeys {
+		if !t.Taken[key] || held[key] == r.digests[key] {
 			continue
 		}
 		r.digests[key] = held[key]
@@ -172,19 +176,19 @@ func (r *reloader) applyConfig() (changed, restart []string, err error) {
 	if !slices.Equal(keyring.IDs(), r.s.acme.store.Keyring().IDs()) {
 		r.s.acme.store.SetKeyring(keyring)
 	}
-	if err := t.applyTo(r.s); err != nil {
+	if err := r.s.useCredentials(&t); err != nil {
 		return nil, nil, err
 	}
 	if err := r.s.options.Logs.SetLevel(next.Log.Level); err != nil {
 		return nil, nil, err
 	}
-	r.s.proxy.Tune(proxyTuning(next.Traffic, r.s.log))
+	r.s.proxy.Tune(localconfig.ProxyTuning(next.Traffic, r.s.log))
 	r.s.tracer.Configure(traces)
-	configureFiles(r.s.proxy.Settings().Files, next, conf)
+	localconfig.ConfigureFiles(r.s.proxy.Settings().Files, next, conf)
 	if err := r.s.useUpstream(next, upstream); err != nil {
 		return nil, nil, err
 	}
-	for _, key := range slices.Concat(upstreamFileKeys, acmeFileKeys, tracingFileKeys) {
+	for _, key := range slices.Concat(localconfig.UpstreamFileKeys, localconfig.ACMEFileKeys, localconfig.TracingFileKeys) {
 		if held[key] != r.digests[key] {
 			r.digests[key] = held[key]
 			changed = appendUnique(changed, key)
@@ -193,7 +197,7 @@ func (r *reloader) applyConfig() (changed, restart []string, err error) {
 	r.running = next
 	r.s.latestCfg.Store(conf)
 	r.s.configFile.current.Store(conf)
-	r.s.localDigests.update(next, &t)
+	r.s.localDigests.Update(next, &t)
 	return changed, restart, nil
 }
 
@@ -203,73 +207,6 @@ func appendUnique(keys []string, key string) []string {
 		return keys
 	}
 	return append(keys, key)
-}
-
-// mergeReloadable returns a copy of the running configuration with the reloadable values taken from
-// conf.
-//
-// Keys that control who may connect, such as client_auth or whether tokens are required, are not
-// reloadable. Otherwise a reload could remove one protection while its replacement still awaits a
-// restart.
-func mergeReloadable(running, conf *config.Config) *config.Config {
-	next := *running
-	next.Log.Level, next.Upstream, next.ACME, next.Tracing = conf.Log.Level, conf.Upstream, conf.ACME, conf.Tracing
-	t, u := &next.Traffic, conf.Traffic
-	t.TrustedProxies, t.Timeouts, t.BodyMinRate, t.Limits = u.TrustedProxies, u.Timeouts, u.BodyMinRate, u.Limits
-	t.MaxSlowUploads, t.TrustClientCertHeaders = u.MaxSlowUploads, u.TrustClientCertHeaders
-	t.AllowedDirectories = u.AllowedDirectories
-	replaceFileName(&next.Cluster.SecretFile, conf.Cluster.SecretFile)
-	if next.Cluster.TLS.CertFile != "" && conf.Cluster.TLS.CertFile != "" {
-		next.Cluster.TLS = conf.Cluster.TLS
-	}
-	replaceFileName(&next.Admin.TokensFile, conf.Admin.TokensFile)
-	replaceFileName(&next.MCMP.TokensFile, conf.MCMP.TokensFile)
-	replaceFileName(&next.MCMP.Advertise.SecurityKeyFile, conf.MCMP.Advertise.SecurityKeyFile)
-
-	a, b := &next.Admin.TLS, conf.Admin.TLS
-	if a.CertFile != "" && b.CertFile != "" {
-		a.CertFile, a.KeyFile, a.KeyPairOptions = b.CertFile, b.KeyFile, b.KeyPairOptions
-	}
-	replaceFileName(&a.ClientCAFile, b.ClientCAFile)
-	mergeClientVerification(&a.ClientVerification, b.ClientVerification)
-	t.Listeners = slices.Clone(t.Listeners)
-	for i := range t.Listeners {
-		a := &t.Listeners[i]
-		if len(t.Listeners) != len(u.Listeners) || a.Address != u.Listeners[i].Address || a.TLS == nil || u.Listeners[i].TLS == nil {
-			continue
-		}
-		files, from := *a.TLS, u.Listeners[i].TLS
-		files.Certificates = from.Certificates
-		mergeTLSFiles(&files.TLS, from.TLS)
-		a.TLS = &files
-	}
-	m, n := &next.MCMP, conf.MCMP
-	m.Listeners = slices.Clone(m.Listeners)
-	for i := range m.Listeners {
-		a := &m.Listeners[i]
-		if len(m.Listeners) != len(n.Listeners) || a.Address != n.Listeners[i].Address || a.TLS == nil || n.Listeners[i].TLS == nil {
-			continue
-		}
-		files, from := *a.TLS, n.Listeners[i].TLS
-		mergeTLSFiles(&files, *from)
-		a.TLS = &files
-	}
-	return &next
-}
-
-// mergeTLSFiles takes the reloadable values of a listener's tls section from a new configuration.
-func mergeTLSFiles(running *config.TLS, conf config.TLS) {
-	running.CertFile, running.KeyFile, running.KeyPairOptions = conf.CertFile, conf.KeyFile, conf.KeyPairOptions
-	replaceFileName(&running.ClientCAFile, conf.ClientCAFile)
-	mergeClientVerification(&running.ClientVerification, conf.ClientVerification)
-}
-
-// replaceFileName replaces a configured file name with a new one. It does nothing if either name is
-// empty, because a reload cannot add or remove a file.
-func replaceFileName(file *string, by string) {
-	if *file != "" && by != "" {
-		*file = by
-	}
 }
 
 // reopenLogs reopens the log files and logs the result.
@@ -288,4 +225,52 @@ func (r *reloader) reopenLogs() error {
 		r.s.log.Info("logs reopened", "log", r.running.Log.Output, "access_log", r.running.AccessLog.Output)
 	}
 	return err
+}
+
+// useUpstream applies a reloaded upstream section. u is the result of localconfig.ProxyUpstream for c.
+func (s *Server) useUpstream(c *config.Config, u proxy.Upstream) error {
+	if err := s.proxy.SetUpstream(u); err != nil {
+		return err
+	}
+	s.replica.SetExpireAfter(c.Upstream.Health.RemoveAfter)
+
+	// Replaced certificates must no longer cause expiry warnings.
+	leaves := s.certificates.otherLeaves
+	maps.DeleteFunc(leaves, func(file string, _ *x509.Certificate) bool { return file != c.Cluster.TLS.CertFile })
+	for _, cert := range u.TLS.Certificates {
+		leaves[c.Upstream.TLS.CertFile] = cert.Leaf
+	}
+	s.certificates.rebuild()
+	return nil
+}
+
+// useCredentials passes the credentials to the running components.
+func (s *Server) useCredentials(t *localconfig.Credentials) error {
+	if t.Secrets != nil {
+		if err := s.replica.UseSecrets(t.Secrets); err != nil {
+			return err
+		}
+		s.certificates.tickets.Bind(t.Secrets[0])
+		if err := s.gossip.UseKeys(localconfig.GossipKeys(t.Secrets)); err != nil {
+			return err
+		}
+	}
+	if t.Cluster != nil {
+		s.replica.UseCredentials(t.Cluster)
+		if err := s.certificates.trackExpiry(t.Pair); err != nil {
+			return err
+		}
+	}
+	if t.MCMP != nil {
+		if err := s.mcmp.SetTokens(t.MCMP); err != nil {
+			return err
+		}
+	}
+	if t.Taken["mcmp.advertise.security_key_file"] && s.adverts != nil {
+		s.adverts.SetKey(t.AdvertiseKey, true)
+	}
+	if t.Admin != nil {
+		return s.admin.SetTokens(t.Admin)
+	}
+	return nil
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/gossip"
 	"github.com/quorate/quorate/internal/app/eventlog"
 	"github.com/quorate/quorate/internal/app/hostenv"
+	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/app/logging"
 	"github.com/quorate/quorate/internal/app/rollout"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
@@ -62,7 +63,7 @@ type Server struct {
 	cfg           *config.Config                // the configuration as loaded at startup
 	latestCfg     atomic.Pointer[config.Config] // the configuration as most recently loaded
 	configFile    configFile
-	localDigests  localDigests
+	localDigests  localconfig.Digests
 	drift         sharedsettings.Drift
 	deployCounts  atomic.Pointer[deployCounts]
 	settingsCache sharedsettings.Descriptions

@@ -5,10 +5,12 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/app/statusline"
 	"github.com/quorate/quorate/internal/base/problem"
@@ -247,4 +249,43 @@ func (s *Server) membershipProblems() []raftnode.Problem {
 		}
 	}
 	return list
+}
+
+// localDriftProblems returns a problem for each local setting or token file that differs between
+// reachable replicas. It compares only digests that were made with the same secret, and ignores
+// replicas that publish none for a key, such as older versions.
+func localDriftProblems(members []raftnode.Member) (problems []raftnode.Problem) {
+	type setting struct{ key, secret string }
+	replicas := map[setting]map[string][]string{} // by digest
+	for _, m := range members {
+		d := m.Report.Local
+		if d == nil || !m.Reachable {
+			continue
+		}
+		for key, digest := range d.ByKey {
+			s := setting{key, d.Secret}
+			if replicas[s] == nil {
+				replicas[s] = map[string][]string{}
+			}
+			replicas[s][digest] = append(replicas[s][digest], m.Name)
+		}
+	}
+	for s, byDigest := range replicas {
+		if len(byDigest) == 1 {
+			continue
+		}
+		var groups []string
+		for _, names := range byDigest {
+			slices.SortFunc(names, textfmt.Natural)
+			groups = append(groups, "["+strings.Join(names, ", ")+"]")
+		}
+		slices.SortFunc(groups, textfmt.Natural)
+		p := raftnode.Problem{Code: problem.SettingsDiffer, Detail: s.key + " differs between " + strings.Join(groups, " and ")}
+		if localconfig.HasCredentials(s.key) {
+			p.Code, p.Detail = problem.TokensDiffer, "the content of "+p.Detail
+		}
+		problems = append(problems, p)
+	}
+	slices.SortFunc(problems, func(a, b raftnode.Problem) int { return strings.Compare(a.Detail, b.Detail) })
+	return problems
 }

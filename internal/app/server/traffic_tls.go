@@ -3,9 +3,11 @@ package server
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"fmt"
 	"slices"
 
 	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/base/tlspolicy"
 	"github.com/quorate/quorate/proxy"
 )
@@ -15,7 +17,7 @@ func baseTLS(t config.TLS, protocols ...string) *tls.Config {
 	if slices.Contains(protocols, "http/1.1") { // also offer HTTP/1.0, or crypto/tls rejects clients whose ALPN lists only that
 		protocols = append(slices.Clip(protocols), "http/1.0")
 	}
-	base := &tls.Config{MinVersion: tlsVersion(t.MinVersion), NextProtos: protocols,
+	base := &tls.Config{MinVersion: localconfig.TLSVersion(t.MinVersion), NextProtos: protocols,
 		CipherSuites: tlspolicy.SuiteIDs(t.CipherSuites), CurvePreferences: tlspolicy.CurveIDs(t.Curves)}
 	switch t.ClientAuth {
 	case "request":
@@ -54,4 +56,39 @@ func (s *Server) setTrafficTLS(out *proxy.Listener, key string, l config.Traffic
 	}
 	out.ClientCertHeaders = t.ClientCertHeaders
 	return nil
+}
+
+// verifyClientNames returns a function that rejects client certificates that match none of the
+// names.
+func verifyClientNames(names []string) func(tls.ConnectionState) error {
+	return func(c tls.ConnectionState) error {
+		if len(c.PeerCertificates) == 0 {
+			return nil // client_auth decides whether a certificate is required
+		}
+		for _, n := range names {
+			if c.PeerCertificates[0].Subject.CommonName == n || c.PeerCertificates[0].VerifyHostname(n) == nil {
+				return nil
+			}
+		}
+		return fmt.Errorf("client certificate %q is not listed in client_names", c.PeerCertificates[0].Subject.CommonName)
+	}
+}
+
+// listenerFiles returns the TLS files of all listeners, by the key of each listener's tls section.
+func listenerFiles(c *config.Config) map[string]tlsFiles {
+	files := map[string]tlsFiles{}
+	for i, l := range c.Traffic.Listeners {
+		if l.TLS != nil {
+			files[localconfig.ListenerKey("traffic", i)+".tls"] = tlsFiles{l.TLS.Pairs(), l.TLS.Source(l.TLS.ClientCAFile)}
+		}
+	}
+	for i, l := range c.MCMP.Listeners {
+		if l.TLS != nil {
+			files[localconfig.ListenerKey("mcmp", i)+".tls"] = tlsFiles{[]config.Certificate{l.TLS.Pair()}, l.TLS.Source(l.TLS.ClientCAFile)}
+		}
+	}
+	if t := c.Admin.TLS; t.CertFile != "" {
+		files["admin.tls"] = tlsFiles{[]config.Certificate{t.Pair()}, t.Source(t.ClientCAFile)}
+	}
+	return files
 }

@@ -1,4 +1,4 @@
-package server
+package localconfig
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/app/autotls"
 	"github.com/quorate/quorate/internal/base/textfile"
 	"github.com/quorate/quorate/mcmp/advertise"
 	"github.com/quorate/quorate/raftnode"
@@ -24,17 +25,17 @@ func CheckFiles(c *config.Config) error {
 			wrong[f.key] = f.reason
 		}
 	}
-	_, err := clusterSecrets(c)
+	_, err := ClusterSecrets(c)
 	check(err)
-	_, err = acmeKeyring(c)
+	_, err = ACMEKeyring(c)
 	check(err)
-	_, err = mcmpTokens(c)
+	_, err = MCMPTokens(c)
 	check(err)
-	_, err = advertiseKey(c)
+	_, err = AdvertiseKey(c)
 	check(err)
 	_, err = ajpSecret(c)
 	check(err)
-	_, err = adminTokens(c)
+	_, err = AdminTokens(c)
 	check(err)
 	_, err = tracingHeaders(c)
 	check(err)
@@ -46,9 +47,9 @@ type fileError struct{ key, file, reason string }
 
 func (e fileError) Error() string { return e.key + ": " + e.file + ": " + e.reason }
 
-// readKeyFile reads the file that a configuration key refers to. It returns the zero value if the
+// ReadKeyFile reads the file that a configuration key refers to. It returns the zero value if the
 // file name is empty.
-func readKeyFile[T any](key, file string, read func(file string) (T, error)) (T, error) {
+func ReadKeyFile[T any](key, file string, read func(file string) (T, error)) (T, error) {
 	var none T
 	if file == "" {
 		return none, nil
@@ -65,24 +66,24 @@ func readKeyFile[T any](key, file string, read func(file string) (T, error)) (T,
 	} else if e, ok := errors.AsType[*fs.PathError](err); ok {
 		reason = e.Err.Error()
 	}
-	return none, ConfigError{Err: fileError{key, file, reason}}
+	return none, Error{Err: fileError{key, file, reason}}
 }
 
-// clusterSecrets reads cluster.secret_file. It returns nil if the key is not set.
-func clusterSecrets(c *config.Config) ([]raftnode.Secret, error) {
+// ClusterSecrets reads cluster.secret_file. It returns nil if the key is not set.
+func ClusterSecrets(c *config.Config) ([]raftnode.Secret, error) {
 	return readSecretsFile("cluster.secret_file", c.Cluster.SecretFile)
 }
 
 func readSecretsFile(key, file string) ([]raftnode.Secret, error) {
-	return readKeyFile(key, file, func(file string) ([]raftnode.Secret, error) {
+	return ReadKeyFile(key, file, func(file string) ([]raftnode.Secret, error) {
 		secrets, _, err := raftnode.ReadSecretFile(file) // package config has already warned about unsafe file permissions
 		return secrets, err
 	})
 }
 
-// mcmpTokens reads mcmp.tokens_file, which holds one token per line.
-func mcmpTokens(c *config.Config) ([]string, error) {
-	return readKeyFile("mcmp.tokens_file", c.MCMP.TokensFile, func(file string) ([]string, error) {
+// MCMPTokens reads mcmp.tokens_file, which holds one token per line.
+func MCMPTokens(c *config.Config) ([]string, error) {
+	return ReadKeyFile("mcmp.tokens_file", c.MCMP.TokensFile, func(file string) ([]string, error) {
 		text, err := textfile.Text(file)
 		if err != nil {
 			return nil, err
@@ -98,14 +99,14 @@ func mcmpTokens(c *config.Config) ([]string, error) {
 	})
 }
 
-// adminTokens reads admin.tokens_file.
-func adminTokens(c *config.Config) ([]admin.Token, error) {
-	return readKeyFile("admin.tokens_file", c.Admin.TokensFile, admin.ReadTokens)
+// AdminTokens reads admin.tokens_file.
+func AdminTokens(c *config.Config) ([]admin.Token, error) {
+	return ReadKeyFile("admin.tokens_file", c.Admin.TokensFile, admin.ReadTokens)
 }
 
-// advertiseKey reads mcmp.advertise.security_key_file. It returns nil if the key is not set.
-func advertiseKey(c *config.Config) ([]byte, error) {
-	return readKeyFile("mcmp.advertise.security_key_file", c.MCMP.Advertise.SecurityKeyFile, func(file string) ([]byte, error) {
+// AdvertiseKey reads mcmp.advertise.security_key_file. It returns nil if the key is not set.
+func AdvertiseKey(c *config.Config) ([]byte, error) {
+	return ReadKeyFile("mcmp.advertise.security_key_file", c.MCMP.Advertise.SecurityKeyFile, func(file string) ([]byte, error) {
 		key, err := textfile.Text(file)
 		key = bytes.TrimRight(key, "\r\n") // spaces are significant, as in httpd
 		if err == nil {
@@ -117,7 +118,7 @@ func advertiseKey(c *config.Config) ([]byte, error) {
 
 // ajpSecret reads upstream.ajp.secret_file. It returns "" if the key is not set.
 func ajpSecret(c *config.Config) (string, error) {
-	return readKeyFile("upstream.ajp.secret_file", c.Upstream.AJP.SecretFile, readSecretLine)
+	return ReadKeyFile("upstream.ajp.secret_file", c.Upstream.AJP.SecretFile, readSecretLine)
 }
 
 // readSecretLine reads a file that holds a single secret on one line.
@@ -131,4 +132,33 @@ func readSecretLine(file string) (string, error) {
 		err = errors.New("contains a control character")
 	}
 	return line, err
+}
+
+func ClusterCredentials(t config.ClusterTLS) (*raftnode.Credentials, error) {
+	leaf, err := t.Pair().Files().Load()
+	if err != nil {
+		return nil, fmt.Errorf("cluster certificate: %w", err)
+	}
+	return raftnode.CredentialsFor(leaf, t.CAFile)
+}
+
+func GossipKeys(secrets []raftnode.Secret) (keys [][]byte) {
+	for _, secret := range secrets {
+		keys = append(keys, secret.GossipKey())
+	}
+	return keys
+}
+
+// ACMEKeyring returns the keyring for the cluster secrets, followed by those in acme.key_file.
+func ACMEKeyring(c *config.Config) (*autotls.Keyring, error) {
+	cluster, err := ClusterSecrets(c)
+	if err != nil {
+		return nil, err
+	}
+	own, err := readSecretsFile("acme.key_file", c.ACME.KeyFile)
+	var secrets [][32]byte
+	for _, secret := range append(cluster, own...) {
+		secrets = append(secrets, secret)
+	}
+	return autotls.NewKeyring(secrets...), err
 }

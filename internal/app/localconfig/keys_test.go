@@ -1,4 +1,4 @@
-package server
+package localconfig
 
 import (
 	"reflect"
@@ -31,7 +31,7 @@ func TestReloadTags(t *testing.T) {
 		if changed := config.Changed(running, conf); !slices.Equal(changed, []string{path}) {
 			t.Fatalf("%s was changed, but %q differ", path, changed)
 		}
-		takes := len(config.Changed(running, mergeReloadable(running, conf))) > 0
+		takes := len(config.Changed(running, MergeReloadable(running, conf))) > 0
 		if says := tag.Get("reload") != ""; says != takes {
 			t.Errorf("%s: a running replica takes it over: %t, its tag says %t", path, takes, says)
 		}

@@ -1,45 +1,28 @@
-package server
+package localconfig
 
 import (
-	"io"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/app/logging"
+	"github.com/quorate/quorate/internal/testutil/testcert"
 )
 
 // chdirToCertDir changes to a directory with the certificates a, b and c and two token files.
 func chdirToCertDir(t *testing.T) {
-	s := newCertFixture(t)
-	t.Chdir(s.dir)
+	dir := t.TempDir()
+	t.Chdir(dir)
 	for _, name := range []string{"a", "b", "c"} {
-		s.writeCert(name, name+".example")
+		if _, _, err := testcert.New(name+".example").Write(dir, name); err != nil {
+			t.Fatal(err)
+		}
 	}
 	for _, name := range []string{"tokens", "more"} {
-		s.replaceFile(filepath.Join(s.dir, name), "s3cret\n")
+		if err := os.WriteFile(name, []byte("s3cret\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
-}
-
-func loadConfig(t *testing.T, set ...string) *config.Config {
-	t.Helper()
-	c, err := config.Load(config.Source{Set: set})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c
-}
-
-func testLogs(t *testing.T, conf *config.Config, w io.Writer) *logging.Log {
-	t.Helper()
-	l, err := logging.Open(conf, io.Discard, w)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(l.Close)
-	return l
 }
 
 // Changed keys are split into those that a reload applies and those that require a restart.
@@ -82,7 +65,7 @@ func TestReloadAppliesOnlyReloadableKeys(t *testing.T) {
 	} {
 		running, conf := loadConfig(t, x.a...), loadConfig(t, x.b...)
 		before := *running
-		next := mergeReloadable(running, conf)
+		next := MergeReloadable(running, conf)
 		if got := strings.Join(config.Changed(running, next), " "); got != x.changed {
 			t.Errorf("%s: changed %s\nwant %s", x.name, got, x.changed)
 		}
@@ -99,13 +82,22 @@ func TestReloadAppliesOnlyReloadableKeys(t *testing.T) {
 func TestFileDigestsDetectChanges(t *testing.T) {
 	chdirToCertDir(t)
 	c := loadConfig(t, "admin.tokens_file=tokens", "mcmp.tokens_file=more", "upstream.tls.ca_file=a.pem")
-	before := fileDigests(c)
+	before := FileDigests(c)
 	if err := os.WriteFile("tokens", []byte("other\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	after := fileDigests(c)
+	after := FileDigests(c)
 	if len(after) != 3 || after["admin.tokens_file"] == before["admin.tokens_file"] ||
 		after["mcmp.tokens_file"] != before["mcmp.tokens_file"] || after["upstream.tls.ca_file"] != before["upstream.tls.ca_file"] {
 		t.Errorf("before %v, after %v", before, after)
 	}
+}
+
+func loadConfig(t *testing.T, set ...string) *config.Config {
+	t.Helper()
+	c, err := config.Load(config.Source{Set: set})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
 }

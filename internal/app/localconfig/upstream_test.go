@@ -1,4 +1,4 @@
-package server
+package localconfig
 
 import (
 	"reflect"
@@ -12,7 +12,7 @@ import (
 // Every upstream key, including one added later, must reach the proxy on a reload.
 func TestEveryUpstreamKeyIsReloadable(t *testing.T) {
 	running := &config.Config{}
-	before, _ := proxyUpstream(running)
+	before, _ := ProxyUpstream(running)
 	configkeys.Visit(reflect.ValueOf(&config.Upstream{}).Elem(), "upstream", func(key string, tag reflect.StructTag, _ reflect.Value) {
 		if tag.Get("reload") == "" {
 			t.Errorf("%s has no reload tag", key)
@@ -30,7 +30,7 @@ func TestEveryUpstreamKeyIsReloadable(t *testing.T) {
 				}
 			}
 		})
-		after, err := proxyUpstream(mergeReloadable(running, conf)) // fails if it reads a file, which does not exist
+		after, err := ProxyUpstream(MergeReloadable(running, conf)) // fails if it reads a file, which does not exist
 		if err == nil && reflect.DeepEqual(before, after) {
 			t.Errorf("a reload ignores %s", key)
 		}

@@ -1,6 +1,8 @@
-package server
+package localconfig
 
 import (
+	"log/slog"
+	"math"
 	"testing"
 	"time"
 
@@ -23,6 +25,16 @@ func TestRequestSettingsIncludeListenersAndReadyPath(t *testing.T) {
 		why := history.Explain(proxy.TableOf(fsm.New()), 1, time.Now(), admin.WhyRequest{Scheme: "http", Host: q.host, Path: q.path}, RequestSettings(c), func(*route.Candidate) {})
 		if why.Status == nil || *why.Status != q.want {
 			t.Errorf("%s%s: got %+v, want status %d", q.host, q.path, why.Steps, q.want)
+		}
+	}
+}
+
+func TestHeaderLimitsFitInto32Bits(t *testing.T) {
+	for size, want := range map[config.Size]int{0: 0, 8 << 10: 8 << 10, 2 << 30: math.MaxInt32, 4<<30 + 10: math.MaxInt32} {
+		var traffic config.Traffic
+		traffic.Limits.HeaderBytes, traffic.Limits.RequestLineBytes = size, size
+		if got := ProxyTuning(traffic, slog.New(slog.DiscardHandler)).Limits; got.HeaderBytes != want || got.RequestLineBytes != want {
+			t.Errorf("limits of %d bytes became %d and %d, want %d", size, got.HeaderBytes, got.RequestLineBytes, want)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package server
+package localconfig
 
 import (
 	"crypto/hmac"
@@ -11,8 +11,6 @@ import (
 	"sync/atomic"
 
 	"github.com/quorate/quorate/config"
-	"github.com/quorate/quorate/internal/base/problem"
-	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/raftnode"
 )
 
@@ -40,31 +38,31 @@ const (
 // healthHeadersKey is the only compared setting whose value can be confidential.
 const healthHeadersKey = "upstream.health_headers"
 
-// localDigests maintains the digests that this replica publishes.
-type localDigests struct {
+// Digests maintains the digests that this replica publishes.
+type Digests struct {
 	secret    *raftnode.Secret  // the cluster secret in use, or nil
 	contents  map[string]string // the tokens and secrets in effect, by key
 	published atomic.Pointer[raftnode.Digests]
 }
 
-// update recomputes the digests for a configuration that has taken effect together with the given
+// Update recomputes the digests for a configuration that has taken effect together with the given
 // credentials. It must not be called concurrently with itself.
-func (l *localDigests) update(cfg *config.Config, read *credentials) {
+func (l *Digests) Update(cfg *config.Config, read *Credentials) {
 	if l.contents == nil {
 		l.contents = map[string]string{adminTokensKey: "", mcmpTokensKey: ""}
 	}
-	if len(read.secrets) > 0 {
-		l.secret = &read.secrets[0]
+	if len(read.Secrets) > 0 {
+		l.secret = &read.Secrets[0]
 	}
-	if read.taken[adminTokensKey] {
+	if read.Taken[adminTokensKey] {
 		var lines []string
-		for _, t := range read.admin {
+		for _, t := range read.Admin {
 			lines = append(lines, t.Name+" "+t.Role+" "+l.ifKeyed(hex.EncodeToString(t.Hash[:])))
 		}
 		l.contents[adminTokensKey] = joinAsSet(lines)
 	}
-	if read.taken[mcmpTokensKey] {
-		tokens := joinAsSet(read.mcmp)
+	if read.Taken[mcmpTokensKey] {
+		tokens := joinAsSet(read.MCMP)
 		l.contents[mcmpTokensKey] = strconv.Itoa(strings.Count(tokens, "\n")+1) + " " + l.ifKeyed(tokens)
 	}
 	if secret, err := ajpSecret(cfg); err == nil {
@@ -94,7 +92,7 @@ func (l *localDigests) update(cfg *config.Config, read *credentials) {
 
 // ifKeyed returns a confidential value if the digests are keyed, and otherwise "". A cluster that uses
 // only cluster.tls has no secret, and an unkeyed digest would allow guesses to be tested.
-func (l *localDigests) ifKeyed(value string) string {
+func (l *Digests) ifKeyed(value string) string {
 	if l.secret == nil {
 		return ""
 	}
@@ -106,41 +104,11 @@ func joinAsSet(lines []string) string {
 	return strings.Join(slices.Compact(slices.Sorted(slices.Values(lines))), "\n")
 }
 
-// localDriftProblems returns a problem for each local setting or token file that differs between
-// reachable replicas. It compares only digests that were made with the same secret, and ignores
-// replicas that publish none for a key, such as older versions.
-func localDriftProblems(members []raftnode.Member) (problems []raftnode.Problem) {
-	type setting struct{ key, secret string }
-	replicas := map[setting]map[string][]string{} // by digest
-	for _, m := range members {
-		d := m.Report.Local
-		if d == nil || !m.Reachable {
-			continue
-		}
-		for key, digest := range d.ByKey {
-			s := setting{key, d.Secret}
-			if replicas[s] == nil {
-				replicas[s] = map[string][]string{}
-			}
-			replicas[s][digest] = append(replicas[s][digest], m.Name)
-		}
-	}
-	for s, byDigest := range replicas {
-		if len(byDigest) == 1 {
-			continue
-		}
-		var groups []string
-		for _, names := range byDigest {
-			slices.SortFunc(names, textfmt.Natural)
-			groups = append(groups, "["+strings.Join(names, ", ")+"]")
-		}
-		slices.SortFunc(groups, textfmt.Natural)
-		p := raftnode.Problem{Code: problem.SettingsDiffer, Detail: s.key + " differs between " + strings.Join(groups, " and ")}
-		if s.key == adminTokensKey || s.key == mcmpTokensKey || s.key == ajpSecretKey {
-			p.Code, p.Detail = problem.TokensDiffer, "the content of "+p.Detail
-		}
-		problems = append(problems, p)
-	}
-	slices.SortFunc(problems, func(a, b raftnode.Problem) int { return strings.Compare(a.Detail, b.Detail) })
-	return problems
+// Published returns the digests from the last call of Update. It is safe for concurrent use.
+func (l *Digests) Published() *raftnode.Digests { return l.published.Load() }
+
+// HasCredentials reports whether the digest with the given key covers the contents of a token or
+// secret file, and not a setting.
+func HasCredentials(key string) bool {
+	return key == adminTokensKey || key == mcmpTokensKey || key == ajpSecretKey
 }

@@ -1,11 +1,9 @@
-package server
+package localconfig
 
 import (
 	"cmp"
 	"crypto/tls"
-	"crypto/x509"
 	"fmt"
-	"maps"
 
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
@@ -14,9 +12,9 @@ import (
 	"github.com/quorate/quorate/proxy/health"
 )
 
-// proxyUpstream converts the upstream section and reads the files that it names. Startup and reload
+// ProxyUpstream converts the upstream section and reads the files that it names. Startup and reload
 // both use it.
-func proxyUpstream(c *config.Config) (proxy.Upstream, error) {
+func ProxyUpstream(c *config.Config) (proxy.Upstream, error) {
 	u := c.Upstream
 	out := proxy.Upstream{
 		ConnectTimeout:         u.ConnectTimeout,
@@ -52,7 +50,7 @@ func proxyUpstream(c *config.Config) (proxy.Upstream, error) {
 }
 
 func upstreamTLS(c config.UpstreamTLS) (proxy.UpstreamTLS, error) {
-	out := proxy.UpstreamTLS{Verify: c.Verify, ServerName: c.ServerName.Or(""), MinVersion: tlsVersion(c.MinVersion)}
+	out := proxy.UpstreamTLS{Verify: c.Verify, ServerName: c.ServerName.Or(""), MinVersion: TLSVersion(c.MinVersion)}
 	var err error
 	if c.CAFile != "" {
 		if out.RootCAs, err = certfile.Pool(c.CAFile); err != nil {
@@ -67,21 +65,4 @@ func upstreamTLS(c config.UpstreamTLS) (proxy.UpstreamTLS, error) {
 		out.Certificates = []tls.Certificate{cert}
 	}
 	return out, nil
-}
-
-// useUpstream applies a reloaded upstream section. u is the result of proxyUpstream for c.
-func (s *Server) useUpstream(c *config.Config, u proxy.Upstream) error {
-	if err := s.proxy.SetUpstream(u); err != nil {
-		return err
-	}
-	s.replica.SetExpireAfter(c.Upstream.Health.RemoveAfter)
-
-	// Replaced certificates must no longer cause expiry warnings.
-	leaves := s.certificates.otherLeaves
-	maps.DeleteFunc(leaves, func(file string, _ *x509.Certificate) bool { return file != c.Cluster.TLS.CertFile })
-	for _, cert := range u.TLS.Certificates {
-		leaves[c.Upstream.TLS.CertFile] = cert.Leaf
-	}
-	s.certificates.rebuild()
-	return nil
 }

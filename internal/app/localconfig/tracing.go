@@ -1,0 +1,44 @@
+package localconfig
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/base/certfile"
+	"github.com/quorate/quorate/internal/base/textfile"
+	"github.com/quorate/quorate/internal/base/tracing"
+	"github.com/quorate/quorate/proxy/http1"
+)
+
+func TracingSettings(c *config.Config, version string) (s tracing.Settings, err error) {
+	t := c.Tracing
+	s = tracing.Settings{Endpoint: t.Endpoint, Sample: float64(t.Sample), Trust: t.Trust, Gzip: t.Compression == "gzip" || t.Compression == "auto" && strings.HasPrefix(t.Endpoint, "https:"),
+		Service: t.ServiceName, Instance: c.Replica.Name, Version: version, Attributes: t.Attributes}
+	if s.Headers, err = tracingHeaders(c); err == nil && t.CAFile != "" {
+		s.RootCAs, err = certfile.Pool(t.CAFile)
+	}
+	return s, err
+}
+
+// tracingHeaders reads tracing.headers_file. Its errors do not quote a line, which can be a credential.
+func tracingHeaders(c *config.Config) (http.Header, error) {
+	const key = "tracing.headers_file"
+	file, headers := c.Tracing.HeadersFile, http.Header{}
+	if file == "" {
+		return nil, nil
+	}
+	text, err := textfile.Text(file)
+	if err != nil {
+		return nil, fileError{key, file, err.Error()}
+	}
+	for n, line := range textfile.Lines(text) {
+		name, value, _ := strings.Cut(line, ":")
+		if value = strings.TrimSpace(value); value == "" || !http1.ValidFieldName(name) || !http1.ValidFieldValue(value) {
+			return nil, fileError{key, file, fmt.Sprintf("line %d: expected NAME: VALUE", n)}
+		}
+		headers.Add(name, value)
+	}
+	return headers, nil
+}
