@@ -2,11 +2,9 @@ package server
 
 import (
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
@@ -80,28 +78,6 @@ func (s *Server) acmePeers(ctx context.Context, refresh bool) (peers []autotls.P
 		}
 	}
 	return peers
-}
-
-// selectCertificate implements tls.Config.GetCertificate. A host's ACME certificate takes precedence
-// over the listener's files, which remain a fallback while it is missing, expired or unsupported by
-// the client. A staging certificate never replaces a valid file for the same host.
-func (l *listenerTLS) selectCertificate(files certificateIndex, hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-	if l.acme == nil {
-		return files.get(hello)
-	}
-	host, now := fsm.Lower(hello.ServerName), time.Now()
-	cert := l.acme.Certificate(host)
-	switch {
-	case len(files) > 0 && (cert == nil || now.After(cert.Leaf.NotAfter) || hello.SupportsCertificate(cert) != nil):
-		return files.get(hello)
-	case cert == nil:
-		return l.acme.Default(), nil // if this is nil, crypto/tls sends the alert unrecognized_name
-	case len(files) > 0 && l.acme.IsStaging(host):
-		if file, _ := files.get(hello); now.Before(file.Leaf.NotAfter) && file.Leaf.VerifyHostname(host) == nil {
-			return file, nil
-		}
-	}
-	return cert, nil
 }
 
 // checkACMESettings returns an error if this replica could not store the keys for the given hosts.

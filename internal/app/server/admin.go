@@ -74,7 +74,8 @@ func (s *Server) openAdmin() error {
 		}
 	}
 	if a.TLS.CertFile != "" {
-		if ac.TLS, err = s.listenerTLS("admin.tls", baseTLS(config.TLS{ClientAuth: a.TLS.ClientAuth, MinVersion: a.TLS.MinVersion}, "h2", "http/1.1")); err != nil {
+		ac.TLS, err = s.certificates.Listener(s.cfg, "admin.tls", config.TLS{ClientAuth: a.TLS.ClientAuth, MinVersion: a.TLS.MinVersion}, "h2", "http/1.1")
+		if err != nil {
 			return err
 		}
 	}

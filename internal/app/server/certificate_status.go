@@ -1,7 +1,6 @@
 package server
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -9,6 +8,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/autotls"
+	"github.com/quorate/quorate/internal/app/listenertls"
 	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -19,7 +19,7 @@ import (
 func (s *Server) addCertificates(out *admin.Status, state *fsm.State, members []raftnode.Member) {
 	now := time.Now()
 	automatic := stateview.CertificatesOf(state, now, s.acme.store.Leaf)
-	out.Certificates = append(automatic, s.certificates.describeFiles(now)...)
+	out.Certificates = append(automatic, s.certificates.DescribeFiles(now)...)
 	out.Problems = slices.Concat(out.Problems, orderProblems(automatic, now), accountProblems(state.ACMERecord(""), now))
 	out.Problems = append(out.Problems, s.acme.problemStarts.stamp(append(servingProblems(state, members), s.emptyListenerProblems(state)...), now)...)
 }
@@ -39,29 +39,6 @@ func (s *Server) emptyListenerProblems(state *fsm.State) (problems []admin.Probl
 	return problems
 }
 
-// describeFiles lists the certificates that have been loaded from files.
-func (c *certificates) describeFiles(now time.Time) (list []admin.Certificate) {
-	leaves := c.currentLeaves()
-	for _, file := range slices.Sorted(maps.Keys(leaves)) {
-		leaf := leaves[file]
-		x := admin.Certificate{Names: slices.Clone(leaf.DNSNames), Source: admin.CertificateFromFile, File: file, State: admin.CertificateValid}
-		for _, ip := range leaf.IPAddresses {
-			x.Names = append(x.Names, ip.String())
-		}
-		if len(x.Names) == 0 {
-			x.Names = []string{leaf.Subject.String()}
-		}
-		if left := leaf.NotAfter.Sub(now); left < 0 {
-			x.State = admin.CertificateExpired
-		} else if left < expiryWarning {
-			x.State = admin.CertificateExpiring
-		}
-		stateview.SetCertificateDetails(&x, leaf)
-		list = append(list, x)
-	}
-	return list
-}
-
 // maxCertificateProblems limits the problems of one code, because a CA outage affects every host.
 const maxCertificateProblems = 10
 
@@ -74,7 +51,7 @@ func orderProblems(list []admin.Certificate, now time.Time) []admin.Problem {
 		}
 		p := admin.Problem{Code: problem.ACMENoCertificate, Detail: c.Names[0] + " has no certificate"}
 		if c.NotAfter != nil {
-			p.Detail, p.Since = "the certificate of "+c.Names[0]+" "+describeExpiry(*c.NotAfter, now), *c.NotAfter
+			p.Detail, p.Since = "the certificate of "+c.Names[0]+" "+listenertls.DescribeExpiry(*c.NotAfter, now), *c.NotAfter
 		}
 		if c.FailingSince != nil {
 			p.Detail, p.Since = p.Detail+": "+c.Error, *c.FailingSince
@@ -138,7 +115,7 @@ func servingProblems(state *fsm.State, members []raftnode.Member) (problems []ad
 func (x *doctorReport) checkACME(status admin.Status) {
 	for _, c := range status.Certificates {
 		if c.Source == admin.CertificateFromACME && c.NotAfter != nil && (c.State == admin.CertificateValid || c.State == admin.CertificateRenewing) {
-			x.ok("certificate "+c.Names[0], "%s; renewed automatically", describeExpiry(*c.NotAfter, time.Now()))
+			x.ok("certificate "+c.Names[0], "%s; renewed automatically", listenertls.DescribeExpiry(*c.NotAfter, time.Now()))
 		}
 	}
 }

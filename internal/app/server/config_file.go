@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/filewatch"
 )
 
 // configFile follows the configuration file without applying it, so that config_differs describes
@@ -16,7 +17,7 @@ type configFile struct {
 	current atomic.Pointer[config.Config] // the last valid contents
 
 	// The following fields are used only by refresh.
-	watched  watchedFiles
+	watched  filewatch.Files
 	settings *fsm.Settings // the cluster's settings at the previous call
 }
 
@@ -26,10 +27,10 @@ func (f *configFile) refresh(path string, load func() (*config.Config, error), s
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
 		return // a pipe can be read only once
 	}
-	f.watched.files = []string{path}
+	f.watched.Names = []string{path}
 	applied := settings != f.settings && differs
 	f.settings = settings
-	if !f.watched.hasChanged(true) && !applied {
+	if !f.watched.HasChanged(true) && !applied {
 		return
 	}
 	if conf, err := load(); err == nil { // `quorate config check` and a reload report the errors

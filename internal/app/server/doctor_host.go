@@ -16,7 +16,9 @@ import (
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/gossip"
 	"github.com/quorate/quorate/internal/app/hostenv"
+	"github.com/quorate/quorate/internal/app/listenertls"
 	"github.com/quorate/quorate/internal/app/localconfig"
+	"github.com/quorate/quorate/internal/base/clientca"
 	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/problem"
@@ -107,14 +109,14 @@ func (x *doctorReport) checkConfiguration(conf *config.Config) {
 }
 
 // checkExpiry reports when each certificate expires, given the expiry times by file. It reports
-// those that expire within expiryWarning through the "soon" callback.
+// those that expire within listenertls.ExpiryWarning through the "soon" callback.
 func (x *doctorReport) checkExpiry(ends map[string]time.Time, soon func(what, format string, args ...any)) {
 	advice := problem.Of(problem.CertificateExpires).Advice(true)
 	for _, file := range slices.Sorted(maps.Keys(ends)) {
 		switch left := time.Until(ends[file]); {
 		case left <= 0:
 			x.fail("certificate "+file, "expired %s ago. %s", textfmt.Duration(-left), advice)
-		case left < expiryWarning:
+		case left < listenertls.ExpiryWarning:
 			soon("certificate "+file, "expires in %s. %s", textfmt.Duration(left), advice)
 		default:
 			x.ok("certificate "+file, "expires in %s", textfmt.Duration(left))
@@ -124,20 +126,12 @@ func (x *doctorReport) checkExpiry(ends map[string]time.Time, soon func(what, fo
 
 // checkCertificateFiles loads the certificates of all listeners.
 func (x *doctorReport) checkCertificateFiles(conf *config.Config) {
-	c := newCertificates(nil)
-	for key, files := range listenerFiles(conf) {
-		if err := c.loadNew(files); err != nil {
-			x.fail(key, "%v", err)
-		}
-	}
-	ends := map[string]time.Time{}
-	for k, p := range c.pairs {
-		if p.cert.Leaf != nil {
-			ends[k.CertFile] = p.cert.Leaf.NotAfter
-		}
+	ends, crls, failures := listenertls.Inspect(conf)
+	for _, key := range slices.Sorted(maps.Keys(failures)) {
+		x.fail(key, "%v", failures[key])
 	}
 	x.checkExpiry(ends, x.warn)
-	x.checkCRLs(c.crlsByFile())
+	x.checkCRLs(crls)
 }
 
 // checkPorts checks that every configured listen address is free.
@@ -243,4 +237,16 @@ func tryConnect(ctx context.Context, network, address string) error {
 		return err
 	}
 	return conn.Close()
+}
+
+// checkCRLs reports when the CRLs in each file expire.
+func (x *doctorReport) checkCRLs(crls map[string]*clientca.CRL) {
+	now := time.Now()
+	for _, file := range slices.Sorted(maps.Keys(crls)) {
+		if l := crls[file]; listenertls.IsOverdue(l, now) {
+			x.fail("CRL "+file, "%s. %s", listenertls.DescribeExpiry(l.NextUpdate, now), problem.Of(problem.CRLExpires).Advice(true))
+		} else {
+			x.ok("CRL "+file, "%s", listenertls.DescribeExpiry(l.NextUpdate, now))
+		}
+	}
 }

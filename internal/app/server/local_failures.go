@@ -23,8 +23,8 @@ func (s *Server) localFailures() (list []raftnode.LocalFailure) {
 	for _, p := range all[:min(len(all), maxAuthFailures)] {
 		add(problem.AuthFailing, p.Detail, p.Since)
 	}
-	for _, w := range s.certificates.reloadFailures() {
-		add(problem.TLSFileUnusable, "cannot reload a TLS file: "+w.failure.Error(), w.failingSince)
+	for _, w := range s.certificates.ReloadFailures() {
+		add(problem.TLSFileUnusable, "cannot reload a TLS file: "+w.Failure.Error(), w.FailingSince)
 	}
 	if f := s.tracer.Failure(); f != nil && time.Since(f.Since) >= persistentTraceFailure {
 		add(problem.TraceExportFailing, "cannot export traces: "+f.Err.Error(), f.Since)

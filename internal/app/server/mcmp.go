@@ -59,7 +59,8 @@ func (s *Server) openMCMP() error {
 		key := localconfig.ListenerKey("mcmp", i)
 		ml := mcmp.Listener{Allowed: m.AllowedCIDRs.Or(nil)}
 		if l.TLS != nil {
-			if ml.TLS, err = s.listenerTLS(key+".tls", baseTLS(*l.TLS)); err != nil {
+			ml.TLS, err = s.certificates.Listener(s.cfg, key+".tls", *l.TLS)
+			if err != nil {
 				return err
 			}
 			ml.ClientNames = l.TLS.ClientNames

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/quorate/quorate/internal/app/listenertls"
 	"github.com/quorate/quorate/internal/base/panics"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/tracing"
@@ -21,7 +22,7 @@ func TestPanicIsCountedAndReportedForAnHour(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &Server{tracer: new(tracing.Tracer), proxy: p, certificates: new(certificates)}
+	s := &Server{tracer: new(tracing.Tracer), proxy: p, certificates: new(listenertls.Certificates)}
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(panicCounters{})
 	counted := func() (sum float64) {

@@ -55,7 +55,7 @@ func (s *Server) openTraffic() error {
 		return err
 	}
 	if u.TLS.CertFile != "" {
-		if err := s.certificates.trackExpiry(u.TLS.Pair()); err != nil {
+		if err := s.certificates.TrackExpiry(u.TLS.Pair()); err != nil {
 			return fmt.Errorf("upstream.tls: %w", err)
 		}
 	}
@@ -67,7 +67,7 @@ func (s *Server) openTraffic() error {
 		key := localconfig.ListenerKey("traffic", i)
 		pl := proxy.Listener{Protocols: l.ALPN(), ProxyProtocol: l.ProxyProtocol, RedirectToHTTPS: l.RedirectToHTTPS, RulesPort: l.RulesPort.Or(0)}
 		if l.TLS != nil {
-			if err := s.setTrafficTLS(&pl, key+".tls", l); err != nil {
+			if err := s.certificates.ConfigureTraffic(&pl, s.cfg, i, s.acme.store); err != nil {
 				closeAll(pc.Listeners)
 				return err
 			}

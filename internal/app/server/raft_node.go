@@ -43,7 +43,7 @@ func (s *Server) openReplica() error {
 		},
 		Traffic:      func() any { return s.proxy.Hour() },
 		Query:        s.handlePeerQuery,
-		TicketKeys:   s.certificates.tickets,
+		TicketKeys:   s.certificates.Tickets,
 		Floating:     s.receiveFloatingStatus,
 		OnApply:      s.onApply,
 		OnReset:      s.onReset,
@@ -65,13 +65,13 @@ func (s *Server) openReplica() error {
 		}
 		keys = localconfig.GossipKeys(secrets)
 		if len(secrets) > 0 {
-			s.certificates.tickets.Bind(secrets[0])
+			s.certificates.Tickets.Bind(secrets[0])
 		}
 		if c.Cluster.TLS.CertFile == "" {
 			rc.Secrets = secrets
 		} else if rc.Credentials, err = localconfig.ClusterCredentials(c.Cluster.TLS); err != nil {
 			return localconfig.Error{Err: fmt.Errorf("cluster.tls: %w", err)}
-		} else if err := s.certificates.trackExpiry(c.Cluster.TLS.Pair()); err != nil {
+		} else if err := s.certificates.TrackExpiry(c.Cluster.TLS.Pair()); err != nil {
 			return localconfig.Error{Err: fmt.Errorf("cluster.tls: %w", err)}
 		}
 		if len(keys) == 0 {

@@ -2,9 +2,7 @@ package server
 
 import (
 	"context"
-	"crypto/x509"
 	"fmt"
-	"maps"
 	"os"
 	"os/signal"
 	"slices"
@@ -77,8 +75,8 @@ func (r *reloader) Run(ctx context.Context) error {
 		case operation := <-r.requests:
 			operation()
 		case <-tick.C:
-			r.s.certificates.reload(true)
-			r.s.certificates.tickets.Rotate()
+			r.s.certificates.Reload(true)
+			r.s.certificates.Tickets.Rotate()
 			r.s.configFile.refresh(r.s.options.ConfigFile, r.load, r.s.replica.State().State.Settings(), len(r.s.sharedKeyDrift()) > 0)
 		}
 	}
@@ -156,14 +154,14 @@ func (r *reloader) applyConfig() (changed, restart []string, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := r.s.certificates.setFiles(listenerFiles(next)); err != nil {
+	if err := r.s.certificates.Reconfigure(next); err != nil {
 		return nil, nil, err
 	}
 
 	for _, w := range conf.Warnings {
 		r.s.log.Warn("configuration", "warning", w)
 	}
-	r.s.certificates.reload(false)
+	r.s.certificates.Reload(false)
 	changed = config.Changed(r.running, next)
 	restart = slices.DeleteFunc(config.Changed(next, conf), func(key string) bool { return strings.HasPrefix(key, "shared.") })
 	for _, key := range localconfig.CredentialKeys {
@@ -234,13 +232,7 @@ func (s *Server) useUpstream(c *config.Config, u proxy.Upstream) error {
 	}
 	s.replica.SetExpireAfter(c.Upstream.Health.RemoveAfter)
 
-	// Replaced certificates must no longer cause expiry warnings.
-	leaves := s.certificates.otherLeaves
-	maps.DeleteFunc(leaves, func(file string, _ *x509.Certificate) bool { return file != c.Cluster.TLS.CertFile })
-	for _, cert := range u.TLS.Certificates {
-		leaves[c.Upstream.TLS.CertFile] = cert.Leaf
-	}
-	s.certificates.rebuild()
+	s.certificates.TrackUpstream(c, u.TLS.Certificates)
 	return nil
 }
 
@@ -250,14 +242,14 @@ func (s *Server) useCredentials(t *localconfig.Credentials) error {
 		if err := s.replica.UseSecrets(t.Secrets); err != nil {
 			return err
 		}
-		s.certificates.tickets.Bind(t.Secrets[0])
+		s.certificates.Tickets.Bind(t.Secrets[0])
 		if err := s.gossip.UseKeys(localconfig.GossipKeys(t.Secrets)); err != nil {
 			return err
 		}
 	}
 	if t.Cluster != nil {
 		s.replica.UseCredentials(t.Cluster)
-		if err := s.certificates.trackExpiry(t.Pair); err != nil {
+		if err := s.certificates.TrackExpiry(t.Pair); err != nil {
 			return err
 		}
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/quorate/quorate/gossip"
 	"github.com/quorate/quorate/internal/app/eventlog"
 	"github.com/quorate/quorate/internal/app/hostenv"
+	"github.com/quorate/quorate/internal/app/listenertls"
 	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/app/logging"
 	"github.com/quorate/quorate/internal/app/rollout"
@@ -87,7 +88,7 @@ type Server struct {
 	acme         automaticTLS
 	rollouts     *rollout.Controller
 	concurrency  *overload.Applications
-	certificates *certificates
+	certificates *listenertls.Certificates
 	reloader     *reloader
 	supervisor   *hostenv.Supervisor // nil without a service manager
 
@@ -114,7 +115,7 @@ type Server struct {
 func New(o Options) *Server {
 	s := &Server{options: o, cfg: o.Config, log: o.Logs.Logger, applyLog: o.Logs.Sheet(), start: time.Now(), registry: prometheus.NewRegistry(),
 		eventLog:     eventlog.New(o.Config.Replica.DataDir, o.Config.Replica.Name, o.Logs.Logger),
-		certificates: newCertificates(o.Logs.Logger), diverged: make(chan raftnode.Divergence, 1)}
+		certificates: listenertls.New(o.Logs.Logger), diverged: make(chan raftnode.Divergence, 1)}
 	s.tracer = tracing.New(s.log)
 	s.concurrency = overload.NewApplications(s.log)
 	s.rollouts = s.newRolloutController()

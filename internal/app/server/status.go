@@ -10,6 +10,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/listenertls"
 	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/app/statusline"
@@ -228,7 +229,7 @@ func expiryProblems(members []raftnode.Member, now time.Time) []raftnode.Problem
 	for _, m := range members {
 		for _, file := range slices.Sorted(maps.Keys(m.Report.Certificates)) {
 			end := m.Report.Certificates[file]
-			problems = append(problems, raftnode.Problem{Code: problem.CertificateExpires, Replica: m.Name, Detail: "certificate " + file + " " + describeExpiry(end, now), Since: end.Add(-expiryWarning)})
+			problems = append(problems, raftnode.Problem{Code: problem.CertificateExpires, Replica: m.Name, Detail: "certificate " + file + " " + listenertls.DescribeExpiry(end, now), Since: end.Add(-listenertls.ExpiryWarning)})
 		}
 	}
 	return problems
@@ -287,5 +288,19 @@ func localDriftProblems(members []raftnode.Member) (problems []raftnode.Problem)
 		problems = append(problems, p)
 	}
 	slices.SortFunc(problems, func(a, b raftnode.Problem) int { return strings.Compare(a.Detail, b.Detail) })
+	return problems
+}
+
+// crlProblems returns a problem for each overdue CRL on any replica.
+func crlProblems(members []raftnode.Member, now time.Time) (problems []raftnode.Problem) {
+	for _, m := range members {
+		for _, file := range slices.Sorted(maps.Keys(m.Report.CRLs)) {
+			p := raftnode.Problem{Code: problem.CRLExpires, Replica: m.Name, Detail: "CRL " + file + " " + listenertls.DescribeExpiry(m.Report.CRLs[file], now)}
+			if end := m.Report.CRLs[file]; end.Before(now) {
+				p.Since = end
+			}
+			problems = append(problems, p)
+		}
+	}
 	return problems
 }

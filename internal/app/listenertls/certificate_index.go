@@ -1,4 +1,4 @@
-package server
+package listenertls
 
 import (
 	"crypto/ecdsa"

@@ -1,12 +1,15 @@
-package server
+package listenertls
 
 import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/autotls"
 	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/base/tlspolicy"
 	"github.com/quorate/quorate/proxy"
@@ -28,8 +31,9 @@ func baseTLS(t config.TLS, protocols ...string) *tls.Config {
 	return base
 }
 
-// setTrafficTLS sets the TLS fields of a traffic listener whose tls section has the given key.
-func (s *Server) setTrafficTLS(out *proxy.Listener, key string, l config.TrafficListener) (err error) {
+// ConfigureTraffic sets the TLS fields of the traffic listener with the given position in cfg.
+func (c *Certificates) ConfigureTraffic(out *proxy.Listener, cfg *config.Config, position int, acme *autotls.Store) (err error) {
+	key, l := localconfig.ListenerKey("traffic", position)+".tls", cfg.Traffic.Listeners[position]
 	t := l.TLS
 	base := baseTLS(t.TLS, l.ALPN()...)
 	if len(t.ClientNames) > 0 {
@@ -42,15 +46,16 @@ func (s *Server) setTrafficTLS(out *proxy.Listener, key string, l config.Traffic
 	// The scope cannot be the listener's address or position, which can differ between replicas.
 	// Listeners with the same client_auth can share tickets, because each one checks the client
 	// certificate of a resumed session against its own CAs, CRLs and names.
-	s.certificates.tickets.Configure(base, "client_auth="+t.ClientAuth)
+	c.Tickets.Configure(base, "client_auth="+t.ClientAuth)
 	base.SessionTicketsDisabled = !t.SessionTickets
-	if out.TLS, err = s.listenerTLS(key, base); err != nil {
+	out.TLS, err = c.addListener(key, listenerFiles(cfg)[key], base)
+	if err != nil {
 		return err
 	}
 	if t.ACME {
-		s.certificates.listeners[key].acme = s.acme.store
+		c.listeners[key].acme = acme
 	}
-	if current := &s.certificates.listeners[key].current; t.ClientAuth == "request" {
+	if current := &c.listeners[key].current; t.ClientAuth == "request" {
 		out.ClientCAs = func() *x509.CertPool { return current.Load().ClientCAs }
 		out.CheckClient = func(state tls.ConnectionState) error { return current.Load().VerifyConnection(state) }
 	}
@@ -91,4 +96,32 @@ func listenerFiles(c *config.Config) map[string]tlsFiles {
 		files["admin.tls"] = tlsFiles{[]config.Certificate{t.Pair()}, t.Source(t.ClientCAFile)}
 	}
 	return files
+}
+
+// Listener returns the TLS configuration for the MCMP or admin listener whose tls section, t, has the
+// given key.
+func (c *Certificates) Listener(cfg *config.Config, key string, t config.TLS, protocols ...string) (*tls.Config, error) {
+	return c.addListener(key, listenerFiles(cfg)[key], baseTLS(t, protocols...))
+}
+
+// selectCertificate implements tls.Config.GetCertificate. A host's ACME certificate takes precedence
+// over the listener's files, which remain a fallback while it is missing, expired or unsupported by
+// the client. A staging certificate never replaces a valid file for the same host.
+func (l *listenerTLS) selectCertificate(files certificateIndex, hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+	if l.acme == nil {
+		return files.get(hello)
+	}
+	host, now := fsm.Lower(hello.ServerName), time.Now()
+	cert := l.acme.Certificate(host)
+	switch {
+	case len(files) > 0 && (cert == nil || now.After(cert.Leaf.NotAfter) || hello.SupportsCertificate(cert) != nil):
+		return files.get(hello)
+	case cert == nil:
+		return l.acme.Default(), nil // if this is nil, crypto/tls sends the alert unrecognized_name
+	case len(files) > 0 && l.acme.IsStaging(host):
+		if file, _ := files.get(hello); now.Before(file.Leaf.NotAfter) && file.Leaf.VerifyHostname(host) == nil {
+			return file, nil
+		}
+	}
+	return cert, nil
 }

@@ -1,4 +1,4 @@
-package server
+package listenertls
 
 import (
 	"bytes"
@@ -26,12 +26,12 @@ type certFixture struct {
 	t   *testing.T
 	dir string
 	log *bytes.Buffer
-	*certificates
+	*Certificates
 }
 
 func newCertFixture(t *testing.T) *certFixture {
 	log := &bytes.Buffer{}
-	return &certFixture{t: t, dir: t.TempDir(), log: log, certificates: newCertificates(slog.New(slog.NewTextHandler(log, nil)))}
+	return &certFixture{t: t, dir: t.TempDir(), log: log, Certificates: New(slog.New(slog.NewTextHandler(log, nil)))}
 }
 
 // writeCert generates a certificate in the directory.
@@ -139,21 +139,21 @@ func TestCertificateReloaded(t *testing.T) {
 	k, other := s.writeCert("a", "a.example"), s.writeCert("b", "b.example")
 	address := s.serve(tlsFiles{pairs: []config.Certificate{k, other}}, &tls.Config{})
 
-	s.reload(true)
+	s.Reload(true)
 	s.wantLog("certificate reloaded", 0)
 	s.writeCert("a", "a.example")
-	s.reload(true) // the first check does not load the file, which may still be incomplete
+	s.Reload(true) // the first check does not load the file, which may still be incomplete
 	s.wantLog("certificate reloaded", 0)
-	s.reload(true)
+	s.Reload(true)
 	s.wantLog("certificate reloaded", 1)
 	s.wantLog("file="+k.CertFile+" not_after=", 1)
 	s.wantPresented(address, "a.example", k)
 	s.wantPresented(address, "b.example", other)
-	s.reload(true)
+	s.Reload(true)
 	s.wantLog("certificate reloaded", 1)
 
 	s.writeCert("a", "a.example")
-	s.reload(false) // SIGHUP reloads immediately
+	s.Reload(false) // SIGHUP reloads immediately
 	s.wantLog("certificate reloaded", 2)
 	s.wantPresented(address, "a.example", k)
 
@@ -163,7 +163,7 @@ func TestCertificateReloaded(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.replaceFile(k.CertFile, string(text))
-	s.reload(false)
+	s.Reload(false)
 	s.wantLog("certificate reloaded", 2)
 }
 
@@ -182,7 +182,7 @@ func TestInvalidFileKeepsOldCertificate(t *testing.T) {
 		s.replaceFile(k.CertFile, broken)
 		s.writeCert("b", "b.example") // other certificates are still reloaded
 		for range 3 {
-			s.reload(true)
+			s.Reload(true)
 		}
 		s.wantLog("level=ERROR msg=\"certificate not reloaded\" file="+k.CertFile, i+1)
 		s.wantLog("certificate reloaded", i+1)
@@ -193,12 +193,12 @@ func TestInvalidFileKeepsOldCertificate(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 3 {
-		s.reload(true)
+		s.Reload(true)
 	}
 	s.wantLog("certificate not reloaded", 4)
 	s.wantPresented(address, "a.example", kept)
 	s.writeCert("a", "a.example")
-	s.reload(false)
+	s.Reload(false)
 	s.wantPresented(address, "a.example", k)
 }
 
@@ -215,7 +215,7 @@ func TestCertificateReloadKeepsSessions(t *testing.T) {
 				t.Errorf("TLS %x, connection %d: resumed %v, %v", v, i, resumed, err)
 			}
 			s.writeCert("a", "a.example")
-			s.reload(false)
+			s.Reload(false)
 		}
 	}
 	s.wantLog("certificate reloaded", 6)
@@ -262,7 +262,7 @@ func TestClientCAsAreReloaded(t *testing.T) {
 		}
 	}
 	vouchFor(young)
-	s.reload(false)
+	s.Reload(false)
 	s.wantLog("msg=\"certificate reloaded\" file="+ca, 1)
 	try(olds, false)
 	try(youngs, true)
@@ -294,7 +294,7 @@ func TestCertificateFilesChanged(t *testing.T) {
 func TestCertificateExpiry(t *testing.T) {
 	s := newCertFixture(t)
 	a, fixed := s.writeCert("a", "a.example"), s.writeCert("fixed", "fixed")
-	if err := s.trackExpiry(fixed); err != nil {
+	if err := s.TrackExpiry(fixed); err != nil {
 		t.Fatal(err)
 	}
 	s.serve(tlsFiles{pairs: []config.Certificate{a}}, &tls.Config{})
@@ -314,7 +314,7 @@ func TestCertificateExpiry(t *testing.T) {
 func (s *certFixture) expiryMetrics() map[string]float64 {
 	s.t.Helper()
 	registry := prometheus.NewPedanticRegistry()
-	registry.MustRegister(s.certificates)
+	registry.MustRegister(s.Certificates)
 	families, err := registry.Gather()
 	if err != nil {
 		s.t.Fatal(err)
@@ -329,4 +329,24 @@ func (s *certFixture) expiryMetrics() map[string]float64 {
 		}
 	}
 	return all
+}
+
+func TestReloadFailureLastsUntilCorrected(t *testing.T) {
+	s := newCertFixture(t)
+	k := s.writeCert("a", "a.example")
+	sharing := k
+	sharing.ChainFile = k.CertFile
+	s.serve(tlsFiles{pairs: []config.Certificate{k, sharing}}, &tls.Config{})
+	s.replaceFile(k.CertFile, "")
+	for range 2 {
+		s.Reload(false)
+		if list := s.ReloadFailures(); len(list) != 1 || !strings.HasPrefix(list[0].Failure.Error(), k.CertFile) || list[0].FailingSince.IsZero() {
+			t.Fatalf("failures: %+v", list)
+		}
+	}
+	s.writeCert("a", "a.example")
+	s.Reload(false)
+	if list := s.ReloadFailures(); len(list) != 0 {
+		t.Errorf("failures after the correction: %+v", list)
+	}
 }

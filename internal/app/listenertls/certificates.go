@@ -1,4 +1,4 @@
-package server
+package listenertls
 
 import (
 	"bytes"
@@ -9,38 +9,37 @@ import (
 	"maps"
 	"slices"
 	"sync/atomic"
-	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/app/autotls"
+	"github.com/quorate/quorate/internal/app/filewatch"
 	"github.com/quorate/quorate/internal/app/tlstickets"
 	"github.com/quorate/quorate/internal/base/clientca"
 )
 
-// certificates manages the TLS material of all listeners: certificates, client CAs and CRLs. Each
+// Certificates manages the TLS material of all listeners: certificates, client CAs and CRLs. Each
 // handshake fetches the listener's current configuration, so a reload involves no other component:
 //
 //	files ──reload──► key pairs, CAs ──rebuild──► listener ◄──GetConfigForClient── handshake
 //
 // If a file is invalid, its previous contents stay in use. Once the replica is running, only one
-// goroutine calls reload and setFiles.
-type certificates struct {
+// goroutine calls the methods that change it.
+type Certificates struct {
 	log          *slog.Logger
 	pairs        map[config.Certificate]*keyPair
 	clientTrusts map[clientca.Source]*clientTrust
 	listeners    map[string]*listenerTLS // by configuration key
-	tickets      *tlstickets.Keyring     // for traffic listeners
+	Tickets      *tlstickets.Keyring     // for traffic listeners
 
 	otherLeaves map[string]*x509.Certificate                 // non-listener certificates, by file
 	leaves      atomic.Pointer[map[string]*x509.Certificate] // all certificates in use, by file
 	crls        atomic.Pointer[map[string]*clientca.CRL]     // see crlsByFile
-	failures    atomic.Pointer[[]watchedFiles]               // those whose latest version could not be loaded
+	failures    atomic.Pointer[[]filewatch.Files]            // those whose latest version could not be loaded
 }
 
 // keyPair is a certificate chain and its private key.
 type keyPair struct {
-	watchedFiles
+	filewatch.Files
 	source config.Certificate
 	cert   tls.Certificate
 }
@@ -62,12 +61,13 @@ type listenerTLS struct {
 	current atomic.Pointer[tls.Config]
 }
 
-func newCertificates(log *slog.Logger) *certificates {
-	return &certificates{
+// New returns a Certificates without listeners.
+func New(log *slog.Logger) *Certificates {
+	return &Certificates{
 		log:          log,
 		pairs:        map[config.Certificate]*keyPair{},
 		clientTrusts: map[clientca.Source]*clientTrust{},
-		tickets:      tlstickets.NewKeyring(),
+		Tickets:      tlstickets.NewKeyring(),
 		listeners:    map[string]*listenerTLS{},
 		otherLeaves:  map[string]*x509.Certificate{},
 	}
@@ -75,8 +75,8 @@ func newCertificates(log *slog.Logger) *certificates {
 
 // addListener returns the TLS configuration for a listener. The "key" argument is the configuration
 // key of its tls section, and "base" holds the settings that never change. Sessions survive a
-// reload, because their client certificates are checked again on resumption.
-func (c *certificates) addListener(key string, files tlsFiles, base *tls.Config) (*tls.Config, error) {
+// Reload, because their client certificates are checked again on resumption.
+func (c *Certificates) addListener(key string, files tlsFiles, base *tls.Config) (*tls.Config, error) {
 	if err := c.loadNew(files); err != nil {
 		return nil, fmt.Errorf("%s: %w", key, err)
 	}
@@ -98,13 +98,8 @@ func (l *listenerTLS) configFor(hello *tls.ClientHelloInfo) (*tls.Config, error)
 	return l.current.Load(), nil
 }
 
-// listenerTLS returns the TLS configuration for the listener whose tls section has the given key.
-func (s *Server) listenerTLS(key string, base *tls.Config) (*tls.Config, error) {
-	return s.certificates.addListener(key, listenerFiles(s.cfg)[key], base)
-}
-
-// trackExpiry records the expiry of a certificate that does not belong to a listener.
-func (c *certificates) trackExpiry(k config.Certificate) error {
+// TrackExpiry records the expiry of a certificate that does not belong to a listener.
+func (c *Certificates) TrackExpiry(k config.Certificate) error {
 	cert, err := k.Files().Load()
 	if err != nil {
 		return err
@@ -115,7 +110,7 @@ func (c *certificates) trackExpiry(k config.Certificate) error {
 }
 
 // setFiles switches listeners to other files. On error, no listener is changed.
-func (c *certificates) setFiles(files map[string]tlsFiles) error {
+func (c *Certificates) setFiles(files map[string]tlsFiles) error {
 	for key, f := range files {
 		if c.listeners[key] == nil {
 			continue
@@ -134,21 +129,21 @@ func (c *certificates) setFiles(files map[string]tlsFiles) error {
 }
 
 // loadNew loads the files that are not loaded yet.
-func (c *certificates) loadNew(files tlsFiles) error {
+func (c *Certificates) loadNew(files tlsFiles) error {
 	for _, k := range files.pairs {
 		if c.pairs[k] != nil {
 			continue
 		}
-		p := &keyPair{watchedFiles: watchedFiles{files: []string{k.CertFile, k.KeyFile, k.ChainFile, k.KeyPasswordFile}}, source: k}
-		p.hasChanged(false)
+		p := &keyPair{Files: filewatch.Files{Names: []string{k.CertFile, k.KeyFile, k.ChainFile, k.KeyPasswordFile}}, source: k}
+		p.HasChanged(false)
 		if _, err := p.load(); err != nil {
 			return err
 		}
 		c.pairs[k] = p
 	}
 	if files.verifiesClients() && c.clientTrusts[files.clients] == nil {
-		a := &clientTrust{watchedFiles: watchedFiles{files: files.clients.Files()}, source: files.clients}
-		a.hasChanged(false)
+		a := &clientTrust{Files: filewatch.Files{Names: files.clients.Files()}, source: files.clients}
+		a.HasChanged(false)
 		if _, err := a.load(); err != nil {
 			return err
 		}
@@ -157,44 +152,44 @@ func (c *certificates) loadNew(files tlsFiles) error {
 	return nil
 }
 
-// reload reloads the files that have changed. If the "settle" argument is true, a changed file is
+// Reload reloads the files that have changed. If the "awaitStable" argument is true, a changed file is
 // loaded only once two consecutive calls see the same version, because a renewal writes the
 // certificate and its key separately.
-func (c *certificates) reload(settle bool) {
+func (c *Certificates) Reload(awaitStable bool) {
 	some := false
-	var failures []watchedFiles
-	report := func(w watchedFiles, changed bool, err error, more ...any) {
+	var failures []filewatch.Files
+	report := func(w filewatch.Files, changed bool, err error, more ...any) {
 		switch {
 		case err != nil:
-			c.log.Error("certificate not reloaded", "file", w.files[0], "error", err, "advice", "the previous certificate remains in use")
+			c.log.Error("certificate not reloaded", "file", w.Names[0], "error", err, "advice", "the previous certificate remains in use")
 		case changed:
 			some = true
-			c.log.Info("certificate reloaded", append([]any{"file", w.files[0]}, more...)...)
+			c.log.Info("certificate reloaded", append([]any{"file", w.Names[0]}, more...)...)
 		}
 		// Several key pairs can share the file at fault.
-		if w.failure != nil && !slices.ContainsFunc(failures, func(f watchedFiles) bool { return f.failure.Error() == w.failure.Error() }) {
+		if w.Failure != nil && !slices.ContainsFunc(failures, func(f filewatch.Files) bool { return f.Failure.Error() == w.Failure.Error() }) {
 			failures = append(failures, w)
 		}
 	}
 	for _, p := range c.pairs {
-		changed, err := p.reload(settle, p.load)
-		report(p.watchedFiles, changed, err, "not_after", p.cert.Leaf.NotAfter.UTC())
+		changed, err := p.Reload(awaitStable, p.load)
+		report(p.Files, changed, err, "not_after", p.cert.Leaf.NotAfter.UTC())
 	}
 	for _, a := range c.clientTrusts {
-		a.files = a.source.Files() // the directories can have new files
-		changed, err := a.reload(settle, a.load)
-		report(a.watchedFiles, changed, err, "crls", len(a.CRLs))
+		a.Names = a.source.Files() // the directories can have new files
+		changed, err := a.Reload(awaitStable, a.load)
+		report(a.Files, changed, err, "crls", len(a.CRLs))
 	}
-	slices.SortFunc(failures, func(a, b watchedFiles) int { return slices.Compare(a.files, b.files) })
+	slices.SortFunc(failures, func(a, b filewatch.Files) int { return slices.Compare(a.Names, b.Names) })
 	c.failures.Store(&failures)
 	if some {
 		c.rebuild()
 	}
 }
 
-// reloadFailures returns the files that the last call of reload left unloaded. It is safe for
+// ReloadFailures returns the files that the last call of Reload left unloaded. It is safe for
 // concurrent use.
-func (c *certificates) reloadFailures() []watchedFiles {
+func (c *Certificates) ReloadFailures() []filewatch.Files {
 	if all := c.failures.Load(); all != nil {
 		return *all
 	}
@@ -203,7 +198,7 @@ func (c *certificates) reloadFailures() []watchedFiles {
 
 // rebuild regenerates the configuration of every listener from the loaded files, and drops the
 // files that are no longer used.
-func (c *certificates) rebuild() {
+func (c *Certificates) rebuild() {
 	usedPairs, usedTrusts := map[config.Certificate]bool{}, map[clientca.Source]bool{}
 	for _, l := range c.listeners {
 		t, index := l.base.Clone(), certificateIndex{}
@@ -240,53 +235,15 @@ func (p *keyPair) load() (changed bool, err error) {
 	return changed, nil
 }
 
-// expiryWarning is how long before its expiry a certificate is reported as a problem. Automatic
-// renewal happens earlier than that.
-const expiryWarning = 14 * 24 * time.Hour
+// Reconfigure switches the listeners to the files that cfg names. On error, no listener is changed.
+func (c *Certificates) Reconfigure(cfg *config.Config) error { return c.setFiles(listenerFiles(cfg)) }
 
-// expiringSoon returns the expiry times that are less than expiryWarning away, by file.
-func (c *certificates) expiringSoon(now time.Time) map[string]time.Time {
-	soon := map[string]time.Time{}
-	for file, end := range c.expiryTimes() {
-		if end.Sub(now) < expiryWarning {
-			soon[file] = end
-		}
+// TrackUpstream replaces the client certificates for workers, so that the earlier ones no longer cause
+// expiry warnings.
+func (c *Certificates) TrackUpstream(cfg *config.Config, certs []tls.Certificate) {
+	maps.DeleteFunc(c.otherLeaves, func(file string, _ *x509.Certificate) bool { return file != cfg.Cluster.TLS.CertFile })
+	for _, cert := range certs {
+		c.otherLeaves[cfg.Upstream.TLS.CertFile] = cert.Leaf
 	}
-	return soon
-}
-
-// expiryTimes returns the expiry time of every certificate in use, by file.
-func (c *certificates) expiryTimes() map[string]time.Time {
-	times := map[string]time.Time{}
-	for file, leaf := range c.currentLeaves() {
-		times[file] = leaf.NotAfter
-	}
-	return times
-}
-
-// currentLeaves returns every certificate in use, by file. It is safe for concurrent use.
-func (c *certificates) currentLeaves() map[string]*x509.Certificate {
-	if all := c.leaves.Load(); all != nil {
-		return *all
-	}
-	return nil
-}
-
-var expiryDesc = prometheus.NewDesc("quorate_certificate_expiry_timestamp_seconds", "Expiry time of a certificate in use, as a Unix timestamp.", []string{"file"}, nil)
-
-var crlExpiryDesc = prometheus.NewDesc("quorate_crl_expiry_timestamp_seconds", "Earliest expiry time of the certificate revocation lists in a file, as a Unix timestamp.", []string{"file"}, nil)
-
-func (*certificates) Describe(ch chan<- *prometheus.Desc) {
-	ch <- expiryDesc
-	ch <- crlExpiryDesc
-}
-
-// Collect implements prometheus.Collector. It is safe for concurrent use.
-func (c *certificates) Collect(ch chan<- prometheus.Metric) {
-	for file, l := range c.currentCRLs() {
-		ch <- prometheus.MustNewConstMetric(crlExpiryDesc, prometheus.GaugeValue, float64(l.NextUpdate.Unix()), file)
-	}
-	for file, end := range c.expiryTimes() {
-		ch <- prometheus.MustNewConstMetric(expiryDesc, prometheus.GaugeValue, float64(end.Unix()), file)
-	}
+	c.rebuild()
 }

@@ -1,4 +1,4 @@
-package server
+package listenertls
 
 import (
 	"crypto/rand"
@@ -78,7 +78,7 @@ func TestCertificateByKeyType(t *testing.T) {
 }
 
 // manyCertificates returns a listener with certificates for host0.example to host<n-1>.example.
-func manyCertificates(tb testing.TB, n int) (*certificates, *tls.Config) {
+func manyCertificates(tb testing.TB, n int) (*Certificates, *tls.Config) {
 	tb.Helper()
 	dir, ca := tb.TempDir(), testcert.New("ca")
 	var files tlsFiles
@@ -90,7 +90,7 @@ func manyCertificates(tb testing.TB, n int) (*certificates, *tls.Config) {
 		}
 		files.pairs = append(files.pairs, config.Certificate{CertFile: cert, KeyFile: key})
 	}
-	c := newCertificates(slog.New(slog.DiscardHandler))
+	c := New(slog.New(slog.DiscardHandler))
 	server, err := c.addListener("traffic.listeners[0].tls", files, &tls.Config{SessionTicketsDisabled: true})
 	if err != nil {
 		tb.Fatal(err)
@@ -119,7 +119,7 @@ func TestALPNOffersHTTP10(t *testing.T) {
 	s := newCertFixture(t)
 	pair := s.writeCert("admin", "localhost")
 	conf := &config.Config{Admin: config.Admin{TLS: config.AdminTLS{CertFile: pair.CertFile, KeyFile: pair.KeyFile}}}
-	server, err := (&Server{cfg: conf, certificates: s.certificates}).listenerTLS("admin.tls", baseTLS(config.TLS{MinVersion: "1.2"}, "h2", "http/1.1"))
+	server, err := s.Listener(conf, "admin.tls", config.TLS{MinVersion: "1.2"}, "h2", "http/1.1")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -143,7 +143,7 @@ func BenchmarkTwoThousandCertificates(b *testing.B) {
 	b.Run("file-watch", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {
-			c.reload(true)
+			c.Reload(true)
 		}
 	})
 }
