@@ -9,7 +9,7 @@ import (
 	"syscall"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/app/server"
+	"github.com/quorate/quorate/internal/app/doctor"
 	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/internal/base/oserr"
@@ -61,10 +61,10 @@ It omits key, token and secret files, and masks the secrets in rules.`,
 // runChecks asks the replica to run its checks. If no replica is listening, it checks the local
 // host itself.
 func (g *globals) runChecks(ctx context.Context) ([]admin.Finding, error) {
-	g.client.http.Timeout = server.DoctorTime
+	g.client.http.Timeout = doctor.Timeout
 	p := textfmt.NewProgress(g.stderr)
 	if g.stderrTerminal() {
-		p.Say("running checks, which can take up to %s", textfmt.Duration(server.DoctorTime))
+		p.Say("running checks, which can take up to %s", textfmt.Duration(doctor.Timeout))
 	}
 	defer p.End()
 	all, _, err := admin.RunDoctor.Call(ctx, g.client, endpoint.None{})
@@ -76,11 +76,11 @@ func (g *globals) runChecks(ctx context.Context) ([]admin.Finding, error) {
 		return nil, err
 	}
 	noReplica := admin.Finding{Result: "warn", What: "replica", Detail: fmt.Sprintf("not running at %s; this command ran the checks itself", g.client.addr)}
-	return append([]admin.Finding{noReplica}, server.ExamineHost(ctx, conf)...), nil
+	return append([]admin.Finding{noReplica}, doctor.ExamineHost(ctx, conf)...), nil
 }
 
 func (g *globals) fetchBundle(ctx context.Context, file string) error {
-	g.client.http.Timeout = server.DoctorTime
+	g.client.http.Timeout = doctor.Timeout
 	raw, err := g.client.Do(ctx, admin.GetBundle.Request(endpoint.None{}))
 	if err != nil {
 		return fmt.Errorf("bundle: %w", err)

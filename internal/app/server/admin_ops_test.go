@@ -1,7 +1,9 @@
 package server
 
 import (
+	"fmt"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -86,5 +88,13 @@ func TestDrainedOnAllReplicas(t *testing.T) {
 		if strings.Join(d.Unconfirmed, " ") != c.missing || d.InFlight != c.inFlight || d.Idle != c.idle.Seconds() || d.Over(time.Minute) != c.over {
 			t.Errorf("%s: %+v", what, d)
 		}
+	}
+}
+
+// The error for a change that failed because of a full disk includes the next step.
+func TestFullDiskErrorHasAdvice(t *testing.T) {
+	err := explainProposeError(fmt.Errorf("propose HOLD w1: %w: %w", raftnode.ErrUnwritable, syscall.ENOSPC))
+	if !strings.Contains(err.Error(), "cannot write to its disk: no space left on device. Run `quorate status`") {
+		t.Error(err)
 	}
 }

@@ -111,15 +111,6 @@ func servingProblems(state *fsm.State, members []raftnode.Member) (problems []ad
 	return problems
 }
 
-// checkACME reports the certificates without problems. checkCluster reports the others.
-func (x *doctorReport) checkACME(status admin.Status) {
-	for _, c := range status.Certificates {
-		if c.Source == admin.CertificateFromACME && c.NotAfter != nil && (c.State == admin.CertificateValid || c.State == admin.CertificateRenewing) {
-			x.ok("certificate "+c.Names[0], "%s; renewed automatically", listenertls.DescribeExpiry(*c.NotAfter, time.Now()))
-		}
-	}
-}
-
 // acmeMetrics exports the state of the ACME certificates.
 type acmeMetrics struct{ s *Server }
 

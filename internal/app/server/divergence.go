@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/quorate/quorate/internal/app/doctor"
 	"github.com/quorate/quorate/internal/base/fsutil"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -29,7 +30,7 @@ func (s *Server) stopRegistrations(running *taskGroup, o raftnode.Divergence) {
 	var err error
 	select {
 	case err = <-written:
-	case <-time.After(DoctorTime + 5*time.Second):
+	case <-time.After(doctor.Timeout + 5*time.Second):
 		err = fmt.Errorf("write %s: the disk is not responding", file)
 	}
 	if err != nil {
@@ -46,7 +47,7 @@ func (s *Server) writeBundleFile(file string) error {
 		return err
 	}
 	defer f.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), DoctorTime)
+	ctx, cancel := context.WithTimeout(context.Background(), doctor.Timeout)
 	defer cancel()
 	if err := s.writeBundle(ctx, f); err != nil {
 		return err

@@ -35,8 +35,11 @@ func TestDivergenceStopsRegistrations(t *testing.T) {
 		}
 		return err != nil
 	})
-	if err := tryConnect(t.Context(), "tcp", s.addresses.Traffic[0]); err != nil {
+	conn, err := net.Dial("tcp", s.addresses.Traffic[0])
+	if err != nil {
 		t.Errorf("users are not served: %v", err)
+	} else {
+		conn.Close()
 	}
 	var names []string
 	testenv.Eventually(t, "a whole bundle", func() bool { names = bundleFileNames(file); return len(names) == 10 })

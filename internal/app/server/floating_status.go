@@ -14,7 +14,6 @@ import (
 	"github.com/quorate/quorate/internal/app/floatingip"
 	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/problem"
-	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // addTo adds the floating IP addresses and their problems to a status that already lists the
@@ -112,20 +111,6 @@ func (p *problemStarts) stamp(problems []admin.Problem, now time.Time) []admin.P
 	}
 	p.since = current
 	return problems
-}
-
-// checkFloatingIPs reports the holder of each address, and warns if no replica could take over.
-// checkCluster reports the problems.
-func (x *doctorReport) checkFloatingIPs(status admin.Status) {
-	for _, f := range status.FloatingIPs {
-		switch what, standby := "floating IP "+f.Address, f.Standby(); {
-		case f.Holder == "" || f.State == admin.FloatingIPConflict:
-		case len(standby) == 0:
-			x.warn(what, "held by %s; no other replica can take over", f.Holder)
-		default:
-			x.ok(what, "held by %s; %s can take over", f.Holder, textfmt.Plural(len(standby), "replica", "replicas"))
-		}
-	}
 }
 
 var (

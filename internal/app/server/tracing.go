@@ -1,13 +1,10 @@
 package server
 
 import (
-	"context"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/app/localconfig"
-	"github.com/quorate/quorate/internal/base/tracing"
 )
 
 // persistentTraceFailure is how long exports must have failed before the status reports it.
@@ -17,21 +14,6 @@ func (s *Server) openTracing() error {
 	settings, err := localconfig.TracingSettings(s.cfg, s.options.Version)
 	s.tracer.Configure(settings)
 	return err
-}
-
-func (x *doctorReport) checkTracing(ctx context.Context, c *config.Config) {
-	if c.Tracing.Endpoint == "" {
-		return
-	}
-	settings, err := localconfig.TracingSettings(c, "")
-	if err == nil {
-		err = tracing.Probe(ctx, settings)
-	}
-	if err != nil {
-		x.warn("tracing", "cannot export to %s (tracing.endpoint): %v", c.Tracing.Endpoint, err)
-		return
-	}
-	x.ok("tracing", "%s accepts OTLP/HTTP", c.Tracing.Endpoint)
 }
 
 func (s *Server) registerTraceMetrics() {

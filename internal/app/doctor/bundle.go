@@ -1,4 +1,4 @@
-package server
+package doctor
 
 import (
 	"archive/tar"
@@ -16,13 +16,14 @@ import (
 
 	"github.com/prometheus/common/expfmt"
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
 )
 
-// writeBundle writes a support bundle as a gzipped tar archive. It does not read key, token or
+// WriteBundle writes a support bundle as a gzipped tar archive. It does not read key, token or
 // secret files, and it masks the secrets in the settings.
-func (s *Server) writeBundle(ctx context.Context, w io.Writer) error {
+func WriteBundle(ctx context.Context, w io.Writer, r *Replica) error {
 	zipped := gzip.NewWriter(w)
 	t := tar.NewWriter(zipped)
 	asJSON := func(v func() any) func(io.Writer) error {
@@ -36,22 +37,22 @@ func (s *Server) writeBundle(ctx context.Context, w io.Writer) error {
 		name  string
 		write func(io.Writer) error
 	}{
-		{"version.txt", s.options.WriteVersion},
-		{"config.yaml", s.writeConfigWithoutSecrets},
-		{"status.json", asJSON(func() any { return s.handleStatus() })},
-		{"workers.json", asJSON(func() any { return s.workers.list() })},
-		{"doctor.json", asJSON(func() any { return admin.Findings{Findings: s.runDoctor(ctx)} })},
-		{"hashes.json", asJSON(func() any { return s.replica.Hashes() })},
-		{"state.snapshot", s.replica.State().State.Redacted().WriteSnapshot},
-		{"metrics.txt", s.writeMetrics},
-		{"files.txt", s.listFiles},
+		{"version.txt", r.WriteVersion},
+		{"config.yaml", func(w io.Writer) error { return writeConfigWithoutSecrets(w, *r.LatestConfig) }},
+		{"status.json", asJSON(func() any { return r.Status })},
+		{"workers.json", asJSON(func() any { return r.Workers })},
+		{"doctor.json", asJSON(func() any { return admin.Findings{Findings: ExamineReplica(ctx, r)} })},
+		{"hashes.json", asJSON(r.Hashes)},
+		{"state.snapshot", r.State.Redacted().WriteSnapshot},
+		{"metrics.txt", r.writeMetrics},
+		{"files.txt", r.listFiles},
 		{"goroutines.txt", func(w io.Writer) error { return pprof.Lookup("goroutine").WriteTo(w, 1) }},
 	} {
 		var b bytes.Buffer
 		if err := file.write(&b); err != nil {
 			fmt.Fprintf(&b, "\n%v\n", err) // continue: the other files may explain the error
 		}
-		if err := t.WriteHeader(&tar.Header{Name: s.cfg.Replica.Name + "/" + file.name, Mode: 0o600, Size: int64(b.Len()), ModTime: time.Now()}); err != nil {
+		if err := t.WriteHeader(&tar.Header{Name: r.Config.Replica.Name + "/" + file.name, Mode: 0o600, Size: int64(b.Len()), ModTime: time.Now()}); err != nil {
 			return err
 		}
 		if _, err := t.Write(b.Bytes()); err != nil {
@@ -66,8 +67,7 @@ func (s *Server) writeBundle(ctx context.Context, w io.Writer) error {
 
 // writeConfigWithoutSecrets writes the effective configuration without shared.rules, and with the
 // secrets in health checks masked. The rules that are in effect are part of the state.
-func (s *Server) writeConfigWithoutSecrets(w io.Writer) error {
-	cfg := *s.latestCfg.Load()
+func writeConfigWithoutSecrets(w io.Writer, cfg config.Config) error {
 	cfg.Shared.Rules = nil
 	cfg.Shared.Applications = sharedsettings.ToConfig(sharedsettings.FromConfig(cfg.Shared, 1).Redacted()).Applications
 	cfg.Upstream.Health.Path = fsm.MaskURLQuery(cfg.Upstream.Health.Path)
@@ -81,8 +81,8 @@ func (s *Server) writeConfigWithoutSecrets(w io.Writer) error {
 	return cfg.Effective(w)
 }
 
-func (s *Server) writeMetrics(w io.Writer) error {
-	families, err := s.registry.Gather()
+func (r *Replica) writeMetrics(w io.Writer) error {
+	families, err := r.Metrics.Gather()
 	for _, f := range families {
 		if _, err := expfmt.MetricFamilyToText(w, f); err != nil {
 			return err
@@ -92,8 +92,8 @@ func (s *Server) writeMetrics(w io.Writer) error {
 }
 
 // listFiles lists the files of the data directory with their sizes.
-func (s *Server) listFiles(w io.Writer) error {
-	return filepath.WalkDir(s.cfg.Replica.DataDir, func(path string, d fs.DirEntry, err error) error {
+func (r *Replica) listFiles(w io.Writer) error {
+	return filepath.WalkDir(r.Config.Replica.DataDir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
 		}

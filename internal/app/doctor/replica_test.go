@@ -1,9 +1,7 @@
-package server
+package doctor
 
 import (
-	"fmt"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -16,7 +14,7 @@ import (
 // Each expiring certificate yields exactly one finding, whether it belongs to this replica or to a
 // peer.
 func TestDoctorReportsCertificateOnce(t *testing.T) {
-	var x doctorReport
+	var x report
 	x.checkExpiry(map[string]time.Time{"own.pem": time.Now().Add(50*time.Hour - time.Minute)}, x.fail)
 	x.checkCluster(admin.Status{Cluster: admin.Cluster{ID: "c", Leader: "lb1"}, Replica: admin.Self{Name: "lb1"}, Problems: []admin.Problem{
 		{Code: problem.CertificateExpires, Replica: "lb1", Detail: "certificate own.pem expires in 2d"},
@@ -29,14 +27,6 @@ func TestDoctorReportsCertificateOnce(t *testing.T) {
 	if all := strings.Join(got, "\n"); len(got) != 2 || !strings.HasPrefix(got[0], "fail certificate own.pem: expires in 2d1h. Renew the certificate") ||
 		!strings.HasPrefix(got[1], "fail certificate expires: lb2 certificate other.pem") {
 		t.Error(all)
-	}
-}
-
-// The error for a change that failed because of a full disk includes the next step.
-func TestFullDiskErrorHasAdvice(t *testing.T) {
-	err := explainProposeError(fmt.Errorf("propose HOLD w1: %w: %w", raftnode.ErrUnwritable, syscall.ENOSPC))
-	if !strings.Contains(err.Error(), "cannot write to its disk: no space left on device. Run `quorate status`") {
-		t.Error(err)
 	}
 }
 

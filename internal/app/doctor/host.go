@@ -1,4 +1,4 @@
-package server
+package doctor
 
 import (
 	"context"
@@ -28,25 +28,23 @@ import (
 // ExamineHost checks whether this host is ready for a replica with the given configuration. It is
 // used when no replica is running.
 func ExamineHost(ctx context.Context, conf *config.Config) []admin.Finding {
-	x := &doctorReport{}
+	x := &report{}
 	x.runConcurrently(
-		func(x *doctorReport) { x.checkDataDir(conf.Replica.DataDir) },
-		func(x *doctorReport) { x.checkOpenFiles(conf.Traffic.Limits.Connections) },
-		func(x *doctorReport) { x.checkConfiguration(conf) },
-		func(x *doctorReport) { x.checkCertificateFiles(conf) },
-		func(x *doctorReport) { x.checkPorts(conf) },
-		func(x *doctorReport) { x.checkSeeds(ctx, conf) },
+		func(x *report) { x.checkDataDir(conf.Replica.DataDir) },
+		func(x *report) { x.checkOpenFiles(conf.Traffic.Limits.Connections) },
+		func(x *report) { x.checkConfiguration(conf) },
+		func(x *report) { x.checkCertificateFiles(conf) },
+		func(x *report) { x.checkPorts(conf) },
+		func(x *report) { x.checkSeeds(ctx, conf) },
 	)
 	return x.findings
 }
 
 // checkDataDir checks that the directory is writable, and measures its free space and fsync
 // latency. Every registration waits for an fsync. The latency is the median of nine 4 KiB writes.
-func (x *doctorReport) checkDataDir(dir string) {
+func (x *report) checkDataDir(dir string) {
 	const what = "data directory"
-	for _, err := os.Stat(dir); os.IsNotExist(err) && dir != filepath.Dir(dir); _, err = os.Stat(dir) {
-		dir = filepath.Dir(dir) // check the nearest existing parent, because the replica creates missing directories
-	}
+	dir = nearestExisting(dir) // the replica creates missing directories
 	f, err := os.CreateTemp(dir, "doctor-*")
 	if err != nil {
 		x.fail(what, "%v", err)
@@ -82,9 +80,20 @@ func (x *doctorReport) checkDataDir(dir string) {
 	}
 }
 
+// nearestExisting returns the directory, or its nearest parent that exists.
+func nearestExisting(dir string) string {
+	for dir != filepath.Dir(dir) {
+		if _, err := os.Stat(dir); !os.IsNotExist(err) {
+			break
+		}
+		dir = filepath.Dir(dir)
+	}
+	return dir
+}
+
 // checkOpenFiles checks that the open file limit suffices for the given number of client
 // connections.
-func (x *doctorReport) checkOpenFiles(connections int) {
+func (x *report) checkOpenFiles(connections int) {
 	const what = "open files"
 	limit, err := hostenv.OpenFiles()
 	switch {
@@ -99,7 +108,7 @@ func (x *doctorReport) checkOpenFiles(connections int) {
 
 // checkConfiguration reports the warnings from loading the configuration, such as secret files that
 // other users can read.
-func (x *doctorReport) checkConfiguration(conf *config.Config) {
+func (x *report) checkConfiguration(conf *config.Config) {
 	for _, w := range conf.Warnings {
 		x.warn("configuration", "%s", w)
 	}
@@ -110,7 +119,7 @@ func (x *doctorReport) checkConfiguration(conf *config.Config) {
 
 // checkExpiry reports when each certificate expires, given the expiry times by file. It reports
 // those that expire within listenertls.ExpiryWarning through the "soon" callback.
-func (x *doctorReport) checkExpiry(ends map[string]time.Time, soon func(what, format string, args ...any)) {
+func (x *report) checkExpiry(ends map[string]time.Time, soon func(what, format string, args ...any)) {
 	advice := problem.Of(problem.CertificateExpires).Advice(true)
 	for _, file := range slices.Sorted(maps.Keys(ends)) {
 		switch left := time.Until(ends[file]); {
@@ -125,7 +134,7 @@ func (x *doctorReport) checkExpiry(ends map[string]time.Time, soon func(what, fo
 }
 
 // checkCertificateFiles loads the certificates of all listeners.
-func (x *doctorReport) checkCertificateFiles(conf *config.Config) {
+func (x *report) checkCertificateFiles(conf *config.Config) {
 	ends, crls, failures := listenertls.Inspect(conf)
 	for _, key := range slices.Sorted(maps.Keys(failures)) {
 		x.fail(key, "%v", failures[key])
@@ -135,7 +144,7 @@ func (x *doctorReport) checkCertificateFiles(conf *config.Config) {
 }
 
 // checkPorts checks that every configured listen address is free.
-func (x *doctorReport) checkPorts(conf *config.Config) {
+func (x *report) checkPorts(conf *config.Config) {
 	addresses := map[string]string{"admin.address": conf.Admin.Address}
 	if conf.Metrics.Address != "" {
 		addresses["metrics.address"] = conf.Metrics.Address
@@ -165,7 +174,7 @@ func (x *doctorReport) checkPorts(conf *config.Config) {
 }
 
 // checkSeeds contacts the addresses in cluster.join as a replica would.
-func (x *doctorReport) checkSeeds(ctx context.Context, conf *config.Config) {
+func (x *report) checkSeeds(ctx context.Context, conf *config.Config) {
 	if conf.Standalone() || len(conf.Cluster.Join) == 0 {
 		return
 	}
@@ -194,9 +203,9 @@ func (x *doctorReport) checkSeeds(ctx context.Context, conf *config.Config) {
 		case <-time.After(10 * time.Millisecond):
 		}
 	}
-	var checks []func(*doctorReport)
+	var checks []func(*report)
 	for _, seed := range conf.Cluster.Join {
-		checks = append(checks, func(x *doctorReport) { x.checkGossip(ctx, g, seed, "") })
+		checks = append(checks, func(x *report) { x.checkGossip(ctx, g, seed, "") })
 	}
 	x.runConcurrently(checks...)
 }
@@ -204,7 +213,7 @@ func (x *doctorReport) checkSeeds(ctx context.Context, conf *config.Config) {
 // checkGossip contacts an address over both TCP and UDP, because firewalls often allow only one of
 // them. The "silent" argument is the replica's name if its cluster port is unresponsive too, and
 // empty otherwise.
-func (x *doctorReport) checkGossip(ctx context.Context, g *gossip.Gossip, address, silent string) {
+func (x *report) checkGossip(ctx context.Context, g *gossip.Gossip, address, silent string) {
 	tcp := tryConnect(ctx, "tcp", address)
 	var udp error
 	for range 3 { // retry, because UDP packets can be lost
@@ -240,7 +249,7 @@ func tryConnect(ctx context.Context, network, address string) error {
 }
 
 // checkCRLs reports when the CRLs in each file expire.
-func (x *doctorReport) checkCRLs(crls map[string]*clientca.CRL) {
+func (x *report) checkCRLs(crls map[string]*clientca.CRL) {
 	now := time.Now()
 	for _, file := range slices.Sorted(maps.Keys(crls)) {
 		if l := crls[file]; listenertls.IsOverdue(l, now) {

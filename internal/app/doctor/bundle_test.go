@@ -1,4 +1,4 @@
-package server
+package doctor
 
 import (
 	"fmt"
@@ -25,10 +25,8 @@ shared: {applications: [{context: /, health_check: {path: /, headers: {Authoriza
 	if err != nil {
 		t.Fatal(err)
 	}
-	var s Server
 	var bundle strings.Builder
-	s.latestCfg.Store(c)
-	if err := s.writeConfigWithoutSecrets(&bundle); err != nil || strings.Contains(bundle.String(), "hunter") || strings.Count(bundle.String(), ": shown") != 2 {
+	if err := writeConfigWithoutSecrets(&bundle, *c); err != nil || strings.Contains(bundle.String(), "hunter") || strings.Count(bundle.String(), ": shown") != 2 {
 		t.Errorf("the bundle (%v):\n%s", err, &bundle)
 	}
 	if u, err := localconfig.ProxyUpstream(c); err != nil || u.Health.Headers != "X-A: shown\r\nX-Api-Key: hunter1\r\n" {
