@@ -1,4 +1,4 @@
-package server
+package clustertraffic
 
 import (
 	"encoding/json"
@@ -40,7 +40,7 @@ func TestTrafficOfReplicasIsMerged(t *testing.T) {
 		{ID: "4", Name: "lb4", Report: busy(99)}, // is stopped, so its last report is stale
 	}
 	now := time.Date(2026, 11, 24, 21, 12, 7, 0, time.UTC)
-	h := trafficMerger{}.merge(now, "lb1", own, members, map[string]json.RawMessage{"2": other})
+	h := Merger{}.Merge(now, "lb1", own, members, map[string]json.RawMessage{"2": other})
 	if h.Step != 15 || !h.End.Equal(now.Add(-7*time.Second)) || len(h.All) != 240 || len(h.Replicas) != 4 {
 		t.Errorf("step %d, end %s, %d steps, %d replicas", h.Step, h.End, len(h.All), len(h.Replicas))
 	}
@@ -53,7 +53,7 @@ func TestTrafficOfReplicasIsMerged(t *testing.T) {
 			t.Errorf("%s, want %g requests per second: %+v", members[i].Name, want, r)
 		}
 	}
-	app := withInFlight(h.Workers, members)["app-1"]
+	app := WithInFlight(h.Workers, members)["app-1"]
 	if app.Requests != 180 || app.Errors != 0 || app.Sessions != 10 || len(app.InFlight) != 2 || app.InFlight["lb1"] != 3 || app.InFlight["lb2"] != 5 {
 		t.Errorf("app-1: %+v", app)
 	}
@@ -65,12 +65,12 @@ func TestTrafficOfReplicasIsMerged(t *testing.T) {
 // A replica shows its own traffic before it joins a cluster, and shows a worker's first request
 // while it is in flight.
 func TestTrafficIsShownWithoutCluster(t *testing.T) {
-	h := trafficMerger{}.merge(time.Now(), "lb1", trafficReport(15, time.Millisecond), nil, nil)
+	h := Merger{}.Merge(time.Now(), "lb1", trafficReport(15, time.Millisecond), nil, nil)
 	if len(h.Replicas) != 1 || h.Replicas[0].Name != "lb1" || h.Replicas[0].Silent {
 		t.Errorf("%+v", h.Replicas)
 	}
 	first := raftnode.Member{Name: "lb1", Reachable: true, Report: raftnode.Report{InFlight: []raftnode.InFlight{{Route: fsm.JVMRoute("new"), Requests: 1}}}}
-	if w := withInFlight(h.Workers, []raftnode.Member{first}); w["new"].InFlight["lb1"] != 1 {
+	if w := WithInFlight(h.Workers, []raftnode.Member{first}); w["new"].InFlight["lb1"] != 1 {
 		t.Errorf("%+v", w)
 	}
 }
@@ -84,7 +84,7 @@ func TestPastTrafficIsNotRedrawn(t *testing.T) {
 	}
 	members := []raftnode.Member{{ID: "1", Name: "lb1", Self: true}, {ID: "2", Name: "lb2"}}
 	own := hour.Report{Steps: make([]hour.Step, hour.Steps), Minute: hour.Minute{Seconds: 60}}
-	merger, start := trafficMerger{}, time.Date(2026, 11, 24, 21, 12, 7, 0, time.UTC)
+	merger, start := Merger{}, time.Date(2026, 11, 24, 21, 12, 7, 0, time.UTC)
 	for age, c := range []struct {
 		name     string
 		members  []raftnode.Member
@@ -96,7 +96,7 @@ func TestPastTrafficIsNotRedrawn(t *testing.T) {
 		{"restarted", members, []byte(`{"steps": []}`), true},
 		{"removed", members[:1], nil, false},
 	} {
-		h := merger.merge(start.Add(time.Duration(age)*hour.Every), "lb1", own, c.members, map[string]json.RawMessage{"2": c.response})
+		h := merger.Merge(start.Add(time.Duration(age)*hour.Every), "lb1", own, c.members, map[string]json.RawMessage{"2": c.response})
 		if past, last := h.All[239-age], h.All[239]; past.Requests != 10 || past.Partial || last.Partial != c.partial || (h.Recent.Missing != nil) != c.partial {
 			t.Errorf("%s: past %+v, latest %+v, missing %v", c.name, past, last, h.Recent.Missing)
 		}

@@ -1,4 +1,5 @@
-package server
+// Package clustertraffic sums the traffic figures of all replicas for the admin API and the console.
+package clustertraffic
 
 import (
 	"encoding/json"
@@ -7,23 +8,24 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy/hour"
 	"github.com/quorate/quorate/raftnode"
 )
 
-// A trafficMerger combines the traffic reports of all replicas. It retains the steps that it has
+// A Merger combines the traffic reports of all replicas. It retains the steps that it has
 // received, by replica ID, so that the past does not change when a replica restarts, stops
 // responding or is removed. It is not safe for concurrent use.
-type trafficMerger map[string]retainedSteps
+type Merger map[string]retainedSteps
 
 type retainedSteps struct {
 	end   time.Time
 	steps []hour.Step
 }
 
-// merge combines this replica's report with those of its peers. The name argument is this replica's
+// Merge combines this replica's report with those of its peers. The name argument is this replica's
 // name.
-func (retained trafficMerger) merge(now time.Time, name string, own hour.Report, members []raftnode.Member, responses map[string]json.RawMessage) admin.TrafficHistory {
+func (retained Merger) Merge(now time.Time, name string, own hour.Report, members []raftnode.Member, responses map[string]json.RawMessage) admin.TrafficHistory {
 	h := admin.TrafficHistory{Step: int(hour.Every / time.Second), End: now.UTC().Truncate(hour.Every)}
 	if !slices.ContainsFunc(members, func(m raftnode.Member) bool { return m.Self }) { // this replica has not joined a cluster yet
 		members = append(members, raftnode.Member{Name: name, Self: true})
@@ -38,10 +40,12 @@ func (retained trafficMerger) merge(now time.Time, name string, own hour.Report,
 		report, silent := &own, false
 		if !m.Self {
 			report = new(hour.Report)
-			if silent = json.Unmarshal(responses[m.ID], report) != nil; silent {
+			silent = json.Unmarshal(responses[m.ID], report) != nil
+			if silent {
 				*report = hour.Report{}
 			}
-			if backfill(report, m.ID); !silent {
+			backfill(report, m.ID)
+			if !silent {
 				retained[m.ID] = retainedSteps{h.End, report.Steps}
 			}
 		}
@@ -113,4 +117,28 @@ func mergeRecent(reports []*hour.Report, part func(*hour.Minute) map[string]hour
 		}
 	}
 	return rates
+}
+
+// WithInFlight returns a copy of workers with the in-flight requests that all members have
+// reported.
+func WithInFlight(workers map[string]admin.WorkerHour, members []raftnode.Member) map[string]admin.WorkerHour {
+	inFlight := map[fsm.JVMRoute]map[string]int64{}
+	for _, m := range members {
+		if !m.Reachable {
+			continue
+		}
+		for _, f := range m.Report.InFlight {
+			if inFlight[f.Route] == nil {
+				inFlight[f.Route] = map[string]int64{}
+			}
+			inFlight[f.Route][m.Name] += int64(f.Requests)
+		}
+	}
+	workers = maps.Clone(workers) // the original is cached and shared
+	for route, by := range inFlight {
+		w := workers[string(route)]
+		w.InFlight = by
+		workers[string(route)] = w
+	}
+	return workers
 }
