@@ -19,8 +19,6 @@ import (
 type automaticTLS struct {
 	store   *autotls.Store
 	manager *autotls.Manager
-
-	problemStarts problemStarts
 }
 
 // openACME creates the components. The replica must be open.

@@ -12,6 +12,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/hostenv"
 	"github.com/quorate/quorate/internal/app/localconfig"
+	"github.com/quorate/quorate/internal/app/stateview"
 )
 
 // openAdmin opens the admin port. By default it accepts only loopback clients. If tokens or client
@@ -163,3 +164,6 @@ var (
 	loopback   = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("::1/128")}
 	everywhere = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.MustParsePrefix("::/0")}
 )
+
+// hosts implements GET /api/v1/hosts.
+func (s *Server) hosts() admin.Hosts { return stateview.HostsOf(s.proxy.Table()) }

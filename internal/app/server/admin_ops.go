@@ -13,7 +13,6 @@ import (
 	"github.com/quorate/quorate/internal/app/autotls"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/app/stateview"
-	"github.com/quorate/quorate/internal/base/drainclient"
 	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/proxy"
@@ -179,52 +178,11 @@ func (o operator) drainStatus(ctx context.Context, r fsm.JVMRoute, p fsm.Path) (
 	}
 	o.pollPeers(ctx, func(members []raftnode.Member) bool {
 		d = admin.Drain{Route: string(r), Context: string(p), Hold: hold, Silent: []string{}, Unconfirmed: []string{}}
-		addDraining(&d, members, now.Index, time.Since(o.started))
-		d.Sessions = drainSessions(o.proxy.Table(), r, p, members)
+		AddDraining(&d, members, now.Index, time.Since(o.started))
+		d.Sessions = DrainSessions(o.proxy.Table(), r, p, members)
 		return len(d.Unconfirmed) == len(d.Silent)
 	})
 	return d
-}
-
-// addDraining adds the members' reports about a worker to d. A member has seen the change once it
-// has applied the log up to the given index. The "running" argument is the uptime of this replica.
-//
-// An unreachable member may have sent requests to the worker until its last contact. It is treated
-// as idle since then, so a crashed or partitioned replica delays the drain by at most the idle
-// time.
-func addDraining(d *admin.Drain, members []raftnode.Member, index uint64, running time.Duration) {
-	drains := func(m raftnode.Member) *raftnode.Draining {
-		return m.Report.DrainingOf(fsm.JVMRoute(d.Route), fsm.Path(d.Context))
-	}
-	here := slices.ContainsFunc(members, func(m raftnode.Member) bool { return m.Self && drains(m) != nil })
-	idle := time.Duration(1<<63 - 1)
-	for _, m := range members {
-		if !m.Reachable {
-			d.Silent = append(d.Silent, m.Name)
-			d.Unconfirmed = append(d.Unconfirmed, m.Name)
-			if m.LastContact >= 0 {
-				idle = min(idle, m.LastContact)
-			} else {
-				idle = min(idle, running)
-			}
-			continue
-		}
-		x := drains(m)
-		if m.Report.AppliedIndex < index || (x == nil) == here {
-			d.Unconfirmed = append(d.Unconfirmed, m.Name)
-		}
-		if x == nil {
-			// The member has not applied the command yet and may still send new sessions.
-			idle = 0
-			continue
-		}
-		d.InFlight += x.Requests
-		if x.Clients != nil {
-			d.Clients = drainclient.Top(append(d.Clients, *x.Clients...))
-		}
-		idle = min(idle, time.Duration(x.Idle)*time.Millisecond)
-	}
-	d.Idle = idle.Seconds()
 }
 
 // mergeSettings is sharedsettings.Merge, followed by the checks that depend on the running replica.

@@ -2,17 +2,13 @@ package server
 
 import (
 	"cmp"
-	"fmt"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/app/eventlog"
 	"github.com/quorate/quorate/internal/app/history"
-	"github.com/quorate/quorate/internal/app/stateview"
-	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/proxy/route"
 )
@@ -36,31 +32,12 @@ func (s *Server) routingAt(moment string, instant time.Time) (*historicalRouting
 	}
 	p := &historicalRouting{HistoricalState: t, table: proxy.TableOf(t.State), reached: history.NotKnown}
 	if lost, known := s.eventLog.UnreachableAt(p.Instant); known {
-		p.reached = markUnreachable(p.table, s.cfg.Replica.Name, lost)
+		p.reached = MarkUnreachable(p.table, s.cfg.Replica.Name, lost)
 	}
-	if unhealthy := markUnhealthy(p.table, s.eventLog.UnhealthyAt(p.Instant)); unhealthy != "" {
+	if unhealthy := MarkUnhealthy(p.table, s.eventLog.UnhealthyAt(p.Instant)); unhealthy != "" {
 		p.reached += "; " + unhealthy
 	}
 	return p, nil
-}
-
-// markUnreachable marks the given unreachable workers as suspect in the table, and returns a
-// sentence that lists them.
-func markUnreachable(t *route.Table, replica string, lost map[string]admin.Event) string {
-	var names []string
-	for _, n := range t.Nodes() {
-		e, ok := lost[n.Route]
-		if !ok || e.Time.UnixMilli() < n.Record().Since { // skip a worker that re-registered after it became unreachable
-			continue
-		}
-		n.Doubt(strings.Join(textfmt.NonEmpty(replica+" could not reach it", e.Detail), ": "), false)
-		names = append(names, n.Route)
-	}
-	if names == nil {
-		return replica + " could reach all workers at that time"
-	}
-	slices.SortFunc(names, textfmt.Natural)
-	return fmt.Sprintf("%s could not reach %s at that time", replica, textfmt.Some(names, 3))
 }
 
 // handleWhy implements GET /api/v1/why. Unless q.At is set, it uses the live routing table.
@@ -68,7 +45,7 @@ func (s *Server) handleWhy(q admin.WhyRequest) (admin.Why, error) {
 	settings := s.proxy.Settings()
 	q.Port = s.listenerPort(&q)
 	if q.At == "" {
-		why := history.Explain(s.proxy.Table(), s.replica.State().Index, time.Now(), q, settings, s.workers.candidateUpdater())
+		why := history.Explain(s.proxy.Table(), s.replica.State().Index, time.Now(), q, settings, s.workers.view().UpdateCandidate)
 		s.addOverload(&why)
 		return why, nil
 	}
@@ -105,10 +82,7 @@ func (s *Server) workersAt(moment string) (admin.Workers, error) {
 	if err != nil {
 		return admin.Workers{}, err
 	}
-	list := stateview.WorkersOf(p.table, p.Index, p.Instant)
-	list.At, list.Away = history.TimeOf(p.State), awayIntents(p.State)
-	a := newAvailability(p.table, workerStatusesAt(p), nil)
-	list.Unavailable = a.describe(a.unserved())
+	list := PastWorkers(p.table, p.Index, p.Instant)
 	list.Notes = append(p.Warnings, p.reached)
 	return list, nil
 }

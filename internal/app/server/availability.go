@@ -121,11 +121,17 @@ func (a availability) unservedWithout(worker fsm.JVMRoute, path fsm.Path, alias 
 func (a availability) failed(isRelevant func(fsm.Path) bool, strict bool) (list []fsm.JVMRoute) {
 	failed := map[fsm.JVMRoute]bool{}
 	for r, w := range a.workers {
-		failed[r] = w.status == statusUnreachable || strict && len(w.cutOff) > 0
+		isAvoided := strict && len(w.cutOff) > 0
+		failed[r] = w.status == statusUnreachable || isAvoided
 	}
 	for d := range a.table.Deployments() {
 		h := a.healthOf(d)
-		isUnhealthy := h != nil && !h.allFailing && (strict && h.State != route.HealthOutlier || h.State == route.HealthFailing && !h.Available)
+		isUnhealthy := false
+		if h != nil && !h.allFailing {
+			isAvoided := strict && h.State != route.HealthOutlier
+			failsEverywhere := h.State == route.HealthFailing && !h.Available
+			isUnhealthy = isAvoided || failsEverywhere
+		}
 		if (isUnhealthy || d.Context.AwaitsCheck()) && isRelevant(d.Context.Path) {
 			failed[fsm.JVMRoute(d.Node.Route)] = true
 		}
@@ -155,7 +161,8 @@ func (a availability) describe(apps []unservedApp) (list []admin.Unavailable) {
 		if u.Outage != nil {
 			x.Workers = append(x.Workers, string(u.Outage.Worker))
 		}
-		if x.Why = a.cause(&u); x.Why == "" {
+		x.Why = a.cause(&u)
+		if x.Why == "" {
 			states, _ := a.workerStates([]unservedApp{u})
 			x.Why = textfmt.Some(states, 3)
 		}

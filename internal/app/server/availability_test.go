@@ -9,7 +9,6 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/eventlog"
 	"github.com/quorate/quorate/proxy"
 )
 
@@ -52,15 +51,28 @@ func (s scenario) rules(rules ...fsm.Rule) scenario {
 	return s.settings(func(x *fsm.Settings) { x.Rules = rules })
 }
 
-func (s scenario) availability(t testing.TB, unhealthy clusterHealth) availability {
+func (s scenario) state(t testing.TB) *fsm.State {
 	t.Helper()
 	commands := append(scenario{{Op: fsm.OpSchema, Version: fsm.SchemaVersion}}, s...)
 	state, results, err := fsm.Apply(fsm.New(), fsm.Entry{Schema: fsm.SchemaVersion, Time: 3000, Commands: commands})
 	if i := slices.IndexFunc(results, func(r fsm.Result) bool { return r.Code != fsm.OK }); err != nil || i >= 0 {
 		t.Fatalf("command %d: %v %+v", i, err, results[max(i, 0):])
 	}
-	p := &historicalRouting{HistoricalState: &eventlog.HistoricalState{}, table: proxy.TableOf(state)}
-	return newAvailability(p.table, workerStatusesAt(p), unhealthy)
+	return state
+}
+
+func (s scenario) availability(t testing.TB, unhealthy clusterHealth) availability {
+	t.Helper()
+	table := proxy.TableOf(s.state(t))
+	return newAvailability(table, workerStatusesAt(table, time.Time{}), unhealthy)
+}
+
+// problems runs the detectors for applications without enough workers, and lists those in sums.
+func (served availability) problems(sums *admin.WorkerSums) []admin.Problem {
+	a := &analysis{Input: &Input{View: View{Table: served.table}}, status: new(admin.Status), served: served}
+	a.addAvailability()
+	*sums = a.status.Workers
+	return a.detect([]detector{unservedProblems, shortageProblems})
 }
 
 func summarize(problems []admin.Problem) string {

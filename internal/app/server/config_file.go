@@ -54,3 +54,14 @@ func (s *Server) warnIgnoredSharedKeys() {
 		s.log.Warn("shared keys of the file have no effect", "keys", slices.Sorted(maps.Keys(keys)), "do", "quorate config apply FILE")
 	}
 }
+
+// countDrift returns the number of shared keys that differ in the files of all reachable replicas.
+func (s *Server) countDrift() int {
+	count := len(s.sharedKeyDrift())
+	for _, m := range s.replica.Peers() {
+		if m.Reachable {
+			count += len(m.Report.Shared)
+		}
+	}
+	return count
+}

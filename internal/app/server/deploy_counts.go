@@ -8,9 +8,9 @@ import (
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// deployCounts caches the numbers of contexts and applications. Counting thousands of contexts is
+// DeployCounts caches the numbers of contexts and applications. Counting thousands of contexts is
 // slow, the status is requested every second, and deployments are rare.
-type deployCounts struct {
+type DeployCounts struct {
 	keys                   []deploymentKey
 	contexts, applications int // contexts are summed over all workers; applications are counted once each
 }
@@ -28,10 +28,10 @@ type appLocation struct {
 	path              fsm.Path
 }
 
-// countDeployed counts the contexts and applications. It returns the previous result (the "last"
+// CountDeployed counts the contexts and applications. It returns the previous result (the "last"
 // argument, which can be nil) if no deployment has changed since.
-func countDeployed(nodes []*route.Node, last *deployCounts) *deployCounts {
-	d := &deployCounts{}
+func CountDeployed(nodes []*route.Node, last *DeployCounts) *DeployCounts {
+	d := &DeployCounts{}
 	for _, n := range nodes {
 		if r := n.Record(); len(r.VHosts) > 0 {
 			d.keys = append(d.keys, deploymentKey{r.Config.Balancer, &r.VHosts[0]})

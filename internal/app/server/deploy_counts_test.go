@@ -25,21 +25,21 @@ func TestCountDeployed(t *testing.T) {
 		state = next
 		p.Reset(index, state)
 	}
-	var last *deployCounts
+	var last *DeployCounts
 	for _, route := range []fsm.JVMRoute{"app-1", "app-2"} {
 		apply(fsm.Command{Op: fsm.OpConfig, Route: route, Config: &fsm.NodeConfig{Balancer: "b", Type: "http", Host: string(route), Port: 8080}})
 		apply(fsm.Command{Op: fsm.OpEnable, Route: route, Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/shop", "/api"}})
-		last = countDeployed(p.Table().Nodes(), last)
+		last = CountDeployed(p.Table().Nodes(), last)
 	}
 	if last.contexts != 4 || last.applications != 2 {
 		t.Errorf("%d contexts, %d applications, want 4 and 2", last.contexts, last.applications)
 	}
 	apply(fsm.Command{Op: fsm.OpStatus, Route: "app-1", Load: 50})
-	if countDeployed(p.Table().Nodes(), last) != last {
+	if CountDeployed(p.Table().Nodes(), last) != last {
 		t.Error("it counts again after another load")
 	}
 	apply(fsm.Command{Op: fsm.OpEnable, Route: "app-2", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/new"}})
-	if now := countDeployed(p.Table().Nodes(), last); now.contexts != 5 || now.applications != 3 {
+	if now := CountDeployed(p.Table().Nodes(), last); now.contexts != 5 || now.applications != 3 {
 		t.Errorf("%d contexts, %d applications, want 5 and 3", now.contexts, now.applications)
 	}
 }

@@ -21,7 +21,6 @@ import (
 type floatingIPs struct {
 	*floatingip.Agent
 	traffic, mcmp []net.Listener
-	problemStarts problemStarts
 }
 
 // openFloatingIPs creates the agent. The traffic and MCMP listeners must be open.

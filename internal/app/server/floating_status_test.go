@@ -9,7 +9,6 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/floatingip"
 	"github.com/quorate/quorate/internal/app/history"
-	"github.com/quorate/quorate/raftnode"
 )
 
 const floatingAddress = "2001:db8::10"
@@ -52,7 +51,7 @@ func TestFloatingIPStatus(t *testing.T) {
 			FloatingIPs: describeFloatingIPs(state, []floatingip.Status{{Name: "lb1", Addresses: []status{x.lb1}}, {Name: "lb2", Addresses: []status{x.lb2}}}),
 		}
 		got := []string{s.FloatingIPs[0].State}
-		for _, p := range floatingIPProblems(&s, state) {
+		for _, p := range floatingIPProblems(&analysis{Input: &Input{State: state}, status: &s}) {
 			got = append(got, p.Code)
 		}
 		if !slices.Equal(got, strings.Fields(x.want)) {
@@ -69,18 +68,5 @@ func TestFloatingIPMoveInHistory(t *testing.T) {
 	}
 	if c := &changes[0]; !c.MadeBy(&admin.Event{Op: "ASSIGN", Detail: "2001:db8::10 (none) -> lb2"}) || c.MadeBy(&admin.Event{Op: "ASSIGN", Detail: "2001:db8::100 (none) -> lb2"}) {
 		t.Error("the change is attributed to the wrong event")
-	}
-}
-
-func TestClusterAddressCannotFloat(t *testing.T) {
-	members := []raftnode.Member{{Name: "lb1"}, {Name: "lb2", Address: "192.0.2.2:7300"}, {Name: "lb3", Address: "[2001:db8::3]:7300"}}
-	if err := rejectClusterAddresses([]string{floatingAddress, "192.0.2.10"}, members); err != nil {
-		t.Error(err)
-	}
-	for address, name := range map[string]string{"192.0.2.2": "lb2", "2001:db8::3": "lb3"} {
-		want := "shared.floating_ips[1]: " + address + " is the cluster address of replica " + name
-		if err := rejectClusterAddresses([]string{floatingAddress, address}, members); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%v, want %q", err, want)
-		}
 	}
 }

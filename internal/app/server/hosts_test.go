@@ -15,9 +15,8 @@ func TestFullHostListIsAProblem(t *testing.T) {
 		names = append(names, fmt.Sprintf("%0*d", fsm.MaxAlias, i))
 	}
 	problemsWith := func(names []string) []admin.Problem {
-		var status admin.Status
-		addHostStatus(&status, scenario{fsm.RememberHosts(names...)}.availability(t, nil).table)
-		return status.Problems
+		table := scenario{fsm.RememberHosts(names...)}.availability(t, nil).table
+		return hostLimitProblems(&analysis{Input: &Input{View: View{Table: table}}})
 	}
 	if got := problemsWith(names[1:]); len(got) > 0 {
 		t.Errorf("below the limit: %+v", got)

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/app/localconfig"
@@ -54,7 +55,7 @@ func TestDifferingTokensAndSettingsAreReported(t *testing.T) {
 		"crashed":             {crashed, ""},
 	} {
 		var got string
-		for _, p := range localDriftProblems([]raftnode.Member{lb1, lb2, c.lb3}) {
+		for _, p := range localDriftProblems(reportsOf(nil, time.Time{}, lb1, lb2, c.lb3)) {
 			got += fmt.Sprintf("%s: %s", p.Code, p.Detail)
 		}
 		if got != c.want {

@@ -6,9 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
-
 	"github.com/quorate/quorate/internal/base/problem"
-	"github.com/quorate/quorate/raftnode"
 )
 
 // registerMetrics registers the metrics of all components. docs/metrics.md lists them.
@@ -21,9 +19,7 @@ func (s *Server) registerMetrics() {
 	ready := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_ready", Help: "1 if this replica is ready to receive traffic."},
 		func() float64 { return oneIf(len(s.notReady()) == 0) })
 	differs := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "quorate_config_differs", Help: "Shared settings whose value in a configuration file differs from the cluster's value, across all replicas."},
-		func() float64 {
-			return float64(len(s.driftProblems(append(s.replica.Peers(), raftnode.Member{Self: true}))))
-		})
+		func() float64 { return float64(s.countDrift()) })
 	s.registry.MustRegister(build, ready, differs, s.certificates, workerGauges{s.workers}, problemGauges{s}, s.replica, s.proxy, s.concurrency,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	if s.cfg.Metrics.PerWorker {

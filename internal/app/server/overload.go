@@ -8,7 +8,6 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/base/overload"
-	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -38,7 +37,8 @@ func (s *Server) endRound(responses map[string]json.RawMessage, earlier map[stri
 			continue
 		}
 		p := overload.Peer{ID: m.ID}
-		if p.Silent = json.Unmarshal(responses[m.ID], &p.Report) != nil; p.Silent {
+		p.Silent = json.Unmarshal(responses[m.ID], &p.Report) != nil
+		if p.Silent {
 			p.Report = earlier[m.ID]
 		}
 		replicas, latest[m.ID] = replicas+1, p.Report
@@ -58,34 +58,9 @@ func (s *Server) activeQueues() []overload.Usage {
 	})
 }
 
-// clusterQueues describes each application with limits, summed over the reachable replicas.
-func (s *Server) clusterQueues(members []raftnode.Member) []overload.Usage {
-	list, byName := s.concurrency.Usage(), map[string]*overload.Usage{}
-	for i := range list {
-		byName[list[i].Application] = &list[i]
-	}
-	for _, m := range members {
-		for _, u := range m.Report.Queues {
-			if sum := byName[u.Application]; sum != nil && m.Reachable && !m.Self {
-				sum.Add(u)
-			}
-		}
-	}
-	return list
-}
-
-// overloadedApplications is clusterQueues for the applications that are overloaded.
+// overloadedApplications describes the applications that are overloaded on any reachable replica.
 func (s *Server) overloadedApplications(members []raftnode.Member) []overload.Usage {
-	return slices.DeleteFunc(s.clusterQueues(members), func(u overload.Usage) bool { return !u.IsOverloaded() })
-}
-
-func overloadProblems(queues []overload.Usage) (list []admin.Problem) {
-	for _, u := range queues {
-		if summary := u.Application + " is overloaded"; u.IsOverloaded() {
-			list = append(list, admin.Problem{Code: problem.Overloaded, Since: u.OverloadedSince, Context: u.Context, Alias: u.Alias, Summary: summary, Detail: summary + ": " + u.String()})
-		}
-	}
-	return list
+	return slices.DeleteFunc(SumQueues(s.concurrency.Usage(), members), func(u overload.Usage) bool { return !u.IsOverloaded() })
 }
 
 // addOverload adds to the explanation of a request that its application is overloaded, or its worker's pool full.

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/listenertls"
 	"github.com/quorate/quorate/internal/base/panics"
 	"github.com/quorate/quorate/internal/base/problem"
@@ -37,9 +39,10 @@ func TestPanicIsCountedAndReportedForAnHour(t *testing.T) {
 	}
 	before := counted()
 	synctest.Test(t, func(t *testing.T) {
-		problemsAtPeer := func() []raftnode.Problem {
-			report := raftnode.Report{LocalFailures: s.localFailures()}
-			return localFailureProblems([]raftnode.Member{{Name: "lb2", Reachable: true, Report: report}}, time.Now())
+		problemsAtPeer := func() []admin.Problem {
+			members := []raftnode.Member{{Name: "lb2", Reachable: true, Report: raftnode.Report{LocalFailures: s.localFailures()}}}
+			view := View{Now: time.Now(), Table: p.Table(), Members: members}
+			return Build(&Input{View: view, State: fsm.New(), Deployed: new(DeployCounts)}).Problems
 		}
 		at := time.Now()
 		panics.Report(slog.New(slog.DiscardHandler), panics.Proxy, panictest.Provoked)

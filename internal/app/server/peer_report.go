@@ -5,7 +5,9 @@ import (
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/wiring"
+	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/mcmp"
+	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/raftnode"
 )
 
@@ -70,4 +72,86 @@ func (s *Server) gossipHints() []raftnode.Hint {
 		return nil
 	}
 	return wiring.Hints(s.gossip.Members(), s.replica.ID())
+}
+
+// maxReportedUnhealthy bounds the unhealthy applications in a replica's report and in its metrics.
+const maxReportedUnhealthy = 2000
+
+// unhealthyContexts lists the applications that this replica has found unhealthy.
+func unhealthyContexts(p *proxy.Proxy) (list []raftnode.Unhealthy) {
+	findings := p.HealthFindings()
+	for _, f := range findings[:min(len(findings), maxReportedUnhealthy)] {
+		list = append(list, raftnode.Unhealthy{Route: fsm.JVMRoute(f.Node.Route), VHost: f.VHost, Context: f.Context.Path, Alias: FirstAlias(f.Aliases()),
+			State: f.State, Reason: f.Reason, Age: time.Since(f.Since).Milliseconds(), AllFailing: f.AllFailing})
+	}
+	return list
+}
+
+// maxReportedSessions limits the session hashes in one report, however many workers are draining.
+const maxReportedSessions = 32 << 10
+
+// maxDrainsWithClients limits the drains for which a report names clients.
+const maxDrainsWithClients = 100
+
+// drainingReport describes this replica's remaining traffic and sessions for its report.
+func (s *Server) drainingReport() (list []raftnode.Draining) {
+	all := s.proxy.Draining()
+	clients := s.proxy.DrainClients(all[:min(len(all), maxDrainsWithClients)])
+	for _, d := range all {
+		seen, complete := s.proxy.SeenSessions(d.Route, d.Path)
+		seen = seen.Limit(maxReportedSessions / len(all))
+		list = append(list, raftnode.Draining{Route: d.Route, Context: d.Path, Requests: d.Requests, Idle: d.Idle.Milliseconds(),
+			Sessions: &raftnode.SeenSessions{Sample: seen, Complete: complete}})
+	}
+	for i := range clients {
+		list[i].Clients = &clients[i]
+	}
+	return list
+}
+
+// maxAuthFailures is how many authentication failures each replica reports.
+const maxAuthFailures = 10
+
+// localFailures lists this replica's unusable roots, password files, authentication services, TLS
+// files and trace collector, and its recent panics, for its report.
+func (s *Server) localFailures() (list []raftnode.LocalFailure) {
+	add := func(code, detail string, since time.Time) {
+		list = append(list, raftnode.LocalFailure{Code: code, Detail: detail, Age: time.Since(since).Milliseconds()})
+	}
+	for _, r := range s.proxy.UnusableRoots() {
+		add(problem.RootUnusable, "cannot serve static files from "+r.Root+": "+r.Reason, r.Since)
+	}
+	all := s.proxy.AuthProblems()
+	for _, p := range all[:min(len(all), maxAuthFailures)] {
+		add(problem.AuthFailing, p.Detail, p.Since)
+	}
+	for _, w := range s.certificates.ReloadFailures() {
+		add(problem.TLSFileUnusable, "cannot reload a TLS file: "+w.Failure.Error(), w.FailingSince)
+	}
+	if f := s.tracer.Failure(); f != nil && time.Since(f.Since) >= persistentTraceFailure {
+		add(problem.TraceExportFailing, "cannot export traces: "+f.Err.Error(), f.Since)
+	}
+	return append(list, recentPanics()...)
+}
+
+// maxSaturatedPools is how many saturated pools each replica reports.
+const maxSaturatedPools = 10
+
+// saturatedPools lists this replica's saturated connection pools for its report.
+func (s *Server) saturatedPools() (list []raftnode.SaturatedPool) {
+	pools := s.proxy.SaturatedPools()
+	for _, p := range pools[:min(len(pools), maxSaturatedPools)] {
+		list = append(list, raftnode.SaturatedPool{Route: p.Worker, Limit: s.proxy.Settings().Upstream.MaxConnections, Age: time.Since(p.Since).Milliseconds()})
+	}
+	return list
+}
+
+// recentRefusals lists the workers that this replica has recently rejected, for its peer report.
+func (s *Server) recentRefusals() (list []raftnode.Refused) {
+	for _, r := range s.mcmp.Refused() {
+		if len(list) < MaxRefused {
+			list = append(list, raftnode.Refused{Worker: r.Worker, Source: r.Source, Why: r.Why, Age: time.Since(r.At).Milliseconds()})
+		}
+	}
+	return list
 }

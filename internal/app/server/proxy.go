@@ -90,7 +90,7 @@ func (s *Server) openTraffic() error {
 		closeAll(pc.Listeners)
 		return err
 	}
-	s.workers = workerView{s.replica, s.proxy, new(atomic.Pointer[contextCache])}
+	s.workers = workerView{s.replica, s.proxy, new(atomic.Pointer[ContextCache])}
 	s.endRound(nil, nil)              // start with an equal share of each concurrency limit
 	s.rebuildTable(s.replica.State()) // builds the first routing table; no lock is needed, because nothing else runs yet
 	s.eventLog.Reset(s.replica.State().Index)

@@ -11,23 +11,13 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// maxRefused is the number of rejected workers that `quorate status` lists.
-const maxRefused = 10
-
-// recentRefusals lists the workers that this replica has recently rejected, for its peer report.
-func (s *Server) recentRefusals() (list []raftnode.Refused) {
-	for _, r := range s.mcmp.Refused() {
-		if len(list) < maxRefused {
-			list = append(list, raftnode.Refused{Worker: r.Worker, Source: r.Source, Why: r.Why, Age: time.Since(r.At).Milliseconds()})
-		}
-	}
-	return list
-}
+// MaxRefused is the number of rejected workers that `quorate status` lists.
+const MaxRefused = 10
 
 // refusalProblems returns a problem for each worker that any replica has rejected.
-func refusalProblems(s *fsm.State, members []raftnode.Member, now time.Time) (problems []raftnode.Problem) {
-	for _, r := range refusedWorkers(s, members, now) {
-		problems = append(problems, raftnode.Problem{Code: problem.WorkerRefused, Since: r.Since,
+func refusalProblems(a *analysis) (problems []admin.Problem) {
+	for _, r := range refusedWorkers(a.State, a.Members, a.Now) {
+		problems = append(problems, admin.Problem{Code: problem.WorkerRefused, Since: r.Since,
 			Detail: "worker " + cmp.Or(r.Worker, "without a name") + " from " + r.Source + " refused: " + r.Why})
 	}
 	return problems
@@ -49,7 +39,7 @@ func refusedWorkers(s *fsm.State, members []raftnode.Member, now time.Time) (lis
 	type worker struct{ name, source string }
 	named := map[worker]bool{}
 	for _, r := range all {
-		if who := (worker{r.Worker, r.Source}); !named[who] && len(named) < maxRefused {
+		if who := (worker{r.Worker, r.Source}); !named[who] && len(named) < MaxRefused {
 			named[who] = true
 			list = append(list, admin.RefusedWorker{Worker: r.Worker, Source: r.Source, Why: r.Why, Since: now.Add(-time.Duration(r.Age) * time.Millisecond).UTC()})
 		}

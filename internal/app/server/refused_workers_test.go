@@ -14,10 +14,10 @@ func TestRefusedWorkerIsListedOnce(t *testing.T) {
 	says := func(name string, age time.Duration, list ...raftnode.Refused) raftnode.Member {
 		return raftnode.Member{Name: name, Reachable: true, ReportAge: age, Report: raftnode.Report{Refused: list}}
 	}
-	got := refusalProblems(fsm.New(), []raftnode.Member{
+	got := refusalProblems(reportsOf(fsm.New(), now,
 		says("lb1", 0, raftnode.Refused{Worker: "app-4", Source: "10.0.0.4", Why: "Type field has bad value (Type=HTTP)", Age: 3000}),
 		says("lb2", 2*time.Second, raftnode.Refused{Worker: "app-4", Source: "10.0.0.4", Why: "Port field has bad value (Port=0)", Age: 500}, raftnode.Refused{Source: "10.0.0.5", Why: "JVMRoute can't be empty"}),
-	}, now)
+	))
 	want := []string{"worker without a name from 10.0.0.5 refused: JVMRoute can't be empty", "worker app-4 from 10.0.0.4 refused: Port field has bad value (Port=0)"}
 	if len(got) != len(want) || got[0].Detail != want[0] || got[1].Detail != want[1] || !got[1].Since.Equal(now.Add(-2500*time.Millisecond)) {
 		t.Errorf("%+v", got)
@@ -44,7 +44,7 @@ func TestRefusalEnds(t *testing.T) {
 		"another host has the name":          {"10.0.0.2", 2 * time.Minute, true, 1},
 	} {
 		m := raftnode.Member{Reachable: c.reachable, Report: raftnode.Report{Refused: []raftnode.Refused{{Worker: "app-1", Source: c.source, Age: c.age.Milliseconds()}}}}
-		if got := refusalProblems(state, []raftnode.Member{m}, now); len(got) != c.want {
+		if got := refusalProblems(reportsOf(state, now, m)); len(got) != c.want {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}

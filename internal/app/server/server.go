@@ -66,7 +66,8 @@ type Server struct {
 	configFile    configFile
 	localDigests  localconfig.Digests
 	drift         sharedsettings.Drift
-	deployCounts  atomic.Pointer[deployCounts]
+	deployCounts  atomic.Pointer[DeployCounts]
+	lastStatus    atomic.Pointer[Memory]
 	settingsCache sharedsettings.Descriptions
 	log           *slog.Logger
 	applyLog      *logging.Sheet // batches the process log lines of one applied entry
@@ -119,6 +120,7 @@ func New(o Options) *Server {
 	s.tracer = tracing.New(s.log)
 	s.concurrency = overload.NewApplications(s.log)
 	s.rollouts = s.newRolloutController()
+	s.lastStatus.Store(new(Memory))
 	s.latestCfg.Store(o.Config)
 	s.configFile.current.Store(o.Config)
 	s.catchUp.done = make(chan struct{})

@@ -16,7 +16,6 @@ import (
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/testutil/testenv"
-	"github.com/quorate/quorate/raftnode"
 )
 
 func TestReadyDelayCoversTheNextPoll(t *testing.T) {
@@ -183,9 +182,5 @@ func TestSaturatedPoolIsAProblem(t *testing.T) {
 			strings.Contains(p.Detail, "upstream.pool.max_connections is 1")
 	}) {
 		t.Errorf("problems: %+v", status.Problems)
-	}
-	stale := raftnode.Member{Name: "lb2", Report: raftnode.Report{Saturated: s.saturatedPools()}}
-	if got := saturationProblems([]raftnode.Member{stale}, time.Now()); len(got) != 0 {
-		t.Errorf("the last report of an unreachable replica still counts: %+v", got)
 	}
 }

@@ -2,8 +2,11 @@ package server
 
 import (
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/raftnode"
 )
 
 // A voter that cannot write does not count towards quorum. An unreachable voter is not subtracted
@@ -18,4 +21,9 @@ func TestUnwritableVotersAreCounted(t *testing.T) {
 	if got := countUnwritableVoters(&s); got != 1 {
 		t.Errorf("%d voters cannot write, want 1: lb1", got)
 	}
+}
+
+// reportsOf returns an analysis for the detectors that read only the state and the members' reports.
+func reportsOf(state *fsm.State, now time.Time, members ...raftnode.Member) *analysis {
+	return &analysis{Input: &Input{State: state, View: View{Now: now, Members: members}}}
 }

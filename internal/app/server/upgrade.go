@@ -35,7 +35,7 @@ func (o operator) finalizeUpgrade(ctx context.Context, by, source string, dry bo
 	if out.From, out.To = now.Schema(), fsm.SchemaVersion; out.From == out.To {
 		return out, nil
 	}
-	if why := whyNotFinalize(o.replica.Members()); why != "" {
+	if why := WhyNotFinalize(o.replica.Members()); why != "" {
 		return out, &admin.Refused{Detail: why}
 	}
 	if !raftnode.AwaitsFinalization(now) {
@@ -63,30 +63,4 @@ func (o operator) collectVacantHosts(ctx context.Context) ([]string, error) {
 	names := slices.Concat(lists...)
 	slices.Sort(names)
 	return slices.Compact(names), nil
-}
-
-// whyNotFinalize names a member that may be unable to read the newest schema, or returns "".
-func whyNotFinalize(members []raftnode.Member) string {
-	for _, m := range members {
-		switch {
-		case m.Self:
-		case !m.Reachable || m.Report.Stopping:
-			return m.Name + " is not running or not reachable, so its version is unknown: start it, or remove it from the cluster"
-		case m.Report.Schema < fsm.SchemaVersion:
-			return fmt.Sprintf("%s runs version %s: upgrade it first", m.Name, m.Report.Version)
-		}
-	}
-	return ""
-}
-
-// upgradeNotices returns a notice if only finalizing remains.
-func upgradeNotices(s *fsm.State, members []raftnode.Member) []string {
-	if !raftnode.AwaitsFinalization(s) || whyNotFinalize(members) != "" {
-		return nil
-	}
-	notice := "The upgrade is not finalized, so you can still return to the previous release. To enable all new features, run `quorate upgrade finalize`."
-	if !s.RemembersHosts() {
-		notice += " Until then, a replica that restarts can send the requests of a stopped site to another site."
-	}
-	return []string{notice}
 }

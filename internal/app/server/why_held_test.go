@@ -37,7 +37,7 @@ func TestWhyOfHeldWorkersAndContexts(t *testing.T) {
 		}
 		members := []raftnode.Member{{Name: "lb1", Self: true}}
 		why := history.Explain(proxy.TableOf(state), 1, now, admin.WhyRequest{Path: "/shop/"}, p.Settings(), func(x *route.Candidate) {
-			x.Status, x.Why = workerView{proxy: p}.mergeStatus(state.Node("w1"), members, map[string]bool{"lb1": true}, x.Status, x.Reason)
+			x.Status, x.Why = View{Now: now, Table: proxy.TableOf(state), Members: members}.mergeStatus(state.Node("w1"), map[string]bool{"lb1": true}, x.Status, x.Reason)
 		})
 		if got := why.Steps[len(why.Steps)-2]; got.Detail != "w1 held: "+c.want || got.Status != route.StatusHeld || got.Why != c.want {
 			t.Errorf("%+v, want %s", got, c.want)

@@ -3,10 +3,10 @@ package server
 import (
 	"fmt"
 	"maps"
-	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/raftnode"
@@ -40,13 +40,9 @@ func TestWorkerMissingFromRoutingTableIsNotUnreachable(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := proxy.New(proxy.Config{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	w := workerView{proxy: p, contexts: new(atomic.Pointer[contextCache])}
 	members := []raftnode.Member{{Name: "lb1", Self: true}, {Name: "lb2", Reachable: true}}
-	got := w.listFor(raftnode.Applied{Index: 1, State: state}, members, time.Now()).Workers[0].Reachable
+	list, _ := View{Table: proxy.TableOf(fsm.New()), Members: members}.Workers(raftnode.Applied{Index: 1, State: state}, nil)
+	got := list.Workers[0].Reachable
 	if want := map[string]bool{"lb2": true}; !maps.Equal(got, want) {
 		t.Errorf("reachable = %v, want %v", got, want)
 	}
@@ -70,16 +66,14 @@ func BenchmarkWorkers(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	p, err := proxy.New(proxy.Config{})
-	if err != nil {
-		b.Fatal(err)
-	}
-	p.Reset(1, state)
 	members := []raftnode.Member{{Name: "lb1", Self: true}, {Name: "lb2", Reachable: true}, {Name: "lb3", Reachable: true}}
-	w := workerView{proxy: p, contexts: new(atomic.Pointer[contextCache])}
+	view := View{Now: time.Now(), Table: proxy.TableOf(state), Members: members}
+	var list admin.Workers
+	var cache ContextCache
 	b.ReportAllocs()
 	for b.Loop() {
-		if list := w.listFor(raftnode.Applied{Index: 1, State: state}, members, time.Now()); len(list.Workers) != many || len(list.Workers[0].Contexts) != each {
+		list, cache = view.Workers(raftnode.Applied{Index: 1, State: state}, cache)
+		if len(list.Workers) != many || len(list.Workers[0].Contexts) != each {
 			b.Fatalf("%d workers", len(list.Workers))
 		}
 	}

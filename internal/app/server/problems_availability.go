@@ -9,38 +9,30 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
-	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// maxUnavailable is the number of unavailable applications that the status lists individually.
-const maxUnavailable = 1000
-
-// problems reports the applications that have no available worker or too few, and lists them in sums.
-func (a availability) problems(sums *admin.WorkerSums) (list []admin.Problem) {
-	unserved := a.unserved()
-	sums.Outages, sums.Shortages, sums.Unavailable = stateview.OutagesOf(a.table.State()), a.shortages(), a.describe(unserved[:min(len(unserved), maxUnavailable)])
-
-	// Applications with the same kind of cause share a problem, because one worker can have thousands.
+// unservedProblems reports the applications that have no available worker. Applications with the same
+// kind of cause share a problem, because one worker can have thousands.
+func unservedProblems(a *analysis) (list []admin.Problem) {
 	type kind struct {
 		secondary, withoutContexts bool
 		replica                    string
 	}
 	var kinds []kind
-	groups, reported := map[kind][]unservedApp{}, map[string]bool{}
-	for _, u := range unserved {
-		k := kind{u.Secondary, a.cause(&u) != "", u.replica}
+	groups := map[kind][]unservedApp{}
+	for _, u := range a.unserved {
+		k := kind{u.Secondary, a.served.cause(&u) != "", u.replica}
 		if groups[k] == nil {
 			kinds = append(kinds, k)
 		}
 		groups[k] = append(groups[k], u)
-		reported[u.Path] = reported[u.Path] || !u.Secondary
 	}
 	for _, k := range kinds {
-		list = append(list, a.unservedProblem(groups[k]))
+		list = append(list, a.served.unservedProblem(groups[k]))
 	}
-	return append(list, shortageProblems(a.table.State(), sums.Shortages, reported)...)
+	return list
 }
 
 // unservedProblem combines applications of one kind into a problem.
@@ -54,7 +46,9 @@ func (a availability) unservedProblem(apps []unservedApp) admin.Problem {
 	for i := range apps {
 		u := &apps[i]
 		name := u.Path
-		shared := u.Partial || i > 0 && apps[i-1].Path == u.Path || i+1 < len(apps) && apps[i+1].Path == u.Path
+		likePrevious := i > 0 && apps[i-1].Path == u.Path
+		likeNext := i+1 < len(apps) && apps[i+1].Path == u.Path
+		shared := u.Partial || likePrevious || likeNext
 		if shared && u.Rule != "" && !u.Misrouted {
 			name += " in the balancer " + textfmt.Short(u.Balancer)
 		} else if shared && len(u.Hosts) > 0 {
@@ -70,7 +64,8 @@ func (a availability) unservedProblem(apps []unservedApp) admin.Problem {
 	}
 	const prefix = "no available worker for "
 	p.Summary = prefix + textfmt.Some(slices.Compact(names), 3)
-	if p.Detail = prefix + textfmt.Some(causes, 3); causes == nil {
+	p.Detail = prefix + textfmt.Some(causes, 3)
+	if causes == nil {
 		var states []string
 		states, p.Since = a.workerStates(apps)
 		p.Detail = p.Summary + ": " + textfmt.Some(states, 3)
@@ -98,11 +93,16 @@ func (a availability) aliasOf(u *unservedApp) string {
 
 // shortageProblems reports the applications with fewer workers than their min_workers, except those
 // without any whose path is already reported.
-func shortageProblems(s *fsm.State, shortages []admin.Shortage, reported map[string]bool) []admin.Problem {
+func shortageProblems(a *analysis) []admin.Problem {
+	reported := map[string]bool{}
+	for _, u := range a.unserved {
+		reported[u.Path] = reported[u.Path] || !u.Secondary
+	}
 	p := admin.Problem{Code: problem.FewWorkers}
 	var paths, details []string
-	for _, x := range shortages {
-		if x.Available == 0 && reported[x.Context] || isHeldOnAllWorkers(s, x.Context, x.Hosts) {
+	for _, x := range a.status.Workers.Shortages {
+		isReported := x.Available == 0 && reported[x.Context]
+		if isReported || isHeldOnAllWorkers(a.Table.State(), x.Context, x.Hosts) {
 			continue
 		}
 		if paths == nil {

@@ -21,11 +21,11 @@ func TestUnreachableWorkerIsSuspectInHistoricalTable(t *testing.T) {
 		t.Fatal(err)
 	}
 	table := proxy.TableOf(state)
-	got := markUnreachable(table, "lb1", map[string]admin.Event{"w1": {Time: time.UnixMilli(6000), Detail: "connection refused"}, "w2": {Time: time.UnixMilli(4000)}})
+	got := MarkUnreachable(table, "lb1", map[string]admin.Event{"w1": {Time: time.UnixMilli(6000), Detail: "connection refused"}, "w2": {Time: time.UnixMilli(4000)}})
 	if got != "lb1 could not reach w1 at that time" || !table.Node("w1").Suspect() || table.Node("w2").Suspect() || table.Node("w3").Suspect() {
 		t.Errorf("%s, w1 %t, w2 %t, w3 %t", got, table.Node("w1").Suspect(), table.Node("w2").Suspect(), table.Node("w3").Suspect())
 	}
-	if got := markUnreachable(proxy.TableOf(state), "lb1", nil); got != "lb1 could reach all workers at that time" {
+	if got := MarkUnreachable(proxy.TableOf(state), "lb1", nil); got != "lb1 could reach all workers at that time" {
 		t.Error(got)
 	}
 }

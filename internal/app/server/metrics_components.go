@@ -1,0 +1,109 @@
+package server
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/app/stateview"
+	"github.com/quorate/quorate/proxy"
+)
+
+// This file has the collectors for components that do not export metrics themselves.
+
+// healthGauges exports the applications that this replica has found unhealthy.
+type healthGauges struct{ proxy *proxy.Proxy }
+
+var unhealthyDesc = prometheus.NewDesc("quorate_worker_context_unhealthy", "1 for each application that this replica has found unhealthy on a worker, by state: outlier, ejected or failing.",
+	[]string{"worker", "context", "state"}, nil)
+
+func (healthGauges) Describe(ch chan<- *prometheus.Desc) { ch <- unhealthyDesc }
+
+func (g healthGauges) Collect(ch chan<- prometheus.Metric) {
+	series := map[[3]string]bool{} // several virtual hosts of a worker can have the same path
+	for _, u := range unhealthyContexts(g.proxy) {
+		series[[3]string{strings.ToValidUTF8(string(u.Route), "?"), strings.ToValidUTF8(string(u.Context), "?"), u.State}] = true
+	}
+	for labels := range series {
+		ch <- prometheus.MustNewConstMetric(unhealthyDesc, prometheus.GaugeValue, 1, labels[:]...)
+	}
+}
+
+// acmeMetrics exports the state of the ACME certificates.
+type acmeMetrics struct{ s *Server }
+
+var (
+	acmeExpiryDesc = prometheus.NewDesc("quorate_acme_certificate_expiry_timestamp_seconds",
+		"Expiry time of a host's ACME certificate, as a Unix timestamp.", []string{"host"}, nil)
+	acmeFailuresDesc = prometheus.NewDesc("quorate_acme_consecutive_failures",
+		"Consecutive failed attempts to obtain a host's ACME certificate.", []string{"host"}, nil)
+	acmeOrdersDesc = prometheus.NewDesc("quorate_acme_orders_total", "ACME orders that this replica has created.", nil, nil)
+)
+
+func (acmeMetrics) Describe(ch chan<- *prometheus.Desc) {
+	ch <- acmeExpiryDesc
+	ch <- acmeFailuresDesc
+	ch <- acmeOrdersDesc
+}
+
+func (m acmeMetrics) Collect(ch chan<- prometheus.Metric) {
+	for _, c := range stateview.CertificatesOf(m.s.replica.State().State, time.Now(), m.s.acme.store.Leaf) {
+		if c.NotAfter != nil {
+			ch <- prometheus.MustNewConstMetric(acmeExpiryDesc, prometheus.GaugeValue, float64(c.NotAfter.Unix()), c.Names[0])
+		}
+		ch <- prometheus.MustNewConstMetric(acmeFailuresDesc, prometheus.GaugeValue, float64(c.Failures), c.Names[0])
+	}
+	ch <- prometheus.MustNewConstMetric(acmeOrdersDesc, prometheus.CounterValue, float64(m.s.acme.manager.Orders()))
+}
+
+var (
+	floatingHeldDesc = prometheus.NewDesc("quorate_floating_ip_held",
+		"1 if this replica holds the floating IP address.", []string{"address"}, nil)
+	floatingEligibleDesc = prometheus.NewDesc("quorate_floating_ip_eligible",
+		"1 if this replica is ready and the floating IP address is usable on its host.", []string{"address"}, nil)
+	floatingAcquiredDesc = prometheus.NewDesc("quorate_floating_ip_acquisitions_total",
+		"Times that this replica has acquired the floating IP address.", []string{"address"}, nil)
+)
+
+// Describe implements prometheus.Collector.
+func (*floatingIPs) Describe(ch chan<- *prometheus.Desc) {
+	ch <- floatingHeldDesc
+	ch <- floatingEligibleDesc
+	ch <- floatingAcquiredDesc
+}
+
+// Collect implements prometheus.Collector.
+func (f *floatingIPs) Collect(ch chan<- prometheus.Metric) {
+	for _, s := range f.Status().Addresses {
+		ch <- prometheus.MustNewConstMetric(floatingHeldDesc, prometheus.GaugeValue, oneIf(s.Holds), s.Address)
+		ch <- prometheus.MustNewConstMetric(floatingEligibleDesc, prometheus.GaugeValue, oneIf(s.Eligible), s.Address)
+		ch <- prometheus.MustNewConstMetric(floatingAcquiredDesc, prometheus.CounterValue, float64(s.Takes), s.Address)
+	}
+}
+
+var outageDesc = prometheus.NewDesc("quorate_context_outage", "1 for an application that lost its last worker through a failure.", []string{"context"}, nil)
+
+// maxOutageSeries bounds the number of series of quorate_context_outage.
+const maxOutageSeries = 100
+
+// collectOutages exports one series per context path. The outages must be sorted by path.
+func collectOutages(ch chan<- prometheus.Metric, outages []admin.Outage) {
+	outages = slices.CompactFunc(outages, func(a, b admin.Outage) bool { return a.Context == b.Context })
+	for _, o := range outages[:min(len(outages), maxOutageSeries)] {
+		// NewConstMetric fails for a path that is not valid UTF-8, which quorate_problems still counts.
+		if m, err := prometheus.NewConstMetric(outageDesc, prometheus.GaugeValue, 1, o.Context); err == nil {
+			ch <- m
+		}
+	}
+}
+
+var rolloutDesc = prometheus.NewDesc("quorate_rollout_percent", "The new version's share of new sessions in each rollout, by state: running, paused, complete or rolled_back.",
+	[]string{"context", "state"}, nil)
+
+func collectRollouts(ch chan<- prometheus.Metric, rollouts []admin.Rollout) {
+	for _, r := range rollouts {
+		ch <- prometheus.MustNewConstMetric(rolloutDesc, prometheus.GaugeValue, float64(r.Percent), strings.ToValidUTF8(r.Context, "?"), r.State)
+	}
+}
