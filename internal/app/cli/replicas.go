@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
-	"github.com/quorate/quorate/internal/app/server"
+	"github.com/quorate/quorate/internal/app/clusterstatus"
 	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -77,23 +77,23 @@ func printReplicaStopAdvice(w io.Writer, s *admin.Status) {
 	if s.Cluster.Leader == "" { // the first line of the status already reports the missing leader
 		return
 	}
-	worst := server.Harmless
+	worst := clusterstatus.Harmless
 	for i := range s.Replicas {
 		if s.Replicas[i].Reachable {
-			worst = min(worst, server.StoppingOf(s, &s.Replicas[i]))
+			worst = min(worst, clusterstatus.StoppingOf(s, &s.Replicas[i]))
 		}
 	}
 	line := ""
 	switch worst {
-	case server.NoReplica:
+	case clusterstatus.NoReplica:
 		line = "This is the only replica: stopping it interrupts all traffic."
-	case server.NoOtherReady:
+	case clusterstatus.NoOtherReady:
 		line = "Do not stop a replica that is serving traffic: no other replica is ready to take over."
-	case server.NoQuorum:
+	case clusterstatus.NoQuorum:
 		line = "Do not stop another voter: the cluster would lose quorum. Traffic would continue, but registrations and changes would fail."
-	case server.FewerWorkers:
+	case clusterstatus.FewerWorkers:
 		line = "Any one replica can be stopped without losing quorum, but some replicas cannot reach every worker; see `quorate workers`."
-	case server.Harmless:
+	case clusterstatus.Harmless:
 		line = "Any one replica can be stopped without losing quorum or access to a worker. Clients that connect directly to that replica must use another one."
 	}
 	if name := firstUnready(s); name != "" && !worst.Harmful() {

@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/autotls"
+	"github.com/quorate/quorate/internal/app/clusterstatus"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/oserr"
@@ -178,8 +179,8 @@ func (o operator) drainStatus(ctx context.Context, r fsm.JVMRoute, p fsm.Path) (
 	}
 	o.pollPeers(ctx, func(members []raftnode.Member) bool {
 		d = admin.Drain{Route: string(r), Context: string(p), Hold: hold, Silent: []string{}, Unconfirmed: []string{}}
-		AddDraining(&d, members, now.Index, time.Since(o.started))
-		d.Sessions = DrainSessions(o.proxy.Table(), r, p, members)
+		clusterstatus.AddDraining(&d, members, now.Index, time.Since(o.started))
+		d.Sessions = clusterstatus.DrainSessions(o.proxy.Table(), r, p, members)
 		return len(d.Unconfirmed) == len(d.Silent)
 	})
 	return d

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/app/clusterstatus"
 	"github.com/quorate/quorate/internal/app/eventlog"
 	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/proxy"
@@ -32,9 +33,9 @@ func (s *Server) routingAt(moment string, instant time.Time) (*historicalRouting
 	}
 	p := &historicalRouting{HistoricalState: t, table: proxy.TableOf(t.State), reached: history.NotKnown}
 	if lost, known := s.eventLog.UnreachableAt(p.Instant); known {
-		p.reached = MarkUnreachable(p.table, s.cfg.Replica.Name, lost)
+		p.reached = clusterstatus.MarkUnreachable(p.table, s.cfg.Replica.Name, lost)
 	}
-	if unhealthy := MarkUnhealthy(p.table, s.eventLog.UnhealthyAt(p.Instant)); unhealthy != "" {
+	if unhealthy := clusterstatus.MarkUnhealthy(p.table, s.eventLog.UnhealthyAt(p.Instant)); unhealthy != "" {
 		p.reached += "; " + unhealthy
 	}
 	return p, nil
@@ -82,7 +83,7 @@ func (s *Server) workersAt(moment string) (admin.Workers, error) {
 	if err != nil {
 		return admin.Workers{}, err
 	}
-	list := PastWorkers(p.table, p.Index, p.Instant)
+	list := clusterstatus.PastWorkers(p.table, p.Index, p.Instant)
 	list.Notes = append(p.Warnings, p.reached)
 	return list, nil
 }

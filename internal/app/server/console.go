@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/admin/console"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/gossip"
+	"github.com/quorate/quorate/internal/app/clusterstatus"
 	"github.com/quorate/quorate/internal/app/statusline"
 )
 
@@ -29,7 +30,7 @@ func (s *Server) consolePages(o operator) map[string]http.Handler {
 		Log:           s.log,
 		HeadlineParts: func(k *admin.Status) (string, string) { return statusline.Parts(k, time.Time{}) },
 		MayStop: func(k *admin.Status, r *admin.Replica) (bool, string) {
-			then := StoppingOf(k, r)
+			then := clusterstatus.StoppingOf(k, r)
 			return !then.Harmful(), then.String()
 		},
 		Registering:     s.registrationInfo,

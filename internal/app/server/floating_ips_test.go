@@ -7,6 +7,8 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
+const floatingAddress = "2001:db8::10"
+
 func TestClusterAddressCannotFloat(t *testing.T) {
 	members := []raftnode.Member{{Name: "lb1"}, {Name: "lb2", Address: "192.0.2.2:7300"}, {Name: "lb3", Address: "[2001:db8::3]:7300"}}
 	if err := rejectClusterAddresses([]string{floatingAddress, "192.0.2.10"}, members); err != nil {

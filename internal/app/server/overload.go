@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/app/clusterstatus"
 	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/raftnode"
@@ -60,7 +61,7 @@ func (s *Server) activeQueues() []overload.Usage {
 
 // overloadedApplications describes the applications that are overloaded on any reachable replica.
 func (s *Server) overloadedApplications(members []raftnode.Member) []overload.Usage {
-	return slices.DeleteFunc(SumQueues(s.concurrency.Usage(), members), func(u overload.Usage) bool { return !u.IsOverloaded() })
+	return slices.DeleteFunc(clusterstatus.SumQueues(s.concurrency.Usage(), members), func(u overload.Usage) bool { return !u.IsOverloaded() })
 }
 
 // addOverload adds to the explanation of a request that its application is overloaded, or its worker's pool full.

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/clusterstatus"
 	"github.com/quorate/quorate/internal/app/listenertls"
 	"github.com/quorate/quorate/internal/base/panics"
 	"github.com/quorate/quorate/internal/base/problem"
@@ -41,8 +42,8 @@ func TestPanicIsCountedAndReportedForAnHour(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		problemsAtPeer := func() []admin.Problem {
 			members := []raftnode.Member{{Name: "lb2", Reachable: true, Report: raftnode.Report{LocalFailures: s.localFailures()}}}
-			view := View{Now: time.Now(), Table: p.Table(), Members: members}
-			return Build(&Input{View: view, State: fsm.New(), Deployed: new(DeployCounts)}).Problems
+			view := clusterstatus.View{Now: time.Now(), Table: p.Table(), Members: members}
+			return clusterstatus.Build(&clusterstatus.Input{View: view, State: fsm.New(), Deployed: new(clusterstatus.DeployCounts)}).Problems
 		}
 		at := time.Now()
 		panics.Report(slog.New(slog.DiscardHandler), panics.Proxy, panictest.Provoked)

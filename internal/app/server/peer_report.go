@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/clusterstatus"
 	"github.com/quorate/quorate/internal/app/wiring"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/mcmp"
@@ -81,7 +82,7 @@ const maxReportedUnhealthy = 2000
 func unhealthyContexts(p *proxy.Proxy) (list []raftnode.Unhealthy) {
 	findings := p.HealthFindings()
 	for _, f := range findings[:min(len(findings), maxReportedUnhealthy)] {
-		list = append(list, raftnode.Unhealthy{Route: fsm.JVMRoute(f.Node.Route), VHost: f.VHost, Context: f.Context.Path, Alias: FirstAlias(f.Aliases()),
+		list = append(list, raftnode.Unhealthy{Route: fsm.JVMRoute(f.Node.Route), VHost: f.VHost, Context: f.Context.Path, Alias: clusterstatus.FirstAlias(f.Aliases()),
 			State: f.State, Reason: f.Reason, Age: time.Since(f.Since).Milliseconds(), AllFailing: f.AllFailing})
 	}
 	return list
@@ -149,7 +150,7 @@ func (s *Server) saturatedPools() (list []raftnode.SaturatedPool) {
 // recentRefusals lists the workers that this replica has recently rejected, for its peer report.
 func (s *Server) recentRefusals() (list []raftnode.Refused) {
 	for _, r := range s.mcmp.Refused() {
-		if len(list) < MaxRefused {
+		if len(list) < clusterstatus.MaxRefused {
 			list = append(list, raftnode.Refused{Worker: r.Worker, Source: r.Source, Why: r.Why, Age: time.Since(r.At).Milliseconds()})
 		}
 	}

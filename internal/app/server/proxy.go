@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"github.com/quorate/quorate/internal/app/clusterstatus"
 	"github.com/quorate/quorate/internal/app/hostenv"
 	"github.com/quorate/quorate/internal/app/localconfig"
 	"github.com/quorate/quorate/internal/base/allowdir"
@@ -90,7 +91,7 @@ func (s *Server) openTraffic() error {
 		closeAll(pc.Listeners)
 		return err
 	}
-	s.workers = workerView{s.replica, s.proxy, new(atomic.Pointer[ContextCache])}
+	s.workers = workerView{s.replica, s.proxy, new(atomic.Pointer[clusterstatus.ContextCache])}
 	s.endRound(nil, nil)              // start with an equal share of each concurrency limit
 	s.rebuildTable(s.replica.State()) // builds the first routing table; no lock is needed, because nothing else runs yet
 	s.eventLog.Reset(s.replica.State().Index)

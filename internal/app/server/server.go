@@ -21,6 +21,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/gossip"
+	"github.com/quorate/quorate/internal/app/clusterstatus"
 	"github.com/quorate/quorate/internal/app/eventlog"
 	"github.com/quorate/quorate/internal/app/hostenv"
 	"github.com/quorate/quorate/internal/app/listenertls"
@@ -66,8 +67,8 @@ type Server struct {
 	configFile    configFile
 	localDigests  localconfig.Digests
 	drift         sharedsettings.Drift
-	deployCounts  atomic.Pointer[DeployCounts]
-	lastStatus    atomic.Pointer[Memory]
+	deployCounts  atomic.Pointer[clusterstatus.DeployCounts]
+	lastStatus    atomic.Pointer[clusterstatus.Memory]
 	settingsCache sharedsettings.Descriptions
 	log           *slog.Logger
 	applyLog      *logging.Sheet // batches the process log lines of one applied entry
@@ -120,7 +121,7 @@ func New(o Options) *Server {
 	s.tracer = tracing.New(s.log)
 	s.concurrency = overload.NewApplications(s.log)
 	s.rollouts = s.newRolloutController()
-	s.lastStatus.Store(new(Memory))
+	s.lastStatus.Store(new(clusterstatus.Memory))
 	s.latestCfg.Store(o.Config)
 	s.configFile.current.Store(o.Config)
 	s.catchUp.done = make(chan struct{})

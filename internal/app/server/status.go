@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/app/clusterstatus"
 	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/app/statusline"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -28,14 +29,14 @@ func (s *Server) statusLine() string {
 
 // currentStatus returns the status based on the latest peer reports, without querying the peers.
 func (s *Server) currentStatus() admin.Status {
-	status := Build(s.statusInput())
-	s.lastStatus.Store(new(Remember(&status)))
+	status := clusterstatus.Build(s.statusInput())
+	s.lastStatus.Store(new(clusterstatus.Remember(&status)))
 	return status
 }
 
 // statusInput collects what the components know.
-func (s *Server) statusInput() *Input {
-	in := &Input{
+func (s *Server) statusInput() *clusterstatus.Input {
+	in := &clusterstatus.Input{
 		Raft:     s.replica.Status(),
 		View:     s.workers.view(),
 		State:    s.replica.State().State,
@@ -61,7 +62,7 @@ func (s *Server) statusInput() *Input {
 	if s.gossip != nil {
 		in.SilentSeeds = s.gossip.SilentSeeds()
 	}
-	in.Deployed = CountDeployed(in.Table.Nodes(), s.deployCounts.Load())
+	in.Deployed = clusterstatus.CountDeployed(in.Table.Nodes(), s.deployCounts.Load())
 	s.deployCounts.Store(in.Deployed)
 	for _, r := range in.State.Rollouts() {
 		in.Rollouts = append(in.Rollouts, s.describeRollout(in.State, r))
@@ -77,7 +78,7 @@ func (s *Server) statusAt(moment string) (admin.Status, error) {
 	if err != nil {
 		return admin.Status{}, err
 	}
-	in := &PastInput{
+	in := &clusterstatus.PastInput{
 		Moment:    p.Moment,
 		Instant:   p.Instant,
 		Notes:     append(p.Warnings, p.reached),
@@ -89,5 +90,5 @@ func (s *Server) statusAt(moment string) (admin.Status, error) {
 	if in.ReplicasKnown {
 		in.Members = s.eventLog.MembersAt(s.replica.Members(), p.Instant)
 	}
-	return BuildPast(in), nil
+	return clusterstatus.BuildPast(in), nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/clusterstatus"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -35,7 +36,7 @@ func (o operator) finalizeUpgrade(ctx context.Context, by, source string, dry bo
 	if out.From, out.To = now.Schema(), fsm.SchemaVersion; out.From == out.To {
 		return out, nil
 	}
-	if why := WhyNotFinalize(o.replica.Members()); why != "" {
+	if why := clusterstatus.WhyNotFinalize(o.replica.Members()); why != "" {
 		return out, &admin.Refused{Detail: why}
 	}
 	if !raftnode.AwaitsFinalization(now) {

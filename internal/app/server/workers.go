@@ -8,20 +8,21 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/clusterstatus"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/raftnode"
 )
 
 // workerView answers questions about the workers from the perspective of the whole cluster. It collects
-// the input for package
+// the input for package clusterstatus.
 type workerView struct {
 	replica  *raftnode.Replica
 	proxy    *proxy.Proxy
-	contexts *atomic.Pointer[ContextCache]
+	contexts *atomic.Pointer[clusterstatus.ContextCache]
 }
 
 // view returns what this replica knows about all workers now.
-func (w workerView) view() View {
+func (w workerView) view() clusterstatus.View {
 	v := w.viewWithoutProbes(w.replica.Members())
 	for _, n := range v.Table.Nodes() {
 		w.addProbe(v, fsm.JVMRoute(n.Route))
@@ -29,24 +30,24 @@ func (w workerView) view() View {
 	return v
 }
 
-func (w workerView) viewWithoutProbes(members []raftnode.Member) View {
-	return View{Now: time.Now(), Table: w.proxy.Table(), Members: members, Probes: map[fsm.JVMRoute]Probe{}}
+func (w workerView) viewWithoutProbes(members []raftnode.Member) clusterstatus.View {
+	return clusterstatus.View{Now: time.Now(), Table: w.proxy.Table(), Members: members, Probes: map[fsm.JVMRoute]clusterstatus.Probe{}}
 }
 
 // addProbe adds the result of this replica's health checks of a worker to v.
-func (w workerView) addProbe(v View, r fsm.JVMRoute) {
+func (w workerView) addProbe(v clusterstatus.View, r fsm.JVMRoute) {
 	checked := w.proxy.Checked(r) // call before Reachable, which is true until the first check has failed
 	reachable, err := w.proxy.Reachable(r)
 	silentSince := w.proxy.SilentSince(r)
 	if checked && reachable && err == nil && silentSince.IsZero() {
 		return
 	}
-	v.Probes[r] = Probe{Unknown: errors.Is(err, proxy.ErrNotRegistered), Unchecked: !checked, Unreachable: !reachable, Err: err, SilentSince: silentSince}
+	v.Probes[r] = clusterstatus.Probe{Unknown: errors.Is(err, proxy.ErrNotRegistered), Unchecked: !checked, Unreachable: !reachable, Err: err, SilentSince: silentSince}
 }
 
 // list implements GET /api/v1/workers.
 func (w workerView) list() admin.Workers {
-	var last ContextCache
+	var last clusterstatus.ContextCache
 	if p := w.contexts.Load(); p != nil {
 		last = *p
 	}

@@ -1,0 +1,86 @@
+package clusterstatus
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/raftnode"
+)
+
+// FirstAlias returns the alias by which reports and events identify a virtual host, or "".
+func FirstAlias(aliases []string) string {
+	if len(aliases) == 0 || aliases[0] == "*" {
+		return ""
+	}
+	return aliases[0]
+}
+
+// clusterHealth holds the unhealthy applications of each worker, merged from the reports of all
+// reachable replicas.
+type clusterHealth map[fsm.JVMRoute]map[vhostContext]*mergedHealth
+
+// vhostContext identifies a context within a worker.
+type vhostContext struct {
+	vhost int
+	path  fsm.Path
+}
+
+type mergedHealth struct {
+	admin.ContextHealth
+	alias      string
+	allFailing bool
+	ejected    bool // by any replica
+}
+
+// healthSeverity orders the states from least to most severe.
+var healthSeverity = []string{route.HealthOutlier, route.HealthEjected, route.HealthFailing}
+
+func mergeHealth(members []raftnode.Member, now time.Time) clusterHealth {
+	merged := clusterHealth{}
+	members = slices.DeleteFunc(slices.Clone(members), func(m raftnode.Member) bool { return !m.Reachable })
+	for _, m := range members {
+		for _, u := range m.Report.Unhealthy {
+			if merged[u.Route] == nil {
+				merged[u.Route] = map[vhostContext]*mergedHealth{}
+			}
+			key := vhostContext{u.VHost, u.Context}
+			h := cmp.Or(merged[u.Route][key], &mergedHealth{alias: u.Alias})
+			merged[u.Route][key] = h
+			since := now.Add(-m.ReportAge - time.Duration(u.Age)*time.Millisecond).UTC()
+			if slices.Index(healthSeverity, u.State) > slices.Index(healthSeverity, h.State) {
+				h.ContextHealth = admin.ContextHealth{State: u.State, Reason: u.Reason, Since: since}
+			}
+			if u.State == h.State {
+				h.Replicas = append(h.Replicas, m.Name)
+			}
+			h.ejected = h.ejected || u.State == route.HealthEjected
+			// Every replica runs the health checks, but only a replica with traffic can eject a worker.
+			h.Available = !h.ejected && (h.State != route.HealthFailing || len(h.Replicas) < len(members))
+			h.allFailing = h.allFailing || u.AllFailing
+		}
+	}
+	return merged
+}
+
+// annotate returns the contexts of n with their health. It does not modify the list, which is in the
+// order of n.VHosts.
+func (c clusterHealth) annotate(n *fsm.Node, contexts []admin.Context) []admin.Context {
+	if c[n.Route] == nil {
+		return contexts
+	}
+	contexts = slices.Clone(contexts)
+	i := 0
+	for _, v := range n.VHosts {
+		for k := range v.Contexts {
+			if h := c[n.Route][vhostContext{v.ID, v.Contexts[k].Path}]; h != nil {
+				contexts[i].Health = &h.ContextHealth
+			}
+			i++
+		}
+	}
+	return contexts
+}

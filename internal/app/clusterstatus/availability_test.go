@@ -1,0 +1,249 @@
+package clusterstatus
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/proxy"
+)
+
+// A scenario is a sequence of commands.
+type scenario []fsm.Command
+
+func (s scenario) then(c fsm.Command) scenario { return append(slices.Clip(s), c) }
+
+// worker registers a worker. The aliases are separated by commas.
+func (s scenario) worker(name fsm.JVMRoute, balancer, aliases string, paths ...fsm.Path) scenario {
+	return s.then(fsm.Command{Op: fsm.OpConfig, Route: name, Config: &fsm.NodeConfig{Balancer: balancer, Type: "http", Host: "10.0.0.1", Port: 8000 + len(s)}}).
+		app(fsm.OpEnable, name, aliases, paths...).then(fsm.Command{Op: fsm.OpStatus, Route: name, Load: 100})
+}
+
+func (s scenario) app(op fsm.Op, name fsm.JVMRoute, aliases string, paths ...fsm.Path) scenario {
+	return s.then(fsm.Command{Op: op, Route: name, Aliases: strings.Split(aliases, ","), Contexts: paths})
+}
+
+func (s scenario) down(name fsm.JVMRoute) scenario {
+	return s.then(fsm.Command{Op: fsm.OpStatus, Route: name, Load: -1})
+}
+
+func (s scenario) operator(op fsm.Op, name fsm.JVMRoute, path fsm.Path) scenario {
+	return s.then(fsm.Command{Op: op, Origin: fsm.FromOperator, By: "ops", Route: name, Context: path})
+}
+
+// lost records an outage.
+func (s scenario) lost(name fsm.JVMRoute, alias string, path fsm.Path) scenario {
+	return s.then(fsm.Command{Op: fsm.OpOutage, Origin: fsm.FromOperator, Route: name, Aliases: []string{alias}, Context: path,
+		Config: &fsm.NodeConfig{Balancer: "blue"}, Load: int(fsm.Enabled), Reason: "expired"})
+}
+
+func (s scenario) settings(change func(*fsm.Settings)) scenario {
+	settings := fsm.DefaultSettings()
+	change(&settings)
+	return s.then(fsm.Command{Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: &settings})
+}
+
+func (s scenario) rules(rules ...fsm.Rule) scenario {
+	return s.settings(func(x *fsm.Settings) { x.Rules = rules })
+}
+
+func (s scenario) state(t testing.TB) *fsm.State {
+	t.Helper()
+	commands := append(scenario{{Op: fsm.OpSchema, Version: fsm.SchemaVersion}}, s...)
+	state, results, err := fsm.Apply(fsm.New(), fsm.Entry{Schema: fsm.SchemaVersion, Time: 3000, Commands: commands})
+	if i := slices.IndexFunc(results, func(r fsm.Result) bool { return r.Code != fsm.OK }); err != nil || i >= 0 {
+		t.Fatalf("command %d: %v %+v", i, err, results[max(i, 0):])
+	}
+	return state
+}
+
+func (s scenario) availability(t testing.TB, unhealthy clusterHealth) availability {
+	t.Helper()
+	table := proxy.TableOf(s.state(t))
+	return newAvailability(table, workerStatusesAt(table, time.Time{}), unhealthy)
+}
+
+// problems runs the detectors for applications without enough workers, and lists those in sums.
+func (served availability) problems(sums *admin.WorkerSums) []admin.Problem {
+	a := &analysis{Input: &Input{View: View{Table: served.table}}, status: new(admin.Status), served: served}
+	a.addAvailability()
+	*sums = a.status.Workers
+	return a.detect([]detector{unservedProblems, shortageProblems})
+}
+
+func summarize(problems []admin.Problem) string {
+	var lines []string
+	for _, p := range problems {
+		lines = append(lines, strings.TrimSpace(p.Replica+" "+p.Code)+": "+strings.TrimPrefix(p.Detail, "no available worker for "))
+	}
+	return strings.Join(lines, "\n")
+}
+
+func TestUnservedApplicationIsAProblem(t *testing.T) {
+	var none scenario
+	one := none.worker("w1", "blue", "localhost", "/shop")
+	two := one.worker("w2", "blue", "localhost", "/shop")
+	blueGreen := one.worker("w2", "green", "localhost", "/shop")
+	toBalancer := func(name string) fsm.Rule { return fsm.Rule{PathPrefix: "/shop", Action: "route", Balancer: name} }
+	testers := fsm.Rule{When: []fsm.Condition{{Cookie: "beta"}}, Action: "route", Balancer: "green"}
+	required := func(a fsm.Application) func(*fsm.Settings) {
+		return func(s *fsm.Settings) { s.Applications = []fsm.Application{a} }
+	}
+	var manySites scenario
+	for i := range 20 {
+		manySites = manySites.worker(fsm.JVMRoute(fmt.Sprint("w", i)), "blue", fmt.Sprintf("site%d.example", i), "/")
+	}
+	for name, c := range map[string]struct {
+		scenario
+		want string
+	}{
+		"one of many sites":        {manySites.down("w7"), "no_usable_worker: / on site7.example: w7 down"},
+		"nothing is deployed":      {none.rules(toBalancer("green")), ""},
+		"one of two serves":        {two.down("w1"), ""},
+		"none serves":              {two.app(fsm.OpEnable, "w1", "localhost", "/api").down("w1").operator(fsm.OpHold, "w2", ""), "no_usable_worker: /api, /shop: w1 down, w2 held"},
+		"stopped on all workers":   {two.app(fsm.OpStop, "w1", "localhost", "/shop").app(fsm.OpDisable, "w2", "localhost", "/shop"), "no_usable_worker: /shop: w1 has it stopped, w2 has it disabled"},
+		"undeployed":               {one.app(fsm.OpRemove, "w1", "localhost", "/shop"), ""},
+		"no STATUS yet":            {one[:2], "no_usable_worker: /shop: w1 new"},
+		"the context is drained":   {one.operator(fsm.OpDrain, "w1", "/shop"), "no_usable_worker: /shop: w1 draining"},
+		"maintenance":              {one.down("w1").operator(fsm.OpHold, "", "/shop"), ""},
+		"a worker for all hosts":   {one.worker("w2", "blue", "*", "/shop").operator(fsm.OpDrain, "w1", ""), ""},
+		"a wildcard is down":       {one.worker("w2", "blue", "*.b.example", "/shop").down("w2"), "no_usable_worker: /shop on *.b.example: w2 down"},
+		"another site":             {none.worker("w1", "blue", "a.example", "/").worker("w2", "blue", "b.example", "/").down("w2"), "no_usable_worker: / on b.example: w2 down"},
+		"aliases are ignored":      {none.worker("w1", "blue", "a.example", "/").worker("w2", "blue", "b.example", "/").down("w2").settings(func(s *fsm.Settings) { s.UseAlias = "false" }), ""},
+		"misspelled balancer":      {one.rules(toBalancer("bleu")), "no_usable_worker: /shop (shared.rules[0] routes it to the balancer bleu, which has no workers)"},
+		"misspelled for a host":    {one.rules(fsm.Rule{Hosts: []string{"a.example"}, Action: "route", Balancer: "bleu"}), "no_usable_worker: /shop (shared.rules[0] routes it to the balancer bleu, which has no workers)"},
+		"balancer lacks it":        {one.worker("w2", "green", "localhost", "/api").rules(toBalancer("green")), "no_usable_worker: /shop (shared.rules[0] routes it to the balancer green, which does not have it)"},
+		"a host for one balancer":  {one.worker("w2", "green", "localhost", "/api").rules(fsm.Rule{Hosts: []string{"api.example"}, Action: "route", Balancer: "green"}), ""},
+		"a shadowed rule":          {one.rules(toBalancer("blue"), toBalancer("bleu")), ""},
+		"idle balancer is down":    {blueGreen.rules(toBalancer("green")).down("w1"), ""},
+		"active balancer is down":  {blueGreen.rules(toBalancer("green")).down("w2"), "no_usable_worker: /shop: w2 down"},
+		"testers are not served":   {blueGreen.rules(testers).down("w2"), "no_usable_worker: /shop in the balancer green: w2 down"},
+		"only testers are served":  {blueGreen.rules(testers).app(fsm.OpStop, "w1", "localhost", "/shop"), "no_usable_worker: /shop on localhost: w1 has it stopped, w2 reserved by a rule"},
+		"production is gone":       {none.worker("w2", "green", "localhost", "/shop").rules(testers), "no_usable_worker: /shop on localhost: w2 reserved by a rule"},
+		"meant only for testers":   {none.worker("w2", "green", "localhost", "/shop").rules(testers, fsm.Rule{PathPrefix: "/shop", Action: "reject"}), ""},
+		"rejected for all":         {one.down("w1").rules(fsm.Rule{PathPrefix: "/shop", Action: "reject"}), ""},
+		"restricted to some":       {one.down("w1").rules(fsm.Rule{PathPrefix: "/shop", AllowClients: []string{"10.0.0.0/8"}}), "no_usable_worker: /shop: w1 down"},
+		"start page is redirected": {one.down("w1").rules(fsm.Rule{Path: "/shop/", Action: "redirect", To: "/shop/start"}), "no_usable_worker: /shop: w1 down"},
+		"only behind a prefix": {one.down("w1").rules(fsm.Rule{Hosts: []string{"a.example"}, PathPrefix: "/", ReplacePrefix: "/shop"}, fsm.Rule{Hosts: []string{"*"}, Action: "reject"}),
+			"no_usable_worker: /shop: w1 down"},
+		"outage":                 {none.lost("w1", "localhost", "/shop"), "no_usable_worker: /shop (its last worker, w1, expired)"},
+		"outage of one site":     {one.lost("w2", "b.example", "/shop"), "no_usable_worker: /shop on b.example (its last worker, w2, expired)"},
+		"machine name is lost":   {none.worker("app-1", "blue", "app-1.corp.example", "/shop").lost("app-2", "app-2.corp.example", "/shop"), "alias_unserved: /shop on app-2.corp.example (its last worker, app-2, expired)"},
+		"machine name is down":   {none.worker("w1", "blue", "host1", "/shop").worker("w2", "blue", "host2", "/shop").down("w2"), "alias_unserved: /shop on host2: w2 down"},
+		"all machines are down":  {none.worker("w1", "blue", "host1", "/shop").down("w1"), "no_usable_worker: /shop: w1 down"},
+		"machine and site names": {none.worker("w1", "blue", "a.example,host1", "/shop").worker("w2", "blue", "a.example,host2", "/shop").down("w2"), ""},
+		"an alias of one worker": {none.worker("w1", "blue", "a.example", "/shop").worker("w2", "blue", "a.example,b.example", "/shop").down("w2"), "alias_unserved: /shop on b.example: w2 down"},
+		"min_workers":            {none.settings(required(fsm.Application{Context: "/shop", MinWorkers: 2})), "no_usable_worker: /shop (0 available, min_workers is 2)"},
+		"min_workers of an idle balancer": {one.settings(required(fsm.Application{Context: "/shop", Balancer: "green", MinWorkers: 1})),
+			"few_workers: too few workers for /shop (0 available, min_workers is 1)"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var sums admin.WorkerSums
+			if got := summarize(c.availability(t, nil).problems(&sums)); got != c.want {
+				t.Errorf("got %q, want %q", got, c.want)
+			}
+			if listed := len(sums.Unavailable) > 0; listed != strings.HasPrefix(c.want, "no_usable_worker") {
+				t.Errorf("unavailable: %+v", sums.Unavailable)
+			}
+		})
+	}
+}
+
+func TestProblemNamesTheAlias(t *testing.T) {
+	for aliases, want := range map[string]string{"*": "*", "*.a.example": "*.a.example", "a.example": "a.example"} {
+		static := scenario{}.worker("w1", "blue", aliases, "/shop").down("w1")
+		static[0].Config.Fixed = true
+		problems := static.availability(t, nil).problems(new(admin.WorkerSums))
+		if len(problems) != 1 || problems[0].Alias != want {
+			t.Errorf("hosts %s: got %+v, want one problem with the alias %q", aliases, problems, want)
+		}
+	}
+}
+
+func TestReplicaThatReachesNoWorkerIsAProblem(t *testing.T) {
+	a := scenario{}.worker("w1", "blue", "a.example", "/shop", "/api").worker("w2", "blue", "a.example", "/api").availability(t, nil)
+	a.workers["w1"].status, a.workers["w1"].cutOff = "suspect", []string{"lb2"}
+	problems := a.problems(new(admin.WorkerSums))
+	if got, want := summarize(problems), "lb2 no_usable_worker: /shop: w1 unreachable"; got != want {
+		t.Fatalf("got %q, want %q", got, want)
+	}
+	if p := problems[0]; p.Context != "/shop" || p.Alias != "a.example" || !p.Since.Equal(time.UnixMilli(3000)) {
+		t.Errorf("%+v", p)
+	}
+}
+
+func TestDrainPreviewFollowsRouting(t *testing.T) {
+	one := scenario{}.worker("w1", "blue", "localhost", "/shop", "/api")
+	two := one.worker("w2", "blue", "localhost", "/shop")
+	failing := map[vhostContext]*mergedHealth{{1, "/shop"}: {}}
+	for name, c := range map[string]struct {
+		scenario
+		unhealthy clusterHealth
+		path      fsm.Path
+		want      string
+	}{
+		"last worker":             {two, nil, "", "/api"},
+		"already draining":        {two.operator(fsm.OpDrain, "w1", ""), nil, "", "/api"},
+		"another context":         {two, nil, "/shop", ""},
+		"the other is down":       {two.down("w2"), nil, "/shop", "/shop"},
+		"the other is unhealthy":  {two, clusterHealth{"w2": failing}, "/shop", "/shop"},
+		"both are unhealthy":      {two, clusterHealth{"w1": failing, "w2": failing}, "/shop", ""},
+		"stopped anyway":          {two.app(fsm.OpStop, "w1", "localhost", "/api"), nil, "", ""},
+		"maintenance":             {two.operator(fsm.OpHold, "", "/api"), nil, "", ""},
+		"a worker for all hosts":  {one.worker("w2", "blue", "*", "/shop", "/api"), nil, "", ""},
+		"routed to other workers": {one.worker("w2", "green", "localhost", "/shop", "/api").rules(fsm.Rule{Action: "route", Balancer: "green"}), nil, "", ""},
+	} {
+		if got := strings.Join(c.availability(t, c.unhealthy).unservedWithout("w1", c.path, ""), " "); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestMinWorkersExcludesUnhealthyApplications(t *testing.T) {
+	s := scenario{}.settings(func(s *fsm.Settings) { s.Applications = []fsm.Application{{Context: "/shop", MinWorkers: 3}} }).
+		worker("w1", "blue", "localhost", "/shop").worker("w2", "blue", "localhost", "/shop")
+	for name, c := range map[string]struct {
+		health *mergedHealth
+		want   int
+	}{
+		"healthy":                {nil, 2},
+		"failing or ejected":     {&mergedHealth{}, 1},
+		"outlier in rotation":    {&mergedHealth{ContextHealth: admin.ContextHealth{Available: true}}, 2},
+		"failing on all workers": {&mergedHealth{allFailing: true}, 2},
+	} {
+		got := s.availability(t, clusterHealth{"w1": {{1, "/shop"}: c.health}}).shortages()
+		if len(got) != 1 || got[0].Available != c.want {
+			t.Errorf("%s: %+v, want %d available", name, got, c.want)
+		}
+	}
+}
+
+// BenchmarkAvailability measures the part of the status that finds unserved applications. Each worker
+// has its own host, its own rule and 50 contexts.
+func BenchmarkAvailability(b *testing.B) {
+	for _, size := range [][2]int{{1000, 0}, {1000, 10}, {250, 250}, {1000, 1000}} {
+		b.Run(fmt.Sprintf("workers=%d,down=%d", size[0], size[1]), func(b *testing.B) {
+			var s scenario
+			var rules []fsm.Rule
+			var paths []fsm.Path
+			for k := range 50 {
+				paths = append(paths, fsm.Path(fmt.Sprint("/app", k)))
+			}
+			for i := range size[0] {
+				name, host := fsm.JVMRoute(fmt.Sprint("w", i)), fmt.Sprintf("site%d.example", i)
+				if s = s.worker(name, "blue", host, paths...); i < size[1] {
+					s = s.down(name)
+				}
+				rules = append(rules, fsm.Rule{Hosts: []string{host}, Action: "route", Balancer: "blue"})
+			}
+			a := s.rules(rules...).availability(b, nil)
+			for b.Loop() {
+				a.problems(new(admin.WorkerSums))
+			}
+		})
+	}
+}

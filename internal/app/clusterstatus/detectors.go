@@ -1,0 +1,73 @@
+package clusterstatus
+
+import "github.com/quorate/quorate/admin"
+
+// An analysis is what the detectors read: the input, and what has been derived from it once.
+type analysis struct {
+	*Input
+	status   *admin.Status // complete, apart from the problems and the fields that depend on them
+	workers  []workerStatus
+	served   availability
+	unserved []unservedApp
+}
+
+// A detector finds the problems of one kind. It must not modify the analysis.
+type detector func(*analysis) []admin.Problem
+
+// detectors lists all detectors, in the order in which the status shows their problems.
+var detectors = []detector{
+	unservedProblems,
+	shortageProblems,
+	membershipProblems,
+	driftProblems,
+	expiryProblems,
+	crlProblems,
+	overLimitProblems,
+	refusalProblems,
+	localDriftProblems,
+	saturationProblems,
+	localFailureProblems,
+	healthProblems,
+	rolloutProblems,
+	overloadProblems,
+	hostLimitProblems,
+	sinceFirstSeen(floatingIPProblems),
+	orderProblems,
+	accountProblems,
+	sinceFirstSeen(servingProblems),
+	sinceFirstSeen(emptyListenerProblems),
+}
+
+// pastDetectors are the detectors that need only the replicated state and the routing table, and
+// therefore also work for an earlier point in time.
+var pastDetectors = []detector{unservedProblems, shortageProblems, hostLimitProblems, rolloutProblems}
+
+// detect runs the detectors and returns their problems, which is never nil.
+func (a *analysis) detect(list []detector) []admin.Problem {
+	problems := []admin.Problem{}
+	for _, find := range list {
+		for _, p := range find(a) {
+			p.Since = p.Since.UTC()
+			problems = append(problems, p)
+		}
+	}
+	return problems
+}
+
+// sinceFirstSeen adds start times to the problems of a detector that cannot know them. A problem keeps
+// its time from the previous status, and a new problem starts now.
+func sinceFirstSeen(find detector) detector {
+	return func(a *analysis) []admin.Problem {
+		problems := find(a)
+		for i := range problems {
+			p := &problems[i]
+			p.Since = a.Now
+			for _, earlier := range a.Previous.problems {
+				if earlier.Replica == p.Replica && earlier.Detail == p.Detail {
+					p.Since = earlier.Since
+				}
+			}
+		}
+		return problems
+	}
+}

@@ -1,0 +1,91 @@
+package clusterstatus
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/drainclient"
+	"github.com/quorate/quorate/internal/base/sessioncount"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/raftnode"
+)
+
+// DrainSessions merges the sessions that the members have seen on a worker or context. It returns
+// nil if none of the applications has a session_timeout.
+func DrainSessions(t *route.Table, r fsm.JVMRoute, p fsm.Path, members []raftnode.Member) *admin.DrainSessions {
+	timeout, unset := t.SessionTimeout(r, p)
+	if timeout == 0 {
+		return nil
+	}
+	var all sessioncount.Sample
+	complete := 0
+	for _, m := range members {
+		if d := m.Report.DrainingOf(r, p); m.Reachable && d != nil && d.Sessions != nil {
+			all = all.Union(d.Sessions.Sample)
+			if d.Sessions.Complete {
+				complete++
+			}
+		}
+	}
+	return &admin.DrainSessions{Count: all.Count(), Estimated: all.Level > 0, Partial: complete < len(members), Timeout: timeout.Seconds(), Untracked: unset}
+}
+
+// AddDraining adds the members' reports about a worker to d. A member has seen the change once it
+// has applied the log up to the given index. The "running" argument is the uptime of this replica.
+//
+// An unreachable member may have sent requests to the worker until its last contact. It is treated
+// as idle since then, so a crashed or partitioned replica delays the drain by at most the idle
+// time.
+func AddDraining(d *admin.Drain, members []raftnode.Member, index uint64, running time.Duration) {
+	drains := func(m raftnode.Member) *raftnode.Draining {
+		return m.Report.DrainingOf(fsm.JVMRoute(d.Route), fsm.Path(d.Context))
+	}
+	here := slices.ContainsFunc(members, func(m raftnode.Member) bool { return m.Self && drains(m) != nil })
+	idle := time.Duration(1<<63 - 1)
+	for _, m := range members {
+		if !m.Reachable {
+			d.Silent = append(d.Silent, m.Name)
+			d.Unconfirmed = append(d.Unconfirmed, m.Name)
+			if m.LastContact >= 0 {
+				idle = min(idle, m.LastContact)
+			} else {
+				idle = min(idle, running)
+			}
+			continue
+		}
+		x := drains(m)
+		if m.Report.AppliedIndex < index || (x == nil) == here {
+			d.Unconfirmed = append(d.Unconfirmed, m.Name)
+		}
+		if x == nil {
+			// The member has not applied the command yet and may still send new sessions.
+			idle = 0
+			continue
+		}
+		d.InFlight += x.Requests
+		if x.Clients != nil {
+			d.Clients = drainclient.Top(append(d.Clients, *x.Clients...))
+		}
+		idle = min(idle, time.Duration(x.Idle)*time.Millisecond)
+	}
+	d.Idle = idle.Seconds()
+}
+
+// describeDrain describes the remaining traffic from all replicas to a drained or held worker.
+func describeDrain(n *fsm.Node, members []raftnode.Member, sessions *admin.DrainSessions) string {
+	d := admin.Drain{Route: string(n.Route), Sessions: sessions}
+	AddDraining(&d, members, 0, 0)
+	quiet := "no requests for " + textfmt.Duration(time.Duration(d.Idle)*time.Second)
+	switch {
+	case d.InFlight > 0 || n.Hold.Mode == fsm.HoldAll:
+		return textfmt.Plural(d.InFlight, "request", "requests") + " in flight"
+	case len(d.Unconfirmed) == 0 && d.Over(d.DefaultIdle()):
+		return "empty, " + quiet
+	case sessions != nil:
+		return quiet + ", " + sessions.String()
+	}
+	return quiet
+}

@@ -1,0 +1,69 @@
+package clusterstatus
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/raftnode"
+)
+
+// The worker list shows when a draining worker can be stopped, based on all replicas.
+func TestDescribeDrainCoversAllReplicas(t *testing.T) {
+	says := func(name string, requests int, idle time.Duration) raftnode.Member {
+		return raftnode.Member{Name: name, Self: name == "lb1", Reachable: true, Report: raftnode.Report{Draining: []raftnode.Draining{
+			{Route: "w1", Requests: requests, Idle: idle.Milliseconds()}}}}
+	}
+	for _, c := range []struct {
+		mode    fsm.HoldMode
+		members []raftnode.Member
+		want    string
+	}{
+		{fsm.HoldDrain, []raftnode.Member{says("lb1", 0, time.Hour), says("lb2", 0, 75*time.Second)}, "empty, no requests for 1m15s"},
+		{fsm.HoldDrain, []raftnode.Member{says("lb1", 0, time.Hour), says("lb2", 0, 1500*time.Millisecond)}, "no requests for 1s"},
+		{fsm.HoldDrain, []raftnode.Member{says("lb1", 0, time.Hour), says("lb2", 1, time.Hour)}, "1 request in flight"},
+		{fsm.HoldDrain, []raftnode.Member{says("lb1", 0, time.Hour), {Name: "lb2", LastContact: 2 * time.Minute}}, "no requests for 2m"},
+		{fsm.HoldAll, []raftnode.Member{says("lb1", 0, time.Second), says("lb2", 3, 0)}, "3 requests in flight"},
+		{fsm.HoldAll, []raftnode.Member{says("lb1", 0, time.Second)}, "0 requests in flight"},
+	} {
+		if got := describeDrain(&fsm.Node{Route: "w1", Hold: fsm.Hold{Mode: c.mode}}, c.members, nil); got != c.want {
+			t.Errorf("%s, want %s", got, c.want)
+		}
+	}
+}
+
+func TestDrainedOnAllReplicas(t *testing.T) {
+	says := func(name string, requests int, idle time.Duration) raftnode.Member {
+		return raftnode.Member{Name: name, Self: name == "lb1", Reachable: true, Report: raftnode.Report{AppliedIndex: 9, Draining: []raftnode.Draining{
+			{Route: "w1", Requests: requests, Idle: idle.Milliseconds()},
+			{Route: "w1", Context: "/shop", Requests: 7, Idle: 0},
+		}}}
+	}
+	stuck := says("lb2", 0, time.Hour) // lb2 has applied the drain but not the later hold
+	stuck.Report.AppliedIndex = 8
+	silent := func(last time.Duration) raftnode.Member { return raftnode.Member{Name: "lb3", LastContact: last} }
+	for what, c := range map[string]struct {
+		members  []raftnode.Member
+		inFlight int
+		idle     time.Duration
+		over     bool
+		missing  string // replicas that have not confirmed the change
+	}{
+		"all are done":                    {[]raftnode.Member{says("lb1", 0, time.Hour), says("lb2", 0, time.Minute)}, 0, time.Minute, true, ""},
+		"another works on it":             {[]raftnode.Member{says("lb1", 0, time.Hour), says("lb2", 2, time.Hour)}, 2, time.Hour, false, ""},
+		"another had a session just now":  {[]raftnode.Member{says("lb1", 0, time.Hour), says("lb2", 0, time.Second)}, 0, time.Second, false, ""},
+		"another has not heard of it yet": {[]raftnode.Member{says("lb1", 0, time.Hour), {Name: "lb2", Reachable: true, Report: raftnode.Report{AppliedIndex: 9}}}, 0, 0, false, "lb2"},
+		"another cannot follow the log":   {[]raftnode.Member{says("lb1", 0, time.Hour), stuck}, 0, time.Hour, true, "lb2"},
+		"one fell silent just now":        {[]raftnode.Member{says("lb1", 0, time.Hour), silent(4 * time.Second)}, 0, 4 * time.Second, false, "lb3"},
+		"one has long been silent":        {[]raftnode.Member{says("lb1", 0, time.Hour), silent(10 * time.Minute)}, 0, 10 * time.Minute, true, "lb3"},
+		"one was never heard":             {[]raftnode.Member{says("lb1", 0, time.Hour), silent(-1)}, 0, 30 * time.Second, false, "lb3"},
+	} {
+		d := admin.Drain{Route: "w1"}
+		AddDraining(&d, c.members, 9, 30*time.Second)
+		if strings.Join(d.Unconfirmed, " ") != c.missing || d.InFlight != c.inFlight || d.Idle != c.idle.Seconds() || d.Over(time.Minute) != c.over {
+			t.Errorf("%s: %+v", what, d)
+		}
+	}
+}

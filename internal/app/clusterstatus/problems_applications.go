@@ -1,0 +1,106 @@
+package clusterstatus
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/stateview"
+	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/proxy/route"
+)
+
+// maxHealthProblems limits the problems of one code, because a database outage affects every worker.
+const maxHealthProblems = 20
+
+// healthProblems returns a problem for each application that fails its health check on all workers, and one
+// for each other unhealthy application on a worker. Unreachable workers are reported elsewhere.
+func healthProblems(a *analysis) (list []admin.Problem) {
+	type application struct {
+		path     fsm.Path
+		balancer string
+		alias    string
+	}
+	allFailing, count := map[application]bool{}, map[string]int{}
+	for _, w := range a.workers {
+		contexts := a.served.unhealthy[w.node.Route]
+		if len(contexts) == 0 || w.status == statusUnreachable || w.status == route.StatusHeld {
+			continue
+		}
+		for _, key := range slices.SortedFunc(maps.Keys(contexts), func(a, b vhostContext) int {
+			return cmp.Or(cmp.Compare(a.path, b.path), cmp.Compare(a.vhost, b.vhost))
+		}) {
+			h := contexts[key]
+			p := admin.Problem{Code: problem.WorkerOutlier, Since: h.Since, Context: string(key.path), Alias: h.alias, Worker: string(w.node.Route),
+				Detail: fmt.Sprintf("%s on worker %s %s", key.path, w.node.Route, &h.ContextHealth)}
+			if h.State == route.HealthFailing {
+				p.Code = problem.HealthCheckFailing
+			}
+			app := application{key.path, w.node.Config.Balancer, h.alias}
+			if h.allFailing && !allFailing[app] {
+				allFailing[app] = true
+				all := p
+				all.Worker = ""
+				all.Code, all.Summary = problem.AllChecksFailing, fmt.Sprintf("%s fails its health check on all workers", key.path)
+				all.Detail = all.Summary + " that accept new sessions in the balancer " + app.balancer + ", so the check is ignored and traffic continues"
+				list = slices.Insert(list, 0, all)
+			}
+			list = append(list, p)
+		}
+	}
+	return slices.DeleteFunc(list, func(p admin.Problem) bool {
+		count[p.Code]++
+		return count[p.Code] > maxHealthProblems
+	})
+}
+
+// overLimitProblems returns a problem for each limit that a worker exceeds, up to a fixed maximum.
+func overLimitProblems(a *analysis) (problems []admin.Problem) {
+	const limit = 10
+	for _, n := range a.State.Nodes() {
+		for _, m := range stateview.MissingOf(n) {
+			if len(problems) == limit {
+				return problems
+			}
+			problems = append(problems, admin.Problem{Code: problem.OverLimit, Detail: "worker " + string(n.Route) + ": " + m.String(), Since: m.Since})
+		}
+	}
+	return problems
+}
+
+// rolloutProblems reports the automatic rollbacks that no operator has acknowledged by finishing the rollout.
+func rolloutProblems(a *analysis) (list []admin.Problem) {
+	for _, r := range a.State.Rollouts() {
+		if r.State == fsm.RolloutRolledBack && r.By == "" {
+			summary := fmt.Sprintf("the rollout of %s to %s was rolled back", r.Path, r.Target())
+			list = append(list, admin.Problem{Code: problem.RolledBack, Since: time.UnixMilli(r.Since).UTC(), Context: string(r.Path), Alias: r.Alias,
+				Summary: summary, Detail: summary + ": " + r.Reason})
+		}
+	}
+	return list
+}
+
+// overloadProblems reports the applications that are at their concurrency limit.
+func overloadProblems(a *analysis) (list []admin.Problem) {
+	for _, u := range a.status.Concurrency {
+		if summary := u.Application + " is overloaded"; u.IsOverloaded() {
+			list = append(list, admin.Problem{Code: problem.Overloaded, Since: u.OverloadedSince, Context: u.Context, Alias: u.Alias, Summary: summary, Detail: summary + ": " + u.String()})
+		}
+	}
+	return list
+}
+
+// hostLimitProblems reports a full list of remembered host names, if host names affect routing.
+func hostLimitProblems(a *analysis) []admin.Problem {
+	_, full := a.Table.HostUsage()
+	if !full || ignoresHosts(a.Table) {
+		return nil
+	}
+	const summary = "the limit of remembered host names is reached"
+	return []admin.Problem{{Code: problem.HostsFull, Summary: summary,
+		Detail: summary + ", so a new site's requests can reach another site while it has no worker"}}
+}

@@ -1,0 +1,97 @@
+package clusterstatus
+
+import (
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/stateview"
+	"github.com/quorate/quorate/raftnode"
+)
+
+// ContextCache holds the context lists from the last call of View.Workers. Caching pays off
+// because there can be thousands of contexts, open pages poll every second, and deployments are
+// rare.
+type ContextCache map[contextCacheKey][]admin.Context
+
+// contextCacheKey identifies the inputs of a worker's context list. States are immutable, so any
+// change yields a different pointer to the first virtual host.
+type contextCacheKey struct {
+	first *fsm.VHost
+	hold  fsm.HoldMode
+}
+
+// contextsOf returns the contexts of a worker, from the cache if possible. It also stores them in
+// the "next" cache, which replaces this one.
+func (c ContextCache) contextsOf(n *fsm.Node, next ContextCache) []admin.Context {
+	if len(n.VHosts) == 0 {
+		return []admin.Context{}
+	}
+	key := contextCacheKey{&n.VHosts[0], n.Hold.Mode}
+	list, known := c[key]
+	if !known {
+		list = stateview.ContextsOf(n)
+	}
+	next[key] = list
+	return list
+}
+
+// Workers returns the workers of a state for GET /api/v1/workers. It takes the cache from the previous
+// call, which can be nil, and returns the one for the next.
+func (w View) Workers(a raftnode.Applied, last ContextCache) (admin.Workers, ContextCache) {
+	table, now := w.Table, w.Now
+	out := admin.Workers{Index: a.Index, Workers: []admin.Worker{}, Away: awayIntents(a.State), Refused: refusedWorkers(a.State, w.Members, now), Applications: stateview.ApplicationsOf(a.State),
+		AnyHost: a.State.Settings().UseAlias == "false"}
+	out.AwayWeights = stateview.AwayWeightsOf(a.State)
+	out.Outages, out.Rollouts = stateview.OutagesOf(a.State), stateview.RolloutsOf(a.State)
+	next := make(ContextCache, len(last))
+	unhealthy := mergeHealth(w.Members, now)
+	served := newAvailability(table, w.clusterStatuses(), unhealthy)
+	out.Shortages, out.Unavailable = served.shortages(), served.describe(served.unserved())
+	for _, n := range a.State.Nodes() {
+		if n.Removed != 0 {
+			continue
+		}
+		if routed := table.Node(string(n.Route)); routed != nil {
+			n = routed.Record() // the routing table's record can be newer than the state while there is no leader
+		}
+		x := stateview.WorkerWith(table, n, unhealthy.annotate(n, last.contextsOf(n, next)), now)
+		x.Reachable = w.reachableByReplica(n.Route)
+		own := x.Status
+		if x.Hold != nil {
+			x.Why = table.Standing(n.Route, now.UnixMilli()).Reason
+		}
+		x.Status, x.Why = w.mergeStatus(n, x.Reachable, own, x.Why)
+		x.Usable = x.Usable && x.Status == own // a changed status means that some replica cannot reach the worker
+		out.Workers = append(out.Workers, x)
+	}
+	return out, next
+}
+
+// awayIntents lists the drains and holds of workers that are not currently registered.
+func awayIntents(s *fsm.State) (list []admin.Away) {
+	for _, i := range workerIntents(s) {
+		n := s.Node(fsm.JVMRoute(i.Route))
+		i.Domain, _ = s.Remembered(fsm.JVMRoute(i.Route))
+		if n == nil || n.Removed != 0 {
+			if n != nil {
+				i.Domain = n.Config.Domain
+			}
+			list = append(list, i)
+		}
+	}
+	return list
+}
+
+// workerIntents lists the drains and holds of individual workers and their contexts.
+func workerIntents(s *fsm.State) (list []admin.Intent) {
+	for _, i := range s.Intents() {
+		if h := stateview.HoldOf(i.Hold); h != nil {
+			list = append(list, admin.Intent{Route: string(i.Route), Hold: *h})
+		}
+		for _, c := range i.Contexts {
+			if h := stateview.HoldOf(c.Hold); h != nil {
+				list = append(list, admin.Intent{Route: string(i.Route), Context: string(c.Path), Hold: *h})
+			}
+		}
+	}
+	return list
+}

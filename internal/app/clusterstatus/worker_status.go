@@ -1,0 +1,210 @@
+package clusterstatus
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/proxy/health"
+	"github.com/quorate/quorate/proxy/route"
+)
+
+func (w View) availability() availability {
+	return newAvailability(w.Table, w.clusterStatuses(), mergeHealth(w.Members, w.Now))
+}
+
+// UnservedWithout returns the paths of a worker's applications that would accept no new sessions if
+// it and the other workers were drained. A non-empty path or alias limits the drain.
+func (w View) UnservedWithout(worker fsm.JVMRoute, path fsm.Path, alias string, others ...string) []string {
+	return w.availability().unservedWithout(worker, path, alias, others...)
+}
+
+// FailedFor returns the workers that a rollout, or a drain that keeps some workers, must not count on.
+func (w View) FailedFor(c *fsm.Command) []fsm.JVMRoute {
+	if c.Rollout != nil {
+		return w.FailedByPath()(c.Rollout.Path)
+	}
+	n := w.Table.State().Node(c.Route)
+	isWholeWorker := c.Context == "" && n != nil
+	isDrained := func(p fsm.Path) bool {
+		if isWholeWorker {
+			return n.Context("", p) != nil
+		}
+		return p == c.Context
+	}
+	return w.availability().failed(isDrained, true)
+}
+
+// FailedByPath returns a function that lists the workers that no replica can use for an application.
+func (w View) FailedByPath() func(fsm.Path) []fsm.JVMRoute {
+	served := w.availability()
+	return func(path fsm.Path) []fsm.JVMRoute {
+		return served.failed(func(p fsm.Path) bool { return p == path }, false)
+	}
+}
+
+// IsReachable reports whether any replica can reach a worker.
+func (w View) IsReachable(r fsm.JVMRoute) bool {
+	for _, reached := range w.reachableByReplica(r) {
+		if reached {
+			return true
+		}
+	}
+	return false
+}
+
+// StatusOf returns the cluster-wide status of a worker and the reason for it.
+func (w View) StatusOf(n *fsm.Node) (status, why string) {
+	s := w.clusterStatus(n)
+	return s.status, s.why
+}
+
+// clusterStatuses returns the clusterStatus of each worker in the routing table.
+func (w View) clusterStatuses() []workerStatus {
+	nodes := w.Table.Nodes()
+	list := make([]workerStatus, len(nodes))
+	for i, n := range nodes {
+		list[i] = w.clusterStatus(n.Record())
+	}
+	return list
+}
+
+// clusterStatus returns the status of a worker as seen by all replicas together.
+func (w View) clusterStatus(n *fsm.Node) workerStatus {
+	here := w.Table.Standing(n.Route, w.Now.UnixMilli())
+	reachable := w.reachableByReplica(n.Route)
+	status, why := w.mergeStatus(n, reachable, here.Status, here.Reason)
+	s := workerStatus{node: n, status: status, why: why, since: time.UnixMilli(n.Modified)}
+	usableEverywhere := status == here.Status && here.Usable
+	s.usable = n.Hold.Mode == fsm.HoldNone && (status == route.StatusSuspect || usableEverywhere)
+	switch status {
+	case route.StatusHeld, route.StatusDraining:
+		s.since = time.UnixMilli(n.Hold.Since)
+	case route.StatusSuspect, statusUnreachable:
+		if longest, _ := unreachableFor(n.Route, w.Members); longest > 0 {
+			s.since = w.Now.Add(-longest)
+		}
+	}
+	for _, m := range w.Members {
+		reaches, known := reachable[m.Name]
+		servesClients := m.Report.Ready && len(m.Report.Addresses.Traffic) > 0
+		if status == route.StatusSuspect && known && !reaches && servesClients {
+			s.cutOff = append(s.cutOff, m.Name)
+		}
+	}
+	return s
+}
+
+// UpdateCandidate replaces the local status of a candidate worker in a routing explanation with its
+// cluster-wide status, as shown by Workers.
+func (w View) UpdateCandidate(c *route.Candidate) {
+	if n := w.Table.Node(c.Route); n != nil {
+		c.Status, c.Why = w.mergeStatus(n.Record(), w.reachableByReplica(fsm.JVMRoute(c.Route)), c.Status, c.Reason)
+	}
+}
+
+// reachableByReplica reports for each replica, by name, whether it can reach a worker. Unresponsive
+// replicas are omitted.
+func (w View) reachableByReplica(r fsm.JVMRoute) map[string]bool {
+	by := map[string]bool{}
+	var unchecked []string
+	for _, m := range w.Members {
+		switch {
+		case m.Self:
+			probe := w.probeOf(r)
+			if probe.Unchecked {
+				unchecked = append(unchecked, m.Name)
+			}
+			if !probe.Unknown {
+				by[m.Name] = !probe.Unreachable
+			}
+		case m.Reachable:
+			by[m.Name] = !m.Report.IsUnreachable(r)
+			if m.Report.IsUnchecked(r) {
+				unchecked = append(unchecked, m.Name)
+			}
+		}
+	}
+	return dropUnchecked(by, unchecked)
+}
+
+// dropUnchecked removes the replicas that have not health-checked the worker yet, if any other
+// replica cannot reach the worker. Their reports are unreliable, because a replica that has just
+// started assumes that all workers are reachable.
+func dropUnchecked(reachable map[string]bool, unchecked []string) map[string]bool {
+	if slices.Contains(slices.Collect(maps.Values(reachable)), false) {
+		maps.DeleteFunc(reachable, func(name string, yes bool) bool { return yes && slices.Contains(unchecked, name) })
+	}
+	return reachable
+}
+
+// statusUnreachable is the status of a worker that no replica can reach.
+const statusUnreachable = "unreachable"
+
+// mergeStatus combines a worker's local status and reason with the reachability that all replicas
+// report.
+func (w View) mergeStatus(n *fsm.Node, reachable map[string]bool, status, why string) (string, string) {
+	if since := w.probeOf(n.Route).SilentSince; status == route.StatusSlow && !since.IsZero() {
+		why = fmt.Sprintf("accepts connections, but has not responded for %s; it keeps its sessions, and new sessions prefer other workers", textfmt.Duration(w.Now.Sub(since)))
+	}
+	var yes, no []string
+	for name, ok := range reachable {
+		if ok {
+			yes = append(yes, name)
+		} else {
+			no = append(no, name)
+		}
+	}
+	if n.Hold.Mode != fsm.HoldNone && (status == route.StatusDraining || status == route.StatusHeld) { // the hold applies to the entire worker, not to one context
+		why += "; " + describeDrain(n, w.Members, DrainSessions(w.Table, n.Route, "", w.Members))
+	}
+	switch {
+	case len(no) == 0 || status == "new" || status == "down":
+		return status, why
+	case status == route.StatusHeld:
+		if len(yes) == 0 { // a held worker can also be down
+			why += ", and no replica can connect" + describeOutage(n.Route, w.Members)
+		}
+		return status, why
+	case len(yes) == 0:
+		err := w.probeOf(n.Route).Err
+		var wrong *health.AnswerError
+		switch {
+		case errors.As(err, &wrong):
+			why = wrong.Error()
+		case err != nil:
+			why = "no replica can connect" + describeOutage(n.Route, w.Members) + " (" + health.Cause(err) + ")"
+		default:
+			why = "no replica can connect" + describeOutage(n.Route, w.Members)
+		}
+		if source := n.Source; source != "" && !n.Config.Fixed && !sameHost(source, n.Config.Host) {
+			why += fmt.Sprintf(". It registered from %s with the address %s: correct the connector address on the worker", hostOf(source), n.Config.Host)
+		}
+		return statusUnreachable, why
+	}
+	slices.SortFunc(yes, textfmt.Natural)
+	slices.SortFunc(no, textfmt.Natural)
+	return route.StatusSuspect, fmt.Sprintf("%s cannot connect%s, %s can", strings.Join(no, ", "), describeOutage(n.Route, w.Members), strings.Join(yes, ", "))
+}
+
+// hostOf strips the port, if any, from an address.
+func hostOf(source string) string {
+	if host, _, err := net.SplitHostPort(source); err == nil {
+		return host
+	}
+	return source
+}
+
+// sameHost reports whether a worker registered from the address that it declared. It returns true
+// if the comparison would need DNS.
+func sameHost(source, host string) bool {
+	given := net.ParseIP(strings.Trim(host, "[]"))
+	from := net.ParseIP(hostOf(source))
+	return given == nil || from == nil || given.Equal(from)
+}
