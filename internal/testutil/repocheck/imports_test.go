@@ -57,6 +57,10 @@ func importViolation(pkg, imported string) string {
 	if inModule && layer(target) > layer(pkg) {
 		return "a package imports only from its own layer or a lower one"
 	}
+	mayAssemble := pkg == "internal/app/cli" || layer(pkg) == 4
+	if imported == module+"internal/app/server" && !mayAssemble {
+		return "only the CLI and test support import the server: move the code that you need into a package of its own"
+	}
 	from, _, _ := strings.Cut(pkg, "/")
 	to, _, _ := strings.Cut(target, "/")
 	if !inModule || from == to || !slices.Contains(components, from) || !slices.Contains(components, to) {
@@ -103,6 +107,10 @@ func TestImportViolation(t *testing.T) {
 		{"raftnode/archive", "github.com/hashicorp/raft", false},
 		{"internal/app/server", "github.com/spf13/cobra", false},
 		{"internal/app/server", module + "proxy", true},
+		{"internal/app/cli", module + "internal/app/server", true},
+		{"internal/testutil/servertest", module + "internal/app/server", true},
+		{"internal/app/compare", module + "internal/app/server", false},
+		{"internal/app/clusterstatus", module + "internal/app/server", false},
 		{"proxy", module + "proxy/route", true},
 		{"proxy/route", module + "fsm", true},
 		{"fsm", module + "config", false},
