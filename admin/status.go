@@ -147,6 +147,24 @@ type WorkerSums struct {
 	Outages     []Outage      `json:"outages,omitempty"`
 	Shortages   []Shortage    `json:"shortages,omitempty"`
 	Unavailable []Unavailable `json:"unavailable,omitempty"`
+
+	// Failing lists the applications that have the problem application_failing, sorted by path.
+	Failing []FailingApplication `json:"failing,omitempty"`
+}
+
+// FailingApplication is an application whose workers fail too many requests. Its figures cover the last
+// 45 to 60 seconds, and are summed over the reachable replicas.
+type FailingApplication struct {
+	// Context is the context path. Requests are counted by path, on all virtual hosts.
+	Context string `json:"context"`
+	// Requests is the number of completed requests.
+	Requests uint64 `json:"requests"`
+	// Errors is the number of 5xx responses that a worker sent, or caused by its failure to respond.
+	Errors uint64 `json:"errors"`
+	// Workers lists the workers that caused the latest errors.
+	Workers []string `json:"workers"`
+	// Since is when the responding replica first found the application failing.
+	Since time.Time `json:"since"`
 }
 
 // WorkerTrouble is a worker that some replica cannot reach, or that is slow.

@@ -2,10 +2,12 @@ package proxy
 
 import (
 	"cmp"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/proxy/hour"
 )
 
@@ -39,6 +41,14 @@ func (s *stats) forContext(path string) *contextStats {
 		c = s.contexts.getOrCreate(path, func() *contextStats { return &contextStats{meter: s.hour.Application(path)} })
 	}
 	return c
+}
+
+// ApplicationErrors returns the last minute's requests and errors of each context path that has its own
+// counters and had requests.
+func (p *Proxy) ApplicationErrors() []errorrate.Application {
+	now := time.Now()
+	list := p.stats.hour.ApplicationErrors(now, now.Sub(p.started))
+	return slices.DeleteFunc(list, func(a errorrate.Application) bool { return a.Context == otherContexts })
 }
 
 // countForContext records a completed request, unless it matched no context.

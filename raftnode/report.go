@@ -36,6 +36,10 @@ type Report struct {
 
 	Unhealthy []Unhealthy `json:"unhealthy,omitempty"` // applications that this replica has found unhealthy on a worker
 
+	// Applications holds the last minute's requests and errors of each context path that had requests.
+	// Release 0.4.0 does not report them.
+	Applications []errorrate.Application `json:"applications,omitempty"`
+
 	TokensUsed map[string]time.Time `json:"tokens_used,omitempty"` // when each admin token was last used, by name
 
 	Rollouts []errorrate.Step `json:"rollouts,omitempty"` // the outcomes of this replica's requests in each rollout

@@ -225,7 +225,7 @@ groups:
       - alert: QuorateProblem
         # Covers the problem codes without an alert of their own. worker_refused clears after only 10 minutes.
         expr: >-
-          max by (job, code) (quorate_problems{code!~"worker_outlier|health_check_failing|all_health_checks_failing|no_usable_worker|floating_ip_unassigned|floating_ip_conflict|no_leader|replica_unreachable|lagging|few_voters|state_differs|versions_differ|disk_full|disk_slow|disk_fails|certificate_expires|acme_no_certificate|acme_renewal_failing|clock_skew|request_panicked"}) > 0
+          max by (job, code) (quorate_problems{code!~"application_failing|worker_outlier|health_check_failing|all_health_checks_failing|no_usable_worker|floating_ip_unassigned|floating_ip_conflict|no_leader|replica_unreachable|lagging|few_voters|state_differs|versions_differ|disk_full|disk_slow|disk_fails|certificate_expires|acme_no_certificate|acme_renewal_failing|clock_skew|request_panicked"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -128,6 +128,7 @@ tests:
       - {series: 'quorate_application_requests_total{job="quorate", instance="lb1:7302", context="/shop", code="2xx"}', values: 0+54x30}
       - {series: 'quorate_application_requests_total{job="quorate", instance="lb1:7302", context="/shop", code="5xx"}', values: 0+6x30}
       - {series: 'quorate_application_requests_total{job="quorate", instance="lb1:7302", context="/news", code="2xx"}', values: 0+60x30}
+      - {series: 'quorate_problems{job="quorate", instance="lb1:7302", code="application_failing"}', values: 1x30}
     promql_expr_test:
       - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
         eval_time: 20m

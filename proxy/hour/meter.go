@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sync/atomic"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/errorrate"
 )
 
 // windowSteps is the number of steps, including the current one, that make up the last minute.
@@ -13,16 +15,20 @@ const windowSteps = 4
 // counts holds cumulative counters. They wrap around, which keeps their differences correct.
 type counts struct {
 	errors, untimed uint32
+	workerErrors    uint32
 	times           [buckets]uint32
 }
 
 // A window holds the counts at the start of each of the last steps. It is guarded by Traffic.mu.
 type window [windowSteps]counts
 
+// start returns the oldest counts, given the number of the current step.
+func (w *window) start(step int) *counts { return &w[(step+1)%windowSteps] }
+
 // recent returns the increase from the start of the window to now. The step argument is the number
 // of the current step.
 func (w *window) recent(step int, now counts) Recent {
-	start := &w[(step+1)%windowSteps]
+	start := w.start(step)
 	r := Recent{Errors: now.errors - start.errors, Requests: now.untimed - start.untimed}
 	for i, n := range now.times {
 		if n -= start.times[i]; n > 0 {
@@ -44,6 +50,7 @@ type Recent struct {
 // A Meter counts the requests of one application or worker. It takes about 2 KB, and 4 KB more with traffic.
 type Meter struct {
 	errors, untimed atomic.Uint32
+	workerErrors    atomic.Uint32 // the errors for which Count was given a worker
 	times           [buckets]atomic.Uint32
 	blamed          [8]atomic.Pointer[Worker] // the workers of the latest errors, indexed by error number
 	window          window
@@ -56,11 +63,14 @@ func (m *Meter) Count(status int, took time.Duration, worker *Worker) {
 	m.times[bucketOf(took)].Add(1)
 	if status >= 500 {
 		m.blamed[m.errors.Add(1)%uint32(len(m.blamed))].Store(worker)
+		if worker != nil {
+			m.workerErrors.Add(1)
+		}
 	}
 }
 
 func (m *Meter) counts() counts {
-	c := counts{errors: m.errors.Load(), untimed: m.untimed.Load()} // before times, so errors never exceed requests
+	c := counts{workerErrors: m.workerErrors.Load(), errors: m.errors.Load(), untimed: m.untimed.Load()} // before times, so errors never exceed requests
 	for i := range c.times {
 		c.times[i] = m.times[i].Load()
 	}
@@ -138,6 +148,21 @@ func (t *Traffic) lastMinute(up time.Duration) Minute {
 		}
 	}
 	return m
+}
+
+// ApplicationErrors returns the last minute's counts of the applications that had requests, in no
+// particular order. It is much cheaper than Report. Its arguments are as for Tick.
+func (t *Traffic) ApplicationErrors(now time.Time, up time.Duration) (list []errorrate.Application) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.tickLocked(now, up)
+	for path, meter := range t.applications {
+		errors := meter.workerErrors.Load() - meter.window.start(t.count).workerErrors // before the requests, so that it never exceeds them
+		if r := meter.recent(t.count); r.Requests > 0 {
+			list = append(list, errorrate.Application{Context: path, Requests: r.Requests, Errors: errors, Workers: r.Failing})
+		}
+	}
+	return list
 }
 
 // A RecentSum adds up the recent requests of several replicas.

@@ -63,3 +63,24 @@ func TestSeriesHasTheLastHourNewestFirst(t *testing.T) {
 		t.Errorf("got %d steps: %v", len(s), s)
 	}
 }
+
+// A response that quorate generates without trying a worker says nothing about the application.
+func TestApplicationErrorsCountOnlyThoseOfWorkersAndExpire(t *testing.T) {
+	start := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
+	traffic := New(1, start)
+	meter := traffic.Application("/shop")
+	meter.Count(200, time.Millisecond, nil)
+	meter.Count(503, time.Millisecond, nil)
+	meter.Count(500, time.Millisecond, traffic.Worker("w1"))
+	for up := time.Duration(0); up < time.Minute; up += Every {
+		got := traffic.ApplicationErrors(start.Add(up), up)
+		if len(got) != 1 || got[0].Requests != 3 || got[0].Errors != 1 || !slices.Equal(got[0].Workers, []string{"w1"}) {
+			t.Errorf("after %s: %+v", up, got)
+		}
+	}
+	traffic.Tick(start.Add(time.Minute), time.Minute)
+	meter.Count(200, time.Millisecond, nil)
+	if got := traffic.ApplicationErrors(start.Add(time.Minute), time.Minute); len(got) != 1 || got[0].Requests != 1 || got[0].Errors != 0 {
+		t.Errorf("after a minute: %+v", got)
+	}
+}

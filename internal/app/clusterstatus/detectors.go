@@ -18,6 +18,7 @@ type detector func(*analysis) []admin.Problem
 var detectors = []detector{
 	unservedProblems,
 	shortageProblems,
+	failingProblems,
 	membershipProblems,
 	driftProblems,
 	expiryProblems,

@@ -111,6 +111,7 @@ func problemCases(t *testing.T) []problemCase {
 		{problem.HostsFull, scenario{{Op: fsm.OpRememberHosts, Aliases: hosts}}, nil},
 		{problem.OverLimit, shop.settings(func(s *fsm.Settings) { s.MaxContexts = 1 }).app(fsm.OpEnable, "w1", "a.example", "/api"), nil},
 		{problem.RolledBack, started.then(started.state(t).Rollout("/shop").Command(fsm.RolloutRollBack, fsm.Figures{})), nil},
+		{problem.ApplicationFailing, nil, atPeer(func(r *raftnode.Report) { r.Applications = shopErrors(10, 10) })},
 		{problem.Removed, nil, func(in *Input) { in.Removed = true }},
 		{problem.OtherCluster, nil, func(in *Input) { in.Hints = []raftnode.Hint{{Name: "lb9", ClusterID: "theirs"}} }},
 		{problem.ConfigDiffers, nil, atPeer(func(r *raftnode.Report) { r.Shared = map[string]string{"shared.voters": "differs"} })},
@@ -222,7 +223,7 @@ func TestOrderOfProblems(t *testing.T) {
 
 func TestLastReportOfUnreachableReplicaIsIgnored(t *testing.T) {
 	codes := []string{problem.ConfigDiffers, problem.WorkerRefused, problem.PoolSaturated, problem.AuthFailing, problem.TokensDiffer,
-		problem.WorkerOutlier, problem.Overloaded}
+		problem.WorkerOutlier, problem.Overloaded, problem.ApplicationFailing}
 	for _, c := range problemCases(t) {
 		if !slices.Contains(codes, c.code) {
 			continue
@@ -242,7 +243,7 @@ func TestProblemKeepsTheTimeAtWhichItWasFirstSeen(t *testing.T) {
 		if len(s.Problems) != 1 || !s.Problems[0].Since.Equal(testTime) {
 			t.Fatalf("at %s: %+v", in.Now, s.Problems)
 		}
-		in.Previous, in.Now = Remember(&s), in.Now.Add(time.Minute)
+		in.Previous, in.Now = Remember(&s, in.Now), in.Now.Add(time.Minute)
 	}
 }
 

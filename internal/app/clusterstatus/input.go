@@ -69,8 +69,12 @@ func (w View) probeOf(r fsm.JVMRoute) Probe {
 
 // Memory is what a status passes on to the next one.
 type Memory struct {
+	time     time.Time
 	problems []admin.Problem
+	failing  []admin.FailingApplication
 }
 
-// Remember returns the Input.Previous for the status that follows s.
-func Remember(s *admin.Status) Memory { return Memory{problems: slices.Clone(s.Problems)} }
+// Remember returns the Input.Previous for the status that follows s, which was built at the given time.
+func Remember(s *admin.Status, now time.Time) Memory {
+	return Memory{time: now, problems: slices.Clone(s.Problems), failing: slices.Clone(s.Workers.Failing)}
+}

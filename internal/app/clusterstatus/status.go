@@ -51,6 +51,7 @@ func analyze(in *Input) *analysis {
 	a.addWorkers(in.clusterStatuses(), mergeHealth(in.Members, in.Now))
 	if in.Raft.ClusterID != "" {
 		a.addAvailability()
+		out.Workers.Failing = a.failingApplications()
 	}
 	return a
 }

@@ -36,6 +36,7 @@ func (s *Server) peerReport() raftnode.Report {
 		Queues:        s.activeQueues(),
 		LocalFailures: s.localFailures(),
 		Unhealthy:     unhealthyContexts(s.proxy),
+		Applications:  s.applicationErrors(),
 		Rollouts:      s.proxy.Table().RolloutOutcomes(),
 		TokensUsed:    s.admin.TokenUses(),
 		Moved:         s.lastTransfer.Load(),

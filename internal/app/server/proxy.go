@@ -91,6 +91,7 @@ func (s *Server) openTraffic() error {
 		closeAll(pc.Listeners)
 		return err
 	}
+	s.applicationErrors = cachePerSecond(s.proxy.ApplicationErrors)
 	s.workers = workerView{s.replica, s.proxy, new(atomic.Pointer[clusterstatus.ContextCache])}
 	s.endRound(nil, nil)              // start with an equal share of each concurrency limit
 	s.rebuildTable(s.replica.State()) // builds the first routing table; no lock is needed, because nothing else runs yet

@@ -30,6 +30,7 @@ import (
 	"github.com/quorate/quorate/internal/app/rollout"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/app/wiring"
+	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/base/tracing"
@@ -111,6 +112,8 @@ type Server struct {
 	workers        workerView
 	trafficHistory func(context.Context) admin.TrafficHistory // implements GET /api/v1/traffic; see newTrafficHandler
 	eventLog       *eventlog.Log
+
+	applicationErrors func() []errorrate.Application // cached, because every report contains the result
 }
 
 // New returns a Server. It opens nothing until Run is called.

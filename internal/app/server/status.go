@@ -29,8 +29,9 @@ func (s *Server) statusLine() string {
 
 // currentStatus returns the status based on the latest peer reports, without querying the peers.
 func (s *Server) currentStatus() admin.Status {
-	status := clusterstatus.Build(s.statusInput())
-	s.lastStatus.Store(new(clusterstatus.Remember(&status)))
+	in := s.statusInput()
+	status := clusterstatus.Build(in)
+	s.lastStatus.Store(new(clusterstatus.Remember(&status, in.Now)))
 	return status
 }
 

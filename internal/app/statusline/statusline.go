@@ -100,7 +100,7 @@ func Parts(s *admin.Status, now time.Time) (state, rest string) {
 		return healthy, voters + leader
 	}
 	for _, p := range s.Problems {
-		if p.Code == problem.NoUsableWorker || p.Code == problem.FewWorkers || p.Code == problem.AllChecksFailing {
+		if problem.DegradesApplication(p.Code) {
 			return degraded, cmp.Or(p.Summary, p.Detail) + "." + leader
 		}
 	}

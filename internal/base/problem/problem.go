@@ -40,6 +40,7 @@ const (
 	AuthFailing        = "auth_failing"
 	TraceExportFailing = "trace_export_failing"
 	AllChecksFailing   = "all_health_checks_failing"
+	ApplicationFailing = "application_failing"
 	HealthCheckFailing = "health_check_failing"
 	WorkerOutlier      = "worker_outlier"
 	RolledBack         = "rollout_rolled_back"
@@ -90,6 +91,9 @@ var kinds = []Kind{
 	{AllChecksFailing, Error, true,
 		"An application fails its health check on all of its workers. The check is ignored, and the workers keep receiving traffic.",
 		"Check what the workers have in common, such as a database, and whether `health_check` in `shared.applications` is correct.", "", "health-checks.md#application-health-checks"},
+	{ApplicationFailing, Error, true,
+		"In the last minute, the workers of an application failed at least 10 requests and at least 5% of all its requests: they returned a 5xx status or did not respond. The problem ends when either figure falls below half of its threshold, at most a minute after the last error.",
+		"Run `quorate requests --context PATH --status 5xx` to see the failed requests, and read the application's log on the listed workers.", "", "monitoring.md#failing-applications"},
 	{NoLeader, Error, true,
 		"The cluster has no leader. Traffic continues, but registrations are rejected.",
 		"A leader election takes about a second. If the problem persists, start the unreachable replicas. If quorum is permanently lost, run `quorate recover` on a surviving replica.", "", "troubleshooting.md#recovering-from-quorum-loss"},
@@ -235,7 +239,13 @@ func All() []Kind { return append([]Kind(nil), kinds...) }
 // Hinders reports whether a problem must be resolved before the next replica is upgraded.
 // Problems of applications are exempt, because an application can be out of service for days.
 func Hinders(code string) bool {
-	return code != NoUsableWorker && code != FewWorkers && code != AllChecksFailing && Of(code).Degrades
+	return Of(code).Degrades && !DegradesApplication(code)
+}
+
+// DegradesApplication reports whether a problem makes the cluster unhealthy because of an application,
+// and not because of the replicas.
+func DegradesApplication(code string) bool {
+	return code == NoUsableWorker || code == FewWorkers || code == AllChecksFailing || code == ApplicationFailing
 }
 
 // Of returns the Kind for code. An unknown code, which a newer replica may report, is treated as an

@@ -67,3 +67,12 @@ func TestAdviceWithoutALeader(t *testing.T) {
 func TestDocumentationMatchesTable(t *testing.T) {
 	golden.Section(t, "../../../docs/problems.md", "<!-- problem codes: generated from internal/base/problem -->", Markdown())
 }
+
+// A broken application makes the cluster unhealthy, but must not block the maintenance of the replicas.
+func TestApplicationProblemsDoNotHinderARollingRestart(t *testing.T) {
+	for code, want := range map[string]bool{NoUsableWorker: false, FewWorkers: false, AllChecksFailing: false, ApplicationFailing: false, Lagging: true} {
+		if !Of(code).Degrades || Hinders(code) != want {
+			t.Errorf("%s: degrades %t, hinders %t", code, Of(code).Degrades, Hinders(code))
+		}
+	}
+}

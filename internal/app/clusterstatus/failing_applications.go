@@ -1,0 +1,95 @@
+package clusterstatus
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/raftnode"
+)
+
+// An application starts failing when its errors reach both thresholds. It then remains failing until they
+// fall below half of either, so that an error rate near a threshold does not make the problem come and go.
+const (
+	minFailingErrors  = 10
+	minFailingPercent = 5
+)
+
+// maxFailingMemory is how long an earlier status counts as evidence that an application was already
+// failing. After that, it describes other requests than the reports do.
+const maxFailingMemory = time.Minute
+
+// failingApplications sums the error counts of the reachable replicas, and returns the applications that
+// exceed the thresholds, sorted by path. It omits those that no_usable_worker already reports for all of
+// their clients, and those that an operator has taken out of service.
+func (a *analysis) failingApplications() (list []admin.FailingApplication) {
+	down := map[string]bool{}
+	for _, u := range a.status.Workers.Unavailable {
+		down[u.Context] = down[u.Context] || !u.Partial
+	}
+	starts := map[string]time.Time{}
+	if a.Now.Sub(a.Previous.time) <= maxFailingMemory {
+		for _, f := range a.Previous.failing {
+			starts[f.Context] = f.Since
+		}
+	}
+	for path, sum := range sumErrors(a.Members) {
+		since, wasFailing := starts[path]
+		if !exceedsThresholds(sum, wasFailing) || down[path] || isHeldOnAllWorkers(a.State, path, nil) {
+			continue
+		}
+		sum.Since = cmp.Or(since, a.Now.UTC())
+		slices.SortFunc(sum.Workers, textfmt.Natural)
+		sum.Workers = slices.Compact(sum.Workers)
+		list = append(list, *sum)
+	}
+	slices.SortFunc(list, func(x, y admin.FailingApplication) int { return cmp.Compare(x.Context, y.Context) })
+	return list
+}
+
+// sumErrors returns the counts of all reachable replicas, by context path.
+func sumErrors(members []raftnode.Member) map[string]*admin.FailingApplication {
+	sums := map[string]*admin.FailingApplication{}
+	for _, m := range members {
+		if !m.Reachable {
+			continue
+		}
+		for _, counted := range m.Report.Applications {
+			sum := sums[counted.Context]
+			if sum == nil {
+				sum = &admin.FailingApplication{Context: counted.Context, Workers: []string{}}
+				sums[counted.Context] = sum
+			}
+			sum.Requests += uint64(counted.Requests)
+			sum.Errors += uint64(counted.Errors)
+			sum.Workers = append(sum.Workers, counted.Workers...)
+		}
+	}
+	return sums
+}
+
+func exceedsThresholds(sum *admin.FailingApplication, wasFailing bool) bool {
+	weighted := sum.Errors
+	if wasFailing {
+		weighted *= 2
+	}
+	return weighted >= minFailingErrors && weighted*100 >= sum.Requests*minFailingPercent
+}
+
+// failingProblems returns a problem for each failing application, up to maxHealthProblems.
+func failingProblems(a *analysis) (list []admin.Problem) {
+	failing := a.status.Workers.Failing
+	for _, f := range failing[:min(len(failing), maxHealthProblems)] {
+		summary := f.Context + " is failing"
+		detail := fmt.Sprintf("%s: %d of %d requests failed in the last minute", summary, f.Errors, f.Requests)
+		if len(f.Workers) > 0 {
+			detail += ", most recently on " + textfmt.Some(f.Workers, 3)
+		}
+		list = append(list, admin.Problem{Code: problem.ApplicationFailing, Context: f.Context, Since: f.Since, Summary: summary, Detail: detail})
+	}
+	return list
+}

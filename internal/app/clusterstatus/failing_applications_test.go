@@ -1,0 +1,70 @@
+package clusterstatus
+
+import (
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/errorrate"
+	"github.com/quorate/quorate/internal/base/problem"
+)
+
+func shopErrors(errors, requests uint32) []errorrate.Application {
+	return []errorrate.Application{{Context: "/shop", Requests: requests, Errors: errors, Workers: []string{"w1"}}}
+}
+
+func TestFailingApplicationIsJudgedByAllReplicas(t *testing.T) {
+	for name, c := range map[string]struct {
+		scenario
+		lb1, lb2 []errorrate.Application
+		want     string
+	}{
+		"too few errors":              {shop, shopErrors(5, 5), shopErrors(4, 4), ""},
+		"enough errors together":      {shop, shopErrors(5, 5), shopErrors(5, 5), "/shop is failing: 10 of 10 requests failed in the last minute, most recently on w1"},
+		"exactly 5%":                  {shop, shopErrors(10, 10), shopErrors(0, 190), "/shop is failing: 10 of 200 requests failed in the last minute, most recently on w1"},
+		"less than 5%":                {shop, shopErrors(10, 10), shopErrors(0, 191), ""},
+		"lb2 runs an earlier release": {shop, shopErrors(10, 20), nil, "/shop is failing: 10 of 20 requests failed in the last minute, most recently on w1"},
+		"no worker is available":      {shop.down("w1").down("w2"), shopErrors(10, 10), nil, ""},
+		"taken out of service":        {shop.operator(fsm.OpHold, "", "/shop"), shopErrors(10, 10), nil, ""},
+	} {
+		in := inputOf(c.state(t))
+		in.Members[0].Report.Applications, in.Members[1].Report.Applications = c.lb1, c.lb2
+		got := ""
+		for _, p := range Build(in).Problems {
+			if p.Code == problem.ApplicationFailing {
+				got += p.Detail
+			}
+		}
+		if got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestFailingApplicationDoesNotFlapNearTheThreshold(t *testing.T) {
+	in := inputOf(shop.state(t))
+	for _, step := range []struct {
+		at     time.Duration
+		errors uint32        // of 1,000 requests
+		since  time.Duration // 0 if the application is not failing
+	}{
+		{1 * time.Second, 49, 0},
+		{2 * time.Second, 50, 2 * time.Second},
+		{3 * time.Second, 25, 2 * time.Second},
+		{4 * time.Second, 24, 0},
+		{5 * time.Second, 49, 0},
+		{6 * time.Second, 50, 6 * time.Second},
+		{time.Hour, 49, 0}, // the previous status is too old to count
+	} {
+		in.Now, in.Members[0].Report.Applications = testTime.Add(step.at), shopErrors(step.errors, 1000)
+		s := Build(in)
+		var since time.Duration
+		if len(s.Problems) > 0 {
+			since = s.Problems[0].Since.Sub(testTime)
+		}
+		if since != step.since {
+			t.Errorf("at %s: failing since %s, want %s", step.at, since, step.since)
+		}
+		in.Previous = Remember(&s, in.Now)
+	}
+}
