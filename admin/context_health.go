@@ -17,6 +17,9 @@ type ContextHealth struct {
 	// Available is false if any replica has ejected the application on this worker, or if it fails its
 	// health check on all replicas.
 	Available bool `json:"available"`
+	// AllFailing is true if the application fails its health check on all of its workers, so that the
+	// check is ignored. The status then has the problem all_health_checks_failing.
+	AllFailing bool `json:"all_failing,omitempty"`
 }
 
 // Phrase returns the state as a phrase that can follow the application's path.

@@ -33,7 +33,7 @@ func (c *Console) loadApplication(q *request) (any, error) {
 	}
 	p := &applicationPage{Path: q.URL.Query().Get("path")}
 	q.Page.Title, p.Recent = cmp.Or(p.Path, q.Page.Title), q.Recent().Applications[p.Path].Rate
-	p.Hosts = slices.DeleteFunc(applicationsOn(groupIntoFleets(list.Workers), &list, q.Recent()), func(a *application) bool { return a.Path != p.Path })
+	p.Hosts = slices.DeleteFunc(applicationsOn(groupIntoFleets(list.Workers), &list, q.Recent(), q.failing()), func(a *application) bool { return a.Path != p.Path })
 	if len(p.Hosts) == 0 {
 		return p, nil
 	}

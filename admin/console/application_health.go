@@ -14,7 +14,7 @@ type appState int
 
 const (
 	appDown     appState = iota // its clients cannot start a session
-	appFailing                  // many requests fail, some clients are not served, or all workers fail the health check
+	appFailing                  // the status reports failed requests or health checks, or some clients are not served
 	appDegraded                 // some requests fail, or workers have failed or are missing
 	appClosed                   // an operator has drained or held the application on all workers
 	appHealthy
@@ -27,8 +27,9 @@ func (s appState) String() string {
 // Class returns the CSS class of the state.
 func (s appState) Class() string { return [...]string{"bad", "bad", "some", "planned", "good"}[s] }
 
-// assess sets the traffic and the state of the application.
-func (a *application) assess(list *admin.Workers, recent *admin.RecentTraffic) {
+// assess sets the traffic and the state of the application. The states Down and Failing only show what
+// the replica has reported as a problem. The failing argument is from its status, by context path.
+func (a *application) assess(list *admin.Workers, recent *admin.RecentTraffic, failing map[string]*admin.FailingApplication) {
 	a.Recent = recent.Applications[a.Path]
 	for i := range list.Applications {
 		if x := &list.Applications[i]; x.Context == a.Path && (x.Alias == "" || slices.Contains(a.Aliases, x.Alias)) {
@@ -37,14 +38,15 @@ func (a *application) assess(list *admin.Workers, recent *admin.RecentTraffic) {
 		}
 	}
 	a.notes = a.workerNotes()
+	if f := failing[a.Path]; f != nil && a.sharesErrorsOf(f.Workers) {
+		a.failing = f
+	}
 	switch {
 	case a.Closed != nil && (a.Takes == 0 || a.Closed.Alias == ""):
 		a.State = appClosed
 	case a.Unavailable != nil && (a.Takes == 0 && a.Unavailable.Replica == "" || !a.Unavailable.Partial):
 		a.State = appDown
-	case a.Unavailable != nil, a.usesLastResort():
-		a.State = appFailing
-	case a.hasErrors() && errorShare(a.Recent.Rate) >= failingErrorShare:
+	case a.Unavailable != nil, a.failing != nil, a.hasNote(func(n workerNote) bool { return n.allFailing }):
 		a.State = appFailing
 	case a.hasErrors() || a.Takes == 0 || a.Shortage != nil || a.hasNote(func(n workerNote) bool { return n.class == "bad" }):
 		a.State = appDegraded
@@ -58,13 +60,18 @@ func (a *application) usesLastResort() bool {
 	return a.Unavailable == nil && a.Takes == 0 && a.hasNote(func(n workerNote) bool { return n.lastResort })
 }
 
-// hasErrors reports whether a noticeable share of the application's requests fails. Traffic is
-// counted by path, so if several virtual hosts have the path, the errors must come from one of this
-// application's workers.
+// hasErrors reports whether a noticeable share of the application's requests fails.
 func (a *application) hasErrors() bool {
-	return errorClass(a.Recent.Rate) != "" && (a.Alias == "" || slices.ContainsFunc(a.cells, func(c fleetCell) bool {
-		return slices.ContainsFunc(c.Workers, func(w *admin.Worker) bool { return slices.Contains(a.Recent.Failing, w.Route) })
-	}))
+	return errorClass(a.Recent.Rate) != "" && a.sharesErrorsOf(a.Recent.Failing)
+}
+
+// sharesErrorsOf reports whether errors at the application's path, caused by the given workers, belong to
+// this application. Traffic is counted by path, so if several virtual hosts have the path, the errors must
+// come from one of this application's workers.
+func (a *application) sharesErrorsOf(workers []string) bool {
+	return a.Alias == "" || slices.ContainsFunc(a.cells, func(c fleetCell) bool {
+		return slices.ContainsFunc(c.Workers, func(w *admin.Worker) bool { return slices.Contains(workers, w.Route) })
+	})
 }
 
 // A workerNote explains why a worker does not receive its full share of an application's new sessions,
@@ -73,6 +80,7 @@ type workerNote struct {
 	route, cause string
 	class        string // "bad" for a failure, "planned" if it is out of service on purpose, or "good"
 	lastResort   bool   // the worker still receives requests if no other worker is available
+	allFailing   bool   // the application fails its health check on all workers
 }
 
 // noteOn returns the note for a context of a worker. Its cause is empty if there is nothing to report.
@@ -89,7 +97,7 @@ func noteOn(w *admin.Worker, c *admin.Context) workerNote {
 	case c.Effective != enabled:
 		n.cause = strings.ToLower(c.Effective)
 	case c.Health != nil:
-		n.class, n.lastResort = "bad", true
+		n.class, n.lastResort, n.allFailing = "bad", true, c.Health.AllFailing
 		n.cause = cmp.Or(map[string]string{"failing": "failing the health check", "outlier": "failing more often than other workers"}[c.Health.State], c.Health.State)
 	case ramping:
 		n.class, n.cause = "good", "in slow start"
@@ -124,12 +132,12 @@ func (a *application) Reason() string {
 	if a.Outage != nil {
 		parts = append(parts, a.Outage.Why)
 	}
-	if a.State != appDown && a.hasErrors() {
-		text := formatErrorShare(a.Recent.Rate) + " of the application's requests fail"
-		if len(a.Recent.Failing) > 0 {
-			text += ", most recently on " + firstNames(a.Recent.Failing)
-		}
-		parts = append(parts, text)
+	switch f := a.failing; {
+	case a.State == appDown:
+	case f != nil:
+		parts = append(parts, describeErrors(admin.Rate{Requests: float64(f.Requests), Errors: float64(f.Errors)}, f.Workers))
+	case a.hasErrors():
+		parts = append(parts, describeErrors(a.Recent.Rate, a.Recent.Failing))
 	}
 	for list := a.notes; len(list) > 0; {
 		cause, verb := list[0].cause, " is "
@@ -154,6 +162,14 @@ func (a *application) Reason() string {
 		parts = slices.Insert(parts, 0, describeUnavailable(u))
 	}
 	return strings.Join(parts, "; ")
+}
+
+func describeErrors(rate admin.Rate, workers []string) string {
+	text := formatErrorShare(rate) + " of the application's requests fail"
+	if len(workers) > 0 {
+		text += ", most recently on " + firstNames(workers)
+	}
+	return text
 }
 
 // firstNames lists up to three names and counts the others.

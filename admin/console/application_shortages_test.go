@@ -21,7 +21,7 @@ func TestShortagesAreMatchedByPathHostAndBalancer(t *testing.T) {
 		},
 	}
 	var got []int
-	for _, a := range applicationsOn(groupIntoFleets(list.Workers), &list, admin.RecentTraffic{}) {
+	for _, a := range applicationsOn(groupIntoFleets(list.Workers), &list, admin.RecentTraffic{}, nil) {
 		if got = append(got, 0); a.Shortage != nil {
 			got[len(got)-1] = a.Shortage.MinWorkers
 		}

@@ -40,9 +40,10 @@ type application struct {
 	Shortage    *admin.Shortage    // set if it has fewer workers than min_workers
 	Unavailable *admin.Unavailable // set if some or all of its clients are not served
 
-	notes []workerNote
-	key   appKey
-	cells []fleetCell
+	failing *admin.FailingApplication // set if the status reports the application as failing
+	notes   []workerNote
+	key     appKey
+	cells   []fleetCell
 }
 
 // fleetCell is the status of an application on a fleet.
@@ -69,7 +70,7 @@ func (c *Console) loadApplications(q *request) (any, error) {
 		return nil, err
 	}
 	fleets := groupIntoFleets(list.Workers)
-	all := applicationsOn(fleets, &list, q.Recent())
+	all := applicationsOn(fleets, &list, q.Recent(), q.failing())
 	paths := func(yield func(string) bool) {
 		for _, a := range all {
 			if !yield(a.Path) {
@@ -109,7 +110,7 @@ func (c *Console) loadApplications(q *request) (any, error) {
 
 // applicationsOn lists the applications of the fleets and those without workers, in no particular
 // order.
-func applicationsOn(fleets []*fleet, list *admin.Workers, recent admin.RecentTraffic) (all []*application) {
+func applicationsOn(fleets []*fleet, list *admin.Workers, recent admin.RecentTraffic, failing []admin.FailingApplication) (all []*application) {
 	size := 0
 	for _, f := range fleets {
 		size += len(f.Workers[0].Contexts)
@@ -140,9 +141,13 @@ func applicationsOn(fleets []*fleet, list *admin.Workers, recent admin.RecentTra
 		addDistinguishingAliases(all)
 	}
 	unavailable := indexUnavailable(list.Unavailable)
+	failingByPath := map[string]*admin.FailingApplication{}
+	for i := range failing {
+		failingByPath[failing[i].Context] = &failing[i]
+	}
 	for _, a := range all {
 		a.Unavailable = unavailable.find(a)
-		a.assess(list, &recent)
+		a.assess(list, &recent, failingByPath)
 	}
 	return all
 }

@@ -28,7 +28,7 @@ type clientHealthCache struct {
 	summary clientHealth
 }
 
-func (c *clientHealthCache) get(list *admin.Workers, recent admin.RecentTraffic) clientHealth {
+func (c *clientHealthCache) get(list *admin.Workers, recent admin.RecentTraffic, failing []admin.FailingApplication) clientHealth {
 	var first *admin.Worker
 	if len(list.Workers) > 0 {
 		first = &list.Workers[0]
@@ -37,7 +37,7 @@ func (c *clientHealthCache) get(list *admin.Workers, recent admin.RecentTraffic)
 	defer c.mu.Unlock()
 	if first == nil || first != c.first || !time.Now().Before(c.expires) {
 		c.first, c.expires = first, time.Now().Add(time.Second)
-		c.summary = newClientHealth(applicationsOn(groupIntoFleets(list.Workers), list, recent), recent.All)
+		c.summary = newClientHealth(applicationsOn(groupIntoFleets(list.Workers), list, recent, failing), recent.All)
 	}
 	return c.summary
 }
@@ -80,8 +80,8 @@ func newClientHealth(apps []*application, recent admin.Rate) clientHealth {
 		h.Word, h.Colour = "Some clients are not being served", "bad"
 	case len(names[appClosed]) > 0:
 		h.Word, h.Colour = "Some clients are not being served", "some"
-	case errorClass(recent) == "bad": // errors that belong to no application in the grid
-		h.Word, h.Colour = "Some clients are not being served", "bad"
+	case errorClass(recent) == "bad": // errors that the status attributes to no application, as in an overload
+		h.Word, h.Colour = "Some requests fail", "some"
 		h.Rest += formatErrorShare(recent) + " of all requests fail."
 	case h.Healthy < h.Total:
 		h.Word, h.Colour = "Clients are being served", "some"

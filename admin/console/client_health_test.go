@@ -18,6 +18,7 @@ func TestClientHealthNamesWorstApplicationAndReason(t *testing.T) {
 		{"healthy", "up", 0.5, "", "good Clients are being served: All applications are healthy.", ""},
 		{"few errors", "up", 2, "", "some Clients are being served: /shop is degraded.", "2% of the application's requests fail, most recently on app-1"},
 		{"many errors", "up", 50, "", "bad Some clients are not being served: /shop is failing.", "50% of the application's requests fail, most recently on app-1"},
+		{"errors that the status does not report", "up", 50, "", "some Some requests fail: /shop is degraded. 50% of all requests fail.", "50% of the application's requests fail, most recently on app-1"},
 		{"crash", "unreachable", 0, "", "bad Some clients are not being served: /news is down. /shop is degraded.", "app-2 is unreachable"},
 		{"drain", "draining", 0, "", "bad Some clients are not being served: /news is down.", "app-2 is draining"},
 		{"maintenance", "up", 0, "/news", "some Some clients are not being served: /news is in maintenance mode.", "taken out of service by ops"},
@@ -35,7 +36,11 @@ func TestClientHealthNamesWorstApplicationAndReason(t *testing.T) {
 		}
 		rate := admin.Rate{Requests: 100, Errors: c.errors}
 		recent := admin.RecentTraffic{Applications: map[string]admin.RecentRate{"/shop": {Rate: rate, Failing: []string{"app-1"}}}}
-		h := newClientHealth(applicationsOn(groupIntoFleets(list.Workers), &list, recent), rate)
+		var failing []admin.FailingApplication
+		if c.name == "many errors" {
+			failing = []admin.FailingApplication{{Context: "/shop", Requests: 100, Errors: 50, Workers: []string{"app-1"}}}
+		}
+		h := newClientHealth(applicationsOn(groupIntoFleets(list.Workers), &list, recent, failing), rate)
 		if got := strings.TrimSpace(h.Colour + " " + h.Word + ": " + h.Rest); got != c.headline || h.Grid[0].Reason() != c.reason {
 			t.Errorf("%s: got %q with the reason %q", c.name, got, h.Grid[0].Reason())
 		}
@@ -59,7 +64,7 @@ func TestApplicationStateFollowsAvailability(t *testing.T) {
 		for i := range list.Unavailable {
 			list.Unavailable[i].Context, list.Unavailable[i].Workers = "/shop", []string{"w1"}
 		}
-		a := applicationsOn(groupIntoFleets(list.Workers), &list, admin.RecentTraffic{})[0]
+		a := applicationsOn(groupIntoFleets(list.Workers), &list, admin.RecentTraffic{}, nil)[0]
 		if got := a.State.String() + ": " + a.Reason(); got != c.want {
 			t.Errorf("%s: %s", name, got)
 		}
@@ -71,7 +76,7 @@ func TestPagesShowApplicationStates(t *testing.T) {
 	worker := func(route, path, health string) admin.Worker {
 		c := admin.Context{Path: path, Effective: enabled}
 		if health != "" {
-			c.Health = &admin.ContextHealth{State: health, Reason: "status 500"}
+			c.Health = &admin.ContextHealth{State: health, Reason: "status 500", AllFailing: health == "failing"}
 		}
 		return admin.Worker{Route: route, Status: "up", Usable: true, Contexts: []admin.Context{c}}
 	}
@@ -111,7 +116,7 @@ func manyWorkers() (list admin.Workers) {
 
 func TestGridSelectsWorstOfManyApplications(t *testing.T) {
 	list := manyWorkers()
-	h := newClientHealth(applicationsOn(groupIntoFleets(list.Workers), &list, admin.RecentTraffic{}), admin.Rate{})
+	h := newClientHealth(applicationsOn(groupIntoFleets(list.Workers), &list, admin.RecentTraffic{}, nil), admin.Rate{})
 	if len(h.Grid) != maxGridTiles || h.Grid[0].Path != "/app499-0" || h.Grid[7].Path != "/app499-7" || h.Healthy != 24950 {
 		t.Errorf("%d tiles from %s, %d healthy", len(h.Grid), h.Grid[0].Path, h.Healthy)
 	}
@@ -120,6 +125,20 @@ func TestGridSelectsWorstOfManyApplications(t *testing.T) {
 func BenchmarkClientHealth(b *testing.B) {
 	list := manyWorkers()
 	for b.Loop() {
-		newClientHealth(applicationsOn(groupIntoFleets(list.Workers), &list, admin.RecentTraffic{}), admin.Rate{})
+		newClientHealth(applicationsOn(groupIntoFleets(list.Workers), &list, admin.RecentTraffic{}, nil), admin.Rate{})
+	}
+}
+
+// The pages show the status, even if their own traffic figures have no errors yet.
+func TestPagesShowTheFailingApplicationsOfTheStatus(t *testing.T) {
+	s := sampleStatus()
+	s.Workers.Failing = []admin.FailingApplication{{Context: "/pay", Requests: 40, Errors: 10, Workers: []string{"w1"}}}
+	list := admin.Workers{Workers: []admin.Worker{{Route: "w1", Status: "up", Usable: true, Contexts: []admin.Context{{Path: "/pay", Effective: enabled}}}}}
+	url := startConsole(t, func(c *Config) {
+		c.Status = func() admin.Status { return s }
+		c.Workers = func() admin.Workers { return list }
+	}).URL
+	for _, path := range []string{"/", "/applications"} {
+		assertInOrder(t, fetchPageText(t, url+path), "Failing", "25% of the application", "most recently on w1")
 	}
 }

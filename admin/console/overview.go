@@ -65,7 +65,7 @@ func (c *Console) loadOverview(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.Clients = c.clients.get(&list, q.Recent())
+	o.Clients = c.clients.get(&list, q.Recent(), s.Workers.Failing)
 	if q.At == "" && s.Cluster.ID != "" && s.Workers.Total == 0 && o.Clients.Total == 0 {
 		o.First = q.newOnboarding(&s)
 	}

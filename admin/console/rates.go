@@ -5,10 +5,10 @@ import (
 	"github.com/quorate/quorate/internal/base/counters"
 )
 
-// The shares of 5xx responses from which traffic counts as degraded and as failing.
+// The shares of 5xx responses from which a figure is shown in yellow and in red.
 const (
-	degradedErrorShare = 0.01
-	failingErrorShare  = 0.05
+	noticeableErrorShare = 0.01
+	highErrorShare       = 0.05
 )
 
 // traffic returns the same statistics to all parts of a page. They are empty in a historical view.
@@ -25,6 +25,14 @@ func (q *request) traffic() *admin.TrafficHistory {
 // Recent returns the last minute's traffic.
 func (q *request) Recent() admin.RecentTraffic { return q.traffic().Recent }
 
+// failing returns the applications that the status reports as failing, or nil in a historical view.
+func (q *request) failing() []admin.FailingApplication {
+	if q.At != "" {
+		return nil
+	}
+	return q.Status().Workers.Failing
+}
+
 func errorShare(r admin.Rate) float64 {
 	if r.Requests == 0 {
 		return 0
@@ -35,9 +43,9 @@ func errorShare(r admin.Rate) float64 {
 // errorClass returns the CSS class for an error rate, or "" if the rate is unremarkable.
 func errorClass(r admin.Rate) string {
 	switch share := errorShare(r); {
-	case share >= failingErrorShare:
+	case share >= highErrorShare:
 		return "bad"
-	case share >= degradedErrorShare:
+	case share >= noticeableErrorShare:
 		return "some"
 	}
 	return ""

@@ -31,9 +31,8 @@ type vhostContext struct {
 
 type mergedHealth struct {
 	admin.ContextHealth
-	alias      string
-	allFailing bool
-	ejected    bool // by any replica
+	alias   string
+	ejected bool // by any replica
 }
 
 // healthSeverity orders the states from least to most severe.
@@ -52,7 +51,7 @@ func mergeHealth(members []raftnode.Member, now time.Time) clusterHealth {
 			merged[u.Route][key] = h
 			since := now.Add(-m.ReportAge - time.Duration(u.Age)*time.Millisecond).UTC()
 			if slices.Index(healthSeverity, u.State) > slices.Index(healthSeverity, h.State) {
-				h.ContextHealth = admin.ContextHealth{State: u.State, Reason: u.Reason, Since: since}
+				h.State, h.Reason, h.Since, h.Replicas = u.State, u.Reason, since, nil
 			}
 			if u.State == h.State {
 				h.Replicas = append(h.Replicas, m.Name)
@@ -60,7 +59,7 @@ func mergeHealth(members []raftnode.Member, now time.Time) clusterHealth {
 			h.ejected = h.ejected || u.State == route.HealthEjected
 			// Every replica runs the health checks, but only a replica with traffic can eject a worker.
 			h.Available = !h.ejected && (h.State != route.HealthFailing || len(h.Replicas) < len(members))
-			h.allFailing = h.allFailing || u.AllFailing
+			h.AllFailing = h.AllFailing || u.AllFailing
 		}
 	}
 	return merged

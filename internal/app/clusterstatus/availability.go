@@ -127,7 +127,7 @@ func (a availability) failed(isRelevant func(fsm.Path) bool, strict bool) (list 
 	for d := range a.table.Deployments() {
 		h := a.healthOf(d)
 		isUnhealthy := false
-		if h != nil && !h.allFailing {
+		if h != nil && !h.AllFailing {
 			isAvoided := strict && h.State != route.HealthOutlier
 			failsEverywhere := h.State == route.HealthFailing && !h.Available
 			isUnhealthy = isAvoided || failsEverywhere
@@ -144,7 +144,7 @@ func (a availability) failed(isRelevant func(fsm.Path) bool, strict bool) (list 
 func (a availability) shortages() []admin.Shortage {
 	return stateview.ShortagesOf(a.table.State(), func(n *fsm.Node, vhost int, c *fsm.Context) bool {
 		h := a.unhealthy[n.Route][vhostContext{vhost, c.Path}]
-		return a.isUsable(n.Route) && (h == nil || h.Available || h.allFailing)
+		return a.isUsable(n.Route) && (h == nil || h.Available || h.AllFailing)
 	})
 }
 

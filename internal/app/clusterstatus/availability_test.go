@@ -213,7 +213,7 @@ func TestMinWorkersExcludesUnhealthyApplications(t *testing.T) {
 		"healthy":                {nil, 2},
 		"failing or ejected":     {&mergedHealth{}, 1},
 		"outlier in rotation":    {&mergedHealth{ContextHealth: admin.ContextHealth{Available: true}}, 2},
-		"failing on all workers": {&mergedHealth{allFailing: true}, 2},
+		"failing on all workers": {&mergedHealth{ContextHealth: admin.ContextHealth{AllFailing: true}}, 2},
 	} {
 		got := s.availability(t, clusterHealth{"w1": {{1, "/shop"}: c.health}}).shortages()
 		if len(got) != 1 || got[0].Available != c.want {

@@ -41,7 +41,7 @@ func healthProblems(a *analysis) (list []admin.Problem) {
 				p.Code = problem.HealthCheckFailing
 			}
 			app := application{key.path, w.node.Config.Balancer, h.alias}
-			if h.allFailing && !allFailing[app] {
+			if h.AllFailing && !allFailing[app] {
 				allFailing[app] = true
 				all := p
 				all.Worker = ""

@@ -3,6 +3,7 @@
 package console
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -53,7 +54,15 @@ func TestCheckConsoleShowsOutage(t *testing.T) {
 	clickFirst := func(selector string) {
 		mustEvalJS[bool](b, "s => { document.querySelector(s).click(); return true }", selector)
 	}
-	clickFirst(`#grid [data-key="/api"] a.errors`)
+	// The status can report the application a few seconds before the traffic figures have its errors.
+	const errorsLink = `#grid [data-key="/api"] a.errors`
+	e2ekit.WaitFor(t, e2ekit.Timeout, "the link to the failed requests", func() error {
+		if !mustEvalJS[bool](b, "s => document.querySelector(s) !== null", errorsLink) {
+			return errors.New("no link")
+		}
+		return nil
+	})
+	clickFirst(errorsLink)
 	b.waitRow("GET /api/", "500", "app-3")
 	b.audit("outage-requests")
 	clickFirst("#requests tbody th a")
