@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"encoding/json"
 	"net"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/overload"
+	"github.com/quorate/quorate/internal/base/problem"
 )
 
 // Status is the response to GET /api/v1/status. Times are RFC 3339 in UTC, and durations are in
@@ -113,11 +115,55 @@ type Problem struct {
 
 	Summary string `json:"summary,omitempty"` // optional short form of Detail for the status line
 
-	// Context and Alias identify the first affected application and one of its host names.
+	// Context and Alias identify the first affected application and one of its host names. In the
+	// problem of an ACME certificate, Alias is the certificate's host.
 	Context string `json:"context,omitempty"`
 	Alias   string `json:"alias,omitempty"`
 
 	Worker string `json:"worker,omitempty"` // set if the problem concerns one worker
+}
+
+// Advice returns the remedy for one of the problems of s, in Markdown. Its commands name the replica,
+// worker and application as far as s knows them. Without a leader, it omits steps that require one.
+func (s *Status) Advice(p Problem) string {
+	names := problem.Names{Replica: p.Replica, Worker: p.Worker, Context: p.Context, Alias: p.Alias}
+	if u := s.Workers.unavailableFor(p); u != nil {
+		names.OneSite = u.Partial && slices.Contains(u.Hosts, p.Alias)
+		for _, worker := range u.Workers {
+			hold := s.Workers.holdOn(worker, p.Context)
+			if hold == nil {
+				names.Worker = cmp.Or(names.Worker, worker)
+			} else if names.HeldWorker == "" {
+				names.HeldWorker, names.HeldContext = hold.Route, hold.Context
+			}
+		}
+		names.Worker = cmp.Or(names.Worker, names.HeldWorker)
+	}
+	return names.Fill(problem.Of(p.Code).Markdown(s.Cluster.Leader != ""))
+}
+
+// unavailableFor returns the first application of a no_usable_worker problem, or nil.
+func (w *WorkerSums) unavailableFor(p Problem) *Unavailable {
+	if p.Code != problem.NoUsableWorker {
+		return nil
+	}
+	for i, u := range w.Unavailable {
+		sameHost := p.Alias == "" || len(u.Hosts) == 0 || slices.Contains(u.Hosts, p.Alias)
+		if u.Context == p.Context && u.Replica == p.Replica && sameHost {
+			return &w.Unavailable[i]
+		}
+	}
+	return nil
+}
+
+// holdOn returns the drain or hold of a worker or of its context with the given path, or nil.
+func (w *WorkerSums) holdOn(worker, path string) *Intent {
+	for i, h := range w.Holds {
+		if h.Route == worker && (h.Context == "" || h.Context == path) {
+			return &w.Holds[i]
+		}
+	}
+	return nil
 }
 
 // Change is the last command that changed the state.

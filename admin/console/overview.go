@@ -72,35 +72,19 @@ func (c *Console) loadOverview(q *request) (any, error) {
 	return o, nil
 }
 
-// groupProblems groups the problems by kind, so that the advice appears only once.
+// groupProblems groups the problems by kind, so that the advice appears only once. It has the names
+// of the first problem.
 func (q *request) groupProblems(s *admin.Status) (list []problemGroup) {
 	for _, p := range s.Problems {
 		i := slices.IndexFunc(list, func(t problemGroup) bool { return t.Code == p.Code })
 		if i < 0 {
 			i = len(list)
-			kind := problem.Of(p.Code)
-			list = append(list, problemGroup{Kind: kind, Advice: kind.Markdown(s.Cluster.Leader != ""), Help: q.helpLinks(&p)})
+			list = append(list, problemGroup{Kind: problem.Of(p.Code), Advice: s.Advice(p), Help: q.helpLinks(&p)})
 		}
 		list[i].Cases = append(list[i].Cases, p)
 	}
-	for i := range list {
-		if g := &list[i]; len(g.Cases) == 1 {
-			g.Advice = fillPlaceholders(g.Advice, &g.Cases[0])
-		}
-	}
 	slices.SortStableFunc(list, func(a, b problemGroup) int { return cmp.Compare(a.Severity, b.Severity) }) // errors before warnings
 	return list
-}
-
-// fillPlaceholders replaces NAME and PATH in the commands of advice, where the problem has the value.
-func fillPlaceholders(advice string, p *admin.Problem) string {
-	var pairs []string
-	for before, value := range map[string]string{"replicas remove NAME": p.Replica, "hold NAME": p.Worker, "--alias NAME": p.Alias, " PATH": p.Context} {
-		if value != "" && !strings.HasPrefix(value, "-") && !strings.Contains(value, "`") {
-			pairs = append(pairs, before, before[:len(before)-len("NAME")]+textfmt.Word(value))
-		}
-	}
-	return strings.NewReplacer(pairs...).Replace(advice)
 }
 
 // helpPages maps problem codes to the pages that help to diagnose or fix them.

@@ -61,7 +61,7 @@ func TestStatusText(t *testing.T) {
 		},
 		"no_usable_worker": func(s *admin.Status) {
 			s.Cluster.Healthy = false
-			s.Problems = []admin.Problem{{Code: "no_usable_worker",
+			s.Problems = []admin.Problem{{Code: "no_usable_worker", Context: "/api",
 				Summary: "no available worker for /api, /shop", Detail: "no available worker for /api, /shop: app-1 held, app-2 unreachable", Since: ago(time.Minute)}}
 		},
 		"config_differs": func(s *admin.Status) {
@@ -79,7 +79,7 @@ func TestStatusText(t *testing.T) {
 		},
 		"election": func(s *admin.Status) {
 			s.Cluster.Leader, s.Cluster.Healthy, s.Cluster.LeaderSince = "", false, nil
-			s.Problems = []admin.Problem{{Code: "no_usable_worker", Summary: "no available worker for /api", Detail: "no available worker for /api: app-1 held", Since: ago(time.Minute)},
+			s.Problems = []admin.Problem{{Code: "no_usable_worker", Context: "/api", Summary: "no available worker for /api", Detail: "no available worker for /api: app-1 held", Since: ago(time.Minute)},
 				{Code: "no_leader", Since: ago(400 * time.Millisecond)}}
 		},
 		"standalone": func(s *admin.Status) {

@@ -92,7 +92,7 @@ func printStatus(w io.Writer, s *admin.Status, now time.Time, c textfmt.Colour) 
 		fmt.Fprintln(w, "- "+strings.Join(textfmt.Wrap(why, 78), "\n  "))
 	}
 	if slices.ContainsFunc(s.Problems, func(p admin.Problem) bool { return p.Code == problem.NoLeader }) {
-		printAdvice(w, problem.NoLeader, false) // the first line already describes this problem
+		printAdvice(w, s.Advice(admin.Problem{Code: problem.NoLeader})) // the first line already describes this problem
 	}
 	for i, p := range s.Problems {
 		if p.Code == problem.NoLeader {
@@ -101,9 +101,9 @@ func printStatus(w io.Writer, s *admin.Status, now time.Time, c textfmt.Colour) 
 		fmt.Fprintln(w, textfmt.Fold(w, "- "+problemLine(p, now), "  "))
 		same := func(q admin.Problem) bool { return q.Code == p.Code }
 		if slices.ContainsFunc(s.Problems[i+1:], same) {
-			continue // print the advice once, after the last problem with this code
+			continue // print the advice once, with the names of the last problem that has this code
 		}
-		printAdvice(w, p.Code, s.Cluster.Leader != "")
+		printAdvice(w, s.Advice(p))
 	}
 	if s.Cluster.ID != "" && s.Cluster.Leader == "" {
 		fmt.Fprintf(w, "Still routing traffic with the last known state (index %d).\nRegistrations are rejected, and workers will retry them.\n", s.Replica.AppliedIndex)
@@ -124,12 +124,14 @@ func printStatus(w io.Writer, s *admin.Status, now time.Time, c textfmt.Colour) 
 	for _, x := range s.Workers.Trouble {
 		trouble = append(trouble, textfmt.Short(x.Route)+": "+x.Why)
 		if x.Status == "unreachable" {
-			lost = append(lost, textfmt.Short(x.Route))
+			lost = append(lost, x.Route)
 		}
 	}
 	printTruncatedList(w, trouble)
-	if len(lost) > 0 {
+	if len(lost) == 1 {
 		fmt.Fprintln(w, "  "+restartAdvice(lost))
+	} else if len(lost) > 1 {
+		fmt.Fprintln(w, "  Restart the workers, or remove each, as in:", textfmt.Command("quorate", "workers", "remove").Operands(lost[0]))
 	}
 	for _, x := range s.Workers.Holds {
 		i := holdTarget{worker: x.Route, Path: x.Context, Alias: x.Alias}
@@ -150,11 +152,11 @@ func printStatus(w io.Writer, s *admin.Status, now time.Time, c textfmt.Colour) 
 	printACMESummary(w, s.Certificates, now)
 }
 
-// printAdvice prints the remedy for a problem code. The led argument is true if the cluster has a
-// leader.
-func printAdvice(w io.Writer, code string, led bool) {
-	if advice := problem.Of(code).Advice(led); advice != "" {
-		fmt.Fprintln(w, "  "+strings.Join(textfmt.Wrap(advice, 78), "\n  "))
+// printAdvice prints a remedy, given in Markdown, as plain text. It does not break a command into lines.
+func printAdvice(w io.Writer, advice string) {
+	if advice != "" {
+		text := strings.Join(textfmt.Wrap(advice, 78), "\n  ")
+		fmt.Fprintln(w, "  "+strings.ReplaceAll(text, "`", ""))
 	}
 }
 

@@ -38,7 +38,7 @@ func orderProblems(a *analysis) []admin.Problem {
 		if c.Source != admin.CertificateFromACME || !hasFailed {
 			continue
 		}
-		p := admin.Problem{Code: problem.ACMENoCertificate, Detail: c.Names[0] + " has no certificate"}
+		p := admin.Problem{Code: problem.ACMENoCertificate, Alias: c.Names[0], Detail: c.Names[0] + " has no certificate"}
 		if c.NotAfter != nil {
 			p.Detail, p.Since = "the certificate of "+c.Names[0]+" "+listenertls.DescribeExpiry(*c.NotAfter, a.Now), *c.NotAfter
 		}
@@ -91,7 +91,7 @@ func servingProblems(a *analysis) (problems []admin.Problem) {
 			}
 		}
 		if len(hosts) > 0 {
-			problems = append(problems, admin.Problem{Code: problem.ACMENoCertificate, Replica: m.Name,
+			problems = append(problems, admin.Problem{Code: problem.ACMENoCertificate, Replica: m.Name, Alias: hosts[0],
 				Detail: "lacks the secret that encrypts the private key of " + textfmt.Some(hosts, 3)})
 		}
 	}

@@ -101,16 +101,19 @@ func (x *report) checkCluster(status admin.Status) {
 		x.fail("cluster", "%s", strings.Join(append([]string{what}, statusline.WhyNotFormed(k.Forming)...), "; "))
 	}
 	for _, p := range status.Problems {
-		if p.Code == problem.ReplicaUnreachable || (p.Code == problem.CertificateExpires || p.Code == problem.CRLExpires) && p.Replica == status.Replica.Name {
+		isExpiry := p.Code == problem.CertificateExpires || p.Code == problem.CRLExpires
+		isOwnExpiry := isExpiry && p.Replica == status.Replica.Name
+		if p.Code == problem.ReplicaUnreachable || isOwnExpiry {
 			continue
 		}
 		found = true
-		kind, note := problem.Of(p.Code), x.fail
-		if kind.Severity == problem.Warning {
+		note := x.fail
+		if problem.Of(p.Code).Severity == problem.Warning {
 			note = x.warn
 		}
 		what := strings.Join(textfmt.NonEmpty(p.Replica, p.Detail), " ")
-		note(strings.ReplaceAll(p.Code, "_", " "), "%s", strings.Join(textfmt.NonEmpty(what, kind.Advice(k.Leader != "")), ". "))
+		advice := strings.ReplaceAll(status.Advice(p), "`", "")
+		note(strings.ReplaceAll(p.Code, "_", " "), "%s", strings.Join(textfmt.NonEmpty(what, advice), ". "))
 	}
 	if !found {
 		x.ok("cluster", "%s, %s, leader %s", textfmt.Plural(k.Voters, "voter", "voters"), textfmt.MayFail(k.FailureTolerance), k.Leader)
@@ -135,7 +138,8 @@ func (x *report) checkReplicas(ctx context.Context, members []raftnode.Member, g
 				x.ok("tcp "+m.Address, "%s responds", m.Name)
 			} else {
 				silent = m.Name
-				x.fail("tcp "+m.Address, "%s does not respond: %s. %s", m.Name, m.Error, problem.Of(problem.ReplicaUnreachable).Advice(led))
+				advice := problem.Names{Replica: m.Name}.Fill(problem.Of(problem.ReplicaUnreachable).Markdown(led))
+				x.fail("tcp "+m.Address, "%s does not respond: %s. %s", m.Name, m.Error, strings.ReplaceAll(advice, "`", ""))
 			}
 			if at := m.Report.Addresses.Gossip; at != "" {
 				x.checkGossip(ctx, g, at, silent)

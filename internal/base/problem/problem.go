@@ -77,7 +77,7 @@ type Kind struct {
 	// upgrade is complete or that are not urgent.
 	Degrades bool
 	Meaning  string // description, in Markdown
-	Do       string // remedy, in Markdown
+	Do       string // remedy, in Markdown; see Names for the placeholders in its commands
 	Change   string // further remedy that requires a leader, in Markdown
 	Steps    string // page in docs/ with the detailed procedure, if any
 }
@@ -87,7 +87,7 @@ var kinds = []Kind{
 	{NoUsableWorker, Error, true,
 		"Clients of an application cannot start a session. They receive 503 if its workers are down, unreachable, draining or on hold, have stopped or disabled it, or have been lost. They receive 404 if a rule routes them to a balancer that does not have it.",
 		"Run `quorate why URL` to see the cause. Restart a failed worker or application.",
-		"Or end a drain or hold with `quorate release NAME`, or correct the rule. If the application is stopped on purpose, run `quorate hold --context PATH`. If it is permanently gone, run `quorate workers remove NAME` and `quorate contexts forget PATH`.", "troubleshooting.md#clients-get-503-or-404"},
+		"Or end a drain or hold with `quorate release WORKER`, or correct the rule. If the application is stopped on purpose, run `quorate hold --context PATH`. If it is permanently gone, run `quorate workers remove WORKER` and `quorate contexts forget PATH`.", "troubleshooting.md#clients-get-503-or-404"},
 	{AllChecksFailing, Error, true,
 		"An application fails its health check on all of its workers. The check is ignored, and the workers keep receiving traffic.",
 		"Check what the workers have in common, such as a database, and whether `health_check` in `shared.applications` is correct.", "", "health-checks.md#application-health-checks"},
@@ -109,7 +109,7 @@ var kinds = []Kind{
 	{ReplicaUnreachable, Error, true,
 		"A replica has not responded for 3 seconds.",
 		"Start or restart the replica. If it is running, allow traffic between the replicas (by default TCP 7300, TCP and UDP 7301).",
-		"If it is permanently lost, run `quorate replicas remove NAME`.", "troubleshooting.md#a-replica-is-unreachable"},
+		"If it is permanently lost, run `quorate replicas remove REPLICA`.", "troubleshooting.md#a-replica-is-unreachable"},
 	{StateDiffers, Error, true,
 		"Replicas have different states at the same Raft log index. A replica that disagrees with the majority rejects registrations but keeps serving traffic.",
 		"Stop the replica that disagrees with the majority. Save its data directory for analysis, and restart it with an empty one.", "", "troubleshooting.md#replica-state-differs"},
@@ -170,7 +170,7 @@ var kinds = []Kind{
 	{AliasUnserved, Warning, false,
 		"An application is served, but not under an alias that belongs to one unavailable worker, such as the name of its machine. Requests for that host name receive 503.",
 		"Restart the worker if clients use that name.",
-		"If the worker is permanently gone, run `quorate contexts forget PATH --alias NAME`.", "applications.md#availability"},
+		"If the worker is permanently gone, run `quorate contexts forget PATH --alias HOST`.", "applications.md#availability"},
 	{HostsFull, Warning, false,
 		"The cluster cannot remember more host names. The names that it has stay protected, but the requests for a new name can reach another site while no worker has that name.",
 		"List the names with `quorate hosts`, and delete obsolete ones with `quorate hosts forget HOST`.", "", "routing.md#remembered-host-names"},
@@ -183,7 +183,7 @@ var kinds = []Kind{
 	{WorkerOutlier, Warning, false,
 		"An application's error rate on one worker is much higher than on its other workers.",
 		"Read the application's log on that worker.",
-		"An ejected worker returns automatically. Ejection requires `outlier_detection` in `shared.applications` and affects only new sessions. To move existing sessions too, run `quorate hold NAME --context PATH`.", "health-checks.md#outlier-detection"},
+		"An ejected worker returns automatically. Ejection requires `outlier_detection` in `shared.applications` and affects only new sessions. To move existing sessions too, run `quorate hold WORKER --context PATH`.", "health-checks.md#outlier-detection"},
 	{RolledBack, Warning, false,
 		"quorate has rolled back a rollout, because the new version failed too many requests or lost its workers. New sessions go to the old version.",
 		"Run `quorate rollout status` for the figures, and read the application's log on the new version's workers.",

@@ -58,7 +58,7 @@ func TestAdviceWithoutALeader(t *testing.T) {
 			}
 		}
 	}
-	if k := Of(ReplicaUnreachable); !strings.Contains(k.Advice(true), "quorate replicas remove NAME") {
+	if k := Of(ReplicaUnreachable); !strings.Contains(k.Advice(true), "quorate replicas remove REPLICA") {
 		t.Error(k.Advice(true))
 	}
 }

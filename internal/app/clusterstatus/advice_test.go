@@ -1,0 +1,41 @@
+package clusterstatus
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/problem"
+)
+
+func TestAdviceNamesWhatTheProblemConcerns(t *testing.T) {
+	twoSites := scenario{}.worker("w1", "blue", "a.example", "/").worker("w2", "blue", "b.example", "/")
+	for _, c := range []struct {
+		scenario
+		want []string
+	}{
+		{shop.operator(fsm.OpHold, "w1", "/shop").down("w2"), []string{"why http://a.example/shop", "release w1 --context /shop", "hold --context /shop", "workers remove w2", "contexts forget /shop"}},
+		{twoSites.down("w2"), []string{"hold --context / --alias b.example", "workers remove w2", "contexts forget / --alias b.example"}},
+	} {
+		s := Build(inputOf(c.state(t)))
+		for _, command := range c.want {
+			if advice := s.Advice(s.Problems[0]); !strings.Contains(advice, "`quorate "+command+"`") {
+				t.Errorf("%q is missing in: %s", command, advice)
+			}
+		}
+	}
+}
+
+func TestDetectorsSupplyTheNamesForTheirAdvice(t *testing.T) {
+	placeholder := regexp.MustCompile(`\b(REPLICA|WORKER|PATH|URL|HOST)\b`)
+	for _, c := range problemCases(t) {
+		s := Build(c.input(t))
+		for _, p := range s.Problems {
+			concernsNoHost := p.Code == problem.HostsFull || p.Code == problem.ACMENoCertificate && strings.Contains(p.Detail, "shared.acme.hosts")
+			if advice := s.Advice(p); placeholder.MatchString(advice) && !concernsNoHost {
+				t.Errorf("%s: %s", p.Code, advice)
+			}
+		}
+	}
+}
