@@ -101,6 +101,11 @@ func (f *bootstrapper) tryBootstrap(ctx context.Context) (have int, why string) 
 	if planted.TwoClusters.On() {
 		return 1, textfmt.ErrorText(f.bootstrapAlone(nil))
 	}
+	if r.cfg.BootstrapExpect == 1 && len(r.cfg.Hints()) == 0 {
+		// The seeds may well belong to a cluster, which a second one could never be merged with.
+		return 1, "no other replica was found through cluster.join: check that one is running, that the addresses have its gossip port, " +
+			"that the firewall allows that port over TCP and UDP, and that the cluster secret is the same"
+	}
 	if r.cfg.BootstrapExpect == 1 {
 		return 1, "none of the replicas found through cluster.join belongs to a cluster: run quorate init on one replica, or set cluster.bootstrap_expect to 3 on three replicas"
 	}

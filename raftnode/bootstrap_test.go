@@ -312,3 +312,19 @@ func TestClusterIDIsKnownBeforeFirstCommand(t *testing.T) {
 		}
 	})
 }
+
+// A replica that has found no other cannot know whether a cluster exists, so it must not advise forming one.
+func TestInitIsAdvisedOnlyAfterAReplicaWasFound(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newTestCluster(t, func(c *Config) { c.BootstrapExpect = 1 })
+		one := c.start("lb1")
+		eventually(t, "it waits", func() bool { return one.Status().Waiting != nil })
+		if why := one.Status().Waiting.Why; strings.Contains(why, "quorate init") || !strings.Contains(why, "firewall") {
+			t.Errorf("alone: %s", why)
+		}
+		c.start("lb2")
+		eventually(t, "it advises quorate init", func() bool { return strings.Contains(one.Status().Waiting.Why, "quorate init") })
+	})
+}
