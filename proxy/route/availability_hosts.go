@@ -10,8 +10,11 @@ import (
 // This file chooses the host names of the sample requests; see availability.go.
 
 const (
-	anyHost        = "*" // as a request's host, it stands for the hosts that no alias or rule lists
-	maxSampleHosts = 16  // per virtual host and per rule
+	// anyHost, as a request's host, stands for the hosts that no alias or rule lists. It is not "*", because
+	// that is a known alias if a worker serves all hosts, and a known alias excludes all other workers.
+	anyHost = "?"
+
+	maxSampleHosts = 16 // per virtual host and per rule
 )
 
 // A site holds the normalized host names under which a virtual host is sampled.
@@ -94,6 +97,9 @@ func (s *survey) representatives(names []string) (list []string) {
 	}
 	var classes []hostClass
 	for _, name := range names {
+		if name == "*" {
+			name = anyHost
+		}
 		if c := s.classOf(name); len(list) < maxSampleHosts && !slices.Contains(classes, c) {
 			list, classes = append(list, name), append(classes, c)
 		}

@@ -14,6 +14,7 @@ import (
 // Unserved lists a path exactly if a request for it, under a registered alias and with or without the
 // testers' cookie, reaches no working worker.
 func TestUnservedAgreesWithDecide(t *testing.T) {
+	const unlistedHost = "unlisted.test" // what a client of a worker for all hosts sends
 	rapid.Check(t, func(t *rapid.T) {
 		pick := func(options ...string) string { return rapid.SampledFrom(options).Draw(t, "option") }
 		w := newFixture()
@@ -27,6 +28,9 @@ func TestUnservedAgreesWithDecide(t *testing.T) {
 				appCommand(op, name, alias, path), statusCommand(name, rapid.SampledFrom([]int{100, 100, 0, -1}).Draw(t, "load")))
 			if rapid.IntRange(0, 4).Draw(t, "unreachable") == 0 {
 				w.table.Node(name).Doubt("refused", false)
+			}
+			if alias == "*" {
+				alias = unlistedHost
 			}
 			aliasesAt[path] = append(aliasesAt[path], normalizeAlias(alias))
 		}
@@ -57,7 +61,7 @@ func TestUnservedAgreesWithDecide(t *testing.T) {
 				continue
 			}
 			reported = append(reported, u.Path)
-			host := normalizeAlias(append(u.Hosts, "*")[0])
+			host := normalizeAlias(append(u.Hosts, unlistedHost)[0])
 			if !slices.ContainsFunc([]string{"/", "/shop", "/shop/api"}, func(path string) bool { return slices.Contains(failing(host, path), u.Path) }) {
 				t.Fatalf("%s on %q is reported, but it is served", u.Path, u.Hosts)
 			}
