@@ -23,6 +23,8 @@ type Refused struct {
 	Source string
 	Why    string // for example "Port field has bad value (Port=0)"
 	At     time.Time
+
+	ofConfig bool // the rejected message was CONFIG
 }
 
 const (
@@ -60,6 +62,18 @@ func (rs *refusals) forgetWorker(source, worker string) {
 	delete(rs.last, refusalKey{source, toPrintable(worker)})
 }
 
+// Registered tells the server that the cluster has applied a worker's CONFIG, which any replica may have
+// received. This ends an earlier refusal of that worker's CONFIG. The refusal of another message remains,
+// because this replica can reject a message that follows CONFIG before it has applied the CONFIG.
+func (s *Server) Registered(source string, worker fsm.JVMRoute) {
+	s.refusals.mu.Lock()
+	defer s.refusals.mu.Unlock()
+	key := refusalKey{source, toPrintable(string(worker))}
+	if s.refusals.last[key].ofConfig {
+		delete(s.refusals.last, key)
+	}
+}
+
 // Refused returns the workers that this replica has rejected in the last 10 minutes and not
 // accepted since, most recent first.
 func (s *Server) Refused() []Refused {
@@ -89,7 +103,7 @@ func (s *Server) recordRefusal(ctx context.Context, source netip.Addr, method st
 	if what != "" {
 		why += " (" + what + ")"
 	}
-	s.refusals.add(Refused{Worker: toPrintable(worker), Source: source.String(), Why: sanitizeWorkerName(why, worker), At: time.Now()})
+	s.refusals.add(Refused{Worker: toPrintable(worker), Source: source.String(), Why: sanitizeWorkerName(why, worker), At: time.Now(), ofConfig: method == methodConfig})
 }
 
 // logRefusal logs a rejected message, at most once a minute for each combination of source, worker,

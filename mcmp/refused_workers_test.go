@@ -65,3 +65,18 @@ func TestRefusedWorkers(t *testing.T) {
 		t.Errorf("%d workers, the last one is %s", len(all), all[0].Worker)
 	}
 }
+
+func TestRegistrationThroughAnotherReplicaEndsOnlyTheRefusalOfConfig(t *testing.T) {
+	r := newTestServer(t, nil)
+	r.roundTrip(t, "CONFIG", "/", "JVMRoute=app-1&Port=0")
+	r.roundTrip(t, "ENABLE-APP", "/", "JVMRoute=app-2&Context=/shop")
+	r.server.Registered("192.0.2.1", "app-1")
+	if got := r.server.Refused(); len(got) != 2 {
+		t.Errorf("after another host has registered with the name: %+v", got)
+	}
+	r.server.Registered("127.0.0.1", "app-1")
+	r.server.Registered("127.0.0.1", "app-2")
+	if got := r.server.Refused(); len(got) != 1 || got[0].Worker != "app-2" {
+		t.Errorf("after both have registered: %+v", got)
+	}
+}

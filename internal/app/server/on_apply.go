@@ -29,6 +29,9 @@ func (s *Server) onApply(a raftnode.Applied, e fsm.Entry, results []fsm.Result) 
 	s.eventLog.Append(archive.Record{Index: a.Index, Term: a.Term, Entry: e, Results: results, Hash: a.State.Hash()})
 	defer s.applyLog.Flush()
 	for i := range e.Commands { // range over the commands, because an entry without commands still has one result
+		if c := &e.Commands[i]; c.Op == fsm.OpConfig && results[i].Code == fsm.OK {
+			s.mcmp.Registered(c.Source, c.Route)
+		}
 		for _, v := range results[i].Events {
 			logEvent(s.applyLog.Logger, a, &e.Commands[i], v)
 		}

@@ -1,11 +1,14 @@
 package server
 
 import (
+	"bytes"
 	"log/slog"
+	"net/http"
 	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/raftnode"
 )
 
@@ -30,5 +33,33 @@ func TestSettingsAreLogged(t *testing.T) {
 	}
 	if want := `msg="shared keys changed" what="rules 2 -> 2 (rules[1]: status)" by=ops via=lb1 index=7`; !strings.Contains(b.String(), want) {
 		t.Errorf("the log has %q, want %s", b.String(), want)
+	}
+}
+
+func TestRefusalEndsWhenTheRegistrationIsApplied(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	s, stop := startStandalone(t, t.TempDir(), new(bytes.Buffer))
+	defer stop()
+	request, err := http.NewRequest("CONFIG", "http://"+s.addresses.MCMP[0], strings.NewReader("JVMRoute=w1&Port=0"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	request.Close = true
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	response.Body.Close()
+	if got := s.workers.list().Refused; len(got) != 1 {
+		t.Fatalf("after the invalid message: %+v", got)
+	}
+	// The command bypasses the MCMP server, like one that another replica has received.
+	registration := fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: "w1", Source: "127.0.0.1", Config: &fsm.NodeConfig{Type: "http", Host: "127.0.0.1", Port: 1}}
+	if _, _, err := s.replica.Propose(t.Context(), registration); err != nil {
+		t.Fatal(err)
+	}
+	if got := s.mcmp.Refused(); len(got) > 0 {
+		t.Errorf("after the registration: %+v", got)
 	}
 }
