@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -50,7 +51,7 @@ func (o operator) operations() admin.Operations {
 		Drained:     o.drainStatus,
 		Unconfirmed: o.awaitApplied,
 		Settle:      o.mergeSettings,
-		Unmet:       func(s *fsm.Settings) []string { return o.latestCfg().Unmet(sharedsettings.ToConfig(s).Rules) },
+		Unmet:       o.unmetNeeds,
 		Doubts:      sharedsettings.Warnings,
 		Backup:      o.backup,
 		Restore:     o.restore,
@@ -184,6 +185,23 @@ func (o operator) drainStatus(ctx context.Context, r fsm.JVMRoute, p fsm.Path) (
 		return len(d.Unconfirmed) == len(d.Silent)
 	})
 	return d
+}
+
+// unmetNeeds lists what the rules need but this replica lacks, in its configuration or on its disk.
+func (o operator) unmetNeeds(s *fsm.Settings) []string {
+	cfg := o.latestCfg()
+	if len(cfg.Traffic.Listeners) == 0 {
+		return nil // a witness applies no rules
+	}
+	inConfig := cfg.Unmet(sharedsettings.ToConfig(s).Rules)
+	var onDisk []string
+	for _, f := range o.proxy.CheckRuleFiles(s.Rules) {
+		isListed := slices.ContainsFunc(inConfig, func(line string) bool { return strings.Contains(line, f.Key+":") })
+		if !isListed {
+			onDisk = append(onDisk, config.Error{Place: o.name, Key: f.Key, Value: f.Name, Rule: f.Err.Error()}.String())
+		}
+	}
+	return append(inConfig, onDisk...)
 }
 
 // mergeSettings is sharedsettings.Merge, followed by the checks that depend on the running replica.

@@ -141,6 +141,24 @@ func (a *Authenticator) Problems() (list []Problem) {
 	return list
 }
 
+// CheckFiles reads the files of a rule that need not be in effect, and calls found for each that has an
+// error. The key is relative to the rule.
+func (a *Authenticator) CheckFiles(r *fsm.Rule, found func(key, file string, err error)) {
+	check := func(key, file string, read func(string) error) {
+		if file == "" {
+			return
+		}
+		if err := read(file); err != nil {
+			found(key, file, err)
+		}
+	}
+	check("auth.file", r.Auth.File, a.passwords.check)
+	check("auth.ca_file", r.Auth.CAFile, a.transports.check)
+	for _, h := range r.RequestHeaderFiles {
+		check("request_header_files."+h.Name, h.Value, a.headers.check)
+	}
+}
+
 // A failure is the latest error in an uninterrupted series. It is immutable.
 type failure struct {
 	err         error

@@ -122,3 +122,13 @@ func (c *fileCache[T]) read(name string) ([]byte, error) {
 	}
 	return text, err
 }
+
+// check returns why a file could not be used in full. It leaves the cache unchanged.
+func (c *fileCache[T]) check(name string) error {
+	text, err := c.read(name)
+	if err != nil {
+		return err
+	}
+	_, err = c.parse(text)
+	return err
+}
