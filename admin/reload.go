@@ -10,6 +10,10 @@ import (
 type ReloadResult struct {
 	Changed      []string `json:"changed"`       // settings that were applied
 	NeedsRestart []string `json:"needs_restart"` // changed settings that take effect at the next start
+
+	// IgnoredShared lists the shared settings whose value in the file differs from the cluster's. A reload
+	// never applies them.
+	IgnoredShared []string `json:"ignored_shared,omitempty"`
 }
 
 func (s *Server) reloadConfiguration(c *call, _ *endpoint.None) (ReloadResult, error) {

@@ -41,6 +41,10 @@ change shared settings, use "quorate config apply".`,
 			if len(result.NeedsRestart) > 0 {
 				fmt.Fprintln(g.stdout, "Needs a restart:", strings.Join(result.NeedsRestart, ", "))
 			}
+			if len(result.IgnoredShared) > 0 {
+				fmt.Fprintln(g.stdout, "Not applied:", strings.Join(result.IgnoredShared, ", "))
+				fmt.Fprintln(g.stdout, "A reload does not change shared settings. Run quorate config apply with the replica's file.")
+			}
 			return nil
 		},
 	}

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"os/signal"
 	"slices"
@@ -115,6 +116,7 @@ func (r *reloader) reload() (admin.ReloadResult, error) {
 	}
 	result := admin.ReloadResult{Changed: append([]string{}, changed...), NeedsRestart: append([]string{}, restart...)}
 	r.s.log.Info("configuration reloaded", "changed", result.Changed, "needs_restart", result.NeedsRestart)
+	result.IgnoredShared = slices.Sorted(maps.Keys(r.s.sharedKeyDrift()))
 	r.s.warnIgnoredSharedKeys()
 	return result, nil
 }
