@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/url"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -148,19 +149,39 @@ func (u *Upstream) connectTimeout(c *fsm.NodeConfig) time.Duration {
 	return shorterTimeout(u.ConnectTimeout, milliseconds(c.Ping))
 }
 
-// responseTimeout returns the longest wait for data from a worker. In order of precedence, that is
-// a static worker's own timeout, the configured ResponseTimeout, the Timeout of the worker's CONFIG
-// message, or the default.
+// responseTimeout returns the longest wait for data from a worker.
 func (u *Upstream) responseTimeout(c *fsm.NodeConfig) time.Duration {
+	timeout, _ := u.responseTimeoutSetting(c)
+	return timeout
+}
+
+// responseTimeoutSetting returns a worker's response timeout and the setting that it comes from. In order
+// of precedence, that is a static worker's own timeout, the configured ResponseTimeout, the Timeout of the
+// worker's CONFIG message, or the default.
+func (u *Upstream) responseTimeoutSetting(c *fsm.NodeConfig) (timeout time.Duration, setting string) {
 	switch {
 	case c.Fixed && c.Timeout > 0:
-		return milliseconds(c.Timeout)
+		return milliseconds(c.Timeout), "the static worker's response_timeout"
 	case u.ResponseTimeout > 0:
-		return u.ResponseTimeout
+		return u.ResponseTimeout, "upstream.response_timeout"
 	case c.Timeout > 0:
-		return milliseconds(c.Timeout)
+		return milliseconds(c.Timeout), "the Timeout in the worker's CONFIG message"
 	}
-	return cmp.Or(u.DefaultTimeout, time.Minute)
+	return cmp.Or(u.DefaultTimeout, time.Minute), "upstream.response_timeout_default"
+}
+
+// ExceededTimeout returns the timeout that ended a request and its setting, given the error in the
+// request's record, its rules and its worker. The setting is "" if the error is not such a timeout.
+func (u *Upstream) ExceededTimeout(cause string, m *route.Matched, worker *fsm.NodeConfig) (timeout time.Duration, setting string) {
+	switch {
+	case strings.Contains(cause, errRequestTimeout.Error()):
+		return u.MaxRequestTime, "upstream.max_request_time"
+	case !strings.Contains(cause, errResponseTimeout.Error()):
+		return 0, ""
+	case m.ResponseTimeoutRule() != "":
+		return m.ResponseTimeout(0), m.ResponseTimeoutRule() + ".response_timeout"
+	}
+	return u.responseTimeoutSetting(worker)
 }
 
 func milliseconds(n int64) time.Duration { return time.Duration(n) * time.Millisecond }

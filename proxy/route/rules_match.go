@@ -117,6 +117,14 @@ func (m *Matched) BodyBytes(otherwise int64) int64 {
 	return otherwise
 }
 
+// ResponseTimeoutRule returns the name of the rule that sets the response timeout, or "".
+func (m *Matched) ResponseTimeoutRule() string {
+	if r := m.ruleForKey[keyResponseTimeout]; r != nil {
+		return r.name()
+	}
+	return ""
+}
+
 // ResponseTimeout returns the matching rule's read timeout for the worker's response, or the
 // argument if no rule sets a timeout.
 func (m *Matched) ResponseTimeout(otherwise time.Duration) time.Duration {

@@ -17,6 +17,8 @@ import (
 	"github.com/quorate/quorate/internal/base/hostport"
 	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/base/textfmt"
+	"github.com/quorate/quorate/proxy"
+	"github.com/quorate/quorate/proxy/route"
 	"github.com/quorate/quorate/raftnode"
 )
 
@@ -162,7 +164,8 @@ func (s *Server) explainRouting(report *admin.RequestReport) {
 		return
 	}
 	q := admin.WhyRequest{Host: r.Host, Path: r.Path, Method: r.Method, Scheme: "http", Certificate: r.Worker != ""}
-	if q.Client, _ = netip.ParseAddr(r.Client); r.HTTPS {
+	q.Client, _ = netip.ParseAddr(r.Client)
+	if r.HTTPS {
 		q.Scheme = "https"
 	}
 	if a, err := netip.ParseAddrPort(r.Listener); err == nil {
@@ -174,6 +177,9 @@ func (s *Server) explainRouting(report *admin.RequestReport) {
 	}
 	settings := s.proxy.Settings()
 	settings.Files = nil
+	if note := explainTimeout(r, q, p.table, settings); note != "" {
+		report.Notes = append(report.Notes, note)
+	}
 	why := history.ExplainPast(p.table, p.Index, p.Instant, q, settings, p.reached)
 	for _, step := range why.Steps {
 		// The simulated choice among equal workers depends on counters that are not in the state.
@@ -187,6 +193,25 @@ func (s *Server) explainRouting(report *admin.RequestReport) {
 	if why.Context != r.Context && r.Context != "" || (why.Worker == "") != (r.Worker == "") || slices.ContainsFunc(p.State.Settings().Rules, func(r fsm.Rule) bool { return len(r.When) > 0 }) {
 		report.Notes = append(report.Notes, "The routing steps can differ from what happened: records have no headers, cookies or query, and the history has reachability only to the second")
 	}
+}
+
+// explainTimeout names the setting that made a request time out, or returns "" if none did. The table is
+// the one that the request used, but the local settings are the current ones.
+func explainTimeout(r *requestlog.Request, q admin.WhyRequest, t *route.Table, settings *proxy.Config) string {
+	worker := t.Record(fsm.JVMRoute(r.Worker))
+	path, refusal := route.ParsePath(r.Path, settings.Path)
+	if r.Error == "" || worker == nil || refusal != route.None {
+		return ""
+	}
+	facts := route.NewFacts(r.Host, path, nil)
+	facts.Method, facts.Port, facts.Client, facts.HTTPS = q.Method, q.Port, q.Client, r.HTTPS
+	var matched route.Matched
+	t.Match(&facts, &matched)
+	timeout, setting := settings.Upstream.ExceededTimeout(r.Error, &matched, &worker.Config)
+	if setting == "" {
+		return ""
+	}
+	return fmt.Sprintf("The timeout is set by %s, which is %s", setting, timeout)
 }
 
 func firstWorker(r *requestlog.Request) string {

@@ -237,3 +237,27 @@ func TestAccessLogInAnotherFormatIsNotSearched(t *testing.T) {
 	wantNotes(t, reportOf(t, s, "unknown", 404), "front-end proxy", "search "+file+" for the ID")
 	wantNotes(t, reportOf(t, s, generatedID, 404), "2016-07-30", "/Jul/2016:")
 }
+
+func TestReportNamesTheTimeoutSetting(t *testing.T) {
+	t.Parallel()
+	for want, settings := range map[string][]string{
+		"upstream.response_timeout, which is 100ms":        {"upstream.response_timeout=100ms"},
+		"upstream.response_timeout_default, which is 1s":   {"upstream.response_timeout_default=1s"},
+		"upstream.max_request_time, which is 500ms":        {"upstream.max_request_time=500ms"},
+		"shared.rules[0].response_timeout, which is 100ms": {"upstream.response_timeout=1h", "shared.rules[0].path_prefix=/slow", "shared.rules[0].response_timeout=100ms"},
+	} {
+		t.Run(want, func(t *testing.T) {
+			s := servertest.Start(t, append(settings, trustClients)...)
+			s.AddWorker(t, servertest.Worker{Name: "w1", Contexts: []string{"/slow"}, Handler: func(_ http.ResponseWriter, r *http.Request) {
+				if r.URL.Path == "/slow/report" {
+					<-r.Context().Done()
+				}
+			}})
+			sendWithID(t, s, "late", "/slow/report")
+			report := reportOf(t, s, "late", http.StatusOK)
+			if report.Request.Status != http.StatusGatewayTimeout || !slices.Contains(report.Notes, "The timeout is set by "+want) {
+				t.Errorf("status %d, notes %q", report.Request.Status, report.Notes)
+			}
+		})
+	}
+}
