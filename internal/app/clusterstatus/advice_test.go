@@ -32,7 +32,8 @@ func TestDetectorsSupplyTheNamesForTheirAdvice(t *testing.T) {
 	for _, c := range problemCases(t) {
 		s := Build(c.input(t))
 		for _, p := range s.Problems {
-			concernsNoHost := p.Code == problem.HostsFull || p.Code == problem.ACMENoCertificate && strings.Contains(p.Detail, "shared.acme.hosts")
+			concernsAllHosts := p.Code == problem.ACMENoCertificate && strings.Contains(p.Detail, "shared.acme.hosts")
+			concernsNoHost := p.Code == problem.HostsFull || concernsAllHosts
 			if advice := s.Advice(p); placeholder.MatchString(advice) && !concernsNoHost {
 				t.Errorf("%s: %s", p.Code, advice)
 			}

@@ -58,7 +58,8 @@ func mergeHealth(members []raftnode.Member, now time.Time) clusterHealth {
 			}
 			h.ejected = h.ejected || u.State == route.HealthEjected
 			// Every replica runs the health checks, but only a replica with traffic can eject a worker.
-			h.Available = !h.ejected && (h.State != route.HealthFailing || len(h.Replicas) < len(members))
+			failsEverywhere := h.State == route.HealthFailing && len(h.Replicas) >= len(members)
+			h.Available = !h.ejected && !failsEverywhere
 			h.AllFailing = h.AllFailing || u.AllFailing
 		}
 	}

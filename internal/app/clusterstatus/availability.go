@@ -99,13 +99,15 @@ func (a availability) unservedWithout(worker fsm.JVMRoute, path fsm.Path, alias 
 		for _, v := range n.VHosts {
 			isTarget := alias == "" || slices.ContainsFunc(v.Aliases, func(name string) bool { return strings.EqualFold(name, alias) })
 			for _, c := range v.Contexts {
-				enabled[vhostContext{v.ID, c.Path}] = isTarget && c.Status == fsm.Enabled && (path == "" || c.Path == path)
+				hasPath := path == "" || c.Path == path
+				enabled[vhostContext{v.ID, c.Path}] = isTarget && hasPath && c.Status == fsm.Enabled
 			}
 		}
 	}
 	for _, u := range proxy.TableOf(drained).Unserved(func(d route.Deployment) bool {
 		h := a.healthOf(d)
-		return a.isUsable(fsm.JVMRoute(d.Node.Route)) && !slices.Contains(others, d.Node.Route) && (h == nil || h.Available || failsHere[d.Context.Path])
+		isNoWorse := h == nil || h.Available || failsHere[d.Context.Path]
+		return a.isUsable(fsm.JVMRoute(d.Node.Route)) && !slices.Contains(others, d.Node.Route) && isNoWorse
 	}) {
 		if !u.Secondary && !u.Misrouted && slices.ContainsFunc(u.Deployments, func(d route.Deployment) bool {
 			return d.Node.Route == string(worker) && enabled[vhostContext{d.VHost, d.Context.Path}]
@@ -144,7 +146,8 @@ func (a availability) failed(isRelevant func(fsm.Path) bool, strict bool) (list 
 func (a availability) shortages() []admin.Shortage {
 	return stateview.ShortagesOf(a.table.State(), func(n *fsm.Node, vhost int, c *fsm.Context) bool {
 		h := a.unhealthy[n.Route][vhostContext{vhost, c.Path}]
-		return a.isUsable(n.Route) && (h == nil || h.Available || h.AllFailing)
+		getsTraffic := h == nil || h.Available || h.AllFailing
+		return a.isUsable(n.Route) && getsTraffic
 	})
 }
 

@@ -133,6 +133,7 @@ func exactHost(hosts []string) (exact string) {
 func isHeldOnAllWorkers(s *fsm.State, path string, hosts []string) bool {
 	return slices.ContainsFunc(s.AppHolds(), func(h fsm.AppHold) bool {
 		isOtherHost := func(host string) bool { return fsm.Lower(host) != h.Alias }
-		return string(h.Path) == path && (h.Alias == "" || len(hosts) > 0 && !slices.ContainsFunc(hosts, isOtherHost))
+		coversHosts := len(hosts) > 0 && !slices.ContainsFunc(hosts, isOtherHost)
+		return string(h.Path) == path && (h.Alias == "" || coversHosts)
 	})
 }

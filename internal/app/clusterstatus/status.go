@@ -119,7 +119,8 @@ func sumWorkers(workers []workerStatus, sums *admin.WorkerSums) {
 func countUnwritableVoters(s *admin.Status) (voters int) {
 	for _, r := range s.Replicas {
 		if r.Voter && r.Reachable && slices.ContainsFunc(s.Problems, func(p admin.Problem) bool {
-			return p.Replica == r.Name && (p.Code == problem.DiskFull || p.Code == problem.DiskFails || p.Code == problem.DiskSlow)
+			isDisk := p.Code == problem.DiskFull || p.Code == problem.DiskFails || p.Code == problem.DiskSlow
+			return p.Replica == r.Name && isDisk
 		}) {
 			voters++
 		}

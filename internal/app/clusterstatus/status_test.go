@@ -1,6 +1,7 @@
 package clusterstatus
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -26,4 +27,24 @@ func TestUnwritableVotersAreCounted(t *testing.T) {
 // reportsOf returns an analysis for the detectors that read only the state and the members' reports.
 func reportsOf(state *fsm.State, now time.Time, members ...raftnode.Member) *analysis {
 	return &analysis{Input: &Input{State: state, View: View{Now: now, Members: members}}}
+}
+
+// BenchmarkBuild measures the status of a large healthy cluster, which the console and the metrics
+// request every second.
+func BenchmarkBuild(b *testing.B) {
+	const workers = 10_000
+	s := scenario{}.settings(func(s *fsm.Settings) { s.MaxWorkers = workers })
+	for i := range workers {
+		name := fsm.JVMRoute(fmt.Sprint("w", i))
+		s = append(s, fsm.Command{Op: fsm.OpConfig, Route: name, Config: &fsm.NodeConfig{Type: "http", Host: string(name), Port: 8080}},
+			fsm.Command{Op: fsm.OpEnable, Route: name, Aliases: []string{"a.example"}, Contexts: []fsm.Path{"/shop"}},
+			fsm.Command{Op: fsm.OpStatus, Route: name, Load: 100})
+	}
+	in := inputOf(s.state(b))
+	b.ReportAllocs()
+	for b.Loop() {
+		if got := Build(in).Workers.Usable; got != workers {
+			b.Fatalf("%d available workers", got)
+		}
+	}
 }

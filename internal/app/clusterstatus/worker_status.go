@@ -161,7 +161,8 @@ func (w View) mergeStatus(n *fsm.Node, reachable map[string]bool, status, why st
 			no = append(no, name)
 		}
 	}
-	if n.Hold.Mode != fsm.HoldNone && (status == route.StatusDraining || status == route.StatusHeld) { // the hold applies to the entire worker, not to one context
+	isOutOfService := status == route.StatusDraining || status == route.StatusHeld
+	if isOutOfService && n.Hold.Mode != fsm.HoldNone { // the hold applies to the entire worker, not to one context
 		why += "; " + describeDrain(n, w.Members, DrainSessions(w.Table, n.Route, "", w.Members))
 	}
 	switch {

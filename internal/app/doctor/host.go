@@ -217,7 +217,8 @@ func (x *report) checkGossip(ctx context.Context, g *gossip.Gossip, address, sil
 	tcp := tryConnect(ctx, "tcp", address)
 	var udp error
 	for range 3 { // retry, because UDP packets can be lost
-		if _, udp = g.Ping(address); udp == nil || ctx.Err() != nil {
+		_, udp = g.Ping(address)
+		if udp == nil || ctx.Err() != nil {
 			break
 		}
 	}

@@ -242,7 +242,8 @@ func (x *report) checkAdvertising(ctx context.Context, conf *config.Config, mcmp
 // checkACME reports the certificates without problems. checkCluster reports the others.
 func (x *report) checkACME(status admin.Status) {
 	for _, c := range status.Certificates {
-		if c.Source == admin.CertificateFromACME && c.NotAfter != nil && (c.State == admin.CertificateValid || c.State == admin.CertificateRenewing) {
+		isValid := c.State == admin.CertificateValid || c.State == admin.CertificateRenewing
+		if c.Source == admin.CertificateFromACME && c.NotAfter != nil && isValid {
 			x.ok("certificate "+c.Names[0], "%s; renewed automatically", listenertls.DescribeExpiry(*c.NotAfter, time.Now()))
 		}
 	}

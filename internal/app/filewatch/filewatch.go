@@ -46,7 +46,9 @@ func (w *Files) HasChanged(awaitStable bool) bool {
 	}
 	before := w.seen
 	w.seen = now
-	if slices.EqualFunc(now, w.used, sameFile) || awaitStable && !slices.EqualFunc(now, before, sameFile) {
+	isLoaded := slices.EqualFunc(now, w.used, sameFile)
+	isBeingWritten := awaitStable && !slices.EqualFunc(now, before, sameFile)
+	if isLoaded || isBeingWritten {
 		return false
 	}
 	w.used = now

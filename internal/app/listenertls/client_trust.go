@@ -43,7 +43,9 @@ func (c *Certificates) crlsByFile() map[string]*clientca.CRL {
 	first := map[string]*clientca.CRL{}
 	for _, a := range c.clientTrusts {
 		for _, l := range a.CRLs {
-			if other := first[l.File]; !l.NextUpdate.IsZero() && (other == nil || l.NextUpdate.Before(other.NextUpdate)) {
+			other := first[l.File]
+			expiresFirst := other == nil || l.NextUpdate.Before(other.NextUpdate)
+			if !l.NextUpdate.IsZero() && expiresFirst {
 				first[l.File] = l
 			}
 		}

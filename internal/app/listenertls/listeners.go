@@ -113,8 +113,11 @@ func (l *listenerTLS) selectCertificate(files certificateIndex, hello *tls.Clien
 	}
 	host, now := fsm.Lower(hello.ServerName), time.Now()
 	cert := l.acme.Certificate(host)
+	isUsable := func() bool {
+		return cert != nil && !now.After(cert.Leaf.NotAfter) && hello.SupportsCertificate(cert) == nil
+	}
 	switch {
-	case len(files) > 0 && (cert == nil || now.After(cert.Leaf.NotAfter) || hello.SupportsCertificate(cert) != nil):
+	case len(files) > 0 && !isUsable():
 		return files.get(hello)
 	case cert == nil:
 		return l.acme.Default(), nil // if this is nil, crypto/tls sends the alert unrecognized_name

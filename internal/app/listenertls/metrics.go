@@ -6,6 +6,7 @@ var expiryDesc = prometheus.NewDesc("quorate_certificate_expiry_timestamp_second
 
 var crlExpiryDesc = prometheus.NewDesc("quorate_crl_expiry_timestamp_seconds", "Earliest expiry time of the certificate revocation lists in a file, as a Unix timestamp.", []string{"file"}, nil)
 
+// Describe implements prometheus.Collector.
 func (*Certificates) Describe(ch chan<- *prometheus.Desc) {
 	ch <- expiryDesc
 	ch <- crlExpiryDesc

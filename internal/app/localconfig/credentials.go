@@ -10,8 +10,8 @@ import (
 	"github.com/quorate/quorate/raftnode"
 )
 
-// Keys of the files whose contents a reload compares. Listener certificates are handled by the
-// certificates type instead.
+// Keys of the files whose contents a reload compares. Listener certificates are handled by
+// package listenertls instead.
 var (
 	CredentialKeys = []string{"cluster.secret_file", "cluster.tls.cert_file", "cluster.tls.key_file", "cluster.tls.chain_file", "cluster.tls.ca_file",
 		"mcmp.tokens_file", "mcmp.advertise.security_key_file", "admin.tokens_file"}
@@ -72,7 +72,8 @@ func ReadCredentials(next, conf *config.Config) (t Credentials, err error) {
 	t.Taken = map[string]bool{}
 	if file := conf.Cluster.SecretFile; file != "" && file == next.Cluster.SecretFile {
 		t.Taken["cluster.secret_file"] = true
-		if t.Secrets, err = ClusterSecrets(conf); err != nil {
+		t.Secrets, err = ClusterSecrets(conf)
+		if err != nil {
 			return t, err
 		}
 	}
@@ -81,25 +82,29 @@ func ReadCredentials(next, conf *config.Config) (t Credentials, err error) {
 			t.Taken["cluster.tls."+key] = true
 		}
 		t.Pair = c.Pair()
-		if t.Cluster, err = ClusterCredentials(c); err != nil {
+		t.Cluster, err = ClusterCredentials(c)
+		if err != nil {
 			return t, fmt.Errorf("cluster.tls: %w", err)
 		}
 	}
 	if file := conf.MCMP.TokensFile; file != "" && file == next.MCMP.TokensFile {
 		t.Taken["mcmp.tokens_file"] = true
-		if t.MCMP, err = MCMPTokens(conf); err != nil {
+		t.MCMP, err = MCMPTokens(conf)
+		if err != nil {
 			return t, err
 		}
 	}
 	if file := conf.MCMP.Advertise.SecurityKeyFile; file != "" && file == next.MCMP.Advertise.SecurityKeyFile {
 		t.Taken["mcmp.advertise.security_key_file"] = true
-		if t.AdvertiseKey, err = AdvertiseKey(conf); err != nil {
+		t.AdvertiseKey, err = AdvertiseKey(conf)
+		if err != nil {
 			return t, err
 		}
 	}
 	if file := conf.Admin.TokensFile; file != "" && file == next.Admin.TokensFile {
 		t.Taken["admin.tokens_file"] = true
-		if t.Admin, err = AdminTokens(conf); err != nil {
+		t.Admin, err = AdminTokens(conf)
+		if err != nil {
 			return t, err
 		}
 	}

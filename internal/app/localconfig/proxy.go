@@ -64,6 +64,7 @@ func PathOptions(c *config.Config) route.PathOptions {
 	}
 }
 
+// ProxyCompression converts traffic.compression.
 func ProxyCompression(c config.Compression) proxy.Compression {
 	return proxy.Compression{MinBytes: int64(c.MinBytes), MediaTypes: c.Patterns(), GzipLevel: c.GzipLevel, MaxConcurrent: c.MaxConcurrent}
 }

@@ -60,7 +60,8 @@ func ReadKeyFile[T any](key, file string, read func(file string) (T, error)) (T,
 	}
 	reason := err.Error()
 	if e, ok := errors.AsType[*textfile.ContentError](err); ok { // fileError adds the file name itself
-		if reason = e.Err.Error(); e.Line > 0 {
+		reason = e.Err.Error()
+		if e.Line > 0 {
 			reason = fmt.Sprintf("line %d: %v", e.Line, e.Err)
 		}
 	} else if e, ok := errors.AsType[*fs.PathError](err); ok {
@@ -134,6 +135,7 @@ func readSecretLine(file string) (string, error) {
 	return line, err
 }
 
+// ClusterCredentials reads the files of cluster.tls.
 func ClusterCredentials(t config.ClusterTLS) (*raftnode.Credentials, error) {
 	leaf, err := t.Pair().Files().Load()
 	if err != nil {
@@ -142,6 +144,7 @@ func ClusterCredentials(t config.ClusterTLS) (*raftnode.Credentials, error) {
 	return raftnode.CredentialsFor(leaf, t.CAFile)
 }
 
+// GossipKeys derives the gossip encryption keys from the cluster secrets.
 func GossipKeys(secrets []raftnode.Secret) (keys [][]byte) {
 	for _, secret := range secrets {
 		keys = append(keys, secret.GossipKey())

@@ -12,11 +12,14 @@ import (
 	"github.com/quorate/quorate/proxy/http1"
 )
 
+// TracingSettings converts the tracing section and reads the files that it names.
 func TracingSettings(c *config.Config, version string) (s tracing.Settings, err error) {
 	t := c.Tracing
-	s = tracing.Settings{Endpoint: t.Endpoint, Sample: float64(t.Sample), Trust: t.Trust, Gzip: t.Compression == "gzip" || t.Compression == "auto" && strings.HasPrefix(t.Endpoint, "https:"),
+	autoGzip := t.Compression == "auto" && strings.HasPrefix(t.Endpoint, "https:")
+	s = tracing.Settings{Endpoint: t.Endpoint, Sample: float64(t.Sample), Trust: t.Trust, Gzip: t.Compression == "gzip" || autoGzip,
 		Service: t.ServiceName, Instance: c.Replica.Name, Version: version, Attributes: t.Attributes}
-	if s.Headers, err = tracingHeaders(c); err == nil && t.CAFile != "" {
+	s.Headers, err = tracingHeaders(c)
+	if err == nil && t.CAFile != "" {
 		s.RootCAs, err = certfile.Pool(t.CAFile)
 	}
 	return s, err
@@ -35,7 +38,8 @@ func tracingHeaders(c *config.Config) (http.Header, error) {
 	}
 	for n, line := range textfile.Lines(text) {
 		name, value, _ := strings.Cut(line, ":")
-		if value = strings.TrimSpace(value); value == "" || !http1.ValidFieldName(name) || !http1.ValidFieldValue(value) {
+		value = strings.TrimSpace(value)
+		if value == "" || !http1.ValidFieldName(name) || !http1.ValidFieldValue(value) {
 			return nil, fileError{key, file, fmt.Sprintf("line %d: expected NAME: VALUE", n)}
 		}
 		headers.Add(name, value)

@@ -42,7 +42,8 @@ func ProxyUpstream(c *config.Config) (proxy.Upstream, error) {
 		*m = -1
 	}
 	var err error
-	if out.TLS, err = upstreamTLS(u.TLS); err != nil {
+	out.TLS, err = upstreamTLS(u.TLS)
+	if err != nil {
 		return out, fmt.Errorf("upstream.tls: %w", err)
 	}
 	out.AJP.Secret, err = ajpSecret(c)
@@ -53,7 +54,8 @@ func upstreamTLS(c config.UpstreamTLS) (proxy.UpstreamTLS, error) {
 	out := proxy.UpstreamTLS{Verify: c.Verify, ServerName: c.ServerName.Or(""), MinVersion: TLSVersion(c.MinVersion)}
 	var err error
 	if c.CAFile != "" {
-		if out.RootCAs, err = certfile.Pool(c.CAFile); err != nil {
+		out.RootCAs, err = certfile.Pool(c.CAFile)
+		if err != nil {
 			return out, err
 		}
 	}

@@ -109,6 +109,7 @@ func headerChangesInFile(c fsm.HeaderChanges) config.HeaderChanges {
 	return file
 }
 
+// HeadersInLog converts configured headers to a list that is sorted by name.
 func HeadersInLog(values map[string]string) (headers []fsm.Header) {
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		headers = append(headers, fsm.Header{Name: name, Value: values[name]})

@@ -108,6 +108,7 @@ func ptrToAuto[T any](p *T) config.Auto[T] {
 	return config.Auto[T]{Given: true, Value: *p}
 }
 
+// AutoToPtr returns a pointer to the value, or nil if the setting is auto.
 func AutoToPtr[T any](a config.Auto[T]) *T {
 	if !a.Given {
 		return nil

@@ -158,7 +158,8 @@ func RelatedNodes(s *fsm.State, w config.Worker) []*fsm.Node {
 // differently.
 func FileDiffers(c *config.Config, w config.Worker, defaultBalancer string) bool {
 	i := slices.IndexFunc(c.Shared.Workers, func(in config.Worker) bool { return in.Name == w.Name })
-	return c.Given("shared.workers") && (i < 0 || !SameWorker(c.Shared.Workers[i].Canonical(defaultBalancer), w))
+	isListed := i >= 0 && SameWorker(c.Shared.Workers[i].Canonical(defaultBalancer), w)
+	return c.Given("shared.workers") && !isListed
 }
 
 // BootstrapWorkerCommands returns the commands that register the configured static workers when the

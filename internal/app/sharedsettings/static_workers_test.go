@@ -22,7 +22,7 @@ func TestStaticWorkerKeysRoundTrip(t *testing.T) {
 		return []byte(text)
 	}
 	s := statetest.Newest(t)
-	arrange := func(text []byte) []string {
+	apply := func(text []byte) []string {
 		t.Helper()
 		cmds, changes, err := PlanStaticWorkers(text, s, s.Settings())
 		if err != nil {
@@ -56,11 +56,11 @@ func TestStaticWorkerKeysRoundTrip(t *testing.T) {
 		if x.items == nil {
 			text = []byte("shared: {workers: []}")
 		}
-		got := arrange(text)
+		got := apply(text)
 		if x.want == "" && len(got) > 0 || x.want != "" && (len(got) == 0 || !strings.Contains(strings.Join(got, "\n"), x.want)) {
 			t.Errorf("%s changes %q, want %q", text, got, x.want)
 		}
-		if again := arrange(text); len(again) > 0 {
+		if again := apply(text); len(again) > 0 {
 			t.Errorf("%s changes again %q", text, again)
 		}
 		conf, err := config.LoadShared("body", text)
