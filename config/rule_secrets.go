@@ -10,6 +10,9 @@ import (
 
 const maskedSecret = "is the mask that `quorate config print` shows instead of a secret"
 
+// IsMaskedSecret reports whether the error is about a value that is the mask of a secret.
+func (e Error) IsMaskedSecret() bool { return e.Rule == maskedSecret }
+
 // reportMask reports a value that was printed as a mask, because applying it would replace the
 // secret. In a replica's own file it causes only a warning, so that the replica still starts.
 func (l *loader) reportMask(path string) {

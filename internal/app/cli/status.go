@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/statusline"
 	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/problem"
@@ -112,9 +113,9 @@ func printStatus(w io.Writer, s *admin.Status, now time.Time, c textfmt.Colour) 
 		textfmt.Plural(cmp.Or(s.Workers.Applications, s.Workers.Contexts), "context", "contexts"))
 	if l := s.LastChange; l != nil {
 		what := strings.TrimSpace(textfmt.Short(l.Route) + " " + l.Detail)
-		if l.Op == "ASSIGN" {
+		if l.Op == fsm.EventAssign {
 			what = "floating IP " + l.Detail
-		} else if l.Op != "STATUS" && l.Op != "ACME" {
+		} else if l.Op != fsm.EventStatus && l.Op != fsm.EventACME {
 			what = strings.Join(textfmt.NonEmpty(l.Op, textfmt.Short(l.Route), textfmt.Short(l.Context)), " ")
 		}
 		line += fmt.Sprintf(" Last change %s ago: %s.", textfmt.Duration(now.Sub(l.Time)), what)

@@ -108,7 +108,7 @@ func problemCases(t *testing.T) []problemCase {
 		{problem.NoUsableWorker, shop.down("w1").down("w2"), nil},
 		{problem.AliasUnserved, shop.worker("w3", "blue", "a.example,b.example", "/shop").down("w3"), nil},
 		{problem.FewWorkers, shop.settings(func(s *fsm.Settings) { s.Applications = []fsm.Application{{Context: "/shop", MinWorkers: 3}} }), nil},
-		{problem.HostsFull, scenario{{Op: fsm.OpRememberHosts, Aliases: hosts}}, nil},
+		{problem.HostsFull, scenario{fsm.RememberHosts(hosts...)}, nil},
 		{problem.OverLimit, shop.settings(func(s *fsm.Settings) { s.MaxContexts = 1 }).app(fsm.OpEnable, "w1", "a.example", "/api"), nil},
 		{problem.RolledBack, started.then(started.state(t).Rollout("/shop").Command(fsm.RolloutRollBack, fsm.Figures{})), nil},
 		{problem.ApplicationFailing, nil, atPeer(func(r *raftnode.Report) { r.Applications = shopErrors(10, 10) })},

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/app/clusterstatus"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/app/stateview"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/proxy"
@@ -39,11 +40,12 @@ type operator struct {
 // operations returns the callbacks for workers, settings, backup and restore.
 func (o operator) operations() admin.Operations {
 	return admin.Operations{
-		Replica: o.name,
-		Read:    o.read,
+		Replica:       o.name,
+		Read:          o.read,
+		ReadConfirmed: o.readConfirmed,
 		Propose: func(ctx context.Context, c fsm.Command) (fsm.Result, uint64, error) {
 			if c.Op == fsm.OpDrop && !o.reachabilityTest()(c.Route) {
-				c.Gone = []fsm.JVMRoute{c.Route} // removing a failed worker does not end the outage of its applications
+				c.MarkUnreachable() // removing a failed worker does not end the outage of its applications
 			}
 			res, index, err := o.replica.Propose(ctx, c)
 			return res, index, explainProposeError(err)
@@ -82,23 +84,42 @@ func (o operator) membership() admin.Membership {
 	}
 }
 
+// readConfirmed returns the latest state, or explains why a change is not possible now.
+func (o operator) readConfirmed(ctx context.Context) (*fsm.State, error) {
+	state, err := o.replica.Read(ctx)
+	switch {
+	case err == nil:
+		return state, nil
+	case errors.Is(err, raftnode.ErrUnwritable):
+		return nil, explainUnwritable(err)
+	case errors.Is(err, raftnode.ErrNoLeader):
+		return nil, explainProposeError(raftnode.ErrNoLeader)
+	}
+	return nil, explainProposeError(raftnode.ErrExpired) // unlike a proposal, a read cannot have had an effect
+}
+
 // explainProposeError rewords Raft errors for operators. Other errors are returned unchanged.
 func explainProposeError(err error) error {
 	switch {
 	case errors.Is(err, raftnode.ErrUnknown):
-		return rewordedError{"the change was not confirmed in time, so it may or may not have been applied. Run `quorate status` for details", err}
+		return rewordedError{"the change was not confirmed in time, so it may or may not have been applied. Run `quorate status` for details",
+			endpoint.WithCode(err, endpoint.OutcomeUnknown)}
 	case errors.Is(err, raftnode.ErrNoLeader):
 		return rewordedError{"the cluster has no leader, so changes are not possible. Run `quorate status` for details", err}
 	case errors.Is(err, raftnode.ErrExpired):
 		return rewordedError{"the leader did not respond in time, and nothing was changed. Run `quorate status` for details", err}
 	case errors.Is(err, raftnode.ErrUnwritable):
-		why := "disk error"
-		if no, ok := oserr.Errno(err); ok {
-			why = no.Error()
-		}
-		return rewordedError{"nothing was changed because this replica cannot write to its disk: " + why + ". Run `quorate status` to see the affected directory and how to fix it", err}
+		return explainUnwritable(err)
 	}
 	return err
+}
+
+func explainUnwritable(err error) error {
+	why := "disk error"
+	if no, ok := oserr.Errno(err); ok {
+		why = no.Error()
+	}
+	return rewordedError{"nothing was changed because this replica cannot write to its disk: " + why + ". Run `quorate status` to see the affected directory and how to fix it", err}
 }
 
 // rewordedError wraps an error and replaces its message.

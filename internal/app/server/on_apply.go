@@ -69,7 +69,7 @@ func (s *Server) onReset(a raftnode.Applied) {
 }
 
 var contextMessages = map[string]string{
-	"ENABLE": "context enabled", "DISABLE": "context disabled", "STOP": "context stopped", "REMOVE": "context removed",
+	fsm.EventEnable: "context enabled", fsm.EventDisable: "context disabled", fsm.EventStop: "context stopped", fsm.EventRemove: "context removed",
 }
 
 // logEvent writes an event to the process log. docs/logging.md lists the messages and their keys.
@@ -80,15 +80,15 @@ func logEvent(log *slog.Logger, a raftnode.Applied, c *fsm.Command, v fsm.Event)
 	var message string
 	var args []any
 	switch v.Op {
-	case "CONFIG":
+	case fsm.EventConfig:
 		message, args = "worker changed", worker("what", v.Detail)
 		if n := a.State.Node(v.Route); n != nil && n.Since == a.State.Time() {
 			message, args = "worker registered", worker("address", v.Detail)
 		}
-	case "STATUS":
+	case fsm.EventStatus:
 		message, args = "worker changed", worker("what", v.Detail)
-	case "ENABLE", "DISABLE", "STOP", "REMOVE":
-		if v.Op == "REMOVE" && v.Context == "" {
+	case fsm.EventEnable, fsm.EventDisable, fsm.EventStop, fsm.EventRemove:
+		if v.Op == fsm.EventRemove && v.Context == "" {
 			message, args = "worker removed", worker()
 			break
 		}
@@ -97,43 +97,43 @@ func logEvent(log *slog.Logger, a raftnode.Applied, c *fsm.Command, v fsm.Event)
 		log.LogAttrs(context.Background(), slog.LevelInfo, contextMessages[v.Op],
 			slog.String("worker", string(v.Route)), slog.String("context", string(v.Context)), slog.String("aliases", v.Detail), slog.Uint64("index", a.Index))
 		return
-	case "EVICT", "DROP":
+	case fsm.EventEvict, fsm.EventDrop:
 		message, args = "worker removed", worker("what", v.Detail)
-	case "EXPIRE":
+	case fsm.EventExpire:
 		message, args = "worker expired", worker("what", v.Detail)
-	case "DRAIN", "HOLD":
+	case fsm.EventDrain, fsm.EventHold:
 		message, args = "hold set", []any{"worker", string(v.Route), "context", string(v.Context), "alias", v.Alias, "by", c.By, "reason", c.Reason, "index", a.Index}
-	case "RELEASE":
+	case fsm.EventRelease:
 		message, args = "hold released", []any{"worker", string(v.Route), "context", string(v.Context), "alias", v.Alias, "by", c.By, "index", a.Index}
-	case "WEIGHT":
-		message, args = "weight set", []any{"worker", string(v.Route), "percent", c.Load, "by", c.By, "reason", c.Reason, "index", a.Index}
-	case "TOKEN":
+	case fsm.EventWeight:
+		message, args = "weight set", []any{"worker", string(v.Route), "percent", c.WeightPercent(), "by", c.By, "reason", c.Reason, "index", a.Index}
+	case fsm.EventToken:
 		message, args = "token changed", []any{"what", v.Detail, "by", c.By, "index", a.Index}
-	case "OUTAGE":
+	case fsm.EventOutage:
 		log.Warn("outage started", "context", string(v.Context), "alias", v.Alias, "worker", string(v.Route), "what", v.Detail, "index", a.Index)
 		return
-	case "RECOVER", "FORGET-APP":
+	case fsm.EventRecover, fsm.EventForgetApp:
 		message, args = "outage ended", []any{"context", string(v.Context), "alias", v.Alias, "worker", string(v.Route), "by", c.By, "what", v.Detail, "index", a.Index}
-	case "FORGET-HOST":
+	case fsm.EventForgetHost:
 		message, args = "host name forgotten", []any{"alias", v.Alias, "by", c.By, "reason", c.Reason, "index", a.Index}
-	case "ROLLOUT":
+	case fsm.EventRollout:
 		message, args = "rollout changed", []any{"context", string(v.Context), "alias", v.Alias, "what", v.Detail, "by", c.By, "index", a.Index}
 		if strings.HasPrefix(v.Detail, fsm.RolledBack) {
 			log.Warn("rollout rolled back", args...)
 			return
 		}
-	case "MISSING":
+	case fsm.EventMissing:
 		log.Warn("over a limit", "worker", string(v.Route), "what", v.Detail, "index", a.Index)
 		return
-	case "CLOCK":
+	case fsm.EventClock:
 		log.Warn("time turned back", "what", v.Detail, "index", a.Index)
 		return
-	case "SETTINGS":
+	case fsm.EventSettings:
 		message, args = "shared keys changed", []any{"what", v.Detail, "by", c.By, "via", c.Replica, "index", a.Index}
 		if c.Reason != "" {
 			args = append(args, "reason", c.Reason)
 		}
-	case "SCHEMA": // after this entry, older binaries cannot read the Raft log
+	case fsm.EventSchema: // after this entry, older binaries cannot read the Raft log
 		message, args = "log version raised", []any{"what", v.Detail, "index", a.Index}
 	default:
 		log.Debug("state changed", "op", v.Op, "worker", string(v.Route), "what", v.Detail, "index", a.Index)

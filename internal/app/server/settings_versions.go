@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/raftnode"
 )
 
@@ -40,7 +41,8 @@ func (s *Server) settingsBase(ifIndex string) (*fsm.State, uint64, error) {
 		diff = "Only secrets can differ."
 	}
 	if diff != "" {
-		return nil, 0, &admin.Refused{Detail: fmt.Sprintf("the shared settings have changed since index %d:\n%s", index, strings.TrimSuffix(diff, "\n"))}
+		refusal := &admin.Refused{Detail: fmt.Sprintf("the shared settings have changed since index %d:\n%s", index, strings.TrimSuffix(diff, "\n"))}
+		return nil, 0, endpoint.WithCode(refusal, endpoint.SettingsChanged)
 	}
 	return now.State, now.Index, nil
 }
@@ -52,7 +54,7 @@ func (s *Server) secretsMayDiffer(index uint64, now raftnode.Applied, masked *fs
 		return len(exact.Differences(now.State.Settings())) > 0
 	}
 	events, _ := s.eventLog.Between(index, now.Index)
-	return masked != now.State.Settings() && slices.ContainsFunc(events, func(e admin.Event) bool { return e.Op == "SETTINGS" && !e.Refused })
+	return masked != now.State.Settings() && slices.ContainsFunc(events, func(e admin.Event) bool { return e.Op == fsm.EventSettings && !e.Refused })
 }
 
 // settingsTextAt implements admin.SettingsVersions.TextAt.

@@ -45,9 +45,11 @@ func (o operator) finalizeUpgrade(ctx context.Context, by, source string, dry bo
 	raise := fsm.Command{Op: fsm.OpSchema, Version: out.To}
 	if !now.RemembersHosts() {
 		// The state lacks the names of the sites that are stopped at this moment.
-		if raise.Aliases, err = o.collectVacantHosts(ctx); err != nil {
+		names, err := o.collectVacantHosts(ctx)
+		if err != nil {
 			return out, err
 		}
+		raise.SetInitialHosts(names)
 	}
 	out.Index, err = o.proposeAtomically(ctx, now, []fsm.Command{raise}, by, source, dry)
 	return out, err

@@ -4,9 +4,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/internal/base/endpoint"
 )
 
 // CheckChange returns an error if no cluster should apply the shared section of c. Both `config
@@ -61,10 +63,15 @@ func loadBody(text []byte) (*config.Config, error) {
 
 // invalidBodyError is like InvalidKeyError, but lists all errors.
 func invalidBodyError(err error) error {
-	if all, ok := errors.AsType[config.Errors](err); ok && len(all.List) > 1 {
-		return admin.InvalidRequestError{Field: all.List[0].Key, Err: err}
+	invalid := InvalidKeyError(err)
+	all, _ := errors.AsType[config.Errors](err)
+	if len(all.List) > 1 {
+		invalid = admin.InvalidRequestError{Field: all.List[0].Key, Err: err}
 	}
-	return InvalidKeyError(err)
+	if slices.ContainsFunc(all.List, config.Error.IsMaskedSecret) {
+		return endpoint.WithCode(invalid, endpoint.MaskedSecret)
+	}
+	return invalid
 }
 
 // InvalidKeyError converts a configuration error to an InvalidRequestError for its first invalid

@@ -84,13 +84,13 @@ func DescribeEntry(events []admin.Event) (entry admin.SettingsEntry, mayBeStatic
 		switch byOperator := kind == "cli" || kind == "console" || kind == "api" || kind == "manager"; {
 		case e.Refused:
 			continue
-		case e.Op == "FORM":
+		case e.Op == fsm.EventForm:
 			parts, mayBeStatic = append(parts, "cluster formed"), false
-		case e.Op == "SETTINGS":
+		case e.Op == fsm.EventSettings:
 			parts, mayBeStatic = append(parts, strings.TrimSuffix(e.Detail, " ("+strconv.Quote(e.Reason)+")")), false
-		case e.Op == "CONFIG" && byOperator:
+		case e.Op == fsm.EventConfig && byOperator:
 			parts = append(parts, "worker "+e.Route+" set")
-		case e.Op == "DROP" && byOperator && !slices.Contains(parts, "worker "+e.Route+" set"):
+		case e.Op == fsm.EventDrop && byOperator && !slices.Contains(parts, "worker "+e.Route+" set"):
 			parts = append(parts, "worker "+e.Route+" removed")
 		default:
 			continue
