@@ -12,7 +12,7 @@ import (
 
 // Certificates is the response to GET /api/v1/certificates.
 type Certificates struct {
-	Certificates []Certificate `json:"certificates"`
+	Certificates []Certificate `json:"certificates"` // those from [ACME](acme.md), followed by this replica's files
 }
 
 // The values of Certificate.Source.
@@ -34,26 +34,28 @@ const (
 // Certificate describes the certificate of a host in shared.acme.hosts, or one that the responding
 // replica has loaded from a file.
 type Certificate struct {
-	Names    []string   `json:"names"` // for ACME, exactly one
-	Source   string     `json:"source"`
-	File     string     `json:"file,omitempty"`
+	Names  []string `json:"names"`          // the host names; for ACME, exactly one
+	Source string   `json:"source"`         // `acme` or `file`
+	File   string   `json:"file,omitempty"` // the path of the file
+	// State is `valid` or `expired`. For ACME it can also be `pending`, `renewing` or `failing`, and
+	// for a file `expiring` (within two weeks).
 	State    string     `json:"state"`
-	Issuer   string     `json:"issuer,omitempty"`
-	Serial   string     `json:"serial,omitempty"` // in hexadecimal
-	NotAfter *time.Time `json:"not_after"`        // nil until a certificate has been issued
+	Issuer   string     `json:"issuer,omitempty"` // the name of the certificate authority
+	Serial   string     `json:"serial,omitempty"` // the serial number, in hexadecimal
+	NotAfter *time.Time `json:"not_after"`        // when it expires; null until a certificate has been issued
 
-	RenewAt      *time.Time `json:"renew_at,omitempty"`
-	Failures     int        `json:"failures,omitempty"` // consecutive failed attempts
-	FailingSince *time.Time `json:"failing_since,omitempty"`
-	RetryAt      *time.Time `json:"retry_at,omitempty"`
-	Error        string     `json:"error,omitempty"` // why the last attempt failed
+	RenewAt      *time.Time `json:"renew_at,omitempty"`      // when the leader renews it
+	Failures     int        `json:"failures,omitempty"`      // the number of consecutive failed attempts
+	FailingSince *time.Time `json:"failing_since,omitempty"` // when the first of these attempts failed
+	RetryAt      *time.Time `json:"retry_at,omitempty"`      // the time of the next attempt
+	Error        string     `json:"error,omitempty"`         // why the last attempt failed
 }
 
 // CertificateRenewal is the response to POST /api/v1/certificates/{host}/renew. The leader starts
 // the order when it has applied the entry.
 type CertificateRenewal struct {
-	Host  string `json:"host"`
-	Index uint64 `json:"index"`
+	Host  string `json:"host"`  // the host whose certificate is ordered
+	Index uint64 `json:"index"` // the log index of the request
 }
 
 func (s *Server) listCertificates(*call, *endpoint.None) (Certificates, error) {
@@ -98,7 +100,7 @@ func (s *Server) renewCertificate(c *call, q *RenewalRequest) (renewal Certifica
 // KeyRotation is the response to POST /api/v1/certificates/rotate-account-key. The leader replaces
 // the key when it has applied the entry.
 type KeyRotation struct {
-	Index uint64 `json:"index"`
+	Index uint64 `json:"index"` // the log index of the request
 }
 
 // rotateAccountKey makes the replacement of the ACME account's key due.

@@ -7,18 +7,18 @@ import (
 
 // ContextHealth describes why an application is unhealthy on one worker.
 type ContextHealth struct {
-	// State is the worst state that any replica observes: "failing" (its health check fails),
-	// "ejected" (it receives no new sessions because of its error rate) or "outlier" (its error rate is
-	// much higher than on other workers, but routing is unaffected).
+	// State is the worst state that any replica observes: `failing` (its health check fails),
+	// `ejected` (it receives no new sessions because of its error rate) or `outlier` (its error rate
+	// is much higher than on other workers, but routing is unaffected).
 	State    string    `json:"state"`
-	Reason   string    `json:"reason"`
-	Since    time.Time `json:"since"`
-	Replicas []string  `json:"replicas"` // the replicas that observe State
+	Reason   string    `json:"reason"`   // why the application has this state
+	Since    time.Time `json:"since"`    // when the state began
+	Replicas []string  `json:"replicas"` // the replicas that observe this state
 	// Available is false if any replica has ejected the application on this worker, or if it fails its
 	// health check on all replicas.
 	Available bool `json:"available"`
 	// AllFailing is true if the application fails its health check on all of its workers, so that the
-	// check is ignored. The status then has the problem all_health_checks_failing.
+	// check is ignored. The status then has the problem `all_health_checks_failing`.
 	AllFailing bool `json:"all_failing,omitempty"`
 }
 

@@ -44,6 +44,7 @@ func TestGeneratedDocumentationIsCurrent(t *testing.T) {
 		Names: map[reflect.Type]string{
 			reflect.TypeFor[TrafficHistory]():     "TrafficHistory",
 			reflect.TypeFor[History]():            "History",
+			reflect.TypeFor[Happening]():          "HistoryItem",
 			reflect.TypeFor[DrainClient]():        "DrainClient",
 			reflect.TypeFor[overload.Usage]():     "ConcurrencyUsage",
 			reflect.TypeFor[requestlog.Result]():  "RequestList",
@@ -53,9 +54,6 @@ func TestGeneratedDocumentationIsCurrent(t *testing.T) {
 		CommonInRequests: map[string]string{
 			"dry_run": "Only reports what would change",
 			"reason":  "One line of text for the history",
-		},
-		CommonInResponses: map[string]string{
-			"unconfirmed": "The replicas that are [not known to have applied](#unconfirmed-changes) the change",
 		},
 	})
 	if err != nil {

@@ -12,21 +12,20 @@ import (
 // /api/v1/workers/{route}/drain. It reports the remaining traffic to the worker or context, summed
 // over all replicas.
 type Drain struct {
-	Route    string   `json:"route"`
-	Context  string   `json:"context"`
-	Hold     *Hold    `json:"hold"`
-	InFlight int      `json:"in_flight"`
-	Idle     float64  `json:"idle"`   // seconds since the last request completed
-	Silent   []string `json:"silent"` // unresponsive replicas, whose traffic is unknown
-	// Unconfirmed lists the replicas that are not known to have applied the drain, hold or release,
-	// because they are unresponsive or lagging. They may still route as before.
-	Unconfirmed []string `json:"unconfirmed"`
-	// Unserved is set in a dry run. It lists the applications that the change would leave without a
-	// worker for new sessions.
+	Route       string   `json:"route"`       // the worker; empty for an application on all workers
+	Context     string   `json:"context"`     // the context path; empty for an entire worker
+	Hold        *Hold    `json:"hold"`        // the drain or hold in effect; null if there is none
+	InFlight    int      `json:"in_flight"`   // the requests in flight on all replicas
+	Idle        float64  `json:"idle"`        // seconds since the last request completed
+	Silent      []string `json:"silent"`      // the unreachable replicas, whose requests cannot be counted
+	Unconfirmed []string `json:"unconfirmed"` // the replicas that are [not known to have applied](#unconfirmed-changes) the change
+	// Unserved lists the applications that would be left without a worker for new sessions. Only a dry
+	// run has it.
 	Unserved []string `json:"unserved,omitempty"`
-	// Sessions is nil if none of the applications has a session_timeout.
+	// Sessions is present if one of the applications has a
+	// [`session_timeout`](workers.md#draining-a-worker).
 	Sessions *DrainSessions `json:"sessions,omitempty"`
-	// Clients lists the clients that delay the drain the longest. The view role does not get them.
+	// Clients lists the clients that delay the drain the longest. It is omitted for the `view` role.
 	Clients []DrainClient `json:"clients,omitempty"`
 }
 

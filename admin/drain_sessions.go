@@ -10,11 +10,11 @@ import (
 
 // DrainSessions describes the sessions of the drained applications that have a session_timeout.
 type DrainSessions struct {
-	Count     int     `json:"count"`     // distinct sessions seen within their session_timeout, on all replicas
-	Estimated bool    `json:"estimated"` // Count is derived from a sample
-	Partial   bool    `json:"partial"`   // a replica has not reported the whole period, so Count may be too low
-	Timeout   float64 `json:"timeout"`   // the longest session_timeout, in seconds
-	// Untracked lists the contexts without a session_timeout, whose sessions are not counted.
+	Count     int     `json:"count"`     // distinct sessions seen within their timeout, on all replicas
+	Estimated bool    `json:"estimated"` // the count is derived from a sample
+	Partial   bool    `json:"partial"`   // a replica has not reported the whole period, so the count may be too low
+	Timeout   float64 `json:"timeout"`   // the longest `session_timeout`, in seconds
+	// Untracked lists the contexts without a `session_timeout`, whose sessions are not counted.
 	Untracked []string `json:"untracked,omitempty"`
 }
 

@@ -38,12 +38,19 @@ var (
 	}
 
 	// CheckReady reports whether this replica should receive traffic.
+	//
+	// It returns 200 with `ok`, or 503 with the [reasons](#readiness-reasons).
 	CheckReady = endpoint.Endpoint[endpoint.None, endpoint.None]{
 		Name: "CheckReady", Method: http.MethodGet, Path: "/health/ready", Role: roleNone, MediaType: "text/plain",
 		Unavailable: NotReady{},
 	}
 
 	// CheckJoined reports whether a rolling restart can continue.
+	//
+	// It is like `/health/ready`, but also fails unless the replica has caught up with a leader, no
+	// voter is being replaced, and the replica either votes or reaches all wanted voters. Use it to
+	// pace a [rolling restart](kubernetes.md#rollouts). Do not use it to direct traffic, because it
+	// fails without a quorum.
 	CheckJoined = endpoint.Endpoint[endpoint.None, endpoint.None]{
 		Name: "CheckJoined", Method: http.MethodGet, Path: "/health/joined", Role: roleNone, MediaType: "text/plain",
 		Unavailable: NotReady{},
@@ -53,16 +60,24 @@ var (
 // Monitoring
 var (
 	// GetStatus returns the status of the cluster and its problems.
+	//
+	// This replica knows past leaders and reachability only from its own observations. With `at`,
+	// `replicas` is therefore empty for times before this replica started. The `traffic` counters of
+	// an earlier status are always zero.
 	GetStatus = endpoint.Endpoint[AtRequest, Status]{
 		Name: "GetStatus", Method: http.MethodGet, Path: "/api/v1/status", Role: roleView,
 	}
 
 	// GetTraffic returns the cluster's traffic statistics of the last hour.
+	//
+	// The data can be up to 5 s old. Regardless of traffic, the statistics use 100 KB of memory per
+	// replica, plus 2 KB per CPU and per context path, and 2.5 KB per recently registered worker.
+	// Session IDs are neither stored nor transmitted.
 	GetTraffic = endpoint.Endpoint[endpoint.None, TrafficHistory]{
 		Name: "GetTraffic", Method: http.MethodGet, Path: "/api/v1/traffic", Role: roleView,
 	}
 
-	// GetMetrics returns this replica's Prometheus metrics.
+	// GetMetrics returns this replica's [Prometheus metrics](metrics.md).
 	GetMetrics = endpoint.Endpoint[endpoint.None, endpoint.None]{
 		Name: "GetMetrics", Method: http.MethodGet, Path: "/metrics", Role: roleView, MediaType: "text/plain",
 	}
@@ -72,12 +87,12 @@ var (
 		Name: "RunDoctor", Method: http.MethodGet, Path: "/api/v1/doctor", Role: roleView,
 	}
 
-	// GetBundle downloads a support bundle without secrets.
+	// GetBundle downloads a support bundle (`.tar.gz`) without secrets.
 	GetBundle = endpoint.Endpoint[endpoint.None, endpoint.None]{
 		Name: "GetBundle", Method: http.MethodGet, Path: "/api/v1/bundle", Role: roleAdmin, MediaType: "application/gzip",
 	}
 
-	// GetOpenAPI returns the OpenAPI description of this API.
+	// GetOpenAPI returns the [OpenAPI description](#openapi-description) of this API.
 	GetOpenAPI = endpoint.Endpoint[endpoint.None, endpoint.None]{
 		Name: "GetOpenAPI", Method: http.MethodGet, Path: "/api/v1/openapi.json", Role: roleNone, MediaType: "application/json",
 	}
@@ -90,14 +105,17 @@ var (
 		Name: "ExplainRouting", Method: http.MethodGet, Path: "/api/v1/why", Role: roleView,
 	}
 
-	// SearchRequests searches the recent or running requests of all replicas.
+	// SearchRequests searches the recent or running [requests](requests.md) of all replicas.
 	//
-	// The view role is not enough, because paths and client addresses are personal data.
+	// The parameters correspond to the flags of `quorate requests`. The `view` role is not enough,
+	// because paths and client addresses are personal data.
 	SearchRequests = endpoint.Endpoint[RequestSearch, requestlog.Result]{
 		Name: "SearchRequests", Method: http.MethodGet, Path: "/api/v1/requests", Role: roleDrain,
 	}
 
 	// GetRequest finds one request on any replica, and explains it.
+	//
+	// An unknown ID gets 404, with `notes` on where each replica has looked.
 	GetRequest = endpoint.Endpoint[RequestLookup, RequestReport]{
 		Name: "GetRequest", Method: http.MethodGet, Path: "/api/v1/requests/{id}", Role: roleDrain,
 	}
@@ -106,11 +124,19 @@ var (
 // History
 var (
 	// StreamEvents streams one server-sent event for each applied change.
+	//
+	// Each event has an `id`, such as `47.0`, and JSON as its `data`. To resume a stream, reconnect
+	// and send the last `id` in the `Last-Event-ID` header. When the replica closes a stream, it sends
+	// the reason in a final comment line.
 	StreamEvents = endpoint.Endpoint[EventsRequest, Event]{
 		Name: "StreamEvents", Method: http.MethodGet, Path: "/api/v1/events", Role: roleView, MediaType: "text/event-stream",
 	}
 
 	// GetHistory returns a summary of past events, newest first.
+	//
+	// Related events are grouped into one item, for example when a worker enables fifty applications.
+	// One request scans at most a million recorded changes. A request without `until` reads only the
+	// events in memory, so polling every second is cheap.
 	GetHistory = endpoint.Endpoint[HistoryQuery, History]{
 		Name: "GetHistory", Method: http.MethodGet, Path: "/api/v1/history", Role: roleView,
 	}
@@ -128,7 +154,9 @@ var (
 		Name: "ListWorkers", Method: http.MethodGet, Path: "/api/v1/workers", Role: roleView,
 	}
 
-	// AddWorker adds a static worker.
+	// AddWorker adds a [static worker](workers.md#static-workers).
+	//
+	// The warnings in the response do not prevent the change.
 	AddWorker = endpoint.Endpoint[AddWorkerRequest, Added]{
 		Name: "AddWorker", Method: http.MethodPost, Path: "/api/v1/workers", Role: roleAdmin, MaxBody: maxSettings,
 		Timeout: 2 * commandTimeout, // the worker is probed before and after the change
@@ -162,11 +190,16 @@ var (
 	}
 
 	// GetWorkerReadiness reports whether a worker can accept new sessions on every replica.
+	//
+	// It makes every replica check the worker and its applications now.
 	GetWorkerReadiness = endpoint.Endpoint[ReadinessRequest, Readiness]{
 		Name: "GetWorkerReadiness", Method: http.MethodGet, Path: "/api/v1/workers/{route}/ready", Role: roleView,
 	}
 
 	// SetWorkerWeight scales a worker's share of new sessions.
+	//
+	// It sets a [weight override](routing.md#weight-override). The response is 404 for an unknown
+	// worker, and 409 until all replicas are upgraded.
 	SetWorkerWeight = endpoint.Endpoint[WeightRequest, WeightResult]{
 		Name: "SetWorkerWeight", Method: http.MethodPost, Path: "/api/v1/workers/{route}/weight", Role: roleDrain,
 	}
@@ -175,12 +208,18 @@ var (
 // Application
 var (
 	// DrainApplication stops new sessions of an application on all workers.
+	//
+	// The drain includes workers that register later. The response is 409 while any replica runs a
+	// version that cannot drain or hold an application on all workers.
 	DrainApplication = endpoint.Endpoint[IntentRequest, Drain]{
 		Name: "DrainApplication", Method: http.MethodPost, Path: "/api/v1/contexts/drain", Role: roleDrain, DryRunRole: roleView,
 		MaxBody: maxPageBody,
 	}
 
 	// HoldApplication stops all requests to an application on all workers.
+	//
+	// Like a [drain](#post-apiv1contextsdrain), the hold includes workers that register later, and
+	// needs replicas that support it.
 	HoldApplication = endpoint.Endpoint[IntentRequest, Drain]{
 		Name: "HoldApplication", Method: http.MethodPost, Path: "/api/v1/contexts/hold", Role: roleDrain, DryRunRole: roleView,
 		MaxBody: maxPageBody,
@@ -197,17 +236,22 @@ var (
 		Name: "GetApplicationDrain", Method: http.MethodGet, Path: "/api/v1/contexts/drain", Role: roleView,
 	}
 
-	// ForgetOutage ends the outage of an application that will not return.
+	// ForgetOutage ends the [outage](applications.md#outages) of an application that will not return.
+	//
+	// Without a matching outage, the response is 409 if the application has a registered worker or
+	// `min_workers`, and 404 otherwise.
 	ForgetOutage = endpoint.Endpoint[ForgetOutageRequest, Forgotten]{
 		Name: "ForgetOutage", Method: http.MethodPost, Path: "/api/v1/contexts/forget", Role: roleAdmin,
 	}
 
-	// ListHosts lists the remembered host names.
+	// ListHosts lists the [remembered host names](routing.md#remembered-host-names).
 	ListHosts = endpoint.Endpoint[endpoint.None, Hosts]{
 		Name: "ListHosts", Method: http.MethodGet, Path: "/api/v1/hosts", Role: roleView,
 	}
 
 	// ForgetHosts forgets host names that no worker has.
+	//
+	// The response is 404 if a name is not remembered, and 409 if it has a worker or an outage.
 	ForgetHosts = endpoint.Endpoint[ForgetHostsRequest, ForgottenHosts]{
 		Name: "ForgetHosts", Method: http.MethodPost, Path: "/api/v1/hosts/forget", Role: roleAdmin, MaxBody: fsm.MaxCommandBytes,
 	}
@@ -221,6 +265,9 @@ var (
 	}
 
 	// StartRollout starts a canary or blue/green deployment.
+	//
+	// The settings that the body omits come from the application's
+	// [`rollout`](configuration.md#sharedapplications) section.
 	StartRollout = endpoint.Endpoint[RolloutRequest, RolloutResult]{
 		Name: "StartRollout", Method: http.MethodPost, Path: "/api/v1/rollouts/start", Role: roleAdmin,
 	}
@@ -259,6 +306,13 @@ var (
 	}
 
 	// ChangeSettings changes shared settings atomically.
+	//
+	// The body is a configuration in JSON or YAML; `Content-Type: application/json` requires JSON.
+	// Sections other than `shared` are not applied, but in a JSON body they must still be valid. The
+	// body cannot refer to files, so put the text of error pages in `error_pages`.
+	//
+	// If the caller lacks the `admin` role, a dry run does not report whether the secrets in the
+	// request differ from the stored secrets. `doubts` then notes that secrets were not compared.
 	ChangeSettings = endpoint.Endpoint[SettingsRequest, Settings]{
 		Name: "ChangeSettings", Method: http.MethodPost, Path: "/api/v1/settings", Role: roleAdmin, DryRunRole: roleView,
 		MaxBody: maxSettings, Timeout: longCommandTimeout,
@@ -269,17 +323,19 @@ var (
 		Name: "GetSettingsHistory", Method: http.MethodGet, Path: "/api/v1/settings/history", Role: roleView,
 	}
 
-	// GetBackup downloads a backup.
+	// GetBackup downloads a [backup](backup.md).
 	//
-	// If no quorum has confirmed the state, the `Age` header gives an upper bound on its age in seconds.
+	// If no quorum has confirmed the state, the `Age` header gives an upper bound on its age in
+	// seconds.
 	GetBackup = endpoint.Endpoint[endpoint.None, endpoint.None]{
 		Name: "GetBackup", Method: http.MethodGet, Path: "/api/v1/backup", Role: roleAdmin, MediaType: "application/octet-stream",
 	}
 
-	// RestoreBackup replaces the state with a backup.
+	// RestoreBackup replaces the state with a backup, and lists the differences.
 	//
-	// Unlike other dry runs, this one requires the admin role, because it compares secrets and decodes a
-	// large body.
+	// If a concurrent change makes the cluster reject a part of the backup, the response is 409 with
+	// the code `incomplete_restore`. Unlike other dry runs, this one requires the `admin` role,
+	// because it compares secrets and decodes a large body.
 	RestoreBackup = endpoint.Endpoint[RestoreRequest, Restored]{
 		Name: "RestoreBackup", Method: http.MethodPost, Path: "/api/v1/restore", Role: roleAdmin, DryRunRole: roleAdmin,
 		MaxBody: MaxBackupBytes, StreamBody: true, Timeout: longCommandTimeout,
@@ -288,7 +344,7 @@ var (
 
 // Security
 var (
-	// ListTokens lists the tokens without their secrets.
+	// ListTokens lists the [tokens](security.md#authentication-and-roles) without their secrets.
 	ListTokens = endpoint.Endpoint[endpoint.None, Tokens]{
 		Name: "ListTokens", Method: http.MethodGet, Path: "/api/v1/tokens", Role: roleAdmin,
 	}
@@ -313,7 +369,7 @@ var (
 		Name: "RenewCertificate", Method: http.MethodPost, Path: "/api/v1/certificates/{host}/renew", Role: roleAdmin,
 	}
 
-	// RotateAccountKey makes the leader replace the key of the ACME account.
+	// RotateAccountKey makes the leader replace the key of the [ACME account](acme.md#the-account).
 	RotateAccountKey = endpoint.Endpoint[endpoint.None, KeyRotation]{
 		Name: "RotateAccountKey", Method: http.MethodPost, Path: "/api/v1/certificates/rotate-account-key", Role: roleAdmin,
 	}
@@ -336,7 +392,7 @@ var (
 		Name: "TransferLeadership", Method: http.MethodPost, Path: "/api/v1/transfer", Role: roleAdmin,
 	}
 
-	// ListFloatingIPs lists the floating IP addresses.
+	// ListFloatingIPs lists the [floating IP addresses](floating-ips.md).
 	ListFloatingIPs = endpoint.Endpoint[endpoint.None, FloatingIPs]{
 		Name: "ListFloatingIPs", Method: http.MethodGet, Path: "/api/v1/floating-ips", Role: roleView,
 	}
@@ -346,13 +402,15 @@ var (
 		Name: "MoveFloatingIP", Method: http.MethodPost, Path: "/api/v1/floating-ips/{address}/move", Role: roleAdmin,
 	}
 
-	// FinalizeUpgrade enables the features that need the newest log schema.
+	// FinalizeUpgrade [finalizes an upgrade](upgrades.md#finalize-the-upgrade), which enables the
+	// newest log schema.
 	FinalizeUpgrade = endpoint.Endpoint[FinalizeRequest, Finalized]{
 		Name: "FinalizeUpgrade", Method: http.MethodPost, Path: "/api/v1/upgrade/finalize", Role: roleAdmin, DryRunRole: roleView,
 		Timeout: longCommandTimeout,
 	}
 
-	// ReloadConfiguration reloads this replica's configuration.
+	// ReloadConfiguration [reloads](operations.md#reloading-the-configuration) this replica's
+	// configuration.
 	//
 	// An invalid configuration gets 409.
 	ReloadConfiguration = endpoint.Endpoint[endpoint.None, ReloadResult]{

@@ -13,18 +13,18 @@ import (
 // Event is one effect of a command in the history. GET /api/v1/events streams events as server-sent
 // events.
 type Event struct {
-	Index   uint64    `json:"index"`
-	Term    uint64    `json:"term"`
-	Time    time.Time `json:"time"`
-	Replica string    `json:"replica"` // the replica that received the command
-	Source  string    `json:"source"`
-	Op      string    `json:"op"`
-	Route   string    `json:"route"`
-	Context string    `json:"context"`
-	Alias   string    `json:"alias"`
-	Detail  string    `json:"detail"`
-	Hash    string    `json:"hash"`           // hash of the state after the whole log entry was applied
-	Peer    string    `json:"peer,omitempty"` // name of the replica that the event concerns
+	Index   uint64    `json:"index"`          // the index of the Raft log entry
+	Term    uint64    `json:"term"`           // the Raft term of that entry
+	Time    time.Time `json:"time"`           // when the event occurred
+	Replica string    `json:"replica"`        // the replica that received the change
+	Source  string    `json:"source"`         // the sender: an IP address, `cli:USER`, `console:USER`, `api:…`, `manager:…` or `system`
+	Op      string    `json:"op"`             // the [operation](#event-operations)
+	Route   string    `json:"route"`          // the worker that the event concerns, if any
+	Context string    `json:"context"`        // the context path that it concerns, if any
+	Alias   string    `json:"alias"`          // the host name that it concerns, if any
+	Detail  string    `json:"detail"`         // what changed, such as `load -1 -> 50`
+	Hash    string    `json:"hash"`           // the hash of the state after the whole log entry was applied
+	Peer    string    `json:"peer,omitempty"` // the replica that the event concerns
 
 	Position int `json:"-"` // zero-based position within the log entry; -1 if the event is not in the Raft log
 
@@ -49,7 +49,9 @@ const StreamStops = "this replica stops"
 type EventsRequest struct {
 	Since  string `query:"since" json:"-"`  // the point in time to start from; by default, only new events are sent
 	Follow *bool  `query:"follow" json:"-"` // if false, the stream ends after the past events
-	Seen   bool   `query:"seen" json:"-"`   // includes what this replica has observed, which is not in the Raft log
+	// Seen includes events that are not in the Raft log, such as leader changes, as observed by this
+	// replica since it started.
+	Seen bool `query:"seen" json:"-"`
 
 	LastEventID string `header:"Last-Event-ID" json:"-"` // resumes a stream after the event with this `id`
 }

@@ -10,7 +10,7 @@ import (
 
 // NotReady is the response to a health check that fails.
 type NotReady struct {
-	Reasons []string `json:"reasons"`
+	Reasons []string `json:"reasons"` // [why the check fails](#readiness-reasons)
 }
 
 func (s *Server) checkLive(c *call, _ *endpoint.None) (endpoint.None, error) {

@@ -10,9 +10,9 @@ import (
 
 // Moment is a point in the history.
 type Moment struct {
-	At    string    `json:"at"`    // absolute index or UTC time, usable as a query parameter
-	Index uint64    `json:"index"` // index of the state at that time
-	Time  time.Time `json:"time"`
+	At    string    `json:"at"`    // a log index or a time, which other requests accept as a point in time
+	Index uint64    `json:"index"` // the log index of the state at that time
+	Time  time.Time `json:"time"`  // the same point as a timestamp
 }
 
 // HistoryQuery selects events from the history. The zero value selects the last 100.
@@ -35,36 +35,38 @@ type History = Past
 
 // Past is the released name of [History], which new code should use.
 type Past struct {
-	Until   Moment      `json:"until"`
-	Events  []Happening `json:"events"`  // newest first
-	Since   time.Time   `json:"since"`   // start of the period that was searched
-	Earlier string      `json:"earlier"` // value of the "until" parameter that fetches older events; empty if there are none
-	Next    string      `json:"next"`    // index or time of the first event after Until; empty if there is none yet
-	Leaders []Span      `json:"leaders"` // leaders during the period, as observed by this replica
-	Lost    []Span      `json:"lost"`    // periods in which this replica could not reach a worker or replica
+	Until   Moment      `json:"until"`   // the end of the period
+	Events  []Happening `json:"events"`  // the items, newest first
+	Since   time.Time   `json:"since"`   // the earliest time that was searched
+	Earlier string      `json:"earlier"` // the value of `until` that fetches the next page; empty if there are no older events
+	Next    string      `json:"next"`    // the point in time of the first event after the period; empty if there is none yet
+	Leaders []Span      `json:"leaders"` // the leaders during the period, as observed by this replica
+	Lost    []Span      `json:"lost"`    // the periods in which this replica could not reach a worker or replica
 	Notes   []string    `json:"notes"`   // warnings about uncertain or missing data
 }
 
 // Happening is an event, or a group of related events. Its fields form a sentence: "<Workers>
 // <What>: <Detail>", or "<Contexts> <What> on <Workers>: <Detail>" if it has contexts.
 type Happening struct {
-	At     string    `json:"at"` // index or time of the last event
-	Index  uint64    `json:"index"`
-	Time   time.Time `json:"time"`
-	Began  time.Time `json:"began"`  // time of the first event
-	Events int       `json:"events"` // number of events in the group
+	At     string    `json:"at"`     // the point in time of the last event
+	Index  uint64    `json:"index"`  // the log index of the last event
+	Time   time.Time `json:"time"`   // the time of the last event
+	Began  time.Time `json:"began"`  // the time of the first event
+	Events int       `json:"events"` // the number of events in the group
 
-	Op           string   `json:"op"`
-	Kind         string   `json:"kind,omitempty"` // one of the Kind constants; empty if availability is not affected
-	Workers      []string `json:"workers"`        // affected workers; MoreWorkers counts those omitted
-	MoreWorkers  int      `json:"more_workers"`
+	Op string `json:"op"` // the [operation](#event-operations)
+	// Kind is `failure`, `withdrawal` (deliberately taken out of service) or `availability`. It is
+	// omitted if availability is not affected.
+	Kind         string   `json:"kind,omitempty"`
+	Workers      []string `json:"workers"`        // the affected workers
+	MoreWorkers  int      `json:"more_workers"`   // the number of affected workers that are not listed
 	Peer         string   `json:"peer,omitempty"` // the replica that the event concerns
-	What         string   `json:"what"`           // for example "stopped"
-	Contexts     []string `json:"contexts"`       // affected contexts; MoreContexts counts those omitted
-	MoreContexts int      `json:"more_contexts"`
-	Detail       string   `json:"detail"`
-	Who          string   `json:"who"` // for example "ops (command line)"
-	By           string   `json:"by"`  // kind of author: "operator", "worker" or "quorate"
+	What         string   `json:"what"`           // what happened, such as `stopped`
+	Contexts     []string `json:"contexts"`       // the affected context paths
+	MoreContexts int      `json:"more_contexts"`  // the number of affected contexts that are not listed
+	Detail       string   `json:"detail"`         // further information, such as the operator's reason
+	Who          string   `json:"who"`            // the author, such as `ops (command line)`
+	By           string   `json:"by"`             // the kind of author: `operator`, `worker` or `quorate`
 }
 
 // Values of Happening.Kind.
@@ -76,30 +78,30 @@ const (
 
 // Span is a period of leadership or unreachability.
 type Span struct {
-	Name   string     `json:"name"` // worker or replica; empty for a period without a leader
-	Detail string     `json:"detail"`
-	From   time.Time  `json:"from"`
-	To     *time.Time `json:"to"` // null if the period is ongoing
+	Name   string     `json:"name"`   // the worker or replica; empty for a period without a leader
+	Detail string     `json:"detail"` // further information for people
+	From   time.Time  `json:"from"`   // the start of the period
+	To     *time.Time `json:"to"`     // its end; null if it is ongoing
 }
 
 // Changes is the response to GET /api/v1/changes. It lists the differences between two points in
 // time.
 type Changes struct {
-	From         Moment       `json:"from"`
-	To           Moment       `json:"to"`
-	Changes      []Difference `json:"changes"`
-	SettingsDiff string       `json:"settings_diff"` // as Settings.Diff
-	Loads        int          `json:"loads"`         // number of load factor changes omitted from Changes
-	Notes        []string     `json:"notes"`
+	From         Moment       `json:"from"`          // the earlier point in time
+	To           Moment       `json:"to"`            // the later point in time
+	Changes      []Difference `json:"changes"`       // the differences between the two states
+	SettingsDiff string       `json:"settings_diff"` // the change of the shared settings, as a unified diff of YAML with secrets masked
+	Loads        int          `json:"loads"`         // the number of workers whose load factor change is not listed
+	Notes        []string     `json:"notes"`         // warnings about uncertain or missing data
 }
 
 // Difference is a single difference between the states at two points in time.
 type Difference struct {
-	Change  string     `json:"change"` // added, removed or changed
-	Route   string     `json:"route"`  // empty for a setting or an application on all workers
-	Context string     `json:"context"`
-	Detail  string     `json:"detail"`
-	Cause   *Happening `json:"cause"` // the last event that caused the difference; null if not found
+	Change  string     `json:"change"`  // `added`, `removed` or `changed`
+	Route   string     `json:"route"`   // the worker; empty for a setting or an application on all workers
+	Context string     `json:"context"` // the context path, if the difference concerns an application
+	Detail  string     `json:"detail"`  // the difference, for people
+	Cause   *Happening `json:"cause"`   // the latest history item that caused it; null if none was found
 }
 
 func errNoHistory() error {

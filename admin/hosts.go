@@ -9,28 +9,28 @@ import (
 
 // Hosts is the response to GET /api/v1/hosts.
 type Hosts struct {
-	Hosts      []Host `json:"hosts"`
+	Hosts      []Host `json:"hosts"`      // the remembered host names
 	Replicated bool   `json:"replicated"` // false until the upgrade is finalized; each replica then has its own list
 }
 
 // Host is a remembered host name, whose requests never reach another site.
 type Host struct {
-	Name       string `json:"name"`
+	Name       string `json:"name"`       // the host name
 	Registered bool   `json:"registered"` // a worker has the name as an alias
 }
 
 // ForgottenHosts is the response to POST /api/v1/hosts/forget.
 type ForgottenHosts struct {
-	Index       uint64   `json:"index"`
-	Hosts       []string `json:"hosts"`
-	Unconfirmed []string `json:"unconfirmed"` // replicas not known to have applied the change
+	Index       uint64   `json:"index"`       // the log index of the change
+	Hosts       []string `json:"hosts"`       // the host names that were forgotten
+	Unconfirmed []string `json:"unconfirmed"` // the replicas that are [not known to have applied](#unconfirmed-changes) the change
 }
 
 func (s *Server) listHosts(*call, *endpoint.None) (Hosts, error) { return s.cfg.Hosts(), nil }
 
 // ForgetHostsRequest is the request to forget host names.
 type ForgetHostsRequest struct {
-	Hosts  []string `json:"hosts" required:"true"` // either all of them are forgotten, or none
+	Hosts  []string `json:"hosts" required:"true"` // the host names; either all of them are forgotten, or none
 	Reason string   `json:"reason,omitempty"`
 }
 

@@ -17,14 +17,14 @@ type IntentRequest struct {
 
 	Context string `json:"context,omitempty"` // the context path of one application; required without a worker
 	Alias   string `json:"alias,omitempty"`   // restricts the change to this host name; requires a context
-	Reason  string `json:"reason,omitempty"`
-	Page    string `json:"page,omitempty"` // the maintenance page; only for an application on all workers
+	Reason  string `json:"reason,omitempty"`  // one line of text for the history, which `quorate workers` also shows
+	Page    string `json:"page,omitempty"`    // the text of the maintenance page; only for an application on all workers
 
 	// Timeout makes a drain wait up to this many seconds until it is complete. By default, the response is
 	// immediate.
 	Timeout float64 `json:"timeout,omitempty"`
-	// Idle is the number of seconds without requests after which a drain is complete. The default is the
-	// longest `session_timeout`, and at least 60 if an application has none.
+	// Idle is the number of seconds without requests after which a drain is complete. The default is
+	// `sessions.timeout` of the response, and at least 60 if an application has no `session_timeout`.
 	Idle float64 `json:"idle,omitempty"`
 
 	// Keep makes the drain or hold of a worker fail with 409 if an application would have fewer available

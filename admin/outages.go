@@ -13,35 +13,35 @@ import (
 
 // Outage is an application that lost its last worker through a failure.
 type Outage struct {
-	Context  string    `json:"context"`
-	Aliases  []string  `json:"aliases"`                // at most MostAliases host names
-	More     int       `json:"more_aliases,omitempty"` // number of omitted aliases
-	Balancer string    `json:"balancer"`
-	Worker   string    `json:"worker"` // the last worker
-	Since    time.Time `json:"since"`  // when that worker was removed
-	Why      string    `json:"why"`    // for example "its last worker, app-1, expired"
+	Context  string    `json:"context"`                // the context path
+	Aliases  []string  `json:"aliases"`                // the first 100 host names
+	More     int       `json:"more_aliases,omitempty"` // the number of further host names
+	Balancer string    `json:"balancer"`               // the balancer of the last worker
+	Worker   string    `json:"worker"`                 // the last worker
+	Since    time.Time `json:"since"`                  // when that worker was removed
+	Why      string    `json:"why"`                    // the cause, such as `its last worker, app-1, expired`
 }
 
 // Unavailable is an application whose clients cannot start a session, although it is not in
 // maintenance mode.
 type Unavailable struct {
-	Context  string   `json:"context"`
+	Context  string   `json:"context"`            // the context path
 	Hosts    []string `json:"hosts"`              // examples of the affected hosts; can be empty
 	Partial  bool     `json:"partial,omitempty"`  // the path is served for other hosts, clients or replicas
-	Rule     string   `json:"rule,omitempty"`     // the rule that routes the affected requests to Balancer
-	Balancer string   `json:"balancer,omitempty"` // set only with Rule
-	Replica  string   `json:"replica,omitempty"`  // set if only this replica's clients are affected
+	Rule     string   `json:"rule,omitempty"`     // the rule that routes the affected requests, if any
+	Balancer string   `json:"balancer,omitempty"` // the balancer that this rule selects
+	Replica  string   `json:"replica,omitempty"`  // set if only the named replica's clients are affected
 	Workers  []string `json:"workers"`            // the workers that have the application, or had it last
-	Why      string   `json:"why"`
+	Why      string   `json:"why"`                // the cause, such as `app-1 held`
 }
 
 // Shortage is an item of shared.applications that has fewer available workers than its min_workers.
 type Shortage struct {
-	Context    string   `json:"context"`
-	Hosts      []string `json:"hosts,omitempty"`
-	Balancer   string   `json:"balancer,omitempty"`
-	Available  int      `json:"available"`
-	MinWorkers int      `json:"min_workers"`
+	Context    string   `json:"context"`            // the context path of the item
+	Hosts      []string `json:"hosts,omitempty"`    // its `hosts`, if set
+	Balancer   string   `json:"balancer,omitempty"` // its `balancer`, if set
+	Available  int      `json:"available"`          // the number of available workers
+	MinWorkers int      `json:"min_workers"`        // the configured minimum
 }
 
 // Why describes the shortage, for example as "1 available, min_workers is 2".
@@ -51,9 +51,9 @@ func (s Shortage) Why() string {
 
 // Forgotten is the response to POST /api/v1/contexts/forget.
 type Forgotten struct {
-	Index       uint64   `json:"index"`
-	Context     string   `json:"context"`
-	Unconfirmed []string `json:"unconfirmed"` // replicas not known to have applied the change
+	Index       uint64   `json:"index"`       // the log index of the change
+	Context     string   `json:"context"`     // the context path
+	Unconfirmed []string `json:"unconfirmed"` // the replicas that are [not known to have applied](#unconfirmed-changes) the change
 }
 
 // ForgetOutageRequest is the request to end the outage of an application.

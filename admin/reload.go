@@ -8,8 +8,8 @@ import (
 
 // ReloadResult is the response to POST /api/v1/reload.
 type ReloadResult struct {
-	Changed      []string `json:"changed"`       // settings that were applied
-	NeedsRestart []string `json:"needs_restart"` // changed settings that take effect at the next start
+	Changed      []string `json:"changed"`       // the settings that were applied
+	NeedsRestart []string `json:"needs_restart"` // the changed settings that take effect at the next start
 
 	// IgnoredShared lists the shared settings whose value in the file differs from the cluster's. A reload
 	// never applies them.

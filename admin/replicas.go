@@ -20,24 +20,24 @@ type Membership struct {
 // Removed is the response to DELETE /api/v1/replicas/{replica}. It identifies the removed replica
 // and reports the remaining voters.
 type Removed struct {
-	ID               string `json:"id"`
-	Name             string `json:"name"`
-	Voters           int    `json:"voters"`
-	WantedVoters     int    `json:"wanted_voters"`
-	FailureTolerance int    `json:"failure_tolerance"`
+	ID               string `json:"id"`                // the ID of the removed replica
+	Name             string `json:"name"`              // its name
+	Voters           int    `json:"voters"`            // the number of voters after the removal
+	WantedVoters     int    `json:"wanted_voters"`     // the number of voters that the cluster aims for
+	FailureTolerance int    `json:"failure_tolerance"` // how many more voters can fail without loss of quorum
 }
 
 // TransferResult is the response to POST /api/v1/transfer. It identifies the new leader.
 type TransferResult struct {
-	ID   string  `json:"id"`
-	Name string  `json:"name"`
-	Term uint64  `json:"term"`
-	Took float64 `json:"took"` // duration of the transfer in seconds; 0 if the replica already was the leader
+	ID   string  `json:"id"`   // the ID of the new leader
+	Name string  `json:"name"` // its name
+	Term uint64  `json:"term"` // its Raft term
+	Took float64 `json:"took"` // the duration in seconds; 0 if the replica already was the leader
 }
 
 // RemoveReplicaRequest is the request to remove a replica.
 type RemoveReplicaRequest struct {
-	Replica string `path:"replica" json:"-"` // its name or ID
+	Replica string `path:"replica" json:"-"` // the name or ID of the replica
 	Reason  string `json:"reason,omitempty"` // one line of text for the process log
 }
 

@@ -7,11 +7,11 @@ import (
 
 // RequestReport is the response to GET /api/v1/requests/{id}.
 type RequestReport struct {
-	Request *requestlog.Request `json:"request"`          // nil if no replica has the request
-	Source  string              `json:"source,omitempty"` // "memory" or "access log"
-	Routing []Step              `json:"routing"`          // with the state at Request.Index
-	Events  []Happening         `json:"events"`           // from a minute before the request to a minute after it, newest first
-	Notes   []string            `json:"notes"`            // the limits of the report, or where the request was looked for
+	Request *requestlog.Request `json:"request"`          // the record of the request
+	Source  string              `json:"source,omitempty"` // where it was found: `memory` or `access log`
+	Routing []Step              `json:"routing"`          // the routing decision, with the state at the request's `index`
+	Events  []Happening         `json:"events"`           // the history from a minute before the request to a minute after it, newest first
+	Notes   []string            `json:"notes"`            // caveats about the report
 }
 
 // RequestSearch selects requests. Its filters correspond to the flags of `quorate requests`.
@@ -24,8 +24,8 @@ type RequestSearch struct {
 	Path    string   `query:"path" json:"-"`    // a path prefix
 	ID      string   `query:"id" json:"-"`      // a request ID
 	Slower  string   `query:"slower" json:"-"`  // the minimum duration, such as `500ms`
-	Since   string   `query:"since" json:"-"`   // a duration before now, or an RFC 3339 time
-	Until   string   `query:"until" json:"-"`   // a duration before now, or an RFC 3339 time
+	Since   string   `query:"since" json:"-"`   // the start of the period: a duration before now, or an RFC 3339 time
+	Until   string   `query:"until" json:"-"`   // the end of the period, in the same format
 
 	Top      string `query:"top" json:"-" enum:"time,count,errors"` // ranks paths instead of listing requests
 	Limit    int    `query:"limit" json:"-" min:"1" max:"1000"`     // the maximum number of results; the default is 50

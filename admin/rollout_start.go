@@ -12,12 +12,12 @@ import (
 
 // RolloutRequest is the body of POST /api/v1/rollouts/start.
 type RolloutRequest struct {
-	Context   string   `json:"context" required:"true"`
-	Alias     string   `json:"alias"`
-	Balancer  string   `json:"balancer"` // required if several balancers have the application
-	To        string   `json:"to"`       // the domain of the new version
-	ToWorkers []string `json:"to_workers"`
-	Manual    bool     `json:"manual"`
+	Context   string   `json:"context" required:"true"` // the context path of the application
+	Alias     string   `json:"alias"`                   // restricts the rollout to this host name
+	Balancer  string   `json:"balancer"`                // the balancer; required if several have the application
+	To        string   `json:"to"`                      // the domain of the new version; either this or `to_workers` is required
+	ToWorkers []string `json:"to_workers"`              // the workers of the new version
+	Manual    bool     `json:"manual"`                  // each further step waits for a promotion
 	Reason    string   `json:"reason"`
 	RolloutPlan
 }

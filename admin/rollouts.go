@@ -11,46 +11,46 @@ import (
 
 // Rollouts is the response to GET /api/v1/rollouts.
 type Rollouts struct {
-	Rollouts []Rollout `json:"rollouts"`
+	Rollouts []Rollout `json:"rollouts"` // all rollouts that have not been finished
 }
 
 // Rollout is a canary or blue/green deployment that has not been finished.
 type Rollout struct {
-	ID       int64  `json:"id"` // distinguishes successive rollouts of a context
-	Context  string `json:"context"`
-	Alias    string `json:"alias,omitempty"`
-	Balancer string `json:"balancer"`
-	Target   string `json:"target"`  // the domain of the new version, or its workers
-	State    string `json:"state"`   // running, paused, complete or rolled_back; finished only in the response to that action
-	Percent  int    `json:"percent"` // the new version's share of new sessions
-	Step     int    `json:"step"`    // the number of steps started
-	Manual   bool   `json:"manual"`
+	ID       int64  `json:"id"`              // distinguishes successive rollouts of a context
+	Context  string `json:"context"`         // the context path of the application
+	Alias    string `json:"alias,omitempty"` // the host name to which the rollout is restricted
+	Balancer string `json:"balancer"`        // the balancer of the application
+	Target   string `json:"target"`          // the domain of the new version, or its workers
+	State    string `json:"state"`           // `running`, `paused`, `complete` or `rolled_back`; `finished` only in the response to `finish`
+	Percent  int    `json:"percent"`         // the new version's share of new sessions
+	Step     int    `json:"step"`            // the number of steps started
+	Manual   bool   `json:"manual"`          // each further step waits for a promotion
 	RolloutPlan
 	Since   time.Time `json:"since"`             // when the step started, or the rollout was rolled back
 	By      string    `json:"by"`                // who started it or rolled it back; empty after an automatic rollback
-	Reason  string    `json:"reason"`            // why
+	Reason  string    `json:"reason"`            // why it was started or rolled back
 	Waiting string    `json:"waiting,omitempty"` // what the next step is waiting for
 
-	New RolloutVersion `json:"new"`
-	Old RolloutVersion `json:"old"`
+	New RolloutVersion `json:"new"` // the new version
+	Old RolloutVersion `json:"old"` // the old version
 }
 
 // RolloutPlan holds the settings of shared.applications[].rollout. In a request, nil selects the default.
 type RolloutPlan struct {
-	Steps            []int    `json:"steps"`
-	Interval         *float64 `json:"interval"` // in seconds
-	MinRequests      *int     `json:"min_requests"`
-	MaxErrorIncrease *float64 `json:"max_error_increase"`
-	OnFailure        *string  `json:"on_failure"`
-	PreviewClients   []string `json:"preview_clients"`
-	PreviewCookie    *string  `json:"preview_cookie"`
+	Steps            []int    `json:"steps"`              // the percentages of new sessions, ending with 100
+	Interval         *float64 `json:"interval"`           // the minimum duration of a step, in seconds
+	MinRequests      *int     `json:"min_requests"`       // the minimum number of requests to the new version in a step
+	MaxErrorIncrease *float64 `json:"max_error_increase"` // how far the new version's error rate can exceed the old one's, from 0 to 1
+	OnFailure        *string  `json:"on_failure"`         // what a rollback does to the new version: `drain` or `hold`
+	PreviewClients   []string `json:"preview_clients"`    // the networks of testers, whose sessions start on the new version
+	PreviewCookie    *string  `json:"preview_cookie"`     // a cookie, as `NAME=VALUE`, that marks a tester
 }
 
 // RolloutVersion describes one version in the current step or, once the analysis has ended, in the last.
 type RolloutVersion struct {
-	Workers  []string `json:"workers"`
-	Requests int64    `json:"requests"`
-	Failures int64    `json:"failures"`
+	Workers  []string `json:"workers"`  // the workers of the version
+	Requests int64    `json:"requests"` // its requests in the current step
+	Failures int64    `json:"failures"` // how many of them failed
 }
 
 // String returns a phrase such as "3 of 200 requests failed (1.5%)".
@@ -146,8 +146,8 @@ func (s *Server) proposeRollout(c *call, reason string, command fsm.Command, bef
 // RolloutResult is the response to an action on a rollout.
 type RolloutResult struct {
 	Rollout
-	Index       uint64   `json:"index"`
-	Unconfirmed []string `json:"unconfirmed"` // replicas not known to have applied the action
+	Index       uint64   `json:"index"`       // the log index of the change
+	Unconfirmed []string `json:"unconfirmed"` // the replicas that are [not known to have applied](#unconfirmed-changes) the change
 }
 
 // contextPath removes a trailing slash, as in shared.applications.

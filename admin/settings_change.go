@@ -30,18 +30,18 @@ type SettingsVersions struct {
 
 // SettingsHistory is the response to GET /api/v1/settings/history.
 type SettingsHistory struct {
-	Changes  []SettingsEntry `json:"changes"`  // newest first
+	Changes  []SettingsEntry `json:"changes"`  // the changes, newest first
 	Complete bool            `json:"complete"` // false if there may be earlier changes
 }
 
 // SettingsEntry is a log entry that changed the shared settings.
 type SettingsEntry struct {
-	Index   uint64    `json:"index"`
-	Time    time.Time `json:"time"`
-	Source  string    `json:"source"` // as in Event
-	Reason  string    `json:"reason"`
-	Summary string    `json:"summary"`
-	Diff    string    `json:"diff,omitempty"`
+	Index   uint64    `json:"index"`          // the log index of the change
+	Time    time.Time `json:"time"`           // when it was made
+	Source  string    `json:"source"`         // the sender, as in an [event](#event-object)
+	Reason  string    `json:"reason"`         // the reason that the operator gave
+	Summary string    `json:"summary"`        // what changed, for people
+	Diff    string    `json:"diff,omitempty"` // the change as a unified diff of YAML; only with `diff=true`
 }
 
 // SettingsHistoryRequest selects the changes that GET /api/v1/settings/history lists.

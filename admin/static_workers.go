@@ -23,24 +23,23 @@ type Fixed struct {
 
 // Added is the response to POST /api/v1/workers.
 type Added struct {
-	Index    uint64   `json:"index"` // log index of the change; 0 if the worker already existed unchanged
-	Route    string   `json:"route"`
-	URL      string   `json:"url"`
-	Contexts []string `json:"contexts"`
+	Index    uint64   `json:"index"`    // the log index of the change; 0 if the worker already existed unchanged
+	Route    string   `json:"route"`    // the name of the worker
+	URL      string   `json:"url"`      // its URL
+	Contexts []string `json:"contexts"` // its context paths
 	Replaced bool     `json:"replaced"` // an existing worker with this name was changed
-	Trouble  string   `json:"trouble"`  // why the responding replica cannot reach the worker; empty if it can
-	Also     []string `json:"also"`     // other static workers with the same address and application
-	// FileDiffers reports that shared.workers in the responding replica's configuration file omits
-	// this worker or defines it differently. Applying that file would revert the change.
-	FileDiffers bool `json:"file_differs"`
-	// Unconfirmed lists the replicas that are not known to have applied the change.
-	Unconfirmed []string `json:"unconfirmed"`
+	Trouble  string   `json:"trouble"`  // a warning: why this replica cannot reach the worker; empty if it can
+	Also     []string `json:"also"`     // a warning: other static workers with the same address and application
+	// FileDiffers is a warning that `shared.workers` in this replica's configuration file omits the
+	// worker or defines it differently. Applying that file would revert the change.
+	FileDiffers bool     `json:"file_differs"`
+	Unconfirmed []string `json:"unconfirmed"` // the replicas that are [not known to have applied](#unconfirmed-changes) the change
 }
 
 // AddWorkerRequest is the request to add a static worker.
 type AddWorkerRequest struct {
 	Replace bool   `query:"replace" json:"-"`                         // allows changing a worker of the same name
-	Worker  []byte `body:"application/json" json:"-" required:"true"` // one item of `shared.workers`
+	Worker  []byte `body:"application/json" json:"-" required:"true"` // one item of [`shared.workers`](configuration.md#sharedworkers)
 }
 
 func (s *Server) addWorker(c *call, q *AddWorkerRequest) (Added, error) {

@@ -16,111 +16,109 @@ import (
 // Status is the response to GET /api/v1/status. Times are RFC 3339 in UTC, and durations are in
 // seconds.
 type Status struct {
-	Cluster    Cluster    `json:"cluster"`
-	Replica    Self       `json:"replica"`
-	Replicas   []Replica  `json:"replicas"`
-	Problems   []Problem  `json:"problems"`
+	Cluster    Cluster    `json:"cluster"`           // the cluster as a whole
+	Replica    Self       `json:"replica"`           // this replica
+	Replicas   []Replica  `json:"replicas"`          // all members, including this replica
+	Problems   []Problem  `json:"problems"`          // the current [problems](problems.md)
 	Notices    []string   `json:"notices,omitempty"` // things to know that are not problems
-	LastChange *Change    `json:"last_change"`
-	Workers    WorkerSums `json:"workers"`
-	Traffic    Traffic    `json:"traffic"`
+	LastChange *Change    `json:"last_change"`       // the latest change; null if there has been none since this replica started
+	Workers    WorkerSums `json:"workers"`           // a summary of the workers and applications
+	Traffic    Traffic    `json:"traffic"`           // the counters of this replica
 
-	FloatingIPs  []FloatingIP     `json:"floating_ips,omitempty"`
-	Certificates []Certificate    `json:"certificates,omitempty"`
-	Rollouts     []Rollout        `json:"rollouts,omitempty"`
-	Concurrency  []overload.Usage `json:"concurrency,omitempty"` // the applications with limits, on all reachable replicas
+	FloatingIPs  []FloatingIP     `json:"floating_ips,omitempty"` // the floating IP addresses
+	Certificates []Certificate    `json:"certificates,omitempty"` // the TLS certificates
+	Rollouts     []Rollout        `json:"rollouts,omitempty"`     // the rollouts
+	Concurrency  []overload.Usage `json:"concurrency,omitempty"`  // the applications with [limits](overload.md), summed over the reachable replicas
 
-	At    *Moment  `json:"at,omitempty"`    // set for a historical status
-	Notes []string `json:"notes,omitempty"` // caveats about a historical status
+	At    *Moment  `json:"at,omitempty"`    // the requested point in time; only with the parameter `at`
+	Notes []string `json:"notes,omitempty"` // caveats about an earlier status
 }
 
 // Cluster is the cluster-wide part of the status.
 type Cluster struct {
-	ID               string     `json:"id"`
-	Leader           string     `json:"leader"` // name of the leader; empty if there is none
-	Term             uint64     `json:"term"`
-	Voters           int        `json:"voters"`
-	WantedVoters     int        `json:"wanted_voters"`
-	FailureTolerance int        `json:"failure_tolerance"`
-	Healthy          bool       `json:"healthy"`
-	LeaderSince      *time.Time `json:"leader_since"`
+	ID               string     `json:"id"`                // the ID of the cluster
+	Leader           string     `json:"leader"`            // the name of the leader; empty if there is none
+	Term             uint64     `json:"term"`              // the current Raft term
+	Voters           int        `json:"voters"`            // the number of voters
+	WantedVoters     int        `json:"wanted_voters"`     // the number of voters that the cluster aims for
+	FailureTolerance int        `json:"failure_tolerance"` // how many more voters can fail without loss of quorum
+	Healthy          bool       `json:"healthy"`           // there is a leader, and no problem degrades the cluster
+	LeaderSince      *time.Time `json:"leader_since"`      // when the leader was elected; null if that is unknown
 	Schema           uint16     `json:"schema,omitempty"`  // the version of the log schema
-	Forming          *Forming   `json:"forming,omitempty"` // nil once the replica belongs to a cluster
+	Forming          *Forming   `json:"forming,omitempty"` // present while this replica is waiting to form or join a cluster
 }
 
 // Forming describes the bootstrap progress of a replica that has not joined a cluster yet.
 type Forming struct {
-	Found    int          `json:"found"`    // replicas that could form a cluster, this one included
-	Expected int          `json:"expected"` // cluster.bootstrap_expect
-	Why      string       `json:"why"`
-	Silent   []SilentSeed `json:"silent"` // addresses in cluster.join at which no replica responds
+	Found    int          `json:"found"`    // the number of replicas that could form a cluster, including this one
+	Expected int          `json:"expected"` // the value of `cluster.bootstrap_expect`
+	Why      string       `json:"why"`      // what the replica is waiting for
+	Silent   []SilentSeed `json:"silent"`   // the addresses in `cluster.join` that do not respond
 }
 
 // SilentSeed is an unresponsive address in cluster.join, with the error.
 type SilentSeed struct {
-	Address string `json:"address"`
-	Why     string `json:"why"`
+	Address string `json:"address"` // an item of `cluster.join`
+	Why     string `json:"why"`     // the error, such as `connection refused`
 }
 
 // Self describes the responding replica.
 type Self struct {
-	ID           string    `json:"id"`
-	Name         string    `json:"name"`
-	Role         string    `json:"role"` // leader, follower, candidate or non-voter
-	Voter        bool      `json:"voter"`
-	Version      string    `json:"version"`
-	StartedAt    time.Time `json:"started_at"`
-	Ready        bool      `json:"ready"`
-	AppliedIndex uint64    `json:"applied_index"` // index of the state used for routing
-	CommitIndex  uint64    `json:"commit_index"`
-	LastIndex    uint64    `json:"last_index"`
-	FirstIndex   uint64    `json:"first_index"`
-	StateHash    string    `json:"state_hash"`
-	Addresses    Addresses `json:"addresses"`
+	ID           string    `json:"id"`            // the ID of the replica
+	Name         string    `json:"name"`          // its name
+	Role         string    `json:"role"`          // `leader`, `follower`, `candidate` or `non-voter`
+	Voter        bool      `json:"voter"`         // it is a voter
+	Version      string    `json:"version"`       // its version of quorate
+	StartedAt    time.Time `json:"started_at"`    // when its process started
+	Ready        bool      `json:"ready"`         // it passes the [readiness check](#get-healthready)
+	AppliedIndex uint64    `json:"applied_index"` // the last log entry that it has applied to its routing state
+	CommitIndex  uint64    `json:"commit_index"`  // the last log entry that it knows to be committed
+	LastIndex    uint64    `json:"last_index"`    // the last entry of its Raft log
+	FirstIndex   uint64    `json:"first_index"`   // the first entry of its Raft log
+	StateHash    string    `json:"state_hash"`    // the hash of its state
+	Addresses    Addresses `json:"addresses"`     // the addresses of its listeners
 }
 
 // Addresses holds the listen addresses of a replica.
 type Addresses struct {
-	Traffic []string `json:"traffic,omitempty"`
-	MCMP    []string `json:"mcmp,omitempty"`
-	Admin   string   `json:"admin,omitempty"`
-	Metrics string   `json:"metrics,omitempty"`
-	Cluster string   `json:"cluster,omitempty"`
-	Gossip  string   `json:"gossip,omitempty"`
+	Traffic []string `json:"traffic,omitempty"` // for clients
+	MCMP    []string `json:"mcmp,omitempty"`    // for MCMP messages from workers
+	Admin   string   `json:"admin,omitempty"`   // for this API and the web console
+	Metrics string   `json:"metrics,omitempty"` // for the separate metrics listener
+	Cluster string   `json:"cluster,omitempty"` // for Raft and other calls between replicas
+	Gossip  string   `json:"gossip,omitempty"`  // for replica discovery
 }
 
 // Replica describes a cluster member, which can be the responding replica.
 type Replica struct {
-	ID           string    `json:"id"`
-	Name         string    `json:"name"`
-	Role         string    `json:"role"`
-	Voter        bool      `json:"voter"`
-	Reachable    bool      `json:"reachable"`
-	Ready        bool      `json:"ready"`
-	LastContact  float64   `json:"last_contact"` // seconds since the last contact; -1 if there has been none
-	AppliedIndex uint64    `json:"applied_index"`
-	StateHash    string    `json:"state_hash"`
-	Version      string    `json:"version"`
-	Addresses    Addresses `json:"addresses"`
+	ID           string    `json:"id"`            // the ID of the replica
+	Name         string    `json:"name"`          // its name
+	Role         string    `json:"role"`          // `leader`, `follower`, `candidate` or `non-voter`
+	Voter        bool      `json:"voter"`         // it is a voter
+	Reachable    bool      `json:"reachable"`     // this replica can reach it
+	Ready        bool      `json:"ready"`         // it passes the [readiness check](#get-healthready)
+	LastContact  float64   `json:"last_contact"`  // seconds since the last contact; -1 if there has been none
+	AppliedIndex uint64    `json:"applied_index"` // the last log entry that it has applied to its routing state
+	StateHash    string    `json:"state_hash"`    // the hash of its state
+	Version      string    `json:"version"`       // its version of quorate
+	Addresses    Addresses `json:"addresses"`     // the addresses of its listeners
 
-	UnreachableWorkers int `json:"unreachable_workers"` // number of workers it cannot reach
+	UnreachableWorkers int `json:"unreachable_workers"` // the number of workers that it cannot reach
 }
 
 // Problem is a condition that needs an operator's attention.
 type Problem struct {
-	Code    string    `json:"code"` // stable code from internal/base/problem
-	Replica string    `json:"replica"`
-	Detail  string    `json:"detail"`
-	Since   time.Time `json:"since"`
+	Code    string    `json:"code"`    // the stable [problem code](problems.md)
+	Replica string    `json:"replica"` // the replica that the problem concerns, if any
+	Detail  string    `json:"detail"`  // the explanation for people
+	Since   time.Time `json:"since"`   // when the problem began
 
-	Summary string `json:"summary,omitempty"` // optional short form of Detail for the status line
+	Summary string `json:"summary,omitempty"` // a short form of the explanation
 
-	// Context and Alias identify the first affected application and one of its host names. In the
-	// problem of an ACME certificate, Alias is the certificate's host.
-	Context string `json:"context,omitempty"`
-	Alias   string `json:"alias,omitempty"`
+	Context string `json:"context,omitempty"` // the context path of the first affected application
+	Alias   string `json:"alias,omitempty"`   // one of its host names, or the host of an ACME certificate
 
-	Worker string `json:"worker,omitempty"` // set if the problem concerns one worker
+	Worker string `json:"worker,omitempty"` // the worker, if the problem concerns only one
 }
 
 // Advice returns the remedy for one of the problems of s, in Markdown. Its commands name the replica,
@@ -168,33 +166,34 @@ func (w *WorkerSums) holdOn(worker, path string) *Intent {
 
 // Change is the last command that changed the state.
 type Change struct {
-	Index   uint64    `json:"index"`
-	Time    time.Time `json:"time"`
-	Op      string    `json:"op"`
-	Route   string    `json:"route"`
-	Context string    `json:"context"`
-	Replica string    `json:"replica"`
-	Detail  string    `json:"detail"`
+	Index   uint64    `json:"index"`   // the log index of the change
+	Time    time.Time `json:"time"`    // when it was made
+	Op      string    `json:"op"`      // the [operation](#event-operations)
+	Route   string    `json:"route"`   // the worker that it concerns, if any
+	Context string    `json:"context"` // the context path that it concerns, if any
+	Replica string    `json:"replica"` // the replica that received it
+	Detail  string    `json:"detail"`  // what changed, such as `load 94 -> -1`
 }
 
 // WorkerSums summarizes the registered workers.
 type WorkerSums struct {
-	Total    int `json:"total"`
-	Usable   int `json:"usable"`
-	Contexts int `json:"contexts"` // summed over all workers
+	Total    int `json:"total"`    // the number of registered workers
+	Usable   int `json:"usable"`   // how many of them are available for new sessions
+	Contexts int `json:"contexts"` // the number of applications, counted once for each worker that has them
 
-	Applications int `json:"applications"` // distinct applications, regardless of how many workers run them
+	Applications int `json:"applications"` // the number of distinct applications
 
-	Trouble []WorkerTrouble `json:"trouble,omitempty"`
-	Holds   []Intent        `json:"holds,omitempty"`
+	Trouble []WorkerTrouble `json:"trouble,omitempty"` // the `slow`, `suspect` and `unreachable` workers
+	Holds   []Intent        `json:"holds,omitempty"`   // the drains and holds
 
-	Weights map[string]*Weight `json:"weights,omitempty"` // weight overrides, by route
+	Weights map[string]*Weight `json:"weights,omitempty"` // the weight overrides, by worker
 
-	Outages     []Outage      `json:"outages,omitempty"`
-	Shortages   []Shortage    `json:"shortages,omitempty"`
-	Unavailable []Unavailable `json:"unavailable,omitempty"`
+	Outages     []Outage      `json:"outages,omitempty"`     // as in the [worker list](#workers-object)
+	Shortages   []Shortage    `json:"shortages,omitempty"`   // as in the worker list
+	Unavailable []Unavailable `json:"unavailable,omitempty"` // as in the worker list, but at most 1,000
 
-	// Failing lists the applications that have the problem application_failing, sorted by path.
+	// Failing lists the applications whose workers fail too many requests, sorted by path. Each has
+	// the problem `application_failing`.
 	Failing []FailingApplication `json:"failing,omitempty"`
 }
 
@@ -203,63 +202,65 @@ type WorkerSums struct {
 type FailingApplication struct {
 	// Context is the context path. Requests are counted by path, on all virtual hosts.
 	Context string `json:"context"`
-	// Requests is the number of completed requests.
+	// Requests is the number of requests that the reachable replicas completed in the last 45 to 60
+	// seconds.
 	Requests uint64 `json:"requests"`
-	// Errors is the number of 5xx responses that a worker sent, or caused by its failure to respond.
+	// Errors is the number of those with a 5xx response that a worker sent, or caused by its failure
+	// to respond.
 	Errors uint64 `json:"errors"`
 	// Workers lists the workers that caused the latest errors.
 	Workers []string `json:"workers"`
-	// Since is when the responding replica first found the application failing.
+	// Since is when this replica first found the application failing.
 	Since time.Time `json:"since"`
 }
 
 // WorkerTrouble is a worker that some replica cannot reach, or that is slow.
 type WorkerTrouble struct {
-	Route  string `json:"route"`
-	Status string `json:"status"`
-	Why    string `json:"why"`
+	Route  string `json:"route"`  // the name of the worker
+	Status string `json:"status"` // its [state](routing.md#worker-states)
+	Why    string `json:"why"`    // the explanation of the state
 }
 
 // Traffic holds the traffic counters of the responding replica.
 type Traffic struct {
-	Requests          uint64            `json:"requests"`
-	InFlight          int64             `json:"in_flight"`
-	ClientConnections int64             `json:"client_connections"`
-	Status            map[string]uint64 `json:"status"` // response counts by status class: 2xx, 3xx, 4xx, 5xx
+	Requests          uint64            `json:"requests"`           // the number of requests since the replica started
+	InFlight          int64             `json:"in_flight"`          // the requests in flight
+	ClientConnections int64             `json:"client_connections"` // the open client connections
+	Status            map[string]uint64 `json:"status"`             // the number of responses, by status class: `2xx`, `3xx`, `4xx` and `5xx`
 }
 
 // Workers is the response to GET /api/v1/workers.
 type Workers struct {
-	Index   uint64   `json:"index"`
-	Workers []Worker `json:"workers"`
-	Away    []Away   `json:"away,omitempty"`
+	Index   uint64   `json:"index"`          // the log index of the state
+	Workers []Worker `json:"workers"`        // the registered workers
+	Away    []Away   `json:"away,omitempty"` // the drains and holds of unregistered workers, which take effect when they register again
 
-	AwayWeights map[string]*Weight `json:"away_weights,omitempty"` // weight overrides of unregistered workers, by route
+	AwayWeights map[string]*Weight `json:"away_weights,omitempty"` // the weight overrides of unregistered workers, by worker
 
-	Refused      []RefusedWorker `json:"refused,omitempty"`
-	Applications []Intent        `json:"applications,omitempty"` // applications drained or held on all workers
+	Refused      []RefusedWorker `json:"refused,omitempty"`      // the workers whose registration was rejected in the last 10 minutes
+	Applications []Intent        `json:"applications,omitempty"` // the drains and holds of applications on all workers
 
-	Outages     []Outage      `json:"outages,omitempty"`
-	Shortages   []Shortage    `json:"shortages,omitempty"`
-	Unavailable []Unavailable `json:"unavailable,omitempty"`
+	Outages     []Outage      `json:"outages,omitempty"`     // the applications that [lost their last worker](applications.md#outages)
+	Shortages   []Shortage    `json:"shortages,omitempty"`   // the items of `shared.applications` with too few workers
+	Unavailable []Unavailable `json:"unavailable,omitempty"` // the applications whose clients [cannot start a session](applications.md#availability)
 
 	FloatingIPs []FloatingIP `json:"floating_ips,omitempty"` // set only by `quorate replay state`
-	VacantHosts []string     `json:"vacant_hosts,omitempty"` // remembered host names without a worker; set only for a past state
-	Rollouts    []Rollout    `json:"rollouts,omitempty"`     // without the figures of a step in progress
+	VacantHosts []string     `json:"vacant_hosts,omitempty"` // the remembered host names that no worker had; only with the parameter `at`
+	Rollouts    []Rollout    `json:"rollouts,omitempty"`     // the rollouts, without the figures of a step in progress
 
-	AnyHost bool `json:"any_host,omitempty"` // shared.use_alias is false, so applications match any host
+	AnyHost bool `json:"any_host,omitempty"` // `shared.use_alias` is false, so applications are served under any host name
 
-	At    string   `json:"at,omitempty"`    // time of the state, for a historical query
-	Notes []string `json:"notes,omitempty"` // caveats about a historical state
+	At    string   `json:"at,omitempty"`    // the time of the state; only with the parameter `at`
+	Notes []string `json:"notes,omitempty"` // caveats about an earlier state, such as which workers this replica could reach
 }
 
 // RefusedWorker is a worker whose registration a replica rejected in the last 10 minutes and has
 // not accepted since.
 type RefusedWorker struct {
-	Worker string    `json:"worker"` // empty if the worker sent no name
-	Source string    `json:"source"`
-	Why    string    `json:"why"`
-	Since  time.Time `json:"since"`
+	Worker string    `json:"worker"` // the name of the worker; empty if it sent none
+	Source string    `json:"source"` // the address that sent the registration
+	Why    string    `json:"why"`    // why it was rejected
+	Since  time.Time `json:"since"`  // when the rejections began
 }
 
 // Away is an Intent for a worker that is not currently registered. It applies again when the worker
@@ -268,39 +269,39 @@ type Away = Intent
 
 // Intent is an operator's drain or hold of a worker, of one of its contexts, or of an application on all workers.
 type Intent struct {
-	Route   string `json:"route"`           // empty for all workers, including those that register later
-	Context string `json:"context"`         // empty for the entire worker
-	Alias   string `json:"alias,omitempty"` // limits a hold on all workers to this host
-	Hold    Hold   `json:"hold"`
+	Route   string `json:"route"`            // the worker; empty for all workers, including those that register later
+	Context string `json:"context"`          // the context path; empty for the entire worker
+	Alias   string `json:"alias,omitempty"`  // the host name to which a drain or hold on all workers is restricted
+	Hold    Hold   `json:"hold"`             // the drain or hold
 	Domain  string `json:"domain,omitempty"` // the last domain of a worker that is not registered, if it is still known
 }
 
 // Worker is one registered application server.
 type Worker struct {
-	Route        string          `json:"route"`
-	Balancer     string          `json:"balancer"`
-	Domain       string          `json:"domain"`
-	Type         string          `json:"type"`
-	Host         string          `json:"host"`
-	Port         int             `json:"port"`
-	Load         int             `json:"load"`
-	Status       string          `json:"status"` // one of the worker states in docs/routing.md
-	Hold         *Hold           `json:"hold"`
-	Contexts     []Context       `json:"contexts"`
-	Elected      uint64          `json:"elected"` // requests that the responding replica sent to the worker
-	RegisteredAt time.Time       `json:"registered_at"`
-	ChangedAt    time.Time       `json:"changed_at"`
-	Source       string          `json:"source"`
-	Reachable    map[string]bool `json:"reachable"` // by replica name, whether that replica can reach the worker
-	Why          string          `json:"why"`
-	Usable       bool            `json:"usable"` // accepts new sessions; a standby worker does so only as a last resort
-	Missing      []Missing       `json:"missing,omitempty"`
+	Route        string          `json:"route"`             // the name of the worker (its `JVMRoute`)
+	Balancer     string          `json:"balancer"`          // its balancer
+	Domain       string          `json:"domain"`            // its failover domain, if any
+	Type         string          `json:"type"`              // the type of its connector, such as `http` or `ajp`
+	Host         string          `json:"host"`              // the host of its connector
+	Port         int             `json:"port"`              // the port of its connector
+	Load         int             `json:"load"`              // its load factor
+	Status       string          `json:"status"`            // its [state](routing.md#worker-states)
+	Hold         *Hold           `json:"hold"`              // the drain or hold of the entire worker; null if there is none
+	Contexts     []Context       `json:"contexts"`          // its applications
+	Elected      uint64          `json:"elected"`           // the number of requests that this replica has sent to it
+	RegisteredAt time.Time       `json:"registered_at"`     // when it registered
+	ChangedAt    time.Time       `json:"changed_at"`        // when its record last changed
+	Source       string          `json:"source"`            // the sender of its registration
+	Reachable    map[string]bool `json:"reachable"`         // whether each replica can reach it, by replica name
+	Why          string          `json:"why"`               // the explanation of its state
+	Usable       bool            `json:"usable"`            // it is available for new sessions, possibly as a standby
+	Missing      []Missing       `json:"missing,omitempty"` // its aliases and applications that exceed the [registration limits](protocol.md#registration-limits)
 
-	Weight    *Weight        `json:"weight,omitempty"`     // nil without an override
-	SlowStart map[string]int `json:"slow_start,omitempty"` // current weight in percent of each context in slow start
+	Weight    *Weight        `json:"weight,omitempty"`     // its [weight override](routing.md#weight-override)
+	SlowStart map[string]int `json:"slow_start,omitempty"` // the current weight in percent of each context in [slow start](applications.md#slow-start)
 
-	Fixed         bool   `json:"fixed,omitempty"`          // a static worker, registered by an operator
-	SessionCookie string `json:"session_cookie,omitempty"` // affinity cookie that quorate sets for a static worker
+	Fixed         bool   `json:"fixed,omitempty"`          // it is a [static worker](workers.md#static-workers)
+	SessionCookie string `json:"session_cookie,omitempty"` // the affinity cookie that quorate sets for a static worker
 }
 
 // Address returns the URL at which the proxy reaches the worker, such as ajp://10.0.1.21:8009.
@@ -311,9 +312,9 @@ func (w *Worker) Address() string {
 // Missing lists the applications and host names of a worker that were rejected because they exceed
 // a limit.
 type Missing struct {
-	Names []string  `json:"names"` // rejected context paths and host names; the list can be truncated
-	Limit string    `json:"limit"` // for example "shared.limits.contexts_per_worker is reached"
-	Since time.Time `json:"since"`
+	Names []string  `json:"names"` // the rejected context paths and host names; the list can be truncated
+	Limit string    `json:"limit"` // the limit, such as `shared.limits.contexts_per_worker is reached`
+	Since time.Time `json:"since"` // when the limit was exceeded
 }
 
 // String returns a human-readable, one-line description.
@@ -343,25 +344,25 @@ func (w *Worker) UnmarshalJSON(b []byte) error {
 
 // Hold is an operator's drain or hold of a worker or context.
 type Hold struct {
-	Mode   string    `json:"mode"` // drain or hold
-	By     string    `json:"by"`
-	Reason string    `json:"reason"`
-	Since  time.Time `json:"since"`
+	Mode   string    `json:"mode"`   // `drain` or `hold`
+	By     string    `json:"by"`     // who requested it
+	Reason string    `json:"reason"` // the reason that the operator gave
+	Since  time.Time `json:"since"`  // when it began
 
-	AllWorkers bool `json:"all_workers,omitempty"` // the hold applies to all workers and cannot be released for just one
+	AllWorkers bool `json:"all_workers,omitempty"` // it covers the application on all workers, and cannot be released for just one
 }
 
 // Context is an application on one of a worker's virtual hosts.
 type Context struct {
-	Aliases   []string `json:"aliases"`                // at most MostAliases host names
-	More      int      `json:"more_aliases,omitempty"` // number of omitted aliases
-	Path      string   `json:"path"`
-	Status    string   `json:"status"` // as last reported by the worker
-	Hold      *Hold    `json:"hold"`
-	Effective string   `json:"effective"` // the stricter of the worker's status and the holds
-	Requests  int64    `json:"requests"`  // requests in flight on the responding replica
+	Aliases   []string `json:"aliases"`                // the first 100 host names
+	More      int      `json:"more_aliases,omitempty"` // the number of further host names
+	Path      string   `json:"path"`                   // the context path
+	Status    string   `json:"status"`                 // the status that the worker last reported: `ENABLED`, `DISABLED` or `STOPPED`
+	Hold      *Hold    `json:"hold"`                   // the drain or hold of the application; null if there is none
+	Effective string   `json:"effective"`              // the status that routing uses, which differs if a drain or hold is stricter
+	Requests  int64    `json:"requests"`               // the requests in flight on this replica
 
-	Health *ContextHealth `json:"health,omitempty"` // nil if no replica finds the application unhealthy on this worker
+	Health *ContextHealth `json:"health,omitempty"` // present if the application is [unhealthy](health-checks.md#unhealthy-applications) on this worker
 }
 
 // MostAliases is the maximum length of Context.Aliases. It bounds the response size, because a
@@ -379,12 +380,12 @@ func (c *Context) Hosts() string {
 
 // Findings is the response to GET /api/v1/doctor.
 type Findings struct {
-	Findings []Finding `json:"findings"`
+	Findings []Finding `json:"findings"` // the results of the checks
 }
 
 // Finding is the result of one `quorate doctor` check.
 type Finding struct {
-	Result string `json:"result"` // ok, warn or fail
-	What   string `json:"what"`   // subject of the check, such as "data directory"
-	Detail string `json:"detail"`
+	Result string `json:"result"` // `ok`, `warn` or `fail`
+	What   string `json:"what"`   // the subject of the check, such as `data directory`
+	Detail string `json:"detail"` // the explanation for people
 }

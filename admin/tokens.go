@@ -15,29 +15,29 @@ import (
 
 // Tokens is the response to GET /api/v1/tokens.
 type Tokens struct {
-	Tokens []TokenInfo `json:"tokens"`
-	// Required is false if the responding replica has no admin.tokens_file, and so checks no tokens.
+	Tokens []TokenInfo `json:"tokens"` // the tokens of the cluster and of this replica's file
+	// Required is false if this replica has no `admin.tokens_file`, and so checks no tokens.
 	Required bool `json:"required"`
 }
 
 // TokenInfo describes a token without its secret.
 type TokenInfo struct {
-	Name     string     `json:"name"`
-	Role     string     `json:"role"`
-	File     bool       `json:"file"` // it is in the responding replica's admin.tokens_file
-	Added    *time.Time `json:"added"`
-	By       string     `json:"by"`
-	Expires  *time.Time `json:"expires"`
-	LastUsed *time.Time `json:"last_used"`
+	Name     string     `json:"name"`      // the name of the token
+	Role     string     `json:"role"`      // `view`, `drain` or `admin`
+	File     bool       `json:"file"`      // it is in this replica's `admin.tokens_file`
+	Added    *time.Time `json:"added"`     // when it was added; null for a token of the file
+	By       string     `json:"by"`        // who added it; empty for a token of the file
+	Expires  *time.Time `json:"expires"`   // when it expires; null if it does not
+	LastUsed *time.Time `json:"last_used"` // its last use since the replicas started; null if there was none
 }
 
 // TokenChange is the response to adding or revoking a token.
 type TokenChange struct {
-	Name        string   `json:"name"`
-	Token       string   `json:"token,omitempty"` // the new token, which is not stored
-	Index       uint64   `json:"index"`
-	Required    bool     `json:"required"`    // as in Tokens
-	Unconfirmed []string `json:"unconfirmed"` // replicas not known to have applied the change
+	Name        string   `json:"name"`            // the name of the token
+	Token       string   `json:"token,omitempty"` // the new token, which is not stored; absent after a revocation
+	Index       uint64   `json:"index"`           // the log index of the change
+	Required    bool     `json:"required"`        // false if this replica has no `admin.tokens_file`, and so checks no tokens
+	Unconfirmed []string `json:"unconfirmed"`     // the replicas that are [not known to have applied](#unconfirmed-changes) the change
 }
 
 func timeOrNil(millis int64) *time.Time {
@@ -80,9 +80,9 @@ const maxTokenLifetime = 10 * 365 * 24 * 3600
 
 // AddTokenRequest is the request to create a token.
 type AddTokenRequest struct {
-	Name     string  `json:"name" required:"true"` // one word of at most 100 bytes
-	Role     string  `json:"role" required:"true" enum:"view,drain,admin"`
-	Lifetime float64 `json:"lifetime,omitempty"` // in seconds; by default, the token does not expire
+	Name     string  `json:"name" required:"true"`                         // the name of the token: one word of at most 100 bytes
+	Role     string  `json:"role" required:"true" enum:"view,drain,admin"` // the [role](security.md#authentication-and-roles) of the token
+	Lifetime float64 `json:"lifetime,omitempty"`                           // in seconds; by default, the token does not expire
 	Reason   string  `json:"reason,omitempty"`
 }
 
@@ -120,7 +120,7 @@ func (s *Server) isFileToken(name string) bool {
 
 // RevokeTokenRequest is the request to revoke a token.
 type RevokeTokenRequest struct {
-	Name   string `json:"name" required:"true"`
+	Name   string `json:"name" required:"true"` // the name of the token
 	Reason string `json:"reason,omitempty"`
 }
 

@@ -2,9 +2,9 @@ package admin
 
 // Finalized is the response to POST /api/v1/upgrade/finalize.
 type Finalized struct {
-	From  uint16 `json:"from"`  // the log schema before
-	To    uint16 `json:"to"`    // equal to From if there was nothing to finalize
-	Index uint64 `json:"index"` // 0 if nothing was changed
+	From  uint16 `json:"from"`  // the previous version of the log schema
+	To    uint16 `json:"to"`    // the new version, which is the same if there was nothing to finalize
+	Index uint64 `json:"index"` // the log index of the change; 0 if nothing was changed
 }
 
 // FinalizeRequest is the request to finalize an upgrade.

@@ -8,24 +8,24 @@ import (
 
 // Weight is an operator's override of a worker's share of new sessions.
 type Weight struct {
-	Percent int       `json:"percent"`
-	By      string    `json:"by"`
-	Reason  string    `json:"reason"`
-	Since   time.Time `json:"since"`
+	Percent int       `json:"percent"` // the percentage by which the load factor is multiplied
+	By      string    `json:"by"`      // who set it
+	Reason  string    `json:"reason"`  // the reason that the operator gave
+	Since   time.Time `json:"since"`   // when it was set
 }
 
 // WeightResult is the response to POST /api/v1/workers/{route}/weight.
 type WeightResult struct {
-	Index       uint64   `json:"index"`
-	Route       string   `json:"route"`
-	Percent     int      `json:"percent"`
-	Unconfirmed []string `json:"unconfirmed"` // replicas not known to have applied the weight
+	Index       uint64   `json:"index"`       // the log index of the change
+	Route       string   `json:"route"`       // the name of the worker
+	Percent     int      `json:"percent"`     // the new weight
+	Unconfirmed []string `json:"unconfirmed"` // the replicas that are [not known to have applied](#unconfirmed-changes) the change
 }
 
 // WeightRequest is the request to set a weight override.
 type WeightRequest struct {
 	Route   string `path:"route" json:"-"`          // the worker
-	Percent *int   `json:"percent" required:"true"` // 0 to 1000; 100 removes the override
+	Percent *int   `json:"percent" required:"true"` // the weight, from 0 to 1000; 100 removes the override
 	Reason  string `json:"reason,omitempty"`
 }
 

@@ -15,15 +15,15 @@ type WhyRequest = Question
 
 // Question is the released name of [WhyRequest], which new code should use.
 type Question struct {
-	Host    string   `query:"host"`
+	Host    string   `query:"host"`   // the `Host` header of the request
 	Path    string   `query:"path"`   // the request target, including the query
-	Cookies []string `query:"cookie"` // each as `NAME=VALUE`
+	Cookies []string `query:"cookie"` // the cookies, each as `NAME=VALUE`
 	Headers []string `query:"header"` // further headers, each as `NAME: VALUE`; `Host` is not accepted
 	At      string   `query:"at"`     // an earlier point in time; local settings keep their current values
 
-	Method      string     `query:"method"`                   // the default is `GET`
+	Method      string     `query:"method"`                   // the request method; the default is `GET`
 	Client      netip.Addr `query:"client"`                   // the client's address; the default is `127.0.0.1`
-	Scheme      string     `query:"scheme" enum:"http,https"` // the default is `https`
+	Scheme      string     `query:"scheme" enum:"http,https"` // the scheme of the request; the default is `https`
 	Port        int        `query:"port" min:"0" max:"65535"` // the listener's port; the default is that of the host or the scheme
 	Certificate bool       `query:"certificate"`              // the client presents a valid certificate
 

@@ -8,11 +8,11 @@ import (
 
 // Readiness is the response to GET /api/v1/workers/{route}/ready.
 type Readiness struct {
-	Route   string            `json:"route"`
-	Context string            `json:"context"`
+	Route   string            `json:"route"`   // the name of the worker
+	Context string            `json:"context"` // the context path, if only one application was checked
 	Ready   bool              `json:"ready"`   // the worker can accept new sessions from every replica that responds
-	Waiting map[string]string `json:"waiting"` // otherwise why not, by replica name
-	Silent  []string          `json:"silent"`  // replicas that did not respond
+	Waiting map[string]string `json:"waiting"` // the reason of each replica that cannot use the worker, by replica name
+	Silent  []string          `json:"silent"`  // the replicas that did not respond
 }
 
 // Why returns the first reason in Waiting, with the replicas that give it.

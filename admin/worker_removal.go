@@ -6,10 +6,11 @@ import (
 
 // Dropped is the response to DELETE /api/v1/workers/{route}.
 type Dropped struct {
-	Index       uint64   `json:"index"`
-	Route       string   `json:"route"`
-	Unconfirmed []string `json:"unconfirmed"` // replicas not known to have applied the removal
-	// Unserved is set in a dry run; see Drain.Unserved.
+	Index       uint64   `json:"index"`       // the log index of the change
+	Route       string   `json:"route"`       // the name of the worker
+	Unconfirmed []string `json:"unconfirmed"` // the replicas that are [not known to have applied](#unconfirmed-changes) the change
+	// Unserved lists the applications that would be left without a worker for new sessions. Only a dry
+	// run has it.
 	Unserved []string `json:"unserved,omitempty"`
 }
 

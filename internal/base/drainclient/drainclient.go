@@ -12,10 +12,10 @@ import (
 
 // A Client has recently sent a request to a draining worker, or has streams open to it.
 type Client struct {
-	Address   string  `json:"address"`
-	UserAgent string  `json:"user_agent,omitempty"`
-	Idle      float64 `json:"idle"`              // seconds since its last request started; 0 with streams
-	Streams   int     `json:"streams,omitempty"` // open WebSockets and event streams
+	Address   string  `json:"address"`              // the IP address of the client
+	UserAgent string  `json:"user_agent,omitempty"` // its `User-Agent` header
+	Idle      float64 `json:"idle"`                 // seconds since its last request started; 0 with streams
+	Streams   int     `json:"streams,omitempty"`    // the number of its open WebSockets and event streams
 }
 
 // String returns a phrase such as "10.0.0.7 (check_http/2.3), 4s ago".

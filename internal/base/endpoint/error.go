@@ -9,13 +9,13 @@ import (
 
 // Error is the body of an error response.
 type Error struct {
-	Code    Code   `json:"code"`   // identifies the kind of error; stable, but new codes can be added
+	Code    Code   `json:"code"`   // the stable [error code](#errors); new codes can be added
 	Detail  string `json:"detail"` // the explanation for people
 	Summary string `json:"error"`  // a short phrase for people, such as "not found"
 	Field   string `json:"field"`  // the invalid parameter or field of the request, if any
 	Hint    string `json:"hint"`   // a suggested remedy, if any
 
-	Earliest string   `json:"earliest,omitempty"` // for the code before_history: the start of the history
+	Earliest string   `json:"earliest,omitempty"` // for the code `before_history`: the start of the history
 	Notes    []string `json:"notes,omitempty"`    // for an unknown request ID: where each replica has looked
 }
 
@@ -68,7 +68,7 @@ type Kind struct {
 // Kinds lists all codes. The first one with each status is the most general.
 var Kinds = []Kind{
 	{InvalidRequest, http.StatusBadRequest, "bad request", "The request is invalid"},
-	{UnknownParameter, http.StatusBadRequest, "bad request", "The endpoint does not have a query parameter of the request"},
+	{UnknownParameter, http.StatusBadRequest, "bad request", "The request has a query parameter that the endpoint does not accept"},
 	{BodyTooLarge, http.StatusBadRequest, "bad request", "The body exceeds the endpoint's limit"},
 	{MaskedSecret, http.StatusBadRequest, "bad request", "The settings have `*` in place of a secret"},
 	{Unauthorized, http.StatusUnauthorized, "unauthorized", "The token is missing, unknown or expired, or its role is too low"},
@@ -80,7 +80,7 @@ var Kinds = []Kind{
 	{Refused, http.StatusConflict, "refused", "The change was rejected, and `detail` gives the reason"},
 	{SettingsChanged, http.StatusConflict, "refused", "The shared settings have changed since `if_index`"},
 	{IncompleteRestore, http.StatusConflict, "incomplete", "A concurrent change made the cluster reject a part of the backup"},
-	{HostRejected, http.StatusMisdirectedRequest, "asked by a name", "The `Host` header is rejected to prevent DNS rebinding"},
+	{HostRejected, http.StatusMisdirectedRequest, "asked by a name", "The `Host` header is [not accepted](security.md#cross-site-request-forgery-and-dns-rebinding)"},
 	{Unavailable, http.StatusServiceUnavailable, "not available", "The request cannot be served now. A change may have been applied in part"},
 	{NoQuorum, http.StatusServiceUnavailable, "not agreed", "No quorum has confirmed this replica's state. Nothing was changed"},
 	{OutcomeUnknown, http.StatusServiceUnavailable, "not agreed", "The change was not confirmed in time, so it may or may not have been applied"},

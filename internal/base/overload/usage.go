@@ -18,20 +18,19 @@ const (
 
 // Usage describes the queue of an application on one replica, or on all. It is also the format of the admin API.
 type Usage struct {
-	Application string `json:"application"` // the context, with the hosts and the balancer of its item
-	Context     string `json:"context"`
-	Alias       string `json:"alias,omitempty"`
-	PerWorker   int    `json:"per_worker"`
-	Total       int    `json:"total"`
+	Application string `json:"application"`     // the context path, with the hosts and the balancer of its item
+	Context     string `json:"context"`         // the context path
+	Alias       string `json:"alias,omitempty"` // one of the item's host names
+	PerWorker   int    `json:"per_worker"`      // the limit for each worker; 0 if there is none
+	Total       int    `json:"total"`           // the limit for all workers together; 0 if there is none
 
-	InFlight int `json:"in_flight"`
-	Queued   int `json:"queued"`
-	// The following figures cover the last 10 seconds.
-	Rejected         int   `json:"rejected"`
-	RejectedSessions int   `json:"rejected_sessions"` // those of Rejected that had a session
-	LongestWait      int64 `json:"longest_wait_ms"`
+	InFlight         int   `json:"in_flight"`         // the requests in flight
+	Queued           int   `json:"queued"`            // the requests that are waiting
+	Rejected         int   `json:"rejected"`          // the requests that were rejected in the last 10 seconds
+	RejectedSessions int   `json:"rejected_sessions"` // how many of them had a session
+	LongestWait      int64 `json:"longest_wait_ms"`   // the longest wait in the last 10 seconds, in milliseconds
 
-	OverloadedSince time.Time `json:"overloaded_since,omitzero"`
+	OverloadedSince time.Time `json:"overloaded_since,omitzero"` // present while the application is overloaded
 }
 
 // Add adds the figures of another replica.

@@ -13,33 +13,33 @@ import (
 
 // A Request describes one client request. It is also the format of the admin API.
 type Request struct {
-	ID       string    `json:"id"`
-	Time     time.Time `json:"time"` // when the request headers were complete
-	Replica  string    `json:"replica"`
-	Listener string    `json:"listener"`
-	Protocol string    `json:"protocol,omitempty"`
-	Client   string    `json:"client"`
-	Method   string    `json:"method"`
-	Host     string    `json:"host"`
-	Path     string    `json:"path"`
+	ID       string    `json:"id"`                 // the request ID
+	Time     time.Time `json:"time"`               // when the request headers were complete
+	Replica  string    `json:"replica"`            // the replica that received the request
+	Listener string    `json:"listener"`           // the listener that received it
+	Protocol string    `json:"protocol,omitempty"` // the client's HTTP version
+	Client   string    `json:"client"`             // the client's address
+	Method   string    `json:"method"`             // the request method
+	Host     string    `json:"host"`               // the requested host
+	Path     string    `json:"path"`               // the requested path
 
-	Status   int     `json:"status"`              // 499 if the client disconnected first; 0 while in flight
-	Duration Seconds `json:"duration"`            // the age, while in flight
+	Status   int     `json:"status"`              // the status code; 499 if the client disconnected first, and 0 while in flight
+	Duration Seconds `json:"duration"`            // the duration, or the age while in flight
 	Waiting  string  `json:"waiting,omitempty"`   // what a request in flight is waiting for
-	ClosedBy string  `json:"closed_by,omitempty"` // client, worker or quorate, unless a worker's response was complete
-	Error    string  `json:"error,omitempty"`
-	BytesIn  int64   `json:"bytes_in"`
-	BytesOut int64   `json:"bytes_out"`
+	ClosedBy string  `json:"closed_by,omitempty"` // `client`, `worker` or `quorate`, unless a worker's response was complete
+	Error    string  `json:"error,omitempty"`     // why the request failed, as in the [access log](logging.md#access-log)
+	BytesIn  int64   `json:"bytes_in"`            // the body bytes from the client
+	BytesOut int64   `json:"bytes_out"`           // the body bytes to the client
 
-	Index        uint64    `json:"index"` // of the routing table; 0 if the request was refused before routing
-	Balancer     string    `json:"balancer,omitempty"`
-	Context      string    `json:"context,omitempty"`
-	Worker       string    `json:"worker,omitempty"`
-	SessionRoute string    `json:"session_route,omitempty"` // only if it is the route of a known worker
-	Attempts     []Attempt `json:"attempts,omitempty"`
-	TraceID      string    `json:"trace_id,omitempty"`
+	Index        uint64    `json:"index"`                   // the log index of the routing state; 0 if the request was refused before routing
+	Balancer     string    `json:"balancer,omitempty"`      // the balancer that served it
+	Context      string    `json:"context,omitempty"`       // the context path of the application
+	Worker       string    `json:"worker,omitempty"`        // the worker that served it
+	SessionRoute string    `json:"session_route,omitempty"` // the route in its session ID, if that is a known worker
+	Attempts     []Attempt `json:"attempts,omitempty"`      // the calls to workers and authentication services, in order
+	TraceID      string    `json:"trace_id,omitempty"`      // the ID of its [trace](tracing.md)
 
-	HTTPS    bool `json:"https,omitempty"`
+	HTTPS    bool `json:"https,omitempty"`    // the client used HTTPS
 	Failover bool `json:"failover,omitempty"` // the session belongs to another worker
 	Stream   bool `json:"stream,omitempty"`   // a tunnel or an event stream, whose duration is not a latency
 
@@ -48,15 +48,15 @@ type Request struct {
 
 // An Attempt is a request to a worker, or to an authentication service if Worker is empty.
 type Attempt struct {
-	Worker   string  `json:"worker,omitempty"`
-	Address  string  `json:"address,omitempty"`
-	Start    Seconds `json:"start"` // after Request.Time
-	Duration Seconds `json:"duration"`
-	Connect  Seconds `json:"connect,omitempty"`  // time spent waiting for a connection
-	Response Seconds `json:"response,omitempty"` // time from sending the request to the first response byte
-	Status   int     `json:"status,omitempty"`
-	Error    string  `json:"error,omitempty"`
-	Span     uint64  `json:"-"` // the ID of the client span, if the request is traced
+	Worker   string  `json:"worker,omitempty"`   // the worker; absent for an authentication service
+	Address  string  `json:"address,omitempty"`  // the address that was called
+	Start    Seconds `json:"start"`              // seconds from the start of the request to that of the attempt
+	Duration Seconds `json:"duration"`           // the duration of the attempt
+	Connect  Seconds `json:"connect,omitempty"`  // the time spent waiting for a connection
+	Response Seconds `json:"response,omitempty"` // the time from sending the request to the first response byte
+	Status   int     `json:"status,omitempty"`   // the status code of the response, if there was one
+	Error    string  `json:"error,omitempty"`    // why the attempt failed
+	Span     uint64  `json:"-"`                  // the ID of the client span, if the request is traced
 }
 
 // Seconds is a duration that appears in JSON as a number of seconds.

@@ -11,31 +11,31 @@ import (
 
 // A Result is the response to a query, of one replica or of all.
 type Result struct {
-	Requests []Request   `json:"requests"` // completed ones newest first, and running ones oldest first
-	Paths    []PathTotal `json:"paths,omitempty"`
-	Matched  int         `json:"matched"` // the number of matching requests, including those beyond the limit
+	Requests []Request   `json:"requests"`        // completed requests, newest first, or running ones, oldest first
+	Paths    []PathTotal `json:"paths,omitempty"` // the ranking; only with the parameter `top`
+	Matched  int         `json:"matched"`         // the number of matching requests, including those beyond the limit
 
 	// CompleteSince is set if matching requests that ended earlier may have been dropped from memory.
 	CompleteSince time.Time `json:"complete_since,omitzero"`
-	Estimated     bool      `json:"estimated,omitempty"` // Paths and Matched are partly extrapolated from a sample
+	Estimated     bool      `json:"estimated,omitempty"` // the ranking and the number of matches come partly from a sample
 
-	Missing []Missing `json:"missing,omitempty"`
-	Next    string    `json:"next,omitempty"` // the value of the parameter after that continues a query
+	Missing []Missing `json:"missing,omitempty"` // the replicas that did not respond
+	Next    string    `json:"next,omitempty"`    // the value of the parameter `after` that continues the search
 }
 
 // Missing names a replica that did not respond.
 type Missing struct {
-	Replica string `json:"replica"`
-	Error   string `json:"error"`
+	Replica string `json:"replica"` // the name of the replica
+	Error   string `json:"error"`   // why it did not respond
 }
 
 // A PathTotal sums the requests for one path.
 type PathTotal struct {
-	Path    string  `json:"path"`
-	Count   int     `json:"count"`
-	Errors  int     `json:"errors"` // 5xx responses
-	Total   Seconds `json:"total"`  // without streams
-	Longest Seconds `json:"longest"`
+	Path    string  `json:"path"`    // the requested path
+	Count   int     `json:"count"`   // the number of requests
+	Errors  int     `json:"errors"`  // the number of 5xx responses
+	Total   Seconds `json:"total"`   // the sum of the durations, without streams
+	Longest Seconds `json:"longest"` // the longest duration
 }
 
 // Average returns the mean duration.

@@ -21,9 +21,8 @@ type Source struct {
 
 	// Names replaces the Go names of types, for example to tell those of two packages apart.
 	Names map[reflect.Type]string
-	// Common describes the fields without a comment, by their name in a message. Those of requests
-	// and of responses are separate.
-	CommonInRequests, CommonInResponses map[string]string
+	// CommonInRequests describes the request fields without a comment, by their name in a message.
+	CommonInRequests map[string]string
 }
 
 // An API is the documentation of all endpoints.
@@ -152,10 +151,8 @@ func (api *API) objectFor(t reflect.Type, inRequest bool) *object {
 
 func (api *API) newProperty(owner reflect.Type, f endpoint.Field, inRequest bool) property {
 	p := property{Field: f, required: !f.Optional}
-	common := api.source.CommonInResponses
 	if inRequest {
 		p.required = f.In == endpoint.InPath || f.Struct.Tag.Get("required") == "true"
-		common = api.source.CommonInRequests
 	}
 	if f.In != endpoint.InBody {
 		p.shape = api.shapeOf(f.Struct.Type, inRequest)
@@ -164,10 +161,10 @@ func (api *API) newProperty(owner reflect.Type, f endpoint.Field, inRequest bool
 	p.shape.nullable = !inRequest && p.required && canBeNil(f.Struct.Type)
 
 	p.text = describeField(api.comments.field(owner, f.Struct), owner, f)
-	if p.text == "" {
-		p.text = common[f.Name]
+	if p.text == "" && inRequest {
+		p.text = api.source.CommonInRequests[f.Name]
 	}
-	if p.text == "" && p.shape.target() == nil { // otherwise the fields of the object explain it
+	if p.text == "" {
 		api.addProblem("%s.%s needs a comment", owner, f.Struct.Name)
 	}
 	return p

@@ -121,7 +121,11 @@ func describeField(text string, owner reflect.Type, f endpoint.Field) string {
 
 func joinLines(text string) string { return strings.Join(strings.Fields(text), " ") }
 
+// capitalize converts the first letter to upper case, even if it is in the text of a link.
 func capitalize(text string) string {
+	if rest, ok := strings.CutPrefix(text, "["); ok {
+		return "[" + capitalize(rest)
+	}
 	first, size := utf8.DecodeRuneInString(text)
 	if size == 0 {
 		return ""

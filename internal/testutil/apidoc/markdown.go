@@ -24,7 +24,7 @@ func (api *API) Reference() string {
 	var page strings.Builder
 	page.WriteString("## Endpoints\n\n| Endpoint | Role | Description |\n|---|---|---|\n")
 	for _, op := range api.operations {
-		fmt.Fprintf(&page, "| [`%s`](#%s) | %s | %s |\n", op.Pattern(), anchor(op.Pattern()), op.Role, op.summary)
+		fmt.Fprintf(&page, "| [`%s`](#%s) | %s | %s |\n", op.Pattern(), anchor(op.Pattern()), op.Role, withoutLinks(op.summary))
 	}
 	for i, op := range api.operations {
 		if i == 0 || op.group != api.operations[i-1].group {
@@ -62,9 +62,12 @@ func (api *API) writeOperation(page *strings.Builder, op *operation) {
 
 // access returns the sentences about what an operation requires.
 func (op *operation) access() string {
-	text := "Role: " + op.Role + "."
+	if op.Role == publicRole {
+		return "No token is needed."
+	}
+	text := "Role: `" + op.Role + "`."
 	if op.DryRunRole != "" && op.DryRunRole != op.Role {
-		text = "Role: " + op.Role + ", or " + op.DryRunRole + " for a dry run."
+		text = "Role: `" + op.Role + "`, or `" + op.DryRunRole + "` for a dry run."
 	}
 	if op.Local {
 		text += " The change is local, so it needs no quorum."

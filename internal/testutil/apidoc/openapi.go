@@ -175,9 +175,7 @@ func (o *object) schema() node {
 	var required []string
 	for _, p := range o.properties {
 		schema := p.schema()
-		if p.text != "" {
-			schema["description"] = withoutLinks(p.text)
-		}
+		schema["description"] = withoutLinks(p.text)
 		properties[p.Name] = schema
 		if p.required {
 			required = append(required, p.Name)

@@ -57,11 +57,3 @@ func (api *API) shapeOf(t reflect.Type, inRequest bool) shape {
 	api.addProblem("the type %s is not supported", t)
 	return shape{}
 }
-
-// target returns the object that s is or contains, or nil.
-func (s shape) target() *object {
-	if s.element != nil {
-		return s.element.target()
-	}
-	return s.object
-}
