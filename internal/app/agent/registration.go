@@ -169,7 +169,8 @@ func (r *registration) sync(ctx context.Context, method string, load int) (all o
 	errs := r.round(ctx, func(l *link) (err error) {
 		var o outcome
 		for range 2 { // a rejection usually prompts the worker to register again
-			if o, err = r.syncLink(ctx, l, method, load); !isRejection(err) || isConflict(err) {
+			o, err = r.syncLink(ctx, l, method, load)
+			if !isRejection(err) || isConflict(err) {
 				break
 			}
 		}
@@ -178,14 +179,18 @@ func (r *registration) sync(ctx context.Context, method string, load int) (all o
 		if o.idleKnown && (!all.idleKnown || o.idle < all.idle) {
 			all.idle, all.idleKnown = o.idle, true
 		}
-		all.accepted, all.confirmed, all.failed = all.accepted || o.accepted, all.confirmed || o.confirmed, all.failed || o.failed || isRejection(err)
+		all.accepted = all.accepted || o.accepted
+		all.confirmed = all.confirmed || o.confirmed
+		all.failed = all.failed || o.failed || isRejection(err)
 		all.requests = max(all.requests, o.requests)
 		return err
 	})
 	if all.accepted && !r.registered {
 		r.cfg.Log.Info("registered", "address", r.address(), "contexts", strings.Join(r.cfg.Contexts, ","))
 	}
-	if r.registered = all.accepted || r.registered && !slices.ContainsFunc(errs, isConflict); !r.registered {
+	stillRegistered := r.registered && !slices.ContainsFunc(errs, isConflict)
+	r.registered = all.accepted || stillRegistered
+	if !r.registered {
 		for _, l := range r.links {
 			l.configured = false
 		}

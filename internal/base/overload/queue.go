@@ -136,7 +136,8 @@ func (q *Queue) reacquire(t *Ticket, l *limit, session, wait bool) Outcome {
 		q.queueSession(t)
 	default:
 		q.attach(t, nil, false)
-		if q.blocked = true; old.hasTotal {
+		q.blocked = true
+		if old.hasTotal {
 			q.enqueue(&q.passed, t)
 		} else {
 			q.enqueue(&q.visitors, t)
@@ -315,7 +316,8 @@ func (q *Queue) dispatch(l *limit, wasFull bool, offers int, toPassed bool) {
 		}
 		switch {
 		case visitor != nil && offers > 0 && totalFree && (workerFree || wasFull) && (session == nil || q.streak >= visitorTurn-1):
-			if q.dequeue(visitor); workerFree {
+			q.dequeue(visitor)
+			if workerFree {
 				visitor.worker = l
 				l.count(false, 1)
 				q.takeWorker(visitor)
@@ -342,7 +344,8 @@ type list struct{ first, last *Ticket }
 
 func (q *Queue) enqueue(in *list, t *Ticket) {
 	q.length++
-	if t.list, t.previous = in, in.last; in.last == nil {
+	t.list, t.previous = in, in.last
+	if in.last == nil {
 		in.first = t
 	} else {
 		in.last.next = t
