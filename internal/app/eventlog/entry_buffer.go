@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"iter"
 	"log/slog"
-	"math"
 	"slices"
 	"sort"
 	"sync"
@@ -175,64 +174,12 @@ func (e *entryBuffer) stream(ctx context.Context, since admin.Since, newest uint
 		return nil, err
 	}
 	return func(yield func(admin.Event) bool) {
-		shown := last // index of the last entry sent to the client
-		sequence := e.firstObservation(since, last)
-		// The tell function sends the observations that were made before the log entry with the
-		// given index.
-		tell := func(next uint64) bool {
-			news, end := e.observationsFrom(sequence)
-			sequence = end - len(news) // skip observations that have been evicted
-			for _, v := range news {
-				if !since.Seen || v.Index >= next {
-					break
-				}
-				sequence++
-				if !yield(v) {
-					return false
-				}
-			}
-			return true
+		s := eventStream{
+			buffer: e, since: since, yield: yield,
+			startIndex: last + 1, startPosition: position,
+			read: last, sent: last, observation: e.firstObservation(since, last),
 		}
-		show := func(r archive.Record) bool {
-			if !tell(r.Index) {
-				return false
-			}
-			events := history.Events(&r, shown)
-			shown = r.Index
-			for _, v := range events {
-				if had := v.Index == last+1 && v.Position < position; !had && !yield(v) {
-					return false
-				}
-			}
-			return true
-		}
-		for at := last; ; {
-			records, base, more := e.recordsAfter(at)
-			if at < base {
-				for r := range e.readArchived(at+1, base) {
-					if !show(r) {
-						return
-					}
-				}
-				at = base
-				continue
-			}
-			for _, r := range records {
-				if !show(r) {
-					return
-				}
-				at = r.Index
-			}
-			if !tell(math.MaxUint64) || !since.Follow || !yield(admin.Event{}) {
-				return
-			}
-			select {
-			case <-ctx.Done():
-				return
-			case <-more:
-			case <-time.After(heartbeat):
-			}
-		}
+		s.run(ctx)
 	}, nil
 }
 
