@@ -100,53 +100,15 @@ func (c *converter) rejectCombinations(s *server, p *port, h *host) {
 	if strings.HasPrefix(h.serverName, "https://") && !p.tls {
 		c.Warn("the scheme of ServerName applies only to the redirects of rules, which omit the client's port: other redirects and AJP workers use the client's scheme, or X-Forwarded-Proto from traffic.trusted_proxies")
 	}
-	// httpd selects <Proxy> and file system sections after most redirects, and the others before them.
-	isEarly := func(in *section) bool { return in == h.top || in == s.main.top || in.group >= groupLocation }
 	for i, in := range sections {
-		for _, change := range in.response {
-			if !isEarly(in) && slices.ContainsFunc(actions, func(r rule) bool { return r.act.kind == "redirect" && slices.ContainsFunc(in.where, r.overlaps) }) &&
-				slices.ContainsFunc(sections, func(o *section) bool {
-					return isEarly(o) && slices.ContainsFunc(o.response, func(c headerChange) bool { return c.always && strings.EqualFold(c.name, change.name) })
-				}) {
-				c.MarkManual(change.from, "httpd's redirects kept the value of another Header always, but quorate also applies this section to them: use a <Location>")
-			}
-		}
-		for _, o := range sections[i+1:] {
-			if d := in.fallback; d != nil && d.Is("RewriteRule") && (o.fallback == nil && o.usesRewrite && in.usesRewrite || o.fallback != nil && !o.fallback.Is("RewriteRule")) {
-				if both := intersectAll(in.where, o.where); both != nil {
-					h.deny(d.Where(), both...)
-					c.MarkManual(d.Where(), closedNote("the section at "+o.from+" also has mod_rewrite directives or a fallback: use only FallbackResource and convert again"))
-				}
-			}
-		}
-		for _, change := range slices.Concat(in.request, in.response) {
-			if change.late && slices.ContainsFunc(change.when.when, func(p predicate) bool { return changesRequestHeader(sections, p, change.from) }) {
-				c.MarkManual(change.from, "httpd tested this header after RequestHeader had changed it, but rules test what the client sent")
-			}
-		}
-		if (in.methods != nil || in.access != nil && in.access.tls) && slices.ContainsFunc(sections, func(o *section) bool {
-			return o.access != nil && slices.ContainsFunc(o.access.compat, func(c compatDirective) bool { return c.value == "any" }) && intersectAll(in.where, o.where) != nil
-		}) {
-			c.MarkManual(in.from, "Satisfy any let requests bypass AllowMethods and SSLRequireSSL, but quorate always enforces them")
-		}
+		c.rejectLateRedirectHeaders(s, h, in, sections, actions)
+		c.rejectCompetingFallbacks(h, in, sections[i+1:])
+		c.rejectTestsOfChangedHeaders(in, sections)
+		c.rejectSatisfyAnyBypass(in, sections)
 	}
-	if h.d != nil && (h.tls.on != nil) != p.tls {
-		h.deny(h.d.Where(), everything)
-		c.MarkManual(h.d.Where(), closedNote("the first virtual host on an address decides whether it uses TLS: give all of them the same SSLEngine and convert again"))
-	}
-	if d := s.main.encodedSlashes; d != nil && !isOff(d.Arg(0)) && h.encodedSlashes == nil &&
-		!slices.ContainsFunc(h.d.Body, func(in *source.Directive) bool { return source.OneOf(in.Name, "ServerName DocumentRoot") }) {
-		c.MarkManual(d.Where(), "a virtual host inherits this only if it has no directive of httpd's core: repeat it in the virtual hosts and convert again")
-	}
-	if own := cmp.Or(h.remoteIP, s.main.remoteIP); len(s.trusted) > 0 && (own != s.remoteIP || !h.readsForwardedFor && !s.main.readsForwardedFor || s.trustsExternal) {
-		for _, r := range s.rulesOf(h) {
-			if r.clients != nil || r.key == "allow_clients" && !r.isNeutral() && r.values[0].value != "none" {
-				r.clients = nil
-				h.deny(r.from, r.match)
-				c.MarkManual(r.from, closedNote("quorate accepts any client address from traffic.trusted_proxies, on all hosts, but mod_remoteip did not here"))
-			}
-		}
-	}
+	c.rejectMixedTLS(p, h)
+	c.rejectUninheritedEncodedSlashes(s, h)
+	c.rejectDifferentClientAddresses(s, h)
 	for _, r := range s.actionRules(h) { // even if a section's rule hides it
 		if r.problem != "" {
 			c.MarkManual(r.from, r.problem)
@@ -158,33 +120,160 @@ func (c *converter) rejectCombinations(s *server, p *port, h *host) {
 			if !slices.ContainsFunc(in.where, r.overlaps) {
 				continue
 			}
-			if d := in.fallback; d != nil && (r.act.kind == "files" || *r.act == action{kind: "reject"}) && hasFallbackOnWorker(actions, d) {
-				c.MarkManual(d.Where(), "a worker or a redirect supplied this fallback, but quorate looks only for a file: add a rule with rewrite_path")
-			}
+			c.rejectRoutedFallback(in, r, actions)
 			if r.act.kind != "files" || r.path+r.act.path != "" {
 				continue
 			}
-			if in.indexes != nil {
-				c.rejectRoutedIndexes(s, h, r, in.indexes.Where(), in.indexes.Args...)
-			} else if in == s.main.top && h.top.indexes == nil {
-				c.rejectRoutedIndexes(s, h, r, r.from, "index.html")
-			}
-			if d := in.indexes; d != nil && !slices.Equal(d.Args, []string{in.index()}) && !strings.EqualFold(d.Arg(0), "disabled") {
-				c.Warn("%s: a directory has only one index, which must be a static file: %s", d.Where(), in.index())
-			}
+			c.rejectInexactIndexes(s, h, in, r)
 			if in.fallback != nil {
 				c.rejectFallbackBelowFiles(s, h, &r)
-			}
-			if d := in.fallback; d != nil && slices.ContainsFunc(sections, func(o *section) bool {
-				return (o.actions != nil || o.methods != nil) && !o.covers(&r.match) && slices.ContainsFunc(o.where, match{path: fallbackPage(d)}.overlaps)
-			}) {
-				c.MarkManual(d.Where(), "a section redirects or rejects the fallback's own path: review its rules")
-			} else if d != nil && slices.ContainsFunc(sections, func(o *section) bool {
-				return o.response != nil && !o.covers(&r.match) || slices.ContainsFunc(o.response, headerChange.testsPath)
-			}) {
-				c.Warn("%s: the fallback receives the headers for the requested path, not for its own", d.Where())
+				c.rejectRulesForFallbackPath(in.fallback, &r, sections)
 			}
 		}
+	}
+}
+
+// rejectLateRedirectHeaders reports the response headers of a section that httpd did not apply to
+// redirects. httpd selects <Proxy> and file system sections after most redirects, and the others
+// before them.
+func (c *converter) rejectLateRedirectHeaders(s *server, h *host, in *section, sections []*section, actions []rule) {
+	isEarly := func(o *section) bool { return o == h.top || o == s.main.top || o.group >= groupLocation }
+	redirects := func(r rule) bool { return r.act.kind == "redirect" && slices.ContainsFunc(in.where, r.overlaps) }
+	if len(in.response) == 0 || isEarly(in) || !slices.ContainsFunc(actions, redirects) {
+		return
+	}
+	for _, change := range in.response {
+		alwaysSets := func(other headerChange) bool { return other.always && strings.EqualFold(other.name, change.name) }
+		setsEarly := func(o *section) bool { return isEarly(o) && slices.ContainsFunc(o.response, alwaysSets) }
+		if slices.ContainsFunc(sections, setsEarly) {
+			c.MarkManual(change.from, "httpd's redirects kept the value of another Header always, but quorate also applies this section to them: use a <Location>")
+		}
+	}
+}
+
+// rejectCompetingFallbacks closes the paths where a later section competes with a fallback that
+// comes from a RewriteRule.
+func (c *converter) rejectCompetingFallbacks(h *host, in *section, later []*section) {
+	d := in.fallback
+	if d == nil || !d.Is("RewriteRule") {
+		return
+	}
+	for _, o := range later {
+		bothRewrite := o.fallback == nil && o.usesRewrite && in.usesRewrite
+		hasOtherFallback := o.fallback != nil && !o.fallback.Is("RewriteRule")
+		if !bothRewrite && !hasOtherFallback {
+			continue
+		}
+		if both := intersectAll(in.where, o.where); both != nil {
+			h.deny(d.Where(), both...)
+			c.MarkManual(d.Where(), closedNote("the section at "+o.from+" also has mod_rewrite directives or a fallback: use only FallbackResource and convert again"))
+		}
+	}
+}
+
+// rejectTestsOfChangedHeaders reports the conditions that test a header which another directive changes.
+func (c *converter) rejectTestsOfChangedHeaders(in *section, sections []*section) {
+	for _, change := range slices.Concat(in.request, in.response) {
+		isChanged := func(p predicate) bool { return changesRequestHeader(sections, p, change.from) }
+		if change.late && slices.ContainsFunc(change.when.when, isChanged) {
+			c.MarkManual(change.from, "httpd tested this header after RequestHeader had changed it, but rules test what the client sent")
+		}
+	}
+}
+
+// rejectSatisfyAnyBypass reports a section's method and TLS restrictions if Satisfy any lifted them.
+func (c *converter) rejectSatisfyAnyBypass(in *section, sections []*section) {
+	requiresTLS := in.access != nil && in.access.tls
+	if in.methods == nil && !requiresTLS {
+		return
+	}
+	isAny := func(d compatDirective) bool { return d.value == "any" }
+	bypasses := func(o *section) bool {
+		return o.access != nil && slices.ContainsFunc(o.access.compat, isAny) && intersectAll(in.where, o.where) != nil
+	}
+	if slices.ContainsFunc(sections, bypasses) {
+		c.MarkManual(in.from, "Satisfy any let requests bypass AllowMethods and SSLRequireSSL, but quorate always enforces them")
+	}
+}
+
+// rejectMixedTLS closes a virtual host that disagrees with its port about the use of TLS.
+func (c *converter) rejectMixedTLS(p *port, h *host) {
+	if h.d != nil && (h.tls.on != nil) != p.tls {
+		h.deny(h.d.Where(), everything)
+		c.MarkManual(h.d.Where(), closedNote("the first virtual host on an address decides whether it uses TLS: give all of them the same SSLEngine and convert again"))
+	}
+}
+
+// rejectUninheritedEncodedSlashes reports the main server's AllowEncodedSlashes if it is unclear
+// whether a virtual host inherited it.
+func (c *converter) rejectUninheritedEncodedSlashes(s *server, h *host) {
+	d := s.main.encodedSlashes
+	if d == nil || isOff(d.Arg(0)) || h.encodedSlashes != nil {
+		return
+	}
+	isCore := func(in *source.Directive) bool { return source.OneOf(in.Name, "ServerName DocumentRoot") }
+	if !slices.ContainsFunc(h.d.Body, isCore) {
+		c.MarkManual(d.Where(), "a virtual host inherits this only if it has no directive of httpd's core: repeat it in the virtual hosts and convert again")
+	}
+}
+
+// rejectDifferentClientAddresses closes a host's rules about client addresses if mod_remoteip
+// determined those addresses differently from traffic.trusted_proxies.
+func (c *converter) rejectDifferentClientAddresses(s *server, h *host) {
+	readsForwardedFor := h.readsForwardedFor || s.main.readsForwardedFor
+	agrees := cmp.Or(h.remoteIP, s.main.remoteIP) == s.remoteIP && readsForwardedFor && !s.trustsExternal
+	if len(s.trusted) == 0 || agrees {
+		return
+	}
+	for _, r := range s.rulesOf(h) {
+		allowsSome := r.key == "allow_clients" && !r.isNeutral() && r.values[0].value != "none"
+		if r.clients != nil || allowsSome {
+			r.clients = nil
+			h.deny(r.from, r.match)
+			c.MarkManual(r.from, closedNote("quorate accepts any client address from traffic.trusted_proxies, on all hosts, but mod_remoteip did not here"))
+		}
+	}
+}
+
+// rejectRoutedFallback reports a section's fallback for the requests of r if it is not a file.
+func (c *converter) rejectRoutedFallback(in *section, r rule, actions []rule) {
+	usesFallback := r.act.kind == "files" || *r.act == action{kind: "reject"}
+	if in.fallback != nil && usesFallback && hasFallbackOnWorker(actions, in.fallback) {
+		c.MarkManual(in.fallback.Where(), "a worker or a redirect supplied this fallback, but quorate looks only for a file: add a rule with rewrite_path")
+	}
+}
+
+// rejectInexactIndexes reports a section's directory indexes that the files rule cannot serve.
+func (c *converter) rejectInexactIndexes(s *server, h *host, in *section, files rule) {
+	d := in.indexes
+	if d == nil {
+		if in == s.main.top && h.top.indexes == nil {
+			c.rejectRoutedIndexes(s, h, files, files.from, "index.html")
+		}
+		return
+	}
+	c.rejectRoutedIndexes(s, h, files, d.Where(), d.Args...)
+	if !slices.Equal(d.Args, []string{in.index()}) && !strings.EqualFold(d.Arg(0), "disabled") {
+		c.Warn("%s: a directory has only one index, which must be a static file: %s", d.Where(), in.index())
+	}
+}
+
+// rejectRulesForFallbackPath reports a fallback whose own path has other rules than the requests
+// that it serves.
+func (c *converter) rejectRulesForFallbackPath(d *source.Directive, files *rule, sections []*section) {
+	divertsFallback := func(o *section) bool {
+		diverts := o.actions != nil || o.methods != nil
+		return diverts && !o.covers(&files.match) && slices.ContainsFunc(o.where, match{path: fallbackPage(d)}.overlaps)
+	}
+	hasHeadersByPath := func(o *section) bool {
+		coversOnlySome := o.response != nil && !o.covers(&files.match)
+		return coversOnlySome || slices.ContainsFunc(o.response, headerChange.testsPath)
+	}
+	switch {
+	case slices.ContainsFunc(sections, divertsFallback):
+		c.MarkManual(d.Where(), "a section redirects or rejects the fallback's own path: review its rules")
+	case slices.ContainsFunc(sections, hasHeadersByPath):
+		c.Warn("%s: the fallback receives the headers for the requested path, not for its own", d.Where())
 	}
 }
 
