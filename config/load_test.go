@@ -169,6 +169,8 @@ func TestEnvAndFlagsOverrideValues(t *testing.T) {
 		got      func(c *Config) any
 		want     any
 	}{
+		{set: []string{"cluster.secret_file=secret.txt", "cluster.join=lb1,10.0.0.2,lb3:7311"},
+			got: func(c *Config) any { return c.Cluster.Join }, want: []string{"lb1:7301", "10.0.0.2:7301", "lb3:7311"}},
 		{set: []string{"cluster.secret_file=secret.txt", "cluster.join=lb1:7301, lb2:7301"},
 			got: func(c *Config) any { return c.Cluster.Join }, want: []string{"lb1:7301", "lb2:7301"}},
 		{set: []string{"traffic.listeners="},

@@ -52,7 +52,7 @@ const (
 // punctuatedRules are the string formats that require a slash or a colon, so that their values never
 // look like a number or a boolean.
 var punctuatedRules = []string{
-	"address", "address_or_none", "remote", "connector", "worker_url",
+	"address", "address_or_none", "connector", "worker_url",
 	"path_prefix", "whole_path", "context", "replacement", "ready_path", "check_path",
 }
 

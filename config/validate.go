@@ -130,6 +130,9 @@ func orList(words []string) string {
 
 func (l *loader) checkCluster() {
 	c := &l.cfg.Cluster
+	for i, seed := range c.Join {
+		c.Join[i] = withGossipPort(seed)
+	}
 	if n := c.BootstrapExpect; n == 2 {
 		l.addError("cluster.bootstrap_expect", "must be 1, 3, 5 or 7",
 			"with two hosts, add a witness: a third replica with traffic.listeners: [], which needs only a few MB and can run on a worker's host\n"+

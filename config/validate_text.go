@@ -52,7 +52,7 @@ func checkText(rule, s string) string {
 	case "address", "address_or_none":
 		ok, must = isAddress(s, true) || s == "" && rule == "address_or_none", "must be HOST:PORT or :PORT"
 	case "remote":
-		ok, must = isAddress(s, false), "must be the HOST:PORT of another replica"
+		ok, must = isAddress(withGossipPort(s), false), "must be the HOST or HOST:PORT of another replica"
 	case "host":
 		ok, must = s == "" || isHost(s) && !hostport.IsWildcard(s), "must be a reachable host name or IP address, without a port"
 	case "server_name":
@@ -249,6 +249,18 @@ func isAddress(s string, listen bool) bool {
 		return host == "" || isHost(host)
 	}
 	return n > 0 && isHost(host) && !hostport.IsWildcard(host)
+}
+
+// defaultGossipPort is the port in the default of cluster.gossip_address.
+const defaultGossipPort = "7301"
+
+// withGossipPort adds the default gossip port to a host without a port, and returns anything else
+// unchanged. An IPv6 address needs brackets, because its last group could be meant as a port.
+func withGossipPort(s string) string {
+	if address := s + ":" + defaultGossipPort; isAddress(address, false) {
+		return address
+	}
+	return s
 }
 
 // withBrackets returns [HOST]:PORT if s is an IPv6 address and a port without the brackets, or else

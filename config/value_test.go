@@ -118,7 +118,7 @@ func TestTextRoundTrip(t *testing.T) {
 func TestStringFormatsAreValidated(t *testing.T) {
 	for rule, x := range map[string]struct{ good, bad []string }{
 		"address":      {[]string{":80", "0.0.0.0:0", "[::]:80", "lb1:80", "localhost:65535", "[fe80::1%eth0]:80"}, []string{"", "80", "lb1", "lb1:", "lb1:65536", "::1:80", "a b:80", "1.2.3:80", "lb1:-1"}},
-		"remote":       {[]string{"lb1:7301", "10.0.0.1:1", "lb1.example.org.:7301", "lb_1:7301"}, []string{":7301", "lb1:0", "[::]:7301", "lb1", "-lb1:7301"}},
+		"remote":       {[]string{"lb1:7301", "10.0.0.1:1", "lb1.example.org.:7301", "lb_1:7301", "lb1", "[::1]"}, []string{":7301", "lb1:0", "[::]:7301", "lb1:", "", "7301", "::1", "0.0.0.0", "-lb1:7301"}},
 		"host":         {[]string{"", "lb1", "10.0.0.1", "::1", "fe80::1"}, []string{"0.0.0.0", "::", "lb1:7300", "[::1]", "lb1/8"}},
 		"ready_path":   {[]string{"", "/.ready", "/a/b"}, []string{"ready", "/a?b", "/a#b", "/a b", `/a\b`, "/ä"}},
 		"whole_path":   {[]string{"", "/a", "/größe", "/a b%"}, []string{"a", "/a?b", "/a#b", `/a\b`, "/a\nb", "/\xff", "/a*"}},

@@ -161,7 +161,7 @@ func (g *globals) completeAgent(a *agent.Config) error {
 		} else if u.User != nil || strings.Trim(u.Path, "/")+u.RawQuery != "" {
 			return fmt.Errorf("--mcmp: %s must have no path or credentials; a token belongs in --token-file", u.Host)
 		}
-		a.Replicas[i] = u.Scheme + "://" + net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "6666"))
+		a.Replicas[i] = u.Scheme + "://" + net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), defaultMCMPPort))
 	}
 	return nil
 }

@@ -28,6 +28,8 @@ import (
 const (
 	defaultPort = "7302"
 	defaultAddr = "127.0.0.1:" + defaultPort
+
+	defaultMCMPPort = "6666"
 )
 
 // Hints that several errors share.

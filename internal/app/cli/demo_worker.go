@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/hostport"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/spf13/cobra"
 )
@@ -23,7 +24,7 @@ func demoWorkerCommand(g *globals) *cobra.Command {
 context counts the visits of a session and serves the pages "slow", "echo"
 and "plain".`,
 		Example: `  quorate demo worker --name w1 --mcmp 127.0.0.1:6666
-  quorate demo worker --name w5 --mcmp lb1:6666,lb2:6666 --context /shop`,
+  quorate demo worker --name w5 --mcmp lb1,lb2 --context /shop`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if w.Name == "" {
@@ -38,7 +39,7 @@ and "plain".`,
 				return usageError{errors.New("demo worker: --mcmp is required: specify the MCMP addresses of the replicas")}
 			}
 			for _, p := range strings.Split(mcmp, ",") {
-				w.Balancers = append(w.Balancers, strings.TrimSpace(p))
+				w.Balancers = append(w.Balancers, hostport.WithDefaultPort(strings.TrimSpace(p), defaultMCMPPort))
 			}
 			for _, p := range strings.Split(contexts, ",") {
 				if !strings.HasPrefix(p, "/") {
@@ -62,7 +63,7 @@ and "plain".`,
 	}
 	f := c.Flags()
 	f.StringVar(&w.Name, "name", "", "worker `NAME` (JVMRoute)")
-	f.StringVar(&mcmp, "mcmp", "", "MCMP addresses of the replicas, `ADDR,...`")
+	f.StringVar(&mcmp, "mcmp", "", "MCMP addresses of the replicas, `ADDR,...`; the default port is "+defaultMCMPPort)
 	f.StringVar(&w.Listen, "listen", "", "listen `ADDR` (default: a free port, on loopback if the replicas are local)")
 	f.StringVar(&contexts, "context", "/shop,/api", "context paths, `PATH,...`")
 	f.StringVar(&domain, "domain", "", "`NAME` of the domain (load-balancing group)")

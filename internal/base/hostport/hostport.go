@@ -4,6 +4,7 @@ package hostport
 import (
 	"net"
 	"net/netip"
+	"strings"
 )
 
 // Advertised returns the host:port to advertise. If the configured value is empty or has no
@@ -17,6 +18,14 @@ func Advertised(listening, advertise string) string {
 	}
 	_, port, _ := net.SplitHostPort(listening)
 	return net.JoinHostPort(advertise, port)
+}
+
+// WithDefaultPort adds port to an address that has none. An IPv6 address can have brackets.
+func WithDefaultPort(address, port string) string {
+	if _, _, err := net.SplitHostPort(address); err == nil {
+		return address
+	}
+	return net.JoinHostPort(strings.Trim(address, "[]"), port)
 }
 
 // Host returns the host of an address, or "" if the address is invalid.
