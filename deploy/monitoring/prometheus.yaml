@@ -11,5 +11,5 @@ scrape_configs:
   - job_name: quorate
     static_configs:
       - targets: ["lb1:7302", "lb2:7302", "lb3:7302"] # admin.address or metrics.address of all replicas
-    # Required on the admin port if admin.tokens_file is set. Generate a token with `quorate token prometheus --role view`.
+    # Required on the admin port if admin.tokens_file is set. Generate a token with `quorate tokens generate prometheus --role view`.
     # authorization: {credentials_file: /etc/prometheus/quorate.token}

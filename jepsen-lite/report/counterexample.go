@@ -180,7 +180,7 @@ func (p *location) replayCommands(r *check.Run) []Command {
 		return textfmt.Command(words...).String()
 	}
 	list := []Command{
-		{"Show the Raft log entries", replay("log", where, "--from", first, "--to", last)},
+		{"Show the Raft log entries", replay("log", where, "--since", first, "--until", last)},
 		{"Show the registrations at that time", replay("state", where, "--at", at)},
 	}
 	if len(p.entries) > 0 && at > r.Log[0].Index {

@@ -117,7 +117,7 @@ func TestShortestWindowHasOnlyRelevantEvents(t *testing.T) {
 		lines = append(lines, c.Line)
 	}
 	for _, want := range []string{
-		"./quorate replay log --dir lb2 --from 21 --to 22",
+		"./quorate replay log --dir lb2 --since 21 --until 22",
 		"./quorate replay diff --dir lb2 20 21",
 		"./quorate replay why --dir lb2 --at 22 'http://localhost/shop/cart?n=1'",
 	} {
@@ -238,7 +238,7 @@ func TestCommandsWithoutAnArchive(t *testing.T) {
 	r := sampleRun()
 	r.Copies[1].Entries = r.Log[2:]
 	w := Of(r, violatedVerdicts(finding)).Windows[0]
-	if got, want := w.Commands[0].Line, "./quorate replay log --dir lb1 --dir lb2 --from 21 --to 22"; got != want {
+	if got, want := w.Commands[0].Line, "./quorate replay log --dir lb1 --dir lb2 --since 21 --until 22"; got != want {
 		t.Errorf("%s, want %s", got, want)
 	}
 }

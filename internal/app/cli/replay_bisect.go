@@ -8,14 +8,14 @@ import (
 )
 
 func replayBisectCommand(r *replay) *cobra.Command {
-	var when, from, to string
+	var when, since, until string
 	c := &cobra.Command{
 		Use:   "bisect --when CONDITION",
 		Short: "Find the Raft log entry that made a condition true",
 		Long:  history.ConditionHelp,
 		Example: `  quorate replay bisect --when 'worker("app-4").load < 0'
   quorate replay bisect --when '!context("w1", "/shop").enabled'
-  quorate replay bisect --from 14:00 --when 'usable("/shop") == 0'`,
+  quorate replay bisect --since 14:00 --when 'usable("/shop") == 0'`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if when == "" {
@@ -25,11 +25,11 @@ func replayBisectCommand(r *replay) *cobra.Command {
 			if err != nil {
 				return usageError{fmt.Errorf("--when: %w", err)}
 			}
-			begin, err := r.momentFlag("from", from)
+			begin, err := r.momentFlag("since", since)
 			if err != nil {
 				return err
 			}
-			a, end, err := r.openArchiveAt("to", to)
+			a, end, err := r.openArchiveAt("until", until)
 			if err != nil {
 				return err
 			}
@@ -44,7 +44,7 @@ func replayBisectCommand(r *replay) *cobra.Command {
 			}
 			first = max(first, history.FirstIndex(a))
 			if first > last {
-				return usageError{fmt.Errorf("--from %d is later than --to %d", first, last)}
+				return usageError{fmt.Errorf("--since %d is later than --until %d", first, last)}
 			}
 			found, err := history.Bisect(cmd.Context(), a, holds, first, last)
 			if err != nil {
@@ -59,8 +59,8 @@ func replayBisectCommand(r *replay) *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&when, "when", "", "`CONDITION` to search for")
-	c.Flags().StringVar(&from, "from", "", "start `TIME` or index")
-	c.Flags().StringVar(&to, "to", "", "end `TIME` or index")
+	c.Flags().StringVar(&since, "since", "", "start `TIME` or index")
+	c.Flags().StringVar(&until, "until", "", "end `TIME` or index")
 	r.addOutputFlag(c)
 	return c
 }

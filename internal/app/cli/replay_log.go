@@ -11,28 +11,28 @@ import (
 )
 
 func replayLogCommand(r *replay) *cobra.Command {
-	var from, to string
+	var since, until string
 	var follow bool
 	var wanted eventFilter
 	c := &cobra.Command{
 		Use:   "log",
 		Short: "List the recorded changes, one per line",
-		Example: `  quorate replay log --from -10m
-  quorate replay log --from 8402 --to 8412 -o json
+		Example: `  quorate replay log --since -10m
+  quorate replay log --since 8402 --until 8412 -o json
   quorate replay log --worker app-3 --op DRAIN,HOLD,RELEASE
-  quorate replay log --from 14:05 -f`,
+  quorate replay log --since 14:05 -f`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			begin, err := r.momentFlag("from", from)
+			begin, err := r.momentFlag("since", since)
 			if err != nil {
 				return err
 			}
-			end, err := r.momentFlag("to", to)
+			end, err := r.momentFlag("until", until)
 			if err != nil {
 				return err
 			}
-			if follow && to != "" {
-				return usageError{fmt.Errorf("--follow cannot be used with --to")}
+			if follow && until != "" {
+				return usageError{fmt.Errorf("--follow cannot be used with --until")}
 			}
 			a, err := r.openArchive()
 			if err != nil {
@@ -44,12 +44,12 @@ func replayLogCommand(r *replay) *cobra.Command {
 				return err
 			}
 			last := uint64(0)
-			if to != "" {
+			if until != "" {
 				if last, err = end.LastIn(a); err != nil {
 					return err
 				}
 				if end.Before(begin) {
-					return usageError{fmt.Errorf("--from %s is later than --to %s", from, to)}
+					return usageError{fmt.Errorf("--since %s is later than --until %s", since, until)}
 				}
 				if last < first { // the period contains no entries
 					if r.output != "json" {
@@ -64,8 +64,8 @@ func replayLogCommand(r *replay) *cobra.Command {
 			})
 		},
 	}
-	c.Flags().StringVar(&from, "from", "", "start `TIME`: "+history.MomentHelp)
-	c.Flags().StringVar(&to, "to", "", "end `TIME` or index")
+	c.Flags().StringVar(&since, "since", "", "start `TIME`: "+history.MomentHelp)
+	c.Flags().StringVar(&until, "until", "", "end `TIME` or index")
 	c.Flags().BoolVarP(&follow, "follow", "f", false, "keep printing new events until interrupted")
 	wanted.addFlags(c)
 	r.addPagerFlag(c)

@@ -84,7 +84,6 @@ the replicas share the registrations through Raft.`,
 
 		configCommand(g),
 		reloadCommand(g),
-		tokenCommand(g),
 		tokensCommand(g),
 		upgradeCommand(g),
 		backupCommand(g),
@@ -96,6 +95,7 @@ the replicas share the registrations through Raft.`,
 		versionCommand(g),
 		checkLogCommand(g),
 	)
+	addSpellings(root)
 	wrapArgs(root)
 	setUpHelp(root)
 	return root

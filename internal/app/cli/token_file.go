@@ -33,7 +33,7 @@ func readToken(file string) (token string, err error) {
 		case strings.EqualFold(name, "Authorization:") || strings.EqualFold(name, "Bearer"):
 			reason = "found an HTTP header: the file must contain only the token"
 		case tokensLine.MatchString(line):
-			reason = "this line belongs in admin.tokens_file: the file must contain the token itself, which `quorate token` prints first"
+			reason = "this line belongs in admin.tokens_file: the file must contain the token itself, which `quorate tokens generate` prints first"
 		case strings.ContainsFunc(line, unicode.IsControl):
 			reason = "a token cannot contain control characters"
 		}

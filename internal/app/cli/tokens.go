@@ -19,15 +19,16 @@ func tokensCommand(g *globals) *cobra.Command {
 		Use:     "tokens",
 		Short:   "Manage the admin tokens of the whole cluster",
 		GroupID: groupMaintain,
-		Long: `These tokens are stored in the Raft log. A replica accepts them in addition to
-those of its admin.tokens_file, without which it checks no tokens.`,
+		Long: `A replica checks tokens only if it has admin.tokens_file, for which "generate"
+creates a line. It then also accepts the tokens that "add" stores in the Raft
+log for the whole cluster.`,
 		Example: `  quorate tokens add alice --role drain --expires 90d
   quorate tokens list
   quorate tokens revoke alice`,
 		Args: unknownCommand,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	c.AddCommand(tokensAddCommand(g), tokensListCommand(g), tokensRevokeCommand(g))
+	c.AddCommand(tokensAddCommand(g), tokensListCommand(g), tokensRevokeCommand(g), tokensGenerateCommand(g))
 	return c
 }
 

@@ -31,7 +31,7 @@ type staticWorker struct {
 // positional argument.
 var staticWorkerFlags = map[string]string{
 	"url": "--url", "contexts": "--context", "hosts": "--alias", "balancer": "--balancer", "domain": "--domain", "load": "--load",
-	"session_cookie": "--cookie", "response_timeout": "--response-timeout",
+	"session_cookie": "--affinity-cookie", "response_timeout": "--response-timeout",
 }
 
 func workersAddCommand(g *globals) *cobra.Command {
@@ -43,9 +43,9 @@ func workersAddCommand(g *globals) *cobra.Command {
 		Long: `A static worker is a backend without mod_cluster. It stays until you remove it,
 and can also be defined in shared.workers. NAME is also its route (jvmRoute),
 the session ID's suffix after the dot. If the backend adds no route, use
---cookie for sticky sessions.`,
+--affinity-cookie for sticky sessions.`,
 		Example: `  quorate workers add api-1 --url http://10.0.0.5:9000 --context /api
-  quorate workers add api-2 --url https://10.0.0.6:9443 --cookie ROUTEID
+  quorate workers add api-2 --url https://api-2:9443 --affinity-cookie ROUTEID
   quorate workers add old-1 --url ajp://10.0.0.7:8009 --load 0`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -61,16 +61,9 @@ the session ID's suffix after the dot. If the backend adds no route, use
 	f.StringVar(&w.Balancer, "balancer", "", "balancer `NAME` (default shared.default_balancer)")
 	f.StringVar(&w.Domain, "domain", "", "`NAME` of the domain that is preferred for failover")
 	f.IntVar(&w.Load, "load", 100, "load factor, 1 to 100, or 0 for a standby")
-	f.StringVar(&w.SessionCookie, "cookie", "", "set a sticky session cookie with this `NAME`")
+	f.StringVar(&w.SessionCookie, "affinity-cookie", "", "set a sticky session cookie with this `NAME`")
 	f.StringVar(&w.ResponseTimeout, "response-timeout", "", "maximum `DURATION` to wait for response data (default upstream.response_timeout)")
 	f.BoolVar(&replace, "replace", false, "replace an existing static worker; omitted flags revert to their defaults")
-	// These three flags are hidden aliases, named after the keys of shared.workers.
-	f.StringSliceVar(&w.Contexts, "contexts", nil, "same as --context")
-	f.StringSliceVar(&w.Hosts, "hosts", nil, "same as --alias")
-	f.StringVar(&w.SessionCookie, "session-cookie", "", "same as --cookie")
-	for _, name := range []string{"contexts", "hosts", "session-cookie"} {
-		_ = f.MarkHidden(name) // cannot fail: the flag was just defined
-	}
 	g.addClientFlags(c)
 	return c
 }

@@ -64,8 +64,8 @@ continue after a failure or an interruption, repeat the command with --resume.`,
 				return errors.New("--parallel and --keep must be at least 1")
 			case r.ready.timeout <= 0 || r.ready.settle < 0:
 				return errors.New("--timeout must be positive, and --settle must not be negative")
-			case cmd.Flags().Changed("domain") && r.drain.domain == "" || cmd.Flags().Changed("workers") && len(r.workers) == 0:
-				return errors.New("--domain and --workers must not be empty")
+			case cmd.Flags().Changed("domain") && r.drain.domain == "" || cmd.Flags().Changed("worker") && len(r.workers) == 0:
+				return errors.New("--domain and --worker must not be empty")
 			}
 			return r.drain.checkDurations(cmd, "drain-timeout")
 		},
@@ -80,7 +80,7 @@ continue after a failure or an interruption, repeat the command with --resume.`,
 	f := c.Flags()
 	f.StringVar(&r.ready.path, "context", "", "context `PATH` of the application")
 	f.StringVar(&r.drain.domain, "domain", "", "only the workers of the domain `NAME`")
-	f.StringSliceVar(&r.workers, "workers", nil, "only the workers with these `NAMES`")
+	f.StringSliceVar(&r.workers, "worker", nil, "only the workers with these `NAMES`")
 	f.IntVar(&r.parallel, "parallel", 1, "take up to `N` workers at a time")
 	f.IntVar(&r.drain.Keep, "keep", 1, "keep at least `N` workers available")
 	f.BoolVar(&r.onlyContext, "only-context", false, "drain only the application, because COMMAND does not restart the worker")
@@ -90,7 +90,7 @@ continue after a failure or an interruption, repeat the command with --resume.`,
 	f.DurationVar(&r.ready.settle, "settle", 15*time.Second, "how long a worker must stay healthy before it is released")
 	f.BoolVar(&r.resume, "resume", false, "continue with the workers that an earlier run has left drained")
 	f.BoolVar(&r.drain.dryRun, "dry-run", false, "list the workers without changing anything")
-	c.MarkFlagsMutuallyExclusive("domain", "workers")
+	c.MarkFlagsMutuallyExclusive("domain", "worker")
 	c.RegisterFlagCompletionFunc("context", g.completeContexts)
 	g.addClientFlags(c)
 	return c
@@ -311,7 +311,7 @@ func (r *roll) adviceAfterFailure(queue []*rollWorker) (advice string) {
 	case drained != nil:
 		return advice + "Still drained: " + strings.Join(drained, ", ") + ". To continue, repeat the command with --resume"
 	case done != nil:
-		return advice + "To continue, repeat the command with --workers " + textfmt.Word(strings.Join(left, ","))
+		return advice + "To continue, repeat the command with --worker " + textfmt.Word(strings.Join(left, ","))
 	case !r.onlyContext:
 		return "Nothing was changed. If the command does not restart the workers, --only-context leaves their other applications in service"
 	}

@@ -88,7 +88,7 @@ func (r *roll) plan(ctx context.Context) (queue []*rollWorker, err error) {
 			continue
 		}
 		if h, ok := held[w.Route]; ok {
-			return nil, textfmt.WithHint(fmt.Errorf("%s is out of service: %s", w.Route, holdNote(&h)), "Release it, or select the other workers with --workers")
+			return nil, textfmt.WithHint(fmt.Errorf("%s is out of service: %s", w.Route, holdNote(&h)), "Release it, or select the other workers with --worker")
 		}
 		queue = append(queue, &rollWorker{name: w.Route, host: strings.Trim(w.Host, "[]"), port: w.Port})
 	}
@@ -103,7 +103,7 @@ func (r *roll) selectFrom(all []admin.Worker, earlier []string) ([]admin.Worker,
 	})
 	for _, name := range r.workers {
 		if !slices.Contains(earlier, name) && !slices.ContainsFunc(selected, func(w admin.Worker) bool { return w.Route == name }) {
-			return nil, fmt.Errorf("--workers: %q is not a worker of %s", name, r.ready.path)
+			return nil, fmt.Errorf("--worker: %q is not a worker of %s", name, r.ready.path)
 		}
 	}
 	switch {

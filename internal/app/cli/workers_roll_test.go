@@ -102,7 +102,7 @@ func TestWorkersRoll(t *testing.T) {
 	t.Run("a dry run lists the plan and changes nothing", func(t *testing.T) {
 		addWorkers(t, s, "/plan", "blue", "p10", "p2")
 		addWorkers(t, s, "/plan", "green", "p3")
-		for flags, want := range map[string]string{"": "p2 p3 p10", "--domain blue": "p2 p10", "--workers p10,p3": "p3 p10"} {
+		for flags, want := range map[string]string{"": "p2 p3 p10", "--domain blue": "p2 p10", "--worker p10,p3": "p3 p10"} {
 			var plan struct{ Workers []string }
 			runRoll(t, s, "--context /plan --dry-run -o json "+flags, nil).wantOrder(t).decode(t, &plan)
 			if got := strings.Join(plan.Workers, " "); got != want {
@@ -198,7 +198,7 @@ func TestWorkersRoll(t *testing.T) {
 		runAgainst(s, "hold h2 --context /held").want(t, 0)
 		runAgainst(s, "release h1").want(t, 0)
 		runRoll(t, s, "--context /held --only-context", nil).wantOrder(t).want(t, 1, "h2 is out of service")
-		runRoll(t, s, "--context /held --workers h2 --dry-run", nil).want(t, 0)
+		runRoll(t, s, "--context /held --worker h2 --dry-run", nil).want(t, 0)
 		wantHolds(t, s, "h", "h2/held")
 	})
 
@@ -231,7 +231,7 @@ func TestWorkersRoll(t *testing.T) {
 	})
 
 	t.Run("invalid flags are usage errors", func(t *testing.T) {
-		for _, flags := range []string{"--parallel 0", "--keep 0", "--timeout 0s", "--settle -1s", "--domain=", "--workers=", "--context=", "--drain-timeout 0s"} {
+		for _, flags := range []string{"--parallel 0", "--keep 0", "--timeout 0s", "--settle -1s", "--domain=", "--worker=", "--context=", "--drain-timeout 0s"} {
 			runRoll(t, s, "--context /none "+flags, nil).want(t, 2)
 		}
 	})

@@ -12,24 +12,23 @@ import (
 	"github.com/spf13/cobra"
 )
 
-func tokenCommand(g *globals) *cobra.Command {
+func tokensGenerateCommand(g *globals) *cobra.Command {
 	var role string
 	c := &cobra.Command{
-		Use:     "token NAME",
-		Short:   "Generate a token for admin.tokens_file",
-		GroupID: groupMaintain,
+		Use:   "generate NAME --role ROLE",
+		Short: "Generate a token for admin.tokens_file",
 		Long: `Prints the token, which is not stored, and a line with its hash. Add that line
 to admin.tokens_file and reload the replica. The "view" role is read-only,
 "drain" can also drain, hold and release workers, set weights, read requests,
 and pause or roll back a rollout, and "admin" has full access.
 The history attributes changes to NAME.`,
-		Example: `  quorate token ops --role drain
-  quorate token ci --role view -o json`,
+		Example: `  quorate tokens generate ops --role drain
+  quorate tokens generate ci --role view -o json`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			name := args[0]
 			if name == "" || len(name) > 255 || strings.HasPrefix(name, "#") || strings.ContainsFunc(name, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }) {
-				return usageError{fmt.Errorf("token: %q: must be one word", name)}
+				return usageError{fmt.Errorf("tokens generate: %q: must be one word", name)}
 			}
 			if err := checkRole(role); err != nil {
 				return err
