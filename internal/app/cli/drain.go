@@ -31,9 +31,10 @@ type drainer struct {
 func drainCommand(g *globals) *cobra.Command {
 	d := &drainer{g: g}
 	c := &cobra.Command{
-		Use:     "drain [WORKER...]",
-		Short:   "Stop new sessions on a worker and wait until it is idle",
-		GroupID: groupChange,
+		Use:        "drain [WORKER...]",
+		SuggestFor: []string{"disable", "cordon"},
+		Short:      "Stop new sessions on a worker and wait until it is idle",
+		GroupID:    groupChange,
 		Long: `Existing sessions keep using the worker. It is drained when no request is in
 flight and no replica has sent it one for --idle. After --timeout the command
 exits with 1. The drain stays in effect until "quorate release", even if the

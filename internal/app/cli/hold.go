@@ -233,9 +233,10 @@ func pathsOf(rows []*contextRow) (paths []string) {
 func holdCommand(g *globals) *cobra.Command {
 	var i holdTarget
 	c := &cobra.Command{
-		Use:     "hold [WORKER...]",
-		Short:   "Stop all requests to a worker or application (maintenance mode)",
-		GroupID: groupChange,
+		Use:        "hold [WORKER...]",
+		SuggestFor: []string{"stop", "maintenance"},
+		Short:      "Stop all requests to a worker or application (maintenance mode)",
+		GroupID:    groupChange,
 		Long: `In-flight requests complete. Without WORKER, the application at --context is
 held on all current and future workers, and clients receive 503 with the
 maintenance page, if set.

@@ -20,6 +20,10 @@ const referenceIntro = `# CLI reference
 
 This page describes every quorate command and flag. Exit codes are listed in the [API reference](api.md#exit-codes).
 
+A command that is named after a plural noun, such as ` + "`quorate workers`" + `, prints a list, and so does ` + "`quorate rollout`" + `.
+Each also accepts the subcommand ` + "`list`" + `, with the same flags. Shell completion gets names from the replica at
+` + "`--addr` or `QUORATE_ADDR`" + `. Commands prompt only on a terminal.
+
 ## Global flags
 
 Every command accepts ` + "`--help` and `--no-color`" + `. Each command lists which of the following groups it accepts.
@@ -138,7 +142,7 @@ func TestCLIReference(t *testing.T) {
 	}
 	page.WriteString(spellingTable())
 	for _, c := range slices.DeleteFunc(allCommands(rootCommand(new(globals))), func(c *cobra.Command) bool {
-		return c.Hidden || c.Name() == "help" || c.HasParent() && c.Parent().Name() == "completion"
+		return c.Hidden || c.Name() == "help" || c.Name() == "list" || c.HasParent() && c.Parent().Name() == "completion"
 	}) {
 		writeCommandReference(&page, c, groups)
 	}

@@ -17,9 +17,10 @@ func releaseCommand(g *globals) *cobra.Command {
 	var wait bool
 	ready := readinessWait{g: g}
 	c := &cobra.Command{
-		Use:     "release [WORKER...]",
-		Short:   "Return a drained or held worker or application to service",
-		GroupID: groupChange,
+		Use:        "release [WORKER...]",
+		SuggestFor: []string{"undrain", "unhold", "enable", "resume", "uncordon", "activate"},
+		Short:      "Return a drained or held worker or application to service",
+		GroupID:    groupChange,
 		Long: `Routing again follows the state that the worker reports, so a context that the
 worker has disabled stays disabled.
 

@@ -19,14 +19,16 @@ func rolloutCommand(g *globals) *cobra.Command {
 		GroupID: groupChange,
 		Long: `A rollout sends a growing percentage of an application's new sessions to the
 workers of a new version. Existing sessions stay on their version. The cluster
-advances the rollout and rolls it back, so no command needs to keep running.`,
+advances the rollout and rolls it back, so no command needs to keep running.
+Without a subcommand, it lists the rollouts.`,
 		Example: `  quorate rollout start /shop --to green
-  quorate rollout status
+  quorate rollout
   quorate rollout rollback /shop
   quorate rollout finish /shop`,
 		Args: unknownCommand,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		RunE: func(cmd *cobra.Command, _ []string) error { return g.showRollouts(cmd.Context(), nil, false) },
 	}
+	g.addClientFlags(c)
 	c.AddCommand(rolloutStartCommand(g), rolloutStatusCommand(g),
 		rolloutActionCommand(g, admin.PauseRollout, "pause", "Stay at the current step; an automatic rollback remains possible"),
 		rolloutActionCommand(g, admin.ResumeRollout, "resume", "Continue a paused rollout"),

@@ -31,28 +31,33 @@ func rolloutStatusCommand(g *globals) *cobra.Command {
 			if wait && len(args) == 0 {
 				return usageError{errors.New("--wait requires a PATH")}
 			}
-			list, err := g.rolloutsAt(cmd.Context(), strings.Join(args, ""))
-			switch {
-			case err != nil:
-				return err
-			case len(list) == 0 && len(args) > 0:
-				return fmt.Errorf("rollout status: no rollout of %q", args[0])
-			case wait:
-				return g.followRollout(cmd.Context(), &list[0])
-			case g.output == "json":
-				return g.printJSON(admin.Rollouts{Rollouts: list})
-			case len(list) == 0:
-				fmt.Fprintln(g.stdout, "There are no rollouts.")
-			}
-			for i := range list {
-				fmt.Fprintln(g.stdout, describeRollout(&list[i]))
-			}
-			return nil
+			return g.showRollouts(cmd.Context(), args, wait)
 		},
 	}
 	c.Flags().BoolVar(&wait, "wait", false, "wait for the result, as quorate rollout start does")
 	g.addClientFlags(c)
 	return c
+}
+
+// showRollouts prints all rollouts, or the one whose path is in args. With wait, it follows that one.
+func (g *globals) showRollouts(ctx context.Context, args []string, wait bool) error {
+	list, err := g.rolloutsAt(ctx, strings.Join(args, ""))
+	switch {
+	case err != nil:
+		return err
+	case len(list) == 0 && len(args) > 0:
+		return fmt.Errorf("rollout status: no rollout of %q", args[0])
+	case wait:
+		return g.followRollout(ctx, &list[0])
+	case g.output == "json":
+		return g.printJSON(admin.Rollouts{Rollouts: list})
+	case len(list) == 0:
+		fmt.Fprintln(g.stdout, "There are no rollouts.")
+	}
+	for i := range list {
+		fmt.Fprintln(g.stdout, describeRollout(&list[i]))
+	}
+	return nil
 }
 
 // rolloutsAt returns the rollout of the application at path, or all rollouts if path is "".

@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -95,6 +96,7 @@ the replicas share the registrations through Raft.`,
 		versionCommand(g),
 		checkLogCommand(g),
 	)
+	addListCommands(root)
 	addSpellings(root)
 	wrapArgs(root)
 	setUpHelp(root)
@@ -107,10 +109,22 @@ func unknownCommand(root *cobra.Command, args []string) error {
 		return nil
 	}
 	suggestion := ""
-	if similar := root.SuggestionsFor(args[0]); len(similar) > 0 {
+	if similar := suggestCommands(root, args[0]); len(similar) > 0 {
 		suggestion = "; did you mean " + strings.Join(similar, " or ") + "?"
 	}
 	return fmt.Errorf("unknown command %q for %q%s", args[0], root.CommandPath(), suggestion)
+}
+
+// suggestCommands returns the subcommands that the user may have meant. A command that lists the
+// name in SuggestFor is the only result, because a similar name can mean the opposite, as "drain"
+// does for "undrain".
+func suggestCommands(parent *cobra.Command, name string) []string {
+	for _, c := range parent.Commands() {
+		if slices.Contains(c.SuggestFor, strings.ToLower(name)) {
+			return []string{c.Name()}
+		}
+	}
+	return parent.SuggestionsFor(name)
 }
 
 // wrapArgs turns cobra's errors about arguments and unknown commands into usage errors.

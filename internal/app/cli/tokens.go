@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"strconv"
@@ -17,18 +18,19 @@ import (
 func tokensCommand(g *globals) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "tokens",
-		Short:   "Manage the admin tokens of the whole cluster",
+		Short:   "List the admin tokens, or add or revoke one",
 		GroupID: groupMaintain,
 		Long: `A replica checks tokens only if it has admin.tokens_file, for which "generate"
 creates a line. It then also accepts the tokens that "add" stores in the Raft
 log for the whole cluster.`,
-		Example: `  quorate tokens add alice --role drain --expires 90d
-  quorate tokens list
+		Example: `  quorate tokens
+  quorate tokens add alice --role drain --expires 90d
   quorate tokens revoke alice`,
 		Args: unknownCommand,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		RunE: func(cmd *cobra.Command, _ []string) error { return g.listTokens(cmd.Context()) },
 	}
-	c.AddCommand(tokensAddCommand(g), tokensListCommand(g), tokensRevokeCommand(g), tokensGenerateCommand(g))
+	g.addClientFlags(c)
+	c.AddCommand(tokensAddCommand(g), tokensRevokeCommand(g), tokensGenerateCommand(g))
 	return c
 }
 
@@ -84,43 +86,34 @@ func tokensAddCommand(g *globals) *cobra.Command {
 	return c
 }
 
-func tokensListCommand(g *globals) *cobra.Command {
-	c := &cobra.Command{
-		Use:     "list",
-		Short:   "List the tokens with their expiry and last use",
-		Example: "  quorate tokens list\n  quorate tokens list -o json",
-		Args:    cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			list, raw, err := admin.ListTokens.Call(cmd.Context(), g.client, endpoint.None{})
-			if err != nil {
-				return fmt.Errorf("tokens list: %w", err)
-			}
-			g.warnUnlessRequired(list.Required)
-			if g.output == "json" || len(list.Tokens) == 0 {
-				return g.printResult(raw, "There are no tokens.")
-			}
-			relative := func(t *time.Time, otherwise string) string {
-				if t == nil {
-					return otherwise
-				} else if left := time.Until(*t); left > 0 {
-					return "in " + textfmt.Duration(left)
-				}
-				return textfmt.Duration(time.Since(*t)) + " ago"
-			}
-			t := textfmt.Table{Head: []string{"NAME", "ROLE", "STORED IN", "ADDED BY", "EXPIRES", "LAST USED"}}
-			for _, x := range list.Tokens {
-				store := "cluster"
-				if x.File {
-					store = "file"
-				}
-				t.Add(x.Name, x.Role, store, cmp.Or(x.By, "-"), relative(x.Expires, "never"), relative(x.LastUsed, "-"))
-			}
-			t.Print(g.stdout)
-			return nil
-		},
+// listTokens prints the tokens with their expiry and last use.
+func (g *globals) listTokens(ctx context.Context) error {
+	list, raw, err := admin.ListTokens.Call(ctx, g.client, endpoint.None{})
+	if err != nil {
+		return fmt.Errorf("tokens: %w", err)
 	}
-	g.addClientFlags(c)
-	return c
+	g.warnUnlessRequired(list.Required)
+	if g.output == "json" || len(list.Tokens) == 0 {
+		return g.printResult(raw, "There are no tokens.")
+	}
+	relative := func(t *time.Time, otherwise string) string {
+		if t == nil {
+			return otherwise
+		} else if left := time.Until(*t); left > 0 {
+			return "in " + textfmt.Duration(left)
+		}
+		return textfmt.Duration(time.Since(*t)) + " ago"
+	}
+	t := textfmt.Table{Head: []string{"NAME", "ROLE", "STORED IN", "ADDED BY", "EXPIRES", "LAST USED"}}
+	for _, x := range list.Tokens {
+		store := "cluster"
+		if x.File {
+			store = "file"
+		}
+		t.Add(x.Name, x.Role, store, cmp.Or(x.By, "-"), relative(x.Expires, "never"), relative(x.LastUsed, "-"))
+	}
+	t.Print(g.stdout)
+	return nil
 }
 
 func tokensRevokeCommand(g *globals) *cobra.Command {

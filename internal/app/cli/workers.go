@@ -26,12 +26,18 @@ func workersCommand(g *globals) *cobra.Command {
 		Use:     "workers [NAME]",
 		Short:   "List the workers and explain their status",
 		GroupID: groupInspect,
+		Long: `With NAME, shows the details of that worker. If the worker has the name of a
+subcommand, put -- before it. While a worker is named list,
+"quorate workers list" also shows that worker, with a warning.`,
 		Example: `  quorate workers
   quorate workers app-3
   quorate workers --at 02:30
   quorate workers -o json`,
 		Args: cobra.MaximumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error { return g.showWorkers(cmd.Context(), args, at) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			spelledList := cmd.Name() == "list" && len(args) == 0
+			return g.showWorkers(cmd.Context(), args, at, spelledList)
+		},
 	}
 	c.Flags().StringVar(&at, "at", "", "show the workers at `TIME`: "+history.MomentHelp)
 	c.ValidArgsFunction = g.completeWorkers
@@ -41,7 +47,8 @@ func workersCommand(g *globals) *cobra.Command {
 }
 
 // showWorkers prints all workers, or the one that args names. A non-empty at selects an earlier state.
-func (g *globals) showWorkers(ctx context.Context, args []string, at string) (err error) {
+// If spelledList is true, the command was `workers list`, which names a worker if one has that name.
+func (g *globals) showWorkers(ctx context.Context, args []string, at string, spelledList bool) (err error) {
 	var q admin.AtRequest
 	var moment history.Moment
 	if at != "" {
@@ -57,6 +64,10 @@ func (g *globals) showWorkers(ctx context.Context, args []string, at string) (er
 	}
 	if at != "" && list.At == "" {
 		return errors.New("this replica runs an older version that does not support --at; run `quorate replay state` on its data directory instead")
+	}
+	if spelledList && mentionsWorker(&list, "list") {
+		g.printWarning("showing the worker named list; to list all workers, run `quorate workers`")
+		args = []string{"list"}
 	}
 	if len(args) == 1 {
 		if err := filterByWorker(&list, args[0]); err != nil {
@@ -98,17 +109,26 @@ func (g *globals) printStopAdvice(ctx context.Context, worker string) {
 // filterByWorker reduces list to the entries for the named worker. It returns an error if there are
 // none.
 func filterByWorker(list *admin.Workers, name string) error {
-	all := list.Workers
-	list.Workers = slices.DeleteFunc(slices.Clone(all), func(w admin.Worker) bool { return w.Route != name })
+	if !mentionsWorker(list, name) {
+		return fmt.Errorf("workers: no worker %q; %s", name, describeKnownWorkers(list.Workers))
+	}
+	list.Workers = slices.DeleteFunc(list.Workers, func(w admin.Worker) bool { return w.Route != name })
 	list.Away = slices.DeleteFunc(list.Away, func(a admin.Away) bool { return a.Route != name })
 	list.Refused = slices.DeleteFunc(list.Refused, func(r admin.RefusedWorker) bool { return r.Worker != name })
 	maps.DeleteFunc(list.AwayWeights, func(route string, _ *admin.Weight) bool { return route != name })
 	list.Unavailable = slices.DeleteFunc(list.Unavailable, func(u admin.Unavailable) bool { return !slices.Contains(u.Workers, name) })
 	list.Applications, list.Rollouts = nil, nil
-	if len(list.Workers)+len(list.Away)+len(list.AwayWeights)+len(list.Refused) == 0 {
-		return fmt.Errorf("workers: no worker %q; %s", name, describeKnownWorkers(all))
-	}
 	return nil
+}
+
+// mentionsWorker reports whether the named worker is registered, was rejected, or has a drain, a
+// hold or a weight.
+func mentionsWorker(list *admin.Workers, name string) bool {
+	_, hasWeight := list.AwayWeights[name]
+	return hasWeight ||
+		slices.ContainsFunc(list.Workers, func(w admin.Worker) bool { return w.Route == name }) ||
+		slices.ContainsFunc(list.Away, func(a admin.Away) bool { return a.Route == name }) ||
+		slices.ContainsFunc(list.Refused, func(r admin.RefusedWorker) bool { return r.Worker == name })
 }
 
 func describeKnownWorkers(workers []admin.Worker) string {
