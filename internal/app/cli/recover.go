@@ -42,8 +42,7 @@ other replicas are only partitioned, you get two clusters (split brain).`,
 }
 
 func runRecover(ctx context.Context, g *globals, yes bool) (err error) {
-	asks := textfmt.IsTerminal(g.stdin) && g.stderrTerminal()
-	if !yes && !asks {
+	if !yes && !g.canPrompt() {
 		return usageError{errors.New("recover: --yes is required without a terminal, because changes that this replica has not received will be lost")}
 	}
 	conf, err := g.loadConfig()

@@ -104,11 +104,13 @@ func printReplicaStopAdvice(w io.Writer, s *admin.Status) {
 
 func removeCommand(g *globals) *cobra.Command {
 	var reason string
+	var yes bool
 	c := &cobra.Command{
 		Use:   "remove NAME|ID",
 		Short: "Permanently remove a replica from the cluster",
 		Long: `A leader first transfers leadership. A voter is replaced by a non-voter if one
-exists. The command fails if the cluster would lose quorum.
+exists. The command fails if the cluster would lose quorum. On a terminal, it
+asks for confirmation if the replica is running.
 
 Warning: removal cannot be undone and can reduce the failure tolerance. The
 replica's ID is banned, so the host can rejoin only with an empty data
@@ -116,6 +118,11 @@ directory.`,
 		Example: "  quorate replicas remove lb3\n  quorate replicas remove 8b0e4c1a",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if !yes && g.canPrompt() {
+				if err := g.confirmRemoval(cmd.Context(), args[0]); err != nil {
+					return membershipError("replicas remove", args[0], err)
+				}
+			}
 			gone, raw, err := admin.RemoveReplica.Call(cmd.Context(), g.client, admin.RemoveReplicaRequest{Replica: args[0], Reason: reason})
 			if err != nil {
 				return membershipError("replicas remove", args[0], err)
@@ -132,8 +139,26 @@ directory.`,
 		},
 	}
 	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the process log")
+	c.Flags().BoolVar(&yes, "yes", false, "skip the confirmation prompt")
 	g.addClientFlags(c)
 	return c
+}
+
+// confirmRemoval prompts if the replica with the given name or ID prefix is running. It leaves an
+// unknown or ambiguous name for the server to reject.
+func (g *globals) confirmRemoval(ctx context.Context, nameOrID string) error {
+	s, _, err := fetchStatus(ctx, g, 0)
+	if err != nil {
+		return err
+	}
+	for _, r := range s.Replicas {
+		matches := r.Name == nameOrID || strings.HasPrefix(r.ID, nameOrID)
+		if matches && r.Reachable {
+			return g.prompt(ctx, fmt.Sprintf("%s (%s) is running. It can rejoin only with an empty data directory.\nRemove it permanently?",
+				r.Name, textfmt.ShortID(r.ID)))
+		}
+	}
+	return nil
 }
 
 // waitForRemoval polls for up to ten seconds until the queried replica no longer lists the removed

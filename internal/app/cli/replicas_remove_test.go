@@ -1,0 +1,62 @@
+package cli
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+)
+
+// serveMembers serves a status in which lb3 is down, and counts the removals.
+func serveMembers(t *testing.T) (addr string, removals *atomic.Int32) {
+	status := sampleStatus()
+	status.Replicas[2].Reachable = false
+	removals = new(atomic.Int32)
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodDelete {
+			removals.Add(1)
+			w.Write([]byte("{}"))
+			return
+		}
+		json.NewEncoder(w).Encode(status)
+	}))
+	t.Cleanup(s.Close)
+	return s.URL, removals
+}
+
+func TestRemovalOfARunningReplicaNeedsConfirmation(t *testing.T) {
+	addr, _ := serveMembers(t)
+	for _, test := range []struct {
+		replica, answer    string
+		prompts, continues bool
+	}{
+		{"lb2", "y\n", true, true},
+		{"lb2", "\n", true, false},
+		{"id2", "no\n", true, false},
+		{"lb3", "", false, true},
+		{"unknown", "", false, true},
+	} {
+		var stderr strings.Builder
+		g := &globals{addr: addr, stdin: strings.NewReader(test.answer), stderr: &stderr}
+		client, err := g.newClient()
+		if err != nil {
+			t.Fatal(err)
+		}
+		g.client = client
+		err = g.confirmRemoval(t.Context(), test.replica)
+		prompted := strings.Contains(stderr.String(), "lb2 (id2) is running")
+		if prompted != test.prompts || (err == nil) != test.continues {
+			t.Errorf("%+v: %v, output %q", test, err, &stderr)
+		}
+	}
+}
+
+func TestRemovalWithoutATerminalNeedsNoConfirmation(t *testing.T) {
+	addr, removals := serveMembers(t)
+	r := runOffline("replicas remove lb2 -o json --addr "+addr).want(t, 0)
+	if removals.Load() != 1 || r.stderr != "" {
+		t.Errorf("%d removals, standard error %q", removals.Load(), r.stderr)
+	}
+}
