@@ -43,7 +43,7 @@ newest request is printed last. Requires the drain role.`,
 				}
 			}
 			if len(args) == 1 && !cmd.Flags().Changed("top") {
-				return usageError{textfmt.WithHint(fmt.Errorf("requests: unexpected argument %q", args[0]), "To explain one request: quorate why REQUEST-ID")}
+				return usageError{textfmt.WithHint(fmt.Errorf("requests: unexpected argument %q", args[0]), "To explain one request: "+whyCommandLine(args[0]))}
 			} else if len(args) == 1 {
 				v.Set("top", args[0])
 			}
@@ -89,6 +89,12 @@ newest request is printed last. Requires the drain role.`,
 	f.BoolVarP(&follow, "follow", "f", false, "keep printing new requests until interrupted")
 	g.addClientFlags(c)
 	return c
+}
+
+// whyCommandLine returns the command that explains a request. It uses --id, because an ID from a
+// front-end proxy can look like a host name.
+func whyCommandLine(id string) string {
+	return textfmt.Command("quorate", "why").Flag("--id", id).String()
 }
 
 // checkRequestQuery converts the times in v to those of the API, and validates all parameters.
@@ -138,7 +144,7 @@ func (g *globals) printRequestResult(res *requestlog.Result, raw []byte, v url.V
 			fmt.Fprintf(g.stderr, "Showing %d of %d matching requests. To see more, use --limit or a filter.\n", len(res.Requests), res.Matched)
 		}
 		if g.stderrTerminal() {
-			fmt.Fprintln(g.stderr, "To explain a request: quorate why ID")
+			fmt.Fprintln(g.stderr, "To explain a request:", whyCommandLine(res.Requests[0].ID))
 		}
 	}
 	g.printNotes(res.Notes(g.timeZone()))

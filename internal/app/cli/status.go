@@ -129,10 +129,8 @@ func printStatus(w io.Writer, s *admin.Status, now time.Time, c textfmt.Colour) 
 		}
 	}
 	printTruncatedList(w, trouble)
-	if len(lost) == 1 {
+	if len(lost) > 0 {
 		fmt.Fprintln(w, "  "+restartAdvice(lost))
-	} else if len(lost) > 1 {
-		fmt.Fprintln(w, "  Restart the workers, or remove each, as in:", textfmt.Command("quorate", "workers", "remove").Operands(lost[0]))
 	}
 	for _, x := range s.Workers.Holds {
 		i := holdTarget{worker: x.Route, Path: x.Context, Alias: x.Alias}

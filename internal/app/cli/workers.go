@@ -425,12 +425,13 @@ func userOf(source string) string {
 	return source
 }
 
-// restartAdvice returns advice for workers that no replica can reach.
+// restartAdvice returns advice for one or more workers that no replica can reach.
 func restartAdvice(names []string) string {
+	remove := textfmt.Command("quorate", "workers", "remove").Operands(names[0]).String()
 	if len(names) == 1 {
-		return "Restart the worker, or remove it: " + textfmt.Command("quorate", "workers", "remove").Operands(names[0]).String()
+		return "Restart the worker, or remove it: " + remove
 	}
-	return "Restart the workers, or remove them: quorate workers remove NAME"
+	return "Restart the workers, or remove each, as in: " + remove
 }
 
 // heldContexts describes the contexts that are drained or held on this worker only.
