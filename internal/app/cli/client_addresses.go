@@ -101,6 +101,12 @@ func (c *apiClient) selectAddress(ctx context.Context) error {
 	return errors.New("no replica responded: " + strings.Join(failures, "; "))
 }
 
+// skipAddress makes the next request start with the address after the current one.
+func (c *apiClient) skipAddress() {
+	next := slices.Index(c.addresses, c.adminAddress) + 1
+	c.adminAddress = c.addresses[next%len(c.addresses)]
+}
+
 // addReplicaFlags is addClientFlags for a command that concerns one particular replica. Of several addresses,
 // it uses only the first.
 func (g *globals) addReplicaFlags(c *cobra.Command) {

@@ -1,13 +1,10 @@
 package cli
 
 import (
-	"bufio"
 	"bytes"
-	"context"
 	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -32,8 +29,11 @@ func eventsCommand(g *globals) *cobra.Command {
 includes what that replica has observed since it started: workers and replicas
 becoming unreachable (LOST) or reachable (BACK), the health of applications
 (FAILING, OUTLIER, EJECTED, CLEARED, OVERLOAD, RELIEVED), new leaders (LEADER)
-and leadership transfers (TRANSFER). With an index, --since starts after that
-index.`,
+and leadership transfers (TRANSFER). The JSON output includes these only if --op
+names one of them. With an index, --since starts after that index.
+
+With --follow, the command reconnects to any address of --addr if its replica
+stops, and continues after the last change that it has received.`,
 		Example: `  quorate events
   quorate events -f --worker app-3
   quorate events --context /shop
@@ -44,7 +44,8 @@ index.`,
 			if err != nil {
 				return usageError{fmt.Errorf("--since: %w", err)}
 			}
-			q := admin.EventsRequest{Since: m.String(), Seen: g.output != "json", Follow: &follow}
+			observed := g.output != "json" || slices.ContainsFunc(wanted.ops, history.IsObservation)
+			q := admin.EventsRequest{Since: m.String(), Seen: observed, Follow: &follow}
 			return g.withPager(follow, func(w io.Writer) error {
 				p := newEventPrinter(g, w)
 				err := g.client.streamEvents(cmd.Context(), q, func(e *admin.Event) error {
@@ -166,62 +167,4 @@ func (p *eventPrinter) flush() error {
 	}
 	_, err := p.buf.WriteTo(p.w)
 	return err
-}
-
-// streamEvents reads the server-sent events of GET /api/v1/events and passes each to the callback.
-// It passes nil whenever no more data is buffered. If the replica closes the stream early, the
-// error contains the replica's reason.
-func (c *apiClient) streamEvents(ctx context.Context, q admin.EventsRequest, take func(*admin.Event) error) error {
-	limit := c.http.Timeout
-	c.http.Timeout = 0 // disable the client timeout: it includes reading the body, which can be endless
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	late := time.AfterFunc(limit, cancel)
-	request := admin.StreamEvents.Request(q)
-	resp, err := c.sendRequest(ctx, request)
-	if !late.Stop() {
-		return c.timeoutError(limit)
-	}
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		body, _ := io.ReadAll(resp.Body)
-		return c.statusError(request, resp.StatusCode, body)
-	}
-	lines := bufio.NewReader(resp.Body)
-	ended := "" // the reason that the replica gave for closing the stream
-	for {
-		line, err := lines.ReadBytes('\n')
-		switch {
-		case err == io.EOF && ended != "" && ended != admin.StreamStops:
-			return fmt.Errorf("%s: %s", c.addr, ended)
-		case err == io.EOF:
-			return nil
-		case err != nil:
-			return c.connectionError(err)
-		}
-		// A comment line carries the reason for closing the stream, or is empty for a heartbeat.
-		if why, ok := bytes.CutPrefix(line, []byte(": ")); ok {
-			ended = string(bytes.TrimSpace(why))
-		}
-		if data, ok := bytes.CutPrefix(line, []byte("data: ")); ok {
-			e := new(admin.Event)
-			if err := json.Unmarshal(data, e); err != nil {
-				return fmt.Errorf("%s%s: %w", c.addr, request.Target, err)
-			}
-			if err := take(e); err != nil {
-				return err
-			}
-		}
-		if len(bytes.TrimSpace(line)) > 0 && !bytes.Contains(line, []byte(":")) { // every non-empty line of the replica's event stream has a colon
-			return c.notAdminAPIError()
-		}
-		if lines.Buffered() == 0 {
-			if err := take(nil); err != nil {
-				return err
-			}
-		}
-	}
 }

@@ -14,6 +14,10 @@ import (
 var verbs = map[string]string{
 	fsm.EventEvict: "removed", fsm.EventPurge: "forgotten", fsm.EventMissing: "exceeded a limit",
 	fsm.EventRecover: "outage ended", fsm.EventClock: "clock adjusted", Gap: "history missing",
+}
+
+// observationVerbs has the phrases for what a replica observes, which is not in the Raft log.
+var observationVerbs = map[string]string{
 	"START": "started", "LEADER": "became leader", "TRANSFER": "received leadership", "LOST": "became unreachable", "BACK": "became reachable",
 	"FAILING": "failed its health check", "OUTLIER": "became an outlier", "EJECTED": "was ejected", "CLEARED": "is no longer unhealthy",
 	"OVERLOAD": "became overloaded", "RELIEVED": "is no longer overloaded",
@@ -22,7 +26,7 @@ var verbs = map[string]string{
 // describeEvent returns a phrase and a detail for an event, such as "registered" and
 // "ajp://10.0.1.21:8009".
 func describeEvent(e *admin.Event) (what, more string) {
-	what, more = cmp.Or(verbs[e.Op], fsm.DescribeOp(e.Op)), cmp.Or(e.Brief, e.Detail)
+	what, more = cmp.Or(verbs[e.Op], observationVerbs[e.Op], fsm.DescribeOp(e.Op)), cmp.Or(e.Brief, e.Detail)
 	if e.Refused {
 		return e.Op + " refused", more
 	}
