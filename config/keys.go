@@ -20,6 +20,9 @@ type Key struct {
 // Keys lists the keys of the section in declaration order.
 func (s Shared) Keys() []Key { return describeKeys(reflect.ValueOf(s), "shared") }
 
+// Keys lists the keys of all sections in declaration order.
+func (c *Config) Keys() []Key { return describeKeys(reflect.ValueOf(c).Elem(), "") }
+
 func describeKeys(section reflect.Value, path string) (all []Key) {
 	for _, f := range fieldsOf(section.Type()) {
 		v, at := section.FieldByIndex(f.index), joinPath(path, f.name)

@@ -102,8 +102,7 @@ permanently gone. Its requests then receive 404, or go to the application with
 the next shorter context path.`,
 		Example: `  quorate contexts forget /shop --reason "decommissioned"
   quorate contexts forget / --alias old.example.org`,
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			target.Path = args[0]
 			done, raw, err := admin.ForgetOutage.Call(cmd.Context(), g.client, admin.ForgetOutageRequest{Context: target.Path, Alias: target.Alias, Reason: target.Reason})

@@ -50,8 +50,7 @@ session_timeout or --idle to the session timeout (30m by default in Tomcat).`,
   quorate drain app-3 --idle 30m --timeout 8h --then hold
   quorate drain --domain blue --context /shop --keep 1 --no-wait
   quorate drain --context /shop --then hold --page sorry.html`,
-		Args:              d.validateArgs,
-		ValidArgsFunction: g.completeWorkerList,
+		Args: d.validateArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if d.then != "" && d.then != "hold" {
 				return usageError{fmt.Errorf("--then: %q: must be hold", d.then)}
@@ -70,7 +69,6 @@ session_timeout or --idle to the session timeout (30m by default in Tomcat).`,
 	d.addDurationFlags(c, "timeout")
 	c.Flags().StringVar(&d.then, "then", "", "once drained, `hold` the worker or application")
 	c.Flags().BoolVar(&d.noWait, "no-wait", false, "start the drain and return immediately")
-	c.RegisterFlagCompletionFunc("then", cobra.FixedCompletions([]string{"hold"}, cobra.ShellCompDirectiveNoFileComp))
 	return c
 }
 

@@ -53,7 +53,6 @@ func (i *holdTarget) addFlags(g *globals, c *cobra.Command) {
 	c.Flags().StringVar(&i.Alias, "alias", "", "limit --context to this virtual `HOST`")
 	c.Flags().StringVar(&i.Reason, "reason", "", "`TEXT` to record in the history")
 	c.Flags().StringVar(&i.domain, "domain", "", "all workers of the domain (load-balancing group) `NAME`")
-	c.RegisterFlagCompletionFunc("context", g.completeContexts)
 	g.addClientFlags(c)
 }
 
@@ -246,8 +245,7 @@ replicates them. Use "quorate drain" to let them finish.`,
 		Example: `  quorate hold app-3 --reason "returns errors"
   quorate hold app-3 --context /shop --keep 1
   quorate hold --context /shop --page sorry.html`,
-		Args:              i.validateArgs,
-		ValidArgsFunction: g.completeWorkerList,
+		Args: i.validateArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()
 			return i.withdrawEach(ctx, g, holdIntent, args, func() error {

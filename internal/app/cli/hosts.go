@@ -68,8 +68,7 @@ requests can reach the workers of every site. Forget a name if clients no longer
 use it, or if workers with only default aliases should serve it.`,
 		Example: `  quorate hosts forget old.example.org --reason "decommissioned"
   quorate hosts forget a.example.org "*.a.example.org"`,
-		Args:              cobra.MinimumNArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			done, raw, err := admin.ForgetHosts.Call(cmd.Context(), g.client, admin.ForgetHostsRequest{Hosts: args, Reason: reason})
 			if err != nil {

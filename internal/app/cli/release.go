@@ -30,8 +30,7 @@ replica and has passed its health checks. After --timeout it exits with 1.`,
   quorate release app-3 --context /shop --wait
   quorate release --domain blue
   quorate release --context /shop`,
-		Args:              i.validateArgs,
-		ValidArgsFunction: g.completeWorkerList,
+		Args: i.validateArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ctx := cmd.Context()
 			if wait && (len(args) == 0 && i.domain == "" || ready.timeout <= 0) || !wait && cmd.Flags().Changed("timeout") {

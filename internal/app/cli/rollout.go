@@ -52,8 +52,7 @@ after a rollback. Ctrl-C only stops waiting.`,
 		Example: `  quorate rollout start /shop --to green --reason "shop 2.4"
   quorate rollout start /shop --to green --steps 100
   quorate rollout start /shop --to-workers app-3 --manual --preview-cookie qa=1`,
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: g.completeRolloutPaths,
+		Args: cobra.ExactArgs(1),
 	}
 	f, plan := c.Flags(), fsm.DefaultRolloutPlan()
 	f.StringVar(&q.To, "to", "", "`DOMAIN` (load-balancing group) of the new version")
@@ -101,11 +100,10 @@ func ifGiven[T any](cmd *cobra.Command, flag string, v *T) *T {
 func rolloutActionCommand(g *globals, e endpoint.Endpoint[admin.RolloutActionRequest, admin.RolloutResult], action, short string) *cobra.Command {
 	var reason string
 	c := &cobra.Command{
-		Use:               action + " PATH",
-		Short:             short,
-		Example:           fmt.Sprintf("  quorate rollout %s /shop\n  quorate rollout %[1]s /shop --reason \"ticket 4711\"", action),
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: g.completeRolloutPaths,
+		Use:     action + " PATH",
+		Short:   short,
+		Example: fmt.Sprintf("  quorate rollout %s /shop\n  quorate rollout %[1]s /shop --reason \"ticket 4711\"", action),
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			raw, r, err := changeRollout(cmd, g, e, admin.RolloutActionRequest{Context: args[0], Reason: reason})
 			if err != nil {
@@ -117,10 +115,6 @@ func rolloutActionCommand(g *globals, e endpoint.Endpoint[admin.RolloutActionReq
 	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the history")
 	g.addClientFlags(c)
 	return c
-}
-
-func (g *globals) completeRolloutPaths(cmd *cobra.Command, _ []string, prefix string) ([]string, cobra.ShellCompDirective) {
-	return g.completeContexts(cmd, nil, prefix)
 }
 
 func changeRollout[Q any](cmd *cobra.Command, g *globals, e endpoint.Endpoint[Q, admin.RolloutResult], q Q) ([]byte, *admin.Rollout, error) {

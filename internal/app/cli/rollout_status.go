@@ -25,8 +25,7 @@ func rolloutStatusCommand(g *globals) *cobra.Command {
 		Short: "Show the rollouts with their figures",
 		Example: `  quorate rollout status
   quorate rollout status /shop --wait`,
-		Args:              cobra.MaximumNArgs(1),
-		ValidArgsFunction: g.completeRolloutPaths,
+		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if wait && len(args) == 0 {
 				return usageError{errors.New("--wait requires a PATH")}

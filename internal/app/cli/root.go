@@ -98,6 +98,7 @@ the replicas share the registrations through Raft.`,
 	)
 	addListCommands(root)
 	addSpellings(root)
+	g.addCompletions(root)
 	wrapArgs(root)
 	setUpHelp(root)
 	return root

@@ -72,7 +72,7 @@ func hiddenCopy(target *cobra.Command, name string) *cobra.Command {
 func copyCommand(target *cobra.Command, name string) *cobra.Command {
 	c := &cobra.Command{
 		Use: name, Short: target.Short, Example: target.Example,
-		Args: target.Args, ValidArgsFunction: target.ValidArgsFunction,
+		Args:    target.Args,
 		PreRunE: target.PreRunE, RunE: target.RunE,
 	}
 	c.Flags().AddFlagSet(target.Flags())

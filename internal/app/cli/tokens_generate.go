@@ -49,7 +49,6 @@ The history attributes changes to NAME.`,
 
 func addRoleFlag(c *cobra.Command, role *string) {
 	c.Flags().StringVar(role, "role", "", "`ROLE` of the token: view, drain or admin")
-	c.RegisterFlagCompletionFunc("role", cobra.FixedCompletions([]string{"view", "drain", "admin"}, cobra.ShellCompDirectiveNoFileComp))
 }
 
 func checkRole(role string) error {

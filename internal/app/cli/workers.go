@@ -40,7 +40,6 @@ subcommand, put -- before it. While a worker is named list,
 		},
 	}
 	c.Flags().StringVar(&at, "at", "", "show the workers at `TIME`: "+history.MomentHelp)
-	c.ValidArgsFunction = g.completeWorkers
 	g.addClientFlags(c)
 	c.AddCommand(workersAddCommand(g), workersRemoveCommand(g), workersWeightCommand(g), workersRollCommand(g))
 	return c
@@ -153,8 +152,7 @@ Warning: the worker's sessions fail over to other workers. A running mod_cluster
 worker registers again; use "quorate hold" to keep it out of service.`,
 		Example: `  quorate workers remove app-9
   quorate workers remove app-9 --reason "host retired"`,
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: g.completeWorkers,
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			after := "If it is still running, it will register again."
 			for _, w := range g.knownWorkers(cmd.Context()) {
@@ -190,41 +188,6 @@ func reregistrationNote(w admin.Worker) string {
 	}
 	return "It is still running, so it will register again, usually within a minute.\n" +
 		"To keep it out of service, stop it, or wait until `quorate workers` lists it and run: " + textfmt.Command("quorate", "hold").Operands(w.Route).String()
-}
-
-// completeWorkers provides shell completion for commands that take one worker name. It offers no
-// names if no replica responds.
-func (g *globals) completeWorkers(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-	if len(args) > 0 {
-		return nil, cobra.ShellCompDirectiveNoFileComp
-	}
-	return g.completeWorkerList(cmd, args, "")
-}
-
-// completeWorkerList completes worker names for commands that take several, omitting those already
-// in args.
-func (g *globals) completeWorkerList(cmd *cobra.Command, args []string, _ string) (names []string, _ cobra.ShellCompDirective) {
-	for _, w := range g.knownWorkers(cmd.Context()) {
-		if !slices.Contains(args, w.Route) {
-			names = append(names, w.Route)
-		}
-	}
-	return names, cobra.ShellCompDirectiveNoFileComp
-}
-
-// completeContexts provides shell completion for context paths. It offers the contexts of the
-// workers in args, or of all workers if args is empty.
-func (g *globals) completeContexts(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-	var names []string
-	for _, w := range g.knownWorkers(cmd.Context()) {
-		if len(args) == 0 || slices.Contains(args, w.Route) {
-			for _, c := range w.Contexts {
-				names = append(names, c.Path)
-			}
-		}
-	}
-	slices.Sort(names)
-	return slices.Compact(names), cobra.ShellCompDirectiveNoFileComp
 }
 
 // knownWorkers returns the registered workers on a best-effort basis. It waits at most one second

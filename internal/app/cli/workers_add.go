@@ -47,8 +47,7 @@ the session ID's suffix after the dot. If the backend adds no route, use
 		Example: `  quorate workers add api-1 --url http://10.0.0.5:9000 --context /api
   quorate workers add api-2 --url https://api-2:9443 --affinity-cookie ROUTEID
   quorate workers add old-1 --url ajp://10.0.0.7:8009 --load 0`,
-		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: cobra.NoFileCompletions,
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			w.Name = args[0]
 			return w.add(cmd.Context(), g, replace)

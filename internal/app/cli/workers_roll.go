@@ -91,7 +91,6 @@ continue after a failure or an interruption, repeat the command with --resume.`,
 	f.BoolVar(&r.resume, "resume", false, "continue with the workers that an earlier run has left drained")
 	f.BoolVar(&r.drain.dryRun, "dry-run", false, "list the workers without changing anything")
 	c.MarkFlagsMutuallyExclusive("domain", "worker")
-	c.RegisterFlagCompletionFunc("context", g.completeContexts)
 	g.addClientFlags(c)
 	return c
 }

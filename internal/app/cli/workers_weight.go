@@ -25,8 +25,7 @@ is on standby, and 100% removes the override. Existing sessions are unaffected.
 The weight stays in effect even if the worker restarts.`,
 		Example: `  quorate workers weight app-3 10% --reason "canary of 2.4"
   quorate workers weight app-3 100%`,
-		Args:              cobra.ExactArgs(2),
-		ValidArgsFunction: g.completeWorkers,
+		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			digits, hasSign := strings.CutSuffix(args[1], "%")
 			percent, err := strconv.Atoi(digits)
