@@ -1,0 +1,76 @@
+package cli
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+func TestErrorResponsesGetACodeAndAHint(t *testing.T) {
+	for _, test := range []struct {
+		status      int
+		body, token string
+		code        endpoint.Code
+		hint        string
+	}{
+		{409, `{"code": "settings_changed", "detail": "other words"}`, "", endpoint.SettingsChanged, ""},
+		{404, `{"code": "not_found", "detail": "no endpoint has the path", "hint": "Look again"}`, "", endpoint.NotFound, "Look again"},
+		{401, `{"code": "token_unverified", "detail": "not ready"}`, "t", endpoint.TokenUnverified, "Try again when"},
+		{401, `{"code": "unauthorized", "detail": "no"}`, "t", endpoint.Unauthorized, "Provide a different token"},
+
+		// Release 0.4.0 sends no codes.
+		{401, `{"detail": "no"}`, "", endpoint.Unauthorized, "Provide a token"},
+		{404, `{"detail": "no endpoint has the path /x"}`, "", endpoint.UnknownEndpoint, "older version"},
+		{400, `{"detail": "unknown query parameter x"}`, "", endpoint.UnknownParameter, "older version"},
+		{409, `{"detail": "the shared settings have changed since index 7"}`, "", endpoint.SettingsChanged, ""},
+		{400, `{"detail": "has * instead of a secret"}`, "", endpoint.MaskedSecret, ""},
+		{404, `{"detail": "no worker \"instead of a secret\""}`, "", endpoint.NotFound, ""},
+	} {
+		c := &apiClient{token: test.token}
+		err := c.statusError(admin.GetStatus.Request(admin.AtRequest{}), test.status, []byte(test.body))
+		hinted, _ := errors.AsType[textfmt.Hinted](err)
+		hintMatches := strings.Contains(hinted.Hint, test.hint) && (hinted.Hint == "") == (test.hint == "")
+		if endpoint.CodeOf(err) != test.code || statusCodeOf(err) != test.status || !hintMatches {
+			t.Errorf("%s: code %q, status %d, hint %q", test.body, endpoint.CodeOf(err), statusCodeOf(err), hinted.Hint)
+		}
+	}
+}
+
+func TestResponsesOfOtherServersGetAHint(t *testing.T) {
+	c := &apiClient{adminAddress: adminAddress{addr: "lb1:7302", base: "http://lb1:7302"}}
+	for body, want := range map[string]string{
+		"<html>Bad Request</html>":                        hintAdminPort,
+		`{"error": "bad"}`:                                hintAdminPort,
+		"Client sent an HTTP request to an HTTPS server.": "--addr https://lb1:7302",
+	} {
+		err := c.statusError(admin.GetStatus.Request(admin.AtRequest{}), http.StatusBadRequest, []byte(body))
+		if hinted, _ := errors.AsType[textfmt.Hinted](err); !strings.Contains(hinted.Hint, want) {
+			t.Errorf("%s: %v, hint %q", body, err, hinted.Hint)
+		}
+	}
+}
+
+func TestStatusWaitRetriesOnlyAnUnverifiedToken(t *testing.T) {
+	for code, want := range map[endpoint.Code]int{endpoint.TokenUnverified: 0, endpoint.Unauthorized: 1} {
+		var requests atomic.Int32
+		replica := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			if requests.Add(1) > 1 {
+				json.NewEncoder(w).Encode(sampleStatus())
+				return
+			}
+			w.WriteHeader(http.StatusUnauthorized)
+			fmt.Fprintf(w, `{"code": %q, "detail": "unknown token"}`, code)
+		}))
+		t.Cleanup(replica.Close)
+		runOffline("status --wait 1m --addr "+replica.URL).want(t, want)
+	}
+}
