@@ -73,7 +73,7 @@ type Cluster struct {
 	Address           string     `key:"address" also:"port|listen|bind" default:"0.0.0.0:7300" rule:"address" doc:"Listen address for Raft and other requests between replicas (TCP, TLS 1.3)"`
 	GossipAddress     string     `key:"gossip_address" default:"0.0.0.0:7301" rule:"address" doc:"Listen address for gossip, which replicas use to discover each other (TCP and UDP)"`
 	AdvertiseAddress  string     `key:"advertise_address" rule:"host" doc:"Host name or IP address at which the other replicas reach this replica. Detected automatically by default"`
-	Join              []string   `key:"join" also:"peers|seeds" rule:"remote" doc:"Gossip addresses of other replicas. DNS names are resolved on every attempt"`
+	Join              []string   `key:"join" also:"peers|seeds" rule:"remote" doc:"Gossip addresses of other replicas. The default port is 7301. DNS names are resolved on every attempt"`
 	BootstrapExpect   int        `key:"bootstrap_expect" default:"1" doc:"Number of replicas that form a new cluster: 1, 3, 5 or 7"`
 	PermanentReplicas []string   `key:"permanent_replicas" rule:"name" doc:"Names of the replicas that an orchestrator such as Kubernetes always runs. If set, all other replicas leave the cluster when they stop, and removed or replaced replicas rejoin automatically"`
 	SecretFile        string     `key:"secret_file" file:"secret" reload:"yes" doc:"Cluster secrets, one per line, identical on all replicas. The first is used; the others are also accepted, for rotation"`
@@ -446,7 +446,7 @@ type Admin struct {
 	Address      string               `key:"address" also:"port|listen|bind" default:"127.0.0.1:7302" rule:"address" doc:"Listen address"`
 	TLS          AdminTLS             `key:"tls" doc:"TLS for the admin port"`
 	AllowedCIDRs Auto[[]netip.Prefix] `key:"allowed_cidrs" doc:"Networks that can connect. Loopback is always allowed. auto: any network if a token or client certificate is required, otherwise only loopback"`
-	TokensFile   string               `key:"tokens_file" file:"secret" reload:"yes" doc:"API tokens, one per line: name, role and hash. Generate them with quorate token"`
+	TokensFile   string               `key:"tokens_file" file:"secret" reload:"yes" doc:"API tokens, one per line: name, role and hash. Generate them with quorate tokens generate"`
 	Console      bool                 `key:"console" default:"true" doc:"Serve the web console at /"`
 	Manager      Manager              `key:"manager" doc:"The httpd-compatible manager page, /mod_cluster-manager"`
 }
