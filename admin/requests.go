@@ -7,7 +7,7 @@ import (
 
 // RequestReport is the response to GET /api/v1/requests/{id}.
 type RequestReport struct {
-	Request *requestlog.Request `json:"request"`          // the record of the request
+	Request *requestlog.Request `json:"request"`          // the record of the request; never null in a successful response
 	Source  string              `json:"source,omitempty"` // where it was found: `memory` or `access log`
 	Routing []Step              `json:"routing"`          // the routing decision, with the state at the request's `index`
 	Events  []Happening         `json:"events"`           // the history from a minute before the request to a minute after it, newest first

@@ -27,7 +27,7 @@ type Question struct {
 	Port        int        `query:"port" min:"0" max:"65535"` // the listener's port; the default is that of the host or the scheme
 	Certificate bool       `query:"certificate"`              // the client presents a valid certificate
 
-	// URL can replace Host and Path, and supplies the default of Scheme.
+	// URL is the whole URL, instead of Host and Path. It also supplies the default of Scheme.
 	URL string `query:"url"`
 }
 

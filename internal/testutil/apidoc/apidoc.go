@@ -30,7 +30,7 @@ type API struct {
 	source     Source
 	comments   *comments
 	operations []*operation
-	objects    []*object // in order of first use
+	objects    []*object // sorted by name
 	problems   []string
 }
 
@@ -73,6 +73,7 @@ func Load(source Source) (*API, error) {
 		api.addMessages(op)
 	}
 	api.objectFor(reflect.TypeFor[endpoint.Error](), false)
+	slices.SortFunc(api.objects, func(a, b *object) int { return cmp.Compare(a.name, b.name) })
 	if err := api.comments.err; err != nil {
 		return nil, err
 	}

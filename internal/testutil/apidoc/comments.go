@@ -97,12 +97,15 @@ func fieldComment(f *ast.Field, name string) string {
 // goName matches a word that can be the Go name of a field, unless it starts a sentence or is code.
 var goName = regexp.MustCompile("([^.`] )([A-Z][A-Za-z0-9]*)\\b")
 
-// describeField turns the comment of a field into its description. It drops a leading "Name is", and
-// replaces the Go names of the owner's fields by their names in the message.
+var leadingVerb = regexp.MustCompile(`^(is|has|lists) `)
+
+// describeField turns the comment of a field into its description. It drops a leading "Name is",
+// "Name has" or "Name lists", and replaces the Go names of the owner's fields by their names in the
+// message.
 func describeField(text string, owner reflect.Type, f endpoint.Field) string {
 	text = joinLines(text)
 	if rest, ok := strings.CutPrefix(text, f.Struct.Name+" "); ok {
-		text = strings.TrimPrefix(rest, "is ")
+		text = leadingVerb.ReplaceAllString(rest, "")
 	}
 	names := map[string]string{}
 	for _, sibling := range endpoint.Fields(owner) {

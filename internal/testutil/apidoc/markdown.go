@@ -104,7 +104,7 @@ func writeProperties(page *strings.Builder, title string, properties []property,
 func (p property) describeType(inRequest bool) string {
 	text := p.shape.String()
 	if values := p.Enum(); values != nil {
-		text = "`" + strings.Join(values, "`, `") + "`"
+		text = "`" + strings.Join(values, "` or `") + "`"
 	}
 	if p.In == endpoint.InQuery && p.shape.kind == "integer" {
 		least, most := p.Range()

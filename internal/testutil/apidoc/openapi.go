@@ -107,7 +107,7 @@ func (op *operation) requestBody() node {
 // opaqueSchema returns the schema of a body that has no Go type.
 func opaqueSchema(mediaType string) node {
 	switch {
-	case mediaType == "application/json", mediaType == "application/yaml":
+	case mediaType == "application/json":
 		return node{"type": "object"}
 	case strings.HasPrefix(mediaType, "text/"):
 		return node{"type": "string"}
@@ -115,16 +115,26 @@ func opaqueSchema(mediaType string) node {
 	return node{"type": "string", "format": "binary"}
 }
 
+// streamSchema returns the schema of server-sent events. OpenAPI 3.1 does not define whether it applies
+// to the text of the whole stream or to each parsed event, and tools differ, so it describes both.
+func streamSchema(data *object) node {
+	event := node{"type": "object", "required": []string{"data"}, "properties": node{
+		"id":   node{"type": "string"},
+		"data": node{"type": "string", "contentMediaType": "application/json", "contentSchema": data.reference()},
+	}}
+	return node{"oneOf": []node{{"type": "string"}, event}}
+}
+
 func content(mediaType string, schema node) node { return node{mediaType: node{"schema": schema}} }
 
 func (api *API) responses(op *operation) node {
 	success := node{"description": "OK", "content": content("application/json", node{"type": "object"})}
 	switch {
+	case op.MediaType != "" && op.result != nil:
+		success["description"] = "The data of each event is JSON with the schema " + op.result.name
+		success["content"] = content(op.MediaType, streamSchema(op.result))
 	case op.MediaType != "":
 		success["content"] = content(op.MediaType, opaqueSchema(op.MediaType))
-		if op.result != nil {
-			success["description"] = "The data of each event is JSON with the schema " + op.result.name
-		}
 	case op.result != nil:
 		success["content"] = content("application/json", op.result.reference())
 	}
