@@ -76,8 +76,11 @@ func TestReferenceHasTheCommentsAndTypes(t *testing.T) {
 		"| `wall` | string, in the path | The wall |\n| `coats` | 1 to 3 | How often |\n",
 		"| `color` | `red` or `blue`, required | The color |\n| `reason` | string | Why |\n",
 		"| `dry` | time or null | When the last of the `layers` is [dry](paint.md#drying) |\n",
-		"| `layers` | list of [Layer](#layer-object), optional | Old \\| new |\n\n",
+		"| `layers` | list of [Layer](#layer-object), optional | Old \\| new |\n",
 	)
+	if strings.Contains(api.Reference(), "Secret") {
+		t.Error("the reference lists a field that is not encoded")
+	}
 }
 
 func TestSchemasFollowTheJSONEncoding(t *testing.T) {
