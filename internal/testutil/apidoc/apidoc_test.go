@@ -19,7 +19,7 @@ type paintRequest struct {
 }
 
 type paintResult struct {
-	// Dry is when the last of the Layers is [dry](paint.md#drying).
+	// Dry is when the last of the Layers is [dry](#drying).
 	Dry    *time.Time `json:"dry"`
 	Layers []layer    `json:"layers,omitempty"` // old | new
 	Secret string     `json:"-"`
@@ -37,7 +37,7 @@ type faultyResult struct {
 
 // Wall
 var (
-	// paint [paints](paint.md) a wall.
+	// paint [paints](#painting) a wall.
 	//
 	// The wall must be clean.
 	paint = endpoint.Endpoint[paintRequest, paintResult]{
@@ -71,11 +71,11 @@ func TestReferenceHasTheCommentsAndTypes(t *testing.T) {
 	}
 	wantParts(t, api.Reference(),
 		"| [`POST /walls/{wall}`](#post-wallswall) | admin | Paints a wall |\n",
-		"## Wall endpoints\n\n### POST /walls/{wall}\n\n[Paints](paint.md) a wall.\n\nThe wall must be clean.\n",
+		"## Wall endpoints\n\n### POST /walls/{wall}\n\n[Paints](#painting) a wall.\n\nThe wall must be clean.\n",
 		"* Body: [paintRequest](#paintrequest-object). At most 1 MiB.\n",
 		"| `wall` | string, in the path | The wall |\n| `coats` | 1 to 3 | How often |\n",
 		"| `color` | `red` or `blue`, required | The color |\n| `reason` | string | Why |\n",
-		"| `dry` | time or null | When the last of the `layers` is [dry](paint.md#drying) |\n",
+		"| `dry` | time or null | When the last of the `layers` is [dry](#drying) |\n",
 		"| `layers` | list of [Layer](#layer-object), optional | Old \\| new |\n",
 	)
 	if strings.Contains(api.Reference(), "Secret") {
