@@ -24,7 +24,7 @@ TARGETS    ?= linux/386 linux/arm linux/arm64 linux/ppc64le linux/s390x windows/
 	darwin/amd64 darwin/arm64 freebsd/amd64 illumos/amd64 solaris/amd64
 
 .PHONY: help build demo test test-short test-e2e test-race mutate gate every-fault self-test check soak lint compile fuzz smoke cost bench microbench profile release package image clean \
-	check-tomcat check-interop check-older-servers check-console check-protocols check-grpc check-bystanders check-packaging check-cluster check-latency check-floating-ips check-acme check-kubernetes \
+	check-tomcat check-interop check-older-servers check-console check-api check-protocols check-grpc check-bystanders check-packaging check-cluster check-latency check-floating-ips check-acme check-kubernetes \
 	windows-binary check-windows check-mixed-platforms check-scale check-386 soak-faults soak-sim soak-race soak-random soak-tests
 
 .DEFAULT_GOAL := build
@@ -117,7 +117,7 @@ gate:           ## Run the release check, or resume it (needs Debian, root and a
 	.ci/install check
 	.ci/gate $(STEPS)
 
-check: STEPS ?= compile check-386 smoke fuzz check-interop check-agent check-console check-protocols check-grpc check-bystanders check-packaging check-cluster check-latency
+check: STEPS ?= compile check-386 smoke fuzz check-interop check-agent check-console check-api check-protocols check-grpc check-bystanders check-packaging check-cluster check-latency
 check: export FUZZTIME ?= 3s
 soak: STEPS ?= soak-faults soak-sim soak-race soak-random soak-tests check-scale
 check:          ## Run compile, smoke, brief fuzzing and the check-* suites (needs Debian and root); STEPS selects some
@@ -145,6 +145,10 @@ check-older-servers: ## Test with Tomcat 6 to 8.5, JBoss AS 7, WildFly 8 and 10 
 check-console:  ## Test the web console in Chromium
 	.ci/install check
 	$(CHECK) -run '^TestCheck' $(E2E)/console
+
+check-api: build ## Test the OpenAPI description with a validator, schemathesis and a generated Python client (needs root)
+	.ci/install api
+	QUORATE_BINARY="$(CURDIR)/bin/quorate" $(CHECK) -run '^TestCheck' $(E2E)/openapi
 
 check-protocols: ## Test with h2spec, HTTP/2 clients, access log parsers and a million rate-limited clients
 	.ci/install check

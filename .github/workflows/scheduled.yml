@@ -26,6 +26,7 @@ jobs:
           - check STEPS=check-interop
           - check STEPS=check-agent
           - check STEPS=check-console
+          - check STEPS=check-api
           - check STEPS=check-protocols
           - check STEPS=check-grpc
           - check STEPS=check-bystanders
