@@ -65,6 +65,7 @@ type survey struct {
 	sites       map[string]site // by alias set key and route
 	hostClasses map[string]hostClass
 	outcomes    map[sample]outcome
+	siteHosts   []string // see sortedSiteHosts
 
 	findings map[findingKey]*Unserved
 	order    []*Unserved
@@ -168,6 +169,9 @@ func (s *survey) checkGroup(o origin, g *pathGroup, path string) {
 		p := &groups[i]
 		n := p.candidateAt(0).node
 		s.checkSite(o, s.siteOf(p.aliases, n.Route, n.Record().Config.Host), path)
+	}
+	if slices.ContainsFunc(groups, func(p hostGroup) bool { return p.aliases.matchesAll }) {
+		s.checkOtherSites(o, path)
 	}
 }
 

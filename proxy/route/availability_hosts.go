@@ -14,6 +14,10 @@ const (
 	// that is a known alias if a worker serves all hosts, and a known alias excludes all other workers.
 	anyHost = "?"
 
+	// anyKnownHost stands for the known aliases that have no worker of their own at a path. Only the
+	// workers for all hosts receive their requests.
+	anyKnownHost = "*"
+
 	maxSampleHosts = 16 // per virtual host and per rule
 )
 
@@ -125,4 +129,38 @@ func (s *survey) checkSite(o origin, x site, path string) {
 			s.report(u, name, actions[i], served && (x.public == nil || !u.Misrouted && s.classOf(name).vhosts == 1))
 		}
 	}
+}
+
+// checkOtherSites reports the sites that depend on the workers for all hosts at a path, if those are
+// unavailable. The sample for anyHost does not show this, because it also reaches all other workers.
+func (s *survey) checkOtherSites(o origin, path string) {
+	unknown, _ := s.check(o, anyHost, path)
+	known, _ := s.check(o, anyKnownHost, path)
+	if known.failure == nil || known.failure == unknown.failure {
+		return
+	}
+	// A host is served only if it has a worker at the path, so the number of samples is bounded by
+	// the path's own aliases.
+	notServed := 0
+	for _, name := range s.sortedSiteHosts() {
+		result, action := s.check(o, name, path)
+		if result.served {
+			continue
+		}
+		if result.failure == known.failure {
+			s.report(result.failure, name, action, false)
+		}
+		if notServed++; notServed == maxSampleHosts {
+			return
+		}
+	}
+}
+
+// sortedSiteHosts returns the remembered host names, which exclude default aliases and machine names.
+func (s *survey) sortedSiteHosts() []string {
+	if s.siteHosts == nil {
+		s.table.remembered.names.each(func(name, _ string) { s.siteHosts = append(s.siteHosts, name) })
+		slices.Sort(s.siteHosts)
+	}
+	return s.siteHosts
 }

@@ -19,6 +19,7 @@ func TestUnservedAgreesWithDecide(t *testing.T) {
 		pick := func(options ...string) string { return rapid.SampledFrom(options).Draw(t, "option") }
 		w := newFixture()
 		aliasesAt := map[string][]string{}
+		var allAliases []string
 		for i := range rapid.IntRange(1, 5).Draw(t, "workers") {
 			name, alias, path := fmt.Sprint("w", i), pick("a.example", "b.example", "*.c.example", "*"), pick("/", "/shop", "/shop/api")
 			config := nodeConfig(8000 + i)
@@ -33,6 +34,7 @@ func TestUnservedAgreesWithDecide(t *testing.T) {
 				alias = unlistedHost
 			}
 			aliasesAt[path] = append(aliasesAt[path], normalizeAlias(alias))
+			allAliases = append(allAliases, normalizeAlias(alias))
 		}
 		settings := fsm.DefaultSettings()
 		settings.UseAlias = pick("auto", "true", "false")
@@ -67,6 +69,9 @@ func TestUnservedAgreesWithDecide(t *testing.T) {
 			}
 		}
 		for path, aliases := range aliasesAt {
+			if slices.Contains(aliases, unlistedHost) { // a worker for all hosts also serves the other sites
+				aliases = allAliases
+			}
 			for _, host := range aliases {
 				if slices.Contains(failing(host, path), path) && !slices.Contains(reported, path) {
 					t.Fatalf("%s on %s is not served, but only %q are reported", path, host, reported)

@@ -88,6 +88,7 @@ func TestUnservedApplicationIsAProblem(t *testing.T) {
 	one := none.worker("w1", "blue", "localhost", "/shop")
 	two := one.worker("w2", "blue", "localhost", "/shop")
 	blueGreen := one.worker("w2", "green", "localhost", "/shop")
+	standbyDown := one.worker("w2", "blue", "*", "/shop").down("w2")
 	toBalancer := func(name string) fsm.Rule { return fsm.Rule{PathPrefix: "/shop", Action: "route", Balancer: name} }
 	testers := fsm.Rule{When: []fsm.Condition{{Cookie: "beta"}}, Action: "route", Balancer: "green"}
 	required := func(a fsm.Application) func(*fsm.Settings) {
@@ -113,6 +114,11 @@ func TestUnservedApplicationIsAProblem(t *testing.T) {
 		"a worker for all hosts":          {one.worker("w2", "blue", "*", "/shop").operator(fsm.OpDrain, "w1", ""), ""},
 		"a standby for all hosts is down": {one.worker("w2", "blue", "*", "/shop").down("w2"), ""},
 		"only it serves other hosts":      {one.worker("w2", "blue", "*", "/shop").down("w2").settings(func(s *fsm.Settings) { s.UseAlias = "true" }), "no_usable_worker: /shop: w2 down"},
+		"only it serves a known host":     {standbyDown.worker("w3", "blue", "b.example", "/api"), "no_usable_worker: /shop on b.example: w2 down"},
+		"only it serves a vacant host":    {standbyDown.worker("w3", "blue", "b.example", "/api").app(fsm.OpRemove, "w3", "b.example", "/api"), "no_usable_worker: /shop on b.example: w2 down"},
+		"each known host is served":       {standbyDown.worker("w3", "blue", "b.example", "/shop"), ""},
+		"the known host is rejected":      {standbyDown.worker("w3", "blue", "b.example", "/api").rules(fsm.Rule{Hosts: []string{"b.example"}, PathPrefix: "/shop", Action: "reject"}), ""},
+		"only it serves a machine name":   {standbyDown.worker("w3", "blue", "localhost,w3", "/api"), ""},
 		"a wildcard is down":              {one.worker("w2", "blue", "*.b.example", "/shop").down("w2"), "no_usable_worker: /shop on *.b.example: w2 down"},
 		"another site":                    {none.worker("w1", "blue", "a.example", "/").worker("w2", "blue", "b.example", "/").down("w2"), "no_usable_worker: / on b.example: w2 down"},
 		"aliases are ignored":             {none.worker("w1", "blue", "a.example", "/").worker("w2", "blue", "b.example", "/").down("w2").settings(func(s *fsm.Settings) { s.UseAlias = "false" }), ""},
