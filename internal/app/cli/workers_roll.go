@@ -101,13 +101,7 @@ func (r *roll) run(ctx context.Context) error {
 		return fmt.Errorf("workers roll: %w", err)
 	}
 	if r.drain.dryRun {
-		for _, w := range queue {
-			d := r.drainerOf(w)
-			if d.dryRun = false; !w.drained { // check --keep without printing the effect
-				err = cmp.Or(err, d.preview(ctx, r.g, drainIntent))
-			}
-		}
-		if err != nil {
+		if err := r.previewQueue(ctx, queue); err != nil {
 			return fmt.Errorf("workers roll: %w", err)
 		}
 		raw, _ := json.Marshal(map[string][]string{"workers": namesOf(queue)})
@@ -128,6 +122,22 @@ func (r *roll) run(ctx context.Context) error {
 		done += len(batch)
 	}
 	r.printProgress("Deployed %s to %s in %s.", r.ready.path, textfmt.Plural(done, "worker", "workers"), textfmt.Duration(time.Since(began)))
+	return nil
+}
+
+// previewQueue sends the dry run of each worker's next change, without printing its effect. This
+// checks --keep, and that a quorum confirms the state of the replica.
+func (r *roll) previewQueue(ctx context.Context, queue []*rollWorker) error {
+	for _, w := range queue {
+		d, op := r.drainerOf(w), drainIntent
+		d.dryRun = false
+		if w.drained {
+			d.Keep, op = 0, releaseIntent
+		}
+		if err := d.preview(ctx, r.g, op); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 

@@ -1,7 +1,10 @@
 package cli
 
 import (
+	"encoding/json"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -65,4 +68,25 @@ func TestRollMarkerNamesTheNextWorkerThatIsNotDrained(t *testing.T) {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
 	}
+}
+
+// A replica without a quorum can still list a run that has ended, so its status alone proves nothing.
+func TestRollDryRunNeedsQuorumIfAllWorkersAreDrained(t *testing.T) {
+	t.Parallel()
+	marker := fmt.Sprintf(markerFormat, "/shop", 42, "10.0.0.1", 8009, "")
+	var status admin.Status
+	status.Workers.Holds = []admin.Intent{{Route: "w1", Hold: admin.Hold{Mode: "drain", Reason: marker}}}
+	stale := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		switch {
+		case r.Method != http.MethodGet:
+			http.Error(w, `{"code": "no_quorum", "detail": "the cluster has no leader"}`, http.StatusServiceUnavailable)
+		case r.URL.Path == admin.GetStatus.Path:
+			json.NewEncoder(w).Encode(status)
+		default:
+			json.NewEncoder(w).Encode(admin.Workers{Workers: []admin.Worker{}})
+		}
+	}))
+	defer stale.Close()
+	runOffline("workers roll --context /shop --resume --dry-run --addr "+stale.Listener.Addr().String()+" -- true").want(t, 1, "no leader")
 }

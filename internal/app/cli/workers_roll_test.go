@@ -146,6 +146,8 @@ func TestWorkersRoll(t *testing.T) {
 		wantHolds(t, s, "f", "f2")
 		runRoll(t, s, "--context /fail", nil).wantOrder(t).want(t, 1, "has stopped at f2")
 		runRoll(t, s, "--context /fail --resume --only-context", nil).wantOrder(t).want(t, 1, "the same --only-context")
+		runRoll(t, s, "--context /fail --resume --dry-run", nil).wantOrder(t).want(t, 0, "f2, f3, f4")
+		wantHolds(t, s, "f", "f2")
 
 		addWorkers(t, s, "/bystander", "", "b1", "b2")
 		runRoll(t, s, "--context /bystander --dry-run", nil).want(t, 0, "b1, b2")
