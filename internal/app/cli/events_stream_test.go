@@ -46,6 +46,8 @@ func (s *eventScript) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch response {
 	case "401":
 		http.Error(w, `{"detail": "no such token"}`, http.StatusUnauthorized)
+	case tokenUnverified:
+		http.Error(w, `{"code": "token_unverified", "detail": "this replica is not ready"}`, http.StatusUnauthorized)
 	case "503":
 		http.Error(w, `{"detail": "starting"}`, http.StatusServiceUnavailable)
 	default:
@@ -61,6 +63,9 @@ func (s *eventScript) wantResumedAt(t *testing.T, want ...string) {
 		t.Errorf("Last-Event-ID: %q, want %q", s.resumedAt, want)
 	}
 }
+
+// tokenUnverified is the response of a restarted replica that has not yet received the cluster's tokens.
+const tokenUnverified = "401, unverified"
 
 const streamStops = ": " + admin.StreamStops + "\n\n"
 
@@ -110,6 +115,19 @@ func TestFollowedEventsMoveToAnotherAddress(t *testing.T) {
 		t.Errorf("printed %s", got)
 	}
 	second.wantResumedAt(t, "7.1")
+}
+
+func TestFollowedEventsWaitUntilTheReplicaKnowsTheToken(t *testing.T) {
+	t.Parallel()
+	replica := eventScript{responses: []string{
+		sentEvent(7, 0, "CONFIG") + streamStops,
+		tokenUnverified,
+		sentEvent(8, 0, "HOLD") + ": the token was revoked\n\n",
+	}}
+	r := runOffline("events -f -o json --addr "+replica.start(t)).want(t, 1, "was revoked")
+	if got := printedOps(t, r); got != "CONFIG HOLD" {
+		t.Errorf("printed %s", got)
+	}
 }
 
 func TestEventsFailWhereResumingCannotHelp(t *testing.T) {
