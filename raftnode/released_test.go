@@ -39,7 +39,9 @@ func TestReleasedDirectories(t *testing.T) {
 			}
 			c.run(r)
 			c.awaitReady(r)
-			register(t, r, "app-4")
+			added := configCommand("app-4")
+			added.Config.Host = "127.0.0.4" // its port depends on the order of the tests, and can be that of a stored worker
+			mustPropose(t, r, added)
 			eventually(t, "its history reaches from the first entry to the new ones", func() bool {
 				all, err := wholeHistory(r, r.State().Index)
 				return err == nil && all[boot.Index] == boot.State.Hash()
