@@ -3,14 +3,18 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/internal/testutil/e2ekit"
 )
 
@@ -72,6 +76,7 @@ func TestUnhealthyApplicationIsReported(t *testing.T) {
 	broken[0].Store(true)
 	broken[2].Store(true)
 	expect(2, "status", "Degraded: /shop fails its health check on all workers")
+	expect(1, "status", "/shop is failing")
 	if _, worker, err := e2ekit.Get(c.Replicas[2].Traffic, "/shop/", ""); worker == "" {
 		t.Errorf("no worker received the request: %v", err)
 	}
@@ -79,7 +84,16 @@ func TestUnhealthyApplicationIsReported(t *testing.T) {
 	for i := range broken {
 		broken[i].Store(false)
 	}
-	c.AwaitHealthy(0, 1, 2)
+	for i := range c.Replicas {
+		e2ekit.WaitFor(t, e2ekit.Timeout, "the recovery", func() error {
+			// The failed requests count for another minute.
+			left := slices.DeleteFunc(c.Status(i).Problems, func(p admin.Problem) bool { return p.Code == "application_failing" })
+			if len(left) > 0 {
+				return errors.New(localcluster.Problems(left))
+			}
+			return nil
+		})
+	}
 	expect(0, "events", "CLEARED")
 	expect(0, "why /shop/ --at "+whileEjected, "ejected")
 	if len(c.LogLines(0, "application unhealthy")) == 0 || len(c.LogLines(0, "application recovered")) == 0 {

@@ -18,7 +18,6 @@ type detector func(*analysis) []admin.Problem
 var detectors = []detector{
 	unservedProblems,
 	shortageProblems,
-	failingProblems,
 	membershipProblems,
 	driftProblems,
 	expiryProblems,
@@ -31,6 +30,7 @@ var detectors = []detector{
 	healthProblems,
 	rolloutProblems,
 	overloadProblems,
+	failingProblems, // after the problems that can name its cause
 	hostLimitProblems,
 	sinceFirstSeen(floatingIPProblems),
 	orderProblems,

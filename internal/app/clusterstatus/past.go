@@ -53,6 +53,7 @@ func BuildPast(in *PastInput) admin.Status {
 	a.addWorkers(workerStatusesAt(in.Table, in.Instant), nil)
 	a.addAvailability()
 	out.Problems = a.detect(pastDetectors)
+	out.Notes = append(out.Notes, "failed requests are not recorded, so an application may have been failing at that time")
 	if in.ReplicasKnown {
 		fillHistoricalReplicas(out, in.Members, in.Leader, in.Silent)
 	} else {
