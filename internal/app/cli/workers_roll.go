@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
@@ -159,15 +160,36 @@ func (r *roll) drainerOf(w *rollWorker) *drainer {
 const rollPatience = time.Minute
 
 // send sends a drain or release. It retries after transient errors and, if patient is set, after a refusal.
+// If the change has failed but an attempt may have applied it, the error is an uncertainChangeError.
 func (r *roll) send(ctx context.Context, d *drainer, op *intent, patient bool) (raw []byte, now admin.Drain, err error) {
-	for began := time.Now(); ; {
+	began, uncertain := time.Now(), false
+	for attempt := 1; ; attempt++ {
 		raw, now, err = d.send(ctx, r.g, op)
+		if err == nil {
+			return raw, now, nil
+		}
+		uncertain = uncertain || isTransient(err) && endpoint.CodeOf(err) != endpoint.NoQuorum
 		mayPass := isTransient(err) || patient && statusCodeOf(err) == http.StatusConflict
-		if err == nil || !mayPass || time.Since(began) > rollPatience || syncutil.Sleep(ctx, time.Second) != nil {
-			return raw, now, err
+		if !mayPass || time.Since(began) > rollPatience {
+			break
+		}
+		if attempt == 1 && isTransient(err) {
+			r.printProgress("%s: %v; retrying for up to %s", d.worker, err, textfmt.Duration(rollPatience))
+		}
+		if syncutil.Sleep(ctx, time.Second) != nil {
+			break
 		}
 	}
+	if uncertain {
+		err = uncertainChangeError{err}
+	}
+	return nil, now, err
 }
+
+// An uncertainChangeError is the error of a change that an attempt may nevertheless have applied.
+type uncertainChangeError struct{ error }
+
+func (e uncertainChangeError) Unwrap() error { return e.error }
 
 // checkUndisturbed returns an error if an operator or another run has drained, held or released the worker.
 // This run must neither deploy to it nor release it.
@@ -194,7 +216,8 @@ func (r *roll) drainBatch(ctx context.Context, queue []*rollWorker, isFirst bool
 		}
 		wasDrained := w.drained
 		w.raw, w.status, err = r.send(ctx, d, drainIntent, patient)
-		w.began, w.drained = time.Now(), wasDrained || err == nil || isTransient(err)
+		_, uncertain := errors.AsType[uncertainChangeError](err)
+		w.began, w.drained = time.Now(), wasDrained || err == nil || uncertain
 		if err == nil {
 			w.marker = d.Reason
 		}

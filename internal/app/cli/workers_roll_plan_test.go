@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/quorate/quorate/admin"
@@ -89,4 +90,25 @@ func TestRollDryRunNeedsQuorumIfAllWorkersAreDrained(t *testing.T) {
 	}))
 	defer stale.Close()
 	runOffline("workers roll --context /shop --resume --dry-run --addr "+stale.Listener.Addr().String()+" -- true").want(t, 1, "no leader")
+}
+
+func TestFailedRollReportsADrainOnlyIfItMayHaveBeenApplied(t *testing.T) {
+	t.Parallel()
+	for code, advice := range map[string]string{"no_quorum": "Nothing was changed", "outcome_unknown": "Still drained: w1"} {
+		var attempts atomic.Int64
+		replica := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			switch {
+			case r.URL.Path == admin.ListWorkers.Path:
+				json.NewEncoder(w).Encode(admin.Workers{Workers: []admin.Worker{{Route: "w1", Contexts: []admin.Context{{Path: "/shop"}}}}})
+			case r.Method == http.MethodGet:
+				fmt.Fprint(w, "{}")
+			case attempts.Add(1) == 1:
+				http.Error(w, `{"code": "`+code+`", "detail": "no leader"}`, http.StatusServiceUnavailable)
+			default:
+				http.Error(w, `{"code": "refused", "detail": "the last worker"}`, http.StatusConflict)
+			}
+		}))
+		defer replica.Close()
+		runOffline("workers roll --context /shop --addr "+replica.Listener.Addr().String()+" -- true").want(t, 1, "no leader; retrying", advice)
+	}
 }
