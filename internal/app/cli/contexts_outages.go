@@ -107,7 +107,7 @@ the next shorter context path.`,
 			target.Path = args[0]
 			done, raw, err := admin.ForgetOutage.Call(cmd.Context(), g.client, admin.ForgetOutageRequest{Context: target.Path, Alias: target.Alias, Reason: target.Reason})
 			if err != nil {
-				return fmt.Errorf("forget: %w", err)
+				return fmt.Errorf("contexts forget: %w", err)
 			}
 			target.warnUnconfirmed(g, done.Unconfirmed)
 			return g.printResult(raw, "The outage of %s%s is forgotten.", target.Alias, done.Context)

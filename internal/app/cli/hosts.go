@@ -72,7 +72,7 @@ use it, or if workers with only default aliases should serve it.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			done, raw, err := admin.ForgetHosts.Call(cmd.Context(), g.client, admin.ForgetHostsRequest{Hosts: args, Reason: reason})
 			if err != nil {
-				return fmt.Errorf("forget: %w", err)
+				return fmt.Errorf("hosts forget: %w", err)
 			}
 			g.warnUnconfirmed(done.Unconfirmed)
 			return g.printResult(raw, "The cluster has forgotten %s.", textfmt.Some(done.Hosts, 5))

@@ -26,7 +26,7 @@ creates a second, independent cluster (split brain). Run it only once.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			_, raw, err := admin.InitCluster.Call(cmd.Context(), g.client, endpoint.None{})
 			if err != nil {
-				return fmt.Errorf("init: %w", err)
+				return err // the replica's message names the operation
 			}
 			if g.output == "json" {
 				return g.printRaw(raw)

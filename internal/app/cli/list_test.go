@@ -45,6 +45,7 @@ func TestNounsListWithAndWithoutASubcommand(t *testing.T) {
 func TestUnknownCommandSuggestsWhatWasMeant(t *testing.T) {
 	for typed, want := range map[string]string{
 		"undrain": "release", "unhold": "release", "enable": "release", "disable": "drain", "drian": "drain",
+		"workers remvoe": "remove", "workers rm": "remove", "rollout strat": "start", "config aply": "apply", "tokens remove": "revoke",
 	} {
 		runOffline(typed+" w1").want(t, 2, "did you mean "+want+"?")
 	}

@@ -106,8 +106,9 @@ func removeCommand(g *globals) *cobra.Command {
 	var reason string
 	var yes bool
 	c := &cobra.Command{
-		Use:   "remove NAME|ID",
-		Short: "Permanently remove a replica from the cluster",
+		Use:        "remove NAME|ID",
+		SuggestFor: []string{"rm", "delete"},
+		Short:      "Permanently remove a replica from the cluster",
 		Long: `A leader first transfers leadership. A voter is replaced by a non-voter if one
 exists. The command fails if the cluster would lose quorum. On a terminal, it
 asks for confirmation if the replica is running.

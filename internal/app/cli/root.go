@@ -33,8 +33,6 @@ the replicas share the registrations through Raft.`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          unknownCommand,
-
-		SuggestionsMinimumDistance: 2,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if showVersion {
 				return writeVersion(g.stdout)
@@ -51,8 +49,9 @@ the replicas share the registrations through Raft.`,
 	root.SetHelpCommandGroupID(groupMaintain)
 	root.SetCompletionCommandGroupID(groupMaintain)
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
-		if c == root && c.Flags().NArg() > 0 { // the command name is misspelled, so report that instead of its unknown flag
-			return usageError{unknownCommand(c, c.Flags().Args())}
+		args := c.Flags().Args()
+		if len(args) > 0 && (c == root || len(suggestCommands(c, args[0])) > 0) { // a misspelled command explains the unknown flag
+			return usageError{unknownCommand(c, args)}
 		}
 		return usageError{rewordFlagError(err)}
 	})
@@ -104,7 +103,7 @@ the replicas share the registrations through Raft.`,
 	return root
 }
 
-// unknownCommand rejects arguments of the root command, and suggests similar commands.
+// unknownCommand rejects the arguments of a command that has only subcommands, and suggests similar commands.
 func unknownCommand(root *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
@@ -125,6 +124,7 @@ func suggestCommands(parent *cobra.Command, name string) []string {
 			return []string{c.Name()}
 		}
 	}
+	parent.SuggestionsMinimumDistance = 2
 	return parent.SuggestionsFor(name)
 }
 
@@ -132,10 +132,14 @@ func suggestCommands(parent *cobra.Command, name string) []string {
 func wrapArgs(c *cobra.Command) {
 	if check := c.Args; check != nil {
 		c.Args = func(cmd *cobra.Command, args []string) error {
-			if err := check(cmd, args); err != nil {
-				return usageError{err}
+			err := check(cmd, args)
+			switch {
+			case err == nil:
+				return nil
+			case len(args) > 0 && len(suggestCommands(cmd, args[0])) > 0:
+				return usageError{unknownCommand(cmd, args)}
 			}
-			return nil
+			return usageError{err}
 		}
 	}
 	for _, sub := range c.Commands() {

@@ -100,11 +100,14 @@ func printStatus(w io.Writer, s *admin.Status, now time.Time, c textfmt.Colour) 
 			continue
 		}
 		fmt.Fprintln(w, textfmt.Fold(w, "- "+problemLine(p, now), "  "))
-		same := func(q admin.Problem) bool { return q.Code == p.Code }
-		if slices.ContainsFunc(s.Problems[i+1:], same) {
-			continue // print the advice once, with the names of the last problem that has this code
+		// The advice for a code is printed once for each application, after its last problem.
+		advice := s.Advice(p)
+		sharesAdvice := func(q admin.Problem) bool {
+			return q.Code == p.Code && (q.Context == p.Context || s.Advice(q) == advice)
 		}
-		printAdvice(w, s.Advice(p))
+		if !slices.ContainsFunc(s.Problems[i+1:], sharesAdvice) {
+			printAdvice(w, advice)
+		}
 	}
 	if s.Cluster.ID != "" && s.Cluster.Leader == "" {
 		fmt.Fprintf(w, "Still routing traffic with the last known state (index %d).\nRegistrations are rejected, and workers will retry them.\n", s.Replica.AppliedIndex)

@@ -119,10 +119,11 @@ func (g *globals) listTokens(ctx context.Context) error {
 func tokensRevokeCommand(g *globals) *cobra.Command {
 	var reason string
 	c := &cobra.Command{
-		Use:     "revoke NAME",
-		Short:   "Revoke a token on all replicas",
-		Example: "  quorate tokens revoke alice\n  quorate tokens revoke pipeline --reason \"found in a build log\"",
-		Args:    cobra.ExactArgs(1),
+		Use:        "revoke NAME",
+		SuggestFor: []string{"remove", "rm", "delete"},
+		Short:      "Revoke a token on all replicas",
+		Example:    "  quorate tokens revoke alice\n  quorate tokens revoke pipeline --reason \"found in a build log\"",
+		Args:       cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			did, raw, err := admin.RevokeToken.Call(cmd.Context(), g.client, admin.RevokeTokenRequest{Name: args[0], Reason: reason})
 			if err != nil {

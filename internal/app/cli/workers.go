@@ -142,8 +142,9 @@ func describeKnownWorkers(workers []admin.Worker) string {
 func workersRemoveCommand(g *globals) *cobra.Command {
 	var reason string
 	c := &cobra.Command{
-		Use:   "remove NAME",
-		Short: "Remove a static worker, or a worker that is permanently gone",
+		Use:        "remove NAME",
+		SuggestFor: []string{"rm", "delete"},
+		Short:      "Remove a static worker, or a worker that is permanently gone",
 		Long: `A worker that stopped without unregistering is also removed automatically after
 upstream.health.remove_after. In both cases, an application that has no other
 worker returns 503 until you run "quorate contexts forget".

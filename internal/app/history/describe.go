@@ -20,7 +20,7 @@ var verbs = map[string]string{
 var observationVerbs = map[string]string{
 	"START": "started", "LEADER": "became leader", "TRANSFER": "received leadership", "LOST": "became unreachable", "BACK": "became reachable",
 	"FAILING": "failed its health check", "OUTLIER": "became an outlier", "EJECTED": "was ejected", "CLEARED": "is no longer unhealthy",
-	"OVERLOAD": "became overloaded", "RELIEVED": "is no longer overloaded",
+	"OVERLOAD": "became overloaded", "RELIEVED": "is no longer overloaded", "MEMBER": "changed its membership",
 }
 
 // describeEvent returns a phrase and a detail for an event, such as "registered" and
