@@ -81,7 +81,7 @@ var releasedCommands = []releasedCommand{
 	{"tokens add ci --role view --expires 1d -o json", 0, `"token":"`},
 	{"tokens list", 0, "ci"},
 	{"tokens revoke ci", 0, "Revoked ci"},
-	{"upgrade finalize", 0, "Nothing to finalize"},
+	{"upgrade finalize", 0, "log schema"},
 	{"reload", 0, "Configuration reloaded"},
 	{"reload --logs", 0, "Log files reopened"},
 	{"doctor --bundle @bundle.tar.gz", 0, "written"},
@@ -95,20 +95,27 @@ var releasedCommands = []releasedCommand{
 func TestCheckUpgradeKeepsCommandsWorking(t *testing.T) {
 	t.Parallel()
 	released := releasedBinary(t, schema5Release)
-	t.Run("released CLI", func(t *testing.T) { runReleasedCommands(t, released, e2ekit.Binary) })
-	t.Run("released server", func(t *testing.T) { runReleasedCommands(t, e2ekit.Binary, released) })
+	t.Run("released CLI", func(t *testing.T) { runReleasedCommands(t, released, true) })
+	t.Run("released server", func(t *testing.T) { runReleasedCommands(t, released, false) })
 }
 
-func runReleasedCommands(t *testing.T, cli, server string) {
+func runReleasedCommands(t *testing.T, released string, upgradeServers bool) {
 	t.Parallel()
-	c := e2ekit.NewCluster(t, localcluster.Config{Program: server})
+	c := e2ekit.NewCluster(t, localcluster.Config{Program: released})
 	c.StartAll()
+	awaitCLI(t, c, "upgrade finalize", 0)
+	cli := e2ekit.Binary
+	if upgradeServers { // without finalizing, after which the released CLI could not verify a backup
+		cli = released
+		for i := range c.Replicas {
+			restartWith(c, i, func(cmd *exec.Cmd) { cmd.Path = e2ekit.Binary })
+		}
+	}
 	c.StartWorker("w1", "/shop")
 	c.StartWorker("w2", "/shop")
 	if _, _, err := e2ekit.Get(c.Replicas[0].Traffic, "/shop/", ""); err != nil {
 		t.Fatal(err)
 	}
-	awaitCLI(t, c, "upgrade finalize", 0)
 	dir := t.TempDir()
 	c.WriteFile(filepath.Join(dir, "shared.yaml"), "shared: {no_context_status: 410}\n")
 	index := strconv.FormatUint(c.Status(0).Replica.AppliedIndex, 10)
