@@ -111,7 +111,7 @@ type Problem struct {
 	Code    string    `json:"code"`    // the stable [problem code](problems.md)
 	Replica string    `json:"replica"` // the replica that the problem concerns, if any
 	Detail  string    `json:"detail"`  // the explanation for people
-	Since   time.Time `json:"since"`   // when the problem began
+	Since   time.Time `json:"since"`   // when the problem began or, if that is not known, when this replica first reported it
 
 	Summary string `json:"summary,omitempty"` // a short form of the explanation
 
@@ -260,7 +260,7 @@ type RefusedWorker struct {
 	Worker string    `json:"worker"` // the name of the worker; empty if it sent none
 	Source string    `json:"source"` // the address that sent the registration
 	Why    string    `json:"why"`    // why it was rejected
-	Since  time.Time `json:"since"`  // when the rejections began
+	Since  time.Time `json:"since"`  // the time of the latest rejection
 }
 
 // Away is an Intent for a worker that is not currently registered. It applies again when the worker
