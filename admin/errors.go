@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strconv"
 	"strings"
 
 	"github.com/quorate/quorate/fsm"
@@ -146,5 +145,3 @@ func ThereAre(none string, names []string) string {
 	}
 	return "known names: " + strings.Join(names, ", ")
 }
-
-func quote(s string) string { return strconv.Quote(s) }
