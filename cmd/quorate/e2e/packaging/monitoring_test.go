@@ -54,8 +54,11 @@ func TestCheckMonitoringWorksWithPrometheus(t *testing.T) {
 	traffic, _ := c.Addresses()
 	e2ekit.StartClients(t, localcluster.UsersConfig{Targets: traffic, Users: 4, Rate: 40, Paths: func(_, n int) string {
 		// The errors are in /news, which has one worker. Round-robin could send all errors of /shop to
-		// the same worker, which would rightly be an outlier.
-		return [...]string{"/shop/", "/news/", "/news/?do=status&code=500", "/nobody/"}[n%4]
+		// the same worker, which would rightly be an outlier. They are too rare to make /news failing.
+		if n%80 == 2 {
+			return "/news/?do=status&code=500"
+		}
+		return [...]string{"/shop/", "/news/", "/news/", "/nobody/"}[n%4]
 	}})
 	p := startPrometheus(t, c)
 	e2ekit.WaitFor(t, e2ekit.Timeout, "Prometheus to try each alert", func() error { return p.checkAlerts("inactive", failureAlerts...) })
