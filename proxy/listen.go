@@ -44,8 +44,9 @@ const maxFailedAccepts = 100
 
 // A clientSet holds the listeners, and counts their connections.
 type clientSet struct {
-	listeners []*listener
-	httpsPort string // the port of the first TLS listener
+	listeners  []*listener
+	httpsPort  string // the port of the first TLS listener
+	handshakes handshakePacer
 
 	open              atomic.Int64
 	h2                atomic.Int64 // open HTTP/2 connections

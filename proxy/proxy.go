@@ -82,7 +82,7 @@ func New(c Config) (*Proxy, error) {
 		cfg:        c,
 		log:        c.Log,
 		started:    time.Now(),
-		clients:    clientSet{linger: lingerTimeout, parkAfter: parkAfter},
+		clients:    clientSet{linger: lingerTimeout, parkAfter: parkAfter, handshakes: newHandshakePacer()},
 		shutdown:   shutdownState{idleGrace: idleGrace},
 		files:      fileServer{Store: files.NewStore(c.Files)},
 		compressor: compress.New(c.Compression),

@@ -24,10 +24,13 @@ import (
 // argument holds any bytes that were read past the end of a PROXY header.
 func (c *clientConn) handshake(rest []byte, deadline time.Time) bool {
 	l := c.l
-	t := tls.Server(c.conn.NetConnBehind(rest), l.tls)
+	paced := l.p.clients.handshakes.pace(l.p.shutdown.lifetime, c.conn.NetConnBehind(rest), deadline)
+	defer paced.endHandshake()
+	t := tls.Server(paced, l.tls)
 	c.conn.Secure(t) // must precede the handshake, which also uses TLS records
 	c.conn.SetDeadline(deadline)
 	if err := t.Handshake(); err != nil {
+		paced.endHandshake()
 		l.reportHandshakeFailure(err, c.peer.Address, t.ConnectionState().ServerName)
 		if first := (tls.RecordHeaderError{}); errors.As(err, &first) && http1.ValidMethod(first.RecordHeader[:3]) {
 			c.conn.Secure(nil) // the client sent plain HTTP, so respond without TLS
@@ -50,6 +53,7 @@ func (c *clientConn) handshake(rest []byte, deadline time.Time) bool {
 			}
 		}
 	}
+	paced.endHandshake() // after the verification, which is expensive too
 	c.peer.TLS = forwarded.DescribeTLS(&state)
 	c.peer.TLS.EncodeHeaders(l.certHeaders, &state)
 	if state.NegotiatedProtocol == "h2" { // only possible if the listener offers h2

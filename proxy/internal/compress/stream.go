@@ -8,6 +8,7 @@ package compress
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/binary"
 	"hash/crc32"
 	"runtime"
@@ -16,6 +17,8 @@ import (
 
 	"github.com/klauspost/compress/flate"
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/quorate/quorate/internal/base/pace"
 )
 
 // BlockSize is the number of input bytes that a Stream collects before it has to compress them.
@@ -34,13 +37,13 @@ type Compressor struct {
 	Settings
 	Counts              Counts
 	active              atomic.Int64
-	encoding            chan struct{} // a semaphore that limits the number of encoders in use
+	encoding            *pace.Limiter // limits the number of encoders in use
 	streams, gzip, zstd sync.Pool
 }
 
 // New returns a Compressor. It creates encoders only when they are needed.
 func New(s Settings) *Compressor {
-	c := &Compressor{Settings: s, encoding: make(chan struct{}, runtime.GOMAXPROCS(0))}
+	c := &Compressor{Settings: s, encoding: pace.NewLimiter(runtime.GOMAXPROCS(0))}
 	c.streams.New = func() any { return &Stream{c: c, pending: make([]byte, 0, BlockSize)} }
 	c.gzip.New = func() any { return must(flate.NewWriter(nil, cmp.Or(s.GzipLevel, 5))) }
 	c.zstd.New = func() any {
@@ -95,8 +98,8 @@ func (s *Stream) Pending() []byte { return s.pending }
 // Encode compresses the current block, such that the client can decode all input so far. The result
 // is valid until the next call. All calls must use the same coding.
 func (s *Stream) Encode(coding Coding, last bool) []byte {
-	s.c.encoding <- struct{}{}
-	defer func() { <-s.c.encoding }()
+	_ = s.c.encoding.Acquire(context.Background()) // cannot fail with this context
+	defer s.c.encoding.Release()
 	s.out.Reset()
 	s.out.Grow(BlockSize + 1<<10) // enough for incompressible input
 	if coding == Gzip {

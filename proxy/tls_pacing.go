@@ -1,0 +1,99 @@
+package proxy
+
+import (
+	"context"
+	"net"
+	"os"
+	"runtime"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/pace"
+)
+
+// A handshakePacer limits how many TLS handshakes compute at a time, so that a burst of new clients
+// delays neither the connected ones nor Raft.
+type handshakePacer struct {
+	computing *pace.Limiter
+	// starting admits new handshakes to the queue for computing. That queue therefore stays short,
+	// and a handshake that has begun completes without waiting for all others to begin.
+	starting *pace.Limiter
+}
+
+func newHandshakePacer() handshakePacer {
+	cpus := runtime.GOMAXPROCS(0)
+	return handshakePacer{computing: pace.NewLimiter(cpus), starting: pace.NewLimiter(cpus)}
+}
+
+// A pacedConn is the connection below TLS. During the handshake, it takes a slot when data has arrived,
+// and frees it before the next read or write. A client that stalls therefore holds none.
+type pacedConn struct {
+	net.Conn
+	pacer *handshakePacer // nil after the handshake
+
+	ctx       context.Context // ends with the time limit of the handshake
+	cancel    context.CancelFunc
+	responded bool // the server has written something
+	holdsSlot bool
+}
+
+// pace wraps a connection whose handshake must complete before the deadline, which can be zero. The caller
+// must call endHandshake.
+func (p *handshakePacer) pace(ctx context.Context, c net.Conn, deadline time.Time) *pacedConn {
+	paced := &pacedConn{Conn: c, pacer: p, ctx: ctx, cancel: func() {}}
+	if !deadline.IsZero() {
+		paced.ctx, paced.cancel = context.WithDeadline(ctx, deadline)
+	}
+	return paced
+}
+
+func (c *pacedConn) Read(b []byte) (int, error) {
+	if c.pacer == nil {
+		return c.Conn.Read(b)
+	}
+	c.releaseSlot()
+	n, err := c.Conn.Read(b)
+	if err != nil {
+		return n, err
+	}
+	if c.acquireSlot() != nil {
+		return 0, os.ErrDeadlineExceeded
+	}
+	return n, nil
+}
+
+func (c *pacedConn) Write(b []byte) (int, error) {
+	if c.pacer != nil {
+		c.releaseSlot()
+		c.responded = true
+	}
+	return c.Conn.Write(b)
+}
+
+func (c *pacedConn) acquireSlot() error {
+	if !c.responded {
+		if err := c.pacer.starting.Acquire(c.ctx); err != nil {
+			return err
+		}
+		defer c.pacer.starting.Release()
+	}
+	err := c.pacer.computing.Acquire(c.ctx)
+	c.holdsSlot = err == nil
+	return err
+}
+
+func (c *pacedConn) releaseSlot() {
+	if c.holdsSlot {
+		c.holdsSlot = false
+		c.pacer.computing.Release()
+	}
+}
+
+// endHandshake frees the slot, and ends the pacing. Further calls do nothing.
+func (c *pacedConn) endHandshake() {
+	if c.pacer == nil {
+		return
+	}
+	c.releaseSlot()
+	c.cancel()
+	*c = pacedConn{Conn: c.Conn}
+}

@@ -1,0 +1,134 @@
+package proxy
+
+import (
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"os"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/quorate/quorate/internal/testutil/testcert"
+	"github.com/quorate/quorate/internal/testutil/testenv"
+)
+
+func TestOnlyOneHandshakePerCPUComputes(t *testing.T) {
+	cpus := runtime.GOMAXPROCS(0)
+	cert := testcert.New("127.0.0.1")
+	var computing, most atomic.Int64
+	proceed := make(chan struct{})
+	r, addr, _ := runTLS(t, func(c *Config) {
+		c.Listeners[1].TLS = &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+			if n := computing.Add(1); n > int64(cpus) {
+				most.Store(n)
+			}
+			defer computing.Add(-1)
+			<-proceed
+			return &cert.TLS, nil
+		}}
+	})
+	r.register("w1", startWorker(t, respondWithName("w1")))
+	var clients sync.WaitGroup
+	for range 4 * cpus {
+		conn := dial(t, addr)
+		clients.Go(func() {
+			if err := tls.Client(conn.Conn, &tls.Config{RootCAs: cert.Pool(), ServerName: "127.0.0.1"}).Handshake(); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	testenv.Eventually(t, "all slots are taken", func() bool { return computing.Load() >= int64(cpus) })
+	for range 20 { // these requests need no slot, and give the other handshakes time to arrive
+		r.get("/").want(t, 200, "w1")
+	}
+	close(proceed)
+	clients.Wait()
+	if n := most.Load(); n > 0 {
+		t.Errorf("%d handshakes computed at once on %d CPUs", n, cpus)
+	}
+}
+
+// stallingConn stops a TLS client after it has written the given number of bytes, or else when it first reads.
+type stallingConn struct {
+	net.Conn
+	limit int
+}
+
+func (c stallingConn) Write(b []byte) (int, error) { return c.Conn.Write(b[:min(len(b), c.limit)]) }
+func (stallingConn) Read([]byte) (int, error)      { return 0, io.EOF }
+func (stallingConn) Close() error                  { return nil }
+
+func TestStalledHandshakesHoldNoSlot(t *testing.T) {
+	r, addr, client := runTLS(t, func(c *Config) { c.Timeouts.Header = time.Hour })
+	r.register("w1", startWorker(t, respondWithName("w1")))
+	for _, sent := range []int{0, 3, 100, 1 << 20} { // nothing, parts of the ClientHello, and all of it
+		for range runtime.GOMAXPROCS(0) + 1 {
+			tls.Client(stallingConn{dial(t, addr).Conn, sent}, &tls.Config{ServerName: "127.0.0.1"}).Handshake()
+		}
+	}
+	resp, err := client.Get("https://" + addr + "/")
+	if err != nil {
+		t.Fatal(err)
+	}
+	resp.Body.Close()
+}
+
+// talkativeConn always has data, and accepts all writes.
+type talkativeConn struct{ net.Conn }
+
+func (talkativeConn) Read(b []byte) (int, error)  { return len(b), nil }
+func (talkativeConn) Write(b []byte) (int, error) { return len(b), nil }
+
+func TestBegunHandshakeOvertakesNewOnes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cpus, pacer := runtime.GOMAXPROCS(0), newHandshakePacer()
+		granted := make(chan *pacedConn)
+		read := func(c *pacedConn) {
+			if _, err := c.Read(make([]byte, 1)); err == nil {
+				granted <- c
+			} else if !errors.Is(err, os.ErrDeadlineExceeded) {
+				t.Error(err)
+			}
+		}
+		deadline := time.Now().Add(time.Minute)
+		for range 10 * cpus {
+			go read(pacer.pace(t.Context(), talkativeConn{}, deadline))
+		}
+		synctest.Wait()
+		begun := pacer.pace(t.Context(), talkativeConn{}, deadline)
+		begun.Write([]byte("ServerHello"))
+		go read(begun)
+		synctest.Wait()
+		for i := range 10*cpus + 1 {
+			c := <-granted
+			if c == begun && i > 2*cpus {
+				t.Errorf("it waited for %d handshakes on %d CPUs", i, cpus)
+			}
+			c.endHandshake()
+			synctest.Wait()
+		}
+	})
+}
+
+func TestWaitForASlotEndsAtTheDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		pacer := newHandshakePacer()
+		for range runtime.GOMAXPROCS(0) {
+			pacer.pace(t.Context(), talkativeConn{}, time.Time{}).Read(make([]byte, 1))
+		}
+		deadline := time.Now().Add(time.Minute)
+		late := pacer.pace(t.Context(), talkativeConn{}, deadline)
+		if _, err := late.Read(make([]byte, 1)); err != os.ErrDeadlineExceeded || !time.Now().Equal(deadline) {
+			t.Errorf("%v at %v, want a timeout at %v", err, time.Now(), deadline)
+		}
+		late.endHandshake()
+		if _, err := late.Read(make([]byte, 1)); err != nil {
+			t.Errorf("after the handshake: %v", err)
+		}
+	})
+}
