@@ -145,7 +145,7 @@ func (a *attempt) shouldResend(f *attemptError) bool {
 	}
 	orphaned := f.err == errHostUnreachable && c.Orphaned()
 	crossed := c.Reused && f.kind == failedClosed && (f.unread || orphaned)
-	if orphaned {
+	if f.err == errHostUnreachable { // whatever has silenced this connection probably affects the idle ones too
 		u.pool.Orphaned()
 	} else if c.Reused && (f.unsent || f.kind == failedClosed) {
 		u.pool.Closed(c, crossed)

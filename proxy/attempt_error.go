@@ -54,13 +54,13 @@ func withdrawalError(err error, bodyIntact bool) attemptError {
 	return attemptError{kind: failedResponse, err: err}
 }
 
+// isSilence reports whether the worker's host has not responded at all.
+func (f *attemptError) isSilence() bool {
+	return f.kind == failedDial && f.dial == health.Late || f.err == errHostUnreachable
+}
+
 // isWorkerFault reports whether the failure counts towards the worker's error rate. Connection failures
 // do not, because they make the whole worker unreachable.
 func (f *attemptError) isWorkerFault() bool {
 	return f.kind == failedClosed || f.kind == failedResponse || f.kind == failedTimeout
-}
-
-// lostOnlyConnection reports whether a connection has closed without a sign that its worker is gone.
-func (f *attemptError) lostOnlyConnection() bool {
-	return f.kind == failedClosed && f.err != errHostUnreachable
 }

@@ -101,6 +101,9 @@ func (s *dispatch) endAttempt(f *attemptError) (retry bool) {
 	case s.shouldRetry(d, f):
 		x.attempt.repeated = false
 		x.facts.Avoid(d.Node)
+		if f.isSilence() {
+			s.avoidSilentWorkers()
+		}
 	default:
 		s.writeAttemptError(f)
 		return false
@@ -185,10 +188,16 @@ func (s *dispatch) awaitChange(changed <-chan struct{}, deadline time.Time) bool
 // the next dial does show it, and the session fails over. This happens once. The repetition and that
 // failover together count as one retry.
 func (s *dispatch) shouldRepeat(d *route.Decision, f *attemptError) bool {
-	if s.x.attempt.repeated || !d.Sticky || !f.lostOnlyConnection() {
+	if s.x.attempt.repeated || !d.Sticky || !s.lostOnlyConnection(f) {
 		return false
 	}
 	return s.isReplayable(d) && !s.x.clientGone() && s.spendRetryBudget(f)
+}
+
+// lostOnlyConnection reports whether a connection has ended without a sign that its worker is gone. Silence
+// on one connection is no such sign, because a firewall may have forgotten that connection.
+func (s *dispatch) lostOnlyConnection(f *attemptError) bool {
+	return f.kind == failedClosed && (f.err != errHostUnreachable || !s.x.attempt.decision.Node.Suspect())
 }
 
 // workerCheckTimeout limits how long a request waits to learn whether its session's worker is healthy.
@@ -241,7 +250,7 @@ func (s *dispatch) shouldRetry(d *route.Decision, f *attemptError) bool {
 	if !counted && (s.retries >= s.maxRetries(d) || !s.spendRetryBudget(f)) {
 		return false
 	}
-	if d.Sticky && f.lostOnlyConnection() && s.isWorkerHealthy() {
+	if d.Sticky && s.lostOnlyConnection(f) && s.isWorkerHealthy() {
 		return false
 	}
 	if !counted {

@@ -1,10 +1,12 @@
 package proxy
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -68,7 +70,12 @@ func TestSlowToRead(t *testing.T) {
 
 // A worker's host vanishes after its second response. The next GET soon fails over to another
 // worker, and a POST soon fails.
-func TestLostHost(t *testing.T) {
+func TestLostHost(t *testing.T) { testSilentConnection(t, true, "w2") }
+
+// A firewall forgets a pooled connection, but lets new ones through. The session stays on its worker.
+func TestForgottenConnection(t *testing.T) { testSilentConnection(t, false, "w1") }
+
+func testSilentConnection(t *testing.T, hostIsLost bool, wantWorker string) {
 	testenv.SkipIfShort(t)
 	t.Parallel()
 	for _, protocol := range []string{"http", "ajp"} {
@@ -85,28 +92,34 @@ func TestLostHost(t *testing.T) {
 						}
 						return true
 					}
+					var w1 *worker
 					if protocol == "http" {
-						r.register("w1", startWorker(t, func(c net.Conn, q *receivedRequest) bool { return respondWithName("w1")(c, q) && gone(c, q.nth) }), quickPing)
+						w1 = startWorker(t, func(c net.Conn, q *receivedRequest) bool { return respondWithName("w1")(c, q) && gone(c, q.nth) })
+						r.register("w1", w1, quickPing)
 					} else {
 						w := startAJP(t, func(c *ajpConn, _ *ajptest.Request) bool {
 							return c.writePackets(ajptest.Head(200), ajptest.Body("w1"), ajptest.End) && gone(c.Conn, c.nth)
 						})
-						r.register("w1", w.worker, isAJP, quickPing)
+						w1 = w.worker
+						r.register("w1", w1, isAJP, quickPing)
 					}
 					r.warmKeepAlive("w1")
 					waitForSignal(t, vanished, "w1 is gone")
+					if hostIsLost {
+						dropConnectionAttempts(t, w1)
+					}
 					testenv.Eventually(t, "its connection is idle", func() bool { return r.Stats().InFlight == 0 })
 					r.register("w2", startWorker(t, respondWithName("w2")))
 					return r.do(method + " / HTTP/1.1\r\nHost: localhost\r\nCookie: JSESSIONID=x.w1\r\nContent-Length: 0\r\n\r\n")
 				}
 				// If the host is so busy that the connection has been idle for 250 ms, the pool does not
-				// trust it with a POST. The request then uses a new connection, which w1 still accepts.
+				// trust it with a POST. The request then uses a new connection, which loses nothing.
 				a := request()
-				for attempt := 1; attempt < 10 && method == "POST" && a.text == "w1"; attempt++ {
+				for attempt := 1; attempt < 10 && method == "POST" && a.text == wantWorker; attempt++ {
 					a = request()
 				}
 				if method == "GET" {
-					a.want(t, 200, "w2")
+					a.want(t, 200, wantWorker)
 				} else {
 					a.want(t, 502, msgInvalidResponse)
 				}
@@ -168,5 +181,45 @@ func TestTunnelToLostHost(t *testing.T) {
 				t.Error("it is still open")
 			}
 		})
+	}
+}
+
+// dropConnectionAttempts replaces a worker's listener by one that ignores every SYN, as wiretest.Vanish
+// does with the packets of a connection.
+func dropConnectionAttempts(t *testing.T, w *worker) {
+	t.Helper()
+	deaf := net.ListenConfig{Control: func(_, _ string, raw syscall.RawConn) error {
+		var optionErr error
+		err := raw.Control(func(fd uintptr) { optionErr = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_IP, syscall.IP_MINTTL, 255) })
+		return errors.Join(err, optionErr)
+	}}
+	deaf.SetMultipathTCP(false) // such a socket lacks the option
+	w.l.Close()
+	testenv.Eventually(t, "the worker's port to be free", func() bool { // another connection can borrow it
+		l, err := deaf.Listen(t.Context(), "tcp4", w.addr)
+		if err == nil {
+			t.Cleanup(func() { l.Close() })
+		}
+		return err == nil
+	})
+}
+
+// All workers of a domain go silent. Sessions prefer their domain, but have only one retry.
+func TestRetrySkipsWorkersThatAreSilentToo(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	r := startProxy(t, func(c *Config) {
+		c.Upstream.Health = Health{Interval: time.Hour, Timeout: time.Hour}
+		c.Upstream.ConnectTimeout = 2 * time.Second
+	})
+	for _, name := range []string{"b1", "b2", "b3", "b4"} {
+		w := startWorker(t, respondWithName(name))
+		dropConnectionAttempts(t, w)
+		r.register(name, w, func(n *fsm.NodeConfig) { n.Domain = "b" })
+	}
+	r.register("a1", startWorker(t, respondWithName("a1")))
+	r.get("/", "Cookie: JSESSIONID=x.b1").want(t, 200, "a1")
+	for _, name := range []string{"b2", "b3", "b4"} {
+		testenv.Eventually(t, name+" is suspect", r.table.Load().Node(name).Suspect)
 	}
 }

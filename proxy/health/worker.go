@@ -36,13 +36,14 @@ type Worker struct {
 	err                error     // why the worker is suspect
 	since              time.Time // when the worker last became reachable or unreachable
 	restart            restartGate
+	connect            *connectAttempt
 
 	timer *time.Timer // starts the next periodic probe; nil if there is none; guarded by Checker.mu
 }
 
 // Worker returns a new, empty health state for n.
 func (c *Checker) Worker(n *route.Node) *Worker {
-	return &Worker{checker: c, node: n, confirmDown: new(singleflight.Group)}
+	return &Worker{checker: c, node: n, confirmDown: new(singleflight.Group), connect: new(connectAttempt)}
 }
 
 // recordResult updates the worker's state with the result of a probe, ignoring errors caused by

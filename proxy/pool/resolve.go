@@ -204,7 +204,7 @@ func (p *Pool) InheritAddresses(from *Pool) {
 }
 
 // Orphaned closes the idle connections and prevents the reuse of those in use. Call it when this
-// host has lost the local address from which they were dialled.
+// host has lost the local address from which they were dialled, or one of them has gone silent.
 func (p *Pool) Orphaned() {
 	p.mu.Lock()
 	p.resolver.generation++
