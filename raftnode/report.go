@@ -222,3 +222,9 @@ type Member struct {
 	Report      Report        // the member's latest report; if there is none, only Report.ID is set
 	ReportAge   time.Duration // upper bound on the age of Report
 }
+
+// IsWitness reports whether the member is known to have no traffic listeners. A witness sends no
+// requests, so its view of the workers does not matter.
+func (m *Member) IsWitness() bool {
+	return m.Report.Name != "" && len(m.Report.Addresses.Traffic) == 0
+}

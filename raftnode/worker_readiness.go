@@ -2,6 +2,7 @@ package raftnode
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -20,12 +21,12 @@ type ReadinessQuery struct {
 const readinessTimeout = 8 * time.Second
 
 // AskReady returns each member's result of Config.Unready, by name. Members that do not respond are
-// listed separately.
+// listed separately. Witnesses are not asked, unless the cluster has no other members.
 func (r *Replica) AskReady(ctx context.Context, q ReadinessQuery) (unready map[string]string, silent []string) {
 	ctx, cancel := context.WithTimeout(ctx, readinessTimeout+reportTimeout)
 	defer cancel()
 	q.Index = r.State().Index
-	members := r.Members()
+	members := withoutWitnesses(r.Members())
 	answers, errs := make([]string, len(members)), make([]error, len(members))
 	var wg sync.WaitGroup
 	for i, m := range members {
@@ -46,6 +47,15 @@ func (r *Replica) AskReady(ctx context.Context, q ReadinessQuery) (unready map[s
 		}
 	}
 	return unready, silent
+}
+
+// withoutWitnesses returns the members that are not witnesses, or all members if there are none.
+func withoutWitnesses(members []Member) []Member {
+	others := slices.DeleteFunc(slices.Clone(members), func(m Member) bool { return m.IsWitness() })
+	if len(others) == 0 {
+		return members
+	}
+	return others
 }
 
 func (r *Replica) unready(ctx context.Context, q ReadinessQuery) string {

@@ -45,6 +45,19 @@ func (t *Table) Standing(r fsm.JVMRoute, now int64) Standing {
 	return Standing{Status: status, Why: n.withRequestsLeft(status, reason), Reason: reason, Usable: n.usableLocked() && !n.deniesAll()}
 }
 
+// StandingIfReachable returns the Standing that a worker would have if this replica could reach it.
+func (t *Table) StandingIfReachable(r fsm.JVMRoute, now int64) Standing {
+	s := t.Standing(r, now)
+	if s.Status != StatusSuspect {
+		return s
+	}
+	n := t.Node(string(r))
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	status, reason := n.reachableStatusAndReason()
+	return Standing{Status: status, Why: reason, Reason: reason, Usable: n.enabled > 0 && !n.deniesAll()}
+}
+
 // Why returns the Status and Why fields of the worker's Standing.
 func (t *Table) Why(r fsm.JVMRoute, now int64) (status, why string) {
 	s := t.Standing(r, now)
@@ -68,6 +81,13 @@ func (n *Node) statusAndReason(now int64) (status, why string) {
 		return StatusDown, fmt.Sprintf("load factor -1 for %s: its connector accepts no requests", formatElapsed(rec.Modified, now))
 	case n.suspect:
 		return StatusSuspect, cmp.Or(n.suspectReason, "this replica cannot connect")
+	}
+	return n.reachableStatusAndReason()
+}
+
+// reachableStatusAndReason returns the status of a worker that is in service and reachable.
+func (n *Node) reachableStatusAndReason() (status, why string) {
+	switch {
 	case n.deniesAll():
 		return statusForLoad(n.load), "responds to every request with 403: check the AJP secret and allowedRequestAttributesPattern"
 	case n.enabled == 0:

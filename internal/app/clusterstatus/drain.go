@@ -38,7 +38,7 @@ func DrainSessions(t *route.Table, r fsm.JVMRoute, p fsm.Path, members []raftnod
 //
 // An unreachable member may have sent requests to the worker until its last contact. It is treated
 // as idle since then, so a crashed or partitioned replica delays the drain by at most the idle
-// time.
+// time. An unreachable witness does not delay it.
 func AddDraining(d *admin.Drain, members []raftnode.Member, index uint64, running time.Duration) {
 	drains := func(m raftnode.Member) *raftnode.Draining {
 		return m.Report.DrainingOf(fsm.JVMRoute(d.Route), fsm.Path(d.Context))
@@ -46,6 +46,9 @@ func AddDraining(d *admin.Drain, members []raftnode.Member, index uint64, runnin
 	here := slices.ContainsFunc(members, func(m raftnode.Member) bool { return m.Self && drains(m) != nil })
 	idle := time.Duration(1<<63 - 1)
 	for _, m := range members {
+		if !m.Reachable && m.IsWitness() {
+			continue
+		}
 		if !m.Reachable {
 			d.Silent = append(d.Silent, m.Name)
 			d.Unconfirmed = append(d.Unconfirmed, m.Name)

@@ -16,7 +16,7 @@ func unreachableFor(r fsm.JVMRoute, members []raftnode.Member) (longest time.Dur
 	for _, m := range members {
 		ms, lost := m.Report.LostFor[r]
 		age := time.Duration(ms)*time.Millisecond + m.ReportAge
-		if !lost || !m.Reachable || age <= longest {
+		if !lost || !m.Reachable || isIgnored(&m, members) || age <= longest {
 			continue
 		}
 		running := time.UnixMilli(m.Report.Clock).Sub(m.Report.StartedAt) + m.ReportAge

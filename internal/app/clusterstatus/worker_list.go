@@ -55,12 +55,9 @@ func (w View) Workers(a raftnode.Applied, last ContextCache) (admin.Workers, Con
 		}
 		x := stateview.WorkerWith(table, n, unhealthy.annotate(n, last.contextsOf(n, next)), now)
 		x.Reachable = w.reachableByReplica(n.Route)
-		own := x.Status
-		if x.Hold != nil {
-			x.Why = table.Standing(n.Route, now.UnixMilli()).Reason
-		}
-		x.Status, x.Why = w.mergeStatus(n, x.Reachable, own, x.Why)
-		x.Usable = x.Usable && x.Status == own // a changed status means that some replica cannot reach the worker
+		here := w.localStanding(n.Route)
+		x.Status, x.Why = w.mergeStatus(n, x.Reachable, here.Status, here.Reason)
+		x.Usable = here.Usable && x.Status == here.Status // a changed status means that some replica cannot reach the worker
 		out.Workers = append(out.Workers, x)
 	}
 	return out, next

@@ -77,7 +77,7 @@ func (w View) clusterStatuses() []workerStatus {
 
 // clusterStatus returns the status of a worker as seen by all replicas together.
 func (w View) clusterStatus(n *fsm.Node) workerStatus {
-	here := w.Table.Standing(n.Route, w.Now.UnixMilli())
+	here := w.localStanding(n.Route)
 	reachable := w.reachableByReplica(n.Route)
 	status, why := w.mergeStatus(n, reachable, here.Status, here.Reason)
 	s := workerStatus{node: n, status: status, why: why, since: time.UnixMilli(n.Modified)}
@@ -110,12 +110,14 @@ func (w View) UpdateCandidate(c *route.Candidate) {
 }
 
 // reachableByReplica reports for each replica, by name, whether it can reach a worker. Unresponsive
-// replicas are omitted.
+// replicas and witnesses are omitted.
 func (w View) reachableByReplica(r fsm.JVMRoute) map[string]bool {
 	by := map[string]bool{}
 	var unchecked []string
-	for _, m := range w.Members {
+	for i := range w.Members {
+		m := &w.Members[i]
 		switch {
+		case isIgnored(m, w.Members):
 		case m.Self:
 			probe := w.probeOf(r)
 			if probe.Unchecked {

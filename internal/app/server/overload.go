@@ -34,7 +34,7 @@ func (s *Server) endRound(responses map[string]json.RawMessage, earlier map[stri
 	var peers []overload.Peer
 	replicas, latest := 1, map[string]overload.Report{}
 	for _, m := range s.replica.Peers() {
-		if m.Report.Name != "" && len(m.Report.Addresses.Traffic) == 0 { // a witness
+		if m.IsWitness() {
 			continue
 		}
 		p := overload.Peer{ID: m.ID}

@@ -59,7 +59,8 @@ func (s *Server) watchReadiness(ctx context.Context) error {
 		peers, unreachable := s.replica.Peers(), s.proxy.Unreachable()
 		s.recordObservations(peers, unreachable)
 		s.setBehind(s.replica.Lags() && peerHasNewerState(s.replica.State().Index, peers))
-		if len(unreachable) == 0 || !isCutOff(len(unreachable), len(s.proxy.Table().Nodes()), peers) {
+		isWitness := len(s.cfg.Traffic.Listeners) == 0
+		if isWitness || len(unreachable) == 0 || !isCutOff(len(unreachable), len(s.proxy.Table().Nodes()), peers) {
 			reaches = time.Now()
 		}
 		s.setCutOff(time.Since(reaches) >= cutOffAfter)
