@@ -88,7 +88,7 @@ func noteOn(w *admin.Worker, c *admin.Context) workerNote {
 	n := workerNote{route: w.Route, class: "planned"}
 	_, ramping := w.SlowStart[c.Path]
 	switch {
-	case !w.Usable && w.Status != "up":
+	case w.Status == "suspect", !w.Usable && w.Status != "up":
 		if n.cause = w.Status; w.Hold == nil && w.Status != "new" && w.Status != "standby" {
 			n.class = "bad"
 		}

@@ -188,7 +188,7 @@ func (y *whyPage) suggestRemedies(list *admin.Workers) {
 			x.Release, x.Text = true, "was "+describeHold(w.Hold)+"."
 		case own.Hold != nil && !own.Hold.AllWorkers:
 			x.Context, x.Release, x.Text = path, true, "was "+describeHold(own.Hold)+"."
-		case !w.Usable && w.Status != "up" && w.Status != "standby":
+		case w.Status == "suspect", !w.Usable && w.Status != "up" && w.Status != "standby":
 			x.Text = "is " + w.Status + ". " + nextSteps[w.Status]
 		case own.Status != enabled:
 			x.Context, x.Text = path, "was "+strings.ToLower(own.Status)+" by the worker itself. Start the application on the worker."

@@ -107,7 +107,7 @@ func sumWorkers(workers []workerStatus, sums *admin.WorkerSums) {
 			sums.Trouble = append(sums.Trouble, admin.WorkerTrouble{Route: string(at.node.Route), Status: at.status, Why: at.why})
 		}
 		sums.Total++
-		if at.usable && at.status != route.StatusSuspect {
+		if at.usable {
 			sums.Usable++
 		}
 	}

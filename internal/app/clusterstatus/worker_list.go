@@ -57,7 +57,7 @@ func (w View) Workers(a raftnode.Applied, last ContextCache) (admin.Workers, Con
 		x.Reachable = w.reachableByReplica(n.Route)
 		here := w.localStanding(n.Route)
 		x.Status, x.Why = w.mergeStatus(n, x.Reachable, here.Status, here.Reason)
-		x.Usable = here.Usable && x.Status == here.Status // a changed status means that some replica cannot reach the worker
+		x.Usable = w.isUsable(n.Route, here, x.Status)
 		out.Workers = append(out.Workers, x)
 	}
 	return out, next

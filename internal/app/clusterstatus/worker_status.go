@@ -81,8 +81,7 @@ func (w View) clusterStatus(n *fsm.Node) workerStatus {
 	reachable := w.reachableByReplica(n.Route)
 	status, why := w.mergeStatus(n, reachable, here.Status, here.Reason)
 	s := workerStatus{node: n, status: status, why: why, since: time.UnixMilli(n.Modified)}
-	usableEverywhere := status == here.Status && here.Usable
-	s.usable = n.Hold.Mode == fsm.HoldNone && (status == route.StatusSuspect || usableEverywhere)
+	s.usable = w.isUsable(n.Route, here, status)
 	switch status {
 	case route.StatusHeld, route.StatusDraining:
 		s.since = time.UnixMilli(n.Hold.Since)
@@ -99,6 +98,16 @@ func (w View) clusterStatus(n *fsm.Node) workerStatus {
 		}
 	}
 	return s
+}
+
+// isUsable reports whether any replica sends new sessions to a worker, given its local standing and
+// its cluster-wide status.
+func (w View) isUsable(r fsm.JVMRoute, here route.Standing, status string) bool {
+	if status != route.StatusSuspect {
+		return status == here.Status && here.Usable
+	}
+	ifReachable := w.Table.StandingIfReachable(r, w.Now.UnixMilli())
+	return ifReachable.Usable
 }
 
 // UpdateCandidate replaces the local status of a candidate worker in a routing explanation with its

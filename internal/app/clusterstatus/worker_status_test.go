@@ -48,6 +48,19 @@ func TestWorkerMissingFromRoutingTableIsNotUnreachable(t *testing.T) {
 	}
 }
 
+func TestSuspectWorkerIsAvailableOnEveryReplica(t *testing.T) {
+	for cutOff := range 2 {
+		in := inputOf(shop.state(t))
+		loseWorkers(in, cutOff, "w1")
+		if w := firstWorker(in); w.Status != "suspect" || !w.Usable {
+			t.Errorf("member %d is cut off: %+v", cutOff, w)
+		}
+		if got := Build(in).Workers.Usable; got != 2 {
+			t.Errorf("member %d is cut off: %d workers are available", cutOff, got)
+		}
+	}
+}
+
 // BenchmarkWorkers measures building the worker list, which an open console page requests once per
 // second.
 func BenchmarkWorkers(b *testing.B) {
