@@ -18,6 +18,7 @@ type peerState struct {
 	address string // host:port of its cluster port
 
 	lastSuccess  time.Time // last successful exchange; zero if none since startup
+	connected    time.Time // first successful exchange since the peer was last unreachable
 	firstFailure time.Time // first failed exchange after lastSuccess; zero if none
 	err          string    // error of the last exchange, or ""
 	report       Report    // the most recent report
@@ -183,6 +184,9 @@ func (rs *peerTable) recordSuccess(id string, now time.Time) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
 	c := rs.getOrCreateLocked(id)
+	if c.lastSuccess.IsZero() || now.Sub(c.lastSuccess) >= unreachableAfter {
+		c.connected = now
+	}
 	c.lastSuccess, c.firstFailure, c.err = now, time.Time{}, ""
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/connectivity"
 	"github.com/quorate/quorate/internal/base/drainclient"
 	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/internal/base/overload"
@@ -70,6 +71,10 @@ type Report struct {
 	Role      string    `json:"role"`                   // leader, follower, candidate, non-voter
 	LeadsFor  int64     `json:"leads_for_ms,omitempty"` // time since its election; set by the leader only
 	Trouble   []Problem `json:"trouble,omitempty"`      // problems that only this replica can observe, such as disk errors
+
+	// Links holds the results of this replica's calls to the other members. Release 0.4.0 does not
+	// report them.
+	Links []connectivity.Link `json:"links,omitempty"`
 
 	// AppliedIndex and StateHash describe the routing state. After a restart without a leader, that
 	// is the boot state, which may contain uncommitted entries. Boot is then true, and the hash

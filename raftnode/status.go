@@ -28,7 +28,7 @@ type Status struct {
 	LiveVoters int // reachable voters, including this replica
 	Wanted     int // target number of voters
 	Quorum     int // size of a quorum; 0 without a configuration
-	Tolerance  int // additional voters that can fail without losing quorum
+	Tolerance  int // additional voters that can fail without losing quorum, given the broken links
 
 	Role         string // leader, follower, candidate, non-voter
 	Voter        bool
@@ -72,7 +72,7 @@ func (r *Replica) Status() Status {
 	}
 	if s.Voters > 0 {
 		s.Quorum = s.Voters/2 + 1
-		s.Tolerance = max(0, s.LiveVoters-s.Quorum)
+		s.Tolerance = r.picture(now).Tolerance()
 	}
 	s.Role = r.currentRole(s.Voter)
 	select {
@@ -128,6 +128,7 @@ func (r *Replica) localReport() Report {
 	}
 	rep.AppliedIndex, rep.StateHash, rep.Boot = a.Index, a.State.Hash().String(), r.isBootState(a)
 	rep.Addresses.Cluster = r.Address()
+	rep.Links = r.links(time.Now())
 	rep.Trouble, rep.Leaving = r.diskProblems(), r.leaving.Load()
 	voter := slices.ContainsFunc(r.servers(), func(s raft.Server) bool {
 		return string(s.ID) == r.id && s.Suffrage == raft.Voter
@@ -273,6 +274,7 @@ func (r *Replica) Problems() []Problem {
 			Detail: fmt.Sprintf("archive is missing entries %d to %d", gaps[0].From, gaps[len(gaps)-1].To)})
 	}
 	list = append(list, r.diskProblems()...)
+	list = append(list, r.linkProblems(now)...)
 	if l := r.leading.Load(); l != nil {
 		list = append(list, l.clock.problems(r.cfg.Name)...)
 	}

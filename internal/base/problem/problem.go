@@ -17,6 +17,7 @@ const (
 	NoLeader           = "no_leader"
 	FewVoters          = "few_voters"
 	ReplicaUnreachable = "replica_unreachable"
+	LinkBroken         = "link_broken"
 	Lagging            = "lagging"
 	StateDiffers       = "state_differs"
 	ClockSkew          = "clock_skew"
@@ -110,6 +111,9 @@ var kinds = []Kind{
 		"A replica has not responded for 3 seconds.",
 		"Start or restart the replica. If it is running, allow traffic between the replicas (by default TCP 7300, TCP and UDP 7301).",
 		"If it is permanently lost, run `quorate replicas remove REPLICA`.", "troubleshooting.md#a-replica-is-unreachable"},
+	{LinkBroken, Error, true,
+		"Two replicas are running, but for 5 seconds one of them has been unable to reach the other. The failure tolerance takes the broken link into account.",
+		"Check the routes and firewalls between the two replicas, in both directions (by default TCP 7300). Do not remove either replica.", "", "cluster.md#broken-links"},
 	{StateDiffers, Error, true,
 		"Replicas have different states at the same Raft log index. A replica that disagrees with the majority rejects registrations but keeps serving traffic.",
 		"Stop the replica that disagrees with the majority. Save its data directory for analysis, and restart it with an empty one.", "", "troubleshooting.md#replica-state-differs"},

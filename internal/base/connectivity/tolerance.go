@@ -1,0 +1,55 @@
+package connectivity
+
+import "slices"
+
+// Tolerance returns how many more voters can fail, whichever they are, while one of the remaining
+// voters stays connected to a quorum.
+func (p Picture) Tolerance() int {
+	voters := 0
+	var live []Replica
+	for _, r := range p {
+		if !r.Voter {
+			continue
+		}
+		voters++
+		if r.Responds {
+			live = append(live, r)
+		}
+	}
+	quorum := voters/2 + 1
+	tolerance := max(0, len(live)-quorum)
+	if len(p.BrokenLinks()) == 0 {
+		return tolerance
+	}
+	for tolerance > 0 && !p.survives(nil, live, tolerance, quorum) {
+		tolerance--
+	}
+	return tolerance
+}
+
+// survives reports whether a leader can be elected after any choice of failures among the exposed
+// voters. The spared voters do not fail.
+func (p Picture) survives(spared, exposed []Replica, failures, quorum int) bool {
+	if failures == 0 {
+		return p.canElect(slices.Concat(spared, exposed), quorum)
+	}
+	for i := range exposed {
+		if !p.survives(slices.Concat(spared, exposed[:i]), exposed[i+1:], failures-1, quorum) {
+			return false
+		}
+	}
+	return true
+}
+
+// canElect reports whether one of the voters is connected to a quorum of them, counting itself.
+func (p Picture) canElect(voters []Replica, quorum int) bool {
+	return slices.ContainsFunc(voters, func(candidate Replica) bool {
+		votes := 0
+		for _, r := range voters {
+			if !p.areSeparated(candidate, r) {
+				votes++
+			}
+		}
+		return votes >= quorum
+	})
+}

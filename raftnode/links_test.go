@@ -1,0 +1,61 @@
+package raftnode
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/problem"
+)
+
+func brokenLinksOf(r *testReplica) []Problem {
+	return slices.DeleteFunc(r.Problems(), func(p Problem) bool { return p.Code != problem.LinkBroken })
+}
+
+func TestEveryReplicaReportsABrokenLink(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newSiteCluster(t, nil)
+		trio := c.startTrio()
+		leader, followers := c.awaitLeader(trio)
+		heal := c.cut(followers[0], followers[1])
+		time.Sleep(10 * time.Second)
+		for _, r := range trio {
+			if broken := brokenLinksOf(r); len(broken) != 1 || r.Status().Tolerance != 0 {
+				t.Errorf("%s: broken links %v, tolerance %d", r.name, broken, r.Status().Tolerance)
+			}
+		}
+		heal()
+		eventually(t, "the link works", func() bool { return len(leader.Problems()) == 0 && leader.Status().Tolerance == 1 })
+	})
+}
+
+func TestAbsentReplicaBreaksNoLink(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newSiteCluster(t, nil)
+		trio := c.startTrio()
+		watch := func(phase string) {
+			for range 120 {
+				time.Sleep(100 * time.Millisecond)
+				for _, r := range c.all() {
+					if broken := brokenLinksOf(r); len(broken) > 0 {
+						t.Fatalf("%s: %s reports %v", phase, r.name, broken)
+					}
+				}
+			}
+		}
+		watch("after the start")
+		heal := c.cut(trio[0], trio[1:]...)
+		watch("during a partition")
+		heal()
+		watch("after the partition")
+		c.kill(trio[1])
+		watch("after a crash")
+		c.start(trio[1].name)
+		watch("after the restart")
+		c.stop(trio[2])
+		watch("after a graceful shutdown")
+	})
+}
