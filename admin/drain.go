@@ -19,6 +19,9 @@ type Drain struct {
 	Idle        float64  `json:"idle"`        // seconds since the last request completed
 	Silent      []string `json:"silent"`      // the unreachable replicas, whose requests cannot be counted
 	Unconfirmed []string `json:"unconfirmed"` // the replicas that are [not known to have applied](#unconfirmed-changes) the change
+	// Partitioned lists the unreachable replicas that [appear to be running](workers.md#draining-a-worker)
+	// and may still use the worker. While there is one, the drain is not complete and `idle` is 0.
+	Partitioned []string `json:"partitioned,omitempty"`
 	// Unserved lists the applications that would be left without a worker for new sessions. Only a dry
 	// run has it.
 	Unserved []string `json:"unserved,omitempty"`
@@ -50,9 +53,9 @@ func (d Drain) ActiveClients(idle time.Duration) []DrainClient {
 const DrainedAfter = time.Minute
 
 // Over reports whether the drain is complete: no request is in flight, and none has been for at
-// least the given idle time.
+// least the given idle time. That is unknown while a replica is partitioned.
 func (d Drain) Over(idle time.Duration) bool {
-	return d.InFlight == 0 && secondsToDuration(d.Idle) >= idle
+	return len(d.Partitioned) == 0 && d.InFlight == 0 && secondsToDuration(d.Idle) >= idle
 }
 
 func secondsToDuration(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }

@@ -15,7 +15,7 @@ import (
 func (c *peerState) link(now time.Time) (connectivity.Link, bool) {
 	switch {
 	case c.err != "":
-		return connectivity.Link{To: c.id, Age: now.Sub(c.firstFailure).Milliseconds()}, true
+		return connectivity.Link{To: c.id, Age: now.Sub(c.firstFailure).Milliseconds(), Refused: c.refused}, true
 	case c.lastSuccess.IsZero() || now.Sub(c.lastSuccess) >= unreachableAfter: // not called yet, or this process was paused
 		return connectivity.Link{}, false
 	}
@@ -40,7 +40,8 @@ func Connectivity(members []Member) connectivity.Picture {
 	picture := make(connectivity.Picture, len(members))
 	for i := range members {
 		m := &members[i]
-		picture[i] = connectivity.Replica{ID: m.ID, Name: m.Name, Voter: m.Voter, Responds: m.Reachable}
+		picture[i] = connectivity.Replica{ID: m.ID, Name: m.Name, Voter: m.Voter, Responds: m.Self || m.Reachable,
+			Witness: m.IsWitness(), Unreachable: m.Report.Unreachable, Unchecked: m.Report.Unchecked}
 		// A member that this replica cannot call may still deliver its reports.
 		stillReports := m.ReportAge < unreachableAfter && !m.Report.Stopping
 		if m.Reachable || stillReports {

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/problem"
 )
 
@@ -57,5 +58,30 @@ func TestAbsentReplicaBreaksNoLink(t *testing.T) {
 		watch("after the restart")
 		c.stop(trio[2])
 		watch("after a graceful shutdown")
+	})
+}
+
+func TestExitedReplicaIsNotPartitioned(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newSiteCluster(t, func(c *Config) {
+			c.Report = func() Report {
+				return Report{Addresses: Addresses{Traffic: []string{":80"}}, Unreachable: []fsm.JVMRoute{"w1"}}
+			}
+		})
+		trio := c.startTrio()
+		partitioned := func() []string {
+			time.Sleep(10 * time.Second)
+			return Connectivity(trio[0].Members()).Partitioned([]fsm.JVMRoute{"w1"})
+		}
+		heal := c.cut(trio[2], trio[:2]...)
+		if got := partitioned(); !slices.Equal(got, []string{"lb3"}) {
+			t.Errorf("during a partition: %v", got)
+		}
+		heal()
+		c.kill(trio[2])
+		if got := partitioned(); len(got) > 0 {
+			t.Errorf("after a crash: %v", got)
+		}
 	})
 }

@@ -21,6 +21,7 @@ type peerState struct {
 	connected    time.Time // first successful exchange since the peer was last unreachable
 	firstFailure time.Time // first failed exchange after lastSuccess; zero if none
 	err          string    // error of the last exchange, or ""
+	refused      bool      // that error is a refused TCP connection
 	report       Report    // the most recent report
 	reported     time.Time // when that report was received
 	notBefore    time.Time // the earliest time at which that report can have been created
@@ -198,7 +199,7 @@ func (rs *peerTable) recordFailure(id, why string, now time.Time) {
 	if c.firstFailure.IsZero() {
 		c.firstFailure = now
 	}
-	c.err = why
+	c.err, c.refused = why, false
 }
 
 // snapshotOf returns a copy of the state of peer id, and whether the peer is known.

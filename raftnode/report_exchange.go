@@ -8,8 +8,10 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/raftnode/internal/transport"
 )
@@ -111,6 +113,9 @@ func (r *Replica) recordCallError(ctx context.Context, id string, asked time.Tim
 		return
 	}
 	r.peers.recordFailure(id, r.whyUnreachable(id, err), time.Now())
+	if oserr.Is(err, syscall.ECONNREFUSED) {
+		r.peers.update(id, func(c *peerState) { c.refused = true })
+	}
 	r.handleRefusal(id, err)
 }
 

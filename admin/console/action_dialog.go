@@ -224,6 +224,8 @@ func (a *actionDialog) Progress() drainProgress {
 	quiet, idle := a.Quiet(), time.Duration(a.Now.Idle*float64(time.Second))
 	p := drainProgress{Requests: a.Now.InFlight, Idle: textfmt.Duration(idle), Quiet: textfmt.Duration(quiet), Most: int(quiet.Seconds())}
 	switch {
+	case len(a.Now.Partitioned) > 0:
+		p.Left = "unknown until all replicas respond"
 	case a.Now.InFlight > 0:
 		p.Idle, p.Left = "0s", p.Quiet+" after the last request"
 	case idle < quiet:

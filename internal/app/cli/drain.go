@@ -240,6 +240,8 @@ func (d *drainer) describeProgress(now admin.Drain, err error) string {
 	switch {
 	case err != nil:
 		return err.Error()
+	case len(now.Partitioned) > 0:
+		return strings.Join(now.Partitioned, ", ") + " may be partitioned and still send requests"
 	case now.InFlight > 0:
 		return textfmt.Plural(now.InFlight, "request", "requests") + " in flight" + sessionSuffix(now)
 	}

@@ -2,6 +2,7 @@ package clusterstatus
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/quorate/quorate/admin"
@@ -33,18 +34,39 @@ func DrainSessions(t *route.Table, r fsm.JVMRoute, p fsm.Path, members []raftnod
 	return &admin.DrainSessions{Count: all.Count(), Estimated: all.Level > 0, Partial: complete < len(members), Timeout: timeout.Seconds(), Untracked: unset}
 }
 
+// DrainedWorkers returns the workers that a drain covers: the given worker, or without one, all
+// workers that have the context.
+func DrainedWorkers(s *fsm.State, r fsm.JVMRoute, p fsm.Path) (workers []fsm.JVMRoute) {
+	if r != "" {
+		return []fsm.JVMRoute{r}
+	}
+	for _, n := range s.Nodes() {
+		if n.Removed == 0 && n.Context("", p) != nil {
+			workers = append(workers, n.Route)
+		}
+	}
+	return workers
+}
+
 // AddDraining adds the members' reports about a worker to d. A member has seen the change once it
 // has applied the log up to the given index. The "running" argument is the uptime of this replica.
 //
-// An unreachable member may have sent requests to the worker until its last contact. It is treated
-// as idle since then, so a crashed or partitioned replica delays the drain by at most the idle
-// time. An unreachable witness does not delay it.
-func AddDraining(d *admin.Drain, members []raftnode.Member, index uint64, running time.Duration) {
+// An unreachable member may have sent requests to the worker until its last contact with any member.
+// It is treated as idle since then, so a crashed replica delays the drain by at most the idle time,
+// and a witness not at all. While there is evidence of a partition, no time counts as idle.
+//
+// The workers are those that the drain covers; see DrainedWorkers.
+func AddDraining(d *admin.Drain, workers []fsm.JVMRoute, members []raftnode.Member, index uint64, running time.Duration) {
 	drains := func(m raftnode.Member) *raftnode.Draining {
 		return m.Report.DrainingOf(fsm.JVMRoute(d.Route), fsm.Path(d.Context))
 	}
 	here := slices.ContainsFunc(members, func(m raftnode.Member) bool { return m.Self && drains(m) != nil })
 	idle := time.Duration(1<<63 - 1)
+	picture := raftnode.Connectivity(members)
+	d.Partitioned = picture.Partitioned(workers)
+	if len(d.Partitioned) > 0 {
+		idle = 0
+	}
 	for _, m := range members {
 		if !m.Reachable && m.IsWitness() {
 			continue
@@ -57,6 +79,7 @@ func AddDraining(d *admin.Drain, members []raftnode.Member, index uint64, runnin
 			} else {
 				idle = min(idle, running)
 			}
+			idle = picture.SilentFor(m.ID, idle)
 			continue
 		}
 		x := drains(m)
@@ -80,9 +103,11 @@ func AddDraining(d *admin.Drain, members []raftnode.Member, index uint64, runnin
 // describeDrain describes the remaining traffic from all replicas to a drained or held worker.
 func describeDrain(n *fsm.Node, members []raftnode.Member, sessions *admin.DrainSessions) string {
 	d := admin.Drain{Route: string(n.Route), Sessions: sessions}
-	AddDraining(&d, members, 0, 0)
+	AddDraining(&d, []fsm.JVMRoute{n.Route}, members, 0, 0)
 	quiet := "no requests for " + textfmt.Duration(time.Duration(d.Idle)*time.Second)
 	switch {
+	case len(d.Partitioned) > 0:
+		return strings.Join(d.Partitioned, ", ") + " may still send requests"
 	case d.InFlight > 0 || n.Hold.Mode == fsm.HoldAll:
 		return textfmt.Plural(d.InFlight, "request", "requests") + " in flight"
 	case len(d.Unconfirmed) == 0 && d.Over(d.DefaultIdle()):

@@ -61,9 +61,27 @@ func TestDrainedOnAllReplicas(t *testing.T) {
 		"one was never heard":             {[]raftnode.Member{says("lb1", 0, time.Hour), silent(-1)}, 0, 30 * time.Second, false, "lb3"},
 	} {
 		d := admin.Drain{Route: "w1"}
-		AddDraining(&d, c.members, 9, 30*time.Second)
+		AddDraining(&d, []fsm.JVMRoute{"w1"}, c.members, 9, 30*time.Second)
 		if strings.Join(d.Unconfirmed, " ") != c.missing || d.InFlight != c.inFlight || d.Idle != c.idle.Seconds() || d.Over(time.Minute) != c.over {
 			t.Errorf("%s: %+v", what, d)
+		}
+	}
+}
+
+func TestDrainIsNotOverWhileWorkerAndReplicaAreSilent(t *testing.T) {
+	for _, c := range []struct {
+		worker fsm.JVMRoute
+		path   fsm.Path
+		over   bool
+	}{{"w1", "", false}, {"w2", "", true}, {"", "/shop", false}, {"", "/api", true}} {
+		in := inputOf(shop.app(fsm.OpEnable, "w2", "a.example", "/api").state(t))
+		loseWorkers(in, 0, "w1")
+		in.Members[0].Report.Draining = []raftnode.Draining{{Route: c.worker, Context: c.path, Idle: time.Hour.Milliseconds()}}
+		in.Members[1].Reachable, in.Members[1].LastContact = false, time.Hour
+		d := admin.Drain{Route: string(c.worker), Context: string(c.path)}
+		AddDraining(&d, DrainedWorkers(in.State, c.worker, c.path), in.Members, 0, time.Hour)
+		if d.Over(0) != c.over || (d.Idle > 0) != c.over {
+			t.Errorf("%+v, want over = %v", d, c.over)
 		}
 	}
 }

@@ -72,7 +72,7 @@ func TestSilentWitnessDoesNotDelayADrain(t *testing.T) {
 	makeWitness(&members[1])
 	members[1].Reachable, members[1].LastContact = false, 4*time.Second
 	d := admin.Drain{Route: "w1"}
-	AddDraining(&d, members, 0, time.Hour)
+	AddDraining(&d, []fsm.JVMRoute{"w1"}, members, 0, time.Hour)
 	if !d.Over(time.Minute) || len(d.Unconfirmed) > 0 {
 		t.Errorf("%+v", d)
 	}

@@ -199,9 +199,10 @@ func (o operator) drainStatus(ctx context.Context, r fsm.JVMRoute, p fsm.Path) (
 			hold = stateview.HoldOf(h.Hold)
 		}
 	}
+	workers := clusterstatus.DrainedWorkers(now.State, r, p)
 	o.pollPeers(ctx, func(members []raftnode.Member) bool {
 		d = admin.Drain{Route: string(r), Context: string(p), Hold: hold, Silent: []string{}, Unconfirmed: []string{}}
-		clusterstatus.AddDraining(&d, members, now.Index, time.Since(o.started))
+		clusterstatus.AddDraining(&d, workers, members, now.Index, time.Since(o.started))
 		d.Sessions = clusterstatus.DrainSessions(o.proxy.Table(), r, p, members)
 		return len(d.Unconfirmed) == len(d.Silent)
 	})

@@ -9,6 +9,8 @@ package connectivity
 import (
 	"slices"
 	"time"
+
+	"github.com/quorate/quorate/fsm"
 )
 
 // settleTime is how long a link must keep its state before anything is concluded from it. It
@@ -20,6 +22,8 @@ type Link struct {
 	To  string `json:"to"` // the member's ID
 	Up  bool   `json:"up,omitempty"`
 	Age int64  `json:"age_ms"` // how long the link has been up, or down
+
+	Refused bool `json:"refused,omitempty"` // the member's host responds, but nothing listens on its cluster port
 }
 
 func (l Link) age() time.Duration { return time.Duration(l.Age) * time.Millisecond }
@@ -35,6 +39,10 @@ type Replica struct {
 	Voter    bool
 	Responds bool   // it is the replica that builds the picture, or that replica reaches it
 	Links    []Link // empty if its report is outdated, or if its version reports no links
+
+	Witness     bool           // it sends no requests to workers
+	Unreachable []fsm.JVMRoute // the workers that it cannot reach, sorted
+	Unchecked   []fsm.JVMRoute // the workers that it has not checked yet, sorted
 }
 
 // linkTo returns the replica's link to a member. An unknown link is neither up nor settled.

@@ -1,0 +1,51 @@
+package connectivity
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+// isRunning reports whether r is in contact with any member.
+func (p Picture) isRunning(r Replica) bool {
+	return p.hasLink(r, func(l Link) bool { return l.Up })
+}
+
+// mayServeUnseen reports whether r does not respond, but may still be serving clients. That is ruled
+// out only if its host refuses connections and no member is in contact with it.
+func (p Picture) mayServeUnseen(r Replica) bool {
+	if r.Responds || r.Witness {
+		return false
+	}
+	isRefusing := slices.ContainsFunc(p, func(other Replica) bool { return other.linkTo(r.ID).Refused })
+	return !isRefusing || p.isRunning(r)
+}
+
+// Partitioned returns the names of the silent replicas for which there is evidence that they still
+// use one of the workers: a member is in contact with the replica, or the worker is silent too.
+func (p Picture) Partitioned(workers []fsm.JVMRoute) (names []string) {
+	isSilent := func(worker fsm.JVMRoute) bool { return !p.isReached(worker) }
+	for _, r := range p {
+		if p.mayServeUnseen(r) && (p.isRunning(r) || slices.ContainsFunc(workers, isSilent)) {
+			names = append(names, r.Name)
+		}
+	}
+	return names
+}
+
+// SilentFor returns how long no member has reached the member with the given ID, at most the limit.
+func (p Picture) SilentFor(id string, limit time.Duration) time.Duration {
+	for _, r := range p {
+		for _, l := range r.Links {
+			if l.To != id {
+				continue
+			}
+			if l.Up {
+				return 0
+			}
+			limit = min(limit, l.age())
+		}
+	}
+	return limit
+}
