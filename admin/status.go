@@ -186,6 +186,8 @@ type WorkerSums struct {
 	Trouble []WorkerTrouble `json:"trouble,omitempty"` // the `slow`, `suspect` and `unreachable` workers
 	Holds   []Intent        `json:"holds,omitempty"`   // the drains and holds
 
+	Unasked []string `json:"unasked,omitempty"` // the unreachable replicas that may be running and reach an `unreachable` worker
+
 	Weights map[string]*Weight `json:"weights,omitempty"` // the weight overrides, by worker
 
 	Outages     []Outage      `json:"outages,omitempty"`     // as in the [worker list](#workers-object)
@@ -296,6 +298,8 @@ type Worker struct {
 	Why          string          `json:"why"`               // the explanation of its state
 	Usable       bool            `json:"usable"`            // it is available for new sessions, possibly as a standby
 	Missing      []Missing       `json:"missing,omitempty"` // its aliases and applications that exceed the [registration limits](protocol.md#registration-limits)
+
+	Unasked []string `json:"unasked,omitempty"` // if no responding replica reaches it, the unreachable replicas that may be running and reach it
 
 	Weight    *Weight        `json:"weight,omitempty"`     // its [weight override](routing.md#weight-override)
 	SlowStart map[string]int `json:"slow_start,omitempty"` // the current weight in percent of each context in [slow start](applications.md#slow-start)

@@ -3,6 +3,7 @@ package console
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/base/counters"
@@ -50,7 +51,7 @@ func (c *Console) loadWorker(q *request) (any, error) {
 	}
 	p.workerRow, p.Known = rows[i], true
 	p.setGrade()
-	p.Next = nextSteps[p.Status]
+	p.Next = nextStep(p.Worker)
 	names := map[string]bool{}
 	maps.Copy(names, p.Reachable)
 	for name := range p.Hour.InFlight {
@@ -77,6 +78,14 @@ func (c *Console) loadWorker(q *request) (any, error) {
 	slices.SortStableFunc(fit, func(a, b workerApp) int { return textfmt.Natural(a.Path, b.Path) })
 	p.Table, p.Pager = paginate(q, fit, maxWorkerApps)
 	return p, nil
+}
+
+// nextStep returns the suggested next step for a worker.
+func nextStep(w *admin.Worker) string {
+	if len(w.Unasked) > 0 {
+		return "Check the network to " + strings.Join(w.Unasked, ", ") + " before you stop or remove the worker, which may still be in use."
+	}
+	return nextSteps[w.Status]
 }
 
 // nextSteps maps a worker's status to the suggested next step.

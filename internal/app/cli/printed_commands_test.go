@@ -51,7 +51,7 @@ func TestPrintedCommandsCanBeCopied(t *testing.T) {
 		check(running("hold", "--", name), "To release: ", "quorate release", "", name)
 		check(closed("workers", "--", name), "To release: ", "quorate release", "context", path)
 		check(reregistrationNote(admin.Worker{Route: name}), "and run: ", "quorate hold", "", name)
-		check(restartAdvice([]string{name}), "or remove it: ", "quorate workers remove", "", name)
+		check(restartAdvice([]string{name}, nil), "or remove it: ", "quorate workers remove", "", name)
 		if name == "remove" || name == "-x" || name == "a!b" { // `quorate why` parses its argument as a host, so test only names that it accepts
 			check(running("why", "--", name), "To inspect it: ", "quorate workers", "", name)
 		}

@@ -133,7 +133,7 @@ func printStatus(w io.Writer, s *admin.Status, now time.Time, c textfmt.Colour) 
 	}
 	printTruncatedList(w, trouble)
 	if len(lost) > 0 {
-		fmt.Fprintln(w, "  "+restartAdvice(lost))
+		fmt.Fprintln(w, "  "+restartAdvice(lost, s.Workers.Unasked))
 	}
 	for _, x := range s.Workers.Holds {
 		i := holdTarget{worker: x.Route, Path: x.Context, Alias: x.Alias}

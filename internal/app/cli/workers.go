@@ -372,7 +372,7 @@ func printWorker(w io.Writer, x admin.Worker, c textfmt.Colour, zone *time.Locat
 		fmt.Fprintf(w, "Reachable from %s, not from %s.\n", strings.Join(yes, ", "), strings.Join(no, ", "))
 	}
 	if x.Status == "unreachable" || x.Status == "held" && len(yes) == 0 && len(no) > 0 {
-		fmt.Fprintln(w, restartAdvice([]string{x.Route}))
+		fmt.Fprintln(w, restartAdvice([]string{x.Route}, x.Unasked))
 	}
 	if x.Hold != nil {
 		fmt.Fprintf(w, "To release: %s\n", (&holdTarget{worker: x.Route}).releaseCommandLine())
@@ -389,8 +389,12 @@ func userOf(source string) string {
 	return source
 }
 
-// restartAdvice returns advice for one or more workers that no replica can reach.
-func restartAdvice(names []string) string {
+// restartAdvice returns advice for one or more workers that no responding replica can reach. The
+// unasked replicas may still be using them.
+func restartAdvice(names, unasked []string) string {
+	if len(unasked) > 0 {
+		return "Check the network to " + strings.Join(unasked, ", ") + " before you restart or remove a worker."
+	}
 	remove := textfmt.Command("quorate", "workers", "remove").Operands(names[0]).String()
 	if len(names) == 1 {
 		return "Restart the worker, or remove it: " + remove

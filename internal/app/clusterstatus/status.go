@@ -63,6 +63,7 @@ func (a *analysis) addWorkers(workers []workerStatus, unhealthy clusterHealth) {
 	sumWorkers(workers, sums)
 	sums.Contexts, sums.Applications = a.Deployed.contexts, a.Deployed.applications
 	sums.Holds = append(stateview.ApplicationsOf(a.State), workerIntents(a.State)...)
+	sums.Unasked = a.unasked()
 	sums.Weights = stateview.WeightsOf(a.State)
 }
 

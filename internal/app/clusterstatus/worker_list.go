@@ -46,6 +46,7 @@ func (w View) Workers(a raftnode.Applied, last ContextCache) (admin.Workers, Con
 	unhealthy := mergeHealth(w.Members, now)
 	served := newAvailability(table, w.clusterStatuses(), unhealthy)
 	out.Shortages, out.Unavailable = served.shortages(), served.describe(served.unserved())
+	unasked := w.unasked()
 	for _, n := range a.State.Nodes() {
 		if n.Removed != 0 {
 			continue
@@ -58,6 +59,9 @@ func (w View) Workers(a raftnode.Applied, last ContextCache) (admin.Workers, Con
 		here := w.localStanding(n.Route)
 		x.Status, x.Why = w.mergeStatus(n, x.Reachable, here.Status, here.Reason)
 		x.Usable = w.isUsable(n.Route, here, x.Status)
+		if len(unasked) > 0 && !w.IsReachable(n.Route) {
+			x.Unasked = unasked
+		}
 		out.Workers = append(out.Workers, x)
 	}
 	return out, next

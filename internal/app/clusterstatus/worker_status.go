@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/route"
+	"github.com/quorate/quorate/raftnode"
 )
 
 func (w View) availability() availability {
@@ -181,19 +182,16 @@ func (w View) mergeStatus(n *fsm.Node, reachable map[string]bool, status, why st
 		return status, why
 	case status == route.StatusHeld:
 		if len(yes) == 0 { // a held worker can also be down
-			why += ", and no replica can connect" + describeOutage(n.Route, w.Members)
+			why += ", and " + w.describeNoConnection(n.Route, nil)
 		}
 		return status, why
 	case len(yes) == 0:
 		err := w.probeOf(n.Route).Err
 		var wrong *health.AnswerError
-		switch {
-		case errors.As(err, &wrong):
+		if errors.As(err, &wrong) {
 			why = wrong.Error()
-		case err != nil:
-			why = "no replica can connect" + describeOutage(n.Route, w.Members) + " (" + health.Cause(err) + ")"
-		default:
-			why = "no replica can connect" + describeOutage(n.Route, w.Members)
+		} else {
+			why = w.describeNoConnection(n.Route, err)
 		}
 		if source := n.Source; source != "" && !n.Config.Fixed && !sameHost(source, n.Config.Host) {
 			why += fmt.Sprintf(". It registered from %s with the address %s: correct the connector address on the worker", hostOf(source), n.Config.Host)
@@ -204,6 +202,23 @@ func (w View) mergeStatus(n *fsm.Node, reachable map[string]bool, status, why st
 	slices.SortFunc(no, textfmt.Natural)
 	return route.StatusSuspect, fmt.Sprintf("%s cannot connect%s, %s can", strings.Join(no, ", "), describeOutage(n.Route, w.Members), strings.Join(yes, ", "))
 }
+
+// describeNoConnection describes a worker that no responding replica can reach. The error is that of
+// this replica's health check, and can be nil.
+func (w View) describeNoConnection(r fsm.JVMRoute, err error) string {
+	details := describeOutage(r, w.Members)
+	if err != nil {
+		details += " (" + health.Cause(err) + ")"
+	}
+	unasked := w.unasked()
+	if len(unasked) == 0 {
+		return "no replica can connect" + details
+	}
+	return "no responding replica can connect" + details + "; " + strings.Join(unasked, ", ") + " could not be asked"
+}
+
+// unasked returns the names of the replicas that may reach a worker that no other replica reaches.
+func (w View) unasked() []string { return raftnode.Connectivity(w.Members).Unasked() }
 
 // hostOf strips the port, if any, from an address.
 func hostOf(source string) string {

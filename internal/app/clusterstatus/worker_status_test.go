@@ -3,11 +3,13 @@ package clusterstatus
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/connectivity"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -57,6 +59,28 @@ func TestSuspectWorkerIsAvailableOnEveryReplica(t *testing.T) {
 		}
 		if got := Build(in).Workers.Usable; got != 2 {
 			t.Errorf("member %d is cut off: %d workers are available", cutOff, got)
+		}
+	}
+}
+
+func TestUnreachableWorkerNamesTheReplicasThatWereNotAsked(t *testing.T) {
+	for _, c := range []struct {
+		exited  bool
+		why     string
+		unasked []string
+	}{
+		{false, "no responding replica can connect; lb2 could not be asked", []string{"lb2"}},
+		{true, "no replica can connect", nil},
+	} {
+		in := inputOf(shop.state(t))
+		loseWorkers(in, 0, "w1")
+		in.Members[0].Report.Links = []connectivity.Link{{To: "lb2", Refused: c.exited}}
+		in.Members[1].Reachable = false
+		if w := firstWorker(in); w.Why != c.why || !slices.Equal(w.Unasked, c.unasked) {
+			t.Errorf("exited %v: %q, unasked %v", c.exited, w.Why, w.Unasked)
+		}
+		if got := Build(in).Workers.Unasked; !slices.Equal(got, c.unasked) {
+			t.Errorf("exited %v: the status lists %v", c.exited, got)
 		}
 	}
 }

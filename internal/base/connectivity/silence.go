@@ -22,6 +22,17 @@ func (p Picture) mayServeUnseen(r Replica) bool {
 	return !isRefusing || p.isRunning(r)
 }
 
+// Unasked returns the names of the replicas that may be serving clients, but whose view of the
+// workers is missing.
+func (p Picture) Unasked() (names []string) {
+	for _, r := range p {
+		if p.mayServeUnseen(r) {
+			names = append(names, r.Name)
+		}
+	}
+	return names
+}
+
 // Partitioned returns the names of the silent replicas for which there is evidence that they still
 // use one of the workers: a member is in contact with the replica, or the worker is silent too.
 func (p Picture) Partitioned(workers []fsm.JVMRoute) (names []string) {

@@ -1,0 +1,15 @@
+package console
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/admin"
+)
+
+func TestNextStepNamesUnaskedReplicas(t *testing.T) {
+	got := nextStep(&admin.Worker{Status: "unreachable", Unasked: []string{"lb2", "lb3"}})
+	if !strings.HasPrefix(got, "Check the network to lb2, lb3 ") {
+		t.Error(got)
+	}
+}
