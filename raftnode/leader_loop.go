@@ -44,6 +44,7 @@ type leadership struct {
 	// Accessed only by manageMembers.
 	unreachableSince map[fsm.JVMRoute]time.Time // when each worker became unreachable from all replicas
 	expiryChecked    time.Time                  // when expireWorkers last ran
+	better           betterLeader
 
 	// Accessed only by runBatcher.
 	overflow *proposal // a dequeued proposal that did not fit into the previous entry; it starts the next

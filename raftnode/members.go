@@ -26,6 +26,7 @@ func (l *leadership) manageMembers() {
 		}
 		l.raiseSchema(time.Now())
 		l.expireWorkers(time.Now())
+		l.yieldToBetterLeader(time.Now())
 		if syncutil.Sleep(l.ctx, wait) != nil {
 			return
 		}
