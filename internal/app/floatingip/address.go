@@ -67,6 +67,7 @@ type address struct {
 	starting                                        stopwatch
 	started                                         bool
 	notReady, minority, deferred, contested, backed stopwatch
+	outreached                                      stopwatch
 }
 
 // A stopwatch measures for how long a condition has been true without interruption.
@@ -136,7 +137,8 @@ func (a *Agent) viewOf(ip *address, cluster *Cluster, peers []peer, now time.Tim
 			continue
 		}
 		v.peers = append(v.peers, candidate{name: p.status.Name, claim: s.Claim, eligible: s.Eligible, holds: s.Holds,
-			silent: now.Sub(p.heard) > silentAfter, handedTo: s.HandedTo, hearsHolder: s.HearsHolder, missesHolder: s.MissesHolder})
+			silent: now.Sub(p.heard) > silentAfter, handedTo: s.HandedTo, hearsHolder: s.HearsHolder, missesHolder: s.MissesHolder,
+			reachesMore: slices.Contains(cluster.ReachingMore, p.status.Name)})
 		if p.heard.After(ip.taken) {
 			heardSinceTaken++
 		}
@@ -165,6 +167,8 @@ func (a *Agent) viewOf(ip *address, cluster *Cluster, peers []peer, now time.Tim
 	}
 	v.confirmed = ip.backed.update(backed, now) >= confirmDelay
 	a.checkReach(ip, &v, peers, now)
+	outreachedFor := ip.outreached.update(ip.holds && len(v.betterStandbys()) > 0, now)
+	v.outreached = outreachedFor >= max(minReachGrace, 2*cluster.HealthInterval)
 	a.checkConflict(ip, peers, peerHolds, now)
 	return v
 }

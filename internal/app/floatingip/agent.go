@@ -53,6 +53,11 @@ type Cluster struct {
 	PeerIDs   []string // the other members
 	Ready     bool
 	HasLeader bool
+
+	// ReachingMore names the peers that reach a strict superset of this replica's workers.
+	ReachingMore []string
+	// HealthInterval is the time between health checks of a worker.
+	HealthInterval time.Duration
 }
 
 // An Agent holds, hands over and takes over floating IP addresses on behalf of one replica.

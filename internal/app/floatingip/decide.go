@@ -23,6 +23,9 @@ const (
 	// minorityGrace is how long a holder can lack a quorum that another candidate has. Replicas
 	// learn the result of an election at slightly different times.
 	minorityGrace = 1500 * time.Millisecond
+	// minReachGrace is the shortest time for which a standby must reach more workers than the holder.
+	// Replicas notice the failure or the recovery of a worker at different times.
+	minReachGrace = 10 * time.Second
 	// rankDelay is how long a candidate waits for each better candidate to take a vacant address.
 	rankDelay = 700 * time.Millisecond
 )
@@ -63,6 +66,8 @@ type candidate struct {
 	silent   bool   // its status is overdue, although it is not yet considered down
 	handedTo string // the successor for which it has just released the address
 
+	reachesMore bool // it is a peer that reaches a strict superset of this replica's workers
+
 	// These fields are those of the type reach. A peer that is cut off is not eligible.
 	hearsHolder, missesHolder, cutOff bool
 }
@@ -93,6 +98,7 @@ type view struct {
 	stopping    bool
 	notReadyFor time.Duration
 	minorityFor time.Duration // how long it has lacked a quorum that an eligible peer has
+	outreached  bool          // one of betterStandbys has existed for longer than health checks can explain
 
 	// These fields apply to other replicas.
 	probe         probeResult
@@ -215,11 +221,23 @@ func decideAsHolder(v view, load map[string]int) decision {
 	case next == v.record.Holder && int16(uint16(v.record.Generation)-v.tenure) >= 0:
 		// The record is newer than this replica's tenure, so it does not name a previous holder.
 		return decision{actionHandOver, next, "the address was assigned to " + next}
+	case v.outreached:
+		better := v.rank(v.betterStandbys(), load)[0]
+		return decision{actionHandOver, better, better + " reaches more workers"}
 	}
 	if !recorded && v.confirmed {
 		return decision{action: actionRecord}
 	}
 	return decision{}
+}
+
+// betterStandbys returns the peers that can take the address and reach more workers. A peer that
+// lacks this replica's quorum is excluded, because it would hand the address back.
+func (v view) betterStandbys() []candidate {
+	return slices.DeleteFunc(slices.Clone(v.peers), func(c candidate) bool {
+		lacksQuorum := v.self.claim.Quorum && !c.claim.Quorum
+		return !c.reachesMore || !c.eligible || c.holds || lacksQuorum
+	})
 }
 
 func (v view) all() []candidate { return append(slices.Clip(v.peers), v.self) }

@@ -44,10 +44,11 @@ type host struct {
 	stop  func()
 
 	running, linkDown, cutOff, notReady bool
-	carrier                             bool // the link appears to be up despite linkDown
-	offSegment                          bool // only the client network is lost, and the link stays up
-	mute                                bool // what it sends on the client network is lost
-	neighbor                            bool // a host on the same side of any fault sends it traffic
+	carrier                             bool     // the link appears to be up despite linkDown
+	offSegment                          bool     // only the client network is lost, and the link stays up
+	mute                                bool     // what it sends on the client network is lost
+	neighbor                            bool     // a host on the same side of any fault sends it traffic
+	reachingMore                        []string // the peers that reach more workers
 	sent                                []time.Time
 	paused                              chan struct{}
 	permanent                           []netip.Prefix
@@ -174,6 +175,7 @@ func (h *host) cluster() (c Cluster) {
 			h.records = slices.Clone(h.s.records)
 		}
 		c.Records, c.Ready = h.records, !h.notReady
+		c.ReachingMore = h.reachingMore
 		for _, o := range h.s.hosts {
 			if o != h {
 				c.PeerIDs = append(c.PeerIDs, o.name)

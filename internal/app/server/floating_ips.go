@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"runtime"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/quorate/quorate/admin"
@@ -21,6 +22,7 @@ import (
 type floatingIPs struct {
 	*floatingip.Agent
 	traffic, mcmp []net.Listener
+	reachingMore  atomic.Pointer[[]string] // see floatingip.Cluster.ReachingMore; nil if there is none
 }
 
 // openFloatingIPs creates the agent. The traffic and MCMP listeners must be open.
@@ -40,7 +42,11 @@ func (s *Server) openFloatingIPs() error {
 			if len(records) == 0 {
 				return floatingip.Cluster{}
 			}
-			return floatingip.Cluster{Records: records, PeerIDs: s.replica.OtherMembers(), Ready: len(s.notReady()) == 0, HasLeader: s.replica.HasLeader()}
+			c := floatingip.Cluster{Records: records, PeerIDs: s.replica.OtherMembers(), Ready: len(s.notReady()) == 0, HasLeader: s.replica.HasLeader()}
+			if names := s.floating.reachingMore.Load(); names != nil {
+				c.ReachingMore, c.HealthInterval = *names, s.latestCfg.Load().Upstream.Health.Interval
+			}
+			return c
 		},
 		Exchange: func(ctx context.Context, id string, own floatingip.Status) (theirs floatingip.Status, err error) {
 			err = s.replica.ExchangeFloating(ctx, id, own, &theirs)
@@ -58,6 +64,17 @@ func (s *Server) openFloatingIPs() error {
 		EndDrain: s.proxy.EndAddressDrain,
 	})
 	return nil
+}
+
+// compareReach records which peers reach more workers than this replica, which cannot reach the
+// given ones. The comparison is too expensive for each of the agent's decisions.
+func (s *Server) compareReach(unreachable []fsm.JVMRoute) {
+	if len(unreachable) == 0 || len(s.replica.State().State.FloatingIPs()) == 0 {
+		s.floating.reachingMore.Store(nil)
+		return
+	}
+	names := raftnode.Connectivity(s.replica.Members()).ReachingMore(s.replica.ID())
+	s.floating.reachingMore.Store(&names)
 }
 
 // receiveFloatingStatus serves the status exchange that a peer's agent starts.

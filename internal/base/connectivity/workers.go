@@ -17,3 +17,24 @@ func (r Replica) reaches(worker fsm.JVMRoute) bool {
 func (p Picture) isReached(worker fsm.JVMRoute) bool {
 	return slices.ContainsFunc(p, func(r Replica) bool { return r.reaches(worker) })
 }
+
+// ReachingMore returns the names of the replicas that reach every worker that the member with the
+// given ID may reach, and at least one other.
+func (p Picture) ReachingMore(id string) (names []string) {
+	i := slices.IndexFunc(p, func(r Replica) bool { return r.ID == id })
+	if i < 0 {
+		return nil
+	}
+	missed := p[i].Unreachable
+	isLoss := func(worker fsm.JVMRoute) bool {
+		_, isMissed := slices.BinarySearch(missed, worker)
+		return !isMissed
+	}
+	for _, r := range p {
+		loses := slices.ContainsFunc(r.Unreachable, isLoss) || slices.ContainsFunc(r.Unchecked, isLoss)
+		if !loses && slices.ContainsFunc(missed, r.reaches) {
+			names = append(names, r.Name)
+		}
+	}
+	return names
+}

@@ -1,0 +1,46 @@
+package floatingip
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestAddressMovesToAStandbyThatReachesMoreWorkers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startSimulation(t, address4)
+		first, best := s.holderAfter(5*time.Second, address4), s.hosts[2]
+		if first == best {
+			t.Fatalf("%s holds the address from the start", best)
+		}
+		for range 3 {
+			s.do(func() { first.reachingMore = []string{best.name} })
+			s.holderAfter(minReachGrace-time.Second, address4)
+			s.do(func() { first.reachingMore = nil })
+			if got := s.holderAfter(time.Second, address4); got != first {
+				t.Fatalf("a short difference moved the address to %s", got)
+			}
+		}
+		s.do(func() { first.reachingMore = []string{best.name} })
+		if got := s.holderAfter(minReachGrace+2*time.Second, address4); got != best {
+			t.Fatalf("%s holds the address, want %s", got, best)
+		}
+		s.do(func() { first.reachingMore = nil })
+		if got := s.holderAfter(3*minReachGrace, address4); got != best || s.record(0).Holder != best.name {
+			t.Errorf("after the recovery, %s holds the address and %s is recorded", got, s.record(0).Holder)
+		}
+	})
+}
+
+func TestBetterStandbyMustBeEligibleAndHaveQuorum(t *testing.T) {
+	v := trioView(1)
+	v.peers[0].reachesMore, v.peers[0].eligible = true, false
+	v.peers[1].reachesMore, v.peers[1].claim.Quorum = true, false
+	if got := v.betterStandbys(); len(got) > 0 {
+		t.Errorf("with a quorum: %+v", got)
+	}
+	v.self.claim.Quorum = false
+	if got := v.betterStandbys(); len(got) != 1 || got[0].name != "lb3" {
+		t.Errorf("without a quorum: %+v", got)
+	}
+}
