@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -58,6 +59,8 @@ func (l *leadership) applyChange(c membership.Change, index uint64, by string) e
 		return l.waitFuture(l.r.raft.AddVoter(id, address, index, enqueue))
 	case membership.Demote:
 		return l.waitFuture(l.r.raft.DemoteVoter(id, index, enqueue))
+	case membership.Drop:
+		return l.waitFuture(l.r.raft.RemoveServer(id, index, enqueue))
 	}
 	// Ban the ID before removing it. Gossip still lists the replica, so it would otherwise be added
 	// again. If the removal then fails, Cluster.Next retries it before any other change. See
@@ -91,6 +94,7 @@ func (l *leadership) membershipView(now time.Time) (membership.Cluster, uint64) 
 		}
 		if !m.Leader && !known.isReachable(now) {
 			m.Unreachable = 1
+			m.Succeeded = r.isNameInUse(r.peers.nameOf(id), now)
 			if !known.firstFailure.IsZero() {
 				m.Unreachable = max(1, min(now.Sub(known.firstFailure), awake))
 			}
@@ -118,6 +122,14 @@ func (l *leadership) membershipView(now time.Time) (membership.Cluster, uint64) 
 		c.Joining = append(c.Joining, known.id)
 	}
 	return c, future.Index()
+}
+
+// isNameInUse reports whether this replica or a reachable member has the given name.
+func (r *Replica) isNameInUse(name string, now time.Time) bool {
+	return name == r.cfg.Name || slices.ContainsFunc(r.servers(), func(s raft.Server) bool {
+		peer, _ := r.peers.snapshotOf(string(s.ID))
+		return peer.name == name && peer.isReachable(now)
+	})
 }
 
 // isUpToDate reports whether a replica is reachable and has applied all but the most recent

@@ -109,3 +109,41 @@ func TestLostDisk(t *testing.T) {
 		equalStates(t, []*testReplica{leader, others[1], fresh})
 	})
 }
+
+// A voter in a partitioned site is replaced and later dropped. After the partition, it returns with
+// its ID, and without a restart.
+func TestPartitionedReplicaReturns(t *testing.T) {
+	testenv.SkipIfShort(t)
+	t.Parallel()
+	for name, members := range map[string]int{"demoted": 4, "dropped": 3} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				patience := fastPatience
+				patience.Forget = 20 * time.Second
+				c := newSiteCluster(t, func(c *Config) { c.patience = patience })
+				leader, followers := c.awaitLeader(c.startTrio())
+				spare, remote := c.start("lb4", asJoiner), followers[0]
+				eventually(t, "the spare has joined", func() bool { return len(remote.Members()) == 4 })
+				heal := c.cut(remote, leader, followers[1], spare)
+				eventually(t, "the spare has replaced the remote voter", func() bool { return spare.Status().Voter && leader.Status().Voters == 3 })
+				if members == 3 {
+					time.Sleep(patience.Forget)
+				}
+				if got := len(leader.Members()); got != members {
+					t.Fatalf("%d members, want %d", got, members)
+				}
+				register(t, leader, "w1")
+				heal()
+				eventually(t, "the remote replica is an up-to-date non-voter", func() bool {
+					return loadOf(remote, "w1") == 50 && !remote.Status().Voter && len(leader.Members()) == 4
+				})
+				if remote.IsRemoved() {
+					t.Error("the remote replica is banned")
+				}
+				register(t, remote, "w2")
+				eventually(t, "no problem is left", func() bool { return len(leader.Problems())+len(remote.Problems()) == 0 })
+				equalStates(t, c.all())
+			})
+		})
+	}
+}

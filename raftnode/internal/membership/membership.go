@@ -3,7 +3,9 @@
 // again.
 //
 // Invariant: after every change that Next returns, the reachable voters still form a quorum. A
-// replacement is therefore promoted before the failed voter is removed.
+// replacement is therefore promoted before the failed voter is demoted.
+//
+// Silence alone never bans a replica, because the replica may only be partitioned.
 package membership
 
 import (
@@ -15,8 +17,8 @@ import (
 type Patience struct {
 	Replace  time.Duration // a voter that is unreachable for this long may be replaced
 	Proven   time.Duration // a non-voter must be up to date for this long to replace a voter
-	GiveUp   time.Duration // a voter that is unreachable for this long is removed without a replacement
-	Forget   time.Duration // a non-voter that is unreachable for this long is removed
+	GiveUp   time.Duration // a voter that is unreachable for this long is demoted without a replacement
+	Forget   time.Duration // a non-voter that is unreachable for this long is dropped
 	CaughtUp time.Duration // a non-voter must be up to date for this long to fill a vacancy
 
 	ForgetTransient time.Duration // like Forget, for a transient member
@@ -53,6 +55,7 @@ type Member struct {
 	Unreachable time.Duration // how long it has been unreachable; 0 if it is reachable
 	UpToDate    time.Duration // how long it has been reachable and caught up; 0 if it is not
 	Leaving     bool          // it is shutting down and requests its removal
+	Succeeded   bool          // it is unreachable, and a reachable member has its name
 
 	// These fields are set only if an orchestrator runs the replicas.
 	Slot      string // the member's name, under which the orchestrator runs one replica at a time
@@ -74,6 +77,7 @@ const (
 	Add     Kind = "add"     // add a replica as a non-voter
 	Promote Kind = "promote" // make a non-voter a voter
 	Demote  Kind = "demote"  // make a voter a non-voter
+	Drop    Kind = "drop"    // remove a member, which is added again if it returns
 	Remove  Kind = "remove"  // remove a member permanently
 )
 
@@ -108,7 +112,8 @@ func (c Cluster) candidateChanges(p Patience) []Change {
 	switch voters := c.Voters(); {
 	case voters > c.Wanted:
 		wish(Remove, obsoleteVoter)
-		wish(Remove, dead)
+		wish(Remove, c.firstMatching(func(m Member) bool { return m.ID == dead && m.Succeeded }))
+		wish(Demote, dead)
 		wish(Demote, c.lastMatching(func(m Member) bool { return m.Voter && m.Unreachable > 0 }))
 		wish(Demote, c.lastMatching(func(m Member) bool { return m.Voter && !m.Leader }))
 	case voters < c.Wanted:
@@ -116,13 +121,13 @@ func (c Cluster) candidateChanges(p Patience) []Change {
 	case c.countMatching(func(m Member) bool { return m.Voter && isObsolete(m) }) > 0:
 		wish(Promote, replacement(p.CaughtUp))
 	case dead != "":
-		wish(Promote, replacement(p.Proven)) // the failed voter is then surplus, so the next change removes it
+		wish(Promote, replacement(p.Proven)) // the failed voter is then surplus, so the next change demotes it
 	}
 	wish(Remove, c.firstMatching(func(m Member) bool { return !m.Leader && isObsolete(m) }))
 	if c.Voters() > minVoters {
-		wish(Remove, c.firstMatching(func(m Member) bool { return m.Voter && m.Unreachable >= p.GiveUp }))
+		wish(Demote, c.firstMatching(func(m Member) bool { return m.Voter && m.Unreachable >= p.GiveUp }))
 	}
-	wish(Remove, c.firstMatching(func(m Member) bool {
+	wish(Drop, c.firstMatching(func(m Member) bool {
 		return !m.Voter && (m.Unreachable >= p.Forget || m.Transient && m.Unreachable >= max(1, p.ForgetTransient))
 	}))
 	for _, id := range c.Joining {
@@ -143,7 +148,7 @@ func (c Cluster) After(change Change) Cluster {
 	next := Cluster{Wanted: c.Wanted}
 	for _, m := range c.Members {
 		if m.ID == change.ID {
-			if change.Kind == Remove {
+			if change.Kind == Remove || change.Kind == Drop {
 				continue
 			}
 			m.Voter = change.Kind == Promote

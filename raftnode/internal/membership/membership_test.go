@@ -30,6 +30,8 @@ func membershipOf(t *testing.T, wanted int, text string) Cluster {
 				s.Barred = true
 			case "leaving":
 				s.Leaving = true
+			case "succeeded":
+				s.Succeeded = true
 			case "transient":
 				s.Transient = true
 			case "slot":
@@ -70,7 +72,7 @@ func TestNextChange(t *testing.T) {
 		{3, "1:leads 2:votes 3:votes 4:votes 5:votes", "demote 5", "5 to 3: who came last goes first"},
 		{3, "1:votes 2:votes 3:votes 4:votes 5:leads", "demote 4", "but not the leader"},
 		{3, "1:votes,gone=1s 2:votes 3:votes 4:votes 5:leads", "demote 1", "and before all who does not answer"},
-		{3, "1:votes,gone=1s 2:votes,gone=6m 3:votes 4:votes 5:leads", "remove 2", "or is dead"},
+		{3, "1:votes,gone=1s 2:votes,gone=6m 3:votes 4:votes 5:leads", "demote 2", "or is dead"},
 		{1, "1:leads 2:votes", "demote 2", "an operator wants one"},
 		{1, "1:leads 2:votes,gone=1s", "demote 2", "the quorum is a matter of the next set"},
 
@@ -79,15 +81,16 @@ func TestNextChange(t *testing.T) {
 		{3, "1:leads 2:votes 3:votes,gone=6m 4:fit=59s", "", "its replacement is not tried yet"},
 		{3, "1:leads 2:votes 3:votes,gone=4m 4:fit=2m", "", "it may come back"},
 		{3, "1:leads 2:votes 3:votes,gone=6m 4:fit=2m", "promote 4", "the replacement first"},
-		{3, "1:leads 2:votes 3:votes,gone=6m 4:votes,fit=2m", "remove 3", "then the dead one goes"},
+		{3, "1:leads 2:votes 3:votes,gone=6m 4:votes,fit=2m", "demote 3", "then the silent one loses its vote"},
+		{3, "1:leads 2:votes 3:votes,gone=6m,succeeded 4:votes,fit=2m", "remove 3", "or is removed, if another member has its name"},
 		{3, "1:leads 2:votes 3:votes 4:votes", "demote 4", "it came back in between"},
 		{5, "1:leads 2:votes 3:votes 4:votes 5:votes,gone=6m", "", "no replacement"},
-		{5, "1:leads 2:votes 3:votes 4:votes 5:votes,gone=73h", "remove 5", "none for 72 hours"},
-		{5, "1:leads 2:votes 3:votes 4:votes,gone=73h 5:votes,gone=74h", "remove 4", "none for 72 hours, one by one"},
+		{5, "1:leads 2:votes 3:votes 4:votes 5:votes,gone=73h", "demote 5", "none for 72 hours"},
+		{5, "1:leads 2:votes 3:votes 4:votes,gone=73h 5:votes,gone=74h", "demote 4", "none for 72 hours, one by one"},
 		{5, "1:leads 2:votes 3:votes,gone=73h", "", "three are left"},
 
 		{3, "1:leads 2:votes 3:votes 4:gone=59m", "", "it may come back"},
-		{3, "1:leads 2:votes 3:votes 4:gone=61m", "remove 4", "a non-voter is missed by nobody"},
+		{3, "1:leads 2:votes 3:votes 4:gone=61m", "drop 4", "a non-voter is missed by nobody"},
 		{3, "1:leads 2:votes 3:votes,barred 4:fit=1h", "remove 3", "a removal that was begun is ended"},
 		{3, "1:leads 2:votes 3:votes 4:barred,fit=1h", "remove 4", "the same"},
 		{3, "1:leads 2:votes,barred 3:votes,gone=1s", "", "not while the quorum hangs on it"},
@@ -107,7 +110,7 @@ func TestNextChange(t *testing.T) {
 		{5, "1:leads 2:votes 3:votes 4:votes,leaving 5:votes,leaving", "remove 4", "without a replacement, the quorum shrinks"},
 		{3, "1:leads 2:votes,gone=1s 3:votes,leaving", "", "unless the quorum would be lost"},
 		{3, "1:leads 2:votes 3:votes 4:gone=59s,transient", "", "a transient member may be restarting"},
-		{3, "1:leads 2:votes 3:votes 4:gone=61s,transient", "remove 4", "or was killed during a scale-down"},
+		{3, "1:leads 2:votes 3:votes 4:gone=61s,transient", "drop 4", "or was killed during a scale-down"},
 	} {
 		m := membershipOf(t, test.wanted, test.is)
 		c := m.Next(Usual)
@@ -219,13 +222,15 @@ func (w *simCluster) step(t *rapid.T) bool {
 	}
 	r := w.replicas[slices.IndexFunc(w.replicas, func(r *simReplica) bool { return r.id == c.ID })]
 	asked := r.barred
-	r.member, r.votes = c.Kind != Remove, c.Kind == Promote
+	r.member, r.votes = c.Kind != Remove && c.Kind != Drop, c.Kind == Promote
 	r.barred = r.barred || c.Kind == Remove
 	after := w.view()
 	spare := func(m Cluster) int { return m.LiveVoters() - m.Voters()/2 - 1 }
 	switch {
 	case !after.HasQuorum():
 		t.Fatalf("%v costs the quorum: %+v", c, before)
+	case r.barred && !asked:
+		t.Fatalf("%v bans a replica that is only silent: %+v", c, before)
 	case asked: // an operator's removal may reduce the failure tolerance
 	case spare(after) < min(spare(before), (w.wanted-1)/2):
 		t.Fatalf("%v: %d may fail, %d before: %+v", c, spare(after), spare(before), before)
