@@ -60,6 +60,8 @@ var Checks = []Check{
 	{"stopped", "stopped and removed applications get no requests, and disabled ones only sticky sessions", checkStopped},
 	{"drained", "the STOP-APP response counts the in-flight requests of all replicas", checkDrained},
 	{"sessions", "sessions stay sticky while their worker is available", checkSessions},
+	{"local-sessions", "a session whose client, replica and worker stay connected and running never fails or moves, during a partition or after it", checkLocalSessions},
+	{"beliefs", "soon after a partition and after the last fault, the stored registrations equal what each running worker believes", checkBeliefs},
 	{"failover", "all replicas fail a session over to the same worker", checkFailover},
 	{"balancers", "a request reaches only the balancer that the rules select for it", checkBalancers},
 	{"sites", "a request for the host name of a stopped site never reaches another site", checkSites},

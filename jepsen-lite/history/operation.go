@@ -78,6 +78,12 @@ const (
 	// StoppedSite is a request to the replica o.Via for a host name whose last worker has stopped.
 	// o.Worker is the worker that responded, and must be empty.
 	StoppedSite Kind = "stopped site"
+	// LocalSession is like Request, for a session whose client, replica and worker are in one site
+	// while sites are partitioned. No operator or deployment affects the session.
+	LocalSession Kind = "local session"
+	// Belief compares the registration that the running worker o.Who believes it has (o.Want) with the
+	// one that the replica o.Via has stored (o.Saw). The operation spans all attempts to get o.Want.
+	Belief Kind = "belief"
 	// End is the last operation of a run that was not interrupted.
 	End Kind = "end"
 )
@@ -183,7 +189,7 @@ type Operation struct {
 // validate returns an error if o cannot have been written by a Writer.
 func (o *Operation) validate() error {
 	switch o.Kind {
-	case Message, Request, Arrival, Look, Reach, Order, Fault, Down, Cut, Sick, Recovery, Leader, Holders, StandbyGap, Identity, Late, Measure, Survey, Report, StoppedSite, End:
+	case Message, Request, Arrival, Look, Reach, Order, Fault, Down, Cut, Sick, Recovery, Leader, Holders, StandbyGap, Identity, Late, Measure, Survey, Report, StoppedSite, LocalSession, Belief, End:
 	default:
 		return fmt.Errorf("unknown operation kind %q", o.Kind)
 	}

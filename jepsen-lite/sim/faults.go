@@ -23,13 +23,14 @@ type Fault struct {
 }
 
 // Faults lists all fault types.
-var Faults = slices.Concat(processFaults, networkFaults, rpcFaults, diskFaults, memberFaults, workerFaults, floatingFaults)
+var Faults = slices.Concat(processFaults, networkFaults, rpcFaults, diskFaults, memberFaults, workerFaults, floatingFaults, siteFaults)
 
-// faultsNamed returns the faults in a comma-separated list of names, or all faults if the list is
-// empty.
+// faultsNamed returns the faults in a comma-separated list of names, or the default faults if the
+// list is empty.
 func faultsNamed(names string) ([]Fault, error) {
 	if names == "" {
-		return Faults, nil
+		isOptIn := func(f Fault) bool { return slices.Contains(optInFaults, f.Name) }
+		return slices.DeleteFunc(slices.Clone(Faults), isOptIn), nil
 	}
 	var list []Fault
 	for name := range strings.SplitSeq(names, ",") {
@@ -62,7 +63,11 @@ const stepTimeout = 30 * time.Second
 
 // runFault injects a fault and waits until the cluster has recovered.
 func (sr *simRunner) runFault(ctx context.Context, f Fault) error {
-	after := " after " + runner.InjectFault(ctx, sr.record, f.Name, stepTimeout, func(ctx context.Context) (string, error) {
+	timeout := stepTimeout
+	if slices.ContainsFunc(siteFaults, func(s Fault) bool { return s.Name == f.Name }) {
+		timeout = siteFaultTimeout
+	}
+	after := " after " + runner.InjectFault(ctx, sr.record, f.Name, timeout, func(ctx context.Context) (string, error) {
 		return f.inject(sr, ctx)
 	})
 	sr.awaitRecovery(ctx, history.LeaderAgain+after, leaderWithin, sr.checkLeader)

@@ -72,6 +72,7 @@ func (p *process) openComponents(r *Replica) (err error) {
 		BootstrapExpect:   len(seeds) + 1,
 		SnapshotThreshold: r.SnapshotThreshold,
 		TrailingLogs:      r.TrailingLogs,
+		ExpireAfter:       expireAfter,
 		Hints:             p.hints,
 		Report:            p.report,
 		Floating:          p.receiveFloatingStatus,
@@ -162,7 +163,7 @@ func (p *process) run() {
 	part("replica", ctx, p.node.Run)
 	part("gossip", ctx, p.gossip.Run)
 	part("floating IPs", ctx, p.floating.Run)
-	part("health checks", ctx, p.router.recheckSuspects)
+	part("health checks", ctx, p.router.runHealthChecks)
 	part("mcmp", serving, p.mcmp.Run)
 	go func() {
 		parts.Wait()

@@ -67,12 +67,12 @@ func (r *router) checkWorker(ctx context.Context, worker string) error {
 	return err
 }
 
-// recheckSuspects checks the unreachable workers every 5 s until ctx is done, as the proxy does. A
-// static worker sends no STATUS message that would cause a check.
-func (r *router) recheckSuspects(ctx context.Context) error {
+// runHealthChecks checks the workers every 5 s until ctx is done, as the proxy does. Static workers
+// and those of other sites send no STATUS message that would cause a check.
+func (r *router) runHealthChecks(ctx context.Context) error {
 	for syncutil.Sleep(ctx, 5*time.Second) == nil {
 		var checks sync.WaitGroup
-		for _, n := range r.table.Load().NodesThat((*route.Node).Suspect) {
+		for _, n := range r.table.Load().Nodes() {
 			checks.Go(func() {
 				ctx, cancel := context.WithTimeout(ctx, time.Second)
 				defer cancel()

@@ -33,7 +33,7 @@ const (
 )
 
 // expectedKinds lists the kinds of operations that every simulated history must contain.
-var expectedKinds = []history.Kind{history.Message, history.Request, history.Arrival, history.Look, history.Reach, history.Order, history.Leader, history.Fault, history.Recovery, history.Survey, history.Report}
+var expectedKinds = []history.Kind{history.Message, history.Request, history.Arrival, history.Look, history.Reach, history.Order, history.Leader, history.Fault, history.Recovery, history.Survey, history.Report, history.Belief}
 
 // config holds the parameters of one seed.
 type config struct {
@@ -61,6 +61,7 @@ type simRunner struct {
 	// replica's Identity operation.
 	nextDisk        map[string]string
 	workers         []*worker
+	siteWorkers     []*worker       // started by the first site fault
 	deployerServers []*workerServer // the deployers' web servers
 	staticServers   []*workerServer
 	operatorBusy    chan struct{} // full during an operator's task or an inspection; a mutex would stop the virtual clock
@@ -221,7 +222,7 @@ func (sr *simRunner) killEverything() {
 }
 
 func (sr *simRunner) killWorkers() {
-	for _, w := range sr.workers {
+	for _, w := range sr.runningWorkers() {
 		w.kill()
 	}
 	for _, s := range slices.Concat(sr.deployerServers, sr.staticServers) {
@@ -262,6 +263,7 @@ func (sr *simRunner) runNemesis(ctx context.Context, plan []Fault) error {
 // archives are complete.
 func (sr *simRunner) finish(ctx context.Context) error {
 	sr.awaitRecovery(ctx, history.WorkersAgain, workersWithin, sr.allRegistered)
+	sr.recordBeliefs(ctx)
 	sr.killWorkers() // stop the workers first, so that the log stops growing
 	sr.awaitRecovery(ctx, history.EqualAgain, equalWithin, func() error {
 		return runner.CheckEqualStates(sr.replicas, stateOf)

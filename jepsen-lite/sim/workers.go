@@ -20,6 +20,7 @@ type workerConfig struct {
 	balancer, domain string
 	aliases          []string // in addition to localhost
 	contexts         []client.Context
+	onlyReplica      *Replica   // the replica with which the worker registers; nil for all
 	load             func() int // nil for a constant load factor, which adds nothing to the Raft log
 }
 
@@ -80,7 +81,9 @@ func (sr *simRunner) startWorker(cfg workerConfig) (*worker, error) {
 		},
 	}
 	for _, r := range sr.replicas {
-		c.Proxies = append(c.Proxies, client.Proxy{Address: r.MCMP()})
+		if cfg.onlyReplica == nil || cfg.onlyReplica == r {
+			c.Proxies = append(c.Proxies, client.Proxy{Address: r.MCMP()})
+		}
 	}
 	if w.client, err = client.New(c); err != nil {
 		s.kill()
@@ -123,9 +126,12 @@ func (sr *simRunner) replicaNameAt(mcmp string) string {
 }
 
 // allRegistered returns an error unless every replica routes to every worker.
-func (sr *simRunner) allRegistered() error {
+func (sr *simRunner) allRegistered() error { return sr.checkRouted(sr.workers) }
+
+// checkRouted returns an error unless every replica routes to the given workers.
+func (sr *simRunner) checkRouted(list []*worker) error {
 	for _, r := range sr.replicas {
-		for _, w := range sr.workers {
+		for _, w := range list {
 			n := r.process.Load().router.table.Load().Node(w.name)
 			switch {
 			case n == nil:

@@ -1,0 +1,138 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/jepsen-lite/sim/memnet"
+)
+
+// siteFaults partition a whole site while its workers redeploy applications.
+var siteFaults = []Fault{
+	{"cut-site", "a site is partitioned for 3 to 9 s, in one or both directions or from one other site, while workers redeploy", (*simRunner).cutSite},
+	{"restart-in-cut-site", "the same for about 11 s, and the site's replica is killed and restarted meanwhile", (*simRunner).restartInCutSite},
+	{"cut-site-until-expiry", "the same without a restart for about 28 s, so that the other sites remove the site's workers", (*simRunner).cutSiteUntilExpiry},
+	{"cut-site-for-minutes", "the same for 6 minutes, so that the records of the removed workers also expire; runs only if `--faults` names it", (*simRunner).cutSiteForMinutes},
+}
+
+// optInFaults lists the faults that run only if --faults names them.
+var optInFaults = []string{"cut-site", "restart-in-cut-site", "cut-site-until-expiry", "cut-site-for-minutes"}
+
+// siteFaultTimeout replaces stepTimeout for the site faults.
+const siteFaultTimeout = 10 * time.Minute
+
+func (sr *simRunner) cutSite(ctx context.Context) (string, error) {
+	return sr.partitionSite(ctx, func(*Replica) error { return sr.randomDelay(ctx, 3*time.Second, 9*time.Second) })
+}
+
+func (sr *simRunner) restartInCutSite(ctx context.Context) (string, error) {
+	return sr.partitionSite(ctx, func(r *Replica) error {
+		// The restart is short, so that it usually falls between two STATUS messages of a worker.
+		downtime := func() error { return sr.randomDelay(ctx, 0, statusPeriod/3) }
+		return errors.Join(
+			sr.randomDelay(ctx, 7*time.Second, 10*time.Second),
+			sr.restartAround(killReplica, downtime, r),
+			sr.randomDelay(ctx, 0, 3*time.Second))
+	})
+}
+
+func (sr *simRunner) cutSiteUntilExpiry(ctx context.Context) (string, error) {
+	return sr.partitionSite(ctx, func(*Replica) error {
+		return sr.randomDelay(ctx, expireAfter+10*time.Second, expireAfter+16*time.Second)
+	})
+}
+
+func (sr *simRunner) cutSiteForMinutes(ctx context.Context) (string, error) {
+	return sr.partitionSite(ctx, func(*Replica) error { return syncutil.Sleep(ctx, 6*time.Minute) })
+}
+
+// partitionSite cuts a random site off while the callback runs, and compares the registrations after
+// the heal. The callback gets the site's replica. The operator waits meanwhile, so that nothing but
+// the partition can affect the local sessions.
+func (sr *simRunner) partitionSite(ctx context.Context, meanwhile func(*Replica) error) (string, error) {
+	sr.operatorBusy <- struct{}{}
+	defer func() { <-sr.operatorBusy }()
+	if err := sr.prepareSites(ctx); err != nil {
+		return "", err
+	}
+	stopSessions := sr.startLocalSessions(ctx)
+	defer stopSessions()
+
+	cutOff, others, links := sr.planSiteCut()
+	began := time.Now()
+	sr.net.Cut(links...)
+	var deployments sync.WaitGroup
+	sr.startRedeployments(ctx, &deployments)
+	err := meanwhile(cutOff.replica)
+	delivered := sr.net.HealWithBackoff(links...)
+	for _, other := range others {
+		sr.recordCut(cutOff, other, began)
+	}
+	deployments.Wait()
+
+	// A connection that was cut for longer has timed out, so its data no longer arrives.
+	const maxLateness = 10 * time.Second
+	syncutil.Sleep(ctx, min(time.Until(delivered), maxLateness)+2*statusPeriod)
+	sr.recordBeliefs(ctx)
+	return cutOff.replica.Name, err
+}
+
+// prepareSites waits until all workers, including the site workers, are in service on all replicas.
+func (sr *simRunner) prepareSites(ctx context.Context) error {
+	if err := sr.startSiteWorkers(); err != nil {
+		return err
+	}
+	if err := sr.poll(ctx, stepTimeout, sr.caughtUp()); err != nil {
+		return err
+	}
+	return sr.poll(ctx, stepTimeout, func() error { return errors.Join(sr.checkBeliefs(), sr.checkRouted(sr.runningWorkers())) })
+}
+
+// planSiteCut chooses a site, the sites from which it is partitioned, and the links that fail.
+func (sr *simRunner) planSiteCut() (cutOff site, others []site, links []memnet.Link) {
+	all := sr.sites()
+	sr.rng.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	cutOff, others = all[0], all[1:]
+	outbound, inbound := true, true
+	switch sr.rng.IntN(6) {
+	case 0:
+		outbound = false
+	case 1:
+		inbound = false
+	case 2:
+		others = others[:1]
+	}
+	for _, other := range others {
+		if outbound {
+			links = append(links, cutOff.linksTo(other)...)
+		}
+		if inbound {
+			links = append(links, other.linksTo(cutOff)...)
+		}
+	}
+	return cutOff, others, links
+}
+
+// startRedeployments makes most site workers reload or replace an application within a status period.
+func (sr *simRunner) startRedeployments(ctx context.Context, group *sync.WaitGroup) {
+	for _, w := range sr.siteWorkers {
+		if sr.rng.IntN(8) == 0 {
+			continue
+		}
+		// A reload is harmless if it is forgotten, but not if one of its messages arrives late, which
+		// needs a remote replica.
+		path := w.contexts[1].Path
+		if w.onlyReplica != nil || sr.rng.IntN(4) == 0 {
+			path = fmt.Sprint("/release-", sr.rng.IntN(1000))
+		}
+		delay := time.Duration(sr.rng.Int64N(int64(statusPeriod)))
+		group.Go(func() {
+			time.Sleep(delay)
+			w.redeploy(ctx, path)
+		})
+	}
+}
