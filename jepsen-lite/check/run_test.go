@@ -25,7 +25,8 @@ func TestShortRunIsInconclusive(t *testing.T) {
 		switch v.Check {
 		case "enough":
 			want = Inconclusive
-		case "operators", "registrations", "drained", "sessions", "failover", "reach", "leaderless", "balancers", "health", "convergence", "reports", "panics", "floating-ips", "resources", "rollouts", "sites":
+		case "operators", "registrations", "drained", "sessions", "failover", "reach", "leaderless", "balancers", "health", "convergence", "reports", "panics", "floating-ips", "resources", "rollouts", "sites",
+			"local-sessions", "beliefs":
 			want = LeftOut
 		}
 		if v.Result != want {
