@@ -33,10 +33,13 @@ type conn struct {
 	source   netip.Addr
 	waiting  bool // idle between requests; guarded by server.mu
 	first    bool // no request has been served yet
+
+	number      uint64    // the order in which the server accepted its connections
+	silentSince time.Time // when the connection was accepted or its last reply was sent
 }
 
 func newConn(s *Server, l Listener, nc net.Conn) *conn {
-	c := &conn{Conn: nc, server: s, listener: l, first: true}
+	c := &conn{Conn: nc, server: s, listener: l, first: true, number: s.accepted.Add(1), silentSince: time.Now()}
 	if a, err := netip.ParseAddrPort(nc.RemoteAddr().String()); err == nil {
 		c.source = a.Addr().Unmap().WithZone("")
 	}
@@ -138,6 +141,9 @@ func (c *conn) serveRequest(ctx context.Context, deny string) bool {
 		return c.rejectAndClose(ctx, req.method, err)
 	}
 	req.first = c.first
+	if req.worker {
+		req.workerConn = c
+	}
 	rep := c.buildReply(ctx, req)
 	// The Java client interprets Content-Length as a number of characters rather than bytes. After
 	// a non-ASCII body, close the connection so that it does not wait for more.
@@ -146,7 +152,7 @@ func (c *conn) serveRequest(ctx context.Context, deny string) bool {
 	if err := c.writeReply(rep, req.method == "HEAD"); err != nil || rep.close {
 		return false
 	}
-	c.first = false
+	c.first, c.silentSince = false, time.Now()
 	return true
 }
 

@@ -73,8 +73,21 @@ func (s *Server) dispatch(ctx context.Context, source netip.Addr, method string,
 		return s.handleVersion(xml), nil
 	case methodPing:
 		return s.handlePing(ctx, m.Ping)
-	case methodStatus:
+	}
+	rep, err := s.handleUpdate(ctx, m, req)
+	if err == nil && req.workerConn != nil && liveNode(s.cfg.State(), m.Command.Route) != nil {
+		s.currentConns.record(m.Command.Route, req.workerConn)
+	}
+	return rep, err
+}
+
+// handleUpdate handles the messages that can change the state: STATUS, CONFIG and *-APP.
+func (s *Server) handleUpdate(ctx context.Context, m Message, req *request) (reply, error) {
+	if m.Method == methodStatus {
 		return s.handleStatus(ctx, m)
+	}
+	if err := s.checkLateness(m.Command.Route, req.workerConn); err != nil {
+		return reply{}, err
 	}
 	rep, err := s.handleChange(ctx, m.Command, req.worker)
 	if err == nil && m.Method == methodDisable && m.wantsIdle && s.cfg.Idle != nil {
@@ -177,6 +190,7 @@ func conflictingNodes(st *fsm.State, c fsm.Command) (list []*fsm.Node) {
 // differs from the message's source address.
 func (s *Server) recordRegistration(ctx context.Context, c fsm.Command) {
 	s.lastSeen.recordMessage(c.Route, false, time.Now())
+	s.resyncs.remove(c.Route)
 	s.refusals.forgetWorker(c.Source, string(c.Route))
 	if itself, known := isFromWorkerAddress(c); itself || !known {
 		return

@@ -116,17 +116,18 @@ func addressOf(c *fsm.NodeConfig) string {
 }
 
 // prune deletes expired claims and the routes that the keep function rejects, unless it has done so
-// within the last defaultPeriod.
-func (h *lastSeenTracker) prune(keep func(fsm.JVMRoute) bool, now time.Time) {
+// within the last defaultPeriod. It reports whether it has pruned now.
+func (h *lastSeenTracker) prune(keep func(fsm.JVMRoute) bool, now time.Time) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if now.Sub(h.pruned) < defaultPeriod {
-		return
+		return false
 	}
 	h.pruned = now
 	maps.DeleteFunc(h.routes, func(r fsm.JVMRoute, _ statusTimes) bool { return !keep(r) })
 	maps.DeleteFunc(h.claims, func(_ fsm.JVMRoute, c addressClaim) bool { return now.Sub(c.at) > claimTTL })
 	maps.DeleteFunc(h.claimants, func(address string, r fsm.JVMRoute) bool { return h.claims[r].address != address })
+	return true
 }
 
 // list returns when each route was last seen.
@@ -167,7 +168,11 @@ func (s *Server) Heard() map[fsm.JVMRoute]Heard {
 // pruneLastSeen forgets the workers that are no longer registered; see lastSeenTracker.prune.
 func (s *Server) pruneLastSeen() {
 	st := s.cfg.State()
-	s.lastSeen.prune(func(r fsm.JVMRoute) bool { return liveNode(st, r) != nil }, time.Now())
+	pruned := s.lastSeen.prune(func(r fsm.JVMRoute) bool { return liveNode(st, r) != nil }, time.Now())
+	if pruned {
+		s.currentConns.prune(st)
+		s.resyncs.prune(st)
+	}
 }
 
 // HeardFrom is like Heard, for one worker. It returns false if the worker has sent no message.

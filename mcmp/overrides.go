@@ -174,6 +174,7 @@ func (s *Server) reconcile(ctx context.Context, c fsm.Command) error {
 	if _, ok := s.overrides.expires[c.Route]; ok {
 		s.cfg.Override(c) // the override lasts until the worker's CONFIG, but with the committed load factor
 	}
+	s.resyncs.add(c.Route)
 	return memError(`Node with "%s" JVMRoute changed its contexts without a quorum`, c.Route)
 }
 

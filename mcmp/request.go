@@ -34,6 +34,8 @@ type request struct {
 	first     bool   // the first request on its connection
 	length    int64  // body length; -1 if chunked
 	body      []byte
+
+	workerConn *conn // the connection, if the request is from the mod_cluster client
 }
 
 // isWildcard reports whether the target ends in "/*", which applies the message to the whole node.

@@ -125,6 +125,9 @@ type Server struct {
 	lastSeen           *lastSeenTracker
 	infoFilter         *infoFilter
 	overrides          *overrides
+	resyncs            *resyncSet
+	currentConns       *currentConns
+	accepted           atomic.Uint64 // number of connections so far
 	metrics            *metrics
 
 	refusals refusals
@@ -166,6 +169,8 @@ func New(c Config) (*Server, error) {
 		lastSeen:           newLastSeenTracker(c.StartTime),
 		infoFilter:         newInfoFilter(),
 		overrides:          newOverrides(),
+		resyncs:            newResyncSet(),
+		currentConns:       newCurrentConns(),
 		metrics:            newMetrics(),
 		largeMessages:      make(chan struct{}, maxLong),
 		lingering:          make(chan struct{}, max(1, cmp.Or(c.MaxConnections, baseConnections)/10)),

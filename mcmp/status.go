@@ -28,6 +28,9 @@ func (s *Server) handleStatus(ctx context.Context, m Message) (reply, error) {
 	wanted := m.NoLoad || c.Load >= 0
 	check := s.startCheck(ctx, n, wanted)
 	err := s.commitLoad(ctx, n, m)
+	if err == nil {
+		err = s.resyncs.check(c.Route)
+	}
 	ok := <-check
 	if err != nil {
 		return reply{}, err

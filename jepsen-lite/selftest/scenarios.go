@@ -53,4 +53,5 @@ var scenarios = []scenario{
 	{planted.TwoHolders, "floating-ips", simArgs("20s", "cut-holder,transfer")},
 	{planted.NilBalancer, "panics", simArgs("30s", "restart-workers,transfer")},
 	{planted.LastingOverride, "convergence", simArgs("30s", "restart-without-quorum,transfer")},
+	{planted.LateMessage, "beliefs", simArgs("20s", "cut-site,transfer")},
 }

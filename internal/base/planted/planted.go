@@ -29,6 +29,7 @@ const (
 	TwoHolders        Bug = "two-holders"
 	NilBalancer       Bug = "nil-balancer"
 	LastingOverride   Bug = "lasting-override"
+	LateMessage       Bug = "late-message"
 )
 
 // Texts describes each bug, in the order in which the self-test runs them.
@@ -53,4 +54,5 @@ var Texts = []struct {
 	{TwoHolders, "the holder of a floating IP address does not yield to another holder"},
 	{NilBalancer, "a removed worker loses its balancer while a request still needs it, and the request panics"},
 	{LastingOverride, "a worker's stop during quorum loss is not shown in INFO and never ends, so one replica keeps refusing its requests"},
+	{LateMessage, "a message that timed out during a partition is applied when it arrives after the heal"},
 }
