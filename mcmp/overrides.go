@@ -19,17 +19,29 @@ import (
 //   - It ends when a message from the worker is committed, and at the latest one and a half
 //     status intervals after the quorum has returned.
 //   - A worker that was shown other contexts than the cluster has stored gets an error for its first
-//     committed STATUS, which makes it send them again.
+//     committed STATUS, which makes it send them again. This also holds across a restart; see
+//     resync_store.go.
 
 // overrides tracks the workers whose messages were handled without a quorum.
 type overrides struct {
 	mu      sync.Mutex                 // also held while Config.Override or Config.Agreed is called
 	expires map[fsm.JVMRoute]time.Time // the workers that have an override
 	shown   map[fsm.JVMRoute]*fsm.Node // what each worker believes that the cluster has; nil if unregistered
+
+	wasShown chan struct{} // signals a new entry in shown
 }
 
 func newOverrides() *overrides {
-	return &overrides{expires: map[fsm.JVMRoute]time.Time{}, shown: map[fsm.JVMRoute]*fsm.Node{}}
+	return &overrides{expires: map[fsm.JVMRoute]time.Time{}, shown: map[fsm.JVMRoute]*fsm.Node{}, wasShown: make(chan struct{}, 1)}
+}
+
+// recordShown records that the worker r believes that the cluster has n. o.mu must be held.
+func (o *overrides) recordShown(r fsm.JVMRoute, n *fsm.Node) {
+	o.shown[r] = n
+	select {
+	case o.wasShown <- struct{}{}:
+	default:
+	}
 }
 
 // applyWithoutLeader handles a CONFIG or *-APP command whose commit failed with err. The worker
@@ -53,7 +65,7 @@ func (s *Server) applyWithoutLeader(c fsm.Command, err error) error {
 	}
 	s.overrides.mu.Lock()
 	defer s.overrides.mu.Unlock()
-	s.overrides.shown[c.Route] = s.cfg.Routed(c.Route)
+	s.overrides.recordShown(c.Route, s.cfg.Routed(c.Route))
 	return nil
 }
 
@@ -118,7 +130,7 @@ func (s *Server) withOverrides(nodes []*fsm.Node) []*fsm.Node {
 	for i, n := range nodes {
 		if _, ok := s.overrides.expires[n.Route]; ok {
 			nodes[i] = withoutDisabledOverrides(s.cfg.Routed(n.Route), n)
-			s.overrides.shown[n.Route] = nodes[i]
+			s.overrides.recordShown(n.Route, nodes[i])
 		}
 	}
 	return slices.DeleteFunc(nodes, func(n *fsm.Node) bool { return n == nil })

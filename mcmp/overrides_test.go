@@ -32,6 +32,7 @@ func runMinority(t *testing.T, test func(*minority)) {
 		m := &minority{t: t, table: route.Compile(newState(t), route.Options{})}
 		var err error
 		m.Server, err = New(Config{
+			DataDir: t.TempDir(),
 			Propose: func(_ context.Context, c fsm.Command) (fsm.Result, error) {
 				if result, idle := fsm.Idle(m.currentTable().State(), c); idle && c.Op == fsm.OpStatus {
 					return result, nil // like raftnode.Replica.Propose
@@ -64,12 +65,20 @@ func runMinority(t *testing.T, test func(*minority)) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		go m.Run(t.Context())
+		m.start()
 		m.reset("/blog", "/shop")
 		m.wantServed("/blog /shop")
 		m.setAlone(true)
 		test(m)
 	})
+}
+
+// start runs the server until the test ends. The cleanup waits for its last write to the data directory.
+func (m *minority) start() {
+	var running sync.WaitGroup
+	server := m.Server
+	running.Go(func() { server.Run(m.t.Context()) })
+	m.t.Cleanup(running.Wait)
 }
 
 func (m *minority) update(next func() (*route.Table, []fsm.JVMRoute)) {

@@ -2,6 +2,7 @@ package mcmp
 
 import (
 	"maps"
+	"slices"
 	"sync"
 
 	"github.com/quorate/quorate/fsm"
@@ -28,6 +29,12 @@ func (w *resyncSet) remove(r fsm.JVMRoute) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	delete(w.routes, r)
+}
+
+func (w *resyncSet) list() []fsm.JVMRoute {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.Collect(maps.Keys(w.routes))
 }
 
 // check returns the error for a STATUS of the worker r, or nil if the worker is not in the set.

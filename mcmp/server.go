@@ -50,6 +50,10 @@ type Config struct {
 	Burst          int           // burst size of the rate limit; default 400
 	MaxConnections int           // total over all listeners; default 4096 plus one per registered worker
 
+	// DataDir is the directory in which the Server records the workers that must send their contexts
+	// again after a restart. If it is empty, a restart forgets them.
+	DataDir string
+
 	Name    string        // name of this replica
 	Cluster func() string // returns the cluster ID; if nil or "", loop detection is disabled
 	// Manager returns the URL of the manager page, for browsers that request that page on the MCMP
@@ -126,6 +130,7 @@ type Server struct {
 	infoFilter         *infoFilter
 	overrides          *overrides
 	resyncs            *resyncSet
+	savedResyncs       []fsm.JVMRoute // the list in the data directory; after New, only saveResyncs uses it
 	currentConns       *currentConns
 	accepted           atomic.Uint64 // number of connections so far
 	metrics            *metrics
@@ -177,6 +182,7 @@ func New(c Config) (*Server, error) {
 		conns:              map[*conn]struct{}{},
 	}
 	s.setTokens(c.Tokens)
+	s.loadResyncs()
 	return s, nil
 }
 
@@ -214,6 +220,8 @@ func checkAccessControl(l Listener, tokens []string) error {
 // Connection: close to the remaining replies, and returns after the last of them. It returns an
 // error if a listener fails.
 func (s *Server) Run(ctx context.Context) error {
+	stopSaving := s.startSavingResyncs()
+	defer stopSaving()
 	var conns sync.WaitGroup
 	g, ctx := errgroup.WithContext(ctx)
 	for _, l := range s.cfg.Listeners {

@@ -54,4 +54,5 @@ var scenarios = []scenario{
 	{planted.NilBalancer, "panics", simArgs("30s", "restart-workers,transfer")},
 	{planted.LastingOverride, "convergence", simArgs("30s", "restart-without-quorum,transfer")},
 	{planted.LateMessage, "beliefs", simArgs("20s", "cut-site,transfer")},
+	{planted.ForgottenDeployment, "beliefs", simArgs("20s", "restart-in-cut-site,transfer")},
 }

@@ -113,6 +113,7 @@ func (p *process) openComponents(r *Replica) (err error) {
 		Listeners: []mcmp.Listener{{Listener: listener, Allowed: []netip.Prefix{netip.MustParsePrefix("10.0.0.0/8")}}},
 		Name:      r.Name,
 		Version:   "sim",
+		DataDir:   r.Dir,
 		StartTime: time.Now(),
 		Log:       r.Log,
 		Propose:   cluster.Propose,

@@ -39,7 +39,7 @@ func TestRecoverFromOneSurvivor(t *testing.T) {
 		!strings.Contains(strings.Join(strings.Fields(complaint), " "), "; lb1, lb2 do not respond. Any later changes will be lost.") {
 		t.Fatalf("recover: exit %d: %s%s", code, out, complaint)
 	}
-	for _, name := range []string{"replica.json", "raft/log.db", "raft/snapshots"} {
+	for _, name := range []string{"replica.json", "resync.json", "raft/log.db", "raft/snapshots"} {
 		info, err := os.Stat(filepath.Join(c.Replicas[2].Dir, name))
 		if err != nil || os.Geteuid() == 0 && info.Sys().(*syscall.Stat_t).Uid != service {
 			t.Errorf("%s is not the service's any more: %+v, %v", name, info, err)

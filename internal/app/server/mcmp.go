@@ -22,6 +22,7 @@ func (s *Server) openMCMP() error {
 		ReplyBudget:  m.ReplyBudget,
 		Rate:         float64(m.Rate.PerSource),
 		Burst:        m.Rate.Burst,
+		DataDir:      s.cfg.Replica.DataDir,
 		Name:         s.cfg.Replica.Name,
 		Cluster:      s.replica.ClusterID,
 		Manager:      s.managerURL,

@@ -3,9 +3,11 @@ package server
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/fsutil"
+	"github.com/quorate/quorate/internal/base/resyncfile"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -56,5 +58,12 @@ func (v *Survivor) Survey(ctx context.Context, waiting func(left time.Duration))
 }
 
 // Recover forms a new cluster with this replica's state and with this replica as the only member.
-// It returns the new cluster ID.
-func (v *Survivor) Recover() (string, error) { return v.s.replica.Recover() }
+// It returns the new cluster ID. The lost replicas may have acknowledged messages that this replica
+// never received, so all workers must send their contexts again.
+func (v *Survivor) Recover() (string, error) {
+	workers := resyncfile.AllWorkers(v.s.replica.State().State)
+	if err := resyncfile.Write(v.s.cfg.Replica.DataDir, workers); err != nil {
+		return "", fmt.Errorf("recover: %w", err)
+	}
+	return v.s.replica.Recover()
+}

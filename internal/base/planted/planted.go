@@ -12,24 +12,25 @@ type Bug string
 
 // The planted bugs. Texts describes each of them.
 const (
-	UncommittedAck    Bug = "uncommitted-ack"
-	UnsyncedAck       Bug = "unsynced-ack"
-	DeposedLeader     Bug = "deposed-leader"
-	NoDedupe          Bug = "no-dedupe-window"
-	MapOrder          Bug = "map-order"
-	LocalClock        Bug = "local-clock"
-	LaggingInfo       Bug = "lagging-info"
-	OwnRequests       Bug = "own-requests"
-	LossySnapshot     Bug = "lossy-snapshot"
-	SameID            Bug = "same-id"
-	TwoClusters       Bug = "two-clusters"
-	BlamedWorker      Bug = "blamed-worker"
-	PostAgain         Bug = "post-again"
-	PlaceholderCommit Bug = "placeholder-commit"
-	TwoHolders        Bug = "two-holders"
-	NilBalancer       Bug = "nil-balancer"
-	LastingOverride   Bug = "lasting-override"
-	LateMessage       Bug = "late-message"
+	UncommittedAck      Bug = "uncommitted-ack"
+	UnsyncedAck         Bug = "unsynced-ack"
+	DeposedLeader       Bug = "deposed-leader"
+	NoDedupe            Bug = "no-dedupe-window"
+	MapOrder            Bug = "map-order"
+	LocalClock          Bug = "local-clock"
+	LaggingInfo         Bug = "lagging-info"
+	OwnRequests         Bug = "own-requests"
+	LossySnapshot       Bug = "lossy-snapshot"
+	SameID              Bug = "same-id"
+	TwoClusters         Bug = "two-clusters"
+	BlamedWorker        Bug = "blamed-worker"
+	PostAgain           Bug = "post-again"
+	PlaceholderCommit   Bug = "placeholder-commit"
+	TwoHolders          Bug = "two-holders"
+	NilBalancer         Bug = "nil-balancer"
+	LastingOverride     Bug = "lasting-override"
+	LateMessage         Bug = "late-message"
+	ForgottenDeployment Bug = "forgotten-deployment"
 )
 
 // Texts describes each bug, in the order in which the self-test runs them.
@@ -55,4 +56,5 @@ var Texts = []struct {
 	{NilBalancer, "a removed worker loses its balancer while a request still needs it, and the request panics"},
 	{LastingOverride, "a worker's stop during quorum loss is not shown in INFO and never ends, so one replica keeps refusing its requests"},
 	{LateMessage, "a message that timed out during a partition is applied when it arrives after the heal"},
+	{ForgottenDeployment, "a replica that restarts forgets which workers changed their contexts without a quorum"},
 }

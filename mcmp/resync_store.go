@@ -1,0 +1,89 @@
+package mcmp
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/planted"
+	"github.com/quorate/quorate/internal/base/resyncfile"
+)
+
+// A restart loses the overrides, but the workers that were shown them still believe that they apply.
+// The data directory therefore lists those workers, and after a start they must all send their
+// contexts again. A goroutine of its own writes the list, so that no reply waits for the disk.
+
+// maxFinalSaveTime is how long a shutdown waits for the last write, because the disk can stall.
+const maxFinalSaveTime = time.Second
+
+// loadResyncs adds the workers that the data directory lists to s.resyncs, or all workers if the list
+// is unreadable.
+func (s *Server) loadResyncs() {
+	if s.cfg.DataDir == "" || planted.ForgottenDeployment.On() {
+		return
+	}
+	workers, err := resyncfile.Read(s.cfg.DataDir)
+	if err != nil {
+		s.log.Warn("cannot read the workers to resynchronize, so all workers must send their contexts again", "error", err)
+		workers = resyncfile.AllWorkers(s.cfg.State())
+	}
+	for _, r := range workers {
+		s.resyncs.add(r)
+	}
+	s.savedResyncs = s.unconfirmedWorkers()
+}
+
+// unconfirmedWorkers returns the sorted workers whose contexts might differ from the stored ones.
+func (s *Server) unconfirmedWorkers() []fsm.JVMRoute {
+	s.overrides.mu.Lock() // held throughout, because reconcile moves workers from one set to the other
+	defer s.overrides.mu.Unlock()
+	workers := slices.AppendSeq(s.resyncs.list(), maps.Keys(s.overrides.shown))
+	slices.Sort(workers)
+	return slices.Compact(workers)
+}
+
+// startSavingResyncs keeps the list in the data directory up to date until the returned function is
+// called.
+func (s *Server) startSavingResyncs() (stop func()) {
+	if s.cfg.DataDir == "" {
+		return func() {}
+	}
+	stopping, stopped := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(stopped)
+		tick := time.NewTicker(time.Second)
+		defer tick.Stop()
+		for {
+			select {
+			case <-s.overrides.wasShown:
+			case <-tick.C:
+			case <-stopping:
+				s.saveResyncs()
+				return
+			}
+			s.saveResyncs()
+		}
+	}()
+	return func() {
+		close(stopping)
+		select {
+		case <-stopped:
+		case <-time.After(maxFinalSaveTime):
+		}
+	}
+}
+
+// saveResyncs writes the list if it has changed since the last successful write.
+func (s *Server) saveResyncs() {
+	workers := s.unconfirmedWorkers()
+	if slices.Equal(workers, s.savedResyncs) {
+		return
+	}
+	err := resyncfile.Write(s.cfg.DataDir, workers)
+	if err == nil {
+		s.savedResyncs = workers
+	} else if s.refusalLog.shouldLog(resyncfile.Name) {
+		s.log.Warn("cannot save the workers to resynchronize", "error", err)
+	}
+}

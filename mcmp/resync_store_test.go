@@ -1,0 +1,74 @@
+package mcmp
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/resyncfile"
+)
+
+// restart replaces the server as after a crash: the overrides are lost, and nothing more is saved.
+func (m *minority) restart() {
+	synctest.Wait()
+	cfg := m.cfg
+	cfg.DataDir = m.t.TempDir()
+	if err := os.CopyFS(cfg.DataDir, os.DirFS(m.cfg.DataDir)); err != nil {
+		m.t.Fatal(err)
+	}
+	cfg.Agreed("w1")
+	var err error
+	if m.Server, err = New(cfg); err != nil {
+		m.t.Fatal(err)
+	}
+	m.start()
+}
+
+func TestChangeWithoutQuorumIsRequestedAgainAfterRestart(t *testing.T) {
+	for _, alone := range []bool{true, false} {
+		runMinority(t, func(m *minority) {
+			m.reset("/blog")
+			if !m.reset("/blog") {
+				m.t.Fatal("the worker got an error although INFO showed its change")
+			}
+			m.restart()
+			m.restart() // the second start must not lose the list either
+			m.setAlone(alone)
+			if m.status() {
+				m.t.Errorf("without quorum=%t: the worker was not asked for its contexts", alone)
+			}
+			m.reset("/blog")
+			if !m.reset("/blog") {
+				m.t.Errorf("without quorum=%t: the worker still gets errors", alone)
+			}
+			m.wantServed("/blog")
+		})
+	}
+}
+
+func TestRestartDoesNotDisturbConfirmedWorker(t *testing.T) {
+	runMinority(t, func(m *minority) {
+		m.reset("/blog", "/shop")
+		m.setAlone(false)
+		m.status()
+		time.Sleep(2 * time.Second)
+		m.restart()
+		if !m.status() {
+			m.t.Error("the worker was asked for contexts that a quorum had confirmed")
+		}
+	})
+}
+
+func TestUnreadableResyncFileMeansAllWorkers(t *testing.T) {
+	runMinority(t, func(m *minority) {
+		if err := os.WriteFile(filepath.Join(m.cfg.DataDir, resyncfile.Name), []byte("{"), 0o600); err != nil {
+			m.t.Fatal(err)
+		}
+		m.restart()
+		if m.status() {
+			m.t.Error("the worker was not asked for its contexts")
+		}
+	})
+}
