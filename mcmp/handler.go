@@ -136,7 +136,9 @@ func (s *Server) handleChange(ctx context.Context, c fsm.Command, worker bool) (
 		c.Gone = s.replaceableNodes(c)
 	}
 	var rep reply
-	if err := s.commit(ctx, c); err == nil {
+	err := s.commit(ctx, c)
+	s.updateProvisional(c)
+	if err == nil {
 		s.endOverride(c.Route)
 	} else if err = s.applyWithoutLeader(c, err); err != nil {
 		return reply{}, s.annotateConflict(c, err)

@@ -28,11 +28,14 @@ type overrides struct {
 	expires map[fsm.JVMRoute]time.Time // the workers that have an override
 	shown   map[fsm.JVMRoute]*fsm.Node // what each worker believes that the cluster has; nil if unregistered
 
+	provisional map[fsm.JVMRoute]bool // those in expires that are provisional; see provisional.go
+
 	wasShown chan struct{} // signals a new entry in shown
 }
 
 func newOverrides() *overrides {
-	return &overrides{expires: map[fsm.JVMRoute]time.Time{}, shown: map[fsm.JVMRoute]*fsm.Node{}, wasShown: make(chan struct{}, 1)}
+	return &overrides{expires: map[fsm.JVMRoute]time.Time{}, shown: map[fsm.JVMRoute]*fsm.Node{}, provisional: map[fsm.JVMRoute]bool{},
+		wasShown: make(chan struct{}, 1)}
 }
 
 // recordShown records that the worker r believes that the cluster has n. o.mu must be held.
@@ -102,23 +105,32 @@ func (s *Server) override(c fsm.Command) {
 	s.overrides.expires[c.Route] = s.overrideExpiry(c.Route)
 }
 
-// overrideExpiry returns a time by which the worker has repeated a message that fails now.
+// overrideExpiry returns a time by which the worker has repeated a message that fails now, or
+// has registered if it is provisional. s.overrides.mu must be held.
 func (s *Server) overrideExpiry(r fsm.JVMRoute) time.Time {
 	now := time.Now()
-	return now.Add(max(s.lastSeen.forRoute(r, now).Period, defaultPeriod) * 3 / 2)
+	period := max(s.lastSeen.forRoute(r, now).Period, defaultPeriod)
+	if s.overrides.provisional[r] {
+		return now.Add(provisionalPeriods * period)
+	}
+	return now.Add(period * 3 / 2)
 }
 
-// endOverride makes this replica route to a worker according to the committed state.
+// endOverride makes this replica route to a worker according to the committed state, unless the
+// worker is provisional.
 func (s *Server) endOverride(r fsm.JVMRoute) {
 	s.overrides.mu.Lock()
 	defer s.overrides.mu.Unlock()
-	s.endOverrideLocked(r)
+	if !s.overrides.provisional[r] {
+		s.endOverrideLocked(r)
+	}
 }
 
 func (s *Server) endOverrideLocked(r fsm.JVMRoute) {
 	if _, ok := s.overrides.expires[r]; ok {
 		s.cfg.Agreed(r)
 		delete(s.overrides.expires, r)
+		delete(s.overrides.provisional, r)
 	}
 }
 

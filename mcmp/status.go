@@ -53,6 +53,9 @@ func (s *Server) commitLoad(ctx context.Context, n *fsm.Node, m Message) error {
 		c.Load = n.Load // keep the current load factor, so that the command only clears Node.Resync
 	}
 	err := s.commit(ctx, c)
+	if !m.NoLoad {
+		s.updateProvisional(c)
+	}
 	switch {
 	case errors.Is(err, ErrNoLeader) && n != nil:
 		if !m.NoLoad {

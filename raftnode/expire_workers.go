@@ -12,12 +12,15 @@ import (
 // SetExpireAfter replaces Config.ExpireAfter while the replica runs.
 func (r *Replica) SetExpireAfter(d time.Duration) { r.expireAfter.Store(int64(d)) }
 
+// ExpireAfter returns the current value of Config.ExpireAfter.
+func (r *Replica) ExpireAfter() time.Duration { return time.Duration(r.expireAfter.Load()) }
+
 // expireWorkers removes workers that are permanently gone. A worker expires if no reachable replica
 // has connected to it or received a STATUS message from it for the whole of Config.ExpireAfter. The
 // reachable replicas must form a quorum. The period restarts with each new leader. Static workers
 // never expire.
 func (l *leadership) expireWorkers(now time.Time) {
-	after := time.Duration(l.r.expireAfter.Load())
+	after := l.r.ExpireAfter()
 	if after <= 0 || now.Sub(l.expiryChecked) < min(after/4, 5*time.Second) {
 		return
 	}

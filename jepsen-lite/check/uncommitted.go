@@ -54,7 +54,30 @@ func (f *analysis) findOverrides() map[[2]string][]override {
 			pending[key] = 0
 		}
 	}
+	f.addKeptWorkers(all)
 	return all
+}
+
+// addKeptWorkers adds an override for each worker that expired while a replica was partitioned from
+// another. The replica keeps routing to the worker until it has registered again, which it does
+// before the cluster has recovered from the fault.
+func (f *analysis) addKeptWorkers(all map[[2]string][]override) {
+	for i := range f.Log {
+		committed := span{f.commits.from[i], f.commits.to[i]}
+		for _, c := range f.Log[i].Commands {
+			if c.Op != fsm.OpExpire || !c.Changed {
+				continue
+			}
+			for _, cut := range f.faults.cuts {
+				if !history.IsReplica(cut.Who) || !history.IsReplica(cut.Via) || !(spans{spanOf(&cut)}).overlaps(committed) {
+					continue
+				}
+				key := [2]string{cut.Who, c.Who}
+				kept := span{cut.Began, f.commits.unrest.quietPeriodEnd(cut.Ended, heartbeat)}
+				all[key] = append(all[key], override{kept, true, "*"})
+			}
+		}
+	}
 }
 
 // mayHaveOverridden reports whether the replica may have taken an application out of service

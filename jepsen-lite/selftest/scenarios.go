@@ -55,4 +55,5 @@ var scenarios = []scenario{
 	{planted.LastingOverride, "convergence", simArgs("30s", "restart-without-quorum,transfer")},
 	{planted.LateMessage, "beliefs", simArgs("20s", "cut-site,transfer")},
 	{planted.ForgottenDeployment, "beliefs", simArgs("20s", "restart-in-cut-site,transfer")},
+	{planted.OutageAtHeal, "local-sessions", simArgs("20s", "cut-site-until-expiry,transfer")},
 }

@@ -20,7 +20,7 @@ var siteFaults = []Fault{
 }
 
 // optInFaults lists the faults that run only if --faults names them.
-var optInFaults = []string{"cut-site-until-expiry", "cut-site-for-minutes"}
+var optInFaults = []string{"cut-site-for-minutes"}
 
 // siteFaultTimeout replaces stepTimeout for the site faults.
 const siteFaultTimeout = 10 * time.Minute

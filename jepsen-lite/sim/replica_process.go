@@ -76,8 +76,8 @@ func (p *process) openComponents(r *Replica) (err error) {
 		Hints:             p.hints,
 		Report:            p.report,
 		Floating:          p.receiveFloatingStatus,
-		OnApply:           func(a raftnode.Applied, e fsm.Entry, results []fsm.Result) { p.router.apply(a, e, results) },
-		OnReset:           func(a raftnode.Applied) { p.router.reset(a) },
+		OnApply:           p.onApply,
+		OnReset:           p.onReset,
 		Log:               r.Log,
 		Network:           p.net,
 		LogWrites:         p.disk.write,
@@ -133,6 +133,22 @@ func (p *process) openComponents(r *Replica) (err error) {
 		Agreed:   p.router.agreed,
 	})
 	return err
+}
+
+func (p *process) onApply(a raftnode.Applied, e fsm.Entry, results []fsm.Result) {
+	p.keepExpiredWorkers(a, results)
+	p.router.apply(a, e, results)
+}
+
+func (p *process) onReset(a raftnode.Applied) {
+	p.keepExpiredWorkers(a, nil)
+	p.router.reset(a)
+}
+
+func (p *process) keepExpiredWorkers(a raftnode.Applied, results []fsm.Result) {
+	for _, r := range wiring.ExpiredButReachable(p.router.table.Load(), a.State, results, expireAfter) {
+		p.mcmp.KeepExpired(r)
+	}
 }
 
 func (p *process) hints() []raftnode.Hint {

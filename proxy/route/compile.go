@@ -101,7 +101,7 @@ func (b *builder) applySettings() {
 
 // updateBalancer updates one balancer from the state and returns it, or nil if it was deleted.
 func (b *builder) updateBalancer(name string) *Balancer {
-	x := b.state.Balancer(name)
+	x := b.balancerRecord(name)
 	i := slices.IndexFunc(b.balancers, func(old *Balancer) bool { return old.Name == name })
 	if i >= 0 {
 		if old := b.balancers[i]; x != nil && old.Number == x.Number {
@@ -125,7 +125,7 @@ func (b *builder) updateBalancer(name string) *Balancer {
 // balancerByName returns the named balancer, creating it if necessary. It does not update the
 // policy of an existing balancer.
 func (b *builder) balancerByName(name string) *Balancer {
-	if now := b.state.Balancer(name); now != nil {
+	if now := b.balancerRecord(name); now != nil {
 		byNumber := func(x *Balancer, number int64) int { return cmp.Compare(x.Number, number) }
 		if i, ok := slices.BinarySearchFunc(b.balancers, now.Number, byNumber); ok && b.balancers[i].Name == name {
 			return b.balancers[i]

@@ -37,7 +37,8 @@ type Table struct {
 	sets           counterMap          // number of vhosts per alias set key
 	recent         *aliasSet           // the most recently created alias set
 
-	balancers       []*Balancer // in order of creation
+	balancers       []*Balancer              // in order of creation
+	localBalancers  map[string]*fsm.Balancer // those of the provisional workers, by name
 	rules           []rule
 	identityHeaders rewrite.Headers
 	ruleHosts       ruleHosts

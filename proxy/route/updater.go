@@ -8,7 +8,8 @@ import "github.com/quorate/quorate/fsm"
 // Each method takes the current table and returns the next table and the workers that may have
 // changed. The table is nil if nothing changed. An Updater is not safe for concurrent use.
 type Updater struct {
-	overrides map[fsm.JVMRoute]*fsm.State // per worker, the state with its uncommitted commands applied
+	overrides   map[fsm.JVMRoute]*fsm.State // per worker, the state with its uncommitted commands applied
+	provisional map[fsm.JVMRoute]*provisional
 }
 
 // Reset returns the table for s, which can be any state, not only the successor of the previous
@@ -25,7 +26,7 @@ func (u *Updater) Reset(t *Table, s *fsm.State) (*Table, []fsm.JVMRoute) {
 			balancers = append(balancers, b.Name)
 		}
 	}
-	return t.Update(s, routes, balancers, true), routes
+	return u.update(t, s, routes, balancers, true, true)
 }
 
 // Apply returns the table for s, the state after an entry that produced the given results.
@@ -42,13 +43,23 @@ func (u *Updater) Apply(t *Table, s *fsm.State, results []fsm.Result) (*Table, [
 	for _, r := range routes {
 		delete(u.overrides, r)
 	}
-	return t.Update(s, routes, balancers, settings), routes
+	affectsAll := len(u.provisional) > 0 && (settings || len(balancers) > 0 || changesHolds(results))
+	return u.update(t, s, routes, balancers, settings, affectsAll)
 }
 
 // Override returns a table that reflects a command that could not be committed. The override lasts
 // until an entry changes the same worker or Agreed is called. Successive overrides of a worker
 // accumulate.
+//
+// An fsm.OpExpire overrides the expiry that the next Apply or Reset brings: the worker stays in the
+// table until it has registered again, a conflicting worker has registered, or Agreed is called.
 func (u *Updater) Override(t *Table, c fsm.Command) (*Table, []fsm.JVMRoute) {
+	if c.Op == fsm.OpExpire {
+		return u.keepExpired(t, c.Route)
+	}
+	if p := u.provisional[c.Route]; p != nil {
+		return u.overrideProvisional(t, p, c)
+	}
 	before, ok := u.overrides[c.Route]
 	if !ok {
 		before = t.State()
@@ -89,10 +100,12 @@ func withoutContexts(s *fsm.State, r fsm.JVMRoute) *fsm.State {
 // can be committed again. Apply alone is not enough to end the overrides, because a command that
 // changes nothing produces no entry.
 func (u *Updater) Agreed(t *Table, r fsm.JVMRoute) (*Table, []fsm.JVMRoute) {
-	if _, ok := u.overrides[r]; !ok {
+	if u.overrides[r] == nil && u.provisional[r] == nil {
 		return nil, nil
 	}
 	delete(u.overrides, r)
+	delete(u.provisional, r)
 	routes := []fsm.JVMRoute{r}
-	return t.Update(t.State(), routes, nil, false), routes
+	t, unused := u.withoutUnusedBalancers(t)
+	return t.Update(t.State(), routes, unused, false), routes
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/wiring"
 	"github.com/quorate/quorate/raftnode"
 	"github.com/quorate/quorate/raftnode/archive"
 )
@@ -151,10 +152,20 @@ func (s *Server) updateTable(a raftnode.Applied, results []fsm.Result) {
 	switch {
 	case !l.isDone():
 	case results == nil:
+		s.keepExpiredWorkers(a, nil)
 		s.rebuildTable(a)
 	case a.Index > l.routed:
+		s.keepExpiredWorkers(a, results)
 		s.proxy.Apply(a.Index, a.State, results)
 		l.routed = a.Index
+	}
+}
+
+// keepExpiredWorkers keeps the next update of the routing table from removing workers that this
+// replica still reaches.
+func (s *Server) keepExpiredWorkers(a raftnode.Applied, results []fsm.Result) {
+	for _, r := range wiring.ExpiredButReachable(s.proxy.Table(), a.State, results, s.replica.ExpireAfter()) {
+		s.mcmp.KeepExpired(r)
 	}
 }
 

@@ -31,6 +31,7 @@ const (
 	LastingOverride     Bug = "lasting-override"
 	LateMessage         Bug = "late-message"
 	ForgottenDeployment Bug = "forgotten-deployment"
+	OutageAtHeal        Bug = "outage-at-heal"
 )
 
 // Texts describes each bug, in the order in which the self-test runs them.
@@ -57,4 +58,5 @@ var Texts = []struct {
 	{LastingOverride, "a worker's stop during quorum loss is not shown in INFO and never ends, so one replica keeps refusing its requests"},
 	{LateMessage, "a message that timed out during a partition is applied when it arrives after the heal"},
 	{ForgottenDeployment, "a replica that restarts forgets which workers changed their contexts without a quorum"},
+	{OutageAtHeal, "after a partition, a replica stops routing to the workers that the others have expired, although it reaches them"},
 }

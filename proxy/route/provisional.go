@@ -1,0 +1,193 @@
+package route
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+// A provisional worker is one that this replica routes to although the log has no complete
+// registration of it. Unlike an override, it outlasts the entries and snapshots that concern the
+// worker, so that it can register in several steps without a gap. Its record is derived from the
+// committed state by replaying the registration, so stored holds and limits apply, and a
+// conflicting registration in the log takes precedence.
+type provisional struct {
+	node       *fsm.Node // the registration as the worker has reported it
+	registered bool      // the log has had a registration of the worker since it became provisional
+}
+
+// keepExpired makes a worker provisional, so that its removal by the next update has no effect.
+func (u *Updater) keepExpired(t *Table, r fsm.JVMRoute) (*Table, []fsm.JVMRoute) {
+	n := t.Record(r)
+	if n == nil {
+		return nil, nil
+	}
+	u.addProvisional(n)
+	return t.withLocalBalancer(t.balancerRecord(n.Config.Balancer)), nil
+}
+
+func (u *Updater) addProvisional(n *fsm.Node) {
+	if u.provisional == nil {
+		u.provisional = map[fsm.JVMRoute]*provisional{}
+	}
+	u.provisional[n.Route] = &provisional{node: n}
+	delete(u.overrides, n.Route)
+}
+
+// overrideProvisional applies a message of a provisional worker.
+func (u *Updater) overrideProvisional(t *Table, p *provisional, c fsm.Command) (*Table, []fsm.JVMRoute) {
+	next := *p.node
+	if c.Op == fsm.OpStatus {
+		next.Load, next.New = c.Load, next.New && c.Load < 0
+	} else {
+		after, result := fsm.Preview(p.replayOn(t.State()), c)
+		n := after.Node(c.Route)
+		if result.Code != fsm.OK || n == nil {
+			return nil, nil
+		}
+		if n.Removed != 0 {
+			return u.Agreed(t, c.Route)
+		}
+		next.VHosts = n.VHosts
+	}
+	p.node = &next
+	return t.WithNode(p.recordIn(t.State())), []fsm.JVMRoute{c.Route}
+}
+
+// update is like Table.Update, but keeps the provisional workers that s neither replaces nor
+// contradicts. If the all argument is false, it derives only the records of those in routes again.
+func (u *Updater) update(t *Table, s *fsm.State, routes []fsm.JVMRoute, balancers []string, settings, all bool) (*Table, []fsm.JVMRoute) {
+	if len(u.provisional) == 0 {
+		return t.Update(s, routes, balancers, settings), routes
+	}
+	affected := map[fsm.JVMRoute]bool{}
+	for _, r := range routes {
+		affected[r] = true
+	}
+	var kept []*fsm.Node
+	for r, p := range u.provisional {
+		isAddressTaken := !p.registered && len(s.NodesAt(p.node.Config.Host, p.node.Config.Port)) > 0
+		if !all && !affected[r] && !isAddressTaken {
+			continue
+		}
+		if !affected[r] {
+			routes = append(routes, r)
+		}
+		if p.outlasts(s) {
+			kept = append(kept, p.recordIn(s))
+		} else {
+			delete(u.provisional, r)
+		}
+	}
+	// A provisional worker must not pass through its committed record, because older tables share
+	// its Node and would see the removal.
+	committed := slices.DeleteFunc(slices.Clone(routes), func(r fsm.JVMRoute) bool { return u.provisional[r] != nil })
+	t, unused := u.withoutUnusedBalancers(t)
+	t = t.Update(s, committed, slices.Concat(balancers, unused), settings)
+	for _, n := range kept {
+		t = t.WithNode(n)
+	}
+	return t, routes
+}
+
+// changesHolds reports whether an entry may have changed the holds of a worker that is not registered.
+func changesHolds(results []fsm.Result) bool {
+	for i := range results {
+		for _, e := range results[i].Events {
+			if e.Op == fsm.EventDrain || e.Op == fsm.EventHold || e.Op == fsm.EventRelease {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// outlasts reports whether the worker remains provisional in s, and notes its registration. A worker
+// reports its load factor after its contexts, so the registration is then complete.
+func (p *provisional) outlasts(s *fsm.State) bool {
+	stored := s.Node(p.node.Route)
+	if stored == nil || stored.Removed != 0 {
+		if p.registered {
+			return false
+		}
+	} else if !stored.New {
+		return false
+	} else {
+		p.registered = true
+	}
+	_, result := fsm.Preview(s, p.configCommand())
+	return result.Code == fsm.OK
+}
+
+func (p *provisional) configCommand() fsm.Command {
+	config := p.node.Config
+	return fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: p.node.Route, Config: &config}
+}
+
+// statusOps maps the status of a context to the message that sets it.
+var statusOps = map[fsm.Status]fsm.Op{fsm.Enabled: fsm.OpEnable, fsm.Disabled: fsm.OpDisable, fsm.Stopped: fsm.OpStop}
+
+// replayOn returns s as if the worker had registered with its contexts.
+func (p *provisional) replayOn(s *fsm.State) *fsm.State {
+	commands := []fsm.Command{p.configCommand()}
+	for _, v := range p.node.VHosts {
+		for _, c := range v.Contexts {
+			commands = append(commands, fsm.Command{Op: statusOps[c.Status], Origin: fsm.FromWorker, Route: p.node.Route,
+				Aliases: v.Aliases, Contexts: []fsm.Path{c.Path}})
+		}
+	}
+	return s.PreviewAll(commands)
+}
+
+// recordIn returns the record by which to route to the worker, which must outlast s. Only the
+// contexts and holds come from the replay. The worker keeps its number, and so its connections and
+// counters, and gets no slow start.
+func (p *provisional) recordIn(s *fsm.State) *fsm.Node {
+	replayed := p.replayOn(s).Node(p.node.Route)
+	n := *p.node
+	n.Hold, n.VHosts, n.Linger = replayed.Hold, slices.Clone(replayed.VHosts), nil
+	for i := range n.VHosts {
+		v := &n.VHosts[i]
+		v.Contexts = slices.Clone(v.Contexts)
+		for k := range v.Contexts {
+			v.Contexts[k].Ramp = fsm.Ramp{}
+		}
+	}
+	return &n
+}
+
+// balancerRecord returns the committed balancer with the given name, or else that of a provisional
+// worker, or nil.
+func (t *Table) balancerRecord(name string) *fsm.Balancer {
+	if stored := t.state.Balancer(name); stored != nil {
+		return stored
+	}
+	return t.localBalancers[name]
+}
+
+// withLocalBalancer returns a table that has the balancer x even if the state does not.
+func (t *Table) withLocalBalancer(x *fsm.Balancer) *Table {
+	next := *t
+	next.localBalancers = map[string]*fsm.Balancer{}
+	maps.Copy(next.localBalancers, t.localBalancers)
+	next.localBalancers[x.Name] = x
+	return &next
+}
+
+// withoutUnusedBalancers drops the local balancers that no provisional worker is in, and returns
+// their names for Table.Update.
+func (u *Updater) withoutUnusedBalancers(t *Table) (_ *Table, unused []string) {
+	next := *t
+	next.localBalancers = map[string]*fsm.Balancer{}
+	for _, p := range u.provisional {
+		name := p.node.Config.Balancer
+		next.localBalancers[name] = t.localBalancers[name]
+	}
+	for name := range t.localBalancers {
+		if next.localBalancers[name] == nil {
+			unused = append(unused, name)
+		}
+	}
+	return &next, unused
+}

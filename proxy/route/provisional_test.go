@@ -1,0 +1,90 @@
+package route
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+// newExpired returns a fixture in which the only worker, w1, has /a and /b, and is kept although the
+// cluster has expired it. It also returns the worker's CONFIG.
+func newExpired(t *testing.T) (*updating, fsm.Command) {
+	u := &updating{fixture: newFixture(), t: t}
+	u.start(t, 1, "localhost", 100, "/a", "/b")
+	config := u.state.Node("w1").Config
+	expire := fsm.Command{Op: fsm.OpExpire, Origin: fsm.FromSystem, Route: "w1"}
+	u.take(u.Override(u.table, expire))
+	u.commit(expire)
+	return u, fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: "w1", Config: &config}
+}
+
+// wantWorkers checks which of /a and /b reach w1.
+func (u *updating) wantWorkers(step string, a, b bool) {
+	u.t.Helper()
+	gotA, gotB := u.outcome("/a"), u.outcome("/b")
+	if (gotA == "w1") != a || (gotB == "w1") != b {
+		u.t.Errorf("%s: /a gets %s and /b gets %s, want w1: %t and %t", step, gotA, gotB, a, b)
+	}
+}
+
+func TestExpiredWorkerRegistersAgainWithoutGap(t *testing.T) {
+	u, config := newExpired(t)
+	node := u.table.Node("w1")
+	u.wantWorkers("expired", true, true)
+	u.now += 3_600_000
+	u.commit()
+	if len(u.state.Balancers()) > 0 {
+		t.Fatal("the state still has the worker's balancer")
+	}
+	u.wantWorkers("purged", true, true)
+	u.take(u.Reset(u.table, u.state))
+	u.wantWorkers("snapshot", true, true)
+	u.commit(config)
+	u.wantWorkers("CONFIG", true, true)
+	u.commit(appCommand(fsm.OpEnable, "w1", "localhost", "/a"))
+	u.wantWorkers("ENABLE-APP", true, true)
+	if u.table.Node("w1") != node {
+		t.Error("the worker has lost its Node, and so its connections")
+	}
+	u.commit(fsm.Command{Op: fsm.OpStatus, Origin: fsm.FromWorker, Route: "w1", Load: 100})
+	u.wantWorkers("STATUS", true, false)
+	if len(u.provisional) > 0 || len(u.table.localBalancers) > 0 {
+		t.Error("the provisional registration remains")
+	}
+}
+
+func TestProvisionalWorkerFollowsItsMessagesAndHolds(t *testing.T) {
+	u, config := newExpired(t)
+	u.take(u.Override(u.table, stopCommand("w1", "/b")))
+	u.wantWorkers("STOP-APP", true, false)
+	u.commit(config) // an operator can hold only a registered worker
+	u.commit(fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Route: "w1"})
+	u.wantWorkers("hold", false, false)
+	u.commit(fsm.Command{Op: fsm.OpRelease, Origin: fsm.FromOperator, Route: "w1"})
+	u.wantWorkers("release", true, false)
+}
+
+func TestProvisionalWorkerEnds(t *testing.T) {
+	for name, end := range map[string]func(*updating, fsm.Command){
+		"Agreed": func(u *updating, _ fsm.Command) { u.take(u.Agreed(u.table, "w1")) },
+		"shutdown": func(u *updating, _ fsm.Command) {
+			u.take(u.Override(u.table, fsm.Command{Op: fsm.OpRemove, Origin: fsm.FromWorker, Route: "w1", Whole: true}))
+		},
+		"route taken": func(u *updating, config fsm.Command) {
+			config.Config.Port++
+			u.commit(config)
+		},
+		"address taken": func(u *updating, config fsm.Command) {
+			config.Route = "w2"
+			u.commit(config)
+		},
+		"removed again": func(u *updating, config fsm.Command) {
+			u.commit(config)
+			u.commit(fsm.Command{Op: fsm.OpDrop, Origin: fsm.FromOperator, Route: "w1"})
+		},
+	} {
+		u, config := newExpired(t)
+		end(u, config)
+		u.wantWorkers(name, false, false)
+	}
+}
