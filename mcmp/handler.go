@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/netip"
@@ -59,14 +60,14 @@ func (s *Server) dispatch(ctx context.Context, source netip.Addr, method string,
 	switch m.Method {
 	case methodInfo:
 		if route := routeIn(req.body); route != "" {
-			return s.handleInfo(ctx, xml, func(st *fsm.State) []*fsm.Node {
+			return s.handleInfo(ctx, xml, fsm.JVMRoute(route), func(st *fsm.State) []*fsm.Node {
 				return slices.DeleteFunc([]*fsm.Node{liveNode(st, fsm.JVMRoute(route))}, func(n *fsm.Node) bool { return n == nil })
 			}), nil
 		}
 		if req.worker && req.first && !xml { // filter only a worker's first INFO; a later one is a management query for all nodes
-			return s.handleInfo(ctx, xml, func(st *fsm.State) []*fsm.Node { return s.infoFilter.nodesFor(m.Command.Source, st) }), nil
+			return s.handleInfo(ctx, xml, "", func(st *fsm.State) []*fsm.Node { return s.infoFilter.nodesFor(m.Command.Source, st) }), nil
 		}
-		return s.handleInfo(ctx, xml, liveNodes), nil
+		return s.handleInfo(ctx, xml, "", liveNodes), nil
 	case methodDump:
 		return s.handleDump(ctx, xml), nil
 	case methodVersion:
@@ -83,13 +84,16 @@ func (s *Server) dispatch(ctx context.Context, source netip.Addr, method string,
 
 // handleUpdate handles the messages that can change the state: STATUS, CONFIG and *-APP.
 func (s *Server) handleUpdate(ctx context.Context, m Message, req *request) (reply, error) {
+	if err := s.checkDisplaced(m.Command); err != nil {
+		return reply{}, err
+	}
 	if m.Method == methodStatus {
 		return s.handleStatus(ctx, m)
 	}
 	if err := s.checkLateness(m.Command.Route, req.workerConn); err != nil {
 		return reply{}, err
 	}
-	rep, err := s.handleChange(ctx, m.Command, req.worker)
+	rep, err := s.handleChange(ctx, m.Command, req)
 	if err == nil && m.Method == methodDisable && m.wantsIdle && s.cfg.Idle != nil {
 		rep.body = fmt.Appendf(nil, "Type=DISABLE-APP-RSP&JvmRoute=%s&Idle=%d\n", replyValue(string(m.Command.Route)), s.cfg.Idle(ctx, m.Command.Route).Milliseconds())
 	}
@@ -122,27 +126,31 @@ func resolveWildcardHost(host string, source netip.Addr) string {
 	return source.String()
 }
 
-// handleChange commits a CONFIG or *-APP command. The worker argument is true if the sender is the
-// mod_cluster client, which sends INFO before it registers.
-func (s *Server) handleChange(ctx context.Context, c fsm.Command, worker bool) (reply, error) {
+// handleChange commits a CONFIG or *-APP command.
+func (s *Server) handleChange(ctx context.Context, c fsm.Command, req *request) (reply, error) {
 	if c.Op == fsm.OpConfig {
 		s.pruneLastSeen() // Heard also prunes, but a standalone replica may never call it
 		s.lastSeen.recordClaim(c, time.Now())
 		if n := liveNode(s.cfg.State(), c.Route); n == nil {
 			s.lastSeen.forget(c.Route)
-		} else if worker && s.infoFilter.wasOmitted(c.Source, n) {
+		} else if req.worker && s.infoFilter.wasOmitted(c.Source, n) { // the mod_cluster client sends INFO before it registers
 			return reply{}, newError(typeGeneral, "INFO did not have this worker, ask again")
 		}
 		c.Gone = s.replaceableNodes(c)
 	}
 	var rep reply
+	provisional := s.provisionalRecord(c.Route)
 	err := s.commit(ctx, c)
 	s.updateProvisional(c)
 	if err == nil {
-		s.endOverride(c.Route)
-	} else if err = s.applyWithoutLeader(c, err); err != nil {
-		return reply{}, s.annotateConflict(c, err)
+		s.endOverride(c)
 	} else {
+		err = s.applyWithoutLeader(c, err)
+		// Other clients might take the reply as final, and never register again.
+		isRepeated := errors.Is(err, ErrNoLeader) && (req.worker || req.agent) && s.confirmsProvisional(c, provisional)
+		if err != nil && !isRepeated {
+			return reply{}, s.annotateConflict(c, err)
+		}
 		_, rep = s.readState(ctx) // marks the reply as one that no quorum has confirmed
 		rep.stale = true
 	}

@@ -303,7 +303,7 @@ func TestNoLeader(t *testing.T) {
 		{"STATUS", "/", "JVMRoute=nope&Load=7", "500 MEM: No leader", ""},
 		{"CONFIG", "/", "JVMRoute=w1&Host=127.0.0.1&Port=8080&Type=http", "200", "CONFIG"},
 		{"CONFIG", "/", "JVMRoute=w1&Host=127.0.0.1&Port=8080&Type=http&ping=3", "500 MEM: No leader", ""},
-		{"CONFIG", "/", "JVMRoute=w2", "500 MEM: No leader", ""},
+		{"CONFIG", "/", "JVMRoute=w2", "500 MEM: No leader", "CONFIG"},
 		{"ENABLE-APP", "/", "JVMRoute=w1&Alias=localhost&Context=/shop", "200", "ENABLE"},
 		{"ENABLE-APP", "/", "JVMRoute=w1&Alias=localhost&Context=/new", "500 MEM: No leader", "ENABLE"},
 		{"DISABLE-APP", "/", "JVMRoute=w1&Alias=localhost&Context=/shop", "500 MEM: No leader", "DISABLE"},

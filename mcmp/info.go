@@ -17,12 +17,13 @@ const protocolVersion = "0.2.1"
 
 const xmlHeader = "<?xml version=\"1.0\" standalone=\"yes\" ?>\n"
 
-// handleInfo builds the INFO reply for the selected nodes from a single snapshot of the state.
-func (s *Server) handleInfo(ctx context.Context, asXML bool, selected func(*fsm.State) []*fsm.Node) reply {
+// handleInfo builds the INFO reply for the selected nodes from a single snapshot of the state. The
+// only argument is the route that the request names, or "".
+func (s *Server) handleInfo(ctx context.Context, asXML bool, only fsm.JVMRoute, selected func(*fsm.State) []*fsm.Node) reply {
 	st, rep := s.readState(ctx)
 	nodes := selected(st)
 	if rep.stale {
-		nodes = s.withOverrides(nodes)
+		nodes = s.withProvisional(s.withOverrides(nodes), st, only)
 	}
 	nodes = withoutPartialVHosts(nodes)
 	if rep.xml = asXML; asXML {

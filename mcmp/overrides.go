@@ -28,13 +28,13 @@ type overrides struct {
 	expires map[fsm.JVMRoute]time.Time // the workers that have an override
 	shown   map[fsm.JVMRoute]*fsm.Node // what each worker believes that the cluster has; nil if unregistered
 
-	provisional map[fsm.JVMRoute]bool // those in expires that are provisional; see provisional.go
+	provisional map[fsm.JVMRoute]*fsm.Node // the first records of those in expires that are provisional
 
 	wasShown chan struct{} // signals a new entry in shown
 }
 
 func newOverrides() *overrides {
-	return &overrides{expires: map[fsm.JVMRoute]time.Time{}, shown: map[fsm.JVMRoute]*fsm.Node{}, provisional: map[fsm.JVMRoute]bool{},
+	return &overrides{expires: map[fsm.JVMRoute]time.Time{}, shown: map[fsm.JVMRoute]*fsm.Node{}, provisional: map[fsm.JVMRoute]*fsm.Node{},
 		wasShown: make(chan struct{}, 1)}
 }
 
@@ -59,6 +59,10 @@ func (s *Server) applyWithoutLeader(c fsm.Command, err error) error {
 	}
 	st := s.cfg.State()
 	repeated := leaderless && isRepeatedStart(st, c)
+	if leaderless && c.Op == fsm.OpConfig && liveNode(st, c.Route) == nil {
+		s.admitProvisional(c)
+		return err
+	}
 	if liveNode(st, c.Route) == nil || c.Op == fsm.OpConfig && !repeated {
 		return err
 	}
@@ -110,19 +114,21 @@ func (s *Server) override(c fsm.Command) {
 func (s *Server) overrideExpiry(r fsm.JVMRoute) time.Time {
 	now := time.Now()
 	period := max(s.lastSeen.forRoute(r, now).Period, defaultPeriod)
-	if s.overrides.provisional[r] {
+	if s.overrides.provisional[r] != nil {
 		return now.Add(provisionalPeriods * period)
 	}
 	return now.Add(period * 3 / 2)
 }
 
-// endOverride makes this replica route to a worker according to the committed state, unless the
-// worker is provisional.
-func (s *Server) endOverride(r fsm.JVMRoute) {
+// endOverride makes this replica route to a worker according to the committed state, after the
+// command c was committed. A provisional worker remains, unless it has registered another address.
+func (s *Server) endOverride(c fsm.Command) {
 	s.overrides.mu.Lock()
 	defer s.overrides.mu.Unlock()
-	if !s.overrides.provisional[r] {
-		s.endOverrideLocked(r)
+	n := s.overrides.provisional[c.Route]
+	hasMoved := s.isDisplaced(c.Route) && c.Op == fsm.OpConfig && c.Source == n.Source
+	if n == nil || hasMoved {
+		s.endOverrideLocked(c.Route)
 	}
 }
 
@@ -189,6 +195,9 @@ func (s *Server) reconcile(ctx context.Context, c fsm.Command) error {
 	}
 	s.overrides.mu.Lock()
 	defer s.overrides.mu.Unlock()
+	if s.isDisplaced(c.Route) {
+		return nil // the STATUS is from the other worker, and the provisional one has yet to learn of it
+	}
 	shown, wasShown := s.overrides.shown[c.Route]
 	delete(s.overrides.shown, c.Route)
 	if !wasShown || planted.LastingOverride.On() || slices.Equal(listContexts(shown), listContexts(st.Node(c.Route))) {
@@ -226,7 +235,7 @@ func (s *Server) expireOverrides(ctx context.Context) {
 	for syncutil.Sleep(ctx, time.Second) == nil {
 		o.mu.Lock()
 		for r := range o.shown {
-			if liveNode(s.cfg.State(), r) == nil {
+			if liveNode(s.cfg.State(), r) == nil && o.provisional[r] == nil {
 				delete(o.shown, r)
 			}
 		}

@@ -21,6 +21,8 @@ type minority struct {
 	*Server
 	t *testing.T
 
+	isScript bool // the messages do not come from the mod_cluster client
+
 	mu      sync.Mutex
 	alone   bool
 	table   *route.Table
@@ -34,7 +36,7 @@ func runMinority(t *testing.T, test func(*minority)) {
 		m.Server, err = New(Config{
 			DataDir: t.TempDir(),
 			Propose: func(_ context.Context, c fsm.Command) (fsm.Result, error) {
-				if result, idle := fsm.Idle(m.currentTable().State(), c); idle && c.Op == fsm.OpStatus {
+				if result, idle := fsm.Idle(m.currentTable().State(), c); idle && c.Op == fsm.OpStatus && result.Code == fsm.OK {
 					return result, nil // like raftnode.Replica.Propose
 				}
 				if m.isAlone() {
@@ -119,7 +121,7 @@ func (m *minority) commitElsewhere(c fsm.Command) (result fsm.Result) {
 
 // send returns the body of the reply to a message of w1, and whether the message succeeded.
 func (m *minority) send(method, target, fields string) (body string, ok bool) {
-	req := &request{path: target, body: []byte("JVMRoute=w1" + fields)}
+	req := &request{path: target, body: []byte("JVMRoute=w1" + fields), worker: !m.isScript}
 	if method == "INFO" {
 		req.body = nil
 	}

@@ -1,11 +1,17 @@
 package mcmp
 
-import "github.com/quorate/quorate/fsm"
+import (
+	"cmp"
+	"slices"
+
+	"github.com/quorate/quorate/fsm"
+)
 
 // A provisional worker is one that this replica routes to although the cluster has no complete
-// registration of it. The worker gets the errors of an unknown worker, so it registers again, and
-// meanwhile all of its messages also apply to its provisional record. That record ends like an
-// override, except that only a committed STATUS confirms it, because STATUS follows the contexts.
+// registration of it: it has expired during a partition, or has registered without a quorum. With a
+// quorum, the worker gets the errors of an unknown worker, so it registers again, and meanwhile
+// all of its messages also apply to its provisional record. That record ends like an override,
+// except that only a committed STATUS confirms it, because STATUS follows the contexts.
 
 // provisionalPeriods is the number of status intervals for which a provisional worker is kept while
 // there is a quorum. A worker needs two to register again, after waiting for up to four for a
@@ -19,9 +25,91 @@ func (s *Server) KeepExpired(r fsm.JVMRoute) {
 	s.overrides.mu.Lock()
 	defer s.overrides.mu.Unlock()
 	s.cfg.Override(fsm.Command{Op: fsm.OpExpire, Route: r})
-	s.overrides.provisional[r] = true
-	s.overrides.expires[r] = s.overrideExpiry(r)
+	s.trackProvisional(r)
 	s.log.Info("keeping an expired worker until it registers again", "worker", string(r))
+}
+
+// trackProvisional records that the worker r is provisional, if the routing table has accepted it.
+// s.overrides.mu must be held.
+func (s *Server) trackProvisional(r fsm.JVMRoute) {
+	if n := s.cfg.Routed(r); n != nil {
+		s.overrides.provisional[r] = n
+		s.overrides.expires[r] = s.overrideExpiry(r)
+	}
+}
+
+// admitProvisional handles a CONFIG of a worker that is not registered, while there is no leader.
+func (s *Server) admitProvisional(c fsm.Command) {
+	s.overrides.mu.Lock()
+	defer s.overrides.mu.Unlock()
+	s.cfg.Override(c)
+	s.trackProvisional(c.Route)
+}
+
+// provisionalRecord returns the record of a worker that is provisional and not registered, or nil.
+func (s *Server) provisionalRecord(r fsm.JVMRoute) *fsm.Node {
+	s.overrides.mu.Lock()
+	defer s.overrides.mu.Unlock()
+	if s.overrides.provisional[r] == nil || liveNode(s.cfg.State(), r) != nil {
+		return nil
+	}
+	return s.cfg.Routed(r)
+}
+
+// confirmsProvisional reports whether the CONFIG or ENABLE-APP command c, which could not be committed,
+// has only repeated the provisional record that the worker had before, which can be nil. A worker
+// sends its contexts only after a successful CONFIG, and its load factor only after its contexts.
+func (s *Server) confirmsProvisional(c fsm.Command, before *fsm.Node) bool {
+	after := s.provisionalRecord(c.Route)
+	if before == nil || after == nil || !slices.Equal(listContexts(before), listContexts(after)) {
+		return false
+	}
+	if c.Op != fsm.OpConfig {
+		return c.Op == fsm.OpEnable
+	}
+	config := *c.Config
+	config.Balancer = fsm.Lower(cmp.Or(config.Balancer, s.cfg.State().Settings().DefaultBalancer))
+	return config == before.Config
+}
+
+// withProvisional adds the provisional workers that st lacks to the nodes of an INFO reply that no
+// quorum has confirmed. If the only argument is not empty, it adds at most that worker.
+func (s *Server) withProvisional(nodes []*fsm.Node, st *fsm.State, only fsm.JVMRoute) []*fsm.Node {
+	s.overrides.mu.Lock()
+	defer s.overrides.mu.Unlock()
+	first := len(nodes)
+	for r := range s.overrides.provisional {
+		n := s.cfg.Routed(r)
+		if n != nil && liveNode(st, r) == nil && (only == "" || only == r) {
+			nodes = append(nodes, n)
+			s.overrides.recordShown(r, n)
+		}
+	}
+	slices.SortFunc(nodes[first:], func(a, b *fsm.Node) int { return cmp.Compare(a.Number, b.Number) })
+	return nodes
+}
+
+// checkDisplaced returns an error for a STATUS or *-APP command of a provisional worker whose route
+// the cluster has given to another worker. The command would otherwise change that worker. The error
+// makes the sender repeat its CONFIG, whose rejection reports the conflict.
+func (s *Server) checkDisplaced(c fsm.Command) error {
+	s.overrides.mu.Lock()
+	defer s.overrides.mu.Unlock()
+	if c.Op != fsm.OpConfig && s.isDisplaced(c.Route) && s.overrides.provisional[c.Route].Source == c.Source {
+		return memError(`Node with "%s" JVMRoute already exists`, c.Route)
+	}
+	return nil
+}
+
+// isDisplaced reports whether the route of a provisional worker is registered with another address.
+// s.overrides.mu must be held.
+func (s *Server) isDisplaced(r fsm.JVMRoute) bool {
+	n := s.overrides.provisional[r]
+	if n == nil {
+		return false
+	}
+	stored := liveNode(s.cfg.State(), r)
+	return stored != nil && addressOf(&stored.Config) != addressOf(&n.Config)
 }
 
 // updateProvisional applies a STATUS or *-APP command to the record of a provisional worker, whether
@@ -29,7 +117,7 @@ func (s *Server) KeepExpired(r fsm.JVMRoute) {
 func (s *Server) updateProvisional(c fsm.Command) {
 	s.overrides.mu.Lock()
 	defer s.overrides.mu.Unlock()
-	if s.overrides.provisional[c.Route] && c.Op != fsm.OpConfig {
+	if s.overrides.provisional[c.Route] != nil && c.Op != fsm.OpConfig {
 		s.cfg.Override(c)
 	}
 }

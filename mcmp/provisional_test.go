@@ -1,6 +1,7 @@
 package mcmp
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -39,5 +40,68 @@ func TestExpiredWorkerCanWithdrawAndIsNotKeptIndefinitely(t *testing.T) {
 		m.wantServed("/blog")
 		time.Sleep(provisionalPeriods*defaultPeriod + 2*time.Second)
 		m.wantServed("")
+	})
+}
+
+// forgetWorker makes w1 a worker that the cluster does not know.
+func (m *minority) forgetWorker() {
+	m.commitElsewhere(fsm.Command{Op: fsm.OpDrop, Origin: fsm.FromOperator, Route: "w1"})
+}
+
+// registerProvisionally runs the status intervals in which a new worker with two contexts registers.
+func (m *minority) registerProvisionally() {
+	m.t.Helper()
+	m.forgetWorker()
+	for i, want := range []bool{false, false, false, true} { // one error for CONFIG and for each context
+		if got := m.reset("/blog", "/shop"); got != want {
+			m.t.Fatalf("interval %d: success=%t, want %t", i+1, got, want)
+		}
+	}
+}
+
+func TestNewWorkerIsServedWithoutQuorumAndCommittedLater(t *testing.T) {
+	runMinority(t, func(m *minority) {
+		m.registerProvisionally()
+		time.Sleep(time.Hour)
+		m.wantServed("/blog /shop")
+		m.setAlone(false)
+		if m.status() {
+			m.t.Error("the worker was not asked to register again")
+		}
+		m.wantServed("/blog /shop")
+		if !m.reset("/blog", "/shop") {
+			m.t.Error("the worker could not register")
+		}
+		time.Sleep(time.Hour)
+		m.wantServed("/blog /shop")
+	})
+}
+
+func TestScriptGetsNoSuccessForProvisionalRegistration(t *testing.T) {
+	runMinority(t, func(m *minority) {
+		m.forgetWorker()
+		m.isScript = true
+		for range 3 {
+			if _, ok := m.send("CONFIG", "/", "&Host=127.0.0.1&Port=8080&Type=http"); ok {
+				m.t.Error("an uncommitted registration was acknowledged")
+			}
+		}
+	})
+}
+
+func TestRouteRegisteredOnBothSidesGoesToMajority(t *testing.T) {
+	runMinority(t, func(m *minority) {
+		m.registerProvisionally()
+		m.setAlone(false)
+		winner := &fsm.NodeConfig{Host: "10.0.0.2", Port: 8080, Type: "http"}
+		m.commitElsewhere(fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: "w1", Config: winner, Source: winner.Host})
+		m.wantServed("")
+		if m.status() || !m.cfg.State().Node("w1").New {
+			m.t.Error("the STATUS of the displaced worker was applied to the other worker")
+		}
+		m.reset("/blog", "/shop")
+		if refused := m.Refused(); len(refused) != 1 || !strings.Contains(refused[0].Why, "already exists") {
+			m.t.Errorf("the conflict is reported as %v", refused)
+		}
 	})
 }

@@ -17,6 +17,9 @@ const (
 	maxHeaders = 100
 )
 
+// quorateAgent is the User-Agent of quorate agent.
+const quorateAgent = "quorate-agent"
+
 // bufferSize is the initial size of the read buffer, which fits nearly all messages.
 const bufferSize = 4 << 10
 
@@ -31,6 +34,7 @@ type request struct {
 	close     bool   // Connection: close, or HTTP/1.0 without keep-alive
 	keepAlive bool   // HTTP/1.0 with Connection: keep-alive
 	worker    bool   // sent by the mod_cluster client
+	agent     bool   // sent by quorate agent
 	first     bool   // the first request on its connection
 	length    int64  // body length; -1 if chunked
 	body      []byte
@@ -126,6 +130,7 @@ func requestOf(h *http1.Request, b []byte) *request {
 			req.check = string(f.Value.Of(b))
 		case strings.EqualFold(name, "user-agent"):
 			req.worker = strings.HasPrefix(string(f.Value.Of(b)), workerAgent)
+			req.agent = string(f.Value.Of(b)) == quorateAgent
 		}
 	}
 	return req

@@ -92,8 +92,8 @@ type Config struct {
 	// Another worker can then take over its route and address.
 	Gone func(r fsm.JVMRoute) bool
 	// Override applies a command on this replica only. It is called for a *-APP or STATUS that could
-	// not be committed, and for a repeated CONFIG while there is no leader. The override lasts until
-	// the next log entry for the node is applied or Agreed is called. Server.KeepExpired passes an
+	// not be committed, and for a new or repeated CONFIG while there is no leader. The override lasts
+	// until the next log entry for the node is applied or Agreed is called. Server.KeepExpired passes an
 	// fsm.OpExpire, which must suspend the removal of the node.
 	Override func(c fsm.Command)
 	// Agreed clears the overrides for a node. It is called when a message from the worker has been

@@ -22,6 +22,9 @@ func (s *Server) handleStatus(ctx context.Context, m Message) (reply, error) {
 			return reply{}, unknownNode(string(c.Route))
 		}
 	}
+	if n == nil {
+		n = s.provisionalRecord(c.Route)
+	}
 	if n != nil {
 		s.lastSeen.recordMessage(c.Route, true, time.Now())
 	}

@@ -30,6 +30,9 @@ func Explain(t *Table, f *Request) Explanation {
 	tr := &trace{request: *f}
 	var d Decision
 	d.decide(t, f, tr)
+	if d.Node != nil && t.IsProvisional(d.Node) {
+		tr.add("route", "%s is provisional: this replica routes to it, but the cluster has not stored its registration yet", d.Node.Route)
+	}
 	return Explanation{Decision: d, Steps: tr.steps, Outcome: d.describeOutcome(), group: tr.group, filter: tr.filter}
 }
 

@@ -27,6 +27,36 @@ func (u *Updater) keepExpired(t *Table, r fsm.JVMRoute) (*Table, []fsm.JVMRoute)
 	return t.withLocalBalancer(t.balancerRecord(n.Config.Balancer)), nil
 }
 
+// firstLocalNumber is the lowest number of a worker or balancer that only this replica knows. The
+// cluster's numbers stay below it, and round-robin cursors have room for it.
+const firstLocalNumber = 1 << 30
+
+// admitWorker makes the sender of the CONFIG command c provisional, unless it conflicts with a
+// registered or provisional worker or exceeds a limit.
+func (u *Updater) admitWorker(t *Table, c fsm.Command) (*Table, []fsm.JVMRoute) {
+	s := t.State()
+	for _, other := range u.provisional {
+		s, _ = fsm.Preview(s, other.configCommand())
+	}
+	c.Gone = nil // without a quorum, silence is no reason to replace a worker
+	s, result := fsm.Preview(s, c)
+	if result.Code != fsm.OK {
+		return nil, nil
+	}
+	number := firstLocalNumber + u.admitted
+	u.admitted++
+	n := *s.Node(c.Route)
+	n.Number = number
+	balancer := t.balancerRecord(n.Config.Balancer)
+	if balancer == nil {
+		balancer = new(*s.Balancer(n.Config.Balancer))
+		balancer.Number = number
+	}
+	u.addProvisional(&n)
+	record := u.provisional[c.Route].recordIn(t.State())
+	return t.withLocalBalancer(balancer).WithNode(record), []fsm.JVMRoute{c.Route}
+}
+
 func (u *Updater) addProvisional(n *fsm.Node) {
 	if u.provisional == nil {
 		u.provisional = map[fsm.JVMRoute]*provisional{}
@@ -41,6 +71,7 @@ func (u *Updater) overrideProvisional(t *Table, p *provisional, c fsm.Command) (
 	if c.Op == fsm.OpStatus {
 		next.Load, next.New = c.Load, next.New && c.Load < 0
 	} else {
+		c.Gone = nil
 		after, result := fsm.Preview(p.replayOn(t.State()), c)
 		n := after.Node(c.Route)
 		if result.Code != fsm.OK || n == nil {
@@ -49,7 +80,10 @@ func (u *Updater) overrideProvisional(t *Table, p *provisional, c fsm.Command) (
 		if n.Removed != 0 {
 			return u.Agreed(t, c.Route)
 		}
-		next.VHosts = n.VHosts
+		if n.Config.Balancer != next.Config.Balancer {
+			return nil, nil // the table has only the balancer of the first CONFIG
+		}
+		next.Config, next.VHosts = n.Config, n.VHosts
 	}
 	p.node = &next
 	return t.WithNode(p.recordIn(t.State())), []fsm.JVMRoute{c.Route}
@@ -155,6 +189,13 @@ func (p *provisional) recordIn(s *fsm.State) *fsm.Node {
 		}
 	}
 	return &n
+}
+
+// IsProvisional reports whether this replica routes to n although the cluster has not stored this
+// registration of the worker.
+func (t *Table) IsProvisional(n *Node) bool {
+	stored := t.state.Node(fsm.JVMRoute(n.Route))
+	return stored == nil || stored.Removed != 0 || stored.Number != n.Number
 }
 
 // balancerRecord returns the committed balancer with the given name, or else that of a provisional

@@ -1,6 +1,8 @@
 package route
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
@@ -86,5 +88,59 @@ func TestProvisionalWorkerEnds(t *testing.T) {
 		u, config := newExpired(t)
 		end(u, config)
 		u.wantWorkers(name, false, false)
+	}
+}
+
+// admit overrides the messages with which a new worker registers in a new balancer, with one context.
+func (u *updating) admit(route string, port int, path string) fsm.Command {
+	c := fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: fsm.JVMRoute(route),
+		Config: &fsm.NodeConfig{Host: "10.9.9.9", Port: port, Type: "http", Balancer: "new"}}
+	u.take(u.Override(u.table, c))
+	u.take(u.Override(u.table, appCommand(fsm.OpEnable, route, "localhost", path)))
+	u.take(u.Override(u.table, fsm.Command{Op: fsm.OpStatus, Origin: fsm.FromWorker, Route: c.Route, Load: 100}))
+	return c
+}
+
+func TestNewWorkersAreAdmittedUnlessTheyConflictOrExceedLimit(t *testing.T) {
+	u := newUpdating(t)
+	settings := *u.state.Settings()
+	settings.MaxWorkers = 4
+	u.commit(fsm.Command{Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: &settings})
+	u.admit("n1", 1, "/first")
+	u.admit("twin", 1, "/twin")
+	u.admit("n2", 2, "/second")
+	u.admit("n3", 3, "/third")
+	for path, want := range map[string]string{"/first": "n1", "/twin": "404", "/second": "n2", "/third": "404"} {
+		if got := u.outcome(path); got != want {
+			t.Errorf("%s gets %s, want %s", path, got, want)
+		}
+	}
+}
+
+func TestNewWorkerKeepsStoredHold(t *testing.T) {
+	u := newUpdating(t)
+	u.commit(fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Route: "w1"}, fsm.Command{Op: fsm.OpDrop, Origin: fsm.FromOperator, Route: "w1"})
+	u.admit("w1", 1, "/new")
+	if got := u.outcome("/new"); got != "503" {
+		t.Errorf("/new gets %s while its worker is held", got)
+	}
+	u.commit(fsm.Command{Op: fsm.OpRelease, Origin: fsm.FromOperator, Route: "w1"})
+	if got := u.outcome("/new"); got != "w1" {
+		t.Errorf("/new gets %s after the release", got)
+	}
+}
+
+func TestLogTakesOverNewWorkerWithoutGap(t *testing.T) {
+	u := newUpdating(t)
+	config := u.admit("n1", 1, "/new")
+	status := fsm.Command{Op: fsm.OpStatus, Origin: fsm.FromWorker, Route: "n1", Load: 100}
+	path, _ := ParsePath("/new", PathOptions{})
+	for _, c := range []fsm.Command{config, appCommand(fsm.OpEnable, "n1", "localhost", "/new"), status} {
+		u.commit(c)
+		e := Explain(u.table, new(NewFacts("localhost", path, nil)))
+		saysProvisional := strings.Contains(fmt.Sprint(e.Steps), "n1 is provisional")
+		if e.Outcome != "n1" || saysProvisional != (c.Op != fsm.OpStatus) {
+			t.Errorf("after %s: %s, %v", c.Op, e.Outcome, e.Steps)
+		}
 	}
 }

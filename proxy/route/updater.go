@@ -10,6 +10,7 @@ import "github.com/quorate/quorate/fsm"
 type Updater struct {
 	overrides   map[fsm.JVMRoute]*fsm.State // per worker, the state with its uncommitted commands applied
 	provisional map[fsm.JVMRoute]*provisional
+	admitted    int64 // number of new workers that have become provisional
 }
 
 // Reset returns the table for s, which can be any state, not only the successor of the previous
@@ -53,12 +54,17 @@ func (u *Updater) Apply(t *Table, s *fsm.State, results []fsm.Result) (*Table, [
 //
 // An fsm.OpExpire overrides the expiry that the next Apply or Reset brings: the worker stays in the
 // table until it has registered again, a conflicting worker has registered, or Agreed is called.
+// The CONFIG of a worker that is not registered adds it to the table on the same terms.
 func (u *Updater) Override(t *Table, c fsm.Command) (*Table, []fsm.JVMRoute) {
 	if c.Op == fsm.OpExpire {
 		return u.keepExpired(t, c.Route)
 	}
 	if p := u.provisional[c.Route]; p != nil {
 		return u.overrideProvisional(t, p, c)
+	}
+	stored := t.State().Node(c.Route)
+	if c.Op == fsm.OpConfig && (stored == nil || stored.Removed != 0) {
+		return u.admitWorker(t, c)
 	}
 	before, ok := u.overrides[c.Route]
 	if !ok {

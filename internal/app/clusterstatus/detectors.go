@@ -24,6 +24,7 @@ var detectors = []detector{
 	crlProblems,
 	overLimitProblems,
 	refusalProblems,
+	sinceFirstSeen(provisionalProblems),
 	localDriftProblems,
 	saturationProblems,
 	localFailureProblems,

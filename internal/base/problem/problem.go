@@ -34,6 +34,7 @@ const (
 	ArchiveGap         = "archive_gap"
 	OverLimit          = "over_limit"
 	WorkerRefused      = "worker_refused"
+	WorkerProvisional  = "worker_provisional"
 	RequestPanicked    = "request_panicked"
 	PoolSaturated      = "pool_saturated"
 	Overloaded         = "application_overloaded"
@@ -164,6 +165,9 @@ var kinds = []Kind{
 	{WorkerRefused, Error, false,
 		"A worker's message was rejected in the last 10 minutes, and the worker has not registered since. The worker or one of its applications receives no requests.",
 		"Correct the worker's configuration and restart the worker. Workers do not retry after a SYNTAX error.", "", "troubleshooting.md#a-worker-does-not-register-or-is-unreachable"},
+	{WorkerProvisional, Warning, false,
+		"This replica routes to a worker whose registration the cluster has not stored. The worker registered without a quorum, or expired during a partition.",
+		"Restore the quorum if it is lost. The worker then registers automatically within two status intervals.", "", "protocol.md#provisional-workers"},
 	{RequestPanicked, Error, false,
 		"In the last hour, a request or MCMP message failed because of a bug in quorate. The replica keeps serving other requests.",
 		"Search that replica's process log for `panicked`, and report the bug with the logged stack trace. No restart is needed.", "", ""},
