@@ -66,6 +66,12 @@ func TestRecoverFromOneSurvivor(t *testing.T) {
 			return nil
 		})
 	}
+	if err := c.CheckReady(0); err == nil || !strings.Contains(err.Error(), "replaced by a recovered cluster") {
+		t.Errorf("the readiness of lb1 with its old data: %v", err)
+	}
+	if err := c.CheckReady(2); err != nil {
+		t.Errorf("the readiness of the recovered replica: %v", err)
+	}
 	c.KillReplica(0)
 
 	for i := range 2 {

@@ -37,7 +37,7 @@ func (s *Server) notReady() []string {
 	if s.replica.IsRemoved() {
 		reasons = append(reasons, "removed from the cluster: delete the data directory to bring it back")
 	}
-	return reasons
+	return append(reasons, s.successorReasons()...)
 }
 
 // isLastReplica reports whether no other replica is ready to take this one's traffic.
