@@ -8,7 +8,10 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/syncutil"
+	"github.com/quorate/quorate/jepsen-lite/history"
+	"github.com/quorate/quorate/jepsen-lite/internal/runner"
 	"github.com/quorate/quorate/jepsen-lite/sim/memnet"
+	"github.com/quorate/quorate/mcmp/client"
 )
 
 // siteFaults partition a whole site while its workers redeploy applications.
@@ -17,6 +20,7 @@ var siteFaults = []Fault{
 	{"restart-in-cut-site", "the same for about 11 s, and the site's replica is killed and restarted meanwhile", (*simRunner).restartInCutSite},
 	{"cut-site-until-expiry", "the same without a restart for about 28 s, so that the other sites remove the site's workers", (*simRunner).cutSiteUntilExpiry},
 	{"cut-site-for-minutes", "the same for 6 minutes, so that the records of the removed workers also expire; runs only if `--faults` names it", (*simRunner).cutSiteForMinutes},
+	{"new-worker-in-cut-site", "a site is partitioned for about 10 s, and a new worker must be served by the site's replica meanwhile", (*simRunner).startWorkerInCutSite},
 }
 
 // optInFaults lists the faults that run only if --faults names them.
@@ -25,35 +29,73 @@ var optInFaults = []string{"cut-site-for-minutes"}
 // siteFaultTimeout replaces stepTimeout for the site faults.
 const siteFaultTimeout = 10 * time.Minute
 
+// newWorkerWithin is how long a replica can take to serve a worker that starts together with a
+// partition: it first waits for an election, and the worker then needs three status periods.
+const newWorkerWithin = leaderWithin + 3*statusPeriod
+
 func (sr *simRunner) cutSite(ctx context.Context) (string, error) {
-	return sr.partitionSite(ctx, func(*Replica) error { return sr.randomDelay(ctx, 3*time.Second, 9*time.Second) })
+	return sr.partitionSite(ctx, func(*site) error { return sr.randomDelay(ctx, 3*time.Second, 9*time.Second) })
 }
 
 func (sr *simRunner) restartInCutSite(ctx context.Context) (string, error) {
-	return sr.partitionSite(ctx, func(r *Replica) error {
+	return sr.partitionSite(ctx, func(s *site) error {
 		// The restart is short, so that it usually falls between two STATUS messages of a worker.
 		downtime := func() error { return sr.randomDelay(ctx, 0, statusPeriod/3) }
 		return errors.Join(
 			sr.randomDelay(ctx, 7*time.Second, 10*time.Second),
-			sr.restartAround(killReplica, downtime, r),
+			sr.restartAround(killReplica, downtime, s.replica),
 			sr.randomDelay(ctx, 0, 3*time.Second))
 	})
 }
 
 func (sr *simRunner) cutSiteUntilExpiry(ctx context.Context) (string, error) {
-	return sr.partitionSite(ctx, func(*Replica) error {
+	return sr.partitionSite(ctx, func(*site) error {
 		return sr.randomDelay(ctx, expireAfter+10*time.Second, expireAfter+16*time.Second)
 	})
 }
 
 func (sr *simRunner) cutSiteForMinutes(ctx context.Context) (string, error) {
-	return sr.partitionSite(ctx, func(*Replica) error { return syncutil.Sleep(ctx, 6*time.Minute) })
+	return sr.partitionSite(ctx, func(*site) error { return syncutil.Sleep(ctx, 6*time.Minute) })
+}
+
+// startWorkerInCutSite starts a worker that registers only with the replica of a partitioned site.
+// The worker has a local session from when it is served until after the heal, and then shuts down.
+func (sr *simRunner) startWorkerInCutSite(ctx context.Context) (string, error) {
+	var added *worker
+	var session sync.WaitGroup
+	sessionCtx, stopSession := context.WithCancel(ctx)
+	who, err := sr.partitionSite(ctx, func(s *site) error {
+		var err error
+		host := s.workers[0].host() // the links of this host are already cut
+		added, err = sr.startWorker(workerConfig{name: "new1", address: host + ":7000", onlyReplica: s.replica, contexts: []client.Context{{Path: localPath}}})
+		if err != nil {
+			return err
+		}
+		s.workers = append(s.workers, added)
+		sr.siteWorkers = append(sr.siteWorkers, added)
+		r := s.replica
+		runner.AwaitRecovery(ctx, sr.record, history.WorkersAgain+" in the site of "+r.Name, func() error {
+			return sr.poll(ctx, newWorkerWithin, func() error { return checkRoutedBy(r, added) })
+		})
+		session.Go(func() { sr.runLocalSession(sessionCtx, r, added.name, localPath) })
+		return sr.randomDelay(ctx, 2*time.Second, 5*time.Second)
+	})
+	stopSession()
+	session.Wait()
+	if added != nil {
+		began := time.Now()
+		added.unregister(ctx)
+		added.kill()
+		sr.record.Add(history.Operation{Kind: history.Down, Who: added.name, Began: began, Ended: time.Now()})
+		sr.siteWorkers = sr.siteWorkers[:len(sr.siteWorkers)-1]
+	}
+	return who, err
 }
 
 // partitionSite cuts a random site off while the callback runs, and compares the registrations after
-// the heal. The callback gets the site's replica. The operator waits meanwhile, so that nothing but
-// the partition can affect the local sessions.
-func (sr *simRunner) partitionSite(ctx context.Context, meanwhile func(*Replica) error) (string, error) {
+// the heal. The callback gets the site, and can add workers. The operator waits meanwhile, so that
+// nothing but the partition can affect the local sessions.
+func (sr *simRunner) partitionSite(ctx context.Context, meanwhile func(*site) error) (string, error) {
 	sr.operatorBusy <- struct{}{}
 	defer func() { <-sr.operatorBusy }()
 	if err := sr.prepareSites(ctx); err != nil {
@@ -67,7 +109,7 @@ func (sr *simRunner) partitionSite(ctx context.Context, meanwhile func(*Replica)
 	sr.net.Cut(links...)
 	var deployments sync.WaitGroup
 	sr.startRedeployments(ctx, &deployments)
-	err := meanwhile(cutOff.replica)
+	err := meanwhile(&cutOff)
 	delivered := sr.net.HealWithBackoff(links...)
 	for _, other := range others {
 		sr.recordCut(cutOff, other, began)

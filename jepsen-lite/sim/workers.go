@@ -132,16 +132,24 @@ func (sr *simRunner) allRegistered() error { return sr.checkRouted(sr.workers) }
 func (sr *simRunner) checkRouted(list []*worker) error {
 	for _, r := range sr.replicas {
 		for _, w := range list {
-			n := r.process.Load().router.table.Load().Node(w.name)
-			switch {
-			case n == nil:
-				return fmt.Errorf("%s does not know %s", r.Name, w.name)
-			case addressOf(n.Record()) != w.address:
-				return fmt.Errorf("%s knows %s at %s, not at %s", r.Name, w.name, addressOf(n.Record()), w.address)
-			case n.Load() < 1 || n.Suspect():
-				return fmt.Errorf("%s does not route to %s: load factor %d, unreachable=%t", r.Name, w.name, n.Load(), n.Suspect())
+			if err := checkRoutedBy(r, w); err != nil {
+				return err
 			}
 		}
+	}
+	return nil
+}
+
+// checkRoutedBy returns an error unless the replica routes to the worker.
+func checkRoutedBy(r *Replica, w *worker) error {
+	n := r.process.Load().router.table.Load().Node(w.name)
+	switch {
+	case n == nil:
+		return fmt.Errorf("%s does not know %s", r.Name, w.name)
+	case addressOf(n.Record()) != w.address:
+		return fmt.Errorf("%s knows %s at %s, not at %s", r.Name, w.name, addressOf(n.Record()), w.address)
+	case n.Load() < 1 || n.Suspect():
+		return fmt.Errorf("%s does not route to %s: load factor %d, unreachable=%t", r.Name, w.name, n.Load(), n.Suspect())
 	}
 	return nil
 }
