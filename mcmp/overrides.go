@@ -17,7 +17,8 @@ import (
 //
 //   - Without a quorum, INFO shows the override, so a worker that restarts corrects it.
 //   - It ends when a message from the worker is committed, and at the latest one and a half
-//     status intervals after the quorum has returned.
+//     status intervals after the quorum has returned or the worker was asked to resend it. A new
+//     context lasts until the worker has resent it, within the same limit.
 //   - A worker that was shown other contexts than the cluster has stored gets an error for its first
 //     committed STATUS, which makes it send them again. This also holds across a restart; see
 //     resync_store.go.
@@ -122,14 +123,38 @@ func (s *Server) overrideExpiry(r fsm.JVMRoute) time.Time {
 
 // endOverride makes this replica route to a worker according to the committed state, after the
 // command c was committed. A provisional worker remains, unless it has registered another address.
+// So does an override with a new context, which the worker sends only after its CONFIG.
 func (s *Server) endOverride(c fsm.Command) {
 	s.overrides.mu.Lock()
 	defer s.overrides.mu.Unlock()
 	n := s.overrides.provisional[c.Route]
 	hasMoved := s.isDisplaced(c.Route) && c.Op == fsm.OpConfig && c.Source == n.Source
-	if n == nil || hasMoved {
-		s.endOverrideLocked(c.Route)
+	if n != nil && !hasMoved {
+		return
 	}
+	_, isOverridden := s.overrides.expires[c.Route]
+	if n == nil && isOverridden && s.awaitsDeployment(c.Route) {
+		s.cfg.Override(c) // a command that changes nothing has no entry to end its part of the override
+		return
+	}
+	s.endOverrideLocked(c.Route)
+}
+
+// awaitsDeployment reports whether this replica routes to a context of the worker r that the cluster
+// has not stored.
+func (s *Server) awaitsDeployment(r fsm.JVMRoute) bool {
+	routed, stored := s.cfg.Routed(r), liveNode(s.cfg.State(), r)
+	if routed == nil || stored == nil {
+		return false
+	}
+	for _, v := range routed.VHosts {
+		for _, c := range v.Contexts {
+			if c.Status == fsm.Enabled && stored.Context("", c.Path) == nil {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func (s *Server) endOverrideLocked(r fsm.JVMRoute) {
@@ -206,6 +231,7 @@ func (s *Server) reconcile(ctx context.Context, c fsm.Command) error {
 	}
 	if _, ok := s.overrides.expires[c.Route]; ok {
 		s.cfg.Override(c) // the override lasts until the worker's CONFIG, but with the committed load factor
+		s.overrides.expires[c.Route] = s.overrideExpiry(c.Route)
 	}
 	s.resyncs.add(c.Route)
 	return memError(`Node with "%s" JVMRoute changed its contexts without a quorum`, c.Route)

@@ -260,3 +260,23 @@ func TestStartThatOnlyStaleStateConfirmedIsCommittedLater(t *testing.T) {
 		m.wantServed("/blog /shop")
 	})
 }
+
+func TestDeploymentWithoutQuorumIsServedUntilItIsCommitted(t *testing.T) {
+	runMinority(t, func(m *minority) {
+		m.commitElsewhere(fsm.Command{Op: fsm.OpRemove, Origin: fsm.FromWorker, Route: "w1", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/shop"}})
+		m.reset("/blog", "/shop")
+		m.reset("/blog", "/shop")
+		m.setAlone(false)
+		time.Sleep(defaultPeriod)
+		if _, ok := m.send("STATUS", "/", "&Load=50"); ok {
+			m.t.Error("the worker was not asked for its applications")
+		}
+		time.Sleep(defaultPeriod)
+		m.wantServed("/blog /shop")
+		m.send("CONFIG", "/", "&Host=127.0.0.1&Port=8080&Type=http")
+		m.wantServed("/blog /shop")
+
+		m.send("REMOVE-APP", "/", "&Alias=localhost&Context=/shop") // changes nothing in the log
+		m.wantServed("/blog")
+	})
+}

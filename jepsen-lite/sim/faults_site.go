@@ -77,7 +77,7 @@ func (sr *simRunner) startWorkerInCutSite(ctx context.Context) (string, error) {
 		runner.AwaitRecovery(ctx, sr.record, history.WorkersAgain+" in the site of "+r.Name, func() error {
 			return sr.poll(ctx, newWorkerWithin, func() error { return checkRoutedBy(r, added) })
 		})
-		session.Go(func() { sr.runLocalSession(sessionCtx, r, added.name, localPath) })
+		session.Go(func() { sr.runLocalSession(sessionCtx, r, added.name, localPath, acrossRestarts) })
 		return sr.randomDelay(ctx, 2*time.Second, 5*time.Second)
 	})
 	stopSession()
@@ -101,15 +101,16 @@ func (sr *simRunner) partitionSite(ctx context.Context, meanwhile func(*site) er
 	if err := sr.prepareSites(ctx); err != nil {
 		return "", err
 	}
-	stopSessions := sr.startLocalSessions(ctx)
-	defer stopSessions()
+	sessions := sr.startLocalSessions(ctx)
+	defer sessions.stop()
 
 	cutOff, others, links := sr.planSiteCut()
 	began := time.Now()
 	sr.net.Cut(links...)
 	var deployments sync.WaitGroup
-	sr.startRedeployments(ctx, &deployments)
+	sr.startRedeployments(ctx, &deployments, sessions)
 	err := meanwhile(&cutOff)
+	sr.siteBusyness.Store(sr.rng.Int32N(3)) // a new load factor makes the first STATUS after the heal an entry
 	delivered := sr.net.HealWithBackoff(links...)
 	for _, other := range others {
 		sr.recordCut(cutOff, other, began)
@@ -160,7 +161,7 @@ func (sr *simRunner) planSiteCut() (cutOff site, others []site, links []memnet.L
 }
 
 // startRedeployments makes most site workers reload or replace an application within a status period.
-func (sr *simRunner) startRedeployments(ctx context.Context, group *sync.WaitGroup) {
+func (sr *simRunner) startRedeployments(ctx context.Context, group *sync.WaitGroup, sessions *localSessions) {
 	for _, w := range sr.siteWorkers {
 		if sr.rng.IntN(8) == 0 {
 			continue
@@ -175,6 +176,9 @@ func (sr *simRunner) startRedeployments(ctx context.Context, group *sync.WaitGro
 		group.Go(func() {
 			time.Sleep(delay)
 			w.redeploy(ctx, path)
+			if w.onlyReplica != nil {
+				sessions.addOnceDeployed(w.onlyReplica, w.name, path)
+			}
 		})
 	}
 }

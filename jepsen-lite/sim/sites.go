@@ -51,6 +51,7 @@ func (sr *simRunner) startSiteWorkers() error {
 			name:     fmt.Sprintf("wide%d", number+1),
 			address:  fmt.Sprintf("10.0.5.%d:8080", i+1),
 			contexts: []client.Context{{Path: localPath}, {Path: "/release"}},
+			load:     func() int { return 100 - int(sr.siteBusyness.Load()) },
 		}
 		if i < len(sr.replicas) {
 			cfg.name, cfg.onlyReplica = fmt.Sprintf("near%d", number+1), sr.replicas[number]

@@ -8,14 +8,21 @@ import "github.com/quorate/quorate/fsm"
 // Each method takes the current table and returns the next table and the workers that may have
 // changed. The table is nil if nothing changed. An Updater is not safe for concurrent use.
 type Updater struct {
-	overrides   map[fsm.JVMRoute]*fsm.State // per worker, the state with its uncommitted commands applied
-	provisional map[fsm.JVMRoute]*provisional
-	admitted    int64 // number of new workers that have become provisional
+	overrides    map[fsm.JVMRoute]*fsm.State // per worker, the state with its uncommitted commands applied
+	provisional  map[fsm.JVMRoute]*provisional
+	reregistered map[fsm.JVMRoute]bool // the workers that have repeated their CONFIG as an override
+	admitted     int64                 // number of new workers that have become provisional
 }
 
 // Reset returns the table for s, which can be any state, not only the successor of the previous
 // state. Nodes that remain keep their counters.
 func (u *Updater) Reset(t *Table, s *fsm.State) (*Table, []fsm.JVMRoute) {
+	// A snapshot can hide that a context was deployed and undeployed through other replicas. That is
+	// unlikely only for a worker that has turned to this replica to register.
+	var deployments []fsm.Command
+	for r := range u.reregistered {
+		deployments = append(deployments, u.uncommittedDeployments(t.State(), s, r)...)
+	}
 	clear(u.overrides)
 	var routes []fsm.JVMRoute
 	var balancers []string
@@ -27,7 +34,8 @@ func (u *Updater) Reset(t *Table, s *fsm.State) (*Table, []fsm.JVMRoute) {
 			balancers = append(balancers, b.Name)
 		}
 	}
-	return u.update(t, s, routes, balancers, true, true)
+	t, routes = u.update(t, s, routes, balancers, true, true)
+	return u.overrideAll(t, deployments), routes
 }
 
 // Apply returns the table for s, the state after an entry that produced the given results.
@@ -41,16 +49,50 @@ func (u *Updater) Apply(t *Table, s *fsm.State, results []fsm.Result) (*Table, [
 		balancers = append(balancers, r.Balancers...)
 		settings = settings || r.Settings
 	}
+	var deployments []fsm.Command
 	for _, r := range routes {
+		deployments = append(deployments, u.uncommittedDeployments(t.State(), s, r)...)
 		delete(u.overrides, r)
 	}
 	affectsAll := len(u.provisional) > 0 && (settings || len(balancers) > 0 || changesHolds(results))
-	return u.update(t, s, routes, balancers, settings, affectsAll)
+	t, routes = u.update(t, s, routes, balancers, settings, affectsAll)
+	return u.overrideAll(t, deployments), routes
+}
+
+func (u *Updater) overrideAll(t *Table, commands []fsm.Command) *Table {
+	for _, c := range commands {
+		if next, _ := u.Override(t, c); next != nil {
+			t = next
+		}
+	}
+	return t
+}
+
+// uncommittedDeployments returns an ENABLE-APP for each context that only the override of worker r
+// has enabled, and that neither the old nor the next state has. These contexts outlast an entry: the
+// worker's first entry after a partition is usually a STATUS, an interval before it resends them.
+func (u *Updater) uncommittedDeployments(old, next *fsm.State, r fsm.JVMRoute) (commands []fsm.Command) {
+	overridden := u.overrides[r]
+	if overridden == nil {
+		return nil
+	}
+	was, is := old.Node(r), next.Node(r)
+	if was == nil || is == nil || is.Removed != 0 || is.Number != was.Number {
+		return nil
+	}
+	for _, v := range overridden.Node(r).VHosts {
+		for _, c := range v.Contexts {
+			if c.Status == fsm.Enabled && was.Context("", c.Path) == nil && is.Context("", c.Path) == nil {
+				commands = append(commands, fsm.Command{Op: fsm.OpEnable, Origin: fsm.FromWorker, Route: r, Aliases: v.Aliases, Contexts: []fsm.Path{c.Path}})
+			}
+		}
+	}
+	return commands
 }
 
 // Override returns a table that reflects a command that could not be committed. The override lasts
-// until an entry changes the same worker or Agreed is called. Successive overrides of a worker
-// accumulate.
+// until an entry changes the same worker or Agreed is called, except that a new context lasts until
+// an entry has it. Successive overrides of a worker accumulate.
 //
 // An fsm.OpExpire overrides the expiry that the next Apply or Reset brings: the worker stays in the
 // table until it has registered again, a conflicting worker has registered, or Agreed is called.
@@ -65,6 +107,12 @@ func (u *Updater) Override(t *Table, c fsm.Command) (*Table, []fsm.JVMRoute) {
 	stored := t.State().Node(c.Route)
 	if c.Op == fsm.OpConfig && (stored == nil || stored.Removed != 0) {
 		return u.admitWorker(t, c)
+	}
+	if c.Op == fsm.OpConfig {
+		if u.reregistered == nil {
+			u.reregistered = map[fsm.JVMRoute]bool{}
+		}
+		u.reregistered[c.Route] = true
 	}
 	before, ok := u.overrides[c.Route]
 	if !ok {
@@ -106,6 +154,7 @@ func withoutContexts(s *fsm.State, r fsm.JVMRoute) *fsm.State {
 // can be committed again. Apply alone is not enough to end the overrides, because a command that
 // changes nothing produces no entry.
 func (u *Updater) Agreed(t *Table, r fsm.JVMRoute) (*Table, []fsm.JVMRoute) {
+	delete(u.reregistered, r)
 	if u.overrides[r] == nil && u.provisional[r] == nil {
 		return nil, nil
 	}

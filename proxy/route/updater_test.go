@@ -93,3 +93,18 @@ func TestResetAcceptsAnUnrelatedStateAndEndsAllOverrides(t *testing.T) {
 	u.want(u.take(u.Reset(u.table, other.state)), "404 w3", "w1", "w2", "w3")
 	u.want(u.take(u.Agreed(u.table, "w1")), "404 w3")
 }
+
+func TestUncommittedContextOutlastsSnapshotOnlyAfterRepeatedConfig(t *testing.T) {
+	for repeats, want := range map[bool]string{true: "w1", false: "404"} {
+		u := newUpdating(t)
+		if repeats {
+			config := u.state.Node("w1").Config
+			u.take(u.Override(u.table, fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: "w1", Config: &config}))
+		}
+		u.take(u.Override(u.table, appCommand(fsm.OpEnable, "w1", "localhost", "/new")))
+		u.take(u.Reset(u.table, u.state))
+		if got := u.outcome("/new"); got != want {
+			t.Errorf("repeated CONFIG=%t: /new gets %s, want %s", repeats, got, want)
+		}
+	}
+}
