@@ -190,7 +190,9 @@ func dropConnectionAttempts(t *testing.T, w *worker) {
 	t.Helper()
 	deaf := net.ListenConfig{Control: func(_, _ string, raw syscall.RawConn) error {
 		var optionErr error
-		err := raw.Control(func(fd uintptr) { optionErr = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_IP, syscall.IP_MINTTL, 255) })
+		err := raw.Control(func(fd uintptr) {
+			optionErr = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_IP, syscall.IP_MINTTL, 255)
+		})
 		return errors.Join(err, optionErr)
 	}}
 	deaf.SetMultipathTCP(false) // such a socket lacks the option

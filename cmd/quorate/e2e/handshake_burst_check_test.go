@@ -39,7 +39,7 @@ func TestCheckLatencyDuringHandshakeBurst(t *testing.T) {
 	own := before.Replica.Addresses.Traffic
 	peerSecure := e2ekit.FreeAddress(t)
 	peer := c.StartHAProxy(fmt.Sprintf(" bind %s ssl crt %s\n server w1 %s\n", peerSecure, keyPair, worker.Address))
-	hello := clientHello()
+	hello := recordClientHello()
 
 	for _, clients := range []int{1500, 5000} {
 		var ours, theirs []time.Duration
@@ -85,9 +85,9 @@ type recordingConn struct {
 func (c *recordingConn) Write(b []byte) (int, error) { return c.written.Write(b) }
 func (c *recordingConn) Read([]byte) (int, error)    { return 0, io.EOF }
 
-// clientHello returns the first message of a TLS client. All clients send the same one, so that this
+// recordClientHello returns the first message of a TLS client. All clients send the same one, so that this
 // process computes nothing that could delay its own measurement.
-func clientHello() []byte {
+func recordClientHello() []byte {
 	var conn recordingConn
 	tls.Client(&conn, &tls.Config{ServerName: "localhost", CurvePreferences: []tls.CurveID{tls.X25519}}).Handshake()
 	return conn.written.Bytes()
