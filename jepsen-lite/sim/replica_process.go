@@ -19,6 +19,8 @@ import (
 // process is one run of a replica, from start to exit. It has the same components as package
 // internal/app/server, except for the proxy and the admin listener.
 type process struct {
+	expiries wiring.ExpiryTracker
+
 	net    *memnet.Process
 	disk   *logFile
 	node   *raftnode.Replica
@@ -146,7 +148,7 @@ func (p *process) onReset(a raftnode.Applied) {
 }
 
 func (p *process) keepExpiredWorkers(a raftnode.Applied, results []fsm.Result) {
-	for _, r := range wiring.ExpiredButReachable(p.router.table.Load(), a.State, results, expireAfter) {
+	for _, r := range p.expiries.ExpiredButReachable(p.router.table.Load(), a.State, results, expireAfter) {
 		p.mcmp.KeepExpired(r)
 	}
 }

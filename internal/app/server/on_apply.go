@@ -9,7 +9,6 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/app/wiring"
 	"github.com/quorate/quorate/raftnode"
 	"github.com/quorate/quorate/raftnode/archive"
 )
@@ -164,7 +163,7 @@ func (s *Server) updateTable(a raftnode.Applied, results []fsm.Result) {
 // keepExpiredWorkers keeps the next update of the routing table from removing workers that this
 // replica still reaches.
 func (s *Server) keepExpiredWorkers(a raftnode.Applied, results []fsm.Result) {
-	for _, r := range wiring.ExpiredButReachable(s.proxy.Table(), a.State, results, s.replica.ExpireAfter()) {
+	for _, r := range s.expiries.ExpiredButReachable(s.proxy.Table(), a.State, results, s.replica.ExpireAfter()) {
 		s.mcmp.KeepExpired(r)
 	}
 }
