@@ -19,8 +19,11 @@ const (
 // few retries. The failed worker must already be excluded.
 func (s *dispatch) avoidSilentWorkers() {
 	x := s.x
+	if x.tuning.upstream.Health.Probe == "none" {
+		return
+	}
 	candidates := s.candidates()
-	if len(candidates) < 2 || x.tuning.upstream.Health.Probe == "none" {
+	if len(candidates) < 2 {
 		return
 	}
 	type outcome struct {

@@ -150,7 +150,8 @@ func (s *survey) checkOtherSites(o origin, path string) {
 		if result.failure == known.failure {
 			s.report(result.failure, name, action, false)
 		}
-		if notServed++; notServed == maxSampleHosts {
+		notServed++
+		if notServed == maxSampleHosts {
 			return
 		}
 	}

@@ -56,7 +56,8 @@ func (o operator) addStaticWorker(ctx context.Context, item []byte, replace bool
 		}
 		out.Replaced = known
 	}
-	if out.Trouble = o.probeWorker(ctx, fsm.JVMRoute(w.Name)); o.needsTLS(ctx, w) {
+	out.Trouble = o.probeWorker(ctx, fsm.JVMRoute(w.Name))
+	if o.needsTLS(ctx, w) {
 		out.Trouble = w.URL + " expects TLS: its URL must start with https://"
 	}
 	return out, nil

@@ -69,7 +69,8 @@ func (s *Server) settingsTextAt(moment string) (text []byte, warnings []string, 
 	settings, warnings := s.recentSettings.At(then.Index), then.Warnings
 	if settings == nil {
 		var kept bool
-		if settings, kept = sharedsettings.WithCurrentSecrets(then.State, s.replica.State().State); kept {
+		settings, kept = sharedsettings.WithCurrentSecrets(then.State, s.replica.State().State)
+		if kept {
 			warnings = append(warnings, "the history has no secrets, so the current ones are kept")
 		}
 	}
