@@ -11,10 +11,15 @@ import (
 // An ExpiryTracker follows the states that a replica applies. The zero value is ready to use, but not
 // by several goroutines at once.
 type ExpiryTracker struct {
-	// gapStart is the time of the state before the snapshots that were installed since the last entry, or
-	// 0. A replica can receive an old snapshot first, so the time between two of them says nothing.
-	gapStart int64
+	// After a partition, a replica can receive delayed entries and old snapshots before the current
+	// snapshot. The gap therefore starts at the state that preceded all of them.
+	gapStart     int64     // the time of that state
+	catchUpBegan time.Time // when gapStart was set
+	hadSnapshot  bool      // the last state came from a snapshot
 }
+
+// maxCatchUp is how long after the first delayed entry a snapshot still belongs to the same gap.
+const maxCatchUp = 30 * time.Second
 
 // ExpiredButReachable returns the workers that the state next has expired, although this replica
 // reaches them according to its routing table t, which does not follow next yet. An expiry needs the
@@ -22,16 +27,16 @@ type ExpiryTracker struct {
 //
 // The results are those of the entry that produced next, or nil if next comes from a snapshot. A
 // snapshot does not show why a worker was removed. Its removals count as expiries if it is newer
-// than the last entry by at least expireAfter, the time after which workers expire.
+// than the start of the gap by at least expireAfter, the time after which workers expire.
 func (e *ExpiryTracker) ExpiredButReachable(t *route.Table, next *fsm.State, results []fsm.Result, expireAfter time.Duration) (workers []fsm.JVMRoute) {
 	if planted.OutageAtHeal.On() {
 		return nil
 	}
-	if results != nil {
-		e.gapStart = 0
-	} else if e.gapStart == 0 {
-		e.gapStart = t.State().Time()
+	isSameGap := e.hadSnapshot || time.Since(e.catchUpBegan) < min(maxCatchUp, expireAfter/2)
+	if !isSameGap {
+		e.gapStart, e.catchUpBegan = t.State().Time(), time.Now()
 	}
+	e.hadSnapshot = results == nil
 	afterLongGap := results == nil && expireAfter > 0 && next.Time()-e.gapStart >= expireAfter.Milliseconds()
 	for _, r := range expiredWorkers(t.State(), next, results, afterLongGap) {
 		n := t.Node(string(r))

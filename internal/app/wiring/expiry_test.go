@@ -2,6 +2,7 @@ package wiring
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
@@ -40,42 +41,45 @@ func TestOnlyReachableWorkersAreKeptAndOnlyAfterExpiry(t *testing.T) {
 	}
 }
 
-func TestSuccessiveSnapshotsCountAsOneGap(t *testing.T) {
-	state := fsm.New()
-	advance := func(to time.Duration, c fsm.Command) (*route.Table, []fsm.Result) {
-		table := route.Compile(state, route.Options{})
-		next, results, err := fsm.Apply(state, fsm.Entry{Schema: 1, Time: to.Milliseconds(), Commands: []fsm.Command{c}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		state = next
-		return table, results
-	}
+func TestEverythingThatArrivesAtTheHealCountsAsOneGap(t *testing.T) {
 	register := func(name fsm.JVMRoute) fsm.Command {
 		return fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: name, Config: &fsm.NodeConfig{Host: string(name), Port: 8080, Type: "http"}}
 	}
-	expire := func(name fsm.JVMRoute) fsm.Command {
-		return fsm.Command{Op: fsm.OpExpire, Origin: fsm.FromSystem, Route: name}
+	expire := fsm.Command{Op: fsm.OpExpire, Origin: fsm.FromSystem, Route: "w1"}
+	type step struct {
+		written, applied int // in seconds
+		command          fsm.Command
+		snapshot         bool
 	}
-	var tracker ExpiryTracker
-	for _, step := range []struct {
-		at       time.Duration
-		command  fsm.Command
-		snapshot bool
-		want     int
+	for name, x := range map[string]struct {
+		steps []step
+		kept  int
 	}{
-		{time.Second, register("w1"), false, 0},
-		{50 * time.Second, register("w2"), true, 0},
-		{70 * time.Second, expire("w1"), true, 1},
-		{71 * time.Second, register("w3"), false, 0}, // an entry ends the gap
-		{80 * time.Second, expire("w2"), true, 0},
+		"two snapshots":               {[]step{{50, 70, register("w2"), true}, {70, 200, expire, true}}, 1},
+		"delayed entries, a snapshot": {[]step{{20, 70, register("w2"), false}, {50, 71, register("w3"), false}, {70, 72, expire, true}}, 1},
+		"timely entries, a snapshot":  {[]step{{40, 40, register("w2"), false}, {75, 75, register("w3"), false}, {80, 80, expire, true}}, 0},
 	} {
-		table, results := advance(step.at, step.command)
-		if step.snapshot {
-			results = nil
-		}
-		if got := tracker.ExpiredButReachable(table, state, results, time.Minute); len(got) != step.want {
-			t.Errorf("at %v: got %v, want %d workers", step.at, got, step.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				var tracker ExpiryTracker
+				var kept []fsm.JVMRoute
+				state, start := fsm.New(), time.Now()
+				for _, s := range append([]step{{1, 1, register("w1"), false}}, x.steps...) {
+					time.Sleep(time.Duration(s.applied)*time.Second - time.Since(start))
+					next, results, err := fsm.Apply(state, fsm.Entry{Schema: 1, Time: int64(s.written) * 1000, Commands: []fsm.Command{s.command}})
+					if err != nil {
+						t.Fatal(err)
+					}
+					if s.snapshot {
+						results = nil
+					}
+					kept = tracker.ExpiredButReachable(route.Compile(state, route.Options{}), next, results, time.Minute)
+					state = next
+				}
+				if len(kept) != x.kept {
+					t.Errorf("kept %v, want %d workers", kept, x.kept)
+				}
+			})
+		})
 	}
 }
