@@ -2,6 +2,7 @@ package raftnode
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -29,6 +30,24 @@ func TestEveryReplicaReportsABrokenLink(t *testing.T) {
 		}
 		heal()
 		eventually(t, "the link works", func() bool { return len(leader.Problems()) == 0 && leader.Status().Tolerance == 1 })
+	})
+}
+
+func TestRemovalIsRefusedIfTheOtherVotersCannotReachEachOther(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newSiteCluster(t, nil)
+		leader, followers := c.awaitLeader(c.startTrio())
+		c.cut(followers[0], followers[1])
+		time.Sleep(10 * time.Second)
+		_, err := leader.Remove(t.Context(), leader.name)
+		if err == nil || !strings.Contains(err.Error(), "none of the remaining voters") {
+			t.Errorf("removing the leader: %v", err)
+		}
+		_, err = leader.Remove(t.Context(), followers[0].name)
+		if err != nil {
+			t.Errorf("removing a follower: %v", err)
+		}
 	})
 }
 

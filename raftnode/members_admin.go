@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/connectivity"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/raftnode/internal/membership"
 )
@@ -200,12 +201,14 @@ func (l *leadership) removeMember(ctx context.Context, id string) error {
 		}
 	}
 	removal := membership.Change{Kind: membership.Remove, ID: id}
-	after := c.After(removal)
+	after, picture := c.After(removal), l.r.picture(time.Now())
 	switch {
 	case !c.Has(id):
 		return nil // an earlier attempt already removed the member
 	case after.Voters() > 0 && !after.HasQuorum():
 		return l.noQuorumRefusal(after)
+	case after.Voters() > 0 && len(picture.BrokenLinks()) > 0 && !picture.CanElectWithout(id):
+		return brokenLinkRefusal(picture.BrokenLinks())
 	case id != l.r.id:
 		return l.applyChange(removal, index, requesterFrom(ctx))
 	}
@@ -230,6 +233,18 @@ func (l *leadership) noQuorumRefusal(c membership.Cluster) *Refusal {
 	return &Refusal{
 		Why:  fmt.Sprintf("%s %s unreachable; only %d of %d voters would be reachable, which is not a quorum", names, are, c.LiveVoters(), c.Voters()),
 		Help: fmt.Sprintf("Bring %s back, or remove %s first", names, them),
+	}
+}
+
+// brokenLinkRefusal returns the Refusal of a removal after which broken links would prevent an election.
+func brokenLinkRefusal(links []connectivity.BrokenLink) *Refusal {
+	var pairs []string
+	for _, l := range links {
+		pairs = append(pairs, l.From+" cannot reach "+l.To)
+	}
+	return &Refusal{
+		Why:  strings.Join(pairs, ", and ") + "; none of the remaining voters would be connected to a quorum",
+		Help: "Repair the network between these replicas first",
 	}
 }
 

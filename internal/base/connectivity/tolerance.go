@@ -5,18 +5,7 @@ import "slices"
 // Tolerance returns how many more voters can fail, whichever they are, while one of the remaining
 // voters stays connected to a quorum.
 func (p Picture) Tolerance() int {
-	voters := 0
-	var live []Replica
-	for _, r := range p {
-		if !r.Voter {
-			continue
-		}
-		voters++
-		if r.Responds {
-			live = append(live, r)
-		}
-	}
-	quorum := voters/2 + 1
+	live, quorum := p.votersWithout("")
 	tolerance := max(0, len(live)-quorum)
 	if len(p.BrokenLinks()) == 0 {
 		return tolerance
@@ -25,6 +14,26 @@ func (p Picture) Tolerance() int {
 		tolerance--
 	}
 	return tolerance
+}
+
+// CanElectWithout reports whether the other voters could elect a leader after the removal of the
+// member with the given ID.
+func (p Picture) CanElectWithout(id string) bool { return p.canElect(p.votersWithout(id)) }
+
+// votersWithout returns the responding voters and their quorum, as if the member with the given ID
+// had been removed.
+func (p Picture) votersWithout(id string) (live []Replica, quorum int) {
+	voters := 0
+	for _, r := range p {
+		if !r.Voter || r.ID == id {
+			continue
+		}
+		voters++
+		if r.Responds {
+			live = append(live, r)
+		}
+	}
+	return live, voters/2 + 1
 }
 
 // survives reports whether a leader can be elected after any choice of failures among the exposed
