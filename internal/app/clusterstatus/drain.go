@@ -1,12 +1,14 @@
 package clusterstatus
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/connectivity"
 	"github.com/quorate/quorate/internal/base/drainclient"
 	"github.com/quorate/quorate/internal/base/sessioncount"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -74,12 +76,7 @@ func AddDraining(d *admin.Drain, workers []fsm.JVMRoute, members []raftnode.Memb
 		if !m.Reachable {
 			d.Silent = append(d.Silent, m.Name)
 			d.Unconfirmed = append(d.Unconfirmed, m.Name)
-			if m.LastContact >= 0 {
-				idle = min(idle, m.LastContact)
-			} else {
-				idle = min(idle, running)
-			}
-			idle = picture.SilentFor(m.ID, idle)
+			idle = min(idle, silenceOf(m, picture, running))
 			continue
 		}
 		x := drains(m)
@@ -116,4 +113,28 @@ func describeDrain(n *fsm.Node, members []raftnode.Member, sessions *admin.Drain
 		return quiet + ", " + sessions.String()
 	}
 	return quiet
+}
+
+// silenceOf returns the time since any member was last in contact with m. The "running" argument is
+// the uptime of this replica.
+func silenceOf(m raftnode.Member, picture connectivity.Picture, running time.Duration) time.Duration {
+	if m.LastContact < 0 {
+		return picture.SilentFor(m.ID, running)
+	}
+	return picture.SilentFor(m.ID, m.LastContact)
+}
+
+// LimitIdle takes the time for which the responding members have sent no request to a worker, and
+// limits it as AddDraining does for the named members, which have not responded.
+func LimitIdle(idle time.Duration, worker fsm.JVMRoute, members []raftnode.Member, silent []string, running time.Duration) time.Duration {
+	picture := raftnode.Connectivity(members)
+	if len(picture.Partitioned([]fsm.JVMRoute{worker})) > 0 {
+		return 0
+	}
+	for _, m := range members {
+		if !m.IsWitness() && slices.Contains(silent, cmp.Or(m.Name, m.ID)) {
+			idle = min(idle, silenceOf(m, picture, running))
+		}
+	}
+	return idle
 }

@@ -85,3 +85,27 @@ func TestDrainIsNotOverWhileWorkerAndReplicaAreSilent(t *testing.T) {
 		}
 	}
 }
+
+func TestIdleTimeIsLimitedBySilentReplicas(t *testing.T) {
+	for _, c := range []struct {
+		name      string
+		worker    fsm.JVMRoute
+		isWitness bool
+		want      time.Duration
+	}{
+		{"the worker is silent too", "w1", false, 0},
+		{"only the replica is silent", "w2", false, time.Minute},
+		{"a witness sends no requests", "w1", true, time.Hour},
+	} {
+		in := inputOf(shop.state(t))
+		loseWorkers(in, 0, "w1")
+		in.Members[1].Reachable, in.Members[1].LastContact = false, time.Minute
+		if c.isWitness {
+			makeWitness(&in.Members[1])
+		}
+		got := LimitIdle(time.Hour, c.worker, in.Members, []string{in.Members[1].Name}, time.Hour)
+		if got != c.want {
+			t.Errorf("%s: idle for %v, want %v", c.name, got, c.want)
+		}
+	}
+}

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/clusterstatus"
 	"github.com/quorate/quorate/internal/app/hostenv"
 	"github.com/quorate/quorate/internal/app/localconfig"
-	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/mcmp"
 )
 
@@ -99,10 +99,9 @@ func (s *Server) workerIdle(ctx context.Context, r fsm.JVMRoute) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	times, missing := queryAll[time.Duration](ctx, s.replica, topicIdle, r)
-	for _, m := range s.replica.Members() {
-		if m.LastContact >= 0 && slices.ContainsFunc(missing, func(x requestlog.Missing) bool { return x.Replica == cmp.Or(m.Name, m.ID) }) {
-			times = append(times, m.LastContact)
-		}
+	var silent []string
+	for _, m := range missing {
+		silent = append(silent, m.Replica)
 	}
-	return slices.Min(append(times, s.proxy.Idle(r)))
+	return clusterstatus.LimitIdle(slices.Min(append(times, s.proxy.Idle(r))), r, s.replica.Members(), silent, time.Since(s.start))
 }
