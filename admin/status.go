@@ -301,6 +301,8 @@ type Worker struct {
 
 	Unasked []string `json:"unasked,omitempty"` // if no responding replica reaches it, the unreachable replicas that may be running and reach it
 
+	Provisional bool `json:"provisional,omitempty"` // only this replica routes to it; see [provisional workers](protocol.md#provisional-workers)
+
 	Weight    *Weight        `json:"weight,omitempty"`     // its [weight override](routing.md#weight-override)
 	SlowStart map[string]int `json:"slow_start,omitempty"` // the current weight in percent of each context in [slow start](applications.md#slow-start)
 

@@ -204,6 +204,8 @@ func (g *globals) knownWorkers(ctx context.Context) []admin.Worker {
 	return list.Workers
 }
 
+const provisionalNote = "provisional: only this replica routes to it, because the cluster has not stored its registration"
+
 func workerTable(workers []admin.Worker, c textfmt.Colour) *textfmt.Table {
 	t := &textfmt.Table{
 		Head:  []string{"WORKER", "ADDRESS", "LOAD", "CONTEXTS", "IN FLIGHT", "STATUS"},
@@ -218,6 +220,9 @@ func workerTable(workers []admin.Worker, c textfmt.Colour) *textfmt.Table {
 			strconv.Itoa(len(w.Contexts)), strconv.FormatInt(requests, 10), colourStatus(w.Status, c))
 		if !isServingNormally(w) {
 			t.Note(w.Why)
+		}
+		if w.Provisional {
+			t.Note(provisionalNote)
 		}
 		if w.Hold != nil && w.Status != route.StatusHeld && w.Status != route.StatusDraining {
 			t.Note(holdNote(w.Hold))

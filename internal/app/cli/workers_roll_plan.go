@@ -98,7 +98,7 @@ func (r *roll) plan(ctx context.Context) (queue []*rollWorker, err error) {
 // selectFrom returns the workers that the flags select, in natural order, except those of an earlier run.
 func (r *roll) selectFrom(all []admin.Worker, earlier []string) ([]admin.Worker, error) {
 	selected := slices.DeleteFunc(slices.Clone(all), func(w admin.Worker) bool {
-		return !hasContext(w, r.ready.path) || slices.Contains(earlier, w.Route) ||
+		return w.Provisional || !hasContext(w, r.ready.path) || slices.Contains(earlier, w.Route) ||
 			r.drain.domain != "" && w.Domain != r.drain.domain || r.workers != nil && !slices.Contains(r.workers, w.Route)
 	})
 	for _, name := range r.workers {

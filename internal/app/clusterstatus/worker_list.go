@@ -47,14 +47,9 @@ func (w View) Workers(a raftnode.Applied, last ContextCache) (admin.Workers, Con
 	served := newAvailability(table, w.clusterStatuses(), unhealthy)
 	out.Shortages, out.Unavailable = served.shortages(), served.describe(served.unserved())
 	unasked := w.unasked()
-	for _, n := range a.State.Nodes() {
-		if n.Removed != 0 {
-			continue
-		}
-		if routed := table.Node(string(n.Route)); routed != nil {
-			n = routed.Record() // the routing table's record can be newer than the state while there is no leader
-		}
+	for _, n := range w.listedWorkers(a.State) {
 		x := stateview.WorkerWith(table, n, unhealthy.annotate(n, last.contextsOf(n, next)), now)
+		x.Provisional = w.isProvisional(n.Route)
 		x.Reachable = w.reachableByReplica(n.Route)
 		here := w.localStanding(n.Route)
 		x.Status, x.Why = w.mergeStatus(n, x.Reachable, here.Status, here.Reason)
@@ -65,6 +60,31 @@ func (w View) Workers(a raftnode.Applied, last ContextCache) (admin.Workers, Con
 		out.Workers = append(out.Workers, x)
 	}
 	return out, next
+}
+
+// listedWorkers returns the workers that are registered in s, followed by the provisional ones.
+func (w View) listedWorkers(s *fsm.State) (list []*fsm.Node) {
+	for _, n := range s.Nodes() {
+		if n.Removed != 0 {
+			continue
+		}
+		if routed := w.Table.Node(string(n.Route)); routed != nil {
+			n = routed.Record() // the routing table's record can be newer than the state while there is no leader
+		}
+		list = append(list, n)
+	}
+	for _, n := range w.Table.NodesThat(w.Table.IsProvisional) {
+		if stored := s.Node(fsm.JVMRoute(n.Route)); stored == nil || stored.Removed != 0 {
+			list = append(list, n.Record())
+		}
+	}
+	return list
+}
+
+// isProvisional reports whether only this replica routes to a worker.
+func (w View) isProvisional(r fsm.JVMRoute) bool {
+	n := w.Table.Node(string(r))
+	return n != nil && w.Table.IsProvisional(n)
 }
 
 // awayIntents lists the drains and holds of workers that are not currently registered.

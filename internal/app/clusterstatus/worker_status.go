@@ -120,10 +120,11 @@ func (w View) UpdateCandidate(c *route.Candidate) {
 }
 
 // reachableByReplica reports for each replica, by name, whether it can reach a worker. Unresponsive
-// replicas and witnesses are omitted.
+// replicas and witnesses are omitted, and so are the other replicas for a provisional worker.
 func (w View) reachableByReplica(r fsm.JVMRoute) map[string]bool {
 	by := map[string]bool{}
 	var unchecked []string
+	isProvisional := w.isProvisional(r)
 	for i := range w.Members {
 		m := &w.Members[i]
 		switch {
@@ -136,7 +137,7 @@ func (w View) reachableByReplica(r fsm.JVMRoute) map[string]bool {
 			if !probe.Unknown {
 				by[m.Name] = !probe.Unreachable
 			}
-		case m.Reachable:
+		case m.Reachable && !isProvisional:
 			by[m.Name] = !m.Report.IsUnreachable(r)
 			if m.Report.IsUnchecked(r) {
 				unchecked = append(unchecked, m.Name)
