@@ -12,7 +12,8 @@ import (
 // three times the default STATUS interval of the mod_cluster client.
 const maxStatusWait = 30 * time.Second
 
-var errAwaitingStatus = &AnswerError{problem: "accepts connections again, but has not sent STATUS since it refused one, so it may still be starting"}
+// ErrAwaitingStatus is the error of a restarted worker that this replica reaches, but does not use yet.
+var ErrAwaitingStatus = &AnswerError{problem: "accepts connections again, but has not sent STATUS since it refused one, so it may still be starting"}
 
 // restartGate keeps a restarted worker out of service until it sends STATUS. JBoss AS and WildFly
 // open their connector before they deploy applications, and respond with 404 in between. After a

@@ -88,7 +88,7 @@ func (w *Worker) markReachable() {
 	w.mu.Lock()
 	now := w.checker.Now()
 	if !w.restart.admit(now) {
-		w.err = errAwaitingStatus
+		w.err = ErrAwaitingStatus
 		w.badResponse.Store(true)
 		w.node.Doubt(w.err.Error(), false)
 		w.mu.Unlock()

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/floatingip"
 	"github.com/quorate/quorate/internal/app/localconfig"
+	"github.com/quorate/quorate/internal/app/wiring"
 	"github.com/quorate/quorate/raftnode"
 )
 
@@ -73,7 +74,8 @@ func (s *Server) compareReach(unreachable []fsm.JVMRoute) {
 		s.floating.reachingMore.Store(nil)
 		return
 	}
-	names := raftnode.Connectivity(s.replica.Members()).ReachingMore(s.replica.ID())
+	wanted := wiring.WorkersWorthAMove(s.proxy.Table(), s.proxy.Reachable)
+	names := raftnode.Connectivity(s.replica.Members()).ReachingMore(s.replica.ID(), wanted)
 	s.floating.reachingMore.Store(&names)
 }
 

@@ -19,8 +19,8 @@ func (p Picture) isReached(worker fsm.JVMRoute) bool {
 }
 
 // ReachingMore returns the names of the replicas that reach every worker that the member with the
-// given ID may reach, and at least one other.
-func (p Picture) ReachingMore(id string) (names []string) {
+// given ID may reach, and at least one of the wanted workers, which that member does not reach.
+func (p Picture) ReachingMore(id string, wanted []fsm.JVMRoute) (names []string) {
 	i := slices.IndexFunc(p, func(r Replica) bool { return r.ID == id })
 	if i < 0 {
 		return nil
@@ -32,7 +32,7 @@ func (p Picture) ReachingMore(id string) (names []string) {
 	}
 	for _, r := range p {
 		loses := slices.ContainsFunc(r.Unreachable, isLoss) || slices.ContainsFunc(r.Unchecked, isLoss)
-		if !loses && slices.ContainsFunc(missed, r.reaches) {
+		if !loses && slices.ContainsFunc(wanted, r.reaches) {
 			names = append(names, r.Name)
 		}
 	}

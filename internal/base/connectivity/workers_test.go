@@ -23,7 +23,7 @@ func TestReachingMoreRequiresAStrictSuperset(t *testing.T) {
 		"silent, or a witness":     {trio().losing("a", "w1").silent("b").witness("c"), ""},
 		"not checked yet":          {unchecked, ""},
 	} {
-		if got := strings.Join(c.picture.ReachingMore("a"), " "); got != c.want {
+		if got := strings.Join(c.picture.ReachingMore("a", c.picture[0].Unreachable), " "); got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 	}

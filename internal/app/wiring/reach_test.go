@@ -1,0 +1,34 @@
+package wiring
+
+import (
+	"os"
+	"slices"
+	"testing"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/proxy/health"
+	"github.com/quorate/quorate/proxy/route"
+)
+
+func TestOnlyABrokenPathToAStoredWorkerIsWorthAMove(t *testing.T) {
+	register := func(name fsm.JVMRoute) fsm.Command {
+		return fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: name, Config: &fsm.NodeConfig{Host: string(name), Port: 8080, Type: "http"}}
+	}
+	state := fsm.New().PreviewAll([]fsm.Command{register("up"), register("lost"), register("restarted")})
+	table, _ := new(route.Updater).Override(route.Compile(state, route.Options{}), register("provisional"))
+	table.SetSuspect(table.Node("lost"), true)
+	table.SetSuspect(table.Node("restarted"), true)
+	reachable := func(r fsm.JVMRoute) (bool, error) {
+		if r == "restarted" {
+			return false, health.ErrAwaitingStatus
+		}
+		return false, os.ErrDeadlineExceeded
+	}
+	if got := WorkersWorthAMove(table, reachable); len(got) > 0 {
+		t.Errorf("while a provisional worker is served: %v", got)
+	}
+	table.SetSuspect(table.Node("provisional"), true)
+	if got := WorkersWorthAMove(table, reachable); !slices.Equal(got, []fsm.JVMRoute{"lost"}) {
+		t.Errorf("got %v, want only the lost worker", got)
+	}
+}
