@@ -13,13 +13,15 @@ func (p Picture) isRunning(r Replica) bool {
 }
 
 // mayServeUnseen reports whether r does not respond, but may still be serving clients. That is ruled
-// out only if its host refuses connections and no member is in contact with it.
+// out only if no member is in contact with it, and its host refuses connections or runs its successor.
 func (p Picture) mayServeUnseen(r Replica) bool {
 	if r.Responds || r.Witness {
 		return false
 	}
-	isRefusing := slices.ContainsFunc(p, func(other Replica) bool { return other.linkTo(r.ID).Refused })
-	return !isRefusing || p.isRunning(r)
+	hasEnded := slices.ContainsFunc(p, func(other Replica) bool {
+		return other.linkTo(r.ID).Refused || other.Responds && other.Name == r.Name
+	})
+	return !hasEnded || p.isRunning(r)
 }
 
 // Unasked returns the names of the replicas that may be serving clients, but whose view of the

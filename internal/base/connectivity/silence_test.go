@@ -26,10 +26,13 @@ func TestPartitionNeedsEvidence(t *testing.T) {
 	refused := Link{To: "c", Age: minute, Refused: true}
 	unchecked := lost().losing("a", "w1")
 	unchecked[1].Unchecked = []fsm.JVMRoute{"w1"}
+	reinstalled := lost().losing("ab", "w1")
+	reinstalled[2].Name = reinstalled[1].Name
 	for name, c := range map[string]struct {
 		picture Picture
 		want    string
 	}{
+		"a new replica has its name":        {reinstalled, ""},
 		"only the worker is silent":         {mesh("abc", "").losing("abc", "w1"), ""},
 		"only the replica is silent":        {lost(), ""},
 		"both are silent":                   {lost().losing("ab", "w1"), "c"},
