@@ -43,6 +43,11 @@ func TestWitnessWithoutAccessChangesNoWorker(t *testing.T) {
 		if w := firstWorker(in); w.Status != route.StatusUp || !w.Usable || !maps.Equal(w.Reachable, map[string]bool{other: true}) {
 			t.Errorf("witness %d: %+v", witness, w)
 		}
+		candidate := route.Candidate{Route: "w1", Status: in.Table.Standing("w1", 0).Status}
+		in.UpdateCandidate(&candidate)
+		if candidate.Status != route.StatusUp {
+			t.Errorf("witness %d: why shows %+v", witness, candidate)
+		}
 	}
 }
 

@@ -114,9 +114,15 @@ func (w View) isUsable(r fsm.JVMRoute, here route.Standing, status string) bool 
 // UpdateCandidate replaces the local status of a candidate worker in a routing explanation with its
 // cluster-wide status, as shown by Workers.
 func (w View) UpdateCandidate(c *route.Candidate) {
-	if n := w.Table.Node(c.Route); n != nil {
-		c.Status, c.Why = w.mergeStatus(n.Record(), w.reachableByReplica(fsm.JVMRoute(c.Route)), c.Status, c.Reason)
+	n := w.Table.Record(fsm.JVMRoute(c.Route))
+	if n == nil {
+		return
 	}
+	if c.Status == route.StatusSuspect {
+		here := w.localStanding(n.Route) // differs on a witness
+		c.Status, c.Reason = here.Status, here.Reason
+	}
+	c.Status, c.Why = w.mergeStatus(n, w.reachableByReplica(n.Route), c.Status, c.Reason)
 }
 
 // reachableByReplica reports for each replica, by name, whether it can reach a worker. Unresponsive
