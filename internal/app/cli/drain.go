@@ -189,6 +189,9 @@ func (d *drainer) waitUntilDrained(ctx context.Context, began time.Time, raw []b
 	for nextReport := 10 * time.Second; ; {
 		idle, timeout := d.limits(*now)
 		switch {
+		case statusCodeOf(err) == http.StatusNotFound && len(now.Partitioned) > 0:
+			return nil, textfmt.WithHint(fmt.Errorf("drain %s: %w: it was removed, but %s", d, errNotDrained, d.describeProgress(*now, nil)),
+				"The drain applies again when the worker registers. Repeat the command after the partition has ended")
 		case statusCodeOf(err) == http.StatusNotFound:
 			return nil, nil
 		case err == nil && now.Hold == nil:

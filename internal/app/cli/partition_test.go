@@ -1,6 +1,9 @@
 package cli
 
 import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -21,5 +24,22 @@ func TestDrainProgressNamesPartitionedReplicas(t *testing.T) {
 	got := new(drainer).describeProgress(admin.Drain{Partitioned: []string{"lb3"}}, nil)
 	if want := "lb3 may be partitioned and still send requests"; got != want {
 		t.Errorf("%q, want %q", got, want)
+	}
+}
+
+func TestDrainFailsIfTheWorkerExpiresDuringAPartition(t *testing.T) {
+	for partitioned, wantCode := range map[string]int{`["lb3"]`: 1, `[]`: 0} {
+		replica := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method != http.MethodPost {
+				http.Error(w, `{"code": "not_found", "detail": "no worker"}`, http.StatusNotFound)
+				return
+			}
+			fmt.Fprintf(w, `{"route": "w1", "hold": {"mode": "drain"}, "partitioned": %s}`, partitioned)
+		}))
+		defer replica.Close()
+		got := runOffline("drain w1 --timeout 1m --addr " + replica.URL)
+		if got.code != wantCode || strings.Contains(got.stderr, "removed, but lb3") != (wantCode == 1) {
+			t.Errorf("partitioned %s: %+v", partitioned, got)
+		}
 	}
 }
