@@ -67,6 +67,9 @@ func (u *Updater) addProvisional(n *fsm.Node) {
 
 // overrideProvisional applies a message of a provisional worker.
 func (u *Updater) overrideProvisional(t *Table, p *provisional, c fsm.Command) (*Table, []fsm.JVMRoute) {
+	if !p.outlasts(t.State()) { // other workers have reached a limit
+		return u.Agreed(t, c.Route)
+	}
 	next := *p.node
 	if c.Op == fsm.OpStatus {
 		next.Load, next.New = c.Load, next.New && c.Load < 0

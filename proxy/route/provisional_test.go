@@ -117,6 +117,21 @@ func TestNewWorkersAreAdmittedUnlessTheyConflictOrExceedLimit(t *testing.T) {
 	}
 }
 
+func TestProvisionalWorkerEndsWhenOthersFillTheLimit(t *testing.T) {
+	u := newUpdating(t)
+	settings := *u.state.Settings()
+	settings.MaxWorkers = 3
+	u.commit(fsm.Command{Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: &settings})
+	u.admit("n1", 1, "/new")
+	other := u.state.Node("w1").Config
+	other.Port = 2
+	u.commit(fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: "other", Config: &other})
+	u.take(u.Override(u.table, fsm.Command{Op: fsm.OpStatus, Origin: fsm.FromWorker, Route: "n1", Load: 50}))
+	if got := u.outcome("/new"); got != "404" {
+		t.Errorf("/new gets %s", got)
+	}
+}
+
 func TestNewWorkerKeepsStoredHold(t *testing.T) {
 	u := newUpdating(t)
 	u.commit(fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Route: "w1"}, fsm.Command{Op: fsm.OpDrop, Origin: fsm.FromOperator, Route: "w1"})
