@@ -139,7 +139,6 @@ func (s *Server) handleChange(ctx context.Context, c fsm.Command, req *request) 
 		c.Gone = s.replaceableNodes(c)
 	}
 	var rep reply
-	provisional := s.provisionalRecord(c.Route)
 	err := s.commit(ctx, c)
 	s.updateProvisional(c)
 	if err == nil {
@@ -147,8 +146,8 @@ func (s *Server) handleChange(ctx context.Context, c fsm.Command, req *request) 
 	} else {
 		err = s.applyWithoutLeader(c, err)
 		// Other clients might take the reply as final, and never register again.
-		isRepeated := errors.Is(err, ErrNoLeader) && (req.worker || req.agent) && s.confirmsProvisional(c, provisional)
-		if err != nil && !isRepeated {
+		isProvisional := errors.Is(err, ErrNoLeader) && (req.worker || req.agent) && s.confirmProvisional(c)
+		if err != nil && !isProvisional {
 			return reply{}, s.annotateConflict(c, err)
 		}
 		_, rep = s.readState(ctx) // marks the reply as one that no quorum has confirmed

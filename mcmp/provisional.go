@@ -56,20 +56,27 @@ func (s *Server) provisionalRecord(r fsm.JVMRoute) *fsm.Node {
 	return s.cfg.Routed(r)
 }
 
-// confirmsProvisional reports whether the CONFIG or ENABLE-APP command c, which could not be committed,
-// has only repeated the provisional record that the worker had before, which can be nil. A worker
-// sends its contexts only after a successful CONFIG, and its load factor only after its contexts.
-func (s *Server) confirmsProvisional(c fsm.Command, before *fsm.Node) bool {
-	after := s.provisionalRecord(c.Route)
-	if before == nil || after == nil || !slices.Equal(listContexts(before), listContexts(after)) {
+// confirmProvisional reports whether a provisional record has taken the CONFIG or *-APP command c, which
+// could not be committed, and records that the worker will believe so. Such a command must succeed.
+// After an error, a worker sends nothing until its next status interval, and then starts again with
+// CONFIG. It names its contexts only after a successful CONFIG, whatever INFO shows, and reports its
+// load factor only after all of its contexts.
+func (s *Server) confirmProvisional(c fsm.Command) bool {
+	n := s.provisionalRecord(c.Route)
+	if n == nil {
 		return false
 	}
-	if c.Op != fsm.OpConfig {
-		return c.Op == fsm.OpEnable
+	if c.Op == fsm.OpConfig {
+		config := *c.Config
+		config.Balancer = fsm.Lower(cmp.Or(config.Balancer, s.cfg.State().Settings().DefaultBalancer))
+		if config != n.Config {
+			return false
+		}
 	}
-	config := *c.Config
-	config.Balancer = fsm.Lower(cmp.Or(config.Balancer, s.cfg.State().Settings().DefaultBalancer))
-	return config == before.Config
+	s.overrides.mu.Lock()
+	defer s.overrides.mu.Unlock()
+	s.overrides.recordShown(c.Route, n)
+	return true
 }
 
 // withProvisional adds the provisional workers that st lacks to the nodes of an INFO reply that no

@@ -48,15 +48,45 @@ func (m *minority) forgetWorker() {
 	m.commitElsewhere(fsm.Command{Op: fsm.OpDrop, Origin: fsm.FromOperator, Route: "w1"})
 }
 
-// registerProvisionally runs the status intervals in which a new worker with two contexts registers.
+// registerProvisionally runs the first status interval of a new worker with two contexts.
 func (m *minority) registerProvisionally() {
 	m.t.Helper()
 	m.forgetWorker()
-	for i, want := range []bool{false, false, false, true} { // one error for CONFIG and for each context
-		if got := m.reset("/blog", "/shop"); got != want {
-			m.t.Fatalf("interval %d: success=%t, want %t", i+1, got, want)
-		}
+	if !m.reset("/blog", "/shop") {
+		m.t.Fatal("the worker did not register in one status interval")
 	}
+}
+
+func TestStoppedContextDoesNotDelayProvisionalWorker(t *testing.T) {
+	runMinority(t, func(m *minority) {
+		m.forgetWorker()
+		m.reset("/shop")
+		m.wantServed("/shop")
+	})
+}
+
+func TestConflictWithProvisionalWorkerGetsNoSuccess(t *testing.T) {
+	runMinority(t, func(m *minority) {
+		m.registerProvisionally()
+		if _, ok := m.send("CONFIG", "/", "&Host=127.0.0.2&Port=8080&Type=http"); ok {
+			m.t.Error("the route was acknowledged for a second address")
+		}
+	})
+}
+
+// The other side has stored the worker with other contexts than this replica has acknowledged.
+func TestProvisionalWorkerResendsWhatWasNotStored(t *testing.T) {
+	runMinority(t, func(m *minority) {
+		m.forgetWorker()
+		m.reset("/shop")
+		m.setAlone(false)
+		config := m.cfg.Routed("w1").Config
+		m.commitElsewhere(fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: "w1", Config: &config, Source: config.Host})
+		m.commitElsewhere(fsm.Command{Op: fsm.OpEnable, Origin: fsm.FromWorker, Route: "w1", Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/blog", "/shop"}})
+		if m.status() {
+			m.t.Error("the worker was not asked for its contexts")
+		}
+	})
 }
 
 func TestNewWorkerIsServedWithoutQuorumAndCommittedLater(t *testing.T) {
