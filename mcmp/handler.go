@@ -93,6 +93,9 @@ func (s *Server) handleUpdate(ctx context.Context, m Message, req *request) (rep
 	if err := s.checkLateness(m.Command.Route, req.workerConn); err != nil {
 		return reply{}, err
 	}
+	if err := s.checkRemoval(m.Command, req.workerConn); err != nil {
+		return reply{}, err
+	}
 	rep, err := s.handleChange(ctx, m.Command, req)
 	if err == nil && m.Method == methodDisable && m.wantsIdle && s.cfg.Idle != nil {
 		rep.body = fmt.Appendf(nil, "Type=DISABLE-APP-RSP&JvmRoute=%s&Idle=%d\n", replyValue(string(m.Command.Route)), s.cfg.Idle(ctx, m.Command.Route).Milliseconds())

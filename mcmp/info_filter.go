@@ -2,7 +2,6 @@ package mcmp
 
 import (
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/quorate/quorate/fsm"
@@ -54,7 +53,7 @@ func (h *infoFilter) nodesFor(source string, st *fsm.State) []*fsm.Node {
 func (h *infoFilter) wasOmitted(source string, n *fsm.Node) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if !h.partial[source] || n.Source == source || strings.Trim(n.Config.Host, "[]") == source || slices.Contains(h.learned[source], n.Route) {
+	if !h.partial[source] || isAtSource(n, source) || slices.Contains(h.learned[source], n.Route) {
 		return false
 	}
 	h.learned[source] = append(h.learned[source], n.Route)

@@ -97,13 +97,13 @@ func (s *Server) withProvisional(nodes []*fsm.Node, st *fsm.State, only fsm.JVMR
 }
 
 // checkDisplaced returns an error for a STATUS or *-APP command of a provisional worker whose route
-// the cluster has given to another worker. The command would otherwise change that worker. The error
-// makes the sender repeat its CONFIG, whose rejection reports the conflict.
+// the cluster has given to another worker. The command would otherwise change that worker.
 func (s *Server) checkDisplaced(c fsm.Command) error {
 	s.overrides.mu.Lock()
 	defer s.overrides.mu.Unlock()
-	if c.Op != fsm.OpConfig && s.isDisplaced(c.Route) && s.overrides.provisional[c.Route].Source == c.Source {
-		return memError(`Node with "%s" JVMRoute already exists`, c.Route)
+	holder := liveNode(s.cfg.State(), c.Route)
+	if holder != nil && c.Op != fsm.OpConfig && s.isDisplaced(c.Route) && s.overrides.provisional[c.Route].Source == c.Source {
+		return duplicateRouteError(holder)
 	}
 	return nil
 }

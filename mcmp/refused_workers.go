@@ -24,7 +24,7 @@ type Refused struct {
 	Why    string // for example "Port field has bad value (Port=0)"
 	At     time.Time
 
-	ofConfig bool // the rejected message was CONFIG
+	ofConfig bool // the rejected message was CONFIG, or had the conflict that a CONFIG would have
 }
 
 const (
@@ -86,13 +86,14 @@ func (s *Server) Refused() []Refused {
 }
 
 // recordRefusal logs a rejected message, and adds the worker to the list of refused workers if the
-// message itself was at fault. A MEM error for a message other than CONFIG is not listed, because
-// it is the normal prompt for an unknown worker to register.
+// message itself was at fault. A MEM error for a message other than CONFIG is listed only if it names
+// a conflict, because it is otherwise the normal prompt for an unknown worker to register.
 func (s *Server) recordRefusal(ctx context.Context, source netip.Addr, method string, body []byte, err error) {
 	e, worker := toProtocolError(err), routeIn(body)
 	s.logRefusal(ctx, source, worker, method, e.Type, err)
 	_, command := ops[method]
-	if e.Type == typeGeneral || !command || !errors.As(err, new(*Error)) || e.Type == typeMem && method != methodConfig {
+	ofConfig := method == methodConfig || e.Holder != ""
+	if e.Type == typeGeneral || !command || !errors.As(err, new(*Error)) || e.Type == typeMem && !ofConfig {
 		return
 	}
 	why := cmp.Or(e.reason, e.Mess)
@@ -103,7 +104,7 @@ func (s *Server) recordRefusal(ctx context.Context, source netip.Addr, method st
 	if what != "" {
 		why += " (" + what + ")"
 	}
-	s.refusals.add(Refused{Worker: toPrintable(worker), Source: source.String(), Why: sanitizeWorkerName(why, worker), At: time.Now(), ofConfig: method == methodConfig})
+	s.refusals.add(Refused{Worker: toPrintable(worker), Source: source.String(), Why: sanitizeWorkerName(why, worker), At: time.Now(), ofConfig: ofConfig})
 }
 
 // logRefusal logs a rejected message, at most once a minute for each combination of source, worker,
@@ -176,7 +177,7 @@ func (s *Server) annotateConflict(c fsm.Command, err error) error {
 			continue
 		}
 		e.Field, e.Value = "Host", toPrintable(addressOf(c.Config))
-		e.Holder = toPrintable(string(n.Route)) + " is at " + toPrintable(n.Config.URL())
+		e.Holder = describeHolder(n)
 		if n.Route == c.Route {
 			e.Field, e.Value = "JVMRoute", toPrintable(string(c.Route))
 			break // a route conflict takes precedence, as it does in the state machine
