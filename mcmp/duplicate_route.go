@@ -22,10 +22,10 @@ func (s *Server) checkRemoval(c fsm.Command, from *conn) error {
 	if from == nil || !from.precedesConfig {
 		return nil
 	}
-	holder := liveNode(s.cfg.State(), c.Route)
-	isStored := holder != nil
-	if !isStored {
-		holder = s.provisionalRecord(c.Route)
+	holder := s.provisionalRecord(c.Route)
+	isStored := holder == nil
+	if isStored {
+		holder = liveNode(s.cfg.State(), c.Route)
 	}
 	if holder == nil || isAtSource(holder, c.Source) || isStored && !holder.Config.Fixed && s.cfg.Gone(c.Route) {
 		return nil

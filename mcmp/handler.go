@@ -147,7 +147,7 @@ func (s *Server) handleChange(ctx context.Context, c fsm.Command, req *request) 
 	if err == nil {
 		s.endOverride(c)
 	} else {
-		err = s.applyWithoutLeader(c, err)
+		err = s.applyWithoutLeader(ctx, c, err)
 		// Other clients might take the reply as final, and never register again.
 		isProvisional := errors.Is(err, ErrNoLeader) && (req.worker || req.agent) && s.confirmProvisional(c)
 		if err != nil && !isProvisional {
@@ -159,6 +159,9 @@ func (s *Server) handleChange(ctx context.Context, c fsm.Command, req *request) 
 	switch {
 	case c.Op == fsm.OpConfig:
 		s.recordRegistration(ctx, c)
+		if req.workerConn == nil || !s.currentConns.isReplaced(c.Route, req.workerConn) { // a late CONFIG starts no registration
+			s.resyncs.remove(c.Route)
+		}
 	case c.Op == fsm.OpStop && !c.Whole:
 		return s.stopAppReply(ctx, c), nil
 	}
@@ -180,7 +183,7 @@ func (s *Server) commit(ctx context.Context, c fsm.Command) error {
 func (s *Server) replaceableNodes(c fsm.Command) []fsm.JVMRoute {
 	var gone []fsm.JVMRoute
 	for _, n := range conflictingNodes(s.cfg.State(), c) {
-		if !n.Config.Fixed && (s.lastSeen.hasMoved(n, time.Now()) || s.cfg.Gone(n.Route)) {
+		if !n.Config.Fixed && (s.lastSeen.hasMoved(n, time.Now()) || s.isReplacedBy(n, c) || s.cfg.Gone(n.Route)) {
 			gone = append(gone, n.Route)
 		}
 	}
@@ -202,7 +205,6 @@ func conflictingNodes(st *fsm.State, c fsm.Command) (list []*fsm.Node) {
 // differs from the message's source address.
 func (s *Server) recordRegistration(ctx context.Context, c fsm.Command) {
 	s.lastSeen.recordMessage(c.Route, false, time.Now())
-	s.resyncs.remove(c.Route)
 	s.refusals.forgetWorker(c.Source, string(c.Route))
 	if itself, known := isFromWorkerAddress(c); itself || !known {
 		return

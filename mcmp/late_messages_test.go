@@ -84,3 +84,13 @@ func TestChangeOnReplacedButOpenConnectionCausesResync(t *testing.T) {
 	}
 	registerShop(t, r)
 }
+
+func TestLateConfigDoesNotCancelTheResync(t *testing.T) {
+	r := newTestServer(t, nil)
+	old := registerShop(t, r)
+	current := registerShop(t, r)
+	old.roundTrip("CONFIG", "/", lateConfig)
+	if got := current.roundTrip("STATUS", "/", lateStatus); got.kind() != "MEM" {
+		t.Errorf("STATUS: %s, want MEM", got)
+	}
+}

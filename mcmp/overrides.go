@@ -30,13 +30,14 @@ type overrides struct {
 	shown   map[fsm.JVMRoute]*fsm.Node // what each worker believes that the cluster has; nil if unregistered
 
 	provisional map[fsm.JVMRoute]*fsm.Node // the first records of those in expires that are provisional
+	replaced    map[fsm.JVMRoute]*fsm.Node // the stored registrations whose routes provisional workers have taken over
 
 	wasShown chan struct{} // signals a new entry in shown
 }
 
 func newOverrides() *overrides {
 	return &overrides{expires: map[fsm.JVMRoute]time.Time{}, shown: map[fsm.JVMRoute]*fsm.Node{}, provisional: map[fsm.JVMRoute]*fsm.Node{},
-		wasShown: make(chan struct{}, 1)}
+		replaced: map[fsm.JVMRoute]*fsm.Node{}, wasShown: make(chan struct{}, 1)}
 }
 
 // recordShown records that the worker r believes that the cluster has n. o.mu must be held.
@@ -53,16 +54,18 @@ func (o *overrides) recordShown(r fsm.JVMRoute, n *fsm.Node) {
 // accordingly. It still returns the error, so that the worker retries, unless the command only
 // repeats what the cluster has stored. An error would then make a starting worker withhold its other
 // applications and its load factor for a status interval.
-func (s *Server) applyWithoutLeader(c fsm.Command, err error) error {
+func (s *Server) applyWithoutLeader(ctx context.Context, c fsm.Command, err error) error {
 	leaderless := errors.Is(err, ErrNoLeader)
 	if _, refused := errors.AsType[*Error](err); refused && !leaderless {
 		return err
 	}
 	st := s.cfg.State()
 	repeated := leaderless && isRepeatedStart(st, c)
-	if leaderless && c.Op == fsm.OpConfig && liveNode(st, c.Route) == nil {
-		s.admitProvisional(c)
-		return err
+	if leaderless && c.Op == fsm.OpConfig {
+		isNew := s.admitProvisional(ctx, c)
+		if isNew {
+			return err
+		}
 	}
 	if liveNode(st, c.Route) == nil || c.Op == fsm.OpConfig && !repeated {
 		return err
@@ -162,6 +165,7 @@ func (s *Server) endOverrideLocked(r fsm.JVMRoute) {
 		s.cfg.Agreed(r)
 		delete(s.overrides.expires, r)
 		delete(s.overrides.provisional, r)
+		delete(s.overrides.replaced, r)
 	}
 }
 
@@ -225,7 +229,9 @@ func (s *Server) reconcile(ctx context.Context, c fsm.Command) error {
 	}
 	shown, wasShown := s.overrides.shown[c.Route]
 	delete(s.overrides.shown, c.Route)
-	if !wasShown || planted.LastingOverride.On() || slices.Equal(listContexts(shown), listContexts(st.Node(c.Route))) {
+	agrees := !wasShown || planted.LastingOverride.On() || slices.Equal(listContexts(shown), listContexts(st.Node(c.Route)))
+	isStored := s.overrides.replaced[c.Route] == nil || s.storedRecord(c.Route) != nil
+	if agrees && isStored {
 		s.endOverrideLocked(c.Route)
 		return nil
 	}

@@ -21,7 +21,8 @@ type minority struct {
 	*Server
 	t *testing.T
 
-	isScript bool // the messages do not come from the mod_cluster client
+	started  time.Time // also when the quorum was first lost
+	isScript bool      // the messages do not come from the mod_cluster client
 
 	mu      sync.Mutex
 	alone   bool
@@ -31,7 +32,7 @@ type minority struct {
 
 func runMinority(t *testing.T, test func(*minority)) {
 	synctest.Test(t, func(t *testing.T) {
-		m := &minority{t: t, table: route.Compile(newState(t), route.Options{})}
+		m := &minority{t: t, started: time.Now(), table: route.Compile(newState(t), route.Options{})}
 		var err error
 		m.Server, err = New(Config{
 			DataDir: t.TempDir(),
@@ -47,7 +48,7 @@ func runMinority(t *testing.T, test func(*minority)) {
 			State: func() *fsm.State { return m.currentTable().State() },
 			Read: func(context.Context) (*fsm.State, time.Duration, error) {
 				if m.isAlone() {
-					return m.currentTable().State(), time.Second, nil
+					return m.currentTable().State(), time.Second + time.Since(m.started), nil
 				}
 				return m.currentTable().State(), 0, nil
 			},

@@ -2,7 +2,9 @@ package mcmp
 
 import (
 	"cmp"
+	"context"
 	"slices"
+	"time"
 
 	"github.com/quorate/quorate/fsm"
 )
@@ -38,19 +40,63 @@ func (s *Server) trackProvisional(r fsm.JVMRoute) {
 	}
 }
 
-// admitProvisional handles a CONFIG of a worker that is not registered, while there is no leader.
-func (s *Server) admitProvisional(c fsm.Command) {
+// admitProvisional handles a CONFIG while there is no leader. It reports false if the command is for a
+// registered worker, which does not become provisional.
+//
+// Of the workers in c.Gone, it replaces only those that are known to have been on this side of a
+// partition: they had the new worker's address, or have sent STATUS since the quorum was lost.
+func (s *Server) admitProvisional(ctx context.Context, c fsm.Command) bool {
+	wasHere := slices.Contains(c.Gone, c.Route) && s.wasHeardWithoutQuorum(ctx, c.Route)
 	s.overrides.mu.Lock()
 	defer s.overrides.mu.Unlock()
+	c.Gone = slices.DeleteFunc(slices.Clone(c.Gone), func(r fsm.JVMRoute) bool { return r == c.Route && !wasHere })
+	stored := s.storedRecord(c.Route)
+	if stored != nil && !slices.Contains(c.Gone, c.Route) {
+		return false
+	}
 	s.cfg.Override(c)
+	if stored != nil {
+		routed := s.cfg.Routed(c.Route)
+		if routed == nil || routed.Number == stored.Number {
+			return true // another conflict or a limit has prevented the replacement
+		}
+		s.overrides.replaced[c.Route] = stored
+	}
 	s.trackProvisional(c.Route)
+	return true
+}
+
+// wasHeardWithoutQuorum reports whether the last STATUS of the worker r has arrived after this replica's
+// last contact with a quorum.
+func (s *Server) wasHeardWithoutQuorum(ctx context.Context, r fsm.JVMRoute) bool {
+	const margin = 2 * time.Second // the age of the state is an upper bound
+	heard, ok := s.HeardFrom(r)
+	_, rep := s.readState(ctx)
+	return ok && heard.Ago+margin < rep.age
+}
+
+// storedRecord returns the registration of the worker r, or nil if there is none or a provisional worker
+// has replaced it. s.overrides.mu must be held.
+func (s *Server) storedRecord(r fsm.JVMRoute) *fsm.Node {
+	n, replaced := liveNode(s.cfg.State(), r), s.overrides.replaced[r]
+	if n != nil && replaced != nil && n.Since == replaced.Since && n.Config == replaced.Config {
+		return nil
+	}
+	return n
+}
+
+// isReplacedBy reports whether the sender of the CONFIG command c is the provisional worker that has
+// taken over the route of the registered worker n.
+func (s *Server) isReplacedBy(n *fsm.Node, c fsm.Command) bool {
+	replacement := s.provisionalRecord(n.Route)
+	return replacement != nil && addressOf(&replacement.Config) == addressOf(c.Config)
 }
 
 // provisionalRecord returns the record of a worker that is provisional and not registered, or nil.
 func (s *Server) provisionalRecord(r fsm.JVMRoute) *fsm.Node {
 	s.overrides.mu.Lock()
 	defer s.overrides.mu.Unlock()
-	if s.overrides.provisional[r] == nil || liveNode(s.cfg.State(), r) != nil {
+	if s.overrides.provisional[r] == nil || s.storedRecord(r) != nil {
 		return nil
 	}
 	return s.cfg.Routed(r)
@@ -115,7 +161,7 @@ func (s *Server) isDisplaced(r fsm.JVMRoute) bool {
 	if n == nil {
 		return false
 	}
-	stored := liveNode(s.cfg.State(), r)
+	stored := s.storedRecord(r)
 	return stored != nil && addressOf(&stored.Config) != addressOf(&n.Config)
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/proxy/route"
 )
 
 // healWithExpiry restores the quorum, which has expired w1 in the meantime.
@@ -132,6 +133,52 @@ func TestRouteRegisteredOnBothSidesGoesToMajority(t *testing.T) {
 		m.reset("/blog", "/shop")
 		if refused := m.Refused(); len(refused) != 1 || !strings.Contains(refused[0].Why, "already exists") {
 			m.t.Errorf("the conflict is reported as %v", refused)
+		}
+	})
+}
+
+// wantPort checks the port of the worker that receives the requests for /shop.
+func (m *minority) wantPort(step string, want int) {
+	m.t.Helper()
+	path, _ := route.ParsePath("/shop", route.PathOptions{})
+	n := route.Decide(m.currentTable(), new(route.NewFacts("localhost", path, nil))).Node
+	if n == nil || n.Record().Config.Port != want {
+		m.t.Fatalf("%s: the worker is %+v, want one at port %d", step, n, want)
+	}
+}
+
+func TestRouteOfALostWorkerOfThisSideIsTakenOverWithoutQuorum(t *testing.T) {
+	runMinority(t, func(m *minority) {
+		messages := [][2]string{{"CONFIG", "&Host=127.0.0.1&Port=9090&Type=http"}, {"ENABLE-APP", "&Alias=localhost&Context=/shop"}, {"STATUS", "&Load=100"}}
+		m.cfg.Gone = func(r fsm.JVMRoute) bool { return m.cfg.Routed(r).Config.Port == 8080 }
+		if _, ok := m.send(messages[0][0], "/", messages[0][1]); ok {
+			m.t.Fatal("a worker that may be on the other side was replaced")
+		}
+		time.Sleep(defaultPeriod)
+		m.status()
+		for _, x := range messages {
+			if _, ok := m.send(x[0], "/", x[1]); !ok {
+				m.t.Fatalf("%s failed without a quorum", x[0])
+			}
+		}
+		time.Sleep(time.Hour)
+		m.wantPort("without a quorum", 9090)
+
+		m.setAlone(false)
+		if m.status() {
+			m.t.Fatal("the worker was not asked to register again")
+		}
+		m.wantPort("after the heal", 9090)
+		for _, x := range messages {
+			if _, ok := m.send(x[0], "/", x[1]); !ok {
+				m.t.Fatalf("%s failed with a quorum", x[0])
+			}
+			m.wantPort(x[0], 9090)
+		}
+		time.Sleep(time.Hour)
+		m.wantPort("stored", 9090)
+		if len(m.overrides.replaced) > 0 || m.currentTable().IsProvisional(m.currentTable().Node("w1")) {
+			m.t.Error("the worker is still provisional")
 		}
 	})
 }

@@ -15,6 +15,8 @@ import (
 type provisional struct {
 	node       *fsm.Node // the registration as the worker has reported it
 	registered bool      // the log has had a registration of the worker since it became provisional
+
+	replaces []*fsm.Node // the stored registrations whose route or address it has taken over
 }
 
 // keepExpired makes a worker provisional, so that its removal by the next update has no effect.
@@ -23,7 +25,7 @@ func (u *Updater) keepExpired(t *Table, r fsm.JVMRoute) (*Table, []fsm.JVMRoute)
 	if n == nil {
 		return nil, nil
 	}
-	u.addProvisional(n)
+	u.addProvisional(&provisional{node: n})
 	return t.withLocalBalancer(t.balancerRecord(n.Config.Balancer)), nil
 }
 
@@ -31,14 +33,20 @@ func (u *Updater) keepExpired(t *Table, r fsm.JVMRoute) (*Table, []fsm.JVMRoute)
 // cluster's numbers stay below it, and round-robin cursors have room for it.
 const firstLocalNumber = 1 << 30
 
-// admitWorker makes the sender of the CONFIG command c provisional, unless it conflicts with a
-// registered or provisional worker or exceeds a limit.
+// admitWorker makes the sender of the CONFIG command c provisional, unless it exceeds a limit or
+// conflicts with a provisional worker, or with a registered one that is not in c.Gone.
 func (u *Updater) admitWorker(t *Table, c fsm.Command) (*Table, []fsm.JVMRoute) {
-	s := t.State()
-	for _, other := range u.provisional {
-		s, _ = fsm.Preview(s, other.configCommand())
+	p := new(provisional)
+	for _, r := range c.Gone {
+		if gone := t.State().Node(r); gone != nil {
+			p.replaces = append(p.replaces, gone)
+		}
 	}
-	c.Gone = nil // without a quorum, silence is no reason to replace a worker
+	s := p.withoutReplaced(t.State())
+	for _, other := range u.provisional {
+		s, _ = fsm.Preview(other.withoutReplaced(s), other.configCommand())
+	}
+	c.Gone = nil
 	s, result := fsm.Preview(s, c)
 	if result.Code != fsm.OK {
 		return nil, nil
@@ -52,17 +60,28 @@ func (u *Updater) admitWorker(t *Table, c fsm.Command) (*Table, []fsm.JVMRoute) 
 		balancer = new(*s.Balancer(n.Config.Balancer))
 		balancer.Number = number
 	}
-	u.addProvisional(&n)
-	record := u.provisional[c.Route].recordIn(t.State())
-	return t.withLocalBalancer(balancer).WithNode(record), []fsm.JVMRoute{c.Route}
+	p.node = &n
+	u.addProvisional(p)
+	return t.withLocalBalancer(balancer).WithNode(p.recordIn(t.State())), []fsm.JVMRoute{c.Route}
 }
 
-func (u *Updater) addProvisional(n *fsm.Node) {
+func (u *Updater) addProvisional(p *provisional) {
 	if u.provisional == nil {
 		u.provisional = map[fsm.JVMRoute]*provisional{}
 	}
-	u.provisional[n.Route] = &provisional{node: n}
-	delete(u.overrides, n.Route)
+	u.provisional[p.node.Route] = p
+	delete(u.overrides, p.node.Route)
+}
+
+// withoutReplaced returns s without the workers that p replaces, unless they have registered again.
+func (p *provisional) withoutReplaced(s *fsm.State) *fsm.State {
+	for _, old := range p.replaces {
+		n := s.Node(old.Route)
+		if n != nil && n.Removed == 0 && n.Since == old.Since && n.Config == old.Config {
+			s, _ = fsm.Preview(s, fsm.Command{Op: fsm.OpRemove, Origin: fsm.FromWorker, Route: old.Route, Whole: true})
+		}
+	}
+	return s
 }
 
 // overrideProvisional applies a message of a provisional worker.
@@ -143,6 +162,7 @@ func changesHolds(results []fsm.Result) bool {
 // outlasts reports whether the worker remains provisional in s, and notes its registration. A worker
 // reports its load factor after its contexts, so the registration is then complete.
 func (p *provisional) outlasts(s *fsm.State) bool {
+	s = p.withoutReplaced(s)
 	stored := s.Node(p.node.Route)
 	if stored == nil || stored.Removed != 0 {
 		if p.registered {
@@ -174,7 +194,7 @@ func (p *provisional) replayOn(s *fsm.State) *fsm.State {
 				Aliases: v.Aliases, Contexts: []fsm.Path{c.Path}})
 		}
 	}
-	return s.PreviewAll(commands)
+	return p.withoutReplaced(s).PreviewAll(commands)
 }
 
 // recordIn returns the record by which to route to the worker, which must outlast s. Only the

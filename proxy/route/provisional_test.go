@@ -2,6 +2,7 @@ package route
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -129,6 +130,25 @@ func TestProvisionalWorkerEndsWhenOthersFillTheLimit(t *testing.T) {
 	u.take(u.Override(u.table, fsm.Command{Op: fsm.OpStatus, Origin: fsm.FromWorker, Route: "n1", Load: 50}))
 	if got := u.outcome("/new"); got != "404" {
 		t.Errorf("/new gets %s", got)
+	}
+}
+
+func TestNewWorkerTakesOverTheAddressOfOneThatIsGone(t *testing.T) {
+	u := newUpdating(t)
+	config := u.state.Node("w1").Config
+	messages := []fsm.Command{
+		{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: "n1", Config: &config, Gone: []fsm.JVMRoute{"w1"}},
+		appCommand(fsm.OpEnable, "n1", "localhost", "/new"),
+		{Op: fsm.OpStatus, Origin: fsm.FromWorker, Route: "n1", Load: 100},
+	}
+	for _, c := range messages {
+		u.take(u.Override(u.table, c))
+	}
+	for _, c := range slices.Concat([]fsm.Command{{Op: fsm.OpStatus, Origin: fsm.FromWorker, Route: "w2", Load: 5}}, messages) {
+		u.commit(c)
+		if got := u.outcome("/new"); got != "n1" {
+			t.Fatalf("after the entry with %s: /new gets %s", c.Op, got)
+		}
 	}
 }
 

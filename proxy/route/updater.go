@@ -1,6 +1,10 @@
 package route
 
-import "github.com/quorate/quorate/fsm"
+import (
+	"slices"
+
+	"github.com/quorate/quorate/fsm"
+)
 
 // An Updater derives each routing table of a replica from the previous one. It applies committed
 // entries, and also worker commands that could not be committed because there is no leader.
@@ -96,7 +100,8 @@ func (u *Updater) uncommittedDeployments(old, next *fsm.State, r fsm.JVMRoute) (
 //
 // An fsm.OpExpire overrides the expiry that the next Apply or Reset brings: the worker stays in the
 // table until it has registered again, a conflicting worker has registered, or Agreed is called.
-// The CONFIG of a worker that is not registered adds it to the table on the same terms.
+// The CONFIG of a worker that is not registered adds it to the table on the same terms, and can take
+// over the route or the address of the workers in c.Gone.
 func (u *Updater) Override(t *Table, c fsm.Command) (*Table, []fsm.JVMRoute) {
 	if c.Op == fsm.OpExpire {
 		return u.keepExpired(t, c.Route)
@@ -105,7 +110,7 @@ func (u *Updater) Override(t *Table, c fsm.Command) (*Table, []fsm.JVMRoute) {
 		return u.overrideProvisional(t, p, c)
 	}
 	stored := t.State().Node(c.Route)
-	if c.Op == fsm.OpConfig && (stored == nil || stored.Removed != 0) {
+	if c.Op == fsm.OpConfig && (stored == nil || stored.Removed != 0 || slices.Contains(c.Gone, c.Route)) {
 		return u.admitWorker(t, c)
 	}
 	if c.Op == fsm.OpConfig {
