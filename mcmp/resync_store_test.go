@@ -48,6 +48,21 @@ func TestChangeWithoutQuorumIsRequestedAgainAfterRestart(t *testing.T) {
 	}
 }
 
+// The worker may not have received the error.
+func TestRequestForContextsSurvivesRestart(t *testing.T) {
+	runMinority(t, func(m *minority) {
+		m.reset("/blog")
+		m.reset("/blog")
+		m.setAlone(false)
+		m.status()
+		time.Sleep(2 * time.Second)
+		m.restart()
+		if m.status() {
+			m.t.Error("the worker was not asked for its contexts again")
+		}
+	})
+}
+
 func TestRestartDoesNotDisturbConfirmedWorker(t *testing.T) {
 	runMinority(t, func(m *minority) {
 		m.reset("/blog", "/shop")

@@ -32,6 +32,21 @@ func TestAddressMovesToAStandbyThatReachesMoreWorkers(t *testing.T) {
 	})
 }
 
+// One interval can pass between the checks of two replicas, although both reach the same workers.
+func TestMoveWaitsForTwoHealthChecks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startSimulation(t, address4)
+		first, best := s.holderAfter(5*time.Second, address4), s.hosts[2]
+		s.do(func() { first.reachingMore, first.healthInterval = []string{best.name}, time.Minute })
+		if got := s.holderAfter(2*time.Minute-time.Second, address4); got != first {
+			t.Fatalf("the address moved to %s before the second check", got)
+		}
+		if got := s.holderAfter(3*time.Second, address4); got != best {
+			t.Errorf("%s holds the address, want %s", got, best)
+		}
+	})
+}
+
 func TestBetterStandbyMustBeEligibleAndHaveQuorum(t *testing.T) {
 	v := trioView(1)
 	v.peers[0].reachesMore, v.peers[0].eligible = true, false

@@ -49,6 +49,7 @@ type host struct {
 	mute                                bool     // what it sends on the client network is lost
 	neighbor                            bool     // a host on the same side of any fault sends it traffic
 	reachingMore                        []string // the peers that reach more workers
+	healthInterval                      time.Duration
 	sent                                []time.Time
 	paused                              chan struct{}
 	permanent                           []netip.Prefix
@@ -175,7 +176,7 @@ func (h *host) cluster() (c Cluster) {
 			h.records = slices.Clone(h.s.records)
 		}
 		c.Records, c.Ready = h.records, !h.notReady
-		c.ReachingMore = h.reachingMore
+		c.ReachingMore, c.HealthInterval = h.reachingMore, h.healthInterval
 		for _, o := range h.s.hosts {
 			if o != h {
 				c.PeerIDs = append(c.PeerIDs, o.name)

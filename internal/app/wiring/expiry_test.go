@@ -17,12 +17,14 @@ func TestOnlyReachableWorkersAreKeptAndOnlyAfterExpiry(t *testing.T) {
 		op                fsm.Op
 		after             time.Duration
 		snapshot, suspect bool
+		registers         bool // the worker has sent CONFIG again
 		want              int
 	}{
 		{name: "expired", op: fsm.OpExpire, want: 1},
 		{name: "expired and unreachable", op: fsm.OpExpire, suspect: true},
 		{name: "removed by an operator", op: fsm.OpDrop, after: time.Hour},
 		{name: "snapshot after a long time", op: fsm.OpExpire, after: time.Hour, snapshot: true, want: 1},
+		{name: "snapshot during the next registration", op: fsm.OpExpire, after: time.Hour, snapshot: true, registers: true, want: 1},
 		{name: "snapshot too early for an expiry", op: fsm.OpDrop, after: time.Second, snapshot: true},
 	} {
 		table := route.Compile(old, route.Options{})
@@ -31,6 +33,9 @@ func TestOnlyReachableWorkersAreKeptAndOnlyAfterExpiry(t *testing.T) {
 		next, results, err := fsm.Apply(old, fsm.Entry{Schema: 1, Time: x.after.Milliseconds(), Commands: []fsm.Command{removal}})
 		if err != nil {
 			t.Fatal(err)
+		}
+		if x.registers {
+			next, _ = fsm.Preview(next, fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: "w1", Config: config})
 		}
 		if x.snapshot {
 			results = nil
