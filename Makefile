@@ -24,7 +24,7 @@ TARGETS    ?= linux/386 linux/arm linux/arm64 linux/ppc64le linux/s390x windows/
 	darwin/amd64 darwin/arm64 freebsd/amd64 illumos/amd64 solaris/amd64
 
 .PHONY: help build demo test test-short test-e2e test-race mutate gate every-fault self-test check soak lint compile fuzz smoke cost bench microbench profile release package image clean \
-	check-tomcat check-interop check-older-servers check-console check-api check-protocols check-grpc check-bystanders check-packaging check-cluster check-latency check-floating-ips check-acme check-kubernetes \
+	check-tomcat check-interop check-sites check-older-servers check-console check-api check-protocols check-grpc check-bystanders check-packaging check-cluster check-latency check-floating-ips check-acme check-kubernetes \
 	windows-binary check-windows check-mixed-platforms check-scale check-386 soak-faults soak-sim soak-race soak-random soak-tests
 
 .DEFAULT_GOAL := build
@@ -106,6 +106,7 @@ GRPC            = ^TestCheck(GRPC|H2Worker)
 BYSTANDERS      = ^TestCheckBystanders
 LATENCY         = ^TestCheckLatency
 OLDER_SERVERS   = ^TestCheckOlderServers
+SITES           = ^TestCheckSites
 SOAK            = $(GOTEST) -p 1 -tags soak -count=1 -v
 CHECK           = $(GOTEST) -p 1 -tags check -count=1 -timeout 30m -parallel 4 -v
 
@@ -117,7 +118,7 @@ gate:           ## Run the release check, or resume it (needs Debian, root and a
 	.ci/install check
 	.ci/gate $(STEPS)
 
-check: STEPS ?= compile check-386 smoke fuzz check-interop check-agent check-console check-api check-protocols check-grpc check-bystanders check-packaging check-cluster check-latency
+check: STEPS ?= compile check-386 smoke fuzz check-interop check-sites check-agent check-console check-api check-protocols check-grpc check-bystanders check-packaging check-cluster check-latency
 check: export FUZZTIME ?= 3s
 soak: STEPS ?= soak-faults soak-sim soak-race soak-random soak-tests check-scale
 check:          ## Run compile, smoke, brief fuzzing and the check-* suites (needs Debian and root); STEPS selects some
@@ -132,7 +133,11 @@ check-tomcat:   ## Test registration, sticky sessions and failover with one real
 
 check-interop:  ## Test with real Tomcat, WildFly, httpd, mod_jk and oauth2-proxy
 	.ci/install check
-	$(CHECK) -run '^TestCheck' -skip '$(OLDER_SERVERS)|$(PROXY_PROTOCOLS)|$(GRPC)|$(BYSTANDERS)|$(LATENCY)' $(E2E)/interop $(PROXY)
+	$(CHECK) -run '^TestCheck' -skip '$(OLDER_SERVERS)|$(SITES)|$(PROXY_PROTOCOLS)|$(GRPC)|$(BYSTANDERS)|$(LATENCY)' $(E2E)/interop $(PROXY)
+
+check-sites:    ## Test partitions between two sites with real Tomcat and WildFly; CUTS (10s,45s,7m) selects their durations (needs root)
+	.ci/install sites
+	QUORATE_CUTS=$(CUTS) $(CHECK) -run '$(SITES)' $(E2E)/interop
 
 check-agent:    ## Test the agent with Spring Boot, Quarkus and Express
 	.ci/install check

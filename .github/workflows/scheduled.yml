@@ -24,6 +24,7 @@ jobs:
           - check STEPS=smoke
           - check STEPS=fuzz
           - check STEPS=check-interop
+          - check STEPS=check-sites
           - check STEPS=check-agent
           - check STEPS=check-console
           - check STEPS=check-api

@@ -109,8 +109,8 @@ type wildfly struct {
 
 // startWildFly starts a server whose mod_cluster subsystem lists the replicas, and waits until the
 // shop application is deployed. listener selects the connector to register. If ports is nil, new
-// ports are allocated.
-func startWildFly(t *testing.T, home, name, listener string, mcmp []string, ports wildflyPorts) *wildfly {
+// ports are allocated. The remaining arguments are passed to the server.
+func startWildFly(t *testing.T, home, name, listener string, mcmp []string, ports wildflyPorts, more ...string) *wildfly {
 	t.Helper()
 	if listener == "http" {
 		listener = "default"
@@ -149,7 +149,7 @@ func startWildFly(t *testing.T, home, name, listener string, mcmp []string, port
 		t.Fatal(err)
 	}
 
-	args := []string{"-c", "standalone-ha.xml"}
+	args := append([]string{"-c", "standalone-ha.xml"}, more...)
 	for p, port := range ports {
 		args = append(args, fmt.Sprintf("-Djboss.%s.port=%s", p, port))
 	}

@@ -144,7 +144,7 @@ final class Container implements Server {
         @Override
         public InetAddress getAddress() {
             try {
-                return InetAddress.getByName("127.0.0.1");
+                return InetAddress.getByName(Worker.ADDRESS);
             } catch (UnknownHostException e) {
                 throw new IllegalStateException(e);
             }

@@ -34,13 +34,15 @@ import org.jboss.modcluster.load.impl.SimpleLoadBalanceFactorProvider;
 /**
  * One Tomcat worker. Arguments: ROUTE PERIOD_MS PROXY,PROXY,… CONTEXT,CONTEXT,…
  * In place of the proxies, KEY@GROUP:PORT: those that advertise there, on the loopback interface.
- * System properties that may be set: port, protocol (AJP/1.3), keepAliveTimeout in ms, aliases of its host,
+ * System properties that may be set: address, port, protocol (AJP/1.3), keepAliveTimeout in ms, aliases of its host,
  * domain, failEvery (respond to every Nth request with 500), drainingValve.
  * It prints "listening PORT" once, then obeys lines on stdin: "undeploy /shop",
  * "deploy /shop", "reload /shop", "load 50", "stop", "break /shop" (respond with 500),
  * "repair /shop". The answer to each is "done LINE".
  */
 public final class Worker {
+    static final String ADDRESS = System.getProperty("address", "127.0.0.1");
+
     private static final Set<String> broken = ConcurrentHashMap.newKeySet();
     private static final long failEvery = Long.getLong("failEvery", Long.MAX_VALUE);
     private static final AtomicLong requests = new AtomicLong();
@@ -53,7 +55,7 @@ public final class Worker {
         tomcat.setBaseDir(Files.createTempDirectory("quorate-tomcat").toString());
         Connector connector = new Connector(System.getProperty("protocol", "HTTP/1.1"));
         connector.setPort(Integer.getInteger("port", 0));
-        connector.setProperty("address", "127.0.0.1");
+        connector.setProperty("address", ADDRESS);
         if (connector.getProtocol().startsWith("AJP")) {
             connector.setProperty("secretRequired", "false");
         }

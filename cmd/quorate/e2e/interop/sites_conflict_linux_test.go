@@ -1,0 +1,69 @@
+//go:build check
+
+package interop
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/base/problem"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+// Two Tomcats register the same route on both sides of a cut. They share one application, and each has
+// another. After the heal, the committed one must win on all replicas without a failed request. This
+// is tested for a loser that lists only its site's replica, and for one that lists all.
+func TestCheckSitesRouteConflict(t *testing.T) {
+	t.Parallel()
+	if !isInNamespaces() {
+		runInNamespaces(t, tomcatVariable+"="+buildTomcat(t))
+		return
+	}
+	c := startSiteCluster(t)
+	c.cutSites()
+	majority, minority := c.replicasIn(majoritySite), c.replicasIn(minoritySite)
+	winners := []*siteWorker{
+		c.addTomcat(majoritySite, "twin-own", majority, "/winner-own", "/shop"),
+		c.addTomcat(majoritySite, "twin-all", majority, "/winner-all", "/shop"),
+	}
+	losers := []*siteWorker{
+		c.addTomcat(minoritySite, "twin-own", minority, "/loser-own", "/shop"),
+		c.addTomcat(minoritySite, "twin-all", c.Replicas, "/loser-all", "/shop"),
+	}
+	e2ekit.WaitFor(t, e2ekit.Timeout, "the majority to serve its workers", func() error { return checkServed(majority, winners...) })
+	e2ekit.WaitFor(t, 2*silentReplicaDelay+e2ekit.Timeout, "the minority to serve its workers", func() error { return checkServed(minority, losers...) })
+
+	stopSessions := c.startSessions(winners...)
+	defer stopSessions()
+	c.network.heal()
+	c.observeHeal(time.Now(),
+		condition{"only the winners are stored", func() error { return c.checkStored(winners) }},
+		condition{"every replica serves the winners", func() error { return checkServed(c.Replicas, winners...) }},
+		condition{"no replica serves the losers", func() error { return c.checkUnknown(losers) }},
+		condition{"the conflicts are reported", func() error { return c.checkConflictsReported(losers) }})
+}
+
+// checkUnknown returns an error unless all replicas respond with 404 for each worker's first application.
+func (c *siteCluster) checkUnknown(workers []*siteWorker) error {
+	for _, r := range c.Replicas {
+		for _, w := range workers {
+			status, route, err := e2ekit.Get(r.Traffic, w.contexts[0]+"/", "")
+			if status != http.StatusNotFound {
+				return fmt.Errorf("%s, %s: status %d from %q, %v", r.Name, w.contexts[0], status, route, err)
+			}
+		}
+	}
+	return nil
+}
+
+// checkConflictsReported returns an error unless the replica that served the losers reports them.
+func (c *siteCluster) checkConflictsReported(losers []*siteWorker) error {
+	for _, w := range losers {
+		if err := c.checkReported(minorityReplica, problem.WorkerRefused, w.route, w.host.address, "already exists"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
