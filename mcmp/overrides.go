@@ -31,13 +31,15 @@ type overrides struct {
 
 	provisional map[fsm.JVMRoute]*fsm.Node // the first records of those in expires that are provisional
 	replaced    map[fsm.JVMRoute]*fsm.Node // the stored registrations whose routes provisional workers have taken over
+	kept        map[fsm.JVMRoute]bool      // those in provisional that the cluster has expired
 
 	wasShown chan struct{} // signals a new entry in shown
 }
 
 func newOverrides() *overrides {
 	return &overrides{expires: map[fsm.JVMRoute]time.Time{}, shown: map[fsm.JVMRoute]*fsm.Node{}, provisional: map[fsm.JVMRoute]*fsm.Node{},
-		replaced: map[fsm.JVMRoute]*fsm.Node{}, wasShown: make(chan struct{}, 1)}
+		replaced: map[fsm.JVMRoute]*fsm.Node{},
+		kept:     map[fsm.JVMRoute]bool{}, wasShown: make(chan struct{}, 1)}
 }
 
 // recordShown records that the worker r believes that the cluster has n. o.mu must be held.
@@ -166,6 +168,7 @@ func (s *Server) endOverrideLocked(r fsm.JVMRoute) {
 		delete(s.overrides.expires, r)
 		delete(s.overrides.provisional, r)
 		delete(s.overrides.replaced, r)
+		delete(s.overrides.kept, r)
 	}
 }
 
@@ -221,6 +224,9 @@ func (s *Server) reconcile(ctx context.Context, c fsm.Command) error {
 	if rep.stale { // a STATUS that changes nothing succeeds without a quorum
 		s.override(c)
 		return nil
+	}
+	if err := s.endFalseOutages(ctx, c); err != nil {
+		return err
 	}
 	s.overrides.mu.Lock()
 	defer s.overrides.mu.Unlock()

@@ -28,6 +28,9 @@ func (s *Server) KeepExpired(r fsm.JVMRoute) {
 	defer s.overrides.mu.Unlock()
 	s.cfg.Override(fsm.Command{Op: fsm.OpExpire, Route: r})
 	s.trackProvisional(r)
+	if s.overrides.provisional[r] != nil {
+		s.overrides.kept[r] = true
+	}
 	s.log.Info("keeping an expired worker until it registers again", "worker", string(r))
 }
 
