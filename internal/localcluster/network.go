@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -13,6 +14,8 @@ type Way struct {
 	From, To string
 	Raft     bool // the link is between two replicas' cluster ports
 	Gossip   bool // the link is between two replicas' gossip ports
+
+	Requests bool // the link leads to a worker's web server
 }
 
 // Trouble is a fault that affects the data on a Way. The zero value is no fault.
@@ -21,6 +24,11 @@ type Trouble struct {
 	Delay time.Duration // added latency
 	Rate  int           // bytes per second on each connection; 0 means unlimited
 	Reset int           // drop this many trailing bytes, then reset both ends of the connection
+
+	// The relay acknowledges the data that a Cut holds, so the sender's kernel neither retransmits it
+	// nor gives up. One of these fields can stand in for that behavior.
+	Retransmit time.Duration // held data is tried again at this interval, and can arrive after the heal
+	Timeout    time.Duration // the connection is reset once its data has been held for this long
 }
 
 // Network is a user-space relay that can inject faults into each direction of a link. It carries
@@ -33,6 +41,10 @@ type Trouble struct {
 //	n.Set(localcluster.CutOff("lb1"))
 //	n.Set(nil)
 type Network struct {
+	// While NameCallers is true, the Ways of Listen name the replica that has connected. That costs a
+	// search of the replicas' descriptors for each connection that carries data meanwhile.
+	NameCallers atomic.Bool
+
 	closed chan struct{} // closed by Close
 	group  sync.WaitGroup
 	gates  gates // relays in front of the replicas' ports
@@ -107,14 +119,23 @@ func (n *Network) awaitDelivery(w Way, size int) int {
 			t.Delay += time.Duration(size) * time.Second / time.Duration(t.Rate)
 		}
 		if t.Cut || t.Delay > 0 {
-			var due <-chan time.Time // never fires while the link is cut
-			if !t.Cut {
+			var due, retransmitted, timedOut <-chan time.Time // a nil channel never fires
+			switch {
+			case !t.Cut:
 				due = time.After(t.Delay)
+			case t.Retransmit > 0:
+				retransmitted, changed = time.After(t.Retransmit), nil
+			case t.Timeout > 0:
+				timedOut = time.After(t.Timeout)
 			}
 			select {
 			case <-due:
 			case <-changed:
 				continue
+			case <-retransmitted:
+				continue
+			case <-timedOut:
+				return 0
 			case <-n.closed:
 				return 0
 			}
@@ -141,11 +162,14 @@ func (n *Network) untrackConn(c net.Conn) {
 	delete(n.open, c)
 }
 
-// relayConns copies data between two connections until both directions have ended. The out argument
+// relayConns copies data between two connections until both directions have ended. The out function
 // describes the direction from connection a to connection b.
-func (n *Network) relayConns(a, b *net.TCPConn, out Way) {
-	back := out
-	back.From, back.To = out.To, out.From
+func (n *Network) relayConns(a, b *net.TCPConn, out func() Way) {
+	back := func() Way {
+		w := out()
+		w.From, w.To = w.To, w.From
+		return w
+	}
 	ends := []*net.TCPConn{a, b}
 	for _, c := range ends {
 		n.trackConn(c)
@@ -159,11 +183,11 @@ func (n *Network) relayConns(a, b *net.TCPConn, out Way) {
 }
 
 // relayOneWay copies data from src to dst, and propagates the end of the stream.
-func (n *Network) relayOneWay(dst, src *net.TCPConn, w Way) {
+func (n *Network) relayOneWay(dst, src *net.TCPConn, way func() Way) {
 	b := make([]byte, 16<<10)
 	for {
 		size, err := src.Read(b)
-		arrive := n.awaitDelivery(w, size)
+		arrive := n.awaitDelivery(way(), size)
 		_, failed := dst.Write(b[:arrive])
 		switch {
 		case err == io.EOF && arrive == size && failed == nil:
@@ -186,13 +210,18 @@ func resetConn(c *net.TCPConn) {
 // Wrap returns a replacement for c whose traffic passes through the network. The two strings name
 // the local and the remote end. If Wrap fails, it closes c.
 func (n *Network) Wrap(c *net.TCPConn, self, other string) (*net.TCPConn, error) {
+	return n.wrap(c, func() Way { return Way{From: self, To: other} })
+}
+
+// wrap is Wrap with a function that returns the outgoing Way.
+func (n *Network) wrap(c *net.TCPConn, out func() Way) (*net.TCPConn, error) {
 	mine, inner, err := connPair()
 	if err != nil {
 		c.Close()
 		return nil, err
 	}
 	inner.SetWriteBuffer(16 << 10) // a small buffer, so that a slow reader exerts backpressure
-	n.group.Go(func() { n.relayConns(inner, c, Way{From: self, To: other}) })
+	n.group.Go(func() { n.relayConns(inner, c, out) })
 	return mine, nil
 }
 
@@ -213,8 +242,8 @@ func connPair() (a, b *net.TCPConn, err error) {
 	return a, b, nil
 }
 
-// Listen wraps l so that accepted connections pass through the network. The remote end is unknown
-// and has the empty name.
+// Listen wraps l so that accepted connections pass through the network. The remote end has the
+// empty name, unless it is a replica and NameCallers is true.
 func (n *Network) Listen(l net.Listener, self string) net.Listener { return listener{l, n, self} }
 
 type listener struct {
@@ -229,8 +258,21 @@ func (l listener) Accept() (net.Conn, error) {
 		if err != nil {
 			return nil, err
 		}
-		if c, err := l.network.Wrap(c.(*net.TCPConn), l.self, ""); err == nil {
-			return c, nil
+		wrapped, err := l.network.wrap(c.(*net.TCPConn), l.wayTo(c))
+		if err == nil {
+			return wrapped, nil
 		}
+	}
+}
+
+// wayTo returns a function that describes the Way to the remote end of an accepted connection.
+func (l listener) wayTo(c net.Conn) func() Way {
+	caller := sync.OnceValue(func() string { return l.network.gates.peerReplica(c) })
+	return func() Way {
+		w := Way{From: l.self, Requests: true}
+		if l.network.NameCallers.Load() {
+			w.To = caller()
+		}
+		return w
 	}
 }

@@ -89,7 +89,7 @@ func (n *Network) acceptLoop(l net.Listener, inner string, w Way) {
 			n.awaitDelivery(w, 0)
 			inside, err := net.Dial("tcp", inner)
 			if err == nil {
-				n.relayConns(outside.(*net.TCPConn), inside.(*net.TCPConn), w)
+				n.relayConns(outside.(*net.TCPConn), inside.(*net.TCPConn), func() Way { return w })
 			}
 		})
 	}

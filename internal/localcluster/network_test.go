@@ -58,6 +58,43 @@ func TestNetworkCut(t *testing.T) {
 	}
 }
 
+func TestNetworkDeliversHeldDataWithTheNextRetransmission(t *testing.T) {
+	const interval = 300 * time.Millisecond
+	n := NewNetwork()
+	defer n.Close()
+	a, b := connect(t, n)
+	n.Set(func(Way) Trouble { return Trouble{Cut: true, Retransmit: interval} })
+	sent := time.Now()
+	io.WriteString(a, "hello")
+	err := Wait(t.Context(), "the data to be held", func() error {
+		if len(n.Met()) == 0 {
+			return errors.New("no data has met the cut")
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	n.Set(nil)
+	got := make([]byte, 5)
+	_, err = io.ReadFull(b, got)
+	if took := time.Since(sent); string(got) != "hello" || took < interval {
+		t.Errorf("got %q, %v after %s, want the data after %s at least", got, err, took, interval)
+	}
+}
+
+func TestNetworkResetsAConnectionThatTimesOut(t *testing.T) {
+	n := NewNetwork()
+	defer n.Close()
+	a, _ := connect(t, n)
+	n.Set(func(Way) Trouble { return Trouble{Cut: true, Timeout: 10 * time.Millisecond} })
+	a.SetReadDeadline(time.Now().Add(time.Minute))
+	_, err := transmit(t, a, a, "hello")
+	if err == nil || IsTimeout(err) {
+		t.Errorf("the sender's connection is open: %v", err)
+	}
+}
+
 func TestNetworkDelay(t *testing.T) {
 	n := NewNetwork()
 	defer n.Close()

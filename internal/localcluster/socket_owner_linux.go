@@ -14,7 +14,7 @@ import (
 // peerReplica returns the name of the replica that owns the other end of c, or "" if none does.
 func (g *gates) peerReplica(c net.Conn) string {
 	inode, err := socketInode(c.RemoteAddr().(*net.TCPAddr), c.LocalAddr().(*net.TCPAddr))
-	if err != nil {
+	if err != nil || inode == 0 {
 		return "" // the socket is already closed
 	}
 	socket := fmt.Sprintf("socket:[%d]", inode)
