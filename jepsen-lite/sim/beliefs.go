@@ -2,47 +2,24 @@ package sim
 
 import (
 	"context"
-	"fmt"
-	"slices"
-	"strings"
-	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/jepsen-lite/history"
+	"github.com/quorate/quorate/jepsen-lite/internal/sites"
 )
 
-// beliefsWithin is how long the stored registrations can differ from the workers' after a fault. It
-// allows for messages that time out, an error, and the registration that follows.
-const beliefsWithin = 10 * statusPeriod
-
-// recordBeliefs waits until every replica has stored what each running worker believes, or
-// beliefsWithin has passed, and records the last comparison.
+// recordBeliefs waits for every replica to store what each running worker believes, and records the
+// last comparison.
 func (sr *simRunner) recordBeliefs(ctx context.Context) {
-	began := time.Now()
-	_ = sr.poll(ctx, beliefsWithin, sr.checkBeliefs) // the checker reports what still differs
-	for _, o := range sr.compareBeliefs() {
-		o.Began, o.Ended = began, time.Now()
-		sr.record.Add(o)
-	}
+	sites.RecordBeliefs(ctx, sr.record, statusPeriod, sr.compareBeliefs)
 }
 
-// checkBeliefs returns an error unless every replica has stored what each running worker believes.
-func (sr *simRunner) checkBeliefs() error {
-	for _, o := range sr.compareBeliefs() {
-		if o.Saw != o.Want {
-			return fmt.Errorf("%s has stored %s as [%s] instead of [%s]", o.Via, o.Who, o.Saw, o.Want)
-		}
-	}
-	return nil
-}
-
-// compareBeliefs returns a history.Belief without times for each replica and running worker.
-func (sr *simRunner) compareBeliefs() (list []history.Operation) {
+// compareBeliefs returns a comparison for each replica and running worker.
+func (sr *simRunner) compareBeliefs() (list []sites.Belief) {
 	for _, w := range sr.runningWorkers() {
-		want := w.describeBelief()
+		believed := w.describeBelief()
 		for _, r := range sr.replicas {
 			stored := r.Node().State().State.Node(fsm.JVMRoute(w.name))
-			list = append(list, history.Operation{Kind: history.Belief, Who: w.name, Via: r.Name, Want: want, Saw: describeStored(stored), Outcome: history.OK})
+			list = append(list, sites.Belief{Worker: w.name, Replica: r.Name, Believed: believed, Stored: describeStored(stored)})
 		}
 	}
 	return list
@@ -57,15 +34,15 @@ func (w *worker) describeBelief() string {
 		}
 		contexts = append(contexts, c.Path+" "+status.String())
 	}
-	return describeRegistration(w.address, contexts)
+	return sites.DescribeRegistration(w.address, contexts)
 }
 
 func describeStored(n *fsm.Node) string {
 	if n == nil || n.Removed != 0 {
-		return "unregistered"
+		return sites.Unregistered
 	}
 	if n.New {
-		return "no load factor"
+		return sites.NoLoadFactor
 	}
 	var contexts []string
 	for _, v := range n.VHosts {
@@ -73,10 +50,5 @@ func describeStored(n *fsm.Node) string {
 			contexts = append(contexts, string(c.Path)+" "+c.Status.String())
 		}
 	}
-	return describeRegistration(addressOf(n), contexts)
-}
-
-func describeRegistration(address string, contexts []string) string {
-	slices.Sort(contexts)
-	return address + ": " + strings.Join(contexts, ", ")
+	return sites.DescribeRegistration(addressOf(n), contexts)
 }

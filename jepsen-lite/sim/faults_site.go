@@ -3,13 +3,13 @@ package sim
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/jepsen-lite/internal/runner"
+	"github.com/quorate/quorate/jepsen-lite/internal/sites"
 	"github.com/quorate/quorate/jepsen-lite/sim/memnet"
 	"github.com/quorate/quorate/mcmp/client"
 )
@@ -50,7 +50,7 @@ func (sr *simRunner) restartInCutSite(ctx context.Context) (string, error) {
 
 func (sr *simRunner) cutSiteUntilExpiry(ctx context.Context) (string, error) {
 	return sr.partitionSite(ctx, func(*site) error {
-		return sr.randomDelay(ctx, expireAfter+10*time.Second, expireAfter+16*time.Second)
+		return sr.randomDelay(ctx, sites.ExpireAfter+10*time.Second, sites.ExpireAfter+16*time.Second)
 	})
 }
 
@@ -104,16 +104,18 @@ func (sr *simRunner) partitionSite(ctx context.Context, meanwhile func(*site) er
 	sessions := sr.startLocalSessions(ctx)
 	defer sessions.stop()
 
-	cutOff, others, links := sr.planSiteCut()
+	cut := sites.ChooseCut(sr.rng, sr.sites())
+	var links []memnet.Link
+	cut.EachDirection(func(from, to site) { links = append(links, from.linksTo(to)...) })
 	began := time.Now()
 	sr.net.Cut(links...)
 	var deployments sync.WaitGroup
 	sr.startRedeployments(ctx, &deployments, sessions)
-	err := meanwhile(&cutOff)
+	err := meanwhile(&cut.Site)
 	sr.siteBusyness.Store(sr.rng.Int32N(3)) // a new load factor makes the first STATUS after the heal an entry
 	delivered := sr.net.HealWithBackoff(links...)
-	for _, other := range others {
-		sr.recordCut(cutOff, other, began)
+	for _, other := range cut.Others {
+		sites.RecordCut(sr.record, cut.Site.names(), other.names(), began)
 	}
 	deployments.Wait()
 
@@ -121,7 +123,7 @@ func (sr *simRunner) partitionSite(ctx context.Context, meanwhile func(*site) er
 	const maxLateness = 10 * time.Second
 	syncutil.Sleep(ctx, min(time.Until(delivered), maxLateness)+2*statusPeriod)
 	sr.recordBeliefs(ctx)
-	return cutOff.replica.Name, err
+	return cut.Site.replica.Name, err
 }
 
 // prepareSites waits until all workers, including the site workers, are in service on all replicas.
@@ -132,32 +134,9 @@ func (sr *simRunner) prepareSites(ctx context.Context) error {
 	if err := sr.poll(ctx, stepTimeout, sr.caughtUp()); err != nil {
 		return err
 	}
-	return sr.poll(ctx, stepTimeout, func() error { return errors.Join(sr.checkBeliefs(), sr.checkRouted(sr.runningWorkers())) })
-}
-
-// planSiteCut chooses a site, the sites from which it is partitioned, and the links that fail.
-func (sr *simRunner) planSiteCut() (cutOff site, others []site, links []memnet.Link) {
-	all := sr.sites()
-	sr.rng.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
-	cutOff, others = all[0], all[1:]
-	outbound, inbound := true, true
-	switch sr.rng.IntN(6) {
-	case 0:
-		outbound = false
-	case 1:
-		inbound = false
-	case 2:
-		others = others[:1]
-	}
-	for _, other := range others {
-		if outbound {
-			links = append(links, cutOff.linksTo(other)...)
-		}
-		if inbound {
-			links = append(links, other.linksTo(cutOff)...)
-		}
-	}
-	return cutOff, others, links
+	return sr.poll(ctx, stepTimeout, func() error {
+		return errors.Join(sites.CheckBeliefs(sr.compareBeliefs()), sr.checkRouted(sr.runningWorkers()))
+	})
 }
 
 // startRedeployments makes most site workers reload or replace an application within a status period.
@@ -166,12 +145,7 @@ func (sr *simRunner) startRedeployments(ctx context.Context, group *sync.WaitGro
 		if sr.rng.IntN(8) == 0 {
 			continue
 		}
-		// A reload is harmless if it is forgotten, but not if one of its messages arrives late, which
-		// needs a remote replica.
-		path := w.contexts[1].Path
-		if w.onlyReplica != nil || sr.rng.IntN(4) == 0 {
-			path = fmt.Sprint("/release-", sr.rng.IntN(1000))
-		}
+		path := sites.ChooseRelease(sr.rng, "/release", w.contexts[1].Path, w.onlyReplica == nil)
 		delay := time.Duration(sr.rng.Int64N(int64(statusPeriod)))
 		group.Go(func() {
 			time.Sleep(delay)

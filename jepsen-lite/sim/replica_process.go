@@ -11,6 +11,7 @@ import (
 	"github.com/quorate/quorate/gossip"
 	"github.com/quorate/quorate/internal/app/floatingip"
 	"github.com/quorate/quorate/internal/app/wiring"
+	"github.com/quorate/quorate/jepsen-lite/internal/sites"
 	"github.com/quorate/quorate/jepsen-lite/sim/memnet"
 	"github.com/quorate/quorate/mcmp"
 	"github.com/quorate/quorate/raftnode"
@@ -74,7 +75,7 @@ func (p *process) openComponents(r *Replica) (err error) {
 		BootstrapExpect:   len(seeds) + 1,
 		SnapshotThreshold: r.SnapshotThreshold,
 		TrailingLogs:      r.TrailingLogs,
-		ExpireAfter:       expireAfter,
+		ExpireAfter:       sites.ExpireAfter,
 		Hints:             p.hints,
 		Report:            p.report,
 		Floating:          p.receiveFloatingStatus,
@@ -148,7 +149,7 @@ func (p *process) onReset(a raftnode.Applied) {
 }
 
 func (p *process) keepExpiredWorkers(a raftnode.Applied, results []fsm.Result) {
-	for _, r := range p.expiries.ExpiredButReachable(p.router.table.Load(), a.State, results, expireAfter) {
+	for _, r := range p.expiries.ExpiredButReachable(p.router.table.Load(), a.State, results, sites.ExpireAfter) {
 		p.mcmp.KeepExpired(r)
 	}
 }

@@ -3,17 +3,13 @@ package sim
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
-	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/jepsen-lite/history"
+	"github.com/quorate/quorate/jepsen-lite/internal/sites"
 )
-
-// sessionInterval is the time between two requests of a local session.
-const sessionInterval = 250 * time.Millisecond
 
 // localSessions holds the sessions of one site fault.
 type localSessions struct {
@@ -68,16 +64,13 @@ var acrossRestarts *process
 // runLocalSession sends the requests of a session until ctx is done, or the replica has a process
 // other than the given one.
 func (sr *simRunner) runLocalSession(ctx context.Context, r *Replica, worker, path string, only *process) {
-	name, session := "user-of-"+worker, "local."+worker
-	for syncutil.Sleep(ctx, sessionInterval) == nil && (only == acrossRestarts || only == r.process.Load()) {
-		o := history.Operation{Kind: history.LocalSession, Who: name, Via: r.Name, What: "GET " + path + "/", Session: session, Began: time.Now(), Outcome: history.OK}
-		o.ID = fmt.Sprintf("%s%s-%d", name, path, o.Began.UnixMilli())
-		answer, err := r.forward(clientRequest{method: "GET", host: "localhost", target: path + "/", cookie: "JSESSIONID=" + session,
-			request: request{id: o.ID, takes: time.Millisecond, session: session}})
-		if err != nil {
-			o.Outcome, o.Note = history.Refused, err.Error()
-		}
-		o.Worker, o.Ended = history.SessionWorker(answer), time.Now()
-		sr.record.Add(o)
-	}
+	sites.Session{
+		Replica: r.Name, Worker: worker, App: path,
+		HasEnded: func() bool { return only != acrossRestarts && only != r.process.Load() },
+		Send: func(id, session string) (string, error) {
+			answer, err := r.forward(clientRequest{method: "GET", host: "localhost", target: path + "/", cookie: "JSESSIONID=" + session,
+				request: request{id: id, takes: time.Millisecond, session: session}})
+			return history.SessionWorker(answer), err
+		},
+	}.Run(ctx, sr.record)
 }

@@ -4,9 +4,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
-	"github.com/quorate/quorate/jepsen-lite/history"
+	"github.com/quorate/quorate/jepsen-lite/internal/sites"
 	"github.com/quorate/quorate/jepsen-lite/sim/memnet"
 	"github.com/quorate/quorate/mcmp/client"
 )
@@ -17,9 +16,6 @@ import (
 
 // localPath is the application that the site workers never undeploy.
 const localPath = "/local"
-
-// expireAfter is the simulation's upstream.health.remove_after. Only long cuts outlast it.
-const expireAfter = 15 * time.Second
 
 // A site is a replica and the workers that stay connected to it when the site is cut off.
 type site struct {
@@ -91,18 +87,12 @@ func (s site) linksTo(other site) (links []memnet.Link) {
 	return links
 }
 
-// recordCut records that two sites were partitioned from each other from the given time until now.
-func (sr *simRunner) recordCut(a, b site, began time.Time) {
-	record := func(r *Replica, other string) {
-		sr.record.Add(history.Operation{Kind: history.Cut, Who: r.Name, Via: other, Began: began, Ended: time.Now()})
+func (s site) names() sites.Names {
+	names := sites.Names{Replica: s.replica.Name}
+	for _, w := range s.workers {
+		names.Peers = append(names.Peers, w.name)
 	}
-	record(a.replica, b.replica.Name)
-	for _, w := range b.workers {
-		record(a.replica, w.name)
-	}
-	for _, w := range a.workers {
-		record(b.replica, w.name)
-	}
+	return names
 }
 
 // runningWorkers returns the workers that behave like mod_cluster's Java client.
