@@ -118,14 +118,18 @@ type httpClient struct {
 	cookies http.CookieJar
 }
 
+func clientName(i int) string { return fmt.Sprintf("user%d", i+1) }
+
+func clientRoams(i int) bool { return i%5 == 0 }
+
 func (l *localRunner) newClient(i int) *httpClient {
 	speaks := new(http.Protocols)
 	speaks.SetHTTP1(i%10 != 9)
 	speaks.SetUnencryptedHTTP2(i%10 == 9)
-	name := fmt.Sprintf("user%d", i+1)
+	name := clientName(i)
 	cookies, _ := cookiejar.New(nil) // never fails
 	return &httpClient{
-		name: name, home: l.replicas[i%len(l.replicas)], roams: i%5 == 0, keepsSessions: i%4 != 3, usesHTTP2: speaks.UnencryptedHTTP2(),
+		name: name, home: l.replicas[i%len(l.replicas)], roams: clientRoams(i), keepsSessions: i%4 != 3, usesHTTP2: speaks.UnencryptedHTTP2(),
 		sessions: map[site]string{}, cookies: cookies,
 		client: &http.Client{Timeout: responseTimeout, CheckRedirect: keepRedirect, Transport: &http.Transport{
 			Protocols: speaks, DisableCompression: i%7 > 2,

@@ -47,6 +47,11 @@ var partition = linkFault{Cut: true}
 // isClusterLink reports whether a link connects two replicas.
 func isClusterLink(w link) bool { return w.Raft || w.Gossip }
 
+// isClientLink reports whether a link connects a client and a replica.
+func isClientLink(w link) bool {
+	return strings.HasPrefix(w.From, "user") || strings.HasPrefix(w.To, "user")
+}
+
 // clusterLinksOf selects the links between r and the other replicas.
 func clusterLinksOf(r *localcluster.Replica) func(link) bool {
 	return func(w link) bool { return isClusterLink(w) && (w.From == r.Name || w.To == r.Name) }
@@ -225,11 +230,7 @@ func (l *localRunner) cutMessages(ctx context.Context) (string, error) {
 // excluded.
 func mcmpLinksOf(r *localcluster.Replica) func(link) bool {
 	return func(w link) bool {
-		worker := w.From
-		if w.From == r.Name {
-			worker = w.To
-		}
-		return (w.From == r.Name || w.To == r.Name) && !isClusterLink(w) && !strings.HasPrefix(worker, "user")
+		return (w.From == r.Name || w.To == r.Name) && !isClusterLink(w) && !isClientLink(w) && !w.Requests
 	}
 }
 

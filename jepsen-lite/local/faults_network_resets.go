@@ -6,7 +6,6 @@ import (
 	"math"
 	"net"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/quorate/quorate/internal/localcluster"
@@ -23,7 +22,7 @@ func (l *localRunner) resetReplicas(ctx context.Context) (string, error) {
 func (l *localRunner) resetUsers(ctx context.Context) (string, error) {
 	r := l.randomReplica()
 	return r.Name, l.resetConnections(ctx, r.Name, history.Users, l.cluster.Running(), func(w link) bool {
-		return w.From == r.Name && strings.HasPrefix(w.To, "user")
+		return w.From == r.Name && isClientLink(w)
 	})
 }
 

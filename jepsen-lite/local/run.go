@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
 	"github.com/quorate/quorate/jepsen-lite/internal/runner"
+	"github.com/quorate/quorate/jepsen-lite/internal/sites"
 )
 
 // The size of the workload.
@@ -77,7 +78,7 @@ type localRunner struct {
 // expectedKinds lists the kinds of operations that every history must contain, regardless of the
 // faults.
 var expectedKinds = []history.Kind{history.Message, history.Request, history.Arrival, history.Look, history.Reach, history.Order,
-	history.Recovery, history.Leader, history.Measure, history.Survey, history.Report}
+	history.Recovery, history.Leader, history.Measure, history.Survey, history.Report, history.Belief}
 
 // Run performs a run and records its history in c.Dir. If the run cannot be completed, Run returns
 // an error and leaves the partial history.
@@ -106,6 +107,9 @@ func withCluster(ctx context.Context, c Config, test func(*localRunner, context.
 		}
 		defer collector.Close()
 		set = []string{"tracing.endpoint=http://" + collector.Addr}
+	}
+	if hasSiteFaults(c.Faults) {
+		set = append(set, "upstream.health.remove_after="+sites.ExpireAfter.String())
 	}
 	// Disable the per-source MCMP rate limit. All workers share one source address, and together
 	// they would exceed the limit.
@@ -154,6 +158,7 @@ func (l *localRunner) runWorkloadAndFaults(ctx context.Context) error {
 		return err
 	}
 	l.workload.Stop()
+	l.recordBeliefs(ctx, l.registeringWorkers())
 	l.measureSlots(ctx)
 	return nil
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/jepsen-lite/internal/ajpserver"
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
+	"github.com/quorate/quorate/jepsen-lite/internal/runner"
 	"github.com/quorate/quorate/jepsen-lite/workload"
 	"github.com/quorate/quorate/mcmp/client"
 )
@@ -38,6 +39,11 @@ type worker struct {
 	failing atomic.Bool // all other pages fail
 
 	stopAgent func(drain bool) // nil unless an agent has registered the worker
+
+	// Only site workers have the remaining fields.
+	release     string                // the path of the second application
+	onlyReplica *localcluster.Replica // see workerStart
+	cycles      *runner.Workload      // sends the periodic messages
 }
 
 // workerStart holds what can differ between the incarnations of a worker.
@@ -47,6 +53,9 @@ type workerStart struct {
 
 	// beforeStatus, if set, is called before each STATUS message and can delay it.
 	beforeStatus func()
+
+	release     string                // the path of a second application, if any
+	onlyReplica *localcluster.Replica // if set, the worker registers with no other replica
 }
 
 // machineName returns the host name under which only this worker can be addressed.
@@ -110,10 +119,13 @@ func (l *localRunner) newWorker(spec feature.Worker, named bool, start workerSta
 		}
 	}
 	name := spec.Name
-	w = &worker{spec: spec, named: named}
+	w = &worker{spec: spec, named: named, release: start.release, onlyReplica: start.onlyReplica}
 	var balancers []string
 	via := map[string]string{} // replica name by MCMP address
 	for _, r := range l.cluster.Replicas {
+		if w.onlyReplica != nil && r != w.onlyReplica {
+			continue
+		}
 		balancers = append(balancers, r.MCMP)
 		via[r.MCMP] = r.Name
 	}
@@ -123,6 +135,9 @@ func (l *localRunner) newWorker(spec feature.Worker, named bool, start workerSta
 		Registration: func(c *client.Config) {
 			c.Node.Type, c.Node.Balancer, c.Node.Domain = spec.Protocol(), spec.Balancer, spec.Domain
 			c.Hosts[0].Aliases = w.aliases()
+			if start.release != "" {
+				c.Hosts[0].Contexts = append(c.Hosts[0].Contexts, client.Context{Path: start.release})
+			}
 			c.StopTimeout = stopTimeout
 			reports := 0
 			c.Load = func() int {
@@ -159,6 +174,9 @@ func (l *localRunner) newWorker(spec feature.Worker, named bool, start workerSta
 	}
 	if spec.App == feature.Orders {
 		c.Outside = http.HandlerFunc(serveGRPCHealth)
+	}
+	if start.release != "" {
+		c.Outside = http.HandlerFunc(serveRelease)
 	}
 	if spec.AJP {
 		c.NewServer = func(h http.Handler, connState func(net.Conn, http.ConnState)) localcluster.Server {
