@@ -225,6 +225,9 @@ func (s *Server) reconcile(ctx context.Context, c fsm.Command) error {
 		s.override(c)
 		return nil
 	}
+	if liveNode(st, c.Route) == nil { // the STATUS succeeded before this replica learned of a removal
+		return unknownNode(string(c.Route))
+	}
 	if err := s.endFalseOutages(ctx, c); err != nil {
 		return err
 	}

@@ -34,6 +34,21 @@ func TestExpiredWorkerIsServedUntilItHasRegisteredAgain(t *testing.T) {
 	})
 }
 
+// A STATUS that changes nothing succeeds on the state before the heal, and the replica can learn of
+// the expiry before it reconciles. The worker repeats a STATUS that has timed out meanwhile.
+func TestStatusThatPrecedesTheExpiryKeepsTheWorkerServed(t *testing.T) {
+	runMinority(t, func(m *minority) {
+		m.healWithExpiry()
+		for range 2 {
+			err := m.reconcile(m.t.Context(), fsm.Command{Op: fsm.OpStatus, Origin: fsm.FromWorker, Route: "w1", Load: 100})
+			if err == nil {
+				m.t.Error("the worker was not asked to register again")
+			}
+			m.wantServed("/blog /shop")
+		}
+	})
+}
+
 func TestExpiredWorkerCanWithdrawAndIsNotKeptIndefinitely(t *testing.T) {
 	runMinority(t, func(m *minority) {
 		m.healWithExpiry()
