@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/internal/base/oserr"
+	"github.com/quorate/quorate/internal/base/pace"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/proxy/internal/local"
 	"github.com/quorate/quorate/proxy/wire"
@@ -41,6 +42,10 @@ const acceptBackoff = 20 * time.Millisecond
 
 // maxFailedAccepts is how many consecutive errors are attributed to single connections and retried without a pause.
 const maxFailedAccepts = 100
+
+// acceptBatch is how many connections a TLS listener accepts before it lets other work run. Their setup
+// precedes the paced part of the handshake, so a full accept queue would otherwise occupy all CPUs.
+const acceptBatch = 16
 
 // A clientSet holds the listeners, and counts their connections.
 type clientSet struct {
@@ -155,7 +160,10 @@ func (l *listener) serve() error {
 	if l.queue == nil {
 		return nil
 	}
-	for {
+	for accepted := 1; ; accepted++ {
+		if l.tls != nil && accepted%acceptBatch == 0 {
+			pace.Yield()
+		}
 		c, err := l.accept()
 		if errors.Is(err, net.ErrClosed) {
 			return nil

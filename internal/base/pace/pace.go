@@ -6,7 +6,6 @@ package pace
 
 import (
 	"context"
-	"runtime"
 	"sync/atomic"
 )
 
@@ -37,11 +36,11 @@ func (l *Limiter) Acquire(ctx context.Context) error {
 	}
 }
 
-// Release frees a slot. It first lets other goroutines run, because the scheduler would otherwise
-// pass the CPU from each holder straight to the next.
+// Release frees a slot. If others are waiting for it, it first lets all other work run, because the
+// scheduler would otherwise pass the CPU from each holder straight to the next.
 func (l *Limiter) Release() {
 	if l.waiting.Load() > 0 {
-		runtime.Gosched()
+		Yield()
 	}
 	<-l.slots
 }
