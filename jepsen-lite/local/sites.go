@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/localcluster"
 	"github.com/quorate/quorate/jepsen-lite/history"
 	"github.com/quorate/quorate/jepsen-lite/internal/feature"
@@ -99,9 +100,29 @@ func (l *localRunner) removeSiteWorkers(ctx context.Context, all []*location) {
 	stopCycles(workers)
 	began := time.Now()
 	shutDown(ctx, workers...)
+	// A worker whose last messages were lost stays registered until it expires, and is down until then.
+	ctx, cancel := context.WithTimeout(ctx, 2*sites.ExpireAfter)
+	defer cancel()
+	_ = localcluster.Wait(ctx, "the site workers to be unregistered", func() error { return l.checkUnregistered(ctx, workers) })
 	for _, w := range workers {
 		l.record.Add(history.Operation{Kind: history.Down, Who: w.Name, What: history.InOrder, Began: began, Ended: time.Now()})
 	}
+}
+
+// checkUnregistered returns an error if a running replica lists one of the workers.
+func (l *localRunner) checkUnregistered(ctx context.Context, workers []*worker) error {
+	for _, r := range l.cluster.Running() {
+		listed, err := r.Workers(ctx)
+		if err != nil {
+			return err
+		}
+		for _, w := range workers {
+			if slices.ContainsFunc(listed, func(x admin.Worker) bool { return x.Route == w.Name }) {
+				return fmt.Errorf("%s lists %s", r.Name, w.Name)
+			}
+		}
+	}
+	return nil
 }
 
 func workersIn(locations ...*location) (workers []*worker) {

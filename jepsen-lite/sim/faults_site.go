@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -67,7 +68,9 @@ func (sr *simRunner) startWorkerInCutSite(ctx context.Context) (string, error) {
 	who, err := sr.partitionSite(ctx, func(s *site) error {
 		var err error
 		host := s.workers[0].host() // the links of this host are already cut
-		added, err = sr.startWorker(workerConfig{name: "new1", address: host + ":7000", onlyReplica: s.replica, contexts: []client.Context{{Path: localPath}}})
+		// Each has a name of its own, because the operator can restore an earlier one from a backup.
+		sr.newWorkers++
+		added, err = sr.startWorker(workerConfig{name: fmt.Sprint("new", sr.newWorkers), address: host + ":7000", onlyReplica: s.replica, contexts: []client.Context{{Path: localPath}}})
 		if err != nil {
 			return err
 		}

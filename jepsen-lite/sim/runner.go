@@ -63,6 +63,7 @@ type simRunner struct {
 	workers         []*worker
 	siteWorkers     []*worker       // started by the first site fault
 	siteBusyness    atomic.Int32    // how far the site workers' load factor is below 100
+	newWorkers      int             // the number of workers that were started in a partitioned site
 	deployerServers []*workerServer // the deployers' web servers
 	staticServers   []*workerServer
 	operatorBusy    chan struct{} // full during an operator's task or an inspection; a mutex would stop the virtual clock
