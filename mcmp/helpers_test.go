@@ -116,7 +116,8 @@ func newState(t testing.TB) *fsm.State {
 	t.Helper()
 	settings := fsm.DefaultSettings()
 	raise := fsm.Command{Origin: fsm.FromSystem, Op: fsm.OpSchema, Version: fsm.SchemaVersion, Settings: &settings}
-	st, _, err := fsm.Apply(fsm.New(), fsm.Entry{Schema: 1, Commands: []fsm.Command{raise}})
+	form := fsm.Command{Op: fsm.OpForm, Origin: fsm.FromSystem, ClusterID: "test"}
+	st, _, err := fsm.Apply(fsm.New(), fsm.Entry{Schema: 1, Commands: []fsm.Command{raise, form}})
 	if err != nil {
 		t.Fatal(err)
 	}

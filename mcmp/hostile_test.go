@@ -32,7 +32,7 @@ func TestHostileRegistrationsAreContained(t *testing.T) {
 	r := newTestServer(t, func(_ *testServer, c *Config) { c.Rate, c.MaxMessage = -1, 64<<10 })
 	settings := fsm.DefaultSettings()
 	settings.MaxWorkers, settings.MaxAliases, settings.MaxContexts = hostileWorkers, hostileAliases, hostileContexts
-	if res, err := r.apply(fsm.Command{Origin: fsm.FromSystem, Op: fsm.OpForm, ClusterID: "c", Settings: &settings}); err != nil || res.Code != fsm.OK {
+	if res, err := r.apply(fsm.Command{Origin: fsm.FromSystem, Op: fsm.OpSettings, Settings: &settings}); err != nil || res.Code != fsm.OK {
 		t.Fatal(res, err)
 	}
 	r.roundTrip(t, "CONFIG", "/", "JVMRoute=good&Host=10.0.0.1&Port=8009&Type=http")

@@ -24,8 +24,9 @@ type fataler interface {
 }
 
 func newFixture() *fixture {
+	form := fsm.Command{Op: fsm.OpForm, Origin: fsm.FromSystem, ClusterID: "test"}
 	raise := fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion}
-	s, _, _ := fsm.Apply(fsm.New(), fsm.Entry{Schema: fsm.SchemaVersion, Commands: []fsm.Command{raise}})
+	s, _, _ := fsm.Apply(fsm.New(), fsm.Entry{Schema: fsm.SchemaVersion, Commands: []fsm.Command{raise, form}})
 	return &fixture{state: s, table: Compile(s, Options{Carries: supportsProtocol}), now: 1_000_000}
 }
 

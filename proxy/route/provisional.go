@@ -35,7 +35,12 @@ const firstLocalNumber = 1 << 30
 
 // admitWorker makes the sender of the CONFIG command c provisional, unless it exceeds a limit or
 // conflicts with a provisional worker, or with a registered one that is not in c.Gone.
+//
+// A replica that has no cluster's state yet admits none, because it would serve them without the rules.
 func (u *Updater) admitWorker(t *Table, c fsm.Command) (*Table, []fsm.JVMRoute) {
+	if t.State().ClusterID() == "" {
+		return nil, nil
+	}
 	p := new(provisional)
 	for _, r := range c.Gone {
 		if gone := t.State().Node(r); gone != nil {

@@ -152,6 +152,14 @@ func TestNewWorkerTakesOverTheAddressOfOneThatIsGone(t *testing.T) {
 	}
 }
 
+func TestReplicaWithoutStateAdmitsNoWorker(t *testing.T) {
+	u := &updating{fixture: &fixture{state: fsm.New(), table: Compile(fsm.New(), Options{})}, t: t}
+	u.admit("n1", 1, "/new")
+	if got := u.outcome("/new"); got != "404" {
+		t.Errorf("/new gets %s, although the replica knows none of the cluster's rules", got)
+	}
+}
+
 func TestNewWorkerKeepsStoredHold(t *testing.T) {
 	u := newUpdating(t)
 	u.commit(fsm.Command{Op: fsm.OpHold, Origin: fsm.FromOperator, Route: "w1"}, fsm.Command{Op: fsm.OpDrop, Origin: fsm.FromOperator, Route: "w1"})

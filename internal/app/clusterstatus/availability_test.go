@@ -54,6 +54,9 @@ func (s scenario) rules(rules ...fsm.Rule) scenario {
 func (s scenario) state(t testing.TB) *fsm.State {
 	t.Helper()
 	commands := append(scenario{{Op: fsm.OpSchema, Version: fsm.SchemaVersion}}, s...)
+	if !slices.ContainsFunc(s, func(c fsm.Command) bool { return c.Op == fsm.OpForm }) {
+		commands = slices.Insert(commands, 1, fsm.Command{Op: fsm.OpForm, ClusterID: "ours"})
+	}
 	state, results, err := fsm.Apply(fsm.New(), fsm.Entry{Schema: fsm.SchemaVersion, Time: 3000, Commands: commands})
 	if i := slices.IndexFunc(results, func(r fsm.Result) bool { return r.Code != fsm.OK }); err != nil || i >= 0 {
 		t.Fatalf("command %d: %v %+v", i, err, results[max(i, 0):])

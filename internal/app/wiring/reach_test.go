@@ -14,7 +14,8 @@ func TestOnlyABrokenPathToAStoredWorkerIsWorthAMove(t *testing.T) {
 	register := func(name fsm.JVMRoute) fsm.Command {
 		return fsm.Command{Op: fsm.OpConfig, Origin: fsm.FromWorker, Route: name, Config: &fsm.NodeConfig{Host: string(name), Port: 8080, Type: "http"}}
 	}
-	state := fsm.New().PreviewAll([]fsm.Command{register("up"), register("lost"), register("restarted")})
+	form := fsm.Command{Op: fsm.OpForm, Origin: fsm.FromSystem, ClusterID: "test"}
+	state := fsm.New().PreviewAll([]fsm.Command{form, register("up"), register("lost"), register("restarted")})
 	table, _ := new(route.Updater).Override(route.Compile(state, route.Options{}), register("provisional"))
 	table.SetSuspect(table.Node("lost"), true)
 	table.SetSuspect(table.Node("restarted"), true)
