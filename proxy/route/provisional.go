@@ -67,7 +67,31 @@ func (u *Updater) admitWorker(t *Table, c fsm.Command) (*Table, []fsm.JVMRoute) 
 	}
 	p.node = &n
 	u.addProvisional(p)
-	return t.withLocalBalancer(balancer).WithNode(p.recordIn(t.State())), []fsm.JVMRoute{c.Route}
+	return p.addTo(t.withLocalBalancer(balancer)), p.routes()
+}
+
+// addTo returns t with the worker, and without those whose address it has taken over. Their requests
+// would otherwise reach this worker, which can belong to another site.
+func (p *provisional) addTo(t *Table) *Table {
+	s := p.withoutReplaced(t.State())
+	for _, old := range p.replaces {
+		n := s.Node(old.Route)
+		if old.Route != p.node.Route && n != nil && n.Removed != 0 {
+			t = t.WithNode(n)
+		}
+	}
+	return t.WithNode(p.recordIn(t.State()))
+}
+
+// routes returns the worker's route, and those of the workers that it replaces.
+func (p *provisional) routes() []fsm.JVMRoute {
+	routes := []fsm.JVMRoute{p.node.Route}
+	for _, old := range p.replaces {
+		if old.Route != p.node.Route {
+			routes = append(routes, old.Route)
+		}
+	}
+	return routes
 }
 
 func (u *Updater) addProvisional(p *provisional) {
@@ -126,17 +150,19 @@ func (u *Updater) update(t *Table, s *fsm.State, routes []fsm.JVMRoute, balancer
 	for _, r := range routes {
 		affected[r] = true
 	}
-	var kept []*fsm.Node
+	var kept []*provisional
 	for r, p := range u.provisional {
 		isAddressTaken := !p.registered && len(s.NodesAt(p.node.Config.Host, p.node.Config.Port)) > 0
 		if !all && !affected[r] && !isAddressTaken {
 			continue
 		}
-		if !affected[r] {
-			routes = append(routes, r)
+		for _, concerned := range p.routes() {
+			if !affected[concerned] {
+				routes = append(routes, concerned)
+			}
 		}
 		if p.outlasts(s) {
-			kept = append(kept, p.recordIn(s))
+			kept = append(kept, p)
 		} else {
 			delete(u.provisional, r)
 		}
@@ -146,8 +172,8 @@ func (u *Updater) update(t *Table, s *fsm.State, routes []fsm.JVMRoute, balancer
 	committed := slices.DeleteFunc(slices.Clone(routes), func(r fsm.JVMRoute) bool { return u.provisional[r] != nil })
 	t, unused := u.withoutUnusedBalancers(t)
 	t = t.Update(s, committed, slices.Concat(balancers, unused), settings)
-	for _, n := range kept {
-		t = t.WithNode(n)
+	for _, p := range kept {
+		t = p.addTo(t)
 	}
 	return t, routes
 }

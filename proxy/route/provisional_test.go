@@ -144,11 +144,28 @@ func TestNewWorkerTakesOverTheAddressOfOneThatIsGone(t *testing.T) {
 	for _, c := range messages {
 		u.take(u.Override(u.table, c))
 	}
-	for _, c := range slices.Concat([]fsm.Command{{Op: fsm.OpStatus, Origin: fsm.FromWorker, Route: "w2", Load: 5}}, messages) {
+	if u.table.Node("w1") != nil {
+		t.Error("the requests for w1 still go to its address")
+	}
+	for _, c := range slices.Concat([]fsm.Command{{Op: fsm.OpStatus, Origin: fsm.FromWorker, Route: "w1", Load: 5}}, messages) {
 		u.commit(c)
+		if u.table.Node("w1") != nil {
+			t.Errorf("after the entry with %s: w1 is back", c.Op)
+		}
 		if got := u.outcome("/new"); got != "n1" {
 			t.Fatalf("after the entry with %s: /new gets %s", c.Op, got)
 		}
+	}
+}
+
+func TestHostNameOfAStoppedProvisionalWorkerReachesNoOtherSite(t *testing.T) {
+	u := newUpdating(t)
+	u.admit("n1", 1, "/new")
+	u.take(u.Override(u.table, appCommand(fsm.OpEnable, "n1", "blog.example", "/a")))
+	u.take(u.Override(u.table, fsm.Command{Op: fsm.OpRemove, Origin: fsm.FromWorker, Route: "n1", Whole: true}))
+	path, _ := ParsePath("/a", PathOptions{})
+	if d := Decide(u.table, new(NewFacts("blog.example", path, nil))); d.Node != nil {
+		t.Errorf("%s receives the request", d.Node.Route)
 	}
 }
 

@@ -69,6 +69,15 @@ func (b *builder) updateHosts(old *fsm.State) {
 	}
 }
 
+// withHosts returns a table that also remembers the hosts, until the next update.
+func (t *Table) withHosts(hosts []RememberedHost) *Table {
+	b := t.newBuilder()
+	for _, h := range hosts {
+		b.rememberLocally([]string{h.Name})
+	}
+	return b.Table
+}
+
 // rememberLocally adds names that the state cannot record, up to the same limit.
 func (b *builder) rememberLocally(names []string) {
 	for _, name := range names {

@@ -163,9 +163,19 @@ func (u *Updater) Agreed(t *Table, r fsm.JVMRoute) (*Table, []fsm.JVMRoute) {
 	if u.overrides[r] == nil && u.provisional[r] == nil {
 		return nil, nil
 	}
+	routes := []fsm.JVMRoute{r}
+	var hosts []RememberedHost
+	if p := u.provisional[r]; p != nil {
+		routes, hosts = p.routes(), t.RememberedHosts()
+	}
 	delete(u.overrides, r)
 	delete(u.provisional, r)
-	routes := []fsm.JVMRoute{r}
 	t, unused := u.withoutUnusedBalancers(t)
-	return t.Update(t.State(), routes, unused, false), routes
+	t = t.Update(t.State(), routes, unused, false).withHosts(hosts)
+	for _, p := range u.provisional { // the override of a worker that is replaced can end first
+		if slices.Contains(p.routes(), r) {
+			t = p.addTo(t)
+		}
+	}
+	return t, routes
 }
