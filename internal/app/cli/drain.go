@@ -179,9 +179,13 @@ func (d *drainer) waitUntilDrained(ctx context.Context, began time.Time, raw []b
 	poll := func() {
 		var next admin.Drain
 		next, raw, err = d.progress(ctx, d.g)
-		if err == nil {
-			*now = next
+		if err != nil {
+			return
 		}
+		if d.worker == "" && len(next.Partitioned) == 0 { // the expiry of the other side's workers ends only the evidence
+			next.Partitioned = slices.DeleteFunc(now.Partitioned, func(name string) bool { return !slices.Contains(next.Silent, name) })
+		}
+		*now = next
 	}
 	if time.Since(began) > time.Second { // the command has waited for another worker in the meantime
 		poll()

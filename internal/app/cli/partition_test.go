@@ -43,3 +43,17 @@ func TestDrainFailsIfTheWorkerExpiresDuringAPartition(t *testing.T) {
 		}
 	}
 }
+
+func TestApplicationDrainWaitsWhileAPartitionedReplicaIsSilent(t *testing.T) {
+	for silent, wantCode := range map[string]int{`["lb3"]`: 1, `[]`: 0} {
+		replica := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodPost {
+				fmt.Fprint(w, `{"hold": {"mode": "drain"}, "silent": ["lb3"], "partitioned": ["lb3"]}`)
+				return
+			}
+			fmt.Fprintf(w, `{"hold": {"mode": "drain"}, "idle": 3600, "silent": %s}`, silent)
+		}))
+		defer replica.Close()
+		runOffline("drain --context /shop --timeout 1s --addr "+replica.URL).want(t, wantCode)
+	}
+}

@@ -110,7 +110,7 @@ func printStatus(w io.Writer, s *admin.Status, now time.Time, c textfmt.Colour) 
 		}
 	}
 	if s.Cluster.ID != "" && s.Cluster.Leader == "" {
-		fmt.Fprintf(w, "Still routing traffic with the last known state (index %d).\nRegistrations are rejected, and workers will retry them.\n", s.Replica.AppliedIndex)
+		fmt.Fprintf(w, "Still routing traffic with the last known state (index %d).\nRegistrations are not stored, and workers will repeat them.\n", s.Replica.AppliedIndex)
 	}
 	line := fmt.Sprintf("%s, %d available, %s.", textfmt.Plural(s.Workers.Total, "worker", "workers"), s.Workers.Usable,
 		textfmt.Plural(cmp.Or(s.Workers.Applications, s.Workers.Contexts), "context", "contexts"))

@@ -15,6 +15,7 @@ import (
 	"github.com/quorate/quorate/internal/app/clusterstatus"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/app/stateview"
+	"github.com/quorate/quorate/internal/app/wiring"
 	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/syncutil"
@@ -206,6 +207,12 @@ func (o operator) drainStatus(ctx context.Context, r fsm.JVMRoute, p fsm.Path) (
 		d.Sessions = clusterstatus.DrainSessions(o.proxy.Table(), r, p, members)
 		return len(d.Unconfirmed) == len(d.Silent)
 	})
+	if len(d.Silent) > 0 && len(d.Partitioned) == 0 && len(o.latestCfg().Traffic.Listeners) > 0 {
+		unasked := raftnode.Connectivity(o.replica.Members()).Unasked()
+		if len(unasked) > 0 && !wiring.AllRespond(ctx, workers, o.proxy.Check) {
+			d.Partitioned, d.Idle = unasked, 0
+		}
+	}
 	return d
 }
 
