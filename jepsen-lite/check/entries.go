@@ -73,10 +73,17 @@ func (v interner) newEntry(rec *archive.Record) Entry {
 		}
 		e.Commands[i] = Command{
 			messageKey: messageKey{v.intern(string(c.Route)), v.intern(history.MessageText(c.Op.String(), c.Whole, contexts, c.Load))},
-			Origin:     c.Origin, Op: c.Op, ID: c.ID, Changed: rec.Results[i].Changed, Cluster: c.ClusterID,
+			Origin:     c.Origin, Op: c.Op, ID: c.ID, Changed: hasChanged(rec.Results, i), Cluster: c.ClusterID,
 		}
 	}
 	return e
+}
+
+// hasChanged reports whether the ith command of an entry has changed the state. The first result also
+// has the records that expired with the entry, which say nothing about its command.
+func hasChanged(results []fsm.Result, i int) bool {
+	isOwn := func(e fsm.Event) bool { return e.Op != fsm.EventPurge && e.Op != fsm.EventClock }
+	return results[i].Changed && (i > 0 || slices.ContainsFunc(results[i].Events, isOwn))
 }
 
 // replay applies the merged entries of all archives, and returns the log and the changes to

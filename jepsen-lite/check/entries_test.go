@@ -28,3 +28,14 @@ func TestSkippedEntryViolatesStates(t *testing.T) {
 		t.Errorf("%v: %q", v.Result, v.Findings)
 	}
 }
+
+// A retried command is ignored, but can be the first of an entry with which a record expires.
+func TestExpiryIsNoChangeOfTheFirstCommand(t *testing.T) {
+	purge, disable := fsm.Event{Op: fsm.EventPurge}, fsm.Event{Op: fsm.EventDisable}
+	if hasChanged([]fsm.Result{{Changed: true, Events: []fsm.Event{purge}}}, 0) {
+		t.Error("the expiry counts as the command's change")
+	}
+	if !hasChanged([]fsm.Result{{Changed: true, Events: []fsm.Event{purge, disable}}}, 0) {
+		t.Error("the command's own change does not count")
+	}
+}
