@@ -45,7 +45,7 @@ func (s *State) rewindClock(now int64, r *Result) {
 	s.putOutages(outages...)
 	for _, old := range s.rollouts {
 		if r := *old; clampTimes(now, &r.Since) {
-			s.putRollout(r.Path, &r)
+			s.putRollout(&r)
 		}
 	}
 	for m := range recordCopies(&s.tombstones) {

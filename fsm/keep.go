@@ -40,18 +40,18 @@ func (t applier) checkKeep(n *Node) string {
 		if t.c.Alias != "" && v.aliasIndex(t.c.Alias) < 0 {
 			continue
 		}
+		hosts := t.distinctAliases(v.Aliases, n.Route)
 		for _, c := range v.Contexts {
 			// Taking a context that already accepts no new sessions costs nothing.
 			if n.Effective(&c) != EffEnabled || t.Withholds(n, v.Aliases, c.Path) || t.c.Context != "" && c.Path != t.c.Context {
 				continue
 			}
-			if r := t.Rollout(c.Path); r != nil && r.IsAnalyzed() && r.ContextOn(n) != nil && r.VersionOf(n) == NewVersion &&
-				!t.HasAvailableWorker(r, NewVersion, append([]JVMRoute{n.Route}, t.c.unavailable()...)) {
+			if t.isLastOfNewVersion(n, v.Aliases, c.Path) {
 				return "the new version of " + string(c.Path) + " would have no available worker, so its rollout would be rolled back"
 			}
 			left := 0
 			for i := 0; i < len(others) && left < t.c.keep(); i++ {
-				if t.acceptsSessionsFor(others[i], c.Path, v.Aliases) {
+				if t.acceptsSessionsFor(others[i], c.Path, hosts) {
 					left++
 				}
 			}
@@ -61,6 +61,17 @@ func (t applier) checkKeep(n *Node) string {
 		}
 	}
 	return ""
+}
+
+// isLastOfNewVersion reports whether a rollout of the context at p would have no available worker of its
+// new version without n.
+func (t applier) isLastOfNewVersion(n *Node, aliases []string, p Path) bool {
+	r := t.RolloutOn(n, aliases, p)
+	if t.Schema() < sitesSchema {
+		r = t.Rollout(p)
+	}
+	return r != nil && r.IsAnalyzed() && r.ContextOn(n) != nil && r.VersionOf(n) == NewVersion &&
+		!t.HasAvailableWorker(r, NewVersion, append([]JVMRoute{n.Route}, t.c.unavailable()...))
 }
 
 // nodesExcept returns the registered nodes that are not in the list.

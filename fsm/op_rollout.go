@@ -74,12 +74,12 @@ func (*State) validateRollout(c *Command) string {
 
 // applyRollout applies OpRollout.
 func (t applier) applyRollout() {
-	action, old := t.c.rolloutAction(), t.Rollout(t.c.Rollout.Path)
+	action, old := t.c.rolloutAction(), t.RolloutByID(t.c.Rollout.Path, t.c.Rollout.ID)
 	var why string
 	switch {
 	case action == RolloutStart || action == rolloutRestore:
-		why = t.startRollout(old, action)
-	case old == nil || old.ID != t.c.Rollout.ID:
+		why = t.startRollout(action)
+	case old == nil:
 		why = "the rollout has been finished or replaced"
 	case action == RolloutPromote:
 		why = t.promote(*old)
@@ -97,29 +97,35 @@ func (t applier) applyRollout() {
 
 // Each of the following methods performs one transition, or returns why it is not possible.
 
-func (t applier) startRollout(old *Rollout, action RolloutAction) string {
+func (t applier) startRollout(action RolloutAction) string {
 	r := rolloutFields.clone(t.c.Rollout)
+	previous := t.rivalsOf(&r)
+	for _, old := range previous {
+		if old.State != RolloutRolledBack {
+			return "the previous rollout is " + old.String() + "; it must first be rolled back, or reach 100% and be finished"
+		}
+	}
 	switch {
-	case old != nil && old.State != RolloutRolledBack:
-		return "the previous rollout is " + old.String() + "; it must first be rolled back, or reach 100% and be finished"
-	case old == nil && len(t.rollouts) == maxRollouts:
+	case len(previous) == 0 && len(t.rollouts) == maxRollouts:
 		return "there are " + strconv.Itoa(maxRollouts) + " rollouts, which is the limit; finish one first"
 	case r.Domain == "" && len(r.NewWorkers) == 0:
 		return "the rollout has no target"
 	case action == rolloutRestore:
 		r.Since = t.Time()
+		t.makeRoomFor(&r, previous)
 		t.saveRollout(&r, "restored, "+r.String())
 		return ""
 	case !t.HasAvailableWorker(&r, OldVersion, t.c.failedWorkers()):
 		return "no worker outside " + r.Target() + " is available, so there is no old version"
 	}
 	r.ID, r.State, r.Step, r.Since, r.By, r.Reason = t.timestamp(), RolloutRunning, 0, t.Time(), t.c.By, t.c.Reason
-	if old != nil {
+	for _, old := range previous {
 		r.ID = max(r.ID, old.ID+1)
 		failed := *old // its workers may have registered after the rollback
 		t.recordVersions(&failed)
 		t.holdLosers(&failed)
 	}
+	t.makeRoomFor(&r, previous)
 	t.recordVersions(&r)
 	for _, i := range t.Intents() {
 		t.releaseRolloutHolds(&r, i.Route)
@@ -130,6 +136,16 @@ func (t applier) startRollout(old *Rollout, action RolloutAction) string {
 	}
 	t.saveRollout(&r, "started to "+r.Target()+", with the steps "+strings.Join(steps, ", "))
 	return ""
+}
+
+// makeRoomFor deletes the rollouts that r replaces, and makes its ID unique among those of other sites.
+func (t applier) makeRoomFor(r *Rollout, previous []*Rollout) {
+	for _, old := range previous {
+		t.dropRollout(old)
+	}
+	for t.RolloutByID(r.Path, r.ID) != nil {
+		r.ID++
+	}
 }
 
 func (t applier) promote(r Rollout) string {
@@ -195,13 +211,13 @@ func (t applier) finishRollout(r Rollout) string {
 	}
 	t.recordVersions(&r)
 	t.holdLosers(&r)
-	t.putRollout(r.Path, nil)
+	t.dropRollout(&r)
 	t.addRolloutEvent(&r, "finished at "+strconv.Itoa(r.Percent())+"%")
 	return ""
 }
 
 func (t applier) saveRollout(r *Rollout, detail string) {
-	t.putRollout(r.Path, r)
+	t.putRollout(r)
 	t.addRolloutEvent(r, detail)
 }
 
@@ -265,6 +281,9 @@ func (t applier) holdLosers(r *Rollout) {
 	for _, c.Route = range losers {
 		t := applier{t.State, &c, t.r}
 		i, n := t.cloneIntent(), t.registeredNode(c.Route)
+		if t.isOfAnotherSite(n, r) {
+			continue
+		}
 		if c.Alias = r.Alias; n != nil && n.Context(r.Alias, r.Path) == nil {
 			c.Alias = "" // a static worker for all hosts has no such alias
 		}
@@ -287,7 +306,7 @@ func (t applier) releaseRolloutHolds(r *Rollout, route JVMRoute) {
 	if n := t.Node(route); n != nil {
 		domain = n.Config.Domain
 	}
-	if r.State == RolloutRolledBack || r.VersionIn(route, domain) != NewVersion {
+	if r.State == RolloutRolledBack || r.VersionIn(route, domain) != NewVersion || t.isOfAnotherSite(t.registeredNode(route), r) {
 		return
 	}
 	t.c = &Command{Op: OpRelease, Route: route, Alias: r.Alias, Context: r.Path}

@@ -73,7 +73,7 @@ func (o *Outage) HasAlias(alias string) bool {
 
 // overlaps reports whether a virtual host with the given aliases serves a host of the outage.
 func (s *State) overlaps(o *Outage, aliases []string) bool {
-	return s.Settings().UseAlias == "false" || slices.Contains(aliases, "*") || shareAlias(o.Aliases, aliases)
+	return s.Settings().UseAlias == "false" || slices.Contains(aliases, "*") || shareAlias(s.distinctAliases(o.Aliases, o.Worker), aliases)
 }
 
 // concerns reports whether n belongs to the outage's balancer, or is its last worker, which may have
@@ -128,7 +128,7 @@ func (t applier) startOutages(list []*Outage) {
 		return
 	}
 	list = slices.DeleteFunc(list, func(o *Outage) bool {
-		return t.hasSubstitute(o) || slices.ContainsFunc(t.overlappingOutages(o.Path, o.Aliases), func(old *Outage) bool { return old.Balancer == o.Balancer })
+		return t.hasSubstitute(o) || slices.ContainsFunc(t.overlappingOutages(o.Path, t.distinctAliases(o.Aliases, o.Worker)), func(old *Outage) bool { return old.Balancer == o.Balancer })
 	})
 	if len(list) == 0 {
 		return

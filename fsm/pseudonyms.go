@@ -150,7 +150,7 @@ func (s *State) Renamed(n Names) *State {
 		c.putACMERecord(r.withPseudonyms(n))
 	}
 	for _, r := range s.rollouts {
-		c.putRollout(n.renamePath(r.Path), new(rolloutFields.withPseudonyms(r, n)))
+		c.putRollout(new(rolloutFields.withPseudonyms(r, n)))
 	}
 	for _, t := range s.tokens {
 		c.putToken(new(tokenFields.withPseudonyms(t, n)))

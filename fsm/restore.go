@@ -304,13 +304,14 @@ func (r *restorePlanner) restoreACME() {
 // restoreRollouts adds the rollouts that the state lacks. Without them, both versions would be equals.
 func (r *restorePlanner) restoreRollouts() {
 	for _, stored := range r.backup.rollouts {
-		want, what := *stored, "rollout of "+string(stored.Path)
+		want, what := *stored, r.backup.describeRollout(stored)
 		if want.State == RolloutRunning {
 			want.State = RolloutPaused
 		}
-		if is := r.state.Rollout(want.Path); is == nil {
+		rivals := r.state.rivalsOf(&want)
+		if len(rivals) == 0 {
 			r.skipIf(what, r.add(want.Command(rolloutRestore, Figures{})))
-		} else if is.ID != want.ID || is.Percent() != want.Percent() {
+		} else if is := rivals[0]; is.ID != want.ID || is.Percent() != want.Percent() {
 			r.skipIf(what, "the current rollout stays "+is.String())
 		}
 	}

@@ -14,8 +14,8 @@ func describeChanges(before, after *State) (lines []string) {
 		lines = append(lines, "~ shared."+d)
 	}
 	for _, r := range after.rollouts {
-		if before.Rollout(r.Path) == nil {
-			lines = append(lines, "+ rollout of "+string(r.Path)+"  "+r.String())
+		if before.RolloutByID(r.Path, r.ID) == nil {
+			lines = append(lines, "+ "+after.describeRollout(r)+"  "+r.String())
 		}
 	}
 	return slices.Concat(lines, describeWorkerChanges(before, after), describeHoldChanges(before, after),

@@ -10,10 +10,11 @@ import (
 // A Rollout moves the new sessions of an application from its old version to a new one, in steps. It
 // is immutable, and requires schema version 5.
 type Rollout struct {
-	// The application. There is at most one rollout per path.
+	// The application. Before schema version 6, there is at most one rollout per path.
 	Path     Path
 	Alias    string // only virtual hosts with this alias take part; "" means all
 	Balancer string
+	Unnamed  bool // only virtual hosts whose aliases name no site take part; requires schema version 6
 
 	// The new version runs on the workers of Domain or, if that is "", on NewWorkers. With a domain,
 	// NewWorkers and OldWorkers record who had the application at any transition, so that the losing
@@ -24,7 +25,7 @@ type Rollout struct {
 	Plan   RolloutPlan
 	Manual bool // only an operator advances a step
 
-	ID       int64 // distinguishes successive rollouts of a path
+	ID       int64 // distinguishes the rollouts of a path
 	State    RolloutState
 	Step     int   // the number of steps started; the share is 0% before the first
 	Since    int64 // leader time at which the step started, or the rollout was rolled back
@@ -74,30 +75,103 @@ const (
 	NewVersion
 )
 
+// sitesSchema is the schema version from which the sites at one path have separate rollouts, and do not
+// count as each other's workers.
+const sitesSchema = 6
+
 // maxRollouts is the maximum number of unfinished rollouts.
 const maxRollouts = 100
 
-// Rollouts returns the unfinished rollouts, sorted by path. The caller must not modify them. Successive
-// states return the same slice as long as the rollouts do not change.
+// Rollouts returns the unfinished rollouts, sorted by path and alias. The caller must not modify them.
+// Successive states return the same slice as long as the rollouts do not change.
 func (s *State) Rollouts() []*Rollout { return s.rollouts }
 
-// Rollout returns the unfinished rollout of the application at p, or nil.
+// Rollout returns the first unfinished rollout at p, or nil. Several sites can have one at the same
+// path; see RolloutsAt.
 func (s *State) Rollout(p Path) *Rollout {
-	if at, ok := s.findRollout(p); ok {
-		return s.rollouts[at]
+	if list := s.RolloutsAt(p); len(list) > 0 {
+		return list[0]
 	}
 	return nil
 }
 
-func (s *State) findRollout(p Path) (int, bool) {
-	return slices.BinarySearchFunc(s.rollouts, p, func(r *Rollout, p Path) int { return cmp.Compare(r.Path, p) })
+// RolloutsAt returns the part of Rollouts that has the path p.
+func (s *State) RolloutsAt(p Path) []*Rollout {
+	first, _ := s.findRollout(p, "")
+	end := first
+	for end < len(s.rollouts) && s.rollouts[end].Path == p {
+		end++
+	}
+	return s.rollouts[first:end:end]
+}
+
+// RolloutByID returns the unfinished rollout with the path and ID, or nil.
+func (s *State) RolloutByID(p Path, id int64) *Rollout {
+	for _, r := range s.RolloutsAt(p) {
+		if r.ID == id {
+			return r
+		}
+	}
+	return nil
+}
+
+// RolloutOn returns the rollout in which the context at p of n takes part, on the virtual host with
+// the given aliases, or nil.
+func (s *State) RolloutOn(n *Node, aliases []string, p Path) *Rollout {
+	for _, r := range s.RolloutsAt(p) {
+		if r.Covers(n.Config.Balancer, aliases) {
+			return r
+		}
+	}
+	return nil
+}
+
+func (s *State) findRollout(p Path, alias string) (int, bool) {
+	return slices.BinarySearchFunc(s.rollouts, p, func(r *Rollout, p Path) int {
+		return cmp.Or(cmp.Compare(r.Path, p), cmp.Compare(r.Alias, alias))
+	})
+}
+
+// describeRollout names a rollout of s, with its alias if the path is ambiguous.
+func (s *State) describeRollout(r *Rollout) string {
+	if len(s.RolloutsAt(r.Path)) > 1 {
+		return "rollout of " + r.Alias + string(r.Path)
+	}
+	return "rollout of " + string(r.Path)
+}
+
+// rivalsOf returns the rollouts that cannot exist beside r, because they concern the same application.
+func (s *State) rivalsOf(r *Rollout) (rivals []*Rollout) {
+	for _, other := range s.RolloutsAt(r.Path) {
+		isSame := s.Schema() < sitesSchema || r.coversAllHosts() || other.coversAllHosts() || sameAlias(r.Alias, other.Alias)
+		if isSame || s.haveCommonContext(r, other) {
+			rivals = append(rivals, other)
+		}
+	}
+	return rivals
+}
+
+func (r *Rollout) coversAllHosts() bool { return r.Alias == "" && !r.Unnamed }
+
+// haveCommonContext reports whether a context takes part in both rollouts, which have the same path.
+func (s *State) haveCommonContext(a, b *Rollout) bool {
+	for _, n := range s.Nodes() {
+		for i := range n.VHosts {
+			v := &n.VHosts[i]
+			_, hasPath := v.find(a.Path)
+			if hasPath && a.Covers(n.Config.Balancer, v.Aliases) && b.Covers(n.Config.Balancer, v.Aliases) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // Withholds reports whether a rollout keeps new sessions away from the context at p of n, on the
 // virtual host with the given aliases, even if no other worker is available.
 func (s *State) Withholds(n *Node, aliases []string, p Path) bool {
-	r := s.Rollout(p)
-	return r != nil && r.Percent() == 0 && r.Covers(n.Config.Balancer, aliases) && r.VersionOf(n) == NewVersion
+	r := s.RolloutOn(n, aliases, p)
+	return r != nil && r.Percent() == 0 && r.VersionOf(n) == NewVersion
 }
 
 // Percent returns the share of new sessions that the new version receives.
@@ -121,6 +195,9 @@ func (r *Rollout) IsAnalyzed() bool { return r.State <= RolloutPaused }
 
 // Covers reports whether a virtual host with the given aliases in the given balancer takes part.
 func (r *Rollout) Covers(balancer string, aliases []string) bool {
+	if r.Unnamed && len(siteNames(aliases, "", "")) > 0 {
+		return false
+	}
 	return balancer == r.Balancer && (r.Alias == "" || slices.ContainsFunc(aliases, func(a string) bool { return a == "*" || sameAlias(a, r.Alias) }))
 }
 
@@ -149,6 +226,11 @@ func (r *Rollout) ContextOn(n *Node) *Context {
 		}
 	}
 	return nil
+}
+
+// isOfAnotherSite reports whether n has the path of r, but takes no part in r.
+func (s *State) isOfAnotherSite(n *Node, r *Rollout) bool {
+	return s.Schema() >= sitesSchema && n != nil && n.Context("", r.Path) != nil && r.ContextOn(n) == nil
 }
 
 // Target describes the workers of the new version, as in "green" or "app-3, app-4".
@@ -197,7 +279,11 @@ var rolloutFields = slices.Concat(fieldTable[Rollout]{
 	newField("figures.new", func(r *Rollout) *Outcomes { return &r.Figures.New }, outcomesCodec, Outcomes{}, nil),
 	newField("figures.old", func(r *Rollout) *Outcomes { return &r.Figures.Old }, outcomesCodec, Outcomes{}, nil),
 	newField("baseline", func(r *Rollout) *Outcomes { return &r.Baseline }, outcomesCodec, Outcomes{}, nil),
-}, planFields(func(r *Rollout) *RolloutPlan { return &r.Plan }))
+}, planFields(func(r *Rollout) *RolloutPlan { return &r.Plan }), fieldTable[Rollout]{
+	sinceSchema(sitesSchema, fieldTable[Rollout]{
+		newField("unnamed", func(r *Rollout) *bool { return &r.Unnamed }, boolCodec, false, nil),
+	}),
+})
 
 func isRolloutName(s string) bool { return len(s) <= MaxContext && !hasControlChars(s) }
 

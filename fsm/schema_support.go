@@ -37,6 +37,8 @@ func (c *Command) unsupportedField(version uint16) string {
 		return op.tooNew
 	case c.Settings != nil:
 		return c.Settings.unsupportedField(version)
+	case c.Rollout != nil && c.Rollout.Unnamed && version < sitesSchema:
+		return "a rollout beside other sites is new: " + upgradeAdvice
 	case c.Config != nil && c.Config.KeepsBalancer && version < 5:
 		return "KeepBalancer is new: " + upgradeAdvice
 	case c.Config != nil && c.Config.Fixed && version < 3:

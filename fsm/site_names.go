@@ -42,6 +42,29 @@ func IsMachineName(name string, route JVMRoute, address string) bool {
 	return name == address || name == worker || strings.ContainsAny(label, "0123456789") && (!qualified || label == worker)
 }
 
+// DistinctAliases returns the aliases by which to compare a worker's virtual host with others. For a site,
+// it omits the default aliases, because the servers of other sites have them too. Only a name that is
+// hardly a machine's makes a site: it has a domain, and its first label is neither numbered nor the route.
+func DistinctAliases(aliases []string, route JVMRoute) []string {
+	isSite := func(alias string) bool {
+		label, _, qualified := strings.Cut(CanonicalHost(alias), ".")
+		return qualified && !strings.ContainsAny(label, "0123456789") && label != Lower(string(route)) && label != "localhost"
+	}
+	isDefault := func(alias string) bool { return isDefaultAlias(CanonicalHost(alias)) }
+	if !slices.ContainsFunc(aliases, isDefault) || !slices.ContainsFunc(aliases, isSite) {
+		return aliases
+	}
+	return slices.DeleteFunc(slices.Clone(aliases), isDefault)
+}
+
+// distinctAliases is DistinctAliases from schema version 6 on. Earlier versions compare all aliases.
+func (s *State) distinctAliases(aliases []string, route JVMRoute) []string {
+	if s.Schema() < sitesSchema {
+		return aliases
+	}
+	return DistinctAliases(aliases, route)
+}
+
 // CanonicalHost returns an alias in lower case, without a port or trailing dots.
 func CanonicalHost(alias string) string {
 	if address, _, hasPort := strings.Cut(alias, "]:"); hasPort {

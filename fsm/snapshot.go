@@ -161,7 +161,7 @@ func (s *State) readRecord(kind byte, value []byte) error {
 	case kindACME:
 		return decodeRecord(value, (*ACMERecord).read, s.putACMERecord)
 	case kindRollout:
-		return decodeRecord(value, (*Rollout).read, func(r *Rollout) { s.putRollout(r.Path, r) })
+		return decodeRecord(value, (*Rollout).read, s.putRollout)
 	case kindToken:
 		return decodeRecord(value, (*Token).read, s.putToken)
 	case kindHost:

@@ -185,10 +185,14 @@ func (s *State) putApps(list []AppHold) {
 	s.sum = s.sum.add(s.apps.sum)
 }
 
-// putRollout replaces the rollout of the application at p, or deletes it if r is nil.
-func (s *State) putRollout(p Path, r *Rollout) {
-	at, had := s.findRollout(p)
-	s.rollouts = replaceRecord(s, s.rollouts, at, had, kindRollout, string(p), (*Rollout).write, r, r != nil)
+// putRollout stores r in place of the rollout with the same path and alias.
+func (s *State) putRollout(r *Rollout) { s.replaceRollout(r, true) }
+
+func (s *State) dropRollout(r *Rollout) { s.replaceRollout(r, false) }
+
+func (s *State) replaceRollout(r *Rollout, keep bool) {
+	at, had := s.findRollout(r.Path, r.Alias)
+	s.rollouts = replaceRecord(s, s.rollouts, at, had, kindRollout, string(r.Path), (*Rollout).write, r, keep)
 }
 
 // replaceRecord returns a copy of a sorted list, and updates the hash of s. If had is set, the copy lacks the

@@ -1,0 +1,100 @@
+package fsm
+
+import (
+	"bytes"
+	"testing"
+)
+
+// sitesState returns a state with two workers each of git.example, sso.example and an application without
+// a site's name, all at / and with the alias localhost.
+func sitesState(t *testing.T, schema uint16) *State {
+	s := applySites(t, New(), OK, Command{Op: OpSchema, Origin: FromSystem, Version: schema})
+	for _, route := range []JVMRoute{"git-1", "git-2", "sso-1", "sso-2", "any-1", "any-2"} {
+		aliases := []string{"localhost"}
+		if route[:3] != "any" {
+			aliases = append(aliases, string(route[:3])+".example")
+		}
+		s = applySites(t, s, OK, Command{Op: OpConfig, Route: route, Config: &NodeConfig{Type: "http", Host: string(route), Port: 80}},
+			Command{Op: OpEnable, Route: route, Aliases: aliases, Contexts: []Path{"/"}}, Command{Op: OpStatus, Route: route, Load: 100})
+	}
+	return s
+}
+
+// applySites applies the commands as one entry, and checks the result of the last.
+func applySites(t *testing.T, s *State, want Code, commands ...Command) *State {
+	t.Helper()
+	next, results, err := Apply(s, Entry{Schema: max(1, s.Schema()), Time: 1000, Commands: commands})
+	if err != nil || results[len(results)-1].Code != want {
+		t.Fatalf("schema %d: %v %+v", s.Schema(), err, results)
+	}
+	return next
+}
+
+func startSiteRollout(s *State, alias string, worker JVMRoute) Command {
+	r := &Rollout{Path: "/", Alias: alias, Balancer: s.Settings().DefaultBalancer, NewWorkers: []JVMRoute{worker}, Plan: DefaultRolloutPlan()}
+	return r.Command(RolloutStart, Figures{})
+}
+
+func TestSitesHaveSeparateRolloutsFromSchema6(t *testing.T) {
+	old := sitesState(t, 5)
+	applySites(t, old, Mem, startSiteRollout(old, "git.example", "git-2"), startSiteRollout(old, "sso.example", "sso-2"))
+
+	s := sitesState(t, 6)
+	unnamed := startSiteRollout(s, "", "any-2")
+	unnamed.Rollout.Unnamed = true
+	if old.NotYet(&unnamed) == "" {
+		t.Error("schema 5 accepts a field that 0.4.0 cannot decode")
+	}
+	s = applySites(t, s, OK, startSiteRollout(s, "sso.example", "sso-2"), startSiteRollout(s, "git.example", "git-2"), unnamed)
+	for _, alias := range []string{"", "git.example", "localhost"} {
+		applySites(t, s, Mem, startSiteRollout(s, alias, "git-1"))
+	}
+	var snapshot bytes.Buffer
+	if err := s.WriteSnapshot(&snapshot); err != nil {
+		t.Fatal(err)
+	}
+	s, err := ReadSnapshot(&snapshot)
+	if err != nil || len(s.RolloutsAt("/")) != 3 {
+		t.Fatalf("the snapshot has lost a rollout: %v", err)
+	}
+	for i, loser := range []JVMRoute{"any-2", "git-2", "sso-2"} { // all have started in the same millisecond
+		after := applySites(t, s, OK, s.RolloutsAt("/")[i].Command(RolloutRollBack, Figures{}))
+		if intents := after.Intents(); len(intents) != 1 || intents[0].Route != loser {
+			t.Errorf("the rollback of %s has drained %+v", loser, intents)
+		}
+	}
+}
+
+func TestRolloutContinuesThroughTheFinalization(t *testing.T) {
+	s := sitesState(t, 5)
+	start := startSiteRollout(s, "git.example", "git-2")
+	start.Rollout.Plan.Steps = []int{100}
+	s = applySites(t, s, OK, start, Command{Op: OpSchema, Origin: FromSystem, Version: 6})
+	s = applySites(t, s, OK, s.Rollout("/").Command(RolloutPromote, Figures{}))
+	s = applySites(t, s, OK, s.Rollout("/").Command(RolloutFinish, Figures{}))
+	if intents := s.Intents(); len(s.Rollouts()) > 0 || len(intents) != 1 || intents[0].Route != "git-1" {
+		t.Errorf("rollouts %v, drains %+v", s.Rollouts(), intents)
+	}
+}
+
+func TestDefaultAliasMakesNoSubstituteFromSchema6(t *testing.T) {
+	for schema, wantKeep := range map[uint16]Code{5: OK, 6: Mem} {
+		s := sitesState(t, schema)
+		hold := Command{Op: OpHold, Origin: FromOperator, Route: "git-1"}
+		hold.SetKeep(2, nil)
+		applySites(t, s, wantKeep, hold)
+		s = applySites(t, s, OK, Command{Op: OpExpire, Route: "git-1"}, Command{Op: OpExpire, Route: "git-2"},
+			Command{Op: OpExpire, Route: "sso-1"}, Command{Op: OpExpire, Route: "sso-2"})
+		if got, want := len(s.Outages()), 2*int(schema-5); got != want {
+			t.Errorf("schema %d: %d outages, want %d", schema, got, want)
+		}
+	}
+}
+
+func TestDistinctAliasesKeepTheDefaultsOfMachines(t *testing.T) {
+	for alias, want := range map[string]int{"shop.example": 1, "*.example": 1, "alpha": 2, "app1.corp.example": 2, "w.corp.example": 2, "10.0.0.1": 2} {
+		if got := DistinctAliases([]string{"localhost", alias}, "w"); len(got) != want {
+			t.Errorf("%s: %v", alias, got)
+		}
+	}
+}
