@@ -1,0 +1,136 @@
+package appid
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// A Deployment is one virtual host of a worker that has the context path in question.
+type Deployment struct {
+	Worker  fsm.JVMRoute
+	Address string // the worker's host
+	Aliases []string
+}
+
+// MainHost returns the host name in the identity of the deployed application.
+func (d Deployment) MainHost() string { return MainHost(d.Aliases, d.Worker, d.Address) }
+
+// SiteNames returns the aliases that name a site.
+func (d Deployment) SiteNames() []string { return siteNames(d.Aliases, d.Worker, d.Address) }
+
+// DeploymentsOf lists the virtual hosts of n that have a context at path.
+func DeploymentsOf(n *fsm.Node, path fsm.Path) (list []Deployment) {
+	for _, v := range n.VHosts {
+		if slices.ContainsFunc(v.Contexts, func(c fsm.Context) bool { return c.Path == path }) {
+			list = append(list, Deployment{n.Route, n.Config.Host, v.Aliases})
+		}
+	}
+	return list
+}
+
+// An AmbiguousError is the error for a selector that matches several applications.
+type AmbiguousError struct {
+	Selector   ID
+	Candidates []ID // a selector for each application
+}
+
+func (e *AmbiguousError) Error() string {
+	const limit = 10
+	return e.Selector.String() + " matches several applications, so specify one: " + textfmt.Some(Strings(e.Candidates), limit)
+}
+
+// Strings formats a list of IDs.
+func Strings(ids []ID) []string {
+	texts := make([]string, len(ids))
+	for i, id := range ids {
+		texts[i] = id.String()
+	}
+	return texts
+}
+
+// DefaultHost is the host in the selector for an application whose aliases name no site.
+const DefaultHost = "localhost"
+
+// Select returns those of the deployments at the selector's path that belong to the selected application.
+// The error is an *AmbiguousError if the selector has no host, and different workers serve its path under
+// different hosts.
+//
+// Servers add "localhost" to the aliases of a site. That name therefore selects the deployments without a
+// site name, and others only if there is none. The alias "*" counts only if no deployment has the host.
+func (id ID) Select(all []Deployment) ([]Deployment, error) {
+	if IsSiteName(id.Host) {
+		named := filter(all, func(d Deployment) bool { return namesHost(d.Aliases, id.Host) })
+		if len(named) > 0 {
+			return named, nil
+		}
+		return filter(all, func(d Deployment) bool { return slices.Contains(d.Aliases, "*") }), nil
+	}
+	if id.Host != "" {
+		unnamed := filter(all, func(d Deployment) bool { return d.MainHost() == "" })
+		if len(unnamed) > 0 {
+			return unnamed, nil
+		}
+		return filter(all, func(d Deployment) bool { return namesHost(d.Aliases, id.Host) }), nil
+	}
+	sites := groupBySite(all)
+	if !slices.ContainsFunc(sites, func(s site) bool { return !maps.Equal(s.workers, sites[0].workers) }) {
+		return all, nil
+	}
+	err := &AmbiguousError{Selector: id}
+	for _, s := range sites {
+		err.Candidates = append(err.Candidates, ID{s.host, id.Path})
+	}
+	slices.SortFunc(err.Candidates, ID.Compare)
+	return nil, err
+}
+
+func filter(list []Deployment, keep func(Deployment) bool) []Deployment {
+	return slices.DeleteFunc(slices.Clone(list), func(d Deployment) bool { return !keep(d) })
+}
+
+// A site stands for deployments that are connected through common site names.
+type site struct {
+	host    string // selects the first deployment
+	workers map[fsm.JVMRoute]bool
+}
+
+// groupBySite returns the sites of the deployments. Those without a site name form one.
+func groupBySite(all []Deployment) (sites []site) {
+	names := make([][]string, len(all))
+	byName := map[string][]int{}
+	for i, d := range all {
+		names[i] = d.SiteNames()
+		if len(names[i]) == 0 {
+			names[i] = []string{DefaultHost}
+		}
+		for _, name := range names[i] {
+			byName[name] = append(byName[name], i)
+		}
+	}
+	visited := make([]bool, len(all))
+	for first := range all {
+		if visited[first] {
+			continue
+		}
+		s := site{host: all[first].MainHost(), workers: map[fsm.JVMRoute]bool{}}
+		if s.host == "" {
+			s.host = DefaultHost
+		}
+		for queue := []int{first}; len(queue) > 0; queue = queue[1:] {
+			i := queue[0]
+			if visited[i] {
+				continue
+			}
+			visited[i], s.workers[all[i].Worker] = true, true
+			for _, name := range names[i] {
+				queue = append(queue, byName[name]...)
+				delete(byName, name)
+			}
+		}
+		sites = append(sites, s)
+	}
+	return sites
+}
