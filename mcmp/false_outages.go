@@ -23,10 +23,11 @@ func (s *Server) endFalseOutages(ctx context.Context, c fsm.Command) error {
 		return nil
 	}
 	for _, o := range st.Outages() {
-		if o.Worker != c.Route || n.Context(o.Aliases[0], o.Path) != nil {
+		alias := fsm.DistinctAliases(o.Aliases, o.Worker)[0]
+		if o.Worker != c.Route || n.Context(alias, o.Path) != nil {
 			continue
 		}
-		forget := fsm.Command{Op: fsm.OpForget, Origin: fsm.FromSystem, Replica: s.cfg.Name, Context: o.Path, Alias: o.Aliases[0],
+		forget := fsm.Command{Op: fsm.OpForget, Origin: fsm.FromSystem, Replica: s.cfg.Name, Context: o.Path, Alias: alias,
 			Reason: "undeployed during a partition"}
 		rand.Read(forget.ID[:])
 		if err := s.commit(ctx, forget); err != nil {

@@ -23,22 +23,30 @@ func (p *Proxy) recordDrainClient(x *exchange, c *route.Context) {
 	c.RecordClient(client)
 }
 
+// A drainKey identifies a drain.
+type drainKey struct{ worker, host, path string }
+
 // DrainClients returns the clients that delay each of the drains the longest.
 func (p *Proxy) DrainClients(drains []Draining) [][]drainclient.Client {
 	if len(drains) == 0 {
 		return nil
 	}
 	table, now := p.table.Load(), time.Since(p.started)
-	lists, at := make([][]drainclient.Client, len(drains)), map[[2]string]int{}
+	lists, at := make([][]drainclient.Client, len(drains)), map[drainKey]int{}
 	for i, d := range drains {
-		at[[2]string{string(d.Route), string(d.Path)}] = i
-		for _, c := range table.Clients(d.Route, d.Path) {
+		at[drainKey{string(d.Route), d.Host, string(d.Path)}] = i
+		for _, c := range table.ClientsOf(d.Route, d.Application()) {
 			lists[i] = append(lists[i], drainclient.Client{Address: c.Address.String(), UserAgent: c.Agent, Idle: (now - c.Last).Seconds()})
 		}
 	}
 	const maxStreams = 1000 // per drain; bounds the cost of a report
 	p.streams.each(func(x *exchange) {
-		for _, key := range [...][2]string{{x.result.worker, ""}, {x.result.worker, x.result.context}, {"", x.result.context}} {
+		worker, path := x.result.worker, x.result.context
+		keys := []drainKey{{worker: worker}, {worker: worker, path: path}, {path: path}}
+		if c := x.attempt.decision.Context; c != nil && c.ID().Host != "" {
+			keys = append(keys, drainKey{host: c.ID().Host, path: path})
+		}
+		for _, key := range keys {
 			if i, ok := at[key]; ok && len(lists[i]) < maxStreams {
 				lists[i] = append(lists[i], drainclient.Client{Address: x.facts.Client.String(), Streams: 1})
 			}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/counters"
 	"github.com/quorate/quorate/proxy/pool"
 )
@@ -11,6 +12,9 @@ import (
 // Details returns the detailed counters that the web console shows.
 func (p *Proxy) Details(q counters.Query) counters.Replica {
 	c := counters.Replica{Name: p.cfg.Name, Started: p.started.UTC(), Series: p.stats.hour.Series(q.Context, q.Worker)}
+	if q.Host != "" {
+		c.Series = p.stats.hour.SiteSeries(appid.ID{Host: q.Host, Path: fsm.Path(q.Context)})
+	}
 	if t := p.workers.targetOf(fsm.JVMRoute(q.Worker)); t != nil {
 		w := &counters.Worker{Retries: t.retries.Load(), ConnectFailures: t.health.ConnectFailures(), Sent: t.sent.Load(), Received: t.received.Load(),
 			Limit: p.currentUpstream().MaxConnections, Waiting: t.slots.Len()}

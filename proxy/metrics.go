@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/proxy/budget"
 	"github.com/quorate/quorate/proxy/hour"
 	"github.com/quorate/quorate/proxy/internal/local"
@@ -66,18 +67,19 @@ type stats struct {
 	acceptFailures atomic.Int64
 	local          *prometheus.CounterVec
 
-	balancers cowMap[balancerStats]
-	contexts  cowMap[contextStats]
+	balancers cowMap[string, balancerStats]
+	contexts  cowMap[appid.ID, contextStats]
+	paths     cowMap[string, hour.Meter] // the totals of all applications at a path
 }
 
 // A cowMap is a copy-on-write map from names to values. Reads take no lock.
-type cowMap[T any] struct {
-	list atomic.Pointer[map[string]*T]
+type cowMap[K comparable, T any] struct {
+	list atomic.Pointer[map[K]*T]
 	mu   sync.Mutex // held while the map is copied and replaced
 }
 
 // snapshot returns the current map, which must not be modified.
-func (b *cowMap[T]) snapshot() map[string]*T {
+func (b *cowMap[K, T]) snapshot() map[K]*T {
 	if list := b.list.Load(); list != nil {
 		return *list
 	}
@@ -85,7 +87,7 @@ func (b *cowMap[T]) snapshot() map[string]*T {
 }
 
 // getOrCreate returns the value for name, calling create if there is none.
-func (b *cowMap[T]) getOrCreate(name string, create func() *T) *T {
+func (b *cowMap[K, T]) getOrCreate(name K, create func() *T) *T {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if v := b.snapshot()[name]; v != nil {
@@ -93,7 +95,7 @@ func (b *cowMap[T]) getOrCreate(name string, create func() *T) *T {
 	}
 	list := maps.Clone(b.snapshot())
 	if list == nil {
-		list = map[string]*T{}
+		list = map[K]*T{}
 	}
 	list[name] = create()
 	b.list.Store(&list)
@@ -234,8 +236,8 @@ func (p *Proxy) Collect(ch chan<- prometheus.Metric) {
 			}
 		}
 	}
-	for path, c := range s.contexts.snapshot() {
-		c.collect(ch, tally.Label(path))
+	for id, c := range s.contexts.snapshot() {
+		c.collect(ch, tally.Label(string(id.Path)), tally.Label(id.Host))
 	}
 	ch <- s.counts.Metric(countRetries, descRetries, prometheus.CounterValue)
 	ch <- s.counts.Metric(countMoved, descMoved, prometheus.CounterValue)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/testutil/testenv"
 	"github.com/quorate/quorate/proxy/hour"
 )
@@ -30,7 +31,7 @@ func gatherSeries(t *testing.T, p *Proxy) map[string]float64 {
 		for _, m := range f.Metric {
 			var labels []string
 			for _, l := range m.Label {
-				if l.GetName() != "listener" {
+				if l.GetName() != "listener" && l.GetValue() != "" { // Prometheus drops an empty label
 					labels = append(labels, l.GetName()+"="+l.GetValue())
 				}
 			}
@@ -122,16 +123,23 @@ func TestMetricsOfAnyName(t *testing.T) {
 	}
 }
 
-// Thousands of contexts do not create an unbounded number of series.
-func TestMetricsOfManyContexts(t *testing.T) {
+// Thousands of paths and sites do not create an unbounded number of series, and each path keeps its total.
+func TestMetricsOfManyApplications(t *testing.T) {
 	s := newStats()
 	for i := range maxContexts + 50 {
-		s.forContext("/app"+strconv.Itoa(i)).observe(2, time.Second)
+		s.forApplication(appid.Parse("/app"+strconv.Itoa(i))).observe(2, time.Second)
 	}
-	s.forContext("/app7").observe(2, time.Second)
+	for i := range maxApplications {
+		s.forApplication(appid.Parse("site"+strconv.Itoa(i)+"/app7")).observe(2, time.Second)
+	}
 	all := s.contexts.snapshot()
-	if len(all) != maxContexts+1 || all["/app7"].responses[2].Load() != 2 || all[otherContexts].responses[2].Load() != 50 {
-		t.Errorf("%d contexts, of /app7 %d answers, of others %d", len(all), all["/app7"].responses[2].Load(), all[otherContexts].responses[2].Load())
+	if len(all) != maxApplications+1 {
+		t.Errorf("%d applications", len(all))
+	}
+	for id, want := range map[string]uint64{"/app7": 1, "site7/app7": 1, "other": 50, "other/app7": maxContexts + 1} {
+		if got := all[appid.Parse(id)].responses[2].Load(); got != want {
+			t.Errorf("%s has %d responses, want %d", id, got, want)
+		}
 	}
 }
 

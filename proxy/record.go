@@ -18,15 +18,16 @@ import (
 // its strings alias the request's buffers.
 type record struct {
 	accesslog.Record
-	summary      requestlog.Request // the part for the request log and for traces
-	trace        *tracing.Trace     // nil unless the request's spans are to be exported
-	traceState   string
-	traceID      [32]byte     // the memory of TraceID
-	probe        bool         // see result.probe
-	shard        int          // the index of the metrics shard to update
-	unserved     string       // see result.unserved
-	fromFiles    bool         // see result.fromFiles
-	failedWorker *hour.Worker // the counters of the worker, if the status is 5xx
+	summary         requestlog.Request // the part for the request log and for traces
+	trace           *tracing.Trace     // nil unless the request's spans are to be exported
+	traceState      string
+	traceID         [32]byte     // the memory of TraceID
+	probe           bool         // see result.probe
+	shard           int          // the index of the metrics shard to update
+	unserved        string       // see result.unserved
+	applicationHost string       // the host name in the application's identity
+	fromFiles       bool         // see result.fromFiles
+	failedWorker    *hour.Worker // the counters of the worker, if the status is 5xx
 }
 
 // An observer is called for every completed request, on the request's goroutine. It must neither
@@ -114,6 +115,7 @@ func (r *record) describeResult(x *exchange) {
 	t, res := &x.timing, &x.result
 	r.Duration, r.Queue, r.Connect, r.Response = t.ended.Sub(t.start), t.queued, t.connecting, t.firstByte
 	r.Balancer, r.Context, r.Worker, r.unserved, r.fromFiles = res.balancer, res.context, res.worker, res.unserved, res.fromFiles
+	r.applicationHost = x.p.table.Load().ApplicationOf(&x.facts, &x.attempt.decision).Host
 	r.RouteWanted, r.RouteChanged, r.Attempts, r.Index = res.sessionRoute, res.failedOver, res.attempts, res.index
 	r.Status, r.BytesOut, r.ClosedBy = res.status, res.sent, res.closedBy
 	r.Aborted, r.KeepAlive = x.client.broken, !x.client.closing
@@ -143,7 +145,7 @@ func (r *record) summarize(x *exchange) {
 	s.Status, s.Duration, s.ClosedBy, s.Error = r.Status, requestlog.Seconds(r.Duration), r.ClosedBy, r.Error
 	s.BytesIn, s.BytesOut, s.Stream, s.Attempts = r.BytesIn, r.BytesOut, x.result.streamed, x.attempts
 	s.Index, s.Balancer, s.Context, s.Worker, s.Failover = r.Index, r.Balancer, cmp.Or(r.Context, d.Path), r.Worker, r.RouteChanged || d.Changed
-	s.GRPCStatus = r.GRPCStatus
+	s.GRPCStatus, s.Site = r.GRPCStatus, r.applicationHost
 	s.SessionRoute, s.TraceID = "", ""
 	if x.trace.Sampled() {
 		s.TraceID = r.TraceID

@@ -120,6 +120,9 @@ func (p *Proxy) Idle(r fsm.JVMRoute) time.Duration {
 // has drained or put on hold.
 type Draining = route.Draining
 
+// Uptime returns the time since the proxy was created. The routing table's times count from then.
+func (p *Proxy) Uptime() time.Duration { return time.Since(p.started) }
+
 // Draining lists the workers and applications that operators have taken out of service, according
 // to the current routing table.
 func (p *Proxy) Draining() []Draining { return p.table.Load().Draining(time.Since(p.started)) }

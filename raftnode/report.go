@@ -16,14 +16,15 @@ import (
 // A Report is the status that a replica sends to its peers every second. Config.Report supplies the
 // traffic and worker fields, and the Replica supplies the rest. Durations are in milliseconds.
 type Report struct {
-	Ready       bool              `json:"ready"`
-	Addresses   Addresses         `json:"addresses"`
-	InFlight    []InFlight        `json:"in_flight,omitempty"`   // in-flight request counts; zero counts are omitted
-	Heard       []Heard           `json:"heard,omitempty"`       // STATUS messages received by this replica
-	Draining    []Draining        `json:"draining,omitempty"`    // workers and contexts that operators have drained or held
-	Unreachable []fsm.JVMRoute    `json:"unreachable,omitempty"` // workers that this replica cannot reach
-	Unchecked   []fsm.JVMRoute    `json:"unchecked,omitempty"`   // workers whose reachability is not known yet
-	Shared      map[string]string `json:"shared,omitempty"`      // the `shared` settings in this replica's configuration file
+	Ready         bool              `json:"ready"`
+	Addresses     Addresses         `json:"addresses"`
+	InFlight      []InFlight        `json:"in_flight,omitempty"`      // in-flight request counts; zero counts are omitted
+	Heard         []Heard           `json:"heard,omitempty"`          // STATUS messages received by this replica
+	Draining      []Draining        `json:"draining,omitempty"`       // workers and contexts that operators have drained or held
+	DrainingHosts []Draining        `json:"draining_hosts,omitempty"` // applications that are drained or held under one host name
+	Unreachable   []fsm.JVMRoute    `json:"unreachable,omitempty"`    // workers that this replica cannot reach
+	Unchecked     []fsm.JVMRoute    `json:"unchecked,omitempty"`      // workers whose reachability is not known yet
+	Shared        map[string]string `json:"shared,omitempty"`         // the `shared` settings in this replica's configuration file
 
 	LostFor map[fsm.JVMRoute]int64 `json:"lost_for_ms,omitempty"` // how long each worker in Unreachable has been unreachable
 
@@ -153,7 +154,8 @@ type InFlight struct {
 // yet.
 type Draining struct {
 	Route    fsm.JVMRoute  `json:"route"`
-	Context  fsm.Path      `json:"context"` // empty for the whole worker
+	Context  fsm.Path      `json:"context"`        // empty for the whole worker
+	Host     string        `json:"host,omitempty"` // set only in Report.DrainingHosts
 	Requests int           `json:"requests"`
 	Idle     int64         `json:"idle_ms"`            // time since the last request completed
 	Sessions *SeenSessions `json:"sessions,omitempty"` // nil in the reports of older versions

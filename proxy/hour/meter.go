@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/errorrate"
 )
 
@@ -92,7 +93,8 @@ func (m *Meter) recent(step int) Recent {
 type Minute struct {
 	Seconds      float64           `json:"seconds"` // the length of the period; 0 in reports of older versions
 	All          Recent            `json:"all"`
-	Applications map[string]Recent `json:"applications"` // by context path
+	Applications map[string]Recent `json:"applications"`    // by context path
+	Sites        map[string]Recent `json:"sites,omitempty"` // by the application's identity
 	Workers      map[string]Recent `json:"workers"`
 }
 
@@ -105,6 +107,16 @@ func (t *Traffic) Application(path string) *Meter {
 		t.applications[path] = new(Meter)
 	}
 	return t.applications[path]
+}
+
+// Site is like Application, for one of the applications at a path.
+func (t *Traffic) Site(id appid.ID) *Meter {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.sites[id] == nil {
+		t.sites[id] = new(Meter)
+	}
+	return t.sites[id]
 }
 
 func (t *Traffic) counts() counts {
@@ -125,6 +137,9 @@ func (t *Traffic) advanceWindows(began time.Duration) {
 	for _, m := range t.applications {
 		m.advance(i)
 	}
+	for _, m := range t.sites {
+		m.advance(i)
+	}
 	for _, w := range t.workers {
 		w.meter.advance(i)
 	}
@@ -135,11 +150,17 @@ func (t *Traffic) lastMinute(up time.Duration) Minute {
 		Seconds:      max(up-t.windowStarts[(t.count+1)%windowSteps], time.Second).Seconds(),
 		All:          t.window.recent(t.count, t.counts()),
 		Applications: map[string]Recent{},
+		Sites:        map[string]Recent{},
 		Workers:      map[string]Recent{},
 	}
 	for path, meter := range t.applications {
 		if r := meter.recent(t.count); r.Requests > 0 {
 			m.Applications[path] = r
+		}
+	}
+	for id, meter := range t.sites {
+		if r := meter.recent(t.count); r.Requests > 0 {
+			m.Sites[id.String()] = r
 		}
 	}
 	for route, w := range t.workers {
@@ -156,10 +177,10 @@ func (t *Traffic) ApplicationErrors(now time.Time, up time.Duration) (list []err
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.tickLocked(now, up)
-	for path, meter := range t.applications {
+	for id, meter := range t.sites {
 		errors := meter.workerErrors.Load() - meter.window.start(t.count).workerErrors // before the requests, so that it never exceeds them
 		if r := meter.recent(t.count); r.Requests > 0 {
-			list = append(list, errorrate.Application{Context: path, Requests: r.Requests, Errors: errors, Workers: r.Failing})
+			list = append(list, errorrate.Application{Context: string(id.Path), Host: id.Host, Requests: r.Requests, Errors: errors, Workers: r.Failing})
 		}
 	}
 	return list

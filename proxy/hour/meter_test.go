@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/appid"
 )
 
 // Recent figures include the current step, sum over replicas and expire after a minute.
@@ -68,7 +70,7 @@ func TestSeriesHasTheLastHourNewestFirst(t *testing.T) {
 func TestApplicationErrorsCountOnlyThoseOfWorkersAndExpire(t *testing.T) {
 	start := time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 	traffic := New(1, start)
-	meter := traffic.Application("/shop")
+	meter := traffic.Site(appid.Parse("/shop"))
 	meter.Count(200, time.Millisecond, nil)
 	meter.Count(503, time.Millisecond, nil)
 	meter.Count(500, time.Millisecond, traffic.Worker("w1"))

@@ -3,6 +3,7 @@ package hour
 import (
 	"slices"
 
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/counters"
 )
 
@@ -35,6 +36,18 @@ func (t *Traffic) Series(path, route string) (list []counters.Point) {
 	if w := t.workers[route]; m == nil && w != nil {
 		m = &w.meter
 	}
+	return m.points()
+}
+
+// SiteSeries is like Series, for one of the applications at a path.
+func (t *Traffic) SiteSeries(id appid.ID) []counters.Point {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.sites[id].points()
+}
+
+// points returns the steps of m, which can be nil, newest first. Traffic.mu must be held.
+func (m *Meter) points() (list []counters.Point) {
 	if m != nil && m.series != nil {
 		list = slices.Clone(m.series.points)
 	}

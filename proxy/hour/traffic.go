@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/proxy/tally"
 )
 
@@ -36,7 +37,8 @@ type Traffic struct {
 	count   int              // the number of completed steps
 	workers map[string]*Worker
 
-	applications map[string]*Meter
+	applications map[string]*Meter // by context path
+	sites        map[appid.ID]*Meter
 	window       window                     // of all requests
 	windowStarts [windowSteps]time.Duration // the uptime of each entry in the windows
 }
@@ -53,7 +55,7 @@ type Step struct {
 // New returns a Traffic whose first step starts at the given time. The shards argument is passed to
 // tally.NewGroup.
 func New(shards int, now time.Time) *Traffic {
-	return &Traffic{live: tally.NewGroup(shards, cellCount), next: stepLength(now), workers: map[string]*Worker{}, applications: map[string]*Meter{}}
+	return &Traffic{live: tally.NewGroup(shards, cellCount), next: stepLength(now), workers: map[string]*Worker{}, applications: map[string]*Meter{}, sites: map[appid.ID]*Meter{}}
 }
 
 // stepLength returns the length of a step that starts at the given time. Steps end at wall-clock

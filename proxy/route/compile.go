@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/planted"
 )
 
@@ -226,23 +227,26 @@ func (b *builder) fillEntries(w *worker, n *fsm.Node, old *worker) {
 	for i := range n.VHosts {
 		v := &n.VHosts[i]
 		names := w.addVHost(v.Aliases, n.Config.Fixed, old, &b.recent)
+		host := new(appid.MainHost(v.Aliases, n.Route, n.Config.Host))
 		for j := range v.Contexts {
 			c := &v.Contexts[j]
-			w.addEntry(names, contextID{v.ID, c.Path}, int64(v.ID), contextStatus(n.Effective(c)))
+			w.addEntry(names, host, contextID{v.ID, c.Path}, int64(v.ID), contextStatus(n.Effective(c)))
 		}
 	}
 	var names *aliasSet
+	var host *string
 	for i := range n.Linger {
 		l := &n.Linger[i]
 		if i == 0 || !l.SameAliases(&n.Linger[i-1]) {
 			names = w.addVHost(l.Aliases, n.Config.Fixed, old, &b.recent)
+			host = new(appid.MainHost(l.Aliases, n.Route, n.Config.Host))
 		}
 		s := lingering
 		if n.EffectiveLinger() == fsm.EffStopped {
 			s = stopped
 		}
 		if !w.hasCurrentContext(n, names, l.Path) {
-			w.addEntry(names, contextID{-1 - i, l.Path}, 1<<23|int64(i), s)
+			w.addEntry(names, host, contextID{-1 - i, l.Path}, 1<<23|int64(i), s)
 		}
 	}
 	if !slices.IsSortedFunc(w.entries, compareEntries) {
@@ -250,7 +254,7 @@ func (b *builder) fillEntries(w *worker, n *fsm.Node, old *worker) {
 	}
 }
 
-func (w *worker) addEntry(names *aliasSet, at contextID, key int64, s contextStatus) {
+func (w *worker) addEntry(names *aliasSet, host *string, at contextID, key int64, s contextStatus) {
 	if at.path[0] != '/' || len(at.path) > fsm.MaxContext {
 		return // skip a context whose path no request can match
 	}
@@ -260,6 +264,7 @@ func (w *worker) addEntry(names *aliasSet, at contextID, key int64, s contextSta
 	w.entries = append(w.entries, entry{
 		candidate: candidate{node: w.node, key: w.node.Number<<keyShift | key, status: s},
 		aliases:   names,
+		host:      host,
 		id:        at,
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/proxy/internal/outlier"
 )
 
@@ -15,7 +16,7 @@ var checkedApplication = fsm.Application{HealthCheck: fsm.HealthCheck{Path: "/up
 
 // contextOf returns a context of a worker.
 func (w *fixture) contextOf(route string, path fsm.Path) (found *Context) {
-	w.table.eachContext(fsm.JVMRoute(route), path, func(c *Context) { found = c })
+	w.table.eachContext(fsm.JVMRoute(route), appid.ID{Path: path}, func(c *Context) { found = c })
 	return found
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 )
 
 // A Client is a client that still uses a draining context.
@@ -51,7 +52,12 @@ func (x *Context) RecordClient(c Client) {
 // Clients returns the recorded clients of a worker's contexts at a path. An empty route selects all
 // workers, and an empty path all contexts.
 func (t *Table) Clients(r fsm.JVMRoute, path fsm.Path) (list []Client) {
-	t.eachContext(r, path, func(c *Context) {
+	return t.ClientsOf(r, appid.ID{Path: path})
+}
+
+// ClientsOf is like Clients, for the contexts that a selector matches.
+func (t *Table) ClientsOf(r fsm.JVMRoute, id appid.ID) (list []Client) {
+	t.eachContext(r, id, func(c *Context) {
 		if recent := c.clients.Load(); recent != nil {
 			recent.mu.Lock()
 			defer recent.mu.Unlock()

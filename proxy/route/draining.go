@@ -6,16 +6,38 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 )
 
 // Draining reports a replica's remaining activity for a drained or held worker or application.
 type Draining struct {
 	Route    fsm.JVMRoute // "" means all workers
 	Path     fsm.Path     // "" means the whole worker
+	Host     string       // restricts a drain on all workers to the virtual hosts with this alias
 	Requests int          // number of requests in flight
 	// Idle is the time since the last request ended, or since the replica started. Requests without
 	// a session are included, because the worker may have created a session for them.
 	Idle time.Duration
+}
+
+// Application returns the selector for the drained contexts. Its path is empty for a whole worker.
+func (d Draining) Application() appid.ID { return appid.ID{Host: d.Host, Path: d.Path} }
+
+// DrainingHosts is like Draining, for the applications that are drained or held under one host name.
+// Draining covers them too, but together with the other sites at their paths.
+func (t *Table) DrainingHosts(running time.Duration) (list []Draining) {
+	for _, h := range t.state.AppHolds() {
+		if h.Alias == "" {
+			continue
+		}
+		d := Draining{Path: h.Path, Host: h.Alias, Idle: running}
+		t.eachContext("", d.Application(), func(c *Context) {
+			d.Requests += int(c.InFlight())
+			d.Idle = min(d.Idle, running-time.Duration(c.ended.Load()))
+		})
+		list = append(list, d)
+	}
+	return list
 }
 
 // Draining lists the workers and applications that are drained or held. The running argument is the
@@ -23,7 +45,7 @@ type Draining struct {
 func (t *Table) Draining(running time.Duration) (list []Draining) {
 	add := func(r fsm.JVMRoute, path fsm.Path) {
 		inFlight, ended := t.Use(r, path)
-		list = append(list, Draining{r, path, int(inFlight), running - ended})
+		list = append(list, Draining{Route: r, Path: path, Requests: int(inFlight), Idle: running - ended})
 	}
 	var held []*Node
 	for _, i := range t.state.Intents() {

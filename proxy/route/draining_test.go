@@ -74,12 +74,12 @@ func TestDrainingListsEachTargetOnceWithItsActivity(t *testing.T) {
 		w.apply(t, c)
 	}
 	want := []Draining{
-		{"w1", "", 4, 10 * time.Second},
-		{"w1", "/a", 3, 40 * time.Second},
-		{"w1", "/b", 1, 10 * time.Second},
-		{"w2", "/b", 0, time.Minute},
-		{"", "/a", 5, 30 * time.Second},
-		{"", "/c", 0, time.Minute},
+		{Route: "w1", Path: "", Requests: 4, Idle: 10 * time.Second},
+		{Route: "w1", Path: "/a", Requests: 3, Idle: 40 * time.Second},
+		{Route: "w1", Path: "/b", Requests: 1, Idle: 10 * time.Second},
+		{Route: "w2", Path: "/b", Requests: 0, Idle: time.Minute},
+		{Route: "", Path: "/a", Requests: 5, Idle: 30 * time.Second},
+		{Route: "", Path: "/c", Requests: 0, Idle: time.Minute},
 	}
 	if got := w.table.Draining(time.Minute); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/bytesconv"
 	"golang.org/x/net/idna"
 )
@@ -100,6 +101,7 @@ type aliasSet struct {
 	names      []string // normalized, sorted and deduplicated
 	key        string   // equal for two sets if their names and exclusive fields are equal
 	matchesAll bool     // the names include "*", which matches every host
+	namesSite  bool     // not all names are default aliases or machine names
 	exclusive  bool     // the virtual host serves only these names, as an operator configured for a static worker
 }
 
@@ -112,6 +114,7 @@ func newAliases(as []string, fixed bool) *aliasSet {
 	names = slices.Compact(names)
 	// Joining with commas is unambiguous, because no name can contain a comma.
 	a := &aliasSet{raw: as, names: names, key: strings.Join(names, ","), matchesAll: slices.Contains(names, "*")}
+	a.namesSite = appid.MainHost(as, "", "") != ""
 	if a.exclusive = fixed && !a.matchesAll; a.exclusive {
 		a.key += ","
 	}

@@ -161,6 +161,7 @@ type Context struct {
 	ended    atomic.Int64 // time at which the last request ended; see Ended
 
 	application atomic.Pointer[fsm.Application] // see Application
+	host        atomic.Pointer[string]          // see ID
 	policy      atomic.Pointer[Policy]          // see cookiePolicy
 	routeless   atomic.Pointer[string]          // see NoteCookies
 	sessions    atomic.Pointer[sessionTracker]  // nil until the first response with a session_timeout

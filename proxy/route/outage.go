@@ -10,6 +10,7 @@ import (
 	"unsafe"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 )
 
 // An application is expected if it has an outage or a min_workers setting. While no worker has it, its
@@ -19,6 +20,7 @@ import (
 type expectedApp struct {
 	path     string
 	hosts    []string // normalized; empty means all hosts
+	mainHost string   // see appid.MainHost
 	hostBits uint64   // the hostBit of each host that the application can have
 	balancer string   // "" means all balancers
 	outage   *fsm.Outage
@@ -88,6 +90,11 @@ func (e *expectedApps) requiredFor(host string) *expectedApp {
 
 // newExpectedApp returns a with the given hosts.
 func newExpectedApp(a expectedApp, aliases []string) *expectedApp {
+	var lastWorker fsm.JVMRoute
+	if a.outage != nil {
+		lastWorker = a.outage.Worker
+	}
+	a.mainHost = appid.MainHost(aliases, lastWorker, "")
 	a.hosts = make([]string, len(aliases))
 	for i, alias := range aliases {
 		a.hosts[i] = normalizeAlias(alias)

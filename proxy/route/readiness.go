@@ -41,7 +41,7 @@ func (t *Table) Unready(r fsm.JVMRoute, path fsm.Path, ifReleased bool) (ready [
 			case c.Status != fsm.Enabled:
 				return nil, name + " is " + strings.ToLower(c.Status.String())
 			case !ifReleased && t.state.Withholds(record, v.Aliases, c.Path):
-				return nil, "the rollout of " + name + " is " + t.state.Rollout(c.Path).String()
+				return nil, "the rollout of " + name + " is " + t.state.RolloutOn(record, v.Aliases, c.Path).String()
 			case x.context.AwaitsCheck():
 				return nil, name + " has not passed its health check yet"
 			case h.BlocksNewSessions() && (h.State == HealthFailing || !ifReleased): // only new sessions can end an ejection

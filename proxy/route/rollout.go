@@ -37,8 +37,8 @@ type rolloutStep struct {
 
 // rollouts holds the compiled rollouts of a table.
 type rollouts struct {
-	source []*fsm.Rollout      // from fsm.State.Rollouts, kept to detect changes
-	byPath map[string]*rollout // nil if there are none
+	source []*fsm.Rollout        // from fsm.State.Rollouts, kept to detect changes
+	byPath map[string][]*rollout // nil if there are none
 }
 
 // update compiles the rollouts of s. A rollout keeps its counters until it starts another step.
@@ -48,7 +48,7 @@ func (all *rollouts) update(s *fsm.State) {
 		return
 	}
 	if *all = (rollouts{source: now}); len(now) > 0 {
-		all.byPath = map[string]*rollout{}
+		all.byPath = map[string][]*rollout{}
 	}
 	for _, x := range now {
 		r := &rollout{Rollout: x, testers: parseNetworks(x.Plan.PreviewClients), step: new(rolloutStep)}
@@ -57,11 +57,34 @@ func (all *rollouts) update(s *fsm.State) {
 		r.cookie = "QUORATE_VERSION_" + strconv.FormatUint(xxhash.Sum64String(string(x.Path))>>40, 36)
 		id := strconv.FormatInt(x.ID, 36)
 		r.values[fsm.OldVersion], r.values[fsm.NewVersion] = "old-"+id, "new-"+id
-		if was := old[string(x.Path)]; was != nil && was.ID == x.ID && was.Step == x.Step {
-			r.step = was.step
+		for _, was := range old[string(x.Path)] {
+			if was.ID == x.ID && was.Step == x.Step {
+				r.step = was.step
+			}
 		}
-		all.byPath[string(x.Path)] = r
+		all.byPath[string(x.Path)] = append(all.byPath[string(x.Path)], r)
 	}
+}
+
+// rolloutAt returns the rollout in which the request takes part, or nil.
+func (e *selection) rolloutAt(path string) *rollout {
+	for _, r := range e.table.rollouts.byPath[path] {
+		for i := range e.hostGroups {
+			p := &e.hostGroups[i]
+			if p.balancer == e.balancer && e.filter.admits(p) && r.coversSet(p.balancer, p.aliases) {
+				return r
+			}
+		}
+	}
+	return nil
+}
+
+// coversSet is like Covers, but allocates nothing.
+func (r *rollout) coversSet(b *Balancer, aliases *aliasSet) bool {
+	if r.Unnamed {
+		return !aliases.namesSite && b.Name == r.Balancer
+	}
+	return r.Covers(b.Name, aliases.raw)
 }
 
 // isSplit reports whether both versions receive new sessions.
@@ -79,10 +102,8 @@ type assignment struct {
 
 // assignVersion restricts e to a version, if the application at path has a rollout.
 func (d *Decision) assignVersion(e *selection, f *Request, path string, tr *trace) {
-	r := e.table.rollouts.byPath[path]
-	if r == nil || !slices.ContainsFunc(e.hostGroups, func(p hostGroup) bool {
-		return p.balancer == e.balancer && e.filter.admits(&p) && r.Covers(p.balancer.Name, p.aliases.raw)
-	}) {
+	r := e.rolloutAt(path)
+	if r == nil {
 		return
 	}
 	a := &d.assignment

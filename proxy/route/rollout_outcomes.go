@@ -63,10 +63,12 @@ func (c *versionCounters) load() (v errorrate.Version) {
 
 // RolloutOutcomes returns this replica's outcomes for each rollout that is running or paused.
 func (t *Table) RolloutOutcomes() (list []errorrate.Step) {
-	for path, r := range t.rollouts.byPath {
-		if r.IsAnalyzed() {
-			list = append(list, errorrate.Step{Context: path, Rollout: r.ID, Number: r.Step,
-				Old: r.step.outcomes[fsm.OldVersion].load(), New: r.step.outcomes[fsm.NewVersion].load()})
+	for path, rollouts := range t.rollouts.byPath {
+		for _, r := range rollouts {
+			if r.IsAnalyzed() {
+				list = append(list, errorrate.Step{Context: path, Rollout: r.ID, Number: r.Step,
+					Old: r.step.outcomes[fsm.OldVersion].load(), New: r.step.outcomes[fsm.NewVersion].load()})
+			}
 		}
 	}
 	return list

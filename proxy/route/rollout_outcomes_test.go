@@ -81,7 +81,7 @@ func TestOnlyFirstAttemptsWithAFreeChoiceCountAsDrawn(t *testing.T) {
 		"lost session":   {func(_ *fixture, f *Request) { f.Cookies = []string{"JSESSIONID=a.gone"} }, 0},
 		"second attempt": {func(w *fixture, f *Request) { f.Avoid(w.table.Node("w3")) }, 0},
 		"no worker of the drawn version": {func(w *fixture, _ *Request) {
-			w.table.rollouts.byPath["/shop"].step.owed.Store(1 << 30)
+			w.table.rollouts.byPath["/shop"][0].step.owed.Store(1 << 30)
 			w.apply(t, statusCommand("w1", -1))
 		}, 0},
 	} {
@@ -104,7 +104,7 @@ func TestDrawMakesUpForEarlierDraws(t *testing.T) {
 	}{{16_001, 16_001 - 95, "w1"}, {-843, -843 + 5, "w2"}} {
 		w := startRollout(t, 1)
 		w.act(t, fsm.RolloutPromote)
-		owed := &w.table.rollouts.byPath["/shop"].step.owed
+		owed := &w.table.rollouts.byPath["/shop"][0].step.owed
 		for range 50 {
 			owed.Store(c.owed)
 			if d := w.complete(pathRequest("/shop"), false); d.Node.Route != c.want || owed.Load() != c.wantOwed {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/internal/base/sessioncount"
 )
@@ -60,11 +61,14 @@ func (d *Decision) RecordSession(f *Request, created string, at time.Duration) {
 
 // eachContext calls visit for the contexts of a worker at a path. An empty route selects all
 // workers, and an empty path all contexts.
-func (t *Table) eachContext(r fsm.JVMRoute, path fsm.Path, visit func(*Context)) {
+func (t *Table) eachContext(r fsm.JVMRoute, id appid.ID, visit func(*Context)) {
+	if t.useAlias == aliasNever {
+		id.Host = ""
+	}
 	each := func(_ string, w *worker) {
 		for i := range w.entries {
-			if c := w.entries[i].context; path == "" || c.Path == path {
-				visit(c)
+			if x := &w.entries[i]; id.Path == "" || id.Selects(x.aliases.raw, x.id.path) {
+				visit(x.context)
 			}
 		}
 	}
@@ -78,7 +82,12 @@ func (t *Table) eachContext(r fsm.JVMRoute, path fsm.Path, visit func(*Context))
 // SessionTimeout returns the longest session_timeout of a worker's contexts at a path, and the paths
 // of those that have none. An empty route selects all workers, and an empty path all contexts.
 func (t *Table) SessionTimeout(r fsm.JVMRoute, path fsm.Path) (longest time.Duration, unset []string) {
-	t.eachContext(r, path, func(c *Context) {
+	return t.SessionTimeoutOf(r, appid.ID{Path: path})
+}
+
+// SessionTimeoutOf is like SessionTimeout, for the contexts that a selector matches.
+func (t *Table) SessionTimeoutOf(r fsm.JVMRoute, id appid.ID) (longest time.Duration, unset []string) {
+	t.eachContext(r, id, func(c *Context) {
 		if ms := c.Application().SessionTimeout; ms > 0 {
 			longest = max(longest, time.Duration(ms)*time.Millisecond)
 		} else {
@@ -93,11 +102,16 @@ func (t *Table) SessionTimeout(r fsm.JVMRoute, path fsm.Path) (longest time.Dura
 // selects contexts like SessionTimeout, and running is the replica's uptime. complete is false if
 // the replica has tracked a context for less than its timeout.
 func (t *Table) SeenSessions(r fsm.JVMRoute, path fsm.Path, running time.Duration) (seen sessioncount.Sample, complete bool) {
+	return t.SeenSessionsOf(r, appid.ID{Path: path}, running)
+}
+
+// SeenSessionsOf is like SeenSessions, for the contexts that a selector matches.
+func (t *Table) SeenSessionsOf(r fsm.JVMRoute, id appid.ID, running time.Duration) (seen sessioncount.Sample, complete bool) {
 	if !t.hasApplications {
 		return seen, true
 	}
 	complete = true
-	t.eachContext(r, path, func(c *Context) {
+	t.eachContext(r, id, func(c *Context) {
 		timeout := time.Duration(c.Application().SessionTimeout) * time.Millisecond
 		if timeout == 0 {
 			return

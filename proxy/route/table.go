@@ -83,6 +83,7 @@ type worker struct {
 type entry struct {
 	candidate
 	aliases *aliasSet
+	host    *string // see appid.MainHost; shared by the entries of a virtual host
 	id      contextID
 }
 

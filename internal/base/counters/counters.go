@@ -7,6 +7,7 @@ import "time"
 // the listeners.
 type Query struct {
 	Context string `json:"context"`
+	Host    string `json:"host,omitempty"` // selects one of the applications at the path
 	Worker  string `json:"worker"`
 }
 

@@ -1,9 +1,11 @@
 package errorrate
 
-// An Application is one replica's count of the last minute's requests to a context path.
+// An Application is one replica's count of the last minute's requests to an application.
 type Application struct {
-	// Context is the context path, on all virtual hosts.
+	// Context is the context path.
 	Context string `json:"context"`
+	// Host is the host name in the application's identity. Release 0.4.0 reports all sites at a path together.
+	Host string `json:"host,omitempty"`
 	// Requests is the number of completed requests.
 	Requests uint32 `json:"requests"`
 	// Errors is the number of 5xx responses that a worker sent, or caused by its failure to respond.

@@ -1,6 +1,7 @@
 package overload
 
 import (
+	"cmp"
 	"log/slog"
 	"strconv"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 )
 
 // Applications holds a Queue for each item of shared.applications that has a limit.
@@ -94,9 +96,9 @@ func (s *Applications) newIndex(old *index, settings *fsm.Settings) *index {
 		if a == nil {
 			a = &Application{set: s, name: NameOf(item), context: strings.ToValidUTF8(item.Context, "?")}
 			if len(item.Hosts) > 0 {
-				a.alias = item.Hosts[0]
+				a.alias = strings.ToValidUTF8(cmp.Or(appid.MainHost(item.Hosts, "", ""), item.Hosts[0]), "?")
 			}
-			s.addSeries(a.context)
+			s.addSeries(a.context, a.alias)
 		}
 		a.configure(item.Concurrency, int(s.replicas.Load()))
 		x.list, x.byItem[item], x.byName[a.name] = append(x.list, a), a, a

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -88,10 +90,10 @@ func (s *Applications) Usage() (list []Usage) {
 // Record counts a request that has left the queue after waiting for the given time, or was rejected.
 func (a *Application) Record(waited time.Duration, session, rejected bool) {
 	if waited > 0 {
-		a.set.waits.WithLabelValues(a.context).Observe(waited.Seconds())
+		a.set.waits.WithLabelValues(a.context, a.alias).Observe(waited.Seconds())
 	}
 	if rejected {
-		a.set.rejections.WithLabelValues(a.context, strconv.FormatBool(session)).Inc()
+		a.set.rejections.WithLabelValues(a.context, a.alias, strconv.FormatBool(session)).Inc()
 	}
 	now := time.Now()
 	a.mu.Lock()
@@ -142,22 +144,22 @@ type metrics struct {
 func newMetrics() metrics {
 	return metrics{
 		prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "quorate_application_queue_duration_seconds", Buckets: []float64{0.005, 0.025, 0.1, 0.5, 1, 2.5, 5, 10, 30},
-			Help: "Time for which queued requests waited for a slot of the application."}, []string{"context"}),
+			Help: "Time for which queued requests waited for a slot of the application."}, []string{"context", "host"}),
 		prometheus.NewCounterVec(prometheus.CounterOpts{Name: "quorate_application_rejected_requests_total",
-			Help: "Requests that received 503 because the application was at its concurrency limit."}, []string{"context", "session"}),
+			Help: "Requests that received 503 because the application was at its concurrency limit."}, []string{"context", "host", "session"}),
 	}
 }
 
 // addSeries starts the series of an application at 0, so that rate() includes the first rejections.
-func (m metrics) addSeries(context string) {
-	m.waits.WithLabelValues(context)
-	m.rejections.WithLabelValues(context, "true")
-	m.rejections.WithLabelValues(context, "false")
+func (m metrics) addSeries(context, host string) {
+	m.waits.WithLabelValues(context, host)
+	m.rejections.WithLabelValues(context, host, "true")
+	m.rejections.WithLabelValues(context, host, "false")
 }
 
 var (
-	slotsDesc  = prometheus.NewDesc("quorate_application_slots_in_use", "Requests of this replica that count towards the application's concurrency limits.", []string{"context"}, nil)
-	lengthDesc = prometheus.NewDesc("quorate_application_queue_length", "Requests that wait for a slot of the application.", []string{"context"}, nil)
+	slotsDesc  = prometheus.NewDesc("quorate_application_slots_in_use", "Requests of this replica that count towards the application's concurrency limits.", []string{"context", "host"}, nil)
+	lengthDesc = prometheus.NewDesc("quorate_application_queue_length", "Requests that wait for a slot of the application.", []string{"context", "host"}, nil)
 )
 
 // Describe implements prometheus.Collector.
@@ -172,13 +174,14 @@ func (s *Applications) Describe(ch chan<- *prometheus.Desc) {
 func (s *Applications) Collect(ch chan<- prometheus.Metric) {
 	s.waits.Collect(ch)
 	s.rejections.Collect(ch)
-	byContext := map[string]Usage{} // several items can have the same context
+	sums := map[appid.ID]Usage{} // the items of several balancers can have the same labels
 	for _, u := range s.Usage() {
-		u.Add(byContext[u.Context])
-		byContext[u.Context] = u
+		id := appid.ID{Host: u.Alias, Path: fsm.Path(u.Context)}
+		u.Add(sums[id])
+		sums[id] = u
 	}
-	for context, u := range byContext {
-		ch <- prometheus.MustNewConstMetric(slotsDesc, prometheus.GaugeValue, float64(u.InFlight), context)
-		ch <- prometheus.MustNewConstMetric(lengthDesc, prometheus.GaugeValue, float64(u.Queued), context)
+	for id, u := range sums {
+		ch <- prometheus.MustNewConstMetric(slotsDesc, prometheus.GaugeValue, float64(u.InFlight), string(id.Path), id.Host)
+		ch <- prometheus.MustNewConstMetric(lengthDesc, prometheus.GaugeValue, float64(u.Queued), string(id.Path), id.Host)
 	}
 }

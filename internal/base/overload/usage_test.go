@@ -119,7 +119,7 @@ func TestOverloadIsLoggedOnceAndEndsAfterTenCalmSeconds(t *testing.T) {
 	})
 }
 
-func TestMetricsAddUpTheItemsOfAContext(t *testing.T) {
+func TestMetricsTellTheSitesOfAContextApart(t *testing.T) {
 	s := NewApplications(slog.New(slog.DiscardHandler))
 	limits := fsm.Concurrency{Total: 1, Queue: 5}
 	items := []fsm.Application{{Context: "/shop", Hosts: []string{"a", "b"}, Concurrency: limits}, {Context: "/shop", Concurrency: limits}}
@@ -154,11 +154,16 @@ func TestMetricsAddUpTheItemsOfAContext(t *testing.T) {
 		}
 	}
 	want := []string{
-		"queue_duration_seconds /shop: 2",
-		"queue_length /shop: 4",
-		"rejected_requests_total /shop false: 0",
-		"rejected_requests_total /shop true: 2",
-		"slots_in_use /shop: 2",
+		"queue_duration_seconds /shop : 1",
+		"queue_duration_seconds /shop a: 1",
+		"queue_length /shop : 2",
+		"queue_length /shop a: 2",
+		"rejected_requests_total /shop  false: 0",
+		"rejected_requests_total /shop  true: 1",
+		"rejected_requests_total /shop a false: 0",
+		"rejected_requests_total /shop a true: 1",
+		"slots_in_use /shop : 1",
+		"slots_in_use /shop a: 1",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)

@@ -9,6 +9,9 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 )
 
 // Limits on the number of results.
@@ -25,13 +28,14 @@ type Query struct {
 	Limit    int
 	Since    time.Time
 
-	statuses              [][2]int // inclusive ranges
-	context, worker, path string
-	encodedPath           string // the path as browsers send it
-	client                netip.Prefix
-	slower                time.Duration
-	until                 time.Time
-	elsewhere             bool // the query is for another replica
+	statuses     [][2]int // inclusive ranges
+	application  appid.ID
+	worker, path string
+	encodedPath  string // the path as browsers send it
+	client       netip.Prefix
+	slower       time.Duration
+	until        time.Time
+	elsewhere    bool // the query is for another replica
 
 	// While following, a replica returns the requests that ended in the period from after to cursor.
 	after, cursor time.Time
@@ -84,10 +88,12 @@ func (q *Query) set(name, value, replica string, now time.Time) (err error) {
 	case "worker":
 		q.worker = value
 	case "context":
-		if q.context = value; value != "/" {
-			q.context = strings.TrimSuffix(value, "/")
+		q.application = appid.Parse(value)
+		path := string(q.application.Path)
+		if path != "/" {
+			q.application.Path = fsm.Path(strings.TrimSuffix(path, "/"))
 		}
-		return require(value[0] == '/', "must be a context path, such as /shop")
+		return require(path[0] == '/', "must be a context path such as /shop, or have a host name, as in shop.example/")
 	case "path":
 		if q.path = strings.TrimSuffix(value, ellipsis); !strings.Contains(value, "%") {
 			q.encodedPath = (&url.URL{Path: q.path}).EscapedPath()
@@ -164,7 +170,7 @@ func (q *Query) Matches(r *Request) bool {
 	switch {
 	case q.elsewhere, q.ID != "" && r.ID != q.ID,
 		q.statuses != nil && !slices.ContainsFunc(q.statuses, func(s [2]int) bool { return s[0] <= r.Status && r.Status <= s[1] }),
-		q.context != "" && r.Context != q.context,
+		q.application.Path != "" && !q.selectsApplicationOf(r),
 		q.worker != "" && r.Worker != q.worker && !slices.ContainsFunc(r.Attempts, func(a Attempt) bool { return a.Worker == q.worker }),
 		!strings.HasPrefix(r.Path, q.path) && (q.encodedPath == "" || !strings.HasPrefix(r.Path, q.encodedPath)),
 		q.slower > 0 && (time.Duration(r.Duration) < q.slower || r.Stream),
@@ -176,6 +182,13 @@ func (q *Query) Matches(r *Request) bool {
 		return err == nil && q.client.Contains(a.WithZone(""))
 	}
 	return true
+}
+
+// selectsApplicationOf reports whether r is for the selected application. The host can be that of the
+// application's identity, or the requested one.
+func (q *Query) selectsApplicationOf(r *Request) bool {
+	host := q.application.Host
+	return r.Context == string(q.application.Path) && (host == "" || host == r.Site || host == fsm.CanonicalHost(r.Host))
 }
 
 // canMatch reports whether q can select a request of a class.

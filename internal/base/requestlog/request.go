@@ -34,6 +34,7 @@ type Request struct {
 	Index        uint64    `json:"index"`                   // the log index of the routing state; 0 if the request was refused before routing
 	Balancer     string    `json:"balancer,omitempty"`      // the balancer that served it
 	Context      string    `json:"context,omitempty"`       // the context path of the application
+	Site         string    `json:"site,omitempty"`          // the host name in the application's [identity](sites.md#naming-an-application)
 	Worker       string    `json:"worker,omitempty"`        // the worker that served it
 	SessionRoute string    `json:"session_route,omitempty"` // the route in its session ID, if that is a known worker
 	Attempts     []Attempt `json:"attempts,omitempty"`      // the calls to workers and authentication services, in order

@@ -31,11 +31,12 @@ type Missing struct {
 
 // A PathTotal sums the requests for one path.
 type PathTotal struct {
-	Path    string  `json:"path"`    // the requested path
-	Count   int     `json:"count"`   // the number of requests
-	Errors  int     `json:"errors"`  // the number of 5xx responses
-	Total   Seconds `json:"total"`   // the sum of the durations, without streams
-	Longest Seconds `json:"longest"` // the longest duration
+	Path    string  `json:"path"`           // the requested path
+	Site    string  `json:"site,omitempty"` // the host name in the [identity](sites.md#naming-an-application) of the application
+	Count   int     `json:"count"`          // the number of requests
+	Errors  int     `json:"errors"`         // the number of 5xx responses
+	Total   Seconds `json:"total"`          // the sum of the durations, without streams
+	Longest Seconds `json:"longest"`        // the longest duration
 }
 
 // Average returns the mean duration.
@@ -47,15 +48,18 @@ var rankings = map[string]func(*PathTotal) int64{
 	"errors": func(t *PathTotal) int64 { return int64(t.Errors) },
 }
 
-type pathTotals map[string]PathTotal
+type pathTotals map[sitePath]PathTotal
+
+type sitePath struct{ site, path string }
 
 func (all pathTotals) add(t PathTotal) {
-	sum := all[t.Path]
-	all[t.Path] = PathTotal{t.Path, sum.Count + t.Count, sum.Errors + t.Errors, sum.Total + t.Total, max(sum.Longest, t.Longest)}
+	key := sitePath{t.Site, t.Path}
+	sum := all[key]
+	all[key] = PathTotal{t.Path, t.Site, sum.Count + t.Count, sum.Errors + t.Errors, sum.Total + t.Total, max(sum.Longest, t.Longest)}
 }
 
 func (all pathTotals) addRequest(r *Request, weight int) {
-	t := PathTotal{Path: strings.Clone(r.Path), Count: weight}
+	t := PathTotal{Path: strings.Clone(r.Path), Site: r.Site, Count: weight}
 	if r.Status >= 500 {
 		t.Errors = weight
 	}
@@ -68,7 +72,7 @@ func (all pathTotals) addRequest(r *Request, weight int) {
 func (all pathTotals) ranked(by string, limit int) []PathTotal {
 	rank := rankings[by]
 	list := slices.SortedFunc(maps.Values(all), func(a, b PathTotal) int {
-		return cmp.Or(cmp.Compare(rank(&b), rank(&a)), strings.Compare(a.Path, b.Path))
+		return cmp.Or(cmp.Compare(rank(&b), rank(&a)), strings.Compare(a.Path, b.Path), strings.Compare(a.Site, b.Site))
 	})
 	return list[:min(len(list), limit)]
 }

@@ -156,7 +156,7 @@ func groupByApplication(members []*member, byHost bool) (groups [][]*member) {
 		own, candidates := []key{anyHost}, []key{first}
 		if hosts := x.Hosts(); byHost && len(hosts) > 0 {
 			own = nil
-			for _, host := range hosts {
+			for _, host := range fsm.DistinctAliases(hosts, fsm.JVMRoute(x.Node.Route)) {
 				own = append(own, key{first.path, first.balancer, host, first.settings})
 			}
 			candidates = append(own, anyHost)

@@ -225,9 +225,9 @@ func TestOneClientEjectsNoWorker(t *testing.T) {
 
 func TestOnlyWorkersWithACommonHostAreCompared(t *testing.T) {
 	run(t, 0, fsm.Application{}, func(r *rig) {
-		r.register("a1", "a.example", "a1.example")
-		r.register("a2", "a.example", "a2.example")
-		r.register("b1", "b.example")
+		r.register("a1", "a.example", "a1.example", "localhost")
+		r.register("a2", "a.example", "a2.example", "localhost")
+		r.register("b1", "b.example", "localhost")
 		for range 500 {
 			r.send(request("a.example", "/shop"), "a2")
 			r.send(request("b.example", "/shop"), "b1")
