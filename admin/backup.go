@@ -16,6 +16,8 @@ type Restored struct {
 	Skipped     []string `json:"skipped"`
 	Diff        string   `json:"diff"`        // the change of the shared settings, as a unified diff of YAML with secrets masked
 	Unconfirmed []string `json:"unconfirmed"` // the replicas that are [not known to have applied](#unconfirmed-changes) the change
+	// Impact lists the [applications](sites.md#naming-an-application) that the change makes unavailable.
+	Impact []string `json:"impact,omitempty"`
 }
 
 // RestoreRequest is the request to restore a backup.

@@ -1,10 +1,12 @@
 package admin
 
 import (
+	"context"
 	"slices"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/drainclient"
 )
 
@@ -12,19 +14,23 @@ import (
 // /api/v1/workers/{route}/drain. It reports the remaining traffic to the worker or context, summed
 // over all replicas.
 type Drain struct {
-	Route       string   `json:"route"`       // the worker; empty for an application on all workers
-	Context     string   `json:"context"`     // the context path; empty for an entire worker
-	Hold        *Hold    `json:"hold"`        // the drain or hold in effect; null if there is none
-	InFlight    int      `json:"in_flight"`   // the requests in flight on all replicas
-	Idle        float64  `json:"idle"`        // seconds since the last request completed
-	Silent      []string `json:"silent"`      // the unreachable replicas, whose requests cannot be counted
-	Unconfirmed []string `json:"unconfirmed"` // the replicas that are [not known to have applied](#unconfirmed-changes) the change
+	Route       string   `json:"route"`           // the worker; empty for an application on all workers
+	Context     string   `json:"context"`         // the context path; empty for an entire worker
+	Alias       string   `json:"alias,omitempty"` // the host name to which a change on all workers is restricted
+	Hold        *Hold    `json:"hold"`            // the drain or hold in effect; null if there is none
+	InFlight    int      `json:"in_flight"`       // the requests in flight on all replicas
+	Idle        float64  `json:"idle"`            // seconds since the last request completed
+	Silent      []string `json:"silent"`          // the unreachable replicas, whose requests cannot be counted
+	Unconfirmed []string `json:"unconfirmed"`     // the replicas that are [not known to have applied](#unconfirmed-changes) the change
 	// Partitioned lists the unreachable replicas that [appear to be running](workers.md#draining-a-worker)
 	// and may still use the worker. While there is one, the drain is not complete and `idle` is 0.
 	Partitioned []string `json:"partitioned,omitempty"`
 	// Unserved lists the applications that would be left without a worker for new sessions. Only a dry
 	// run has it.
 	Unserved []string `json:"unserved,omitempty"`
+	// Impact lists the [applications](sites.md#naming-an-application) that the change would make
+	// unavailable. Only a dry run has it.
+	Impact []string `json:"impact,omitempty"`
 	// Sessions is present if one of the applications has a
 	// [`session_timeout`](workers.md#draining-a-worker).
 	Sessions *DrainSessions `json:"sessions,omitempty"`
@@ -68,26 +74,38 @@ type WorkerDrainRequest struct {
 
 // ApplicationDrainRequest selects the drain of an application on all workers.
 type ApplicationDrainRequest struct {
-	Context string `query:"context" json:"-" required:"true"` // the context path
+	Context string `query:"context" json:"-" required:"true"` // the [application](sites.md#naming-an-application)
+	Alias   string `query:"alias" json:"-"`                   // selects the drain under this host name
 }
 
 func (s *Server) getWorkerDrain(c *call, q *WorkerDrainRequest) (Drain, error) {
-	return s.drainProgress(c, q.Route, q.Context)
+	return s.drainProgress(c, q.Route, &IntentRequest{Context: q.Context})
 }
 
 func (s *Server) getApplicationDrain(c *call, q *ApplicationDrainRequest) (Drain, error) {
-	return s.drainProgress(c, "", q.Context)
+	return s.drainProgress(c, "", &IntentRequest{Context: q.Context, Alias: q.Alias})
 }
 
 // drainProgress returns the progress of a drain. An empty worker name stands for all workers.
-func (s *Server) drainProgress(c *call, worker, path string) (Drain, error) {
+func (s *Server) drainProgress(c *call, worker string, q *IntentRequest) (Drain, error) {
+	if err := splitSelector(&q.Context, &q.Alias); err != nil {
+		return Drain{}, err
+	}
 	state, err := c.latestState()
 	if err != nil {
 		return Drain{}, err
 	}
 	route := resolveRoute(state, worker)
-	if err := checkTarget(state, route, fsm.OpDrain, &IntentRequest{Context: path}); err != nil {
+	if err := checkTarget(state, route, fsm.OpDrain, q); err != nil {
 		return Drain{}, err
 	}
-	return s.cfg.Operate.Drained(c.ctx, route, fsm.Path(path)).visibleTo(c.user), nil
+	return s.drained(c.ctx, route, q).visibleTo(c.user), nil
+}
+
+// drained returns the remaining traffic of what q selects on a worker, or on all workers.
+func (s *Server) drained(ctx context.Context, route fsm.JVMRoute, q *IntentRequest) Drain {
+	if route == "" && q.Alias != "" && s.cfg.Operate.DrainedOf != nil {
+		return s.cfg.Operate.DrainedOf(ctx, route, appid.ID{Host: fsm.Lower(q.Alias), Path: fsm.Path(q.Context)})
+	}
+	return s.cfg.Operate.Drained(ctx, route, fsm.Path(q.Context))
 }

@@ -15,7 +15,7 @@ import (
 type IntentRequest struct {
 	DryRun bool `query:"dry_run" json:"-"`
 
-	Context string `json:"context,omitempty"` // the context path of one application; required without a worker
+	Context string `json:"context,omitempty"` // one [application](sites.md#naming-an-application); required without a worker
 	Alias   string `json:"alias,omitempty"`   // restricts the change to this host name; requires a context
 	Reason  string `json:"reason,omitempty"`  // one line of text for the history, which `quorate workers` also shows
 	Page    string `json:"page,omitempty"`    // the text of the maintenance page; only for an application on all workers
@@ -59,7 +59,7 @@ func (q *IntentRequest) validate() error {
 	case q.Idle < 0 || q.Idle > maxWait:
 		return invalidField("idle", "idle is %v: must be 0 to %d seconds", q.Idle, maxWait)
 	}
-	return checkReason(q.Reason)
+	return cmp.Or(checkReason(q.Reason), splitSelector(&q.Context, &q.Alias))
 }
 
 // changeWorker returns the handler of a worker's drain, hold or release.
@@ -95,7 +95,7 @@ func (s *Server) changeIntent(c *call, route fsm.JVMRoute, op fsm.Op, q *IntentR
 			return Drain{}, err
 		}
 	}
-	return s.cfg.Operate.Drained(c.request.Context(), route, fsm.Path(q.Context)), nil
+	return s.drained(c.request.Context(), route, q), nil
 }
 
 // intentCommands returns the commands for a drain, hold or release.
@@ -129,9 +129,10 @@ func (s *Server) previewIntent(c *call, command fsm.Command, q *IntentRequest) (
 			return Drain{}, endpoint.Errorf(endpoint.Refused, "%s", why)
 		}
 	}
-	now := s.cfg.Operate.Drained(c.ctx, command.Route, command.Context).visibleTo(c.user)
+	now := s.drained(c.ctx, command.Route, q).visibleTo(c.user)
 	if command.Op != fsm.OpRelease {
 		now.Unserved = s.unservedWithout(string(command.Route), q.Context, q.Alias, q.Without...)
+		now.Impact = s.impactOf(c.state, command)
 	}
 	return now, nil
 }
@@ -141,7 +142,7 @@ func (s *Server) awaitDrained(ctx context.Context, r fsm.JVMRoute, q *IntentRequ
 	ctx, cancel := context.WithTimeout(ctx, secondsToDuration(q.Timeout))
 	defer cancel()
 	for range syncutil.Every(ctx, time.Second) {
-		now := s.cfg.Operate.Drained(ctx, r, fsm.Path(q.Context))
+		now := s.drained(ctx, r, q)
 		if now.Over(cmp.Or(secondsToDuration(q.Idle), now.DefaultIdle())) {
 			return
 		}

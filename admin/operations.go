@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/endpoint"
 )
 
@@ -25,6 +26,8 @@ type Operations struct {
 	Propose func(ctx context.Context, c fsm.Command) (fsm.Result, uint64, error)
 	// Drained reports the drain progress of a worker or of one of its contexts.
 	Drained func(ctx context.Context, r fsm.JVMRoute, p fsm.Path) Drain
+	// DrainedOf, which can be nil, is like Drained for an application under one host name.
+	DrainedOf func(ctx context.Context, r fsm.JVMRoute, id appid.ID) Drain
 	// Unconfirmed lists the replicas that are not known to have applied the entry at index. It may
 	// wait briefly for them.
 	Unconfirmed func(ctx context.Context, index uint64) []string

@@ -58,12 +58,15 @@ type Forgotten struct {
 
 // ForgetOutageRequest is the request to end the outage of an application.
 type ForgetOutageRequest struct {
-	Context string `json:"context" required:"true"` // the context path
+	Context string `json:"context" required:"true"` // the [application](sites.md#naming-an-application)
 	Alias   string `json:"alias,omitempty"`         // ends only the outage on this host name
 	Reason  string `json:"reason,omitempty"`
 }
 
 func (q *ForgetOutageRequest) validate() error {
+	if err := splitSelector(&q.Context, &q.Alias); err != nil {
+		return err
+	}
 	return cmp.Or(checkReason(q.Reason), checkContextPath(q.Context))
 }
 

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"math"
 	"net/netip"
 	"slices"
@@ -8,11 +9,12 @@ import (
 	"unicode"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 )
 
 // RolloutRequest is the body of POST /api/v1/rollouts/start.
 type RolloutRequest struct {
-	Context   string   `json:"context" required:"true"` // the context path of the application
+	Context   string   `json:"context" required:"true"` // the [application](sites.md#naming-an-application)
 	Alias     string   `json:"alias"`                   // restricts the rollout to this host name
 	Balancer  string   `json:"balancer"`                // the balancer; required if several have the application
 	To        string   `json:"to"`                      // the domain of the new version; either this or `to_workers` is required
@@ -22,7 +24,9 @@ type RolloutRequest struct {
 	RolloutPlan
 }
 
-func (q *RolloutRequest) validate() error { return checkReason(q.Reason) }
+func (q *RolloutRequest) validate() error {
+	return cmp.Or(checkReason(q.Reason), splitSelector(&q.Context, &q.Alias))
+}
 
 func (s *Server) startRollout(c *call, q *RolloutRequest) (RolloutResult, error) {
 	x, err := q.rollout(c.state)
@@ -44,18 +48,46 @@ func (q *RolloutRequest) rollout(st *fsm.State) (*fsm.Rollout, error) {
 	if (q.To == "") == (r.NewWorkers == nil) {
 		return nil, invalidField("to", "specify either the domain of the new version (to) or its workers (to_workers)")
 	}
-	var balancers, paths []string
-	var app *fsm.Application
+	deployments, err := q.selectDeployments(st, r)
+	if err != nil {
+		return nil, err
+	}
+	limitToSite(st, r, deployments)
+	if err := checkNewWorkers(st, r); err != nil {
+		return nil, err
+	}
+	r.Plan = st.Application(r.Path, deployments[len(deployments)-1].Aliases, r.Balancer).Rollout
+	if len(r.Plan.Steps) == 0 {
+		r.Plan = fsm.DefaultRolloutPlan()
+	}
+	return r, q.override(&r.Plan)
+}
+
+// selectDeployments returns the deployments of the one application that q names, and sets r.Balancer.
+func (q *RolloutRequest) selectDeployments(st *fsm.State, r *fsm.Rollout) ([]appid.Deployment, error) {
+	var deployments []appid.Deployment
+	var paths []string
 	for _, n := range st.Nodes() {
 		if n.Removed != 0 {
 			continue
 		}
 		paths = append(paths, contextPaths(n)...)
-		for _, v := range n.VHosts {
-			if r.Balancer = n.Config.Balancer; (q.Balancer == "" || strings.EqualFold(q.Balancer, r.Balancer)) && r.Covers(r.Balancer, v.Aliases) &&
-				slices.ContainsFunc(v.Contexts, func(c fsm.Context) bool { return c.Path == r.Path }) {
-				balancers, app = append(balancers, r.Balancer), st.Application(r.Path, v.Aliases, r.Balancer)
-			}
+		if q.Balancer == "" || strings.EqualFold(q.Balancer, n.Config.Balancer) {
+			deployments = append(deployments, appid.DeploymentsOf(n, r.Path)...)
+		}
+	}
+	if r.Alias != "" || st.Settings().UseAlias != "false" {
+		var err error
+		deployments, err = appid.ID{Host: r.Alias, Path: r.Path}.Select(deployments)
+		if err != nil {
+			return nil, InvalidRequestError{Field: "context", Err: err}
+		}
+	}
+	var balancers []string
+	for _, d := range deployments {
+		r.Balancer = st.Node(d.Worker).Config.Balancer
+		if r.Covers(r.Balancer, d.Aliases) || !appid.IsSiteName(r.Alias) {
+			balancers = append(balancers, r.Balancer)
 		}
 	}
 	switch balancers = slices.Compact(slices.Sorted(slices.Values(balancers))); {
@@ -66,10 +98,41 @@ func (q *RolloutRequest) rollout(st *fsm.State) (*fsm.Rollout, error) {
 	case len(balancers) == 0:
 		return nil, invalidField("context", "no worker has %q; %s", q.Context, ThereAre("no application is deployed", slices.Compact(slices.Sorted(slices.Values(paths)))))
 	}
-	if r.Balancer, r.Plan = balancers[0], app.Rollout; len(r.Plan.Steps) == 0 {
-		r.Plan = fsm.DefaultRolloutPlan()
+	r.Balancer = balancers[0]
+	return deployments, nil
+}
+
+// limitToSite restricts r to the site of the deployments, so that other sites at its path take no part,
+// even if they register later. It leaves r alone if no restriction covers all deployments.
+func limitToSite(st *fsm.State, r *fsm.Rollout, deployments []appid.Deployment) {
+	if appid.IsSiteName(r.Alias) || st.Settings().UseAlias == "false" {
+		return
 	}
-	return r, q.override(&r.Plan)
+	for _, d := range deployments {
+		limited := *r
+		limited.Alias = d.MainHost()
+		limited.Unnamed = limited.Alias == ""
+		isLeftOut := func(d appid.Deployment) bool { return !limited.Covers(r.Balancer, d.Aliases) }
+		if !slices.ContainsFunc(deployments, isLeftOut) && st.NotYet(new(limited.Command(fsm.RolloutStart, fsm.Figures{}))) == "" {
+			*r = limited
+			return
+		}
+	}
+}
+
+// checkNewWorkers returns an error if r names a worker of another application at its path.
+func checkNewWorkers(st *fsm.State, r *fsm.Rollout) error {
+	for _, name := range r.NewWorkers {
+		n := st.Node(name)
+		if n == nil || n.Removed != 0 || r.ContextOn(n) != nil {
+			continue
+		}
+		if others := appid.DeploymentsOf(n, r.Path); len(others) > 0 {
+			return invalidField("to_workers", "to_workers has %s, which serves %s in the balancer %s, not this application",
+				name, appid.ID{Host: others[0].MainHost(), Path: r.Path}, n.Config.Balancer)
+		}
+	}
+	return nil
 }
 
 // override replaces the settings of plan that p specifies.

@@ -25,19 +25,23 @@ func TestRolloutRequestIdentifiesOneApplication(t *testing.T) {
 	f := newClusterAt(t, fsm.SchemaVersion)
 	f.addWorker(t, "gone", "shop", "localhost", "/gone")
 	f.addWorker(t, "other-1", "other", "other.example", "/api")
+	f.addWorker(t, "both-1", "shop", "localhost", "/both")
+	f.addWorker(t, "both-2", "other", "localhost", "/both")
 	f.mustApply(t, fsm.Command{Op: fsm.OpDrop, Origin: fsm.FromOperator, Route: "gone"})
 	for _, c := range []struct {
-		context, alias, balancer string
-		wantPath                 fsm.Path
-		wantBalancer, invalid    string
+		context, alias, balancer         string
+		wantPath                         fsm.Path
+		wantAlias, wantBalancer, invalid string
 	}{
-		{context: "/shop", wantPath: "/shop", wantBalancer: "shop"},
-		{context: "/shop/", wantPath: "/shop", wantBalancer: "shop"},
-		{context: "/", wantPath: "/", wantBalancer: "shop"},
-		{context: "/api", invalid: "balancer"},
-		{context: "/api", balancer: "OTHER", wantPath: "/api", wantBalancer: "other"},
+		{context: "/shop", invalid: "context"},
+		{context: "/shop/", alias: "localhost", wantPath: "/shop", wantBalancer: "shop"},
+		{context: "/shop", alias: "admin.example.com", wantPath: "/shop", wantAlias: "admin.example.com", wantBalancer: "shop"},
+		{context: "/", wantPath: "/", wantAlias: "admin.example.com", wantBalancer: "shop"},
+		{context: "/api", invalid: "context"},
+		{context: "/both", invalid: "balancer"},
+		{context: "/api", balancer: "OTHER", wantPath: "/api", wantAlias: "other.example", wantBalancer: "other"},
 		{context: "/api", balancer: "shop", wantPath: "/api", wantBalancer: "shop"},
-		{context: "/api", alias: "Other.Example", wantPath: "/api", wantBalancer: "other"},
+		{context: "/api", alias: "Other.Example", wantPath: "/api", wantAlias: "other.example", wantBalancer: "other"},
 		{context: "/api", alias: "admin.example.com", invalid: "alias"},
 		{context: "/shop", balancer: "other", invalid: "alias"},
 		{context: "/shoq", invalid: "context"},
@@ -48,7 +52,7 @@ func TestRolloutRequestIdentifiesOneApplication(t *testing.T) {
 		if field := invalidFieldOf(t, err); field != c.invalid {
 			t.Errorf("%+v: the invalid field is %q: %v", c, field, err)
 		} else if err == nil {
-			wantEqual(t, c.context, *got, fsm.Rollout{Path: c.wantPath, Alias: strings.ToLower(c.alias), Balancer: c.wantBalancer,
+			wantEqual(t, c.context, *got, fsm.Rollout{Path: c.wantPath, Alias: c.wantAlias, Unnamed: c.wantAlias == "", Balancer: c.wantBalancer,
 				Domain: "green", Manual: true, Plan: fsm.DefaultRolloutPlan()})
 		}
 	}
@@ -72,7 +76,7 @@ func TestRolloutRequestNeedsEitherADomainOrWorkers(t *testing.T) {
 		{invalid: "to"},
 		{domain: "green", workers: []string{"a"}, invalid: "to"},
 	} {
-		q := RolloutRequest{Context: "/shop", To: c.domain, ToWorkers: c.workers}
+		q := RolloutRequest{Context: "/shop", Alias: "localhost", To: c.domain, ToWorkers: c.workers}
 		got, err := q.rollout(state)
 		if field := invalidFieldOf(t, err); field != c.invalid {
 			t.Errorf("%q, %.20q: the invalid field is %q, want %q", c.domain, c.workers, field, c.invalid)
@@ -87,7 +91,7 @@ func TestRolloutRequestStartsFromThePlanOfItsApplication(t *testing.T) {
 	f.editSettings(t, func(s *fsm.Settings) {
 		s.Applications = []fsm.Application{{Context: "/shop", Rollout: fsm.RolloutPlan{Steps: []int{10, 100}, Interval: 7000, MinRequests: 3}}}
 	})
-	q := RolloutRequest{Context: "/shop", To: "green", RolloutPlan: RolloutPlan{MinRequests: new(9)}}
+	q := RolloutRequest{Context: "/shop", Alias: "localhost", To: "green", RolloutPlan: RolloutPlan{MinRequests: new(9)}}
 	got, err := q.rollout(f.state())
 	if err != nil {
 		t.Fatal(err)

@@ -1,12 +1,15 @@
 package admin
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/endpoint"
+	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // Rollouts is the response to GET /api/v1/rollouts.
@@ -16,15 +19,16 @@ type Rollouts struct {
 
 // Rollout is a canary or blue/green deployment that has not been finished.
 type Rollout struct {
-	ID       int64  `json:"id"`              // distinguishes successive rollouts of a context
-	Context  string `json:"context"`         // the context path of the application
-	Alias    string `json:"alias,omitempty"` // the host name to which the rollout is restricted
-	Balancer string `json:"balancer"`        // the balancer of the application
-	Target   string `json:"target"`          // the domain of the new version, or its workers
-	State    string `json:"state"`           // `running`, `paused`, `complete` or `rolled_back`; `finished` only in the response to `finish`
-	Percent  int    `json:"percent"`         // the new version's share of new sessions
-	Step     int    `json:"step"`            // the number of steps started
-	Manual   bool   `json:"manual"`          // each further step waits for a promotion
+	ID          int64  `json:"id"`              // distinguishes successive rollouts of a context
+	Context     string `json:"context"`         // the context path of the application
+	Alias       string `json:"alias,omitempty"` // the host name to which the rollout is restricted
+	Application string `json:"application"`     // the [selector](sites.md#naming-an-application) by which actions refer to this rollout
+	Balancer    string `json:"balancer"`        // the balancer of the application
+	Target      string `json:"target"`          // the domain of the new version, or its workers
+	State       string `json:"state"`           // `running`, `paused`, `complete` or `rolled_back`; `finished` only in the response to `finish`
+	Percent     int    `json:"percent"`         // the new version's share of new sessions
+	Step        int    `json:"step"`            // the number of steps started
+	Manual      bool   `json:"manual"`          // each further step waits for a promotion
 	RolloutPlan
 	Since   time.Time `json:"since"`             // when the step started, or the rollout was rolled back
 	By      string    `json:"by"`                // who started it or rolled it back; empty after an automatic rollback
@@ -61,6 +65,9 @@ func (v RolloutVersion) String() string {
 	return fmt.Sprintf("%d of %d requests failed (%.1f%%)", v.Failures, v.Requests, 100*float64(v.Failures)/float64(v.Requests))
 }
 
+// Name returns the selector of the rollout. Release 0.4.0 sends none, and accepts only the path.
+func (r *Rollout) Name() string { return cmp.Or(r.Application, r.Context) }
+
 // Progress returns a phrase such as "paused at 25% to green (step 2 of 4)".
 func (r *Rollout) Progress() string {
 	if r.State == "rolled_back" {
@@ -83,7 +90,7 @@ func (s *Server) listRollouts(c *call, _ *endpoint.None) (Rollouts, error) {
 
 // RolloutActionRequest is the request for an action on an existing rollout.
 type RolloutActionRequest struct {
-	Context string `json:"context" required:"true"` // the context path of the application
+	Context string `json:"context" required:"true"` // the [application](sites.md#naming-an-application)
 	Reason  string `json:"reason,omitempty"`
 	Step    *int   `json:"step,omitempty"` // if set, the response is 409 at any other step
 }
@@ -108,23 +115,37 @@ func (s *Server) changeRollout(action fsm.RolloutAction) handler[RolloutActionRe
 
 // find returns the rollout that q refers to.
 func (q *RolloutActionRequest) find(st *fsm.State) (*fsm.Rollout, error) {
-	x := st.Rollout(contextPath(q.Context))
-	if x == nil {
-		var paths []string
-		for _, x := range st.Rollouts() {
-			paths = append(paths, string(x.Path))
-		}
-		return nil, endpoint.Errorf(endpoint.NotFound, "no rollout of %q; %s", q.Context, ThereAre("there are no rollouts", paths)).In("context")
+	id := appid.Parse(q.Context)
+	id.Path = contextPath(string(id.Path))
+	found := appid.SelectRollouts(st, id)
+	if len(found) == 0 {
+		return nil, endpoint.Errorf(endpoint.NotFound, "no rollout of %q; %s", q.Context, ThereAre("there are no rollouts", appid.Strings(rolloutIDs(st, st.Rollouts())))).In("context")
 	}
+	if len(found) > 1 {
+		return nil, InvalidRequestError{Field: "context", Err: &appid.AmbiguousError{Selector: id, Candidates: rolloutIDs(st, found)}}
+	}
+	x := found[0]
 	if q.Step != nil && *q.Step != x.Step {
 		return nil, endpoint.Errorf(endpoint.Refused, "the rollout is now %s", x).In("step")
 	}
 	return x, nil
 }
 
-// proposeRollout proposes a command, and returns the rollout after it.
+func rolloutIDs(st *fsm.State, list []*fsm.Rollout) (ids []appid.ID) {
+	for _, r := range list {
+		ids = append(ids, appid.OfRollout(st, r))
+	}
+	return ids
+}
+
+// proposeRollout proposes a command, and returns the rollout after it. It refuses a command that would make
+// an application unavailable.
 func (s *Server) proposeRollout(c *call, reason string, command fsm.Command, before Rollout) (RolloutResult, error) {
 	command.SetFailedWorkers(s.cfg.Failed(&command))
+	if impact := s.impactOf(c.state, command); len(impact) > 0 {
+		return RolloutResult{}, endpoint.Errorf(endpoint.Refused, "this would leave %s without a worker for new sessions; start or release another worker first, or roll back and start a rollout of one host",
+			textfmt.Some(impact, 10))
+	}
 	index, err := c.propose(reason, command)
 	if err != nil {
 		return RolloutResult{}, err
@@ -135,11 +156,14 @@ func (s *Server) proposeRollout(c *call, reason string, command fsm.Command, bef
 	if err != nil {
 		return result, err
 	}
-	if x := st.Rollout(command.Rollout.Path); x != nil {
-		result.Rollout = s.cfg.Rollout(st, x)
-	} else {
-		result.State, result.Waiting = "finished", ""
+	isStart := before.ID == 0
+	for _, x := range st.RolloutsAt(command.Rollout.Path) {
+		if x.ID == before.ID || isStart && x.Alias == command.Rollout.Alias {
+			result.Rollout = s.cfg.Rollout(st, x)
+			return result, nil
+		}
 	}
+	result.State, result.Waiting = "finished", ""
 	return result, nil
 }
 

@@ -12,7 +12,7 @@ func describeRollout(_ *fsm.State, r *fsm.Rollout) Rollout {
 		Waiting: "requests", New: RolloutVersion{Requests: 20, Failures: 2}, Old: RolloutVersion{Requests: 90, Failures: 1}}
 }
 
-const startToBlue = `{"context": "/shop", "to": "blue", "steps": [50, 100], "reason": "version 2"}`
+const startToBlue = `{"context": "localhost/shop", "to": "blue", "steps": [50, 100], "reason": "version 2"}`
 
 func TestRolloutGoesThroughItsSteps(t *testing.T) {
 	a := newTestAPI(t, nil)

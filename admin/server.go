@@ -71,6 +71,9 @@ type Config struct {
 	// were drained. A non-empty path or alias limits the drain, and the other workers count as drained too. If
 	// it is nil, Workers.Without is used.
 	UnservedWithout func(worker, path, alias string, others ...string) []string
+	// Impact, which can be nil, returns the applications that are available in the first state but not in
+	// the second.
+	Impact func(before, after *fsm.State) []string
 
 	// Failed returns the workers that a command must not count as available, although the state says that they
 	// are. Rollout describes a rollout of a state. Readiness asks all replicas whether a worker can accept new

@@ -21,6 +21,8 @@ type Settings struct {
 	// `shared.applications` that matches no worker.
 	Doubts      []string `json:"doubts"`
 	Unconfirmed []string `json:"unconfirmed"` // the replicas that are [not known to have applied](#unconfirmed-changes) the change
+	// Impact lists the [applications](sites.md#naming-an-application) that the change makes unavailable.
+	Impact []string `json:"impact,omitempty"`
 }
 
 // SettingChange is a setting with its old and new values, formatted as in the configuration file.

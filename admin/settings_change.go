@@ -174,6 +174,7 @@ func (s *Server) tryChangeSettings(c *call, q *SettingsRequest, text []byte) (ou
 	if len(commands) == 0 {
 		return out, nil
 	}
+	out.Impact = s.impactOf(st, commands...)
 	commands[0].Reason = cmp.Or(q.Reason, commands[0].Reason)
 	st.Guard(&commands[0])
 	out.Index, err = s.cfg.Operate.Fixed.Together(c.ctx, st, commands, c.user.name, c.source(), q.DryRun)

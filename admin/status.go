@@ -202,8 +202,10 @@ type WorkerSums struct {
 // FailingApplication is an application whose workers fail too many requests. Its figures cover the last
 // 45 to 60 seconds, and are summed over the reachable replicas.
 type FailingApplication struct {
-	// Context is the context path. Requests are counted by path, on all virtual hosts.
+	// Context is the context path.
 	Context string `json:"context"`
+	// Host is the host name in the application's [identity](sites.md#naming-an-application), if it has one.
+	Host string `json:"host,omitempty"`
 	// Requests is the number of requests that the reachable replicas completed in the last 45 to 60
 	// seconds.
 	Requests uint64 `json:"requests"`
@@ -362,6 +364,7 @@ type Hold struct {
 type Context struct {
 	Aliases   []string `json:"aliases"`                // the first 100 host names
 	More      int      `json:"more_aliases,omitempty"` // the number of further host names
+	Host      string   `json:"host,omitempty"`         // the host name in the application's [identity](sites.md#naming-an-application), if it has one
 	Path      string   `json:"path"`                   // the context path
 	Status    string   `json:"status"`                 // the status that the worker last reported: `ENABLED`, `DISABLED` or `STOPPED`
 	Hold      *Hold    `json:"hold"`                   // the drain or hold of the application; null if there is none

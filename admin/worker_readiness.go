@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/quorate/quorate/internal/base/appid"
 )
 
 // Readiness is the response to GET /api/v1/workers/{route}/ready.
@@ -39,5 +41,5 @@ func (s *Server) getWorkerReadiness(c *call, q *ReadinessRequest) (Readiness, er
 	if err != nil {
 		return Readiness{}, err
 	}
-	return s.cfg.Readiness(c.request.Context(), resolveRoute(state, q.Route), contextPath(q.Context), q.IfReleased), nil
+	return s.cfg.Readiness(c.request.Context(), resolveRoute(state, q.Route), contextPath(string(appid.Parse(q.Context).Path)), q.IfReleased), nil
 }

@@ -12,6 +12,8 @@ type Dropped struct {
 	// Unserved lists the applications that would be left without a worker for new sessions. Only a dry
 	// run has it.
 	Unserved []string `json:"unserved,omitempty"`
+	// Impact lists the [applications](sites.md#naming-an-application) that the change makes unavailable.
+	Impact []string `json:"impact,omitempty"`
 }
 
 // RemoveWorkerRequest is the request to remove a worker.
@@ -28,9 +30,11 @@ func (s *Server) removeWorker(c *call, q *RemoveWorkerRequest) (Dropped, error) 
 	if err := checkTarget(c.state, route, fsm.OpDrop, &IntentRequest{}); err != nil {
 		return Dropped{}, err
 	}
+	command := fsm.Command{Op: fsm.OpDrop, Route: route}
+	impact := s.impactOf(c.state, command)
 	if q.DryRun {
-		return Dropped{Route: string(route), Unconfirmed: []string{}, Unserved: s.unservedWithout(string(route), "", "")}, nil
+		return Dropped{Route: string(route), Unconfirmed: []string{}, Impact: impact, Unserved: s.unservedWithout(string(route), "", "")}, nil
 	}
-	index, err := c.propose(q.Reason, fsm.Command{Op: fsm.OpDrop, Route: route})
-	return Dropped{Index: index, Route: string(route), Unconfirmed: c.unconfirmed(index)}, err
+	index, err := c.propose(q.Reason, command)
+	return Dropped{Index: index, Impact: impact, Route: string(route), Unconfirmed: c.unconfirmed(index)}, err
 }

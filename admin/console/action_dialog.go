@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
@@ -104,7 +106,10 @@ func (c *Console) loadActionDialog(q *request) (any, error) {
 		a.setForgetStage(list.Outages)
 		return a, nil
 	}
-	if a.Do != "add" {
+	switch {
+	case a.Worker == "" && a.Alias != "" && c.DrainedOf != nil:
+		a.Now = c.DrainedOf(q.Context(), "", appid.ID{Host: fsm.Lower(a.Alias), Path: fsm.Path(a.Context)})
+	case a.Do != "add":
 		a.Now = c.Drained(q.Context(), a.Worker, a.Context)
 	}
 	if !q.May("drain") {
@@ -114,11 +119,28 @@ func (c *Console) loadActionDialog(q *request) (any, error) {
 	switch {
 	case a.Known == nil || a.Stage != "ask" || !slices.Contains([]string{"drain", "hold", "remove"}, a.Do):
 	case c.UnservedWithout != nil:
-		a.Without = c.UnservedWithout(a.Worker, a.Context, a.Alias)
+		a.Without = nameApplications(a.Known, c.UnservedWithout(a.Worker, a.Context, a.Alias), a.Alias)
 	default:
 		a.Without = list.Without(a.Worker, a.Context, a.Alias)
 	}
 	return a, nil
+}
+
+// nameApplications replaces the paths of a worker's applications with their identities. A path stays if
+// several virtual hosts of the worker have it, unless the alias selects one.
+func nameApplications(w *admin.Worker, paths []string, alias string) (names []string) {
+	hosts := map[string][]string{}
+	for _, c := range w.Contexts {
+		hosts[c.Path] = append(hosts[c.Path], c.Host)
+	}
+	for _, path := range paths {
+		host := alias
+		if len(hosts[path]) == 1 {
+			host = hosts[path][0]
+		}
+		names = append(names, host+path)
+	}
+	return names
 }
 
 // setForgetStage determines the stage of the action that ends an application's outage.

@@ -5,13 +5,15 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/counters"
 	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// applicationPage shows the traffic and the workers of one context path, on all virtual hosts.
+// applicationPage shows the traffic and the workers of one application, or of all at a context path.
 type applicationPage struct {
+	Name    string // the selector
 	Path    string
 	Hosts   []*application // one for each virtual host that has the path
 	Recent  admin.Rate
@@ -31,21 +33,32 @@ func (c *Console) loadApplication(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &applicationPage{Path: q.URL.Query().Get("path")}
-	q.Page.Title, p.Recent = cmp.Or(p.Path, q.Page.Title), q.Recent().Applications[p.Path].Rate
-	p.Hosts = slices.DeleteFunc(applicationsOn(groupIntoFleets(list.Workers), &list, q.Recent(), q.failing()), func(a *application) bool { return a.Path != p.Path })
+	id := appid.Parse(q.URL.Query().Get("path"))
+	isSelected := func(c *admin.Context) bool {
+		return c.Path == string(id.Path) && (c.Host == id.Host || id.Selects(c.Aliases, id.Path))
+	}
+	p := &applicationPage{Name: id.String(), Path: string(id.Path)}
+	q.Page.Title, p.Recent = cmp.Or(p.Name, q.Page.Title), q.Recent().Applications[p.Path].Rate
+	p.Hosts = slices.DeleteFunc(applicationsOn(groupIntoFleets(list.Workers), &list, q.Recent(), q.failing()), func(a *application) bool { return !isSelected(a.Context) })
 	if len(p.Hosts) == 0 {
 		return p, nil
 	}
-	if details := q.counters(counters.Query{Context: p.Path}); details != nil {
-		p.Charts = new(q.seriesCharts(details, "context", p.Path))
+	query := counters.Query{Context: p.Path}
+	if id.Host != "" {
+		site := slices.MaxFunc(p.Hosts, func(a, b *application) int { return cmp.Compare(a.Host, b.Host) }) // not one that serves all hosts
+		query.Host, p.Recent = site.Host, site.Recent.Rate
+	}
+	if details := q.counters(query); details != nil {
+		p.Charts = new(q.seriesCharts(details, "context", p.Name))
 	}
 	if q.At == "" {
-		p.Queues = slices.DeleteFunc(slices.Clone(q.Status().Concurrency), func(u overload.Usage) bool { return u.Context != p.Path })
+		p.Queues = slices.DeleteFunc(slices.Clone(q.Status().Concurrency), func(u overload.Usage) bool {
+			return u.Context != p.Path || id.Host != "" && u.Alias != "" && u.Alias != query.Host
+		})
 	}
 	var all []applicationWorker
 	for _, row := range q.workerRows(&list) {
-		if i := slices.IndexFunc(row.Contexts, func(c admin.Context) bool { return c.Path == p.Path }); i >= 0 {
+		if i := slices.IndexFunc(row.Contexts, func(c admin.Context) bool { return isSelected(&c) }); i >= 0 {
 			row.setGrade()
 			all = append(all, applicationWorker{row, newWorkerApp(row.Worker, &row.Contexts[i])})
 		}

@@ -28,9 +28,12 @@ func (s appState) String() string {
 func (s appState) Class() string { return [...]string{"bad", "bad", "some", "planned", "good"}[s] }
 
 // assess sets the traffic and the state of the application. The states Down and Failing only show what
-// the replica has reported as a problem. The failing argument is from its status, by context path.
+// the replica has reported as a problem. The failing argument is from its status, by identity.
 func (a *application) assess(list *admin.Workers, recent *admin.RecentTraffic, failing map[string]*admin.FailingApplication) {
 	a.Recent = recent.Applications[a.Path]
+	if a.Alias != "" && recent.Sites != nil {
+		a.Recent = recent.Sites[a.Host+a.Path]
+	}
 	for i := range list.Applications {
 		if x := &list.Applications[i]; x.Context == a.Path && (x.Alias == "" || slices.Contains(a.Aliases, x.Alias)) {
 			a.Closed = x
@@ -38,7 +41,7 @@ func (a *application) assess(list *admin.Workers, recent *admin.RecentTraffic, f
 		}
 	}
 	a.notes = a.workerNotes()
-	if f := failing[a.Path]; f != nil && a.sharesErrorsOf(f.Workers) {
+	if f := cmp.Or(failing[a.Host+a.Path], failing[a.Path]); f != nil && a.sharesErrorsOf(f.Workers) {
 		a.failing = f
 	}
 	switch {
@@ -66,8 +69,8 @@ func (a *application) hasErrors() bool {
 }
 
 // sharesErrorsOf reports whether errors at the application's path, caused by the given workers, belong to
-// this application. Traffic is counted by path, so if several virtual hosts have the path, the errors must
-// come from one of this application's workers.
+// this application. Several virtual hosts can share their figures, so the errors must come from one of this
+// application's workers.
 func (a *application) sharesErrorsOf(workers []string) bool {
 	return a.Alias == "" || slices.ContainsFunc(a.cells, func(c fleetCell) bool {
 		return slices.ContainsFunc(c.Workers, func(w *admin.Worker) bool { return slices.Contains(workers, w.Route) })

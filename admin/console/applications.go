@@ -34,7 +34,7 @@ type application struct {
 	Total, Takes   int    // number of workers that run the application, and of those accepting new sessions
 
 	State       appState
-	Recent      admin.RecentRate   // the last minute's traffic to the path, on all virtual hosts
+	Recent      admin.RecentRate   // the last minute's traffic
 	Closed      *admin.Intent      // the drain or hold on all workers; nil if there is none
 	Outage      *admin.Outage      // set if the application has lost its last worker
 	Shortage    *admin.Shortage    // set if it has fewer workers than min_workers
@@ -54,6 +54,14 @@ type fleetCell struct {
 
 // Total counts the workers of the fleet.
 func (c *fleetCell) Total() int { return len(c.Workers) }
+
+// Name returns the selector for the application. It has a host name only if the path is ambiguous.
+func (a *application) Name() string {
+	if a.Alias == "" {
+		return a.Path
+	}
+	return a.Host + a.Path
+}
 
 // On returns the cell for fleet f, or nil if f does not run the application.
 func (a *application) On(f *fleet) *fleetCell {
@@ -141,13 +149,13 @@ func applicationsOn(fleets []*fleet, list *admin.Workers, recent admin.RecentTra
 		addDistinguishingAliases(all)
 	}
 	unavailable := indexUnavailable(list.Unavailable)
-	failingByPath := map[string]*admin.FailingApplication{}
+	failingByName := map[string]*admin.FailingApplication{}
 	for i := range failing {
-		failingByPath[failing[i].Context] = &failing[i]
+		failingByName[failing[i].Host+failing[i].Context] = &failing[i]
 	}
 	for _, a := range all {
 		a.Unavailable = unavailable.find(a)
-		a.assess(list, &recent, failingByPath)
+		a.assess(list, &recent, failingByName)
 	}
 	return all
 }
@@ -163,7 +171,7 @@ func addDistinguishingAliases(all []*application) {
 		}
 		for _, x := range []*application{a, other} {
 			if len(x.Aliases) > 0 {
-				x.Alias = x.Aliases[0]
+				x.Alias = cmp.Or(x.Host, x.Aliases[0])
 			}
 		}
 	}

@@ -28,6 +28,8 @@ import (
 	"sync"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/counters"
 	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/base/webstyle"
@@ -66,6 +68,8 @@ type Config struct {
 	Why       func(admin.WhyRequest) (admin.Why, error)
 	Settings  func(moment string) (admin.SharedKeys, error) // the moment argument is a log index or time; "" means now
 	Drained   func(ctx context.Context, route, path string) admin.Drain
+	// DrainedOf, which can be nil, is like Drained for an application under one host name.
+	DrainedOf func(ctx context.Context, route fsm.JVMRoute, id appid.ID) admin.Drain
 	Events    func(context.Context, admin.Since) (iter.Seq[admin.Event], error)
 	Traffic   func(context.Context) admin.TrafficHistory
 

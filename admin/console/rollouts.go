@@ -26,8 +26,11 @@ func (a *actionDialog) RolloutAction() string {
 
 // setRolloutStage determines the stage of an action on a rollout.
 func (a *actionDialog) setRolloutStage(s admin.Status) {
-	if i := slices.IndexFunc(s.Rollouts, func(r admin.Rollout) bool { return r.Context == a.Context }); i >= 0 {
+	atPath := slices.DeleteFunc(slices.Clone(s.Rollouts), func(r admin.Rollout) bool { return r.Context != a.Context })
+	if i := slices.IndexFunc(s.Rollouts, func(r admin.Rollout) bool { return r.Name() == a.Context }); i >= 0 {
 		a.Rollout = &s.Rollouts[i]
+	} else if len(atPath) == 1 {
+		a.Rollout = &atPath[0]
 	}
 	a.Stage, a.Leaderless = "ask", s.Cluster.Leader == ""
 	if a.Done || a.Rollout == nil && a.Do != "rollout-start" {

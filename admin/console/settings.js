@@ -21,7 +21,8 @@ function showDifference(place, answer) {
   for (const text of answer.diff.split('\n').slice(2, -1)) {
     diff.appendChild(document.createElement({ '-': 'del', '+': 'ins' }[text[0]] ?? 'span')).textContent = text + '\n'
   }
-  place.replaceChildren(diff, ...answer.unmet.map(what => line(what)))
+  const lost = (answer.impact ?? []).map(name => `${name} becomes unavailable: no worker accepts its new sessions after this change`)
+  place.replaceChildren(diff, ...[...answer.unmet, ...lost].map(what => line(what)))
   if (!answer.changes.length) place.replaceChildren(line('No change: the setting already has this value.'))
 }
 

@@ -24,15 +24,16 @@ var testTime = time.Date(2026, 11, 24, 21, 0, 0, 0, time.UTC)
 var shop = scenario{}.worker("w1", "blue", "a.example", "/shop").worker("w2", "blue", "a.example", "/shop")
 
 // inputOf returns the input of lb1 in a cluster of two healthy replicas.
-func inputOf(state *fsm.State) *Input {
+func inputOf(state *fsm.State) *Input { return inputWith(proxy.TableOf(state)) }
+
+func inputWith(table *route.Table) *Input {
 	member := func(name string) raftnode.Member {
 		return raftnode.Member{ID: name, Name: name, Self: name == "lb1", Voter: true, Reachable: true, Report: raftnode.Report{
 			Ready: true, Addresses: raftnode.Addresses{Traffic: []string{":80"}}}}
 	}
-	table := proxy.TableOf(state)
 	return &Input{
 		View:         View{Now: testTime, Table: table, Members: []raftnode.Member{member("lb1"), member("lb2")}},
-		State:        state,
+		State:        table.State(),
 		Self:         admin.Self{ID: "lb1", Name: "lb1", Ready: true},
 		Config:       new(config.Config),
 		LatestConfig: new(config.Config),

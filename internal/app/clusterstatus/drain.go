@@ -8,6 +8,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/connectivity"
 	"github.com/quorate/quorate/internal/base/drainclient"
 	"github.com/quorate/quorate/internal/base/sessioncount"
@@ -18,15 +19,15 @@ import (
 
 // DrainSessions merges the sessions that the members have seen on a worker or context. It returns
 // nil if none of the applications has a session_timeout.
-func DrainSessions(t *route.Table, r fsm.JVMRoute, p fsm.Path, members []raftnode.Member) *admin.DrainSessions {
-	timeout, unset := t.SessionTimeout(r, p)
+func DrainSessions(t *route.Table, r fsm.JVMRoute, id appid.ID, members []raftnode.Member) *admin.DrainSessions {
+	timeout, unset := t.SessionTimeoutOf(r, id)
 	if timeout == 0 {
 		return nil
 	}
 	var all sessioncount.Sample
 	complete := 0
 	for _, m := range members {
-		if d := m.Report.DrainingOf(r, p); m.Reachable && d != nil && d.Sessions != nil {
+		if d := drainingOf(&m.Report, r, id); m.Reachable && d != nil && d.Sessions != nil {
 			all = all.Union(d.Sessions.Sample)
 			if d.Sessions.Complete {
 				complete++
@@ -36,14 +37,26 @@ func DrainSessions(t *route.Table, r fsm.JVMRoute, p fsm.Path, members []raftnod
 	return &admin.DrainSessions{Count: all.Count(), Estimated: all.Level > 0, Partial: complete < len(members), Timeout: timeout.Seconds(), Untracked: unset}
 }
 
+// drainingOf returns what a replica reports about a drain, or nil. Release 0.4.0 reports all sites at a
+// path together.
+func drainingOf(report *raftnode.Report, r fsm.JVMRoute, id appid.ID) *raftnode.Draining {
+	for i := range report.DrainingHosts {
+		if d := &report.DrainingHosts[i]; r == "" && d.Host == id.Host && d.Context == id.Path {
+			return d
+		}
+	}
+	return report.DrainingOf(r, id.Path)
+}
+
 // DrainedWorkers returns the workers that a drain covers: the given worker, or without one, all
 // workers that have the context.
-func DrainedWorkers(s *fsm.State, r fsm.JVMRoute, p fsm.Path) (workers []fsm.JVMRoute) {
+func DrainedWorkers(s *fsm.State, r fsm.JVMRoute, id appid.ID) (workers []fsm.JVMRoute) {
 	if r != "" {
 		return []fsm.JVMRoute{r}
 	}
 	for _, n := range s.Nodes() {
-		if n.Removed == 0 && n.Context("", p) != nil {
+		isSelected := func(d appid.Deployment) bool { return id.Selects(d.Aliases, id.Path) }
+		if n.Removed == 0 && slices.ContainsFunc(appid.DeploymentsOf(n, id.Path), isSelected) {
 			workers = append(workers, n.Route)
 		}
 	}
@@ -60,7 +73,7 @@ func DrainedWorkers(s *fsm.State, r fsm.JVMRoute, p fsm.Path) (workers []fsm.JVM
 // The workers are those that the drain covers; see DrainedWorkers.
 func AddDraining(d *admin.Drain, workers []fsm.JVMRoute, members []raftnode.Member, index uint64, running time.Duration) {
 	drains := func(m raftnode.Member) *raftnode.Draining {
-		return m.Report.DrainingOf(fsm.JVMRoute(d.Route), fsm.Path(d.Context))
+		return drainingOf(&m.Report, fsm.JVMRoute(d.Route), appid.ID{Host: d.Alias, Path: fsm.Path(d.Context)})
 	}
 	here := slices.ContainsFunc(members, func(m raftnode.Member) bool { return m.Self && drains(m) != nil })
 	idle := time.Duration(1<<63 - 1)

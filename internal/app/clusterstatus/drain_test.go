@@ -7,6 +7,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/raftnode"
 )
 
@@ -79,7 +80,7 @@ func TestDrainIsNotOverWhileWorkerAndReplicaAreSilent(t *testing.T) {
 		in.Members[0].Report.Draining = []raftnode.Draining{{Route: c.worker, Context: c.path, Idle: time.Hour.Milliseconds()}}
 		in.Members[1].Reachable, in.Members[1].LastContact = false, time.Hour
 		d := admin.Drain{Route: string(c.worker), Context: string(c.path)}
-		AddDraining(&d, DrainedWorkers(in.State, c.worker, c.path), in.Members, 0, time.Hour)
+		AddDraining(&d, DrainedWorkers(in.State, c.worker, appid.ID{Path: c.path}), in.Members, 0, time.Hour)
 		if d.Over(0) != c.over || (d.Idle > 0) != c.over {
 			t.Errorf("%+v, want over = %v", d, c.over)
 		}

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/raftnode"
@@ -27,19 +29,26 @@ const maxFailingMemory = time.Minute
 // exceed the thresholds, sorted by path. It omits those that no_usable_worker already reports for all of
 // their clients, and those that an operator has taken out of service.
 func (a *analysis) failingApplications() (list []admin.FailingApplication) {
-	down := map[string]bool{}
+	down := map[appid.ID]bool{}
 	for _, u := range a.status.Workers.Unavailable {
-		down[u.Context] = down[u.Context] || !u.Partial
-	}
-	starts := map[string]time.Time{}
-	if a.Now.Sub(a.Previous.time) <= maxFailingMemory {
-		for _, f := range a.Previous.failing {
-			starts[f.Context] = f.Since
+		if !u.Partial {
+			down[appid.ID{Path: fsm.Path(u.Context)}] = true
+		}
+		for _, host := range u.Hosts {
+			if !u.Partial || u.Rule == "" && u.Replica == "" {
+				down[appid.ID{Host: host, Path: fsm.Path(u.Context)}] = true
+			}
 		}
 	}
-	for path, sum := range sumErrors(a.Members) {
-		since, wasFailing := starts[path]
-		if !exceedsThresholds(sum, wasFailing) || down[path] || isHeldOnAllWorkers(a.State, path, nil) {
+	starts := map[appid.ID]time.Time{}
+	if a.Now.Sub(a.Previous.time) <= maxFailingMemory {
+		for _, f := range a.Previous.failing {
+			starts[failingID(&f)] = f.Since
+		}
+	}
+	for id, sum := range sumErrors(a.Members) {
+		since, wasFailing := starts[id]
+		if !exceedsThresholds(sum, wasFailing) || down[id] || isHeldOnAllWorkers(a.State, sum.Context, textfmt.NonEmpty(id.Host)) {
 			continue
 		}
 		sum.Since = cmp.Or(since, a.Now.UTC())
@@ -47,22 +56,27 @@ func (a *analysis) failingApplications() (list []admin.FailingApplication) {
 		sum.Workers = slices.Compact(sum.Workers)
 		list = append(list, *sum)
 	}
-	slices.SortFunc(list, func(x, y admin.FailingApplication) int { return cmp.Compare(x.Context, y.Context) })
+	slices.SortFunc(list, func(x, y admin.FailingApplication) int { return failingID(&x).Compare(failingID(&y)) })
 	return list
 }
 
-// sumErrors returns the counts of all reachable replicas, by context path.
-func sumErrors(members []raftnode.Member) map[string]*admin.FailingApplication {
-	sums := map[string]*admin.FailingApplication{}
+func failingID(f *admin.FailingApplication) appid.ID {
+	return appid.ID{Host: f.Host, Path: fsm.Path(f.Context)}
+}
+
+// sumErrors returns the counts of all reachable replicas, by application.
+func sumErrors(members []raftnode.Member) map[appid.ID]*admin.FailingApplication {
+	sums := map[appid.ID]*admin.FailingApplication{}
 	for _, m := range members {
 		if !m.Reachable {
 			continue
 		}
 		for _, counted := range m.Report.Applications {
-			sum := sums[counted.Context]
+			id := appid.ID{Host: counted.Host, Path: fsm.Path(counted.Context)}
+			sum := sums[id]
 			if sum == nil {
-				sum = &admin.FailingApplication{Context: counted.Context, Workers: []string{}}
-				sums[counted.Context] = sum
+				sum = &admin.FailingApplication{Context: counted.Context, Host: counted.Host, Workers: []string{}}
+				sums[id] = sum
 			}
 			sum.Requests += uint64(counted.Requests)
 			sum.Errors += uint64(counted.Errors)
@@ -84,12 +98,12 @@ func exceedsThresholds(sum *admin.FailingApplication, wasFailing bool) bool {
 func failingProblems(a *analysis) (list []admin.Problem) {
 	failing := a.status.Workers.Failing
 	for _, f := range failing[:min(len(failing), maxHealthProblems)] {
-		summary := f.Context + " is failing"
+		summary := failingID(&f).String() + " is failing"
 		detail := fmt.Sprintf("%s: %d of %d requests failed in the last minute", summary, f.Errors, f.Requests)
 		if len(f.Workers) > 0 {
 			detail += ", most recently on " + textfmt.Some(f.Workers, 3)
 		}
-		list = append(list, admin.Problem{Code: problem.ApplicationFailing, Context: f.Context, Since: f.Since, Summary: summary, Detail: detail})
+		list = append(list, admin.Problem{Code: problem.ApplicationFailing, Context: f.Context, Alias: f.Host, Since: f.Since, Summary: summary, Detail: detail})
 	}
 	return list
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/stateview"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/proxy/route"
 )
@@ -76,7 +77,7 @@ func overLimitProblems(a *analysis) (problems []admin.Problem) {
 func rolloutProblems(a *analysis) (list []admin.Problem) {
 	for _, r := range a.State.Rollouts() {
 		if r.State == fsm.RolloutRolledBack && r.By == "" {
-			summary := fmt.Sprintf("the rollout of %s to %s was rolled back", r.Path, r.Target())
+			summary := fmt.Sprintf("the rollout of %s to %s was rolled back", appid.OfRollout(a.State, r), r.Target())
 			list = append(list, admin.Problem{Code: problem.RolledBack, Since: time.UnixMilli(r.Since).UTC(), Context: string(r.Path), Alias: r.Alias,
 				Summary: summary, Detail: summary + ": " + r.Reason})
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/quorate/quorate/proxy/health"
 	"github.com/quorate/quorate/proxy/route"
@@ -182,7 +183,7 @@ func (w View) mergeStatus(n *fsm.Node, reachable map[string]bool, status, why st
 	}
 	isOutOfService := status == route.StatusDraining || status == route.StatusHeld
 	if isOutOfService && n.Hold.Mode != fsm.HoldNone { // the hold applies to the entire worker, not to one context
-		why += "; " + describeDrain(n, w.Members, DrainSessions(w.Table, n.Route, "", w.Members))
+		why += "; " + describeDrain(n, w.Members, DrainSessions(w.Table, n.Route, appid.ID{}, w.Members))
 	}
 	switch {
 	case len(no) == 0 || status == "new" || status == "down":

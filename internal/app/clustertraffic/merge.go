@@ -75,6 +75,7 @@ func (retained Merger) Merge(now time.Time, name string, own hour.Report, member
 	}
 	h.Recent.All = admin.Rate(all.Rate())
 	h.Recent.Applications = mergeRecent(reports, func(m *hour.Minute) map[string]hour.Recent { return m.Applications })
+	h.Recent.Sites = mergeRecent(reports, func(m *hour.Minute) map[string]hour.Recent { return m.Sites })
 	h.Recent.Workers = mergeRecent(reports, func(m *hour.Minute) map[string]hour.Recent { return m.Workers })
 	return h
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/config"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/stateview"
+	"github.com/quorate/quorate/internal/base/appid"
 )
 
 // ConditionHelp summarizes the condition language. docs/replay.md has the full reference.
@@ -141,8 +142,9 @@ func (c *stateCounts) addNode(n *fsm.Node, by int) {
 	}
 }
 
-func countIfUsable(n *fsm.Node, path string) int {
-	if c := n.Context("", fsm.Path(path)); c != nil && n.Load >= 0 && n.Effective(c) == fsm.EffEnabled {
+func countIfUsable(n *fsm.Node, selector string) int {
+	id := appid.Parse(selector)
+	if c := n.Context(id.Host, id.Path); c != nil && n.Load >= 0 && n.Effective(c) == fsm.EffEnabled {
 		return 1
 	}
 	return 0
@@ -193,7 +195,7 @@ func contextIn(s *fsm.State, worker, path string) conditionContext {
 	if n == nil {
 		return conditionContext{}
 	}
-	c := n.Context("", fsm.Path(path))
+	c := n.Context(appid.Parse(path).Host, appid.Parse(path).Path)
 	if c == nil {
 		return conditionContext{}
 	}

@@ -244,15 +244,16 @@ func floatingIPChanges(a, b *fsm.State) (list []Change) {
 // rolloutChanges lists the rollouts that started, changed or were finished between two states.
 func rolloutChanges(a, b *fsm.State) (list []Change) {
 	add := func(r *fsm.Rollout, detail string) {
-		list = append(list, Change{Change: "changed", Context: string(r.Path), Detail: "rollout " + detail, ops: []string{fsm.EventRollout}})
+		list = append(list, Change{Change: "changed", Context: string(r.Path), Detail: strings.Join(textfmt.NonEmpty("rollout", r.Alias, detail), " "), ops: []string{fsm.EventRollout}})
 	}
 	for _, r := range a.Rollouts() {
-		if b.Rollout(r.Path) == nil {
+		hasSuccessor := slices.ContainsFunc(b.RolloutsAt(r.Path), func(next *fsm.Rollout) bool { return next.Alias == r.Alias })
+		if !hasSuccessor {
 			add(r, "to "+r.Target()+" finished")
 		}
 	}
 	for _, r := range b.Rollouts() {
-		if old := a.Rollout(r.Path); old == nil || old.ID != r.ID {
+		if old := a.RolloutByID(r.Path, r.ID); old == nil {
 			add(r, r.String())
 		} else if old.String() != r.String() {
 			add(r, old.String()+" -> "+r.String())

@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 )
 
 // Routine reports whether an event is frequent and uninformative: a load factor change of a worker
@@ -29,11 +30,11 @@ type Wanted struct {
 // WantedBy returns the filter for a query. The leading slash of a context path is optional.
 func WantedBy(q admin.HistoryQuery, s *fsm.State) Wanted {
 	w := Wanted{About: strings.TrimSpace(q.About), By: q.By}
-	if w.About == "" || w.About[0] == '/' || s.Node(fsm.JVMRoute(w.About)) != nil {
+	if w.About == "" || w.isApplication(s) || s.Node(fsm.JVMRoute(w.About)) != nil {
 		return w
 	}
 	path := fsm.Path("/" + w.About)
-	if slices.ContainsFunc(s.Nodes(), func(n *fsm.Node) bool { return hasApplication(n, path) }) {
+	if slices.ContainsFunc(s.Nodes(), func(n *fsm.Node) bool { return hasApplication(n, appid.ID{Path: path}) }) {
 		w.About = string(path)
 	}
 	return w
@@ -50,17 +51,23 @@ func (w Wanted) Of(events []admin.Event, s *fsm.State) []admin.Event {
 	switch {
 	case w.About == "":
 		about = func(*admin.Event) bool { return true }
-	case w.About[0] == '/':
+	case w.isApplication(s):
+		id := appid.Parse(w.About)
 		has := map[string]bool{}
 		for _, n := range s.Nodes() {
-			has[string(n.Route)] = hasApplication(n, fsm.Path(w.About))
+			has[string(n.Route)] = hasApplication(n, id)
 		}
 		for i := range events {
-			if e := &events[i]; e.Context == w.About && e.Route != "" {
+			if e := &events[i]; IsAbout(e, id) && e.Route != "" && (id.Host == "" || appid.IsSiteName(e.Alias)) {
 				has[e.Route] = true
 			}
 		}
-		about = func(e *admin.Event) bool { return e.Context == w.About || e.Context == "" && has[e.Route] }
+		about = func(e *admin.Event) bool {
+			if e.Route == "" {
+				return IsAbout(e, id)
+			}
+			return has[e.Route] && (e.Context == "" || e.Context == string(id.Path))
+		}
 	}
 	var list []admin.Event
 	for i := range events {
@@ -71,7 +78,28 @@ func (w Wanted) Of(events []admin.Event, s *fsm.State) []admin.Event {
 	return list
 }
 
+// isApplication reports whether the filter is the selector for an application.
+func (w Wanted) isApplication(s *fsm.State) bool {
+	if strings.HasPrefix(w.About, "/") {
+		return true
+	}
+	return appid.Parse(w.About).Host != "" && s.Node(fsm.JVMRoute(w.About)) == nil && w.hasHost(s)
+}
+
+// hasHost reports whether the filter starts with a host name, and not with the first segment of a path.
+func (w Wanted) hasHost(s *fsm.State) bool {
+	asPath := appid.ID{Path: fsm.Path("/" + w.About)}
+	return !slices.ContainsFunc(s.Nodes(), func(n *fsm.Node) bool { return hasApplication(n, asPath) })
+}
+
+// IsAbout reports whether an event can concern the selected application. An event has at most one alias,
+// so one without a site's name counts for every site.
+func IsAbout(e *admin.Event, id appid.ID) bool {
+	return e.Context == string(id.Path) && (!appid.IsSiteName(e.Alias) || id.Selects([]string{e.Alias}, id.Path))
+}
+
 // hasApplication reports whether a worker has an application, or had it when it was removed.
-func hasApplication(n *fsm.Node, path fsm.Path) bool {
-	return n.Context("", path) != nil || slices.ContainsFunc(n.Linger, func(l fsm.Linger) bool { return l.Path == path })
+func hasApplication(n *fsm.Node, id appid.ID) bool {
+	return slices.ContainsFunc(appid.DeploymentsOf(n, id.Path), func(d appid.Deployment) bool { return id.Selects(d.Aliases, id.Path) }) ||
+		slices.ContainsFunc(n.Linger, func(l fsm.Linger) bool { return id.Selects(l.Aliases, l.Path) })
 }

@@ -19,7 +19,7 @@ import (
 // certificates are required, it accepts clients from any address.
 func (s *Server) openAdmin() error {
 	a := s.cfg.Admin
-	o := operator{replica: s.replica, name: s.cfg.Replica.Name, standalone: s.cfg.Standalone(), started: s.start, read: s.cluster.Read, reachabilityTest: s.workers.reachabilityTest,
+	o := operator{replica: s.replica, name: s.cfg.Replica.Name, standalone: s.cfg.Standalone(), started: s.start, impact: s.workers.impact, read: s.cluster.Read, reachabilityTest: s.workers.reachabilityTest,
 		proxy: s.proxy, latestCfg: s.latestCfg.Load, lastTransfer: &s.lastTransfer, acme: s.acme.store}
 	s.trafficHistory = s.newTrafficHandler()
 	s.recentSettings.Note(s.replica.State(), true)
@@ -34,6 +34,7 @@ func (s *Server) openAdmin() error {
 		Status:           s.handleStatus,
 		Workers:          s.workers.list,
 		UnservedWithout:  s.workers.unservedWithout,
+		Impact:           s.workers.impact,
 		Failed:           s.workers.failedFor,
 		Rollout:          s.describeRollout,
 		Readiness:        s.workers.readiness,

@@ -16,6 +16,7 @@ import (
 	"github.com/quorate/quorate/internal/app/sharedsettings"
 	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/app/wiring"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/oserr"
 	"github.com/quorate/quorate/internal/base/syncutil"
@@ -30,6 +31,7 @@ type operator struct {
 	name             string // name of this replica
 	standalone       bool
 	started          time.Time
+	impact           func(before, after *fsm.State) []string
 	read             func(context.Context) (*fsm.State, time.Duration, error)
 	reachabilityTest func() func(fsm.JVMRoute) bool // returns a function that reports whether any replica can reach a worker
 	proxy            *proxy.Proxy
@@ -52,6 +54,7 @@ func (o operator) operations() admin.Operations {
 			return res, index, explainProposeError(err)
 		},
 		Drained:     o.drainStatus,
+		DrainedOf:   o.drainStatusOf,
 		Unconfirmed: o.awaitApplied,
 		Settle:      o.mergeSettings,
 		Unmet:       o.unmetNeeds,
@@ -184,8 +187,13 @@ func laggingMembers(members []raftnode.Member, index uint64) (names []string, si
 }
 
 // drainStatus queries all replicas for their remaining traffic to a worker or one of its contexts.
-func (o operator) drainStatus(ctx context.Context, r fsm.JVMRoute, p fsm.Path) (d admin.Drain) {
-	now := o.replica.State()
+func (o operator) drainStatus(ctx context.Context, r fsm.JVMRoute, p fsm.Path) admin.Drain {
+	return o.drainStatusOf(ctx, r, appid.ID{Path: p})
+}
+
+// drainStatusOf is like drainStatus. Without a worker, the selector can have a host.
+func (o operator) drainStatusOf(ctx context.Context, r fsm.JVMRoute, id appid.ID) (d admin.Drain) {
+	now, p := o.replica.State(), id.Path
 	var hold *admin.Hold
 	if i := now.State.Intent(r); i != nil {
 		hold = stateview.HoldOf(i.Hold)
@@ -196,15 +204,15 @@ func (o operator) drainStatus(ctx context.Context, r fsm.JVMRoute, p fsm.Path) (
 		}
 	}
 	for _, h := range now.State.AppHolds() {
-		if r == "" && h.Path == p {
+		if r == "" && h.Path == p && (id.Host == "" || h.Alias == "" || h.Alias == id.Host) {
 			hold = stateview.HoldOf(h.Hold)
 		}
 	}
-	workers := clusterstatus.DrainedWorkers(now.State, r, p)
+	workers := clusterstatus.DrainedWorkers(now.State, r, id)
 	o.pollPeers(ctx, func(members []raftnode.Member) bool {
-		d = admin.Drain{Route: string(r), Context: string(p), Hold: hold, Silent: []string{}, Unconfirmed: []string{}}
+		d = admin.Drain{Route: string(r), Context: string(p), Alias: id.Host, Hold: hold, Silent: []string{}, Unconfirmed: []string{}}
 		clusterstatus.AddDraining(&d, workers, members, now.Index, time.Since(o.started))
-		d.Sessions = clusterstatus.DrainSessions(o.proxy.Table(), r, p, members)
+		d.Sessions = clusterstatus.DrainSessions(o.proxy.Table(), r, id, members)
 		return len(d.Unconfirmed) == len(d.Silent)
 	})
 	if len(d.Silent) > 0 && len(d.Partitioned) == 0 && len(o.latestCfg().Traffic.Listeners) > 0 {

@@ -51,7 +51,8 @@ func (s *Server) consolePages(o operator) map[string]http.Handler {
 		Drained: func(ctx context.Context, route, path string) admin.Drain {
 			return o.drainStatus(ctx, fsm.JVMRoute(route), fsm.Path(path))
 		},
-		Events: s.handleEvents,
+		DrainedOf: o.drainStatusOf,
+		Events:    s.handleEvents,
 	}).Pages()
 }
 

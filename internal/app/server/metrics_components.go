@@ -100,10 +100,10 @@ func collectOutages(ch chan<- prometheus.Metric, outages []admin.Outage) {
 }
 
 var rolloutDesc = prometheus.NewDesc("quorate_rollout_percent", "The new version's share of new sessions in each rollout, by state: running, paused, complete or rolled_back.",
-	[]string{"context", "state"}, nil)
+	[]string{"context", "host", "state"}, nil)
 
 func collectRollouts(ch chan<- prometheus.Metric, rollouts []admin.Rollout) {
 	for _, r := range rollouts {
-		ch <- prometheus.MustNewConstMetric(rolloutDesc, prometheus.GaugeValue, float64(r.Percent), strings.ToValidUTF8(r.Context, "?"), r.State)
+		ch <- prometheus.MustNewConstMetric(rolloutDesc, prometheus.GaugeValue, float64(r.Percent), strings.ToValidUTF8(r.Context, "?"), strings.ToValidUTF8(r.Alias, "?"), r.State)
 	}
 }

@@ -52,7 +52,9 @@ func (s *Server) peerReport() raftnode.Report {
 	for _, f := range s.proxy.InFlightAll() {
 		r.InFlight = append(r.InFlight, raftnode.InFlight{Route: f.Route, Context: f.Path, Requests: f.Requests})
 	}
-	r.Draining = s.drainingReport()
+	table := s.proxy.Table()
+	r.Draining = s.drainingReport(s.proxy.Draining())
+	r.DrainingHosts = s.drainingReport(table.DrainingHosts(s.proxy.Uptime()))
 	return r
 }
 
@@ -96,13 +98,12 @@ const maxReportedSessions = 32 << 10
 const maxDrainsWithClients = 100
 
 // drainingReport describes this replica's remaining traffic and sessions for its report.
-func (s *Server) drainingReport() (list []raftnode.Draining) {
-	all := s.proxy.Draining()
+func (s *Server) drainingReport(all []proxy.Draining) (list []raftnode.Draining) {
 	clients := s.proxy.DrainClients(all[:min(len(all), maxDrainsWithClients)])
 	for _, d := range all {
-		seen, complete := s.proxy.SeenSessions(d.Route, d.Path)
+		seen, complete := s.proxy.Table().SeenSessionsOf(d.Route, d.Application(), s.proxy.Uptime())
 		seen = seen.Limit(maxReportedSessions / len(all))
-		list = append(list, raftnode.Draining{Route: d.Route, Context: d.Path, Requests: d.Requests, Idle: d.Idle.Milliseconds(),
+		list = append(list, raftnode.Draining{Route: d.Route, Context: d.Path, Host: d.Host, Requests: d.Requests, Idle: d.Idle.Milliseconds(),
 			Sessions: &raftnode.SeenSessions{Sample: seen, Complete: complete}})
 	}
 	for i := range clients {

@@ -44,8 +44,9 @@ func (o operator) restore(ctx context.Context, backup io.Reader, by, source stri
 		return admin.Restored{}, admin.InvalidRequestError{Err: err}
 	}
 	plan := now.PlanRestore(old.State, runningTest(now, o.replica.Members(), o.reachabilityTest(), time.Now()))
+	restored := now.PreviewAll(plan.Commands)
 	out := admin.Restored{Changes: append(plan.Changes, describeRestoredACME(plan.Commands, o.acme)...), Skipped: plan.Skipped,
-		Diff: sharedsettings.Diff(now, now.PreviewAll(plan.Commands))}
+		Diff: sharedsettings.Diff(now, restored), Impact: o.impact(now, restored)}
 	if dry || len(out.Changes) == 0 {
 		return out, nil
 	}

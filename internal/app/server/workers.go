@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/clusterstatus"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/proxy"
 	"github.com/quorate/quorate/raftnode"
 )
@@ -55,6 +56,11 @@ func (w workerView) list() admin.Workers {
 	list, next := w.view().Workers(applied, last)
 	w.contexts.Store(&next)
 	return list
+}
+
+// impact implements admin.Config.Impact.
+func (w workerView) impact(before, after *fsm.State) []string {
+	return appid.Strings(w.view().Impact(before, after))
 }
 
 // unservedWithout implements the preview of a drain.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -24,7 +25,7 @@ func RolloutsOf(s *fsm.State) (list []admin.Rollout) {
 // RolloutOf describes a rollout of s with the given figures.
 func RolloutOf(s *fsm.State, r *fsm.Rollout, f fsm.Figures) admin.Rollout {
 	p := r.Plan
-	out := admin.Rollout{ID: r.ID, Context: string(r.Path), Alias: r.Alias, Balancer: r.Balancer, Target: r.Target(),
+	out := admin.Rollout{ID: r.ID, Context: string(r.Path), Alias: r.Alias, Application: appid.OfRollout(s, r).String(), Balancer: r.Balancer, Target: r.Target(),
 		State: r.State.String(), Percent: r.Percent(), Step: r.Step, Manual: r.Manual, Since: time.UnixMilli(r.Since).UTC(), By: r.By, Reason: r.Reason,
 		RolloutPlan: admin.RolloutPlan{Steps: p.Steps, Interval: new(float64(p.Interval) / 1000), MinRequests: &p.MinRequests, MaxErrorIncrease: new(float64(p.MaxErrorIncrease) / 1e6),
 			OnFailure: new(p.OnFailure()), PreviewClients: append([]string{}, p.PreviewClients...), PreviewCookie: &p.PreviewCookie},

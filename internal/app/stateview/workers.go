@@ -9,6 +9,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/proxy/route"
 )
 
@@ -85,11 +86,13 @@ func ContextsOf(n *fsm.Node) []admin.Context {
 	list := make([]admin.Context, 0, many)
 	for _, v := range n.VHosts {
 		some := min(len(v.Aliases), admin.MostAliases)
+		host := appid.MainHost(v.Aliases, n.Route, n.Config.Host)
 		for i := range v.Contexts {
 			c := &v.Contexts[i]
 			list = append(list, admin.Context{
 				Aliases:   v.Aliases[:some],
 				More:      len(v.Aliases) - some,
+				Host:      host,
 				Path:      string(c.Path),
 				Status:    c.Status.String(),
 				Hold:      HoldOf(c.Hold),

@@ -1,0 +1,19 @@
+package admin
+
+import (
+	"slices"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+// impactOf returns the applications that an operator's commands would make unavailable.
+func (s *Server) impactOf(st *fsm.State, commands ...fsm.Command) []string {
+	if s.cfg.Impact == nil {
+		return nil
+	}
+	commands = slices.Clone(commands)
+	for i := range commands {
+		commands[i].Origin = fsm.FromOperator
+	}
+	return s.cfg.Impact(st, st.PreviewAll(commands))
+}
