@@ -32,12 +32,12 @@ groups:
 
       - alert: QuorateErrors
         expr: >-
-          sum by (job, context) (rate(quorate_application_requests_total{code="5xx"}[5m]))
-          / sum by (job, context) (rate(quorate_application_requests_total[5m])) > 0.05
+          sum by (job, host, context) (rate(quorate_application_requests_total{code="5xx"}[5m]))
+          / sum by (job, host, context) (rate(quorate_application_requests_total[5m])) > 0.05
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }}: {{ $value | humanizePercentage }} of requests to {{ $labels.context }} fail with 5xx"
+          summary: "{{ $labels.job }}: {{ $value | humanizePercentage }} of requests to {{ $labels.host }}{{ $labels.context }} fail with 5xx"
           description: >-
             Check the state of the workers with `quorate workers`. The `worker` and `error` fields of the access log
             show which worker failed and why.
@@ -45,11 +45,11 @@ groups:
       - alert: QuorateSlow
         expr: >-
           histogram_quantile(0.95,
-          sum by (job, context, le) (rate(quorate_application_request_duration_seconds_bucket[5m]))) > 2.5
+          sum by (job, host, context, le) (rate(quorate_application_request_duration_seconds_bucket[5m]))) > 2.5
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }}: {{ $labels.context }} has a 95th percentile latency of {{ $value | humanizeDuration }}"
+          summary: "{{ $labels.job }}: {{ $labels.host }}{{ $labels.context }} has a 95th percentile latency of {{ $value | humanizeDuration }}"
           description: >-
             `quorate workers` shows how busy the workers are. If the application uses streaming or long polling, exclude
             it from this rule with context!="{{ $labels.context }}".

@@ -149,7 +149,7 @@ func TestAdviceNamesCauseAndNextCommand(t *testing.T) {
 		}
 	}
 	for _, host := range []string{"WWW.a.example", "x.b.example"} {
-		if got := named("hold", "--context", "/shop", "--alias", host); strings.Contains(got, "warning") {
+		if got := named("hold", "--context", "/shop", "--alias", host); strings.Contains(got, "no worker") || !strings.Contains(got, "also served as") {
 			t.Errorf("a worker has the host %s, but hold says\n%s", host, got)
 		}
 	}

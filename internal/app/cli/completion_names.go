@@ -101,7 +101,19 @@ func selectContexts(workers []admin.Worker, args []string) (contexts []admin.Con
 
 func contextPaths(q *nameQuery) []string {
 	contexts := selectContexts(fetch(q, admin.ListWorkers).Workers, q.args)
-	return collectNames(contexts, func(c admin.Context) string { return c.Path })
+	hosts := map[string]string{} // by path, the host of an application
+	isShared := map[string]bool{}
+	for _, c := range contexts {
+		host, known := hosts[c.Path]
+		isShared[c.Path] = isShared[c.Path] || known && host != c.Host
+		hosts[c.Path] = c.Host
+	}
+	return collectNames(contexts, func(c admin.Context) string {
+		if isShared[c.Path] {
+			return c.Host + c.Path
+		}
+		return c.Path
+	})
 }
 
 func aliasNames(q *nameQuery) (names []string) {
@@ -156,7 +168,7 @@ func certificateHosts(q *nameQuery) (names []string) {
 }
 
 func rolloutPaths(q *nameQuery) []string {
-	return collectNames(fetch(q, admin.ListRollouts).Rollouts, func(r admin.Rollout) string { return r.Context })
+	return collectNames(fetch(q, admin.ListRollouts).Rollouts, func(r admin.Rollout) string { return r.Name() })
 }
 
 // tokenNames returns the tokens that can be revoked, which excludes those of admin.tokens_file.

@@ -51,6 +51,7 @@ func configCommand(g *globals) *cobra.Command {
 			for _, what := range would.Doubts {
 				g.printWarning(what)
 			}
+			g.warnAboutImpact(would.Impact)
 			for _, d := range would.Changes {
 				from, to := textfmt.Differing(d.From, d.To)
 				fmt.Fprintf(g.stdout, "%s: %s in this file, %s in the cluster; run `quorate config apply` to update the cluster\n", d.Key, to, from)

@@ -113,6 +113,7 @@ func (g *globals) warnAboutSettings(did *admin.Settings) {
 	for _, what := range append(did.Unmet, did.Doubts...) {
 		g.printWarning(what)
 	}
+	g.warnAboutImpact(did.Impact)
 }
 
 // printSettings prints the diff, and then each change other than that of a list, because the diff omits default values.

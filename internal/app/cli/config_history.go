@@ -114,7 +114,7 @@ for confirmation, and applies them as a new change. INDEX is
 				return fmt.Errorf("config revert: %w", err)
 			}
 			if !yes {
-				did.Diff, did.Unmet, did.Doubts = "", nil, nil // the preview has shown them
+				did.Diff, did.Unmet, did.Doubts, did.Impact = "", nil, nil, nil // the preview has shown them
 			}
 			return change.report(g, raw, did)
 		},

@@ -105,6 +105,9 @@ the next shorter context path.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			target.Path = args[0]
+			if err := splitSelector(&target.Path, &target.Alias); err != nil {
+				return usageError{err}
+			}
 			done, raw, err := admin.ForgetOutage.Call(cmd.Context(), g.client, admin.ForgetOutageRequest{Context: target.Path, Alias: target.Alias, Reason: target.Reason})
 			if err != nil {
 				return fmt.Errorf("contexts forget: %w", err)

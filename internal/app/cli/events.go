@@ -13,6 +13,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/history"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
 )
@@ -76,7 +77,7 @@ type eventFilter struct {
 
 func (f *eventFilter) addFlags(c *cobra.Command) {
 	c.Flags().StringSliceVar(&f.workers, "worker", nil, "filter by these `WORKERS`")
-	c.Flags().StringSliceVar(&f.contexts, "context", nil, "filter by these context `PATHS`")
+	c.Flags().StringSliceVar(&f.contexts, "context", nil, "filter by these `APPLICATIONS`, such as /shop or shop.example/")
 	c.Flags().StringSliceVar(&f.ops, "op", nil, "filter by these `OPERATIONS` (the OP column)")
 }
 
@@ -85,7 +86,12 @@ func (f *eventFilter) addFlags(c *cobra.Command) {
 func (f *eventFilter) matches(e *admin.Event) bool {
 	one := func(list []string, of string) bool { return len(list) == 0 || slices.Contains(list, of) }
 	op := len(f.ops) == 0 || slices.ContainsFunc(f.ops, func(op string) bool { return strings.EqualFold(op, e.Op) })
-	return e.Op == history.Gap || one(f.workers, e.Route) && one(f.contexts, e.Context) && op
+	return e.Op == history.Gap || one(f.workers, e.Route) && f.matchesApplication(e) && op
+}
+
+func (f *eventFilter) matchesApplication(e *admin.Event) bool {
+	isAbout := func(selector string) bool { return history.IsAbout(e, appid.Parse(selector)) }
+	return len(f.contexts) == 0 || slices.ContainsFunc(f.contexts, isAbout)
 }
 
 // eventPrinter prints events either as a table with a heading for each day, or as one JSON object

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/textfile"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -49,7 +51,7 @@ var (
 func (op *intent) String() string { return op.name }
 
 func (i *holdTarget) addFlags(g *globals, c *cobra.Command) {
-	c.Flags().StringVar(&i.Path, "context", "", "context `PATH` of one application (default all)")
+	c.Flags().StringVar(&i.Path, "context", "", "one `APPLICATION`, such as /shop or shop.example/ (default all)")
 	c.Flags().StringVar(&i.Alias, "alias", "", "limit --context to this virtual `HOST`")
 	c.Flags().StringVar(&i.Reason, "reason", "", "`TEXT` to record in the history")
 	c.Flags().StringVar(&i.domain, "domain", "", "all workers of the domain (load-balancing group) `NAME`")
@@ -89,6 +91,9 @@ func readPage(page string) (string, error) {
 
 // validateArgs requires worker names, --domain or --context, and rejects conflicting flags.
 func (i *holdTarget) validateArgs(cmd *cobra.Command, workers []string) error {
+	if err := splitSelector(&i.Path, &i.Alias); err != nil {
+		return err
+	}
 	switch hasWorkers := len(workers) > 0 || i.domain != ""; {
 	case slices.Contains(workers, ""): // an empty shell variable must not select all workers
 		return errors.New("the worker name is empty")
@@ -139,7 +144,7 @@ func (i *holdTarget) call(ctx context.Context, g *globals, op *intent, dryRun bo
 // progress returns the target's drain or hold, and its remaining traffic.
 func (i *holdTarget) progress(ctx context.Context, g *globals) (admin.Drain, []byte, error) {
 	if i.worker == "" {
-		return admin.GetApplicationDrain.Call(ctx, g.client, admin.ApplicationDrainRequest{Context: i.Path})
+		return admin.GetApplicationDrain.Call(ctx, g.client, admin.ApplicationDrainRequest{Context: i.Path, Alias: i.Alias})
 	}
 	return admin.GetWorkerDrain.Call(ctx, g.client, admin.WorkerDrainRequest{Route: i.worker, Context: i.Path})
 }
@@ -185,6 +190,7 @@ func (i *holdTarget) warnIfLastWorker(ctx context.Context, g *globals, more stri
 			fmt.Fprintf(g.stderr, "quorate: warning: no worker currently serves %s; %s\n", i.Path, admin.ThereAre("no application is deployed", pathsOf(rows)))
 		}
 		i.warnIfUnknownAlias(g, list.Workers)
+		i.warnAboutScope(g, list)
 		return
 	}
 	alone := holdTarget{worker: i.worker, Path: i.Path, Alias: i.Alias}
@@ -195,6 +201,30 @@ func (i *holdTarget) warnIfLastWorker(ctx context.Context, g *globals, more stri
 	for _, path := range preview.Unserved {
 		fmt.Fprintf(g.stderr, "quorate: warning: %s has no other available worker: new sessions will fail%s\n", path, more)
 	}
+}
+
+// warnAboutScope warns if a change on all workers affects several applications, or only some host names of one.
+func (i *holdTarget) warnAboutScope(g *globals, list admin.Workers) {
+	selected, err := i.application().Select(deploymentsAt(list.Workers, i.Path))
+	if list.AnyHost {
+		return
+	}
+	if ambiguous, ok := errors.AsType[*appid.AmbiguousError](err); ok && i.Alias == "" {
+		g.printWarning("this affects all applications at " + i.Path + ": " + textfmt.Some(appid.Strings(ambiguous.Candidates), 10))
+	}
+	var others []string
+	for _, d := range selected {
+		others = append(others, d.SiteNames()...)
+	}
+	others = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(others))), func(name string) bool { return strings.EqualFold(name, i.Alias) })
+	if i.Alias != "" && len(others) > 0 {
+		g.printWarning("this affects only requests for " + i.Alias + "; the application is also served as " + textfmt.Some(others, 5))
+	}
+}
+
+// application returns the selector of the target's application.
+func (i *holdTarget) application() appid.ID {
+	return appid.ID{Host: fsm.Lower(i.Alias), Path: fsm.Path(i.Path)}
 }
 
 // warnIfUnknownAlias warns if the workers of the application have registered aliases, but none that

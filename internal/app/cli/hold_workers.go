@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
@@ -24,7 +25,7 @@ func (i *holdTarget) selectWorkers(ctx context.Context, g *globals, args []strin
 	}
 	var names, domains []string
 	for _, w := range list.Workers {
-		if i.Path == "" || hasContext(w, i.Path) || orAway && w.Domain == i.domain {
+		if i.Path == "" || hasApplication(w, i.application()) || orAway && w.Domain == i.domain {
 			if domains = append(domains, w.Domain); w.Domain == i.domain {
 				names = append(names, w.Route)
 			}
@@ -37,14 +38,14 @@ func (i *holdTarget) selectWorkers(ctx context.Context, g *globals, args []strin
 	}
 	if names == nil {
 		domains = textfmt.NonEmpty(slices.Compact(slices.Sorted(slices.Values(domains)))...)
-		return nil, fmt.Errorf("--domain: no worker of %s is in the domain %q; %s", cmp.Or(i.Path, "the cluster"), i.domain, admin.ThereAre("none has a domain", domains))
+		return nil, fmt.Errorf("--domain: no worker of %s is in the domain %q; %s", cmp.Or(i.Alias+i.Path, "the cluster"), i.domain, admin.ThereAre("none has a domain", domains))
 	}
 	slices.SortFunc(names, textfmt.Natural)
 	return slices.Compact(names), nil
 }
 
-func hasContext(w admin.Worker, path string) bool {
-	return slices.ContainsFunc(w.Contexts, func(c admin.Context) bool { return c.Path == path })
+func hasApplication(w admin.Worker, id appid.ID) bool {
+	return slices.ContainsFunc(deploymentsAt([]admin.Worker{w}, string(id.Path)), func(d appid.Deployment) bool { return id.Selects(d.Aliases, id.Path) })
 }
 
 // withdrawEach sets i.worker to each selected worker in turn and calls do, which sends op, a drain or a
@@ -85,6 +86,8 @@ func (i *holdTarget) preview(ctx context.Context, g *globals, op *intent) error 
 	result := "Every affected application would remain available."
 	if i.worker == "" {
 		result = "New sessions would fail."
+	} else if len(effect.Impact) > 0 {
+		result = "New sessions would fail for " + textfmt.Some(effect.Impact, 10) + "."
 	} else if len(effect.Unserved) > 0 {
 		result = "New sessions would fail for " + textfmt.Some(effect.Unserved, 10) + "."
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
 )
@@ -85,7 +86,7 @@ func (i *holdTarget) release(ctx context.Context, g *globals, quiet bool) error 
 	if i.worker == "" {
 		usable := 0
 		for _, x := range applicationsOf(workers) {
-			if x.Path == i.Path {
+			if i.application().Selects(x.Aliases, fsm.Path(x.Path)) {
 				usable += x.Usable
 			}
 		}

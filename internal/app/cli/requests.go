@@ -70,7 +70,7 @@ newest request is printed last. Requires the drain role.`,
 	f := c.Flags()
 	for _, flag := range [][2]string{
 		{"status", "filter by status `CODES` or classes, such as 504 or 4xx,5xx"},
-		{"context", "filter by the application's context `PATH`"},
+		{"context", "filter by the `APPLICATION`, such as /shop or shop.example/"},
 		{"worker", "filter by `WORKER`, including failed attempts"},
 		{"replica", "filter by the `REPLICA` that received the request"},
 		{"client", "filter by client `ADDRESS` or network"},
@@ -193,7 +193,7 @@ func printPathTotals(w io.Writer, list []requestlog.PathTotal) {
 	t := textfmt.Table{Head: []string{"COUNT", "ERRORS", "TOTAL", "AVERAGE", "LONGEST", "PATH"},
 		Right: map[string]bool{"COUNT": true, "ERRORS": true, "TOTAL": true, "AVERAGE": true, "LONGEST": true}}
 	for _, p := range list {
-		t.Add(strconv.Itoa(p.Count), strconv.Itoa(p.Errors), p.Total.String(), p.Average().String(), p.Longest.String(), textfmt.Dash(p.Path))
+		t.Add(strconv.Itoa(p.Count), strconv.Itoa(p.Errors), p.Total.String(), p.Average().String(), p.Longest.String(), textfmt.Dash(p.Site+p.Path))
 	}
 	t.Print(w)
 }

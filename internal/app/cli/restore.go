@@ -88,6 +88,9 @@ func restoreLines(r admin.Restored) []string {
 	for _, s := range r.Skipped {
 		lines = append(lines, "! not restored: "+s)
 	}
+	for _, name := range r.Impact {
+		lines = append(lines, "! "+describeImpact(name))
+	}
 	if r.Diff != "" {
 		lines = append(lines, strings.Split("\n"+strings.TrimSuffix(r.Diff, "\n"), "\n")...)
 	}

@@ -42,15 +42,18 @@ func rolloutStartCommand(g *globals) *cobra.Command {
 	var q admin.RolloutRequest
 	var noWait bool
 	c := &cobra.Command{
-		Use:   "start PATH (--to DOMAIN | --to-workers NAMES)",
+		Use:   "start APPLICATION (--to DOMAIN | --to-workers NAMES)",
 		Short: "Start a canary or blue/green deployment",
-		Long: `Start the rollout before the new version's workers, so that they receive no
+		Long: `APPLICATION is a context path such as /shop, or a host name and a path such as
+shop.example/. The host name is required if several sites have the path.
+
+Start the rollout before the new version's workers, so that they receive no
 sessions too early. The flags override "rollout" in shared.applications.
 
 The command waits, and exits with 0 when the rollout is complete, or with 1
 after a rollback. Ctrl-C only stops waiting.`,
 		Example: `  quorate rollout start /shop --to green --reason "shop 2.4"
-  quorate rollout start /shop --to green --steps 100
+  quorate rollout start shop.example/ --to green --steps 100
   quorate rollout start /shop --to-workers app-3 --manual --preview-cookie qa=1`,
 		Args: cobra.ExactArgs(1),
 	}
@@ -75,6 +78,9 @@ after a rollback. Ctrl-C only stops waiting.`,
 			return usageError{errors.New("specify either --to DOMAIN or --to-workers NAMES")}
 		}
 		q.Context, q.Interval = args[0], ifGiven(cmd, "interval", new(interval.Seconds()))
+		if err := splitSelector(&q.Context, &q.Alias); err != nil {
+			return usageError{err}
+		}
 		q.MinRequests, q.MaxErrorIncrease = ifGiven(cmd, "min-requests", minRequests), ifGiven(cmd, "max-error-increase", maxIncrease)
 		q.OnFailure, q.PreviewCookie = ifGiven(cmd, "on-failure", onFailure), ifGiven(cmd, "preview-cookie", cookie)
 		raw, r, err := changeRollout(cmd, g, admin.StartRollout, q)
@@ -100,7 +106,7 @@ func ifGiven[T any](cmd *cobra.Command, flag string, v *T) *T {
 func rolloutActionCommand(g *globals, e endpoint.Endpoint[admin.RolloutActionRequest, admin.RolloutResult], action, short string) *cobra.Command {
 	var reason string
 	c := &cobra.Command{
-		Use:     action + " PATH",
+		Use:     action + " APPLICATION",
 		Short:   short,
 		Example: fmt.Sprintf("  quorate rollout %s /shop\n  quorate rollout %[1]s /shop --reason \"ticket 4711\"", action),
 		Args:    cobra.ExactArgs(1),

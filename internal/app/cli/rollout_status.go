@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -21,14 +22,14 @@ import (
 func rolloutStatusCommand(g *globals) *cobra.Command {
 	var wait bool
 	c := &cobra.Command{
-		Use:   "status [PATH]",
+		Use:   "status [APPLICATION]",
 		Short: "Show the rollouts with their figures",
 		Example: `  quorate rollout status
   quorate rollout status /shop --wait`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if wait && len(args) == 0 {
-				return usageError{errors.New("--wait requires a PATH")}
+				return usageError{errors.New("--wait requires an APPLICATION")}
 			}
 			return g.showRollouts(cmd.Context(), args, wait)
 		},
@@ -38,7 +39,7 @@ func rolloutStatusCommand(g *globals) *cobra.Command {
 	return c
 }
 
-// showRollouts prints all rollouts, or the one whose path is in args. With wait, it follows that one.
+// showRollouts prints all rollouts, or those that the selector in args matches. With wait, it follows the only one.
 func (g *globals) showRollouts(ctx context.Context, args []string, wait bool) error {
 	list, err := g.rolloutsAt(ctx, strings.Join(args, ""))
 	switch {
@@ -46,6 +47,12 @@ func (g *globals) showRollouts(ctx context.Context, args []string, wait bool) er
 		return err
 	case len(list) == 0 && len(args) > 0:
 		return fmt.Errorf("rollout status: no rollout of %q", args[0])
+	case wait && len(list) > 1:
+		ambiguous := &appid.AmbiguousError{Selector: appid.Parse(args[0])}
+		for i := range list {
+			ambiguous.Candidates = append(ambiguous.Candidates, appid.Parse(list[i].Name()))
+		}
+		return usageError{ambiguous}
 	case wait:
 		return g.followRollout(ctx, &list[0])
 	case g.output == "json":
@@ -59,10 +66,32 @@ func (g *globals) showRollouts(ctx context.Context, args []string, wait bool) er
 	return nil
 }
 
-// rolloutsAt returns the rollout of the application at path, or all rollouts if path is "".
-func (g *globals) rolloutsAt(ctx context.Context, path string) ([]admin.Rollout, error) {
+// rolloutsAt returns the rollouts that a selector matches, or all rollouts if it is "".
+func (g *globals) rolloutsAt(ctx context.Context, selector string) ([]admin.Rollout, error) {
 	list, _, err := admin.ListRollouts.Call(ctx, g.client, endpoint.None{})
-	return slices.DeleteFunc(list.Rollouts, func(r admin.Rollout) bool { return path != "" && r.Context != path && r.Context+"/" != path }), err
+	if selector == "" {
+		return list.Rollouts, err
+	}
+	id := appid.Parse(selector)
+	var workers []admin.Worker
+	if id.Host != "" {
+		workers = g.knownWorkers(ctx)
+	}
+	return slices.DeleteFunc(list.Rollouts, func(r admin.Rollout) bool {
+		hasPath := r.Context == string(id.Path) || r.Context+"/" == string(id.Path)
+		return !hasPath || id.Host != "" && !isRolloutOfHost(&r, id.Host, workers)
+	}), err
+}
+
+// isRolloutOfHost reports whether a host name is one of the application in the rollout.
+func isRolloutOfHost(r *admin.Rollout, host string, workers []admin.Worker) bool {
+	if r.Alias == host || !appid.IsSiteName(host) {
+		return r.Alias == host || r.Alias == ""
+	}
+	return slices.ContainsFunc(deploymentsAt(workers, r.Context), func(d appid.Deployment) bool {
+		takesPart := slices.Contains(r.Old.Workers, string(d.Worker)) || slices.Contains(r.New.Workers, string(d.Worker))
+		return takesPart && slices.Contains(d.SiteNames(), host) && appid.ID{Host: r.Alias}.Selects(d.Aliases, "")
+	})
 }
 
 // rolloutLine describes a rollout in one line.
@@ -79,7 +108,7 @@ func printRolloutLines(w io.Writer, list []admin.Rollout) {
 // describeRollout describes a rollout with its figures and the next thing to do.
 func describeRollout(r *admin.Rollout) string {
 	command := func(action string) textfmt.CommandLine {
-		return textfmt.Command("quorate", "rollout", action).Operands(r.Context)
+		return textfmt.Command("quorate", "rollout", action).Operands(r.Name())
 	}
 	workers := func(v admin.RolloutVersion) string { return cmp.Or(textfmt.Some(v.Workers, 5), "no workers") }
 	if r.State == "finished" {
@@ -87,7 +116,7 @@ func describeRollout(r *admin.Rollout) string {
 		if r.Percent == 0 {
 			losers = r.New
 		}
-		return fmt.Sprintf("Rollout of %s finished. The application stays out of service on %s.", r.Context, workers(losers))
+		return fmt.Sprintf("Rollout of %s finished. The application stays out of service on %s.", r.Alias+r.Context, workers(losers))
 	}
 	lines := []string{rolloutLine(r), "  New version (" + workers(r.New) + "): " + r.New.String(), "  Old version (" + workers(r.Old) + "): " + r.Old.String()}
 	switch {
@@ -111,18 +140,20 @@ func (g *globals) followRollout(ctx context.Context, r *admin.Rollout) error {
 		if r.Progress() != printed {
 			p.End()
 			printed = r.Progress()
-			fmt.Fprintf(g.stderr, "Rollout of %s: %s.\n", r.Context, printed)
+			fmt.Fprintf(g.stderr, "Rollout of %s: %s.\n", r.Alias+r.Context, printed)
 		}
 		if err := syncutil.Sleep(ctx, 500*time.Millisecond); err != nil {
-			return textfmt.WithHint(err, fmt.Sprintf("The rollout continues. To follow it: `%s`", textfmt.Command("quorate", "rollout", "status").Operands(r.Context).Switch("--wait", true)))
+			return textfmt.WithHint(err, fmt.Sprintf("The rollout continues. To follow it: `%s`", textfmt.Command("quorate", "rollout", "status").Operands(r.Name()).Switch("--wait", true)))
 		}
-		switch list, err := g.rolloutsAt(ctx, r.Context); {
+		list, err := g.rolloutsAt(ctx, r.Context)
+		list = slices.DeleteFunc(list, func(other admin.Rollout) bool { return other.ID != r.ID })
+		switch {
 		case err != nil && !isTransient(err):
 			return err
 		case err != nil:
 			p.Say("%v", err)
-		case len(list) == 0 || list[0].ID != r.ID:
-			return textfmt.WithHint(fmt.Errorf("the rollout of %s was ended by another command", r.Context), "Run `quorate events` to see the result")
+		case len(list) == 0:
+			return textfmt.WithHint(fmt.Errorf("the rollout of %s was ended by another command", r.Alias+r.Context), "Run `quorate events` to see the result")
 		default:
 			if r = &list[0]; r.Waiting != "" {
 				p.Say("%s; new version: %s", r.Waiting, r.New)

@@ -167,6 +167,7 @@ worker registers again; use "quorate hold" to keep it out of service.`,
 			if err != nil {
 				return fmt.Errorf("workers remove: %w", err)
 			}
+			g.warnAboutImpact(did.Impact)
 			g.warnUnconfirmed(did.Unconfirmed)
 			if g.output == "json" {
 				return g.printRaw(raw)

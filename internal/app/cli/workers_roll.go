@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/syncutil"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -30,6 +31,7 @@ type roll struct {
 	g           *globals
 	drain       drainer       // the settings of each drain
 	ready       readinessWait // its path is the application's
+	application appid.ID
 	workers     []string
 	parallel    int
 	onlyContext bool
@@ -42,7 +44,7 @@ type roll struct {
 func workersRollCommand(g *globals) *cobra.Command {
 	r := &roll{g: g, id: rand.IntN(1_000_000), drain: drainer{g: g, hinted: true}, ready: readinessWait{g: g, ifReleased: true}}
 	c := &cobra.Command{
-		Use:   "roll --context PATH -- COMMAND [ARG...]",
+		Use:   "roll --context APPLICATION -- COMMAND [ARG...]",
 		Short: "Deploy a new version to one worker after another",
 		Long: `For each worker of the application: drain it, run COMMAND, wait until the
 application is back and healthy, and release the worker. The last available
@@ -55,12 +57,12 @@ return before the old version has stopped.
 At the first failure, the worker stays drained and the exit code is 1. To
 continue after a failure or an interruption, repeat the command with --resume.`,
 		Example: `  quorate workers roll --context /shop -- ./deploy.sh shop-2.4.war
-  quorate workers roll --context /shop --parallel 2 --keep 4 -- ./deploy.sh
+  quorate workers roll --context shop.example/ --parallel 2 -- ./deploy.sh
   quorate workers roll --context /shop --resume -- ./deploy.sh`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case r.ready.path == "" || cmd.ArgsLenAtDash() != 0 || len(args) == 0:
-				return errors.New("specify --context PATH, and then the command after --")
+				return errors.New("specify --context APPLICATION, and then the command after --")
 			case r.parallel < 1 || r.drain.Keep < 1:
 				return errors.New("--parallel and --keep must be at least 1")
 			case r.ready.timeout <= 0 || r.ready.settle < 0:
@@ -74,12 +76,13 @@ continue after a failure or an interruption, repeat the command with --resume.`,
 			if _, err := exec.LookPath(args[0]); err != nil {
 				return usageError{fmt.Errorf("workers roll: %w", err)}
 			}
-			r.command = args
+			r.command, r.application = args, appid.Parse(r.ready.path)
+			r.ready.path = string(r.application.Path)
 			return r.run(cmd.Context())
 		},
 	}
 	f := c.Flags()
-	f.StringVar(&r.ready.path, "context", "", "context `PATH` of the application")
+	f.StringVar(&r.ready.path, "context", "", "the `APPLICATION`, such as /shop or shop.example/")
 	f.StringVar(&r.drain.domain, "domain", "", "only the workers of the domain `NAME`")
 	f.StringSliceVar(&r.workers, "worker", nil, "only the workers with these `NAMES`")
 	f.IntVar(&r.parallel, "parallel", 1, "take up to `N` workers at a time")
@@ -106,7 +109,7 @@ func (r *roll) run(ctx context.Context) error {
 			return fmt.Errorf("workers roll: %w", err)
 		}
 		raw, _ := json.Marshal(map[string][]string{"workers": namesOf(queue)})
-		return r.g.printResult(append(raw, '\n'), "Dry run. %s would be deployed to %s.", r.ready.path, strings.Join(namesOf(queue), ", "))
+		return r.g.printResult(append(raw, '\n'), "Dry run. %s would be deployed to %s.", r.application, strings.Join(namesOf(queue), ", "))
 	}
 	began, done := time.Now(), 0
 	for done < len(queue) {
@@ -122,7 +125,7 @@ func (r *roll) run(ctx context.Context) error {
 		}
 		done += len(batch)
 	}
-	r.printProgress("Deployed %s to %s in %s.", r.ready.path, textfmt.Plural(done, "worker", "workers"), textfmt.Duration(time.Since(began)))
+	r.printProgress("Deployed %s to %s in %s.", r.application, textfmt.Plural(done, "worker", "workers"), textfmt.Duration(time.Since(began)))
 	return nil
 }
 
@@ -151,7 +154,7 @@ func (r *roll) printProgress(format string, args ...any) {
 func (r *roll) drainerOf(w *rollWorker) *drainer {
 	d := r.drain
 	if d.worker = w.name; r.onlyContext {
-		d.Path = r.ready.path
+		d.Path, d.Alias = r.ready.path, w.alias
 	}
 	return &d
 }

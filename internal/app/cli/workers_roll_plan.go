@@ -9,19 +9,21 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // A rolling deployment stores its progress in the reason of each drain. It can therefore be resumed from any
 // host, and `quorate status` shows why the worker is drained.
 
-// markerFormat is that reason: the context path, the run, the worker's address, which an unregistered worker
+// markerFormat is that reason: the application, the run, the worker's address, which an unregistered worker
 // no longer has, and the worker with which to continue.
 const markerFormat = "workers roll of %q (run %d, continue with --resume), address %q port %d, next %q"
 
 // A rollWorker is a worker in a rolling deployment.
 type rollWorker struct {
 	name, host    string
+	alias         string // set if the worker has another application at the same path
 	port          int
 	drained, done bool
 	marker        string // the reason of its drain, if it is drained
@@ -44,7 +46,7 @@ func (r *roll) marker(w *rollWorker, rest []*rollWorker) string {
 	if i := slices.IndexFunc(rest, func(x *rollWorker) bool { return !x.drained }); i >= 0 {
 		next = rest[i].name
 	}
-	return fmt.Sprintf(markerFormat, r.ready.path, r.id, w.host, w.port, next)
+	return fmt.Sprintf(markerFormat, r.application.String(), r.id, w.host, w.port, next)
 }
 
 // plan returns the workers to deploy to, in order.
@@ -61,9 +63,10 @@ func (r *roll) plan(ctx context.Context) (queue []*rollWorker, err error) {
 	var starts []string
 	held := map[string]admin.Hold{}
 	for _, h := range status.Workers.Holds {
-		var path, next string
+		var application, next string
 		w := &rollWorker{name: h.Route, drained: true, marker: h.Hold.Reason}
-		if _, err := fmt.Sscanf(h.Hold.Reason, markerFormat, &path, new(int), &w.host, &w.port, &next); err != nil || path != r.ready.path {
+		_, err := fmt.Sscanf(h.Hold.Reason, markerFormat, &application, new(int), &w.host, &w.port, &next)
+		if err != nil || !r.isSameApplication(appid.Parse(application), h.Route, list.Workers) {
 			if h.Context == r.drainerOf(w).Path { // the release would end it
 				held[h.Route] = h.Hold
 			}
@@ -80,9 +83,9 @@ func (r *roll) plan(ctx context.Context) (queue []*rollWorker, err error) {
 		return nil, textfmt.WithHint(fmt.Errorf("another run is in progress, or has stopped at %s", strings.Join(earlier, ", ")),
 			fmt.Sprintf("If it has stopped, continue it with --resume, or abandon it with `%s`", textfmt.Command("quorate", "release").Operands(earlier...)))
 	case earlier == nil && r.resume:
-		return nil, errors.New("--resume: no earlier run has left a worker of " + r.ready.path + " drained")
+		return nil, errors.New("--resume: no earlier run has left a worker of " + r.application.String() + " drained")
 	}
-	selected, err := r.selectFrom(list.Workers, earlier)
+	selected, err := r.selectFrom(&list, earlier)
 	for _, w := range selected {
 		if r.resume && (starts == nil || textfmt.Natural(w.Route, slices.MinFunc(starts, textfmt.Natural)) < 0) {
 			continue
@@ -90,28 +93,63 @@ func (r *roll) plan(ctx context.Context) (queue []*rollWorker, err error) {
 		if h, ok := held[w.Route]; ok {
 			return nil, textfmt.WithHint(fmt.Errorf("%s is out of service: %s", w.Route, holdNote(&h)), "Release it, or select the other workers with --worker")
 		}
-		queue = append(queue, &rollWorker{name: w.Route, host: strings.Trim(w.Host, "[]"), port: w.Port})
+		queue = append(queue, &rollWorker{name: w.Route, alias: r.aliasOn(w), host: strings.Trim(w.Host, "[]"), port: w.Port})
 	}
 	return queue, err
 }
 
+// isSameApplication reports whether the run that has drained a worker was for the application of this
+// one. The two can have different selectors for it.
+func (r *roll) isSameApplication(other appid.ID, worker string, all []admin.Worker) bool {
+	if other == r.application || other.Path != r.application.Path {
+		return other == r.application
+	}
+	i := slices.IndexFunc(all, func(w admin.Worker) bool { return w.Route == worker && hasApplication(w, appid.ID{Path: other.Path}) })
+	if i < 0 {
+		return other.Host == "" || r.application.Host == ""
+	}
+	return hasApplication(all[i], r.application)
+}
+
+// aliasOn returns the alias that tells the application from others at the same path of w, or "".
+func (r *roll) aliasOn(w admin.Worker) string {
+	all := deploymentsAt([]admin.Worker{w}, r.ready.path)
+	selected, _ := r.application.Select(all) // one worker is never ambiguous
+	if len(all) > 1 && len(selected) == 1 {
+		return selected[0].Aliases[0]
+	}
+	return ""
+}
+
 // selectFrom returns the workers that the flags select, in natural order, except those of an earlier run.
-func (r *roll) selectFrom(all []admin.Worker, earlier []string) ([]admin.Worker, error) {
-	selected := slices.DeleteFunc(slices.Clone(all), func(w admin.Worker) bool {
-		return w.Provisional || !hasContext(w, r.ready.path) || slices.Contains(earlier, w.Route) ||
-			r.drain.domain != "" && w.Domain != r.drain.domain || r.workers != nil && !slices.Contains(r.workers, w.Route)
+func (r *roll) selectFrom(list *admin.Workers, earlier []string) ([]admin.Worker, error) {
+	selected := slices.DeleteFunc(slices.Clone(list.Workers), func(w admin.Worker) bool {
+		return w.Provisional || r.drain.domain != "" && w.Domain != r.drain.domain || r.workers != nil && !slices.Contains(r.workers, w.Route)
 	})
+	deployments := deploymentsAt(selected, r.ready.path)
+	if r.application.Host != "" || !list.AnyHost {
+		var err error
+		deployments, err = r.application.Select(deployments)
+		if err != nil {
+			return nil, usageError{fmt.Errorf("--context: %w", err)}
+		}
+	}
+	serves := map[string]bool{}
+	for _, d := range deployments {
+		serves[string(d.Worker)] = true
+	}
+	selected = slices.DeleteFunc(selected, func(w admin.Worker) bool { return !serves[w.Route] || slices.Contains(earlier, w.Route) })
 	for _, name := range r.workers {
 		if !slices.Contains(earlier, name) && !slices.ContainsFunc(selected, func(w admin.Worker) bool { return w.Route == name }) {
-			return nil, fmt.Errorf("--worker: %q is not a worker of %s", name, r.ready.path)
+			return nil, fmt.Errorf("--worker: %q is not a worker of %s", name, r.application)
 		}
 	}
 	switch {
 	case len(selected)+len(earlier) > 0:
 	case r.drain.domain != "":
-		return nil, fmt.Errorf("no worker in the domain %q has %s", r.drain.domain, r.ready.path)
+		return nil, fmt.Errorf("no worker in the domain %q has %s", r.drain.domain, r.application)
 	default:
-		return nil, fmt.Errorf("no worker has %q; %s", r.ready.path, admin.ThereAre("no application is deployed", pathsOf(applicationsOf(all))))
+		return nil, fmt.Errorf("no worker has %q; %s", r.application, admin.ThereAre("no application is deployed", pathsOf(applicationsOf(list.Workers))))
 	}
 	slices.SortFunc(selected, func(a, b admin.Worker) int { return textfmt.Natural(a.Route, b.Route) })
 	return selected, nil

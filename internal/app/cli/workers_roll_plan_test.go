@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/appid"
 )
 
 func TestRollSelectsWorkersInNaturalOrder(t *testing.T) {
@@ -34,9 +35,9 @@ func TestRollSelectsWorkersInNaturalOrder(t *testing.T) {
 		{path: "/api", domain: "green", wantError: `no worker in the domain "green"`},
 		{path: "/shoq", wantError: "known names: /api, /shop"},
 	} {
-		r := roll{workers: c.workers}
+		r := roll{workers: c.workers, application: appid.Parse(c.path)}
 		r.ready.path, r.drain.domain = c.path, c.domain
-		selected, err := r.selectFrom(all, c.earlier)
+		selected, err := r.selectFrom(&admin.Workers{Workers: all}, c.earlier)
 		var names []string
 		for _, w := range selected {
 			names = append(names, w.Route)
@@ -51,8 +52,7 @@ func TestRollSelectsWorkersInNaturalOrder(t *testing.T) {
 }
 
 func TestRollMarkerNamesTheNextWorkerThatIsNotDrained(t *testing.T) {
-	r := roll{id: 42}
-	r.ready.path = "/shop"
+	r := roll{id: 42, application: appid.Parse("/shop")}
 	current, drained, waiting := &rollWorker{host: "::1", port: 8009}, &rollWorker{name: "w2", drained: true}, &rollWorker{name: "w3"}
 	for _, c := range []struct {
 		rest []*rollWorker

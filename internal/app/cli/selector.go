@@ -1,0 +1,53 @@
+package cli
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// splitSelector moves the host of a selector such as "shop.example/" to the value of --alias, which
+// replicas of earlier releases also accept.
+func splitSelector(path, alias *string) error {
+	id := appid.Parse(*path)
+	if id.Host == "" {
+		return nil
+	}
+	if *alias != "" && !strings.EqualFold(*alias, id.Host) {
+		return fmt.Errorf("--alias is %q, but the application has the host %q; specify only one", *alias, id.Host)
+	}
+	*path, *alias = string(id.Path), id.Host
+	return nil
+}
+
+// deploymentsAt lists the virtual hosts of the workers that have a context at path.
+func deploymentsAt(workers []admin.Worker, path string) (list []appid.Deployment) {
+	for _, w := range workers {
+		for _, c := range w.Contexts {
+			if c.Path != path {
+				continue
+			}
+			aliases := c.Aliases
+			if c.More > 0 { // the list is truncated
+				aliases = append(textfmt.NonEmpty(c.Host), aliases...)
+			}
+			list = append(list, appid.Deployment{Worker: fsm.JVMRoute(w.Route), Address: w.Host, Aliases: aliases})
+		}
+	}
+	return list
+}
+
+// warnAboutImpact names the applications that a change makes unavailable.
+func (g *globals) warnAboutImpact(applications []string) {
+	for _, name := range applications {
+		g.printWarning(describeImpact(name))
+	}
+}
+
+func describeImpact(application string) string {
+	return application + " becomes unavailable: no worker accepts its new sessions after this change"
+}

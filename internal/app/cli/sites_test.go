@@ -1,0 +1,175 @@
+package cli
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/testutil/servertest"
+	"github.com/quorate/quorate/internal/testutil/testenv"
+)
+
+// startSites starts a replica with git.example and sso.example at /, which have two workers each. The
+// workers of sso.example fail every request.
+func startSites(t *testing.T) *servertest.Server {
+	s := servertest.Start(t)
+	for _, name := range []string{"git-1", "git-2", "sso-1", "sso-2"} {
+		s.AddWorker(t, servertest.Worker{Name: name, Contexts: []string{"/"}, Alias: "localhost," + name[:3] + ".example",
+			Handler: func(w http.ResponseWriter, _ *http.Request) {
+				if name[:3] == "sso" {
+					w.WriteHeader(http.StatusInternalServerError)
+				}
+			}})
+	}
+	return s
+}
+
+// wantMetric checks that the metrics have a line, and returns them.
+func wantMetric(t *testing.T, s *servertest.Server, line string) string {
+	t.Helper()
+	metrics := s.Call(t, "GET /metrics", "").Body
+	if !strings.Contains(metrics, line+"\n") {
+		t.Errorf("the metrics lack %s", line)
+	}
+	return metrics
+}
+
+func TestSitesAtOnePathHaveSeparateRollouts(t *testing.T) {
+	s := startSites(t)
+	const flags = " --steps 100 --manual --no-wait"
+	runAgainst(s, "rollout start / --to-workers git-2"+flags).want(t, 2, "specify one: git.example/, sso.example/")
+	runAgainst(s, "rollout start git.example/ --to-workers sso-2"+flags).want(t, 2, "sso-2, which serves sso.example/")
+	runAgainst(s, "rollout start git.example/ --alias sso.example --to-workers git-2"+flags).want(t, 2, "specify only one")
+	runAgainst(s, "rollout start git.example/ --to-workers git-2"+flags).want(t, 0, "Old version (git-1)", "promote git.example/")
+	runAgainst(s, "rollout start / --alias sso.example --to-workers sso-2"+flags).want(t, 0, "Old version (sso-1)")
+	wantMetric(t, s, `quorate_rollout_percent{context="/",host="sso.example",state="running"} 0`)
+
+	runAgainst(s, "rollout promote /").want(t, 2, "specify one: git.example/, sso.example/")
+	runAgainst(s, "rollout status / --wait").want(t, 2, "specify one")
+	runAgainst(s, "rollout promote git.example/").want(t, 0, "100% to git-2")
+	runAgainst(s, "rollout rollback sso.example/").want(t, 0, "rolled back")
+	runAgainst(s, "rollout status sso.example/ --wait").want(t, 1, "rolled back")
+	runAgainst(s, "rollout finish git.example/").want(t, 0, "Rollout of git.example/ finished")
+	runAgainst(s, "rollout finish /").want(t, 0, "Rollout of sso.example/ finished")
+	wantHolds(t, s, "", "git-1/", "sso-2/")
+}
+
+func TestRolloutIgnoresASiteThatRegistersLater(t *testing.T) {
+	for _, alias := range []string{"localhost", "localhost,git.example"} {
+		s := servertest.Start(t)
+		for _, name := range []string{"git-1", "git-2"} {
+			s.AddWorker(t, servertest.Worker{Name: name, Contexts: []string{"/"}, Alias: alias})
+		}
+		runAgainst(s, "rollout start / --to-workers git-2 --steps 100 --manual --no-wait").want(t, 0)
+		s.AddWorker(t, servertest.Worker{Name: "sso-1", Contexts: []string{"/"}, Alias: "localhost,sso.example"})
+		runAgainst(s, "rollout promote /").want(t, 0, "Old version (git-1)")
+		runAgainst(s, "rollout finish /").want(t, 0)
+		wantHolds(t, s, "", "git-1/")
+	}
+}
+
+func TestRolloutRefusesToLeaveAnApplicationUnavailable(t *testing.T) {
+	s := servertest.Start(t)
+	for _, name := range []string{"old-1", "old-2"} {
+		s.AddWorker(t, servertest.Worker{Name: name, Contexts: []string{"/"}, Alias: "shop.example,outlet.example"})
+	}
+	s.AddWorker(t, servertest.Worker{Name: "new", Contexts: []string{"/"}, Alias: "shop.example"})
+	runAgainst(s, "rollout start / --to-workers new --steps 100 --manual --no-wait").want(t, 0)
+	runAgainst(s, "rollout promote /").want(t, 0)
+	runAgainst(s, "rollout finish /").want(t, 1, "would leave outlet.example/ without a worker")
+	wantHolds(t, s, "")
+}
+
+func TestRollDeploysToOneSite(t *testing.T) {
+	s := startSites(t)
+	refused := runRoll(t, s, "--context /", nil)
+	refused.want(t, 2, "specify one: git.example/, sso.example/")
+	if len(refused.deployments) > 0 {
+		t.Fatalf("the command ran for %v", refused.deployments)
+	}
+	runRoll(t, s, "--context sso.example/", func(string) bool { return false }).want(t, 1)
+	var workers []string
+	runRoll(t, s, "--context git.example/", func(worker string) bool {
+		workers = append(workers, worker)
+		return true
+	}).want(t, 0, "Deployed git.example/ to 2 workers")
+	if got := strings.Join(workers, " "); got != "git-1 git-2" {
+		t.Errorf("deployed to %s", got)
+	}
+	runRoll(t, s, "--context sso.example/ --resume", nil).want(t, 0, "Deployed sso.example/ to 2 workers")
+}
+
+func TestWorkersOfAnotherSiteDoNotCountForKeep(t *testing.T) {
+	s := startSites(t)
+	runAgainst(s, "hold git-1 --keep 1").want(t, 0)
+	runAgainst(s, "hold git-2 --keep 1").want(t, 1, "would have 0 available workers")
+	runAgainst(s, "hold git-2 --dry-run").want(t, 0, "would fail for git.example/.")
+}
+
+func TestDrainOfOneSiteWaitsOnlyForItsRequests(t *testing.T) {
+	s := startSites(t)
+	runAgainst(s, "drain --context git.example/ --no-wait").want(t, 0)
+	runAgainst(s, "hold --context sso.example/").want(t, 0)
+	var git admin.Drain
+	runAgainst(s, "drain --context git.example/ --idle 0s -o json").decode(t, &git)
+	if git.Alias != "git.example" || git.Hold.Mode != "drain" {
+		t.Errorf("%+v", git)
+	}
+	runAgainst(s, "release --context git.example/").want(t, 0, "2 workers accept new sessions")
+	runAgainst(s, "hold --context /").want(t, 0, "affects all applications at /: git.example/, sso.example/")
+}
+
+func TestRequestsAreCountedAndFoundBySite(t *testing.T) {
+	s := startSites(t)
+	s.Get(t, "/page", "Host: git.example")
+	s.Get(t, "/page", "Host: invented.example")
+	for range 10 {
+		s.Get(t, "/page", "Host: SSO.example:80")
+	}
+	testenv.Eventually(t, "only sso.example/ is failing, with all of its requests", func() bool {
+		failing := s.Status(t).Workers.Failing
+		return len(failing) == 1 && failing[0].Host == "sso.example" && failing[0].Errors == failing[0].Requests
+	})
+	metrics := wantMetric(t, s, `quorate_application_requests_total{code="5xx",context="/",host="git.example"} 0`)
+	if strings.Contains(metrics, "invented") {
+		t.Error("a client has created a label value")
+	}
+	if got := runAgainst(s, "requests --context git.example/").want(t, 0, "git.example/page"); strings.Contains(strings.ToLower(got.stdout), "sso.example") {
+		t.Errorf("the requests of another site:\n%s", got.stdout)
+	}
+	runAgainst(s, "requests --top count").want(t, 0, "git.example/page", "sso.example/page")
+}
+
+func TestChangesNameTheApplicationsThatBecomeUnavailable(t *testing.T) {
+	s := servertest.Start(t)
+	backup, file := filepath.Join(t.TempDir(), "backup"), filepath.Join(t.TempDir(), "quorate.yaml")
+	s.AddWorker(t, servertest.Worker{Name: "git-1", Contexts: []string{"/"}, Alias: "git.example"})
+	s.AddWorker(t, servertest.Worker{Name: "sso-1", Contexts: []string{"/"}, Alias: "sso.example"})
+	runAgainst(s, "hold git-1").want(t, 0)
+	runAgainst(s, "backup "+backup).want(t, 0)
+	runAgainst(s, "release git-1").want(t, 0)
+	wantImpact := func(command, application string) {
+		t.Helper()
+		got := runAgainst(s, command).want(t, 0, application+" becomes unavailable")
+		if strings.Count(got.stderr, "becomes unavailable") != 1 {
+			t.Errorf("%s names other applications:\n%s", command, got.stderr)
+		}
+	}
+	apply := func(rules string) string {
+		if err := os.WriteFile(file, []byte("shared: {rules: "+rules+"}"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return "config apply " + file
+	}
+	wantImpact(apply("[{hosts: [sso.example], action: route, balancer: other}]"), "sso.example/")
+	broken := s.Status(t).Replica.AppliedIndex
+	runAgainst(s, apply("[]")).want(t, 0)
+	wantImpact(fmt.Sprint("config revert --yes --to ", broken), "sso.example/")
+	runAgainst(s, apply("[]")).want(t, 0)
+	wantImpact("restore --yes "+backup, "git.example/")
+	wantImpact("workers remove sso-1", "sso.example/")
+}
