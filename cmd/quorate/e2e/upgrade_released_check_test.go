@@ -233,6 +233,22 @@ func TestCheckUpgradeFromSchema5(t *testing.T) {
 	checkUpgraded(t, c, clients, schema5Release)
 }
 
+// A rollout that release 0.4.0 has started advances in a mixed cluster, and ends after the finalization.
+func TestCheckUpgradeContinuesARollout(t *testing.T) {
+	t.Parallel()
+	c, clients := startReleasedCluster(t, schema5Release)
+	awaitCLI(t, c, "rollout start /shop --to-workers w2 --steps 25,50,100 --manual --no-wait", 0)
+	wantOutput(c, "rollout promote /shop", 0, "at 25%")
+	upgradeReplica(c, 0)
+	awaitCLI(t, c, "rollout promote /shop", 0, "at 50%")
+	upgradeReplica(c, 1)
+	upgradeReplica(c, 2)
+	awaitCLI(t, c, "upgrade finalize", 0, "from log schema 5 to 6")
+	wantOutput(c, "rollout promote /shop", 0, "at 100%")
+	wantOutput(c, "rollout finish /shop", 0, "out of service on w1")
+	checkUpgraded(t, c, clients, schema5Release)
+}
+
 // Released replicas cannot report on a single worker, so a newer replica requests their whole reports.
 func TestCheckStopAppCountsRequestsOnReleasedReplicas(t *testing.T) {
 	t.Parallel()
