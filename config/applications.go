@@ -22,10 +22,19 @@ type Application struct {
 	SlowStart        time.Duration `key:"slow_start" also:"slowstart" default:"0s" doc:"Time over which a new or recovered worker's share of new sessions ramps up. 0: no ramp"`
 	Balancing        string        `key:"balancing" also:"balance|lb_policy|algorithm" default:"round_robin" oneof:"round_robin|least_requests" doc:"Load-balancing algorithm for new sessions. Both are weighted by the load factor"`
 	SessionTimeout   time.Duration `key:"session_timeout" default:"0s" doc:"The application's session timeout, for which quorate drain waits. 0: unknown"`
-	SessionCookie    string        `key:"session_cookie" also:"affinity_cookie|cookie" rule:"own_cookie" doc:"Name of an affinity cookie that quorate sets, for applications whose session IDs contain no route"`
+	AffinityCookie   string        `key:"affinity_cookie" also:"cookie" rule:"own_cookie" into:"session_cookie" doc:"Name of a cookie that quorate sets, for applications whose session IDs contain no route"`
+	SessionCookie    string        `key:"session_cookie" rule:"own_cookie" doc:"Earlier name of affinity_cookie"`
+	RouteCookie      string        `key:"route_cookie" also:"stickysession|sticky_cookie" rule:"own_cookie" doc:"Name of the application's own cookie whose value has the route after a dot, such as AUTH_SESSION_ID. Omit to use the balancer's session cookie"`
+	Failover         Auto[bool]    `key:"failover" also:"nofailover" doc:"Whether a session can leave its worker's domain. false: return 503 instead; auto: follow shared.affinity.force"`
+	WorkerTLS        WorkerTLS     `key:"worker_tls" also:"tls|upstream_tls" doc:"TLS to the application's HTTPS workers"`
 	Protocol         string        `key:"protocol" also:"proto|http2|http_version" default:"auto" oneof:"auto|h2|http/1.1" doc:"Protocol to HTTP and HTTPS workers. auto: HTTP/2 for gRPC calls, and otherwise HTTP/1.1"`
 	Concurrency      *Concurrency  `key:"concurrency" also:"maxconn|max_requests|limits" doc:"Limits on the requests in flight, from all replicas together. Further requests are queued, and those with a session go first"`
 	Rollout          *Rollout      `key:"rollout" also:"canary" doc:"Defaults for quorate rollout start"`
+}
+
+// WorkerTLS overrides upstream.tls for one application.
+type WorkerTLS struct {
+	Verify string `key:"verify" default:"auto" oneof:"auto|full|ca|none" doc:"Verification of the workers' certificates, for requests and health checks. auto: follow upstream.tls.verify"`
 }
 
 // Concurrency limits the requests in flight to one application.
@@ -88,9 +97,7 @@ func (l *loader) checkApplications() {
 			l.checkMaskedURL(path+".health_check.path", h.Path)
 			l.checkMaskedValues(path+".health_check.headers", h.Headers)
 		}
-		if l.rejectSessionCookieName(path+".session_cookie", a.SessionCookie); a.SessionCookie == "SESSION" {
-			l.addError(path+".session_cookie", "is the cookie of Spring Session, which quorate would overwrite: choose another name, such as ROUTEID", "")
-		}
+		l.checkApplicationCookies(path, a)
 		if c := a.Concurrency; c != nil && c.PerWorker+c.Total == 0 {
 			l.warn(path+".concurrency", "has no effect without per_worker or total")
 		}

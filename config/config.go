@@ -10,7 +10,7 @@
 //	rule     string format such as address, host, path or token; see checkText
 //	names    string format of the keys of a map
 //	file     the value is a file path; its kind is secret, plain (a certificate), ca, crl, dir or page
-//	into     the key that receives the file's contents when the configuration is loaded
+//	into     the key that receives the value, or the file's contents, when the configuration is loaded
 //	also     names that other software uses for the key, for suggestions
 //	short    a list item can be written as just this value
 //	brief    list items are printed with only the keys that were set
@@ -369,7 +369,7 @@ type Affinity struct {
 	Sticky        Auto[bool]   `key:"sticky" doc:"Route each session to its worker (StickySession)"`
 	Force         Auto[bool]   `key:"force" doc:"Return 503 instead of failing over outside the worker's domain (StickySessionForce)"`
 	Remove        Auto[bool]   `key:"remove" doc:"Remove the session ID on failover outside the worker's domain (StickySessionRemove)"`
-	SameSite      Auto[string] `key:"same_site" also:"samesite" oneof:"strict|lax|none" doc:"SameSite attribute of the affinity cookie (session_cookie). auto: no attribute"`
+	SameSite      Auto[string] `key:"same_site" also:"samesite" oneof:"strict|lax|none" doc:"SameSite attribute of the affinity cookie (affinity_cookie). auto: no attribute"`
 	Secure        Auto[bool]   `key:"secure" doc:"Secure attribute of the affinity cookie. auto: set if the client uses HTTPS"`
 }
 
@@ -421,6 +421,7 @@ type Rule struct {
 	ReplaceWorkerErrors []string          `key:"replace_worker_errors" also:"proxy_error_override|proxy_intercept_errors" rule:"worker_error" doc:"Statuses of worker responses whose body is replaced with the error page"`
 	AJPAttributes       map[string]string `key:"ajp_attributes" rule:"header_value" doc:"Request attributes for AJP workers. Values can contain variables. An empty value is not sent"`
 	EncodedSlash        string            `key:"encoded_slash" also:"allow_encoded_slashes" oneof:"reject|keep|decode" doc:"Overrides traffic.path.encoded_slash"`
+	EncodedBackslash    string            `key:"encoded_backslash" oneof:"reject|keep" doc:"Handling of %5C. reject: return 400, as without a rule; keep: forward it unchanged, unless a slash in its place would change the matching rules or application"`
 	UpgradeProtocols    []string          `key:"upgrade_protocols" also:"upgrade" rule:"upgrade" doc:"Overrides upstream.upgrade.protocols. none: no upgrades"`
 }
 

@@ -30,6 +30,7 @@ var ruleKeySpecs = []struct {
 	{"response_timeout", func(r *Rule) bool { return r.ResponseTimeout.Given }, anyRule},
 	{"replace_worker_errors", func(r *Rule) bool { return len(r.ReplaceWorkerErrors) > 0 }, anyRule},
 	{"encoded_slash", func(r *Rule) bool { return r.EncodedSlash != "" }, func(*Rule) bool { return false }},
+	{"encoded_backslash", func(r *Rule) bool { return r.EncodedBackslash != "" }, func(*Rule) bool { return false }},
 	{"upgrade_protocols", func(r *Rule) bool { return len(r.UpgradeProtocols) > 0 }, anyRule},
 }
 

@@ -23,7 +23,8 @@ type Worker struct {
 	Balancer        string        `key:"balancer" rule:"balancer_or_none" doc:"Balancer that the worker belongs to. Defaults to shared.default_balancer"`
 	Domain          string        `key:"domain" rule:"domain" doc:"Failover domain. Sessions fail over within it if possible"`
 	Load            int           `key:"load" default:"100" max:"100" doc:"Load factor: the worker's weight for new sessions. 0: standby"`
-	SessionCookie   string        `key:"session_cookie" rule:"own_cookie" doc:"Name of an affinity cookie that quorate sets, for workers whose session IDs contain no route"`
+	AffinityCookie  string        `key:"affinity_cookie" rule:"own_cookie" into:"session_cookie" doc:"Name of a cookie that quorate sets, for workers whose session IDs contain no route"`
+	SessionCookie   string        `key:"session_cookie" rule:"own_cookie" doc:"Earlier name of affinity_cookie"`
 	ResponseTimeout time.Duration `key:"response_timeout" doc:"Response timeout of this worker. 0: use upstream.response_timeout"`
 }
 
@@ -128,13 +129,6 @@ func checkWorkerURL(s string) string {
 	return ""
 }
 
-// rejectSessionCookieName refuses an affinity cookie that would overwrite the session ID.
-func (l *loader) rejectSessionCookieName(key, name string) {
-	if name == l.cfg.Shared.Affinity.Cookie.Or("JSESSIONID") {
-		l.addError(key, "is the applications' session cookie: choose another name", "")
-	}
-}
-
 // checkAffinityCookie refuses attributes with which browsers reject the affinity cookie.
 func (l *loader) checkAffinityCookie() {
 	if a := l.cfg.Shared.Affinity; a.SameSite.Or("") == "none" && !a.Secure.Or(true) {
@@ -184,8 +178,9 @@ func (x backendIndex) findShared(w *Worker) *Worker {
 func (l *loader) checkWorkers() {
 	l.checkAffinityCookie()
 	names, cookies, earlier := map[string]string{}, map[string]string{}, backendIndex{}
-	for i, w := range l.cfg.Shared.Workers {
-		path := indexPath("shared.workers", i)
+	for i := range l.cfg.Shared.Workers {
+		w, path := &l.cfg.Shared.Workers[i], indexPath("shared.workers", i)
+		cookieKey := l.mergeCookieKeys(path, &w.AffinityCookie, &w.SessionCookie)
 		if first, taken := names[w.Name]; taken {
 			l.addError(path+".name", "is already the name of "+first, "")
 		}
@@ -204,9 +199,9 @@ func (l *loader) checkWorkers() {
 		if w.SessionCookie == "" {
 			continue
 		}
-		l.rejectSessionCookieName(path+".session_cookie", w.SessionCookie)
+		l.rejectSessionCookieName(cookieKey, w.SessionCookie)
 		if other, ok := cookies[w.Balancer]; ok && other != w.SessionCookie {
-			l.addError(path+".session_cookie", "must be the same for all workers of a balancer; another worker uses "+other, "")
+			l.addError(cookieKey, "must be the same for all workers of a balancer; another worker uses "+other, "")
 		} else {
 			cookies[w.Balancer] = w.SessionCookie
 		}

@@ -25,6 +25,9 @@ type Application struct {
 	SessionCookie    string      // name of the affinity cookie, or ""; requires schema version 5
 	Concurrency      Concurrency // requires schema version 5
 	Protocol         string      // ProtocolHTTP1, ProtocolHTTP2, or "" for HTTP/2 only with gRPC; requires schema version 5
+	RouteCookie      string      // name of the application's cookie that carries the route, or ""; requires schema version 6
+	Failover         *bool       // whether a session can leave its domain; nil if the balancer decides; requires schema version 6
+	VerifyWorkers    string      // "full", "ca", "none", or "" for upstream.tls.verify; requires schema version 6
 }
 
 // The values of Application.Protocol.
@@ -99,10 +102,9 @@ var applicationFields = fieldTable[Application]{
 	newField("slow_start", func(a *Application) *int64 { return &a.SlowStart }, millisCodec, 0, validator(badApplication, notNegative[int64])),
 	newField("balancing", func(a *Application) *bool { return &a.LeastRequests }, boolCodec, false, nil),
 	newField("session_timeout", func(a *Application) *int64 { return &a.SessionTimeout }, millisCodec, 0, validator(badApplication, notNegative[int64])),
-	sinceSchema(5, append(fieldTable[Application]{
+	sinceSchema(5, slices.Concat(fieldTable[Application]{
 		newField("health_check.headers", func(a *Application) *[]Header { return &a.HealthCheck.Headers }, headersCodec, nil, headerFields.checkAll),
-		newField("session_cookie", func(a *Application) *string { return &a.SessionCookie }, stringCodec, "",
-			validator(badApplication, func(v string) bool { return isHeaderValue(v) && !strings.ContainsAny(v, " \t;,=") })),
+		newField("session_cookie", func(a *Application) *string { return &a.SessionCookie }, stringCodec, "", validator(badApplication, isCookieName)),
 		newField("concurrency.per_worker", func(a *Application) *int { return &a.Concurrency.PerWorker }, intCodec, 0, validator(badApplication, notNegative[int])),
 		newField("concurrency.total", func(a *Application) *int { return &a.Concurrency.Total }, intCodec, 0, validator(badApplication, notNegative[int])),
 		newField("concurrency.queue", func(a *Application) *int { return &a.Concurrency.Queue }, intCodec, 0, validator(badApplication, notNegative[int])),
@@ -112,8 +114,19 @@ var applicationFields = fieldTable[Application]{
 			validator(badApplication, func(v string) bool { return v == "" || v == ProtocolHTTP1 || v == ProtocolHTTP2 })),
 		newField("health_check.grpc", func(a *Application) *string { return &a.HealthCheck.GRPC },
 			stringCodec.withRename(func(n Names, service string) string { return n("p", service) }), "", validator(badApplication, isHeaderValue)),
-	}, planFields(func(a *Application) *RolloutPlan { return &a.Rollout })...)),
+	}, planFields(func(a *Application) *RolloutPlan { return &a.Rollout }), fieldTable[Application]{
+		sinceSchema(6, fieldTable[Application]{
+			newField("route_cookie", func(a *Application) *string { return &a.RouteCookie }, stringCodec, "",
+				validator("an application's route_cookie must be a cookie name", isCookieName)),
+			newField("failover", func(a *Application) **bool { return &a.Failover }, autoBoolCodec, nil, nil),
+			newField("worker_tls.verify", func(a *Application) *string { return &a.VerifyWorkers }, stringCodec, "",
+				validator("an application's worker_tls.verify must be full, ca or none", oneOf("", "full", "ca", "none"))),
+		}),
+	})),
 }
+
+// isCookieName reports whether v is empty or can be written as the name of a cookie.
+func isCookieName(v string) bool { return isHeaderValue(v) && !strings.ContainsAny(v, " \t;,=") }
 
 var applicationsCodec = listCodec(applicationFields)
 

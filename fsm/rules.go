@@ -59,6 +59,8 @@ type Rule struct {
 
 	RequestHeaderFiles []Header // request headers, each with the file on the replicas that holds its value
 	Trace              *bool    // nil if not set
+
+	EncodedBackslash string // "reject" or "keep"; requires schema version 6
 }
 
 // HeaderChanges lists a rule's changes to the request or response headers. For rule precedence,
@@ -144,6 +146,10 @@ var policyFields = fieldTable[Rule]{
 		sinceSchema(5, fieldTable[Rule]{
 			newField("request_header_files", func(r *Rule) *[]Header { return &r.RequestHeaderFiles }, headersCodec, nil, headerFields.checkAll),
 			newField("trace", func(r *Rule) **bool { return &r.Trace }, autoBoolCodec, nil, nil),
+			sinceSchema(6, fieldTable[Rule]{
+				newField("encoded_backslash", func(r *Rule) *string { return &r.EncodedBackslash }, stringCodec, "",
+					validator("a rule's encoded_backslash must be reject or keep", oneOf("", "reject", "keep"))),
+			}),
 		}),
 	}),
 }

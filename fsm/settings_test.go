@@ -119,7 +119,7 @@ func TestEveryNameInSettingsIsReplaced(t *testing.T) {
 		"Settings.Rules.Scheme", "Settings.Rules.ClientCertificate", "Settings.Applications.HealthCheck.Expect",
 		"Settings.Rules.ReplaceWorkerErrors", "Settings.Rules.EncodedSlash", "Settings.Rules.UpgradeProtocols",
 		"Settings.Rules.Auth.Type", "Settings.Applications.Rollout.Steps", "Settings.Applications.SessionCookie", "Settings.Rules.When.Field",
-		"Settings.Applications.Protocol",
+		"Settings.Applications.Protocol", "Settings.Applications.RouteCookie", "Settings.Applications.VerifyWorkers", "Settings.Rules.EncodedBackslash",
 	}
 	other := func(kind, old string) string {
 		if old == "" {

@@ -28,6 +28,7 @@ const (
 	keyResponseTimeout
 	keyReplaceWorkerErrors
 	keyEncodedSlash
+	keyEncodedBackslash
 	keyUpgradeProtocols
 	keyTrace
 	keyCount
@@ -106,6 +107,10 @@ var ruleKeys = [keyCount]struct {
 	keyEncodedSlash: {
 		isSet:    func(r *fsm.Rule) bool { return r.EncodedSlash != "" },
 		describe: func(r *rule) string { return "encoded_slash " + r.EncodedSlash },
+	},
+	keyEncodedBackslash: {
+		isSet:    func(r *fsm.Rule) bool { return r.EncodedBackslash != "" },
+		describe: func(r *rule) string { return "encoded_backslash " + r.EncodedBackslash },
 	},
 	keyUpgradeProtocols: {
 		isSet:    func(r *fsm.Rule) bool { return len(r.UpgradeProtocols) > 0 },

@@ -21,6 +21,11 @@ func applicationInLog(a config.Application) fsm.Application {
 		LeastRequests:    a.Balancing == "least_requests",
 		SessionTimeout:   a.SessionTimeout.Milliseconds(),
 		SessionCookie:    a.SessionCookie,
+		RouteCookie:      a.RouteCookie,
+		Failover:         AutoToPtr(a.Failover),
+	}
+	if a.WorkerTLS.Verify != "auto" {
+		log.VerifyWorkers = a.WorkerTLS.Verify
 	}
 	if a.Protocol != "auto" {
 		log.Protocol = a.Protocol
@@ -57,6 +62,9 @@ func applicationInFile(a fsm.Application) config.Application {
 		Protocol:         cmp.Or(a.Protocol, "auto"),
 		SessionTimeout:   time.Duration(a.SessionTimeout) * time.Millisecond,
 		SessionCookie:    a.SessionCookie,
+		RouteCookie:      a.RouteCookie,
+		Failover:         ptrToAuto(a.Failover),
+		WorkerTLS:        config.WorkerTLS{Verify: cmp.Or(a.VerifyWorkers, "auto")},
 	}
 	if a.LeastRequests {
 		file.Balancing = "least_requests"

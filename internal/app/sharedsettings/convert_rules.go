@@ -33,7 +33,7 @@ func ruleInLog(r config.Rule) fsm.Rule {
 		RequestHeaders:    headerChangesInLog(r.RequestHeaders),
 		ResponseHeaders:   headerChangesInLog(r.ResponseHeaders),
 
-		ReplaceWorkerErrors: r.ReplaceWorkerErrors, EncodedSlash: r.EncodedSlash, UpgradeProtocols: r.UpgradeProtocols,
+		ReplaceWorkerErrors: r.ReplaceWorkerErrors, EncodedSlash: r.EncodedSlash, EncodedBackslash: r.EncodedBackslash, UpgradeProtocols: r.UpgradeProtocols,
 		AJPAttributes: HeadersInLog(r.AJPAttributes), RequestHeaderFiles: HeadersInLog(r.RequestHeaderFiles),
 	}
 	log.HostPatterns = slices.ContainsFunc(r.Hosts, ruletext.IsHostPattern)
@@ -70,7 +70,7 @@ func ruleInFile(r fsm.Rule) config.Rule {
 		RequestHeaders:    headerChangesInFile(r.RequestHeaders),
 		ResponseHeaders:   headerChangesInFile(r.ResponseHeaders),
 
-		ReplaceWorkerErrors: r.ReplaceWorkerErrors, EncodedSlash: r.EncodedSlash, UpgradeProtocols: r.UpgradeProtocols,
+		ReplaceWorkerErrors: r.ReplaceWorkerErrors, EncodedSlash: r.EncodedSlash, EncodedBackslash: r.EncodedBackslash, UpgradeProtocols: r.UpgradeProtocols,
 		AJPAttributes: headersInFile(r.AJPAttributes), RequestHeaderFiles: headersInFile(r.RequestHeaderFiles),
 	}
 	file.PathRegex, file.RewritePath, file.RewriteQuery = r.PathRegex, r.RewritePath, ptrToAuto(r.RewriteQuery)

@@ -53,6 +53,7 @@ var ruleKeySamples = map[string]struct{ rule, explained string }{
 	"request_header_files":  {"request_header_files: {X-Key: /etc/key}", "request_headers X-Key"},
 	"ajp_attributes":        {"ajp_attributes: {app.tenant: $host}", "ajp_attributes app.tenant"},
 	"encoded_slash":         {"encoded_slash: keep", "encoded_slash keep"},
+	"encoded_backslash":     {"encoded_backslash: keep", "encoded_backslash keep"},
 	"upgrade_protocols":     {"upgrade_protocols: [jboss-remoting]", "upgrade_protocols jboss-remoting"},
 }
 

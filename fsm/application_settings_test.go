@@ -1,0 +1,32 @@
+package fsm
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestSettingsOfSchema6AwaitFinalization(t *testing.T) {
+	for key, change := range map[string]func(*Settings){
+		"applications[0].route_cookie":      func(s *Settings) { s.Applications[0].RouteCookie = "AUTH_SESSION_ID" },
+		"applications[0].failover":          func(s *Settings) { s.Applications[0].Failover = new(false) },
+		"applications[0].worker_tls.verify": func(s *Settings) { s.Applications[0].VerifyWorkers = "none" },
+		"rules[0].encoded_backslash":        func(s *Settings) { s.Rules[0].EncodedBackslash = "keep" },
+	} {
+		settings := DefaultSettings()
+		settings.Applications = []Application{{Context: "/", SessionCookie: "ROUTEID"}}
+		settings.Rules = []Rule{{Trace: new(true)}}
+		c, state := Command{Op: OpSettings, Settings: &settings}, New()
+		state.cluster.value.Schema = 5
+		if why := state.NotYet(&c); why != "" {
+			t.Fatalf("without %s: %s", key, why)
+		}
+		change(&settings)
+		if why := state.NotYet(&c); !strings.Contains(why, key) || !strings.HasSuffix(why, finalizeAdvice) {
+			t.Errorf("%s in schema version 5: %q", key, why)
+		}
+		state.cluster.value.Schema = 6
+		if why := state.NotYet(&c) + settings.check(6); why != "" {
+			t.Errorf("%s in schema version 6: %s", key, why)
+		}
+	}
+}
