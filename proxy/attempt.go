@@ -263,6 +263,9 @@ func (a *attempt) handleResponse(f *attemptError) *attemptError {
 		a.recordResponse()
 	}
 	a.recordSession(d)
+	if d.Policy.OwnCookie != "" || len(x.response.setCookie) > 0 {
+		x.yieldCookies(d)
+	}
 	x.result.failedOver = x.result.failedOver || d.Changed
 	if x.resp.Status == 101 {
 		w.runTunnel()
@@ -304,14 +307,17 @@ func (a *attempt) completeResponse(complete bool) *attemptError {
 // upgrades, they go to its HTTP connector if one is configured.
 func (a *attempt) upstream() *upstream {
 	x := a.x
-	u := x.p.workers.upstream(a.target)
+	u, app := x.p.workers.upstream(a.target), a.decision.Context.Application()
+	if app.VerifyWorkers != "" {
+		u = x.p.workers.verifiedUpstream(a.target, u, app.VerifyWorkers)
+	}
 	if u.upgrades != nil && x.upgrade != "" {
 		return u.upgrades
 	}
 	if !u.protocol.canUpgrade && x.upgrade != "" {
 		x.reportRestriction(restrictConnector, a.target.node.Route)
 	}
-	if p := a.decision.Context.Application().Protocol; (p != "" || x.grpc) && a.wantsHTTP2(u, p) {
+	if p := app.Protocol; (p != "" || x.grpc) && a.wantsHTTP2(u, p) {
 		return x.p.workers.http2Upstream(a.target, u)
 	}
 	return u

@@ -30,7 +30,7 @@ func (a *attempt) wantsHTTP2(u *upstream, protocol string) bool {
 	case x.upgrade != "" || x.req.Login && !x.grpc || x.facts.Prefer == u.node: // these tie a connection to their client
 		return false
 	}
-	return protocol == fsm.ProtocolHTTP2 || time.Since(x.p.started) >= time.Duration(u.noHTTP2Until.Load())
+	return protocol == fsm.ProtocolHTTP2 || time.Since(x.p.started) >= time.Duration(cmp.Or(u.primary, u).noHTTP2Until.Load())
 }
 
 // http2Upstream returns the counterpart of u for HTTP/2, which it creates on first use.
@@ -41,7 +41,7 @@ func (s *workerSet) http2Upstream(t *target, u *upstream) *upstream {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if u.http2.Load() == nil {
-		conf, shared := s.settings(), s.newUpstream(u.config, t, &http2Protocol)
+		conf, shared := s.settings(), s.newUpstream(u.config, t, &http2Protocol, u.verify)
 		shared.streams = h2pool.New(shared.pool, h2pool.Config{
 			MaxStreams:     cmp.Or(conf.MaxStreams, 20),
 			MaxIdle:        u.maxIdle,
@@ -51,7 +51,7 @@ func (s *workerSet) http2Upstream(t *target, u *upstream) *upstream {
 			IdleTimeout:    cmp.Or(conf.IdleTimeout, http2IdleTimeout),
 			Log:            s.log.With("worker", t.node.Route),
 		})
-		if u.http2.Store(shared); t.retired.Load() || t.current.Load() != u {
+		if u.http2.Store(shared); t.retired.Load() || t.current.Load() != cmp.Or(u.primary, u) {
 			shared.close()
 		}
 	}

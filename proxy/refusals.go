@@ -87,7 +87,7 @@ func refuseByDecision(x *exchange, d *route.Decision) *local.Response {
 		r.Headers = []string{"Retry-After: " + strconv.Itoa(d.RetryAfter)}
 	}
 	switch d.Why {
-	case route.EmptySegment, route.BadRewrite:
+	case route.EmptySegment, route.BadRewrite, route.BackslashAmbiguous:
 		x.reportRefusedPath(d.Why)
 		return badRequest(r.Cause)
 	case route.NoContext:

@@ -94,7 +94,7 @@ func runClosing(t *testing.T, protocol string, ends int, held chan struct{}) (*r
 	w.start(t, l)
 	r.register("w1", w, func(n *fsm.NodeConfig) { n.Type = "https" })
 	node := r.workers.targetOf("w1")
-	u := r.workers.newUpstream(node.node.Record().Config, node, &http1Protocol)
+	u := r.workers.newUpstream(node.node.Record().Config, node, &http1Protocol, "full")
 	u.protocol = protocols[protocol]
 	u.seen.Store(node.node.Record())
 	node.current.Store(u)

@@ -23,6 +23,8 @@ const (
 	restrictEncodedSlash
 	restrictRuleSlash
 	restrictAmbiguousSlash
+	restrictBackslash
+	restrictAmbiguousBackslash
 	restrictDotSegment
 	restrictEmptySegment
 	restrictUpgrade
@@ -56,38 +58,40 @@ const (
 
 // restrictions maps each restriction to its configuration key and its effect.
 var restrictions = [restrictionCount]struct{ setting, effect string }{
-	restrictMethod:            {"traffic.disallowed_methods", "the request is refused because its method is disallowed"},
-	restrictEncodedSlash:      {"traffic.path.encoded_slash", "the request is refused because its path contains %2F; to allow it, change this setting to keep or decode"},
-	restrictRuleSlash:         {"shared.rules[].encoded_slash", "the request is refused because its path contains %2F"},
-	restrictAmbiguousSlash:    {"shared.rules[].encoded_slash", "the request is refused because its path would match other rules if %2F were decoded"},
-	restrictDotSegment:        {"traffic.path.dot_segments", "the request is refused because its path has a . or .. segment; decode resolves it"},
-	restrictEmptySegment:      {"traffic.path.merge_slashes", "the request is refused because // makes its path ambiguous; to merge the slashes, change this setting to true"},
-	restrictUpgrade:           {"upstream.upgrade.protocols", "the connection is not upgraded because this setting does not list the requested protocol"},
-	restrictRuleUpgrade:       {"shared.rules[].upgrade_protocols", "the connection is not upgraded because the matching rule does not list the requested protocol"},
-	restrictConnector:         {"upstream.upgrade.connectors", "the connection is not upgraded because the worker uses AJP and has no HTTP connector listed"},
-	restrictUnderscore:        {"traffic.underscores_in_headers", "a header is dropped because its name contains an underscore; to forward it, change this setting to true"},
-	restrictUntrusted:         {"traffic.trusted_proxies", "a forwarding header is dropped because its sender is not a trusted proxy"},
-	restrictClientCert:        {"traffic.trust_client_cert_headers", "a client certificate header is dropped; it is forwarded only from a trusted proxy, and only if this setting is true"},
-	restrictRequestLine:       {"traffic.limits.request_line_bytes", "the request is refused because its request line is too long"},
-	restrictHeaderBytes:       {"traffic.limits.header_bytes", "the request is refused because its headers or trailers are too large"},
-	restrictHeaderCount:       {"traffic.limits.headers", "the request is refused because it has too many headers"},
-	restrictBodyBytes:         {"traffic.limits.body_bytes", "the request is refused because its body is too large"},
-	restrictRuleBodyBytes:     {"shared.rules[].body_bytes", "the request is refused because its body is too large"},
-	restrictRule:              {"shared.rules", "the request is refused by a rule"},
-	restrictConnections:       {"traffic.limits.connections", "the connection is refused because too many are open"},
-	restrictClientConnections: {"traffic.limits.connections_per_client", "the connection is refused because its client has too many open"},
-	restrictRate:              {"shared.rules[].rate_limit", "the request is refused because its client has sent too many"},
-	restrictLogin:             {"shared.rules[].auth", "the request is refused because its credentials are wrong or its user is not allowed"},
-	restrictIdentity:          {"shared.rules[].auth", "a header is dropped because only authentication can set it"},
-	restrictProtocol:          {"traffic.listeners[].protocols", "the request is refused because the listener accepts only HTTP/2"},
-	restrictProxyHeader:       {"traffic.listeners[].proxy_protocol", "the connection is refused because it starts with a PROXY header; to accept it, change this setting to true"},
-	restrictHeaderTime:        {"traffic.timeouts.header", "the request is refused because its headers arrived too slowly"},
-	restrictBodyTime:          {"traffic.timeouts.body", "the request is refused because its body stalled, or was slower than traffic.body_min_rate"},
-	restrictPacket:            {"upstream.ajp.max_packet_bytes", "the request is refused because its headers do not fit into one AJP packet"},
-	restrictPool:              {"upstream.pool.max_connections", "the request is refused because all connections to the worker are in use"},
-	restrictResponseTime:      {"upstream.response_timeout", "the request is aborted because the worker sent nothing in time; a rule's response_timeout takes precedence"},
-	restrictRequestTime:       {"upstream.max_request_time", "the request is aborted because it took too long"},
-	restrictResponseHeader:    {"upstream.http.max_response_header_bytes", "the worker's response is dropped because its headers are too large"},
+	restrictMethod:             {"traffic.disallowed_methods", "the request is refused because its method is disallowed"},
+	restrictEncodedSlash:       {"traffic.path.encoded_slash", "the request is refused because its path contains %2F; to allow it, change this setting to keep or decode"},
+	restrictRuleSlash:          {"shared.rules[].encoded_slash", "the request is refused because its path contains %2F"},
+	restrictAmbiguousSlash:     {"shared.rules[].encoded_slash", "the request is refused because its path would match other rules if %2F were decoded"},
+	restrictBackslash:          {"shared.rules[].encoded_backslash", "the request is refused because its path contains a backslash; to allow %5C, change this setting to keep"},
+	restrictAmbiguousBackslash: {"shared.rules[].encoded_backslash", "the request is refused because a slash in place of %5C would give a dot segment, or match other rules or another application"},
+	restrictDotSegment:         {"traffic.path.dot_segments", "the request is refused because its path has a . or .. segment; decode resolves it"},
+	restrictEmptySegment:       {"traffic.path.merge_slashes", "the request is refused because // makes its path ambiguous; to merge the slashes, change this setting to true"},
+	restrictUpgrade:            {"upstream.upgrade.protocols", "the connection is not upgraded because this setting does not list the requested protocol"},
+	restrictRuleUpgrade:        {"shared.rules[].upgrade_protocols", "the connection is not upgraded because the matching rule does not list the requested protocol"},
+	restrictConnector:          {"upstream.upgrade.connectors", "the connection is not upgraded because the worker uses AJP and has no HTTP connector listed"},
+	restrictUnderscore:         {"traffic.underscores_in_headers", "a header is dropped because its name contains an underscore; to forward it, change this setting to true"},
+	restrictUntrusted:          {"traffic.trusted_proxies", "a forwarding header is dropped because its sender is not a trusted proxy"},
+	restrictClientCert:         {"traffic.trust_client_cert_headers", "a client certificate header is dropped; it is forwarded only from a trusted proxy, and only if this setting is true"},
+	restrictRequestLine:        {"traffic.limits.request_line_bytes", "the request is refused because its request line is too long"},
+	restrictHeaderBytes:        {"traffic.limits.header_bytes", "the request is refused because its headers or trailers are too large"},
+	restrictHeaderCount:        {"traffic.limits.headers", "the request is refused because it has too many headers"},
+	restrictBodyBytes:          {"traffic.limits.body_bytes", "the request is refused because its body is too large"},
+	restrictRuleBodyBytes:      {"shared.rules[].body_bytes", "the request is refused because its body is too large"},
+	restrictRule:               {"shared.rules", "the request is refused by a rule"},
+	restrictConnections:        {"traffic.limits.connections", "the connection is refused because too many are open"},
+	restrictClientConnections:  {"traffic.limits.connections_per_client", "the connection is refused because its client has too many open"},
+	restrictRate:               {"shared.rules[].rate_limit", "the request is refused because its client has sent too many"},
+	restrictLogin:              {"shared.rules[].auth", "the request is refused because its credentials are wrong or its user is not allowed"},
+	restrictIdentity:           {"shared.rules[].auth", "a header is dropped because only authentication can set it"},
+	restrictProtocol:           {"traffic.listeners[].protocols", "the request is refused because the listener accepts only HTTP/2"},
+	restrictProxyHeader:        {"traffic.listeners[].proxy_protocol", "the connection is refused because it starts with a PROXY header; to accept it, change this setting to true"},
+	restrictHeaderTime:         {"traffic.timeouts.header", "the request is refused because its headers arrived too slowly"},
+	restrictBodyTime:           {"traffic.timeouts.body", "the request is refused because its body stalled, or was slower than traffic.body_min_rate"},
+	restrictPacket:             {"upstream.ajp.max_packet_bytes", "the request is refused because its headers do not fit into one AJP packet"},
+	restrictPool:               {"upstream.pool.max_connections", "the request is refused because all connections to the worker are in use"},
+	restrictResponseTime:       {"upstream.response_timeout", "the request is aborted because the worker sent nothing in time; a rule's response_timeout takes precedence"},
+	restrictRequestTime:        {"upstream.max_request_time", "the request is aborted because it took too long"},
+	restrictResponseHeader:     {"upstream.http.max_response_header_bytes", "the worker's response is dropped because its headers are too large"},
 }
 
 // Restriction describes how a setting affects a request.
@@ -222,6 +226,10 @@ func (x *exchange) reportRefusedPath(why route.Reason) {
 		x.reportRestriction(restrictRuleSlash, "")
 	case why == route.SlashAmbiguous:
 		x.reportRestriction(restrictAmbiguousSlash, "")
+	case why == route.Backslash:
+		x.reportRestriction(restrictBackslash, "")
+	case why == route.BackslashAmbiguous:
+		x.reportRestriction(restrictAmbiguousBackslash, "")
 	case why == route.DotSegment && !x.p.cfg.Path.ResolveDots:
 		x.reportRestriction(restrictDotSegment, "")
 	case why == route.EmptySegment:

@@ -41,15 +41,20 @@ type upstream struct {
 	isWebServer  atomic.Bool              // see noteGRPCResponse
 	noHTTP2Until atomic.Int64             // see http2RecheckInterval; nanoseconds since Proxy.started
 
+	verify   string                                     // how the worker's certificate is verified; one of verifyModes
+	verified [len(verifyModes)]atomic.Pointer[upstream] // the counterparts with other verification; see verifiedUpstream
+	primary  *upstream                                  // set in such a counterpart: the upstream that holds it
+
 	excessBodyLogged atomic.Int64 // when logExcessBody last logged, in Unix seconds
 }
 
-func (s *workerSet) newUpstream(c fsm.NodeConfig, t *target, speaks *protocol) *upstream {
+func (s *workerSet) newUpstream(c fsm.NodeConfig, t *target, speaks *protocol, verify string) *upstream {
 	conf := s.settings()
 	u := &upstream{
 		node:           t.node,
 		config:         c,
 		protocol:       speaks,
+		verify:         verify,
 		address:        health.Address(c.Host, c.Port),
 		timeout:        conf.responseTimeout(&c),
 		hostTimeout:    defaultHostTimeout,
@@ -84,7 +89,9 @@ func (s *workerSet) newUpstream(c fsm.NodeConfig, t *target, speaks *protocol) *
 		pc.IdleTimeout, pc.DefaultIdle = conf.IdleTimeout, conf.IdleTimeout
 	}
 	if c.Type == "https" {
-		pc.TLS = s.settings().TLS.forWorker(c.Host, t.node.DeclaresHost)
+		secure := conf.TLS
+		secure.Verify = verify
+		pc.TLS = secure.forWorker(c.Host, t.node.DeclaresHost)
 		u.sni = conf.TLS.ServerName == ""
 	}
 	pc.DefaultIdle = cmp.Or(u.protocol.idleTimeout, pc.DefaultIdle)
@@ -94,7 +101,7 @@ func (s *workerSet) newUpstream(c fsm.NodeConfig, t *target, speaks *protocol) *
 		}
 	} else if beside, ok := conf.connectors[t.node.Route]; ok && !u.protocol.canUpgrade {
 		c.Type, c.Host, c.Port = beside.Type, beside.Host, beside.Port
-		u.upgrades = s.newUpstream(c, t, &http1Protocol)
+		u.upgrades = s.newUpstream(c, t, &http1Protocol, verify)
 		u.upgrades.isUpgradeConnector = true
 	}
 	u.pool = pool.New(pc)
@@ -117,12 +124,15 @@ func (u *upstream) close() {
 	})
 }
 
-// each calls do for u, which can be nil, and for its counterparts with other protocols.
+// each calls do for u, which can be nil, and for its counterparts with other protocols or verification.
 func (u *upstream) each(do func(*upstream)) {
 	if u != nil {
 		do(u)
 		u.upgrades.each(do)
 		u.http2.Load().each(do)
+		for i := range u.verified {
+			u.verified[i].Load().each(do)
+		}
 	}
 }
 

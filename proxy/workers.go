@@ -54,6 +54,8 @@ func (s *workerSet) init(p *Proxy) (err error) {
 		ResponseTimeout: func(c *fsm.NodeConfig) time.Duration { return s.settings().responseTimeout(c) },
 		TLS:             func(host string) *tls.Config { return s.settings().TLS.forWorker(host, nil) },
 		VirtualHostTLS:  func(host, name string) *tls.Config { return s.settings().TLS.forVirtualHost(host, name) },
+		Verification:    s.probeVerification,
+		VerifiedTLS:     s.probeTLS,
 		PreserveHost:    s.settings().PreserveHost,
 		Carries:         isSupportedType,
 		Cluster:         p.clusterName,
@@ -148,7 +150,7 @@ func (s *workerSet) upstream(t *target) *upstream {
 
 // replaceUpstream gives t a new upstream and closes the old one. t.mu must be held.
 func (s *workerSet) replaceUpstream(t *target, config fsm.NodeConfig) *upstream {
-	old, u := t.current.Load(), s.newUpstream(config, t, protocolOf(&config))
+	old, u := t.current.Load(), s.newUpstream(config, t, protocolOf(&config), s.settings().TLS.verifyMode())
 	if old != nil && old.config == config {
 		u.pool.InheritAddresses(old.pool)
 	}

@@ -219,6 +219,6 @@ func (q *request) Schemes() []string { return []string{"http", "https"} }
 func (q *request) Step(step string) string { return cmp.Or(stepTitles[step], step) }
 
 var stepTitles = map[string]string{
-	"setting": "Setting", "rule": "Rule", "file": "Static file", "host": "Host", "context": "Application", "balancer": "Balancer", "session": "Session", "route": "Session route", "domain": "Failover domain",
+	"setting": "Setting", "rule": "Rule", "file": "Static file", "host": "Host", "context": "Application", "balancer": "Balancer", "session": "Session", "cookie": "Cookie", "tls": "Worker TLS", "route": "Session route", "domain": "Failover domain",
 	"choose": "Worker selection", "hold": "Maintenance", "limit": "Concurrency limit", "reach": "Reachability at that time", "dates": "Dates",
 }

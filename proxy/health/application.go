@@ -23,7 +23,7 @@ import (
 // the check passes. A separate port of an AJP worker is taken to be an HTTP management port.
 func (c *Checker) ProbeApplication(ctx context.Context, d *route.Deployment, check *fsm.HealthCheck, ajpSecret string) error {
 	worker := &d.Node.Record().Config
-	to := endpoint{worker.Type, worker.Host, cmp.Or(check.Port, worker.Port), check.Host}
+	to := endpoint{worker.Type, worker.Host, cmp.Or(check.Port, worker.Port), check.Host, d.Context.Application().VerifyWorkers}
 	if to.scheme == "ajp" && to.port != worker.Port {
 		to.scheme = "http"
 	}

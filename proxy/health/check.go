@@ -116,7 +116,7 @@ func (w *Worker) runProbe(run *probeRun) {
 // if the worker rejects a host that was chosen automatically, the probe is repeated with its address.
 func (w *Worker) probeVirtualHost(ctx context.Context, config *fsm.NodeConfig, accepted *atomic.Bool) error {
 	c, s := w.checker, w.checker.settings()
-	to := endpoint{config.Type, config.Host, config.Port, s.Host}
+	to := endpoint{config.Type, config.Host, config.Port, s.Host, w.verification()}
 	if s.Host != "" || !s.preserveHost {
 		return c.probe(ctx, to, accepted)
 	}

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/proxy/route"
 )
 
 // Settings configure the active health checks.
@@ -47,6 +48,11 @@ type Config struct {
 	Recovered       func()                              // called when a worker becomes reachable again
 	Log             *slog.Logger
 	Now             func() time.Time
+
+	// Applications can override how certificates are verified. Verification returns the way for the
+	// checks of a worker as a whole, and VerifiedTLS the configuration for a way. Both are optional.
+	Verification func(*route.Node) string
+	VerifiedTLS  func(host, virtualHost, verify string) *tls.Config
 }
 
 // Checker runs the health checks of all workers.
@@ -133,7 +139,7 @@ func (c *Checker) NeedsTLS(ctx context.Context, host string, port int) bool {
 
 // CheckAddress probes an address with the scheme ajp, http or https, without recording the result.
 func (c *Checker) CheckAddress(ctx context.Context, scheme, host string, port int) error {
-	err := c.probe(ctx, endpoint{scheme, host, port, c.settings().Host}, new(atomic.Bool))
+	err := c.probe(ctx, endpoint{scheme: scheme, host: host, port: port, virtualHost: c.settings().Host}, new(atomic.Bool))
 	if isResponseKind(err, malformed) {
 		return nil
 	}

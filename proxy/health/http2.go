@@ -62,7 +62,7 @@ func (c *Checker) exchangeSettings(ctx context.Context, to endpoint) error {
 // probeAnyProtocol is probeVirtualHost for a worker that may speak only HTTP/2, as gRPC servers do. They log each
 // HTTP/1.1 request as an error, so after three in a row, only every hundredth probe sends one.
 func (w *Worker) probeAnyProtocol(ctx context.Context, config *fsm.NodeConfig, accepted *atomic.Bool) error {
-	c, to := w.checker, endpoint{scheme: config.Type, host: config.Host, port: config.Port}
+	c, to := w.checker, endpoint{scheme: config.Type, host: config.Host, port: config.Port, verify: w.verification()}
 	if n := w.onlyHTTP2.Add(1); n > 3 && n%100 != 0 && c.exchangeSettings(ctx, to) == nil {
 		accepted.Store(true)
 		return nil

@@ -78,9 +78,21 @@ type endpoint struct {
 	scheme, host string
 	port         int
 	virtualHost  string // the Host header; if empty, the address is used
+	verify       string // how the certificate is verified; if empty, as upstream.tls.verify specifies
+}
+
+// verification returns endpoint.verify for the checks of the worker as a whole.
+func (w *Worker) verification() string {
+	if w.checker.Verification == nil || w.node.Record().Config.Type != "https" {
+		return ""
+	}
+	return w.checker.Verification(w.node)
 }
 
 func (c *Checker) tlsConfig(to endpoint) *tls.Config {
+	if to.verify != "" && c.VerifiedTLS != nil {
+		return c.VerifiedTLS(to.host, forwarded.HostOf(to.virtualHost), to.verify)
+	}
 	if to.virtualHost == "" || c.VirtualHostTLS == nil {
 		return c.TLS(to.host)
 	}

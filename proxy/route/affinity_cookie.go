@@ -11,8 +11,8 @@ import (
 	"github.com/quorate/quorate/proxy/rewrite"
 )
 
-// A worker might not write routes into its session IDs. If the application or a static worker has a
-// session_cookie, quorate sets an affinity cookie that contains only the route: ROUTEID=.api-1. This
+// A worker might not write routes into its session IDs. If the application or a static worker has an
+// affinity_cookie, quorate sets a cookie that contains only the route: ROUTEID=.api-1. This
 // cookie takes precedence over the session IDs of applications, so it is set again whenever another
 // worker responds.
 //
@@ -49,7 +49,7 @@ func (b *builder) updateAffinityCookie(old, next *worker) {
 		was := w.balancer.Policy()
 		if name := b.affinityCookie(w.balancer, cmp.Or(was.OwnCookie, w.cookie)); name != was.OwnCookie {
 			p := *was
-			p.OwnCookie = name
+			p.setStaticCookie(name)
 			w.balancer.policy.Store(&p)
 		}
 	}
@@ -86,32 +86,6 @@ func (b *builder) affinityCookie(of *Balancer, expected string) (name string) {
 		}
 	})
 	return name
-}
-
-// useApplicationCookie switches to the affinity cookie of the request's application, if it has one.
-func (e *selection) useApplicationCookie(f *Request) {
-	for i := range e.hostGroups {
-		p := &e.hostGroups[i]
-		for _, list := range p.candidateLists() {
-			if len(list) > 0 && list[0].context.Application().SessionCookie != "" && e.filter.admits(p) {
-				e.policy, e.session, e.sessionRoute = list[0].context.cookiePolicy(e.policy), session{}, sessionRoute{}
-				e.readSession(f)
-				return
-			}
-		}
-	}
-}
-
-// cookiePolicy returns the balancer's policy with the application's affinity cookie. It allocates
-// only after one of them has changed.
-func (c *Context) cookiePolicy(of *Policy) *Policy {
-	p, name := c.policy.Load(), c.Application().SessionCookie
-	if p == nil || p.derivedFrom != of || p.OwnCookie != name {
-		p = new(*of)
-		p.OwnCookie, p.derivedFrom = name, of
-		c.policy.Store(p)
-	}
-	return p
 }
 
 // affinityEntries returns the entries of all cookies with the given name, in order. To avoid an
@@ -185,6 +159,9 @@ func (d *Decision) appendCookie(to []byte, f *Request) (_ []byte, replaces bool)
 	}
 	var memory, more [maxAffinityEntries]string
 	entries := f.affinityEntries(name, &memory)
+	if d.Context.setsCookie(name) || d.table.hasForeignEntry(entries) {
+		return to, false // see cookie_conflict.go
+	}
 	kept, after, outdated := entries[:0], more[:0], false
 	for _, entry := range entries {
 		_, other, _ := strings.Cut(entry, ".")
@@ -205,7 +182,7 @@ func (d *Decision) appendCookie(to []byte, f *Request) (_ []byte, replaces bool)
 			kept = append(kept, entry)
 		}
 	}
-	if len(kept) == len(entries) && d.Policy.derivedFrom == nil && affinityCookieOf(d.Node.Record()) == "" {
+	if len(kept) == len(entries) && !d.Policy.hasApplicationCookie() && affinityCookieOf(d.Node.Record()) == "" {
 		return to, false // this worker uses no affinity cookie, and no entry needs to be dropped
 	}
 	if strings.ContainsAny(route, "; \t") || strings.Contains(route, entrySeparator) {
@@ -276,11 +253,4 @@ func (p *Policy) appendCookieAttributes(to []byte, https bool) []byte {
 		to = append(append(to, "; SameSite="...), p.sameSite...)
 	}
 	return to
-}
-
-// mayFailOver reports whether the session can leave its domain. StickySessionForce comes from
-// self-registered workers and applies only to their sessions. The sessions of a static worker are
-// pinned only by shared.affinity.force.
-func (e *selection) mayFailOver() bool {
-	return !e.policy.Force || !e.policy.forced && e.node != nil && e.node.Record().Config.Fixed
 }

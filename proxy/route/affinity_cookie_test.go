@@ -164,7 +164,8 @@ func TestAffinityCookieValue(t *testing.T) {
 		{"/ui", "ROUTEID=.b1|.a1", ""},
 		{"/ui", "ROUTEID=.removed; ROUTEID=.a1", ""},
 		{"/ui", "ROUTEID=.removed|.b1|.<x>", "ROUTEID=.b1|.a1; Path=/; HttpOnly"},
-		{"/ui", "ROUTEID=|.|.", "ROUTEID=.a1; Path=/; HttpOnly"},
+		{"/ui", "ROUTEID=|.|.", ""}, // not a value of quorate's
+		{"/ui", "ROUTEID=.|.|.", "ROUTEID=.a1; Path=/; HttpOnly"},
 		{"/ui", "ROUTEID=" + strings.Repeat(".b1|", 100) + ".b1", "ROUTEID=" + strings.Repeat(".b1|", maxAffinityEntries-1) + ".a1; Path=/; HttpOnly"},
 	} {
 		f, got := pathRequest(c.path, c.cookie), make([]byte, 0, 256)

@@ -31,11 +31,15 @@ type Policy struct {
 	WaitWorker  time.Duration // how long a request waits if no worker is available
 	MaxAttempts int           // number of retries after the first attempt; none if 0 or less
 
-	forced   bool   // Force comes from shared.affinity.force rather than from CONFIG
+	forced   bool   // Force comes from a shared setting rather than from CONFIG
 	sameSite string // SameSite attribute of OwnCookie, or ""
 	secure   *bool  // Secure attribute of OwnCookie; if nil, it is set for HTTPS clients
 
-	derivedFrom *Policy // the balancer's policy, if OwnCookie is that of an application
+	// withoutOwnCookie is the policy of the sites without static workers, if OwnCookie comes from such workers.
+	withoutOwnCookie *Policy
+
+	application *fsm.Application // the application whose settings take precedence, or nil
+	derivedFrom *Policy          // the balancer's policy, if application is set
 }
 
 // sameSiteAttributes maps the values of shared.affinity.same_site to those of the cookie attribute.

@@ -107,7 +107,7 @@ func (b *builder) updateBalancer(name string) *Balancer {
 	if i >= 0 {
 		if old := b.balancers[i]; x != nil && old.Number == x.Number {
 			next := newPolicy(x, b.settings)
-			next.OwnCookie = old.Policy().OwnCookie
+			next.setStaticCookie(old.Policy().OwnCookie)
 			old.policy.Store(next)
 			return old
 		}
@@ -262,7 +262,7 @@ func (w *worker) addEntry(names *aliasSet, host *string, at contextID, key int64
 		w.enabled++
 	}
 	w.entries = append(w.entries, entry{
-		candidate: candidate{node: w.node, key: w.node.Number<<keyShift | key, status: s},
+		candidate: candidate{node: w.node, key: w.node.Number<<keyShift | key, status: s, hasCookie: w.cookie != ""},
 		aliases:   names,
 		host:      host,
 		id:        at,
@@ -329,7 +329,7 @@ func (b *builder) replaceEntries(old, next *worker) {
 		default:
 			x, y := &was[0], &is[0]
 			y.context = x.context
-			if x.status != y.status || old.balancer != next.balancer || !x.aliases.equal(y.aliases) {
+			if x.status != y.status || x.hasCookie != y.hasCookie || old.balancer != next.balancer || !x.aliases.equal(y.aliases) {
 				b.removeEntry(old.balancer, x)
 				b.insertEntry(next.balancer, y)
 			}

@@ -188,7 +188,7 @@ func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 	}
 	if tr != nil {
 		tr.addSession(&e)
-		tr.addSessionWorker(&e)
+		tr.addSessionWorker(&e, g.path)
 	}
 	if best == nil && f.Prefer != nil {
 		best = e.preferredCandidate(f.Prefer)
@@ -203,7 +203,7 @@ func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 		}
 		// For slow start and outlier detection, a foreign session is a new session. It is still placed
 		// deterministically, because the application may once have been deployed on its worker.
-		e.foreign = t.hasApplications && e.session.route != "" && e.isForeignSession() && !t.recentlyHad(e.wantedRoute(), g.path)
+		e.foreign = t.hasApplications && e.belongsElsewhere(g.path)
 		best, d.Why = e.failOver()
 		if t.hasApplications {
 			best = e.refine(best)
@@ -273,8 +273,8 @@ func (e *selection) readSession(f *Request) {
 // chooseSession chooses among the session IDs of a request. It takes the ID with the best match
 // level (see matchLevel), and the first such ID if there is a tie.
 func (e *selection) chooseSession(f *Request) {
-	if e.table.hasApplications {
-		e.useApplicationCookie(f)
+	if e.table.hasApplications || e.policy.OwnCookie != "" {
+		e.useApplicationPolicy(f)
 	}
 	if e.node != nil {
 		e.nodeContext = e.candidateOf(e.node)

@@ -8,14 +8,29 @@ import (
 var slashPolicies = map[string]EncodedSlash{"reject": SlashReject, "keep": SlashKeep, "decode": SlashDecode}
 
 // ParseTarget parses a request target into f.Path like Path.Parse, except that the encoded_slash of
-// a matching rule overrides o.EncodedSlash. The other fields of f must already be set. m provides
+// a matching rule overrides o.EncodedSlash, and its encoded_backslash can allow %5C.
+// The other fields of f must already be set. m provides
 // scratch memory; it must be new or Reset, and can be passed to Match afterwards.
+func (t *Table) ParseTarget(f *Request, m *Matched, target string, o PathOptions, scratch []byte) ([]byte, Reason) {
+	var why Reason
+	if t.ruleHosts.setEncodedSlash {
+		scratch, why = t.parseWithSlashRules(f, m, target, o, scratch)
+	} else {
+		scratch, why = f.Path.Parse(target, o, scratch)
+	}
+	if why == Backslash && t.ruleHosts.setEncodedBackslash {
+		return t.parseWithBackslashes(f, m, target, o, scratch)
+	}
+	return scratch, why
+}
+
+// parseWithSlashRules implements ParseTarget apart from encoded_backslash.
 //
 // A path with %2F has two readings, with the slashes kept and decoded, and they can match different
 // rules. Both readings must therefore select the same policy. If a rule keeps the slashes, both must
 // even match the same rules: the worker may still decode them, and would then serve a path to which
 // other access rules apply.
-func (t *Table) ParseTarget(f *Request, m *Matched, target string, o PathOptions, scratch []byte) ([]byte, Reason) {
+func (t *Table) parseWithSlashRules(f *Request, m *Matched, target string, o PathOptions, scratch []byte) ([]byte, Reason) {
 	if !t.ruleHosts.setEncodedSlash || !hasEncodedSlash(target) {
 		return f.Path.Parse(target, o, scratch)
 	}
@@ -39,7 +54,7 @@ func (t *Table) ParseTarget(f *Request, m *Matched, target string, o PathOptions
 		return scratch, SlashRejected
 	case byRule && policy == SlashKeep:
 		// Dot segments that only decoding reveals cannot be resolved, so they are always rejected.
-		m.other, why = read(kept.Target, PathOptions{}, SlashDecode, m.other)
+		m.other, why = read(kept.Target, PathOptions{keepBackslash: o.keepBackslash}, SlashDecode, m.other)
 		same := why == None && slices.Equal(m.effective, m.other)
 		if same && f.Path.Collapsed != "" {
 			m.other = dropShadowed(t.matchingRules(f, f.Path.Collapsed, m.other[:0]))

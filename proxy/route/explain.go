@@ -30,6 +30,9 @@ func Explain(t *Table, f *Request) Explanation {
 	tr := &trace{request: *f}
 	var d Decision
 	d.decide(t, f, tr)
+	if d.Node != nil {
+		tr.addApplicationSettings(&d)
+	}
 	if d.Node != nil && t.IsProvisional(d.Node) {
 		tr.add("route", "%s is provisional: this replica routes to it, but the cluster has not stored its registration yet", d.Node.Route)
 	}
@@ -218,15 +221,8 @@ func (tr *trace) addSession(e *selection) {
 	}
 }
 
-func (tr *trace) addSessionWorker(e *selection) {
-	force := "StickySessionForce is off: sessions can fail over"
-	switch {
-	case e.mayFailOver():
-	case e.domain != "":
-		force = "StickySessionForce is on: sessions can fail over only within the domain"
-	default:
-		force = "StickySessionForce is on: sessions cannot fail over"
-	}
+func (tr *trace) addSessionWorker(e *selection, path string) {
+	force := e.describeFailover(path)
 	switch {
 	case e.session.route == "":
 		return

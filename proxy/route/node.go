@@ -162,8 +162,9 @@ type Context struct {
 
 	application atomic.Pointer[fsm.Application] // see Application
 	host        atomic.Pointer[string]          // see ID
-	policy      atomic.Pointer[Policy]          // see cookiePolicy
+	policy      atomic.Pointer[Policy]          // see applicationPolicy
 	routeless   atomic.Pointer[string]          // see NoteCookies
+	takenCookie atomic.Pointer[string]          // see YieldCookie
 	sessions    atomic.Pointer[sessionTracker]  // nil until the first response with a session_timeout
 	clients     atomic.Pointer[recentClients]   // nil until the first request during a drain
 	ramp        atomic.Pointer[fsm.Ramp]        // the replicated slow start, or nil

@@ -22,6 +22,8 @@ type PathOptions struct {
 	EncodedSlash EncodedSlash
 	ResolveDots  bool // dot_segments: decode; if false, paths with dot segments are rejected
 	MergeSlashes bool // merge_slashes
+
+	keepBackslash bool // %5C is an ordinary character; see encoded_backslash.go
 }
 
 // A Path is a parsed request target. Match and Target always denote the same resource, so the path
@@ -32,6 +34,8 @@ type Path struct {
 	Target    string // forwarded to the worker: the encoded path with parameters, and the query; see Escape
 	sent      int    // length of the path in Target
 	params    bool   // the path has parameters
+
+	hasBackslash bool // the path has %5C outside its parameters
 }
 
 // Sent returns the path to forward, without the query.
@@ -188,7 +192,10 @@ func (p *Path) decode(o PathOptions, scratch []byte) ([]byte, Reason) {
 			case 0:
 				return scratch, EncodedNUL
 			case '\\':
-				return scratch, Backslash
+				if !o.keepBackslash {
+					return scratch, Backslash
+				}
+				p.hasBackslash = true
 			case '/':
 				switch o.EncodedSlash {
 				case SlashReject:

@@ -30,6 +30,7 @@ type hostGroup struct {
 	base          int64       // node number of enabled[0]
 	setHash       uint64      // XOR of the route hashes of the nodes in the enabled list; selects the round-robin cursor
 	disabledCount int         // number of disabled contexts in notEnabled
+	cookieCount   int         // number of candidates whose worker has an affinity cookie
 	notEnabled    []candidate // all other contexts, sorted by key
 	owner         *cowToken
 }
@@ -40,6 +41,8 @@ type candidate struct {
 	context *Context
 	key     int64 // sort key: the node number, then the virtual host's position in the node
 	status  contextStatus
+
+	hasCookie bool // the worker is static and has an affinity cookie
 }
 
 const keyShift = 24 // number of bits by which the node number is shifted left in candidate.key
@@ -123,6 +126,9 @@ func (g *pathGroup) insert(e *cowToken, b *Balancer, x *entry) *pathGroup {
 	if x.status == disabled {
 		p.disabledCount++
 	}
+	if x.hasCookie {
+		p.cookieCount++
+	}
 	g.sort()
 	return g
 }
@@ -147,6 +153,9 @@ func (g *pathGroup) remove(e *cowToken, b *Balancer, x *entry) *pathGroup {
 	}
 	if x.status == disabled {
 		p.disabledCount--
+	}
+	if x.hasCookie {
+		p.cookieCount--
 	}
 	if len(p.enabled)+len(p.notEnabled) == 0 {
 		g.hostGroups = slices.Delete(g.hostGroups, i, i+1)
@@ -191,6 +200,14 @@ func (p *hostGroup) firstKey() int64 {
 		return p.notEnabled[0].key
 	}
 	return p.enabled[0].key
+}
+
+// anyContext returns a context of the host group. All of them belong to the same application.
+func (p *hostGroup) anyContext() *Context {
+	if len(p.enabled) > 0 {
+		return p.enabled[0].context
+	}
+	return p.notEnabled[0].context
 }
 
 // candidateLists returns all candidates of the host group, as two lists.

@@ -39,6 +39,8 @@ const (
 
 	SlashRejected  // %2F, if a rule sets encoded_slash to reject; results in status 400
 	SlashAmbiguous // %2F, if decoding it would change the matching rules; results in status 400
+
+	BackslashAmbiguous // %5C, if a slash in its place would change the matching rules or context; results in status 400
 )
 
 var reasons = [...]string{
@@ -60,6 +62,8 @@ var reasons = [...]string{
 
 	SlashRejected:  "encoded slash rejected by a rule",
 	SlashAmbiguous: "encoded slash changes the matching rules",
+
+	BackslashAmbiguous: "encoded backslash changes the matching rules or application",
 }
 
 // ruleReasons holds the text of each Reason that a rule causes. %s stands for the rule.

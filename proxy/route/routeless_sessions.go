@@ -47,7 +47,7 @@ func (t *Table) RoutelessSessions() map[fsm.Path]string {
 				workers[a] = map[*Node]bool{}
 			}
 			workers[a][w.node] = true
-			if name := c.routeless.Load(); name != nil && w.cookie == "" && c.Application().SessionCookie == "" {
+			if name := c.routeless.Load(); name != nil && w.cookie == "" && c.Application().SessionCookie == "" && c.Application().RouteCookie == "" {
 				cookies[a] = *name
 			}
 		}

@@ -43,10 +43,17 @@ func (m *Matched) guardPath(f *Request, p *Path) bool {
 	if p.Collapsed != "" {
 		m.addGuards(f, p.Collapsed)
 	}
+	guard := func(path string) bool {
+		m.addGuards(f, path)
+		return true
+	}
+	if p.hasBackslash && !m.allSlashReadings(p, guard) {
+		return false
+	}
 	if !hasEncodedSlash(p.Target) {
 		return true
 	}
-	decoded, why := ParsePath(p.Target, PathOptions{EncodedSlash: SlashDecode})
+	decoded, why := ParsePath(p.Target, PathOptions{EncodedSlash: SlashDecode, keepBackslash: p.hasBackslash})
 	return why == None && m.guardPath(f, &decoded)
 }
 

@@ -16,8 +16,9 @@ type ruleHosts struct {
 
 	patterns []patternHost // tested one by one
 
-	setEncodedSlash bool // at least one rule sets encoded_slash
-	allowWebSockets bool // the upgrade_protocols of at least one rule include WebSockets
+	setEncodedSlash     bool // at least one rule sets encoded_slash
+	setEncodedBackslash bool // at least one rule sets encoded_backslash
+	allowWebSockets     bool // the upgrade_protocols of at least one rule include WebSockets
 }
 
 // A patternHost holds the rules for one host pattern.
@@ -47,6 +48,7 @@ func newRuleHosts(rules []rule) (x ruleHosts) {
 	for i := range rules {
 		r := &rules[i]
 		x.setEncodedSlash = x.setEncodedSlash || r.EncodedSlash != ""
+		x.setEncodedBackslash = x.setEncodedBackslash || r.EncodedBackslash != ""
 		x.allowWebSockets = x.allowWebSockets || AllowsUpgrade(r.UpgradeProtocols, "websocket")
 		if !r.listsHosts() || r.otherHosts {
 			x.rest.add(r)

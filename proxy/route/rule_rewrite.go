@@ -60,7 +60,7 @@ func (m *Matched) rewrite(f *Request) {
 		// Dot segments are rejected regardless of traffic.path, because a capture must not leave
 		// the directory that the template names. A %2F can only be one that the client was allowed
 		// to send. Empty segments are kept only if the client's path has them.
-		m.path, why = p.Parse(bytesconv.UnsafeString(b), PathOptions{EncodedSlash: SlashKeep, MergeSlashes: f.Path.Collapsed == ""}, b)
+		m.path, why = p.Parse(bytesconv.UnsafeString(b), PathOptions{EncodedSlash: SlashKeep, MergeSlashes: f.Path.Collapsed == "", keepBackslash: f.Path.hasBackslash}, b)
 	}
 	if why == None {
 		f.Path = p
@@ -84,7 +84,7 @@ func (r *rule) expandRedirect(f *Request) (string, bool) {
 		if !r.KeepPath && slices.ContainsFunc(path, func(p ruletext.Part) bool { return p.Source == ruletext.FromPath }) {
 			b = append(b, f.Path.trailingParams()...)
 		}
-		_, why := ParsePath(bytesconv.UnsafeString(b[start:]), PathOptions{EncodedSlash: SlashKeep})
+		_, why := ParsePath(bytesconv.UnsafeString(b[start:]), PathOptions{EncodedSlash: SlashKeep, keepBackslash: f.Path.hasBackslash})
 		ok = ok && why == None
 	}
 	if r.KeepPath && r.redirect.Suffix.Sample() == "?" {

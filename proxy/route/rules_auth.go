@@ -93,7 +93,7 @@ func (m *Matched) Auth(n int) *Auth {
 // AuthURIs returns the targets for which an authentication service must grant access: the original
 // one and, after rewrite_path, the rewritten one. Each path is in the form in which a worker
 // interprets it, because /admin;x/y or /%61dmin would bypass the service's policies. A worker might
-// or might not decode a %2F, so such a path is listed in both forms.
+// or might not decode a %2F, or take %5C for a slash, so such a path is listed in each form.
 func (m *Matched) AuthURIs(original, forwarded *Path) []string {
 	uris := appendAuthURIs(nil, original)
 	if r := m.ruleForKey[keyReplacePrefix]; r != nil && r.RewritePath != "" {
@@ -107,8 +107,14 @@ func AuthURI(path, query string) string { return Escape(EncodePath(path) + query
 
 func appendAuthURIs(uris []string, p *Path) []string {
 	uris = append(uris, AuthURI(cmp.Or(p.Collapsed, p.Match), p.Query()))
+	if p.hasBackslash {
+		target := string(appendWithSlashes(nil, p.Sent())) + p.Query()
+		if slashed, why := ParsePath(target, PathOptions{EncodedSlash: SlashKeep}); why == None {
+			uris = appendAuthURIs(uris, &slashed)
+		}
+	}
 	if hasEncodedSlash(p.Target) {
-		if decoded, why := ParsePath(p.Target, PathOptions{EncodedSlash: SlashDecode, ResolveDots: true}); why == None {
+		if decoded, why := ParsePath(p.Target, PathOptions{EncodedSlash: SlashDecode, ResolveDots: true, keepBackslash: p.hasBackslash}); why == None {
 			return appendAuthURIs(uris, &decoded)
 		}
 	}

@@ -24,8 +24,11 @@ type Matched struct {
 	guards     []guard // further rules whose access keys apply; see accessKeys
 	badRewrite *rule   // the rule whose rewrite_path or rewrite_query has an invalid result, or nil
 
-	other []*rule // scratch memory for the rules that match another form of the path
-	path  []byte  // scratch memory for the rewritten path
+	hidesContext bool // see backslashChangesContext
+
+	other    []*rule // scratch memory for the rules that match another form of the path
+	path     []byte  // scratch memory for the rewritten path
+	readings []byte  // scratch memory for allSlashReadings
 }
 
 // Match finds the rules that apply to a request and stores them in m. Decide then uses those rules,
@@ -69,6 +72,7 @@ func (t *Table) Match(f *Request, m *Matched) {
 	if r := m.ruleForKey[keyReplacePrefix]; r != nil && r.RewritePath == "" {
 		m.path = f.Path.replacePrefix(r, m.path)
 	}
+	m.hidesContext = f.Path.hasBackslash && t.backslashChangesContext(f, m)
 }
 
 // rewrites reports whether rewrite_path or rewrite_query applies to the request.
@@ -100,8 +104,10 @@ func (m *Matched) Reset() {
 		clear(m.Request)
 		clear(m.Response)
 		request, response, effective, other, guards, path := m.Request[:0], m.Response[:0], m.effective[:0], m.other[:0], m.guards[:0], m.path[:0]
+		readings := m.readings[:0]
 		*m = Matched{} // a literal with values would be built elsewhere and copied
 		m.Request, m.Response, m.effective, m.other, m.guards, m.path = request, response, effective, other, guards, path
+		m.readings = readings
 	}
 }
 
@@ -231,6 +237,8 @@ func (d *Decision) byRules(f *Request, m *Matched) bool {
 	case d.byAccessKeys(f, m):
 	case m.badRewrite != nil:
 		d.byRule(m.badRewrite, BadRewrite, http.StatusBadRequest)
+	case m.hidesContext:
+		d.respondLocally(BackslashAmbiguous, http.StatusBadRequest)
 	}
 	return d.Why != None
 }

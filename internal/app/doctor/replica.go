@@ -71,6 +71,7 @@ func ExamineReplica(ctx context.Context, r *Replica) []admin.Finding {
 		func(x *report) { x.checkWorkers(r.Workers.Workers, r.Config.Replica.Name) },
 		func(x *report) { x.checkWorkerLimit(len(r.Workers.Workers), r.State.Settings().MaxWorkers) },
 		func(x *report) { x.checkSessions(r.Table.RoutelessSessions()) },
+		func(x *report) { x.checkCookieConflicts(r.Table.CookieConflicts()) },
 		func(x *report) { x.checkTracing(ctx, r.LatestConfig) },
 		func(x *report) { x.checkAdvertising(ctx, r.Config, addresses.MCMP) },
 	)
@@ -191,7 +192,15 @@ func (x *report) checkWorkers(all []admin.Worker, replica string) {
 func (x *report) checkSessions(cookies map[fsm.Path]string) {
 	for _, path := range slices.Sorted(maps.Keys(cookies)) {
 		x.warn("sessions "+string(path), "the cookie %s contains no route, so the requests of a session reach different workers. "+
-			"Unless they share their sessions, add {context: %q, session_cookie: ROUTEID} to shared.applications", cookies[path], path)
+			"Unless they share their sessions, add {context: %q, affinity_cookie: ROUTEID} to shared.applications", cookies[path], path)
+	}
+}
+
+// checkCookieConflicts warns about the workers that set their affinity cookie themselves.
+func (x *report) checkCookieConflicts(cookies map[fsm.JVMRoute]string) {
+	for _, worker := range slices.Sorted(maps.Keys(cookies)) {
+		x.warn("cookie of "+string(worker), "the application sets %[1]s itself, so quorate does not use it as an affinity cookie. "+
+			"If it carries the route, write route_cookie: %[1]s in shared.applications. Otherwise choose another name for affinity_cookie", cookies[worker])
 	}
 }
 

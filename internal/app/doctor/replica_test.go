@@ -6,10 +6,19 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/gossip"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/raftnode"
 )
+
+func TestDoctorAdvisesRouteCookie(t *testing.T) {
+	var x report
+	x.checkCookieConflicts(map[fsm.JVMRoute]string{"kc-1": "SID"})
+	if len(x.findings) != 1 || x.findings[0].Result != "warn" || !strings.Contains(x.findings[0].Detail, "write route_cookie: SID in") {
+		t.Errorf("findings: %+v", x.findings)
+	}
+}
 
 // Each expiring certificate yields exactly one finding, whether it belongs to this replica or to a
 // peer.

@@ -172,8 +172,8 @@ func (s *Server) explainRouting(report *admin.RequestReport) {
 		q.Port = int(a.Port())
 	}
 	if b := p.State.Balancer(r.Balancer); b != nil && (r.SessionRoute != "" || r.Failover) {
-		own := p.State.Application(fsm.Path(r.Context), []string{cmp.Or(hostport.Host(r.Host), r.Host)}, b.Name).SessionCookie
-		q.Cookies = []string{cmp.Or(own, p.State.Settings().Affinity.Cookie, b.Cookie) + "=HIDDEN." + cmp.Or(r.SessionRoute, "HIDDEN")}
+		app := p.State.Application(fsm.Path(r.Context), []string{cmp.Or(hostport.Host(r.Host), r.Host)}, b.Name)
+		q.Cookies = []string{cmp.Or(app.SessionCookie, app.RouteCookie, p.State.Settings().Affinity.Cookie, b.Cookie) + "=HIDDEN." + cmp.Or(r.SessionRoute, "HIDDEN")}
 	}
 	settings := s.proxy.Settings()
 	settings.Files = nil

@@ -208,7 +208,7 @@ func TestDoctorSuggestsSessionCookie(t *testing.T) {
 	suggests := func() bool {
 		newSessions(c, 2)
 		_, out, _ := c.RunCLI(0, "doctor")
-		return strings.Contains(out, "session_cookie: ROUTEID")
+		return strings.Contains(out, "affinity_cookie: ROUTEID")
 	}
 	if goServer.worker(c, "w1").up(); suggests() {
 		t.Error("one worker needs no cookie")

@@ -1,0 +1,184 @@
+package route
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+// twoSites returns a fixture with the sites a.example and b.example at "/" in one balancer. Workers
+// 1 and 2 of each site share a domain, and worker 3 has another.
+func twoSites(t *testing.T, change func(site string, c *fsm.NodeConfig), applications ...fsm.Application) *fixture {
+	t.Helper()
+	w := newFixture()
+	for i, name := range []string{"a1", "a2", "a3", "b1", "b2", "b3"} {
+		c := nodeConfig(9000 + i)
+		c.Domain, c.StickyForce = name[:1]+map[bool]string{true: "-west", false: "-east"}[name[1] == '3'], false
+		if change != nil {
+			change(name[:1], c)
+		}
+		for _, cmd := range []fsm.Command{{Op: fsm.OpConfig, Route: fsm.JVMRoute(name), Config: c},
+			appCommand(fsm.OpEnable, name, name[:1]+".example", "/"), statusCommand(name, 100)} {
+			if c.Fixed {
+				cmd.Origin = fsm.FromOperator
+			}
+			w.apply(t, cmd)
+		}
+	}
+	w.setApplicationItems(t, applications...)
+	return w
+}
+
+func (w *fixture) setApplicationItems(t *testing.T, applications ...fsm.Application) {
+	t.Helper()
+	s := fsm.DefaultSettings()
+	s.Applications = applications
+	if res := w.apply(t, fsm.Command{Op: fsm.OpSettings, Origin: fsm.FromOperator, Settings: &s}); res[0].Mess != "" {
+		t.Fatal(res[0].Mess)
+	}
+}
+
+func siteRequest(site, cookie string) *Request {
+	path, _ := ParsePath("/", PathOptions{})
+	return new(NewFacts(site+".example", path, []string{cookie}))
+}
+
+// explainedSteps returns the details of the steps of a request's explanation, one per line.
+func (w *fixture) explainedSteps(f *Request) (text string) {
+	for _, s := range Explain(w.table, f).Steps {
+		text += s.Detail + "\n"
+	}
+	return text
+}
+
+func TestRouteCookieAppliesToOneApplication(t *testing.T) {
+	w := twoSites(t, nil, fsm.Application{Context: "/", Hosts: []string{"a.example"}, RouteCookie: "SID"})
+	for _, c := range []struct{ site, cookie, sticky string }{
+		{"a", "JSESSIONID=x.a1; SID=y.a2", "a2"},
+		{"a", "JSESSIONID=x.a1", ""},
+		{"b", "SID=y.b2; JSESSIONID=x.b3", "b3"},
+		{"b", "SID=y.b2", ""},
+	} {
+		var d Decision
+		f := siteRequest(c.site, c.cookie)
+		allocs := testing.AllocsPerRun(10, func() { d.Decide(w.table, f) })
+		if d.Wanted != c.sticky || d.Sticky != (c.sticky != "") || allocs > 0 || len(d.AppendCookies(nil, f)) > 0 {
+			t.Errorf("%s with %s: route %q, sticky %t, %v allocations", c.site, c.cookie, d.Wanted, d.Sticky, allocs)
+		}
+		if steps := w.explainedSteps(f); strings.Contains(steps, "route_cookie is SID") != (c.site == "a") {
+			t.Errorf("%s is explained as:\n%s", c.site, steps)
+		}
+	}
+	w.setApplicationItems(t, fsm.Application{Context: "/", Hosts: []string{"a.example"}, RouteCookie: "OTHER"})
+	if d := Decide(w.table, siteRequest("a", "SID=y.a2; OTHER=z.a3")); d.Wanted != "a3" {
+		t.Errorf("route %q after a change of the setting", d.Wanted)
+	}
+}
+
+func TestFailoverAppliesToOneApplication(t *testing.T) {
+	for _, allowed := range []bool{false, true} {
+		// The balancer's setting is the opposite of site a's.
+		w := twoSites(t, func(_ string, c *fsm.NodeConfig) { c.StickyForce = allowed },
+			fsm.Application{Context: "/", Hosts: []string{"a.example"}, Failover: &allowed})
+		for _, name := range []string{"a1", "a3", "b1", "b3"} {
+			w.apply(t, appCommand(fsm.OpStop, name, name[:1]+".example", "/"))
+		}
+		for site, leaves := range map[string]bool{"a": allowed, "b": !allowed} {
+			if d := Decide(w.table, siteRequest(site, "JSESSIONID=x."+site+"1")); d.Node == nil || d.Node.Route != site+"2" {
+				t.Errorf("failover %t: a session of %s1 does not stay in its domain: %s", allowed, site, d.Why)
+			}
+			f := siteRequest(site, "JSESSIONID=x."+site+"3")
+			if d := Decide(w.table, f); (d.Node != nil) != leaves || !leaves && (d.Why != Forced || d.Status != 503) {
+				t.Errorf("failover %t: a session of %s3: %s", allowed, site, d.Why)
+			}
+			if steps := w.explainedSteps(f); strings.Contains(steps, "the application's failover is") != (site == "a") {
+				t.Errorf("%s is explained as:\n%s", site, steps)
+			}
+		}
+		if d := Decide(w.table, siteRequest("a", "JSESSIONID=x.b2")); d.Node == nil {
+			t.Errorf("failover %t: the session of another application: %s", allowed, d.Why)
+		}
+	}
+}
+
+func staticSiteA(site string, c *fsm.NodeConfig) {
+	if site == "a" {
+		c.Fixed, c.Cookie = true, "ROUTEID"
+	}
+}
+
+func TestFailoverFalsePinsSessionsOfStaticWorkers(t *testing.T) {
+	w := twoSites(t, staticSiteA, fsm.Application{Context: "/", Failover: new(false)})
+	f := siteRequest("a", "ROUTEID=.a3")
+	f.Avoid(w.table.Node("a3"))
+	if d := Decide(w.table, f); d.Why != Forced {
+		t.Errorf("got %s", d.Why)
+	}
+}
+
+func TestAffinityCookieOfOneSiteLeavesAnotherAlone(t *testing.T) {
+	ownSetting := fsm.Application{Context: "/", Hosts: []string{"b.example"}, Failover: new(true)}
+	for name, w := range map[string]*fixture{
+		"static workers":                    twoSites(t, staticSiteA),
+		"static workers and a setting of b": twoSites(t, staticSiteA, ownSetting),
+		"application":                       twoSites(t, nil, fsm.Application{Context: "/", Hosts: []string{"a.example"}, SessionCookie: "ROUTEID"}),
+	} {
+		for _, value := range []string{".b1", ".gone", "secret"} {
+			var d Decision
+			f := siteRequest("b", "ROUTEID="+value+"; JSESSIONID=x.b2")
+			allocs := testing.AllocsPerRun(10, func() { d.Decide(w.table, f) })
+			if set := d.AppendCookies(nil, f); d.Node.Route != "b2" || len(set) > 0 || allocs > 0 {
+				t.Errorf("%s: ROUTEID=%s reaches %s and sets %q, with %v allocations", name, value, d.Node.Route, set, allocs)
+			}
+		}
+		f := siteRequest("a", "JSESSIONID=x.a2")
+		d := Decide(w.table, f)
+		if set := string(d.AppendCookies(nil, f)); !strings.HasPrefix(set, "ROUTEID=.a2;") {
+			t.Errorf("%s: site a sets %q", name, set)
+		}
+	}
+}
+
+func TestAffinityCookieYieldsToTheApplication(t *testing.T) {
+	w := twoSites(t, nil, fsm.Application{Context: "/", SessionCookie: "SID"})
+	setCookie := func(cookie string) (Decision, []byte) {
+		f := siteRequest("a", cookie+"; JSESSIONID=x.a1")
+		d := Decide(w.table, f)
+		return d, d.AppendCookies(nil, f)
+	}
+	for cookie, sets := range map[string]bool{"": true, "SID=.gone": true, "SID=a1": true, "SID=secret": false, "SID=secret.gone": false} {
+		if _, own := setCookie(cookie); (len(own) > 0) != sets {
+			t.Errorf("a request with %q sets %q", cookie, own)
+		}
+	}
+	for _, c := range []struct {
+		response         string
+		keeps, conflicts bool
+	}{
+		{"SID2=secret", true, false},
+		{"SID=", false, false},
+		{"SID=deleted; max-age=0", false, false},
+		{"SID=.a1", false, false},
+		{"SID=secret; Path=/x", false, true},
+	} {
+		d, own := setCookie("")
+		if len(own) == 0 || len(w.table.CookieConflicts()) > 0 {
+			t.Fatalf("there is a conflict before %s", c.response)
+		}
+		if rest, conflicts := d.YieldCookie(own, c.response); (len(rest) > 0) != c.keeps || conflicts != c.conflicts {
+			t.Errorf("a response with %s: sets %q, conflict %t", c.response, rest, conflicts)
+		}
+	}
+	d, own := setCookie("")
+	if _, again := d.YieldCookie(nil, "SID=other"); len(own) > 0 || again || w.table.CookieConflicts()["a1"] != "SID" {
+		t.Errorf("after the conflict: sets %q, reported again %t, conflicts %v", own, again, w.table.CookieConflicts())
+	}
+	if steps := w.explainedSteps(siteRequest("a", "JSESSIONID=x.a1")); !strings.Contains(steps, "use route_cookie") {
+		t.Errorf("the conflict is explained as:\n%s", steps)
+	}
+	w.setApplicationItems(t, fsm.Application{Context: "/", SessionCookie: "ROUTEID"})
+	if _, own := setCookie(""); len(own) == 0 || len(w.table.CookieConflicts()) > 0 {
+		t.Errorf("with another name: sets %q, conflicts %v", own, w.table.CookieConflicts())
+	}
+}

@@ -1,0 +1,84 @@
+package route
+
+import (
+	"bytes"
+	"strings"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/bytesconv"
+)
+
+// An operator can give the affinity cookie the name of a cookie that the application sets. The
+// application's cookie then wins, because overwriting it would end the user's session. quorate
+// recognizes the conflict in a request, which works on every replica, and in a response.
+
+// hasForeignEntry reports whether one of the entries of a request's affinity cookie is a value that
+// quorate must not overwrite. Its own entries start with a dot. A bare route, which another load
+// balancer may have left, is not the application's either.
+func (t *Table) hasForeignEntry(entries []string) bool {
+	for _, entry := range entries {
+		if entry[0] == '.' {
+			continue
+		}
+		_, registered := t.nodes.get(entry)
+		_, remembered := t.tombstoneDomain(entry)
+		if !registered && !remembered {
+			return true
+		}
+	}
+	return false
+}
+
+// YieldCookie takes a Set-Cookie value of the worker's response, and removes the cookies of that
+// name from own, a result of AppendCookies. If the application uses the name of the affinity cookie,
+// quorate stops setting it for this context, and isNewConflict is true the first time.
+func (d *Decision) YieldCookie(own []byte, setCookie string) (rest []byte, isNewConflict bool) {
+	name, value := parseSetCookie(setCookie)
+	rest = own[:0]
+	for line := range bytes.Lines(own) {
+		if other, _, _ := strings.Cut(bytesconv.UnsafeString(line), "="); other != name {
+			rest = append(rest, line...)
+		}
+	}
+	// An application can delete all cookies at a logout, or repeat those of the request.
+	if name == "" || name != d.Policy.OwnCookie || value == "" || value[0] == '.' || isDeletion(setCookie) || d.Context.setsCookie(name) {
+		return rest, false
+	}
+	d.Context.takenCookie.Store(&d.Policy.OwnCookie)
+	return rest, true
+}
+
+// isDeletion reports whether a Set-Cookie value has the attribute Max-Age=0.
+func isDeletion(setCookie string) bool {
+	for attribute := range strings.SplitSeq(setCookie, ";") {
+		if strings.EqualFold(strings.TrimSpace(attribute), "Max-Age=0") {
+			return true
+		}
+	}
+	return false
+}
+
+// setsCookie reports whether YieldCookie has seen the application set the named affinity cookie.
+func (c *Context) setsCookie(name string) bool {
+	taken := c.takenCookie.Load()
+	return taken != nil && *taken == name
+}
+
+// CookieConflicts returns the affinity cookies that this replica has seen an application set itself,
+// by worker.
+func (t *Table) CookieConflicts() map[fsm.JVMRoute]string {
+	found := map[fsm.JVMRoute]string{}
+	t.nodes.each(func(route string, w *worker) {
+		for i := range w.entries {
+			c := w.entries[i].context
+			name := c.Application().SessionCookie
+			if name == "" && c.Application().RouteCookie != w.cookie {
+				name = w.cookie
+			}
+			if c.setsCookie(name) {
+				found[fsm.JVMRoute(route)] = name
+			}
+		}
+	})
+	return found
+}
