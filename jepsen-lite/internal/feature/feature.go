@@ -11,23 +11,24 @@ import (
 
 // The names of the features.
 const (
-	Rules            = "rules"
-	Compression      = "compression"
-	StaticWorkers    = "static-workers"
-	AffinityCookies  = "affinity-cookies"
-	TwoBalancers     = "two-balancers"
-	Domains          = "domains"
-	HealthChecks     = "application-checks"
-	OutlierDetection = "outlier-detection"
-	SlowStart        = "slow-start"
-	Weights          = "weights"
-	Tuning           = "tuning"
-	CheckHeaders     = "check-headers"
-	Rollouts         = "rollouts"
-	Tracing          = "tracing"
-	Agents           = "agents"
-	Concurrency      = "concurrency-limits"
-	HTTP2Workers     = "http2-workers"
+	Rules               = "rules"
+	Compression         = "compression"
+	StaticWorkers       = "static-workers"
+	AffinityCookies     = "affinity-cookies"
+	TwoBalancers        = "two-balancers"
+	Domains             = "domains"
+	HealthChecks        = "application-checks"
+	OutlierDetection    = "outlier-detection"
+	SlowStart           = "slow-start"
+	Weights             = "weights"
+	Tuning              = "tuning"
+	CheckHeaders        = "check-headers"
+	Rollouts            = "rollouts"
+	Tracing             = "tracing"
+	Agents              = "agents"
+	Concurrency         = "concurrency-limits"
+	HTTP2Workers        = "http2-workers"
+	ApplicationSettings = "app-settings"
 )
 
 // Feature is an optional part of the workload. A run with real processes derives its workers,
@@ -88,7 +89,7 @@ var All = []Feature{
 	{Name: Agents, Text: "agents register an application that relies on an affinity cookie", workers: []Worker{
 		{Name: "agent1", App: "/boot", Agent: true, AffinityCookie: "BOOTID"},
 		{Name: "agent2", App: "/boot", Agent: true, AffinityCookie: "BOOTID"},
-	}, configure: func(s *Settings) { s.application("/boot", "session_cookie: BOOTID") }},
+	}, configure: func(s *Settings) { s.application("/boot", "%s: BOOTID", s.cookieKey()) }},
 	{Name: Concurrency, Text: "an application has concurrency limits, so that requests wait in a queue", configure: func(s *Settings) {
 		// The total is high, because the requests on a frozen worker would otherwise block the other workers.
 		s.application(Shop, "concurrency: {per_worker: %s, total: %s, queue: 500, queue_timeout: 25s, new_session_timeout: 25s}", s.oneOf("18", "24"), s.oneOf("90", "120"))
@@ -100,6 +101,7 @@ var All = []Feature{
 		s.application(Shop, "protocol: %s", s.oneOf("h2", "h2", "h2", "auto"))
 		s.application(Orders, "health_check: {grpc: %s, interval: 500ms}", Orders[1:])
 	}},
+	{Name: ApplicationSettings, Text: "applications have their own session and TLS settings, and a rule allows %5C", configure: addApplicationSettings},
 }
 
 // HasChecks reports whether any application has a health check.

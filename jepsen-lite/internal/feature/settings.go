@@ -43,7 +43,7 @@ func (s Set) Settings(rng *rand.Rand, shopWorkers int, addresses map[string]stri
 		}
 		for _, w := range f.workers {
 			if w.Static {
-				static = append(static, staticWorker(w, cmp.Or(addresses[w.Name], w.Name+".example:8080")))
+				static = append(static, v.staticWorker(w, cmp.Or(addresses[w.Name], w.Name+".example:8080")))
 			}
 		}
 	}
@@ -60,10 +60,10 @@ func (s Set) Settings(rng *rand.Rand, shopWorkers int, addresses map[string]stri
 // YAML returns the settings as a configuration file.
 func (s *Settings) YAML() string { return "shared:\n  " + strings.Join(s.keys, "\n  ") + "\n" }
 
-func staticWorker(w Worker, address string) string {
+func (s *Settings) staticWorker(w Worker, address string) string {
 	text := fmt.Sprintf(`name: %s, url: "%s://%s", contexts: [%s], load: 80, response_timeout: 1m`, w.Name, w.Protocol(), address, w.App)
 	for _, optional := range []struct{ format, value string }{
-		{", balancer: %s", w.Balancer}, {", domain: %s", w.Domain}, {", hosts: [%s]", w.Host}, {", session_cookie: %s", w.AffinityCookie},
+		{", balancer: %s", w.Balancer}, {", domain: %s", w.Domain}, {", hosts: [%s]", w.Host}, {", " + s.cookieKey() + ": %s", w.AffinityCookie},
 	} {
 		if optional.value != "" {
 			text += fmt.Sprintf(optional.format, optional.value)
@@ -71,6 +71,9 @@ func staticWorker(w Worker, address string) string {
 	}
 	return text
 }
+
+// cookieKey returns one of the two names of the setting for the affinity cookie.
+func (s *Settings) cookieKey() string { return s.oneOf("affinity_cookie", "session_cookie") }
 
 func (s *Settings) oneOf(values ...string) string { return values[s.rng.IntN(len(values))] }
 
@@ -137,6 +140,16 @@ func addRules(s *Settings) {
 		s.rule(`path_regex: "^/item/([0-9]+)$", rewrite_path: /shop/item, rewrite_query: "id=$1"`)
 		s.probe(Probe{Path: "/item/7"})
 	}
+}
+
+// addApplicationSettings overrides the balancer's settings for single applications. Only Solo, whose
+// sessions have no other worker, forbids failover, because the checks expect it elsewhere.
+func addApplicationSettings(s *Settings) {
+	s.application(Shop, "route_cookie: JSESSIONID, failover: %s, worker_tls: {verify: %s}", s.oneOf("auto", "true"), s.oneOf("auto", "full", "ca", "none"))
+	s.application(Solo, "failover: %s", s.oneOf("auto", "false"))
+	s.rule("path_prefix: /shop/roles, encoded_backslash: keep")
+	s.probe(Probe{Path: "/shop/roles/CORP%5Cadmins"})
+	s.probe(Probe{Path: "/shop/roles/..%5Cadmin", Status: 400})
 }
 
 // addTuning varies the settings that belong to no other feature.

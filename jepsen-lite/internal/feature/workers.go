@@ -30,7 +30,7 @@ type Worker struct {
 
 	Static         bool
 	Host           string // the host name of the worker's own site, if any; a static worker serves no other
-	AffinityCookie string // the session_cookie of a static worker or of the application, if any
+	AffinityCookie string // the affinity_cookie of a static worker or of the application, if any
 }
 
 // Protocol returns the protocol in which the worker receives requests.
