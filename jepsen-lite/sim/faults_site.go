@@ -89,7 +89,7 @@ func (sr *simRunner) startWorkerInCutSite(ctx context.Context) (string, error) {
 		began := time.Now()
 		added.unregister(ctx)
 		added.kill()
-		sr.record.Add(history.Operation{Kind: history.Down, Who: added.name, Began: began, Ended: time.Now()})
+		sr.goneWorkers = append(sr.goneWorkers, history.Operation{Kind: history.Down, Who: added.name, Began: began})
 		sr.siteWorkers = sr.siteWorkers[:len(sr.siteWorkers)-1]
 	}
 	return who, err

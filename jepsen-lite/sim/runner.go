@@ -61,10 +61,11 @@ type simRunner struct {
 	// replica's Identity operation.
 	nextDisk        map[string]string
 	workers         []*worker
-	siteWorkers     []*worker       // started by the first site fault
-	siteBusyness    atomic.Int32    // how far the site workers' load factor is below 100
-	newWorkers      int             // the number of workers that were started in a partitioned site
-	deployerServers []*workerServer // the deployers' web servers
+	siteWorkers     []*worker           // started by the first site fault
+	siteBusyness    atomic.Int32        // how far the site workers' load factor is below 100
+	newWorkers      int                 // the number of workers that were started in a partitioned site
+	goneWorkers     []history.Operation // the downtime of those workers, which lasts until the end of the run
+	deployerServers []*workerServer     // the deployers' web servers
 	staticServers   []*workerServer
 	operatorBusy    chan struct{} // full during an operator's task or an inspection; a mutex would stop the virtual clock
 	workersRestart  atomic.Bool   // a fault is restarting workers
@@ -281,6 +282,10 @@ func (sr *simRunner) finish(ctx context.Context) error {
 	now := time.Now()
 	if sr.spareEnded != (time.Time{}) {
 		sr.record.Add(history.Operation{Kind: history.Down, Who: fmt.Sprintf("lb%d", replicas+1), Began: sr.spareEnded, Ended: now})
+	}
+	for _, downtime := range sr.goneWorkers {
+		downtime.Ended = now
+		sr.record.Add(downtime)
 	}
 	sr.record.Add(history.Operation{Kind: history.End, Began: now, Ended: now})
 	return nil
