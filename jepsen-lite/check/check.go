@@ -64,7 +64,7 @@ var Checks = []Check{
 	{"beliefs", "soon after a partition and after the last fault, the stored registrations equal what each running worker believes", checkBeliefs},
 	{"failover", "all replicas fail a session over to the same worker", checkFailover},
 	{"balancers", "a request reaches only the balancer that the rules select for it", checkBalancers},
-	{"sites", "a request for the host name of a stopped site never reaches another site", checkSites},
+	{"sites", "a request for a stopped site never reaches another site, and a rollout affects only its own site", checkSites},
 	{"health", "a worker whose application is known to fail gets no new sessions while another is available", checkHealth},
 	{"rollouts", "a rollout skips no step and shortens none, and no rollback is lost or undone", checkRollouts},
 	{"posts", "a POST is delivered at most once", checkAtMostOnce},

@@ -1,12 +1,16 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/jepsen-lite/history"
 )
 
-// checkSites verifies that no worker received a request for the host name of a stopped site.
+// checkSites verifies that no worker received a request for the host name of a stopped site, and that
+// the rollout of a site did not affect another at the same path.
 func checkSites(f *analysis) Verdict {
 	checked := 0
 	var findings []string
@@ -19,5 +23,14 @@ func checkSites(f *analysis) Verdict {
 			findings = append(findings, fmt.Sprintf("%s of another site received %s", o.Worker, o))
 		}
 	}
-	return newVerdict(checked, "requests for a stopped site", findings).orLeftOut("no site was stopped")
+	for o := range f.operationsOf(history.RunningSite) {
+		if o.Outcome != history.OK {
+			continue
+		}
+		checked++
+		if !slices.Contains(strings.Fields(o.Want), o.Worker) {
+			findings = append(findings, fmt.Sprintf("%s responded instead of %s to %s", cmp.Or(o.Worker, o.Via), o.Want, o))
+		}
+	}
+	return newVerdict(checked, "requests for a site that was stopped or rolled out", findings).orLeftOut("no site was stopped or rolled out")
 }

@@ -20,3 +20,18 @@ func TestStoppedSiteMustReachNoWorker(t *testing.T) {
 	}
 	expectOnEmptyRun(t, checkSites, LeftOut)
 }
+
+func TestRunningSiteMustBeServedByItsOwnVersion(t *testing.T) {
+	servedBy := func(worker string) func(*runBuilder) {
+		return func(s *runBuilder) {
+			s.add(history.Operation{Kind: history.RunningSite, Who: "visitor", Via: "lb1", Worker: worker, Want: "git-old git-new"})
+		}
+	}
+	for _, x := range []checkerCase{
+		{"served", "", servedBy("git-new"), nil},
+		{"refused", "lb1 responded instead", servedBy(""), nil},
+		{"forwarded to another site", "wiki-old responded instead", servedBy("wiki-old"), nil},
+	} {
+		x.run(t, checkSites)
+	}
+}

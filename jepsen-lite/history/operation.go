@@ -78,6 +78,9 @@ const (
 	// StoppedSite is a request to the replica o.Via for a host name whose last worker has stopped.
 	// o.Worker is the worker that responded, and must be empty.
 	StoppedSite Kind = "stopped site"
+	// RunningSite is a request to the replica o.Via for a site that shares its path with another.
+	// o.Worker is the worker that responded, and must be among the space-separated names in o.Want.
+	RunningSite Kind = "running site"
 	// LocalSession is like Request, for a session whose client, replica and worker are in one site
 	// while sites are partitioned. No operator or deployment affects the session.
 	LocalSession Kind = "local session"
@@ -189,7 +192,7 @@ type Operation struct {
 // validate returns an error if o cannot have been written by a Writer.
 func (o *Operation) validate() error {
 	switch o.Kind {
-	case Message, Request, Arrival, Look, Reach, Order, Fault, Down, Cut, Sick, Recovery, Leader, Holders, StandbyGap, Identity, Late, Measure, Survey, Report, StoppedSite, LocalSession, Belief, End:
+	case Message, Request, Arrival, Look, Reach, Order, Fault, Down, Cut, Sick, Recovery, Leader, Holders, StandbyGap, Identity, Late, Measure, Survey, Report, StoppedSite, RunningSite, LocalSession, Belief, End:
 	default:
 		return fmt.Errorf("unknown operation kind %q", o.Kind)
 	}

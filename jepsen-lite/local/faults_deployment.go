@@ -23,6 +23,8 @@ var deploymentFaults = []Fault{
 		inject: (*localRunner).rollOutAndBack, unsupported: requireFeature(feature.Rollouts)},
 	{Name: "bad-canary", Text: "a failing version is rolled back automatically, and the leader is killed at every transition",
 		inject: (*localRunner).rollOutBadVersion, unsupported: requireFeature(feature.Rollouts)},
+	{Name: "two-rollouts", Text: "two sites at one path are rolled out at once, and one is rolled back while leaders are killed",
+		inject: (*localRunner).rollOutTwoSites, unsupported: requireOneVersion},
 	{Name: "roll", Text: "quorate workers roll restarts three workers, and the leader is killed meanwhile", inject: (*localRunner).rollWorkers,
 		unsupported: func(c Config) error {
 			_, err := exec.LookPath("sh")

@@ -56,23 +56,30 @@ func (l *localRunner) forgetAndRestoreHost(ctx context.Context) error {
 // Unlike a survey, it does not retry, because a single forwarded request is a leak.
 func (l *localRunner) visitStoppedSite(ctx context.Context) {
 	for _, r := range l.cluster.Running() {
-		o := history.Operation{Kind: history.StoppedSite, Who: "visitor", What: "GET " + stoppedSite.Host + feature.Shop + "/", Via: r.Name, Began: time.Now(), Outcome: history.OK}
-		worker, err := requestStoppedSite(ctx, r)
-		if err != nil {
-			o.Outcome, o.Note = history.Unknown, err.Error()
-		}
-		o.Worker, o.Ended = worker, time.Now()
+		o := requestSite(ctx, r, stoppedSite.Host, feature.Shop)
+		o.Kind = history.StoppedSite
 		l.record.Add(o)
 	}
 }
 
-// requestStoppedSite returns the worker that responded, or "" if the replica did.
-func requestStoppedSite(ctx context.Context, r *localcluster.Replica) (worker string, err error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+r.Traffic+feature.Shop+"/", nil)
+// requestSite sends one request without a session, and returns an operation without a kind.
+func requestSite(ctx context.Context, r *localcluster.Replica, host, app string) history.Operation {
+	o := history.Operation{Who: "visitor", What: "GET " + host + app + "/", Via: r.Name, Began: time.Now(), Outcome: history.OK}
+	worker, err := findResponder(ctx, "http://"+r.Traffic+app+"/", host)
+	if err != nil {
+		o.Outcome, o.Note = history.Unknown, err.Error()
+	}
+	o.Worker, o.Ended = worker, time.Now()
+	return o
+}
+
+// findResponder returns the worker that responded, or "" if the replica did.
+func findResponder(ctx context.Context, url, host string) (worker string, err error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return "", err
 	}
-	request.Host, request.Close = stoppedSite.Host, true
+	request.Host, request.Close = host, true
 	client := http.Client{CheckRedirect: keepRedirect, Timeout: 5 * time.Second}
 	response, err := client.Do(request)
 	if err != nil {
