@@ -131,7 +131,7 @@ check-tomcat:   ## Test registration, sticky sessions and failover with one real
 	.ci/install java
 	$(CHECK) -run '^TestCheckTomcat$$' $(E2E)/interop
 
-check-interop:  ## Test with real Tomcat, WildFly, httpd, mod_jk and oauth2-proxy
+check-interop:  ## Test with real Tomcat, WildFly, httpd, mod_jk, oauth2-proxy, Keycloak and Gitea
 	.ci/install check
 	$(CHECK) -run '^TestCheck' -skip '$(OLDER_SERVERS)|$(SITES)|$(PROXY_PROTOCOLS)|$(GRPC)|$(BYSTANDERS)|$(LATENCY)' $(E2E)/interop $(PROXY)
 

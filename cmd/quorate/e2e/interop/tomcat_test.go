@@ -305,8 +305,14 @@ func buildTomcat(t *testing.T) string { return javatest.Build(t, "testdata/tomca
 // addresses or a single KEY@GROUP:PORT for multicast discovery. The options are passed to the JVM.
 func startTomcat(t *testing.T, classes, route string, mcmp []string, options ...string) *tomcat {
 	t.Helper()
+	return startTomcatWith(t, classes, route, "/shop,/api", mcmp, options...)
+}
+
+// startTomcatWith is like startTomcat, but deploys the given comma-separated contexts.
+func startTomcatWith(t *testing.T, classes, route, contexts string, mcmp []string, options ...string) *tomcat {
+	t.Helper()
 	w := &tomcat{Program: javatest.Start(t, classes, options, "quorate.Worker",
-		route, strconv.Itoa(int(statusPeriod.Milliseconds())), strings.Join(mcmp, ","), "/shop,/api"), route: route}
+		route, strconv.Itoa(int(statusPeriod.Milliseconds())), strings.Join(mcmp, ","), contexts), route: route}
 	t.Cleanup(w.Kill) // a graceful stop would contact replicas that may have exited
 	w.port = w.Expect("listening")[0]
 	return w

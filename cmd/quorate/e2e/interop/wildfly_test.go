@@ -84,12 +84,18 @@ func (m *matrix) runWildFly(connector, route string) {
 // unpackWildFly unpacks a fresh WildFly and returns its home directory.
 func unpackWildFly(t *testing.T) string {
 	t.Helper()
+	return unpackProduct(t, "wildfly")
+}
+
+// unpackProduct runs the Maven project testdata/NAME, and returns the directory that it has unpacked.
+func unpackProduct(t *testing.T, name string) string {
+	t.Helper()
 	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS("testdata/wildfly")); err != nil {
+	if err := os.CopyFS(dir, os.DirFS(filepath.Join("testdata", name))); err != nil {
 		t.Fatal(err)
 	}
 	javatest.Maven(t, dir)
-	homes, err := filepath.Glob(filepath.Join(dir, "target", "wildfly-*"))
+	homes, err := filepath.Glob(filepath.Join(dir, "target", name+"-*"))
 	if err != nil || len(homes) != 1 {
 		t.Fatalf("unpacked: %v, %v", homes, err)
 	}

@@ -123,8 +123,8 @@ public final class Worker {
                     server.forget(words[1]);
                 }
                 case "reload" -> reload(service, server.context(words[1]), route);
-                case "break" -> broken.add(words[1]);
-                case "repair" -> broken.remove(words[1]);
+                case "break" -> broken.add(server.context(words[1]).getPath());
+                case "repair" -> broken.remove(server.context(words[1]).getPath());
                 case "load" -> load.setLoadBalanceFactor(Integer.parseInt(words[1]));
                 default -> throw new IOException("no such command: " + line);
             }

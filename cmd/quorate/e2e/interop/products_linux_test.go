@@ -1,0 +1,247 @@
+//go:build check
+
+package interop
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+// Keycloak, Gitea and Tomcat run at /, set up as docs/sites.md says. Whatever happens to one of them, the
+// clients of the other two do not notice.
+func TestCheckProductsSideBySide(t *testing.T) {
+	k := &productScenario{productCluster: startProductCluster(t), report: e2ekit.Report{T: t}}
+	defer k.report.Print()
+	tomcats := &shopTomcats{c: k.productCluster, classes: buildTomcat(t), running: map[string]*tomcat{}}
+	shop := tomcats.product()
+	k.products = []*product{k.newKeycloak(), k.newGitea(), shop}
+	for _, p := range k.products {
+		p.start()
+	}
+	e2ekit.WaitFor(t, productStart, "all workers to register", func() error { // an earlier request would count as an error
+		if workers := k.Status(0).Workers; workers.Usable < 4 || len(workers.Unavailable) > 0 {
+			return fmt.Errorf("%+v", workers)
+		}
+		return nil
+	})
+	k.AwaitWorkersUp("sso1", "git1", "blue1", "blue2")
+	k.checkLogins()
+	k.checkErrorsStayWith(shop, tomcats)
+
+	for _, p := range k.products {
+		k.besides(p, "is held", func() {
+			k.run("hold", "--context", p.host+"/")
+			k.waitStatus(p, http.StatusServiceUnavailable)
+			k.run("release", "--context", p.host+"/")
+		})
+		k.besides(p, "is overloaded", func() { k.overload(p) })
+		k.besides(p, "is stopped", func() {
+			p.stop()
+			k.waitStatus(p, http.StatusServiceUnavailable)
+			p.start()
+		})
+	}
+	k.besides(shop, "is rolled", func() { k.roll(tomcats) })
+	k.besides(shop, "is rolled out", func() {
+		tomcats.start("green1")
+		k.AwaitWorkersUp("green1")
+		clients := k.startClients(shop, 4)
+		k.run("rollout", "start", "shop.example/", "--to", "green", "--steps", "50,100", "--interval", "2s", "--min-requests", "20")
+		k.run("rollout", "finish", "shop.example/")
+		k.wantOnlyOK(shop, clients.stop())
+	})
+}
+
+// productStart bounds the start of a product. Keycloak can need minutes on a busy host.
+const productStart = 5 * time.Minute
+
+type productScenario struct {
+	*productCluster
+	report   e2ekit.Report
+	products []*product
+}
+
+func (k *productScenario) checkLogins() {
+	b := startProductBrowser(k.t, k.secure[1])
+	b.logIn("https://sso.example/realms/master/account/", "input#username", "Personal info")
+	b.logIn("https://git.example/user/login", "input#user_name", "Repositories")
+	b.read("https://shop.example/session", "count 1")
+
+	b.read("https://sso.example/realms/master/account/", "Personal info")
+	b.read("https://git.example/user/settings", "Public Profile")
+	b.read("https://shop.example/session", "count 2")
+	k.report.Add("Chromium", "logged in to Keycloak and Gitea, and kept a session with Tomcat")
+}
+
+// checkErrorsStayWith makes the shop respond with 500. Only its own page in the console reports errors.
+func (k *productScenario) checkErrorsStayWith(shop *product, tomcats *shopTomcats) {
+	k.besides(shop, "fails", func() {
+		tomcats.running["blue1"].Do("break /")
+		clients := k.startClients(shop, 4)
+		clients.waitFor(k.t, http.StatusInternalServerError, 3)
+		clients.stop()
+		tomcats.running["blue1"].Do("repair /")
+	})
+	b := startProductBrowser(k.t, k.secure[0])
+	for _, p := range k.products {
+		shown := b.read("http://"+k.Replicas[0].Admin+"/application?path="+url.QueryEscape(p.host+"/"), p.host)
+		if isFaultless := strings.Contains(shown, "Error rate 0%") && strings.Contains(shown, p.host+"/ Healthy"); isFaultless == (p == shop) {
+			k.t.Errorf("the console shows for %s: %s", p.host, shown)
+		}
+	}
+}
+
+// besides disturbs p and waits until it has recovered, while the other products have clients.
+func (k *productScenario) besides(p *product, what string, disturb func()) {
+	bystanders := map[*product]*productClients{}
+	for _, other := range k.products {
+		if other != p {
+			bystanders[other] = k.startClients(other, 3)
+			bystanders[other].waitFor(k.t, http.StatusOK, 3)
+		}
+	}
+	disturb()
+	k.waitStatus(p, http.StatusOK)
+	served := 0
+	for other, clients := range bystanders {
+		statuses := clients.stop()
+		k.wantOnlyOK(other, statuses)
+		served += statuses[http.StatusOK]
+	}
+	k.report.Add(p.host+" "+what, "the other sites served %d requests", served)
+}
+
+func (k *productScenario) wantOnlyOK(p *product, statuses map[int]int) {
+	k.t.Helper()
+	if !slices.Equal(slices.Collect(maps.Keys(statuses)), []int{http.StatusOK}) {
+		k.t.Errorf("the responses of %s by status code: %v", p.host, statuses)
+	}
+}
+
+// overload adds more clients than the limit and the queues admit.
+func (k *productScenario) overload(p *product) {
+	clients := k.startClients(p, 400)
+	clients.waitFor(k.t, http.StatusServiceUnavailable, 500)
+	clients.stop()
+}
+
+func (k *productScenario) roll(tomcats *shopTomcats) {
+	k.AwaitWorkersUp("blue1", "blue2")
+	var restarted []string
+	k.Must(localcluster.Deploy(func(command []string) {
+		k.run(append([]string{"workers", "roll", "--context", "shop.example/", "--idle", "1s", "--settle", "1s", "--"}, command...)...)
+	}, func(route string) error {
+		restarted = append(restarted, route)
+		if !strings.HasPrefix(route, "blue") {
+			return fmt.Errorf("%s belongs to another site", route)
+		}
+		err := tomcats.running[route].Stop()
+		tomcats.start(route)
+		return err
+	}))
+	if !slices.Equal(restarted, []string{"blue1", "blue2"}) {
+		k.t.Errorf("the roll restarted %q", restarted)
+	}
+}
+
+// newClient returns a client that finds all sites at one replica.
+func (k *productScenario) newClient(replica int) *http.Client {
+	return &http.Client{Timeout: e2ekit.Timeout, Transport: &http.Transport{
+		TLSClientConfig: &tls.Config{RootCAs: k.certificate.Pool()},
+		DialContext: func(ctx context.Context, network, _ string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, network, k.secure[replica])
+		},
+	}}
+}
+
+// get returns the status code of the product's page, or 0 if there is no complete response.
+func (p *product) get(client *http.Client) int {
+	response, err := client.Get("https://" + p.host + p.page)
+	if err != nil {
+		return 0
+	}
+	defer response.Body.Close()
+	if _, err := io.Copy(io.Discard, response.Body); err != nil {
+		return 0
+	}
+	return response.StatusCode
+}
+
+// waitStatus waits until all replicas respond with the status code.
+func (k *productScenario) waitStatus(p *product, want int) {
+	k.t.Helper()
+	for i, r := range k.Replicas {
+		client := k.newClient(i)
+		defer client.CloseIdleConnections()
+		e2ekit.WaitFor(k.t, productStart, fmt.Sprintf("%s to respond with %d for %s", r.Name, want, p.host), func() error {
+			if status := p.get(client); status != want {
+				return fmt.Errorf("status %d", status)
+			}
+			return nil
+		})
+	}
+}
+
+// productClients request the page of one product, spread over the replicas.
+type productClients struct {
+	stopping atomic.Bool
+	running  sync.WaitGroup
+
+	mu       sync.Mutex
+	statuses map[int]int // number of responses by status code; guarded by mu
+}
+
+func (k *productScenario) startClients(p *product, n int) *productClients {
+	c := &productClients{statuses: map[int]int{}}
+	k.t.Cleanup(func() { c.stop() })
+	for i := range n {
+		c.running.Go(func() {
+			client := k.newClient(i % len(k.secure))
+			defer client.CloseIdleConnections()
+			pace := time.NewTicker(100 * time.Millisecond)
+			defer pace.Stop()
+			for ; !c.stopping.Load(); <-pace.C {
+				status := p.get(client)
+				c.mu.Lock()
+				c.statuses[status]++
+				c.mu.Unlock()
+			}
+		})
+	}
+	return c
+}
+
+// waitFor waits until n responses have had the status code.
+func (c *productClients) waitFor(t *testing.T, status, n int) {
+	t.Helper()
+	e2ekit.WaitFor(t, e2ekit.Timeout, fmt.Sprintf("%d responses with status %d", n, status), func() error {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if c.statuses[status] < n {
+			return fmt.Errorf("responses by status code: %v", c.statuses)
+		}
+		return nil
+	})
+}
+
+// stop returns the number of responses by status code.
+func (c *productClients) stop() map[int]int {
+	c.stopping.Store(true)
+	c.running.Wait()
+	return c.statuses
+}
