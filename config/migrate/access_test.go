@@ -157,7 +157,7 @@ func TestModClusterFileAlone(t *testing.T) {
 // Advice that applies to nearly every configuration is a hint, which only the verbose report shows.
 func TestStockAdviceIsNoWarning(t *testing.T) {
 	r := convertText(t, "Listen 80\nListen 6666\n<VirtualHost *:6666>\nEnableMCPMReceive\nRequire local\n</VirtualHost>\nProxyPass /a ajp://10.0.0.1/a\n")
-	if len(r.Warnings) > 0 || len(r.Hints) != 5 || strings.Contains(r.Report(false), "hint:") || !reportMentions(r, "hint: WebSockets") {
+	if len(r.Warnings) > 0 || len(r.Hints) != 6 || strings.Contains(r.Report(false), "hint:") || !reportMentions(r, "hint: WebSockets") {
 		t.Error(r.Report(true))
 	}
 }

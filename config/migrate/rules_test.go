@@ -21,8 +21,8 @@ func convertText(t *testing.T, text string) *Result {
 	return r
 }
 
-// listItems returns the items of the list at path in the new configuration, one per line.
-func listItems(t *testing.T, r *Result, path string) string {
+// nodeAt returns the value at path in the new configuration, or an empty node.
+func nodeAt(t *testing.T, r *Result, path string) *yaml.Node {
 	t.Helper()
 	var root yaml.Node
 	if err := yaml.Unmarshal(r.Document, &root); err != nil {
@@ -31,14 +31,26 @@ func listItems(t *testing.T, r *Result, path string) string {
 	at := root.Content[0]
 	for key := range strings.SplitSeq(path, ".") {
 		if at = result.Child(at, key); at == nil {
-			return ""
+			return &yaml.Node{}
 		}
 	}
+	return at
+}
+
+// listItems returns the items of the list at path in the new configuration, one per line.
+func listItems(t *testing.T, r *Result, path string) string {
+	t.Helper()
 	var lines []string
-	for _, item := range at.Content {
+	for _, item := range nodeAt(t, r, path).Content {
 		lines = append(lines, formatInline(item))
 	}
 	return strings.Join(lines, "\n")
+}
+
+// valueAt is like listItems, but also returns a single value.
+func valueAt(t *testing.T, r *Result, path string) string {
+	t.Helper()
+	return nodeAt(t, r, path).Value + listItems(t, r, path)
 }
 
 func formatInline(n *yaml.Node) string {
@@ -265,7 +277,6 @@ func TestDirectivesBecomeRules(t *testing.T) {
 		{"an error page", `ErrorDocument 503 "Back at 5 $"`, "{action: route, balancer: one, error_pages: {503: Back at 5 $$}}", ""},
 		{"an error page elsewhere", "ErrorDocument 503 https://status.example/", rest, "ErrorDocument"},
 		{"a body", "LimitRequestBody 2048\n<Location /upload>\nLimitRequestBody 0\n</Location>", rest + "\n{path_prefix: /upload, body_bytes: 0}\n{body_bytes: 2KiB}", ""},
-		{"a time", "ProxyTimeout 600", "{action: route, balancer: one, response_timeout: 600s}", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := convertText(t, "Listen 80\n<VirtualHost *:80>\nServerName a.example\nServerAlias www.a.example\n"+c.text+"\nProxyPass / balancer://one/\n</VirtualHost>\n")
@@ -489,16 +500,16 @@ func TestBalancerMembersBecomeStaticWorkers(t *testing.T) {
 			"{path_prefix: /shop, action: route, balancer: tomcats}\n{action: reject}", ""},
 		{"a cookie of httpd", "Header add Set-Cookie \"ROUTEID=.%{BALANCER_WORKER_ROUTE}e; path=/\" env=BALANCER_ROUTE_CHANGED\n" +
 			"<Proxy balancer://b>\nBalancerMember http://10.0.0.1:80 route=1\n</Proxy>\nProxyPass / balancer://b/ stickysession=ROUTEID",
-			"{name: 1, url: http://10.0.0.1:80, contexts: [/], balancer: b, session_cookie: ROUTEID}", "{action: route, balancer: b, rewrite_response: false}", ""},
+			"{name: 1, url: http://10.0.0.1:80, contexts: [/], balancer: b, affinity_cookie: ROUTEID}", "{action: route, balancer: b, rewrite_response: false}", ""},
 		{"two session cookies", "<Proxy balancer://a>\nBalancerMember http://10.0.0.1 route=a1\nProxySet stickysession=SID\n</Proxy>\n" +
 			"<Proxy balancer://b>\nBalancerMember http://10.0.0.2 route=b1\nProxySet stickysession=JSESSIONID\n</Proxy>\nProxyPass /a balancer://a/a\nProxyPass / balancer://b/",
-			"{name: a1, url: http://10.0.0.1, contexts: [/a], balancer: a, session_cookie: ROUTEID}\n{name: b1, url: http://10.0.0.2, contexts: [/], balancer: b}",
+			"{name: a1, url: http://10.0.0.1, contexts: [/a], balancer: a}\n{name: b1, url: http://10.0.0.2, contexts: [/], balancer: b}",
 			"{path_prefix: /a, action: route, balancer: a, rewrite_response: false}\n{action: route, balancer: b, rewrite_response: false}", ""},
 		{"two balancers with the same routes", "<Proxy balancer://a>\nBalancerMember http://10.0.0.1 route=n1\nProxySet stickysession=JSESSIONID|jsessionid\n</Proxy>\n" +
 			"<Proxy balancer://b>\nBalancerMember http://10.0.0.2 route=n1\nBalancerMember http://10.0.0.3 route=n3\nProxySet stickysession=JSESSIONID|jsessionid\n</Proxy>\n" +
 			"ProxyPass /a balancer://a/a\nProxyPass / balancer://b/",
-			"{name: n1, url: http://10.0.0.1, contexts: [/a], balancer: a}\n{name: n1-2, url: http://10.0.0.2, contexts: [/], balancer: b, session_cookie: ROUTEID}\n" +
-				"{name: n3, url: http://10.0.0.3, contexts: [/], balancer: b, session_cookie: ROUTEID}",
+			"{name: n1, url: http://10.0.0.1, contexts: [/a], balancer: a}\n{name: n1-2, url: http://10.0.0.2, contexts: [/], balancer: b, affinity_cookie: ROUTEID}\n" +
+				"{name: n3, url: http://10.0.0.3, contexts: [/], balancer: b, affinity_cookie: ROUTEID}",
 			"{path_prefix: /a, action: route, balancer: a, rewrite_response: false}\n{action: route, balancer: b, rewrite_response: false}", ""},
 		{"an address that is none", "ProxyPass / http://10.0.0.1:99999/", "", "{action: route, balancer: 10.0.0.1-99999, rewrite_response: false}", "ProxyPass"},
 		{"an address", "ProxyPass /api http://10.0.0.5:9000/v1 timeout=5\nProxyPassReverse /api http://10.0.0.5:9000/v1",

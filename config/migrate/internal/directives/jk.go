@@ -60,7 +60,7 @@ func AddJK(b *result.Builder, files *source.Tree, server *source.Directive, work
 		if h != main && (h.copies == "on" || h.copies == "" && main.copies == "all") {
 			h.mounts = slices.Concat(main.mounts, h.mounts)
 		}
-		j.addProxyPasses(h)
+		j.addProxyPasses(h, forwardsUnparsedURI(slices.Concat(main.all, h.all)))
 	}
 	j.addBalancers(server)
 	w.reportRemaining(j.used)
@@ -203,6 +203,19 @@ func (j *jkConverter) reportOptions(d *source.Directive) {
 	j.b.Note(d, result.Needless, "", "paths keep their percent-encoding")
 }
 
+// forwardsUnparsedURI reports whether the last of the ForwardURI options is ForwardURICompatUnparsed.
+func forwardsUnparsedURI(all []*source.Directive) (unparsed bool) {
+	for _, d := range all {
+		for _, option := range d.Args {
+			name := strings.ToLower(strings.TrimPrefix(option, "+"))
+			if d.Is("JkOptions") && strings.HasPrefix(name, "forwarduri") {
+				unparsed = name == "forwarduricompatunparsed"
+			}
+		}
+	}
+	return unparsed
+}
+
 // reportOther adds the report entry for any other mod_jk directive. Only directives that are known
 // to be harmless are reported as not needed.
 func (j *jkConverter) reportOther(d *source.Directive) {
@@ -280,8 +293,8 @@ func (p proxyPass) rank() int {
 }
 
 // addProxyPasses adds a ProxyPass to the host for each mount. The longest path comes first, as in
-// mod_jk.
-func (j *jkConverter) addProxyPasses(h *jkHost) {
+// mod_jk. If unparsed is true, workers receive the path as the client sent it.
+func (j *jkConverter) addProxyPasses(h *jkHost, unparsed bool) {
 	var all []proxyPass
 	for _, m := range h.mounts {
 		p := m.toProxyPass()
@@ -329,7 +342,11 @@ func (j *jkConverter) addProxyPasses(h *jkHost) {
 		some = append(some, p)
 	}
 	for _, p := range some {
-		h.body.Body = append(h.body.Body, p.toDirective())
+		d := p.toDirective()
+		if unparsed && !p.unmount {
+			d.Args = append(d.Args, "nocanon")
+		}
+		h.body.Body = append(h.body.Body, d)
 		if !p.unmount && !j.used[p.worker] {
 			j.used[p.worker] = true
 			j.order = append(j.order, p.mount)

@@ -232,7 +232,7 @@ func (w *jkWorkers) reportRemaining(used map[string]bool) {
 		case name == "fail_on_status":
 			w.b.Note(d, result.Manual, "", "a response status never marks a worker as failed: configure health checks in upstream.health")
 		case name == "set_session_cookie" && parseJKBool(d.Arg(0)):
-			w.b.Note(d, result.Manual, "shared.workers[].session_cookie", "to have quorate create a sticky session cookie, enter the cookie name in this setting")
+			w.b.Note(d, result.Manual, "shared.workers[].affinity_cookie", "to have quorate create a sticky session cookie, enter the cookie name in this setting")
 		case name == "max_packet_size":
 			w.b.Note(d, result.Manual, "upstream.ajp.max_packet_bytes", "set this manually; one value applies to all workers")
 		case name == "busy_limit" && w.isBusyLimitOfAll(d.Arg(0), used):

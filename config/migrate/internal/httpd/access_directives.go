@@ -196,6 +196,12 @@ func handleAllowDeny(w *walker, d *source.Directive, s scope) outcome {
 		var when []match
 		clients, invalid = parseNetworks(slices.DeleteFunc(slices.Clone(words), func(word string) bool {
 			name, isVariable := strings.CutPrefix(word, "env=")
+			if isVariable && d.Is("Deny") && w.server.isNeverSet(name) {
+				w.conv.Warn("%s: no directive in these files sets %s, so this denies nobody: if another file or a module sets it, add a rule", d.Where(), name)
+				return true
+			} else if strings.EqualFold(word, "none") { // httpd reads a host name, which no client has
+				return true
+			}
 			some, ok := w.server.matchVariables(s.host, name)
 			when = append(when, some...)
 			return isVariable && ok
@@ -205,7 +211,7 @@ func handleAllowDeny(w *walker, d *source.Directive, s scope) outcome {
 	s.addCompatDirective(d, compatDirective{clients: clients})
 	switch {
 	case invalid != "" && d.Is("Deny"):
-		return manual(key, fmt.Sprintf("%s cannot be evaluated, so all clients are denied: use IP addresses or networks", invalid))
+		return manual(key, fmt.Sprintf("%s cannot be evaluated, so all clients are denied unless an Allow takes precedence: use IP addresses or networks", invalid))
 	case invalid != "":
 		return manual(key, fmt.Sprintf("%s cannot be evaluated: use IP addresses or networks", invalid))
 	}

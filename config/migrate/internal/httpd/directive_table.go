@@ -23,15 +23,12 @@ func directiveHandlers() map[string]handler {
 		"managerbalancername": valueHandler(result.Copied, "shared.default_balancer", func(d *source.Directive) (string, string, bool) {
 			return strings.ToLower(d.Arg(0)), map[string]string{"": "must be a balancer name"}[d.Arg(0)], d.Arg(0) != ""
 		}),
-		"checknonce": flagHandler(result.Copied, "admin.manager.check_nonce", "true", "false"),
-		"allowcmd":   flagHandler(result.Copied, "admin.manager.allow_cmd", "true", "false"),
-		"enablewstunnel": func(w *walker, d *source.Directive, _ scope) outcome {
-			w.allowUpgrades(d, "websocket")
-			return outcome{result.Copied, "upstream.upgrade.protocols", ""}
-		},
+		"checknonce":      flagHandler(result.Copied, "admin.manager.check_nonce", "true", "false"),
+		"allowcmd":        flagHandler(result.Copied, "admin.manager.allow_cmd", "true", "false"),
+		"enablewstunnel":  handleEnableWsTunnel,
 		"wsupgradeheader": handleWSUpgradeHeader,
 		"ajpsecret": func(w *walker, d *source.Directive, _ scope) outcome {
-			w.setAJPSecret(d, d.Arg(0))
+			w.setAJPSecret(d, &w.server.main.top.settings, d.Arg(0))
 			return reportedElsewhere
 		},
 		"responsefieldsize": valueHandler(result.Converted, "upstream.http.max_response_header_bytes", func(d *source.Directive) (string, string, bool) {
@@ -49,7 +46,7 @@ func directiveHandlers() map[string]handler {
 			if !isOff(d.Arg(0)) {
 				return converted("upstream.health.probe", "the default, auto, also uses OPTIONS requests")
 			}
-			w.setGlobal(d, s, "upstream.health.probe", "tcp")
+			w.server.clusterSettings.set(d, "upstream.health.probe", "tcp")
 			return manual("upstream.health.probe", "set to tcp, whereas httpd performed no health check with this value")
 		},
 		"deterministicfailover":         flagHandler(result.Converted, "shared.failover", "deterministic", "load_balanced"),
@@ -73,14 +70,14 @@ func directiveHandlers() map[string]handler {
 		"maxkeepaliverequests": byHostRole(countHandler(result.Converted, "traffic.limits.requests_per_connection", 0),
 			notNeeded("MCMP connections have no request limit")),
 		"timeout": byHostRole(func(w *walker, d *source.Directive, s scope) outcome {
-			w.server.timeout = d
 			t, ok := parseDuration(d.Arg(0))
 			if !ok {
 				return invalid("a duration")
 			}
-			note := w.setGlobal(d, s, "traffic.timeouts.body", result.Seconds(t))
-			w.setGlobal(d, s, "traffic.timeouts.write", result.Seconds(t))
-			return converted("traffic.timeouts.body, .write", note)
+			for _, key := range []string{keyTimeout, "traffic.timeouts.body", "traffic.timeouts.write"} {
+				w.setScoped(d, s, key, result.Seconds(t))
+			}
+			return converted("traffic.timeouts.body, .write", "")
 		}, notNeeded("MCMP uses mcmp.idle_timeout and mcmp.reply_budget")),
 		"requestreadtimeout": byHostRole(handleRequestReadTimeout, notNeeded("MCMP listeners use the settings in the mcmp section")),
 		"limitrequestline":   byHostRole(sizeHandler("traffic.limits.request_line_bytes", 1, 0), notNeeded("MCMP uses mcmp.max_message_bytes")),
@@ -107,9 +104,10 @@ func directiveHandlers() map[string]handler {
 		"httpprotocoloptions": notNeededWith("Strict LenientMethods Allow0.9 Require1.0", "quorate always parses strictly and accepts any method: see traffic.disallowed_methods"),
 		"traceenable": func(w *walker, d *source.Directive, s scope) outcome {
 			if isOff(d.Arg(0)) {
+				w.setScoped(d, s, "traffic.disallowed_methods", "TRACE")
 				return needless("TRACE is rejected by default")
 			}
-			w.conv.Doc.List("traffic.disallowed_methods", nil, d.Where())
+			w.setScoped(d, s, "traffic.disallowed_methods", "none")
 			return converted("traffic.disallowed_methods", "")
 		},
 		"errordocument":             byHostRole(handleErrorDocument, notNeeded("")),
@@ -224,9 +222,9 @@ func directiveHandlers() map[string]handler {
 		"sslstrictsnivhostcheck": notNeededWith("Off", result.RestrictionLost+"clients without SNI receive the first certificate and are routed by their Host header"),
 		"sslsessiontickets":      handleSSLSessionTickets,
 		"sslfips":                notNeededWith("Off", "start quorate with GODEBUG=fips140=on"),
-		"sslproxyverify": func(w *walker, d *source.Directive, _ scope) outcome {
-			w.server.verify = d
-			return converted("upstream.tls.verify", "")
+		"sslproxyverify": func(w *walker, d *source.Directive, s scope) outcome {
+			w.setScoped(d, s, keyVerify, map[bool]string{true: "full", false: "none"}[source.OneOf(d.Arg(0), "require optional")])
+			return converted(keyVerify, "")
 		},
 		"sslproxycheckpeername":     handleSSLProxyCheckPeerName,
 		"sslproxycheckpeercn":       handleSSLProxyCheckPeerName,

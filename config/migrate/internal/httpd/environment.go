@@ -121,6 +121,14 @@ func (s *server) matchVariables(h *host, names ...string) (all []match, ok bool)
 	return all, true
 }
 
+// moduleVariable matches the variables that modules set without a directive that names them.
+var moduleVariable = regexp.MustCompile(`(?i)^(GEOIP|MM_|REDIRECT_|REMOTE_|OIDC_|MELLON_|AUTHENTICATE_|UNIQUE_ID$|H2|HTTP2$)`)
+
+// isNeverSet reports whether no directive and no known module sets a variable. It is false for a negated name.
+func (s *server) isNeverSet(name string) bool {
+	return s.setters[strings.ToLower(name)] == nil && !strings.HasPrefix(name, "!") && !reservedVariable.MatchString(name) && !moduleVariable.MatchString(name)
+}
+
 // appendAlternatives appends matches to a list, and joins successive patterns for the same header.
 func appendAlternatives(list, more []match) []match {
 	for _, m := range more {

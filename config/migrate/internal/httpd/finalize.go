@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/quorate/quorate/config/migrate/internal/ipset"
-	"github.com/quorate/quorate/config/migrate/internal/result"
 )
 
 // finalize writes the settings that depend on several directives, and the httpd defaults that
@@ -17,23 +16,18 @@ func (c *converter) finalize(s *server) {
 	if s.globals["shared.use_alias"] == nil {
 		c.Doc.Set("shared.use_alias", "false", "UseAlias defaults to Off in httpd")
 	}
-	if s.upgrades == nil {
-		c.Doc.List("upstream.upgrade.protocols", nil, "httpd does not proxy WebSockets without EnableWsTunnel")
+	if s.globals[keyUpgrades] == nil {
+		c.Doc.List(keyUpgrades, nil, "httpd does not proxy WebSockets without EnableWsTunnel")
+	}
+	if s.globals[keyUpgrades] == nil && len(s.values[keyUpgrades]) < 2 {
 		c.Hint("WebSockets are disabled, as they were in httpd: remove upstream.upgrade.protocols to enable them")
-	}
-	if s.proxyTimeout == nil && s.timeout != nil {
-		if t, ok := parseDuration(s.timeout.Arg(0)); ok {
-			c.Set(s.timeout, "upstream.response_timeout_default", result.Seconds(t))
-		}
-	}
-	if s.keepAliveOff != nil {
-		c.Doc.Set("traffic.limits.requests_per_connection", "1", s.keepAliveOff.Where())
 	}
 	if s.globals["traffic.path.merge_slashes"] == nil {
 		c.Doc.Set("traffic.path.merge_slashes", "true", "MergeSlashes defaults to On in httpd")
 	}
 	c.Doc.Set("traffic.path.dot_segments", "decode", "httpd resolves /../ in paths")
 	c.Doc.Set("traffic.underscores_in_headers", "true", "httpd forwards headers with underscores in their names")
+	c.Hint("paths with %5C receive 400, although httpd forwarded them: to allow that, add a rule with encoded_backslash: keep")
 	switch {
 	case len(s.trusted) > 0:
 		c.Doc.List("traffic.trusted_proxies", s.trusted, s.trustedAt.Where())
@@ -72,27 +66,22 @@ func (c *converter) writeManagerAccess(s *server) {
 	}
 }
 
-// writeUpstreamTLS sets how the certificates of https workers are verified.
+// writeUpstreamTLS writes httpd's default for the verification of https workers, and reports
+// workers that are not verified.
 func (c *converter) writeUpstreamTLS(s *server) {
-	verify, how := s.verify, "none"
-	if verify == nil && !s.cluster && !s.hasWorkerWithScheme("https") {
+	static := s.hasWorkerWithScheme("https")
+	if !s.cluster && !static {
 		return
 	}
-	if verify != nil && slices.Contains([]string{"require", "optional"}, strings.ToLower(verify.Arg(0))) {
-		how = "full"
-		if s.verifyName != nil && isOff(s.verifyName.Arg(0)) {
-			how = "ca"
-		}
-	}
-	if verify == nil {
-		c.Doc.Set("upstream.tls.verify", how, "SSLProxyVerify defaults to none in httpd")
-	} else {
-		c.Set(verify, "upstream.tls.verify", how)
+	if s.globals[keyVerify] == nil {
+		c.Doc.Set(keyVerify, "none", "SSLProxyVerify defaults to none in httpd")
 	}
 	const unverified = "certificates of https workers are NOT verified, as in httpd: set upstream.tls.verify to full and set upstream.tls.ca_file"
-	switch {
-	case how != "none":
-	case s.hasWorkerWithScheme("https"):
+	switch values := s.values[keyVerify]; {
+	case len(values) > 0 && !slices.Contains(values, "none"):
+	case len(values) > 1:
+		c.Warn("certificates of some https workers are NOT verified, as in httpd: see upstream.tls.verify and worker_tls in shared.applications")
+	case static:
 		c.Warn(unverified)
 	default:
 		c.Hint(unverified)

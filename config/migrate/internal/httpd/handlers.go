@@ -104,9 +104,20 @@ func (w *walker) convertAll(body []*source.Directive, s scope) error {
 	return nil
 }
 
-// setGlobal writes a setting that is per virtual host in httpd but global in quorate. The last
-// value wins. It returns a note for the report if an earlier directive had a different value.
+// setScoped records a value for the requests of a scope. writeScopedSettings compares and writes
+// the values.
+func (w *walker) setScoped(d *source.Directive, s scope, key, value string) {
+	s.section.settings.set(d, key, value)
+	w.server.lastSettings.set(d, key, value)
+}
+
+// setGlobal sets a global setting of quorate. Unless it is one of scopedSettings, the last value
+// wins, and the result is a note for the report if an earlier directive had a different value.
 func (w *walker) setGlobal(d *source.Directive, s scope, path, value string) (note string) {
+	if isScoped(path) {
+		w.setScoped(d, s, path, value)
+		return ""
+	}
 	first, seen := w.server.globals[path]
 	if seen && strings.Join(first.Args, " ") != strings.Join(d.Args, " ") {
 		note = "differs from the value at " + first.Where() + "; quorate has one global setting, which takes this value"

@@ -21,6 +21,7 @@ type headerChange struct {
 	value  string
 	regex  string // for an edit
 	all    bool   // the edit replaces every match
+	merges bool   // the value is added only if it is absent
 	when   match  // the requests to which the change applies
 	always bool   // httpd also applies the change to its own redirects and errors
 	late   bool   // httpd evaluates the condition after other changes to the request's headers
@@ -73,7 +74,9 @@ func (r *rule) combineHeaderChanges(lines []headerChange) {
 	for _, l := range lines {
 		switch l.action {
 		case "add":
-			values = append(values, l.value)
+			if !l.merges || !slices.Contains(values, l.value) {
+				values = append(values, l.value)
+			}
 		case "edit":
 			edit := []any{"name", l.name, "regex", l.regex, "replacement", l.value, "all", map[bool]string{true: "true"}[l.all]}
 			if values != nil {
@@ -118,6 +121,8 @@ func handleHeader(w *walker, d *source.Directive, s scope) outcome {
 	}
 	if o, ok := w.convertCertHeader(d, s, name, value); ok {
 		return o
+	} else if d.Is("Header") && strings.EqualFold(name, "Set-Cookie") && routeCookie.MatchString(value) {
+		return w.convertRouteCookie(d, s, value)
 	} else if note, ok := w.isBuiltInHeader(d, how, name, value, s); ok {
 		return needless(note)
 	}
@@ -139,7 +144,7 @@ func handleHeader(w *walker, d *source.Directive, s scope) outcome {
 		return manual(key, why)
 	}
 	actions := map[string]string{"set": "set", "add": "add", "append": "add", "merge": "add", "unset": "remove", "edit": "edit", "edit*": "edit"}
-	c, when := headerChange{from: d.Where(), action: actions[how], name: name, all: how == "edit*", always: strings.EqualFold(d.Arg(0), "always")}, []match{everything}
+	c, when := headerChange{from: d.Where(), action: actions[how], name: name, all: how == "edit*", merges: how == "merge", always: strings.EqualFold(d.Arg(0), "always")}, []match{everything}
 	switch {
 	case how == "setifempty" && d.Is("RequestHeader"):
 		c.action, when = "set", []match{matchWhen(predicate{kind: "header", name: name, not: true})}
@@ -180,6 +185,9 @@ func handleHeader(w *walker, d *source.Directive, s scope) outcome {
 			return needless(err.Error())
 		}
 		return manual("", err.Error())
+	}
+	if how == "merge" {
+		w.conv.Warn("%s: quorate adds the value of a merge even if the client or the worker has already sent it", d.Where())
 	}
 	for _, v := range values {
 		for _, c.when = range intersectAll(when, []match{v.when}) {
@@ -231,14 +239,41 @@ func headerValues(text string, isEdit bool) (values []headerChange, ok bool) {
 // mod_proxy_balancer documentation: ROUTEID=.%{BALANCER_WORKER_ROUTE}e.
 var routeCookie = regexp.MustCompile(`^([^=;\s]+)=[^;]*%\{BALANCER_WORKER_ROUTE\}e`)
 
+// convertRouteCookie converts the Set-Cookie value with which httpd stored the worker's route.
+func (w *walker) convertRouteCookie(d *source.Directive, s scope, cookie string) outcome {
+	const key = "shared.workers[].affinity_cookie"
+	w.server.routeCookies = append(w.server.routeCookies, routeCookie.FindStringSubmatch(cookie)[1])
+	secure, sameSite := "auto", "auto"
+	var lost []string
+	for _, attribute := range strings.Split(cookie, ";")[1:] {
+		name, value, _ := strings.Cut(strings.TrimSpace(attribute), "=")
+		switch strings.ToLower(name) {
+		case "secure":
+			secure = "true"
+		case "samesite":
+			sameSite = strings.ToLower(value)
+		case "", "path", "httponly":
+		default:
+			lost = append(lost, name)
+		}
+	}
+	w.setScoped(d, s, "shared.affinity.secure", secure)
+	w.setScoped(d, s, "shared.affinity.same_site", sameSite)
+	if lost != nil {
+		return manual(key, "quorate sets the cookie for one host name and one browser session, without "+strings.Join(lost, " and "))
+	}
+	return converted(key, "")
+}
+
+// mayUseAJP reports whether a directive of h can apply to the requests for a static AJP worker.
+func (s *server) mayUseAJP(h *host) bool {
+	return h.mentionsAJP || s.main.mentionsAJP || h == s.main && slices.ContainsFunc(s.hosts, func(o *host) bool { return o.mentionsAJP })
+}
+
 // isBuiltInHeader reports whether quorate already makes this header change automatically. If so,
 // note is the text for the report.
 func (w *walker) isBuiltInHeader(d *source.Directive, how, name, value string, s scope) (note string, ok bool) {
 	if d.Is("Header") {
-		if m := routeCookie.FindStringSubmatch(value); m != nil && strings.EqualFold(name, "Set-Cookie") {
-			w.server.routeCookies = append(w.server.routeCookies, m[1])
-			return "replaced by session_cookie in shared.workers", true
-		}
 		return "", false
 	}
 	value = strings.ToLower(value)
@@ -253,6 +288,9 @@ func (w *walker) isBuiltInHeader(d *source.Directive, how, name, value string, s
 		"x-real-ip": false, "x-forwarded-for": strings.Contains(value, "remote_addr"), "x-forwarded-host": host, "x-forwarded-server": host,
 		"x-forwarded-proto": strings.Contains(value, "request_scheme") || s.host.tls.on != nil && value == "https", "x-forwarded-port": strings.Contains(value, "server_port"),
 	}[strings.ToLower(name)]
+	if w.server.mayUseAJP(s.host) || w.server.cluster && strings.EqualFold(name, "X-Forwarded-Proto") {
+		same = false // quorate adds these headers only for HTTP workers
+	}
 	return "quorate manages this header automatically", same || managed && how == "unset"
 }
 

@@ -16,7 +16,7 @@ import (
 
 func handleServerName(w *walker, d *source.Directive, s scope) outcome {
 	for _, n := range d.Args {
-		if !isHostName(bareName(n)) {
+		if !isHostName(bareName(n)) && !(n == "*" && d.Is("ServerAlias")) {
 			return manual("shared.rules[].hosts", n+": not a valid hostname or host pattern")
 		}
 	}
@@ -57,6 +57,9 @@ func (s *server) qualifyRedirects(h *host, all []rule) []rule {
 		if strings.HasPrefix(a.to, "/") && (name != "" || scheme == "https") {
 			a.to = scheme + "://" + serverNameVariable + map[bool]string{false: ":" + port}[source.OneOf(port, "80 443") || port == ""] + a.to
 		}
+		if rest, ok := strings.CutPrefix(a.to, "$scheme:"); ok { // from %{REQUEST_SCHEME}
+			a.to = scheme + ":" + rest
+		}
 		if a.to = strings.ReplaceAll(a.to, serverNameVariable, cmp.Or(name, "$host")); a.to != r.act.to {
 			all[i].act = &a
 			all[i].enableTemplate(a.to)
@@ -66,10 +69,10 @@ func (s *server) qualifyRedirects(h *host, all []rule) []rule {
 }
 
 func handleKeepAlive(w *walker, d *source.Directive, s scope) outcome {
+	w.setScoped(d, s, keyKeepAlive, d.Arg(0))
 	if !isOff(d.Arg(0)) {
 		return needless("")
 	}
-	w.server.keepAliveOff = d
 	return converted("traffic.limits.requests_per_connection", "")
 }
 
@@ -202,12 +205,8 @@ func handleProxyTimeout(w *walker, d *source.Directive, s scope) outcome {
 	if !ok || t == 0 {
 		return invalid("a duration")
 	}
-	if s.host == w.server.main && !s.inLocation {
-		w.server.proxyTimeout = d
-		return converted("upstream.response_timeout_default", w.setGlobal(d, s, "upstream.response_timeout_default", result.Seconds(t)))
-	}
-	s.section.others = append(s.section.others, ruleWith(d.Where(), match{prefix: "/"}, "response_timeout", result.Seconds(t)))
-	return converted("shared.rules[].response_timeout", "also overrides the timeout of individual workers")
+	w.setScoped(d, s, keyResponseTimeout, result.Seconds(t))
+	return converted(keyResponseTimeout, "")
 }
 
 // handleProxyPreserveHost records the value for writePreserveHost, which compares all virtual

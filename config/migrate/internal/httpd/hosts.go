@@ -31,7 +31,14 @@ type host struct {
 	configuresRewrite bool              // has a directive of mod_rewrite, without which it inherits no RewriteRule
 	rewriteOptions    []string          // the arguments of all RewriteOptions
 	ownProxiesOnly    bool              // ProxyPassInherit Off
+	ownBalancersOnly  bool              // BalancerInherit Off
+	answersAllNames   bool              // ServerAlias *
+	mentionsAJP       bool              // some directive has an ajp:// URL
 	encodedSlashes    *source.Directive // AllowEncodedSlashes
+
+	balancers     map[string]*balancer  // those that the host defines or refers to
+	views         map[viewKey]*balancer // those that its routes use; see resolveBalancers
+	directWorkers map[string][]*member  // the workers of ProxyPass URLs, by origin
 
 	top               *section            // directives outside any nested section
 	locations         []*section          // <Location>, <LocationMatch> and <If> sections
@@ -54,15 +61,29 @@ type host struct {
 	rules             []rule              // cached result of rulesOf
 }
 
+func newHost(d *source.Directive, top *section) *host {
+	h := &host{d: d, top: top, balancers: map[string]*balancer{}, directWorkers: map[string][]*member{}}
+	if d != nil {
+		h.addrs = d.Args
+	}
+	return h
+}
+
 // server collects the state that depends on several httpd directives.
 type server struct {
 	main           *host
 	hosts          []*host
 	hostOf         map[*source.Directive]*host // keyed by <VirtualHost> section
 	listens        []*source.Directive
-	assumedListens bool    // the input has no Listen for clients, so assumeListens supplied the ports
-	ports          []*port // ports for client traffic
-	balancers      []*balancer
+	assumedListens bool        // the input has no Listen for clients, so assumeListens supplied the ports
+	ports          []*port     // ports for client traffic
+	balancers      []*balancer // of all hosts, as they were defined
+	static         []*balancer // the views that become static workers
+	misdirected    []string    // the locations of routes to another host's balancer
+
+	clusterSettings settings            // apply to all registered workers, and only to those
+	lastSettings    settings            // the last value of any section
+	values          map[string][]string // the distinct values that each scoped setting has for routes
 
 	mcmpHosts      []mcmpHost
 	handlerProxies []*host           // hosts that forward with SetHandler
@@ -76,27 +97,22 @@ type server struct {
 	replacesErrors    bool                // some ProxyErrorOverride is on
 	reverseDirectives []reverseDirective
 
-	createBalancers       *source.Directive
-	timeout, proxyTimeout *source.Directive
-	keepAliveOff          *source.Directive
-	upgrades              []string // the protocols to which requests can upgrade
-	advertiseOff          bool
-	secret                string     // the AJP secret
-	managers              []*section // <Location> sections of the manager page
-	mcmpLacksCA           bool       // workers need a client certificate, but no CA is configured
-	trusted               []string
-	remoteIP              string // like host.remoteIP, for all hosts
-	trustsExternal        bool   // some proxy may report only public addresses
-	trustedAt             *source.Directive
-	verify, verifyName    *source.Directive
-	globals               map[string]*source.Directive
-	cluster               bool                // workers register with mod_cluster
-	routeCookies          []string            // session cookies that a Header directive sets
-	appCookie             string              // value for shared.affinity.cookie
-	defaultBalancer       string              // argument of ManagerBalancerName
-	logFormats            map[string]string   // LogFormat strings by nickname
-	accessLogs            []*source.Directive // CustomLog and TransferLog
-	nocanon               []string            // the locations of ProxyPass directives with that parameter
+	createBalancers *source.Directive
+	advertiseOff    bool
+	secret          string     // the AJP secret
+	managers        []*section // <Location> sections of the manager page
+	mcmpLacksCA     bool       // workers need a client certificate, but no CA is configured
+	trusted         []string
+	remoteIP        string // like host.remoteIP, for all hosts
+	trustsExternal  bool   // some proxy may report only public addresses
+	trustedAt       *source.Directive
+	globals         map[string]*source.Directive
+	cluster         bool                // workers register with mod_cluster
+	routeCookies    []string            // session cookies that a Header directive sets
+	defaultBalancer string              // argument of ManagerBalancerName
+	logFormats      map[string]string   // LogFormat strings by nickname
+	accessLogs      []*source.Directive // CustomLog and TransferLog
+	nocanon         []string            // the locations of ProxyPass directives with that parameter
 }
 
 // scanHost records the role and the names of a virtual host before its directives are converted.
@@ -107,7 +123,10 @@ func (s *server) scanHost(h *host, body []*source.Directive, nested bool) {
 			s.setters[name] = append(s.setters[name], setter{d, h, !nested && !strings.HasPrefix(a, "!")})
 		}
 		h.configuresRewrite = h.configuresRewrite || strings.HasPrefix(strings.ToLower(d.Name), "rewrite")
+		h.mentionsAJP = h.mentionsAJP || !d.Section && strings.Contains(strings.ToLower(strings.Join(d.Args, " ")), "ajp://")
 		switch {
+		case d.Is("BalancerInherit"):
+			h.ownBalancersOnly = isOff(d.Arg(0))
 		case d.Is("JkEnvVar"):
 			s.jkVariables = append(s.jkVariables, d.Arg(0))
 		case d.Is("ProxyErrorOverride") && isOn(d.Arg(0)):
@@ -127,6 +146,7 @@ func (s *server) scanHost(h *host, body []*source.Directive, nested bool) {
 		case d.Is("UseCanonicalName") && !nested:
 			h.canonical = d.Arg(0)
 		case d.Is("ServerAlias"):
+			h.answersAllNames = h.answersAllNames || slices.Contains(d.Args, "*")
 			for _, n := range d.Args {
 				if n = bareName(n); isHostName(n) {
 					h.names = appendNew(h.names, n)

@@ -13,7 +13,8 @@
 //	routing.go          ProxyPass, Redirect and SetHandler; rewrite.go converts mod_rewrite
 //	access_eval.go      httpd's access control; access_rules.go turns it into rules
 //	vhost_rules.go      merges and writes the rules of all virtual hosts
-//	workers.go          balancers and their members, which become static workers
+//	balancers.go        the balancers of each host; workers.go turns their members into static workers
+//	scoped_settings.go  global settings whose values can differ between httpd's routes; narrowing.go writes them
 //	finalize.go         settings that depend on several directives
 package httpd
 
@@ -36,11 +37,11 @@ type converter struct {
 // Convert converts the directives in tree and adds the settings and report entries to b.
 func Convert(b *result.Builder, files *source.Tree, tree *source.Directive) error {
 	c := &converter{Builder: b, files: files}
-	s := &server{main: &host{top: &section{where: []match{everything}}}, hostOf: map[*source.Directive]*host{},
-		logFormats: map[string]string{}, setters: map[string][]setter{}, globals: map[string]*source.Directive{}}
+	s := &server{main: newHost(nil, &section{where: []match{everything}}), hostOf: map[*source.Directive]*host{},
+		logFormats: map[string]string{}, setters: map[string][]setter{}, globals: map[string]*source.Directive{}, values: map[string][]string{}}
 	for _, d := range tree.Body {
 		if d.Section && d.Is("VirtualHost") {
-			h := &host{d: d, addrs: d.Args, top: newSection(d, match{prefix: "/"})}
+			h := newHost(d, newSection(d, match{prefix: "/"}))
 			s.hosts = append(s.hosts, h)
 			s.hostOf[d] = h
 			s.scanHost(h, d.Body, false)
@@ -68,6 +69,7 @@ func Convert(b *result.Builder, files *source.Tree, tree *source.Directive) erro
 	if n := c.Doc.Get("shared.default_balancer"); n != nil {
 		s.defaultBalancer = n.Value
 	}
+	c.resolveBalancers(s)
 	c.writeListeners(s)
 	c.writeWorkers(s)
 	for len(w.afterListeners) > 0 {
@@ -75,6 +77,7 @@ func Convert(b *result.Builder, files *source.Tree, tree *source.Directive) erro
 		w.runDeferred()
 	}
 	c.convertReverseDirectives(s)
+	c.writeScopedSettings(s)
 	c.writePreserveHost(s)
 	c.writeEncodedSlash(s)
 	w.closeLostRestrictions()

@@ -128,12 +128,37 @@ func (w *walker) reportFiles(d *source.Directive, s scope, problem string) outco
 		}):
 			w.conv.report(d, ruleOutcome("", problem))
 			return
-		case d.Is("DocumentRoot") && w.server.cluster && s.host != w.server.main && !s.host.mcmp:
+		case d.Is("DocumentRoot") && w.server.cluster && w.server.servedDocumentsBesideCluster(s.host):
 			w.conv.Warn("%s: paths without a registered application receive 404 instead of a file: add rules with action: files for them", d.Where())
 		}
 		w.conv.Note(d, result.Needless, "", "no request reaches these files")
 	})
 	return reportedElsewhere
+}
+
+// servedDocumentsBesideCluster reports whether the DocumentRoot of h served the paths for which no
+// worker has registered an application.
+func (s *server) servedDocumentsBesideCluster(h *host) bool {
+	if h != s.main {
+		return !h.mcmp
+	}
+	return s.anyHost(h, func(o *host) bool {
+		return (o == h || o.documents == nil) && slices.ContainsFunc(s.reachableActions(o), func(r rule) bool { return r.act.kind == "route" && r.via == nil })
+	})
+}
+
+// warnOfBuiltInDocumentRoot warns if httpd served the paths of an exclusion from its built-in DocumentRoot.
+func (w *walker) warnOfBuiltInDocumentRoot(d *source.Directive, s scope) {
+	isLeftToDocuments := func(h *host) bool {
+		return cmp.Or(h.documents, w.server.main.documents) == nil &&
+			slices.ContainsFunc(w.server.reachableActions(h), func(r rule) bool { return r.from == d.Where() && *r.act == action{kind: "reject"} })
+	}
+	w.afterListeners = append(w.afterListeners, func() {
+		if w.server.anyHost(s.host, isLeftToDocuments) {
+			w.conv.Warn("excluded paths receive 404, but without a DocumentRoot httpd looked for them in its built-in one, such as /var/www/html: " +
+				"if they are files, add a DocumentRoot and convert again")
+		}
+	})
 }
 
 func handleDirectoryIndex(w *walker, d *source.Directive, s scope) outcome {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"net"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -64,76 +63,20 @@ func sizeHandler(path string, times, minimum int) handler {
 	})
 }
 
-func (w *walker) allowUpgrades(d *source.Directive, protocols ...string) {
-	if w.server.upgrades = appendNew(w.server.upgrades, protocols...); !slices.Equal(w.server.upgrades, []string{"websocket"}) {
-		w.conv.Doc.List("upstream.upgrade.protocols", w.server.upgrades, d.Where())
-	}
-}
-
-func handleWSUpgradeHeader(w *walker, d *source.Directive, _ scope) outcome {
-	switch strings.ToUpper(d.Arg(0)) {
-	case "":
-		return invalid("a protocol name")
-	case "*", "ANY", "NONE":
-		w.allowUpgrades(d, "*")
-	default:
-		w.allowUpgrades(d, strings.FieldsFunc(d.Arg(0), func(r rune) bool { return r == ',' || r == ' ' })...)
-	}
-	return converted("upstream.upgrade.protocols", "")
-}
-
 func handleLBStatusRecalTime(w *walker, d *source.Directive, s scope) outcome {
 	t, ok := parseDuration(d.Arg(0))
 	if !ok {
 		return invalid("a number of seconds")
 	}
 	t = max(t, time.Second)
-	note := w.setGlobal(d, s, "upstream.health.interval", result.Seconds(t))
-	w.setGlobal(d, s, "upstream.health.remove_after", result.Seconds(60*t))
+	w.server.clusterSettings.set(d, "upstream.health.interval", result.Seconds(t))
+	note := w.setGlobal(d, s, "upstream.health.remove_after", result.Seconds(60*t))
 	return outcome{result.Copied, "upstream.health.interval, .remove_after", note}
 }
 
 func parseErrorStatus(d *source.Directive) (string, string, bool) {
 	n, note, ok := parseNumber(d, 400, 599)
 	return strconv.Itoa(n), note, ok
-}
-
-func handleHealthCheckTemplate(w *walker, d *source.Directive, s scope) outcome {
-	note, kind := "", result.Converted
-	complain := func(format string, args ...any) {
-		kind, note = result.Manual, strings.TrimPrefix(note+"; "+fmt.Sprintf(format, args...), "; ")
-	}
-	for _, arg := range d.Args {
-		k, v, _ := strings.Cut(arg, "=")
-		switch strings.ToLower(k) {
-		case "hcmethod":
-			probe, known := map[string]string{"cping": "auto", "options": "options", "options11": "options", "get": "get", "get11": "get",
-				"head": "head", "head11": "head", "tcp": "tcp", "none": "none"}[strings.ToLower(v)]
-			if !known {
-				complain("hcmethod=%s: unknown method", v)
-				continue
-			}
-			w.setGlobal(d, s, "upstream.health.probe", probe)
-		case "hcinterval":
-			t, ok := parseDuration(v)
-			if !ok || t < time.Second {
-				complain("hcinterval=%s: must be a duration of at least 1s", v)
-				continue
-			}
-			w.setGlobal(d, s, "upstream.health.interval", result.Seconds(t))
-		case "hcfails":
-			w.setGlobal(d, s, "upstream.health.fails", v)
-		case "hcpasses":
-			if v != "1" {
-				complain("hcpasses=%s: quorate requires only one successful health check", v)
-			}
-		case "hcuri":
-			w.setGlobal(d, s, "upstream.health.path", v)
-		default:
-			complain("%s: health checks have no such setting", arg)
-		}
-	}
-	return outcome{kind, "upstream.health", note}
 }
 
 // mod_advertise

@@ -95,7 +95,7 @@ func (c *converter) convertReverseDirectives(s *server) {
 			if strings.HasSuffix(to, "/") && !strings.HasSuffix(from, "/") {
 				from += "/"
 			}
-			edit.name, edit.regex, edit.value = "Location", s.urlPattern(from), strings.ReplaceAll(to, "$", "$$")
+			edit.name, edit.regex, edit.value = "Location", s.urlPattern(r.host, from), strings.ReplaceAll(to, "$", "$$")
 			if s.reversesURL(r.host, from) {
 				if when = nil; !s.cluster && s.anyHost(r.host, func(h *host) bool { return !s.mapsPath(h, to, from) }) {
 					c.Warn("%s: this mapping differs from a ProxyPass to the same worker, but each route reverses only its own mapping", r.d.Where())
@@ -137,10 +137,10 @@ func (s *server) mapsPath(h *host, public, worker string) bool {
 }
 
 // urlPattern returns a regular expression for the URLs that start with a worker's or balancer's URL.
-func (s *server) urlPattern(text string) string {
+func (s *server) urlPattern(h *host, text string) string {
 	all := []string{regexp.QuoteMeta(text)}
 	for _, p := range s.balancers {
-		if rest, ok := strings.CutPrefix(text, "balancer://"+p.name); ok {
+		if rest, ok := strings.CutPrefix(text, "balancer://"+p.name); ok && !p.direct && (h == s.main || p.host == h || p.host == s.main) {
 			for _, m := range p.members {
 				all = append(all, regexp.QuoteMeta(m.url+strings.TrimRight(p.base, "/")+rest))
 			}
@@ -171,10 +171,11 @@ func canonicalAddress(u *url.URL) string {
 	return net.JoinHostPort(host, port)
 }
 
-// reversesCookiePath reports whether quorate maps a cookie path without an edit.
+// reversesCookiePath reports whether quorate maps a cookie path without an edit. Equal paths need
+// one, because httpd also replaces each longer path.
 func (s *server) reversesCookiePath(h *host, from, to string) bool {
 	from, to = strings.TrimRight(from, "/"), strings.TrimRight(to, "/")
-	return from == to || from != "" && s.anyHost(h, func(h *host) bool {
+	return from != to && from != "" && s.anyHost(h, func(h *host) bool {
 		return slices.ContainsFunc(s.actionRules(h), func(r rule) bool {
 			if r.act.replace == "" {
 				return false

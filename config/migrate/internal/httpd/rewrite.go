@@ -209,8 +209,10 @@ func (w *walker) convertRewrite(d *source.Directive, s scope, conditions []condi
 		found = append(found, r)
 	}
 	s.host.rewriteRules = append(s.host.rewriteRules, found...)
-	if f.proxy && slices.ContainsFunc(conditions, func(c condition) bool { return c.variable == "HTTP:UPGRADE" && !c.not }) {
-		w.allowUpgrades(d, "websocket")
+	for _, r := range found {
+		if r.act.target != nil && slices.ContainsFunc(conditions, testsUpgrade) {
+			r.act.target.settings.allowUpgrades(d, "websocket")
+		}
 	}
 	switch {
 	case len(found) == 0:
@@ -283,7 +285,7 @@ func (w *walker) setRewriteAction(r *rule, d *source.Directive, s scope, f *rewr
 	mapped, keep := p.mapPrefix(address, r.match)
 	switch {
 	case f.proxy:
-		if _, problem = w.setMappedRoute(r, d, p, address); problem != "" {
+		if _, problem = w.setMappedRoute(r, d, s.host, p, address); problem != "" {
 			return problem
 		}
 	case f.status != "":
@@ -297,11 +299,21 @@ func (w *walker) setRewriteAction(r *rule, d *source.Directive, s scope, f *rewr
 		r.match, r.act = p.withCaptures(r.match, mapped), &action{kind: "route", passthrough: true, path: mapped}
 	case w.server.documentRule(s.host).act.root == "" || s.host.mounts != nil || w.server.cluster:
 		return "without the flag PT, the target is a local file: add the flag if a worker serves it, and convert again"
+	case startsInFileSystem(mapped, w.server.documentRule(s.host).act.root):
+		return "httpd reads the target as a file name if its first directory exists in the root of the file system, and otherwise as a URL path: use an Alias and convert again"
 	default:
 		return r.setFiles(w.server.documentRule(s.host).act.root+mapped, keep)
 	}
 	r.match, r.act.query = p.withCaptures(r.match, query), query
 	return ""
+}
+
+// startsInFileSystem reports whether the first segment of a path is a usual directory in the root of
+// the file system, or the one that contains the DocumentRoot.
+func startsInFileSystem(path, documentRoot string) bool {
+	const usual = "bin boot data dev etc home lib media mnt opt proc root run sbin srv sys tmp usr var"
+	first, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
+	return slices.Contains(strings.Fields(usual), first) || strings.HasPrefix(documentRoot+"/", "/"+first+"/")
 }
 
 // resolvePassthroughs gives each RewriteRule with the PT flag the action that the other rules have
@@ -316,18 +328,19 @@ func (s *server) resolvePassthroughs(h *host, rewrites, others []rule) []rule {
 		covered := next.covers(&target)
 		next, _ = next.narrowTo(target)
 		a := *next.act
+		overlapsOriginal := func(m match) bool { return r.overlaps(m) && !r.excludesPrefix(m.path+m.prefix) }
 		switch {
 		case !covered || a.path != "" || a.kind == "redirect" || a.kind == "files" && target.path == "" ||
 			slices.Contains(s.nocanon, next.from) || // httpd forwards the original path
 			slices.ContainsFunc(slices.Concat(s.locatedProxies(h), s.lateRules(h), h.unmounted, s.main.unmounted), func(o rule) bool {
-				return o.overlaps(target) || o.overlaps(r.match) // httpd tests these against either path
+				return o.overlaps(target) || overlapsOriginal(o.match) // httpd tests these against either path
 			}):
 			r.problem = "these requests now receive 404, because no single ProxyPass, JkMount or Alias handles the rewritten paths: use the P flag"
 		case slices.ContainsFunc(s.sectionsInMergeOrder(h), func(in *section) bool {
 			// httpd applies the sections of the rewritten path. quorate applies those of the original path, and the
 			// access rules of the rewritten path, unless the path changes again.
 			changes := slices.Concat(in.request, in.response)
-			before, after := slices.ContainsFunc(in.where, r.overlaps), slices.ContainsFunc(in.where, target.overlaps)
+			before, after := slices.ContainsFunc(in.where, overlapsOriginal), slices.ContainsFunc(in.where, target.overlaps)
 			// A <Proxy> section leaves out the paths of RewriteRules, so it can miss the rewritten path.
 			missed := in.group < groupLocation && a.kind == "route" && slices.ContainsFunc(rewrites, func(o rule) bool { return o.overlaps(target) })
 			after = after || missed
@@ -345,7 +358,7 @@ func (s *server) resolvePassthroughs(h *host, rewrites, others []rule) []rule {
 		if a.query, a.rewrite = r.act.query, map[string]string{"route": "false"}[a.kind]; r.problem != "" || !a.forwards() {
 			a = action{kind: "reject"}
 		}
-		r.act = &a
+		r.act, r.via = &a, next.via
 		rewrites[i] = r
 	}
 	return rewrites

@@ -50,14 +50,13 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) outcome {
 		*list = append(*list, rule{from: d.Where(), match: m, key: keyAction, act: &a})
 	}
 	if args[0] == "!" {
-		if i := slices.IndexFunc(*list, func(r rule) bool { return len(where) == 1 && r.act.target != nil && r.covers(&where[0]) }); i >= 0 && !s.inLocation && !d.Mount {
-			w.conv.Warn("%s: this exclusion has no effect, in httpd either, because %s forwards these paths first", d.Where(), (*list)[i].from)
-			return needless("an earlier ProxyPass takes precedence")
+		if i := slices.IndexFunc(*list, func(r rule) bool { return r.forwardsAll(where) }); i >= 0 && !s.inLocation && !d.Mount {
+			return w.reportShadowedExclusion(d, (*list)[i])
 		}
 		for _, m := range where {
 			add(m, action{kind: map[bool]string{true: "decline", false: "reject"}[caveat == ""]}) // do not serve files that a worker hid
 		}
-		return ruleOutcome("these paths are not forwarded", caveat)
+		return w.later(d, func() outcome { return w.reportExclusion(d, s, where, caveat) })
 	}
 	if slices.Contains(args, "nocanon") {
 		w.server.nocanon = append(w.server.nocanon, d.Where())
@@ -71,8 +70,8 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) outcome {
 	for _, m := range where {
 		r := rule{from: d.Where(), match: m, key: keyAction}
 		if p.re != nil {
-			t, problem = w.setMappedRoute(&r, d, &p, to)
-		} else if t, problem = w.parseTarget(d, args[0]); problem == "" {
+			t, problem = w.setMappedRoute(&r, d, s.host, &p, to)
+		} else if t, problem = w.parseTarget(d, s.host, args[0]); problem == "" {
 			r.act = t.route()
 		}
 		if problem != "" {
@@ -101,6 +100,27 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) outcome {
 	}
 }
 
+// forwardsAll reports whether r is a ProxyPass for all the given requests.
+func (r *rule) forwardsAll(where []match) bool {
+	return len(where) == 1 && r.act.target != nil && r.covers(&where[0])
+}
+
+func (w *walker) reportShadowedExclusion(d *source.Directive, earlier rule) outcome {
+	w.conv.Warn("%s: this exclusion has no effect, in httpd either, because %s forwards these paths first", d.Where(), earlier.from)
+	return needless("an earlier ProxyPass takes precedence")
+}
+
+// reportExclusion returns the outcome of an exclusion once the directives of the main server are known.
+func (w *walker) reportExclusion(d *source.Directive, s scope, where []match, caveat string) outcome {
+	all := w.server.proxiesOf(s.host)
+	ofMain := all[:len(all)-len(s.host.proxies)]
+	if i := slices.IndexFunc(ofMain, func(r rule) bool { return slices.ContainsFunc(where, r.overlaps) }); i >= 0 && ofMain[i].forwardsAll(where) && !s.inLocation && !d.Mount {
+		return w.reportShadowedExclusion(d, ofMain[i])
+	}
+	w.warnOfBuiltInDocumentRoot(d, s)
+	return ruleOutcome("these paths are not forwarded", caveat)
+}
+
 // readActionPattern parses the pattern of a directive, and reports whether a rule can be written.
 // If the directive denies access and its pattern is unsupported, the rule applies to a superset of
 // the paths. The note describes any problem.
@@ -123,13 +143,13 @@ func ruleOutcome(note, caveat string) outcome {
 }
 
 // setMappedRoute makes r forward to a URL that can refer to the groups of a pattern.
-func (w *walker) setMappedRoute(r *rule, d *source.Directive, p *pattern, url string) (t *target, problem string) {
+func (w *walker) setMappedRoute(r *rule, d *source.Directive, h *host, p *pattern, url string) (t *target, problem string) {
 	url, keep := p.mapPrefix(url, r.match)
 	fixed, _, dynamic := strings.Cut(url, "$")
 	if dynamic && strings.Count(fixed, "/") < 3 && !p.startsWithSlash(url[len(fixed):]) {
 		fixed = url // the reference is part of the address
 	}
-	if t, problem = w.parseTarget(d, fixed); problem != "" {
+	if t, problem = w.parseTarget(d, h, fixed); problem != "" {
 		return nil, problem
 	}
 	if dynamic || !keep && r.path == "" {
@@ -153,12 +173,20 @@ func (t *target) route() *action {
 // returns notes for the report.
 func (w *walker) applyProxyParams(t *target, d *source.Directive, params []string, s scope) (notes []string) {
 	w.checkParams(d, params)
-	if t.balancer.listed || len(t.balancer.members) == 0 {
+	if !t.balancer.direct {
 		return t.balancer.applyParams(d, params)
 	}
-	m := t.balancer.members[0]
-	w.applyMemberParams(m, params, s)
-	return m.notes
+	if slices.Contains(params, "nocanon") {
+		w.conv.Warn("nocanon: quorate merges // in a path into /. If the workers need // (Nexus does, for URLs inside paths), set traffic.path.merge_slashes to false: %s", d.Where())
+	}
+	m, shared := s.host.defineWorker(t)
+	if !shared {
+		return w.applyDirectParams(d, t, m, params)
+	}
+	if slices.ContainsFunc(params, func(p string) bool { return strings.Contains(p, "=") }) {
+		notes = append(notes, "the parameters have no effect, in httpd either, because those of "+m.d.Where()+" apply to this URL")
+	}
+	return append(notes, w.applyDirectParams(d, t, m, nil)...)
 }
 
 // handleRedirect converts Redirect, RedirectPermanent, RedirectTemp and RedirectMatch.
@@ -452,7 +480,7 @@ func replaceDeclined(rules, instead []rule) (all []rule) {
 // resolveTargets returns a copy of rules in which each target is replaced by a balancer and a
 // replacement prefix or path.
 func (s *server) resolveTargets(h *host, rules []rule) []rule {
-	rules = slices.Clone(rules)
+	rules = h.withViews(rules)
 	for i, r := range rules {
 		if r.act.target == nil {
 			continue
@@ -466,7 +494,7 @@ func (s *server) resolveTargets(h *host, rules []rule) []rule {
 		if a.path != "" || !s.rewritesResponses(h, &r, a.replace != "") {
 			a.rewrite = "false"
 		}
-		rules[i].act = &a
+		rules[i].act, rules[i].via = &a, t
 	}
 	return rules
 }

@@ -14,6 +14,7 @@ type rule struct {
 	match
 	key     string      // the setting, such as "action" or "response_headers Server"; the first matching rule with this key wins
 	act     *action     // set if key is "action"
+	via     *target     // the destination of a route, after resolveTargets
 	values  []ruleValue // set for all other keys
 	except  []match     // requests that the rule does not apply to
 	problem string      // if not empty, the source directive is reported as a manual step with this note
@@ -166,7 +167,7 @@ func pruneRules(all []rule) []rule {
 // isUnused reports whether r has a setting for forwarded requests, but quorate redirects or rejects
 // every request that r matches. A rewritten path could still reach those paths.
 func isUnused(all []rule, r *rule) bool {
-	if !source.OneOf(strings.Fields(r.key)[0], "allow_clients client_certificate auth request_headers compress body_bytes response_timeout ajp_attributes replace_worker_errors") {
+	if !source.OneOf(strings.Fields(r.key)[0], "allow_clients client_certificate auth request_headers compress body_bytes response_timeout upgrade_protocols ajp_attributes replace_worker_errors") {
 		return false
 	}
 	at := slices.IndexFunc(all, func(a rule) bool {

@@ -21,10 +21,12 @@ type section struct {
 	pattern      pattern       // of a <LocationMatch> or a <Location> with wildcards
 	proxy        string        // URL of a <Proxy> section; resolveProxySections derives the matching requests from it
 	access       *accessConfig
-	request      []headerChange    // RequestHeader
-	response     []headerChange    // Header
-	others       []rule            // rules for all remaining settings, in file order
-	actions      []rule            // Redirect, ProxyPass and SetHandler in a Location
+	request      []headerChange // RequestHeader
+	response     []headerChange // Header
+	others       []rule         // rules for all remaining settings, in file order
+	actions      []rule         // Redirect, ProxyPass and SetHandler in a Location
+	upgrades     []rule         // from a RewriteRule for WebSockets in a Location
+	settings     settings
 	indexes      *source.Directive // DirectoryIndex
 	methods      *source.Directive // AllowMethods
 	preserveHost string            // argument of ProxyPreserveHost
@@ -88,7 +90,7 @@ func (s *server) sectionsInMergeOrder(h *host) []*section {
 // resolveProxySections returns copies of the <Proxy> sections of a host, each limited to
 // the paths that mod_proxy forwards to the section's URL.
 func (s *server) resolveProxySections(h *host) (all []*section) {
-	routes := s.routingRules(h)
+	routes := h.withViews(s.routingRules(h))
 	for _, in := range inherited(s, h, func(o *host) []*section { return o.proxySections }) {
 		if in.proxy == "" && (s.cluster || in.response == nil && s.documentRule(h).act.root == "" && h.aliases == nil && s.main.aliases == nil && h.mounts == nil) {
 			all = append(all, in) // all requests that are served are proxied
@@ -112,7 +114,7 @@ func (s *server) resolveProxySections(h *host) (all []*section) {
 			routed = append(routed, matchRegion{match: r.match, excluded: true})
 		}
 		all = append(all, &here)
-		if m, ok := s.registeredPaths(in.proxy); ok && in.access != nil {
+		if m, ok := s.registeredPaths(h, in.proxy); ok && in.access != nil {
 			// Workers of other balancers may also register these paths, so the section is allowed
 			// to restrict access but not to grant it.
 			all = append(all, &section{from: in.from, proxy: in.proxy, where: []match{m}, overrides: routed, loose: true, access: in.access})
@@ -122,12 +124,12 @@ func (s *server) resolveProxySections(h *host) (all []*section) {
 }
 
 // registeredPaths returns the paths that mod_cluster can forward to the URL of a <Proxy> section without a ProxyPass.
-func (s *server) registeredPaths(url string) (m match, ok bool) {
+func (s *server) registeredPaths(h *host, url string) (m match, ok bool) {
 	name, isBalancer := strings.CutPrefix(url, "balancer://")
-	if !s.cluster || !isBalancer || len(s.balancerNamed(name).members) > 0 {
+	name, path, _ := strings.Cut(name, "/")
+	if !s.cluster || !isBalancer || len(s.newView(h, &balancer{key: name}).members) > 0 {
 		return m, false
 	}
-	_, path, _ := strings.Cut(name, "/")
 	return match{prefix: "/" + strings.TrimPrefix(path+"*", "*")}, true
 }
 
@@ -139,7 +141,11 @@ func (s *server) routingRules(h *host) []rule {
 
 // locatedProxies returns the actions of the sections of a host that replace a ProxyPass.
 func (s *server) locatedProxies(h *host) (all []rule) {
-	for _, in := range slices.Backward(inherited(s, h, func(o *host) []*section { return o.locations })) {
+	locations := inherited(s, h, func(o *host) []*section { return o.locations })
+	for _, in := range slices.Backward(locations) {
+		all = append(all, in.upgrades...) // mod_rewrite overrides the ProxyPass of any section
+	}
+	for _, in := range slices.Backward(locations) {
 		all = append(all, slices.DeleteFunc(slices.Clone(in.actions), func(r rule) bool { return r.act.late })...)
 	}
 	return all
@@ -252,7 +258,10 @@ func (w *walker) convertMatchingSection(d *source.Directive, s scope) error {
 		s.host.proxySections = append(s.host.proxySections, s.section)
 	}
 	if name, ok := strings.CutPrefix(s.section.proxy, "balancer://"); ok {
-		s.balancer = w.server.balancerNamed(name)
+		s.balancer = w.server.balancerNamed(s.host, d, name)
+	}
+	if why == "" && s.context == "L" {
+		return w.convertAll(w.convertUpgradeRewrite(d.Body, s), s)
 	}
 	if why == "" && matched.overrides == nil {
 		return w.convertAll(d.Body, s)

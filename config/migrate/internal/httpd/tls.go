@@ -210,9 +210,9 @@ func handleSSLVerifyClient(w *walker, d *source.Directive, s scope) outcome {
 	return converted("shared.rules[].client_certificate", "")
 }
 
-func handleSSLProxyCheckPeerName(w *walker, d *source.Directive, _ scope) outcome {
-	w.server.verifyName = d
-	return converted("upstream.tls.verify", "")
+func handleSSLProxyCheckPeerName(w *walker, d *source.Directive, s scope) outcome {
+	w.setScoped(d, s, keyCheckPeerName, d.Arg(0))
+	return converted(keyVerify, "")
 }
 
 // handleSSLProtocol converts SSLProtocol and SSLProxyProtocol to the oldest TLS version that they

@@ -92,7 +92,7 @@ func (s *server) buildSites() (all []*site) {
 				mine = add(mine, p, nil)
 			default:
 				mine = add(mine, p, p.namesOf(h))
-				if h == p.hosts[0] {
+				if h == p.defaultHost() {
 					others = add(others, p, p.unownedNames(known))
 				}
 			}
@@ -100,6 +100,11 @@ func (s *server) buildSites() (all []*site) {
 		all, last = append(all, mine...), append(last, others...)
 	}
 	return append(all, last...)
+}
+
+// defaultHost returns the host for the names that no other host on the port has.
+func (p *port) defaultHost() *host {
+	return p.hosts[max(0, slices.IndexFunc(p.hosts, func(h *host) bool { return h.answersAllNames }))]
 }
 
 // namesOf returns the hostnames of h for which httpd selects h on this port.
@@ -147,6 +152,9 @@ func (p *port) ownerOf(name string) *host {
 				if p.owners[n] = i; strings.ContainsAny(n, "*?") {
 					p.wild = append(p.wild, n)
 				}
+			}
+			if h.answersAllNames { // httpd selects no later host
+				break
 			}
 		}
 	}

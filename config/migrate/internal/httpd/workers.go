@@ -3,7 +3,6 @@ package httpd
 import (
 	"cmp"
 	"fmt"
-	"hash/fnv"
 	"net/url"
 	"regexp"
 	"slices"
@@ -12,29 +11,13 @@ import (
 
 	"github.com/quorate/quorate/config/migrate/internal/result"
 	"github.com/quorate/quorate/config/migrate/internal/source"
-	"github.com/quorate/quorate/internal/ruletext"
+	"go.yaml.in/yaml/v3"
 )
-
-// balancer is a mod_proxy_balancer balancer, or the single address of a ProxyPass. A balancer
-// without members belongs to mod_cluster, whose workers register themselves.
-type balancer struct {
-	name        string
-	members     []*member
-	listed      bool      // defined with BalancerMember rather than by a ProxyPass URL
-	paths       []string  // the paths on the workers to which routes forward
-	base        string    // the path that the URLs of all members share
-	duplicateOf *balancer // if set, requests go to this identical balancer instead
-
-	d        *source.Directive // the last directive that set one of the following fields
-	sticky   string            // name of the sticky session cookie
-	force    bool              // the nofailover parameter
-	attempts string
-	busyness bool // lbmethod=bybusyness
-}
 
 // member is a worker of a balancer.
 type member struct {
 	d          *source.Directive
+	scheme     string // as in httpd, such as ws
 	url        string // the worker's URL without its path
 	path       string
 	route      string
@@ -44,21 +27,28 @@ type member struct {
 	tier       string // a nonzero lbset
 	disabled   bool
 	http2      bool
-	timeout    string
+	draining   bool
+	settings   settings
 	notes      []string
 }
+
+// origin returns a text that is equal for workers with the same scheme and address in httpd.
+func (m *member) origin() string { return m.scheme + " " + m.url }
+
+func (m *member) isWebSocket() bool { return strings.HasPrefix(m.scheme, "ws") }
 
 // target is the destination of a ProxyPass.
 type target struct {
 	balancer *balancer
-	path     string // "" if the URL has no path
-	template string // if not empty, the rewrite_path, whose results lie below path
+	path     string   // "" if the URL has no path
+	template string   // if not empty, the rewrite_path, whose results lie below path
+	settings settings // of this route alone
 }
 
 // resolve returns the balancer and replace_prefix values for a route from the given path prefix to
 // t. The replace_prefix value is "" if the path stays the same.
 func (t *target) resolve(prefix string) (balancer, replace string) {
-	p := cmp.Or(t.balancer.duplicateOf, t.balancer)
+	p := t.balancer
 	if len(p.members) == 0 && t.path == "" {
 		return p.configName(), "" // mod_cluster forwards the path unchanged
 	}
@@ -95,39 +85,12 @@ func (t *target) matchProxySection(url string, requests match) (match, bool) {
 	return requests.intersect(match{prefix: strings.TrimRight(requests.base(), "/") + rest + "*"})
 }
 
-const maxBalancerName = 39
-
-// configName returns the name of the balancer in the new configuration. A long name is truncated
-// and given a hash suffix.
-func (p *balancer) configName() string {
-	if len(p.name) <= maxBalancerName {
-		return p.name
-	}
-	sum := fnv.New32a()
-	sum.Write([]byte(p.name))
-	return fmt.Sprintf("%s-%08x", p.name[:maxBalancerName-9], sum.Sum32())
-}
-
-// balancerNamed returns the balancer with the given name, creating it if necessary. All hosts share
-// one namespace, because virtual hosts inherit the balancers of the main server.
-func (s *server) balancerNamed(name string) *balancer {
-	name, _, _ = strings.Cut(strings.ToLower(name), "/")
-	for _, p := range s.balancers {
-		if p.name == name {
-			return p
-		}
-	}
-	p := &balancer{name: name}
-	s.balancers = append(s.balancers, p)
-	return p
-}
-
 // workerSchemes maps the scheme of a ProxyPass target to the scheme of quorate's worker URL.
 var workerSchemes = map[string]string{"http": "http", "https": "https", "ajp": "ajp", "ws": "http", "wss": "https", "h2c": "http", "h2": "https"}
 
 // parseTarget parses the target of a ProxyPass: balancer://NAME/PATH or a worker URL. If quorate
 // cannot forward to the target, the second result is the reason.
-func (w *walker) parseTarget(d *source.Directive, to string) (t *target, problem string) {
+func (w *walker) parseTarget(d *source.Directive, h *host, to string) (t *target, problem string) {
 	to, query, _ := strings.Cut(to, "?")
 	if query != "" {
 		return nil, "rules forward the client's query string and cannot replace it"
@@ -135,31 +98,44 @@ func (w *walker) parseTarget(d *source.Directive, to string) (t *target, problem
 	scheme, rest, _ := strings.Cut(to, "://")
 	if strings.EqualFold(scheme, "balancer") {
 		name, _, _ := strings.Cut(rest, "/")
-		return &target{balancer: w.server.balancerNamed(name), path: rest[len(name):]}, ""
+		return &target{balancer: w.server.balancerNamed(h, d, name), path: rest[len(name):]}, ""
 	}
 	m, problem := parseMember(d, to)
 	if problem != "" {
 		return nil, problem
 	}
-	w.allowWebSocketScheme(d, scheme)
-	t = &target{path: m.path}
-	m.path = ""
-	scheme, address, _ := strings.Cut(m.url, "://")
+	_, address, _ := strings.Cut(m.url, "://")
 	name := strings.NewReplacer(":", "-", "[", "", "]", "").Replace(address) + map[bool]string{true: "-h2"}[m.http2]
-	if t.balancer = w.server.balancerNamed(name); len(t.balancer.members) > 0 && t.balancer.members[0].url != m.url {
-		t.balancer = w.server.balancerNamed(scheme + "-" + name)
-	}
-	if len(t.balancer.members) == 0 {
-		t.balancer.members = []*member{m}
-	}
+	t = &target{path: m.path, balancer: &balancer{name: name, host: h, direct: true, members: []*member{m}}}
+	m.path = ""
+	w.server.balancers = append(w.server.balancers, t.balancer)
 	return t, ""
 }
 
-// allowWebSocketScheme enables WebSocket upgrades if scheme is ws or wss.
-func (w *walker) allowWebSocketScheme(d *source.Directive, scheme string) {
-	if strings.HasPrefix(strings.ToLower(scheme), "ws") {
-		w.allowUpgrades(d, "websocket")
+// defineWorker returns the worker for the URL of a direct target. As in httpd, an earlier worker of
+// the host whose URL is a prefix is shared, and otherwise a new one is defined.
+func (h *host) defineWorker(t *target) (m *member, shared bool) {
+	own := *t.balancer.members[0]
+	for _, earlier := range h.directWorkers[own.origin()] {
+		if strings.HasPrefix(t.path, earlier.path) && (m == nil || len(earlier.path) > len(m.path)) {
+			m = earlier
+		}
 	}
+	if m != nil {
+		return m, true
+	}
+	own.path = t.path
+	h.directWorkers[own.origin()] = append(h.directWorkers[own.origin()], &own)
+	return &own, false
+}
+
+// applyDirectParams applies parameters to the worker m of a direct target, and returns notes for the report.
+func (w *walker) applyDirectParams(d *source.Directive, t *target, m *member, params []string) (notes []string) {
+	w.applyMemberParams(d, m, params)
+	static := t.balancer.members[0]
+	*static = *m
+	static.path = ""
+	return m.notes
 }
 
 // parseMember parses the URL of a worker. If quorate cannot use the URL, the second result is the
@@ -179,14 +155,18 @@ func parseMember(d *source.Directive, text string) (m *member, problem string) {
 	if u.User != nil {
 		return nil, "credentials in a worker URL are not supported: the application must authenticate requests in another way"
 	}
-	return &member{d: d, url: strings.ToLower(u.String()), path: "/" + path, loadFactor: 1, http2: strings.HasPrefix(scheme, "h2")}, ""
+	m = &member{d: d, scheme: scheme, url: strings.ToLower(u.String()), path: "/" + path, loadFactor: 1, http2: strings.HasPrefix(scheme, "h2")}
+	if m.isWebSocket() {
+		m.settings.allowUpgrades(d, "websocket")
+	}
+	return m, ""
 }
 
 func handleBalancerMember(w *walker, d *source.Directive, s scope) outcome {
 	p, args := s.balancer, d.Args
 	if p == nil && len(args) > 1 {
 		name, _ := strings.CutPrefix(strings.ToLower(args[0]), "balancer://")
-		p, args = w.server.balancerNamed(name), args[1:]
+		p, args = w.server.balancerNamed(s.host, d, name), args[1:]
 	}
 	if p == nil || len(args) == 0 {
 		return invalid("inside <Proxy balancer://NAME>")
@@ -195,10 +175,9 @@ func handleBalancerMember(w *walker, d *source.Directive, s scope) outcome {
 	if problem != "" {
 		return manual("shared.workers", problem)
 	}
-	w.allowWebSocketScheme(d, args[0])
 	w.checkParams(d, args[1:])
-	w.applyMemberParams(m, args[1:], s)
-	p.members, p.listed = append(p.members, m), true
+	w.applyMemberParams(d, m, args[1:])
+	p.members = append(p.members, m)
 	return reportedElsewhere
 }
 
@@ -218,7 +197,7 @@ func (w *walker) checkParams(d *source.Directive, params []string) {
 }
 
 // applyMemberParams applies worker parameters such as route and loadfactor to m.
-func (w *walker) applyMemberParams(m *member, params []string, s scope) {
+func (w *walker) applyMemberParams(d *source.Directive, m *member, params []string) {
 	var checks []string
 	for _, p := range params {
 		k, v, _ := strings.Cut(p, "=")
@@ -241,26 +220,26 @@ func (w *walker) applyMemberParams(m *member, params []string, s scope) {
 				switch c {
 				case 'H', 'R':
 					m.standby = on
-				case 'D', 'S', 'N':
+				case 'N':
+					m.draining = on
+				case 'D', 'S':
 					m.disabled = on
 				}
 			}
 		case "timeout":
 			if t, ok := parseDuration(v); ok && t > 0 {
-				m.timeout = result.Seconds(t)
+				m.settings.set(d, keyResponseTimeout, result.Seconds(t))
 			}
 		case "connectiontimeout":
 			if t, ok := parseDuration(v); ok && t > 0 {
-				w.setGlobal(m.d, s, "upstream.connect_timeout", result.Seconds(t))
+				m.settings.set(d, "upstream.connect_timeout", result.Seconds(t))
 			}
 		case "secret":
-			w.setAJPSecret(m.d, v)
+			w.setAJPSecret(d, &m.settings, v)
 		case "upgrade":
 			if !strings.EqualFold(v, "NONE") {
-				w.allowUpgrades(m.d, strings.Replace(strings.ToLower(v), "any", "*", 1))
+				m.settings.allowUpgrades(d, strings.Replace(strings.ToLower(v), "any", "*", 1))
 			}
-		case "nocanon":
-			w.conv.Warn("nocanon: quorate merges // in a path into /. If the workers need // (Nexus does, for URLs inside paths), set traffic.path.merge_slashes to false: %s", m.d.Where())
 		case "redirect":
 			m.notes = append(m.notes, p+": the sessions of a failed worker fail over automatically")
 		case "hctemplate":
@@ -272,44 +251,21 @@ func (w *walker) applyMemberParams(m *member, params []string, s scope) {
 		}
 	}
 	if checks != nil {
-		d := &source.Directive{File: m.d.File, Line: m.d.Line, Name: m.d.Name, Args: checks}
-		w.conv.report(d, handleHealthCheckTemplate(w, d, s))
+		w.applyHealthCheck(d, m, checks)
 	}
 }
 
 // setAJPSecret stores the AJP secret. quorate uses one secret for all workers, so a second,
 // different secret is a manual step.
-func (w *walker) setAJPSecret(d *source.Directive, value string) {
+func (w *walker) setAJPSecret(d *source.Directive, in *settings, value string) {
+	in.set(d, keyAJPSecret, "set")
 	if w.server.secret != "" && w.server.secret != value {
 		w.conv.Hide(value)
-		w.conv.Note(d, result.Manual, "upstream.ajp.secret_file", "quorate uses one AJP secret for all workers, and an earlier directive set a different one")
+		w.conv.Note(d, result.Manual, keyAJPSecret, "quorate uses one AJP secret for all workers, and an earlier directive set a different one")
 		return
 	}
 	w.server.secret = value
-	w.conv.Secret(d, "upstream.ajp.secret_file", "ajp-secret", value)
-}
-
-// applyParams applies balancer parameters such as stickysession. It returns notes on those that
-// quorate handles differently.
-func (p *balancer) applyParams(d *source.Directive, params []string) (notes []string) {
-	for _, param := range params {
-		k, v, _ := strings.Cut(param, "=")
-		switch strings.ToLower(k) {
-		case "stickysession":
-			p.d, p.sticky = d, strings.Split(v, "|")[0]
-		case "nofailover":
-			p.d, p.force = d, isOn(v)
-		case "maxattempts":
-			p.d, p.attempts = d, v
-		case "failonstatus", "failontimeout":
-			notes = append(notes, param+": a response never marks a worker as failed; configure a health check with upstream.health.path")
-		case "lbmethod":
-			if p.busyness = strings.EqualFold(v, "bybusyness"); !source.OneOf(v, "bybusyness byrequests cluster") {
-				notes = append(notes, "quorate balances requests by weighted round-robin")
-			}
-		}
-	}
-	return notes
+	w.conv.Secret(d, keyAJPSecret, "ajp-secret", value)
 }
 
 // handleProxySet converts a ProxySet that is inside a <Proxy> section or has the balancer as its
@@ -317,12 +273,13 @@ func (p *balancer) applyParams(d *source.Directive, params []string) (notes []st
 func handleProxySet(w *walker, d *source.Directive, s scope) outcome {
 	p, args := s.balancer, d.Args
 	if name, ok := strings.CutPrefix(strings.ToLower(d.Arg(0)), "balancer://"); ok {
-		p, args = w.server.balancerNamed(name), args[1:]
+		p, args = w.server.balancerNamed(s.host, d, name), args[1:]
 	}
 	w.checkParams(d, args)
 	if p == nil && s.section.proxy != "" { // <Proxy http://HOST>
-		if t, problem := w.parseTarget(d, s.section.proxy); problem == "" {
-			w.applyMemberParams(t.balancer.members[0], args, s)
+		if t, problem := w.parseTarget(d, s.host, s.section.proxy); problem == "" {
+			m, _ := s.host.defineWorker(t)
+			w.applyMemberParams(d, m, args)
 			return converted("shared.workers", "")
 		}
 	}
@@ -332,77 +289,78 @@ func handleProxySet(w *walker, d *source.Directive, s scope) outcome {
 	return converted("shared.workers", strings.Join(p.applyParams(d, args), "; "))
 }
 
-// writeWorkers writes the members of all used balancers to shared.workers, and resolves their base
-// paths and contexts.
+// writeWorkers writes the members of the static balancers to shared.workers.
 func (c *converter) writeWorkers(s *server) {
-	var static []*balancer
-	for _, p := range s.balancers {
-		if len(p.members) == 0 {
-			continue
-		}
-		if len(p.paths) == 0 {
-			for _, m := range p.members {
-				c.Note(m.d, result.Needless, "", "no ProxyPass refers to this balancer")
-			}
-			continue
-		}
-		p.resolveBasePath()
-		if i := slices.IndexFunc(static, p.equals); i >= 0 {
-			p.duplicateOf = static[i]
-			p.duplicateOf.paths = append(p.duplicateOf.paths, p.paths...)
-			p.reportMembers(c)
-			continue
-		}
-		static = append(static, p)
-	}
-	s.findAppCookie(static)
 	names := map[string]string{}
 	var again, listed []string
-	for _, p := range static {
-		cookie := c.writeAffinity(s, p)
-		if p.listed {
-			listed = append(listed, p.name)
+	for _, p := range s.static {
+		cookie := ""
+		if s.usesBalancerCookie(p) {
+			cookie = p.sticky.value
 		}
-		if p.sticky != "" && slices.ContainsFunc(p.members, func(m *member) bool { return !m.disabled && names[m.route] != "" }) {
-			again = append(again, p.name)
+		if !p.direct {
+			listed = append(listed, p.configName())
+		}
+		if p.sticky.value != "" && slices.ContainsFunc(p.members, func(m *member) bool { return !m.disabled && names[m.route] != "" }) {
+			again = append(again, p.configName())
 			// Another balancer already uses this route name, so the application's cookie would
 			// select the wrong worker. Let quorate set its own cookie.
 			cookie = cmp.Or(cookie, ownSessionCookie)
 		}
-		contexts := p.contextPaths()
-		var settings []any
-		if p.busyness {
-			settings = append(settings, "balancing", "least_requests")
-		}
-		if !slices.ContainsFunc(p.members, func(m *member) bool { return !m.http2 }) {
-			settings = append(settings, "protocol", "h2")
-		}
-		for _, path := range map[bool][]string{true: contexts}[settings != nil] {
-			c.Doc.Add("shared.applications", result.Object(append([]any{"context", path, "balancer", p.configName()}, settings...)...), p.members[0].d.Where())
-		}
-		maximum := slices.MaxFunc(p.members, func(a, b *member) int { return cmp.Compare(a.loadFactor, b.loadFactor) }).loadFactor
-		for _, m := range p.members {
-			if m.disabled {
-				continue
-			}
-			load := strconv.Itoa(max(1, int(100*m.loadFactor/maximum+0.5)))
-			switch {
-			case m.standby:
-				load = "0"
-			case load == "100":
-				load = ""
-			}
-			c.Doc.Add("shared.workers", result.Object("name", m.uniqueName(names), "url", m.url, "contexts", contexts, "balancer", p.configName(), "domain", m.domain,
-				"load", load, "session_cookie", cookie, "response_timeout", m.timeout), m.d.Where())
-		}
-		p.reportMembers(c)
+		p.contexts = p.contextPaths()
+		c.writeProtocol(p)
+		c.writeMembers(p, cookie, names)
 	}
+	c.reportBalancers(s)
 	if len(again) > 0 {
 		c.Warn("workers of %s have the same routes as other workers. quorate sets its own cookie to keep their sessions sticky, but current users will have to log in again once. "+
 			"To avoid that, first give these workers unique routes in Tomcat (jvmRoute) and in httpd, and convert again", abbreviateList(again))
 	}
 	if len(listed) > 0 {
 		c.Warn("the workers of %s are static workers in shared.workers. To take one out of service, use quorate drain or quorate hold instead of httpd's balancer-manager", abbreviateList(listed))
+	}
+}
+
+// writeProtocol selects HTTP/2 for a balancer whose members all use it.
+func (c *converter) writeProtocol(p *balancer) {
+	if slices.ContainsFunc(p.members, func(m *member) bool { return !m.http2 }) {
+		return
+	}
+	for _, context := range p.contexts {
+		*result.Descend(c.applicationItem(p, context), []string{"protocol"}) = *result.Scalar("h2")
+	}
+}
+
+// applicationItem returns the item of shared.applications for a context of a balancer, adding it if necessary.
+func (c *converter) applicationItem(p *balancer, context string) *yaml.Node {
+	if p.applications[context] == nil {
+		p.applications[context] = result.Object("context", context, "balancer", p.configName())
+		c.Doc.Add("shared.applications", p.applications[context], p.members[0].d.Where())
+	}
+	return p.applications[context]
+}
+
+// writeMembers writes the workers of one balancer. cookie is the affinity cookie that quorate sets, or "".
+func (c *converter) writeMembers(p *balancer, cookie string, names map[string]string) {
+	maximum := slices.MaxFunc(p.members, func(a, b *member) int { return cmp.Compare(a.loadFactor, b.loadFactor) }).loadFactor
+	p.workers = make([]*yaml.Node, len(p.members))
+	for i, m := range p.members {
+		if m.disabled {
+			continue
+		}
+		load := strconv.Itoa(max(1, int(100*m.loadFactor/maximum+0.5)))
+		switch {
+		case m.standby || m.draining:
+			load = "0"
+		case load == "100":
+			load = ""
+		}
+		name := m.uniqueName(names)
+		p.workers[i] = result.Object("name", name, "url", m.url, "contexts", p.contexts, "balancer", p.configName(), "domain", m.domain, "load", load, "affinity_cookie", cookie)
+		c.Doc.Add("shared.workers", p.workers[i], m.d.Where())
+		if p.connectors != nil {
+			c.Doc.Set("upstream.upgrade.connectors."+name, p.connectors[i], "receives the WebSockets of "+m.d.Where())
+		}
 	}
 }
 
@@ -413,60 +371,6 @@ func abbreviateList(names []string) string {
 		names, more = names[:3], fmt.Sprintf(" and %d more", n-3)
 	}
 	return strings.Join(names, ", ") + more
-}
-
-// resolveBasePath sets p.base to the URL path of the first member, and disables members with a
-// different path.
-func (p *balancer) resolveBasePath() {
-	p.base = strings.TrimRight(p.members[0].path, "/")
-	for _, m := range p.members[1:] {
-		if strings.TrimRight(m.path, "/") != p.base {
-			m.disabled = true
-			m.notes = append(m.notes, "omitted: all workers of a balancer must have the same path in their URL")
-		}
-	}
-}
-
-// equals reports whether two balancers have the same members, base path and session cookie.
-func (p *balancer) equals(q *balancer) bool {
-	return p.sticky == q.sticky && p.busyness == q.busyness && p.base == q.base && slices.EqualFunc(p.members, q.members, func(a, b *member) bool {
-		return a.url == b.url && a.http2 == b.http2 && a.route == b.route && a.domain == b.domain && a.loadFactor == b.loadFactor && a.standby == b.standby && a.disabled == b.disabled && a.timeout == b.timeout
-	})
-}
-
-// contextPaths returns the paths that the balancer's workers serve, omitting any path that is below
-// another one.
-func (p *balancer) contextPaths() (all []string) {
-	paths := make([]string, len(p.paths))
-	for i, path := range p.paths {
-		paths[i] = cmp.Or(strings.TrimRight(p.base+"/"+strings.Trim(path, "/"), "/"), "/")
-	}
-	slices.SortFunc(paths, func(a, b string) int { return cmp.Or(len(a)-len(b), strings.Compare(a, b)) })
-	for _, path := range paths {
-		if !slices.ContainsFunc(all, func(c string) bool { return c == "/" || ruletext.Within(path, c) }) {
-			all = append(all, path)
-		}
-	}
-	return all
-}
-
-// reportMembers adds a report entry for each BalancerMember.
-func (p *balancer) reportMembers(c *converter) {
-	if !p.listed {
-		return // the report entry of the ProxyPass already covers this worker
-	}
-	for _, m := range p.members {
-		switch {
-		case m.disabled && len(m.notes) > 0:
-			c.Note(m.d, result.Manual, "shared.workers", strings.Join(m.notes, "; "))
-		case m.tier != "" && slices.ContainsFunc(p.members, func(o *member) bool { return o.tier != "" && o.tier != m.tier }):
-			c.Note(m.d, result.Manual, "shared.workers", "quorate has one tier of standby workers, so all workers with a distance or lbset take over together")
-		case m.disabled:
-			c.Note(m.d, result.Converted, "shared.workers", "omitted, because this worker is disabled: add it later with quorate workers add")
-		default:
-			c.Note(m.d, result.Converted, "shared.workers", strings.Join(m.notes, "; "))
-		}
-	}
 }
 
 var workerName = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
@@ -502,47 +406,5 @@ const (
 
 // usesBalancerCookie reports whether httpd itself sets the sticky session cookie of p.
 func (s *server) usesBalancerCookie(p *balancer) bool {
-	return slices.Contains(s.routeCookies, p.sticky) || balancerCookieName.MatchString(p.sticky)
-}
-
-// findAppCookie chooses the name of the application's session cookie. quorate supports only one
-// such name for all balancers. JSESSIONID takes precedence, because registered workers also use it.
-func (s *server) findAppCookie(all []*balancer) {
-	if s.cluster {
-		s.appCookie = jsessionid
-	}
-	for _, p := range all {
-		switch {
-		case p.sticky == "" || s.usesBalancerCookie(p):
-		case strings.EqualFold(p.sticky, jsessionid):
-			s.appCookie = jsessionid
-		default:
-			s.appCookie = cmp.Or(s.appCookie, p.sticky)
-		}
-	}
-}
-
-// writeAffinity converts the sticky session settings of a balancer. It returns the name of the
-// cookie that quorate must set, or "" if none is needed.
-func (c *converter) writeAffinity(s *server, p *balancer) (cookie string) {
-	if p.d == nil {
-		return ""
-	}
-	if p.attempts != "" {
-		c.Set(p.d, "shared.max_attempts", p.attempts)
-	}
-	if p.force {
-		c.Set(p.d, "shared.affinity.force", "true")
-	}
-	switch {
-	case p.sticky == "" || strings.EqualFold(p.sticky, jsessionid):
-		return ""
-	case s.usesBalancerCookie(p):
-		return p.sticky
-	case p.sticky == s.appCookie:
-		c.Set(p.d, "shared.affinity.cookie", p.sticky)
-		return ""
-	}
-	c.Note(p.d, result.Converted, "shared.workers[].session_cookie", "other workers use the session cookie "+s.appCookie+", so quorate sets its own cookie for this balancer. Existing sessions may move to another worker once")
-	return ownSessionCookie
+	return slices.Contains(s.routeCookies, p.sticky.value) || balancerCookieName.MatchString(p.sticky.value)
 }

@@ -169,6 +169,7 @@ func (b *Builder) ValidateValue(path, value string) string {
 // access come first.
 func (b *Builder) Result() (*Result, error) {
 	b.dropInvalidItems("workers")
+	b.dropInvalidItems("applications")
 	b.dropInvalidItems("rules")
 	without := b.newRedactor()
 	for i := range b.Items {

@@ -15,9 +15,9 @@ import (
 
 // A single invalid value would keep quorate from starting, so anything that `config check` would
 // reject is omitted and reported. Builder.Set does this for scalar values, and this file does it
-// for rules and workers.
+// for rules, workers and applications.
 
-// dropInvalidItems removes the items that quorate would reject from shared.rules or shared.workers.
+// dropInvalidItems removes the items that quorate would reject from a list in shared, such as rules.
 func (b *Builder) dropInvalidItems(list string) {
 	at := b.Doc.Get("shared." + list)
 	if at == nil {

@@ -14,28 +14,28 @@ mcmp:
     - address: 10.1.0.5:6666
   allowed_cidrs: [10.1.0.0/16] # sites-enabled/workers.conf:4
 traffic:
-  timeouts:
-    body: 300s # apache2.conf:3
-    write: 300s # apache2.conf:3
-    idle: 5s # apache2.conf:6
-    header: 40s # mods-enabled/reqtimeout.conf:1
-  limits:
-    requests_per_connection: 100 # apache2.conf:5
   listeners:
     # ports.conf:1
     - address: ":80"
+  timeouts:
+    idle: 5s # apache2.conf:6
+    header: 40s # mods-enabled/reqtimeout.conf:1
+    body: 300s # apache2.conf:3
+    write: 300s # apache2.conf:3
+  limits:
+    requests_per_connection: 100 # apache2.conf:5
   path:
     merge_slashes: true # MergeSlashes defaults to On in httpd
     dot_segments: decode # httpd resolves /../ in paths
   underscores_in_headers: true # httpd forwards headers with underscores in their names
 upstream:
+  response_timeout_default: 300s # apache2.conf:3
   http:
     preserve_host: false # ProxyPreserveHost defaults to Off in httpd
   tls:
     verify: none # SSLProxyVerify defaults to none in httpd
   upgrade:
     protocols: [] # httpd does not proxy WebSockets without EnableWsTunnel
-  response_timeout_default: 300s # apache2.conf:3
 shared:
   rules:
     # mods-enabled/status.conf:2: SetHandler server-status

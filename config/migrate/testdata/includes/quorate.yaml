@@ -14,9 +14,6 @@ mcmp:
     - address: ":6666"
   allowed_cidrs: [10.20.0.0/16, 127.0.0.0/8, "::1/128"] # sites-enabled/010-cluster.conf:4
 traffic:
-  timeouts:
-    header: 40s # mods-enabled/reqtimeout.conf:1
-  body_min_rate: 1000B/s # mods-enabled/reqtimeout.conf:1
   listeners:
     # ports.conf:1
     - address: ":80"
@@ -24,6 +21,9 @@ traffic:
     # ports.conf:3
     - address: ":443"
       proxy_protocol: true
+  timeouts:
+    header: 40s # mods-enabled/reqtimeout.conf:1
+  body_min_rate: 1000B/s # mods-enabled/reqtimeout.conf:1
   path:
     encoded_slash: keep # sites-enabled/000-users.conf:4
     dot_segments: decode # httpd resolves /../ in paths

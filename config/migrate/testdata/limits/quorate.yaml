@@ -16,16 +16,19 @@ mcmp:
     - address: 10.0.0.1:6666
   allowed_cidrs: [10.0.0.0/24] # httpd.conf:60
 traffic:
-  timeouts:
-    idle: 15s # httpd.conf:5
-    body: 30s # httpd.conf:7
-    write: 30s # httpd.conf:7
   limits:
+    body_bytes: 10240KiB # httpd.conf:11
     requests_per_connection: 1000 # httpd.conf:6
     request_line_bytes: 16380 # httpd.conf:8
     header_bytes: 65520 # httpd.conf:9
     headers: 80 # httpd.conf:10
-    body_bytes: 10240KiB # httpd.conf:11
+  listeners:
+    # httpd.conf:2
+    - address: ":80"
+  timeouts:
+    idle: 15s # httpd.conf:5
+    body: 30s # httpd.conf:7
+    write: 30s # httpd.conf:7
   http2:
     max_concurrent_streams: 50 # httpd.conf:12
   path:
@@ -33,22 +36,19 @@ traffic:
     encoded_slash: decode # httpd.conf:24
     dot_segments: decode # httpd resolves /../ in paths
   disallowed_methods: [] # httpd.conf:26
-  listeners:
-    # httpd.conf:2
-    - address: ":80"
   underscores_in_headers: true # httpd forwards headers with underscores in their names
 upstream:
-  ajp:
-    max_packet_bytes: 20KiB # httpd.conf:27
+  response_timeout_default: 30s # httpd.conf:7
   forwarded:
     x_forwarded: false # httpd.conf:30
+  ajp:
+    max_packet_bytes: 20KiB # httpd.conf:27
   http:
     preserve_host: false # ProxyPreserveHost defaults to Off in httpd
   tls:
     verify: none # SSLProxyVerify defaults to none in httpd
   upgrade:
     protocols: [] # httpd does not proxy WebSockets without EnableWsTunnel
-  response_timeout_default: 30s # httpd.conf:7
 shared:
   rules:
     # httpd.conf:47: SecRuleEngine On

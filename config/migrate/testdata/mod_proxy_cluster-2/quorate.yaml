@@ -14,9 +14,6 @@ mcmp:
     - address: ":6666"
   allowed_cidrs: [10.0.0.0/8, 127.0.0.0/8, "::1/128"] # httpd.conf:36
 traffic:
-  timeouts:
-    body: 120s # httpd.conf:13
-    write: 120s # httpd.conf:13
   listeners:
     # httpd.conf:2
     - address: ":8080"
@@ -26,24 +23,27 @@ traffic:
         cert_file: /etc/pki/tls/certs/www.crt
         key_file: /etc/pki/tls/private/www.key
         chain_file: /etc/pki/tls/certs/chain.crt
+  timeouts:
+    body: 120s # httpd.conf:13
+    write: 120s # httpd.conf:13
   path:
     merge_slashes: true # MergeSlashes defaults to On in httpd
     dot_segments: decode # httpd resolves /../ in paths
   underscores_in_headers: true # httpd forwards headers with underscores in their names
 upstream:
-  response_timeout_default: 90s # httpd.conf:14
   health:
-    interval: 15s # httpd.conf:22
     remove_after: 600s # httpd.conf:17
     probe: get # httpd.conf:22
-    fails: 3 # httpd.conf:22
     path: /health # httpd.conf:22
-  upgrade:
-    protocols: [websocket, "*"] # httpd.conf:27
+    interval: 15s # httpd.conf:22
+    fails: 3 # httpd.conf:22
   ajp:
     secret_file: /etc/quorate/ajp-secret # httpd.conf:28
   http:
     max_response_header_bytes: 128KiB # httpd.conf:29
+  response_timeout_default: 90s # httpd.conf:14
+  upgrade:
+    protocols: [websocket, "*"] # httpd.conf:27
   tls:
     verify: none # SSLProxyVerify defaults to none in httpd
 shared:

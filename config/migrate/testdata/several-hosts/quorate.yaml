@@ -28,12 +28,6 @@ upstream:
   upgrade:
     protocols: [] # httpd does not proxy WebSockets without EnableWsTunnel
 shared:
-  max_attempts: 2 # httpd.conf:32
-  applications:
-    # httpd.conf:48
-    - context: /
-      balancer: clusterb
-      balancing: least_requests
   workers:
     # httpd.conf:48
     - name: b1

@@ -42,12 +42,12 @@ traffic:
   underscores_in_headers: true # httpd forwards headers with underscores in their names
 upstream:
   tls:
+    verify: ca # httpd.conf:6
     ca_file: /etc/pki/workers-ca.pem # httpd.conf:10
     cert_file: /etc/pki/proxy.pem # httpd.conf:11
     key_file: /etc/pki/proxy.pem # httpd.conf:11
-    min_version: "1.3" # httpd.conf:12
     chain_file: /etc/pki/proxy-chain.pem # httpd.conf:17
-    verify: ca # httpd.conf:6
+    min_version: "1.3" # httpd.conf:12
   http:
     preserve_host: false # ProxyPreserveHost defaults to Off in httpd
   upgrade:
