@@ -176,6 +176,7 @@ func (x *comparison) run(ctx context.Context) (*compare.Report, error) {
 			}
 		}
 		compare.AddHTTPD(derived, r.Items, x.input.Root, x.hosts...)
+		x.Removed = compare.RemovedPaths(r.Items)
 	}
 	for _, name := range x.logs {
 		in := x.stdin

@@ -16,6 +16,7 @@ const (
 	deniedNowServed = "denied_now_served"
 	nowServed       = "now_served"
 	otherStatus     = "status"
+	intermittent    = "intermittent"
 	redirectTarget  = "redirect_target"
 	securityHeader  = "security_header"
 	cachingHeader   = "caching_header"
@@ -25,7 +26,7 @@ const (
 // kinds lists the kinds of difference with their titles, the most serious first.
 var kinds = [][2]string{
 	{deniedNowServed, "Denied before, served now"}, {nowServed, "Not served before, served now"}, {otherStatus, "Status"},
-	{redirectTarget, "Redirect target"}, {securityHeader, "Security header"}, {cachingHeader, "Caching header"}, {mediaType, "Media type"},
+	{intermittent, "Intermittent"}, {redirectTarget, "Redirect target"}, {securityHeader, "Security header"}, {cachingHeader, "Caching header"}, {mediaType, "Media type"},
 }
 
 // comparedHeaders maps each header that is compared to its kind of difference.

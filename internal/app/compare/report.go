@@ -16,6 +16,7 @@ type Report struct {
 	Remaining int        `json:"remaining"` // further requests, not compared because a proxy became unreachable
 	Different int        `json:"different"`
 	Varying   int        `json:"varying"`           // requests whose differences a repetition did not confirm
+	Intended  int        `json:"intended"`          // requests for httpd's own pages, which quorate does not serve
 	Failed    int        `json:"failed"`            // requests without a response, or with the same gateway error, from both proxies
 	Failure   string     `json:"failure,omitempty"` // the last of those, with the error
 	Sampled   bool       `json:"sampled"`           // there were more distinct requests than were sent
@@ -99,6 +100,8 @@ func (rep *Report) Print(w io.Writer, colour textfmt.Colour) {
 			paint = colour.Red
 		case securityHeader, cachingHeader:
 			title += " " + g.Header
+		case intermittent:
+			title += " " + cmp.Or(g.Header, "status")
 		}
 		fmt.Fprintf(w, "%s: %s\n", paint(title), requests(g.Count))
 		shown := g.Examples[:min(len(g.Examples), maxPrintedExamples)]
@@ -125,6 +128,9 @@ func (rep *Report) Print(w io.Writer, colour textfmt.Colour) {
 	}
 	if rep.Varying > 0 {
 		fmt.Fprintf(w, "Ignored %s whose responses differ only in values that vary.\n", requests(rep.Varying))
+	}
+	if rep.Intended > 0 {
+		fmt.Fprintf(w, "Ignored %s for httpd's status pages and default aliases, which quorate migrate leaves out.\n", requests(rep.Intended))
 	}
 	if rep.Failed > 0 {
 		fmt.Fprintf(w, "Both proxies failed for %s, such as %s\n", requests(rep.Failed), rep.Failure)

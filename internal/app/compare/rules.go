@@ -51,6 +51,14 @@ func (o *Options) RulesOf(cfg *config.Config, text []byte) func(Request, netip.A
 				rules = append(rules, Rule{key, textfmt.Plain(s.Detail), textfmt.Plain(sources[key])})
 			}
 		}
+		if len(rules) == 0 && hasEncodedBackslash(r.Target) {
+			rules = append(rules, Rule{Key: "shared.rules[].encoded_backslash", Detail: "a path with %5C receives 400 unless a rule has encoded_backslash: keep"})
+		}
 		return rules
 	}
+}
+
+func hasEncodedBackslash(target string) bool {
+	path, _, _ := strings.Cut(target, "?")
+	return strings.Contains(strings.ToUpper(path), "%5C")
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"slices"
 	"sync"
 	"time"
 
@@ -22,6 +21,9 @@ type Options struct {
 	TLS      *tls.Config
 	Progress func(done int)
 
+	// Removed lists the path prefixes that `quorate migrate` leaves out on purpose.
+	Removed []string
+
 	// Rules returns the rules of the new proxy that apply to a request. It can be nil.
 	Rules func(r Request, client netip.Addr) []Rule
 }
@@ -30,7 +32,7 @@ type Options struct {
 // responded, counts as unreachable. Later failures are differences.
 const maxFailures = 5
 
-// Run sends each request to both proxies, and repeats it once if the responses differ. If a proxy
+// Run sends each request to both proxies, and repeats it if the responses differ. If a proxy
 // becomes unreachable, it returns an error and the report of the requests up to that point.
 func Run(ctx context.Context, o Options, requests []Request) (*Report, error) {
 	var last time.Time
@@ -79,14 +81,14 @@ func Run(ctx context.Context, o Options, requests []Request) (*Report, error) {
 		if found == nil {
 			continue
 		}
-		again, err := sendToBoth(r)
+		if o.isIntended(r, got) {
+			report.Intended++
+			continue
+		}
+		found, err = o.confirm(r, got, found, sendToBoth)
 		if err != nil {
 			return report, err
 		}
-		repeated := o.differences(r, again[0], again[1])
-		found = slices.DeleteFunc(found, func(first difference) bool {
-			return first.kind != deniedNowServed && !slices.ContainsFunc(repeated, func(d difference) bool { return d.confirms(first) })
-		})
 		if len(found) == 0 {
 			report.Varying++
 			continue

@@ -5,6 +5,8 @@
 //	sample.go               keeps a bounded selection of them
 //	client.go               sends one request to one proxy
 //	differences.go          compares two responses
+//	repetition.go           repeats a request to tell differences from values that vary
+//	intended.go             recognizes the differences that a migration creates on purpose
 //	rules.go                finds the rules of the new proxy that apply to a request
 //	run.go, report.go       send all requests, and group and print the differences
 package compare

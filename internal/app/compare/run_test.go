@@ -1,0 +1,106 @@
+package compare
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/fstest"
+	"time"
+
+	"github.com/quorate/quorate/config"
+	"github.com/quorate/quorate/config/migrate"
+)
+
+// cyclingProxy returns a proxy that cycles through responses, each a status or a value of X-Frame-Options.
+func cyclingProxy(t *testing.T, responses string) Proxy {
+	var sent atomic.Int64
+	all := strings.Fields(responses)
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		next := all[int(sent.Add(1)-1)%len(all)]
+		status, isStatus := map[string]int{"200": 200, "403": 403, "404": 404, "500": 500}[next]
+		if !isStatus {
+			status = http.StatusOK
+			w.Header().Set("X-Frame-Options", next)
+		}
+		w.WriteHeader(status)
+	}))
+	t.Cleanup(s.Close)
+	p, err := ParseProxy(s.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+// outcomeOf compares one request, and returns the kinds of its differences or why it was ignored.
+func outcomeOf(t *testing.T, old, now, target string, removed ...string) (outcome string) {
+	o := Options{Old: cyclingProxy(t, old), New: cyclingProxy(t, now), Headers: []string{"Accept: */*"}, Timeout: time.Minute, Progress: func(int) {}, Removed: removed}
+	report, err := Run(t.Context(), o, []Request{{"GET", "h", target}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, g := range report.Groups {
+		outcome += g.Kind
+	}
+	return outcome + strings.Repeat("varying", report.Varying) + strings.Repeat("intended", report.Intended)
+}
+
+func TestDifferenceThatOnlyTheNewProxyVariesInIsReported(t *testing.T) {
+	for _, c := range [][3]string{ // the responses of the old and the new proxy, and the outcome
+		{"200", "404", otherStatus},
+		{"200", "404 200", intermittent},
+		{"200 500", "404 500", intermittent},
+		{"DENY", "200 DENY", intermittent},
+		{"200 200 200 500", "500 200", "varying"},
+		{"500 200 200 200 200 200", "200", "varying"},
+		{"a b", "c d", "varying"},
+	} {
+		if got := outcomeOf(t, c[0], c[1], "/"); got != c[2] {
+			t.Errorf("%s and %s: got %q, want %q", c[0], c[1], got, c[2])
+		}
+	}
+}
+
+func TestRemovedPagesAreIgnoredOnlyWhileTheyAreRefused(t *testing.T) {
+	const text = `Listen 80
+Alias /icons/ "/usr/share/apache2/icons/"
+Alias /hidden /srv/hidden
+ProxyPass /hidden http://127.0.0.1:8081/hidden
+<Location /server-status>
+SetHandler server-status
+</Location>
+<Location /app>
+SetHandler None
+</Location>
+`
+	converted, err := migrate.Convert(fstest.MapFS{"httpd.conf": {Data: []byte(text)}}, []string{"httpd.conf"}, migrate.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range [][4]string{ // the target, both responses and the outcome
+		{"/server-status?auto", "200", "404", "intended"},
+		{"/icons/a.gif", "200", "404", "intended"},
+		{"/server-status", "403", "200", deniedNowServed},
+		{"/server-statusx", "200", "404", otherStatus},
+		{"/hidden", "200", "404", otherStatus},
+		{"/app", "200", "404", otherStatus},
+	} {
+		if got := outcomeOf(t, c[1], c[2], c[0], RemovedPaths(converted.Items)...); got != c[3] {
+			t.Errorf("%s: got %q, want %q", c[0], got, c[3])
+		}
+	}
+}
+
+func TestEncodedBackslashIsExplained(t *testing.T) {
+	cfg, err := config.Load(config.Source{Set: []string{"replica.name=x"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	rules := new(Options).RulesOf(cfg, nil)(Request{"GET", "h", "/user/CORP%5cann"}, netip.IPv6Loopback())
+	if len(rules) != 1 || !strings.Contains(rules[0].Key+rules[0].Detail, "encoded_backslash") {
+		t.Errorf("rules: %v", rules)
+	}
+}
