@@ -65,6 +65,8 @@ func TestBalancersBelongToTheirHost(t *testing.T) {
 			want: map[string]string{"shared.workers": "{name: n2, url: ajp://10.0.0.2, contexts: [/], balancer: nodes}"}},
 		{name: "that of another host", text: virtualHost("a", one+toNodes) + virtualHost("b", toNodes), manual: "ProxyPass", want: map[string]string{
 			"shared.rules": "{hosts: [a *], action: route, balancer: nodes-a}\n{hosts: [b], action: route, balancer: nodes}"}},
+		{name: "a disabled member without failover", warning: "despite nofailover",
+			text: balancerSection("nodes", "ajp://10.0.0.1 route=n1", "ajp://10.0.0.2 route=n2 status=+D") + toNodes + " stickysession=JSESSIONID nofailover=On"},
 		{name: "a draining member", text: balancerSection("nodes", "ajp://10.0.0.1 route=n1", "ajp://10.0.0.2 route=n2 status=+N") + toNodes, warning: "draining member",
 			want: map[string]string{"shared.workers": first + "\n{name: n2, url: ajp://10.0.0.2, contexts: [/], balancer: nodes, load: 0}"}},
 	})

@@ -323,11 +323,12 @@ func (p *balancer) applyParams(d *source.Directive, params []string) (notes []st
 // reportBalancers adds a report entry for each BalancerMember, and reports the routes to balancers
 // of other hosts.
 func (c *converter) reportBalancers(s *server) {
-	used := map[*member]bool{}
+	used, forced := map[*member]bool{}, map[*member]bool{}
 	for _, h := range append([]*host{s.main}, s.hosts...) {
 		for _, view := range h.views {
 			for _, m := range view.members {
 				used[m] = true
+				forced[m] = forced[m] || view.settings[keyForce].value == "true"
 			}
 		}
 	}
@@ -336,6 +337,7 @@ func (c *converter) reportBalancers(s *server) {
 		case p.direct || len(p.members) == 0: // the entry of the ProxyPass covers a direct worker
 		case used[p.members[0]]:
 			p.reportMembers(c)
+			c.warnOfOmittedSessions(p, forced)
 			if main != nil && len(main.members) == 0 {
 				c.Note(p.members[0].d, result.Manual, "shared.workers", "the main server also refers to this balancer, so httpd ignored these members, but quorate uses them: move the main server's directives into the virtual hosts")
 			}
@@ -348,6 +350,15 @@ func (c *converter) reportBalancers(s *server) {
 	}
 	for _, from := range s.misdirected {
 		c.MarkManual(from, "these requests fail, as in httpd, because only another virtual host defines this balancer")
+	}
+}
+
+// warnOfOmittedSessions warns that nofailover does not hold back the sessions of a disabled member.
+func (c *converter) warnOfOmittedSessions(p *balancer, forced map[*member]bool) {
+	for _, m := range p.members {
+		if m.disabled && m.route != "" && forced[m] {
+			c.Warn("%s: this disabled member is omitted, so its sessions move to other workers despite nofailover", m.d.Where())
+		}
 	}
 }
 
