@@ -31,9 +31,13 @@ func RemovedPaths(items []migrate.Item) (prefixes []string) {
 	return slices.DeleteFunc(prefixes, func(p string) bool { return !strings.HasPrefix(p, "/") || p == "/" })
 }
 
-// isIntended reports whether the new proxy only refuses a path that the conversion has removed.
+// isIntended reports whether the new proxy only refuses a path that the conversion has removed. That
+// includes the .ht files, which httpd denies and quorate treats as missing, like all dot files.
 func (o *Options) isIntended(r Request, got [2]response) bool {
 	path, _, _ := strings.Cut(r.Target, "?")
+	if strings.HasPrefix(path[strings.LastIndex(path, "/"):], "/.ht") && got[0].status == http.StatusForbidden && got[1].status == http.StatusNotFound {
+		return true
+	}
 	refused := got[1].status == http.StatusNotFound || got[1].status == http.StatusForbidden
 	return refused && slices.ContainsFunc(o.Removed, func(prefix string) bool { return ruletext.Within(path, prefix) })
 }

@@ -130,7 +130,7 @@ func (rep *Report) Print(w io.Writer, colour textfmt.Colour) {
 		fmt.Fprintf(w, "Ignored %s whose responses differ only in values that vary.\n", requests(rep.Varying))
 	}
 	if rep.Intended > 0 {
-		fmt.Fprintf(w, "Ignored %s for httpd's status pages and default aliases, which quorate migrate leaves out.\n", requests(rep.Intended))
+		fmt.Fprintf(w, "Ignored %s for httpd's status pages, default aliases and .ht files, which quorate does not serve.\n", requests(rep.Intended))
 	}
 	if rep.Failed > 0 {
 		fmt.Fprintf(w, "Both proxies failed for %s, such as %s\n", requests(rep.Failed), rep.Failure)

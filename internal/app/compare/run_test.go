@@ -85,6 +85,9 @@ SetHandler None
 		{"/icons/a.gif", "200", "404", "intended"},
 		{"/server-status", "403", "200", deniedNowServed},
 		{"/server-statusx", "200", "404", otherStatus},
+		{"/a/.htaccess", "403", "404", "intended"},
+		{"/a/.htaccess", "403", "200", deniedNowServed},
+		{"/a/.git", "403", "404", otherStatus},
 		{"/hidden", "200", "404", otherStatus},
 		{"/app", "200", "404", otherStatus},
 	} {
