@@ -46,15 +46,21 @@ func TestCheckGeneratedRegressions(t *testing.T) {
 	testConfigs(t, 0, uint64(5*len(all)), func(seed uint64) configuration { // each with five sets of requests
 		lines := strings.Split(all[seed/5], " ; ")
 		return parseLines(&lines)
-	})
+	}, configuration.requests)
 }
 
 func testGeneratedConfigs(t *testing.T, first, count uint64) {
-	fmt.Sscanf(os.Getenv("QUORATE_SEEDS"), "%d,%d", &first, &count)
-	testConfigs(t, first, count, readGrammar(t).generate)
+	first, count = selectSeeds(first, count)
+	testConfigs(t, first, count, readGrammar(t).generate, configuration.requests)
 }
 
-func testConfigs(t *testing.T, first, count uint64, generate func(seed uint64) configuration) {
+// selectSeeds returns the seeds in QUORATE_SEEDS, or else the given ones.
+func selectSeeds(first, count uint64) (uint64, uint64) {
+	fmt.Sscanf(os.Getenv("QUORATE_SEEDS"), "%d,%d", &first, &count)
+	return first, count
+}
+
+func testConfigs(t *testing.T, first, count uint64, generate func(seed uint64) configuration, requestsFor func(configuration, uint64) []*testRequest) {
 	if !isIsolated(t) {
 		return
 	}
@@ -63,12 +69,12 @@ func testConfigs(t *testing.T, first, count uint64, generate func(seed uint64) c
 	var exact, requests, failed int
 	var benches sync.WaitGroup
 	seeds := make(chan uint64)
-	for i := range 16 { // a replica waits a second for its first election
+	for i := range benchCount {
 		b := &bench{lab: lab, dir: fmt.Sprintf("/srv/run/%d", i), old: fmt.Sprintf("127.1.%d.1", i), new: fmt.Sprintf("127.1.%d.2", i)}
 		benches.Go(func() {
 			for seed := range seeds {
 				c := generate(seed)
-				all := c.requests(seed)
+				all := requestsFor(c, seed)
 				whole := b.try(c, all)
 				last, sent := whole, whole.sent
 				for rounds := 0; last.fault == nil && last.manual != nil && rounds < 3; rounds++ {
@@ -84,7 +90,7 @@ func testConfigs(t *testing.T, first, count uint64, generate func(seed uint64) c
 					last = b.minimize(last)
 					t.Errorf("seed %d: %s\n%s", seed, last.fault, last.config)
 				} else if last.fault != nil {
-					t.Errorf("seed %d: %s", seed, last.fault)
+					t.Errorf("seed %d: %s\n%s", seed, last.fault, last.config)
 				}
 			}
 		})
@@ -99,6 +105,10 @@ func testConfigs(t *testing.T, first, count uint64, generate func(seed uint64) c
 
 // maxMinimized limits the configurations that one run minimizes.
 var maxMinimized = cmp.Or(func() (n int) { n, _ = strconv.Atoi(os.Getenv("QUORATE_MINIMIZE")); return n }(), 10)
+
+// benchCount is the number of configurations that run at once. Each replica waits a second for its
+// first election. On a busy host, set QUORATE_BENCHES lower, or healthy workers exceed short timeouts.
+var benchCount = cmp.Or(func() (n int) { n, _ = strconv.Atoi(os.Getenv("QUORATE_BENCHES")); return n }(), 16)
 
 // isIsolated reports whether the test has its own network and mounts, in which every IPv4 address is local
 // and /srv is empty. If not, it runs the test again in such namespaces.
@@ -123,8 +133,9 @@ type lab struct{ *site }
 func newLab(t *testing.T) *lab {
 	l := &lab{&site{t: t, ports: map[string]int{"80": 80, "443": 443, "8080": 8080}, ca: testcert.New("First")}}
 	for port, name := range map[int]string{8081: "first", 8082: "second", 8009: "ajp", 8011: "pool1", 8012: "pool2"} {
-		listenEchoWorker(t, name, fmt.Sprint("127.0.0.1:", port))
+		listenEchoWorker(t, name, fmt.Sprint("127.0.0.1:", port), workerCondition{})
 	}
+	l.startMembers()
 	files := map[string]string{
 		"auth/users":     "ann:{SHA}5en6G6MezRroT3XKqkdPOmY/BfQ=\n",
 		"tls/first.pem":  string(l.ca.CertPEM()),
@@ -235,6 +246,9 @@ func (b *bench) startHTTPD(c configuration) (configuration, *localcluster.Proces
 				before += fmt.Sprintf("LoadModule %s_module /usr/lib/apache2/modules/mod_%[1]s.so\n", m)
 			}
 		}
+		if strings.Contains(text, "hcmethod") {
+			before += "LoadModule proxy_hcheck_module /usr/lib/apache2/modules/mod_proxy_hcheck.so\n"
+		}
 		before += "ServerLimit 1\nStartServers 1\nThreadsPerChild 8\nMaxRequestWorkers 8\nMinSpareThreads 1\nAsyncRequestWorkerFactor 50\nKeepAliveTimeout 60\nMaxKeepAliveRequests 0\n"
 		if strings.Contains(text, "Jk") {
 			before += fmt.Sprintf("JkLogFile /dev/null\nJkShmFile %s/jk\n", b.dir)
@@ -310,7 +324,12 @@ func (b *bench) try(c configuration, requests []*testRequest) (t trial) {
 		"--set", "admin.address="+replica.Admin, "--set", "mcmp.listeners="+b.new+":6666", "--set", "log.output=stderr", "--set", "access_log.output=/dev/null"), b.dir+"/quorate.log")
 	b.must(err)
 	defer p.Kill()
-	if err := b.await(p, func() error { return checkServing(replica, strings.Count(m.YAML, " url: ")) }); err != nil {
+	workers := strings.Count(m.YAML, " url: ")
+	usable := workers
+	if strings.Contains(c.String(), " route=") { // generateBalancers also lists servers that fail
+		usable = 0
+	}
+	if err := b.await(p, func() error { return checkServing(replica, workers, usable) }); err != nil {
 		t.fault = &fault{what: "quorate does not start", detail: p.Said(3)}
 		return t
 	}
@@ -323,8 +342,18 @@ func (b *bench) try(c configuration, requests []*testRequest) (t trial) {
 	new.names = old.names
 	defer old.closeIdle()
 	defer new.closeIdle()
+	if usable < workers {
+		<-time.After(checkDelay)
+	}
 	for _, r := range requests {
 		t.sent++
+		if r.repeated {
+			t.fault = compareDestinations(c, r, old, new, exact, m.Warnings)
+			if t.fault != nil {
+				break
+			}
+			continue
+		}
 		// A difference must repeat, because httpd can close a connection just as it is reused.
 		for range 2 {
 			before := old.observe(r)
@@ -349,10 +378,10 @@ func (b *bench) httpdHasCrashed() bool {
 	return strings.Contains(string(log), "exit signal Segmentation fault")
 }
 
-// checkServing returns nil once a new replica has stored its rules and the given number of workers.
-func checkServing(r *localcluster.Replica, workers int) error {
+// checkServing returns nil once a new replica has stored its rules and the given numbers of workers.
+func checkServing(r *localcluster.Replica, workers, usable int) error {
 	status, err := r.Status(context.Background())
-	if err == nil && (!status.Replica.Ready || status.Cluster.ID == "" || status.Workers.Total < workers || status.Workers.Usable < workers) {
+	if err == nil && (!status.Replica.Ready || status.Cluster.ID == "" || status.Workers.Total < workers || status.Workers.Usable < usable) {
 		<-time.After(100 * time.Millisecond) // 16 benches that poll quickly would use a core
 		return errors.New("not ready")
 	}

@@ -160,7 +160,8 @@ func (gr *grammar) generate(seed uint64) (c configuration) {
 	// Most hosts serve something on all paths, so that the other directives have an effect.
 	served := func() configuration {
 		lines := strings.Split(g.expand(g.oneOf("ProxyPass / @backend/", "DocumentRoot /srv/www", "DocumentRoot /srv/www ; ProxyPass @path @backend@=",
-			"DocumentRoot /srv/www ; JkMount /*.jsp app", "ProxyPass @path @backend@=")), " ; ")
+			"DocumentRoot /srv/www ; JkMount /*.jsp app", "ProxyPass @path @backend@=",
+			"<Proxy balancer://own> ; BalancerMember "+g.oneOf("http://127.0.0.1:8081", "http://127.0.0.1:8082", "ajp://127.0.0.1:8009")+" ; </Proxy> ; ProxyPass / balancer://own/")), " ; ")
 		return parseLines(&lines)
 	}
 	hosts := []int{0, 1, 1, 2, 2, 3}[g.IntN(6)]

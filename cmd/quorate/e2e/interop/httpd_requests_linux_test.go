@@ -32,6 +32,8 @@ type testRequest struct {
 	Certificate bool              // present a client certificate
 	Session     bool              // repeat the request with the cookies of the first response
 	Status      int               // status expected from httpd; verifies that httpd.conf works as intended
+
+	repeated bool // compare the workers that repetitions reach, instead of one response
 }
 
 func (r *testRequest) String() string {

@@ -16,6 +16,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/quorate/quorate/internal/testutil/testcert"
 	"github.com/quorate/quorate/proxy/ajp/ajptest"
@@ -48,20 +49,29 @@ type echoWorker struct {
 	port  int
 	cert  testcert.Certificate
 	group sync.WaitGroup
+	workerCondition
 }
+
+// workerCondition describes how well a worker runs.
+type workerCondition struct {
+	delay      time.Duration // of the response to a request with the query parameter slow
+	healthPath string        // the only path below healthPrefix that succeeds
+}
+
+const healthPrefix = "/member-check/"
 
 // startEchoWorker starts a worker. Its cleanup waits until its peers have closed their connections.
 func startEchoWorker(t *testing.T, name string) *echoWorker {
-	return listenEchoWorker(t, name, "127.0.0.1:0")
+	return listenEchoWorker(t, name, "127.0.0.1:0", workerCondition{})
 }
 
-func listenEchoWorker(t *testing.T, name, address string) *echoWorker {
+func listenEchoWorker(t *testing.T, name, address string, c workerCondition) *echoWorker {
 	t.Helper()
 	l, err := net.Listen("tcp", address)
 	if err != nil {
 		t.Fatal(err)
 	}
-	e := &echoWorker{t: t, name: name, port: l.Addr().(*net.TCPAddr).Port, cert: testcert.New("127.0.0.1")}
+	e := &echoWorker{t: t, name: name, port: l.Addr().(*net.TCPAddr).Port, cert: testcert.New("127.0.0.1"), workerCondition: c}
 	t.Cleanup(func() {
 		l.Close()
 		e.group.Wait()
@@ -193,6 +203,12 @@ func (e *echoWorker) buildResponse(r *receivedRequest) (status int, lines []stri
 	lines = []string{"Content-Type", "text/plain", "Content-Length", strconv.Itoa(len(page)), "Server", "Echo", "X-Powered-By", "Servlet", echoHeader, string(text)}
 	if n, err := strconv.Atoi(asked.Get("status")); err == nil {
 		status = n
+	}
+	if strings.Contains(r.Path, healthPrefix) && (e.healthPath == "" || !strings.HasSuffix(r.Path, e.healthPath)) {
+		status = http.StatusServiceUnavailable
+	}
+	if asked.Has("slow") {
+		<-time.After(e.delay)
 	}
 	if to := asked.Get("location"); to != "" {
 		if strings.HasPrefix(to, "/") { // make the redirect URL absolute, as Tomcat does
