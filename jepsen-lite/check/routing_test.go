@@ -55,6 +55,17 @@ func TestRequestsToStoppedApplicationsAreViolations(t *testing.T) {
 			s.addMessage("w1", "REMOVE /shop", "lb1")
 			s.addRequest("user1", get, "lb3", "", "w1")
 		}, nil},
+		{name: "removed, and provisional at this replica", build: func(s *runBuilder) {
+			s.addRequest("user1", get, "lb1", "", "w2")
+			s.addMessage("w1", "REMOVE /shop", "lb1")
+			s.add(history.Operation{Kind: history.Message, Who: "w1", What: "ENABLE /shop", Via: "lb3", Outcome: history.OK, Provisional: true})
+			s.addRequest("user1", get, "lb3", "", "w1")
+		}},
+		{"removed, and provisional at another replica", "reached w1, which must not receive requests for /shop since entry 11: REMOVE /shop", func(s *runBuilder) {
+			s.addMessage("w1", "REMOVE /shop", "lb1")
+			s.add(history.Operation{Kind: history.Message, Who: "w1", What: "ENABLE /shop", Via: "lb2", Outcome: history.OK, Provisional: true})
+			s.addRequest("user1", get, "lb3", "", "w1")
+		}, nil},
 		{"held by an operator", "reached w1, which must not receive requests for /shop since entry 11: HOLD", func(s *runBuilder) {
 			c := parseCommand("w1", "STOP *")
 			c.Op, c.Whole, c.Origin = 8, false, 2 // the values of fsm.OpHold and fsm.FromOperator

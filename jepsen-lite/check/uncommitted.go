@@ -23,8 +23,8 @@ func (f *analysis) mayRouteByUncommitted(o *history.Operation, worker string) bo
 }
 
 // override is a period in which a replica may have routed according to a message that it could not
-// commit. Without a leader, a replica rejects a worker's messages, but it still applies them locally
-// until the worker has registered its state again.
+// commit. Without a leader, a replica rejects a worker's messages or accepts them provisionally. It
+// applies them locally until the worker has registered its state again.
 type override struct {
 	span
 	enables bool   // the message was ENABLE, and not DISABLE, STOP or REMOVE
@@ -38,7 +38,7 @@ func (f *analysis) findOverrides() map[[2]string][]override {
 	for m := range f.operationsOf(history.Message) {
 		key := [2]string{m.Via, m.Who}
 		switch op, paths, _ := strings.Cut(m.What, " "); {
-		case m.Outcome != history.OK && op != fsm.EventConfig && op != fsm.EventStatus:
+		case (m.Outcome != history.OK || m.Provisional) && op != fsm.EventConfig && op != fsm.EventStatus:
 			o := override{span{m.Began, never}, op == fsm.EventEnable, paths}
 			if !m.Once {
 				pending[key]++

@@ -186,6 +186,8 @@ type Operation struct {
 	Outcome  Outcome   `json:"outcome,omitempty"`
 	Note     string    `json:"note,omitempty"` // why the outcome is not OK
 
+	Provisional bool `json:"provisional,omitempty"` // a replica without a quorum accepted the message, and did not store it
+
 	Values map[string]float64 `json:"values,omitempty"` // resource use; set only in Measure operations
 }
 

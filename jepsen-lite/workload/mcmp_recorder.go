@@ -49,8 +49,10 @@ func (c *tappedConn) Read(b []byte) (int, error) {
 	defer c.mu.Unlock()
 	if c.message != nil {
 		c.reply = append(c.reply, b[:n]...)
-		if line, _, whole := bytes.Cut(c.reply, []byte("\r\n")); whole {
+		if head, _, whole := bytes.Cut(c.reply, []byte("\r\n\r\n")); whole {
+			line, _, _ := bytes.Cut(head, []byte("\r\n"))
 			if bytes.Contains(line, []byte(" 200 ")) {
+				c.message.Provisional = bytes.Contains(head, []byte("\r\nAge: "))
 				c.finishMessage(history.OK, "")
 			} else {
 				c.finishMessage(history.Refused, string(line))
