@@ -74,6 +74,10 @@ func TestSelectRefusesOnlyDifferentWorkersUnderDifferentHosts(t *testing.T) {
 		{tomcats + " d=localhost", "localhost/", "d"},
 		{tomcats + " any=*", "git.example/", "g1 g2"},
 		{tomcats + " any=*", "wiki.example/", "any"},
+		{tomcats + " rest=*.example", "git.example/", "g1 g2"},
+		{tomcats + " rest=*.example", "wiki.example/", "rest"},
+		{"rest=*.example eu=*.eu.example", "shop.eu.example/", "eu"},
+		{"rest=*.example eu=*.eu.example", "*.example/", "rest"},
 	} {
 		var all []Deployment
 		for _, field := range strings.Fields(c.deployments) {

@@ -27,12 +27,14 @@ func SelectRollouts(s *fsm.State, id ID) (list []*fsm.Rollout) {
 	if !IsSiteName(id.Host) {
 		return slices.DeleteFunc(slices.Clone(all), func(r *fsm.Rollout) bool { return IsSiteName(r.Alias) })
 	}
+	var deployments []Deployment
 	for _, n := range s.Nodes() {
-		for _, d := range DeploymentsOf(n, id.Path) {
-			r := s.RolloutOn(n, d.Aliases, id.Path)
-			if r != nil && namesHost(d.Aliases, id.Host) && !slices.Contains(list, r) {
-				list = append(list, r)
-			}
+		deployments = append(deployments, DeploymentsOf(n, id.Path)...)
+	}
+	for _, d := range closestTo(id.Host, deployments) {
+		r := s.RolloutOn(s.Node(d.Worker), d.Aliases, id.Path)
+		if r != nil && !slices.Contains(list, r) {
+			list = append(list, r)
 		}
 	}
 	return list

@@ -3,6 +3,7 @@ package appid
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -62,8 +63,7 @@ const DefaultHost = "localhost"
 // site name, and others only if there is none. The alias "*" counts only if no deployment has the host.
 func (id ID) Select(all []Deployment) ([]Deployment, error) {
 	if IsSiteName(id.Host) {
-		named := filter(all, func(d Deployment) bool { return namesHost(d.Aliases, id.Host) })
-		if len(named) > 0 {
+		if named := closestTo(id.Host, all); len(named) > 0 {
 			return named, nil
 		}
 		return filter(all, func(d Deployment) bool { return slices.Contains(d.Aliases, "*") }), nil
@@ -85,6 +85,20 @@ func (id ID) Select(all []Deployment) ([]Deployment, error) {
 	}
 	slices.SortFunc(err.Candidates, ID.Compare)
 	return nil, err
+}
+
+// closestTo returns the deployments that receive the requests for a host: those with that alias, or else
+// those with the most specific wildcard for its domain.
+func closestTo(host string, all []Deployment) []Deployment {
+	name := fsm.CanonicalHost(host)
+	isName := func(alias string) bool { return fsm.CanonicalHost(alias) == name }
+	for domain, more := name, true; more; name = "*." + domain {
+		if found := filter(all, func(d Deployment) bool { return slices.ContainsFunc(d.Aliases, isName) }); len(found) > 0 {
+			return found
+		}
+		_, domain, more = strings.Cut(domain, ".")
+	}
+	return nil
 }
 
 func filter(list []Deployment, keep func(Deployment) bool) []Deployment {
