@@ -159,6 +159,9 @@ func TestAffinityCookieYieldsToTheApplication(t *testing.T) {
 		{"SID2=secret", true, false},
 		{"SID=", false, false},
 		{"SID=deleted; max-age=0", false, false},
+		{"SID=deleted; Max-Age=-1", false, false},
+		{"SID=deleted; Expires=Thu, 01 Jan 1970 00:00:00 GMT", false, false},
+		{"SID=deleted; expires=Thu, 01-Jan-1970 00:00:10 GMT", false, false},
 		{"SID=.a1", false, false},
 		{"SID=secret; Path=/x", false, true},
 	} {

@@ -2,7 +2,9 @@ package route
 
 import (
 	"bytes"
+	"net/http"
 	"strings"
+	"time"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/bytesconv"
@@ -41,21 +43,18 @@ func (d *Decision) YieldCookie(own []byte, setCookie string) (rest []byte, isNew
 		}
 	}
 	// An application can delete all cookies at a logout, or repeat those of the request.
-	if name == "" || name != d.Policy.OwnCookie || value == "" || value[0] == '.' || isDeletion(setCookie) || d.Context.setsCookie(name) {
+	if name == "" || name != d.Policy.OwnCookie || value == "" || value[0] == '.' || d.Context.setsCookie(name) || isDeletion(setCookie) {
 		return rest, false
 	}
 	d.Context.takenCookie.Store(&d.Policy.OwnCookie)
 	return rest, true
 }
 
-// isDeletion reports whether a Set-Cookie value has the attribute Max-Age=0.
+// isDeletion reports whether a Set-Cookie value has already expired (RFC 6265, section 5.3).
 func isDeletion(setCookie string) bool {
-	for attribute := range strings.SplitSeq(setCookie, ";") {
-		if strings.EqualFold(strings.TrimSpace(attribute), "Max-Age=0") {
-			return true
-		}
-	}
-	return false
+	_, attributes, _ := strings.Cut(setCookie, ";")
+	c, err := http.ParseSetCookie("name=;" + attributes) // the parser rejects some values that browsers accept
+	return err == nil && (c.MaxAge < 0 || c.MaxAge == 0 && !c.Expires.IsZero() && c.Expires.Before(time.Now()))
 }
 
 // setsCookie reports whether YieldCookie has seen the application set the named affinity cookie.
