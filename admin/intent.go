@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/syncutil"
 )
@@ -105,6 +106,9 @@ func (s *Server) intentCommands(st *fsm.State, route fsm.JVMRoute, op fsm.Op, q 
 		q.Reason = i.Hold.Reason
 	}
 	c := fsm.Command{Op: op, Route: route, Alias: q.Alias, Context: fsm.Path(q.Context)}
+	if op != fsm.OpRelease {
+		c.Alias = cmp.Or(aliasOfRolloutHold(st, &c), c.Alias)
+	}
 	switch {
 	case route == "":
 		c = appCommand(st, op, q)
@@ -118,6 +122,23 @@ func (s *Server) intentCommands(st *fsm.State, route fsm.JVMRoute, op fsm.Op, q 
 		return workerCommands(st, route, op)
 	}
 	return []fsm.Command{c}
+}
+
+// aliasOfRolloutHold returns the alias under which a rollout has drained or held the one context that c
+// selects, or "". A command with another alias, or without one, would add a second hold, which the next
+// rollout would not end.
+func aliasOfRolloutHold(st *fsm.State, c *fsm.Command) string {
+	n, i := st.Node(c.Route), st.Intent(c.Route)
+	if n == nil || i == nil || c.Alias == "" && len(appid.DeploymentsOf(n, c.Context)) > 1 {
+		return ""
+	}
+	selected := n.Context(c.Alias, c.Context)
+	for _, h := range i.Contexts {
+		if h.Hold.By == "rollout" && selected != nil && n.Context(h.Alias, h.Path) == selected {
+			return h.Alias
+		}
+	}
+	return ""
 }
 
 // previewIntent returns the result of the dry run of a drain, hold or release.

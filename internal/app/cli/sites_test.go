@@ -173,3 +173,18 @@ func TestChangesNameTheApplicationsThatBecomeUnavailable(t *testing.T) {
 	wantImpact("restore --yes "+backup, "git.example/")
 	wantImpact("workers remove sso-1", "sso.example/")
 }
+
+// This is the blue/green procedure of the manual, which names no host.
+func TestWaitingForARolloutsDrainDoesNotOutlastTheNextRollout(t *testing.T) {
+	s := servertest.Start(t)
+	for _, name := range []string{"blue", "green"} {
+		s.AddWorker(t, servertest.Worker{Name: name, Domain: name, Contexts: []string{"/shop"}, Alias: "localhost,shop.example"})
+	}
+	runAgainst(s, "rollout start /shop --to green --steps 100 --manual --no-wait").want(t, 0)
+	runAgainst(s, "rollout promote /shop").want(t, 0)
+	runAgainst(s, "rollout finish /shop").want(t, 0)
+	runAgainst(s, "drain --domain blue --context /shop --idle 0s").want(t, 0)
+	wantHolds(t, s, "", "blue/shop")
+	runAgainst(s, "rollout start /shop --to blue --steps 100 --manual --no-wait").want(t, 0)
+	wantHolds(t, s, "")
+}
