@@ -188,3 +188,15 @@ func TestWaitingForARolloutsDrainDoesNotOutlastTheNextRollout(t *testing.T) {
 	runAgainst(s, "rollout start /shop --to blue --steps 100 --manual --no-wait").want(t, 0)
 	wantHolds(t, s, "")
 }
+
+func TestResumedRollLeavesAnotherSiteOfTheWorkerInService(t *testing.T) {
+	s := servertest.Start(t)
+	for _, name := range []string{"w1", "w2"} {
+		s.AddWorker(t, servertest.Worker{Name: name, Contexts: []string{"/"}, Alias: "git.example", OtherHosts: []string{"sso.example"}})
+	}
+	runRoll(t, s, "--context git.example/ --only-context", func(string) bool { return false }).want(t, 1)
+	runRoll(t, s, "--context git.example/ --only-context --resume", func(worker string) bool {
+		wantHolds(t, s, "", worker+"/")
+		return true
+	}).want(t, 0, "to 2 workers")
+}

@@ -72,6 +72,9 @@ func (r *roll) plan(ctx context.Context) (queue []*rollWorker, err error) {
 			}
 			continue
 		}
+		if i := slices.IndexFunc(list.Workers, func(x admin.Worker) bool { return x.Route == w.name }); i >= 0 {
+			w.alias = r.aliasOn(list.Workers[i])
+		}
 		if r.onlyContext != (h.Context != "") && r.resume {
 			return nil, errors.New("--resume requires the same --only-context setting as the earlier run")
 		}
@@ -115,8 +118,11 @@ func (r *roll) isSameApplication(other appid.ID, worker string, all []admin.Work
 func (r *roll) aliasOn(w admin.Worker) string {
 	all := deploymentsAt([]admin.Worker{w}, r.ready.path)
 	selected, _ := r.application.Select(all) // one worker is never ambiguous
-	if len(all) > 1 && len(selected) == 1 {
+	switch {
+	case len(all) > 1 && len(selected) == 1:
 		return selected[0].Aliases[0]
+	case len(all) > 0 && len(selected) == 0: // an earlier run has undeployed the application
+		return r.application.Host
 	}
 	return ""
 }

@@ -21,6 +21,8 @@ type Worker struct {
 	Alias    string           // defaults to localhost
 	Balancer string           // defaults to shared.default_balancer
 	Handler  http.HandlerFunc // defaults to an empty response with status 200
+
+	OtherHosts []string // the aliases of further virtual hosts with the same contexts
 }
 
 // AddWorker starts a worker on a free loopback port and registers it over MCMP. When it returns,
@@ -53,8 +55,10 @@ func (s *Server) AddWorker(t testing.TB, w Worker) (stop func()) {
 	}
 	s.sendMCMP(t, "CONFIG", "/", w.Name, node).Want(t, http.StatusOK)
 	for _, path := range w.Contexts {
-		application := url.Values{"Alias": {cmp.Or(w.Alias, "localhost")}, "Context": {path}}
-		s.sendMCMP(t, "ENABLE-APP", "/", w.Name, application).Want(t, http.StatusOK)
+		for _, alias := range append([]string{cmp.Or(w.Alias, "localhost")}, w.OtherHosts...) {
+			application := url.Values{"Alias": {alias}, "Context": {path}}
+			s.sendMCMP(t, "ENABLE-APP", "/", w.Name, application).Want(t, http.StatusOK)
+		}
 	}
 	testenv.Eventually(t, "the replica reaches "+w.Name, func() bool {
 		reply := s.sendMCMP(t, "STATUS", "/", w.Name, url.Values{"Load": {"100"}})
