@@ -185,3 +185,16 @@ func TestAffinityCookieYieldsToTheApplication(t *testing.T) {
 		t.Errorf("with another name: sets %q, conflicts %v", own, w.table.CookieConflicts())
 	}
 }
+
+func TestWeakestVerificationIsTheLeastStrictOfAWorker(t *testing.T) {
+	w := newFixture()
+	w.start(t, 1, "localhost", 100, "/full", "/ca")
+	w.start(t, 2, "localhost", 100, "/full")
+	w.start(t, 3, "localhost", 100, "/ca", "/default")
+	w.setApplicationItems(t, fsm.Application{Context: "/full", VerifyWorkers: "full"}, fsm.Application{Context: "/ca", VerifyWorkers: "ca"})
+	for worker, want := range map[fsm.JVMRoute]string{"w1": "ca", "w2": "full", "w3": "none", "unknown": "none"} {
+		if got := w.table.WeakestVerification(worker, "none"); got != want {
+			t.Errorf("%s: %s, want %s", worker, got, want)
+		}
+	}
+}

@@ -131,3 +131,15 @@ func TestOnlyASessionIDMakesARequestDraining(t *testing.T) {
 		}
 	}
 }
+
+func TestUnnamedRolloutLeavesASiteInTheSameDomainAlone(t *testing.T) {
+	w := twoSites(t, func(_ string, c *fsm.NodeConfig) { c.Domain = "green" })
+	w.start(t, 1, "localhost", 100, "/")
+	r := fsm.Rollout{Path: "/", Unnamed: true, Balancer: "mycluster", Domain: "green", Plan: fsm.DefaultRolloutPlan()}
+	if res := w.apply(t, r.Command(fsm.RolloutStart, fsm.Figures{}))[0]; res.Code != fsm.OK {
+		t.Fatal(res.Mess)
+	}
+	if d := Decide(w.table, siteRequest("a", "")); d.Node == nil {
+		t.Errorf("the rollout at 0%% withholds the site's workers: %s", d.Why)
+	}
+}

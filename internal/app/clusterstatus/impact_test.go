@@ -1,0 +1,33 @@
+package clusterstatus
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
+)
+
+// impactOf returns the applications that an operator's command would make unavailable.
+func (c *modelCluster) impactOf(command fsm.Command) string {
+	in := c.input()
+	command.Origin = fsm.FromOperator
+	after, _ := fsm.Preview(in.State, command)
+	return strings.Join(appid.Strings(in.Impact(in.State, after)), " ")
+}
+
+func TestImpactDoesNotCountOnAnUnreachableWorker(t *testing.T) {
+	c, git := &modelCluster{t: t}, modelSite{"git", []string{"git.example"}}
+	c.reset()
+	git.start(c, 0)
+	git.start(c, 1)
+	for isCrashed, want := range map[bool]string{false: "", true: "git.example/"} {
+		clear(c.crashed)
+		if isCrashed {
+			c.crashed[git.worker(1)] = true
+		}
+		if got := c.impactOf(fsm.Command{Op: fsm.OpDrop, Route: git.worker(0)}); got != want {
+			t.Errorf("the other worker has crashed: %t; impact %q, want %q", isCrashed, got, want)
+		}
+	}
+}
