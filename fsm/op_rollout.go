@@ -312,8 +312,17 @@ func (t applier) releaseRolloutHolds(r *Rollout, route JVMRoute) {
 	t.c = &Command{Op: OpRelease, Route: route, Alias: r.Alias, Context: r.Path}
 	i := t.cloneIntent()
 	before := len(i.Contexts)
+	// An earlier rollout can have named the application by another of its aliases.
+	takesPart := func(alias string) bool {
+		n := t.registeredNode(route)
+		if t.Schema() < sitesSchema || n == nil {
+			return false
+		}
+		c := n.Context(alias, r.Path)
+		return c != nil && c == r.ContextOn(n)
+	}
 	i.Contexts = slices.DeleteFunc(i.Contexts, func(h ContextHold) bool {
-		return h.Path == r.Path && h.Hold.isByRollout() && sameAlias(cmp.Or(h.Alias, r.Alias), r.Alias)
+		return h.Path == r.Path && h.Hold.isByRollout() && (sameAlias(cmp.Or(h.Alias, r.Alias), r.Alias) || takesPart(h.Alias))
 	})
 	if len(i.Contexts) < before {
 		t.saveIntent(i, t.registeredNode(route))

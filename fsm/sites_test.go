@@ -98,3 +98,15 @@ func TestDistinctAliasesKeepTheDefaultsOfMachines(t *testing.T) {
 		}
 	}
 }
+
+func TestRolloutEndsADrainUnderAnotherAliasFromSchema6(t *testing.T) {
+	for schema, wantDrains := range map[uint16]int{5: 1, 6: 0} {
+		s := sitesState(t, schema)
+		s = applySites(t, s, OK, startSiteRollout(s, "git.example", "git-2"))
+		s = applySites(t, s, OK, s.Rollout("/").Command(RolloutRollBack, Figures{}))
+		s = applySites(t, s, OK, startSiteRollout(s, "localhost", "git-2"))
+		if got := s.Intents(); len(got) != wantDrains {
+			t.Errorf("schema %d: %d workers are drained, want %d", schema, len(got), wantDrains)
+		}
+	}
+}
