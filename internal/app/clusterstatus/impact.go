@@ -78,7 +78,8 @@ func (x service) isHeld(id appid.ID) bool {
 }
 
 // hasReplacement reports whether a context accepts new sessions for the application id. It
-// can have another identity, if its worker has further aliases.
+// can have another identity, if its worker has further aliases. A wildcard for the domain does not
+// count, because the cluster remembers the host name and keeps its requests from other sites.
 func (x service) hasReplacement(id appid.ID) bool {
 	if len(x.available[id]) > 0 {
 		return true
@@ -88,8 +89,10 @@ func (x service) hasReplacement(id appid.ID) bool {
 	} else if id.Host == "" {
 		return false // the sites that also have its default alias are other applications
 	}
+	isHost := func(alias string) bool { return id.Host == "" || alias == "*" || fsm.CanonicalHost(alias) == id.Host }
+	hasHost := func(d route.Deployment) bool { return slices.ContainsFunc(d.Aliases(), isHost) }
 	for other, deployments := range x.available {
-		if other.Path == id.Path && slices.ContainsFunc(deployments, func(o route.Deployment) bool { return id.Selects(o.Aliases(), other.Path) }) {
+		if other.Path == id.Path && slices.ContainsFunc(deployments, hasHost) {
 			return true
 		}
 	}

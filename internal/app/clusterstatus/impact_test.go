@@ -31,3 +31,15 @@ func TestImpactDoesNotCountOnAnUnreachableWorker(t *testing.T) {
 		}
 	}
 }
+
+func TestImpactCountsOnlyWorkersThatWouldReceiveTheRequests(t *testing.T) {
+	for aliases, want := range map[string]string{"*.example": "git.example/", "*": "", "a.example Git.Example": ""} {
+		c, git := &modelCluster{t: t}, modelSite{"git", []string{"git.example"}}
+		c.reset()
+		git.start(c, 0)
+		modelSite{"other", strings.Fields(aliases)}.start(c, 0)
+		if got := c.impactOf(fsm.Command{Op: fsm.OpDrop, Route: git.worker(0)}); got != want {
+			t.Errorf("beside %s: impact %q, want %q", aliases, got, want)
+		}
+	}
+}
