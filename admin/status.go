@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/overload"
 	"github.com/quorate/quorate/internal/base/problem"
 )
@@ -125,6 +126,7 @@ type Problem struct {
 // worker and application as far as s knows them. Without a leader, it omits steps that require one.
 func (s *Status) Advice(p Problem) string {
 	names := problem.Names{Replica: p.Replica, Worker: p.Worker, Context: p.Context, Alias: p.Alias}
+	names.OneSite = appid.IsSiteName(p.Alias) && (p.Code == problem.RolledBack || p.Code == problem.ApplicationFailing)
 	if u := s.Workers.unavailableFor(p); u != nil {
 		names.OneSite = u.Partial && slices.Contains(u.Hosts, p.Alias)
 		for _, worker := range u.Workers {

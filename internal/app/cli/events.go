@@ -161,7 +161,7 @@ func detailOf(e *admin.Event) string {
 		return fmt.Sprintf("replica %s (%s) removed", e.Peer, detail)
 	case e.Peer != "":
 		return strings.Join(textfmt.NonEmpty("replica "+e.Peer, detail), ": ")
-	case e.Alias != "" && (e.Op == fsm.EventDrain || e.Op == fsm.EventHold || e.Op == fsm.EventRelease):
+	case e.Alias != "" && (e.Op == fsm.EventDrain || e.Op == fsm.EventHold || e.Op == fsm.EventRelease || e.Op == fsm.EventRollout):
 		return strings.Join(textfmt.NonEmpty("only "+e.Alias, detail), ": ")
 	}
 	return detail

@@ -25,7 +25,9 @@ func (i *holdTarget) selectWorkers(ctx context.Context, g *globals, args []strin
 	}
 	var names, domains []string
 	for _, w := range list.Workers {
-		if i.Path == "" || hasApplication(w, i.application()) || orAway && w.Domain == i.domain {
+		// A worker without any context at the path may have undeployed it while it was held.
+		mayHaveHad := orAway && w.Domain == i.domain && !hasApplication(w, appid.ID{Path: i.application().Path})
+		if i.Path == "" || hasApplication(w, i.application()) || mayHaveHad {
 			if domains = append(domains, w.Domain); w.Domain == i.domain {
 				names = append(names, w.Route)
 			}

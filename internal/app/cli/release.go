@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/textfmt"
 	"github.com/spf13/cobra"
 )
@@ -116,7 +118,11 @@ func (i *holdTarget) activeHolds(ctx context.Context, g *globals) (all []holdTar
 		}
 		for _, c := range w.Contexts {
 			if c.Hold != nil && !c.Hold.AllWorkers {
-				all = append(all, holdTarget{worker: w.Route, Path: c.Path})
+				held := holdTarget{worker: w.Route, Path: c.Path}
+				if i.Alias != "" && !hasApplication(w, appid.ID{Host: i.Alias, Path: fsm.Path(c.Path)}) {
+					held.Alias = cmp.Or(c.Host, appid.DefaultHost)
+				}
+				all = append(all, held)
 			}
 		}
 	}
@@ -125,9 +131,10 @@ func (i *holdTarget) activeHolds(ctx context.Context, g *globals) (all []holdTar
 
 // releaseCovers reports whether releasing i also ends the drain or hold x. Releasing a worker
 // covers all its contexts, and a release without an alias covers all aliases. The API does not
-// report the alias of a hold on a single worker, so such a hold matches any alias.
+// report the alias of a hold on a single worker, so such a hold matches any alias unless
+// activeHolds has found that it is another site's.
 func (i *holdTarget) releaseCovers(x holdTarget) bool {
-	return x.worker == i.worker && (x.Path == i.Path || i.worker != "" && i.Path == "") && (i.Alias == "" || x.worker != "" || strings.EqualFold(x.Alias, i.Alias))
+	return x.worker == i.worker && (x.Path == i.Path || i.worker != "" && i.Path == "") && (i.Alias == "" || x.worker != "" && x.Alias == "" || strings.EqualFold(x.Alias, i.Alias))
 }
 
 // describeOthers returns a further line that starts with label and lists the targets other than i. It

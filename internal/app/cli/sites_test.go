@@ -200,3 +200,17 @@ func TestResumedRollLeavesAnotherSiteOfTheWorkerInService(t *testing.T) {
 		return true
 	}).want(t, 0, "to 2 workers")
 }
+
+func TestReleaseOfOneSiteClaimsNothingAboutAnother(t *testing.T) {
+	s := startSites(t)
+	runAgainst(s, "hold git-1 --context /").want(t, 0)
+	runAgainst(s, "release git-1 --context sso.example/").want(t, 0, "was not held or draining", "Held or draining: git.example/ of git-1")
+	wantHolds(t, s, "", "git-1/")
+	runAgainst(s, "release git-1 --context git.example/").want(t, 0, "git.example/ of git-1 released")
+}
+
+func TestEventsNameTheSiteOfARollout(t *testing.T) {
+	s := startSites(t)
+	runAgainst(s, "rollout start git.example/ --to-workers git-2 --steps 100 --manual --no-wait").want(t, 0)
+	runAgainst(s, "events").want(t, 0, "only git.example: started")
+}

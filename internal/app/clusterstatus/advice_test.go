@@ -16,7 +16,7 @@ func TestAdviceNamesWhatTheProblemConcerns(t *testing.T) {
 		want []string
 	}{
 		{shop.operator(fsm.OpHold, "w1", "/shop").down("w2"), []string{"why http://a.example/shop", "release w1 --context /shop", "hold --context /shop", "workers remove w2", "contexts forget /shop"}},
-		{twoSites.down("w2"), []string{"hold --context / --alias b.example", "workers remove w2", "contexts forget / --alias b.example"}},
+		{twoSites.down("w2"), []string{"hold --context b.example/", "workers remove w2", "contexts forget b.example/"}},
 	} {
 		s := Build(inputOf(c.state(t)))
 		for _, command := range c.want {

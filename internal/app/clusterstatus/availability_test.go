@@ -149,6 +149,8 @@ func TestUnservedApplicationIsAProblem(t *testing.T) {
 		"machine and site names": {none.worker("w1", "blue", "a.example,host1", "/shop").worker("w2", "blue", "a.example,host2", "/shop").down("w2"), ""},
 		"an alias of one worker": {none.worker("w1", "blue", "a.example", "/shop").worker("w2", "blue", "a.example,b.example", "/shop").down("w2"), "alias_unserved: /shop on b.example: w2 down"},
 		"min_workers":            {none.settings(required(fsm.Application{Context: "/shop", MinWorkers: 2})), "no_usable_worker: /shop (0 available, min_workers is 2)"},
+		"min_workers of one site": {none.worker("w1", "blue", "a.example", "/shop").settings(required(fsm.Application{Context: "/shop", Hosts: []string{"a.example"}, MinWorkers: 2})),
+			"few_workers: too few workers for a.example/shop (1 available, min_workers is 2)"},
 		"min_workers of an idle balancer": {one.settings(required(fsm.Application{Context: "/shop", Balancer: "green", MinWorkers: 1})),
 			"few_workers: too few workers for /shop (0 available, min_workers is 1)"},
 	} {

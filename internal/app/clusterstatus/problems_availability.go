@@ -9,6 +9,7 @@ import (
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/sharedsettings"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/problem"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
@@ -108,7 +109,8 @@ func shortageProblems(a *analysis) []admin.Problem {
 		if paths == nil {
 			p.Context, p.Alias = x.Context, exactHost(x.Hosts)
 		}
-		paths, details = append(paths, x.Context), append(details, x.Context+" ("+x.Why()+")")
+		name := appid.ID{Host: appid.MainHost(x.Hosts, "", ""), Path: fsm.Path(x.Context)}.String()
+		paths, details = append(paths, name), append(details, name+" ("+x.Why()+")")
 	}
 	if paths == nil {
 		return nil

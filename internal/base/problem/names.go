@@ -17,7 +17,7 @@ type Names struct {
 	Context string // PATH, and the path of URL
 	Alias   string // HOST, and the host of URL
 
-	// OneSite is true if other hosts have a working application at the same path. Commands for the path
+	// OneSite is true if other hosts can have a working application at the same path. Commands for the path
 	// are then limited to Alias, so that they leave those hosts alone.
 	OneSite bool
 
@@ -45,6 +45,9 @@ func (n Names) fillCommand(words []string) string {
 		return textfmt.Command("quorate", "release").Operands(n.HeldWorker).Flag("--context", n.HeldContext).String()
 	}
 	values := map[string]string{"REPLICA": n.Replica, "WORKER": n.Worker, "PATH": n.Context, "HOST": n.Alias, "URL": n.url()}
+	if n.OneSite {
+		values["PATH"] = n.Alias + n.Context
+	}
 	if !slices.ContainsFunc(words, func(word string) bool { return values[word] != "" }) {
 		return ""
 	}
@@ -62,9 +65,6 @@ func (n Names) fillCommand(words []string) string {
 		default:
 			command = command.Operands(value)
 		}
-	}
-	if n.OneSite && slices.Contains(words, "PATH") {
-		command = command.Flag("--alias", n.Alias)
 	}
 	return command.String()
 }

@@ -17,7 +17,7 @@ func TestFillReplacesPlaceholdersInCommands(t *testing.T) {
 		{Names{Worker: "a`b"}, "`quorate workers remove WORKER`", "`quorate workers remove WORKER`"},
 		{Names{Context: "/a b", Alias: "a.example"}, "`quorate why URL`", "`quorate why http://a.example/a%20b`"},
 		{Names{Context: "/a", Alias: "*"}, "`quorate why URL`", "`quorate why /a`"},
-		{Names{Context: "/", Alias: "a.example", OneSite: true}, "`quorate hold --context PATH`", "`quorate hold --context / --alias a.example`"},
+		{Names{Context: "/", Alias: "a.example", OneSite: true}, "`quorate hold --context PATH`", "`quorate hold --context a.example/`"},
 		{Names{Worker: "w1", HeldWorker: "w2", HeldContext: "/a"}, "`quorate release WORKER`", "`quorate release w2 --context /a`"},
 	} {
 		if got := c.names.Fill(c.advice); got != c.want {
