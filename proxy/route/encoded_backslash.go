@@ -49,12 +49,15 @@ func (t *Table) backslashChangesContext(f *Request, m *Matched) bool {
 // derive from p if it takes %5C for a slash. Such a worker may also decode %2F and drop empty
 // segments. The result is false if one of these paths has a dot segment.
 func (m *Matched) allSlashReadings(p *Path, accept func(path string) bool) bool {
-	m.readings = appendWithSlashes(m.readings[:0], p.Sent())
-	target := bytesconv.UnsafeString(m.readings)
+	if m.readings == nil {
+		m.readings = new([]byte)
+	}
+	*m.readings = appendWithSlashes((*m.readings)[:0], p.Sent())
+	target := bytesconv.UnsafeString(*m.readings)
 	for _, policy := range [...]EncodedSlash{SlashKeep, SlashDecode} {
 		var reading Path
 		var why Reason
-		m.readings, why = reading.Parse(target, PathOptions{EncodedSlash: policy}, m.readings)
+		*m.readings, why = reading.Parse(target, PathOptions{EncodedSlash: policy}, *m.readings)
 		if why != None || !accept(reading.Match) || reading.Collapsed != "" && !accept(reading.Collapsed) {
 			return false
 		}

@@ -32,7 +32,7 @@ type Path struct {
 	Match     string // the path compared with contexts and rules: decoded, without path parameters; "//" is kept
 	Collapsed string // the Match path with "//" collapsed to "/", or "" if it contains no "//"
 	Target    string // forwarded to the worker: the encoded path with parameters, and the query; see Escape
-	sent      int    // length of the path in Target
+	sent      int32  // length of the path in Target
 	params    bool   // the path has parameters
 
 	hasBackslash bool // the path has %5C outside its parameters
@@ -85,7 +85,7 @@ func (p *Path) Parse(target string, o PathOptions, scratch []byte) ([]byte, Reas
 		scratch = appendEscaped(scratch, target)
 		return p.Parse(bytesconv.UnsafeString(scratch[at:]), o, scratch)
 	}
-	p.Target, p.sent, p.params = target, end, all&semicolon != 0
+	p.Target, p.sent, p.params = target, int32(end), all&semicolon != 0
 	if all&(percent|semicolon) == 0 && pairs&dotOrSlash == 0 {
 		p.Match = target[:end]
 		return scratch, None
@@ -283,7 +283,7 @@ func (p *Path) rebuildPath(b []byte, start int, o PathOptions) ([]byte, Reason) 
 	for _, s := range kept {
 		b = append(append(b, '/'), s.raw...)
 	}
-	p.sent = len(b) - at
+	p.sent = int32(len(b) - at)
 	b = append(b, query...)
 	p.Target = bytesconv.UnsafeString(b[at:])
 	p.params = strings.Contains(p.Sent(), ";")

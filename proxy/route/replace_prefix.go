@@ -41,8 +41,8 @@ func (p *Path) replacePrefix(r *rule, b []byte) []byte {
 	if p.Collapsed != "" {
 		p.Collapsed = add(r.replacement, p.Collapsed[len(r.prefix):])
 	}
-	p.sent = len(add(r.escaped, rest))
+	p.sent = int32(len(add(r.escaped, rest)))
 	b = append(b, query...)
-	p.Target = bytesconv.UnsafeString(b[len(b)-p.sent-len(query):])
+	p.Target = bytesconv.UnsafeString(b[len(b)-int(p.sent)-len(query):])
 	return b
 }

@@ -142,7 +142,7 @@ func (t *Table) probeRoute(r *rule, client netip.Addr, host, path string) (a pro
 	if len(r.Methods) > 0 {
 		f.Method = r.Methods[0]
 	}
-	f.Path = Path{Match: path, Target: path, sent: len(path)}
+	f.Path = Path{Match: path, Target: path, sent: int32(len(path))}
 	var m Matched
 	var d Decision
 	t.Match(&f, &m)

@@ -56,7 +56,7 @@ func (m *Matched) PublicPath(path string) Path {
 	if r := m.ruleForKey[keyReplacePrefix]; r != nil && r.ReplacePrefix != "" && r.Path == "" && strings.HasPrefix(path, r.replacement+"/") {
 		path = r.prefix + path[len(r.replacement):]
 	}
-	return Path{Match: path, Target: path, sent: len(path)}
+	return Path{Match: path, Target: path, sent: int32(len(path))}
 }
 
 // byFiles reports whether the request is served from files and never forwarded, and if so fills in d.

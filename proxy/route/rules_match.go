@@ -16,19 +16,18 @@ type Matched struct {
 	Request  rewrite.Headers // changes to the request headers
 	Response rewrite.Headers // changes to the response headers
 
-	ruleForKey [keyCount]*rule // the rule that provides each key, or nil
-	effective  []*rule         // the matching rules that earlier rules do not fully shadow, in configuration order
-	ambiguous  bool            // the path would match different rules without its empty segments
+	ruleForKey   [keyCount]*rule // the rule that provides each key, or nil
+	effective    []*rule         // the matching rules that earlier rules do not fully shadow, in configuration order
+	ambiguous    bool            // the path would match different rules without its empty segments
+	hidesContext bool            // see backslashChangesContext
 
 	table      *Table  // the table that matched; nil if no rule applies
 	guards     []guard // further rules whose access keys apply; see accessKeys
 	badRewrite *rule   // the rule whose rewrite_path or rewrite_query has an invalid result, or nil
 
-	hidesContext bool // see backslashChangesContext
-
 	other    []*rule // scratch memory for the rules that match another form of the path
 	path     []byte  // scratch memory for the rewritten path
-	readings []byte  // scratch memory for allSlashReadings
+	readings *[]byte // scratch memory for allSlashReadings; a pointer, because few requests need it
 }
 
 // Match finds the rules that apply to a request and stores them in m. Decide then uses those rules,
@@ -104,7 +103,7 @@ func (m *Matched) Reset() {
 		clear(m.Request)
 		clear(m.Response)
 		request, response, effective, other, guards, path := m.Request[:0], m.Response[:0], m.effective[:0], m.other[:0], m.guards[:0], m.path[:0]
-		readings := m.readings[:0]
+		readings := m.readings
 		*m = Matched{} // a literal with values would be built elsewhere and copied
 		m.Request, m.Response, m.effective, m.other, m.guards, m.path = request, response, effective, other, guards, path
 		m.readings = readings
