@@ -20,9 +20,12 @@ type handshakePacer struct {
 }
 
 func newHandshakePacer() handshakePacer {
-	cpus := runtime.GOMAXPROCS(0)
-	return handshakePacer{computing: pace.NewLimiter(cpus), starting: pace.NewLimiter(cpus)}
+	return handshakePacer{computing: pace.NewLimiter(handshakeSlots()), starting: pace.NewLimiter(handshakeSlots())}
 }
+
+// handshakeSlots leaves one CPU to other work, if there are several. A request otherwise waits for the
+// kernel to schedule a thread at each of its steps.
+func handshakeSlots() int { return max(1, runtime.GOMAXPROCS(0)-1) }
 
 // A pacedConn is the connection below TLS. During the handshake, it takes a slot when data has arrived,
 // and frees it before the next read or write. A client that stalls therefore holds none.

@@ -17,8 +17,8 @@ import (
 	"github.com/quorate/quorate/internal/testutil/testenv"
 )
 
-func TestOnlyOneHandshakePerCPUComputes(t *testing.T) {
-	cpus := runtime.GOMAXPROCS(0)
+func TestHandshakesLeaveOneCPUFree(t *testing.T) {
+	cpus := max(1, runtime.GOMAXPROCS(0)-1)
 	cert := testcert.New("127.0.0.1")
 	var computing, most atomic.Int64
 	proceed := make(chan struct{})
@@ -86,7 +86,7 @@ func (talkativeConn) Write(b []byte) (int, error) { return len(b), nil }
 
 func TestBegunHandshakeOvertakesNewOnes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		cpus, pacer := runtime.GOMAXPROCS(0), newHandshakePacer()
+		cpus, pacer := handshakeSlots(), newHandshakePacer()
 		granted := make(chan *pacedConn)
 		read := func(c *pacedConn) {
 			if _, err := c.Read(make([]byte, 1)); err == nil {
@@ -118,7 +118,7 @@ func TestBegunHandshakeOvertakesNewOnes(t *testing.T) {
 func TestWaitForASlotEndsAtTheDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		pacer := newHandshakePacer()
-		for range runtime.GOMAXPROCS(0) {
+		for range handshakeSlots() {
 			pacer.pace(t.Context(), talkativeConn{}, time.Time{}).Read(make([]byte, 1))
 		}
 		deadline := time.Now().Add(time.Minute)
