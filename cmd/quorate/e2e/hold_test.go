@@ -46,6 +46,9 @@ func TestHoldWarnsAboutUnconfirmedReplica(t *testing.T) {
 	}
 	warning = "quorate: warning: not confirmed by " + name + ": requests arriving there may still be routed as before\n"
 	for _, args := range []string{"config apply " + file, fmt.Sprint("workers add f1 --url http://127.0.0.1:", e2ekit.StartStubWorkers(t, 1)[0]), "workers remove f1"} {
+		if args == "workers remove f1" { // the only worker of /
+			warning = "quorate: warning: / becomes unavailable: no worker accepts its new sessions after this change\n" + warning
+		}
 		if code, _, said := c.RunCLI(asked, strings.Fields(args)...); code != 0 || said != warning {
 			t.Errorf("%s: exit %d, %q, want %q", args, code, said, warning)
 		}
