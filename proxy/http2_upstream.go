@@ -51,7 +51,8 @@ func (s *workerSet) http2Upstream(t *target, u *upstream) *upstream {
 			IdleTimeout:    cmp.Or(conf.IdleTimeout, http2IdleTimeout),
 			Log:            s.log.With("worker", t.node.Route),
 		})
-		if u.http2.Store(shared); t.retired.Load() || t.current.Load() != cmp.Or(u.primary, u) {
+		u.http2.Store(shared)
+		if t.retired.Load() || t.current.Load() != cmp.Or(u.primary, u) {
 			shared.close()
 		}
 	}

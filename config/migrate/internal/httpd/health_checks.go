@@ -62,7 +62,8 @@ func (h healthCheck) setProbe(d *source.Directive, in *settings) (problems []str
 
 func handleHealthCheckTemplate(w *walker, d *source.Directive, _ scope) outcome {
 	h, problems := parseHealthCheck(d.Args)
-	if problems = append(problems, h.setProbe(d, &w.server.clusterSettings)...); problems != nil {
+	problems = append(problems, h.setProbe(d, &w.server.clusterSettings)...)
+	if problems != nil {
 		return manual("upstream.health", strings.Join(problems, "; "))
 	}
 	return converted("upstream.health", "")

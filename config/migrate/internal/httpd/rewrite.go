@@ -285,7 +285,8 @@ func (w *walker) setRewriteAction(r *rule, d *source.Directive, s scope, f *rewr
 	mapped, keep := p.mapPrefix(address, r.match)
 	switch {
 	case f.proxy:
-		if _, problem = w.setMappedRoute(r, d, s.host, p, address); problem != "" {
+		_, problem = w.setMappedRoute(r, d, s.host, p, address)
+		if problem != "" {
 			return problem
 		}
 	case f.status != "":

@@ -149,7 +149,8 @@ func (w *walker) setMappedRoute(r *rule, d *source.Directive, h *host, p *patter
 	if dynamic && strings.Count(fixed, "/") < 3 && !p.startsWithSlash(url[len(fixed):]) {
 		fixed = url // the reference is part of the address
 	}
-	if t, problem = w.parseTarget(d, h, fixed); problem != "" {
+	t, problem = w.parseTarget(d, h, fixed)
+	if problem != "" {
 		return nil, problem
 	}
 	if dynamic || !keep && r.path == "" {
