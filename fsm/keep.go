@@ -40,7 +40,7 @@ func (t applier) checkKeep(n *Node) string {
 		if t.c.Alias != "" && v.aliasIndex(t.c.Alias) < 0 {
 			continue
 		}
-		hosts := t.distinctAliases(v.Aliases, n.Route)
+		hosts := t.hostsToKeep(n, v.Aliases)
 		for _, c := range v.Contexts {
 			// Taking a context that already accepts no new sessions costs nothing.
 			if n.Effective(&c) != EffEnabled || t.Withholds(n, v.Aliases, c.Path) || t.c.Context != "" && c.Path != t.c.Context {
@@ -61,6 +61,21 @@ func (t applier) checkKeep(n *Node) string {
 		}
 	}
 	return ""
+}
+
+// hostsToKeep returns the aliases of a virtual host of n, one of which a substitute must have. A numbered
+// name such as "shop2.example" could be a machine's, but is a site's if another worker has it too.
+func (s *State) hostsToKeep(n *Node, aliases []string) []string {
+	hosts := s.distinctAliases(aliases, n.Route)
+	if s.Schema() < sitesSchema {
+		return hosts
+	}
+	names := siteNames(aliases, n.Route, n.Config.Host)
+	isShared := func(other *Node) bool { return other != n && shareAlias(other.SiteNames(), names) }
+	if len(names) == 0 || !slices.ContainsFunc(s.Nodes(), isShared) {
+		return hosts
+	}
+	return slices.DeleteFunc(slices.Clone(hosts), func(alias string) bool { return isDefaultAlias(CanonicalHost(alias)) })
 }
 
 // isLastOfNewVersion reports whether a rollout of the context at p would have no available worker of its
