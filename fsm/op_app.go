@@ -99,6 +99,11 @@ func (t applier) applyApp() {
 	default:
 		t.setListedStatuses(n)
 	}
+	if t.c.Op == OpEnable && t.Schema() >= sitesSchema {
+		for _, r := range t.rollouts {
+			t.releaseRolloutHolds(r, t.c.Route)
+		}
+	}
 	t.endServedOutages(t.liveNode())
 }
 

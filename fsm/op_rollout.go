@@ -309,6 +309,9 @@ func (t applier) releaseRolloutHolds(r *Rollout, route JVMRoute) {
 	if r.State == RolloutRolledBack || r.VersionIn(route, domain) != NewVersion || t.isOfAnotherSite(t.registeredNode(route), r) {
 		return
 	}
+	if n := t.registeredNode(route); t.Schema() >= sitesSchema && !r.coversAllHosts() && (n == nil || r.ContextOn(n) == nil) {
+		return // the worker can still turn out to serve another site
+	}
 	t.c = &Command{Op: OpRelease, Route: route, Alias: r.Alias, Context: r.Path}
 	i := t.cloneIntent()
 	before := len(i.Contexts)

@@ -110,3 +110,34 @@ func TestRolloutEndsADrainUnderAnotherAliasFromSchema6(t *testing.T) {
 		}
 	}
 }
+
+func TestKeepProtectsANumberedNameThatSeveralWorkersHave(t *testing.T) {
+	for _, c := range []struct {
+		first, second string
+		want          Code
+	}{{"shop2.example", "shop2.example", Mem}, {"host1.corp.example", "host2.corp.example", OK}} {
+		s := sitesState(t, 6)
+		for route, alias := range map[JVMRoute]string{"any-1": c.first, "any-2": c.second} {
+			s = applySites(t, s, OK, Command{Op: OpEnable, Route: route, Aliases: []string{"localhost", alias}, Contexts: []Path{"/"}})
+		}
+		hold := Command{Op: OpHold, Origin: FromOperator, Route: "any-1"}
+		hold.SetKeep(1, []JVMRoute{"any-2"})
+		applySites(t, s, c.want, hold)
+	}
+}
+
+func TestRolloutKeepsTheDrainOfAStoppedWorkerOfAnotherSite(t *testing.T) {
+	s := sitesState(t, 6)
+	unnamed := startSiteRollout(s, "", "any-2")
+	unnamed.Rollout.Unnamed = true
+	s = applySites(t, s, OK, unnamed)
+	s = applySites(t, s, OK, s.Rollout("/").Command(RolloutRollBack, Figures{}), Command{Op: OpRemove, Route: "any-2", Whole: true})
+	s = applySites(t, s, OK, startSiteRollout(s, "git.example", "any-2"))
+	for alias, wantDrains := range map[string]int{"localhost": 1, "git.example": 0} {
+		back := applySites(t, s, OK, Command{Op: OpConfig, Route: "any-2", Config: &NodeConfig{Type: "http", Host: "any-2", Port: 80}},
+			Command{Op: OpEnable, Origin: FromWorker, Route: "any-2", Aliases: []string{alias}, Contexts: []Path{"/"}})
+		if got := len(back.Intents()); got != wantDrains {
+			t.Errorf("back with %s: %d drains, want %d", alias, got, wantDrains)
+		}
+	}
+}
