@@ -33,7 +33,7 @@ func (s *Server) startRollout(c *call, q *RolloutRequest) (RolloutResult, error)
 	if err != nil {
 		return RolloutResult{}, err
 	}
-	return s.proposeRollout(c, q.Reason, x.Command(fsm.RolloutStart, fsm.Figures{}), Rollout{})
+	return s.proposeRollout(c, q.Reason, x.Command(fsm.RolloutStart, fsm.Figures{}), Rollout{}, false)
 }
 
 // rollout returns the requested rollout, with the defaults of its application.

@@ -92,7 +92,8 @@ func (s *Server) listRollouts(c *call, _ *endpoint.None) (Rollouts, error) {
 type RolloutActionRequest struct {
 	Context string `json:"context" required:"true"` // the [application](sites.md#naming-an-application)
 	Reason  string `json:"reason,omitempty"`
-	Step    *int   `json:"step,omitempty"` // if set, the response is 409 at any other step
+	Step    *int   `json:"step,omitempty"`  // if set, the response is 409 at any other step
+	Force   bool   `json:"force,omitempty"` // act even if an application would become unavailable, as a rollback always does
 }
 
 func (q *RolloutActionRequest) validate() error { return checkReason(q.Reason) }
@@ -109,7 +110,8 @@ func (s *Server) changeRollout(action fsm.RolloutAction) handler[RolloutActionRe
 			New: fsm.Outcomes{Requests: before.New.Requests, Failures: before.New.Failures},
 			Old: fsm.Outcomes{Requests: before.Old.Requests, Failures: before.Old.Failures},
 		}
-		return s.proposeRollout(c, q.Reason, x.Command(action, figures), before)
+		// A rollback ends an emergency, so nothing but the lack of an old version may delay it.
+		return s.proposeRollout(c, q.Reason, x.Command(action, figures), before, q.Force || action == fsm.RolloutRollBack)
 	}
 }
 
@@ -138,19 +140,20 @@ func rolloutIDs(st *fsm.State, list []*fsm.Rollout) (ids []appid.ID) {
 	return ids
 }
 
-// proposeRollout proposes a command, and returns the rollout after it. It refuses a command that would make
-// an application unavailable.
-func (s *Server) proposeRollout(c *call, reason string, command fsm.Command, before Rollout) (RolloutResult, error) {
+// proposeRollout proposes a command, and returns the rollout after it. Unless force is set, it refuses
+// a command that would make an application unavailable.
+func (s *Server) proposeRollout(c *call, reason string, command fsm.Command, before Rollout, force bool) (RolloutResult, error) {
 	command.SetFailedWorkers(s.cfg.Failed(&command))
-	if impact := s.impactOf(c.state, command); len(impact) > 0 {
-		return RolloutResult{}, endpoint.Errorf(endpoint.Refused, "this would leave %s without a worker for new sessions; start or release another worker first, or roll back and start a rollout of one host",
+	impact := s.impactOf(c.state, command)
+	if len(impact) > 0 && !force {
+		return RolloutResult{}, endpoint.Errorf(endpoint.Refused, "this would leave %s without a worker for new sessions; start or release another worker first, roll back and start a rollout of one host, or force the action",
 			textfmt.Some(impact, 10))
 	}
 	index, err := c.propose(reason, command)
 	if err != nil {
 		return RolloutResult{}, err
 	}
-	result := RolloutResult{Rollout: before, Index: index, Unconfirmed: c.unconfirmed(index)}
+	result := RolloutResult{Rollout: before, Index: index, Unconfirmed: c.unconfirmed(index), Impact: impact}
 	c.startTimeout()
 	st, err := c.latestState() // this replica has applied the command, so a quorum is not needed again
 	if err != nil {
@@ -170,8 +173,9 @@ func (s *Server) proposeRollout(c *call, reason string, command fsm.Command, bef
 // RolloutResult is the response to an action on a rollout.
 type RolloutResult struct {
 	Rollout
-	Index       uint64   `json:"index"`       // the log index of the change
-	Unconfirmed []string `json:"unconfirmed"` // the replicas that are [not known to have applied](#unconfirmed-changes) the change
+	Index       uint64   `json:"index"`            // the log index of the change
+	Unconfirmed []string `json:"unconfirmed"`      // the replicas that are [not known to have applied](#unconfirmed-changes) the change
+	Impact      []string `json:"impact,omitempty"` // the applications that the change has [made unavailable](sites.md#checking-the-impact-of-a-change)
 }
 
 // contextPath removes a trailing slash, as in shared.applications.

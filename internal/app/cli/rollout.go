@@ -104,21 +104,25 @@ func ifGiven[T any](cmd *cobra.Command, flag string, v *T) *T {
 }
 
 func rolloutActionCommand(g *globals, e endpoint.Endpoint[admin.RolloutActionRequest, admin.RolloutResult], action, short string) *cobra.Command {
-	var reason string
+	var q admin.RolloutActionRequest
 	c := &cobra.Command{
 		Use:     action + " APPLICATION",
 		Short:   short,
 		Example: fmt.Sprintf("  quorate rollout %s /shop\n  quorate rollout %[1]s /shop --reason \"ticket 4711\"", action),
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			raw, r, err := changeRollout(cmd, g, e, admin.RolloutActionRequest{Context: args[0], Reason: reason})
+			q.Context = args[0]
+			raw, r, err := changeRollout(cmd, g, e, q)
 			if err != nil {
 				return err
 			}
 			return g.printResult(raw, "%s", describeRollout(r))
 		},
 	}
-	c.Flags().StringVar(&reason, "reason", "", "`TEXT` to record in the history")
+	c.Flags().StringVar(&q.Reason, "reason", "", "`TEXT` to record in the history")
+	if action == "finish" || action == "promote" {
+		c.Flags().BoolVar(&q.Force, "force", false, "continue even if an application or one of its host names would become unavailable")
+	}
 	g.addClientFlags(c)
 	return c
 }
@@ -132,5 +136,6 @@ func changeRollout[Q any](cmd *cobra.Command, g *globals, e endpoint.Endpoint[Q,
 		return nil, nil, fmt.Errorf("rollout %s: %w", cmd.Name(), err)
 	}
 	g.warnUnconfirmed(result.Unconfirmed)
+	g.warnAboutImpact(result.Impact)
 	return raw, &result.Rollout, nil
 }

@@ -82,6 +82,19 @@ func TestRolloutRefusesToLeaveAnApplicationUnavailable(t *testing.T) {
 	runAgainst(s, "rollout promote /").want(t, 0)
 	runAgainst(s, "rollout finish /").want(t, 1, "would leave outlet.example/ without a worker")
 	wantHolds(t, s, "")
+	runAgainst(s, "rollout finish / --force").want(t, 0, "outlet.example/ becomes unavailable")
+}
+
+func TestRollbackIsNotRefusedForItsImpact(t *testing.T) {
+	s := servertest.Start(t)
+	s.AddWorker(t, servertest.Worker{Name: "old", Contexts: []string{"/"}, Alias: "shop.example"})
+	s.AddWorker(t, servertest.Worker{Name: "new", Contexts: []string{"/"}, Alias: "shop.example,outlet.example"})
+	runAgainst(s, "rollout start / --to-workers new --steps 100 --manual --no-wait").want(t, 1, "would leave outlet.example/ without a worker")
+	runAgainst(s, "workers remove new").want(t, 0)
+	runAgainst(s, "rollout start / --to-workers newer --steps 100 --manual --no-wait").want(t, 0)
+	s.AddWorker(t, servertest.Worker{Name: "newer", Contexts: []string{"/"}, Alias: "shop.example,outlet.example"})
+	runAgainst(s, "rollout promote /").want(t, 0)
+	runAgainst(s, "rollout rollback /").want(t, 0, "outlet.example/ becomes unavailable")
 }
 
 func TestRollDeploysToOneSite(t *testing.T) {

@@ -52,7 +52,7 @@ func serviceOf(s *fsm.State, unreachable map[string]bool) service {
 		}
 	}
 	for _, u := range table.Unserved(isAvailable) {
-		if u.Secondary {
+		if u.Secondary && !hasSiteName(&u) {
 			continue
 		}
 		for _, d := range u.Deployments {
@@ -61,6 +61,16 @@ func serviceOf(s *fsm.State, unreachable map[string]bool) service {
 		}
 	}
 	return x
+}
+
+// hasSiteName reports whether one of the hosts of u names a site rather than a worker's machine.
+func hasSiteName(u *route.Unserved) bool {
+	return slices.ContainsFunc(u.Deployments, func(d route.Deployment) bool {
+		n := d.Node.Record()
+		return slices.ContainsFunc(u.Hosts, func(host string) bool {
+			return appid.IsSiteName(host) && !fsm.IsMachineName(host, n.Route, fsm.CanonicalHost(n.Config.Host))
+		})
+	})
 }
 
 // nameIn returns the identity of an application in u, or another of its names if only that is affected.

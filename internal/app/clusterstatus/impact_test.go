@@ -43,3 +43,15 @@ func TestImpactCountsOnlyWorkersThatWouldReceiveTheRequests(t *testing.T) {
 		}
 	}
 }
+
+func TestImpactNamesASecondHostThatOnlyOneWorkerHas(t *testing.T) {
+	for alias, want := range map[string]string{"code.example.org": "code.example.org/", "node7": ""} {
+		c, git := &modelCluster{t: t}, modelSite{"git", []string{"git.example"}}
+		c.reset()
+		modelSite{"git", []string{"git.example", alias}}.start(c, 0)
+		git.start(c, 1)
+		if got := c.impactOf(fsm.Command{Op: fsm.OpDrain, Route: git.worker(0)}); got != want {
+			t.Errorf("with %s: impact %q, want %q", alias, got, want)
+		}
+	}
+}
