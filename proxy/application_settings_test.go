@@ -2,7 +2,9 @@ package proxy
 
 import (
 	"fmt"
+	"net"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -97,6 +99,24 @@ func TestWorkersCookieIsNeverDuplicated(t *testing.T) {
 	}
 	if got := r.Table().CookieConflicts(); got["w1"] != "SID" {
 		t.Errorf("conflicts: %v", got)
+	}
+}
+
+func TestEchoedCookieLeavesOtherClientsTheirAffinity(t *testing.T) {
+	r := startProxy(t, nil)
+	r.setApplicationList(fsm.Application{Context: "/", SessionCookie: "SID"})
+	r.register("w1", startWorker(t, func(c net.Conn, q *receivedRequest) bool {
+		echo := ""
+		if cookie := q.header("Cookie"); cookie != "" {
+			echo = "Set-Cookie: " + cookie + "\r\n"
+		}
+		return respondWith("HTTP/1.1 200 OK\r\n"+echo+"Content-Length: 0\r\n\r\n")(c, q)
+	}))
+	if got := r.get("/", "Cookie: SID=mine").Header["Set-Cookie"]; !slices.Equal(got, []string{"SID=mine"}) {
+		t.Errorf("the first client receives %q", got)
+	}
+	if got := r.get("/").Header.Get("Set-Cookie"); !strings.HasPrefix(got, "SID=.w1;") {
+		t.Errorf("the second client receives %q", got)
 	}
 }
 

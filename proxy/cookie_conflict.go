@@ -14,7 +14,7 @@ func (x *exchange) yieldCookies(d *route.Decision) {
 		if f.ID != http1.SetCookie {
 			continue
 		}
-		own, isNewConflict := d.YieldCookie(x.response.setCookie, bytesconv.UnsafeString(f.Value.Of(x.upstreamBuf)))
+		own, isNewConflict := d.YieldCookie(x.response.setCookie, &x.facts, bytesconv.UnsafeString(f.Value.Of(x.upstreamBuf)))
 		x.response.setCookie = own
 		if isNewConflict {
 			x.p.log.Warn("application sets the affinity cookie itself", "cookie", d.Policy.OwnCookie, "worker", d.Node.Route, "context", d.Path,

@@ -169,12 +169,12 @@ func TestAffinityCookieYieldsToTheApplication(t *testing.T) {
 		if len(own) == 0 || len(w.table.CookieConflicts()) > 0 {
 			t.Fatalf("there is a conflict before %s", c.response)
 		}
-		if rest, conflicts := d.YieldCookie(own, c.response); (len(rest) > 0) != c.keeps || conflicts != c.conflicts {
+		if rest, conflicts := d.YieldCookie(own, siteRequest("a", ""), c.response); (len(rest) > 0) != c.keeps || conflicts != c.conflicts {
 			t.Errorf("a response with %s: sets %q, conflict %t", c.response, rest, conflicts)
 		}
 	}
 	d, own := setCookie("")
-	if _, again := d.YieldCookie(nil, "SID=other"); len(own) > 0 || again || w.table.CookieConflicts()["a1"] != "SID" {
+	if _, again := d.YieldCookie(nil, siteRequest("a", ""), "SID=other"); len(own) > 0 || again || w.table.CookieConflicts()["a1"] != "SID" {
 		t.Errorf("after the conflict: sets %q, reported again %t, conflicts %v", own, again, w.table.CookieConflicts())
 	}
 	if steps := w.explainedSteps(siteRequest("a", "JSESSIONID=x.a1")); !strings.Contains(steps, "use route_cookie") {
@@ -183,6 +183,31 @@ func TestAffinityCookieYieldsToTheApplication(t *testing.T) {
 	w.setApplicationItems(t, fsm.Application{Context: "/", SessionCookie: "ROUTEID"})
 	if _, own := setCookie(""); len(own) == 0 || len(w.table.CookieConflicts()) > 0 {
 		t.Errorf("with another name: sets %q, conflicts %v", own, w.table.CookieConflicts())
+	}
+}
+
+func TestOnlyACookieThatTheClientDidNotSendIsAConflict(t *testing.T) {
+	for _, c := range []struct {
+		request, response string
+		conflicts         bool
+	}{
+		{"SID=mine", "SID=mine", false},
+		{"SID=a1", "SID=a1", false},
+		{"SID=a/b", "SID=a%2Fb", false},
+		{"SID=.a/b", "SID=%2Ea%2Fb", false},
+		{"SID=.a1; SID=mine", "SID=mine", false},
+		{"x=1, SID =mine", "SID=mine", false},
+		{strings.Repeat("SID=.a1; ", maxAffinityEntries) + "SID=a/b", "SID=a%2Fb", false},
+		{"other=1", "SID=secret", true},
+		{"SID=.a1", "SID=secret", true},
+	} {
+		w := twoSites(t, nil, fsm.Application{Context: "/", SessionCookie: "SID"})
+		f := siteRequest("a", c.request)
+		d := Decide(w.table, f)
+		rest, conflicts := d.YieldCookie(d.AppendCookies(nil, f), f, c.response)
+		if len(rest) > 0 || conflicts != c.conflicts || d.Context.setsCookie("SID") != c.conflicts {
+			t.Errorf("%s in response to %s: sets %q, conflict %t", c.response, c.request, rest, conflicts)
+		}
 	}
 }
 

@@ -3,6 +3,7 @@ package route
 import (
 	"bytes"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -31,10 +32,10 @@ func (t *Table) hasForeignEntry(entries []string) bool {
 	return false
 }
 
-// YieldCookie takes a Set-Cookie value of the worker's response, and removes the cookies of that
-// name from own, a result of AppendCookies. If the application uses the name of the affinity cookie,
-// quorate stops setting it for this context, and isNewConflict is true the first time.
-func (d *Decision) YieldCookie(own []byte, setCookie string) (rest []byte, isNewConflict bool) {
+// YieldCookie takes a Set-Cookie value of the worker's response to f, and removes the cookies of that
+// name from own, a result of AppendCookies. If the application uses the name of the affinity cookie
+// of its own accord, quorate stops setting it for this context, and isNewConflict is true the first time.
+func (d *Decision) YieldCookie(own []byte, f *Request, setCookie string) (rest []byte, isNewConflict bool) {
 	name, value := parseSetCookie(setCookie)
 	rest = own[:0]
 	for line := range bytes.Lines(own) {
@@ -46,8 +47,28 @@ func (d *Decision) YieldCookie(own []byte, setCookie string) (rest []byte, isNew
 	if name == "" || name != d.Policy.OwnCookie || value == "" || value[0] == '.' || d.Context.setsCookie(name) || isDeletion(setCookie) {
 		return rest, false
 	}
+	if d.table.mayBeEcho(f, name, value) {
+		return rest, false
+	}
 	d.Context.takenCookie.Store(&d.Policy.OwnCookie)
 	return rest, true
+}
+
+// mayBeEcho reports whether the client may have caused the response to set a cookie, by sending it.
+// Such a response proves nothing about the application, and must not affect other clients.
+func (t *Table) mayBeEcho(f *Request, name, value string) bool {
+	// The application may parse cookies more leniently than quorate does.
+	if slices.ContainsFunc(f.Cookies, func(line string) bool { return strings.Contains(line, value) }) {
+		return true
+	}
+	// It may also encode a value that it repeats, so only those that quorate has set are beyond doubt.
+	var memory [maxAffinityEntries]string
+	entries := f.affinityEntries(name, &memory)
+	return len(entries) == maxAffinityEntries || slices.ContainsFunc(entries, func(entry string) bool {
+		route, hasDot := strings.CutPrefix(entry, ".")
+		_, registered := t.nodes.get(route)
+		return !hasDot || !registered
+	})
 }
 
 // isDeletion reports whether a Set-Cookie value has already expired (RFC 6265, section 5.3).
