@@ -12,7 +12,7 @@ import (
 
 // Compile builds the routing table for a state.
 func Compile(s *fsm.State, o Options) *Table {
-	t := &Table{options: o, ordered: new(nodeList), roundRobin: new(roundRobinState), removed: new(removedContexts)}
+	t := &Table{options: o, ordered: new(nodeList), byAlias: new(aliasIndex), roundRobin: new(roundRobinState), removed: new(removedContexts)}
 	b := builder{Table: t, cow: new(cowToken)}
 	b.state, b.maintenance = s, t.maintenance.updatedFor(s)
 	b.expected.updateOutages(s)
@@ -69,6 +69,7 @@ type builder struct {
 
 func (t *Table) newBuilder() builder {
 	next := *t
+	next.byAlias = new(aliasIndex)
 	return builder{Table: &next, cow: new(cowToken)}
 }
 

@@ -200,3 +200,25 @@ func TestRoutelessSessionsNeedSeveralWorkersAndEndWithARoute(t *testing.T) {
 		}
 	}
 }
+
+func TestDrainOfAHostCountsOnlyTheSiteThatServesIt(t *testing.T) {
+	w := newFixture()
+	w.start(t, 1, "*.blog.example", 100, "/a")
+	w.begin("w1", "x.blog.example/a")
+	for _, alias := range []string{"vip.blog.example", "x.blog.example"} {
+		w.apply(t, fsm.Command{Op: fsm.OpDrain, Origin: fsm.FromOperator, Context: "/a", Alias: alias, By: "ops"})
+	}
+	wantRequests := func(vip int) {
+		t.Helper()
+		got := map[string]int{}
+		for _, d := range w.table.DrainingHosts(time.Minute) {
+			got[d.Host] = d.Requests
+		}
+		if want := map[string]int{"vip.blog.example": vip, "x.blog.example": 1}; !maps.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+	}
+	wantRequests(1)
+	w.start(t, 2, "vip.blog.example", 100, "/a")
+	wantRequests(0)
+}

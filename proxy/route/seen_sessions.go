@@ -65,6 +65,12 @@ func (t *Table) eachContext(r fsm.JVMRoute, id appid.ID, visit func(*Context)) {
 	if t.useAlias == aliasNever {
 		id.Host = ""
 	}
+	if r == "" && id.Host != "" && id.Path != "" {
+		for _, c := range t.receiversOf(id) {
+			visit(c)
+		}
+		return
+	}
 	each := func(_ string, w *worker) {
 		for i := range w.entries {
 			if x := &w.entries[i]; id.Path == "" || id.Selects(x.aliases.raw, x.id.path) {

@@ -30,6 +30,7 @@ type Table struct {
 	depths         []int32             // depths[i] is the number of context paths with i+1 segments; no trailing zeros
 	nodes          trie[*worker]       // by route; includes removed nodes until the state deletes them
 	ordered        *nodeList           // shared by the tables that have the same Nodes
+	byAlias        *aliasIndex         // see receiversOf
 	aliases        trie[*aliasSetKeys] // for each host name, the alias sets that contain it
 	wildcardCount  int                 // number of wildcard names in all alias sets
 	exclusiveCount int                 // number of vhosts that serve only the hosts that they list

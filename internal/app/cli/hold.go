@@ -203,7 +203,7 @@ func (i *holdTarget) warnIfLastWorker(ctx context.Context, g *globals, more stri
 	}
 }
 
-// warnAboutScope warns if a change on all workers affects several applications, or only some host names of one.
+// warnAboutScope warns if a change on the listed workers affects several applications, or only some host names of one.
 func (i *holdTarget) warnAboutScope(g *globals, list admin.Workers) {
 	selected, err := i.application().Select(deploymentsAt(list.Workers, i.Path))
 	if list.AnyHost {

@@ -24,10 +24,11 @@ func (i *holdTarget) selectWorkers(ctx context.Context, g *globals, args []strin
 		return nil, err
 	}
 	var names, domains []string
+	serving := workersOf(list.Workers, i.application())
 	for _, w := range list.Workers {
 		// A worker without any context at the path may have undeployed it while it was held.
 		mayHaveHad := orAway && w.Domain == i.domain && !hasApplication(w, appid.ID{Path: i.application().Path})
-		if i.Path == "" || hasApplication(w, i.application()) || mayHaveHad {
+		if i.Path == "" || serving[w.Route] || mayHaveHad {
 			if domains = append(domains, w.Domain); w.Domain == i.domain {
 				names = append(names, w.Route)
 			}
@@ -42,8 +43,26 @@ func (i *holdTarget) selectWorkers(ctx context.Context, g *globals, args []strin
 		domains = textfmt.NonEmpty(slices.Compact(slices.Sorted(slices.Values(domains)))...)
 		return nil, fmt.Errorf("--domain: no worker of %s is in the domain %q; %s", cmp.Or(i.Alias+i.Path, "the cluster"), i.domain, admin.ThereAre("none has a domain", domains))
 	}
+	if !orAway && i.Path != "" && i.Alias == "" {
+		list.Workers = slices.DeleteFunc(list.Workers, func(w admin.Worker) bool { return w.Domain != i.domain })
+		i.warnAboutScope(g, list)
+	}
 	slices.SortFunc(names, textfmt.Natural)
 	return slices.Compact(names), nil
+}
+
+// workersOf returns the set of the workers that have an application. A bare path stands for all its sites.
+func workersOf(workers []admin.Worker, id appid.ID) map[string]bool {
+	all := deploymentsAt(workers, string(id.Path))
+	selected := id.Receivers(all)
+	if appid.IsSiteName(id.Host) {
+		selected, _ = id.Select(all) // only a bare path can be ambiguous
+	}
+	set := map[string]bool{}
+	for _, d := range selected {
+		set[string(d.Worker)] = true
+	}
+	return set
 }
 
 func hasApplication(w admin.Worker, id appid.ID) bool {

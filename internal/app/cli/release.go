@@ -87,8 +87,9 @@ func (i *holdTarget) release(ctx context.Context, g *globals, quiet bool) error 
 	}
 	if i.worker == "" {
 		usable := 0
+		serving := workersOf(workers, i.application())
 		for _, x := range applicationsOf(workers) {
-			if i.application().Selects(x.Aliases, fsm.Path(x.Path)) {
+			if serving[x.Workers[0].Route] && i.application().Selects(x.Aliases, fsm.Path(x.Path)) {
 				usable += x.Usable
 			}
 		}

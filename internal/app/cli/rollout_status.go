@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/syncutil"
@@ -73,24 +74,31 @@ func (g *globals) rolloutsAt(ctx context.Context, selector string) ([]admin.Roll
 		return list.Rollouts, err
 	}
 	id := appid.Parse(selector)
-	var workers []admin.Worker
-	if id.Host != "" {
-		workers = g.knownWorkers(ctx)
+	atPath := slices.DeleteFunc(list.Rollouts, func(r admin.Rollout) bool {
+		return r.Context != string(id.Path) && r.Context+"/" != string(id.Path)
+	})
+	if id.Host == "" || len(atPath) == 0 {
+		return atPath, err
 	}
-	return slices.DeleteFunc(list.Rollouts, func(r admin.Rollout) bool {
-		hasPath := r.Context == string(id.Path) || r.Context+"/" == string(id.Path)
-		return !hasPath || id.Host != "" && !isRolloutOfHost(&r, id.Host, workers)
-	}), err
+	return rolloutsOfHost(atPath, id.Host, g.knownWorkers(ctx)), nil
 }
 
-// isRolloutOfHost reports whether a host name is one of the application in the rollout.
-func isRolloutOfHost(r *admin.Rollout, host string, workers []admin.Worker) bool {
-	if r.Alias == host || !appid.IsSiteName(host) {
-		return r.Alias == host || r.Alias == ""
+// rolloutsOfHost returns those of the rollouts at one path that belong to the application with a host
+// name. It follows appid.SelectRollouts, which the actions on a rollout use.
+func rolloutsOfHost(all []admin.Rollout, host string, workers []admin.Worker) []admin.Rollout {
+	if i := slices.IndexFunc(all, func(r admin.Rollout) bool { return r.Alias == host }); i >= 0 {
+		return all[i : i+1]
 	}
-	return slices.ContainsFunc(deploymentsAt(workers, r.Context), func(d appid.Deployment) bool {
-		takesPart := slices.Contains(r.Old.Workers, string(d.Worker)) || slices.Contains(r.New.Workers, string(d.Worker))
-		return takesPart && slices.Contains(d.SiteNames(), host) && appid.ID{Host: r.Alias}.Selects(d.Aliases, "")
+	if !appid.IsSiteName(host) {
+		return slices.DeleteFunc(all, func(r admin.Rollout) bool { return appid.IsSiteName(r.Alias) })
+	}
+	selected, _ := appid.ID{Host: host}.Select(deploymentsAt(workers, all[0].Context)) // only a bare path can be ambiguous
+	return slices.DeleteFunc(all, func(r admin.Rollout) bool {
+		scope := fsm.Rollout{Alias: r.Alias}
+		return !slices.ContainsFunc(selected, func(d appid.Deployment) bool {
+			takesPart := slices.Contains(r.Old.Workers, string(d.Worker)) || slices.Contains(r.New.Workers, string(d.Worker))
+			return takesPart && len(d.SiteNames()) > 0 && scope.Covers("", d.Aliases)
+		})
 	})
 }
 

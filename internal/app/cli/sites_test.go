@@ -227,3 +227,21 @@ func TestEventsNameTheSiteOfARollout(t *testing.T) {
 	runAgainst(s, "rollout start git.example/ --to-workers git-2 --steps 100 --manual --no-wait").want(t, 0)
 	runAgainst(s, "events").want(t, 0, "only git.example: started")
 }
+
+func TestAnExactHostDoesNotSelectAWildcardSite(t *testing.T) {
+	s := servertest.Start(t)
+	for site, alias := range map[string]string{"any": "*.blog.example", "vip": "vip.blog.example"} {
+		for _, domain := range []string{"blue", "green"} {
+			s.AddWorker(t, servertest.Worker{Name: site + "-" + domain, Domain: domain, Contexts: []string{"/"}, Alias: alias})
+		}
+	}
+	runAgainst(s, "drain --domain blue --context vip.blog.example/ --no-wait").want(t, 0)
+	wantHolds(t, s, "", "vip-blue/")
+	runAgainst(s, "release --domain blue --context vip.blog.example/").want(t, 0)
+	runAgainst(s, "release --context vip.blog.example/").want(t, 0, "2 workers accept new sessions")
+	runAgainst(s, "drain --domain blue --context / --dry-run").want(t, 0, "affects all applications at /: *.blog.example/, vip.blog.example/")
+
+	runAgainst(s, "rollout start *.blog.example/ --to green --steps 100 --manual --no-wait").want(t, 0)
+	runAgainst(s, "rollout status vip.blog.example/").want(t, 1, "no rollout")
+	runAgainst(s, "rollout status other.blog.example/").want(t, 0, "any-green")
+}

@@ -49,18 +49,22 @@ func drainingOf(report *raftnode.Report, r fsm.JVMRoute, id appid.ID) *raftnode.
 }
 
 // DrainedWorkers returns the workers that a drain covers: the given worker, or without one, all
-// workers that have the context.
+// workers that can receive the application's requests.
 func DrainedWorkers(s *fsm.State, r fsm.JVMRoute, id appid.ID) (workers []fsm.JVMRoute) {
 	if r != "" {
 		return []fsm.JVMRoute{r}
 	}
+	var all []appid.Deployment
 	for _, n := range s.Nodes() {
-		isSelected := func(d appid.Deployment) bool { return id.Selects(d.Aliases, id.Path) }
-		if n.Removed == 0 && slices.ContainsFunc(appid.DeploymentsOf(n, id.Path), isSelected) {
-			workers = append(workers, n.Route)
+		if n.Removed == 0 {
+			all = append(all, appid.DeploymentsOf(n, id.Path)...)
 		}
 	}
-	return workers
+	for _, d := range id.Receivers(all) {
+		workers = append(workers, d.Worker)
+	}
+	slices.Sort(workers)
+	return slices.Compact(workers)
 }
 
 // AddDraining adds the members' reports about a worker to d. A member has seen the change once it

@@ -1,6 +1,7 @@
 package appid
 
 import (
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -90,15 +91,37 @@ func (id ID) Select(all []Deployment) ([]Deployment, error) {
 // closestTo returns the deployments that receive the requests for a host: those with that alias, or else
 // those with the most specific wildcard for its domain.
 func closestTo(host string, all []Deployment) []Deployment {
-	name := fsm.CanonicalHost(host)
-	isName := func(alias string) bool { return fsm.CanonicalHost(alias) == name }
-	for domain, more := name, true; more; name = "*." + domain {
-		if found := filter(all, func(d Deployment) bool { return slices.ContainsFunc(d.Aliases, isName) }); len(found) > 0 {
+	for name := range AliasesFor(host) {
+		if found := filter(all, func(d Deployment) bool { return d.hasAlias(name) }); len(found) > 0 {
 			return found
 		}
-		_, domain, more = strings.Cut(domain, ".")
 	}
 	return nil
+}
+
+// AliasesFor yields the canonical aliases that match a host, in order of precedence: the name itself, and
+// then the wildcards for its domains. It omits "*".
+func AliasesFor(host string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		name := fsm.CanonicalHost(host)
+		for domain, more := name, true; more && yield(name); name = "*." + domain {
+			_, domain, more = strings.Cut(domain, ".")
+		}
+	}
+}
+
+func (d Deployment) hasAlias(canonical string) bool {
+	return slices.ContainsFunc(d.Aliases, func(alias string) bool { return fsm.CanonicalHost(alias) == canonical })
+}
+
+// Receivers returns those of the deployments at the selector's path that can receive its requests: all
+// if it has no host, or else those with the closest alias and those with the alias "*".
+func (id ID) Receivers(all []Deployment) []Deployment {
+	if id.Host == "" {
+		return all
+	}
+	named := filter(closestTo(id.Host, all), func(d Deployment) bool { return !d.hasAlias("*") })
+	return append(named, filter(all, func(d Deployment) bool { return d.hasAlias("*") })...)
 }
 
 func filter(list []Deployment, keep func(Deployment) bool) []Deployment {
