@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
@@ -85,29 +86,32 @@ func (s *Server) forgetOutage(c *call, q *ForgetOutageRequest) (Forgotten, error
 
 // checkOutage returns an error unless an application has an outage. An empty alias stands for any.
 func checkOutage(st *fsm.State, path fsm.Path, alias string) error {
-	var known []string
-	for _, o := range st.OutagesAt(path) {
-		if o.HasAlias(alias) {
-			return nil
-		}
-		known = append(known, o.Aliases...)
-	}
-	if len(st.OutagesAt(path)) > 0 {
-		return endpoint.Errorf(endpoint.NotFound, "%s has no outage on the alias %q; %s", path, alias, ThereAre("", known)).In("alias")
+	id := appid.ID{Host: alias, Path: path}
+	if slices.ContainsFunc(st.OutagesAt(path), func(o *fsm.Outage) bool { return o.HasAlias(alias) }) {
+		return nil
 	}
 	for _, n := range st.Nodes() {
 		if n.Context(alias, path) != nil {
 			remove := textfmt.Command("quorate", "workers", "remove").Operands(string(n.Route))
-			return endpoint.Errorf(endpoint.Refused, "%s still has a registered worker; if that worker is permanently lost, first run `%s`", path, remove).In("context")
+			return endpoint.Errorf(endpoint.Refused, "%s still has a registered worker; if that worker is permanently lost, first run `%s`", id, remove).In("context")
 		}
 	}
 	for _, a := range st.Settings().Applications {
-		if a.Context == string(path) && a.MinWorkers > 0 {
-			return endpoint.Errorf(endpoint.Refused, "%s has min_workers in shared.applications; remove that setting with `quorate config apply`", path).In("context")
+		if a.Context == string(path) && a.MinWorkers > 0 && (len(a.Hosts) == 0 || id.Selects(a.Hosts, path)) {
+			return endpoint.Errorf(endpoint.Refused, "%s has min_workers in shared.applications; remove that setting with `quorate config apply`", id).In("context")
 		}
 	}
+	var known []appid.ID
 	for _, o := range st.Outages() {
-		known = append(known, string(o.Path))
+		known = append(known, appid.ID{Host: appid.MainHost(o.Aliases, o.Worker, ""), Path: o.Path})
 	}
-	return endpoint.Errorf(endpoint.NotFound, "no outage of %q; %s", path, ThereAre("no application has an outage", slices.Compact(known))).In("context")
+	hint := "no application has an outage"
+	if len(known) > 0 {
+		hint = "known names: " + appid.Suggest(id, known)
+	}
+	field := "context"
+	if len(st.OutagesAt(path)) > 0 {
+		field = "alias"
+	}
+	return endpoint.Errorf(endpoint.NotFound, "no outage of %q; %s", id, hint).In(field)
 }

@@ -66,19 +66,20 @@ func (q *RolloutRequest) rollout(st *fsm.State) (*fsm.Rollout, error) {
 // selectDeployments returns the deployments of the one application that q names, and sets r.Balancer.
 func (q *RolloutRequest) selectDeployments(st *fsm.State, r *fsm.Rollout) ([]appid.Deployment, error) {
 	var deployments []appid.Deployment
-	var paths []string
+	var known []appid.ID
 	for _, n := range st.Nodes() {
 		if n.Removed != 0 {
 			continue
 		}
-		paths = append(paths, contextPaths(n)...)
+		known = append(known, appid.On(n)...)
 		if q.Balancer == "" || strings.EqualFold(q.Balancer, n.Config.Balancer) {
 			deployments = append(deployments, appid.DeploymentsOf(n, r.Path)...)
 		}
 	}
+	id := appid.ID{Host: r.Alias, Path: r.Path}
 	if r.Alias != "" || st.Settings().UseAlias != "false" {
 		var err error
-		deployments, err = appid.ID{Host: r.Alias, Path: r.Path}.Select(deployments)
+		deployments, err = id.Select(deployments)
 		if err != nil {
 			return nil, InvalidRequestError{Field: "context", Err: err}
 		}
@@ -90,13 +91,18 @@ func (q *RolloutRequest) selectDeployments(st *fsm.State, r *fsm.Rollout) ([]app
 			balancers = append(balancers, r.Balancer)
 		}
 	}
+	hasPath := slices.ContainsFunc(known, func(k appid.ID) bool { return k.Path == r.Path })
 	switch balancers = slices.Compact(slices.Sorted(slices.Values(balancers))); {
 	case len(balancers) > 1:
 		return nil, invalidField("balancer", "%s is in several balancers, so specify one; %s", r.Path, ThereAre("", balancers))
-	case len(balancers) == 0 && slices.Contains(paths, string(r.Path)):
-		return nil, invalidField("alias", "no worker has %s with the alias %q in the balancer %q", r.Path, q.Alias, q.Balancer)
+	case len(balancers) == 0 && len(deployments) > 0 && deployments[0].MainHost() != "":
+		return nil, invalidField("alias", "a wildcard alias serves %s, so specify %s", id, appid.ID{Host: deployments[0].MainHost(), Path: r.Path})
+	case len(balancers) == 0 && hasPath && q.Balancer != "":
+		return nil, invalidField("alias", "no worker has %q in the balancer %q; known names: %s", id, q.Balancer, appid.Suggest(id, known))
+	case len(balancers) == 0 && hasPath:
+		return nil, invalidField("alias", "%s", appid.DescribeUnknown(id, known))
 	case len(balancers) == 0:
-		return nil, invalidField("context", "no worker has %q; %s", q.Context, ThereAre("no application is deployed", slices.Compact(slices.Sorted(slices.Values(paths)))))
+		return nil, invalidField("context", "%s", appid.DescribeUnknown(id, known))
 	}
 	r.Balancer = balancers[0]
 	return deployments, nil

@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/endpoint"
 )
 
@@ -39,7 +40,11 @@ func checkTarget(st *fsm.State, r fsm.JVMRoute, op fsm.Op, q *IntentRequest) err
 		return endpoint.Errorf(endpoint.NotFound, "no worker %q; %s", r, ThereAre("no workers are registered", workerNames(st))).In("route")
 	}
 	if q.Context != "" && op != fsm.OpRelease && n.Context(q.Alias, fsm.Path(q.Context)) == nil {
-		return endpoint.Errorf(endpoint.NotFound, "%s has no context %q; %s", r, q.Context, ThereAre("the worker has no applications", contextPaths(n))).In("context")
+		id, hint := appid.ID{Host: q.Alias, Path: fsm.Path(q.Context)}, "the worker has no applications"
+		if known := appid.On(n); len(known) > 0 {
+			hint = "known names: " + appid.Suggest(id, known)
+		}
+		return endpoint.Errorf(endpoint.NotFound, "%s has no context %q; %s", r, id, hint).In("context")
 	}
 	return nil
 }
@@ -52,14 +57,4 @@ func workerNames(st *fsm.State) (names []string) {
 	}
 	slices.Sort(names)
 	return names
-}
-
-func contextPaths(n *fsm.Node) (names []string) {
-	for i := range n.VHosts {
-		for _, c := range n.VHosts[i].Contexts {
-			names = append(names, string(c.Path))
-		}
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
 }

@@ -39,6 +39,9 @@ func (i *holdTarget) selectWorkers(ctx context.Context, g *globals, args []strin
 			names = append(names, a.Route)
 		}
 	}
+	if names == nil && i.Path != "" && len(serving) == 0 {
+		return nil, checkApplicationExists(list.Workers, i.application())
+	}
 	if names == nil {
 		domains = textfmt.NonEmpty(slices.Compact(slices.Sorted(slices.Values(domains)))...)
 		return nil, fmt.Errorf("--domain: no worker of %s is in the domain %q; %s", cmp.Or(i.Alias+i.Path, "the cluster"), i.domain, admin.ThereAre("none has a domain", domains))

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/endpoint"
 	"github.com/quorate/quorate/internal/base/requestlog"
 	"github.com/quorate/quorate/internal/base/syncutil"
@@ -57,6 +59,7 @@ newest request is printed last. Requires the drain role.`,
 				return err
 			}
 			if follow {
+				g.warnIfUnknownApplication(cmd.Context(), v.Get("context"))
 				return g.followRequests(cmd.Context(), v)
 			}
 			res, raw, err := g.searchRequests(cmd.Context(), v)
@@ -64,6 +67,9 @@ newest request is printed last. Requires the drain role.`,
 				return err
 			}
 			g.printRequestResult(&res, raw, v)
+			if len(res.Requests)+len(res.Paths) == 0 {
+				g.warnIfUnknownApplication(cmd.Context(), v.Get("context"))
+			}
 			return nil
 		},
 	}
@@ -89,6 +95,23 @@ newest request is printed last. Requires the drain role.`,
 	f.BoolVarP(&follow, "follow", "f", false, "keep printing new requests until interrupted")
 	g.addClientFlags(c)
 	return c
+}
+
+// warnIfUnknownApplication warns if no worker has the application that a filter names. This is no
+// error, because its requests outlast its workers.
+func (g *globals) warnIfUnknownApplication(ctx context.Context, selector string) {
+	if selector == "" {
+		return
+	}
+	id := appid.Parse(selector)
+	if id.Path != "/" {
+		id.Path = fsm.Path(strings.TrimSuffix(string(id.Path), "/"))
+	}
+	workers := g.knownWorkers(ctx) // also empty if the replica does not respond
+	err := checkApplicationExists(workers, id)
+	if err != nil && len(workers) > 0 {
+		g.printWarning(err.Error())
+	}
 }
 
 // whyCommandLine returns the command that explains a request. It uses --id, because an ID from a

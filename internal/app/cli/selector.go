@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
@@ -39,6 +40,20 @@ func deploymentsAt(workers []admin.Worker, path string) (list []appid.Deployment
 		}
 	}
 	return list
+}
+
+// checkApplicationExists returns an error that lists the workers' applications if id selects none of them.
+func checkApplicationExists(workers []admin.Worker, id appid.ID) error {
+	if len(id.Receivers(deploymentsAt(workers, string(id.Path)))) > 0 {
+		return nil
+	}
+	var known []appid.ID
+	for _, w := range workers {
+		for _, c := range w.Contexts {
+			known = append(known, appid.ID{Host: c.Host, Path: fsm.Path(c.Path)})
+		}
+	}
+	return errors.New(appid.DescribeUnknown(id, known))
 }
 
 // warnAboutImpact names the applications that a change makes unavailable.

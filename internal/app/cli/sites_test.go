@@ -245,3 +245,17 @@ func TestAnExactHostDoesNotSelectAWildcardSite(t *testing.T) {
 	runAgainst(s, "rollout status vip.blog.example/").want(t, 1, "no rollout")
 	runAgainst(s, "rollout status other.blog.example/").want(t, 0, "any-green")
 }
+
+func TestAMistypedSelectorIsNamedWithTheKnownOnes(t *testing.T) {
+	s := startSites(t)
+	const unknown = `no worker has "git.exmple/"; known names: git.example/, sso.example/`
+	runAgainst(s, "rollout start git.exmple/ --to green").want(t, 2, unknown)
+	runAgainst(s, "requests --context git.exmple/").want(t, 0, unknown)
+	runAgainst(s, "hold --domain blue --context git.exmple/").want(t, 1, unknown)
+	runAgainst(s, "hold git-1 --context git.exmple/").want(t, 1, `git-1 has no context "git.exmple/"; known names: git.example/`)
+	runAgainst(s, "hold --context git.exmple/").want(t, 0, "alias git.exmple for /; known names: git.example, sso.example")
+	runAgainst(s, "contexts forget git.exmple/").want(t, 1, `no outage of "git.exmple/"`)
+	if got := runAgainst(s, "requests --context git.example/").want(t, 0); strings.Contains(got.stderr, "warning") {
+		t.Errorf("a correct selector: %s", got.stderr)
+	}
+}
