@@ -114,9 +114,14 @@ func limitToSite(st *fsm.State, r *fsm.Rollout, deployments []appid.Deployment) 
 	if appid.IsSiteName(r.Alias) || st.Settings().UseAlias == "false" {
 		return
 	}
+	tried := map[string]bool{}
 	for _, d := range deployments {
 		limited := *r
 		limited.Alias = d.MainHost()
+		if tried[limited.Alias] {
+			continue
+		}
+		tried[limited.Alias] = true
 		limited.Unnamed = limited.Alias == ""
 		isLeftOut := func(d appid.Deployment) bool { return !limited.Covers(r.Balancer, d.Aliases) }
 		if !slices.ContainsFunc(deployments, isLeftOut) && st.NotYet(new(limited.Command(fsm.RolloutStart, fsm.Figures{}))) == "" {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
 )
 
 // invalidFieldOf returns the field that an InvalidRequestError names, or "" if err is nil.
@@ -162,5 +163,15 @@ func TestRolloutPlanRejectsValuesOutOfRange(t *testing.T) {
 		} else if field == "min_requests" {
 			wantContains(t, err.Error(), "0 to 2147483646")
 		}
+	}
+}
+
+func TestLimitToSiteFindsTheNameOfAllWorkers(t *testing.T) {
+	deployments := slices.Repeat([]appid.Deployment{{Aliases: []string{"a.example", "www.shop.example"}}}, 3)
+	deployments = append(deployments, appid.Deployment{Aliases: []string{"www.shop.example"}})
+	r := &fsm.Rollout{Path: "/", Domain: "green", Plan: fsm.DefaultRolloutPlan()}
+	limitToSite(newClusterAt(t, fsm.SchemaVersion).state(), r, deployments)
+	if r.Alias != "www.shop.example" {
+		t.Errorf("limited to %q", r.Alias)
 	}
 }
