@@ -90,6 +90,7 @@ var problemsDesc = prometheus.NewDesc("quorate_problems", "Problems reported by 
 func (problemGauges) Describe(ch chan<- *prometheus.Desc) {
 	ch <- problemsDesc
 	ch <- outageDesc
+	ch <- siteOutageDesc
 	ch <- rolloutDesc
 }
 
@@ -99,6 +100,7 @@ func (g problemGauges) Collect(ch chan<- prometheus.Metric) {
 		count[k.Code] = 0
 	}
 	status := g.s.currentStatus()
+	collectSiteOutages(ch, status.Workers.Outages)
 	collectOutages(ch, status.Workers.Outages)
 	collectRollouts(ch, status.Rollouts)
 	for _, p := range status.Problems {

@@ -7,7 +7,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/app/stateview"
+	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/proxy"
 )
 
@@ -85,12 +87,29 @@ func (f *floatingIPs) Collect(ch chan<- prometheus.Metric) {
 
 var outageDesc = prometheus.NewDesc("quorate_context_outage", "1 for an application that lost its last worker through a failure.", []string{"context"}, nil)
 
-// maxOutageSeries bounds the number of series of quorate_context_outage.
+// A label on quorate_context_outage would change its sums, because it has one series for all sites at a path.
+var siteOutageDesc = prometheus.NewDesc("quorate_application_outage", "1 for an application that lost its last worker through a failure, by host name.",
+	[]string{"context", "host"}, nil)
+
+// collectSiteOutages exports one series per application.
+func collectSiteOutages(ch chan<- prometheus.Metric, outages []admin.Outage) {
+	seen := map[[2]string]bool{} // several balancers can have the application
+	for _, o := range outages {
+		host := appid.MainHost(o.Aliases, fsm.JVMRoute(o.Worker), "")
+		labels := [2]string{strings.ToValidUTF8(o.Context, "?"), strings.ToValidUTF8(host, "?")}
+		if !seen[labels] && len(seen) < maxOutageSeries {
+			seen[labels] = true
+			ch <- prometheus.MustNewConstMetric(siteOutageDesc, prometheus.GaugeValue, 1, labels[:]...)
+		}
+	}
+}
+
+// maxOutageSeries bounds the number of series of each outage metric.
 const maxOutageSeries = 100
 
 // collectOutages exports one series per context path. The outages must be sorted by path.
 func collectOutages(ch chan<- prometheus.Metric, outages []admin.Outage) {
-	outages = slices.CompactFunc(outages, func(a, b admin.Outage) bool { return a.Context == b.Context })
+	outages = slices.CompactFunc(slices.Clone(outages), func(a, b admin.Outage) bool { return a.Context == b.Context })
 	for _, o := range outages[:min(len(outages), maxOutageSeries)] {
 		// NewConstMetric fails for a path that is not valid UTF-8, which quorate_problems still counts.
 		if m, err := prometheus.NewConstMetric(outageDesc, prometheus.GaugeValue, 1, o.Context); err == nil {
