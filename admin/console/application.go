@@ -3,8 +3,10 @@ package console
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/counters"
 	"github.com/quorate/quorate/internal/base/overload"
@@ -13,14 +15,15 @@ import (
 
 // applicationPage shows the traffic and the workers of one application, or of all at a context path.
 type applicationPage struct {
-	Name    string // the selector
-	Path    string
-	Hosts   []*application // one for each virtual host that has the path
-	Recent  admin.Rate
-	Queues  []overload.Usage // one for each item of shared.applications with a limit
-	Charts  *charts          // nil in a historical view
-	Workers []applicationWorker
-	Pager   pager
+	Name     string // the selector
+	Path     string
+	Hosts    []*application // one for each virtual host that has the path
+	Recent   admin.Rate
+	Rollouts []admin.Rollout  // empty in a historical view
+	Queues   []overload.Usage // one for each item of shared.applications with a limit
+	Charts   *charts          // nil in a historical view
+	Workers  []applicationWorker
+	Pager    pager
 }
 
 type applicationWorker struct {
@@ -34,9 +37,7 @@ func (c *Console) loadApplication(q *request) (any, error) {
 		return nil, err
 	}
 	id := appid.Parse(q.URL.Query().Get("path"))
-	isSelected := func(c *admin.Context) bool {
-		return c.Path == string(id.Path) && (c.Host == id.Host || id.Selects(c.Aliases, id.Path))
-	}
+	isSelected := contextFilter(list.Workers, id)
 	p := &applicationPage{Name: id.String(), Path: string(id.Path)}
 	q.Page.Title, p.Recent = cmp.Or(p.Name, q.Page.Title), q.Recent().Applications[p.Path].Rate
 	p.Hosts = slices.DeleteFunc(applicationsOn(groupIntoFleets(list.Workers), &list, q.Recent(), q.failing()), func(a *application) bool { return !isSelected(a.Context) })
@@ -63,7 +64,42 @@ func (c *Console) loadApplication(q *request) (any, error) {
 			all = append(all, applicationWorker{row, newWorkerApp(row.Worker, &row.Contexts[i])})
 		}
 	}
+	if q.At == "" {
+		p.Rollouts = slices.DeleteFunc(slices.Clone(q.Status().Rollouts), func(r admin.Rollout) bool { return !p.isCoveredBy(&r, all) })
+	}
 	slices.SortFunc(all, func(a, b applicationWorker) int { return textfmt.Natural(a.Route, b.Route) })
 	p.Workers, p.Pager = paginate(q, all, maxApplicationRows)
 	return p, nil
+}
+
+// contextFilter returns a predicate for the contexts that a selector matches. A wildcard alias counts
+// only if no worker has a closer one.
+func contextFilter(workers []admin.Worker, id appid.ID) func(*admin.Context) bool {
+	var all []appid.Deployment
+	for i := range workers {
+		for _, c := range workers[i].Contexts {
+			if c.Path == string(id.Path) {
+				all = append(all, appid.Deployment{Aliases: c.Aliases})
+			}
+		}
+	}
+	receivers := map[string]bool{}
+	for _, d := range id.Receivers(all) {
+		receivers[strings.Join(d.Aliases, ",")] = true
+	}
+	return func(c *admin.Context) bool {
+		return c.Path == string(id.Path) && (id.Host == "" || c.Host == id.Host || receivers[strings.Join(c.Aliases, ",")])
+	}
+}
+
+// isCoveredBy reports whether r is a rollout of the page's application, which has the given workers.
+func (p *applicationPage) isCoveredBy(r *admin.Rollout, workers []applicationWorker) bool {
+	if r.Context != p.Path {
+		return false
+	}
+	scope := fsm.Rollout{Alias: r.Alias}
+	hasHost := slices.ContainsFunc(p.Hosts, func(a *application) bool { return a.Host == r.Alias || scope.Covers("", a.Aliases) })
+	return hasHost && slices.ContainsFunc(workers, func(w applicationWorker) bool {
+		return slices.Contains(r.Old.Workers, w.Route) || slices.Contains(r.New.Workers, w.Route)
+	})
 }

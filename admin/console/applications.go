@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/internal/base/textfmt"
@@ -21,7 +22,7 @@ type applicationsPage struct {
 	Search  search
 	Total   int            // number of applications before filtering
 	Lines   []*application // table rows, worst first
-	Fleets  []*fleet       // table columns: the fleets that run a listed application, largest first
+	Fleets  []*fleet       // table columns: the fleets that share a listed application, largest first
 	More    int            // number of fleets without a column
 	Pager   pager
 	Missing []*admin.Worker // workers with applications that were rejected for exceeding a limit
@@ -63,6 +64,9 @@ func (a *application) Name() string {
 	return a.Host + a.Path
 }
 
+// HostParts splits the list of aliases at the points where a line can break.
+func (a *application) HostParts() []string { return strings.SplitAfter(a.Hosts(), ",") }
+
 // On returns the cell for fleet f, or nil if f does not run the application.
 func (a *application) On(f *fleet) *fleetCell {
 	i := slices.IndexFunc(a.cells, func(c fleetCell) bool { return c.fleet == f })
@@ -92,16 +96,14 @@ func (c *Console) loadApplications(q *request) (any, error) {
 	})
 	slices.SortStableFunc(all, worstFirst)
 	p.Lines, p.Pager = paginate(q, all, maxApplicationRows)
+	// The column of a fleet that shares no application would only repeat the "All workers" column.
 	listed := map[*fleet]bool{}
 	for _, a := range p.Lines {
 		for _, cell := range a.cells {
-			listed[cell.fleet] = true
+			listed[cell.fleet] = listed[cell.fleet] || len(a.cells) > 1
 		}
 	}
 	p.Fleets = slices.DeleteFunc(fleets, func(f *fleet) bool { return !listed[f] })
-	if len(p.Fleets) == 1 {
-		p.Fleets = nil // a single fleet's column would duplicate the "All workers" column
-	}
 	if p.More = len(p.Fleets) - maxFleets; p.More > 0 {
 		p.Fleets = p.Fleets[:maxFleets]
 	}

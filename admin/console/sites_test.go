@@ -1,0 +1,58 @@
+package console
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/admin"
+)
+
+// siteWorker returns a worker that serves the host at /, with and without "www.".
+func siteWorker(route, host string) admin.Worker {
+	return admin.Worker{Route: route, Status: "up", Usable: true,
+		Contexts: []admin.Context{{Path: "/", Host: host, Aliases: []string{host, "www." + host}, Effective: enabled}}}
+}
+
+// startSites serves a console for the workers and a rollout of vip.blog.example/, and returns its URL.
+func startSites(t *testing.T, workers ...admin.Worker) string {
+	status := sampleStatus()
+	status.Rollouts = []admin.Rollout{{Context: "/", Alias: "vip.blog.example", Application: "vip.blog.example/", Target: "green",
+		State: "running", Percent: 25, Step: 1, RolloutPlan: admin.RolloutPlan{Steps: []int{25, 100}}, Old: admin.RolloutVersion{Workers: []string{"vip-1"}}}}
+	return startConsole(t, func(c *Config) {
+		c.Status = func() admin.Status { return status }
+		c.Workers = func() admin.Workers { return admin.Workers{Workers: workers} }
+	}).URL
+}
+
+func assertPageLacks(t *testing.T, url string, texts ...string) {
+	t.Helper()
+	_, body := get(t, url)
+	for _, text := range texts {
+		if strings.Contains(body, text) {
+			t.Errorf("%s: unexpected %q in\n%s", url, text, body)
+		}
+	}
+}
+
+func TestSitesWithTheirOwnWorkersNeedNoGroupColumns(t *testing.T) {
+	git, sso := siteWorker("git-1", "git.example"), siteWorker("sso-1", "sso.example")
+	url := startSites(t, git, sso) + "/applications"
+	assertPageContains(t, url, "<bdi>git.example/</bdi>", "<bdi>sso.example/</bdi>", "<bdi>git.example,</bdi> <bdi>www.git.example</bdi>")
+	assertPageLacks(t, url, "git-1", "sso-1")
+
+	other := siteWorker("git-2", "git.example")
+	other.Contexts = append(other.Contexts, admin.Context{Path: "/api", Effective: enabled})
+	url = startSites(t, git, other, sso) + "/applications"
+	assertPageContains(t, url, "<bdi>git-1</bdi>", "<bdi>git-2</bdi>")
+	assertPageLacks(t, url, "sso-1")
+}
+
+func TestPageOfASiteShowsOnlyItsWorkersAndItsRollout(t *testing.T) {
+	url := startSites(t, siteWorker("vip-1", "vip.blog.example"), siteWorker("any-1", "*.blog.example")) + "/application?path="
+	const rollout = "Rollout of <bdi>vip.blog.example/</bdi></a>: <bdi>running at 25% to green (step 1 of 2)"
+	assertPageContains(t, url+"vip.blog.example/", "vip-1", rollout)
+	assertPageLacks(t, url+"vip.blog.example/", "any-1")
+	assertPageContains(t, url+"*.blog.example/", "any-1")
+	assertPageLacks(t, url+"*.blog.example/", "vip-1", rollout)
+	assertPageContains(t, url+"/", "any-1", "vip-1", rollout)
+}
