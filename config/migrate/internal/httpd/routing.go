@@ -71,8 +71,11 @@ func handleProxyPass(w *walker, d *source.Directive, s scope) outcome {
 		r := rule{from: d.Where(), match: m, key: keyAction}
 		if p.re != nil {
 			t, problem = w.setMappedRoute(&r, d, s.host, &p, to)
-		} else if t, problem = w.parseTarget(d, s.host, args[0]); problem == "" {
-			r.act = t.route()
+		} else {
+			t, problem = w.parseTarget(d, s.host, args[0])
+			if problem == "" {
+				r.act = t.route()
+			}
 		}
 		if problem != "" {
 			add(m, action{kind: "reject"})
