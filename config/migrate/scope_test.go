@@ -119,6 +119,17 @@ func TestApplicationsKeepTheirSettings(t *testing.T) {
 	})
 }
 
+func TestIgnoredHealthCheckIsAnnouncedOnce(t *testing.T) {
+	for params, want := range map[string]int{"hcmethod=GET hcuri=/ready": 1, "hcmethod=TCP": 0, "hcuri=/ready": 0} {
+		text := "Listen 80 ; " + balancerSection("a", "http://10.0.0.1 "+params) + balancerSection("b", "http://10.0.0.2 "+params) +
+			"ProxyPass /a balancer://a/a ; ProxyPass /b balancer://b/b"
+		r := convertText(t, strings.ReplaceAll(text, " ; ", "\n"))
+		if got := strings.Count(strings.Join(r.Warnings, "\n"), "fails on all available workers"); got != want {
+			t.Errorf("%s: %d warnings, want %d: %q", params, got, want, r.Warnings)
+		}
+	}
+}
+
 // A setting without a narrower form is converted if all hosts agree, and is a manual step if one
 // host relies on httpd's default.
 func TestGlobalSettingOfOneHostIsAManualStep(t *testing.T) {

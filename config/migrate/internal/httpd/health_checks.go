@@ -95,6 +95,9 @@ func (w *walker) applyHealthCheck(d *source.Directive, m *member, params []strin
 	w.conv.Note(d, result.Converted, key, note)
 }
 
+const ignoredCheckWarning = "if a health_check fails on all available workers, quorate ignores it and keeps forwarding requests, where httpd responded with 503: " +
+	"to stop the traffic, use quorate hold"
+
 // healthCheckNode returns the health_check for a value that applyHealthCheck has recorded. The
 // timeout is httpd's default, so that a slow worker stays in service.
 func healthCheckNode(value string) *yaml.Node {

@@ -210,6 +210,9 @@ func (w *settingWriter) writeApplications(uses []use) {
 			item := w.conv.applicationItem(a.balancer, a.context)
 			*result.Descend(item, strings.Split(w.applicationKey, ".")) = *w.encode(u.value)
 			w.reportNarrowed(group, "shared.applications[]."+w.applicationKey)
+			if w.applicationWarning != "" {
+				w.conv.Warn("%s", w.applicationWarning)
+			}
 		}
 	}
 }

@@ -24,6 +24,8 @@ type scopedSetting struct {
 	ruleKey        string
 	applicationKey string
 	encode         func(value string) *yaml.Node // returns the value of applicationKey
+
+	applicationWarning string // how applicationKey differs from httpd, reported once if it is written
 }
 
 const (
@@ -72,7 +74,7 @@ var scopedSettings = []scopedSetting{
 	{key: "upstream.tls.chain_file", applies: usesTLS},
 	{key: "upstream.tls.min_version", fallback: "1.2", applies: usesTLS},
 
-	{key: keyHealthCheck, applies: isStatic, noGlobal: true, applicationKey: "health_check", encode: healthCheckNode},
+	{key: keyHealthCheck, applies: isStatic, noGlobal: true, applicationKey: "health_check", encode: healthCheckNode, applicationWarning: ignoredCheckWarning},
 	{key: "upstream.health.probe", fallback: "auto", applies: isProbed},
 	{key: "upstream.health.path", fallback: "*", applies: usesHTTP},
 	{key: "upstream.health.interval", applies: isProbed},
