@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -94,9 +95,13 @@ func isAnnounced(r *testRequest, visible string, httpd, quorate, warnings []stri
 		return func(route string) bool { return regexp.MustCompile(route + ` .*status=\+` + flag).MatchString(visible) }
 	}
 	_, route, hasSession := strings.Cut(r.Headers["Cookie"], ".")
-	isSubset := !slices.ContainsFunc(quorate, func(w string) bool { return !slices.Contains(httpd, w) })
+	b := balancerOf(r, visible)
 	switch {
-	case hasSession && isSubset && len(httpd) > 1: // quorate keeps a session on one server even where httpd does not
+	case hasSession && len(quorate) == 1 && len(httpd) > 1 && slices.Contains(httpd, quorate[0]): // httpd balances the session
+		return true
+	case hasSession && !b.sticky && len(quorate) == 1 && b.members[quorate[0]].route == route:
+		return true
+	case warns("fails on all available workers") && slices.Equal(httpd, []string{failure}) && b.ignoresCheckFor(quorate):
 		return true
 	case hasSession && warns("have the same routes as other workers"):
 		return true
@@ -104,4 +109,56 @@ func isAnnounced(r *testRequest, visible string, httpd, quorate, warnings []stri
 		return true
 	}
 	return warns("this draining member") && slices.ContainsFunc(quorate, hasStatus("N"))
+}
+
+// A generatedBalancer is a balancer as httpd applies it to a request.
+type generatedBalancer struct {
+	members map[string]generatedMember // by port
+	sticky  bool
+}
+
+type generatedMember struct {
+	route      string
+	available  bool // neither disabled nor draining
+	failsCheck bool
+}
+
+var memberInText = regexp.MustCompile(`BalancerMember \w+://127.0.0.1:(\d+) route=(\w+)(.*)`)
+
+// balancerOf returns the balancer that serves a request, which has no members for a direct route.
+// The members of the main server, which comes first in the text, take precedence.
+func balancerOf(r *testRequest, visible string) generatedBalancer {
+	b := generatedBalancer{members: map[string]generatedMember{}}
+	u, _ := url.Parse(r.URL) // urlOf has built it
+	name := "nodes"
+	if dir := strings.TrimSuffix(u.Path, "page"); dir != "/" && strings.Contains(visible, "ProxyPass "+dir) {
+		name = strings.Trim(dir, "/")
+	}
+	sections := regexp.MustCompile(`(?s)<Proxy balancer://`+name+`>.*?</Proxy>`).FindAllString(visible, -1)
+	for _, section := range sections {
+		b.sticky = b.sticky || strings.Contains(section, "stickysession=")
+		if len(b.members) > 0 {
+			continue
+		}
+		for _, m := range memberInText.FindAllStringSubmatch(section, -1) {
+			port, _ := strconv.Atoi(m[1]) // the pattern matches only digits
+			b.members[m[1]] = generatedMember{
+				route:      m[2],
+				available:  !strings.Contains(m[3], "status=+D") && !strings.Contains(m[3], "status=+N"),
+				failsCheck: strings.Contains(m[3], "hcmethod=") && kindOfMember(port) >= sickServer,
+			}
+		}
+	}
+	return b
+}
+
+// ignoresCheckFor reports whether all available members fail their health check, and the workers are
+// among those members.
+func (b generatedBalancer) ignoresCheckFor(workers []string) bool {
+	for _, m := range b.members {
+		if m.available && !m.failsCheck {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(workers, func(w string) bool { return !b.members[w].available })
 }

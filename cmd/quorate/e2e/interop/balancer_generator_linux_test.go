@@ -27,6 +27,8 @@ const (
 
 func memberPort(group, kind int) int { return firstMemberPort + 10*group + kind }
 
+func kindOfMember(port int) int { return (port - firstMemberPort) % 10 }
+
 // healthPathOf returns the only health check that the servers of a group pass.
 func healthPathOf(group int) string { return fmt.Sprint(healthPrefix, group) }
 
@@ -118,8 +120,10 @@ func (g *generator) hostRoutes(group int, balancers string) []string {
 }
 
 // balancerRequests returns, for each host and path, a request without a session, a slow one, and
-// one for the session of each of the host's members.
-func (c configuration) balancerRequests(uint64) (all []*testRequest) {
+// one for the session of each of the host's members. The slow ones come last, because httpd stops
+// using an AJP member after a timeout.
+func (c configuration) balancerRequests(uint64) []*testRequest {
+	var all, slow []*testRequest
 	for _, host := range balancerHosts {
 		text := c.visibleTo(host)
 		for _, path := range []string{"/", "/api/", "/direct/", "/export/"} {
@@ -127,13 +131,13 @@ func (c configuration) balancerRequests(uint64) (all []*testRequest) {
 				continue
 			}
 			url := urlOf("80", host, path+"page")
-			all = append(all, repeatedRequest(url, ""), repeatedRequest(url+"?slow", ""))
+			all, slow = append(all, repeatedRequest(url, "")), append(slow, repeatedRequest(url+"?slow", ""))
 			for _, m := range routeInText.FindAllStringSubmatch(text, -1) {
 				all = append(all, repeatedRequest(url, "JSESSIONID=8F3A."+m[1]), repeatedRequest(url, "AUTH_SESSION_ID=8F3A."+m[1]))
 			}
 		}
 	}
-	return all
+	return append(all, slow...)
 }
 
 func repeatedRequest(url, cookie string) *testRequest {
