@@ -80,6 +80,12 @@ func TestTimeoutsKeepTheirScope(t *testing.T) {
 		{name: "one of two hosts with registered workers", text: virtualHost("a", "ProxyPass / balancer://one/") + virtualHost("b", "Timeout 60 ; ProxyTimeout 600 ; ProxyPass / balancer://one/"),
 			want: map[string]string{"upstream.response_timeout_default": "",
 				"shared.rules": "{hosts: [a *], action: route, balancer: one}\n{hosts: [b], action: route, balancer: one, response_timeout: 600s}"}},
+		{name: "a worker keeps the ProxyTimeout before it", text: "ProxyTimeout 1 ; " + shop + " ; " + virtualHost("a", "ProxyTimeout 30"),
+			want: map[string]string{"upstream.response_timeout_default": "1s"}},
+		{name: "a member keeps the ProxyTimeout before it", want: map[string]string{"upstream.response_timeout_default": "1s"},
+			text: "ProxyTimeout 1 ; " + balancerSection("b", "http://10.0.0.1") + virtualHost("a", "ProxyTimeout 30 ; ProxyPass / balancer://b/")},
+		{name: "a later ProxyTimeout can be overridden", text: shop + " ; ProxyTimeout 1 ; " + virtualHost("a", "ProxyTimeout 30"),
+			want: map[string]string{"upstream.response_timeout_default": "30s"}},
 		{name: "two paths of one server", text: export + shop, want: map[string]string{"shared.rules": routes,
 			"shared.workers": "{name: 10.0.0.1, url: ajp://10.0.0.1, contexts: [/shop /export], balancer: 10.0.0.1}"}},
 		{name: "the worker's value wins", text: virtualHost("a", "ProxyTimeout 1 ; "+export+"ProxyPass / ajp://10.0.0.2/"), want: map[string]string{

@@ -133,7 +133,11 @@ func requestsPerConnection(u *use) setting {
 }
 
 func responseTimeout(u *use) setting {
-	return cmp.Or(u.lookup(keyResponseTimeout), u.lookup(keyTimeout))
+	var ofWorker setting
+	if isStatic(u) {
+		ofWorker = cmp.Or(u.workerSettings()[keyResponseTimeout], cmp.Or(u.worker, u.member).proxyTimeout)
+	}
+	return cmp.Or(ofWorker, u.lookup(keyResponseTimeout), u.lookup(keyTimeout))
 }
 
 func workerVerification(u *use) setting {

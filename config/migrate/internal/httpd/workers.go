@@ -30,6 +30,8 @@ type member struct {
 	draining   bool
 	settings   settings
 	notes      []string
+
+	proxyTimeout setting // the ProxyTimeout that precedes the definition, if any
 }
 
 // origin returns a text that is equal for workers with the same scheme and address in httpd.
@@ -125,8 +127,15 @@ func (h *host) defineWorker(t *target) (m *member, shared bool) {
 		return m, true
 	}
 	own.path = t.path
+	h.bindProxyTimeout(&own)
 	h.directWorkers[own.origin()] = append(h.directWorkers[own.origin()], &own)
 	return &own, false
+}
+
+// bindProxyTimeout gives a new worker the ProxyTimeout that precedes it in its host. httpd keeps
+// that value even for a virtual host that inherits the worker and has another ProxyTimeout.
+func (h *host) bindProxyTimeout(m *member) {
+	m.proxyTimeout = h.top.settings[keyResponseTimeout]
 }
 
 // applyDirectParams applies parameters to the worker m of a direct target, and returns notes for the report.
@@ -176,6 +185,7 @@ func handleBalancerMember(w *walker, d *source.Directive, s scope) outcome {
 		return manual("shared.workers", problem)
 	}
 	w.checkParams(d, args[1:])
+	s.host.bindProxyTimeout(m)
 	w.applyMemberParams(d, m, args[1:])
 	p.members = append(p.members, m)
 	return reportedElsewhere
