@@ -96,12 +96,19 @@ func isAnnounced(r *testRequest, visible string, httpd, quorate, warnings []stri
 	}
 	_, route, hasSession := strings.Cut(r.Headers["Cookie"], ".")
 	b := balancerOf(r, visible)
+	// The only difference is that quorate fails on a slow member from which httpd has no response.
+	hasTimedOut := strings.HasSuffix(r.URL, "?slow") && b.slowPort != "" && !slices.Contains(httpd, b.slowPort) && slices.Contains(quorate, failure) &&
+		!slices.ContainsFunc(quorate, func(w string) bool { return w != failure && !slices.Contains(httpd, w) })
 	switch {
 	case hasSession && len(quorate) == 1 && len(httpd) > 1 && slices.Contains(httpd, quorate[0]): // httpd balances the session
 		return true
 	case hasSession && !b.sticky && len(quorate) == 1 && b.members[quorate[0]].route == route:
 		return true
 	case warns("fails on all available workers") && slices.Equal(httpd, []string{failure}) && b.ignoresCheckFor(quorate):
+		return true
+	case hasTimedOut && b.members[b.slowPort].ajp: // httpd repeats the request on another member
+		return true
+	case hasTimedOut && warns("this draining member") && hasStatus("N")(b.slowPort):
 		return true
 	case hasSession && warns("have the same routes as other workers"):
 		return true
@@ -113,12 +120,14 @@ func isAnnounced(r *testRequest, visible string, httpd, quorate, warnings []stri
 
 // A generatedBalancer is a balancer as httpd applies it to a request.
 type generatedBalancer struct {
-	members map[string]generatedMember // by port
-	sticky  bool
+	members  map[string]generatedMember // by port
+	slowPort string                     // of the slow member, if there is one
+	sticky   bool
 }
 
 type generatedMember struct {
 	route      string
+	ajp        bool
 	available  bool // neither disabled nor draining
 	failsCheck bool
 }
@@ -142,7 +151,11 @@ func balancerOf(r *testRequest, visible string) generatedBalancer {
 		}
 		for _, m := range memberInText.FindAllStringSubmatch(section, -1) {
 			port, _ := strconv.Atoi(m[1]) // the pattern matches only digits
+			if kindOfMember(port) == slowServer {
+				b.slowPort = m[1]
+			}
 			b.members[m[1]] = generatedMember{
+				ajp:        strings.Contains(m[0], "ajp://"),
 				route:      m[2],
 				available:  !strings.Contains(m[3], "status=+D") && !strings.Contains(m[3], "status=+N"),
 				failsCheck: strings.Contains(m[3], "hcmethod=") && kindOfMember(port) >= sickServer,
