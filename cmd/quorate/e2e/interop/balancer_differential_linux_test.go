@@ -31,6 +31,9 @@ func testGeneratedBalancers(t *testing.T, first, count uint64) {
 const (
 	// repetitions lets a round robin reach every member: a balancer's load factors add up to at most 6.
 	repetitions = 6
+	// maxRounds outlasts httpd's compensation for the requests of a session, after which a member
+	// receives no others for up to five rounds.
+	maxRounds = 7
 	// failure stands for a response that no worker sent.
 	failure = "failure"
 	// checkDelay lets both servers run the first health checks. httpd has no way to show that it did.
@@ -67,7 +70,7 @@ func (s *server) destinations(r *testRequest) []string {
 func compareDestinations(c configuration, r *testRequest, httpd, quorate *server, exact bool, warnings []string) (f *fault) {
 	u, _ := url.Parse(r.URL) // urlOf has built it
 	visible := c.visibleTo(u.Hostname())
-	for range 4 {
+	for range maxRounds {
 		var before []string
 		var both sync.WaitGroup
 		both.Go(func() { before = httpd.destinations(r) })
@@ -110,12 +113,31 @@ func isAnnounced(r *testRequest, visible string, httpd, quorate, warnings []stri
 		return true
 	case hasTimedOut && warns("this draining member") && hasStatus("N")(b.slowPort):
 		return true
+	case reusesLongerTimeout(r, visible, httpd, quorate):
+		return true
 	case hasSession && warns("have the same routes as other workers"):
 		return true
 	case hasSession && warns("despite nofailover") && hasStatus("D")(route):
 		return true
 	}
 	return warns("this draining member") && slices.ContainsFunc(quorate, hasStatus("N"))
+}
+
+// reusesLongerTimeout reports whether the only difference is that httpd exceeded a host's
+// ProxyTimeout with the main server's slow worker, on a connection that another host had opened.
+func reusesLongerTimeout(r *testRequest, visible string, httpd, quorate []string) bool {
+	slow := fmt.Sprint(memberPort(serverGroups-1, slowServer))
+	main, host, _ := strings.Cut(visible, "<VirtualHost")
+	definition := `BalancerMember .*:` + slow + ` .*timeout=`
+	if strings.Contains(r.URL, "/direct/") {
+		definition = `ProxyPass /direct/ .*timeout=`
+	}
+	hasOwnTimeout := strings.Contains(main, "ProxyTimeout") || regexp.MustCompile(definition).MatchString(main)
+	others := func(workers []string) []string {
+		return slices.DeleteFunc(slices.Clone(workers), func(w string) bool { return w == slow || w == failure })
+	}
+	return strings.HasSuffix(r.URL, "?slow") && !hasOwnTimeout && strings.Contains(host, "ProxyTimeout 1\n") &&
+		slices.Contains(httpd, slow) && slices.Contains(quorate, failure) && slices.Equal(others(httpd), others(quorate))
 }
 
 // A generatedBalancer is a balancer as httpd applies it to a request.
