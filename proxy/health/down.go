@@ -3,8 +3,13 @@ package health
 import (
 	"context"
 	"errors"
-	"os"
+	"fmt"
+	"io"
+	"sync/atomic"
+	"syscall"
 	"time"
+
+	"github.com/quorate/quorate/internal/base/oserr"
 )
 
 const (
@@ -18,13 +23,18 @@ const (
 )
 
 // IsDown reports whether the worker is unreachable because it refuses connections or its host is gone.
+// A port forwarder accepts connections for a worker that has died, and then closes them, so that counts too.
 func (w *Worker) IsDown() bool {
 	reachable, err := w.Reachable()
-	return !reachable && ReasonOf(err) == Refused
+	return !reachable && (ReasonOf(err) == Refused || isClosedByPeer(err))
 }
 
-// ConfirmDown connects to the worker, records a failure like that of any dial, and returns IsDown.
-// Concurrent callers share one connection attempt.
+func isClosedByPeer(err error) bool {
+	return errors.Is(err, io.EOF) || oserr.Is(err, syscall.ECONNRESET) || oserr.Is(err, syscall.EPIPE)
+}
+
+// ConfirmDown connects to the worker and probes it, records a sign that it is down, and returns IsDown.
+// Concurrent callers share one attempt.
 func (w *Worker) ConfirmDown() bool {
 	w.confirmDown.Do("", func() (any, error) {
 		if time.Since(w.confirmedUp) < confirmDownInterval {
@@ -33,9 +43,17 @@ func (w *Worker) ConfirmDown() bool {
 		config := &w.node.Record().Config
 		ctx, cancel := context.WithTimeout(w.checker.ctx, confirmDownTimeout)
 		defer cancel()
-		if err := connectToLiveProcess(ctx, Address(config.Host, config.Port)); err != nil {
+		err := connectToLiveProcess(ctx, Address(config.Host, config.Port))
+		if err != nil && !isClosedByPeer(err) {
 			w.DialFailed(ReasonOf(err), err)
-		} else {
+			return nil, nil
+		}
+		if err == nil {
+			err = w.probeAnyProtocol(ctx, config, new(atomic.Bool))
+		}
+		if isClosedByPeer(err) {
+			w.Suspect(err)
+		} else { // a slow or failing response comes from a running process
 			w.confirmedUp = time.Now()
 		}
 		return nil, nil
@@ -45,7 +63,9 @@ func (w *Worker) ConfirmDown() bool {
 
 // connectToLiveProcess returns the error of connecting to an address. The listener of a process that
 // has crashed can be the last socket to close, so it connects again if the first connection ends immediately.
+// It is also an error if the second one does.
 func connectToLiveProcess(ctx context.Context, address string) error {
+	var closed error
 	for range 2 {
 		c, err := dialHost(ctx, address)
 		if err != nil {
@@ -53,9 +73,11 @@ func connectToLiveProcess(ctx context.Context, address string) error {
 		}
 		c.SetReadDeadline(time.Now().Add(exitGrace))
 		_, err = c.Read(make([]byte, 1))
-		if c.Close(); errors.Is(err, os.ErrDeadlineExceeded) {
-			break
+		c.Close()
+		if !isClosedByPeer(err) {
+			return nil
 		}
+		closed = err
 	}
-	return nil
+	return fmt.Errorf("%s closes new connections: %w", address, closed)
 }

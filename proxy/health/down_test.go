@@ -1,6 +1,7 @@
 package health
 
 import (
+	"io"
 	"net"
 	"testing"
 )
@@ -26,4 +27,28 @@ func TestListenerThatClosesLastIsNotTakenForLive(t *testing.T) {
 		}
 	}
 	t.Error("the process was always taken for live")
+}
+
+func TestWorkerBehindAPortForwarderIsDownIfItOnlyClosesConnections(t *testing.T) {
+	respond := func(response string) func(net.Conn) {
+		return func(c net.Conn) {
+			c.Read(make([]byte, 1024))
+			io.WriteString(c, response)
+		}
+	}
+	for _, c := range []struct {
+		name  string
+		serve func(net.Conn)
+		want  bool
+	}{
+		{"closes immediately", func(net.Conn) {}, true},
+		{"closes after the request", respond(""), true},
+		{"is overloaded", respond("HTTP/1.1 503 No\r\n\r\n"), false},
+		{"is healthy", respond("HTTP/1.1 200 OK\r\n\r\n"), false},
+	} {
+		w := register(t, newChecker(t, Settings{Probe: "get", Path: "/up"}), "http", listen(t, c.serve))
+		if got := w.ConfirmDown(); got != c.want || w.node.Suspect() != c.want {
+			t.Errorf("a worker that %s: down %t, suspect %t", c.name, got, w.node.Suspect())
+		}
+	}
 }
