@@ -49,6 +49,12 @@ func (c *peerState) isReachable(now time.Time) bool {
 	return !c.lastSuccess.IsZero() && now.Sub(c.lastSuccess) < unreachableAfter
 }
 
+// isStopped reports whether the peer's process has evidently ended. Any other unreachable peer may
+// still be running behind a partition.
+func (c *peerState) isStopped(now time.Time) bool {
+	return !c.isReachable(now) && (c.report.Stopping || c.refused)
+}
+
 // unreachableSince returns the time of the last response, or of the first failure if the peer has
 // never responded.
 func (c *peerState) unreachableSince() time.Time {

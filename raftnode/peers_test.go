@@ -49,3 +49,23 @@ func TestDelayedReportIsNotFresh(t *testing.T) {
 		}
 	}
 }
+
+func TestPeerIsStoppedOnlyWithEvidence(t *testing.T) {
+	now := time.Now()
+	earlier := now.Add(-unreachableAfter)
+	for _, c := range []struct {
+		name string
+		peer peerState
+		want bool
+	}{
+		{"silent", peerState{lastSuccess: earlier, err: "timeout"}, false},
+		{"refuses connections", peerState{lastSuccess: earlier, err: "refused", refused: true}, true},
+		{"has returned", peerState{lastSuccess: now, refused: true}, false},
+		{"is finishing its requests", peerState{lastSuccess: now, report: Report{Stopping: true}}, false},
+		{"has shut down", peerState{lastSuccess: now, err: "timeout", report: Report{Stopping: true}}, true},
+	} {
+		if got := c.peer.isStopped(now); got != c.want {
+			t.Errorf("%s: got %t", c.name, got)
+		}
+	}
+}

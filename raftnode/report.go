@@ -224,6 +224,7 @@ type Member struct {
 	Voter       bool
 	Role        string        // leader, follower, candidate, non-voter
 	Reachable   bool          // whether the local replica can reach it
+	Stopped     bool          // it is unreachable, and has announced its shutdown or refuses connections
 	LastContact time.Duration // time since the member last responded; -1 if it has not since startup
 	Error       string        // last connection error, such as "10.0.0.13:7300: connection refused"
 	Report      Report        // the member's latest report; if there is none, only Report.ID is set

@@ -172,7 +172,7 @@ func (r *Replica) members(withSelf bool) []Member {
 		}
 		p, _ := r.peers.snapshotOf(id)
 		m.Reachable, m.Error, m.Report = p.isReachable(now), p.err, p.report
-		m.Report.ID = id
+		m.Report.ID, m.Stopped = id, p.isStopped(now)
 		if !p.lastSuccess.IsZero() {
 			m.LastContact = now.Sub(p.lastSuccess)
 		}

@@ -31,10 +31,17 @@ func (s *Server) shareLimits(ctx context.Context) error {
 
 // endRound passes the peers' responses to s.concurrency. It takes and returns each peer's latest report.
 func (s *Server) endRound(responses map[string]json.RawMessage, earlier map[string]overload.Report) map[string]overload.Report {
-	var peers []overload.Peer
-	replicas, latest := 1, map[string]overload.Report{}
-	for _, m := range s.replica.Peers() {
-		if m.IsWitness() {
+	peers, latest := sharingPeers(s.replica.Peers(), s.replica.HasLeader(), responses, earlier)
+	s.concurrency.Share(s.replica.ID(), 1+len(latest), peers)
+	return latest
+}
+
+// sharingPeers returns the peers that keep their slots, and the latest report of each that may be serving traffic.
+func sharingPeers(members []raftnode.Member, hasLeader bool, responses map[string]json.RawMessage, earlier map[string]overload.Report) (
+	peers []overload.Peer, latest map[string]overload.Report) {
+	latest = map[string]overload.Report{}
+	for _, m := range members {
+		if m.IsWitness() || m.Stopped {
 			continue
 		}
 		p := overload.Peer{ID: m.ID}
@@ -42,14 +49,13 @@ func (s *Server) endRound(responses map[string]json.RawMessage, earlier map[stri
 		if p.Silent {
 			p.Report = earlier[m.ID]
 		}
-		replicas, latest[m.ID] = replicas+1, p.Report
+		latest[m.ID] = p.Report
 		// Only the side of a partition that has the leader redistributes the slots of the other side.
-		if !p.Silent || m.Reachable || !s.replica.HasLeader() {
+		if !p.Silent || m.Reachable || !hasLeader {
 			peers = append(peers, p)
 		}
 	}
-	s.concurrency.Share(s.replica.ID(), replicas, peers)
-	return latest
+	return peers, latest
 }
 
 // activeQueues lists this replica's applications with limits that are in use.
