@@ -17,7 +17,7 @@ import (
 
 // An attempt needs the slots of its application, if that has concurrency limits, and then a slot of the
 // worker's connection pool. Without them, the request is parked. It is routed again whenever it resumes, and
-// does not count as in flight meanwhile.
+// does not count as in flight meanwhile. A drain of its worker waits for it nevertheless.
 
 var (
 	errQueueFull         = errors.New("the application is overloaded, and its queue is full (concurrency.queue)")
@@ -130,6 +130,30 @@ func (s *dispatch) startWait(d *route.Decision, deadline *time.Time, timeout tim
 	}
 	x.p.requests.route(x, d.Path, worker)
 	x.running.await(awaitsSlot)
+	s.noteWaitingSession(d)
+}
+
+// noteWaitingSession keeps the worker of a queued session from looking idle to a drain.
+func (s *dispatch) noteWaitingSession(d *route.Decision) {
+	if d.Sticky {
+		d.Context.Ended(time.Since(s.x.p.started))
+	}
+}
+
+// countQueued returns the number of queued requests for each worker and context.
+func (s *requestSet) countQueued() map[drainKey]int {
+	counts := map[drainKey]int{}
+	for i := range s.running {
+		l := &s.running[i]
+		l.mu.Lock()
+		for r := l.first; r != nil; r = r.next {
+			if r.worker != "" && r.awaits.Load() == awaitsSlot {
+				counts[drainKey{worker: r.worker, path: r.context}]++
+			}
+		}
+		l.mu.Unlock()
+	}
+	return counts
 }
 
 // resumeQueued continues a request that was parked in a queue. It also runs periodically, because a change of the
@@ -137,6 +161,7 @@ func (s *dispatch) startWait(d *route.Decision, deadline *time.Time, timeout tim
 func (s *dispatch) resumeQueued() {
 	x, w := s.x, &s.x.slots.wait
 	x.resumeAt = notParked
+	s.noteWaitingSession(&x.attempt.decision)
 	if w.halfClosed = x.gone(); w.halfClosed && x.clientGone() {
 		x.slots.release()
 		s.endWait()

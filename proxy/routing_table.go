@@ -124,5 +124,20 @@ type Draining = route.Draining
 func (p *Proxy) Uptime() time.Duration { return time.Since(p.started) }
 
 // Draining lists the workers and applications that operators have taken out of service, according
-// to the current routing table.
-func (p *Proxy) Draining() []Draining { return p.table.Load().Draining(time.Since(p.started)) }
+// to the current routing table. Their requests include those that are queued for the worker.
+func (p *Proxy) Draining() []Draining {
+	list := p.table.Load().Draining(time.Since(p.started))
+	if len(list) == 0 {
+		return nil
+	}
+	queued := p.requests.countQueued()
+	for i := range list {
+		d := &list[i]
+		for at, n := range queued {
+			if (d.Route == "" || string(d.Route) == at.worker) && (d.Path == "" || string(d.Path) == at.path) {
+				d.Requests += n
+			}
+		}
+	}
+	return list
+}
