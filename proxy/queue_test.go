@@ -288,3 +288,37 @@ func testDisconnects(t *testing.T, n int) {
 }
 
 func TestDisconnectedClientsLeaveTheQueue(t *testing.T) { testDisconnects(t, 200) }
+
+func TestRemovingAWorkerFreesItsSlotsOfTheTotal(t *testing.T) {
+	r := startProxy(t, nil)
+	r.limit(patientQueue(0, 1, 10))
+	hung := startGatedWorker(t, r, "w1")
+	startGatedWorker(t, r, "w2")
+	busy, waiting := hung.occupy(), r.enqueue("/s", "w2")
+	r.apply(fsm.Command{Op: fsm.OpRemove, Route: "w1", Whole: true})
+	waiting.read("POST").want(t, 200, "w2")
+	hung.release <- true
+	busy.read("GET").want(t, 200, "w1")
+	r.awaitFreeSlots(t)
+}
+
+func TestDrainCountsQueuedSessions(t *testing.T) {
+	r := startProxy(t, nil)
+	r.limit(patientQueue(0, 1, 10))
+	other := startGatedWorker(t, r, "w1")
+	startGatedWorker(t, r, "w2")
+	r.apply(fsm.Command{Op: fsm.OpDrain, Route: "w2"})
+	busy, waiting := other.occupy(), r.enqueue("/s", "w2")
+	if got := r.Draining(); len(got) != 1 || got[0].Requests != 1 {
+		t.Errorf("the drains are %+v, want one with a request", got)
+	}
+	queuedAt := r.Uptime()
+	testenv.Eventually(t, "the waiting session counts as activity", func() bool {
+		_, last := r.Table().Use("w2", "")
+		return last > queuedAt
+	})
+	other.release <- true
+	busy.read("GET").want(t, 200, "w1")
+	waiting.read("POST").want(t, 200, "w2")
+	testenv.Eventually(t, "the drain has no requests", func() bool { return r.Draining()[0].Requests == 0 })
+}

@@ -92,6 +92,11 @@ func (p *Proxy) publishTable(t *route.Table, routes []fsm.JVMRoute) {
 	p.auth.SetRules(t.State().Settings())
 	p.cfg.Concurrency.Update(t.State().Settings())
 	p.table.Store(t)
+	for _, r := range routes { // afterwards, so that the freed slots do not go to the same workers
+		if t.Node(string(r)) == nil {
+			p.cfg.Concurrency.RemoveWorker(string(r))
+		}
+	}
 	p.workers.refreshHostNames(routes)
 	p.changed.broadcast()
 }

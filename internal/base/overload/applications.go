@@ -37,9 +37,13 @@ type Application struct {
 	set                  *Applications
 	name, context, alias string
 
-	settings fsm.Concurrency // guarded by Queue.mu, like the next field
+	settings fsm.Concurrency // guarded by Queue.mu, like the next fields
+	usable   usable
 	recent
 }
+
+// usable holds what the limits leave after the slots of silent peers. A limit that is whole has 0.
+type usable struct{ perWorker, total int }
 
 // NewApplications returns an empty set for a replica that has no peers yet.
 func NewApplications(log *slog.Logger) *Applications {
@@ -98,6 +102,7 @@ func (s *Applications) newIndex(old *index, settings *fsm.Settings) *index {
 			if len(item.Hosts) > 0 {
 				a.alias = strings.ToValidUTF8(cmp.Or(appid.MainHost(item.Hosts, "", ""), item.Hosts[0]), "?")
 			}
+			a.workers, a.round = map[string]*limit{}, 1
 			s.addSeries(a.context, a.alias)
 		}
 		a.configure(item.Concurrency, int(s.replicas.Load()))
@@ -123,12 +128,16 @@ func (a *Application) configure(next fsm.Concurrency, replicas int) {
 	for _, l := range a.workers {
 		rescale(l, a.settings.PerWorker, next.PerWorker)
 	}
-	if next.PerWorker == 0 {
-		a.workers = nil
-	} else if a.workers == nil {
-		a.workers = map[string]*limit{}
-	}
 	a.settings, a.initial, a.bounded, a.capacity = next, equalShare(next.PerWorker, replicas), true, next.Queue
+}
+
+// RemoveWorker frees the slots of a worker that has been removed, even if its requests are still running.
+func (s *Applications) RemoveWorker(worker string) {
+	for _, a := range s.current.Load().list {
+		a.mu.Lock()
+		a.removeWorker(worker)
+		a.mu.Unlock()
+	}
 }
 
 // Timeout returns how long a request may wait for the slots of an application.

@@ -75,7 +75,7 @@ func TestLimitPerWorkerCanBeAddedChangedAndRemoved(t *testing.T) {
 			t.Errorf("%+v: got %d and %d in flight", c, afterChange, r.inFlight())
 		}
 	}
-	if r.workers != nil {
+	if r.workers["w1"].size != 0 {
 		t.Error("the workers still have limits")
 	}
 }

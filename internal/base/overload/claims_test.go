@@ -16,9 +16,19 @@ func peerWith(id, worker string, c Claim) Peer {
 func (r *replica) wantClaims(t *testing.T, want map[string]Claim) {
 	t.Helper()
 	got, listed := r.Report().Claims["/shop"]
+	for worker, c := range got { // the tests of long requests cover the backlog
+		got[worker] = Claim{Demand: c.Demand, Slots: c.Slots}
+	}
 	if !maps.Equal(got, want) || listed != (want != nil) {
 		t.Errorf("got the claims %#v, want %#v", got, want)
 	}
+}
+
+func divideAll(size int, claims []Claim) (slots []int) {
+	for i := range claims {
+		slots = append(slots, divide(size, claims, i))
+	}
+	return slots
 }
 
 func TestDivideServesSessionsThenVisitorsThenEveryone(t *testing.T) {
@@ -37,10 +47,11 @@ func TestDivideServesSessionsThenVisitorsThenEveryone(t *testing.T) {
 		{"visitors get a tenth", 102, []Demand{{500, 0}, {0, 500}}, []int{91, 11}},
 		{"visitors need less than a tenth", 102, []Demand{{500, 0}, {0, 4}}, []int{98, 4}},
 	} {
-		var got []int
-		for i := range c.demands {
-			got = append(got, divide(c.size, c.demands, i))
+		var claims []Claim
+		for _, d := range c.demands {
+			claims = append(claims, Claim{Demand: d})
 		}
+		got := divideAll(c.size, claims)
 		if !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %v, want %v", c.name, got, c.want)
 		}
@@ -55,7 +66,7 @@ func TestIdleReplicaReportsNothingAndForgetsItsWorkers(t *testing.T) {
 	r.load(0, 0)
 	for range 4 { // the demand covers one second
 		r.endRound(2, idle)
-		r.wantClaims(t, map[string]Claim{"w1": {Demand{Sessions: 3}, 6}})
+		r.wantClaims(t, map[string]Claim{"w1": {Demand: Demand{Sessions: 3}, Slots: 6}})
 	}
 	r.endRound(2, idle)
 	r.wantClaims(t, nil)
@@ -69,7 +80,7 @@ func TestSlotsAreClaimedOneRoundBeforeTheyAreUsed(t *testing.T) {
 	r.load(50, 0)
 	for i, c := range []struct{ peerSlots, want int }{{1, 10}, {15, 10}, {6, 14}, {1, 19}} {
 		r.endRound(2, []Peer{peerWith("1", "", Claim{Slots: c.peerSlots})})
-		r.wantClaims(t, map[string]Claim{"": {Demand{Sessions: 50}, 19}})
+		r.wantClaims(t, map[string]Claim{"": {Demand: Demand{Sessions: 50}, Slots: 19}})
 		if r.inFlight() != c.want {
 			t.Errorf("round %d: %d in flight, want %d", i, r.inFlight(), c.want)
 		}
@@ -92,14 +103,14 @@ func TestPeerWithoutAClaimHasTheEqualShareThatItKnows(t *testing.T) {
 func TestClaimCoversTheSlotsThatAreStillInUse(t *testing.T) {
 	r := newReplicas(2, fsm.Concurrency{Total: 20})[0]
 	r.load(0, 8)
-	r.endRound(2, []Peer{peerWith("1", "", Claim{Demand{Sessions: 500}, 10})})
-	r.wantClaims(t, map[string]Claim{"": {Demand{Visitors: 8}, 8}})
+	r.endRound(2, []Peer{peerWith("1", "", Claim{Demand: Demand{Sessions: 500}, Slots: 10})})
+	r.wantClaims(t, map[string]Claim{"": {Demand: Demand{Visitors: 8}, Slots: 8}})
 	r.load(0, 0)
-	r.wantClaims(t, map[string]Claim{"": {Demand{Visitors: 8}, 2}})
+	r.wantClaims(t, map[string]Claim{"": {Demand: Demand{Visitors: 8}, Slots: 2}})
 }
 
 func TestReplicaYieldsAWorkerThatOnlyAPeerUses(t *testing.T) {
-	busy := peerWith("1", "w9", Claim{Demand{Sessions: 50}, 5})
+	busy := peerWith("1", "w9", Claim{Demand: Demand{Sessions: 50}, Slots: 5})
 	silent := busy
 	silent.Silent = true
 	for _, c := range []struct {
@@ -108,7 +119,7 @@ func TestReplicaYieldsAWorkerThatOnlyAPeerUses(t *testing.T) {
 	}{
 		{busy, map[string]Claim{"w9": {Slots: 1}}},
 		{silent, nil},
-		{peerWith("1", "", Claim{Demand{Sessions: 50}, 5}), nil},
+		{peerWith("1", "", Claim{Demand: Demand{Sessions: 50}, Slots: 5}), nil},
 	} {
 		r := newReplicas(2, fsm.Concurrency{PerWorker: 10})[0]
 		r.endRound(2, []Peer{c.peer})
@@ -120,8 +131,8 @@ func TestOddSlotGoesToTheReplicaWithTheHighestID(t *testing.T) {
 	for peer, want := range map[string]int{"a": 6, "z": 5} {
 		r := newReplicas(2, fsm.Concurrency{Total: 11})[0]
 		r.load(50, 0)
-		r.Share("m", 2, []Peer{peerWith(peer, "", Claim{Demand{Sessions: 50}, 5})})
-		r.wantClaims(t, map[string]Claim{"": {Demand{Sessions: 50}, want}})
+		r.Share("m", 2, []Peer{peerWith(peer, "", Claim{Demand: Demand{Sessions: 50}, Slots: 5})})
+		r.wantClaims(t, map[string]Claim{"": {Demand: Demand{Sessions: 50}, Slots: want}})
 	}
 }
 
@@ -130,7 +141,7 @@ func TestWaitingVisitorsCountTowardsEveryWorker(t *testing.T) {
 	r.arrive("s1", "w1")
 	r.arrive("s2", "w2")
 	visitors := r.arriveAll("v v v v v v", "w1")
-	claim := Claim{Demand{Sessions: 1, Visitors: 4}, 1}
+	claim := Claim{Demand: Demand{Sessions: 1, Visitors: 4}, Slots: 1}
 	for range 6 { // longer than the demand lasts
 		r.endRound(1, nil)
 		r.wantClaims(t, map[string]Claim{"w1": claim, "w2": claim})
@@ -151,5 +162,5 @@ func TestSlotsOfASilentPeerAreNotClaimed(t *testing.T) {
 	silent := peerWith("1", "", Claim{Slots: 3})
 	silent.Silent = true
 	r.endRound(2, []Peer{silent})
-	r.wantClaims(t, map[string]Claim{"": {Demand{Sessions: 50}, 17}})
+	r.wantClaims(t, map[string]Claim{"": {Demand: Demand{Sessions: 50}, Slots: 17}})
 }

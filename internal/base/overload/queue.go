@@ -4,12 +4,14 @@
 // a slot on its own worker, and then for one of the total. Any other request, a visitor, waits for the
 // whole Queue. It is offered a slot when one becomes free, and only then selects a worker. Each worker's
 // connection pool has a Queue, and so has each application with concurrency settings (applications.go).
-// The replicas divide an application's limits among themselves (shares.go).
+// The replicas divide an application's limits among themselves (shares.go), and no worker can take all of
+// a replica's share (reserve.go).
 //
 // No method blocks, and the time to acquire or release a slot does not depend on the length of the queue.
 package overload
 
 import (
+	"cmp"
 	"math"
 	"sync"
 )
@@ -21,7 +23,7 @@ const visitorTurn = 10
 type Queue struct {
 	mu      sync.Mutex
 	total   limit
-	workers map[string]*limit // nil without a limit per worker
+	workers map[string]*limit // nil unless the Queue belongs to an application
 	initial int               // the size of a new limit in workers
 	bounded bool              // at most capacity requests can wait
 	// visitors holds the waiting visitors. Those in passed are older, and have been offered a slot on a
@@ -30,6 +32,10 @@ type Queue struct {
 	capacity, length int
 	streak           int  // the slots that waiting sessions have received since a visitor last had its turn
 	blocked          bool // a visitor has found no slot in this round of shares.go
+
+	round          int      // the number of the current round of shares.go
+	unusedReserves int      // the sum over the workers
+	holding        []*limit // the workers that may have sessions in heldBack
 }
 
 // A limit is a number of slots.
@@ -37,8 +43,13 @@ type limit struct {
 	size, used int // a size of 0 means no limit
 	sessions   list
 	now, peak  Demand // the requests that hold or await a slot, and their maximum in this round of shares.go
+	ages
 	share
+	part // unused in Queue.total
 }
+
+// isRemoved reports whether l, which can be nil, belongs to a worker that has been removed.
+func (l *limit) isRemoved() bool { return l != nil && l.removed }
 
 func (l *limit) isFree() bool { return l == nil || l.size == 0 || l.used < l.size }
 
@@ -71,7 +82,8 @@ type place struct {
 	session             bool
 	counted             bool // it is part of the demand
 	displaced           bool
-	list                *list // nil unless it is waiting
+	since               uint16 // the round in which it took its slot of the total, or else began to wait
+	list                *list  // nil unless it is waiting
 	previous, next      *Ticket
 }
 
@@ -93,7 +105,7 @@ func (q *Queue) Acquire(t *Ticket, worker string, session, wait bool) Outcome {
 	}
 	q.mu.Lock()
 	outcome := Admitted
-	if l := q.limitOf(worker); t.queue == nil && l.isFree() && q.total.isFree() {
+	if l := q.limitOf(worker); t.queue == nil && l.isFree() && !q.isScarce() {
 		q.attach(t, l, session)
 		q.takeWorker(t)
 		q.takeTotal(t)
@@ -109,7 +121,7 @@ func (q *Queue) Acquire(t *Ticket, worker string, session, wait bool) Outcome {
 
 // reacquire implements Acquire for a ticket that is not new, or that finds no free slot.
 func (q *Queue) reacquire(t *Ticket, l *limit, session, wait bool) Outcome {
-	old, fits, wasFull := t.place, q.fits(t, l), !q.total.isFree()
+	old, fits, wasScarce := t.place, q.fits(t, l), q.isScarce()
 	switch {
 	case fits && old.hasTotal && old.worker == l:
 		return Admitted
@@ -126,7 +138,7 @@ func (q *Queue) reacquire(t *Ticket, l *limit, session, wait bool) Outcome {
 		outcome = Admitted
 	case !wait || old.displaced:
 		outcome = Refused
-	case !old.counted && !q.makeRoom(session):
+	case !old.counted && !q.makeRoom(l, session):
 		if session && l != nil {
 			l.peak.Sessions++ // Application.Record adds it to the total demand
 		}
@@ -134,6 +146,7 @@ func (q *Queue) reacquire(t *Ticket, l *limit, session, wait bool) Outcome {
 	case session:
 		q.attach(t, l, true)
 		q.queueSession(t)
+		q.dispatch(nil, false, 0, false) // sets it aside if the free slots are reserved
 	default:
 		q.attach(t, nil, false)
 		q.blocked = true
@@ -144,13 +157,25 @@ func (q *Queue) reacquire(t *Ticket, l *limit, session, wait bool) Outcome {
 		}
 	}
 	if old.hasWorker || old.hasTotal {
-		q.dispatch(old.worker, wasFull, 1, outcome != Queued || session)
+		keptTotal := old.hasTotal && outcome == Admitted
+		q.dispatch(old.worker, wasScarce && !keptTotal, 1, outcome != Queued || session)
 	}
 	return outcome
 }
 
 func (q *Queue) fits(t *Ticket, l *limit) bool {
-	return (t.hasTotal || q.total.isFree()) && (t.hasWorker && t.worker == l || l.isFree())
+	ownsWorker := t.hasWorker && t.worker == l
+	if !ownsWorker && !l.isFree() {
+		return false
+	}
+	free := q.total.size - q.total.used
+	if t.hasTotal && !t.worker.isRemoved() {
+		if t.worker == l {
+			return true
+		}
+		free = max(0, free) + 1
+	}
+	return q.mayTake(l, free)
 }
 
 // HasRoom reports whether Acquire would admit a request to the worker now.
@@ -176,9 +201,13 @@ func (t *Ticket) release() {
 	q := t.queue
 	t.queue = nil
 	q.mu.Lock()
-	l, held, wasFull := t.worker, t.hasWorker || t.hasTotal, !q.total.isFree()
-	if q.detach(t); q.length > 0 && held {
-		q.dispatch(l, wasFull, 1, true)
+	l, held, wasScarce := t.worker, t.hasWorker || t.hasTotal, q.isScarce()
+	if l != nil && t.hasTotal {
+		q.noteCompletion(t)
+	}
+	q.detach(t)
+	if q.length > 0 && held {
+		q.dispatch(l, wasScarce, 1, true)
 	}
 	q.mu.Unlock()
 }
@@ -223,21 +252,31 @@ func (q *Queue) limitOf(worker string) *limit {
 
 // resize changes the size of a limit, and passes on the slots that this adds.
 func (q *Queue) resize(l *limit, size int) {
-	wasFull, added := !l.isFree(), size-l.used
-	if l.size = size; size == 0 {
+	added := size - l.used
+	if size == 0 {
 		added = math.MaxInt
 	}
-	switch {
-	case !wasFull:
-	case l == &q.total:
+	if l != &q.total {
+		wasFull := !l.isFree()
+		l.size = size
+		if wasFull {
+			q.dispatch(l, false, added, true)
+		}
+		return
+	}
+	wasScarce, resized := q.isScarce(), size != l.size
+	l.size = size
+	reservesChanged := q.updateReserves()
+	if !resized && !reservesChanged {
+		added = 0 // the visitors have already been offered these slots
+	}
+	if wasScarce {
 		q.dispatch(nil, true, added, true)
-	default:
-		q.dispatch(l, false, added, true)
 	}
 }
 
 func (q *Queue) attach(t *Ticket, l *limit, session bool) {
-	t.worker, t.session, t.counted = l, session, true
+	t.worker, t.session, t.counted, t.since = l, session, true, uint16(q.round)
 	l.count(session, 1)
 	q.total.count(session, 1)
 }
@@ -250,9 +289,24 @@ func (q *Queue) takeWorker(t *Ticket) {
 }
 
 func (q *Queue) takeTotal(t *Ticket) {
-	t.hasTotal = true
-	q.total.used++
+	t.hasTotal, t.since = true, uint16(q.round)
+	q.countSlot(t, 1)
 }
+
+// countSlot adds n to the counts that include t's slot of the total.
+func (q *Queue) countSlot(t *Ticket, n int) {
+	age := q.ageOf(t)
+	q.total.used += n
+	q.total.ages.add(age, n)
+	if t.worker != nil {
+		t.worker.ages.add(age, n)
+		q.addActive(t.worker, n)
+	}
+}
+
+// ageOf returns the number of rounds for which t has held its slot, or waited. It wraps around after
+// some hours. The counts in ages are then off by one for a second.
+func (q *Queue) ageOf(t *Ticket) uint16 { return uint16(q.round) - t.since }
 
 // detach takes everything from t, without passing its slots on.
 func (q *Queue) detach(t *Ticket) {
@@ -262,31 +316,41 @@ func (q *Queue) detach(t *Ticket) {
 	if t.hasWorker {
 		t.worker.used--
 	}
-	if t.hasTotal {
-		q.total.used--
+	if t.hasTotal && !t.worker.isRemoved() {
+		q.countSlot(t, -1)
 	}
-	if t.counted {
+	if t.counted && !t.worker.isRemoved() {
 		t.worker.count(t.session, -1)
 		q.total.count(t.session, -1)
 	}
 	t.place = place{}
 }
 
-// makeRoom reports whether another request can wait. For a session, it displaces the newest visitor.
-func (q *Queue) makeRoom(session bool) bool {
+// makeRoom reports whether another request for the worker l can wait. A session displaces the newest
+// visitor. Any request displaces a session that is held back, unless its own worker is slow too.
+func (q *Queue) makeRoom(l *limit, session bool) bool {
 	if !q.bounded || q.length < q.capacity {
 		return true
 	}
-	newest := q.visitors.last
-	if newest == nil {
-		newest = q.passed.last
+	var newest *Ticket
+	if session {
+		newest = cmp.Or(q.visitors.last, q.passed.last)
 	}
-	if !session || newest == nil {
+	if newest == nil && l != nil && !q.isSlow(l) {
+		newest = q.newestHeldBack()
+	}
+	if newest == nil {
 		return false
 	}
+	worker := newest.worker
 	q.detach(newest)
 	newest.displaced = true
 	newest.Wake()
+	if worker != nil && worker.sessions.first != nil { // the next session gets its slot on the worker
+		next := worker.sessions.first
+		q.dequeue(next)
+		q.queueSession(next)
+	}
 	return true
 }
 
@@ -299,25 +363,23 @@ func (q *Queue) queueSession(t *Ticket) {
 	q.enqueue(&q.total.sessions, t)
 }
 
-// dispatch passes on the free slots of the total and of l, which can be nil. wasFull means that the total
-// had none before. At most the given number of visitors are offered one. After a visitor has declined an
+// dispatch passes on the free slots of the total and of l, which can be nil. wasScarce means that the total
+// was scarce before. At most the given number of visitors are offered one. After a visitor has declined an
 // offer, toPassed is false, so that each visitor declines only once in a row.
-func (q *Queue) dispatch(l *limit, wasFull bool, offers int, toPassed bool) {
+func (q *Queue) dispatch(l *limit, wasScarce bool, offers int, toPassed bool) {
 	for {
 		workerFree, totalFree := l != nil && l.isFree(), q.total.isFree()
-		visitor, session := q.visitors.first, q.total.sessions.first
+		visitor, session := q.visitors.first, q.nextSession()
 		if toPassed && q.passed.first != nil {
 			visitor = q.passed.first
 		}
-		if workerFree && (session == nil || !totalFree) {
+		if workerFree && session == nil {
 			session = l.sessions.first
-		} else if !totalFree {
-			session = nil
 		}
 		switch {
-		case visitor != nil && offers > 0 && totalFree && (workerFree || wasFull) && (session == nil || q.streak >= visitorTurn-1):
+		case visitor != nil && offers > 0 && totalFree && (workerFree || wasScarce) && (session == nil || q.streak >= visitorTurn-1):
 			q.dequeue(visitor)
-			if workerFree {
+			if workerFree && l.size > 0 && !l.removed && q.mayTake(l, q.total.size-q.total.used) {
 				visitor.worker = l
 				l.count(false, 1)
 				q.takeWorker(visitor)
@@ -327,7 +389,7 @@ func (q *Queue) dispatch(l *limit, wasFull bool, offers int, toPassed bool) {
 			visitor.Wake()
 		case session == nil:
 			return
-		case session.list != &q.total.sessions:
+		case l != nil && session.list == &l.sessions:
 			q.dequeue(session)
 			q.queueSession(session)
 		default:

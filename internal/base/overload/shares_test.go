@@ -176,3 +176,52 @@ func TestChangedLimitsApplyToWaitingRequests(t *testing.T) {
 		}
 	}
 }
+
+func TestSessionPassesLongRequests(t *testing.T) {
+	for _, limits := range []fsm.Concurrency{{Total: 30}, {PerWorker: 30}} {
+		for _, flood := range []string{"v", "s"} {
+			s := simulation{all: newReplicas(3, limits)}
+			s.run(time.Second,
+				&stream{replica: 0, name: "v", worker: "a", every: 100 * time.Millisecond, takes: never},
+				&stream{replica: 1, name: "v", worker: "a", every: 100 * time.Millisecond, takes: never})
+			others := &stream{replica: 2, name: flood, worker: "a", every: 20 * time.Millisecond, takes: 500 * time.Millisecond}
+			s.run(4*time.Second, others)
+			session := &stream{replica: 0, name: "s", worker: "a", every: never, takes: tick}
+			s.run(2*time.Second, others, session)
+			if session.served != 1 {
+				t.Errorf("%+v with a flood of %s: the session is still waiting", limits, flood)
+			}
+		}
+	}
+}
+
+func TestLongestWaitingSessionGetsTheNextSlot(t *testing.T) {
+	claim := func(long, waited int) Claim {
+		return Claim{Demand: Demand{Sessions: 50}, Backlog: Backlog{Long: long, Waited: waited}}
+	}
+	for _, c := range []struct {
+		claims []Claim
+		want   []int
+	}{
+		{[]Claim{claim(12, 5), claim(18, 2)}, []int{13, 17}},
+		{[]Claim{claim(12, 2), claim(18, 5)}, []int{11, 19}},
+		{[]Claim{claim(12, 0), claim(18, 0)}, []int{15, 15}},
+	} {
+		if got := divideAll(30, c.claims); !slices.Equal(got, c.want) {
+			t.Errorf("%+v: got %v, want %v", c.claims, got, c.want)
+		}
+	}
+}
+
+func TestUsageShowsWhatSilentPeersLeave(t *testing.T) {
+	r := newReplicas(3, fsm.Concurrency{PerWorker: 12, Total: 30})[0]
+	r.load(1, 0)
+	r.endRound(3, []Peer{{ID: "1", Silent: true}, {ID: "2", Silent: true}})
+	if u := r.Usage()[0]; u.UsablePerWorker != 4 || u.UsableTotal != 10 {
+		t.Errorf("beside silent peers: %+v", u)
+	}
+	r.endRound(1, nil)
+	if u := r.Usage()[0]; u.UsablePerWorker != 0 || u.UsableTotal != 0 {
+		t.Errorf("alone: %#v", u)
+	}
+}

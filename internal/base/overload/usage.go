@@ -1,8 +1,12 @@
 package overload
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -32,6 +36,11 @@ type Usage struct {
 	RejectedSessions int   `json:"rejected_sessions"` // how many of them had a session
 	LongestWait      int64 `json:"longest_wait_ms"`   // the longest wait in the last 10 seconds, in milliseconds
 
+	UsablePerWorker int `json:"usable_per_worker,omitempty"` // what is left of `per_worker` while slots are kept for unreachable replicas
+	UsableTotal     int `json:"usable_total,omitempty"`      // what is left of `total` while slots are kept for unreachable replicas
+
+	SlowWorkers map[string]int `json:"slow_workers,omitempty"` // the slots of `total` that each slow worker occupies, by route
+
 	OverloadedSince time.Time `json:"overloaded_since,omitzero"` // present while the application is overloaded
 }
 
@@ -39,6 +48,14 @@ type Usage struct {
 func (u *Usage) Add(o Usage) {
 	u.InFlight, u.Queued, u.LongestWait = u.InFlight+o.InFlight, u.Queued+o.Queued, max(u.LongestWait, o.LongestWait)
 	u.Rejected, u.RejectedSessions = u.Rejected+o.Rejected, u.RejectedSessions+o.RejectedSessions
+	u.UsablePerWorker, u.UsableTotal = lowestLimit(u.UsablePerWorker, o.UsablePerWorker), lowestLimit(u.UsableTotal, o.UsableTotal)
+	if len(o.SlowWorkers) > 0 {
+		slow := maps.Clone(o.SlowWorkers) // copies of a Usage share the map
+		for worker, slots := range u.SlowWorkers {
+			slow[worker] += slots
+		}
+		u.SlowWorkers = slow
+	}
 	if u.OverloadedSince.IsZero() || o.IsOverloaded() && o.OverloadedSince.Before(u.OverloadedSince) {
 		u.OverloadedSince = o.OverloadedSince
 	}
@@ -52,8 +69,43 @@ func (u Usage) Wait() time.Duration { return time.Duration(u.LongestWait) * time
 
 // String describes the figures.
 func (u Usage) String() string {
-	return fmt.Sprintf("%d in flight (limit: %s), %d queued; in the last %ds, %d rejected (%d with a session), longest wait %s",
+	text := fmt.Sprintf("%d in flight (limit: %s), %d queued; in the last %ds, %d rejected (%d with a session), longest wait %s",
 		u.InFlight, describeLimits(u.PerWorker, u.Total), u.Queued, window, u.Rejected, u.RejectedSessions, textfmt.Duration(u.Wait()))
+	if u.UsablePerWorker > 0 || u.UsableTotal > 0 {
+		text += "; only " + describeLimits(u.UsablePerWorker, u.UsableTotal) + " can be used, because the rest is kept for unreachable replicas"
+	}
+	if len(u.SlowWorkers) > 0 {
+		text += "; slots held by slow workers: " + describeSlowWorkers(u.SlowWorkers)
+	}
+	return text
+}
+
+// describeSlowWorkers lists the workers with the most slots, as in "w2 (12), w1 (3)".
+func describeSlowWorkers(slots map[string]int) string {
+	const maxListed = 5
+	names := slices.SortedFunc(maps.Keys(slots), func(a, b string) int { return cmp.Or(cmp.Compare(slots[b], slots[a]), cmp.Compare(a, b)) })
+	var listed []string
+	for _, name := range names[:min(len(names), maxListed)] {
+		listed = append(listed, fmt.Sprintf("%s (%d)", name, slots[name]))
+	}
+	if len(names) > maxListed {
+		listed = append(listed, fmt.Sprintf("and %d more", len(names)-maxListed))
+	}
+	return strings.Join(listed, ", ")
+}
+
+// slowWorkers returns the slots of the slow workers that have used up their reserve, while the total is
+// scarce. a.mu must be held.
+func (a *Application) slowWorkers() (slots map[string]int) {
+	for worker, l := range a.workers {
+		if a.isScarce() && a.isSlow(l) && l.active >= l.reserve {
+			if slots == nil {
+				slots = map[string]int{}
+			}
+			slots[worker] = l.active
+		}
+	}
+	return slots
 }
 
 // recent holds what has become of an application's queued requests.
@@ -75,7 +127,8 @@ func (s *Applications) Usage() (list []Usage) {
 	for _, a := range s.current.Load().list {
 		a.mu.Lock()
 		u := Usage{Application: a.name, Context: a.context, Alias: a.alias, PerWorker: a.settings.PerWorker, Total: a.settings.Total,
-			InFlight: a.total.used, Queued: a.length, OverloadedSince: a.since.UTC()}
+			InFlight: a.total.used, Queued: a.length, OverloadedSince: a.since.UTC(),
+			UsablePerWorker: a.usable.perWorker, UsableTotal: a.usable.total, SlowWorkers: a.slowWorkers()}
 		for _, x := range a.seconds {
 			if now-x.at < window && x.at <= now {
 				u.Add(Usage{Rejected: x.rejected, RejectedSessions: x.rejectedSessions, LongestWait: x.longest.Milliseconds()})

@@ -211,7 +211,7 @@ var kinds = []Kind{
 		"Find out why the worker responds slowly, add workers, or raise `upstream.pool.max_connections`.", "", ""},
 	{Overloaded, Warning, false,
 		"An application is at its concurrency limit. In the last 10 seconds, a request was rejected with 503 or waited for a second or more.",
-		"Find out why the application responds slowly, add workers, or raise its `concurrency` limits.", "", "overload.md"},
+		"If the message names slow workers or unreachable replicas, repair or remove them. Otherwise find out why the application responds slowly, add workers, or raise its `concurrency` limits.", "", "overload.md"},
 	{RootUnusable, Warning, false,
 		"The `root` of a rule is missing, unreadable or not allowed on a replica, so that replica serves no static files from it.",
 		"Deploy the files on that replica, or add the directory to its `traffic.allowed_directories` and reload.", "", "static-files.md#allowed-directories"},
