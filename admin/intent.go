@@ -134,7 +134,7 @@ func aliasOfRolloutHold(st *fsm.State, c *fsm.Command) string {
 	}
 	selected := n.Context(c.Alias, c.Context)
 	for _, h := range i.Contexts {
-		if h.Hold.By == "rollout" && selected != nil && n.Context(h.Alias, h.Path) == selected {
+		if h.Hold.IsByRollout() && selected != nil && n.Context(h.Alias, h.Path) == selected {
 			return h.Alias
 		}
 	}

@@ -48,6 +48,16 @@ func (s *State) rewindClock(now int64, r *Result) {
 			s.putRollout(&r)
 		}
 	}
+	for _, old := range s.lostDomains {
+		if d := *old; clampTimes(now, &d.since) {
+			s.putLostDomain(&d)
+		}
+	}
+	for _, old := range s.rolls {
+		if r := *old; clampTimes(now, &r.Since) {
+			s.putRoll(&r)
+		}
+	}
 	for m := range recordCopies(&s.tombstones) {
 		if clampTimes(now, &m.Since) {
 			s.putTombstone(&m)

@@ -59,7 +59,7 @@
 //	applications.go          the settings of individual applications
 //	outages.go               applications that lost their last worker
 //	app_holds.go, keep.go    holds on all workers; drains that must leave other workers
-//	rollout*.go              rollouts
+//	rollout*.go, scope.go    rollouts, and the application that one concerns
 //	slow_start.go            the ramps of contexts that begin to serve
 //	restore*.go              the plan for restoring a backup
 //	snapshot.go, *codec.go   the encoding of snapshots, entries and records

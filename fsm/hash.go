@@ -42,22 +42,24 @@ func (a hashSum) hash() (h Hash) {
 // Record kinds, as used in digests and snapshots. They are part of the stored format, so a letter
 // must never be reused.
 const (
-	kindCluster   = 'c'
-	kindTime      = 't'
-	kindSettings  = 's'
-	kindNode      = 'n'
-	kindBalancer  = 'b'
-	kindIntent    = 'i'
-	kindTombstone = 'm'
-	kindBarred    = 'x'
-	kindApps      = 'a'
-	kindOutcome   = 'd'
-	kindOutage    = 'o'
-	kindFloating  = 'f'
-	kindACME      = 'e'
-	kindRollout   = 'r'
-	kindToken     = 'k'
-	kindHost      = 'h'
+	kindCluster    = 'c'
+	kindTime       = 't'
+	kindSettings   = 's'
+	kindNode       = 'n'
+	kindBalancer   = 'b'
+	kindIntent     = 'i'
+	kindTombstone  = 'm'
+	kindBarred     = 'x'
+	kindApps       = 'a'
+	kindOutcome    = 'd'
+	kindOutage     = 'o'
+	kindFloating   = 'f'
+	kindACME       = 'e'
+	kindRollout    = 'r'
+	kindToken      = 'k'
+	kindHost       = 'h'
+	kindLostDomain = 'l'
+	kindRoll       = 'p'
 )
 
 // A record is a value together with its digest, which is cached so that it can be subtracted from
@@ -145,6 +147,12 @@ func (s *State) eachRecord(visit func(kind byte, key string, value func(*writer)
 	}
 	for _, r := range s.rollouts {
 		visit(kindRollout, string(r.Path), r.write)
+	}
+	for _, d := range s.lostDomains {
+		visit(kindLostDomain, string(d.path), d.write)
+	}
+	for _, r := range s.rolls {
+		visit(kindRoll, string(r.Path), r.write)
 	}
 	for _, t := range s.tokens {
 		visit(kindToken, t.Name, t.write)

@@ -46,8 +46,12 @@ func (t applier) checkKeep(n *Node) string {
 			if n.Effective(&c) != EffEnabled || t.Withholds(n, v.Aliases, c.Path) || t.c.Context != "" && c.Path != t.c.Context {
 				continue
 			}
-			if t.isLastOfNewVersion(n, v.Aliases, c.Path) {
-				return "the new version of " + string(c.Path) + " would have no available worker, so its rollout would be rolled back"
+			name := t.describeApplication(n, v.Aliases, c.Path)
+			switch last := t.versionLeftEmpty(n, v.Aliases, c.Path); {
+			case last == NewVersion:
+				return "the new version of " + name + " would have no available worker, so its rollout would be rolled back"
+			case last == OldVersion && t.Schema() >= versionsSchema:
+				return "the old version of " + name + " would have no available worker, so its rollout could not be rolled back"
 			}
 			left := 0
 			for i := 0; i < len(others) && left < t.c.keep(); i++ {
@@ -56,7 +60,7 @@ func (t applier) checkKeep(n *Node) string {
 				}
 			}
 			if left < t.c.keep() {
-				return string(c.Path) + " would have " + formatCount(left, "available worker") + ", and must keep " + strconv.Itoa(t.c.keep())
+				return name + " would have " + formatCount(left, "available worker") + ", and must keep " + strconv.Itoa(t.c.keep())
 			}
 		}
 	}
@@ -78,15 +82,26 @@ func (s *State) hostsToKeep(n *Node, aliases []string) []string {
 	return slices.DeleteFunc(slices.Clone(hosts), func(alias string) bool { return isDefaultAlias(CanonicalHost(alias)) })
 }
 
-// isLastOfNewVersion reports whether a rollout of the context at p would have no available worker of its
-// new version without n.
-func (t applier) isLastOfNewVersion(n *Node, aliases []string, p Path) bool {
+// describeApplication returns the path of a context of n, from schema version 6 on with a name of its site.
+func (s *State) describeApplication(n *Node, aliases []string, p Path) string {
+	names := siteNames(aliases, n.Route, n.Config.Host)
+	if s.Schema() < sitesSchema || len(names) == 0 {
+		return string(p)
+	}
+	return names[0] + string(p)
+}
+
+// versionLeftEmpty returns the version that would have no available worker without n, in a running or
+// paused rollout of the context at p. It returns NoVersion if there is none.
+func (t applier) versionLeftEmpty(n *Node, aliases []string, p Path) Version {
 	r := t.RolloutOn(n, aliases, p)
 	if t.Schema() < sitesSchema {
 		r = t.Rollout(p)
 	}
-	return r != nil && r.IsAnalyzed() && r.ContextOn(n) != nil && r.VersionOf(n) == NewVersion &&
-		!t.HasAvailableWorker(r, NewVersion, append([]JVMRoute{n.Route}, t.c.unavailable()...))
+	if r == nil || !r.IsAnalyzed() || r.ContextOn(n) == nil || t.HasAvailableWorker(r, r.VersionOf(n), append([]JVMRoute{n.Route}, t.c.unavailable()...)) {
+		return NoVersion
+	}
+	return r.VersionOf(n)
 }
 
 // nodesExcept returns the registered nodes that are not in the list.

@@ -99,10 +99,8 @@ func (t applier) applyApp() {
 	default:
 		t.setListedStatuses(n)
 	}
-	if t.c.Op == OpEnable && t.Schema() >= sitesSchema {
-		for _, r := range t.rollouts {
-			t.releaseRolloutHolds(r, t.c.Route)
-		}
+	if t.c.Op == OpEnable {
+		t.updateRolloutHolds()
 	}
 	t.endServedOutages(t.liveNode())
 }

@@ -120,8 +120,10 @@ func (t applier) configureNode() {
 	if changed || rewritten {
 		t.addEvent(Event{Route: n.Route, Detail: what})
 	}
-	for _, r := range t.rollouts {
-		t.releaseRolloutHolds(r, n.Route)
+	if t.Schema() < versionsSchema { // later versions wait for ENABLE-APP; see updateRolloutHolds
+		for _, r := range t.rollouts {
+			t.releaseRolloutHolds(r, n.Route)
+		}
 	}
 	if mess := failed.String(); mess != "" {
 		t.reject(mess)

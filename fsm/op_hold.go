@@ -110,8 +110,13 @@ func (t applier) applyHold() {
 	if slot.Mode == want.Mode {
 		want.Since = slot.Since
 	}
-	// Waiting for a rollout's drain must not take it over, because the next rollout ends it.
-	if *slot == want || t.Schema() >= 5 && slot.isByRollout() && slot.Mode == want.Mode && want.Reason == "" && !t.isRestoring() {
+	// An operator's command must not take over a rollout's drain, because the next rollout ends it.
+	// Schema version 5 recognizes only a command that waits for that drain.
+	isOnlyWaiting := t.Schema() == 5 && slot.Mode == want.Mode && want.Reason == ""
+	if slot.IsByRollout() && !t.isRestoring() && (t.Schema() >= versionsSchema || isOnlyWaiting) {
+		want.By, want.Reason = slot.By, slot.Reason
+	}
+	if *slot == want {
 		return
 	}
 	*slot = want
@@ -155,6 +160,7 @@ func (t applier) applyRelease() {
 		return
 	}
 	t.saveIntent(i, n)
+	t.forgetReleasedDomain(n)
 }
 
 // cloneIntent returns a copy of the Intent of the command's worker, or an empty Intent.

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -124,11 +123,15 @@ func (t applier) startRollout(action RolloutAction) string {
 		failed := *old // its workers may have registered after the rollback
 		t.recordVersions(&failed)
 		t.holdLosers(&failed)
+		t.rememberLosers(&failed)
 	}
+	t.forgetLostDomain(r.scope(), r.Domain)
 	t.makeRoomFor(&r, previous)
 	t.recordVersions(&r)
-	for _, i := range t.Intents() {
-		t.releaseRolloutHolds(&r, i.Route)
+	if t.Schema() < versionsSchema || r.ReusesWorkers {
+		for _, i := range t.Intents() {
+			t.releaseRolloutHolds(&r, i.Route)
+		}
 	}
 	steps := make([]string, len(r.Plan.Steps))
 	for i, percent := range r.Plan.Steps {
@@ -211,6 +214,7 @@ func (t applier) finishRollout(r Rollout) string {
 	}
 	t.recordVersions(&r)
 	t.holdLosers(&r)
+	t.rememberLosers(&r)
 	t.dropRollout(&r)
 	t.addRolloutEvent(&r, "finished at "+strconv.Itoa(r.Percent())+"%")
 	return ""
@@ -228,11 +232,14 @@ func (t applier) addRolloutEvent(r *Rollout, detail string) {
 // HasAvailableWorker reports whether a worker of a version would accept new sessions if r allowed it.
 // The failed workers do not count.
 func (s *State) HasAvailableWorker(r *Rollout, v Version, failed []JVMRoute) bool {
-	return slices.ContainsFunc(s.nodesExcept(failed), func(n *Node) bool {
-		c := r.ContextOn(n)
-		// An application that is held on all workers is expected back on both versions.
-		return c != nil && r.VersionOf(n) == v && n.Load >= 0 && (n.Effective(c) == EffEnabled || c.Hold.All)
-	})
+	return slices.ContainsFunc(s.nodesExcept(failed), func(n *Node) bool { return r.VersionOf(n) == v && r.CanUse(n) })
+}
+
+// CanUse reports whether the state lets n accept new sessions for the application of r, apart from r itself.
+func (r *Rollout) CanUse(n *Node) bool {
+	c := r.ContextOn(n)
+	// An application that is held on all workers is expected back on both versions.
+	return c != nil && n.Load >= 0 && (n.Effective(c) == EffEnabled || c.Hold.All)
 }
 
 // recordVersions adds the workers that have the application to r.OldWorkers and r.NewWorkers.
@@ -253,81 +260,4 @@ func (s *State) recordVersions(r *Rollout) {
 	}
 	r.OldWorkers = slices.Compact(slices.Sorted(slices.Values(lists[OldVersion])))
 	r.NewWorkers = slices.Compact(slices.Sorted(slices.Values(lists[NewVersion])))
-}
-
-// RolledBack starts the event detail of a rollback, and is the reason of the drains and holds that it sets.
-const RolledBack = "rolled back"
-
-const (
-	rolloutAuthor = "rollout"
-	replaced      = "replaced by the new version"
-)
-
-// isByRollout reports whether a rollout set h on its losing version.
-func (h Hold) isByRollout() bool {
-	return h.By == rolloutAuthor && (h.Reason == RolledBack || h.Reason == replaced)
-}
-
-// holdLosers drains or holds the application on the version that has lost. These are ordinary holds,
-// which outlast the rollout and which an operator can release. Existing ones are never weakened.
-func (t applier) holdLosers(r *Rollout) {
-	c, losers := Command{Op: OpDrain, Alias: r.Alias, Context: r.Path, By: rolloutAuthor, Reason: replaced}, r.OldWorkers
-	mode := HoldDrain
-	if r.State == RolloutRolledBack {
-		if c.Reason, losers = RolledBack, r.NewWorkers; r.Plan.HoldOnFailure {
-			c.Op, mode = OpHold, HoldAll
-		}
-	}
-	for _, c.Route = range losers {
-		t := applier{t.State, &c, t.r}
-		i, n := t.cloneIntent(), t.registeredNode(c.Route)
-		if t.isOfAnotherSite(n, r) {
-			continue
-		}
-		if c.Alias = r.Alias; n != nil && n.Context(r.Alias, r.Path) == nil {
-			c.Alias = "" // a static worker for all hosts has no such alias
-		}
-		at, ok := i.find(c.Alias, c.Context)
-		if !ok {
-			i.Contexts = slices.Insert(i.Contexts, at, ContextHold{Alias: Lower(c.Alias), Path: c.Context})
-		}
-		if h := &i.Contexts[at].Hold; h.Mode < mode {
-			*h = Hold{Mode: mode, By: c.By, Reason: c.Reason, Since: t.timestamp()}
-			t.saveIntent(i, n)
-		}
-	}
-	t.trimIntents()
-}
-
-// releaseRolloutHolds ends the holds that earlier rollouts left on a worker, if it is known to belong to the
-// new version of r. A worker that has been away for long is known only once it registers.
-func (t applier) releaseRolloutHolds(r *Rollout, route JVMRoute) {
-	domain, _ := t.Remembered(route)
-	if n := t.Node(route); n != nil {
-		domain = n.Config.Domain
-	}
-	if r.State == RolloutRolledBack || r.VersionIn(route, domain) != NewVersion || t.isOfAnotherSite(t.registeredNode(route), r) {
-		return
-	}
-	if n := t.registeredNode(route); t.Schema() >= sitesSchema && !r.coversAllHosts() && (n == nil || r.ContextOn(n) == nil) {
-		return // the worker can still turn out to serve another site
-	}
-	t.c = &Command{Op: OpRelease, Route: route, Alias: r.Alias, Context: r.Path}
-	i := t.cloneIntent()
-	before := len(i.Contexts)
-	// An earlier rollout can have named the application by another of its aliases.
-	takesPart := func(alias string) bool {
-		n := t.registeredNode(route)
-		if t.Schema() < sitesSchema || n == nil {
-			return false
-		}
-		c := n.Context(alias, r.Path)
-		return c != nil && c == r.ContextOn(n)
-	}
-	i.Contexts = slices.DeleteFunc(i.Contexts, func(h ContextHold) bool {
-		return h.Path == r.Path && h.Hold.isByRollout() && (sameAlias(cmp.Or(h.Alias, r.Alias), r.Alias) || takesPart(h.Alias))
-	})
-	if len(i.Contexts) < before {
-		t.saveIntent(i, t.registeredNode(route))
-	}
 }

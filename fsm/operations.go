@@ -83,6 +83,8 @@ func init() {
 		OpToken:         &tokenOp,
 		OpRememberHosts: &rememberHostsOp,
 		OpForgetHosts:   &forgetHostsOp,
+		opLostDomain:    &lostDomainOp,
+		OpRoll:          &rollOp,
 	}
 	for _, op := range operations {
 		if op != nil && op.payload != nil && !slices.Contains(payloadCodecs, op.payload) {

@@ -61,7 +61,7 @@ func (n Names) renamePath(p Path) Path {
 }
 
 func (n Names) renameHold(h Hold) Hold {
-	if !h.isByRollout() {
+	if !h.IsByRollout() {
 		h.By, h.Reason = n("user", h.By), n("reason", h.Reason)
 	}
 	return h
@@ -151,6 +151,12 @@ func (s *State) Renamed(n Names) *State {
 	}
 	for _, r := range s.rollouts {
 		c.putRollout(new(rolloutFields.withPseudonyms(r, n)))
+	}
+	for _, d := range s.lostDomains {
+		c.putLostDomain(new(lostDomainFields.withPseudonyms(d, n)))
+	}
+	for _, r := range s.rolls {
+		c.putRoll(new(rollFields.withPseudonyms(r, n)))
 	}
 	for _, t := range s.tokens {
 		c.putToken(new(tokenFields.withPseudonyms(t, n)))

@@ -33,8 +33,9 @@ const (
 // state hashes as in release 0.4.0.
 //
 // The digests were recorded by copying this file and random_commands_test.go into a checkout of that
-// release, and running the test there with -record-digests. To find the command behind a difference,
-// run the test with -transcripts in both checkouts and compare the files.
+// release, with PlanRestore in place of PlanRestoreAsReleased, and running the test there with
+// -record-digests. To find the command behind a difference, run the test with -transcripts in both
+// checkouts and compare the files.
 func TestRandomCommandsMatchRelease(t *testing.T) {
 	testenv.SkipIfShort(t)
 	var report strings.Builder
@@ -202,7 +203,7 @@ func (t *transcript) addEncoding(label string, e fsm.Entry) []byte {
 // addStateViews adds the hashes of the redacted and the renamed state, and the plan for a restore.
 func (t *transcript) addStateViews(s, backup *fsm.State) {
 	t.printf("redacted %s, renamed %s", s.Redacted().Hash(), s.Renamed(pseudonym).Hash())
-	plan := s.PlanRestore(backup, func(r fsm.JVMRoute) bool { return r == "w1" })
+	plan := fsm.PlanRestoreAsReleased(s, backup, func(r fsm.JVMRoute) bool { return r == "w1" })
 	t.printf("restore %q, skipped %q", plan.Changes, plan.Skipped)
 	t.addEncoding("restore", fsm.Entry{Schema: s.Schema(), Commands: plan.Commands})
 }

@@ -17,7 +17,8 @@ import (
 //     the remembered domains of absent workers do not change. ACME records and remembered host
 //     names are added if missing.
 //   - Rollouts do not change either, so that no rollback is undone. Missing ones are added, and are
-//     paused if they were running.
+//     paused if they were running. If an application has had a rollout since the backup, the drains of
+//     its losing version do not change. Neither do the records of rolling deployments.
 type Restore struct {
 	Commands []Command // intended for one entry; the state accepts each of them
 	Changes  []string  // one line for each change, except for added ACME records
@@ -27,8 +28,13 @@ type Restore struct {
 // PlanRestore plans the restore of a backup into s. The isRunning callback reports whether a
 // registered worker is running.
 func (s *State) PlanRestore(backup *State, isRunning func(JVMRoute) bool) Restore {
+	return s.planRestore(backup, isRunning, findLaterReleases(s, backup))
+}
+
+func (s *State) planRestore(backup *State, isRunning func(JVMRoute) bool, laterReleases []scope) Restore {
 	scratch := *s
 	r := restorePlanner{state: &scratch, original: s, backup: backup, running: newTree[bool](), sessions: newTree[*Balancer](), holdErrors: newTree[string]()}
+	r.laterReleases = laterReleases
 	for _, b := range backup.Balancers() {
 		r.sessions.put(b.Name, b)
 	}
@@ -49,6 +55,7 @@ func (s *State) PlanRestore(backup *State, isRunning func(JVMRoute) bool) Restor
 	r.restoreOutages()
 	r.restoreACME()
 	r.restoreRollouts()
+	r.restoreLostDomains()
 	r.skipTokens()
 	addedHosts := r.restoreHosts()
 	r.Changes = append(describeChanges(s, r.state), addedHosts...)
@@ -97,6 +104,8 @@ type restorePlanner struct {
 	running    tree[bool]      // by route
 	sessions   tree[*Balancer] // the session settings that each balancer must have in the end
 	holdErrors tree[string]    // by route: why a hold or a weight was rejected
+
+	laterReleases []scope // the applications that have had a rollout since the backup
 }
 
 // add adds commands to the plan, up to the first one that is rejected. It returns the reason for the
@@ -297,22 +306,6 @@ func (r *restorePlanner) restoreACME() {
 			record.ClearOrder()
 			record.ClearFailures()
 			r.skipIf(describeACMERecord(stored), r.add(record.WriteCommand("restored")))
-		}
-	}
-}
-
-// restoreRollouts adds the rollouts that the state lacks. Without them, both versions would be equals.
-func (r *restorePlanner) restoreRollouts() {
-	for _, stored := range r.backup.rollouts {
-		want, what := *stored, r.backup.describeRollout(stored)
-		if want.State == RolloutRunning {
-			want.State = RolloutPaused
-		}
-		rivals := r.state.rivalsOf(&want)
-		if len(rivals) == 0 {
-			r.skipIf(what, r.add(want.Command(rolloutRestore, Figures{})))
-		} else if is := rivals[0]; is.ID != want.ID || is.Percent() != want.Percent() {
-			r.skipIf(what, "the current rollout stays "+is.String())
 		}
 	}
 }

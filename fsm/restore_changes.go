@@ -18,6 +18,11 @@ func describeChanges(before, after *State) (lines []string) {
 			lines = append(lines, "+ "+after.describeRollout(r)+"  "+r.String())
 		}
 	}
+	for _, d := range after.lostDomains {
+		if _, existed := before.findLostDomain(d); !existed {
+			lines = append(lines, "+ "+d.String())
+		}
+	}
 	return slices.Concat(lines, describeWorkerChanges(before, after), describeHoldChanges(before, after),
 		describeOutagesOnlyIn(before, after, "-"), describeOutagesOnlyIn(after, before, "+"), describeDeletedACME(before, after))
 }

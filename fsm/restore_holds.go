@@ -111,7 +111,7 @@ func (r *restorePlanner) restoreIntents(selected func(JVMRoute) bool) {
 			continue
 		}
 		current := func() []Command { return intentCommands(r.state.Intent(route)) }
-		if missing := r.endHolds(current, intentCommands(r.backup.Intent(route))); len(missing) > 0 {
+		if missing := r.endHolds(current, r.wantedIntent(route)); len(missing) > 0 {
 			r.holdErrors.put(string(route), r.addHolds(route, missing))
 		}
 	}
@@ -181,7 +181,11 @@ func (r *restorePlanner) skipMissingIntents() {
 		_, missing := diffHolds(intentCommands(r.state.Intent(i.Route)), intentCommands(i))
 		why, _ := r.holdErrors.get(string(i.Route))
 		for _, c := range missing {
-			r.skipIf(describeHold(c), cmp.Or(why, "shared.limits.workers is reached"))
+			if r.isOfLaterRelease(c) {
+				r.skipIf(describeHold(c), laterRelease)
+			} else {
+				r.skipIf(describeHold(c), cmp.Or(why, "shared.limits.workers is reached"))
+			}
 		}
 	}
 }

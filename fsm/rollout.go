@@ -25,6 +25,10 @@ type Rollout struct {
 	Plan   RolloutPlan
 	Manual bool // only an operator advances a step
 
+	// These fields require schema version 6.
+	Deadline      int64 // leader time at which it is rolled back unless it is complete, or 0
+	ReusesWorkers bool  // the running workers of the new version need not deploy the application again
+
 	ID       int64 // distinguishes the rollouts of a path
 	State    RolloutState
 	Step     int   // the number of steps started; the share is 0% before the first
@@ -143,28 +147,11 @@ func (s *State) describeRollout(r *Rollout) string {
 // rivalsOf returns the rollouts that cannot exist beside r, because they concern the same application.
 func (s *State) rivalsOf(r *Rollout) (rivals []*Rollout) {
 	for _, other := range s.RolloutsAt(r.Path) {
-		isSame := s.Schema() < sitesSchema || r.coversAllHosts() || other.coversAllHosts() || sameAlias(r.Alias, other.Alias)
-		if isSame || s.haveCommonContext(r, other) {
+		if s.isSameApplication(r.scope(), other.scope()) {
 			rivals = append(rivals, other)
 		}
 	}
 	return rivals
-}
-
-func (r *Rollout) coversAllHosts() bool { return r.Alias == "" && !r.Unnamed }
-
-// haveCommonContext reports whether a context takes part in both rollouts, which have the same path.
-func (s *State) haveCommonContext(a, b *Rollout) bool {
-	for _, n := range s.Nodes() {
-		for i := range n.VHosts {
-			v := &n.VHosts[i]
-			_, hasPath := v.find(a.Path)
-			if hasPath && a.Covers(n.Config.Balancer, v.Aliases) && b.Covers(n.Config.Balancer, v.Aliases) {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // Withholds reports whether a rollout keeps new sessions away from the context at p of n, on the
@@ -195,10 +182,7 @@ func (r *Rollout) IsAnalyzed() bool { return r.State <= RolloutPaused }
 
 // Covers reports whether a virtual host with the given aliases in the given balancer takes part.
 func (r *Rollout) Covers(balancer string, aliases []string) bool {
-	if r.Unnamed && len(siteNames(aliases, "", "")) > 0 {
-		return false
-	}
-	return balancer == r.Balancer && (r.Alias == "" || slices.ContainsFunc(aliases, func(a string) bool { return a == "*" || sameAlias(a, r.Alias) }))
+	return r.scope().covers(balancer, aliases)
 }
 
 // VersionOf returns the version of a worker that r covers.
@@ -217,21 +201,7 @@ func (r *Rollout) VersionIn(route JVMRoute, domain string) Version {
 }
 
 // ContextOn returns the context with which n takes part in r, or nil.
-func (r *Rollout) ContextOn(n *Node) *Context {
-	for i := range n.VHosts {
-		if v := &n.VHosts[i]; r.Covers(n.Config.Balancer, v.Aliases) {
-			if at, ok := v.find(r.Path); ok {
-				return &v.Contexts[at]
-			}
-		}
-	}
-	return nil
-}
-
-// isOfAnotherSite reports whether n has the path of r, but takes no part in r.
-func (s *State) isOfAnotherSite(n *Node, r *Rollout) bool {
-	return s.Schema() >= sitesSchema && n != nil && n.Context("", r.Path) != nil && r.ContextOn(n) == nil
-}
+func (r *Rollout) ContextOn(n *Node) *Context { return r.scope().contextOn(n) }
 
 // Target describes the workers of the new version, as in "green" or "app-3, app-4".
 func (r *Rollout) Target() string {
@@ -256,16 +226,10 @@ func (r *Rollout) String() string {
 
 // rolloutFields lists the fields of a rollout in encoding order.
 var rolloutFields = slices.Concat(fieldTable[Rollout]{
-	newField("context", func(r *Rollout) *Path { return &r.Path }, fieldCodec[Path]{
-		write:  func(w *writer, p Path) { w.str(string(p)) },
-		read:   func(r *reader) Path { return Path(r.str()) },
-		text:   func(p Path) string { return string(p) },
-		rename: Names.renamePath,
-	}, "", validator("Context field has bad value", func(p Path) bool { return strings.HasPrefix(string(p), "/") && isRolloutName(string(p)) })),
-	newField("alias", func(r *Rollout) *string { return &r.Alias }, stringCodec.withRename(Names.renameHost), "", validator("Alias field has bad value", isRolloutName)),
+	newField("context", func(r *Rollout) *Path { return &r.Path }, contextCodec, "", checkRolloutPath),
+	newField("alias", func(r *Rollout) *string { return &r.Alias }, hostCodec, "", validator("Alias field has bad value", isRolloutName)),
 	newField("balancer", func(r *Rollout) *string { return &r.Balancer }, balancerCodec, "", validator("Balancer field has bad value", isRolloutName)),
-	newField("domain", func(r *Rollout) *string { return &r.Domain }, stringCodec.withRename(func(n Names, v string) string { return n("d", v) }), "",
-		validator("LBGroup field has bad value", isRolloutName)),
+	newField("domain", func(r *Rollout) *string { return &r.Domain }, domainCodec, "", validator("LBGroup field has bad value", isRolloutName)),
 	newField("new_workers", func(r *Rollout) *[]JVMRoute { return &r.NewWorkers }, routesCodec, nil, validator("JVMRoute field has bad value", isRouteSet)),
 	newField("old_workers", func(r *Rollout) *[]JVMRoute { return &r.OldWorkers }, routesCodec, nil, validator("JVMRoute field has bad value", isRouteSet)),
 	newField("manual", func(r *Rollout) *bool { return &r.Manual }, boolCodec, false, nil),
@@ -275,15 +239,19 @@ var rolloutFields = slices.Concat(fieldTable[Rollout]{
 	newField("step", func(r *Rollout) *int { return &r.Step }, intCodec, 0, nil),
 	newField("since", func(r *Rollout) *int64 { return &r.Since }, millisCodec, 0, nil),
 	newField("by", func(r *Rollout) *string { return &r.By }, userCodec, "", nil),
-	newField("reason", func(r *Rollout) *string { return &r.Reason }, stringCodec.withRename(func(n Names, v string) string { return n("reason", v) }), "", nil),
+	newField("reason", func(r *Rollout) *string { return &r.Reason }, reasonCodec, "", nil),
 	newField("figures.new", func(r *Rollout) *Outcomes { return &r.Figures.New }, outcomesCodec, Outcomes{}, nil),
 	newField("figures.old", func(r *Rollout) *Outcomes { return &r.Figures.Old }, outcomesCodec, Outcomes{}, nil),
 	newField("baseline", func(r *Rollout) *Outcomes { return &r.Baseline }, outcomesCodec, Outcomes{}, nil),
 }, planFields(func(r *Rollout) *RolloutPlan { return &r.Plan }), fieldTable[Rollout]{
 	sinceSchema(sitesSchema, fieldTable[Rollout]{
 		newField("unnamed", func(r *Rollout) *bool { return &r.Unnamed }, boolCodec, false, nil),
+		newField("deadline", func(r *Rollout) *int64 { return &r.Deadline }, millisCodec, 0, nil),
+		newField("reuses_workers", func(r *Rollout) *bool { return &r.ReusesWorkers }, boolCodec, false, nil),
 	}),
 })
+
+var checkRolloutPath = validator("Context field has bad value", func(p Path) bool { return strings.HasPrefix(string(p), "/") && isRolloutName(string(p)) })
 
 func isRolloutName(s string) bool { return len(s) <= MaxContext && !hasControlChars(s) }
 
@@ -299,7 +267,22 @@ func numberCodec[T ~uint8 | ~int64]() fieldCodec[T] {
 	}
 }
 
+func namedStringCodec[T ~string](rename func(Names, T) T) fieldCodec[T] {
+	return fieldCodec[T]{
+		write:  func(w *writer, v T) { w.str(string(v)) },
+		read:   func(r *reader) T { return T(r.str()) },
+		text:   func(v T) string { return string(v) },
+		rename: rename,
+	}
+}
+
 var (
+	contextCodec = namedStringCodec(Names.renamePath)
+	routeCodec   = namedStringCodec(Names.renameRoute)
+	hostCodec    = stringCodec.withRename(Names.renameHost)
+	domainCodec  = stringCodec.withRename(func(n Names, v string) string { return n("d", v) })
+	reasonCodec  = stringCodec.withRename(func(n Names, v string) string { return n("reason", v) })
+
 	routesCodec = fieldCodec[[]JVMRoute]{
 		write: writeStrings[JVMRoute],
 		read:  readStrings[JVMRoute],

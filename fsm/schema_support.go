@@ -39,6 +39,10 @@ func (c *Command) unsupportedField(version uint16) string {
 		return c.Settings.unsupportedField(version)
 	case c.Rollout != nil && c.Rollout.Unnamed && version < sitesSchema:
 		return "a rollout beside other sites is new: " + upgradeAdvice
+	case c.Rollout != nil && c.Rollout.Deadline != 0 && version < versionsSchema:
+		return "the deadline of a rollout is new: " + upgradeAdvice
+	case c.Rollout != nil && c.Rollout.ReusesWorkers && version < versionsSchema:
+		return "a rollout that reuses workers is new: " + upgradeAdvice
 	case c.Config != nil && c.Config.KeepsBalancer && version < 5:
 		return "KeepBalancer is new: " + upgradeAdvice
 	case c.Config != nil && c.Config.Fixed && version < 3:

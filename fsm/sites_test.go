@@ -104,7 +104,7 @@ func TestRolloutEndsADrainUnderAnotherAliasFromSchema6(t *testing.T) {
 		s := sitesState(t, schema)
 		s = applySites(t, s, OK, startSiteRollout(s, "git.example", "git-2"))
 		s = applySites(t, s, OK, s.Rollout("/").Command(RolloutRollBack, Figures{}))
-		s = applySites(t, s, OK, startSiteRollout(s, "localhost", "git-2"))
+		s = applySites(t, s, OK, startSiteRollout(s, "localhost", "git-2"), Command{Op: OpEnable, Route: "git-2", Whole: true})
 		if got := s.Intents(); len(got) != wantDrains {
 			t.Errorf("schema %d: %d workers are drained, want %d", schema, len(got), wantDrains)
 		}

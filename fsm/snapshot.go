@@ -162,6 +162,10 @@ func (s *State) readRecord(kind byte, value []byte) error {
 		return decodeRecord(value, (*ACMERecord).read, s.putACMERecord)
 	case kindRollout:
 		return decodeRecord(value, (*Rollout).read, s.putRollout)
+	case kindLostDomain:
+		return decodeRecord(value, (*lostDomain).read, s.putLostDomain)
+	case kindRoll:
+		return decodeRecord(value, (*Roll).read, s.putRoll)
 	case kindToken:
 		return decodeRecord(value, (*Token).read, s.putToken)
 	case kindHost:

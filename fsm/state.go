@@ -32,6 +32,8 @@ type State struct {
 	floating         record[[]FloatingIP]          // holders of floating IP addresses; the zero record if there are none
 	outages          []*Outage                     // sorted by path
 	rollouts         []*Rollout                    // sorted by path
+	lostDomains      []*lostDomain                 // sorted by path, domain and alias
+	rolls            []*Roll                       // sorted by path and alias
 	tokens           []*Token                      // sorted by name
 	acme             acmeRecords                   // the ACME account and certificates
 	redactedACME     acmeRecords                   // the same with their keys masked; not hashed

@@ -195,6 +195,22 @@ func (s *State) replaceRollout(r *Rollout, keep bool) {
 	s.rollouts = replaceRecord(s, s.rollouts, at, had, kindRollout, string(r.Path), (*Rollout).write, r, keep)
 }
 
+func (s *State) putLostDomain(d *lostDomain)  { s.replaceLostDomain(d, true) }
+func (s *State) dropLostDomain(d *lostDomain) { s.replaceLostDomain(d, false) }
+
+func (s *State) replaceLostDomain(d *lostDomain, keep bool) {
+	at, had := s.findLostDomain(d)
+	s.lostDomains = replaceRecord(s, s.lostDomains, at, had, kindLostDomain, string(d.path), (*lostDomain).write, d, keep)
+}
+
+func (s *State) putRoll(r *Roll)  { s.replaceRoll(r, true) }
+func (s *State) dropRoll(r *Roll) { s.replaceRoll(r, false) }
+
+func (s *State) replaceRoll(r *Roll, keep bool) {
+	at, had := s.findRoll(r.Path, r.Alias)
+	s.rolls = replaceRecord(s, s.rolls, at, had, kindRoll, string(r.Path), (*Roll).write, r, keep)
+}
+
 // replaceRecord returns a copy of a sorted list, and updates the hash of s. If had is set, the copy lacks the
 // record at the given position. If has is set, it has r there.
 func replaceRecord[R any](s *State, list []*R, at int, had bool, kind byte, key string, write func(*R, *writer), r *R, has bool) []*R {

@@ -80,6 +80,9 @@ func logToRecord() []Entry {
 	for _, commands := range schema5Commands(now + 1) {
 		add(Entry{Schema: SchemaVersion, Time: now + 1, Commands: commands})
 	}
+	for _, commands := range schema6Commands(now + 1) {
+		add(Entry{Schema: SchemaVersion, Time: now + 1, Commands: commands})
+	}
 	add(Entry{Schema: SchemaVersion, Time: now - 10_000}) // rewinds the times of the newer records
 	return log
 }
@@ -192,6 +195,42 @@ func schema5Commands(start int64) [][]Command {
 		// A restore holds an absent worker, and makes another one register again.
 		{{Op: OpHold, Origin: FromOperator, By: "ops", Route: "absent", Context: "/pay", Gone: []JVMRoute{"absent"}}},
 		{{Op: OpStatus, Origin: FromOperator, Route: "old2", Load: 50, Gone: []JVMRoute{"old2"}}},
+	}
+}
+
+// schema6Commands is like schema5Commands, for the features of schema version 6.
+func schema6Commands(start int64) [][]Command {
+	settings := schema5Commands(start)[0][0]
+	settings.Settings.Applications = append(settings.Settings.Applications,
+		Application{Context: "/", Hosts: []string{"sso.example"}, RouteCookie: "AUTH_SESSION_ID", Failover: new(false), VerifyWorkers: "ca"})
+	up := func(route JVMRoute, domain string) []Command {
+		return []Command{
+			{Op: OpConfig, Origin: FromWorker, Route: route, Config: &NodeConfig{Balancer: "plain", Domain: domain, Type: "http", Host: string(route), Port: 8080}},
+			{Op: OpEnable, Origin: FromWorker, Route: route, Aliases: []string{"localhost"}, Contexts: []Path{"/", "/wiki"}},
+			{Op: OpStatus, Origin: FromWorker, Route: route, Load: 80},
+		}
+	}
+	rollout := func(p Path, action RolloutAction) []Command {
+		r := Rollout{Path: p, Unnamed: true, Balancer: "plain", Domain: "green", Plan: DefaultRolloutPlan(), Deadline: 1 << 41, ReusesWorkers: true, ID: start}
+		c := r.Command(action, Figures{})
+		c.Origin, c.By = FromOperator, "ops"
+		return []Command{c}
+	}
+	roll := Roll{Path: "/", Run: 7, Script: "ab12", OnlyContext: true, Domain: "blue", Workers: []RollWorker{{Route: "plain1", Host: "plain1", Port: 8080}}}
+	stopped := Roll{Path: "/", Run: 7, Failure: "not ready", Workers: []RollWorker{{Route: "plain1", Host: "plain1", Port: 8080, Stage: RollUpdating}}}
+	return [][]Command{
+		slices.Concat([]Command{settings}, up("plain1", "blue"), rollout("/", RolloutStart), rollout("/wiki", RolloutStart)),
+		rollout("/", RolloutRollBack), rollout("/", RolloutFinish), up("plain2", "green"),
+		{roll.StartCommand(0)}, {stopped.UpdateCommand()},
+		{RememberHosts("gone.example", "kept.example")}, {ForgetHosts("gone.example")},
+	}
+}
+
+func TestLogToRecordHasTheFeaturesOfSchema6(t *testing.T) {
+	s := writeLog(t, filepath.Join(t.TempDir(), "log.gz"), logToRecord())
+	wiki := s.Rollout("/wiki")
+	if len(s.Settings().Applications) != 3 || len(s.Rolls()) != 1 || s.Intent("plain2") == nil || wiki == nil || wiki.Deadline == 0 || !s.HasHost("kept.example") {
+		t.Errorf("the final state lacks a feature:\n%s", printState(s))
 	}
 }
 

@@ -1,0 +1,171 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// opLostDomain restores a lostDomain from a backup.
+const opLostDomain Op = 26
+
+var lostDomainOp = operation{
+	name:        "LOST-DOMAIN",
+	description: "losing version restored",
+	since:       versionsSchema,
+	tooNew:      "remembering the domain of a version that has lost is new: " + upgradeAdvice,
+	validate:    (*State).validateLostDomain,
+	apply:       applier.applyLostDomain,
+	payload:     &lostDomainPayload,
+}
+
+// A lostDomain is a domain whose version of an application has lost a finished rollout. A worker that
+// deploys the application in that domain is drained, whatever its name. The record ends with a rollout to
+// the domain, or when an operator releases the application on one of its workers.
+type lostDomain struct {
+	scope
+	defeat
+	domain string
+	since  int64 // leader time at which the version lost
+}
+
+// maxLostDomains is the maximum number of lost domains. Beyond it, the oldest is forgotten.
+const maxLostDomains = MaxApplications
+
+var lostDomainFields = fieldTable[lostDomain]{
+	newField("context", func(d *lostDomain) *Path { return &d.path }, contextCodec, "", checkRolloutPath),
+	newField("alias", func(d *lostDomain) *string { return &d.alias }, hostCodec, "", validator("Alias field has bad value", isRolloutName)),
+	newField("balancer", func(d *lostDomain) *string { return &d.balancer }, balancerCodec, "", validator("Balancer field has bad value", isRolloutName)),
+	newField("unnamed", func(d *lostDomain) *bool { return &d.unnamed }, boolCodec, false, nil),
+	newField("domain", func(d *lostDomain) *string { return &d.domain }, domainCodec, "",
+		validator("LBGroup field has bad value", func(domain string) bool { return domain != "" && isRolloutName(domain) })),
+	newField("rollback", func(d *lostDomain) *bool { return &d.isRollback }, boolCodec, false, nil),
+	newField("mode", func(d *lostDomain) *HoldMode { return &d.mode }, numberCodec[HoldMode](), 0,
+		validator("The mode of the hold is unknown", func(m HoldMode) bool { return m == HoldDrain || m == HoldAll })),
+	newField("since", func(d *lostDomain) *int64 { return &d.since }, millisCodec, 0, nil),
+}
+
+var lostDomainPayload = payloadOf[lostDomain]{fields: lostDomainFields}
+
+func (d *lostDomain) write(w *writer) { lostDomainFields.write(w, d) }
+func (d *lostDomain) read(r *reader)  { lostDomainFields.read(r, d) }
+
+// String returns a phrase such as "losing domain blue of shop.example/".
+func (d *lostDomain) String() string {
+	return "losing domain " + d.domain + " of " + d.alias + string(d.path)
+}
+
+func (*State) validateLostDomain(c *Command) string {
+	d := lostDomainPayload.get(c)
+	if d == nil {
+		return "No domain"
+	}
+	return lostDomainFields.check(d)
+}
+
+// applyLostDomain applies opLostDomain.
+func (t applier) applyLostDomain() {
+	d := *lostDomainPayload.get(t.c)
+	if _, exists := t.findLostDomain(&d); !exists {
+		d.since = min(d.since, t.Time())
+		t.addLostDomain(&d)
+		t.addEvent(Event{Context: d.path, Alias: d.alias, Detail: d.domain})
+	}
+}
+
+func (s *State) findLostDomain(d *lostDomain) (int, bool) {
+	return slices.BinarySearchFunc(s.lostDomains, d, func(a, b *lostDomain) int {
+		return cmp.Or(cmp.Compare(a.path, b.path), strings.Compare(a.domain, b.domain), strings.Compare(a.alias, b.alias))
+	})
+}
+
+// lostDomainsAt returns the records for a path and a domain, one for each site.
+func (s *State) lostDomainsAt(p Path, domain string) []*lostDomain {
+	first, _ := s.findLostDomain(&lostDomain{scope: scope{path: p}, domain: domain})
+	end := first
+	for end < len(s.lostDomains) && s.lostDomains[end].path == p && s.lostDomains[end].domain == domain {
+		end++
+	}
+	return s.lostDomains[first:end:end]
+}
+
+func (s *State) addLostDomain(d *lostDomain) {
+	s.putLostDomain(d)
+	if len(s.lostDomains) > maxLostDomains {
+		s.dropLostDomain(slices.MinFunc(s.lostDomains, func(a, b *lostDomain) int { return cmp.Compare(a.since, b.since) }))
+	}
+}
+
+// forgetLostDomain deletes the record that an application has lost in a domain.
+func (s *State) forgetLostDomain(app scope, domain string) {
+	for _, d := range s.lostDomainsAt(app.path, domain) {
+		if s.isSameApplication(d.scope, app) {
+			s.dropLostDomain(d)
+		}
+	}
+}
+
+// rememberLosers records the domains of the version that has lost r, once holdLosers has run and r is
+// about to be deleted. A rollout to a list of workers says nothing about their domains.
+func (s *State) rememberLosers(r *Rollout) {
+	if s.Schema() < versionsSchema {
+		return
+	}
+	workers, how := r.losers()
+	var domains []string
+	switch {
+	case r.Domain == "":
+	case how.isRollback:
+		domains = []string{r.Domain}
+	default:
+		domains = s.domainsOf(workers)
+	}
+	for _, domain := range domains {
+		d := &lostDomain{r.scope(), how, domain, s.Time()}
+		if _, exists := s.findLostDomain(d); !exists {
+			s.addLostDomain(d)
+		}
+	}
+	for _, n := range s.Nodes() {
+		if c := r.ContextOn(n); c != nil && !c.Hold.IsByRollout() && !slices.Contains(workers, n.Route) {
+			s.forgetLostDomain(r.scope(), n.Config.Domain)
+		}
+	}
+}
+
+// domainsOf returns the domains of workers, including those that have been removed recently.
+func (s *State) domainsOf(workers []JVMRoute) (domains []string) {
+	for _, route := range workers {
+		domain, _ := s.Remembered(route)
+		if n := s.Node(route); n != nil {
+			domain = n.Config.Domain
+		}
+		if domain != "" && !slices.Contains(domains, domain) {
+			domains = append(domains, domain)
+		}
+	}
+	return domains
+}
+
+// holdIfInLostDomain drains or holds a context of n if its application has lost in the domain of n.
+func (t applier) holdIfInLostDomain(n *Node, aliases []string, p Path) {
+	for _, d := range t.lostDomainsAt(p, n.Config.Domain) {
+		if c := d.contextOn(n); d.covers(n.Config.Balancer, aliases) && (c.Hold.Mode == HoldNone || c.Hold.All) {
+			t.holdLoser(n.Route, d.scope, d.defeat)
+		}
+	}
+}
+
+// forgetReleasedDomain is called after a release of the command's context on n, which is the earlier record
+// of the worker. An operator who returns a losing version to service wants its other workers too.
+func (t applier) forgetReleasedDomain(n *Node) {
+	if n == nil {
+		return
+	}
+	for _, d := range t.lostDomainsAt(t.c.Context, n.Config.Domain) {
+		was, is := d.contextOn(n), d.contextOn(t.Node(n.Route))
+		if was != nil && was.Hold.IsByRollout() && !is.Hold.IsByRollout() {
+			t.dropLostDomain(d)
+		}
+	}
+}

@@ -1,0 +1,87 @@
+package fsm
+
+import "slices"
+
+// Which version of an application is live is not a setting that a restore can undo, because the
+// workers of an earlier release are usually gone. If an application has had a rollout since the backup,
+// its rollouts, lost domains and rollout drains therefore stay as they are.
+
+// findLaterReleases returns the applications that have had a rollout transition since the backup.
+func findLaterReleases(s, backup *State) (later []scope) {
+	for _, r := range s.rollouts {
+		if backup.RolloutByID(r.Path, r.ID) == nil && r.Since > backup.Time() {
+			later = append(later, r.scope())
+		}
+	}
+	for _, d := range s.lostDomains {
+		if d.since > backup.Time() {
+			later = append(later, d.scope)
+		}
+	}
+	for _, i := range s.Intents() {
+		for _, h := range i.Contexts {
+			isKnown := slices.ContainsFunc(intentCommands(backup.Intent(i.Route)), func(c Command) bool { return c.Context == h.Path && c.isByRollout() })
+			app := scope{path: h.Path, alias: h.Alias}
+			if h.Hold.IsByRollout() && h.Hold.Since > backup.Time() && !isKnown && !slices.Contains(later, app) {
+				later = append(later, app)
+			}
+		}
+	}
+	return later
+}
+
+func (c *Command) isByRollout() bool { return Hold{By: c.By, Reason: c.Reason}.IsByRollout() }
+
+// hasLaterRelease reports whether an application has had a rollout since the backup.
+func (r *restorePlanner) hasLaterRelease(app scope) bool {
+	return slices.ContainsFunc(r.laterReleases, func(later scope) bool {
+		return later.path == app.path && (later.alias == "" || app.alias == "" || sameAlias(later.alias, app.alias))
+	})
+}
+
+// isOfLaterRelease reports whether c sets a rollout drain on an application with a later release.
+func (r *restorePlanner) isOfLaterRelease(c Command) bool {
+	return c.isByRollout() && r.hasLaterRelease(scope{path: c.Context, alias: c.Alias})
+}
+
+// wantedIntent returns the commands for the holds and the weight that a worker must have in the end.
+func (r *restorePlanner) wantedIntent(route JVMRoute) []Command {
+	want := slices.DeleteFunc(intentCommands(r.backup.Intent(route)), r.isOfLaterRelease)
+	for _, c := range intentCommands(r.original.Intent(route)) {
+		hasSameTarget := func(other Command) bool { return other.Context == c.Context && other.Alias == c.Alias }
+		if r.isOfLaterRelease(c) {
+			want = append(slices.DeleteFunc(want, hasSameTarget), c)
+		}
+	}
+	return want
+}
+
+const laterRelease = "the application has had a rollout since the backup"
+
+// restoreRollouts adds the rollouts that the state lacks. Without them, both versions would be equals.
+func (r *restorePlanner) restoreRollouts() {
+	for _, stored := range r.backup.rollouts {
+		want, what := *stored, r.backup.describeRollout(stored)
+		want.Deadline = 0
+		if want.State == RolloutRunning {
+			want.State = RolloutPaused
+		}
+		switch rivals := r.state.rivalsOf(&want); {
+		case len(rivals) == 0 && r.hasLaterRelease(want.scope()):
+			r.skipIf(what, laterRelease)
+		case len(rivals) == 0:
+			r.skipIf(what, r.add(want.Command(rolloutRestore, Figures{})))
+		case rivals[0].ID != want.ID || rivals[0].Percent() != want.Percent():
+			r.skipIf(what, "the current rollout stays "+rivals[0].String())
+		}
+	}
+}
+
+// restoreLostDomains adds the lost domains that the state lacks.
+func (r *restorePlanner) restoreLostDomains() {
+	for _, d := range r.backup.lostDomains {
+		if !r.hasLaterRelease(d.scope) {
+			r.skipIf(d.String(), r.add(Command{Op: opLostDomain, payload: d}))
+		}
+	}
+}

@@ -1,0 +1,135 @@
+package fsm
+
+import (
+	"cmp"
+	"slices"
+)
+
+// A rollout keeps the version that has lost out of service with ordinary drains or holds, which outlast
+// the rollout and which an operator can release. From schema version 6 on, the next rollout ends one
+// only when its worker deploys the application again, because until then it still runs that version.
+
+// versionsSchema is the schema version from which the state remembers the versions that have lost, and
+// the progress of rolling deployments.
+const versionsSchema = 6
+
+// RolledBack starts the event detail of a rollback, and is the reason of the drains and holds that it sets.
+const RolledBack = "rolled back"
+
+const (
+	rolloutAuthor = "rollout"
+	replaced      = "replaced by the new version"
+)
+
+// IsByRollout reports whether a rollout set h on its losing version.
+func (h Hold) IsByRollout() bool {
+	return h.By == rolloutAuthor && (h.Reason == RolledBack || h.Reason == replaced)
+}
+
+// A defeat is the way in which a version has lost, and determines the hold on its workers.
+type defeat struct {
+	isRollback bool
+	mode       HoldMode
+}
+
+// losers returns the workers of the version that has lost r, and how it has lost.
+func (r *Rollout) losers() ([]JVMRoute, defeat) {
+	switch {
+	case r.State != RolloutRolledBack:
+		return r.OldWorkers, defeat{mode: HoldDrain}
+	case r.Plan.HoldOnFailure:
+		return r.NewWorkers, defeat{isRollback: true, mode: HoldAll}
+	}
+	return r.NewWorkers, defeat{isRollback: true, mode: HoldDrain}
+}
+
+// holdLosers drains or holds the application on the version that has lost.
+func (t applier) holdLosers(r *Rollout) {
+	workers, how := r.losers()
+	for _, route := range workers {
+		t.holdLoser(route, r.scope(), how)
+	}
+	t.trimIntents()
+}
+
+// holdLoser drains or holds an application on one worker. It never weakens an existing hold.
+func (t applier) holdLoser(route JVMRoute, app scope, how defeat) {
+	n := t.registeredNode(route)
+	if t.isOfAnotherSite(n, app) {
+		return
+	}
+	c := &Command{Op: OpDrain, Route: route, Alias: app.alias, Context: app.path, By: rolloutAuthor, Reason: replaced}
+	if how.isRollback {
+		c.Reason = RolledBack
+	}
+	if how.mode == HoldAll {
+		c.Op = OpHold
+	}
+	if n != nil && n.Context(app.alias, app.path) == nil {
+		c.Alias = "" // a static worker for all hosts has no such alias
+	}
+	t.c = c
+	i := t.cloneIntent()
+	at, ok := i.find(c.Alias, c.Context)
+	if !ok {
+		i.Contexts = slices.Insert(i.Contexts, at, ContextHold{Alias: Lower(c.Alias), Path: c.Context})
+	}
+	if h := &i.Contexts[at].Hold; h.Mode < how.mode {
+		*h = Hold{Mode: how.mode, By: c.By, Reason: c.Reason, Since: t.timestamp()}
+		t.saveIntent(i, n)
+	}
+}
+
+// updateRolloutHolds is called after a worker has enabled contexts. Each then belongs to the new version
+// of a rollout, or possibly to a version that has lost.
+func (t applier) updateRolloutHolds() {
+	n := t.liveNode()
+	if n == nil || t.Schema() < versionsSchema || len(t.rollouts)+len(t.lostDomains) == 0 {
+		return
+	}
+	for i := range n.VHosts {
+		v := &n.VHosts[i]
+		if !t.c.Whole && !shareAlias(v.Aliases, t.c.Aliases) {
+			continue
+		}
+		for _, c := range v.Contexts {
+			if !t.c.Whole && !slices.Contains(t.c.Contexts, c.Path) {
+				continue
+			}
+			r := t.RolloutOn(n, v.Aliases, c.Path)
+			if r == nil || r.State == RolloutRolledBack || r.VersionOf(n) != NewVersion {
+				t.holdIfInLostDomain(n, v.Aliases, c.Path)
+			} else if t.c.Origin != FromOperator || r.ReusesWorkers { // a restore or a static worker deploys nothing
+				t.releaseRolloutHolds(r, n.Route)
+			}
+		}
+	}
+}
+
+// releaseRolloutHolds ends the holds that earlier rollouts left on a worker, if it is known to belong to the
+// new version of r. A worker that has been away for long is known only once it registers.
+func (t applier) releaseRolloutHolds(r *Rollout, route JVMRoute) {
+	domain, _ := t.Remembered(route)
+	if n := t.Node(route); n != nil {
+		domain = n.Config.Domain
+	}
+	n := t.registeredNode(route)
+	deployed := r.ContextOn(n)
+	// A worker without the application can still turn out to serve another site.
+	if r.State == RolloutRolledBack || r.VersionIn(route, domain) != NewVersion || t.Schema() >= sitesSchema && deployed == nil {
+		return
+	}
+	t.c = &Command{Op: OpRelease, Route: route, Alias: r.Alias, Context: r.Path}
+	i := t.cloneIntent()
+	before := len(i.Contexts)
+	i.Contexts = slices.DeleteFunc(i.Contexts, func(h ContextHold) bool {
+		if h.Path != r.Path || !h.Hold.IsByRollout() {
+			return false
+		}
+		// An earlier rollout can have named the application by another of its aliases.
+		return sameAlias(cmp.Or(h.Alias, r.Alias), r.Alias) || t.Schema() >= sitesSchema && n.Context(h.Alias, r.Path) == deployed
+	})
+	if len(i.Contexts) < before {
+		t.saveIntent(i, n)
+	}
+}

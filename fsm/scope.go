@@ -1,0 +1,66 @@
+package fsm
+
+import "slices"
+
+// A scope selects the contexts of one application, as the fields of the same names in Rollout do.
+type scope struct {
+	path            Path
+	alias, balancer string
+	unnamed         bool
+}
+
+func (r *Rollout) scope() scope { return scope{r.Path, r.Alias, r.Balancer, r.Unnamed} }
+
+// covers reports whether a virtual host with the given aliases in the given balancer is in the scope.
+func (a scope) covers(balancer string, aliases []string) bool {
+	if a.unnamed && len(siteNames(aliases, "", "")) > 0 {
+		return false
+	}
+	isAlias := func(alias string) bool { return alias == "*" || sameAlias(alias, a.alias) }
+	return balancer == a.balancer && (a.alias == "" || slices.ContainsFunc(aliases, isAlias))
+}
+
+func (a scope) coversAllHosts() bool { return a.alias == "" && !a.unnamed }
+
+// contextOn returns the context of n that is in the scope, or nil. The node can be nil.
+func (a scope) contextOn(n *Node) *Context {
+	if n == nil {
+		return nil
+	}
+	for i := range n.VHosts {
+		if v := &n.VHosts[i]; a.covers(n.Config.Balancer, v.Aliases) {
+			if at, ok := v.find(a.path); ok {
+				return &v.Contexts[at]
+			}
+		}
+	}
+	return nil
+}
+
+// isSameApplication reports whether two scopes concern the same application.
+func (s *State) isSameApplication(a, b scope) bool {
+	if a.path != b.path {
+		return false
+	}
+	isSame := s.Schema() < sitesSchema || a.coversAllHosts() || b.coversAllHosts() || sameAlias(a.alias, b.alias)
+	return isSame || s.haveCommonContext(a, b)
+}
+
+// haveCommonContext reports whether a context is in both scopes, which have the same path.
+func (s *State) haveCommonContext(a, b scope) bool {
+	for _, n := range s.Nodes() {
+		for i := range n.VHosts {
+			v := &n.VHosts[i]
+			_, hasPath := v.find(a.path)
+			if hasPath && a.covers(n.Config.Balancer, v.Aliases) && b.covers(n.Config.Balancer, v.Aliases) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// isOfAnotherSite reports whether n has the path of a scope, but is not in it.
+func (s *State) isOfAnotherSite(n *Node, a scope) bool {
+	return s.Schema() >= sitesSchema && n != nil && n.Context("", a.path) != nil && a.contextOn(n) == nil
+}
