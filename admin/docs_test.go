@@ -26,6 +26,7 @@ func withOptionalEndpoints(t *testing.T, c *Config) {
 	}
 	c.ReplicatedTokens = func() []*fsm.Token { return nil }
 	c.Requests = func(context.Context, url.Values) (requestlog.Result, error) { return requestlog.Result{}, nil }
+	c.Roll = func(*fsm.Roll) Roll { return Roll{} }
 	c.Rollout = func(*fsm.State, *fsm.Rollout) Rollout { return Rollout{} }
 	c.Readiness = func(context.Context, fsm.JVMRoute, fsm.Path, bool) Readiness { return Readiness{} }
 }

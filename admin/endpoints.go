@@ -298,6 +298,32 @@ var (
 	}
 )
 
+// Rolling deployment
+var (
+	// ListRolls lists the unfinished rolling deployments, with the judgement of their updated workers.
+	ListRolls = endpoint.Endpoint[endpoint.None, Rolls]{
+		Name: "ListRolls", Method: http.MethodGet, Path: "/api/v1/rolls", Role: roleView,
+	}
+
+	// StartRoll records the plan of a rolling deployment.
+	//
+	// The record changes no worker. It lets the cluster compare the updated workers with the others, and
+	// another command resume the deployment.
+	StartRoll = endpoint.Endpoint[RollStartRequest, RollResult]{
+		Name: "StartRoll", Method: http.MethodPost, Path: "/api/v1/rolls/start", Role: roleDrain, MaxBody: fsm.MaxCommandBytes,
+	}
+
+	// UpdateRoll records the progress of a rolling deployment, or that it has stopped.
+	UpdateRoll = endpoint.Endpoint[RollUpdateRequest, RollResult]{
+		Name: "UpdateRoll", Method: http.MethodPost, Path: "/api/v1/rolls/update", Role: roleDrain, MaxBody: fsm.MaxCommandBytes,
+	}
+
+	// EndRoll deletes the record of a rolling deployment.
+	EndRoll = endpoint.Endpoint[RollEndRequest, RollResult]{
+		Name: "EndRoll", Method: http.MethodPost, Path: "/api/v1/rolls/end", Role: roleDrain,
+	}
+)
+
 // Settings
 var (
 	// GetSettings returns the shared settings.

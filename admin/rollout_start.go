@@ -6,10 +6,12 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 	"unicode"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/endpoint"
 )
 
 // RolloutRequest is the body of POST /api/v1/rollouts/start.
@@ -21,10 +23,22 @@ type RolloutRequest struct {
 	ToWorkers []string `json:"to_workers"`              // the workers of the new version
 	Manual    bool     `json:"manual"`                  // each further step waits for a promotion
 	Reason    string   `json:"reason"`
+	// Deadline is the number of seconds after which the rollout is rolled back, unless it is complete. 0 means
+	// no deadline.
+	Deadline float64 `json:"deadline,omitempty"`
+	// ReuseWorkers lets running workers that have lost an earlier rollout take part without deploying the
+	// application again.
+	ReuseWorkers bool `json:"reuse_workers,omitempty"`
 	RolloutPlan
 }
 
+// maxDeadline is the longest deadline of a rollout, in seconds.
+const maxDeadline = 366 * 24 * 3600
+
 func (q *RolloutRequest) validate() error {
+	if q.Deadline < 0 || q.Deadline > maxDeadline {
+		return invalidField("deadline", "deadline is %v: must be 0 to %d seconds", q.Deadline, maxDeadline)
+	}
 	return cmp.Or(checkReason(q.Reason), splitSelector(&q.Context, &q.Alias))
 }
 
@@ -56,11 +70,35 @@ func (q *RolloutRequest) rollout(st *fsm.State) (*fsm.Rollout, error) {
 	if err := checkNewWorkers(st, r); err != nil {
 		return nil, err
 	}
+	if err := q.setOptions(st, r); err != nil {
+		return nil, err
+	}
 	r.Plan = st.Application(r.Path, deployments[len(deployments)-1].Aliases, r.Balancer).Rollout
 	if len(r.Plan.Steps) == 0 {
 		r.Plan = fsm.DefaultRolloutPlan()
 	}
 	return r, q.override(&r.Plan)
+}
+
+// setOptions sets the fields of r that need schema version 6.
+func (q *RolloutRequest) setOptions(st *fsm.State, r *fsm.Rollout) error {
+	notYet := func() string { return st.NotYet(new(r.Command(fsm.RolloutStart, fsm.Figures{}))) }
+	if q.Deadline > 0 {
+		r.Deadline = time.Now().Add(secondsToDuration(q.Deadline)).UnixMilli()
+	}
+	if why := notYet(); why != "" && r.Deadline != 0 {
+		return endpoint.Errorf(endpoint.Refused, "%s", why).In("deadline")
+	}
+	r.ReusesWorkers = true
+	alwaysReuses := notYet() != "" // earlier schema versions end the drains at the start
+	r.ReusesWorkers = q.ReuseWorkers && !alwaysReuses
+	for _, n := range st.Nodes() {
+		c := r.ContextOn(n)
+		if alwaysReuses && !q.ReuseWorkers && n.Removed == 0 && c != nil && c.Hold.IsByRollout() && r.VersionOf(n) == fsm.NewVersion {
+			return endpoint.Errorf(endpoint.Refused, "%s may still run the version that has lost; stop it first, or reuse the workers if they have the new version", n.Route).In("reuse_workers")
+		}
+	}
+	return nil
 }
 
 // selectDeployments returns the deployments of the one application that q names, and sets r.Balancer.

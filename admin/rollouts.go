@@ -34,6 +34,11 @@ type Rollout struct {
 	By      string    `json:"by"`                // who started it or rolled it back; empty after an automatic rollback
 	Reason  string    `json:"reason"`            // why it was started or rolled back
 	Waiting string    `json:"waiting,omitempty"` // what the next step is waiting for
+	Doubt   string    `json:"doubt,omitempty"`   // why the [judgement](deploying.md#how-a-version-is-judged) speaks against the next step
+	// ActualPercent is the new version's share of new sessions, if that differs from `percent` because one
+	// version has no available worker.
+	ActualPercent *int       `json:"actual_percent,omitempty"`
+	Deadline      *time.Time `json:"deadline,omitempty"` // when it is rolled back unless it is complete
 
 	New RolloutVersion `json:"new"` // the new version
 	Old RolloutVersion `json:"old"` // the old version
@@ -54,7 +59,13 @@ type RolloutPlan struct {
 type RolloutVersion struct {
 	Workers  []string `json:"workers"`  // the workers of the version
 	Requests int64    `json:"requests"` // its requests in the current step
-	Failures int64    `json:"failures"` // how many of them failed
+	Failures int64    `json:"failures"` // how many of them failed, or were rejected by a limit
+
+	// These counts are not kept once a rollout is complete or rolled back.
+	ClientErrors int64 `json:"client_errors,omitempty"` // the 4xx responses
+	Slow         int64 `json:"slow,omitempty"`          // the requests that took far longer than usual for the old version
+	Hung         int64 `json:"hung,omitempty"`          // the slow requests that had no response for at least ten seconds
+	Diverted     int64 `json:"diverted,omitempty"`      // the further requests that found no free slot, and went to the old version
 }
 
 // String returns a phrase such as "3 of 200 requests failed (1.5%)".
@@ -62,7 +73,30 @@ func (v RolloutVersion) String() string {
 	if v.Requests == 0 {
 		return "no requests"
 	}
-	return fmt.Sprintf("%d of %d requests failed (%.1f%%)", v.Failures, v.Requests, 100*float64(v.Failures)/float64(v.Requests))
+	parts := []string{fmt.Sprintf("%d of %d requests failed (%.1f%%)", v.Failures, v.Requests, 100*float64(v.Failures)/float64(v.Requests))}
+	for _, x := range []struct {
+		count int64
+		what  string
+	}{{v.ClientErrors, "got 4xx"}, {v.Slow - v.Hung, "slow"}, {v.Hung, "hung"}, {v.Diverted, "more went to the old version"}} {
+		if x.count > 0 {
+			parts = append(parts, fmt.Sprint(x.count, " ", x.what))
+		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+// Share returns the percentage of new sessions that the new version receives.
+func (r *Rollout) Share() int { return *cmp.Or(r.ActualPercent, &r.Percent) }
+
+// Substitution explains why the share differs from the percentage of the step, or returns "".
+func (r *Rollout) Substitution() string {
+	switch {
+	case r.ActualPercent == nil:
+		return ""
+	case *r.ActualPercent == 0:
+		return "the new version has no available worker, so it receives no new sessions"
+	}
+	return "the old version has no available worker, so the new one receives all new sessions"
 }
 
 // Name returns the selector of the rollout. Release 0.4.0 sends none, and accepts only the path.

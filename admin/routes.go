@@ -84,6 +84,13 @@ func (s *Server) apiRoutes() []route {
 			serve(s, RollBackRollout, s.changeRollout(fsm.RolloutRollBack)),
 			serve(s, FinishRollout, s.changeRollout(fsm.RolloutFinish)))
 	}
+	if s.cfg.Roll != nil {
+		table = append(table,
+			serve(s, ListRolls, s.listRolls),
+			serve(s, StartRoll, changeRoll[*RollStartRequest]),
+			serve(s, UpdateRoll, changeRoll[*RollUpdateRequest]),
+			serve(s, EndRoll, changeRoll[*RollEndRequest]))
+	}
 	if s.cfg.Readiness != nil {
 		table = append(table, serve(s, GetWorkerReadiness, s.getWorkerReadiness))
 	}

@@ -80,6 +80,7 @@ type Config struct {
 	// sessions. All three can be nil.
 	Failed    func(*fsm.Command) []fsm.JVMRoute
 	Rollout   func(*fsm.State, *fsm.Rollout) Rollout
+	Roll      func(*fsm.Roll) Roll // describes a rolling deployment
 	Readiness func(ctx context.Context, r fsm.JVMRoute, p fsm.Path, ifReleased bool) Readiness
 
 	// Requests searches the requests of all replicas, and Request finds and explains one. Both can be nil.

@@ -29,6 +29,7 @@ type Status struct {
 	FloatingIPs  []FloatingIP     `json:"floating_ips,omitempty"` // the floating IP addresses
 	Certificates []Certificate    `json:"certificates,omitempty"` // the TLS certificates
 	Rollouts     []Rollout        `json:"rollouts,omitempty"`     // the rollouts
+	Rolls        []Roll           `json:"rolls,omitempty"`        // the unfinished rolling deployments
 	Concurrency  []overload.Usage `json:"concurrency,omitempty"`  // the applications with [limits](overload.md), summed over the reachable replicas
 
 	At    *Moment  `json:"at,omitempty"`    // the requested point in time; only with the parameter `at`
@@ -253,6 +254,7 @@ type Workers struct {
 	FloatingIPs []FloatingIP `json:"floating_ips,omitempty"` // set only by `quorate replay state`
 	VacantHosts []string     `json:"vacant_hosts,omitempty"` // the remembered host names that no worker had; only with the parameter `at`
 	Rollouts    []Rollout    `json:"rollouts,omitempty"`     // the rollouts, without the figures of a step in progress
+	Rolls       []Roll       `json:"rolls,omitempty"`        // the unfinished rolling deployments, without their judgement; only for an earlier state
 
 	AnyHost bool `json:"any_host,omitempty"` // `shared.use_alias` is false, so applications are served under any host name
 

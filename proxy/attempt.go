@@ -277,7 +277,7 @@ func (a *attempt) handleResponse(f *attemptError) *attemptError {
 // recordResponse counts the status in x.resp for the worker.
 func (a *attempt) recordResponse() {
 	status := a.x.resp.Status
-	a.decision.Record(status >= 500)
+	a.decision.RecordStatus(status)
 	a.target.hour.Answered(statusClass(status), a.decision.Session)
 }
 

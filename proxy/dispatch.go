@@ -36,6 +36,7 @@ func (s *dispatch) beginAttempt() bool {
 		return false
 	} else if s.endWait(); refusal != nil {
 		x.slots.release()
+		d.RecordRejection()
 		x.result.context = string(d.Context.Path)
 		x.response.writeLocal(refusal)
 		return false

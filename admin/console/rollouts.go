@@ -7,13 +7,20 @@ import (
 	"github.com/quorate/quorate/admin"
 )
 
-// loadRollouts returns the rollouts, now or at the time being viewed.
+// rolloutsPage is the content of the Rollouts page.
+type rolloutsPage struct {
+	Rollouts []admin.Rollout `json:"rollouts"`
+	Rolls    []admin.Roll    `json:"rolls,omitempty"`
+}
+
+// loadRollouts returns the rollouts and the rolling deployments, now or at the time being viewed.
 func (c *Console) loadRollouts(q *request) (any, error) {
 	if q.At == "" {
-		return admin.Rollouts{Rollouts: c.Status().Rollouts}, nil
+		s := c.Status()
+		return rolloutsPage{s.Rollouts, s.Rolls}, nil
 	}
 	s, err := c.StatusAt(q.At)
-	return admin.Rollouts{Rollouts: s.Rollouts}, err
+	return rolloutsPage{s.Rollouts, s.Rolls}, err
 }
 
 // RolloutAction returns the action on a rollout, such as "pause", or "" if the dialog has another purpose.

@@ -16,7 +16,7 @@ func Compile(s *fsm.State, o Options) *Table {
 	b := builder{Table: t, cow: new(cowToken)}
 	b.state, b.maintenance = s, t.maintenance.updatedFor(s)
 	b.expected.updateOutages(s)
-	b.rollouts.update(s)
+	b.trials.update(s)
 	b.updateHosts(nil)
 	b.applySettings()
 	for _, n := range s.Nodes() {
@@ -37,7 +37,7 @@ func (t *Table) Update(s *fsm.State, nodes []fsm.JVMRoute, balancers []string, s
 	b := t.newBuilder()
 	b.state, b.maintenance = s, t.maintenance.updatedFor(s)
 	b.expected.updateOutages(s)
-	b.rollouts.update(s)
+	b.trials.update(s)
 	b.updateHosts(t.state)
 	if settings || s.Settings() != t.settings {
 		b.applySettings()

@@ -47,8 +47,14 @@ func (c *Context) TakeOutcomes() (others, newSessions outlier.Counts) {
 	return c.others.Take(), c.newSessions.Take()
 }
 
-// Record counts the outcome of the request for outlier detection. Only the first call has an effect.
-func (d *Decision) Record(failed bool) {
+// Record counts the outcome of the request for outlier detection and deployments. Only the first call of
+// Record or RecordStatus has an effect.
+func (d *Decision) Record(failed bool) { d.record(failed, false) }
+
+// RecordStatus is like Record, for a response with the given status code.
+func (d *Decision) RecordStatus(status int) { d.record(status >= 500, status >= 400) }
+
+func (d *Decision) record(failed, isClientError bool) {
 	switch {
 	case d.recorded:
 		return
@@ -57,8 +63,8 @@ func (d *Decision) Record(failed bool) {
 	default:
 		d.Context.others.Add(failed)
 	}
-	if d.assignment.rollout != nil {
-		d.assignment.record(failed)
+	if d.assignment.trial != nil {
+		d.assignment.record(failed, isClientError)
 	}
 	if d.recorded = true; d.group != nil {
 		d.group.Finish(failed)

@@ -65,7 +65,7 @@ func (d *Decision) Begin() {
 	if d.group != nil {
 		d.group.Start()
 	}
-	if d.assignment.rollout != nil {
+	if d.assignment.trial != nil {
 		d.assignment.begin(d.Node)
 	}
 }
@@ -77,6 +77,9 @@ func (d *Decision) End() {
 	d.Node.inFlight.Add(-1)
 	if d.group != nil && !d.recorded {
 		d.group.Abandon()
+	}
+	if a := &d.assignment; a.watchSlot != 0 {
+		a.trial.watch.stop(&a.watchSlot, false)
 	}
 }
 
@@ -193,7 +196,7 @@ func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 	if best == nil && f.Prefer != nil {
 		best = e.preferredCandidate(f.Prefer)
 	}
-	if t.rollouts.byPath != nil {
+	if t.trials.byPath != nil {
 		e.own = best
 		d.assignVersion(&e, f, g.path, tr)
 	}
@@ -204,11 +207,14 @@ func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 		// For slow start and outlier detection, a foreign session is a new session. It is still placed
 		// deterministically, because the application may once have been deployed on its worker.
 		e.foreign = t.hasApplications && e.belongsElsewhere(g.path)
-		best, d.Why = e.failOver()
+		best, d.Why = e.failOver(g.path)
 		if t.hasApplications {
 			best = e.refine(best)
 		}
 		best = e.skipFull(best, f)
+		if d.assignment.trial != nil {
+			best = d.divertFromFullVersion(&e, best, f)
+		}
 		d.newSession = (e.session.id == "" || e.foreign) && len(f.tried) == 0 && !f.PartialBody
 		if t.hasApplications && best != nil && best != e.lastResort {
 			best = d.divertFromOutlier(&e, best, f, tr)
@@ -229,6 +235,9 @@ func (d *Decision) decide(t *Table, f *Request, tr *trace) {
 	d.hasSession = e.session.id != "" && !e.foreign || d.Node == f.Prefer
 	d.Changed = d.Wanted != "" && !d.Sticky && d.Node.Route != d.Wanted
 	d.Strip = e.policy.Remove && e.known && d.Changed && (e.domain == "" || d.Node.domain() != e.domain)
+	if t.trials.byPath != nil && d.assignment.trial == nil {
+		d.joinRoll(&e, f)
+	}
 }
 
 func (d *Decision) respondLocally(why Reason, status int) { d.Why, d.Status = why, status }

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync/atomic"
-	"unsafe"
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/quorate/quorate/fsm"
@@ -25,54 +23,25 @@ type rollout struct {
 
 	cookie string                     // name of the version cookie
 	values [fsm.NewVersion + 1]string // its value for each version
-
-	step *rolloutStep
 }
 
-// A rolloutStep holds this replica's counters for one step of a rollout.
-type rolloutStep struct {
-	owed     atomic.Int64 // the new sessions that the new version lacks, in hundredths
-	outcomes [fsm.NewVersion + 1]versionCounters
+func compileRollout(x *fsm.Rollout) *rollout {
+	r := &rollout{Rollout: x, testers: parseNetworks(x.Plan.PreviewClients)}
+	r.testerCookie, r.testerValue, _ = strings.Cut(x.Plan.PreviewCookie, "=")
+	// The cookie's path is "/", because rules can publish the application under any path.
+	r.cookie = "QUORATE_VERSION_" + strconv.FormatUint(xxhash.Sum64String(string(x.Path))>>40, 36)
+	id := strconv.FormatInt(x.ID, 36)
+	r.values[fsm.OldVersion], r.values[fsm.NewVersion] = "old-"+id, "new-"+id
+	return r
 }
 
-// rollouts holds the compiled rollouts of a table.
-type rollouts struct {
-	source []*fsm.Rollout        // from fsm.State.Rollouts, kept to detect changes
-	byPath map[string][]*rollout // nil if there are none
-}
-
-// update compiles the rollouts of s. A rollout keeps its counters until it starts another step.
-func (all *rollouts) update(s *fsm.State) {
-	now, old := s.Rollouts(), all.byPath
-	if len(now) == len(all.source) && unsafe.SliceData(now) == unsafe.SliceData(all.source) {
-		return
-	}
-	if *all = (rollouts{source: now}); len(now) > 0 {
-		all.byPath = map[string][]*rollout{}
-	}
-	for _, x := range now {
-		r := &rollout{Rollout: x, testers: parseNetworks(x.Plan.PreviewClients), step: new(rolloutStep)}
-		r.testerCookie, r.testerValue, _ = strings.Cut(x.Plan.PreviewCookie, "=")
-		// The cookie's path is "/", because rules can publish the application under any path.
-		r.cookie = "QUORATE_VERSION_" + strconv.FormatUint(xxhash.Sum64String(string(x.Path))>>40, 36)
-		id := strconv.FormatInt(x.ID, 36)
-		r.values[fsm.OldVersion], r.values[fsm.NewVersion] = "old-"+id, "new-"+id
-		for _, was := range old[string(x.Path)] {
-			if was.ID == x.ID && was.Step == x.Step {
-				r.step = was.step
-			}
-		}
-		all.byPath[string(x.Path)] = append(all.byPath[string(x.Path)], r)
-	}
-}
-
-// rolloutAt returns the rollout in which the request takes part, or nil.
-func (e *selection) rolloutAt(path string) *rollout {
-	for _, r := range e.table.rollouts.byPath[path] {
+// rolloutAt returns the trial of the rollout in which the request takes part, or nil.
+func (e *selection) rolloutAt(path string) *trial {
+	for _, t := range e.table.trials.byPath[path] {
 		for i := range e.hostGroups {
 			p := &e.hostGroups[i]
-			if p.balancer == e.balancer && e.filter.admits(p) && r.coversSet(p.balancer, p.aliases) {
-				return r
+			if t.rollout != nil && p.balancer == e.balancer && e.filter.admits(p) && t.rollout.coversSet(p.balancer, p.aliases) {
+				return t
 			}
 		}
 	}
@@ -87,30 +56,14 @@ func (r *rollout) coversSet(b *Balancer, aliases *aliasSet) bool {
 	return r.Covers(b.Name, aliases.raw)
 }
 
-// isSplit reports whether both versions receive new sessions.
-func (r *rollout) isSplit() bool { return r.Percent() > 0 && r.Percent() < 100 }
-
-// An assignment is what a rollout has decided about a request.
-type assignment struct {
-	rollout    *rollout // nil if the request takes part in none
-	version    fsm.Version
-	drawn      bool  // the version was drawn at random
-	setsCookie bool  // the response sets the version cookie
-	address    uint8 // the buckets in which the outcome is counted
-	session    uint8
-}
-
 // assignVersion restricts e to a version, if the application at path has a rollout.
 func (d *Decision) assignVersion(e *selection, f *Request, path string, tr *trace) {
-	r := e.rolloutAt(path)
-	if r == nil {
+	t := e.rolloutAt(path)
+	if t == nil {
 		return
 	}
-	a := &d.assignment
-	if e.session.isOnlyRoute {
-		e.clientHash = f.clientHash()
-	}
-	a.rollout, a.address, a.session = r, r.bucketOfAddress(f.Client), r.bucket(e.rendezvousKey())
+	a, r := &d.assignment, t.rollout
+	a.join(t, e, f)
 	if e.own != nil {
 		return
 	}
@@ -131,11 +84,29 @@ func (d *Decision) assignVersion(e *selection, f *Request, path string, tr *trac
 	}
 }
 
+// divertFromFullVersion replaces a selected worker of the new version that has no free slot with one of the
+// old version that has. A version that is too slow for its limits then delays the rollout, and not its users.
+func (d *Decision) divertFromFullVersion(e *selection, selected *candidate, f *Request) *candidate {
+	a := &d.assignment
+	r := a.trial.rollout
+	if !e.skipsFull || !e.capacity.isReached(selected) || e.version != fsm.NewVersion || !r.IsAnalyzed() || e.known || r.isTester(f) {
+		return selected
+	}
+	e.version = fsm.OldVersion
+	other, _ := e.scanCandidates(passEnabled + 1)
+	if other == nil {
+		e.version = fsm.NewVersion
+		return selected
+	}
+	a.diverted = true
+	return e.refine(other)
+}
+
 var versionNames = [...]string{fsm.OldVersion: "old", fsm.NewVersion: "new"}
 
 // want returns the version for a request that its session's worker cannot accept, and the reason.
 func (a *assignment) want(e *selection, f *Request, explaining bool) (fsm.Version, string) {
-	r := a.rollout
+	r := a.trial.rollout
 	percent := r.Percent()
 	switch {
 	case r.State == fsm.RolloutRolledBack:
@@ -144,16 +115,18 @@ func (a *assignment) want(e *selection, f *Request, explaining bool) (fsm.Versio
 		return r.VersionIn(fsm.JVMRoute(e.route), e.domain), "the session stays on its version"
 	case r.isTester(f):
 		return fsm.NewVersion, "a tester"
-	case !r.isSplit():
-		return newVersionIf(percent == 100), "all new sessions"
 	}
-	a.setsCookie = true
+	// A page can be loaded before a step, and its scripts after it. The cookie is therefore also set at 0%,
+	// and honored at 100% until it expires.
+	a.setsCookie = percent < 100
 	for v, value := range r.values {
-		if value != "" && f.hasCookie(r.cookie, value) {
+		if value != "" && percent > 0 && f.hasCookie(r.cookie, value) {
 			return fsm.Version(v), "the version cookie"
 		}
 	}
 	switch {
+	case !a.trial.isSplit:
+		return newVersionIf(percent == 100), "all new sessions"
 	case e.session.id != "" && !e.session.isOnlyRoute: // all replicas must agree on where such a session goes
 		return newVersionIf(int(mix(xxhash.Sum64String(e.session.base), uint64(r.ID))%100) < percent), "by the hash of the session ID"
 	case explaining:
@@ -163,7 +136,7 @@ func (a *assignment) want(e *selection, f *Request, explaining bool) (fsm.Versio
 	// The draw must be unpredictable, so that a client cannot aim its bad requests. Correcting for earlier
 	// draws keeps the number of sessions within about two of the exact share.
 	share := float64(percent) / 100
-	return newVersionIf(rand.Float64() < share+share*(1-share)*float64(r.step.owed.Load())/800), ""
+	return newVersionIf(rand.Float64() < share+share*(1-share)*float64(a.trial.counters.owed.Load())/800), ""
 }
 
 func newVersionIf(yes bool) fsm.Version {
@@ -189,22 +162,19 @@ func (f *Request) hasCookie(name, value string) bool {
 	return false
 }
 
-// begin records that the request goes to the worker n.
-func (a *assignment) begin(n *Node) {
-	if a.version = a.rollout.VersionOf(n.Record()); !a.drawn {
-		return
-	}
-	owed := int64(a.rollout.Percent())
-	if a.version == fsm.NewVersion {
+// recordDraw records the version of a request whose version was drawn.
+func (t *trial) recordDraw(v fsm.Version) {
+	owed := int64(t.rollout.Percent())
+	if v == fsm.NewVersion {
 		owed -= 100
 	}
-	a.rollout.step.owed.Add(owed)
+	t.counters.owed.Add(owed)
 }
 
 // appendCookie appends a Set-Cookie value and a line feed. The cookie keeps a client without a session
 // on one version, so that a page and its scripts match.
 func (a *assignment) appendCookie(to []byte, n *Node, https bool) []byte {
-	r := a.rollout
+	r := a.trial.rollout
 	to = append(append(append(to, r.cookie...), '='), r.values[r.VersionOf(n.Record())]...)
 	if to = append(to, "; Max-Age=300; Path=/; HttpOnly"...); https {
 		to = append(to, "; Secure"...)
@@ -215,11 +185,23 @@ func (a *assignment) appendCookie(to []byte, n *Node, https bool) []byte {
 // IsDraining reports whether d.Node receives the request only because of the session ID. A worker then
 // redirects a client whose session has expired, which would be endless if anything else selected it.
 func (d *Decision) IsDraining() bool {
-	r := d.assignment.rollout
-	return d.byRoute && (d.disabled || r != nil && !r.isSplit() && r.VersionOf(d.Node.Record()) != newVersionIf(r.Percent() == 100))
+	t := d.assignment.trial
+	return d.byRoute && (d.disabled || t != nil && t.startsNoSessionsOn(d.Node))
+}
+
+// startsNoSessionsOn reports whether t is a rollout that sends all new sessions to the other version.
+func (t *trial) startsNoSessionsOn(n *Node) bool {
+	return t.rollout != nil && !t.isSplit && t.versionOf(n) != newVersionIf(t.rollout.Percent() == 100)
+}
+
+// hasLostRollout reports whether the session's worker runs a version that has lost a rollout of the
+// request's application. Its domain then has no future, so the session must be able to leave it.
+func (e *selection) hasLostRollout(path string) bool {
+	i := e.table.state.Intent(fsm.JVMRoute(e.route))
+	return i != nil && slices.ContainsFunc(i.Contexts, func(h fsm.ContextHold) bool { return string(h.Path) == path && h.Hold.IsByRollout() })
 }
 
 // isWithheld reports whether a rollout keeps new sessions away from x, even if no other worker is available.
 func (t *Table) isWithheld(x Deployment) bool {
-	return t.rollouts.byPath != nil && t.state.Withholds(x.Node.Record(), x.aliases.raw, x.Context.Path)
+	return t.trials.byPath != nil && t.state.Withholds(x.Node.Record(), x.aliases.raw, x.Context.Path)
 }

@@ -102,6 +102,10 @@ func TestVersionCookieKeepsAClientOnItsVersion(t *testing.T) {
 	if a, b := w.percentAtNew(old), w.percentAtNew(new); a != 0 || math.Round(b) != 100 {
 		t.Errorf("%q: %.1f%% and %.1f%% at the new version", cookies, a, b)
 	}
+	w.act(t, fsm.RolloutPromote)
+	if got := w.percentAtNew(old); got != 0 {
+		t.Errorf("at 100%%, the old version's cookie leads to the new one in %.1f%%", got)
+	}
 	w.act(t, fsm.RolloutRollBack)
 	if got := w.percentAtNew(new); got != 0 {
 		t.Errorf("after the rollback: %.1f%%", got)
@@ -141,5 +145,35 @@ func TestUnnamedRolloutLeavesASiteInTheSameDomainAlone(t *testing.T) {
 	}
 	if d := Decide(w.table, siteRequest("a", "")); d.Node == nil {
 		t.Errorf("the rollout at 0%% withholds the site's workers: %s", d.Why)
+	}
+}
+
+func TestVersionCookieCannotReachAnUntestedVersion(t *testing.T) {
+	w := startRollout(t, 1)
+	r := w.table.trials.byPath["/shop"][0].rollout
+	if got := w.percentAtNew(withCookies(r.cookie + "=" + r.values[fsm.NewVersion])); got != 0 {
+		t.Errorf("at 0%%: %.1f%%", got)
+	}
+}
+
+func TestSessionLeavesTheDomainOfALosingVersionDespiteForce(t *testing.T) {
+	w := newFixture()
+	for i, domain := range []string{"green", "blue"} {
+		route := fsm.JVMRoute(fmt.Sprint("w", i+1))
+		w.apply(t, fsm.Command{Op: fsm.OpConfig, Route: route, Config: &fsm.NodeConfig{Type: "http", Host: domain, Port: 80, Domain: domain, Sticky: true, StickyForce: true, Cookie: "JSESSIONID", PathParam: "jsessionid"}},
+			fsm.Command{Op: fsm.OpEnable, Route: route, Aliases: []string{"localhost"}, Contexts: []fsm.Path{"/shop"}}, statusCommand(string(route), 100))
+	}
+	w.apply(t, statusCommand("w1", -1))
+	session := pathRequest("/shop", "JSESSIONID=a.w1")
+	if d := Decide(w.table, session); d.Why != Forced {
+		t.Fatalf("without a rollout: %s", d.Why)
+	}
+	r := fsm.Rollout{Path: "/shop", Balancer: "mycluster", Domain: "green", Plan: fsm.DefaultRolloutPlan()}
+	w.apply(t, r.Command(fsm.RolloutStart, fsm.Figures{}))
+	for _, action := range []fsm.RolloutAction{fsm.RolloutRollBack, fsm.RolloutFinish} {
+		w.act(t, action)
+		if d := Decide(w.table, session); d.Node == nil || d.Node.Route != "w2" {
+			t.Errorf("after action %d: %s", action, d.Why)
+		}
 	}
 }

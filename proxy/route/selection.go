@@ -77,8 +77,8 @@ const (
 
 // failOver selects a worker for a request that has no session or whose session's worker cannot
 // accept it. If there is no such worker, it returns the reason.
-func (e *selection) failOver() (*candidate, Reason) {
-	if e.known && !e.mayFailOver() {
+func (e *selection) failOver(path string) (*candidate, Reason) {
+	if e.known && !e.mayFailOver() && !e.hasLostRollout(path) {
 		return e.failOverWithinDomain()
 	}
 	e.searched = true

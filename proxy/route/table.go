@@ -57,7 +57,7 @@ type Table struct {
 
 	maintenance maintenance
 	expected    expectedApps
-	rollouts    rollouts
+	trials      trials
 	remembered  rememberedHosts
 }
 

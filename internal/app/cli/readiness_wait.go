@@ -19,6 +19,7 @@ type readinessWait struct {
 	ifReleased bool          // a worker's drains do not count
 	settle     time.Duration // how long a worker must stay ready
 	timeout    time.Duration
+	elapsed    time.Duration // the part of the timeout that has passed before the wait
 }
 
 // run calls ready for each worker as soon as it is ready, with the API response.
@@ -26,7 +27,7 @@ func (r *readinessWait) run(ctx context.Context, workers []string, ready func(wo
 	p := textfmt.NewProgress(r.g.stderr)
 	defer p.End()
 	readySince := map[string]time.Time{}
-	for began := time.Now(); ; {
+	for began := time.Now().Add(-r.elapsed); ; {
 		var left, reasons []string
 		settling := false
 		for _, name := range workers {

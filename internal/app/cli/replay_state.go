@@ -119,5 +119,6 @@ func printState(out io.Writer, list *admin.Workers, at string, c textfmt.Colour)
 	printUnregisteredWeights(out, list.AwayWeights)
 	printApplicationHolds(out, list.Applications)
 	printRolloutLines(out, list.Rollouts)
+	printRollLines(out, list.Rolls)
 	return err
 }

@@ -70,6 +70,8 @@ after a rollback. Ctrl-C only stops waiting.`,
 	f.StringSliceVar(&q.PreviewClients, "preview-clients", nil, "`NETWORKS` of testers, who start on the new version even at 0%")
 	cookie := f.String("preview-cookie", "", "cookie that marks a tester, as `NAME=VALUE`")
 	f.BoolVar(&q.Manual, "manual", false, "advance only with quorate rollout promote")
+	deadline := f.Duration("deadline", 0, "roll back unless the rollout is complete after this time (default: none)")
+	f.BoolVar(&q.ReuseWorkers, "reuse-workers", false, "use running workers that lost an earlier rollout, without a new deployment")
 	f.BoolVar(&noWait, "no-wait", false, "start the rollout and return immediately")
 	f.StringVar(&q.Reason, "reason", "", "`TEXT` to record in the history")
 	g.addClientFlags(c)
@@ -77,6 +79,7 @@ after a rollback. Ctrl-C only stops waiting.`,
 		if (q.To == "") == (len(q.ToWorkers) == 0) {
 			return usageError{errors.New("specify either --to DOMAIN or --to-workers NAMES")}
 		}
+		q.Deadline = deadline.Seconds()
 		q.Context, q.Interval = args[0], ifGiven(cmd, "interval", new(interval.Seconds()))
 		if err := splitSelector(&q.Context, &q.Alias); err != nil {
 			return usageError{err}

@@ -104,7 +104,23 @@ func rolloutsOfHost(all []admin.Rollout, host string, workers []admin.Worker) []
 
 // rolloutLine describes a rollout in one line.
 func rolloutLine(r *admin.Rollout) string {
-	return "Rollout of " + r.Alias + r.Context + ": " + strings.Join(textfmt.NonEmpty(r.Progress(), r.Waiting), "; ") + "."
+	return "Rollout of " + r.Alias + r.Context + ": " + strings.Join(textfmt.NonEmpty(r.Progress(), r.Substitution(), r.Waiting, otherDoubt(r)), "; ") + "."
+}
+
+// otherDoubt returns the doubt about the new version, unless that is what the rollout is waiting for.
+func otherDoubt(r *admin.Rollout) string {
+	if strings.HasPrefix(r.Waiting, r.Doubt) {
+		return ""
+	}
+	return r.Doubt
+}
+
+// printRollLines describes each rolling deployment in one line.
+func printRollLines(w io.Writer, list []admin.Roll) {
+	for i := range list {
+		r := &list[i]
+		fmt.Fprintf(w, "Rolling deployment of %s, last progress at %s: %s.\n", r.ID(), textfmt.Time(r.Since, time.Local), r.Progress())
+	}
 }
 
 func printRolloutLines(w io.Writer, list []admin.Rollout) {
@@ -127,7 +143,12 @@ func describeRollout(r *admin.Rollout) string {
 		return fmt.Sprintf("Rollout of %s finished. The application stays out of service on %s.", r.Alias+r.Context, workers(losers))
 	}
 	lines := []string{rolloutLine(r), "  New version (" + workers(r.New) + "): " + r.New.String(), "  Old version (" + workers(r.Old) + "): " + r.Old.String()}
+	if r.Deadline != nil {
+		lines = append(lines, "  Deadline: "+textfmt.Time(*r.Deadline, time.Local))
+	}
 	switch {
+	case r.Doubt != "":
+		lines = append(lines, fmt.Sprintf("The new version is in doubt. To undo it: %s", command("rollback")))
 	case r.State == "rolled_back":
 		lines = append(lines, "  "+strings.Join(textfmt.NonEmpty("Rolled back by "+cmp.Or(r.By, "quorate"), r.Reason), ": "), fmt.Sprintf("To end it: %s", command("finish")))
 	case r.State == "complete":
@@ -161,10 +182,11 @@ func (g *globals) followRollout(ctx context.Context, r *admin.Rollout) error {
 		case err != nil:
 			p.Say("%v", err)
 		case len(list) == 0:
-			return textfmt.WithHint(fmt.Errorf("the rollout of %s was ended by another command", r.Alias+r.Context), "Run `quorate events` to see the result")
+			p.End()
+			return g.reportEndedRollout(ctx, r)
 		default:
 			if r = &list[0]; r.Waiting != "" {
-				p.Say("%s; new version: %s", r.Waiting, r.New)
+				p.Say("%s; new version: %s", strings.Join(textfmt.NonEmpty(r.Waiting, otherDoubt(r)), "; "), r.New)
 			}
 		}
 	}
@@ -174,4 +196,37 @@ func (g *globals) followRollout(ctx context.Context, r *admin.Rollout) error {
 		return err
 	}
 	return exitCodeError(1)
+}
+
+// reportEndedRollout reports a rollout that another command has finished or replaced while it was being
+// followed. It succeeds only if the workers show that the new version has won.
+func (g *globals) reportEndedRollout(ctx context.Context, r *admin.Rollout) error {
+	list, err := g.client.workers(ctx)
+	if err != nil {
+		return err
+	}
+	if !hasWon(r, list) {
+		return textfmt.WithHint(fmt.Errorf("the rollout of %s was ended by another command", r.Alias+r.Context), "Run `quorate events` to see the result")
+	}
+	r.State, r.Percent, r.Waiting, r.Doubt = "finished", 100, "", ""
+	raw, _ := json.Marshal(r)
+	return g.printResult(append(raw, '\n'), "%s", describeRollout(r))
+}
+
+// hasWon reports whether the new version of a rollout accepts new sessions, and the old one does not.
+func hasWon(r *admin.Rollout, list admin.Workers) (won bool) {
+	id := appid.ID{Host: r.Alias, Path: fsm.Path(r.Context)}
+	for _, w := range list.Workers {
+		accepts := slices.ContainsFunc(w.Contexts, func(c admin.Context) bool {
+			return id.Selects(c.Aliases, fsm.Path(c.Path)) && c.Effective == fsm.Enabled.String()
+		})
+		switch {
+		case !accepts:
+		case slices.Contains(r.Old.Workers, w.Route):
+			return false
+		default:
+			won = won || w.Domain == r.Target || slices.Contains(r.New.Workers, w.Route)
+		}
+	}
+	return won
 }

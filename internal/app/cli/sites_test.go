@@ -198,7 +198,10 @@ func TestWaitingForARolloutsDrainDoesNotOutlastTheNextRollout(t *testing.T) {
 	runAgainst(s, "rollout finish /shop").want(t, 0)
 	runAgainst(s, "drain --domain blue --context /shop --idle 0s").want(t, 0)
 	wantHolds(t, s, "", "blue/shop")
-	runAgainst(s, "rollout start /shop --to blue --steps 100 --manual --no-wait").want(t, 0)
+	runAgainst(s, "rollout start /shop --to blue --steps 100 --manual --no-wait").want(t, 0, "blue may still run the version that has lost")
+	wantHolds(t, s, "", "blue/shop")
+	runAgainst(s, "rollout rollback /shop").want(t, 0)
+	runAgainst(s, "rollout start /shop --to blue --steps 100 --manual --no-wait --reuse-workers").want(t, 0)
 	wantHolds(t, s, "")
 }
 

@@ -142,6 +142,7 @@ func printStatus(w io.Writer, s *admin.Status, now time.Time, c textfmt.Colour) 
 	printTruncatedList(w, holds)
 	printTruncatedList(w, describeWeights(s.Workers.Weights, now))
 	printRolloutLines(w, s.Rollouts)
+	printRollLines(w, s.Rolls)
 	printTruncatedList(w, s.Notices)
 	if len(s.Replicas) > 0 { // empty until the cluster is formed
 		fmt.Fprintln(w)

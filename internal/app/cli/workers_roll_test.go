@@ -232,8 +232,57 @@ func TestWorkersRoll(t *testing.T) {
 		wantHolds(t, s, "x", "x1")
 	})
 
+	t.Run("a run of release 0.4.0 is resumed", func(t *testing.T) {
+		addWorkers(t, s, "/old", "", "o1", "o2", "o3")
+		runAgainst(s, "drain o2 --no-wait", "--reason="+releasedMarker("/old", "o3")).want(t, 0)
+		runRoll(t, s, "--context /old", nil).wantOrder(t).want(t, 1, "has stopped at o2")
+		runRoll(t, s, "--context /old --resume", nil).wantOrder(t, "o2", "o3").want(t, 0)
+		wantHolds(t, s, "o")
+	})
+
+	t.Run("the status shows a stopped run until it is abandoned", func(t *testing.T) {
+		addWorkers(t, s, "/shown", "", "s1", "s2", "s3")
+		runRoll(t, s, "--context /shown --worker s1,s2", func(worker string) bool {
+			runAgainst(s, "workers "+worker).want(t, 0, "held")
+			return worker == "s1"
+		}).want(t, 1)
+		if got := runAgainst(s, "status"); !strings.Contains(got.stdout, "1 of 2 workers updated; s2 taken out of service; stopped: s2:") {
+			t.Errorf("the status lacks the run:\n%s", got.stdout)
+		}
+		runRoll(t, s, "--context /shown --resume --dry-run", nil).want(t, 0, "deployed to s2.")
+		runAgainst(s, "workers roll --context /shown --abandon").want(t, 0, "quorate release s2")
+		runAgainst(s, "workers roll --context /shown --abandon").want(t, 1, "no record")
+		runAgainst(s, "release s2").want(t, 0)
+	})
+
+	t.Run("an application on one worker needs --allow-outage", func(t *testing.T) {
+		addWorkers(t, s, "/main", "", "m1")
+		s.AddWorker(t, servertest.Worker{Name: "m2", Contexts: []string{"/main", "/manager"}})
+		runRoll(t, s, "--context /main", nil).wantOrder(t).want(t, 1, "--allow-outage /manager")
+		runRoll(t, s, "--context /main --allow-outage /manager --keep 2", nil).wantOrder(t).want(t, 1, "must keep 2")
+		runRoll(t, s, "--context /main --allow-outage /manager", nil).wantOrder(t, "m1", "m2").want(t, 0)
+	})
+
+	t.Run("the version that a rollback needs is not overwritten", func(t *testing.T) {
+		addWorkers(t, s, "/both", "stable", "r1", "r2")
+		addWorkers(t, s, "/both", "canary", "r3", "r4")
+		runAgainst(s, "rollout start /both --to canary --manual --no-wait").want(t, 0)
+		runRoll(t, s, "--context /both", nil).wantOrder(t).want(t, 1, "r1 has the old version in the rollout")
+		runAgainst(s, "rollout rollback /both").want(t, 0)
+		runRoll(t, s, "--context /both --domain canary", nil).wantOrder(t, "r3", "r4").want(t, 0, "/both stays drained by rollout")
+	})
+
+	t.Run("a mistyped application is named", func(t *testing.T) {
+		addWorkers(t, s, "/plan", "", "p2")
+		addWorkers(t, s, "/all", "", "a1")
+		runRoll(t, s, "--context /plam", nil).want(t, 1, "/plam", "/plan")
+		runRoll(t, s, "--context /plan --worker p2,a1", nil).want(t, 1, `"a1" is not a worker of /plan`)
+		runRoll(t, s, "--context /plan --domain red", nil).want(t, 1, `no worker in the domain "red"`)
+	})
+
 	t.Run("invalid flags are usage errors", func(t *testing.T) {
-		for _, flags := range []string{"--parallel 0", "--keep 0", "--timeout 0s", "--settle -1s", "--domain=", "--worker=", "--context=", "--drain-timeout 0s"} {
+		for _, flags := range []string{"--parallel 0", "--keep 0", "--timeout 0s", "--settle -1s", "--domain=", "--worker=", "--context=", "--drain-timeout 0s",
+			"--deadline -1s", "--doubt-timeout 0s", "--allow-outage manager"} {
 			runRoll(t, s, "--context /none "+flags, nil).want(t, 2)
 		}
 	})

@@ -142,6 +142,26 @@ func (a availability) failed(isRelevant func(fsm.Path) bool, strict bool) (list 
 	return slices.Sorted(maps.Keys(failed))
 }
 
+// unproven lists the workers of an application that no health check has shown to work, and those in the
+// result of failed. A failure counts as soon as one replica that reaches the worker has seen it.
+func (a availability) unproven(path fsm.Path, isUnchecked func(fsm.JVMRoute) bool) []fsm.JVMRoute {
+	list := a.failed(func(p fsm.Path) bool { return p == path }, false)
+	for d := range a.table.Deployments() {
+		r := fsm.JVMRoute(d.Node.Route)
+		if d.Context.Path != path || a.workers[r] == nil {
+			continue
+		}
+		reaches := func(replica string) bool { return !slices.Contains(a.workers[r].cutOff, replica) }
+		local, reported := d.Context.Health(), a.healthOf(d)
+		failsHere := local != nil && local.State == route.HealthFailing && !d.Node.Suspect()
+		failsElsewhere := reported != nil && reported.State == route.HealthFailing && slices.ContainsFunc(reported.Replicas, reaches)
+		if failsHere || failsElsewhere || isUnchecked(r) {
+			list = append(list, r)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(list)))
+}
+
 // shortages lists the applications that have fewer available workers than their min_workers.
 func (a availability) shortages() []admin.Shortage {
 	return stateview.ShortagesOf(a.table.State(), func(n *fsm.Node, vhost int, c *fsm.Context) bool {

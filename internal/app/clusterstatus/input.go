@@ -33,6 +33,7 @@ type Input struct {
 	Deployed     *DeployCounts
 	LastChange   *admin.Change
 	Rollouts     []admin.Rollout
+	Rolls        []admin.Roll
 	Queues       []overload.Usage // of this replica
 	FloatingIPs  []floatingip.Status
 	Certificates []admin.Certificate

@@ -14,6 +14,7 @@ import (
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/rollout"
 	"github.com/quorate/quorate/internal/app/stateview"
 	"github.com/quorate/quorate/internal/base/appid"
 	"github.com/quorate/quorate/internal/base/errorrate"
@@ -39,7 +40,7 @@ func startModelCluster(t *testing.T) *modelCluster {
 	var err error
 	c.api, err = admin.Open(admin.Config{
 		Address: "127.0.0.1:0", Allowed: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
-		Rollout: func(s *fsm.State, r *fsm.Rollout) admin.Rollout { return stateview.RolloutOf(s, r, fsm.Figures{}) },
+		Rollout: func(s *fsm.State, r *fsm.Rollout) admin.Rollout { return stateview.RolloutOf(s, r, rollout.Progress{}) },
 		Failed:  func(command *fsm.Command) []fsm.JVMRoute { return c.input().FailedFor(command) },
 		Impact:  func(before, after *fsm.State) []string { return appid.Strings(c.input().Impact(before, after)) },
 		Operate: admin.Operations{

@@ -47,6 +47,7 @@ func BuildPast(in *PastInput) admin.Status {
 		FloatingIPs:  stateview.FloatingIPsOf(state),
 		Certificates: stateview.CertificatesOf(state, time.UnixMilli(state.Time()), autotls.ParseLeaf),
 		Rollouts:     stateview.RolloutsOf(state),
+		Rolls:        stateview.RollsOf(state),
 	}
 	then := &Input{View: View{Now: in.Instant, Table: in.Table}, State: state, Deployed: CountDeployed(in.Table.Nodes(), nil)}
 	a := &analysis{Input: then, status: out}

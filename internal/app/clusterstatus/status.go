@@ -36,6 +36,7 @@ func analyze(in *Input) *analysis {
 		FloatingIPs:  describeFloatingIPs(in.State, in.FloatingIPs),
 		Certificates: in.Certificates,
 		Rollouts:     in.Rollouts,
+		Rolls:        in.Rolls,
 		Concurrency:  SumQueues(in.Queues, in.Members),
 		Traffic: admin.Traffic{
 			Requests:          t.Requests,

@@ -51,6 +51,15 @@ func (w View) FailedByPath() func(fsm.Path) []fsm.JVMRoute {
 	}
 }
 
+// UnprovenByPath is like FailedByPath, but also lists the workers on which an application has not
+// passed its health check.
+func (w View) UnprovenByPath() func(fsm.Path) []fsm.JVMRoute {
+	served := w.availability()
+	return func(path fsm.Path) []fsm.JVMRoute {
+		return served.unproven(path, func(r fsm.JVMRoute) bool { return w.Probes[r].Unchecked })
+	}
+}
+
 // IsReachable reports whether any replica can reach a worker.
 func (w View) IsReachable(r fsm.JVMRoute) bool {
 	for _, reached := range w.reachableByReplica(r) {

@@ -47,7 +47,7 @@ func describeEvent(e *admin.Event) (what, more string) {
 		more = ""
 	case fsm.EventStatus:
 		return describeStatus(decodeStatus(e.Detail))
-	case fsm.EventDrain, fsm.EventHold, fsm.EventRelease, fsm.EventRollout:
+	case fsm.EventDrain, fsm.EventHold, fsm.EventRelease, fsm.EventRollout, fsm.EventRoll:
 		if e.Alias != "" {
 			more = strings.Join(textfmt.NonEmpty("only "+e.Alias, more), ": ")
 		}

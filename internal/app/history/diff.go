@@ -59,7 +59,7 @@ func Changes(a, b *fsm.State) []Change {
 	list = append(list, applicationChanges(a.AppHolds(), b.AppHolds())...)
 	list = append(list, outageChanges(a, b)...)
 	list = append(list, forgottenHosts(a, b)...)
-	list = slices.Concat(list, rolloutChanges(a, b), tokensOnlyIn(a, b, "removed"), tokensOnlyIn(b, a, "added"))
+	list = slices.Concat(list, rolloutChanges(a, b), rollChanges(a, b), tokensOnlyIn(a, b, "removed"), tokensOnlyIn(b, a, "added"))
 	var routes []string
 	for _, n := range append(stateview.LiveNodes(a), stateview.LiveNodes(b)...) {
 		routes = append(routes, string(n.Route))
@@ -257,6 +257,27 @@ func rolloutChanges(a, b *fsm.State) (list []Change) {
 			add(r, r.String())
 		} else if old.String() != r.String() {
 			add(r, old.String()+" -> "+r.String())
+		}
+	}
+	return list
+}
+
+// rollChanges lists the rolling deployments that started, made progress or ended between two states.
+func rollChanges(a, b *fsm.State) (list []Change) {
+	add := func(r *fsm.Roll, detail string) {
+		list = append(list, Change{Change: "changed", Context: string(r.Path), Detail: strings.Join(textfmt.NonEmpty("rolling deployment", r.Alias, detail), " "), ops: []string{fsm.EventRoll}})
+	}
+	describe := func(r *fsm.Roll) string { return strings.Join(textfmt.NonEmpty(r.String(), r.Failure), ", stopped: ") }
+	for _, r := range a.Rolls() {
+		if b.Roll(r.Path, r.Alias) == nil {
+			add(r, "ended")
+		}
+	}
+	for _, r := range b.Rolls() {
+		if old := a.Roll(r.Path, r.Alias); old == nil {
+			add(r, describe(r))
+		} else if describe(old) != describe(r) {
+			add(r, describe(old)+" -> "+describe(r))
 		}
 	}
 	return list

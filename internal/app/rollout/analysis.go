@@ -5,130 +5,210 @@ import (
 	"math"
 	"time"
 
-	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/errorrate"
 )
 
 // The analysis compares two kinds of requests separately. No client can choose the version of a drawn
 // request, so bad requests of that kind affect both versions alike. A client can aim all others at the new
-// version, with a cookie. They are therefore compared without the client that fails most.
+// version, with a cookie. They are therefore compared without the client that has the symptom most, unless
+// the new version has practically no other client.
+
+// criteria are the terms on which two versions are compared.
+type criteria struct {
+	maxErrorIncrease float64
+	minRequests      int
+	// isReplaced is set if the old version receives no new sessions. It then has little traffic, or none, so
+	// the baseline counts too.
+	isReplaced bool
+	baseline   errorrate.Tally // the old version's earlier requests
+	// hasOnlyErrors is set if the baseline lacks the other symptoms, because this replica has not seen it.
+	hasOnlyErrors bool
+}
 
 // A period holds the outcomes of all replicas.
 type period struct {
+	seconds  float64
 	old, new errorrate.Version
-	// expected holds the failures that the new version's other requests would have had at the old
-	// version's error rate of the same second. The new version's traffic grows during a step, so a late
-	// failure of both versions would otherwise weigh more on it.
-	expected errorrate.Counts
+	// These hold the outcomes that the new version's requests would have had at the old version's rates of
+	// the same second. The new version's traffic grows, so a late failure of both versions would otherwise
+	// weigh more on it.
+	expectedDrawn, expectedOthers errorrate.Tally
 }
 
 // add adds the outcomes of about a second, after weighting the earlier ones with k.
-func (p *period) add(old, new *errorrate.Version, k float64) {
-	earlier := *p
-	*p = period{old: *old, new: *new, expected: earlier.expected.Times(k)}
-	p.old.Add(&earlier.old, k)
-	p.new.Add(&earlier.new, k)
-	if all, n := old.All(), new.Others().Requests; all.Requests > 0 {
-		p.expected = p.expected.Plus(errorrate.Counts{Requests: n, Failures: n * all.Rate()})
+func (p *period) add(old, new *errorrate.Version, elapsed time.Duration, k float64) {
+	p.seconds = p.seconds*k + elapsed.Seconds()
+	p.old.Blend(k, old)
+	p.new.Blend(k, new)
+	p.expectedDrawn = p.expectedDrawn.Times(k).Plus(scale(new.Drawn.Requests, old.Drawn, p.old.Drawn))
+	p.expectedOthers = p.expectedOthers.Times(k).Plus(scale(new.Others().Requests, old.All(), p.old.All()))
+}
+
+// scale returns n requests with the rates of the first sample that is not empty.
+func scale(n float64, samples ...errorrate.Tally) errorrate.Tally {
+	for _, t := range samples {
+		if t.Requests > 0 {
+			return t.Times(n / t.Requests)
+		}
 	}
+	return errorrate.Tally{}
 }
 
 // recentSpan is the time constant of analysis.recent.
 const recentSpan = time.Minute
 
-// An analysis collects the outcomes of one step.
+// An analysis collects the outcomes of one step of a rollout, or of a whole rolling deployment.
 type analysis struct {
 	whole  period
-	recent period // reveals a failure that starts late in a long step
+	recent period // reveals a symptom that starts late, and the end of a warm-up
 }
 
 func (a *analysis) add(old, new *errorrate.Version, elapsed time.Duration) {
-	a.whole.add(old, new, 1)
-	a.recent.add(old, new, math.Exp(-float64(elapsed)/float64(recentSpan)))
+	a.whole.add(old, new, elapsed, 1)
+	a.recent.add(old, new, elapsed, math.Exp(-float64(elapsed)/float64(recentSpan)))
 }
 
-// figures returns the outcomes of the whole step.
-func (a *analysis) figures() fsm.Figures {
-	round := func(c errorrate.Counts) fsm.Outcomes {
-		return fsm.Outcomes{Requests: int64(math.Round(c.Requests)), Failures: int64(math.Round(c.Failures))}
-	}
-	return fsm.Figures{New: round(a.whole.new.All()), Old: round(a.whole.old.All())}
-}
+// A comparison holds the counts of a symptom in the new version, and what they should be.
+type comparison struct{ new, reference errorrate.Counts }
 
-// reference returns the outcomes that the new version is compared with, given those of the old version.
-func (p *period) reference(r *fsm.Rollout, old errorrate.Counts) errorrate.Counts {
-	n, rate := p.old.All().Requests, max(old.Rate(), p.expected.Rate())
-	if r.Percent() == 100 { // the old version has little traffic left, or none
-		baseline := errorrate.Counts{Requests: float64(r.Baseline.Requests), Failures: float64(r.Baseline.Failures)}
-		n, rate = max(n+baseline.Requests, minSample), max(rate, baseline.Rate())
-		if n == minSample { // nothing is known about it, so assume that it had no errors
-			n = max(n, p.new.All().Requests)
-		}
-	}
-	return errorrate.Counts{Requests: n, Failures: n * rate}
+func (c comparison) increase() float64 { return c.new.Rate() - c.reference.Rate() }
+
+// isSignificant reports whether chance does not explain the increase.
+func (c comparison) isSignificant() bool { return c.new.Exceeds(c.reference, 4) }
+
+func (c comparison) describe(s *symptom) string {
+	format := func(rate float64) string { return fmt.Sprintf("%.3g%%", math.Round(rate*1e4)/100) }
+	return "the " + s.name + " is " + format(c.new.Rate()) + " instead of " + format(c.reference.Rate())
 }
 
 // minSample is the number of requests below which a group counts as empty.
 const minSample = 20
 
-// withoutWorstClient returns the new version's other requests, except those of the client with the most
-// failures above the rate. Clients are told apart by address or, if nearly all share one, by session.
-func (p *period) withoutWorstClient(rate float64) errorrate.Counts {
-	worstOf := func(buckets *[errorrate.Buckets]errorrate.Counts) (worst int) {
-		for i, c := range buckets {
-			if w := buckets[worst]; c.Failures-c.Requests*rate > w.Failures-w.Requests*rate {
-				worst = i
+// reference returns the counts that the new version is compared with, given a group of the old version's
+// requests.
+func (p *period) reference(s *symptom, c *criteria, old errorrate.Tally) errorrate.Counts {
+	n, rate := p.old.All().Requests, max(s.counts(old).Rate(), s.counts(p.expectedOthers).Rate())
+	if c.isReplaced {
+		n, rate = n+c.baseline.Requests, max(rate, s.counts(c.baseline).Rate())
+		if n < minSample { // nothing is known about the old version, so assume that it had no symptom
+			n = max(minSample, s.counts(p.new.All()).Requests)
+		}
+	}
+	return errorrate.Counts{Requests: n, Failures: n * rate}
+}
+
+// isGuess reports whether the reference of a symptom is an assumption. That is safe for errors, but many
+// applications have 4xx responses or long requests.
+func (p *period) isGuess(s *symptom, c *criteria) bool {
+	known := p.old.All().Requests
+	if !c.hasOnlyErrors {
+		known += c.baseline.Requests
+	}
+	return c.isReplaced && !s.isErrors() && known < minSample
+}
+
+// withoutWorstClient returns the counts of the new version's other requests, except those of the client that
+// is furthest above the rate. Clients are told apart by address or, if nearly all share one, by session.
+func (p *period) withoutWorstClient(s *symptom, c *criteria, rate float64) errorrate.Counts {
+	worstOf := func(buckets *[errorrate.Buckets]errorrate.Tally) (at int, worst errorrate.Counts) {
+		for i := range buckets {
+			if x := s.counts(buckets[i]); i == 0 || x.Failures-x.Requests*rate > worst.Failures-worst.Requests*rate {
+				at, worst = i, x
 			}
 		}
-		return worst
+		return at, worst
 	}
-	i := worstOf(&p.new.ByAddress)
-	worst := p.new.ByAddress[i]
-	if p.new.Others().Requests-worst.Requests+p.old.Others().Requests-p.old.ByAddress[i].Requests < minSample {
-		worst = p.new.BySession[worstOf(&p.new.BySession)]
+	all := s.counts(p.new.Others())
+	at, worst := worstOf(&p.new.ByAddress)
+	elsewhere := all.Requests - worst.Requests + p.old.Others().Requests - p.old.ByAddress[at].Requests
+	if elsewhere < minSample {
+		_, worst = worstOf(&p.new.BySession)
 	}
-	return p.new.Others().Plus(worst.Times(-1))
+	// A gateway can be the only caller, and its experience is then that of all users.
+	hasNoOtherAddress := p.seconds >= minLoneSeconds && elsewhere < maxLoneRate*p.seconds
+	if c.isReplaced && hasNoOtherAddress && p.largestSession(s) >= minLoneShare*all.Requests {
+		return all
+	}
+	return all.Plus(worst.Times(-1))
 }
 
-// comparisons returns the pairs of the new version's outcomes and their reference.
-func (p *period) comparisons(r *fsm.Rollout) [2][2]errorrate.Counts {
-	reference := p.reference(r, p.old.Others())
-	return [2][2]errorrate.Counts{{p.new.Drawn, p.old.Drawn}, {p.withoutWorstClient(reference.Rate()), reference}}
+// A client is the only one if, for minLoneSeconds, other addresses send fewer than maxLoneRate requests per
+// second, and minLoneShare of the requests have the same session or none.
+const (
+	minLoneSeconds = 10
+	maxLoneRate    = 0.25
+	minLoneShare   = 0.9
+)
+
+func (p *period) largestSession(s *symptom) (requests float64) {
+	for _, t := range p.new.BySession {
+		requests = max(requests, s.counts(t).Requests)
+	}
+	return requests
 }
 
-func isOverLimit(r *fsm.Rollout, c, reference errorrate.Counts) bool {
-	return c.Rate()-reference.Rate() > float64(r.Plan.MaxErrorIncrease)/1e6
+// comparable returns the comparisons that no single client can distort.
+func (p *period) comparable(s *symptom, c *criteria) [2]comparison {
+	drawn := s.counts(p.old.Drawn)
+	drawn.Failures = max(drawn.Failures, drawn.Requests*s.counts(p.expectedDrawn).Rate())
+	others := p.reference(s, c, p.old.Others())
+	return [2]comparison{{s.counts(p.new.Drawn), drawn}, {p.withoutWorstClient(s, c, others.Rate()), others}}
 }
 
-// failure returns why the new version must be rolled back, or "".
-func (a *analysis) failure(r *fsm.Rollout) string {
-	if a.whole.new.All().Requests < float64(r.Plan.MinRequests) {
+// overall compares all requests.
+func (p *period) overall(s *symptom, c *criteria) comparison {
+	return comparison{s.counts(p.new.All()), p.reference(s, c, p.old.All())}
+}
+
+// harm returns how the new version clearly harms its users with a symptom, or "".
+func (a *analysis) harm(s *symptom, c *criteria) string {
+	_, limit := s.limits(c)
+	if a.whole.isGuess(s, c) {
 		return ""
 	}
-	for _, p := range []*period{&a.whole, &a.recent} {
-		for _, c := range p.comparisons(r) {
-			if isOverLimit(r, c[0], c[1]) && c[0].Exceeds(c[1], 4) {
-				return fmt.Sprintf("among comparable requests, the error rate is %s instead of %s; max_error_increase is %g",
-					formatRate(c[0].Rate()), formatRate(c[1].Rate()), float64(r.Plan.MaxErrorIncrease)/1e6)
-			}
+	whole, recent := a.whole.comparable(s, c), a.recent.comparable(s, c)
+	for i := range whole {
+		found := recent[i]
+		isClear := found.increase() > limit && found.isSignificant()
+		if s.warmUp > 0 {
+			isClear = found.increase() > limit && whole[i].isSignificant()
+		} else if whole[i].increase() > limit && whole[i].isSignificant() {
+			found, isClear = whole[i], true
+		}
+		switch {
+		case isClear && s.isErrors():
+			return fmt.Sprintf("among comparable requests, %s; max_error_increase is %g", found.describe(s), limit)
+		case isClear:
+			return "among comparable requests, " + found.describe(s)
 		}
 	}
 	return ""
 }
 
-// doubt returns why the outcomes do not allow the next step yet, or "".
-func (a *analysis) doubt(r *fsm.Rollout) string {
-	p, needed := &a.whole, float64(r.Plan.MinRequests)
-	all, reference := p.new.All(), p.reference(r, p.old.All())
-	if all.Requests < needed {
-		return fmt.Sprintf("the new version has had %.0f of %d requests (min_requests)", all.Requests, r.Plan.MinRequests)
+// doubt returns why a symptom does not allow the next step yet, or "".
+func (a *analysis) doubt(s *symptom, c *criteria) string {
+	limit, harmLimit := s.limits(c)
+	if a.whole.isGuess(s, c) {
+		limit = harmLimit
 	}
-	c := p.comparisons(r)
-	if !isOverLimit(r, all, reference) ||
-		c[0][0].Requests+c[1][0].Requests >= needed && !isOverLimit(r, c[0][0], c[0][1]) && !isOverLimit(r, c[1][0], c[1][1]) {
-		return ""
+	periods := []*period{&a.whole, &a.recent}
+	if s.warmUp > 0 {
+		periods = periods[1:]
 	}
-	return fmt.Sprintf("the error rate is %s instead of %s, but chance or a single client could explain that", formatRate(all.Rate()), formatRate(reference.Rate()))
+	// One client is to blame only if enough other requests show that the version works.
+	groups := a.whole.comparable(s, c)
+	hasWitnesses := groups[0].new.Requests+groups[1].new.Requests >= max(float64(c.minRequests), 1)
+	for _, p := range periods {
+		all, groups := p.overall(s, c), p.comparable(s, c)
+		isWorse := func(g comparison) bool { return g.increase() > limit }
+		switch {
+		case !isWorse(all) && !(isWorse(groups[0]) && groups[0].new.Failures >= errorrate.MinFailures):
+		case hasWitnesses && !isWorse(groups[0]) && !isWorse(groups[1]):
+		case s.warmUp > 0:
+			return all.describe(s) + ", but that can be a warm-up"
+		default:
+			return all.describe(s) + ", but chance or a single client could explain that"
+		}
+	}
+	return ""
 }
-
-func formatRate(rate float64) string { return fmt.Sprintf("%.3g%%", math.Round(rate*1e4)/100) }

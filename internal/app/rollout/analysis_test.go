@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"math"
+	"strings"
 	"testing"
 	"time"
 
@@ -9,8 +10,8 @@ import (
 	"github.com/quorate/quorate/internal/base/errorrate"
 )
 
-func counts(requests, failures float64) errorrate.Counts {
-	return errorrate.Counts{Requests: requests, Failures: failures}
+func counts(requests, failures float64) errorrate.Tally {
+	return errorrate.Tally{Requests: requests, Failures: failures}
 }
 
 func drawn(requests, failures float64) errorrate.Version {
@@ -18,7 +19,7 @@ func drawn(requests, failures float64) errorrate.Version {
 }
 
 // fromClients returns the requests of clients that each have their own address and session.
-func fromClients(clients ...errorrate.Counts) (v errorrate.Version) {
+func fromClients(clients ...errorrate.Tally) (v errorrate.Version) {
 	copy(v.ByAddress[:], clients)
 	copy(v.BySession[:], clients)
 	return v
@@ -29,11 +30,11 @@ func withDrawn(v errorrate.Version, requests, failures float64) errorrate.Versio
 	return v
 }
 
-// rolloutAt returns a rollout that needs 200 requests, and tolerates an increase of 12.5%. Rates
-// around that limit are exact in binary.
-func rolloutAt(percent int) *fsm.Rollout {
-	return &fsm.Rollout{Step: 1, Plan: fsm.RolloutPlan{Steps: []int{percent}, MinRequests: 200, MaxErrorIncrease: 125_000}}
-}
+// split holds criteria that need 200 requests, and tolerate an increase of 12.5%. Rates around that limit
+// are exact in binary.
+var split = criteria{minRequests: 200, maxErrorIncrease: 0.125}
+
+var errorRate = &symptoms[0]
 
 func analysisOf(old, new errorrate.Version) *analysis {
 	var a analysis
@@ -46,15 +47,15 @@ func TestPeriodExpectsTheOldErrorRateOfEachSecond(t *testing.T) {
 	for i, c := range []struct {
 		old, new errorrate.Version
 		weight   float64
-		want     errorrate.Counts
+		want     errorrate.Tally
 	}{
 		{drawn(100, 25), withDrawn(fromClients(counts(40, 0)), 7, 7), 1, counts(40, 10)},
-		{drawn(0, 0), fromClients(counts(1000, 0)), 1, counts(40, 10)},
-		{fromClients(counts(10, 5)), fromClients(counts(8, 0)), 0.5, counts(28, 9)},
+		{drawn(0, 0), fromClients(counts(1000, 0)), 1, counts(1040, 260)}, // the rate so far stands in
+		{fromClients(counts(10, 5)), fromClients(counts(8, 0)), 0.5, counts(528, 134)},
 	} {
-		p.add(&c.old, &c.new, c.weight)
-		if p.expected != c.want {
-			t.Errorf("second %d: got %v, want %v", i, p.expected, c.want)
+		p.add(&c.old, &c.new, time.Second, c.weight)
+		if p.expectedOthers != c.want {
+			t.Errorf("second %d: got %v, want %v", i, p.expectedOthers, c.want)
 		}
 	}
 	if p.old.All() != counts(60, 17.5) || p.new.All() != counts(531.5, 3.5) {
@@ -69,7 +70,7 @@ func TestOnlyTheRecentPeriodDecays(t *testing.T) {
 		t.Errorf("%v recent requests, want %v", got, want)
 	}
 	want := fsm.Figures{New: fsm.Outcomes{Requests: 1000, Failures: 3}, Old: fsm.Outcomes{Requests: 10, Failures: 1}}
-	if got := a.figures(); got != want {
+	if got := (&Verdict{Old: a.whole.old.All(), New: a.whole.new.All()}).Figures(); got != want {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
@@ -78,24 +79,22 @@ func TestReferenceUsesTheBaselineOnlyAtFullTraffic(t *testing.T) {
 	for _, c := range []struct {
 		name          string
 		percent       int
-		old, expected errorrate.Counts
+		old, expected errorrate.Tally
 		baseline      fsm.Outcomes
 		newRequests   float64
-		want          errorrate.Counts
+		want          errorrate.Tally
 	}{
 		{"old rate", 99, counts(80, 20), counts(8, 1), fsm.Outcomes{Requests: 40, Failures: 40}, 500, counts(80, 20)},
 		{"expected rate", 99, counts(80, 20), counts(8, 4), fsm.Outcomes{}, 500, counts(80, 40)},
 		{"no old traffic", 99, counts(0, 0), counts(0, 0), fsm.Outcomes{}, 500, counts(0, 0)},
 		{"worse baseline", 100, counts(80, 20), counts(0, 0), fsm.Outcomes{Requests: 40, Failures: 20}, 500, counts(120, 60)},
 		{"better baseline", 100, counts(80, 20), counts(0, 0), fsm.Outcomes{Requests: 40}, 500, counts(120, 30)},
-		{"smallest sample", 100, counts(1, 0), counts(0, 0), fsm.Outcomes{Requests: 20}, 500, counts(21, 0)},
-		{"too small a sample", 100, counts(1, 0), counts(0, 0), fsm.Outcomes{Requests: 19}, 500, counts(500, 0)},
+		{"smallest sample", 100, counts(1, 0), counts(0, 0), fsm.Outcomes{Requests: 19}, 500, counts(20, 0)},
+		{"too small a sample", 100, counts(1, 0), counts(0, 0), fsm.Outcomes{Requests: 18}, 500, counts(500, 0)},
 		{"no traffic", 100, counts(0, 0), counts(0, 0), fsm.Outcomes{}, 3, counts(20, 0)},
 	} {
-		p := period{old: fromClients(c.old), new: drawn(c.newRequests, 0), expected: c.expected}
-		r := rolloutAt(c.percent)
-		r.Baseline = c.baseline
-		if got := p.reference(r, c.old); got != c.want {
+		p := period{old: fromClients(c.old), new: drawn(c.newRequests, 0), expectedOthers: c.expected}
+		if got := p.reference(errorRate, &criteria{isReplaced: c.percent == 100, baseline: tallyOf(c.baseline)}, c.old); got != errorRate.counts(c.want) {
 			t.Errorf("%s: got %v, want %v", c.name, got, c.want)
 		}
 	}
@@ -105,26 +104,26 @@ func TestWorstClientHasTheMostFailuresAboveTheRate(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		rate    float64
-		clients []errorrate.Counts
-		want    errorrate.Counts
+		clients []errorrate.Tally
+		want    errorrate.Tally
 	}{
-		{"most failures", 0, []errorrate.Counts{counts(100, 30), counts(40, 20), counts(400, 90)}, counts(140, 50)},
-		{"a busy client has its share", 0.25, []errorrate.Counts{counts(100, 30), counts(40, 20), counts(400, 90)}, counts(500, 120)},
-		{"worst comes first", 0.25, []errorrate.Counts{counts(40, 20), counts(100, 30), counts(400, 90)}, counts(500, 120)},
-		{"the first of equals", 0.25, []errorrate.Counts{counts(40, 20), counts(80, 30)}, counts(80, 30)},
+		{"most failures", 0, []errorrate.Tally{counts(100, 30), counts(40, 20), counts(400, 90)}, counts(140, 50)},
+		{"a busy client has its share", 0.25, []errorrate.Tally{counts(100, 30), counts(40, 20), counts(400, 90)}, counts(500, 120)},
+		{"worst comes first", 0.25, []errorrate.Tally{counts(40, 20), counts(100, 30), counts(400, 90)}, counts(500, 120)},
+		{"the first of equals", 0.25, []errorrate.Tally{counts(40, 20), counts(80, 30)}, counts(80, 30)},
 	} {
 		p := period{new: fromClients(c.clients...)}
-		if got := p.withoutWorstClient(c.rate); got != c.want {
+		if got := p.withoutWorstClient(errorRate, &split, c.rate); got != errorRate.counts(c.want) {
 			t.Errorf("%s: got %v, want %v", c.name, got, c.want)
 		}
 	}
 }
 
 func TestClientsAreToldApartBySessionIfNearlyAllShareAnAddress(t *testing.T) {
-	for oldElsewhere, want := range map[float64]errorrate.Counts{12: counts(8, 0), 11: counts(78, 20)} {
+	for oldElsewhere, want := range map[float64]errorrate.Tally{12: counts(8, 0), 11: counts(78, 20)} {
 		p := period{old: fromClients(counts(300, 0), counts(oldElsewhere, 0)), new: fromClients(counts(100, 50), counts(8, 0))}
-		p.new.BySession = [errorrate.Buckets]errorrate.Counts{counts(78, 20), counts(30, 30)}
-		if got := p.withoutWorstClient(0); got != want {
+		p.new.BySession = [errorrate.Buckets]errorrate.Tally{counts(78, 20), counts(30, 30)}
+		if got := p.withoutWorstClient(errorRate, &split, 0); got != errorRate.counts(want) {
 			t.Errorf("with %v requests from other addresses: got %v, want %v", 8+oldElsewhere, got, want)
 		}
 	}
@@ -143,7 +142,8 @@ func TestAnalysisFailsOrDoubtsAVersionAboveTheLimit(t *testing.T) {
 		old, new       errorrate.Version
 		failure, doubt string
 	}{
-		{"too few requests", healthy, drawn(199, 199), "", "the new version has had 199 of 200 requests (min_requests)"},
+		{"few requests that all fail", healthy, drawn(5, 5), failure("100%", "0%"), doubt("100%", "0%")},
+		{"too few failures", healthy, drawn(4, 4), "", doubt("100%", "0%")},
 		{"just enough requests", healthy, drawn(200, 0), "", ""},
 		{"just enough to fail", healthy, drawn(200, 100), failure("50%", "0%"), doubt("50%", "0%")},
 		{"at the limit", drawn(8000, 2000), drawn(8000, 3000), "", ""},
@@ -155,12 +155,67 @@ func TestAnalysisFailsOrDoubtsAVersionAboveTheLimit(t *testing.T) {
 		{"one client, and too few others", healthy, withDrawn(fromClients(hostile, counts(119, 0)), 80, 0), "", doubt("50.1%", "0%")},
 		{"one client, and doubtful draws", healthy, withDrawn(fromClients(hostile, counts(196, 0)), 4, 1), "", doubt("50.2%", "0%")},
 	} {
-		a, r := analysisOf(c.old, c.new), rolloutAt(50)
-		if got := a.failure(r); got != c.failure {
+		a := analysisOf(c.old, c.new)
+		if got := a.harm(errorRate, &split); got != c.failure {
 			t.Errorf("%s: got the failure %q, want %q", c.name, got, c.failure)
 		}
-		if got := a.doubt(r); got != c.doubt {
+		if got := a.doubt(errorRate, &split); got != c.doubt {
 			t.Errorf("%s: got the doubt %q, want %q", c.name, got, c.doubt)
+		}
+	}
+}
+
+// judgeFor returns the verdict after the versions have had the same outcomes in each of some seconds.
+func judgeFor(j *judge, seconds int, c *criteria, old, new errorrate.Tally) (v Verdict) {
+	for range seconds {
+		j.updated = j.updated.Add(time.Second)
+		j.add(&errorrate.Version{Drawn: old}, &errorrate.Version{Drawn: new}, time.Second)
+		v = j.decide(c, j.updated)
+	}
+	return v
+}
+
+func TestEachSymptomHasALimitForDoubtAndOneForHarm(t *testing.T) {
+	old := errorrate.Tally{Requests: 100, ClientErrors: 10, Slow: 10, Hung: 10}
+	for _, c := range []struct {
+		more        errorrate.Tally
+		harm, doubt string
+	}{
+		{errorrate.Tally{Hung: 1, ClientErrors: 19, Slow: 24}, "", ""},
+		{errorrate.Tally{Hung: 3}, "", "hang is 13% instead of 10%"},
+		{errorrate.Tally{Hung: 51}, "hang is 61% instead of 10%", ""},
+		{errorrate.Tally{ClientErrors: 21}, "", "4xx responses is 31%"},
+		{errorrate.Tally{ClientErrors: 49}, "", "4xx responses is 59%"},
+		{errorrate.Tally{ClientErrors: 51}, "4xx responses is 61%", ""},
+		{errorrate.Tally{Slow: 26}, "", "slow or find no free slot is 36%"},
+		{errorrate.Tally{Slow: 51}, "slow or find no free slot is 61%", ""},
+		{errorrate.Tally{Diverted: 200}, "slow or find no free slot is 70%", ""},
+	} {
+		v := judgeFor(new(judge), 125, &split, old, old.Plus(c.more))
+		if (v.Harm == "") != (c.harm == "") || (v.Doubt == "") != (c.doubt == "") || !strings.Contains(v.Harm+v.Doubt, c.harm+c.doubt) {
+			t.Errorf("%+v: harm %q, doubt %q", c.more, v.Harm, v.Doubt)
+		}
+	}
+}
+
+func TestSlownessIsHarmOnlyAfterAWarmUp(t *testing.T) {
+	fast, slow := errorrate.Tally{Requests: 10}, errorrate.Tally{Requests: 10, Slow: 10}
+	var j judge
+	if v := judgeFor(&j, 60, &split, fast, slow); v.Harm != "" || !strings.HasSuffix(v.Doubt, "can be a warm-up") {
+		t.Errorf("after a slow minute: %+v", v)
+	}
+	if v := judgeFor(&j, 90, &split, fast, fast); v.Harm+v.Doubt != "" {
+		t.Errorf("after the warm-up: %+v", v)
+	}
+}
+
+func TestUnknownBaselineMakesClientErrorsNoHarm(t *testing.T) {
+	notFound := fromClients(errorrate.Tally{Requests: 100, ClientErrors: 100}, errorrate.Tally{Requests: 100, ClientErrors: 100})
+	for hasOnlyErrors, wantHarm := range map[bool]bool{true: false, false: true} {
+		j := judge{analysis: *analysisOf(errorrate.Version{}, notFound)}
+		v := j.decide(&criteria{isReplaced: true, baseline: counts(200, 0), hasOnlyErrors: hasOnlyErrors}, time.Unix(1, 0))
+		if (v.Harm != "") != wantHarm || (v.Doubt != "") == wantHarm {
+			t.Errorf("with only errors known: %t: %+v", hasOnlyErrors, v)
 		}
 	}
 }

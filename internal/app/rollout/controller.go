@@ -1,63 +1,58 @@
-// Package rollout advances rollouts and rolls them back. Every replica analyzes the outcomes that all
-// replicas report, so that each can show the figures and a new leader has them. Only the leader acts.
+// Package rollout judges the new version in rollouts and rolling deployments, advances rollouts and rolls
+// them back. Every replica analyzes the outcomes that all replicas report, so that each can show the
+// figures and a new leader has them. Only the leader acts.
 package rollout
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/internal/base/syncutil"
-	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
-// A Controller watches the rollouts of a cluster. Set the exported fields before calling any method.
+// A Controller watches the deployments of a cluster. Set the exported fields before calling any method.
 type Controller struct {
 	State func() *fsm.State
-	// Observe returns what the replicas currently know. It is called only while there is a rollout.
+	// Observe returns what the replicas currently know. It is called only while there is a deployment.
 	Observe func() Observation
 	// Propose proposes a command if this replica is the leader, and otherwise does nothing.
 	Propose func(context.Context, fsm.Command) error
 	Log     *slog.Logger
 
-	mu    sync.Mutex
-	steps map[stepID]*step
+	mu     sync.Mutex
+	trials map[trialID]*trial
 }
 
 // An Observation is what the replicas know apart from the replicated state.
 type Observation struct {
 	Outcomes  map[string][]errorrate.Step       // by replica ID
-	Failed    func(fsm.Path) []fsm.JVMRoute     // returns the workers on which no replica can use an application
+	Failed    func(fsm.Path) []fsm.JVMRoute     // returns the sorted workers on which no replica can use an application
+	Unproven  func(fsm.Path) []fsm.JVMRoute     // is like Failed, and adds those that have not passed their health check
 	IsWarming func(fsm.JVMRoute, fsm.Path) bool // reports whether an application is in slow start on a worker
 	HasLeader bool
 }
 
-type stepID struct {
-	path    fsm.Path
-	rollout int64
-	number  int
+// Progress is what a replica knows about a rollout apart from its record.
+type Progress struct {
+	Verdict
+	Waiting string         // what the next step is waiting for
+	Failed  []fsm.JVMRoute // the workers on which no replica can use the application
 }
 
-func stepIDOf(r *fsm.Rollout) stepID { return stepID{r.Path, r.ID, r.Step} }
-
-// A step is what a replica has learned about the current step of a rollout.
-type step struct {
-	analysis
-	reported  map[string]*errorrate.Step // the last outcomes of each replica
-	updated   time.Time
-	lostSince time.Time // since when only the old version has an available worker
-	waiting   string
-	state     fsm.RolloutState // the state to which waiting applies
+// A trial is a judge with the result of its last evaluation.
+type trial struct {
+	judge
+	progress  Progress
+	state     fsm.RolloutState // the state of the rollout to which progress applies
+	lostSince time.Time        // since when only the old version of the rollout has an available worker
 }
 
-// lossDelay is how long the new version can be without an available worker.
-const lossDelay = 5 * time.Second
-
-// Run evaluates the rollouts every second until ctx is done.
+// Run evaluates the deployments every second until ctx is done.
 func (c *Controller) Run(ctx context.Context) error {
 	for range syncutil.Every(ctx, time.Second) {
 		for _, command := range c.evaluate(time.Now()) {
@@ -69,132 +64,133 @@ func (c *Controller) Run(ctx context.Context) error {
 	return nil
 }
 
-// Progress returns the figures of r and, if it is running or paused, what its next step is waiting for.
-func (c *Controller) Progress(r *fsm.Rollout) (f fsm.Figures, waiting string) {
-	if !r.IsAnalyzed() {
-		return r.Figures, ""
-	}
+// Progress returns the progress of r. Once its analysis has ended, the figures are those of its record.
+func (c *Controller) Progress(r *fsm.Rollout) (p Progress) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if s := c.steps[stepIDOf(r)]; s != nil {
-		if f = s.figures(); s.state == r.State {
-			waiting = s.waiting
+	if t := c.trials[trialID{r.Path, r.ID, false}]; t != nil && t.step == r.Step {
+		p = t.progress
+		if t.state != r.State {
+			p.Waiting = ""
 		}
 	}
-	return f, waiting
+	if !r.IsAnalyzed() {
+		return Progress{Verdict: VerdictOf(r), Failed: p.Failed}
+	}
+	return p
 }
 
-// evaluate updates the analysis of each rollout, and returns the transitions that are due.
+// VerdictOf returns the figures behind the last transition of r.
+func VerdictOf(r *fsm.Rollout) Verdict {
+	return Verdict{Old: tallyOf(r.Figures.Old), New: tallyOf(r.Figures.New)}
+}
+
+func tallyOf(o fsm.Outcomes) errorrate.Tally {
+	return errorrate.Tally{Requests: float64(o.Requests), Failures: float64(o.Failures)}
+}
+
+// Verdict returns the judgement of the updated workers of a running deployment, or nil if this replica has none.
+func (c *Controller) Verdict(r *fsm.Roll) *Verdict {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if t := c.trials[trialID{r.Path, r.Run, true}]; t != nil && r.Failure == "" {
+		return new(t.progress.Verdict)
+	}
+	return nil
+}
+
+// evaluate updates the judgement of each deployment, and returns the transitions of rollouts that are due.
 func (c *Controller) evaluate(now time.Time) (due []fsm.Command) {
 	state := c.State()
+	rolls := slices.DeleteFunc(slices.Clone(state.Rolls()), func(r *fsm.Roll) bool { return r.Failure != "" })
 	var o Observation
-	if len(state.Rollouts()) > 0 {
+	if len(state.Rollouts())+len(rolls) > 0 {
 		o = c.Observe()
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	earlier := c.steps
-	c.steps = map[stepID]*step{}
+	earlier := c.trials
+	c.trials = map[trialID]*trial{}
+	trialOf := func(id trialID, step int) *trial {
+		t := earlier[id]
+		if t == nil {
+			t = new(trial)
+		}
+		c.trials[id] = t
+		t.collect(id, step, o.Outcomes, now)
+		return t
+	}
 	for _, r := range state.Rollouts() {
-		if !r.IsAnalyzed() {
-			continue
-		}
-		s := earlier[stepIDOf(r)]
-		if s == nil {
-			s = &step{reported: map[string]*errorrate.Step{}, updated: now}
-		}
-		c.steps[stepIDOf(r)] = s
-		s.collect(stepIDOf(r), o.Outcomes, now)
-		failed := o.Failed(r.Path)
-		action, reason := s.decide(state, r, &o, failed, now)
-		if s.waiting, s.state = "", r.State; !o.HasLeader {
-			s.waiting = "the cluster has no leader"
-		} else if action == 0 {
-			s.waiting = reason
-		} else {
-			command := r.Command(action, s.figures())
-			command.Reason = reason
-			command.SetFailedWorkers(failed)
+		command, isDue := trialOf(trialID{r.Path, r.ID, false}, r.Step).evaluateRollout(state, r, &o, now)
+		if isDue {
 			due = append(due, command)
 		}
+	}
+	for _, r := range rolls {
+		trialOf(trialID{r.Path, r.Run, true}, 0).evaluateRoll(state, r, &o, now)
 	}
 	return due
 }
 
-// collect adds what the replicas have counted since the last call.
-func (s *step) collect(id stepID, outcomes map[string][]errorrate.Step, now time.Time) {
-	var old, new errorrate.Version
-	for replica, list := range outcomes {
-		for i := range list {
-			x, last := &list[i], s.reported[replica]
-			if (stepID{fsm.Path(x.Context), x.Rollout, x.Number}) != id {
-				continue
-			}
-			if last == nil {
-				last = &errorrate.Step{}
-			}
-			// Lower counts mean that the replica has restarted.
-			if x.Old.All().Requests >= last.Old.All().Requests && x.New.All().Requests >= last.New.All().Requests {
-				old.Add(&x.Old, 1)
-				old.Add(&last.Old, -1)
-				new.Add(&x.New, 1)
-				new.Add(&last.New, -1)
-			}
-			s.reported[replica] = x
+// evaluateRoll judges the updated workers of r, by the rollout settings of their application.
+func (t *trial) evaluateRoll(state *fsm.State, r *fsm.Roll, o *Observation, now time.Time) {
+	health := healthAt(o, r.Path)
+	plan, isReplaced := fsm.DefaultRolloutPlan(), true
+	var members []member
+	for i := range r.Workers {
+		w := &r.Workers[i]
+		isReplaced = isReplaced && w.Stage != fsm.RollPending
+		m := member{route: w.Route, version: w.Version(), condition: down}
+		if n := state.Node(w.Route); n != nil {
+			m.condition = health.conditionOf(n, n.Context(w.Alias, r.Path))
+			plan = planOn(state, n, n.Context(w.Alias, r.Path), plan)
 		}
+		if m.version == fsm.NoVersion {
+			m.condition = withdrawn
+		}
+		members = append(members, m)
 	}
-	s.add(&old, &new, now.Sub(s.updated))
-	s.updated = now
+	t.losses.observe(members, now)
+	c := criteria{maxErrorIncrease: float64(plan.MaxErrorIncrease) / 1e6, minRequests: minSample, isReplaced: isReplaced, baseline: t.whole.old.All()}
+	t.progress.Verdict = t.decide(&c, now)
 }
 
-// decide returns the transition that is due with its reason, or 0 and what the rollout is waiting for.
-func (s *step) decide(state *fsm.State, r *fsm.Rollout, o *Observation, failed []fsm.JVMRoute, now time.Time) (fsm.RolloutAction, string) {
-	hasNew, hasOld := state.HasAvailableWorker(r, fsm.NewVersion, failed), state.HasAvailableWorker(r, fsm.OldVersion, failed)
-	if hasNew || !hasOld || s.lostSince.IsZero() {
-		s.lostSince = now
+// planOn returns the rollout settings of a context of n, which can be nil, or else the given ones.
+func planOn(state *fsm.State, n *fsm.Node, c *fsm.Context, otherwise fsm.RolloutPlan) fsm.RolloutPlan {
+	if plan := applicationOf(state, n, c).Rollout; len(plan.Steps) > 0 {
+		return plan
 	}
-	lost := "no worker of " + r.Target() + " is available"
-	failure := s.failure(r)
-	if now.Sub(s.lostSince) >= lossDelay {
-		failure = lost
+	return otherwise
+}
+
+// applicationOf returns the settings of a context of n, or the defaults if the context is nil.
+func applicationOf(state *fsm.State, n *fsm.Node, c *fsm.Context) *fsm.Application {
+	for _, v := range n.VHosts {
+		for i := range v.Contexts {
+			if &v.Contexts[i] == c {
+				return state.Application(c.Path, v.Aliases, n.Config.Balancer)
+			}
+		}
 	}
-	left := time.UnixMilli(r.Since + r.Plan.Interval).Sub(now)
+	return new(fsm.Application)
+}
+
+// health holds the results of Observation.Failed and Observation.Unproven for one path.
+type health struct{ failed, unproven []fsm.JVMRoute }
+
+func healthAt(o *Observation, p fsm.Path) health { return health{o.Failed(p), o.Unproven(p)} }
+
+// conditionOf returns the condition of a context of n, which is nil if it is not deployed.
+func (h health) conditionOf(n *fsm.Node, c *fsm.Context) condition {
+	_, hasFailed := slices.BinarySearch(h.failed, n.Route)
+	_, isUnproven := slices.BinarySearch(h.unproven, n.Route)
 	switch {
-	case r.Step > 0 && failure != "" && hasOld:
-		return fsm.RolloutRollBack, failure
-	case r.Step > 0 && failure != "":
-		return 0, failure + ", but no worker of the old version is available for a rollback"
-	case !hasNew:
-		return 0, lost
-	case r.State == fsm.RolloutPaused:
-		return 0, "an operator has paused it"
-	case r.Manual:
-		return 0, "only an operator promotes it"
-	case r.Step == 0:
-		return promoteUnless(s.delayOfStart(state, r, o))
-	case left > 0:
-		return 0, "the step lasts for another " + textfmt.Duration(left.Truncate(time.Second)+time.Second)
+	case n.Hold.Mode != fsm.HoldNone || c != nil && (c.Hold.Mode != fsm.HoldNone || c.Status == fsm.Disabled):
+		return withdrawn
+	case c == nil || n.Removed != 0 || c.Status == fsm.Stopped || n.Load < 0 || hasFailed:
+		return down
+	case isUnproven:
+		return unproven
 	}
-	return promoteUnless(s.doubt(r))
-}
-
-func promoteUnless(waiting string) (fsm.RolloutAction, string) {
-	if waiting != "" {
-		return 0, waiting
-	}
-	return fsm.RolloutPromote, ""
-}
-
-// delayOfStart returns what the first step is waiting for, or "".
-func (s *step) delayOfStart(state *fsm.State, r *fsm.Rollout, o *Observation) string {
-	for _, n := range state.Nodes() {
-		if r.VersionOf(n) == fsm.NewVersion && o.IsWarming(n.Route, r.Path) {
-			return string(n.Route) + " is in slow start"
-		}
-	}
-	// If the first step takes all new sessions, this is the only chance to measure the old version.
-	if n := s.figures().Old.Requests; r.Plan.Steps[0] == 100 && n < int64(r.Plan.MinRequests) {
-		return fmt.Sprintf("the old version has had %d of %d requests (min_requests) for its baseline", n, r.Plan.MinRequests)
-	}
-	return ""
+	return working
 }

@@ -19,6 +19,7 @@ type simulation struct {
 	state    *fsm.State
 	second   int
 	failed   []fsm.JVMRoute
+	unproven []fsm.JVMRoute
 	outcomes errorrate.Step
 	sessions [200]request
 
@@ -39,7 +40,8 @@ func newSimulation(t *testing.T, seed uint64) *simulation {
 	s.State = func() *fsm.State { return s.state }
 	s.Observe = func() Observation {
 		return Observation{Outcomes: map[string][]errorrate.Step{"lb1": {s.outcomes}}, HasLeader: true,
-			Failed: func(fsm.Path) []fsm.JVMRoute { return s.failed }, IsWarming: func(fsm.JVMRoute, fsm.Path) bool { return false }}
+			Failed: func(fsm.Path) []fsm.JVMRoute { return s.failed }, Unproven: func(fsm.Path) []fsm.JVMRoute { return s.unproven },
+			IsWarming: func(fsm.JVMRoute, fsm.Path) bool { return false }}
 	}
 	s.apply(fsm.Command{Op: fsm.OpSchema, Version: fsm.SchemaVersion})
 	for _, w := range []fsm.JVMRoute{"blue", "green"} {
@@ -83,7 +85,7 @@ func (s *simulation) draw() fsm.Version {
 }
 
 func (s *simulation) count(q request, failed bool) {
-	c, v := errorrate.Counts{Requests: 1}, &s.outcomes.Old
+	c, v := errorrate.Tally{Requests: 1}, &s.outcomes.Old
 	if failed {
 		c.Failures = 1
 	}
@@ -167,7 +169,7 @@ func TestGoodVersionIsNotRolledBack(t *testing.T) {
 				s := newSimulation(t, seed)
 				setUp(s)
 				if r := s.run(2 * time.Hour); r.State != fsm.RolloutComplete {
-					_, waiting := s.Progress(r)
+					waiting := s.Progress(r).Waiting
 					t.Errorf("seed %d: %s after %d s: %s%s", seed, r, s.second, r.Reason, waiting)
 				}
 			}
@@ -180,11 +182,11 @@ func TestBadVersionIsRolledBackWithinAMinute(t *testing.T) {
 	for seed := range uint64(100) {
 		s := newSimulation(t, seed)
 		s.errorRate, s.oneSource = always(0.005, 0.1), seed%2 == 0
-		for s.outcomes.New.All().Requests < 200 {
+		for s.outcomes.New.All().Requests < 200 && s.rollout().IsAnalyzed() {
 			s.run(time.Second)
 		}
 		reached := s.second
-		if r := s.run(time.Minute); r.State != fsm.RolloutRolledBack || r.Figures.New.Requests < 200 || r.Figures.New.Failures == 0 || r.Figures.Old.Requests == 0 {
+		if r := s.run(time.Minute); r.State != fsm.RolloutRolledBack || r.Figures.New.Failures == 0 || r.Figures.Old.Requests == 0 {
 			t.Errorf("seed %d: %s with %+v", seed, r, r.Figures)
 		}
 		slowest = max(slowest, s.second-reached)
@@ -214,7 +216,7 @@ func TestRolloutWaitsForTraffic(t *testing.T) {
 	s := newSimulation(t, 1)
 	s.rate = 0
 	r := s.run(time.Hour)
-	if _, waiting := s.Progress(r); r.Percent() != 5 || waiting != "the new version has had 0 of 200 requests (min_requests)" {
+	if waiting := s.Progress(r).Waiting; r.Percent() != 5 || waiting != "the new version has had 0 of 200 requests (min_requests)" {
 		t.Errorf("%s: %s", r, waiting)
 	}
 }
@@ -234,5 +236,49 @@ func TestLossOfTheNewVersion(t *testing.T) {
 	s.failed = []fsm.JVMRoute{"green"}
 	if r := s.run(2 * lossDelay); r.State != fsm.RolloutRolledBack || !strings.Contains(r.Reason, "no worker of green") {
 		t.Errorf("%s: %s", r, r.Reason)
+	}
+}
+
+func TestOnlyCallerCausesARollbackAtTheLastStep(t *testing.T) {
+	s := newSimulation(t, 1)
+	for s.rollout().Percent() < 100 {
+		s.run(time.Second)
+	}
+	s.rate, s.hostile = 0, repeat(30, func() request { return request{version: fsm.NewVersion} })
+	if r := s.run(15 * time.Second); r.State != fsm.RolloutRolledBack {
+		t.Errorf("%s: %s", r, s.Progress(r).Waiting)
+	}
+}
+
+func TestFirstStepNeedsAPassedHealthCheck(t *testing.T) {
+	s := newSimulation(t, 1)
+	s.unproven = []fsm.JVMRoute{"green"}
+	if r := s.run(time.Hour); r.Step != 0 || s.Progress(r).Waiting != "no worker of green has passed its health check" {
+		t.Errorf("%s: %s", r, s.Progress(r).Waiting)
+	}
+}
+
+func TestCrashesDelayAndThenRollBack(t *testing.T) {
+	s := newSimulation(t, 1)
+	crash := func() {
+		s.failed = []fsm.JVMRoute{"green"}
+		s.run(2 * time.Second)
+		s.failed = nil
+	}
+	s.run(290 * time.Second)
+	crash()
+	if r := s.run(time.Minute); r.Step != 1 || !strings.HasPrefix(s.Progress(r).Waiting, "the new version lost green 1m") {
+		t.Fatalf("after one crash: %s: %s", r, s.Progress(r).Waiting)
+	}
+	if r := s.run(70 * time.Second); r.Step != 2 {
+		t.Fatalf("two minutes after one crash: %s: %s", r, s.Progress(r).Waiting)
+	}
+	crash()
+	if r := s.run(6 * time.Minute); r.Step != 2 || !r.IsAnalyzed() {
+		t.Fatalf("after two crashes: %s: %s", r, s.Progress(r).Waiting)
+	}
+	crash()
+	if r := s.rollout(); r.State != fsm.RolloutRolledBack || !strings.Contains(r.Reason, "lost a worker 3 times") {
+		t.Errorf("after three crashes: %s: %s", r, r.Reason)
 	}
 }

@@ -14,70 +14,64 @@ import (
 	"github.com/quorate/quorate/internal/base/errorrate"
 )
 
-// A situation holds the inputs of step.decide.
-type situation struct {
-	step            int
-	left            time.Duration // until the step has lasted for its interval
-	manual, paused  bool
-	allAtOnce       bool // the first step is 100%
-	old, new        errorrate.Version
-	failed, warming fsm.JVMRoute
-}
-
-func (x *situation) decide(t *testing.T) (fsm.RolloutAction, string) {
-	s := newSimulation(t, 1)
-	r := *s.rollout()
-	r.Step, r.Manual = x.step, x.manual
-	if x.paused {
-		r.State = fsm.RolloutPaused
-	}
-	if x.allAtOnce {
-		r.Plan.Steps = []int{100}
-	}
-	o := &Observation{IsWarming: func(w fsm.JVMRoute, p fsm.Path) bool { return w == x.warming && p == "/shop" }}
-	current := &step{analysis: *analysisOf(x.old, x.new)}
-	return current.decide(s.state, &r, o, []fsm.JVMRoute{x.failed}, time.UnixMilli(r.Since).Add(5*time.Minute-x.left))
-}
-
-func TestDecideNamesTheTransitionOrWhatItWaitsFor(t *testing.T) {
+func TestNextNamesTheTransitionOrWhatItWaitsFor(t *testing.T) {
 	const (
-		manual  = "only an operator promotes it"
-		lost    = "no worker of green is available"
-		failure = "among comparable requests, the error rate is 50% instead of 0%; max_error_increase is 0.02"
+		manual = "only an operator promotes it"
+		lost   = "no worker of green is available"
+		harm   = "it fails"
 	)
-	good, bad := drawn(200, 0), drawn(200, 100)
+	atStep := func(s *situation) { s.Step = 1 }
+	withLeft := func(left time.Duration) func(*situation) {
+		return func(s *situation) { s.Step, s.now = 1, s.now.Add(-left) }
+	}
 	for _, c := range []struct {
-		name string
-		situation
+		name   string
+		change func(*situation)
 		action fsm.RolloutAction
 		reason string
 	}{
-		{"start", situation{left: time.Minute}, fsm.RolloutPromote, ""},
-		{"start after failures of testers", situation{old: good, new: bad}, fsm.RolloutPromote, ""},
-		{"start without the new version", situation{failed: "green"}, 0, lost},
-		{"new version in slow start", situation{warming: "green"}, 0, "green is in slow start"},
-		{"old version in slow start", situation{warming: "blue"}, fsm.RolloutPromote, ""},
-		{"no baseline", situation{allAtOnce: true, old: drawn(199, 0)}, 0, "the old version has had 199 of 200 requests (min_requests) for its baseline"},
-		{"baseline", situation{allAtOnce: true, old: good}, fsm.RolloutPromote, ""},
+		{"start", func(*situation) {}, fsm.RolloutPromote, ""},
+		{"start after failures of testers", func(s *situation) { s.verdict.Harm = harm }, fsm.RolloutPromote, ""},
+		{"start without the new version", func(s *situation) { s.hasNew, s.isLost = false, true }, 0, lost},
+		{"start with a drained worker", func(s *situation) { s.hasNew, s.obstacle = false, "it is drained" }, 0, lost + "; it is drained"},
+		{"new version in slow start", func(s *situation) { s.warming = "green" }, 0, "green is in slow start"},
+		{"no baseline", func(s *situation) { s.Plan.Steps, s.verdict.Old.Requests = []int{100}, 199 }, 0,
+			"the old version has had 199 of 200 requests (min_requests) for its baseline"},
+		{"baseline", func(s *situation) { s.Plan.Steps = []int{100} }, fsm.RolloutPromote, ""},
+		{"no baseline, and no old version", func(s *situation) {
+			s.Plan.Steps, s.verdict.Old.Requests, s.hasOld, s.minWorkers = []int{100}, 0, false, 9
+		}, fsm.RolloutPromote, ""},
 
-		{"end of a step", situation{step: 1, old: good, new: good}, fsm.RolloutPromote, ""},
-		{"just before the end", situation{step: 1, left: time.Millisecond, new: good}, 0, "the step lasts for another 1s"},
-		{"during a step", situation{step: 1, left: 30500 * time.Millisecond, new: good}, 0, "the step lasts for another 31s"},
-		{"too few requests", situation{step: 1}, 0, "the new version has had 0 of 200 requests (min_requests)"},
-		{"new version just lost", situation{step: 1, new: good, failed: "green"}, 0, lost},
-		{"paused", situation{step: 1, new: good, paused: true, manual: true}, 0, "an operator has paused it"},
+		{"a listed worker is missing", func(s *situation) { s.Domain, s.NewWorkers = "", []fsm.JVMRoute{"green", "lime"} }, 0, "the new version lacks lime"},
+		{"enough workers for the step", func(s *situation) { s.Step, s.minWorkers = 1, 4 }, fsm.RolloutPromote, ""},
+		{"too few workers for the step", func(s *situation) { s.Step, s.minWorkers = 1, 5 }, 0, "the new version has 1 of the 2 workers that 25% needs (min_workers)"},
+		{"too few workers to complete", func(s *situation) { s.Step, s.minWorkers = 4, 2 }, 0, "the new version has 1 of the 2 workers that 100% needs (min_workers)"},
 
-		{"manual start", situation{manual: true}, 0, manual},
-		{"manual step", situation{step: 1, old: good, new: good, manual: true}, 0, manual},
-		{"manual last step", situation{step: 4, old: good, new: good, manual: true}, 0, manual},
+		{"end of a step", atStep, fsm.RolloutPromote, ""},
+		{"just before the end", withLeft(time.Millisecond), 0, "the step lasts for another 1s"},
+		{"during a step", withLeft(30500 * time.Millisecond), 0, "the step lasts for another 31s"},
+		{"too few requests", func(s *situation) { s.Step, s.verdict.New.Requests = 1, 199 }, 0, "the new version has had 199 of 200 requests (min_requests)"},
+		{"doubt", func(s *situation) { s.Step, s.verdict.Doubt = 1, "who knows" }, 0, "who knows"},
+		{"new version just lost", func(s *situation) { s.Step, s.hasNew = 1, false }, 0, lost},
+		{"new version lost", func(s *situation) { s.Step, s.hasNew, s.isLost = 1, false, true }, fsm.RolloutRollBack, lost},
+		{"paused", func(s *situation) { s.Step, s.State, s.Manual = 1, fsm.RolloutPaused, true }, 0, "an operator has paused it"},
+		{"manual start", func(s *situation) { s.Manual = true }, 0, manual},
+		{"manual last step", func(s *situation) { s.Step, s.Manual = 4, true }, 0, manual},
 
-		{"failure", situation{step: 1, left: time.Minute, old: good, new: bad}, fsm.RolloutRollBack, failure},
-		{"failure under an operator's control", situation{step: 1, old: good, new: bad, paused: true, manual: true}, fsm.RolloutRollBack, failure},
-		{"failure without the old version", situation{step: 1, old: good, new: bad, failed: "blue"}, 0,
-			failure + ", but no worker of the old version is available for a rollback"},
+		{"harm before min_requests", func(s *situation) { s.Step, s.verdict = 1, Verdict{Harm: harm} }, fsm.RolloutRollBack, harm},
+		{"harm under an operator's control", func(s *situation) { s.Step, s.State, s.Manual, s.verdict.Harm = 1, fsm.RolloutPaused, true, harm }, fsm.RolloutRollBack, harm},
+		{"harm without the old version", func(s *situation) { s.Step, s.hasOld, s.verdict.Harm = 1, false, harm }, 0,
+			harm + ", but no worker of the old version is available for a rollback"},
+
+		{"before the deadline", func(s *situation) { s.hasNew, s.Deadline = false, s.now.UnixMilli()+1 }, 0, lost},
+		{"at the deadline", func(s *situation) { s.hasNew, s.Deadline = false, s.now.UnixMilli() }, fsm.RolloutRollBack, "the deadline has passed while " + lost},
+		{"a step is due at the deadline", func(s *situation) { s.Step, s.Deadline = 1, 1 }, fsm.RolloutRollBack, "the deadline has passed"},
+		{"complete at the deadline", func(s *situation) { s.Step, s.Deadline = 4, 1 }, fsm.RolloutPromote, ""},
 	} {
-		action, reason := c.decide(t)
-		if action != c.action || reason != c.reason {
+		s := &situation{Rollout: &fsm.Rollout{Domain: "green", Plan: fsm.DefaultRolloutPlan()}, now: time.UnixMilli(0).Add(5 * time.Minute),
+			hasOld: true, hasNew: true, working: []fsm.JVMRoute{"green"}, verdict: Verdict{Old: counts(200, 0), New: counts(200, 0)}}
+		c.change(s)
+		if action, reason := s.next(); action != c.action || reason != c.reason {
 			t.Errorf("%s: got %d %q, want %d %q", c.name, action, reason, c.action, c.reason)
 		}
 	}
@@ -85,25 +79,50 @@ func TestDecideNamesTheTransitionOrWhatItWaitsFor(t *testing.T) {
 
 func TestRollbackFollowsFiveSecondsWithOnlyTheOldVersion(t *testing.T) {
 	s := newSimulation(t, 1)
-	r := *s.rollout()
-	r.Step = 1
-	current, now := new(step), s.now()
+	current, now, o := new(trial), s.now(), s.Observe()
 	for i, c := range []struct {
 		after  time.Duration
 		failed []fsm.JVMRoute
-		want   fsm.RolloutAction
+		want   bool
 	}{
-		{0, []fsm.JVMRoute{"green"}, 0},
-		{4 * time.Second, nil, 0},
-		{4 * time.Second, []fsm.JVMRoute{"green"}, 0},
-		{4 * time.Second, []fsm.JVMRoute{"blue", "green"}, 0},
-		{5*time.Second - 1, []fsm.JVMRoute{"green"}, 0},
-		{1, []fsm.JVMRoute{"green"}, fsm.RolloutRollBack},
+		{0, []fsm.JVMRoute{"green"}, false},
+		{4 * time.Second, nil, false},
+		{4 * time.Second, []fsm.JVMRoute{"green"}, false},
+		{4 * time.Second, []fsm.JVMRoute{"blue", "green"}, false},
+		{5*time.Second - 1, []fsm.JVMRoute{"green"}, false},
+		{1, []fsm.JVMRoute{"green"}, true},
 	} {
 		now = now.Add(c.after)
-		action, reason := current.decide(s.state, &r, new(Observation), c.failed, now)
-		if action != c.want {
-			t.Errorf("evaluation %d: got %d %q, want %d", i, action, reason, c.want)
+		if got := current.assess(s.state, s.rollout(), &o, health{failed: c.failed}, now).isLost; got != c.want {
+			t.Errorf("evaluation %d: got %t", i, got)
+		}
+	}
+}
+
+func TestLossCountsOnlyIfTheNewVersionAloneStopsWorking(t *testing.T) {
+	for name, c := range map[string]struct {
+		new, old []condition // in successive seconds
+		want     int
+	}{
+		"crash":                     {new: []condition{working, down, down}, want: 1},
+		"failing health check":      {new: []condition{working, unproven, down}, want: 1},
+		"never worked":              {new: []condition{unproven, down}},
+		"drained before the stop":   {new: []condition{working, withdrawn, down}},
+		"flapping within an outage": {new: []condition{working, down, working, down}, want: 1},
+		"two crashes":               {new: []condition{working, down, down, down, working, down}, want: 2},
+		"old version follows":       {new: []condition{working, down, down}, old: []condition{working, working, down}},
+		"old version long before":   {new: []condition{working, working, working, working, working, down}, old: []condition{working, down}, want: 1},
+	} {
+		var log lossLog
+		for second, condition := range c.new {
+			members := []member{{"green", fsm.NewVersion, condition}}
+			if second < len(c.old) {
+				members = append(members, member{"blue", fsm.OldVersion, c.old[second]})
+			}
+			log.observe(members, time.Unix(int64(1000+second), 0))
+		}
+		if len(log.losses) != c.want {
+			t.Errorf("%s: got %d losses, want %d", name, len(log.losses), c.want)
 		}
 	}
 }
@@ -113,23 +132,23 @@ func TestCollectAddsWhatEachReplicaHasCountedSinceItsLastReport(t *testing.T) {
 	report := func(old, new float64) errorrate.Step {
 		return errorrate.Step{Context: "/shop", Rollout: 7, Number: 2, Old: drawn(old, 0), New: drawn(new, 0)}
 	}
-	otherPath, otherRollout, otherStep := report(99, 99), report(99, 99), report(99, 99)
-	otherPath.Context, otherRollout.Rollout, otherStep.Number = "/other", 6, 1
-	s := &step{reported: map[string]*errorrate.Step{}}
+	otherPath, otherRollout, otherStep, roll := report(99, 99), report(99, 99), report(99, 99), report(99, 99)
+	otherPath.Context, otherRollout.Rollout, otherStep.Number, roll.IsRoll = "/other", 6, 1, true
+	var s judge
 	for _, c := range []struct {
 		name     string
 		reports  reports
 		old, new int64
 	}{
-		{"first reports", reports{"lb1": {report(10, 5)}, "lb2": {otherPath, otherRollout, otherStep, report(20, 1)}}, 30, 6},
+		{"first reports", reports{"lb1": {report(10, 5)}, "lb2": {otherPath, otherRollout, otherStep, roll, report(20, 1)}}, 30, 6},
 		{"only the old version has grown", reports{"lb1": {report(12, 5)}}, 32, 6},
 		{"only the new version has grown", reports{"lb1": {report(12, 5)}, "lb2": {report(20, 4)}}, 32, 9},
 		{"restart, seen in the old version", reports{"lb1": {report(11, 8)}}, 32, 9},
 		{"restart, seen in the new version", reports{"lb2": {report(25, 3)}}, 32, 9},
 		{"after the restarts", reports{"lb1": {report(12, 9)}, "lb2": {report(26, 4)}}, 34, 11},
 	} {
-		s.collect(stepID{"/shop", 7, 2}, c.reports, s.updated.Add(time.Second))
-		if got := s.figures(); got.Old.Requests != c.old || got.New.Requests != c.new {
+		s.collect(trialID{"/shop", 7, false}, 2, c.reports, s.updated.Add(time.Second))
+		if got := new(s.decide(new(criteria), s.updated)).Figures(); got.Old.Requests != c.old || got.New.Requests != c.new {
 			t.Errorf("%s: got %v, want %d old and %d new requests", c.name, got, c.old, c.new)
 		}
 	}
@@ -139,7 +158,8 @@ func TestProgressDescribesOnlyTheEvaluatedStepAndState(t *testing.T) {
 	s := newSimulation(t, 1)
 	wantProgress := func(requests int64, want string) {
 		t.Helper()
-		f, waiting := s.Progress(s.rollout())
+		p := s.Progress(s.rollout())
+		f, waiting := p.Figures(), p.Waiting
 		if f.Old.Requests+f.New.Requests != requests || waiting != want {
 			t.Errorf("%s: got %v and %q, want %d requests and %q", s.rollout(), f, waiting, requests, want)
 		}
@@ -181,7 +201,7 @@ func TestNothingIsProposedWithoutALeader(t *testing.T) {
 	o.HasLeader = false
 	s.Observe = func() Observation { return o }
 	due := s.evaluate(s.now())
-	if _, waiting := s.Progress(s.rollout()); len(due) != 0 || waiting != "the cluster has no leader" {
+	if waiting := s.Progress(s.rollout()).Waiting; len(due) != 0 || waiting != "the cluster has no leader" {
 		t.Errorf("got %v and %q", due, waiting)
 	}
 }

@@ -37,6 +37,7 @@ func (s *Server) openAdmin() error {
 		Impact:           s.workers.impact,
 		Failed:           s.workers.failedFor,
 		Rollout:          s.describeRollout,
+		Roll:             s.describeRoll,
 		Readiness:        s.workers.readiness,
 		Traffic:          s.trafficHistory,
 		WorkersAt:        s.workersAt,

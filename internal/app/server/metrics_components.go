@@ -123,6 +123,6 @@ var rolloutDesc = prometheus.NewDesc("quorate_rollout_percent", "The new version
 
 func collectRollouts(ch chan<- prometheus.Metric, rollouts []admin.Rollout) {
 	for _, r := range rollouts {
-		ch <- prometheus.MustNewConstMetric(rolloutDesc, prometheus.GaugeValue, float64(r.Percent), strings.ToValidUTF8(r.Context, "?"), strings.ToValidUTF8(r.Alias, "?"), r.State)
+		ch <- prometheus.MustNewConstMetric(rolloutDesc, prometheus.GaugeValue, float64(r.Share()), strings.ToValidUTF8(r.Context, "?"), strings.ToValidUTF8(r.Alias, "?"), r.State)
 	}
 }

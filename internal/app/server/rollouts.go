@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -37,6 +36,7 @@ func (s *Server) observeRollouts() rollout.Observation {
 		Outcomes:  map[string][]errorrate.Step{},
 		HasLeader: s.replica.HasLeader(),
 		Failed:    view.FailedByPath(),
+		Unproven:  view.UnprovenByPath(),
 		IsWarming: func(r fsm.JVMRoute, p fsm.Path) bool {
 			return view.Table.SlowStart(r, time.Now().UnixMilli())[string(p)] > 0
 		},
@@ -49,8 +49,10 @@ func (s *Server) observeRollouts() rollout.Observation {
 
 // describeRollout describes a rollout of st, with the figures of its current step.
 func (s *Server) describeRollout(st *fsm.State, r *fsm.Rollout) admin.Rollout {
-	figures, waiting := s.rollouts.Progress(r)
-	out := stateview.RolloutOf(st, r, figures)
-	out.Waiting = cmp.Or(out.Waiting, waiting)
-	return out
+	return stateview.RolloutOf(st, r, s.rollouts.Progress(r))
+}
+
+// describeRoll describes a rolling deployment, with the judgement of its updated workers.
+func (s *Server) describeRoll(r *fsm.Roll) admin.Roll {
+	return stateview.RollOf(r, s.rollouts.Verdict(r))
 }

@@ -65,6 +65,9 @@ func (s *Server) statusInput() *clusterstatus.Input {
 	}
 	in.Deployed = clusterstatus.CountDeployed(in.Table.Nodes(), s.deployCounts.Load())
 	s.deployCounts.Store(in.Deployed)
+	for _, r := range in.State.Rolls() {
+		in.Rolls = append(in.Rolls, s.describeRoll(r))
+	}
 	for _, r := range in.State.Rollouts() {
 		in.Rollouts = append(in.Rollouts, s.describeRollout(in.State, r))
 	}

@@ -1,36 +1,39 @@
 package stateview
 
 import (
+	"cmp"
+	"math"
 	"slices"
 	"time"
 
 	"github.com/quorate/quorate/admin"
 	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/rollout"
 	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/errorrate"
 	"github.com/quorate/quorate/internal/base/textfmt"
 )
 
 // RolloutsOf lists the rollouts of a state, which has no figures for a step in progress.
 func RolloutsOf(s *fsm.State) (list []admin.Rollout) {
 	for _, r := range s.Rollouts() {
-		var figures fsm.Figures
+		var p rollout.Progress
 		if !r.IsAnalyzed() {
-			figures = r.Figures
+			p.Verdict = rollout.VerdictOf(r)
 		}
-		list = append(list, RolloutOf(s, r, figures))
+		list = append(list, RolloutOf(s, r, p))
 	}
 	return list
 }
 
-// RolloutOf describes a rollout of s with the given figures.
-func RolloutOf(s *fsm.State, r *fsm.Rollout, f fsm.Figures) admin.Rollout {
+// RolloutOf describes a rollout of s with what a replica knows about its progress.
+func RolloutOf(s *fsm.State, r *fsm.Rollout, progress rollout.Progress) admin.Rollout {
 	p := r.Plan
 	out := admin.Rollout{ID: r.ID, Context: string(r.Path), Alias: r.Alias, Application: appid.OfRollout(s, r).String(), Balancer: r.Balancer, Target: r.Target(),
 		State: r.State.String(), Percent: r.Percent(), Step: r.Step, Manual: r.Manual, Since: time.UnixMilli(r.Since).UTC(), By: r.By, Reason: r.Reason,
 		RolloutPlan: admin.RolloutPlan{Steps: p.Steps, Interval: new(float64(p.Interval) / 1000), MinRequests: &p.MinRequests, MaxErrorIncrease: new(float64(p.MaxErrorIncrease) / 1e6),
 			OnFailure: new(p.OnFailure()), PreviewClients: append([]string{}, p.PreviewClients...), PreviewCookie: &p.PreviewCookie},
-		New: admin.RolloutVersion{Workers: []string{}, Requests: f.New.Requests, Failures: f.New.Failures},
-		Old: admin.RolloutVersion{Workers: []string{}, Requests: f.Old.Requests, Failures: f.Old.Failures},
+		New: versionOf(progress.New), Old: versionOf(progress.Old), Waiting: progress.Waiting, Doubt: cmp.Or(progress.Harm, progress.Doubt),
 	}
 	for _, n := range LiveNodes(s) {
 		switch {
@@ -43,8 +46,28 @@ func RolloutOf(s *fsm.State, r *fsm.Rollout, f fsm.Figures) admin.Rollout {
 	}
 	slices.SortFunc(out.New.Workers, textfmt.Natural)
 	slices.SortFunc(out.Old.Workers, textfmt.Natural)
-	if r.State == fsm.RolloutComplete && !s.HasAvailableWorker(r, fsm.NewVersion, nil) {
+	if r.Deadline != 0 && r.IsAnalyzed() {
+		out.Deadline = new(time.UnixMilli(r.Deadline).UTC())
+	}
+	hasNew, hasOld := s.HasAvailableWorker(r, fsm.NewVersion, progress.Failed), s.HasAvailableWorker(r, fsm.OldVersion, progress.Failed)
+	switch {
+	case out.Percent > 0 && !hasNew && hasOld:
+		out.ActualPercent = new(0)
+	case out.Percent > 0 && out.Percent < 100 && hasNew && !hasOld:
+		out.ActualPercent = new(100)
+	}
+	switch {
+	case hasNew:
+	case r.State == fsm.RolloutComplete:
 		out.Waiting = "no worker of " + r.Target() + " is available, so new sessions go to the old version"
+	case r.IsAnalyzed():
+		out.Waiting = cmp.Or(out.Waiting, rollout.DescribeHolds(s, r))
 	}
 	return out
+}
+
+func versionOf(t errorrate.Tally) admin.RolloutVersion {
+	round := func(n float64) int64 { return int64(math.Round(n)) }
+	return admin.RolloutVersion{Workers: []string{}, Requests: round(t.Requests), Failures: round(t.Failures),
+		ClientErrors: round(t.ClientErrors), Slow: round(t.Slow), Hung: round(t.Hung), Diverted: round(t.Diverted)}
 }

@@ -18,7 +18,7 @@ import (
 func WorkersOf(table *route.Table, index uint64, at time.Time) admin.Workers {
 	s := table.State()
 	out := admin.Workers{Index: index, Workers: []admin.Worker{}, Applications: ApplicationsOf(s), AwayWeights: AwayWeightsOf(s)}
-	out.Outages, out.Rollouts = OutagesOf(s), RolloutsOf(s)
+	out.Outages, out.Rollouts, out.Rolls = OutagesOf(s), RolloutsOf(s), RollsOf(s)
 	out.VacantHosts = VacantHostsOf(table)
 	out.Shortages = ShortagesOf(s, func(n *fsm.Node, _ int, _ *fsm.Context) bool { return table.Standing(n.Route, at.UnixMilli()).Usable })
 	for _, n := range LiveNodes(s) {

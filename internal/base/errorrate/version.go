@@ -3,39 +3,46 @@ package errorrate
 // Buckets is the number of groups into which clients are hashed.
 const Buckets = 32
 
-// A Version holds the outcomes of the requests to one version of an application in a rollout.
+// A Version holds the outcomes of the requests to one version of an application in a rollout or a
+// rolling deployment.
 type Version struct {
 	// Drawn counts the requests whose version was drawn at random, so that no client could choose it.
-	Drawn Counts `json:"drawn"`
+	Drawn Tally `json:"drawn"`
 	// All other requests are counted twice: by the hash of the client's address, and by that of the session.
-	ByAddress [Buckets]Counts `json:"by_address"`
-	BySession [Buckets]Counts `json:"by_session"`
+	ByAddress [Buckets]Tally `json:"by_address"`
+	BySession [Buckets]Tally `json:"by_session"`
 }
 
 // Add adds the counts of o to v, with the weight k.
-func (v *Version) Add(o *Version, k float64) {
-	v.Drawn = v.Drawn.Plus(o.Drawn.Times(k))
+func (v *Version) Add(o *Version, k float64) { v.combine(1, o, k) }
+
+// Blend weights the counts of v with k, and adds those of o.
+func (v *Version) Blend(k float64, o *Version) { v.combine(k, o, 1) }
+
+func (v *Version) combine(own float64, o *Version, other float64) {
+	v.Drawn.combine(own, &o.Drawn, other)
 	for i := range Buckets {
-		v.ByAddress[i] = v.ByAddress[i].Plus(o.ByAddress[i].Times(k))
-		v.BySession[i] = v.BySession[i].Plus(o.BySession[i].Times(k))
+		v.ByAddress[i].combine(own, &o.ByAddress[i], other)
+		v.BySession[i].combine(own, &o.BySession[i], other)
 	}
 }
 
 // Others returns the outcomes of the requests whose version was not drawn.
-func (v *Version) Others() (sum Counts) {
-	for _, c := range v.ByAddress {
-		sum = sum.Plus(c)
+func (v *Version) Others() (sum Tally) {
+	for i := range v.ByAddress {
+		sum.combine(1, &v.ByAddress[i], 1)
 	}
 	return sum
 }
 
 // All returns the outcomes of all requests.
-func (v *Version) All() Counts { return v.Drawn.Plus(v.Others()) }
+func (v *Version) All() Tally { return v.Drawn.Plus(v.Others()) }
 
-// A Step holds one replica's outcomes since a step of a rollout started.
+// A Step holds one replica's outcomes since a step of a rollout, or a rolling deployment, started.
 type Step struct {
 	Context string  `json:"context"`
-	Rollout int64   `json:"rollout"` // the rollout's ID
+	Rollout int64   `json:"rollout"` // the rollout's ID, or the run of a rolling deployment
+	IsRoll  bool    `json:"is_roll,omitempty"`
 	Number  int     `json:"number"`
 	Old     Version `json:"old"`
 	New     Version `json:"new"`

@@ -193,7 +193,7 @@ var kinds = []Kind{
 		"Read the application's log on that worker.",
 		"An ejected worker returns automatically. Ejection requires `outlier_detection` in `shared.applications` and affects only new sessions. To move existing sessions too, run `quorate hold WORKER --context PATH`.", "health-checks.md#outlier-detection"},
 	{RolledBack, Warning, false,
-		"quorate has rolled back a rollout, because the new version failed too many requests or lost its workers. New sessions go to the old version.",
+		"quorate has rolled back a rollout, because the new version harmed its users, lost its workers or missed its deadline. New sessions go to the old version.",
 		"Run `quorate rollout status` for the figures, and read the application's log on the new version's workers.",
 		"Then start another rollout with a corrected version, or run `quorate rollout finish PATH`.", "deploying.md#roll-back"},
 	{FloatingIPConflict, Error, false,

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/quorate/quorate/fsm"
 	"github.com/quorate/quorate/internal/base/errorrate"
@@ -32,15 +34,15 @@ func (w *fixture) stepOutcomes(t *testing.T) *errorrate.Step {
 
 func TestRolloutCountsOutcomesPerStep(t *testing.T) {
 	w := startRollout(t, 1)
-	want := func(when string, step int, old, new errorrate.Counts) {
+	want := func(when string, step int, old, new errorrate.Tally) {
 		t.Helper()
 		got := w.stepOutcomes(t)
 		if got.Context != "/shop" || got.Rollout != w.state.Rollout("/shop").ID || got.Number != step || got.Old.All() != old || got.New.All() != new {
 			t.Errorf("%s: step %d has %v and %v, want step %d with %v and %v", when, got.Number, got.Old.All(), got.New.All(), step, old, new)
 		}
 	}
-	var none errorrate.Counts
-	old, new := errorrate.Counts{Requests: 3, Failures: 1}, errorrate.Counts{Requests: 1, Failures: 1}
+	var none errorrate.Tally
+	old, new := errorrate.Tally{Requests: 3, Failures: 1}, errorrate.Tally{Requests: 1, Failures: 1}
 	traffic := func() {
 		for _, failed := range []bool{false, true, false} {
 			w.complete(pathRequest("/shop", "JSESSIONID=a.w2"), failed)
@@ -81,7 +83,7 @@ func TestOnlyFirstAttemptsWithAFreeChoiceCountAsDrawn(t *testing.T) {
 		"lost session":   {func(_ *fixture, f *Request) { f.Cookies = []string{"JSESSIONID=a.gone"} }, 0},
 		"second attempt": {func(w *fixture, f *Request) { f.Avoid(w.table.Node("w3")) }, 0},
 		"no worker of the drawn version": {func(w *fixture, _ *Request) {
-			w.table.rollouts.byPath["/shop"][0].step.owed.Store(1 << 30)
+			w.table.trials.byPath["/shop"][0].counters.owed.Store(1 << 30)
 			w.apply(t, statusCommand("w1", -1))
 		}, 0},
 	} {
@@ -104,7 +106,7 @@ func TestDrawMakesUpForEarlierDraws(t *testing.T) {
 	}{{16_001, 16_001 - 95, "w1"}, {-843, -843 + 5, "w2"}} {
 		w := startRollout(t, 1)
 		w.act(t, fsm.RolloutPromote)
-		owed := &w.table.rollouts.byPath["/shop"][0].step.owed
+		owed := &w.table.trials.byPath["/shop"][0].counters.owed
 		for range 50 {
 			owed.Store(c.owed)
 			if d := w.complete(pathRequest("/shop"), false); d.Node.Route != c.want || owed.Load() != c.wantOwed {
@@ -133,16 +135,16 @@ func TestOutcomesAreGroupedByClientNetworkAndBySession(t *testing.T) {
 			f.Client = netip.MustParseAddr(fmt.Sprintf(c.address, i))
 			w.complete(f, false)
 		}
-		got, all := w.stepOutcomes(t).Old, errorrate.Counts{Requests: 20}
+		got, all := w.stepOutcomes(t).Old, errorrate.Tally{Requests: 20}
 		if slices.Contains(got.ByAddress[:], all) == c.addresses || slices.Contains(got.BySession[:], all) == c.sessions {
 			t.Errorf("%+v: got %v and %v", c, got.ByAddress, got.BySession)
 		}
 	}
 }
 
-func TestVersionCookieIsSetOnlyWhileBothVersionsGetSessions(t *testing.T) {
+func TestVersionCookieIsSetUntilTheLastStep(t *testing.T) {
 	w := startRollout(t, 1)
-	for _, want := range []string{"", "Max-Age=300; Path=/; HttpOnly; Secure\n", ""} {
+	for _, want := range []string{"Max-Age=300; Path=/; HttpOnly; Secure\n", "Max-Age=300; Path=/; HttpOnly; Secure\n", ""} {
 		f := pathRequest("/shop")
 		f.HTTPS = true
 		d := Decide(w.table, f)
@@ -182,4 +184,94 @@ func TestRolloutIgnoresOtherHosts(t *testing.T) {
 	r := fsm.Rollout{Path: "/shop", Alias: "a.example", Balancer: "mycluster", NewWorkers: []fsm.JVMRoute{"w1", "w3"}, Plan: fsm.RolloutPlan{Steps: []int{100}}}
 	w.apply(t, r.Command(fsm.RolloutStart, fsm.Figures{}))
 	w.checkOutcomes(t, map[string]string{"a.example/shop": "w2", "b.example/shop": "w3"})
+}
+
+// timed routes a request of the session on a worker, and records its status after the given time.
+func (w *fixture) timed(worker string, took time.Duration, status int) {
+	d := Decide(w.table, pathRequest("/shop", "JSESSIONID=a."+worker))
+	d.Begin()
+	<-time.After(took)
+	d.RecordStatus(status)
+	d.End()
+}
+
+func TestTrialClassifiesRequestsByTheOldVersionsPace(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := startRollout(t, 1)
+		w.timed("w1", 5*time.Second, 200) // nothing is known about the old version yet
+		for range minUsual {
+			w.timed("w2", 100*time.Millisecond, 200)
+		}
+		w.stepOutcomes(t)
+		w.act(t, fsm.RolloutPromote) // what is usual outlasts the step
+		w.timed("w1", 384*time.Millisecond, 404)
+		w.timed("w1", 385*time.Millisecond, 200)
+
+		hung, abandoned := Decide(w.table, pathRequest("/shop", "beta=1")), Decide(w.table, pathRequest("/shop", "beta=1"))
+		hung.Begin()
+		abandoned.Begin()
+		abandoned.End()
+		<-time.After(minHang - time.Millisecond)
+		want := errorrate.Tally{Requests: 2, ClientErrors: 1, Slow: 1}
+		if got := w.stepOutcomes(t).New.All(); got != want {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+		<-time.After(time.Millisecond)
+		w.stepOutcomes(t)
+		hung.Record(true)
+		want = errorrate.Tally{Requests: 3, Failures: 1, ClientErrors: 1, Slow: 2, Hung: 1}
+		if got := w.stepOutcomes(t).New.All(); got != want {
+			t.Errorf("after the hang: got %+v, want %+v", got, want)
+		}
+	})
+}
+
+func TestFullNewVersionDivertsNewSessionsAndCountsRejections(t *testing.T) {
+	w := startRollout(t, 1)
+	w.act(t, fsm.RolloutPromote)
+	w.act(t, fsm.RolloutPromote)
+	decide := func(cookies ...string) Decision {
+		f := pathRequest("/shop", cookies...)
+		f.IsFull = func(n *Node, _ *Context) bool { return n.Route == "w1" }
+		return Decide(w.table, f)
+	}
+	visitor, tester, session := decide(), decide("beta=1"), decide("JSESSIONID=a.w1")
+	if visitor.Node.Route != "w2" || tester.Node.Route != "w1" || session.Node.Route != "w1" {
+		t.Fatalf("got %s, %s and %s", visitor.Node.Route, tester.Node.Route, session.Node.Route)
+	}
+	visitor.Begin()
+	visitor.RecordStatus(200)
+	session.RecordRejection()
+	got := w.stepOutcomes(t)
+	if got.New.All() != (errorrate.Tally{Requests: 1, Failures: 1, Diverted: 1}) || got.Old.All() != (errorrate.Tally{Requests: 1}) {
+		t.Errorf("got %+v and %+v", got.New.All(), got.Old.All())
+	}
+	w.act(t, fsm.RolloutPromote)
+	if got := decide().Node.Route; got != "w1" {
+		t.Errorf("after the completion: got %s", got)
+	}
+}
+
+func TestRollCountsOutcomesByTheStageOfTheWorker(t *testing.T) {
+	w := newFixture()
+	r := fsm.Roll{Path: "/shop", Run: 7}
+	for i, stage := range []fsm.RollStage{fsm.RollUpdated, fsm.RollUpdating, fsm.RollDraining, fsm.RollPending} {
+		w.start(t, i+1, "localhost", 100, "/shop", "/api")
+		r.Workers = append(r.Workers, fsm.RollWorker{Route: fsm.JVMRoute(fmt.Sprint("w", i+1)), Port: 1, Stage: stage})
+	}
+	w.start(t, 5, "localhost", 100, "/shop") // takes no part
+	w.apply(t, r.StartCommand(0))
+	for range 5 {
+		w.complete(pathRequest("/shop"), true)
+		w.complete(pathRequest("/api"), true)
+	}
+	got := w.stepOutcomes(t)
+	if !got.IsRoll || got.Rollout != 7 || got.New.Drawn.Failures != 1 || got.Old.All().Failures != 2 {
+		t.Errorf("got %+v and %+v", got.New.All(), got.Old.All())
+	}
+	r.Failure = "stopped"
+	w.apply(t, r.UpdateCommand())
+	if got := w.table.RolloutOutcomes(); got != nil {
+		t.Errorf("a stopped deployment has outcomes")
+	}
 }

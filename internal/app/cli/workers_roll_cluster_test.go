@@ -1,0 +1,78 @@
+package cli
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+
+	"github.com/quorate/quorate/admin"
+)
+
+// releasedMarker returns the reason with which release 0.4.0 drains a worker in a roll.
+func releasedMarker(path, next string) string {
+	return `workers roll of "` + path + `" (run 42, continue with --resume), address "10.0.0.1" port 8009, next "` + next + `"`
+}
+
+// A replica without a quorum can still list a run that has ended, so its status alone proves nothing.
+func TestRollDryRunNeedsQuorumIfAllWorkersAreDrained(t *testing.T) {
+	t.Parallel()
+	var status admin.Status
+	status.Workers.Holds = []admin.Intent{{Route: "w1", Hold: admin.Hold{Mode: "drain", Reason: releasedMarker("/shop", "")}}}
+	stale := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		switch {
+		case r.Method != http.MethodGet:
+			http.Error(w, `{"code": "no_quorum", "detail": "the cluster has no leader"}`, http.StatusServiceUnavailable)
+		case r.URL.Path == admin.GetStatus.Path:
+			json.NewEncoder(w).Encode(status)
+		default:
+			json.NewEncoder(w).Encode(admin.Workers{Workers: []admin.Worker{}})
+		}
+	}))
+	defer stale.Close()
+	runOffline("workers roll --context /shop --resume --dry-run --addr "+stale.Listener.Addr().String()+" -- true").want(t, 1, "no leader")
+}
+
+func TestFailedRollReportsADrainOnlyIfItMayHaveBeenApplied(t *testing.T) {
+	t.Parallel()
+	for code, advice := range map[string]string{"no_quorum": "Nothing was changed", "outcome_unknown": "Still drained: w1"} {
+		var attempts atomic.Int64
+		replica := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			switch {
+			case r.URL.Path == admin.ListWorkers.Path:
+				json.NewEncoder(w).Encode(admin.Workers{Workers: []admin.Worker{{Route: "w1", Contexts: []admin.Context{{Path: "/shop"}}}}})
+			case r.Method == http.MethodGet:
+				fmt.Fprint(w, "{}")
+			case attempts.Add(1) == 1:
+				http.Error(w, `{"code": "`+code+`", "detail": "no leader"}`, http.StatusServiceUnavailable)
+			default:
+				http.Error(w, `{"code": "refused", "detail": "the last worker"}`, http.StatusConflict)
+			}
+		}))
+		defer replica.Close()
+		runOffline("workers roll --context /shop --addr "+replica.Listener.Addr().String()+" -- true").want(t, 1, "no leader; retrying", advice)
+	}
+}
+
+func TestOnlyTheContentOfArchivesIdentifiesAVersion(t *testing.T) {
+	dir := t.TempDir()
+	digestOf := func(script, war string) string {
+		command := []string{"sh", filepath.Join(dir, "deploy.sh"), filepath.Join(dir, "shop.war"), dir, "absent"}
+		for i, content := range []string{script, war} {
+			if err := os.WriteFile(command[i+1], []byte(content), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		_, archives := (&rollScript{command: command}).digests()
+		return archives
+	}
+	first := digestOf("scp", "PK\x00a")
+	if first == "" || digestOf("rsync", "PK\x00a") != first || digestOf("scp", "PK\x00b") == first || digestOf("scp", "text") != "" {
+		t.Errorf("the digest %q does not follow the archive alone", first)
+	}
+}

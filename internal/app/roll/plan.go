@@ -1,0 +1,250 @@
+package roll
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// A worker takes part in the deployment.
+type worker struct {
+	admin.RollWorker
+	reason string    // of the drain or hold that the deployment has set on it, or "" if there is none
+	began  time.Time // when it was drained
+	served []service // the applications that accepted new sessions on it before that
+}
+
+func namesOf(workers []*worker) (names []string) {
+	for _, w := range workers {
+		names = append(names, w.Route)
+	}
+	return names
+}
+
+// all returns the workers in natural order.
+func (d *Deployment) all() []*worker {
+	return slices.SortedFunc(maps.Values(d.workers), func(a, b *worker) int { return textfmt.Natural(a.Route, b.Route) })
+}
+
+// inStage returns the workers in one of the stages, in natural order.
+func (d *Deployment) inStage(stages ...string) []*worker {
+	return slices.DeleteFunc(d.all(), func(w *worker) bool { return !slices.Contains(stages, w.Stage) })
+}
+
+// withdrawn returns the workers that the deployment has drained or held.
+func (d *Deployment) withdrawn() []*worker { return d.inStage(admin.RollDraining, admin.RollUpdating) }
+
+func (d *Deployment) path() string { return string(d.Application.Path) }
+
+// targetOf returns what the deployment drains on a worker.
+func (d *Deployment) targetOf(w *worker) Target {
+	if d.OnlyContext {
+		return Target{w.Route, d.path(), w.Alias}
+	}
+	return Target{Worker: w.Route}
+}
+
+// A SelectorError means that Options.Application matches several applications.
+type SelectorError struct{ error }
+
+func (e SelectorError) Unwrap() error { return e.error }
+
+// ErrNoWorker means that no worker has the application.
+var ErrNoWorker = errors.New("no worker has the application")
+
+// plan finds the workers, and the progress of an earlier run. It changes nothing.
+func (d *Deployment) plan(ctx context.Context) (*snapshot, error) {
+	s, err := d.snapshot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	holds, err := d.Cluster.Holds(ctx)
+	if err != nil {
+		return nil, err
+	}
+	d.workers, d.hosts = map[string]*worker{}, nil
+	if err := d.loadProgress(ctx, s, holds); err != nil {
+		return nil, err
+	}
+	if _, err := d.addWorkers(s); err != nil {
+		return nil, err
+	}
+	for _, name := range d.Workers {
+		if d.workers[name] == nil {
+			return nil, fmt.Errorf("--worker: %q is not a worker of %s", name, d.Application)
+		}
+	}
+	switch {
+	case len(d.workers) == 0 && d.Domain != "":
+		return nil, fmt.Errorf("no worker in the domain %q has %s", d.Domain, d.Application)
+	case len(d.workers) == 0:
+		return nil, ErrNoWorker
+	}
+	d.hosts = d.findHosts(s)
+	pending := d.inStage(admin.RollPending)
+	return s, cmp.Or(d.checkHolds(pending, holds), d.checkRollouts(s, pending), d.checkSubstitutes(s, pending))
+}
+
+// selectFrom returns the workers that the options select.
+func (d *Deployment) selectFrom(s *snapshot) ([]*admin.Worker, error) {
+	selected := slices.DeleteFunc(slices.Collect(maps.Values(s.byName)), func(w *admin.Worker) bool {
+		return d.Domain != "" && w.Domain != d.Domain || d.Workers != nil && !slices.Contains(d.Workers, w.Route)
+	})
+	selected = slices.DeleteFunc(selected, func(w *admin.Worker) bool { return !d.isOfSameSite(w) })
+	deployments := deploymentsAt(d.path(), selected...)
+	if d.Application.Host != "" || !s.AnyHost {
+		var err error
+		deployments, err = d.Application.Select(deployments)
+		if err != nil {
+			return nil, SelectorError{fmt.Errorf("--context: %w", err)}
+		}
+	}
+	serves := map[string]bool{}
+	for _, x := range deployments {
+		serves[string(x.Worker)] = true
+	}
+	return slices.DeleteFunc(selected, func(w *admin.Worker) bool { return !serves[w.Route] }), nil
+}
+
+// addWorkers adds the selected workers that are new to the deployment, and returns them.
+func (d *Deployment) addWorkers(s *snapshot) (added []*worker, err error) {
+	selected, err := d.selectFrom(s)
+	for _, x := range selected {
+		if d.workers[x.Route] == nil {
+			d.workers[x.Route] = d.newWorker(x, admin.RollPending)
+			added = append(added, d.workers[x.Route])
+		}
+	}
+	return added, err
+}
+
+// isOfSameSite reports whether a worker has one of the identities that the application had at the start.
+// The selector can match another site later, for example while the workers of its own are away.
+func (d *Deployment) isOfSameSite(w *admin.Worker) bool {
+	c := contextOf(w, d.path(), d.aliasOn(w))
+	return d.hosts == nil || c != nil && d.hosts[c.Host]
+}
+
+// findHosts returns the host names in the identities of the workers' application.
+func (d *Deployment) findHosts(s *snapshot) map[string]bool {
+	hosts := map[string]bool{}
+	for _, w := range d.workers {
+		if c := contextOf(s.byName[w.Route], d.path(), w.Alias); c != nil {
+			hosts[c.Host] = true
+		}
+	}
+	return hosts
+}
+
+func (d *Deployment) newWorker(x *admin.Worker, stage string) *worker {
+	return &worker{RollWorker: admin.RollWorker{Route: x.Route, Host: strings.Trim(x.Host, "[]"), Port: x.Port, Alias: d.aliasOn(x), Stage: stage}}
+}
+
+// aliasOn returns the alias that tells the application from others at the same path of w, or "".
+func (d *Deployment) aliasOn(w *admin.Worker) string {
+	all := deploymentsAt(d.path(), w)
+	selected, _ := d.Application.Select(all) // one worker is never ambiguous
+	switch {
+	case len(all) > 1 && len(selected) == 1:
+		return selected[0].Aliases[0]
+	case len(all) > 0 && len(selected) == 0: // an earlier run has undeployed the application
+		return d.Application.Host
+	}
+	return ""
+}
+
+// isSameApplication reports whether an earlier run with the given worker was for the application of this
+// one. The two can have different selectors for it.
+func (d *Deployment) isSameApplication(other appid.ID, worker string, s *snapshot) bool {
+	if other == d.Application || other.Path != d.Application.Path {
+		return other == d.Application
+	}
+	w := s.byName[worker]
+	if contextOf(w, d.path(), "") == nil {
+		return other.Host == "" || d.Application.Host == ""
+	}
+	return slices.ContainsFunc(w.Contexts, func(c admin.Context) bool {
+		return d.Application.Selects(c.Aliases, fsm.Path(c.Path)) && other.Selects(c.Aliases, fsm.Path(c.Path))
+	})
+}
+
+// checkHolds returns an error if the release after an update would end an operator's drain or hold.
+func (d *Deployment) checkHolds(pending []*worker, holds []admin.Intent) error {
+	for _, h := range holds {
+		w := d.workers[h.Route]
+		if w != nil && h.Context == d.targetOf(w).Context && slices.Contains(pending, w) {
+			return textfmt.WithHint(fmt.Errorf("%s is out of service: %s", w.Route, describeHold(&h.Hold)), "Release it, or select the other workers with --worker")
+		}
+	}
+	return nil
+}
+
+func describeHold(h *admin.Hold) string {
+	verb := "drained"
+	if h.Mode == "hold" {
+		verb = "held"
+	}
+	return strings.Join(textfmt.NonEmpty(verb+" by "+cmp.Or(h.By, "an operator"), h.Reason), ": ")
+}
+
+// checkRollouts returns an error if the deployment would overwrite the version that a rollout can return to.
+func (d *Deployment) checkRollouts(s *snapshot, pending []*worker) error {
+	for _, r := range s.Rollouts {
+		if r.Context != d.path() || r.State == "rolled_back" {
+			continue
+		}
+		for _, w := range pending {
+			c := contextOf(s.byName[w.Route], d.path(), w.Alias)
+			if c != nil && slices.Contains(r.Old.Workers, w.Route) && (r.Alias == "" || slices.Contains(c.Aliases, r.Alias)) {
+				return textfmt.WithHint(fmt.Errorf("%s has the old version in the rollout of %s, which a rollback needs", w.Route, r.Name()),
+					"Finish the rollout first, or select the workers of its new version with --domain or --worker")
+			}
+		}
+	}
+	return nil
+}
+
+// checkSubstitutes returns an error if another application of a worker has too few workers for --keep, so
+// that the deployment does not stop halfway.
+func (d *Deployment) checkSubstitutes(s *snapshot, pending []*worker) error {
+	exists := func(*admin.Worker, *admin.Context) bool { return true }
+	for _, w := range pending {
+		for _, x := range s.servicesOf(d.targetOf(w), accepts) {
+			if x.Path == d.path() || slices.Contains(d.Expendable, x.Path) {
+				continue
+			}
+			if n := s.count(&x, w.Route, d.Keep, exists); n < d.Keep {
+				return textfmt.WithHint(fmt.Errorf("without %s, %s would have %s, and must keep %d", w.Route, &x, textfmt.Plural(n, "worker", "workers"), d.Keep),
+					"To accept that, add --allow-outage "+textfmt.Word(x.Path)+". If the command does not restart the workers, add --only-context")
+			}
+		}
+	}
+	return nil
+}
+
+// queue returns the workers that are left, in order. Those that are already out of service or broken come
+// first, because taking them costs nothing. Pending ones that are not registered are omitted.
+func (d *Deployment) queue(s *snapshot) []*worker {
+	var broken, working []*worker
+	for _, w := range d.inStage(admin.RollPending) {
+		x := s.byName[w.Route]
+		switch c := contextOf(x, d.path(), w.Alias); {
+		case x == nil:
+		case fault(x, c) != "" || c.Health != nil:
+			broken = append(broken, w)
+		default:
+			working = append(working, w)
+		}
+	}
+	return slices.Concat(d.withdrawn(), broken, working)
+}

@@ -1,0 +1,128 @@
+package roll
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/appid"
+)
+
+// A snapshot is the list of workers at one moment.
+type snapshot struct {
+	admin.Workers
+	byName map[string]*admin.Worker
+}
+
+func newSnapshot(list admin.Workers) *snapshot {
+	s := &snapshot{list, map[string]*admin.Worker{}}
+	for i := range list.Workers {
+		if w := &list.Workers[i]; !w.Provisional {
+			s.byName[w.Route] = w
+		}
+	}
+	return s
+}
+
+// contextOf returns the context of a worker with a path and, unless that is "", an alias. The worker can be nil.
+func contextOf(w *admin.Worker, path, alias string) *admin.Context {
+	if w == nil {
+		return nil
+	}
+	for i := range w.Contexts {
+		if c := &w.Contexts[i]; c.Path == path && (alias == "" || slices.Contains(c.Aliases, alias)) {
+			return c
+		}
+	}
+	return nil
+}
+
+const enabled = "ENABLED"
+
+// fault returns why a context does not work, or "". Drains and holds do not count. Either argument can be nil.
+func fault(w *admin.Worker, c *admin.Context) string {
+	switch {
+	case w == nil:
+		return "the worker is not registered"
+	case len(w.Reachable) > 0 && !slices.Contains(slices.Collect(maps.Values(w.Reachable)), true):
+		return "the worker is unreachable"
+	case w.Load < 0:
+		return "the worker reports that it is out of service"
+	case c == nil:
+		return "it is not deployed"
+	case c.Status != enabled:
+		return "its status is " + c.Status
+	case c.Health != nil && c.Health.State == "failing" && !c.Health.Available:
+		return "it fails its health check: " + c.Health.Reason
+	}
+	return ""
+}
+
+// accepts reports whether a context works and accepts new sessions.
+func accepts(w *admin.Worker, c *admin.Context) bool {
+	return fault(w, c) == "" && w.Usable && c.Effective == enabled && (c.Health == nil || c.Health.Available)
+}
+
+// A service is an application that a worker serves.
+type service struct {
+	admin.Context
+	balancer string
+}
+
+func (x *service) String() string { return x.Host + x.Path }
+
+// on returns the context of w that serves the same requests as x, or nil.
+func (s *snapshot) on(w *admin.Worker, x *service) *admin.Context {
+	if w == nil || w.Balancer != x.balancer {
+		return nil
+	}
+	hosts := fsm.DistinctAliases(x.Aliases, "")
+	isHost := func(alias string) bool { return alias == "*" || slices.Contains(hosts, alias) }
+	for i := range w.Contexts {
+		c := &w.Contexts[i]
+		if c.Path == x.Path && (s.AnyHost || slices.Contains(hosts, "*") || c.Host == x.Host || slices.ContainsFunc(c.Aliases, isHost)) {
+			return c
+		}
+	}
+	return nil
+}
+
+// count returns the number of workers other than the given one on which x meets a condition, up to a limit.
+func (s *snapshot) count(x *service, except string, limit int, isCounted func(*admin.Worker, *admin.Context) bool) (n int) {
+	for _, w := range s.byName {
+		if c := s.on(w, x); c != nil && w.Route != except && isCounted(w, c) {
+			n++
+		}
+		if n == limit {
+			break
+		}
+	}
+	return n
+}
+
+// servicesOf returns the applications of a target that meet a condition.
+func (s *snapshot) servicesOf(t Target, isCounted func(*admin.Worker, *admin.Context) bool) (list []service) {
+	w := s.byName[t.Worker]
+	if w == nil {
+		return nil
+	}
+	for i := range w.Contexts {
+		if c := &w.Contexts[i]; (t.Context == "" || c == contextOf(w, t.Context, t.Alias)) && isCounted(w, c) {
+			list = append(list, service{*c, w.Balancer})
+		}
+	}
+	return list
+}
+
+// deploymentsAt lists the virtual hosts of the workers that have a context at path.
+func deploymentsAt(path string, workers ...*admin.Worker) (list []appid.Deployment) {
+	for _, w := range workers {
+		for _, c := range w.Contexts {
+			if c.Path == path {
+				list = append(list, appid.Deployment{Worker: fsm.JVMRoute(w.Route), Address: w.Host, Aliases: c.Aliases})
+			}
+		}
+	}
+	return list
+}

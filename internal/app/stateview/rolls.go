@@ -1,0 +1,42 @@
+package stateview
+
+import (
+	"slices"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/app/rollout"
+	"github.com/quorate/quorate/internal/base/textfmt"
+)
+
+// RollsOf lists the rolling deployments of a state, which has no judgement of them.
+func RollsOf(s *fsm.State) (list []admin.Roll) {
+	for _, r := range s.Rolls() {
+		list = append(list, RollOf(r, nil))
+	}
+	return list
+}
+
+// RollOf describes a rolling deployment with a judgement, which can be nil.
+func RollOf(r *fsm.Roll, v *rollout.Verdict) admin.Roll {
+	out := admin.Roll{Failure: r.Failure, By: r.By, Since: time.UnixMilli(r.Since).UTC(), Workers: []admin.RollWorker{}, RollPlan: admin.RollPlan{
+		RollKey: admin.RollKey{Context: string(r.Path), Alias: r.Alias, Run: r.Run},
+		Script:  r.Script, Artifacts: r.Artifacts, OnlyContext: r.OnlyContext, Domain: r.Domain, Explicit: r.IsExplicit,
+	}}
+	out.Judged = v != nil
+	if v == nil {
+		v = new(rollout.Verdict)
+	}
+	out.Harm, out.Doubt, out.New, out.Old = v.Harm, v.Doubt, versionOf(v.New), versionOf(v.Old)
+	for _, w := range slices.SortedFunc(slices.Values(r.Workers), func(a, b fsm.RollWorker) int { return textfmt.Natural(string(a.Route), string(b.Route)) }) {
+		out.Workers = append(out.Workers, admin.RollWorker{Route: string(w.Route), Host: w.Host, Port: w.Port, Alias: w.Alias, Stage: w.Stage.String()})
+		switch w.Version() {
+		case fsm.NewVersion:
+			out.New.Workers = append(out.New.Workers, string(w.Route))
+		case fsm.OldVersion:
+			out.Old.Workers = append(out.Old.Workers, string(w.Route))
+		}
+	}
+	return out
+}

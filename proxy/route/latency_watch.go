@@ -1,0 +1,133 @@
+package route
+
+import (
+	"math/bits"
+	"sync/atomic"
+	"time"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+// A latencyWatch times the requests of a trial until their response headers arrive, and classifies them by
+// what is usual for the old version. It takes no locks and does not allocate.
+type latencyWatch struct {
+	epoch time.Time
+	next  atomic.Uint32
+	// slots holds the requests in flight, as packed by packRequest. 0 is a free slot. A request whose slot
+	// is taken is not timed.
+	slots [watchSlots]atomic.Uint64
+	// usual counts the old version's successful requests by the bit length of their time in milliseconds.
+	usual     [24]atomic.Int64
+	slowAbove atomic.Int64 // a time.Duration; 0 until the old version has had enough requests
+}
+
+const (
+	watchSlots = 4096
+	// A request is slow if it takes slowFactor times as long as the old version's median, and at least
+	// minSlowdown longer. The median is rounded up to a power of two milliseconds.
+	slowFactor  = 3
+	minSlowdown = 50 * time.Millisecond
+	minUsual    = 20 // the number of requests from which the median counts
+	// minHang is the time without a response after which a slow request counts as hung.
+	minHang = 10 * time.Second
+)
+
+// A pace is the class of a request's time.
+type pace int
+
+const (
+	paceUsual pace = iota
+	paceSlow
+	paceHung // and already reported by sweep
+)
+
+func newLatencyWatch() *latencyWatch { return &latencyWatch{epoch: time.Now()} }
+
+// The bits of a slot below the start time, which is in milliseconds since the epoch.
+const (
+	slotUsed = 1 << iota
+	slotHung
+	slotDrawn
+	slotNewVersion
+	slotAddressShift = 8
+	slotSessionShift = 16
+	slotTimeShift    = 24
+)
+
+func packRequest(key tallyKey, start time.Duration) uint64 {
+	slot := uint64(start.Milliseconds())<<slotTimeShift | uint64(key.session)<<slotSessionShift | uint64(key.address)<<slotAddressShift | slotUsed
+	if key.drawn {
+		slot |= slotDrawn
+	}
+	if key.version == fsm.NewVersion {
+		slot |= slotNewVersion
+	}
+	return slot
+}
+
+func unpackRequest(slot uint64) (key tallyKey, start time.Duration) {
+	key = tallyKey{newVersionIf(slot&slotNewVersion != 0), slot&slotDrawn != 0, uint8(slot >> slotAddressShift), uint8(slot >> slotSessionShift)}
+	return key, time.Duration(slot>>slotTimeShift) * time.Millisecond
+}
+
+// start begins to time a request. It returns the number of its slot plus one, or 0.
+func (w *latencyWatch) start(key tallyKey) uint16 {
+	i := w.next.Add(1) % watchSlots
+	if !w.slots[i].CompareAndSwap(0, packRequest(key, time.Since(w.epoch))) {
+		return 0
+	}
+	return uint16(i + 1)
+}
+
+// stop frees the slot that start has returned, and clears the argument.
+func (w *latencyWatch) stop(number *uint16, succeeded bool) pace {
+	if *number == 0 {
+		return paceUsual
+	}
+	slot := w.slots[*number-1].Swap(0)
+	*number = 0
+	key, start := unpackRequest(slot)
+	took := time.Since(w.epoch) - start
+	if key.version == fsm.OldVersion && succeeded {
+		w.usual[min(bits.Len64(uint64(took.Milliseconds())), len(w.usual)-1)].Add(1)
+	}
+	switch limit := time.Duration(w.slowAbove.Load()); {
+	case slot&slotHung != 0:
+		return paceHung
+	case limit > 0 && took > limit:
+		return paceSlow
+	}
+	return paceUsual
+}
+
+// sweep updates the limit for slow requests, and calls hung once for each request that hangs.
+func (w *latencyWatch) sweep(hung func(tallyKey)) {
+	limit := w.slowLimit()
+	w.slowAbove.Store(int64(limit))
+	now := time.Since(w.epoch)
+	for i := range w.slots {
+		slot := w.slots[i].Load()
+		if slot == 0 || slot&slotHung != 0 {
+			continue
+		}
+		key, start := unpackRequest(slot)
+		if now-start >= max(minHang, limit) && w.slots[i].CompareAndSwap(slot, slot|slotHung) {
+			hung(key)
+		}
+	}
+}
+
+func (w *latencyWatch) slowLimit() time.Duration {
+	var total, seen int64
+	for i := range w.usual {
+		total += w.usual[i].Load()
+	}
+	for i := range w.usual {
+		seen += w.usual[i].Load()
+		if total >= minUsual && 2*seen >= total {
+			median := time.Millisecond << i
+			return max(slowFactor*median, median+minSlowdown)
+		}
+	}
+	return 0
+}

@@ -1,0 +1,148 @@
+package route
+
+import (
+	"encoding/binary"
+	"net/netip"
+	"slices"
+	"unsafe"
+
+	"github.com/quorate/quorate/fsm"
+	"github.com/quorate/quorate/internal/base/errorrate"
+)
+
+// While an application has a rollout or a rolling deployment, each replica counts what the users of its
+// two versions experience. Other applications pay nothing for that.
+
+// A trial is the comparison of two versions. It has either a rollout or a roll.
+type trial struct {
+	rollout *rollout
+	roll    *fsm.Roll
+	id      int64
+	step    int  // of the rollout
+	isSplit bool // both versions receive new sessions
+
+	counters *stepCounters
+	watch    *latencyWatch // outlasts the steps
+}
+
+// trials holds the trials of a table.
+type trials struct {
+	// The slices from fsm.State, kept to detect changes.
+	rollouts []*fsm.Rollout
+	rolls    []*fsm.Roll
+
+	byPath map[string][]*trial // nil if there are none
+}
+
+func isSameSlice[T any](a, b []T) bool {
+	return len(a) == len(b) && unsafe.SliceData(a) == unsafe.SliceData(b)
+}
+
+// update compiles the trials of s. Each keeps its counters until it starts another step.
+func (all *trials) update(s *fsm.State) {
+	if isSameSlice(s.Rollouts(), all.rollouts) && isSameSlice(s.Rolls(), all.rolls) {
+		return
+	}
+	earlier := all.byPath
+	*all = trials{rollouts: s.Rollouts(), rolls: s.Rolls()}
+	for _, x := range s.Rollouts() {
+		all.add(x.Path, &trial{rollout: compileRollout(x), id: x.ID, step: x.Step, isSplit: x.Percent() > 0 && x.Percent() < 100}, earlier)
+	}
+	for _, x := range s.Rolls() {
+		isPending := func(w fsm.RollWorker) bool { return w.Stage == fsm.RollPending }
+		if x.Failure == "" {
+			all.add(x.Path, &trial{roll: x, id: x.Run, isSplit: slices.ContainsFunc(x.Workers, isPending)}, earlier)
+		}
+	}
+}
+
+func (all *trials) add(path fsm.Path, t *trial, earlier map[string][]*trial) {
+	for _, was := range earlier[string(path)] {
+		if was.id != t.id || (was.roll == nil) != (t.roll == nil) {
+			continue
+		}
+		t.watch = was.watch
+		if was.step == t.step {
+			t.counters = was.counters
+		}
+	}
+	if t.watch == nil {
+		t.watch = newLatencyWatch()
+	}
+	if t.counters == nil {
+		t.counters = new(stepCounters)
+	}
+	if all.byPath == nil {
+		all.byPath = map[string][]*trial{}
+	}
+	all.byPath[string(path)] = append(all.byPath[string(path)], t)
+}
+
+func (t *trial) versionOf(n *Node) fsm.Version {
+	if t.roll != nil {
+		return t.roll.Worker(fsm.JVMRoute(n.Route)).Version()
+	}
+	return t.rollout.VersionOf(n.Record())
+}
+
+// An assignment is the part that a request takes in a trial.
+type assignment struct {
+	trial *trial // nil if the request takes part in none
+	tallyKey
+	setsCookie bool   // the response sets the version cookie
+	diverted   bool   // the new version had no free slot for the request
+	watchSlot  uint16 // see latencyWatch.start
+}
+
+// A tallyKey selects the counters for the outcome of a request.
+type tallyKey struct {
+	version          fsm.Version
+	drawn            bool  // the client had no influence on the version
+	address, session uint8 // the client's buckets, if it had
+}
+
+// join makes the request take part in t.
+func (a *assignment) join(t *trial, e *selection, f *Request) {
+	if e.session.isOnlyRoute {
+		e.clientHash = f.clientHash()
+	}
+	a.trial, a.address, a.session = t, t.bucketOfAddress(f.Client), t.bucket(e.rendezvousKey())
+}
+
+func (t *trial) bucket(hash uint64) uint8 {
+	return uint8(mix(hash, uint64(t.id)) % errorrate.Buckets)
+}
+
+// bucketOfAddress treats an IPv6 /64 as one client, because a host can use any address in it.
+func (t *trial) bucketOfAddress(client netip.Addr) uint8 {
+	b := client.As16()
+	if client.Unmap().Is4() {
+		return t.bucket(binary.BigEndian.Uint64(b[8:]))
+	}
+	return t.bucket(binary.BigEndian.Uint64(b[:8]))
+}
+
+// joinRoll makes the request take part in the rolling deployment that covers d.Context, if there is one.
+func (d *Decision) joinRoll(e *selection, f *Request) {
+	for _, t := range e.table.trials.byPath[d.Path] {
+		if t.roll == nil {
+			continue
+		}
+		w := t.roll.Worker(fsm.JVMRoute(d.Node.Route))
+		if w.Version() != fsm.NoVersion && (w.Alias == "" || e.hasAlias(w.Alias)) {
+			d.assignment.join(t, e, f)
+			d.assignment.drawn = d.newSession && t.isSplit
+			return
+		}
+	}
+}
+
+// hasAlias reports whether one of the virtual hosts that match the request has the alias.
+func (e *selection) hasAlias(alias string) bool {
+	for i := range e.hostGroups {
+		if p := &e.hostGroups[i]; e.filter.admits(p) && slices.Contains(p.aliases.raw, alias) {
+			return true
+		}
+	}
+	return false
+}
