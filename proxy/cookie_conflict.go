@@ -1,14 +1,21 @@
 package proxy
 
 import (
+	"slices"
+
 	"github.com/quorate/quorate/internal/base/bytesconv"
 	"github.com/quorate/quorate/proxy/http1"
 	"github.com/quorate/quorate/proxy/route"
 )
 
-// yieldCookies withdraws each of quorate's cookies that the worker's response sets too, and warns
-// if the affinity cookie has the name of one of the application's. x.resp must hold the headers.
+// yieldCookies adapts quorate's cookies to the worker's response. It withdraws each that the response
+// sets too, and warns if the affinity cookie has the name of one of the application's. x.resp must hold
+// the headers.
 func (x *exchange) yieldCookies(d *route.Decision) {
+	if d.Policy.OwnCookie != "" && len(x.response.setCookie) > 0 {
+		setsCookie := slices.ContainsFunc(x.resp.Fields, func(f http1.Field) bool { return f.ID == http1.SetCookie })
+		x.response.setCookie = d.ReviseCookies(x.response.setCookie, &x.facts, x.resp.Status >= 500 && !setsCookie, isCacheable(&x.resp, x.upstreamBuf))
+	}
 	for i := range x.resp.Fields {
 		f := &x.resp.Fields[i]
 		if f.ID != http1.SetCookie {

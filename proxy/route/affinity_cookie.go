@@ -128,27 +128,45 @@ func (d *Decision) AppendCookie(to []byte, f *Request) []byte {
 	return to
 }
 
-// AppendCookies is like AppendCookie, but can append several values, including the version cookie of a
-// rollout, and ends each with a line feed.
+// AppendCookies is like AppendCookie, but can append several values, including the time of last use and
+// the version cookie of a rollout, and ends each with a line feed.
+func (d *Decision) AppendCookies(to []byte, f *Request) []byte {
+	to = d.appendVersionCookie(to, f)
+	if d.Policy.OwnCookie == "" {
+		return to
+	}
+	return d.appendAffinityCookies(to, f, false)
+}
+
+func (d *Decision) appendVersionCookie(to []byte, f *Request) []byte {
+	if !d.assignment.setsCookie {
+		return to
+	}
+	return d.assignment.appendCookie(to, d.Node, f.HTTPS)
+}
+
+// appendAffinityCookies appends the affinity cookie and its time of last use, if they must change.
 //
 // The cookie's path changes with the rules and the worker's contexts. A browser keeps a cookie for
 // each path and sends the one with the longer path first (RFC 6265, section 5.4). A cookie for "/"
 // that replaces an entry therefore comes with a value that deletes the cookie for the context's path.
-func (d *Decision) AppendCookies(to []byte, f *Request) []byte {
-	if d.assignment.setsCookie {
-		to = d.assignment.appendCookie(to, d.Node, f.HTTPS)
+func (d *Decision) appendAffinityCookies(to []byte, f *Request, isCacheable bool) []byte {
+	if d.Policy.OwnCookie == "" || !d.Policy.Sticky {
+		return to
 	}
 	start := len(to)
 	to, replaces := d.appendCookie(to, f)
-	if len(to) == start {
-		return to
+	if len(to) > start {
+		to = append(to, '\n')
 	}
-	to = append(to, '\n')
-	if narrow := d.contextCookiePath(); replaces && narrow != d.cookiePath() {
-		to = append(append(append(to, d.Policy.OwnCookie...), "=; Max-Age=0; Path="...), narrow...)
-		to = append(d.Policy.appendCookieAttributes(to, f.HTTPS), '\n')
+	if replaces {
+		if narrow := d.contextCookiePath(); narrow != d.cookiePath() {
+			to = append(append(append(to, d.Policy.OwnCookie...), "=; Max-Age=0; Path="...), narrow...)
+			to = append(d.Policy.appendCookieAttributes(to, f.HTTPS), '\n')
+		}
+		to = d.appendReplacedLastUses(to, f)
 	}
-	return to
+	return d.appendLastUse(to, f, isCacheable)
 }
 
 // appendCookie implements AppendCookie, and also reports whether the cookie replaces one of the request's.

@@ -288,13 +288,29 @@ func (e *selection) chooseSession(f *Request) {
 	if e.node != nil {
 		e.nodeContext = e.candidateOf(e.node)
 	}
-	for e.session.fromAffinity && e.isForeignSession() {
-		e.session, e.sessionRoute = session{affinitySeen: e.session.affinitySeen}, sessionRoute{}
-		e.readSession(f)
-		e.nodeContext = e.candidateOf(e.node)
+	if e.policy.OwnCookie != "" {
+		e.skipIgnoredSessions(f)
 	}
 	if e.findOwn(); e.own == nil && e.session.id != "" && e.policy.Sticky {
 		e.tryLaterSessions(f)
+	}
+}
+
+// skipIgnoredSessions advances past the affinity cookie's entries of other applications, and past
+// expired sessions.
+func (e *selection) skipIgnoredSessions(f *Request) {
+	for {
+		switch {
+		case e.session.fromAffinity && e.isForeignSession():
+		case e.isExpiredSession(f):
+			e.session.skippedExpired = true
+		default:
+			return
+		}
+		e.session.discard()
+		e.sessionRoute = sessionRoute{}
+		e.readSession(f)
+		e.nodeContext = e.candidateOf(e.node)
 	}
 }
 
@@ -305,7 +321,7 @@ func (e *selection) tryLaterSessions(f *Request) {
 		x.lookUpSession()
 		x.nodeContext = x.candidateOf(x.node)
 		x.findOwn()
-		if s := x.matchLevel(); s > best && !(x.session.fromAffinity && x.isForeignSession()) {
+		if s := x.matchLevel(); s > best && !(x.session.fromAffinity && x.isForeignSession()) && !x.isExpiredSession(f) {
 			*e, best = x, s
 		}
 	}

@@ -195,6 +195,9 @@ func (s contextStatus) String() string {
 // addSession records the choice of the balancer, and the session ID that its settings find.
 func (tr *trace) addSession(e *selection) {
 	tr.addBalancer(e)
+	if e.session.skippedExpired {
+		tr.add("session", "%s is ignored: it was last used more than session_timeout ago, and its worker accepts no new sessions", e.policy.OwnCookie)
+	}
 	name := e.policy.PathParam
 	switch {
 	case e.session.fromAffinity:

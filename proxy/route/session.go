@@ -17,6 +17,8 @@ type session struct {
 	fromAffinity bool   // found in the affinity cookie
 	isOnlyRoute  bool   // the ID does not distinguish the clients of a worker
 
+	skippedExpired bool // an earlier ID was ignored; see isExpiredSession
+
 	affinitySeen int // number of affinity cookie entries read
 	seen         int // number of IDs found so far
 	line         int // the cookie search resumes at Request.Cookies[line][from:]
@@ -63,6 +65,11 @@ func (s *session) next(f *Request, p *Policy) bool {
 			return true
 		}
 	}
+}
+
+// discard forgets the current session ID, but not the position of the search.
+func (s *session) discard() {
+	*s = session{skippedExpired: s.skippedExpired, affinitySeen: s.affinitySeen, line: s.line, from: s.from, cut: s.cut}
 }
 
 func (s *session) setID(id string, cookie bool) bool {
