@@ -96,7 +96,7 @@ func TestRollStopsAtAFailureAndResumes(t *testing.T) {
 	roll("--parallel 9 --keep 3 --workers app1,app2", "", 0, "app1 app2", "[1/2] app1: draining")
 	roll("--workers app3,app4", "hold app4", 1, "app3", "app4: another command has changed")
 	wantOutput(c, "release app4", 0)
-	roll("--workers app3", "workers roll --context /shop --idle 500ms --settle 0s --resume -- true", 1, "app3", "app3: another command has changed")
+	roll("--workers app3", "workers roll --context /shop --idle 500ms --settle 0s --resume -- true", 1, "app3", "another command has taken over")
 	if seen := users.End(); seen.Failures > 0 {
 		t.Error(seen)
 	}
@@ -166,7 +166,7 @@ func TestRolloutCompletesOrIsRolledBack(t *testing.T) {
 
 	broken.Store(true)
 	e2ekit.StartClients(t, localcluster.UsersConfig{Targets: traffic, Rate: 100, Path: "/shop/"})
-	wantOutput(c, "rollout start /shop --to green --steps 50,100 --min-requests 30", 1, "Rolled back by quorate")
+	wantOutput(c, "rollout start /shop --to green --steps 50,100 --min-requests 30 --reuse-workers", 1, "Rolled back by quorate")
 	wantOutput(c, "events", 0, "rolled back")
 	problems := c.Status(0).Problems
 	if len(problems) == 0 || !strings.Contains(fmt.Sprint(problems), "rollout_rolled_back") {

@@ -75,6 +75,7 @@ var releasedCommands = []releasedCommand{
 	{"config print --cluster", 0, "no_context_status: 410"},
 	{"config history --diff --limit 1", 0, "gone"},
 	{"config revert --to INDEX --yes", 0, "410 -> 404"},
+	{"workers weight w1 50%", 0, "weight of 50%"}, // the restore undoes this, but not the rollout
 	{"restore @backup --yes", 0, "Restored at index"},
 	{"events --since 1h --op DRAIN --worker w1", 0, "update"},
 

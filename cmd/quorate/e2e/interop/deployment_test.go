@@ -225,7 +225,7 @@ func (k *deployScenario) blueGreen(green string, target ...string) {
 
 // share measures a step of 5% to the worker green1.
 func (k *deployScenario) share(beside string) {
-	k.run(0, "rollout", "start", "/shop", "--to", "green", "--manual", "--no-wait")
+	k.run(0, "rollout", "start", "/shop", "--to", "green", "--manual", "--no-wait", "--reuse-workers")
 	k.run(0, "rollout", "promote", "/shop")
 	const sessions = 1500
 	percent := 0.0
