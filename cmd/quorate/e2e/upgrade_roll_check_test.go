@@ -1,0 +1,80 @@
+//go:build check
+
+package e2e
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/quorate/quorate/internal/localcluster"
+	"github.com/quorate/quorate/internal/testutil/e2ekit"
+)
+
+// Release 0.4.0 keeps the progress of a roll in the reason of a drain. This CLI continues such a roll at
+// each stage of an upgrade.
+func TestCheckUpgradeResumesARoll(t *testing.T) {
+	t.Parallel()
+	released := releasedBinary(t, schema5Release)
+	upgrade := func(c *e2ekit.Cluster) {
+		for i := range c.Replicas {
+			upgradeReplica(c, i)
+		}
+	}
+	t.Run("released servers", func(t *testing.T) { resumeReleasedRoll(t, released, func(*e2ekit.Cluster) {}) })
+	t.Run("before finalizing", func(t *testing.T) { resumeReleasedRoll(t, released, upgrade) })
+	t.Run("after finalizing", func(t *testing.T) {
+		resumeReleasedRoll(t, released, func(c *e2ekit.Cluster) {
+			upgrade(c)
+			awaitCLI(t, c, "upgrade finalize", 0, "from log schema 5 to 6")
+		})
+	})
+}
+
+// resumeReleasedRoll lets a roll of the released binary fail at the second of four workers, and resumes it
+// after the upgrade.
+func resumeReleasedRoll(t *testing.T, released string, upgrade func(*e2ekit.Cluster)) {
+	c := e2ekit.NewCluster(t, localcluster.Config{})
+	for _, r := range c.Replicas {
+		r.Command = func(cmd *exec.Cmd) { cmd.Path = released }
+	}
+	c.StartAll()
+	for _, name := range []string{"w1", "w2", "w3", "w4"} {
+		c.StartWorker(name, "/shop")
+	}
+	awaitCLI(t, c, "drain w1 --keep 1 --dry-run", 0) // waits for log schema 5
+	targets, _ := c.Addresses()
+	clients := e2ekit.StartClients(t, localcluster.UsersConfig{Targets: targets, Rate: 100, Move: true, Path: "/shop/"})
+
+	roll := func(cli, flags, failAt string, wantCode int, wantUpdated, wantText string) {
+		t.Helper()
+		log := filepath.Join(t.TempDir(), "updated")
+		c.WriteFile(log, "")
+		args := strings.Fields("workers roll --context /shop --idle 0s --settle 1s --addr " + c.Replicas[0].Admin + " " + flags + " -- sh -c")
+		cmd := exec.Command(cli, append(args, `echo $QUORATE_WORKER >>"$0"; [ $QUORATE_WORKER != "$1" ]`, log, failAt)...)
+		output, runErr := cmd.CombinedOutput()
+		lines, err := os.ReadFile(log)
+		c.Must(err)
+		updated := strings.Join(strings.Fields(string(lines)), " ")
+		if cmd.ProcessState.ExitCode() != wantCode || updated != wantUpdated || !strings.Contains(string(output), wantText) {
+			t.Fatalf("roll %s: %v after %q, want exit code %d after %q and %q:\n%s", flags, runErr, updated, wantCode, wantUpdated, wantText, output)
+		}
+	}
+	roll(released, "", "w2", 1, "w1 w2", "Still drained: w2")
+	upgrade(c)
+	roll(e2ekit.Binary, "", "", 1, "", "--resume")
+	roll(e2ekit.Binary, "--resume", "w3", 1, "w2 w3", "Still drained: w3")
+	roll(e2ekit.Binary, "--resume", "", 0, "w3 w4", "to 2 workers")
+	roll(e2ekit.Binary, "--resume", "", 1, "", "no earlier run")
+
+	seen := clients.End()
+	t.Logf("figure: %s", seen)
+	if seen.Failures > 0 {
+		t.Error("requests have failed")
+	}
+	if holds := c.Status(0).Workers.Holds; len(holds) > 0 {
+		t.Errorf("still out of service: %+v", holds)
+	}
+}
