@@ -68,6 +68,9 @@ func (t applier) holdLoser(route JVMRoute, app scope, how defeat) {
 	if n != nil && n.Context(app.alias, app.path) == nil {
 		c.Alias = "" // a static worker for all hosts has no such alias
 	}
+	if app.unnamed && app.contextOn(n) != nil && n.countVHostsWith(app.path) > 1 {
+		c.Alias = app.vhostOn(n).Aliases[0] // the worker's named sites take no part
+	}
 	t.c = c
 	i := t.cloneIntent()
 	at, ok := i.find(c.Alias, c.Context)

@@ -22,19 +22,28 @@ func (a scope) covers(balancer string, aliases []string) bool {
 
 func (a scope) coversAllHosts() bool { return a.alias == "" && !a.unnamed }
 
-// contextOn returns the context of n that is in the scope, or nil. The node can be nil.
-func (a scope) contextOn(n *Node) *Context {
+// vhostOn returns the virtual host of n that has a context in the scope, or nil. The node can be nil.
+func (a scope) vhostOn(n *Node) *VHost {
 	if n == nil {
 		return nil
 	}
 	for i := range n.VHosts {
-		if v := &n.VHosts[i]; a.covers(n.Config.Balancer, v.Aliases) {
-			if at, ok := v.find(a.path); ok {
-				return &v.Contexts[at]
-			}
+		v := &n.VHosts[i]
+		if _, hasPath := v.find(a.path); hasPath && a.covers(n.Config.Balancer, v.Aliases) {
+			return v
 		}
 	}
 	return nil
+}
+
+// contextOn returns the context of n that is in the scope, or nil. The node can be nil.
+func (a scope) contextOn(n *Node) *Context {
+	v := a.vhostOn(n)
+	if v == nil {
+		return nil
+	}
+	at, _ := v.find(a.path)
+	return &v.Contexts[at]
 }
 
 // isSameApplication reports whether two scopes concern the same application.

@@ -141,3 +141,22 @@ func TestRolloutKeepsTheDrainOfAStoppedWorkerOfAnotherSite(t *testing.T) {
 		}
 	}
 }
+
+func TestUnnamedRolloutLeavesANamedSiteOfTheSameWorkerInService(t *testing.T) {
+	s := applySites(t, sitesState(t, 6), OK, Command{Op: OpEnable, Route: "any-2", Aliases: []string{"wiki.example"}, Contexts: []Path{"/"}})
+	start := startSiteRollout(s, "", "any-2")
+	start.Rollout.Unnamed = true
+	s = applySites(t, s, OK, start)
+	s = applySites(t, s, OK, s.Rollout("/").Command(RolloutRollBack, Figures{}))
+	if n := s.Node("any-2"); n.Context("localhost", "/").Hold.Mode != HoldDrain || n.Context("wiki.example", "/").Hold.Mode != HoldNone {
+		t.Errorf("the drains are %+v", s.Intent("any-2"))
+	}
+	s = applySites(t, s, OK, start, Command{Op: OpEnable, Route: "any-2", Aliases: []string{"wiki.example"}, Contexts: []Path{"/"}})
+	if s.Intent("any-2") == nil {
+		t.Error("the deployment of the other site has ended the drain")
+	}
+	s = applySites(t, s, OK, Command{Op: OpEnable, Route: "any-2", Aliases: []string{"localhost"}, Contexts: []Path{"/"}})
+	if i := s.Intent("any-2"); i != nil {
+		t.Errorf("after the next deployment: %+v", i)
+	}
+}
