@@ -24,7 +24,7 @@ TARGETS    ?= linux/386 linux/arm linux/arm64 linux/ppc64le linux/s390x windows/
 	darwin/amd64 darwin/arm64 freebsd/amd64 illumos/amd64 solaris/amd64
 
 .PHONY: help build demo test test-short test-e2e test-race mutate gate every-fault self-test check soak lint compile fuzz smoke cost bench microbench profile release package image clean \
-	check-tomcat check-interop check-sites check-older-servers check-console check-api check-protocols check-grpc check-bystanders check-packaging check-cluster check-latency check-floating-ips check-acme check-kubernetes \
+	check-tomcat check-interop check-sites check-older-servers check-console check-api check-protocols check-grpc check-bystanders check-packaging check-cluster check-deployments check-latency check-floating-ips check-acme check-kubernetes \
 	windows-binary check-windows check-mixed-platforms check-scale check-386 soak-faults soak-sim soak-race soak-random soak-tests
 
 .DEFAULT_GOAL := build
@@ -118,7 +118,7 @@ gate:           ## Run the release check, or resume it (needs Debian, root and a
 	.ci/install check
 	.ci/gate $(STEPS)
 
-check: STEPS ?= compile check-386 smoke fuzz check-interop check-sites check-agent check-console check-api check-protocols check-grpc check-bystanders check-packaging check-cluster check-latency
+check: STEPS ?= compile check-386 smoke fuzz check-interop check-sites check-agent check-console check-api check-protocols check-grpc check-bystanders check-packaging check-cluster check-deployments check-latency
 check: export FUZZTIME ?= 3s
 soak: STEPS ?= soak-faults soak-sim soak-race soak-random soak-tests check-scale
 check:          ## Run compile, smoke, brief fuzzing and the check-* suites (needs Debian and root); STEPS selects some
@@ -174,6 +174,9 @@ check-packaging: ## Test containers, Debian and RPM packages, systemd units, ale
 check-cluster:  ## Test mixed versions, network and disk faults, memory and allocations
 	.ci/install check
 	$(CHECK) -run '^TestCheck' -skip '$(GRPC)|$(LATENCY)' $(E2E) ./raftnode
+
+check-deployments: ## Run every combination of deployment method, version and conditions in virtual time
+	GOGC=800 $(CHECK) -run '^TestCheck' ./internal/testutil/deploymatrix
 
 check-latency:  ## Test that slow clients, faulty workers and overload delay no others (needs an idle machine)
 	.ci/install check
