@@ -2,6 +2,7 @@ package cli
 
 import (
 	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/quorate/quorate/admin"
@@ -66,6 +67,26 @@ func TestRolloutCommands(t *testing.T) {
 		wantHolds(t, s, "shop", "shop-old/shop")
 	})
 
+	t.Run("waiting for a rollout that is finished ends with its result", func(t *testing.T) {
+		for name, c := range map[string]struct {
+			action string
+			code   int
+		}{"won": {"promote", 0}, "lost": {"rollback", 1}} {
+			addVersions(t, name)
+			waiting := make(chan commandResult, 1)
+			go func() { waiting <- runAgainst(s, "rollout start /"+name+" --to green --manual --steps 100") }()
+			testenv.Eventually(t, "the rollout has started", func() bool { return runAgainst(s, "rollout status /"+name).code == 0 })
+			runAgainst(s, "rollout "+c.action+" /"+name).want(t, 0)
+			runAgainst(s, "rollout finish /"+name).want(t, 0)
+			(<-waiting).want(t, c.code)
+		}
+	})
+
+	t.Run("the deadline rolls back a version that never starts", func(t *testing.T) {
+		addWorkers(t, s, "/late", "blue", "late-old")
+		runAgainst(s, "rollout start /late --to green --deadline 1ms").want(t, 1, "the deadline has passed while no worker of green is available")
+	})
+
 	t.Run("waiting ends with exit code 1 after a rollback", func(t *testing.T) {
 		addVersions(t, "bad")
 		waiting := make(chan commandResult, 1)
@@ -81,4 +102,11 @@ func TestRolloutCommands(t *testing.T) {
 		}
 		runAgainst(s, "rollout finish /bad").want(t, 0, "out of service on bad-new")
 	})
+}
+
+func TestRolloutInDoubtIsNotToBePromoted(t *testing.T) {
+	r := admin.Rollout{Context: "/shop", State: "running", Manual: true, Waiting: "only an operator promotes it", Doubt: "the error rate is 97%"}
+	if got := describeRollout(&r); strings.Contains(got, "rollout promote") || !strings.Contains(got, r.Doubt) || !strings.Contains(got, "rollout rollback /shop") {
+		t.Errorf("got:\n%s", got)
+	}
 }

@@ -1,0 +1,17 @@
+package console
+
+import (
+	"testing"
+
+	"github.com/quorate/quorate/admin"
+)
+
+func TestRolloutsPageShowsTheActualShareTheDoubtAndTheRolls(t *testing.T) {
+	status := sampleStatus()
+	status.Rollouts = []admin.Rollout{{Context: "/shop", Target: "green", State: "running", Percent: 25, ActualPercent: new(100), Doubt: "it is <slow>"}}
+	status.Rolls = []admin.Roll{{RollPlan: admin.RollPlan{RollKey: admin.RollKey{Context: "/", Alias: "git.example"}}, Failure: "it fails",
+		Workers: []admin.RollWorker{{Route: "git-1", Stage: admin.RollUpdating}}}}
+	url := startConsole(t, func(c *Config) { c.Status = func() admin.Status { return status } }).URL
+	assertPageContains(t, url+"/rollouts", "100% of new sessions", "instead of 25%", "it is &lt;slow&gt;",
+		"Rolling deployment of <bdi>git.example/</bdi>", "0 of 1 worker updated; git-1 taken out of service; stopped: it fails")
+}

@@ -1,0 +1,215 @@
+package roll
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+	"github.com/quorate/quorate/internal/base/appid"
+	"github.com/quorate/quorate/internal/base/syncutil"
+)
+
+const drainTime = 10 * time.Minute
+
+// A fakeCluster has workers of /shop, and records what a deployment does to them. It needs a synctest bubble.
+type fakeCluster struct {
+	mu       sync.Mutex
+	workers  []admin.Worker
+	holds    map[string]admin.Hold
+	rolls    admin.Rolls
+	verdict  admin.RollVerdict
+	onUpdate func(worker string) error // is called with the lock
+	updated  []string
+	output   strings.Builder
+}
+
+func newFakeCluster(names ...string) *fakeCluster {
+	c := &fakeCluster{holds: map[string]admin.Hold{}, rolls: admin.Rolls{Recorded: true}, verdict: admin.RollVerdict{Judged: true}}
+	for _, name := range names {
+		c.add(name, "/shop")
+	}
+	return c
+}
+
+func (c *fakeCluster) add(name string, paths ...string) {
+	w := admin.Worker{Route: name, Host: name, Port: 8009}
+	for _, path := range paths {
+		w.Contexts = append(w.Contexts, admin.Context{Path: path, Aliases: []string{"localhost"}, Status: enabled})
+	}
+	c.workers = append(c.workers, w)
+}
+
+func (c *fakeCluster) worker(name string) *admin.Worker {
+	return &c.workers[slices.IndexFunc(c.workers, func(w admin.Worker) bool { return w.Route == name })]
+}
+
+// after changes the cluster at a later time.
+func (c *fakeCluster) after(d time.Duration, change func()) {
+	time.AfterFunc(d, func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		change()
+	})
+}
+
+// afterUpdate changes the cluster some time after the command for a worker has run.
+func (c *fakeCluster) afterUpdate(name string, d time.Duration, change func()) {
+	c.onUpdate = func(worker string) error {
+		if worker == name {
+			c.after(d, change)
+		}
+		return nil
+	}
+}
+
+// run runs a deployment with the defaults of the command.
+func (c *fakeCluster) run(t *testing.T, change func(*Options)) error {
+	d := Deployment{Cluster: c, Output: c, Options: Options{Application: appid.Parse("/shop"), Parallel: 1, Keep: 1,
+		Timeout: 5 * time.Minute, Settle: 15 * time.Second, Observe: time.Minute, DoubtTimeout: 30 * time.Minute}}
+	if change != nil {
+		change(&d.Options)
+	}
+	c.updated = nil
+	_, err := d.Run(t.Context())
+	return err
+}
+
+// want checks the result of a run, the workers that it has updated, and those that are out of service.
+func (c *fakeCluster) want(t *testing.T, err error, wantError, updated, withdrawn string) {
+	t.Helper()
+	var names []string
+	for name := range c.holds {
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	if (err == nil) != (wantError == "") || !strings.Contains(fmt.Sprint(err), wantError) || strings.Join(c.updated, " ") != updated || strings.Join(names, " ") != withdrawn {
+		t.Errorf("got the error %v, updated %q, withdrawn %q; want %q, %q, %q\n%s", err, c.updated, names, wantError, updated, withdrawn, &c.output)
+	}
+}
+
+func (c *fakeCluster) Printf(format string, args ...any) {
+	fmt.Fprintf(&c.output, format+"\n", args...)
+}
+
+func (c *fakeCluster) Updated(string, time.Duration, string) error { return nil }
+
+func (c *fakeCluster) Workers(context.Context) (list admin.Workers, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, w := range c.workers {
+		_, isWithdrawn := c.holds[w.Route]
+		w.Usable, w.Contexts = !isWithdrawn, slices.Clone(w.Contexts)
+		for i := range w.Contexts {
+			w.Contexts[i].Effective = w.Contexts[i].Status
+		}
+		list.Workers = append(list.Workers, w)
+	}
+	return list, nil
+}
+
+func (c *fakeCluster) Holds(context.Context) (list []admin.Intent, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for name, h := range c.holds {
+		list = append(list, admin.Intent{Route: name, Hold: h})
+	}
+	return list, nil
+}
+
+func (c *fakeCluster) HoldOf(_ context.Context, t Target) (*admin.Hold, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if h, ok := c.holds[t.Worker]; ok {
+		return &h, nil
+	}
+	return nil, nil
+}
+
+func (c *fakeCluster) Change(_ context.Context, change Change) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	others := 0
+	for _, w := range c.workers {
+		if _, isWithdrawn := c.holds[w.Route]; !isWithdrawn && w.Route != change.Worker && w.Load >= 0 {
+			others++
+		}
+	}
+	switch {
+	case others < change.Keep:
+		return ErrRefused
+	case change.DryRun:
+	case change.Action == Release:
+		delete(c.holds, change.Worker)
+	default:
+		c.holds[change.Worker] = admin.Hold{Mode: [...]string{Drain: "drain", Hold: "hold"}[change.Action], Reason: change.Reason}
+	}
+	return nil
+}
+
+func (c *fakeCluster) Rolls(context.Context) (admin.Rolls, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	list := admin.Rolls{Recorded: c.rolls.Recorded}
+	for _, r := range c.rolls.Rolls {
+		r.RollVerdict, r.Workers = c.verdict, slices.Clone(r.Workers)
+		list.Rolls = append(list.Rolls, r)
+	}
+	return list, nil
+}
+
+func (c *fakeCluster) StartRoll(ctx context.Context, q admin.RollStartRequest) error {
+	c.mu.Lock()
+	c.rolls.Rolls = []admin.Roll{{RollPlan: q.RollPlan}}
+	c.mu.Unlock()
+	return c.UpdateRoll(ctx, admin.RollUpdateRequest{RollKey: q.RollKey, Workers: q.Workers})
+}
+
+func (c *fakeCluster) UpdateRoll(_ context.Context, q admin.RollUpdateRequest) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.rolls.Recorded {
+		return errors.New("the cluster stores no record")
+	}
+	r := &c.rolls.Rolls[0]
+	r.Failure, r.Since = q.Failure, time.Now()
+	for _, w := range q.Workers {
+		r.Workers = append(slices.DeleteFunc(r.Workers, func(old admin.RollWorker) bool { return old.Route == w.Route }), w.RollWorker)
+	}
+	return nil
+}
+
+func (c *fakeCluster) EndRoll(context.Context, admin.RollEndRequest) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.rolls.Rolls = nil
+	return nil
+}
+
+func (c *fakeCluster) AwaitDrain(ctx context.Context, _ Target, began time.Time) error {
+	return syncutil.Sleep(ctx, drainTime-time.Since(began))
+}
+
+func (c *fakeCluster) AwaitRequests(context.Context, Target) error { return nil }
+
+func (c *fakeCluster) Update(_ context.Context, w admin.RollWorker) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.updated = append(c.updated, w.Route)
+	switch {
+	case c.holds[w.Route].Mode != "hold":
+		return errors.New(w.Route + " is not held during its command")
+	case c.onUpdate != nil:
+		return c.onUpdate(w.Route)
+	}
+	return nil
+}
+
+func (c *fakeCluster) AwaitReady(ctx context.Context, workers []string, _ time.Duration) ([]string, error) {
+	return workers, syncutil.Sleep(ctx, 15*time.Second)
+}

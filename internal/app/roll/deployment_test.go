@@ -1,0 +1,154 @@
+package roll
+
+import (
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/quorate/quorate/admin"
+)
+
+func resume(o *Options) { o.Resume = true }
+
+func TestDeploymentStopsAndLeavesWorkersAsTheCauseRequires(t *testing.T) {
+	const duringNextDrain = 5 * time.Minute
+	for name, c := range map[string]struct {
+		prepare                 func(*fakeCluster)
+		options                 func(*Options)
+		err, updated, withdrawn string
+	}{
+		"nothing happens": {func(*fakeCluster) {}, nil, "", "w1 w2 w10", ""},
+		"harm after the first release": {func(c *fakeCluster) { c.afterUpdate("w1", 20*time.Second, func() { c.verdict.Harm = "it fails" }) }, nil,
+			"harms its users: it fails", "w1", "w1"},
+		"harm during the next drain": {func(c *fakeCluster) { c.afterUpdate("w1", duringNextDrain, func() { c.verdict.Harm = "it fails" }) }, nil,
+			"harms its users", "w1", "w1"},
+		"harm once most workers are updated": {func(c *fakeCluster) { c.afterUpdate("w2", duringNextDrain, func() { c.verdict.Harm = "it fails" }) }, nil,
+			"harms its users", "w1 w2", ""},
+		"harm after the last release": {func(c *fakeCluster) { c.afterUpdate("w10", 25*time.Second, func() { c.verdict.Harm = "it fails" }) }, nil,
+			"harms its users", "w1 w2 w10", ""},
+		"a doubt during the next drain lasts": {func(c *fakeCluster) { c.afterUpdate("w1", duringNextDrain, func() { c.verdict.Doubt = "who knows" }) }, nil,
+			"no evidence that the new version works after 30m: who knows", "w1", ""},
+		"a doubt passes": {func(c *fakeCluster) {
+			c.afterUpdate("w1", duringNextDrain, func() {
+				c.verdict.Doubt = "who knows"
+				c.after(30*time.Minute, func() { c.verdict.Doubt = "" })
+			})
+		}, nil, "", "w1 w2 w10", ""},
+		"no judgement": {func(c *fakeCluster) { c.verdict.Judged = false }, nil, "has not judged", "w1", ""},
+		"an updated worker dies": {func(c *fakeCluster) { c.afterUpdate("w1", duringNextDrain, func() { c.worker("w1").Load = -1 }) }, nil,
+			"/shop on w1 does not work", "w1", ""},
+		"too few workers during a drain": {func(c *fakeCluster) { c.after(time.Minute, func() { c.worker("w10").Load = -1 }) }, func(o *Options) { o.Keep = 2 },
+			"/shop has 1 available worker, and must keep 2", "", ""},
+		"the deadline passes": {func(*fakeCluster) {}, func(o *Options) { o.Deadline = drainTime + duringNextDrain }, "the deadline has passed after 15m", "w1", ""},
+		"the command fails":   {func(c *fakeCluster) { c.onUpdate = func(string) error { return errors.New("exit status 1") } }, nil, "exit status 1", "w1", "w1"},
+		"another application does not return": {func(c *fakeCluster) {
+			c.workers = nil
+			c.add("w1", "/shop", "/api")
+			c.add("w2", "/shop", "/api")
+			c.afterUpdate("w1", 0, func() { c.worker("w1").Contexts = c.worker("w1").Contexts[:1] })
+		}, nil, "/api on w1 does not work: it is not deployed", "w1", "w1"},
+		"a broken worker comes first": {func(c *fakeCluster) {
+			c.worker("w2").Load = -1
+			c.afterUpdate("w2", 0, func() { c.worker("w2").Load = 1 })
+		}, func(o *Options) { o.Keep = 2 }, "", "w2 w1 w10", ""},
+		"a worker registers":                  {func(c *fakeCluster) { c.afterUpdate("w10", 0, func() { c.add("w0", "/shop") }) }, nil, "", "w1 w2 w10 w0", ""},
+		"a worker registers, but is unlisted": {func(c *fakeCluster) { c.afterUpdate("w1", 0, func() { c.add("w0", "/shop") }) }, func(o *Options) { o.Workers = []string{"w1"} }, "", "w1", ""},
+		"a worker leaves before its turn": {func(c *fakeCluster) { c.afterUpdate("w1", 0, func() { c.workers = slices.Delete(c.workers, 1, 2) }) }, nil,
+			"not updated: w2", "w1 w10", ""},
+		"another run takes over": {func(c *fakeCluster) { c.after(time.Minute, func() { c.rolls.Rolls[0].Run++ }) }, nil, "taken over", "", "w1"},
+		"an outlier before the finalization": {func(c *fakeCluster) {
+			c.rolls.Recorded = false
+			c.afterUpdate("w1", duringNextDrain, func() { c.worker("w1").Contexts[0].Health = &admin.ContextHealth{State: "outlier", Available: true} })
+		}, nil, "w1 is an outlier", "w1", "w1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cluster := newFakeCluster("w10", "w2", "w1")
+				c.prepare(cluster)
+				cluster.want(t, cluster.run(t, c.options), c.err, c.updated, c.withdrawn)
+			})
+		})
+	}
+}
+
+func TestReleasedWorkerIsWatchedLongerIfItHasFewRequests(t *testing.T) {
+	for _, c := range []struct {
+		old, new int64
+		want     time.Duration
+	}{{0, 0, 15 * time.Second}, {50, 199, time.Minute}, {50, 200, 15 * time.Second}} {
+		synctest.Test(t, func(t *testing.T) {
+			cluster, began := newFakeCluster("w1", "w2"), time.Now()
+			cluster.verdict.Old.Requests = c.old
+			cluster.afterUpdate("w1", 20*time.Second, func() { cluster.verdict.New.Requests = c.new })
+			cluster.want(t, cluster.run(t, func(o *Options) { o.Workers = []string{"w1"} }), "", "w1", "")
+			if got := time.Since(began) - drainTime - 15*time.Second; got != c.want {
+				t.Errorf("%+v: watched for %s", c, got)
+			}
+		})
+	}
+}
+
+// stoppedAtSecondWorker returns a cluster in which the command has failed for w2.
+func stoppedAtSecondWorker(t *testing.T, isRecorded bool) *fakeCluster {
+	c := newFakeCluster("w1", "w2", "w3", "w4")
+	c.rolls.Recorded = isRecorded
+	c.onUpdate = func(worker string) error { return map[string]error{"w2": errors.New("failed")}[worker] }
+	c.want(t, c.run(t, func(o *Options) { o.Workers, o.Script, o.Artifacts = []string{"w1", "w2", "w3"}, "a", "war" }), "failed", "w1 w2", "w2")
+	c.onUpdate = nil
+	return c
+}
+
+func TestResumeRemembersTheWorkersAndTheArchives(t *testing.T) {
+	for _, c := range []struct{ script, artifacts, updated, output string }{
+		{"a", "war", "w2 w3", ""},
+		{"b", "war", "w2 w3", "another command line has updated w1"},
+		{"a", "corrected", "w2 w1 w3", "w1 is updated again"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			cluster := stoppedAtSecondWorker(t, true)
+			cluster.want(t, cluster.run(t, nil), "has stopped at w2", "", "w2")
+			cluster.want(t, cluster.run(t, func(o *Options) { o.Resume, o.Script, o.Artifacts = true, c.script, c.artifacts }), "", c.updated, "")
+			if !strings.Contains(cluster.output.String(), c.output) || len(cluster.rolls.Rolls) > 0 {
+				t.Errorf("%+v: %d records are left after:\n%s", c, len(cluster.rolls.Rolls), &cluster.output)
+			}
+		})
+	}
+}
+
+func TestReleaseAbandonsAStoppedRun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := stoppedAtSecondWorker(t, true)
+		delete(c.holds, "w2")
+		c.want(t, c.run(t, nil), "", "w1 w2 w3 w4", "")
+	})
+}
+
+func TestRunBetweenTwoWorkersIsNotReplacedUntilItHasGoneSilent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newFakeCluster("w1", "w2")
+		c.rolls.Rolls = []admin.Roll{{RollPlan: admin.RollPlan{RollKey: admin.RollKey{Context: "/shop", Run: 1}}, Since: time.Now(),
+			Workers: []admin.RollWorker{{Route: "w1", Stage: admin.RollUpdated}, {Route: "w2", Stage: admin.RollPending}}}}
+		c.want(t, c.run(t, nil), "another run is in progress, or was interrupted: 1 of 2 workers updated", "", "")
+		<-time.After(silenceLimit)
+		c.want(t, c.run(t, nil), "", "w1 w2", "")
+	})
+}
+
+// Release 0.4.0 can resume such a run too, so the wording must not change.
+func TestMarkerHoldsTheProgressUntilTheFinalization(t *testing.T) {
+	marker := regexp.MustCompile(`^workers roll of "/shop" \(run \d+, continue with --resume\), address "w2" port 8009, next "w3"$`)
+	for _, isFinalized := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			c := stoppedAtSecondWorker(t, false)
+			if got := c.holds["w2"].Reason; !marker.MatchString(got) {
+				t.Errorf("the marker is %s", got)
+			}
+			c.rolls.Recorded = isFinalized
+			c.want(t, c.run(t, resume), "", "w2 w3 w4", "")
+		})
+	}
+}

@@ -1,0 +1,34 @@
+package proxy
+
+import (
+	"io"
+	"net"
+	"testing"
+
+	"github.com/quorate/quorate/fsm"
+)
+
+func TestRejectionAndClientErrorCountAgainstTheWorkersVersion(t *testing.T) {
+	r := runH2(t, nil)
+	r.limit(fsm.Concurrency{PerWorker: 1, QueueTimeout: 1})
+	updated := startGatedWorker(t, r, "w1")
+	r.register("w2", startWorker(t, func(c net.Conn, _ *receivedRequest) bool {
+		_, err := io.WriteString(c, "HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n")
+		return err == nil
+	}))
+	roll := fsm.Roll{Path: "/", Run: 1, Workers: []fsm.RollWorker{{Route: "w1", Port: 1, Stage: fsm.RollUpdated}, {Route: "w2", Port: 2}}}
+	r.apply(roll.StartCommand(0))
+
+	busy := updated.occupy()
+	for cookie, want := range map[string]int{"x.w1": 503, "x.w2": 404} {
+		if got := r.get("/", "Cookie: JSESSIONID="+cookie).StatusCode; got != want {
+			t.Errorf("%s: got %d, want %d", cookie, got, want)
+		}
+	}
+	updated.release <- true
+	busy.read("GET").want(t, 200, "w1")
+	outcomes := r.Table().RolloutOutcomes()[0]
+	if old, new := outcomes.Old.All(), outcomes.New.All(); new.Requests != 2 || new.Failures != 1 || old.Requests != 1 || old.ClientErrors != 1 {
+		t.Errorf("the new version has %+v, and the old one %+v", new, old)
+	}
+}
