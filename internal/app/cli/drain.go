@@ -25,6 +25,7 @@ type drainer struct {
 	then          string
 	noWait        bool
 	hinted        bool // the user knows that Ctrl-C does not end the drain
+	hasWaited     bool // waitUntilDrained has found the drain incomplete
 	g             *globals
 }
 
@@ -102,9 +103,9 @@ func sessionSuffix(now admin.Drain) string {
 	return "; " + now.Sessions.String()
 }
 
-// run drains all selected workers, and then waits for each.
+// run drains all selected workers, and then waits for them.
 func (d *drainer) run(ctx context.Context, args []string) error {
-	var waits []func() error
+	var started []*startedDrain
 	err := d.withdrawEach(ctx, d.g, drainIntent, args, func() error {
 		raw, now, err := d.send(ctx, d.g, drainIntent)
 		if err != nil {
@@ -114,20 +115,60 @@ func (d *drainer) run(ctx context.Context, args []string) error {
 		if d.noWait {
 			return d.printResult(raw, "%s is draining%s, %s in flight%s.", d, ifConfirmed(now, ": no new sessions"), textfmt.Plural(now.InFlight, "request", "requests"), sessionSuffix(now))
 		}
-		if waits == nil {
+		if started == nil {
 			d.printSessionWarning(now)
 		}
-		one, began := *d, time.Now()
+		one := &startedDrain{drainer: *d, began: time.Now(), raw: raw, now: now}
 		one.Keep, one.Without = 0, nil // the worker is already out of service when --then holds it
-		waits = append(waits, func() error { return one.finish(ctx, began, raw, now) })
+		started = append(started, one)
 		return nil
 	})
-	for _, wait := range waits {
-		if err == nil {
-			err = wait()
+	if err != nil {
+		return err
+	}
+	if d.then != "hold" {
+		return finishTogether(ctx, started)
+	}
+	// A held worker cannot become busy again, so it need not wait for the others.
+	for _, one := range started {
+		err = finishTogether(ctx, []*startedDrain{one})
+		if err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
+}
+
+// A startedDrain is the drain of one worker or application, with the last response about it.
+type startedDrain struct {
+	drainer
+	began time.Time
+	raw   []byte // nil if the worker has unregistered
+	now   admin.Drain
+}
+
+// finishTogether waits until all drains are complete at the same time, and prints the results. A worker
+// can become busy again while the command waits for another, so each wait makes it check the others again.
+func finishTogether(ctx context.Context, drains []*startedDrain) (err error) {
+	for i, idleInARow := 0, 0; idleInARow < len(drains); i = (i + 1) % len(drains) {
+		d := drains[i]
+		d.hasWaited = false
+		d.raw, err = d.waitUntilDrained(ctx, d.began, d.raw, &d.now)
+		if err != nil {
+			return err
+		}
+		if d.hasWaited {
+			idleInARow = 0
+		}
+		idleInARow++
+	}
+	for _, d := range drains {
+		err = d.finish(ctx)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (d *drainer) printSessionWarning(now admin.Drain) {
@@ -137,12 +178,9 @@ func (d *drainer) printSessionWarning(now admin.Drain) {
 	}
 }
 
-// finish waits for a drain that has started with the given response, and prints the result.
-func (d *drainer) finish(ctx context.Context, began time.Time, raw []byte, now admin.Drain) (err error) {
-	if raw, err = d.waitUntilDrained(ctx, began, raw, &now); err != nil {
-		return err
-	}
-	took := textfmt.Duration(time.Since(began))
+// finish applies --then to a drain that is complete, and prints the result.
+func (d *startedDrain) finish(ctx context.Context) (err error) {
+	raw, now, took := d.raw, d.now, textfmt.Duration(time.Since(d.began))
 	if raw == nil {
 		return d.printResult(nil, "%s unregistered after %s and receives no requests.", d, took)
 	}
@@ -225,6 +263,7 @@ func (d *drainer) waitUntilDrained(ctx context.Context, began time.Time, raw []b
 			nextReport = 4 * time.Since(began)
 		}
 		p.Say("waiting for %s: %s, %s left", d, d.describeProgress(*now, err), textfmt.Duration(left))
+		d.hasWaited = true
 		if syncutil.Sleep(ctx, min(time.Second, left)) != nil {
 			return nil, textfmt.WithHint(fmt.Errorf("drain %s: %w", d, ctx.Err()), fmt.Sprintf("The drain continues until you run `%s`", d.releaseCommandLine()))
 		}
