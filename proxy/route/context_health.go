@@ -32,6 +32,8 @@ func (h *Health) BlocksNewSessions() bool { return h != nil && h.State != Health
 type contextHealth struct {
 	health  atomic.Pointer[Health]
 	checked atomic.Bool
+	// wasChecked stays set during a break in the checks, such as a hold.
+	wasChecked atomic.Bool
 	// Outcomes of the requests that can take part in an experiment, and of all others.
 	newSessions, others outlier.Counter
 }
@@ -72,7 +74,12 @@ func (d *Decision) record(failed, isClientError bool) {
 }
 
 // SetChecked records whether the application's health check has a result for the context.
-func (c *Context) SetChecked(on bool) { c.checked.Store(on) }
+func (c *Context) SetChecked(on bool) {
+	if on {
+		c.wasChecked.Store(true)
+	}
+	c.checked.Store(on)
+}
 
 // AwaitsCheck reports whether the application has a health check without a result for the context.
 func (c *Context) AwaitsCheck() bool {
@@ -84,9 +91,10 @@ func (c *Context) AwaitsCheck() bool {
 type checkVerdict uint8
 
 const (
-	verdictUnknown   checkVerdict = iota
-	verdictNoWorkers              // there is no such worker
-	verdictNonePass               // the check cannot tell the workers apart, so it is ignored
+	verdictUnknown    checkVerdict = iota
+	verdictNoWorkers               // there is no such worker
+	verdictNonePass                // the check cannot tell the workers apart, so it is ignored
+	verdictSomePassed              // none passes yet after a break, but some did before it, and take precedence
 	verdictSomePass
 )
 
@@ -103,11 +111,15 @@ func (e *selection) verdict() checkVerdict {
 		for j := range p.enabled {
 			switch c := &p.enabled[j]; {
 			case c.node.class() > classStandby:
-			case c.failsCheck() || c.context.AwaitsCheck():
-				e.checks = verdictNonePass
-			default:
+			case c.failsCheck():
+				e.checks = max(e.checks, verdictNonePass)
+			case !c.context.AwaitsCheck():
 				e.checks = verdictSomePass
 				return e.checks
+			case c.context.wasChecked.Load():
+				e.checks = verdictSomePassed
+			default:
+				e.checks = max(e.checks, verdictNonePass)
 			}
 		}
 	}
@@ -122,7 +134,14 @@ func (e *selection) failsCheck(c *candidate) bool {
 // isExcludedByCheck reports whether c receives no new sessions because it fails the health check of
 // its application, or has not passed it yet.
 func (e *selection) isExcludedByCheck(c *candidate) bool {
-	return e.table.hasApplications && (e.failsCheck(c) || c.context.AwaitsCheck() && e.verdict() == verdictSomePass)
+	return e.table.hasApplications && (e.failsCheck(c) || c.context.AwaitsCheck() && e.hasBetterChecked(c))
+}
+
+// hasBetterChecked reports whether the health check says more in favor of another worker than of c, which
+// awaits its result.
+func (e *selection) hasBetterChecked(c *candidate) bool {
+	v := e.verdict()
+	return v == verdictSomePass || v == verdictSomePassed && !c.context.wasChecked.Load()
 }
 
 func (c *candidate) failsCheck() bool {

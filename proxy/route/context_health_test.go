@@ -28,11 +28,11 @@ func workersInStates(t *testing.T, app fsm.Application, states string) *fixture 
 	for i, state := range strings.Fields(states) {
 		route := w.start(t, i+1, "localhost", 100, "/shop")
 		n, c := w.table.Node(route), w.contextOf(route, "/shop")
-		c.SetChecked(true)
+		c.SetChecked(!strings.Contains(state, "unchecked"))
 		for condition := range strings.SplitSeq(state, "+") {
 			switch condition {
-			case "up":
-			case "unchecked":
+			case "up", "unchecked":
+			case "returning":
 				c.SetChecked(false)
 			case "standby":
 				w.apply(t, statusCommand(route, 0))
@@ -72,6 +72,9 @@ func TestHealthAndCapacityDecideWhoReceivesNewSessions(t *testing.T) {
 	for states, want := range map[string]string{
 		"up up":                    "w1 w2",
 		"failing up":               "w2",
+		"returning unchecked":      "w1",
+		"returning up":             "w2",
+		"returning failing":        "w1",
 		"unchecked up":             "w2",
 		"failing standby":          "w2",
 		"failing failing":          "w1 w2",
